@@ -13,14 +13,14 @@ const (
 	resetMail        = `open this link within an hour:\s+(\S+)`
 )
 
-// untilMethods waits until a list of login methods has these entries, each as "address" or
+// waitForMethods waits until a list of login methods has these entries, each as "address" or
 // "address primary" or "address unverified".
-func (p *tab) untilMethods(list string, want ...string) {
+func (p *tab) waitForMethods(list string, want ...string) {
 	p.t.Helper()
 	const entriesJS = `[...$(%q).children].map((li) => li.firstChild).map((entry) =>
 		[entry.firstChild.data, ...(entry.lastChild.textContent.match(/^(primary|unverified)/g) ?? [])]
 		.join(' ')).join(', ') === %q`
-	p.until(fmt.Sprint("the login methods ", want), fmt.Sprintf(entriesJS, list, strings.Join(want, ", ")))
+	p.waitFor(fmt.Sprint("the login methods ", want), fmt.Sprintf(entriesJS, list, strings.Join(want, ", ")))
 }
 
 // pressLabeled clicks the button of a list's entry, such as "Remove: ana@example.com".
@@ -30,85 +30,85 @@ func (p *tab) pressLabeled(label string) {
 }
 
 // A user signs up, changes their address, recovers from an intruder, and loses a group.
-func TestLifeOfAnAccount(t *testing.T) {
+func TestAccountLifecycle(t *testing.T) {
 	t.Parallel()
 	const work, home, stolen = "sora@work.example", "sora@home.example", "thief@example.com"
 	const newPassword = "nine loud magpies sing"
 	browser := newBrowser(t)
 	mails := startMailServer(t)
 	front := newRelay(t)
-	seed := fmt.Sprintf(`SEED=[{"login":"root","password":%q,"groups":["admin"]}]`, passes)
-	front.lead(start(t, "auth", mails.setting, seed, "ISSUER="+front.url()).Addr)
+	seed := fmt.Sprintf(`SEED=[{"login":"root","password":%q,"groups":["admin"]}]`, testPassword)
+	front.forwardTo(start(t, "auth", mails.setting, seed, "ISSUER="+front.url()).Addr)
 	base := front.url() + "/"
 
 	sora := newTab(t, browser, "sora", base)
-	sora.until("the login page", atLoginForm+" && $('to-signup').checkVisibility()")
+	sora.waitFor("the login page", atLoginForm+" && $('to-signup').checkVisibility()")
 	sora.press("to-signup")
 	sora.fill("login", "root", "email", work, "password", newPassword)
-	sora.untilError("This username is taken.")
-	sora.fill("login", "sora", "password", passes)
-	sora.until("the code field", "$('email-code').checkVisibility()")
-	sora.screens("confirm")
+	sora.waitForError("This username is taken.")
+	sora.fill("login", "sora", "password", testPassword)
+	sora.waitFor("the code field", "$('email-code').checkVisibility()")
+	sora.checkScreenSizes("confirm")
 	sora.fill("email-code", "00000x")
-	sora.untilError("The code is incorrect")
+	sora.waitForError("The code is incorrect")
 	sora.fill("email-code", mails.read(work, verificationMail))
-	sora.untilMethods("methods", work+" primary")
+	sora.waitForMethods("methods", work+" primary")
 
 	sora.fill("profile-email", home)
-	sora.untilStatus("profile", "We sent a code to "+home)
-	sora.untilMethods("methods", work+" primary", home+" unverified")
-	sora.screens("unverified")
+	sora.waitForStatus("profile", "We sent a code to "+home)
+	sora.waitForMethods("methods", work+" primary", home+" unverified")
+	sora.checkScreenSizes("unverified")
 	sora.fill("sent-code", mails.read(home, verificationMail))
-	sora.untilMethods("methods", work, home+" primary")
+	sora.waitForMethods("methods", work, home+" primary")
 	mails.read(work, "A login method was added")
 	sora.pressLabeled("Remove: " + work)
-	sora.untilMethods("methods", home+" primary")
+	sora.waitForMethods("methods", home+" primary")
 	mails.read(work, "A login method was removed")
 
 	intruder := newTab(t, browser, "intruder", base)
-	intruder.logIn("sora", passes)
-	intruder.untilMethods("methods", home+" primary")
+	intruder.logIn("sora", testPassword)
+	intruder.waitForMethods("methods", home+" primary")
 	intruder.fill("address", stolen)
-	intruder.untilMethods("methods", home+" primary", stolen+" unverified")
+	intruder.waitForMethods("methods", home+" primary", stolen+" unverified")
 	intruder.fill("sent-code", mails.read(stolen, verificationMail))
 	intruder.pressLabeled("Make primary: " + stolen)
-	intruder.untilMethods("methods", home, stolen+" primary")
-	intruder.fill("old-password", passes, "new-password", "a password of the thief")
+	intruder.waitForMethods("methods", home, stolen+" primary")
+	intruder.fill("old-password", testPassword, "new-password", "a password of the thief")
 	mails.read(home, "Your password was changed")
 
 	root := newTab(t, browser, "root", base)
-	root.logIn("root", passes)
-	root.until("the audit log", "$('events').checkVisibility()")
+	root.logIn("root", testPassword)
+	root.waitFor("the audit log", "$('events').checkVisibility()")
 	root.fill("find-id", "sora@home")
-	root.untilMethods("found-methods", home, stolen+" primary")
+	root.waitForMethods("found-methods", home, stolen+" primary")
 	eval[bool](root, "$('found').scrollIntoView(), true")
-	root.screens("methods")
+	root.checkScreenSizes("methods")
 
 	sora.do(chromedp.Reload())
-	sora.until("the login page", atLoginForm)
+	sora.waitFor("the login page", atLoginForm)
 	sora.press("to-reset")
 	sora.do(chromedp.SendKeys(chromedp.CSS("#login"), home))
 	sora.press("send-reset-code")
 	sora = newTab(t, browser, "sora", mails.read(home, resetMail))
-	sora.until("the reset form", atLoginForm+" && $('login').value === 'sora'")
-	sora.screens("reset")
+	sora.waitFor("the reset form", atLoginForm+" && $('login').value === 'sora'")
+	sora.checkScreenSizes("reset")
 	sora.fill("password", newPassword)
-	sora.untilStatus("sign-in", "Your password has been reset.")
+	sora.waitForStatus("sign-in", "Your password has been reset.")
 	sora.press("log-in-button")
-	sora.untilMethods("methods", home+" primary")
+	sora.waitForMethods("methods", home+" primary")
 	intruder.do(chromedp.Reload())
-	intruder.until("the login page", atLoginForm)
+	intruder.waitFor("the login page", atLoginForm)
 
 	root.fill("groups-text", "admin")
-	root.untilStatus("users", "Saved.")
+	root.waitForStatus("users", "Saved.")
 	colleague := newTab(t, browser, "colleague", base)
 	colleague.logIn(home, newPassword)
-	colleague.until("the audit log", "$('events').checkVisibility()")
+	colleague.waitFor("the audit log", "$('events').checkVisibility()")
 	colleague.fill("find-id", "sora")
-	colleague.until("the user", "$('groups-text').value === 'admin'")
+	colleague.waitFor("the user", "$('groups-text').value === 'admin'")
 	root.fill("groups-text", "staff")
-	root.until("the new group", "selected.groups[0] === 'staff'")
+	root.waitFor("the new group", "selected.groups[0] === 'staff'")
 	colleague.fill("groups-text", "admin staff")
-	colleague.untilError("admin")
-	colleague.screens("demoted")
+	colleague.waitForError("admin")
+	colleague.checkScreenSizes("demoted")
 }

@@ -45,10 +45,10 @@ func TestApacheBackChannelLogout(t *testing.T) {
 	t.Parallel()
 	for _, path := range []string{apacheBinary, apacheModules + "/mod_auth_openidc.so"} {
 		if _, err := os.Stat(path); err != nil {
-			missing(t, path, "apache2-bin libapache2-mod-auth-openidc")
+			reportMissing(t, path, "apache2-bin libapache2-mod-auth-openidc")
 		}
 	}
-	auth, address := startAuth(t), reserve(t)
+	auth, address := startAuth(t), reserveAddress(t)
 	wiki := "http://" + address
 	admin := servetest.NewClient(t, auth.issuer).Bearer(auth.logIn(t, "admin", adminPassword).Access)
 	registration := documentedApache(t, `(?s)-d '(\{"client_name":"Wiki".*?\})'`)
@@ -116,7 +116,7 @@ func startApache(t *testing.T, address, issuer, secret string) {
 type apacheVisitor struct{ auth, app servetest.Client }
 
 // logInToApache logs a user in at auth, and then follows the redirects of a visit to the app.
-func logInToApache(t *testing.T, auth *authority, appURL, login, password string) apacheVisitor {
+func logInToApache(t *testing.T, auth *authProcess, appURL, login, password string) apacheVisitor {
 	jar, err := cookiejar.New(nil)
 	testcheck.NoError(t, err)
 	newClient := func(base string) servetest.Client {

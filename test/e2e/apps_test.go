@@ -32,13 +32,13 @@ func TestAppAndOtherSites(t *testing.T) {
 		"paid": {"upstream": "`+shop.URL+`", "host": "shop.localhost", "path": "/paid/", "keep_prefix": true}}}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	w := startWhole(t, "chat", "ROUTES="+routes)
+	w := startSystem(t, "chat", "ROUTES="+routes)
 	_, port, _ := strings.Cut(w.Addr, ":")
 	app := "http://shop.localhost:" + port
 
 	p := newTab(t, browser, "minji", app+"/cart")
 	p.logIn("minji", w.passwords["minji"])
-	p.until("the app", "document.body.innerText === '/cart for minji'")
+	p.waitFor("the app", "document.body.innerText === '/cart for minji'")
 
 	// A payment page is of another site, so its form comes without cookies; what the answer leads to is asked for with them.
 	payment := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -48,7 +48,7 @@ func TestAppAndOtherSites(t *testing.T) {
 	t.Cleanup(payment.Close)
 	p.do(chromedp.Navigate(payment.URL))
 	eval[bool](p, "document.forms[0].requestSubmit(), true")
-	p.until("the way back", "document.body.innerText === '/thanks?7, for minji'")
+	p.waitFor("the way back", "document.body.innerText === '/thanks?7, for minji'")
 
 	// A page that somebody develops on this machine can log in and use a token, but none of the cookies.
 	p.do(chromedp.Navigate(strings.Replace(payment.URL, "127.0.0.1", "localhost", 1)))

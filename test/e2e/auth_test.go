@@ -13,7 +13,7 @@ import (
 	"dongne/auth/password"
 )
 
-const passes = "five grey herons wade" // the password of all test users
+const testPassword = "five grey herons wade" // the password of all test users
 
 // fill replaces the texts of inputs, given as pairs of ID and text, and presses Enter in the last.
 func (p *tab) fill(fields ...string) {
@@ -30,33 +30,33 @@ func (p *tab) press(id string) {
 	p.do(chromedp.Click(chromedp.CSS("#" + id)))
 }
 
-// untilStatus waits until a section of the login or account page reports a success.
-func (p *tab) untilStatus(section, text string) {
+// waitForStatus waits until a section of the login or account page reports a success.
+func (p *tab) waitForStatus(section, text string) {
 	p.t.Helper()
-	p.until(text, fmt.Sprintf("$('%s-status').textContent.includes(%s)", section, quoted(text)))
+	p.waitFor(text, fmt.Sprintf("$('%s-status').textContent.includes(%s)", section, quoted(text)))
 }
 
 // enrollSecondFactor turns on two-factor authentication on the account page, and returns the
 // recovery codes. The password is "" for a user who has none.
 func (p *tab) enrollSecondFactor(userPassword string) []string {
 	p.t.Helper()
-	p.until("the account", "$('factor-state').textContent === 'off'")
+	p.waitFor("the account", "$('factor-state').textContent === 'off'")
 	if userPassword == "" {
 		eval[bool](p, "$('enroll-button').click(), true")
 	} else {
 		p.fill("enroll-password", userPassword)
 	}
-	p.until("the secret", "!$('confirm').hidden && $('uri').href.startsWith('otpauth://totp/')")
-	p.save("secret")
+	p.waitFor("the secret", "!$('confirm').hidden && $('uri').href.startsWith('otpauth://totp/')")
+	p.screenshot("secret")
 	encoded := eval[string](p, "$('secret').textContent.replaceAll(' ', '')")
 	secret, err := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(encoded)
 	if err != nil {
 		p.t.Fatal(err)
 	}
 	p.fill("confirm-code", password.TOTPCode(secret, password.TOTPStep(time.Now())))
-	p.until("the recovery codes", "!$('recovery').hidden && $('codes').children.length > 5 && "+
+	p.waitFor("the recovery codes", "!$('recovery').hidden && $('codes').children.length > 5 && "+
 		"$('confirm').hidden && $('secret').textContent === ''")
-	p.save("recovery")
+	p.screenshot("recovery")
 	return eval[[]string](p, "[...$('codes').children].map((c) => c.textContent)")
 }
 
@@ -64,10 +64,10 @@ func (p *tab) enrollSecondFactor(userPassword string) []string {
 // phrase. It then switches back to English.
 func (p *tab) checkKorean(name, condition string) {
 	p.t.Helper()
-	p.speak("ko-KR")
+	p.setLanguage("ko-KR")
 	p.do(chromedp.Reload())
-	p.until("the page in Korean", condition)
-	p.screens(name + "-korean")
+	p.waitFor("the page in Korean", condition)
+	p.checkScreenSizes(name + "-korean")
 	english := eval[[]string](p, `[...document.querySelectorAll('body :not(script, noscript, code, option, h1, li *)')]
 		.flatMap((e) => [...e.childNodes])
 		.filter((n) => n.nodeType === Node.TEXT_NODE && /[A-Za-z]{3,} [a-z]{2,}/.test(n.data))
@@ -75,7 +75,7 @@ func (p *tab) checkKorean(name, condition string) {
 	if len(english) > 0 {
 		p.t.Errorf("%s: not in Korean: %q", name, english)
 	}
-	p.speak("en-US")
+	p.setLanguage("en-US")
 	p.do(chromedp.EmulateViewport(1280, 800), chromedp.Reload())
 }
 
@@ -111,84 +111,84 @@ func TestAuth(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	service := start(t, "auth", "ISSUER=http://auth.test",
-		fmt.Sprintf(`SEED=[{"login":"root","password":%q,"name":"Root","groups":["admin"]}]`, passes))
+		fmt.Sprintf(`SEED=[{"login":"root","password":%q,"name":"Root","groups":["admin"]}]`, testPassword))
 	base := service.URL() + "/"
 	minji := newTab(t, browser, "minji", base)
-	minji.until("the login page", atLoginForm)
+	minji.waitFor("the login page", atLoginForm)
 	minji.checkKorean("login", atLoginForm+" && $('log-in-button').textContent === '로그인'")
-	minji.until("the login page", atLoginForm+" && $('log-in-button').textContent === 'Log in'")
+	minji.waitFor("the login page", atLoginForm+" && $('log-in-button').textContent === 'Log in'")
 	minji.press("to-signup")
 	minji.fill("login", "minji", "password", "too short")
-	minji.untilError("at least 15")
-	minji.save("signup")
-	minji.fill("login", "minji", "name", "<b>민지</b>", "password", passes)
-	minji.until("the account", "$('me').textContent === '<b>민지</b> · minji' && "+
+	minji.waitForError("at least 15")
+	minji.screenshot("signup")
+	minji.fill("login", "minji", "name", "<b>민지</b>", "password", testPassword)
+	minji.waitFor("the account", "$('me').textContent === '<b>민지</b> · minji' && "+
 		"$('sessions').children.length === 1 && !document.querySelector('[data-admin]:not([hidden])')")
-	minji.until("a short device name", "$('sessions').querySelector('div').firstChild.data === 'Chrome on Linux'")
+	minji.waitFor("a short device name", "$('sessions').querySelector('div').firstChild.data === 'Chrome on Linux'")
 	minji.checkDeviceNames()
-	minji.checkLooks(loadAxe(t), "account")
-	codes := minji.enrollSecondFactor(passes)
+	minji.checkAccessibility(loadAxe(t), "account")
+	codes := minji.enrollSecondFactor(testPassword)
 
 	phone := newTab(t, browser, "phone", base)
 	phone.logIn("minji", "some other words here")
-	phone.untilError("Incorrect username or password.")
-	phone.fill("password", passes)
-	phone.until("the code field", "$('code').checkVisibility()")
+	phone.waitForError("Incorrect username or password.")
+	phone.fill("password", testPassword)
+	phone.waitFor("the code field", "$('code').checkVisibility()")
 	phone.fill("code", codes[0])
-	phone.until("two sessions", "$('sessions').children.length === 2")
+	phone.waitFor("two sessions", "$('sessions').children.length === 2")
 	state := fmt.Sprintf("on · %d recovery codes left", len(codes)-1)
-	phone.until("one code fewer", "$('factor-state').textContent === "+quoted(state))
+	phone.waitFor("one code fewer", "$('factor-state').textContent === "+quoted(state))
 	phone.do(chromedp.Click(chromedp.CSS("#sessions button")))
-	phone.until("one session", "$('sessions').children.length === 1")
+	phone.waitFor("one session", "$('sessions').children.length === 1")
 	minji.press("log-out-everywhere") // the phone has revoked this tab's session
-	minji.until("the login page", atLoginForm)
+	minji.waitFor("the login page", atLoginForm)
 
 	root := newTab(t, browser, "root", base)
-	root.logIn("root", passes)
-	root.until("the audit log", "$('events').checkVisibility() && $('events').children.length > 5")
+	root.logIn("root", testPassword)
+	root.waitFor("the audit log", "$('events').checkVisibility() && $('events').children.length > 5")
 	root.fill("find-id", "nobody")
-	root.untilError("No users found.")
+	root.waitForError("No users found.")
 	root.fill("find-id", "minji")
-	root.until("minji", "!$('found').hidden && $('found-name').textContent === '<b>민지</b> · minji'")
+	root.waitFor("minji", "!$('found').hidden && $('found-name').textContent === '<b>민지</b> · minji'")
 	root.fill("groups-text", "moderators")
-	root.untilStatus("users", "Saved.")
+	root.waitForStatus("users", "Saved.")
 	root.press("disable")
-	root.untilStatus("users", "Disabled.")
-	phone.fill("old-password", passes, "new-password", "nine loud magpies sing")
-	phone.until("the login page", atLoginForm)
+	root.waitForStatus("users", "Disabled.")
+	phone.fill("old-password", testPassword, "new-password", "nine loud magpies sing")
+	phone.waitFor("the login page", atLoginForm)
 
 	createKeysAndClient(root)
 	root.press("rotate")
-	root.untilStatus("system", "is published")
+	root.waitForStatus("system", "is published")
 	root.fill("stage-route", "chat")
-	root.until("the stage", "$('stages').textContent === 'chatlegacy'")
+	root.waitFor("the stage", "$('stages').textContent === 'chatlegacy'")
 	root.press("refresh-events")
-	root.until("the new event", "$('events').textContent.includes('stage-set')")
+	root.waitFor("the new event", "$('events').textContent.includes('stage-set')")
 	inviteGuest(t, browser, root, base)
-	root.screens("administrator")
+	root.checkScreenSizes("administrator")
 	root.checkKorean("administrator", "$('factor-state').textContent === '꺼짐'")
-	root.until("the account", "$('factor-state').textContent === 'off'")
+	root.waitFor("the account", "$('factor-state').textContent === 'off'")
 	root.press("log-out")
-	root.until("the login page", atLoginForm)
-	root.screens("login")
+	root.waitFor("the login page", atLoginForm)
+	root.checkScreenSizes("login")
 }
 
 func createKeysAndClient(root *tab) {
 	root.fill("key-name", "Nothing")
-	root.untilError("Select at least one")
+	root.waitForError("Select at least one")
 	root.press("key-unlimited")
 	root.fill("key-name", "Bot")
-	root.until("an unlimited key", "$('sessions').textContent.includes('BotUnlimited API key')")
+	root.waitFor("an unlimited key", "$('sessions').textContent.includes('BotUnlimited API key')")
 	root.do(chromedp.Click(chromedp.CSS("#key-scope input")))
 	root.fill("key-name", "Grafana")
-	root.until("a limited key", "$('key-text').textContent.startsWith('dk_') && "+
+	root.waitFor("a limited key", "$('key-text').textContent.startsWith('dk_') && "+
 		"$('sessions').textContent.includes('GrafanaLimited API key · admin')")
 
 	const logoutURI = "https://shop.example/logout"
 	root.fill("client-id", "shop", "client-redirects", "https://shop.example/callback",
 		"client-backchannel", logoutURI)
-	root.untilStatus("clients", "Users can now log in to shop.")
-	if got := root.fetched("clients"); !strings.Contains(got, `"backchannel_logout_uri":"`+logoutURI) {
+	root.waitForStatus("clients", "Users can now log in to shop.")
+	if got := root.fetchText("clients"); !strings.Contains(got, `"backchannel_logout_uri":"`+logoutURI) {
 		root.t.Errorf("GET /clients = %s, want the back-channel logout URI", got)
 	}
 }
@@ -197,50 +197,50 @@ func createKeysAndClient(root *tab) {
 // password, and deletes their account.
 func inviteGuest(t *testing.T, browser context.Context, root *tab, base string) {
 	root.do(chromedp.Click(chromedp.CSS("#invite button")))
-	root.until("the link", "!$('invited').hidden && $('invitations').children.length === 1")
+	root.waitFor("the link", "!$('invited').hidden && $('invitations').children.length === 1")
 	fragment := eval[string](root, "new URL($('invited-url').textContent).hash")
 	guest := newTab(t, browser, "guest", base+fragment)
-	guest.until("the sign-up form", atLoginForm+" && $('log-in-button').textContent === 'Sign up'")
-	guest.save("invited")
-	guest.fill("login", "guest", "password", passes)
-	guest.until("the account", "$('profile-login').value === 'guest'")
+	guest.waitFor("the sign-up form", atLoginForm+" && $('log-in-button').textContent === 'Sign up'")
+	guest.screenshot("invited")
+	guest.fill("login", "guest", "password", testPassword)
+	guest.waitFor("the account", "$('profile-login').value === 'guest'")
 	guest.fill("profile-name", "손님")
-	guest.until("the new name", "$('me').textContent === '손님 · guest'")
+	guest.waitFor("the new name", "$('me').textContent === '손님 · guest'")
 
 	root.fill("find-id", "손님")
-	root.until("the guest", "!$('found').hidden && $('users').children.length === 1")
+	root.waitFor("the guest", "!$('found').hidden && $('users').children.length === 1")
 	root.do(chromedp.Click(chromedp.CSS("#reset button")))
-	root.until("the reset code", "!$('reset-created').hidden")
+	root.waitFor("the reset code", "!$('reset-created').hidden")
 	code := eval[string](root, "$('reset-code').textContent")
 	eval[bool](guest, "location.hash = "+quoted("login=guest&reset="+code)+", true")
-	guest.until("the reset form", atLoginForm+" && location.hash === ''")
-	guest.save("reset")
+	guest.waitFor("the reset form", atLoginForm+" && location.hash === ''")
+	guest.screenshot("reset")
 	guest.fill("password", "nine loud magpies sing")
-	guest.untilStatus("sign-in", "Your password has been reset.")
+	guest.waitForStatus("sign-in", "Your password has been reset.")
 	guest.press("log-in-button")
-	guest.until("the account", "$('profile-login').value === 'guest'")
+	guest.waitFor("the account", "$('profile-login').value === 'guest'")
 
 	guest.fill("deletion-password", "nine loud magpies sing")
-	guest.until("the confirmation", "$('sure').open && !$('sure-warnings').checkVisibility() && "+
+	guest.waitFor("the confirmation", "$('sure').open && !$('sure-warnings').checkVisibility() && "+
 		"$('sure-text').textContent.startsWith('You will be logged out')") // there are no other services
-	guest.save("confirmation")
+	guest.screenshot("confirmation")
 	guest.press("sure-yes")
-	guest.until("the login page", atLoginForm)
+	guest.waitFor("the login page", atLoginForm)
 	root.fill("find-id", "손님")
-	root.untilError("No users found.")
+	root.waitForError("No users found.")
 }
 
-// screens checks a page for overflow and saves screenshots: wide and narrow, light and dark.
-func (p *tab) screens(name string) {
+// checkScreenSizes checks a page for overflow and saves screenshots: wide and narrow, light and dark.
+func (p *tab) checkScreenSizes(name string) {
 	p.t.Helper()
 	for _, scheme := range []string{"light", "dark"} {
-		p.prefer(scheme)
+		p.setColorScheme(scheme)
 		for kind, width := range map[string]int64{"wide": 1280, "narrow": 390} {
 			p.do(chromedp.EmulateViewport(width, 1000))
-			if over := eval[int](p, "document.documentElement.scrollWidth - innerWidth"); over > 0 {
-				p.t.Errorf("%s %s: the page is %d px too wide", kind, name, over)
+			if overflow := eval[int](p, "document.documentElement.scrollWidth - innerWidth"); overflow > 0 {
+				p.t.Errorf("%s %s: the page is %d px too wide", kind, name, overflow)
 			}
-			p.save(strings.Join([]string{name, kind, scheme}, "-"))
+			p.screenshot(strings.Join([]string{name, kind, scheme}, "-"))
 		}
 	}
 }

@@ -31,7 +31,7 @@ func newBrowser(t *testing.T) context.Context {
 	shared.Lock()
 	defer shared.Unlock()
 	if shared.browser == nil {
-		shared.browser, shared.endBrowser = launchBrowser(t,
+		shared.browser, shared.stopBrowser = launchBrowser(t,
 			chromedp.Flag("host-resolver-rules", "MAP *.oidc.test 127.0.0.1"))
 	}
 	return shared.browser
@@ -47,7 +47,7 @@ func launchBrowser(t *testing.T, options ...chromedp.ExecAllocatorOption) (conte
 		}
 	}
 	if program == "" {
-		missing(t, "Chromium", "chromium-headless-shell")
+		reportMissing(t, "Chromium", "chromium-headless-shell")
 	}
 	options = append(options, chromedp.ExecPath(program)) // chromedp makes a new user data directory
 	for _, name := range []string{"headless", "no-sandbox", "disable-gpu", "disable-quic", "no-first-run",
@@ -55,9 +55,9 @@ func launchBrowser(t *testing.T, options ...chromedp.ExecAllocatorOption) (conte
 		"disable-dev-shm-usage", "disable-backgrounding-occluded-windows", "disable-background-timer-throttling", "disable-renderer-backgrounding"} {
 		options = append(options, chromedp.Flag(name, true))
 	}
-	ctx, endProcess := chromedp.NewExecAllocator(context.Background(), options...)
-	ctx, end := chromedp.NewContext(ctx, chromedp.WithErrorf(stdlog.Printf))
-	stop := func() { end(); endProcess() }
+	ctx, stopProcess := chromedp.NewExecAllocator(context.Background(), options...)
+	ctx, cancel := chromedp.NewContext(ctx, chromedp.WithErrorf(stdlog.Printf))
+	stop := func() { cancel(); stopProcess() }
 	if err := chromedp.Do(ctx); err != nil {
 		stop()
 		t.Fatalf("start %s: %v", program, err)
@@ -71,22 +71,22 @@ type tab struct {
 	ctx  context.Context
 	name string
 
-	mu       sync.Mutex
-	problems []string // guarded by mu; scripts that threw, and what the page's own policy refused
-	failures []string // guarded by mu; what else the console shows as errors: requests without success, and what scripts say
+	mu            sync.Mutex
+	problems      []string // guarded by mu; scripts that threw, and what the page's own policy refused
+	consoleErrors []string // guarded by mu; what else the console shows as errors: requests without success, and what scripts say
 }
 
 // newTab opens a page. When the test ends it must not have thrown, nor tried what its policy forbids.
 func newTab(t *testing.T, browser context.Context, name, address string) *tab {
 	t.Helper()
 	p := &tab{t: t, name: name}
-	ctx, end := chromedp.NewContext(browser, chromedp.WithNewBrowserContext(), chromedp.WithListener(p.note))
-	t.Cleanup(end)
+	ctx, cancel := chromedp.NewContext(browser, chromedp.WithNewBrowserContext(), chromedp.WithListener(p.recordEvent))
+	t.Cleanup(cancel)
 	p.ctx = ctx
 	if err := chromedp.Do(ctx); err != nil { // with a context that has no deadline, as the tab would end with it
 		t.Fatalf("%s: open a tab: %v", name, err)
 	}
-	call(p, log.Enable, cdp.Empty{})
+	devTools(p, log.Enable, cdp.Empty{})
 	p.do(chromedp.EmulateViewport(1280, 800), chromedp.Navigate(address))
 	t.Cleanup(func() {
 		for _, problem := range p.takeProblems() {
@@ -105,7 +105,7 @@ func (p *tab) takeProblems() []string {
 	return problems
 }
 
-func (p *tab) note(event any) {
+func (p *tab) recordEvent(event any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch e := event.(type) {
@@ -119,44 +119,44 @@ func (p *tab) note(event any) {
 		if e.Entry.Source == log.EntrySourceSecurity || e.Entry.Source == log.EntrySourceJavascript {
 			p.problems = append(p.problems, e.Entry.Text)
 		} else if e.Entry.Level == log.EntryLevelError {
-			p.failures = append(p.failures, e.Entry.URL+": "+e.Entry.Text)
+			p.consoleErrors = append(p.consoleErrors, e.Entry.URL+": "+e.Entry.Text)
 		}
 	case *runtime.EventConsoleAPICalled:
 		if e.Type == runtime.ConsoleAPICalledTypeError {
-			p.failures = append(p.failures, fmt.Sprintf("console.error of %d values", len(e.Args)))
+			p.consoleErrors = append(p.consoleErrors, fmt.Sprintf("console.error of %d values", len(e.Args)))
 		}
 	}
 }
 
-// untroubled fails the test for all that the console showed as an error since the last call, but what contains one of these
+// checkConsole fails the test for all that the console showed as an error since the last call, but what contains one of these
 // texts. The header's requests for the unread count are ignored: they fail whenever chat is down.
-func (p *tab) untroubled(but ...string) {
+func (p *tab) checkConsole(ignored ...string) {
 	p.t.Helper()
-	but = append(but, "/chat/unread: ")
+	ignored = append(ignored, "/chat/unread: ")
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, failure := range p.failures {
-		if !slices.ContainsFunc(but, func(text string) bool { return strings.Contains(failure, text) }) {
+	for _, failure := range p.consoleErrors {
+		if !slices.ContainsFunc(ignored, func(text string) bool { return strings.Contains(failure, text) }) {
 			p.t.Errorf("%s's console: %s", p.name, failure)
 		}
 	}
-	p.failures = nil
+	p.consoleErrors = nil
 }
 
-// as is the address of a user's page below base, with a room open unless it is "".
-func as(base, user, room string) string {
-	where := url.Values{"user": {user}}
+// userPageURL is the address of a user's page below base, with a room open unless it is "".
+func userPageURL(base, user, room string) string {
+	fragment := url.Values{"user": {user}}
 	if room != "" {
-		where.Set("room", room)
+		fragment.Set("room", room)
 	}
-	return base + "#" + where.Encode()
+	return base + "#" + fragment.Encode()
 }
 
 // do does actions one after the other.
 func (p *tab) do(actions ...chromedp.Action[chromedp.Void]) {
 	p.t.Helper()
-	ctx, end := context.WithTimeout(p.ctx, testwait.Timeout)
-	defer end()
+	ctx, cancel := context.WithTimeout(p.ctx, testwait.Timeout)
+	defer cancel()
 	for _, action := range actions {
 		err := chromedp.Do(ctx, action)
 		for err != nil && staleNode.MatchString(err.Error()) {
@@ -173,11 +173,11 @@ func (p *tab) do(actions ...chromedp.Action[chromedp.Void]) {
 var staleNode = regexp.MustCompile(
 	`Could not find node with given id|No node with given id found|Node is detached from document`)
 
-// get does an action that has a value.
-func get[T any](p *tab, action chromedp.Action[T]) T {
+// runAction does an action that has a value.
+func runAction[T any](p *tab, action chromedp.Action[T]) T {
 	p.t.Helper()
-	ctx, end := context.WithTimeout(p.ctx, testwait.Timeout)
-	defer end()
+	ctx, cancel := context.WithTimeout(p.ctx, testwait.Timeout)
+	defer cancel()
 	value, err := chromedp.Run(ctx, action)
 	if err != nil {
 		p.t.Fatalf("%s: %v", p.name, err)
@@ -185,8 +185,8 @@ func get[T any](p *tab, action chromedp.Action[T]) T {
 	return value
 }
 
-// call sends a command of the DevTools protocol.
-func call[P, R any](p *tab, command cdp.Command[P, R], params P) {
+// devTools sends a command of the DevTools protocol.
+func devTools[P, R any](p *tab, command cdp.Command[P, R], params P) {
 	p.t.Helper()
 	if _, err := chromedp.Call(p.ctx, command, params); err != nil {
 		p.t.Fatalf("%s: %v", p.name, err)
@@ -196,12 +196,12 @@ func call[P, R any](p *tab, command cdp.Command[P, R], params P) {
 // eval evaluates an expression in the page; a promise is awaited.
 func eval[T any](p *tab, expression string) T {
 	p.t.Helper()
-	return get(p, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
+	return runAction(p, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
 }
 
-// until waits for an expression to become true: it looks whenever the document changes, and now and then, since where
+// waitFor waits for an expression to become true: it looks whenever the document changes, and now and then, since where
 // the page is scrolled to, or that a form field has text, is no change of the document.
-func (p *tab) until(what, condition string) {
+func (p *tab) waitFor(description, condition string) {
 	p.t.Helper()
 	met := p.await(fmt.Sprintf(`new Promise((resolve) => {
 		const met = () => { try { return Boolean(%s); } catch { return false; } };
@@ -212,9 +212,9 @@ func (p *tab) until(what, condition string) {
 		look();
 	})`, condition, (testwait.Timeout / 2).Milliseconds()))
 	if !met {
-		p.save("failed")
+		p.screenshot("failed")
 		// The usual causes are an unexpected page and an error message, so report those first.
-		p.t.Errorf("%s: waited in vain for %s at %s", p.name, what, eval[string](p, summaryJS))
+		p.t.Errorf("%s: waited in vain for %s at %s", p.name, description, eval[string](p, summaryJS))
 		p.t.Fatalf("the page ends with: %s\nnot true: %s\nthe page:\n%s",
 			eval[string](p, oneLineJS+".slice(-120)"), condition,
 			eval[string](p, "document.body.innerText.slice(-1500)"))
@@ -235,8 +235,8 @@ const summaryJS = `[
 // await evaluates a promise, and again when the page went to another address meanwhile.
 func (p *tab) await(promise string) bool {
 	p.t.Helper()
-	ctx, end := context.WithTimeout(p.ctx, testwait.Timeout)
-	defer end()
+	ctx, cancel := context.WithTimeout(p.ctx, testwait.Timeout)
+	defer cancel()
 	for {
 		met, err := chromedp.Run(ctx, chromedp.Evaluate[bool](promise, chromedp.EvalAwaitPromise))
 		if err == nil {
@@ -248,8 +248,8 @@ func (p *tab) await(promise string) bool {
 	}
 }
 
-// notice lets the page remember whether a condition is true for a moment from now on: then until("…", "noticed") holds, however late it looks.
-func (p *tab) notice(condition string) {
+// watchFor lets the page remember whether a condition is true for a moment from now on: then until("…", "noticed") holds, however late it looks.
+func (p *tab) watchFor(condition string) {
 	p.t.Helper()
 	eval[bool](p, `globalThis.noticed = false, new MutationObserver(() => { noticed ||= Boolean(`+condition+`); })
 		.observe(document, { subtree: true, childList: true, characterData: true }), true`)
@@ -264,29 +264,29 @@ func quoted(s string) string {
 	return string(b)
 }
 
-// texts are what the open room shows, in order; what is not sent yet stands in brackets.
-func (p *tab) texts() []string {
+// messageTexts are what the open room shows, in order; what is not sent yet stands in brackets.
+func (p *tab) messageTexts() []string {
 	p.t.Helper()
-	return eval[[]string](p, textsJS)
+	return eval[[]string](p, messageTextsJS)
 }
 
-const textsJS = `[...document.querySelectorAll('#messages .message')].map((m) => {
+const messageTextsJS = `[...document.querySelectorAll('#messages .message')].map((m) => {
 	const text = m.querySelector('.text').textContent;
 	return m.dataset.id ? text : '[' + text + ']';
 })`
 
-// untilTexts waits until the open room shows just these messages, in this order.
-func (p *tab) untilTexts(want ...string) {
+// waitForMessages waits until the open room shows just these messages, in this order.
+func (p *tab) waitForMessages(want ...string) {
 	p.t.Helper()
 	list, err := json.Marshal(want)
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	p.until(fmt.Sprintf("the messages %q", want), fmt.Sprintf("JSON.stringify(%s) === JSON.stringify(%s)", textsJS, list))
+	p.waitFor(fmt.Sprintf("the messages %q", want), fmt.Sprintf("JSON.stringify(%s) === JSON.stringify(%s)", messageTextsJS, list))
 }
 
-// say writes a message with the keyboard.
-func (p *tab) say(text string) {
+// sendMessage writes a message with the keyboard.
+func (p *tab) sendMessage(text string) {
 	p.t.Helper()
 	p.do(chromedp.SendKeys(chromedp.CSS("#text"), text), enter)
 }
@@ -304,14 +304,14 @@ var enter = chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 	return err
 })
 
-// open opens a room from the list, by its name, and accepts it if it is a stranger's request.
-func (p *tab) open(title string) {
+// openRoom opens a room from the list, by its name, and accepts it if it is a stranger's request.
+func (p *tab) openRoom(title string) {
 	p.t.Helper()
-	p.until("room "+title+" in the list", roomJS(title))
+	p.waitFor("room "+title+" in the list", roomJS(title))
 	eval[bool](p, roomJS(title)+".click(), true")
-	p.until("room "+title+" open", "$('title').textContent === "+quoted(title)+" && !$('log').hidden && currentRoom().floor !== undefined")
+	p.waitFor("room "+title+" open", "$('title').textContent === "+quoted(title)+" && !$('log').hidden && currentRoom().floor !== undefined")
 	eval[bool](p, "currentRoom().request && $('accept').click(), true")
-	p.until("room "+title+" accepted", "!currentRoom().request && $('request').hidden")
+	p.waitFor("room "+title+" accepted", "!currentRoom().request && $('request').hidden")
 }
 
 // roomJS finds a room's link in the list.
@@ -319,30 +319,30 @@ func roomJS(title string) string {
 	return fmt.Sprintf(`[...document.querySelectorAll('#room-list .rooms a')].find((a) => a.querySelector('.room-name').firstChild.textContent === %s)`, quoted(title))
 }
 
-// untilBadge waits for a room's count of unread messages in the list; "" for none.
-func (p *tab) untilBadge(title, count string) {
+// waitForBadge waits for a room's count of unread messages in the list; "" for none.
+func (p *tab) waitForBadge(title, count string) {
 	p.t.Helper()
-	p.until(fmt.Sprintf("%s with badge %q", title, count), fmt.Sprintf("(%s.querySelector('.badge')?.textContent ?? '') === %s", roomJS(title), quoted(count)))
-	p.until("no count outside the badge", roomJS(title)+".lastChild.nodeType === Node.ELEMENT_NODE")
+	p.waitFor(fmt.Sprintf("%s with badge %q", title, count), fmt.Sprintf("(%s.querySelector('.badge')?.textContent ?? '') === %s", roomJS(title), quoted(count)))
+	p.waitFor("no count outside the badge", roomJS(title)+".lastChild.nodeType === Node.ELEMENT_NODE")
 }
 
-// create makes a room through the dialog.
-func (p *tab) create(kind, name, members string) {
+// createRoom makes a room through the dialog.
+func (p *tab) createRoom(kind, name, members string) {
 	p.t.Helper()
 	p.do(chromedp.Click(chromedp.CSS("#new-room-button")), chromedp.Click(chromedp.CSS("input[value="+kind+"]"), chromedp.NodeReady))
 	if name != "" {
 		p.do(chromedp.SendKeys(chromedp.CSS("#room-name"), name))
 	}
 	p.do(chromedp.SendKeys(chromedp.CSS("#room-members"), members), enter)
-	p.until("the new room open", "!$('new-room').open && !$('log').hidden && currentRoom().floor === ''")
+	p.waitFor("the new room open", "!$('new-room').open && !$('log').hidden && currentRoom().floor === ''")
 }
 
-// act presses a button of a message, as often as it takes, once it is there: what was just sent has none yet.
-func (p *tab) act(text, label string) {
+// pressMessageButton presses a button of a message, as often as it takes, once it is there: what was just sent has none yet.
+func (p *tab) pressMessageButton(text, label string) {
 	p.t.Helper()
 	button := fmt.Sprintf(`[...[...document.querySelectorAll('#messages .message')].find((m) => m.querySelector('.text').textContent === %s)
 		.querySelectorAll('.actions button, .failure button')].find((b) => b.textContent === %s)`, quoted(text), quoted(label))
-	p.until("the button "+label+" of "+text, button)
+	p.waitFor("the button "+label+" of "+text, button)
 	eval[bool](p, fmt.Sprintf(`(() => {
 		const button = %s;
 		button.click();
@@ -351,14 +351,14 @@ func (p *tab) act(text, label string) {
 	})()`, button))
 }
 
-// save takes a screenshot into the directory that DONGNE_SCREENSHOTS names, if it does.
-func (p *tab) save(name string) {
+// screenshot takes a screenshot into the directory that DONGNE_SCREENSHOTS names, if it does.
+func (p *tab) screenshot(name string) {
 	p.t.Helper()
 	dir := os.Getenv("DONGNE_SCREENSHOTS")
 	if dir == "" {
 		return
 	}
-	png := get(p, chromedp.CaptureScreenshot())
+	png := runAction(p, chromedp.CaptureScreenshot())
 	file := strings.ReplaceAll(p.t.Name(), "/", "-") + "-" + p.name + "-" + name + ".png"
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		p.t.Error(err)
@@ -368,16 +368,16 @@ func (p *tab) save(name string) {
 	}
 }
 
-// prefer sets the colour scheme that the page's reader likes.
-func (p *tab) prefer(scheme string) {
+// setColorScheme sets the colour scheme that the page's reader likes.
+func (p *tab) setColorScheme(scheme string) {
 	p.t.Helper()
-	call(p, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
+	devTools(p, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
 		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
 	})
 }
 
-// speak sets the language that the page's reader likes, from the next page on.
-func (p *tab) speak(language string) {
+// setLanguage sets the language that the page's reader likes, from the next page on.
+func (p *tab) setLanguage(language string) {
 	p.t.Helper()
-	call(p, emulation.SetUserAgentOverride, emulation.SetUserAgentOverrideParams{UserAgent: eval[string](p, "navigator.userAgent"), AcceptLanguage: language})
+	devTools(p, emulation.SetUserAgentOverride, emulation.SetUserAgentOverrideParams{UserAgent: eval[string](p, "navigator.userAgent"), AcceptLanguage: language})
 }

@@ -23,9 +23,9 @@ func TestChatWithBuyer(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	env, codes := receiveCodes(t)
-	seed := fmt.Sprintf(`SEED=[{"login":"minji","password":%q}]`, passes) // without the demo's rooms
-	w := startWhole(t, append(env, "chat", "desk", seed)...)
-	w.passwords["minji"] = passes
+	seed := fmt.Sprintf(`SEED=[{"login":"minji","password":%q}]`, testPassword) // without the demo's rooms
+	w := startSystem(t, append(env, "chat", "desk", seed)...)
+	w.passwords["minji"] = testPassword
 	gateway := servetest.NewClient(t, w.base)
 	type object = map[string]any
 	sent := gateway.Post("/auth/login/code", object{"to": "010-0000-0000"})
@@ -35,54 +35,54 @@ func TestChatWithBuyer(t *testing.T) {
 	buyer.Patch("/auth/account", object{"login": "sujin", "name": "수진"}).Want(http.StatusOK)
 
 	seller := w.visit(t, browser, "minji", "/chat/")
-	seller.speak("ko-KR")
+	seller.setLanguage("ko-KR")
 	seller.do(chromedp.EmulateViewport(390, 800), chromedp.Reload())
-	seller.until("the list", "loaded && ko")
+	seller.waitFor("the list", "loaded && ko")
 	created := buyer.Post("/chat/rooms", object{
 		"kind": "direct", "members": []string{"minji"},
 		"item": object{"id": "1", "title": "빨간 자전거"}, "data": object{"url": "/market/#l/1"},
 	})
 	room := servetest.Decode[object](created)["id"].(string)
 	buyer.Post("/chat/rooms/"+room+"/messages", object{"text": "아직 있나요?"}).Want(http.StatusCreated)
-	seller.untilBadge("수진", "1")
-	seller.until("a request, counted in the header",
+	seller.waitForBadge("수진", "1")
+	seller.waitFor("a request, counted in the header",
 		"$('requests').innerText.includes('빨간 자전거') && $('site-unread').textContent === '1'")
-	seller.save("list")
+	seller.screenshot("list")
 
 	seller.do(chromedp.Click(chromedp.CSS("#requests a")))
-	seller.untilTexts("아직 있나요?")
-	seller.until("the link to the item",
+	seller.waitForMessages("아직 있나요?")
+	seller.waitFor("the link to the item",
 		"$('item').firstChild.href === "+quoted(w.base+"/market/#l/1"))
-	seller.save("request")
-	seller.say("네, 있어요")
-	seller.until("the reply accepts the request", "$('request').hidden && $('site-unread').hidden")
+	seller.screenshot("request")
+	seller.sendMessage("네, 있어요")
+	seller.waitFor("the reply accepts the request", "$('request').hidden && $('site-unread').hidden")
 	seller.do(chromedp.Click(chromedp.CSS("#info")))
 	const about = "new URL($(%q).href).searchParams.get('about')"
-	seller.until("links to the help desk",
+	seller.waitFor("links to the help desk",
 		fmt.Sprintf(about, "report-person")+" === "+quoted("person:"+buyerID)+" && "+
 			fmt.Sprintf(about, "report-message")+".startsWith("+quoted("message:"+room+"/")+")")
-	seller.until("no ID", "!document.body.textContent.includes("+quoted(buyerID)+")")
-	seller.save("options")
+	seller.waitFor("no ID", "!document.body.textContent.includes("+quoted(buyerID)+")")
+	seller.screenshot("options")
 
 	eval[bool](seller, "$('room-info').close(), goToRoom(''), $('new-room-button').click(), true")
 	seller.do(chromedp.SendKeys(chromedp.CSS("#room-members"), "sujn"), enter)
-	seller.until("the unknown username",
+	seller.waitFor("the unknown username",
 		"$('new-room').querySelector('.error').textContent === '@sujn 아이디를 쓰는 사용자가 없어요.'")
 	seller.do(chromedp.SetValue(chromedp.CSS("#room-members"), "@sujin"), enter)
-	seller.until("a room with the buyer", "partnerOf(currentRoom()) === "+quoted(buyerID))
+	seller.waitFor("a room with the buyer", "partnerOf(currentRoom()) === "+quoted(buyerID))
 
 	eval[bool](seller, "$('settings-button').click(), true")
 	seller.do(chromedp.SendKeys(chromedp.CSS("#block-name"), "sujin"), enter)
-	seller.until("the block",
+	seller.waitFor("the block",
 		"$('blocked').textContent.includes('수진') && blocked.has("+quoted(buyerID)+")")
 	eval[bool](seller, "$('settings').close(), $('unblock').click(), true")
-	seller.until("the composer", "!$('composer').hidden")
+	seller.waitFor("the composer", "!$('composer').hidden")
 
 	buyer.Do(http.MethodDelete, "/auth/account", object{}).Want(http.StatusNoContent)
 	seller.do(chromedp.Reload())
-	seller.until("that the buyer is gone",
+	seller.waitFor("that the buyer is gone",
 		"$('title').textContent === '떠난 이웃' && $('composer').hidden && !$('barrier').hidden")
-	seller.save("gone")
+	seller.screenshot("gone")
 	w.End(t)
 }
 
@@ -107,7 +107,7 @@ func TestChatItemBar(t *testing.T) {
 
 	chat := servetest.NewClient(t, chatURL.String())
 	type object = map[string]any
-	ask := func(buyer string) string {
+	openRequest := func(buyer string) string {
 		created := chat.As(buyer).Post("/rooms", object{
 			"kind": "direct", "members": []string{"minji"},
 			"item": object{"id": "1", "title": "Red bike"},
@@ -117,18 +117,18 @@ func TestChatItemBar(t *testing.T) {
 		chat.As(buyer).Post("/rooms/"+id+"/messages", object{"text": "Hi"}).Want(http.StatusCreated)
 		return id
 	}
-	id := ask("junho")
-	ask("sora") // puts a badge on the back button
+	id := openRequest("junho")
+	openRequest("sora") // puts a badge on the back button
 
-	p := newTab(t, browser, "minji", as(site.URL+"/", "minji", ""))
+	p := newTab(t, browser, "minji", userPageURL(site.URL+"/", "minji", ""))
 	t.Cleanup(func() { p.do(chromedp.Navigate("about:blank")) }) // site.Close waits for the stream
 	p.do(chromedp.EmulateViewport(390, 800))
-	p.until("the list", "loaded")
+	p.waitFor("the list", "loaded")
 	eval[bool](p, "services.set('shop', '/shop/'), goToRoom("+quoted(id)+"), true")
 	const summary = "$('item').querySelector('.summary')?.textContent === "
-	p.until("the current item", summary+"'Blue bike₩45,000On sale'")
-	p.until("a small request box", "!$('request').hidden && $('request').offsetHeight < 70")
-	p.save("request")
+	p.waitFor("the current item", summary+"'Blue bike₩45,000On sale'")
+	p.waitFor("a small request box", "!$('request').hidden && $('request').offsetHeight < 70")
+	p.screenshot("request")
 	eval[bool](p, axe+"; true")
 	const violations = `axe.run({ runOnly: ['label-content-name-mismatch', 'page-has-heading-one'] })
 		.then((results) => results.violations.map((violation) => violation.id))`
@@ -139,15 +139,15 @@ func TestChatItemBar(t *testing.T) {
 	status.Store("Reserved")
 	paid := object{"type": "paid", "text": "₩45,000 paid"}
 	chat.As("shop").Post("/rooms/"+id+"/messages?essential=true", paid).Want(http.StatusCreated)
-	p.until("the new status, and no request", summary+"'Blue bike₩45,000Reserved' && $('request').hidden")
+	p.waitFor("the new status, and no request", summary+"'Blue bike₩45,000Reserved' && $('request').hidden")
 
 	status.Store("")
 	eval[bool](p, "dispatchEvent(new Event('focus'))")
-	p.until("only the stored title while the shop fails", summary+"'Red bike'")
+	p.waitFor("only the stored title while the shop fails", summary+"'Red bike'")
 
 	eval[bool](p, "setBlocked('junho', true).then(() => loadRooms()).then(() => true)")
 	p.do(chromedp.Click(chromedp.CSS("#back")))
-	p.until("the paid room in the list", "$('rooms').innerText.includes('₩45,000 paid')")
+	p.waitFor("the paid room in the list", "$('rooms').innerText.includes('₩45,000 paid')")
 }
 
 // TestChatOnPhone checks reading, scrolling and the layout of the list at 390 px.
@@ -167,42 +167,42 @@ func TestChatOnPhone(t *testing.T) {
 	for i := range 30 {
 		junho.Post(room+"/messages", object{"text": fmt.Sprint("line ", i)}).Want(http.StatusCreated)
 	}
-	p := newTab(t, browser, "minji", as(base+"/", "minji", id))
+	p := newTab(t, browser, "minji", userPageURL(base+"/", "minji", id))
 	p.do(chromedp.EmulateViewport(390, 800))
-	p.until("the room, with no link to another site", "$('item').firstChild.tagName === 'DIV'")
+	p.waitFor("the room, with no link to another site", "$('item').firstChild.tagName === 'DIV'")
 
-	p.until("the messages", "messageNodes().length === 30")
+	p.waitFor("the messages", "messageNodes().length === 30")
 	eval[bool](p, "$('log').scrollTop = 200, true")
-	p.notice("$('typing').textContent !== ''")
+	p.watchFor("$('typing').textContent !== ''")
 	junho.Post(room+"/typing", nil).Want(http.StatusNoContent)
-	p.until("typing", "noticed")
+	p.waitFor("typing", "noticed")
 	if top := eval[float64](p, "$('log').scrollTop"); top != 200 {
 		t.Errorf("scrolled to %v px while junho typed, want 200", top)
 	}
 	eval[bool](p, "stopTyping(currentRoom(), 'junho'), scrollToEnd(), true")
-	p.until("everything read", "currentRoom().unread === 0")
+	p.waitFor("everything read", "currentRoom().unread === 0")
 
 	const long = "The price has changed. It is now 45,000 won, and that includes the basket."
 	eval[bool](p, "document.hasFocus = () => false, true")
 	notice := object{"type": "price", "text": "?", "data": object{"text": object{"en": long}}}
 	chat.As("market").Post(room+"/messages", notice).Want(http.StatusCreated)
-	p.until("the notice in English", textsJS+".at(-1) === "+quoted(long)+" && readTimer === 0")
+	p.waitFor("the notice in English", messageTextsJS+".at(-1) === "+quoted(long)+" && readTimer === 0")
 	if unread := eval[int](p, "currentRoom().unread"); unread != 1 {
 		t.Errorf("%d unread messages in a window without the focus, want 1", unread)
 	}
 	eval[bool](p, "document.hasFocus = () => true, dispatchEvent(new Event('focus'))")
-	p.until("the notice read", "!document.title.startsWith('(')")
+	p.waitFor("the notice read", "!document.title.startsWith('(')")
 
 	p.do(chromedp.Click(chromedp.CSS("#back")))
-	p.until("a row of two lines", `document.documentElement.scrollWidth <= 390 &&
+	p.waitFor("a row of two lines", `document.documentElement.scrollWidth <= 390 &&
 		$('rooms').querySelector('.preview').textContent.endsWith('the basket.') &&
 		$('rooms').querySelector('a').offsetHeight < 80 &&
 		$('rooms').querySelector('strong').offsetWidth > 30`)
-	p.save("list")
+	p.screenshot("list")
 }
 
-// TestWorker runs the service worker's script in a stand-in for its scope, in Korean.
-func TestWorker(t *testing.T) {
+// TestServiceWorkerNotifications runs the service worker's script in a stand-in for its scope, in Korean.
+func TestServiceWorkerNotifications(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	chat := servetest.NewClient(t, "http://"+start(t, "chat").Addr)

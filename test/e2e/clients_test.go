@@ -12,12 +12,12 @@ import (
 	_ "go.yaml.in/yaml/v3"
 )
 
-// TestClients: linters find no error in the documents, and generators make clients of them, without options, that compile. It runs alone, as TestTaken does.
-func TestClients(t *testing.T) {
+// TestSpecsLintAndGenerateClients: linters find no error in the documents, and generators make clients of them, without options, that compile. It runs alone, as TestTakeCreatesWorkingModule does.
+func TestSpecsLintAndGenerateClients(t *testing.T) {
 	tools := installNode(t, "contracts")
 	run := func(dir, program string, args ...string) {
 		t.Helper()
-		in(t, dir, []string{"REDOCLY_TELEMETRY=off"}, program, args...)
+		runIn(t, dir, []string{"REDOCLY_TELEMETRY=off"}, program, args...)
 	}
 	tool := func(name string) string { return filepath.Join(tools, "node_modules", ".bin", name) }
 	write := func(name string, data []byte) string {
@@ -28,8 +28,8 @@ func TestClients(t *testing.T) {
 		}
 		return path
 	}
-	documents := map[string][]byte{"all": combinedDocument(t)}
-	for _, name := range services(t) {
+	documents := map[string][]byte{"all": mergedSpec(t)}
+	for _, name := range serviceNames(t) {
 		data, err := os.ReadFile("../../" + name + "/openapi.yaml")
 		if err != nil {
 			t.Fatal(err)
@@ -39,35 +39,35 @@ func TestClients(t *testing.T) {
 	generator := filepath.Join(t.TempDir(), "oapi-codegen")
 	run(".", "go", "run", "-exec", "cp", "github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen", generator)
 	write(".spectral.yaml", []byte("extends: [\"spectral:oas\"]\n"))
-	overlay, packages, all := map[string]string{}, []string{"build"}, []string{}
+	overlay, buildArgs, specPaths := map[string]string{}, []string{"build"}, []string{}
 	var group sync.WaitGroup // each of these programs uses one processor
 	for name, data := range documents {
 		document := write(name+".yaml", data)
-		all = append(all, document)
+		specPaths = append(specPaths, document)
 		client := filepath.Join(tools, name+".go")
 		group.Go(func() {
 			run(tools, tool("openapi-typescript"), document, "-o", name+".ts")
 			run(".", generator, "-generate", "types,client", "-package", "client", "-o", client, document)
 		})
-		overlay[filepath.Join(here(t), "clients", name, "client.go")] = client
-		packages = append(packages, "./clients/"+name)
+		overlay[filepath.Join(workingDir(t), "clients", name, "client.go")] = client
+		buildArgs = append(buildArgs, "./clients/"+name)
 	}
 	group.Go(func() {
-		run(tools, tool("redocly"), append([]string{"lint", "--extends=recommended", "--format=summary"}, all...)...)
+		run(tools, tool("redocly"), append([]string{"lint", "--extends=recommended", "--format=summary"}, specPaths...)...)
 	})
-	group.Go(func() { run(tools, tool("spectral"), append([]string{"lint"}, all...)...) })
+	group.Go(func() { run(tools, tool("spectral"), append([]string{"lint"}, specPaths...)...) })
 	group.Wait()
 	write("tsconfig.json", []byte(`{"compilerOptions": {"strict": true, "noEmit": true, "target": "es2022", "types": []}, "include": ["*.ts"]}`))
 	group.Go(func() { run(tools, tool("tsc")) })
 	defer group.Wait()
-	replaced, err := json.Marshal(map[string]any{"Replace": overlay})
+	overlayJSON, err := json.Marshal(map[string]any{"Replace": overlay})
 	if err != nil {
 		t.Fatal(err)
 	}
-	run(".", "go", append([]string{packages[0], "-overlay", write("overlay.json", replaced)}, packages[1:]...)...)
+	run(".", "go", append([]string{buildArgs[0], "-overlay", write("overlay.json", overlayJSON)}, buildArgs[1:]...)...)
 }
 
-func here(t *testing.T) string {
+func workingDir(t *testing.T) string {
 	t.Helper()
 	dir, err := os.Getwd()
 	if err != nil {

@@ -8,9 +8,9 @@ import (
 
 // A cluster is two chat nodes.
 type cluster struct {
-	t     *testing.T
-	nodes map[string]*node
-	isCut bool
+	t           *testing.T
+	nodes       map[string]*node
+	partitioned bool
 }
 
 type node struct {
@@ -41,24 +41,24 @@ func (c *cluster) start(name string) {
 	n := c.nodes[name]
 	n.Process = start(c.t, "chat", "NODE_ID="+name, "PEERS="+other+"="+c.nodes[other].back.url(),
 		"PEER_SECRET="+peerSecret, "DATA_DIR="+n.dir, "SENDS_PER_SECOND=10000")
-	n.front.lead(n.Addr)
-	if !c.isCut {
-		n.back.lead(n.Addr)
+	n.front.forwardTo(n.Addr)
+	if !c.partitioned {
+		n.back.forwardTo(n.Addr)
 	}
 }
 
-// cut takes the link between the nodes away, in both directions; heal gives it back.
-func (c *cluster) cut() {
-	c.isCut = true
+// partition takes the link between the nodes away, in both directions; heal gives it back.
+func (c *cluster) partition() {
+	c.partitioned = true
 	for _, n := range c.nodes {
-		n.back.lead("")
+		n.back.forwardTo("")
 	}
 }
 
 func (c *cluster) heal() {
-	c.isCut = false
+	c.partitioned = false
 	for _, n := range c.nodes {
-		n.back.lead(n.Addr)
+		n.back.forwardTo(n.Addr)
 	}
 }
 

@@ -164,7 +164,7 @@ func basic(user, password string) string {
 func (d *deployment) check(t *testing.T, proxy, address string, s scenario) string {
 	t.Helper()
 	got := d.send(t, address, s)
-	return gocmp.Diff(difference(proxy, s, got), got)
+	return gocmp.Diff(expectedOutcome(proxy, s, got), got)
 }
 
 // awaitRevocation uses a scenario's credential, revokes it, and waits until it is rejected.

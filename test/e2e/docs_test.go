@@ -24,40 +24,40 @@ const awkwardText = `it's "동네" $HOME $(echo x) \ ! <b>&`
 // TestDocs uses the API reference at /docs.
 func TestDocs(t *testing.T) {
 	t.Parallel()
-	need(t, "curl", "curl")
+	requireProgram(t, "curl", "curl")
 	browser, axe := newBrowser(t), loadAxe(t)
 	t.Run("gateway", func(t *testing.T) { docsBehindGateway(t, browser, axe) })
-	t.Run("alone", func(t *testing.T) { docsAlone(t, browser) })
+	t.Run("alone", func(t *testing.T) { docsOfStandaloneService(t, browser) })
 	t.Run("unusual", func(t *testing.T) { docsOfUnusualSpec(t, browser, axe) })
 }
 
 func docsBehindGateway(t *testing.T, browser context.Context, axe string) {
-	w := startWhole(t)
+	w := startSystem(t)
 	p := newTab(t, browser, "minji", w.base+"/?services")
-	p.until("the services, which move the link down", routeJS("chat"))
+	p.waitFor("the services, which move the link down", routeJS("chat"))
 	p.do(chromedp.Click(chromedp.CSS("#docs")))
-	p.until("the overview", "$('overview') && !$('nav').querySelector('a[href$=gossip]')")
-	p.until("the introduction", "$('overview').querySelector('h2').textContent === 'Get a token'")
-	p.until("its table", "$('overview').querySelector('td code').textContent === 'next'")
-	p.checkLooks(axe, "overview")
+	p.waitFor("the overview", "$('overview') && !$('nav').querySelector('a[href$=gossip]')")
+	p.waitFor("the introduction", "$('overview').querySelector('h2').textContent === 'Get a token'")
+	p.waitFor("its table", "$('overview').querySelector('td code').textContent === 'next'")
+	p.checkAccessibility(axe, "overview")
 	p.checkOperations(w.Client(t).Get("/openapi.json").Want(http.StatusOK).Body)
 
 	p.do(chromedp.SendKeys(chromedp.CSS("#query"), "post /GOSSIP"))
-	p.until("only hidden matches", "/^0 matches Show \\d+ hidden$/.test($('matches').textContent)")
+	p.waitFor("only hidden matches", "/^0 matches Show \\d+ hidden$/.test($('matches').textContent)")
 	p.do(chromedp.Click(chromedp.CSS("#matches button")))
-	p.until("the hidden route", "$('nav').querySelector('a[href$=gossip]')")
+	p.waitFor("the hidden route", "$('nav').querySelector('a[href$=gossip]')")
 	p.do(chromedp.Reload())
-	p.until("the overview", "$('overview')")
+	p.waitFor("the overview", "$('overview')")
 	p.do(chromedp.SendKeys(chromedp.CSS("#query"), "chat_createRoom"), enter)
-	p.until("the first match", "location.hash === '#/chat_createRoom' && $('try')")
+	p.waitFor("the first match", "location.hash === '#/chat_createRoom' && $('try')")
 	p.sendForm("401")
 
 	p.do(chromedp.Click(chromedp.CSS("#try a")))
 	p.logIn("minji", w.passwords["minji"])
-	p.until("the same operation", "$('try').textContent.includes('session as minji')")
+	p.waitFor("the same operation", "$('try').textContent.includes('session as minji')")
 	p.fillField("Body", `{"kind": "group", "name": "Neighbors"}`)
 	p.sendForm("201", `"owner": "minji"`)
-	p.checkLooks(axe, "operation")
+	p.checkAccessibility(axe, "operation")
 
 	login := fmt.Sprintf(`{"login":"junho","password":%q}`, w.passwords["junho"])
 	p.openOperation("auth_logIn")
@@ -70,22 +70,22 @@ func docsBehindGateway(t *testing.T, browser context.Context, axe string) {
 	}
 	for _, path := range []string{"/chat/docs#/", "/chat/docs/#/", "/gateway/docs#/chat_"} {
 		p.do(chromedp.Navigate(w.base + path + "createRoom"))
-		p.until("the form", "$('try')")
+		p.waitFor("the form", "$('try')")
 		p.fillField("Body", `{"kind":"group","name":"Neighbors"}`)
 		p.fillField("Bearer token", tokens.Access)
 		p.sendForm("201", `"owner": "junho"`)
-		kept := eval[string](p, "JSON.stringify([$('curl').textContent, localStorage, sessionStorage, location])")
-		if strings.Contains(kept, tokens.Access) {
-			t.Errorf("%s reveals or stores the token: %s", path, kept)
+		exposed := eval[string](p, "JSON.stringify([$('curl').textContent, localStorage, sessionStorage, location])")
+		if strings.Contains(exposed, tokens.Access) {
+			t.Errorf("%s reveals or stores the token: %s", path, exposed)
 		}
 		wantContains(t, p.runCurl("", "TOKEN="+tokens.Access), `"owner":"junho"`)
 	}
 }
 
-func docsAlone(t *testing.T, browser context.Context) {
+func docsOfStandaloneService(t *testing.T, browser context.Context) {
 	chat := start(t, "chat")
 	p := newTab(t, browser, "minji", chat.URL()+"/docs#createRoom") // the slash is optional
-	p.until("the form", "$('try')")
+	p.waitFor("the form", "$('try')")
 	p.fillField("X-User", "junho")
 	p.fillField("Body", `{"kind":"group","name":`+quoted(awkwardText)+`}`)
 	p.sendForm("201", `"owner": "junho"`, "동네")
@@ -100,15 +100,15 @@ func docsAlone(t *testing.T, browser context.Context) {
 		document.oncopy = () => { globalThis.copied = String(getSelection()); }, true`)
 	command := eval[string](p, "$('curl').lastChild.textContent")
 	p.do(chromedp.Click(chromedp.CSS("#curl button")))
-	p.until("a copy without the Clipboard API", "copied === "+quoted(command))
+	p.waitFor("a copy without the Clipboard API", "copied === "+quoted(command))
 
 	p.openOperation("stream")
 	p.sendForm("200")
 	chat.Client(t).As("junho").Post("/rooms/"+room.ID+"/messages", `{"text":"안녕"}`).Want(http.StatusCreated)
-	p.until("the event", "$('response').textContent.includes('안녕')")
+	p.waitFor("the event", "$('response').textContent.includes('안녕')")
 	p.do(chromedp.Click(chromedp.CSS("#stop")))
-	p.until("the end of the stream", "$('stop').hidden && $('response').textContent.endsWith('Stopped.')")
-	p.untroubled()
+	p.waitFor("the end of the stream", "$('stop').hidden && $('response').textContent.endsWith('Stopped.')")
+	p.checkConsole()
 }
 
 // docsOfUnusualSpec covers what the services' specs do not have. The service echoes requests.
@@ -145,18 +145,18 @@ func docsOfUnusualSpec(t *testing.T, browser context.Context, axe string) {
 	t.Cleanup(server.Close)
 	p := newTab(t, browser, "minji", server.URL+"/docs/")
 	const markup = `document.querySelector('img, a[href^=javascript]')`
-	p.until("markup as text", "$('overview').textContent.includes('<img src=x') && !"+markup)
-	p.until("a cell with a bar", "$('overview').querySelector('td code').textContent === 'a | b'")
+	p.waitFor("markup as text", "$('overview').textContent.includes('<img src=x') && !"+markup)
+	p.waitFor("a cell with a bar", "$('overview').querySelector('td code').textContent === 'a | b'")
 	p.checkOperations(string(spec))
 
 	p.openOperation("echo")
 	for range 3 {
 		eval[bool](p, `document.querySelectorAll('details').forEach((d) => { d.open = true; }), sleep(50).then(() => true)`)
 	}
-	p.until("recursive fields", "$('reference').textContent.split('Fields of children').length > 3 && !"+markup)
-	p.until("scopes and limits", "/scope trees:write.*Maximum 9007199254740993/s.test($('reference').textContent)")
-	p.until("no read-only field", "!$('reference').textContent.includes('created_at')")
-	p.checkLooks(axe, "fields")
+	p.waitFor("recursive fields", "$('reference').textContent.split('Fields of children').length > 3 && !"+markup)
+	p.waitFor("scopes and limits", "/scope trees:write.*Maximum 9007199254740993/s.test($('reference').textContent)")
+	p.waitFor("no read-only field", "!$('reference').textContent.includes('created_at')")
+	p.checkAccessibility(axe, "fields")
 
 	dir := t.TempDir()
 	const name = "it's 동네.txt"
@@ -175,13 +175,13 @@ func docsOfUnusualSpec(t *testing.T, browser context.Context, axe string) {
 		p.fillField("Content-Type", c.mediaType)
 		if c.value == "" {
 			p.do(chromedp.SetUploadFiles(chromedp.CSS("#try [type=file]"), []string{filepath.Join(dir, name)}))
-			p.until("the file's name", "$('curl').textContent.includes('동네.txt')")
+			p.waitFor("the file's name", "$('curl').textContent.includes('동네.txt')")
 		} else {
 			p.fillField(c.field, c.value)
 		}
 		want := []string{awkwardText + "/?# [a&b [c]] ", c.want}
 		p.sendForm("200", want...)
-		p.until("no markup", "!"+markup)
+		p.waitFor("no markup", "!"+markup)
 		wantContains(t, p.runCurl(dir), want...)
 	}
 
@@ -193,9 +193,9 @@ func docsOfUnusualSpec(t *testing.T, browser context.Context, axe string) {
 	} {
 		p.fillField("Accept", accept)
 		p.sendForm("200", want)
-		p.until("a limited amount of text", "$('response').textContent.length < 101_000")
+		p.waitFor("a limited amount of text", "$('response').textContent.length < 101_000")
 	}
-	p.untroubled()
+	p.checkConsole()
 }
 
 // checkOperations renders every operation of a spec with its folded parts, and validates each JSON
@@ -219,13 +219,13 @@ func (p *tab) checkOperations(spec string) {
 		}
 		return examples;
 	})()`)
-	validate := func(id, text string, content openapi3.Content, as openapi3.SchemaValidationOption) {
+	validate := func(id, text string, content openapi3.Content, direction openapi3.SchemaValidationOption) {
 		var value any
 		media := content["application/json"]
 		if media == nil || media.Schema == nil || json.Unmarshal([]byte(text), &value) != nil {
 			return
 		}
-		if err := media.Schema.Value.VisitJSON(value, as); err != nil {
+		if err := media.Schema.Value.VisitJSON(value, direction); err != nil {
 			p.t.Errorf("%s: the example %s is invalid: %.200v", id, text, err)
 		}
 	}
@@ -252,7 +252,7 @@ func (p *tab) checkOperations(spec string) {
 func (p *tab) openOperation(id string) {
 	p.t.Helper()
 	eval[string](p, "location.hash = "+quoted("#/"+id))
-	p.until("the operation "+id, "$('heading').firstChild.textContent.split(' · ').includes("+quoted(id)+")")
+	p.waitFor("the operation "+id, "$('heading').firstChild.textContent.split(' · ').includes("+quoted(id)+")")
 }
 
 // fillField sets a field of the "Try it" form.
@@ -269,9 +269,9 @@ func (p *tab) fillField(name, value string) {
 func (p *tab) sendForm(status string, texts ...string) {
 	p.t.Helper()
 	p.do(chromedp.Click(chromedp.CSS("#send")))
-	p.until("status "+status, "$('response').textContent.startsWith("+quoted(status)+")")
+	p.waitFor("status "+status, "$('response').textContent.startsWith("+quoted(status)+")")
 	for _, text := range texts {
-		p.until("the response", "$('response').textContent.includes("+quoted(text)+")")
+		p.waitFor("the response", "$('response').textContent.includes("+quoted(text)+")")
 	}
 }
 
@@ -279,7 +279,7 @@ func (p *tab) sendForm(status string, texts ...string) {
 func (p *tab) runCurl(dir string, env ...string) string {
 	p.t.Helper()
 	command := eval[string](p, "$('curl').lastChild.textContent")
-	return in(p.t, dir, env, "sh", "-c", command+" --silent --show-error")
+	return runIn(p.t, dir, env, "sh", "-c", command+" --silent --show-error")
 }
 
 func wantContains(t *testing.T, got string, wants ...string) {

@@ -30,13 +30,13 @@ func TestEventSource(t *testing.T) {
 	browser := newBrowser(t)
 	front := newRelay(t)
 	var chat *servetest.Process
-	w := startWholeWith(t, func(base string) {
+	w := startSystemWith(t, func(base string) {
 		chat = start(t, "chat", "AUTH_URL="+base+"/auth")
-		front.lead(chat.Addr)
+		front.forwardTo(chat.Addr)
 	}, "chat", "CHAT_URL="+front.url())
 
 	minji := w.visit(t, browser, "minji", "/chat/")
-	minji.until("the page", "loaded && me === 'minji'")
+	minji.waitFor("the page", "loaded && me === 'minji'")
 	room := eval[string](minji, "request('POST', 'rooms', {kind: 'group', members: []}).then((r) => r.id)")
 	post := func(text string) {
 		t.Helper()
@@ -44,9 +44,9 @@ func TestEventSource(t *testing.T) {
 	}
 	eval[bool](minji, followJS)
 	eval[bool](minji, "follow('/chat/stream'), true")
-	minji.until("the stream", "said.at(-1) === 'open'")
+	minji.waitFor("the stream", "said.at(-1) === 'open'")
 	post("by cookie")
-	minji.until("a message", "said.at(-1) === 'by cookie'")
+	minji.waitFor("a message", "said.at(-1) === 'by cookie'")
 
 	// A page on another port of this machine, as of a development server.
 	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -64,19 +64,19 @@ func TestEventSource(t *testing.T) {
 		follow(gateway + '/chat/stream?ticket=' + ticket);
 		return true;
 	})(%s, %s)`, quoted(w.base), quoted(w.passwords["minji"])))
-	other.until("the stream", "said.at(-1) === 'open'")
+	other.waitFor("the stream", "said.at(-1) === 'open'")
 	post("by ticket")
-	other.until("a message", "said.at(-1) === 'by ticket'")
+	other.waitFor("a message", "said.at(-1) === 'by ticket'")
 
-	front.lead("") // chat takes no connections: the gateway says so, and not by a status that ends an EventSource
-	minji.until("several tries", "said.filter((text) => text === 'open').length >= 3")
-	front.lead(chat.Addr)
-	other.until("asked for another ticket", "said.at(-1) === 'ticket true'")
+	front.forwardTo("") // chat takes no connections: the gateway says so, and not by a status that ends an EventSource
+	minji.waitFor("several tries", "said.filter((text) => text === 'open').length >= 3")
+	front.forwardTo(chat.Addr)
+	other.waitFor("asked for another ticket", "said.at(-1) === 'ticket true'")
 	testwait.Eventually(t, "chat takes a message", func() bool {
-		return strings.HasPrefix(minji.fetched("/chat/rooms"), "200")
+		return strings.HasPrefix(minji.fetchText("/chat/rooms"), "200")
 	})
 	post("after all")
-	minji.until("the message", "said.at(-1) === 'after all'")
+	minji.waitFor("the message", "said.at(-1) === 'after all'")
 	minji.do(chromedp.Navigate("about:blank"))
 	for _, p := range []*tab{minji, other} {
 		p.takeProblems()

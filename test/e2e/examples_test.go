@@ -92,9 +92,9 @@ var lastRequests = []struct{ user, operation string }{
 // data. Unless a list above names the user, it is minji, or admin if minji lacks a scope.
 func TestExamplesSucceed(t *testing.T) {
 	t.Parallel()
-	w := startWhole(t, "DATA_DIR="+t.TempDir(), "PLAY_MONEY=true") // go run . has play money
+	w := startSystem(t, "DATA_DIR="+t.TempDir(), "PLAY_MONEY=true") // go run . has play money
 	requests := listPrefilled(newTab(t, newBrowser(t), "reader", w.base+"/docs"))
-	take := func(id string) prefilledRequest {
+	takeRequest := func(id string) prefilledRequest {
 		i := slices.IndexFunc(requests, func(r prefilledRequest) bool { return r.ID == id })
 		if i < 0 {
 			t.Fatalf("%s has no prefilled request", id)
@@ -105,12 +105,12 @@ func TestExamplesSucceed(t *testing.T) {
 	}
 	for _, ids := range cannotSucceed {
 		for _, id := range ids {
-			take(id)
+			takeRequest(id)
 		}
 	}
 	var last []prefilledRequest
 	for _, request := range lastRequests {
-		last = append(last, take(request.operation))
+		last = append(last, takeRequest(request.operation))
 	}
 
 	tokens := map[string]string{}
@@ -126,7 +126,7 @@ func TestExamplesSucceed(t *testing.T) {
 	})
 
 	for _, request := range firstRequests {
-		take(request.operation).send(t, tokens[request.user]).check(t, request.want)
+		takeRequest(request.operation).send(t, tokens[request.user]).check(t, request.want)
 	}
 	for _, request := range requests {
 		response := request.send(t, tokens["minji"])
@@ -142,7 +142,7 @@ func TestExamplesSucceed(t *testing.T) {
 }
 
 // getToken returns the access token of a new session.
-func (w *whole) getToken(t *testing.T, user string) string {
+func (w *fullSystem) getToken(t *testing.T, user string) string {
 	t.Helper()
 	login := map[string]string{"login": user, "password": w.passwords[user]}
 	reply := w.Client(t).Post("/auth/login", login)
@@ -157,7 +157,7 @@ type prefilledRequest struct {
 
 // listPrefilled submits every valid form of /docs, and returns the requests instead of sending them.
 func listPrefilled(p *tab) []prefilledRequest {
-	p.until("the overview", "$('overview')")
+	p.waitFor("the overview", "$('overview')")
 	return eval[[]prefilledRequest](p, `(() => {
 		const requests = [];
 		for (const operation of operations.filter(isListed)) {
@@ -209,7 +209,7 @@ func (r exampleResponse) check(t *testing.T, want string) {
 	}
 }
 
-// TestWrongExamplesAreRejected shows that TestDocuments validates examples.
+// TestWrongExamplesAreRejected shows that TestSpecsAreValid validates examples.
 func TestWrongExamplesAreRejected(t *testing.T) {
 	for _, mutant := range []struct{ service, right, wrong string }{
 		{"chat", "kind: direct\n", "kind: secret\n"},
@@ -217,7 +217,7 @@ func TestWrongExamplesAreRejected(t *testing.T) {
 	} {
 		spec, err := os.ReadFile("../../" + mutant.service + "/openapi.yaml")
 		testcheck.NoError(t, err)
-		_, err = loadContract(bytes.ReplaceAll(spec, []byte(mutant.right), []byte(mutant.wrong)))
+		_, err = loadSpec(bytes.ReplaceAll(spec, []byte(mutant.right), []byte(mutant.wrong)))
 		if err == nil || !strings.Contains(err.Error(), "example") {
 			t.Errorf("%s with %q: %v, want an invalid example", mutant.service, mutant.wrong, err)
 		}

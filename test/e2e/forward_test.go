@@ -122,9 +122,9 @@ type visit struct {
 
 const upstreamToken = "an upstream token for the user"
 
-// difference returns the expected outcome of a scenario behind a proxy. Where several outcomes are
+// expectedOutcome returns the expected outcome of a scenario behind a proxy. Where several outcomes are
 // correct, it selects by got. docs/auth-proxies.md lists the cases under "Differences from the gateway".
-func difference(proxy string, s scenario, got outcome) outcome {
+func expectedOutcome(proxy string, s scenario, got outcome) outcome {
 	want := s.want
 	if s.malformed && got.App == nil && got.Status/100 == 4 {
 		return got
@@ -202,7 +202,7 @@ func (d *deployment) credentialScenarios(t *testing.T) []scenario {
 	// A token is valid for five minutes, so one that fails verification stands in for an expired one.
 	access, refresh, _ := strings.Cut(d.cookie(t, "minji"), "; ")
 	name, value, _ := strings.Cut(access, "=")
-	expired := name + "=" + spoilt(value) + "; " + refresh
+	expired := name + "=" + corruptSignature(value) + "; " + refresh
 	ownToken, ownPassword := bearer("the-apps-own"), basic("app", "secret")
 
 	withKey, withCookies := asMinji, asMinji
@@ -234,7 +234,7 @@ func (d *deployment) credentialScenarios(t *testing.T) []scenario {
 		{name: "refresh token", headers: headers(bearer(login.Refresh)), want: invalidToken},
 		{name: "refresh token and cookie", headers: headers(bearer(login.Refresh), cookie),
 			want: invalidToken},
-		{name: "invalid token and cookie", headers: headers(bearer(spoilt(login.Access)), cookie),
+		{name: "invalid token and cookie", headers: headers(bearer(corruptSignature(login.Access)), cookie),
 			want: invalidToken},
 		{name: "two tokens", headers: headers(token, ownToken), malformed: true},
 		{name: "the app's token", headers: headers(ownToken), want: invalidToken},

@@ -12,10 +12,10 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// ogr runs GDAL's ogrinfo, which must have nothing to complain of, and returns what it says.
-func ogr(t *testing.T, args ...string) string {
+// runOgrinfo runs GDAL's ogrinfo, which must have nothing to complain of, and returns what it says.
+func runOgrinfo(t *testing.T, args ...string) string {
 	t.Helper()
-	need(t, "ogrinfo", "gdal-bin")
+	requireProgram(t, "ogrinfo", "gdal-bin")
 	result := (&servetest.Process{Binary: "ogrinfo"}).Run(t, append([]string{"-ro"}, args...)...)
 	if result.Code != 0 || result.Stderr != "" {
 		t.Errorf("ogrinfo %s: %+v", args, result)
@@ -27,32 +27,32 @@ func ogr(t *testing.T, args ...string) string {
 func TestGeoClients(t *testing.T) {
 	t.Parallel()
 	base := startGeo(t)
-	putLand(t, base, smallLand(t), "2026-01-01")
+	uploadDataset(t, base, generateSmallCountry(t), "2026-01-01")
 
 	t.Run("OGC API Features", func(t *testing.T) {
 		const valid = "SELECT count(*) AS regions, sum(ST_IsValid(geometry)) AS valid FROM neighbourhood"
-		if out := ogr(t, "-dialect", "SQLite", "-sql", valid, "OAPIF:"+base); strings.Count(out, "(Integer) = 80\n") != 2 {
+		if out := runOgrinfo(t, "-dialect", "SQLite", "-sql", valid, "OAPIF:"+base); strings.Count(out, "(Integer) = 80\n") != 2 {
 			t.Errorf("want 80 regions, all valid:\n%s", out)
 		}
 	})
 	t.Run("GeoJSON", func(t *testing.T) {
-		if out := ogr(t, "-so", "-al", base+"collections/neighbourhood/items?limit=1000"); !strings.Contains(out, "Feature Count: 80\n") {
+		if out := runOgrinfo(t, "-so", "-al", base+"collections/neighbourhood/items?limit=1000"); !strings.Contains(out, "Feature Count: 80\n") {
 			t.Errorf("want 80 regions:\n%s", out)
 		}
 	})
 	t.Run("tile", func(t *testing.T) {
-		if out := ogr(t, "-so", "MVT:"+base+"tiles/all/5/27/12.mvt", "neighbourhood"); !strings.Contains(out, "Feature Count: 80\n") {
+		if out := runOgrinfo(t, "-so", "MVT:"+base+"tiles/all/5/27/12.mvt", "neighbourhood"); !strings.Contains(out, "Feature Count: 80\n") {
 			t.Errorf("want 80 regions:\n%s", out)
 		}
 	})
 	t.Run("tiles in JavaScript", func(t *testing.T) {
 		node := &servetest.Process{Binary: "node", Dir: installNode(t, "map")}
 		out := node.MustRun(t, "tiles.mjs", base)
-		var said struct {
+		var result struct {
 			Places int
 			Wrong  []string
 		}
-		if err := json.Unmarshal([]byte(out), &said); err != nil || said.Places != 3*80 || len(said.Wrong) > 0 {
+		if err := json.Unmarshal([]byte(out), &result); err != nil || result.Places != 3*80 || len(result.Wrong) > 0 {
 			t.Errorf("%v\n%s", err, out)
 		}
 	})
@@ -71,8 +71,8 @@ type topology struct {
 	}
 }
 
-// neighbours returns, by country, with which others it shares an arc.
-func (w *topology) neighbours() map[string]map[string]bool {
+// neighbors returns, by country, with which others it shares an arc.
+func (w *topology) neighbors() map[string]map[string]bool {
 	all, owners := map[string]map[string]bool{}, map[int][]string{}
 	for _, c := range w.Objects.Countries.Geometries {
 		id := c.ID
@@ -119,8 +119,8 @@ func TestWorld(t *testing.T) {
 		t.Fatal(err)
 	}
 	base := startGeo(t)
-	putLand(t, base, string(file), "2026-01-01")
-	ask := func(path string, into any) {
+	uploadDataset(t, base, string(file), "2026-01-01")
+	getInto := func(path string, into any) {
 		t.Helper()
 		if err := json.Unmarshal(getJSON[json.RawMessage](t, base+path), into); err != nil {
 			t.Fatalf("%s: %v", path, err)
@@ -132,7 +132,7 @@ func TestWorld(t *testing.T) {
 			Neighbors []string
 		}
 	}
-	ask("regions?limit=1000", &regions)
+	getInto("regions?limit=1000", &regions)
 	if got, want := len(regions.Items), len(world.Objects.Countries.Geometries); got != want {
 		t.Errorf("%d regions, want %d", got, want)
 	}
@@ -141,17 +141,17 @@ func TestWorld(t *testing.T) {
 		got[r.ID] = r.Neighbors
 	}
 	pairs := 0
-	for id, want := range world.neighbours() {
+	for id, want := range world.neighbors() {
 		pairs += len(want)
-		if has, ok := got[id]; !ok || len(has) != len(want) || slices.ContainsFunc(has, func(other string) bool { return !want[other] }) {
-			t.Errorf("%s has the neighbours %v, want %v", id, has, want)
+		if neighbors, ok := got[id]; !ok || len(neighbors) != len(want) || slices.ContainsFunc(neighbors, func(other string) bool { return !want[other] }) {
+			t.Errorf("%s has the neighbours %v, want %v", id, neighbors, want)
 		}
 	}
 	t.Logf("%d regions, %d pairs of neighbours", len(got), pairs/2)
 	// These tiles have coasts that rounding folds over, and countries that clipping divides.
 	for _, tile := range []string{"0/0/0", "1/0/0", "2/2/1", "3/6/3", "4/8/4"} {
 		const query = "SELECT count(*) > 0 AS drawn, min(ST_IsValid(geometry)) AS valid FROM neighbourhood"
-		out := ogr(t, "-oo", "CLIP=NO", "-dialect", "SQLite", "-sql", query, "MVT:"+base+"tiles/all/"+tile+".mvt")
+		out := runOgrinfo(t, "-oo", "CLIP=NO", "-dialect", "SQLite", "-sql", query, "MVT:"+base+"tiles/all/"+tile+".mvt")
 		if strings.Count(out, "(Integer) = 1\n") != 2 {
 			t.Errorf("tile %s: want only valid polygons:\n%s", tile, out)
 		}
@@ -162,7 +162,7 @@ func TestWorld(t *testing.T) {
 		{0, -90}: "Antarctica", {45, -80}: "Antarctica", {-69.5, -79.3}: "Antarctica", {0, 0}: "", {0, 90}: "",
 	} {
 		var found struct{ Regions []struct{ Name string } }
-		ask(fmt.Sprintf("lookup?lon=%v&lat=%v", place[0], place[1]), &found)
+		getInto(fmt.Sprintf("lookup?lon=%v&lat=%v", place[0], place[1]), &found)
 		if want == "" && len(found.Regions) > 0 || want != "" && (len(found.Regions) != 1 || found.Regions[0].Name != want) {
 			t.Errorf("%v lies in %v, want %q", place, found.Regions, want)
 		}

@@ -75,7 +75,7 @@ func TestGRPC(t *testing.T) {
 	if err := os.WriteFile(routes, []byte(route), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	w := startWhole(t, "auth", "ROUTES="+routes)
+	w := startSystem(t, "auth", "ROUTES="+routes)
 	conn, err := grpc.NewClient(w.Addr, grpc.WithAuthority("orders.localhost"), grpc.WithNoProxy(),
 		grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {

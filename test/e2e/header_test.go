@@ -11,9 +11,9 @@ import (
 // logOut logs out through the header's menu, and waits for the login page.
 func (p *tab) logOut() {
 	p.t.Helper()
-	p.until("the menu", "$('site-logout')")
+	p.waitFor("the menu", "$('site-logout')")
 	p.do(chromedp.Click(chromedp.CSS("#site-more")), chromedp.Click(chromedp.CSS("#site-logout")))
-	p.until("the login form", atLoginForm)
+	p.waitFor("the login form", atLoginForm)
 }
 
 // logOutWhileNameLoads is like logOut, but the user's name arrives in the menu after the user has
@@ -27,19 +27,19 @@ func (p *tab) logOutWhileNameLoads() {
 		true;
 	}`)
 	p.do(chromedp.Click(chromedp.CSS("#site-more")))
-	p.until("the open menu", "$('site-logout').checkVisibility()")
+	p.waitFor("the open menu", "$('site-logout').checkVisibility()")
 	aim := eval[[]float64](p, `{
 		const { x, y, width, height } = $('site-logout').getBoundingClientRect();
 		[x + width / 2, y + height / 2];
 	}`)
 	eval[bool](p, "sendName('김민지 Minji Kim '.repeat(4)), true")
-	p.until("the name", "$('site-user').textContent.includes('Minji Kim')")
+	p.waitFor("the name", "$('site-user').textContent.includes('Minji Kim')")
 	p.do(chromedp.MouseClickXY(aim[0], aim[1]))
-	p.until("the next page", "!window.sendName")
+	p.waitFor("the next page", "!window.sendName")
 	if path := eval[string](p, "location.pathname"); path != "/login" {
 		p.t.Fatalf("a click on Log out led to %s, want /login", path)
 	}
-	p.until("the login form", atLoginForm)
+	p.waitFor("the login form", atLoginForm)
 }
 
 // tabEdgesJS lists the left edges of the tabs.
@@ -56,38 +56,38 @@ const reachableTabsJS = `[...document.querySelectorAll('#tabs a')].filter((a) =>
 func TestHeader(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	w := startWhole(t)
+	w := startSystem(t)
 
 	// A visitor goes from the gateway's URL to the login page, and then to the market.
 	p := newTab(t, browser, "minji", w.base)
-	p.until("the login form", atLoginForm)
+	p.waitFor("the login form", atLoginForm)
 	p.logIn("minji", w.passwords["minji"])
-	p.until("the market", "location.pathname === '/market/' && $('site-logout')")
+	p.waitFor("the market", "location.pathname === '/market/' && $('site-logout')")
 
 	const tabs = "/market/ /chat/ /pay/ /desk/ /auth/"
 	paths := append(strings.Fields(tabs),
 		"/photos/", "/geo/", "/search/", "/logs/", "/pay/docs", "/docs", "/?services")
 	for _, path := range paths {
 		p.do(chromedp.Navigate(w.base + path))
-		p.until("the header of "+path, "$('site-logout') && $('site-brand').pathname === '/market/'")
+		p.waitFor("the header of "+path, "$('site-logout') && $('site-brand').pathname === '/market/'")
 		for _, width := range []int64{1280, 390} {
 			p.do(chromedp.EmulateViewport(width, 800))
 			where := fmt.Sprintf("%s at %d px", path, width)
-			p.until("the tabs of "+where,
+			p.waitFor("the tabs of "+where,
 				fmt.Sprintf("innerWidth === %d && %s === %q", width, reachableTabsJS, tabs))
 			if extra := eval[int](p, "document.documentElement.scrollWidth - innerWidth"); extra > 0 {
 				t.Errorf("%s is %d px too wide", where, extra)
 			}
-			p.save(fmt.Sprint(strings.NewReplacer("/", "", "?", "").Replace(path), "-", width))
+			p.screenshot(fmt.Sprint(strings.NewReplacer("/", "", "?", "").Replace(path), "-", width))
 		}
 	}
 
 	p.do(chromedp.Navigate(w.base + "/no/such/page"))
 	p.do(chromedp.Click(chromedp.CSS("main a")))
-	p.until("the market after an error page", "location.pathname === '/market/' && $('site-logout')")
+	p.waitFor("the market after an error page", "location.pathname === '/market/' && $('site-logout')")
 
 	junho := w.visit(t, browser, "junho", "/pay/")
-	junho.until("the header", "$('site-logout')")
+	junho.waitFor("the header", "$('site-logout')")
 	sent := eval[bool](junho, `sendRequest('POST', '/chat/rooms',
 		{ json: { kind: 'direct', members: ['minji'] } })
 		.then((response) => response.json())
@@ -99,18 +99,18 @@ func TestHeader(t *testing.T) {
 	}
 	count := eval[string](p, "fetch('/chat/unread').then((r) => r.json()).then((r) => String(r.messages))")
 	eval[bool](p, "dispatchEvent(new Event('focus'))") // otherwise the header waits for 15 seconds
-	p.until("the unread count", fmt.Sprintf("$('site-unread').checkVisibility() && "+
+	p.waitFor("the unread count", fmt.Sprintf("$('site-unread').checkVisibility() && "+
 		"$('site-unread').textContent === %q && document.title.startsWith('(%[1]s) ')", count))
 
 	p.logOutWhileNameLoads()
-	if got := p.fetched("/chat/unread"); !strings.HasPrefix(got, "401 ") {
+	if got := p.fetchText("/chat/unread"); !strings.HasPrefix(got, "401 ") {
 		t.Errorf("after the logout: %s", got)
 	}
 
 	eval[bool](junho, "siteHeader.setUnread(0), true")
 	before := eval[string](junho, tabEdgesJS)
 	eval[bool](junho, "siteHeader.setUnread(100), true")
-	junho.save("unread")
+	junho.screenshot("unread")
 	if after := eval[string](junho, tabEdgesJS); after != before {
 		t.Errorf("the unread count moved the tabs from %s to %s", before, after)
 	}
@@ -120,9 +120,9 @@ func TestHeader(t *testing.T) {
 
 // checkErrorTexts checks that errorText never shows the server's English in a Korean page.
 func checkErrorTexts(t *testing.T, p *tab) {
-	p.speak("ko-KR")
+	p.setLanguage("ko-KR")
 	p.do(chromedp.Reload())
-	p.until("the Korean page", "ko")
+	p.waitFor("the Korean page", "ko")
 	const problem = "Object.assign(new Error('in English'), { status: %d, code: %q })"
 	for expression, want := range map[string]string{
 		fmt.Sprintf(problem, 409, "own"):           "내 문구",

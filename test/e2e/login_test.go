@@ -57,30 +57,30 @@ const atLoginForm = "$('log-in').checkVisibility()"
 // to the login page.
 func (p *tab) logIn(login, password string) {
 	p.t.Helper()
-	p.until("the login form", "$('log-in-link')?.checkVisibility() || "+atLoginForm)
+	p.waitFor("the login form", "$('log-in-link')?.checkVisibility() || "+atLoginForm)
 	eval[bool](p, "$('log-in-link')?.click(), true")
-	p.until("the login form", atLoginForm)
+	p.waitFor("the login form", atLoginForm)
 	p.fill("login", login, "password", password)
 }
 
 // logInWithCode logs in with the next code that auth sends to a phone number.
 func (p *tab) logInWithCode(phone string, codes <-chan string) {
 	p.t.Helper()
-	p.until("the address field", "$('address').checkVisibility()")
+	p.waitFor("the address field", "$('address').checkVisibility()")
 	p.fill("address", phone)
-	p.until("the code field", "$('sent-code').checkVisibility()")
+	p.waitFor("the code field", "$('sent-code').checkVisibility()")
 	p.fill("sent-code", <-codes)
 }
 
 func (p *tab) pressProvider() {
 	p.t.Helper()
-	p.until("the provider's button", "$('providers').firstChild.checkVisibility()")
+	p.waitFor("the provider's button", "$('providers').firstChild.checkVisibility()")
 	p.do(chromedp.Click(chromedp.CSS("#providers button")))
 }
 
-func (p *tab) untilError(text string) {
+func (p *tab) waitForError(text string) {
 	p.t.Helper()
-	p.until("an error", "[...document.querySelectorAll('.error')].some((e) => "+
+	p.waitFor("an error", "[...document.querySelectorAll('.error')].some((e) => "+
 		"e.checkVisibility() && e.textContent.includes("+quoted(text)+"))")
 }
 
@@ -91,40 +91,40 @@ func TestLogInWithoutPassword(t *testing.T) {
 	env, codes := receiveCodes(t)
 	provider, providers := startWorkProvider(t)
 	front := newRelay(t)
-	front.lead(start(t, "auth", append(env, "ISSUER="+front.url(), providers)...).Addr)
+	front.forwardTo(start(t, "auth", append(env, "ISSUER="+front.url(), providers)...).Addr)
 	hasMethods := func(n int) string {
 		return fmt.Sprintf("!$('app').hidden && $('methods').children.length === %d", n)
 	}
 
 	minji := newTab(t, browser, "minji", front.url()+"/")
-	minji.until("the login page", atLoginForm)
-	minji.screens("methods")
+	minji.waitFor("the login page", atLoginForm)
+	minji.checkScreenSizes("methods")
 	minji.fill("address", "010-1234-5678")
-	minji.until("the code field", "$('verify').innerText.includes('Code sent to 010-1234-5678')")
+	minji.waitFor("the code field", "$('verify').innerText.includes('Code sent to 010-1234-5678')")
 	minji.fill("sent-code", "000000x")
-	minji.untilError("The code is incorrect")
-	minji.save("code")
+	minji.waitForError("The code is incorrect")
+	minji.screenshot("code")
 	minji.fill("sent-code", <-codes)
-	minji.until("the name field", "$('new-name').checkVisibility()")
+	minji.waitFor("the name field", "$('new-name').checkVisibility()")
 	minji.press("skip-name")
-	minji.until("the account", hasMethods(1)+
+	minji.waitFor("the account", hasMethods(1)+
 		" && $('me').textContent === '+821012345678' && !$('old-password').checkVisibility()"+
 		" && $('public-profile').textContent.includes('no name') && $('profile-login').value === ''")
-	minji.screens("account")
+	minji.checkScreenSizes("account")
 	minji.fill("address", "minji@example.com")
-	minji.until("the code field", "!$('verify').hidden")
+	minji.waitFor("the code field", "!$('verify').hidden")
 	minji.fill("sent-code", <-codes)
-	minji.until("the new address", hasMethods(2)+" && $('me').textContent === 'minji@example.com'")
+	minji.waitFor("the new address", hasMethods(2)+" && $('me').textContent === 'minji@example.com'")
 
 	// Earlier releases linked to a provider with this fragment.
 	junho := newTab(t, browser, "junho", front.url()+"/?next=%2F#with=work")
-	junho.until("the account", hasMethods(1)+
+	junho.waitFor("the account", hasMethods(1)+
 		" && $('me').textContent.startsWith('Junho') && location.hash === ''")
-	newTab(t, browser, "stranger", front.url()+"/#code=x").untilError("started in another tab")
+	newTab(t, browser, "stranger", front.url()+"/#code=x").waitForError("started in another tab")
 
 	provider.Claims = map[string]any{"sub": "666"}
 	minji.pressProvider()
-	minji.until("the linked provider", hasMethods(3)+" && $('methods-error').textContent === ''")
+	minji.waitFor("the linked provider", hasMethods(3)+" && $('methods-error').textContent === ''")
 }
 
 // Every login method works on an app's own host, and returns to the URL that the user opened.
@@ -144,73 +144,73 @@ func TestLogInOnAppHost(t *testing.T) {
 	_, providers := startWorkProvider(t)
 	front := newRelay(t) // ISSUER must be known before the gateway has a port
 	env = append(env, providers, "ROUTES="+routes, "ISSUER="+front.url()+"/auth")
-	w := startWhole(t, append(env, "ADMIN_ADDR=127.0.0.1:0", "auth")...)
-	front.lead(w.Addr)
+	w := startSystem(t, append(env, "ADMIN_ADDR=127.0.0.1:0", "auth")...)
+	front.forwardTo(w.Addr)
 	origin := strings.Replace(w.base, "127.0.0.1", "wiki.localhost", 1)
 	article := origin + "/a%20b?c=d&e=%26#code=f"
 	open := func(t *testing.T) *tab { return newTab(t, browser, "user", article) }
-	untilArticle := func(p *tab, userPrefix string) {
+	waitForArticle := func(p *tab, userPrefix string) {
 		p.t.Helper()
-		p.until("the article", "location.href === "+quoted(article)+
+		p.waitFor("the article", "location.href === "+quoted(article)+
 			" && document.body.innerText.startsWith("+quoted("wiki for "+userPrefix)+")")
 	}
 
 	t.Run("password", func(t *testing.T) {
 		p := open(t)
-		p.until("the login page", atLoginForm)
-		p.checkLooks(loadAxe(t), "login")
+		p.waitFor("the login page", atLoginForm)
+		p.checkAccessibility(loadAxe(t), "login")
 		p.logIn("minji", w.passwords["minji"])
-		untilArticle(p, "minji")
+		waitForArticle(p, "minji")
 
 		p.do(chromedp.Navigate(origin + "/gateway/login"))
-		p.until("the session", "$('session').innerText.includes('logged in as minji')")
+		p.waitFor("the session", "$('session').innerText.includes('logged in as minji')")
 		p.press("log-out")
-		p.until("the login page", atLoginForm)
+		p.waitFor("the login page", atLoginForm)
 	})
 	t.Run("second factor", func(t *testing.T) {
 		account := w.visit(t, browser, "junho", "/auth/")
 		recoveryCodes := account.enrollSecondFactor(w.passwords["junho"])
 		p := open(t)
 		p.logIn("junho", w.passwords["junho"])
-		p.until("the code field", "$('code').checkVisibility()")
+		p.waitFor("the code field", "$('code').checkVisibility()")
 		p.fill("code", "abcd")
-		p.untilError("The code is incorrect")
+		p.waitForError("The code is incorrect")
 		p.fill("code", recoveryCodes[0])
-		untilArticle(p, "junho")
+		waitForArticle(p, "junho")
 	})
 	t.Run("code", func(t *testing.T) {
 		p := open(t)
 		p.logInWithCode("010-1234-5678", codes)
-		untilArticle(p, "u_")
+		waitForArticle(p, "u_")
 	})
 	t.Run("provider", func(t *testing.T) {
 		logIn := func() *tab {
 			p := open(t)
 			p.pressProvider()
-			p.until("the confirmation", "document.body.innerText.includes('Continue to wiki.localhost')")
+			p.waitFor("the confirmation", "document.body.innerText.includes('Continue to wiki.localhost')")
 			p.do(chromedp.Click(chromedp.CSS("main a")))
 			return p
 		}
-		untilArticle(logIn(), "u_")
+		waitForArticle(logIn(), "u_")
 
 		account := newTab(t, browser, "account", w.base+"/auth/")
 		account.pressProvider()
 		recoveryCodes := account.enrollSecondFactor("")
 		p := logIn()
-		p.until("the second factor's field", "$('second-factor').checkVisibility()")
+		p.waitFor("the second factor's field", "$('second-factor').checkVisibility()")
 		p.fill("second-factor", recoveryCodes[0])
-		untilArticle(p, "u_")
+		waitForArticle(p, "u_")
 	})
 	t.Run("admin port", func(t *testing.T) {
 		admin := "http://" + w.AwaitLog(t, "admin listening").Addr + "/"
 		p := newTab(t, browser, "admin", admin)
 		p.logIn("admin", w.passwords["admin"])
-		p.until("the processes", "location.href === "+quoted(admin)+" && !$('processes').hidden")
+		p.waitFor("the processes", "location.href === "+quoted(admin)+" && !$('processes').hidden")
 	})
 	t.Run("form route", func(t *testing.T) {
 		p := newTab(t, browser, "user", origin+"/gateway/login?refused=second-factor-needed")
-		p.untilError("two-factor code")
-		p.until("the code field", "$('code').checkVisibility()")
+		p.waitForError("two-factor code")
+		p.waitFor("the code field", "$('code').checkVisibility()")
 	})
 }
 
@@ -243,30 +243,30 @@ func TestLoginPageExplainsFailures(t *testing.T) {
 		}
 	}))
 	t.Cleanup(front.Close)
-	seed := fmt.Sprintf(`SEED=[{"login":"minji","password":%q}]`, passes)
+	seed := fmt.Sprintf(`SEED=[{"login":"minji","password":%q}]`, testPassword)
 	auth.Store(&url.URL{Scheme: "http", Host: start(t, "auth", "ISSUER="+front.URL, seed).Addr})
 
 	down.Store(true)
 	p := newTab(t, browser, "minji", front.URL+"/app")
-	p.untilError("The login service is unavailable")
+	p.waitForError("The login service is unavailable")
 	down.Store(false)
 
 	dropCookies.Store(true)
-	p.logIn("minji", passes)
-	p.untilError("the browser did not keep the session")
+	p.logIn("minji", testPassword)
+	p.waitForError("the browser did not keep the session")
 	dropCookies.Store(false)
 
-	p.logIn("minji", passes)
-	p.untilError("the app did not receive the session")
-	p.screens("loop")
+	p.logIn("minji", testPassword)
+	p.waitForError("the app did not receive the session")
+	p.checkScreenSizes("loop")
 
 	p.do(chromedp.Navigate(front.URL + "/login?next=https://other.example/"))
-	p.untilError("you will not return to it")
+	p.waitForError("you will not return to it")
 	p.press("continue")
-	p.until("the account page", "location.pathname === '/' && !$('app').hidden")
+	p.waitFor("the account page", "location.pathname === '/' && !$('app').hidden")
 
 	// An app can require a new login from a user who has a session.
 	p.do(chromedp.Navigate(front.URL + "/login?app=Shop&next=/whoami"))
-	p.logIn("minji", passes)
-	p.until("the next page", "location.pathname === '/whoami'")
+	p.logIn("minji", testPassword)
+	p.waitFor("the next page", "location.pathname === '/whoami'")
 }

@@ -26,106 +26,106 @@ func startLogs(t *testing.T) *servetest.Process {
 
 const ndjson = "application/x-ndjson"
 
-// keepLines sends lines, and expects that all are kept.
-func keepLines(t *testing.T, base string, lines ...string) {
+// ingestLines sends lines, and expects that all are kept.
+func ingestLines(t *testing.T, base string, lines ...string) {
 	t.Helper()
 	servetest.NewClient(t, base).Post("ingest", strings.Join(lines, "\n"), "Content-Type", ndjson).Want(200)
 }
 
 // lineAgo is a line of some time ago; more are further fields.
-func lineAgo(ago time.Duration, level, msg, more string) string {
-	return fmt.Sprintf(`{"time":%q,"level":%q,"msg":%s%s}`, time.Now().Add(-ago).UTC().Format(time.RFC3339Nano), level, quoted(msg), more)
+func lineAgo(ago time.Duration, level, msg, extraFields string) string {
+	return fmt.Sprintf(`{"time":%q,"level":%q,"msg":%s%s}`, time.Now().Add(-ago).UTC().Format(time.RFC3339Nano), level, quoted(msg), extraFields)
 }
 
 // linesJS are the messages of the lines in view, from the top.
 const linesJS = "[...document.querySelectorAll('#rows .text')].map((text) => text.textContent)"
 
-// untilLines waits until the page shows just these.
-func (p *tab) untilLines(want ...string) {
+// waitForLines waits until the page shows just these.
+func (p *tab) waitForLines(want ...string) {
 	p.t.Helper()
 	list := make([]string, len(want))
 	for i, text := range want {
 		list[i] = quoted(text)
 	}
-	p.until(fmt.Sprintf("the lines %q", want), fmt.Sprintf("JSON.stringify(%s) === JSON.stringify([%s])", linesJS, strings.Join(list, ",")))
+	p.waitFor(fmt.Sprintf("the lines %q", want), fmt.Sprintf("JSON.stringify(%s) === JSON.stringify([%s])", linesJS, strings.Join(list, ",")))
 }
 
-// ask types a query, and Enter.
-func (p *tab) ask(q string) {
+// submitQuery types a query, and Enter.
+func (p *tab) submitQuery(q string) {
 	p.t.Helper()
 	eval[bool](p, "$('query').value = '', true")
 	p.do(chromedp.SendKeys(chromedp.CSS("#query"), q), enter)
-	p.until("the question in the address", "new URLSearchParams(location.search).get('q') === "+quoted(q)+" && !$('parts').hasAttribute('aria-busy')")
+	p.waitFor("the question in the address", "new URLSearchParams(location.search).get('q') === "+quoted(q)+" && !$('parts').hasAttribute('aria-busy')")
 }
 
-// TestFiring: the page leads from an alert that fires to its lines.
-func TestFiring(t *testing.T) {
+// TestLogsPageLinksAlertToLines: the page leads from an alert that fires to its lines.
+func TestLogsPageLinksAlertToLines(t *testing.T) {
 	t.Parallel()
-	told := make(chan string, 10)
-	endpoint := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { told <- r.Header.Get("webhook-id") }))
+	webhookIDs := make(chan string, 10)
+	endpoint := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { webhookIDs <- r.Header.Get("webhook-id") }))
 	defer endpoint.Close()
 	base := start(t, "logs", "WEBHOOKS_PRIVATE=true").URL() + "/"
-	keepLines(t, base, lineAgo(time.Minute, "error", "no bank", ""), lineAgo(time.Minute, "info", "sold", ""))
+	ingestLines(t, base, lineAgo(time.Minute, "error", "no bank", ""), lineAgo(time.Minute, "info", "sold", ""))
 	alert := `{"q":"level:error","count":">0","within":"1h","url":"` + endpoint.URL + `"}`
 	servetest.NewClient(t, base).Put("alerts/bank", alert).Want(201)
-	if id := <-told; !strings.HasPrefix(id, "bank-") {
+	if id := <-webhookIDs; !strings.HasPrefix(id, "bank-") {
 		t.Errorf("the webhook's id is %q", id)
 	}
 	p := newTab(t, newBrowser(t), "minji", base)
-	p.until("the alert", "$('firing').textContent.startsWith('bank has been firing since ')")
+	p.waitFor("the alert", "$('firing').textContent.startsWith('bank has been firing since ')")
 	p.do(chromedp.Click(chromedp.CSS("#firing a")))
-	p.untilLines("no bank")
+	p.waitForLines("no bank")
 }
 
 const trace = "4bf92f3577b34da6a3ce929d0e0e4736"
 
-// TestLogs: from what happens just now to one trace, and from there on with clicks alone.
-func TestLogs(t *testing.T) {
+// TestLogsPageFiltersByClicking: from what happens just now to one trace, and from there on with clicks alone.
+func TestLogsPageFiltersByClicking(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	base := startLogs(t).URL() + "/"
 	const attack = `refused <script>hacked = 1</script><img src=x onerror="hacked = 1"> &amp;`
-	keepLines(t, base,
+	ingestLines(t, base,
 		lineAgo(5*time.Minute, "error", attack, `,"service":"pay","status":500,"trace_id":"`+trace+`","n":12345678901234567890`),
 		lineAgo(4*time.Minute, "info", "sent", `,"service":"chat","trace_id":"`+trace+`"`),
 		lineAgo(3*time.Minute, "warn", "slow", `,"service":"chat","trace_id":"00000000000000000000000000000001"`))
 	p := newTab(t, browser, "minji", base)
-	p.untilLines("slow", "sent", attack)
-	p.until("their number", "$('total').textContent === '3 lines' && $('legend').textContent === 'error 1warn 1info 1'")
-	keepLines(t, base, lineAgo(0, "info", "just now", ""))
-	p.untilLines("just now", "slow", "sent", attack)
-	p.save("live")
+	p.waitForLines("slow", "sent", attack)
+	p.waitFor("their number", "$('total').textContent === '3 lines' && $('legend').textContent === 'error 1warn 1info 1'")
+	ingestLines(t, base, lineAgo(0, "info", "just now", ""))
+	p.waitForLines("just now", "slow", "sent", attack)
+	p.screenshot("live")
 
 	eval[bool](p, "[...document.querySelectorAll('#rows summary')].at(-1).click(), true")
-	p.until("a number of 20 digits", "document.querySelector('.all').textContent.includes('12345678901234567890')")
+	p.waitFor("a number of 20 digits", "document.querySelector('.all').textContent.includes('12345678901234567890')")
 	if eval[bool](p, "Boolean(document.querySelector('#rows img, #rows script')) || typeof hacked !== 'undefined'") {
 		t.Error("a line was read as markup")
 	}
-	p.save("open")
+	p.screenshot("open")
 	p.do(chromedp.Click(chromedp.CSS(".all a")))
-	p.untilLines("sent", attack)
-	p.until("its query", "$('query').value === 'trace_id:"+trace+"'")
+	p.waitForLines("sent", attack)
+	p.waitFor("its query", "$('query').value === 'trace_id:"+trace+"'")
 	eval[bool](p, "document.querySelector('#rows summary').click(), true")
 	p.do(chromedp.Click(chromedp.CSS("[aria-label='exclude service chat']")))
-	p.untilLines(attack)
-	p.until("the exclusion", "$('query').value.endsWith(' NOT service:chat')")
+	p.waitForLines(attack)
+	p.waitFor("the exclusion", "$('query').value.endsWith(' NOT service:chat')")
 	eval[bool](p, "history.back(), true")
-	p.untilLines("sent", attack)
+	p.waitForLines("sent", attack)
 
-	p.speak("ko-KR")
+	p.setLanguage("ko-KR")
 	p.do(chromedp.EmulateViewport(390, 800), chromedp.Reload())
-	p.untilLines("sent", attack)
-	p.until("Korean", "document.documentElement.lang === 'ko' && $('total').textContent === '2줄'")
+	p.waitForLines("sent", attack)
+	p.waitFor("Korean", "document.documentElement.lang === 'ko' && $('total').textContent === '2줄'")
 	if !eval[bool](p, "Object.values(words).every((both) => both.length === 2 && both.every(Boolean)) && document.documentElement.scrollWidth <= 390") {
 		t.Error("a text is not in both languages, or wider than the telephone")
 	}
 	if !eval[bool](p, "(() => { const at = Date.UTC(2025, 0, 31, 12); return timeOf(label(at, second)) === at; })()") {
 		t.Error("a time is not read as it is written")
 	}
-	p.save("korean")
+	p.screenshot("korean")
 	eval[bool](p, "$('help').showPopover(), true")
-	p.save("korean-help")
-	p.untroubled()
+	p.screenshot("korean-help")
+	p.checkConsole()
 }
 
 // TestLogsRows checks how the page shows color codes, journal entries and a stack trace from a file.
@@ -135,38 +135,38 @@ func TestLogsRows(t *testing.T) {
 	stamp := time.Now().Add(-time.Minute).UTC().Format(time.DateTime)
 	servetest.NewClient(t, base).Post("ingest?label=file=/var/log/shop.log",
 		stamp+" \x1b[31mERROR\x1b[0m declined\n\tat shop.Till.pay(Till.java:9)").Want(200)
-	keepLines(t, base, `{"__CURSOR":"s=1","PRIORITY":"2","SYSLOG_IDENTIFIER":"till","MESSAGE":[27,91,109,104,105]}`)
+	ingestLines(t, base, `{"__CURSOR":"s=1","PRIORITY":"2","SYSLOG_IDENTIFIER":"till","MESSAGE":[27,91,109,104,105]}`)
 	p := newTab(t, newBrowser(t), "minji", base)
-	p.untilLines("hi", "ERROR declined")
-	p.until("the services",
+	p.waitForLines("hi", "ERROR declined")
+	p.waitFor("the services",
 		"[...document.querySelectorAll('#rows .service')].map((s) => s.textContent).join() === 'till,shop.log'")
-	p.until("both levels in the legend", "$('legend').textContent === 'error + fatal 2'")
+	p.waitFor("both levels in the legend", "$('legend').textContent === 'error + fatal 2'")
 	eval[bool](p, "[...document.querySelectorAll('#rows summary')].at(-1).click(), true")
-	p.until("the trace, once", "$('rows').querySelector('.all') && $('rows').innerText.split('Till.java').length === 2")
+	p.waitFor("the trace, once", "$('rows').querySelector('.all') && $('rows').innerText.split('Till.java').length === 2")
 	if eval[bool](p, "$('rows').innerText.includes('[31m')") {
 		t.Error("the page shows a color code as text")
 	}
-	p.save("trace")
+	p.screenshot("trace")
 	p.do(chromedp.EmulateViewport(390, 800))
-	p.until("a trace as wide as its row",
+	p.waitFor("a trace as wide as its row",
 		"$('rows').querySelector('.value').offsetWidth > 0.85 * $('rows').offsetWidth")
-	p.save("trace-narrow")
-	p.untroubled()
+	p.screenshot("trace-narrow")
+	p.checkConsole()
 }
 
-// TestLogsQuery: names and values are completed, and what is wrong is shown where it is.
-func TestLogsQuery(t *testing.T) {
+// TestLogsPageQueryCompletionAndErrors: names and values are completed, and what is wrong is shown where it is.
+func TestLogsPageQueryCompletionAndErrors(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	base := startLogs(t).URL() + "/"
-	keepLines(t, base, lineAgo(time.Minute, "info", "one", `,"service":"pay","to whom":"Kim, J."`), lineAgo(2*time.Minute, "info", "two", `,"service":"chat"`))
+	ingestLines(t, base, lineAgo(time.Minute, "info", "one", `,"service":"pay","to whom":"Kim, J."`), lineAgo(2*time.Minute, "info", "two", `,"service":"chat"`))
 	p := newTab(t, browser, "minji", base)
-	p.untilLines("one", "two")
-	p.until("the fields", "fields.length > 0")
+	p.waitForLines("one", "two")
+	p.waitFor("the fields", "fields.length > 0")
 	choose := func(typed, want string) {
 		t.Helper()
 		p.do(chromedp.SendKeys(chromedp.CSS("#query"), typed))
-		p.until("the suggestion "+want, "$('suggestions').firstChild?.firstChild.textContent === "+quoted(want))
+		p.waitFor("the suggestion "+want, "$('suggestions').firstChild?.firstChild.textContent === "+quoted(want))
 		eval[bool](p, "choose(1), true")
 		p.do(enter)
 	}
@@ -174,28 +174,28 @@ func TestLogsQuery(t *testing.T) {
 	choose("p", "pay")
 	choose("who", "to whom")
 	choose("ki", "Kim, J.")
-	p.until("the whole", "$('query').value === 'service:pay \"to whom\":=\"Kim, J.\" '")
+	p.waitFor("the whole", "$('query').value === 'service:pay \"to whom\":=\"Kim, J.\" '")
 	p.do(enter)
-	p.untilLines("one")
+	p.waitForLines("one")
 
-	p.ask(`"ONE" OR (two NOT chat)`)
-	p.untilLines("one")
-	p.until("the word marked", "[...document.querySelectorAll('#rows mark')].map((m) => m.textContent).join() === 'one'")
-	p.ask("service:pay OR")
-	p.until("the fault", "$('error').textContent === 'Unexpected end of the query; want a word or a quoted phrase' && $('query').ariaInvalid === 'true'")
-	p.save("wrong")
-	p.ask("service:none")
-	p.until("the advice",
+	p.submitQuery(`"ONE" OR (two NOT chat)`)
+	p.waitForLines("one")
+	p.waitFor("the word marked", "[...document.querySelectorAll('#rows mark')].map((m) => m.textContent).join() === 'one'")
+	p.submitQuery("service:pay OR")
+	p.waitFor("the fault", "$('error').textContent === 'Unexpected end of the query; want a word or a quoted phrase' && $('query').ariaInvalid === 'true'")
+	p.screenshot("wrong")
+	p.submitQuery("service:none")
+	p.waitFor("the advice",
 		"$('end').textContent === 'No lines found. Searched for the text \"none\" in the field service.' && $('error').textContent === ''")
-	keepLines(t, base, lineAgo(50*time.Hour, "info", "old", `,"service":"none"`))
+	ingestLines(t, base, lineAgo(50*time.Hour, "info", "old", `,"service":"none"`))
 	p.do(chromedp.Navigate(base + "?q=service:none&from=-1h"))
-	p.until("where it is", "$('end').textContent.includes('The most recent match is from')")
+	p.waitFor("where it is", "$('end').textContent.includes('The most recent match is from')")
 	p.do(chromedp.Click(chromedp.CSS("#end button")))
-	p.untilLines("old")
+	p.waitForLines("old")
 }
 
-// TestLogsHistory: older lines come as one scrolls down, each once; a part of the chart is looked at closer by dragging over it.
-func TestLogsHistory(t *testing.T) {
+// TestLogsPageScrollsAndZooms: older lines come as one scrolls down, each once; a part of the chart is looked at closer by dragging over it.
+func TestLogsPageScrollsAndZooms(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	base := startLogs(t).URL() + "/"
@@ -205,95 +205,95 @@ func TestLogsHistory(t *testing.T) {
 		lines = append(lines, lineAgo(time.Duration(i+1)*10*time.Second, "info", fmt.Sprint("line ", i), ""))
 		want = append(want, fmt.Sprint("line ", i))
 	}
-	keepLines(t, base, lines...)
+	ingestLines(t, base, lines...)
 	p := newTab(t, browser, "minji", base+"?from=-24h")
-	p.until("the first", "document.querySelectorAll('#rows > li').length >= 100 && !$('parts').hasAttribute('aria-busy')")
-	p.until("the whole, on the way down", fmt.Sprintf("(scrollTo(0, document.body.scrollHeight), document.querySelectorAll('#rows > li').length >= %d)", count))
+	p.waitFor("the first", "document.querySelectorAll('#rows > li').length >= 100 && !$('parts').hasAttribute('aria-busy')")
+	p.waitFor("the whole, on the way down", fmt.Sprintf("(scrollTo(0, document.body.scrollHeight), document.querySelectorAll('#rows > li').length >= %d)", count))
 	if diff := cmp.Diff(want, eval[[]string](p, linesJS)); diff != "" {
 		t.Errorf("lines mismatch (-want +got):\n%s", diff)
 	}
 	eval[bool](p, "scrollTo(0, 0), true")
 	box := eval[[]float64](p, "(({ x, y, width, height }) => [x, y, width, height])($('histogram').getBoundingClientRect())")
 	mouse := func(kind input.DispatchMouseEventType, part float64) {
-		call(p, input.DispatchMouseEvent, input.DispatchMouseEventParams{Type: kind, X: box[0] + box[2]*part, Y: box[1] + box[3]/2, Button: input.MouseButtonLeft, ClickCount: 1})
+		devTools(p, input.DispatchMouseEvent, input.DispatchMouseEventParams{Type: kind, X: box[0] + box[2]*part, Y: box[1] + box[3]/2, Button: input.MouseButtonLeft, ClickCount: 1})
 	}
 	mouse(input.DispatchMouseEventTypeMousePressed, .9)
 	mouse(input.DispatchMouseEventTypeMouseMoved, .99)
-	p.until("what is in it", "/: \\d+ lines$/.test($('reading').textContent)")
-	p.save("drag")
+	p.waitFor("what is in it", "/: \\d+ lines$/.test($('reading').textContent)")
+	p.screenshot("drag")
 	mouse(input.DispatchMouseEventTypeMouseReleased, .99)
-	p.until("a closer look", "new URLSearchParams(location.search).get('to') && chart.to - chart.from < 4 * hour")
+	p.waitFor("a closer look", "new URLSearchParams(location.search).get('to') && chart.to - chart.from < 4 * hour")
 	p.do(chromedp.Click(chromedp.CSS("#wider")))
-	p.until("a wider one", "chart.to - chart.from > 4 * hour")
+	p.waitFor("a wider one", "chart.to - chart.from > 4 * hour")
 }
 
-// TestLogsLive: who reads is not disturbed, who pauses misses nothing, and neither does who was cut off.
-func TestLogsLive(t *testing.T) {
+// TestLogsPageLiveTail: who reads is not disturbed, who pauses misses nothing, and neither does who was cut off.
+func TestLogsPageLiveTail(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	front, program, dir := newRelay(t), "logs", t.TempDir()
 	service := start(t, program, "DATA_DIR="+dir)
-	front.lead(service.Addr)
+	front.forwardTo(service.Addr)
 	base := front.url() + "/"
-	keepLines(t, base, lineAgo(time.Minute, "info", "before", ""))
+	ingestLines(t, base, lineAgo(time.Minute, "info", "before", ""))
 	p := newTab(t, browser, "minji", base)
-	p.untilLines("before")
+	p.waitForLines("before")
 	eval[bool](p, "document.querySelector('#rows summary').click(), true")
-	keepLines(t, base, lineAgo(0, "info", "one", ""))
-	p.until("word of it", "$('fresh').textContent === '1 line arrived ↑' && !$('fresh').hidden")
-	p.save("held")
+	ingestLines(t, base, lineAgo(0, "info", "one", ""))
+	p.waitFor("word of it", "$('fresh').textContent === '1 line arrived ↑' && !$('fresh').hidden")
+	p.screenshot("held")
 	p.do(chromedp.Click(chromedp.CSS("#fresh")))
-	p.untilLines("one", "before")
+	p.waitForLines("one", "before")
 	eval[bool](p, "document.querySelector('#rows details[open] summary').click(), true")
 
 	p.do(chromedp.Click(chromedp.CSS("#live")))
-	p.until("a pause", "$('live').ariaPressed === 'false'")
-	keepLines(t, base, lineAgo(0, "info", "two", ""))
+	p.waitFor("a pause", "$('live').ariaPressed === 'false'")
+	ingestLines(t, base, lineAgo(0, "info", "two", ""))
 	p.do(chromedp.Click(chromedp.CSS("#live")))
-	p.untilLines("two", "one", "before")
+	p.waitForLines("two", "one", "before")
 
 	service.End(t)
-	front.lead("")
+	front.forwardTo("")
 	service = start(t, program, "DATA_DIR="+dir)
-	front.lead(service.Addr)
-	keepLines(t, base, lineAgo(0, "info", "three", ""))
-	p.until("what came meanwhile, or word that something did", linesJS+"[0] === 'three' || document.querySelector('.gap')")
+	front.forwardTo(service.Addr)
+	ingestLines(t, base, lineAgo(0, "info", "three", ""))
+	p.waitFor("what came meanwhile, or word that something did", linesJS+"[0] === 'three' || document.querySelector('.gap')")
 	service.End(t)
 }
 
-// TestLogsDamaged: a part of the store that cannot be read is named, and the rest is shown.
-func TestLogsDamaged(t *testing.T) {
+// TestLogsPageReportsDamagedSplit: a part of the store that cannot be read is named, and the rest is shown.
+func TestLogsPageReportsDamagedSplit(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	program, dir := "logs", t.TempDir()
 	service := start(t, program, "DATA_DIR="+dir)
 	base := service.URL() + "/"
-	keepLines(t, base, lineAgo(time.Minute, "info", "in a file", ""))
+	ingestLines(t, base, lineAgo(time.Minute, "info", "in a file", ""))
 	service.Client(t).Post("/admin/compact", nil).Want(200)
 	service.End(t)
 	splits, err := filepath.Glob(filepath.Join(dir, "lines", "splits", "*"))
 	if err != nil || len(splits) != 1 {
 		t.Fatalf("files of lines: %q, %v", splits, err)
 	}
-	about, err := os.Stat(splits[0])
+	info, err := os.Stat(splits[0])
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(splits[0], make([]byte, about.Size()), 0o644); err != nil {
+	if err := os.WriteFile(splits[0], make([]byte, info.Size()), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	service = start(t, program, "DATA_DIR="+dir)
 	base = service.URL() + "/"
-	keepLines(t, base, lineAgo(0, "info", "in memory", ""))
+	ingestLines(t, base, lineAgo(0, "info", "in memory", ""))
 	p := newTab(t, browser, "minji", base)
-	p.untilLines("in memory")
-	p.until("the name of the file", "$('partial').textContent.includes("+quoted(filepath.Base(splits[0]))+")")
-	p.save("partial")
+	p.waitForLines("in memory")
+	p.waitFor("the name of the file", "$('partial').textContent.includes("+quoted(filepath.Base(splits[0]))+")")
+	p.screenshot("partial")
 	service.End(t)
 }
 
-// TestLogsLooks: light and dark, wide and narrow; all text stands out from what is behind it.
-func TestLogsLooks(t *testing.T) {
+// TestLogsPageLayoutAndContrast: light and dark, wide and narrow; all text stands out from what is behind it.
+func TestLogsPageLayoutAndContrast(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	base := startLogs(t).URL() + "/"
@@ -303,22 +303,22 @@ func TestLogsLooks(t *testing.T) {
 		lines = append(lines, lineAgo(time.Duration(i*i)*20*time.Millisecond, level, []string{"request", "connection refused by the peer, trying again", "동네 지도를 다시 만들었어요"}[i%3],
 			fmt.Sprintf(`,"service":%q,"path":"/rooms/{room}/messages","status":%d,"trace_id":"%032x","long":%q`, []string{"chat", "pay", "auth"}[i%3], 200+i%2*300, i, strings.Repeat("word", 60))))
 	}
-	keepLines(t, base, lines...)
+	ingestLines(t, base, lines...)
 	p := newTab(t, browser, "minji", base+"?from=-1h")
-	p.until("the lines", "document.querySelectorAll('#rows > li').length >= 100 && document.querySelector('#fields details[open] button')")
+	p.waitFor("the lines", "document.querySelectorAll('#rows > li').length >= 100 && document.querySelector('#fields details[open] button')")
 	for _, scheme := range []string{"light", "dark"} {
-		p.prefer(scheme)
-		p.until("the scheme", "matchMedia('(prefers-color-scheme: "+scheme+")').matches")
+		p.setColorScheme(scheme)
+		p.waitFor("the scheme", "matchMedia('(prefers-color-scheme: "+scheme+")').matches")
 		for _, width := range []int64{1280, 400} {
 			p.do(chromedp.EmulateViewport(width, 800))
 			for _, step := range []string{"true", "document.querySelector('#rows summary').click()", "$('help').showPopover()"} {
 				eval[bool](p, step+", true")
-				p.save(fmt.Sprintf("%s-%d-%d", scheme, width, len(step)))
-				for _, faint := range eval[[]string](p, faintJS) {
-					t.Errorf("%s, %d px: %s", scheme, width, faint)
+				p.screenshot(fmt.Sprintf("%s-%d-%d", scheme, width, len(step)))
+				for _, lowContrast := range eval[[]string](p, lowContrastJS) {
+					t.Errorf("%s, %d px: %s", scheme, width, lowContrast)
 				}
-				if wide := eval[int64](p, "document.documentElement.scrollWidth"); wide > width {
-					t.Errorf("%s: %d px wide on a screen of %d", scheme, wide, width)
+				if pageWidth := eval[int64](p, "document.documentElement.scrollWidth"); pageWidth > width {
+					t.Errorf("%s: %d px wide on a screen of %d", scheme, pageWidth, width)
 				}
 			}
 			eval[bool](p, "$('help').hidePopover(), document.querySelector('#rows summary').click(), true")
@@ -330,18 +330,18 @@ func TestLogsLooks(t *testing.T) {
 func TestLogsBehindGateway(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	w := startWhole(t, "logs", "chat")
+	w := startSystem(t, "logs", "chat")
 	p := w.visit(t, browser, "admin", "/logs/")
-	p.until("lines of several services", "new Set([...document.querySelectorAll('#rows .service')].map((s) => s.textContent)).size > 1")
-	p.fetched("/chat/rooms/nowhere") // nobody else does: the log begins with the neighbours' requests
-	p.until("the request, live", "[...document.querySelectorAll('#rows .said')].some((said) => said.textContent.includes('GET /rooms/{room}'))")
-	p.save("live")
-	found := eval[string](p, `[...document.querySelectorAll('#rows .said')].find((said) => said.textContent.includes('GET /rooms/{room}')).textContent.match(/trace_id=([0-9a-f]{32})/)[1]`)
-	p.until("the gateway's line of it, which comes by another way",
-		"[...document.querySelectorAll('#rows .said')].filter((said) => said.textContent.includes("+quoted(found)+")).length >= 2")
-	p.do(chromedp.Navigate(w.base + "/logs/?" + url.Values{"q": {"trace_id:" + found}}.Encode()))
-	p.until("the gateway and chat in one trace",
+	p.waitFor("lines of several services", "new Set([...document.querySelectorAll('#rows .service')].map((s) => s.textContent)).size > 1")
+	p.fetchText("/chat/rooms/nowhere") // nobody else does: the log begins with the neighbours' requests
+	p.waitFor("the request, live", "[...document.querySelectorAll('#rows .said')].some((said) => said.textContent.includes('GET /rooms/{room}'))")
+	p.screenshot("live")
+	traceID := eval[string](p, `[...document.querySelectorAll('#rows .said')].find((said) => said.textContent.includes('GET /rooms/{room}')).textContent.match(/trace_id=([0-9a-f]{32})/)[1]`)
+	p.waitFor("the gateway's line of it, which comes by another way",
+		"[...document.querySelectorAll('#rows .said')].filter((said) => said.textContent.includes("+quoted(traceID)+")).length >= 2")
+	p.do(chromedp.Navigate(w.base + "/logs/?" + url.Values{"q": {"trace_id:" + traceID}}.Encode()))
+	p.waitFor("the gateway and chat in one trace",
 		"['chat', 'gateway'].every((name) => [...document.querySelectorAll('#rows .service')].some((s) => s.textContent === name))")
-	p.save("trace")
+	p.screenshot("trace")
 	w.End(t)
 }

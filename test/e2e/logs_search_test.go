@@ -9,8 +9,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// soldLines are lines for three indices, all with the same time.
-const soldLines = `{"index":{"_index":"shop-a"}}
+// searchClientLines are lines for three indices, all with the same time.
+const searchClientLines = `{"index":{"_index":"shop-a"}}
 {"@timestamp":"2026-12-21T10:00:00Z","n":1,"service":"pay","ms":2,"msg":"connection refused by the bank","order":{"id":7,"sum":3}}
 {"index":{"_index":"shop-a"}}
 {"@timestamp":"2026-12-21T10:00:00Z","n":2,"service":"chat","ms":4,"msg":"refused: by nobody","order":{"id":8}}
@@ -27,7 +27,7 @@ const soldLines = `{"index":{"_index":"shop-a"}}
 func TestSearchClients(t *testing.T) {
 	t.Parallel()
 	dir, service := installNode(t, "shippers"), start(t, "logs")
-	service.Client(t).Post("/_bulk", soldLines, "Content-Type", ndjson).Want(200)
+	service.Client(t).Post("/_bulk", searchClientLines, "Content-Type", ndjson).Want(200)
 	const want = `{"total":2,"found":[{"n":1,"order":{"id":7}},{"n":2,"order":{"id":8}}],"count":2,"pages":[5,4,3,2,1],
 		"average":[["pay",3,4],["chat",1,4],["geo",1,null]],"several":[2,"query: [fuzzy] is not supported"],"fields":[["ms","double"],["service","text"]],"mapping":"double",
 		"exists":true,"created":true,"helped":[2,1],"scrolled":[5,4,3,2,1],

@@ -30,23 +30,23 @@ const shippedLines = 4000
 // A shipper sends what is written to lines, until end.
 type shipper struct {
 	lines io.Writer
-	end   func() // waits until it says that all is sent
+	stop  func() // waits until it says that all is sent
 }
 
 var shippers = map[string]func(t *testing.T, url, dir string) shipper{
-	"rsyslog":       startRsyslog,
-	"elasticsearch": script("elasticsearch.mjs"),
-	"pino-loki":     script("loki.mjs"),
-	"otlp-json":     script("otlp.mjs", "http"),
-	"otlp-protobuf": script("otlp.mjs", "proto"),
-	anonymous:       script("winston.mjs"),
+	"rsyslog":         startRsyslog,
+	"elasticsearch":   nodeShipper("elasticsearch.mjs"),
+	"pino-loki":       nodeShipper("loki.mjs"),
+	"otlp-json":       nodeShipper("otlp.mjs", "http"),
+	"otlp-protobuf":   nodeShipper("otlp.mjs", "proto"),
+	shipperWithoutIDs: nodeShipper("winston.mjs"),
 }
 
-// anonymous is the shipper that gives its lines no identity: what it sends again after a lost answer is there twice.
-const anonymous = "winston-elasticsearch"
+// shipperWithoutIDs is the shipper that gives its lines no identity: what it sends again after a lost answer is there twice.
+const shipperWithoutIDs = "winston-elasticsearch"
 
-// script starts a program of the folder shippers, which is installed in dir.
-func script(name string, args ...string) func(t *testing.T, url, dir string) shipper {
+// nodeShipper starts a program of the folder shippers, which is installed in dir.
+func nodeShipper(name string, args ...string) func(t *testing.T, url, dir string) shipper {
 	return func(t *testing.T, url, dir string) shipper {
 		_, input, stop := launchNode(t, dir, append([]string{name, url}, args...)...)
 		return shipper{input, stop}
@@ -77,14 +77,14 @@ func startRsyslog(t *testing.T, to, _ string) shipper {
 	if err != nil {
 		t.Fatal(err)
 	}
-	stop := rsyslogd(t, dir, fmt.Sprintf(rsyslogConf, dir, address.Hostname(), address.Port()))
+	stop := launchRsyslogd(t, dir, fmt.Sprintf(rsyslogConf, dir, address.Hostname(), address.Port()))
 	return shipper{lines, func() { lines.Close(); stop() }}
 }
 
-// rsyslogd starts rsyslog in a folder, and returns what ends it.
-func rsyslogd(t *testing.T, dir, conf string) (stop func()) {
+// launchRsyslogd starts rsyslog in a folder, and returns what ends it.
+func launchRsyslogd(t *testing.T, dir, conf string) (stop func()) {
 	t.Helper()
-	need(t, "rsyslogd", "rsyslog rsyslog-elasticsearch")
+	requireProgram(t, "rsyslogd", "rsyslog rsyslog-elasticsearch")
 	if err := os.WriteFile(filepath.Join(dir, "conf"), []byte(conf), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -102,23 +102,23 @@ input(type="imfile" file="%[1]s/in.log" tag="till")
 *.* action(type="omfile" file="%[1]s/syslog")
 `
 
-// TestRsyslogFile: with the file that docs/logs-clients.md has for rsyslog, the machine's own logs go on while logs is away, for longer than there is
+// TestDocumentedRsyslogConfig: with the file that docs/logs-clients.md has for rsyslog, the machine's own logs go on while logs is away, for longer than there is
 // room in memory, and logs has all lines when it is back.
-func TestRsyslogFile(t *testing.T) {
+func TestDocumentedRsyslogConfig(t *testing.T) {
 	t.Parallel()
 	docs, err := os.ReadFile("../../docs/logs-clients.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	const begin, port = `module(load="omelasticsearch")`, `serverport="8086"`
-	_, file, _ := strings.Cut(string(docs), "```\n"+begin)
+	const firstLine, port = `module(load="omelasticsearch")`, `serverport="8086"`
+	_, file, _ := strings.Cut(string(docs), "```\n"+firstLine)
 	file, _, _ = strings.Cut(file, "```")
 	if !strings.Contains(file, port) {
 		t.Fatalf("docs/logs-clients.md has no file for rsyslog with %s", port)
 	}
 	front, dir := newRelay(t), t.TempDir() // it leads nowhere yet
-	_, free, _ := strings.Cut(front.listener.Addr().String(), ":")
-	conf := fmt.Sprintf(machineConf, dir, begin+strings.Replace(file, port, `serverport="`+free+`"`, 1))
+	_, relayPort, _ := strings.Cut(front.listener.Addr().String(), ":")
+	conf := fmt.Sprintf(machineConf, dir, firstLine+strings.Replace(file, port, `serverport="`+relayPort+`"`, 1))
 	const lines = 12_000 // more than queue.size
 	var text strings.Builder
 	for n := range lines {
@@ -127,22 +127,22 @@ func TestRsyslogFile(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "in.log"), []byte(text.String()), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	stop := rsyslogd(t, dir, conf)
+	stop := launchRsyslogd(t, dir, conf)
 	testwait.Eventually(t, "the machine's own log has all lines", func() bool {
-		own, _ := os.ReadFile(filepath.Join(dir, "syslog"))
-		return strings.Count(string(own), "paid ") == lines
+		syslog, _ := os.ReadFile(filepath.Join(dir, "syslog"))
+		return strings.Count(string(syslog), "paid ") == lines
 	})
-	if waiting, err := filepath.Glob(filepath.Join(dir, "logs.0*")); len(waiting) == 0 || err != nil {
+	if queueFiles, err := filepath.Glob(filepath.Join(dir, "logs.0*")); len(queueFiles) == 0 || err != nil {
 		t.Errorf("no lines wait on the disk (%v)", err)
 	}
 	service := start(t, "logs")
-	front.lead(service.Addr)
-	testwait.Eventually(t, "all lines arrive", func() bool { return count(t, service.URL(), "paid") == lines })
+	front.forwardTo(service.Addr)
+	testwait.Eventually(t, "all lines arrive", func() bool { return countLines(t, service.URL(), "paid") == lines })
 	stop()
 }
 
-// ships gives a shipper lines in two halves, disturbs it in the middle of each, and wants every line to arrive once.
-func ships(t *testing.T, s shipper, arrived func() []int, disturb func()) {
+// checkShipsOnce gives a shipper lines in two halves, disturbs it in the middle of each, and wants every line to arrive once.
+func checkShipsOnce(t *testing.T, s shipper, arrived func() []int, disturb func()) {
 	t.Helper()
 	for half := range 2 {
 		var text strings.Builder
@@ -158,7 +158,7 @@ func ships(t *testing.T, s shipper, arrived func() []int, disturb func()) {
 		}
 	}
 	testwait.Eventually(t, "all lines arrive", func() bool { return len(arrived()) >= shippedLines })
-	s.end()
+	s.stop()
 	got := arrived()
 	slices.Sort(got)
 	for n := range shippedLines {
@@ -172,28 +172,28 @@ func ships(t *testing.T, s shipper, arrived func() []int, disturb func()) {
 func TestShippers(t *testing.T) {
 	t.Parallel()
 	dir, program := installNode(t, "shippers"), "logs"
-	for name, begin := range shippers {
-		if name != anonymous {
-			t.Run("killed/"+name, func(t *testing.T) { t.Parallel(); killed(t, program, dir, begin) })
+	for name, startShipper := range shippers {
+		if name != shipperWithoutIDs {
+			t.Run("killed/"+name, func(t *testing.T) { t.Parallel(); shipWithRestarts(t, program, dir, startShipper) })
 		}
 		t.Run("refused/"+name, func(t *testing.T) {
 			t.Parallel()
-			m := &moody{t: t, seen: map[string]bool{}}
+			flaky := &flakyStore{t: t, seen: map[string]bool{}}
 			s, err := serve.New(t.Context(), serve.Env(nil, func(string) string { return "" }), io.Discard,
-				serve.Service{Name: "logs", Routes: ship.Routes(m, ship.Keys{}, nil)})
+				serve.Service{Name: "logs", Routes: ship.Routes(flaky, ship.Keys{}, nil)})
 			if err != nil {
 				t.Fatal(err)
 			}
 			server := httptest.NewServer(s)
 			defer server.Close()
-			ships(t, begin(t, server.URL, dir), m.numbers, func() {})
-			t.Logf("%d batches, of which %d were refused", m.calls, (m.calls+2)/3)
+			checkShipsOnce(t, startShipper(t, server.URL, dir), flaky.storedNumbers, func() {})
+			t.Logf("%d batches, of which %d were refused", flaky.calls, (flaky.calls+2)/3)
 		})
 	}
 }
 
-// killed has a shipper ship to a logs that is killed and started again.
-func killed(t *testing.T, program, dir string, begin func(t *testing.T, url, dir string) shipper) {
+// shipWithRestarts has a shipper ship to a logs that is killed and started again.
+func shipWithRestarts(t *testing.T, program, dir string, startShipper func(t *testing.T, url, dir string) shipper) {
 	front, data := newRelay(t), t.TempDir()
 	var service *servetest.Process
 	restart := func() {
@@ -201,20 +201,20 @@ func killed(t *testing.T, program, dir string, begin func(t *testing.T, url, dir
 			service.Kill()
 		}
 		service = start(t, program, "DATA_DIR="+data)
-		front.lead(service.Addr)
+		front.forwardTo(service.Addr)
 	}
 	restart()
-	ships(t, begin(t, front.url(), dir), func() []int { return numbers(t, service.URL()) }, restart)
+	checkShipsOnce(t, startShipper(t, front.url(), dir), func() []int { return storedNumbers(t, service.URL()) }, restart)
 }
 
-// count counts the lines of a logs that match.
-func count(t *testing.T, base, query string) int {
+// countLines counts the lines of a logs that match.
+func countLines(t *testing.T, base, query string) int {
 	t.Helper()
 	return getJSON[struct{ Total int }](t, base+"/aggregate?q="+query).Total
 }
 
-// numbers finds the lines that a logs has.
-func numbers(t *testing.T, base string) (all []int) {
+// storedNumbers finds the lines that a logs has.
+func storedNumbers(t *testing.T, base string) (all []int) {
 	t.Helper()
 	type found struct {
 		Items []struct{ Line struct{ N int } }
@@ -225,8 +225,8 @@ func numbers(t *testing.T, base string) (all []int) {
 	return all
 }
 
-// A moody store is busy or full every third time, and keeps the rest in memory.
-type moody struct {
+// A flakyStore store is busy or full every third time, and keeps the rest in memory.
+type flakyStore struct {
 	t     *testing.T
 	mu    sync.Mutex
 	calls int             // guarded by mu
@@ -235,18 +235,18 @@ type moody struct {
 }
 
 // Check implements ship.Store.
-func (m *moody) Check([]byte, []line.Cell) error { return nil }
+func (m *flakyStore) Check([]byte, []line.Cell) error { return nil }
 
 // Append implements ship.Store.
-func (m *moody) Append(_ context.Context, key string, entries []store.Entry) (store.AppendResult, error) {
+func (m *flakyStore) Append(_ context.Context, key string, entries []store.Entry) (store.AppendResult, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.calls++; m.calls%3 == 1 {
 		return store.AppendResult{}, []error{store.ErrBusy, store.ErrDiskFull}[m.calls/3%2]
 	}
-	answer := store.AppendResult{Replayed: key != "" && m.seen[key]}
-	if answer.Replayed {
-		return answer, nil
+	result := store.AppendResult{Replayed: key != "" && m.seen[key]}
+	if result.Replayed {
+		return result, nil
 	}
 	m.seen[key] = true
 	for _, e := range entries {
@@ -254,16 +254,16 @@ func (m *moody) Append(_ context.Context, key string, entries []store.Entry) (st
 		if err := json.Unmarshal(e.Line, &line); err != nil {
 			m.t.Errorf("%s: %v", e.Line, err)
 		}
-		answer.IsDuplicate = append(answer.IsDuplicate, e.ID != "" && m.seen[e.ID])
+		result.IsDuplicate = append(result.IsDuplicate, e.ID != "" && m.seen[e.ID])
 		if e.ID == "" || !m.seen[e.ID] {
 			m.lines = append(m.lines, line.N)
 		}
 		m.seen[e.ID] = true
 	}
-	return answer, nil
+	return result, nil
 }
 
-func (m *moody) numbers() []int {
+func (m *flakyStore) storedNumbers() []int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return slices.Clone(m.lines)

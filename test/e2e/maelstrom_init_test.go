@@ -10,12 +10,12 @@ import (
 // A node may talk to the services before it answers init: here it writes the first version of a database.
 func TestStoreBeforeInit(t *testing.T) {
 	t.Parallel()
-	need(t, "python3", "python3")
+	requireProgram(t, "python3", "python3")
 	bin := filepath.Join(examples, "python/txn_versions.py")
 	options := []string{"--node-count", "2", "--time-limit", "3", "--rate", "20"}
-	var trials []trial
+	var runs []harnessRun
 	for _, workload := range []string{"txn-list-append", "txn-rw-register"} {
-		trials = append(trials, trial{workload, bin, append([]string{"-w", workload}, options...), 0, []string{"VALID"}})
+		runs = append(runs, harnessRun{workload, bin, append([]string{"-w", workload}, options...), 0, []string{"VALID"}})
 	}
-	try(t, servetest.Program(t, "dongne/maelstrom"), t.TempDir(), trials...)
+	runAll(t, servetest.Program(t, "dongne/maelstrom"), t.TempDir(), runs...)
 }

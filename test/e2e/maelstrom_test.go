@@ -18,32 +18,32 @@ import (
 
 const examples = "../../maelstrom/examples"
 
-// A trial is one run of the harness.
-type trial struct {
-	name string
-	bin  string
-	args []string // of test
-	code int
-	says []string // words of its output
+// A harnessRun is one run of the harness.
+type harnessRun struct {
+	name       string
+	bin        string
+	args       []string // of test
+	wantCode   int
+	wantOutput []string // words of its output
 }
 
-// trialsMax is how many trials go on at once. They wait most of the time, but their nodes have to start within half a minute.
-const trialsMax = 6
+// maxConcurrentRuns is how many trials go on at once. They wait most of the time, but their nodes have to start within half a minute.
+const maxConcurrentRuns = 6
 
-// try carries out all trials, many at once, and looks at what they say. It returns the folders of their reports below the
+// runAll carries out all trials, many at once, and looks at what they say. It returns the folders of their reports below the
 // store, "" where there is none.
-func try(t *testing.T, harness, store string, trials ...trial) (reports []string) {
+func runAll(t *testing.T, harness, store string, runs ...harnessRun) (reports []string) {
 	t.Helper()
-	outputs := make([]string, len(trials))
-	codes := make([]int, len(trials))
-	path := "PATH=" + pythonFolder(t) + ":" + os.Getenv("PATH")
+	outputs := make([]string, len(runs))
+	codes := make([]int, len(runs))
+	path := "PATH=" + pythonDir(t) + ":" + os.Getenv("PATH")
 	var running sync.WaitGroup
-	turns := make(chan bool, trialsMax)
-	for i, tr := range trials {
+	semaphore := make(chan bool, maxConcurrentRuns)
+	for i, run := range runs {
 		running.Go(func() {
-			turns <- true
-			defer func() { <-turns }()
-			args := append([]string{"test", "--store", store, "--bin", tr.bin}, tr.args...)
+			semaphore <- true
+			defer func() { <-semaphore }()
+			args := append([]string{"test", "--store", store, "--bin", run.bin}, run.args...)
 			// Unbuffered, a node that does not flush would pass.
 			p := &servetest.Process{Binary: harness, Env: []string{"PYTHONUNBUFFERED=", path}}
 			result := p.Run(t, args...)
@@ -51,14 +51,14 @@ func try(t *testing.T, harness, store string, trials ...trial) (reports []string
 		})
 	}
 	running.Wait()
-	for i, tr := range trials {
-		t.Run(tr.name, func(t *testing.T) {
-			if codes[i] != tr.code {
-				t.Fatalf("exit code %d, want %d\n%s", codes[i], tr.code, outputs[i])
+	for i, run := range runs {
+		t.Run(run.name, func(t *testing.T) {
+			if codes[i] != run.wantCode {
+				t.Fatalf("exit code %d, want %d\n%s", codes[i], run.wantCode, outputs[i])
 			}
-			for _, words := range tr.says {
-				if !strings.Contains(outputs[i], words) {
-					t.Errorf("no %q in\n%s", words, outputs[i])
+			for _, want := range run.wantOutput {
+				if !strings.Contains(outputs[i], want) {
+					t.Errorf("no %q in\n%s", want, outputs[i])
 				}
 			}
 		})
@@ -69,27 +69,27 @@ func try(t *testing.T, harness, store string, trials ...trial) (reports []string
 	return reports
 }
 
-// pythonFolder is where Python itself is. What the PATH has may be a script that looks for it, ten times slower than the start
+// pythonDir is where Python itself is. What the PATH has may be a script that looks for it, ten times slower than the start
 // of Python.
-func pythonFolder(t *testing.T) string {
+func pythonDir(t *testing.T) string {
 	t.Helper()
-	return in(t, root, nil, "python3", "-c", "import os, sys; print(os.path.dirname(sys.executable), end='')")
+	return runIn(t, root, nil, "python3", "-c", "import os, sys; print(os.path.dirname(sys.executable), end='')")
 }
 
 // Nodes as a learner writes them, in two languages, are right, partitions or not.
-func TestForeignNodes(t *testing.T) {
+func TestPythonAndJavaScriptExamplesPass(t *testing.T) {
 	t.Parallel()
-	need(t, "python3", "python3")
-	need(t, "node", "nodejs")
+	requireProgram(t, "python3", "python3")
+	requireProgram(t, "node", "nodejs")
 	harness := servetest.Program(t, "dongne/maelstrom")
-	var trials []trial
+	var runs []harnessRun
 	for _, language := range []string{"python/%s.py", "javascript/%s.js"} {
 		bin := func(name string) string { return filepath.Join(examples, fmt.Sprintf(language, name)) }
-		trials = append(trials,
-			trial{bin("echo"), bin("echo"), []string{"-w", "echo", "--node-count", "2", "--time-limit", "2", "--rate", "30"}, 0, []string{"VALID"}},
-			trial{bin("unique_ids"), bin("unique_ids"), []string{"-w", "unique-ids", "--node-count", "3", "--time-limit", "2", "--rate", "200",
+		runs = append(runs,
+			harnessRun{bin("echo"), bin("echo"), []string{"-w", "echo", "--node-count", "2", "--time-limit", "2", "--rate", "30"}, 0, []string{"VALID"}},
+			harnessRun{bin("unique_ids"), bin("unique_ids"), []string{"-w", "unique-ids", "--node-count", "3", "--time-limit", "2", "--rate", "200",
 				"--nemesis", "partition", "--availability", "total"}, 0, []string{"VALID"}},
-			trial{bin("broadcast"), bin("broadcast"), []string{"-w", "broadcast", "--node-count", "5", "--time-limit", "4", "--rate", "20",
+			harnessRun{bin("broadcast"), bin("broadcast"), []string{"-w", "broadcast", "--node-count", "5", "--time-limit", "4", "--rate", "20",
 				"--nemesis", "partition", "--nemesis-interval", "2"}, 0, []string{"VALID", "start-partition"}})
 	}
 	for _, language := range []string{"python/%s.py", "javascript/%s.js"} {
@@ -98,16 +98,16 @@ func TestForeignNodes(t *testing.T) {
 			{"txn", "txn-list-append", "20", "1n"}, {"txn", "txn-rw-register", "20", "1n"},
 		} {
 			bin := filepath.Join(examples, fmt.Sprintf(language, c.program))
-			trials = append(trials, trial{bin + " for " + c.workload, bin, []string{"-w", c.workload, "--node-count", "2", "--time-limit", "3", "--recovery", "2",
+			runs = append(runs, harnessRun{bin + " for " + c.workload, bin, []string{"-w", c.workload, "--node-count", "2", "--time-limit", "3", "--recovery", "2",
 				"--rate", c.rate, "--concurrency", c.concurrency}, 0, []string{"VALID"}})
 		}
 	}
-	for bin, more := range map[string][]string{"python/g_counter.py": {"-w", "g-counter", "--staleness", "0"}, "javascript/counter.js": {"-w", "pn-counter"}} {
+	for bin, workloadArgs := range map[string][]string{"python/g_counter.py": {"-w", "g-counter", "--staleness", "0"}, "javascript/counter.js": {"-w", "pn-counter"}} {
 		bin = filepath.Join(examples, bin)
-		trials = append(trials, trial{bin, bin, append(more, "--node-count", "3", "--time-limit", "4", "--rate", "50", "--recovery", "3",
+		runs = append(runs, harnessRun{bin, bin, append(workloadArgs, "--node-count", "3", "--time-limit", "4", "--rate", "50", "--recovery", "3",
 			"--nemesis", "partition", "--nemesis-interval", "2"), 0, []string{"VALID", "start-partition"}})
 	}
-	try(t, harness, t.TempDir(), trials...)
+	runAll(t, harness, t.TempDir(), runs...)
 }
 
 // A learner's machine has room for hundreds of processes, and the simulator for thousands of nodes.
@@ -118,14 +118,14 @@ func TestManyNodes(t *testing.T) {
 		{"test", "-w", "echo", "--node-count", "200", "--time-limit", "2", "--rate", "400"},
 		{"sim", "-w", "echo", "--node-count", "5000", "--time-limit", "2", "--rate", "2500"},
 	} {
-		if out := in(t, root, nil, harness, append(args, "--store", t.TempDir())...); !strings.Contains(out, "VALID") {
+		if out := runIn(t, root, nil, harness, append(args, "--store", t.TempDir())...); !strings.Contains(out, "VALID") {
 			t.Errorf("%q:\n%.3000s", args, out)
 		}
 	}
 }
 
-// altered is a copy of an example with one thing changed.
-func altered(t *testing.T, name, old, new string) string {
+// modifiedExample is a copy of an example with one thing changed.
+func modifiedExample(t *testing.T, name, old, new string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(examples, name))
 	if err != nil {
@@ -142,55 +142,55 @@ func altered(t *testing.T, name, old, new string) string {
 }
 
 // What they do wrong is found, and explained: which node, which line, what to do.
-func TestForeignMistakes(t *testing.T) {
+func TestHarnessExplainsNodeMistakes(t *testing.T) {
 	t.Parallel()
-	need(t, "python3", "python3")
-	need(t, "node", "nodejs")
+	requireProgram(t, "python3", "python3")
+	requireProgram(t, "node", "nodejs")
 	harness := servetest.Program(t, "dongne/maelstrom")
 	echo := []string{"-w", "echo", "--node-count", "2", "--time-limit", "2", "--rate", "30"}
 	broadcast := []string{"-w", "broadcast", "--node-count", "3", "--time-limit", "3", "--rate", "40", "--recovery", "3"}
-	cut := append(broadcast[:len(broadcast):len(broadcast)], "--nemesis", "partition", "--nemesis-interval", "10", "--nemesis-seed", "2", "--topology", "total")
+	partitioned := append(broadcast[:len(broadcast):len(broadcast)], "--nemesis", "partition", "--nemesis-interval", "10", "--nemesis-seed", "2", "--topology", "total")
 	counter := []string{"-w", "g-counter", "--node-count", "3", "--time-limit", "3", "--rate", "100", "--recovery", "2"}
-	py := func(old, new string) string { return altered(t, "python/echo.py", old, new) }
-	try(t, harness, t.TempDir(),
-		trial{"takes a refused cas for done", altered(t, "python/g_counter.py", `if answer["type"] == "cas_ok":`, `if True:`), counter, 1,
+	py := func(old, new string) string { return modifiedExample(t, "python/echo.py", old, new) }
+	runAll(t, harness, t.TempDir(),
+		harnessRun{"takes a refused cas for done", modifiedExample(t, "python/g_counter.py", `if answer["type"] == "cas_ok":`, `if True:`), counter, 1,
 			[]string{"final read", "the acknowledged adds sum to"}},
-		trial{"prints on stdout", py(`    request = message["body"]`, `    request = message["body"]; print("got", request["type"], flush=True)`), echo, 1,
+		harnessRun{"prints on stdout", py(`    request = message["body"]`, `    request = message["body"]; print("got", request["type"], flush=True)`), echo, 1,
 			[]string{"n0 printed a line on stdout that is not a valid message: byte 1: invalid JSON",
 				"write logs to stderr", "| got init"}},
-		trial{"JavaScript prints on stdout", altered(t, "javascript/echo.js", "  } else {", "  } else {\n    console.log(`answering ${src}`);"), echo, 1,
+		harnessRun{"JavaScript prints on stdout", modifiedExample(t, "javascript/echo.js", "  } else {", "  } else {\n    console.log(`answering ${src}`);"), echo, 1,
 			[]string{"printed a line on stdout that is not a valid message", "| answering c"}},
-		trial{"does not flush", py("}), flush=True)", "}))"), echo, 255, []string{"Does it flush its output after each message?"}},
-		trial{"forgets the end of the line", py("}), flush=True)", "}), end='', flush=True)"), echo,
+		harnessRun{"does not flush", py("}), flush=True)", "}))"), echo, 255, []string{"Does it flush its output after each message?"}},
+		harnessRun{"forgets the end of the line", py("}), flush=True)", "}), end='', flush=True)"), echo,
 			255, []string{"the node printed a message without a trailing newline", `{"src": "n`}},
-		trial{"prints no JSON", py("print(json.dumps({", "print(({"), echo, 255,
+		harnessRun{"prints no JSON", py("print(json.dumps({", "print(({"), echo, 255,
 			[]string{"JSON needs double quotes: in Python, print json.dumps(message)"}},
-		trial{"forgets to answer", py(`    send(message["src"], reply)`, `    if not reply.get("echo", "").endswith(tuple("13579")): send(message["src"], reply)`), echo, 1,
+		harnessRun{"forgets to answer", py(`    send(message["src"], reply)`, `    if not reply.get("echo", "").endswith(tuple("13579")): send(message["src"], reply)`), echo, 1,
 			[]string{`did not echo a request: the request with "Please echo `, "timed out at"}},
-		trial{"answers another request", py(`{"in_reply_to": request["msg_id"]}`, `{"in_reply_to": request["msg_id"] + (request["type"] == "echo")}`), echo, 1,
+		harnessRun{"answers another request", py(`{"in_reply_to": request["msg_id"]}`, `{"in_reply_to": request["msg_id"] + (request["type"] == "echo")}`), echo, 1,
 			[]string{`a reply refers to a request that was never sent: "in_reply_to" is 2`,
 				` did not echo a request: the request with "Please echo `}},
-		trial{"wrong type", py(`"echo_ok"`, `"echo"`), echo, 1,
+		harnessRun{"wrong type", py(`"echo_ok"`, `"echo"`), echo, 1,
 			[]string{`the reply to echo has type "echo", but it must have type "echo_ok"`}},
-		trial{"extra member", py(`reply["type"] = "echo_ok"`, `reply["type"] = "echo_ok"; reply["debug"] = 1`), echo, 1,
+		harnessRun{"extra member", py(`reply["type"] = "echo_ok"`, `reply["type"] = "echo_ok"; reply["debug"] = 1`), echo, 1,
 			[]string{`echo_ok has an unexpected field "debug"`}},
-		trial{"text for a number", py(`{"in_reply_to": request["msg_id"]}`, `{"in_reply_to": request["msg_id"] if request["type"] == "init" else str(request["msg_id"])}`), echo, 1,
+		harnessRun{"text for a number", py(`{"in_reply_to": request["msg_id"]}`, `{"in_reply_to": request["msg_id"] if request["type"] == "init" else str(request["msg_id"])}`), echo, 1,
 			[]string{`"in_reply_to"`}},
-		trial{"no body", py(`"dest": dest, "body": body}`, `"dest": dest, **(body if body["type"] != "init_ok" else {"body": body})}`), echo, 1,
+		harnessRun{"no body", py(`"dest": dest, "body": body}`, `"dest": dest, **(body if body["type"] != "init_ok" else {"body": body})}`), echo, 1,
 			[]string{"unexpected field ", "move it into the body"}},
-		trial{"dies", py(`reply["echo"] = request["echo"]`, `reply["echo"] = request["ehco"]`), echo, 1,
+		harnessRun{"dies", py(`reply["echo"] = request["echo"]`, `reply["echo"] = request["ehco"]`), echo, 1,
 			[]string{"exited unexpectedly: exit status 1", "| stderr: KeyError: 'ehco'"}},
-		trial{"cannot start", py("import sys", "import sys, no_such_module"), echo, 255,
+		harnessRun{"cannot start", py("import sys", "import sys, no_such_module"), echo, 255,
 			[]string{"the process exited (exit status 1) before it replied to init",
 				"No module named 'no_such_module'"}},
-		trial{"no topology", altered(t, "python/broadcast.py", `return {"type": "topology_ok"}`, `print("what is that?", file=sys.stderr)`), broadcast, 255,
+		harnessRun{"no topology", modifiedExample(t, "python/broadcast.py", `return {"type": "topology_ok"}`, `print("what is that?", file=sys.stderr)`), broadcast, 255,
 			[]string{`did not reply to "topology" within `, "stderr: what is that?"}},
-		trial{"to nobody", py(`    send(message["src"], reply)`, `    send(message["src"], reply); send("n9", reply)`), echo, 1,
+		harnessRun{"to nobody", py(`    send(message["src"], reply)`, `    send(message["src"], reply); send("n9", reply)`), echo, 1,
 			[]string{`sent a message to "n9", which does not exist`}},
-		trial{"text for an array", altered(t, "python/broadcast.py", `"messages": values}`, `"messages": str(values)}`), broadcast, 1,
+		harnessRun{"text for an array", modifiedExample(t, "python/broadcast.py", `"messages": values}`, `"messages": str(values)}`), broadcast, 1,
 			[]string{`"messages" of read_ok must be an array, not "[`}},
-		trial{"sends once", filepath.Join(examples, "python/naive_broadcast.py"), cut, 1, []string{"final read at", "(acknowledged by"}},
-		trial{"loses a value", altered(t, "javascript/broadcast.js", "values.add(v)",
+		harnessRun{"sends once", filepath.Join(examples, "python/naive_broadcast.py"), partitioned, 1, []string{"final read at", "(acknowledged by"}},
+		harnessRun{"loses a value", modifiedExample(t, "javascript/broadcast.js", "values.add(v)",
 			"v === 5 || values.add(v)"), broadcast, 1, []string{"missing 5 (acknowledged by"}},
 	)
 }
@@ -203,92 +203,92 @@ func serveReports(t *testing.T, harness, store string) string {
 	return p.AwaitLine(t, `http://\S+`)[0]
 }
 
-const loadedJS = `[...document.images].every((i) => i.complete && i.naturalWidth > 0) && document.images.length`
+const loadedImageCountJS = `[...document.images].every((i) => i.complete && i.naturalWidth > 0) && document.images.length`
 
-// inAllLooks saves the page light, dark and on the screen of a telephone, where nothing may stand out on the right.
-func (p *tab) inAllLooks(page string) {
+// checkReportLayout saves the page light, dark and on the screen of a telephone, where nothing may stand out on the right.
+func (p *tab) checkReportLayout(page string) {
 	p.t.Helper()
-	p.save(page + "-light")
-	p.prefer("dark")
-	p.save(page + "-dark")
+	p.screenshot(page + "-light")
+	p.setColorScheme("dark")
+	p.screenshot(page + "-dark")
 	p.do(chromedp.EmulateViewport(400, 900))
-	if wide := eval[int](p, "document.documentElement.scrollWidth"); wide > 400 {
-		p.t.Errorf("%s: on a screen of 400 pixels the page is %d wide", page, wide)
+	if pageWidth := eval[int](p, "document.documentElement.scrollWidth"); pageWidth > 400 {
+		p.t.Errorf("%s: on a screen of 400 pixels the page is %d wide", page, pageWidth)
 	}
-	p.save(page + "-narrow")
+	p.screenshot(page + "-narrow")
 	p.do(chromedp.EmulateViewport(1280, 800))
-	p.prefer("light")
+	p.setColorScheme("light")
 }
 
 // The reports of a run that passed and of two that failed, in a browser: the verdict, the reasons, the pictures. What a
 // node printed is shown as text, whatever it is.
 func TestReports(t *testing.T) {
 	t.Parallel()
-	need(t, "python3", "python3")
+	requireProgram(t, "python3", "python3")
 	browser := newBrowser(t)
 	harness := servetest.Program(t, "dongne/maelstrom")
-	markup := altered(t, "python/broadcast.py", `    kind = body["type"]`,
+	markup := modifiedExample(t, "python/broadcast.py", `    kind = body["type"]`,
 		"    kind = body[\"type\"]\n    print('heard <b>', kind, file=sys.stderr)\n"+
 			"    if kind == \"read\":\n        print('<script>document.title = \"taken\"</script>', flush=True)")
 	args := func(more ...string) []string {
 		return append([]string{"-w", "broadcast", "--node-count", "3", "--time-limit", "2", "--rate", "40", "--recovery", "3"}, more...)
 	}
 	store := t.TempDir()
-	reports := try(t, harness, store,
-		trial{"passes", filepath.Join(examples, "python/broadcast.py"), args("--nemesis", "partition", "--nemesis-interval", "3", "--topology", "total"), 0, nil},
-		trial{"forgets", harness, args("--", "node", "mutant", "broadcast-forgetful"), 1, []string{"missing 7 "}},
-		trial{"prints markup", markup, args(), 1, nil})
+	reports := runAll(t, harness, store,
+		harnessRun{"passes", filepath.Join(examples, "python/broadcast.py"), args("--nemesis", "partition", "--nemesis-interval", "3", "--topology", "total"), 0, nil},
+		harnessRun{"forgets", harness, args("--", "node", "mutant", "broadcast-forgetful"), 1, []string{"missing 7 "}},
+		harnessRun{"prints markup", markup, args(), 1, nil})
 	base := serveReports(t, harness, store) + "/"
-	at := func(name string, i int) *tab { return newTab(t, browser, name, base+reports[i]) }
+	openReport := func(name string, i int) *tab { return newTab(t, browser, name, base+reports[i]) }
 
 	list := newTab(t, browser, "list", base)
-	list.until("all runs", `document.querySelectorAll('td.verdict').length === 3`)
-	list.until("their verdicts", `document.querySelectorAll('td.verdict.pass').length === 1 && document.querySelectorAll('td.verdict.fail').length === 2`)
-	list.inAllLooks("list")
+	list.waitFor("all runs", `document.querySelectorAll('td.verdict').length === 3`)
+	list.waitFor("their verdicts", `document.querySelectorAll('td.verdict.pass').length === 1 && document.querySelectorAll('td.verdict.fail').length === 2`)
+	list.checkReportLayout("list")
 	eval[bool](list, `document.querySelector('td.verdict.pass').closest('tr').querySelector('a').click(), true`)
-	list.until("the report behind a run", `document.querySelector('.banner.pass')`)
+	list.waitFor("the report behind a run", `document.querySelector('.banner.pass')`)
 
-	lookAtPassed(t, at("passed", 0))
+	checkPassedReport(t, openReport("passed", 0))
 
-	forgot := at("forgot", 1)
-	forgot.until("the verdict", `document.querySelector('.banner.fail .verdict')?.textContent === 'Failed'`)
-	forgot.until("the reason",
+	forgot := openReport("forgot", 1)
+	forgot.waitFor("the verdict", `document.querySelector('.banner.fail .verdict')?.textContent === 'Failed'`)
+	forgot.waitFor("the reason",
 		`document.querySelector('.banner li').textContent.includes('missing 7 (acknowledged by')`)
-	forgot.until("its plots, and the pictures of what happened", loadedJS+" > 3")
+	forgot.waitFor("its plots, and the pictures of what happened", loadedImageCountJS+" > 3")
 	eval[bool](forgot, `document.querySelector('.banner li a').click(), true`)
-	forgot.until("the diagram at the time of the reason", inDiagram(`frame.defaultView.scrollY > 1000`))
-	forgot.inAllLooks("report")
+	forgot.waitFor("the diagram at the time of the reason", inDiagram(`frame.defaultView.scrollY > 1000`))
+	forgot.checkReportLayout("report")
 
-	printed := at("printed", 2)
-	printed.until("the reason",
+	printed := openReport("printed", 2)
+	printed.waitFor("the reason",
 		`document.querySelector('.banner li').textContent.includes('printed a line on stdout that is not a valid message')`)
-	printed.until("the line as text", `document.querySelector('.finding pre').textContent.includes('<script>document.title')`)
+	printed.waitFor("the line as text", `document.querySelector('.finding pre').textContent.includes('<script>document.title')`)
 	if title := eval[string](printed, "document.title"); title != "broadcast: Failed" {
 		t.Errorf("the title is %q", title)
 	}
-	lookThroughLogs(printed)
-	printed.inAllLooks("report")
+	checkLogSearch(printed)
+	printed.checkReportLayout("report")
 
 	eval[bool](list, `history.back(), true`)
-	list.until("all runs again", `document.querySelectorAll('input[name=run]').length === 3`)
+	list.waitFor("all runs again", `document.querySelectorAll('input[name=run]').length === 3`)
 	eval[bool](list, `document.querySelectorAll('input[name=run]').forEach((run, i) => { run.checked = i > 0; }), document.querySelector('form button').click(), true`)
-	list.until("two runs beside each other", `location.pathname === '/compare' && document.querySelectorAll('td.verdict').length === 2 && `+loadedJS+` === 6`)
+	list.waitFor("two runs beside each other", `location.pathname === '/compare' && document.querySelectorAll('td.verdict').length === 2 && `+loadedImageCountJS+` === 6`)
 	eval[string](list, `document.querySelector('td.number').textContent = '× 1,234,567,890'`) // no run may be too much for the page
-	list.inAllLooks("compared")
+	list.checkReportLayout("compared")
 }
 
-// lookThroughLogs searches what the nodes wrote to stderr.
-func lookThroughLogs(page *tab) {
+// checkLogSearch searches what the nodes wrote to stderr.
+func checkLogSearch(page *tab) {
 	search := func(word string) {
 		eval[bool](page, fmt.Sprintf(`(() => { const search = document.querySelector('#search'); search.value = %q; search.dispatchEvent(new Event('input')); return true; })()`, word))
 	}
 	search("<B> topology")
-	page.until("a line of each node", `document.querySelector('#found').textContent === '3 lines' && document.querySelectorAll('.log[open] mark').length === 3`)
-	page.until("markup as text", `document.querySelector('.log mark').textContent === '<b> topology'`)
+	page.waitFor("a line of each node", `document.querySelector('#found').textContent === '3 lines' && document.querySelectorAll('.log[open] mark').length === 3`)
+	page.waitFor("markup as text", `document.querySelector('.log mark').textContent === '<b> topology'`)
 	search("no such line")
-	page.until("no line", `document.querySelector('#found').textContent === '0 lines' && document.querySelectorAll('.log:not([hidden])').length === 0`)
+	page.waitFor("no line", `document.querySelector('#found').textContent === '0 lines' && document.querySelectorAll('.log:not([hidden])').length === 0`)
 	search("")
-	page.until("all lines again", `document.querySelectorAll('.log:not([hidden])').length === 3 && document.querySelector('.log pre').textContent.includes('heard <b> init')`)
+	page.waitFor("all lines again", `document.querySelectorAll('.log:not([hidden])').length === 3 && document.querySelector('.log pre').textContent.includes('heard <b> init')`)
 }
 
 // inDiagram is an expression on the document of the diagram, frame.
@@ -296,34 +296,34 @@ func inDiagram(expression string) string {
 	return `((frame) => ` + expression + `)(document.querySelector('iframe[name=diagram]').contentDocument)`
 }
 
-// lookAtPassed looks at the report of a run with a partition that passed.
-func lookAtPassed(t *testing.T, page *tab) {
-	page.until("the verdict", `document.querySelector('.banner.pass .verdict')?.textContent === 'Passed'`)
-	page.until("the plots", loadedJS+" === 3")
-	page.until("the diagram", inDiagram(`frame.querySelectorAll('g path').length > 20 && !frame.getElementById('tools').hidden`))
-	page.until("the shaded partition", inDiagram(`frame.querySelectorAll('.fault').length > 0`))
+// checkPassedReport looks at the report of a run with a partition that passed.
+func checkPassedReport(t *testing.T, page *tab) {
+	page.waitFor("the verdict", `document.querySelector('.banner.pass .verdict')?.textContent === 'Passed'`)
+	page.waitFor("the plots", loadedImageCountJS+" === 3")
+	page.waitFor("the diagram", inDiagram(`frame.querySelectorAll('g path').length > 20 && !frame.getElementById('tools').hidden`))
+	page.waitFor("the shaded partition", inDiagram(`frame.querySelectorAll('.fault').length > 0`))
 	if text := eval[string](page, "document.body.innerText"); !strings.Contains(text, "partition") || !strings.Contains(text, "stable latency") {
 		t.Errorf("the page says nothing of the partition or the latencies:\n%s", text)
 	}
-	page.inAllLooks("report")
-	lookIntoDiagram(page)
+	page.checkReportLayout("report")
+	checkDiagram(page)
 	eval[bool](page, `document.querySelector('a[href="timeline.html"]').click(), true`)
-	page.until("the timeline",
+	page.waitFor("the timeline",
 		`location.pathname.endsWith('/timeline.html') && document.body.innerText.includes('0 → n0')`)
-	page.save("timeline")
+	page.screenshot("timeline")
 }
 
-// lookIntoDiagram shows a part of the messages, makes them larger, and follows one.
-func lookIntoDiagram(page *tab) {
+// checkDiagram shows a part of the messages, makes them larger, and follows one.
+func checkDiagram(page *tab) {
 	const shown = `[...frame.querySelectorAll('g[data-m]')].filter((g) => g.style.display !== 'none')`
 	before := eval[float64](page, inDiagram(`frame.querySelector('svg').getBoundingClientRect().height`))
 	eval[bool](page, inDiagram(`(() => { const kind = frame.getElementById('kind'); kind.value = 'gossip'; kind.dispatchEvent(new Event('change')); return true; })()`))
-	page.until("gossip alone", inDiagram(shown+`.length > 0 && `+shown+`.every((g) => g.dataset.kind === 'gossip')`))
-	page.until("no rows but theirs", inDiagram(fmt.Sprintf(`frame.querySelector('svg').getBoundingClientRect().height < %f`, before)))
-	page.until("no columns but theirs", inDiagram(`/^n+$/.test([...frame.querySelectorAll('.name')].map((name) => name.style.display === 'none' ? '' : name.textContent[0]).join(''))`))
+	page.waitFor("gossip alone", inDiagram(shown+`.length > 0 && `+shown+`.every((g) => g.dataset.kind === 'gossip')`))
+	page.waitFor("no rows but theirs", inDiagram(fmt.Sprintf(`frame.querySelector('svg').getBoundingClientRect().height < %f`, before)))
+	page.waitFor("no columns but theirs", inDiagram(`/^n+$/.test([...frame.querySelectorAll('.name')].map((name) => name.style.display === 'none' ? '' : name.textContent[0]).join(''))`))
 	eval[bool](page, inDiagram(`(frame.getElementById('closer').click(), true)`))
 	eval[bool](page, inDiagram(`(frame.querySelector('text[data-m="' + `+shown+`.find((g) => g.dataset.cause).dataset.m + '"]').dispatchEvent(new MouseEvent('click', { bubbles: true })), true)`))
-	page.until("what led to it", inDiagram(`frame.querySelectorAll('#chain li').length > 1 && /^c\d+ → n\d/.test(frame.querySelector('#chain li').textContent)`))
+	page.waitFor("what led to it", inDiagram(`frame.querySelectorAll('#chain li').length > 1 && /^c\d+ → n\d/.test(frame.querySelector('#chain li').textContent)`))
 	eval[bool](page, `document.querySelector('#messages').scrollIntoView(), true`)
-	page.save("diagram")
+	page.screenshot("diagram")
 }

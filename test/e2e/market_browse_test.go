@@ -18,18 +18,18 @@ const uncoveredJS = `((element) => {
 func (m *marketTest) checkPhoneScreens() {
 	p := m.buyer
 	p.do(chromedp.EmulateViewport(390, 800))
-	p.until("the tab bar", "$('tabs').checkVisibility()")
+	p.waitFor("the tab bar", "$('tabs').checkVisibility()")
 	readable := eval[int](p, `[...document.querySelectorAll('.cards a')].filter((card) =>
 		[...card.querySelectorAll('strong, .price')].every(`+uncoveredJS+`)).length`)
 	if readable < 2 {
 		m.t.Errorf("the first screen shows the title and price of %d listings, want 2 or more", readable)
 	}
 	p.showScreen("?category=other")
-	p.until("the last category in view", uncoveredJS+"(document.querySelector('[aria-pressed=true]'))")
+	p.waitFor("the last category in view", uncoveredJS+"(document.querySelector('[aria-pressed=true]'))")
 
 	p.showScreen("")
 	eval[bool](p, cardJS("Blue city bike")+".click(), true")
-	p.untilShown("h1", "Blue city bike")
+	p.waitForTextIn("h1", "Blue city bike")
 	if eval[bool](p, "$('toolbar').checkVisibility()") {
 		m.t.Error("a listing shows the home screen's toolbar")
 	}
@@ -52,10 +52,10 @@ func (m *marketTest) checkSampleSearch() {
 	p := m.buyer
 	for query, title := range map[string]string{"bike": "Blue city bike", "자전거": "접이식 자전거 20인치"} {
 		p.showScreen("?q=" + query)
-		p.until(title, cardJS(title))
+		p.waitFor(title, cardJS(title))
 	}
 	p.showScreen("")
-	p.untilShown(".cards", "Saebit-dong")
+	p.waitForTextIn(".cards", "Saebit-dong")
 }
 
 // checkRomanization compares place names with their official spelling.
@@ -75,8 +75,8 @@ func (m *marketTest) checkRomanization() {
 func (m *marketTest) checkHistory() {
 	p := m.buyer
 	p.do(chromedp.EmulateViewport(390, 844))
-	p.choose("Show more")
-	p.until("the second page", cardCountJS+" === 40")
+	p.pressControl("Show more")
+	p.waitFor("the second page", cardCountJS+" === 40")
 	// The timer that saves the position can fire between a navigation and its hashchange event.
 	// The calls of savePosition make that happen every time.
 	eval[bool](p, `((card) => {
@@ -88,22 +88,22 @@ func (m *marketTest) checkHistory() {
 		addEventListener('popstate', savePosition, { once: true });
 		return true;
 	})(document.querySelectorAll('.cards a')[35])`)
-	p.until("the listing", "document.querySelector('.listing') && scrollY === 0")
+	p.waitFor("the listing", "document.querySelector('.listing') && scrollY === 0")
 	const restored = cardCountJS + " === 40 && scrollY === Number(sessionStorage.scrolled) && scrollY > 0"
 	eval[bool](p, "history.back(), true")
-	p.until("the list as it was", restored)
-	p.until("the focus on the card", "document.activeElement === document.querySelectorAll('.cards a')[35]")
+	p.waitFor("the list as it was", restored)
+	p.waitFor("the focus on the card", "document.activeElement === document.querySelectorAll('.cards a')[35]")
 	p.do(chromedp.Reload())
-	p.until("the list after a reload", restored)
+	p.waitFor("the list after a reload", restored)
 
-	p.choose("Sports")
-	p.until("the focus on the category", "document.activeElement.matches('[aria-pressed=true]') && "+
+	p.pressControl("Sports")
+	p.waitFor("the focus on the category", "document.activeElement.matches('[aria-pressed=true]') && "+
 		"document.activeElement.textContent === 'Sports'")
 	p.setField("#search input", "자전거")
-	p.untilShown("h1", "자전거")
+	p.waitForTextIn("h1", "자전거")
 	p.setField("#main select", "cheapest")
 	p.do(chromedp.Reload())
-	p.until("the same search", `$('search').elements.q.value === '자전거' && `+cardCountJS+` > 0 &&
+	p.waitFor("the same search", `$('search').elements.q.value === '자전거' && `+cardCountJS+` > 0 &&
 		document.querySelector('[aria-pressed=true]').textContent === 'Sports' &&
 		document.querySelector('#main select').value === 'cheapest'`)
 
@@ -111,8 +111,8 @@ func (m *marketTest) checkHistory() {
 	p.showScreen("mine")
 	first := eval[int](p, cardCountJS)
 	if first < eval[int](p, "api('GET', 'listings?mine&limit=100').then(({ items }) => items.length)") {
-		p.choose("Show more")
-		p.until("more of the seller's listings", "location.hash === '#mine?pages=2'")
+		p.pressControl("Show more")
+		p.waitFor("more of the seller's listings", "location.hash === '#mine?pages=2'")
 	} else {
 		m.t.Errorf("all %d of the seller's listings are on one page", first)
 	}
@@ -124,8 +124,8 @@ func (m *marketTest) checkSearchFocus() {
 	p.showScreen("mine")
 	p.setField("#search input", "")
 	p.do(chromedp.SendKeys(chromedp.CSS("#search input"), "b"))
-	p.untilShown("h1", "Results for “b”")
-	p.until("the focus in the search box", "document.activeElement.name === 'q'")
+	p.waitForTextIn("h1", "Results for “b”")
+	p.waitFor("the focus in the search box", "document.activeElement.name === 'q'")
 }
 
 // checkRetry checks that the home screen returns by itself after the market was down.
@@ -134,7 +134,7 @@ func (m *marketTest) checkRetry() {
 	eval[bool](p, `globalThis.realFetch = fetch, fetch = async (path, options) =>
 		path.startsWith('listings') ? new Response('', { status: 503 }) : realFetch(path, options), true`)
 	p.showScreen("")
-	p.untilShown("#main", "temporarily unavailable")
+	p.waitForTextIn("#main", "temporarily unavailable")
 	eval[bool](p, "fetch = realFetch, true")
-	p.until("the listings", cardCountJS+" > 0")
+	p.waitFor("the listings", cardCountJS+" > 0")
 }

@@ -23,7 +23,7 @@ type marketTest struct {
 func TestMarket(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	w := startWhole(t, "DATA_DIR="+t.TempDir(), "PLAY_MONEY=true")
+	w := startSystem(t, "DATA_DIR="+t.TempDir(), "PLAY_MONEY=true")
 	m := &marketTest{t: t, axe: loadAxe(t)}
 	m.seller = w.visit(t, browser, "minji", "/market/")
 	m.buyer = w.signUp(t, browser, "sora")
@@ -60,25 +60,25 @@ func (m *marketTest) waitForDemoData() {
 func (m *marketTest) checkFirstView() {
 	for _, p := range []*tab{m.seller, m.buyer} {
 		p.do(chromedp.Reload())
-		p.until("listings", cardCountJS+" >= 20")
+		p.waitFor("listings", cardCountJS+" >= 20")
 	}
 	const bytesJS = "performance.getEntries().reduce((n, entry) => n + (entry.transferSize ?? 0), 0)"
 	if size := eval[int64](m.seller, bytesJS); size > 100<<10 {
 		m.t.Errorf("the first view has %d bytes", size)
 	}
-	m.seller.checkLooks(m.axe, "home")
+	m.seller.checkAccessibility(m.axe, "home")
 }
 
 // signUp opens the market without an account, creates one, and returns logged in.
-func (w *whole) signUp(t *testing.T, browser context.Context, login string) *tab {
+func (w *fullSystem) signUp(t *testing.T, browser context.Context, login string) *tab {
 	t.Helper()
 	p := newTab(t, browser, login, w.base+"/market/")
-	p.until("the login page", atLoginForm)
-	p.untilShown("#greeting", "marketplace")
+	p.waitFor("the login page", atLoginForm)
+	p.waitForTextIn("#greeting", "marketplace")
 	p.press("to-signup")
-	p.fill("login", login, "password", passes)
-	p.until("the market", "location.pathname === '/market/' && document.readyState === 'complete'")
-	p.untroubled(signedOut)
+	p.fill("login", login, "password", testPassword)
+	p.waitFor("the market", "location.pathname === '/market/' && document.readyState === 'complete'")
+	p.checkConsole(signedOut)
 	return p
 }
 
@@ -94,30 +94,30 @@ func cardJS(title string) string {
 	return fmt.Sprintf(find, quoted(title))
 }
 
-// choose focuses and presses the button or link with a text. It looks only in the open dialog, if
+// pressControl focuses and presses the button or link with a text. It looks only in the open dialog, if
 // there is one.
-func (p *tab) choose(text string) {
+func (p *tab) pressControl(text string) {
 	p.t.Helper()
 	control := fmt.Sprintf(`[...(document.querySelector('dialog[open]') ?? document)
 		.querySelectorAll('button, a')]
 		.find((c) => c.checkVisibility() && !c.disabled && !c.ariaDisabled && c.textContent === %s)`,
 		quoted(text))
-	p.until("the button "+text, "globalThis.chosenControl = "+control)
+	p.waitFor("the button "+text, "globalThis.chosenControl = "+control)
 	eval[bool](p, "chosenControl.focus(), chosenControl.click(), true")
 }
 
-// untilShown waits until an element that matches selector contains text.
-func (p *tab) untilShown(selector, text string) {
+// waitForTextIn waits until an element that matches selector contains text.
+func (p *tab) waitForTextIn(selector, text string) {
 	p.t.Helper()
 	const contains = "[...document.querySelectorAll(%s)].some((e) => e.textContent.includes(%s))"
-	p.until(text, fmt.Sprintf(contains, quoted(selector), quoted(text)))
+	p.waitFor(text, fmt.Sprintf(contains, quoted(selector), quoted(text)))
 }
 
 // setField enters a value in the form field that matches selector.
 func (p *tab) setField(selector, value string) {
 	p.t.Helper()
 	field := "document.querySelector(" + quoted(selector) + ")"
-	p.until("the field "+selector, field)
+	p.waitFor("the field "+selector, field)
 	eval[bool](p, fmt.Sprintf(`((field) => {
 		field.value = %s;
 		for (const type of ['input', 'change']) field.dispatchEvent(new Event(type, { bubbles: true }));
@@ -128,7 +128,7 @@ func (p *tab) setField(selector, value string) {
 // showScreen loads the market's screen at a fragment, such as "l/ID", and waits for it.
 func (p *tab) showScreen(fragment string) {
 	p.t.Helper()
-	p.until("the market's page", "router.shownPath !== undefined")
+	p.waitFor("the market's page", "router.shownPath !== undefined")
 	eval[bool](p, "navigate("+quoted("#"+fragment)+").then(() => true)")
 }
 

@@ -30,9 +30,9 @@ const addPhotosJS = `(async () => {
 // openMap opens the form's map, and returns the marker's location.
 func (p *tab) openMap() [2]int {
 	p.t.Helper()
-	p.until("the form", offerFormJS)
+	p.waitFor("the form", offerFormJS)
 	eval[bool](p, "document.querySelector('summary').click(), true")
-	p.until("the map", "document.querySelector('#map .chosen')")
+	p.waitFor("the map", "document.querySelector('#map .chosen')")
 	eval[bool](p, "$('map').scrollIntoView({ block: 'center' }), true")
 	return eval[[2]int](p, pointJS)
 }
@@ -40,7 +40,7 @@ func (p *tab) openMap() [2]int {
 // shownListing waits for the screen of the listing with a title, and returns its ID.
 func (p *tab) shownListing(title string) string {
 	p.t.Helper()
-	p.untilShown(".listing h1", title)
+	p.waitForTextIn(".listing h1", title)
 	return eval[string](p, "currentRoute().id")
 }
 
@@ -48,7 +48,7 @@ func (p *tab) shownListing(title string) string {
 func (m *marketTest) postListing() string {
 	p := m.seller
 	eval[bool](p, "choosePlace(null), true")
-	p.choose("Sell")
+	p.pressControl("Sell")
 	p.setField("[name=price]", "12,50")
 	if eval[bool](p, offerFormJS+".elements.price.checkValidity()") {
 		m.t.Error("12,50 is accepted as a price")
@@ -64,45 +64,45 @@ func (m *marketTest) postListing() string {
 		}
 	}
 	hasPhotos := fmt.Sprintf("document.querySelectorAll('#thumbs img').length === %d", photos)
-	p.until("the photos", hasPhotos)
+	p.waitFor("the photos", hasPhotos)
 	p.do(chromedp.Reload())
-	p.until("the draft", hasPhotos+" && "+offerFormJS+".elements.price.value === '7,000'")
+	p.waitFor("the draft", hasPhotos+" && "+offerFormJS+".elements.price.value === '7,000'")
 
-	p.choose("Post listing") // asks for a neighborhood first
-	p.until("neighborhoods", "$('places').children.length === 6")
-	p.checkLooks(m.axe, "place")
+	p.pressControl("Post listing") // asks for a neighborhood first
+	p.waitFor("neighborhoods", "$('places').children.length === 6")
+	p.checkAccessibility(m.axe, "place")
 	p.setField("#where-name", "saebit")
-	p.until("one neighborhood", "$('places').children.length < 6")
-	p.choose("Saebit-dong")
+	p.waitFor("one neighborhood", "$('places').children.length < 6")
+	p.pressControl("Saebit-dong")
 	p.openMap()
-	p.checkLooks(m.axe, "sell")
-	p.choose("Post listing")
+	p.checkAccessibility(m.axe, "sell")
+	p.pressControl("Post listing")
 	id := p.shownListing(bicycle)
 	p.wantStored(id, "[l.price, l.text, l.photos.length]", fmt.Sprint("7000,A blue bicycle,", photos))
 	if photos > 0 {
 		eval[bool](p, "document.querySelector('.thumbnails').lastChild.click(), true")
-		p.until("the second photo", "document.querySelector('.photos').scrollLeft > 0")
+		p.waitFor("the second photo", "document.querySelector('.photos').scrollLeft > 0")
 	}
-	p.checkLooks(m.axe, "own")
+	p.checkAccessibility(m.axe, "own")
 	return id
 }
 
 // moveListing changes a listing's location with a tap and an arrow key.
 func (m *marketTest) moveListing(id string) {
 	p := m.seller
-	p.choose("Edit")
+	p.pressControl("Edit")
 	first := p.openMap()
 	tap := eval[[2]float64](p, `(({ x, y, width, height }) => [x + width * 0.6, y + height * 0.4])(
 		$('map').getBoundingClientRect())`)
 	p.do(chromedp.MouseClickXY(tap[0], tap[1]))
 	northEast := fmt.Sprintf("%[1]s[0] > %d && %[1]s[1] > %[3]d", pointJS, first[0], first[1])
-	p.until("a point to the northeast", northEast)
+	p.waitFor("a point to the northeast", northEast)
 	tapped := eval[[2]int](p, pointJS)
 	eval[bool](p, "$('map').focus(), true")
-	p.key("ArrowLeft")
+	p.pressKey("ArrowLeft")
 	west := fmt.Sprintf("%d,%d", tapped[0], tapped[1]-1)
-	p.until("a point one step to the west", "String("+pointJS+") === "+quoted(west))
-	p.choose("Save")
+	p.waitFor("a point one step to the west", "String("+pointJS+") === "+quoted(west))
+	p.pressControl("Save")
 	p.shownListing(bicycle)
 	p.wantStored(id, "[l.lat, l.lon].map((n) => Math.round(n * 1000))", west)
 }
@@ -112,7 +112,7 @@ func (m *marketTest) moveListing(id string) {
 func (m *marketTest) checkLostResponse() {
 	p := m.seller
 	p.showScreen("mine")
-	p.choose("Sell")
+	p.pressControl("Sell")
 	p.setField("[name=title]", "Lamp of the lost response")
 	p.setField("[name=price]", "5000")
 	eval[bool](p, `globalThis.realFetch = fetch, fetch = async (path, options) => {
@@ -120,12 +120,12 @@ func (m *marketTest) checkLostResponse() {
 		if (options.method === 'POST') throw new TypeError('Failed to fetch');
 		return response;
 	}, true`)
-	p.choose("Post listing")
-	p.untilShown("#said", "Could not connect")
+	p.pressControl("Post listing")
+	p.waitForTextIn("#said", "Could not connect")
 	p.do(chromedp.Reload())
-	p.untilShown(".note", "may be posted already")
+	p.waitForTextIn(".note", "may be posted already")
 	p.setField("[name=price]", "50000")
-	p.choose("Post listing")
+	p.pressControl("Post listing")
 	p.shownListing("Lamp of the lost response")
 	prices := eval[string](p, `api('GET', 'listings?mine').then(({ items }) =>
 		String(items.filter((l) => l.title.includes('lost response')).map((l) => l.price)))`)
@@ -140,23 +140,23 @@ func (m *marketTest) checkStaleTab() {
 	id := eval[string](p, "currentRoute().id")
 	p.editElsewhere(id, "{ price: 9000 }")
 	p.setField(".about select", "hidden")
-	p.untilShown(".status", "Hidden")
+	p.waitForTextIn(".status", "Hidden")
 	p.wantStored(id, "[l.price, l.status]", "9000,hidden")
 
-	p.choose("Edit")
+	p.pressControl("Edit")
 	p.setField("[name=title]", "Desk lamp")
 	p.editElsewhere(id, "{ price: 8000, status: 'on_sale' }")
-	p.choose("Save")
+	p.pressControl("Save")
 	p.shownListing("Desk lamp")
 	p.wantStored(id, "[l.price, l.status]", "8000,on_sale")
 
-	p.choose("Edit")
+	p.pressControl("Edit")
 	p.setField("[name=price]", "6000")
 	p.editElsewhere(id, "{ price: 7000 }")
-	p.choose("Save")
-	p.untilShown(".note[role=alert]", "₩7,000")
+	p.pressControl("Save")
+	p.waitForTextIn(".note[role=alert]", "₩7,000")
 	p.wantStored(id, "l.price", "7000")
-	p.choose("Save")
-	p.untilShown(".about .price", "₩6,000")
-	p.untroubled("status of 412", "status of 422")
+	p.pressControl("Save")
+	p.waitForTextIn(".about .price", "₩6,000")
+	p.checkConsole("status of 412", "status of 422")
 }

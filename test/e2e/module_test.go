@@ -10,21 +10,21 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// TestTaken: what take copies is a module that works, and a new service has its place in it. This and the others that compile whole modules run alone: they
+// TestTakeCreatesWorkingModule: what take copies is a module that works, and a new service has its place in it. This and the others that compile whole modules run alone: they
 // keep every processor busy, and pages do not wait for ever.
-func TestTaken(t *testing.T) {
+func TestTakeCreatesWorkingModule(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "market")
-	in(t, root, nil, servetest.Program(t, "dongne"), "take", dir, "-module", "example.test/market", "-services", "auth")
+	runIn(t, root, nil, servetest.Program(t, "dongne"), "take", dir, "-module", "example.test/market", "-services", "auth")
 	program := filepath.Join(t.TempDir(), "market")
-	in(t, dir, nil, "go", "build", "-o", program, ".")
-	in(t, dir, nil, program, "new", "reviews")
-	in(t, dir, nil, "go", "vet", "./...")
-	in(t, dir, nil, "go", "test", "./reviews", "./internal/project")
+	runIn(t, dir, nil, "go", "build", "-o", program, ".")
+	runIn(t, dir, nil, program, "new", "reviews")
+	runIn(t, dir, nil, "go", "vet", "./...")
+	runIn(t, dir, nil, "go", "test", "./reviews", "./internal/project")
 
-	in(t, dir, nil, "go", "build", "-o", program, ".") // it knows the new service now
+	runIn(t, dir, nil, "go", "build", "-o", program, ".") // it knows the new service now
 	g := startIn(t, dir, program)
-	answers := func() bool { return g.Client(t).Get("/reviews/items").Status == 200 }
-	testwait.Eventually(t, "reviews responds behind the gateway", answers)
+	responds := func() bool { return g.Client(t).Get("/reviews/items").Status == 200 }
+	testwait.Eventually(t, "reviews responds behind the gateway", responds)
 	g.Client(t).Get("/openapi.yaml").WantText("\n  /reviews/items:\n")
 	g.Client(t).Get("/status").WantText(`"name":"reviews"`)
 	g.End(t)
@@ -32,33 +32,33 @@ func TestTaken(t *testing.T) {
 	if err := os.RemoveAll(filepath.Join(dir, "auth")); err != nil { // whoever does not want a service deletes its folder
 		t.Fatal(err)
 	}
-	in(t, dir, nil, "go", "build", "-o", program, ".")
+	runIn(t, dir, nil, "go", "build", "-o", program, ".")
 	g = startIn(t, dir, program)
-	testwait.Eventually(t, "reviews answers without auth", answers)
+	testwait.Eventually(t, "reviews answers without auth", responds)
 	if text := g.Client(t).Get("/status").Body; strings.Contains(text, `"name":"auth"`) {
 		t.Errorf("/status speaks of auth, which is not there:\n%s", text)
 	}
 	page := newTab(t, newBrowser(t), "stranger", g.URL())
-	page.until("no log-in, and nobody", "!$('open').hidden && $('log-in-link').hidden && !$('site-logout')")
+	page.waitFor("no log-in, and nobody", "!$('open').hidden && $('log-in-link').hidden && !$('site-logout')")
 	g.End(t)
 }
 
-// publish makes a repository of this tree on this disk, and returns the environment in which git takes it for one on a known host. What
+// publishLocally makes a repository of this tree on this disk, and returns the environment in which git takes it for one on a known host. What
 // else a module needs comes from the module cache: nothing goes over the network.
-func publish(t *testing.T) (env []string) {
+func publishLocally(t *testing.T) (env []string) {
 	t.Helper()
-	need(t, "git", "git")
+	requireProgram(t, "git", "git")
 	repository := filepath.Join(t.TempDir(), "dongne.git")
-	in(t, root, nil, "git", "init", "-q", "--bare", "-b", "main", repository)
+	runIn(t, root, nil, "git", "init", "-q", "--bare", "-b", "main", repository)
 	// The same tree is the same version, and so is compiled once.
-	dated := []string{"GIT_AUTHOR_DATE=2026-01-01T00:00:00Z", "GIT_COMMITTER_DATE=2026-01-01T00:00:00Z"}
+	fixedDates := []string{"GIT_AUTHOR_DATE=2026-01-01T00:00:00Z", "GIT_COMMITTER_DATE=2026-01-01T00:00:00Z"}
 	for _, args := range [][]string{{"add", "-A"}, {"commit", "-q", "-m", "The tree under test"}} { // as it is, committed or not
-		in(t, root, dated, "git", append([]string{
+		runIn(t, root, fixedDates, "git", append([]string{
 			"--git-dir=" + repository, "--work-tree=.",
 			"-c", "user.name=e2e", "-c", "user.email=e2e@example.test",
 		}, args...)...)
 	}
-	cache := strings.TrimSpace(in(t, root, nil, "go", "env", "GOMODCACHE"))
+	cache := strings.TrimSpace(runIn(t, root, nil, "go", "env", "GOMODCACHE"))
 	return []string{
 		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url." + repository + ".insteadOf", "GIT_CONFIG_VALUE_0=https://github.com/you/dongne",
 		"GOPRIVATE=github.com/you/*", "GOPROXY=file://" + filepath.ToSlash(cache) + "/cache/download", "GOSUMDB=off",
@@ -66,8 +66,8 @@ func publish(t *testing.T) (env []string) {
 	}
 }
 
-// learner is a module as somebody has it who learns: a node, and a test of it.
-var learner = map[string]string{
+// learnerModule is a module as somebody has it who learns: a node, and a test of it.
+var learnerModule = map[string]string{
 	"main.go": `package main
 
 import (
@@ -108,39 +108,39 @@ func TestEcho(t *testing.T) { maelstromtest.Run(t, maelstromtest.Echo, node) }
 
 // TestFromAnotherModule: a module may run the services, and use the harness as a tool and in its tests, without taking anything.
 func TestFromAnotherModule(t *testing.T) {
-	env, dir := publish(t), t.TempDir()
-	for name, text := range learner {
+	env, dir := publishLocally(t), t.TempDir()
+	for name, text := range learnerModule {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	in(t, dir, env, "go", "mod", "init", "example.test/mine")
-	in(t, dir, env, "go", "mod", "edit", "-replace", "dongne=github.com/you/dongne@main")
-	in(t, dir, env, "go", "get", "-tool", "dongne/maelstrom")
-	in(t, dir, env, "go", "mod", "tidy")
+	runIn(t, dir, env, "go", "mod", "init", "example.test/mine")
+	runIn(t, dir, env, "go", "mod", "edit", "-replace", "dongne=github.com/you/dongne@main")
+	runIn(t, dir, env, "go", "get", "-tool", "dongne/maelstrom")
+	runIn(t, dir, env, "go", "mod", "tidy")
 
-	in(t, dir, env, "go", "build", "-o", "node", ".")
-	said := in(t, dir, env, "go", "tool", "maelstrom", "test", "-w", "echo", "--bin", "node", "--time-limit", "1")
+	runIn(t, dir, env, "go", "build", "-o", "node", ".")
+	output := runIn(t, dir, env, "go", "tool", "maelstrom", "test", "-w", "echo", "--bin", "node", "--time-limit", "1")
 	for _, want := range []string{"Everything looks good!", "\nAgain: go tool maelstrom test -w echo --bin node "} {
-		if !strings.Contains(said, want) {
-			t.Errorf("go tool maelstrom test does not say %q:\n%s", want, said)
+		if !strings.Contains(output, want) {
+			t.Errorf("go tool maelstrom test does not say %q:\n%s", want, output)
 		}
 	}
-	in(t, dir, env, "go", "test", ".")
+	runIn(t, dir, env, "go", "test", ".")
 
-	if help := in(t, dir, env, "go", "run", "dongne/chat", "-h"); !strings.Contains(help, "NODE_ID") {
+	if help := runIn(t, dir, env, "go", "run", "dongne/chat", "-h"); !strings.Contains(help, "NODE_ID") {
 		t.Errorf("go run dongne/chat -h says:\n%s", help)
 	}
 }
 
 // TestInstalled: whoever wants the harness alone installs it from a clone.
 func TestInstalled(t *testing.T) {
-	env, dir, programs := publish(t), t.TempDir(), t.TempDir()
-	in(t, dir, env, "git", "clone", "-q", "https://github.com/you/dongne", ".")
-	in(t, dir, append(env, "GOBIN="+programs), "go", "install", "./maelstrom")
+	env, dir, programs := publishLocally(t), t.TempDir(), t.TempDir()
+	runIn(t, dir, env, "git", "clone", "-q", "https://github.com/you/dongne", ".")
+	runIn(t, dir, append(env, "GOBIN="+programs), "go", "install", "./maelstrom")
 	path := "PATH=" + programs + string(os.PathListSeparator) + os.Getenv("PATH")
-	said := in(t, t.TempDir(), []string{path}, "sh", "-c", "maelstrom test -w echo --time-limit 1")
-	if want := "\nAgain: maelstrom test -w echo --time-limit 1 "; !strings.Contains(said, want) {
-		t.Errorf("maelstrom test does not say %q:\n%s", want, said)
+	output := runIn(t, t.TempDir(), []string{path}, "sh", "-c", "maelstrom test -w echo --time-limit 1")
+	if want := "\nAgain: maelstrom test -w echo --time-limit 1 "; !strings.Contains(output, want) {
+		t.Errorf("maelstrom test does not say %q:\n%s", want, output)
 	}
 }

@@ -18,8 +18,8 @@ type nodeInstall struct {
 // package-lock.json pins, and returns the copy. All tests share one copy of each directory.
 func installNode(t *testing.T, source string) string {
 	t.Helper()
-	need(t, "node", "nodejs")
-	need(t, "npm", "npm")
+	requireProgram(t, "node", "nodejs")
+	requireProgram(t, "npm", "npm")
 	value, _ := nodeInstalls.LoadOrStore(source, new(nodeInstall))
 	install := value.(*nodeInstall)
 	install.Lock()
@@ -34,7 +34,7 @@ func installNode(t *testing.T, source string) string {
 	if err := os.CopyFS(dir, os.DirFS(source)); err != nil {
 		t.Fatal(err)
 	}
-	in(t, dir, nil, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline",
+	runIn(t, dir, nil, "npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--prefer-offline",
 		"--omit=optional")
 	install.dir = dir
 	return dir

@@ -46,13 +46,13 @@ func TestOgenClients(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	ogen := filepath.Join(dir, "ogen")
-	in(t, ".", nil, "go", "run", "-exec", "cp", "github.com/ogen-go/ogen/cmd/ogen", ogen)
+	runIn(t, ".", nil, "go", "run", "-exec", "cp", "github.com/ogen-go/ogen/cmd/ogen", ogen)
 	specs := map[string]string{
 		"all":    filepath.Join(dir, "all.yaml"),
 		"market": root + "/examples/market/openapi.yaml",
 	}
-	testcheck.NoError(t, os.WriteFile(specs["all"], combinedDocument(t), 0o644))
-	for _, name := range services(t) {
+	testcheck.NoError(t, os.WriteFile(specs["all"], mergedSpec(t), 0o644))
+	for _, name := range serviceNames(t) {
 		specs[name] = filepath.Join(root, name, "openapi.yaml")
 	}
 	fset := token.NewFileSet()
@@ -64,7 +64,7 @@ func TestOgenClients(t *testing.T) {
 		return os.Open(strings.TrimSpace(string(export)))
 	})
 	for name, spec := range specs {
-		in(t, ".", nil, ogen, "-config", "testdata/ogen/ogen.yml", "-loglevel", "error",
+		runIn(t, ".", nil, ogen, "-config", "testdata/ogen/ogen.yml", "-loglevel", "error",
 			"-package", name, "-target", filepath.Join(dir, name), spec)
 		typeCheck(t, fset, imports, filepath.Join(dir, name))
 	}
@@ -73,13 +73,13 @@ func TestOgenClients(t *testing.T) {
 	testcheck.NoError(t, err)
 	replace := map[string]string{}
 	for _, file := range files {
-		replace[filepath.Join(here(t), "clients", "pay", filepath.Base(file))] = file
+		replace[filepath.Join(workingDir(t), "clients", "pay", filepath.Base(file))] = file
 	}
 	overlay, err := json.Marshal(map[string]any{"Replace": replace})
 	testcheck.NoError(t, err)
 	overlayFile := filepath.Join(dir, "overlay.json")
 	testcheck.NoError(t, os.WriteFile(overlayFile, overlay, 0o644))
-	out := in(t, ".", []string{"PAY_URL=" + start(t, "pay").URL()},
+	out := runIn(t, ".", []string{"PAY_URL=" + start(t, "pay").URL()},
 		"go", "test", "-v", "-vet=off", "-count=1", "-timeout=5m", "-overlay", overlayFile, "./testdata/ogen")
 	if !strings.Contains(out, "--- PASS: Example") {
 		t.Errorf("the example did not run:\n%s", out)

@@ -58,31 +58,31 @@ func testAppsOfAuth(t *testing.T, browser context.Context, dir string) {
 	}
 
 	minji := newTab(t, browser, "minji", urls["openid-client"]+"/?login_hint=minji")
-	minji.untilLoginForm()
-	minji.until("the login hint", "$('login').value === 'minji'")
-	minji.screens("log-in")
+	minji.waitForLoginForm()
+	minji.waitFor("the login hint", "$('login').value === 'minji'")
+	minji.checkScreenSizes("log-in")
 	minji.fill("password", minjiPassword)
-	minji.until("the consent page", "document.querySelector('button[value=yes]')")
-	minji.screens("consent")
-	minji.allow(publicAppName)
-	minji.shows(`"email":"minji@example.com"`)
-	minji.shows(`"refreshed":"minji"`)
+	minji.waitFor("the consent page", "document.querySelector('button[value=yes]')")
+	minji.checkScreenSizes("consent")
+	minji.giveConsent(publicAppName)
+	minji.waitForText(`"email":"minji@example.com"`)
+	minji.waitForText(`"refreshed":"minji"`)
 	logoutURL := eval[string](minji, "JSON.parse(document.body.textContent).logoutURL")
 
 	for _, app := range running {
 		minji.do(chromedp.Navigate(app.relay.url()))
-		minji.allow(app.name)
-		minji.shows(app.wantText)
+		minji.giveConsent(app.name)
+		minji.waitForText(app.wantText)
 	}
 	minji.do(chromedp.Navigate(urls["oauth4webapi"]))
-	minji.allow("own")
-	minji.shows(`"client_id":"own"`)
-	minji.shows(`"apiUser":"minji"`)
+	minji.giveConsent("own")
+	minji.waitForText(`"client_id":"own"`)
+	minji.waitForText(`"apiUser":"minji"`)
 
 	minji.do(chromedp.Navigate(logoutURL))
-	minji.shows("/logged-out")
+	minji.waitForText("/logged-out")
 	minji.do(chromedp.Navigate(goApp.relay.url()))
-	minji.untilLoginForm()
+	minji.waitForLoginForm()
 }
 
 // testAppsBehindGateway uses an issuer that has a path, and cookies that the gateway handles.
@@ -92,15 +92,15 @@ func testAppsBehindGateway(t *testing.T, browser context.Context, dir string) {
 	urls := startNodeApps(t, dir, gatewayURL+"/auth", passport.relay)
 
 	minji := logInToApp(t, browser, urls["oauth4webapi"])
-	minji.allow("own")
-	minji.shows(`"apiUser":"minji"`)
+	minji.giveConsent("own")
+	minji.waitForText(`"apiUser":"minji"`)
 	minji.do(chromedp.Navigate(urls["openid-client"]))
-	minji.allow(publicAppName)
-	minji.shows(`"email":"minji@example.com"`)
+	minji.giveConsent(publicAppName)
+	minji.waitForText(`"email":"minji@example.com"`)
 	minji.do(chromedp.Navigate(eval[string](minji, "JSON.parse(document.body.textContent).logoutURL")))
-	minji.shows("/logged-out")
+	minji.waitForText("/logged-out")
 	minji.do(chromedp.Navigate(urls["oauth4webapi"]))
-	minji.untilLoginForm()
+	minji.waitForLoginForm()
 }
 
 // testFormPost receives an error and a code by form_post, in an app that then redirects to another
@@ -112,15 +112,15 @@ func testFormPost(t *testing.T, browser context.Context, dir string) {
 	start := urls["openid-client"] + "/?response_mode=form_post"
 
 	minji := logInToApp(t, browser, start)
-	minji.until("the consent page", "document.querySelector('button[value=no]')")
+	minji.waitFor("the consent page", "document.querySelector('button[value=no]')")
 	minji.do(chromedp.Click(chromedp.CSS("button[value=no]")))
-	minji.shows(`{"error":"access_denied"}`)
+	minji.waitForText(`{"error":"access_denied"}`)
 	minji.do(chromedp.Navigate(start + "&prompt=login"))
-	minji.untilLoginForm()
+	minji.waitForLoginForm()
 	minji.fill("login", "minji", "password", minjiPassword)
-	minji.allow(publicAppName)
-	minji.shows(`"refreshed":"minji"`)
-	minji.until("the other origin", "location.hostname === 'localhost'")
+	minji.giveConsent(publicAppName)
+	minji.waitForText(`"refreshed":"minji"`)
+	minji.waitFor("the other origin", "location.hostname === 'localhost'")
 }
 
 // testConsentOverHTTP posts the consent form to a host for which browsers send no Sec-Fetch-Site.
@@ -128,11 +128,11 @@ func testConsentOverHTTP(t *testing.T, browser context.Context, _ string) {
 	front := newRelay(t)
 	issuer := withTestHost(front.url(), "auth")
 	app := confidentialApp{name: "wiki", relay: front, callback: "/health"}
-	front.lead(startAuth(t, clientsVariable(t, app), "ISSUER="+issuer).Addr)
+	front.forwardTo(startAuth(t, clientsVariable(t, app), "ISSUER="+issuer).Addr)
 
 	minji := logInToApp(t, browser, issuer+"/authorize?client_id=wiki&response_type=code&scope=openid")
-	minji.allow("wiki")
-	minji.until("a code", "location.pathname === '/health' && location.search.includes('code=')")
+	minji.giveConsent("wiki")
+	minji.waitFor("a code", "location.pathname === '/health' && location.search.includes('code=')")
 }
 
 func testBrowserAppOfAuth(t *testing.T, browser context.Context, dir string) {
@@ -157,12 +157,12 @@ func startBrowserApp(t *testing.T, dir string) (page, clients string) {
 
 func useBrowserApp(t *testing.T, browser context.Context, page, issuer string) {
 	minji := newTab(t, browser, "minji", "about:blank")
-	call(minji, security.SetIgnoreCertificateErrors, security.SetIgnoreCertificateErrorsParams{Ignore: true})
+	devTools(minji, security.SetIgnoreCertificateErrors, security.SetIgnoreCertificateErrorsParams{Ignore: true})
 	minji.do(chromedp.Navigate(page + "?issuer=" + issuer))
-	minji.untilLoginForm()
+	minji.waitForLoginForm()
 	minji.fill("login", "minji", "password", minjiPassword)
-	minji.allow("browser-app")
-	minji.shows(`{"user":"minji","hasKeys":true,"afterRevocation":401,"metadata":200}`)
+	minji.giveConsent("browser-app")
+	minji.waitForText(`{"user":"minji","hasKeys":true,"afterRevocation":401,"metadata":200}`)
 }
 
 // withTestHost replaces 127.0.0.1 in a URL with a name that only the browser resolves to it.
@@ -176,11 +176,11 @@ func startAuthBehindGateway(t *testing.T, clients string) string {
 	front, down := newRelay(t), newRelay(t)
 	auth := startAuth(t, clients, "ISSUER="+front.url()+"/auth", "TRUSTED_PROXIES=127.0.0.1")
 	env := []string{gatewayData(t)}
-	for _, name := range services(t) {
+	for _, name := range serviceNames(t) {
 		env = append(env, serve.VariablePrefix(name)+"URL="+down.url())
 	}
 	env = append(env, "AUTH_URL=http://"+auth.Addr)
-	front.lead(startGateway(t, env...).Addr)
+	front.forwardTo(startGateway(t, env...).Addr)
 	return front.url()
 }
 
@@ -234,7 +234,7 @@ func startNodeApps(t *testing.T, dir, issuer string, passport *relay) map[string
 	if err := json.Unmarshal([]byte(node.AwaitLine(t, `^\{.*`)[0]), &urls); err != nil {
 		t.Fatal(err)
 	}
-	passport.lead(strings.TrimPrefix(urls["passport"], "http://"))
+	passport.forwardTo(strings.TrimPrefix(urls["passport"], "http://"))
 	return urls
 }
 
@@ -284,7 +284,7 @@ func startGoApp(t *testing.T, issuer string, front *relay) {
 	})
 	app := httptest.NewServer(mux)
 	t.Cleanup(app.Close)
-	front.lead(app.Listener.Addr().String())
+	front.forwardTo(app.Listener.Addr().String())
 }
 
 // startOAuth2Proxy runs oauth2-proxy in front of a page that shows the user. It reports false if the
@@ -343,7 +343,7 @@ func startOAuth2Proxy(t *testing.T, issuer string, front *relay) bool {
 			t.Logf("oauth2-proxy: %s", &output)
 		}
 	})
-	front.lead(listener.Addr().String())
+	front.forwardTo(listener.Addr().String())
 	return true
 }
 
@@ -351,26 +351,26 @@ func startOAuth2Proxy(t *testing.T, issuer string, front *relay) bool {
 func logInToApp(t *testing.T, browser context.Context, url string) *tab {
 	t.Helper()
 	minji := newTab(t, browser, "minji", url)
-	minji.untilLoginForm()
+	minji.waitForLoginForm()
 	minji.fill("login", "minji", "password", minjiPassword)
 	return minji
 }
 
-func (p *tab) untilLoginForm() {
+func (p *tab) waitForLoginForm() {
 	p.t.Helper()
-	p.until("the login form", "document.getElementById('sign-in')?.hidden === false")
+	p.waitFor("the login form", "document.getElementById('sign-in')?.hidden === false")
 }
 
-// allow gives consent to the named app.
-func (p *tab) allow(name string) {
+// giveConsent gives consent to the named app.
+func (p *tab) giveConsent(name string) {
 	p.t.Helper()
-	p.until("the consent page of "+name,
+	p.waitFor("the consent page of "+name,
 		"document.querySelector('button[value=yes]') && document.title.includes("+quoted(name)+")")
 	p.do(chromedp.Click(chromedp.CSS("button[value=yes]")))
 }
 
-// shows waits until the page contains text.
-func (p *tab) shows(text string) {
+// waitForText waits until the page contains text.
+func (p *tab) waitForText(text string) {
 	p.t.Helper()
-	p.until(text, "document.body.textContent.includes("+quoted(text)+")")
+	p.waitFor(text, "document.body.textContent.includes("+quoted(text)+")")
 }

@@ -82,12 +82,12 @@ func (s releasedSpec) has(e servetest.Exchange) bool {
 func TestResponsesMatchLastRelease(t *testing.T) {
 	t.Parallel()
 	recordings := exchanges(t)
-	for _, dir := range append(services(t), exampleDirs...) {
+	for _, dir := range append(serviceNames(t), exampleDirs...) {
 		t.Run(dir, func(t *testing.T) {
 			spec := readReleasedSpec(t, dir)
-			all := read(t, filepath.Join(recordings, path.Base(dir)+".jsonl"))
+			all := readExchanges(t, filepath.Join(recordings, path.Base(dir)+".jsonl"))
 			checked := 0
-			for _, e := range slices.DeleteFunc(all, tooMany()) {
+			for _, e := range slices.DeleteFunc(all, newExcessFilter()) {
 				if !spec.has(e) {
 					continue
 				}

@@ -28,14 +28,14 @@ import (
 	"github.com/getkin/kin-openapi/routers/legacy"
 )
 
-// contract is a service's OpenAPI document, to hold exchanges against.
-type contract struct {
-	doc    *openapi3.T
-	router routers.Router
-	small  *servetest.Document // the same, as the services' own tests may use it
+// apiSpec is a service's OpenAPI document, to hold exchanges against.
+type apiSpec struct {
+	doc          *openapi3.T
+	router       routers.Router
+	servetestDoc *servetest.Document // the same, as the services' own tests may use it
 }
 
-func loadContract(data []byte) (*contract, error) {
+func loadSpec(data []byte) (*apiSpec, error) {
 	doc, err := openapi3.NewLoader().LoadFromData(data)
 	if err != nil {
 		return nil, fmt.Errorf("load: %w", err)
@@ -51,15 +51,15 @@ func loadContract(data []byte) (*contract, error) {
 	if err != nil {
 		return nil, fmt.Errorf("routes: %w", err)
 	}
-	small, err := servetest.ReadDocument(data)
+	servetestDoc, err := servetest.ReadDocument(data)
 	if err != nil {
 		return nil, fmt.Errorf("servetest: %w", err)
 	}
-	return &contract{doc, router, small}, nil
+	return &apiSpec{doc, router, servetestDoc}, nil
 }
 
-// services are the names of the folders that hold a service's document.
-func services(t *testing.T) []string {
+// serviceNames are the names of the folders that hold a service's document.
+func serviceNames(t *testing.T) []string {
 	t.Helper()
 	files, err := filepath.Glob("../../*/openapi.yaml")
 	if err != nil || len(files) == 0 {
@@ -71,8 +71,8 @@ func services(t *testing.T) []string {
 	return files
 }
 
-// ownOperations are the ids of the operations in the root's document, the gateway's own.
-func ownOperations(t *testing.T) (ids []string) {
+// gatewayOperations are the ids of the operations in the root's document, the gateway's own.
+func gatewayOperations(t *testing.T) (ids []string) {
 	t.Helper()
 	doc, err := openapi3.NewLoader().LoadFromFile("../../openapi.yaml")
 	if err != nil {
@@ -87,11 +87,11 @@ func ownOperations(t *testing.T) (ids []string) {
 	return ids
 }
 
-// TestDocuments: every spec is valid, and its examples match their schemas.
-func TestDocuments(t *testing.T) {
+// TestSpecsAreValid: every spec is valid, and its examples match their schemas.
+func TestSpecsAreValid(t *testing.T) {
 	files, _ := fs.Glob(os.DirFS(root), "examples/*/openapi.yaml") // the pattern is valid
 	files = append(files, "openapi.yaml", "internal/project/testdata/example/openapi.yaml")
-	for _, name := range services(t) {
+	for _, name := range serviceNames(t) {
 		files = append(files, name+"/openapi.yaml")
 	}
 	for _, file := range files {
@@ -99,17 +99,17 @@ func TestDocuments(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := loadContract(data); err != nil {
+		if _, err := loadSpec(data); err != nil {
 			t.Errorf("%s: %v", file, err)
 		}
 	}
 }
 
-// TestCombinedDocument: the gateway's document is valid and holds every path of every service.
-func TestCombinedDocument(t *testing.T) {
+// TestMergedSpecHasAllOperations: the gateway's document is valid and holds every path of every service.
+func TestMergedSpecHasAllOperations(t *testing.T) {
 	t.Parallel()
-	data := combinedDocument(t)
-	combined, err := loadContract(data)
+	data := mergedSpec(t)
+	combined, err := loadSpec(data)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,7 +123,7 @@ func TestCombinedDocument(t *testing.T) {
 			t.Errorf("the merged spec has %s next to Problem", name)
 		}
 	}
-	for _, name := range services(t) {
+	for _, name := range serviceNames(t) {
 		own, err := openapi3.NewLoader().LoadFromFile("../../" + name + "/openapi.yaml")
 		if err != nil {
 			t.Fatal(err)
@@ -132,13 +132,13 @@ func TestCombinedDocument(t *testing.T) {
 			if path == "/" { // a page for people
 				continue
 			}
-			there := combined.doc.Paths.Value("/" + name + path)
-			if there == nil {
+			merged := combined.doc.Paths.Value("/" + name + path)
+			if merged == nil {
 				t.Errorf("%s is not in the gateway's document", "/"+name+path)
 				continue
 			}
 			for method := range item.Operations() {
-				if there.GetOperation(method) == nil {
+				if merged.GetOperation(method) == nil {
 					t.Errorf("%s /%s%s is not in the gateway's document", method, name, path)
 				}
 			}
@@ -146,25 +146,25 @@ func TestCombinedDocument(t *testing.T) {
 	}
 }
 
-func combinedDocument(t *testing.T) []byte {
+func mergedSpec(t *testing.T) []byte {
 	t.Helper()
 	g := startGateway(t, gatewayData(t))
 	defer g.Kill() // its services may still be starting
 	return []byte(g.Client(t).Get("/openapi.yaml").Want(200).Body)
 }
 
-// alikeMax is how many exchanges of one test, by one route and with one status, are looked at. Some tests make thousands.
-const alikeMax = 100
+// maxSimilarExchanges is how many exchanges of one test, by one route and with one status, are looked at. Some tests make thousands.
+const maxSimilarExchanges = 100
 
 // TestExchanges holds what the services answered in their own tests against their documents.
 func TestExchanges(t *testing.T) {
 	t.Parallel() // with what mostly waits
 	dir := exchanges(t)
-	for _, name := range services(t) {
+	for _, name := range serviceNames(t) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := contractOf(t, name)
-			all := slices.DeleteFunc(read(t, filepath.Join(dir, name+".jsonl")), tooMany())
+			c := serviceSpec(t, name)
+			all := slices.DeleteFunc(readExchanges(t, filepath.Join(dir, name+".jsonl")), newExcessFilter())
 			codes := c.doc.Components.Schemas["Code"] // a service from new has no such list
 			seen := make(map[string]int)
 			for i, e := range all {
@@ -172,7 +172,7 @@ func TestExchanges(t *testing.T) {
 				if err != nil {
 					t.Errorf("exchange %d (%s, %s): %s %s: %d: %v", i+1, e.Test, e.Route, e.Method, e.URL, e.Response.Status, err)
 				}
-				if err := c.small.Check(e); err != nil {
+				if err := c.servetestDoc.Check(e); err != nil {
 					t.Errorf("exchange %d: %s %s: %d: servetest alone: %v", i+1, e.Method, e.URL, e.Response.Status, err)
 				}
 				code := codeOf(e)
@@ -205,8 +205,8 @@ func codeOf(e servetest.Exchange) string {
 	return problem.Code
 }
 
-// tooMany says of an exchange whether there were enough like it before.
-func tooMany() func(e servetest.Exchange) bool {
+// newExcessFilter says of an exchange whether there were enough like it before.
+func newExcessFilter() func(e servetest.Exchange) bool {
 	type kind struct {
 		test, route string
 		status      int
@@ -215,7 +215,7 @@ func tooMany() func(e servetest.Exchange) bool {
 	return func(e servetest.Exchange) bool {
 		k := kind{e.Test, e.Route, e.Response.Status}
 		seen[k]++
-		return seen[k] > alikeMax
+		return seen[k] > maxSimilarExchanges
 	}
 }
 
@@ -238,28 +238,28 @@ func exchanges(t *testing.T) string {
 		return dir
 	}
 	args := []string{"test", "-count=1", "./logs/api", "./logs/elastic", "./logs/loki", "./logs/alert", "./logs/topic"} // where most of the requests to logs are made
-	for _, name := range append(services(t), exampleDirs...) {
+	for _, name := range append(serviceNames(t), exampleDirs...) {
 		args = append(args, "./"+name)
 	}
-	in(t, root, []string{"DONGNE_EXCHANGES=" + dir}, "go", args...)
+	runIn(t, root, []string{"DONGNE_EXCHANGES=" + dir}, "go", args...)
 	return dir
 }
 
-func contractOf(t *testing.T, service string) *contract {
+func serviceSpec(t *testing.T, service string) *apiSpec {
 	t.Helper()
 	data, err := os.ReadFile("../../" + service + "/openapi.yaml")
 	if err != nil {
 		t.Fatal(err)
 	}
-	c, err := loadContract(data)
+	c, err := loadSpec(data)
 	if err != nil {
 		t.Fatalf("%s/openapi.yaml: %v", service, err)
 	}
 	return c
 }
 
-// read reads a record; one without exchanges fails the test.
-func read(t *testing.T, file string) []servetest.Exchange {
+// readExchanges reads a record; one without exchanges fails the test.
+func readExchanges(t *testing.T, file string) []servetest.Exchange {
 	t.Helper()
 	f, err := os.Open(file)
 	if err != nil {
@@ -287,27 +287,27 @@ func read(t *testing.T, file string) []servetest.Exchange {
 
 // Names for exchanges that belong to no operation of the document.
 const (
-	ofNoRoute = "(refused before any route)"
-	ofShell   = "(the shell's own)"
+	unroutedOperation = "(refused before any route)"
+	builtinOperation  = "(the shell's own)"
 )
 
 // check holds one exchange against the contract and names the operation.
-func (c *contract) check(e servetest.Exchange) (operation string, err error) {
+func (c *apiSpec) check(e servetest.Exchange) (operation string, err error) {
 	if e.IsErrorPage() || e.IsPreflight() {
-		return ofShell, nil
+		return builtinOperation, nil
 	}
 	if e.Route == "" {
-		return ofNoRoute, c.checkRefusal(e)
+		return unroutedOperation, c.checkUnrouted(e)
 	}
 	r, err := requestOf(e)
 	if err != nil {
 		return "", err
 	}
 	route, params, err := c.router.FindRoute(r)
-	shell := strings.Replace(e.Route, "HEAD ", "GET ", 1)
+	getRoute := strings.Replace(e.Route, "HEAD ", "GET ", 1)
 	switch {
-	case slices.Contains(serve.BuiltinRoutes, shell) && (err != nil || "GET "+route.Path != shell): // the library takes /ready for one of /{index}/{action}
-		return ofShell, nil
+	case slices.Contains(serve.BuiltinRoutes, getRoute) && (err != nil || "GET "+route.Path != getRoute): // the library takes /ready for one of /{index}/{action}
+		return builtinOperation, nil
 	case err != nil:
 		return "", fmt.Errorf("%s is not in the document: %w", e.Route, err)
 	}
@@ -316,7 +316,7 @@ func (c *contract) check(e servetest.Exchange) (operation string, err error) {
 
 // checkDeclared fails if the response to a valid exchange has a field that the spec does not declare,
 // which kin-openapi allows. It finds the route itself, so e.Route may contain parameter values.
-func (c *contract) checkDeclared(e servetest.Exchange) error {
+func (c *apiSpec) checkDeclared(e servetest.Exchange) error {
 	r, err := requestOf(e)
 	if err != nil || e.Route == "" {
 		return err
@@ -326,7 +326,7 @@ func (c *contract) checkDeclared(e servetest.Exchange) error {
 		return nil // a built-in route, because check has accepted it
 	}
 	e.Route = e.Method + " " + route.Path
-	return c.small.Check(e)
+	return c.servetestDoc.Check(e)
 }
 
 // requestOf builds the request again. A HEAD is held against the GET that it stands for.
@@ -361,8 +361,8 @@ func bodyOf(m servetest.Message) (string, error) {
 	return string(b), err
 }
 
-// checkRefusal is for what the shell refuses before any route sees it: it is a problem, whatever the status.
-func (c *contract) checkRefusal(e servetest.Exchange) error {
+// checkUnrouted is for what the shell refuses before any route sees it: it is a problem, whatever the status.
+func (c *apiSpec) checkUnrouted(e servetest.Exchange) error {
 	if kind := e.Response.Header.Get("Content-Type"); e.Response.Status < 400 || kind != "application/problem+json" {
 		return fmt.Errorf("status %d, content type %q: want a problem", e.Response.Status, kind)
 	}
@@ -376,16 +376,16 @@ func (c *contract) checkRefusal(e servetest.Exchange) error {
 	return c.doc.Components.Schemas["Problem"].Value.VisitJSON(body, openapi3.EnableJSONSchema2020())
 }
 
-// plainTexts are the content types whose body is just text to a schema.
-var plainTexts = []string{"text/html", "text/javascript", "text/event-stream", "application/yaml", "application/x-ndjson"}
+// plainTextTypes are the content types whose body is just text to a schema.
+var plainTextTypes = []string{"text/html", "text/javascript", "text/event-stream", "application/yaml", "application/x-ndjson"}
 
 func init() { // the decoders are the library's global state, and have to be there before any test
-	for _, kind := range plainTexts {
+	for _, kind := range plainTextTypes {
 		openapi3filter.RegisterBodyDecoder(kind, openapi3filter.PlainBodyDecoder)
 	}
 }
 
-func (c *contract) checkRouted(e servetest.Exchange, r *http.Request, route *routers.Route, params map[string]string) error {
+func (c *apiSpec) checkRouted(e servetest.Exchange, r *http.Request, route *routers.Route, params map[string]string) error {
 	input := &openapi3filter.RequestValidationInput{
 		Request: r, PathParams: params, Route: route,
 		Options: &openapi3filter.Options{IncludeResponseStatus: true, AuthenticationFunc: openapi3filter.NoopAuthenticationFunc},
@@ -431,8 +431,8 @@ func checkContent(e servetest.Exchange, responses *openapi3.Responses) error {
 
 // TestMutants: each of these exchanges is wrong in one thing, and must be rejected; the one that they are made of holds.
 func TestMutants(t *testing.T) {
-	c := contractOf(t, "chat")
-	good := func() servetest.Exchange {
+	c := serviceSpec(t, "chat")
+	valid := func() servetest.Exchange {
 		return servetest.Exchange{
 			Method: "POST", URL: "/rooms/0sa5mqe1c01vb/messages", Route: "POST /rooms/{room}/messages",
 			Request: servetest.Message{Header: http.Header{"Content-Type": {"application/json"}, "X-User": {"minji"}, "Idempotency-Key": {"k"}}, Body: `{"text":"안녕"}`},
@@ -442,7 +442,7 @@ func TestMutants(t *testing.T) {
 			}},
 		}
 	}
-	if _, err := c.check(good()); err != nil {
+	if _, err := c.check(valid()); err != nil {
 		t.Fatalf("the exchange without a fault is rejected: %v", err)
 	}
 	stream := func(e *servetest.Exchange) {
@@ -450,7 +450,7 @@ func TestMutants(t *testing.T) {
 		e.Request = servetest.Message{Header: http.Header{"X-User": {"minji"}}}
 		e.Response = servetest.Response{Status: 200, Message: servetest.Message{Header: http.Header{"Content-Type": {"text/event-stream"}}, Body: "retry: 1000\n\n", Truncated: true}}
 	}
-	e := good()
+	e := valid()
 	stream(&e)
 	if _, err := c.check(e); err != nil {
 		t.Fatalf("the stream without a fault is rejected: %v", err)
@@ -464,7 +464,7 @@ func TestMutants(t *testing.T) {
 			e.Response.Body = changed
 		}
 	}
-	for name, spoil := range map[string]func(*servetest.Exchange){
+	for name, mutate := range map[string]func(*servetest.Exchange){
 		"another status":           func(e *servetest.Exchange) { e.Response.Status = 202 },
 		"another content type":     func(e *servetest.Exchange) { e.Response.Header.Set("Content-Type", "text/plain") },
 		"no content type":          func(e *servetest.Exchange) { e.Response.Header.Del("Content-Type") },
@@ -474,10 +474,10 @@ func TestMutants(t *testing.T) {
 		"not JSON":                 replace(`}`, ``),
 		"a header of another form": func(e *servetest.Exchange) { e.Response.Header.Set("Idempotency-Replayed", "maybe") },
 		"a required header missing": func(e *servetest.Exchange) {
-			e.Response = problem(429)
+			e.Response = problemResponse(429)
 			e.Response.Header.Del("Retry-After")
 		},
-		"a problem without code":     func(e *servetest.Exchange) { e.Response = problem(404); replace(`"code":"c",`, ``)(e) },
+		"a problem without code":     func(e *servetest.Exchange) { e.Response = problemResponse(404); replace(`"code":"c",`, ``)(e) },
 		"an accepted field too many": func(e *servetest.Exchange) { e.Request.Body = `{"text":"안녕","colour":"red"}` },
 		"an accepted field in a shared schema": func(e *servetest.Exchange) {
 			e.Request.Body = `{"attachments":[{"url":"/a","type":"image/png","size":1,"color":"red"}]}`
@@ -492,33 +492,33 @@ func TestMutants(t *testing.T) {
 			e.URL, e.Route, e.Request.Body, e.Response.Status = "/rooms/0sa5mqe1c01vb/typing", "POST /rooms/{room}/typing", "", 204
 		},
 	} {
-		e := good()
-		spoil(&e)
+		e := valid()
+		mutate(&e)
 		if _, err := c.check(e); err == nil {
 			t.Errorf("%s: not rejected", name)
 		} else {
 			t.Logf("%s: %.120s", name, strings.ReplaceAll(err.Error(), "\n", " "))
 		}
-		if err := c.small.Check(e); (err == nil) != strings.HasPrefix(name, "an accepted ") { // it looks at answers alone
+		if err := c.servetestDoc.Check(e); (err == nil) != strings.HasPrefix(name, "an accepted ") { // it looks at answers alone
 			t.Errorf("%s: servetest says %v", name, err)
 		}
 	}
-	e = good()
+	e = valid()
 	replace(`"from"`, `"secret":1,"from"`)(&e)
 	if _, err := c.check(e); err != nil {
 		t.Errorf("a new field is rejected, although clients must accept it: %v", err)
 	}
-	if err := c.small.Check(e); err == nil {
+	if err := c.servetestDoc.Check(e); err == nil {
 		t.Error("servetest accepts a field that the spec does not declare")
 	}
-	e = good()
-	e.Response = problem(429)
+	e = valid()
+	e.Response = problemResponse(429)
 	if _, err := c.check(e); err != nil {
 		t.Errorf("the problem without a fault is rejected: %v", err)
 	}
 }
 
-func problem(status int) servetest.Response {
+func problemResponse(status int) servetest.Response {
 	return servetest.Response{Status: status, Message: servetest.Message{
 		Header: http.Header{"Content-Type": {"application/problem+json"}, "Retry-After": {"1"}},
 		Body:   fmt.Sprintf(`{"type":"tag:dongne,2026:c","title":"t","status":%d,"code":"c","trace_id":"0af7651916cd43dd8448eb211c80319c","retryable":false}`, status),

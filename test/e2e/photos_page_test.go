@@ -6,11 +6,11 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestPhotos: a photo of 6 megapixels is made smaller in the browser, and shown in its sizes.
-func TestPhotos(t *testing.T) {
+// TestPhotosPageShrinksAndUploads: a photo of 6 megapixels is made smaller in the browser, and shown in its sizes.
+func TestPhotosPageShrinksAndUploads(t *testing.T) {
 	t.Parallel()
 	p := newTab(t, newBrowser(t), "minji", start(t, "examples/photos").URL()+"/")
-	p.until("the name", "!$('name').hidden")
+	p.waitFor("the name", "!$('name').hidden")
 	p.await(`new Promise(done => {
 		const canvas = document.createElement('canvas');
 		[canvas.width, canvas.height] = [3000, 2000];
@@ -25,9 +25,9 @@ func TestPhotos(t *testing.T) {
 		});
 	})`)
 	p.do(chromedp.Click(chromedp.CSS("#send button")))
-	p.until("its sizes", "[...document.images].map((image) => image.naturalWidth).join() === '160,320,640,1200'")
-	p.until("the one that is kept", "$('state').textContent.startsWith('Uploaded. The photo ID is')")
-	colours := `fetch(document.images[0].src.replace(/\/\d+$/, '')).then(answer => answer.blob()).then(createImageBitmap).then(picture => {
+	p.waitFor("its sizes", "[...document.images].map((image) => image.naturalWidth).join() === '160,320,640,1200'")
+	p.waitFor("the one that is kept", "$('state').textContent.startsWith('Uploaded. The photo ID is')")
+	checkPixelsJS := `fetch(document.images[0].src.replace(/\/\d+$/, '')).then(answer => answer.blob()).then(createImageBitmap).then(picture => {
 		const canvas = document.createElement('canvas');
 		[canvas.width, canvas.height] = [picture.width, picture.height];
 		const pen = canvas.getContext('2d');
@@ -35,9 +35,9 @@ func TestPhotos(t *testing.T) {
 		const [red] = pen.getImageData(100, 100, 1, 1).data, [, green] = pen.getImageData(1900, 100, 1, 1).data;
 		return picture.width === 2048 && picture.height === 1365 && red > 250 && green > 250;
 	})`
-	if !p.await(colours) {
+	if !p.await(checkPixelsJS) {
 		t.Error("the photo that is kept is not 2048 pixels wide, red on the left and white on the right")
 	}
-	p.save("photos")
-	p.untroubled()
+	p.screenshot("photos")
+	p.checkConsole()
 }

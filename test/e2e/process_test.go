@@ -31,9 +31,9 @@ const root = "../.."
 // shared is the browser and the temporary directory that all tests use.
 var shared struct {
 	sync.Mutex
-	dir        string
-	browser    context.Context // nil before the first test that needs it
-	endBrowser func()
+	dir         string
+	browser     context.Context // nil before the first test that needs it
+	stopBrowser func()
 }
 
 func TestMain(m *testing.M) {
@@ -43,8 +43,8 @@ func TestMain(m *testing.M) {
 	}
 	defer os.RemoveAll(dir)
 	shared.dir = dir
-	shared.endBrowser = func() {}
-	defer func() { shared.endBrowser() }()
+	shared.stopBrowser = func() {}
+	defer func() { shared.stopBrowser() }()
 	m.Run()
 }
 
@@ -59,8 +59,8 @@ func gatewayData(t *testing.T) string {
 	return "DATA_DIR=" + dir
 }
 
-// missing reports that a program is not installed. That skips the test, but fails it in CI.
-func missing(t *testing.T, program, pkg string) {
+// reportMissing reports that a program is not installed. That skips the test, but fails it in CI.
+func reportMissing(t *testing.T, program, pkg string) {
 	t.Helper()
 	text := program + " is not on the PATH; install the package " + pkg + " (see CONTRIBUTING.md)"
 	if os.Getenv("CI") != "" {
@@ -69,11 +69,11 @@ func missing(t *testing.T, program, pkg string) {
 	t.Skip(text)
 }
 
-// need calls missing unless the program is on the PATH.
-func need(t *testing.T, program, pkg string) {
+// requireProgram calls missing unless the program is on the PATH.
+func requireProgram(t *testing.T, program, pkg string) {
 	t.Helper()
 	if _, err := exec.LookPath(program); err != nil {
-		missing(t, program, pkg)
+		reportMissing(t, program, pkg)
 	}
 }
 
@@ -116,9 +116,9 @@ func startIn(t *testing.T, dir, binary string, words ...string) *servetest.Proce
 	return p
 }
 
-// in runs a program in a directory, with env added to the environment. The program must succeed.
+// runIn runs a program in a directory, with env added to the environment. The program must succeed.
 // It returns the standard output, followed by the standard error output.
-func in(t *testing.T, dir string, env []string, program string, args ...string) string {
+func runIn(t *testing.T, dir string, env []string, program string, args ...string) string {
 	t.Helper()
 	result := (&servetest.Process{Binary: program, Dir: dir, Env: env}).Run(t, args...)
 	if result.Code != 0 {

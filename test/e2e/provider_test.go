@@ -21,19 +21,19 @@ import (
 	"github.com/zitadel/oidc/v3/pkg/op"
 )
 
-// roles says what its users may do in the access tokens of zitadel/oidc's example server, which has it sign JWTs.
-type roles struct{ *storage.Storage }
+// storageWithRoles says what its users may do in the access tokens of zitadel/oidc's example server, which has it sign JWTs.
+type storageWithRoles struct{ *storage.Storage }
 
 type jwtClient struct{ op.Client }
 
 func (jwtClient) AccessTokenType() op.AccessTokenType { return op.AccessTokenTypeJWT }
 
-func (r roles) ClientCredentials(ctx context.Context, id, secret string) (op.Client, error) {
+func (r storageWithRoles) ClientCredentials(ctx context.Context, id, secret string) (op.Client, error) {
 	client, err := r.Storage.ClientCredentials(ctx, id, secret)
 	return jwtClient{client}, err
 }
 
-func (r roles) GetPrivateClaimsFromScopes(context.Context, string, string, []string) (map[string]any, error) {
+func (r storageWithRoles) GetPrivateClaimsFromScopes(context.Context, string, string, []string) (map[string]any, error) {
 	return map[string]any{"realm_access": map[string]any{"roles": []string{"pay:write"}}}, nil
 }
 
@@ -45,15 +45,15 @@ func startProvider(t *testing.T) (issuer string) {
 	t.Helper()
 	server := httptest.NewUnstartedServer(nil)
 	issuer = "http://" + server.Listener.Addr().String()
-	server.Config.Handler = exampleop.SetupServer(issuer, roles{storage.NewStorage(storage.NewUserStore(issuer))},
+	server.Config.Handler = exampleop.SetupServer(issuer, storageWithRoles{storage.NewStorage(storage.NewUserStore(issuer))},
 		slog.New(slog.NewTextHandler(io.Discard, nil)), false)
 	server.Start()
 	t.Cleanup(server.Close)
 	return issuer
 }
 
-// foreignToken gets an access token at the provider.
-func foreignToken(t *testing.T, issuer string) string {
+// providerToken gets an access token at the provider.
+func providerToken(t *testing.T, issuer string) string {
 	t.Helper()
 	form := url.Values{"grant_type": {"client_credentials"}, "scope": {"openid"}}
 	c := servetest.NewClient(t, issuer)
@@ -61,8 +61,8 @@ func foreignToken(t *testing.T, issuer string) string {
 	return servetest.Decode[tokens](c.Post("/oauth/token", form).Want(200)).Access
 }
 
-// TestOtherProvider: a service, and the gateway before it, take the tokens of a provider that others wrote.
-func TestOtherProvider(t *testing.T) {
+// TestThirdPartyIdentityProvider: a service, and the gateway before it, take the tokens of a provider that others wrote.
+func TestThirdPartyIdentityProvider(t *testing.T) {
 	issuer := startProvider(t)
 	env := []string{"AUTH_URL=" + issuer, "AUDIENCE=" + serviceUser, "GROUPS_CLAIM=realm_access.roles"}
 	pay := start(t, "pay", env...)
@@ -71,7 +71,7 @@ func TestOtherProvider(t *testing.T) {
 		t.Fatal(err)
 	}
 	gateway := startGateway(t, append(env, gatewayData(t), "PAY_URL=http://"+pay.Addr, "ROUTES="+routes)...)
-	token := foreignToken(t, issuer)
+	token := providerToken(t, issuer)
 	for _, test := range []struct {
 		base, token string
 		status      int

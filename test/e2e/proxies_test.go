@@ -30,9 +30,9 @@ type site struct {
 // corsHeading is the section of the page that has a preflight example for each proxy.
 const corsHeading = "CORS preflight requests"
 
-// documented returns the code blocks in a language under a heading of docs/auth-proxies.md. It
+// documentedBlocks returns the code blocks in a language under a heading of docs/auth-proxies.md. It
 // fails the test if there is none.
-func documented(t *testing.T, heading, language string) []string {
+func documentedBlocks(t *testing.T, heading, language string) []string {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join(root, "docs/auth-proxies.md"))
 	testcheck.NoError(t, err)
@@ -49,8 +49,8 @@ func documented(t *testing.T, heading, language string) []string {
 	return blocks
 }
 
-// replace applies pairs of old and new text in order. It fails the test if an old text is missing.
-func replace(t *testing.T, text string, pairs ...string) string {
+// mustReplace applies pairs of old and new text in order. It fails the test if an old text is missing.
+func mustReplace(t *testing.T, text string, pairs ...string) string {
 	t.Helper()
 	for pair := range slices.Chunk(pairs, 2) {
 		if !strings.Contains(text, pair[0]) {
@@ -64,21 +64,21 @@ func replace(t *testing.T, text string, pairs ...string) string {
 // config returns a proxy's documented configuration, with the site's auth address and groups.
 func (s site) config(t *testing.T, heading, language string) string {
 	t.Helper()
-	config := replace(t, documented(t, heading, language)[0], s.mutation...)
+	config := mustReplace(t, documentedBlocks(t, heading, language)[0], s.mutation...)
 	if s.staff {
-		config = replace(t, config, "/authz/", "/authz/groups/staff,ops/")
+		config = mustReplace(t, config, "/authz/", "/authz/groups/staff,ops/")
 	}
-	return replace(t, config, "127.0.0.1:8081", s.auth)
+	return mustReplace(t, config, "127.0.0.1:8081", s.auth)
 }
 
 func startNginx(t *testing.T, s site) (address string) {
-	dir, address := t.TempDir(), reserve(t)
-	config := replace(t, s.config(t, "nginx", "nginx"),
+	dir, address := t.TempDir(), reserveAddress(t)
+	config := mustReplace(t, s.config(t, "nginx", "nginx"),
 		"listen 443 ssl;", "listen "+address+" reuseport;", "127.0.0.1:8082", s.app,
 		`shop\.example\.com`, `(shop|staff)\.example\.(com|net)`)
 	if s.staff {
 		const location = "location / {\n"
-		config = replace(t, config, location, location+documented(t, corsHeading, "nginx")[0])
+		config = mustReplace(t, config, location, location+documentedBlocks(t, corsHeading, "nginx")[0])
 	}
 	writeConfig(t, dir, "nginx.conf", `
 		daemon off;
@@ -99,13 +99,13 @@ func startNginx(t *testing.T, s site) (address string) {
 }
 
 func startCaddy(t *testing.T, s site) (address string) {
-	dir, address := t.TempDir(), reserve(t)
+	dir, address := t.TempDir(), reserveAddress(t)
 	_, port, _ := net.SplitHostPort(address)
-	config := replace(t, s.config(t, "Caddy", "caddy"),
+	config := mustReplace(t, s.config(t, "Caddy", "caddy"),
 		"shop.example.com {", "http://:"+port+" {\nbind 127.0.0.1", "127.0.0.1:8082", s.app)
 	if s.staff {
 		const route = "route {\n"
-		config = replace(t, config, route, route+documented(t, corsHeading, "caddy")[0])
+		config = mustReplace(t, config, route, route+documentedBlocks(t, corsHeading, "caddy")[0])
 	}
 	writeConfig(t, dir, "Caddyfile", "{\nadmin off\nauto_https off\n}\n"+config)
 	launchProxy(t, dir, "caddy", "run")
@@ -119,14 +119,14 @@ func startTraefik(t *testing.T, s site) (address string) {
 		middlewares = "cors, dongne"
 	}
 	writeConfig(t, routes, "dongne.yml", s.config(t, "Traefik", "yaml"))
-	writeConfig(t, routes, "cors.yml", documented(t, corsHeading, "yaml")[0])
+	writeConfig(t, routes, "cors.yml", documentedBlocks(t, corsHeading, "yaml")[0])
 	writeConfig(t, routes, "shop.yml", fmt.Sprintf(`http:
   routers:
     shop: { rule: 'PathPrefix("/")', service: shop, middlewares: [%s] }
   services:
     shop: { loadBalancer: { servers: [{ url: "http://%s" }] } }
 `, middlewares, s.app))
-	static := documented(t, "Encoded paths", "yaml")[0]
+	static := documentedBlocks(t, "Encoded paths", "yaml")[0]
 	static += fmt.Sprintf("providers: { file: { directory: %q } }\n", routes)
 	return awaitProxy(t, launchTraefik(t, static))
 }
@@ -134,8 +134,8 @@ func startTraefik(t *testing.T, s site) (address string) {
 // launchTraefik runs Traefik with a static configuration, on a free port instead of 443.
 func launchTraefik(t *testing.T, static string) (address string) {
 	t.Helper()
-	dir, address := t.TempDir(), reserve(t)
-	static = replace(t, static, `":443"`, address+"\n    reusePort: true")
+	dir, address := t.TempDir(), reserveAddress(t)
+	static = mustReplace(t, static, `":443"`, address+"\n    reusePort: true")
 	static += "global: { checkNewVersion: false, sendAnonymousUsage: false }\n"
 	writeConfig(t, dir, "traefik.yml", static)
 	launchProxy(t, dir, "traefik", "--configfile=traefik.yml")
@@ -150,7 +150,7 @@ func writeConfig(t *testing.T, dir, name, text string) {
 // launchProxy runs a program that keeps all its files in dir, until the test ends.
 func launchProxy(t *testing.T, dir, program string, args ...string) {
 	t.Helper()
-	need(t, program, program)
+	requireProgram(t, program, program)
 	env := []string{"HOME=" + dir, "XDG_DATA_HOME=" + dir, "XDG_CONFIG_HOME=" + dir}
 	process := &servetest.Process{Binary: program, Args: args, Dir: dir, Env: env}
 	process.Launch(t)
@@ -168,9 +168,9 @@ func awaitProxy(t *testing.T, address string) string {
 	return address
 }
 
-// reserve returns a free loopback address for a program that listens with SO_REUSEPORT. It
+// reserveAddress returns a free loopback address for a program that listens with SO_REUSEPORT. It
 // stays bound until the test ends, so that no other test is given the port.
-func reserve(t *testing.T) string {
+func reserveAddress(t *testing.T) string {
 	t.Helper()
 	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM, 0)
 	testcheck.NoError(t, err)

@@ -50,19 +50,19 @@ func TestPushFollowsLogin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := startWhole(t, "NOTIFY_AFTER=10ms", "WEBHOOKS_PRIVATE=true")
+	w := startSystem(t, "NOTIFY_AFTER=10ms", "WEBHOOKS_PRIVATE=true")
 	minji, p := w.visit(t, browser, "minji", "/chat/"), w.visit(t, browser, "junho", "/chat/")
 	script := fmt.Sprintf(pushStandInJS, subscription)
-	call(p, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: script})
+	devTools(p, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: script})
 	p.do(chromedp.Reload())
-	p.until("the page", "loaded")
-	minji.until("the page", "loaded")
-	minji.create("direct", "", "junho")
-	p.open("Minji")
-	p.say("hello") // accepts the room, so that minji sees junho's presence
-	minji.until("junho online", "chat.online.has('junho')")
+	p.waitFor("the page", "loaded")
+	minji.waitFor("the page", "loaded")
+	minji.createRoom("direct", "", "junho")
+	p.openRoom("Minji")
+	p.sendMessage("hello") // accepts the room, so that minji sees junho's presence
+	minji.waitFor("junho online", "chat.online.has('junho')")
 	eval[bool](p, "$('settings-button').click(), $('push').click(), true")
-	p.until("the subscription", "chat.pushId")
+	p.waitFor("the subscription", "chat.pushId")
 
 	switchUser := func(login string) {
 		t.Helper()
@@ -70,12 +70,12 @@ func TestPushFollowsLogin(t *testing.T) {
 		p.logOut()
 		p.do(chromedp.Navigate(w.base + "/?next=/market/"))
 		p.logIn(login, w.passwords[login])
-		p.until("the market", "location.pathname === '/market/'")
+		p.waitFor("the market", "location.pathname === '/market/'")
 	}
 	switchUser("junho")
-	p.until("the renewal", "performance.getEntriesByType('resource').some((e) => e.name.endsWith('/push/subscriptions'))")
-	minji.until("junho offline", "!chat.online.has('junho')")
-	minji.say("welcome back")
+	p.waitFor("the renewal", "performance.getEntriesByType('resource').some((e) => e.name.endsWith('/push/subscriptions'))")
+	minji.waitFor("junho offline", "!chat.online.has('junho')")
+	minji.sendMessage("welcome back")
 	// An unread message of the demo is pushed first if it was sent just before the subscription.
 	for got := ""; !strings.Contains(got, "welcome back"); {
 		select {
@@ -86,7 +86,7 @@ func TestPushFollowsLogin(t *testing.T) {
 	}
 
 	switchUser("minji")
-	p.until("the end of junho's subscription", "localStorage.subscribed === 'no'")
+	p.waitFor("the end of junho's subscription", "localStorage.subscribed === 'no'")
 	if prompts := eval[string](p, "localStorage.prompts"); prompts != "1" {
 		t.Errorf("%s permission prompts, want 1", prompts)
 	}

@@ -30,7 +30,7 @@ func newRelay(t *testing.T) *relay {
 	r := &relay{listener: l, open: make(map[net.Conn]bool)}
 	t.Cleanup(func() {
 		l.Close()
-		r.lead("")
+		r.forwardTo("")
 	})
 	go func() {
 		for {
@@ -48,8 +48,8 @@ func newRelay(t *testing.T) *relay {
 
 func (r *relay) url() string { return "http://" + r.listener.Addr().String() }
 
-// lead cuts all connections and leads new ones to target, or nowhere.
-func (r *relay) lead(target string) {
+// forwardTo cuts all connections and leads new ones to target, or nowhere.
+func (r *relay) forwardTo(target string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.target = target
@@ -67,13 +67,13 @@ func (r *relay) serve(client net.Conn) {
 	}
 	defer server.Close()
 	done := make(chan struct{}, 2)
-	pass := func(to, from net.Conn) {
+	pipe := func(to, from net.Conn) {
 		io.Copy(to, from)
 		to.(*net.TCPConn).CloseWrite()
 		done <- struct{}{}
 	}
-	go pass(server, client)
-	go pass(client, server)
+	go pipe(server, client)
+	go pipe(client, server)
 	<-done
 	<-done
 	r.mu.Lock()

@@ -27,75 +27,75 @@ func (p *tab) compose(steps ...string) {
 	p.t.Helper()
 	for _, text := range steps {
 		end := int64(len([]rune(text)))
-		call(p, input.ImeSetComposition, input.ImeSetCompositionParams{Text: text, SelectionStart: end, SelectionEnd: end})
+		devTools(p, input.ImeSetComposition, input.ImeSetCompositionParams{Text: text, SelectionStart: end, SelectionEnd: end})
 	}
-	p.searched()
+	p.waitForResults()
 }
 
-// commit ends what is in the making.
-func (p *tab) commit(text string) {
+// commitComposition ends what is in the making.
+func (p *tab) commitComposition(text string) {
 	p.t.Helper()
-	call(p, input.InsertText, input.InsertTextParams{Text: text})
-	p.searched()
+	devTools(p, input.InsertText, input.InsertTextParams{Text: text})
+	p.waitForResults()
 }
 
-// searched waits until the page shows what answers its form.
-func (p *tab) searched() {
+// waitForResults waits until the page shows what answers its form.
+func (p *tab) waitForResults() {
 	p.t.Helper()
-	p.until("what was found", "criteria.q === $('query').value.trim() && $('parts').ariaBusy === 'false' && $('error').textContent === ''")
+	p.waitFor("what was found", "criteria.q === $('query').value.trim() && $('parts').ariaBusy === 'false' && $('error').textContent === ''")
 }
 
 // titlesJS are the titles of the listings in view, from the top.
 const titlesJS = "[...document.querySelectorAll('#results h3')].map((h) => h.textContent)"
 
-// TestSearch: from an empty index over a syllable in the making to the last page.
-func TestSearch(t *testing.T) {
+// TestSearchPageAsYouType: from an empty index over a syllable in the making to the last page.
+func TestSearchPageAsYouType(t *testing.T) {
 	t.Parallel()
 	base := startSearch(t, false)
 	p := newTab(t, newBrowser(t), "minji", base)
-	p.until("the offer", "!$('empty').hidden")
-	p.save("empty")
+	p.waitFor("the offer", "!$('empty').hidden")
+	p.screenshot("empty")
 	p.do(chromedp.Click(chromedp.CSS("#demo")))
-	p.until("listings", "document.querySelectorAll('#results > li').length === 20 && $('total').textContent === '20,000 listings'")
+	p.waitFor("listings", "document.querySelectorAll('#results > li').length === 20 && $('total').textContent === '20,000 listings'")
 	testwait.Eventually(t, "their words are counted", func() bool {
 		return strings.Contains(servetest.NewClient(t, base).Get("suggest?q=%EC%9E%90%EC%A0%84").Body, "자전거")
 	})
 
 	p.do(chromedp.Click(chromedp.CSS("#query")))
 	p.compose("ㅈ", "자", "잦", "자저", "자전", "자전ㄱ")
-	p.until("what a half-typed word stands for", "document.querySelector('#results mark').textContent.startsWith('자전')")
-	p.until("how it may go on", "[...$('suggestions').children].some((s) => s.textContent === '자전거')")
-	p.save("half-typed")
+	p.waitFor("what a half-typed word stands for", "document.querySelector('#results mark').textContent.startsWith('자전')")
+	p.waitFor("how it may go on", "[...$('suggestions').children].some((s) => s.textContent === '자전거')")
+	p.screenshot("half-typed")
 	p.compose("자전거")
-	p.commit("자전거")
+	p.commitComposition("자전거")
 	if got := eval[string](p, "$('query').value"); got != "자전거" {
 		t.Errorf("typed 자전거, and the field has %q", got)
 	}
-	whole := eval[string](p, "$('total').textContent")
+	total := eval[string](p, "$('total').textContent")
 	eval[bool](p, "$('query').select(), true")
-	p.commit("ㅈㅈㄱ")
-	p.until("what initials stand for", "document.querySelector('#results mark').textContent === '자전거'")
+	p.commitComposition("ㅈㅈㄱ")
+	p.waitFor("what initials stand for", "document.querySelector('#results mark').textContent === '자전거'")
 
-	p.until("suggestions", "$('suggestions').firstChild?.textContent === '자전거'")
+	p.waitFor("suggestions", "$('suggestions').firstChild?.textContent === '자전거'")
 	down := input.DispatchKeyEventParams{Type: input.DispatchKeyEventTypeRawKeyDown, Key: "ArrowDown", Code: "ArrowDown", WindowsVirtualKeyCode: 40}
-	call(p, input.DispatchKeyEvent, down)
-	p.until("the first of them chosen", "$('query').getAttribute('aria-activedescendant') === 'suggestion-0'")
+	devTools(p, input.DispatchKeyEvent, down)
+	p.waitFor("the first of them chosen", "$('query').getAttribute('aria-activedescendant') === 'suggestion-0'")
 	p.do(enter)
-	p.until("it in the field", "$('query').value === '자전거'")
-	p.until("the same as when it was typed", "$('total').textContent === "+quoted(whole))
+	p.waitFor("it in the field", "$('query').value === '자전거'")
+	p.waitFor("the same as when it was typed", "$('total').textContent === "+quoted(total))
 
 	before := eval[int64](p, "parseInt($('total').textContent.replace(',', ''))")
 	eval[bool](p, "[...$('categories').querySelectorAll('button')].find((b) => b.textContent.startsWith('자전거')).click(), true")
-	p.until("only that category", "document.querySelector('#categories [aria-pressed=true]') && [...document.querySelectorAll('#results .about')].every((a) => a.textContent.endsWith('자전거'))")
+	p.waitFor("only that category", "document.querySelector('#categories [aria-pressed=true]') && [...document.querySelectorAll('#results .about')].every((a) => a.textContent.endsWith('자전거'))")
 	eval[bool](p, "$('prices').children[3].firstChild.click(), true")
-	p.until("only those prices", fmt.Sprintf("$('parts').ariaBusy === 'false' && [...document.querySelectorAll('#results .price')].every((c) => c.textContent.length === '₩50,000'.length || c.textContent === '₩100,000') && parseInt($('total').textContent) < %d", before))
+	p.waitFor("only those prices", fmt.Sprintf("$('parts').ariaBusy === 'false' && [...document.querySelectorAll('#results .price')].every((c) => c.textContent.length === '₩50,000'.length || c.textContent === '₩100,000') && parseInt($('total').textContent) < %d", before))
 	eval[bool](p, "history.go(-2), true")
-	p.until("all of it again", fmt.Sprintf("$('total').textContent === %s && !document.querySelector('#parts [aria-pressed=true]')", quoted(whole)))
+	p.waitFor("all of it again", fmt.Sprintf("$('total').textContent === %s && !document.querySelector('#parts [aria-pressed=true]')", quoted(total)))
 
-	p.until("no notice", "$('partial').textContent + $('corrected').textContent === ''")
+	p.waitFor("no notice", "$('partial').textContent + $('corrected').textContent === ''")
 	eval[bool](p, "$('query').select(), true")
-	p.commit("자젼거")
-	p.until("similar words, and word of it",
+	p.commitComposition("자젼거")
+	p.waitFor("similar words, and word of it",
 		"$('corrected').textContent.startsWith('No exact matches') && document.querySelector('#results mark').textContent.startsWith('자전거')")
 	guess := eval[string](p, `rowOf({ guess: true, document: { title: 'a', created_at: '2026-01-01' } })
 		.querySelector('.about').textContent.split(' · ')[0]`)
@@ -103,109 +103,109 @@ func TestSearch(t *testing.T) {
 		t.Errorf("a guess is labeled %q, want %q", guess, "similar result")
 	}
 	eval[bool](p, "showPage({ items: [], coverage: { complete: false, answered: 6, shards_total: 8, doc_share: .714 } }), true")
-	p.until("what was not seen",
+	p.waitFor("what was not seen",
 		"$('partial').textContent === 'Some results may be missing. 2 of 8 shards did not respond, so only 71.4% of the listings were searched.'")
-	p.save("notices")
+	p.screenshot("notices")
 	eval[bool](p, "$('query').select(), true")
-	p.commit("자전거")
+	p.commitComposition("자전거")
 
 	p.do(chromedp.Click(chromedp.CSS("#end button")))
-	p.until("more", "document.querySelectorAll('#results > li').length === 40")
-	if twice := eval[int64](p, "40 - new Set([...document.querySelectorAll('#results > li')].map((l) => (l.querySelector('details').open = true, l.querySelector('dd:last-child')?.textContent ?? l))).size"); twice != 0 {
-		t.Errorf("%d listings came twice", twice)
+	p.waitFor("more", "document.querySelectorAll('#results > li').length === 40")
+	if duplicates := eval[int64](p, "40 - new Set([...document.querySelectorAll('#results > li')].map((l) => (l.querySelector('details').open = true, l.querySelector('dd:last-child')?.textContent ?? l))).size"); duplicates != 0 {
+		t.Errorf("%d listings came twice", duplicates)
 	}
-	p.untroubled()
+	p.checkConsole()
 }
 
-// TestSearchPlace: a neighbourhood, and what lies around it.
-func TestSearchPlace(t *testing.T) {
+// TestSearchPageFiltersByPlace: a neighbourhood, and what lies around it.
+func TestSearchPageFiltersByPlace(t *testing.T) {
 	t.Parallel()
 	p := newTab(t, newBrowser(t), "minji", startSearch(t, true))
-	p.until("neighbourhoods", "$('places').childElementCount === 300")
+	p.waitFor("neighbourhoods", "$('places').childElementCount === 300")
 	eval[bool](p, "$('place').value = '하늘모퉁이동', $('place').dispatchEvent(new Event('change')), true")
-	p.until("its whole name", "$('place').value.startsWith('하늘모퉁이동, ') && $('km').value === '6'")
+	p.waitFor("its whole name", "$('place').value.startsWith('하늘모퉁이동, ') && $('km').value === '6'")
 	p.do(chromedp.SetValue(chromedp.CSS("#sort"), "nearest"))
 	eval[bool](p, "$('sort').dispatchEvent(new Event('change')), true")
-	p.until("the nearest first", "(() => { const km = [...document.querySelectorAll('#results .about')].map((a) => parseFloat(/([\\d.]+) km/.exec(a.textContent)[1])); return km.length === 20 && km.every((k, i) => k <= 6 && (i === 0 || km[i - 1] <= k)); })()")
-	p.save("nearest")
+	p.waitFor("the nearest first", "(() => { const km = [...document.querySelectorAll('#results .about')].map((a) => parseFloat(/([\\d.]+) km/.exec(a.textContent)[1])); return km.length === 20 && km.every((k, i) => k <= 6 && (i === 0 || km[i - 1] <= k)); })()")
+	p.screenshot("nearest")
 	eval[bool](p, "$('km').value = '', $('km').dispatchEvent(new Event('change')), true")
-	p.until("only there", "document.querySelector('#results .about') && [...document.querySelectorAll('#results .about')].every((a) => a.textContent.startsWith('하늘모퉁이동'))")
+	p.waitFor("only there", "document.querySelector('#results .about') && [...document.querySelectorAll('#results .about')].every((a) => a.textContent.startsWith('하늘모퉁이동'))")
 
-	p.speak("ko-KR")
+	p.setLanguage("ko-KR")
 	p.do(chromedp.EmulateViewport(390, 800), chromedp.Reload())
-	p.until("Korean", "document.documentElement.lang === 'ko' && /^물건 [\\d,]+개$/.test($('total').textContent)")
+	p.waitFor("Korean", "document.documentElement.lang === 'ko' && /^물건 [\\d,]+개$/.test($('total').textContent)")
 	if !eval[bool](p, "Object.values(words).every((both) => both.length === 2 && both.every(Boolean)) && document.documentElement.scrollWidth <= 390") {
 		t.Error("a text is not in both languages, or wider than the telephone")
 	}
-	p.save("korean")
-	p.untroubled()
+	p.screenshot("korean")
+	p.checkConsole()
 }
 
-// TestSearchHostile: what is in a listing is text, whatever it looks like; what is wrong in a question is said, and what was found stays.
-func TestSearchHostile(t *testing.T) {
+// TestSearchPageEscapesMarkupAndShowsErrors: what is in a listing is text, whatever it looks like; what is wrong in a question is said, and what was found stays.
+func TestSearchPageEscapesMarkupAndShowsErrors(t *testing.T) {
 	t.Parallel()
 	base := startSearch(t, false)
 	const attack = `<script>hacked = 1</script><img src=x onerror='hacked = 1'> &amp; 자전거`
 	listing := fmt.Sprintf(`{"id":"<b>","title":%[1]q,"body":%[1]q,"category":%[1]q,"region":%[1]q,"fields":{%[1]q:%[1]q}}`, attack)
 	servetest.NewClient(t, base).Post("documents:bulk", listing, "Content-Type", ndjson).Want(200)
 	p := newTab(t, newBrowser(t), "minji", base+"?q=%EC%9E%90%EC%A0%84%EA%B1%B0")
-	p.until("the listing", "JSON.stringify("+titlesJS+") === JSON.stringify(["+quoted(attack)+"])")
+	p.waitFor("the listing", "JSON.stringify("+titlesJS+") === JSON.stringify(["+quoted(attack)+"])")
 	eval[bool](p, "document.querySelector('#results summary').click(), document.querySelector('#categories button').click(), true")
-	p.until("all of it, in its category", "document.querySelector('#categories [aria-pressed=true]') && $('total').textContent === '1 listing'")
+	p.waitFor("all of it, in its category", "document.querySelector('#categories [aria-pressed=true]') && $('total').textContent === '1 listing'")
 	if eval[bool](p, "Boolean(document.querySelector('#results img, #results script, #categories img')) || typeof hacked !== 'undefined'") {
 		t.Error("a listing was read as markup")
 	}
-	p.untroubled()
+	p.checkConsole()
 	eval[bool](p, "$('query').value = '!!!', $('query').dispatchEvent(new Event('input')), true")
-	p.until("what is wrong", "$('error').textContent.startsWith('q: ') && $('query').ariaInvalid === 'true' && document.querySelector('#results li')")
+	p.waitFor("what is wrong", "$('error').textContent.startsWith('q: ') && $('query').ariaInvalid === 'true' && document.querySelector('#results li')")
 }
 
-// TestSearchShards: a plan is computed, looked at, put into force, and taken back.
-func TestSearchShards(t *testing.T) {
+// TestSearchPageActivatesShardPlan: a plan is computed, looked at, put into force, and taken back.
+func TestSearchPageActivatesShardPlan(t *testing.T) {
 	t.Parallel()
 	p := newTab(t, newBrowser(t), "minji", startSearch(t, true)+"#shards")
-	const shown = "[...document.querySelectorAll('#maps img')].every((i) => i.complete && i.naturalWidth > 0)"
-	p.until("the shards now", "document.querySelectorAll('#shard-table tbody tr').length === 8 && document.querySelectorAll('#maps figure').length === 1 && "+shown)
-	p.until("the searches as a count",
+	const mapsLoadedJS = "[...document.querySelectorAll('#maps img')].every((i) => i.complete && i.naturalWidth > 0)"
+	p.waitFor("the shards now", "document.querySelectorAll('#shard-table tbody tr').length === 8 && document.querySelectorAll('#maps figure').length === 1 && "+mapsLoadedJS)
+	p.waitFor("the searches as a count",
 		"$('shard-table').querySelectorAll('th')[6].textContent === 'Total searches' && "+
 			"/^[0-9,]+$/.test($('shard-table').querySelector('tbody tr').children[6].textContent)")
 	p.do(chromedp.Click(chromedp.CSS("#compute")))
-	p.until("a plan beside it", "document.querySelectorAll('#maps figure').length === 2 && "+shown)
-	const largest = "Math.max(...[...picture.matchAll(/load ([0-9.]+)/g)].map((m) => Number(m[1]))).toFixed(2)"
-	for _, wrong := range eval[[]string](p, `Promise.all([...document.querySelectorAll('#maps figure')].map(async (f) => {
+	p.waitFor("a plan beside it", "document.querySelectorAll('#maps figure').length === 2 && "+mapsLoadedJS)
+	const largestLoadJS = "Math.max(...[...picture.matchAll(/load ([0-9.]+)/g)].map((m) => Number(m[1]))).toFixed(2)"
+	for _, mismatch := range eval[[]string](p, `Promise.all([...document.querySelectorAll('#maps figure')].map(async (f) => {
 		const picture = await (await fetch(f.querySelector('img').src)).text(), below = f.querySelectorAll('dd')[1].textContent;
-		return `+largest+` === below ? '' : 'the map says ' + `+largest+` + ', the table below it ' + below;
+		return `+largestLoadJS+` === below ? '' : 'the map says ' + `+largestLoadJS+` + ', the table below it ' + below;
 	})).then((all) => all.filter(Boolean))`) {
-		t.Error("largest load:", wrong)
+		t.Error("largest load:", mismatch)
 	}
-	p.save("plan")
+	p.screenshot("plan")
 	p.do(chromedp.Click(chromedp.CSS("#maps .main-button")))
-	p.until("it in force", "document.querySelectorAll('#shard-table tbody tr').length === 16 && "+shown)
-	p.save("active")
+	p.waitFor("it in force", "document.querySelectorAll('#shard-table tbody tr').length === 16 && "+mapsLoadedJS)
+	p.screenshot("active")
 	p.do(chromedp.Click(chromedp.CSS("#maps .tools button")))
-	p.until("the one before", "document.querySelectorAll('#shard-table tbody tr').length === 8")
-	p.untroubled()
+	p.waitFor("the one before", "document.querySelectorAll('#shard-table tbody tr').length === 8")
+	p.checkConsole()
 }
 
-// TestSearchLooks: light and dark, wide and narrow; all text stands out from what is behind it.
-func TestSearchLooks(t *testing.T) {
+// TestSearchPageLayoutAndContrast: light and dark, wide and narrow; all text stands out from what is behind it.
+func TestSearchPageLayoutAndContrast(t *testing.T) {
 	t.Parallel()
 	base := startSearch(t, true)
 	p := newTab(t, newBrowser(t), "minji", base)
 	for _, scheme := range []string{"light", "dark"} {
-		p.prefer(scheme)
-		p.until("the scheme", "matchMedia('(prefers-color-scheme: "+scheme+")').matches")
+		p.setColorScheme(scheme)
+		p.waitFor("the scheme", "matchMedia('(prefers-color-scheme: "+scheme+")').matches")
 		for _, width := range []int64{1280, 400} {
 			p.do(chromedp.EmulateViewport(width, 800))
 			for part, address := range map[string]string{"listings": "?q=%EC%9E%90%EC%A0%84%EA%B1%B0&price=10000..50000", "shards": "#shards"} {
 				p.do(chromedp.Navigate("about:blank"), chromedp.Navigate(base+address))
-				p.until("its content", "document.querySelector(location.hash ? '#maps img' : '#results li')?.checkVisibility() && [...document.images].every((i) => i.complete)")
-				p.save(fmt.Sprintf("%s-%d-%s", scheme, width, part))
-				for _, faint := range eval[[]string](p, faintJS) {
-					t.Errorf("%s, %d px: %s", scheme, width, faint)
+				p.waitFor("its content", "document.querySelector(location.hash ? '#maps img' : '#results li')?.checkVisibility() && [...document.images].every((i) => i.complete)")
+				p.screenshot(fmt.Sprintf("%s-%d-%s", scheme, width, part))
+				for _, lowContrast := range eval[[]string](p, lowContrastJS) {
+					t.Errorf("%s, %d px: %s", scheme, width, lowContrast)
 				}
-				if wide := eval[int64](p, "document.documentElement.scrollWidth"); wide > width {
-					t.Errorf("%s, %s: %d px wide on a screen of %d", part, scheme, wide, width)
+				if pageWidth := eval[int64](p, "document.documentElement.scrollWidth"); pageWidth > width {
+					t.Errorf("%s, %s: %d px wide on a screen of %d", part, scheme, pageWidth, width)
 				}
 			}
 		}
@@ -216,17 +216,17 @@ func TestSearchLooks(t *testing.T) {
 func TestSearchBehindGateway(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	w := startWhole(t, "search") // without the market, whose listings are found, too
+	w := startSystem(t, "search") // without the market, whose listings are found, too
 	admin := w.visit(t, browser, "admin", "/search/")
-	admin.until("the offer", "!$('empty').hidden")
+	admin.waitFor("the offer", "!$('empty').hidden")
 	admin.do(chromedp.Click(chromedp.CSS("#demo")))
-	admin.until("listings", "document.querySelectorAll('#results > li').length === 20")
-	admin.untroubled()
+	admin.waitFor("listings", "document.querySelectorAll('#results > li').length === 20")
+	admin.checkConsole()
 	minji := w.visit(t, browser, "minji", "/search/")
-	minji.until("listings", "document.querySelectorAll('#results > li').length === 20")
+	minji.waitFor("listings", "document.querySelectorAll('#results > li').length === 20")
 	eval[bool](minji, "location.hash = '#shards', true")
-	minji.until("the shards", "document.querySelector('#maps img')?.naturalWidth > 0")
+	minji.waitFor("the shards", "document.querySelector('#maps img')?.naturalWidth > 0")
 	minji.do(chromedp.Click(chromedp.CSS("#compute")))
-	minji.until("why not", "$('error').textContent === 'this request requires a token with the scope search:write'")
+	minji.waitFor("why not", "$('error').textContent === 'this request requires a token with the scope search:write'")
 	w.End(t)
 }

@@ -31,39 +31,39 @@ func TestSocialLogin(t *testing.T) {
 
 	auth := startAuth(t, "ISSUER="+issuer, "TRUSTED_PROXIES=127.0.0.1", "PROVIDERS="+providers)
 	env := []string{gatewayData(t)}
-	nowhere := newRelay(t)
-	for _, name := range services(t) {
-		env = append(env, serve.VariablePrefix(name)+"URL="+nowhere.url())
+	down := newRelay(t)
+	for _, name := range serviceNames(t) {
+		env = append(env, serve.VariablePrefix(name)+"URL="+down.url())
 	}
 	gateway := startGateway(t, append(env, "AUTH_URL=http://"+auth.Addr)...)
-	front.lead(gateway.Addr)
+	front.forwardTo(gateway.Addr)
 	servetest.NewClient(t, issuer).AwaitReady()
 
 	for button, login := range map[string]string{"Query": "Ana", "Form": "Bo"} {
 		p := newTab(t, browser, login, issuer+"/login?next="+url.QueryEscape("/auth/userinfo"))
 		p.logInAtProvider("#providers", button, login)
 		lower := strings.ToLower(login)
-		p.shows(`"sub":"` + lower + `.lee"`)
-		p.shows(`"name":"` + login + ` Lee"`)
-		p.shows(`"email":"` + lower + `@example.com"`)
-		p.shows(`"email_verified":true`)
+		p.waitForText(`"sub":"` + lower + `.lee"`)
+		p.waitForText(`"name":"` + login + ` Lee"`)
+		p.waitForText(`"email":"` + lower + `@example.com"`)
+		p.waitForText(`"email_verified":true`)
 	}
 
 	// A login on another host returns there after a click, and gets a session for that host.
 	otherHost := strings.Replace(front.url(), "127.0.0.1", "localhost", 1)
 	junho := newTab(t, browser, "junho", otherHost+"/gateway/login?next=%2Fwhoami")
 	junho.logInAtProvider("#providers", "Form", "Junho")
-	junho.shows("Continue to localhost:")
+	junho.waitForText("Continue to localhost:")
 	junho.do(chromedp.Click(chromedp.CSS("main a")))
-	junho.shows(`"junho.lee"`)
-	junho.until("the first host", "location.origin === "+quoted(otherHost))
+	junho.waitForText(`"junho.lee"`)
+	junho.waitFor("the first host", "location.origin === "+quoted(otherHost))
 
 	// The provider is on the same site as auth, so its form arrives with the user's session cookies.
 	minji := newTab(t, browser, "minji", issuer+"/")
-	minji.until("the login form", "document.getElementById('log-in')?.checkVisibility()")
+	minji.waitFor("the login form", "document.getElementById('log-in')?.checkVisibility()")
 	minji.fill("login", "minji", "password", minjiPassword)
 	minji.logInAtProvider("[aria-labelledby=methods-title]", "Form", "Minji")
-	minji.until("the linked account", "document.getElementById('methods')?.textContent.includes('Form')")
+	minji.waitFor("the linked account", "document.getElementById('methods')?.textContent.includes('Form')")
 }
 
 // logInAtProvider clicks a provider's button in a container, and logs in on oidc-provider's pages.
@@ -72,11 +72,11 @@ func (p *tab) logInAtProvider(container, name, login string) {
 	button := fmt.Sprintf(
 		"[...document.querySelectorAll('%s button')].find((b) => b.textContent.includes(%s))",
 		container, quoted(name))
-	p.until("the button "+name, button)
+	p.waitFor("the button "+name, button)
 	eval[bool](p, button+".click(), true")
-	p.until("the provider's login form", "document.querySelector('[name=prompt][value=login]')")
+	p.waitFor("the provider's login form", "document.querySelector('[name=prompt][value=login]')")
 	p.do(chromedp.SendKeys(chromedp.CSS("[name=login]"), login),
 		chromedp.SendKeys(chromedp.CSS("[name=password]"), "any"), enter)
-	p.until("the provider's consent form", "document.querySelector('[name=prompt][value=consent]')")
+	p.waitFor("the provider's consent form", "document.querySelector('[name=prompt][value=consent]')")
 	p.do(chromedp.Click(chromedp.CSS("button[type=submit]")))
 }

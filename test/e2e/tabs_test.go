@@ -8,12 +8,12 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// sibling opens another tab of the same browser window's user: it has the same cookies and storage.
-func (p *tab) sibling(name, address string) *tab {
+// openSiblingTab opens another tab of the same browser window's user: it has the same cookies and storage.
+func (p *tab) openSiblingTab(name, address string) *tab {
 	p.t.Helper()
 	s := &tab{t: p.t, name: name}
-	ctx, end := chromedp.NewContext(p.ctx, chromedp.WithListener(s.note))
-	p.t.Cleanup(end)
+	ctx, cancel := chromedp.NewContext(p.ctx, chromedp.WithListener(s.recordEvent))
+	p.t.Cleanup(cancel)
 	s.ctx = ctx
 	if err := chromedp.Do(ctx); err != nil {
 		p.t.Fatalf("%s: open a tab: %v", name, err)
@@ -22,66 +22,66 @@ func (p *tab) sibling(name, address string) *tab {
 	return s
 }
 
-// TestTabs: as many tabs as one likes work at once, though a browser allows six connections to a host. One of them reads the stream for all,
+// TestTabsShareOneStream: as many tabs as one likes work at once, though a browser allows six connections to a host. One of them reads the stream for all,
 // and when that one goes, another does.
-func TestTabs(t *testing.T) {
+func TestTabsShareOneStream(t *testing.T) {
 	t.Parallel()
-	c, minji, junho := pair(t)
+	c, minji, junho := startDirectChat(t)
 	tabs := []*tab{minji}
 	for i := range 6 {
-		tabs = append(tabs, minji.sibling(fmt.Sprint("minji-", i+2), as(c.url("n1"), "minji", "")))
+		tabs = append(tabs, minji.openSiblingTab(fmt.Sprint("minji-", i+2), userPageURL(c.url("n1"), "minji", "")))
 	}
 	for i, p := range tabs {
-		p.open("junho")
-		p.until("presence", "$('about').textContent === 'Online'")
+		p.openRoom("junho")
+		p.waitFor("presence", "$('about').textContent === 'Online'")
 		want := fmt.Sprint("from tab ", i)
-		p.say(want)
-		junho.until(want, "currentRoom().messages.at(-1)?.text === "+quoted(want))
+		p.sendMessage(want)
+		junho.waitFor(want, "currentRoom().messages.at(-1)?.text === "+quoted(want))
 	}
 	want := []string{"from tab 0", "from tab 1", "from tab 2", "from tab 3", "from tab 4", "from tab 5", "from tab 6"}
 	for _, p := range tabs {
-		p.untilTexts(want...)
+		p.waitForMessages(want...)
 	}
 	minji.do(chromedp.Navigate("about:blank")) // the first one, which reads
-	junho.say("who is there?")
+	junho.sendMessage("who is there?")
 	for _, p := range tabs[1:] {
-		p.untilTexts(append(want, "who is there?")...)
-		p.untroubled()
+		p.waitForMessages(append(want, "who is there?")...)
+		p.checkConsole()
 	}
 }
 
-// TestFrozenTab: browsers freeze tabs that nobody sees. When that is the one which reads the stream, the one that is shown takes its place.
-func TestFrozenTab(t *testing.T) {
+// TestVisibleTabTakesOverFromFrozenTab: browsers freeze tabs that nobody sees. When that is the one which reads the stream, the one that is shown takes its place.
+func TestVisibleTabTakesOverFromFrozenTab(t *testing.T) {
 	t.Parallel()
-	c, minji, junho := pair(t)
-	second := minji.sibling("minji-2", as(c.url("n1"), "minji", ""))
-	second.open("junho")
+	c, minji, junho := startDirectChat(t)
+	second := minji.openSiblingTab("minji-2", userPageURL(c.url("n1"), "minji", ""))
+	second.openRoom("junho")
 	eval[bool](minji, "Object.defineProperty(document, 'hidden', { configurable: true, value: true }), true")
-	call(minji, page.SetWebLifecycleState, page.SetWebLifecycleStateParams{State: page.SetWebLifecycleStateStateFrozen})
+	devTools(minji, page.SetWebLifecycleState, page.SetWebLifecycleStateParams{State: page.SetWebLifecycleStateStateFrozen})
 	eval[bool](second, "document.dispatchEvent(new Event('visibilitychange'))")
-	junho.say("is the bike still there?")
-	second.untilTexts("is the bike still there?")
-	call(minji, page.SetWebLifecycleState, page.SetWebLifecycleStateParams{State: page.SetWebLifecycleStateStateActive})
-	second.say("yes")
-	junho.untilTexts("is the bike still there?", "yes")
-	minji.untilTexts("is the bike still there?", "yes")
+	junho.sendMessage("is the bike still there?")
+	second.waitForMessages("is the bike still there?")
+	devTools(minji, page.SetWebLifecycleState, page.SetWebLifecycleStateParams{State: page.SetWebLifecycleStateStateActive})
+	second.sendMessage("yes")
+	junho.waitForMessages("is the bike still there?", "yes")
+	minji.waitForMessages("is the bike still there?", "yes")
 }
 
 // TestTabsWithoutLocks: where tabs cannot agree on one that reads, as over http from another machine, each reads while it is shown, and has
 // missed nothing when it is shown again.
 func TestTabsWithoutLocks(t *testing.T) {
 	t.Parallel()
-	c, minji, junho := pair(t)
-	call(minji, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: "delete Navigator.prototype.locks"})
-	minji.do(chromedp.Navigate("about:blank"), chromedp.Navigate(as(c.url("n1"), "minji", "")))
-	minji.open("junho")
-	const turn = "Object.defineProperty(document, 'hidden', { configurable: true, value: %v }), document.dispatchEvent(new Event('visibilitychange'))"
-	junho.until("minji there", "$('about').textContent === 'Online'")
-	eval[bool](minji, fmt.Sprintf(turn, true))
-	junho.until("minji away", "$('about').textContent === 'Offline'")
-	junho.say("are you there?")
-	junho.untilTexts("are you there?")
-	eval[bool](minji, fmt.Sprintf(turn, false))
-	minji.untilTexts("are you there?")
-	junho.until("minji there again", "$('about').textContent === 'Online'")
+	c, minji, junho := startDirectChat(t)
+	devTools(minji, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: "delete Navigator.prototype.locks"})
+	minji.do(chromedp.Navigate("about:blank"), chromedp.Navigate(userPageURL(c.url("n1"), "minji", "")))
+	minji.openRoom("junho")
+	const setHiddenJS = "Object.defineProperty(document, 'hidden', { configurable: true, value: %v }), document.dispatchEvent(new Event('visibilitychange'))"
+	junho.waitFor("minji there", "$('about').textContent === 'Online'")
+	eval[bool](minji, fmt.Sprintf(setHiddenJS, true))
+	junho.waitFor("minji away", "$('about').textContent === 'Offline'")
+	junho.sendMessage("are you there?")
+	junho.waitForMessages("are you there?")
+	eval[bool](minji, fmt.Sprintf(setHiddenJS, false))
+	minji.waitForMessages("are you there?")
+	junho.waitFor("minji there again", "$('about').textContent === 'Online'")
 }

@@ -18,32 +18,32 @@ func TestTemplatePage(t *testing.T) {
 	}
 	p := newTab(t, browser, "minji", service.URL())
 	click := func(selector string) { p.do(chromedp.Click(chromedp.CSS(selector))) }
-	untilRows := func(count int) {
+	waitForRows := func(count int) {
 		t.Helper()
-		p.until(fmt.Sprint(count, " rows"),
+		p.waitFor(fmt.Sprint(count, " rows"),
 			fmt.Sprintf("$('items').children.length === %d && !document.body.ariaBusy", count))
 	}
-	untilRows(20)
-	p.until("no buttons on another user's items", "!document.querySelector('#items button')")
+	waitForRows(20)
+	p.waitFor("no buttons on another user's items", "!document.querySelector('#items button')")
 
 	eval[string](p, `$('text').value = '<b>markup stays text</b>'`)
 	click("#create button")
-	untilRows(21)
-	p.until("the new item", "$('items').firstChild.textContent.startsWith('<b>markup stays text</b>')")
+	waitForRows(21)
+	p.waitFor("the new item", "$('items').firstChild.textContent.startsWith('<b>markup stays text</b>')")
 	click("#more")
-	untilRows(22)
-	p.until("the end of the list", "$('more').hidden")
-	p.save("template")
+	waitForRows(22)
+	p.waitFor("the end of the list", "$('more').hidden")
+	p.screenshot("template")
 
 	click("#items button")
 	eval[string](p, `document.querySelector('#items input').value = 'Edited'`)
 	click("#items .main-button")
-	p.until("the edited item", "$('items').firstChild.textContent.startsWith('Edited')")
+	p.waitFor("the edited item", "$('items').firstChild.textContent.startsWith('Edited')")
 	junho.Get("/items/22").Want(200).WantText("Edited")
 
 	eval[bool](p, `Boolean(window.confirm = () => true)`)
 	click("#items button:last-child")
-	untilRows(21)
+	waitForRows(21)
 	junho.Get("/items/22").Want(404)
-	p.untroubled()
+	p.checkConsole()
 }

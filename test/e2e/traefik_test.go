@@ -25,7 +25,7 @@ import (
 // ports, the directory of the files, and the provider.
 func TestTraefikExample(t *testing.T) {
 	t.Parallel()
-	need(t, "openssl", "openssl")
+	requireProgram(t, "openssl", "openssl")
 	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, "%s for %s, cookies: %q",
 			r.URL, r.Header.Get("X-Auth-Request-Email"), r.Header.Get("Cookie"))
@@ -33,21 +33,21 @@ func TestTraefikExample(t *testing.T) {
 	t.Cleanup(app.Close)
 	provider := providertest.Start(t, time.Now)
 	provider.Claims = map[string]any{"sub": "1158", "email": "junho@example.com", "email_verified": true}
-	registerRedirectURI(provider, documented(t, "Register dongne with the provider", "text")[0])
+	registerRedirectURI(provider, documentedBlocks(t, "Register dongne with the provider", "text")[0])
 
-	settings := replace(t, documented(t, "Start dongne", "sh")[0], "'", "", "AUTH_PORT=8081\n", "",
+	settings := mustReplace(t, documentedBlocks(t, "Start dongne", "sh")[0], "'", "", "AUTH_PORT=8081\n", "",
 		"https://sso.example.com", provider.URL,
 		"CLIENT_ID", providertest.ClientID, "CLIENT_SECRET", providertest.Secret)
 	env := strings.Split(strings.TrimSpace(settings), "\n")
 	gateway, auth := startGatewayWithAuth(t, append(env, "SEED=[]")...)
 
 	dir := t.TempDir()
-	command := documented(t, "Get a certificate", "sh")[0]
-	in(t, dir, nil, "sh", "-c", replace(t, command, "/etc/traefik", dir))
-	config := documented(t, "Configure Traefik", "yaml")
-	writeConfig(t, dir, "routes.yml", replace(t, config[1], "/etc/traefik", dir, "127.0.0.1:8080", gateway,
+	command := documentedBlocks(t, "Get a certificate", "sh")[0]
+	runIn(t, dir, nil, "sh", "-c", mustReplace(t, command, "/etc/traefik", dir))
+	config := documentedBlocks(t, "Configure Traefik", "yaml")
+	writeConfig(t, dir, "routes.yml", mustReplace(t, config[1], "/etc/traefik", dir, "127.0.0.1:8080", gateway,
 		"127.0.0.1:8081", auth, "http://127.0.0.1:8082", app.URL))
-	traefik := launchTraefik(t, replace(t, config[0], "/etc/traefik", dir))
+	traefik := launchTraefik(t, mustReplace(t, config[0], "/etc/traefik", dir))
 
 	browser, stop := launchBrowser(t,
 		chromedp.Flag("host-resolver-rules",
@@ -56,21 +56,21 @@ func TestTraefikExample(t *testing.T) {
 	t.Cleanup(stop)
 	const target = "https://shop.example.com/orders/a%2Fb?page=2"
 	p := newTab(t, browser, "junho", target)
-	p.until("the login page",
+	p.waitFor("the login page",
 		"location.host === 'id.example.com' && $('providers').innerText === 'Continue with Work'")
-	p.save("login")
+	p.screenshot("login")
 	p.do(chromedp.Click(chromedp.CSS("#providers button")))
-	p.until("the app", "location.href === "+quoted(target)+" && document.body.textContent === "+
+	p.waitFor("the app", "location.href === "+quoted(target)+" && document.body.textContent === "+
 		quoted(`/orders/a%2Fb?page=2 for junho@example.com, cookies: ""`))
 
 	p.do(chromedp.Navigate("https://id.example.com/auth/"))
-	p.until("the account page", "!$('app').hidden")
-	p.until("the menu", "$('site-logout')")
+	p.waitFor("the account page", "!$('app').hidden")
+	p.waitFor("the menu", "$('site-logout')")
 	p.press("site-more")
 	p.press("site-logout")
-	p.until("the start page", "$('log-in-link').checkVisibility()")
+	p.waitFor("the start page", "$('log-in-link').checkVisibility()")
 	p.do(chromedp.Navigate(target))
-	p.until("the login page after the logout", "location.host === 'id.example.com'")
+	p.waitFor("the login page after the logout", "location.host === 'id.example.com'")
 }
 
 // registerRedirectURI makes the provider reject logins with any other redirect URI.

@@ -38,10 +38,10 @@ func readText(t *testing.T, path ...string) string {
 	return string(text)
 }
 
-func blocks(page string) (all []block) {
-	for _, at := range fenced.FindAllStringSubmatchIndex(page, -1) {
-		b := block{kind: page[at[2]:at[3]], text: page[at[4]:at[5]]}
-		for _, name := range goFile.FindAllStringSubmatch(page[:at[0]], -1) {
+func parseBlocks(page string) (all []block) {
+	for _, match := range fenced.FindAllStringSubmatchIndex(page, -1) {
+		b := block{kind: page[match[2]:match[3]], text: page[match[4]:match[5]]}
+		for _, name := range goFile.FindAllStringSubmatch(page[:match[0]], -1) {
 			b.file = name[1]
 		}
 		all = append(all, b)
@@ -49,8 +49,8 @@ func blocks(page string) (all []block) {
 	return all
 }
 
-// section returns the part of the tutorial between two second-level headings.
-func section(t *testing.T, from, to string) string {
+// tutorialSection returns the part of the tutorial between two second-level headings.
+func tutorialSection(t *testing.T, from, to string) string {
 	t.Helper()
 	_, text, hasStart := strings.Cut(readText(t, tutorial), "\n## "+from+"\n")
 	text, _, hasEnd := strings.Cut(text, "\n## "+to+"\n")
@@ -60,8 +60,8 @@ func section(t *testing.T, from, to string) string {
 	return text
 }
 
-// replaced replaces old, which must occur in the text exactly once.
-func replaced(t *testing.T, text, old, new string) string {
+// replaceOnce replaces old, which must occur in the text exactly once.
+func replaceOnce(t *testing.T, text, old, new string) string {
 	t.Helper()
 	if strings.Count(text, old) != 1 {
 		t.Fatalf("%q occurs %d times in\n%s", old, strings.Count(text, old), text)
@@ -69,8 +69,8 @@ func replaced(t *testing.T, text, old, new string) string {
 	return strings.Replace(text, old, new, 1)
 }
 
-// patched applies a diff block to a text.
-func patched(t *testing.T, text, diff string) string {
+// applyDiff applies a diff block to a text.
+func applyDiff(t *testing.T, text, diff string) string {
 	t.Helper()
 	var old, new string
 	for line := range strings.Lines(diff) {
@@ -81,7 +81,7 @@ func patched(t *testing.T, text, diff string) string {
 			new += line[1:]
 		}
 	}
-	return replaced(t, text, old, new)
+	return replaceOnce(t, text, old, new)
 }
 
 // A student follows the tutorial in a directory.
@@ -108,7 +108,7 @@ func (s student) follow(t *testing.T, b block) {
 		s.runCommands(t, b.text)
 		return
 	case b.kind == "diff":
-		text = patched(t, readText(t, s.dir, b.file), b.text)
+		text = applyDiff(t, readText(t, s.dir, b.file), b.text)
 	case !strings.HasPrefix(b.text, "package main"):
 		text = readText(t, s.dir, b.file) + "\n" + b.text
 	}
@@ -122,7 +122,7 @@ func (s student) runCommands(t *testing.T, shown string) {
 	for _, match := range command.FindAllStringSubmatch(shown, -1) {
 		line := match[1]
 		if !strings.HasPrefix(line, "maelstrom test ") {
-			in(t, s.dir, s.env, "sh", "-c", line)
+			runIn(t, s.dir, s.env, "sh", "-c", line)
 			continue
 		}
 		wants := keyOutput.FindAllString(shown, -1)
@@ -145,7 +145,7 @@ func (s student) runCommands(t *testing.T, shown string) {
 // examples, apart from their package comments.
 func TestTutorial(t *testing.T) {
 	t.Parallel()
-	modules := strings.TrimSpace(in(t, root, nil, "go", "env", "GOMODCACHE"))
+	modules := strings.TrimSpace(runIn(t, root, nil, "go", "env", "GOMODCACHE"))
 	s := student{dir: t.TempDir(), runs: new(sync.WaitGroup), env: []string{
 		"PATH=" + servetest.Programs(t, "dongne/maelstrom") + ":" + os.Getenv("PATH"),
 		"GOPROXY=file://" + modules + "/cache/download", "GOSUMDB=off", "GOWORK=off", // no network
@@ -153,7 +153,7 @@ func TestTutorial(t *testing.T) {
 	defer s.runs.Wait()
 
 	var built []string
-	for _, b := range blocks(section(t, "Create a module", "Exercises")) {
+	for _, b := range parseBlocks(tutorialSection(t, "Create a module", "Exercises")) {
 		s.follow(t, b)
 		if strings.Contains(b.text, "$ go build ") {
 			built = append(built, readText(t, s.dir, b.file))
@@ -169,13 +169,13 @@ func TestTutorial(t *testing.T) {
 	}
 
 	// The tests of maelstrom check plant the bugs in the services' code. Here they only have to apply.
-	for exercise := range strings.SplitSeq(section(t, "Exercises", "Gossip Glomers"), "\n### ") {
-		steps := blocks(exercise)
+	for exercise := range strings.SplitSeq(tutorialSection(t, "Exercises", "Gossip Glomers"), "\n### ") {
+		steps := parseBlocks(exercise)
 		if len(steps) == 0 {
 			continue
 		}
 		if !strings.HasSuffix(steps[0].file, "/main.go") {
-			patched(t, readText(t, root, steps[0].file), steps[0].text)
+			applyDiff(t, readText(t, root, steps[0].file), steps[0].text)
 			continue
 		}
 		fork := s.fork(t)
@@ -200,7 +200,7 @@ func TestTutorialLinks(t *testing.T) {
 func TestGoTestPage(t *testing.T) {
 	t.Parallel()
 	var code []string
-	for _, b := range blocks(readText(t, "../../docs/maelstrom-go-test.md")) {
+	for _, b := range parseBlocks(readText(t, "../../docs/maelstrom-go-test.md")) {
 		if b.kind == "go" {
 			code = append(code, b.text)
 		}
@@ -225,18 +225,18 @@ func TestGoTestPage(t *testing.T) {
 	}
 	save("main.go", node)
 	save("main_test.go", test)
-	in(t, dir, env, "go", "mod", "init", "mine")
-	in(t, dir, env, "go", "mod", "edit", "-replace", "dongne="+tree)
-	in(t, dir, env, "go", "get", "-t", ".")
-	out := in(t, dir, env, "sh", "-c", "! go test")
+	runIn(t, dir, env, "go", "mod", "init", "mine")
+	runIn(t, dir, env, "go", "mod", "edit", "-replace", "dongne="+tree)
+	runIn(t, dir, env, "go", "get", "-t", ".")
+	out := runIn(t, dir, env, "sh", "-c", "! go test")
 	onlyPartition := strings.Count(out, "--- FAIL: ") == 1 && strings.Contains(out, "--- FAIL: TestPartition")
 	if !onlyPartition || !strings.Contains(out, "final read") {
 		t.Errorf("before the change, only TestPartition must fail, but go test printed:\n%s", out)
 	}
 
 	send := "\t\t\t\tn.Send(other, map[string]any{\"type\": \"gossip\", \"message\": body.Message})\n"
-	node = replaced(t, node, send, call)
-	node = replaced(t, node, "\t\tvalues = append(values, body.Message)\n\t\treturn nil\n", confirm)
-	save("main.go", replaced(t, node, "import (\n", "import (\n\t\"context\"\n\t\"slices\"\n\t\"time\"\n")+deliver)
-	in(t, dir, env, "go", "test")
+	node = replaceOnce(t, node, send, call)
+	node = replaceOnce(t, node, "\t\tvalues = append(values, body.Message)\n\t\treturn nil\n", confirm)
+	save("main.go", replaceOnce(t, node, "import (\n", "import (\n\t\"context\"\n\t\"slices\"\n\t\"time\"\n")+deliver)
+	runIn(t, dir, env, "go", "test")
 }

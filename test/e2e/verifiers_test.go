@@ -17,11 +17,11 @@ import (
 
 const audience = "dongne"
 
-// A foreigner verifies a token and returns its subject and the key that signed it.
-type foreigner func(raw string) (subject, kid string, err error)
+// A tokenVerifier verifies a token and returns its subject and the key that signed it.
+type tokenVerifier func(raw string) (subject, kid string, err error)
 
-// goOIDC is github.com/coreos/go-oidc.
-func goOIDC(t *testing.T, issuer, audience string) foreigner {
+// newGoOIDCVerifier is github.com/coreos/go-oidc.
+func newGoOIDCVerifier(t *testing.T, issuer, audience string) tokenVerifier {
 	t.Helper()
 	provider, err := oidc.NewProvider(t.Context(), issuer)
 	if err != nil {
@@ -52,41 +52,41 @@ func kidOf(t *testing.T, raw string) string {
 	return h.Kid
 }
 
-// jose is npm's jose, in a process that verifies one token a line; see jose/verify.mjs. dir has it installed.
-func jose(t *testing.T, dir, issuer, audience string) foreigner {
+// newJoseVerifier is npm's jose, in a process that verifies one token a line; see jose/verify.mjs. dir has it installed.
+func newJoseVerifier(t *testing.T, dir, issuer, audience string) tokenVerifier {
 	t.Helper()
 	node, input, stop := launchNode(t, dir, "verify.mjs", issuer, audience)
 	t.Cleanup(stop)
 	return func(raw string) (subject, kid string, err error) {
 		fmt.Fprintln(input, raw)
 		line := node.AwaitLine(t, `^\{.*`)[0]
-		var answer struct {
+		var result struct {
 			Kid, Error string
 			Claims     struct{ Sub string }
 		}
-		if err := json.Unmarshal([]byte(line), &answer); err != nil {
+		if err := json.Unmarshal([]byte(line), &result); err != nil {
 			return "", "", err
 		}
-		if answer.Error != "" {
-			return "", "", fmt.Errorf("jose: %s", answer.Error)
+		if result.Error != "" {
+			return "", "", fmt.Errorf("jose: %s", result.Error)
 		}
-		return answer.Claims.Sub, answer.Kid, nil
+		return result.Claims.Sub, result.Kid, nil
 	}
 }
 
-// TestForeignVerifiers: before, while and after a key is replaced, each foreign verifier takes every token, the older ones
+// TestThirdPartyVerifiers: before, while and after a key is replaced, each foreign verifier takes every token, the older ones
 // too, and none that was changed or is meant for others.
-func TestForeignVerifiers(t *testing.T) {
+func TestThirdPartyVerifiers(t *testing.T) {
 	t.Parallel()
 	dir := installNode(t, "jose")
 	for _, alg := range []string{"ES256", "EdDSA"} {
 		t.Run(alg, func(t *testing.T) {
 			t.Parallel()
 			auth := startAuth(t, "TOKEN_ALG="+alg, "KEY_CACHE=1s")
-			foreigners := map[string]foreigner{"go-oidc": goOIDC(t, auth.issuer, audience), "jose": jose(t, dir, auth.issuer, audience)}
+			verifiers := map[string]tokenVerifier{"go-oidc": newGoOIDCVerifier(t, auth.issuer, audience), "jose": newJoseVerifier(t, dir, auth.issuer, audience)}
 			verify := func(raw string) {
 				t.Helper()
-				for name, f := range foreigners {
+				for name, f := range verifiers {
 					if subject, kid, err := f(raw); err != nil || subject != "minji" || kid != kidOf(t, raw) {
 						t.Fatalf("%s: subject %q, key %q, %v; want minji, by %s", name, subject, kid, err, kidOf(t, raw))
 					}
@@ -94,26 +94,26 @@ func TestForeignVerifiers(t *testing.T) {
 			}
 			first := auth.logIn(t, "minji", minjiPassword)
 			verify(first.Access)
-			auth.order(t, "/keys/rotate", auth.logIn(t, "admin", adminPassword).Access)
-			now, rotated := first, 0
+			auth.mustPost(t, "/keys/rotate", auth.logIn(t, "admin", adminPassword).Access)
+			current, refreshes := first, 0
 			testwait.Eventually(t, "the new key signs", func() bool {
-				now = auth.refresh(t, now)
-				verify(now.Access)
-				rotated++
-				return kidOf(t, now.Access) != kidOf(t, first.Access)
+				current = auth.refresh(t, current)
+				verify(current.Access)
+				refreshes++
+				return kidOf(t, current.Access) != kidOf(t, first.Access)
 			})
-			t.Logf("%d tokens of one session, until the new key signed", rotated)
+			t.Logf("%d tokens of one session, until the new key signed", refreshes)
 			verify(first.Access)
-			verify(now.Access)
+			verify(current.Access)
 
-			foreigners = map[string]foreigner{"go-oidc, new": goOIDC(t, auth.issuer, audience), "jose, new": jose(t, dir, auth.issuer, audience)}
+			verifiers = map[string]tokenVerifier{"go-oidc, new": newGoOIDCVerifier(t, auth.issuer, audience), "jose, new": newJoseVerifier(t, dir, auth.issuer, audience)}
 			verify(first.Access)
-			verify(now.Access)
-			foreigners["go-oidc, others"], foreigners["jose, others"] = goOIDC(t, auth.issuer, "others"), jose(t, dir, auth.issuer, "others")
-			for name, f := range foreigners {
-				raw := now.Access
+			verify(current.Access)
+			verifiers["go-oidc, others"], verifiers["jose, others"] = newGoOIDCVerifier(t, auth.issuer, "others"), newJoseVerifier(t, dir, auth.issuer, "others")
+			for name, f := range verifiers {
+				raw := current.Access
 				if !strings.HasSuffix(name, "others") {
-					raw = spoilt(raw)
+					raw = corruptSignature(raw)
 				}
 				if subject, _, err := f(raw); err == nil {
 					t.Errorf("%s takes what it must not, of %q", name, subject)
@@ -125,8 +125,8 @@ func TestForeignVerifiers(t *testing.T) {
 	}
 }
 
-// spoilt is a token with another byte in its signature.
-func spoilt(raw string) string {
+// corruptSignature is a token with another byte in its signature.
+func corruptSignature(raw string) string {
 	i := strings.LastIndexByte(raw, '.') + 10
 	other := "A"
 	if raw[i] == 'A' {

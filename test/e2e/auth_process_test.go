@@ -11,22 +11,22 @@ import (
 const (
 	adminPassword = "the keys of the house"
 	minjiPassword = "by the river at seven"
-	seeds         = `[{"login":"admin","password":"` + adminPassword + `","name":"","email":"","groups":["admin"]},
+	seedUsers     = `[{"login":"admin","password":"` + adminPassword + `","name":"","email":"","groups":["admin"]},
 		{"login":"minji","password":"` + minjiPassword + `","name":"민지","email":"minji@example.com","groups":["book,club","neighbours"]}]`
 )
 
-// An authority is one auth that runs, behind an address that it knew before it had one.
-type authority struct {
+// An authProcess is one auth that runs, behind an address that it knew before it had one.
+type authProcess struct {
 	*servetest.Process
 	issuer string
 }
 
-func startAuth(t *testing.T, env ...string) *authority {
+func startAuth(t *testing.T, env ...string) *authProcess {
 	t.Helper()
 	front := newRelay(t)
-	p := start(t, "auth", append([]string{"ISSUER=" + front.url(), "SEED=" + seeds}, env...)...)
-	front.lead(p.Addr)
-	return &authority{p, front.url()}
+	p := start(t, "auth", append([]string{"ISSUER=" + front.url(), "SEED=" + seedUsers}, env...)...)
+	front.forwardTo(p.Addr)
+	return &authProcess{p, front.url()}
 }
 
 // tokens are what auth gives at a log-in, and for a refresh token.
@@ -36,28 +36,28 @@ type tokens struct {
 }
 
 // logIn logs a user in.
-func (a *authority) logIn(t *testing.T, login, password string) tokens {
+func (a *authProcess) logIn(t *testing.T, login, password string) tokens {
 	t.Helper()
 	return a.requestTokens(t, "/login", map[string]string{"login": login, "password": password})
 }
 
 // refresh spends a refresh token.
-func (a *authority) refresh(t *testing.T, old tokens) tokens {
+func (a *authProcess) refresh(t *testing.T, old tokens) tokens {
 	t.Helper()
 	form := url.Values{"grant_type": {"refresh_token"}, "refresh_token": {old.Refresh}}
 	return a.requestTokens(t, "/oauth2/token", form)
 }
 
-func (a *authority) requestTokens(t *testing.T, path string, body any) tokens {
+func (a *authProcess) requestTokens(t *testing.T, path string, body any) tokens {
 	t.Helper()
 	reply := servetest.NewClient(t, a.issuer).Post(path, body).Want(200)
 	return servetest.Decode[tokens](reply.WantText(`"access_token"`, `"refresh_token"`))
 }
 
-// order asks for what is answered with success, with an access token.
-func (a *authority) order(t *testing.T, path, access string) {
+// mustPost asks for what is answered with success, with an access token.
+func (a *authProcess) mustPost(t *testing.T, path, accessToken string) {
 	t.Helper()
-	if reply := servetest.NewClient(t, a.issuer).Bearer(access).Post(path, nil); reply.Status >= 300 {
+	if reply := servetest.NewClient(t, a.issuer).Bearer(accessToken).Post(path, nil); reply.Status >= 300 {
 		t.Fatal(reply)
 	}
 }

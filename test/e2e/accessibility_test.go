@@ -30,18 +30,18 @@ const listViolations = `axe.run({ resultTypes: ['violations'] }).then((results) 
   return results.violations.filter((violation) => violation.impact !== 'minor').map(describe);
 })`
 
-// checkLooks checks a page for overflow at a phone's width and a wide one, and for accessibility
+// checkAccessibility checks a page for overflow at a phone's width and a wide one, and for accessibility
 // with axe, in light and dark. It saves a screenshot of each.
-func (p *tab) checkLooks(axe, name string) {
+func (p *tab) checkAccessibility(axe, name string) {
 	t := p.t
 	t.Helper()
 	for _, scheme := range []string{"light", "dark"} {
-		p.prefer(scheme)
+		p.setColorScheme(scheme)
 		for _, size := range [][2]int64{{390, 844}, {1280, 800}} {
 			p.do(chromedp.EmulateViewport(size[0], size[1]))
-			p.save(fmt.Sprintf("%s-%s-%d", name, scheme, size[0]))
-			if wide := eval[int64](p, "document.documentElement.scrollWidth - innerWidth"); wide > 0 {
-				t.Errorf("%s at %d px is %d px too wide", name, size[0], wide)
+			p.screenshot(fmt.Sprintf("%s-%s-%d", name, scheme, size[0]))
+			if pageWidth := eval[int64](p, "document.documentElement.scrollWidth - innerWidth"); pageWidth > 0 {
+				t.Errorf("%s at %d px is %d px too wide", name, size[0], pageWidth)
 			}
 		}
 		eval[bool](p, axe+"; true")

@@ -1,0 +1,777 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"dongne/internal/serve/servetest"
+	"dongne/internal/testutil/testwait"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+	"github.com/google/go-cmp/cmp"
+)
+
+// startDirectChat is minji on n1 and junho on n2, both in the direct room between them.
+func startDirectChat(t *testing.T) (c *cluster, minji, junho *tab) {
+	t.Helper()
+	browser := newBrowser(t)
+	c = startCluster(t)
+	minji = newTab(t, browser, "minji", userPageURL(c.url("n1"), "minji", ""))
+	junho = newTab(t, browser, "junho", userPageURL(c.url("n2"), "junho", ""))
+	minji.createRoom("direct", "", "junho")
+	junho.openRoom("minji")
+	return c, minji, junho
+}
+
+func TestSignIn(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	c := startCluster(t)
+	p := newTab(t, browser, "minji", c.url("n1"))
+	p.screenshot("light")
+	p.do(chromedp.SendKeys(chromedp.CSS("#name"), "minji"), enter)
+	p.waitFor("the room list", "loaded && $('site-user').textContent === 'minji' && $('connection').hidden")
+	p.do(chromedp.Reload())
+	p.waitFor("the same user after a reload", "loaded && me === 'minji'")
+	p.do(chromedp.Click(chromedp.CSS("#site-more")), chromedp.Click(chromedp.CSS("#site-switch")))
+	p.waitFor("nobody", "!$('sign-in').hidden && me === ''")
+}
+
+// TestConversation: what one of two people on two nodes does, the other sees.
+func TestConversation(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	c := startCluster(t)
+	minji := newTab(t, browser, "minji", userPageURL(c.url("n1"), "minji", ""))
+	junho := newTab(t, browser, "junho", userPageURL(c.url("n2"), "junho", ""))
+	minji.createRoom("direct", "", "junho")
+
+	junho.waitForBadge("minji", "")
+	minji.sendMessage("안녕하세요, is the bicycle still there?")
+	junho.waitForBadge("minji", "1")
+	minji.sendMessage("I could come by at six")
+	junho.waitForBadge("minji", "2")
+	junho.waitFor("the count in the title", "document.title.startsWith('(2) ')")
+
+	junho.openRoom("minji")
+	junho.waitForMessages("안녕하세요, is the bicycle still there?", "I could come by at six")
+	junho.waitForBadge("minji", "")
+	minji.waitFor("seen", "document.querySelector('#messages .seen')?.textContent === 'Seen'")
+
+	minji.watchFor("$('typing').textContent === 'junho is typing'")
+	junho.do(chromedp.SendKeys(chromedp.CSS("#text"), "네"))
+	minji.waitFor("typing", "noticed")
+	junho.do(chromedp.SendKeys(chromedp.CSS("#text"), ", 여섯 시에 봐요"), enter)
+	all := []string{"안녕하세요, is the bicycle still there?", "I could come by at six", "네, 여섯 시에 봐요"}
+	minji.waitForMessages(all...)
+	junho.waitForMessages(all...)
+	minji.waitFor("no typing any more", "$('typing').textContent === ''")
+
+	junho.do(chromedp.Reload())
+	junho.waitForMessages(all...)
+	junho.waitForBadge("minji", "")
+	junho.waitFor("still seen", "document.querySelector('#messages .seen')?.textContent === 'Seen'")
+}
+
+// TestPresence: a page shows whether the other one is there, from its own start on and when that changes.
+func TestPresence(t *testing.T) {
+	t.Parallel()
+	c, minji, junho := startDirectChat(t)
+	minji.do(chromedp.Reload())
+	minji.waitFor("presence", "$('about').textContent === 'Online' && document.querySelector('#rooms .avatar.online')")
+	junho.do(chromedp.Navigate("about:blank"))
+	minji.waitFor("absence", "$('about').textContent === 'Offline' && !document.querySelector('#rooms .avatar.online')")
+	junho.do(chromedp.Navigate(userPageURL(c.url("n2"), "junho", "")))
+	minji.waitFor("presence again", "$('about').textContent === 'Online'")
+}
+
+// TestEditDeleteAndReply: an edit, a deletion and a reply show on the other side, and stay.
+func TestEditDeleteAndReply(t *testing.T) {
+	t.Parallel()
+	_, minji, junho := startDirectChat(t)
+	minji.sendMessage("at six")
+	minji.sendMessage("never mind")
+	minji.waitForMessages("at six", "never mind")
+	minji.pressMessageButton("at six", "Edit")
+	eval[bool](minji, "setComposerText(''), true")
+	minji.sendMessage("at seven")
+	junho.waitForMessages("at seven", "never mind")
+	junho.waitFor("marked as edited", "document.querySelector('#messages .meta span').textContent === 'edited'")
+
+	minji.pressMessageButton("never mind", "Delete")
+	deleted := []string{"at seven", "Deleted message"}
+	minji.waitForMessages(deleted...)
+	junho.waitForMessages(deleted...)
+
+	junho.pressMessageButton("at seven", "Reply")
+	junho.sendMessage("좋아요")
+	minji.waitFor("the quote", "document.querySelector('#messages .quote').textContent === 'You: at seven'")
+	minji.do(chromedp.Reload())
+	minji.waitForMessages(append(deleted, "좋아요")...)
+	if eval[int](minji, "document.querySelectorAll('#messages .deleted').length") != 1 {
+		t.Error("the deleted message does not look deleted after a reload")
+	}
+}
+
+// TestMarkupIsText: nothing of a message is ever read as markup, wherever it is shown.
+func TestMarkupIsText(t *testing.T) {
+	t.Parallel()
+	_, minji, junho := startDirectChat(t)
+	const attack = `<script>hacked = 1</script><img src=x onerror="hacked = 1"><b>bold</b> &amp; ${hacked=1}`
+	count := "document.querySelectorAll('script, img, b').length"
+	before := eval[int](junho, count)
+	minji.sendMessage(attack)
+	junho.waitForMessages(attack)
+	junho.pressMessageButton(attack, "Reply")
+	junho.sendMessage("what is this?")
+	const name = "<b>동네</b><img src=x onerror='hacked = 1'>"
+	minji.createRoom("group", name, "junho")
+	junho.openRoom(name)
+	if after := eval[int](junho, count); after != before {
+		t.Errorf("the page has %d elements that came out of a message or a name", after-before)
+	}
+	if eval[bool](junho, "typeof hacked !== 'undefined'") {
+		t.Error("a message's script ran")
+	}
+}
+
+// TestChatPageSurvivesNodeRestart: a node goes away while people write on both sides; its page comes back, misses nothing, repeats nothing,
+// and sends what was written meanwhile just once.
+func TestChatPageSurvivesNodeRestart(t *testing.T) {
+	t.Parallel()
+	for _, shutdown := range []struct {
+		name string
+		stop func(*servetest.Process, testing.TB)
+	}{{"stopped", (*servetest.Process).End}, {"killed", func(p *servetest.Process, _ testing.TB) { p.Kill() }}} {
+		t.Run(shutdown.name, func(t *testing.T) {
+			t.Parallel()
+			c, minji, junho := startDirectChat(t)
+			minji.sendMessage("before")
+			junho.waitForMessages("before")
+
+			c.nodes["n2"].front.forwardTo("") // no new connection, as with a node that is down
+			shutdown.stop(c.nodes["n2"].Process, t)
+			junho.waitFor("the loss shown", "$('connection').dataset.state === 'waiting' && !$('connection').hidden")
+			want := []string{"before"}
+			for i := range 5 {
+				text := fmt.Sprint("meanwhile ", i)
+				minji.sendMessage(text)
+				want = append(want, text)
+			}
+			minji.waitForMessages(want...)
+			junho.sendMessage("from here") // last, as the page gives up after some seconds
+			junho.waitForMessages("before", "[from here]")
+
+			c.start("n2")
+			const gaveUp = "document.querySelector('.failure')" // if the start took long
+			junho.waitFor("the message sent, or given up", "!currentRoom().pending.length || "+gaveUp)
+			if eval[bool](junho, "Boolean("+gaveUp+")") {
+				junho.pressMessageButton("from here", "Try again")
+			}
+			want = append(want, "from here")
+			junho.waitForMessages(want...)
+			minji.waitForMessages(want...)
+			junho.waitFor("the connection back", "$('connection').hidden")
+			minji.sendMessage("after")
+			junho.waitForMessages(append(want, "after")...)
+		})
+	}
+}
+
+// TestChatPageSurvivesLostDisk: a node comes back empty, and cut off. Its page is told to fetch everything anew, which is nothing, and has
+// it all once the other node has given it back.
+func TestChatPageSurvivesLostDisk(t *testing.T) {
+	t.Parallel()
+	c, minji, junho := startDirectChat(t)
+	minji.sendMessage("one")
+	junho.waitForMessages("one")
+	junho.sendMessage("two")
+	minji.waitForMessages("one", "two")
+	eval[bool](junho, "globalThis.resets = 0, eventHandlers.reset = ((whole) => () => { resets++; whole(); })(eventHandlers.reset), true")
+	n := c.nodes["n2"]
+	n.front.forwardTo("")
+	n.Kill()
+	if err := os.RemoveAll(n.dir); err != nil {
+		t.Fatal(err)
+	}
+	c.partition()
+	minji.sendMessage("three")
+	c.start("n2")
+	junho.waitFor("the reset", "resets > 0 && rooms.size === 0")
+	c.heal()
+	minji.sendMessage("four")
+	junho.waitForMessages("one", "two", "three", "four")
+	junho.sendMessage("five")
+	minji.waitForMessages("one", "two", "three", "four", "five")
+}
+
+// TestMessagesAreOrderedAfterPartition: what was written on both sides of a cut stands in one order, by id, once it heals.
+func TestMessagesAreOrderedAfterPartition(t *testing.T) {
+	t.Parallel()
+	c, minji, junho := startDirectChat(t)
+	minji.sendMessage("zero")
+	junho.waitForMessages("zero")
+	c.partition()
+	minji.sendMessage("one")
+	minji.waitForMessages("zero", "one")
+	junho.sendMessage("two")
+	junho.waitForMessages("zero", "two")
+	minji.sendMessage("three")
+	minji.waitForMessages("zero", "one", "three")
+	junho.sendMessage("four")
+	junho.waitForMessages("zero", "two", "four")
+	c.heal()
+	minji.waitForMessages("zero", "one", "two", "three", "four")
+	junho.waitForMessages("zero", "one", "two", "three", "four")
+}
+
+// TestOwnMessagesAreShownOnce: what the stream brings of one's own stands there once, also while the answer to its request is on the way, and when that
+// is lost.
+func TestOwnMessagesAreShownOnce(t *testing.T) {
+	t.Parallel()
+	_, minji, junho := startDirectChat(t)
+	eval[bool](minji, `((real) => {
+		globalThis.answers = new Promise((done) => { globalThis.release = done; });
+		globalThis.fetch = async (url, options) => {
+			const answer = await real(url, options);
+			if (options.method !== 'POST' || !url.pathname.endsWith('/messages')) return answer;
+			if (await answers === 'lost') { answers = 'there'; throw new TypeError('lost'); }
+			return answer;
+		};
+		return true;
+	})(fetch)`)
+	minji.sendMessage("hello")
+	junho.waitForMessages("hello")
+	junho.sendMessage("yes?")
+	minji.waitForMessages("yes?", "[hello]")
+	eval[bool](minji, "release('there'), true")
+	minji.waitForMessages("hello", "yes?")
+
+	eval[bool](minji, "answers = 'lost', true")
+	minji.sendMessage("hello") // the same words are another message
+	minji.waitForMessages("hello", "yes?", "hello")
+	junho.waitForMessages("hello", "yes?", "hello")
+}
+
+// TestRejectedMessageCanBeRetried: the server's reason is shown, the message is kept, and goes out when it is allowed again.
+func TestRejectedMessageCanBeRetried(t *testing.T) {
+	t.Parallel()
+	c, minji, junho := startDirectChat(t)
+	eval[bool](minji, "$('info').click(), $('block').click(), true")
+	minji.waitFor("blocked", "$('block').textContent === 'Unblock junho'")
+	junho.do(chromedp.Navigate("about:blank"))
+	junho.do(chromedp.Navigate(userPageURL(c.url("n1"), "junho", eval[string](minji, "currentRoomId")))) // where the block is known already
+	junho.waitFor("the room", "currentRoom()?.floor === ''")
+	junho.sendMessage("hello?")
+	junho.waitFor("the reason", "document.querySelector('.failure')?.textContent.includes('one of you has blocked the other')")
+	junho.screenshot("refused")
+	eval[bool](minji, "$('block').click(), true")
+	minji.waitFor("not blocked", "$('block').textContent === 'Block junho'")
+	junho.pressMessageButton("hello?", "Try again")
+	junho.waitForMessages("hello?")
+	minji.waitForMessages("hello?")
+}
+
+// TestRooms: a group and a channel, with everything that members and owners do.
+func TestRooms(t *testing.T) {
+	t.Parallel()
+	c, minji, junho := startDirectChat(t)
+	minji.createRoom("group", "망원동 book club", "junho, sora")
+	junho.openRoom("망원동 book club")
+	junho.waitFor("the members", "$('about').textContent.startsWith('3 members')")
+	junho.do(chromedp.Click(chromedp.CSS("#info")), chromedp.SetValue(chromedp.CSS("#rename-name"), "Poetry 시 모임"))
+	eval[bool](junho, "$('rename').requestSubmit(), true")
+	minji.waitFor("the new name", "$('title').textContent === 'Poetry 시 모임'")
+	eval[bool](junho, "$('add-name').value = 'haneul', $('add-member').requestSubmit(), true")
+	minji.waitFor("the new member", "$('about').textContent.startsWith('4 members')")
+	eval[bool](junho, "$('add-name').value = 'no-name!', $('add-member').requestSubmit(), true")
+	junho.waitFor("the API's complaint",
+		"document.querySelector('#room-info .error').textContent.includes('user must be 1 to 64 characters')")
+	eval[bool](junho, "$('leave').click(), $('leave').click(), true")
+	junho.waitFor("the room gone", "!("+roomJS("Poetry 시 모임")+") && currentRoomId === ''")
+	minji.waitFor("one member less", "$('about').textContent.startsWith('3 members')")
+
+	minji.createRoom("channel", "동네 notices", "")
+	minji.sendMessage("The market is open on Saturday")
+	room := eval[string](minji, "currentRoomId")
+	junho.do(chromedp.Navigate(userPageURL(c.url("n2"), "junho", room)))
+	junho.waitFor("the invitation", "!$('join').hidden")
+	junho.do(chromedp.Click(chromedp.CSS("#join")))
+	junho.waitForMessages("The market is open on Saturday")
+	junho.waitFor("no composer",
+		"$('composer').hidden && $('barrier-text').textContent === 'Only minji can post in this channel.'")
+}
+
+// TestBrowseChannels: a user finds a channel of another node by its name, and joins it.
+func TestBrowseChannels(t *testing.T) {
+	t.Parallel()
+	_, minji, junho := startDirectChat(t)
+	minji.createRoom("channel", "<b>동네</b> "+strings.Repeat("notices ", 8), "")
+	minji.createRoom("channel", "general", "")
+	minji.sendMessage("Welcome")
+	testwait.Eventually(t, "the channels on junho's node", func() bool {
+		return junho.await("request('GET', 'channels').then((page) => page.items.length === 2)")
+	})
+
+	const listed = "[...document.querySelectorAll('#channel-list .room-name')].map((n) => n.textContent)"
+	junho.do(chromedp.Click(chromedp.CSS("#browse-channels")))
+	junho.waitFor("both channels", listed+".length === 2 && "+listed+"[0].startsWith('<b>')")
+	junho.checkContrast()
+	junho.do(chromedp.EmulateViewport(390, 780))
+	junho.waitFor("no overflow", "$('channels').scrollWidth === $('channels').clientWidth")
+	junho.do(chromedp.SendKeys(chromedp.CSS("#channel-filter"), "GEN"))
+	junho.waitFor("only general", listed+".join() === 'general'")
+	junho.do(chromedp.Click(chromedp.CSS("#channel-list button")))
+	junho.waitForMessages("Welcome")
+
+	junho.do(chromedp.Click(chromedp.CSS("#back")))
+	junho.screenshot("list")
+	junho.do(chromedp.Click(chromedp.CSS("#browse-channels")))
+	junho.waitFor("general joined", "$('channel-list').lastChild?.textContent.endsWith('2 membersOpen')")
+	junho.do(chromedp.SendKeys(chromedp.CSS("#channel-filter"), "x"))
+	junho.waitFor("no match", "$('channels-status').textContent === 'No channels found.'")
+}
+
+// TestScrollingLoadsOlderMessages: a long history comes in pieces as one scrolls up, each message once, and what is in view stays there.
+func TestScrollingLoadsOlderMessages(t *testing.T) {
+	t.Parallel()
+	_, minji, junho := startDirectChat(t)
+	const pageSize = 100
+	const count = 2*pageSize + 10
+	eval[bool](minji, fmt.Sprintf(`(async () => {
+		for (let i = 0; i < %d; i++) await request('POST', pathOf('rooms', currentRoomId, 'messages'), { text: 'message ' + i }, newKey());
+		return true;
+	})()`, count))
+	all := make([]string, count)
+	for i := range all {
+		all[i] = fmt.Sprint("message ", i)
+	}
+	junho.waitForMessages(all...)
+	minji.waitFor("the whole read", "document.querySelector('#messages .seen')")
+	junho.do(chromedp.Reload())
+	junho.waitForMessages(all[count-pageSize:]...)
+	junho.waitFor("the end in view", "isAtEnd()")
+
+	eval[bool](junho, "$('log').scrollTop = 100, true")
+	positionJS := fmt.Sprintf(`Math.round([...document.querySelectorAll('#messages .message')].find(
+		(m) => m.querySelector('.text').textContent === 'message %d').getBoundingClientRect().top)`, count-pageSize)
+	before := eval[int](junho, positionJS)
+	junho.waitFor("the piece before", "document.querySelectorAll('#messages .message').length >= 200")
+	if after := eval[int](junho, positionJS); after != before {
+		t.Errorf("the first message was at %d px, and is at %d px once older ones came", before, after)
+	}
+	eval[bool](junho, "$('log').scrollTop = 0, true")
+	junho.waitFor("the whole", "currentRoom().floor === ''")
+	if diff := cmp.Diff(all, junho.messageTexts()); diff != "" {
+		t.Errorf("messages mismatch (-want +got):\n%s", diff)
+	}
+	minji.sendMessage("and one more")
+	junho.waitFor("word of the message out of view", "!$('jump').hidden")
+	junho.do(chromedp.Click(chromedp.CSS("#jump")))
+	junho.waitFor("the end in view", "isAtEnd() && $('jump').hidden")
+}
+
+// TestChatPageOnNarrowScreen: on a telephone there is one thing at a time, and nothing sticks out.
+func TestChatPageOnNarrowScreen(t *testing.T) {
+	t.Parallel()
+	_, minji, junho := startDirectChat(t)
+	minji.sendMessage("averyveryveryveryveryveryveryveryveryverylongwordthatdoesnotfitonatelephoneatall https://example.com/" + strings.Repeat("a", 80))
+	minji.sendMessage("자전거 아직 있나요? I can come by at six.")
+	for _, p := range []*tab{minji, junho} {
+		p.do(chromedp.EmulateViewport(360, 740))
+		fits := "document.documentElement.scrollWidth <= 360 && $('log').scrollWidth <= $('log').clientWidth"
+		p.waitFor("everything within 360 px", fits)
+		p.waitFor("the conversation alone", "$('log').offsetWidth > 0 && $('side').offsetWidth === 0")
+		p.screenshot("room")
+		p.do(chromedp.Click(chromedp.CSS("#back")))
+		p.waitFor("the list alone", "$('log').offsetWidth === 0 && $('side').offsetWidth > 0 && "+fits)
+		p.screenshot("list")
+	}
+	junho.do(chromedp.Click(chromedp.CSS("#rooms a")))
+	junho.waitFor("the conversation again", "$('log').offsetWidth > 0")
+}
+
+// TestEventParser: the client's parser of event streams, with the stream cut into two at every place, and into single
+// characters.
+func TestEventParser(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	c := startCluster(t)
+	p := newTab(t, browser, "minji", c.url("n1"))
+	const stream = ": comment\nretry: 1500\n\nid: 1\nevent: message\ndata: {\"a\":\ndata:1}\n\n" + // two lines of data
+		"data: crlf\r\nid\r\n\r\n" + "data: cr\rdata\rid: 2\r\r" + // every line end; a field without a colon
+		"id: 3\n\n" + // a position without an event
+		"id: 4\x00\ndata:  two spaces: and a colon\nretry: soon\nunknown: field\n\n" + "event: empty\n\n" + "data: 동네\n\n" + "data: unfinished"
+	want := []string{"retry 1500", "at ", "at 1", `message {"a":` + "\n1}", "at ", "message crlf", "at 2", "message cr\n", "at 3",
+		"at 3", "message  two spaces: and a colon", "at 3", "at 3", "message 동네"}
+	results := eval[[][]string](p, `(async () => {
+		const { eventParser } = await import('./client.js');
+		const stream = `+quoted(stream)+`;
+		const parse = (chunks) => {
+			const got = [];
+			const feed = eventParser({ event: (type, data) => got.push(type + ' ' + data), retry: (ms) => got.push('retry ' + ms), position: (id) => got.push('at ' + id) });
+			chunks.forEach(feed);
+			return got;
+		};
+		return [parse([...stream]), ...Array.from(stream, (_, i) => parse([stream.slice(0, i), stream.slice(i)]))];
+	})()`)
+	if len(results) < len([]rune(stream)) {
+		t.Fatalf("%d ways to cut the stream, want more", len(results))
+	}
+	for i, got := range results {
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Fatalf("cut %d: mismatch (-want +got):\n%s", i-1, diff)
+		}
+	}
+}
+
+// TestChatPageContrast: light and dark, wide and narrow; all text stands out from its background as WCAG 2.2 (1.4.3) asks.
+func TestChatPageContrast(t *testing.T) {
+	t.Parallel()
+	c, minji, junho := startDirectChat(t)
+	sora := newTab(t, minji.ctx, "sora", userPageURL(c.url("n1"), "sora", ""))
+	sora.createRoom("group", "망원동 book club · 책 모임", "minji, junho")
+	sora.sendMessage("다음 주 목요일에 만나요. 7 pm at 한강 Books?")
+	sora.createRoom("channel", "동네 notices", "")
+	sora.createRoom("direct", "", "minji")
+	sora.sendMessage("Are you coming on Thursday?")
+	minji.openRoom("junho")
+	minji.sendMessage("안녕하세요! Is the bicycle still there?")
+	junho.waitForMessages("안녕하세요! Is the bicycle still there?")
+	junho.sendMessage("네, 아직 있어요. It is a city bike, six gears, 바구니도 있어요.")
+	minji.waitFor("the answer", "document.querySelectorAll('#messages .message').length === 2")
+	minji.sendMessage("좋네요")
+	minji.sendMessage("I could come by at six, if that suits you. 망원시장 앞에서 볼까요?")
+	junho.waitFor("the question", "document.querySelectorAll('#messages .message').length === 4")
+	junho.pressMessageButton("좋네요", "Reply")
+	junho.sendMessage("여섯 시 좋아요 👍")
+	minji.sendMessage("see you")
+	junho.waitFor("the greeting", "document.querySelectorAll('#messages .message').length === 6")
+	minji.pressMessageButton("see you", "Delete")
+	junho.pressMessageButton("여섯 시 좋아요 👍", "Edit")
+	junho.sendMessage(" 그때 봐요!")
+	minji.waitFor("the edit and the deletion", "document.querySelector('#messages .deleted') && document.querySelector('#messages .meta span')")
+	minji.waitForBadge("sora", "1")
+	minji.watchFor("$('typing').textContent !== ''")
+	junho.do(chromedp.SendKeys(chromedp.CSS("#text"), "ㅎ"))
+	minji.waitFor("typing", "noticed")
+	for _, scheme := range []string{"light", "dark"} {
+		minji.setColorScheme(scheme)
+		minji.do(chromedp.EmulateViewport(1280, 800))
+		minji.waitFor("the scheme", "matchMedia('(prefers-color-scheme: "+scheme+")').matches")
+		minji.screenshot(scheme + "-wide")
+		for _, lowContrast := range eval[[]string](minji, lowContrastJS) {
+			t.Errorf("%s: %s", scheme, lowContrast)
+		}
+		for _, dialog := range []string{"new-room", "info"} {
+			eval[bool](minji, "$('"+dialog+"' + ('"+dialog+"' === 'info' ? '' : '-button')).click(), true")
+			minji.screenshot(scheme + "-" + dialog)
+			eval[bool](minji, "document.querySelector('dialog[open]').close(), true")
+		}
+		eval[bool](minji, "document.querySelector('.message.mine').focus(), true")
+		minji.screenshot(scheme + "-actions")
+		minji.do(chromedp.EmulateViewport(360, 740))
+		minji.screenshot(scheme + "-narrow")
+		minji.do(chromedp.Click(chromedp.CSS("#back")))
+		minji.screenshot(scheme + "-narrow-list")
+		minji.openRoom("junho")
+	}
+}
+
+// TestChatRequestFromStranger: what a stranger begins stands apart, and does not tell whether it was read before it is accepted. Who blocks him is rid of it.
+func TestChatRequestFromStranger(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	c := startCluster(t)
+	minji := newTab(t, browser, "minji", userPageURL(c.url("n1"), "minji", ""))
+	junho := newTab(t, browser, "junho", userPageURL(c.url("n1"), "junho", ""))
+	minji.createRoom("direct", "", "junho")
+	minji.sendMessage("안녕하세요")
+	junho.waitFor("the request", "document.querySelectorAll('#requests a').length === 1 && !document.querySelector('#rooms a')")
+	junho.do(chromedp.Click(chromedp.CSS("#requests a")))
+	junho.waitForMessages("안녕하세요")
+	junho.waitFor("what to do with it", "!$('request').hidden && isAtEnd()")
+	junho.checkContrast()
+	eval[bool](junho, "markRead(), true")
+	junho.waitFor("the moment over after which other rooms are read", "readTimer === 0")
+	if eval[bool](junho, "Boolean(currentRoom().read) || !currentRoom().request") {
+		t.Error("the page told how far a request was read")
+	}
+	junho.do(chromedp.Click(chromedp.CSS("#accept")))
+	junho.waitFor("a room like others", "$('request').hidden && $('requests').hidden && document.querySelectorAll('#rooms a').length === 1")
+	minji.waitFor("seen", "document.querySelector('#messages .seen')")
+
+	junho.do(chromedp.Click(chromedp.CSS("#info")), chromedp.Click(chromedp.CSS("#block")))
+	junho.waitFor("the block", "$('block').textContent === 'Unblock minji'")
+	eval[bool](junho, "$('room-info').close(), $('settings-button').click(), true")
+	junho.waitFor("the block among the settings", "$('blocked').textContent.includes('minji')")
+	junho.screenshot("blocked")
+	junho.do(chromedp.Reload())
+	junho.waitFor("the block after a reload", "blocked.has('minji')")
+	eval[bool](junho, "$('settings-button').click(), $('blocked').querySelector('button').click(), true")
+	junho.waitFor("nobody blocked", "!$('none-blocked').hidden")
+	eval[bool](junho, "$('settings').close(), true")
+
+	eval[string](minji, "request('POST', 'rooms', { kind: 'group', name: 'Win a car!', members: ['junho', 'sora'] }, newKey()).then((r) => r.id)")
+	sora := newTab(t, browser, "sora", userPageURL(c.url("n1"), "sora", ""))
+	sora.waitFor("the request", "document.querySelector('#requests a')")
+	sora.do(chromedp.Click(chromedp.CSS("#requests a")))
+	sora.waitFor("what to do with it", "!$('request').hidden")
+	eval[bool](sora, "$('accept').nextSibling.click(), $('accept').nextSibling.click(), true")
+	sora.waitFor("the request gone", "currentRoomId === '' && blocked.has('minji') && rooms.size === 0")
+}
+
+// TestRoomAboutItem: a room about an item shows it, and what the system says is nobody's words.
+func TestRoomAboutItem(t *testing.T) {
+	t.Parallel()
+	_, minji, junho := startDirectChat(t)
+	room := eval[string](minji, `request('POST', 'rooms', { kind: 'direct', members: ['junho'],
+		item: { id: 'bicycle-17', title: '빨간 자전거', image: location.origin + '/bicycle.png' } }, newKey()).then((r) => r.id)`)
+	for _, p := range []*tab{minji, junho} {
+		p.waitFor("the room in the list", "rooms.has("+quoted(room)+")")
+		eval[bool](p, "goToRoom("+quoted(room)+"), true")
+		p.waitFor("the item", "$('item').querySelector('.name').textContent === '빨간 자전거' && "+
+			"document.querySelector('#rooms .item').textContent === '빨간 자전거'")
+	}
+	minji.waitFor("its picture", "performance.getEntriesByName(location.origin + '/bicycle.png').length > 0")
+	junho.waitFor("no picture that the page's policy forbids", "itemImageOf(currentRoom()) === ''") // his page has another origin
+	minji.sendMessage("아직 있나요?")
+	junho.waitForMessages("아직 있나요?")
+	eval[bool](minji, `fetch('rooms/'+currentRoomId+'/messages', { method: 'POST', headers: { 'X-User': 'pay', 'Content-Type': 'application/json' },
+		body: JSON.stringify({ type: 'reserved', text: '빨간 자전거가 예약되었어요', data: {} }) }).then((answer) => answer.ok)`)
+	junho.waitForMessages("아직 있나요?", "빨간 자전거가 예약되었어요")
+	junho.sendMessage("내일 봐요")
+	minji.waitForMessages("아직 있나요?", "빨간 자전거가 예약되었어요", "내일 봐요")
+	if note := eval[string](minji, "document.querySelector('.note').innerText"); strings.Contains(note, "pay") || strings.Contains(note, "Reply") {
+		t.Errorf("a message of the system looks like somebody's: %q", note)
+	}
+	minji.checkContrast()
+}
+
+// TestRoomSettingsSyncAcrossDevices: a room is muted, archived, hidden and left on all devices of a user; the next message brings it back from the last two.
+func TestRoomSettingsSyncAcrossDevices(t *testing.T) {
+	t.Parallel()
+	c, minji, junho := startDirectChat(t)
+	other := newTab(t, minji.ctx, "minji-2", userPageURL(c.url("n2"), "minji", ""))
+	other.waitFor("the room", "document.querySelector('#rooms a')")
+	minji.do(chromedp.Click(chromedp.CSS("#info")), chromedp.Click(chromedp.CSS("#muted")))
+	other.waitFor("muted", "document.querySelector('#rooms .muted')")
+	junho.sendMessage("one")
+	other.waitFor("a count that is not in the title", "document.querySelector('#rooms .badge') && !document.title.startsWith('(')")
+	minji.do(chromedp.Click(chromedp.CSS("#archive")))
+	minji.screenshot("info")
+	other.waitFor("archived, and still muted", "document.querySelector('#archived .muted') && !document.querySelector('#rooms a')")
+	minji.do(chromedp.Click(chromedp.CSS("#archive")))
+	other.waitFor("not archived", "document.querySelector('#rooms a') && $('archived').hidden")
+
+	for i, press := range []string{"$('hide').click()", "$('leave').click(), $('leave').click()"} {
+		eval[bool](minji, "$('room-info').open || $('info').click(), "+press+", true")
+		for _, p := range []*tab{minji, other} {
+			p.waitFor("the room gone after "+press, "rooms.size === 0 && currentRoomId === '' && !$('room-info').open")
+		}
+		if i == 0 { // a late event about the hidden room must not bring it back
+			if eval[bool](other, "Promise.all([...lastEventOf.keys()].map(refreshRoom)).then(() => rooms.size > 0)") {
+				t.Error("a refresh listed the hidden room")
+			}
+		}
+		junho.sendMessage(fmt.Sprint("are you there? ", i))
+		other.waitFor("the room back after "+press, "document.querySelector('#rooms a')")
+		minji.openRoom("junho")
+	}
+}
+
+// TestWebPush: the page registers its service worker, and the browser's subscription with chat. A stand-in subscribes, since that needs a push
+// service. Nobody writes to minji here, so that chat has nothing to send.
+func TestWebPush(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	c := startCluster(t)
+	minji := newTab(t, browser, "minji", userPageURL(c.url("n1"), "minji", ""))
+	minji.waitFor("the page", "loaded")
+	eval[bool](minji, `(async () => {
+		const text = (bytes) => btoa(String.fromCharCode(...new Uint8Array(bytes))).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
+		const { publicKey } = await crypto.subtle.generateKey({ name: 'ECDH', namedCurve: 'P-256' }, true, ['deriveBits']);
+		const keys = { p256dh: text(await crypto.subtle.exportKey('raw', publicKey)), auth: text(new Uint8Array(16)) };
+		globalThis.permission = 'denied';
+		Notification.requestPermission = async () => permission;
+		PushManager.prototype.subscribe = async function (options) {
+			globalThis.subscribed = options;
+			return { endpoint: 'https://push.example/minji', expirationTime: null, keys };
+		};
+		PushManager.prototype.getSubscription = async () => ({ unsubscribe: async () => { delete globalThis.subscribed; } });
+		$('settings-button').click();
+		$('push').click();
+		return true;
+	})()`)
+	minji.waitFor("why not",
+		"$('settings').querySelector('.error').textContent.startsWith('Notifications are blocked') && !$('push').checked && !$('push').disabled")
+	eval[bool](minji, "permission = 'granted', $('push').click(), true")
+	minji.waitFor("the subscription", "chat.pushId && $('push').checked && !$('push').disabled && subscribed.userVisibleOnly && subscribed.applicationServerKey")
+	minji.checkContrast()
+	if scope := eval[string](minji, "navigator.serviceWorker.ready.then((worker) => worker.scope)"); scope != c.url("n1") {
+		t.Errorf("the worker's scope is %s, want the page's folder %s", scope, c.url("n1"))
+	}
+	eval[string](minji, "request('DELETE', pathOf('push', 'subscriptions', chat.pushId)).then(String)") // as when a push service no longer knows it
+	eval[bool](minji, "$('push').click(), true")
+	minji.waitFor("no subscription", "!chat.pushId && !$('push').checked && !$('push').disabled && !globalThis.subscribed")
+
+	// A user who has a room and has not decided yet is offered notifications.
+	eval[bool](minji, `$('settings').close(), localStorage.clear(),
+		Object.defineProperty(Notification, 'permission', { value: 'default' }), true`)
+	minji.createRoom("group", "notes", "")
+	minji.waitFor("the offer", "!$('push-offer').hidden")
+	minji.checkContrast()
+	minji.do(chromedp.Click(chromedp.CSS("#push-accept")))
+	minji.waitFor("the offer accepted", "chat.pushId && $('push-offer').hidden")
+}
+
+// TestMessageSearch: messages are found by their words in all rooms, and shown at their place, however far back.
+func TestMessageSearch(t *testing.T) {
+	t.Parallel()
+	_, minji, junho := startDirectChat(t)
+	minji.sendMessage("전기자전거를 팔아요")
+	eval[bool](minji, `(async () => {
+		for (let i = 0; i < 120; i++) await request('POST', pathOf('rooms', currentRoomId, 'messages'), { text: 'message ' + i }, newKey());
+		return true;
+	})()`)
+	junho.do(chromedp.Reload())
+	junho.waitFor("the end of the room", "currentRoom()?.messages.at(-1)?.text === 'message 119'")
+	junho.do(chromedp.SendKeys(chromedp.CSS("#words"), "ㅈㅈㄱ"))
+	junho.waitFor("what was found", "document.querySelector('#found .preview')?.textContent === '전기자전거를 팔아요' && $('found-count').textContent === '1 message'")
+	junho.screenshot("found")
+	junho.do(chromedp.Click(chromedp.CSS("#found a")))
+	junho.waitFor("the message in focus", "document.activeElement.querySelector('.text')?.textContent === '전기자전거를 팔아요' && !isAtEnd()")
+	junho.screenshot("target")
+	eval[bool](junho, "$('words').value = 'nobody said this', $('search').requestSubmit(), true")
+	junho.waitFor("nothing", "$('found-count').textContent === 'No messages found.'")
+	eval[bool](junho, "$('words').value = '', $('search').requestSubmit(), true")
+	junho.waitFor("the rooms again", "!$('lists').hidden && $('found').hidden")
+
+	// The target message arrives after the user has left the room, but before the hashchange event.
+	room := eval[string](junho, `targetMessageId = currentRoom().messages.at(-1).id,
+		location.hash = hashOf(''),
+		scrollToTarget(currentRoom()).then(() => hashParameter('room'))`)
+	if room != "" {
+		t.Errorf("the URL names room %s, which the user has left", room)
+	}
+}
+
+// checkContrast saves the page in light and dark, wide and on a telephone, and reports texts that do not stand out.
+func (p *tab) checkContrast() {
+	p.t.Helper()
+	for _, scheme := range []string{"light", "dark"} {
+		p.setColorScheme(scheme)
+		p.waitFor("the scheme", "matchMedia('(prefers-color-scheme: "+scheme+")').matches")
+		for _, lowContrast := range eval[[]string](p, lowContrastJS) {
+			p.t.Errorf("%s: %s", scheme, lowContrast)
+		}
+		p.do(chromedp.EmulateViewport(390, 780))
+		p.screenshot(scheme + "-narrow")
+		p.do(chromedp.EmulateViewport(1280, 800))
+		p.screenshot(scheme + "-wide")
+	}
+}
+
+// TestChatPageIsTranslatedToKorean: who reads Korean gets a page without a word of English in it, and no text that the page says lacks its Korean.
+func TestChatPageIsTranslatedToKorean(t *testing.T) {
+	t.Parallel()
+	_, minji, junho := startDirectChat(t)
+	minji.sendMessage("안녕하세요")
+	junho.waitForMessages("안녕하세요")
+	devTools(junho, emulation.SetUserAgentOverride, emulation.SetUserAgentOverrideParams{UserAgent: eval[string](junho, "navigator.userAgent"), AcceptLanguage: "ko-KR"})
+	junho.do(chromedp.Reload())
+	junho.waitFor("Korean", "document.documentElement.lang === 'ko' && $('about').textContent === '접속 중' && $('text').placeholder === '메시지'")
+	eval[bool](junho, "$('info').click(), true")
+	junho.checkContrast()
+	const untranslatedJS = `(async () => {
+		const page = new DOMParser().parseFromString(await (await fetch('./')).text(), 'text/html');
+		const script = Array.from(page.scripts, (node) => node.text).filter((text) => !/const t = translator\(\{/.test(text)).join();
+		page.querySelectorAll('script, #name').forEach((node) => node.remove());
+		const said = Array.from(script.matchAll(/\bt\(\s*(?:[^'()]*\? )?'([^']+)'(?:\s+: '([^']+)')?/g), (m) => m.slice(1)).flat();
+		const texts = page.createTreeWalker(page.body, NodeFilter.SHOW_TEXT);
+		while (texts.nextNode()) said.push(texts.currentNode.data.trim());
+		for (const name of ['aria-label', 'title', 'placeholder']) page.querySelectorAll('[' + name + ']').forEach((node) => said.push(node.getAttribute(name)));
+		return said.filter((text) => /[a-z]/i.test(text ?? '') && !Object.hasOwn(korean, text));
+	})()`
+	if texts := eval[[]string](junho, untranslatedJS); len(texts) > 0 {
+		t.Errorf("without Korean: %q", texts)
+	}
+}
+
+// TestPageChecksDetectProblems: what the other tests rely on to see that something is wrong does see it.
+func TestPageChecksDetectProblems(t *testing.T) {
+	t.Parallel()
+	_, minji, _ := startDirectChat(t)
+	eval[bool](minji, "setTimeout(() => { throw new Error('thrown on purpose'); }), true")
+	eval[bool](minji, "document.body.append(make('script', { textContent: 'hacked = 1' })), true")
+	minji.sendMessage("<b>no element</b>")
+	minji.waitForMessages("<b>no element</b>")
+	if problems := strings.Join(minji.takeProblems(), "\n"); !strings.Contains(problems, "thrown on purpose") || !strings.Contains(problems, "Content Security Policy") {
+		t.Errorf("noted of an exception and an injected script: %q", problems)
+	}
+	if eval[bool](minji, "typeof hacked !== 'undefined'") {
+		t.Error("the page's policy lets an injected script run")
+	}
+	eval[bool](minji, "$('title').style.color = getComputedStyle($('title').parentElement.parentElement).backgroundColor, true")
+	if lowContrast := eval[[]string](minji, lowContrastJS); len(lowContrast) != 1 || !strings.Contains(lowContrast[0], "(title): contrast 1.00") {
+		t.Errorf("found of an invisible title: %q", lowContrast)
+	}
+}
+
+// lowContrastJS lists the texts in view whose contrast with what is behind them is below 4.5.
+const lowContrastJS = `(() => {
+	const canvas = document.createElement('canvas').getContext('2d', { willReadFrequently: true });
+	const paint = (colours) => { // one over the other, as they lie
+		canvas.clearRect(0, 0, 1, 1);
+		for (const colour of colours) { canvas.fillStyle = colour; canvas.fillRect(0, 0, 1, 1); }
+		const [r, g, b] = [...canvas.getImageData(0, 0, 1, 1).data].map((v) => v / 255).map((v) => v <= .04045 ? v / 12.92 : ((v + .055) / 1.055) ** 2.4);
+		return .2126 * r + .7152 * g + .0722 * b;
+	};
+	const faint = [];
+	for (const node of document.querySelectorAll('body *')) {
+		const text = [...node.childNodes].filter((n) => n.nodeType === Node.TEXT_NODE).map((n) => n.data).join('').trim();
+		if (!text || !node.checkVisibility({ visibilityProperty: true }) || node.closest('.hidden-text, script, style')) continue;
+		const behind = [];
+		for (let at = node; at; at = at.parentElement) behind.unshift(getComputedStyle(at).backgroundColor);
+		const back = paint(behind), front = paint([...behind, getComputedStyle(node).color]);
+		const ratio = (Math.max(back, front) + .05) / (Math.min(back, front) + .05);
+		if (ratio < 4.5) faint.push(text.slice(0, 30) + ' (' + (node.className || node.id || node.tagName) + '): contrast ' + ratio.toFixed(2) + ', want 4.5');
+	}
+	return faint;
+})()`
+
+// TestStaleResponseDoesNotUndoAcceptance: an answer that left the server before a request was accepted does not make it one again, and what is in view gets read.
+func TestStaleResponseDoesNotUndoAcceptance(t *testing.T) {
+	t.Parallel()
+	browser, c := newBrowser(t), startCluster(t)
+	minji := newTab(t, browser, "minji", userPageURL(c.url("n1"), "minji", ""))
+	junho := newTab(t, browser, "junho", userPageURL(c.url("n1"), "junho", ""))
+	minji.createRoom("direct", "", "junho")
+	minji.sendMessage("Hello")
+	junho.waitForBadge("minji", "1")
+	junho.waitFor("no question about the room under way", "refreshing.size === 0")
+	eval[bool](junho, `(() => { // answers about the room wait until they are let through
+		const real = fetch;
+		window.held = [];
+		window.fetch = async (url, options) => {
+			const answer = await real(url, options);
+			if (held && /rooms\/\w+$/.test(String(url))) await new Promise((done) => held.push(done));
+			return answer;
+		};
+		return true;
+	})()`)
+	eval[bool](junho, roomJS("minji")+".click(), true")
+	junho.waitFor("an answer that says it is a request", "held.length === 1 && currentRoom().request")
+	eval[bool](junho, "$('accept').click(), true")
+	junho.waitFor("accepted", "!currentRoom().request")
+	eval[bool](junho, "held[0](), true")
+	junho.waitFor("the next answer", "held.length === 2")
+	if eval[bool](junho, "currentRoom().request") {
+		t.Error("it is a request again")
+	}
+	eval[bool](junho, "held[1](), held = null, true")
+	junho.waitForBadge("minji", "")
+}

@@ -1,0 +1,249 @@
+package e2e
+
+import (
+	"encoding/json"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"testing"
+
+	"dongne/internal/serve/servetest"
+)
+
+// A specClient makes requests to the whole system and holds every answer against the document that the gateway gives of it.
+type specClient struct {
+	t        *testing.T
+	base     string
+	contract *apiSpec
+	seen     map[string]int // answers by operation
+}
+
+func newSpecClient(t *testing.T, base string) *specClient {
+	t.Helper()
+	c, err := loadSpec([]byte(servetest.NewClient(t, base).Get("/openapi.yaml").Want(200).Body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &specClient{t, base, c, map[string]int{}}
+}
+
+// request makes a request, with header lines, and expects a status. The body of the answer is cut after one event of a stream.
+func (v *specClient) request(wantStatus int, method, path, body string, headerLines ...string) (header http.Header, responseBody string) {
+	v.t.Helper()
+	e := v.exchange(method, path, body, headerLines)
+	e.Route = method + " " + path
+	v.validate(wantStatus, e)
+	return e.Response.Header, e.Response.Body
+}
+
+// requestUnrouted makes a request that the gateway refuses before it looks for a route, or for which there is none.
+func (v *specClient) requestUnrouted(wantStatus int, method, path string, headerLines ...string) {
+	v.t.Helper()
+	v.validate(wantStatus, v.exchange(method, path, "", headerLines))
+}
+
+func (v *specClient) validate(wantStatus int, e servetest.Exchange) {
+	v.t.Helper()
+	operation, err := v.contract.check(e)
+	if err == nil {
+		err = v.contract.checkDeclared(e)
+	}
+	if err != nil || e.Response.Status != wantStatus {
+		v.t.Errorf("%s %s %s: %d, want %d, and as documented: %v\n%s", e.Method, e.URL, e.Request.Body, e.Response.Status, wantStatus, err, e.Response.Body)
+	}
+	v.seen[operation]++
+}
+
+func (v *specClient) exchange(method, path, body string, headerLines []string) servetest.Exchange {
+	v.t.Helper()
+	r := servetest.NewClient(v.t, v.base).Request(method, "", body)
+	target, query, _ := strings.Cut(path, "?")
+	r.URL.Opaque, r.URL.RawQuery = "//"+r.URL.Host+target, query // just as it is
+	for _, line := range headerLines {
+		name, value, _ := strings.Cut(line, ": ")
+		r.Header.Set(name, value)
+	}
+	response, err := http.DefaultTransport.RoundTrip(r)
+	if err != nil {
+		v.t.Fatalf("%s %s: %v", method, path, err)
+	}
+	defer response.Body.Close()
+	e := servetest.Exchange{Method: method, URL: path, Request: servetest.Message{Header: r.Header, Body: body}}
+	e.Response.Status, e.Response.Header = response.StatusCode, response.Header
+	var data []byte
+	if e.Stream = response.Header.Get("Content-Type") == "text/event-stream"; e.Stream {
+		e.Response.Truncated = true
+		data = make([]byte, 64)
+		_, err = io.ReadFull(response.Body, data)
+	} else {
+		data, err = io.ReadAll(response.Body)
+	}
+	if err != nil {
+		v.t.Fatalf("%s %s: %v", method, path, err)
+	}
+	e.Response.Body = string(data)
+	return e
+}
+
+// logIn logs in through the gateway and returns the header line of the access token.
+func (v *specClient) logIn(login, password string) string {
+	v.t.Helper()
+	body, err := json.Marshal(map[string]string{"login": login, "password": password, "code": ""})
+	if err != nil {
+		v.t.Fatal(err)
+	}
+	_, response := v.request(http.StatusOK, "POST", "/auth/login", string(body))
+	var pair tokens
+	if err := json.Unmarshal([]byte(response), &pair); err != nil {
+		v.t.Fatal(err)
+	}
+	return "Authorization: Bearer " + pair.Access
+}
+
+// TestGatewayResponsesMatchSpec holds what the gateway answers to requests to its own routes, and to some of the services', against its
+// document. Every operation of its own is asked for.
+func TestGatewayResponsesMatchSpec(t *testing.T) {
+	t.Parallel()
+	w := startSystem(t)
+	v := newSpecClient(t, w.base)
+	admin, minji := v.logIn("admin", w.passwords["admin"]), v.logIn("minji", w.passwords["minji"])
+	v.checkPublicRoutes(w)
+	v.checkServiceRoutes(minji)
+	v.checkKillSwitch(admin, minji)
+	v.checkReleases(admin)
+	for _, operation := range gatewayOperations(t) {
+		if v.seen[operation] == 0 {
+			t.Errorf("nothing asks for %s", operation)
+		}
+	}
+	for _, operation := range slices.Sorted(maps.Keys(v.seen)) {
+		t.Logf("%6d %s", v.seen[operation], operation)
+	}
+	w.End(t)
+}
+
+// checkPublicRoutes asks for what everybody may, and logs in as a browser does.
+func (v *specClient) checkPublicRoutes(w *fullSystem) {
+	v.t.Helper()
+	for _, path := range []string{"/", "/login", "/status", "/health", "/ready", "/metrics", "/openapi.yaml", "/openapi.json", "/.well-known/oauth-authorization-server/auth"} {
+		v.request(http.StatusOK, "GET", path, "")
+	}
+	v.request(http.StatusOK, "GET", "/status", "", "Accept: text/event-stream")
+	v.request(http.StatusUnauthorized, "GET", "/whoami", "")
+	for want, e := range map[int]servetest.Exchange{
+		http.StatusOK:         v.exchange("GET", "/gateway/auth/login/ways", "", nil),
+		http.StatusBadRequest: v.exchange("POST", "/gateway/auth/session", "{}", []string{"Content-Type: application/json"}),
+	} {
+		e.Route = e.Method + " /gateway/auth/{endpoint...}"
+		v.validate(want, e)
+	}
+	v.request(http.StatusUnauthorized, "POST", "/gossip", "signed by nobody", "Content-Type: application/octet-stream")
+	v.request(http.StatusUnauthorized, "POST", "/peer/process", "signed by nobody", "Content-Type: application/octet-stream")
+	v.request(http.StatusForbidden, "POST", "/login", "login=minji", "Content-Type: application/x-www-form-urlencoded", "Sec-Fetch-Site: cross-site")
+	const form = "Content-Type: application/x-www-form-urlencoded"
+	fields := url.Values{"login": {"minji"}, "password": {"not her password"}, "next": {"/chat/"}}
+	header, _ := v.request(http.StatusSeeOther, "POST", "/login", fields.Encode(), form)
+	if to := header.Get("Location"); to != "/login?next=%2Fchat%2F&refused=credentials-wrong" || len(header["Set-Cookie"]) > 0 {
+		v.t.Errorf("a wrong password leads to %q, with cookies %q", to, header["Set-Cookie"])
+	}
+	fields.Set("password", w.passwords["minji"])
+	header, _ = v.request(http.StatusSeeOther, "POST", "/login", fields.Encode(), form)
+	if to := header.Get("Location"); to != "/chat/" || len(header["Set-Cookie"]) != 2 {
+		v.t.Errorf("a right password leads to %q, with cookies %q", to, header["Set-Cookie"])
+	}
+	var cookies []string
+	for _, c := range header["Set-Cookie"] {
+		if !strings.Contains(c, "; HttpOnly; SameSite=Lax") {
+			v.t.Errorf("the cookie %q", c)
+		}
+		pair, _, _ := strings.Cut(c, ";")
+		cookies = append(cookies, pair)
+	}
+	session := "Cookie: " + strings.Join(cookies, "; ")
+	v.request(http.StatusOK, "GET", "/whoami", "", session)
+	v.request(http.StatusForbidden, "POST", "/logout", "", session, "Sec-Fetch-Site: cross-site")
+	v.request(http.StatusSeeOther, "POST", "/logout", "", session)
+	v.request(http.StatusUnauthorized, "GET", "/auth/userinfo", "", session)
+	for _, path := range []string{"/chat/../pay/", "/chat%2frooms", "//chat", "/chat/%00", "/chat/%252e"} {
+		v.requestUnrouted(http.StatusBadRequest, "GET", path)
+	}
+	v.requestUnrouted(http.StatusNotFound, "GET", "/nothing")
+	v.requestUnrouted(http.StatusMethodNotAllowed, "TRACE", "/chat/")
+	v.requestUnrouted(http.StatusMethodNotAllowed, "DELETE", "/login")
+}
+
+// checkServiceRoutes asks the services, through the gateway.
+func (v *specClient) checkServiceRoutes(minji string) {
+	v.t.Helper()
+	for _, path := range []string{"/auth/userinfo", "/auth/sessions", "/chat/rooms", "/pay/accounts"} {
+		v.request(http.StatusOK, "GET", path, "", minji)
+		v.request(http.StatusUnauthorized, "GET", path, "")
+		v.request(http.StatusUnauthorized, "GET", path, "", "X-User: minji")
+		v.request(http.StatusUnauthorized, "GET", path, "", corruptSignature(minji))
+	}
+	for _, path := range []string{"/auth/.well-known/jwks.json", "/auth/.well-known/openid-configuration"} {
+		v.request(http.StatusOK, "GET", path, "")
+	}
+	for _, path := range []string{"/chat/", "/pay/", "/auth/"} { // pages, of which the document says nothing
+		if e := v.exchange("GET", path, "", nil); e.Response.Status != http.StatusOK || !strings.HasPrefix(e.Response.Header.Get("Content-Type"), "text/html") {
+			v.t.Errorf("GET %s: %d, %s", path, e.Response.Status, e.Response.Header.Get("Content-Type"))
+		}
+	}
+}
+
+// checkKillSwitch throws chat's kill switch in every way.
+func (v *specClient) checkKillSwitch(admin, minji string) {
+	v.t.Helper()
+	for _, path := range []string{"/admin/routes", "/admin/inventory", "/health/process"} {
+		v.request(http.StatusUnauthorized, "GET", path, "")
+		v.request(http.StatusForbidden, "GET", path, "", minji)
+		v.request(http.StatusOK, "GET", path, "", admin)
+	}
+	const path = "/admin/routes/chat/switch"
+	v.request(http.StatusForbidden, "PUT", path, `{"mode":"off"}`, minji)
+	header, _ := v.request(http.StatusOK, "PUT", path, `{"mode":"off","expires":"2100-01-01T00:00:00Z"}`, admin)
+	v.request(http.StatusServiceUnavailable, "GET", "/chat/rooms", "", minji)
+	v.request(http.StatusOK, "GET", "/status", "", admin)
+	v.request(http.StatusOK, "PUT", path, `{"mode":"on"}`, admin, "If-Match: "+header.Get("ETag"))
+	v.request(http.StatusPreconditionFailed, "PUT", path, `{"mode":"on"}`, admin, "If-Match: "+header.Get("ETag"))
+	v.request(http.StatusOK, "PUT", path, `{"mode":"static","status":200,"content_type":"application/json","body":"{\"items\":[]}"}`, admin)
+	v.request(http.StatusOK, "GET", "/chat/rooms", "", minji)
+	v.request(http.StatusOK, "PUT", path, `{"mode":"over","upstream":"`+v.base+`"}`, admin)
+	v.request(http.StatusOK, "PUT", path, `{"mode":"redirect","upstream":"https://cdn.example.com"}`, admin)
+	v.request(http.StatusOK, "PUT", path, `{"mode":"on"}`, admin)
+	v.request(http.StatusBadRequest, "PUT", path, `{"mode":"over"}`, admin)
+	v.request(http.StatusBadRequest, "PUT", path, `{"mode":"sideways"}`, admin)
+	v.request(http.StatusNotFound, "PUT", "/admin/routes/nothing/switch", `{"mode":"off"}`, admin)
+}
+
+// checkReleases takes every step of a release of chat, moves pay over to itself, and looks at what was done.
+func (v *specClient) checkReleases(admin string) {
+	v.t.Helper()
+	const path = "/admin/routes/chat/canary"
+	step := func(want int, body string) {
+		v.t.Helper()
+		v.request(want, "POST", path, body, admin)
+		v.request(http.StatusOK, "GET", "/admin/routes", "", admin)
+	}
+	step(http.StatusConflict, `{"do":"all"}`)
+	step(http.StatusOK, `{"do":"lock"}`)
+	step(http.StatusLocked, `{"do":"lock"}`)
+	step(http.StatusBadRequest, `{"do":"stage","candidate":"somewhere"}`)
+	step(http.StatusOK, `{"do":"stage","candidate":"`+v.base+`","guard":{"samples_min":200}}`)
+	step(http.StatusOK, `{"do":"canary","weight":0.5}`)
+	step(http.StatusBadRequest, `{"do":"canary","weight":101}`)
+	step(http.StatusOK, `{"do":"all"}`)
+	step(http.StatusOK, `{"do":"unlock"}`)
+	step(http.StatusOK, `{"do":"rollback","reason":"it was a trial"}`)
+	step(http.StatusConflict, `{"do":"rollback"}`)
+	const strangler = "/admin/routes/pay/strangler"
+	v.request(http.StatusOK, "PUT", strangler, `{"legacy":"`+v.base+`","weight":100,"shadow":true}`, admin)
+	v.request(http.StatusOK, "GET", "/admin/routes", "", admin)
+	v.request(http.StatusBadRequest, "PUT", strangler, `{"legacy":"`+v.base+`","weight":-1}`, admin)
+	v.request(http.StatusOK, "PUT", strangler, `{}`, admin)
+	v.request(http.StatusOK, "GET", "/admin/audit?limit=3", "", admin)
+	v.request(http.StatusBadRequest, "GET", "/admin/audit?limit=none", "", admin)
+}

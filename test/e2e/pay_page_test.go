@@ -1,0 +1,377 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+
+	"dongne/internal/serve/servetest"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+)
+
+// startPay starts one pay and returns where its page is.
+func startPay(t *testing.T, env ...string) *servetest.Process {
+	t.Helper()
+	return start(t, "pay", env...)
+}
+
+// openAccount opens an account through the form.
+func (p *tab) openAccount(id, kind string) {
+	p.t.Helper()
+	p.waitFor("the accounts", "loaded")
+	eval[bool](p, "$('tools').open = $('open-part').open = true")
+	eval[string](p, fmt.Sprintf("$('open-kind').value = %s", quoted(kind)))
+	p.do(chromedp.SendKeys(chromedp.CSS("#open-id"), id), enter)
+	p.waitFor("the account "+id, accountJS(id))
+}
+
+// accountJS finds an account in the list.
+func accountJS(id string) string {
+	return fmt.Sprintf("[...document.querySelectorAll('#accounts button')].find((b) => b.dataset.id === %s)", quoted(id))
+}
+
+// submitTransfer fills in the form with the keyboard.
+func (p *tab) submitTransfer(from, to, amount, memo string) {
+	p.t.Helper()
+	eval[bool](p,
+		"for (const id of ['from', 'to', 'amount', 'memo']) $(id).value = ''; $('options').open = true")
+	p.do(chromedp.SendKeys(chromedp.CSS("#from"), from), chromedp.SendKeys(chromedp.CSS("#to"), to),
+		chromedp.SendKeys(chromedp.CSS("#amount"), amount), chromedp.SendKeys(chromedp.CSS("#memo"), memo), enter)
+}
+
+// confirmPayment waits for the question about a payment to a person, and agrees.
+func (p *tab) confirmPayment(question string) {
+	p.t.Helper()
+	p.waitFor(question, "$('confirm').open && $('confirm-title').textContent === "+quoted(question))
+	p.screenshot("confirm")
+	p.do(chromedp.Click(chromedp.CSS("#confirm-yes")))
+}
+
+// waitForBalance waits for the balance that an account is shown with.
+func (p *tab) waitForBalance(id, balance string) {
+	p.t.Helper()
+	p.waitFor(fmt.Sprintf("%s with %s", id, balance), fmt.Sprintf("%s?.querySelector('.sum').textContent === %s", accountJS(id), quoted(balance)))
+}
+
+// TestPayPageTransfers: what one of two people pays, the other sees at once; what cannot be paid is said.
+func TestPayPageTransfers(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	service := startPay(t)
+	base := service.URL() + "/"
+	minji := newTab(t, browser, "minji", userPageURL(base, "minji", ""))
+	junho := newTab(t, browser, "junho", userPageURL(base, "junho", ""))
+	minji.openAccount("bank", "asset")
+	minji.openAccount("minji", "liability")
+	junho.openAccount("junho", "liability")
+	minji.waitFor("the other's account", accountJS("junho"))
+	junho.waitFor("live", "$('connection').textContent === 'live'")
+
+	minji.submitTransfer("bank", "minji", "50,000", "for a start")
+	minji.waitForBalance("minji", "₩50,000")
+	minji.waitFor("said", "$('transfer-said').textContent === 'Sent ₩50,000 to minji.'")
+	minji.submitTransfer("minji", "junho", "12000", "자전거 <img src=x onerror=alert(1)> <b>&amp;")
+	junho.waitForBalance("junho", "₩12,000")
+	junho.waitFor("the event", `$('feed').firstChild.querySelector('.what').textContent === 'Transfer ₩12,000 from minji to junho'`)
+	junho.waitFor("the memo as text", `$('feed').firstChild.querySelector('.memo').textContent === '자전거 <img src=x onerror=alert(1)> <b>&amp;' && !document.querySelector('img')`)
+	minji.waitForBalance("minji", "₩38,000")
+
+	minji.submitTransfer("minji", "junho", "38001", "")
+	minji.waitFor("the refusal", `$('transfer-error').textContent.includes('available')`)
+	minji.submitTransfer("minji", "nobody", "1", "")
+	minji.waitFor("the refusal", `$('transfer-error').textContent === 'This account does not exist.'`)
+	minji.submitTransfer("minji", "junho", "1.5", "")
+	minji.waitFor("no won of half", `$('transfer-error').textContent === 'Enter the KRW amount without decimals.'`)
+	minji.screenshot("refused")
+	minji.waitForBalance("minji", "₩38,000")
+
+	// A hold is captured by a button of its event, on the other's page.
+	minji.do(chromedp.Click(chromedp.CSS("#hold")))
+	minji.submitTransfer("minji", "junho", "8000", "deposit")
+	minji.waitFor("held", accountJS("minji")+".textContent.includes('₩8,000 held')")
+	junho.waitFor("the button", "$('feed').firstChild.querySelector('.todo button')?.textContent === 'Capture'")
+	eval[bool](junho, "$('feed').firstChild.querySelector('.todo button').click(), true")
+	junho.waitForBalance("junho", "₩20,000")
+	minji.waitForBalance("minji", "₩30,000")
+	minji.waitFor("nothing more to do", "!document.querySelector('#feed .todo, #waiting .todo')")
+	junho.screenshot("feed")
+
+	// A person is paid by name, once he has an account for that.
+	minji.do(chromedp.Click(chromedp.CSS("#hold")))
+	minji.submitTransfer("minji", "@junho", "1000", "")
+	minji.waitFor("the advice", `$('confirm').open && $('confirm-hint').textContent.includes('no wallet')`)
+	minji.pressIn("#confirm", "Cancel")
+	junho.pressIn("#wallet", "Open my wallet")
+	junho.waitForBalance("acct_junho:KRW", "₩0")
+	minji.submitTransfer("minji", "@junho", "1000", "")
+	minji.confirmPayment("Send ₩1,000 to @junho?")
+	junho.waitForBalance("acct_junho:KRW", "₩1,000")
+
+	// An escrow is released by who pays it, and both find it by what it is for.
+	minji.do(chromedp.Click(chromedp.CSS("#escrow")), chromedp.SendKeys(chromedp.CSS("#reference"), "item-7"))
+	minji.submitTransfer("minji", "junho", "5000", "bicycle")
+	minji.waitFor("the button", "$('feed').firstChild.querySelector('.todo button')?.textContent === 'Confirm receipt'")
+	eval[bool](minji, "$('feed').firstChild.querySelector('.todo button').click(), true")
+	junho.waitForBalance("junho", "₩25,000")
+	junho.waitFor("the capture with the hold's memo", `!$('feed').firstChild.querySelector('.todo') &&
+		$('feed').firstChild.querySelector('.what').textContent.startsWith(t('transfer.captured')) &&
+		$('feed').firstChild.querySelector('.memo')?.textContent === 'bicycle'`)
+	junho.do(chromedp.SendKeys(chromedp.CSS("#find-reference"), "item-7"), enter)
+	junho.waitFor("the payment", `$('found').children.length === 1 && $('found').firstChild.querySelector('.memo').textContent === 'bicycle'`)
+	junho.screenshot("found")
+}
+
+// pressIn presses a button below an element, once it is there.
+func (p *tab) pressIn(container, label string) {
+	p.t.Helper()
+	button := fmt.Sprintf("[...document.querySelectorAll(%s)].find((b) => b.textContent === %s && b.checkVisibility() && !b.disabled)", quoted(container+" button"), quoted(label))
+	p.waitFor("the button "+label, button)
+	eval[bool](p, button+".click(), true")
+}
+
+// waitForStatementLine waits for a line of the statement that is shown, the newest being 1: what, with whom, how much, and the memo.
+func (p *tab) waitForStatementLine(n int, description, amount, memo string) {
+	p.t.Helper()
+	p.waitFor(fmt.Sprintf("%s %s in the statement", description, amount), fmt.Sprintf(`['.what', '.sum', '.memo'].map((part) => $('past').children[%d].querySelector(part)?.textContent ?? '').join('|') === %s`,
+		n-1, quoted(description+"|"+amount+"|"+memo)))
+}
+
+// TestPayPageStatementAndRefund: what was, and what is open, is there for who comes later; and what was received can be given back.
+func TestPayPageStatementAndRefund(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	base := startPay(t).URL() + "/"
+	minji := newTab(t, browser, "minji", userPageURL(base, "minji", ""))
+	minji.openAccount("bank", "asset")
+	minji.openAccount("minji", "liability")
+	minji.do(chromedp.SendKeys(chromedp.CSS("#reference"), "item-7"))
+	minji.submitTransfer("bank", "minji", "9000", "자전거")
+	minji.waitFor("the large number", "accounts.get('minji').available.amount === '9000'")
+
+	// Money for somebody who has no account waits for her.
+	minji.submitTransfer("minji", "@hana", "3000", "생일 축하해")
+	minji.confirmPayment("Send ₩3,000 to @hana?")
+	minji.waitFor("kept", "$('transfer-said').textContent === '₩3,000 is waiting for @hana to claim it.'")
+	minji.waitFor("what is left", "$('balance').textContent === '₩6,000' && $('balance-label').textContent === 'Available in minji'")
+	hana := newTab(t, browser, "hana", userPageURL(base, "hana", ""))
+	hana.waitFor("the claim", "!$('waiting-part').hidden && $('waiting').children.length === 1")
+	hana.screenshot("claim")
+	hana.pressIn("#waiting", "Claim")
+	hana.waitForBalance("acct_hana:KRW", "₩3,000")
+	hana.waitFor("nothing open", "$('waiting-part').hidden")
+
+	// She gives a part of it back, and finds both in her statement, also as a table.
+	eval[bool](hana, accountJS("acct_hana:KRW")+".click(), true")
+	hana.waitForStatementLine(1, "Claimed from minji", "+₩3,000", "생일 축하해")
+	hana.pressIn("#past", "Refund")
+	hana.waitFor("everything, to begin with", "$('past').querySelector('input').value === '3000' && document.activeElement === $('past').querySelector('input')")
+	hana.screenshot("refund")
+	hana.do(chromedp.SendKeys(chromedp.CSS("#past input"), "1,000"), enter) // in place of what is selected
+	hana.waitForBalance("acct_hana:KRW", "₩2,000")
+	hana.waitForStatementLine(1, "Refunded to minji", "-₩1,000", "생일 축하해")
+	hana.waitFor("both ends", "$('past-ends').textContent === 'Opening balance ₩0, current balance ₩2,000'")
+	eval[bool](hana, `{ const url = URL.createObjectURL; URL.createObjectURL = (blob) => { blob.text().then((text) => { globalThis.table = text; }); return url(blob); }; } true`)
+	hana.pressIn("#past-part", "Save as CSV")
+	hana.waitFor("the table", `table.includes(',claim,3000,3000,KRW,') &&
+		table.includes(',refund,-1000,2000,KRW,"=""minji""",')`)
+	hana.screenshot("statement")
+
+	// An escrow has its buttons also after the page is opened anew.
+	minji.do(chromedp.Click(chromedp.CSS("#escrow")))
+	minji.submitTransfer("minji", "acct_hana:KRW", "4000", "")
+	minji.waitFor("held", "$('waiting').children.length === 1")
+	minji.do(chromedp.Reload())
+	minji.pressIn("#waiting", "Return to payer")
+	minji.waitFor("nothing open", "loaded && $('waiting-part').hidden && accounts.get('minji').available.amount === '7000'")
+	eval[bool](minji, accountJS("minji")+".click(), true")
+	minji.waitForStatementLine(3, "Transfer from bank", "+₩9,000", "자전거")
+}
+
+// TestPayPageParsesAmounts: what people write is the amount that they mean, or none; it is never a hundred times as much.
+func TestPayPageParsesAmounts(t *testing.T) {
+	t.Parallel()
+	service := startPay(t)
+	p := newTab(t, newBrowser(t), "anna", userPageURL(service.URL()+"/", "anna", ""))
+	p.waitFor("the accounts", "loaded")
+	for _, test := range []struct{ text, currency, want string }{
+		{"12,50", "EUR", "1250"}, {"12.50", "EUR", "1250"}, {"12,5", "EUR", "1250"}, {"12.5", "EUR", "1250"}, {" 12 ", "EUR", "1200"}, {"0,05", "EUR", "5"},
+		{"1,250", "EUR", "125000"}, {"1,250.00", "EUR", "125000"}, {"1.250,00", "EUR", "125000"}, {"1 250", "EUR", "125000"},
+		{"1\u202f250,5", "EUR", "125050"}, {"1,250,000.5", "EUR", "125000050"}, {"1.250.000,5", "EUR", "125000050"},
+		{"1.250", "EUR", ""}, {"12,505", "EUR", "1250500"}, {"0,500", "EUR", ""}, {"1,25,0", "EUR", ""}, {"12,50,00", "EUR", ""}, {"1,250,00", "EUR", ""}, {"12 50", "EUR", ""},
+		{"1250", "KRW", "1250"}, {"1,250", "KRW", "1250"}, {"1 250", "KRW", "1250"}, {"１，２５０", "KRW", "1250"}, {"12,50", "KRW", ""}, {"1.250", "KRW", ""}, {"12.0", "KRW", ""},
+		{"1.250", "KWD", "1250"}, {"1,25", "KWD", "1250"}, {"1,250", "KWD", ""}, {"1,250.000", "KWD", "1250000"},
+		{"１２．５", "USD", "1250"}, {"", "USD", ""}, {"-1", "USD", ""}, {"1e3", "USD", ""}, {",50", "USD", ""}, {"12,", "USD", ""}, {"٣", "USD", ""},
+	} {
+		if got := eval[string](p, fmt.Sprintf("minorUnits(%s, %s) ?? ''", quoted(test.text), quoted(test.currency))); got != test.want {
+			t.Errorf("%q %s is %q, want %q", test.text, test.currency, got, test.want)
+		}
+	}
+	eval[string](p, "$('currency').value = 'EUR'")
+	p.submitTransfer("anna", "ben", "1.250", "")
+	p.waitFor("what is wanted",
+		"$('transfer-error').textContent === 'Enter the EUR amount with at most 2 decimal places, such as 1250.50.'")
+}
+
+// TestPayPageCatchesUpAfterRestart: a page whose service goes and comes back shows what happened meanwhile.
+func TestPayPageCatchesUpAfterRestart(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	front := newRelay(t)
+	program, dir := "pay", t.TempDir()
+	service := start(t, program, "DATA_DIR="+dir)
+	front.forwardTo(service.Addr)
+	minji := newTab(t, browser, "minji", userPageURL(front.url()+"/", "minji", ""))
+	minji.openAccount("bank", "asset")
+	minji.openAccount("minji", "liability")
+	service.Kill()
+	front.forwardTo("")
+	minji.waitFor("the cut", "$('connection').textContent === 'not connected'")
+	service = start(t, program, "DATA_DIR="+dir)
+	postAsJunho(t, service.URL()+"/transfers",
+		`{"from":"bank","to":"minji","amount":{"amount":"700","currency":"KRW"},"memo":"meanwhile"}`)
+	front.forwardTo(service.Addr)
+	minji.waitForBalance("minji", "₩700")
+	minji.waitFor("what was missed", "$('feed').firstChild.querySelector('.memo')?.textContent === 'meanwhile'")
+
+	eval[bool](minji, `{ // the first answer with her next balance is lost
+		const real = fetch;
+		globalThis.fetch = async (path, options) => {
+			const answer = await real(path, options);
+			if (path !== 'accounts/minji' || !(await answer.clone().text()).includes('"1000"')) return answer;
+			globalThis.fetch = real;
+			throw new TypeError('lost');
+		};
+	} true`)
+	minji.submitTransfer("bank", "minji", "300", "")
+	minji.waitForBalance("minji", "₩1,000")
+	service.End(t)
+}
+
+// postAsJunho makes a change as junho.
+func postAsJunho(t *testing.T, url, body string) {
+	t.Helper()
+	servetest.NewClient(t, url).As("junho").Post("", body, "Idempotency-Key", "one").Want(201)
+}
+
+// payBehindGateway: who has logged in at the gateway is who he is in pay: a neighbour gets money from the bank, and does not
+// see the bank's account, nor open one of that kind.
+func payBehindGateway(t *testing.T, browser context.Context, w *fullSystem) {
+	bank, minji := w.visit(t, browser, "admin", "/pay/"), w.visit(t, browser, "minji", "/pay/")
+	bank.openAccount("bank", "asset")
+	minji.openAccount("minji", "liability")
+	minji.waitFor("live", "$('connection').textContent === 'live'")
+	bank.submitTransfer("bank", "minji", "50000", "for a start")
+	minji.waitForBalance("minji", "₩50,000")
+	minji.waitFor("the event", "$('feed').firstChild.querySelector('.memo')?.textContent === 'for a start'")
+	if eval[bool](minji, "Boolean("+accountJS("bank")+")") {
+		t.Error("minji sees the bank's account")
+	}
+	bank.checkConsole()
+	minji.checkConsole()
+	minji.submitTransfer("bank", "minji", "50000", "once more")
+	minji.waitFor("the refusal", "$('transfer-error').textContent !== ''")
+	minji.screenshot("refused")
+	bank.waitForBalance("minji", "₩50,000")
+}
+
+// TestWallet: an ordinary user adds play money and pays a neighbor, and sees names and local times.
+func TestWallet(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	w := startSystem(t, "pay", "PLAY_MONEY=true")
+	minji, junho := w.visit(t, browser, "minji", "/pay/"), w.visit(t, browser, "junho", "/pay/")
+	junho.setLanguage("ko-KR")
+	devTools(junho, emulation.SetTimezoneOverride,
+		emulation.SetTimezoneOverrideParams{TimezoneID: "Pacific/Chatham"})
+	junho.do(chromedp.EmulateViewport(390, 1500), chromedp.Reload())
+	junho.waitFor("an empty wallet", "$('balance').textContent === '₩0' && !$('tools').open")
+	junho.screenshot("empty")
+	junho.pressIn("#wallet", "연습용 머니 ₩50,000 충전")
+	junho.waitForStatementLine(1, "연습용 머니", "+₩50,000", "")
+	minji.pressIn("#wallet", "Add ₩50,000 of play money")
+	minji.waitFor("the balance", "$('balance').textContent === '₩50,000'")
+
+	junho.do(chromedp.SendKeys(chromedp.CSS("#to"), "@nobody"),
+		chromedp.SendKeys(chromedp.CSS("#amount"), "1"), enter)
+	junho.waitFor("the error", "$('transfer-error').textContent === '이 아이디를 쓰는 이웃이 없어요.'")
+
+	// The first response is lost, so the page sends the payment again.
+	eval[bool](minji, `{
+		const real = fetch;
+		globalThis.fetch = async (path, options) => {
+			const response = await real(path, options);
+			if (options?.method !== 'POST') return response;
+			globalThis.fetch = real;
+			throw new TypeError('Failed to fetch');
+		};
+	} true`)
+	minji.do(chromedp.SendKeys(chromedp.CSS("#to"), "@junho"),
+		chromedp.SendKeys(chromedp.CSS("#amount"), "12,000"))
+	minji.waitFor("the name", "$('receiver').textContent === 'You are paying Junho (@junho).'")
+	minji.do(enter)
+	minji.confirmPayment("Send ₩12,000 to Junho (@junho)?")
+	minji.waitFor("the result", "$('transfer-said').textContent === 'Sent ₩12,000 to Junho (@junho).'")
+	minji.waitForStatementLine(1, "Transfer to Junho", "-₩12,000", "")
+	minji.waitForStatementLine(2, "Play money", "+₩50,000", "")
+	junho.waitForStatementLine(1, "송금 · 보낸 사람 Minji", "+₩12,000", "")
+	junho.waitFor("the local time", `[$('past').querySelector('time')].every(({ dateTime, textContent }) =>
+		textContent.includes(new Date(dateTime).toLocaleTimeString('ko-KR', { timeStyle: 'short' })))`)
+
+	minji.do(chromedp.Click(chromedp.CSS("#escrow")),
+		chromedp.SendKeys(chromedp.CSS("#amount"), "5000"), enter)
+	minji.confirmPayment("Put ₩5,000 on hold for Junho (@junho)?")
+	minji.waitFor("the hold", "$('balance').textContent === '₩33,000' && !$('waiting-part').hidden")
+	junho.waitFor("the hold", "!$('waiting-part').hidden && document.documentElement.scrollWidth <= 390")
+	minji.screenshot("wallet")
+	junho.screenshot("wallet")
+	junho.pressIn("#waiting", "돌려주기")
+	minji.waitFor("the money back", "$('balance').textContent === '₩38,000' && $('waiting-part').hidden")
+	minji.checkConsole()
+	junho.checkConsole("404")
+	w.End(t)
+}
+
+// TestPayPageLayout: the page in light and dark, wide and narrow; nothing is wider than the window.
+func TestPayPageLayout(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	service := startPay(t)
+	p := newTab(t, browser, "minji", service.URL()+"/")
+	p.screenshot("sign-in")
+	p.do(chromedp.SendKeys(chromedp.CSS("#name"), "minji"), enter)
+	p.openAccount("bank", "asset")
+	p.openAccount("minji", "liability")
+	p.openAccount("a.rather-long-account:id-that_has_no_place_to_break_at_all_012", "liability")
+	p.submitTransfer("bank", "minji", "125000", "salary")
+	p.waitForBalance("minji", "₩125,000")
+	p.submitTransfer("minji", "a.rather-long-account:id-that_has_no_place_to_break_at_all_012", "4500", "커피 두 잔 — "+strings.Repeat("long", 40))
+	p.waitForBalance("minji", "₩120,500")
+	p.do(chromedp.Click(chromedp.CSS("#hold")))
+	p.submitTransfer("minji", "bank", "500", "")
+	p.waitFor("the hold", "document.querySelector('#waiting .todo')")
+	p.submitTransfer("minji", "bank", "900000", "")
+	p.waitFor("the refusal", "$('transfer-error').textContent !== ''")
+	for _, scheme := range []string{"light", "dark"} {
+		p.setColorScheme(scheme)
+		for _, width := range []int64{1280, 900, 390} {
+			p.do(chromedp.EmulateViewport(width, 800))
+			p.waitFor("no wider than the window", "document.documentElement.scrollWidth <= innerWidth")
+			p.screenshot(fmt.Sprintf("%s-%d", scheme, width))
+		}
+	}
+	p.setLanguage("ko-KR")
+	p.do(chromedp.Reload())
+	p.waitFor("Korean", "document.documentElement.lang === 'ko' && $('waiting').textContent.includes('₩500') && $('past').children.length > 0")
+	if !eval[bool](p, "Object.values(words).every((both) => both.length === 2 && both.every(Boolean))") {
+		t.Error("a text is not in both languages")
+	}
+	for _, width := range []int64{1280, 390} {
+		p.do(chromedp.EmulateViewport(width, 2400))
+		p.waitFor("no wider than the window", "document.documentElement.scrollWidth <= innerWidth")
+		p.screenshot(fmt.Sprintf("korean-%d", width))
+	}
+	service.End(t)
+}

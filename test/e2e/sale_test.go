@@ -1,0 +1,90 @@
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+// TestSaleThroughChatAndEscrow: two neighbours and a bicycle, on their telephones. They agree on a price in a room about it, she pays into escrow, gets it and
+// confirms, and both find it in their statements of the month. She reads English, he Korean.
+func TestSaleThroughChatAndEscrow(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	users := []string{} // of this test, who have nothing yet
+	for login, groups := range map[string]string{"admin": `"admin","pay:write"`, "minji": "", "junho": ""} {
+		users = append(users, fmt.Sprintf(`{"login":%q,"password":%q,"groups":[%s]}`, login, testPassword, groups))
+	}
+	w := startSystem(t, "chat", "pay", "SEED=["+strings.Join(users, ",")+"]")
+	w.passwords = map[string]string{"admin": testPassword, "minji": testPassword, "junho": testPassword}
+	bank := w.visit(t, browser, "admin", "/pay/")
+	phone := func(login, language string) *tab {
+		p := w.visit(t, browser, login, "/pay/")
+		p.setLanguage(language)
+		p.do(chromedp.EmulateViewport(390, 800), chromedp.Reload())
+		p.waitFor("no accounts yet", "loaded && accounts.size === 0 && $('connection').className === 'live'")
+		p.do(chromedp.Click(chromedp.CSS("#open-wallet")))
+		p.waitForBalance("acct_"+login+":KRW", "₩0")
+		return p
+	}
+	minji, junho := phone("minji", "en-US"), phone("junho", "ko-KR")
+	bank.openAccount("bank", "asset")
+	bank.submitTransfer("bank", "@minji", "100000", "for a start")
+	bank.confirmPayment("Send ₩100,000 to @minji?")
+	minji.waitForBalance("acct_minji:KRW", "₩100,000")
+
+	// The marketplace opens the room about the thing for her; chat's page has no button for that.
+	goTo := func(p *tab, path string) {
+		p.do(chromedp.Navigate(w.base + path))
+		p.waitFor(path, "loaded && me === "+quoted(p.name))
+	}
+	goTo(minji, "/chat/")
+	goTo(junho, "/chat/")
+	itemID := eval[string](minji, `fetch('rooms', { method: 'POST', headers: { 'Content-Type': 'application/json', 'Idempotency-Key': 'item-7' },
+		body: JSON.stringify({ kind: 'direct', members: ['junho'], item: { id: 'item-7', title: '자전거' } }) }).then((answer) => answer.json()).then((room) => room.item.id)`)
+	if itemID != "item-7" {
+		t.Fatalf("the room is about %q", itemID)
+	}
+	minji.openRoom("junho")
+	minji.sendMessage("80,000원에 살 수 있을까요?")
+	junho.openRoom("minji")
+	junho.waitForMessages("80,000원에 살 수 있을까요?")
+	junho.sendMessage("네, 좋아요.")
+	minji.waitForMessages("80,000원에 살 수 있을까요?", "네, 좋아요.")
+
+	goTo(minji, "/pay/")
+	minji.waitFor("her account chosen", "$('from').value === 'acct_minji:KRW'")
+	minji.do(chromedp.Click(chromedp.CSS("#options summary")))
+	minji.do(chromedp.SendKeys(chromedp.CSS("#to"), "@junho"), chromedp.SendKeys(chromedp.CSS("#amount"), "80,000"), chromedp.SendKeys(chromedp.CSS("#memo"), "자전거"),
+		chromedp.SendKeys(chromedp.CSS("#reference"), "item-7"), chromedp.Click(chromedp.CSS("#escrow")))
+	minji.waitFor("who gets it, before it is sent", "$('receiver').textContent === 'You are paying @junho.'")
+	minji.do(chromedp.Click(chromedp.CSS("#send")))
+	minji.confirmPayment("Put ₩80,000 on hold for @junho?")
+	minji.waitFor("held", "$('transfer-said').textContent === '₩80,000 is on hold for @junho.' && $('balance').textContent === '₩20,000'")
+	minji.screenshot("held")
+	goTo(junho, "/pay/")
+	junho.waitFor("what is held for him", "$('waiting').querySelector('.what').textContent === '보류 ₩80,000 · 보낸 사람 minji · 받는 사람 junho'")
+	junho.waitFor("that he can give it back, and no more", "[...$('waiting').querySelectorAll('button')].map((b) => b.textContent).join() === '돌려주기'")
+	junho.screenshot("held")
+
+	goTo(junho, "/chat/")
+	junho.openRoom("minji")
+	junho.sendMessage("자전거 여기 있어요.")
+	goTo(minji, "/chat/")
+	minji.openRoom("junho")
+	minji.waitForMessages("80,000원에 살 수 있을까요?", "네, 좋아요.", "자전거 여기 있어요.")
+	goTo(minji, "/pay/")
+	minji.pressIn("#waiting", "Confirm receipt")
+	minji.waitForStatementLine(1, "Payment to junho", "-₩80,000", "자전거")
+	goTo(junho, "/pay/")
+	junho.waitForStatementLine(1, "결제 · 보낸 사람 minji", "+₩80,000", "자전거")
+	for _, p := range []*tab{minji, junho} {
+		p.waitFor("nothing open, and nothing wider than the telephone", "$('waiting-part').hidden && document.documentElement.scrollWidth <= 390")
+		eval[bool](p, "$('past-part').scrollIntoView(), true")
+		p.screenshot("statement")
+		p.checkConsole()
+	}
+	w.End(t)
+}
