@@ -13,7 +13,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// An app behind the gateway, with pages of other sites around it, as a browser takes the rules for cookies and other origins.
+// TestAppAndOtherSites checks, in a real browser, how cookies and CORS work between an app behind
+// the gateway and pages on other sites.
 func TestAppAndOtherSites(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -40,7 +41,8 @@ func TestAppAndOtherSites(t *testing.T) {
 	p.logIn("minji", w.passwords["minji"])
 	p.waitFor("the app", "document.body.innerText === '/cart for minji'")
 
-	// A payment page is of another site, so its form comes without cookies; what the answer leads to is asked for with them.
+	// The payment page is on another site, so its form is posted without cookies. The browser does
+	// send them when it follows the redirect.
 	payment := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/html")
 		io.WriteString(w, `<form method="post" action="`+app+`/paid/"><input name="order" value="7"></form>`)
@@ -50,7 +52,7 @@ func TestAppAndOtherSites(t *testing.T) {
 	eval[bool](p, "document.forms[0].requestSubmit(), true")
 	p.waitFor("the way back", "document.body.innerText === '/thanks?7, for minji'")
 
-	// A page that somebody develops on this machine can log in and use a token, but none of the cookies.
+	// A page under development on localhost can log in and use a token, but cannot use the cookies.
 	p.do(chromedp.Navigate(strings.Replace(payment.URL, "127.0.0.1", "localhost", 1)))
 	got := eval[string](p, fmt.Sprintf(`(async (gateway, password) => {
 		const said = [], ask = (path, options) => fetch(gateway + path, options).then((r) => { said.push(r.status); return r.json(); }, () => said.push('refused'));
@@ -60,7 +62,7 @@ func TestAppAndOtherSites(t *testing.T) {
 		await ask('/chat/rooms', { credentials: 'include' });
 		return said.join(' ');
 	})(%s, %s)`, quoted(w.base), quoted(w.passwords["minji"])))
-	problems := p.takeProblems() // the browser says why it refuses
+	problems := p.takeProblems() // The browser logs why it blocked the request.
 	if got != "200 200 refused" || len(problems) != 1 || !strings.Contains(problems[0], "Access-Control-Allow-Credentials") {
 		t.Errorf("a page on localhost gets %s: %q", got, problems)
 	}

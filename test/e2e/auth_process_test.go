@@ -7,7 +7,7 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// The users of an authority.
+// These are the users that startAuth creates.
 const (
 	adminPassword = "the keys of the house"
 	minjiPassword = "by the river at seven"
@@ -15,7 +15,8 @@ const (
 		{"login":"minji","password":"` + minjiPassword + `","name":"민지","email":"minji@example.com","groups":["book,club","neighbours"]}]`
 )
 
-// An authProcess is one auth that runs, behind an address that it knew before it had one.
+// An authProcess is a running auth. It is behind a relay, so that its issuer URL is known before it
+// starts.
 type authProcess struct {
 	*servetest.Process
 	issuer string
@@ -29,19 +30,18 @@ func startAuth(t *testing.T, env ...string) *authProcess {
 	return &authProcess{p, front.url()}
 }
 
-// tokens are what auth gives at a log-in, and for a refresh token.
+// tokens is the response to a login or a refresh.
 type tokens struct {
 	Access  string `json:"access_token"`
 	Refresh string `json:"refresh_token"`
 }
 
-// logIn logs a user in.
 func (a *authProcess) logIn(t *testing.T, login, password string) tokens {
 	t.Helper()
 	return a.requestTokens(t, "/login", map[string]string{"login": login, "password": password})
 }
 
-// refresh spends a refresh token.
+// refresh exchanges a refresh token for new tokens.
 func (a *authProcess) refresh(t *testing.T, old tokens) tokens {
 	t.Helper()
 	form := url.Values{"grant_type": {"refresh_token"}, "refresh_token": {old.Refresh}}
@@ -54,7 +54,7 @@ func (a *authProcess) requestTokens(t *testing.T, path string, body any) tokens 
 	return servetest.Decode[tokens](reply.WantText(`"access_token"`, `"refresh_token"`))
 }
 
-// mustPost asks for what is answered with success, with an access token.
+// mustPost sends a POST request without a body, and fails the test unless it succeeds.
 func (a *authProcess) mustPost(t *testing.T, path, accessToken string) {
 	t.Helper()
 	if reply := servetest.NewClient(t, a.issuer).Bearer(accessToken).Post(path, nil); reply.Status >= 300 {

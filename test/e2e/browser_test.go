@@ -25,7 +25,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// newBrowser returns Chromium, which the first test that needs it starts; the test is skipped where there is none.
+// newBrowser returns the shared Chromium, and starts it on first use. It skips the test if Chromium
+// is not installed.
 func newBrowser(t *testing.T) context.Context {
 	t.Helper()
 	shared.Lock()
@@ -40,7 +41,7 @@ func newBrowser(t *testing.T) context.Context {
 // launchBrowser starts Chromium with additional options, and returns a function that stops it.
 func launchBrowser(t *testing.T, options ...chromedp.ExecAllocatorOption) (context.Context, func()) {
 	t.Helper()
-	program := "" // the headless shell needs half the CPU: it draws no window around a page
+	program := "" // Prefer the headless shell, which needs half the CPU because it draws no window.
 	for _, name := range []string{"chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"} {
 		if found, err := exec.LookPath(name); err == nil && program == "" {
 			program = found
@@ -65,25 +66,27 @@ func launchBrowser(t *testing.T, options ...chromedp.ExecAllocatorOption) (conte
 	return ctx, stop
 }
 
-// A tab is one page in a browser context of its own: nothing is shared with another tab but the browser's process.
+// A tab is one page in its own browser context. It shares no cookies or storage with other tabs.
 type tab struct {
 	t    *testing.T
 	ctx  context.Context
 	name string
 
 	mu            sync.Mutex
-	problems      []string // guarded by mu; scripts that threw, and what the page's own policy refused
-	consoleErrors []string // guarded by mu; what else the console shows as errors: requests without success, and what scripts say
+	problems      []string // guarded by mu; uncaught exceptions and Content Security Policy violations
+	consoleErrors []string // guarded by mu; other console errors, such as failed requests
 }
 
-// newTab opens a page. When the test ends it must not have thrown, nor tried what its policy forbids.
+// newTab opens a page. When the test ends, it fails if the page has thrown an exception or violated
+// its Content Security Policy.
 func newTab(t *testing.T, browser context.Context, name, address string) *tab {
 	t.Helper()
 	p := &tab{t: t, name: name}
 	ctx, cancel := chromedp.NewContext(browser, chromedp.WithNewBrowserContext(), chromedp.WithListener(p.recordEvent))
 	t.Cleanup(cancel)
 	p.ctx = ctx
-	if err := chromedp.Do(ctx); err != nil { // with a context that has no deadline, as the tab would end with it
+	// This context must have no deadline, because the tab closes when it expires.
+	if err := chromedp.Do(ctx); err != nil {
 		t.Fatalf("%s: open a tab: %v", name, err)
 	}
 	devTools(p, log.Enable, cdp.Empty{})
@@ -96,7 +99,7 @@ func newTab(t *testing.T, browser context.Context, name, address string) *tab {
 	return p
 }
 
-// takeProblems returns what was noted, and forgets it.
+// takeProblems returns the recorded problems and clears them.
 func (p *tab) takeProblems() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -128,8 +131,9 @@ func (p *tab) recordEvent(event any) {
 	}
 }
 
-// checkConsole fails the test for all that the console showed as an error since the last call, but what contains one of these
-// texts. The header's requests for the unread count are ignored: they fail whenever chat is down.
+// checkConsole fails the test for each console error since the last call, unless it contains one of
+// the ignored strings. It always ignores the header's requests for the unread count, which fail
+// whenever chat is down.
 func (p *tab) checkConsole(ignored ...string) {
 	p.t.Helper()
 	ignored = append(ignored, "/chat/unread: ")
@@ -143,7 +147,8 @@ func (p *tab) checkConsole(ignored ...string) {
 	p.consoleErrors = nil
 }
 
-// userPageURL is the address of a user's page below base, with a room open unless it is "".
+// userPageURL returns the URL of the page at base for a user, without auth. If room is not empty,
+// the page opens that room.
 func userPageURL(base, user, room string) string {
 	fragment := url.Values{"user": {user}}
 	if room != "" {
@@ -152,7 +157,7 @@ func userPageURL(base, user, room string) string {
 	return base + "#" + fragment.Encode()
 }
 
-// do does actions one after the other.
+// do runs the actions in order.
 func (p *tab) do(actions ...chromedp.Action[chromedp.Void]) {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, testwait.Timeout)
@@ -173,7 +178,7 @@ func (p *tab) do(actions ...chromedp.Action[chromedp.Void]) {
 var staleNode = regexp.MustCompile(
 	`Could not find node with given id|No node with given id found|Node is detached from document`)
 
-// runAction does an action that has a value.
+// runAction runs an action and returns its value.
 func runAction[T any](p *tab, action chromedp.Action[T]) T {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, testwait.Timeout)
@@ -185,7 +190,7 @@ func runAction[T any](p *tab, action chromedp.Action[T]) T {
 	return value
 }
 
-// devTools sends a command of the DevTools protocol.
+// devTools sends a command of the Chrome DevTools Protocol.
 func devTools[P, R any](p *tab, command cdp.Command[P, R], params P) {
 	p.t.Helper()
 	if _, err := chromedp.Call(p.ctx, command, params); err != nil {
@@ -193,14 +198,15 @@ func devTools[P, R any](p *tab, command cdp.Command[P, R], params P) {
 	}
 }
 
-// eval evaluates an expression in the page; a promise is awaited.
+// eval evaluates a JavaScript expression in the page. If the result is a promise, it waits for its
+// value.
 func eval[T any](p *tab, expression string) T {
 	p.t.Helper()
 	return runAction(p, chromedp.Evaluate[T](expression, chromedp.EvalAwaitPromise))
 }
 
-// waitFor waits for an expression to become true: it looks whenever the document changes, and now and then, since where
-// the page is scrolled to, or that a form field has text, is no change of the document.
+// waitFor waits until a JavaScript condition is true. It checks on every change of the document,
+// and also polls, because scrolling and typing do not change the document.
 func (p *tab) waitFor(description, condition string) {
 	p.t.Helper()
 	met := p.await(fmt.Sprintf(`new Promise((resolve) => {
@@ -232,7 +238,7 @@ const summaryJS = `[
 	` + oneLineJS + `.slice(0, 150),
 ].join(' | ').replace(/\s+/g, ' ')`
 
-// await evaluates a promise, and again when the page went to another address meanwhile.
+// await evaluates a promise, and starts again if the page navigates in the meantime.
 func (p *tab) await(promise string) bool {
 	p.t.Helper()
 	ctx, cancel := context.WithTimeout(p.ctx, testwait.Timeout)
@@ -248,14 +254,15 @@ func (p *tab) await(promise string) bool {
 	}
 }
 
-// watchFor lets the page remember whether a condition is true for a moment from now on: then until("…", "noticed") holds, however late it looks.
+// watchFor sets the page's global variable noticed as soon as a condition is true. Waiting for that
+// variable catches states that last only a moment.
 func (p *tab) watchFor(condition string) {
 	p.t.Helper()
 	eval[bool](p, `globalThis.noticed = false, new MutationObserver(() => { noticed ||= Boolean(`+condition+`); })
 		.observe(document, { subtree: true, childList: true, characterData: true }), true`)
 }
 
-// quoted is a string as JavaScript.
+// quoted returns s as a JavaScript string literal.
 func quoted(s string) string {
 	b, err := json.Marshal(s)
 	if err != nil {
@@ -264,7 +271,8 @@ func quoted(s string) string {
 	return string(b)
 }
 
-// messageTexts are what the open room shows, in order; what is not sent yet stands in brackets.
+// messageTexts returns the messages in the open chat room, in order. Unsent messages are in
+// brackets.
 func (p *tab) messageTexts() []string {
 	p.t.Helper()
 	return eval[[]string](p, messageTextsJS)
@@ -275,7 +283,7 @@ const messageTextsJS = `[...document.querySelectorAll('#messages .message')].map
 	return m.dataset.id ? text : '[' + text + ']';
 })`
 
-// waitForMessages waits until the open room shows just these messages, in this order.
+// waitForMessages waits until the open room shows exactly these messages, in this order.
 func (p *tab) waitForMessages(want ...string) {
 	p.t.Helper()
 	list, err := json.Marshal(want)
@@ -285,14 +293,14 @@ func (p *tab) waitForMessages(want ...string) {
 	p.waitFor(fmt.Sprintf("the messages %q", want), fmt.Sprintf("JSON.stringify(%s) === JSON.stringify(%s)", messageTextsJS, list))
 }
 
-// sendMessage writes a message with the keyboard.
+// sendMessage types a chat message and presses Enter.
 func (p *tab) sendMessage(text string) {
 	p.t.Helper()
 	p.do(chromedp.SendKeys(chromedp.CSS("#text"), text), enter)
 }
 
-// enter presses Enter as a keyboard does, in one event that a page may refuse as a whole; SendKeys would make it two, and
-// start a new line after the page has sent the first.
+// enter presses Enter with a single keydown event that the page can cancel, like a real keyboard.
+// SendKeys would send two events, and insert a line break after the page has sent the message.
 var enter = chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 	press := input.DispatchKeyEventParams{Key: "Enter", Code: "Enter", WindowsVirtualKeyCode: '\r', NativeVirtualKeyCode: '\r'}
 	press.Type, press.Text = input.DispatchKeyEventTypeKeyDown, "\r"
@@ -304,7 +312,7 @@ var enter = chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
 	return err
 })
 
-// openRoom opens a room from the list, by its name, and accepts it if it is a stranger's request.
+// openRoom opens the room with this title, and accepts it if it is a chat request.
 func (p *tab) openRoom(title string) {
 	p.t.Helper()
 	p.waitFor("room "+title+" in the list", roomJS(title))
@@ -319,14 +327,15 @@ func roomJS(title string) string {
 	return fmt.Sprintf(`[...document.querySelectorAll('#room-list .rooms a')].find((a) => a.querySelector('.room-name').firstChild.textContent === %s)`, quoted(title))
 }
 
-// waitForBadge waits for a room's count of unread messages in the list; "" for none.
+// waitForBadge waits until the list shows this unread count for a room. An empty count means no
+// badge.
 func (p *tab) waitForBadge(title, count string) {
 	p.t.Helper()
 	p.waitFor(fmt.Sprintf("%s with badge %q", title, count), fmt.Sprintf("(%s.querySelector('.badge')?.textContent ?? '') === %s", roomJS(title), quoted(count)))
 	p.waitFor("no count outside the badge", roomJS(title)+".lastChild.nodeType === Node.ELEMENT_NODE")
 }
 
-// createRoom makes a room through the dialog.
+// createRoom creates a room through the dialog.
 func (p *tab) createRoom(kind, name, members string) {
 	p.t.Helper()
 	p.do(chromedp.Click(chromedp.CSS("#new-room-button")), chromedp.Click(chromedp.CSS("input[value="+kind+"]"), chromedp.NodeReady))
@@ -337,7 +346,8 @@ func (p *tab) createRoom(kind, name, members string) {
 	p.waitFor("the new room open", "!$('new-room').open && !$('log').hidden && currentRoom().floor === ''")
 }
 
-// pressMessageButton presses a button of a message, as often as it takes, once it is there: what was just sent has none yet.
+// pressMessageButton presses one of a message's buttons, twice if it asks for confirmation. It
+// waits for the button, because a message has none until it has been sent.
 func (p *tab) pressMessageButton(text, label string) {
 	p.t.Helper()
 	button := fmt.Sprintf(`[...[...document.querySelectorAll('#messages .message')].find((m) => m.querySelector('.text').textContent === %s)
@@ -351,7 +361,7 @@ func (p *tab) pressMessageButton(text, label string) {
 	})()`, button))
 }
 
-// screenshot takes a screenshot into the directory that DONGNE_SCREENSHOTS names, if it does.
+// screenshot saves a screenshot in DONGNE_SCREENSHOTS, if that variable is set.
 func (p *tab) screenshot(name string) {
 	p.t.Helper()
 	dir := os.Getenv("DONGNE_SCREENSHOTS")
@@ -368,7 +378,7 @@ func (p *tab) screenshot(name string) {
 	}
 }
 
-// setColorScheme sets the colour scheme that the page's reader likes.
+// setColorScheme sets the browser's preferred color scheme.
 func (p *tab) setColorScheme(scheme string) {
 	p.t.Helper()
 	devTools(p, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
@@ -376,7 +386,7 @@ func (p *tab) setColorScheme(scheme string) {
 	})
 }
 
-// setLanguage sets the language that the page's reader likes, from the next page on.
+// setLanguage sets the browser's preferred language, starting with the next page load.
 func (p *tab) setLanguage(language string) {
 	p.t.Helper()
 	devTools(p, emulation.SetUserAgentOverride, emulation.SetUserAgentOverrideParams{UserAgent: eval[string](p, "navigator.userAgent"), AcceptLanguage: language})

@@ -14,7 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// startDirectChat is minji on n1 and junho on n2, both in the direct room between them.
+// startDirectChat starts a cluster, with minji on n1 and junho on n2. Both have their direct room
+// open.
 func startDirectChat(t *testing.T) (c *cluster, minji, junho *tab) {
 	t.Helper()
 	browser := newBrowser(t)
@@ -40,7 +41,8 @@ func TestSignIn(t *testing.T) {
 	p.waitFor("nobody", "!$('sign-in').hidden && me === ''")
 }
 
-// TestConversation: what one of two people on two nodes does, the other sees.
+// TestConversation checks messages, unread counts, read receipts and typing indicators between
+// users on two nodes.
 func TestConversation(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -76,7 +78,8 @@ func TestConversation(t *testing.T) {
 	junho.waitFor("still seen", "document.querySelector('#messages .seen')?.textContent === 'Seen'")
 }
 
-// TestPresence: a page shows whether the other one is there, from its own start on and when that changes.
+// TestPresence checks that a page shows whether the other user is online, both when it loads and
+// when that changes.
 func TestPresence(t *testing.T) {
 	t.Parallel()
 	c, minji, junho := startDirectChat(t)
@@ -88,7 +91,8 @@ func TestPresence(t *testing.T) {
 	minji.waitFor("presence again", "$('about').textContent === 'Online'")
 }
 
-// TestEditDeleteAndReply: an edit, a deletion and a reply show on the other side, and stay.
+// TestEditDeleteAndReply checks that the other user sees each change, and that the changes survive
+// a reload.
 func TestEditDeleteAndReply(t *testing.T) {
 	t.Parallel()
 	_, minji, junho := startDirectChat(t)
@@ -116,7 +120,7 @@ func TestEditDeleteAndReply(t *testing.T) {
 	}
 }
 
-// TestMarkupIsText: nothing of a message is ever read as markup, wherever it is shown.
+// TestMarkupIsText checks that messages and room names are never rendered as HTML.
 func TestMarkupIsText(t *testing.T) {
 	t.Parallel()
 	_, minji, junho := startDirectChat(t)
@@ -138,8 +142,8 @@ func TestMarkupIsText(t *testing.T) {
 	}
 }
 
-// TestChatPageSurvivesNodeRestart: a node goes away while people write on both sides; its page comes back, misses nothing, repeats nothing,
-// and sends what was written meanwhile just once.
+// TestChatPageSurvivesNodeRestart stops a node while both users write. Its page must reconnect,
+// show every message exactly once, and send its own pending message exactly once.
 func TestChatPageSurvivesNodeRestart(t *testing.T) {
 	t.Parallel()
 	for _, shutdown := range []struct {
@@ -152,7 +156,7 @@ func TestChatPageSurvivesNodeRestart(t *testing.T) {
 			minji.sendMessage("before")
 			junho.waitForMessages("before")
 
-			c.nodes["n2"].front.forwardTo("") // no new connection, as with a node that is down
+			c.nodes["n2"].front.forwardTo("") // Reject new connections, like a node that is down.
 			shutdown.stop(c.nodes["n2"].Process, t)
 			junho.waitFor("the loss shown", "$('connection').dataset.state === 'waiting' && !$('connection').hidden")
 			want := []string{"before"}
@@ -162,11 +166,12 @@ func TestChatPageSurvivesNodeRestart(t *testing.T) {
 				want = append(want, text)
 			}
 			minji.waitForMessages(want...)
-			junho.sendMessage("from here") // last, as the page gives up after some seconds
+			// Do this last, because the page stops retrying after a few seconds.
+			junho.sendMessage("from here")
 			junho.waitForMessages("before", "[from here]")
 
 			c.start("n2")
-			const gaveUp = "document.querySelector('.failure')" // if the start took long
+			const gaveUp = "document.querySelector('.failure')" // This appears if the restart was slow.
 			junho.waitFor("the message sent, or given up", "!currentRoom().pending.length || "+gaveUp)
 			if eval[bool](junho, "Boolean("+gaveUp+")") {
 				junho.pressMessageButton("from here", "Try again")
@@ -181,8 +186,8 @@ func TestChatPageSurvivesNodeRestart(t *testing.T) {
 	}
 }
 
-// TestChatPageSurvivesLostDisk: a node comes back empty, and cut off. Its page is told to fetch everything anew, which is nothing, and has
-// it all once the other node has given it back.
+// TestChatPageSurvivesLostDisk restarts a node without its data, during a partition. Its page
+// receives a reset and is empty. After the partition heals, it must show all messages again.
 func TestChatPageSurvivesLostDisk(t *testing.T) {
 	t.Parallel()
 	c, minji, junho := startDirectChat(t)
@@ -208,7 +213,8 @@ func TestChatPageSurvivesLostDisk(t *testing.T) {
 	minji.waitForMessages("one", "two", "three", "four", "five")
 }
 
-// TestMessagesAreOrderedAfterPartition: what was written on both sides of a cut stands in one order, by id, once it heals.
+// TestMessagesAreOrderedAfterPartition checks that messages from both sides of a partition are
+// shown in the order of their IDs once it heals.
 func TestMessagesAreOrderedAfterPartition(t *testing.T) {
 	t.Parallel()
 	c, minji, junho := startDirectChat(t)
@@ -228,8 +234,8 @@ func TestMessagesAreOrderedAfterPartition(t *testing.T) {
 	junho.waitForMessages("zero", "one", "two", "three", "four")
 }
 
-// TestOwnMessagesAreShownOnce: what the stream brings of one's own stands there once, also while the answer to its request is on the way, and when that
-// is lost.
+// TestOwnMessagesAreShownOnce covers a message that arrives on the stream before the response to
+// its POST, and one whose response is lost.
 func TestOwnMessagesAreShownOnce(t *testing.T) {
 	t.Parallel()
 	_, minji, junho := startDirectChat(t)
@@ -251,19 +257,21 @@ func TestOwnMessagesAreShownOnce(t *testing.T) {
 	minji.waitForMessages("hello", "yes?")
 
 	eval[bool](minji, "answers = 'lost', true")
-	minji.sendMessage("hello") // the same words are another message
+	minji.sendMessage("hello") // The same text again is a separate message.
 	minji.waitForMessages("hello", "yes?", "hello")
 	junho.waitForMessages("hello", "yes?", "hello")
 }
 
-// TestRejectedMessageCanBeRetried: the server's reason is shown, the message is kept, and goes out when it is allowed again.
+// TestRejectedMessageCanBeRetried checks that the page shows the server's reason, keeps the
+// message, and can send it once that is allowed.
 func TestRejectedMessageCanBeRetried(t *testing.T) {
 	t.Parallel()
 	c, minji, junho := startDirectChat(t)
 	eval[bool](minji, "$('info').click(), $('block').click(), true")
 	minji.waitFor("blocked", "$('block').textContent === 'Unblock junho'")
 	junho.do(chromedp.Navigate("about:blank"))
-	junho.do(chromedp.Navigate(userPageURL(c.url("n1"), "junho", eval[string](minji, "currentRoomId")))) // where the block is known already
+	// n1 already has the block.
+	junho.do(chromedp.Navigate(userPageURL(c.url("n1"), "junho", eval[string](minji, "currentRoomId"))))
 	junho.waitFor("the room", "currentRoom()?.floor === ''")
 	junho.sendMessage("hello?")
 	junho.waitFor("the reason", "document.querySelector('.failure')?.textContent.includes('one of you has blocked the other')")
@@ -275,7 +283,7 @@ func TestRejectedMessageCanBeRetried(t *testing.T) {
 	minji.waitForMessages("hello?")
 }
 
-// TestRooms: a group and a channel, with everything that members and owners do.
+// TestRooms creates, renames and leaves a group, adds members to it, and joins a channel.
 func TestRooms(t *testing.T) {
 	t.Parallel()
 	c, minji, junho := startDirectChat(t)
@@ -305,7 +313,7 @@ func TestRooms(t *testing.T) {
 		"$('composer').hidden && $('barrier-text').textContent === 'Only minji can post in this channel.'")
 }
 
-// TestBrowseChannels: a user finds a channel of another node by its name, and joins it.
+// TestBrowseChannels has a user find a channel from another node by name, and join it.
 func TestBrowseChannels(t *testing.T) {
 	t.Parallel()
 	_, minji, junho := startDirectChat(t)
@@ -335,7 +343,8 @@ func TestBrowseChannels(t *testing.T) {
 	junho.waitFor("no match", "$('channels-status').textContent === 'No channels found.'")
 }
 
-// TestScrollingLoadsOlderMessages: a long history comes in pieces as one scrolls up, each message once, and what is in view stays there.
+// TestScrollingLoadsOlderMessages checks that each message is loaded once, and that the visible
+// messages do not move.
 func TestScrollingLoadsOlderMessages(t *testing.T) {
 	t.Parallel()
 	_, minji, junho := startDirectChat(t)
@@ -374,7 +383,8 @@ func TestScrollingLoadsOlderMessages(t *testing.T) {
 	junho.waitFor("the end in view", "isAtEnd() && $('jump').hidden")
 }
 
-// TestChatPageOnNarrowScreen: on a telephone there is one thing at a time, and nothing sticks out.
+// TestChatPageOnNarrowScreen checks that a phone shows either the list or the room, without
+// horizontal overflow.
 func TestChatPageOnNarrowScreen(t *testing.T) {
 	t.Parallel()
 	_, minji, junho := startDirectChat(t)
@@ -394,15 +404,16 @@ func TestChatPageOnNarrowScreen(t *testing.T) {
 	junho.waitFor("the conversation again", "$('log').offsetWidth > 0")
 }
 
-// TestEventParser: the client's parser of event streams, with the stream cut into two at every place, and into single
-// characters.
+// TestEventParser feeds the client's event stream parser one character at a time, and also in two
+// chunks split at every position.
 func TestEventParser(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	c := startCluster(t)
 	p := newTab(t, browser, "minji", c.url("n1"))
 	const stream = ": comment\nretry: 1500\n\nid: 1\nevent: message\ndata: {\"a\":\ndata:1}\n\n" + // two lines of data
-		"data: crlf\r\nid\r\n\r\n" + "data: cr\rdata\rid: 2\r\r" + // every line end; a field without a colon
+		// All line endings, and a field without a colon.
+		"data: crlf\r\nid\r\n\r\n" + "data: cr\rdata\rid: 2\r\r" +
 		"id: 3\n\n" + // a position without an event
 		"id: 4\x00\ndata:  two spaces: and a colon\nretry: soon\nunknown: field\n\n" + "event: empty\n\n" + "data: 동네\n\n" + "data: unfinished"
 	want := []string{"retry 1500", "at ", "at 1", `message {"a":` + "\n1}", "at ", "message crlf", "at 2", "message cr\n", "at 3",
@@ -428,7 +439,8 @@ func TestEventParser(t *testing.T) {
 	}
 }
 
-// TestChatPageContrast: light and dark, wide and narrow; all text stands out from its background as WCAG 2.2 (1.4.3) asks.
+// TestChatPageContrast checks that all text has the contrast that WCAG 2.2 (1.4.3) requires, in
+// light and dark, and saves screenshots at two widths.
 func TestChatPageContrast(t *testing.T) {
 	t.Parallel()
 	c, minji, junho := startDirectChat(t)
@@ -481,7 +493,8 @@ func TestChatPageContrast(t *testing.T) {
 	}
 }
 
-// TestChatRequestFromStranger: what a stranger begins stands apart, and does not tell whether it was read before it is accepted. Who blocks him is rid of it.
+// TestChatRequestFromStranger checks that a stranger's room is listed separately, and sends no read
+// receipts until it is accepted. Blocking the stranger removes the request.
 func TestChatRequestFromStranger(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -524,7 +537,8 @@ func TestChatRequestFromStranger(t *testing.T) {
 	sora.waitFor("the request gone", "currentRoomId === '' && blocked.has('minji') && rooms.size === 0")
 }
 
-// TestRoomAboutItem: a room about an item shows it, and what the system says is nobody's words.
+// TestRoomAboutItem checks that a room shows its item, and that system messages do not look like a
+// user's.
 func TestRoomAboutItem(t *testing.T) {
 	t.Parallel()
 	_, minji, junho := startDirectChat(t)
@@ -537,7 +551,8 @@ func TestRoomAboutItem(t *testing.T) {
 			"document.querySelector('#rooms .item').textContent === '빨간 자전거'")
 	}
 	minji.waitFor("its picture", "performance.getEntriesByName(location.origin + '/bicycle.png').length > 0")
-	junho.waitFor("no picture that the page's policy forbids", "itemImageOf(currentRoom()) === ''") // his page has another origin
+	// The Content Security Policy would block it.
+	junho.waitFor("no picture that the page's policy forbids", "itemImageOf(currentRoom()) === ''")
 	minji.sendMessage("아직 있나요?")
 	junho.waitForMessages("아직 있나요?")
 	eval[bool](minji, `fetch('rooms/'+currentRoomId+'/messages', { method: 'POST', headers: { 'X-User': 'pay', 'Content-Type': 'application/json' },
@@ -551,7 +566,8 @@ func TestRoomAboutItem(t *testing.T) {
 	minji.checkContrast()
 }
 
-// TestRoomSettingsSyncAcrossDevices: a room is muted, archived, hidden and left on all devices of a user; the next message brings it back from the last two.
+// TestRoomSettingsSyncAcrossDevices mutes, archives, hides and leaves a room. The next message
+// brings back a room that was hidden or left.
 func TestRoomSettingsSyncAcrossDevices(t *testing.T) {
 	t.Parallel()
 	c, minji, junho := startDirectChat(t)
@@ -583,8 +599,9 @@ func TestRoomSettingsSyncAcrossDevices(t *testing.T) {
 	}
 }
 
-// TestWebPush: the page registers its service worker, and the browser's subscription with chat. A stand-in subscribes, since that needs a push
-// service. Nobody writes to minji here, so that chat has nothing to send.
+// TestWebPush checks that the page registers its service worker, and sends the browser's
+// subscription to chat. The subscription is faked, because a real one needs a push service. minji
+// receives no messages here, so chat never sends a push.
 func TestWebPush(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -614,7 +631,8 @@ func TestWebPush(t *testing.T) {
 	if scope := eval[string](minji, "navigator.serviceWorker.ready.then((worker) => worker.scope)"); scope != c.url("n1") {
 		t.Errorf("the worker's scope is %s, want the page's folder %s", scope, c.url("n1"))
 	}
-	eval[string](minji, "request('DELETE', pathOf('push', 'subscriptions', chat.pushId)).then(String)") // as when a push service no longer knows it
+	// Chat does this when the push service reports that the subscription is gone.
+	eval[string](minji, "request('DELETE', pathOf('push', 'subscriptions', chat.pushId)).then(String)")
 	eval[bool](minji, "$('push').click(), true")
 	minji.waitFor("no subscription", "!chat.pushId && !$('push').checked && !$('push').disabled && !globalThis.subscribed")
 
@@ -628,7 +646,7 @@ func TestWebPush(t *testing.T) {
 	minji.waitFor("the offer accepted", "chat.pushId && $('push-offer').hidden")
 }
 
-// TestMessageSearch: messages are found by their words in all rooms, and shown at their place, however far back.
+// TestMessageSearch finds an old message by its initial consonants, and scrolls to it in its room.
 func TestMessageSearch(t *testing.T) {
 	t.Parallel()
 	_, minji, junho := startDirectChat(t)
@@ -659,7 +677,8 @@ func TestMessageSearch(t *testing.T) {
 	}
 }
 
-// checkContrast saves the page in light and dark, wide and on a telephone, and reports texts that do not stand out.
+// checkContrast fails the test for text with low contrast in light or dark, and saves screenshots
+// at two widths.
 func (p *tab) checkContrast() {
 	p.t.Helper()
 	for _, scheme := range []string{"light", "dark"} {
@@ -675,7 +694,8 @@ func (p *tab) checkContrast() {
 	}
 }
 
-// TestChatPageIsTranslatedToKorean: who reads Korean gets a page without a word of English in it, and no text that the page says lacks its Korean.
+// TestChatPageIsTranslatedToKorean checks that every string in the page's HTML and scripts has a
+// Korean translation.
 func TestChatPageIsTranslatedToKorean(t *testing.T) {
 	t.Parallel()
 	_, minji, junho := startDirectChat(t)
@@ -701,7 +721,8 @@ func TestChatPageIsTranslatedToKorean(t *testing.T) {
 	}
 }
 
-// TestPageChecksDetectProblems: what the other tests rely on to see that something is wrong does see it.
+// TestPageChecksDetectProblems tests the helpers that detect exceptions, policy violations and low
+// contrast.
 func TestPageChecksDetectProblems(t *testing.T) {
 	t.Parallel()
 	_, minji, _ := startDirectChat(t)
@@ -721,7 +742,7 @@ func TestPageChecksDetectProblems(t *testing.T) {
 	}
 }
 
-// lowContrastJS lists the texts in view whose contrast with what is behind them is below 4.5.
+// lowContrastJS lists the visible texts whose contrast ratio with their background is below 4.5.
 const lowContrastJS = `(() => {
 	const canvas = document.createElement('canvas').getContext('2d', { willReadFrequently: true });
 	const paint = (colours) => { // one over the other, as they lie
@@ -743,7 +764,8 @@ const lowContrastJS = `(() => {
 	return faint;
 })()`
 
-// TestStaleResponseDoesNotUndoAcceptance: an answer that left the server before a request was accepted does not make it one again, and what is in view gets read.
+// TestStaleResponseDoesNotUndoAcceptance delays a response from before a chat request was accepted.
+// The room must stay accepted, and its visible messages must be marked as read.
 func TestStaleResponseDoesNotUndoAcceptance(t *testing.T) {
 	t.Parallel()
 	browser, c := newBrowser(t), startCluster(t)

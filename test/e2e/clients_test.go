@@ -12,7 +12,9 @@ import (
 	_ "go.yaml.in/yaml/v3"
 )
 
-// TestSpecsLintAndGenerateClients: linters find no error in the documents, and generators make clients of them, without options, that compile. It runs alone, as TestTakeCreatesWorkingModule does.
+// TestSpecsLintAndGenerateClients lints the OpenAPI specs, and compiles the clients that generators
+// produce from them with default options. Like TestTakeCreatesWorkingModule, it does not run in
+// parallel.
 func TestSpecsLintAndGenerateClients(t *testing.T) {
 	tools := installNode(t, "contracts")
 	run := func(dir, program string, args ...string) {
@@ -40,7 +42,7 @@ func TestSpecsLintAndGenerateClients(t *testing.T) {
 	run(".", "go", "run", "-exec", "cp", "github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen", generator)
 	write(".spectral.yaml", []byte("extends: [\"spectral:oas\"]\n"))
 	overlay, buildArgs, specPaths := map[string]string{}, []string{"build"}, []string{}
-	var group sync.WaitGroup // each of these programs uses one processor
+	var group sync.WaitGroup // Each of these programs uses only one CPU.
 	for name, data := range documents {
 		document := write(name+".yaml", data)
 		specPaths = append(specPaths, document)

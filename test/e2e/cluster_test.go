@@ -15,8 +15,8 @@ type cluster struct {
 
 type node struct {
 	*servetest.Process
-	front *relay // for pages
-	back  *relay // for the other node
+	front *relay // the address that pages use
+	back  *relay // the address that the other node uses
 	dir   string
 }
 
@@ -34,7 +34,7 @@ func startCluster(t *testing.T) *cluster {
 	return c
 }
 
-// start starts a node that does not run, on the disk that it had.
+// start starts a stopped node on its existing data directory.
 func (c *cluster) start(name string) {
 	c.t.Helper()
 	other := map[string]string{"n1": "n2", "n2": "n1"}[name]
@@ -47,7 +47,7 @@ func (c *cluster) start(name string) {
 	}
 }
 
-// partition takes the link between the nodes away, in both directions; heal gives it back.
+// partition cuts the link between the nodes in both directions, until heal is called.
 func (c *cluster) partition() {
 	c.partitioned = true
 	for _, n := range c.nodes {
@@ -62,5 +62,5 @@ func (c *cluster) heal() {
 	}
 }
 
-// url is where a node's page is.
+// url returns the URL of a node's page.
 func (c *cluster) url(name string) string { return c.nodes[name].front.url() + "/" }

@@ -10,7 +10,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// pressText presses a button or a link by its text, once it is there.
+// pressText waits for a button or link with this label, and presses it.
 func (p *tab) pressText(label string) {
 	p.t.Helper()
 	button := fmt.Sprintf("[...document.querySelectorAll('button, a')].find((b) => b.textContent === %s && !b.disabled)", quoted(label))
@@ -18,7 +18,8 @@ func (p *tab) pressText(label string) {
 	eval[bool](p, button+".click(), true")
 }
 
-// TestDesk: a neighbour asks, an operator answers in chat and decides, and the neighbour reads both.
+// TestDesk has a user ask a question. An operator replies in chat and closes the case, and the user
+// sees both the reply and the decision.
 func TestDesk(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -76,7 +77,8 @@ const uploadPhotoJS = `new Promise((resolve) => make('canvas').toBlob(resolve))
 	.then((body) => fetch('/photos/photos', { method: 'POST', body }))
 	.then((response) => response.json()).then(({ id }) => '/photos/photos/' + id)`
 
-// removeReportedListing: a neighbour reports what somebody may not sell, an operator takes it away, and nobody finds it any more.
+// removeReportedListing has a user report a prohibited listing. An operator removes it, and it can
+// no longer be found.
 func removeReportedListing(w *fullSystem, reporter, operator *tab) {
 	testwait.Eventually(operator.t, "geo has built its country", func() bool {
 		return strings.Contains(operator.fetchText("/geo/regions?limit=1"), `"lon"`)

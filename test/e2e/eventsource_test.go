@@ -14,7 +14,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// followJS is a page's script with nothing but an EventSource: said are the texts that it brings, and what else is to be told.
+// followJS defines follow(url), which opens a plain EventSource. It appends each message's text,
+// and each change of the connection's state, to the global array received.
 const followJS = `(globalThis.said = [], globalThis.follow = (url) => {
 	const source = globalThis.source = new EventSource(url);
 	source.onmessage = (e) => said.push(JSON.parse(e.data).text);
@@ -23,8 +24,9 @@ const followJS = `(globalThis.said = [], globalThis.follow = (url) => {
 	source.onerror = () => { if (source.readyState === EventSource.CLOSED) said.push('given up'); };
 }, true)`
 
-// TestEventSource: a browser's EventSource follows chat behind the gateway by the session's cookie, and from a page of another origin by a
-// ticket, and goes on when chat was away.
+// TestEventSource reads chat's stream through the gateway with a browser's EventSource. One page
+// uses the session cookie, and a page on another origin uses a ticket. The stream must resume after
+// chat was down.
 func TestEventSource(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -48,7 +50,7 @@ func TestEventSource(t *testing.T) {
 	post("by cookie")
 	minji.waitFor("a message", "said.at(-1) === 'by cookie'")
 
-	// A page on another port of this machine, as of a development server.
+	// This page is on another local port, like that of a development server.
 	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/html")
 		io.WriteString(w, "<p>hello")
@@ -68,7 +70,9 @@ func TestEventSource(t *testing.T) {
 	post("by ticket")
 	other.waitFor("a message", "said.at(-1) === 'by ticket'")
 
-	front.forwardTo("") // chat takes no connections: the gateway says so, and not by a status that ends an EventSource
+	// While chat is down, the gateway must not respond with a status that makes an EventSource give
+	// up.
+	front.forwardTo("")
 	minji.waitFor("several tries", "said.filter((text) => text === 'open').length >= 3")
 	front.forwardTo(chat.Addr)
 	other.waitFor("asked for another ticket", "said.at(-1) === 'ticket true'")

@@ -11,7 +11,7 @@ import (
 )
 
 // TestProxies runs one table of scenarios through the gateway, nginx, Caddy, Traefik and an
-// imitation of Envoy, all with the same auth. Function difference has the exceptions.
+// imitation of Envoy, all with the same auth. See expectedOutcome for the differences between them.
 func TestProxies(t *testing.T) {
 	t.Parallel()
 	d := startDeployment(t)

@@ -13,12 +13,13 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// A specClient makes requests to the whole system and holds every answer against the document that the gateway gives of it.
+// A specClient sends requests to the gateway, and validates every response against the gateway's
+// merged OpenAPI spec.
 type specClient struct {
 	t        *testing.T
 	base     string
 	contract *apiSpec
-	seen     map[string]int // answers by operation
+	seen     map[string]int // the number of responses by operation ID
 }
 
 func newSpecClient(t *testing.T, base string) *specClient {
@@ -30,7 +31,8 @@ func newSpecClient(t *testing.T, base string) *specClient {
 	return &specClient{t, base, c, map[string]int{}}
 }
 
-// request makes a request, with header lines, and expects a status. The body of the answer is cut after one event of a stream.
+// request sends a request, and checks the response's status and its conformance to the spec. It
+// reads only the start of a stream.
 func (v *specClient) request(wantStatus int, method, path, body string, headerLines ...string) (header http.Header, responseBody string) {
 	v.t.Helper()
 	e := v.exchange(method, path, body, headerLines)
@@ -39,7 +41,8 @@ func (v *specClient) request(wantStatus int, method, path, body string, headerLi
 	return e.Response.Header, e.Response.Body
 }
 
-// requestUnrouted makes a request that the gateway refuses before it looks for a route, or for which there is none.
+// requestUnrouted is like request, for a request that matches no route or that the gateway rejects
+// before routing.
 func (v *specClient) requestUnrouted(wantStatus int, method, path string, headerLines ...string) {
 	v.t.Helper()
 	v.validate(wantStatus, v.exchange(method, path, "", headerLines))
@@ -61,7 +64,7 @@ func (v *specClient) exchange(method, path, body string, headerLines []string) s
 	v.t.Helper()
 	r := servetest.NewClient(v.t, v.base).Request(method, "", body)
 	target, query, _ := strings.Cut(path, "?")
-	r.URL.Opaque, r.URL.RawQuery = "//"+r.URL.Host+target, query // just as it is
+	r.URL.Opaque, r.URL.RawQuery = "//"+r.URL.Host+target, query // Send the path without normalizing it.
 	for _, line := range headerLines {
 		name, value, _ := strings.Cut(line, ": ")
 		r.Header.Set(name, value)
@@ -88,7 +91,7 @@ func (v *specClient) exchange(method, path, body string, headerLines []string) s
 	return e
 }
 
-// logIn logs in through the gateway and returns the header line of the access token.
+// logIn logs in through the gateway and returns an Authorization header line.
 func (v *specClient) logIn(login, password string) string {
 	v.t.Helper()
 	body, err := json.Marshal(map[string]string{"login": login, "password": password, "code": ""})
@@ -103,8 +106,8 @@ func (v *specClient) logIn(login, password string) string {
 	return "Authorization: Bearer " + pair.Access
 }
 
-// TestGatewayResponsesMatchSpec holds what the gateway answers to requests to its own routes, and to some of the services', against its
-// document. Every operation of its own is asked for.
+// TestGatewayResponsesMatchSpec calls every one of the gateway's own operations and some of the
+// services' operations.
 func TestGatewayResponsesMatchSpec(t *testing.T) {
 	t.Parallel()
 	w := startSystem(t)
@@ -125,7 +128,7 @@ func TestGatewayResponsesMatchSpec(t *testing.T) {
 	w.End(t)
 }
 
-// checkPublicRoutes asks for what everybody may, and logs in as a browser does.
+// checkPublicRoutes requests the public routes, and logs in and out like a browser.
 func (v *specClient) checkPublicRoutes(w *fullSystem) {
 	v.t.Helper()
 	for _, path := range []string{"/", "/login", "/status", "/health", "/ready", "/metrics", "/openapi.yaml", "/openapi.json", "/.well-known/oauth-authorization-server/auth"} {
@@ -175,7 +178,7 @@ func (v *specClient) checkPublicRoutes(w *fullSystem) {
 	v.requestUnrouted(http.StatusMethodNotAllowed, "DELETE", "/login")
 }
 
-// checkServiceRoutes asks the services, through the gateway.
+// checkServiceRoutes calls the services through the gateway, with and without a valid token.
 func (v *specClient) checkServiceRoutes(minji string) {
 	v.t.Helper()
 	for _, path := range []string{"/auth/userinfo", "/auth/sessions", "/chat/rooms", "/pay/accounts"} {
@@ -187,14 +190,15 @@ func (v *specClient) checkServiceRoutes(minji string) {
 	for _, path := range []string{"/auth/.well-known/jwks.json", "/auth/.well-known/openid-configuration"} {
 		v.request(http.StatusOK, "GET", path, "")
 	}
-	for _, path := range []string{"/chat/", "/pay/", "/auth/"} { // pages, of which the document says nothing
+	// These are HTML pages, which the spec omits.
+	for _, path := range []string{"/chat/", "/pay/", "/auth/"} {
 		if e := v.exchange("GET", path, "", nil); e.Response.Status != http.StatusOK || !strings.HasPrefix(e.Response.Header.Get("Content-Type"), "text/html") {
 			v.t.Errorf("GET %s: %d, %s", path, e.Response.Status, e.Response.Header.Get("Content-Type"))
 		}
 	}
 }
 
-// checkKillSwitch throws chat's kill switch in every way.
+// checkKillSwitch sets chat's kill switch to every mode.
 func (v *specClient) checkKillSwitch(admin, minji string) {
 	v.t.Helper()
 	for _, path := range []string{"/admin/routes", "/admin/inventory", "/health/process"} {
@@ -219,7 +223,8 @@ func (v *specClient) checkKillSwitch(admin, minji string) {
 	v.request(http.StatusNotFound, "PUT", "/admin/routes/nothing/switch", `{"mode":"off"}`, admin)
 }
 
-// checkReleases takes every step of a release of chat, moves pay over to itself, and looks at what was done.
+// checkReleases performs every step of a canary release of chat, sets up a strangler migration for
+// pay, and reads the audit log.
 func (v *specClient) checkReleases(admin string) {
 	v.t.Helper()
 	const path = "/admin/routes/chat/canary"

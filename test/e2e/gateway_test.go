@@ -36,7 +36,7 @@ func startSystem(t *testing.T, env ...string) *fullSystem {
 	return startSystemWith(t, func(string) {}, env...)
 }
 
-// startSystemWith is like startSystem, but calls others to start more services once the gateway listens.
+// startSystemWith is like startSystem, but calls startMore once the gateway listens.
 func startSystemWith(t *testing.T, startMore func(base string), env ...string) *fullSystem {
 	t.Helper()
 	w := &fullSystem{Process: startGateway(t, append([]string{gatewayData(t)}, env...)...), passwords: map[string]string{}}
@@ -77,7 +77,7 @@ func (p *tab) waitForRoute(name, text string) {
 	p.waitFor(fmt.Sprintf("%s with %q", name, text), fmt.Sprintf("%s.textContent.includes(%s)", routeJS(name), quoted(text)))
 }
 
-// pressRouteButton presses a button of a route.
+// pressRouteButton presses a button in a route's panel.
 func (p *tab) pressRouteButton(name, label string) {
 	p.t.Helper()
 	button := fmt.Sprintf("[...%s.querySelectorAll('button')].find((b) => b.textContent === %s && b.checkVisibility())", routeJS(name), quoted(label))
@@ -269,7 +269,8 @@ func messageSurvivesKillSwitch(t *testing.T, browser context.Context, w *fullSys
 func checkStartPageLayout(t *testing.T, browser context.Context, w *fullSystem) {
 	visitor, admin := newTab(t, browser, "stranger", w.base+"/?services"), w.visit(t, browser, "admin", "/")
 	admin.waitFor("what runs where",
-		"!$('processes').hidden && [...$('inventory').tBodies].filter((p) => p.textContent.includes(', PID ')).length >= 7") // and the examples
+		// The examples add more.
+		"!$('processes').hidden && [...$('inventory').tBodies].filter((p) => p.textContent.includes(', PID ')).length >= 7")
 	if eval[bool](visitor, "!$('processes').hidden || $('inventory').tBodies.length > 0") {
 		t.Error("everybody sees what runs where")
 	}

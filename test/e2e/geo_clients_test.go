@@ -12,7 +12,7 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// runOgrinfo runs GDAL's ogrinfo, which must have nothing to complain of, and returns what it says.
+// runOgrinfo runs GDAL's ogrinfo and returns its output. It fails the test on any error or warning.
 func runOgrinfo(t *testing.T, args ...string) string {
 	t.Helper()
 	requireProgram(t, "ogrinfo", "gdal-bin")
@@ -23,7 +23,7 @@ func runOgrinfo(t *testing.T, args ...string) string {
 	return result.Stdout
 }
 
-// TestGeoClients: programs that others wrote read the land of geo.
+// TestGeoClients reads geo's regions with third-party clients.
 func TestGeoClients(t *testing.T) {
 	t.Parallel()
 	base := startGeo(t)
@@ -58,7 +58,8 @@ func TestGeoClients(t *testing.T) {
 	})
 }
 
-// topology is the part of npm's world-atlas (TopoJSON, from Natural Earth) that says which countries there are, and which arcs they share.
+// topology is the part of npm's world-atlas (TopoJSON from Natural Earth) that lists the countries
+// and their arcs.
 type topology struct {
 	Objects struct {
 		Countries struct {
@@ -71,7 +72,7 @@ type topology struct {
 	}
 }
 
-// neighbors returns, by country, with which others it shares an arc.
+// neighbors returns, for each country, the countries that share an arc with it.
 func (w *topology) neighbors() map[string]map[string]bool {
 	all, owners := map[string]map[string]bool{}, map[int][]string{}
 	for _, c := range w.Objects.Countries.Geometries {
@@ -94,7 +95,7 @@ func (w *topology) neighbors() map[string]map[string]bool {
 	return all
 }
 
-// eachArc calls f for the arcs of nested lists; ^i is arc i backwards.
+// eachArc calls f for each arc index in nested lists. In TopoJSON, ^i means arc i reversed.
 func eachArc(arcs any, f func(arc int)) {
 	switch arcs := arcs.(type) {
 	case []any:
@@ -106,8 +107,8 @@ func eachArc(arcs any, f func(arc int)) {
 	}
 }
 
-// TestWorld builds the countries of the Earth as people publish them: all are there, have the neighbours that their file gives them, and the cities
-// that they have.
+// TestWorld imports a published map of all countries. Every country must be present, have the same
+// neighbors as in the file, and contain the expected cities.
 func TestWorld(t *testing.T) {
 	t.Parallel()
 	file, err := os.ReadFile(filepath.Join(installNode(t, "map"), "node_modules/world-atlas/countries-50m.json"))

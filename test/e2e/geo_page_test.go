@@ -12,19 +12,19 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// startGeo starts one geo without land, and returns the address of its page.
+// startGeo starts geo without a dataset, and returns the URL of its page.
 func startGeo(t *testing.T) (base string) {
 	t.Helper()
 	return start(t, "geo").URL() + "/"
 }
 
-// generateSmallCountry makes up a country of 80 neighbourhoods.
+// generateSmallCountry returns GeoJSON for a synthetic country with 80 neighborhoods.
 func generateSmallCountry(t *testing.T) string {
 	t.Helper()
 	return runIn(t, root, nil, servetest.Program(t, "dongne/geo"), "generate", "-regions", "80", "-buildings", "2000")
 }
 
-// uploadDataset lets geo build a data set that holds from a day on, and waits until it is in force.
+// uploadDataset uploads a dataset that is valid from the given date, and waits until it is active.
 func uploadDataset(t *testing.T, base, geoJSON, validFrom string) {
 	t.Helper()
 	path := "datasets?activate=true&force=true&valid_from=" + validFrom
@@ -49,7 +49,7 @@ func uploadDataset(t *testing.T, base, geoJSON, validFrom string) {
 	})
 }
 
-// mapReadyJS is true when the map shows all there is, and stands still.
+// mapReadyJS is true once the map has stopped moving and has drawn all visible tiles.
 const mapReadyJS = "land && !movement && !frame && tilesInView().every((tile) => tile.image && tile.theme === theme)"
 
 // pressKey presses and releases a key.
@@ -60,7 +60,8 @@ func (p *tab) pressKey(key string) {
 	}
 }
 
-// drag presses the mouse at the first of these shares of the map's width, moves it over the others, and releases it at the last.
+// drag drags the mouse horizontally through the given positions, which are fractions of the map's
+// width.
 func (p *tab) drag(fractions ...float64) {
 	p.t.Helper()
 	box := eval[[]float64](p, "(({ x, y, width, height }) => [x, y, width, height])(map.getBoundingClientRect())")
@@ -75,7 +76,8 @@ func (p *tab) drag(fractions ...float64) {
 	mouse(input.DispatchMouseEventTypeMouseReleased, fractions[len(fractions)-1])
 }
 
-// pinch puts two fingers on the map, as far apart as the first of these lengths in px, moves them to the others, and lifts them.
+// pinch touches the map with two fingers, moves them through the given distances in pixels, and
+// lifts them.
 func (p *tab) pinch(distances ...float64) {
 	p.t.Helper()
 	middle := eval[[]float64](p, "(({ x, y, width, height }) => [x + width / 2, y + height / 2])(map.getBoundingClientRect())")
@@ -93,10 +95,11 @@ func (p *tab) pinch(distances ...float64) {
 	touch(input.DispatchTouchEventTypeTouchEnd)
 }
 
-// headingJS is the name of the region that the panel tells of.
+// headingJS is the name of the region that the side panel shows.
 const headingJS = "document.querySelector('#place h2')?.textContent"
 
-// TestGeoPageSelectsAndSearchesRegions: from an empty service over a made-up country to one neighbourhood, what is around it, and back.
+// TestGeoPageSelectsAndSearchesRegions starts with an empty service and builds the sample country.
+// It then selects a region, visits a neighbor, goes back, and searches by name.
 func TestGeoPageSelectsAndSearchesRegions(t *testing.T) {
 	t.Parallel()
 	p := newTab(t, newBrowser(t), "minji", startGeo(t))
@@ -140,7 +143,8 @@ func TestGeoPageSelectsAndSearchesRegions(t *testing.T) {
 	p.checkConsole()
 }
 
-// TestGeoPagePansAndZooms: the map is moved with keys and with the mouse, and comes back where it was.
+// TestGeoPagePansAndZooms moves the map by keyboard, mouse and touch, and checks that its URL
+// restores the view.
 func TestGeoPagePansAndZooms(t *testing.T) {
 	t.Parallel()
 	base := startGeo(t)
@@ -177,7 +181,8 @@ func TestGeoPagePansAndZooms(t *testing.T) {
 	p.checkConsole()
 }
 
-// TestGeoPageShowsDatasetChanges: a neighbourhood got another name and another one is gone; both are shown, and so is the land as it was.
+// TestGeoPageShowsDatasetChanges renames one region and removes another. The page must list both
+// changes, and be able to show the earlier dataset.
 func TestGeoPageShowsDatasetChanges(t *testing.T) {
 	t.Parallel()
 	base, country := startGeo(t), generateSmallCountry(t)
@@ -216,7 +221,8 @@ func TestGeoPageShowsDatasetChanges(t *testing.T) {
 	p.checkConsole()
 }
 
-// overlappingLabelsJS lists the names on the map that lie on others, or says that there are none at all.
+// overlappingLabelsJS lists the map labels that overlap others. It also reports a map without any
+// labels.
 const overlappingLabelsJS = `(() => {
 	const all = land.layers.flatMap(({ names, style }) => [...names.values()].flat().filter((name) => name.seen)
 		.map(({ name, x, y, width }) => ({ name, x: x * across(), y: y * across(), width, high: style.letters })));
@@ -224,7 +230,8 @@ const overlappingLabelsJS = `(() => {
 	return all.length ? all.filter((a) => all.some((b) => on(a, b))).map(({ name }) => name) : ['no name at all'];
 })()`
 
-// TestGeoPageLayoutAndContrast: light and dark, wide and narrow; all text stands out from what is behind it, and names on the map keep apart.
+// TestGeoPageLayoutAndContrast checks contrast, overflow and overlapping labels, in light and dark
+// and at two widths.
 func TestGeoPageLayoutAndContrast(t *testing.T) {
 	t.Parallel()
 	base := startGeo(t)

@@ -18,7 +18,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// startLogs starts one logs.
 func startLogs(t *testing.T) *servetest.Process {
 	t.Helper()
 	return start(t, "logs")
@@ -26,21 +25,22 @@ func startLogs(t *testing.T) *servetest.Process {
 
 const ndjson = "application/x-ndjson"
 
-// ingestLines sends lines, and expects that all are kept.
+// ingestLines sends log lines and expects status 200.
 func ingestLines(t *testing.T, base string, lines ...string) {
 	t.Helper()
 	servetest.NewClient(t, base).Post("ingest", strings.Join(lines, "\n"), "Content-Type", ndjson).Want(200)
 }
 
-// lineAgo is a line of some time ago; more are further fields.
+// lineAgo returns a JSON log line with a time in the past. extraFields is empty, or JSON fields
+// with a leading comma.
 func lineAgo(ago time.Duration, level, msg, extraFields string) string {
 	return fmt.Sprintf(`{"time":%q,"level":%q,"msg":%s%s}`, time.Now().Add(-ago).UTC().Format(time.RFC3339Nano), level, quoted(msg), extraFields)
 }
 
-// linesJS are the messages of the lines in view, from the top.
+// linesJS lists the messages of the visible lines, from the top.
 const linesJS = "[...document.querySelectorAll('#rows .text')].map((text) => text.textContent)"
 
-// waitForLines waits until the page shows just these.
+// waitForLines waits until the page shows exactly these messages.
 func (p *tab) waitForLines(want ...string) {
 	p.t.Helper()
 	list := make([]string, len(want))
@@ -50,7 +50,7 @@ func (p *tab) waitForLines(want ...string) {
 	p.waitFor(fmt.Sprintf("the lines %q", want), fmt.Sprintf("JSON.stringify(%s) === JSON.stringify([%s])", linesJS, strings.Join(list, ",")))
 }
 
-// submitQuery types a query, and Enter.
+// submitQuery types a query, presses Enter, and waits for the results.
 func (p *tab) submitQuery(q string) {
 	p.t.Helper()
 	eval[bool](p, "$('query').value = '', true")
@@ -58,7 +58,6 @@ func (p *tab) submitQuery(q string) {
 	p.waitFor("the question in the address", "new URLSearchParams(location.search).get('q') === "+quoted(q)+" && !$('parts').hasAttribute('aria-busy')")
 }
 
-// TestLogsPageLinksAlertToLines: the page leads from an alert that fires to its lines.
 func TestLogsPageLinksAlertToLines(t *testing.T) {
 	t.Parallel()
 	webhookIDs := make(chan string, 10)
@@ -79,7 +78,8 @@ func TestLogsPageLinksAlertToLines(t *testing.T) {
 
 const trace = "4bf92f3577b34da6a3ce929d0e0e4736"
 
-// TestLogsPageFiltersByClicking: from what happens just now to one trace, and from there on with clicks alone.
+// TestLogsPageFiltersByClicking goes from the live lines to one trace, and narrows the query
+// further with clicks.
 func TestLogsPageFiltersByClicking(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -154,7 +154,8 @@ func TestLogsRows(t *testing.T) {
 	p.checkConsole()
 }
 
-// TestLogsPageQueryCompletionAndErrors: names and values are completed, and what is wrong is shown where it is.
+// TestLogsPageQueryCompletionAndErrors checks suggestions for field names and values, syntax
+// errors, and the hints for empty results.
 func TestLogsPageQueryCompletionAndErrors(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -194,7 +195,8 @@ func TestLogsPageQueryCompletionAndErrors(t *testing.T) {
 	p.waitForLines("old")
 }
 
-// TestLogsPageScrollsAndZooms: older lines come as one scrolls down, each once; a part of the chart is looked at closer by dragging over it.
+// TestLogsPageScrollsAndZooms checks that scrolling down loads each older line once, and that
+// dragging over the chart zooms in.
 func TestLogsPageScrollsAndZooms(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -227,7 +229,8 @@ func TestLogsPageScrollsAndZooms(t *testing.T) {
 	p.waitFor("a wider one", "chart.to - chart.from > 4 * hour")
 }
 
-// TestLogsPageLiveTail: who reads is not disturbed, who pauses misses nothing, and neither does who was cut off.
+// TestLogsPageLiveTail checks that new lines wait while a line is expanded, and that none are
+// silently lost during a pause or a restart of the service.
 func TestLogsPageLiveTail(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -261,7 +264,8 @@ func TestLogsPageLiveTail(t *testing.T) {
 	service.End(t)
 }
 
-// TestLogsPageReportsDamagedSplit: a part of the store that cannot be read is named, and the rest is shown.
+// TestLogsPageReportsDamagedSplit checks that the page names an unreadable file, and still shows
+// the other lines.
 func TestLogsPageReportsDamagedSplit(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -292,7 +296,7 @@ func TestLogsPageReportsDamagedSplit(t *testing.T) {
 	service.End(t)
 }
 
-// TestLogsPageLayoutAndContrast: light and dark, wide and narrow; all text stands out from what is behind it.
+// TestLogsPageLayoutAndContrast checks contrast and overflow, in light and dark and at two widths.
 func TestLogsPageLayoutAndContrast(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -326,14 +330,16 @@ func TestLogsPageLayoutAndContrast(t *testing.T) {
 	}
 }
 
-// TestLogsBehindGateway: the system's own lines are there from the start, live, and one request leads to all lines of its trace.
+// TestLogsBehindGateway checks that the page shows the system's own logs live, and finds the lines
+// of all services for one request's trace.
 func TestLogsBehindGateway(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	w := startSystem(t, "logs", "chat")
 	p := w.visit(t, browser, "admin", "/logs/")
 	p.waitFor("lines of several services", "new Set([...document.querySelectorAll('#rows .service')].map((s) => s.textContent)).size > 1")
-	p.fetchText("/chat/rooms/nowhere") // nobody else does: the log begins with the neighbours' requests
+	// The demo users' requests are in the log too, but none of them uses this route.
+	p.fetchText("/chat/rooms/nowhere")
 	p.waitFor("the request, live", "[...document.querySelectorAll('#rows .said')].some((said) => said.textContent.includes('GET /rooms/{room}'))")
 	p.screenshot("live")
 	traceID := eval[string](p, `[...document.querySelectorAll('#rows .said')].find((said) => said.textContent.includes('GET /rooms/{room}')).textContent.match(/trace_id=([0-9a-f]{32})/)[1]`)

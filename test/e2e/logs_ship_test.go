@@ -22,15 +22,16 @@ import (
 	"dongne/logs/store"
 )
 
-// Shippers that others wrote, and what arrives of what they are given. Each but one gives every line an identity, or sends a batch again as
-// it was: so nothing is doubled, and as none gives up, nothing is lost.
+// These tests run third-party log shippers against logs. All but one either give every line an ID
+// or resend a batch unchanged, so no line may be duplicated. None of them gives up, so no line may
+// be lost.
 
 const shippedLines = 4000
 
-// A shipper sends what is written to lines, until end.
+// A shipper is a running program that sends the lines written to it.
 type shipper struct {
 	lines io.Writer
-	stop  func() // waits until it says that all is sent
+	stop  func() // waits until the shipper has sent everything
 }
 
 var shippers = map[string]func(t *testing.T, url, dir string) shipper{
@@ -42,10 +43,12 @@ var shippers = map[string]func(t *testing.T, url, dir string) shipper{
 	shipperWithoutIDs: nodeShipper("winston.mjs"),
 }
 
-// shipperWithoutIDs is the shipper that gives its lines no identity: what it sends again after a lost answer is there twice.
+// shipperWithoutIDs is the shipper that gives its lines no IDs. If it resends them after a lost
+// response, they are stored twice.
 const shipperWithoutIDs = "winston-elasticsearch"
 
-// nodeShipper starts a program of the folder shippers, which is installed in dir.
+// nodeShipper returns a function that starts a script from the shippers directory, which is
+// installed in dir.
 func nodeShipper(name string, args ...string) func(t *testing.T, url, dir string) shipper {
 	return func(t *testing.T, url, dir string) shipper {
 		_, input, stop := launchNode(t, dir, append([]string{name, url}, args...)...)
@@ -53,7 +56,8 @@ func nodeShipper(name string, args ...string) func(t *testing.T, url, dir string
 	}
 }
 
-// The offset of a line in its file is its identity. Without it, what is sent again after a lost answer would be there twice.
+// rsyslogConf uses a line's file offset as its ID. Otherwise, lines that are resent after a lost
+// response would be stored twice.
 const rsyslogConf = `global(workDirectory="%[1]s")
 module(load="imfile")
 module(load="omelasticsearch")
@@ -66,7 +70,7 @@ ruleset(name="ship" queue.type="linkedList" queue.dequeueBatchSize="500" queue.t
 }
 `
 
-// startRsyslog starts Debian's rsyslog on a file, away from the machine's own.
+// startRsyslog starts a private instance of Debian's rsyslog that follows a file.
 func startRsyslog(t *testing.T, to, _ string) shipper {
 	dir := t.TempDir()
 	address, err := url.Parse(to)
@@ -81,7 +85,7 @@ func startRsyslog(t *testing.T, to, _ string) shipper {
 	return shipper{lines, func() { lines.Close(); stop() }}
 }
 
-// launchRsyslogd starts rsyslog in a folder, and returns what ends it.
+// launchRsyslogd starts rsyslog in dir, and returns a function that stops it.
 func launchRsyslogd(t *testing.T, dir, conf string) (stop func()) {
 	t.Helper()
 	requireProgram(t, "rsyslogd", "rsyslog rsyslog-elasticsearch")
@@ -94,7 +98,8 @@ func launchRsyslogd(t *testing.T, dir, conf string) (stop func()) {
 	return func() { p.End(t) }
 }
 
-// machineConf is like Debian's rsyslog.conf, where the files of rsyslog.d come before what writes the machine's own logs.
+// machineConf imitates Debian's rsyslog.conf, which includes the files in rsyslog.d before the rule
+// that writes the local syslog.
 const machineConf = `global(workDirectory="%[1]s")
 module(load="imfile")
 input(type="imfile" file="%[1]s/in.log" tag="till")
@@ -102,8 +107,9 @@ input(type="imfile" file="%[1]s/in.log" tag="till")
 *.* action(type="omfile" file="%[1]s/syslog")
 `
 
-// TestDocumentedRsyslogConfig: with the file that docs/logs-clients.md has for rsyslog, the machine's own logs go on while logs is away, for longer than there is
-// room in memory, and logs has all lines when it is back.
+// TestDocumentedRsyslogConfig uses the configuration in docs/logs-clients.md while logs is down,
+// with more lines than fit in rsyslog's memory queue. The local syslog must keep working, and logs
+// must receive every line once it is up.
 func TestDocumentedRsyslogConfig(t *testing.T) {
 	t.Parallel()
 	docs, err := os.ReadFile("../../docs/logs-clients.md")
@@ -116,7 +122,7 @@ func TestDocumentedRsyslogConfig(t *testing.T) {
 	if !strings.Contains(file, port) {
 		t.Fatalf("docs/logs-clients.md has no file for rsyslog with %s", port)
 	}
-	front, dir := newRelay(t), t.TempDir() // it leads nowhere yet
+	front, dir := newRelay(t), t.TempDir() // The relay has no target yet.
 	_, relayPort, _ := strings.Cut(front.listener.Addr().String(), ":")
 	conf := fmt.Sprintf(machineConf, dir, firstLine+strings.Replace(file, port, `serverport="`+relayPort+`"`, 1))
 	const lines = 12_000 // more than queue.size
@@ -141,7 +147,8 @@ func TestDocumentedRsyslogConfig(t *testing.T) {
 	stop()
 }
 
-// checkShipsOnce gives a shipper lines in two halves, disturbs it in the middle of each, and wants every line to arrive once.
+// checkShipsOnce writes lines to a shipper in two halves, and calls disturb during each half. Every
+// line must arrive exactly once.
 func checkShipsOnce(t *testing.T, s shipper, arrived func() []int, disturb func()) {
 	t.Helper()
 	for half := range 2 {
@@ -168,7 +175,8 @@ func checkShipsOnce(t *testing.T, s shipper, arrived func() []int, disturb func(
 	}
 }
 
-// TestShippers: logs is killed while they ship, and started again on what it had on the disk; and it refuses every third batch.
+// TestShippers runs each shipper against a logs that is killed and restarted, and against a store
+// that rejects every third batch.
 func TestShippers(t *testing.T) {
 	t.Parallel()
 	dir, program := installNode(t, "shippers"), "logs"
@@ -192,7 +200,7 @@ func TestShippers(t *testing.T) {
 	}
 }
 
-// shipWithRestarts has a shipper ship to a logs that is killed and started again.
+// shipWithRestarts runs a shipper while logs is killed and restarted on the same data.
 func shipWithRestarts(t *testing.T, program, dir string, startShipper func(t *testing.T, url, dir string) shipper) {
 	front, data := newRelay(t), t.TempDir()
 	var service *servetest.Process
@@ -207,13 +215,13 @@ func shipWithRestarts(t *testing.T, program, dir string, startShipper func(t *te
 	checkShipsOnce(t, startShipper(t, front.url(), dir), func() []int { return storedNumbers(t, service.URL()) }, restart)
 }
 
-// countLines counts the lines of a logs that match.
+// countLines returns the number of stored lines that match a query.
 func countLines(t *testing.T, base, query string) int {
 	t.Helper()
 	return getJSON[struct{ Total int }](t, base+"/aggregate?q="+query).Total
 }
 
-// storedNumbers finds the lines that a logs has.
+// storedNumbers returns the field n of every stored line.
 func storedNumbers(t *testing.T, base string) (all []int) {
 	t.Helper()
 	type found struct {
@@ -225,13 +233,13 @@ func storedNumbers(t *testing.T, base string) (all []int) {
 	return all
 }
 
-// A flakyStore store is busy or full every third time, and keeps the rest in memory.
+// A flakyStore rejects every third batch as busy or full, and keeps the other lines in memory.
 type flakyStore struct {
 	t     *testing.T
 	mu    sync.Mutex
 	calls int             // guarded by mu
 	seen  map[string]bool // keys and IDs; guarded by mu
-	lines []int           // their numbers; guarded by mu
+	lines []int           // the field n of each line; guarded by mu
 }
 
 // Check implements ship.Store.

@@ -7,7 +7,8 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// A node may talk to the services before it answers init: here it writes the first version of a database.
+// TestStoreBeforeInit checks that a node may call the storage services before it replies to init.
+// This node writes the first version of its database then.
 func TestStoreBeforeInit(t *testing.T) {
 	t.Parallel()
 	requireProgram(t, "python3", "python3")

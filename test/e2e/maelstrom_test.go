@@ -13,25 +13,26 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// The harness with nodes in other languages, and its reports in a browser. These tests wait most of the time, so they do it
-// together.
+// These tests run the harness with nodes in other languages, and open its reports in a browser. The
+// runs are mostly idle, so they run concurrently.
 
 const examples = "../../maelstrom/examples"
 
-// A harnessRun is one run of the harness.
+// A harnessRun is one run of maelstrom test, and its expected result.
 type harnessRun struct {
 	name       string
 	bin        string
-	args       []string // of test
+	args       []string // arguments of maelstrom test
 	wantCode   int
-	wantOutput []string // words of its output
+	wantOutput []string // substrings of the output
 }
 
-// maxConcurrentRuns is how many trials go on at once. They wait most of the time, but their nodes have to start within half a minute.
+// maxConcurrentRuns limits concurrency. The runs are mostly idle, but their nodes must start within
+// 30 seconds.
 const maxConcurrentRuns = 6
 
-// runAll carries out all trials, many at once, and looks at what they say. It returns the folders of their reports below the
-// store, "" where there is none.
+// runAll executes the runs concurrently, and checks their exit codes and output. It returns each
+// run's report directory relative to store, or "" if there is none.
 func runAll(t *testing.T, harness, store string, runs ...harnessRun) (reports []string) {
 	t.Helper()
 	outputs := make([]string, len(runs))
@@ -44,7 +45,7 @@ func runAll(t *testing.T, harness, store string, runs ...harnessRun) (reports []
 			semaphore <- true
 			defer func() { <-semaphore }()
 			args := append([]string{"test", "--store", store, "--bin", run.bin}, run.args...)
-			// Unbuffered, a node that does not flush would pass.
+			// With unbuffered output, a node that does not flush would pass.
 			p := &servetest.Process{Binary: harness, Env: []string{"PYTHONUNBUFFERED=", path}}
 			result := p.Run(t, args...)
 			outputs[i], codes[i] = result.Stdout+result.Stderr, result.Code
@@ -69,14 +70,14 @@ func runAll(t *testing.T, harness, store string, runs ...harnessRun) (reports []
 	return reports
 }
 
-// pythonDir is where Python itself is. What the PATH has may be a script that looks for it, ten times slower than the start
-// of Python.
+// pythonDir returns the directory of the real Python executable. The python3 on the PATH may be a
+// wrapper script that is ten times slower to start.
 func pythonDir(t *testing.T) string {
 	t.Helper()
 	return runIn(t, root, nil, "python3", "-c", "import os, sys; print(os.path.dirname(sys.executable), end='')")
 }
 
-// Nodes as a learner writes them, in two languages, are right, partitions or not.
+// TestPythonAndJavaScriptExamplesPass runs the example nodes with and without partitions.
 func TestPythonAndJavaScriptExamplesPass(t *testing.T) {
 	t.Parallel()
 	requireProgram(t, "python3", "python3")
@@ -110,7 +111,7 @@ func TestPythonAndJavaScriptExamplesPass(t *testing.T) {
 	runAll(t, harness, t.TempDir(), runs...)
 }
 
-// A learner's machine has room for hundreds of processes, and the simulator for thousands of nodes.
+// TestManyNodes runs 200 nodes as processes, and 5,000 in the simulator.
 func TestManyNodes(t *testing.T) {
 	t.Parallel()
 	harness := servetest.Program(t, "dongne/maelstrom")
@@ -124,7 +125,7 @@ func TestManyNodes(t *testing.T) {
 	}
 }
 
-// modifiedExample is a copy of an example with one thing changed.
+// modifiedExample writes a copy of an example with one replacement, and returns its path.
 func modifiedExample(t *testing.T, name, old, new string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(examples, name))
@@ -141,7 +142,8 @@ func modifiedExample(t *testing.T, name, old, new string) string {
 	return path
 }
 
-// What they do wrong is found, and explained: which node, which line, what to do.
+// TestHarnessExplainsNodeMistakes adds typical bugs to the examples. The harness must detect each
+// one, and explain where it is and how to fix it.
 func TestHarnessExplainsNodeMistakes(t *testing.T) {
 	t.Parallel()
 	requireProgram(t, "python3", "python3")
@@ -205,7 +207,8 @@ func serveReports(t *testing.T, harness, store string) string {
 
 const loadedImageCountJS = `[...document.images].every((i) => i.complete && i.naturalWidth > 0) && document.images.length`
 
-// checkReportLayout saves the page light, dark and on the screen of a telephone, where nothing may stand out on the right.
+// checkReportLayout saves screenshots in light, in dark and at a phone's width, and checks for
+// horizontal overflow at that width.
 func (p *tab) checkReportLayout(page string) {
 	p.t.Helper()
 	p.screenshot(page + "-light")
@@ -220,8 +223,8 @@ func (p *tab) checkReportLayout(page string) {
 	p.setColorScheme("light")
 }
 
-// The reports of a run that passed and of two that failed, in a browser: the verdict, the reasons, the pictures. What a
-// node printed is shown as text, whatever it is.
+// TestReports opens the reports of one passing and two failing runs in a browser, and checks the
+// verdicts, reasons and plots. A node's output must be shown as text, never as HTML.
 func TestReports(t *testing.T) {
 	t.Parallel()
 	requireProgram(t, "python3", "python3")
@@ -273,11 +276,12 @@ func TestReports(t *testing.T) {
 	list.waitFor("all runs again", `document.querySelectorAll('input[name=run]').length === 3`)
 	eval[bool](list, `document.querySelectorAll('input[name=run]').forEach((run, i) => { run.checked = i > 0; }), document.querySelector('form button').click(), true`)
 	list.waitFor("two runs beside each other", `location.pathname === '/compare' && document.querySelectorAll('td.verdict').length === 2 && `+loadedImageCountJS+` === 6`)
-	eval[string](list, `document.querySelector('td.number').textContent = '× 1,234,567,890'`) // no run may be too much for the page
+	// Even a very large number must fit on the page.
+	eval[string](list, `document.querySelector('td.number').textContent = '× 1,234,567,890'`)
 	list.checkReportLayout("compared")
 }
 
-// checkLogSearch searches what the nodes wrote to stderr.
+// checkLogSearch searches the nodes' standard error output in a report.
 func checkLogSearch(page *tab) {
 	search := func(word string) {
 		eval[bool](page, fmt.Sprintf(`(() => { const search = document.querySelector('#search'); search.value = %q; search.dispatchEvent(new Event('input')); return true; })()`, word))
@@ -291,12 +295,12 @@ func checkLogSearch(page *tab) {
 	page.waitFor("all lines again", `document.querySelectorAll('.log:not([hidden])').length === 3 && document.querySelector('.log pre').textContent.includes('heard <b> init')`)
 }
 
-// inDiagram is an expression on the document of the diagram, frame.
+// inDiagram wraps a JavaScript expression in which frame is the document of the diagram's iframe.
 func inDiagram(expression string) string {
 	return `((frame) => ` + expression + `)(document.querySelector('iframe[name=diagram]').contentDocument)`
 }
 
-// checkPassedReport looks at the report of a run with a partition that passed.
+// checkPassedReport checks the report of a passing run with a partition.
 func checkPassedReport(t *testing.T, page *tab) {
 	page.waitFor("the verdict", `document.querySelector('.banner.pass .verdict')?.textContent === 'Passed'`)
 	page.waitFor("the plots", loadedImageCountJS+" === 3")
@@ -313,7 +317,8 @@ func checkPassedReport(t *testing.T, page *tab) {
 	page.screenshot("timeline")
 }
 
-// checkDiagram shows a part of the messages, makes them larger, and follows one.
+// checkDiagram filters the diagram to gossip messages, zooms in, and opens one message's causal
+// chain.
 func checkDiagram(page *tab) {
 	const shown = `[...frame.querySelectorAll('g[data-m]')].filter((g) => g.style.display !== 'none')`
 	before := eval[float64](page, inDiagram(`frame.querySelector('svg').getBoundingClientRect().height`))

@@ -10,8 +10,9 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// TestTakeCreatesWorkingModule: what take copies is a module that works, and a new service has its place in it. This and the others that compile whole modules run alone: they
-// keep every processor busy, and pages do not wait for ever.
+// TestTakeCreatesWorkingModule runs take, and adds a new service to the copy. The tests that
+// compile entire modules do not run in parallel, because they use every CPU and would make the
+// browser tests time out.
 func TestTakeCreatesWorkingModule(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "market")
 	runIn(t, root, nil, servetest.Program(t, "dongne"), "take", dir, "-module", "example.test/market", "-services", "auth")
@@ -21,7 +22,8 @@ func TestTakeCreatesWorkingModule(t *testing.T) {
 	runIn(t, dir, nil, "go", "vet", "./...")
 	runIn(t, dir, nil, "go", "test", "./reviews", "./internal/project")
 
-	runIn(t, dir, nil, "go", "build", "-o", program, ".") // it knows the new service now
+	// Rebuild, so that the gateway includes the new service.
+	runIn(t, dir, nil, "go", "build", "-o", program, ".")
 	g := startIn(t, dir, program)
 	responds := func() bool { return g.Client(t).Get("/reviews/items").Status == 200 }
 	testwait.Eventually(t, "reviews responds behind the gateway", responds)
@@ -29,7 +31,8 @@ func TestTakeCreatesWorkingModule(t *testing.T) {
 	g.Client(t).Get("/status").WantText(`"name":"reviews"`)
 	g.End(t)
 
-	if err := os.RemoveAll(filepath.Join(dir, "auth")); err != nil { // whoever does not want a service deletes its folder
+	// Deleting a service's directory removes the service.
+	if err := os.RemoveAll(filepath.Join(dir, "auth")); err != nil {
 		t.Fatal(err)
 	}
 	runIn(t, dir, nil, "go", "build", "-o", program, ".")
@@ -43,16 +46,18 @@ func TestTakeCreatesWorkingModule(t *testing.T) {
 	g.End(t)
 }
 
-// publishLocally makes a repository of this tree on this disk, and returns the environment in which git takes it for one on a known host. What
-// else a module needs comes from the module cache: nothing goes over the network.
+// publishLocally commits this tree to a local repository, and returns environment variables that
+// make git use it in place of a hosted one. All other modules come from the module cache, so
+// nothing uses the network.
 func publishLocally(t *testing.T) (env []string) {
 	t.Helper()
 	requireProgram(t, "git", "git")
 	repository := filepath.Join(t.TempDir(), "dongne.git")
 	runIn(t, root, nil, "git", "init", "-q", "--bare", "-b", "main", repository)
-	// The same tree is the same version, and so is compiled once.
+	// Fixed dates give the same tree the same version, so that it is compiled only once.
 	fixedDates := []string{"GIT_AUTHOR_DATE=2026-01-01T00:00:00Z", "GIT_COMMITTER_DATE=2026-01-01T00:00:00Z"}
-	for _, args := range [][]string{{"add", "-A"}, {"commit", "-q", "-m", "The tree under test"}} { // as it is, committed or not
+	// This includes uncommitted changes.
+	for _, args := range [][]string{{"add", "-A"}, {"commit", "-q", "-m", "The tree under test"}} {
 		runIn(t, root, fixedDates, "git", append([]string{
 			"--git-dir=" + repository, "--work-tree=.",
 			"-c", "user.name=e2e", "-c", "user.email=e2e@example.test",
@@ -66,7 +71,7 @@ func publishLocally(t *testing.T) (env []string) {
 	}
 }
 
-// learnerModule is a module as somebody has it who learns: a node, and a test of it.
+// learnerModule has the files of a learner's module: a node and its test.
 var learnerModule = map[string]string{
 	"main.go": `package main
 
@@ -106,7 +111,8 @@ func TestEcho(t *testing.T) { maelstromtest.Run(t, maelstromtest.Echo, node) }
 `,
 }
 
-// TestFromAnotherModule: a module may run the services, and use the harness as a tool and in its tests, without taking anything.
+// TestFromAnotherModule checks that another module can run the services, and use the harness as a
+// tool and in tests, without copying any code.
 func TestFromAnotherModule(t *testing.T) {
 	env, dir := publishLocally(t), t.TempDir()
 	for name, text := range learnerModule {
@@ -133,7 +139,7 @@ func TestFromAnotherModule(t *testing.T) {
 	}
 }
 
-// TestInstalled: whoever wants the harness alone installs it from a clone.
+// TestInstalled installs only the harness from a clone, and runs it.
 func TestInstalled(t *testing.T) {
 	env, dir, programs := publishLocally(t), t.TempDir(), t.TempDir()
 	runIn(t, dir, env, "git", "clone", "-q", "https://github.com/you/dongne", ".")

@@ -361,7 +361,7 @@ func (p *tab) waitForLoginForm() {
 	p.waitFor("the login form", "document.getElementById('sign-in')?.hidden === false")
 }
 
-// giveConsent gives consent to the named app.
+// giveConsent accepts the consent page of the named app.
 func (p *tab) giveConsent(name string) {
 	p.t.Helper()
 	p.waitFor("the consent page of "+name,

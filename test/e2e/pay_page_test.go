@@ -12,7 +12,6 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// startPay starts one pay and returns where its page is.
 func startPay(t *testing.T, env ...string) *servetest.Process {
 	t.Helper()
 	return start(t, "pay", env...)
@@ -33,7 +32,7 @@ func accountJS(id string) string {
 	return fmt.Sprintf("[...document.querySelectorAll('#accounts button')].find((b) => b.dataset.id === %s)", quoted(id))
 }
 
-// submitTransfer fills in the form with the keyboard.
+// submitTransfer fills in and submits the transfer form with the keyboard.
 func (p *tab) submitTransfer(from, to, amount, memo string) {
 	p.t.Helper()
 	eval[bool](p,
@@ -42,7 +41,7 @@ func (p *tab) submitTransfer(from, to, amount, memo string) {
 		chromedp.SendKeys(chromedp.CSS("#amount"), amount), chromedp.SendKeys(chromedp.CSS("#memo"), memo), enter)
 }
 
-// confirmPayment waits for the question about a payment to a person, and agrees.
+// confirmPayment waits for the confirmation dialog of a payment to a user, and accepts it.
 func (p *tab) confirmPayment(question string) {
 	p.t.Helper()
 	p.waitFor(question, "$('confirm').open && $('confirm-title').textContent === "+quoted(question))
@@ -50,13 +49,14 @@ func (p *tab) confirmPayment(question string) {
 	p.do(chromedp.Click(chromedp.CSS("#confirm-yes")))
 }
 
-// waitForBalance waits for the balance that an account is shown with.
+// waitForBalance waits until the list shows this balance for an account.
 func (p *tab) waitForBalance(id, balance string) {
 	p.t.Helper()
 	p.waitFor(fmt.Sprintf("%s with %s", id, balance), fmt.Sprintf("%s?.querySelector('.sum').textContent === %s", accountJS(id), quoted(balance)))
 }
 
-// TestPayPageTransfers: what one of two people pays, the other sees at once; what cannot be paid is said.
+// TestPayPageTransfers checks that one user's transfers, holds and escrows appear live on the
+// other's page, and that rejections are explained.
 func TestPayPageTransfers(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -88,7 +88,7 @@ func TestPayPageTransfers(t *testing.T) {
 	minji.screenshot("refused")
 	minji.waitForBalance("minji", "₩38,000")
 
-	// A hold is captured by a button of its event, on the other's page.
+	// The payee captures a hold with the button on its event.
 	minji.do(chromedp.Click(chromedp.CSS("#hold")))
 	minji.submitTransfer("minji", "junho", "8000", "deposit")
 	minji.waitFor("held", accountJS("minji")+".textContent.includes('₩8,000 held')")
@@ -99,7 +99,7 @@ func TestPayPageTransfers(t *testing.T) {
 	minji.waitFor("nothing more to do", "!document.querySelector('#feed .todo, #waiting .todo')")
 	junho.screenshot("feed")
 
-	// A person is paid by name, once he has an account for that.
+	// A user can be paid by name once they have a wallet.
 	minji.do(chromedp.Click(chromedp.CSS("#hold")))
 	minji.submitTransfer("minji", "@junho", "1000", "")
 	minji.waitFor("the advice", `$('confirm').open && $('confirm-hint').textContent.includes('no wallet')`)
@@ -110,7 +110,7 @@ func TestPayPageTransfers(t *testing.T) {
 	minji.confirmPayment("Send ₩1,000 to @junho?")
 	junho.waitForBalance("acct_junho:KRW", "₩1,000")
 
-	// An escrow is released by who pays it, and both find it by what it is for.
+	// The payer releases an escrow, and the payee finds it by its reference.
 	minji.do(chromedp.Click(chromedp.CSS("#escrow")), chromedp.SendKeys(chromedp.CSS("#reference"), "item-7"))
 	minji.submitTransfer("minji", "junho", "5000", "bicycle")
 	minji.waitFor("the button", "$('feed').firstChild.querySelector('.todo button')?.textContent === 'Confirm receipt'")
@@ -124,7 +124,7 @@ func TestPayPageTransfers(t *testing.T) {
 	junho.screenshot("found")
 }
 
-// pressIn presses a button below an element, once it is there.
+// pressIn waits for a button with this label inside the container, and presses it.
 func (p *tab) pressIn(container, label string) {
 	p.t.Helper()
 	button := fmt.Sprintf("[...document.querySelectorAll(%s)].find((b) => b.textContent === %s && b.checkVisibility() && !b.disabled)", quoted(container+" button"), quoted(label))
@@ -132,14 +132,16 @@ func (p *tab) pressIn(container, label string) {
 	eval[bool](p, button+".click(), true")
 }
 
-// waitForStatementLine waits for a line of the statement that is shown, the newest being 1: what, with whom, how much, and the memo.
+// waitForStatementLine waits until line n of the statement has this description, amount and memo.
+// The newest line is 1.
 func (p *tab) waitForStatementLine(n int, description, amount, memo string) {
 	p.t.Helper()
 	p.waitFor(fmt.Sprintf("%s %s in the statement", description, amount), fmt.Sprintf(`['.what', '.sum', '.memo'].map((part) => $('past').children[%d].querySelector(part)?.textContent ?? '').join('|') === %s`,
 		n-1, quoted(description+"|"+amount+"|"+memo)))
 }
 
-// TestPayPageStatementAndRefund: what was, and what is open, is there for who comes later; and what was received can be given back.
+// TestPayPageStatementAndRefund checks that a newly opened page shows past and open payments, and
+// that a received payment can be refunded.
 func TestPayPageStatementAndRefund(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -151,7 +153,7 @@ func TestPayPageStatementAndRefund(t *testing.T) {
 	minji.submitTransfer("bank", "minji", "9000", "자전거")
 	minji.waitFor("the large number", "accounts.get('minji').available.amount === '9000'")
 
-	// Money for somebody who has no account waits for her.
+	// Money for a user without a wallet waits to be claimed.
 	minji.submitTransfer("minji", "@hana", "3000", "생일 축하해")
 	minji.confirmPayment("Send ₩3,000 to @hana?")
 	minji.waitFor("kept", "$('transfer-said').textContent === '₩3,000 is waiting for @hana to claim it.'")
@@ -163,13 +165,14 @@ func TestPayPageStatementAndRefund(t *testing.T) {
 	hana.waitForBalance("acct_hana:KRW", "₩3,000")
 	hana.waitFor("nothing open", "$('waiting-part').hidden")
 
-	// She gives a part of it back, and finds both in her statement, also as a table.
+	// hana refunds part of it, and finds both entries in the statement and in its CSV export.
 	eval[bool](hana, accountJS("acct_hana:KRW")+".click(), true")
 	hana.waitForStatementLine(1, "Claimed from minji", "+₩3,000", "생일 축하해")
 	hana.pressIn("#past", "Refund")
 	hana.waitFor("everything, to begin with", "$('past').querySelector('input').value === '3000' && document.activeElement === $('past').querySelector('input')")
 	hana.screenshot("refund")
-	hana.do(chromedp.SendKeys(chromedp.CSS("#past input"), "1,000"), enter) // in place of what is selected
+	// Typing replaces the selected default.
+	hana.do(chromedp.SendKeys(chromedp.CSS("#past input"), "1,000"), enter)
 	hana.waitForBalance("acct_hana:KRW", "₩2,000")
 	hana.waitForStatementLine(1, "Refunded to minji", "-₩1,000", "생일 축하해")
 	hana.waitFor("both ends", "$('past-ends').textContent === 'Opening balance ₩0, current balance ₩2,000'")
@@ -179,7 +182,7 @@ func TestPayPageStatementAndRefund(t *testing.T) {
 		table.includes(',refund,-1000,2000,KRW,"=""minji""",')`)
 	hana.screenshot("statement")
 
-	// An escrow has its buttons also after the page is opened anew.
+	// An escrow still has its buttons after a reload.
 	minji.do(chromedp.Click(chromedp.CSS("#escrow")))
 	minji.submitTransfer("minji", "acct_hana:KRW", "4000", "")
 	minji.waitFor("held", "$('waiting').children.length === 1")
@@ -190,7 +193,8 @@ func TestPayPageStatementAndRefund(t *testing.T) {
 	minji.waitForStatementLine(3, "Transfer from bank", "+₩9,000", "자전거")
 }
 
-// TestPayPageParsesAmounts: what people write is the amount that they mean, or none; it is never a hundred times as much.
+// TestPayPageParsesAmounts checks that an amount is either read as the user meant it or rejected. A
+// decimal comma must never make it 100 times larger.
 func TestPayPageParsesAmounts(t *testing.T) {
 	t.Parallel()
 	service := startPay(t)
@@ -215,7 +219,6 @@ func TestPayPageParsesAmounts(t *testing.T) {
 		"$('transfer-error').textContent === 'Enter the EUR amount with at most 2 decimal places, such as 1250.50.'")
 }
 
-// TestPayPageCatchesUpAfterRestart: a page whose service goes and comes back shows what happened meanwhile.
 func TestPayPageCatchesUpAfterRestart(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -250,14 +253,13 @@ func TestPayPageCatchesUpAfterRestart(t *testing.T) {
 	service.End(t)
 }
 
-// postAsJunho makes a change as junho.
 func postAsJunho(t *testing.T, url, body string) {
 	t.Helper()
 	servetest.NewClient(t, url).As("junho").Post("", body, "Idempotency-Key", "one").Want(201)
 }
 
-// payBehindGateway: who has logged in at the gateway is who he is in pay: a neighbour gets money from the bank, and does not
-// see the bank's account, nor open one of that kind.
+// payBehindGateway checks that pay uses the identity from the gateway's login. A user receives
+// money from the bank, but cannot see the bank's account or pay from it.
 func payBehindGateway(t *testing.T, browser context.Context, w *fullSystem) {
 	bank, minji := w.visit(t, browser, "admin", "/pay/"), w.visit(t, browser, "minji", "/pay/")
 	bank.openAccount("bank", "asset")
@@ -277,7 +279,8 @@ func payBehindGateway(t *testing.T, browser context.Context, w *fullSystem) {
 	bank.waitForBalance("minji", "₩50,000")
 }
 
-// TestWallet: an ordinary user adds play money and pays a neighbor, and sees names and local times.
+// TestWallet has an ordinary user add play money and pay a neighbor. The page must show names and
+// local times.
 func TestWallet(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -334,7 +337,8 @@ func TestWallet(t *testing.T) {
 	w.End(t)
 }
 
-// TestPayPageLayout: the page in light and dark, wide and narrow; nothing is wider than the window.
+// TestPayPageLayout checks for horizontal overflow in light and dark, at three widths, and in
+// Korean.
 func TestPayPageLayout(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)

@@ -6,7 +6,8 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestPhotosPageShrinksAndUploads: a photo of 6 megapixels is made smaller in the browser, and shown in its sizes.
+// TestPhotosPageShrinksAndUploads checks that the browser scales down a 6-megapixel photo before
+// the upload, and then shows each size.
 func TestPhotosPageShrinksAndUploads(t *testing.T) {
 	t.Parallel()
 	p := newTab(t, newBrowser(t), "minji", start(t, "examples/photos").URL()+"/")

@@ -69,7 +69,7 @@ func reportMissing(t *testing.T, program, pkg string) {
 	t.Skip(text)
 }
 
-// requireProgram calls missing unless the program is on the PATH.
+// requireProgram calls reportMissing unless the program is on the PATH.
 func requireProgram(t *testing.T, program, pkg string) {
 	t.Helper()
 	if _, err := exec.LookPath(program); err != nil {

@@ -21,7 +21,7 @@ import (
 	"github.com/zitadel/oidc/v3/pkg/op"
 )
 
-// storageWithRoles says what its users may do in the access tokens of zitadel/oidc's example server, which has it sign JWTs.
+// storageWithRoles makes zitadel/oidc's example server issue JWT access tokens that contain roles.
 type storageWithRoles struct{ *storage.Storage }
 
 type jwtClient struct{ op.Client }
@@ -37,7 +37,8 @@ func (r storageWithRoles) GetPrivateClaimsFromScopes(context.Context, string, st
 	return map[string]any{"realm_access": map[string]any{"roles": []string{"pay:write"}}}, nil
 }
 
-// The client of the example server that may have tokens by its secret; they are made out to itself.
+// These are the example server's credentials for the client credentials grant. The audience of its
+// tokens is the client itself.
 const serviceUser, serviceSecret = "sid1", "verysecret"
 
 // startProvider starts zitadel/oidc's example server, and returns its issuer.
@@ -52,7 +53,7 @@ func startProvider(t *testing.T) (issuer string) {
 	return issuer
 }
 
-// providerToken gets an access token at the provider.
+// providerToken gets an access token from the provider.
 func providerToken(t *testing.T, issuer string) string {
 	t.Helper()
 	form := url.Values{"grant_type": {"client_credentials"}, "scope": {"openid"}}
@@ -61,7 +62,8 @@ func providerToken(t *testing.T, issuer string) string {
 	return servetest.Decode[tokens](c.Post("/oauth/token", form).Want(200)).Access
 }
 
-// TestThirdPartyIdentityProvider: a service, and the gateway before it, take the tokens of a provider that others wrote.
+// TestThirdPartyIdentityProvider checks that pay and the gateway accept a third-party provider's
+// tokens.
 func TestThirdPartyIdentityProvider(t *testing.T) {
 	issuer := startProvider(t)
 	env := []string{"AUTH_URL=" + issuer, "AUDIENCE=" + serviceUser, "GROUPS_CLAIM=realm_access.roles"}
@@ -82,7 +84,7 @@ func TestThirdPartyIdentityProvider(t *testing.T) {
 		{gateway.Addr + "/pay", "", 401},
 	} {
 		testwait.Eventually(t, "keys are there", func() bool {
-			// A strict route of pay, which must not trust X-User.
+			// This route checks revocations, and must not trust X-User.
 			c := servetest.NewClient(t, "http://"+test.base).As("minji").Bearer(test.token)
 			reply := c.Post("/accounts", `{"currency":"KRW"}`, "Idempotency-Key", rand.Text())
 			if reply.Status != 503 {

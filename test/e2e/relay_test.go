@@ -8,16 +8,15 @@ import (
 	"testing"
 )
 
-// A relay is an address that stays while the process behind it comes and goes. Nodes need each
-// other's address before any of them runs, and a page needs the same address after its node was
-// started again; each process takes a free port (PORT=0), and the relay, which listens from before
-// the first to after the last, leads there. So no port is guessed, and a link between two nodes can
-// be cut.
+// A relay is a TCP proxy that gives a process a stable address. Nodes need each other's addresses
+// before they start, and a page needs the same address after its node restarts. Each process
+// listens on a free port (PORT=0), and the relay forwards to it. Tests therefore never guess a
+// port, and can cut the link between two nodes.
 type relay struct {
 	listener net.Listener
 
 	mu     sync.Mutex
-	target string            // guarded by mu; "" refuses every connection
+	target string            // guarded by mu; if empty, every connection is closed
 	open   map[net.Conn]bool // guarded by mu
 }
 
@@ -48,7 +47,8 @@ func newRelay(t *testing.T) *relay {
 
 func (r *relay) url() string { return "http://" + r.listener.Addr().String() }
 
-// forwardTo cuts all connections and leads new ones to target, or nowhere.
+// forwardTo closes all open connections and forwards new ones to target. If target is empty, new
+// connections are closed too.
 func (r *relay) forwardTo(target string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -8,12 +8,13 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestSaleThroughChatAndEscrow: two neighbours and a bicycle, on their telephones. They agree on a price in a room about it, she pays into escrow, gets it and
-// confirms, and both find it in their statements of the month. She reads English, he Korean.
+// TestSaleThroughChatAndEscrow sells a bicycle between two users on phones. They agree on a price
+// in chat, the buyer pays into escrow and confirms receipt, and both see the payment in their
+// statements. The buyer, minji, uses English, and the seller, junho, uses Korean.
 func TestSaleThroughChatAndEscrow(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	users := []string{} // of this test, who have nothing yet
+	users := []string{} // Unlike the demo users, these start without any data.
 	for login, groups := range map[string]string{"admin": `"admin","pay:write"`, "minji": "", "junho": ""} {
 		users = append(users, fmt.Sprintf(`{"login":%q,"password":%q,"groups":[%s]}`, login, testPassword, groups))
 	}
@@ -35,7 +36,8 @@ func TestSaleThroughChatAndEscrow(t *testing.T) {
 	bank.confirmPayment("Send ₩100,000 to @minji?")
 	minji.waitForBalance("acct_minji:KRW", "₩100,000")
 
-	// The marketplace opens the room about the thing for her; chat's page has no button for that.
+	// The marketplace would create the item's room for the buyer. Chat's page has no button for
+	// that.
 	goTo := func(p *tab, path string) {
 		p.do(chromedp.Navigate(w.base + path))
 		p.waitFor(path, "loaded && me === "+quoted(p.name))

@@ -12,7 +12,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// startSearch starts one search, with the demo set if demo says so, and returns the address of its page.
+// startSearch starts search, loads the demo data if demo is set, and returns the URL of its page.
 func startSearch(t *testing.T, demo bool) (base string) {
 	t.Helper()
 	base = start(t, "search", "PATIENCE=10").URL() + "/"
@@ -22,7 +22,8 @@ func startSearch(t *testing.T, demo bool) (base string) {
 	return base
 }
 
-// compose types as an editor of Korean does: what is in the making is replaced until it is whole. Then it waits until that was looked for.
+// compose types like a Korean input method, in which each step replaces the text being composed. It
+// then waits for the search results.
 func (p *tab) compose(steps ...string) {
 	p.t.Helper()
 	for _, text := range steps {
@@ -32,23 +33,25 @@ func (p *tab) compose(steps ...string) {
 	p.waitForResults()
 }
 
-// commitComposition ends what is in the making.
+// commitComposition replaces the text being composed with the final text, and waits for the
+// results.
 func (p *tab) commitComposition(text string) {
 	p.t.Helper()
 	devTools(p, input.InsertText, input.InsertTextParams{Text: text})
 	p.waitForResults()
 }
 
-// waitForResults waits until the page shows what answers its form.
+// waitForResults waits until the page shows the results for the current query.
 func (p *tab) waitForResults() {
 	p.t.Helper()
 	p.waitFor("what was found", "criteria.q === $('query').value.trim() && $('parts').ariaBusy === 'false' && $('error').textContent === ''")
 }
 
-// titlesJS are the titles of the listings in view, from the top.
+// titlesJS lists the titles of the visible listings, from the top.
 const titlesJS = "[...document.querySelectorAll('#results h3')].map((h) => h.textContent)"
 
-// TestSearchPageAsYouType: from an empty index over a syllable in the making to the last page.
+// TestSearchPageAsYouType loads the demo data into an empty index. It then checks partly typed
+// syllables, suggestions, filters, spelling correction and pagination.
 func TestSearchPageAsYouType(t *testing.T) {
 	t.Parallel()
 	base := startSearch(t, false)
@@ -117,7 +120,7 @@ func TestSearchPageAsYouType(t *testing.T) {
 	p.checkConsole()
 }
 
-// TestSearchPageFiltersByPlace: a neighbourhood, and what lies around it.
+// TestSearchPageFiltersByPlace searches around a neighborhood, and then only within it.
 func TestSearchPageFiltersByPlace(t *testing.T) {
 	t.Parallel()
 	p := newTab(t, newBrowser(t), "minji", startSearch(t, true))
@@ -141,7 +144,8 @@ func TestSearchPageFiltersByPlace(t *testing.T) {
 	p.checkConsole()
 }
 
-// TestSearchPageEscapesMarkupAndShowsErrors: what is in a listing is text, whatever it looks like; what is wrong in a question is said, and what was found stays.
+// TestSearchPageEscapesMarkupAndShowsErrors checks that a listing's fields are shown as text, and
+// that an invalid query shows an error and keeps the previous results.
 func TestSearchPageEscapesMarkupAndShowsErrors(t *testing.T) {
 	t.Parallel()
 	base := startSearch(t, false)
@@ -160,7 +164,8 @@ func TestSearchPageEscapesMarkupAndShowsErrors(t *testing.T) {
 	p.waitFor("what is wrong", "$('error').textContent.startsWith('q: ') && $('query').ariaInvalid === 'true' && document.querySelector('#results li')")
 }
 
-// TestSearchPageActivatesShardPlan: a plan is computed, looked at, put into force, and taken back.
+// TestSearchPageActivatesShardPlan computes a shard plan, checks its map, activates it, and rolls
+// it back.
 func TestSearchPageActivatesShardPlan(t *testing.T) {
 	t.Parallel()
 	p := newTab(t, newBrowser(t), "minji", startSearch(t, true)+"#shards")
@@ -187,7 +192,8 @@ func TestSearchPageActivatesShardPlan(t *testing.T) {
 	p.checkConsole()
 }
 
-// TestSearchPageLayoutAndContrast: light and dark, wide and narrow; all text stands out from what is behind it.
+// TestSearchPageLayoutAndContrast checks contrast and overflow, in light and dark and at two
+// widths.
 func TestSearchPageLayoutAndContrast(t *testing.T) {
 	t.Parallel()
 	base := startSearch(t, true)
@@ -212,11 +218,12 @@ func TestSearchPageLayoutAndContrast(t *testing.T) {
 	}
 }
 
-// TestSearchBehindGateway: who has logged in may search; what changes the shards needs more.
+// TestSearchBehindGateway checks that any logged-in user may search, but that changing the shards
+// needs a scope.
 func TestSearchBehindGateway(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	w := startSystem(t, "search") // without the market, whose listings are found, too
+	w := startSystem(t, "search") // Leave out the market, whose listings would be in the index too.
 	admin := w.visit(t, browser, "admin", "/search/")
 	admin.waitFor("the offer", "!$('empty').hidden")
 	admin.do(chromedp.Click(chromedp.CSS("#demo")))

@@ -8,7 +8,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// openSiblingTab opens another tab of the same browser window's user: it has the same cookies and storage.
+// openSiblingTab opens another tab that shares p's cookies and storage.
 func (p *tab) openSiblingTab(name, address string) *tab {
 	p.t.Helper()
 	s := &tab{t: p.t, name: name}
@@ -22,8 +22,8 @@ func (p *tab) openSiblingTab(name, address string) *tab {
 	return s
 }
 
-// TestTabsShareOneStream: as many tabs as one likes work at once, though a browser allows six connections to a host. One of them reads the stream for all,
-// and when that one goes, another does.
+// TestTabsShareOneStream opens seven tabs, although a browser allows only six connections to a
+// host. One tab reads the stream for all of them, and another takes over when it closes.
 func TestTabsShareOneStream(t *testing.T) {
 	t.Parallel()
 	c, minji, junho := startDirectChat(t)
@@ -42,7 +42,7 @@ func TestTabsShareOneStream(t *testing.T) {
 	for _, p := range tabs {
 		p.waitForMessages(want...)
 	}
-	minji.do(chromedp.Navigate("about:blank")) // the first one, which reads
+	minji.do(chromedp.Navigate("about:blank")) // The first tab is the one that reads the stream.
 	junho.sendMessage("who is there?")
 	for _, p := range tabs[1:] {
 		p.waitForMessages(append(want, "who is there?")...)
@@ -50,7 +50,8 @@ func TestTabsShareOneStream(t *testing.T) {
 	}
 }
 
-// TestVisibleTabTakesOverFromFrozenTab: browsers freeze tabs that nobody sees. When that is the one which reads the stream, the one that is shown takes its place.
+// TestVisibleTabTakesOverFromFrozenTab freezes the tab that reads the stream, as browsers do with
+// hidden tabs.
 func TestVisibleTabTakesOverFromFrozenTab(t *testing.T) {
 	t.Parallel()
 	c, minji, junho := startDirectChat(t)
@@ -67,8 +68,9 @@ func TestVisibleTabTakesOverFromFrozenTab(t *testing.T) {
 	minji.waitForMessages("is the bike still there?", "yes")
 }
 
-// TestTabsWithoutLocks: where tabs cannot agree on one that reads, as over http from another machine, each reads while it is shown, and has
-// missed nothing when it is shown again.
+// TestTabsWithoutLocks removes the Web Locks API, which is unavailable over plain HTTP from another
+// machine. A tab then reads the stream only while it is visible, and must catch up when it becomes
+// visible again.
 func TestTabsWithoutLocks(t *testing.T) {
 	t.Parallel()
 	c, minji, junho := startDirectChat(t)

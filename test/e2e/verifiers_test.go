@@ -13,14 +13,15 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 )
 
-// Verifiers that others wrote, of our access tokens: they know the issuer and nothing else.
+// These tests verify our access tokens with third-party libraries, which are given only the
+// issuer's URL.
 
 const audience = "dongne"
 
-// A tokenVerifier verifies a token and returns its subject and the key that signed it.
+// A tokenVerifier verifies a token, and returns its subject and the ID of the key that signed it.
 type tokenVerifier func(raw string) (subject, kid string, err error)
 
-// newGoOIDCVerifier is github.com/coreos/go-oidc.
+// newGoOIDCVerifier returns a verifier that uses github.com/coreos/go-oidc.
 func newGoOIDCVerifier(t *testing.T, issuer, audience string) tokenVerifier {
 	t.Helper()
 	provider, err := oidc.NewProvider(t.Context(), issuer)
@@ -37,7 +38,7 @@ func newGoOIDCVerifier(t *testing.T, issuer, audience string) tokenVerifier {
 	}
 }
 
-// kidOf reads the id of the key from a token's header.
+// kidOf returns the key ID from a token's header.
 func kidOf(t *testing.T, raw string) string {
 	t.Helper()
 	header, _, _ := strings.Cut(raw, ".")
@@ -52,7 +53,8 @@ func kidOf(t *testing.T, raw string) string {
 	return h.Kid
 }
 
-// newJoseVerifier is npm's jose, in a process that verifies one token a line; see jose/verify.mjs. dir has it installed.
+// newJoseVerifier returns a verifier that uses npm's jose, which is installed in dir. See
+// jose/verify.mjs.
 func newJoseVerifier(t *testing.T, dir, issuer, audience string) tokenVerifier {
 	t.Helper()
 	node, input, stop := launchNode(t, dir, "verify.mjs", issuer, audience)
@@ -74,8 +76,8 @@ func newJoseVerifier(t *testing.T, dir, issuer, audience string) tokenVerifier {
 	}
 }
 
-// TestThirdPartyVerifiers: before, while and after a key is replaced, each foreign verifier takes every token, the older ones
-// too, and none that was changed or is meant for others.
+// TestThirdPartyVerifiers checks that each verifier accepts old and new tokens before, during and
+// after a key rotation. It must reject a token that was altered or has another audience.
 func TestThirdPartyVerifiers(t *testing.T) {
 	t.Parallel()
 	dir := installNode(t, "jose")
@@ -125,7 +127,7 @@ func TestThirdPartyVerifiers(t *testing.T) {
 	}
 }
 
-// corruptSignature is a token with another byte in its signature.
+// corruptSignature returns the token with one character of its signature changed.
 func corruptSignature(raw string) string {
 	i := strings.LastIndexByte(raw, '.') + 10
 	other := "A"
