@@ -19,7 +19,7 @@ func (p *tab) postToPay(path, json string) {
 		.then(async (response) => response.status + ' ' + (await response.text()))`
 	got := eval[string](p, fmt.Sprintf(script, quoted("/pay/"+path), json, rand.Text()))
 	if !strings.HasPrefix(got, "201") {
-		p.t.Fatalf("POST /pay/%s: %s", path, got)
+		p.t.Fatalf("POST /pay/%s = %s, want 201", path, got)
 	}
 }
 

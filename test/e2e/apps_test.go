@@ -50,7 +50,7 @@ func TestAppAndOtherSites(t *testing.T) {
 	t.Cleanup(payment.Close)
 	p.do(chromedp.Navigate(payment.URL))
 	eval[bool](p, "document.forms[0].requestSubmit(), true")
-	p.waitFor("the way back", "document.body.innerText === '/thanks?7, for minji'")
+	p.waitFor("the redirect back to the app", "document.body.innerText === '/thanks?7, for minji'")
 
 	// A page under development on localhost can log in and use a token, but cannot use the cookies.
 	p.do(chromedp.Navigate(strings.Replace(payment.URL, "127.0.0.1", "localhost", 1)))
@@ -64,6 +64,6 @@ func TestAppAndOtherSites(t *testing.T) {
 	})(%s, %s)`, quoted(w.base), quoted(w.passwords["minji"])))
 	problems := p.takeProblems() // The browser logs why it blocked the request.
 	if got != "200 200 refused" || len(problems) != 1 || !strings.Contains(problems[0], "Access-Control-Allow-Credentials") {
-		t.Errorf("a page on localhost gets %s: %q", got, problems)
+		t.Errorf("a page on localhost got %s with the console errors %q, want two successes and one CORS error", got, problems)
 	}
 }

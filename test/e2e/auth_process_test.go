@@ -58,6 +58,6 @@ func (a *authProcess) requestTokens(t *testing.T, path string, body any) tokens 
 func (a *authProcess) mustPost(t *testing.T, path, accessToken string) {
 	t.Helper()
 	if reply := servetest.NewClient(t, a.issuer).Bearer(accessToken).Post(path, nil); reply.Status >= 300 {
-		t.Fatal(reply)
+		t.Fatalf("POST %s = %v, want success", path, reply)
 	}
 }

@@ -220,7 +220,7 @@ func (p *tab) waitFor(description, condition string) {
 	if !met {
 		p.screenshot("failed")
 		// The usual causes are an unexpected page and an error message, so report those first.
-		p.t.Errorf("%s: waited in vain for %s at %s", p.name, description, eval[string](p, summaryJS))
+		p.t.Errorf("%s: timed out waiting for %s at %s", p.name, description, eval[string](p, summaryJS))
 		p.t.Fatalf("the page ends with: %s\nnot true: %s\nthe page:\n%s",
 			eval[string](p, oneLineJS+".slice(-120)"), condition,
 			eval[string](p, "document.body.innerText.slice(-1500)"))

@@ -38,7 +38,7 @@ func TestSignIn(t *testing.T) {
 	p.do(chromedp.Reload())
 	p.waitFor("the same user after a reload", "loaded && me === 'minji'")
 	p.do(chromedp.Click(chromedp.CSS("#site-more")), chromedp.Click(chromedp.CSS("#site-switch")))
-	p.waitFor("nobody", "!$('sign-in').hidden && me === ''")
+	p.waitFor("the sign-in form", "!$('sign-in').hidden && me === ''")
 }
 
 // TestConversation checks messages, unread counts, read receipts and typing indicators between
@@ -70,7 +70,7 @@ func TestConversation(t *testing.T) {
 	all := []string{"안녕하세요, is the bicycle still there?", "I could come by at six", "네, 여섯 시에 봐요"}
 	minji.waitForMessages(all...)
 	junho.waitForMessages(all...)
-	minji.waitFor("no typing any more", "$('typing').textContent === ''")
+	minji.waitFor("the typing indicator gone", "$('typing').textContent === ''")
 
 	junho.do(chromedp.Reload())
 	junho.waitForMessages(all...)
@@ -135,7 +135,7 @@ func TestMarkupIsText(t *testing.T) {
 	minji.createRoom("group", name, "junho")
 	junho.openRoom(name)
 	if after := eval[int](junho, count); after != before {
-		t.Errorf("the page has %d elements that came out of a message or a name", after-before)
+		t.Errorf("a message or room name added %d elements to the page, want 0", after-before)
 	}
 	if eval[bool](junho, "typeof hacked !== 'undefined'") {
 		t.Error("a message's script ran")
@@ -158,7 +158,7 @@ func TestChatPageSurvivesNodeRestart(t *testing.T) {
 
 			c.nodes["n2"].front.forwardTo("") // Reject new connections, like a node that is down.
 			shutdown.stop(c.nodes["n2"].Process, t)
-			junho.waitFor("the loss shown", "$('connection').dataset.state === 'waiting' && !$('connection').hidden")
+			junho.waitFor("the notice about the lost connection", "$('connection').dataset.state === 'waiting' && !$('connection').hidden")
 			want := []string{"before"}
 			for i := range 5 {
 				text := fmt.Sprint("meanwhile ", i)
@@ -296,11 +296,11 @@ func TestRooms(t *testing.T) {
 	eval[bool](junho, "$('add-name').value = 'haneul', $('add-member').requestSubmit(), true")
 	minji.waitFor("the new member", "$('about').textContent.startsWith('4 members')")
 	eval[bool](junho, "$('add-name').value = 'no-name!', $('add-member').requestSubmit(), true")
-	junho.waitFor("the API's complaint",
+	junho.waitFor("the API's error",
 		"document.querySelector('#room-info .error').textContent.includes('user must be 1 to 64 characters')")
 	eval[bool](junho, "$('leave').click(), $('leave').click(), true")
 	junho.waitFor("the room gone", "!("+roomJS("Poetry 시 모임")+") && currentRoomId === ''")
-	minji.waitFor("one member less", "$('about').textContent.startsWith('3 members')")
+	minji.waitFor("one member fewer", "$('about').textContent.startsWith('3 members')")
 
 	minji.createRoom("channel", "동네 notices", "")
 	minji.sendMessage("The market is open on Saturday")
@@ -359,7 +359,7 @@ func TestScrollingLoadsOlderMessages(t *testing.T) {
 		all[i] = fmt.Sprint("message ", i)
 	}
 	junho.waitForMessages(all...)
-	minji.waitFor("the whole read", "document.querySelector('#messages .seen')")
+	minji.waitFor("the read receipt", "document.querySelector('#messages .seen')")
 	junho.do(chromedp.Reload())
 	junho.waitForMessages(all[count-pageSize:]...)
 	junho.waitFor("the end in view", "isAtEnd()")
@@ -368,17 +368,17 @@ func TestScrollingLoadsOlderMessages(t *testing.T) {
 	positionJS := fmt.Sprintf(`Math.round([...document.querySelectorAll('#messages .message')].find(
 		(m) => m.querySelector('.text').textContent === 'message %d').getBoundingClientRect().top)`, count-pageSize)
 	before := eval[int](junho, positionJS)
-	junho.waitFor("the piece before", "document.querySelectorAll('#messages .message').length >= 200")
+	junho.waitFor("the previous page of messages", "document.querySelectorAll('#messages .message').length >= 200")
 	if after := eval[int](junho, positionJS); after != before {
-		t.Errorf("the first message was at %d px, and is at %d px once older ones came", before, after)
+		t.Errorf("loading older messages moved the first message from %d px to %d px", before, after)
 	}
 	eval[bool](junho, "$('log').scrollTop = 0, true")
-	junho.waitFor("the whole", "currentRoom().floor === ''")
+	junho.waitFor("the entire history", "currentRoom().floor === ''")
 	if diff := cmp.Diff(all, junho.messageTexts()); diff != "" {
 		t.Errorf("messages mismatch (-want +got):\n%s", diff)
 	}
 	minji.sendMessage("and one more")
-	junho.waitFor("word of the message out of view", "!$('jump').hidden")
+	junho.waitFor("the button that jumps to the new message", "!$('jump').hidden")
 	junho.do(chromedp.Click(chromedp.CSS("#jump")))
 	junho.waitFor("the end in view", "isAtEnd() && $('jump').hidden")
 }
@@ -394,10 +394,10 @@ func TestChatPageOnNarrowScreen(t *testing.T) {
 		p.do(chromedp.EmulateViewport(360, 740))
 		fits := "document.documentElement.scrollWidth <= 360 && $('log').scrollWidth <= $('log').clientWidth"
 		p.waitFor("everything within 360 px", fits)
-		p.waitFor("the conversation alone", "$('log').offsetWidth > 0 && $('side').offsetWidth === 0")
+		p.waitFor("only the conversation", "$('log').offsetWidth > 0 && $('side').offsetWidth === 0")
 		p.screenshot("room")
 		p.do(chromedp.Click(chromedp.CSS("#back")))
-		p.waitFor("the list alone", "$('log').offsetWidth === 0 && $('side').offsetWidth > 0 && "+fits)
+		p.waitFor("only the list", "$('log').offsetWidth === 0 && $('side').offsetWidth > 0 && "+fits)
 		p.screenshot("list")
 	}
 	junho.do(chromedp.Click(chromedp.CSS("#rooms a")))
@@ -430,11 +430,11 @@ func TestEventParser(t *testing.T) {
 		return [parse([...stream]), ...Array.from(stream, (_, i) => parse([stream.slice(0, i), stream.slice(i)]))];
 	})()`)
 	if len(results) < len([]rune(stream)) {
-		t.Fatalf("%d ways to cut the stream, want more", len(results))
+		t.Fatalf("the script returned %d results, want one for each split position", len(results))
 	}
 	for i, got := range results {
 		if diff := cmp.Diff(want, got); diff != "" {
-			t.Fatalf("cut %d: mismatch (-want +got):\n%s", i-1, diff)
+			t.Fatalf("split at %d: mismatch (-want +got):\n%s", i-1, diff)
 		}
 	}
 }
@@ -478,8 +478,8 @@ func TestChatPageContrast(t *testing.T) {
 		for _, lowContrast := range eval[[]string](minji, lowContrastJS) {
 			t.Errorf("%s: %s", scheme, lowContrast)
 		}
-		for _, dialog := range []string{"new-room", "info"} {
-			eval[bool](minji, "$('"+dialog+"' + ('"+dialog+"' === 'info' ? '' : '-button')).click(), true")
+		for dialog, button := range map[string]string{"new-room": "new-room-button", "info": "info"} {
+			eval[bool](minji, "$("+quoted(button)+").click(), true")
 			minji.screenshot(scheme + "-" + dialog)
 			eval[bool](minji, "document.querySelector('dialog[open]').close(), true")
 		}
@@ -506,15 +506,15 @@ func TestChatRequestFromStranger(t *testing.T) {
 	junho.waitFor("the request", "document.querySelectorAll('#requests a').length === 1 && !document.querySelector('#rooms a')")
 	junho.do(chromedp.Click(chromedp.CSS("#requests a")))
 	junho.waitForMessages("안녕하세요")
-	junho.waitFor("what to do with it", "!$('request').hidden && isAtEnd()")
+	junho.waitFor("the request's buttons", "!$('request').hidden && isAtEnd()")
 	junho.checkContrast()
 	eval[bool](junho, "markRead(), true")
-	junho.waitFor("the moment over after which other rooms are read", "readTimer === 0")
+	junho.waitFor("the read timer to expire", "readTimer === 0")
 	if eval[bool](junho, "Boolean(currentRoom().read) || !currentRoom().request") {
-		t.Error("the page told how far a request was read")
+		t.Error("the page sent a read receipt for a request that was not accepted")
 	}
 	junho.do(chromedp.Click(chromedp.CSS("#accept")))
-	junho.waitFor("a room like others", "$('request').hidden && $('requests').hidden && document.querySelectorAll('#rooms a').length === 1")
+	junho.waitFor("the room in the normal list", "$('request').hidden && $('requests').hidden && document.querySelectorAll('#rooms a').length === 1")
 	minji.waitFor("seen", "document.querySelector('#messages .seen')")
 
 	junho.do(chromedp.Click(chromedp.CSS("#info")), chromedp.Click(chromedp.CSS("#block")))
@@ -525,14 +525,14 @@ func TestChatRequestFromStranger(t *testing.T) {
 	junho.do(chromedp.Reload())
 	junho.waitFor("the block after a reload", "blocked.has('minji')")
 	eval[bool](junho, "$('settings-button').click(), $('blocked').querySelector('button').click(), true")
-	junho.waitFor("nobody blocked", "!$('none-blocked').hidden")
+	junho.waitFor("the empty block list", "!$('none-blocked').hidden")
 	eval[bool](junho, "$('settings').close(), true")
 
 	eval[string](minji, "request('POST', 'rooms', { kind: 'group', name: 'Win a car!', members: ['junho', 'sora'] }, newKey()).then((r) => r.id)")
 	sora := newTab(t, browser, "sora", userPageURL(c.url("n1"), "sora", ""))
 	sora.waitFor("the request", "document.querySelector('#requests a')")
 	sora.do(chromedp.Click(chromedp.CSS("#requests a")))
-	sora.waitFor("what to do with it", "!$('request').hidden")
+	sora.waitFor("the request's buttons", "!$('request').hidden")
 	eval[bool](sora, "$('accept').nextSibling.click(), $('accept').nextSibling.click(), true")
 	sora.waitFor("the request gone", "currentRoomId === '' && blocked.has('minji') && rooms.size === 0")
 }
@@ -552,7 +552,7 @@ func TestRoomAboutItem(t *testing.T) {
 	}
 	minji.waitFor("its picture", "performance.getEntriesByName(location.origin + '/bicycle.png').length > 0")
 	// The Content Security Policy would block it.
-	junho.waitFor("no picture that the page's policy forbids", "itemImageOf(currentRoom()) === ''")
+	junho.waitFor("no image from another origin", "itemImageOf(currentRoom()) === ''")
 	minji.sendMessage("아직 있나요?")
 	junho.waitForMessages("아직 있나요?")
 	eval[bool](minji, `fetch('rooms/'+currentRoomId+'/messages', { method: 'POST', headers: { 'X-User': 'pay', 'Content-Type': 'application/json' },
@@ -561,7 +561,7 @@ func TestRoomAboutItem(t *testing.T) {
 	junho.sendMessage("내일 봐요")
 	minji.waitForMessages("아직 있나요?", "빨간 자전거가 예약되었어요", "내일 봐요")
 	if note := eval[string](minji, "document.querySelector('.note').innerText"); strings.Contains(note, "pay") || strings.Contains(note, "Reply") {
-		t.Errorf("a message of the system looks like somebody's: %q", note)
+		t.Errorf("the system message is shown as %q, want no sender and no Reply button", note)
 	}
 	minji.checkContrast()
 }
@@ -623,13 +623,13 @@ func TestWebPush(t *testing.T) {
 		$('push').click();
 		return true;
 	})()`)
-	minji.waitFor("why not",
+	minji.waitFor("the error about blocked notifications",
 		"$('settings').querySelector('.error').textContent.startsWith('Notifications are blocked') && !$('push').checked && !$('push').disabled")
 	eval[bool](minji, "permission = 'granted', $('push').click(), true")
 	minji.waitFor("the subscription", "chat.pushId && $('push').checked && !$('push').disabled && subscribed.userVisibleOnly && subscribed.applicationServerKey")
 	minji.checkContrast()
 	if scope := eval[string](minji, "navigator.serviceWorker.ready.then((worker) => worker.scope)"); scope != c.url("n1") {
-		t.Errorf("the worker's scope is %s, want the page's folder %s", scope, c.url("n1"))
+		t.Errorf("the worker's scope is %s, want the page's directory %s", scope, c.url("n1"))
 	}
 	// Chat does this when the push service reports that the subscription is gone.
 	eval[string](minji, "request('DELETE', pathOf('push', 'subscriptions', chat.pushId)).then(String)")
@@ -658,13 +658,13 @@ func TestMessageSearch(t *testing.T) {
 	junho.do(chromedp.Reload())
 	junho.waitFor("the end of the room", "currentRoom()?.messages.at(-1)?.text === 'message 119'")
 	junho.do(chromedp.SendKeys(chromedp.CSS("#words"), "ㅈㅈㄱ"))
-	junho.waitFor("what was found", "document.querySelector('#found .preview')?.textContent === '전기자전거를 팔아요' && $('found-count').textContent === '1 message'")
+	junho.waitFor("the search result", "document.querySelector('#found .preview')?.textContent === '전기자전거를 팔아요' && $('found-count').textContent === '1 message'")
 	junho.screenshot("found")
 	junho.do(chromedp.Click(chromedp.CSS("#found a")))
 	junho.waitFor("the message in focus", "document.activeElement.querySelector('.text')?.textContent === '전기자전거를 팔아요' && !isAtEnd()")
 	junho.screenshot("target")
 	eval[bool](junho, "$('words').value = 'nobody said this', $('search').requestSubmit(), true")
-	junho.waitFor("nothing", "$('found-count').textContent === 'No messages found.'")
+	junho.waitFor("no results", "$('found-count').textContent === 'No messages found.'")
 	eval[bool](junho, "$('words').value = '', $('search').requestSubmit(), true")
 	junho.waitFor("the rooms again", "!$('lists').hidden && $('found').hidden")
 
@@ -717,7 +717,7 @@ func TestChatPageIsTranslatedToKorean(t *testing.T) {
 		return said.filter((text) => /[a-z]/i.test(text ?? '') && !Object.hasOwn(korean, text));
 	})()`
 	if texts := eval[[]string](junho, untranslatedJS); len(texts) > 0 {
-		t.Errorf("without Korean: %q", texts)
+		t.Errorf("these strings have no Korean translation: %q", texts)
 	}
 }
 
@@ -731,14 +731,14 @@ func TestPageChecksDetectProblems(t *testing.T) {
 	minji.sendMessage("<b>no element</b>")
 	minji.waitForMessages("<b>no element</b>")
 	if problems := strings.Join(minji.takeProblems(), "\n"); !strings.Contains(problems, "thrown on purpose") || !strings.Contains(problems, "Content Security Policy") {
-		t.Errorf("noted of an exception and an injected script: %q", problems)
+		t.Errorf("the recorded problems are %q, want the exception and the policy violation", problems)
 	}
 	if eval[bool](minji, "typeof hacked !== 'undefined'") {
 		t.Error("the page's policy lets an injected script run")
 	}
 	eval[bool](minji, "$('title').style.color = getComputedStyle($('title').parentElement.parentElement).backgroundColor, true")
 	if lowContrast := eval[[]string](minji, lowContrastJS); len(lowContrast) != 1 || !strings.Contains(lowContrast[0], "(title): contrast 1.00") {
-		t.Errorf("found of an invisible title: %q", lowContrast)
+		t.Errorf("the contrast check reports %q, want only the invisible title", lowContrast)
 	}
 }
 
@@ -774,7 +774,7 @@ func TestStaleResponseDoesNotUndoAcceptance(t *testing.T) {
 	minji.createRoom("direct", "", "junho")
 	minji.sendMessage("Hello")
 	junho.waitForBadge("minji", "1")
-	junho.waitFor("no question about the room under way", "refreshing.size === 0")
+	junho.waitFor("no pending refresh of the room", "refreshing.size === 0")
 	eval[bool](junho, `(() => { // answers about the room wait until they are let through
 		const real = fetch;
 		window.held = [];
@@ -786,13 +786,13 @@ func TestStaleResponseDoesNotUndoAcceptance(t *testing.T) {
 		return true;
 	})()`)
 	eval[bool](junho, roomJS("minji")+".click(), true")
-	junho.waitFor("an answer that says it is a request", "held.length === 1 && currentRoom().request")
+	junho.waitFor("a delayed response in which the room is still a request", "held.length === 1 && currentRoom().request")
 	eval[bool](junho, "$('accept').click(), true")
 	junho.waitFor("accepted", "!currentRoom().request")
 	eval[bool](junho, "held[0](), true")
-	junho.waitFor("the next answer", "held.length === 2")
+	junho.waitFor("the next response", "held.length === 2")
 	if eval[bool](junho, "currentRoom().request") {
-		t.Error("it is a request again")
+		t.Error("the stale response turned the room back into a request")
 	}
 	eval[bool](junho, "held[1](), held = null, true")
 	junho.waitForBadge("minji", "")

@@ -41,7 +41,9 @@ func TestSpecsLintAndGenerateClients(t *testing.T) {
 	generator := filepath.Join(t.TempDir(), "oapi-codegen")
 	run(".", "go", "run", "-exec", "cp", "github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen", generator)
 	write(".spectral.yaml", []byte("extends: [\"spectral:oas\"]\n"))
-	overlay, buildArgs, specPaths := map[string]string{}, []string{"build"}, []string{}
+	overlay := map[string]string{}
+	buildArgs := []string{"build"}
+	var specPaths []string
 	var group sync.WaitGroup // Each of these programs uses only one CPU.
 	for name, data := range documents {
 		document := write(name+".yaml", data)

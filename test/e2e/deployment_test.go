@@ -171,7 +171,7 @@ func (d *deployment) check(t *testing.T, proxy, address string, s scenario) stri
 func (d *deployment) awaitRevocation(t *testing.T, address string, s scenario) {
 	t.Helper()
 	if got := d.send(t, address, s); got.App == nil {
-		t.Fatalf("before the revocation: %+v", got)
+		t.Fatalf("before the revocation, the outcome is %+v, want the request to reach the app", got)
 	}
 	s.revoke()
 	testwait.Eventually(t, "the credential is rejected", func() bool {
@@ -205,7 +205,7 @@ func (d *deployment) send(t *testing.T, address string, s scenario) outcome {
 	if got.Status == http.StatusSwitchingProtocols {
 		io.WriteString(conn, "hello\n")
 		if line, err := reader.ReadString('\n'); line != "hello\n" {
-			t.Errorf("the upgraded connection echoes %q, %v", line, err)
+			t.Errorf("the upgraded connection echoes %q, %v, want hello", line, err)
 		}
 	}
 	if len(d.visits) > 0 {

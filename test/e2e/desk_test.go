@@ -48,10 +48,10 @@ func TestDesk(t *testing.T) {
 	admin.waitFor("the question", "document.querySelector('td:nth-child(2)').textContent === 'Where is <b>my</b> listing?'")
 	admin.pressText("1")
 	admin.pressText("Assign to me")
-	admin.waitFor("the case taken", "document.querySelector('.state.taken')")
+	admin.waitFor("the assigned case", "document.querySelector('.state.taken')")
 	admin.pressText("Reply in chat")
 	admin.do(chromedp.SendKeys(chromedp.CSS(".talk input"), "Under your profile."), enter)
-	admin.waitFor("the answer", "document.querySelector('.talk li').textContent.endsWith('Under your profile.')")
+	admin.waitFor("the reply", "document.querySelector('.talk li').textContent.endsWith('Under your profile.')")
 	admin.do(chromedp.SendKeys(chromedp.CSS("#decision"), "It was there."))
 	admin.pressText("Close the case")
 	admin.waitFor("the case decided", "document.querySelector('.state.decided')")
@@ -60,14 +60,14 @@ func TestDesk(t *testing.T) {
 		t.Errorf("the reporter's room does not end with the decision: %s", rooms)
 	}
 	admin.pressText("Today")
-	admin.waitFor("the numbers", "[...document.querySelectorAll('section:first-of-type td + td')].map((td) => td.textContent).join(' ') === '1 1 1 0 1'")
+	admin.waitFor("today's statistics", "[...document.querySelectorAll('section:first-of-type td + td')].map((td) => td.textContent).join(' ') === '1 1 1 0 1'")
 	admin.checkConsole()
 
 	minji.do(chromedp.Reload())
 	minji.waitFor("the decision", "document.querySelector('.state.decided') && document.querySelector('main').textContent.includes('It was there.')")
 	minji.pressText("New report")
 	minji.pressText("My reports")
-	minji.waitFor("the answer", "document.querySelector('.talk li')?.textContent.endsWith('Under your profile.')")
+	minji.waitFor("the reply", "document.querySelector('.talk li')?.textContent.endsWith('Under your profile.')")
 	minji.checkConsole()
 	removeReportedListing(w, minji, admin)
 }
@@ -80,7 +80,7 @@ const uploadPhotoJS = `new Promise((resolve) => make('canvas').toBlob(resolve))
 // removeReportedListing has a user report a prohibited listing. An operator removes it, and it can
 // no longer be found.
 func removeReportedListing(w *fullSystem, reporter, operator *tab) {
-	testwait.Eventually(operator.t, "geo has built its country", func() bool {
+	testwait.Eventually(operator.t, "geo has built its sample dataset", func() bool {
 		return strings.Contains(operator.fetchText("/geo/regions?limit=1"), `"lon"`)
 	})
 	listing := eval[string](operator, `fetch('/geo/regions?limit=1').then((answer) => answer.json())
@@ -101,11 +101,11 @@ func removeReportedListing(w *fullSystem, reporter, operator *tab) {
 	operator.waitFor("the photo", "document.querySelector('.photo img').naturalWidth > 0")
 	operator.screenshot("photo")
 	operator.pressText("Assign to me")
-	operator.waitFor("the case taken", "document.querySelector('.state.taken')")
+	operator.waitFor("the assigned case", "document.querySelector('.state.taken')")
 	eval[bool](operator, "window.confirm = () => true, true")
 	operator.pressText("Remove the listing")
-	operator.waitFor("it gone", "document.getElementById('said').textContent.includes('done')")
+	operator.waitFor("the confirmation of the removal", "document.getElementById('said').textContent.includes('done')")
 	if status := eval[int64](reporter, "fetch('/market/listings/"+listing+"').then((answer) => answer.status)"); status != 404 {
-		reporter.t.Errorf("the listing answers %d, want 404", status)
+		reporter.t.Errorf("GET of the removed listing = %d, want 404", status)
 	}
 }

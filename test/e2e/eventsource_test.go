@@ -73,10 +73,10 @@ func TestEventSource(t *testing.T) {
 	// While chat is down, the gateway must not respond with a status that makes an EventSource give
 	// up.
 	front.forwardTo("")
-	minji.waitFor("several tries", "said.filter((text) => text === 'open').length >= 3")
+	minji.waitFor("several reconnections", "said.filter((text) => text === 'open').length >= 3")
 	front.forwardTo(chat.Addr)
-	other.waitFor("asked for another ticket", "said.at(-1) === 'ticket true'")
-	testwait.Eventually(t, "chat takes a message", func() bool {
+	other.waitFor("the event that asks for a new ticket", "said.at(-1) === 'ticket true'")
+	testwait.Eventually(t, "chat is reachable again", func() bool {
 		return strings.HasPrefix(minji.fetchText("/chat/rooms"), "200")
 	})
 	post("after all")

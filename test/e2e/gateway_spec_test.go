@@ -55,7 +55,7 @@ func (v *specClient) validate(wantStatus int, e servetest.Exchange) {
 		err = v.contract.checkDeclared(e)
 	}
 	if err != nil || e.Response.Status != wantStatus {
-		v.t.Errorf("%s %s %s: %d, want %d, and as documented: %v\n%s", e.Method, e.URL, e.Request.Body, e.Response.Status, wantStatus, err, e.Response.Body)
+		v.t.Errorf("%s %s %s: status %d, want %d; validation error: %v\n%s", e.Method, e.URL, e.Request.Body, e.Response.Status, wantStatus, err, e.Response.Body)
 	}
 	v.seen[operation]++
 }
@@ -77,7 +77,8 @@ func (v *specClient) exchange(method, path, body string, headerLines []string) s
 	e := servetest.Exchange{Method: method, URL: path, Request: servetest.Message{Header: r.Header, Body: body}}
 	e.Response.Status, e.Response.Header = response.StatusCode, response.Header
 	var data []byte
-	if e.Stream = response.Header.Get("Content-Type") == "text/event-stream"; e.Stream {
+	e.Stream = response.Header.Get("Content-Type") == "text/event-stream"
+	if e.Stream {
 		e.Response.Truncated = true
 		data = make([]byte, 64)
 		_, err = io.ReadFull(response.Body, data)
@@ -119,7 +120,7 @@ func TestGatewayResponsesMatchSpec(t *testing.T) {
 	v.checkReleases(admin)
 	for _, operation := range gatewayOperations(t) {
 		if v.seen[operation] == 0 {
-			t.Errorf("nothing asks for %s", operation)
+			t.Errorf("this test does not call the operation %s", operation)
 		}
 	}
 	for _, operation := range slices.Sorted(maps.Keys(v.seen)) {
@@ -150,17 +151,17 @@ func (v *specClient) checkPublicRoutes(w *fullSystem) {
 	fields := url.Values{"login": {"minji"}, "password": {"not her password"}, "next": {"/chat/"}}
 	header, _ := v.request(http.StatusSeeOther, "POST", "/login", fields.Encode(), form)
 	if to := header.Get("Location"); to != "/login?next=%2Fchat%2F&refused=credentials-wrong" || len(header["Set-Cookie"]) > 0 {
-		v.t.Errorf("a wrong password leads to %q, with cookies %q", to, header["Set-Cookie"])
+		v.t.Errorf("a wrong password redirects to %q with the cookies %q, want the login page and no cookies", to, header["Set-Cookie"])
 	}
 	fields.Set("password", w.passwords["minji"])
 	header, _ = v.request(http.StatusSeeOther, "POST", "/login", fields.Encode(), form)
 	if to := header.Get("Location"); to != "/chat/" || len(header["Set-Cookie"]) != 2 {
-		v.t.Errorf("a right password leads to %q, with cookies %q", to, header["Set-Cookie"])
+		v.t.Errorf("the right password redirects to %q with the cookies %q, want /chat/ and two cookies", to, header["Set-Cookie"])
 	}
 	var cookies []string
 	for _, c := range header["Set-Cookie"] {
 		if !strings.Contains(c, "; HttpOnly; SameSite=Lax") {
-			v.t.Errorf("the cookie %q", c)
+			v.t.Errorf("the cookie is %q, want HttpOnly and SameSite=Lax", c)
 		}
 		pair, _, _ := strings.Cut(c, ";")
 		cookies = append(cookies, pair)
@@ -193,7 +194,7 @@ func (v *specClient) checkServiceRoutes(minji string) {
 	// These are HTML pages, which the spec omits.
 	for _, path := range []string{"/chat/", "/pay/", "/auth/"} {
 		if e := v.exchange("GET", path, "", nil); e.Response.Status != http.StatusOK || !strings.HasPrefix(e.Response.Header.Get("Content-Type"), "text/html") {
-			v.t.Errorf("GET %s: %d, %s", path, e.Response.Status, e.Response.Header.Get("Content-Type"))
+			v.t.Errorf("GET %s = %d with the type %s, want 200 and HTML", path, e.Response.Status, e.Response.Header.Get("Content-Type"))
 		}
 	}
 }

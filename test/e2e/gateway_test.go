@@ -60,7 +60,7 @@ func (w *fullSystem) visit(t *testing.T, browser context.Context, login, path st
 	t.Helper()
 	p := newTab(t, browser, login, w.base+path)
 	p.logIn(login, w.passwords[login])
-	p.waitFor("the page that was wanted", "location.pathname === "+quoted(path)+" && !new URLSearchParams(location.search).has('next') && "+
+	p.waitFor("the requested page", "location.pathname === "+quoted(path)+" && !new URLSearchParams(location.search).has('next') && "+
 		"(location.pathname !== '/' || $('site-logout'))")
 	p.checkConsole(signedOut)
 	return p
@@ -89,7 +89,7 @@ func (p *tab) pressRouteButton(name, label string) {
 func (p *tab) switchOff(name string) {
 	p.t.Helper()
 	p.pressRouteButton(name, "Switch off")
-	p.waitFor("the question", "$('sure').open && $('sure-title').textContent === 'Switch "+name+" off?'")
+	p.waitFor("the confirmation dialog", "$('sure').open && $('sure-title').textContent === 'Switch "+name+" off?'")
 	p.screenshot("sure-" + name)
 	eval[bool](p, "$('sure-not').click(), true")
 	p.pressRouteButton(name, "Switch off")
@@ -144,7 +144,7 @@ func usersChat(t *testing.T, browser context.Context, w *fullSystem) {
 	minji.waitForMessages(both...)
 	minji.screenshot("chat")
 	if cookies := eval[string](minji, "document.cookie"); cookies != "" {
-		t.Errorf("a script reads the cookies %q", cookies)
+		t.Errorf("document.cookie = %q, want scripts to see no cookies", cookies)
 	}
 
 	minji.do(chromedp.Navigate(w.base + "/pay/"))
@@ -163,7 +163,7 @@ func usersChat(t *testing.T, browser context.Context, w *fullSystem) {
 	}
 	minji.logOut()
 	if got := minji.fetchText("/chat/rooms"); !strings.HasPrefix(got, "401 ") {
-		t.Errorf("after the logout: %s", got)
+		t.Errorf("GET /chat/rooms after the logout = %s, want 401", got)
 	}
 	junho.sendMessage("are you there?")
 	junho.waitForMessages("안녕하세요", "hello", "are you there?")
@@ -192,7 +192,7 @@ func operatorSwitchesAndReleases(t *testing.T, browser context.Context, w *fullS
 	wantResponse := func(want string) {
 		t.Helper()
 		if got := minji.fetchText(rooms); !strings.Contains(got, want) {
-			t.Errorf("%s answers %q, want %q", rooms, got, want)
+			t.Errorf("GET %s = %q, want it to contain %q", rooms, got, want)
 		}
 	}
 	wantResponse(`200 {"items":[`)
@@ -268,11 +268,11 @@ func messageSurvivesKillSwitch(t *testing.T, browser context.Context, w *fullSys
 // an operator and for a visitor.
 func checkStartPageLayout(t *testing.T, browser context.Context, w *fullSystem) {
 	visitor, admin := newTab(t, browser, "stranger", w.base+"/?services"), w.visit(t, browser, "admin", "/")
-	admin.waitFor("what runs where",
+	admin.waitFor("the table of processes",
 		// The examples add more.
 		"!$('processes').hidden && [...$('inventory').tBodies].filter((p) => p.textContent.includes(', PID ')).length >= 7")
 	if eval[bool](visitor, "!$('processes').hidden || $('inventory').tBodies.length > 0") {
-		t.Error("everybody sees what runs where")
+		t.Error("a visitor without a session sees the table of processes")
 	}
 	eval[bool](admin, "document.querySelectorAll('#inventory details').forEach((d) => { d.open = true; }), true")
 	admin.pressRouteButton("chat", "Start a release")
@@ -286,7 +286,7 @@ func checkStartPageLayout(t *testing.T, browser context.Context, w *fullSystem) 
 			p.waitFor("the scheme", "matchMedia('(prefers-color-scheme: "+scheme+")').matches")
 			for _, width := range []int64{1280, 390} {
 				p.do(chromedp.EmulateViewport(width, 900))
-				p.waitFor("no wider than the window", "innerWidth === "+fmt.Sprint(width)+" && document.documentElement.scrollWidth <= innerWidth")
+				p.waitFor("no horizontal overflow", "innerWidth === "+fmt.Sprint(width)+" && document.documentElement.scrollWidth <= innerWidth")
 				p.screenshot(fmt.Sprintf("%s-%d", scheme, width))
 			}
 			for _, lowContrast := range eval[[]string](p, lowContrastJS) {
@@ -297,14 +297,14 @@ func checkStartPageLayout(t *testing.T, browser context.Context, w *fullSystem) 
 	admin.setLanguage("ko-KR")
 	admin.do(chromedp.Reload())
 	admin.waitForRoute("chat", "배포 시작됨 (admin)")
-	admin.waitFor("what runs where", "!$('processes').hidden")
+	admin.waitFor("the table of processes", "!$('processes').hidden")
 	if english := eval[[]string](admin, `[...document.querySelectorAll('button, nav a, h1, .state, thead th, summary, dialog p, #processes-title')]
 		.map((node) => node.textContent).filter((text) => /[a-z]/i.test(text.replace('API', '')))`); len(english) > 0 {
 		t.Errorf("not in Korean: %q", english)
 	}
 	for _, width := range []int64{1280, 390} {
 		admin.do(chromedp.EmulateViewport(width, 1400))
-		admin.waitFor("no wider than the window", "innerWidth === "+fmt.Sprint(width)+" && document.documentElement.scrollWidth <= innerWidth")
+		admin.waitFor("no horizontal overflow", "innerWidth === "+fmt.Sprint(width)+" && document.documentElement.scrollWidth <= innerWidth")
 		admin.screenshot(fmt.Sprint("korean-", width))
 	}
 }

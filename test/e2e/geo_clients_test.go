@@ -18,7 +18,7 @@ func runOgrinfo(t *testing.T, args ...string) string {
 	requireProgram(t, "ogrinfo", "gdal-bin")
 	result := (&servetest.Process{Binary: "ogrinfo"}).Run(t, append([]string{"-ro"}, args...)...)
 	if result.Code != 0 || result.Stderr != "" {
-		t.Errorf("ogrinfo %s: %+v", args, result)
+		t.Errorf("ogrinfo %s = %+v, want exit code 0 and no warnings", args, result)
 	}
 	return result.Stdout
 }
@@ -53,7 +53,7 @@ func TestGeoClients(t *testing.T) {
 			Wrong  []string
 		}
 		if err := json.Unmarshal([]byte(out), &result); err != nil || result.Places != 3*80 || len(result.Wrong) > 0 {
-			t.Errorf("%v\n%s", err, out)
+			t.Errorf("decoding the output of tiles.mjs: %v; want 240 places and no errors:\n%s", err, out)
 		}
 	})
 }
@@ -145,10 +145,10 @@ func TestWorld(t *testing.T) {
 	for id, want := range world.neighbors() {
 		pairs += len(want)
 		if neighbors, ok := got[id]; !ok || len(neighbors) != len(want) || slices.ContainsFunc(neighbors, func(other string) bool { return !want[other] }) {
-			t.Errorf("%s has the neighbours %v, want %v", id, neighbors, want)
+			t.Errorf("%s has the neighbors %v, want %v", id, neighbors, want)
 		}
 	}
-	t.Logf("%d regions, %d pairs of neighbours", len(got), pairs/2)
+	t.Logf("%d regions, %d pairs of neighbors", len(got), pairs/2)
 	// These tiles have coasts that rounding folds over, and countries that clipping divides.
 	for _, tile := range []string{"0/0/0", "1/0/0", "2/2/1", "3/6/3", "4/8/4"} {
 		const query = "SELECT count(*) > 0 AS drawn, min(ST_IsValid(geometry)) AS valid FROM neighbourhood"
@@ -165,7 +165,7 @@ func TestWorld(t *testing.T) {
 		var found struct{ Regions []struct{ Name string } }
 		getInto(fmt.Sprintf("lookup?lon=%v&lat=%v", place[0], place[1]), &found)
 		if want == "" && len(found.Regions) > 0 || want != "" && (len(found.Regions) != 1 || found.Regions[0].Name != want) {
-			t.Errorf("%v lies in %v, want %q", place, found.Regions, want)
+			t.Errorf("the lookup of %v returned %v, want %q", place, found.Regions, want)
 		}
 	}
 }

@@ -29,7 +29,7 @@ func uploadDataset(t *testing.T, base, geoJSON, validFrom string) {
 	t.Helper()
 	path := "datasets?activate=true&force=true&valid_from=" + validFrom
 	servetest.NewClient(t, base).Post(path, geoJSON, "Content-Type", "application/geo+json").Want(202)
-	testwait.Eventually(t, "the data set from "+validFrom+" on is in force", func() bool {
+	testwait.Eventually(t, "the dataset from "+validFrom+" is active", func() bool {
 		type datasets struct {
 			Timeline []struct {
 				From string `json:"valid_from"`
@@ -38,7 +38,7 @@ func uploadDataset(t *testing.T, base, geoJSON, validFrom string) {
 		}
 		sets := getJSON[datasets](t, base+"datasets")
 		if len(sets.Runs) > 0 && sets.Runs[0].Error != "" {
-			t.Fatalf("%+v", sets.Runs)
+			t.Fatalf("the dataset's build failed: %+v", sets.Runs)
 		}
 		for _, entry := range sets.Timeline {
 			if entry.From == validFrom {
@@ -103,12 +103,12 @@ const headingJS = "document.querySelector('#place h2')?.textContent"
 func TestGeoPageSelectsAndSearchesRegions(t *testing.T) {
 	t.Parallel()
 	p := newTab(t, newBrowser(t), "minji", startGeo(t))
-	p.waitFor("no land", "$('place').textContent.startsWith('There is no map data yet.')")
+	p.waitFor("the notice that there is no data", "$('place').textContent.startsWith('There is no map data yet.')")
 	p.screenshot("empty")
 	p.do(chromedp.Click(chromedp.CSS("#place .main-button")), chromedp.Click(chromedp.CSS("#data .main-button")))
 	p.waitFor("progress", "document.querySelector('#data progress') || land")
 	p.screenshot("building")
-	p.waitFor("the land", mapReadyJS+" && document.querySelector('#data .badge')")
+	p.waitFor("the sample country", mapReadyJS+" && document.querySelector('#data .badge')")
 	p.screenshot("data")
 	const nullSignalJS = `(() => {
 		const real = fetch;
@@ -121,23 +121,23 @@ func TestGeoPageSelectsAndSearchesRegions(t *testing.T) {
 
 	p.press("to-place")
 	eval[bool](p, "zoomBy(2.5), true")
-	p.waitFor("a closer look", mapReadyJS+" && focus().name === 'neighbourhood'")
+	p.waitFor("the zoomed-in map", mapReadyJS+" && focus().name === 'neighbourhood'")
 	name := eval[string](p, "regionAt(map.clientWidth / 2, map.clientHeight / 2).name")
 	p.drag(.5)
-	p.waitFor("what is in the middle", headingJS+" === "+quoted(name)+" && marks.length > 1 && "+mapReadyJS)
+	p.waitFor("the region in the center", headingJS+" === "+quoted(name)+" && marks.length > 1 && "+mapReadyJS)
 	p.screenshot("chosen")
 	p.do(chromedp.Click(chromedp.CSS("#place .rows button")))
-	p.waitFor("a neighbour", headingJS+" === chosen?.name && chosen.name !== "+quoted(name)+" && "+mapReadyJS)
-	p.waitFor("the first one next to it", "[...document.querySelectorAll('#place .rows button')].some((b) => b.firstChild.textContent === "+quoted(name)+")")
+	p.waitFor("a neighbor", headingJS+" === chosen?.name && chosen.name !== "+quoted(name)+" && "+mapReadyJS)
+	p.waitFor("the first region among the neighbors", "[...document.querySelectorAll('#place .rows button')].some((b) => b.firstChild.textContent === "+quoted(name)+")")
 	eval[bool](p, "history.back(), true")
-	p.waitFor("the first one again", headingJS+" === "+quoted(name))
+	p.waitFor("the first region again", headingJS+" === "+quoted(name))
 
 	// If the name were typed slowly, the suggestions for its first letter could appear first.
 	eval[bool](p, "$('query').focus(), document.execCommand('insertText', false, "+quoted(name)+")")
-	p.waitFor("its name", "[...$('suggestions').querySelectorAll('button')].some((b) => b.firstChild.textContent === "+quoted(name)+")")
+	p.waitFor("the region among the suggestions", "[...$('suggestions').querySelectorAll('button')].some((b) => b.firstChild.textContent === "+quoted(name)+")")
 	p.screenshot("suggestions")
 	p.pressKey("ArrowDown")
-	p.waitFor("the first one marked on the map", "document.activeElement === $('suggestions').querySelector('button') && hovered?.id")
+	p.waitFor("the first suggestion highlighted on the map", "document.activeElement === $('suggestions').querySelector('button') && hovered?.id")
 	p.do(enter)
 	p.waitFor("a place of that name", headingJS+".includes("+quoted(name)+") && $('suggestions').hidden && "+mapReadyJS)
 	p.checkConsole()
@@ -150,34 +150,34 @@ func TestGeoPagePansAndZooms(t *testing.T) {
 	base := startGeo(t)
 	uploadDataset(t, base, generateSmallCountry(t), "2026-01-01")
 	p := newTab(t, newBrowser(t), "minji", base)
-	p.waitFor("all of it", mapReadyJS)
+	p.waitFor("the entire country", mapReadyJS)
 	eval[bool](p, "map.focus(), true")
 	for range 3 {
 		p.pressKey("+")
 	}
-	p.waitFor("it closer", mapReadyJS+" && view.z > zoomFor(land.box) + 2.9")
+	p.waitFor("the zoomed-in map", mapReadyJS+" && view.z > zoomFor(land.box) + 2.9")
 	x := eval[float64](p, "view.x")
 	p.pressKey("ArrowRight")
-	p.waitFor("what is east", fmt.Sprintf("%s && view.x > %g", mapReadyJS, x))
+	p.waitFor("the map panned east", fmt.Sprintf("%s && view.x > %g", mapReadyJS, x))
 	p.pressKey("Enter")
-	p.waitFor("what is said of the middle", "pin && around && ("+headingJS+" || $('nothing').textContent.startsWith('This point'))")
+	p.waitFor("the details of the center point", "pin && around && ("+headingJS+" || $('nothing').textContent.startsWith('This point'))")
 	p.screenshot("keys")
 	p.pressKey("Escape")
-	p.waitFor("nothing chosen", "!chosen && !pin && !asked.region")
+	p.waitFor("the selection cleared", "!chosen && !pin && !asked.region")
 
 	x = eval[float64](p, "view.x")
 	p.drag(.6, .5, .4)
-	p.waitFor("what is farther east", fmt.Sprintf("%s && view.x > %g && !pin", mapReadyJS, x))
+	p.waitFor("the map panned farther east", fmt.Sprintf("%s && view.x > %g && !pin", mapReadyJS, x))
 	z := eval[float64](p, "view.z")
 	p.pinch(100, 150, 200)
-	p.waitFor("twice as large", fmt.Sprintf("%s && Math.abs(view.z - %g - 1) < .1 && !pin", mapReadyJS, z))
-	p.waitFor("where that is in the address", "Math.abs(location.hash.split('/')[2] - lonLatOf(view).lon) < 1e-4")
+	p.waitFor("the map at twice the scale", fmt.Sprintf("%s && Math.abs(view.z - %g - 1) < .1 && !pin", mapReadyJS, z))
+	p.waitFor("the position in the URL", "Math.abs(location.hash.split('/')[2] - lonLatOf(view).lon) < 1e-4")
 	viewURL := eval[string](p, "location.href")
 	p.do(chromedp.Navigate("about:blank"), chromedp.Navigate(viewURL))
-	p.waitFor("the same", mapReadyJS+" && location.href === "+quoted(viewURL))
+	p.waitFor("the restored view", mapReadyJS+" && location.href === "+quoted(viewURL))
 	eval[bool](p, "map.focus(), true")
 	p.pressKey("0")
-	p.waitFor("all of it again", mapReadyJS+" && Math.abs(view.z - zoomFor(land.box)) < .01")
+	p.waitFor("the entire country again", mapReadyJS+" && Math.abs(view.z - zoomFor(land.box)) < .01")
 	p.checkConsole()
 }
 
@@ -196,15 +196,15 @@ func TestGeoPageShowsDatasetChanges(t *testing.T) {
 	uploadDataset(t, base, strings.Join(lines, ""), "2026-02-01")
 	p := newTab(t, newBrowser(t), "minji", base+"?part=data")
 	const buttonJS = "[...document.querySelectorAll('#data .tools button')].find((b) => b.textContent === '%s')"
-	p.waitFor("the data sets", fmt.Sprintf(buttonJS, "Changes"))
+	p.waitFor("the datasets", fmt.Sprintf(buttonJS, "Changes"))
 	eval[bool](p, fmt.Sprintf(buttonJS, "Changes")+".click(), true")
-	p.waitFor("a name that is another", "[...document.querySelectorAll('#data details[open] .rows button')].some((b) => b.textContent.startsWith('헌빛동새빛동 → 헌빛동'))")
-	p.waitFor("one that is gone", "document.querySelector('#data details[open] .removed') && marks.length >= 2 && "+mapReadyJS)
+	p.waitFor("the renamed region", "[...document.querySelectorAll('#data details[open] .rows button')].some((b) => b.textContent.startsWith('헌빛동새빛동 → 헌빛동'))")
+	p.waitFor("the removed region", "document.querySelector('#data details[open] .removed') && marks.length >= 2 && "+mapReadyJS)
 	p.screenshot("changes")
 	eval[bool](p, fmt.Sprintf(buttonJS, "Show")+".click(), true")
-	p.waitFor("the land as it was", "asked.at === '2026-01-01' && land.at === asked.at && $('day').value === asked.at && "+mapReadyJS)
+	p.waitFor("the earlier dataset", "asked.at === '2026-01-01' && land.at === asked.at && $('day').value === asked.at && "+mapReadyJS)
 	p.press("to-place")
-	p.waitFor("what is said", "$('nothing')")
+	p.waitFor("the empty side panel", "$('nothing')")
 	p.do(chromedp.SendKeys(chromedp.CSS("#query"), "새빛동"), enter)
 	p.waitFor("the old name", headingJS+"?.startsWith('새빛동')")
 
@@ -213,9 +213,9 @@ func TestGeoPageShowsDatasetChanges(t *testing.T) {
 	p.waitFor("Korean", "document.documentElement.lang === 'ko' && $('place').querySelector('h3')?.textContent === '이웃 지역' && "+mapReadyJS)
 	p.screenshot("korean")
 	p.press("to-data")
-	p.waitFor("the data sets", fmt.Sprintf(buttonJS, "변경 사항"))
+	p.waitFor("the datasets", fmt.Sprintf(buttonJS, "변경 사항"))
 	if !eval[bool](p, "Object.values(words).every((both) => both.length === 2 && both.every(Boolean))") {
-		t.Error("a text is not in both languages")
+		t.Error("a string lacks its English or Korean translation")
 	}
 	p.screenshot("korean-data")
 	p.checkConsole()
@@ -243,13 +243,13 @@ func TestGeoPageLayoutAndContrast(t *testing.T) {
 			p.do(chromedp.EmulateViewport(width, 800))
 			for part, address := range map[string]string{"whole": "", "chosen": "?region=r0003&layer=neighbourhood", "data": "?part=data"} {
 				p.do(chromedp.Navigate("about:blank"), chromedp.Navigate(base+address))
-				p.waitFor("it", mapReadyJS+" && document.querySelector(asked.region ? '#place h2' : asked.part ? '#data .badge' : '#nothing')")
+				p.waitFor("the page", mapReadyJS+" && document.querySelector(asked.region ? '#place h2' : asked.part ? '#data .badge' : '#nothing')")
 				p.screenshot(fmt.Sprintf("%s-%d-%s", scheme, width, part))
 				for _, lowContrast := range eval[[]string](p, lowContrastJS) {
 					t.Errorf("%s, %d px: %s", scheme, width, lowContrast)
 				}
 				if overlapping := eval[[]string](p, overlappingLabelsJS); len(overlapping) > 0 {
-					t.Errorf("%s, %d px: names on the map lie on each other: %q", part, width, overlapping)
+					t.Errorf("%s, %d px: these map labels overlap: %q", part, width, overlapping)
 				}
 				if pageWidth := eval[int64](p, "document.documentElement.scrollWidth"); pageWidth > width {
 					t.Errorf("%s, %s: %d px wide on a screen of %d", part, scheme, pageWidth, width)

@@ -104,7 +104,7 @@ func TestHeader(t *testing.T) {
 
 	p.logOutWhileNameLoads()
 	if got := p.fetchText("/chat/unread"); !strings.HasPrefix(got, "401 ") {
-		t.Errorf("after the logout: %s", got)
+		t.Errorf("GET /chat/unread after the logout = %s, want 401", got)
 	}
 
 	eval[bool](junho, "siteHeader.setUnread(0), true")

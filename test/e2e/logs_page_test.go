@@ -55,7 +55,7 @@ func (p *tab) submitQuery(q string) {
 	p.t.Helper()
 	eval[bool](p, "$('query').value = '', true")
 	p.do(chromedp.SendKeys(chromedp.CSS("#query"), q), enter)
-	p.waitFor("the question in the address", "new URLSearchParams(location.search).get('q') === "+quoted(q)+" && !$('parts').hasAttribute('aria-busy')")
+	p.waitFor("the query in the URL", "new URLSearchParams(location.search).get('q') === "+quoted(q)+" && !$('parts').hasAttribute('aria-busy')")
 }
 
 func TestLogsPageLinksAlertToLines(t *testing.T) {
@@ -68,7 +68,7 @@ func TestLogsPageLinksAlertToLines(t *testing.T) {
 	alert := `{"q":"level:error","count":">0","within":"1h","url":"` + endpoint.URL + `"}`
 	servetest.NewClient(t, base).Put("alerts/bank", alert).Want(201)
 	if id := <-webhookIDs; !strings.HasPrefix(id, "bank-") {
-		t.Errorf("the webhook's id is %q", id)
+		t.Errorf("webhook-id = %q, want the prefix bank-", id)
 	}
 	p := newTab(t, newBrowser(t), "minji", base)
 	p.waitFor("the alert", "$('firing').textContent.startsWith('bank has been firing since ')")
@@ -91,7 +91,7 @@ func TestLogsPageFiltersByClicking(t *testing.T) {
 		lineAgo(3*time.Minute, "warn", "slow", `,"service":"chat","trace_id":"00000000000000000000000000000001"`))
 	p := newTab(t, browser, "minji", base)
 	p.waitForLines("slow", "sent", attack)
-	p.waitFor("their number", "$('total').textContent === '3 lines' && $('legend').textContent === 'error 1warn 1info 1'")
+	p.waitFor("the line counts", "$('total').textContent === '3 lines' && $('legend').textContent === 'error 1warn 1info 1'")
 	ingestLines(t, base, lineAgo(0, "info", "just now", ""))
 	p.waitForLines("just now", "slow", "sent", attack)
 	p.screenshot("live")
@@ -99,12 +99,12 @@ func TestLogsPageFiltersByClicking(t *testing.T) {
 	eval[bool](p, "[...document.querySelectorAll('#rows summary')].at(-1).click(), true")
 	p.waitFor("a number of 20 digits", "document.querySelector('.all').textContent.includes('12345678901234567890')")
 	if eval[bool](p, "Boolean(document.querySelector('#rows img, #rows script')) || typeof hacked !== 'undefined'") {
-		t.Error("a line was read as markup")
+		t.Error("the page rendered a log line as HTML")
 	}
 	p.screenshot("open")
 	p.do(chromedp.Click(chromedp.CSS(".all a")))
 	p.waitForLines("sent", attack)
-	p.waitFor("its query", "$('query').value === 'trace_id:"+trace+"'")
+	p.waitFor("the trace's query", "$('query').value === 'trace_id:"+trace+"'")
 	eval[bool](p, "document.querySelector('#rows summary').click(), true")
 	p.do(chromedp.Click(chromedp.CSS("[aria-label='exclude service chat']")))
 	p.waitForLines(attack)
@@ -117,10 +117,10 @@ func TestLogsPageFiltersByClicking(t *testing.T) {
 	p.waitForLines("sent", attack)
 	p.waitFor("Korean", "document.documentElement.lang === 'ko' && $('total').textContent === '2줄'")
 	if !eval[bool](p, "Object.values(words).every((both) => both.length === 2 && both.every(Boolean)) && document.documentElement.scrollWidth <= 390") {
-		t.Error("a text is not in both languages, or wider than the telephone")
+		t.Error("a string lacks a translation, or the page is wider than 390 px")
 	}
 	if !eval[bool](p, "(() => { const at = Date.UTC(2025, 0, 31, 12); return timeOf(label(at, second)) === at; })()") {
-		t.Error("a time is not read as it is written")
+		t.Error("timeOf does not parse the time that label formats")
 	}
 	p.screenshot("korean")
 	eval[bool](p, "$('help').showPopover(), true")
@@ -175,22 +175,22 @@ func TestLogsPageQueryCompletionAndErrors(t *testing.T) {
 	choose("p", "pay")
 	choose("who", "to whom")
 	choose("ki", "Kim, J.")
-	p.waitFor("the whole", "$('query').value === 'service:pay \"to whom\":=\"Kim, J.\" '")
+	p.waitFor("the completed query", "$('query').value === 'service:pay \"to whom\":=\"Kim, J.\" '")
 	p.do(enter)
 	p.waitForLines("one")
 
 	p.submitQuery(`"ONE" OR (two NOT chat)`)
 	p.waitForLines("one")
-	p.waitFor("the word marked", "[...document.querySelectorAll('#rows mark')].map((m) => m.textContent).join() === 'one'")
+	p.waitFor("the highlighted word", "[...document.querySelectorAll('#rows mark')].map((m) => m.textContent).join() === 'one'")
 	p.submitQuery("service:pay OR")
-	p.waitFor("the fault", "$('error').textContent === 'Unexpected end of the query; want a word or a quoted phrase' && $('query').ariaInvalid === 'true'")
+	p.waitFor("the syntax error", "$('error').textContent === 'Unexpected end of the query; want a word or a quoted phrase' && $('query').ariaInvalid === 'true'")
 	p.screenshot("wrong")
 	p.submitQuery("service:none")
 	p.waitFor("the advice",
 		"$('end').textContent === 'No lines found. Searched for the text \"none\" in the field service.' && $('error').textContent === ''")
 	ingestLines(t, base, lineAgo(50*time.Hour, "info", "old", `,"service":"none"`))
 	p.do(chromedp.Navigate(base + "?q=service:none&from=-1h"))
-	p.waitFor("where it is", "$('end').textContent.includes('The most recent match is from')")
+	p.waitFor("the hint about an older match", "$('end').textContent.includes('The most recent match is from')")
 	p.do(chromedp.Click(chromedp.CSS("#end button")))
 	p.waitForLines("old")
 }
@@ -209,8 +209,8 @@ func TestLogsPageScrollsAndZooms(t *testing.T) {
 	}
 	ingestLines(t, base, lines...)
 	p := newTab(t, browser, "minji", base+"?from=-24h")
-	p.waitFor("the first", "document.querySelectorAll('#rows > li').length >= 100 && !$('parts').hasAttribute('aria-busy')")
-	p.waitFor("the whole, on the way down", fmt.Sprintf("(scrollTo(0, document.body.scrollHeight), document.querySelectorAll('#rows > li').length >= %d)", count))
+	p.waitFor("the first page of lines", "document.querySelectorAll('#rows > li').length >= 100 && !$('parts').hasAttribute('aria-busy')")
+	p.waitFor("all lines after scrolling down", fmt.Sprintf("(scrollTo(0, document.body.scrollHeight), document.querySelectorAll('#rows > li').length >= %d)", count))
 	if diff := cmp.Diff(want, eval[[]string](p, linesJS)); diff != "" {
 		t.Errorf("lines mismatch (-want +got):\n%s", diff)
 	}
@@ -221,12 +221,12 @@ func TestLogsPageScrollsAndZooms(t *testing.T) {
 	}
 	mouse(input.DispatchMouseEventTypeMousePressed, .9)
 	mouse(input.DispatchMouseEventTypeMouseMoved, .99)
-	p.waitFor("what is in it", "/: \\d+ lines$/.test($('reading').textContent)")
+	p.waitFor("the line count of the dragged range", "/: \\d+ lines$/.test($('reading').textContent)")
 	p.screenshot("drag")
 	mouse(input.DispatchMouseEventTypeMouseReleased, .99)
-	p.waitFor("a closer look", "new URLSearchParams(location.search).get('to') && chart.to - chart.from < 4 * hour")
+	p.waitFor("a narrower time range", "new URLSearchParams(location.search).get('to') && chart.to - chart.from < 4 * hour")
 	p.do(chromedp.Click(chromedp.CSS("#wider")))
-	p.waitFor("a wider one", "chart.to - chart.from > 4 * hour")
+	p.waitFor("a wider time range", "chart.to - chart.from > 4 * hour")
 }
 
 // TestLogsPageLiveTail checks that new lines wait while a line is expanded, and that none are
@@ -243,7 +243,7 @@ func TestLogsPageLiveTail(t *testing.T) {
 	p.waitForLines("before")
 	eval[bool](p, "document.querySelector('#rows summary').click(), true")
 	ingestLines(t, base, lineAgo(0, "info", "one", ""))
-	p.waitFor("word of it", "$('fresh').textContent === '1 line arrived ↑' && !$('fresh').hidden")
+	p.waitFor("the notice about a new line", "$('fresh').textContent === '1 line arrived ↑' && !$('fresh').hidden")
 	p.screenshot("held")
 	p.do(chromedp.Click(chromedp.CSS("#fresh")))
 	p.waitForLines("one", "before")
@@ -260,7 +260,7 @@ func TestLogsPageLiveTail(t *testing.T) {
 	service = start(t, program, "DATA_DIR="+dir)
 	front.forwardTo(service.Addr)
 	ingestLines(t, base, lineAgo(0, "info", "three", ""))
-	p.waitFor("what came meanwhile, or word that something did", linesJS+"[0] === 'three' || document.querySelector('.gap')")
+	p.waitFor("the missed line, or a gap marker", linesJS+"[0] === 'three' || document.querySelector('.gap')")
 	service.End(t)
 }
 
@@ -277,7 +277,7 @@ func TestLogsPageReportsDamagedSplit(t *testing.T) {
 	service.End(t)
 	splits, err := filepath.Glob(filepath.Join(dir, "lines", "splits", "*"))
 	if err != nil || len(splits) != 1 {
-		t.Fatalf("files of lines: %q, %v", splits, err)
+		t.Fatalf("the splits are %q, %v, want one", splits, err)
 	}
 	info, err := os.Stat(splits[0])
 	if err != nil {
@@ -304,8 +304,11 @@ func TestLogsPageLayoutAndContrast(t *testing.T) {
 	var lines []string
 	for i := range 400 {
 		level := []string{"info", "info", "debug", "info", "warn", "info", "info", "error", "info", ""}[i%10]
-		lines = append(lines, lineAgo(time.Duration(i*i)*20*time.Millisecond, level, []string{"request", "connection refused by the peer, trying again", "동네 지도를 다시 만들었어요"}[i%3],
-			fmt.Sprintf(`,"service":%q,"path":"/rooms/{room}/messages","status":%d,"trace_id":"%032x","long":%q`, []string{"chat", "pay", "auth"}[i%3], 200+i%2*300, i, strings.Repeat("word", 60))))
+		msg := []string{"request", "connection refused by the peer, trying again", "동네 지도를 다시 만들었어요"}[i%3]
+		service := []string{"chat", "pay", "auth"}[i%3]
+		status := 200 + i%2*300
+		fields := fmt.Sprintf(`,"service":%q,"path":"/rooms/{room}/messages","status":%d,"trace_id":"%032x","long":%q`, service, status, i, strings.Repeat("word", 60))
+		lines = append(lines, lineAgo(time.Duration(i*i)*20*time.Millisecond, level, msg, fields))
 	}
 	ingestLines(t, base, lines...)
 	p := newTab(t, browser, "minji", base+"?from=-1h")
@@ -343,7 +346,7 @@ func TestLogsBehindGateway(t *testing.T) {
 	p.waitFor("the request, live", "[...document.querySelectorAll('#rows .said')].some((said) => said.textContent.includes('GET /rooms/{room}'))")
 	p.screenshot("live")
 	traceID := eval[string](p, `[...document.querySelectorAll('#rows .said')].find((said) => said.textContent.includes('GET /rooms/{room}')).textContent.match(/trace_id=([0-9a-f]{32})/)[1]`)
-	p.waitFor("the gateway's line of it, which comes by another way",
+	p.waitFor("the gateway's line for the request, which arrives separately",
 		"[...document.querySelectorAll('#rows .said')].filter((said) => said.textContent.includes("+quoted(traceID)+")).length >= 2")
 	p.do(chromedp.Navigate(w.base + "/logs/?" + url.Values{"q": {"trace_id:" + traceID}}.Encode()))
 	p.waitFor("the gateway and chat in one trace",

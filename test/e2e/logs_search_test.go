@@ -41,7 +41,7 @@ func TestSearchClients(t *testing.T) {
 			}
 		}
 		if diff := cmp.Diff(expected, got); diff != "" {
-			t.Errorf("%s understood (-want +got):\n%s", kind, diff)
+			t.Errorf("the results of the %s client (-want +got):\n%s", kind, diff)
 		}
 	}
 }

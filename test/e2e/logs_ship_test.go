@@ -120,7 +120,7 @@ func TestDocumentedRsyslogConfig(t *testing.T) {
 	_, file, _ := strings.Cut(string(docs), "```\n"+firstLine)
 	file, _, _ = strings.Cut(file, "```")
 	if !strings.Contains(file, port) {
-		t.Fatalf("docs/logs-clients.md has no file for rsyslog with %s", port)
+		t.Fatalf("docs/logs-clients.md has no rsyslog configuration with %s", port)
 	}
 	front, dir := newRelay(t), t.TempDir() // The relay has no target yet.
 	_, relayPort, _ := strings.Cut(front.listener.Addr().String(), ":")
@@ -134,12 +134,12 @@ func TestDocumentedRsyslogConfig(t *testing.T) {
 		t.Fatal(err)
 	}
 	stop := launchRsyslogd(t, dir, conf)
-	testwait.Eventually(t, "the machine's own log has all lines", func() bool {
+	testwait.Eventually(t, "the local syslog has all lines", func() bool {
 		syslog, _ := os.ReadFile(filepath.Join(dir, "syslog"))
 		return strings.Count(string(syslog), "paid ") == lines
 	})
 	if queueFiles, err := filepath.Glob(filepath.Join(dir, "logs.0*")); len(queueFiles) == 0 || err != nil {
-		t.Errorf("no lines wait on the disk (%v)", err)
+		t.Errorf("rsyslog has no disk queue files (%v)", err)
 	}
 	service := start(t, "logs")
 	front.forwardTo(service.Addr)
@@ -170,7 +170,7 @@ func checkShipsOnce(t *testing.T, s shipper, arrived func() []int, disturb func(
 	slices.Sort(got)
 	for n := range shippedLines {
 		if len(got) != shippedLines || got[n] != n {
-			t.Fatalf("%d lines arrived, and %d is not there just once", len(got), n)
+			t.Fatalf("%d lines arrived; want each line exactly once, but the check fails at line %d", len(got), n)
 		}
 	}
 }
@@ -184,7 +184,7 @@ func TestShippers(t *testing.T) {
 		if name != shipperWithoutIDs {
 			t.Run("killed/"+name, func(t *testing.T) { t.Parallel(); shipWithRestarts(t, program, dir, startShipper) })
 		}
-		t.Run("refused/"+name, func(t *testing.T) {
+		t.Run("rejected/"+name, func(t *testing.T) {
 			t.Parallel()
 			flaky := &flakyStore{t: t, seen: map[string]bool{}}
 			s, err := serve.New(t.Context(), serve.Env(nil, func(string) string { return "" }), io.Discard,
@@ -195,7 +195,7 @@ func TestShippers(t *testing.T) {
 			server := httptest.NewServer(s)
 			defer server.Close()
 			checkShipsOnce(t, startShipper(t, server.URL, dir), flaky.storedNumbers, func() {})
-			t.Logf("%d batches, of which %d were refused", flaky.calls, (flaky.calls+2)/3)
+			t.Logf("%d batches, of which %d were rejected", flaky.calls, (flaky.calls+2)/3)
 		})
 	}
 }
@@ -249,7 +249,8 @@ func (m *flakyStore) Check([]byte, []line.Cell) error { return nil }
 func (m *flakyStore) Append(_ context.Context, key string, entries []store.Entry) (store.AppendResult, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.calls++; m.calls%3 == 1 {
+	m.calls++
+	if m.calls%3 == 1 {
 		return store.AppendResult{}, []error{store.ErrBusy, store.ErrDiskFull}[m.calls/3%2]
 	}
 	result := store.AppendResult{Replayed: key != "" && m.seen[key]}
@@ -260,7 +261,7 @@ func (m *flakyStore) Append(_ context.Context, key string, entries []store.Entry
 	for _, e := range entries {
 		var line struct{ N int }
 		if err := json.Unmarshal(e.Line, &line); err != nil {
-			m.t.Errorf("%s: %v", e.Line, err)
+			m.t.Errorf("decoding the line %s: %v", e.Line, err)
 		}
 		result.IsDuplicate = append(result.IsDuplicate, e.ID != "" && m.seen[e.ID])
 		if e.ID == "" || !m.seen[e.ID] {

@@ -59,7 +59,7 @@ func runAll(t *testing.T, harness, store string, runs ...harnessRun) (reports []
 			}
 			for _, want := range run.wantOutput {
 				if !strings.Contains(outputs[i], want) {
-					t.Errorf("no %q in\n%s", want, outputs[i])
+					t.Errorf("the output lacks %q:\n%s", want, outputs[i])
 				}
 			}
 		})
@@ -120,7 +120,7 @@ func TestManyNodes(t *testing.T) {
 		{"sim", "-w", "echo", "--node-count", "5000", "--time-limit", "2", "--rate", "2500"},
 	} {
 		if out := runIn(t, root, nil, harness, append(args, "--store", t.TempDir())...); !strings.Contains(out, "VALID") {
-			t.Errorf("%q:\n%.3000s", args, out)
+			t.Errorf("maelstrom %q did not print VALID:\n%.3000s", args, out)
 		}
 	}
 }
@@ -133,7 +133,7 @@ func modifiedExample(t *testing.T, name, old, new string) string {
 		t.Fatal(err)
 	}
 	if strings.Count(string(text), old) != 1 {
-		t.Fatalf("%q stands %d times in %s", old, strings.Count(string(text), old), name)
+		t.Fatalf("%q occurs %d times in %s, want once", old, strings.Count(string(text), old), name)
 	}
 	path := filepath.Join(t.TempDir(), filepath.Base(name))
 	if err := os.WriteFile(path, []byte(strings.Replace(string(text), old, new, 1)), 0o755); err != nil {
@@ -155,7 +155,7 @@ func TestHarnessExplainsNodeMistakes(t *testing.T) {
 	counter := []string{"-w", "g-counter", "--node-count", "3", "--time-limit", "3", "--rate", "100", "--recovery", "2"}
 	py := func(old, new string) string { return modifiedExample(t, "python/echo.py", old, new) }
 	runAll(t, harness, t.TempDir(),
-		harnessRun{"takes a refused cas for done", modifiedExample(t, "python/g_counter.py", `if answer["type"] == "cas_ok":`, `if True:`), counter, 1,
+		harnessRun{"ignores a failed cas", modifiedExample(t, "python/g_counter.py", `if answer["type"] == "cas_ok":`, `if True:`), counter, 1,
 			[]string{"final read", "the acknowledged adds sum to"}},
 		harnessRun{"prints on stdout", py(`    request = message["body"]`, `    request = message["body"]; print("got", request["type"], flush=True)`), echo, 1,
 			[]string{"n0 printed a line on stdout that is not a valid message: byte 1: invalid JSON",
@@ -163,33 +163,33 @@ func TestHarnessExplainsNodeMistakes(t *testing.T) {
 		harnessRun{"JavaScript prints on stdout", modifiedExample(t, "javascript/echo.js", "  } else {", "  } else {\n    console.log(`answering ${src}`);"), echo, 1,
 			[]string{"printed a line on stdout that is not a valid message", "| answering c"}},
 		harnessRun{"does not flush", py("}), flush=True)", "}))"), echo, 255, []string{"Does it flush its output after each message?"}},
-		harnessRun{"forgets the end of the line", py("}), flush=True)", "}), end='', flush=True)"), echo,
+		harnessRun{"omits the newline", py("}), flush=True)", "}), end='', flush=True)"), echo,
 			255, []string{"the node printed a message without a trailing newline", `{"src": "n`}},
 		harnessRun{"prints no JSON", py("print(json.dumps({", "print(({"), echo, 255,
 			[]string{"JSON needs double quotes: in Python, print json.dumps(message)"}},
-		harnessRun{"forgets to answer", py(`    send(message["src"], reply)`, `    if not reply.get("echo", "").endswith(tuple("13579")): send(message["src"], reply)`), echo, 1,
+		harnessRun{"does not reply", py(`    send(message["src"], reply)`, `    if not reply.get("echo", "").endswith(tuple("13579")): send(message["src"], reply)`), echo, 1,
 			[]string{`did not echo a request: the request with "Please echo `, "timed out at"}},
-		harnessRun{"answers another request", py(`{"in_reply_to": request["msg_id"]}`, `{"in_reply_to": request["msg_id"] + (request["type"] == "echo")}`), echo, 1,
+		harnessRun{"replies to another request", py(`{"in_reply_to": request["msg_id"]}`, `{"in_reply_to": request["msg_id"] + (request["type"] == "echo")}`), echo, 1,
 			[]string{`a reply refers to a request that was never sent: "in_reply_to" is 2`,
 				` did not echo a request: the request with "Please echo `}},
 		harnessRun{"wrong type", py(`"echo_ok"`, `"echo"`), echo, 1,
 			[]string{`the reply to echo has type "echo", but it must have type "echo_ok"`}},
-		harnessRun{"extra member", py(`reply["type"] = "echo_ok"`, `reply["type"] = "echo_ok"; reply["debug"] = 1`), echo, 1,
+		harnessRun{"extra field", py(`reply["type"] = "echo_ok"`, `reply["type"] = "echo_ok"; reply["debug"] = 1`), echo, 1,
 			[]string{`echo_ok has an unexpected field "debug"`}},
-		harnessRun{"text for a number", py(`{"in_reply_to": request["msg_id"]}`, `{"in_reply_to": request["msg_id"] if request["type"] == "init" else str(request["msg_id"])}`), echo, 1,
+		harnessRun{"string instead of a number", py(`{"in_reply_to": request["msg_id"]}`, `{"in_reply_to": request["msg_id"] if request["type"] == "init" else str(request["msg_id"])}`), echo, 1,
 			[]string{`"in_reply_to"`}},
 		harnessRun{"no body", py(`"dest": dest, "body": body}`, `"dest": dest, **(body if body["type"] != "init_ok" else {"body": body})}`), echo, 1,
 			[]string{"unexpected field ", "move it into the body"}},
-		harnessRun{"dies", py(`reply["echo"] = request["echo"]`, `reply["echo"] = request["ehco"]`), echo, 1,
+		harnessRun{"crashes", py(`reply["echo"] = request["echo"]`, `reply["echo"] = request["ehco"]`), echo, 1,
 			[]string{"exited unexpectedly: exit status 1", "| stderr: KeyError: 'ehco'"}},
 		harnessRun{"cannot start", py("import sys", "import sys, no_such_module"), echo, 255,
 			[]string{"the process exited (exit status 1) before it replied to init",
 				"No module named 'no_such_module'"}},
 		harnessRun{"no topology", modifiedExample(t, "python/broadcast.py", `return {"type": "topology_ok"}`, `print("what is that?", file=sys.stderr)`), broadcast, 255,
 			[]string{`did not reply to "topology" within `, "stderr: what is that?"}},
-		harnessRun{"to nobody", py(`    send(message["src"], reply)`, `    send(message["src"], reply); send("n9", reply)`), echo, 1,
+		harnessRun{"unknown destination", py(`    send(message["src"], reply)`, `    send(message["src"], reply); send("n9", reply)`), echo, 1,
 			[]string{`sent a message to "n9", which does not exist`}},
-		harnessRun{"text for an array", modifiedExample(t, "python/broadcast.py", `"messages": values}`, `"messages": str(values)}`), broadcast, 1,
+		harnessRun{"string instead of an array", modifiedExample(t, "python/broadcast.py", `"messages": values}`, `"messages": str(values)}`), broadcast, 1,
 			[]string{`"messages" of read_ok must be an array, not "[`}},
 		harnessRun{"sends once", filepath.Join(examples, "python/naive_broadcast.py"), partitioned, 1, []string{"final read at", "(acknowledged by"}},
 		harnessRun{"loses a value", modifiedExample(t, "javascript/broadcast.js", "values.add(v)",
@@ -216,7 +216,7 @@ func (p *tab) checkReportLayout(page string) {
 	p.screenshot(page + "-dark")
 	p.do(chromedp.EmulateViewport(400, 900))
 	if pageWidth := eval[int](p, "document.documentElement.scrollWidth"); pageWidth > 400 {
-		p.t.Errorf("%s: on a screen of 400 pixels the page is %d wide", page, pageWidth)
+		p.t.Errorf("%s: the page is %d px wide on a 400 px screen", page, pageWidth)
 	}
 	p.screenshot(page + "-narrow")
 	p.do(chromedp.EmulateViewport(1280, 800))
@@ -249,7 +249,7 @@ func TestReports(t *testing.T) {
 	list.waitFor("their verdicts", `document.querySelectorAll('td.verdict.pass').length === 1 && document.querySelectorAll('td.verdict.fail').length === 2`)
 	list.checkReportLayout("list")
 	eval[bool](list, `document.querySelector('td.verdict.pass').closest('tr').querySelector('a').click(), true`)
-	list.waitFor("the report behind a run", `document.querySelector('.banner.pass')`)
+	list.waitFor("the run's report", `document.querySelector('.banner.pass')`)
 
 	checkPassedReport(t, openReport("passed", 0))
 
@@ -257,7 +257,7 @@ func TestReports(t *testing.T) {
 	forgot.waitFor("the verdict", `document.querySelector('.banner.fail .verdict')?.textContent === 'Failed'`)
 	forgot.waitFor("the reason",
 		`document.querySelector('.banner li').textContent.includes('missing 7 (acknowledged by')`)
-	forgot.waitFor("its plots, and the pictures of what happened", loadedImageCountJS+" > 3")
+	forgot.waitFor("the plots and the diagrams of the failure", loadedImageCountJS+" > 3")
 	eval[bool](forgot, `document.querySelector('.banner li a').click(), true`)
 	forgot.waitFor("the diagram at the time of the reason", inDiagram(`frame.defaultView.scrollY > 1000`))
 	forgot.checkReportLayout("report")
@@ -267,7 +267,7 @@ func TestReports(t *testing.T) {
 		`document.querySelector('.banner li').textContent.includes('printed a line on stdout that is not a valid message')`)
 	printed.waitFor("the line as text", `document.querySelector('.finding pre').textContent.includes('<script>document.title')`)
 	if title := eval[string](printed, "document.title"); title != "broadcast: Failed" {
-		t.Errorf("the title is %q", title)
+		t.Errorf("document.title = %q, want broadcast: Failed", title)
 	}
 	checkLogSearch(printed)
 	printed.checkReportLayout("report")
@@ -275,7 +275,7 @@ func TestReports(t *testing.T) {
 	eval[bool](list, `history.back(), true`)
 	list.waitFor("all runs again", `document.querySelectorAll('input[name=run]').length === 3`)
 	eval[bool](list, `document.querySelectorAll('input[name=run]').forEach((run, i) => { run.checked = i > 0; }), document.querySelector('form button').click(), true`)
-	list.waitFor("two runs beside each other", `location.pathname === '/compare' && document.querySelectorAll('td.verdict').length === 2 && `+loadedImageCountJS+` === 6`)
+	list.waitFor("two runs side by side", `location.pathname === '/compare' && document.querySelectorAll('td.verdict').length === 2 && `+loadedImageCountJS+` === 6`)
 	// Even a very large number must fit on the page.
 	eval[string](list, `document.querySelector('td.number').textContent = '× 1,234,567,890'`)
 	list.checkReportLayout("compared")
@@ -307,7 +307,7 @@ func checkPassedReport(t *testing.T, page *tab) {
 	page.waitFor("the diagram", inDiagram(`frame.querySelectorAll('g path').length > 20 && !frame.getElementById('tools').hidden`))
 	page.waitFor("the shaded partition", inDiagram(`frame.querySelectorAll('.fault').length > 0`))
 	if text := eval[string](page, "document.body.innerText"); !strings.Contains(text, "partition") || !strings.Contains(text, "stable latency") {
-		t.Errorf("the page says nothing of the partition or the latencies:\n%s", text)
+		t.Errorf("the page does not mention the partition or the stable latency:\n%s", text)
 	}
 	page.checkReportLayout("report")
 	checkDiagram(page)
@@ -323,12 +323,12 @@ func checkDiagram(page *tab) {
 	const shown = `[...frame.querySelectorAll('g[data-m]')].filter((g) => g.style.display !== 'none')`
 	before := eval[float64](page, inDiagram(`frame.querySelector('svg').getBoundingClientRect().height`))
 	eval[bool](page, inDiagram(`(() => { const kind = frame.getElementById('kind'); kind.value = 'gossip'; kind.dispatchEvent(new Event('change')); return true; })()`))
-	page.waitFor("gossip alone", inDiagram(shown+`.length > 0 && `+shown+`.every((g) => g.dataset.kind === 'gossip')`))
-	page.waitFor("no rows but theirs", inDiagram(fmt.Sprintf(`frame.querySelector('svg').getBoundingClientRect().height < %f`, before)))
-	page.waitFor("no columns but theirs", inDiagram(`/^n+$/.test([...frame.querySelectorAll('.name')].map((name) => name.style.display === 'none' ? '' : name.textContent[0]).join(''))`))
+	page.waitFor("only gossip messages", inDiagram(shown+`.length > 0 && `+shown+`.every((g) => g.dataset.kind === 'gossip')`))
+	page.waitFor("fewer rows", inDiagram(fmt.Sprintf(`frame.querySelector('svg').getBoundingClientRect().height < %f`, before)))
+	page.waitFor("only the nodes' columns", inDiagram(`/^n+$/.test([...frame.querySelectorAll('.name')].map((name) => name.style.display === 'none' ? '' : name.textContent[0]).join(''))`))
 	eval[bool](page, inDiagram(`(frame.getElementById('closer').click(), true)`))
 	eval[bool](page, inDiagram(`(frame.querySelector('text[data-m="' + `+shown+`.find((g) => g.dataset.cause).dataset.m + '"]').dispatchEvent(new MouseEvent('click', { bubbles: true })), true)`))
-	page.waitFor("what led to it", inDiagram(`frame.querySelectorAll('#chain li').length > 1 && /^c\d+ → n\d/.test(frame.querySelector('#chain li').textContent)`))
+	page.waitFor("the message's causal chain", inDiagram(`frame.querySelectorAll('#chain li').length > 1 && /^c\d+ → n\d/.test(frame.querySelector('#chain li').textContent)`))
 	eval[bool](page, `document.querySelector('#messages').scrollIntoView(), true`)
 	page.screenshot("diagram")
 }

@@ -64,7 +64,7 @@ func (m *marketTest) checkFirstView() {
 	}
 	const bytesJS = "performance.getEntries().reduce((n, entry) => n + (entry.transferSize ?? 0), 0)"
 	if size := eval[int64](m.seller, bytesJS); size > 100<<10 {
-		m.t.Errorf("the first view has %d bytes", size)
+		m.t.Errorf("the first view transfers %d bytes, want at most 100 KiB", size)
 	}
 	m.seller.checkAccessibility(m.axe, "home")
 }

@@ -37,12 +37,12 @@ func TestTakeCreatesWorkingModule(t *testing.T) {
 	}
 	runIn(t, dir, nil, "go", "build", "-o", program, ".")
 	g = startIn(t, dir, program)
-	testwait.Eventually(t, "reviews answers without auth", responds)
+	testwait.Eventually(t, "reviews responds without auth", responds)
 	if text := g.Client(t).Get("/status").Body; strings.Contains(text, `"name":"auth"`) {
-		t.Errorf("/status speaks of auth, which is not there:\n%s", text)
+		t.Errorf("/status still lists the deleted auth:\n%s", text)
 	}
 	page := newTab(t, newBrowser(t), "stranger", g.URL())
-	page.waitFor("no log-in, and nobody", "!$('open').hidden && $('log-in-link').hidden && !$('site-logout')")
+	page.waitFor("a page without login or logout", "!$('open').hidden && $('log-in-link').hidden && !$('site-logout')")
 	g.End(t)
 }
 
@@ -129,13 +129,13 @@ func TestFromAnotherModule(t *testing.T) {
 	output := runIn(t, dir, env, "go", "tool", "maelstrom", "test", "-w", "echo", "--bin", "node", "--time-limit", "1")
 	for _, want := range []string{"Everything looks good!", "\nAgain: go tool maelstrom test -w echo --bin node "} {
 		if !strings.Contains(output, want) {
-			t.Errorf("go tool maelstrom test does not say %q:\n%s", want, output)
+			t.Errorf("go tool maelstrom test did not print %q:\n%s", want, output)
 		}
 	}
 	runIn(t, dir, env, "go", "test", ".")
 
 	if help := runIn(t, dir, env, "go", "run", "dongne/chat", "-h"); !strings.Contains(help, "NODE_ID") {
-		t.Errorf("go run dongne/chat -h says:\n%s", help)
+		t.Errorf("go run dongne/chat -h did not list NODE_ID:\n%s", help)
 	}
 }
 
@@ -147,6 +147,6 @@ func TestInstalled(t *testing.T) {
 	path := "PATH=" + programs + string(os.PathListSeparator) + os.Getenv("PATH")
 	output := runIn(t, t.TempDir(), []string{path}, "sh", "-c", "maelstrom test -w echo --time-limit 1")
 	if want := "\nAgain: maelstrom test -w echo --time-limit 1 "; !strings.Contains(output, want) {
-		t.Errorf("maelstrom test does not say %q:\n%s", want, output)
+		t.Errorf("maelstrom test did not print %q:\n%s", want, output)
 	}
 }

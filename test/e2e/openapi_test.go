@@ -136,12 +136,12 @@ func TestMergedSpecHasAllOperations(t *testing.T) {
 			}
 			merged := combined.doc.Paths.Value("/" + name + path)
 			if merged == nil {
-				t.Errorf("%s is not in the gateway's document", "/"+name+path)
+				t.Errorf("%s is not in the merged spec", "/"+name+path)
 				continue
 			}
 			for method := range item.Operations() {
 				if merged.GetOperation(method) == nil {
-					t.Errorf("%s /%s%s is not in the gateway's document", method, name, path)
+					t.Errorf("%s /%s%s is not in the merged spec", method, name, path)
 				}
 			}
 		}
@@ -176,15 +176,15 @@ func TestExchanges(t *testing.T) {
 					t.Errorf("exchange %d (%s, %s): %s %s: %d: %v", i+1, e.Test, e.Route, e.Method, e.URL, e.Response.Status, err)
 				}
 				if err := c.servetestDoc.Check(e); err != nil {
-					t.Errorf("exchange %d: %s %s: %d: servetest alone: %v", i+1, e.Method, e.URL, e.Response.Status, err)
+					t.Errorf("exchange %d: %s %s: %d: servetest's validator: %v", i+1, e.Method, e.URL, e.Response.Status, err)
 				}
 				code := codeOf(e)
 				if code != "" && codes != nil && !slices.Contains(codes.Value.Examples, any(code)) {
-					t.Errorf("%s %s: %d: the contract does not list the code %s", e.Method, e.URL, e.Response.Status, code)
+					t.Errorf("%s %s: %d: the spec does not list the code %s", e.Method, e.URL, e.Response.Status, code)
 				}
 				seen[operation]++
 			}
-			t.Logf("%d exchanges of %s hold, by operation:", len(all), name)
+			t.Logf("validated %d exchanges of %s, by operation:", len(all), name)
 			for _, operation := range slices.Sorted(maps.Keys(seen)) {
 				t.Logf("%6d %s", seen[operation], operation)
 			}
@@ -292,8 +292,8 @@ func readExchanges(t *testing.T, file string) []servetest.Exchange {
 
 // These are the names for exchanges that belong to no operation in the spec.
 const (
-	unroutedOperation = "(refused before any route)"
-	builtinOperation  = "(the shell's own)"
+	unroutedOperation = "(rejected before routing)"
+	builtinOperation  = "(built into the server framework)"
 )
 
 // check validates one exchange against the spec, and returns its operation ID.
@@ -315,7 +315,7 @@ func (c *apiSpec) check(e servetest.Exchange) (operation string, err error) {
 	case slices.Contains(serve.BuiltinRoutes, getRoute) && (err != nil || "GET "+route.Path != getRoute):
 		return builtinOperation, nil
 	case err != nil:
-		return "", fmt.Errorf("%s is not in the document: %w", e.Route, err)
+		return "", fmt.Errorf("%s is not in the spec: %w", e.Route, err)
 	}
 	return route.Operation.OperationID, c.checkRouted(e, r, route, params)
 }
@@ -401,7 +401,7 @@ func (c *apiSpec) checkRouted(e servetest.Exchange, r *http.Request, route *rout
 	}
 	if e.Response.Status < 300 && !e.Request.Truncated {
 		if err := openapi3filter.ValidateRequest(context.Background(), input); err != nil {
-			return fmt.Errorf("was accepted, but: %w", err)
+			return fmt.Errorf("the service accepted a request that violates the spec: %w", err)
 		}
 	}
 	if err := checkContent(e, route.Operation.Responses); err != nil {
@@ -430,11 +430,11 @@ func checkContent(e servetest.Exchange, responses *openapi3.Responses) error {
 	kind := e.Response.Header.Get("Content-Type")
 	switch {
 	case declared == nil:
-		return errors.New("the status is not in the document")
+		return errors.New("the status is not in the spec")
 	case len(declared.Value.Content) == 0 && e.Response.Body != "":
-		return errors.New("the answer has a body, and the document has none")
+		return errors.New("the response has a body, but the spec declares none")
 	case len(declared.Value.Content) > 0 && declared.Value.Content.Get(kind) == nil:
-		return fmt.Errorf("the content type %q is not in the document", kind)
+		return fmt.Errorf("the content type %q is not in the spec", kind)
 	}
 	return nil
 }
@@ -454,7 +454,7 @@ func TestMutants(t *testing.T) {
 		}
 	}
 	if _, err := c.check(valid()); err != nil {
-		t.Fatalf("the exchange without a fault is rejected: %v", err)
+		t.Fatalf("check rejects the valid exchange: %v", err)
 	}
 	stream := func(e *servetest.Exchange) {
 		e.Method, e.URL, e.Route, e.Stream = "GET", "/stream", "GET /stream", true
@@ -464,13 +464,13 @@ func TestMutants(t *testing.T) {
 	e := valid()
 	stream(&e)
 	if _, err := c.check(e); err != nil {
-		t.Fatalf("the stream without a fault is rejected: %v", err)
+		t.Fatalf("check rejects the valid stream: %v", err)
 	}
 	replace := func(old, new string) func(*servetest.Exchange) {
 		return func(e *servetest.Exchange) {
 			changed := strings.Replace(e.Response.Body, old, new, 1)
 			if changed == e.Response.Body {
-				t.Fatalf("%q is not in the answer", old)
+				t.Fatalf("%q is not in the response", old)
 			}
 			e.Response.Body = changed
 		}
@@ -488,17 +488,17 @@ func TestMutants(t *testing.T) {
 			e.Response = problemResponse(429)
 			e.Response.Header.Del("Retry-After")
 		},
-		"a problem without code":     func(e *servetest.Exchange) { e.Response = problemResponse(404); replace(`"code":"c",`, ``)(e) },
-		"an accepted field too many": func(e *servetest.Exchange) { e.Request.Body = `{"text":"안녕","colour":"red"}` },
+		"a problem without code":                    func(e *servetest.Exchange) { e.Response = problemResponse(404); replace(`"code":"c",`, ``)(e) },
+		"an accepted request with an unknown field": func(e *servetest.Exchange) { e.Request.Body = `{"text":"안녕","colour":"red"}` },
 		"an accepted field in a shared schema": func(e *servetest.Exchange) {
 			e.Request.Body = `{"attachments":[{"url":"/a","type":"image/png","size":1,"color":"red"}]}`
 		},
-		"an accepted body missing":        func(e *servetest.Exchange) { e.Request.Body = `` },
-		"a route that is not there":       func(e *servetest.Exchange) { e.URL, e.Route = "/hidden", "POST /hidden" },
-		"a method that is not there":      func(e *servetest.Exchange) { e.Method = "TRACE" },
-		"a refusal that is not a problem": func(e *servetest.Exchange) { e.Route = ""; e.Response.Status = 405 },
-		"a stream that is not one":        func(e *servetest.Exchange) { stream(e); e.Response.Header.Set("Content-Type", "application/json") },
-		"a stream of another status":      func(e *servetest.Exchange) { stream(e); e.Response.Status = 206 },
+		"an accepted body missing":          func(e *servetest.Exchange) { e.Request.Body = `` },
+		"a route that is not there":         func(e *servetest.Exchange) { e.URL, e.Route = "/hidden", "POST /hidden" },
+		"a method that is not there":        func(e *servetest.Exchange) { e.Method = "TRACE" },
+		"a rejection that is not a problem": func(e *servetest.Exchange) { e.Route = ""; e.Response.Status = 405 },
+		"a stream that is not one":          func(e *servetest.Exchange) { stream(e); e.Response.Header.Set("Content-Type", "application/json") },
+		"a stream of another status":        func(e *servetest.Exchange) { stream(e); e.Response.Status = 206 },
 		"a body where there is none": func(e *servetest.Exchange) {
 			e.URL, e.Route, e.Request.Body, e.Response.Status = "/rooms/0sa5mqe1c01vb/typing", "POST /rooms/{room}/typing", "", 204
 		},
@@ -506,13 +506,13 @@ func TestMutants(t *testing.T) {
 		e := valid()
 		mutate(&e)
 		if _, err := c.check(e); err == nil {
-			t.Errorf("%s: not rejected", name)
+			t.Errorf("%s: check returned nil, want an error", name)
 		} else {
 			t.Logf("%s: %.120s", name, strings.ReplaceAll(err.Error(), "\n", " "))
 		}
 		// Servetest validates only responses.
 		if err := c.servetestDoc.Check(e); (err == nil) != strings.HasPrefix(name, "an accepted ") {
-			t.Errorf("%s: servetest says %v", name, err)
+			t.Errorf("%s: servetest's Check = %v, want an error only if the response is invalid", name, err)
 		}
 	}
 	e = valid()
@@ -526,7 +526,7 @@ func TestMutants(t *testing.T) {
 	e = valid()
 	e.Response = problemResponse(429)
 	if _, err := c.check(e); err != nil {
-		t.Errorf("the problem without a fault is rejected: %v", err)
+		t.Errorf("check rejects the valid problem: %v", err)
 	}
 }
 

@@ -67,12 +67,12 @@ func TestPayPageTransfers(t *testing.T) {
 	minji.openAccount("bank", "asset")
 	minji.openAccount("minji", "liability")
 	junho.openAccount("junho", "liability")
-	minji.waitFor("the other's account", accountJS("junho"))
+	minji.waitFor("junho's account", accountJS("junho"))
 	junho.waitFor("live", "$('connection').textContent === 'live'")
 
 	minji.submitTransfer("bank", "minji", "50,000", "for a start")
 	minji.waitForBalance("minji", "₩50,000")
-	minji.waitFor("said", "$('transfer-said').textContent === 'Sent ₩50,000 to minji.'")
+	minji.waitFor("the confirmation", "$('transfer-said').textContent === 'Sent ₩50,000 to minji.'")
 	minji.submitTransfer("minji", "junho", "12000", "자전거 <img src=x onerror=alert(1)> <b>&amp;")
 	junho.waitForBalance("junho", "₩12,000")
 	junho.waitFor("the event", `$('feed').firstChild.querySelector('.what').textContent === 'Transfer ₩12,000 from minji to junho'`)
@@ -80,11 +80,11 @@ func TestPayPageTransfers(t *testing.T) {
 	minji.waitForBalance("minji", "₩38,000")
 
 	minji.submitTransfer("minji", "junho", "38001", "")
-	minji.waitFor("the refusal", `$('transfer-error').textContent.includes('available')`)
+	minji.waitFor("the rejection", `$('transfer-error').textContent.includes('available')`)
 	minji.submitTransfer("minji", "nobody", "1", "")
-	minji.waitFor("the refusal", `$('transfer-error').textContent === 'This account does not exist.'`)
+	minji.waitFor("the rejection", `$('transfer-error').textContent === 'This account does not exist.'`)
 	minji.submitTransfer("minji", "junho", "1.5", "")
-	minji.waitFor("no won of half", `$('transfer-error').textContent === 'Enter the KRW amount without decimals.'`)
+	minji.waitFor("the error about decimals", `$('transfer-error').textContent === 'Enter the KRW amount without decimals.'`)
 	minji.screenshot("refused")
 	minji.waitForBalance("minji", "₩38,000")
 
@@ -96,7 +96,7 @@ func TestPayPageTransfers(t *testing.T) {
 	eval[bool](junho, "$('feed').firstChild.querySelector('.todo button').click(), true")
 	junho.waitForBalance("junho", "₩20,000")
 	minji.waitForBalance("minji", "₩30,000")
-	minji.waitFor("nothing more to do", "!document.querySelector('#feed .todo, #waiting .todo')")
+	minji.waitFor("no pending actions", "!document.querySelector('#feed .todo, #waiting .todo')")
 	junho.screenshot("feed")
 
 	// A user can be paid by name once they have a wallet.
@@ -151,13 +151,13 @@ func TestPayPageStatementAndRefund(t *testing.T) {
 	minji.openAccount("minji", "liability")
 	minji.do(chromedp.SendKeys(chromedp.CSS("#reference"), "item-7"))
 	minji.submitTransfer("bank", "minji", "9000", "자전거")
-	minji.waitFor("the large number", "accounts.get('minji').available.amount === '9000'")
+	minji.waitFor("the new balance", "accounts.get('minji').available.amount === '9000'")
 
 	// Money for a user without a wallet waits to be claimed.
 	minji.submitTransfer("minji", "@hana", "3000", "생일 축하해")
 	minji.confirmPayment("Send ₩3,000 to @hana?")
-	minji.waitFor("kept", "$('transfer-said').textContent === '₩3,000 is waiting for @hana to claim it.'")
-	minji.waitFor("what is left", "$('balance').textContent === '₩6,000' && $('balance-label').textContent === 'Available in minji'")
+	minji.waitFor("the claimable transfer", "$('transfer-said').textContent === '₩3,000 is waiting for @hana to claim it.'")
+	minji.waitFor("the remaining balance", "$('balance').textContent === '₩6,000' && $('balance-label').textContent === 'Available in minji'")
 	hana := newTab(t, browser, "hana", userPageURL(base, "hana", ""))
 	hana.waitFor("the claim", "!$('waiting-part').hidden && $('waiting').children.length === 1")
 	hana.screenshot("claim")
@@ -169,16 +169,16 @@ func TestPayPageStatementAndRefund(t *testing.T) {
 	eval[bool](hana, accountJS("acct_hana:KRW")+".click(), true")
 	hana.waitForStatementLine(1, "Claimed from minji", "+₩3,000", "생일 축하해")
 	hana.pressIn("#past", "Refund")
-	hana.waitFor("everything, to begin with", "$('past').querySelector('input').value === '3000' && document.activeElement === $('past').querySelector('input')")
+	hana.waitFor("the full amount as the default", "$('past').querySelector('input').value === '3000' && document.activeElement === $('past').querySelector('input')")
 	hana.screenshot("refund")
 	// Typing replaces the selected default.
 	hana.do(chromedp.SendKeys(chromedp.CSS("#past input"), "1,000"), enter)
 	hana.waitForBalance("acct_hana:KRW", "₩2,000")
 	hana.waitForStatementLine(1, "Refunded to minji", "-₩1,000", "생일 축하해")
-	hana.waitFor("both ends", "$('past-ends').textContent === 'Opening balance ₩0, current balance ₩2,000'")
+	hana.waitFor("the opening and closing balances", "$('past-ends').textContent === 'Opening balance ₩0, current balance ₩2,000'")
 	eval[bool](hana, `{ const url = URL.createObjectURL; URL.createObjectURL = (blob) => { blob.text().then((text) => { globalThis.table = text; }); return url(blob); }; } true`)
 	hana.pressIn("#past-part", "Save as CSV")
-	hana.waitFor("the table", `table.includes(',claim,3000,3000,KRW,') &&
+	hana.waitFor("the CSV export", `table.includes(',claim,3000,3000,KRW,') &&
 		table.includes(',refund,-1000,2000,KRW,"=""minji""",')`)
 	hana.screenshot("statement")
 
@@ -210,12 +210,12 @@ func TestPayPageParsesAmounts(t *testing.T) {
 		{"１２．５", "USD", "1250"}, {"", "USD", ""}, {"-1", "USD", ""}, {"1e3", "USD", ""}, {",50", "USD", ""}, {"12,", "USD", ""}, {"٣", "USD", ""},
 	} {
 		if got := eval[string](p, fmt.Sprintf("minorUnits(%s, %s) ?? ''", quoted(test.text), quoted(test.currency))); got != test.want {
-			t.Errorf("%q %s is %q, want %q", test.text, test.currency, got, test.want)
+			t.Errorf("minorUnits(%q, %s) = %q, want %q", test.text, test.currency, got, test.want)
 		}
 	}
 	eval[string](p, "$('currency').value = 'EUR'")
 	p.submitTransfer("anna", "ben", "1.250", "")
-	p.waitFor("what is wanted",
+	p.waitFor("the hint about the format",
 		"$('transfer-error').textContent === 'Enter the EUR amount with at most 2 decimal places, such as 1250.50.'")
 }
 
@@ -231,13 +231,13 @@ func TestPayPageCatchesUpAfterRestart(t *testing.T) {
 	minji.openAccount("minji", "liability")
 	service.Kill()
 	front.forwardTo("")
-	minji.waitFor("the cut", "$('connection').textContent === 'not connected'")
+	minji.waitFor("the lost connection", "$('connection').textContent === 'not connected'")
 	service = start(t, program, "DATA_DIR="+dir)
 	postAsJunho(t, service.URL()+"/transfers",
 		`{"from":"bank","to":"minji","amount":{"amount":"700","currency":"KRW"},"memo":"meanwhile"}`)
 	front.forwardTo(service.Addr)
 	minji.waitForBalance("minji", "₩700")
-	minji.waitFor("what was missed", "$('feed').firstChild.querySelector('.memo')?.textContent === 'meanwhile'")
+	minji.waitFor("the missed event", "$('feed').firstChild.querySelector('.memo')?.textContent === 'meanwhile'")
 
 	eval[bool](minji, `{ // the first answer with her next balance is lost
 		const real = fetch;
@@ -274,7 +274,7 @@ func payBehindGateway(t *testing.T, browser context.Context, w *fullSystem) {
 	bank.checkConsole()
 	minji.checkConsole()
 	minji.submitTransfer("bank", "minji", "50000", "once more")
-	minji.waitFor("the refusal", "$('transfer-error').textContent !== ''")
+	minji.waitFor("the rejection", "$('transfer-error').textContent !== ''")
 	minji.screenshot("refused")
 	bank.waitForBalance("minji", "₩50,000")
 }
@@ -357,12 +357,12 @@ func TestPayPageLayout(t *testing.T) {
 	p.submitTransfer("minji", "bank", "500", "")
 	p.waitFor("the hold", "document.querySelector('#waiting .todo')")
 	p.submitTransfer("minji", "bank", "900000", "")
-	p.waitFor("the refusal", "$('transfer-error').textContent !== ''")
+	p.waitFor("the rejection", "$('transfer-error').textContent !== ''")
 	for _, scheme := range []string{"light", "dark"} {
 		p.setColorScheme(scheme)
 		for _, width := range []int64{1280, 900, 390} {
 			p.do(chromedp.EmulateViewport(width, 800))
-			p.waitFor("no wider than the window", "document.documentElement.scrollWidth <= innerWidth")
+			p.waitFor("no horizontal overflow", "document.documentElement.scrollWidth <= innerWidth")
 			p.screenshot(fmt.Sprintf("%s-%d", scheme, width))
 		}
 	}
@@ -370,11 +370,11 @@ func TestPayPageLayout(t *testing.T) {
 	p.do(chromedp.Reload())
 	p.waitFor("Korean", "document.documentElement.lang === 'ko' && $('waiting').textContent.includes('₩500') && $('past').children.length > 0")
 	if !eval[bool](p, "Object.values(words).every((both) => both.length === 2 && both.every(Boolean))") {
-		t.Error("a text is not in both languages")
+		t.Error("a string lacks its English or Korean translation")
 	}
 	for _, width := range []int64{1280, 390} {
 		p.do(chromedp.EmulateViewport(width, 2400))
-		p.waitFor("no wider than the window", "document.documentElement.scrollWidth <= innerWidth")
+		p.waitFor("no horizontal overflow", "document.documentElement.scrollWidth <= innerWidth")
 		p.screenshot(fmt.Sprintf("korean-%d", width))
 	}
 	service.End(t)

@@ -27,7 +27,7 @@ func TestPhotosPageShrinksAndUploads(t *testing.T) {
 	})`)
 	p.do(chromedp.Click(chromedp.CSS("#send button")))
 	p.waitFor("its sizes", "[...document.images].map((image) => image.naturalWidth).join() === '160,320,640,1200'")
-	p.waitFor("the one that is kept", "$('state').textContent.startsWith('Uploaded. The photo ID is')")
+	p.waitFor("the upload's confirmation", "$('state').textContent.startsWith('Uploaded. The photo ID is')")
 	checkPixelsJS := `fetch(document.images[0].src.replace(/\/\d+$/, '')).then(answer => answer.blob()).then(createImageBitmap).then(picture => {
 		const canvas = document.createElement('canvas');
 		[canvas.width, canvas.height] = [picture.width, picture.height];
@@ -37,7 +37,7 @@ func TestPhotosPageShrinksAndUploads(t *testing.T) {
 		return picture.width === 2048 && picture.height === 1365 && red > 250 && green > 250;
 	})`
 	if !p.await(checkPixelsJS) {
-		t.Error("the photo that is kept is not 2048 pixels wide, red on the left and white on the right")
+		t.Error("the stored photo is not 2048 pixels wide, red on the left and white on the right")
 	}
 	p.screenshot("photos")
 	p.checkConsole()

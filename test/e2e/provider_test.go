@@ -83,7 +83,7 @@ func TestThirdPartyIdentityProvider(t *testing.T) {
 		{gateway.Addr + "/pay", token[:len(token)-9], 401},
 		{gateway.Addr + "/pay", "", 401},
 	} {
-		testwait.Eventually(t, "keys are there", func() bool {
+		testwait.Eventually(t, "the provider's keys are loaded", func() bool {
 			// This route checks revocations, and must not trust X-User.
 			c := servetest.NewClient(t, "http://"+test.base).As("minji").Bearer(test.token)
 			reply := c.Post("/accounts", `{"currency":"KRW"}`, "Idempotency-Key", rand.Text())
@@ -94,6 +94,6 @@ func TestThirdPartyIdentityProvider(t *testing.T) {
 		})
 	}
 	if text := "using an external identity provider"; !strings.Contains(pay.Stdout(), text) {
-		t.Errorf("it does not say at the start that %s", text)
+		t.Errorf("pay did not log %q at startup", text)
 	}
 }

@@ -47,7 +47,7 @@ func TestSaleThroughChatAndEscrow(t *testing.T) {
 	itemID := eval[string](minji, `fetch('rooms', { method: 'POST', headers: { 'Content-Type': 'application/json', 'Idempotency-Key': 'item-7' },
 		body: JSON.stringify({ kind: 'direct', members: ['junho'], item: { id: 'item-7', title: '자전거' } }) }).then((answer) => answer.json()).then((room) => room.item.id)`)
 	if itemID != "item-7" {
-		t.Fatalf("the room is about %q", itemID)
+		t.Fatalf("the room's item ID is %q, want item-7", itemID)
 	}
 	minji.openRoom("junho")
 	minji.sendMessage("80,000원에 살 수 있을까요?")
@@ -57,18 +57,18 @@ func TestSaleThroughChatAndEscrow(t *testing.T) {
 	minji.waitForMessages("80,000원에 살 수 있을까요?", "네, 좋아요.")
 
 	goTo(minji, "/pay/")
-	minji.waitFor("her account chosen", "$('from').value === 'acct_minji:KRW'")
+	minji.waitFor("the buyer's account selected", "$('from').value === 'acct_minji:KRW'")
 	minji.do(chromedp.Click(chromedp.CSS("#options summary")))
 	minji.do(chromedp.SendKeys(chromedp.CSS("#to"), "@junho"), chromedp.SendKeys(chromedp.CSS("#amount"), "80,000"), chromedp.SendKeys(chromedp.CSS("#memo"), "자전거"),
 		chromedp.SendKeys(chromedp.CSS("#reference"), "item-7"), chromedp.Click(chromedp.CSS("#escrow")))
-	minji.waitFor("who gets it, before it is sent", "$('receiver').textContent === 'You are paying @junho.'")
+	minji.waitFor("the payee's name", "$('receiver').textContent === 'You are paying @junho.'")
 	minji.do(chromedp.Click(chromedp.CSS("#send")))
 	minji.confirmPayment("Put ₩80,000 on hold for @junho?")
 	minji.waitFor("held", "$('transfer-said').textContent === '₩80,000 is on hold for @junho.' && $('balance').textContent === '₩20,000'")
 	minji.screenshot("held")
 	goTo(junho, "/pay/")
-	junho.waitFor("what is held for him", "$('waiting').querySelector('.what').textContent === '보류 ₩80,000 · 보낸 사람 minji · 받는 사람 junho'")
-	junho.waitFor("that he can give it back, and no more", "[...$('waiting').querySelectorAll('button')].map((b) => b.textContent).join() === '돌려주기'")
+	junho.waitFor("the escrow on the seller's page", "$('waiting').querySelector('.what').textContent === '보류 ₩80,000 · 보낸 사람 minji · 받는 사람 junho'")
+	junho.waitFor("only the button that returns the money", "[...$('waiting').querySelectorAll('button')].map((b) => b.textContent).join() === '돌려주기'")
 	junho.screenshot("held")
 
 	goTo(junho, "/chat/")
@@ -83,7 +83,7 @@ func TestSaleThroughChatAndEscrow(t *testing.T) {
 	goTo(junho, "/pay/")
 	junho.waitForStatementLine(1, "결제 · 보낸 사람 minji", "+₩80,000", "자전거")
 	for _, p := range []*tab{minji, junho} {
-		p.waitFor("nothing open, and nothing wider than the telephone", "$('waiting-part').hidden && document.documentElement.scrollWidth <= 390")
+		p.waitFor("no open payments and no horizontal overflow", "$('waiting-part').hidden && document.documentElement.scrollWidth <= 390")
 		eval[bool](p, "$('past-part').scrollIntoView(), true")
 		p.screenshot("statement")
 		p.checkConsole()

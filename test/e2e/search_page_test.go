@@ -44,7 +44,7 @@ func (p *tab) commitComposition(text string) {
 // waitForResults waits until the page shows the results for the current query.
 func (p *tab) waitForResults() {
 	p.t.Helper()
-	p.waitFor("what was found", "criteria.q === $('query').value.trim() && $('parts').ariaBusy === 'false' && $('error').textContent === ''")
+	p.waitFor("the search results", "criteria.q === $('query').value.trim() && $('parts').ariaBusy === 'false' && $('error').textContent === ''")
 }
 
 // titlesJS lists the titles of the visible listings, from the top.
@@ -56,36 +56,36 @@ func TestSearchPageAsYouType(t *testing.T) {
 	t.Parallel()
 	base := startSearch(t, false)
 	p := newTab(t, newBrowser(t), "minji", base)
-	p.waitFor("the offer", "!$('empty').hidden")
+	p.waitFor("the offer to load the demo data", "!$('empty').hidden")
 	p.screenshot("empty")
 	p.do(chromedp.Click(chromedp.CSS("#demo")))
 	p.waitFor("listings", "document.querySelectorAll('#results > li').length === 20 && $('total').textContent === '20,000 listings'")
-	testwait.Eventually(t, "their words are counted", func() bool {
+	testwait.Eventually(t, "suggestions are available", func() bool {
 		return strings.Contains(servetest.NewClient(t, base).Get("suggest?q=%EC%9E%90%EC%A0%84").Body, "자전거")
 	})
 
 	p.do(chromedp.Click(chromedp.CSS("#query")))
 	p.compose("ㅈ", "자", "잦", "자저", "자전", "자전ㄱ")
-	p.waitFor("what a half-typed word stands for", "document.querySelector('#results mark').textContent.startsWith('자전')")
-	p.waitFor("how it may go on", "[...$('suggestions').children].some((s) => s.textContent === '자전거')")
+	p.waitFor("matches for the half-typed word", "document.querySelector('#results mark').textContent.startsWith('자전')")
+	p.waitFor("the suggested completion", "[...$('suggestions').children].some((s) => s.textContent === '자전거')")
 	p.screenshot("half-typed")
 	p.compose("자전거")
 	p.commitComposition("자전거")
 	if got := eval[string](p, "$('query').value"); got != "자전거" {
-		t.Errorf("typed 자전거, and the field has %q", got)
+		t.Errorf("the query field contains %q, want 자전거", got)
 	}
 	total := eval[string](p, "$('total').textContent")
 	eval[bool](p, "$('query').select(), true")
 	p.commitComposition("ㅈㅈㄱ")
-	p.waitFor("what initials stand for", "document.querySelector('#results mark').textContent === '자전거'")
+	p.waitFor("matches for the initial consonants", "document.querySelector('#results mark').textContent === '자전거'")
 
 	p.waitFor("suggestions", "$('suggestions').firstChild?.textContent === '자전거'")
 	down := input.DispatchKeyEventParams{Type: input.DispatchKeyEventTypeRawKeyDown, Key: "ArrowDown", Code: "ArrowDown", WindowsVirtualKeyCode: 40}
 	devTools(p, input.DispatchKeyEvent, down)
-	p.waitFor("the first of them chosen", "$('query').getAttribute('aria-activedescendant') === 'suggestion-0'")
+	p.waitFor("the first suggestion selected", "$('query').getAttribute('aria-activedescendant') === 'suggestion-0'")
 	p.do(enter)
-	p.waitFor("it in the field", "$('query').value === '자전거'")
-	p.waitFor("the same as when it was typed", "$('total').textContent === "+quoted(total))
+	p.waitFor("the suggestion in the query field", "$('query').value === '자전거'")
+	p.waitFor("the same total as for the typed word", "$('total').textContent === "+quoted(total))
 
 	before := eval[int64](p, "parseInt($('total').textContent.replace(',', ''))")
 	eval[bool](p, "[...$('categories').querySelectorAll('button')].find((b) => b.textContent.startsWith('자전거')).click(), true")
@@ -93,12 +93,12 @@ func TestSearchPageAsYouType(t *testing.T) {
 	eval[bool](p, "$('prices').children[3].firstChild.click(), true")
 	p.waitFor("only those prices", fmt.Sprintf("$('parts').ariaBusy === 'false' && [...document.querySelectorAll('#results .price')].every((c) => c.textContent.length === '₩50,000'.length || c.textContent === '₩100,000') && parseInt($('total').textContent) < %d", before))
 	eval[bool](p, "history.go(-2), true")
-	p.waitFor("all of it again", fmt.Sprintf("$('total').textContent === %s && !document.querySelector('#parts [aria-pressed=true]')", quoted(total)))
+	p.waitFor("the unfiltered results", fmt.Sprintf("$('total').textContent === %s && !document.querySelector('#parts [aria-pressed=true]')", quoted(total)))
 
 	p.waitFor("no notice", "$('partial').textContent + $('corrected').textContent === ''")
 	eval[bool](p, "$('query').select(), true")
 	p.commitComposition("자젼거")
-	p.waitFor("similar words, and word of it",
+	p.waitFor("similar words, with a notice",
 		"$('corrected').textContent.startsWith('No exact matches') && document.querySelector('#results mark').textContent.startsWith('자전거')")
 	guess := eval[string](p, `rowOf({ guess: true, document: { title: 'a', created_at: '2026-01-01' } })
 		.querySelector('.about').textContent.split(' · ')[0]`)
@@ -106,16 +106,16 @@ func TestSearchPageAsYouType(t *testing.T) {
 		t.Errorf("a guess is labeled %q, want %q", guess, "similar result")
 	}
 	eval[bool](p, "showPage({ items: [], coverage: { complete: false, answered: 6, shards_total: 8, doc_share: .714 } }), true")
-	p.waitFor("what was not seen",
+	p.waitFor("the notice about partial results",
 		"$('partial').textContent === 'Some results may be missing. 2 of 8 shards did not respond, so only 71.4% of the listings were searched.'")
 	p.screenshot("notices")
 	eval[bool](p, "$('query').select(), true")
 	p.commitComposition("자전거")
 
 	p.do(chromedp.Click(chromedp.CSS("#end button")))
-	p.waitFor("more", "document.querySelectorAll('#results > li').length === 40")
+	p.waitFor("the second page", "document.querySelectorAll('#results > li').length === 40")
 	if duplicates := eval[int64](p, "40 - new Set([...document.querySelectorAll('#results > li')].map((l) => (l.querySelector('details').open = true, l.querySelector('dd:last-child')?.textContent ?? l))).size"); duplicates != 0 {
-		t.Errorf("%d listings came twice", duplicates)
+		t.Errorf("%d listings are duplicates, want 0", duplicates)
 	}
 	p.checkConsole()
 }
@@ -124,21 +124,21 @@ func TestSearchPageAsYouType(t *testing.T) {
 func TestSearchPageFiltersByPlace(t *testing.T) {
 	t.Parallel()
 	p := newTab(t, newBrowser(t), "minji", startSearch(t, true))
-	p.waitFor("neighbourhoods", "$('places').childElementCount === 300")
+	p.waitFor("the neighborhoods", "$('places').childElementCount === 300")
 	eval[bool](p, "$('place').value = '하늘모퉁이동', $('place').dispatchEvent(new Event('change')), true")
-	p.waitFor("its whole name", "$('place').value.startsWith('하늘모퉁이동, ') && $('km').value === '6'")
+	p.waitFor("the neighborhood's full name", "$('place').value.startsWith('하늘모퉁이동, ') && $('km').value === '6'")
 	p.do(chromedp.SetValue(chromedp.CSS("#sort"), "nearest"))
 	eval[bool](p, "$('sort').dispatchEvent(new Event('change')), true")
 	p.waitFor("the nearest first", "(() => { const km = [...document.querySelectorAll('#results .about')].map((a) => parseFloat(/([\\d.]+) km/.exec(a.textContent)[1])); return km.length === 20 && km.every((k, i) => k <= 6 && (i === 0 || km[i - 1] <= k)); })()")
 	p.screenshot("nearest")
 	eval[bool](p, "$('km').value = '', $('km').dispatchEvent(new Event('change')), true")
-	p.waitFor("only there", "document.querySelector('#results .about') && [...document.querySelectorAll('#results .about')].every((a) => a.textContent.startsWith('하늘모퉁이동'))")
+	p.waitFor("only listings in that neighborhood", "document.querySelector('#results .about') && [...document.querySelectorAll('#results .about')].every((a) => a.textContent.startsWith('하늘모퉁이동'))")
 
 	p.setLanguage("ko-KR")
 	p.do(chromedp.EmulateViewport(390, 800), chromedp.Reload())
 	p.waitFor("Korean", "document.documentElement.lang === 'ko' && /^물건 [\\d,]+개$/.test($('total').textContent)")
 	if !eval[bool](p, "Object.values(words).every((both) => both.length === 2 && both.every(Boolean)) && document.documentElement.scrollWidth <= 390") {
-		t.Error("a text is not in both languages, or wider than the telephone")
+		t.Error("a string lacks a translation, or the page is wider than 390 px")
 	}
 	p.screenshot("korean")
 	p.checkConsole()
@@ -155,13 +155,13 @@ func TestSearchPageEscapesMarkupAndShowsErrors(t *testing.T) {
 	p := newTab(t, newBrowser(t), "minji", base+"?q=%EC%9E%90%EC%A0%84%EA%B1%B0")
 	p.waitFor("the listing", "JSON.stringify("+titlesJS+") === JSON.stringify(["+quoted(attack)+"])")
 	eval[bool](p, "document.querySelector('#results summary').click(), document.querySelector('#categories button').click(), true")
-	p.waitFor("all of it, in its category", "document.querySelector('#categories [aria-pressed=true]') && $('total').textContent === '1 listing'")
+	p.waitFor("the expanded listing, filtered by its category", "document.querySelector('#categories [aria-pressed=true]') && $('total').textContent === '1 listing'")
 	if eval[bool](p, "Boolean(document.querySelector('#results img, #results script, #categories img')) || typeof hacked !== 'undefined'") {
-		t.Error("a listing was read as markup")
+		t.Error("the page rendered a listing as HTML")
 	}
 	p.checkConsole()
 	eval[bool](p, "$('query').value = '!!!', $('query').dispatchEvent(new Event('input')), true")
-	p.waitFor("what is wrong", "$('error').textContent.startsWith('q: ') && $('query').ariaInvalid === 'true' && document.querySelector('#results li')")
+	p.waitFor("the query error", "$('error').textContent.startsWith('q: ') && $('query').ariaInvalid === 'true' && document.querySelector('#results li')")
 }
 
 // TestSearchPageActivatesShardPlan computes a shard plan, checks its map, activates it, and rolls
@@ -170,25 +170,25 @@ func TestSearchPageActivatesShardPlan(t *testing.T) {
 	t.Parallel()
 	p := newTab(t, newBrowser(t), "minji", startSearch(t, true)+"#shards")
 	const mapsLoadedJS = "[...document.querySelectorAll('#maps img')].every((i) => i.complete && i.naturalWidth > 0)"
-	p.waitFor("the shards now", "document.querySelectorAll('#shard-table tbody tr').length === 8 && document.querySelectorAll('#maps figure').length === 1 && "+mapsLoadedJS)
+	p.waitFor("the current shards", "document.querySelectorAll('#shard-table tbody tr').length === 8 && document.querySelectorAll('#maps figure').length === 1 && "+mapsLoadedJS)
 	p.waitFor("the searches as a count",
 		"$('shard-table').querySelectorAll('th')[6].textContent === 'Total searches' && "+
 			"/^[0-9,]+$/.test($('shard-table').querySelector('tbody tr').children[6].textContent)")
 	p.do(chromedp.Click(chromedp.CSS("#compute")))
-	p.waitFor("a plan beside it", "document.querySelectorAll('#maps figure').length === 2 && "+mapsLoadedJS)
+	p.waitFor("the new plan next to the current one", "document.querySelectorAll('#maps figure').length === 2 && "+mapsLoadedJS)
 	const largestLoadJS = "Math.max(...[...picture.matchAll(/load ([0-9.]+)/g)].map((m) => Number(m[1]))).toFixed(2)"
 	for _, mismatch := range eval[[]string](p, `Promise.all([...document.querySelectorAll('#maps figure')].map(async (f) => {
 		const picture = await (await fetch(f.querySelector('img').src)).text(), below = f.querySelectorAll('dd')[1].textContent;
 		return `+largestLoadJS+` === below ? '' : 'the map says ' + `+largestLoadJS+` + ', the table below it ' + below;
 	})).then((all) => all.filter(Boolean))`) {
-		t.Error("largest load:", mismatch)
+		t.Error("the largest load differs:", mismatch)
 	}
 	p.screenshot("plan")
 	p.do(chromedp.Click(chromedp.CSS("#maps .main-button")))
-	p.waitFor("it in force", "document.querySelectorAll('#shard-table tbody tr').length === 16 && "+mapsLoadedJS)
+	p.waitFor("the new plan active", "document.querySelectorAll('#shard-table tbody tr').length === 16 && "+mapsLoadedJS)
 	p.screenshot("active")
 	p.do(chromedp.Click(chromedp.CSS("#maps .tools button")))
-	p.waitFor("the one before", "document.querySelectorAll('#shard-table tbody tr').length === 8")
+	p.waitFor("the previous plan active", "document.querySelectorAll('#shard-table tbody tr').length === 8")
 	p.checkConsole()
 }
 
@@ -225,7 +225,7 @@ func TestSearchBehindGateway(t *testing.T) {
 	browser := newBrowser(t)
 	w := startSystem(t, "search") // Leave out the market, whose listings would be in the index too.
 	admin := w.visit(t, browser, "admin", "/search/")
-	admin.waitFor("the offer", "!$('empty').hidden")
+	admin.waitFor("the offer to load the demo data", "!$('empty').hidden")
 	admin.do(chromedp.Click(chromedp.CSS("#demo")))
 	admin.waitFor("listings", "document.querySelectorAll('#results > li').length === 20")
 	admin.checkConsole()
@@ -234,6 +234,6 @@ func TestSearchBehindGateway(t *testing.T) {
 	eval[bool](minji, "location.hash = '#shards', true")
 	minji.waitFor("the shards", "document.querySelector('#maps img')?.naturalWidth > 0")
 	minji.do(chromedp.Click(chromedp.CSS("#compute")))
-	minji.waitFor("why not", "$('error').textContent === 'this request requires a token with the scope search:write'")
+	minji.waitFor("the error about the missing scope", "$('error').textContent === 'this request requires a token with the scope search:write'")
 	w.End(t)
 }

@@ -78,12 +78,12 @@ func TestTabsWithoutLocks(t *testing.T) {
 	minji.do(chromedp.Navigate("about:blank"), chromedp.Navigate(userPageURL(c.url("n1"), "minji", "")))
 	minji.openRoom("junho")
 	const setHiddenJS = "Object.defineProperty(document, 'hidden', { configurable: true, value: %v }), document.dispatchEvent(new Event('visibilitychange'))"
-	junho.waitFor("minji there", "$('about').textContent === 'Online'")
+	junho.waitFor("minji online", "$('about').textContent === 'Online'")
 	eval[bool](minji, fmt.Sprintf(setHiddenJS, true))
-	junho.waitFor("minji away", "$('about').textContent === 'Offline'")
+	junho.waitFor("minji offline", "$('about').textContent === 'Offline'")
 	junho.sendMessage("are you there?")
 	junho.waitForMessages("are you there?")
 	eval[bool](minji, fmt.Sprintf(setHiddenJS, false))
 	minji.waitForMessages("are you there?")
-	junho.waitFor("minji there again", "$('about').textContent === 'Online'")
+	junho.waitFor("minji online again", "$('about').textContent === 'Online'")
 }

@@ -48,7 +48,7 @@ func kidOf(t *testing.T, raw string) string {
 		err = json.Unmarshal(text, &h)
 	}
 	if err != nil || h.Kid == "" {
-		t.Fatalf("the header %q: %v", header, err)
+		t.Fatalf("reading the key ID from the header %q: %v", header, err)
 	}
 	return h.Kid
 }
@@ -104,7 +104,7 @@ func TestThirdPartyVerifiers(t *testing.T) {
 				refreshes++
 				return kidOf(t, current.Access) != kidOf(t, first.Access)
 			})
-			t.Logf("%d tokens of one session, until the new key signed", refreshes)
+			t.Logf("the new key was first used after %d refreshes", refreshes)
 			verify(first.Access)
 			verify(current.Access)
 
@@ -118,7 +118,7 @@ func TestThirdPartyVerifiers(t *testing.T) {
 					raw = corruptSignature(raw)
 				}
 				if subject, _, err := f(raw); err == nil {
-					t.Errorf("%s takes what it must not, of %q", name, subject)
+					t.Errorf("%s accepted an invalid token for %q", name, subject)
 				} else {
 					t.Logf("%s: %v", name, err)
 				}
