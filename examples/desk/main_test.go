@@ -24,41 +24,41 @@ import (
 // TestRoutes: openapi.yaml and the route table have the same routes.
 func TestRoutes(t *testing.T) { servetest.Routes(t, openapi, (&desk{}).service().Routes) }
 
-// others are small servers in the place of the other services. A change under a key is done once for each user.
-type others struct {
+// fakeServices are small servers in the place of the other services. A change under a key is done once for each user.
+type fakeServices struct {
 	*httptest.Server
-	mu     sync.Mutex
-	things map[string]string // JSON by path and query; guarded by mu
-	done   map[string]int    // how often a request was done; guarded by mu
-	keys   map[string]bool   // guarded by mu
-	after  func()            // called once a change is done, before it is answered
-	status int               // what changes are answered with; 0: 200
+	mu          sync.Mutex
+	resources   map[string]string // JSON by path and query; guarded by mu
+	applied     map[string]int    // how often a request was done; guarded by mu
+	usedKeys    map[string]bool   // guarded by mu
+	afterWrite  func()            // called once a change is done, before it is answered
+	writeStatus int               // what changes are answered with; 0: 200
 }
 
-func newOthers(t *testing.T) *others {
-	o := &others{done: map[string]int{}, keys: map[string]bool{}, after: func() {}, things: map[string]string{
+func newFakeServices(t *testing.T) *fakeServices {
+	fake := &fakeServices{applied: map[string]int{}, usedKeys: map[string]bool{}, afterWrite: func() {}, resources: map[string]string{
 		"/market/listings/l1":           `{"id":"l1","title":"자전거","seller":"junho","price":1000000,"status":"on_sale"}`,
 		"/pay/transfers/tr_1":           `{"id":"tr_1","amount":{"amount":"80000","currency":"KRW"},"memo":"자전거"}`,
 		"/market/listings?seller=junho": `{"items":[]}`, // who has no account in pay
 		"/chat/rooms/r1/messages/m1":    `{"id":"m1","from":"minji","text":"안녕하세요"}`,
 		"/chat/rooms/r1/messages/m2":    `{"id":"m2","from":"junho","text":"nobody asked you"}`,
 	}}
-	o.Server = httptest.NewServer(o)
-	t.Cleanup(o.Close)
-	return o
+	fake.Server = httptest.NewServer(fake)
+	t.Cleanup(fake.Close)
+	return fake
 }
 
-func (o *others) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (fake *fakeServices) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	if r.Method == http.MethodGet {
-		o.mu.Lock()
-		thing := o.things[r.URL.RequestURI()]
-		o.mu.Unlock()
-		if thing == "" {
+		fake.mu.Lock()
+		resource := fake.resources[r.URL.RequestURI()]
+		fake.mu.Unlock()
+		if resource == "" {
 			w.WriteHeader(http.StatusNotFound)
-			thing = `{"code":"not-found","title":"Not Found","status":404}`
+			resource = `{"code":"not-found","title":"Not Found","status":404}`
 		}
-		io.WriteString(w, thing)
+		io.WriteString(w, resource)
 		return
 	}
 	body, _ := io.ReadAll(r.Body)
@@ -66,14 +66,14 @@ func (o *others) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	json.Compact(&compact, body)
 	request := r.Method + " " + r.URL.Path + " " + compact.String()
 	key := r.Header.Get("X-User") + " " + r.Header.Get("Idempotency-Key")
-	o.mu.Lock()
-	status := o.status
-	if status == 0 && (r.Header.Get("Idempotency-Key") == "" || !o.keys[key]) {
-		o.done[request]++
-		o.keys[key] = true
+	fake.mu.Lock()
+	status := fake.writeStatus
+	if status == 0 && (r.Header.Get("Idempotency-Key") == "" || !fake.usedKeys[key]) {
+		fake.applied[request]++
+		fake.usedKeys[key] = true
 	}
-	o.mu.Unlock()
-	o.after()
+	fake.mu.Unlock()
+	fake.afterWrite()
 	if status != 0 {
 		w.WriteHeader(status)
 		fmt.Fprintf(w, `{"code":"no","title":"No","detail":"not today","status":%d}`, status)
@@ -83,20 +83,20 @@ func (o *others) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // count returns how often a request was done.
-func (o *others) count(request string) int {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.done[request]
+func (fake *fakeServices) count(request string) int {
+	fake.mu.Lock()
+	defer fake.mu.Unlock()
+	return fake.applied[request]
 }
 
-// running is the service on a folder.
-type running struct {
+// testDesk is the service on a folder.
+type testDesk struct {
 	servetest.Client
 	desk *desk
 }
 
 // start runs the service. Each of its answers must be as openapi.yaml says.
-func start(t *testing.T, settings map[string]string) running {
+func start(t *testing.T, settings map[string]string) testDesk {
 	t.Helper()
 	if settings["KINDS"] == "" {
 		settings["KINDS"] = "kinds"
@@ -111,37 +111,37 @@ func start(t *testing.T, settings map[string]string) running {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { d.log.Close() })
-	return running{servetest.Serve(t, servetest.Contract(t, "desk", openapi, handler)), d}
+	return testDesk{servetest.Serve(t, servetest.Contract(t, "desk", openapi, handler)), d}
 }
 
-// reported starts the service with one case, minji's report of a fraud.
-func reported(t *testing.T) (s running, o *others, settings map[string]string) {
-	o = newOthers(t)
-	settings = map[string]string{"DATA_DIR": t.TempDir(), "GATEWAY_URL": o.URL}
+// startWithCase starts the service with one case, minji's report of a fraud.
+func startWithCase(t *testing.T) (s testDesk, fake *fakeServices, settings map[string]string) {
+	fake = newFakeServices(t)
+	settings = map[string]string{"DATA_DIR": t.TempDir(), "GATEWAY_URL": fake.URL}
 	s = start(t, settings)
-	s.As("minji").Post("/cases", fraud).Want(200)
-	return s, o, settings
+	s.As("minji").Post("/cases", fraudReport).Want(200)
+	return s, fake, settings
 }
 
-const fraud = `{"kind":"fraud","values":{"reason":"not_sent","listing":"l1","payment":"tr_1"}}`
+const fraudReport = `{"kind":"fraud","values":{"reason":"not_sent","listing":"l1","payment":"tr_1"}}`
 
 // A decision is recorded even if chat is down, and the operator learns that it was not sent.
 func TestDecisionWithoutChat(t *testing.T) {
-	s, o, _ := reported(t)
-	o.Close()
+	s, fake, _ := startWithCase(t)
+	fake.Close()
 	s.As("admin").Post("/cases/1/steps", `{"do":"decide","note":"Refunded."}`).
 		Want(200).WantText(`"state":"decided"`, `"notified":false`)
 	s.As("minji").Get("/cases?mine").WantText(`"decision":"Refunded."`)
 }
 
-// TestCase: a report is kept with what it is about, an operator takes, answers and decides it, and all that stands in the trail.
-func TestCase(t *testing.T) {
-	s, o, settings := reported(t)
+// TestCaseLifecycle: a report is kept with what it is about, an operator takes, answers and decides it, and all that stands in the trail.
+func TestCaseLifecycle(t *testing.T) {
+	s, fake, settings := startWithCase(t)
 	s.Get("/").Want(200)
-	o.mu.Lock()
-	o.things["/market/listings/l1"] = `{"id":"l1","title":"sold","seller":"junho"}`
-	o.mu.Unlock()
-	s.As("minji").Post("/cases", fraud).WantText(`"id":1,`)
+	fake.mu.Lock()
+	fake.resources["/market/listings/l1"] = `{"id":"l1","title":"sold","seller":"junho"}`
+	fake.mu.Unlock()
+	s.As("minji").Post("/cases", fraudReport).WantText(`"id":1,`)
 
 	const steps = "/cases/1/steps"
 	admin, hana := s.As("admin"), s.As("hana")
@@ -151,7 +151,7 @@ func TestCase(t *testing.T) {
 	hana.Post(steps, `{"do":"take","note":"admin"}`).Want(200)
 	hana.Post(steps, `{"do":"answer"}`).Want(200)
 	hana.Post(steps, `{"do":"answer"}`).Want(200)
-	if n := o.count(`POST /chat/rooms {"item":{"id":"desk-1","title":"사기 · Fraud #1"},"kind":"direct","members":["minji"]}`); n != 2 {
+	if n := fake.count(`POST /chat/rooms {"item":{"id":"desk-1","title":"사기 · Fraud #1"},"kind":"direct","members":["minji"]}`); n != 2 {
 		t.Errorf("the room was requested %d times", n)
 	}
 	hana.Post(steps, `{"do":"decide"}`).Want(400)
@@ -159,8 +159,8 @@ func TestCase(t *testing.T) {
 	hana.Post(steps, `{"do":"decide","note":"Refunded."}`).WantText(`"notified":true`)
 	admin.Post(steps, `{"do":"decide","note":"No."}`).Want(409)
 	const sent = `POST /chat/rooms/r9/messages {"text":%q}`
-	if o.count(fmt.Sprintf(sent, "Refunded.")) != 1 || o.count(fmt.Sprintf(sent, "No.")) != 0 {
-		t.Errorf("want only the recorded decision in chat, got %v", o.done)
+	if fake.count(fmt.Sprintf(sent, "Refunded.")) != 1 || fake.count(fmt.Sprintf(sent, "No.")) != 0 {
+		t.Errorf("want only the recorded decision in chat, got %v", fake.applied)
 	}
 
 	s.desk.log.Close()
@@ -198,10 +198,10 @@ func TestStored(t *testing.T) {
 	admin.Get("/cases/1").WantText(`"state":"decided","operator":"hana","decision":"Like this."`, `{"number":4,`)
 }
 
-// TestReport: what can be said is what the rules ask, and what the reporter can see.
-func TestReport(t *testing.T) {
-	o := newOthers(t)
-	s := start(t, map[string]string{"DATA_DIR": t.TempDir(), "GATEWAY_URL": o.URL, "REPORTS_PER_DAY": "2"})
+// TestReportValidation: what can be said is what the rules ask, and what the reporter can see.
+func TestReportValidation(t *testing.T) {
+	fake := newFakeServices(t)
+	s := start(t, map[string]string{"DATA_DIR": t.TempDir(), "GATEWAY_URL": fake.URL, "REPORTS_PER_DAY": "2"})
 	for _, c := range []struct {
 		user, body string
 		want       int
@@ -241,66 +241,66 @@ func TestReport(t *testing.T) {
 	s.As("admin").Get("/cases/1").WantText(`"message":{"id":"m2","from":"junho","text":"nobody asked you"}`)
 	s.As("admin").Post("/cases/1/actions/silence", nil).Want(200)
 	s.As("admin").Post("/cases/1/actions/lift_silence", nil).Want(200)
-	if o.count(`PUT /chat/users/junho/silence {"days":7}`) != 1 || o.count("DELETE /chat/users/junho/silence ") != 1 {
+	if fake.count(`PUT /chat/users/junho/silence {"days":7}`) != 1 || fake.count("DELETE /chat/users/junho/silence ") != 1 {
 		t.Error("who wrote the message was not silenced, or that was not lifted")
 	}
 	s.As("admin").Get("/cases/4").WantText(`"by":"@127.0.0.1"`)
 	s.As("admin").Get("/cases/5").Want(404)
-	o.Close()
-	s.As("hana").Post("/cases", fraud).Want(503)
+	fake.Close()
+	s.As("hana").Post("/cases", fraudReport).Want(503)
 }
 
 const refundPath = "/cases/1/actions/refund"
 
-func (o *others) wantOneRefund(t *testing.T) {
+func (fake *fakeServices) wantOneRefund(t *testing.T) {
 	t.Helper()
-	if n := o.count(`POST /pay/transfers/tr_1/refund {"memo":"desk 1"}`); n != 1 {
+	if n := fake.count(`POST /pay/transfers/tr_1/refund {"memo":"desk 1"}`); n != 1 {
 		t.Errorf("refunded %d times", n)
 	}
 }
 
-// TestActionOnce: operators who press at the same time, and again, have an action done once.
-func TestActionOnce(t *testing.T) {
-	s, o, _ := reported(t)
-	o.after = func() { // while the first one is under way
-		o.after = func() {}
+// TestActionRunsOnce: operators who press at the same time, and again, have an action done once.
+func TestActionRunsOnce(t *testing.T) {
+	s, fake, _ := startWithCase(t)
+	fake.afterWrite = func() { // while the first one is under way
+		fake.afterWrite = func() {}
 		s.As("hana").Post(refundPath, nil).Want(409)
 	}
 	s.As("admin").Post(refundPath, nil).Want(200)
 	s.As("admin").Post(refundPath, nil).Want(200)
 	s.As("hana").Post(refundPath, nil).Want(200)
-	o.wantOneRefund(t)
+	fake.wantOneRefund(t)
 	s.As("admin").Post("/cases/1/actions/listing_now", nil).Want(404) // a fact
 	s.As("admin").Post("/cases/1/actions/disable_person", nil).Want(404)
 }
 
-// TestActionRefused: what was refused can be tried again, under another key.
-func TestActionRefused(t *testing.T) {
-	s, o, _ := reported(t)
-	o.status = 409
+// TestRejectedActionCanBeRetried: what was refused can be tried again, under another key.
+func TestRejectedActionCanBeRetried(t *testing.T) {
+	s, fake, _ := startWithCase(t)
+	fake.writeStatus = 409
 	s.As("admin").Post(refundPath, nil).Want(409)
-	o.status = 0
+	fake.writeStatus = 0
 	s.As("hana").Post(refundPath, nil).Want(200)
-	o.wantOneRefund(t)
+	fake.wantOneRefund(t)
 }
 
 // TestKilled: the service ends between an action and its record. Whoever began it presses again, and it was done once.
 func TestKilled(t *testing.T) {
-	s, o, settings := reported(t)
-	o.after = func() { s.desk.log.Close() } // nothing is written any more
+	s, fake, settings := startWithCase(t)
+	fake.afterWrite = func() { s.desk.log.Close() } // nothing is written any more
 	s.As("admin").Post(refundPath, nil).WantProblem(503, "closing")
-	o.after = func() {}
+	fake.afterWrite = func() {}
 	s = start(t, settings)
 	s.As("hana").Post(refundPath, nil).Want(409)
 	s.As("admin").Post(refundPath, nil).Want(200)
-	o.wantOneRefund(t)
+	fake.wantOneRefund(t)
 }
 
-// TestRules: a file that is wrong is named with its line, a file that changes counts at once, and a bad one counts as it was.
-func TestRules(t *testing.T) {
+// TestKindFiles: a file that is wrong is named with its line, a file that changes counts at once, and a bad one counts as it was.
+func TestKindFiles(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "club.json")
-	const good = `{
+	const valid = `{
   "title": {"en": "Club", "ko": "모임"},
   "scope": "admin",
   "fields": [
@@ -337,7 +337,7 @@ func TestRules(t *testing.T) {
 		{`POST /`, `SEND /`,
 			`:12: requests[0].request: must be a method and a path, such as GET /pay/transfers/{payment}`},
 	} {
-		write(strings.Replace(good, c.old, c.new, 1))
+		write(strings.Replace(valid, c.old, c.new, 1))
 		if _, err := readKind(file); err == nil || err.Error() != file+c.want {
 			t.Errorf("%s in place of %s: %v, want …%s", c.new, c.old, err, c.want)
 		}
@@ -347,11 +347,11 @@ func TestRules(t *testing.T) {
 	}
 
 	utf16LE := []byte{0xff, 0xfe}
-	for _, unit := range utf16.Encode([]rune(good)) {
+	for _, unit := range utf16.Encode([]rune(valid)) {
 		utf16LE = binary.LittleEndian.AppendUint16(utf16LE, unit)
 	}
-	cp949 := strings.NewReplacer("모임", "\xb8\xf0\xc0\xd3", "무엇", "\xb9\xab\xbe\xf9", "가", "\xb0\xa1", "기", "\xb1\xe2", "글", "\xb1\xdb").Replace(good)
-	for name, text := range map[string]string{"a byte order mark": "\ufeff" + good, "UTF-16": string(utf16LE), "CP949": cp949} {
+	cp949 := strings.NewReplacer("모임", "\xb8\xf0\xc0\xd3", "무엇", "\xb9\xab\xbe\xf9", "가", "\xb0\xa1", "기", "\xb1\xe2", "글", "\xb1\xdb").Replace(valid)
+	for name, text := range map[string]string{"a byte order mark": "\ufeff" + valid, "UTF-16": string(utf16LE), "CP949": cp949} {
 		write(text)
 		if k, err := readKind(file); err != nil || k.Title.Ko != "모임" {
 			t.Errorf("%s: %+v, %v", name, k, err)
@@ -363,48 +363,48 @@ func TestRules(t *testing.T) {
 		t.Errorf("GBK: %v, want an error about the encoding of line 2", err)
 	}
 
-	write(good)
+	write(valid)
 	s := start(t, map[string]string{"DATA_DIR": t.TempDir(), "KINDS": dir})
-	write(strings.Replace(good, "Club", "Society", 1))
+	write(strings.Replace(valid, "Club", "Society", 1))
 	s.As("admin").Get("/kinds").WantText("Society")
 	write("{")
 	s.As("admin").Get("/kinds").WantText("Society", "club.json:1: unexpected end of JSON input")
 	s.Get("/kinds").WantText(`"problems":[]`) // only operators see them
 }
 
-// TestLimit: a report that is one too many can be made a day after the first that counts.
-func TestLimit(t *testing.T) {
+// TestDailyReportLimit: a report that is one too many can be made a day after the first that counts.
+func TestDailyReportLimit(t *testing.T) {
 	var cs state
 	at := time.Date(2026, 12, 22, 12, 0, 0, 0, time.UTC)
 	report := func(after time.Duration, text string) result {
 		return cs.apply(at.Add(after), change{Step: Step{Do: "report", By: "minji"}, PerDay: 2, Report: &Case{Report: Report{Values: map[string]string{"text": text}}}})
 	}
 	for i, c := range []struct {
-		after time.Duration
-		taken bool
+		after    time.Duration
+		accepted bool
 	}{{0, true}, {time.Hour, true}, {2 * time.Hour, false}, {24*time.Hour - 1, false}, {24 * time.Hour, true}, {24*time.Hour + 1, false}} {
-		if got := report(c.after, fmt.Sprint(i)); (got.err == nil) != c.taken {
+		if got := report(c.after, fmt.Sprint(i)); (got.err == nil) != c.accepted {
 			t.Errorf("after %v: %v", c.after, got.err)
 		}
 	}
 }
 
-// TestTakeOver: another operator goes on with an action that was begun if that cannot do it twice, and the first one has had his time.
-func TestTakeOver(t *testing.T) {
+// TestTakeOverUnfinishedAction: another operator goes on with an action that was begun if that cannot do it twice, and the first one has had his time.
+func TestTakeOverUnfinishedAction(t *testing.T) {
 	at := time.Date(2026, 12, 22, 12, 0, 0, 0, time.UTC)
 	for _, c := range []struct {
-		by    string
-		after time.Duration
-		alone bool
-		taken bool
+		by        string
+		after     time.Duration
+		exclusive bool
+		accepted  bool
 	}{{"admin", 0, true, true}, {"hana", time.Minute - 1, false, false}, {"hana", time.Minute, false, true}, {"hana", time.Hour, true, false}} {
 		var cs state
 		cs.apply(at, change{Step: Step{Do: "report", By: "minji"}, PerDay: 1, Report: &Case{}})
 		cs.apply(at, change{Step: Step{Do: "begin", By: "admin", Case: 1, Action: "hide"}})
 		got := cs.apply(at.Add(c.after),
-			change{Step: Step{Do: "begin", By: c.by, Case: 1, Action: "hide"}, Exclusive: c.alone})
-		if (got.err == nil) != c.taken {
-			t.Errorf("%s after %v, alone %v: %v", c.by, c.after, c.alone, got.err)
+			change{Step: Step{Do: "begin", By: c.by, Case: 1, Action: "hide"}, Exclusive: c.exclusive})
+		if (got.err == nil) != c.accepted {
+			t.Errorf("%s after %v, alone %v: %v", c.by, c.after, c.exclusive, got.err)
 		}
 	}
 }

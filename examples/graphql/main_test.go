@@ -58,8 +58,8 @@ func start(t *testing.T, gateway http.HandlerFunc) (servetest.Client, *atomic.In
 	return c.Bearer(auth.Token("minji")).With("Accept", responseType), requests
 }
 
-// endless is a gateway whose lists are always full, and which knows every ID.
-func endless(w http.ResponseWriter, r *http.Request) {
+// fullPagesGateway is a gateway whose lists are always full, and which knows every ID.
+func fullPagesGateway(w http.ResponseWriter, r *http.Request) {
 	var ids []string
 	if r.FormValue("ids") != "" {
 		ids = strings.Split(r.FormValue("ids"), ",")
@@ -96,8 +96,8 @@ func aliases(n int, field string) (text string) {
 	return text
 }
 
-func TestBatches(t *testing.T) {
-	c, requests := start(t, endless)
+func TestUpstreamRequestsAreBatched(t *testing.T) {
+	c, requests := start(t, fullPagesGateway)
 	for text, want := range map[string]int64{
 		`{me {rooms {items {others {id}}}}}`:                        1,
 		`{me {rooms {items {others {name gone} listing {price}}}}}`: 3,
@@ -117,7 +117,7 @@ func TestBatches(t *testing.T) {
 
 // TestFullPages loads every list in every item of every list, with all of its scalar fields.
 func TestFullPages(t *testing.T) {
-	c, _ := start(t, endless)
+	c, _ := start(t, fullPagesGateway)
 	const (
 		listings = "{next items {id title text price status region photos seller {name} %s}}"
 		rooms    = "{next items {id name unread others {name} listing {title} %s}}"
@@ -154,7 +154,7 @@ func TestFullPages(t *testing.T) {
 }
 
 func TestRejectedQueries(t *testing.T) {
-	c, requests := start(t, endless)
+	c, requests := start(t, fullPagesGateway)
 	doubling := "{...F0} fragment F30 on Query {__typename}"
 	for i := range 30 {
 		doubling += fmt.Sprintf(" fragment F%d on Query {...F%d ...F%[2]d}", i, i+1)
@@ -190,8 +190,8 @@ func TestRejectedQueries(t *testing.T) {
 	query(c, "{"+aliases(maxUpstreamRequests, "listings {next}")+"}").Want(200)
 }
 
-func TestArguments(t *testing.T) {
-	c, _ := start(t, endless)
+func TestInvalidArguments(t *testing.T) {
+	c, _ := start(t, fullPagesGateway)
 	for text, want := range map[string]string{
 		`{listings(first: 51) {next}}`:            "the page size is 51, want 1 to 50",
 		`{listings(first: 0) {next}}`:             "the page size is 0, want 1 to 50",
@@ -204,8 +204,8 @@ func TestArguments(t *testing.T) {
 	query(c, `query($n: Int) {listings(first: $n) {items {id}}}`).WantText(`{"id":"19"}]`)
 }
 
-func TestHTTP(t *testing.T) {
-	c, _ := start(t, endless)
+func TestGraphQLOverHTTP(t *testing.T) {
+	c, _ := start(t, fullPagesGateway)
 	const text = `query A {me {unread}} query B($id: ID!) {person(id: $id) {name}}`
 	const want = `{"data":{"person":{"name":"name of x"}}}`
 	parameters := url.Values{"query": {text}, "operationName": {"B"}, "variables": {`{"id":"x"}`}}
@@ -240,7 +240,7 @@ func TestFailureWithoutProblem(t *testing.T) {
 				if r.URL.Path == "/auth/people" {
 					fail(w, r)
 				} else {
-					endless(w, r)
+					fullPagesGateway(w, r)
 				}
 			})
 			query(c, `{listings {items {seller {id name}}}}`).Want(200).

@@ -31,9 +31,9 @@ const (
 	sellers  = 20
 )
 
-// A town is the real gateway with the real services, and this service on the route of routes.json.
+// A testSystem is the real gateway with the real services, and this service on the route of routes.json.
 // Each seller has one listing, about which minji has sent a message.
-type town struct {
+type testSystem struct {
 	t        *testing.T
 	gateway  servetest.Client
 	requests atomic.Int64
@@ -42,7 +42,7 @@ type town struct {
 	photo    string
 }
 
-func startTown(t *testing.T) *town {
+func startSystem(t *testing.T) *testSystem {
 	server := httptest.NewUnstartedServer(nil)
 	t.Cleanup(server.Close)
 	routes, err := os.ReadFile("routes.json")
@@ -67,28 +67,28 @@ func startTown(t *testing.T) *town {
 			"ROUTES=" + routesFile, "SEED=" + seed + "]", "SENDS_PER_SECOND=1000", "PLAY_MONEY=true"},
 	}
 	gateway.Start(t)
-	town := &town{t: t, gateway: gateway.Client(t), tokens: map[string]string{}}
+	sys := &testSystem{t: t, gateway: gateway.Client(t), tokens: map[string]string{}}
 	for _, name := range []string{"auth", "chat", "geo", "pay", "search", "market", "photos"} {
 		servetest.AwaitReady(t, gateway.URL()+"/"+name)
 	}
-	server.Config.Handler = newHandler(t, gateway.URL(), gateway.URL()+"/auth", &town.requests)
+	server.Config.Handler = newHandler(t, gateway.URL(), gateway.URL()+"/auth", &sys.requests)
 	server.Start()
 	servetest.AwaitReady(t, server.URL)
-	town.addListings()
-	town.await("minji", "/graphql/ready", "")
-	return town
+	sys.addListings()
+	sys.await("minji", "/graphql/ready", "")
+	return sys
 }
 
-func (town *town) addListings() {
+func (sys *testSystem) addListings() {
 	var picture bytes.Buffer
 	png.Encode(&picture, image.NewGray(image.Rect(0, 0, 8, 8)))
-	minji := town.as("minji")
-	town.photo = "/photos/photos/" + idOf(minji.Post("/photos/photos", picture.String()).Want(201))
+	minji := sys.as("minji")
+	sys.photo = "/photos/photos/" + idOf(minji.Post("/photos/photos", picture.String()).Want(201))
 	for i := range sellers {
 		offer := map[string]any{"title": fmt.Sprint("Chair ", i), "price": 1000 + i,
-			"category": "furniture", "lon": 127.568, "lat": 36.675, "photos": []string{town.photo}}
-		id := idOf(town.as(fmt.Sprint("seller", i)).Post("/market/listings", offer).Want(200))
-		town.listings = append(town.listings, id)
+			"category": "furniture", "lon": 127.568, "lat": 36.675, "photos": []string{sys.photo}}
+		id := idOf(sys.as(fmt.Sprint("seller", i)).Post("/market/listings", offer).Want(200))
+		sys.listings = append(sys.listings, id)
 		room := idOf(minji.Post("/market/listings/"+id+"/room", nil).Want(200))
 		minji.Post("/chat/rooms/"+room+"/messages", `{"text":"Still there?"}`).Want(201)
 	}
@@ -97,18 +97,18 @@ func (town *town) addListings() {
 func idOf(reply *servetest.Reply) string { return servetest.Decode[struct{ ID string }](reply).ID }
 
 // as returns a user's REST client.
-func (town *town) as(user string) servetest.Client {
-	if town.tokens[user] == "" {
-		reply := town.gateway.Post("/auth/login", map[string]any{"login": user, "password": password})
-		town.tokens[user] = servetest.Decode[map[string]any](reply.Want(200))["access_token"].(string)
+func (sys *testSystem) as(user string) servetest.Client {
+	if sys.tokens[user] == "" {
+		reply := sys.gateway.Post("/auth/login", map[string]any{"login": user, "password": password})
+		sys.tokens[user] = servetest.Decode[map[string]any](reply.Want(200))["access_token"].(string)
 	}
-	return town.gateway.Bearer(town.tokens[user])
+	return sys.gateway.Bearer(sys.tokens[user])
 }
 
 // await waits until a GET succeeds with a response that contains text.
-func (town *town) await(user, path, text string) {
-	testwait.Eventually(town.t, path+" has "+text, func() bool {
-		reply := town.as(user).Get(path)
+func (sys *testSystem) await(user, path, text string) {
+	testwait.Eventually(sys.t, path+" has "+text, func() bool {
+		reply := sys.as(user).Get(path)
 		return reply.Status == 200 && strings.Contains(reply.Body, text)
 	})
 }
@@ -121,64 +121,64 @@ func (token bearer) Do(r *http.Request) (*http.Response, error) {
 }
 
 // query sends a query with genqlient's client. The variables are pairs of name and value.
-func (town *town) query(user, text string, data any, variables ...string) error {
-	town.as(user)
+func (sys *testSystem) query(user, text string, data any, variables ...string) error {
+	sys.as(user)
 	values := map[string]string{}
 	for i := 0; i < len(variables); i += 2 {
 		values[variables[i]] = variables[i+1]
 	}
-	client := genqlient.NewClient(town.gateway.URL+"/graphql/", bearer(town.tokens[user]))
+	client := genqlient.NewClient(sys.gateway.URL+"/graphql/", bearer(sys.tokens[user]))
 	request := &genqlient.Request{Query: text, Variables: values}
-	return client.MakeRequest(town.t.Context(), request, &genqlient.Response{Data: data})
+	return client.MakeRequest(sys.t.Context(), request, &genqlient.Response{Data: data})
 }
 
-// want fails the test unless a query has no errors and returns exactly the JSON in want.
-func (town *town) want(user, text, want string, variables ...string) {
-	town.t.Helper()
+// wantQuery fails the test unless a query has no errors and returns exactly the JSON in want.
+func (sys *testSystem) wantQuery(user, text, want string, variables ...string) {
+	sys.t.Helper()
 	var got json.RawMessage
-	if err := town.query(user, text, &got, variables...); err != nil || string(got) != want {
-		town.t.Errorf("%s as %s:\n got %s, %v\nwant %s", text, user, got, err, want)
+	if err := sys.query(user, text, &got, variables...); err != nil || string(got) != want {
+		sys.t.Errorf("%s as %s:\n got %s, %v\nwant %s", text, user, got, err, want)
 	}
 }
 
 // TestBehindGateway is one test because starting the services takes most of its time.
 func TestBehindGateway(t *testing.T) {
-	town := startTown(t)
-	town.checkMyChats()
-	town.checkPagination()
-	town.checkFullPages()
-	town.checkPurchase()
-	town.checkPermissions()
-	town.checkOutages()
+	sys := startSystem(t)
+	sys.checkMyChats()
+	sys.checkPagination()
+	sys.checkFullPages()
+	sys.checkPurchase()
+	sys.checkPermissions()
+	sys.checkOutages()
 }
 
 const myChats = `{ me { person { name } unread rooms { items {
 	others { name } last { text from { name } } listing { price photos seller { name } }
 } } } }`
 
-func (town *town) checkMyChats() {
+func (sys *testSystem) checkMyChats() {
 	var rooms []string
 	for i := sellers - 1; i >= 0; i-- {
 		rooms = append(rooms, fmt.Sprintf(`{"others":[{"name":"Seller %d"}],`+
 			`"last":{"text":"Still there?","from":{"name":"민지"}},`+
 			`"listing":{"price":%d,"photos":["%s/320"],"seller":{"name":"Seller %[1]d"}}}`,
-			i, 1000+i, town.photo))
+			i, 1000+i, sys.photo))
 	}
 	want := `{"me":{"person":{"name":"민지"},"unread":0,"rooms":{"items":[` +
 		strings.Join(rooms, ",") + `]}}}`
 	for range 10 {
-		town.requests.Store(0)
-		town.want("minji", myChats, want)
-		if got := town.requests.Load(); got > 5 {
-			town.t.Errorf("my chats took %d upstream requests, want at most 5", got)
+		sys.requests.Store(0)
+		sys.wantQuery("minji", myChats, want)
+		if got := sys.requests.Load(); got > 5 {
+			sys.t.Errorf("my chats took %d upstream requests, want at most 5", got)
 		}
 	}
-	town.as("minji").Get(town.photo + "/320").Want(200)
+	sys.as("minji").Get(sys.photo + "/320").Want(200)
 }
 
-func (town *town) checkPagination() {
-	testwait.Eventually(town.t, "search has all listings", func() bool {
-		reply := town.as("minji").Get("/market/listings?q=chair")
+func (sys *testSystem) checkPagination() {
+	testwait.Eventually(sys.t, "search has all listings", func() bool {
+		reply := sys.as("minji").Get("/market/listings?q=chair")
 		return strings.Count(reply.Body, `"title":"Chair`) == sellers
 	})
 	for _, list := range []string{
@@ -195,8 +195,8 @@ func (town *town) checkPagination() {
 				Me   struct{ List *ids }
 			}
 			text := "query($after: String) {" + list + "}"
-			if err := town.query("minji", text, &data, variables...); err != nil {
-				town.t.Fatal(err)
+			if err := sys.query("minji", text, &data, variables...); err != nil {
+				sys.t.Fatal(err)
 			}
 			got := data.List
 			if got == nil {
@@ -209,17 +209,17 @@ func (town *town) checkPagination() {
 			variables = []string{"after", *got.Next}
 		}
 		if diff := cmp.Diff([]int{15, 5}, sizes); diff != "" {
-			town.t.Errorf("page sizes of %s (-want +got):\n%s", list, diff)
+			sys.t.Errorf("page sizes of %s (-want +got):\n%s", list, diff)
 		}
 	}
 }
 
 // checkFullPages loads a list for each item of a full page. TestFullPages has all combinations.
-func (town *town) checkFullPages() {
+func (sys *testSystem) checkFullPages() {
 	for i := range defaultPageItems {
 		offer := map[string]any{"title": fmt.Sprint("Lamp ", i), "category": "home",
 			"lon": 127.568, "lat": 36.675}
-		town.as("minji").Post("/market/listings", offer).Want(200)
+		sys.as("minji").Post("/market/listings", offer).Want(200)
 	}
 	for _, text := range []string{
 		`{ me { selling { items { title list: rooms { items { unread } } } } } }`,
@@ -227,81 +227,81 @@ func (town *town) checkFullPages() {
 		`{ listings(q: "chair") { items { seller { list: listings { items { title } } } } } }`,
 	} {
 		var data json.RawMessage
-		err := town.query("minji", text, &data)
+		err := sys.query("minji", text, &data)
 		if got := bytes.Count(data, []byte(`"list":{`)); err != nil || got != defaultPageItems {
-			town.t.Errorf("%s returned %d lists and %v, want %d", text, got, err, defaultPageItems)
+			sys.t.Errorf("%s returned %d lists and %v, want %d", text, got, err, defaultPageItems)
 		}
 	}
 }
 
-func (town *town) checkPurchase() {
-	town.want("seller0", `{ me { unread selling { items { rooms { items {
+func (sys *testSystem) checkPurchase() {
+	sys.wantQuery("seller0", `{ me { unread selling { items { rooms { items {
 		unread messages(last: 1) { items { text type } } } } } } } }`,
 		`{"me":{"unread":1,"selling":{"items":[{"rooms":{"items":[`+
 			`{"unread":1,"messages":{"items":[{"text":"Still there?","type":null}]}}]}}]}}}`)
-	town.want("minji", `{ me { available } }`, `{"me":{"available":"0"}}`)
-	minji := town.as("minji")
+	sys.wantQuery("minji", `{ me { available } }`, `{"me":{"available":"0"}}`)
+	minji := sys.as("minji")
 	minji.Post("/pay/play-money", `{"amount":{"amount":5000,"currency":"KRW"}}`, "Idempotency-Key", "k").
 		Want(201)
-	minji.Post("/market/listings/"+town.listings[0]+"/purchase", `{"price":1000}`).Want(200)
-	town.want("minji", `{ me { available bought { items {
+	minji.Post("/market/listings/"+sys.listings[0]+"/purchase", `{"price":1000}`).Want(200)
+	sys.wantQuery("minji", `{ me { available bought { items {
 		status purchase { status price buyer { id } } } } } }`,
 		`{"me":{"available":"4000","bought":{"items":[`+
 			`{"status":"reserved","purchase":{"status":"held","price":1000,"buyer":{"id":"minji"}}}]}}}`)
 }
 
-func (town *town) checkPermissions() {
-	town.want("seller1", `{ person(id: "seller0") { gone listings { items { title purchase { price } } } }
+func (sys *testSystem) checkPermissions() {
+	sys.wantQuery("seller1", `{ person(id: "seller0") { gone listings { items { title purchase { price } } } }
 		nobody: person(id: "nobody") { id } listing(id: "none") { id } }`,
 		`{"person":{"gone":false,"listings":{"items":[{"title":"Chair 0","purchase":null}]}},`+
 			`"nobody":null,"listing":null}`)
 
 	const roomQuery = `query($id: ID!) { room(id: $id) { listing { title } } }`
-	room := idOf(town.as("minji").Post("/market/listings/"+town.listings[2]+"/room", nil))
-	town.want("minji", roomQuery, `{"room":{"listing":{"title":"Chair 2"}}}`, "id", room)
+	room := idOf(sys.as("minji").Post("/market/listings/"+sys.listings[2]+"/room", nil))
+	sys.wantQuery("minji", roomQuery, `{"room":{"listing":{"title":"Chair 2"}}}`, "id", room)
 	var data json.RawMessage
-	err := town.query("seller1", roomQuery, &data, "id", room)
-	town.wantError(err, "chat", "not-a-member")
-	town.as("seller2").Delete("/market/listings/" + town.listings[2]).Want(200)
-	town.want("minji", roomQuery, `{"room":{"listing":null}}`, "id", room)
+	err := sys.query("seller1", roomQuery, &data, "id", room)
+	sys.wantError(err, "chat", "not-a-member")
+	sys.as("seller2").Delete("/market/listings/" + sys.listings[2]).Want(200)
+	sys.wantQuery("minji", roomQuery, `{"room":{"listing":null}}`, "id", room)
 
 	const whoami = `{"query":"{ me { person { name } } }"}`
-	town.gateway.Post("/graphql/", whoami).Want(401)
+	sys.gateway.Post("/graphql/", whoami).Want(401)
 	form := url.Values{"login": {"minji"}, "password": {password}}.Encode()
-	login := town.gateway.Post("/gateway/login", form,
+	login := sys.gateway.Post("/gateway/login", form,
 		"Content-Type", "application/x-www-form-urlencoded").Want(303)
 	var cookies []string
 	for _, line := range login.Header["Set-Cookie"] {
 		cookie, _, _ := strings.Cut(line, ";")
 		cookies = append(cookies, cookie)
 	}
-	browser := town.gateway.With("Cookie", strings.Join(cookies, "; "), "Origin", town.gateway.URL)
+	browser := sys.gateway.With("Cookie", strings.Join(cookies, "; "), "Origin", sys.gateway.URL)
 	browser.Post("/graphql/", whoami).Want(200).WantText(`{"name":"민지"}`)
 }
 
-func (town *town) checkOutages() {
+func (sys *testSystem) checkOutages() {
 	const text = `query($id: ID!) { me { available } room(id: $id) { unread listing { price } } }`
-	room := idOf(town.as("minji").Post("/market/listings/"+town.listings[5]+"/room", nil))
+	room := idOf(sys.as("minji").Post("/market/listings/"+sys.listings[5]+"/room", nil))
 	for service, want := range map[string]string{
 		"pay":    `{"me":{"available":null},"room":{"unread":0,"listing":{"price":1005}}}`,
 		"market": `{"me":{"available":"4000"},"room":{"unread":0,"listing":null}}`,
 		"chat":   `{"me":{"available":"4000"},"room":null}`,
 	} {
-		town.as("admin").Put("/admin/routes/"+service+"/switch", `{"mode":"off"}`).Want(200)
+		sys.as("admin").Put("/admin/routes/"+service+"/switch", `{"mode":"off"}`).Want(200)
 		var got json.RawMessage
-		err := town.query("minji", text, &got, "id", room)
-		town.wantError(err, service, "switched-off")
+		err := sys.query("minji", text, &got, "id", room)
+		sys.wantError(err, service, "switched-off")
 		if string(got) != want {
-			town.t.Errorf("without %s:\n got %s\nwant %s", service, got, want)
+			sys.t.Errorf("without %s:\n got %s\nwant %s", service, got, want)
 		}
-		town.as("admin").Put("/admin/routes/"+service+"/switch", `{"mode":"on"}`).Want(200)
+		sys.as("admin").Put("/admin/routes/"+service+"/switch", `{"mode":"on"}`).Want(200)
 	}
 }
 
-func (town *town) wantError(err error, service, code string) {
-	town.t.Helper()
+func (sys *testSystem) wantError(err error, service, code string) {
+	sys.t.Helper()
 	list, _ := errors.AsType[gqlerror.List](err)
 	if len(list) != 1 || list[0].Extensions["service"] != service || list[0].Extensions["code"] != code {
-		town.t.Errorf("got the errors %v, want %s from %s", err, code, service)
+		sys.t.Errorf("got the errors %v, want %s from %s", err, code, service)
 	}
 }

@@ -258,7 +258,7 @@ func TestReservedByEdit(t *testing.T) {
 	junho.Post(path+"/purchase", `{"price":4000}`).WantProblem(409, "not-on-sale")
 }
 
-func TestBlocked(t *testing.T) {
+func TestBlockedUsersCannotTrade(t *testing.T) {
 	others, minji, junho, _ := startWithStubs(t)
 	_, path := create(minji, bicycle)
 	for _, block := range []string{"minji/blocks/junho", "junho/blocks/minji"} {
@@ -311,7 +311,7 @@ func TestLists(t *testing.T) {
 
 // Sellers can list items while the other services are down, or misconfigured. Messages to those
 // services are retried, and not dropped.
-func TestOthersFail(t *testing.T) {
+func TestListingWorksWhileOtherServicesFail(t *testing.T) {
 	for code, status := range map[string]int{"": 502, "scope-missing": 403, "not-found": 404} {
 		documents := make(chan string, 100)
 		others := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -115,7 +115,7 @@ func (m *model) act(t *rapid.T) {
 	case "enable":
 		m.apply(setUser("minji", people.Active))
 	case "remove":
-		m.apply(takeDown)
+		m.apply(operatorDeletes)
 	}
 }
 
@@ -155,7 +155,7 @@ func whereIsMoney(l *Listing, buyer string, room []notice, ledger []*transfer) [
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := &model{
-			state: newState(), now: began,
+			state: newState(), now: startTime,
 			blocked: map[string]bool{}, rooms: map[string][]notice{}, discarded: map[string]bool{},
 		}
 		create := edit(onSale, 9000)

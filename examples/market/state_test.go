@@ -13,21 +13,21 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-var began = time.Unix(1_800_000_000, 0)
+var startTime = time.Unix(1_800_000_000, 0)
 
 // These are changes of minji's chair, which costs 9,000 won.
 var (
-	buy      = change{Do: opBuy, By: "junho", Price: 9000}
-	hold     = change{Do: opHold, Began: began, Transfer: "tr_1"}
-	capture  = change{Do: opCapture, Began: began, Transfer: "tr_1"}
-	void     = change{Do: opRelease, Began: began, Transfer: "tr_1"}
-	expire   = change{Do: opRelease, Began: began, Transfer: "tr_1", Expired: true}
-	remind   = change{Do: opRemind, Transfer: "tr_1"}
-	fail     = change{Do: opRelease, Began: began}
-	timeOut  = change{Do: opRelease, Began: began, TimedOut: true}
-	promise  = change{Do: opReserve, By: "minji", Buyer: "junho", Price: 9000}
-	discard  = change{Do: opDelete, By: "minji"}
-	takeDown = change{Do: opDelete, By: "admin", Operator: true}
+	buy             = change{Do: opBuy, By: "junho", Price: 9000}
+	hold            = change{Do: opHold, Began: startTime, Transfer: "tr_1"}
+	capture         = change{Do: opCapture, Began: startTime, Transfer: "tr_1"}
+	void            = change{Do: opRelease, Began: startTime, Transfer: "tr_1"}
+	expire          = change{Do: opRelease, Began: startTime, Transfer: "tr_1", Expired: true}
+	remind          = change{Do: opRemind, Transfer: "tr_1"}
+	paymentFails    = change{Do: opRelease, Began: startTime}
+	timeOut         = change{Do: opRelease, Began: startTime, TimedOut: true}
+	reserveForJunho = change{Do: opReserve, By: "minji", Buyer: "junho", Price: 9000}
+	sellerDeletes   = change{Do: opDelete, By: "minji"}
+	operatorDeletes = change{Do: opDelete, By: "admin", Operator: true}
 )
 
 func edit(status string, price int64) change {
@@ -36,7 +36,7 @@ func edit(status string, price int64) change {
 }
 
 func refund(total int64) change {
-	return change{Do: opCapture, Began: began, Transfer: "tr_1", Refunded: total}
+	return change{Do: opCapture, Began: startTime, Transfer: "tr_1", Refunded: total}
 }
 
 func setUser(user, status string) change { return change{Do: opSetUser, By: user, Status: status} }
@@ -57,7 +57,7 @@ func (h history) check(t *testing.T, format int) {
 	setup := []change{create, {Do: opAddRoom, By: "sora", Room: "s"}, {Do: opAddRoom, By: "junho", Room: "j"}}
 	for _, c := range slices.Concat(setup, h.changes) {
 		c.ID, c.Format = "chair", format
-		s.apply(began, c)
+		s.apply(startTime, c)
 	}
 	rooms := map[string][]notice{}
 	for _, m := range s.outbox["chat"] {
@@ -84,7 +84,7 @@ var commonHistories = []history{
 	{"reported twice and out of order", []change{buy, capture, hold, capture, void},
 		"sold(junho)", "sold-to-other", "sold captured"},
 	{"a hold reported after its void", []change{buy, void, hold}, "", "", "on_sale"},
-	{"payment failed", []change{buy, fail}, "", "", "on_sale"},
+	{"payment failed", []change{buy, paymentFails}, "", "", "on_sale"},
 	{"a stale timeout", []change{buy, hold, timeOut},
 		"paid(junho)", "reserved-for-other", "reserved held"},
 	{"no payment", []change{edit(onSale, 1), edit(reserved, 1), edit(sold, 1), edit(hidden, 1)},
@@ -95,18 +95,18 @@ func TestHistories(t *testing.T) {
 	for _, h := range slices.Concat(commonHistories, []history{
 		{"a new price and status", []change{edit(sold, 1)},
 			"price-changed sold", "price-changed sold", "sold"},
-		{"deleted", []change{discard}, "removed", "removed", "deleted"},
-		{"deleted after the sale", []change{buy, capture, discard},
+		{"deleted", []change{sellerDeletes}, "removed", "removed", "deleted"},
+		{"deleted after the sale", []change{buy, capture, sellerDeletes},
 			"sold(junho)", "sold-to-other", "deleted captured"},
-		{"removed while paying", []change{buy, takeDown, hold},
+		{"removed while paying", []change{buy, operatorDeletes, hold},
 			"removed paid(junho)", "removed", "deleted held"},
 		{"refunded in parts", []change{buy, capture, refund(4000), capture, refund(9000), refund(4000)},
 			"sold(junho) refunded(junho) refunded(junho)", "sold-to-other", "sold refunded"},
 		{"offered again after a refund", []change{buy, capture, refund(9000), edit(onSale, 9000)},
 			"sold(junho) refunded(junho) on_sale", "sold-to-other on_sale", "on_sale"},
-		{"a failed payment keeps the reservation", []change{promise, buy, fail},
+		{"a failed payment keeps the reservation", []change{reserveForJunho, buy, paymentFails},
 			"reserved-for-you(junho)", "reserved-for-other", "reserved"},
-		{"a refund ends the reservation", []change{promise, buy, hold, void},
+		{"a refund ends the reservation", []change{reserveForJunho, buy, hold, void},
 			"reserved-for-you(junho) paid(junho) on_sale(junho)", "reserved-for-other on_sale", "on_sale"},
 		{"reminded by two processes", []change{buy, remind, hold, remind, remind, capture, remind},
 			"paid(junho) expires-soon(junho) sold(junho)", "reserved-for-other sold-to-other", "sold captured"},
@@ -146,7 +146,7 @@ func TestEventAppliesOnce(t *testing.T) {
 	apply := func(status, from, to string) error {
 		c := setUser("minji", status)
 		c.Feed, c.Step = "auth", feed.Step{From: from, To: to}
-		return s.apply(began, c).err
+		return s.apply(startTime, c).err
 	}
 	if err := errors.Join(apply(people.Disabled, "", "1"), apply(people.Active, "1", "2")); err != nil {
 		t.Fatal(err)

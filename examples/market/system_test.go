@@ -22,8 +22,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// A town is the real chat, geo, pay and search behind one address, and a market that can be killed.
-type town struct {
+// A testSystem is the real chat, geo, pay and search behind one address, and a market that can be killed.
+type testSystem struct {
 	process
 	t       *testing.T
 	gateway string
@@ -34,17 +34,17 @@ type town struct {
 	intercept atomic.Pointer[func(w http.ResponseWriter, r *http.Request, service http.Handler)]
 }
 
-const neighbourhood = `{"type":"Feature","properties":{"id":"a","name":"역삼동"},"geometry":{"type":"Polygon",
+const neighborhood = `{"type":"Feature","properties":{"id":"a","name":"역삼동"},"geometry":{"type":"Polygon",
 	"coordinates":[[[127,37],[127.1,37],[127.1,37.1],[127,37.1],[127,37]]]}}`
 
-func newTown(t *testing.T) *town {
+func startParallelSystem(t *testing.T) *testSystem {
 	t.Parallel()
-	return startTown(t)
+	return startSystem(t)
 }
 
-// startTown starts the services, with env added to their environment.
-func startTown(t *testing.T, env ...string) *town {
-	town := &town{t: t, dir: t.TempDir()}
+// startSystem starts the services, with env added to their environment.
+func startSystem(t *testing.T, env ...string) *testSystem {
+	sys := &testSystem{t: t, dir: t.TempDir()}
 	mux := http.NewServeMux()
 	for _, name := range []string{"chat", "geo", "pay", "search"} {
 		if _, err := os.Stat("../../" + name); err != nil {
@@ -60,7 +60,7 @@ func startTown(t *testing.T, env ...string) *town {
 		proxy.ErrorLog = log.New(io.Discard, "", 0) // of requests whose market was killed
 		service := http.StripPrefix("/"+name, proxy)
 		mux.HandleFunc("/"+name+"/", func(w http.ResponseWriter, r *http.Request) {
-			if intercept := town.intercept.Load(); intercept != nil {
+			if intercept := sys.intercept.Load(); intercept != nil {
 				(*intercept)(w, r, service)
 			} else {
 				service.ServeHTTP(w, r)
@@ -69,70 +69,70 @@ func startTown(t *testing.T, env ...string) *town {
 	}
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
-	town.gateway = server.URL
-	town.process = start(t, town.dir, town.gateway, nil)
+	sys.gateway = server.URL
+	sys.process = start(t, sys.dir, sys.gateway, nil)
 
-	town.mustPost("admin", "/geo/datasets?activate=true", neighbourhood)
-	town.mustPost("admin", "/pay/accounts", `{"id":"cash","currency":"KRW","kind":"asset"}`)
-	town.mustPost("junho", "/pay/accounts", `{"user":"junho","currency":"KRW"}`)
-	town.giveJunho(100_000)
-	town.await(town.other("minji"), "/geo/lookup?lon=127.05&lat=37.05", "역삼동")
-	return town
+	sys.mustPost("admin", "/geo/datasets?activate=true", neighborhood)
+	sys.mustPost("admin", "/pay/accounts", `{"id":"cash","currency":"KRW","kind":"asset"}`)
+	sys.mustPost("junho", "/pay/accounts", `{"user":"junho","currency":"KRW"}`)
+	sys.giveJunho(100_000)
+	sys.await(sys.gatewayClient("minji"), "/geo/lookup?lon=127.05&lat=37.05", "역삼동")
+	return sys
 }
 
-// other returns a user's client for the other services.
-func (town *town) other(user string) servetest.Client {
-	return servetest.NewClient(town.t, town.gateway).As(user)
+// gatewayClient returns a user's client for the other services.
+func (sys *testSystem) gatewayClient(user string) servetest.Client {
+	return servetest.NewClient(sys.t, sys.gateway).As(user)
 }
 
 // mustPost sends a request to another service, which must succeed.
-func (town *town) mustPost(user, path, body string) {
-	town.t.Helper()
-	if reply := town.other(user).Post(path, body, "Idempotency-Key", rand.Text()); reply.Status/100 != 2 {
-		town.t.Fatal(reply)
+func (sys *testSystem) mustPost(user, path, body string) {
+	sys.t.Helper()
+	if reply := sys.gatewayClient(user).Post(path, body, "Idempotency-Key", rand.Text()); reply.Status/100 != 2 {
+		sys.t.Fatal(reply)
 	}
 }
 
-func (town *town) giveJunho(amount int) {
-	town.mustPost("admin", "/pay/transfers",
+func (sys *testSystem) giveJunho(amount int) {
+	sys.mustPost("admin", "/pay/transfers",
 		fmt.Sprintf(`{"from":"cash","to_user":"junho","amount":{"amount":%d,"currency":"KRW"}}`, amount))
 }
 
 // await waits until the response to a GET contains text. It restarts the market if that is killed.
-func (town *town) await(c servetest.Client, path, text string) {
-	town.t.Helper()
-	testwait.Eventually(town.t, path+" has "+text, func() bool {
-		town.revive()
+func (sys *testSystem) await(c servetest.Client, path, text string) {
+	sys.t.Helper()
+	testwait.Eventually(sys.t, path+" has "+text, func() bool {
+		sys.restartIfKilled()
 		return strings.Contains(c.Get(path).Body, text)
 	})
 }
 
 // offer lists minji's bicycle with one change, and returns its ID.
-func (town *town) offer(old, new string) string {
-	id, _ := create(town.As("minji"), strings.Replace(bicycle, old, new, 1))
+func (sys *testSystem) offer(old, new string) string {
+	id, _ := create(sys.As("minji"), strings.Replace(bicycle, old, new, 1))
 	return id
 }
 
-// revive starts the market again if it was killed.
-func (town *town) revive() {
-	if town.dead.Swap(false) {
-		town.stop() // returns when it is dead
-		town.process = start(town.t, town.dir, town.gateway, nil)
+// restartIfKilled starts the market again if it was killed.
+func (sys *testSystem) restartIfKilled() {
+	if sys.dead.Swap(false) {
+		sys.stop() // returns when it is dead
+		sys.process = start(sys.t, sys.dir, sys.gateway, nil)
 	}
 }
 
 // killAt kills the market at its next request that matches, before or after the service applies it.
-func (town *town) killAt(pattern string, applied bool) (killed *atomic.Bool) {
-	killed, at, stop := new(atomic.Bool), regexp.MustCompile(pattern), town.stop
-	town.intercept.Store(new(func(w http.ResponseWriter, r *http.Request, service http.Handler) {
-		if !at.MatchString(r.Method+" "+r.URL.Path) || killed.Swap(true) {
+func (sys *testSystem) killAt(pattern string, applied bool) (killed *atomic.Bool) {
+	killed, request, stop := new(atomic.Bool), regexp.MustCompile(pattern), sys.stop
+	sys.intercept.Store(new(func(w http.ResponseWriter, r *http.Request, service http.Handler) {
+		if !request.MatchString(r.Method+" "+r.URL.Path) || killed.Swap(true) {
 			service.ServeHTTP(w, r)
 			return
 		}
 		if applied {
 			service.ServeHTTP(httptest.NewRecorder(), r)
 		}
-		town.dead.Store(true)
+		sys.dead.Store(true)
 		stop()
 		panic(http.ErrAbortHandler)
 	}))
@@ -140,27 +140,27 @@ func (town *town) killAt(pattern string, applied bool) (killed *atomic.Bool) {
 }
 
 // TestWithRealServices covers what depends on their responses. TestListing has the market's rules.
-func TestWithRealServices(t *testing.T) { newTown(t).trade() }
+func TestWithRealServices(t *testing.T) { startParallelSystem(t).trade() }
 
 // TestWithOpenSearch runs the same scenario, and a complete sale, with search's listings in a cluster.
 func TestWithOpenSearch(t *testing.T) {
 	t.Parallel()
 	cluster := opensearchtest.Start(t)
-	town := startTown(t, "ENGINE=elasticsearch://"+cluster.Addr()+"/listings", "PATIENCE=10")
-	town.trade()
-	town.await(servetest.NewClient(t, cluster.URL()), "/listings/_search", "책상")
-	town.sell()
+	sys := startSystem(t, "ENGINE=elasticsearch://"+cluster.Addr()+"/listings", "PATIENCE=10")
+	sys.trade()
+	sys.await(servetest.NewClient(t, cluster.URL()), "/listings/_search", "책상")
+	sys.sell()
 }
 
 // trade lists a bicycle, finds it, and buys and refunds it.
-func (town *town) trade() {
-	minji, junho := town.As("minji"), town.As("junho")
-	id := town.offer("90000", "200000")
+func (sys *testSystem) trade() {
+	minji, junho := sys.As("minji"), sys.As("junho")
+	id := sys.offer("90000", "200000")
 	path := "/listings/" + id
 	minji.Get(path).WantText(`"region":"역삼동"`)
 	minji.Put(path, strings.Replace(bicycle, "127.05312", "12", 1)).WantProblem(400, "place-unknown")
-	town.await(junho, "/listings?q="+url.QueryEscape("자젼거"), id)
-	town.await(junho, "/listings?lon=127.05&lat=37.05&km=3&category=sports&sort=newest", id)
+	sys.await(junho, "/listings?q="+url.QueryEscape("자젼거"), id)
+	sys.await(junho, "/listings?lon=127.05&lat=37.05&km=3&category=sports&sort=newest", id)
 	junho.Post(path+"/room", nil).WantText(itemRoomID("junho", "minji", id))
 	junho.Post(path+"/purchase", `{"price":200000}`).WantText(`"code":"insufficient-funds"`)
 	minji.Put(path, bicycle).Want(200)
@@ -170,40 +170,40 @@ func (town *town) trade() {
 	}
 
 	// After an older backup is restored, search must not take new messages for repeated ones.
-	town.dir = town.t.TempDir()
-	town.dead.Store(true)
-	town.revive()
-	town.await(town.As("junho"), "/listings?q="+url.QueryEscape("책상"), town.offer("접이식 자전거", "책상"))
+	sys.dir = sys.t.TempDir()
+	sys.dead.Store(true)
+	sys.restartIfKilled()
+	sys.await(sys.As("junho"), "/listings?q="+url.QueryEscape("책상"), sys.offer("접이식 자전거", "책상"))
 }
 
 // The market is killed at each of its requests to other services, and restarted. An interrupted
 // user tries again. In the end every step has been applied exactly once.
 func TestKilled(t *testing.T) {
-	town := newTown(t)
-	for _, at := range []string{
+	sys := startParallelSystem(t)
+	for _, request := range []string{
 		"GET /geo/lookup$", "POST /pay/accounts$", "PUT /search/", "POST /chat/rooms$",
 		"GET /chat/users/", "POST /pay/transfers$", "POST /chat/rooms/.*/messages$", "/capture$",
 		"DELETE /search/",
 	} {
 		for _, applied := range []bool{false, true} {
-			killed := town.killAt(at, applied)
-			town.sell()
+			killed := sys.killAt(request, applied)
+			sys.sell()
 			if !killed.Load() {
-				t.Errorf("%s: there was no such request", at)
+				t.Errorf("%s: there was no such request", request)
 			}
-			town.giveJunho(90_000)
+			sys.giveJunho(90_000)
 		}
 	}
 }
 
 // sell sells a bicycle. The market may be killed once meanwhile.
-func (town *town) sell() {
+func (sys *testSystem) sell() {
 	post := func(user, path, body string) string {
 		key := rand.Text()
-		reply, _ := town.As(user).Try("POST", path, body, "Idempotency-Key", key)
+		reply, _ := sys.As(user).Try("POST", path, body, "Idempotency-Key", key)
 		if reply.Status != 200 {
-			town.revive()
-			reply = town.As(user).Post(path, body, "Idempotency-Key", key).Want(200)
+			sys.restartIfKilled()
+			reply = sys.As(user).Post(path, body, "Idempotency-Key", key).Want(200)
 		}
 		return servetest.Decode[Listing](reply).ID
 	}
@@ -212,18 +212,18 @@ func (town *town) sell() {
 	post("junho", "/listings/"+id+"/purchase", `{"price":90000}`)
 	post("junho", "/listings/"+id+"/received", "")
 
-	junho := town.other("junho")
-	town.await(junho, messages, `"sold"`)
-	testwait.Eventually(town.t, "search has removed the listing", func() bool {
-		town.revive()
+	junho := sys.gatewayClient("junho")
+	sys.await(junho, messages, `"sold"`)
+	testwait.Eventually(sys.t, "search has removed the listing", func() bool {
+		sys.restartIfKilled()
 		return junho.Get("/search/documents/"+id).Status == 404
 	})
 	notices := servetest.Decode[struct{ Items []notice }](junho.Get(messages)).Items
 	if got := summarize(notices); got != "paid(junho) sold(junho)" {
-		town.t.Errorf("the room has the notices %s", got)
+		sys.t.Errorf("the room has the notices %s", got)
 	}
 	transfers := servetest.Decode[struct{ Items []transfer }](junho.Get("/pay/transfers?reference=" + id)).Items
 	if len(transfers) != 1 || transfers[0].Status != "captured" {
-		town.t.Errorf("pay has the transfers %+v", transfers)
+		sys.t.Errorf("pay has the transfers %+v", transfers)
 	}
 }

@@ -16,10 +16,10 @@ const storedChair = "ffc397c6fc84f0f6"
 func TestOldHistories(t *testing.T) {
 	for _, h := range slices.Concat(commonHistories, []history{
 		{"a new price and status", []change{edit(sold, 1)}, "sold", "sold", "sold"},
-		{"deleted", []change{discard}, "", "", "deleted"},
-		{"deleted after the sale", []change{buy, capture, discard},
+		{"deleted", []change{sellerDeletes}, "", "", "deleted"},
+		{"deleted after the sale", []change{buy, capture, sellerDeletes},
 			"sold(junho)", "sold-to-other", "sold captured"},
-		{"removed while paying", []change{buy, takeDown, hold}, "", "", "deleted pending"},
+		{"removed while paying", []change{buy, operatorDeletes, hold}, "", "", "deleted pending"},
 		{"reserved with one buyer", []change{setUser("sora", people.Deleted), edit(reserved, 9000), buy},
 			"reserved", "reserved", "reserved"},
 	}) {

@@ -22,9 +22,9 @@ import (
 // TestRoutes: openapi.yaml and the route table have the same routes.
 func TestRoutes(t *testing.T) { servetest.Routes(t, openapi, service(nil, purger{}).Routes) }
 
-func environment(dir string, more ...string) func(string) string {
+func environment(dir string, settings ...string) func(string) string {
 	env := map[string]string{"DATA_DIR": dir, "ENGINE": "go"}
-	for _, line := range more {
+	for _, line := range settings {
 		name, value, _ := strings.Cut(line, "=")
 		env[name] = value
 	}
@@ -32,8 +32,8 @@ func environment(dir string, more ...string) func(string) string {
 }
 
 // start runs the service on a data directory. Its responses must match openapi.yaml.
-func start(t *testing.T, dir string, more ...string) (client servetest.Client, stop func() error) {
-	getenv := environment(dir, more...)
+func start(t *testing.T, dir string, settings ...string) (client servetest.Client, stop func() error) {
+	getenv := environment(dir, settings...)
 	c, err := readConfig(getenv)
 	if err != nil {
 		t.Fatal(err)
@@ -51,10 +51,10 @@ func start(t *testing.T, dir string, more ...string) (client servetest.Client, s
 }
 
 // photo returns a JPEG of one grey.
-func photo(t *testing.T, width, height int, grey uint8) string {
+func photo(t *testing.T, width, height int, gray uint8) string {
 	m := image.NewGray(image.Rect(0, 0, width, height))
 	for i := range m.Pix {
-		m.Pix[i] = grey
+		m.Pix[i] = gray
 	}
 	m.Set(0, 0, color.White)
 	var b bytes.Buffer
@@ -93,7 +93,7 @@ func TestRejectedUploads(t *testing.T) {
 	})
 }
 
-func TestPhotos(t *testing.T) {
+func TestUploadResizeAndDelete(t *testing.T) {
 	dir := t.TempDir()
 	c, stop := start(t, dir)
 	minji, junho := c.As("minji"), c.As("junho")
@@ -101,31 +101,31 @@ func TestPhotos(t *testing.T) {
 	c.Get("/photos.js").WantText("export async function upload")
 
 	sent := photo(t, 3000, 200, 90)
-	at := upload(minji, sent)
-	if again := upload(minji, sent); again != at {
-		t.Errorf("the same photo is %s and %s", at, again)
+	path := upload(minji, sent)
+	if again := upload(minji, sent); again != path {
+		t.Errorf("the same photo is %s and %s", path, again)
 	}
-	wantSize(c.Get(at), 2048, 137)
-	small := c.Get(at+"/320").WantHeader("Cache-Control", cacheForever)
+	wantSize(c.Get(path), 2048, 137)
+	small := c.Get(path+"/320").WantHeader("Cache-Control", cacheForever)
 	wantSize(small, 320, 21)
-	c.Get(at+"/320", "If-None-Match", small.Header.Get("ETag")).Want(304)
-	c.Get(at+"/320", "Range", "bytes=10-19").Want(206).WantText(small.Body[10:20])
-	c.Get(at+"/320", "Range", "bytes=9999999-").Want(416)
-	c.Get(at+"/321").WantProblem(404, "width-unknown")
+	c.Get(path+"/320", "If-None-Match", small.Header.Get("ETag")).Want(304)
+	c.Get(path+"/320", "Range", "bytes=10-19").Want(206).WantText(small.Body[10:20])
+	c.Get(path+"/320", "Range", "bytes=9999999-").Want(416)
+	c.Get(path+"/321").WantProblem(404, "width-unknown")
 	unknown := "/photos/" + strings.Repeat("0", 32)
 	c.Get(unknown).WantProblem(404, "photo-unknown")
 	c.Get("/photos/..%2F..%2Fetc/320").WantProblem(404, "photo-unknown")
 	minji.Delete(unknown).WantProblem(404, "photo-unknown")
-	junho.Delete(at).WantProblem(403, "not-the-sender")
-	c.Delete(at).WantProblem(401, "unauthenticated")
+	junho.Delete(path).WantProblem(403, "not-the-sender")
+	c.Delete(path).WantProblem(401, "unauthenticated")
 
 	upload(junho, sent)
-	minji.Delete(at).Want(204)
-	c.Get(at + "/640").Want(200) // junho has sent it too
-	junho.Delete(at).Want(204)
+	minji.Delete(path).Want(204)
+	c.Get(path + "/640").Want(200) // junho has sent it too
+	junho.Delete(path).Want(204)
 	other := upload(minji, photo(t, 20, 10, 50))
 	for range 2 {
-		c.Get(at+"/320").WantProblem(410, "photo-deleted")
+		c.Get(path+"/320").WantProblem(410, "photo-deleted")
 		c.As("minji").Post("/photos", sent).WantProblem(410, "photo-deleted")
 		c.Get(other + "/160").Want(200)
 		stop()
@@ -144,47 +144,47 @@ func TestStored(t *testing.T) {
 }
 
 // An operator can delete the photos of others.
-func TestOperator(t *testing.T) {
+func TestOperatorCanDeleteAnyPhoto(t *testing.T) {
 	auth := servetest.NewAuth(t)
 	c, _ := start(t, t.TempDir(), "AUTH_URL="+auth.URL)
 	c.AwaitReady()
-	at := upload(c.Bearer(auth.Token("minji")), photo(t, 20, 10, 50))
+	path := upload(c.Bearer(auth.Token("minji")), photo(t, 20, 10, 50))
 	upload(c.Bearer(auth.Token("junho")), photo(t, 20, 10, 50))
-	c.Bearer(auth.LimitedKey("junho", "logs:read")).Delete(at).Want(403)
-	c.Bearer(auth.Token("sora", "search:write")).Delete(at).Want(403)
-	c.Bearer(auth.Token("sora", operatorScope)).Delete(at).Want(204)
-	c.Bearer(auth.Token("minji")).Delete(at).Want(403)
-	c.Bearer(auth.Token("admin", "admin")).Delete(at).Want(204)
-	c.Bearer(auth.LimitedKey("sora", operatorScope)).Delete(at).Want(204)
-	c.Get(at).Want(410)
+	c.Bearer(auth.LimitedKey("junho", "logs:read")).Delete(path).Want(403)
+	c.Bearer(auth.Token("sora", "search:write")).Delete(path).Want(403)
+	c.Bearer(auth.Token("sora", operatorScope)).Delete(path).Want(204)
+	c.Bearer(auth.Token("minji")).Delete(path).Want(403)
+	c.Bearer(auth.Token("admin", "admin")).Delete(path).Want(204)
+	c.Bearer(auth.LimitedKey("sora", operatorScope)).Delete(path).Want(204)
+	c.Get(path).Want(410)
 }
 
 // A CDN is told of what was deleted. While it cannot be, the deletion fails, and can be tried again.
-func TestPurge(t *testing.T) {
+func TestDeletionPurgesCDN(t *testing.T) {
 	secret := "whsec_" + strings.Repeat("MfKQ", 8)
-	status, told := http.StatusInternalServerError, ""
+	status, lastEvent := http.StatusInternalServerError, ""
 	cdn := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		if err := webhooktest.Verify(secret, r.Header, body); err != nil {
 			t.Error(err)
 		}
-		told = string(body)
+		lastEvent = string(body)
 		w.WriteHeader(status)
 	}))
 	defer cdn.Close()
 	c, _ := start(t, t.TempDir(), "PURGE_URL="+cdn.URL, "PURGE_SECRET="+secret, "WEBHOOKS_PRIVATE=true")
 	c = c.As("minji")
-	at := upload(c, photo(t, 20, 10, 50))
-	c.Delete(at).WantProblem(502, "purge-failed")
-	c.Get(at).Want(410)
-	status, told = http.StatusNoContent, ""
-	c.Delete(at).Want(204)
-	if !strings.Contains(told, at+`"`) {
-		t.Errorf("the CDN gets %s", told)
+	path := upload(c, photo(t, 20, 10, 50))
+	c.Delete(path).WantProblem(502, "purge-failed")
+	c.Get(path).Want(410)
+	status, lastEvent = http.StatusNoContent, ""
+	c.Delete(path).Want(204)
+	if !strings.Contains(lastEvent, path+`"`) {
+		t.Errorf("the CDN gets %s", lastEvent)
 	}
 }
 
-func TestSettings(t *testing.T) {
+func TestInvalidSettingsAreReported(t *testing.T) {
 	invalid := []string{
 		"ENGINE=magick", "DECODE_MB=1", "CACHE_MB=-1", "STORAGE=ftp://a", "STORE=x",
 		"PURGE_URL=ftp://cdn.example.com", "PURGE_SECRET=x", "WEBHOOKS_PRIVATE=x",

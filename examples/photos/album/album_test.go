@@ -20,14 +20,14 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// slow is a bucket from which nothing is read until the gate is open.
-type slow struct {
+// gatedBucket is a bucket from which nothing is read until the gate is open.
+type gatedBucket struct {
 	bucket.Bucket
 	gate  chan struct{}
 	reads atomic.Int64
 }
 
-func (s *slow) Get(ctx context.Context, name string, offset, length int64) ([]byte, string, error) {
+func (s *gatedBucket) Get(ctx context.Context, name string, offset, length int64) ([]byte, string, error) {
 	s.reads.Add(1)
 	select {
 	case <-s.gate:
@@ -37,8 +37,8 @@ func (s *slow) Get(ctx context.Context, name string, offset, length int64) ([]by
 	}
 }
 
-// open opens an album with one photo.
-func open(t *testing.T) (*Album, *slow, ID) {
+// openWithPhoto opens an album with one photo.
+func openWithPhoto(t *testing.T) (*Album, *gatedBucket, ID) {
 	dir := t.TempDir()
 	getenv := serve.Env(append(serve.Common("photos", 0), store.Vars...), func(name string) string { return map[string]string{"DATA_DIR": dir}[name] })
 	originals, err := bucket.Open("dir", filepath.Join(dir, "originals"), getenv)
@@ -49,7 +49,7 @@ func open(t *testing.T) (*Album, *slow, ID) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &slow{Bucket: originals, gate: make(chan struct{})}
+	s := &gatedBucket{Bucket: originals, gate: make(chan struct{})}
 	a, err := Open(t.Context(), getenv, s, e, filepath.Join(dir, "sizes"), 1<<20)
 	if err != nil {
 		t.Fatal(err)
@@ -66,13 +66,13 @@ func open(t *testing.T) (*Album, *slow, ID) {
 }
 
 // When a CDN has lost its cache, a size is made once for all who ask for it.
-func TestMadeOnce(t *testing.T) {
+func TestConcurrentRequestsResizeOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, s, id := open(t)
+		a, s, id := openWithPhoto(t)
 		defer a.Close()
-		var all sync.WaitGroup
+		var group sync.WaitGroup
 		for range 100 {
-			all.Go(func() {
+			group.Go(func() {
 				if jpeg, exact, err := a.Size(t.Context(), id, 320); err != nil || !exact || len(jpeg) == 0 {
 					t.Errorf("%d bytes, exact: %v, %v", len(jpeg), exact, err)
 				}
@@ -80,7 +80,7 @@ func TestMadeOnce(t *testing.T) {
 		}
 		synctest.Wait()
 		close(s.gate)
-		all.Wait()
+		group.Wait()
 		if n := s.reads.Load(); n != 1 {
 			t.Errorf("it was made %d times", n)
 		}
@@ -88,7 +88,7 @@ func TestMadeOnce(t *testing.T) {
 }
 
 func TestMarketSizesReadStoredPhotoOnce(t *testing.T) {
-	a, s, id := open(t)
+	a, s, id := openWithPhoto(t)
 	defer a.Close()
 	close(s.gate)
 	for _, width := range []int{320, 1200} {
@@ -102,9 +102,9 @@ func TestMarketSizesReadStoredPhotoOnce(t *testing.T) {
 }
 
 // While a size takes long, or its photo cannot be read, or there is too much to do, a smaller one is good enough; and if there is none, an error says so.
-func TestSmallerInstead(t *testing.T) {
+func TestSizeFallsBackToSmallerOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, s, id := open(t)
+		a, s, id := openWithPhoto(t)
 		defer a.Close()
 		if _, _, err := a.Size(t.Context(), id, 640); !errors.Is(err, ErrBusy) {
 			t.Errorf("without any, after a time: %v", err)
@@ -114,33 +114,33 @@ func TestSmallerInstead(t *testing.T) {
 		if err != nil || !exact {
 			t.Fatal(exact, err)
 		}
-		instead := func(when string) {
+		wantFallback := func(when string) {
 			t.Helper()
 			if jpeg, exact, err := a.Size(t.Context(), id, 640); err != nil || exact || !bytes.Equal(jpeg, small) {
 				t.Errorf("%s: %d bytes, exact: %v, %v", when, len(jpeg), exact, err)
 			}
 		}
 		s.gate = make(chan struct{})
-		instead("it takes long")
+		wantFallback("it takes long")
 		a.mu.Lock()
 		delete(a.jobs, cacheName(id, 640))
 		for len(a.jobs) < maxJobs {
 			a.jobs[string(rune(len(a.jobs)))] = nil
 		}
 		a.mu.Unlock()
-		instead("too much to do")
+		wantFallback("too much to do")
 	})
 }
 
 // The folder has no more than it may, and the sizes that nobody asks for go first. What was written when the machine stopped is not shown.
-func TestCache(t *testing.T) {
+func TestCacheEvictsLeastRecentlyUsed(t *testing.T) {
 	dir := t.TempDir()
 	c, err := openCache(dir, 100)
 	if err != nil {
 		t.Fatal(err)
 	}
 	file := func(size int) []byte { return append(make([]byte, size-2), 0xff, 0xd9) }
-	there := func(c *cache) (names []string) {
+	cachedNames := func(c *cache) (names []string) {
 		for _, name := range []string{"a.jpg", "b.jpg", "c.jpg", "d.jpg"} {
 			if c.files[name].bytes > 0 {
 				names = append(names, name)
@@ -153,7 +153,7 @@ func TestCache(t *testing.T) {
 	c.put("c.jpg", file(30))
 	c.get("a.jpg")
 	c.put("d.jpg", file(20))
-	if got := there(c); !slices.Equal(got, []string{"a.jpg", "c.jpg", "d.jpg"}) || c.bytes != 80 {
+	if got := cachedNames(c); !slices.Equal(got, []string{"a.jpg", "c.jpg", "d.jpg"}) || c.bytes != 80 {
 		t.Errorf("%v are left, %d bytes", got, c.bytes)
 	}
 	for name, data := range map[string][]byte{"a.jpg": make([]byte, 30), "sent-1": file(10)} {
@@ -162,9 +162,9 @@ func TestCache(t *testing.T) {
 		}
 	}
 	if c, err = openCache(dir, 100); err != nil || c.get("a.jpg") != nil || c.get("c.jpg") == nil || c.bytes != 50 {
-		t.Errorf("after a restart: %v, %v, %d bytes", err, there(c), c.bytes)
+		t.Errorf("after a restart: %v, %v, %d bytes", err, cachedNames(c), c.bytes)
 	}
-	if left, _ := filepath.Glob(filepath.Join(dir, "sent-*")); left != nil {
-		t.Errorf("%v are left", left)
+	if tempFiles, _ := filepath.Glob(filepath.Join(dir, "sent-*")); tempFiles != nil {
+		t.Errorf("%v are left", tempFiles)
 	}
 }

@@ -29,8 +29,8 @@ func quadrants(width, height int) image.Image {
 	return m
 }
 
-// look says what a JPEG shows, as "96×64 RGBW".
-func look(t *testing.T, photo []byte) string {
+// describeJPEG says what a JPEG shows, as "96×64 RGBW".
+func describeJPEG(t *testing.T, photo []byte) string {
 	t.Helper()
 	m, err := jpeg.Decode(bytes.NewReader(photo))
 	if err != nil {
@@ -72,7 +72,7 @@ func jpegOf(t testing.TB, m image.Image) []byte {
 }
 
 // checkFormats has an engine make photos smaller as phones and programs save them.
-func checkFormats(t *testing.T, e *Engine, more map[string]string) {
+func checkFormats(t *testing.T, e *Engine, extraFormats map[string]string) {
 	read := func(name string) []byte {
 		photo, err := os.ReadFile("testdata/" + name)
 		if err != nil {
@@ -82,46 +82,46 @@ func checkFormats(t *testing.T, e *Engine, more map[string]string) {
 	}
 	photos, want := map[string][]byte{}, map[string]string{"cmyk.jpg": "48×32 RGBW", "deep.png": "48×32 RGBW", "gray.jpg": "48×32 .W.W", "interlaced.png": "48×32 RGBW",
 		"palette.png": "48×32 RGBW", "progressive.jpg": "48×32 RGBW", "transparent.png": "48×32 RGBW", "animated.gif": "48×32 RGBW"}
-	for name, look := range more {
-		want[name] = look
+	for name, description := range extraFormats {
+		want[name] = description
 	}
 	for name := range want {
 		photos[name] = read(name)
 	}
 	upright := jpegOf(t, quadrants(96, 64))
-	for i, look := range strings.Fields("RGBW GRWB WBGR BWRG RBGW BRWG WGBR GWRB") {
+	for i, colors := range strings.Fields("RGBW GRWB WBGR BWRG RBGW BRWG WGBR GWRB") {
 		name := fmt.Sprint("orientation ", i+1)
-		if photos[name], want[name] = withOrientation(upright, uint16(i+1)), "48×32 "+look; i >= 4 {
-			want[name] = "32×48 " + look
+		if photos[name], want[name] = withOrientation(upright, uint16(i+1)), "48×32 "+colors; i >= 4 {
+			want[name] = "32×48 " + colors
 		}
 	}
 	for name, photo := range photos {
-		made, err := e.JPEG(t.Context(), bytes.NewReader(photo), Options{48, 48, 90})
+		output, err := e.JPEG(t.Context(), bytes.NewReader(photo), Options{48, 48, 90})
 		if err != nil {
 			t.Errorf("%s: %v", name, err)
-		} else if got := look(t, made); got != want[name] {
+		} else if got := describeJPEG(t, output); got != want[name] {
 			t.Errorf("%s: %s, want %s", name, got, want[name])
-		} else if bytes.Contains(made, []byte("Exif")) {
+		} else if bytes.Contains(output, []byte("Exif")) {
 			t.Errorf("%s has EXIF", name)
 		}
 	}
 }
 
 // The colours of a phone's photo may be those of a wide gamut, and stay so.
-func TestProfile(t *testing.T) {
+func TestWideGamutProfileIsKept(t *testing.T) {
 	plain := jpegOf(t, quadrants(96, 64))
 	for name, want := range map[string]bool{"Display P3": true, "s\x00R\x00G\x00B": false} {
 		segment := "ICC_PROFILE\x00\x01\x01" + name
 		photo := append([]byte("\xff\xd8\xff\xe2\x00"+string(rune(len(segment)+2))+segment), plain[2:]...)
-		made, err := open(t, "go").JPEG(t.Context(), bytes.NewReader(photo), Options{48, 48, 90})
-		if err != nil || bytes.Contains(made, []byte(segment)) != want || look(t, made) != "48×32 RGBW" {
-			t.Errorf("%q: %v, %.60q", name, err, made)
+		output, err := open(t, "go").JPEG(t.Context(), bytes.NewReader(photo), Options{48, 48, 90})
+		if err != nil || bytes.Contains(output, []byte(segment)) != want || describeJPEG(t, output) != "48×32 RGBW" {
+			t.Errorf("%q: %v, %.60q", name, err, output)
 		}
 	}
 }
 
-// bomb is a PNG of few bytes and many pixels.
-func bomb(width, height uint32) []byte {
+// pngHeader is a PNG of few bytes and many pixels.
+func pngHeader(width, height uint32) []byte {
 	chunk := append([]byte("IHDR"), make([]byte, 13)...)
 	binary.BigEndian.PutUint32(chunk[4:], width)
 	binary.BigEndian.PutUint32(chunk[8:], height)
@@ -146,13 +146,13 @@ func checkRejections(t *testing.T, e *Engine) {
 		"noise like a JPEG":     {append([]byte("\xff\xd8\xff"), noise...), ErrFormat},
 		"half a JPEG":           {photo[:len(photo)/2], ErrFormat},
 		"a JPEG's head":         {photo[:100], ErrFormat},
-		"a PNG of no width":     {bomb(0, 100), ErrFormat},
-		"a bomb":                {bomb(100_000, 100_000), ErrPixels},
-		"a bomb that overflows": {bomb(1<<31-1, 1<<31-1), ErrPixels},
-		"a long bomb":           {bomb(1, 1<<31-1), ErrPixels},
+		"a PNG of no width":     {pngHeader(0, 100), ErrFormat},
+		"a bomb":                {pngHeader(100_000, 100_000), ErrPixels},
+		"a bomb that overflows": {pngHeader(1<<31-1, 1<<31-1), ErrPixels},
+		"a long bomb":           {pngHeader(1, 1<<31-1), ErrPixels},
 	} {
-		if made, err := e.JPEG(t.Context(), bytes.NewReader(c.photo), Options{48, 48, 90}); !errors.Is(err, c.want) {
-			t.Errorf("%s: %d bytes, %v, want %v", name, len(made), err, c.want)
+		if output, err := e.JPEG(t.Context(), bytes.NewReader(c.photo), Options{48, 48, 90}); !errors.Is(err, c.want) {
+			t.Errorf("%s: %d bytes, %v, want %v", name, len(output), err, c.want)
 		}
 	}
 }
@@ -166,7 +166,7 @@ func open(t testing.TB, name string) *Engine {
 	return e
 }
 
-func TestGo(t *testing.T) {
+func TestGoEngine(t *testing.T) {
 	e := open(t, "go")
 	checkFormats(t, e, nil)
 	checkRejections(t, e)
@@ -180,16 +180,16 @@ func TestGo(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if _, err := e.JPEG(t.Context(), bytes.NewReader(bomb(100, 100)), Options{48, 48, 90}); !errors.Is(err, ErrFormat) {
+	if _, err := e.JPEG(t.Context(), bytes.NewReader(pngHeader(100, 100)), Options{48, 48, 90}); !errors.Is(err, ErrFormat) {
 		t.Errorf("a PNG without pixels: %v", err)
 	}
-	if _, err := e.JPEG(t.Context(), bytes.NewReader(bomb(8000, 6000)), Options{48, 48, 90}); !errors.Is(err, ErrPixels) {
+	if _, err := e.JPEG(t.Context(), bytes.NewReader(pngHeader(8000, 6000)), Options{48, 48, 90}); !errors.Is(err, ErrPixels) {
 		t.Errorf("48 million pixels with Go alone: %v", err)
 	}
 }
 
 // A photo is never made larger, and has a pixel at least to each side.
-func TestSize(t *testing.T) {
+func TestScaledSize(t *testing.T) {
 	for _, c := range []struct{ width, height, orientation, wantWidth, wantHeight int }{
 		{100, 50, 1, 100, 50}, {4000, 3000, 1, 320, 240}, {4000, 3000, 6, 427, 320}, {100_000, 10, 1, 320, 1},
 	} {
@@ -212,9 +212,9 @@ func TestBudget(t *testing.T) {
 		return release
 	}
 	first, second := acquire(t.Context(), 60), acquire(t.Context(), 30)
-	gone, leave := context.WithCancel(t.Context())
-	leave()
-	if _, err := b.acquire(gone, 20); !errors.Is(err, context.Canceled) {
+	canceled, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := b.acquire(canceled, 20); !errors.Is(err, context.Canceled) {
 		t.Errorf("more than is left: %v", err)
 	}
 	acquire(t.Context(), 10)()

@@ -40,7 +40,7 @@ func TestUploadUsesVips(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := look(t, stored), "1536×2048 BRWG"; got != want {
+	if got, want := describeJPEG(t, stored), "1536×2048 BRWG"; got != want {
 		t.Errorf("the stored photo is %s, want %s", got, want)
 	}
 	if bytes.Contains(stored, []byte("Exif")) {
@@ -52,8 +52,8 @@ func TestUploadUsesVips(t *testing.T) {
 	}
 }
 
-// photo is like one: soft light, edges, and the noise of a sensor.
-func photo(width, height int) image.Image {
+// syntheticPhoto is like one: soft light, edges, and the noise of a sensor.
+func syntheticPhoto(width, height int) image.Image {
 	random := rand.New(rand.NewPCG(1, 2))
 	m := image.NewRGBA(image.Rect(0, 0, width, height))
 	for y := range height {
@@ -62,11 +62,11 @@ func photo(width, height int) image.Image {
 			if (x/170+y/130)%5 == 0 {
 				light /= 3
 			}
-			at := m.PixOffset(x, y)
+			offset := m.PixOffset(x, y)
 			for i := range 3 {
-				m.Pix[at+i] = uint8(min(255, max(0, light+float64(i*15)+random.NormFloat64()*6)))
+				m.Pix[offset+i] = uint8(min(255, max(0, light+float64(i*15)+random.NormFloat64()*6)))
 			}
-			m.Pix[at+3] = 255
+			m.Pix[offset+3] = 255
 		}
 	}
 	return m
@@ -74,7 +74,7 @@ func photo(width, height int) image.Image {
 
 // The engines' pictures are the same to the eye: a signal of 40 dB and more over the differences.
 func TestEnginesAgree(t *testing.T) {
-	e, large := open(t, "vips"), photo(2600, 1900)
+	e, large := open(t, "vips"), syntheticPhoto(2600, 1900)
 	var lossless bytes.Buffer
 	if err := (&png.Encoder{CompressionLevel: png.NoCompression}).Encode(&lossless, large); err != nil {
 		t.Fatal(err)
@@ -83,29 +83,29 @@ func TestEnginesAgree(t *testing.T) {
 		if _, err := e.JPEG(t.Context(), bytes.NewReader(file[:len(file)/2]), Options{320, 320, 80}); !errors.Is(err, ErrFormat) {
 			t.Errorf("half of %s: %v", name, err)
 		}
-		for _, want := range []Options{{Width: 320, Height: 2048}, {Width: 1600, Height: 2048}} {
+		for _, options := range []Options{{Width: 320, Height: 2048}, {Width: 1600, Height: 2048}} {
 			info, err := picture.Read(bytes.NewReader(file))
 			if err != nil {
 				t.Fatal(err)
 			}
-			ours, err := decodeAndScale(bytes.NewReader(file), info, want)
+			fromGo, err := decodeAndScale(bytes.NewReader(file), info, options)
 			if err != nil {
 				t.Fatal(err)
 			}
-			made, err := e.runVips(t.Context(), bytes.NewReader(file), info, want, ".png[compression=0]")
+			output, err := e.runVips(t.Context(), bytes.NewReader(file), info, options, ".png[compression=0]")
 			if err != nil {
 				t.Fatal(err)
 			}
-			theirs, err := png.Decode(bytes.NewReader(made))
+			fromVips, err := png.Decode(bytes.NewReader(output))
 			if err != nil {
 				t.Fatal(err)
 			}
-			if ours.Bounds() != theirs.Bounds() {
-				t.Errorf("%s to %d: %v and %v", name, want.Width, ours.Bounds(), theirs.Bounds())
-			} else if got := psnr(ours, theirs); got < 40 {
-				t.Errorf("%s to %d: PSNR %.1f dB, want 40", name, want.Width, got)
+			if fromGo.Bounds() != fromVips.Bounds() {
+				t.Errorf("%s to %d: %v and %v", name, options.Width, fromGo.Bounds(), fromVips.Bounds())
+			} else if got := psnr(fromGo, fromVips); got < 40 {
+				t.Errorf("%s to %d: PSNR %.1f dB, want 40", name, options.Width, got)
 			} else {
-				t.Logf("%s to %d: PSNR %.1f dB", name, want.Width, got)
+				t.Logf("%s to %d: PSNR %.1f dB", name, options.Width, got)
 			}
 		}
 	}

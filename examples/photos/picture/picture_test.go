@@ -18,19 +18,19 @@ func TestRead(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if i, err := Read(bytes.NewReader(photo)); err != nil || i.Width != 96 || i.Height != 64 || i.Orientation != 1 {
-			t.Errorf("%s: %+v, %v", file, i, err)
+		if info, err := Read(bytes.NewReader(photo)); err != nil || info.Width != 96 || info.Height != 64 || info.Orientation != 1 {
+			t.Errorf("%s: %+v, %v", file, info, err)
 		}
-		for at := range photo {
-			if i, err := Read(bytes.NewReader(photo[:at])); err == nil && (i.Width != 96 || i.Height != 64) {
-				t.Errorf("%s, of which there are %d bytes: %+v", file, at, i)
+		for offset := range photo {
+			if info, err := Read(bytes.NewReader(photo[:offset])); err == nil && (info.Width != 96 || info.Height != 64) {
+				t.Errorf("%s, of which there are %d bytes: %+v", file, offset, info)
 			}
 			for _, bits := range []byte{0x01, 0x80, 0xff} {
-				photo[at] ^= bits
-				if i, err := Read(bytes.NewReader(photo)); err == nil && i.Pixels() < 1 {
-					t.Errorf("%s, whose byte %d is another: %+v", file, at, i)
+				photo[offset] ^= bits
+				if info, err := Read(bytes.NewReader(photo)); err == nil && info.Pixels() < 1 {
+					t.Errorf("%s, whose byte %d is another: %+v", file, offset, info)
 				}
-				photo[at] ^= bits
+				photo[offset] ^= bits
 			}
 		}
 	}

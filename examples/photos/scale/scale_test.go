@@ -8,14 +8,14 @@ import (
 )
 
 // A picture of one colour keeps it to the last pixel, whatever its size and kind.
-func TestFlat(t *testing.T) {
+func TestSolidColorIsPreserved(t *testing.T) {
 	const y, cb, cr = 200, 90, 160
 	r, g, b := color.YCbCrToRGB(y, cb, cr)
 	for _, size := range []image.Point{{1, 1}, {7, 5}, {101, 67}, {1000, 3}, {3, 1000}, {641, 479}} {
 		rect := image.Rect(3, 2, 3+size.X, 2+size.Y) // as the frame of a GIF may lie
 		plain := image.NewRGBA(rect)
-		for at := 0; at < len(plain.Pix); at += 4 {
-			copy(plain.Pix[at:], []byte{r, g, b, 255})
+		for offset := 0; offset < len(plain.Pix); offset += 4 {
+			copy(plain.Pix[offset:], []byte{r, g, b, 255})
 		}
 		pictures := map[string]image.Image{"RGBA": plain}
 		for ratio := image.YCbCrSubsampleRatio444; ratio <= image.YCbCrSubsampleRatio410; ratio++ {
@@ -43,7 +43,7 @@ func TestFlat(t *testing.T) {
 }
 
 // A soft slope stays where it is: nothing moves by a part of a pixel, not even chroma, whose samples lie between those of luma.
-func TestInPlace(t *testing.T) {
+func TestGradientIsNotShifted(t *testing.T) {
 	const width, height = 1200, 800
 	m := image.NewYCbCr(image.Rect(0, 0, width, height), image.YCbCrSubsampleRatio420)
 	for y := range height {
