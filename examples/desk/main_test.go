@@ -21,25 +21,26 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestRoutes: openapi.yaml and the route table have the same routes.
+// TestRoutes checks that openapi.yaml and the route table have the same routes.
 func TestRoutes(t *testing.T) { servetest.Routes(t, openapi, (&desk{}).service().Routes) }
 
-// fakeServices are small servers in the place of the other services. A change under a key is done once for each user.
+// fakeServices stands in for the services that the desk calls. It applies a write once for each
+// user and idempotency key.
 type fakeServices struct {
 	*httptest.Server
 	mu          sync.Mutex
 	resources   map[string]string // JSON by path and query; guarded by mu
-	applied     map[string]int    // how often a request was done; guarded by mu
+	applied     map[string]int    // how often each write was applied; guarded by mu
 	usedKeys    map[string]bool   // guarded by mu
-	afterWrite  func()            // called once a change is done, before it is answered
-	writeStatus int               // what changes are answered with; 0: 200
+	afterWrite  func()            // called after a write, before its response
+	writeStatus int               // if not 0, every write fails with this status
 }
 
 func newFakeServices(t *testing.T) *fakeServices {
 	fake := &fakeServices{applied: map[string]int{}, usedKeys: map[string]bool{}, afterWrite: func() {}, resources: map[string]string{
 		"/market/listings/l1":           `{"id":"l1","title":"자전거","seller":"junho","price":1000000,"status":"on_sale"}`,
 		"/pay/transfers/tr_1":           `{"id":"tr_1","amount":{"amount":"80000","currency":"KRW"},"memo":"자전거"}`,
-		"/market/listings?seller=junho": `{"items":[]}`, // who has no account in pay
+		"/market/listings?seller=junho": `{"items":[]}`, // junho has no account in pay
 		"/chat/rooms/r1/messages/m1":    `{"id":"m1","from":"minji","text":"안녕하세요"}`,
 		"/chat/rooms/r1/messages/m2":    `{"id":"m2","from":"junho","text":"nobody asked you"}`,
 	}}
@@ -82,20 +83,20 @@ func (fake *fakeServices) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	io.WriteString(w, `{"id":"r9"}`)
 }
 
-// count returns how often a request was done.
+// count returns how often a write was applied.
 func (fake *fakeServices) count(request string) int {
 	fake.mu.Lock()
 	defer fake.mu.Unlock()
 	return fake.applied[request]
 }
 
-// testDesk is the service on a folder.
+// A testDesk is a running service and a client for it.
 type testDesk struct {
 	servetest.Client
 	desk *desk
 }
 
-// start runs the service. Each of its answers must be as openapi.yaml says.
+// start runs the service. Its responses must match openapi.yaml.
 func start(t *testing.T, settings map[string]string) testDesk {
 	t.Helper()
 	if settings["KINDS"] == "" {
@@ -114,7 +115,7 @@ func start(t *testing.T, settings map[string]string) testDesk {
 	return testDesk{servetest.Serve(t, servetest.Contract(t, "desk", openapi, handler)), d}
 }
 
-// startWithCase starts the service with one case, minji's report of a fraud.
+// startWithCase starts the service with one case, in which minji reports a fraud.
 func startWithCase(t *testing.T) (s testDesk, fake *fakeServices, settings map[string]string) {
 	fake = newFakeServices(t)
 	settings = map[string]string{"DATA_DIR": t.TempDir(), "GATEWAY_URL": fake.URL}
@@ -134,7 +135,8 @@ func TestDecisionWithoutChat(t *testing.T) {
 	s.As("minji").Get("/cases?mine").WantText(`"decision":"Refunded."`)
 }
 
-// TestCaseLifecycle: a report is kept with what it is about, an operator takes, answers and decides it, and all that stands in the trail.
+// TestCaseLifecycle checks that a case stores a copy of the reported listing. Operators assign,
+// answer and decide it, and the audit trail records each step.
 func TestCaseLifecycle(t *testing.T) {
 	s, fake, settings := startWithCase(t)
 	s.Get("/").Want(200)
@@ -198,7 +200,8 @@ func TestStored(t *testing.T) {
 	admin.Get("/cases/1").WantText(`"state":"decided","operator":"hana","decision":"Like this."`, `{"number":4,`)
 }
 
-// TestReportValidation: what can be said is what the rules ask, and what the reporter can see.
+// TestReportValidation checks that a report must satisfy its kind's rules, and may refer only to
+// things that the reporter can see.
 func TestReportValidation(t *testing.T) {
 	fake := newFakeServices(t)
 	s := start(t, map[string]string{"DATA_DIR": t.TempDir(), "GATEWAY_URL": fake.URL, "REPORTS_PER_DAY": "2"})
@@ -259,10 +262,10 @@ func (fake *fakeServices) wantOneRefund(t *testing.T) {
 	}
 }
 
-// TestActionRunsOnce: operators who press at the same time, and again, have an action done once.
+// TestActionRunsOnce has operators trigger the same action concurrently and repeatedly.
 func TestActionRunsOnce(t *testing.T) {
 	s, fake, _ := startWithCase(t)
-	fake.afterWrite = func() { // while the first one is under way
+	fake.afterWrite = func() { // This runs while the first request is in flight.
 		fake.afterWrite = func() {}
 		s.As("hana").Post(refundPath, nil).Want(409)
 	}
@@ -270,11 +273,12 @@ func TestActionRunsOnce(t *testing.T) {
 	s.As("admin").Post(refundPath, nil).Want(200)
 	s.As("hana").Post(refundPath, nil).Want(200)
 	fake.wantOneRefund(t)
-	s.As("admin").Post("/cases/1/actions/listing_now", nil).Want(404) // a fact
+	// listing_now is a read-only request, not an action.
+	s.As("admin").Post("/cases/1/actions/listing_now", nil).Want(404)
 	s.As("admin").Post("/cases/1/actions/disable_person", nil).Want(404)
 }
 
-// TestRejectedActionCanBeRetried: what was refused can be tried again, under another key.
+// TestRejectedActionCanBeRetried checks that the retry uses a new idempotency key.
 func TestRejectedActionCanBeRetried(t *testing.T) {
 	s, fake, _ := startWithCase(t)
 	fake.writeStatus = 409
@@ -284,10 +288,11 @@ func TestRejectedActionCanBeRetried(t *testing.T) {
 	fake.wantOneRefund(t)
 }
 
-// TestKilled: the service ends between an action and its record. Whoever began it presses again, and it was done once.
+// TestKilled stops the service after it has performed an action, but before it has recorded that.
+// The same operator retries, and the action must take effect once.
 func TestKilled(t *testing.T) {
 	s, fake, settings := startWithCase(t)
-	fake.afterWrite = func() { s.desk.log.Close() } // nothing is written any more
+	fake.afterWrite = func() { s.desk.log.Close() } // All later writes fail.
 	s.As("admin").Post(refundPath, nil).WantProblem(503, "closing")
 	fake.afterWrite = func() {}
 	s = start(t, settings)
@@ -296,7 +301,8 @@ func TestKilled(t *testing.T) {
 	fake.wantOneRefund(t)
 }
 
-// TestKindFiles: a file that is wrong is named with its line, a file that changes counts at once, and a bad one counts as it was.
+// TestKindFiles checks that errors in a kind's file name the line, and that changes take effect
+// immediately. If a file becomes invalid, its previous version stays in use.
 func TestKindFiles(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "club.json")
@@ -372,7 +378,7 @@ func TestKindFiles(t *testing.T) {
 	s.Get("/kinds").WantText(`"problems":[]`) // only operators see them
 }
 
-// TestDailyReportLimit: a report that is one too many can be made a day after the first that counts.
+// TestDailyReportLimit checks that the limit applies to a sliding window of 24 hours.
 func TestDailyReportLimit(t *testing.T) {
 	var cs state
 	at := time.Date(2026, 12, 22, 12, 0, 0, 0, time.UTC)
@@ -389,7 +395,8 @@ func TestDailyReportLimit(t *testing.T) {
 	}
 }
 
-// TestTakeOverUnfinishedAction: another operator goes on with an action that was begun if that cannot do it twice, and the first one has had his time.
+// TestTakeOverUnfinishedAction checks that another operator may continue an unfinished action after
+// a minute, unless it is exclusive and so could run twice.
 func TestTakeOverUnfinishedAction(t *testing.T) {
 	at := time.Date(2026, 12, 22, 12, 0, 0, 0, time.UTC)
 	for _, c := range []struct {

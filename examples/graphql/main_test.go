@@ -58,7 +58,8 @@ func start(t *testing.T, gateway http.HandlerFunc) (servetest.Client, *atomic.In
 	return c.Bearer(auth.Token("minji")).With("Accept", responseType), requests
 }
 
-// fullPagesGateway is a gateway whose lists are always full, and which knows every ID.
+// fullPagesGateway is a fake gateway that returns a full page for every list, and an item for every
+// ID.
 func fullPagesGateway(w http.ResponseWriter, r *http.Request) {
 	var ids []string
 	if r.FormValue("ids") != "" {

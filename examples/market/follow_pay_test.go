@@ -231,7 +231,7 @@ func (sys *testSystem) failRequests(prefix string) {
 	}))
 }
 
-// The steps share one town, because starting it takes longer than they do.
+// The steps share one testSystem, because starting it takes longer than they do.
 func TestMoneyIsAccountedForAfterFailures(t *testing.T) {
 	sys := startParallelSystem(t)
 	sys.listWhilePayIsDown() // first, while minji has no wallet

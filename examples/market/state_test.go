@@ -15,7 +15,7 @@ import (
 
 var startTime = time.Unix(1_800_000_000, 0)
 
-// These are changes of minji's chair, which costs 9,000 won.
+// These changes apply to minji's chair, which costs 9,000 won.
 var (
 	buy             = change{Do: opBuy, By: "junho", Price: 9000}
 	hold            = change{Do: opHold, Began: startTime, Transfer: "tr_1"}

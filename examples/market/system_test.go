@@ -48,7 +48,7 @@ func startSystem(t *testing.T, env ...string) *testSystem {
 	mux := http.NewServeMux()
 	for _, name := range []string{"chat", "geo", "pay", "search"} {
 		if _, err := os.Stat("../../" + name); err != nil {
-			t.Skip("this tree has no " + name) // as after take
+			t.Skip("this tree has no " + name) // The command take may have left it out.
 		}
 		p := &servetest.Process{
 			Binary: servetest.Program(t, "../../"+name),
@@ -57,7 +57,8 @@ func startSystem(t *testing.T, env ...string) *testSystem {
 		p.Start(t)
 		p.Client(t).AwaitReady()
 		proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: p.Addr})
-		proxy.ErrorLog = log.New(io.Discard, "", 0) // of requests whose market was killed
+		// Killing the market aborts its requests, which the proxy would log.
+		proxy.ErrorLog = log.New(io.Discard, "", 0)
 		service := http.StripPrefix("/"+name, proxy)
 		mux.HandleFunc("/"+name+"/", func(w http.ResponseWriter, r *http.Request) {
 			if intercept := sys.intercept.Load(); intercept != nil {
@@ -169,7 +170,7 @@ func (sys *testSystem) trade() {
 		minji.Delete(path + "/purchase").WantText(`"status":"on_sale"`)
 	}
 
-	// After an older backup is restored, search must not take new messages for repeated ones.
+	// After an older backup is restored, search must not mistake new messages for duplicates.
 	sys.dir = sys.t.TempDir()
 	sys.dead.Store(true)
 	sys.restartIfKilled()

@@ -8,7 +8,7 @@ import (
 	"dongne/internal/bucket/s3test"
 )
 
-// Photos that are kept in a bucket outlive the machine's own disk, but for the journal.
+// TestPhotosInS3Bucket uploads, reads and deletes a photo whose original is stored in S3.
 func TestPhotosInS3Bucket(t *testing.T) {
 	server := s3test.Run(t, 1)
 	c, _ := start(t, t.TempDir(), "ENGINE=auto", "STORAGE="+server.Spec(""),

@@ -19,7 +19,7 @@ import (
 	"dongne/internal/webhook/webhooktest"
 )
 
-// TestRoutes: openapi.yaml and the route table have the same routes.
+// TestRoutes checks that openapi.yaml and the route table have the same routes.
 func TestRoutes(t *testing.T) { servetest.Routes(t, openapi, service(nil, purger{}).Routes) }
 
 func environment(dir string, settings ...string) func(string) string {
@@ -50,7 +50,7 @@ func start(t *testing.T, dir string, settings ...string) (client servetest.Clien
 	return servetest.Serve(t, servetest.Contract(t, "photos", openapi, handler)).With("Content-Type", ""), a.Close
 }
 
-// photo returns a JPEG of one grey.
+// photo returns a JPEG in one shade of gray.
 func photo(t *testing.T, width, height int, gray uint8) string {
 	m := image.NewGray(image.Rect(0, 0, width, height))
 	for i := range m.Pix {
@@ -143,7 +143,6 @@ func TestStored(t *testing.T) {
 	c.As("minji").Delete(stored).Want(204)
 }
 
-// An operator can delete the photos of others.
 func TestOperatorCanDeleteAnyPhoto(t *testing.T) {
 	auth := servetest.NewAuth(t)
 	c, _ := start(t, t.TempDir(), "AUTH_URL="+auth.URL)
@@ -159,7 +158,8 @@ func TestOperatorCanDeleteAnyPhoto(t *testing.T) {
 	c.Get(path).Want(410)
 }
 
-// A CDN is told of what was deleted. While it cannot be, the deletion fails, and can be tried again.
+// TestDeletionPurgesCDN checks that a deletion notifies the CDN. If that fails, the request fails
+// too, and can be retried.
 func TestDeletionPurgesCDN(t *testing.T) {
 	secret := "whsec_" + strings.Repeat("MfKQ", 8)
 	status, lastEvent := http.StatusInternalServerError, ""

@@ -20,7 +20,7 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// gatedBucket is a bucket from which nothing is read until the gate is open.
+// A gatedBucket counts its reads, and blocks them until the channel gate is closed.
 type gatedBucket struct {
 	bucket.Bucket
 	gate  chan struct{}
@@ -65,7 +65,8 @@ func openWithPhoto(t *testing.T) (*Album, *gatedBucket, ID) {
 	return a, s, id
 }
 
-// When a CDN has lost its cache, a size is made once for all who ask for it.
+// TestConcurrentRequestsResizeOnce simulates a CDN that has lost its cache, and requests one size
+// many times.
 func TestConcurrentRequestsResizeOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, s, id := openWithPhoto(t)
@@ -101,7 +102,8 @@ func TestMarketSizesReadStoredPhotoOnce(t *testing.T) {
 	}
 }
 
-// While a size takes long, or its photo cannot be read, or there is too much to do, a smaller one is good enough; and if there is none, an error says so.
+// TestSizeFallsBackToSmallerOne checks that Size returns a cached smaller size if resizing is slow
+// or too many jobs are queued. Without one, it returns ErrBusy.
 func TestSizeFallsBackToSmallerOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, s, id := openWithPhoto(t)
@@ -132,7 +134,8 @@ func TestSizeFallsBackToSmallerOne(t *testing.T) {
 	})
 }
 
-// The folder has no more than it may, and the sizes that nobody asks for go first. What was written when the machine stopped is not shown.
+// TestCacheEvictsLeastRecentlyUsed also checks that a restart discards files that were incompletely
+// written.
 func TestCacheEvictsLeastRecentlyUsed(t *testing.T) {
 	dir := t.TempDir()
 	c, err := openCache(dir, 100)

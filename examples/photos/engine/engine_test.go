@@ -18,7 +18,8 @@ import (
 	"dongne/examples/photos/picture"
 )
 
-// quadrants is a picture whose quarters are red, green, blue and white, as all in testdata are.
+// quadrants returns an image whose quarters are red, green, blue and white, like all images in
+// testdata.
 func quadrants(width, height int) image.Image {
 	m := image.NewRGBA(image.Rect(0, 0, width, height))
 	for y := range height {
@@ -29,7 +30,8 @@ func quadrants(width, height int) image.Image {
 	return m
 }
 
-// describeJPEG says what a JPEG shows, as "96×64 RGBW".
+// describeJPEG returns a JPEG's size and the colors of its four quarters, such as "96×64 RGBW". A
+// dot is a dark quarter.
 func describeJPEG(t *testing.T, photo []byte) string {
 	t.Helper()
 	m, err := jpeg.Decode(bytes.NewReader(photo))
@@ -40,6 +42,7 @@ func describeJPEG(t *testing.T, photo []byte) string {
 	text := fmt.Sprintf("%d×%d ", w, h)
 	for _, at := range []image.Point{{w / 4, h / 4}, {w * 3 / 4, h / 4}, {w / 4, h * 3 / 4}, {w * 3 / 4, h * 3 / 4}} {
 		r, g, b, _ := m.At(at.X, at.Y).RGBA()
+		// bright has one bit each for red, green and blue, and indexes the color's letter.
 		bright := 0
 		for i, v := range []uint32{r, g, b} {
 			if v > 0x9000 {
@@ -51,7 +54,8 @@ func describeJPEG(t *testing.T, photo []byte) string {
 	return text
 }
 
-// withOrientation is a JPEG as phones write it, with EXIF in the byte order of Motorola or Intel.
+// withOrientation adds an EXIF orientation to a JPEG, as phones do. It uses big-endian EXIF for odd
+// orientations, and little-endian for even ones.
 func withOrientation(photo []byte, orientation uint16) []byte {
 	exif := binary.BigEndian.AppendUint16([]byte("MM\x00\x2a\x00\x00\x00\x08\x00\x01\x01\x12\x00\x03\x00\x00\x00\x01"), orientation)
 	if orientation%2 == 0 {
@@ -71,7 +75,8 @@ func jpegOf(t testing.TB, m image.Image) []byte {
 	return b.Bytes()
 }
 
-// checkFormats has an engine make photos smaller as phones and programs save them.
+// checkFormats scales down a photo in each format and orientation. extraFormats maps further files
+// in testdata to their expected descriptions.
 func checkFormats(t *testing.T, e *Engine, extraFormats map[string]string) {
 	read := func(name string) []byte {
 		photo, err := os.ReadFile("testdata/" + name)
@@ -107,7 +112,8 @@ func checkFormats(t *testing.T, e *Engine, extraFormats map[string]string) {
 	}
 }
 
-// The colours of a phone's photo may be those of a wide gamut, and stay so.
+// TestWideGamutProfileIsKept checks that the output keeps a wide-gamut ICC profile, but not an sRGB
+// one.
 func TestWideGamutProfileIsKept(t *testing.T) {
 	plain := jpegOf(t, quadrants(96, 64))
 	for name, want := range map[string]bool{"Display P3": true, "s\x00R\x00G\x00B": false} {
@@ -120,7 +126,8 @@ func TestWideGamutProfileIsKept(t *testing.T) {
 	}
 }
 
-// pngHeader is a PNG of few bytes and many pixels.
+// pngHeader returns a PNG that declares the given size but has no pixel data, like a decompression
+// bomb.
 func pngHeader(width, height uint32) []byte {
 	chunk := append([]byte("IHDR"), make([]byte, 13)...)
 	binary.BigEndian.PutUint32(chunk[4:], width)
@@ -131,7 +138,7 @@ func pngHeader(width, height uint32) []byte {
 	return append(out, "\x00\x00\x00\x00IDAT\x35\xaf\x06\x1e"...)
 }
 
-// checkRejections has an engine refuse what is no picture, or too large a one.
+// checkRejections checks that an engine rejects invalid and oversized images.
 func checkRejections(t *testing.T, e *Engine) {
 	photo := jpegOf(t, quadrants(96, 64))
 	noise, random := make([]byte, 10_000), rand.NewChaCha8([32]byte{1})
@@ -188,7 +195,7 @@ func TestGoEngine(t *testing.T) {
 	}
 }
 
-// A photo is never made larger, and has a pixel at least to each side.
+// TestScaledSize checks that a photo is never enlarged, and that each side has at least one pixel.
 func TestScaledSize(t *testing.T) {
 	for _, c := range []struct{ width, height, orientation, wantWidth, wantHeight int }{
 		{100, 50, 1, 100, 50}, {4000, 3000, 1, 320, 240}, {4000, 3000, 6, 427, 320}, {100_000, 10, 1, 320, 1},
@@ -201,7 +208,8 @@ func TestScaledSize(t *testing.T) {
 	}
 }
 
-// Decoders wait until there is memory, in order; who needs more than there is has it alone; who gives up stands in nobody's way.
+// TestBudget checks that decoders wait in order for memory. One that needs more than the entire
+// budget runs alone, and a canceled one does not block the others.
 func TestBudget(t *testing.T) {
 	b := &budget{bytes: 100, cores: 3}
 	acquire := func(ctx context.Context, bytes int64) (release func()) {

@@ -46,13 +46,13 @@ func TestUploadUsesVips(t *testing.T) {
 	if bytes.Contains(stored, []byte("Exif")) {
 		t.Error("the stored photo has EXIF data")
 	}
-	decoded, _ := jpeg.Decode(bytes.NewReader(stored)) // look has checked the error
+	decoded, _ := jpeg.Decode(bytes.NewReader(stored)) // describeJPEG has checked the error
 	if got := decoded.(*image.YCbCr).SubsampleRatio; got != image.YCbCrSubsampleRatio420 {
 		t.Errorf("the stored photo has %v, want 4:2:0", got)
 	}
 }
 
-// syntheticPhoto is like one: soft light, edges, and the noise of a sensor.
+// syntheticPhoto returns an image that resembles a photo, with gradients, edges and sensor noise.
 func syntheticPhoto(width, height int) image.Image {
 	random := rand.New(rand.NewPCG(1, 2))
 	m := image.NewRGBA(image.Rect(0, 0, width, height))
@@ -72,7 +72,8 @@ func syntheticPhoto(width, height int) image.Image {
 	return m
 }
 
-// The engines' pictures are the same to the eye: a signal of 40 dB and more over the differences.
+// TestEnginesAgree checks that the Go and vips engines produce visually identical images, with a
+// PSNR of at least 40 dB.
 func TestEnginesAgree(t *testing.T) {
 	e, large := open(t, "vips"), syntheticPhoto(2600, 1900)
 	var lossless bytes.Buffer
@@ -111,7 +112,7 @@ func TestEnginesAgree(t *testing.T) {
 	}
 }
 
-// psnr is the peak signal-to-noise ratio of two pictures of one size, in decibels.
+// psnr returns the peak signal-to-noise ratio of two images of the same size, in decibels.
 func psnr(a, b image.Image) float64 {
 	sum, n := 0.0, 0
 	for y := range a.Bounds().Dy() {

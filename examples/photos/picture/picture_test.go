@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// Every file says its size; cut anywhere, or with any byte changed, it says something or is refused, and costs no memory.
+// TestRead reads the size of every test image. It then truncates each file at every byte and flips
+// bits in it. Read must fail or return a plausible size.
 func TestRead(t *testing.T) {
 	files, err := filepath.Glob("../engine/testdata/*")
 	if err != nil || len(files) < 8 {

@@ -7,12 +7,12 @@ import (
 	"testing"
 )
 
-// A picture of one colour keeps it to the last pixel, whatever its size and kind.
+// TestSolidColorIsPreserved checks every pixel, for various sizes and pixel formats.
 func TestSolidColorIsPreserved(t *testing.T) {
 	const y, cb, cr = 200, 90, 160
 	r, g, b := color.YCbCrToRGB(y, cb, cr)
 	for _, size := range []image.Point{{1, 1}, {7, 5}, {101, 67}, {1000, 3}, {3, 1000}, {641, 479}} {
-		rect := image.Rect(3, 2, 3+size.X, 2+size.Y) // as the frame of a GIF may lie
+		rect := image.Rect(3, 2, 3+size.X, 2+size.Y) // Like a GIF's frame, it does not start at the origin.
 		plain := image.NewRGBA(rect)
 		for offset := 0; offset < len(plain.Pix); offset += 4 {
 			copy(plain.Pix[offset:], []byte{r, g, b, 255})
@@ -42,7 +42,8 @@ func TestSolidColorIsPreserved(t *testing.T) {
 	}
 }
 
-// A soft slope stays where it is: nothing moves by a part of a pixel, not even chroma, whose samples lie between those of luma.
+// TestGradientIsNotShifted checks that scaling causes no subpixel shift. That includes chroma,
+// whose samples are between the luma samples.
 func TestGradientIsNotShifted(t *testing.T) {
 	const width, height = 1200, 800
 	m := image.NewYCbCr(image.Rect(0, 0, width, height), image.YCbCrSubsampleRatio420)
