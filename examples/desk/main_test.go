@@ -154,7 +154,7 @@ func TestCaseLifecycle(t *testing.T) {
 	hana.Post(steps, `{"do":"answer"}`).Want(200)
 	hana.Post(steps, `{"do":"answer"}`).Want(200)
 	if n := fake.count(`POST /chat/rooms {"item":{"id":"desk-1","title":"사기 · Fraud #1"},"kind":"direct","members":["minji"]}`); n != 2 {
-		t.Errorf("the room was requested %d times", n)
+		t.Errorf("the room was requested %d times, want 2", n)
 	}
 	hana.Post(steps, `{"do":"decide"}`).Want(400)
 	hana.Post(steps, `{"do":"forget"}`).Want(400)
@@ -173,7 +173,7 @@ func TestCaseLifecycle(t *testing.T) {
 			`"room":"r9","decision":"Refunded.","columns":`)
 	c := servetest.Decode[struct{ Case Case }](admin.Get("/cases/1")).Case
 	if title := c.value("listing.title"); title != "자전거" {
-		t.Errorf("the listing was stored with the title %v", title)
+		t.Errorf("the stored listing has the title %v, want the one from the time of the report", title)
 	}
 	var trail []string
 	for _, step := range c.Trail {
@@ -245,7 +245,7 @@ func TestReportValidation(t *testing.T) {
 	s.As("admin").Post("/cases/1/actions/silence", nil).Want(200)
 	s.As("admin").Post("/cases/1/actions/lift_silence", nil).Want(200)
 	if fake.count(`PUT /chat/users/junho/silence {"days":7}`) != 1 || fake.count("DELETE /chat/users/junho/silence ") != 1 {
-		t.Error("who wrote the message was not silenced, or that was not lifted")
+		t.Error("want one request that silences the message's author, and one that lifts the silence")
 	}
 	s.As("admin").Get("/cases/4").WantText(`"by":"@127.0.0.1"`)
 	s.As("admin").Get("/cases/5").Want(404)
@@ -258,7 +258,7 @@ const refundPath = "/cases/1/actions/refund"
 func (fake *fakeServices) wantOneRefund(t *testing.T) {
 	t.Helper()
 	if n := fake.count(`POST /pay/transfers/tr_1/refund {"memo":"desk 1"}`); n != 1 {
-		t.Errorf("refunded %d times", n)
+		t.Errorf("the payment was refunded %d times, want 1", n)
 	}
 }
 
@@ -345,11 +345,11 @@ func TestKindFiles(t *testing.T) {
 	} {
 		write(strings.Replace(valid, c.old, c.new, 1))
 		if _, err := readKind(file); err == nil || err.Error() != file+c.want {
-			t.Errorf("%s in place of %s: %v, want …%s", c.new, c.old, err, c.want)
+			t.Errorf("readKind with %s instead of %s = %v, want …%s", c.new, c.old, err, c.want)
 		}
 	}
 	if _, err := open(t.Context(), serve.Env(vars, func(name string) string { return map[string]string{"KINDS": dir}[name] })); err == nil {
-		t.Error("the service starts with a rule that is wrong")
+		t.Error("open succeeded with an invalid kind file")
 	}
 
 	utf16LE := []byte{0xff, 0xfe}
@@ -360,7 +360,7 @@ func TestKindFiles(t *testing.T) {
 	for name, text := range map[string]string{"a byte order mark": "\ufeff" + valid, "UTF-16": string(utf16LE), "CP949": cp949} {
 		write(text)
 		if k, err := readKind(file); err != nil || k.Title.Ko != "모임" {
-			t.Errorf("%s: %+v, %v", name, k, err)
+			t.Errorf("readKind with %s = %+v, %v, want the Korean title 모임", name, k, err)
 		}
 	}
 
@@ -390,7 +390,7 @@ func TestDailyReportLimit(t *testing.T) {
 		accepted bool
 	}{{0, true}, {time.Hour, true}, {2 * time.Hour, false}, {24*time.Hour - 1, false}, {24 * time.Hour, true}, {24*time.Hour + 1, false}} {
 		if got := report(c.after, fmt.Sprint(i)); (got.err == nil) != c.accepted {
-			t.Errorf("after %v: %v", c.after, got.err)
+			t.Errorf("a report after %v returned %v, want accepted = %t", c.after, got.err, c.accepted)
 		}
 	}
 }
@@ -411,7 +411,7 @@ func TestTakeOverUnfinishedAction(t *testing.T) {
 		got := cs.apply(at.Add(c.after),
 			change{Step: Step{Do: "begin", By: c.by, Case: 1, Action: "hide"}, Exclusive: c.exclusive})
 		if (got.err == nil) != c.accepted {
-			t.Errorf("%s after %v, alone %v: %v", c.by, c.after, c.exclusive, got.err)
+			t.Errorf("%s after %v with exclusive = %t: %v, want accepted = %t", c.by, c.after, c.exclusive, got.err, c.accepted)
 		}
 	}
 }

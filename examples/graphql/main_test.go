@@ -185,7 +185,7 @@ func TestRejectedQueries(t *testing.T) {
 				test.name, reply.Status, reply.Body, test.want)
 		}
 		if got := requests.Load(); got > maxUpstreamRequests {
-			t.Errorf("%s: sent %d upstream requests", test.name, got)
+			t.Errorf("%s: sent %d upstream requests, want at most maxUpstreamRequests", test.name, got)
 		}
 	}
 	query(c, "{"+aliases(maxUpstreamRequests, "listings {next}")+"}").Want(200)

@@ -48,7 +48,7 @@ func TestListing(t *testing.T) {
 	minji.Put(path, bicycle).WantProblem(409, "bought")
 	minji.Delete(path).WantProblem(409, "bought")
 	if seen := sora.Get(path).WantText(`"status":"reserved"`); strings.Contains(seen.Body, "junho") {
-		t.Errorf("another user sees %s", seen.Body)
+		t.Errorf("another user sees the buyer's name: %s", seen.Body)
 	}
 	sora.Post(path+"/purchase/cancel-request", nil).WantProblem(409, "not-paid")
 	requested := junho.Post(path+"/purchase/cancel-request", nil).WantText(`"cancel_requested_at"`)
@@ -144,11 +144,11 @@ func TestRefundStaysInList(t *testing.T) {
 	junho.Get("/listings?bought").WantBody(`{"items":[]}`)
 	minji.Put(path, bicycle).Want(200)
 	if seen := sora.Post(path+"/purchase", `{"price":90000}`).Want(200); strings.Contains(seen.Body, "junho") {
-		t.Errorf("the next buyer sees %s", seen.Body)
+		t.Errorf("the next buyer sees the previous buyer's name: %s", seen.Body)
 	}
 	seen := junho.Get("/listings?bought").WantText(`"refund":{"buyer":"junho"`, `"refunded":90000`)
 	if strings.Contains(seen.Body, "sora") {
-		t.Errorf("the refunded buyer sees %s", seen.Body)
+		t.Errorf("the refunded buyer sees the next buyer's name: %s", seen.Body)
 	}
 }
 
@@ -228,7 +228,7 @@ func TestReservation(t *testing.T) {
 	for _, list := range []string{"?ids=" + id, "?seller=minji", "/" + id} {
 		seen := sora.Get("/listings" + list).WantText(`"status":"reserved"`)
 		if strings.Contains(seen.Body, "junho") {
-			t.Errorf("another user sees %s", seen.Body)
+			t.Errorf("another user sees the buyer's name: %s", seen.Body)
 		}
 	}
 
@@ -287,7 +287,8 @@ func TestLists(t *testing.T) {
 			for _, item := range p.Items {
 				found = append(found, item.ID)
 			}
-			if cursor = p.Next; cursor == "" {
+			cursor = p.Next
+			if cursor == "" {
 				return found
 			}
 		}

@@ -123,7 +123,7 @@ func TestPurchaseCompletesAfterCrash(t *testing.T) {
 	sys.killAt("POST /pay/transfers$", true)
 	reply, _ := sys.As("junho").Try("POST", "/listings/"+id+"/purchase", `{"price":90000}`)
 	if reply.Status == 200 {
-		t.Errorf("although it was killed: %v", reply)
+		t.Errorf("the purchase returned %v, want a failure because the market was killed", reply)
 	}
 	sys.restartIfKilled()
 	sys.As("sora").Post("/listings/"+id+"/purchase", `{"price":90000}`).WantProblem(409, "not-on-sale")

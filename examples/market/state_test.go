@@ -136,7 +136,7 @@ func TestNoticeText(t *testing.T) {
 	data := noticeData{Buyer: "junho", Listing: "chair", Price: 1_234_000, Text: text}
 	want := notice{Type: "reserved-for-you", Text: text.Korean + " · " + text.English, Data: data}
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("-want +got:\n%s", diff)
+		t.Errorf("the notice differs (-want +got):\n%s", diff)
 	}
 }
 
@@ -153,6 +153,6 @@ func TestEventAppliesOnce(t *testing.T) {
 	}
 	err := apply(people.Disabled, "", "1")
 	if status := s.userStatus("minji"); !errors.Is(err, feed.ErrMoved) || status != people.Active {
-		t.Errorf("the repeated event returned %v, and the user is %s", err, status)
+		t.Errorf("the repeated event returned %v, and the user is %s; want ErrMoved and active", err, status)
 	}
 }

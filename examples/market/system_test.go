@@ -90,7 +90,7 @@ func (sys *testSystem) gatewayClient(user string) servetest.Client {
 func (sys *testSystem) mustPost(user, path, body string) {
 	sys.t.Helper()
 	if reply := sys.gatewayClient(user).Post(path, body, "Idempotency-Key", rand.Text()); reply.Status/100 != 2 {
-		sys.t.Fatal(reply)
+		sys.t.Fatalf("POST %s = %v, want success", path, reply)
 	}
 }
 
@@ -221,10 +221,10 @@ func (sys *testSystem) sell() {
 	})
 	notices := servetest.Decode[struct{ Items []notice }](junho.Get(messages)).Items
 	if got := summarize(notices); got != "paid(junho) sold(junho)" {
-		sys.t.Errorf("the room has the notices %s", got)
+		sys.t.Errorf("the room has the notices %s, want paid(junho) sold(junho)", got)
 	}
 	transfers := servetest.Decode[struct{ Items []transfer }](junho.Get("/pay/transfers?reference=" + id)).Items
 	if len(transfers) != 1 || transfers[0].Status != "captured" {
-		sys.t.Errorf("pay has the transfers %+v", transfers)
+		sys.t.Errorf("pay has the transfers %+v, want one that is captured", transfers)
 	}
 }

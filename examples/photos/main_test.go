@@ -103,7 +103,7 @@ func TestUploadResizeAndDelete(t *testing.T) {
 	sent := photo(t, 3000, 200, 90)
 	path := upload(minji, sent)
 	if again := upload(minji, sent); again != path {
-		t.Errorf("the same photo is %s and %s", path, again)
+		t.Errorf("two uploads of the same photo have the paths %s and %s, want one", path, again)
 	}
 	wantSize(c.Get(path), 2048, 137)
 	small := c.Get(path+"/320").WantHeader("Cache-Control", cacheForever)
@@ -180,7 +180,7 @@ func TestDeletionPurgesCDN(t *testing.T) {
 	status, lastEvent = http.StatusNoContent, ""
 	c.Delete(path).Want(204)
 	if !strings.Contains(lastEvent, path+`"`) {
-		t.Errorf("the CDN gets %s", lastEvent)
+		t.Errorf("the CDN received %s, want the photo's path", lastEvent)
 	}
 }
 

@@ -75,7 +75,7 @@ func TestConcurrentRequestsResizeOnce(t *testing.T) {
 		for range 100 {
 			group.Go(func() {
 				if jpeg, exact, err := a.Size(t.Context(), id, 320); err != nil || !exact || len(jpeg) == 0 {
-					t.Errorf("%d bytes, exact: %v, %v", len(jpeg), exact, err)
+					t.Errorf("Size returned %d bytes, exact = %v, %v; want the exact size", len(jpeg), exact, err)
 				}
 			})
 		}
@@ -83,7 +83,7 @@ func TestConcurrentRequestsResizeOnce(t *testing.T) {
 		close(s.gate)
 		group.Wait()
 		if n := s.reads.Load(); n != 1 {
-			t.Errorf("it was made %d times", n)
+			t.Errorf("the stored photo was read %d times, want 1", n)
 		}
 	})
 }
@@ -109,28 +109,28 @@ func TestSizeFallsBackToSmallerOne(t *testing.T) {
 		a, s, id := openWithPhoto(t)
 		defer a.Close()
 		if _, _, err := a.Size(t.Context(), id, 640); !errors.Is(err, ErrBusy) {
-			t.Errorf("without any, after a time: %v", err)
+			t.Errorf("Size without a smaller size to fall back to = %v, want ErrBusy", err)
 		}
 		close(s.gate)
 		small, exact, err := a.Size(t.Context(), id, 160)
 		if err != nil || !exact {
-			t.Fatal(exact, err)
+			t.Fatalf("Size(160): exact = %v, %v; want the exact size", exact, err)
 		}
 		wantFallback := func(when string) {
 			t.Helper()
 			if jpeg, exact, err := a.Size(t.Context(), id, 640); err != nil || exact || !bytes.Equal(jpeg, small) {
-				t.Errorf("%s: %d bytes, exact: %v, %v", when, len(jpeg), exact, err)
+				t.Errorf("%s: Size returned %d bytes, exact = %v, %v; want the smaller size", when, len(jpeg), exact, err)
 			}
 		}
 		s.gate = make(chan struct{})
-		wantFallback("it takes long")
+		wantFallback("resizing is slow")
 		a.mu.Lock()
 		delete(a.jobs, cacheName(id, 640))
 		for len(a.jobs) < maxJobs {
 			a.jobs[string(rune(len(a.jobs)))] = nil
 		}
 		a.mu.Unlock()
-		wantFallback("too much to do")
+		wantFallback("too many jobs")
 	})
 }
 
@@ -157,7 +157,7 @@ func TestCacheEvictsLeastRecentlyUsed(t *testing.T) {
 	c.get("a.jpg")
 	c.put("d.jpg", file(20))
 	if got := cachedNames(c); !slices.Equal(got, []string{"a.jpg", "c.jpg", "d.jpg"}) || c.bytes != 80 {
-		t.Errorf("%v are left, %d bytes", got, c.bytes)
+		t.Errorf("the cache has %v and %d bytes, want b.jpg evicted and 80 bytes", got, c.bytes)
 	}
 	for name, data := range map[string][]byte{"a.jpg": make([]byte, 30), "sent-1": file(10)} {
 		if err := os.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
@@ -165,9 +165,9 @@ func TestCacheEvictsLeastRecentlyUsed(t *testing.T) {
 		}
 	}
 	if c, err = openCache(dir, 100); err != nil || c.get("a.jpg") != nil || c.get("c.jpg") == nil || c.bytes != 50 {
-		t.Errorf("after a restart: %v, %v, %d bytes", err, cachedNames(c), c.bytes)
+		t.Errorf("after a restart: error %v, files %v, %d bytes; want the damaged a.jpg dropped and 50 bytes", err, cachedNames(c), c.bytes)
 	}
 	if tempFiles, _ := filepath.Glob(filepath.Join(dir, "sent-*")); tempFiles != nil {
-		t.Errorf("%v are left", tempFiles)
+		t.Errorf("the temporary files %v remain after a restart", tempFiles)
 	}
 }

@@ -22,9 +22,11 @@ import (
 // testdata.
 func quadrants(width, height int) image.Image {
 	m := image.NewRGBA(image.Rect(0, 0, width, height))
+	colors := []color.Color{color.RGBA{255, 0, 0, 255}, color.RGBA{0, 255, 0, 255}, color.RGBA{0, 0, 255, 255}, color.White}
 	for y := range height {
 		for x := range width {
-			m.Set(x, y, []color.Color{color.RGBA{255, 0, 0, 255}, color.RGBA{0, 255, 0, 255}, color.RGBA{0, 0, 255, 255}, color.White}[x*2/width+y*2/height*2])
+			column, row := x*2/width, y*2/height
+			m.Set(x, y, colors[2*row+column])
 		}
 	}
 	return m
@@ -96,7 +98,9 @@ func checkFormats(t *testing.T, e *Engine, extraFormats map[string]string) {
 	upright := jpegOf(t, quadrants(96, 64))
 	for i, colors := range strings.Fields("RGBW GRWB WBGR BWRG RBGW BRWG WGBR GWRB") {
 		name := fmt.Sprint("orientation ", i+1)
-		if photos[name], want[name] = withOrientation(upright, uint16(i+1)), "48×32 "+colors; i >= 4 {
+		photos[name] = withOrientation(upright, uint16(i+1))
+		want[name] = "48×32 " + colors
+		if i >= 4 { // Orientations 5 to 8 swap the width and the height.
 			want[name] = "32×48 " + colors
 		}
 	}
@@ -107,7 +111,7 @@ func checkFormats(t *testing.T, e *Engine, extraFormats map[string]string) {
 		} else if got := describeJPEG(t, output); got != want[name] {
 			t.Errorf("%s: %s, want %s", name, got, want[name])
 		} else if bytes.Contains(output, []byte("Exif")) {
-			t.Errorf("%s has EXIF", name)
+			t.Errorf("the output for %s still has EXIF data", name)
 		}
 	}
 }
@@ -121,7 +125,7 @@ func TestWideGamutProfileIsKept(t *testing.T) {
 		photo := append([]byte("\xff\xd8\xff\xe2\x00"+string(rune(len(segment)+2))+segment), plain[2:]...)
 		output, err := open(t, "go").JPEG(t.Context(), bytes.NewReader(photo), Options{48, 48, 90})
 		if err != nil || bytes.Contains(output, []byte(segment)) != want || describeJPEG(t, output) != "48×32 RGBW" {
-			t.Errorf("%q: %v, %.60q", name, err, output)
+			t.Errorf("JPEG with the profile %q = %.60q, %v; want the profile kept = %t", name, output, err, want)
 		}
 	}
 }
@@ -159,7 +163,7 @@ func checkRejections(t *testing.T, e *Engine) {
 		"a long bomb":           {pngHeader(1, 1<<31-1), ErrPixels},
 	} {
 		if output, err := e.JPEG(t.Context(), bytes.NewReader(c.photo), Options{48, 48, 90}); !errors.Is(err, c.want) {
-			t.Errorf("%s: %d bytes, %v, want %v", name, len(output), err, c.want)
+			t.Errorf("JPEG of %s returned %d bytes, %v, want %v", name, len(output), err, c.want)
 		}
 	}
 }
@@ -184,14 +188,14 @@ func TestGoEngine(t *testing.T) {
 		}
 		defer photo.Close()
 		if _, err := e.JPEG(t.Context(), photo, Options{48, 48, 90}); !errors.Is(err, ErrFormat) || !strings.Contains(err.Error(), "send JPEG") {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("JPEG of %s = %v, want ErrFormat with the advice to send JPEG", name, err)
 		}
 	}
 	if _, err := e.JPEG(t.Context(), bytes.NewReader(pngHeader(100, 100)), Options{48, 48, 90}); !errors.Is(err, ErrFormat) {
-		t.Errorf("a PNG without pixels: %v", err)
+		t.Errorf("JPEG of a PNG without pixel data = %v, want ErrFormat", err)
 	}
 	if _, err := e.JPEG(t.Context(), bytes.NewReader(pngHeader(8000, 6000)), Options{48, 48, 90}); !errors.Is(err, ErrPixels) {
-		t.Errorf("48 million pixels with Go alone: %v", err)
+		t.Errorf("JPEG of 48 million pixels without vips = %v, want ErrPixels", err)
 	}
 }
 
@@ -203,7 +207,7 @@ func TestScaledSize(t *testing.T) {
 		w, h := scaledSize(picture.Info{Width: c.width, Height: c.height, Orientation: c.orientation},
 			Options{Width: 320, Height: 2048})
 		if w != c.wantWidth || h != c.wantHeight {
-			t.Errorf("%+v: %d × %d", c, w, h)
+			t.Errorf("scaledSize(%d × %d, orientation %d) = %d × %d, want %d × %d", c.width, c.height, c.orientation, w, h, c.wantWidth, c.wantHeight)
 		}
 	}
 }
@@ -215,7 +219,7 @@ func TestBudget(t *testing.T) {
 	acquire := func(ctx context.Context, bytes int64) (release func()) {
 		release, err := b.acquire(ctx, bytes)
 		if err != nil {
-			t.Errorf("%d bytes: %v", bytes, err)
+			t.Errorf("acquire(%d bytes): %v", bytes, err)
 		}
 		return release
 	}
@@ -223,7 +227,7 @@ func TestBudget(t *testing.T) {
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := b.acquire(canceled, 20); !errors.Is(err, context.Canceled) {
-		t.Errorf("more than is left: %v", err)
+		t.Errorf("acquire of more than is available, with a canceled context = %v, want Canceled", err)
 	}
 	acquire(t.Context(), 10)()
 	got := make(chan int64)
@@ -231,10 +235,10 @@ func TestBudget(t *testing.T) {
 	first()
 	second()
 	if left := <-got; left != -900 {
-		t.Errorf("%d bytes are left beside one that needs 1000", left)
+		t.Errorf("the budget is %d bytes while a decoder holds 1000, want -900", left)
 	}
 	<-got
 	if b.bytes != 100 || b.cores != 3 || b.running != 0 {
-		t.Errorf("in the end: %+v", b)
+		t.Errorf("the budget after all releases is %+v, want 100 bytes, 3 cores and nothing running", b)
 	}
 }

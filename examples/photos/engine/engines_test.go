@@ -80,9 +80,9 @@ func TestEnginesAgree(t *testing.T) {
 	if err := (&png.Encoder{CompressionLevel: png.NoCompression}).Encode(&lossless, large); err != nil {
 		t.Fatal(err)
 	}
-	for name, file := range map[string][]byte{"JPEG": jpegOf(t, large), "PNG": lossless.Bytes(), "turned": withOrientation(jpegOf(t, large), 6)} {
+	for name, file := range map[string][]byte{"JPEG": jpegOf(t, large), "PNG": lossless.Bytes(), "rotated": withOrientation(jpegOf(t, large), 6)} {
 		if _, err := e.JPEG(t.Context(), bytes.NewReader(file[:len(file)/2]), Options{320, 320, 80}); !errors.Is(err, ErrFormat) {
-			t.Errorf("half of %s: %v", name, err)
+			t.Errorf("JPEG of a truncated %s = %v, want ErrFormat", name, err)
 		}
 		for _, options := range []Options{{Width: 320, Height: 2048}, {Width: 1600, Height: 2048}} {
 			info, err := picture.Read(bytes.NewReader(file))
@@ -102,9 +102,9 @@ func TestEnginesAgree(t *testing.T) {
 				t.Fatal(err)
 			}
 			if fromGo.Bounds() != fromVips.Bounds() {
-				t.Errorf("%s to %d: %v and %v", name, options.Width, fromGo.Bounds(), fromVips.Bounds())
+				t.Errorf("%s at width %d: the bounds are %v from Go and %v from vips, want them equal", name, options.Width, fromGo.Bounds(), fromVips.Bounds())
 			} else if got := psnr(fromGo, fromVips); got < 40 {
-				t.Errorf("%s to %d: PSNR %.1f dB, want 40", name, options.Width, got)
+				t.Errorf("%s at width %d: PSNR %.1f dB, want at least 40", name, options.Width, got)
 			} else {
 				t.Logf("%s to %d: PSNR %.1f dB", name, options.Width, got)
 			}

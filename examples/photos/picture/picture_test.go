@@ -12,7 +12,7 @@ import (
 func TestRead(t *testing.T) {
 	files, err := filepath.Glob("../engine/testdata/*")
 	if err != nil || len(files) < 8 {
-		t.Fatal(files, err)
+		t.Fatalf("the test images are %v, %v; want at least 8", files, err)
 	}
 	for _, file := range files {
 		photo, err := os.ReadFile(file)
@@ -20,16 +20,16 @@ func TestRead(t *testing.T) {
 			t.Fatal(err)
 		}
 		if info, err := Read(bytes.NewReader(photo)); err != nil || info.Width != 96 || info.Height != 64 || info.Orientation != 1 {
-			t.Errorf("%s: %+v, %v", file, info, err)
+			t.Errorf("Read(%s) = %+v, %v, want 96 × 64 with orientation 1", file, info, err)
 		}
 		for offset := range photo {
 			if info, err := Read(bytes.NewReader(photo[:offset])); err == nil && (info.Width != 96 || info.Height != 64) {
-				t.Errorf("%s, of which there are %d bytes: %+v", file, offset, info)
+				t.Errorf("Read(%s truncated to %d bytes) = %+v, want 96 × 64 or an error", file, offset, info)
 			}
 			for _, bits := range []byte{0x01, 0x80, 0xff} {
 				photo[offset] ^= bits
 				if info, err := Read(bytes.NewReader(photo)); err == nil && info.Pixels() < 1 {
-					t.Errorf("%s, whose byte %d is another: %+v", file, offset, info)
+					t.Errorf("Read(%s with byte %d changed) = %+v, want at least one pixel or an error", file, offset, info)
 				}
 				photo[offset] ^= bits
 			}
