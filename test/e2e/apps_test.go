@@ -55,15 +55,15 @@ func TestAppAndOtherSites(t *testing.T) {
 	// A page under development on localhost can log in and use a token, but cannot use the cookies.
 	p.do(chromedp.Navigate(strings.Replace(payment.URL, "127.0.0.1", "localhost", 1)))
 	got := eval[string](p, fmt.Sprintf(`(async (gateway, password) => {
-		const said = [], ask = (path, options) => fetch(gateway + path, options).then((r) => { said.push(r.status); return r.json(); }, () => said.push('refused'));
+		const statuses = [], request = (path, options) => fetch(gateway + path, options).then((r) => { statuses.push(r.status); return r.json(); }, () => statuses.push('blocked'));
 		const json = { 'Content-Type': 'application/json' };
-		const { access_token } = await ask('/auth/login', { method: 'POST', headers: json, body: JSON.stringify({ login: 'minji', password }) });
-		await ask('/chat/rooms', { headers: { Authorization: 'Bearer ' + access_token } });
-		await ask('/chat/rooms', { credentials: 'include' });
-		return said.join(' ');
+		const { access_token } = await request('/auth/login', { method: 'POST', headers: json, body: JSON.stringify({ login: 'minji', password }) });
+		await request('/chat/rooms', { headers: { Authorization: 'Bearer ' + access_token } });
+		await request('/chat/rooms', { credentials: 'include' });
+		return statuses.join(' ');
 	})(%s, %s)`, quoted(w.base), quoted(w.passwords["minji"])))
 	problems := p.takeProblems() // The browser logs why it blocked the request.
-	if got != "200 200 refused" || len(problems) != 1 || !strings.Contains(problems[0], "Access-Control-Allow-Credentials") {
+	if got != "200 200 blocked" || len(problems) != 1 || !strings.Contains(problems[0], "Access-Control-Allow-Credentials") {
 		t.Errorf("a page on localhost got %s with the console errors %q, want two successes and one CORS error", got, problems)
 	}
 }

@@ -211,11 +211,13 @@ func (p *tab) waitFor(description, condition string) {
 	p.t.Helper()
 	met := p.await(fmt.Sprintf(`new Promise((resolve) => {
 		const met = () => { try { return Boolean(%s); } catch { return false; } };
-		const end = (value) => { observer.disconnect(); clearInterval(timer); clearTimeout(limit); resolve(value); };
-		const look = () => { if (met()) end(true); };
-		const observer = new MutationObserver(look), timer = setInterval(look, 100), limit = setTimeout(() => end(met()), %d);
+		const finish = (value) => { observer.disconnect(); clearInterval(timer); clearTimeout(limit); resolve(value); };
+		const check = () => { if (met()) finish(true); };
+		const observer = new MutationObserver(check);
+		const timer = setInterval(check, 100);
+		const limit = setTimeout(() => finish(met()), %d);
 		observer.observe(document, { subtree: true, childList: true, attributes: true, characterData: true });
-		look();
+		check();
 	})`, condition, (testwait.Timeout / 2).Milliseconds()))
 	if !met {
 		p.screenshot("failed")

@@ -195,7 +195,7 @@ func TestChatPageSurvivesLostDisk(t *testing.T) {
 	junho.waitForMessages("one")
 	junho.sendMessage("two")
 	minji.waitForMessages("one", "two")
-	eval[bool](junho, "globalThis.resets = 0, eventHandlers.reset = ((whole) => () => { resets++; whole(); })(eventHandlers.reset), true")
+	eval[bool](junho, "globalThis.resets = 0, eventHandlers.reset = ((original) => () => { resets++; original(); })(eventHandlers.reset), true")
 	n := c.nodes["n2"]
 	n.front.forwardTo("")
 	n.Kill()
@@ -239,13 +239,14 @@ func TestMessagesAreOrderedAfterPartition(t *testing.T) {
 func TestOwnMessagesAreShownOnce(t *testing.T) {
 	t.Parallel()
 	_, minji, junho := startDirectChat(t)
+	// The response to each new message waits for the promise outcome, which says whether to lose it.
 	eval[bool](minji, `((real) => {
-		globalThis.answers = new Promise((done) => { globalThis.release = done; });
+		globalThis.outcome = new Promise((done) => { globalThis.release = done; });
 		globalThis.fetch = async (url, options) => {
-			const answer = await real(url, options);
-			if (options.method !== 'POST' || !url.pathname.endsWith('/messages')) return answer;
-			if (await answers === 'lost') { answers = 'there'; throw new TypeError('lost'); }
-			return answer;
+			const response = await real(url, options);
+			if (options.method !== 'POST' || !url.pathname.endsWith('/messages')) return response;
+			if (await outcome === 'lost') { outcome = 'delivered'; throw new TypeError('lost'); }
+			return response;
 		};
 		return true;
 	})(fetch)`)
@@ -253,10 +254,10 @@ func TestOwnMessagesAreShownOnce(t *testing.T) {
 	junho.waitForMessages("hello")
 	junho.sendMessage("yes?")
 	minji.waitForMessages("yes?", "[hello]")
-	eval[bool](minji, "release('there'), true")
+	eval[bool](minji, "release('delivered'), true")
 	minji.waitForMessages("hello", "yes?")
 
-	eval[bool](minji, "answers = 'lost', true")
+	eval[bool](minji, "outcome = 'lost', true")
 	minji.sendMessage("hello") // The same text again is a separate message.
 	minji.waitForMessages("hello", "yes?", "hello")
 	junho.waitForMessages("hello", "yes?", "hello")
@@ -556,7 +557,7 @@ func TestRoomAboutItem(t *testing.T) {
 	minji.sendMessage("아직 있나요?")
 	junho.waitForMessages("아직 있나요?")
 	eval[bool](minji, `fetch('rooms/'+currentRoomId+'/messages', { method: 'POST', headers: { 'X-User': 'pay', 'Content-Type': 'application/json' },
-		body: JSON.stringify({ type: 'reserved', text: '빨간 자전거가 예약되었어요', data: {} }) }).then((answer) => answer.ok)`)
+		body: JSON.stringify({ type: 'reserved', text: '빨간 자전거가 예약되었어요', data: {} }) }).then((response) => response.ok)`)
 	junho.waitForMessages("아직 있나요?", "빨간 자전거가 예약되었어요")
 	junho.sendMessage("내일 봐요")
 	minji.waitForMessages("아직 있나요?", "빨간 자전거가 예약되었어요", "내일 봐요")
@@ -710,11 +711,11 @@ func TestChatPageIsTranslatedToKorean(t *testing.T) {
 		const page = new DOMParser().parseFromString(await (await fetch('./')).text(), 'text/html');
 		const script = Array.from(page.scripts, (node) => node.text).filter((text) => !/const t = translator\(\{/.test(text)).join();
 		page.querySelectorAll('script, #name').forEach((node) => node.remove());
-		const said = Array.from(script.matchAll(/\bt\(\s*(?:[^'()]*\? )?'([^']+)'(?:\s+: '([^']+)')?/g), (m) => m.slice(1)).flat();
+		const strings = Array.from(script.matchAll(/\bt\(\s*(?:[^'()]*\? )?'([^']+)'(?:\s+: '([^']+)')?/g), (m) => m.slice(1)).flat();
 		const texts = page.createTreeWalker(page.body, NodeFilter.SHOW_TEXT);
-		while (texts.nextNode()) said.push(texts.currentNode.data.trim());
-		for (const name of ['aria-label', 'title', 'placeholder']) page.querySelectorAll('[' + name + ']').forEach((node) => said.push(node.getAttribute(name)));
-		return said.filter((text) => /[a-z]/i.test(text ?? '') && !Object.hasOwn(korean, text));
+		while (texts.nextNode()) strings.push(texts.currentNode.data.trim());
+		for (const name of ['aria-label', 'title', 'placeholder']) page.querySelectorAll('[' + name + ']').forEach((node) => strings.push(node.getAttribute(name)));
+		return strings.filter((text) => /[a-z]/i.test(text ?? '') && !Object.hasOwn(korean, text));
 	})()`
 	if texts := eval[[]string](junho, untranslatedJS); len(texts) > 0 {
 		t.Errorf("these strings have no Korean translation: %q", texts)
@@ -745,23 +746,23 @@ func TestPageChecksDetectProblems(t *testing.T) {
 // lowContrastJS lists the visible texts whose contrast ratio with their background is below 4.5.
 const lowContrastJS = `(() => {
 	const canvas = document.createElement('canvas').getContext('2d', { willReadFrequently: true });
-	const paint = (colours) => { // one over the other, as they lie
+	const luminance = (colors) => { // Blends the colors in order, and returns the relative luminance.
 		canvas.clearRect(0, 0, 1, 1);
-		for (const colour of colours) { canvas.fillStyle = colour; canvas.fillRect(0, 0, 1, 1); }
+		for (const color of colors) { canvas.fillStyle = color; canvas.fillRect(0, 0, 1, 1); }
 		const [r, g, b] = [...canvas.getImageData(0, 0, 1, 1).data].map((v) => v / 255).map((v) => v <= .04045 ? v / 12.92 : ((v + .055) / 1.055) ** 2.4);
 		return .2126 * r + .7152 * g + .0722 * b;
 	};
-	const faint = [];
+	const problems = [];
 	for (const node of document.querySelectorAll('body *')) {
 		const text = [...node.childNodes].filter((n) => n.nodeType === Node.TEXT_NODE).map((n) => n.data).join('').trim();
 		if (!text || !node.checkVisibility({ visibilityProperty: true }) || node.closest('.hidden-text, script, style')) continue;
-		const behind = [];
-		for (let at = node; at; at = at.parentElement) behind.unshift(getComputedStyle(at).backgroundColor);
-		const back = paint(behind), front = paint([...behind, getComputedStyle(node).color]);
+		const backgrounds = [];
+		for (let e = node; e; e = e.parentElement) backgrounds.unshift(getComputedStyle(e).backgroundColor);
+		const back = luminance(backgrounds), front = luminance([...backgrounds, getComputedStyle(node).color]);
 		const ratio = (Math.max(back, front) + .05) / (Math.min(back, front) + .05);
-		if (ratio < 4.5) faint.push(text.slice(0, 30) + ' (' + (node.className || node.id || node.tagName) + '): contrast ' + ratio.toFixed(2) + ', want 4.5');
+		if (ratio < 4.5) problems.push(text.slice(0, 30) + ' (' + (node.className || node.id || node.tagName) + '): contrast ' + ratio.toFixed(2) + ', want 4.5');
 	}
-	return faint;
+	return problems;
 })()`
 
 // TestStaleResponseDoesNotUndoAcceptance delays a response from before a chat request was accepted.
@@ -775,13 +776,13 @@ func TestStaleResponseDoesNotUndoAcceptance(t *testing.T) {
 	minji.sendMessage("Hello")
 	junho.waitForBadge("minji", "1")
 	junho.waitFor("no pending refresh of the room", "refreshing.size === 0")
-	eval[bool](junho, `(() => { // answers about the room wait until they are let through
+	eval[bool](junho, `(() => { // Delay each response about the room until the test releases it.
 		const real = fetch;
 		window.held = [];
 		window.fetch = async (url, options) => {
-			const answer = await real(url, options);
+			const response = await real(url, options);
 			if (held && /rooms\/\w+$/.test(String(url))) await new Promise((done) => held.push(done));
-			return answer;
+			return response;
 		};
 		return true;
 	})()`)

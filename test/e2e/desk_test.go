@@ -83,12 +83,12 @@ func removeReportedListing(w *fullSystem, reporter, operator *tab) {
 	testwait.Eventually(operator.t, "geo has built its sample dataset", func() bool {
 		return strings.Contains(operator.fetchText("/geo/regions?limit=1"), `"lon"`)
 	})
-	listing := eval[string](operator, `fetch('/geo/regions?limit=1').then((answer) => answer.json())
+	listing := eval[string](operator, `fetch('/geo/regions?limit=1').then((response) => response.json())
 		.then(async ({ items: [{ lon, lat }] }) => fetch('/market/listings', {
 		method: 'POST', headers: { 'Content-Type': 'application/json' },
 		body: JSON.stringify({ title: '가짜 시계', price: 5000, category: 'other', lon, lat,
 		photos: [await `+uploadPhotoJS+`] }) }))
-		.then((answer) => answer.json()).then((listing) => listing.id)`)
+		.then((response) => response.json()).then((listing) => listing.id)`)
 	reporter.do(chromedp.Navigate(w.base + "/desk/?about=listing:" + listing))
 	reporter.waitFor("the kinds of cases", "document.querySelector('input[value=prohibited]')")
 	reporter.do(chromedp.Click(chromedp.CSS("input[value=prohibited]")), chromedp.Click(chromedp.CSS("input[value=counterfeit]")))
@@ -105,7 +105,7 @@ func removeReportedListing(w *fullSystem, reporter, operator *tab) {
 	eval[bool](operator, "window.confirm = () => true, true")
 	operator.pressText("Remove the listing")
 	operator.waitFor("the confirmation of the removal", "document.getElementById('said').textContent.includes('done')")
-	if status := eval[int64](reporter, "fetch('/market/listings/"+listing+"').then((answer) => answer.status)"); status != 404 {
+	if status := eval[int64](reporter, "fetch('/market/listings/"+listing+"').then((response) => response.status)"); status != 404 {
 		reporter.t.Errorf("GET of the removed listing = %d, want 404", status)
 	}
 }

@@ -16,12 +16,12 @@ import (
 
 // followJS defines follow(url), which opens a plain EventSource. It appends each message's text,
 // and each change of the connection's state, to the global array received.
-const followJS = `(globalThis.said = [], globalThis.follow = (url) => {
+const followJS = `(globalThis.received = [], globalThis.follow = (url) => {
 	const source = globalThis.source = new EventSource(url);
-	source.onmessage = (e) => said.push(JSON.parse(e.data).text);
-	source.onopen = () => said.push('open');
-	source.addEventListener('ticket', (e) => said.push('ticket ' + Boolean(e.lastEventId)));
-	source.onerror = () => { if (source.readyState === EventSource.CLOSED) said.push('given up'); };
+	source.onmessage = (e) => received.push(JSON.parse(e.data).text);
+	source.onopen = () => received.push('open');
+	source.addEventListener('ticket', (e) => received.push('ticket ' + Boolean(e.lastEventId)));
+	source.onerror = () => { if (source.readyState === EventSource.CLOSED) received.push('closed'); };
 }, true)`
 
 // TestEventSource reads chat's stream through the gateway with a browser's EventSource. One page
@@ -46,9 +46,9 @@ func TestEventSource(t *testing.T) {
 	}
 	eval[bool](minji, followJS)
 	eval[bool](minji, "follow('/chat/stream'), true")
-	minji.waitFor("the stream", "said.at(-1) === 'open'")
+	minji.waitFor("the stream", "received.at(-1) === 'open'")
 	post("by cookie")
-	minji.waitFor("a message", "said.at(-1) === 'by cookie'")
+	minji.waitFor("a message", "received.at(-1) === 'by cookie'")
 
 	// This page is on another local port, like that of a development server.
 	page := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -59,28 +59,28 @@ func TestEventSource(t *testing.T) {
 	other := newTab(t, browser, "other", strings.Replace(page.URL, "127.0.0.1", "localhost", 1))
 	eval[bool](other, followJS)
 	eval[bool](other, fmt.Sprintf(`(async (gateway, password) => {
-		const ask = (path, token, body) => fetch(gateway + path, { method: 'POST', body: JSON.stringify(body),
+		const post = (path, token, body) => fetch(gateway + path, { method: 'POST', body: JSON.stringify(body),
 			headers: { 'Content-Type': 'application/json', ...token && { Authorization: 'Bearer ' + token } } }).then((r) => r.json());
-		const { access_token } = await ask('/auth/login', null, { login: 'minji', password });
-		const { ticket } = await ask('/chat/stream/tickets', access_token, undefined);
+		const { access_token } = await post('/auth/login', null, { login: 'minji', password });
+		const { ticket } = await post('/chat/stream/tickets', access_token, undefined);
 		follow(gateway + '/chat/stream?ticket=' + ticket);
 		return true;
 	})(%s, %s)`, quoted(w.base), quoted(w.passwords["minji"])))
-	other.waitFor("the stream", "said.at(-1) === 'open'")
+	other.waitFor("the stream", "received.at(-1) === 'open'")
 	post("by ticket")
-	other.waitFor("a message", "said.at(-1) === 'by ticket'")
+	other.waitFor("a message", "received.at(-1) === 'by ticket'")
 
 	// While chat is down, the gateway must not respond with a status that makes an EventSource give
 	// up.
 	front.forwardTo("")
-	minji.waitFor("several reconnections", "said.filter((text) => text === 'open').length >= 3")
+	minji.waitFor("several reconnections", "received.filter((text) => text === 'open').length >= 3")
 	front.forwardTo(chat.Addr)
-	other.waitFor("the event that asks for a new ticket", "said.at(-1) === 'ticket true'")
+	other.waitFor("the event that asks for a new ticket", "received.at(-1) === 'ticket true'")
 	testwait.Eventually(t, "chat is reachable again", func() bool {
 		return strings.HasPrefix(minji.fetchText("/chat/rooms"), "200")
 	})
 	post("after all")
-	minji.waitFor("the message", "said.at(-1) === 'after all'")
+	minji.waitFor("the message", "received.at(-1) === 'after all'")
 	minji.do(chromedp.Navigate("about:blank"))
 	for _, p := range []*tab{minji, other} {
 		p.takeProblems()

@@ -99,7 +99,7 @@ func (p *tab) switchOff(name string) {
 // fetchText sends a GET request from the page, and returns the response's status and body.
 func (p *tab) fetchText(path string) string {
 	p.t.Helper()
-	return eval[string](p, fmt.Sprintf("fetch(%s, { cache: 'no-store' }).then(async (a) => a.status + ' ' + await a.text())", quoted(path)))
+	return eval[string](p, fmt.Sprintf("fetch(%s, { cache: 'no-store' }).then(async (r) => r.status + ' ' + await r.text())", quoted(path)))
 }
 
 // TestGateway uses one system through the gateway's URL, in a browser.

@@ -214,7 +214,7 @@ func TestGeoPageShowsDatasetChanges(t *testing.T) {
 	p.screenshot("korean")
 	p.press("to-data")
 	p.waitFor("the datasets", fmt.Sprintf(buttonJS, "변경 사항"))
-	if !eval[bool](p, "Object.values(words).every((both) => both.length === 2 && both.every(Boolean))") {
+	if !eval[bool](p, "Object.values(words).every((pair) => pair.length === 2 && pair.every(Boolean))") {
 		t.Error("a string lacks its English or Korean translation")
 	}
 	p.screenshot("korean-data")
@@ -225,9 +225,9 @@ func TestGeoPageShowsDatasetChanges(t *testing.T) {
 // labels.
 const overlappingLabelsJS = `(() => {
 	const all = land.layers.flatMap(({ names, style }) => [...names.values()].flat().filter((name) => name.seen)
-		.map(({ name, x, y, width }) => ({ name, x: x * across(), y: y * across(), width, high: style.letters })));
-	const on = (a, b) => a !== b && Math.abs(a.x - b.x) < (a.width + b.width) / 2 && Math.abs(a.y - b.y) < (a.high + b.high) / 2;
-	return all.length ? all.filter((a) => all.some((b) => on(a, b))).map(({ name }) => name) : ['no name at all'];
+		.map(({ name, x, y, width }) => ({ name, x: x * across(), y: y * across(), width, height: style.letters })));
+	const overlap = (a, b) => a !== b && Math.abs(a.x - b.x) < (a.width + b.width) / 2 && Math.abs(a.y - b.y) < (a.height + b.height) / 2;
+	return all.length ? all.filter((a) => all.some((b) => overlap(a, b))).map(({ name }) => name) : ['there are no labels'];
 })()`
 
 // TestGeoPageLayoutAndContrast checks contrast, overflow and overlapping labels, in light and dark

@@ -116,7 +116,7 @@ func TestLogsPageFiltersByClicking(t *testing.T) {
 	p.do(chromedp.EmulateViewport(390, 800), chromedp.Reload())
 	p.waitForLines("sent", attack)
 	p.waitFor("Korean", "document.documentElement.lang === 'ko' && $('total').textContent === '2줄'")
-	if !eval[bool](p, "Object.values(words).every((both) => both.length === 2 && both.every(Boolean)) && document.documentElement.scrollWidth <= 390") {
+	if !eval[bool](p, "Object.values(words).every((pair) => pair.length === 2 && pair.every(Boolean)) && document.documentElement.scrollWidth <= 390") {
 		t.Error("a string lacks a translation, or the page is wider than 390 px")
 	}
 	if !eval[bool](p, "(() => { const at = Date.UTC(2025, 0, 31, 12); return timeOf(label(at, second)) === at; })()") {
@@ -343,11 +343,11 @@ func TestLogsBehindGateway(t *testing.T) {
 	p.waitFor("lines of several services", "new Set([...document.querySelectorAll('#rows .service')].map((s) => s.textContent)).size > 1")
 	// The demo users' requests are in the log too, but none of them uses this route.
 	p.fetchText("/chat/rooms/nowhere")
-	p.waitFor("the request, live", "[...document.querySelectorAll('#rows .said')].some((said) => said.textContent.includes('GET /rooms/{room}'))")
+	p.waitFor("the request, live", "[...document.querySelectorAll('#rows .said')].some((row) => row.textContent.includes('GET /rooms/{room}'))")
 	p.screenshot("live")
-	traceID := eval[string](p, `[...document.querySelectorAll('#rows .said')].find((said) => said.textContent.includes('GET /rooms/{room}')).textContent.match(/trace_id=([0-9a-f]{32})/)[1]`)
+	traceID := eval[string](p, `[...document.querySelectorAll('#rows .said')].find((row) => row.textContent.includes('GET /rooms/{room}')).textContent.match(/trace_id=([0-9a-f]{32})/)[1]`)
 	p.waitFor("the gateway's line for the request, which arrives separately",
-		"[...document.querySelectorAll('#rows .said')].filter((said) => said.textContent.includes("+quoted(traceID)+")).length >= 2")
+		"[...document.querySelectorAll('#rows .said')].filter((row) => row.textContent.includes("+quoted(traceID)+")).length >= 2")
 	p.do(chromedp.Navigate(w.base + "/logs/?" + url.Values{"q": {"trace_id:" + traceID}}.Encode()))
 	p.waitFor("the gateway and chat in one trace",
 		"['chat', 'gateway'].every((name) => [...document.querySelectorAll('#rows .service')].some((s) => s.textContent === name))")

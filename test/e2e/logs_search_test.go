@@ -29,9 +29,9 @@ func TestSearchClients(t *testing.T) {
 	dir, service := installNode(t, "shippers"), start(t, "logs")
 	service.Client(t).Post("/_bulk", searchClientLines, "Content-Type", ndjson).Want(200)
 	const want = `{"total":2,"found":[{"n":1,"order":{"id":7}},{"n":2,"order":{"id":8}}],"count":2,"pages":[5,4,3,2,1],
-		"average":[["pay",3,4],["chat",1,4],["geo",1,null]],"several":[2,"query: [fuzzy] is not supported"],"fields":[["ms","double"],["service","text"]],"mapping":"double",
-		"exists":true,"created":true,"helped":[2,1],"scrolled":[5,4,3,2,1],
-		"refused":["ResponseError",400,"parsing_exception","query: [more_like_this] is not supported"]}`
+		"average":[["pay",3,4],["chat",1,4],["geo",1,null]],"msearch":[2,"query: [fuzzy] is not supported"],"fields":[["ms","double"],["service","text"]],"mapping":"double",
+		"exists":true,"created":true,"helperSearch":[2,1],"scrolled":[5,4,3,2,1],
+		"rejected":["ResponseError",400,"parsing_exception","query: [more_like_this] is not supported"]}`
 	for _, kind := range []string{"elasticsearch", "opensearch"} {
 		text := (&servetest.Process{Binary: "node", Dir: dir}).MustRun(t, "search.mjs", service.URL(), kind)
 		var got, expected any

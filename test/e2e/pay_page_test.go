@@ -176,10 +176,16 @@ func TestPayPageStatementAndRefund(t *testing.T) {
 	hana.waitForBalance("acct_hana:KRW", "₩2,000")
 	hana.waitForStatementLine(1, "Refunded to minji", "-₩1,000", "생일 축하해")
 	hana.waitFor("the opening and closing balances", "$('past-ends').textContent === 'Opening balance ₩0, current balance ₩2,000'")
-	eval[bool](hana, `{ const url = URL.createObjectURL; URL.createObjectURL = (blob) => { blob.text().then((text) => { globalThis.table = text; }); return url(blob); }; } true`)
+	eval[bool](hana, `{ // Copy the text of the next download to the global variable csv.
+		const createURL = URL.createObjectURL;
+		URL.createObjectURL = (blob) => {
+			blob.text().then((text) => { globalThis.csv = text; });
+			return createURL(blob);
+		};
+	} true`)
 	hana.pressIn("#past-part", "Save as CSV")
-	hana.waitFor("the CSV export", `table.includes(',claim,3000,3000,KRW,') &&
-		table.includes(',refund,-1000,2000,KRW,"=""minji""",')`)
+	hana.waitFor("the CSV export", `csv.includes(',claim,3000,3000,KRW,') &&
+		csv.includes(',refund,-1000,2000,KRW,"=""minji""",')`)
 	hana.screenshot("statement")
 
 	// An escrow still has its buttons after a reload.
@@ -239,11 +245,11 @@ func TestPayPageCatchesUpAfterRestart(t *testing.T) {
 	minji.waitForBalance("minji", "₩700")
 	minji.waitFor("the missed event", "$('feed').firstChild.querySelector('.memo')?.textContent === 'meanwhile'")
 
-	eval[bool](minji, `{ // the first answer with her next balance is lost
+	eval[bool](minji, `{ // Lose the first response that has the new balance.
 		const real = fetch;
 		globalThis.fetch = async (path, options) => {
-			const answer = await real(path, options);
-			if (path !== 'accounts/minji' || !(await answer.clone().text()).includes('"1000"')) return answer;
+			const response = await real(path, options);
+			if (path !== 'accounts/minji' || !(await response.clone().text()).includes('"1000"')) return response;
 			globalThis.fetch = real;
 			throw new TypeError('lost');
 		};
@@ -369,7 +375,7 @@ func TestPayPageLayout(t *testing.T) {
 	p.setLanguage("ko-KR")
 	p.do(chromedp.Reload())
 	p.waitFor("Korean", "document.documentElement.lang === 'ko' && $('waiting').textContent.includes('₩500') && $('past').children.length > 0")
-	if !eval[bool](p, "Object.values(words).every((both) => both.length === 2 && both.every(Boolean))") {
+	if !eval[bool](p, "Object.values(words).every((pair) => pair.length === 2 && pair.every(Boolean))") {
 		t.Error("a string lacks its English or Korean translation")
 	}
 	for _, width := range []int64{1280, 390} {

@@ -15,9 +15,9 @@ func TestPhotosPageShrinksAndUploads(t *testing.T) {
 	p.await(`new Promise(done => {
 		const canvas = document.createElement('canvas');
 		[canvas.width, canvas.height] = [3000, 2000];
-		const pen = canvas.getContext('2d');
-		pen.fillStyle = 'red';
-		pen.fillRect(0, 0, 1500, 2000);
+		const context = canvas.getContext('2d');
+		context.fillStyle = 'red';
+		context.fillRect(0, 0, 1500, 2000);
 		canvas.toBlob(blob => {
 			const files = new DataTransfer();
 			files.items.add(new File([blob], 'photo.png', { type: 'image/png' }));
@@ -28,12 +28,12 @@ func TestPhotosPageShrinksAndUploads(t *testing.T) {
 	p.do(chromedp.Click(chromedp.CSS("#send button")))
 	p.waitFor("its sizes", "[...document.images].map((image) => image.naturalWidth).join() === '160,320,640,1200'")
 	p.waitFor("the upload's confirmation", "$('state').textContent.startsWith('Uploaded. The photo ID is')")
-	checkPixelsJS := `fetch(document.images[0].src.replace(/\/\d+$/, '')).then(answer => answer.blob()).then(createImageBitmap).then(picture => {
+	checkPixelsJS := `fetch(document.images[0].src.replace(/\/\d+$/, '')).then(response => response.blob()).then(createImageBitmap).then(picture => {
 		const canvas = document.createElement('canvas');
 		[canvas.width, canvas.height] = [picture.width, picture.height];
-		const pen = canvas.getContext('2d');
-		pen.drawImage(picture, 0, 0);
-		const [red] = pen.getImageData(100, 100, 1, 1).data, [, green] = pen.getImageData(1900, 100, 1, 1).data;
+		const context = canvas.getContext('2d');
+		context.drawImage(picture, 0, 0);
+		const [red] = context.getImageData(100, 100, 1, 1).data, [, green] = context.getImageData(1900, 100, 1, 1).data;
 		return picture.width === 2048 && picture.height === 1365 && red > 250 && green > 250;
 	})`
 	if !p.await(checkPixelsJS) {

@@ -45,7 +45,7 @@ func TestSaleThroughChatAndEscrow(t *testing.T) {
 	goTo(minji, "/chat/")
 	goTo(junho, "/chat/")
 	itemID := eval[string](minji, `fetch('rooms', { method: 'POST', headers: { 'Content-Type': 'application/json', 'Idempotency-Key': 'item-7' },
-		body: JSON.stringify({ kind: 'direct', members: ['junho'], item: { id: 'item-7', title: '자전거' } }) }).then((answer) => answer.json()).then((room) => room.item.id)`)
+		body: JSON.stringify({ kind: 'direct', members: ['junho'], item: { id: 'item-7', title: '자전거' } }) }).then((response) => response.json()).then((room) => room.item.id)`)
 	if itemID != "item-7" {
 		t.Fatalf("the room's item ID is %q, want item-7", itemID)
 	}

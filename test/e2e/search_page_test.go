@@ -91,7 +91,10 @@ func TestSearchPageAsYouType(t *testing.T) {
 	eval[bool](p, "[...$('categories').querySelectorAll('button')].find((b) => b.textContent.startsWith('자전거')).click(), true")
 	p.waitFor("only that category", "document.querySelector('#categories [aria-pressed=true]') && [...document.querySelectorAll('#results .about')].every((a) => a.textContent.endsWith('자전거'))")
 	eval[bool](p, "$('prices').children[3].firstChild.click(), true")
-	p.waitFor("only those prices", fmt.Sprintf("$('parts').ariaBusy === 'false' && [...document.querySelectorAll('#results .price')].every((c) => c.textContent.length === '₩50,000'.length || c.textContent === '₩100,000') && parseInt($('total').textContent) < %d", before))
+	p.waitFor("only those prices", fmt.Sprintf(`$('parts').ariaBusy === 'false' &&
+		[...document.querySelectorAll('#results .price')].every(({ textContent: price }) =>
+			price.length === '₩50,000'.length || price === '₩100,000') &&
+		parseInt($('total').textContent) < %d`, before))
 	eval[bool](p, "history.go(-2), true")
 	p.waitFor("the unfiltered results", fmt.Sprintf("$('total').textContent === %s && !document.querySelector('#parts [aria-pressed=true]')", quoted(total)))
 
@@ -114,7 +117,11 @@ func TestSearchPageAsYouType(t *testing.T) {
 
 	p.do(chromedp.Click(chromedp.CSS("#end button")))
 	p.waitFor("the second page", "document.querySelectorAll('#results > li').length === 40")
-	if duplicates := eval[int64](p, "40 - new Set([...document.querySelectorAll('#results > li')].map((l) => (l.querySelector('details').open = true, l.querySelector('dd:last-child')?.textContent ?? l))).size"); duplicates != 0 {
+	const distinctListingsJS = `new Set([...document.querySelectorAll('#results > li')].map((row) => {
+		row.querySelector('details').open = true;
+		return row.querySelector('dd:last-child')?.textContent ?? row;
+	})).size`
+	if duplicates := eval[int64](p, "40 - "+distinctListingsJS); duplicates != 0 {
 		t.Errorf("%d listings are duplicates, want 0", duplicates)
 	}
 	p.checkConsole()
@@ -129,7 +136,12 @@ func TestSearchPageFiltersByPlace(t *testing.T) {
 	p.waitFor("the neighborhood's full name", "$('place').value.startsWith('하늘모퉁이동, ') && $('km').value === '6'")
 	p.do(chromedp.SetValue(chromedp.CSS("#sort"), "nearest"))
 	eval[bool](p, "$('sort').dispatchEvent(new Event('change')), true")
-	p.waitFor("the nearest first", "(() => { const km = [...document.querySelectorAll('#results .about')].map((a) => parseFloat(/([\\d.]+) km/.exec(a.textContent)[1])); return km.length === 20 && km.every((k, i) => k <= 6 && (i === 0 || km[i - 1] <= k)); })()")
+	p.waitFor("the nearest first", `(() => {
+		const distances = [...document.querySelectorAll('#results .about')]
+			.map((about) => parseFloat(/([\d.]+) km/.exec(about.textContent)[1]));
+		return distances.length === 20 &&
+			distances.every((km, i) => km <= 6 && (i === 0 || distances[i - 1] <= km));
+	})()`)
 	p.screenshot("nearest")
 	eval[bool](p, "$('km').value = '', $('km').dispatchEvent(new Event('change')), true")
 	p.waitFor("only listings in that neighborhood", "document.querySelector('#results .about') && [...document.querySelectorAll('#results .about')].every((a) => a.textContent.startsWith('하늘모퉁이동'))")
@@ -137,7 +149,7 @@ func TestSearchPageFiltersByPlace(t *testing.T) {
 	p.setLanguage("ko-KR")
 	p.do(chromedp.EmulateViewport(390, 800), chromedp.Reload())
 	p.waitFor("Korean", "document.documentElement.lang === 'ko' && /^물건 [\\d,]+개$/.test($('total').textContent)")
-	if !eval[bool](p, "Object.values(words).every((both) => both.length === 2 && both.every(Boolean)) && document.documentElement.scrollWidth <= 390") {
+	if !eval[bool](p, "Object.values(words).every((pair) => pair.length === 2 && pair.every(Boolean)) && document.documentElement.scrollWidth <= 390") {
 		t.Error("a string lacks a translation, or the page is wider than 390 px")
 	}
 	p.screenshot("korean")

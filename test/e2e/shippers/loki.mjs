@@ -2,8 +2,8 @@
 //
 //	node loki.mjs <url>
 //
-// pino-loki sends a batch once, and drops it when that fails, so it is fetch that tries again here. A batch that comes again is known by
-// its times, if there is more than one in it, so each line gets its own.
+// pino-loki drops a batch if sending it fails, so this script adds retries to fetch. The service
+// recognizes a repeated batch only if it has several timestamps, so each line gets a unique one.
 
 import { createInterface } from 'node:readline';
 import { once } from 'node:events';
@@ -14,8 +14,8 @@ import { pinoLoki } from 'pino-loki';
 const send = globalThis.fetch;
 globalThis.fetch = async (url, init) => {
   for (;;) {
-    const answer = await send(url, { ...init, signal: undefined }).catch(() => undefined);
-    if (answer && answer.status < 429) return answer;
+    const response = await send(url, { ...init, signal: undefined }).catch(() => undefined);
+    if (response && response.status < 429) return response;
     await setTimeout(50); // ms
   }
 };

@@ -2,8 +2,9 @@
 //
 //	node otlp.mjs <url> http|proto
 //
-// The exporter tries again five times, from one second on, as long as its time-outs let it; a queue that is full drops records. A batch
-// that comes again is known by its times, if there is more than one in it, so each record gets its own.
+// The exporter retries five times, starting after one second, within its timeouts. A full queue drops
+// records. The service recognizes a repeated batch only if it has several timestamps, so each record
+// gets a unique one.
 
 import { createInterface } from 'node:readline';
 import { BatchLogRecordProcessor, LoggerProvider } from '@opentelemetry/sdk-logs';

@@ -1,4 +1,4 @@
-// Ships each line of input, a JSON object, with winston and winston-elasticsearch, and ends when all are sent.
+// Ships each line of input, a JSON object, with winston and winston-elasticsearch, and exits when all are sent.
 //
 //	node winston.mjs <url>
 
@@ -12,7 +12,7 @@ const transport = new ElasticsearchTransport({
   transformer: ({ meta }) => meta,
   flushInterval: 10, // ms
   retryLimit: 1000,
-  internalLogger: () => {}, // of what was refused, and is sent again
+  internalLogger: () => {}, // would log each rejected batch before its retry
 });
 const logger = winston.createLogger({ transports: [transport] });
 for await (const line of createInterface({ input: process.stdin })) logger.info('hello', JSON.parse(line));
