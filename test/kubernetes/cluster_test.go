@@ -139,9 +139,9 @@ func (c *cluster) run(name string, test func(c *cluster)) {
 }
 
 // await is testwait.Eventually with a longer interval, because conditions here are expensive.
-func (c *cluster) await(what string, condition func() bool) {
+func (c *cluster) await(description string, condition func() bool) {
 	c.Helper()
-	testwait.Eventually(c, what, func() bool {
+	testwait.Eventually(c, description, func() bool {
 		if condition() {
 			return true
 		}

@@ -128,7 +128,7 @@ func TestInterruptions(t *testing.T) {
 			c.startStuckPromotion(release)
 			c.kubectl("delete", "release", "deleted", "--wait=false")
 			c.awaitMessage("deleted", "delete its pod that is stuck")
-			root.at(c.gateway()).Get("/pay/accounts").Want(200) // the candidate still serves
+			root.authenticate(c.gateway()).Get("/pay/accounts").Want(200) // the candidate still serves
 			c.kubectl("delete", "pod", "pay-0")
 			c.awaitDeletion(release)
 			c.awaitRollout()

@@ -120,14 +120,14 @@ type market struct {
 // useServices uses every service through the gateway.
 func (c *cluster) useServices() market {
 	m := market{root: c.logInAsRoot(), minji: c.signUp("minji"), junho: c.signUp("junho")}
-	root, minji, junho := m.root.at(c.gateway()), m.minji.at(c.gateway()), m.junho.at(c.gateway())
+	root, minji, junho := m.root.authenticate(c.gateway()), m.minji.authenticate(c.gateway()), m.junho.authenticate(c.gateway())
 
 	m.room = "/rooms/" + idOf(minji.Post("/chat/rooms", `{"kind":"direct","members":["@junho"]}`).Want(201))
 	minji.Post("/chat"+m.room+"/messages", `{"text":"is it still there?"}`).Want(201)
 	junho.Post("/chat"+m.room+"/messages", `{"text":"네"}`).Want(201)
 
-	pay := func(as servetest.Client, path, body string) {
-		as.Post("/pay/"+path, body, "Idempotency-Key", path).Want(201)
+	pay := func(caller servetest.Client, path, body string) {
+		caller.Post("/pay/"+path, body, "Idempotency-Key", path).Want(201)
 	}
 	pay(root, "accounts", `{"id":"cash","currency":"KRW","kind":"asset"}`)
 	pay(minji, "accounts", `{"user":"minji","currency":"KRW"}`)
@@ -152,7 +152,7 @@ func (c *cluster) useServices() market {
 
 // checkData verifies the results of useServices.
 func (m market) checkData(c *cluster) {
-	junho := m.junho.at(c.gateway())
+	junho := m.junho.authenticate(c.gateway())
 	junho.Get("/chat"+m.room+"/messages").Want(200).WantText("is it still there?", "네")
 	junho.Get("/pay/accounts/acct_junho:KRW").Want(200).WantText(`"7531"`)
 	c.awaitText(junho, "/search/search?q=bicycle", "red bicycle")
@@ -160,7 +160,7 @@ func (m market) checkData(c *cluster) {
 
 // deleteUser verifies that chat and pay have clients with which they learn of a deletion.
 func (m market) deleteUser(c *cluster) {
-	root := m.root.at(c.gateway())
+	root := m.root.authenticate(c.gateway())
 	root.Delete("/auth/users/junho").Want(204)
 	c.awaitText(root, "/pay/accounts/acct_junho:KRW", `"closed":true`)
 
@@ -175,10 +175,10 @@ func (m market) deleteUser(c *cluster) {
 }
 
 // awaitText waits until a successful response contains a text.
-func (c *cluster) awaitText(as servetest.Client, path, text string) {
+func (c *cluster) awaitText(caller servetest.Client, path, text string) {
 	c.Helper()
 	c.await(path+" contains "+text, func() bool {
-		return strings.Contains(as.Get(path).Want(200).Body, text)
+		return strings.Contains(caller.Get(path).Want(200).Body, text)
 	})
 }
 

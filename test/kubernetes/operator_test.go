@@ -92,7 +92,7 @@ func testInvalidSpecs(c *cluster) {
 	sample := repository + "/deploy/operator/config/samples/release.yaml"
 	c.kubectl("create", "--dry-run=server", "-f", sample)
 	shell(c.T, "diff "+sample+" - <<END\n"+c.example("operate-releases.md", "kind: Release")+"END")
-	for want, spoil := range map[string]func(*v1alpha1.ReleaseSpec){
+	for want, mutate := range map[string]func(*v1alpha1.ReleaseSpec){
 		"spec.service":                   func(s *v1alpha1.ReleaseSpec) { s.Service = "../chat" },
 		"spec.image":                     func(s *v1alpha1.ReleaseSpec) { s.Image = "" },
 		"spec.steps: Required":           func(s *v1alpha1.ReleaseSpec) { s.Steps = nil },
@@ -101,7 +101,7 @@ func testInvalidSpecs(c *cluster) {
 		"pauseSeconds in body should be": func(s *v1alpha1.ReleaseSpec) { s.Steps[0].PauseSeconds = -1 },
 	} {
 		release := newRelease("invalid", "chat", newImage)
-		spoil(&release.Spec)
+		mutate(&release.Spec)
 		if err := c.api.Create(c.Context(), release); err == nil || !strings.Contains(err.Error(), want) {
 			c.Errorf("the error is %v, want %q", err, want)
 		}

@@ -56,12 +56,12 @@ func (c *cluster) create(release *v1alpha1.Release) {
 
 // awaitStatus waits until a release's status satisfies a condition. It stops the test if the release
 // finishes first.
-func (c *cluster) awaitStatus(name, what string, isReached func(v1alpha1.ReleaseStatus) bool) {
+func (c *cluster) awaitStatus(name, description string, isReached func(v1alpha1.ReleaseStatus) bool) {
 	c.Helper()
-	c.await("the release "+name+" "+what, func() bool {
+	c.await("the release "+name+" "+description, func() bool {
 		status := get[v1alpha1.Release](c, name).Status
 		if !isReached(status) && isFinished(status) {
-			c.Fatalf("the release %s finished before it %s: %+v", name, what, status)
+			c.Fatalf("the release %s finished before it %s: %+v", name, description, status)
 		}
 		return isReached(status)
 	})
@@ -137,7 +137,7 @@ func (c *cluster) awaitDeletion(release *v1alpha1.Release) {
 
 // route returns the state of a route in the gateway.
 func (c *cluster) route(root user, name string) gateway.RouteStatus {
-	reply := root.at(c.service("gateway-admin")).Get("/admin/routes").Want(200)
+	reply := root.authenticate(c.service("gateway-admin")).Get("/admin/routes").Want(200)
 	routes := servetest.Decode[struct{ Items []gateway.RouteStatus }](reply).Items
 	return routes[slices.IndexFunc(routes, func(r gateway.RouteStatus) bool { return r.Name == name })]
 }
@@ -145,7 +145,7 @@ func (c *cluster) route(root user, name string) gateway.RouteStatus {
 // step performs a step of a release by hand.
 func (c *cluster) step(root user, route, body string) {
 	c.Helper()
-	root.at(c.service("gateway-admin")).Post("/admin/routes/"+route+"/canary", body).Want(200)
+	root.authenticate(c.service("gateway-admin")).Post("/admin/routes/"+route+"/canary", body).Want(200)
 }
 
 // wantNoRelease verifies that the route is unlocked and leads to the StatefulSet, that the
@@ -160,8 +160,8 @@ func (c *cluster) wantNoRelease(root user, service, image string) {
 	if got := get[appsv1.StatefulSet](c, service).Spec.Template.Spec.Containers[0].Image; got != image {
 		c.Errorf("%s has the image %s, want %s", service, got, image)
 	}
-	if left := c.candidates(); len(left) > 0 {
-		c.Errorf("candidates remain: %v", left)
+	if remaining := c.candidates(); len(remaining) > 0 {
+		c.Errorf("candidates remain: %v", remaining)
 	}
 }
 

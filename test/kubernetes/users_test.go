@@ -29,7 +29,7 @@ type user struct {
 	room                string // the path of a channel that the user owns
 }
 
-func (u user) at(server servetest.Client) servetest.Client { return server.Bearer(u.key) }
+func (u user) authenticate(server servetest.Client) servetest.Client { return server.Bearer(u.key) }
 
 // token logs a user in, and returns the access token.
 func (c *cluster) token(u user) string {
@@ -60,7 +60,7 @@ func (c *cluster) signUp(name string) user {
 func (c *cluster) logInWithChannel(name string) user {
 	c.Helper()
 	u := c.logIn(name, password)
-	channel := u.at(c.gateway()).Post("/chat/rooms", map[string]string{"kind": "channel", "name": name})
+	channel := u.authenticate(c.gateway()).Post("/chat/rooms", map[string]string{"kind": "channel", "name": name})
 	u.room = "/chat/rooms/" + idOf(channel.Want(201))
 	return u
 }
@@ -110,7 +110,7 @@ func (c *cluster) startLoad(users []user) *load {
 		for i := 0; i < maxLoad && wait.Sleep(ctx, loadInterval) == nil; i++ {
 			u := users[i%len(users)]
 			key := fmt.Sprint(c.Name(), i)
-			reply, err := u.at(gateway).Try("POST", u.room+"/messages", `{"text":"hello"}`,
+			reply, err := u.authenticate(gateway).Try("POST", u.room+"/messages", `{"text":"hello"}`,
 				"Idempotency-Key", key)
 			if err != nil || reply.Status != 201 {
 				l.failures = append(l.failures, fmt.Sprint(reply.Status, " ", reply.Body, err))
@@ -129,7 +129,7 @@ func (l *load) finish() (failures []string) {
 	total := 0
 	for u, ids := range l.sent {
 		ids = ids[max(0, len(ids)-100):]
-		history := u.at(l.cluster.gateway()).Get(u.room + "/messages?limit=100").Want(200)
+		history := u.authenticate(l.cluster.gateway()).Get(u.room + "/messages?limit=100").Want(200)
 		history.WantText(ids...)
 		total += len(l.sent[u])
 	}

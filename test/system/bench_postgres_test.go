@@ -146,8 +146,8 @@ func (s benchSetup) start(b *testing.B, load benchLoad, database *postgres.Serve
 		client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 2000}},
 	}
 	for i, roundTrip := range s.roundTrips {
-		where := database.URLAt(startDelayRelay(b, database.Addr(), roundTrip)) + "?prefix=" + prefix
-		t.urls = append(t.urls, startProgram("dongne/"+service, nil, "STORE="+where,
+		storeURL := database.URLAt(startDelayRelay(b, database.Addr(), roundTrip)) + "?prefix=" + prefix
+		t.urls = append(t.urls, startProgram("dongne/"+service, nil, "STORE="+storeURL,
 			fmt.Sprint("SHARDS=", load.shards), fmt.Sprint("NODE_ID=n", i), "SENDS_PER_SECOND=100000"))
 	}
 	if load.entry == "gateway" {
@@ -209,11 +209,11 @@ func (t *benchTarget) write() error {
 }
 
 // measureHighestRate returns the successful writes per second of clients that wait for each response.
-func (t *benchTarget) measureHighestRate(count int) float64 {
+func (t *benchTarget) measureHighestRate(clientCount int) float64 {
 	var succeeded atomic.Int64
 	var clients sync.WaitGroup
 	start := time.Now()
-	for range count {
+	for range clientCount {
 		clients.Go(func() {
 			for time.Since(start) < benchDuration {
 				if err := t.write(); err == nil {

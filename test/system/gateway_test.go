@@ -130,8 +130,8 @@ func (g *gateway) stop(pids ...int) {
 
 func (g *gateway) wantNoTempFiles() {
 	g.t.Helper()
-	if left, err := os.ReadDir(g.tempDir); len(left) > 0 || err != nil {
-		g.t.Errorf("the temporary directory contains %v: %v", left, err)
+	if entries, err := os.ReadDir(g.tempDir); len(entries) > 0 || err != nil {
+		g.t.Errorf("the temporary directory contains %v: %v", entries, err)
 	}
 }
 

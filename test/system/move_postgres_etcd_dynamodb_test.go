@@ -34,15 +34,15 @@ func TestMoveThroughAllStores(t *testing.T) {
 	database := postgrestest.Start(t).URL()
 	etcd := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0] + "/town"
 	table := "dynamodb://" + dynamodbtest.Table + "?endpoint=" + dynamodbtest.Start(t)
-	m := &movingTown{t: t, binary: install(t), dir: t.TempDir(), store: "file", want: map[string]string{}}
-	m.open()
+	m := &installation{t: t, binary: install(t), dir: t.TempDir(), store: "file", want: map[string]string{}}
+	m.startFirstTime()
 
 	if result := m.command("NEW_STORE="+database).Run(t, "move"); !strings.Contains(result.Stderr, "is running") {
 		t.Fatalf("the move of a running gateway: %+v", result)
 	}
 	m.move(database)
 	second, c := m.launch(t.TempDir()) // another machine
-	m.checkKeys(c.Bearer(m.tokens.Access))
+	m.checkRetries(c.Bearer(m.tokens.Access))
 	second.stop()
 
 	m.backUpAndRestore(table)
@@ -52,8 +52,8 @@ func TestMoveThroughAllStores(t *testing.T) {
 	m.gateway.stop()
 }
 
-// A movingTown is an installation and the state of its clients.
-type movingTown struct {
+// A installation is an installation and the state of its clients.
+type installation struct {
 	t                  *testing.T
 	binary, dir, store string
 	gateway            *gateway
@@ -64,24 +64,24 @@ type movingTown struct {
 		Access  string `json:"access_token"`
 		Refresh string `json:"refresh_token"`
 	}
-	want      map[string]string // responses that must not change, by path
-	webhook   chan string
-	transfers []string // their IDs
-	room      string   // its path
-	messages  []string // their IDs
-	eventsAt  string   // the cursor of pay's events, before the last transfer
-	streamAt  string   // the position of chat's stream, before the last message
+	want           map[string]string // responses that must not change, by path
+	webhook        chan string
+	transfers      []string // their IDs
+	room           string   // its path
+	messages       []string // their IDs
+	eventsCursor   string   // the cursor of pay's events, before the last transfer
+	streamPosition string   // the position of chat's stream, before the last message
 }
 
-func (m *movingTown) settings(dir string) []string {
+func (m *installation) settings(dir string) []string {
 	return []string{"DATA_DIR=" + dir, "STORE=" + m.store, "AWS_ACCESS_KEY_ID=id", "AWS_SECRET_ACCESS_KEY=key"}
 }
 
-func (m *movingTown) command(env ...string) *servetest.Process {
+func (m *installation) command(env ...string) *servetest.Process {
 	return newProcess(m.t, m.binary, append(m.settings(m.dir), env...)...)
 }
 
-func (m *movingTown) launch(dir string) (*gateway, servetest.Client) {
+func (m *installation) launch(dir string) (*gateway, servetest.Client) {
 	words := append(m.settings(dir), "ISSUER=http://dongne.test/auth", "WEBHOOKS_PRIVATE=true", "DEMO=false")
 	g := launch(m.t, m.binary, words...)
 	c := g.awaitUp()
@@ -89,8 +89,8 @@ func (m *movingTown) launch(dir string) (*gateway, servetest.Client) {
 	return g, c
 }
 
-// open starts the installation for the first time.
-func (m *movingTown) open() {
+// startFirstTime starts the installation for the first time.
+func (m *installation) startFirstTime() {
 	m.webhook = make(chan string, 16)
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body) // the test notices an incomplete event
@@ -110,26 +110,26 @@ func (m *movingTown) open() {
 	m.write()
 }
 
-func (m *movingTown) useTokens(c servetest.Client, reply *servetest.Reply) {
+func (m *installation) useTokens(c servetest.Client, reply *servetest.Reply) {
 	testcheck.NoError(m.t, json.Unmarshal([]byte(reply.Want(200).Body), &m.tokens))
 	m.admin = c.Bearer(m.tokens.Access)
 }
 
-func (m *movingTown) pay(c servetest.Client, round int) string {
+func (m *installation) pay(c servetest.Client, round int) string {
 	return idOf(c.Post("/pay/transfers", movedPayment, "Idempotency-Key", strconv.Itoa(round)))
 }
 
-func (m *movingTown) send(c servetest.Client, round int) string {
+func (m *installation) send(c servetest.Client, round int) string {
 	return idOf(c.Post(m.room+"/messages", `{"text":"hello"}`, "Idempotency-Key", strconv.Itoa(round)))
 }
 
 // write adds something to every service, and leaves the cursors before that.
-func (m *movingTown) write() {
+func (m *installation) write() {
 	m.round++
-	m.eventsAt = servetest.Decode[struct{ Next string }](m.admin.Get("/pay/events").Want(200)).Next
+	m.eventsCursor = servetest.Decode[struct{ Next string }](m.admin.Get("/pay/events").Want(200)).Next
 	stream := m.admin.Stream("/chat/stream")
-	for m.streamAt = ""; m.streamAt == ""; {
-		m.streamAt = stream.Next().ID
+	for m.streamPosition = ""; m.streamPosition == ""; {
+		m.streamPosition = stream.Next().ID
 	}
 	transfer := m.pay(m.admin, m.round)
 	m.transfers = append(m.transfers, transfer)
@@ -148,8 +148,8 @@ func (m *movingTown) write() {
 	}
 }
 
-// checkKeys repeats all requests with an idempotency key.
-func (m *movingTown) checkKeys(c servetest.Client) {
+// checkRetries repeats all requests with an idempotency key.
+func (m *installation) checkRetries(c servetest.Client) {
 	for i := range m.round {
 		if transfer, message := m.pay(c, i+1), m.send(c, i+1); transfer != m.transfers[i] || message != m.messages[i] {
 			m.t.Errorf("round %d again returns %q and %q", i+1, transfer, message)
@@ -159,7 +159,7 @@ func (m *movingTown) checkKeys(c servetest.Client) {
 }
 
 // resume starts the installation on the new store, checks it, and writes some more.
-func (m *movingTown) resume() {
+func (m *installation) resume() {
 	g, c := m.launch(m.dir)
 	m.gateway = g
 	c.Bearer(m.tokens.Access).Get("/chat/rooms").Want(200)
@@ -168,21 +168,21 @@ func (m *movingTown) resume() {
 	for path, body := range m.want {
 		m.admin.Get(path).Want(200).WantBody(body)
 	}
-	m.checkKeys(m.admin)
-	missed := func(path string, all []string) {
+	m.checkRetries(m.admin)
+	wantOnlyLast := func(path string, ids []string) {
 		body := m.admin.Get(path).Want(200).Body
-		for i, id := range all {
-			if isLast := i == len(all)-1; strings.Contains(body, id) != isLast {
-				m.t.Errorf("%s returns %s, want only %s", path, body, all[len(all)-1])
+		for i, id := range ids {
+			if isLast := i == len(ids)-1; strings.Contains(body, id) != isLast {
+				m.t.Errorf("%s returns %s, want only %s", path, body, ids[len(ids)-1])
 			}
 		}
 	}
-	missed("/pay/events?after="+url.QueryEscape(m.eventsAt), m.transfers)
-	missed(m.room+"/messages?since="+url.QueryEscape(m.streamAt), m.messages)
+	wantOnlyLast("/pay/events?after="+url.QueryEscape(m.eventsCursor), m.transfers)
+	wantOnlyLast(m.room+"/messages?since="+url.QueryEscape(m.streamPosition), m.messages)
 	m.write()
 }
 
-func (m *movingTown) move(target string) {
+func (m *installation) move(target string) {
 	m.gateway.stop()
 	report := m.command("NEW_STORE="+target).MustRun(m.t, "move")
 	for _, service := range []string{"auth", "chat", "desk", "market", "pay", "photos", "search"} {
@@ -195,7 +195,7 @@ func (m *movingTown) move(target string) {
 }
 
 // backUpAndRestore backs up the running installation, and restores it into another store.
-func (m *movingTown) backUpAndRestore(target string) {
+func (m *installation) backUpAndRestore(target string) {
 	file := filepath.Join(m.t.TempDir(), "backup")
 	m.command().MustRun(m.t, "backup", file)
 	m.gateway.stop()

@@ -144,9 +144,9 @@ func urlVariables() (names []string) {
 }
 
 func TestStartErrors(t *testing.T) {
-	alone := servetest.Program(t, "dongne")
-	launch(t, alone).wantFailure(strings.Join(urlVariables(), ", ") + ": not set")
-	launch(t, alone, "CHAT_URL=localhost:8082").wantFailure("CHAT_URL=")
+	gatewayOnly := servetest.Program(t, "dongne")
+	launch(t, gatewayOnly).wantFailure(strings.Join(urlVariables(), ", ") + ": not set")
+	launch(t, gatewayOnly, "CHAT_URL=localhost:8082").wantFailure("CHAT_URL=")
 
 	dir := servetest.Programs(t, "dongne", "dongne/auth")
 	chat := filepath.Join(dir, "chat")

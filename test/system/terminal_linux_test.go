@@ -19,43 +19,43 @@ import (
 )
 
 // openTerminal returns both ends of a pseudo-terminal; see pts(4).
-func openTerminal(t *testing.T) (ours, theirs *os.File) {
+func openTerminal(t *testing.T) (primary, secondary *os.File) {
 	t.Helper()
-	ours, err := os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0)
+	primary, err := os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { ours.Close() })
+	t.Cleanup(func() { primary.Close() })
 	var number, locked int32
 	for request, value := range map[uintptr]*int32{syscall.TIOCGPTN: &number, syscall.TIOCSPTLCK: &locked} {
-		if _, _, errno := syscall.Syscall(syscall.SYS_IOCTL, ours.Fd(), request, uintptr(unsafe.Pointer(value))); errno != 0 {
+		if _, _, errno := syscall.Syscall(syscall.SYS_IOCTL, primary.Fd(), request, uintptr(unsafe.Pointer(value))); errno != 0 {
 			t.Fatal(errno)
 		}
 	}
-	theirs, err = os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|syscall.O_NOCTTY, 0)
+	secondary, err = os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|syscall.O_NOCTTY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return ours, theirs
+	return primary, secondary
 }
 
 // Somebody at a terminal reads what happens and what to do next, and no JSON.
-func TestTerminal(t *testing.T) {
+func TestTerminalOutputIsHumanReadable(t *testing.T) {
 	servetest.DependOn(t, "dongne/auth")
 	data := t.TempDir()
 	cmd := exec.Command(servetest.Program(t, "dongne"), "auth")
-	ours, theirs := openTerminal(t)
-	cmd.Stdout, cmd.Stderr = theirs, theirs
+	primary, secondary := openTerminal(t)
+	cmd.Stdout, cmd.Stderr = secondary, secondary
 	cmd.Env = append(os.Environ(), "PORT=0", "ADMIN_ADDR=off", "DATA_DIR="+data)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	theirs.Close()
-	limit := time.AfterFunc(testwait.Timeout, func() { cmd.Process.Kill() })
-	defer limit.Stop()
-	var said strings.Builder
-	for lines := bufio.NewScanner(ours); lines.Scan(); { // until the terminal is nobody's
-		said.WriteString(lines.Text() + "\n")
+	secondary.Close()
+	timeout := time.AfterFunc(testwait.Timeout, func() { cmd.Process.Kill() })
+	defer timeout.Stop()
+	var output strings.Builder
+	for lines := bufio.NewScanner(primary); lines.Scan(); { // until the terminal is nobody's
+		output.WriteString(lines.Text() + "\n")
 		if strings.HasPrefix(lines.Text(), "try first:") {
 			cmd.Process.Signal(syscall.SIGTERM)
 		}
@@ -63,16 +63,16 @@ func TestTerminal(t *testing.T) {
 	if err := cmd.Wait(); err != nil {
 		t.Errorf("it ended with %v", err)
 	}
-	rest := said.String()
+	rest := output.String()
 	for _, want := range []string{"building auth: ", "  auth is up\n", "\ndongne is up: http://127.0.0.1:", "  log in as admin  with ",
 		filepath.Join(data, "development-logins.json"), "try first:\n", "/auth/ "} {
 		_, after, found := strings.Cut(rest, want)
 		if !found {
-			t.Fatalf("no %q, or not in this order:\n%s", want, &said)
+			t.Fatalf("no %q, or not in this order:\n%s", want, &output)
 		}
 		rest = after
 	}
-	if strings.Contains(said.String(), `{"`) {
-		t.Errorf("it speaks JSON:\n%s", &said)
+	if strings.Contains(output.String(), `{"`) {
+		t.Errorf("it speaks JSON:\n%s", &output)
 	}
 }

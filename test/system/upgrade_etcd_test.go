@@ -37,7 +37,7 @@ const reviewsSource = "./test/system/testdata/" + previousRelease + "/reviews"
 // back, confirms the upgrade, and finally writes an entry that the current version cannot read.
 func TestRollingUpgrade(t *testing.T) {
 	previous := buildPreviousRelease(t)
-	where := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
+	storeURL := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
 	for service, test := range map[string]func(*rollout){
 		"auth": upgradeAuth, "chat": upgradeChat, "pay": upgradePay, "search": upgradeSearch,
 		"reviews": upgradeReviews, "market": upgradeMarket,
@@ -50,7 +50,7 @@ func TestRollingUpgrade(t *testing.T) {
 			case "market":
 				source = "dongne/examples/market"
 			}
-			test(&rollout{t: t, service: service, store: where,
+			test(&rollout{t: t, service: service, store: storeURL,
 				oldBinary: filepath.Join(previous, service), newBinary: servetest.Program(t, source)})
 		})
 	}
@@ -386,14 +386,14 @@ func upgradeSearch(r *rollout) {
 func upgradeMarket(r *rollout) {
 	t := r.t
 	// One response serves for geo's regions, chat's rooms and pay's transfers.
-	others := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	fakeServices := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		io.WriteString(w, `{"id":"x","status":"captured","regions":[{"id":"a"}]}`)
 	}))
-	t.Cleanup(others.Close)
+	t.Cleanup(fakeServices.Close)
 	const offer = `{"title":"chair","category":"home","price":9000}`
-	r.old = r.start(r.oldBinary, "GATEWAY_URL="+others.URL)
+	r.old = r.start(r.oldBinary, "GATEWAY_URL="+fakeServices.URL)
 	unsold := "/listings/" + idOf(r.old.Client(t).As("minji").Post("/listings", offer).Want(200))
-	r.new = r.start(r.newBinary, "GATEWAY_URL="+others.URL)
+	r.new = r.start(r.newBinary, "GATEWAY_URL="+fakeServices.URL)
 
 	minji, junho := r.new.Client(t).As("minji"), r.new.Client(t).As("junho")
 	sold := "/listings/" + idOf(minji.Post("/listings", offer).Want(200))

@@ -61,10 +61,10 @@ func TestPreferredWriters(t *testing.T) {
 		"PAY_URL="+strings.Join(payURLs, ","), "CHAT_URL="+strings.Join(chatURLs, ","))
 	admin := g.awaitUp().Bearer(auth.Token("ana", "admin", "pay:write"))
 
-	awaitReplica := func(what string, want replica, send func() *servetest.Reply) {
+	awaitReplica := func(description string, want replica, send func() *servetest.Reply) {
 		t.Helper()
 		streak := 0
-		testwait.Eventually(t, what+" go to "+want.url, func() bool {
+		testwait.Eventually(t, description+" go to "+want.url, func() bool {
 			reply := send()
 			streak++
 			if reply.Status != 201 || reply.Header.Get("Replica") != want.url {
@@ -90,11 +90,11 @@ func TestPreferredWriters(t *testing.T) {
 	awaitReplica("pay's writes after a kill", pays[1], openAccount)
 
 	// Find a group and a direct room in every shard.
-	type place struct {
+	type kindAndShard struct {
 		kind  string
 		shard int
 	}
-	rooms := map[place]room.ID{}
+	rooms := map[kindAndShard]room.ID{}
 	for i := 0; len(rooms) < 2*shards; i++ {
 		kind := []string{"group", "direct"}[i%2]
 		member := fmt.Sprint("user", i)
@@ -104,10 +104,10 @@ func TestPreferredWriters(t *testing.T) {
 			body["name"] = "neighbors"
 		}
 		created := servetest.Decode[struct{ ID room.ID }](admin.Post("/chat/rooms", body).Want(201))
-		rooms[place{kind, created.ID.Shard(shards)}] = created.ID
+		rooms[kindAndShard{kind, created.ID.Shard(shards)}] = created.ID
 	}
-	for at, id := range rooms {
-		awaitReplica(fmt.Sprint("messages in ", at), chats[at.shard%3], func() *servetest.Reply {
+	for key, id := range rooms {
+		awaitReplica(fmt.Sprint("messages in ", key), chats[key.shard%3], func() *servetest.Reply {
 			return admin.Post("/chat/rooms/"+id.String()+"/messages", `{"text":"hello"}`)
 		})
 	}

@@ -33,9 +33,9 @@ var mechanisms = map[string]string{
 
 func TestOneImplementation(t *testing.T) {
 	once := rule(func(f file) (problems []string) {
-		for telltale, dir := range mechanisms {
-			if f.dir() != dir && strings.Contains(f.text, telltale) {
-				problems = append(problems, "contains "+telltale+"; use "+dir)
+		for marker, dir := range mechanisms {
+			if f.dir() != dir && strings.Contains(f.text, marker) {
+				problems = append(problems, "contains "+marker+"; use "+dir)
 			}
 		}
 		return problems
@@ -85,29 +85,29 @@ func TestPropertyTestsAreSeeded(t *testing.T) {
 	fixed.wantProblems(t, file{"new/a_test.go", `package a; import "pgregory.net/rapid"`}, "testsize")
 }
 
-// place matches a path on somebody's machine and the host of a package registry, which mean nothing
+// localPathOrRegistry matches a path on somebody's machine and the host of a package registry, which mean nothing
 // to the next reader. It is written so that it does not match itself.
-var place = regexp.MustCompile(`(^|[^\w.~-])/(work|root|home/[a-z]+|Users/[a-z]+|tmp)/` +
+var localPathOrRegistry = regexp.MustCompile(`(^|[^\w.~-])/(work|root|home/[a-z]+|Users/[a-z]+|tmp)/` +
 	`|(proxy|sum)\.golang\.org|registry\.npmjs\.org|deb\.debian\.org|index\.crates\.io|\bpypi\.org`)
 
-// placeHints are parts of all that place matches. Looking for them first is ten times as fast.
-var placeHints = strings.Fields("work/ root/ home/ Users/ tmp/ .org .io")
+// matchHints are parts of all that place matches. Looking for them first is ten times as fast.
+var matchHints = strings.Fields("work/ root/ home/ Users/ tmp/ .org .io")
 
-func TestNoPlaces(t *testing.T) {
-	noPlaces := rule(func(f file) (problems []string) {
+func TestNoLocalPathsOrRegistries(t *testing.T) {
+	portable := rule(func(f file) (problems []string) {
 		if !utf8.ValidString(f.text) {
 			return nil
 		}
 		for line := range strings.Lines(f.text) {
-			hinted := slices.ContainsFunc(placeHints, func(hint string) bool { return strings.Contains(line, hint) })
-			if hinted && place.MatchString(line) {
+			hinted := slices.ContainsFunc(matchHints, func(hint string) bool { return strings.Contains(line, hint) })
+			if hinted && localPathOrRegistry.MatchString(line) {
 				problems = append(problems, "names a path or a registry in: "+line)
 			}
 		}
 		return problems
 	})
-	noPlaces.check(t, allFiles())
+	portable.check(t, allFiles())
 	bad := "see @home@me@notes\nTMP=@tmp@x\nfrom proxy$golang$org\nfine: data@tmp@x https:@@a.example@work@"
 	bad = strings.NewReplacer("@", "/", "$", ".").Replace(bad)
-	noPlaces.wantProblems(t, file{"notes", bad}, "see", "TMP", "from")
+	portable.wantProblems(t, file{"notes", bad}, "see", "TMP", "from")
 }
