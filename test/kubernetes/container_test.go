@@ -127,7 +127,7 @@ func (c *container) hasExited() bool {
 	}
 }
 
-// output returns all that the pod's containers have printed.
+// output returns everything that the pod's containers have printed.
 func (s *sandbox) output() string {
 	output, _ := os.ReadFile(s.dir + "/output") // missing if no container has started
 	return string(output)
@@ -235,7 +235,7 @@ func (s *sandbox) mountRoot(ctx context.Context) error {
 		%s`, s.dir, mountPoints, resolvConf(s.pod.Namespace), filepath.Join(images, image), mounts))
 }
 
-// createVolume returns the directory of a volume. That of a claim outlives the pod.
+// createVolume creates a volume and returns its directory. A claim's directory outlives the pod.
 func (s *sandbox) createVolume(ctx context.Context, volume corev1.Volume) (string, error) {
 	dir := filepath.Join(s.dir, "volumes", volume.Name)
 	files := map[string][]byte{}

@@ -65,6 +65,7 @@ func TestInterruptions(t *testing.T) {
 			c.create(one)
 			c.create(other)
 			c.await("one of the releases fails", func() bool {
+				// Swapping the two checks each in turn, and leaves the failed one in other.
 				one, other = other, one
 				return isFinished(get[v1alpha1.Release](c, other.Name).Status)
 			})
@@ -191,7 +192,7 @@ func (c *cluster) createFinished(name string, phase v1alpha1.Phase, ready metav1
 	testcheck.NoError(c, c.api.Status().Update(c.Context(), release))
 }
 
-// candidateName returns the name of the candidate that pay's route has.
+// candidateName returns the name of the candidate on pay's route.
 func (c *cluster) candidateName(root user) string {
 	return strings.TrimPrefix(c.route(root, "pay").Canary.Candidate, "http://")
 }

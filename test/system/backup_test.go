@@ -34,7 +34,7 @@ func backUpAndRestore(t *testing.T, binary, from string) (to string) {
 	return to
 }
 
-// backupReport runs the gateway's backup command and returns what it says about the content.
+// backupReport runs the gateway's backup command and returns its summary of the content.
 func backupReport(t *testing.T, binary string, env ...string) string {
 	t.Helper()
 	p := &servetest.Process{Binary: binary, Env: env}
@@ -66,7 +66,8 @@ func TestBackupCounts(t *testing.T) {
 	}
 }
 
-// TestInstallationPrefix: chat and pay use the same log names, and run under one gateway's prefix.
+// TestInstallationPrefix runs chat and pay, which use the same log names, on one etcd. Each must
+// get its own prefix under the gateway's.
 func TestInstallationPrefix(t *testing.T) {
 	binary, dir := install(t), t.TempDir()
 	store := "STORE=etcd://" + etcdtest.Start(t, 1).Endpoints()[0] + "/town"

@@ -83,7 +83,7 @@ func launch(t *testing.T, binary string, words ...string) *gateway {
 	return g
 }
 
-// awaitUp waits until the gateway says that all services are up, and returns a client for it.
+// awaitUp waits until the gateway reports that all services are up, and returns a client for it.
 func (g *gateway) awaitUp() servetest.Client {
 	g.t.Helper()
 	return servetest.NewClient(g.t, g.AwaitLine(g.t, `^dongne is up: (http://\S+) `)[1])

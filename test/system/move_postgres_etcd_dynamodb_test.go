@@ -28,8 +28,9 @@ import (
 
 const movedPayment = `{"from":"bank","to":"shop","amount":{"amount":"5000","currency":"KRW"}}`
 
-// TestMoveThroughAllStores follows docs/operate-move.md. It takes one installation through every kind
-// of store, with move and with backup and restore. At each stop, its clients continue where they were.
+// TestMoveThroughAllStores follows docs/operate-move.md. It takes one installation through every
+// kind of store, with move and with backup and restore. After each step, its clients must be able
+// to continue.
 func TestMoveThroughAllStores(t *testing.T) {
 	database := postgrestest.Start(t).URL()
 	etcd := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0] + "/town"
@@ -52,7 +53,7 @@ func TestMoveThroughAllStores(t *testing.T) {
 	m.gateway.stop()
 }
 
-// A installation is an installation and the state of its clients.
+// An installation is a gateway with all services, and the state of its clients.
 type installation struct {
 	t                  *testing.T
 	binary, dir, store string
@@ -123,7 +124,7 @@ func (m *installation) send(c servetest.Client, round int) string {
 	return idOf(c.Post(m.room+"/messages", `{"text":"hello"}`, "Idempotency-Key", strconv.Itoa(round)))
 }
 
-// write adds something to every service, and leaves the cursors before that.
+// write saves the current cursors, and then adds something to every service.
 func (m *installation) write() {
 	m.round++
 	m.eventsCursor = servetest.Decode[struct{ Next string }](m.admin.Get("/pay/events").Want(200)).Next
@@ -148,7 +149,7 @@ func (m *installation) write() {
 	}
 }
 
-// checkRetries repeats all requests with an idempotency key.
+// checkRetries repeats all requests that had an idempotency key, and expects the original results.
 func (m *installation) checkRetries(c servetest.Client) {
 	for i := range m.round {
 		if transfer, message := m.pay(c, i+1), m.send(c, i+1); transfer != m.transfers[i] || message != m.messages[i] {

@@ -157,7 +157,7 @@ func TestStartErrors(t *testing.T) {
 	g.wantFailure(chat + " was built from package dongne/auth")
 }
 
-// The installed programs run outside a checkout and without Go.
+// TestInstalled checks that the installed programs run outside a checkout and without Go.
 func TestInstalled(t *testing.T) {
 	binary := install(t)
 	t.Chdir(t.TempDir())

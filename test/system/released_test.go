@@ -100,7 +100,7 @@ func listOptions(t *testing.T, command string) (options []string) {
 }
 
 // listStrings returns the string literals in all of our code that a program links. A problem code
-// that is not among them cannot be sent any more. The services' tests check when each is sent.
+// that is not among them can no longer be sent. The services' tests check when each is sent.
 func listStrings(t *testing.T, dir string) (literals []string) {
 	const format = `{{if .Module}}{{range .GoFiles}}{{$.Dir}}/{{.}}{{"\n"}}{{end}}{{end}}`
 	for name := range strings.Lines(goTool.MustRun(t, "list", "-deps", "-f", format, "./"+dir)) {

@@ -39,7 +39,8 @@ func openTerminal(t *testing.T) (primary, secondary *os.File) {
 	return primary, secondary
 }
 
-// Somebody at a terminal reads what happens and what to do next, and no JSON.
+// TestTerminalOutputIsHumanReadable runs the gateway on a pseudo-terminal. It must print its
+// progress and the next steps as text, not as JSON.
 func TestTerminalOutputIsHumanReadable(t *testing.T) {
 	servetest.DependOn(t, "dongne/auth")
 	data := t.TempDir()
@@ -54,7 +55,8 @@ func TestTerminalOutputIsHumanReadable(t *testing.T) {
 	timeout := time.AfterFunc(testwait.Timeout, func() { cmd.Process.Kill() })
 	defer timeout.Stop()
 	var output strings.Builder
-	for lines := bufio.NewScanner(primary); lines.Scan(); { // until the terminal is nobody's
+	// The scan ends when all processes have closed the terminal.
+	for lines := bufio.NewScanner(primary); lines.Scan(); {
 		output.WriteString(lines.Text() + "\n")
 		if strings.HasPrefix(lines.Text(), "try first:") {
 			cmd.Process.Signal(syscall.SIGTERM)

@@ -284,7 +284,8 @@ func upgradePay(r *rollout) {
 	r.old.Client(t).As("admin").Post("/accounts", bankAccount, "Idempotency-Key", "bank").Want(201)
 	r.new = r.start(r.newBinary, "TZ=Asia/Seoul", "SHARDS=2")
 
-	// A ledger without offsets may still be read by aa7bca6, so only a daily limit adds the first.
+	// Version aa7bca6 can read only ledgers without UTC offsets. The new process therefore sets
+	// none until an account needs one for its daily limit.
 	for _, account := range []struct{ id, fields, offset string }{
 		{"plain", "", ""},
 		{"limited", `,"limits":{"per_day":"100"}`, "+09:00"},

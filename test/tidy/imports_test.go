@@ -11,8 +11,8 @@ import (
 
 const porcupine = "github.com/anishathalye/porcupine"
 
-// cores are the packages without I/O, clock or randomness. The rule also applies to all that they
-// import.
+// cores are the packages without I/O, a clock or randomness. The rule also applies to every package
+// that they import.
 var cores = strings.Fields(`
 	auth/realm auth/throttle chat/room pay/ledger
 	geo/blocks geo/region geo/source geo/tile logs/line logs/logql logs/query search/query search/rank search/shard
@@ -33,16 +33,17 @@ var pureImports = strings.Fields(`
 	text/template text/template/parse time unicode
 	unicode/utf16 unicode/utf8 ` + porcupine)
 
-// impureNames are what a core may not use of those packages.
+// impureNames are the names in those packages that a core may not use.
 var impureNames = map[string][]string{
 	"time": strings.Fields("Now Since Until Sleep After AfterFunc Tick NewTicker NewTimer Local LoadLocation"),
 	"fmt":  strings.Fields("Print Printf Println Scan Scanf Scanln"),
 }
 
-// pureRand is all that a core may use of math/rand/v2.
+// pureRand lists the only names in math/rand/v2 that a core may use.
 var pureRand = strings.Fields("New NewPCG NewChaCha8 NewZipf PCG ChaCha8 Rand Source Zipf")
 
-// pure is the rule for cores, which may also import the allowed packages.
+// pure returns the rule for cores. A core may import the allowed packages in addition to
+// pureImports.
 func pure(allowed ...string) rule {
 	return func(f file) (problems []string) {
 		paths := map[string]string{}
@@ -81,7 +82,7 @@ func TestCoresArePure(t *testing.T) {
 		}
 	}
 	pure().check(t, withDependencies(goFiles(false), cores...))
-	// Many goroutines count in this package, but what they count depends only on their calls.
+	// This package uses locks and atomics, but its results depend only on the calls.
 	pure("sync", "sync/atomic").check(t, withDependencies(goFiles(false), "internal/gateway/quota"))
 	// Package interpret uses only the in-memory types of package segment, which also reads files.
 	pure("embed").check(t, slices.DeleteFunc(goFiles(false), func(f file) bool {

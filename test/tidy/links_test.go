@@ -19,7 +19,7 @@ var (
 	pageMention = regexp.MustCompile(`\bdocs/[a-z-]+\.md(#[a-z0-9_-]+)?`)
 )
 
-// linkTargets returns all that a link can lead to: files, directories, and headings as FILE#ANCHOR.
+// linkTargets returns all valid link targets: files, directories, and headings as FILE#ANCHOR.
 func linkTargets(files []file) map[string]bool {
 	targets := map[string]bool{".": true}
 	for _, f := range files {
@@ -38,8 +38,8 @@ func linkTargets(files []file) map[string]bool {
 	return targets
 }
 
-// links returns where the links of a Markdown page lead, relative to the root. For other source
-// files, it returns the pages that they mention.
+// links returns the targets of a Markdown page's links, relative to the root. For any other file,
+// it returns the pages that the file mentions.
 func links(f file) (targets []string) {
 	if path.Ext(f.name) != ".md" {
 		return pageMention.FindAllString(f.text, -1)

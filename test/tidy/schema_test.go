@@ -18,7 +18,7 @@ import (
 	"dongne/internal/yaml"
 )
 
-// visitNodes calls visit once for every node under the roots, and under what they refer to.
+// visitNodes calls visit once for every node under the roots, following $ref.
 func visitNodes(spec *openapi.Document, roots []*yaml.Node, visit func(*yaml.Node)) {
 	seen := map[*yaml.Node]bool{nil: true}
 	for i := 0; i < len(roots); i++ {
@@ -111,7 +111,7 @@ components:
 `}, "int64 to price", "int64 to raw_bytes")
 }
 
-// An enumSource says where the code has the values of an enum.
+// An enumSource links an enum in a spec to the Go declarations that contain its values.
 type enumSource struct {
 	service string
 	schema  string // a path under components.schemas, without "properties"

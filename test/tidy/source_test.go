@@ -24,7 +24,7 @@ func TestServicesEmbedTheirSpec(t *testing.T) {
 	embeds.wantProblems(t, file{"chat/main.go", "// openapi.yaml"}, "does not embed")
 }
 
-// mechanisms maps a telltale of a mechanism to the one package that implements it.
+// mechanisms maps a string that reveals a mechanism to the one package that may implement it.
 var mechanisms = map[string]string{
 	"syscall.Flock(":   "internal/disk",
 	"crc32.MakeTable(": "internal/wire",
@@ -85,12 +85,13 @@ func TestPropertyTestsAreSeeded(t *testing.T) {
 	fixed.wantProblems(t, file{"new/a_test.go", `package a; import "pgregory.net/rapid"`}, "testsize")
 }
 
-// localPathOrRegistry matches a path on somebody's machine and the host of a package registry, which mean nothing
-// to the next reader. It is written so that it does not match itself.
+// localPathOrRegistry matches a path on a developer's machine or the host of a package registry,
+// which mean nothing to other readers. The pattern is written so that it does not match itself.
 var localPathOrRegistry = regexp.MustCompile(`(^|[^\w.~-])/(work|root|home/[a-z]+|Users/[a-z]+|tmp)/` +
 	`|(proxy|sum)\.golang\.org|registry\.npmjs\.org|deb\.debian\.org|index\.crates\.io|\bpypi\.org`)
 
-// matchHints are parts of all that place matches. Looking for them first is ten times as fast.
+// Every match of localPathOrRegistry contains one of matchHints. Checking for them first is ten
+// times faster.
 var matchHints = strings.Fields("work/ root/ home/ Users/ tmp/ .org .io")
 
 func TestNoLocalPathsOrRegistries(t *testing.T) {
@@ -107,6 +108,7 @@ func TestNoLocalPathsOrRegistries(t *testing.T) {
 		return problems
 	})
 	portable.check(t, allFiles())
+	// The sample uses placeholders for slashes and dots, so that this file passes the check.
 	bad := "see @home@me@notes\nTMP=@tmp@x\nfrom proxy$golang$org\nfine: data@tmp@x https:@@a.example@work@"
 	bad = strings.NewReplacer("@", "/", "$", ".").Replace(bad)
 	portable.wantProblems(t, file{"notes", bad}, "see", "TMP", "from")

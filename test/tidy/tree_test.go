@@ -95,8 +95,8 @@ func serviceDirs() (dirs []string) {
 	return dirs
 }
 
-// withDependencies returns those of the files that belong to the packages in dirs, or to a package
-// that they import directly or indirectly.
+// withDependencies returns the files that belong to the packages in dirs, or to a package that
+// those import directly or indirectly.
 func withDependencies(files []file, dirs ...string) (needed []file) {
 	dirs = slices.Clone(dirs)
 	for i := 0; i < len(dirs); i++ {

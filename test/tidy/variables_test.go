@@ -40,12 +40,12 @@ func declaredVariables(f file) (vars []serve.Var) {
 }
 
 var (
-	// looksSecret matches the name of a secret, or what the help of one says.
+	// looksSecret matches a variable's name or help text if it suggests a secret.
 	looksSecret = regexp.MustCompile(`^[A-Z_]*(KEY|SECRET|TOKEN|PASSWORD|SEED)|\ba secret\b|\bid:secret\b|:password@`)
-	// secretByName matches the names that serve.Var treats as secret without being told.
+	// secretByName matches the names that serve.Var automatically treats as secret.
 	secretByName = regexp.MustCompile(`(SECRET|TOKEN|PASSWORD)$`)
-	// notSecret only look like secrets: numbers, files, an algorithm, and an address that is shown
-	// without its password.
+	// notSecret lists the variables that only look like secrets: numbers, files, an algorithm, and
+	// an address that is shown without its password.
 	notSecret = strings.Fields(`KEY_CACHE PASSWORD_MIN STORE STORE_KEY TLS_KEY TOKEN_ALG
 		PGSSLKEY AWS_WEB_IDENTITY_TOKEN_FILE AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE`)
 )
