@@ -113,7 +113,7 @@ func TestInterruptions(t *testing.T) {
 				return !slices.Contains(finalizers, "foregroundDeletion")
 			})
 			if ready := get[appsv1.Deployment](c, c.candidateName(root)).Status.ReadyReplicas; ready != 1 {
-				c.Errorf("the candidate has traffic and %d ready pods", ready)
+				c.Errorf("the candidate still receives traffic and has %d ready pods, want 1", ready)
 			}
 			c.kubectl("scale", "deployment", "operator", "--replicas=1")
 			c.awaitDeletion(release)
@@ -157,7 +157,7 @@ func TestInterruptions(t *testing.T) {
 			c.wantNoRelease(root, "pay", newImage)
 			saboteur.wantSteps(c, "lock stage canary30 canary60 all unlock reset")
 			if image := get[corev1.Pod](c, "pay-0").Spec.Containers[0].Image; image != newImage {
-				c.Errorf("pay runs %s", image)
+				c.Errorf("pay runs %s, want %s", image, newImage)
 			}
 		})
 		c.run("killed before and after the rollback", func(c *cluster) {

@@ -145,7 +145,7 @@ func (c *cluster) useServices() market {
 	}
 	backup, err := c.kubelet.container("pay-0").command("pay", "backup", "-").Output()
 	if err != nil || len(bytes.TrimSpace(backup)) == 0 {
-		c.Errorf("pay backup wrote %d bytes: %v", len(backup), err)
+		c.Errorf("pay backup wrote %d bytes, %v; want a backup", len(backup), err)
 	}
 	return m
 }

@@ -60,7 +60,7 @@ func TestOperator(t *testing.T) {
 			for _, action := range []string{"get secrets", "delete statefulsets", "get services -n default"} {
 				args := strings.Fields("auth can-i --as=system:serviceaccount:dongne:operator " + action)
 				if answer, _ := c.tryKubectl(args...); answer != "no\n" {
-					c.Errorf("can the operator %s? %s", action, answer)
+					c.Errorf("kubectl auth can-i %s = %s, want no", action, answer)
 				}
 			}
 		})
@@ -121,7 +121,7 @@ func testRejections(c *cluster, root user) {
 	output, _ := c.tryKubectl("patch", "release", "geo", "--type=merge",
 		"-p", `{"spec":{"service":"pay"}}`)
 	if !strings.Contains(output, "a Release cannot be changed") {
-		c.Errorf("kubectl patch: %s", output)
+		c.Errorf("kubectl patch printed %s, want an error because a Release cannot be changed", output)
 	}
 
 	misspelled := newRelease("misspelled", "pay", newImage)
@@ -141,7 +141,7 @@ func testRejections(c *cluster, root user) {
 	c.create(newRelease("replaced", "pay", newImage))
 	c.wantResult("replaced", "RouteReplaced", "http://pay:8085")
 	if primary := c.route(root, "pay").Canary.Primary; primary != "http://pay:8085" {
-		c.Errorf("the primary is now %q", primary)
+		c.Errorf("the primary is %q, want the manually released http://pay:8085", primary)
 	}
 	c.step(root, "pay", `{"do":"reset"}`)
 }

@@ -155,7 +155,7 @@ func (c *cluster) wantNoRelease(root user, service, image string) {
 	canary := *c.route(root, service).Canary
 	canary.RolledBack = ""
 	if canary != (control.Canary{Phase: control.Idle}) {
-		c.Errorf("the route of %s has the release %+v", service, canary)
+		c.Errorf("the route of %s has the release %+v, want none", service, canary)
 	}
 	if got := get[appsv1.StatefulSet](c, service).Spec.Template.Spec.Containers[0].Image; got != image {
 		c.Errorf("%s has the image %s, want %s", service, got, image)

@@ -28,7 +28,7 @@ func backUpAndRestore(t *testing.T, binary, from string) (to string) {
 			t.Fatal(err)
 		}
 		if after, err := os.Stat(filepath.Join(to, name)); err != nil || after.Mode() != before.Mode() {
-			t.Errorf("%s was not restored as it was: %v", name, err)
+			t.Errorf("%s is missing or has a different mode after the restore: %v", name, err)
 		}
 	}
 	return to
@@ -40,7 +40,7 @@ func backupReport(t *testing.T, binary string, env ...string) string {
 	p := &servetest.Process{Binary: binary, Env: env}
 	result := p.Run(t, "backup", filepath.Join(t.TempDir(), "backup"))
 	if result.Code != 0 {
-		t.Fatalf("backup: %+v", result)
+		t.Fatalf("backup = %+v, want exit code 0", result)
 	}
 	return result.Stderr
 }
@@ -78,7 +78,7 @@ func TestInstallationPrefix(t *testing.T) {
 	for name, counted := range map[string]string{"chat": " room", "pay": " account"} {
 		marker, err := os.ReadFile(filepath.Join(dir, name, "store.json"))
 		if err != nil || !strings.Contains(string(marker), `"prefix": "town/`+name+`"`) {
-			t.Errorf("the marker of %s is %s, %v", name, marker, err)
+			t.Errorf("store.json of %s is %s, %v; want the prefix town/%[1]s", name, marker, err)
 		}
 		if !strings.Contains(report, counted) {
 			t.Errorf("the backup reports\n%swant %s", report, counted)

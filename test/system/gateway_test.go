@@ -131,7 +131,7 @@ func (g *gateway) stop(pids ...int) {
 func (g *gateway) wantNoTempFiles() {
 	g.t.Helper()
 	if entries, err := os.ReadDir(g.tempDir); len(entries) > 0 || err != nil {
-		g.t.Errorf("the temporary directory contains %v: %v", entries, err)
+		g.t.Errorf("the temporary directory contains %v (error: %v), want it empty", entries, err)
 	}
 }
 

@@ -39,7 +39,7 @@ func TestMoveThroughAllStores(t *testing.T) {
 	m.startFirstTime()
 
 	if result := m.command("NEW_STORE="+database).Run(t, "move"); !strings.Contains(result.Stderr, "is running") {
-		t.Fatalf("the move of a running gateway: %+v", result)
+		t.Fatalf("move while the gateway is running = %+v, want an error that says so", result)
 	}
 	m.move(database)
 	second, c := m.launch(t.TempDir()) // another machine
@@ -152,8 +152,9 @@ func (m *installation) write() {
 // checkRetries repeats all requests that had an idempotency key, and expects the original results.
 func (m *installation) checkRetries(c servetest.Client) {
 	for i := range m.round {
-		if transfer, message := m.pay(c, i+1), m.send(c, i+1); transfer != m.transfers[i] || message != m.messages[i] {
-			m.t.Errorf("round %d again returns %q and %q", i+1, transfer, message)
+		transfer, message := m.pay(c, i+1), m.send(c, i+1)
+		if transfer != m.transfers[i] || message != m.messages[i] {
+			m.t.Errorf("the retries of round %d returned %q and %q, want %q and %q", i+1, transfer, message, m.transfers[i], m.messages[i])
 		}
 	}
 	c.Get("/pay/accounts/shop").WantText(fmt.Sprintf(`"%d"`, 5000*m.round))

@@ -63,18 +63,18 @@ func TestTerminalOutputIsHumanReadable(t *testing.T) {
 		}
 	}
 	if err := cmd.Wait(); err != nil {
-		t.Errorf("it ended with %v", err)
+		t.Errorf("the gateway exited with %v, want exit code 0", err)
 	}
 	rest := output.String()
 	for _, want := range []string{"building auth: ", "  auth is up\n", "\ndongne is up: http://127.0.0.1:", "  log in as admin  with ",
 		filepath.Join(data, "development-logins.json"), "try first:\n", "/auth/ "} {
 		_, after, found := strings.Cut(rest, want)
 		if !found {
-			t.Fatalf("no %q, or not in this order:\n%s", want, &output)
+			t.Fatalf("the output lacks %q, or has it in the wrong order:\n%s", want, &output)
 		}
 		rest = after
 	}
 	if strings.Contains(output.String(), `{"`) {
-		t.Errorf("it speaks JSON:\n%s", &output)
+		t.Errorf("the output contains JSON:\n%s", &output)
 	}
 }
