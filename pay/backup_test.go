@@ -19,7 +19,7 @@ import (
 // second. Each restored backup must have exact balances, and must replay the responses to requests
 // that were acknowledged before the backup started.
 func TestBackupUnderLoad(t *testing.T) {
-	v := startProcess(t, 4)
+	proc := startProcess(t, 4)
 	var acknowledged atomic.Int64
 	var group sync.WaitGroup
 	// Each client's latest acknowledged request.
@@ -29,7 +29,7 @@ func TestBackupUnderLoad(t *testing.T) {
 			generator := &requestGenerator{name: fmt.Sprint("t", i), rng: rand.New(rand.NewPCG(1, uint64(i)))}
 			for {
 				a := generator.next()
-				if !v.send(a) {
+				if !proc.send(a) {
 					t.Errorf("%s %s got no definite response", a.path, a.body)
 					return
 				}
@@ -55,14 +55,14 @@ func TestBackupUnderLoad(t *testing.T) {
 			}
 		}
 		b.file = filepath.Join(t.TempDir(), "backup")
-		b.hash = strings.TrimSpace(v.MustRun(t, "backup", b.file))
+		b.hash = strings.TrimSpace(proc.MustRun(t, "backup", b.file))
 	}
 	close(stop)
 	group.Wait()
-	v.Kill()
+	proc.Kill()
 	for _, b := range backups {
-		v.Env = []string{"DATA_DIR=" + filepath.Join(t.TempDir(), "data"), "SHARDS=4"}
-		v.checkBackup(b)
+		proc.Env = []string{"DATA_DIR=" + filepath.Join(t.TempDir(), "data"), "SHARDS=4"}
+		proc.checkBackup(b)
 	}
 }
 
@@ -74,18 +74,18 @@ type ledgerBackup struct {
 }
 
 // checkBackup restores a backup, verifies it, and retries its acknowledged requests.
-func (v *payProcess) checkBackup(b ledgerBackup) {
-	v.t.Helper()
-	v.MustRun(v.t, "restore", "-expect", b.hash, b.file)
-	v.verify()
-	v.start()
-	defer v.Kill()
+func (proc *payProcess) checkBackup(b ledgerBackup) {
+	proc.t.Helper()
+	proc.MustRun(proc.t, "restore", "-expect", b.hash, b.file)
+	proc.verify()
+	proc.start()
+	defer proc.Kill()
 	for i := range b.acknowledged {
-		if !v.send(&b.acknowledged[i]) {
-			v.t.Errorf("%s got no definite response from the restored ledger", b.acknowledged[i].path)
+		if !proc.send(&b.acknowledged[i]) {
+			proc.t.Errorf("%s got no definite response from the restored ledger", b.acknowledged[i].path)
 		}
 	}
-	if sums := v.settledBalances(); sums["cash"] != sums["a"]+sums["b"]+sums["c"]+sums["d"] {
-		v.t.Errorf("the balances are %v, want cash to equal the sum of the others", sums)
+	if sums := proc.settledBalances(); sums["cash"] != sums["a"]+sums["b"]+sums["c"]+sums["d"] {
+		proc.t.Errorf("the balances are %v, want cash to equal the sum of the others", sums)
 	}
 }

@@ -15,33 +15,33 @@ import (
 // the damage fails with 503, and the same process then serves the complete ledger again.
 func TestRebuildWhileRunning(t *testing.T) {
 	dir := t.TempDir()
-	v := startProcessWithEnv(t, []string{"DATA_DIR=" + dir})
-	created := v.bank.Post("/transfers", transferBody("cash", "a", 5), "Idempotency-Key", "k").Want(201)
+	proc := startProcessWithEnv(t, []string{"DATA_DIR=" + dir})
+	created := proc.bank.Post("/transfers", transferBody("cash", "a", 5), "Idempotency-Key", "k").Want(201)
 	path := "/transfers/" + servetest.Decode[transferJSON](created).ID
-	v.End(t)
-	v.start()
+	proc.End(t)
+	proc.start()
 
 	must(t, os.Truncate(filepath.Join(dir, "history", "shard-0", "records"), 0))
-	v.bank.Get(path).Want(503)
-	v.AwaitLog(t, "restarting to rebuild the history from the log")
-	v.AwaitLog(t, "listening")
-	bank := servetest.NewClient(t, "http://"+v.AwaitLog(t, "listening").Addr).As("bank")
+	proc.bank.Get(path).Want(503)
+	proc.AwaitLog(t, "restarting to rebuild the history from the log")
+	proc.AwaitLog(t, "listening")
+	bank := servetest.NewClient(t, "http://"+proc.AwaitLog(t, "listening").Addr).As("bank")
 	if got := bank.Get(path).Want(200).Body; got != created.Body {
 		t.Errorf("after the rebuild, the transfer is\n%s\nwant\n%s", got, created.Body)
 	}
-	v.End(t)
-	v.verify()
+	proc.End(t)
+	proc.verify()
 }
 
 // TestOfflineCommandsCheckAllLogs damages a log that verify and export do not replay.
 func TestOfflineCommandsCheckAllLogs(t *testing.T) {
 	dir := t.TempDir()
-	v := startProcessWithEnv(t, []string{"DATA_DIR=" + dir})
-	v.End(t)
+	proc := startProcessWithEnv(t, []string{"DATA_DIR=" + dir})
+	proc.End(t)
 	segment := filepath.Join(dir, "webhooks", "00000000000000000001.log")
 	must(t, os.Truncate(segment, 0))
 	for _, command := range []string{"verify", "export"} {
-		result := v.Run(t, command)
+		result := proc.Run(t, command)
 		if result.Stdout != "" || !strings.Contains(result.Stderr, "log damaged") {
 			t.Errorf("pay %s = %+v, want only the error", command, result)
 		}

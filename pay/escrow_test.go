@@ -6,9 +6,9 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestEscrow checks that the payer can only release an escrow to its payee in full. The payee can
+// TestEscrowPermissions checks that the payer can only release an escrow to its payee in full. The payee can
 // void it, or refund it after the capture. Neither needs a scope.
-func TestEscrow(t *testing.T) {
+func TestEscrowPermissions(t *testing.T) {
 	for _, shards := range []string{"1", "2", "5"} {
 		p := startWithAuth(t, "SHARDS", shards)
 		ana, bo, eve, bank := p.as("ana"), p.as("bo"), p.as("eve"), p.as("bank", "pay:write")

@@ -44,36 +44,36 @@ func startProcess(t *testing.T, shards int) *payProcess {
 
 func startProcessWithEnv(t *testing.T, env []string) *payProcess {
 	t.Helper()
-	v := &payProcess{t: t}
-	v.Binary = servetest.Build(t)
-	v.Env = env
-	v.start()
+	proc := &payProcess{t: t}
+	proc.Binary = servetest.Build(t)
+	proc.Env = env
+	proc.start()
 	for _, id := range loadAccounts {
 		account := object{"id": id, "currency": "KRW"}
 		if id == "cash" {
 			account["kind"] = "asset"
 		}
-		v.bank.Post("/accounts", account, "Idempotency-Key", id).Want(201)
+		proc.bank.Post("/accounts", account, "Idempotency-Key", id).Want(201)
 	}
-	return v
+	return proc
 }
 
-func (v *payProcess) start() {
-	v.t.Helper()
-	v.Start(v.t)
-	v.bank = userClient{v.Client(v.t).As("bank"), "bank"}
+func (proc *payProcess) start() {
+	proc.t.Helper()
+	proc.Start(proc.t)
+	proc.bank = userClient{proc.Client(proc.t).As("bank"), "bank"}
 }
 
 // send sends a request once and reports whether it got a definite response. That response must
 // equal any earlier one.
-func (v *payProcess) send(a *exchange) bool {
-	reply, err := v.bank.Try("POST", a.path, a.body, "Idempotency-Key", a.key)
+func (proc *payProcess) send(a *exchange) bool {
+	reply, err := proc.bank.Try("POST", a.path, a.body, "Idempotency-Key", a.key)
 	if err != nil || reply.Status >= 500 {
 		return false
 	}
 	text := normalizeResponse(reply.Body)
 	if a.status != 0 && (a.status != reply.Status || a.response != text) {
-		v.t.Errorf("%s %s returned\n%d %s\nbut its retry returned\n%d %s",
+		proc.t.Errorf("%s %s returned\n%d %s\nbut its retry returned\n%d %s",
 			a.path, a.body, a.status, a.response, reply.Status, text)
 	}
 	a.status, a.response = reply.Status, text
@@ -106,25 +106,25 @@ type requestGenerator struct {
 
 var loadAccounts = []string{"cash", "a", "b", "c", "d"}
 
-func (m *requestGenerator) next() *exchange {
-	m.count++
-	a := &exchange{key: m.name + "-" + strconv.Itoa(m.count), path: "/transfers"}
-	from := m.rng.IntN(len(loadAccounts))
-	to := (from + 1 + m.rng.IntN(len(loadAccounts)-1)) % len(loadAccounts)
-	transfer := fmt.Sprintf(`"from":%q,"to":%q,"amount":{"amount":"%d","currency":"KRW"}`, loadAccounts[from], loadAccounts[to], 1+m.rng.IntN(100))
-	switch k := m.rng.IntN(10); {
+func (g *requestGenerator) next() *exchange {
+	g.count++
+	a := &exchange{key: g.name + "-" + strconv.Itoa(g.count), path: "/transfers"}
+	from := g.rng.IntN(len(loadAccounts))
+	to := (from + 1 + g.rng.IntN(len(loadAccounts)-1)) % len(loadAccounts)
+	transfer := fmt.Sprintf(`"from":%q,"to":%q,"amount":{"amount":"%d","currency":"KRW"}`, loadAccounts[from], loadAccounts[to], 1+g.rng.IntN(100))
+	switch k := g.rng.IntN(10); {
 	case k == 0:
 		a.path = "/transfers:batch"
 		a.body = fmt.Sprintf(`{"items":[{%s},{%s,"linked":true},{%s}]}`, transfer, transfer, transfer)
 	case k <= 2:
 		a.body = fmt.Sprintf(`{%s,"hold":true}`, transfer)
-	case k <= 6 || len(m.transferIDs) == 0:
-		a.body = fmt.Sprintf(`{%s,"memo":"from %s"}`, transfer, m.name)
+	case k <= 6 || len(g.transferIDs) == 0:
+		a.body = fmt.Sprintf(`{%s,"memo":"from %s"}`, transfer, g.name)
 	default:
-		action := []string{"capture", "void", "refund"}[m.rng.IntN(3)]
-		a.path = "/transfers/" + m.transferIDs[m.rng.IntN(len(m.transferIDs))] + "/" + action
+		action := []string{"capture", "void", "refund"}[g.rng.IntN(3)]
+		a.path = "/transfers/" + g.transferIDs[g.rng.IntN(len(g.transferIDs))] + "/" + action
 		a.body = `{}`
-		if action != "void" && m.rng.IntN(2) == 0 {
+		if action != "void" && g.rng.IntN(2) == 0 {
 			a.body = `{"amount":{"amount":"7","currency":"KRW"}}`
 		}
 	}
@@ -132,10 +132,10 @@ func (m *requestGenerator) next() *exchange {
 }
 
 // recordResponse remembers the transfer or hold that a request created.
-func (m *requestGenerator) recordResponse(a *exchange) {
+func (g *requestGenerator) recordResponse(a *exchange) {
 	var t ledger.Transfer
 	if a.status == http.StatusCreated && json.Unmarshal([]byte(a.response), &t) == nil && t.Parent == "" {
-		m.transferIDs = append(m.transferIDs, t.ID)
+		g.transferIDs = append(g.transferIDs, t.ID)
 	}
 }
 
@@ -154,7 +154,7 @@ func TestKilled(t *testing.T) {
 func testKilled(t *testing.T, shards int) {
 	seed := testsize.Seed(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
-	v := startProcess(t, shards)
+	proc := startProcess(t, shards)
 	balances := map[string]int64{}
 	for _, id := range loadAccounts {
 		balances[id] = 0
@@ -164,35 +164,35 @@ func testKilled(t *testing.T, shards int) {
 		generators[i] = &requestGenerator{name: fmt.Sprint("t", i), rng: rand.New(rand.NewPCG(seed, uint64(i+1)))}
 	}
 	for range testsize.Kills(t) {
-		sent := v.loadUntilKilled(generators, time.Duration(rng.Int64N(int64(120*time.Millisecond))))
-		v.start()
+		sent := proc.loadUntilKilled(generators, time.Duration(rng.Int64N(int64(120*time.Millisecond))))
+		proc.start()
 		for i, list := range sent {
 			for _, a := range list {
-				if !v.send(a) {
+				if !proc.send(a) {
 					t.Fatalf("%s %s got no definite response after the restart", a.path, a.body)
 				}
 				addToBalances(t, balances, a.response)
 				generators[i].recordResponse(a)
 			}
 		}
-		if diff := cmp.Diff(balances, v.settledBalances()); diff != "" {
+		if diff := cmp.Diff(balances, proc.settledBalances()); diff != "" {
 			t.Fatalf("balances after a kill (-from responses +from accounts)\n%s", diff)
 		}
 	}
-	v.Kill()
-	v.verify()
+	proc.Kill()
+	proc.verify()
 }
 
-func (v *payProcess) verify() {
-	v.t.Helper()
-	if out := v.MustRun(v.t, "verify"); !strings.HasSuffix(out, "\nvalid\n") {
-		v.t.Errorf("verify did not report a valid ledger:\n%s", out)
+func (proc *payProcess) verify() {
+	proc.t.Helper()
+	if out := proc.MustRun(proc.t, "verify"); !strings.HasSuffix(out, "\nvalid\n") {
+		proc.t.Errorf("verify did not report a valid ledger:\n%s", out)
 	}
 }
 
 // loadUntilKilled sends requests from all generators concurrently, kills the process after
 // duration, and returns each generator's requests.
-func (v *payProcess) loadUntilKilled(generators []*requestGenerator, duration time.Duration) [][]*exchange {
+func (proc *payProcess) loadUntilKilled(generators []*requestGenerator, duration time.Duration) [][]*exchange {
 	sent := make([][]*exchange, len(generators))
 	var group sync.WaitGroup
 	for i, generator := range generators {
@@ -200,14 +200,14 @@ func (v *payProcess) loadUntilKilled(generators []*requestGenerator, duration ti
 			for {
 				a := generator.next()
 				sent[i] = append(sent[i], a)
-				if !v.send(a) {
+				if !proc.send(a) {
 					return // killed
 				}
 			}
 		})
 	}
 	time.Sleep(duration)
-	v.Kill()
+	proc.Kill()
 	group.Wait()
 	return sent
 }
@@ -249,15 +249,15 @@ var unsettled = regexp.MustCompile(`(?m)^pay_(settling|unfinished)\{.*\} [1-9]`)
 
 // settledBalances waits until all cross-shard transfers have settled, and returns the posted
 // balances.
-func (v *payProcess) settledBalances() map[string]int64 {
-	v.t.Helper()
-	testwait.Eventually(v.t, "all cross-shard transfers have settled", func() bool {
-		return !unsettled.MatchString(v.bank.Get("/metrics").Want(200).Body)
+func (proc *payProcess) settledBalances() map[string]int64 {
+	proc.t.Helper()
+	testwait.Eventually(proc.t, "all cross-shard transfers have settled", func() bool {
+		return !unsettled.MatchString(proc.bank.Get("/metrics").Want(200).Body)
 	})
 	got := map[string]int64{}
 	for _, id := range loadAccounts {
-		amount, err := strconv.ParseInt(get[accountJSON](v.bank, "/accounts/"+id).Posted.Amount, 10, 64)
-		must(v.t, err)
+		amount, err := strconv.ParseInt(get[accountJSON](proc.bank, "/accounts/"+id).Posted.Amount, 10, 64)
+		must(proc.t, err)
 		got[id] = amount
 	}
 	return got

@@ -49,9 +49,9 @@ func (a userClient) batch(items []object, headers ...string) []batchJSON {
 	return results
 }
 
-// TestBatch checks that each item has its own key and result, and that linked items succeed or fail
+// TestBatchItemsAndChains checks that each item has its own key and result, and that linked items succeed or fail
 // together.
-func TestBatch(t *testing.T) {
+func TestBatchItemsAndChains(t *testing.T) {
 	_, ana := startFunded(t)
 	items := []object{
 		transferBody("ana", "bo", 100),
@@ -197,9 +197,9 @@ func TestShardsActAsOneLedger(t *testing.T) {
 	}
 }
 
-// TestStatement checks that entries are numbered, that the balances of each page add up, and that
+// TestStatementPagesAddUp checks that entries are numbered, that the balances of each page add up, and that
 // from and to select entries by time.
-func TestStatement(t *testing.T) {
+func TestStatementPagesAddUp(t *testing.T) {
 	_, ana := startFunded(t)
 	for i := range 5 {
 		ana.transfer(transferBody("ana", "bo", i+1, "memo", fmt.Sprint(i), "reference", "r"))
@@ -349,8 +349,8 @@ func TestEventPagesAndStream(t *testing.T) {
 	resetStream.wantBye()
 }
 
-// TestWebhooks checks that a registered URL receives the events that occur afterward.
-func TestWebhooks(t *testing.T) {
+// TestWebhookLifecycle checks that a registered URL receives the events that occur afterward.
+func TestWebhookLifecycle(t *testing.T) {
 	deliveries := make(chan eventJSON, 100)
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var e eventJSON

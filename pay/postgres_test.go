@@ -26,7 +26,7 @@ func TestPostgresDump(t *testing.T) {
 		store := server.URL() + "?password=" + server.Password
 		return []string{"DATA_DIR=" + t.TempDir(), "SHARDS=3", "STORE=" + store}
 	}
-	v := startProcessWithEnv(t, env())
+	proc := startProcessWithEnv(t, env())
 	var requestCount atomic.Int64
 	var stopped atomic.Bool
 	var group sync.WaitGroup
@@ -40,7 +40,7 @@ func TestPostgresDump(t *testing.T) {
 		group.Go(func() {
 			generator := &requestGenerator{name: fmt.Sprint("t", i), rng: rand.New(rand.NewPCG(1, uint64(i)))}
 			for !stopped.Load() {
-				if a := generator.next(); v.send(a) {
+				if a := generator.next(); proc.send(a) {
 					generator.recordResponse(a)
 					newest[i].Store(a)
 					requestCount.Add(1)
@@ -64,36 +64,36 @@ func TestPostgresDump(t *testing.T) {
 	testcheck.NoError(t, err)
 	awaitRequests()
 	stop()
-	output := v.Client(t).Get("/health/process").Body
+	output := proc.Client(t).Get("/health/process").Body
 
 	_, err = server.Run(t.Context(), "pg_restore", "--clean", "--if-exists", "--single-transaction",
 		"--no-owner", "--dbname", server.URL(), dump)
 	testcheck.NoError(t, err)
 	testwait.Eventually(t, "the old process stops writing", func() bool {
-		return strings.Contains(v.Client(t).Get("/ready").Body, "stopped")
+		return strings.Contains(proc.Client(t).Get("/ready").Body, "stopped")
 	})
-	v.Kill()
-	output += v.Stdout() + v.Stderr()
+	proc.Kill()
+	output += proc.Stdout() + proc.Stderr()
 	if strings.Contains(output, server.Password) {
 		t.Errorf("the process revealed its password:\n%s", output)
 	}
 
-	restarted := servetest.Process{Binary: v.Binary, Env: v.Env}
+	restarted := servetest.Process{Binary: proc.Binary, Env: proc.Env}
 	if result := restarted.Run(t); !strings.Contains(result.Stderr, "the store has lost writes") {
 		t.Errorf("a restart after the restore = %+v, want an error about lost writes", result)
 	}
 
-	v.Env = env()
-	v.verify()
-	v.start()
+	proc.Env = env()
+	proc.verify()
+	proc.start()
 	for _, a := range acknowledged { // send compares the response with the earlier one
-		testwait.Eventually(t, "a request is replayed", func() bool { return v.send(a) })
+		testwait.Eventually(t, "a request is replayed", func() bool { return proc.send(a) })
 	}
-	v.settledBalances()
-	v.Kill()
-	v.verify()
+	proc.settledBalances()
+	proc.Kill()
+	proc.verify()
 
-	wrong := servetest.Process{Binary: v.Binary,
+	wrong := servetest.Process{Binary: proc.Binary,
 		Env: []string{"DATA_DIR=" + t.TempDir(), "STORE=" + server.URL() + "?password=wrong"}}
 	if result := wrong.Run(t); !strings.Contains(result.Stderr, `password authentication failed for user "dongne"`) {
 		t.Errorf("a start with a wrong password = %+v, want an authentication error", result)

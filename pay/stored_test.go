@@ -48,10 +48,10 @@ func withoutChildReferences(events string) string {
 	return childReference.ReplaceAllString(events, "$1")
 }
 
-// TestStored opens a ledger that an earlier version wrote, and expects that version's responses to
+// TestLedgerOfEarlierVersion opens a ledger that an earlier version wrote, and expects that version's responses to
 // reads and to repeated requests, including requests that would be rejected today. Only the wording
 // of errors may differ. The responses are in answers.jsonl in the archive.
-func TestStored(t *testing.T) {
+func TestLedgerOfEarlierVersion(t *testing.T) {
 	dir := servetest.Stored(t, "testdata/aa7bca6.tar.gz")
 	env := map[string]string{"DATA_DIR": dir, "SHARDS": "2"}
 	if diff := cmp.Diff(wantVerifyReport, withoutHashes(commandOutput(t, node.Verify, env))); diff != "" {

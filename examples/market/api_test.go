@@ -22,7 +22,7 @@ func startWithStubs(t *testing.T) (others *stubs, minji, junho, sora servetest.C
 }
 
 // A bicycle is offered, found, discussed, paid, refunded, paid again, handed over and deleted.
-func TestListing(t *testing.T) {
+func TestListingLifecycle(t *testing.T) {
 	others, minji, junho, sora := startWithStubs(t)
 	minji.Get("/").WantText("<title>")
 	id, path := create(minji, bicycle)
@@ -152,7 +152,7 @@ func TestRefundStaysInList(t *testing.T) {
 	}
 }
 
-func TestReminder(t *testing.T) {
+func TestExpiryReminderIsSentOnce(t *testing.T) {
 	others, dir := newStubs(t), t.TempDir()
 	p := start(t, dir, others.URL, nil)
 	id, path := create(p.As("minji"), bicycle)
@@ -270,7 +270,7 @@ func TestBlockedUsersCannotTrade(t *testing.T) {
 	junho.Post(path+"/purchase", `{"price":90000}`).WantProblem(403, "blocked")
 }
 
-func TestLists(t *testing.T) {
+func TestListQueries(t *testing.T) {
 	_, minji, junho, _ := startWithStubs(t)
 	var ids []string
 	for _, status := range []string{onSale, hidden, sold, onSale, reserved} {

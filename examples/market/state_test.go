@@ -91,7 +91,7 @@ var commonHistories = []history{
 		"price-changed reserved sold", "price-changed reserved sold", "hidden"},
 }
 
-func TestHistories(t *testing.T) {
+func TestNoticesAndStatusAfterChanges(t *testing.T) {
 	for _, h := range slices.Concat(commonHistories, []history{
 		{"a new price and status", []change{edit(sold, 1)},
 			"price-changed sold", "price-changed sold", "sold"},

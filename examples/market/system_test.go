@@ -140,7 +140,7 @@ func (sys *testSystem) killAt(pattern string, applied bool) (killed *atomic.Bool
 	return killed
 }
 
-// TestWithRealServices covers what depends on their responses. TestListing has the market's rules.
+// TestWithRealServices covers what depends on their responses. TestListingLifecycle has the market's rules.
 func TestWithRealServices(t *testing.T) { startParallelSystem(t).trade() }
 
 // TestWithOpenSearch runs the same scenario, and a complete sale, with search's listings in a cluster.

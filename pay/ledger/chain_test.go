@@ -112,14 +112,14 @@ func TestFailedChainDoesNotTouchExpiries(t *testing.T) {
 // TestChainAcrossShardsIsRejected also checks that the same transfers succeed when they are not
 // linked.
 func TestChainAcrossShardsIsRejected(t *testing.T) {
-	w := newSimulation(seededChooser(1), applyCorrectly, 2)
-	w.setUp()
-	local, remote := w.accountIDs[0][1], w.accountIDs[1][1]
+	sim := newSimulation(seededChooser(1), applyCorrectly, 2)
+	sim.setUp()
+	local, remote := sim.accountIDs[0][1], sim.accountIDs[1][1]
 	move := func(to string, linked bool) Request {
 		return Request{Linked: linked, Privileged: true,
-			Action: &Move{Currency: testKRW, Legs: []Leg{{w.accountIDs[0][0], -1}, {to, 1}}}}
+			Action: &Move{Currency: testKRW, Legs: []Leg{{sim.accountIDs[0][0], -1}, {to, 1}}}}
 	}
-	got := w.shards[0].Apply(w.shards[0].Position(), []Request{move(local, true), move(remote, false), move(local,
+	got := sim.shards[0].Apply(sim.shards[0].Position(), []Request{move(local, true), move(remote, false), move(local,
 		false), move(remote, false)})
 	want := []Result{{Rejection: LinkedFailed}, {Rejection: LinkedAcross, Leg: 1}, {Record: got[2].Record},
 		{Record: got[3].Record, Settling: true}}
@@ -131,9 +131,9 @@ func TestChainAcrossShardsIsRejected(t *testing.T) {
 // TestFieldSizeLimits checks that fields that are too long to store are rejected, and that the
 // largest valid transfer is stored intact.
 func TestFieldSizeLimits(t *testing.T) {
-	w := newSimulation(seededChooser(1), applyCorrectly, 2)
-	w.setUp()
-	from, to := w.accountIDs[0][0], w.accountIDs[0][1]
+	sim := newSimulation(seededChooser(1), applyCorrectly, 2)
+	sim.setUp()
+	from, to := sim.accountIDs[0][0], sim.accountIDs[0][1]
 	for name, change := range map[string]func(q *Request, m *Move){
 		"memo":      func(_ *Request, m *Move) { m.Memo = strings.Repeat("가", MaxMemoChars+1) },
 		"long memo": func(_ *Request, m *Move) { m.Memo = strings.Repeat("x", 1<<17) },
@@ -148,7 +148,7 @@ func TestFieldSizeLimits(t *testing.T) {
 		m := Move{Currency: testKRW, Legs: []Leg{{from, -1}, {to, 1}}}
 		q := Request{Privileged: true, Action: &m}
 		change(&q, &m)
-		if got := w.shards[0].Apply(w.shards[0].Position(), []Request{q})[0]; got != (Result{Rejection: LegsInvalid}) {
+		if got := sim.shards[0].Apply(sim.shards[0].Position(), []Request{q})[0]; got != (Result{Rejection: LegsInvalid}) {
 			t.Errorf("Apply with an oversized %s = %+v, want LegsInvalid", name, got)
 		}
 	}
@@ -165,11 +165,11 @@ func TestFieldSizeLimits(t *testing.T) {
 		}
 		m.Legs = append(m.Legs, Leg{id, 1})
 	}
-	result := w.shards[0].Apply(w.shards[0].Position(), []Request{q})[0]
+	result := sim.shards[0].Apply(sim.shards[0].Position(), []Request{q})[0]
 	if !result.Settling {
 		t.Fatalf("Apply of the largest transfer = %+v, want it to be settling", result)
 	}
-	created := w.shards[0].TransferAsCreated(result.Record)
+	created := sim.shards[0].TransferAsCreated(result.Record)
 	if len(created.Legs) != MaxLegs || created.Memo != m.Memo || created.Reference != m.Reference || created.By != q.By {
 		t.Errorf("the largest transfer is stored as %+v, want the request's legs, memo, reference and user", created)
 	}

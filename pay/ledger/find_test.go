@@ -27,31 +27,31 @@ func (f *Filter) matchesNaively(t *Transfer, created int64) bool {
 
 // compareFind pages through Find with a random filter, and compares the result with a scan of all
 // transfers.
-func (h *scenario) compareFind() error {
+func (sc *scenario) compareFind() error {
 	var f Filter
-	for range h.choose("accounts looked for", 3) {
-		f.Accounts = append(f.Accounts, h.randomAccount())
+	for range sc.choose("accounts looked for", 3) {
+		f.Accounts = append(f.Accounts, sc.randomAccount())
 	}
-	f.Recipient = pick(h.choose, "recipient looked for", "", "", "bo", "dan")
-	f.Counterparty = pick(h.choose, "counterparty looked for", "", "", h.randomAccount())
-	f.Reference = pick(h.choose, "reference looked for", "", "", "r-1")
-	f.Status = pick(h.choose, "status looked for", append(Statuses(), "", "", "", "", "", "")...)
-	if h.choose("time looked for", 3) == 0 {
-		f.From, f.To = h.at.Time-dayNanoseconds, h.at.Time
+	f.Recipient = pick(sc.choose, "recipient looked for", "", "", "bo", "dan")
+	f.Counterparty = pick(sc.choose, "counterparty looked for", "", "", sc.randomAccount())
+	f.Reference = pick(sc.choose, "reference looked for", "", "", "r-1")
+	f.Status = pick(sc.choose, "status looked for", append(Statuses(), "", "", "", "", "", "")...)
+	if sc.choose("time looked for", 3) == 0 {
+		f.From, f.To = sc.at.Time-dayNanoseconds, sc.at.Time
 	}
 	var want, got []string
-	for n := h.state.LastEvent(); n > 0; n-- {
-		if t, ok := h.state.Transfer(h.state.recordID(n)); ok && f.matchesNaively(&t, h.state.record(n).time) {
+	for n := sc.state.LastEvent(); n > 0; n-- {
+		if t, ok := sc.state.Transfer(sc.state.recordID(n)); ok && f.matchesNaively(&t, sc.state.record(n).time) {
 			want = append(want, t.ID)
 		}
 	}
 	for cursor := (ID{}); ; {
-		page := h.state.Find(&f, cursor, 1+h.choose("page of transfers", 8))
+		page := sc.state.Find(&f, cursor, 1+sc.choose("page of transfers", 8))
 		for i, t := range page.Transfers {
 			// Those two are listed only for accounts that have no leg in the parent.
 			if t.Kind != "capture" && t.Kind != "claim" {
 				got = append(got, t.ID)
-			} else if current, _ := h.state.Transfer(page.IDs[i]); len(f.Accounts) == 0 || !cmp.Equal(current, t) {
+			} else if current, _ := sc.state.Transfer(page.IDs[i]); len(f.Accounts) == 0 || !cmp.Equal(current, t) {
 				return fmt.Errorf("Find(%+v) returned the unexpected capture or claim %+v", f, t)
 			}
 		}
@@ -68,10 +68,10 @@ func (h *scenario) compareFind() error {
 
 // checkFind searches every shard for the transfers of every account, and compares the result with a
 // scan.
-func (w *simulation) checkFind() error {
-	for _, id := range slices.Concat(w.accountIDs...) {
+func (sim *simulation) checkFind() error {
+	for _, id := range slices.Concat(sim.accountIDs...) {
 		f := Filter{Accounts: []string{id}}
-		for shard, s := range w.shards {
+		for shard, s := range sim.shards {
 			var want, got []string
 			for n := s.LastEvent(); n > 0; n-- {
 				if t, ok := s.Transfer(s.recordID(n)); ok && f.matchesNaively(&t, s.record(n).time) {

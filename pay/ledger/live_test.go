@@ -35,14 +35,14 @@ func TestLoadRejectsInvalidLiveState(t *testing.T) {
 
 // TestCaptureIsACopy changes the states between Capture and the encoding.
 func TestCaptureIsACopy(t *testing.T) {
-	w := newSimulation(seededChooser(5), applyCorrectly, 2)
-	w.setUp()
+	sim := newSimulation(seededChooser(5), applyCorrectly, 2)
+	sim.setUp()
 	for range 20 {
-		s := w.shards[0]
+		s := sim.shards[0]
 		want := s.Capture()()
 		encode := s.Capture()
 		for range 20 {
-			w.step()
+			sim.step()
 		}
 		if !bytes.Equal(want, encode()) {
 			t.Fatal("later requests changed a captured state")

@@ -235,13 +235,13 @@ func TestMutants(t *testing.T) {
 	for name, damage := range checkpointMutants() {
 		t.Run("checkpoint "+name, func(t *testing.T) {
 			requireCaught(t, 0, func(seed uint64) error {
-				h := newScenario(seededChooser(seed), applyCorrectly)
-				h.restore = func(c saved) *State {
+				sc := newScenario(seededChooser(seed), applyCorrectly)
+				sc.restore = func(c saved) *State {
 					s := c.load()
 					damage(s)
 					return s
 				}
-				return h.run(120)
+				return sc.run(120)
 			})
 		})
 	}

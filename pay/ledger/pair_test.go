@@ -270,11 +270,11 @@ func findOverdrawnAccount(t *testing.T, s *State) *account {
 // variedState runs a simulation until a shard contains every kind of data that
 // TestCheckDetectsCorruption corrupts, and returns that shard.
 func variedState(t *testing.T) *State {
-	w := newSimulation(seededChooser(5), applyCorrectly, 2)
-	w.setUp()
+	sim := newSimulation(seededChooser(5), applyCorrectly, 2)
+	sim.setUp()
 	for range 20000 {
-		w.step()
-		for _, s := range w.shards {
+		sim.step()
+		for _, s := range sim.shards {
 			held, received, overdrawn, marked := false, false, false, false
 			for _, r := range allPayments(s) {
 				held = held || r.status == statusHeld && r.remaining > 0

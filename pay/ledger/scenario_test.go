@@ -74,25 +74,25 @@ func newScenario(choose chooser, apply applier) *scenario {
 }
 
 // run applies the given number of random commands, and returns the first mismatch.
-func (h *scenario) run(commands int) error {
+func (sc *scenario) run(commands int) error {
 	for _, requests := range setupCommands() {
-		if err := h.applyAndCompare(requests); err != nil {
+		if err := sc.applyAndCompare(requests); err != nil {
 			return err
 		}
 	}
 	for range commands {
-		h.at.Time += pick(h.choose, "pause", 0, 1e6, 1e9, 1e9, 1e9, 60*1e9, 60*1e9, 1800*1e9, 1800*1e9, 1800*1e9,
+		sc.at.Time += pick(sc.choose, "pause", 0, 1e6, 1e9, 1e9, 1e9, 60*1e9, 60*1e9, 1800*1e9, 1800*1e9, 1800*1e9,
 			7*3600*int64(1e9), dayNanoseconds)
-		if err := h.applyAndCompare(h.randomCommand()); err != nil {
+		if err := sc.applyAndCompare(sc.randomCommand()); err != nil {
 			return err
 		}
-		if h.choose("checkpoint", 8) == 0 {
-			if err := h.checkpoint(); err != nil {
+		if sc.choose("checkpoint", 8) == 0 {
+			if err := sc.checkpoint(); err != nil {
 				return err
 			}
 		}
 	}
-	return h.checkFinalState()
+	return sc.checkFinalState()
 }
 
 // setupCommands returns the first commands of every scenario. They open accounts with various
@@ -114,79 +114,79 @@ func setupCommands() [][]Request {
 	}, {fund("cash", "a", 1000, testKRW), fund("cash", "b", 2000, testKRW), fund("vault", "d", 1000, testUSD)}}
 }
 
-func (h *scenario) randomAccount() string {
-	if h.choose("odd account", 40) == 0 {
-		return pick(h.choose, "which", "ghost", "@claims.KRW.0", "@transit.KRW.0", "", "acct_zzz")
+func (sc *scenario) randomAccount() string {
+	if sc.choose("odd account", 40) == 0 {
+		return pick(sc.choose, "which", "ghost", "@claims.KRW.0", "@transit.KRW.0", "", "acct_zzz")
 	}
-	return pick(h.choose, "account", h.accountIDs()...)
+	return pick(sc.choose, "account", sc.accountIDs()...)
 }
 
 // compatibleAccount usually returns another open account with the same currency as from.
-func (h *scenario) compatibleAccount(from string) string {
-	a := h.model.accounts[from]
-	if a == nil || h.choose("incompatible account", 12) == 0 {
-		return h.randomAccount()
+func (sc *scenario) compatibleAccount(from string) string {
+	a := sc.model.accounts[from]
+	if a == nil || sc.choose("incompatible account", 12) == 0 {
+		return sc.randomAccount()
 	}
-	ids := slices.DeleteFunc(h.accountIDs(), func(id string) bool {
-		b := h.model.accounts[id]
+	ids := slices.DeleteFunc(sc.accountIDs(), func(id string) bool {
+		b := sc.model.accounts[id]
 		return id == from || b.currency != a.currency || b.Closed
 	})
 	if len(ids) == 0 {
 		return from
 	}
-	return pick(h.choose, "compatible account", ids...)
+	return pick(sc.choose, "compatible account", ids...)
 }
 
-func (h *scenario) randomUser() string { return pick(h.choose, "user", "ana", "bo", "cy", "bank") }
+func (sc *scenario) randomUser() string { return pick(sc.choose, "user", "ana", "bo", "cy", "bank") }
 
-func (h *scenario) randomAmount() int64 {
-	switch h.choose("size", 20) {
+func (sc *scenario) randomAmount() int64 {
+	switch sc.choose("size", 20) {
 	case 0:
-		return pick(h.choose, "odd amount", int64(0), -5, MaxAmount, MaxAmount+1, MaxAmount/2, -MaxAmount)
+		return pick(sc.choose, "odd amount", int64(0), -5, MaxAmount, MaxAmount+1, MaxAmount/2, -MaxAmount)
 	case 1:
 		return 900
 	}
-	return int64(1 + h.choose("amount", 150))
+	return int64(1 + sc.choose("amount", 150))
 }
 
 // amountFrom usually returns a random amount. Sometimes it returns exactly the most that the
 // account may pay, or one more.
-func (h *scenario) amountFrom(account string) int64 {
-	a := h.model.accounts[account]
-	if a == nil || h.choose("edge", 3) > 0 {
-		return h.randomAmount()
+func (sc *scenario) amountFrom(account string) int64 {
+	a := sc.model.accounts[account]
+	if a == nil || sc.choose("edge", 3) > 0 {
+		return sc.randomAmount()
 	}
-	edges := []int64{h.model.available(a)}
+	edges := []int64{sc.model.available(a)}
 	if a.PerTransfer > 0 {
 		edges = append(edges, a.PerTransfer)
 	}
-	if left := a.PerDay - a.spent[a.dayOf(h.at.Time)]; a.PerDay > 0 && left > 0 {
+	if left := a.PerDay - a.spent[a.dayOf(sc.at.Time)]; a.PerDay > 0 && left > 0 {
 		edges = append(edges, left, left)
 	}
-	return pick(h.choose, "which edge", edges...) + int64(h.choose("over", 2))
+	return pick(sc.choose, "which edge", edges...) + int64(sc.choose("over", 2))
 }
 
 // randomCommand returns a single request, or a batch that may contain chains.
-func (h *scenario) randomCommand() []Request {
+func (sc *scenario) randomCommand() []Request {
 	n := 1
-	if h.choose("batch", 4) == 0 {
-		n = 2 + h.choose("items", 4)
+	if sc.choose("batch", 4) == 0 {
+		n = 2 + sc.choose("items", 4)
 	}
 	requests := make([]Request, n)
 	for i := range requests {
-		requests[i] = h.newOrRetriedRequest(i == 0)
+		requests[i] = sc.newOrRetriedRequest(i == 0)
 		if n > 1 && i < n-1 && requests[i].Key == (Key{}) {
-			requests[i].Linked = h.choose("linked", 6) == 0
+			requests[i].Linked = sc.choose("linked", 6) == 0
 		}
 		// Add more chains, using only the actions that a chain supports.
-		if n > 1 && h.choose("chained", 3) == 0 {
+		if n > 1 && sc.choose("chained", 3) == 0 {
 			for moveOf(requests[i].Action) == nil {
-				requests[i] = h.newRequest(i == 0)
+				requests[i] = sc.newRequest(i == 0)
 			}
 			requests[i].Linked = i < n-1
-			if h.choose("rejected earlier", 10) == 0 {
+			if sc.choose("rejected earlier", 10) == 0 {
 				requests[i] = RejectedRequest(&requests[i],
-					Result{Rejection: pick(h.choose, "why", AccountUnknown, KeyReused)})
+					Result{Rejection: pick(sc.choose, "why", AccountUnknown, KeyReused)})
 			}
 		}
 	}
@@ -195,20 +195,20 @@ func (h *scenario) randomCommand() []Request {
 
 // newOrRetriedRequest returns a new request or repeats an earlier one, sometimes with a different
 // memo. first reports whether this is the first request of its command.
-func (h *scenario) newOrRetriedRequest(first bool) Request {
-	if len(h.retryable) > 0 && h.choose("again", 8) == 0 {
-		q := pick(h.choose, "which request", h.retryable...)
-		if h.choose("changed", 3) == 0 {
+func (sc *scenario) newOrRetriedRequest(first bool) Request {
+	if len(sc.retryable) > 0 && sc.choose("again", 8) == 0 {
+		q := pick(sc.choose, "which request", sc.retryable...)
+		if sc.choose("changed", 3) == 0 {
 			q = withChangedMemo(q)
 		}
 		return q
 	}
-	q := h.newRequest(first)
-	if _, expires := q.Action.(*Expire); h.choose("key", 3) > 0 && !expires {
-		h.keyCount++
-		q.Key = NewKey("ana", strconv.Itoa(h.keyCount))
+	q := sc.newRequest(first)
+	if _, expires := q.Action.(*Expire); sc.choose("key", 3) > 0 && !expires {
+		sc.keyCount++
+		q.Key = NewKey("ana", strconv.Itoa(sc.keyCount))
 		if v := q.Subject().IfVersion; v == 0 || v == noVersion {
-			h.retryable = append(h.retryable, q)
+			sc.retryable = append(sc.retryable, q)
 		}
 	}
 	return q
@@ -217,73 +217,73 @@ func (h *scenario) newOrRetriedRequest(first bool) Request {
 // noVersion is an IfVersion value that no account ever reaches.
 const noVersion = 1 << 30
 
-func (h *scenario) newRequest(first bool) Request {
-	q := Request{Privileged: h.choose("any", 3) > 0, By: h.randomUser()}
-	currency := pick(h.choose, "currency", testKRW, testKRW, testKRW, testUSD)
-	switch kind := h.choose("kind", 20); {
+func (sc *scenario) newRequest(first bool) Request {
+	q := Request{Privileged: sc.choose("any", 3) > 0, By: sc.randomUser()}
+	currency := pick(sc.choose, "currency", testKRW, testKRW, testKRW, testUSD)
+	switch kind := sc.choose("kind", 20); {
 	case kind < 6:
-		h.setRandomMove(&q, currency, first)
+		sc.setRandomMove(&q, currency, first)
 	case kind == 6:
-		open := &OpenAccount{Currency: currency, Account: pick(h.choose, "id", "", "e", "f", "a", "acct_x", "?")}
-		open.Settings = Settings{Asset: h.choose("asset", 4) == 0, Overdraft: h.choose("overdraft", 4) == 0,
-			PerDay: pick(h.choose, "per day", 0, 0, int64(300)), Offset: pick(h.choose, "offset", 0, int16(540), -210)}
-		if h.choose("by name", 3) == 0 {
-			open.User = pick(h.choose, "whose", q.By, h.randomUser())
-			open.Account = UserAccount(open.User, pick(h.choose, "named", currency, currency, testKRW))
+		open := &OpenAccount{Currency: currency, Account: pick(sc.choose, "id", "", "e", "f", "a", "acct_x", "?")}
+		open.Settings = Settings{Asset: sc.choose("asset", 4) == 0, Overdraft: sc.choose("overdraft", 4) == 0,
+			PerDay: pick(sc.choose, "per day", 0, 0, int64(300)), Offset: pick(sc.choose, "offset", 0, int16(540), -210)}
+		if sc.choose("by name", 3) == 0 {
+			open.User = pick(sc.choose, "whose", q.By, sc.randomUser())
+			open.Account = UserAccount(open.User, pick(sc.choose, "named", currency, currency, testKRW))
 		}
 		q.Action = open
 	case kind == 7:
-		change := &ChangeAccount{Account: h.randomAccount(), Set: SettingMask(1 + h.choose("set", 31)),
-			Settings: Settings{Overdraft: h.choose("overdraft", 2) == 0, Closed: h.choose("closed", 2) == 0,
-				PerTransfer: pick(h.choose, "per transfer", 0, int64(200)), PerDay: pick(h.choose, "per day", 0, int64(700)),
-				Offset: pick(h.choose, "offset", 0, int16(540), -600)}}
-		change.IfVersion = h.randomIfVersion(change.Account, first)
+		change := &ChangeAccount{Account: sc.randomAccount(), Set: SettingMask(1 + sc.choose("set", 31)),
+			Settings: Settings{Overdraft: sc.choose("overdraft", 2) == 0, Closed: sc.choose("closed", 2) == 0,
+				PerTransfer: pick(sc.choose, "per transfer", 0, int64(200)), PerDay: pick(sc.choose, "per day", 0, int64(700)),
+				Offset: pick(sc.choose, "offset", 0, int16(540), -600)}}
+		change.IfVersion = sc.randomIfVersion(change.Account, first)
 		q.Action = change
 	case kind == 8:
-		if next := h.state.expiries; len(next) > 0 && h.choose("due", 2) == 0 {
-			return Request{Action: &Expire{h.state.recordID(next[0].record)}}
+		if next := sc.state.expiries; len(next) > 0 && sc.choose("due", 2) == 0 {
+			return Request{Action: &Expire{sc.state.recordID(next[0].record)}}
 		}
-		return Request{Action: &Expire{h.randomTarget("hold", "claimable")}}
+		return Request{Action: &Expire{sc.randomTarget("hold", "claimable")}}
 	case kind == 9:
-		return Request{Action: &UseKey{Fingerprint{byte(h.choose("print", 3) + 1)}}}
+		return Request{Action: &UseKey{Fingerprint{byte(sc.choose("print", 3) + 1)}}}
 	default:
-		h.setRandomFollowUp(&q)
+		sc.setRandomFollowUp(&q)
 	}
 	return q
 }
 
 // setRandomMove sets q's action to a random Move, Hold or Claimable.
-func (h *scenario) setRandomMove(q *Request, currency Currency, first bool) {
-	m := Move{Currency: currency, Memo: pick(h.choose, "memo", "", "rent"), Reference: pick(h.choose, "reference", "", "r-1")}
-	from := h.randomAccount()
-	amount := h.amountFrom(from)
-	to := h.compatibleAccount(from)
-	if a := h.model.accounts[from]; a != nil && h.choose("odd currency", 20) > 0 {
+func (sc *scenario) setRandomMove(q *Request, currency Currency, first bool) {
+	m := Move{Currency: currency, Memo: pick(sc.choose, "memo", "", "rent"), Reference: pick(sc.choose, "reference", "", "r-1")}
+	from := sc.randomAccount()
+	amount := sc.amountFrom(from)
+	to := sc.compatibleAccount(from)
+	if a := sc.model.accounts[from]; a != nil && sc.choose("odd currency", 20) > 0 {
 		m.Currency = a.currency
 	}
-	if a := h.model.accounts[from]; a != nil && h.choose("owner", 2) == 0 {
+	if a := sc.model.accounts[from]; a != nil && sc.choose("owner", 2) == 0 {
 		q.By = a.owner
 	}
 	m.Legs = []Leg{{from, -amount}, {to, amount}}
-	m.IfVersion = h.randomIfVersion(from, first)
-	expires := pick(h.choose, "expires", 0, h.at.Time+3600*1e9, h.at.Time+2*dayNanoseconds)
-	switch h.choose("form", 8) {
+	m.IfVersion = sc.randomIfVersion(from, first)
+	expires := pick(sc.choose, "expires", 0, sc.at.Time+3600*1e9, sc.at.Time+2*dayNanoseconds)
+	switch sc.choose("form", 8) {
 	case 0, 1:
-		q.Action = &Hold{Move: m, Expires: expires, Escrow: h.choose("escrow", 3) == 0}
+		q.Action = &Hold{Move: m, Expires: expires, Escrow: sc.choose("escrow", 3) == 0}
 	case 2, 3:
 		m.Legs = m.Legs[:1:1]
-		q.Action = &Claimable{Move: m, Expires: expires, Recipient: pick(h.choose, "recipient", "bo", "dan", "dan", "")}
+		q.Action = &Claimable{Move: m, Expires: expires, Recipient: pick(sc.choose, "recipient", "bo", "dan", "dan", "")}
 	case 4, 5:
-		for range h.choose("more legs", 4) {
-			id, more := h.compatibleAccount(from), h.randomAmount()
-			m.Legs = append(m.Legs, Leg{id, pick(h.choose, "sign", more, -more)})
+		for range sc.choose("more legs", 4) {
+			id, more := sc.compatibleAccount(from), sc.randomAmount()
+			m.Legs = append(m.Legs, Leg{id, pick(sc.choose, "sign", more, -more)})
 		}
 		sum := int64(0)
 		for _, leg := range m.Legs {
 			sum += leg.Amount
 		}
 		m.Legs[1].Amount -= sum
-		if h.choose("unbalanced", 20) == 0 {
+		if sc.choose("unbalanced", 20) == 0 {
 			m.Legs[1].Amount++
 		}
 		q.Action = &m
@@ -292,12 +292,12 @@ func (h *scenario) setRandomMove(q *Request, currency Currency, first bool) {
 	}
 }
 
-func (h *scenario) randomIfVersion(account string, first bool) uint32 {
-	switch v := h.choose("version", 30); {
+func (sc *scenario) randomIfVersion(account string, first bool) uint32 {
+	switch v := sc.choose("version", 30); {
 	case v == 0:
 		return noVersion
 	case v < 4 && first:
-		view, _ := h.state.Account(account)
+		view, _ := sc.state.Account(account)
 		return view.Version
 	}
 	return 0
@@ -305,9 +305,9 @@ func (h *scenario) randomIfVersion(account string, first bool) uint32 {
 
 // randomTarget returns the ID of a transfer of one of these kinds, preferring open ones.
 // Occasionally it returns the ID of another record, or an unknown ID.
-func (h *scenario) randomTarget(kinds ...string) ID {
+func (sc *scenario) randomTarget(kinds ...string) ID {
 	var found, open []uint32
-	for rec, t := range h.model.transfers {
+	for rec, t := range sc.model.transfers {
 		if slices.Contains(kinds, t.kind) {
 			found = append(found, rec)
 			if t.remaining > 0 {
@@ -315,53 +315,53 @@ func (h *scenario) randomTarget(kinds ...string) ID {
 			}
 		}
 	}
-	if len(open) > 0 && h.choose("open", 4) > 0 {
+	if len(open) > 0 && sc.choose("open", 4) > 0 {
 		found = open
 	}
-	if len(found) == 0 || h.choose("odd target", 15) == 0 {
-		id := ID{Time: startTime / 1e6, Record: uint32(1 + h.choose("record", int(h.model.records)+1))}
-		if h.choose("real", 2) == 0 && id.Record <= h.model.records {
-			return h.state.recordID(id.Record)
+	if len(found) == 0 || sc.choose("odd target", 15) == 0 {
+		id := ID{Time: startTime / 1e6, Record: uint32(1 + sc.choose("record", int(sc.model.records)+1))}
+		if sc.choose("real", 2) == 0 && id.Record <= sc.model.records {
+			return sc.state.recordID(id.Record)
 		}
-		return ID{Time: 1, Shard: uint16(h.choose("shard", 2)), Record: id.Record + 1<<20}
+		return ID{Time: 1, Shard: uint16(sc.choose("shard", 2)), Record: id.Record + 1<<20}
 	}
 	slices.Sort(found)
-	return h.state.recordID(pick(h.choose, "transfer", found...))
+	return sc.state.recordID(pick(sc.choose, "transfer", found...))
 }
 
 // setRandomFollowUp sets q's action to a random capture, void, claim or refund.
-func (h *scenario) setRandomFollowUp(q *Request) {
-	amount, memo := pick(h.choose, "part", 0, h.randomAmount(), h.randomAmount()), pick(h.choose, "memo", "", "", "thanks")
-	switch h.choose("act", 9) {
+func (sc *scenario) setRandomFollowUp(q *Request) {
+	amount, memo := pick(sc.choose, "part", 0, sc.randomAmount(), sc.randomAmount()), pick(sc.choose, "memo", "", "", "thanks")
+	switch sc.choose("act", 9) {
 	case 0, 1, 2:
-		c := &Capture{Amount: amount, Memo: memo, Final: h.choose("final", 3) == 0, Transfer: h.randomTarget("hold")}
-		if t := h.model.transfers[c.Transfer.Record]; t != nil && h.choose("split", 3) == 0 {
+		c := &Capture{Amount: amount, Memo: memo, Final: sc.choose("final", 3) == 0, Transfer: sc.randomTarget("hold")}
+		if t := sc.model.transfers[c.Transfer.Record]; t != nil && sc.choose("split", 3) == 0 {
 			if amount == 0 {
 				amount = t.remaining
 			}
 			fee := amount / 10
-			c.Legs = []Leg{{t.payee, amount - fee}, {h.compatibleAccount(t.payee), fee}}
+			c.Legs = []Leg{{t.payee, amount - fee}, {sc.compatibleAccount(t.payee), fee}}
 		}
 		q.Action = c
 	case 3:
-		q.Action = &Void{h.randomTarget("hold", "claimable")}
+		q.Action = &Void{sc.randomTarget("hold", "claimable")}
 	case 4, 5:
-		c := &Claim{Transfer: h.randomTarget("claimable")}
-		c.Account = h.randomAccount()
-		if t := h.model.transfers[c.Transfer.Record]; t != nil {
-			c.Account = h.compatibleAccount(t.payer)
+		c := &Claim{Transfer: sc.randomTarget("claimable")}
+		c.Account = sc.randomAccount()
+		if t := sc.model.transfers[c.Transfer.Record]; t != nil {
+			c.Account = sc.compatibleAccount(t.payer)
 		}
 		q.Action = c
-		q.By = pick(h.choose, "claimer", "dan", q.By)
+		q.By = pick(sc.choose, "claimer", "dan", q.By)
 	default:
-		r := &Refund{Amount: amount, Memo: memo, Transfer: h.randomTarget("transfer", "hold", "claimable")}
+		r := &Refund{Amount: amount, Memo: memo, Transfer: sc.randomTarget("transfer", "hold", "claimable")}
 		q.Action = r
-		t := h.model.transfers[r.Transfer.Record]
-		if t != nil && len(t.receivedBy) > 1 && t.captured-t.refunded() > 1 && h.choose("partial refund without legs", 4) == 0 {
+		t := sc.model.transfers[r.Transfer.Record]
+		if t != nil && len(t.receivedBy) > 1 && t.captured-t.refunded() > 1 && sc.choose("partial refund without legs", 4) == 0 {
 			r.Amount = 1
 			return
 		}
-		if t != nil && len(t.receivedBy) > 0 && h.choose("by legs", 2) == 0 {
+		if t != nil && len(t.receivedBy) > 0 && sc.choose("by legs", 2) == 0 {
 			left := amount
 			for account, received := range ordered(t.receivedBy) {
 				refund := received - t.refundedBy[account]
@@ -369,7 +369,7 @@ func (h *scenario) setRandomFollowUp(q *Request) {
 					refund = min(refund, left)
 					left -= refund
 				}
-				if refund != 0 || h.choose("zero leg", 10) == 0 {
+				if refund != 0 || sc.choose("zero leg", 10) == 0 {
 					r.Legs = append(r.Legs, Leg{account, refund})
 				}
 			}
@@ -379,57 +379,57 @@ func (h *scenario) setRandomFollowUp(q *Request) {
 
 // applyAndCompare applies a command to the state and its restored copy, and compares the results
 // and the state with the model.
-func (h *scenario) applyAndCompare(requests []Request) error {
-	h.at.Slot++
+func (sc *scenario) applyAndCompare(requests []Request) error {
+	sc.at.Slot++
 	command := Encode(requests)
-	h.log = append(h.log, loggedSlot{h.at, command})
-	h.model.versions = map[string]uint32{}
+	sc.log = append(sc.log, loggedSlot{sc.at, command})
+	sc.model.versions = map[string]uint32{}
 	before := map[string]Account{}
-	for id := range h.model.accounts {
-		before[id], _ = h.state.Account(id)
-		h.model.versions[id] = before[id].Version
+	for id := range sc.model.accounts {
+		before[id], _ = sc.state.Account(id)
+		sc.model.versions[id] = before[id].Version
 	}
 	decoded, err := Decode(command)
 	if err != nil {
 		return err
 	}
 	original := cloneRequests(decoded...)
-	got := h.apply(h.state, h.at, decoded)
-	if err := h.model.checkCommand(h.at.Time, original, got); err != nil {
-		return fmt.Errorf("slot %d: %w", h.at.Slot, err)
+	got := sc.apply(sc.state, sc.at, decoded)
+	if err := sc.model.checkCommand(sc.at.Time, original, got); err != nil {
+		return fmt.Errorf("slot %d: %w", sc.at.Slot, err)
 	}
-	if h.restored != nil {
+	if sc.restored != nil {
 		again, _ := Decode(command)
-		if diff := cmp.Diff(got, h.apply(h.restored, h.at, again)); diff != "" {
-			return fmt.Errorf("slot %d: results differ after restoring a checkpoint (-original +restored):\n%s", h.at.Slot, diff)
+		if diff := cmp.Diff(got, sc.apply(sc.restored, sc.at, again)); diff != "" {
+			return fmt.Errorf("slot %d: results differ after restoring a checkpoint (-original +restored):\n%s", sc.at.Slot, diff)
 		}
 	}
-	if err := h.state.Check(); err != nil {
-		return fmt.Errorf("slot %d: %w", h.at.Slot, err)
+	if err := sc.state.Check(); err != nil {
+		return fmt.Errorf("slot %d: %w", sc.at.Slot, err)
 	}
-	if err := checkExpiries(h.state); err != nil {
-		return fmt.Errorf("slot %d: %w", h.at.Slot, err)
+	if err := checkExpiries(sc.state); err != nil {
+		return fmt.Errorf("slot %d: %w", sc.at.Slot, err)
 	}
-	if err := h.compareViews(before); err != nil {
-		return fmt.Errorf("slot %d: %w", h.at.Slot, err)
+	if err := sc.compareViews(before); err != nil {
+		return fmt.Errorf("slot %d: %w", sc.at.Slot, err)
 	}
 	return nil
 }
 
 // compareViews compares the state's accounts, transfers and statements with the model. before holds
 // the accounts from before the command.
-func (h *scenario) compareViews(before map[string]Account) error {
-	if last := h.state.LastEvent(); last != h.model.records {
-		return fmt.Errorf("%d records, want %d", last, h.model.records)
+func (sc *scenario) compareViews(before map[string]Account) error {
+	if last := sc.state.LastEvent(); last != sc.model.records {
+		return fmt.Errorf("%d records, want %d", last, sc.model.records)
 	}
-	eventsBefore := len(h.events)
-	h.events = append(h.events, h.state.Events(uint32(len(h.events)), 1<<20)...)
-	for id, a := range ordered(h.model.accounts) {
-		got, ok := h.state.Account(id)
+	eventsBefore := len(sc.events)
+	sc.events = append(sc.events, sc.state.Events(uint32(len(sc.events)), 1<<20)...)
+	for id, a := range ordered(sc.model.accounts) {
+		got, ok := sc.state.Account(id)
 		if !ok {
 			return fmt.Errorf("account %q does not exist", id)
 		}
-		want := h.model.view(a)
+		want := sc.model.view(a)
 		want.Version, want.CreatedAt = got.Version, got.CreatedAt
 		if diff := cmp.Diff(want, got); diff != "" {
 			return fmt.Errorf("Account(%q) mismatch (-want +got):\n%s", id, diff)
@@ -440,24 +440,24 @@ func (h *scenario) compareViews(before map[string]Account) error {
 		unchanged := old
 		unchanged.Version = got.Version
 		missedChange := !versionChanged && !cmp.Equal(unchanged, got)
-		missedEvent := versionChanged && len(h.events) == eventsBefore
+		missedEvent := versionChanged && len(sc.events) == eventsBefore
 		if existed && (got.Version < old.Version || missedChange || missedEvent) {
 			return fmt.Errorf("account %q went from version %d to %d and from %+v to %+v", id, old.Version, got.Version, old, got)
 		}
 	}
-	for rec, t := range ordered(h.model.transfers) {
-		if err := h.compareTransfer(rec, t); err != nil {
+	for rec, t := range ordered(sc.model.transfers) {
+		if err := sc.compareTransfer(rec, t); err != nil {
 			return err
 		}
 	}
-	if err := errors.Join(h.compareFind(), h.compareTrialBalance()); err != nil {
+	if err := errors.Join(sc.compareFind(), sc.compareTrialBalance()); err != nil {
 		return err
 	}
-	return h.compareStatement(pick(h.choose, "statement", h.accountIDs()...))
+	return sc.compareStatement(pick(sc.choose, "statement", sc.accountIDs()...))
 }
 
-func (h *scenario) accountIDs() (ids []string) {
-	for id := range ordered(h.model.accounts) {
+func (sc *scenario) accountIDs() (ids []string) {
+	for id := range ordered(sc.model.accounts) {
 		ids = append(ids, id)
 	}
 	return ids
@@ -485,8 +485,8 @@ func (m *model) view(a *modelAccount) Account {
 	return v
 }
 
-func (h *scenario) compareTransfer(rec uint32, t *modelTransfer) error {
-	got, ok := h.state.Transfer(h.state.recordID(rec))
+func (sc *scenario) compareTransfer(rec uint32, t *modelTransfer) error {
+	got, ok := sc.state.Transfer(sc.state.recordID(rec))
 	type totals struct{ Status, Amount, Captured, Voided, Remaining, Refunded string }
 	text := func(m *Money) string {
 		if m == nil {
@@ -511,13 +511,13 @@ func (h *scenario) compareTransfer(rec uint32, t *modelTransfer) error {
 }
 
 // compareStatement pages through an account's statement and compares it with the model.
-func (h *scenario) compareStatement(id string) error {
-	a, balance, after := h.model.accounts[id], int64(0), uint32(0)
-	if err := h.compareNewestFirst(id); err != nil {
+func (sc *scenario) compareStatement(id string) error {
+	a, balance, after := sc.model.accounts[id], int64(0), uint32(0)
+	if err := sc.compareNewestFirst(id); err != nil {
 		return err
 	}
 	for i := 0; ; {
-		page, ok := h.state.Statement(id, after, 0, 0, 1+h.choose("page", 5))
+		page, ok := sc.state.Statement(id, after, 0, 0, 1+sc.choose("page", 5))
 		if !ok || page.Opening != strconv.FormatInt(balance, 10) {
 			return fmt.Errorf("statement of %q after entry %d opens with %q, want %d", id, after, page.Opening, balance)
 		}
@@ -528,7 +528,7 @@ func (h *scenario) compareStatement(id string) error {
 			line := a.lines[i]
 			i++
 			balance += line.amount
-			want := Entry{Entry: uint32(i), Transfer: "tr_" + h.state.recordID(line.record).String(),
+			want := Entry{Entry: uint32(i), Transfer: "tr_" + sc.state.recordID(line.record).String(),
 				Kind: e.Kind, Time: e.Time,
 				Amount: strconv.FormatInt(line.amount, 10), Balance: strconv.FormatInt(balance, 10), Memo: e.Memo,
 				Reference: e.Reference, Counterparties: e.Counterparties, Recipient: e.Recipient, TransferKind: e.Kind}
@@ -549,15 +549,15 @@ func (h *scenario) compareStatement(id string) error {
 
 // compareNewestFirst pages backward through a statement, and compares it with the same statement
 // read forward.
-func (h *scenario) compareNewestFirst(id string) error {
+func (sc *scenario) compareNewestFirst(id string) error {
 	from, to := int64(0), int64(0)
-	if h.choose("range", 2) == 0 {
-		from, to = h.at.Time-int64(h.choose("days", 9))*dayNanoseconds, h.at.Time+int64(h.choose("now", 2))
+	if sc.choose("range", 2) == 0 {
+		from, to = sc.at.Time-int64(sc.choose("days", 9))*dayNanoseconds, sc.at.Time+int64(sc.choose("now", 2))
 	}
-	all, _ := h.state.Statement(id, 0, from, to, 1<<30)
+	all, _ := sc.state.Statement(id, 0, from, to, 1<<30)
 	var items []Entry
 	for before, closing := uint32(0), all.Closing; ; {
-		page, _ := h.state.StatementNewestFirst(id, before, from, to, 1+h.choose("page", 5))
+		page, _ := sc.state.StatementNewestFirst(id, before, from, to, 1+sc.choose("page", 5))
 		if page.Closing != closing || page.Range != all.Range {
 			return fmt.Errorf("newest statement of %q before %d closes with %s, want %s; range %+v, want %+v", id, before, page.Closing, closing, page.Range, all.Range)
 		}
@@ -575,19 +575,19 @@ func (h *scenario) compareNewestFirst(id string) error {
 }
 
 // compareTrialBalance compares the trial balance at a random past time with the model.
-func (h *scenario) compareTrialBalance() error {
-	at := h.at.Time + 1 - int64(h.choose("hours ago", 48))*3600*1e9
+func (sc *scenario) compareTrialBalance() error {
+	at := sc.at.Time + 1 - int64(sc.choose("hours ago", 48))*3600*1e9
 	sums := map[[2]string]int64{}
-	for _, a := range h.model.accounts {
+	for _, a := range sc.model.accounts {
 		currencyAndKind := [2]string{a.currency.String(), map[bool]string{true: "asset", false: "liability"}[a.Asset]}
 		for _, line := range a.lines {
-			if h.state.record(line.record).time < at {
+			if sc.state.record(line.record).time < at {
 				sums[currencyAndKind] += a.balanceChange(line.amount)
 			}
 		}
 	}
-	t := h.state.TrialBalance(at)
-	for t.Rewind(h.state, 1+h.choose("postings", 20)) {
+	t := sc.state.TrialBalance(at)
+	for t.Rewind(sc.state, 1+sc.choose("postings", 20)) {
 	}
 	total := map[string]int64{}
 	for _, line := range t.Lines() {
@@ -607,19 +607,19 @@ func (h *scenario) compareTrialBalance() error {
 
 // checkpoint saves the state, and compares a restored copy with it. That copy then receives the
 // later commands too.
-func (h *scenario) checkpoint() error {
-	hash := h.state.Hash()
-	if h.restored != nil && hash != h.restored.Hash() {
-		return fmt.Errorf("slot %d: the copy that continued from a checkpoint has a different hash", h.at.Slot)
+func (sc *scenario) checkpoint() error {
+	hash := sc.state.Hash()
+	if sc.restored != nil && hash != sc.restored.Hash() {
+		return fmt.Errorf("slot %d: the copy that continued from a checkpoint has a different hash", sc.at.Slot)
 	}
-	h.restored = h.restore(save(h.state))
-	if hash != h.restored.Hash() {
-		return fmt.Errorf("slot %d: a restored state has another hash", h.at.Slot)
+	sc.restored = sc.restore(save(sc.state))
+	if hash != sc.restored.Hash() {
+		return fmt.Errorf("slot %d: a restored state has another hash", sc.at.Slot)
 	}
-	if err := h.restored.Check(); err != nil {
-		return fmt.Errorf("slot %d: restored: %w", h.at.Slot, err)
+	if err := sc.restored.Check(); err != nil {
+		return fmt.Errorf("slot %d: restored: %w", sc.at.Slot, err)
 	}
-	return compareExpiries(h.state, h.restored, h.at.Time+3*dayNanoseconds)
+	return compareExpiries(sc.state, sc.restored, sc.at.Time+3*dayNanoseconds)
 }
 
 // compareExpiries returns an error if two states would expire different payments by now.
@@ -641,25 +641,25 @@ func compareExpiries(a, b *State, now int64) error {
 
 // checkFinalState compares the state with a full replay of the log, and checks that no event has
 // changed since it was created.
-func (h *scenario) checkFinalState() error {
-	if err := h.checkpoint(); err != nil {
+func (sc *scenario) checkFinalState() error {
+	if err := sc.checkpoint(); err != nil {
 		return err
 	}
 	replayed := NewState(0, 1)
-	for _, slot := range h.log {
+	for _, slot := range sc.log {
 		requests, _ := Decode(slot.command)
-		h.apply(replayed, slot.at, requests)
+		sc.apply(replayed, slot.at, requests)
 	}
-	if replayed.Hash() != h.state.Hash() {
+	if replayed.Hash() != sc.state.Hash() {
 		return fmt.Errorf("a full replay results in a different state")
 	}
-	events := h.state.Events(0, 1<<30)
+	events := sc.state.Events(0, 1<<30)
 	for i, e := range events {
 		if e.Number != uint32(i+1) {
 			return fmt.Errorf("event %d has number %d", i+1, e.Number)
 		}
 	}
-	if diff := cmp.Diff(h.events, events); diff != "" {
+	if diff := cmp.Diff(sc.events, events); diff != "" {
 		return fmt.Errorf("events changed after they were created (-created +now):\n%s", diff)
 	}
 	return nil

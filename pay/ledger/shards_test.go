@@ -56,11 +56,11 @@ type driver struct {
 }
 
 func newSimulation(choose chooser, apply applier, shards int) *simulation {
-	w := &simulation{choose: choose, apply: apply, time: startTime, logs: make([][]loggedSlot, shards), accountIDs: make([][]string, shards)}
+	sim := &simulation{choose: choose, apply: apply, time: startTime, logs: make([][]loggedSlot, shards), accountIDs: make([][]string, shards)}
 	for shard := range shards {
-		w.shards = append(w.shards, NewState(shard, shards))
+		sim.shards = append(sim.shards, NewState(shard, shards))
 	}
-	return w
+	return sim
 }
 
 // A violation is a bug that the simulation found. Steps panic with it, and run recovers it.
@@ -69,39 +69,39 @@ type violation struct{ error }
 func violationf(format string, args ...any) violation { return violation{fmt.Errorf(format, args...)} }
 
 // send applies a request to a shard, and sometimes saves it to deliver it again later.
-func (w *simulation) send(shard int, q Request) Result {
-	if w.choose("duplicate", 4) == 0 {
-		w.duplicates = append(w.duplicates, message{shard, q})
+func (sim *simulation) send(shard int, q Request) Result {
+	if sim.choose("duplicate", 4) == 0 {
+		sim.duplicates = append(sim.duplicates, message{shard, q})
 	}
-	return w.applyInSlot(shard, q)
+	return sim.applyInSlot(shard, q)
 }
 
 // applyInSlot applies a request to a shard in a new slot, and checks the shard's invariants.
-func (w *simulation) applyInSlot(shard int, q Request) Result {
-	w.time += pick(w.choose, "pause", 1e3, 1e6, 1e9, 60*int64(1e9))
-	at := sharedlog.Position{Slot: uint64(len(w.logs[shard]) + 1), Time: w.time}
+func (sim *simulation) applyInSlot(shard int, q Request) Result {
+	sim.time += pick(sim.choose, "pause", 1e3, 1e6, 1e9, 60*int64(1e9))
+	at := sharedlog.Position{Slot: uint64(len(sim.logs[shard]) + 1), Time: sim.time}
 	command := Encode([]Request{q})
-	w.logs[shard] = append(w.logs[shard], loggedSlot{at, command})
+	sim.logs[shard] = append(sim.logs[shard], loggedSlot{at, command})
 	requests, err := Decode(command)
 	if err != nil {
 		panic(violationf("%w", err))
 	}
-	result := w.apply(w.shards[shard], at, requests)[0]
-	if err := w.shards[shard].Check(); err != nil {
+	result := sim.apply(sim.shards[shard], at, requests)[0]
+	if err := sim.shards[shard].Check(); err != nil {
 		panic(violationf("shard %d, slot %d, %+v: %w", shard, at.Slot, q, err))
 	}
-	if err := checkExpiries(w.shards[shard]); err != nil {
+	if err := checkExpiries(sim.shards[shard]); err != nil {
 		panic(violationf("shard %d, slot %d, %+v: %w", shard, at.Slot, q, err))
 	}
 	return result
 }
 
 // setUp opens four accounts in every shard and funds two of them.
-func (w *simulation) setUp() {
-	for n := 0; slices.ContainsFunc(w.accountIDs, func(ids []string) bool { return len(ids) < 4 }); n++ {
+func (sim *simulation) setUp() {
+	for n := 0; slices.ContainsFunc(sim.accountIDs, func(ids []string) bool { return len(ids) < 4 }); n++ {
 		id := "a" + strconv.Itoa(n)
-		shard := ShardOf(id, len(w.shards))
-		kind := len(w.accountIDs[shard])
+		shard := ShardOf(id, len(sim.shards))
+		kind := len(sim.accountIDs[shard])
 		if kind == 4 {
 			continue
 		}
@@ -110,78 +110,78 @@ func (w *simulation) setUp() {
 		case 0:
 			settings = Settings{Asset: true}
 		case 1:
-			settings = Settings{Overdraft: w.choose("overdraft", 3) > 0}
+			settings = Settings{Overdraft: sim.choose("overdraft", 3) > 0}
 		case 3:
-			c = pick(w.choose, "currency", testKRW, testKRW, testUSD)
+			c = pick(sim.choose, "currency", testKRW, testKRW, testUSD)
 		}
-		settings.Offset = pick(w.choose, "offset", 0, int16(540))
-		w.accountIDs[shard] = append(w.accountIDs[shard], id)
-		w.applyInSlot(shard, Request{Privileged: true, By: pick(w.choose, "owner", "ana", "bo"),
+		settings.Offset = pick(sim.choose, "offset", 0, int16(540))
+		sim.accountIDs[shard] = append(sim.accountIDs[shard], id)
+		sim.applyInSlot(shard, Request{Privileged: true, By: pick(sim.choose, "owner", "ana", "bo"),
 			Action: &OpenAccount{Account: id, Currency: c, Settings: settings}})
 		if kind == 1 || kind == 2 {
 			q := Request{Privileged: true, By: "bank", Key: NewKey("bank", id),
-				Action: &Move{Currency: testKRW, Legs: []Leg{{w.accountIDs[shard][0], -500}, {id, 500}}}}
+				Action: &Move{Currency: testKRW, Legs: []Leg{{sim.accountIDs[shard][0], -500}, {id, 500}}}}
 			a := &clientRequest{q: q, home: shard}
-			w.requests = append(w.requests, a)
-			w.startDriver(a)
-			for !w.drivers[0].next() {
+			sim.requests = append(sim.requests, a)
+			sim.startDriver(a)
+			for !sim.drivers[0].next() {
 			}
-			w.drivers = nil
+			sim.drivers = nil
 		}
 	}
 }
 
-func (w *simulation) randomAccount() string {
-	if w.choose("unknown", 30) == 0 {
-		return "ghost" + strconv.Itoa(w.choose("ghost", 4))
+func (sim *simulation) randomAccount() string {
+	if sim.choose("unknown", 30) == 0 {
+		return "ghost" + strconv.Itoa(sim.choose("ghost", 4))
 	}
-	return pick(w.choose, "account", w.accountIDs[w.choose("shard", len(w.shards))]...)
+	return pick(sim.choose, "account", sim.accountIDs[sim.choose("shard", len(sim.shards))]...)
 }
 
 // randomRequest returns a random client request.
-func (w *simulation) randomRequest() Request {
-	q := Request{Key: NewKey("c", strconv.Itoa(len(w.requests))), Privileged: w.choose("any", 3) > 0,
-		By: pick(w.choose, "by", "ana", "bo")}
-	amount := int64(1 + w.choose("amount", 120))
-	from, to := w.randomAccount(), w.randomAccount()
-	if w.choose("huge", 25) == 0 {
-		from, amount, q.Privileged = w.accountIDs[w.choose("shard", len(w.shards))][1], MaxAmount-100, true
+func (sim *simulation) randomRequest() Request {
+	q := Request{Key: NewKey("c", strconv.Itoa(len(sim.requests))), Privileged: sim.choose("any", 3) > 0,
+		By: pick(sim.choose, "by", "ana", "bo")}
+	amount := int64(1 + sim.choose("amount", 120))
+	from, to := sim.randomAccount(), sim.randomAccount()
+	if sim.choose("huge", 25) == 0 {
+		from, amount, q.Privileged = sim.accountIDs[sim.choose("shard", len(sim.shards))][1], MaxAmount-100, true
 	}
 	m := Move{Currency: testKRW, Legs: []Leg{{from, -amount}, {to, amount}}}
-	kind := w.choose("kind", 17)
-	if w.hasCaptureInTransit() && w.choose("end it", 4) == 0 {
+	kind := sim.choose("kind", 17)
+	if sim.hasCaptureInTransit() && sim.choose("end it", 4) == 0 {
 		kind = 6 // Void the hold, so that an aborted capture finds it closed.
 	}
 	switch kind {
 	case 0, 1:
-		q.Action = &Hold{Move: m, Expires: pick(w.choose, "expires", 0, w.time+100*int64(1e9))}
+		q.Action = &Hold{Move: m, Expires: pick(sim.choose, "expires", 0, sim.time+100*int64(1e9))}
 	case 2:
 		m.Legs = m.Legs[:1:1]
-		q.Action = &Claimable{Move: m, Recipient: q.By, Expires: pick(w.choose, "expires", 0, w.time+100*int64(1e9))}
+		q.Action = &Claimable{Move: m, Recipient: q.By, Expires: pick(sim.choose, "expires", 0, sim.time+100*int64(1e9))}
 	case 3, 4, 5:
-		c := &Capture{Final: w.choose("final", 3) == 0, Transfer: w.randomTarget(recHold)}
-		if r := w.shards[int(c.Transfer.Shard)].payments[c.Transfer.Record]; r != nil && r.remaining > 0 && w.choose("part", 4) > 0 {
-			c.Amount = 1 + int64(w.choose("of what remains", int(min(r.remaining, 150))))
+		c := &Capture{Final: sim.choose("final", 3) == 0, Transfer: sim.randomTarget(recHold)}
+		if r := sim.shards[int(c.Transfer.Shard)].payments[c.Transfer.Record]; r != nil && r.remaining > 0 && sim.choose("part", 4) > 0 {
+			c.Amount = 1 + int64(sim.choose("of what remains", int(min(r.remaining, 150))))
 		}
-		if c.Amount > 1 && w.choose("split", 2) == 0 {
-			c.Legs = []Leg{{w.randomAccount(), c.Amount - 1}, {pick(w.choose, "fee", to, "ghost1", "ghost2"), 1}}
+		if c.Amount > 1 && sim.choose("split", 2) == 0 {
+			c.Legs = []Leg{{sim.randomAccount(), c.Amount - 1}, {pick(sim.choose, "fee", to, "ghost1", "ghost2"), 1}}
 		}
 		q.Privileged, q.Action = true, c
 	case 6, 11:
-		q.Privileged, q.Action = true, &Void{w.randomTarget(recHold, recClaimable)}
+		q.Privileged, q.Action = true, &Void{sim.randomTarget(recHold, recClaimable)}
 	case 7:
-		q.Action = &Claim{Account: to, Transfer: w.randomTarget(recClaimable)}
+		q.Action = &Claim{Account: to, Transfer: sim.randomTarget(recClaimable)}
 	case 8, 9:
-		q.Action = &Refund{Amount: pick(w.choose, "part", 0, amount),
-			Transfer: w.randomTarget(recTransfer, recHold, recClaimable)}
+		q.Action = &Refund{Amount: pick(sim.choose, "part", 0, amount),
+			Transfer: sim.randomTarget(recTransfer, recHold, recClaimable)}
 	case 10:
 		q.Privileged, q.Action = true,
 			&ChangeAccount{Account: to, Set: SetClosed,
-				Settings: Settings{Closed: w.choose("closed", 3) > 0}}
+				Settings: Settings{Closed: sim.choose("closed", 3) > 0}}
 	default:
-		if third := w.randomAccount(); w.choose("three", 4) > 0 {
+		if third := sim.randomAccount(); sim.choose("three", 4) > 0 {
 			m.Legs = append(m.Legs, Leg{third, 5})
-			m.Legs[w.choose("side", 2)].Amount -= 5
+			m.Legs[sim.choose("side", 2)].Amount -= 5
 		}
 		q.Action = &m
 	}
@@ -190,8 +190,8 @@ func (w *simulation) randomRequest() Request {
 
 // hasCaptureInTransit reports whether a partly captured hold has a cross-shard capture that is not
 // settled yet.
-func (w *simulation) hasCaptureInTransit() bool {
-	return slices.ContainsFunc(w.shards, func(s *State) bool {
+func (sim *simulation) hasCaptureInTransit() bool {
+	return slices.ContainsFunc(sim.shards, func(s *State) bool {
 		for _, r := range s.payments {
 			if r.inTransit > 0 && r.remaining > 0 {
 				return true
@@ -201,9 +201,9 @@ func (w *simulation) hasCaptureInTransit() bool {
 	})
 }
 
-func (w *simulation) randomTarget(kinds ...recordKind) ID {
+func (sim *simulation) randomTarget(kinds ...recordKind) ID {
 	var ids, inTransit []ID
-	for _, s := range w.shards {
+	for _, s := range sim.shards {
 		for n := uint32(1); int(n) < s.records.Len(); n++ {
 			if slices.Contains(kinds, s.record(n).kind) {
 				ids = append(ids, s.recordID(n))
@@ -213,111 +213,111 @@ func (w *simulation) randomTarget(kinds ...recordKind) ID {
 			}
 		}
 	}
-	if len(inTransit) > 0 && w.choose("moving", 3) > 0 {
+	if len(inTransit) > 0 && sim.choose("moving", 3) > 0 {
 		ids = inTransit
 	}
 	if len(ids) == 0 {
 		return ID{Time: 1, Record: 1}
 	}
-	return pick(w.choose, "target", ids...)
+	return pick(sim.choose, "target", ids...)
 }
 
 // submitRequest starts a driver for a new request or for a retry.
-func (w *simulation) submitRequest() {
-	if len(w.requests) > 0 && w.choose("retry", 3) == 0 {
-		a := pick(w.choose, "which", w.requests...)
+func (sim *simulation) submitRequest() {
+	if len(sim.requests) > 0 && sim.choose("retry", 3) == 0 {
+		a := pick(sim.choose, "which", sim.requests...)
 		// Reuse the key for a different request. Only the first one to arrive has an effect.
-		if w.choose("reuse", 8) == 0 {
+		if sim.choose("reuse", 8) == 0 {
 			a = &clientRequest{q: withChangedMemo(a.q), home: a.home}
-			w.requests = append(w.requests, a)
+			sim.requests = append(sim.requests, a)
 		}
-		w.startDriver(a)
+		sim.startDriver(a)
 		return
 	}
-	q := w.randomRequest()
-	a := &clientRequest{q: q, home: HomeShard(&q, len(w.shards))}
-	w.requests = append(w.requests, a)
-	w.startDriver(a)
+	q := sim.randomRequest()
+	a := &clientRequest{q: q, home: HomeShard(&q, len(sim.shards))}
+	sim.requests = append(sim.requests, a)
+	sim.startDriver(a)
 }
 
-func (w *simulation) startDriver(a *clientRequest) {
+func (sim *simulation) startDriver(a *clientRequest) {
 	d := &driver{request: a, home: a.home}
-	d.next = func() bool { return w.useKey(d) }
-	w.drivers = append(w.drivers, d)
+	d.next = func() bool { return sim.useKey(d) }
+	sim.drivers = append(sim.drivers, d)
 }
 
-func (w *simulation) useKey(d *driver) bool {
-	if keyShard := KeyShard(&d.request.q, len(w.shards)); keyShard != d.home {
-		if w.send(keyShard, Request{Key: d.request.q.Key, Action: &UseKey{Fingerprint: d.request.q.Fingerprint()}}).Rejection != 0 {
+func (sim *simulation) useKey(d *driver) bool {
+	if keyShard := KeyShard(&d.request.q, len(sim.shards)); keyShard != d.home {
+		if sim.send(keyShard, Request{Key: d.request.q.Key, Action: &UseKey{Fingerprint: d.request.q.Fingerprint()}}).Rejection != 0 {
 			return true
 		}
 	}
-	d.next = func() bool { return w.applyAtHome(d) }
+	d.next = func() bool { return sim.applyAtHome(d) }
 	return false
 }
 
-func (w *simulation) applyAtHome(d *driver) bool {
-	result := w.send(d.home, d.request.q)
+func (sim *simulation) applyAtHome(d *driver) bool {
+	result := sim.send(d.home, d.request.q)
 	if !result.Settling {
-		w.recordResult(d.request, result)
+		sim.recordResult(d.request, result)
 		return true
 	}
 	d.record = result.Record
-	return w.resume(d)
+	return sim.resume(d)
 }
 
 // resume continues an unsettled cross-shard transfer. It returns true if the transfer has already
 // been decided.
-func (w *simulation) resume(d *driver) bool {
-	settlement, open := w.shards[d.home].Settlement(d.record)
+func (sim *simulation) resume(d *driver) bool {
+	settlement, open := sim.shards[d.home].Settlement(d.record)
 	d.settlement = settlement
-	d.next = func() bool { return w.prepare(d) }
+	d.next = func() bool { return sim.prepare(d) }
 	return !open
 }
 
-func (w *simulation) prepare(d *driver) bool {
+func (sim *simulation) prepare(d *driver) bool {
 	if d.participant == len(d.settlement.Prepares) {
 		d.decision = Request{Action: &Decide{Transfer: d.settlement.Transfer, Commit: true}}
-		d.next = func() bool { return w.decide(d) }
+		d.next = func() bool { return sim.decide(d) }
 		return false
 	}
-	result := w.send(d.settlement.Shards[d.participant], d.settlement.PrepareRequest(d.participant, d.cancel))
+	result := sim.send(d.settlement.Shards[d.participant], d.settlement.PrepareRequest(d.participant, d.cancel))
 	d.participant++
 	if result.Rejection != 0 {
 		d.decision = Request{Action: &Decide{Transfer: d.settlement.Transfer, Code: result.Rejection,
 			Leg: d.settlement.LegIndexes[d.participant-1][result.Leg], Unspend: !d.settlement.Prepares[0].SkipLimits}}
-		d.next = func() bool { return w.decide(d) }
+		d.next = func() bool { return sim.decide(d) }
 	}
 	return false
 }
 
-func (w *simulation) decide(d *driver) bool {
-	w.send(d.home, d.decision)
-	finish, decided := w.shards[d.home].FinishRequest(d.settlement.Transfer)
+func (sim *simulation) decide(d *driver) bool {
+	sim.send(d.home, d.decision)
+	finish, decided := sim.shards[d.home].FinishRequest(d.settlement.Transfer)
 	if !decided {
 		panic(violationf("the transfer is undecided after Decide"))
 	}
 	d.finishRequest, d.participant = finish, 0
 	if d.request != nil {
-		result, _ := w.shards[d.home].Replay(&d.request.q)
-		w.recordResult(d.request, result)
+		result, _ := sim.shards[d.home].Replay(&d.request.q)
+		sim.recordResult(d.request, result)
 	}
-	d.next = func() bool { return w.finish(d) }
+	d.next = func() bool { return sim.finish(d) }
 	return false
 }
 
-func (w *simulation) finish(d *driver) bool {
-	participants := w.shards[d.home].Participants(d.settlement.Transfer)
+func (sim *simulation) finish(d *driver) bool {
+	participants := sim.shards[d.home].Participants(d.settlement.Transfer)
 	if !slices.Equal(participants, d.settlement.Shards) {
 		panic(violationf("Participants = %v, want the settlement's shards %v", participants, d.settlement.Shards))
 	}
-	w.send(participants[d.participant], d.finishRequest)
+	sim.send(participants[d.participant], d.finishRequest)
 	d.participant++
 	return d.participant == len(participants)
 }
 
 // recordResult stores a request's final result, and panics if it differs from an earlier one.
-func (w *simulation) recordResult(a *clientRequest, result Result) {
+func (sim *simulation) recordResult(a *clientRequest, result Result) {
 	result.Replayed = false
 	if a.final != nil && *a.final != result {
 		panic(violationf("%+v returned %+v and later %+v", a.q, *a.final, result))
@@ -328,70 +328,70 @@ func (w *simulation) recordResult(a *clientRequest, result Result) {
 // recoverTransfers does a node's maintenance. It starts drivers for unsettled transfers, finishes
 // decided ones and expires payments. A node cannot tell whether a transfer still has a driver, so
 // only its age counts.
-func (w *simulation) recoverTransfers() {
-	for home, s := range w.shards {
-		for _, rec := range s.Settling(w.time + 1) {
-			w.startRecovery(&driver{home: home, record: rec, cancel: w.choose("cancel", 3) == 0})
+func (sim *simulation) recoverTransfers() {
+	for home, s := range sim.shards {
+		for _, rec := range s.Settling(sim.time + 1) {
+			sim.startRecovery(&driver{home: home, record: rec, cancel: sim.choose("cancel", 3) == 0})
 		}
-		for _, id := range s.Unfinished(w.time + 1) {
-			if finish, decided := w.shards[id.Shard].FinishRequest(id); decided {
-				w.send(home, finish)
+		for _, id := range s.Unfinished(sim.time + 1) {
+			if finish, decided := sim.shards[id.Shard].FinishRequest(id); decided {
+				sim.send(home, finish)
 			}
 		}
-		expire, _ := s.Due(w.time, 100)
+		expire, _ := s.Due(sim.time, 100)
 		for _, q := range expire {
-			w.send(home, q)
+			sim.send(home, q)
 		}
 	}
 }
 
-func (w *simulation) startRecovery(d *driver) {
-	if !w.resume(d) {
-		w.drivers = append(w.drivers, d)
+func (sim *simulation) startRecovery(d *driver) {
+	if !sim.resume(d) {
+		sim.drivers = append(sim.drivers, d)
 	}
 }
 
 // step performs one random action: a request, a duplicate message, recovery, a restart or a
 // driver's next step.
-func (w *simulation) step() {
-	switch r := w.choose("step", 20); {
+func (sim *simulation) step() {
+	switch r := sim.choose("step", 20); {
 	case r < 4:
-		w.submitRequest()
-	case r == 4 && len(w.duplicates) > 0:
-		m := pick(w.choose, "again", w.duplicates...)
-		w.applyInSlot(m.shard, m.q)
+		sim.submitRequest()
+	case r == 4 && len(sim.duplicates) > 0:
+		m := pick(sim.choose, "again", sim.duplicates...)
+		sim.applyInSlot(m.shard, m.q)
 	case r == 5:
-		w.recoverTransfers()
+		sim.recoverTransfers()
 	case r == 6:
-		w.restart(w.choose("restart", len(w.shards)))
-	case len(w.drivers) > 0:
-		i := w.choose("driver", len(w.drivers))
-		if w.drivers[i].next() || w.choose("crash", 12) == 0 {
-			w.drivers = slices.Delete(w.drivers, i, i+1)
+		sim.restart(sim.choose("restart", len(sim.shards)))
+	case len(sim.drivers) > 0:
+		i := sim.choose("driver", len(sim.drivers))
+		if sim.drivers[i].next() || sim.choose("crash", 12) == 0 {
+			sim.drivers = slices.Delete(sim.drivers, i, i+1)
 		}
 	}
 }
 
 // restart replaces a shard with one that is loaded from its checkpoint.
-func (w *simulation) restart(shard int) {
-	hash := w.shards[shard].Hash()
-	s := save(w.shards[shard]).load()
+func (sim *simulation) restart(shard int) {
+	hash := sim.shards[shard].Hash()
+	s := save(sim.shards[shard]).load()
 	if s.Hash() != hash {
 		panic(violationf("a restored shard has another hash"))
 	}
-	for _, rec := range w.shards[shard].Settling(math.MaxInt64) {
-		original, _ := w.shards[shard].Settlement(rec)
+	for _, rec := range sim.shards[shard].Settling(math.MaxInt64) {
+		original, _ := sim.shards[shard].Settlement(rec)
 		restored, _ := s.Settlement(rec)
 		if diff := cmp.Diff(original, restored); diff != "" {
 			panic(violationf("a settlement differs in the restored shard (-original +restored):\n%s", diff))
 		}
 	}
-	w.shards[shard] = s
+	sim.shards[shard] = s
 }
 
 // run performs the given number of steps, settles all transfers, and checks the final state. It
 // returns the first violation.
-func (w *simulation) run(steps int) (err error) {
+func (sim *simulation) run(steps int) (err error) {
 	defer func() {
 		switch p := recover().(type) {
 		case nil:
@@ -401,44 +401,44 @@ func (w *simulation) run(steps int) (err error) {
 			panic(p)
 		}
 	}()
-	w.setUp()
+	sim.setUp()
 	for range steps {
-		w.step()
-		if err := CheckShards(w.shards); err != nil {
+		sim.step()
+		if err := CheckShards(sim.shards); err != nil {
 			return err
 		}
 	}
-	for w.drivers = nil; ; {
-		w.recoverTransfers()
-		for _, d := range w.drivers {
+	for sim.drivers = nil; ; {
+		sim.recoverTransfers()
+		for _, d := range sim.drivers {
 			for !d.next() {
 			}
 		}
-		if len(w.drivers) == 0 {
+		if len(sim.drivers) == 0 {
 			break
 		}
-		w.drivers = nil
+		sim.drivers = nil
 	}
-	w.recoverTransfers() // Only unfinished participants remain.
-	for _, m := range w.duplicates {
-		w.applyInSlot(m.shard, m.q)
+	sim.recoverTransfers() // Only unfinished participants remain.
+	for _, m := range sim.duplicates {
+		sim.applyInSlot(m.shard, m.q)
 	}
-	return w.checkFinalState()
+	return sim.checkFinalState()
 }
 
-func (w *simulation) checkFinalState() error {
+func (sim *simulation) checkFinalState() error {
 	transit := map[Currency]int64{}
-	for shard, s := range w.shards {
-		if n, m := len(s.Settling(w.time+1)), len(s.Unfinished(w.time+1)); n+m > 0 {
+	for shard, s := range sim.shards {
+		if n, m := len(s.Settling(sim.time+1)), len(s.Unfinished(sim.time+1)); n+m > 0 {
 			return fmt.Errorf("at the end, shard %d has %d settling and %d unfinished transfers, want none", shard, n, m)
 		}
 		for c, sum := range s.TransitBalances() {
 			transit[c] += sum
 		}
-		replayed := NewState(shard, len(w.shards))
-		for _, slot := range w.logs[shard] {
+		replayed := NewState(shard, len(sim.shards))
+		for _, slot := range sim.logs[shard] {
 			requests, _ := Decode(slot.command)
-			w.apply(replayed, slot.at, requests)
+			sim.apply(replayed, slot.at, requests)
 		}
 		if replayed.Hash() != s.Hash() {
 			return fmt.Errorf("a full replay of shard %d results in a different state", shard)
@@ -449,7 +449,7 @@ func (w *simulation) checkFinalState() error {
 			return fmt.Errorf("%d %v remain in transit after all transfers have settled", sum, c)
 		}
 	}
-	for _, check := range []func() error{w.checkParticipants, w.checkPayments, w.checkBalances, w.checkStatements, w.checkDailySpending, w.checkFind} {
+	for _, check := range []func() error{sim.checkParticipants, sim.checkPayments, sim.checkBalances, sim.checkStatements, sim.checkDailySpending, sim.checkFind} {
 		if err := check(); err != nil {
 			return err
 		}
@@ -459,15 +459,15 @@ func (w *simulation) checkFinalState() error {
 
 // checkParticipants checks that every cross-shard transfer ended exactly once, with the same
 // outcome in all shards.
-func (w *simulation) checkParticipants() error {
-	for _, s := range w.shards {
+func (sim *simulation) checkParticipants() error {
+	for _, s := range sim.shards {
 		for n := uint32(1); int(n) < s.records.Len(); n++ {
 			homeOutcome := outcomeOf(s, n)
 			if homeOutcome == outcomeLocal {
 				continue
 			}
 			for _, shard := range s.Participants(s.recordID(n)) {
-				prepared, finished, dropped := w.shards[shard].countParticipantRecords(s.recordID(n))
+				prepared, finished, dropped := sim.shards[shard].countParticipantRecords(s.recordID(n))
 				ok := prepared == 1 && finished == 1 && dropped == 0
 				if homeOutcome == outcomeAborted {
 					ok = prepared <= 1 && finished == 0 && dropped == prepared
@@ -511,14 +511,14 @@ func isFinalCapture(q *Request) bool {
 
 // checkPayments recomputes the totals of each hold, claimable and refunded transfer from the
 // records, and compares them with the stored totals.
-func (w *simulation) checkPayments() error {
+func (sim *simulation) checkPayments() error {
 	final := map[ID]bool{}
-	for _, a := range w.requests {
-		if result, _ := w.shards[a.home].Replay(&a.q); result.Record != 0 && isFinalCapture(&a.q) {
-			final[w.shards[a.home].recordID(result.Record)] = true
+	for _, a := range sim.requests {
+		if result, _ := sim.shards[a.home].Replay(&a.q); result.Record != 0 && isFinalCapture(&a.q) {
+			final[sim.shards[a.home].recordID(result.Record)] = true
 		}
 	}
-	for _, s := range w.shards {
+	for _, s := range sim.shards {
 		type sums struct {
 			captured, refunded int64
 			ended              bool
@@ -567,7 +567,7 @@ func (w *simulation) checkPayments() error {
 
 // checkBalances sums the legs of all successful requests across all shards, and compares the sums
 // with the accounts' balances.
-func (w *simulation) checkBalances() error {
+func (sim *simulation) checkBalances() error {
 	balances, counted := map[string]int64{}, map[ID]bool{}
 	add := func(legs []LegView) {
 		for _, leg := range legs {
@@ -575,8 +575,8 @@ func (w *simulation) checkBalances() error {
 			balances[leg.Account] += n
 		}
 	}
-	for _, a := range w.requests {
-		s := w.shards[a.home]
+	for _, a := range sim.requests {
+		s := sim.shards[a.home]
 		result, known := s.Replay(&a.q)
 		if a.final != nil {
 			result.Replayed = false
@@ -598,11 +598,11 @@ func (w *simulation) checkBalances() error {
 		}
 		transfer := s.TransferAsCreated(result.Record)
 		add(transfer.Legs)
-		if err := w.checkAuthorized(a, transfer); err != nil {
+		if err := sim.checkAuthorized(a, transfer); err != nil {
 			return err
 		}
 	}
-	for _, s := range w.shards {
+	for _, s := range sim.shards {
 		for n := uint32(1); int(n) < s.records.Len(); n++ {
 			if k := s.record(n).kind; k == recReturn || k == recClaimableExpired {
 				add(s.TransferAsCreated(n).Legs)
@@ -620,8 +620,8 @@ func (w *simulation) checkBalances() error {
 
 // checkStatements checks that every statement entry refers to a transfer with a leg for that
 // account, in whichever shard.
-func (w *simulation) checkStatements() error {
-	for _, s := range w.shards {
+func (sim *simulation) checkStatements() error {
+	for _, s := range sim.shards {
 		for n := 1; n < len(s.accounts); n++ {
 			id := s.accounts[n].id
 			if role, _, _ := parseSystemAccount(id); role == roleTransit {
@@ -630,7 +630,7 @@ func (w *simulation) checkStatements() error {
 			page, _ := s.Statement(id, 0, 0, 0, math.MaxInt32)
 			for _, e := range page.Items {
 				transfer, _ := ParseTransfer(e.Transfer)
-				created, ok := w.shards[transfer.Shard].Transfer(transfer)
+				created, ok := sim.shards[transfer.Shard].Transfer(transfer)
 				if !ok || !slices.ContainsFunc(created.Legs, func(leg LegView) bool { return leg.Account == id }) {
 					return fmt.Errorf("entry %+v of %q refers to %+v (found = %v), which has no leg for that account", e, id, created, ok)
 				}
@@ -642,8 +642,8 @@ func (w *simulation) checkStatements() error {
 
 // checkDailySpending recomputes from the records how much each account spent on its most recent day
 // of spending.
-func (w *simulation) checkDailySpending() error {
-	for _, s := range w.shards {
+func (sim *simulation) checkDailySpending() error {
+	for _, s := range sim.shards {
 		spent := map[string]int64{}
 		for n := uint32(1); int(n) < s.records.Len(); n++ {
 			r, counts := s.record(n), false
@@ -652,7 +652,7 @@ func (w *simulation) checkDailySpending() error {
 				counts = s.outcome(&r) != outcomeAborted
 			case recPrepared:
 				id := s.loadDetails(n).Transfer
-				home := w.shards[id.Shard]
+				home := sim.shards[id.Shard]
 				counts = home.record(id.Record).kind == recTransfer && outcomeOf(home, id.Record) == outcomeCommitted
 			}
 			for _, leg := range s.recordLegs(n) {
@@ -673,7 +673,7 @@ func (w *simulation) checkDailySpending() error {
 
 // checkAuthorized checks that a transfer has the requested legs, that they sum to zero, and that
 // the caller may debit the accounts.
-func (w *simulation) checkAuthorized(a *clientRequest, transfer Transfer) error {
+func (sim *simulation) checkAuthorized(a *clientRequest, transfer Transfer) error {
 	sum := int64(0)
 	move, isMove := a.q.Action.(*Move)
 	_, isRefund := a.q.Action.(*Refund)
@@ -683,7 +683,7 @@ func (w *simulation) checkAuthorized(a *clientRequest, transfer Transfer) error 
 		if isMove && (move.Legs[i] != Leg{leg.Account, n}) {
 			return fmt.Errorf("%+v posted different legs: %+v", a.q, transfer.Legs)
 		}
-		owner, known := w.shards[ShardOf(leg.Account, len(w.shards))].Owner(leg.Account)
+		owner, known := sim.shards[ShardOf(leg.Account, len(sim.shards))].Owner(leg.Account)
 		if !known || (isMove || isRefund) && n < 0 && !a.q.Privileged && owner != a.q.By {
 			return fmt.Errorf("%+v by %q posted %d to account %q (exists = %v, owner = %q), which is not allowed", a.q, a.q.By, n, leg.Account, known, owner)
 		}

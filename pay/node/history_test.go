@@ -364,8 +364,8 @@ func TestOfflineCommandsLeaveNoFiles(t *testing.T) {
 	}
 }
 
-// TestCounter counts an intact and a damaged log, and expects no temporary files afterwards.
-func TestCounter(t *testing.T) {
+// TestBackupCounter counts an intact and a damaged log, and expects no temporary files afterwards.
+func TestBackupCounter(t *testing.T) {
 	c := openBank(t, config(t.TempDir(), 1))
 	c.payBatch(0)
 	c.stop()

@@ -157,10 +157,10 @@ func TestVoidCancelsUnpreparedTransfer(t *testing.T) {
 	c.stop()
 }
 
-// TestExpiry checks that holds and claimables expire in the background.
-func TestExpiry(t *testing.T) { synctest.Test(t, testExpiry) }
+// TestPaymentsExpireInBackground checks that holds and claimables expire in the background.
+func TestPaymentsExpireInBackground(t *testing.T) { synctest.Test(t, testPaymentsExpireInBackground) }
 
-func testExpiry(t *testing.T) {
+func testPaymentsExpireInBackground(t *testing.T) {
 	conf, ahead := configAhead(t)
 	c := openBank(t, conf)
 	c.do(moveRequest("cash", "a", 100))

@@ -41,9 +41,9 @@ func TestAccountBehindGateway(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	env, codes := receiveCodes(t)
-	w := startSystem(t, append(env, "PLAY_MONEY=true", "auth", "pay")...)
+	sys := startSystem(t, append(env, "PLAY_MONEY=true", "auth", "pay")...)
 
-	sujin := newTab(t, browser, "sujin", w.base+"/login?next=/auth/")
+	sujin := newTab(t, browser, "sujin", sys.base+"/login?next=/auth/")
 	sujin.logInWithCode("010-1234-5678", codes)
 	sujin.waitFor("the name field", "$('new-name').checkVisibility()")
 	sujin.checkScreenSizes("name")
@@ -55,14 +55,14 @@ func TestAccountBehindGateway(t *testing.T) {
 	sujin.waitFor("the login", "$('public-profile').textContent.includes('수진 (@sujin)')")
 	sujin.checkScreenSizes("account")
 
-	sujin.do(chromedp.Navigate(w.base + "/login"))
+	sujin.do(chromedp.Navigate(sys.base + "/login"))
 	sujin.waitFor("the greeting", "$('session-user').textContent === 'You are logged in as 수진.'")
-	sujin.do(chromedp.Navigate(w.base + "/auth/"))
+	sujin.do(chromedp.Navigate(sys.base + "/auth/"))
 	sujin.waitForDeletionWarnings()
 	sujin.press("sure-no")
 
 	won := func(amount int) string { return fmt.Sprintf("amount: { amount: %d, currency: 'KRW' }", amount) }
-	junho := w.visit(t, browser, "junho", "/auth/")
+	junho := sys.visit(t, browser, "junho", "/auth/")
 	junho.postToPay("play-money", "{"+won(50_000)+"}")
 	sujin.postToPay("play-money", "{"+won(99_000)+"}")
 	sujin.postToPay("transfers",
@@ -83,7 +83,7 @@ func TestAccountBehindGateway(t *testing.T) {
 	sujin.waitForError("이미 사용 중인 아이디예요.")
 	sujin.checkScreenSizes("account-korean")
 
-	admin := w.visit(t, browser, "admin", "/")
+	admin := sys.visit(t, browser, "admin", "/")
 	admin.switchOff("pay")
 	testwait.Eventually(t, "pay is off", func() bool {
 		return strings.HasPrefix(admin.fetchText("/pay/accounts"), "503")

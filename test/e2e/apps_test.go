@@ -33,12 +33,12 @@ func TestAppAndOtherSites(t *testing.T) {
 		"paid": {"upstream": "`+shop.URL+`", "host": "shop.localhost", "path": "/paid/", "keep_prefix": true}}}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	w := startSystem(t, "chat", "ROUTES="+routes)
-	_, port, _ := strings.Cut(w.Addr, ":")
+	sys := startSystem(t, "chat", "ROUTES="+routes)
+	_, port, _ := strings.Cut(sys.Addr, ":")
 	app := "http://shop.localhost:" + port
 
 	p := newTab(t, browser, "minji", app+"/cart")
-	p.logIn("minji", w.passwords["minji"])
+	p.logIn("minji", sys.passwords["minji"])
 	p.waitFor("the app", "document.body.innerText === '/cart for minji'")
 
 	// The payment page is on another site, so its form is posted without cookies. The browser does
@@ -61,7 +61,7 @@ func TestAppAndOtherSites(t *testing.T) {
 		await request('/chat/rooms', { headers: { Authorization: 'Bearer ' + access_token } });
 		await request('/chat/rooms', { credentials: 'include' });
 		return statuses.join(' ');
-	})(%s, %s)`, quoted(w.base), quoted(w.passwords["minji"])))
+	})(%s, %s)`, quoted(sys.base), quoted(sys.passwords["minji"])))
 	problems := p.takeProblems() // The browser logs why it blocked the request.
 	if got != "200 200 blocked" || len(problems) != 1 || !strings.Contains(problems[0], "Access-Control-Allow-Credentials") {
 		t.Errorf("a page on localhost got %s with the console errors %q, want two successes and one CORS error", got, problems)

@@ -105,9 +105,9 @@ func (p *tab) checkDeviceNames() {
 	}
 }
 
-// TestAuth uses the login page and the account page of a standalone auth, as a user and as an
+// TestAuthLoginAndAccountPages uses the login page and the account page of a standalone auth, as a user and as an
 // administrator.
-func TestAuth(t *testing.T) {
+func TestAuthLoginAndAccountPages(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	service := start(t, "auth", "ISSUER=http://auth.test",

@@ -24,9 +24,9 @@ func TestChatWithBuyer(t *testing.T) {
 	browser := newBrowser(t)
 	env, codes := receiveCodes(t)
 	seed := fmt.Sprintf(`SEED=[{"login":"minji","password":%q}]`, testPassword) // without the demo's rooms
-	w := startSystem(t, append(env, "chat", "desk", seed)...)
-	w.passwords["minji"] = testPassword
-	gateway := servetest.NewClient(t, w.base)
+	sys := startSystem(t, append(env, "chat", "desk", seed)...)
+	sys.passwords["minji"] = testPassword
+	gateway := servetest.NewClient(t, sys.base)
 	type object = map[string]any
 	sent := gateway.Post("/auth/login/code", object{"to": "010-0000-0000"})
 	proof := object{"challenge": servetest.Decode[object](sent)["challenge"], "code": <-codes}
@@ -34,7 +34,7 @@ func TestChatWithBuyer(t *testing.T) {
 	buyer, buyerID := gateway.Bearer(session["access_token"].(string)), session["user"].(string)
 	buyer.Patch("/auth/account", object{"login": "sujin", "name": "수진"}).Want(http.StatusOK)
 
-	seller := w.visit(t, browser, "minji", "/chat/")
+	seller := sys.visit(t, browser, "minji", "/chat/")
 	seller.setLanguage("ko-KR")
 	seller.do(chromedp.EmulateViewport(390, 800), chromedp.Reload())
 	seller.waitFor("the list", "loaded && ko")
@@ -52,7 +52,7 @@ func TestChatWithBuyer(t *testing.T) {
 	seller.do(chromedp.Click(chromedp.CSS("#requests a")))
 	seller.waitForMessages("아직 있나요?")
 	seller.waitFor("the link to the item",
-		"$('item').firstChild.href === "+quoted(w.base+"/market/#l/1"))
+		"$('item').firstChild.href === "+quoted(sys.base+"/market/#l/1"))
 	seller.screenshot("request")
 	seller.sendMessage("네, 있어요")
 	seller.waitFor("the reply accepts the request", "$('request').hidden && $('site-unread').hidden")
@@ -83,7 +83,7 @@ func TestChatWithBuyer(t *testing.T) {
 	seller.waitFor("that the buyer is gone",
 		"$('title').textContent === '떠난 이웃' && $('composer').hidden && !$('barrier').hidden")
 	seller.screenshot("gone")
-	w.End(t)
+	sys.End(t)
 }
 
 // TestChatItemBar follows a seller on a phone from a chat request to a payment and a block. A mock

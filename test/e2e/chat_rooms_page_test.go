@@ -41,9 +41,9 @@ func TestSignIn(t *testing.T) {
 	p.waitFor("the sign-in form", "!$('sign-in').hidden && me === ''")
 }
 
-// TestConversation checks messages, unread counts, read receipts and typing indicators between
+// TestChatBetweenTwoNodes checks messages, unread counts, read receipts and typing indicators between
 // users on two nodes.
-func TestConversation(t *testing.T) {
+func TestChatBetweenTwoNodes(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	c := startCluster(t)
@@ -78,9 +78,9 @@ func TestConversation(t *testing.T) {
 	junho.waitFor("still seen", "document.querySelector('#messages .seen')?.textContent === 'Seen'")
 }
 
-// TestPresence checks that a page shows whether the other user is online, both when it loads and
+// TestChatShowsPresence checks that a page shows whether the other user is online, both when it loads and
 // when that changes.
-func TestPresence(t *testing.T) {
+func TestChatShowsPresence(t *testing.T) {
 	t.Parallel()
 	c, minji, junho := startDirectChat(t)
 	minji.do(chromedp.Reload())

@@ -25,7 +25,7 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// A deployment is the gateway, its auth and an app, for the scenarios of TestProxies.
+// A deployment is the gateway, its auth and an app, for the scenarios of TestProxiesMatchGateway.
 type deployment struct {
 	gateway, auth, app string             // addresses
 	key, limitedKey    string             // minji's API keys

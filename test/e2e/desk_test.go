@@ -18,16 +18,16 @@ func (p *tab) pressText(label string) {
 	eval[bool](p, button+".click(), true")
 }
 
-// TestDesk has a user ask a question. An operator replies in chat and closes the case, and the user
+// TestDeskCaseFromReportToDecision has a user ask a question. An operator replies in chat and closes the case, and the user
 // sees both the reply and the decision.
-func TestDesk(t *testing.T) {
+func TestDeskCaseFromReportToDecision(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	w := startSystem(t)
+	sys := startSystem(t)
 	visit := func(login string) *tab {
-		p := newTab(t, browser, login, w.base+"/desk/")
+		p := newTab(t, browser, login, sys.base+"/desk/")
 		p.pressText("Log in to report a problem or ask a question")
-		p.logIn(login, w.passwords[login])
+		p.logIn(login, sys.passwords[login])
 		p.waitFor("the desk", "location.pathname === '/desk/' && document.querySelector('main form')")
 		p.checkConsole(signedOut)
 		return p
@@ -69,7 +69,7 @@ func TestDesk(t *testing.T) {
 	minji.pressText("My reports")
 	minji.waitFor("the reply", "document.querySelector('.talk li')?.textContent.endsWith('Under your profile.')")
 	minji.checkConsole()
-	removeReportedListing(w, minji, admin)
+	removeReportedListing(sys, minji, admin)
 }
 
 // uploadPhotoJS uploads a blank picture, and resolves to its path.
@@ -79,7 +79,7 @@ const uploadPhotoJS = `new Promise((resolve) => make('canvas').toBlob(resolve))
 
 // removeReportedListing has a user report a prohibited listing. An operator removes it, and it can
 // no longer be found.
-func removeReportedListing(w *fullSystem, reporter, operator *tab) {
+func removeReportedListing(sys *fullSystem, reporter, operator *tab) {
 	testwait.Eventually(operator.t, "geo has built its sample dataset", func() bool {
 		return strings.Contains(operator.fetchText("/geo/regions?limit=1"), `"lon"`)
 	})
@@ -89,7 +89,7 @@ func removeReportedListing(w *fullSystem, reporter, operator *tab) {
 		body: JSON.stringify({ title: '가짜 시계', price: 5000, category: 'other', lon, lat,
 		photos: [await `+uploadPhotoJS+`] }) }))
 		.then((response) => response.json()).then((listing) => listing.id)`)
-	reporter.do(chromedp.Navigate(w.base + "/desk/?about=listing:" + listing))
+	reporter.do(chromedp.Navigate(sys.base + "/desk/?about=listing:" + listing))
 	reporter.waitFor("the kinds of cases", "document.querySelector('input[value=prohibited]')")
 	reporter.do(chromedp.Click(chromedp.CSS("input[value=prohibited]")), chromedp.Click(chromedp.CSS("input[value=counterfeit]")))
 	reporter.pressText("Send")

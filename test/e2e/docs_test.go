@@ -32,15 +32,15 @@ func TestDocs(t *testing.T) {
 }
 
 func docsBehindGateway(t *testing.T, browser context.Context, axe string) {
-	w := startSystem(t)
-	p := newTab(t, browser, "minji", w.base+"/?services")
+	sys := startSystem(t)
+	p := newTab(t, browser, "minji", sys.base+"/?services")
 	p.waitFor("the services, which move the link down", routeJS("chat"))
 	p.do(chromedp.Click(chromedp.CSS("#docs")))
 	p.waitFor("the overview", "$('overview') && !$('nav').querySelector('a[href$=gossip]')")
 	p.waitFor("the introduction", "$('overview').querySelector('h2').textContent === 'Get a token'")
 	p.waitFor("its table", "$('overview').querySelector('td code').textContent === 'next'")
 	p.checkAccessibility(axe, "overview")
-	p.checkOperations(w.Client(t).Get("/openapi.json").Want(http.StatusOK).Body)
+	p.checkOperations(sys.Client(t).Get("/openapi.json").Want(http.StatusOK).Body)
 
 	p.do(chromedp.SendKeys(chromedp.CSS("#query"), "post /GOSSIP"))
 	p.waitFor("only hidden matches", "/^0 matches Show \\d+ hidden$/.test($('matches').textContent)")
@@ -53,13 +53,13 @@ func docsBehindGateway(t *testing.T, browser context.Context, axe string) {
 	p.sendForm("401")
 
 	p.do(chromedp.Click(chromedp.CSS("#try a")))
-	p.logIn("minji", w.passwords["minji"])
+	p.logIn("minji", sys.passwords["minji"])
 	p.waitFor("the same operation", "$('try').textContent.includes('session as minji')")
 	p.fillField("Body", `{"kind": "group", "name": "Neighbors"}`)
 	p.sendForm("201", `"owner": "minji"`)
 	p.checkAccessibility(axe, "operation")
 
-	login := fmt.Sprintf(`{"login":"junho","password":%q}`, w.passwords["junho"])
+	login := fmt.Sprintf(`{"login":"junho","password":%q}`, sys.passwords["junho"])
 	p.openOperation("auth_logIn")
 	p.fillField("Body", login)
 	var tokens struct {
@@ -69,7 +69,7 @@ func docsBehindGateway(t *testing.T, browser context.Context, axe string) {
 		t.Fatal(err)
 	}
 	for _, path := range []string{"/chat/docs#/", "/chat/docs/#/", "/gateway/docs#/chat_"} {
-		p.do(chromedp.Navigate(w.base + path + "createRoom"))
+		p.do(chromedp.Navigate(sys.base + path + "createRoom"))
 		p.waitFor("the form", "$('try')")
 		p.fillField("Body", `{"kind":"group","name":"Neighbors"}`)
 		p.fillField("Bearer token", tokens.Access)

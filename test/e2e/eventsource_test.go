@@ -32,12 +32,12 @@ func TestEventSource(t *testing.T) {
 	browser := newBrowser(t)
 	front := newRelay(t)
 	var chat *servetest.Process
-	w := startSystemWith(t, func(base string) {
+	sys := startSystemWith(t, func(base string) {
 		chat = start(t, "chat", "AUTH_URL="+base+"/auth")
 		front.forwardTo(chat.Addr)
 	}, "chat", "CHAT_URL="+front.url())
 
-	minji := w.visit(t, browser, "minji", "/chat/")
+	minji := sys.visit(t, browser, "minji", "/chat/")
 	minji.waitFor("the page", "loaded && me === 'minji'")
 	room := eval[string](minji, "request('POST', 'rooms', {kind: 'group', members: []}).then((r) => r.id)")
 	post := func(text string) {
@@ -65,7 +65,7 @@ func TestEventSource(t *testing.T) {
 		const { ticket } = await post('/chat/stream/tickets', access_token, undefined);
 		follow(gateway + '/chat/stream?ticket=' + ticket);
 		return true;
-	})(%s, %s)`, quoted(w.base), quoted(w.passwords["minji"])))
+	})(%s, %s)`, quoted(sys.base), quoted(sys.passwords["minji"])))
 	other.waitFor("the stream", "received.at(-1) === 'open'")
 	post("by ticket")
 	other.waitFor("a message", "received.at(-1) === 'by ticket'")

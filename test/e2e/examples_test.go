@@ -92,8 +92,8 @@ var lastRequests = []struct{ user, operation string }{
 // data. Unless a list above names the user, it is minji, or admin if minji lacks a scope.
 func TestExamplesSucceed(t *testing.T) {
 	t.Parallel()
-	w := startSystem(t, "DATA_DIR="+t.TempDir(), "PLAY_MONEY=true") // go run . has play money
-	requests := listPrefilled(newTab(t, newBrowser(t), "reader", w.base+"/docs"))
+	sys := startSystem(t, "DATA_DIR="+t.TempDir(), "PLAY_MONEY=true") // go run . has play money
+	requests := listPrefilled(newTab(t, newBrowser(t), "reader", sys.base+"/docs"))
 	takeRequest := func(id string) prefilledRequest {
 		i := slices.IndexFunc(requests, func(r prefilledRequest) bool { return r.ID == id })
 		if i < 0 {
@@ -114,10 +114,10 @@ func TestExamplesSucceed(t *testing.T) {
 	}
 
 	tokens := map[string]string{}
-	for user := range w.passwords {
-		tokens[user] = w.getToken(t, user)
+	for user := range sys.passwords {
+		tokens[user] = sys.getToken(t, user)
 	}
-	minji := w.Client(t).Bearer(tokens["minji"])
+	minji := sys.Client(t).Bearer(tokens["minji"])
 	testwait.Eventually(t, "the purchase that ends the demo data", func() bool {
 		return strings.Contains(minji.Get("/market/listings?bought").Body, "Tea set")
 	})
@@ -135,17 +135,17 @@ func TestExamplesSucceed(t *testing.T) {
 		}
 		response.check(t, "")
 	}
-	w.passwords["sora"] = "four lanterns by the river" // from auth_signUp
+	sys.passwords["sora"] = "four lanterns by the river" // from auth_signUp
 	for i, request := range last {
-		request.send(t, w.getToken(t, lastRequests[i].user)).check(t, "")
+		request.send(t, sys.getToken(t, lastRequests[i].user)).check(t, "")
 	}
 }
 
 // getToken returns the access token of a new session.
-func (w *fullSystem) getToken(t *testing.T, user string) string {
+func (sys *fullSystem) getToken(t *testing.T, user string) string {
 	t.Helper()
-	login := map[string]string{"login": user, "password": w.passwords[user]}
-	reply := w.Client(t).Post("/auth/login", login)
+	login := map[string]string{"login": user, "password": sys.passwords[user]}
+	reply := sys.Client(t).Post("/auth/login", login)
 	return servetest.Decode[map[string]any](reply.Want(200))["access_token"].(string)
 }
 

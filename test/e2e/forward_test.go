@@ -10,9 +10,9 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestProxies runs one table of scenarios through the gateway, nginx, Caddy, Traefik and an
+// TestProxiesMatchGateway runs one table of scenarios through the gateway, nginx, Caddy, Traefik and an
 // imitation of Envoy, all with the same auth. See expectedOutcome for the differences between them.
-func TestProxies(t *testing.T) {
+func TestProxiesMatchGateway(t *testing.T) {
 	t.Parallel()
 	d := startDeployment(t)
 	for name, start := range d.proxies() {

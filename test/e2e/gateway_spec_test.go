@@ -111,10 +111,10 @@ func (v *specClient) logIn(login, password string) string {
 // services' operations.
 func TestGatewayResponsesMatchSpec(t *testing.T) {
 	t.Parallel()
-	w := startSystem(t)
-	v := newSpecClient(t, w.base)
-	admin, minji := v.logIn("admin", w.passwords["admin"]), v.logIn("minji", w.passwords["minji"])
-	v.checkPublicRoutes(w)
+	sys := startSystem(t)
+	v := newSpecClient(t, sys.base)
+	admin, minji := v.logIn("admin", sys.passwords["admin"]), v.logIn("minji", sys.passwords["minji"])
+	v.checkPublicRoutes(sys)
 	v.checkServiceRoutes(minji)
 	v.checkKillSwitch(admin, minji)
 	v.checkReleases(admin)
@@ -126,11 +126,11 @@ func TestGatewayResponsesMatchSpec(t *testing.T) {
 	for _, operation := range slices.Sorted(maps.Keys(v.seen)) {
 		t.Logf("%6d %s", v.seen[operation], operation)
 	}
-	w.End(t)
+	sys.End(t)
 }
 
 // checkPublicRoutes requests the public routes, and logs in and out like a browser.
-func (v *specClient) checkPublicRoutes(w *fullSystem) {
+func (v *specClient) checkPublicRoutes(sys *fullSystem) {
 	v.t.Helper()
 	for _, path := range []string{"/", "/login", "/status", "/health", "/ready", "/metrics", "/openapi.yaml", "/openapi.json", "/.well-known/oauth-authorization-server/auth"} {
 		v.request(http.StatusOK, "GET", path, "")
@@ -153,7 +153,7 @@ func (v *specClient) checkPublicRoutes(w *fullSystem) {
 	if to := header.Get("Location"); to != "/login?next=%2Fchat%2F&refused=credentials-wrong" || len(header["Set-Cookie"]) > 0 {
 		v.t.Errorf("a wrong password redirects to %q with the cookies %q, want the login page and no cookies", to, header["Set-Cookie"])
 	}
-	fields.Set("password", w.passwords["minji"])
+	fields.Set("password", sys.passwords["minji"])
 	header, _ = v.request(http.StatusSeeOther, "POST", "/login", fields.Encode(), form)
 	if to := header.Get("Location"); to != "/chat/" || len(header["Set-Cookie"]) != 2 {
 		v.t.Errorf("the right password redirects to %q with the cookies %q, want /chat/ and two cookies", to, header["Set-Cookie"])

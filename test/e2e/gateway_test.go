@@ -39,27 +39,27 @@ func startSystem(t *testing.T, env ...string) *fullSystem {
 // startSystemWith is like startSystem, but calls startMore once the gateway listens.
 func startSystemWith(t *testing.T, startMore func(base string), env ...string) *fullSystem {
 	t.Helper()
-	w := &fullSystem{Process: startGateway(t, append([]string{gatewayData(t)}, env...)...), passwords: map[string]string{}}
-	w.base = w.URL()
-	startMore(w.base)
+	sys := &fullSystem{Process: startGateway(t, append([]string{gatewayData(t)}, env...)...), passwords: map[string]string{}}
+	sys.base = sys.URL()
+	startMore(sys.base)
 	testwait.Eventually(t, "the gateway announces itself", func() bool {
-		output := w.Stderr()
-		return strings.Contains(output, "dongne is up: "+w.base+" ") && strings.HasSuffix(output, "\n\n")
+		output := sys.Stderr()
+		return strings.Contains(output, "dongne is up: "+sys.base+" ") && strings.HasSuffix(output, "\n\n")
 	})
-	for _, login := range printedLogin.FindAllStringSubmatch(w.Stderr(), -1) {
-		w.passwords[login[1]] = login[2]
+	for _, login := range printedLogin.FindAllStringSubmatch(sys.Stderr(), -1) {
+		sys.passwords[login[1]] = login[2]
 	}
-	return w
+	return sys
 }
 
 // signedOut is the console error of a page that calls whoami without a session.
 const signedOut = "/whoami: Failed to load resource: the server responded with a status of 401"
 
 // visit opens a path in a new browser context, logs in, and waits until the browser is back there.
-func (w *fullSystem) visit(t *testing.T, browser context.Context, login, path string) *tab {
+func (sys *fullSystem) visit(t *testing.T, browser context.Context, login, path string) *tab {
 	t.Helper()
-	p := newTab(t, browser, login, w.base+path)
-	p.logIn(login, w.passwords[login])
+	p := newTab(t, browser, login, sys.base+path)
+	p.logIn(login, sys.passwords[login])
 	p.waitFor("the requested page", "location.pathname === "+quoted(path)+" && !new URLSearchParams(location.search).has('next') && "+
 		"(location.pathname !== '/' || $('site-logout'))")
 	p.checkConsole(signedOut)
@@ -102,8 +102,8 @@ func (p *tab) fetchText(path string) string {
 	return eval[string](p, fmt.Sprintf("fetch(%s, { cache: 'no-store' }).then(async (r) => r.status + ' ' + await r.text())", quoted(path)))
 }
 
-// TestGateway uses one system through the gateway's URL, in a browser.
-func TestGateway(t *testing.T) {
+// TestGatewayInBrowser uses one system through the gateway's URL, in a browser.
+func TestGatewayInBrowser(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	shop := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprintf(w, "the shop at %s", r.URL) }))
@@ -112,28 +112,28 @@ func TestGateway(t *testing.T) {
 	if err := os.WriteFile(routes, []byte(`{"routes":{"shop":{"upstream":"`+shop.URL+`","auth":"required"}}}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	w := startSystem(t, "ROUTES="+routes)
+	sys := startSystem(t, "ROUTES="+routes)
 	for _, part := range []struct {
 		name string
 		test func(*testing.T, context.Context, *fullSystem)
 	}{
 		{"chat", usersChat}, {"log-in", loginReturnsToPage(shop.URL)}, {"pay", payBehindGateway}, {"operators", operatorSwitchesAndReleases}, {"switch", messageSurvivesKillSwitch}, {"looks", checkStartPageLayout},
 	} {
-		t.Run(part.name, func(t *testing.T) { part.test(t, browser, w) })
+		t.Run(part.name, func(t *testing.T) { part.test(t, browser, sys) })
 	}
-	w.End(t)
+	sys.End(t)
 }
 
 // usersChat has two users log in, write to each other in chat, and open pay.
-func usersChat(t *testing.T, browser context.Context, w *fullSystem) {
-	p := newTab(t, browser, "stranger", w.base+"/?services")
+func usersChat(t *testing.T, browser context.Context, sys *fullSystem) {
+	p := newTab(t, browser, "stranger", sys.base+"/?services")
 	p.waitFor("the services", routeJS("chat")+".className === 'up' && "+routeJS("pay")+".className === 'up'")
 	p.logIn("minji", "not her password")
 	p.waitForError("Incorrect username or password.")
 	p.checkConsole(signedOut, "/login: Failed to load resource")
 
-	minji := w.visit(t, browser, "minji", "/chat/")
-	junho := w.visit(t, browser, "junho", "/chat/")
+	minji := sys.visit(t, browser, "minji", "/chat/")
+	junho := sys.visit(t, browser, "junho", "/chat/")
 	minji.waitFor("the page", "loaded && me === 'minji'")
 	minji.createRoom("direct", "", "junho")
 	junho.openRoom("Minji")
@@ -147,16 +147,16 @@ func usersChat(t *testing.T, browser context.Context, w *fullSystem) {
 		t.Errorf("document.cookie = %q, want scripts to see no cookies", cookies)
 	}
 
-	minji.do(chromedp.Navigate(w.base + "/pay/"))
+	minji.do(chromedp.Navigate(sys.base + "/pay/"))
 	minji.waitFor("pay", "loaded && me === 'minji'")
 	minji.screenshot("pay")
-	minji.do(chromedp.Navigate(w.base + "/chat")) // redirects to /chat/
+	minji.do(chromedp.Navigate(sys.base + "/chat")) // redirects to /chat/
 	minji.openRoom("Junho")
 	minji.waitForMessages(both...)
 	minji.checkConsole()
 	junho.checkConsole()
 
-	minji.do(chromedp.Navigate(w.base + "/?services"))
+	minji.do(chromedp.Navigate(sys.base + "/?services"))
 	minji.waitFor("the services", routeJS("chat"))
 	if eval[int](minji, "document.querySelectorAll('.operate:not([hidden])').length") != 0 {
 		t.Error("a user who is not an operator sees the controls")
@@ -171,22 +171,22 @@ func usersChat(t *testing.T, browser context.Context, w *fullSystem) {
 
 // loginReturnsToPage checks that the login page returns to the page that the user opened. That page may be on
 // another port, as it is behind a proxy with forward auth.
-func loginReturnsToPage(otherOrigin string) func(t *testing.T, browser context.Context, w *fullSystem) {
-	return func(t *testing.T, browser context.Context, w *fullSystem) {
+func loginReturnsToPage(otherOrigin string) func(t *testing.T, browser context.Context, sys *fullSystem) {
+	return func(t *testing.T, browser context.Context, sys *fullSystem) {
 		for i, test := range []struct{ startURL, wantURL string }{
-			{w.base + "/shop/a?b=c", w.base + "/shop/a?b=c"},
-			{w.base + "/gateway/login?next=" + url.QueryEscape(otherOrigin+"/a?b=c"), otherOrigin + "/a?b=c"},
+			{sys.base + "/shop/a?b=c", sys.base + "/shop/a?b=c"},
+			{sys.base + "/gateway/login?next=" + url.QueryEscape(otherOrigin+"/a?b=c"), otherOrigin + "/a?b=c"},
 		} {
 			p := newTab(t, browser, fmt.Sprint("comes back ", i), test.startURL)
-			p.logIn("minji", w.passwords["minji"])
+			p.logIn("minji", sys.passwords["minji"])
 			p.waitFor("the shop", "location.href === "+quoted(test.wantURL)+" && document.body.textContent === 'the shop at /a?b=c'")
 		}
 	}
 }
 
 // operatorSwitchesAndReleases has an operator switch a service off and on, and release a new version of it.
-func operatorSwitchesAndReleases(t *testing.T, browser context.Context, w *fullSystem) {
-	admin, minji := w.visit(t, browser, "admin", "/"), w.visit(t, browser, "minji", "/search/")
+func operatorSwitchesAndReleases(t *testing.T, browser context.Context, sys *fullSystem) {
+	admin, minji := sys.visit(t, browser, "admin", "/"), sys.visit(t, browser, "minji", "/search/")
 	admin.waitForRoute("chat", "requests")
 	const rooms = "/chat/rooms"
 	wantResponse := func(want string) {
@@ -249,8 +249,8 @@ func operatorSwitchesAndReleases(t *testing.T, browser context.Context, w *fullS
 }
 
 // messageSurvivesKillSwitch checks that a message written while chat is switched off is delivered afterwards.
-func messageSurvivesKillSwitch(t *testing.T, browser context.Context, w *fullSystem) {
-	admin, minji := w.visit(t, browser, "admin", "/"), w.visit(t, browser, "minji", "/chat/")
+func messageSurvivesKillSwitch(t *testing.T, browser context.Context, sys *fullSystem) {
+	admin, minji := sys.visit(t, browser, "admin", "/"), sys.visit(t, browser, "minji", "/chat/")
 	minji.waitFor("the page", "loaded")
 	minji.createRoom("group", "kill switch", "junho")
 	minji.sendMessage("before")
@@ -266,8 +266,8 @@ func messageSurvivesKillSwitch(t *testing.T, browser context.Context, w *fullSys
 
 // checkStartPageLayout checks the start page for overflow and contrast: light and dark, wide and narrow, for
 // an operator and for a visitor.
-func checkStartPageLayout(t *testing.T, browser context.Context, w *fullSystem) {
-	visitor, admin := newTab(t, browser, "stranger", w.base+"/?services"), w.visit(t, browser, "admin", "/")
+func checkStartPageLayout(t *testing.T, browser context.Context, sys *fullSystem) {
+	visitor, admin := newTab(t, browser, "stranger", sys.base+"/?services"), sys.visit(t, browser, "admin", "/")
 	admin.waitFor("the table of processes",
 		// The examples add more.
 		"!$('processes').hidden && [...$('inventory').tBodies].filter((p) => p.textContent.includes(', PID ')).length >= 7")

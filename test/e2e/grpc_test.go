@@ -75,8 +75,8 @@ func TestGRPC(t *testing.T) {
 	if err := os.WriteFile(routes, []byte(route), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	w := startSystem(t, "auth", "ROUTES="+routes)
-	conn, err := grpc.NewClient(w.Addr, grpc.WithAuthority("orders.localhost"), grpc.WithNoProxy(),
+	sys := startSystem(t, "auth", "ROUTES="+routes)
+	conn, err := grpc.NewClient(sys.Addr, grpc.WithAuthority("orders.localhost"), grpc.WithNoProxy(),
 		grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		t.Fatal(err)
@@ -84,8 +84,8 @@ func TestGRPC(t *testing.T) {
 	t.Cleanup(func() { conn.Close() })
 	client := pb.NewTestServiceClient(conn)
 
-	api := servetest.NewClient(t, w.base)
-	login := map[string]string{"login": "minji", "password": w.passwords["minji"]}
+	api := servetest.NewClient(t, sys.base)
+	login := map[string]string{"login": "minji", "password": sys.passwords["minji"]}
 	logIn := func() (context.Context, string) {
 		token := servetest.Decode[map[string]any](api.Post("/auth/login", login).Want(200))["access_token"].(string)
 		return metadata.AppendToOutgoingContext(t.Context(), "authorization", "Bearer "+token), token

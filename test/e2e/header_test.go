@@ -53,22 +53,22 @@ const reachableTabsJS = `[...document.querySelectorAll('#tabs a')].filter((a) =>
 }).map((a) => a.pathname).join(' ')`
 
 // Every page has the same header, which leads back to the market and counts unread messages.
-func TestHeader(t *testing.T) {
+func TestSiteHeader(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	w := startSystem(t)
+	sys := startSystem(t)
 
 	// A visitor goes from the gateway's URL to the login page, and then to the market.
-	p := newTab(t, browser, "minji", w.base)
+	p := newTab(t, browser, "minji", sys.base)
 	p.waitFor("the login form", atLoginForm)
-	p.logIn("minji", w.passwords["minji"])
+	p.logIn("minji", sys.passwords["minji"])
 	p.waitFor("the market", "location.pathname === '/market/' && $('site-logout')")
 
 	const tabs = "/market/ /chat/ /pay/ /desk/ /auth/"
 	paths := append(strings.Fields(tabs),
 		"/photos/", "/geo/", "/search/", "/logs/", "/pay/docs", "/docs", "/?services")
 	for _, path := range paths {
-		p.do(chromedp.Navigate(w.base + path))
+		p.do(chromedp.Navigate(sys.base + path))
 		p.waitFor("the header of "+path, "$('site-logout') && $('site-brand').pathname === '/market/'")
 		for _, width := range []int64{1280, 390} {
 			p.do(chromedp.EmulateViewport(width, 800))
@@ -82,11 +82,11 @@ func TestHeader(t *testing.T) {
 		}
 	}
 
-	p.do(chromedp.Navigate(w.base + "/no/such/page"))
+	p.do(chromedp.Navigate(sys.base + "/no/such/page"))
 	p.do(chromedp.Click(chromedp.CSS("main a")))
 	p.waitFor("the market after an error page", "location.pathname === '/market/' && $('site-logout')")
 
-	junho := w.visit(t, browser, "junho", "/pay/")
+	junho := sys.visit(t, browser, "junho", "/pay/")
 	junho.waitFor("the header", "$('site-logout')")
 	sent := eval[bool](junho, `sendRequest('POST', '/chat/rooms',
 		{ json: { kind: 'direct', members: ['minji'] } })

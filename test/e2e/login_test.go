@@ -144,9 +144,9 @@ func TestLogInOnAppHost(t *testing.T) {
 	_, providers := startWorkProvider(t)
 	front := newRelay(t) // ISSUER must be known before the gateway has a port
 	env = append(env, providers, "ROUTES="+routes, "ISSUER="+front.url()+"/auth")
-	w := startSystem(t, append(env, "ADMIN_ADDR=127.0.0.1:0", "auth")...)
-	front.forwardTo(w.Addr)
-	origin := strings.Replace(w.base, "127.0.0.1", "wiki.localhost", 1)
+	sys := startSystem(t, append(env, "ADMIN_ADDR=127.0.0.1:0", "auth")...)
+	front.forwardTo(sys.Addr)
+	origin := strings.Replace(sys.base, "127.0.0.1", "wiki.localhost", 1)
 	article := origin + "/a%20b?c=d&e=%26#code=f"
 	open := func(t *testing.T) *tab { return newTab(t, browser, "user", article) }
 	waitForArticle := func(p *tab, userPrefix string) {
@@ -159,7 +159,7 @@ func TestLogInOnAppHost(t *testing.T) {
 		p := open(t)
 		p.waitFor("the login page", atLoginForm)
 		p.checkAccessibility(loadAxe(t), "login")
-		p.logIn("minji", w.passwords["minji"])
+		p.logIn("minji", sys.passwords["minji"])
 		waitForArticle(p, "minji")
 
 		p.do(chromedp.Navigate(origin + "/gateway/login"))
@@ -168,10 +168,10 @@ func TestLogInOnAppHost(t *testing.T) {
 		p.waitFor("the login page", atLoginForm)
 	})
 	t.Run("second factor", func(t *testing.T) {
-		account := w.visit(t, browser, "junho", "/auth/")
-		recoveryCodes := account.enrollSecondFactor(w.passwords["junho"])
+		account := sys.visit(t, browser, "junho", "/auth/")
+		recoveryCodes := account.enrollSecondFactor(sys.passwords["junho"])
 		p := open(t)
-		p.logIn("junho", w.passwords["junho"])
+		p.logIn("junho", sys.passwords["junho"])
 		p.waitFor("the code field", "$('code').checkVisibility()")
 		p.fill("code", "abcd")
 		p.waitForError("The code is incorrect")
@@ -193,7 +193,7 @@ func TestLogInOnAppHost(t *testing.T) {
 		}
 		waitForArticle(logIn(), "u_")
 
-		account := newTab(t, browser, "account", w.base+"/auth/")
+		account := newTab(t, browser, "account", sys.base+"/auth/")
 		account.pressProvider()
 		recoveryCodes := account.enrollSecondFactor("")
 		p := logIn()
@@ -202,9 +202,9 @@ func TestLogInOnAppHost(t *testing.T) {
 		waitForArticle(p, "u_")
 	})
 	t.Run("admin port", func(t *testing.T) {
-		admin := "http://" + w.AwaitLog(t, "admin listening").Addr + "/"
+		admin := "http://" + sys.AwaitLog(t, "admin listening").Addr + "/"
 		p := newTab(t, browser, "admin", admin)
-		p.logIn("admin", w.passwords["admin"])
+		p.logIn("admin", sys.passwords["admin"])
 		p.waitFor("the processes", "location.href === "+quoted(admin)+" && !$('processes').hidden")
 	})
 	t.Run("form route", func(t *testing.T) {

@@ -338,8 +338,8 @@ func TestLogsPageLayoutAndContrast(t *testing.T) {
 func TestLogsBehindGateway(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	w := startSystem(t, "logs", "chat")
-	p := w.visit(t, browser, "admin", "/logs/")
+	sys := startSystem(t, "logs", "chat")
+	p := sys.visit(t, browser, "admin", "/logs/")
 	p.waitFor("lines of several services", "new Set([...document.querySelectorAll('#rows .service')].map((s) => s.textContent)).size > 1")
 	// The demo users' requests are in the log too, but none of them uses this route.
 	p.fetchText("/chat/rooms/nowhere")
@@ -348,9 +348,9 @@ func TestLogsBehindGateway(t *testing.T) {
 	traceID := eval[string](p, `[...document.querySelectorAll('#rows .said')].find((row) => row.textContent.includes('GET /rooms/{room}')).textContent.match(/trace_id=([0-9a-f]{32})/)[1]`)
 	p.waitFor("the gateway's line for the request, which arrives separately",
 		"[...document.querySelectorAll('#rows .said')].filter((row) => row.textContent.includes("+quoted(traceID)+")).length >= 2")
-	p.do(chromedp.Navigate(w.base + "/logs/?" + url.Values{"q": {"trace_id:" + traceID}}.Encode()))
+	p.do(chromedp.Navigate(sys.base + "/logs/?" + url.Values{"q": {"trace_id:" + traceID}}.Encode()))
 	p.waitFor("the gateway and chat in one trace",
 		"['chat', 'gateway'].every((name) => [...document.querySelectorAll('#rows .service')].some((s) => s.textContent === name))")
 	p.screenshot("trace")
-	w.End(t)
+	sys.End(t)
 }

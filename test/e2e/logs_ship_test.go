@@ -175,9 +175,9 @@ func checkShipsOnce(t *testing.T, s shipper, arrived func() []int, disturb func(
 	}
 }
 
-// TestShippers runs each shipper against a logs that is killed and restarted, and against a store
+// TestShippersDeliverEachLineOnce runs each shipper against a logs that is killed and restarted, and against a store
 // that rejects every third batch.
-func TestShippers(t *testing.T) {
+func TestShippersDeliverEachLineOnce(t *testing.T) {
 	t.Parallel()
 	dir, program := installNode(t, "shippers"), "logs"
 	for name, startShipper := range shippers {

@@ -223,9 +223,9 @@ func (p *tab) checkReportLayout(page string) {
 	p.setColorScheme("light")
 }
 
-// TestReports opens the reports of one passing and two failing runs in a browser, and checks the
+// TestMaelstromReports opens the reports of one passing and two failing runs in a browser, and checks the
 // verdicts, reasons and plots. A node's output must be shown as text, never as HTML.
-func TestReports(t *testing.T) {
+func TestMaelstromReports(t *testing.T) {
 	t.Parallel()
 	requireProgram(t, "python3", "python3")
 	browser := newBrowser(t)

@@ -18,15 +18,15 @@ type marketTest struct {
 	buyer  *tab // sora, who has just signed up and has no money
 }
 
-// TestMarket uses the market's page from the first start on. Its steps share one gateway, which
+// TestMarketPage uses the market's page from the first start on. Its steps share one gateway, which
 // takes longer to start than any of them.
-func TestMarket(t *testing.T) {
+func TestMarketPage(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	w := startSystem(t, "DATA_DIR="+t.TempDir(), "PLAY_MONEY=true")
+	sys := startSystem(t, "DATA_DIR="+t.TempDir(), "PLAY_MONEY=true")
 	m := &marketTest{t: t, axe: loadAxe(t)}
-	m.seller = w.visit(t, browser, "minji", "/market/")
-	m.buyer = w.signUp(t, browser, "sora")
+	m.seller = sys.visit(t, browser, "minji", "/market/")
+	m.buyer = sys.signUp(t, browser, "sora")
 	m.waitForDemoData()
 
 	m.checkFirstView()
@@ -41,7 +41,7 @@ func TestMarket(t *testing.T) {
 	m.findAndChat(id)
 	m.reserveAndPay(id)
 	m.cancelAndBuyAgain(id)
-	m.reportHandover(id, w.visit(t, browser, "admin", "/market/"))
+	m.reportHandover(id, sys.visit(t, browser, "admin", "/market/"))
 	m.checkLostResponse()
 	m.checkStaleTab()
 	m.checkKoreanErrors()
@@ -70,9 +70,9 @@ func (m *marketTest) checkFirstView() {
 }
 
 // signUp opens the market without an account, creates one, and returns logged in.
-func (w *fullSystem) signUp(t *testing.T, browser context.Context, login string) *tab {
+func (sys *fullSystem) signUp(t *testing.T, browser context.Context, login string) *tab {
 	t.Helper()
-	p := newTab(t, browser, login, w.base+"/market/")
+	p := newTab(t, browser, login, sys.base+"/market/")
 	p.waitFor("the login page", atLoginForm)
 	p.waitForTextIn("#greeting", "marketplace")
 	p.press("to-signup")

@@ -25,8 +25,8 @@ const appSecret = "thirty-two bytes or more of an app"
 // publicAppName is the name of the client cli. Pages must show its markup as text.
 const publicAppName = "A <b>program</b>"
 
-// TestApps logs in to apps that use third-party OpenID Connect libraries.
-func TestApps(t *testing.T) {
+// TestLoginToOIDCApps logs in to apps that use third-party OpenID Connect libraries.
+func TestLoginToOIDCApps(t *testing.T) {
 	t.Parallel()
 	browser, dir := newBrowser(t), installNode(t, "oidc")
 	for name, test := range map[string]func(*testing.T, context.Context, string){

@@ -159,8 +159,8 @@ func mergedSpec(t *testing.T) []byte {
 // Some tests record thousands.
 const maxSimilarExchanges = 100
 
-// TestExchanges validates the exchanges that the services' own tests recorded against their specs.
-func TestExchanges(t *testing.T) {
+// TestRecordedExchangesMatchSpecs validates the exchanges that the services' own tests recorded against their specs.
+func TestRecordedExchangesMatchSpecs(t *testing.T) {
 	t.Parallel() // Most other parallel tests are idle.
 	dir := exchanges(t)
 	for _, name := range serviceNames(t) {

@@ -266,8 +266,8 @@ func postAsJunho(t *testing.T, url, body string) {
 
 // payBehindGateway checks that pay uses the identity from the gateway's login. A user receives
 // money from the bank, but cannot see the bank's account or pay from it.
-func payBehindGateway(t *testing.T, browser context.Context, w *fullSystem) {
-	bank, minji := w.visit(t, browser, "admin", "/pay/"), w.visit(t, browser, "minji", "/pay/")
+func payBehindGateway(t *testing.T, browser context.Context, sys *fullSystem) {
+	bank, minji := sys.visit(t, browser, "admin", "/pay/"), sys.visit(t, browser, "minji", "/pay/")
 	bank.openAccount("bank", "asset")
 	minji.openAccount("minji", "liability")
 	minji.waitFor("live", "$('connection').textContent === 'live'")
@@ -285,13 +285,13 @@ func payBehindGateway(t *testing.T, browser context.Context, w *fullSystem) {
 	bank.waitForBalance("minji", "₩50,000")
 }
 
-// TestWallet has an ordinary user add play money and pay a neighbor. The page must show names and
+// TestWalletPaysUserByName has an ordinary user add play money and pay a neighbor. The page must show names and
 // local times.
-func TestWallet(t *testing.T) {
+func TestWalletPaysUserByName(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	w := startSystem(t, "pay", "PLAY_MONEY=true")
-	minji, junho := w.visit(t, browser, "minji", "/pay/"), w.visit(t, browser, "junho", "/pay/")
+	sys := startSystem(t, "pay", "PLAY_MONEY=true")
+	minji, junho := sys.visit(t, browser, "minji", "/pay/"), sys.visit(t, browser, "junho", "/pay/")
 	junho.setLanguage("ko-KR")
 	devTools(junho, emulation.SetTimezoneOverride,
 		emulation.SetTimezoneOverrideParams{TimezoneID: "Pacific/Chatham"})
@@ -340,7 +340,7 @@ func TestWallet(t *testing.T) {
 	minji.waitFor("the money back", "$('balance').textContent === '₩38,000' && $('waiting-part').hidden")
 	minji.checkConsole()
 	junho.checkConsole("404")
-	w.End(t)
+	sys.End(t)
 }
 
 // TestPayPageLayout checks for horizontal overflow in light and dark, at three widths, and in

@@ -50,8 +50,8 @@ func TestPushFollowsLogin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := startSystem(t, "NOTIFY_AFTER=10ms", "WEBHOOKS_PRIVATE=true")
-	minji, p := w.visit(t, browser, "minji", "/chat/"), w.visit(t, browser, "junho", "/chat/")
+	sys := startSystem(t, "NOTIFY_AFTER=10ms", "WEBHOOKS_PRIVATE=true")
+	minji, p := sys.visit(t, browser, "minji", "/chat/"), sys.visit(t, browser, "junho", "/chat/")
 	script := fmt.Sprintf(pushStandInJS, subscription)
 	devTools(p, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: script})
 	p.do(chromedp.Reload())
@@ -66,10 +66,10 @@ func TestPushFollowsLogin(t *testing.T) {
 
 	switchUser := func(login string) {
 		t.Helper()
-		p.do(chromedp.Navigate(w.base + "/?services"))
+		p.do(chromedp.Navigate(sys.base + "/?services"))
 		p.logOut()
-		p.do(chromedp.Navigate(w.base + "/?next=/market/"))
-		p.logIn(login, w.passwords[login])
+		p.do(chromedp.Navigate(sys.base + "/?next=/market/"))
+		p.logIn(login, sys.passwords[login])
 		p.waitFor("the market", "location.pathname === '/market/'")
 	}
 	switchUser("junho")

@@ -18,11 +18,11 @@ func TestSaleThroughChatAndEscrow(t *testing.T) {
 	for login, groups := range map[string]string{"admin": `"admin","pay:write"`, "minji": "", "junho": ""} {
 		users = append(users, fmt.Sprintf(`{"login":%q,"password":%q,"groups":[%s]}`, login, testPassword, groups))
 	}
-	w := startSystem(t, "chat", "pay", "SEED=["+strings.Join(users, ",")+"]")
-	w.passwords = map[string]string{"admin": testPassword, "minji": testPassword, "junho": testPassword}
-	bank := w.visit(t, browser, "admin", "/pay/")
+	sys := startSystem(t, "chat", "pay", "SEED=["+strings.Join(users, ",")+"]")
+	sys.passwords = map[string]string{"admin": testPassword, "minji": testPassword, "junho": testPassword}
+	bank := sys.visit(t, browser, "admin", "/pay/")
 	phone := func(login, language string) *tab {
-		p := w.visit(t, browser, login, "/pay/")
+		p := sys.visit(t, browser, login, "/pay/")
 		p.setLanguage(language)
 		p.do(chromedp.EmulateViewport(390, 800), chromedp.Reload())
 		p.waitFor("no accounts yet", "loaded && accounts.size === 0 && $('connection').className === 'live'")
@@ -39,7 +39,7 @@ func TestSaleThroughChatAndEscrow(t *testing.T) {
 	// The marketplace would create the item's room for the buyer. Chat's page has no button for
 	// that.
 	goTo := func(p *tab, path string) {
-		p.do(chromedp.Navigate(w.base + path))
+		p.do(chromedp.Navigate(sys.base + path))
 		p.waitFor(path, "loaded && me === "+quoted(p.name))
 	}
 	goTo(minji, "/chat/")
@@ -88,5 +88,5 @@ func TestSaleThroughChatAndEscrow(t *testing.T) {
 		p.screenshot("statement")
 		p.checkConsole()
 	}
-	w.End(t)
+	sys.End(t)
 }

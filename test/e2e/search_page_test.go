@@ -235,17 +235,17 @@ func TestSearchPageLayoutAndContrast(t *testing.T) {
 func TestSearchBehindGateway(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	w := startSystem(t, "search") // Leave out the market, whose listings would be in the index too.
-	admin := w.visit(t, browser, "admin", "/search/")
+	sys := startSystem(t, "search") // Leave out the market, whose listings would be in the index too.
+	admin := sys.visit(t, browser, "admin", "/search/")
 	admin.waitFor("the offer to load the demo data", "!$('empty').hidden")
 	admin.do(chromedp.Click(chromedp.CSS("#demo")))
 	admin.waitFor("listings", "document.querySelectorAll('#results > li').length === 20")
 	admin.checkConsole()
-	minji := w.visit(t, browser, "minji", "/search/")
+	minji := sys.visit(t, browser, "minji", "/search/")
 	minji.waitFor("listings", "document.querySelectorAll('#results > li').length === 20")
 	eval[bool](minji, "location.hash = '#shards', true")
 	minji.waitFor("the shards", "document.querySelector('#maps img')?.naturalWidth > 0")
 	minji.do(chromedp.Click(chromedp.CSS("#compute")))
 	minji.waitFor("the error about the missing scope", "$('error').textContent === 'this request requires a token with the scope search:write'")
-	w.End(t)
+	sys.End(t)
 }

@@ -44,9 +44,9 @@ patches:
 replicas: [{name: auth, count: 1}, {name: chat, count: 1}, {name: pay, count: 1}]
 `
 
-// TestInterruptions interrupts releases of pay in every way. It sends no traffic, so a release stays
+// TestInterruptedReleases interrupts releases of pay in every way. It sends no traffic, so a release stays
 // in its first step unless its guard is off.
-func TestInterruptions(t *testing.T) {
+func TestInterruptedReleases(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		c.installOperator(interruptible)
 		root := c.logInAsRoot()

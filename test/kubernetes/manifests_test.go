@@ -17,8 +17,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestBase starts with the keys that the previous release's Secret had, and adds the others later.
-func TestBase(t *testing.T) {
+// TestBaseManifests starts with the keys that the previous release's Secret had, and adds the others later.
+func TestBaseManifests(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		c.createSecret()
 		complete := get[corev1.Secret](c, "dongne")
@@ -43,7 +43,7 @@ func TestBase(t *testing.T) {
 	})
 }
 
-func TestPostgres(t *testing.T) {
+func TestPostgresOverlay(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		c.createSecret()
 		c.startPostgres()

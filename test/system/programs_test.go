@@ -21,8 +21,8 @@ import (
 
 const bankAccount = `{"id":"bank","currency":"KRW","kind":"asset"}`
 
-// TestLifecycle starts all services, uses them, kills one, and shuts everything down.
-func TestLifecycle(t *testing.T) {
+// TestGatewayLifecycle starts all services, uses them, kills one, and shuts everything down.
+func TestGatewayLifecycle(t *testing.T) {
 	g := launch(t, install(t))
 	firstChat := g.awaitChild("chat")
 	c := g.awaitUp()
@@ -166,8 +166,8 @@ func TestInstalled(t *testing.T) {
 	g.stop()
 }
 
-// TestSubset starts chat with auth, which it needs, and then without auth from a backup of its data.
-func TestSubset(t *testing.T) {
+// TestSubsetOfServices starts chat with auth, which it needs, and then without auth from a backup of its data.
+func TestSubsetOfServices(t *testing.T) {
 	binary, dir := install(t), t.TempDir()
 	g := launch(t, binary, "chat", "DATA_DIR="+dir)
 	wantServices(t, g.awaitUp(), "auth", "chat")

@@ -13,9 +13,9 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestStandalone creates the standalone module outside a checkout, tests and builds it without a
+// TestStandaloneModule creates the standalone module outside a checkout, tests and builds it without a
 // network, and uses it through the gateway with the route entry from its README.
-func TestStandalone(t *testing.T) {
+func TestStandaloneModule(t *testing.T) {
 	servetest.DependOn(t, "./examples/minimal")
 	dongne := install(t)
 	generator := servetest.Process{Binary: dongne, Dir: t.TempDir(), Env: []string{"PATH="}}

@@ -73,10 +73,10 @@ var (
 	guideTest = regexp.MustCompile(`(?m)^\$ go test \./reviews\n(ok|--- FAIL: \w+)`)
 )
 
-// TestGuide follows docs/your-service.md. It makes each edit, and runs the service's tests wherever
+// TestYourServiceGuide follows docs/your-service.md. It makes each edit, and runs the service's tests wherever
 // the page does. The final service must then read the data that the first one wrote,
 // and delete the reviews of deleted users.
-func TestGuide(t *testing.T) {
+func TestYourServiceGuide(t *testing.T) {
 	root, tool := newWorkspace(t)
 	data := "DATA_DIR=" + t.TempDir()
 	startService := func(env ...string) *servetest.Process {

@@ -212,9 +212,9 @@ func TestScaledSize(t *testing.T) {
 	}
 }
 
-// TestBudget checks that decoders wait in order for memory. One that needs more than the entire
+// TestMemoryBudget checks that decoders wait in order for memory. One that needs more than the entire
 // budget runs alone, and a canceled one does not block the others.
-func TestBudget(t *testing.T) {
+func TestMemoryBudget(t *testing.T) {
 	b := &budget{bytes: 100, cores: 3}
 	acquire := func(ctx context.Context, bytes int64) (release func()) {
 		release, err := b.acquire(ctx, bytes)

@@ -16,7 +16,7 @@ import (
 	"dongne/examples/photos/picture"
 )
 
-func TestVips(t *testing.T) {
+func TestVipsEngine(t *testing.T) {
 	e := open(t, "vips")
 	checkFormats(t, e, map[string]string{"photo.webp": "48×32 RGBW", "photo.heic": "48×32 RGBW"})
 	checkRejections(t, e)
