@@ -77,7 +77,7 @@ func failureOf(t *testing.T, err error) failure {
 	s.ServeHTTP(w, r)
 	var f failure
 	if err := json.Unmarshal(w.Body.Bytes(), &f); err != nil {
-		t.Fatalf("%s: %v", w.Body, err)
+		t.Fatalf("decoding the problem %s: %v", w.Body, err)
 	}
 	if strings.Contains(w.Body.String(), "secret") {
 		t.Errorf("%v: the response reveals the internal error: %s", err, w.Body)

@@ -9,7 +9,7 @@ import (
 	"slices"
 )
 
-// ordered ranges over a map in the order of its keys.
+// ordered returns an iterator over a map in key order.
 func ordered[K cmp.Ordered, V any](m map[K]V) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		for _, k := range slices.Sorted(maps.Keys(m)) {

@@ -139,8 +139,8 @@ func mutants() map[string]mutant {
 				q.By = o.User
 			}
 		}),
-		"the payee can capture an escrow":   before(func(_ *Request, h *Hold) { h.Escrow = false }),
-		"the rest of a final capture stays": before(func(_ *Request, c *Capture) { c.Final = false }),
+		"the payee can capture an escrow": before(func(_ *Request, h *Hold) { h.Escrow = false }),
+		"Final is ignored":                before(func(_ *Request, c *Capture) { c.Final = false }),
 		"daily spending is not recorded": {after: func(s *State, q *Request, _ Result) {
 			for n := range len(s.accounts) {
 				s.accounts[n].spent = 0
@@ -219,8 +219,15 @@ const maxMutantSeeds = 200
 // firstSeeds returns the seed to start with for each mutant that few seeds catch. All other mutants
 // start at 0.
 func firstSeeds() map[string]uint64 {
-	return map[string]uint64{"the rest of a final capture stays": 7, "prepares for anybody": 7, "refunds that failed count": 14,
-		"finishes what was aborted": 19, "reopens what was ended": 20, "does not reopen": 35, "a final capture that failed is final": 40}
+	return map[string]uint64{
+		"Final is ignored":                            7,
+		"a prepare skips the ownership check":         7,
+		"an aborted refund counts as refunded":        14,
+		"a participant commits an aborted transfer":   19,
+		"an aborted capture reopens a closed hold":    20,
+		"an aborted capture does not reopen its hold": 35,
+		"an aborted final capture closes the hold":    40,
+	}
 }
 
 // TestMutants checks that the random scenarios catch every mutant with at least one seed.
@@ -287,13 +294,13 @@ func afterAbort(kind recordKind, corrupt func(s *State, d *Decide, r *record, pa
 // shardMutants returns bugs that cross-shard transfers could have, by name.
 func shardMutants() map[string]mutant {
 	return map[string]mutant{
-		"commits what was rejected":                         before(func(_ *Request, d *Decide) { d.Commit = true }),
-		"finishes what was aborted":                         before(func(_ *Request, f *Finish) { f.Commit = true }),
-		"drops what was committed":                          before(func(_ *Request, f *Finish) { f.Commit = false }),
+		"a rejected transfer is committed":                  before(func(_ *Request, d *Decide) { d.Commit = true }),
+		"a participant commits an aborted transfer":         before(func(_ *Request, f *Finish) { f.Commit = true }),
+		"a participant drops a committed transfer":          before(func(_ *Request, f *Finish) { f.Commit = false }),
 		"an aborted transfer counts toward the daily limit": before(func(_ *Request, d *Decide) { d.Unspend = false }),
-		"prepares for anybody":                              before(func(q *Request, _ *Prepare) { q.Privileged = true }),
-		"prepares again":                                    after(func(s *State, f *Finish, _ Result) { s.putPart(f.Transfer, part{}) }),
-		"cancels what was prepared": after(func(s *State, prepare *Prepare, _ Result) {
+		"a prepare skips the ownership check":               before(func(q *Request, _ *Prepare) { q.Privileged = true }),
+		"a finished transfer can be prepared again":         after(func(s *State, f *Finish, _ Result) { s.putPart(f.Transfer, part{}) }),
+		"a prepared transfer can be canceled": after(func(s *State, prepare *Prepare, _ Result) {
 			if prepare.Cancel && s.findPart(prepare.Transfer).state == partPending {
 				s.putPart(prepare.Transfer, part{state: partRejected, code: Cancelled})
 			}
@@ -305,25 +312,25 @@ func shardMutants() map[string]mutant {
 				}
 			})
 		}),
-		"reopens what was ended": afterAbort(recCapture, func(s *State, d *Decide, r *record, payment *payment) {
+		"an aborted capture reopens a closed hold": afterAbort(recCapture, func(s *State, d *Decide, r *record, payment *payment) {
 			if payment.endStatus != statusPosted && payment.remaining == 0 {
 				payment.voided, payment.remaining, payment.status = payment.voided-r.amount, r.amount, statusHeld
 				a := s.accounts[s.findAccount(payment.payer)]
 				a.held += heldForHold(a, r.amount)
 			}
 		}),
-		"does not reopen": afterAbort(recCapture, func(s *State, d *Decide, r *record, payment *payment) {
+		"an aborted capture does not reopen its hold": afterAbort(recCapture, func(s *State, d *Decide, r *record, payment *payment) {
 			if payment.remaining > 0 {
 				s.releaseRemaining(payment, statusVoided)
 				s.updateStatus(payment)
 			}
 		}),
-		"a final capture that failed is final": after(func(s *State, c *Capture, result Result) {
+		"an aborted final capture closes the hold": after(func(s *State, c *Capture, result Result) {
 			if r := s.payments[c.Transfer.Record]; c.Final && result.Settling && !result.Replayed && r != nil {
 				s.releaseRemaining(r, statusVoided)
 			}
 		}),
-		"refunds that failed count": afterAbort(recRefund, func(s *State, d *Decide, r *record, payment *payment) {
+		"an aborted refund counts as refunded": afterAbort(recRefund, func(s *State, d *Decide, r *record, payment *payment) {
 			if len(payment.shares) == 1 {
 				payment.refunded += r.amount
 				payment.shares[0].refunded += r.amount

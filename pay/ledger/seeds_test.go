@@ -40,7 +40,7 @@ func TestModelSeeds(t *testing.T) {
 func TestShardsSeeds(t *testing.T) {
 	wanted := []string{"decided transfer true", "decided transfer false", "decided capture true", "decided capture false",
 		"decided claim true", "decided claim false", "decided refund true", "decided refund false",
-		"decided capture of what was ended true", "decided capture of what was ended false",
+		"decided capture of a closed hold true", "decided capture of a closed hold false",
 		"kind 12: account-unknown", "kind 12: account-closed", "kind 12: currency-mismatch", "kind 12: insufficient-funds",
 		"kind 12: balance-overflow", "kind 12: cancelled", "kind 12: forbidden", "kind 11: idempotency-key-reused"}
 	runSeedsUntilCovered(t, 100, wanted, func(seed uint64, seen map[string]int) error {
@@ -50,7 +50,7 @@ func TestShardsSeeds(t *testing.T) {
 			if d, r := decidedNow(s, &requests[0], results[0]); r != nil {
 				seen[fmt.Sprintf("decided %v %v", kindNames[r.kind], d.Commit)]++
 				if r.kind == recCapture && s.findPayment(r.parent).endStatus != statusPosted {
-					seen[fmt.Sprintf("decided capture of what was ended %v", d.Commit)]++
+					seen[fmt.Sprintf("decided capture of a closed hold %v", d.Commit)]++
 				}
 			}
 			return results

@@ -31,7 +31,7 @@ func longStatementState(t testing.TB) *State {
 			Action: &Move{Currency: testKRW, Memo: fmt.Sprint("n", n), Legs: []Leg{{"float", -amount},
 				{"debt", amount}}}}
 		if result := s.Apply(at, []Request{q})[0]; result.Rejection != 0 {
-			t.Fatal(result.Rejection)
+			t.Fatalf("transfer %d was rejected: %v", n, result.Rejection)
 		}
 	}
 	return s

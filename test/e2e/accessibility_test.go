@@ -46,7 +46,7 @@ func (p *tab) checkAccessibility(axe, name string) {
 		}
 		eval[bool](p, axe+"; true")
 		for _, problem := range eval[[]string](p, listViolations) {
-			t.Errorf("%s, %s: %s", name, scheme, problem)
+			t.Errorf("%s, %s: axe reports %s", name, scheme, problem)
 		}
 	}
 }

@@ -168,7 +168,7 @@ func (p *tab) do(actions ...chromedp.Action[chromedp.Void]) {
 			err = chromedp.Do(ctx, action)
 		}
 		if err != nil {
-			p.t.Fatalf("%s: %v", p.name, err)
+			p.t.Fatalf("%s: browser action: %v", p.name, err)
 		}
 	}
 }
@@ -185,7 +185,7 @@ func runAction[T any](p *tab, action chromedp.Action[T]) T {
 	defer cancel()
 	value, err := chromedp.Run(ctx, action)
 	if err != nil {
-		p.t.Fatalf("%s: %v", p.name, err)
+		p.t.Fatalf("%s: browser action: %v", p.name, err)
 	}
 	return value
 }
@@ -194,7 +194,7 @@ func runAction[T any](p *tab, action chromedp.Action[T]) T {
 func devTools[P, R any](p *tab, command cdp.Command[P, R], params P) {
 	p.t.Helper()
 	if _, err := chromedp.Call(p.ctx, command, params); err != nil {
-		p.t.Fatalf("%s: %v", p.name, err)
+		p.t.Fatalf("%s: DevTools command: %v", p.name, err)
 	}
 }
 
@@ -251,7 +251,7 @@ func (p *tab) await(promise string) bool {
 			return met
 		}
 		if ctx.Err() != nil || !strings.Contains(err.Error(), "navigated") {
-			p.t.Fatalf("%s: %v", p.name, err)
+			p.t.Fatalf("%s: evaluating a promise: %v", p.name, err)
 		}
 	}
 }

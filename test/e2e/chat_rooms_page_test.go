@@ -61,7 +61,7 @@ func TestChatBetweenTwoNodes(t *testing.T) {
 	junho.openRoom("minji")
 	junho.waitForMessages("안녕하세요, is the bicycle still there?", "I could come by at six")
 	junho.waitForBadge("minji", "")
-	minji.waitFor("seen", "document.querySelector('#messages .seen')?.textContent === 'Seen'")
+	minji.waitFor("the read receipt", "document.querySelector('#messages .seen')?.textContent === 'Seen'")
 
 	minji.watchFor("$('typing').textContent === 'junho is typing'")
 	junho.do(chromedp.SendKeys(chromedp.CSS("#text"), "네"))
@@ -477,7 +477,7 @@ func TestChatPageContrast(t *testing.T) {
 		minji.waitFor("the scheme", "matchMedia('(prefers-color-scheme: "+scheme+")').matches")
 		minji.screenshot(scheme + "-wide")
 		for _, lowContrast := range eval[[]string](minji, lowContrastJS) {
-			t.Errorf("%s: %s", scheme, lowContrast)
+			t.Errorf("%s: low contrast: %s", scheme, lowContrast)
 		}
 		for dialog, button := range map[string]string{"new-room": "new-room-button", "info": "info"} {
 			eval[bool](minji, "$("+quoted(button)+").click(), true")
@@ -516,7 +516,7 @@ func TestChatRequestFromStranger(t *testing.T) {
 	}
 	junho.do(chromedp.Click(chromedp.CSS("#accept")))
 	junho.waitFor("the room in the normal list", "$('request').hidden && $('requests').hidden && document.querySelectorAll('#rooms a').length === 1")
-	minji.waitFor("seen", "document.querySelector('#messages .seen')")
+	minji.waitFor("the read receipt", "document.querySelector('#messages .seen')")
 
 	junho.do(chromedp.Click(chromedp.CSS("#info")), chromedp.Click(chromedp.CSS("#block")))
 	junho.waitFor("the block", "$('block').textContent === 'Unblock minji'")
@@ -686,7 +686,7 @@ func (p *tab) checkContrast() {
 		p.setColorScheme(scheme)
 		p.waitFor("the scheme", "matchMedia('(prefers-color-scheme: "+scheme+")').matches")
 		for _, lowContrast := range eval[[]string](p, lowContrastJS) {
-			p.t.Errorf("%s: %s", scheme, lowContrast)
+			p.t.Errorf("%s: low contrast: %s", scheme, lowContrast)
 		}
 		p.do(chromedp.EmulateViewport(390, 780))
 		p.screenshot(scheme + "-narrow")

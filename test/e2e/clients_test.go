@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	_ "github.com/oapi-codegen/runtime" // these are what the clients import
+	_ "github.com/oapi-codegen/runtime" // The generated clients import these packages.
 	_ "github.com/oapi-codegen/runtime/types"
 	_ "go.yaml.in/yaml/v3"
 )

@@ -71,7 +71,7 @@ func (v *specClient) exchange(method, path, body string, headerLines []string) s
 	}
 	response, err := http.DefaultTransport.RoundTrip(r)
 	if err != nil {
-		v.t.Fatalf("%s %s: %v", method, path, err)
+		v.t.Fatalf("sending %s %s: %v", method, path, err)
 	}
 	defer response.Body.Close()
 	e := servetest.Exchange{Method: method, URL: path, Request: servetest.Message{Header: r.Header, Body: body}}
@@ -86,7 +86,7 @@ func (v *specClient) exchange(method, path, body string, headerLines []string) s
 		data, err = io.ReadAll(response.Body)
 	}
 	if err != nil {
-		v.t.Fatalf("%s %s: %v", method, path, err)
+		v.t.Fatalf("reading the response to %s %s: %v", method, path, err)
 	}
 	e.Response.Body = string(data)
 	return e

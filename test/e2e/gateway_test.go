@@ -117,7 +117,12 @@ func TestGatewayInBrowser(t *testing.T) {
 		name string
 		test func(*testing.T, context.Context, *fullSystem)
 	}{
-		{"chat", usersChat}, {"log-in", loginReturnsToPage(shop.URL)}, {"pay", payBehindGateway}, {"operators", operatorSwitchesAndReleases}, {"switch", messageSurvivesKillSwitch}, {"looks", checkStartPageLayout},
+		{"chat", usersChat},
+		{"login", loginReturnsToPage(shop.URL)},
+		{"pay", payBehindGateway},
+		{"operators", operatorSwitchesAndReleases},
+		{"switch", messageSurvivesKillSwitch},
+		{"layout", checkStartPageLayout},
 	} {
 		t.Run(part.name, func(t *testing.T) { part.test(t, browser, sys) })
 	}
@@ -290,7 +295,7 @@ func checkStartPageLayout(t *testing.T, browser context.Context, sys *fullSystem
 				p.screenshot(fmt.Sprintf("%s-%d", scheme, width))
 			}
 			for _, lowContrast := range eval[[]string](p, lowContrastJS) {
-				t.Errorf("%s, %s: %s", p.name, scheme, lowContrast)
+				t.Errorf("%s, %s: low contrast: %s", p.name, scheme, lowContrast)
 			}
 		}
 	}

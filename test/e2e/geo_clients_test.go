@@ -124,7 +124,7 @@ func TestWorld(t *testing.T) {
 	getInto := func(path string, into any) {
 		t.Helper()
 		if err := json.Unmarshal(getJSON[json.RawMessage](t, base+path), into); err != nil {
-			t.Fatalf("%s: %v", path, err)
+			t.Fatalf("decoding the response to GET %s: %v", path, err)
 		}
 	}
 	var regions struct {

@@ -246,7 +246,7 @@ func TestGeoPageLayoutAndContrast(t *testing.T) {
 				p.waitFor("the page", mapReadyJS+" && document.querySelector(asked.region ? '#place h2' : asked.part ? '#data .badge' : '#nothing')")
 				p.screenshot(fmt.Sprintf("%s-%d-%s", scheme, width, part))
 				for _, lowContrast := range eval[[]string](p, lowContrastJS) {
-					t.Errorf("%s, %d px: %s", scheme, width, lowContrast)
+					t.Errorf("%s, %d px: low contrast: %s", scheme, width, lowContrast)
 				}
 				if overlapping := eval[[]string](p, overlappingLabelsJS); len(overlapping) > 0 {
 					t.Errorf("%s, %d px: these map labels overlap: %q", part, width, overlapping)

@@ -322,7 +322,7 @@ func TestLogsPageLayoutAndContrast(t *testing.T) {
 				eval[bool](p, step+", true")
 				p.screenshot(fmt.Sprintf("%s-%d-%d", scheme, width, len(step)))
 				for _, lowContrast := range eval[[]string](p, lowContrastJS) {
-					t.Errorf("%s, %d px: %s", scheme, width, lowContrast)
+					t.Errorf("%s, %d px: low contrast: %s", scheme, width, lowContrast)
 				}
 				if pageWidth := eval[int64](p, "document.documentElement.scrollWidth"); pageWidth > width {
 					t.Errorf("%s: %d px wide on a screen of %d", scheme, pageWidth, width)

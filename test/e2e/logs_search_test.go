@@ -37,7 +37,7 @@ func TestSearchClients(t *testing.T) {
 		var got, expected any
 		for text, v := range map[string]*any{text: &got, want: &expected} {
 			if err := json.Unmarshal([]byte(text), v); err != nil {
-				t.Fatalf("%s: %v: %s", kind, err, text)
+				t.Fatalf("%s: decoding JSON: %v: %s", kind, err, text)
 			}
 		}
 		if diff := cmp.Diff(expected, got); diff != "" {

@@ -101,7 +101,7 @@ func TestSpecsAreValid(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := loadSpec(data); err != nil {
-			t.Errorf("%s: %v", file, err)
+			t.Errorf("loadSpec(%s): %v", file, err)
 		}
 	}
 }
@@ -173,7 +173,7 @@ func TestRecordedExchangesMatchSpecs(t *testing.T) {
 			for i, e := range all {
 				operation, err := c.check(e)
 				if err != nil {
-					t.Errorf("exchange %d (%s, %s): %s %s: %d: %v", i+1, e.Test, e.Route, e.Method, e.URL, e.Response.Status, err)
+					t.Errorf("exchange %d (%s, %s): %s %s with status %d violates the spec: %v", i+1, e.Test, e.Route, e.Method, e.URL, e.Response.Status, err)
 				}
 				if err := c.servetestDoc.Check(e); err != nil {
 					t.Errorf("exchange %d: %s %s: %d: servetest's validator: %v", i+1, e.Method, e.URL, e.Response.Status, err)
@@ -277,7 +277,7 @@ func readExchanges(t *testing.T, file string) []servetest.Exchange {
 	for lines.Scan() {
 		var e servetest.Exchange
 		if err := json.Unmarshal(lines.Bytes(), &e); err != nil {
-			t.Fatalf("%s:%d: %v", file, len(all)+1, err)
+			t.Fatalf("%s:%d: decoding the exchange: %v", file, len(all)+1, err)
 		}
 		all = append(all, e)
 	}

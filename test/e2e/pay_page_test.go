@@ -91,7 +91,7 @@ func TestPayPageTransfers(t *testing.T) {
 	// The payee captures a hold with the button on its event.
 	minji.do(chromedp.Click(chromedp.CSS("#hold")))
 	minji.submitTransfer("minji", "junho", "8000", "deposit")
-	minji.waitFor("held", accountJS("minji")+".textContent.includes('₩8,000 held')")
+	minji.waitFor("the hold", accountJS("minji")+".textContent.includes('₩8,000 held')")
 	junho.waitFor("the button", "$('feed').firstChild.querySelector('.todo button')?.textContent === 'Capture'")
 	eval[bool](junho, "$('feed').firstChild.querySelector('.todo button').click(), true")
 	junho.waitForBalance("junho", "₩20,000")
@@ -136,8 +136,10 @@ func (p *tab) pressIn(container, label string) {
 // The newest line is 1.
 func (p *tab) waitForStatementLine(n int, description, amount, memo string) {
 	p.t.Helper()
-	p.waitFor(fmt.Sprintf("%s %s in the statement", description, amount), fmt.Sprintf(`['.what', '.sum', '.memo'].map((part) => $('past').children[%d].querySelector(part)?.textContent ?? '').join('|') === %s`,
-		n-1, quoted(description+"|"+amount+"|"+memo)))
+	line := fmt.Sprintf(`['.what', '.sum', '.memo']
+		.map((part) => $('past').children[%d].querySelector(part)?.textContent ?? '').join('|')`, n-1)
+	want := description + "|" + amount + "|" + memo
+	p.waitFor(description+" "+amount+" in the statement", line+" === "+quoted(want))
 }
 
 // TestPayPageStatementAndRefund checks that a newly opened page shows past and open payments, and
@@ -163,7 +165,7 @@ func TestPayPageStatementAndRefund(t *testing.T) {
 	hana.screenshot("claim")
 	hana.pressIn("#waiting", "Claim")
 	hana.waitForBalance("acct_hana:KRW", "₩3,000")
-	hana.waitFor("nothing open", "$('waiting-part').hidden")
+	hana.waitFor("no open payments", "$('waiting-part').hidden")
 
 	// hana refunds part of it, and finds both entries in the statement and in its CSV export.
 	eval[bool](hana, accountJS("acct_hana:KRW")+".click(), true")
@@ -176,25 +178,25 @@ func TestPayPageStatementAndRefund(t *testing.T) {
 	hana.waitForBalance("acct_hana:KRW", "₩2,000")
 	hana.waitForStatementLine(1, "Refunded to minji", "-₩1,000", "생일 축하해")
 	hana.waitFor("the opening and closing balances", "$('past-ends').textContent === 'Opening balance ₩0, current balance ₩2,000'")
-	eval[bool](hana, `{ // Copy the text of the next download to the global variable csv.
+	eval[bool](hana, `{ // Copy the text of the next download to the global variable exportedCSV.
 		const createURL = URL.createObjectURL;
 		URL.createObjectURL = (blob) => {
-			blob.text().then((text) => { globalThis.csv = text; });
+			blob.text().then((text) => { globalThis.exportedCSV = text; });
 			return createURL(blob);
 		};
 	} true`)
 	hana.pressIn("#past-part", "Save as CSV")
-	hana.waitFor("the CSV export", `csv.includes(',claim,3000,3000,KRW,') &&
-		csv.includes(',refund,-1000,2000,KRW,"=""minji""",')`)
+	hana.waitFor("the CSV export", `exportedCSV.includes(',claim,3000,3000,KRW,') &&
+		exportedCSV.includes(',refund,-1000,2000,KRW,"=""minji""",')`)
 	hana.screenshot("statement")
 
 	// An escrow still has its buttons after a reload.
 	minji.do(chromedp.Click(chromedp.CSS("#escrow")))
 	minji.submitTransfer("minji", "acct_hana:KRW", "4000", "")
-	minji.waitFor("held", "$('waiting').children.length === 1")
+	minji.waitFor("the hold", "$('waiting').children.length === 1")
 	minji.do(chromedp.Reload())
 	minji.pressIn("#waiting", "Return to payer")
-	minji.waitFor("nothing open", "loaded && $('waiting-part').hidden && accounts.get('minji').available.amount === '7000'")
+	minji.waitFor("no open payments", "loaded && $('waiting-part').hidden && accounts.get('minji').available.amount === '7000'")
 	eval[bool](minji, accountJS("minji")+".click(), true")
 	minji.waitForStatementLine(3, "Transfer from bank", "+₩9,000", "자전거")
 }

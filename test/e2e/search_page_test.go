@@ -220,7 +220,7 @@ func TestSearchPageLayoutAndContrast(t *testing.T) {
 				p.waitFor("its content", "document.querySelector(location.hash ? '#maps img' : '#results li')?.checkVisibility() && [...document.images].every((i) => i.complete)")
 				p.screenshot(fmt.Sprintf("%s-%d-%s", scheme, width, part))
 				for _, lowContrast := range eval[[]string](p, lowContrastJS) {
-					t.Errorf("%s, %d px: %s", scheme, width, lowContrast)
+					t.Errorf("%s, %d px: low contrast: %s", scheme, width, lowContrast)
 				}
 				if pageWidth := eval[int64](p, "document.documentElement.scrollWidth"); pageWidth > width {
 					t.Errorf("%s, %s: %d px wide on a screen of %d", part, scheme, pageWidth, width)

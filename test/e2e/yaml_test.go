@@ -57,7 +57,7 @@ func checkYAML(t *testing.T, name string, text []byte) {
 	t.Helper()
 	root, err := yaml.Parse(text)
 	if err != nil {
-		t.Errorf("%s: %v", name, err)
+		t.Errorf("Parse(%s): %v", name, err)
 		return
 	}
 	want := readReference(t, text)

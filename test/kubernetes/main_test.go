@@ -103,7 +103,7 @@ func withCluster(t *testing.T, test func(c *cluster)) {
 	output, err := cmd.CombinedOutput()
 	t.Logf("%s", output)
 	if err != nil {
-		t.Errorf("%v: %v", cmd, err)
+		t.Errorf("running %v: %v", cmd, err)
 	}
 }
 
@@ -112,7 +112,7 @@ func shell(t *testing.T, script string) string {
 	t.Helper()
 	output, err := exec.Command("bash", "-euo", "pipefail", "-c", script).CombinedOutput()
 	if err != nil {
-		t.Fatalf("%s\n%v: %s", script, err, output)
+		t.Fatalf("the script\n%s\nfailed with %v: %s", script, err, output)
 	}
 	return string(output)
 }

@@ -64,7 +64,7 @@ func hasEndpoint(rules, service, ip string) bool {
 	return regexp.MustCompile(pattern).MatchString(rules)
 }
 
-// resolvConf is what a pod with the default DNS policy gets.
+// resolvConf returns the resolv.conf of a pod with the default DNS policy.
 func resolvConf(namespace string) string {
 	return fmt.Sprintf("nameserver %s\noptions ndots:5\n"+
 		"search %s.svc.cluster.local svc.cluster.local cluster.local\n", nodeIP, namespace)

@@ -63,7 +63,7 @@ func withOrientation(photo []byte, orientation uint16) []byte {
 	if orientation%2 == 0 {
 		exif = binary.LittleEndian.AppendUint16([]byte("II\x2a\x00\x08\x00\x00\x00\x01\x00\x12\x01\x03\x00\x01\x00\x00\x00"), orientation)
 	}
-	exif = append(exif, make([]byte, 6)...) // the rest of the value, and no next directory
+	exif = append(exif, make([]byte, 6)...) // padding for the value, and a zero offset to the next IFD
 	segment := append([]byte("Exif\x00\x00"), exif...)
 	out := append([]byte("\xff\xd8\xff\xe1"), byte((len(segment)+2)>>8), byte(len(segment)+2))
 	return append(append(out, segment...), photo[2:]...)
@@ -107,9 +107,9 @@ func checkFormats(t *testing.T, e *Engine, extraFormats map[string]string) {
 	for name, photo := range photos {
 		output, err := e.JPEG(t.Context(), bytes.NewReader(photo), Options{48, 48, 90})
 		if err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("JPEG of %s: %v", name, err)
 		} else if got := describeJPEG(t, output); got != want[name] {
-			t.Errorf("%s: %s, want %s", name, got, want[name])
+			t.Errorf("JPEG of %s shows %s, want %s", name, got, want[name])
 		} else if bytes.Contains(output, []byte("Exif")) {
 			t.Errorf("the output for %s still has EXIF data", name)
 		}
