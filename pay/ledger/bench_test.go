@@ -29,6 +29,7 @@ func benchRequest(ids []string, i int, hot bool) Request {
 	if hot {
 		from, to = ids[0], ids[1+i%(len(ids)-1)]
 	}
+	// Derive the key from i without hashing. Setting key[8] keeps it from being the zero Key.
 	var key Key
 	for b := range 8 {
 		key[b], key[15-b] = byte(i>>(8*b)), byte(i*31>>(8*b))

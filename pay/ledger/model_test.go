@@ -234,6 +234,7 @@ func (m *model) checkChain(requests []Request, got []Result) error {
 		a, known := m.results[requests[i].Key]
 		allReplayed = allReplayed && known && sameRequest(a.q, requests[i])
 	}
+	// Execute the requests on the copy until one fails. A key that is already in use fails the chain.
 	for i := range requests {
 		if allReplayed || failed >= 0 {
 			break
@@ -243,6 +244,7 @@ func (m *model) checkChain(requests []Request, got []Result) error {
 			failed = i
 			break
 		}
+		// A chain may contain only transfers, holds, claimables and earlier rejections.
 		want = expectation{rejections: rejections{LegsInvalid: true}}
 		if _, rejected := q.Action.(*Reject); rejected || moveOf(q.Action) != nil {
 			want = trial.execute(q)
@@ -271,6 +273,7 @@ func (m *model) checkChain(requests []Request, got []Result) error {
 		} else if known {
 			continue
 		}
+		// Each request fails with LinkedFailed, unless it has a rejection of its own.
 		expected := expectation{rejections: rejections{LinkedFailed: true}}
 		if i == failed {
 			expected = want

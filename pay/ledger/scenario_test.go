@@ -278,6 +278,7 @@ func (sc *scenario) setRandomMove(q *Request, currency Currency, first bool) {
 			id, more := sc.compatibleAccount(from), sc.randomAmount()
 			m.Legs = append(m.Legs, Leg{id, pick(sc.choose, "sign", more, -more)})
 		}
+		// Adjust the second leg so that the legs sum to zero, except for an occasional mistake.
 		sum := int64(0)
 		for _, leg := range m.Legs {
 			sum += leg.Amount

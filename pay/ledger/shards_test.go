@@ -101,6 +101,7 @@ func (sim *simulation) setUp() {
 	for n := 0; slices.ContainsFunc(sim.accountIDs, func(ids []string) bool { return len(ids) < 4 }); n++ {
 		id := "a" + strconv.Itoa(n)
 		shard := ShardOf(id, len(sim.shards))
+		// Each shard gets an asset account (0), two funded accounts (1, 2) and an empty one (3).
 		kind := len(sim.accountIDs[shard])
 		if kind == 4 {
 			continue
@@ -408,6 +409,7 @@ func (sim *simulation) run(steps int) (err error) {
 			return err
 		}
 	}
+	// Crash all drivers, and run recovery until no transfer needs one.
 	for sim.drivers = nil; ; {
 		sim.recoverTransfers()
 		for _, d := range sim.drivers {
@@ -420,6 +422,7 @@ func (sim *simulation) run(steps int) (err error) {
 		sim.drivers = nil
 	}
 	sim.recoverTransfers() // Only unfinished participants remain.
+	// Late duplicates must have no effect.
 	for _, m := range sim.duplicates {
 		sim.applyInSlot(m.shard, m.q)
 	}

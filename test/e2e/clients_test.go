@@ -41,6 +41,7 @@ func TestSpecsLintAndGenerateClients(t *testing.T) {
 	generator := filepath.Join(t.TempDir(), "oapi-codegen")
 	run(".", "go", "run", "-exec", "cp", "github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen", generator)
 	write(".spectral.yaml", []byte("extends: [\"spectral:oas\"]\n"))
+	// The overlay makes the generated Go clients appear as packages of this module.
 	overlay := map[string]string{}
 	buildArgs := []string{"build"}
 	var specPaths []string
