@@ -1,0 +1,189 @@
+// The panel's Data tab, which uploads, lists, activates and deletes datasets, and shows their
+// builds.
+'use strict';
+
+const buildPollMs = 700;
+const maxListedBuilds = 10;
+
+let buildPollTimer = 0;
+
+// The report or list of changes that is open, as { version, loadDetails }, or {} if there is none.
+// loadDetails(version, listing) returns its element.
+let expanded = {};
+
+// The version whose activation was just rejected because it changes too much. The next attempt to
+// activate it is forced.
+let rejectedVersion = '';
+
+async function showDatasets() {
+  clearTimeout(buildPollTimer);
+  const listing = await getJSON('datasets');
+  const { items, runs } = listing;
+  const hasFirstDataset = !dataset && items.some(({ active }) => active);
+  if (hasFirstDataset) return showRoute(); // loads the map, and then calls this function again
+
+  if (dataset) dataset.tileVersion = dataset.version;
+  clearHighlights();
+  const details = await expanded.loadDetails?.(expanded.version, listing);
+  redraw();
+
+  const runningBuild = runs.find(({ state }) => state === 'running');
+  $('data').replaceChildren(
+    runningBuild ? progressCard(runningBuild) : uploadCard(items.length === 0),
+    ...items.map((item) =>
+      datasetCard(item, listing, item.version === expanded.version && details),
+    ),
+    runs.length ? buildHistoryCard(runs) : '',
+  );
+  if (runningBuild) buildPollTimer = setTimeout(pollBuild, buildPollMs, runningBuild.id);
+}
+
+// pollBuild updates the progress of a build until it ends, and then reloads the list.
+function pollBuild(id) {
+  return showingErrors(async () => {
+    const run = await getJSON('runs/' + id);
+    if (run.state === 'running') {
+      $('data').firstElementChild.replaceWith(progressCard(run));
+      buildPollTimer = setTimeout(pollBuild, buildPollMs, id);
+    } else if (route.part === 'data') {
+      await showDatasets();
+    }
+  });
+}
+
+// changeDatasets sends a request that changes the datasets, and then reloads the map and the list.
+async function changeDatasets(method, path, options) {
+  await request(method, path, options);
+  if (dataset) dataset.at = null; // matches no route, so showRoute loads the dataset again
+  await showRoute();
+}
+
+// uploadCard returns the form for uploading a file. If there are no datasets, it also offers a
+// sample.
+function uploadCard(offerSample) {
+  const dateInput = make('input', { type: 'date' });
+  const fileInput = make('input', { type: 'file', hidden: true });
+  const upload = () => {
+    const [file] = fileInput.files;
+    const query = new URLSearchParams({ source: file.name });
+    if (dateInput.value) query.set('valid_from', dateInput.value);
+    // The null signal turns off the timeout, because a large upload can take long.
+    return changeDatasets('POST', 'datasets?' + query, { body: file, signal: null });
+  };
+  fileInput.onchange = () => showingErrors(upload);
+  const createSample = () => showingErrors(() => changeDatasets('POST', 'demo'));
+  return card(
+    offerSample && t('firstDataset'),
+    buttonRow(
+      offerSample && button(t('createSample'), createSample, 'main-button'),
+      button(t('uploadFile'), () => fileInput.click()),
+      fileInput,
+    ),
+    make(
+      'label',
+      { className: 'hint', title: t('startDateHint') },
+      t('startDate') + ' ',
+      dateInput,
+    ),
+  );
+}
+
+// formatStages lists the stages of a build with their durations.
+function formatStages({ stages }) {
+  const formatStage = ({ name, ms }) =>
+    `${translateTerm(name)} ${t('seconds', (ms / 1_000).toFixed(1))}`;
+  return (stages ?? []).map(formatStage).join(' · ');
+}
+
+function progressCard(run) {
+  const stage = translateTerm(run.stage);
+  return card(
+    make('h3', { role: 'status' }, t('building', stage)),
+    make('progress', { value: run.share, ariaLabel: stage }),
+    hint(formatStages(run)),
+  );
+}
+
+function buildHistoryCard(runs) {
+  const timeFormat = { dateStyle: 'medium', timeStyle: 'short' };
+  const entries = runs.slice(0, maxListedBuilds).map((run) => {
+    const source = run.options.source ? `${run.options.source}: ` : '';
+    const started = new Date(run.started_at).toLocaleString(locale, timeFormat);
+    const summary = `${source}${translateTerm(run.state)}, ${started}`;
+    return make('div', {}, summary, hint(run.error || formatStages(run)));
+  });
+  return card(make('h3', {}, t('buildHistory')), ...entries);
+}
+
+// datasetCard describes one item of the listing. details is its open report or list of changes.
+function datasetCard(item, { timeline, runs }, details) {
+  const { version, valid_from: validFrom, active } = item;
+  const isInTimeline = timeline.some((entry) => entry.version === version);
+  const fileName = runs.find(({ id }) => id === item.run)?.options.source;
+  const inactiveState = validFrom > today() ? 'upcoming' : 'inactive';
+  const megabytes = (item.bytes / 1e6).toFixed(1);
+  const canShow = isInTimeline && dataset?.version !== version;
+  return card(
+    make(
+      'div',
+      { className: 'heading' },
+      make('b', {}, t('from', formatDate(validFrom))),
+      isInTimeline && make('span', { className: 'badge' }, t(active ? 'active' : inactiveState)),
+    ),
+    fileName && hint(fileName),
+    hint(`${t('regions', numberFormat.format(item.regions))}, ${megabytes} MB, ${version}`),
+    hint(item.layers.map(translateTerm).join(', ')),
+    buttonRow(
+      canShow && button(t('show'), () => navigate({ at: active ? '' : validFrom })),
+      expandButton(t('report'), version, loadReport),
+      expandButton(t('changes'), version, loadChanges),
+      isInTimeline ? deactivateButton(item, timeline) : activateButton(version),
+      !isInTimeline && button(t('delete'), () => deleteDataset(version, fileName)),
+    ),
+    details,
+  );
+}
+
+// expandButton returns a button that opens or closes a dataset's report or list of changes.
+function expandButton(text, version, loadDetails) {
+  const isExpanded = expanded.version === version && expanded.loadDetails === loadDetails;
+  const node = button(text, () => {
+    expanded = isExpanded ? {} : { version, loadDetails };
+    showingErrors(showDatasets);
+  });
+  node.ariaExpanded = String(isExpanded);
+  return node;
+}
+
+function activateButton(version) {
+  const text = t(rejectedVersion === version ? 'activateAnyway' : 'activate');
+  return button(text, () => showingErrors(() => activateDataset(version)));
+}
+
+async function activateDataset(version) {
+  const force = rejectedVersion === version;
+  rejectedVersion = '';
+  try {
+    await changeDatasets('POST', `datasets/${version}/activate`, { json: { force } });
+  } catch (error) {
+    if (error.code === 'too-many-changes') rejectedVersion = version;
+    await showDatasets();
+    throw error;
+  }
+}
+
+// deactivateButton returns a button that rolls back a dataset's activation if that is possible, or
+// else withdraws it from the timeline. It returns null if the only dataset cannot be rolled back.
+function deactivateButton({ version, undo: canRollBack }, timeline) {
+  const post = (action) =>
+    showingErrors(() => changeDatasets('POST', `datasets/${version}/${action}`));
+  if (canRollBack) return button(t('rollBack'), () => post('rollback'));
+  if (timeline.length > 1) return button(t('withdraw'), () => post('withdraw'));
+  return null;
+}
+
+function deleteDataset(version, fileName) {
+  if (!confirm(t('confirmDelete', fileName || version))) return;
+  expanded = {}; // the open details may belong to this dataset
+  showingErrors(() => changeDatasets('DELETE', 'datasets/' + version));
+}
