@@ -43,7 +43,7 @@ import (
 //go:embed openapi.yaml
 var openapi []byte
 
-//go:embed page.html page.css page.js
+//go:embed page.html page.css page
 var pageFiles embed.FS
 
 var page = bytes.Replace(web.Page(pageFiles),

@@ -1,0 +1,92 @@
+// The page's texts in English and Korean. The names of levels and fields are not translated.
+'use strict';
+
+const words = {
+  pageTitle: ['Logs', '로그'],
+  query: ['Search query', '검색어'],
+  queryHint: [
+    'Search logs, for example level:error "connection refused"',
+    '로그 검색 (예: level:error "connection refused")',
+  ],
+  syntax: ['Search syntax', '검색 문법'],
+  suggestions: ['Suggestions', '추천 검색어'],
+  timeRange: ['Time range', '기간'],
+  search: ['Search', '검색'],
+  live: ['Live', '실시간'],
+  liveHint: ['Show new lines as they arrive', '새 로그를 실시간으로 보기'],
+  from: ['From', '시작'],
+  to: ['To', '종료'],
+  apply: ['Apply', '적용'],
+  overTime: ['Lines over time', '시간대별 로그 수'],
+  chart: [
+    'Lines over time. Use the arrow keys to select a time, hold Shift to select a range, and press Enter to zoom in.',
+    '시간대별 로그 수예요. 방향키로 시간을 고르고, Shift를 함께 누르면 범위를 선택할 수 있어요. Enter를 누르면 확대돼요.',
+  ],
+  zoomOut: ['Zoom out', '축소'],
+  fields: ['Fields', '필드'],
+  newestFirst: ['Lines, newest first', '로그 목록, 최신순'],
+  shortcuts: [
+    'Searches are case-insensitive. Press </> to focus the search box, <j> and <k> to move between lines, and <Enter> to expand a line. Drag across the chart to zoom in.',
+    '대소문자는 구분하지 않아요. </> 키로 검색창으로, <j>와 <k>로 로그 사이를 이동하고, <Enter>로 로그를 펼칠 수 있어요. 차트를 드래그하면 확대돼요.',
+  ],
+  minutes15: ['Last 15 minutes', '최근 15분'],
+  hour: ['Last hour', '최근 1시간'],
+  hours24: ['Last 24 hours', '최근 24시간'],
+  days7: ['Last 7 days', '최근 7일'],
+  days30: ['Last 30 days', '최근 30일'],
+  allTime: ['All time', '전체 기간'],
+  customRange: ['Custom range…', '직접 설정…'],
+  line: ['{0} line', '{0}줄'],
+  lines: ['{0} lines', '{0}줄'],
+  today: ['today', '오늘'],
+  beginning: ['the beginning', '처음'],
+  now: ['now', '지금'],
+  stored: ['{0} stored', '{0} 보관 중'],
+  needToken: [
+    'You need to log in. Open this page through the gateway, and log in there.',
+    '로그인이 필요해요. 게이트웨이에서 로그인한 뒤 이 페이지를 열어 주세요.',
+  ],
+  scrollForOlder: ['Scroll down to load older lines.', '아래로 스크롤하면 이전 로그를 불러와요.'],
+  noMoreResults: ['No more results.', '마지막 결과예요.'],
+  noMoreReadable: ['No more results could be read.', '읽을 수 있는 결과는 여기까지예요.'],
+  unreadable: [
+    'Some files could not be read, so lines may be missing:',
+    '일부 파일을 읽지 못해 누락된 로그가 있을 수 있어요:',
+  ],
+  timedOut: [
+    'The search timed out, so lines may be missing. Try a shorter time range.',
+    '검색 시간이 초과되어 누락된 로그가 있을 수 있어요. 기간을 줄여서 다시 검색해 보세요.',
+  ],
+  retry: ['Try again', '다시 시도'],
+  noLines: [
+    'There are no lines yet. Click Live, and then send one:',
+    '아직 로그가 없어요. “실시간”을 누른 뒤 로그를 보내 보세요:',
+  ],
+  noResults: ['No lines found. Searched for {0}.', '검색 결과가 없어요. 검색 조건: {0}'],
+  newestMatch: ['The most recent match is from {0}.', '가장 최근에 일치한 로그: {0}'],
+  goToTime: ['Go to that time', '해당 시간으로 이동'],
+  similarQuery: ['A similar query has results:', '이렇게 검색해 보세요:'],
+  include: ['filter', '포함'],
+  exclude: ['exclude', '제외'],
+  includeHint: ['Show only lines with this value', '이 값이 있는 로그만 보기'],
+  excludeHint: ['Hide lines with this value', '이 값이 있는 로그 제외'],
+  surroundingLines: ['Show surrounding lines', '전후 로그 보기'],
+  copy: ['Copy line', '로그 복사'],
+  copied: ['Copied', '복사했어요'],
+  trace: ['Show all lines of this trace', '이 트레이스의 로그 모두 보기'],
+  arrived: ['{0} arrived ↑', '새 로그 {0} ↑'],
+  gap: [
+    'Some lines were skipped here because too many arrived. Search again to see them.',
+    '로그가 너무 많이 들어와 일부를 건너뛰었어요. 다시 검색하면 볼 수 있어요.',
+  ],
+  took: ['in {0} ms', '{0}ms 소요'],
+  other: ['other', '기타'],
+  errors: ['errors: {0}', '오류 {0}줄'],
+  noValues: ['No matching line has this field.', '검색 결과에 이 필드가 있는 로그가 없어요.'],
+  tryQuery: ['Try this query', '이 검색어로 검색'],
+  firingSince: [' has been firing since {0}', ' 알림이 {0}부터 발생 중이에요'],
+};
+const t = translator(words);
+
+const numberFormat = new Intl.NumberFormat(locale);
+const formatLineCount = (n) => t(n === 1 ? 'line' : 'lines', numberFormat.format(n));
