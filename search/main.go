@@ -40,7 +40,7 @@ import (
 //go:embed openapi.yaml
 var openapi []byte
 
-//go:embed page.html page.css page.js
+//go:embed page.html page.css page
 var pageFiles embed.FS
 
 var page = web.Page(pageFiles)
