@@ -28,9 +28,9 @@ func (p *tab) waitForDeletionWarnings(texts ...string) {
 	p.t.Helper()
 	p.waitFor("the profile", "$('public-profile').textContent !== ''")
 	p.press("delete-account")
-	condition := fmt.Sprintf("$('sure').open && $('sure-warnings').children.length === %d", len(texts))
+	condition := fmt.Sprintf("$('confirm-dialog').open && $('confirm-dialog-warnings').children.length === %d", len(texts))
 	for i, text := range texts {
-		condition += fmt.Sprintf(" && $('sure-warnings').children[%d].textContent.includes(%s)",
+		condition += fmt.Sprintf(" && $('confirm-dialog-warnings').children[%d].textContent.includes(%s)",
 			i, quoted(text))
 	}
 	p.waitFor("the warnings", condition)
@@ -59,7 +59,7 @@ func TestAccountBehindGateway(t *testing.T) {
 	sujin.waitFor("the greeting", "$('session-user').textContent === 'You are logged in as 수진.'")
 	sujin.do(chromedp.Navigate(sys.base + "/auth/"))
 	sujin.waitForDeletionWarnings()
-	sujin.press("sure-no")
+	sujin.press("confirm-dialog-no")
 
 	won := func(amount int) string { return fmt.Sprintf("amount: { amount: %d, currency: 'KRW' }", amount) }
 	junho := sys.visit(t, browser, "junho", "/auth/")
@@ -71,14 +71,14 @@ func TestAccountBehindGateway(t *testing.T) {
 	junho.postToPay("transfers", "{ from: 'acct_junho:KRW', recipient: '@sujin', "+won(500)+"}")
 	sujin.waitForDeletionWarnings("You still have ₩97,000", "₩2,000 of your money", "₩4,500 is waiting")
 	sujin.waitFor("the effects",
-		"$('sure-text').textContent.startsWith('Your wallet will be closed. You will')")
+		"$('confirm-dialog-text').textContent.startsWith('Your wallet will be closed. You will')")
 	sujin.checkScreenSizes("deletion")
 
 	sujin.setLanguage("ko-KR")
 	sujin.do(chromedp.Reload())
 	sujin.waitForDeletionWarnings("잔액이 ₩97,000", "₩2,000", "₩4,500")
 	sujin.checkScreenSizes("deletion-korean")
-	sujin.press("sure-no")
+	sujin.press("confirm-dialog-no")
 	sujin.fill("profile-login", "junho")
 	sujin.waitForError("이미 사용 중인 아이디예요.")
 	sujin.checkScreenSizes("account-korean")
@@ -89,6 +89,6 @@ func TestAccountBehindGateway(t *testing.T) {
 		return strings.HasPrefix(admin.fetchText("/pay/accounts"), "503")
 	})
 	sujin.waitForDeletionWarnings("지갑을 확인하지 못했어요.")
-	sujin.press("sure-yes")
+	sujin.press("confirm-dialog-yes")
 	sujin.waitFor("the login page", atLoginForm)
 }

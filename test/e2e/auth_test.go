@@ -221,10 +221,10 @@ func inviteGuest(t *testing.T, browser context.Context, root *tab, base string) 
 	guest.waitFor("the account", "$('profile-login').value === 'guest'")
 
 	guest.fill("deletion-password", "nine loud magpies sing")
-	guest.waitFor("the confirmation", "$('sure').open && !$('sure-warnings').checkVisibility() && "+
-		"$('sure-text').textContent.startsWith('You will be logged out')") // there are no other services
+	guest.waitFor("the confirmation", "$('confirm-dialog').open && !$('confirm-dialog-warnings').checkVisibility() && "+
+		"$('confirm-dialog-text').textContent.startsWith('You will be logged out')") // there are no other services
 	guest.screenshot("confirmation")
-	guest.press("sure-yes")
+	guest.press("confirm-dialog-yes")
 	guest.waitFor("the login page", atLoginForm)
 	root.fill("find-id", "손님")
 	root.waitForError("No users found.")

@@ -358,7 +358,7 @@ func (p *tab) pressMessageButton(text, label string) {
 	eval[bool](p, fmt.Sprintf(`(() => {
 		const button = %s;
 		button.click();
-		if (button.dataset.sure) button.click();
+		if (button.dataset.confirming) button.click();
 		return true;
 	})()`, button))
 }

@@ -104,7 +104,7 @@ func removeReportedListing(sys *fullSystem, reporter, operator *tab) {
 	operator.waitFor("the assigned case", "document.querySelector('.state.taken')")
 	eval[bool](operator, "window.confirm = () => true, true")
 	operator.pressText("Remove the listing")
-	operator.waitFor("the confirmation of the removal", "document.getElementById('said').textContent.includes('done')")
+	operator.waitFor("the confirmation of the removal", "document.getElementById('notice').textContent.includes('done')")
 	if status := eval[int64](reporter, "fetch('/market/listings/"+listing+"').then((response) => response.status)"); status != 404 {
 		reporter.t.Errorf("GET of the removed listing = %d, want 404", status)
 	}

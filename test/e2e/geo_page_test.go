@@ -50,7 +50,7 @@ func uploadDataset(t *testing.T, base, geoJSON, validFrom string) {
 }
 
 // mapReadyJS is true once the map has stopped moving and has drawn all visible tiles.
-const mapReadyJS = "land && !movement && !frame && tilesInView().every((tile) => tile.image && tile.theme === theme)"
+const mapReadyJS = "dataset && !animation && !pendingFrame && tilesInView().every((tile) => tile.image && tile.theme === theme)"
 
 // pressKey presses and releases a key.
 func (p *tab) pressKey(key string) {
@@ -106,7 +106,7 @@ func TestGeoPageSelectsAndSearchesRegions(t *testing.T) {
 	p.waitFor("the notice that there is no data", "$('place').textContent.startsWith('There is no map data yet.')")
 	p.screenshot("empty")
 	p.do(chromedp.Click(chromedp.CSS("#place .main-button")), chromedp.Click(chromedp.CSS("#data .main-button")))
-	p.waitFor("progress", "document.querySelector('#data progress') || land")
+	p.waitFor("progress", "document.querySelector('#data progress') || dataset")
 	p.screenshot("building")
 	p.waitFor("the sample country", mapReadyJS+" && document.querySelector('#data .badge')")
 	p.screenshot("data")
@@ -121,13 +121,13 @@ func TestGeoPageSelectsAndSearchesRegions(t *testing.T) {
 
 	p.press("to-place")
 	eval[bool](p, "zoomBy(2.5), true")
-	p.waitFor("the zoomed-in map", mapReadyJS+" && focus().name === 'neighbourhood'")
+	p.waitFor("the zoomed-in map", mapReadyJS+" && selectableLayer().name === 'neighbourhood'")
 	name := eval[string](p, "regionAt(map.clientWidth / 2, map.clientHeight / 2).name")
 	p.drag(.5)
-	p.waitFor("the region in the center", headingJS+" === "+quoted(name)+" && marks.length > 1 && "+mapReadyJS)
+	p.waitFor("the region in the center", headingJS+" === "+quoted(name)+" && highlights.length > 1 && "+mapReadyJS)
 	p.screenshot("chosen")
 	p.do(chromedp.Click(chromedp.CSS("#place .rows button")))
-	p.waitFor("a neighbor", headingJS+" === chosen?.name && chosen.name !== "+quoted(name)+" && "+mapReadyJS)
+	p.waitFor("a neighbor", headingJS+" === selectedLabel?.name && selectedLabel.name !== "+quoted(name)+" && "+mapReadyJS)
 	p.waitFor("the first region among the neighbors", "[...document.querySelectorAll('#place .rows button')].some((b) => b.firstChild.textContent === "+quoted(name)+")")
 	eval[bool](p, "history.back(), true")
 	p.waitFor("the first region again", headingJS+" === "+quoted(name))
@@ -155,15 +155,15 @@ func TestGeoPagePansAndZooms(t *testing.T) {
 	for range 3 {
 		p.pressKey("+")
 	}
-	p.waitFor("the zoomed-in map", mapReadyJS+" && view.z > zoomFor(land.box) + 2.9")
+	p.waitFor("the zoomed-in map", mapReadyJS+" && view.z > zoomToFit(dataset.box) + 2.9")
 	x := eval[float64](p, "view.x")
 	p.pressKey("ArrowRight")
 	p.waitFor("the map panned east", fmt.Sprintf("%s && view.x > %g", mapReadyJS, x))
 	p.pressKey("Enter")
-	p.waitFor("the details of the center point", "pin && around && ("+headingJS+" || $('nothing').textContent.startsWith('This point'))")
+	p.waitFor("the details of the center point", "pin && pinLookup && ("+headingJS+" || $('overview').textContent.startsWith('This point'))")
 	p.screenshot("keys")
 	p.pressKey("Escape")
-	p.waitFor("the selection cleared", "!chosen && !pin && !asked.region")
+	p.waitFor("the selection cleared", "!selectedLabel && !pin && !route.region")
 
 	x = eval[float64](p, "view.x")
 	p.drag(.6, .5, .4)
@@ -171,13 +171,13 @@ func TestGeoPagePansAndZooms(t *testing.T) {
 	z := eval[float64](p, "view.z")
 	p.pinch(100, 150, 200)
 	p.waitFor("the map at twice the scale", fmt.Sprintf("%s && Math.abs(view.z - %g - 1) < .1 && !pin", mapReadyJS, z))
-	p.waitFor("the position in the URL", "Math.abs(location.hash.split('/')[2] - lonLatOf(view).lon) < 1e-4")
+	p.waitFor("the position in the URL", "Math.abs(location.hash.split('/')[2] - unproject(view).lon) < 1e-4")
 	viewURL := eval[string](p, "location.href")
 	p.do(chromedp.Navigate("about:blank"), chromedp.Navigate(viewURL))
 	p.waitFor("the restored view", mapReadyJS+" && location.href === "+quoted(viewURL))
 	eval[bool](p, "map.focus(), true")
 	p.pressKey("0")
-	p.waitFor("the entire country again", mapReadyJS+" && Math.abs(view.z - zoomFor(land.box)) < .01")
+	p.waitFor("the entire country again", mapReadyJS+" && Math.abs(view.z - zoomToFit(dataset.box)) < .01")
 	p.checkConsole()
 }
 
@@ -199,12 +199,12 @@ func TestGeoPageShowsDatasetChanges(t *testing.T) {
 	p.waitFor("the datasets", fmt.Sprintf(buttonJS, "Changes"))
 	eval[bool](p, fmt.Sprintf(buttonJS, "Changes")+".click(), true")
 	p.waitFor("the renamed region", "[...document.querySelectorAll('#data details[open] .rows button')].some((b) => b.textContent.startsWith('헌빛동새빛동 → 헌빛동'))")
-	p.waitFor("the removed region", "document.querySelector('#data details[open] .removed') && marks.length >= 2 && "+mapReadyJS)
+	p.waitFor("the removed region", "document.querySelector('#data details[open] .removed') && highlights.length >= 2 && "+mapReadyJS)
 	p.screenshot("changes")
 	eval[bool](p, fmt.Sprintf(buttonJS, "Show")+".click(), true")
-	p.waitFor("the earlier dataset", "asked.at === '2026-01-01' && land.at === asked.at && $('day').value === asked.at && "+mapReadyJS)
+	p.waitFor("the earlier dataset", "route.at === '2026-01-01' && dataset.at === route.at && $('day').value === route.at && "+mapReadyJS)
 	p.press("to-place")
-	p.waitFor("the empty side panel", "$('nothing')")
+	p.waitFor("the empty side panel", "$('overview')")
 	p.do(chromedp.SendKeys(chromedp.CSS("#query"), "새빛동"), enter)
 	p.waitFor("the old name", headingJS+"?.startsWith('새빛동')")
 
@@ -224,8 +224,8 @@ func TestGeoPageShowsDatasetChanges(t *testing.T) {
 // overlappingLabelsJS lists the map labels that overlap others. It also reports a map without any
 // labels.
 const overlappingLabelsJS = `(() => {
-	const all = land.layers.flatMap(({ names, style }) => [...names.values()].flat().filter((name) => name.seen)
-		.map(({ name, x, y, width }) => ({ name, x: x * across(), y: y * across(), width, height: style.letters })));
+	const all = dataset.layers.flatMap(({ labelsByParent, style }) => [...labelsByParent.values()].flat().filter((label) => label.opacity)
+		.map(({ name, x, y, widthPx: width }) => ({ name, x: x * worldSizePx(), y: y * worldSizePx(), width, height: style.label.sizePx })));
 	const overlap = (a, b) => a !== b && Math.abs(a.x - b.x) < (a.width + b.width) / 2 && Math.abs(a.y - b.y) < (a.height + b.height) / 2;
 	return all.length ? all.filter((a) => all.some((b) => overlap(a, b))).map(({ name }) => name) : ['there are no labels'];
 })()`
@@ -243,7 +243,7 @@ func TestGeoPageLayoutAndContrast(t *testing.T) {
 			p.do(chromedp.EmulateViewport(width, 800))
 			for part, address := range map[string]string{"whole": "", "chosen": "?region=r0003&layer=neighbourhood", "data": "?part=data"} {
 				p.do(chromedp.Navigate("about:blank"), chromedp.Navigate(base+address))
-				p.waitFor("the page", mapReadyJS+" && document.querySelector(asked.region ? '#place h2' : asked.part ? '#data .badge' : '#nothing')")
+				p.waitFor("the page", mapReadyJS+" && document.querySelector(route.region ? '#place h2' : route.part ? '#data .badge' : '#overview')")
 				p.screenshot(fmt.Sprintf("%s-%d-%s", scheme, width, part))
 				for _, lowContrast := range eval[[]string](p, lowContrastJS) {
 					t.Errorf("%s, %d px: low contrast: %s", scheme, width, lowContrast)

@@ -55,7 +55,7 @@ func (p *tab) submitQuery(q string) {
 	p.t.Helper()
 	eval[bool](p, "$('query').value = '', true")
 	p.do(chromedp.SendKeys(chromedp.CSS("#query"), q), enter)
-	p.waitFor("the query in the URL", "new URLSearchParams(location.search).get('q') === "+quoted(q)+" && !$('parts').hasAttribute('aria-busy')")
+	p.waitFor("the query in the URL", "new URLSearchParams(location.search).get('q') === "+quoted(q)+" && !$('results').hasAttribute('aria-busy')")
 }
 
 func TestLogsPageLinksAlertToLines(t *testing.T) {
@@ -97,12 +97,12 @@ func TestLogsPageFiltersByClicking(t *testing.T) {
 	p.screenshot("live")
 
 	eval[bool](p, "[...document.querySelectorAll('#rows summary')].at(-1).click(), true")
-	p.waitFor("a number of 20 digits", "document.querySelector('.all').textContent.includes('12345678901234567890')")
+	p.waitFor("a number of 20 digits", "document.querySelector('.line-details').textContent.includes('12345678901234567890')")
 	if eval[bool](p, "Boolean(document.querySelector('#rows img, #rows script')) || typeof hacked !== 'undefined'") {
 		t.Error("the page rendered a log line as HTML")
 	}
 	p.screenshot("open")
-	p.do(chromedp.Click(chromedp.CSS(".all a")))
+	p.do(chromedp.Click(chromedp.CSS(".line-details a")))
 	p.waitForLines("sent", attack)
 	p.waitFor("the trace's query", "$('query').value === 'trace_id:"+trace+"'")
 	eval[bool](p, "document.querySelector('#rows summary').click(), true")
@@ -119,8 +119,8 @@ func TestLogsPageFiltersByClicking(t *testing.T) {
 	if !eval[bool](p, "Object.values(words).every((pair) => pair.length === 2 && pair.every(Boolean)) && document.documentElement.scrollWidth <= 390") {
 		t.Error("a string lacks a translation, or the page is wider than 390 px")
 	}
-	if !eval[bool](p, "(() => { const at = Date.UTC(2025, 0, 31, 12); return timeOf(label(at, second)) === at; })()") {
-		t.Error("timeOf does not parse the time that label formats")
+	if !eval[bool](p, "(() => { const at = Date.UTC(2025, 0, 31, 12); return parseTime(formatTime(at, second)) === at; })()") {
+		t.Error("parseTime does not parse the result of formatTime")
 	}
 	p.screenshot("korean")
 	eval[bool](p, "$('help').showPopover(), true")
@@ -142,7 +142,7 @@ func TestLogsRows(t *testing.T) {
 		"[...document.querySelectorAll('#rows .service')].map((s) => s.textContent).join() === 'till,shop.log'")
 	p.waitFor("both levels in the legend", "$('legend').textContent === 'error + fatal 2'")
 	eval[bool](p, "[...document.querySelectorAll('#rows summary')].at(-1).click(), true")
-	p.waitFor("the trace, once", "$('rows').querySelector('.all') && $('rows').innerText.split('Till.java').length === 2")
+	p.waitFor("the trace, once", "$('rows').querySelector('.line-details') && $('rows').innerText.split('Till.java').length === 2")
 	if eval[bool](p, "$('rows').innerText.includes('[31m')") {
 		t.Error("the page shows a color code as text")
 	}
@@ -168,7 +168,7 @@ func TestLogsPageQueryCompletionAndErrors(t *testing.T) {
 		t.Helper()
 		p.do(chromedp.SendKeys(chromedp.CSS("#query"), typed))
 		p.waitFor("the suggestion "+want, "$('suggestions').firstChild?.firstChild.textContent === "+quoted(want))
-		eval[bool](p, "choose(1), true")
+		eval[bool](p, "moveActiveSuggestion(1), true")
 		p.do(enter)
 	}
 	choose("serv", "service")
@@ -209,7 +209,7 @@ func TestLogsPageScrollsAndZooms(t *testing.T) {
 	}
 	ingestLines(t, base, lines...)
 	p := newTab(t, browser, "minji", base+"?from=-24h")
-	p.waitFor("the first page of lines", "document.querySelectorAll('#rows > li').length >= 100 && !$('parts').hasAttribute('aria-busy')")
+	p.waitFor("the first page of lines", "document.querySelectorAll('#rows > li').length >= 100 && !$('results').hasAttribute('aria-busy')")
 	p.waitFor("all lines after scrolling down", fmt.Sprintf("(scrollTo(0, document.body.scrollHeight), document.querySelectorAll('#rows > li').length >= %d)", count))
 	if diff := cmp.Diff(want, eval[[]string](p, linesJS)); diff != "" {
 		t.Errorf("lines mismatch (-want +got):\n%s", diff)
@@ -221,11 +221,11 @@ func TestLogsPageScrollsAndZooms(t *testing.T) {
 	}
 	mouse(input.DispatchMouseEventTypeMousePressed, .9)
 	mouse(input.DispatchMouseEventTypeMouseMoved, .99)
-	p.waitFor("the line count of the dragged range", "/: \\d+ lines$/.test($('reading').textContent)")
+	p.waitFor("the line count of the dragged range", "/: \\d+ lines$/.test($('caption').textContent)")
 	p.screenshot("drag")
 	mouse(input.DispatchMouseEventTypeMouseReleased, .99)
 	p.waitFor("a narrower time range", "new URLSearchParams(location.search).get('to') && chart.to - chart.from < 4 * hour")
-	p.do(chromedp.Click(chromedp.CSS("#wider")))
+	p.do(chromedp.Click(chromedp.CSS("#zoom-out")))
 	p.waitFor("a wider time range", "chart.to - chart.from > 4 * hour")
 }
 
@@ -243,9 +243,9 @@ func TestLogsPageLiveTail(t *testing.T) {
 	p.waitForLines("before")
 	eval[bool](p, "document.querySelector('#rows summary').click(), true")
 	ingestLines(t, base, lineAgo(0, "info", "one", ""))
-	p.waitFor("the notice about a new line", "$('fresh').textContent === '1 line arrived ↑' && !$('fresh').hidden")
+	p.waitFor("the notice about a new line", "$('new-lines').textContent === '1 line arrived ↑' && !$('new-lines').hidden")
 	p.screenshot("held")
-	p.do(chromedp.Click(chromedp.CSS("#fresh")))
+	p.do(chromedp.Click(chromedp.CSS("#new-lines")))
 	p.waitForLines("one", "before")
 	eval[bool](p, "document.querySelector('#rows details[open] summary').click(), true")
 
@@ -343,11 +343,11 @@ func TestLogsBehindGateway(t *testing.T) {
 	p.waitFor("lines of several services", "new Set([...document.querySelectorAll('#rows .service')].map((s) => s.textContent)).size > 1")
 	// The demo users' requests are in the log too, but none of them uses this route.
 	p.fetchText("/chat/rooms/nowhere")
-	p.waitFor("the request, live", "[...document.querySelectorAll('#rows .said')].some((row) => row.textContent.includes('GET /rooms/{room}'))")
+	p.waitFor("the request, live", "[...document.querySelectorAll('#rows .content')].some((row) => row.textContent.includes('GET /rooms/{room}'))")
 	p.screenshot("live")
-	traceID := eval[string](p, `[...document.querySelectorAll('#rows .said')].find((row) => row.textContent.includes('GET /rooms/{room}')).textContent.match(/trace_id=([0-9a-f]{32})/)[1]`)
+	traceID := eval[string](p, `[...document.querySelectorAll('#rows .content')].find((row) => row.textContent.includes('GET /rooms/{room}')).textContent.match(/trace_id=([0-9a-f]{32})/)[1]`)
 	p.waitFor("the gateway's line for the request, which arrives separately",
-		"[...document.querySelectorAll('#rows .said')].filter((row) => row.textContent.includes("+quoted(traceID)+")).length >= 2")
+		"[...document.querySelectorAll('#rows .content')].filter((row) => row.textContent.includes("+quoted(traceID)+")).length >= 2")
 	p.do(chromedp.Navigate(sys.base + "/logs/?" + url.Values{"q": {"trace_id:" + traceID}}.Encode()))
 	p.waitFor("the gateway and chat in one trace",
 		"['chat', 'gateway'].every((name) => [...document.querySelectorAll('#rows .service')].some((s) => s.textContent === name))")

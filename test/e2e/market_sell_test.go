@@ -121,7 +121,7 @@ func (m *marketTest) checkLostResponse() {
 		return response;
 	}, true`)
 	p.pressControl("Post listing")
-	p.waitForTextIn("#said", "Could not connect")
+	p.waitForTextIn("#notice", "Could not connect")
 	p.do(chromedp.Reload())
 	p.waitForTextIn(".note", "may be posted already")
 	p.setField("[name=price]", "50000")

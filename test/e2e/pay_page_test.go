@@ -72,7 +72,7 @@ func TestPayPageTransfers(t *testing.T) {
 
 	minji.submitTransfer("bank", "minji", "50,000", "for a start")
 	minji.waitForBalance("minji", "₩50,000")
-	minji.waitFor("the confirmation", "$('transfer-said').textContent === 'Sent ₩50,000 to minji.'")
+	minji.waitFor("the confirmation", "$('transfer-status').textContent === 'Sent ₩50,000 to minji.'")
 	minji.submitTransfer("minji", "junho", "12000", "자전거 <img src=x onerror=alert(1)> <b>&amp;")
 	junho.waitForBalance("junho", "₩12,000")
 	junho.waitFor("the event", `$('feed').firstChild.querySelector('.what').textContent === 'Transfer ₩12,000 from minji to junho'`)
@@ -158,7 +158,7 @@ func TestPayPageStatementAndRefund(t *testing.T) {
 	// Money for a user without a wallet waits to be claimed.
 	minji.submitTransfer("minji", "@hana", "3000", "생일 축하해")
 	minji.confirmPayment("Send ₩3,000 to @hana?")
-	minji.waitFor("the claimable transfer", "$('transfer-said').textContent === '₩3,000 is waiting for @hana to claim it.'")
+	minji.waitFor("the claimable transfer", "$('transfer-status').textContent === '₩3,000 is waiting for @hana to claim it.'")
 	minji.waitFor("the remaining balance", "$('balance').textContent === '₩6,000' && $('balance-label').textContent === 'Available in minji'")
 	hana := newTab(t, browser, "hana", userPageURL(base, "hana", ""))
 	hana.waitFor("the claim", "!$('waiting-part').hidden && $('waiting').children.length === 1")
@@ -324,7 +324,7 @@ func TestWalletPaysUserByName(t *testing.T) {
 	minji.waitFor("the name", "$('receiver').textContent === 'You are paying Junho (@junho).'")
 	minji.do(enter)
 	minji.confirmPayment("Send ₩12,000 to Junho (@junho)?")
-	minji.waitFor("the result", "$('transfer-said').textContent === 'Sent ₩12,000 to Junho (@junho).'")
+	minji.waitFor("the result", "$('transfer-status').textContent === 'Sent ₩12,000 to Junho (@junho).'")
 	minji.waitForStatementLine(1, "Transfer to Junho", "-₩12,000", "")
 	minji.waitForStatementLine(2, "Play money", "+₩50,000", "")
 	junho.waitForStatementLine(1, "송금 · 보낸 사람 Minji", "+₩12,000", "")

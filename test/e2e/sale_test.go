@@ -64,7 +64,7 @@ func TestSaleThroughChatAndEscrow(t *testing.T) {
 	minji.waitFor("the payee's name", "$('receiver').textContent === 'You are paying @junho.'")
 	minji.do(chromedp.Click(chromedp.CSS("#send")))
 	minji.confirmPayment("Put ₩80,000 on hold for @junho?")
-	minji.waitFor("the hold", "$('transfer-said').textContent === '₩80,000 is on hold for @junho.' && $('balance').textContent === '₩20,000'")
+	minji.waitFor("the hold", "$('transfer-status').textContent === '₩80,000 is on hold for @junho.' && $('balance').textContent === '₩20,000'")
 	minji.screenshot("held")
 	goTo(junho, "/pay/")
 	junho.waitFor("the escrow on the seller's page", "$('waiting').querySelector('.what').textContent === '보류 ₩80,000 · 보낸 사람 minji · 받는 사람 junho'")

@@ -44,7 +44,7 @@ func (p *tab) commitComposition(text string) {
 // waitForResults waits until the page shows the results for the current query.
 func (p *tab) waitForResults() {
 	p.t.Helper()
-	p.waitFor("the search results", "criteria.q === $('query').value.trim() && $('parts').ariaBusy === 'false' && $('error').textContent === ''")
+	p.waitFor("the search results", "criteria.q === $('query').value.trim() && $('results-area').ariaBusy === 'false' && $('error').textContent === ''")
 }
 
 // titlesJS lists the titles of the visible listings, from the top.
@@ -91,24 +91,24 @@ func TestSearchPageAsYouType(t *testing.T) {
 	eval[bool](p, "[...$('categories').querySelectorAll('button')].find((b) => b.textContent.startsWith('자전거')).click(), true")
 	p.waitFor("only that category", "document.querySelector('#categories [aria-pressed=true]') && [...document.querySelectorAll('#results .about')].every((a) => a.textContent.endsWith('자전거'))")
 	eval[bool](p, "$('prices').children[3].firstChild.click(), true")
-	p.waitFor("only those prices", fmt.Sprintf(`$('parts').ariaBusy === 'false' &&
+	p.waitFor("only those prices", fmt.Sprintf(`$('results-area').ariaBusy === 'false' &&
 		[...document.querySelectorAll('#results .price')].every(({ textContent: price }) =>
 			price.length === '₩50,000'.length || price === '₩100,000') &&
 		parseInt($('total').textContent) < %d`, before))
 	eval[bool](p, "history.go(-2), true")
-	p.waitFor("the unfiltered results", fmt.Sprintf("$('total').textContent === %s && !document.querySelector('#parts [aria-pressed=true]')", quoted(total)))
+	p.waitFor("the unfiltered results", fmt.Sprintf("$('total').textContent === %s && !document.querySelector('#results-area [aria-pressed=true]')", quoted(total)))
 
 	p.waitFor("no notice", "$('partial').textContent + $('corrected').textContent === ''")
 	eval[bool](p, "$('query').select(), true")
 	p.commitComposition("자젼거")
 	p.waitFor("similar words, with a notice",
 		"$('corrected').textContent.startsWith('No exact matches') && document.querySelector('#results mark').textContent.startsWith('자전거')")
-	guess := eval[string](p, `rowOf({ guess: true, document: { title: 'a', created_at: '2026-01-01' } })
+	guess := eval[string](p, `listingNode({ guess: true, document: { title: 'a', created_at: '2026-01-01' } })
 		.querySelector('.about').textContent.split(' · ')[0]`)
 	if guess != "similar result" {
 		t.Errorf("a guess is labeled %q, want %q", guess, "similar result")
 	}
-	eval[bool](p, "showPage({ items: [], coverage: { complete: false, answered: 6, shards_total: 8, doc_share: .714 } }), true")
+	eval[bool](p, "appendPage({ items: [], coverage: { complete: false, answered: 6, shards_total: 8, doc_share: .714 } }), true")
 	p.waitFor("the notice about partial results",
 		"$('partial').textContent === 'Some results may be missing. 2 of 8 shards did not respond, so only 71.4% of the listings were searched.'")
 	p.screenshot("notices")
