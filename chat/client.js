@@ -20,14 +20,14 @@
  *   Retry-After in milliseconds, or 0.
  */
 
-const answerMax = 15_000; // request timeout, in ms
-const silenceMax = 45_000; // idle timeout of the stream, in ms; the server writes every 15 s
-const retryMax = 30_000; // limit of the reconnection delay before jitter, in ms
-const sendTries = 5;
-const readerMax = 2_000; // how long to wait for the reading tab to report that it is visible, in ms
-const pushChoice = 'push'; // localStorage key for the user who enabled Web Push and the subscription
+const requestTimeoutMs = 15_000;
+const maxSilenceMs = 45_000; // the server writes to the stream every 15 seconds
+const maxReconnectDelayMs = 30_000; // before jitter
+const maxSendAttempts = 5;
+const readerReplyTimeoutMs = 2_000; // for the reading tab to report that it is visible
+const pushStorageKey = 'push'; // in localStorage: the user who enabled Web Push, and the subscription
 
-const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
+const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** @returns {string} a new random idempotency key */
 export const newKey = () =>
@@ -55,22 +55,22 @@ export class Chat extends EventTarget {
   position = '';
   /** @type {'connecting' | 'live' | 'waiting'} */ connection = 'connecting';
   /** @type {Set<string>} the users who are online */ online = new Set();
-  #begin;
+  #resolveBegun;
   /**
    * Resolves when the stream has opened, or when the first attempt has failed. Fetch data only
    * after this, so that there is no gap between that data and the live events.
    */
-  begun = new Promise((done) => {
-    this.#begin = done;
+  begun = new Promise((resolve) => {
+    this.#resolveBegun = resolve;
   });
   /** @type {Map<string, Room>} */ #rooms = new Map();
-  #channel;
-  #turn;
-  #wake;
-  #hangUp;
-  #served = false; // whether another visible tab is reading the stream
-  #retry = 1_000; // base reconnection delay in ms, which the server can change
-  #wait; // delay before the next attempt, in ms
+  #channel; // the BroadcastChannel to the other tabs
+  #reading; // an AbortController that stops this tab from waiting for the lock or reading the stream
+  #endWait; // ends the wait before the next connection attempt
+  #closeStream; // closes the stream; set only in the tab that reads it
+  #hasVisibleReader = false; // whether another visible tab is reading the stream
+  #baseDelayMs = 1_000; // the reconnection delay before backoff, which the server can change
+  #nextDelayMs; // the delay before the next attempt
 
   /**
    * @param {object} options
@@ -110,40 +110,40 @@ export class Chat extends EventTarget {
       ...(body !== undefined && { 'Content-Type': 'application/json' }),
       ...(key && { 'Idempotency-Key': key }),
     };
-    const answer = await this.#fetch(path, {
+    const response = await this.#fetch(path, {
       method,
       headers,
       body: JSON.stringify(body),
-      signal: AbortSignal.timeout(answerMax),
+      signal: AbortSignal.timeout(requestTimeoutMs),
     });
-    if (!answer.ok) throw await refusal(answer);
-    return /json/.test(answer.headers.get('Content-Type'))
-      ? answer.json().catch(() => {
-          throw lost();
-        })
-      : null;
+    if (!response.ok) throw await responseError(response);
+    if (!/json/.test(response.headers.get('Content-Type'))) return null;
+    return response.json().catch(() => {
+      throw noResponseError();
+    });
   }
 
+  // Calls fetch with the user's credentials. If a token is rejected, it tries once with a new one.
   async #fetch(path, options) {
-    for (let refused = false; ; refused = true) {
-      const who = this.token
-        ? { Authorization: `Bearer ${await this.token(refused)}` }
+    for (let tokenRejected = false; ; tokenRejected = true) {
+      const credentials = this.token
+        ? { Authorization: `Bearer ${await this.token(tokenRejected)}` }
         : { 'X-User': this.user };
-      const answer = await fetch(new URL(path, this.base), {
+      const response = await fetch(new URL(path, this.base), {
         cache: 'no-store',
         ...options,
-        headers: { ...options.headers, ...who },
+        headers: { ...options.headers, ...credentials },
       }).catch(() => {
-        throw lost();
+        throw noResponseError();
       });
-      if (answer.status !== 401 || !this.token || refused) return answer;
+      if (response.status !== 401 || !this.token || tokenRejected) return response;
     }
   }
 
   /** @returns {string | undefined} the subscription ID, if this user enabled Web Push here */
   get pushId() {
-    const choice = JSON.parse(localStorage.getItem(pushChoice));
-    return choice?.user === this.user ? choice.id : undefined;
+    const stored = JSON.parse(localStorage.getItem(pushStorageKey));
+    return stored?.user === this.user ? stored.id : undefined;
   }
 
   /** Turns Web Push on. The page must be under `base`. Call Notification.requestPermission first. */
@@ -159,7 +159,7 @@ export class Chat extends EventTarget {
     } catch (error) {
       if (error.status !== 404) throw error; // chat has already removed it
     }
-    localStorage.removeItem(pushChoice);
+    localStorage.removeItem(pushStorageKey);
     const worker = await navigator.serviceWorker.getRegistration(this.base);
     await (await worker?.pushManager.getSubscription())?.unsubscribe();
   }
@@ -170,10 +170,10 @@ export class Chat extends EventTarget {
    * on here, this cancels their subscription and closes their notifications.
    */
   async renewPush() {
-    if (!localStorage.getItem(pushChoice)) return;
+    if (!localStorage.getItem(pushStorageKey)) return;
     const worker = await navigator.serviceWorker?.getRegistration(this.base);
     if (!worker || globalThis.Notification?.permission !== 'granted') {
-      localStorage.removeItem(pushChoice);
+      localStorage.removeItem(pushStorageKey);
     } else if (this.pushId) {
       await this.#subscribe(worker);
     } else {
@@ -190,123 +190,143 @@ export class Chat extends EventTarget {
       applicationServerKey: key,
     });
     const { id } = await this.request('POST', 'push/subscriptions', subscription);
-    localStorage.setItem(pushChoice, JSON.stringify({ user: this.user, id }));
+    localStorage.setItem(pushStorageKey, JSON.stringify({ user: this.user, id }));
   }
 
   /** Opens the stream, and reconnects as needed until you call `stop`. */
   start() {
-    document.addEventListener('visibilitychange', this.#shown);
+    document.addEventListener('visibilitychange', this.#onVisibilityChange);
     if (!navigator.locks) {
       // Web Locks are missing in old browsers and on insecure origins. Each visible tab then has
       // its own stream.
-      this.#turn = new AbortController();
-      this.#follow(this.#turn.signal);
+      this.#reading = new AbortController();
+      this.#followStream(this.#reading.signal);
       return;
     }
-    this.#channel = new BroadcastChannel(this.#name);
+    this.#channel = new BroadcastChannel(this.#sharedName);
     this.#channel.onmessage = ({ data: [type, data] }) => {
-      this.#served ||= data?.reader === 'shown';
-      this.#hear(type, data);
+      this.#hasVisibleReader ||= data?.reader === 'shown';
+      this.#handleMessage(type, data);
     };
-    this.#lead();
-    this.#ask();
+    this.#becomeReader();
+    this.#requestState();
   }
 
   /** Stops receiving events in this tab. */
   stop() {
-    document.removeEventListener('visibilitychange', this.#shown);
-    this.#yield();
+    document.removeEventListener('visibilitychange', this.#onVisibilityChange);
+    this.#stopReading();
     this.#channel?.close();
     this.#channel = undefined;
     // Other tabs may continue, and they will not replay the events that this tab misses.
     Object.assign(this, { position: '', connection: 'connecting' });
   }
 
-  get #name() {
+  // The name of the lock and of the BroadcastChannel.
+  get #sharedName() {
     return `chat ${this.base} ${this.user}`;
   }
 
   // Waits for the lock, or steals it from another tab, and then reads the stream.
-  async #lead(steal = false) {
-    this.#turn?.abort();
-    const { signal } = (this.#turn = new AbortController());
+  async #becomeReader(steal = false) {
+    this.#reading?.abort();
+    this.#reading = new AbortController();
+    const { signal } = this.#reading;
     try {
-      await navigator.locks.request(this.#name, steal ? { steal } : { signal }, () =>
-        this.#follow(signal),
+      await navigator.locks.request(this.#sharedName, steal ? { steal } : { signal }, () =>
+        this.#followStream(signal),
       );
     } catch {
       // Another tab stole the lock, or this tab no longer wants it.
       if (signal.aborted) return;
-      this.#yield();
-      this.#lead();
+      this.#stopReading();
+      this.#becomeReader();
     }
   }
 
-  #yield() {
-    this.#turn.abort();
-    this.#hangUp?.();
-    this.#wake?.();
-    this.#hangUp = undefined;
+  // Closes the stream, and releases the lock or stops waiting for it.
+  #stopReading() {
+    this.#reading.abort();
+    this.#closeStream?.();
+    this.#endWait?.();
+    this.#closeStream = undefined;
   }
 
   // Requests the current state from the tab that reads the stream. Browsers throttle and freeze
   // hidden tabs, very quickly on phones. A visible tab therefore steals the lock if the reading tab
   // is hidden or does not respond.
-  #ask() {
-    this.#served = false;
+  #requestState() {
+    this.#hasVisibleReader = false;
     this.#channel.postMessage(['hello']);
     setTimeout(() => {
-      if (this.#channel && !this.#served && !this.#hangUp && !document.hidden) this.#lead(true);
-    }, readerMax);
+      const needsReader = !this.#hasVisibleReader && !this.#closeStream;
+      if (this.#channel && needsReader && !document.hidden) this.#becomeReader(true);
+    }, readerReplyTimeoutMs);
   }
 
-  #shown = () => {
-    if (document.hidden) return navigator.locks || this.#hangUp?.();
+  #onVisibilityChange = () => {
+    if (document.hidden) {
+      // Without Web Locks, each tab has its own stream, so a hidden tab frees its connection.
+      if (!navigator.locks) this.#closeStream?.();
+      return;
+    }
     this.wake();
-    if (this.#channel) this.#ask();
+    if (this.#channel) this.#requestState();
   };
 
   /** Reconnects immediately if the stream is waiting to retry. Call it when the network is back. */
   wake() {
-    this.#tell('wake');
+    this.#broadcast('wake');
   }
 
-  #tell(type, data) {
-    this.#hear(type, data);
+  // Delivers a message to this tab and to all others.
+  #broadcast(type, data) {
+    this.#handleMessage(type, data);
     this.#channel?.postMessage([type, data]);
   }
 
   // Handles a message from this tab or from another one.
-  #hear(type, data) {
-    if (type === 'wake') return data && data !== this.#wait ? undefined : this.#wake?.();
-    if (type === 'hello') {
-      const { position, connection, online } = this,
-        reader = document.hidden ? 'hidden' : 'shown';
-      if (this.#hangUp)
-        this.#channel.postMessage(['state', { position, connection, online, reader }]);
+  #handleMessage(type, data) {
+    if (type === 'wake') {
+      // A timer sends the delay for which it was set, so that an outdated timer has no effect.
+      if (!data || data === this.#nextDelayMs) this.#endWait?.();
       return;
     }
-    if (type === 'state') return this.#change(data);
-    if (type === 'presence')
-      data.online ? this.online.add(data.user) : this.online.delete(data.user);
-    if (type === 'reset') for (const room of this.#rooms.values()) room.forget();
-    if (type === 'member' && data.user === this.user && !data.joined)
+    if (type === 'hello') {
+      if (!this.#closeStream) return; // only the reading tab replies
+      const { position, connection, online } = this;
+      const reader = document.hidden ? 'hidden' : 'shown';
+      this.#channel.postMessage(['state', { position, connection, online, reader }]);
+      return;
+    }
+    if (type === 'state') return this.#applyState(data);
+    if (type === 'presence') {
+      if (data.online) this.online.add(data.user);
+      else this.online.delete(data.user);
+    }
+    if (type === 'reset') {
+      for (const room of this.#rooms.values()) room.forget();
+    }
+    if (type === 'member' && data.user === this.user && !data.joined) {
       this.#rooms.get(data.room)?.forget(); // no events arrive until the user rejoins
+    }
     this.#emit(type, data);
     if (type === 'message' || type === 'edited') this.#rooms.get(data.room)?.learn(data);
     if (type === 'deleted') this.#rooms.get(data.room)?.remove(data.id, data.stays);
     this.#emit('change');
   }
 
-  #change({ wait, reader, ...state }) {
-    const first = this.position === '' && Boolean(state.position),
-      before = this.connection;
+  // Copies the stream's state from the reading tab, and dispatches the events that follow from it.
+  // wait and reader are part of the message, but not properties of this object.
+  #applyState({ wait, reader, ...state }) {
+    const isFirstOpen = this.position === '' && Boolean(state.position);
+    const previousConnection = this.connection;
     Object.assign(this, state);
     // Every tab sets this timer, because browsers throttle the timers of hidden tabs.
-    if (wait) setTimeout(() => this.#tell('wake', wait), wait);
-    if (this.position || wait) this.#begin();
-    if (this.connection !== before) this.#emit('connection', this.connection);
-    if (first) this.#hear('reset');
+    if (wait) setTimeout(() => this.#broadcast('wake', wait), wait);
+    if (this.position || wait) this.#resolveBegun();
+    if (this.connection !== previousConnection) this.#emit('connection', this.connection);
+    if (isFirstOpen) this.#handleMessage('reset');
     this.#emit('change');
   }
 
@@ -314,81 +334,85 @@ export class Chat extends EventTarget {
     this.dispatchEvent(new CustomEvent(type, { detail }));
   }
 
-  async #follow(signal) {
+  // Reads the stream, and reconnects with exponential backoff until signal aborts or the user must
+  // log in.
+  async #followStream(signal) {
     for (let failures = 0; !signal.aborted; failures++) {
-      while (!navigator.locks && document.hidden && !signal.aborted)
-        await new Promise((done) => {
-          this.#wake = done;
-        });
+      while (!navigator.locks && document.hidden && !signal.aborted) await this.#untilWoken();
       try {
-        await this.#read(() => {
-          failures = -1;
+        await this.#readStream(() => {
+          failures = -1; // the loop's increment makes it 0
         });
       } catch (error) {
-        if (error.status === 401) return this.#tell('signedout');
-        if (error.code === 'position-invalid') this.#tell('state', { position: '' });
-        if (error.status && !error.retryable) this.#tell('refused', error.message);
+        if (error.status === 401) return this.#broadcast('signedout');
+        if (error.code === 'position-invalid') this.#broadcast('state', { position: '' });
+        if (error.status && !error.retryable) this.#broadcast('refused', error.message);
       }
       if (signal.aborted) return;
-      const woken = new Promise((done) => {
-        this.#wake = done;
-      });
-      this.#wait =
-        Math.min(this.#retry * 2 ** Math.min(Math.max(failures, 0), 6), retryMax) *
-        (0.5 + Math.random());
-      this.#tell('state', { connection: 'waiting', wait: this.#wait });
+      const woken = this.#untilWoken();
+      const backoffMs = this.#baseDelayMs * 2 ** Math.min(Math.max(failures, 0), 6);
+      this.#nextDelayMs = Math.min(backoffMs, maxReconnectDelayMs) * (0.5 + Math.random());
+      this.#broadcast('state', { connection: 'waiting', wait: this.#nextDelayMs });
       await woken;
     }
   }
 
+  #untilWoken() {
+    return new Promise((resolve) => {
+      this.#endWait = resolve;
+    });
+  }
+
   // Reads the stream with fetch. An EventSource cannot send a token, does not report why it failed,
   // and does not detect a stalled connection.
-  async #read(opened) {
-    const gone = new AbortController();
-    this.#hangUp = () => gone.abort();
-    let silence = setTimeout(this.#hangUp, answerMax);
+  async #readStream(onOpen) {
+    const controller = new AbortController();
+    this.#closeStream = () => controller.abort();
+    let silenceTimer = setTimeout(this.#closeStream, requestTimeoutMs);
     try {
       const headers = {
         Accept: 'text/event-stream, application/problem+json',
         ...(this.position && { 'Last-Event-ID': this.position }),
       };
-      const answer = await this.#fetch('stream', { headers, signal: gone.signal });
-      if (!answer.ok) throw await refusal(answer);
-      opened();
-      this.#tell('state', { connection: 'live', online: new Set() }); // presence events follow
-      const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
-      const feed = eventParser({
-        event: (type, data) => this.#tell(type, JSON.parse(data)),
+      const response = await this.#fetch('stream', { headers, signal: controller.signal });
+      if (!response.ok) throw await responseError(response);
+      onOpen();
+      this.#broadcast('state', { connection: 'live', online: new Set() }); // presence events follow
+      const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+      const parseChunk = eventParser({
+        event: (type, data) => this.#broadcast(type, JSON.parse(data)),
         retry: (ms) => {
-          this.#retry = ms;
+          this.#baseDelayMs = ms;
         },
         position: (id) => {
-          if (id && id !== this.position) this.#tell('state', { position: id, connection: 'live' });
+          if (id && id !== this.position)
+            this.#broadcast('state', { position: id, connection: 'live' });
         },
       });
-      for (let part = await reader.read(); !part.done; part = await reader.read()) {
-        clearTimeout(silence);
-        silence = setTimeout(this.#hangUp, silenceMax);
-        feed(part.value);
+      for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+        clearTimeout(silenceTimer);
+        silenceTimer = setTimeout(this.#closeStream, maxSilenceMs);
+        parseChunk(chunk.value);
       }
     } finally {
-      clearTimeout(silence);
+      clearTimeout(silenceTimer);
     }
   }
 }
 
-const lost = () =>
+const noResponseError = () =>
   Object.assign(new Error('The server did not respond.'), { status: 0, retryable: true, wait: 0 });
 
-async function refusal(answer) {
-  const problem = await answer.json().catch(() => ({}));
+// responseError returns the Refusal for a response with an error status.
+async function responseError(response) {
+  const problem = await response.json().catch(() => ({}));
   return Object.assign(
-    new Error(problem.detail || problem.title || `The server returned status ${answer.status}.`),
+    new Error(problem.detail || problem.title || `The server returned status ${response.status}.`),
     {
-      status: answer.status,
+      status: response.status,
       code: problem.code,
-      retryable: problem.retryable ?? answer.status >= 502,
-      wait: 1_000 * (Number(answer.headers.get('Retry-After')) || 0),
+      retryable: problem.retryable ?? response.status >= 502,
+      wait: 1_000 * (Number(response.headers.get('Retry-After')) || 0),
     },
   );
 }
@@ -409,9 +433,9 @@ export class Room {
   /** Whether `older` is fetching a page. */
   loading = false;
   #chat;
-  #sent = Promise.resolve();
+  #sendQueue = Promise.resolve(); // resolves when all queued messages have been posted
   #sending = false;
-  #unsettled = new Set();
+  #hiddenIDs = new Set(); // the user's messages that arrived on the stream during a send
 
   constructor(chat, id) {
     this.#chat = chat;
@@ -422,7 +446,7 @@ export class Room {
   get messages() {
     if (this.floor === undefined) return [];
     return [...this.known.values()]
-      .filter((m) => m.id >= this.floor && !this.#unsettled.has(m.id))
+      .filter((m) => m.id >= this.floor && !this.#hiddenIDs.has(m.id))
       .sort((a, b) => (a.id < b.id ? -1 : 1));
   }
 
@@ -433,15 +457,13 @@ export class Room {
    */
   learn(message) {
     const known = this.known.get(message.id);
-    if (
-      known &&
-      (known.deleted || (!message.deleted && (known.edited_at ?? '') > (message.edited_at ?? '')))
-    )
-      return false;
+    if (known?.deleted) return false;
+    const hasNewerEdit = known && (known.edited_at ?? '') > (message.edited_at ?? '');
+    if (hasNewerEdit && !message.deleted) return false;
     // During a send, a new message from this user may be the pending one. Hide it until the
     // response arrives, so that it is not shown twice.
     if (!known && this.#sending && message.from === this.#chat.user)
-      this.#unsettled.add(message.id);
+      this.#hiddenIDs.add(message.id);
     this.known.set(message.id, message);
     if (!this.last || message.id >= this.last.id) this.last = message;
     return !known;
@@ -470,10 +492,9 @@ export class Room {
     this.loading = true;
     const { known } = this;
     try {
-      const page = await this.#chat.request(
-        'GET',
-        `rooms/${this.id}/messages?limit=${limit}${this.floor ? '&before=' + this.floor : ''}`,
-      );
+      const before = this.floor ? '&before=' + this.floor : '';
+      const path = `rooms/${this.id}/messages?limit=${limit}${before}`;
+      const page = await this.#chat.request('GET', path);
       if (known !== this.known) return; // forget was called during the request
       page.items.forEach((m) => this.learn(m));
       this.floor = page.next === undefined ? '' : page.items[0].id;
@@ -500,7 +521,7 @@ export class Room {
    */
   deliver(item) {
     item.state = 'sending';
-    this.#sent = this.#sent
+    this.#sendQueue = this.#sendQueue
       .then(() => this.#post(item))
       .then(() => this.#chat.dispatchEvent(new CustomEvent('change')));
   }
@@ -527,13 +548,16 @@ export class Room {
         this.learn(message);
         break;
       } catch (error) {
-        if (!error.retryable || attempt === sendTries)
+        if (!error.retryable || attempt === maxSendAttempts) {
           Object.assign(item, { state: 'failed', error: error.message, refusal: error });
-        else await sleep(Math.max(error.wait, 400 * 2 ** attempt * (0.5 + Math.random())));
+        } else {
+          const backoffMs = 400 * 2 ** attempt * (0.5 + Math.random());
+          await sleep(Math.max(error.wait, backoffMs));
+        }
       }
     }
     this.#sending = false;
-    this.#unsettled.clear();
+    this.#hiddenIDs.clear();
   }
 }
 
@@ -543,34 +567,35 @@ export class Room {
  * (https://html.spec.whatwg.org/multipage/server-sent-events.html#event-stream-interpretation).
  */
 export function eventParser(on) {
-  let rest = '',
-    afterCR = false,
-    type = '',
-    data = [],
-    id = '';
-  const field = (name, value) => {
+  let incompleteLine = '';
+  let afterCR = false; // whether the last chunk ended with CR, which may be half of a CRLF
+  let type = '';
+  let data = [];
+  let id = '';
+  const handleField = (name, value) => {
     if (name === 'event') type = value;
     else if (name === 'data') data.push(value);
     else if (name === 'id' && !value.includes('\0')) id = value;
     else if (name === 'retry' && /^[0-9]+$/.test(value)) on.retry(Number(value));
   };
-  const line = (text) => {
+  const handleLine = (text) => {
     if (text === '') {
       on.position(id);
       if (data.length) on.event(type || 'message', data.join('\n'));
-      ((type = ''), (data = []));
+      type = '';
+      data = [];
       return;
     }
     const colon = text.indexOf(':');
-    if (colon < 0) field(text, '');
-    else if (colon > 0) field(text.slice(0, colon), text.slice(colon + 1).replace(/^ /, ''));
+    if (colon < 0) handleField(text, '');
+    else if (colon > 0) handleField(text.slice(0, colon), text.slice(colon + 1).replace(/^ /, ''));
   };
   return (text) => {
     if (text === '') return;
     if (afterCR && text[0] === '\n') text = text.slice(1);
-    afterCR = text === '' ? false : text.endsWith('\r');
-    const lines = (rest + text).split(/\r\n|\r|\n/);
-    rest = lines.pop();
-    lines.forEach(line);
+    afterCR = text.endsWith('\r');
+    const lines = (incompleteLine + text).split(/\r\n|\r|\n/);
+    incompleteLine = lines.pop();
+    lines.forEach(handleLine);
   };
 }
