@@ -29,17 +29,17 @@ $('send').addEventListener('submit', async (event) => {
     const { id, url } = await upload(form.photo.files[0], $('name').hidden ? '' : form.user.value);
     $('state').textContent = t('Uploaded. The photo ID is {0}.', id);
     $('sizes').replaceChildren(
-      ...[160, 320, 640, 1200].map((width) => show(`${url}/${width}`, width)),
+      ...[160, 320, 640, 1200].map((width) => photoFigure(`${url}/${width}`, width)),
     );
   } catch (error) {
     $('state').textContent = errorText(error, problems);
   }
 });
 
-function show(url, width) {
-  const figure = document.createElement('figure'),
-    image = new Image(),
-    caption = document.createElement('figcaption');
+function photoFigure(url, width) {
+  const figure = document.createElement('figure');
+  const image = new Image();
+  const caption = document.createElement('figcaption');
   image.alt = t('Uploaded photo, {0} pixels wide', width);
   image.src = url;
   image.addEventListener('load', () => {
@@ -51,7 +51,7 @@ function show(url, width) {
 
 // In development mode there is no login, so the form asks for a name.
 fetch('whoami')
-  .then((answer) => answer.json())
-  .then((who) => {
-    $('name').hidden = !who.open;
+  .then((response) => response.json())
+  .then((caller) => {
+    $('name').hidden = !caller.open;
   });
