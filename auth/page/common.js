@@ -33,8 +33,10 @@ function itemButton(text, name, section, action) {
 
 // confirmDelete resolves to whether the user confirms. Warnings are highlighted above the text.
 function confirmDelete(title, text, warnings = []) {
-  $('sure-title').textContent = title;
-  $('sure-text').textContent = text;
-  $('sure-warnings').replaceChildren(...warnings.map((warning) => make('li', {}, warning)));
-  return confirmWith($('sure'), $('sure-yes'), $('sure-no'));
+  $('confirm-dialog-title').textContent = title;
+  $('confirm-dialog-text').textContent = text;
+  $('confirm-dialog-warnings').replaceChildren(
+    ...warnings.map((warning) => make('li', {}, warning)),
+  );
+  return confirmWith($('confirm-dialog'), $('confirm-dialog-yes'), $('confirm-dialog-no'));
 }

@@ -74,11 +74,11 @@ function makeConfirmButton(label, action) {
   const node = make('button', { className: 'wrong-button' }, label);
   node.onblur = () => {
     node.textContent = label;
-    delete node.dataset.sure;
+    delete node.dataset.confirming;
   };
   node.onclick = () => {
-    if (node.dataset.sure) return action();
-    node.dataset.sure = 'yes';
+    if (node.dataset.confirming) return action();
+    node.dataset.confirming = 'yes';
     node.textContent = t('{0}? Confirm', label);
     node.focus(); // Safari does not focus a button that is clicked
   };

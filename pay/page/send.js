@@ -55,7 +55,7 @@ async function confirmTransfer() {
 $('transfer').onsubmit = writeAction(
   { form: $('transfer'), button: $('send'), errorNode: $('transfer-error') },
   async (key) => {
-    $('transfer-said').textContent = '';
+    $('transfer-status').textContent = '';
     if (confirmed?.key !== key) {
       const transfer = await confirmTransfer();
       if (!transfer) return;
@@ -65,12 +65,12 @@ $('transfer').onsubmit = writeAction(
     const transfer = await post('transfers', body, key);
     for (const id of ['amount', 'memo', 'reference']) $(id).value = '';
     const result = { claimable: 'keptFor', hold: 'heldFor', transfer: 'sent' }[transfer.kind];
-    $('transfer-said').textContent = t(result, formatMoney(transfer.amount), label);
+    $('transfer-status').textContent = t(result, formatMoney(transfer.amount), label);
   },
 );
 
 $('transfer').oninput = () => {
-  $('transfer-said').textContent = '';
+  $('transfer-status').textContent = '';
 };
 // The browser can report an invalid field only if it is visible.
 $('options').addEventListener('invalid', () => ($('options').open = true), true);

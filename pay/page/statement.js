@@ -27,7 +27,7 @@ function statementPath(parameters) {
   return withQuery(path, { from: start.toISOString(), to: end.toISOString(), ...parameters });
 }
 
-const loadStatement = serialized($('past-said'), async () => {
+const loadStatement = serialized($('past-status'), async () => {
   const account = accounts.get($('past-account').value);
   if (!account) return;
   setOptions($('past-month'), monthOptions(account));
@@ -47,7 +47,7 @@ const loadStatement = serialized($('past-said'), async () => {
   const format = (amount) => formatMoney({ amount, currency: account.currency });
   const summary = $('past-month').selectedIndex === 0 ? 'endsNow' : 'ends';
   $('past-ends').textContent = t(summary, format(page.range.opening), format(page.range.closing));
-  $('past-said').textContent = statement.entries.length > 0 ? '' : t('noLines');
+  $('past-status').textContent = statement.entries.length > 0 ? '' : t('noLines');
   $('past-more').hidden = !statement.next;
 });
 
@@ -109,7 +109,7 @@ $('past-more').onclick = () => {
 };
 
 $('csv').onclick = async () => {
-  $('past-said').textContent = '';
+  $('past-status').textContent = '';
   const start = new Date($('past-month').value);
   const month = `${start.getFullYear()}-${String(start.getMonth() + 1).padStart(2, '0')}`;
   const download = `${$('past-account').value.replace(/[^\w.-]/g, '_')}-${month}.csv`;
@@ -119,6 +119,6 @@ $('csv').onclick = async () => {
     make('a', { href, download }).click();
     setTimeout(() => URL.revokeObjectURL(href), 60_000);
   } catch (error) {
-    $('past-said').textContent = explain(error);
+    $('past-status').textContent = explain(error);
   }
 };

@@ -80,7 +80,7 @@ async function claim(transfer, key) {
   refreshAccounts([account.id]);
 }
 
-const loadPending = serialized($('waiting-said'), async () => {
+const loadPending = serialized($('waiting-status'), async () => {
   const found = [];
   let hasMore = false;
   for (const status of ['claimable', 'held']) {
@@ -98,7 +98,7 @@ const loadPending = serialized($('waiting-said'), async () => {
   await loadNames(found);
   const keyOf = (transfer) => `${transfer.id} ${transfer.remaining?.amount}`;
   showList($('waiting'), found, keyOf, currentTransferNode);
-  $('waiting-said').textContent = hasMore ? t('newest', found.length) : '';
+  $('waiting-status').textContent = hasMore ? t('newest', found.length) : '';
   $('waiting-part').hidden = found.length === 0;
 });
 
@@ -106,18 +106,18 @@ $('find').onsubmit = async (event) => {
   event.preventDefault();
   const reference = $('find-reference').value.trim();
   $('found').hidden = !reference;
-  $('find-said').textContent = '';
+  $('find-status').textContent = '';
   if (!reference) return;
   try {
     const { items, next } = await request('GET', withQuery('transfers', { reference }));
     await loadNames(items);
     $('found').replaceChildren(...items.map(currentTransferNode));
     if (next) {
-      $('find-said').textContent = t('newest', items.length);
+      $('find-status').textContent = t('newest', items.length);
     } else if (items.length === 0) {
-      $('find-said').textContent = t('none');
+      $('find-status').textContent = t('none');
     }
   } catch (error) {
-    $('find-said').textContent = explain(error);
+    $('find-status').textContent = explain(error);
   }
 };

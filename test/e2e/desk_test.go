@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"dongne/internal/testutil/testwait"
-
 	"github.com/chromedp/chromedp"
+
+	"dongne/internal/testutil/testwait"
 )
 
 // pressText waits for a button or link with this label, and presses it.

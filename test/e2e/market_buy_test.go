@@ -1,9 +1,9 @@
 package e2e
 
 import (
-	"dongne/internal/testutil/testwait"
-
 	"github.com/chromedp/chromedp"
+
+	"dongne/internal/testutil/testwait"
 )
 
 // findAndChat finds a listing by a misspelled word, and opens its room on chat's page.

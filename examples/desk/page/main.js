@@ -52,7 +52,7 @@ async function start() {
   $('user').onchange = switchUser;
   if (caller.open) siteHeader.setUser(currentUser());
   addEventListener('popstate', async () => {
-    $('said').replaceChildren();
+    $('notice').replaceChildren();
     await showScreen();
     $('main').focus({ preventScroll: true });
     scrollTo(0, 0);

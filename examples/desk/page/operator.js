@@ -116,7 +116,7 @@ function renderLookup(lookup) {
 
 function renderAction(c, action) {
   const run = handler(async () => {
-    if (!confirm(`${titleOf(action)}\n\n${t('sure')}`)) return;
+    if (!confirm(`${titleOf(action)}\n\n${t('confirmAction')}`)) return;
     const path = `cases/${c.id}/actions/${action.name}`;
     const { answer } = await request('POST', path, {}).finally(showScreen);
     notify('card narrow', `${titleOf(action)}: ${t('step.done')}`, answer && renderJSON(answer));

@@ -22,8 +22,8 @@ const getItems = async (path) => (await get(path)).items;
 
 // notify shows a message above the screen, in place of the previous one.
 function notify(className, ...content) {
-  $('said').replaceChildren(make('div', { className }, ...content));
-  $('said').scrollIntoView({ block: 'nearest' });
+  $('notice').replaceChildren(make('div', { className }, ...content));
+  $('notice').scrollIntoView({ block: 'nearest' });
 }
 
 // handler returns an event handler for a button or form. It disables the button while the action
@@ -32,7 +32,7 @@ const handler = (action) => async (event) => {
   event.preventDefault();
   const pressed = event.submitter ?? event.currentTarget;
   pressed.disabled = true;
-  $('said').replaceChildren();
+  $('notice').replaceChildren();
   try {
     await action();
   } catch (error) {

@@ -64,7 +64,7 @@ const t = translator({
     '처리는 완료했지만 결과를 채팅으로 보내지 못했어요. 채팅으로 직접 답변해 주세요.',
   ],
   actions: ['Actions', '조치'],
-  sure: ['Run this action now?', '이 조치를 지금 실행할까요?'],
+  confirmAction: ['Run this action now?', '이 조치를 지금 실행할까요?'],
   pending: [
     'started; run it again to get the outcome',
     '시작됨. 다시 실행해서 결과를 확인해 주세요',

@@ -85,7 +85,7 @@ function watchListing(shown, signal) {
       (latest) => JSON.stringify(latest) !== JSON.stringify(shown),
       (error) => error.code === 'listing-unknown',
     );
-    if (changed && !signal.aborted && !$('sure').open) redraw();
+    if (changed && !signal.aborted && !$('confirm-dialog').open) redraw();
   };
   const timer = setInterval(check, REFRESH_MS);
   signal.addEventListener('abort', () => clearInterval(timer));

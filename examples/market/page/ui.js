@@ -53,9 +53,9 @@ let toastTimer;
 
 // toast shows a message for a few seconds.
 function toast(text) {
-  $('said').textContent = text;
+  $('notice').textContent = text;
   clearTimeout(toastTimer);
-  toastTimer = setTimeout(() => $('said').replaceChildren(), TOAST_MS);
+  toastTimer = setTimeout(() => $('notice').replaceChildren(), TOAST_MS);
 }
 
 // whileBusy runs a control's action and shows its error, unless the control is busy already. It
@@ -83,13 +83,13 @@ function actionButton(key, action, className) {
 // askUser shows a dialog and resolves to whether the user agreed. content is a list of texts and
 // form fields, which must be valid before the user can agree.
 function askUser(title, content, agreeText) {
-  const dialog = $('sure');
+  const dialog = $('confirm-dialog');
   const paragraph = (part) => (typeof part === 'string' ? make('p', {}, part) : part);
   const cancel = button(t('cancel'));
   const form = make(
     'form',
     { method: 'dialog' },
-    make('h2', { id: 'sure-title' }, title),
+    make('h2', { id: 'confirm-dialog-title' }, title),
     content.map(paragraph),
     make('button', { className: 'main-button' }, agreeText),
     cancel,
