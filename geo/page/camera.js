@@ -131,8 +131,9 @@ function flightPath(w0, w1, distance) {
   return { length, at };
 }
 
-// flyToBox animates the view until it shows a box.
+// flyToBox animates the view until it shows a box. It does nothing while the map is empty.
 function flyToBox(box) {
+  if (!dataset) return;
   const from = { ...view };
   const to = { ...boxCenter(box), z: clampZoom(zoomToFit(box)) };
   const widthAtZoom0 = map.clientWidth / tileSizePx; // of the view, in world coordinates

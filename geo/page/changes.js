@@ -23,7 +23,7 @@ async function loadChanges(version, { items, timeline }) {
   if (!previous) return hint(t('noEarlierDataset'));
 
   const diff = await getJSON(`datasets/${version}/diff`, { from: previous.version });
-  dataset.tileVersion = version;
+  if (dataset) dataset.tileVersion = version;
   const sections = diff.layers.map((layerDiff) => layerSection(layerDiff, previous.valid_from));
   const neighborhoodIndex = diff.layers.findIndex(({ layer }) => layer === 'neighbourhood');
   sections[Math.max(neighborhoodIndex, 0)].open = true;
