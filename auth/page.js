@@ -22,7 +22,7 @@ async function start() {
   runAction('methods', null, loadMethods);
   runAction('consents', null, loadConsents);
   if (caller.scope.includes('admin')) showAdminSections();
-  $('log-out').hidden = (await siteHeader.services).size > 0; // the header's menu has it then
+  $('log-out').hidden = (await siteHeader.services).size > 0; // the header's menu has one
 }
 
 translateMarkup(t);

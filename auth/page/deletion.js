@@ -1,4 +1,4 @@
-// Deleting the account. The confirmation says what happens in the other services that run, and
+// Deletes the account. The confirmation explains the effects in the other running services, and
 // warns about money that the user would lose.
 'use strict';
 
@@ -65,7 +65,7 @@ async function moneyWarnings(pay) {
     .map(([kind, total]) => t('money.' + kind, total));
 }
 
-// checkMoney returns the warnings about money. If it cannot find out, that is the warning.
+// checkMoney returns the warnings about money. If pay fails, it warns that the amounts are unknown.
 async function checkMoney(services) {
   if (!services.has('pay')) return [];
   return moneyWarnings(services.get('pay')).catch(() => [t('money.unknown')]);

@@ -12,7 +12,7 @@ async function loadProfile() {
   savedProfile = { name: info.name ?? '', login, email: info.pending_email ?? info.email ?? '' };
   for (const [field, value] of Object.entries(savedProfile)) $('profile-' + field).value = value;
   $('profile-login').required = login !== ''; // a username can be changed, but not removed
-  $('profile-email').required = Boolean(info.email_verified); // it is removed under Login methods
+  $('profile-email').required = Boolean(info.email_verified); // remove it under Login methods
   $('profile-email-hint').hidden = !unverifiedEmail(info);
   $('me').textContent = joinDetails(info.name, login || info.email || info.phone_number);
   for (const id of ['profile-password', 'old-password', 'enroll-password', 'deletion-password']) {

@@ -35,7 +35,7 @@ function translationOf(translations) {
 // textOf returns a message's text. A system message can have translations in data.text.
 const textOf = (message) => (message.type && translationOf(message.data?.text)) || message.text;
 
-// summaryOf returns what stands for a message in a list or a quote.
+// summaryOf returns the text that represents a message in a list or a quote.
 function summaryOf(message) {
   if (message.deleted) return t('Deleted message');
   return textOf(message) || t('Attachment');

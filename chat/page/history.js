@@ -2,7 +2,7 @@
 'use strict';
 
 const historyPageSize = 100;
-const maxPagesToTarget = 25; // of 200 messages each
+const maxPagesToTarget = 25; // each page has 200 messages
 const readDelayMs = 300;
 
 let unreadAfter; // the read position when the room was opened, if there were unread messages

@@ -136,7 +136,7 @@ function flyToBox(box) {
   if (!dataset) return;
   const from = { ...view };
   const to = { ...boxCenter(box), z: clampZoom(zoomToFit(box)) };
-  const widthAtZoom0 = map.clientWidth / tileSizePx; // of the view, in world coordinates
+  const widthAtZoom0 = map.clientWidth / tileSizePx; // the view's width in world coordinates
   const distance = Math.hypot(to.x - from.x, to.y - from.y);
   const path = flightPath(widthAtZoom0 / 2 ** from.z, widthAtZoom0 / 2 ** to.z, distance);
   const durationMs = clamp(path.length * 420, 250, 1_600);

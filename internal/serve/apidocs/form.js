@@ -4,7 +4,7 @@
 // The credentials are shared by all operations, and are forgotten when the page is closed.
 const credentials = { user: 'minji', token: '', basic: '' };
 let caller = {}; // the response of /whoami, and whether the gateway has a login page for it
-let running = new AbortController(); // of the latest request
+let running = new AbortController(); // aborts the latest request
 
 function generateKey() {
   const bytes = crypto.getRandomValues(new Uint8Array(12)); // plain http has no randomUUID

@@ -37,7 +37,7 @@ function renderFolded(summary, render, open = false) {
 }
 
 function describeType(schema, nested = false) {
-  const prefix = spec['x-tagGroups'] ? /^[a-z0-9-]+_/ : ''; // that the gateway adds to names
+  const prefix = spec['x-tagGroups'] ? /^[a-z0-9-]+_/ : ''; // the gateway prefixes schema names
   const names = listTypes(schema).map((type) => {
     if (type === 'array' && !nested) return `array of ${describeType(resolve(schema.items), true)}`;
     if (type === 'object' && schema.refName) return schema.refName.replace(prefix, '');
