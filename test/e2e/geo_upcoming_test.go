@@ -9,22 +9,22 @@ import (
 // map is empty while the panel lists their differences.
 func TestGeoPageShowsChangesWithoutActiveDataset(t *testing.T) {
 	t.Parallel()
-	base, country := startGeo(t), smallLand(t)
-	putLand(t, base, country, "2099-01-01")
+	base, country := startGeo(t), generateSmallCountry(t)
+	uploadDataset(t, base, country, "2099-01-01")
 	renamed := strings.Replace(country, `"name":"새빛동"`, `"name":"헌빛동"`, 1)
-	putLand(t, base, renamed, "2099-02-01")
+	uploadDataset(t, base, renamed, "2099-02-01")
 	p := newTab(t, newBrowser(t), "minji", base+"?part=data")
 
 	const changesButtonJS = "[...document.querySelectorAll('#data .tools button')]" +
 		".find((button) => button.textContent === 'Changes')"
-	p.until("the datasets", changesButtonJS)
+	p.waitFor("the datasets", changesButtonJS)
 	eval[bool](p, changesButtonJS+".click(), true")
-	p.until("the changes or an error", "$('data').querySelector('.renamed') || $('error').textContent")
+	p.waitFor("the changes or an error", "$('data').querySelector('.renamed') || $('error').textContent")
 	if got := eval[string](p, "$('error').textContent"); got != "" {
 		t.Fatalf("after a click on Changes, the page shows the error %q, want none", got)
 	}
 
 	// A click on a finding in a report calls this. It must not throw, although there is no map.
 	eval[bool](p, "flyToLocation({ lon: 127.5, lat: 36.5 }), true")
-	p.untroubled()
+	p.checkConsole()
 }
