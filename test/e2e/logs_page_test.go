@@ -125,6 +125,11 @@ func TestLogsPageFiltersByClicking(t *testing.T) {
 	p.screenshot("korean")
 	eval[bool](p, "$('help').showPopover(), true")
 	p.screenshot("korean-help")
+
+	// The Unix epoch is the number 0, which must not count as a missing start.
+	eval[bool](p, `criteria = { q: '', from: '1970-01-01T00:00:00Z', to: '' },
+		chartRange().then((range) => (window.epochRange = range)), true`)
+	p.waitFor("a chart from the epoch until now", "window.epochRange?.[0] === 0 && epochRange[1] > 0")
 	p.checkConsole()
 }
 
