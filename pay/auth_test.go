@@ -43,7 +43,8 @@ func (g *serviceWithAuth) fund(owner userClient, id string, amount int) {
 	owner.Post("/accounts", object{"id": id, "currency": "KRW"}).Want(201)
 	bank := g.as("bank", "pay:write")
 	if bank.Get("/accounts/vault").Status == 404 {
-		bank.Post("/accounts", object{"id": "vault", "currency": "KRW", "kind": "asset", "overdraft": true}).Want(201)
+		bank.Post("/accounts",
+			object{"id": "vault", "currency": "KRW", "kind": "asset", "overdraft": true}).Want(201)
 	}
 	if amount > 0 {
 		bank.transfer(transferBody("vault", id, amount))
@@ -82,7 +83,8 @@ func TestWriteScopeIncludesReading(t *testing.T) {
 // nothing about them.
 func TestAuthorization(t *testing.T) {
 	p := startWithAuth(t)
-	ana, bo, eve, bank, auditor := p.as("ana"), p.as("bo"), p.as("eve"), p.as("bank", "pay:write"), p.as("audit", "pay:read")
+	ana, bo, eve, bank, auditor := p.as("ana"), p.as("bo"), p.as("eve"), p.as("bank",
+		"pay:write"), p.as("audit", "pay:read")
 	p.fund(ana, "ana", 1000)
 	p.fund(bo, "bo", 100)
 	p.fund(eve, "eve", 10)
@@ -141,7 +143,8 @@ func TestAuthorization(t *testing.T) {
 		{ana, "POST", "/webhooks/x/test", nil, 403, "scope-missing"},
 		{ana, "DELETE", "/webhooks/x", nil, 403, "scope-missing"},
 		{p.testService.as("ana"), "POST", "/transfers", transferBody("ana", "bo", 1), 401, "unauthenticated"},
-		{userClient{p.client.Bearer(p.auth.Token("ana") + "x"), "ana"}, "POST", "/accounts", object{"currency": "KRW"}, 401, "token-invalid"},
+		{userClient{p.client.Bearer(p.auth.Token("ana") + "x"), "ana"}, "POST", "/accounts",
+			object{"currency": "KRW"}, 401, "token-invalid"},
 
 		{ana, "GET", "/accounts/bo", nil, 404, "account-unknown"},
 		{ana, "GET", "/accounts/nobody", nil, 404, "account-unknown"},
@@ -259,7 +262,8 @@ func TestListAccountsReturnsOwnAccounts(t *testing.T) {
 			{p.as("audit", "pay:read"), "", all}, {p.as("bank", "pay:write"), "&owner=ana", want["ana"]},
 		} {
 			if diff := cmp.Diff(test.want, accounts(test.caller, test.query, limit)); diff != "" {
-				t.Errorf("accounts for %s%s with limit %d mismatch (-want +got):\n%s", test.caller.user, test.query, limit, diff)
+				t.Errorf("accounts for %s%s with limit %d mismatch (-want +got):\n%s",
+					test.caller.user, test.query, limit, diff)
 			}
 		}
 	}
@@ -281,7 +285,9 @@ func isVisibleTo(e map[string]any, user string, owner map[string]string, visible
 	if data["by"] == user || data["recipient"] == user || visibleSubjects[fmt.Sprint(data["parent"])] {
 		return true
 	}
-	return slices.ContainsFunc(legs, func(leg any) bool { return owner[fmt.Sprint(leg.(map[string]any)["account"])] == user })
+	return slices.ContainsFunc(legs, func(leg any) bool {
+		return owner[fmt.Sprint(leg.(map[string]any)["account"])] == user
+	})
 }
 
 // TestUserSeesOnlyOwnEvents generates random traffic. Both pages and streams must return exactly
@@ -313,7 +319,8 @@ func TestUserSeesOnlyOwnEvents(t *testing.T) {
 					}
 				}
 				if wantNone := user == "eve"; wantNone != (len(want) == 0) || len(want) == len(allEvents) {
-					t.Fatalf("%s may see %d of %d events, so the random traffic tests nothing", user, len(want), len(allEvents))
+					t.Fatalf("%s may see %d of %d events, so the random traffic tests nothing",
+						user, len(want), len(allEvents))
 				}
 				for _, limit := range []int{1, 7, 500} {
 					got, last := drainEvents(p.as(user), limit)
@@ -366,7 +373,8 @@ func sendRandomTraffic(p *serviceWithAuth, rng *rand.Rand, accounts, users []str
 		case kind == 2:
 			body = legsBody(from, -5, to, 3, "vault", 2)
 		case kind > 4 && len(transferIDs) > 0:
-			path += "/" + transferIDs[rng.IntN(len(transferIDs))] + []string{"/capture", "/void", "/refund", "/claim"}[rng.IntN(4)]
+			path += "/" + transferIDs[rng.IntN(len(transferIDs))] +
+				[]string{"/capture", "/void", "/refund", "/claim"}[rng.IntN(4)]
 			body = object{}
 			if strings.HasSuffix(path, "claim") {
 				body["account"] = to
@@ -429,7 +437,8 @@ func TestEventsSkipManyEventsOfOtherUsers(t *testing.T) {
 			break
 		}
 		if page.Next == after || pages > 20 {
-			t.Fatalf("page %d is empty with the cursor %q, want the cursor to advance to eve's event", pages, page.Next)
+			t.Fatalf("page %d is empty with the cursor %q, want the cursor to advance to eve's event",
+				pages, page.Next)
 		}
 		after = page.Next
 	}

@@ -60,7 +60,8 @@ func TestOfflineCommandsUseStoredShards(t *testing.T) {
 	if got := commandOutput(t, node.Verify, withoutShards); !strings.Contains(got, "shard 3: ") {
 		t.Errorf("verify printed %q, want four shards", got)
 	}
-	if got, want := commandOutput(t, node.Export, withoutShards), commandOutput(t, node.Export, p.env); got != want {
+	if got, want := commandOutput(t, node.Export, withoutShards), commandOutput(t, node.Export,
+		p.env); got != want {
 		t.Errorf("export printed %q, want %q", got, want)
 	}
 }

@@ -20,7 +20,8 @@ func TestDailyLimitUsesAccountsUTCOffset(t *testing.T) {
 	limits := object{"per_day": 10}
 	first := ana.Post("/accounts", object{"id": "seoul", "currency": "KRW", "limits": limits},
 		"Idempotency-Key", "k").Want(201)
-	ana.Post("/accounts", object{"id": "utc", "currency": "KRW", "limits": limits, "utc_offset": "+00:00"}).Want(201)
+	ana.Post("/accounts",
+		object{"id": "utc", "currency": "KRW", "limits": limits, "utc_offset": "+00:00"}).Want(201)
 	if offset := servetest.Decode[accountJSON](first).UTCOffset; offset != "+09:00" {
 		t.Errorf("the account's UTC offset is %q, want +09:00", offset)
 	}

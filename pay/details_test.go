@@ -33,19 +33,24 @@ func TestRejectionDetails(t *testing.T) {
 	}{
 		{"/transfers/" + paid + "/refund", object{}, 409, "insufficient-funds",
 			"an account of " + paid + " has insufficient"},
-		{"/transfers/" + toShut + "/refund", object{}, 409, "account-closed", "an account of " + toShut + " is closed"},
+		{"/transfers/" + toShut + "/refund", object{}, 409, "account-closed",
+			"an account of " + toShut + " is closed"},
 		{"/transfers/" + capture + "/refund", object{}, 409, "not-pending", "parent"},
 		{"/transfers/" + twoPayers + "/refund", object{"amount": won(5)}, 400, "legs-invalid",
 			"only be refunded in full"},
-		{"/webhooks", object{"url": "http://127.0.0.1:1/", "types": []string{"dongne.pay.transfer.*", "transfer.posted"}}, 400, "request-invalid", `"types[1]": matches no event`},
+		{"/webhooks", object{"url": "http://127.0.0.1:1/", "types": []string{"dongne.pay.transfer.*",
+			"transfer.posted"}}, 400, "request-invalid", `"types[1]": matches no event`},
 		{"/accounts", object{"id": "민지", "currency": "KRW"}, 400, "request-invalid", `contains '민'`},
-		{"/accounts", object{"id": strings.Repeat("가", 30), "currency": "KRW"}, 400, "request-invalid", `contains '가'`},
-		{"/accounts", object{"id": strings.Repeat("a", 65), "currency": "KRW"}, 400, "request-invalid", "65 characters"},
+		{"/accounts", object{"id": strings.Repeat("가", 30), "currency": "KRW"}, 400, "request-invalid",
+			`contains '가'`},
+		{"/accounts", object{"id": strings.Repeat("a", 65), "currency": "KRW"}, 400, "request-invalid",
+			"65 characters"},
 		{"/transfers", legsBody("ana", 0, "bo", 1), 400, "legs-invalid", "less than 0"},
 	} {
 		a := ana.Post(test.path, test.body).WantProblem(test.status, test.code)
 		if !strings.Contains(problemOf(a).Detail, test.wantDetail) {
-			t.Errorf("POST %s %v: the detail is %q, want it to contain %q", test.path, test.body, problemOf(a).Detail, test.wantDetail)
+			t.Errorf("POST %s %v: the detail is %q, want it to contain %q",
+				test.path, test.body, problemOf(a).Detail, test.wantDetail)
 		}
 	}
 }
@@ -66,13 +71,17 @@ func TestRejectionDetailsAcrossShards(t *testing.T) {
 	ana.openAccount(remote[1], 0)
 	unopened := remote[2]
 	hold := ana.transfer(transferBody("ana", remote[0], 100, "hold", true)).ID
-	legs := []object{{"account": remote[0], "amount": won(1)}, {"account": unopened, "amount": won(1)}, {"account": remote[1], "amount": won(1)}}
+	legs := []object{
+		{"account": remote[0], "amount": won(1)}, {"account": unopened, "amount": won(1)},
+		{"account": remote[1], "amount": won(1)},
+	}
 	rejected := ana.Post("/transfers/"+hold+"/capture", object{"legs": legs}).WantProblem(404, "account-unknown")
 	if !strings.Contains(rejected.Body, unopened) {
 		t.Errorf("the problem does not name %s: %s", unopened, rejected.Body)
 	}
 	unknownPayee := transferBody("ana", unopened, 5, "hold", true)
-	if a := ana.Post("/transfers", unknownPayee).WantProblem(404, "account-unknown"); !strings.Contains(a.Body, unopened) {
+	if a := ana.Post("/transfers", unknownPayee).WantProblem(404,
+		"account-unknown"); !strings.Contains(a.Body, unopened) {
 		t.Errorf("the problem does not name %s: %s", unopened, a.Body)
 	}
 	results := ana.batch([]object{unknownPayee, transferBody("ana", remote[0], 5, "hold", true)})

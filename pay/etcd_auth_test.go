@@ -16,7 +16,9 @@ import (
 func TestEtcdWithUsers(t *testing.T) {
 	files := etcdtest.NewCertificates(t)
 	cluster := etcdtest.StartWith(t, etcd.Config{TLS: files.Servers(t)})
-	etcdtest.Protect(t, cluster, files.Client(t), etcdtest.User{Name: "pay", Password: "hush/hush", Prefix: "dongne/pay/"})
+	etcdtest.Protect(t, cluster, files.Client(t), etcdtest.User{
+		Name: "pay", Password: "hush/hush", Prefix: "dongne/pay/",
+	})
 	p := servetest.Process{Binary: servetest.Build(t), Env: []string{
 		"DATA_DIR=" + t.TempDir(), "STORE=etcds://pay:hush%2Fhush@" + cluster.Endpoints()[0],
 		"STORE_CA=" + files.CA, "STORE_CERT=" + files.ClientCert, "STORE_KEY=" + files.ClientKey,

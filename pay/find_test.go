@@ -70,11 +70,13 @@ func TestFindTransfers(t *testing.T) {
 				{ana, "to=2100-01-01T00:00:00Z&status=posted", "f b a"},
 			} {
 				if got := c.caller.findMemos(c.query, limit); got != c.want {
-					t.Errorf("%s shards: the memos that %s finds for %q with limit %d are %q, want %q", shards, c.caller.user, c.query, limit, got, c.want)
+					t.Errorf("%s shards: the memos that %s finds for %q with limit %d are %q, want %q",
+						shards, c.caller.user, c.query, limit, got, c.want)
 				}
 			}
 		}
-		if page := get[pageOf[transferJSON]](eve, "/transfers?account=eve&limit=1&cursor="+held); len(page.Items) != 1 {
+		if page := get[pageOf[transferJSON]](eve,
+			"/transfers?account=eve&limit=1&cursor="+held); len(page.Items) != 1 {
 			t.Errorf("eve's page after the hold is %+v, want one transfer", page)
 		}
 		got := get[pageOf[transferJSON]](eve, "/transfers?account=eve").Items
@@ -183,7 +185,8 @@ func TestStatementLines(t *testing.T) {
 			return all
 		}
 		if shards == "1" {
-			if diff := cmp.Diff([]line{{"claimable", "-5", "=1+1", "", "chae"}, {"refund", "30", "자전거", "b-1", "bo"}, {"capture", "-100", "자전거", "b-1", "bo"},
+			if diff := cmp.Diff([]line{{"claimable", "-5", "=1+1", "", "chae"},
+				{"refund", "30", "자전거", "b-1", "bo"}, {"capture", "-100", "자전거", "b-1", "bo"},
 				{"transfer", "1000", "", "", "bank"}}, lines("ana")); diff != "" {
 				t.Errorf("entries of ana (-want +got):\n%s", diff)
 			}
@@ -197,10 +200,12 @@ func TestStatementLines(t *testing.T) {
 			t.Errorf("the entries of chae are %+v, want one from ana with the memo =1+1", l)
 		}
 
-		statement := ana.Get("/accounts/ana/entries?from=2020-01-01T00:00:00%2B09:00", "Accept", "text/csv").Want(200)
+		statement := ana.Get("/accounts/ana/entries?from=2020-01-01T00:00:00%2B09:00",
+			"Accept", "text/csv").Want(200)
 		rows, err := csv.NewReader(strings.NewReader(strings.TrimPrefix(statement.Body, "\uFEFF"))).ReadAll()
 		if err != nil || !strings.HasPrefix(statement.Body, "\uFEFFtime,") || len(rows) != 7 {
-			t.Fatalf("reading the CSV statement: %v, %d rows; want a byte order mark and 7 rows:\n%s", err, len(rows), statement.Body)
+			t.Fatalf("reading the CSV statement: %v, %d rows; want a byte order mark and 7 rows:\n%s",
+				err, len(rows), statement.Body)
 		}
 		if got, want := strings.Join(rows[1], "|"), "2019-12-31 15:00:00|||opening||0|KRW|||"; got != want {
 			t.Errorf("the opening row is %s, want %s", got, want)
@@ -211,7 +216,8 @@ func TestStatementLines(t *testing.T) {
 		if got, want := strings.Join(rows[6][3:], "|"), "closing||925|KRW|||"; got != want {
 			t.Errorf("the closing row is %s, want %s", got, want)
 		}
-		if table := ana.Get("/accounts/bo/entries?format=csv").Want(200).Body; !strings.Contains(table, ",capture,100,100,KRW,ana,") ||
+		if table := ana.Get("/accounts/bo/entries?format=csv").Want(200).
+			Body; !strings.Contains(table, ",capture,100,100,KRW,ana,") ||
 			!strings.Contains(table, ",refund,-30,70,KRW,ana,") {
 			t.Errorf("%s shards: bo's CSV statement lacks the capture or the refund:\n%s", shards, table)
 		}

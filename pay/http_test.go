@@ -39,15 +39,20 @@ func TestRetriesAreReplayed(t *testing.T) {
 		code                       string
 	}{
 		{"/accounts", `{"id":"dan","currency":"KRW"}`, ` { "currency" : "KRW" , "id" : "dan" } `, 201, ""},
-		{"/accounts", `{"currency":"USD","kind":"asset","limits":{"per_day":5}}`, `{"limits":{"per_day":"5","per_transfer":null},"kind":"asset","currency":"\u0055SD"}`, 201, ""},
+		{"/accounts", `{"currency":"USD","kind":"asset","limits":{"per_day":5}}`,
+			`{"limits":{"per_day":"5","per_transfer":null},"kind":"asset","currency":"\u0055SD"}`, 201, ""},
 		{"/accounts", `{"id":"bo","currency":"KRW"}`, `{"id":"bo","currency":"KRW"}`, 409, "account-exists"},
-		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":"7","currency":"KRW"},"memo":"m"}`, `{"memo":"m","amount":{"currency":"KRW","amount":7},"to":"bo","from":"ana"}`, 201, ""},
-		{"/transfers", `{"from":"bo","to":"ana","amount":{"amount":"99999","currency":"KRW"}}`, `{"from":"bo","to":"ana","amount":{"amount":99999,"currency":"KRW"}}`, 409, "insufficient-funds"},
-		{"/transfers/" + hold + "/capture", `{"amount":{"amount":300,"currency":"KRW"}}`, `{"amount":{"amount":"300","currency":"KRW"}}`, 201, ""},
+		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":"7","currency":"KRW"},"memo":"m"}`,
+			`{"memo":"m","amount":{"currency":"KRW","amount":7},"to":"bo","from":"ana"}`, 201, ""},
+		{"/transfers", `{"from":"bo","to":"ana","amount":{"amount":"99999","currency":"KRW"}}`,
+			`{"from":"bo","to":"ana","amount":{"amount":99999,"currency":"KRW"}}`, 409, "insufficient-funds"},
+		{"/transfers/" + hold + "/capture", `{"amount":{"amount":300,"currency":"KRW"}}`,
+			`{"amount":{"amount":"300","currency":"KRW"}}`, 201, ""},
 		{"/transfers/" + hold + "/capture", `{}`, ` {}`, 201, ""},
 		{"/transfers/" + hold + "/capture", `{}`, ` {}`, 409, "not-pending"},
 		{"/transfers/" + void + "/void", `{}`, `{ }`, 201, ""},
-		{"/transfers/" + plain + "/refund", `{"amount":{"amount":200,"currency":"KRW"}}`, `{"amount":{"amount":200,"currency":"KRW"}}`, 201, ""},
+		{"/transfers/" + plain + "/refund", `{"amount":{"amount":200,"currency":"KRW"}}`,
+			`{"amount":{"amount":200,"currency":"KRW"}}`, 201, ""},
 		{"/transfers/" + plain + "/refund", `{}`, `{}`, 201, ""},
 		{"/transfers/" + claimable + "/claim", `{"account":"bo"}`, `{"account":"bo"}`, 201, ""},
 	} {
@@ -60,18 +65,21 @@ func TestRetriesAreReplayed(t *testing.T) {
 		}, key) + test.code
 		first := ana.Post(test.path, test.body, "Idempotency-Key", key).WantProblem(test.status, test.code)
 		before := ana.Get("/events?limit=500").Want(200).Body
-		again := ana.Post(test.path, test.equivalentBody, "Idempotency-Key", key).WantProblem(test.status, test.code)
+		again := ana.Post(test.path, test.equivalentBody, "Idempotency-Key", key).
+			WantProblem(test.status, test.code)
 		if diff := cmp.Diff(withoutTraceID(first), withoutTraceID(again)); diff != "" {
 			t.Errorf("%s %s: replay mismatch (-first +again):\n%s", test.path, test.body, diff)
 		}
 		if isReplay(first) || !isReplay(again) {
-			t.Errorf("%s %s: Idempotency-Replayed is %q and then %q, want it set only on the retry", test.path, test.body,
+			t.Errorf("%s %s: Idempotency-Replayed is %q and then %q, want it set only on the retry",
+				test.path, test.body,
 				first.Header.Get("Idempotency-Replayed"), again.Header.Get("Idempotency-Replayed"))
 		}
 		if after := ana.Get("/events?limit=500").Want(200).Body; after != before {
 			t.Errorf("%s %s: the retry created events, want none", test.path, test.body)
 		}
-		ana.Post("/accounts", `{"currency":"EUR"}`, "Idempotency-Key", key).WantProblem(422, "idempotency-key-reused")
+		ana.Post("/accounts", `{"currency":"EUR"}`, "Idempotency-Key", key).WantProblem(422,
+			"idempotency-key-reused")
 		// Each user has their own idempotency keys.
 		bo := p.as("bo").Post("/accounts", `{"currency":"EUR"}`, "Idempotency-Key", key).Want(201)
 		if isReplay(bo) {
@@ -153,7 +161,8 @@ func TestConcurrentRequestsWithSameKey(t *testing.T) {
 		}
 	}
 	if bodies[0] != bodies[1] || bodies[0] != bodies[2] || replays != 2 {
-		t.Errorf("%d of these responses are replays, want 2, and three equal bodies:\n%s", replays, strings.Join(bodies, ""))
+		t.Errorf("%d of these responses are replays, want 2, and three equal bodies:\n%s",
+			replays, strings.Join(bodies, ""))
 	}
 	ana.wantBalances("bo", "100 0 100")
 }
@@ -169,7 +178,8 @@ func TestBalancesAfterEachKindOfTransfer(t *testing.T) {
 	ana.wantBalances("bank", "10000 0 10000", "ana", "10000 0 10000")
 
 	hold := ana.transfer(transferBody("ana", "bo", "3000", "hold", true, "memo", "<b>&", "reference", "r-1"))
-	if hold.Kind != "hold" || hold.Status != "held" || hold.ExpiresAt == "" || hold.Memo != "<b>&" || hold.Reference != "r-1" || hold.By != "ana" {
+	if hold.Kind != "hold" || hold.Status != "held" || hold.ExpiresAt == "" || hold.Memo != "<b>&" ||
+		hold.Reference != "r-1" || hold.By != "ana" {
 		t.Errorf("hold = %+v, want a held hold by ana with an expiry and the request's memo and reference", hold)
 	}
 	ana.wantBalances("ana", "10000 3000 7000")
@@ -182,7 +192,8 @@ func TestBalancesAfterEachKindOfTransfer(t *testing.T) {
 	ana.Post(path+"/capture", object{"amount": won(2001)}).WantProblem(409, "amount-exceeds")
 	ana.Post(path+"/capture", object{"amount": won(500), "final": true}).Want(201)
 	current := get[transferJSON](ana, path)
-	if current.Status != "captured" || current.Captured.Amount != "1500" || current.Voided.Amount != "1500" || current.Remaining.Amount != "0" || current.Refunded.Amount != "0" {
+	if current.Status != "captured" || current.Captured.Amount != "1500" ||
+		current.Voided.Amount != "1500" || current.Remaining.Amount != "0" || current.Refunded.Amount != "0" {
 		t.Errorf("after the final capture, the hold is %+v, want 1500 captured and 1500 voided", current)
 	}
 	ana.Post(path+"/void", object{}).WantProblem(409, "not-pending")
@@ -262,10 +273,12 @@ func TestRejections(t *testing.T) {
 		{"POST", "/transfers/" + paid + "/claim", object{"account": "bo"}, 409, "not-pending"},
 		{"POST", "/transfers/" + hold + "/refund", object{}, 409, "not-pending"},
 		{"POST", "/transfers/" + hold + "/capture", object{"amount": won(11)}, 409, "amount-exceeds"},
-		{"POST", "/transfers/" + hold + "/capture", object{"amount": object{"amount": 1, "currency": "USD"}}, 400, "currency-mismatch"},
+		{"POST", "/transfers/" + hold + "/capture",
+			object{"amount": object{"amount": 1, "currency": "USD"}}, 400, "currency-mismatch"},
 		{"POST", "/transfers/" + hold + "/capture", legsBody("shut", 1), 409, "account-closed"},
 		{"POST", "/transfers/" + paid + "/refund", object{"amount": won(11)}, 409, "amount-exceeds"},
-		{"POST", "/transfers/" + paid + "/refund", object{"amount": object{"amount": 1, "currency": "USD"}}, 400, "currency-mismatch"},
+		{"POST", "/transfers/" + paid + "/refund",
+			object{"amount": object{"amount": 1, "currency": "USD"}}, 400, "currency-mismatch"},
 		{"POST", "/transfers/" + paid + "/refund", legsBody("ana", 1), 400, "legs-invalid"},
 		{"POST", "/transfers/tr_00000000000000000000/void", object{}, 404, "transfer-unknown"},
 		{"POST", "/transfers/nonsense/void", object{}, 404, "transfer-unknown"},
@@ -276,7 +289,8 @@ func TestRejections(t *testing.T) {
 		a := ana.Do(test.method, test.path, test.body).WantProblem(test.status, test.code)
 		if test.method != "GET" &&
 			(problemOf(a).Outcome != "not_applied" || problemOf(a).Detail == "" || problemOf(a).Retryable) {
-			t.Errorf("%s %s %v = %s, want a detail, the outcome not_applied and retryable false", test.method, test.path, test.body, a.Body)
+			t.Errorf("%s %s %v = %s, want a detail, the outcome not_applied and retryable false",
+				test.method, test.path, test.body, a.Body)
 		}
 	}
 	if after := ana.Get("/events?limit=500").Body; after != before {
@@ -306,37 +320,64 @@ func TestMalformedRequestsAreRejected(t *testing.T) {
 	}
 	tests := []testCase{
 		{"/transfers", `{"from":"ana","to":"bo"}`, 400, "request-invalid", `"amount"`},
-		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":1}}`, 400, "request-invalid", `"amount.currency"`},
-		{"/transfers", `{"from":"ana","to":"bo","amount":{"currency":"KRW"}}`, 400, "request-invalid", `"amount.amount"`},
-		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":1,"currency":"KRX"}}`, 400, "json-value", `"amount.currency"`},
-		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":1,"currency":"krw"}}`, 400, "json-value", `"amount.currency"`},
+		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":1}}`, 400, "request-invalid",
+			`"amount.currency"`},
+		{"/transfers", `{"from":"ana","to":"bo","amount":{"currency":"KRW"}}`, 400, "request-invalid",
+			`"amount.amount"`},
+		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":1,"currency":"KRX"}}`, 400,
+			"json-value", `"amount.currency"`},
+		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":1,"currency":"krw"}}`, 400,
+			"json-value", `"amount.currency"`},
 		{"/transfers", `{"from":"ana","to":"bo","amount":1}`, 400, "json-type", `"amount"`},
 		{"/transfers", `{"from":"ana","from":"ana","to":"bo"}`, 400, "json-duplicate", `"from"`},
-		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":1,"amount":1,"currency":"KRW"}}`, 400, "json-duplicate", `"amount.amount"`},
+		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":1,"amount":1,"currency":"KRW"}}`,
+			400, "json-duplicate", `"amount.amount"`},
 		{"/transfers", `{"from":"ana","too":"bo"}`, 400, "json-unknown-field", `"too"`},
 		{"/transfers", `{"from":"ana"`, 400, "json-syntax", ""},
 		{"/transfers", ``, 400, "json-empty", ""},
 		{"/transfers", amount(`1`) + `x`, 400, "json-syntax", ""},
 		{"/transfers", `{"to":"bo","amount":{"amount":1,"currency":"KRW"}}`, 400, "request-invalid", `"from"`},
 		{"/transfers", `{"from":"ana","amount":{"amount":1,"currency":"KRW"}}`, 400, "request-invalid", `"to"`},
-		{"/transfers", `{"from":"ana","to":"ana","amount":{"amount":1,"currency":"KRW"}}`, 400, "legs-invalid", `"to"`},
-		{"/transfers", `{"from":"` + strings.Repeat("x", 74) + `","to":"bo","amount":{"amount":1,"currency":"KRW"}}`, 400, "request-invalid", `"from"`},
-		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":1,"currency":"KRW"},"memo":"` + strings.Repeat("가", 257) + `"}`, 400, "request-invalid", `"memo"`},
-		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":1,"currency":"KRW"},"reference":"` + strings.Repeat("x", 65) + `"}`, 400, "request-invalid", `"reference"`},
-		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":1,"currency":"KRW"},"memo":"for\u0000you"}`, 400, "request-invalid", `"memo"`},
-		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":1,"currency":"KRW"},"memo":"\u001b[31m"}`, 400, "request-invalid", `"memo"`},
-		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":1,"currency":"KRW"},"memo":"\n","reference":"\u0085"}`, 400, "request-invalid", `"reference"`},
-		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":1,"currency":"KRW"},"expires_at":"2027-01-01T00:00:00Z"}`, 400, "request-invalid", `"expires_at"`},
-		{"/transfers", `{"from":"ana","to":"bo","hold":true,"amount":{"amount":1,"currency":"KRW"},"expires_at":"tomorrow"}`, 400, "json-value", `"expires_at"`},
-		{"/transfers", `{"from":"ana","to":"bo","hold":true,"amount":{"amount":1,"currency":"KRW"},"expires_at":"9999-01-01T00:00:00Z"}`, 400, "request-invalid", `"expires_at"`},
-		{"/transfers", `{"from":"ana","recipient":"a b","amount":{"amount":1,"currency":"KRW"}}`, 400, "request-invalid", `"recipient"`},
-		{"/transfers", `{"from":"ana","to":"bo","recipient":"chae","amount":{"amount":1,"currency":"KRW"}}`, 400, "request-invalid", `"recipient"`},
-		{"/transfers", `{"legs":[{"account":"ana","amount":{"amount":-1,"currency":"KRW"}}]}`, 400, "legs-invalid", `"legs"`},
-		{"/transfers", `{"legs":[{"account":"ana","amount":{"amount":-1,"currency":"KRW"}},{"account":"bo","amount":{"amount":2,"currency":"KRW"}}]}`, 400, "legs-invalid", `"legs"`},
-		{"/transfers", `{"legs":[{"account":"ana","amount":{"amount":-1,"currency":"KRW"}},{"account":"ana","amount":{"amount":1,"currency":"KRW"}}]}`, 400, "legs-invalid", `"legs[1].account"`},
-		{"/transfers", `{"legs":[{"account":"ana","amount":{"amount":-1,"currency":"KRW"}},{"account":"bo","amount":{"amount":1,"currency":"USD"}}]}`, 400, "currency-mismatch", `"legs[1].amount.currency"`},
-		{"/transfers", `{"legs":[{"account":"ana","amount":{"amount":-1,"currency":"KRW"}},{"account":"bo","amount":{"amount":1.0,"currency":"KRW"}}]}`, 400, "json-value", `"legs[1].amount.amount"`},
-		{"/transfers", `{"legs":[{"account":"ana","amount":{"amount":0,"currency":"KRW"}},{"account":"bo","amount":{"amount":0,"currency":"KRW"}}]}`, 400, "legs-invalid", `"legs[0].amount.amount"`},
+		{"/transfers", `{"from":"ana","to":"ana","amount":{"amount":1,"currency":"KRW"}}`, 400,
+			"legs-invalid", `"to"`},
+		{"/transfers",
+			`{"from":"` + strings.Repeat("x", 74) +
+				`","to":"bo","amount":{"amount":1,"currency":"KRW"}}`, 400, "request-invalid", `"from"`},
+		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":1,"currency":"KRW"},"memo":"` +
+			strings.Repeat("가", 257) + `"}`, 400, "request-invalid", `"memo"`},
+		{"/transfers", `{"from":"ana","to":"bo","amount":{"amount":1,"currency":"KRW"},"reference":"` +
+			strings.Repeat("x", 65) + `"}`, 400, "request-invalid", `"reference"`},
+		{"/transfers",
+			`{"from":"ana","to":"bo","amount":{"amount":1,"currency":"KRW"},"memo":"for\u0000you"}`,
+			400, "request-invalid", `"memo"`},
+		{"/transfers",
+			`{"from":"ana","to":"bo","amount":{"amount":1,"currency":"KRW"},"memo":"\u001b[31m"}`, 400,
+			"request-invalid", `"memo"`},
+		{"/transfers",
+			`{"from":"ana","to":"bo","amount":{"amount":1,"currency":"KRW"},"memo":"\n","reference":"\u0085"}`, 400, "request-invalid", `"reference"`},
+		{"/transfers",
+			`{"from":"ana","to":"bo","amount":{"amount":1,"currency":"KRW"},"expires_at":"2027-01-01T00:00:00Z"}`, 400, "request-invalid", `"expires_at"`},
+		{"/transfers",
+			`{"from":"ana","to":"bo","hold":true,"amount":{"amount":1,"currency":"KRW"},"expires_at":"tomorrow"}`, 400, "json-value", `"expires_at"`},
+		{"/transfers",
+			`{"from":"ana","to":"bo","hold":true,"amount":{"amount":1,"currency":"KRW"},"expires_at":"9999-01-01T00:00:00Z"}`, 400, "request-invalid", `"expires_at"`},
+		{"/transfers", `{"from":"ana","recipient":"a b","amount":{"amount":1,"currency":"KRW"}}`,
+			400, "request-invalid", `"recipient"`},
+		{"/transfers",
+			`{"from":"ana","to":"bo","recipient":"chae","amount":{"amount":1,"currency":"KRW"}}`,
+			400, "request-invalid", `"recipient"`},
+		{"/transfers", `{"legs":[{"account":"ana","amount":{"amount":-1,"currency":"KRW"}}]}`, 400,
+			"legs-invalid", `"legs"`},
+		{"/transfers",
+			`{"legs":[{"account":"ana","amount":{"amount":-1,"currency":"KRW"}},{"account":"bo","amount":{"amount":2,"currency":"KRW"}}]}`, 400, "legs-invalid", `"legs"`},
+		{"/transfers",
+			`{"legs":[{"account":"ana","amount":{"amount":-1,"currency":"KRW"}},{"account":"ana","amount":{"amount":1,"currency":"KRW"}}]}`, 400, "legs-invalid", `"legs[1].account"`},
+		{"/transfers",
+			`{"legs":[{"account":"ana","amount":{"amount":-1,"currency":"KRW"}},{"account":"bo","amount":{"amount":1,"currency":"USD"}}]}`, 400, "currency-mismatch", `"legs[1].amount.currency"`},
+		{"/transfers",
+			`{"legs":[{"account":"ana","amount":{"amount":-1,"currency":"KRW"}},{"account":"bo","amount":{"amount":1.0,"currency":"KRW"}}]}`, 400, "json-value", `"legs[1].amount.amount"`},
+		{"/transfers",
+			`{"legs":[{"account":"ana","amount":{"amount":0,"currency":"KRW"}},{"account":"bo","amount":{"amount":0,"currency":"KRW"}}]}`, 400, "legs-invalid", `"legs[0].amount.amount"`},
 		{"/transfers", `{"from":"ana","legs":[]}`, 400, "request-invalid", `"legs"`},
 		{"/accounts", `{"id":"x"}`, 400, "request-invalid", `"currency"`},
 		{"/accounts", `{"id":"acct_1","currency":"KRW"}`, 400, "request-invalid", `"id"`},
@@ -345,22 +386,32 @@ func TestMalformedRequestsAreRejected(t *testing.T) {
 		{"/accounts", `{"kind":"equity","currency":"KRW"}`, 400, "request-invalid", `"kind"`},
 		{"/accounts", `{"currency":"XXX"}`, 400, "json-value", `"currency"`},
 		{"/accounts", `{"currency":"KRW","limits":{"per_day":0}}`, 400, "json-value", `"limits.per_day"`},
-		{"/accounts", `{"currency":"KRW","limits":{"per_transfer":"1e3"}}`, 400, "json-value", `"limits.per_transfer"`},
-		{"/transfers/tr_00000000000000000000/capture", `{"amount":{"amount":"0","currency":"KRW"}}`, 404, "transfer-unknown", ""},
+		{"/accounts", `{"currency":"KRW","limits":{"per_transfer":"1e3"}}`, 400, "json-value",
+			`"limits.per_transfer"`},
+		{"/transfers/tr_00000000000000000000/capture", `{"amount":{"amount":"0","currency":"KRW"}}`,
+			404, "transfer-unknown", ""},
 		{"/transfers:batch", `{"items":[]}`, 400, "request-invalid", `"items"`},
-		{"/transfers:batch", `{"items":[` + amount("1") + `,` + amount("1.5") + `]}`, 400, "json-value", `"items[1].amount.amount"`},
-		{"/transfers:batch", `{"items":[` + amount("1") + `,{"from":"ana","to":"bo"}]}`, 400, "request-invalid", `"items[1].amount"`},
-		{"/transfers:batch", `{"items":[` + amount("1") + `,{"from":"ana","recipient":"bo","amount":{"amount":1,"currency":"KRW"},"memo":"\u007f"}]}`, 400, "request-invalid", `"items[1].memo"`},
+		{"/transfers:batch", `{"items":[` + amount("1") + `,` + amount("1.5") + `]}`, 400,
+			"json-value", `"items[1].amount.amount"`},
+		{"/transfers:batch", `{"items":[` + amount("1") + `,{"from":"ana","to":"bo"}]}`, 400,
+			"request-invalid", `"items[1].amount"`},
+		{"/transfers:batch",
+			`{"items":[` + amount("1") +
+				`,{"from":"ana","recipient":"bo","amount":{"amount":1,"currency":"KRW"},"memo":"\u007f"}]}`, 400, "request-invalid", `"items[1].memo"`},
 		{"/transfers:batch", `{"items":[{"key":"a b"}]}`, 400, "request-invalid", `"items[0].key"`},
 		{"/transfers:batch", `{"items":[{"linked":true}]}`, 400, "request-invalid", `"items[0].linked"`},
-		{"/transfers:batch", `{"items":[` + strings.Repeat(amount("1")+",", 1000) + amount("1") + `]}`, 400, "request-invalid", `"items"`},
+		{"/transfers:batch", `{"items":[` + strings.Repeat(amount("1")+",", 1000) + amount("1") + `]}`,
+			400, "request-invalid", `"items"`},
 		{"/webhooks", `{"url":"ftp://example.com"}`, 400, "request-invalid", `"url"`},
-		{"/webhooks", `{"url":"http://127.0.0.1/","types":["dongne.pay.*","dongne.pay.*"]}`, 400, "request-invalid", `"types[1]"`},
+		{"/webhooks", `{"url":"http://127.0.0.1/","types":["dongne.pay.*","dongne.pay.*"]}`, 400,
+			"request-invalid", `"types[1]"`},
 		{"/transfers?wait=1", amount("1"), 400, "query-invalid", "wait"},
 		{"/transfers?wait=31s", amount("1"), 400, "query-invalid", "wait"},
 	}
-	for _, text := range []string{`1.0`, `1.5`, `1e3`, `-1e3`, `"1e3"`, `"1.0"`, `"01"`, `"+1"`, `"-0"`, `-0`, `""`, `" 1"`, `"1 "`, `"0x1"`, `"\u0031"`, `"1_000"`, `true`, `null`, `[]`, `{}`,
-		`9223372036854775807`, `"9223372036854775808"`, `"-9223372036854775809"`, `4611686018427387904`, `100000000000000000000000`} {
+	for _, text := range []string{`1.0`, `1.5`, `1e3`, `-1e3`, `"1e3"`, `"1.0"`, `"01"`, `"+1"`,
+		`"-0"`, `-0`, `""`, `" 1"`, `"1 "`, `"0x1"`, `"\u0031"`, `"1_000"`, `true`, `null`, `[]`, `{}`,
+		`9223372036854775807`, `"9223372036854775808"`, `"-9223372036854775809"`,
+		`4611686018427387904`, `100000000000000000000000`} {
 		tests = append(tests, testCase{"/transfers", amount(text), 400, "json-value", `"amount.amount"`})
 	}
 	for _, text := range []string{`0`, `"0"`, `-1`, `"-4611686018427387903"`} {
@@ -401,13 +452,15 @@ func TestExpiryInThePastIsRejected(t *testing.T) {
 		linked := hold(soon)
 		linked["linked"] = true
 		items := []object{hold(soon), hold(past), linked, hold(past), hold(soon)}
-		got, want := batchSummary(ana.batch(items)), "201, 409 hold-expired, 409 linked-failed, 409 hold-expired, 201"
+		got, want := batchSummary(ana.batch(items)),
+			"201, 409 hold-expired, 409 linked-failed, 409 hold-expired, 201"
 		if got != want {
 			t.Errorf("batch = %s, want %s", got, want)
 		}
 		ana.wantBalances("ana", "1000 300 700")
 		ahead.Store(int64(2 * time.Hour))
-		if again := ana.Post("/transfers", hold(soon), "Idempotency-Key", "soon").Want(201); again.Body != created.Body {
+		if again := ana.Post("/transfers", hold(soon), "Idempotency-Key", "soon").
+			Want(201); again.Body != created.Body {
 			t.Errorf("the retry after the expiry returned %s, want %s", again.Body, created.Body)
 		}
 		ana.Post("/transfers", hold(soon)).WantProblem(409, "hold-expired")
@@ -435,7 +488,8 @@ func TestRequestHeaders(t *testing.T) {
 		{ana, "POST", "/transfers", body, []string{"Idempotency-Key", ""}, 400, "idempotency-key-missing"},
 		{ana, "POST", "/webhooks/x/enable", nil, []string{"Idempotency-Key", ""}, 400, "idempotency-key-missing"},
 		{ana, "POST", "/transfers", body, []string{"Idempotency-Key", "a b"}, 400, "idempotency-key-invalid"},
-		{ana, "POST", "/transfers", body, []string{"Idempotency-Key", strings.Repeat("k", 256)}, 400, "idempotency-key-invalid"},
+		{ana, "POST", "/transfers", body, []string{"Idempotency-Key", strings.Repeat("k", 256)},
+			400, "idempotency-key-invalid"},
 		{ana, "POST", "/transfers", body, []string{"Content-Type", "text/plain"}, 415, "content-type"},
 		{ana, "POST", "/transfers", large, nil, 413, "body-too-large"},
 		{ana, "POST", "/transfers", body, []string{"Origin", "https://evil.example"}, 403, "cross-origin"},
@@ -444,8 +498,10 @@ func TestRequestHeaders(t *testing.T) {
 		{ana, "POST", "/transfers", body, []string{"If-Match", `W/"v1"`}, 400, "if-match-invalid"},
 		{ana, "POST", "/transfers", body, []string{"If-Match", `"v01"`}, 400, "if-match-invalid"},
 		{ana, "POST", "/transfers", body, []string{"If-Match", `"v99999999999"`}, 400, "if-match-invalid"},
-		{ana, "POST", "/accounts", object{"currency": "KRW"}, []string{"If-Match", `"v1"`}, 400, "if-match-invalid"},
-		{ana, "PATCH", "/accounts/ana", `{"overdraft":true}`, []string{"If-Match", `"v9"`}, 412, "precondition-failed"},
+		{ana, "POST", "/accounts", object{"currency": "KRW"}, []string{"If-Match", `"v1"`}, 400,
+			"if-match-invalid"},
+		{ana, "PATCH", "/accounts/ana", `{"overdraft":true}`, []string{"If-Match", `"v9"`}, 412,
+			"precondition-failed"},
 		{ana, "PATCH", "/accounts/ana", `{}`, nil, 400, "request-invalid"},
 		{ana, "DELETE", "/accounts/ana", nil, nil, 405, "method-not-allowed"},
 		{ana, "POST", "/nowhere", nil, nil, 404, "not-found"},
@@ -481,7 +537,8 @@ func TestEntityTags(t *testing.T) {
 	for _, header := range []string{first, "W/" + first, `"x", ` + first, "*"} {
 		a := ana.Get("/accounts/ana", "If-None-Match", header).Want(304)
 		if a.Header.Get("ETag") != first || a.Body != "" {
-			t.Errorf("If-None-Match %s: the response is %v %q, want the same ETag and no body", header, a.Header, a.Body)
+			t.Errorf("If-None-Match %s: the response is %v %q, want the same ETag and no body",
+				header, a.Header, a.Body)
 		}
 	}
 	ana.transfer(transferBody("ana", "bo", 1, "hold", true))

@@ -111,7 +111,8 @@ func (g *requestGenerator) next() *exchange {
 	a := &exchange{key: g.name + "-" + strconv.Itoa(g.count), path: "/transfers"}
 	from := g.rng.IntN(len(loadAccounts))
 	to := (from + 1 + g.rng.IntN(len(loadAccounts)-1)) % len(loadAccounts)
-	transfer := fmt.Sprintf(`"from":%q,"to":%q,"amount":{"amount":"%d","currency":"KRW"}`, loadAccounts[from], loadAccounts[to], 1+g.rng.IntN(100))
+	transfer := fmt.Sprintf(`"from":%q,"to":%q,"amount":{"amount":"%d","currency":"KRW"}`,
+		loadAccounts[from], loadAccounts[to], 1+g.rng.IntN(100))
 	switch k := g.rng.IntN(10); {
 	case k == 0:
 		a.path = "/transfers:batch"

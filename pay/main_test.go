@@ -48,7 +48,9 @@ type testService struct {
 // start starts a service until the test ends. env has pairs of variable name and value.
 func start(t *testing.T, env ...string) *testService {
 	t.Helper()
-	p := &testService{t: t, env: map[string]string{"DATA_DIR": t.TempDir(), "WEBHOOKS_PRIVATE": "true"}, now: time.Now}
+	p := &testService{
+		t: t, env: map[string]string{"DATA_DIR": t.TempDir(), "WEBHOOKS_PRIVATE": "true"}, now: time.Now,
+	}
 	for i := 0; i < len(env); i += 2 {
 		p.env[env[i]] = env[i+1]
 	}
@@ -123,7 +125,9 @@ func (p *testService) restart(now func() time.Time) {
 }
 
 // commandOutput returns what node.Verify or node.Export writes for the logs of a stopped service.
-func commandOutput(t *testing.T, command func(context.Context, node.Config, io.Writer) error, env map[string]string) string {
+func commandOutput(
+	t *testing.T, command func(context.Context, node.Config, io.Writer) error, env map[string]string,
+) string {
 	t.Helper()
 	config, err := configure(serve.NewSettings(getenv(env)), io.Discard)
 	must(t, err)

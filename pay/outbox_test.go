@@ -56,7 +56,8 @@ func TestBatchItemsAndChains(t *testing.T) {
 	items := []object{
 		transferBody("ana", "bo", 100),
 		transferBody("ana", "bo", 5000),
-		transferBody("ana", "bo", 10, "linked", true), transferBody("ana", "nobody", 1, "linked", true), transferBody("ana", "bo", 20),
+		transferBody("ana", "bo", 10, "linked", true),
+		transferBody("ana", "nobody", 1, "linked", true), transferBody("ana", "bo", 20),
 		transferBody("ana", "bo", 30, "linked", true, "key", "mine"), transferBody("bo", "ana", 130),
 		transferBody("ana", "bo", 40, "hold", true),
 		claimableBody("ana", "chae", 5),
@@ -68,7 +69,8 @@ func TestBatchItemsAndChains(t *testing.T) {
 	if got := batchSummary(results); got != want {
 		t.Errorf("batch = %s\n  want %s", got, want)
 	}
-	if results[0].Key != "b/0" || results[5].Key != "mine" || results[7].Transfer.Status != "held" || results[1].Problem.Outcome != "not_applied" {
+	if results[0].Key != "b/0" || results[5].Key != "mine" || results[7].Transfer.Status != "held" ||
+		results[1].Problem.Outcome != "not_applied" {
 		t.Errorf("results = %+v, want the keys b/0 (item 0) and mine (5), the outcome not_applied (1) and a hold (7)", results)
 	}
 	ana.wantBalances("ana", "988 40 948", "bo", "7 0 7")
@@ -96,7 +98,8 @@ func TestBatchItemsAndChains(t *testing.T) {
 	for i := range largest {
 		largest[i] = transferBody("bank", "bo", 1)
 	}
-	if got := ana.batch(largest); len(got) != len(largest) || strings.Count(batchSummary(got), "201") != len(largest) {
+	if got := ana.batch(largest); len(got) != len(largest) ||
+		strings.Count(batchSummary(got), "201") != len(largest) {
 		t.Errorf("a batch of %d = %s, want 201 for all items", len(largest), batchSummary(got))
 	}
 	ana.wantBalances("bo", "1007 0 1007")
@@ -128,16 +131,20 @@ func TestEarlyRejectionFailsLinkedItems(t *testing.T) {
 			last object
 			want string
 		}{
-			"reused":  {transferBody("ana", local, 5, "key", used), "409 linked-failed, 409 linked-failed, 422 idempotency-key-reused"},
-			"nowhere": {transferBody("ana", unopened, 5, "hold", true), "409 linked-failed, 409 linked-failed, 404 account-unknown"},
-			"across":  {transferBody(remote, local, 5), "409 linked-failed, 409 linked-failed, 422 linked-across-shards"},
+			"reused": {transferBody("ana", local, 5, "key", used),
+				"409 linked-failed, 409 linked-failed, 422 idempotency-key-reused"},
+			"nowhere": {transferBody("ana", unopened, 5, "hold", true),
+				"409 linked-failed, 409 linked-failed, 404 account-unknown"},
+			"across": {transferBody(remote, local, 5),
+				"409 linked-failed, 409 linked-failed, 422 linked-across-shards"},
 		} {
 			key := fmt.Sprint(name, i)
 			for attempt := range 2 {
 				results := ana.batch([]object{linked, linked, c.last}, "Idempotency-Key", key)
 				got := strings.ReplaceAll(batchSummary(results), " again", "")
 				isRetry := attempt == 1
-				if got != c.want || results[0].Replayed != isRetry || results[1].Replayed != isRetry || results[0].Problem.Retryable {
+				if got != c.want || results[0].Replayed != isRetry || results[1].Replayed != isRetry ||
+					results[0].Problem.Retryable {
 					t.Fatalf("%s, attempt %d: %s, replayed %v and %v; want %s, replayed only on the retry", key, attempt, got, results[0].Replayed, results[1].Replayed, c.want)
 				}
 				// A single request with the item's key gets the same rejection.
@@ -150,7 +157,8 @@ func TestEarlyRejectionFailsLinkedItems(t *testing.T) {
 	}
 	ana.wantBalances("ana", "992 0 992", local, "8 0 8", remote, "100 0 100")
 	ana.openAccount(unopened, 0) // Opening the account does not change the stored results.
-	if got, want := batchSummary(ana.batch([]object{linked, linked, transferBody("ana", unopened, 5, "hold", true)}, "Idempotency-Key", "nowhere0")),
+	if got, want := batchSummary(ana.batch([]object{linked, linked,
+		transferBody("ana", unopened, 5, "hold", true)}, "Idempotency-Key", "nowhere0")),
 		"409 linked-failed again, 409 linked-failed again, 404 account-unknown again"; got != want {
 		t.Errorf("the retry after opening the account = %s, want %s", got, want)
 	}
@@ -177,9 +185,11 @@ func TestShardsActAsOneLedger(t *testing.T) {
 	paid := ana.Post("/transfers", transferBody("ana", remote, 300), "Idempotency-Key", "k").Want(201)
 	again := ana.Post("/transfers", transferBody("ana", remote, 300), "Idempotency-Key", "k").Want(201)
 	if paid.Body != again.Body || !isReplay(again) {
-		t.Errorf("the retry of a cross-shard transfer is not a replay of the first response:\n%s%s", paid.Body, again.Body)
+		t.Errorf("the retry of a cross-shard transfer is not a replay of the first response:\n%s%s",
+			paid.Body, again.Body)
 	}
-	if current := get[transferJSON](ana, "/transfers/"+servetest.Decode[transferJSON](paid).ID); current.Status != "posted" {
+	if current := get[transferJSON](ana,
+		"/transfers/"+servetest.Decode[transferJSON](paid).ID); current.Status != "posted" {
 		t.Errorf("the transfer is %+v, want it posted", current)
 	}
 	ana.Post("/transfers", transferBody("ana", remote, 701)).WantProblem(409, "insufficient-funds")
@@ -205,7 +215,8 @@ func TestStatementPagesAddUp(t *testing.T) {
 		ana.transfer(transferBody("ana", "bo", i+1, "memo", fmt.Sprint(i), "reference", "r"))
 	}
 	full := get[statementJSON](ana, "/accounts/ana/entries")
-	if full.Opening != "0" || full.Closing != "985" || full.Currency != "KRW" || full.AsOf == "" || len(full.Items) != 6 || full.Next != "" {
+	if full.Opening != "0" || full.Closing != "985" || full.Currency != "KRW" || full.AsOf == "" ||
+		len(full.Items) != 6 || full.Next != "" {
 		t.Fatalf("statement = %+v, want one page of 6 entries that goes from 0 to 985 KRW", full)
 	}
 	var pages []entryJSON
@@ -238,10 +249,12 @@ func TestStatementPagesAddUp(t *testing.T) {
 	if diff := cmp.Diff(full.Items, pages); diff != "" {
 		t.Errorf("pages mismatch (-whole +pages):\n%s", diff)
 	}
-	third := servetest.Decode[struct{ Items []struct{ Time string } }](ana.Get("/accounts/ana/entries")).Items[2].Time
+	third := servetest.Decode[struct{ Items []struct{ Time string } }](
+		ana.Get("/accounts/ana/entries")).Items[2].Time
 	before := get[statementJSON](ana, "/accounts/ana/entries?to="+third)
 	since := get[statementJSON](ana, "/accounts/ana/entries?from="+third)
-	if len(before.Items) != 2 || len(since.Items) != 4 || before.Closing != since.Opening || since.Closing != full.Closing {
+	if len(before.Items) != 2 || len(since.Items) != 4 || before.Closing != since.Opening ||
+		since.Closing != full.Closing {
 		t.Errorf("want 2 entries before the third and 4 since, with matching balances:\nbefore %+v\nsince %+v", before, since)
 	}
 }
@@ -320,7 +333,8 @@ func TestEventPagesAndStream(t *testing.T) {
 			position = id
 		}
 	}
-	if got, want := strings.Join(types, " "), "account.opened account.opened transfer.posted account.opened transfer.posted"; got != want {
+	if got, want := strings.Join(types,
+		" "), "account.opened account.opened transfer.posted account.opened transfer.posted"; got != want {
 		t.Errorf("types = %s, want %s", got, want)
 	}
 	if got := all[4].Data["memo"]; got != memo {
@@ -379,7 +393,8 @@ func TestWebhookLifecycle(t *testing.T) {
 		WantProblem(422, "idempotency-key-reused")
 	ana.openAccount("bo", 0)
 	id := ana.transfer(transferBody("ana", "bo", 5)).ID
-	if e := testwait.Receive(t, "a delivery", deliveries); e.Subject != id || e.Type != "dongne.pay.transfer.posted" {
+	if e := testwait.Receive(t, "a delivery", deliveries); e.Subject != id ||
+		e.Type != "dongne.pay.transfer.posted" {
 		t.Errorf("the webhook received %+v, want the transfer %s", e, id)
 	}
 	path := "/webhooks/" + first.ID
@@ -480,7 +495,8 @@ func TestOfflineCommands(t *testing.T) {
 	for _, e := range events {
 		want = append(want, string(e))
 	}
-	if diff := cmp.Diff(want, strings.Split(strings.TrimSpace(commandOutput(t, node.Export, p.env)), "\n")); diff != "" {
+	if diff := cmp.Diff(want,
+		strings.Split(strings.TrimSpace(commandOutput(t, node.Export, p.env)), "\n")); diff != "" {
 		t.Errorf("journal mismatch (-events +export):\n%s", diff)
 	}
 	for _, args := range [][]string{nil, {"serve"}, {"verify", "now"}} {
@@ -504,7 +520,8 @@ func TestInvalidSettingsAreRejected(t *testing.T) {
 		{"PORT", "x", "PORT"},
 	} {
 		env := map[string]string{test.name: test.value, "DATA_DIR": t.TempDir()}
-		if err := run(t.Context(), getenv(env), io.Discard); err == nil || !strings.Contains(err.Error(), test.want) {
+		if err := run(t.Context(), getenv(env), io.Discard); err == nil ||
+			!strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s=%q: error %v, want one that names %s", test.name, test.value, err, test.want)
 		}
 	}

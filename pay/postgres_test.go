@@ -60,7 +60,8 @@ func TestPostgresDump(t *testing.T) {
 		}
 	}
 	dump := filepath.Join(t.TempDir(), "dongne.dump")
-	_, err := server.Run(t.Context(), "pg_dump", "--format=custom", "--table=dongne_*", "--file", dump, server.URL())
+	_, err := server.Run(t.Context(), "pg_dump", "--format=custom", "--table=dongne_*", "--file",
+		dump, server.URL())
 	testcheck.NoError(t, err)
 	awaitRequests()
 	stop()
@@ -95,7 +96,8 @@ func TestPostgresDump(t *testing.T) {
 
 	wrong := servetest.Process{Binary: proc.Binary,
 		Env: []string{"DATA_DIR=" + t.TempDir(), "STORE=" + server.URL() + "?password=wrong"}}
-	if result := wrong.Run(t); !strings.Contains(result.Stderr, `password authentication failed for user "dongne"`) {
+	if result := wrong.Run(t); !strings.Contains(result.Stderr,
+		`password authentication failed for user "dongne"`) {
 		t.Errorf("a start with a wrong password = %+v, want an authentication error", result)
 	}
 }

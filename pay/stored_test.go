@@ -92,16 +92,19 @@ func TestLedgerOfEarlierVersion(t *testing.T) {
 			want.Body = strings.ReplaceAll(want.Body, `"replayed":false`, `"replayed":true`)
 		}
 		want.Body, got.Body = withoutWording(want.Body), withoutWording(got.Body)
-		if diff := cmp.Diff(withoutTraceID(want), strings.TrimSpace(withoutTraceID(got))); diff != "" || got.Status != q.Status {
+		if diff := cmp.Diff(withoutTraceID(want),
+			strings.TrimSpace(withoutTraceID(got))); diff != "" || got.Status != q.Status {
 			t.Errorf("%s %s under %q: %d, want %d; mismatch (-want +got):\n%s",
 				q.Method, q.Path, q.Key, got.Status, q.Status, diff)
 		}
 		if isReplay(got) != (q.Key != "") {
-			t.Errorf("%s %s with the key %q: replayed = %v, want true exactly if there is a key", q.Method, q.Path, q.Key, isReplay(got))
+			t.Errorf("%s %s with the key %q: replayed = %v, want true exactly if there is a key",
+				q.Method, q.Path, q.Key, isReplay(got))
 		}
 	}
 	ana := p.as("ana")
-	ana.wantBalances("bank", "100001 0 100001", "ana", "92471 3002 89469", "bo", "2610 0 2610", "shop", "4020 0 4020")
+	ana.wantBalances("bank", "100001 0 100001", "ana", "92471 3002 89469", "bo", "2610 0 2610", "shop",
+		"4020 0 4020")
 	ana.transfer(transferBody("ana", "bo", 1))
 	ana.wantBalances("ana", "92470 3002 89468", "bo", "2611 0 2611")
 }

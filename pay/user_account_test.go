@@ -33,7 +33,8 @@ func TestPayUserByName(t *testing.T) {
 		bank.Post("/accounts", object{"user": longest, "currency": "KRW"}).Want(201)
 		for path, want := range map[string]string{
 			"minji": `{"user":"minji","name":"minji","accounts":[{"id":"acct_minji:KRW","currency":"KRW"},{"id":"acct_minji:USD","currency":"USD"}]}`,
-			longest: `{"user":"` + longest + `","name":"` + longest + `","accounts":[{"id":"acct_` + longest + `:KRW","currency":"KRW"}]}`,
+			longest: `{"user":"` + longest + `","name":"` + longest + `","accounts":[{"id":"acct_` +
+				longest + `:KRW","currency":"KRW"}]}`,
 		} {
 			if got := strings.TrimSpace(eve.Get("/users/" + path).Want(200).Body); shards == "1" && got != want {
 				t.Errorf("GET /users/{user} = %s\nwant %s", got, want)

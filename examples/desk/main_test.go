@@ -37,13 +37,14 @@ type fakeServices struct {
 }
 
 func newFakeServices(t *testing.T) *fakeServices {
-	fake := &fakeServices{applied: map[string]int{}, usedKeys: map[string]bool{}, afterWrite: func() {}, resources: map[string]string{
-		"/market/listings/l1":           `{"id":"l1","title":"자전거","seller":"junho","price":1000000,"status":"on_sale"}`,
-		"/pay/transfers/tr_1":           `{"id":"tr_1","amount":{"amount":"80000","currency":"KRW"},"memo":"자전거"}`,
-		"/market/listings?seller=junho": `{"items":[]}`, // junho has no account in pay
-		"/chat/rooms/r1/messages/m1":    `{"id":"m1","from":"minji","text":"안녕하세요"}`,
-		"/chat/rooms/r1/messages/m2":    `{"id":"m2","from":"junho","text":"nobody asked you"}`,
-	}}
+	fake := &fakeServices{applied: map[string]int{}, usedKeys: map[string]bool{},
+		afterWrite: func() {}, resources: map[string]string{
+			"/market/listings/l1":           `{"id":"l1","title":"자전거","seller":"junho","price":1000000,"status":"on_sale"}`,
+			"/pay/transfers/tr_1":           `{"id":"tr_1","amount":{"amount":"80000","currency":"KRW"},"memo":"자전거"}`,
+			"/market/listings?seller=junho": `{"items":[]}`, // junho has no account in pay
+			"/chat/rooms/r1/messages/m1":    `{"id":"m1","from":"minji","text":"안녕하세요"}`,
+			"/chat/rooms/r1/messages/m2":    `{"id":"m2","from":"junho","text":"nobody asked you"}`,
+		}}
 	fake.Server = httptest.NewServer(fake)
 	t.Cleanup(fake.Close)
 	return fake
@@ -153,7 +154,8 @@ func TestCaseLifecycle(t *testing.T) {
 	hana.Post(steps, `{"do":"take","note":"admin"}`).Want(200)
 	hana.Post(steps, `{"do":"answer"}`).Want(200)
 	hana.Post(steps, `{"do":"answer"}`).Want(200)
-	if n := fake.count(`POST /chat/rooms {"item":{"id":"desk-1","title":"사기 · Fraud #1"},"kind":"direct","members":["minji"]}`); n != 2 {
+	if n := fake.count(
+		`POST /chat/rooms {"item":{"id":"desk-1","title":"사기 · Fraud #1"},"kind":"direct","members":["minji"]}`); n != 2 {
 		t.Errorf("the room was requested %d times, want 2", n)
 	}
 	hana.Post(steps, `{"do":"decide"}`).Want(400)
@@ -179,7 +181,8 @@ func TestCaseLifecycle(t *testing.T) {
 	for _, step := range c.Trail {
 		trail = append(trail, step.By+" "+step.Do)
 	}
-	if want := []string{"minji report", "admin take", "hana take", "hana answer", "hana decide"}; !slices.Equal(trail, want) {
+	if want := []string{"minji report", "admin take", "hana take", "hana answer",
+		"hana decide"}; !slices.Equal(trail, want) {
 		t.Errorf("the trail is %q, want %q", trail, want)
 	}
 	admin.Get("/trail?day=" + c.At.Local().Format(time.DateOnly)).WantText(`{"items":[{"number":1,`)
@@ -196,7 +199,8 @@ func TestCaseLifecycle(t *testing.T) {
 // TestStored opens a journal of 69627d4 with two questions, of which hana has decided the first.
 func TestStored(t *testing.T) {
 	admin := start(t, map[string]string{"DATA_DIR": servetest.Stored(t, "testdata/69627d4.tar.gz")}).As("admin")
-	admin.Get("/cases").WantText(`{"id":2,"kind":"question","by":"junho"`, `"values":{"text":"Why?"},"state":"open"`)
+	admin.Get("/cases").WantText(`{"id":2,"kind":"question","by":"junho"`,
+		`"values":{"text":"Why?"},"state":"open"`)
 	admin.Get("/cases/1").WantText(`"state":"decided","operator":"hana","decision":"Like this."`, `{"number":4,`)
 }
 
@@ -244,7 +248,8 @@ func TestReportValidation(t *testing.T) {
 	s.As("admin").Get("/cases/1").WantText(`"message":{"id":"m2","from":"junho","text":"nobody asked you"}`)
 	s.As("admin").Post("/cases/1/actions/silence", nil).Want(200)
 	s.As("admin").Post("/cases/1/actions/lift_silence", nil).Want(200)
-	if fake.count(`PUT /chat/users/junho/silence {"days":7}`) != 1 || fake.count("DELETE /chat/users/junho/silence ") != 1 {
+	if fake.count(`PUT /chat/users/junho/silence {"days":7}`) != 1 ||
+		fake.count("DELETE /chat/users/junho/silence ") != 1 {
 		t.Error("want one request that silences the message's author, and one that lifts the silence")
 	}
 	s.As("admin").Get("/cases/4").WantText(`"by":"@127.0.0.1"`)
@@ -348,7 +353,8 @@ func TestKindFiles(t *testing.T) {
 			t.Errorf("readKind with %s instead of %s = %v, want …%s", c.new, c.old, err, c.want)
 		}
 	}
-	if _, err := open(t.Context(), serve.Env(vars, func(name string) string { return map[string]string{"KINDS": dir}[name] })); err == nil {
+	if _, err := open(t.Context(), serve.Env(vars,
+		func(name string) string { return map[string]string{"KINDS": dir}[name] })); err == nil {
 		t.Error("open succeeded with an invalid kind file")
 	}
 
@@ -356,8 +362,11 @@ func TestKindFiles(t *testing.T) {
 	for _, unit := range utf16.Encode([]rune(valid)) {
 		utf16LE = binary.LittleEndian.AppendUint16(utf16LE, unit)
 	}
-	cp949 := strings.NewReplacer("모임", "\xb8\xf0\xc0\xd3", "무엇", "\xb9\xab\xbe\xf9", "가", "\xb0\xa1", "기", "\xb1\xe2", "글", "\xb1\xdb").Replace(valid)
-	for name, text := range map[string]string{"a byte order mark": "\ufeff" + valid, "UTF-16": string(utf16LE), "CP949": cp949} {
+	cp949 := strings.NewReplacer("모임", "\xb8\xf0\xc0\xd3", "무엇", "\xb9\xab\xbe\xf9", "가", "\xb0\xa1",
+		"기", "\xb1\xe2", "글", "\xb1\xdb").Replace(valid)
+	for name, text := range map[string]string{
+		"a byte order mark": "\ufeff" + valid, "UTF-16": string(utf16LE), "CP949": cp949,
+	} {
 		write(text)
 		if k, err := readKind(file); err != nil || k.Title.Ko != "모임" {
 			t.Errorf("readKind with %s = %+v, %v, want the Korean title 모임", name, k, err)
@@ -383,12 +392,18 @@ func TestDailyReportLimit(t *testing.T) {
 	var cs state
 	at := time.Date(2026, 12, 22, 12, 0, 0, 0, time.UTC)
 	report := func(after time.Duration, text string) result {
-		return cs.apply(at.Add(after), change{Step: Step{Do: "report", By: "minji"}, PerDay: 2, Report: &Case{Report: Report{Values: map[string]string{"text": text}}}})
+		return cs.apply(at.Add(after), change{
+			Step: Step{Do: "report", By: "minji"}, PerDay: 2,
+			Report: &Case{Report: Report{Values: map[string]string{"text": text}}},
+		})
 	}
 	for i, c := range []struct {
 		after    time.Duration
 		accepted bool
-	}{{0, true}, {time.Hour, true}, {2 * time.Hour, false}, {24*time.Hour - 1, false}, {24 * time.Hour, true}, {24*time.Hour + 1, false}} {
+	}{
+		{0, true}, {time.Hour, true}, {2 * time.Hour, false}, {24*time.Hour - 1, false},
+		{24 * time.Hour, true}, {24*time.Hour + 1, false},
+	} {
 		if got := report(c.after, fmt.Sprint(i)); (got.err == nil) != c.accepted {
 			t.Errorf("a report after %v returned %v, want accepted = %t", c.after, got.err, c.accepted)
 		}
@@ -404,14 +419,18 @@ func TestTakeOverUnfinishedAction(t *testing.T) {
 		after     time.Duration
 		exclusive bool
 		accepted  bool
-	}{{"admin", 0, true, true}, {"hana", time.Minute - 1, false, false}, {"hana", time.Minute, false, true}, {"hana", time.Hour, true, false}} {
+	}{
+		{"admin", 0, true, true}, {"hana", time.Minute - 1, false, false},
+		{"hana", time.Minute, false, true}, {"hana", time.Hour, true, false},
+	} {
 		var cs state
 		cs.apply(at, change{Step: Step{Do: "report", By: "minji"}, PerDay: 1, Report: &Case{}})
 		cs.apply(at, change{Step: Step{Do: "begin", By: "admin", Case: 1, Action: "hide"}})
 		got := cs.apply(at.Add(c.after),
 			change{Step: Step{Do: "begin", By: c.by, Case: 1, Action: "hide"}, Exclusive: c.exclusive})
 		if (got.err == nil) != c.accepted {
-			t.Errorf("%s after %v with exclusive = %t: %v, want accepted = %t", c.by, c.after, c.exclusive, got.err, c.accepted)
+			t.Errorf("%s after %v with exclusive = %t: %v, want accepted = %t",
+				c.by, c.after, c.exclusive, got.err, c.accepted)
 		}
 	}
 }

@@ -89,7 +89,8 @@ func TestRejectedUploads(t *testing.T) {
 		const hugePNG = "\x89PNG\r\n\x1a\n\x00\x00\x00\x0dIHDR\x00\x01\x00\x00\x00\x01\x00\x00\x08\x02" +
 			"\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00IDAT"
 		c.Post("/photos", hugePNG).WantProblem(413, "photo-too-large")
-		c.Post("/photos", make([]byte, maxUploadBytes+1), "Expect", "100-continue").WantProblem(413, "body-too-large")
+		c.Post("/photos", make([]byte, maxUploadBytes+1), "Expect", "100-continue").WantProblem(413,
+			"body-too-large")
 	})
 }
 

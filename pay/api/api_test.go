@@ -35,7 +35,9 @@ func TestAmountAcceptsOnlyCanonicalIntegers(t *testing.T) {
 		text := rapid.OneOf(
 			rapid.StringMatching(`"?[-+]?[0-9]{0,20}(\.[0-9])?(e[0-9])?"?`),
 			rapid.Map(rapid.Int64(), func(n int64) string { return fmt.Sprint(n) }),
-			rapid.Map(rapid.Int64Range(-3, 3), func(n int64) string { return new(big.Int).Add(maxAmount, big.NewInt(n)).String() }),
+			rapid.Map(rapid.Int64Range(-3, 3), func(n int64) string {
+				return new(big.Int).Add(maxAmount, big.NewInt(n)).String()
+			}),
 		).Draw(t, "text")
 		if !json.Valid([]byte(text)) {
 			return // encoding/json rejects it before calling UnmarshalJSON
@@ -65,7 +67,8 @@ func failureOf(t *testing.T, err error) failure {
 	t.Helper()
 	env := serve.Env(nil, func(string) string { return "" })
 	s, newErr := serve.New(t.Context(), env, io.Discard, serve.Service{Routes: map[string]serve.Handler{
-		"POST /": writeHandler("", func(http.ResponseWriter, *http.Request, serve.Identity, string) error { return err }),
+		"POST /": writeHandler("",
+			func(http.ResponseWriter, *http.Request, serve.Identity, string) error { return err }),
 	}})
 	if newErr != nil {
 		t.Fatal(newErr)
@@ -83,7 +86,8 @@ func failureOf(t *testing.T, err error) failure {
 		t.Errorf("%v: the response reveals the internal error: %s", err, w.Body)
 	}
 	if f.Retryable != (w.Header().Get("Retry-After") != "") {
-		t.Errorf("%v: retryable = %v but Retry-After = %q, want both or neither", err, f.Retryable, w.Header().Get("Retry-After"))
+		t.Errorf("%v: retryable = %v but Retry-After = %q, want both or neither",
+			err, f.Retryable, w.Header().Get("Retry-After"))
 	}
 	return f
 }
@@ -114,7 +118,8 @@ func TestErrorsMapToOutcomes(t *testing.T) {
 		{failed(sharedlog.NotApplied, sharedlog.ErrBusy), failure{503, "busy", "not_applied", true}},
 		{failed(sharedlog.NotApplied, context.DeadlineExceeded), failure{503, "busy", "not_applied", true}},
 		{failed(sharedlog.NotApplied, eio), failure{503, "store-unreachable", "not_applied", true}},
-		{&outbox.InvalidError{Field: "url", Detail: "has no host"}, failure{400, "request-invalid", "not_applied", false}},
+		{&outbox.InvalidError{Field: "url", Detail: "has no host"},
+			failure{400, "request-invalid", "not_applied", false}},
 		{outbox.ErrLimit, failure{409, "limit-reached", "not_applied", false}},
 		{eio, failure{500, "internal", "unknown", false}},
 	} {
@@ -128,9 +133,11 @@ func TestErrorsMapToOutcomes(t *testing.T) {
 func TestRejectionStatuses(t *testing.T) {
 	want := map[string]int{
 		"account-unknown": 404, "transfer-unknown": 404,
-		"account-exists": 409, "account-closed": 409, "account-not-empty": 409, "insufficient-funds": 409, "limit-exceeded": 409,
-		"hold-expired": 409, "not-pending": 409, "amount-exceeds": 409, "refund-legs-needed": 409, "balance-overflow": 409,
-		"linked-failed": 409, "cancelled": 409,
+		"account-exists": 409, "account-closed": 409, "account-not-empty": 409,
+		"insufficient-funds": 409, "limit-exceeded": 409,
+		"hold-expired": 409, "not-pending": 409, "amount-exceeds": 409, "refund-legs-needed": 409,
+		"balance-overflow": 409,
+		"linked-failed":    409, "cancelled": 409,
 		"precondition-failed": 412, "forbidden": 403, "currency-mismatch": 400, "legs-invalid": 400,
 		"idempotency-key-reused": 422, "linked-across-shards": 422,
 	}
@@ -153,8 +160,10 @@ func TestBatchResults(t *testing.T) {
 	}
 	created := node.Response{Transfer: &ledger.Transfer{ID: "tr_1"}, Replayed: true}
 	results, replayed, err := batchResults(keys, []node.Response{created, {}}, []error{nil, unknown})
-	if err != nil || replayed || results[0].Status != 201 || results[1].Status != 503 || results[1].Problem.Outcome != "unknown" || results[1].Transfer != nil {
-		t.Errorf("batchResults with one result = %+v, %v, %v; want the statuses 201 and 503", results, replayed, err)
+	if err != nil || replayed || results[0].Status != 201 || results[1].Status != 503 ||
+		results[1].Problem.Outcome != "unknown" || results[1].Transfer != nil {
+		t.Errorf("batchResults with one result = %+v, %v, %v; want the statuses 201 and 503",
+			results, replayed, err)
 	}
 	rejected := node.Response{Rejection: ledger.NotPending, Replayed: true}
 	if _, replayed, _ = batchResults(keys, []node.Response{created, rejected}, make([]error, 2)); !replayed {
@@ -189,7 +198,8 @@ func TestIdleStreamSendsHeartbeats(t *testing.T) {
 
 func TestWantsStream(t *testing.T) {
 	for accept, want := range map[string]bool{
-		"": false, "*/*": false, "application/json": false, "text/event-stream": true, "Text/Event-Stream;q=0.9": true,
+		"": false, "*/*": false, "application/json": false, "text/event-stream": true,
+		"Text/Event-Stream;q=0.9":             true,
 		"application/json, text/event-stream": true, "text/event-streams": false,
 	} {
 		if got := wantsStream(http.Header{"Accept": {accept}}); got != want {

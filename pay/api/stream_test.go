@@ -77,7 +77,8 @@ func TestStreamAdvancesPastInvisibleEvents(t *testing.T) {
 				w := httptest.NewRecorder()
 				f := &eventStream{w: w, rc: http.NewResponseController(w)}
 				f.run(ctx, source, test.from)
-				if diff := cmp.Diff(strings.Split(test.want, "\n\n"), strings.Split(w.Body.String(), "\n\n")); diff != "" {
+				if diff := cmp.Diff(strings.Split(test.want, "\n\n"),
+					strings.Split(w.Body.String(), "\n\n")); diff != "" {
 					t.Errorf("stream mismatch (-want +got):\n%s", diff)
 				}
 				if source.calls > 3*87 {

@@ -73,7 +73,8 @@ func TestFailedChainIsRolledBack(t *testing.T) {
 		}
 		for i, result := range s.Apply(at, chain) {
 			if !result.Replayed || result.Rejection == 0 {
-				t.Errorf("failing at %d: result %d of the retry = %+v, want a replayed rejection", failing, i, result)
+				t.Errorf("failing at %d: result %d of the retry = %+v, want a replayed rejection",
+					failing, i, result)
 			}
 		}
 		if err := s.Check(); err != nil {
@@ -119,8 +120,9 @@ func TestChainAcrossShardsIsRejected(t *testing.T) {
 		return Request{Linked: linked, Privileged: true,
 			Action: &Move{Currency: testKRW, Legs: []Leg{{sim.accountIDs[0][0], -1}, {to, 1}}}}
 	}
-	got := sim.shards[0].Apply(sim.shards[0].Position(), []Request{move(local, true), move(remote, false), move(local,
-		false), move(remote, false)})
+	got := sim.shards[0].Apply(sim.shards[0].Position(),
+		[]Request{move(local, true), move(remote, false), move(local,
+			false), move(remote, false)})
 	want := []Result{{Rejection: LinkedFailed}, {Rejection: LinkedAcross, Leg: 1}, {Record: got[2].Record},
 		{Record: got[3].Record, Settling: true}}
 	if diff := cmp.Diff(want, got); diff != "" || got[2].Record == 0 {
@@ -148,7 +150,8 @@ func TestFieldSizeLimits(t *testing.T) {
 		m := Move{Currency: testKRW, Legs: []Leg{{from, -1}, {to, 1}}}
 		q := Request{Privileged: true, Action: &m}
 		change(&q, &m)
-		if got := sim.shards[0].Apply(sim.shards[0].Position(), []Request{q})[0]; got != (Result{Rejection: LegsInvalid}) {
+		if got := sim.shards[0].Apply(sim.shards[0].Position(),
+			[]Request{q})[0]; got != (Result{Rejection: LegsInvalid}) {
 			t.Errorf("Apply with an oversized %s = %+v, want LegsInvalid", name, got)
 		}
 	}
@@ -170,7 +173,8 @@ func TestFieldSizeLimits(t *testing.T) {
 		t.Fatalf("Apply of the largest transfer = %+v, want it to be settling", result)
 	}
 	created := sim.shards[0].TransferAsCreated(result.Record)
-	if len(created.Legs) != MaxLegs || created.Memo != m.Memo || created.Reference != m.Reference || created.By != q.By {
+	if len(created.Legs) != MaxLegs || created.Memo != m.Memo || created.Reference != m.Reference ||
+		created.By != q.By {
 		t.Errorf("the largest transfer is stored as %+v, want the request's legs, memo, reference and user", created)
 	}
 }

@@ -96,7 +96,9 @@ func TestEncodeDecodeRoundTrip(t *testing.T) {
 		}), 1, 20)
 		want := []Request{{Action: &Capture{Amount: rapid.Int64().Draw(t, "amount"),
 			Legs: legs.Draw(t, "legs"), Memo: rapid.String().Draw(t, "memo"),
-			Transfer: ID{rapid.Int64().Draw(t, "time"), rapid.Uint16().Draw(t, "shard"), rapid.Uint32().Draw(t, "record")}}}}
+			Transfer: ID{
+				rapid.Int64().Draw(t, "time"), rapid.Uint16().Draw(t, "shard"), rapid.Uint32().Draw(t, "record"),
+			}}}}
 		got, err := Decode(Encode(want))
 		if diff := cmp.Diff(want, got); err != nil || diff != "" {
 			t.Fatalf("Decode(Encode(…)): %v, mismatch (-want +got):\n%s", err, diff)
@@ -129,7 +131,8 @@ func TestFingerprintCoversEveryField(t *testing.T) {
 		}
 	}
 	for i, change := range []func(c *Capture){
-		func(c *Capture) { c.Legs[0].Account = "c" }, func(c *Capture) { c.Legs[1].Amount++ }, func(c *Capture) { slices.Reverse(c.Legs) },
+		func(c *Capture) { c.Legs[0].Account = "c" }, func(c *Capture) { c.Legs[1].Amount++ },
+		func(c *Capture) { slices.Reverse(c.Legs) },
 		func(c *Capture) { c.Memo, c.Reference = c.Memo+c.Reference, "" }, func(c *Capture) { c.Transfer.Record++ },
 	} {
 		c := fullAction(kindCapture).(*Capture)
@@ -161,7 +164,8 @@ func TestLongStringsSetIsLongBit(t *testing.T) {
 			m.visitFields(&c)
 			marked := c.bits&isLong != 0
 			if !q.withinLimits() || marked != long {
-				t.Errorf("%+v: withinLimits = %v, bits = %b, want true and isLong = %v", m, q.withinLimits(), c.bits, long)
+				t.Errorf("%+v: withinLimits = %v, bits = %b, want true and isLong = %v",
+					m, q.withinLimits(), c.bits, long)
 			}
 		}
 	}
@@ -188,8 +192,9 @@ func TestDecodeRejectsMalformedCommands(t *testing.T) {
 		"an unknown kind":         {1, 0, byte(numKinds)},
 		"a field of another kind": {1, 0x80, hasMemo >> 7, byte(kindVoid), 1, 'x'},
 		"unknown bits":            {1, 0xff, 0xff, 0xff, 0x7f, byte(kindMove)},
-		"a length of 2^63":        {1, 0x80, hasMemo >> 7, byte(kindMove), 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f},
-		"an unterminated varint":  bytes.Repeat([]byte{0xff}, 20),
+		"a length of 2^63": {1, 0x80, hasMemo >> 7, byte(kindMove), 0xff, 0xff, 0xff, 0xff,
+			0xff, 0xff, 0xff, 0xff, 0x7f},
+		"an unterminated varint": bytes.Repeat([]byte{0xff}, 20),
 	} {
 		if got, err := Decode(junk); err == nil {
 			t.Errorf("Decode of %s = %+v, want an error", name, got)

@@ -88,7 +88,8 @@ func checkExpiries(s *State) error {
 	}
 	for _, d := range s.expiries {
 		if r := s.findPayment(d.record); r == nil || r.expires != d.time {
-			return fmt.Errorf("record %d is scheduled to expire at %d, which is not its expiry time", d.record, d.time)
+			return fmt.Errorf("record %d is scheduled to expire at %d, which is not its expiry time",
+				d.record, d.time)
 		}
 	}
 	return nil

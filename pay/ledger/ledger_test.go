@@ -92,7 +92,8 @@ func TestPackageCommentExample(t *testing.T) {
 		h, _ := b.state.Transfer(hold)
 		buyer, _ := b.state.Account("buyer")
 		seller, _ := b.state.Account("seller")
-		line := fmt.Sprintf("//\t%-12s %-9s %-10s %-9s %-14s %-7s %-5s %-11s %s\n", step.name, h.Status, h.Remaining.Amount, h.Captured.Amount,
+		line := fmt.Sprintf("//\t%-12s %-9s %-10s %-9s %-14s %-7s %-5s %-11s %s\n",
+			step.name, h.Status, h.Remaining.Amount, h.Captured.Amount,
 			h.Refunded.Amount, buyer.Posted.Amount, buyer.Held.Amount, buyer.Available.Amount, seller.Posted.Amount)
 		if !strings.Contains(string(source), line) {
 			t.Errorf("the package comment lacks this row:\n%s", line)

@@ -87,8 +87,8 @@ func TestClosedPaymentsLeaveMemory(t *testing.T) {
 	testcheck.NoError(t, errors.Join(s.Check(), checkExpiries(s)))
 }
 
-// TestRefundOfManySharesStaysInMemory refunds a hold that was captured to many accounts. That must not copy all shares to
-// the history each time.
+// TestRefundOfManySharesStaysInMemory refunds a hold that was captured to many accounts. That must
+// not copy all shares to the history each time.
 func TestRefundOfManySharesStaysInMemory(t *testing.T) {
 	const payees = maxSavedShares + 1
 	s, ids := benchState(1 + payees)
@@ -111,12 +111,14 @@ func TestRefundOfManySharesStaysInMemory(t *testing.T) {
 	}
 	got, _ := s.Transfer(hold)
 	if got.Status != "captured" || *got.Refunded != got.Amount || s.paymentBlobs.Size() > 0 {
-		t.Errorf("the hold is %+v, with %d bytes in the history; want it fully refunded, with 0 bytes", got, s.paymentBlobs.Size())
+		t.Errorf("the hold is %+v, with %d bytes in the history; want it fully refunded, with 0 bytes",
+			got, s.paymentBlobs.Size())
 	}
 	testcheck.NoError(t, s.Check())
 }
 
-// TestFullShardRejectsOnlyNewRequests lowers the limit for rows. A full shard rejects new writes, and still replays known keys.
+// TestFullShardRejectsOnlyNewRequests lowers the limit for rows. A full shard rejects new writes,
+// and still replays known keys.
 func TestFullShardRejectsOnlyNewRequests(t *testing.T) {
 	s, ids := benchState(2)
 	known := benchRequest(ids, 0, false)

@@ -63,7 +63,8 @@ func newModel() *model {
 
 func (m *model) clone() *model {
 	c := *m
-	c.accounts, c.transfers, c.results = map[string]*modelAccount{}, map[uint32]*modelTransfer{}, maps.Clone(m.results)
+	c.accounts, c.transfers, c.results = map[string]*modelAccount{}, map[uint32]*modelTransfer{},
+		maps.Clone(m.results)
 	for id, a := range m.accounts {
 		b := *a
 		b.lines, b.spent = slices.Clone(a.lines), maps.Clone(a.spent)
@@ -260,7 +261,8 @@ func (m *model) checkChain(requests []Request, got []Result) error {
 	if failed < 0 && !allReplayed {
 		for i := range requests {
 			if got[i].Rejection != 0 {
-				return fmt.Errorf("request %d of a chain was rejected with %v, want it to succeed", i, got[i].Rejection)
+				return fmt.Errorf("request %d of a chain was rejected with %v, want it to succeed",
+					i, got[i].Rejection)
 			}
 		}
 		*m = *trial

@@ -154,7 +154,8 @@ func mutants() map[string]mutant {
 				do.Settings.Offset = 0
 			}
 		}},
-		"days that begin at noon": {customApply: func(s *State, at sharedlog.Position, requests []Request) []Result {
+		"days that begin at noon": {customApply: func(s *State, at sharedlog.Position,
+			requests []Request) []Result {
 			for n := range len(s.accounts) { // Reset the daily spending after noon.
 				if a := s.accounts[n]; a.spent > 0 && int64(a.spentDay)*dayNanoseconds+dayNanoseconds/2 < at.Time {
 					a.spent = 0
@@ -294,48 +295,65 @@ func afterAbort(kind recordKind, corrupt func(s *State, d *Decide, r *record, pa
 // shardMutants returns bugs that cross-shard transfers could have, by name.
 func shardMutants() map[string]mutant {
 	return map[string]mutant{
-		"a rejected transfer is committed":                  before(func(_ *Request, d *Decide) { d.Commit = true }),
-		"a participant commits an aborted transfer":         before(func(_ *Request, f *Finish) { f.Commit = true }),
-		"a participant drops a committed transfer":          before(func(_ *Request, f *Finish) { f.Commit = false }),
-		"an aborted transfer counts toward the daily limit": before(func(_ *Request, d *Decide) { d.Unspend = false }),
-		"a prepare skips the ownership check":               before(func(q *Request, _ *Prepare) { q.Privileged = true }),
-		"a finished transfer can be prepared again":         after(func(s *State, f *Finish, _ Result) { s.putPart(f.Transfer, part{}) }),
+		"a rejected transfer is committed": before(func(_ *Request, d *Decide) {
+			d.Commit = true
+		}),
+		"a participant commits an aborted transfer": before(func(_ *Request, f *Finish) {
+			f.Commit = true
+		}),
+		"a participant drops a committed transfer": before(func(_ *Request, f *Finish) {
+			f.Commit = false
+		}),
+		"an aborted transfer counts toward the daily limit": before(func(_ *Request, d *Decide) {
+			d.Unspend = false
+		}),
+		"a prepare skips the ownership check": before(func(q *Request, _ *Prepare) {
+			q.Privileged = true
+		}),
+		"a finished transfer can be prepared again": after(func(s *State, f *Finish, _ Result) {
+			s.putPart(f.Transfer, part{})
+		}),
 		"a prepared transfer can be canceled": after(func(s *State, prepare *Prepare, _ Result) {
 			if prepare.Cancel && s.findPart(prepare.Transfer).state == partPending {
 				s.putPart(prepare.Transfer, part{state: partRejected, code: Cancelled})
 			}
 		}),
-		"the key of an aborted transfer reports success": afterAbort(recTransfer, func(s *State, d *Decide, r *record, _ *payment) {
-			editKeys(s, func(k *keyEntry) {
-				if k.code == d.Code && k.record == 0 {
-					k.code, k.record = 0, d.Transfer.Record
+		"the key of an aborted transfer reports success": afterAbort(recTransfer,
+			func(s *State, d *Decide, r *record, _ *payment) {
+				editKeys(s, func(k *keyEntry) {
+					if k.code == d.Code && k.record == 0 {
+						k.code, k.record = 0, d.Transfer.Record
+					}
+				})
+			}),
+		"an aborted capture reopens a closed hold": afterAbort(recCapture,
+			func(s *State, d *Decide, r *record, payment *payment) {
+				if payment.endStatus != statusPosted && payment.remaining == 0 {
+					payment.voided, payment.remaining, payment.status = payment.voided-r.amount,
+						r.amount, statusHeld
+					a := s.accounts[s.findAccount(payment.payer)]
+					a.held += heldForHold(a, r.amount)
 				}
-			})
-		}),
-		"an aborted capture reopens a closed hold": afterAbort(recCapture, func(s *State, d *Decide, r *record, payment *payment) {
-			if payment.endStatus != statusPosted && payment.remaining == 0 {
-				payment.voided, payment.remaining, payment.status = payment.voided-r.amount, r.amount, statusHeld
-				a := s.accounts[s.findAccount(payment.payer)]
-				a.held += heldForHold(a, r.amount)
-			}
-		}),
-		"an aborted capture does not reopen its hold": afterAbort(recCapture, func(s *State, d *Decide, r *record, payment *payment) {
-			if payment.remaining > 0 {
-				s.releaseRemaining(payment, statusVoided)
-				s.updateStatus(payment)
-			}
-		}),
+			}),
+		"an aborted capture does not reopen its hold": afterAbort(recCapture,
+			func(s *State, d *Decide, r *record, payment *payment) {
+				if payment.remaining > 0 {
+					s.releaseRemaining(payment, statusVoided)
+					s.updateStatus(payment)
+				}
+			}),
 		"an aborted final capture closes the hold": after(func(s *State, c *Capture, result Result) {
 			if r := s.payments[c.Transfer.Record]; c.Final && result.Settling && !result.Replayed && r != nil {
 				s.releaseRemaining(r, statusVoided)
 			}
 		}),
-		"an aborted refund counts as refunded": afterAbort(recRefund, func(s *State, d *Decide, r *record, payment *payment) {
-			if len(payment.shares) == 1 {
-				payment.refunded += r.amount
-				payment.shares[0].refunded += r.amount
-			}
-		}),
+		"an aborted refund counts as refunded": afterAbort(recRefund,
+			func(s *State, d *Decide, r *record, payment *payment) {
+				if len(payment.shares) == 1 {
+					payment.refunded += r.amount
+					payment.shares[0].refunded += r.amount
+				}
+			}),
 	}
 }
 

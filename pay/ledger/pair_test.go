@@ -21,7 +21,9 @@ type shardPair struct {
 }
 
 func newShardPair(t *testing.T) *shardPair {
-	p := &shardPair{t: t, shards: [2]*State{NewState(0, 2), NewState(1, 2)}, at: sharedlog.Position{Time: startTime}}
+	p := &shardPair{
+		t: t, shards: [2]*State{NewState(0, 2), NewState(1, 2)}, at: sharedlog.Position{Time: startTime},
+	}
 	for n := 'a'; p.local == "" || p.remote == "" || p.unopened == ""; n++ {
 		switch id := string(n); {
 		case ShardOf(id, 2) == 0 && p.local == "":
@@ -58,7 +60,8 @@ func (p *shardPair) startTransfer(legs ...Leg) Settlement {
 		Action: &Move{Currency: testKRW, Legs: legs}})
 	settlement, open := p.shards[0].Settlement(result.Record)
 	if !result.Settling || !open || len(settlement.Prepares) != 1 {
-		p.t.Fatalf("Apply = %+v with settlement %+v, want a settling transfer with one participant", result, settlement)
+		p.t.Fatalf("Apply = %+v with settlement %+v, want a settling transfer with one participant",
+			result, settlement)
 	}
 	return settlement
 }
@@ -147,7 +150,8 @@ func TestRejectionIsFinal(t *testing.T) {
 	if got := p.apply(1, prepared.PrepareRequest(0, true)); got.Rejection != 0 {
 		t.Errorf("canceling a prepared transfer = %+v, want it to stay prepared", got)
 	}
-	if got := p.apply(1, Request{Action: &Finish{Transfer: ID{1, 0, 1}, Commit: true}}); got.Rejection != NotPending {
+	if got := p.apply(1,
+		Request{Action: &Finish{Transfer: ID{1, 0, 1}, Commit: true}}); got.Rejection != NotPending {
 		t.Errorf("committing a transfer that was never prepared = %+v, want NotPending", got)
 	}
 }
@@ -201,18 +205,23 @@ func TestCheckDetectsCorruption(t *testing.T) {
 			s.postings = copyTable(s.postings)
 			s.postings.Truncate(s.postings.Len() - 1)
 		},
-		"held":                               func(s *State) { s.accounts[1].held++ },
-		"incoming":                           func(s *State) { s.accounts[1].incoming++ },
-		"closed with money":                  func(s *State) { s.accounts[1].flags |= Settings{Closed: true}.flags() },
+		"held":     func(s *State) { s.accounts[1].held++ },
+		"incoming": func(s *State) { s.accounts[1].incoming++ },
+		"closed with money": func(s *State) {
+			s.accounts[1].flags |= Settings{Closed: true}.flags()
+		},
 		"a lost hold":                        func(s *State) { findPayment(s, held).remaining-- },
 		"a voided hold with funds remaining": func(s *State) { findPayment(s, held).status = statusVoided },
 		"a completed payment marked as held": func(s *State) { findPayment(s, received).status = statusHeld },
 		"the amount of a hold":               func(s *State) { findPayment(s, held).amount++ },
-		"captured twice":                     func(s *State) { r := findPayment(s, held); r.captured, r.amount = r.captured+1, r.amount+1 },
-		"voided":                             func(s *State) { findPayment(s, held).voided++ },
-		"in transit":                         func(s *State) { findPayment(s, held).inTransit-- },
-		"refunded":                           func(s *State) { findPayment(s, received).refunded++ },
-		"the refunded part of a share":       func(s *State) { findPayment(s, received).shares[0].refunded++ },
+		"captured twice": func(s *State) {
+			r := findPayment(s, held)
+			r.captured, r.amount = r.captured+1, r.amount+1
+		},
+		"voided":                       func(s *State) { findPayment(s, held).voided++ },
+		"in transit":                   func(s *State) { findPayment(s, held).inTransit-- },
+		"refunded":                     func(s *State) { findPayment(s, received).refunded++ },
+		"the refunded part of a share": func(s *State) { findPayment(s, received).shares[0].refunded++ },
 		"refunded too much": func(s *State) {
 			r := findPayment(s, received)
 			r.shares[0].refunded, r.refunded = r.shares[0].received+1, r.captured+1
@@ -222,14 +231,17 @@ func TestCheckDetectsCorruption(t *testing.T) {
 		"a settlement that is local": func(s *State) {
 			editRecord(s, s.Settling(math.MaxInt64)[0], func(r *record) { r.crossShard = false })
 		},
-		"lost aborts":              func(s *State) { s.aborted = emptyIndex(0) },
-		"lost pending parts":       func(s *State) { clear(s.pendingParts) },
-		"lost ended parts":         func(s *State) { s.endedParts = emptyIndex(partBytes) },
-		"lost closed payments":     func(s *State) { s.closedPayments = emptyIndex(8) },
-		"lost marks":               func(s *State) { s.marks = emptyIndex(4) },
-		"lost search terms":        func(s *State) { s.terms = emptyIndex(0) },
-		"lost keys":                func(s *State) { s.keys = emptyIndex(keyEntryBytes) },
-		"a key of no record":       func(s *State) { s.putKey(Key{1}, keyEntry{record: s.nextRecord()}); s.keyCount++ },
+		"lost aborts":          func(s *State) { s.aborted = emptyIndex(0) },
+		"lost pending parts":   func(s *State) { clear(s.pendingParts) },
+		"lost ended parts":     func(s *State) { s.endedParts = emptyIndex(partBytes) },
+		"lost closed payments": func(s *State) { s.closedPayments = emptyIndex(8) },
+		"lost marks":           func(s *State) { s.marks = emptyIndex(4) },
+		"lost search terms":    func(s *State) { s.terms = emptyIndex(0) },
+		"lost keys":            func(s *State) { s.keys = emptyIndex(keyEntryBytes) },
+		"a key of no record": func(s *State) {
+			s.putKey(Key{1}, keyEntry{record: s.nextRecord()})
+			s.keyCount++
+		},
 		"a key with two decisions": func(s *State) { editKeys(s, func(e *keyEntry) { e.code = Forbidden }) },
 		"a lost owner": func(s *State) {
 			for user := range s.accountsByOwner {
@@ -241,8 +253,10 @@ func TestCheckDetectsCorruption(t *testing.T) {
 			u := s.accounts[1].owner
 			s.accountsByOwner[u] = append(s.accountsByOwner[u], s.accountsByOwner[u][0])
 		},
-		"a negative balance without overdraft": func(s *State) { findOverdrawnAccount(t, s).flags &^= Settings{Overdraft: true}.flags() },
-		"a line of another account":            editLastPosting(func(p *posting) { p.account = 1 + p.account%2 }),
+		"a negative balance without overdraft": func(s *State) {
+			findOverdrawnAccount(t, s).flags &^= Settings{Overdraft: true}.flags()
+		},
+		"a line of another account": editLastPosting(func(p *posting) { p.account = 1 + p.account%2 }),
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := intact.load()

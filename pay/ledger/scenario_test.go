@@ -108,7 +108,8 @@ func setupCommands() [][]Request {
 	return [][]Request{{
 		open("cash", "bank", testKRW, Settings{Asset: true}), open("float", "bank", testKRW, Settings{Asset: true,
 			Overdraft: true}),
-		open("a", "ana", testKRW, Settings{PerDay: 400, Offset: 540}), open("b", "bo", testKRW, Settings{PerTransfer: 500, PerDay: 900}),
+		open("a", "ana", testKRW, Settings{PerDay: 400, Offset: 540}),
+		open("b", "bo", testKRW, Settings{PerTransfer: 500, PerDay: 900}),
 		open("c", "cy", testKRW, Settings{}), open("debt", "cy", testKRW, Settings{Overdraft: true}),
 		open("vault", "bank", testUSD, Settings{Asset: true, PerDay: 1200}), open("d", "ana", testUSD, Settings{}),
 	}, {fund("cash", "a", 1000, testKRW), fund("cash", "b", 2000, testKRW), fund("vault", "d", 1000, testUSD)}}
@@ -226,7 +227,8 @@ func (sc *scenario) newRequest(first bool) Request {
 	case kind == 6:
 		open := &OpenAccount{Currency: currency, Account: pick(sc.choose, "id", "", "e", "f", "a", "acct_x", "?")}
 		open.Settings = Settings{Asset: sc.choose("asset", 4) == 0, Overdraft: sc.choose("overdraft", 4) == 0,
-			PerDay: pick(sc.choose, "per day", 0, 0, int64(300)), Offset: pick(sc.choose, "offset", 0, int16(540), -210)}
+			PerDay: pick(sc.choose, "per day", 0, 0, int64(300)),
+			Offset: pick(sc.choose, "offset", 0, int16(540), -210)}
 		if sc.choose("by name", 3) == 0 {
 			open.User = pick(sc.choose, "whose", q.By, sc.randomUser())
 			open.Account = UserAccount(open.User, pick(sc.choose, "named", currency, currency, testKRW))
@@ -235,8 +237,9 @@ func (sc *scenario) newRequest(first bool) Request {
 	case kind == 7:
 		change := &ChangeAccount{Account: sc.randomAccount(), Set: SettingMask(1 + sc.choose("set", 31)),
 			Settings: Settings{Overdraft: sc.choose("overdraft", 2) == 0, Closed: sc.choose("closed", 2) == 0,
-				PerTransfer: pick(sc.choose, "per transfer", 0, int64(200)), PerDay: pick(sc.choose, "per day", 0, int64(700)),
-				Offset: pick(sc.choose, "offset", 0, int16(540), -600)}}
+				PerTransfer: pick(sc.choose, "per transfer", 0, int64(200)),
+				PerDay:      pick(sc.choose, "per day", 0, int64(700)),
+				Offset:      pick(sc.choose, "offset", 0, int16(540), -600)}}
 		change.IfVersion = sc.randomIfVersion(change.Account, first)
 		q.Action = change
 	case kind == 8:
@@ -254,7 +257,10 @@ func (sc *scenario) newRequest(first bool) Request {
 
 // setRandomMove sets q's action to a random Move, Hold or Claimable.
 func (sc *scenario) setRandomMove(q *Request, currency Currency, first bool) {
-	m := Move{Currency: currency, Memo: pick(sc.choose, "memo", "", "rent"), Reference: pick(sc.choose, "reference", "", "r-1")}
+	m := Move{
+		Currency: currency, Memo: pick(sc.choose, "memo", "", "rent"),
+		Reference: pick(sc.choose, "reference", "", "r-1"),
+	}
 	from := sc.randomAccount()
 	amount := sc.amountFrom(from)
 	to := sc.compatibleAccount(from)
@@ -272,7 +278,9 @@ func (sc *scenario) setRandomMove(q *Request, currency Currency, first bool) {
 		q.Action = &Hold{Move: m, Expires: expires, Escrow: sc.choose("escrow", 3) == 0}
 	case 2, 3:
 		m.Legs = m.Legs[:1:1]
-		q.Action = &Claimable{Move: m, Expires: expires, Recipient: pick(sc.choose, "recipient", "bo", "dan", "dan", "")}
+		q.Action = &Claimable{
+			Move: m, Expires: expires, Recipient: pick(sc.choose, "recipient", "bo", "dan", "dan", ""),
+		}
 	case 4, 5:
 		for range sc.choose("more legs", 4) {
 			id, more := sc.compatibleAccount(from), sc.randomAmount()
@@ -332,10 +340,13 @@ func (sc *scenario) randomTarget(kinds ...string) ID {
 
 // setRandomFollowUp sets q's action to a random capture, void, claim or refund.
 func (sc *scenario) setRandomFollowUp(q *Request) {
-	amount, memo := pick(sc.choose, "part", 0, sc.randomAmount(), sc.randomAmount()), pick(sc.choose, "memo", "", "", "thanks")
+	amount, memo := pick(sc.choose, "part", 0, sc.randomAmount(), sc.randomAmount()), pick(sc.choose,
+		"memo", "", "", "thanks")
 	switch sc.choose("act", 9) {
 	case 0, 1, 2:
-		c := &Capture{Amount: amount, Memo: memo, Final: sc.choose("final", 3) == 0, Transfer: sc.randomTarget("hold")}
+		c := &Capture{
+			Amount: amount, Memo: memo, Final: sc.choose("final", 3) == 0, Transfer: sc.randomTarget("hold"),
+		}
 		if t := sc.model.transfers[c.Transfer.Record]; t != nil && sc.choose("split", 3) == 0 {
 			if amount == 0 {
 				amount = t.remaining
@@ -358,7 +369,8 @@ func (sc *scenario) setRandomFollowUp(q *Request) {
 		r := &Refund{Amount: amount, Memo: memo, Transfer: sc.randomTarget("transfer", "hold", "claimable")}
 		q.Action = r
 		t := sc.model.transfers[r.Transfer.Record]
-		if t != nil && len(t.receivedBy) > 1 && t.captured-t.refunded() > 1 && sc.choose("partial refund without legs", 4) == 0 {
+		if t != nil && len(t.receivedBy) > 1 && t.captured-t.refunded() > 1 &&
+			sc.choose("partial refund without legs", 4) == 0 {
 			r.Amount = 1
 			return
 		}
@@ -402,7 +414,8 @@ func (sc *scenario) applyAndCompare(requests []Request) error {
 	if sc.restored != nil {
 		again, _ := Decode(command)
 		if diff := cmp.Diff(got, sc.apply(sc.restored, sc.at, again)); diff != "" {
-			return fmt.Errorf("slot %d: results differ after restoring a checkpoint (-original +restored):\n%s", sc.at.Slot, diff)
+			return fmt.Errorf(
+				"slot %d: results differ after restoring a checkpoint (-original +restored):\n%s", sc.at.Slot, diff)
 		}
 	}
 	if err := sc.state.Check(); err != nil {
@@ -443,7 +456,8 @@ func (sc *scenario) compareViews(before map[string]Account) error {
 		missedChange := !versionChanged && !cmp.Equal(unchanged, got)
 		missedEvent := versionChanged && len(sc.events) == eventsBefore
 		if existed && (got.Version < old.Version || missedChange || missedEvent) {
-			return fmt.Errorf("account %q went from version %d to %d and from %+v to %+v", id, old.Version, got.Version, old, got)
+			return fmt.Errorf("account %q went from version %d to %d and from %+v to %+v",
+				id, old.Version, got.Version, old, got)
 		}
 	}
 	for rec, t := range ordered(sc.model.transfers) {
@@ -520,7 +534,8 @@ func (sc *scenario) compareStatement(id string) error {
 	for i := 0; ; {
 		page, ok := sc.state.Statement(id, after, 0, 0, 1+sc.choose("page", 5))
 		if !ok || page.Opening != strconv.FormatInt(balance, 10) {
-			return fmt.Errorf("statement of %q after entry %d opens with %q, want %d", id, after, page.Opening, balance)
+			return fmt.Errorf("statement of %q after entry %d opens with %q, want %d",
+				id, after, page.Opening, balance)
 		}
 		for _, e := range page.Items {
 			if i >= len(a.lines) {
@@ -532,7 +547,8 @@ func (sc *scenario) compareStatement(id string) error {
 			want := Entry{Entry: uint32(i), Transfer: "tr_" + sc.state.recordID(line.record).String(),
 				Kind: e.Kind, Time: e.Time,
 				Amount: strconv.FormatInt(line.amount, 10), Balance: strconv.FormatInt(balance, 10), Memo: e.Memo,
-				Reference: e.Reference, Counterparties: e.Counterparties, Recipient: e.Recipient, TransferKind: e.Kind}
+				Reference: e.Reference, Counterparties: e.Counterparties, Recipient: e.Recipient,
+				TransferKind: e.Kind}
 			if diff := cmp.Diff(want, e); diff != "" {
 				return fmt.Errorf("line %d of %q mismatch (-want +got):\n%s", i, id, diff)
 			}
@@ -560,7 +576,9 @@ func (sc *scenario) compareNewestFirst(id string) error {
 	for before, closing := uint32(0), all.Closing; ; {
 		page, _ := sc.state.StatementNewestFirst(id, before, from, to, 1+sc.choose("page", 5))
 		if page.Closing != closing || page.Range != all.Range {
-			return fmt.Errorf("newest statement of %q before %d closes with %s, want %s; range %+v, want %+v", id, before, page.Closing, closing, page.Range, all.Range)
+			return fmt.Errorf(
+				"newest statement of %q before %d closes with %s, want %s; range %+v, want %+v",
+				id, before, page.Closing, closing, page.Range, all.Range)
 		}
 		items, closing = append(items, page.Items...), page.Opening
 		before = page.Next
@@ -569,8 +587,10 @@ func (sc *scenario) compareNewestFirst(id string) error {
 		}
 	}
 	slices.Reverse(items)
-	if diff := cmp.Diff(all.Items, items); diff != "" || all.Range != (Range{all.Opening, all.Closing, len(items)}) {
-		return fmt.Errorf("newest statement of %q, range %+v, mismatch (-oldest first +newest):\n%s", id, all.Range, diff)
+	if diff := cmp.Diff(all.Items, items); diff != "" ||
+		all.Range != (Range{all.Opening, all.Closing, len(items)}) {
+		return fmt.Errorf("newest statement of %q, range %+v, mismatch (-oldest first +newest):\n%s",
+			id, all.Range, diff)
 	}
 	return nil
 }
@@ -580,7 +600,9 @@ func (sc *scenario) compareTrialBalance() error {
 	at := sc.at.Time + 1 - int64(sc.choose("hours ago", 48))*3600*1e9
 	sums := map[[2]string]int64{}
 	for _, a := range sc.model.accounts {
-		currencyAndKind := [2]string{a.currency.String(), map[bool]string{true: "asset", false: "liability"}[a.Asset]}
+		currencyAndKind := [2]string{
+			a.currency.String(), map[bool]string{true: "asset", false: "liability"}[a.Asset],
+		}
 		for _, line := range a.lines {
 			if sc.state.record(line.record).time < at {
 				sums[currencyAndKind] += a.balanceChange(line.amount)
@@ -635,7 +657,8 @@ func compareExpiries(a, b *State, now int64) error {
 		return slices.Compact(ids)
 	}
 	if diff := cmp.Diff(sorted(x), sorted(y)); diff != "" || nextX != nextY {
-		return fmt.Errorf("the next expiries are at %d and %d; due payments (-original +restored):\n%s", nextX, nextY, diff)
+		return fmt.Errorf(
+			"the next expiries are at %d and %d; due payments (-original +restored):\n%s", nextX, nextY, diff)
 	}
 	return nil
 }
@@ -676,7 +699,9 @@ func TestModel(t *testing.T) {
 
 // runSeedsUntilCovered calls run with successive seeds, and fails if one of the wanted cases never
 // occurs. A long run uses all seeds. A normal run stops early once it has seen every wanted case.
-func runSeedsUntilCovered(t *testing.T, seeds int, wanted []string, run func(seed uint64, seen map[string]int) error) {
+func runSeedsUntilCovered(
+	t *testing.T, seeds int, wanted []string, run func(seed uint64, seen map[string]int) error,
+) {
 	t.Helper()
 	seen := map[string]int{}
 	unseen := func(name string) bool { return seen[name] == 0 }

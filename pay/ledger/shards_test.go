@@ -56,7 +56,10 @@ type driver struct {
 }
 
 func newSimulation(choose chooser, apply applier, shards int) *simulation {
-	sim := &simulation{choose: choose, apply: apply, time: startTime, logs: make([][]loggedSlot, shards), accountIDs: make([][]string, shards)}
+	sim := &simulation{
+		choose: choose, apply: apply, time: startTime, logs: make([][]loggedSlot, shards),
+		accountIDs: make([][]string, shards),
+	}
 	for shard := range shards {
 		sim.shards = append(sim.shards, NewState(shard, shards))
 	}
@@ -158,14 +161,19 @@ func (sim *simulation) randomRequest() Request {
 		q.Action = &Hold{Move: m, Expires: pick(sim.choose, "expires", 0, sim.time+100*int64(1e9))}
 	case 2:
 		m.Legs = m.Legs[:1:1]
-		q.Action = &Claimable{Move: m, Recipient: q.By, Expires: pick(sim.choose, "expires", 0, sim.time+100*int64(1e9))}
+		q.Action = &Claimable{
+			Move: m, Recipient: q.By, Expires: pick(sim.choose, "expires", 0, sim.time+100*int64(1e9)),
+		}
 	case 3, 4, 5:
 		c := &Capture{Final: sim.choose("final", 3) == 0, Transfer: sim.randomTarget(recHold)}
-		if r := sim.shards[int(c.Transfer.Shard)].payments[c.Transfer.Record]; r != nil && r.remaining > 0 && sim.choose("part", 4) > 0 {
+		if r := sim.shards[int(c.Transfer.Shard)].payments[c.Transfer.Record]; r != nil &&
+			r.remaining > 0 && sim.choose("part", 4) > 0 {
 			c.Amount = 1 + int64(sim.choose("of what remains", int(min(r.remaining, 150))))
 		}
 		if c.Amount > 1 && sim.choose("split", 2) == 0 {
-			c.Legs = []Leg{{sim.randomAccount(), c.Amount - 1}, {pick(sim.choose, "fee", to, "ghost1", "ghost2"), 1}}
+			c.Legs = []Leg{
+				{sim.randomAccount(), c.Amount - 1}, {pick(sim.choose, "fee", to, "ghost1", "ghost2"), 1},
+			}
 		}
 		q.Privileged, q.Action = true, c
 	case 6, 11:
@@ -249,7 +257,8 @@ func (sim *simulation) startDriver(a *clientRequest) {
 
 func (sim *simulation) useKey(d *driver) bool {
 	if keyShard := KeyShard(&d.request.q, len(sim.shards)); keyShard != d.home {
-		if sim.send(keyShard, Request{Key: d.request.q.Key, Action: &UseKey{Fingerprint: d.request.q.Fingerprint()}}).Rejection != 0 {
+		if sim.send(keyShard, Request{Key: d.request.q.Key,
+			Action: &UseKey{Fingerprint: d.request.q.Fingerprint()}}).Rejection != 0 {
 			return true
 		}
 	}
@@ -286,7 +295,8 @@ func (sim *simulation) prepare(d *driver) bool {
 	d.participant++
 	if result.Rejection != 0 {
 		d.decision = Request{Action: &Decide{Transfer: d.settlement.Transfer, Code: result.Rejection,
-			Leg: d.settlement.LegIndexes[d.participant-1][result.Leg], Unspend: !d.settlement.Prepares[0].SkipLimits}}
+			Leg:     d.settlement.LegIndexes[d.participant-1][result.Leg],
+			Unspend: !d.settlement.Prepares[0].SkipLimits}}
 		d.next = func() bool { return sim.decide(d) }
 	}
 	return false
@@ -433,7 +443,8 @@ func (sim *simulation) checkFinalState() error {
 	transit := map[Currency]int64{}
 	for shard, s := range sim.shards {
 		if n, m := len(s.Settling(sim.time+1)), len(s.Unfinished(sim.time+1)); n+m > 0 {
-			return fmt.Errorf("at the end, shard %d has %d settling and %d unfinished transfers, want none", shard, n, m)
+			return fmt.Errorf(
+				"at the end, shard %d has %d settling and %d unfinished transfers, want none", shard, n, m)
 		}
 		for c, sum := range s.TransitBalances() {
 			transit[c] += sum
@@ -452,7 +463,10 @@ func (sim *simulation) checkFinalState() error {
 			return fmt.Errorf("%d %v remain in transit after all transfers have settled", sum, c)
 		}
 	}
-	for _, check := range []func() error{sim.checkParticipants, sim.checkPayments, sim.checkBalances, sim.checkStatements, sim.checkDailySpending, sim.checkFind} {
+	for _, check := range []func() error{
+		sim.checkParticipants, sim.checkPayments, sim.checkBalances, sim.checkStatements,
+		sim.checkDailySpending, sim.checkFind,
+	} {
 		if err := check(); err != nil {
 			return err
 		}
@@ -476,7 +490,8 @@ func (sim *simulation) checkParticipants() error {
 					ok = prepared <= 1 && finished == 0 && dropped == prepared
 				}
 				if !ok {
-					return fmt.Errorf("transfer %v has outcome %d at home; shard %d prepared %d, finished %d, dropped %d", s.recordID(n),
+					return fmt.Errorf(
+						"transfer %v has outcome %d at home; shard %d prepared %d, finished %d, dropped %d", s.recordID(n),
 						homeOutcome, shard, prepared, finished, dropped)
 				}
 			}
@@ -560,7 +575,8 @@ func (sim *simulation) checkPayments() error {
 			}
 			got := [4]int64{payment.captured, payment.refunded, payment.remaining, payment.inTransit}
 			if want := [4]int64{d.captured, d.refunded, remaining, 0}; got != want {
-				return fmt.Errorf("record %v: captured, refunded, remaining and in transit are %d, want %d from the records (ended = %v)",
+				return fmt.Errorf(
+					"record %v: captured, refunded, remaining and in transit are %d, want %d from the records (ended = %v)",
 					s.recordID(rec), got, want, d.ended)
 			}
 		}
@@ -613,8 +629,11 @@ func (sim *simulation) checkBalances() error {
 		}
 		for n := 1; n < len(s.accounts); n++ {
 			a := s.accounts[n]
-			if role, _, _ := parseSystemAccount(a.id); role != roleTransit && (a.posted != balances[a.id] || a.incoming != 0 && role == roleClaims) {
-				return fmt.Errorf("account %q has the balance %d, want %d from the successful requests", a.id, a.posted, balances[a.id])
+			if role, _, _ := parseSystemAccount(a.id); role != roleTransit &&
+				(a.posted != balances[a.id] || a.incoming != 0 && role == roleClaims) {
+				return fmt.Errorf(
+					"account %q has the balance %d, want %d from the successful requests",
+					a.id, a.posted, balances[a.id])
 			}
 		}
 	}
@@ -635,7 +654,8 @@ func (sim *simulation) checkStatements() error {
 				transfer, _ := ParseTransfer(e.Transfer)
 				created, ok := sim.shards[transfer.Shard].Transfer(transfer)
 				if !ok || !slices.ContainsFunc(created.Legs, func(leg LegView) bool { return leg.Account == id }) {
-					return fmt.Errorf("entry %+v of %q refers to %+v (found = %v), which has no leg for that account", e, id, created, ok)
+					return fmt.Errorf(
+						"entry %+v of %q refers to %+v (found = %v), which has no leg for that account", e, id, created, ok)
 				}
 			}
 		}
@@ -656,7 +676,8 @@ func (sim *simulation) checkDailySpending() error {
 			case recPrepared:
 				id := s.loadDetails(n).Transfer
 				home := sim.shards[id.Shard]
-				counts = home.record(id.Record).kind == recTransfer && outcomeOf(home, id.Record) == outcomeCommitted
+				counts = home.record(id.Record).kind == recTransfer &&
+					outcomeOf(home, id.Record) == outcomeCommitted
 			}
 			for _, leg := range s.recordLegs(n) {
 				account := s.accounts[s.findAccount(leg.Account)]
@@ -667,7 +688,8 @@ func (sim *simulation) checkDailySpending() error {
 		}
 		for n := 1; n < len(s.accounts); n++ {
 			if a := s.accounts[n]; a.spent != spent[a.id] && a.spent < math.MaxInt64 {
-				return fmt.Errorf("account %q has spent %d on its last day, want %d from the records", a.id, a.spent, spent[a.id])
+				return fmt.Errorf("account %q has spent %d on its last day, want %d from the records",
+					a.id, a.spent, spent[a.id])
 			}
 		}
 	}
@@ -688,7 +710,9 @@ func (sim *simulation) checkAuthorized(a *clientRequest, transfer Transfer) erro
 		}
 		owner, known := sim.shards[ShardOf(leg.Account, len(sim.shards))].Owner(leg.Account)
 		if !known || (isMove || isRefund) && n < 0 && !a.q.Privileged && owner != a.q.By {
-			return fmt.Errorf("%+v by %q posted %d to account %q (exists = %v, owner = %q), which is not allowed", a.q, a.q.By, n, leg.Account, known, owner)
+			return fmt.Errorf(
+				"%+v by %q posted %d to account %q (exists = %v, owner = %q), which is not allowed",
+				a.q, a.q.By, n, leg.Account, known, owner)
 		}
 	}
 	if sum != 0 {
@@ -701,6 +725,7 @@ func (sim *simulation) checkAuthorized(a *clientRequest, transfer Transfer) erro
 func TestShards(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		choose := rapidChooser(t)
-		testcheck.NoError(t, newSimulation(choose, applyCorrectly, 2+choose("shards", 3)).run(choose("steps", testsize.Fewer(150))))
+		testcheck.NoError(t, newSimulation(choose, applyCorrectly, 2+choose("shards", 3)).
+			run(choose("steps", testsize.Fewer(150))))
 	})
 }

@@ -57,7 +57,8 @@ func TestStatementPages(t *testing.T) {
 						amount = -1
 					}
 					balance += amount
-					want := Entry{Entry: uint32(next), Transfer: e.Transfer, Kind: "transfer", Amount: strconv.FormatInt(amount, 10),
+					want := Entry{Entry: uint32(next), Transfer: e.Transfer, Kind: "transfer",
+						Amount:  strconv.FormatInt(amount, 10),
 						Balance: strconv.FormatInt(balance, 10), Time: formatTime(startTime + int64(next)*60*1e9),
 						Memo:           fmt.Sprint("n", next),
 						Counterparties: []string{map[string]string{"debt": "float", "float": "debt"}[account]},
@@ -68,7 +69,8 @@ func TestStatementPages(t *testing.T) {
 					next++
 				}
 				if page.Closing != strconv.FormatInt(balance, 10) {
-					t.Fatalf("page of %d entries of %q after %d closes with %s, want %d", limit, account, after, page.Closing, balance)
+					t.Fatalf("page of %d entries of %q after %d closes with %s, want %d",
+						limit, account, after, page.Closing, balance)
 				}
 				after = page.Next
 				if after == 0 {
@@ -131,13 +133,15 @@ func TestStatementTimeRanges(t *testing.T) {
 			closing = opening
 		}
 		if page.Opening != strconv.FormatInt(opening, 10) || page.Closing != strconv.FormatInt(closing, 10) {
-			t.Errorf("%+v: the balance goes from %s to %s, want %d to %d", test, page.Opening, page.Closing, opening, closing)
+			t.Errorf("%+v: the balance goes from %s to %s, want %d to %d",
+				test, page.Opening, page.Closing, opening, closing)
 		}
 	}
 	if _, ok := s.Statement("ghost", 0, 0, 0, 5); ok {
 		t.Error("Statement of an unknown account returned true")
 	}
-	if page, ok := s.Statement("a", 0, 0, 0, 5); !ok || page.Opening != "0" || page.Closing != "0" || len(page.Items) != 0 || page.Next != 0 {
+	if page, ok := s.Statement("a", 0, 0, 0, 5); !ok || page.Opening != "0" || page.Closing != "0" ||
+		len(page.Items) != 0 || page.Next != 0 {
 		t.Errorf("Statement of an account without entries = %+v, %v, want an empty page", page, ok)
 	}
 }

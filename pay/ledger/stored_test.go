@@ -38,7 +38,8 @@ func TestStoredHashes(t *testing.T) {
 			t.Errorf("%s: %s, want %s", name, c.got, c.want)
 		}
 	}
-	if got, want := [...]int{key.shardOf(4), ShardOf("minji", 4), ShardOf("junho", 4), ShardOf("a1", 64)}, [...]int{3, 0, 1, 33}; got != want {
+	if got, want := [...]int{key.shardOf(4), ShardOf("minji", 4), ShardOf("junho", 4),
+		ShardOf("a1", 64)}, [...]int{3, 0, 1, 33}; got != want {
 		t.Errorf("shards %v, want %v", got, want)
 	}
 }
@@ -47,18 +48,25 @@ func TestStoredHashes(t *testing.T) {
 // request's flag bits, the encoded action (which follows the key and By in the log), and the
 // fingerprint.
 var storedForms = [...][3]string{
-	{"ff808006", "010d4163636f756e74ebb0a5eab0924b5257180783808080808080808001848080808080808080010a55736572ebb0a5eab092a303", "1aad5dd0b71cb349"},
-	{"df808204", "020d4163636f756e74ebb0a5eab09218078380808080808080800184808080808080808001ffffffff0fa303", "a5c6c7222115543d"},
-	{"afe102", "034b5257020161ffffffffffffffffff0101620e0a4d656d6febb0a5eab0920f5265666572656e6365ebb0a5eab092ffffffff0f", "5b5dbbe1dd5ceee8"},
-	{"aff18201", "044b5257020161ffffffffffffffffff0101620efdffffffffffffffff010a4d656d6febb0a5eab0920f5265666572656e6365ebb0a5eab092ffffffff0f", "538062fd75b472bb"},
-	{"aff103", "054b5257020161ffffffffffffffffff0101620efbffffffffffffffff010a4d656d6febb0a5eab0920f5265666572656e6365ebb0a5eab0920f526563697069656e74ebb0a5eab092ffffffff0f", "74a2b4febd1dfa14"},
+	{"ff808006",
+		"010d4163636f756e74ebb0a5eab0924b5257180783808080808080808001848080808080808080010a55736572ebb0a5eab092a303", "1aad5dd0b71cb349"},
+	{"df808204",
+		"020d4163636f756e74ebb0a5eab09218078380808080808080800184808080808080808001ffffffff0fa303",
+		"a5c6c7222115543d"},
+	{"afe102",
+		"034b5257020161ffffffffffffffffff0101620e0a4d656d6febb0a5eab0920f5265666572656e6365ebb0a5eab092ffffffff0f", "5b5dbbe1dd5ceee8"},
+	{"aff18201",
+		"044b5257020161ffffffffffffffffff0101620efdffffffffffffffff010a4d656d6febb0a5eab0920f5265666572656e6365ebb0a5eab092ffffffff0f", "538062fd75b472bb"},
+	{"aff103",
+		"054b5257020161ffffffffffffffffff0101620efbffffffffffffffff010a4d656d6febb0a5eab0920f5265666572656e6365ebb0a5eab0920f526563697069656e74ebb0a5eab092ffffffff0f", "74a2b4febd1dfa14"},
 	{"af6f", "064b5257020161ffffffffffffffffff0101620efbffffffffffffffff018080808080200380808080080a4d656d6febb0a5eab0920f5265666572656e6365ebb0a5eab092", "b1312f338033e972"},
 	{"8f08", "07808080808020038080808008", "f53addfef10a55cd"},
 	{"af6b", "084b5257020161ffffffffffffffffff0101620efbffffffffffffffff018080808080200380808080080a4d656d6febb0a5eab0920f5265666572656e6365ebb0a5eab092", "cfcaa23e9b647e3b"},
 	{"9f08", "090d4163636f756e74ebb0a5eab092808080808020038080808008", "cabbb935c342e03f"},
 	{"8f08", "0a808080808020038080808008", "c9a73bb885f778c7"},
 	{"8f8004", "0b0100000000000000", "0100000000000000"},
-	{"afed10", "0c4b5257020161ffffffffffffffffff0101620e8080808080200380808080080a4d656d6febb0a5eab0920f5265666572656e6365ebb0a5eab092", "aa65fb7c35d084f0"},
+	{"afed10",
+		"0c4b5257020161ffffffffffffffffff0101620e8080808080200380808080080a4d656d6febb0a5eab0920f5265666572656e6365ebb0a5eab092", "aa65fb7c35d084f0"},
 	{"8f8868", "0d808080808020038080808008140f", "aa3e7523e49dd300"},
 	{"8f8848", "0e808080808020038080808008", "7ccced20613bfc9b"},
 	{"8f8004", "0f0100000000000000", "0100000000000000"},
@@ -78,7 +86,9 @@ func TestStoredOriginal(t *testing.T) {
 // TestStoredForms checks that the log encoding stays the same when the Go types change.
 func TestStoredForms(t *testing.T) {
 	for i, want := range storedForms {
-		q := Request{Key: NewKey("ana", "k"), By: "ana", Privileged: true, Linked: true, Action: fullAction(kind(i + 1))}
+		q := Request{
+			Key: NewKey("ana", "k"), By: "ana", Privileged: true, Linked: true, Action: fullAction(kind(i + 1)),
+		}
 		fingerprint, form := q.Fingerprint(), hex.EncodeToString(q.Append(nil))
 		bits, action, _ := strings.Cut(form, hex.EncodeToString(append(q.Key[:], "\x03ana"...)))
 		if got := [3]string{bits, action, hex.EncodeToString(fingerprint[:])}; got != want {

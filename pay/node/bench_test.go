@@ -13,7 +13,9 @@ import (
 func BenchmarkTransfer(b *testing.B) {
 	for _, hot := range []bool{false, true} {
 		for _, callers := range []int{1, 16, 64} {
-			b.Run(fmt.Sprintf("hot=%v/callers=%d", hot, callers), func(b *testing.B) { benchTransfer(b, hot, callers) })
+			b.Run(fmt.Sprintf("hot=%v/callers=%d", hot, callers), func(b *testing.B) {
+				benchTransfer(b, hot, callers)
+			})
 		}
 	}
 }

@@ -105,7 +105,9 @@ func TestNotReadyAfterLogStops(t *testing.T) {
 	conf := config(t.TempDir(), 1)
 	conf.Store = "etcd://" + cluster.Endpoints()[0]
 	c := openBank(t, conf)
-	testwait.Eventually(t, "the node is ready", func() bool { return c.Ready(t.Context()) == nil && c.WriteFailure() == "" })
+	testwait.Eventually(t, "the node is ready", func() bool {
+		return c.Ready(t.Context()) == nil && c.WriteFailure() == ""
+	})
 	allKeys := strings.NewReader(`{"key":"AA==","range_end":"AA=="}`)
 	response, err := http.Post("http://"+cluster.Endpoints()[0]+"/v3/kv/deleterange", "application/json", allKeys)
 	if err != nil || response.StatusCode != http.StatusOK {

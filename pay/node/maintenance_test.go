@@ -30,7 +30,8 @@ func appendToLog(t *testing.T, c node.Config, shard int, requests ...ledger.Requ
 	must(t, err)
 	engine, _, err := s.Log(t.Context(), fmt.Sprint("shard-", shard))
 	must(t, err)
-	log, err := live.Start(t.Context(), engine, ledger.Machine{State: ledger.NewState(shard, c.Shards)}, live.Options{})
+	log, err := live.Start(t.Context(), engine,
+		ledger.Machine{State: ledger.NewState(shard, c.Shards)}, live.Options{})
 	must(t, err)
 	for _, q := range requests {
 		if results, err := log.Propose(t.Context(), ledger.NewCall(q)); err != nil || results[0].Rejection != 0 {
@@ -86,7 +87,8 @@ func TestRecoveryCompletesAbandonedTransfer(t *testing.T) {
 			if got := c.balances(from, to); got[from] != "70" || got[to] != "70" {
 				t.Errorf("balances %v, want 70 both", got)
 			}
-			if response := c.do(q); !response.Replayed || response.Transfer.ID != "tr_"+id.String() || response.Transfer.Status != "posted" {
+			if response := c.do(q); !response.Replayed || response.Transfer.ID != "tr_"+id.String() ||
+				response.Transfer.Status != "posted" {
 				t.Errorf("the retry returned %+v, want a replay of the posted transfer", response)
 			}
 			c.verify()
@@ -139,7 +141,8 @@ func TestVoidCancelsUnpreparedTransfer(t *testing.T) {
 	c.keys = 100
 	for i, key := range []string{"void", "void", "another"} {
 		void := ledger.Request{Key: ledger.NewKey("bank", key), Action: &ledger.Void{Transfer: id}}
-		if response := c.do(void); response.Rejection != 0 || response.Transfer.Status != "failed" || response.Replayed != (i == 1) {
+		if response := c.do(void); response.Rejection != 0 || response.Transfer.Status != "failed" ||
+			response.Replayed != (i == 1) {
 			t.Errorf("void %d = %+v, want a failed transfer, replayed only for void 1", i, response)
 		}
 	}
@@ -169,7 +172,8 @@ func testPaymentsExpireInBackground(t *testing.T) {
 	ahead.Store(int64(30 * time.Minute))
 	c.awaitEvent("dongne.pay.transfer.expired")
 	claimable := c.do(ledger.Request{Action: &ledger.Claimable{
-		Move: ledger.Move{Currency: krw, Legs: []ledger.Leg{{Account: "a", Amount: -90}}}, Expires: conf.Now().Add(10 * time.Minute).UnixNano(), Recipient: "bob"}})
+		Move:    ledger.Move{Currency: krw, Legs: []ledger.Leg{{Account: "a", Amount: -90}}},
+		Expires: conf.Now().Add(10 * time.Minute).UnixNano(), Recipient: "bob"}})
 	ahead.Store(int64(time.Hour))
 	testwait.Eventually(t, "the claimable transfer has expired", func() bool {
 		got, err := c.Transfer(t.Context(), claimable.Transfer.ID)
@@ -231,8 +235,10 @@ func TestRecoversFromClockFarAhead(t *testing.T) {
 		}
 		for _, held := range []*ledger.Transfer{before, during} {
 			id, _ := ledger.ParseTransfer(held.ID)
-			if response := c.do(ledger.Request{Action: &ledger.Capture{Transfer: id, Amount: 1}}); response.Rejection != 0 {
-				t.Errorf("capturing the hold from %s was rejected with %v, want success", held.CreatedAt, response.Rejection)
+			if response := c.do(ledger.Request{Action: &ledger.Capture{Transfer: id,
+				Amount: 1}}); response.Rejection != 0 {
+				t.Errorf("capturing the hold from %s was rejected with %v, want success",
+					held.CreatedAt, response.Rejection)
 			}
 		}
 		c.stop()
@@ -300,14 +306,16 @@ func TestRejectionByWrongClockIsFinal(t *testing.T) {
 // missing or empty.
 func TestVerifyWithoutLedger(t *testing.T) {
 	conf := config(filepath.Join(t.TempDir(), "elsewhere"), 1)
-	if err := node.Verify(t.Context(), conf, &bytes.Buffer{}); err == nil || !strings.Contains(err.Error(), "no ledger") {
+	if err := node.Verify(t.Context(), conf, &bytes.Buffer{}); err == nil ||
+		!strings.Contains(err.Error(), "no ledger") {
 		t.Errorf("Verify of a missing directory = %v, want a no ledger error", err)
 	}
 	if _, err := os.Stat(conf.Dir); err == nil {
 		t.Error("Verify created the data directory")
 	}
 	conf.Dir = t.TempDir()
-	if err := node.Verify(t.Context(), conf, &bytes.Buffer{}); err == nil || !strings.Contains(err.Error(), "no ledger") {
+	if err := node.Verify(t.Context(), conf, &bytes.Buffer{}); err == nil ||
+		!strings.Contains(err.Error(), "no ledger") {
 		t.Errorf("Verify of an empty directory = %v, want a no ledger error", err)
 	}
 	if entries, _ := os.ReadDir(conf.Dir); len(entries) > 0 {
@@ -351,7 +359,8 @@ func TestVerifyDetectsOutdatedShard(t *testing.T) {
 		must(t, os.RemoveAll(filepath.Join(mixed.Dir, name)))
 		must(t, os.RemoveAll(historyDir(mixed))) // its checkpoint would reveal the older log first
 		must(t, os.CopyFS(filepath.Join(mixed.Dir, name), os.DirFS(filepath.Join(old, name))))
-		if err := node.Verify(t.Context(), mixed, io.Discard); err == nil || !strings.Contains(err.Error(), "copied at different times") {
+		if err := node.Verify(t.Context(), mixed, io.Discard); err == nil ||
+			!strings.Contains(err.Error(), "copied at different times") {
 			t.Errorf("Verify with an older %s = %v, want an error about copies from different times", name, err)
 		}
 	}

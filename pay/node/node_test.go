@@ -20,7 +20,8 @@ import (
 var krw = ledger.Currency{'K', 'R', 'W'}
 
 func config(dir string, shards int) node.Config {
-	return node.Config{Name: "test", Store: "file", Dir: dir, Shards: shards, Now: time.Now, Rand: rand.New(rand.NewPCG(1, 2)),
+	return node.Config{Name: "test", Store: "file", Dir: dir, Shards: shards, Now: time.Now,
+		Rand:   rand.New(rand.NewPCG(1, 2)),
 		Logger: slog.New(slog.DiscardHandler), Timeout: testwait.Timeout}
 }
 
@@ -95,13 +96,16 @@ func (c *client) do(q ledger.Request) node.Response {
 
 func (c *client) openAccount(id string, settings ledger.Settings) {
 	c.t.Helper()
-	if response := c.do(ledger.Request{Action: &ledger.OpenAccount{Account: id, Currency: krw, Settings: settings}}); response.Rejection != 0 {
+	if response := c.do(ledger.Request{Action: &ledger.OpenAccount{Account: id, Currency: krw,
+		Settings: settings}}); response.Rejection != 0 {
 		c.t.Fatalf("open %q: %v", id, response.Rejection)
 	}
 }
 
 func newMove(from, to string, amount int64) ledger.Move {
-	return ledger.Move{Currency: krw, Legs: []ledger.Leg{{Account: from, Amount: -amount}, {Account: to, Amount: amount}}}
+	return ledger.Move{
+		Currency: krw, Legs: []ledger.Leg{{Account: from, Amount: -amount}, {Account: to, Amount: amount}},
+	}
 }
 
 func moveRequest(from, to string, amount int64) ledger.Request {
@@ -134,7 +138,8 @@ func TestRequestsAcrossShards(t *testing.T) {
 		t.Fatalf("the accounts are in the shards %v, want all three", homes)
 	}
 	for _, id := range accounts[1:] {
-		if response := c.do(moveRequest("cash", id, 1000)); response.Rejection != 0 || response.Transfer.Status != "posted" {
+		if response := c.do(moveRequest("cash", id, 1000)); response.Rejection != 0 ||
+			response.Transfer.Status != "posted" {
 			t.Fatalf("funding an account = %+v, want a posted transfer", response)
 		}
 	}
@@ -162,22 +167,31 @@ func TestRequestsAcrossShards(t *testing.T) {
 	for _, payee := range accounts[2:] {
 		hold := ledger.Request{Action: &ledger.Hold{Move: newMove("a", payee, 30)}}
 		id, _ := ledger.ParseTransfer(c.do(hold).Transfer.ID)
-		split := &ledger.Capture{Transfer: id, Amount: 20, Legs: []ledger.Leg{{Account: payee, Amount: 15}, {Account: "nobody", Amount: 5}}}
+		split := &ledger.Capture{
+			Transfer: id, Amount: 20, Legs: []ledger.Leg{
+				{Account: payee, Amount: 15}, {Account: "nobody", Amount: 5},
+			},
+		}
 		if response := c.do(ledger.Request{Action: split}); response.Rejection != ledger.AccountUnknown {
 			t.Errorf("a capture to an unknown account = %+v, want AccountUnknown", response)
 		}
-		if response := c.do(ledger.Request{Action: &ledger.Capture{Transfer: id, Amount: 20, Final: true}}); response.Rejection != 0 {
+		if response := c.do(ledger.Request{Action: &ledger.Capture{Transfer: id, Amount: 20,
+			Final: true}}); response.Rejection != 0 {
 			t.Errorf("capture = %+v, want success", response)
 		}
-		if response := c.do(ledger.Request{Action: &ledger.Refund{Transfer: id, Amount: 5}}); response.Rejection != 0 {
+		if response := c.do(ledger.Request{Action: &ledger.Refund{Transfer: id,
+			Amount: 5}}); response.Rejection != 0 {
 			t.Errorf("refund = %+v, want success", response)
 		}
 		got, err := c.Transfer(t.Context(), "tr_"+id.String())
-		if err != nil || got.Status != "captured" || got.Captured.Amount != "20" || got.Voided.Amount != "10" || got.Refunded.Amount != "5" || got.Remaining.Amount != "0" {
+		if err != nil || got.Status != "captured" || got.Captured.Amount != "20" ||
+			got.Voided.Amount != "10" || got.Refunded.Amount != "5" || got.Remaining.Amount != "0" {
 			t.Errorf("the hold for %s is %+v, %v; want 20 captured, 10 voided and 5 refunded", payee, got, err)
 		}
 	}
-	want := map[string]string{"cash": "6000", "a": "825", "b": "965", "c": "1105", "d": "1075", "e": "1015", "f": "1015"}
+	want := map[string]string{
+		"cash": "6000", "a": "825", "b": "965", "c": "1105", "d": "1075", "e": "1015", "f": "1015",
+	}
 	if diff := cmp.Diff(want, c.balances(accounts...)); diff != "" {
 		t.Errorf("balances (-want +got)\n%s", diff)
 	}
@@ -233,7 +247,8 @@ func TestRejectedTransferDoesNotUseDailyLimit(t *testing.T) {
 	defer c.stop()
 	c.openAccount("cash", ledger.Settings{Asset: true, PerDay: 100})
 	for i := range 9 { // At least one payee is in another shard.
-		if response := c.do(moveRequest("cash", fmt.Sprint("ghost", i), 100)); response.Rejection != ledger.AccountUnknown {
+		if response := c.do(moveRequest("cash", fmt.Sprint("ghost", i),
+			100)); response.Rejection != ledger.AccountUnknown {
 			t.Errorf("paying an unknown account = %+v, want AccountUnknown", response)
 		}
 	}

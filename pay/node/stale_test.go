@@ -22,7 +22,8 @@ func TestRetryOnAnotherNodeWaitsForPayee(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 1)
 	start := func(seed uint64) *Node {
-		n, err := Open(t.Context(), Config{Name: "test", Store: "etcd://" + strings.Join(cluster.Endpoints(), ","), Dir: t.TempDir(),
+		n, err := Open(t.Context(), Config{Name: "test",
+			Store: "etcd://" + strings.Join(cluster.Endpoints(), ","), Dir: t.TempDir(),
 			Shards: 2, Now: time.Now, Rand: rand.New(rand.NewPCG(seed, 0)), Logger: slog.New(slog.DiscardHandler),
 			PollInterval: time.Hour, Timeout: time.Minute})
 		if err != nil {
@@ -87,10 +88,12 @@ func (n *Node) transferWithoutFinish(t *testing.T, q *ledger.Request) {
 	}
 	var settlement ledger.Settlement
 	home.read(func(s *ledger.State) { settlement, _ = s.Settlement(result.Record) })
-	if prepared, err := n.shards[settlement.Shards[0]].proposeOne(t.Context(), settlement.PrepareRequest(0, false)); err != nil || prepared.Rejection != 0 {
+	if prepared, err := n.shards[settlement.Shards[0]].proposeOne(t.Context(),
+		settlement.PrepareRequest(0, false)); err != nil || prepared.Rejection != 0 {
 		t.Fatalf("proposing the prepare = %+v, %v, want success", prepared, err)
 	}
-	if _, err := home.proposeOne(t.Context(), ledger.Request{Action: &ledger.Decide{Transfer: settlement.Transfer, Commit: true}}); err != nil {
+	if _, err := home.proposeOne(t.Context(),
+		ledger.Request{Action: &ledger.Decide{Transfer: settlement.Transfer, Commit: true}}); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -48,7 +48,8 @@ func TestAdmissionTimeout(t *testing.T) {
 		open := &ledger.OpenAccount{Account: accounts[0], Currency: krw, Settings: ledger.Settings{Overdraft: true}}
 		legs := []ledger.Leg{{Account: accounts[0], Amount: -5}, {Account: accounts[1], Amount: 5}}
 		hold := ledger.Request{By: "x", Action: &ledger.Hold{Move: ledger.Move{Currency: krw, Legs: legs}}}
-		results, err := n.shards[0].propose(t.Context(), ledger.Request{By: "x", Privileged: true, Action: open}, hold)
+		results, err := n.shards[0].propose(t.Context(),
+			ledger.Request{By: "x", Privileged: true, Action: open}, hold)
 		testcheck.NoError(t, err)
 		response, err := n.shards[0].response(&hold, results[1])
 		testcheck.NoError(t, err)

@@ -28,7 +28,8 @@ func (p *tab) waitForDeletionWarnings(texts ...string) {
 	p.t.Helper()
 	p.waitFor("the profile", "$('public-profile').textContent !== ''")
 	p.press("delete-account")
-	condition := fmt.Sprintf("$('confirm-dialog').open && $('confirm-dialog-warnings').children.length === %d", len(texts))
+	condition := fmt.Sprintf(
+		"$('confirm-dialog').open && $('confirm-dialog-warnings').children.length === %d", len(texts))
 	for i, text := range texts {
 		condition += fmt.Sprintf(" && $('confirm-dialog-warnings').children[%d].textContent.includes(%s)",
 			i, quoted(text))

@@ -20,7 +20,8 @@ func TestAppAndOtherSites(t *testing.T) {
 	browser := newBrowser(t)
 	shop := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {
-			http.Redirect(w, r, "/thanks?"+r.FormValue("order")+","+r.Header.Get("X-Auth-Request-User"), http.StatusSeeOther)
+			http.Redirect(w, r, "/thanks?"+r.FormValue("order")+","+
+				r.Header.Get("X-Auth-Request-User"), http.StatusSeeOther)
 			return
 		}
 		w.Header().Set("Content-Type", "text/html")
@@ -30,7 +31,8 @@ func TestAppAndOtherSites(t *testing.T) {
 	routes := filepath.Join(t.TempDir(), "routes.json")
 	if err := os.WriteFile(routes, []byte(`{"routes": {
 		"shop": {"upstream": "`+shop.URL+`", "host": "shop.localhost", "auth": "required"},
-		"paid": {"upstream": "`+shop.URL+`", "host": "shop.localhost", "path": "/paid/", "keep_prefix": true}}}`), 0o600); err != nil {
+		"paid": {"upstream": "`+shop.URL+
+		`", "host": "shop.localhost", "path": "/paid/", "keep_prefix": true}}}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	sys := startSystem(t, "chat", "ROUTES="+routes)
@@ -63,7 +65,8 @@ func TestAppAndOtherSites(t *testing.T) {
 		return statuses.join(' ');
 	})(%s, %s)`, quoted(sys.base), quoted(sys.passwords["minji"])))
 	problems := p.takeProblems() // The browser logs why it blocked the request.
-	if got != "200 200 blocked" || len(problems) != 1 || !strings.Contains(problems[0], "Access-Control-Allow-Credentials") {
+	if got != "200 200 blocked" || len(problems) != 1 ||
+		!strings.Contains(problems[0], "Access-Control-Allow-Credentials") {
 		t.Errorf("a page on localhost got %s with the console errors %q, want two successes and one CORS error", got, problems)
 	}
 }

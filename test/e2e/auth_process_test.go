@@ -12,7 +12,8 @@ const (
 	adminPassword = "the keys of the house"
 	minjiPassword = "by the river at seven"
 	seedUsers     = `[{"login":"admin","password":"` + adminPassword + `","name":"","email":"","groups":["admin"]},
-		{"login":"minji","password":"` + minjiPassword + `","name":"민지","email":"minji@example.com","groups":["book,club","neighbours"]}]`
+		{"login":"minji","password":"` + minjiPassword +
+		`","name":"민지","email":"minji@example.com","groups":["book,club","neighbours"]}]`
 )
 
 // An authProcess is a running auth. It is behind a relay, so that its issuer URL is known before it

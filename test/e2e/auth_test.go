@@ -68,7 +68,8 @@ func (p *tab) checkKorean(name, condition string) {
 	p.do(chromedp.Reload())
 	p.waitFor("the page in Korean", condition)
 	p.checkScreenSizes(name + "-korean")
-	english := eval[[]string](p, `[...document.querySelectorAll('body :not(script, noscript, code, option, h1, li *)')]
+	english := eval[[]string](p,
+		`[...document.querySelectorAll('body :not(script, noscript, code, option, h1, li *)')]
 		.flatMap((e) => [...e.childNodes])
 		.filter((n) => n.nodeType === Node.TEXT_NODE && /[A-Za-z]{3,} [a-z]{2,}/.test(n.data))
 		.map((n) => n.data)`)
@@ -221,8 +222,10 @@ func inviteGuest(t *testing.T, browser context.Context, root *tab, base string) 
 	guest.waitFor("the account", "$('profile-login').value === 'guest'")
 
 	guest.fill("deletion-password", "nine loud magpies sing")
-	guest.waitFor("the confirmation", "$('confirm-dialog').open && !$('confirm-dialog-warnings').checkVisibility() && "+
-		"$('confirm-dialog-text').textContent.startsWith('You will be logged out')") // there are no other services
+	guest.waitFor("the confirmation",
+		"$('confirm-dialog').open && !$('confirm-dialog-warnings').checkVisibility() && "+
+			// There are no other services.
+			"$('confirm-dialog-text').textContent.startsWith('You will be logged out')")
 	guest.screenshot("confirmation")
 	guest.press("confirm-dialog-yes")
 	guest.waitFor("the login page", atLoginForm)

@@ -52,8 +52,10 @@ func launchBrowser(t *testing.T, options ...chromedp.ExecAllocatorOption) (conte
 	}
 	options = append(options, chromedp.ExecPath(program)) // chromedp makes a new user data directory
 	for _, name := range []string{"headless", "no-sandbox", "disable-gpu", "disable-quic", "no-first-run",
-		"disable-background-networking", "disable-component-update", "disable-sync", "mute-audio", "hide-scrollbars",
-		"disable-dev-shm-usage", "disable-backgrounding-occluded-windows", "disable-background-timer-throttling", "disable-renderer-backgrounding"} {
+		"disable-background-networking", "disable-component-update", "disable-sync", "mute-audio",
+		"hide-scrollbars",
+		"disable-dev-shm-usage", "disable-backgrounding-occluded-windows",
+		"disable-background-timer-throttling", "disable-renderer-backgrounding"} {
 		options = append(options, chromedp.Flag(name, true))
 	}
 	ctx, stopProcess := chromedp.NewExecAllocator(context.Background(), options...)
@@ -82,7 +84,8 @@ type tab struct {
 func newTab(t *testing.T, browser context.Context, name, address string) *tab {
 	t.Helper()
 	p := &tab{t: t, name: name}
-	ctx, cancel := chromedp.NewContext(browser, chromedp.WithNewBrowserContext(), chromedp.WithListener(p.recordEvent))
+	ctx, cancel := chromedp.NewContext(browser, chromedp.WithNewBrowserContext(),
+		chromedp.WithListener(p.recordEvent))
 	t.Cleanup(cancel)
 	p.ctx = ctx
 	// This context must have no deadline, because the tab closes when it expires.
@@ -292,7 +295,8 @@ func (p *tab) waitForMessages(want ...string) {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	p.waitFor(fmt.Sprintf("the messages %q", want), fmt.Sprintf("JSON.stringify(%s) === JSON.stringify(%s)", messageTextsJS, list))
+	p.waitFor(fmt.Sprintf("the messages %q", want),
+		fmt.Sprintf("JSON.stringify(%s) === JSON.stringify(%s)", messageTextsJS, list))
 }
 
 // sendMessage types a chat message and presses Enter.
@@ -304,7 +308,9 @@ func (p *tab) sendMessage(text string) {
 // enter presses Enter with a single keydown event that the page can cancel, like a real keyboard.
 // SendKeys would send two events, and insert a line break after the page has sent the message.
 var enter = chromedp.Func(func(ctx context.Context, _ *chromedp.Target) error {
-	press := input.DispatchKeyEventParams{Key: "Enter", Code: "Enter", WindowsVirtualKeyCode: '\r', NativeVirtualKeyCode: '\r'}
+	press := input.DispatchKeyEventParams{
+		Key: "Enter", Code: "Enter", WindowsVirtualKeyCode: '\r', NativeVirtualKeyCode: '\r',
+	}
 	press.Type, press.Text = input.DispatchKeyEventTypeKeyDown, "\r"
 	if _, err := chromedp.Call(ctx, input.DispatchKeyEvent, press); err != nil {
 		return err
@@ -319,28 +325,32 @@ func (p *tab) openRoom(title string) {
 	p.t.Helper()
 	p.waitFor("room "+title+" in the list", roomJS(title))
 	eval[bool](p, roomJS(title)+".click(), true")
-	p.waitFor("room "+title+" open", "$('title').textContent === "+quoted(title)+" && !$('log').hidden && currentRoom().floor !== undefined")
+	p.waitFor("room "+title+" open", "$('title').textContent === "+quoted(title)+
+		" && !$('log').hidden && currentRoom().floor !== undefined")
 	eval[bool](p, "currentRoom().request && $('accept').click(), true")
 	p.waitFor("room "+title+" accepted", "!currentRoom().request && $('request').hidden")
 }
 
 // roomJS finds a room's link in the list.
 func roomJS(title string) string {
-	return fmt.Sprintf(`[...document.querySelectorAll('#room-list .rooms a')].find((a) => a.querySelector('.room-name').firstChild.textContent === %s)`, quoted(title))
+	return fmt.Sprintf(
+		`[...document.querySelectorAll('#room-list .rooms a')].find((a) => a.querySelector('.room-name').firstChild.textContent === %s)`, quoted(title))
 }
 
 // waitForBadge waits until the list shows this unread count for a room. An empty count means no
 // badge.
 func (p *tab) waitForBadge(title, count string) {
 	p.t.Helper()
-	p.waitFor(fmt.Sprintf("%s with badge %q", title, count), fmt.Sprintf("(%s.querySelector('.badge')?.textContent ?? '') === %s", roomJS(title), quoted(count)))
+	p.waitFor(fmt.Sprintf("%s with badge %q", title, count),
+		fmt.Sprintf("(%s.querySelector('.badge')?.textContent ?? '') === %s", roomJS(title), quoted(count)))
 	p.waitFor("no count outside the badge", roomJS(title)+".lastChild.nodeType === Node.ELEMENT_NODE")
 }
 
 // createRoom creates a room through the dialog.
 func (p *tab) createRoom(kind, name, members string) {
 	p.t.Helper()
-	p.do(chromedp.Click(chromedp.CSS("#new-room-button")), chromedp.Click(chromedp.CSS("input[value="+kind+"]"), chromedp.NodeReady))
+	p.do(chromedp.Click(chromedp.CSS("#new-room-button")),
+		chromedp.Click(chromedp.CSS("input[value="+kind+"]"), chromedp.NodeReady))
 	if name != "" {
 		p.do(chromedp.SendKeys(chromedp.CSS("#room-name"), name))
 	}
@@ -352,8 +362,10 @@ func (p *tab) createRoom(kind, name, members string) {
 // waits for the button, because a message has none until it has been sent.
 func (p *tab) pressMessageButton(text, label string) {
 	p.t.Helper()
-	button := fmt.Sprintf(`[...[...document.querySelectorAll('#messages .message')].find((m) => m.querySelector('.text').textContent === %s)
-		.querySelectorAll('.actions button, .failure button')].find((b) => b.textContent === %s)`, quoted(text), quoted(label))
+	button := fmt.Sprintf(
+		`[...[...document.querySelectorAll('#messages .message')].find((m) => m.querySelector('.text').textContent === %s)
+		.querySelectorAll('.actions button, .failure button')].find((b) => b.textContent === %s)`,
+		quoted(text), quoted(label))
 	p.waitFor("the button "+label+" of "+text, button)
 	eval[bool](p, fmt.Sprintf(`(() => {
 		const button = %s;
@@ -391,5 +403,7 @@ func (p *tab) setColorScheme(scheme string) {
 // setLanguage sets the browser's preferred language, starting with the next page load.
 func (p *tab) setLanguage(language string) {
 	p.t.Helper()
-	devTools(p, emulation.SetUserAgentOverride, emulation.SetUserAgentOverrideParams{UserAgent: eval[string](p, "navigator.userAgent"), AcceptLanguage: language})
+	devTools(p, emulation.SetUserAgentOverride, emulation.SetUserAgentOverrideParams{
+		UserAgent: eval[string](p, "navigator.userAgent"), AcceptLanguage: language,
+	})
 }

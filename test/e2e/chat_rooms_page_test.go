@@ -84,9 +84,11 @@ func TestChatShowsPresence(t *testing.T) {
 	t.Parallel()
 	c, minji, junho := startDirectChat(t)
 	minji.do(chromedp.Reload())
-	minji.waitFor("presence", "$('about').textContent === 'Online' && document.querySelector('#rooms .avatar.online')")
+	minji.waitFor("presence",
+		"$('about').textContent === 'Online' && document.querySelector('#rooms .avatar.online')")
 	junho.do(chromedp.Navigate("about:blank"))
-	minji.waitFor("absence", "$('about').textContent === 'Offline' && !document.querySelector('#rooms .avatar.online')")
+	minji.waitFor("absence",
+		"$('about').textContent === 'Offline' && !document.querySelector('#rooms .avatar.online')")
 	junho.do(chromedp.Navigate(userPageURL(c.url("n2"), "junho", "")))
 	minji.waitFor("presence again", "$('about').textContent === 'Online'")
 }
@@ -158,7 +160,8 @@ func TestChatPageSurvivesNodeRestart(t *testing.T) {
 
 			c.nodes["n2"].front.forwardTo("") // Reject new connections, like a node that is down.
 			shutdown.stop(c.nodes["n2"].Process, t)
-			junho.waitFor("the notice about the lost connection", "$('connection').dataset.state === 'waiting' && !$('connection').hidden")
+			junho.waitFor("the notice about the lost connection",
+				"$('connection').dataset.state === 'waiting' && !$('connection').hidden")
 			want := []string{"before"}
 			for i := range 5 {
 				text := fmt.Sprint("meanwhile ", i)
@@ -195,7 +198,8 @@ func TestChatPageSurvivesLostDisk(t *testing.T) {
 	junho.waitForMessages("one")
 	junho.sendMessage("two")
 	minji.waitForMessages("one", "two")
-	eval[bool](junho, "globalThis.resets = 0, eventHandlers.reset = ((original) => () => { resets++; original(); })(eventHandlers.reset), true")
+	eval[bool](junho,
+		"globalThis.resets = 0, eventHandlers.reset = ((original) => () => { resets++; original(); })(eventHandlers.reset), true")
 	n := c.nodes["n2"]
 	n.front.forwardTo("")
 	n.Kill()
@@ -275,7 +279,8 @@ func TestRejectedMessageCanBeRetried(t *testing.T) {
 	junho.do(chromedp.Navigate(userPageURL(c.url("n1"), "junho", eval[string](minji, "currentRoomId"))))
 	junho.waitFor("the room", "currentRoom()?.floor === ''")
 	junho.sendMessage("hello?")
-	junho.waitFor("the reason", "document.querySelector('.failure')?.textContent.includes('one of you has blocked the other')")
+	junho.waitFor("the reason",
+		"document.querySelector('.failure')?.textContent.includes('one of you has blocked the other')")
 	junho.screenshot("refused")
 	eval[bool](minji, "$('block').click(), true")
 	minji.waitFor("not blocked", "$('block').textContent === 'Block junho'")
@@ -389,7 +394,8 @@ func TestScrollingLoadsOlderMessages(t *testing.T) {
 func TestChatPageOnNarrowScreen(t *testing.T) {
 	t.Parallel()
 	_, minji, junho := startDirectChat(t)
-	minji.sendMessage("averyveryveryveryveryveryveryveryveryverylongwordthatdoesnotfitonatelephoneatall https://example.com/" + strings.Repeat("a", 80))
+	minji.sendMessage(
+		"averyveryveryveryveryveryveryveryveryverylongwordthatdoesnotfitonatelephoneatall https://example.com/" + strings.Repeat("a", 80))
 	minji.sendMessage("자전거 아직 있나요? I can come by at six.")
 	for _, p := range []*tab{minji, junho} {
 		p.do(chromedp.EmulateViewport(360, 740))
@@ -412,12 +418,15 @@ func TestEventParser(t *testing.T) {
 	browser := newBrowser(t)
 	c := startCluster(t)
 	p := newTab(t, browser, "minji", c.url("n1"))
-	const stream = ": comment\nretry: 1500\n\nid: 1\nevent: message\ndata: {\"a\":\ndata:1}\n\n" + // two lines of data
+	// Two lines of data.
+	const stream = ": comment\nretry: 1500\n\nid: 1\nevent: message\ndata: {\"a\":\ndata:1}\n\n" +
 		// All line endings, and a field without a colon.
 		"data: crlf\r\nid\r\n\r\n" + "data: cr\rdata\rid: 2\r\r" +
 		"id: 3\n\n" + // a position without an event
-		"id: 4\x00\ndata:  two spaces: and a colon\nretry: soon\nunknown: field\n\n" + "event: empty\n\n" + "data: 동네\n\n" + "data: unfinished"
-	want := []string{"retry 1500", "at ", "at 1", `message {"a":` + "\n1}", "at ", "message crlf", "at 2", "message cr\n", "at 3",
+		"id: 4\x00\ndata:  two spaces: and a colon\nretry: soon\nunknown: field\n\n" +
+		"event: empty\n\n" + "data: 동네\n\n" + "data: unfinished"
+	want := []string{"retry 1500", "at ", "at 1", `message {"a":` + "\n1}", "at ", "message crlf",
+		"at 2", "message cr\n", "at 3",
 		"at 3", "message  two spaces: and a colon", "at 3", "at 3", "message 동네"}
 	results := eval[[][]string](p, `(async () => {
 		const { eventParser } = await import('./client.js');
@@ -466,7 +475,8 @@ func TestChatPageContrast(t *testing.T) {
 	minji.pressMessageButton("see you", "Delete")
 	junho.pressMessageButton("여섯 시 좋아요 👍", "Edit")
 	junho.sendMessage(" 그때 봐요!")
-	minji.waitFor("the edit and the deletion", "document.querySelector('#messages .deleted') && document.querySelector('#messages .meta span')")
+	minji.waitFor("the edit and the deletion",
+		"document.querySelector('#messages .deleted') && document.querySelector('#messages .meta span')")
 	minji.waitForBadge("sora", "1")
 	minji.watchFor("$('typing').textContent !== ''")
 	junho.do(chromedp.SendKeys(chromedp.CSS("#text"), "ㅎ"))
@@ -504,7 +514,8 @@ func TestChatRequestFromStranger(t *testing.T) {
 	junho := newTab(t, browser, "junho", userPageURL(c.url("n1"), "junho", ""))
 	minji.createRoom("direct", "", "junho")
 	minji.sendMessage("안녕하세요")
-	junho.waitFor("the request", "document.querySelectorAll('#requests a').length === 1 && !document.querySelector('#rooms a')")
+	junho.waitFor("the request",
+		"document.querySelectorAll('#requests a').length === 1 && !document.querySelector('#rooms a')")
 	junho.do(chromedp.Click(chromedp.CSS("#requests a")))
 	junho.waitForMessages("안녕하세요")
 	junho.waitFor("the request's buttons", "!$('request').hidden && isAtEnd()")
@@ -515,7 +526,8 @@ func TestChatRequestFromStranger(t *testing.T) {
 		t.Error("the page sent a read receipt for a request that was not accepted")
 	}
 	junho.do(chromedp.Click(chromedp.CSS("#accept")))
-	junho.waitFor("the room in the normal list", "$('request').hidden && $('requests').hidden && document.querySelectorAll('#rooms a').length === 1")
+	junho.waitFor("the room in the normal list",
+		"$('request').hidden && $('requests').hidden && document.querySelectorAll('#rooms a').length === 1")
 	minji.waitFor("the read receipt", "document.querySelector('#messages .seen')")
 
 	junho.do(chromedp.Click(chromedp.CSS("#info")), chromedp.Click(chromedp.CSS("#block")))
@@ -529,7 +541,8 @@ func TestChatRequestFromStranger(t *testing.T) {
 	junho.waitFor("the empty block list", "!$('none-blocked').hidden")
 	eval[bool](junho, "$('settings').close(), true")
 
-	eval[string](minji, "request('POST', 'rooms', { kind: 'group', name: 'Win a car!', members: ['junho', 'sora'] }, newKey()).then((r) => r.id)")
+	eval[string](minji,
+		"request('POST', 'rooms', { kind: 'group', name: 'Win a car!', members: ['junho', 'sora'] }, newKey()).then((r) => r.id)")
 	sora := newTab(t, browser, "sora", userPageURL(c.url("n1"), "sora", ""))
 	sora.waitFor("the request", "document.querySelector('#requests a')")
 	sora.do(chromedp.Click(chromedp.CSS("#requests a")))
@@ -556,12 +569,14 @@ func TestRoomAboutItem(t *testing.T) {
 	junho.waitFor("no image from another origin", "itemImageOf(currentRoom()) === ''")
 	minji.sendMessage("아직 있나요?")
 	junho.waitForMessages("아직 있나요?")
-	eval[bool](minji, `fetch('rooms/'+currentRoomId+'/messages', { method: 'POST', headers: { 'X-User': 'pay', 'Content-Type': 'application/json' },
+	eval[bool](minji,
+		`fetch('rooms/'+currentRoomId+'/messages', { method: 'POST', headers: { 'X-User': 'pay', 'Content-Type': 'application/json' },
 		body: JSON.stringify({ type: 'reserved', text: '빨간 자전거가 예약되었어요', data: {} }) }).then((response) => response.ok)`)
 	junho.waitForMessages("아직 있나요?", "빨간 자전거가 예약되었어요")
 	junho.sendMessage("내일 봐요")
 	minji.waitForMessages("아직 있나요?", "빨간 자전거가 예약되었어요", "내일 봐요")
-	if note := eval[string](minji, "document.querySelector('.note').innerText"); strings.Contains(note, "pay") || strings.Contains(note, "Reply") {
+	if note := eval[string](minji, "document.querySelector('.note').innerText"); strings.Contains(note,
+		"pay") || strings.Contains(note, "Reply") {
 		t.Errorf("the system message is shown as %q, want no sender and no Reply button", note)
 	}
 	minji.checkContrast()
@@ -577,20 +592,24 @@ func TestRoomSettingsSyncAcrossDevices(t *testing.T) {
 	minji.do(chromedp.Click(chromedp.CSS("#info")), chromedp.Click(chromedp.CSS("#muted")))
 	other.waitFor("muted", "document.querySelector('#rooms .muted')")
 	junho.sendMessage("one")
-	other.waitFor("a count that is not in the title", "document.querySelector('#rooms .badge') && !document.title.startsWith('(')")
+	other.waitFor("a count that is not in the title",
+		"document.querySelector('#rooms .badge') && !document.title.startsWith('(')")
 	minji.do(chromedp.Click(chromedp.CSS("#archive")))
 	minji.screenshot("info")
-	other.waitFor("archived, and still muted", "document.querySelector('#archived .muted') && !document.querySelector('#rooms a')")
+	other.waitFor("archived, and still muted",
+		"document.querySelector('#archived .muted') && !document.querySelector('#rooms a')")
 	minji.do(chromedp.Click(chromedp.CSS("#archive")))
 	other.waitFor("not archived", "document.querySelector('#rooms a') && $('archived').hidden")
 
 	for i, press := range []string{"$('hide').click()", "$('leave').click(), $('leave').click()"} {
 		eval[bool](minji, "$('room-info').open || $('info').click(), "+press+", true")
 		for _, p := range []*tab{minji, other} {
-			p.waitFor("the room gone after "+press, "rooms.size === 0 && currentRoomId === '' && !$('room-info').open")
+			p.waitFor("the room gone after "+press,
+				"rooms.size === 0 && currentRoomId === '' && !$('room-info').open")
 		}
 		if i == 0 { // a late event about the hidden room must not bring it back
-			if eval[bool](other, "Promise.all([...lastEventOf.keys()].map(refreshRoom)).then(() => rooms.size > 0)") {
+			if eval[bool](other,
+				"Promise.all([...lastEventOf.keys()].map(refreshRoom)).then(() => rooms.size > 0)") {
 				t.Error("a refresh listed the hidden room")
 			}
 		}
@@ -627,15 +646,18 @@ func TestWebPush(t *testing.T) {
 	minji.waitFor("the error about blocked notifications",
 		"$('settings').querySelector('.error').textContent.startsWith('Notifications are blocked') && !$('push').checked && !$('push').disabled")
 	eval[bool](minji, "permission = 'granted', $('push').click(), true")
-	minji.waitFor("the subscription", "chat.pushId && $('push').checked && !$('push').disabled && subscribed.userVisibleOnly && subscribed.applicationServerKey")
+	minji.waitFor("the subscription",
+		"chat.pushId && $('push').checked && !$('push').disabled && subscribed.userVisibleOnly && subscribed.applicationServerKey")
 	minji.checkContrast()
-	if scope := eval[string](minji, "navigator.serviceWorker.ready.then((worker) => worker.scope)"); scope != c.url("n1") {
+	if scope := eval[string](minji,
+		"navigator.serviceWorker.ready.then((worker) => worker.scope)"); scope != c.url("n1") {
 		t.Errorf("the worker's scope is %s, want the page's directory %s", scope, c.url("n1"))
 	}
 	// Chat does this when the push service reports that the subscription is gone.
 	eval[string](minji, "request('DELETE', pathOf('push', 'subscriptions', chat.pushId)).then(String)")
 	eval[bool](minji, "$('push').click(), true")
-	minji.waitFor("no subscription", "!chat.pushId && !$('push').checked && !$('push').disabled && !globalThis.subscribed")
+	minji.waitFor("no subscription",
+		"!chat.pushId && !$('push').checked && !$('push').disabled && !globalThis.subscribed")
 
 	// A user who has a room and has not decided yet is offered notifications.
 	eval[bool](minji, `$('settings').close(), localStorage.clear(),
@@ -659,10 +681,12 @@ func TestMessageSearch(t *testing.T) {
 	junho.do(chromedp.Reload())
 	junho.waitFor("the end of the room", "currentRoom()?.messages.at(-1)?.text === 'message 119'")
 	junho.do(chromedp.SendKeys(chromedp.CSS("#words"), "ㅈㅈㄱ"))
-	junho.waitFor("the search result", "document.querySelector('#found .preview')?.textContent === '전기자전거를 팔아요' && $('found-count').textContent === '1 message'")
+	junho.waitFor("the search result",
+		"document.querySelector('#found .preview')?.textContent === '전기자전거를 팔아요' && $('found-count').textContent === '1 message'")
 	junho.screenshot("found")
 	junho.do(chromedp.Click(chromedp.CSS("#found a")))
-	junho.waitFor("the message in focus", "document.activeElement.querySelector('.text')?.textContent === '전기자전거를 팔아요' && !isAtEnd()")
+	junho.waitFor("the message in focus",
+		"document.activeElement.querySelector('.text')?.textContent === '전기자전거를 팔아요' && !isAtEnd()")
 	junho.screenshot("target")
 	eval[bool](junho, "$('words').value = 'nobody said this', $('search').requestSubmit(), true")
 	junho.waitFor("no results", "$('found-count').textContent === 'No messages found.'")
@@ -702,9 +726,12 @@ func TestChatPageIsTranslatedToKorean(t *testing.T) {
 	_, minji, junho := startDirectChat(t)
 	minji.sendMessage("안녕하세요")
 	junho.waitForMessages("안녕하세요")
-	devTools(junho, emulation.SetUserAgentOverride, emulation.SetUserAgentOverrideParams{UserAgent: eval[string](junho, "navigator.userAgent"), AcceptLanguage: "ko-KR"})
+	devTools(junho, emulation.SetUserAgentOverride, emulation.SetUserAgentOverrideParams{
+		UserAgent: eval[string](junho, "navigator.userAgent"), AcceptLanguage: "ko-KR",
+	})
 	junho.do(chromedp.Reload())
-	junho.waitFor("Korean", "document.documentElement.lang === 'ko' && $('about').textContent === '접속 중' && $('text').placeholder === '메시지'")
+	junho.waitFor("Korean",
+		"document.documentElement.lang === 'ko' && $('about').textContent === '접속 중' && $('text').placeholder === '메시지'")
 	eval[bool](junho, "$('info').click(), true")
 	junho.checkContrast()
 	const untranslatedJS = `(async () => {
@@ -731,14 +758,17 @@ func TestPageChecksDetectProblems(t *testing.T) {
 	eval[bool](minji, "document.body.append(make('script', { textContent: 'hacked = 1' })), true")
 	minji.sendMessage("<b>no element</b>")
 	minji.waitForMessages("<b>no element</b>")
-	if problems := strings.Join(minji.takeProblems(), "\n"); !strings.Contains(problems, "thrown on purpose") || !strings.Contains(problems, "Content Security Policy") {
+	if problems := strings.Join(minji.takeProblems(), "\n"); !strings.Contains(problems,
+		"thrown on purpose") || !strings.Contains(problems, "Content Security Policy") {
 		t.Errorf("the recorded problems are %q, want the exception and the policy violation", problems)
 	}
 	if eval[bool](minji, "typeof hacked !== 'undefined'") {
 		t.Error("the page's policy lets an injected script run")
 	}
-	eval[bool](minji, "$('title').style.color = getComputedStyle($('title').parentElement.parentElement).backgroundColor, true")
-	if lowContrast := eval[[]string](minji, lowContrastJS); len(lowContrast) != 1 || !strings.Contains(lowContrast[0], "(title): contrast 1.00") {
+	eval[bool](minji,
+		"$('title').style.color = getComputedStyle($('title').parentElement.parentElement).backgroundColor, true")
+	if lowContrast := eval[[]string](minji, lowContrastJS); len(lowContrast) != 1 ||
+		!strings.Contains(lowContrast[0], "(title): contrast 1.00") {
 		t.Errorf("the contrast check reports %q, want only the invisible title", lowContrast)
 	}
 }
@@ -787,7 +817,8 @@ func TestStaleResponseDoesNotUndoAcceptance(t *testing.T) {
 		return true;
 	})()`)
 	eval[bool](junho, roomJS("minji")+".click(), true")
-	junho.waitFor("a delayed response in which the room is still a request", "held.length === 1 && currentRoom().request")
+	junho.waitFor("a delayed response in which the room is still a request",
+		"held.length === 1 && currentRoom().request")
 	eval[bool](junho, "$('accept').click(), true")
 	junho.waitFor("accepted", "!currentRoom().request")
 	eval[bool](junho, "held[0](), true")

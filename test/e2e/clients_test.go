@@ -58,18 +58,21 @@ func TestSpecsLintAndGenerateClients(t *testing.T) {
 		buildArgs = append(buildArgs, "./clients/"+name)
 	}
 	group.Go(func() {
-		run(tools, tool("redocly"), append([]string{"lint", "--extends=recommended", "--format=summary"}, specPaths...)...)
+		run(tools, tool("redocly"),
+			append([]string{"lint", "--extends=recommended", "--format=summary"}, specPaths...)...)
 	})
 	group.Go(func() { run(tools, tool("spectral"), append([]string{"lint"}, specPaths...)...) })
 	group.Wait()
-	write("tsconfig.json", []byte(`{"compilerOptions": {"strict": true, "noEmit": true, "target": "es2022", "types": []}, "include": ["*.ts"]}`))
+	write("tsconfig.json",
+		[]byte(`{"compilerOptions": {"strict": true, "noEmit": true, "target": "es2022", "types": []}, "include": ["*.ts"]}`))
 	group.Go(func() { run(tools, tool("tsc")) })
 	defer group.Wait()
 	overlayJSON, err := json.Marshal(map[string]any{"Replace": overlay})
 	if err != nil {
 		t.Fatal(err)
 	}
-	run(".", "go", append([]string{buildArgs[0], "-overlay", write("overlay.json", overlayJSON)}, buildArgs[1:]...)...)
+	run(".", "go", append([]string{buildArgs[0], "-overlay", write("overlay.json", overlayJSON)},
+		buildArgs[1:]...)...)
 }
 
 func workingDir(t *testing.T) string {

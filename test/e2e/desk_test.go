@@ -13,13 +13,15 @@ import (
 // pressText waits for a button or link with this label, and presses it.
 func (p *tab) pressText(label string) {
 	p.t.Helper()
-	button := fmt.Sprintf("[...document.querySelectorAll('button, a')].find((b) => b.textContent === %s && !b.disabled)", quoted(label))
+	button := fmt.Sprintf(
+		"[...document.querySelectorAll('button, a')].find((b) => b.textContent === %s && !b.disabled)",
+		quoted(label))
 	p.waitFor("the button "+label, button)
 	eval[bool](p, button+".click(), true")
 }
 
-// TestDeskCaseFromReportToDecision has a user ask a question. An operator replies in chat and closes the case, and the user
-// sees both the reply and the decision.
+// TestDeskCaseFromReportToDecision has a user ask a question. An operator replies in chat and
+// closes the case, and the user sees both the reply and the decision.
 func TestDeskCaseFromReportToDecision(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -34,9 +36,11 @@ func TestDeskCaseFromReportToDecision(t *testing.T) {
 	}
 	minji := visit("minji")
 	minji.screenshot("form")
-	minji.do(chromedp.Click(chromedp.CSS("input[value=question]")), chromedp.SendKeys(chromedp.CSS("textarea[name=text]"), "Where is <b>my</b> listing?"))
+	minji.do(chromedp.Click(chromedp.CSS("input[value=question]")),
+		chromedp.SendKeys(chromedp.CSS("textarea[name=text]"), "Where is <b>my</b> listing?"))
 	minji.pressText("Send")
-	minji.waitFor("the report", "document.querySelector('h1').textContent === 'My reports' && document.querySelector('.state.open')")
+	minji.waitFor("the report",
+		"document.querySelector('h1').textContent === 'My reports' && document.querySelector('.state.open')")
 	minji.screenshot("mine")
 
 	admin := visit("admin")
@@ -45,7 +49,8 @@ func TestDeskCaseFromReportToDecision(t *testing.T) {
 		body: '{"name":"김민지"}' }).then((response) => response.ok)`)
 	admin.pressText("Queue")
 	admin.waitFor("the reporter's name", "document.querySelector('td:nth-child(3)').textContent === '김민지'")
-	admin.waitFor("the question", "document.querySelector('td:nth-child(2)').textContent === 'Where is <b>my</b> listing?'")
+	admin.waitFor("the question",
+		"document.querySelector('td:nth-child(2)').textContent === 'Where is <b>my</b> listing?'")
 	admin.pressText("1")
 	admin.pressText("Assign to me")
 	admin.waitFor("the assigned case", "document.querySelector('.state.taken')")
@@ -60,11 +65,13 @@ func TestDeskCaseFromReportToDecision(t *testing.T) {
 		t.Errorf("the reporter's room does not end with the decision: %s", rooms)
 	}
 	admin.pressText("Today")
-	admin.waitFor("today's statistics", "[...document.querySelectorAll('section:first-of-type td + td')].map((td) => td.textContent).join(' ') === '1 1 1 0 1'")
+	admin.waitFor("today's statistics",
+		"[...document.querySelectorAll('section:first-of-type td + td')].map((td) => td.textContent).join(' ') === '1 1 1 0 1'")
 	admin.checkConsole()
 
 	minji.do(chromedp.Reload())
-	minji.waitFor("the decision", "document.querySelector('.state.decided') && document.querySelector('main').textContent.includes('It was there.')")
+	minji.waitFor("the decision",
+		"document.querySelector('.state.decided') && document.querySelector('main').textContent.includes('It was there.')")
 	minji.pressText("New report")
 	minji.pressText("My reports")
 	minji.waitFor("the reply", "document.querySelector('.talk li')?.textContent.endsWith('Under your profile.')")
@@ -91,7 +98,8 @@ func removeReportedListing(sys *fullSystem, reporter, operator *tab) {
 		.then((response) => response.json()).then((listing) => listing.id)`)
 	reporter.do(chromedp.Navigate(sys.base + "/desk/?about=listing:" + listing))
 	reporter.waitFor("the kinds of cases", "document.querySelector('input[value=prohibited]')")
-	reporter.do(chromedp.Click(chromedp.CSS("input[value=prohibited]")), chromedp.Click(chromedp.CSS("input[value=counterfeit]")))
+	reporter.do(chromedp.Click(chromedp.CSS("input[value=prohibited]")),
+		chromedp.Click(chromedp.CSS("input[value=counterfeit]")))
 	reporter.pressText("Send")
 	reporter.waitFor("the report", "document.querySelector('.state.open')")
 
@@ -104,8 +112,10 @@ func removeReportedListing(sys *fullSystem, reporter, operator *tab) {
 	operator.waitFor("the assigned case", "document.querySelector('.state.taken')")
 	eval[bool](operator, "window.confirm = () => true, true")
 	operator.pressText("Remove the listing")
-	operator.waitFor("the confirmation of the removal", "document.getElementById('notice').textContent.includes('done')")
-	if status := eval[int64](reporter, "fetch('/market/listings/"+listing+"').then((response) => response.status)"); status != 404 {
+	operator.waitFor("the confirmation of the removal",
+		"document.getElementById('notice').textContent.includes('done')")
+	if status := eval[int64](reporter,
+		"fetch('/market/listings/"+listing+"').then((response) => response.status)"); status != 404 {
 		reporter.t.Errorf("GET of the removed listing = %d, want 404", status)
 	}
 }

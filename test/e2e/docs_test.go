@@ -74,7 +74,8 @@ func docsBehindGateway(t *testing.T, browser context.Context, axe string) {
 		p.fillField("Body", `{"kind":"group","name":"Neighbors"}`)
 		p.fillField("Bearer token", tokens.Access)
 		p.sendForm("201", `"owner": "junho"`)
-		exposed := eval[string](p, "JSON.stringify([$('curl').textContent, localStorage, sessionStorage, location])")
+		exposed := eval[string](p,
+			"JSON.stringify([$('curl').textContent, localStorage, sessionStorage, location])")
 		if strings.Contains(exposed, tokens.Access) {
 			t.Errorf("%s reveals or stores the token: %s", path, exposed)
 		}
@@ -151,10 +152,12 @@ func docsOfUnusualSpec(t *testing.T, browser context.Context, axe string) {
 
 	p.openOperation("echo")
 	for range 3 {
-		eval[bool](p, `document.querySelectorAll('details').forEach((d) => { d.open = true; }), sleep(50).then(() => true)`)
+		eval[bool](p,
+			`document.querySelectorAll('details').forEach((d) => { d.open = true; }), sleep(50).then(() => true)`)
 	}
 	p.waitFor("recursive fields", "$('reference').textContent.split('Fields of children').length > 3 && !"+markup)
-	p.waitFor("scopes and limits", "/scope trees:write.*Maximum 9007199254740993/s.test($('reference').textContent)")
+	p.waitFor("scopes and limits",
+		"/scope trees:write.*Maximum 9007199254740993/s.test($('reference').textContent)")
 	p.waitFor("no read-only field", "!$('reference').textContent.includes('created_at')")
 	p.checkAccessibility(axe, "fields")
 

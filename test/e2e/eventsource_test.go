@@ -42,7 +42,8 @@ func TestEventSource(t *testing.T) {
 	room := eval[string](minji, "request('POST', 'rooms', {kind: 'group', members: []}).then((r) => r.id)")
 	post := func(text string) {
 		t.Helper()
-		eval[bool](minji, fmt.Sprintf("request('POST', 'rooms/%s/messages', {text: %s}).then(() => true)", room, quoted(text)))
+		eval[bool](minji,
+			fmt.Sprintf("request('POST', 'rooms/%s/messages', {text: %s}).then(() => true)", room, quoted(text)))
 	}
 	eval[bool](minji, followJS)
 	eval[bool](minji, "follow('/chat/stream'), true")

@@ -33,7 +33,9 @@ func newSpecClient(t *testing.T, base string) *specClient {
 
 // request sends a request, and checks the response's status and its conformance to the spec. It
 // reads only the start of a stream.
-func (v *specClient) request(wantStatus int, method, path, body string, headerLines ...string) (header http.Header, responseBody string) {
+func (v *specClient) request(
+	wantStatus int, method, path, body string, headerLines ...string,
+) (header http.Header, responseBody string) {
 	v.t.Helper()
 	e := v.exchange(method, path, body, headerLines)
 	e.Route = method + " " + path
@@ -55,7 +57,8 @@ func (v *specClient) validate(wantStatus int, e servetest.Exchange) {
 		err = v.contract.checkDeclared(e)
 	}
 	if err != nil || e.Response.Status != wantStatus {
-		v.t.Errorf("%s %s %s: status %d, want %d; validation error: %v\n%s", e.Method, e.URL, e.Request.Body, e.Response.Status, wantStatus, err, e.Response.Body)
+		v.t.Errorf("%s %s %s: status %d, want %d; validation error: %v\n%s",
+			e.Method, e.URL, e.Request.Body, e.Response.Status, wantStatus, err, e.Response.Body)
 	}
 	v.seen[operation]++
 }
@@ -132,31 +135,43 @@ func TestGatewayResponsesMatchSpec(t *testing.T) {
 // checkPublicRoutes requests the public routes, and logs in and out like a browser.
 func (v *specClient) checkPublicRoutes(sys *fullSystem) {
 	v.t.Helper()
-	for _, path := range []string{"/", "/login", "/status", "/health", "/ready", "/metrics", "/openapi.yaml", "/openapi.json", "/.well-known/oauth-authorization-server/auth"} {
+	for _, path := range []string{
+		"/", "/login", "/status", "/health", "/ready", "/metrics", "/openapi.yaml", "/openapi.json",
+		"/.well-known/oauth-authorization-server/auth",
+	} {
 		v.request(http.StatusOK, "GET", path, "")
 	}
 	v.request(http.StatusOK, "GET", "/status", "", "Accept: text/event-stream")
 	v.request(http.StatusUnauthorized, "GET", "/whoami", "")
 	for want, e := range map[int]servetest.Exchange{
-		http.StatusOK:         v.exchange("GET", "/gateway/auth/login/ways", "", nil),
-		http.StatusBadRequest: v.exchange("POST", "/gateway/auth/session", "{}", []string{"Content-Type: application/json"}),
+		http.StatusOK: v.exchange("GET", "/gateway/auth/login/ways", "", nil),
+		http.StatusBadRequest: v.exchange("POST", "/gateway/auth/session", "{}",
+			[]string{"Content-Type: application/json"}),
 	} {
 		e.Route = e.Method + " /gateway/auth/{endpoint...}"
 		v.validate(want, e)
 	}
-	v.request(http.StatusUnauthorized, "POST", "/gossip", "signed by nobody", "Content-Type: application/octet-stream")
-	v.request(http.StatusUnauthorized, "POST", "/peer/process", "signed by nobody", "Content-Type: application/octet-stream")
-	v.request(http.StatusForbidden, "POST", "/login", "login=minji", "Content-Type: application/x-www-form-urlencoded", "Sec-Fetch-Site: cross-site")
+	v.request(http.StatusUnauthorized, "POST", "/gossip", "signed by nobody",
+		"Content-Type: application/octet-stream")
+	v.request(http.StatusUnauthorized, "POST", "/peer/process", "signed by nobody",
+		"Content-Type: application/octet-stream")
+	v.request(http.StatusForbidden, "POST", "/login", "login=minji",
+		"Content-Type: application/x-www-form-urlencoded", "Sec-Fetch-Site: cross-site")
 	const form = "Content-Type: application/x-www-form-urlencoded"
 	fields := url.Values{"login": {"minji"}, "password": {"not her password"}, "next": {"/chat/"}}
 	header, _ := v.request(http.StatusSeeOther, "POST", "/login", fields.Encode(), form)
-	if to := header.Get("Location"); to != "/login?next=%2Fchat%2F&refused=credentials-wrong" || len(header["Set-Cookie"]) > 0 {
-		v.t.Errorf("a wrong password redirects to %q with the cookies %q, want the login page and no cookies", to, header["Set-Cookie"])
+	if to := header.Get("Location"); to != "/login?next=%2Fchat%2F&refused=credentials-wrong" ||
+		len(header["Set-Cookie"]) > 0 {
+		v.t.Errorf(
+			"a wrong password redirects to %q with the cookies %q, want the login page and no cookies",
+			to, header["Set-Cookie"])
 	}
 	fields.Set("password", sys.passwords["minji"])
 	header, _ = v.request(http.StatusSeeOther, "POST", "/login", fields.Encode(), form)
 	if to := header.Get("Location"); to != "/chat/" || len(header["Set-Cookie"]) != 2 {
-		v.t.Errorf("the right password redirects to %q with the cookies %q, want /chat/ and two cookies", to, header["Set-Cookie"])
+		v.t.Errorf(
+			"the right password redirects to %q with the cookies %q, want /chat/ and two cookies",
+			to, header["Set-Cookie"])
 	}
 	var cookies []string
 	for _, c := range header["Set-Cookie"] {
@@ -193,8 +208,10 @@ func (v *specClient) checkServiceRoutes(minji string) {
 	}
 	// These are HTML pages, which the spec omits.
 	for _, path := range []string{"/chat/", "/pay/", "/auth/"} {
-		if e := v.exchange("GET", path, "", nil); e.Response.Status != http.StatusOK || !strings.HasPrefix(e.Response.Header.Get("Content-Type"), "text/html") {
-			v.t.Errorf("GET %s = %d with the type %s, want 200 and HTML", path, e.Response.Status, e.Response.Header.Get("Content-Type"))
+		if e := v.exchange("GET", path, "", nil); e.Response.Status != http.StatusOK ||
+			!strings.HasPrefix(e.Response.Header.Get("Content-Type"), "text/html") {
+			v.t.Errorf("GET %s = %d with the type %s, want 200 and HTML",
+				path, e.Response.Status, e.Response.Header.Get("Content-Type"))
 		}
 	}
 }
@@ -214,7 +231,8 @@ func (v *specClient) checkKillSwitch(admin, minji string) {
 	v.request(http.StatusOK, "GET", "/status", "", admin)
 	v.request(http.StatusOK, "PUT", path, `{"mode":"on"}`, admin, "If-Match: "+header.Get("ETag"))
 	v.request(http.StatusPreconditionFailed, "PUT", path, `{"mode":"on"}`, admin, "If-Match: "+header.Get("ETag"))
-	v.request(http.StatusOK, "PUT", path, `{"mode":"static","status":200,"content_type":"application/json","body":"{\"items\":[]}"}`, admin)
+	v.request(http.StatusOK, "PUT", path,
+		`{"mode":"static","status":200,"content_type":"application/json","body":"{\"items\":[]}"}`, admin)
 	v.request(http.StatusOK, "GET", "/chat/rooms", "", minji)
 	v.request(http.StatusOK, "PUT", path, `{"mode":"over","upstream":"`+v.base+`"}`, admin)
 	v.request(http.StatusOK, "PUT", path, `{"mode":"redirect","upstream":"https://cdn.example.com"}`, admin)

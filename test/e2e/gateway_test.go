@@ -39,7 +39,9 @@ func startSystem(t *testing.T, env ...string) *fullSystem {
 // startSystemWith is like startSystem, but calls startMore once the gateway listens.
 func startSystemWith(t *testing.T, startMore func(base string), env ...string) *fullSystem {
 	t.Helper()
-	sys := &fullSystem{Process: startGateway(t, append([]string{gatewayData(t)}, env...)...), passwords: map[string]string{}}
+	sys := &fullSystem{
+		Process: startGateway(t, append([]string{gatewayData(t)}, env...)...), passwords: map[string]string{},
+	}
 	sys.base = sys.URL()
 	startMore(sys.base)
 	testwait.Eventually(t, "the gateway announces itself", func() bool {
@@ -60,7 +62,8 @@ func (sys *fullSystem) visit(t *testing.T, browser context.Context, login, path 
 	t.Helper()
 	p := newTab(t, browser, login, sys.base+path)
 	p.logIn(login, sys.passwords[login])
-	p.waitFor("the requested page", "location.pathname === "+quoted(path)+" && !new URLSearchParams(location.search).has('next') && "+
+	p.waitFor("the requested page", "location.pathname === "+quoted(path)+
+		" && !new URLSearchParams(location.search).has('next') && "+
 		"(location.pathname !== '/' || $('site-logout'))")
 	p.checkConsole(signedOut)
 	return p
@@ -68,19 +71,23 @@ func (sys *fullSystem) visit(t *testing.T, browser context.Context, login, path 
 
 // routeJS finds a route on the gateway's page.
 func routeJS(name string) string {
-	return fmt.Sprintf("[...document.querySelectorAll('#routes li')].find((l) => l.querySelector('h2').textContent === %s)", quoted(name))
+	return fmt.Sprintf(
+		"[...document.querySelectorAll('#routes li')].find((l) => l.querySelector('h2').textContent === %s)", quoted(name))
 }
 
 // waitForRoute waits until a route's panel contains text.
 func (p *tab) waitForRoute(name, text string) {
 	p.t.Helper()
-	p.waitFor(fmt.Sprintf("%s with %q", name, text), fmt.Sprintf("%s.textContent.includes(%s)", routeJS(name), quoted(text)))
+	p.waitFor(fmt.Sprintf("%s with %q", name, text),
+		fmt.Sprintf("%s.textContent.includes(%s)", routeJS(name), quoted(text)))
 }
 
 // pressRouteButton presses a button in a route's panel.
 func (p *tab) pressRouteButton(name, label string) {
 	p.t.Helper()
-	button := fmt.Sprintf("[...%s.querySelectorAll('button')].find((b) => b.textContent === %s && b.checkVisibility())", routeJS(name), quoted(label))
+	button := fmt.Sprintf(
+		"[...%s.querySelectorAll('button')].find((b) => b.textContent === %s && b.checkVisibility())",
+		routeJS(name), quoted(label))
 	p.waitFor("the button "+label, button)
 	eval[bool](p, button+".click(), true")
 }
@@ -99,17 +106,22 @@ func (p *tab) switchOff(name string) {
 // fetchText sends a GET request from the page, and returns the response's status and body.
 func (p *tab) fetchText(path string) string {
 	p.t.Helper()
-	return eval[string](p, fmt.Sprintf("fetch(%s, { cache: 'no-store' }).then(async (r) => r.status + ' ' + await r.text())", quoted(path)))
+	return eval[string](p,
+		fmt.Sprintf(
+			"fetch(%s, { cache: 'no-store' }).then(async (r) => r.status + ' ' + await r.text())", quoted(path)))
 }
 
 // TestGatewayInBrowser uses one system through the gateway's URL, in a browser.
 func TestGatewayInBrowser(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
-	shop := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprintf(w, "the shop at %s", r.URL) }))
+	shop := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, "the shop at %s", r.URL)
+	}))
 	t.Cleanup(shop.Close)
 	routes := filepath.Join(t.TempDir(), "routes.json")
-	if err := os.WriteFile(routes, []byte(`{"routes":{"shop":{"upstream":"`+shop.URL+`","auth":"required"}}}`), 0o600); err != nil {
+	if err := os.WriteFile(routes,
+		[]byte(`{"routes":{"shop":{"upstream":"`+shop.URL+`","auth":"required"}}}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	sys := startSystem(t, "ROUTES="+routes)
@@ -184,7 +196,8 @@ func loginReturnsToPage(otherOrigin string) func(t *testing.T, browser context.C
 		} {
 			p := newTab(t, browser, fmt.Sprint("comes back ", i), test.startURL)
 			p.logIn("minji", sys.passwords["minji"])
-			p.waitFor("the shop", "location.href === "+quoted(test.wantURL)+" && document.body.textContent === 'the shop at /a?b=c'")
+			p.waitFor("the shop", "location.href === "+quoted(test.wantURL)+
+				" && document.body.textContent === 'the shop at /a?b=c'")
 		}
 	}
 }
@@ -212,13 +225,16 @@ func operatorSwitchesAndReleases(t *testing.T, browser context.Context, sys *ful
 	wantResponse(`200 {"items":[`)
 	minji.checkConsole("503 (Service Unavailable)")
 
-	candidate := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, "the candidate") }))
+	candidate := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		io.WriteString(w, "the candidate")
+	}))
 	t.Cleanup(candidate.Close)
 	stage := func() {
 		t.Helper()
 		admin.pressRouteButton("chat", "Start a release")
 		admin.waitForRoute("chat", "release started by admin")
-		eval[bool](admin, fmt.Sprintf("%s.querySelector('input').value = %s, true", routeJS("chat"), quoted(candidate.URL)))
+		eval[bool](admin, fmt.Sprintf("%s.querySelector('input').value = %s, true",
+			routeJS("chat"), quoted(candidate.URL)))
 		admin.pressRouteButton("chat", "Stage")
 		admin.waitForRoute("chat", "release staged by admin")
 		wantResponse(`200 {"items":[`)
@@ -291,7 +307,8 @@ func checkStartPageLayout(t *testing.T, browser context.Context, sys *fullSystem
 			p.waitFor("the scheme", "matchMedia('(prefers-color-scheme: "+scheme+")').matches")
 			for _, width := range []int64{1280, 390} {
 				p.do(chromedp.EmulateViewport(width, 900))
-				p.waitFor("no horizontal overflow", "innerWidth === "+fmt.Sprint(width)+" && document.documentElement.scrollWidth <= innerWidth")
+				p.waitFor("no horizontal overflow", "innerWidth === "+fmt.Sprint(width)+
+					" && document.documentElement.scrollWidth <= innerWidth")
 				p.screenshot(fmt.Sprintf("%s-%d", scheme, width))
 			}
 			for _, lowContrast := range eval[[]string](p, lowContrastJS) {
@@ -303,13 +320,15 @@ func checkStartPageLayout(t *testing.T, browser context.Context, sys *fullSystem
 	admin.do(chromedp.Reload())
 	admin.waitForRoute("chat", "배포 시작됨 (admin)")
 	admin.waitFor("the table of processes", "!$('processes').hidden")
-	if english := eval[[]string](admin, `[...document.querySelectorAll('button, nav a, h1, .state, thead th, summary, dialog p, #processes-title')]
+	if english := eval[[]string](admin,
+		`[...document.querySelectorAll('button, nav a, h1, .state, thead th, summary, dialog p, #processes-title')]
 		.map((node) => node.textContent).filter((text) => /[a-z]/i.test(text.replace('API', '')))`); len(english) > 0 {
 		t.Errorf("not in Korean: %q", english)
 	}
 	for _, width := range []int64{1280, 390} {
 		admin.do(chromedp.EmulateViewport(width, 1400))
-		admin.waitFor("no horizontal overflow", "innerWidth === "+fmt.Sprint(width)+" && document.documentElement.scrollWidth <= innerWidth")
+		admin.waitFor("no horizontal overflow",
+			"innerWidth === "+fmt.Sprint(width)+" && document.documentElement.scrollWidth <= innerWidth")
 		admin.screenshot(fmt.Sprint("korean-", width))
 	}
 }

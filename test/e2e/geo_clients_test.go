@@ -31,17 +31,20 @@ func TestGeoClients(t *testing.T) {
 
 	t.Run("OGC API Features", func(t *testing.T) {
 		const valid = "SELECT count(*) AS regions, sum(ST_IsValid(geometry)) AS valid FROM neighbourhood"
-		if out := runOgrinfo(t, "-dialect", "SQLite", "-sql", valid, "OAPIF:"+base); strings.Count(out, "(Integer) = 80\n") != 2 {
+		if out := runOgrinfo(t, "-dialect", "SQLite", "-sql", valid,
+			"OAPIF:"+base); strings.Count(out, "(Integer) = 80\n") != 2 {
 			t.Errorf("want 80 regions, all valid:\n%s", out)
 		}
 	})
 	t.Run("GeoJSON", func(t *testing.T) {
-		if out := runOgrinfo(t, "-so", "-al", base+"collections/neighbourhood/items?limit=1000"); !strings.Contains(out, "Feature Count: 80\n") {
+		if out := runOgrinfo(t, "-so", "-al",
+			base+"collections/neighbourhood/items?limit=1000"); !strings.Contains(out, "Feature Count: 80\n") {
 			t.Errorf("want 80 regions:\n%s", out)
 		}
 	})
 	t.Run("tile", func(t *testing.T) {
-		if out := runOgrinfo(t, "-so", "MVT:"+base+"tiles/all/5/27/12.mvt", "neighbourhood"); !strings.Contains(out, "Feature Count: 80\n") {
+		if out := runOgrinfo(t, "-so", "MVT:"+base+"tiles/all/5/27/12.mvt",
+			"neighbourhood"); !strings.Contains(out, "Feature Count: 80\n") {
 			t.Errorf("want 80 regions:\n%s", out)
 		}
 	})
@@ -52,7 +55,8 @@ func TestGeoClients(t *testing.T) {
 			Places int
 			Wrong  []string
 		}
-		if err := json.Unmarshal([]byte(out), &result); err != nil || result.Places != 3*80 || len(result.Wrong) > 0 {
+		if err := json.Unmarshal([]byte(out), &result); err != nil || result.Places != 3*80 ||
+			len(result.Wrong) > 0 {
 			t.Errorf("decoding the output of tiles.mjs: %v; want 240 places and no errors:\n%s", err, out)
 		}
 	})
@@ -144,7 +148,8 @@ func TestWorld(t *testing.T) {
 	pairs := 0
 	for id, want := range world.neighbors() {
 		pairs += len(want)
-		if neighbors, ok := got[id]; !ok || len(neighbors) != len(want) || slices.ContainsFunc(neighbors, func(other string) bool { return !want[other] }) {
+		if neighbors, ok := got[id]; !ok || len(neighbors) != len(want) ||
+			slices.ContainsFunc(neighbors, func(other string) bool { return !want[other] }) {
 			t.Errorf("%s has the neighbors %v, want %v", id, neighbors, want)
 		}
 	}
@@ -152,19 +157,23 @@ func TestWorld(t *testing.T) {
 	// These tiles have coasts that rounding folds over, and countries that clipping divides.
 	for _, tile := range []string{"0/0/0", "1/0/0", "2/2/1", "3/6/3", "4/8/4"} {
 		const query = "SELECT count(*) > 0 AS drawn, min(ST_IsValid(geometry)) AS valid FROM neighbourhood"
-		out := runOgrinfo(t, "-oo", "CLIP=NO", "-dialect", "SQLite", "-sql", query, "MVT:"+base+"tiles/all/"+tile+".mvt")
+		out := runOgrinfo(t, "-oo", "CLIP=NO", "-dialect", "SQLite", "-sql", query,
+			"MVT:"+base+"tiles/all/"+tile+".mvt")
 		if strings.Count(out, "(Integer) = 1\n") != 2 {
 			t.Errorf("tile %s: want only valid polygons:\n%s", tile, out)
 		}
 	}
 	for place, want := range map[[2]float64]string{
-		{126.978, 37.567}: "South Korea", {125.75, 39.03}: "North Korea", {2.35, 48.86}: "France", {-52.6, 4}: "France", {27.6, -29.5}: "Lesotho",
-		{28.2, -25.7}: "South Africa", {-149.9, 61.2}: "United States of America", {-179, 67.5}: "Russia", {179, 67.5}: "Russia", {180, 67.5}: "Russia",
+		{126.978, 37.567}: "South Korea", {125.75, 39.03}: "North Korea", {2.35, 48.86}: "France",
+		{-52.6, 4}: "France", {27.6, -29.5}: "Lesotho",
+		{28.2, -25.7}: "South Africa", {-149.9, 61.2}: "United States of America",
+		{-179, 67.5}: "Russia", {179, 67.5}: "Russia", {180, 67.5}: "Russia",
 		{0, -90}: "Antarctica", {45, -80}: "Antarctica", {-69.5, -79.3}: "Antarctica", {0, 0}: "", {0, 90}: "",
 	} {
 		var found struct{ Regions []struct{ Name string } }
 		getInto(fmt.Sprintf("lookup?lon=%v&lat=%v", place[0], place[1]), &found)
-		if want == "" && len(found.Regions) > 0 || want != "" && (len(found.Regions) != 1 || found.Regions[0].Name != want) {
+		if want == "" && len(found.Regions) > 0 ||
+			want != "" && (len(found.Regions) != 1 || found.Regions[0].Name != want) {
 			t.Errorf("the lookup of %v returned %v, want %q", place, found.Regions, want)
 		}
 	}

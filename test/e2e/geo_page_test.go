@@ -21,7 +21,8 @@ func startGeo(t *testing.T) (base string) {
 // generateSmallCountry returns GeoJSON for a synthetic country with 80 neighborhoods.
 func generateSmallCountry(t *testing.T) string {
 	t.Helper()
-	return runIn(t, root, nil, servetest.Program(t, "dongne/geo"), "generate", "-regions", "80", "-buildings", "2000")
+	return runIn(t, root, nil, servetest.Program(t, "dongne/geo"), "generate", "-regions", "80",
+		"-buildings", "2000")
 }
 
 // uploadDataset uploads a dataset that is valid from the given date, and waits until it is active.
@@ -55,7 +56,9 @@ const mapReadyJS = "dataset && !animation && !pendingFrame && tilesInView().ever
 // pressKey presses and releases a key.
 func (p *tab) pressKey(key string) {
 	p.t.Helper()
-	for _, kind := range []input.DispatchKeyEventType{input.DispatchKeyEventTypeRawKeyDown, input.DispatchKeyEventTypeKeyUp} {
+	for _, kind := range []input.DispatchKeyEventType{
+		input.DispatchKeyEventTypeRawKeyDown, input.DispatchKeyEventTypeKeyUp,
+	} {
 		devTools(p, input.DispatchKeyEvent, input.DispatchKeyEventParams{Type: kind, Key: key})
 	}
 }
@@ -66,7 +69,8 @@ func (p *tab) drag(fractions ...float64) {
 	p.t.Helper()
 	box := eval[[]float64](p, "(({ x, y, width, height }) => [x, y, width, height])(map.getBoundingClientRect())")
 	mouse := func(kind input.DispatchMouseEventType, fraction float64) {
-		devTools(p, input.DispatchMouseEvent, input.DispatchMouseEventParams{Type: kind, X: box[0] + box[2]*fraction, Y: box[1] + box[3]/2,
+		devTools(p, input.DispatchMouseEvent, input.DispatchMouseEventParams{Type: kind,
+			X: box[0] + box[2]*fraction, Y: box[1] + box[3]/2,
 			Button: input.MouseButtonLeft, ClickCount: 1})
 	}
 	mouse(input.DispatchMouseEventTypeMousePressed, fractions[0])
@@ -80,9 +84,12 @@ func (p *tab) drag(fractions ...float64) {
 // lifts them.
 func (p *tab) pinch(distances ...float64) {
 	p.t.Helper()
-	middle := eval[[]float64](p, "(({ x, y, width, height }) => [x + width / 2, y + height / 2])(map.getBoundingClientRect())")
+	middle := eval[[]float64](p,
+		"(({ x, y, width, height }) => [x + width / 2, y + height / 2])(map.getBoundingClientRect())")
 	touch := func(kind input.DispatchTouchEventType, points ...*input.TouchPoint) {
-		devTools(p, input.DispatchTouchEvent, input.DispatchTouchEventParams{Type: kind, TouchPoints: append([]*input.TouchPoint{}, points...)})
+		devTools(p, input.DispatchTouchEvent, input.DispatchTouchEventParams{
+			Type: kind, TouchPoints: append([]*input.TouchPoint{}, points...),
+		})
 	}
 	for i, distance := range distances {
 		kind := input.DispatchTouchEventTypeTouchMove
@@ -90,7 +97,8 @@ func (p *tab) pinch(distances ...float64) {
 			kind = input.DispatchTouchEventTypeTouchStart
 		}
 		first, second := 1.0, 2.0
-		touch(kind, &input.TouchPoint{X: middle[0] - distance/2, Y: middle[1], ID: &first}, &input.TouchPoint{X: middle[0] + distance/2, Y: middle[1], ID: &second})
+		touch(kind, &input.TouchPoint{X: middle[0] - distance/2, Y: middle[1], ID: &first},
+			&input.TouchPoint{X: middle[0] + distance/2, Y: middle[1], ID: &second})
 	}
 	touch(input.DispatchTouchEventTypeTouchEnd)
 }
@@ -127,19 +135,25 @@ func TestGeoPageSelectsAndSearchesRegions(t *testing.T) {
 	p.waitFor("the region in the center", headingJS+" === "+quoted(name)+" && highlights.length > 1 && "+mapReadyJS)
 	p.screenshot("chosen")
 	p.do(chromedp.Click(chromedp.CSS("#place .rows button")))
-	p.waitFor("a neighbor", headingJS+" === selectedLabel?.name && selectedLabel.name !== "+quoted(name)+" && "+mapReadyJS)
-	p.waitFor("the first region among the neighbors", "[...document.querySelectorAll('#place .rows button')].some((b) => b.firstChild.textContent === "+quoted(name)+")")
+	p.waitFor("a neighbor", headingJS+" === selectedLabel?.name && selectedLabel.name !== "+
+		quoted(name)+" && "+mapReadyJS)
+	p.waitFor("the first region among the neighbors",
+		"[...document.querySelectorAll('#place .rows button')].some((b) => b.firstChild.textContent === "+quoted(name)+")")
 	eval[bool](p, "history.back(), true")
 	p.waitFor("the first region again", headingJS+" === "+quoted(name))
 
 	// If the name were typed slowly, the suggestions for its first letter could appear first.
 	eval[bool](p, "$('query').focus(), document.execCommand('insertText', false, "+quoted(name)+")")
-	p.waitFor("the region among the suggestions", "[...$('suggestions').querySelectorAll('button')].some((b) => b.firstChild.textContent === "+quoted(name)+")")
+	p.waitFor("the region among the suggestions",
+		"[...$('suggestions').querySelectorAll('button')].some((b) => b.firstChild.textContent === "+
+			quoted(name)+")")
 	p.screenshot("suggestions")
 	p.pressKey("ArrowDown")
-	p.waitFor("the first suggestion highlighted on the map", "document.activeElement === $('suggestions').querySelector('button') && hovered?.id")
+	p.waitFor("the first suggestion highlighted on the map",
+		"document.activeElement === $('suggestions').querySelector('button') && hovered?.id")
 	p.do(enter)
-	p.waitFor("a place of that name", headingJS+".includes("+quoted(name)+") && $('suggestions').hidden && "+mapReadyJS)
+	p.waitFor("a place of that name",
+		headingJS+".includes("+quoted(name)+") && $('suggestions').hidden && "+mapReadyJS)
 	p.checkConsole()
 }
 
@@ -160,7 +174,8 @@ func TestGeoPagePansAndZooms(t *testing.T) {
 	p.pressKey("ArrowRight")
 	p.waitFor("the map panned east", fmt.Sprintf("%s && view.x > %g", mapReadyJS, x))
 	p.pressKey("Enter")
-	p.waitFor("the details of the center point", "pin && pinLookup && ("+headingJS+" || $('overview').textContent.startsWith('This point'))")
+	p.waitFor("the details of the center point",
+		"pin && pinLookup && ("+headingJS+" || $('overview').textContent.startsWith('This point'))")
 	p.screenshot("keys")
 	p.pressKey("Escape")
 	p.waitFor("the selection cleared", "!selectedLabel && !pin && !route.region")
@@ -170,7 +185,8 @@ func TestGeoPagePansAndZooms(t *testing.T) {
 	p.waitFor("the map panned farther east", fmt.Sprintf("%s && view.x > %g && !pin", mapReadyJS, x))
 	z := eval[float64](p, "view.z")
 	p.pinch(100, 150, 200)
-	p.waitFor("the map at twice the scale", fmt.Sprintf("%s && Math.abs(view.z - %g - 1) < .1 && !pin", mapReadyJS, z))
+	p.waitFor("the map at twice the scale",
+		fmt.Sprintf("%s && Math.abs(view.z - %g - 1) < .1 && !pin", mapReadyJS, z))
 	p.waitFor("the position in the URL", "Math.abs(location.hash.split('/')[2] - unproject(view).lon) < 1e-4")
 	viewURL := eval[string](p, "location.href")
 	p.do(chromedp.Navigate("about:blank"), chromedp.Navigate(viewURL))
@@ -198,11 +214,14 @@ func TestGeoPageShowsDatasetChanges(t *testing.T) {
 	const buttonJS = "[...document.querySelectorAll('#data .tools button')].find((b) => b.textContent === '%s')"
 	p.waitFor("the datasets", fmt.Sprintf(buttonJS, "Changes"))
 	eval[bool](p, fmt.Sprintf(buttonJS, "Changes")+".click(), true")
-	p.waitFor("the renamed region", "[...document.querySelectorAll('#data details[open] .rows button')].some((b) => b.textContent.startsWith('헌빛동새빛동 → 헌빛동'))")
-	p.waitFor("the removed region", "document.querySelector('#data details[open] .removed') && highlights.length >= 2 && "+mapReadyJS)
+	p.waitFor("the renamed region",
+		"[...document.querySelectorAll('#data details[open] .rows button')].some((b) => b.textContent.startsWith('헌빛동새빛동 → 헌빛동'))")
+	p.waitFor("the removed region",
+		"document.querySelector('#data details[open] .removed') && highlights.length >= 2 && "+mapReadyJS)
 	p.screenshot("changes")
 	eval[bool](p, fmt.Sprintf(buttonJS, "Show")+".click(), true")
-	p.waitFor("the earlier dataset", "route.at === '2026-01-01' && dataset.at === route.at && $('day').value === route.at && "+mapReadyJS)
+	p.waitFor("the earlier dataset",
+		"route.at === '2026-01-01' && dataset.at === route.at && $('day').value === route.at && "+mapReadyJS)
 	p.press("to-place")
 	p.waitFor("the empty side panel", "$('overview')")
 	p.do(chromedp.SendKeys(chromedp.CSS("#query"), "새빛동"), enter)
@@ -210,7 +229,8 @@ func TestGeoPageShowsDatasetChanges(t *testing.T) {
 
 	p.setLanguage("ko-KR")
 	p.do(chromedp.Reload())
-	p.waitFor("Korean", "document.documentElement.lang === 'ko' && $('place').querySelector('h3')?.textContent === '이웃 지역' && "+mapReadyJS)
+	p.waitFor("Korean",
+		"document.documentElement.lang === 'ko' && $('place').querySelector('h3')?.textContent === '이웃 지역' && "+mapReadyJS)
 	p.screenshot("korean")
 	p.press("to-data")
 	p.waitFor("the datasets", fmt.Sprintf(buttonJS, "변경 사항"))
@@ -241,9 +261,13 @@ func TestGeoPageLayoutAndContrast(t *testing.T) {
 		p.setColorScheme(scheme)
 		for _, width := range []int64{1200, 400} {
 			p.do(chromedp.EmulateViewport(width, 800))
-			for part, address := range map[string]string{"whole": "", "chosen": "?region=r0003&layer=neighbourhood", "data": "?part=data"} {
+			for part, address := range map[string]string{
+				"whole": "", "chosen": "?region=r0003&layer=neighbourhood", "data": "?part=data",
+			} {
 				p.do(chromedp.Navigate("about:blank"), chromedp.Navigate(base+address))
-				p.waitFor("the page", mapReadyJS+" && document.querySelector(route.region ? '#place h2' : route.part ? '#data .badge' : '#overview')")
+				p.waitFor("the page",
+					mapReadyJS+
+						" && document.querySelector(route.region ? '#place h2' : route.part ? '#data .badge' : '#overview')")
 				p.screenshot(fmt.Sprintf("%s-%d-%s", scheme, width, part))
 				for _, lowContrast := range eval[[]string](p, lowContrastJS) {
 					t.Errorf("%s, %d px: low contrast: %s", scheme, width, lowContrast)

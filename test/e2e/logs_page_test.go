@@ -34,7 +34,8 @@ func ingestLines(t *testing.T, base string, lines ...string) {
 // lineAgo returns a JSON log line with a time in the past. extraFields is empty, or JSON fields
 // with a leading comma.
 func lineAgo(ago time.Duration, level, msg, extraFields string) string {
-	return fmt.Sprintf(`{"time":%q,"level":%q,"msg":%s%s}`, time.Now().Add(-ago).UTC().Format(time.RFC3339Nano), level, quoted(msg), extraFields)
+	return fmt.Sprintf(`{"time":%q,"level":%q,"msg":%s%s}`,
+		time.Now().Add(-ago).UTC().Format(time.RFC3339Nano), level, quoted(msg), extraFields)
 }
 
 // linesJS lists the messages of the visible lines, from the top.
@@ -47,7 +48,8 @@ func (p *tab) waitForLines(want ...string) {
 	for i, text := range want {
 		list[i] = quoted(text)
 	}
-	p.waitFor(fmt.Sprintf("the lines %q", want), fmt.Sprintf("JSON.stringify(%s) === JSON.stringify([%s])", linesJS, strings.Join(list, ",")))
+	p.waitFor(fmt.Sprintf("the lines %q", want),
+		fmt.Sprintf("JSON.stringify(%s) === JSON.stringify([%s])", linesJS, strings.Join(list, ",")))
 }
 
 // submitQuery types a query, presses Enter, and waits for the results.
@@ -55,13 +57,16 @@ func (p *tab) submitQuery(q string) {
 	p.t.Helper()
 	eval[bool](p, "$('query').value = '', true")
 	p.do(chromedp.SendKeys(chromedp.CSS("#query"), q), enter)
-	p.waitFor("the query in the URL", "new URLSearchParams(location.search).get('q') === "+quoted(q)+" && !$('results').hasAttribute('aria-busy')")
+	p.waitFor("the query in the URL", "new URLSearchParams(location.search).get('q') === "+quoted(q)+
+		" && !$('results').hasAttribute('aria-busy')")
 }
 
 func TestLogsPageLinksAlertToLines(t *testing.T) {
 	t.Parallel()
 	webhookIDs := make(chan string, 10)
-	endpoint := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { webhookIDs <- r.Header.Get("webhook-id") }))
+	endpoint := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		webhookIDs <- r.Header.Get("webhook-id")
+	}))
 	defer endpoint.Close()
 	base := start(t, "logs", "WEBHOOKS_PRIVATE=true").URL() + "/"
 	ingestLines(t, base, lineAgo(time.Minute, "error", "no bank", ""), lineAgo(time.Minute, "info", "sold", ""))
@@ -86,19 +91,23 @@ func TestLogsPageFiltersByClicking(t *testing.T) {
 	base := startLogs(t).URL() + "/"
 	const attack = `refused <script>hacked = 1</script><img src=x onerror="hacked = 1"> &amp;`
 	ingestLines(t, base,
-		lineAgo(5*time.Minute, "error", attack, `,"service":"pay","status":500,"trace_id":"`+trace+`","n":12345678901234567890`),
+		lineAgo(5*time.Minute, "error", attack,
+			`,"service":"pay","status":500,"trace_id":"`+trace+`","n":12345678901234567890`),
 		lineAgo(4*time.Minute, "info", "sent", `,"service":"chat","trace_id":"`+trace+`"`),
 		lineAgo(3*time.Minute, "warn", "slow", `,"service":"chat","trace_id":"00000000000000000000000000000001"`))
 	p := newTab(t, browser, "minji", base)
 	p.waitForLines("slow", "sent", attack)
-	p.waitFor("the line counts", "$('total').textContent === '3 lines' && $('legend').textContent === 'error 1warn 1info 1'")
+	p.waitFor("the line counts",
+		"$('total').textContent === '3 lines' && $('legend').textContent === 'error 1warn 1info 1'")
 	ingestLines(t, base, lineAgo(0, "info", "just now", ""))
 	p.waitForLines("just now", "slow", "sent", attack)
 	p.screenshot("live")
 
 	eval[bool](p, "[...document.querySelectorAll('#rows summary')].at(-1).click(), true")
-	p.waitFor("a number of 20 digits", "document.querySelector('.line-details').textContent.includes('12345678901234567890')")
-	if eval[bool](p, "Boolean(document.querySelector('#rows img, #rows script')) || typeof hacked !== 'undefined'") {
+	p.waitFor("a number of 20 digits",
+		"document.querySelector('.line-details').textContent.includes('12345678901234567890')")
+	if eval[bool](p,
+		"Boolean(document.querySelector('#rows img, #rows script')) || typeof hacked !== 'undefined'") {
 		t.Error("the page rendered a log line as HTML")
 	}
 	p.screenshot("open")
@@ -116,10 +125,12 @@ func TestLogsPageFiltersByClicking(t *testing.T) {
 	p.do(chromedp.EmulateViewport(390, 800), chromedp.Reload())
 	p.waitForLines("sent", attack)
 	p.waitFor("Korean", "document.documentElement.lang === 'ko' && $('total').textContent === '2줄'")
-	if !eval[bool](p, "Object.values(words).every((pair) => pair.length === 2 && pair.every(Boolean)) && document.documentElement.scrollWidth <= 390") {
+	if !eval[bool](p,
+		"Object.values(words).every((pair) => pair.length === 2 && pair.every(Boolean)) && document.documentElement.scrollWidth <= 390") {
 		t.Error("a string lacks a translation, or the page is wider than 390 px")
 	}
-	if !eval[bool](p, "(() => { const at = Date.UTC(2025, 0, 31, 12); return parseTime(formatTime(at, second)) === at; })()") {
+	if !eval[bool](p,
+		"(() => { const at = Date.UTC(2025, 0, 31, 12); return parseTime(formatTime(at, second)) === at; })()") {
 		t.Error("parseTime does not parse the result of formatTime")
 	}
 	p.screenshot("korean")
@@ -140,14 +151,16 @@ func TestLogsRows(t *testing.T) {
 	stamp := time.Now().Add(-time.Minute).UTC().Format(time.DateTime)
 	servetest.NewClient(t, base).Post("ingest?label=file=/var/log/shop.log",
 		stamp+" \x1b[31mERROR\x1b[0m declined\n\tat shop.Till.pay(Till.java:9)").Want(200)
-	ingestLines(t, base, `{"__CURSOR":"s=1","PRIORITY":"2","SYSLOG_IDENTIFIER":"till","MESSAGE":[27,91,109,104,105]}`)
+	ingestLines(t, base,
+		`{"__CURSOR":"s=1","PRIORITY":"2","SYSLOG_IDENTIFIER":"till","MESSAGE":[27,91,109,104,105]}`)
 	p := newTab(t, newBrowser(t), "minji", base)
 	p.waitForLines("hi", "ERROR declined")
 	p.waitFor("the services",
 		"[...document.querySelectorAll('#rows .service')].map((s) => s.textContent).join() === 'till,shop.log'")
 	p.waitFor("both levels in the legend", "$('legend').textContent === 'error + fatal 2'")
 	eval[bool](p, "[...document.querySelectorAll('#rows summary')].at(-1).click(), true")
-	p.waitFor("the trace, once", "$('rows').querySelector('.line-details') && $('rows').innerText.split('Till.java').length === 2")
+	p.waitFor("the trace, once",
+		"$('rows').querySelector('.line-details') && $('rows').innerText.split('Till.java').length === 2")
 	if eval[bool](p, "$('rows').innerText.includes('[31m')") {
 		t.Error("the page shows a color code as text")
 	}
@@ -165,7 +178,8 @@ func TestLogsPageQueryCompletionAndErrors(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
 	base := startLogs(t).URL() + "/"
-	ingestLines(t, base, lineAgo(time.Minute, "info", "one", `,"service":"pay","to whom":"Kim, J."`), lineAgo(2*time.Minute, "info", "two", `,"service":"chat"`))
+	ingestLines(t, base, lineAgo(time.Minute, "info", "one", `,"service":"pay","to whom":"Kim, J."`),
+		lineAgo(2*time.Minute, "info", "two", `,"service":"chat"`))
 	p := newTab(t, browser, "minji", base)
 	p.waitForLines("one", "two")
 	p.waitFor("the fields", "fields.length > 0")
@@ -186,9 +200,11 @@ func TestLogsPageQueryCompletionAndErrors(t *testing.T) {
 
 	p.submitQuery(`"ONE" OR (two NOT chat)`)
 	p.waitForLines("one")
-	p.waitFor("the highlighted word", "[...document.querySelectorAll('#rows mark')].map((m) => m.textContent).join() === 'one'")
+	p.waitFor("the highlighted word",
+		"[...document.querySelectorAll('#rows mark')].map((m) => m.textContent).join() === 'one'")
 	p.submitQuery("service:pay OR")
-	p.waitFor("the syntax error", "$('error').textContent === 'Unexpected end of the query; want a word or a quoted phrase' && $('query').ariaInvalid === 'true'")
+	p.waitFor("the syntax error",
+		"$('error').textContent === 'Unexpected end of the query; want a word or a quoted phrase' && $('query').ariaInvalid === 'true'")
 	p.screenshot("wrong")
 	p.submitQuery("service:none")
 	p.waitFor("the advice",
@@ -214,22 +230,29 @@ func TestLogsPageScrollsAndZooms(t *testing.T) {
 	}
 	ingestLines(t, base, lines...)
 	p := newTab(t, browser, "minji", base+"?from=-24h")
-	p.waitFor("the first page of lines", "document.querySelectorAll('#rows > li').length >= 100 && !$('results').hasAttribute('aria-busy')")
-	p.waitFor("all lines after scrolling down", fmt.Sprintf("(scrollTo(0, document.body.scrollHeight), document.querySelectorAll('#rows > li').length >= %d)", count))
+	p.waitFor("the first page of lines",
+		"document.querySelectorAll('#rows > li').length >= 100 && !$('results').hasAttribute('aria-busy')")
+	p.waitFor("all lines after scrolling down",
+		fmt.Sprintf(
+			"(scrollTo(0, document.body.scrollHeight), document.querySelectorAll('#rows > li').length >= %d)", count))
 	if diff := cmp.Diff(want, eval[[]string](p, linesJS)); diff != "" {
 		t.Errorf("lines mismatch (-want +got):\n%s", diff)
 	}
 	eval[bool](p, "scrollTo(0, 0), true")
-	box := eval[[]float64](p, "(({ x, y, width, height }) => [x, y, width, height])($('histogram').getBoundingClientRect())")
+	box := eval[[]float64](p,
+		"(({ x, y, width, height }) => [x, y, width, height])($('histogram').getBoundingClientRect())")
 	mouse := func(kind input.DispatchMouseEventType, part float64) {
-		devTools(p, input.DispatchMouseEvent, input.DispatchMouseEventParams{Type: kind, X: box[0] + box[2]*part, Y: box[1] + box[3]/2, Button: input.MouseButtonLeft, ClickCount: 1})
+		devTools(p, input.DispatchMouseEvent, input.DispatchMouseEventParams{
+			Type: kind, X: box[0] + box[2]*part, Y: box[1] + box[3]/2, Button: input.MouseButtonLeft, ClickCount: 1,
+		})
 	}
 	mouse(input.DispatchMouseEventTypeMousePressed, .9)
 	mouse(input.DispatchMouseEventTypeMouseMoved, .99)
 	p.waitFor("the line count of the dragged range", "/: \\d+ lines$/.test($('caption').textContent)")
 	p.screenshot("drag")
 	mouse(input.DispatchMouseEventTypeMouseReleased, .99)
-	p.waitFor("a narrower time range", "new URLSearchParams(location.search).get('to') && chart.to - chart.from < 4 * hour")
+	p.waitFor("a narrower time range",
+		"new URLSearchParams(location.search).get('to') && chart.to - chart.from < 4 * hour")
 	p.do(chromedp.Click(chromedp.CSS("#zoom-out")))
 	p.waitFor("a wider time range", "chart.to - chart.from > 4 * hour")
 }
@@ -248,7 +271,8 @@ func TestLogsPageLiveTail(t *testing.T) {
 	p.waitForLines("before")
 	eval[bool](p, "document.querySelector('#rows summary').click(), true")
 	ingestLines(t, base, lineAgo(0, "info", "one", ""))
-	p.waitFor("the notice about a new line", "$('new-lines').textContent === '1 line arrived ↑' && !$('new-lines').hidden")
+	p.waitFor("the notice about a new line",
+		"$('new-lines').textContent === '1 line arrived ↑' && !$('new-lines').hidden")
 	p.screenshot("held")
 	p.do(chromedp.Click(chromedp.CSS("#new-lines")))
 	p.waitForLines("one", "before")
@@ -312,18 +336,23 @@ func TestLogsPageLayoutAndContrast(t *testing.T) {
 		msg := []string{"request", "connection refused by the peer, trying again", "동네 지도를 다시 만들었어요"}[i%3]
 		service := []string{"chat", "pay", "auth"}[i%3]
 		status := 200 + i%2*300
-		fields := fmt.Sprintf(`,"service":%q,"path":"/rooms/{room}/messages","status":%d,"trace_id":"%032x","long":%q`, service, status, i, strings.Repeat("word", 60))
+		fields := fmt.Sprintf(
+			`,"service":%q,"path":"/rooms/{room}/messages","status":%d,"trace_id":"%032x","long":%q`,
+			service, status, i, strings.Repeat("word", 60))
 		lines = append(lines, lineAgo(time.Duration(i*i)*20*time.Millisecond, level, msg, fields))
 	}
 	ingestLines(t, base, lines...)
 	p := newTab(t, browser, "minji", base+"?from=-1h")
-	p.waitFor("the lines", "document.querySelectorAll('#rows > li').length >= 100 && document.querySelector('#fields details[open] button')")
+	p.waitFor("the lines",
+		"document.querySelectorAll('#rows > li').length >= 100 && document.querySelector('#fields details[open] button')")
 	for _, scheme := range []string{"light", "dark"} {
 		p.setColorScheme(scheme)
 		p.waitFor("the scheme", "matchMedia('(prefers-color-scheme: "+scheme+")').matches")
 		for _, width := range []int64{1280, 400} {
 			p.do(chromedp.EmulateViewport(width, 800))
-			for _, step := range []string{"true", "document.querySelector('#rows summary').click()", "$('help').showPopover()"} {
+			for _, step := range []string{
+				"true", "document.querySelector('#rows summary').click()", "$('help').showPopover()",
+			} {
 				eval[bool](p, step+", true")
 				p.screenshot(fmt.Sprintf("%s-%d-%d", scheme, width, len(step)))
 				for _, lowContrast := range eval[[]string](p, lowContrastJS) {
@@ -345,14 +374,18 @@ func TestLogsBehindGateway(t *testing.T) {
 	browser := newBrowser(t)
 	sys := startSystem(t, "logs", "chat")
 	p := sys.visit(t, browser, "admin", "/logs/")
-	p.waitFor("lines of several services", "new Set([...document.querySelectorAll('#rows .service')].map((s) => s.textContent)).size > 1")
+	p.waitFor("lines of several services",
+		"new Set([...document.querySelectorAll('#rows .service')].map((s) => s.textContent)).size > 1")
 	// The demo users' requests are in the log too, but none of them uses this route.
 	p.fetchText("/chat/rooms/nowhere")
-	p.waitFor("the request, live", "[...document.querySelectorAll('#rows .content')].some((row) => row.textContent.includes('GET /rooms/{room}'))")
+	p.waitFor("the request, live",
+		"[...document.querySelectorAll('#rows .content')].some((row) => row.textContent.includes('GET /rooms/{room}'))")
 	p.screenshot("live")
-	traceID := eval[string](p, `[...document.querySelectorAll('#rows .content')].find((row) => row.textContent.includes('GET /rooms/{room}')).textContent.match(/trace_id=([0-9a-f]{32})/)[1]`)
+	traceID := eval[string](p,
+		`[...document.querySelectorAll('#rows .content')].find((row) => row.textContent.includes('GET /rooms/{room}')).textContent.match(/trace_id=([0-9a-f]{32})/)[1]`)
 	p.waitFor("the gateway's line for the request, which arrives separately",
-		"[...document.querySelectorAll('#rows .content')].filter((row) => row.textContent.includes("+quoted(traceID)+")).length >= 2")
+		"[...document.querySelectorAll('#rows .content')].filter((row) => row.textContent.includes("+
+			quoted(traceID)+")).length >= 2")
 	p.do(chromedp.Navigate(sys.base + "/logs/?" + url.Values{"q": {"trace_id:" + traceID}}.Encode()))
 	p.waitFor("the gateway and chat in one trace",
 		"['chat', 'gateway'].every((name) => [...document.querySelectorAll('#rows .service')].some((s) => s.textContent === name))")

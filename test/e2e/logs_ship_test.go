@@ -175,14 +175,17 @@ func checkShipsOnce(t *testing.T, s shipper, arrived func() []int, disturb func(
 	}
 }
 
-// TestShippersDeliverEachLineOnce runs each shipper against a logs that is killed and restarted, and against a store
-// that rejects every third batch.
+// TestShippersDeliverEachLineOnce runs each shipper against a logs that is killed and restarted,
+// and against a store that rejects every third batch.
 func TestShippersDeliverEachLineOnce(t *testing.T) {
 	t.Parallel()
 	dir, program := installNode(t, "shippers"), "logs"
 	for name, startShipper := range shippers {
 		if name != shipperWithoutIDs {
-			t.Run("killed/"+name, func(t *testing.T) { t.Parallel(); shipWithRestarts(t, program, dir, startShipper) })
+			t.Run("killed/"+name, func(t *testing.T) {
+				t.Parallel()
+				shipWithRestarts(t, program, dir, startShipper)
+			})
 		}
 		t.Run("rejected/"+name, func(t *testing.T) {
 			t.Parallel()
@@ -212,7 +215,9 @@ func shipWithRestarts(t *testing.T, program, dir string, startShipper func(t *te
 		front.forwardTo(service.Addr)
 	}
 	restart()
-	checkShipsOnce(t, startShipper(t, front.url(), dir), func() []int { return storedNumbers(t, service.URL()) }, restart)
+	checkShipsOnce(t, startShipper(t, front.url(), dir), func() []int {
+		return storedNumbers(t, service.URL())
+	}, restart)
 }
 
 // countLines returns the number of stored lines that match a query.

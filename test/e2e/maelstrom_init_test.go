@@ -16,7 +16,9 @@ func TestStoreBeforeInit(t *testing.T) {
 	options := []string{"--node-count", "2", "--time-limit", "3", "--rate", "20"}
 	var runs []harnessRun
 	for _, workload := range []string{"txn-list-append", "txn-rw-register"} {
-		runs = append(runs, harnessRun{workload, bin, append([]string{"-w", workload}, options...), 0, []string{"VALID"}})
+		runs = append(runs, harnessRun{
+			workload, bin, append([]string{"-w", workload}, options...), 0, []string{"VALID"},
+		})
 	}
 	runAll(t, servetest.Program(t, "dongne/maelstrom"), t.TempDir(), runs...)
 }

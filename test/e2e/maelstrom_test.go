@@ -87,26 +87,39 @@ func TestPythonAndJavaScriptExamplesPass(t *testing.T) {
 	for _, language := range []string{"python/%s.py", "javascript/%s.js"} {
 		bin := func(name string) string { return filepath.Join(examples, fmt.Sprintf(language, name)) }
 		runs = append(runs,
-			harnessRun{bin("echo"), bin("echo"), []string{"-w", "echo", "--node-count", "2", "--time-limit", "2", "--rate", "30"}, 0, []string{"VALID"}},
-			harnessRun{bin("unique_ids"), bin("unique_ids"), []string{"-w", "unique-ids", "--node-count", "3", "--time-limit", "2", "--rate", "200",
+			harnessRun{
+				bin("echo"), bin("echo"), []string{"-w", "echo", "--node-count", "2", "--time-limit",
+					"2", "--rate", "30"}, 0, []string{"VALID"},
+			},
+			harnessRun{bin("unique_ids"), bin("unique_ids"), []string{"-w", "unique-ids",
+				"--node-count", "3", "--time-limit", "2", "--rate", "200",
 				"--nemesis", "partition", "--availability", "total"}, 0, []string{"VALID"}},
-			harnessRun{bin("broadcast"), bin("broadcast"), []string{"-w", "broadcast", "--node-count", "5", "--time-limit", "4", "--rate", "20",
+			harnessRun{bin("broadcast"), bin("broadcast"), []string{"-w", "broadcast", "--node-count",
+				"5", "--time-limit", "4", "--rate", "20",
 				"--nemesis", "partition", "--nemesis-interval", "2"}, 0, []string{"VALID", "start-partition"}})
 	}
 	for _, language := range []string{"python/%s.py", "javascript/%s.js"} {
 		for _, c := range []struct{ program, workload, rate, concurrency string }{
-			{"bank", "bank", "20", "1n"}, {"g_set", "g-set", "40", "1n"}, {"kafka", "kafka", "40", "2n"}, {"lin_kv", "lin-kv", "40", "4n"},
+			{"bank", "bank", "20", "1n"}, {"g_set", "g-set", "40", "1n"},
+			{"kafka", "kafka", "40", "2n"}, {"lin_kv", "lin-kv", "40", "4n"},
 			{"txn", "txn-list-append", "20", "1n"}, {"txn", "txn-rw-register", "20", "1n"},
 		} {
 			bin := filepath.Join(examples, fmt.Sprintf(language, c.program))
-			runs = append(runs, harnessRun{bin + " for " + c.workload, bin, []string{"-w", c.workload, "--node-count", "2", "--time-limit", "3", "--recovery", "2",
-				"--rate", c.rate, "--concurrency", c.concurrency}, 0, []string{"VALID"}})
+			runs = append(runs,
+				harnessRun{bin + " for " + c.workload, bin, []string{"-w", c.workload, "--node-count",
+					"2", "--time-limit", "3", "--recovery", "2",
+					"--rate", c.rate, "--concurrency", c.concurrency}, 0, []string{"VALID"}})
 		}
 	}
-	for bin, workloadArgs := range map[string][]string{"python/g_counter.py": {"-w", "g-counter", "--staleness", "0"}, "javascript/counter.js": {"-w", "pn-counter"}} {
+	for bin, workloadArgs := range map[string][]string{
+		"python/g_counter.py":   {"-w", "g-counter", "--staleness", "0"},
+		"javascript/counter.js": {"-w", "pn-counter"},
+	} {
 		bin = filepath.Join(examples, bin)
-		runs = append(runs, harnessRun{bin, bin, append(workloadArgs, "--node-count", "3", "--time-limit", "4", "--rate", "50", "--recovery", "3",
-			"--nemesis", "partition", "--nemesis-interval", "2"), 0, []string{"VALID", "start-partition"}})
+		runs = append(runs,
+			harnessRun{bin, bin, append(workloadArgs, "--node-count", "3", "--time-limit", "4",
+				"--rate", "50", "--recovery", "3",
+				"--nemesis", "partition", "--nemesis-interval", "2"), 0, []string{"VALID", "start-partition"}})
 	}
 	runAll(t, harness, t.TempDir(), runs...)
 }
@@ -119,7 +132,8 @@ func TestManyNodes(t *testing.T) {
 		{"test", "-w", "echo", "--node-count", "200", "--time-limit", "2", "--rate", "400"},
 		{"sim", "-w", "echo", "--node-count", "5000", "--time-limit", "2", "--rate", "2500"},
 	} {
-		if out := runIn(t, root, nil, harness, append(args, "--store", t.TempDir())...); !strings.Contains(out, "VALID") {
+		if out := runIn(t, root, nil, harness,
+			append(args, "--store", t.TempDir())...); !strings.Contains(out, "VALID") {
 			t.Errorf("maelstrom %q did not print VALID:\n%.3000s", args, out)
 		}
 	}
@@ -150,48 +164,73 @@ func TestHarnessExplainsNodeMistakes(t *testing.T) {
 	requireProgram(t, "node", "nodejs")
 	harness := servetest.Program(t, "dongne/maelstrom")
 	echo := []string{"-w", "echo", "--node-count", "2", "--time-limit", "2", "--rate", "30"}
-	broadcast := []string{"-w", "broadcast", "--node-count", "3", "--time-limit", "3", "--rate", "40", "--recovery", "3"}
-	partitioned := append(broadcast[:len(broadcast):len(broadcast)], "--nemesis", "partition", "--nemesis-interval", "10", "--nemesis-seed", "2", "--topology", "total")
-	counter := []string{"-w", "g-counter", "--node-count", "3", "--time-limit", "3", "--rate", "100", "--recovery", "2"}
+	broadcast := []string{
+		"-w", "broadcast", "--node-count", "3", "--time-limit", "3", "--rate", "40", "--recovery", "3",
+	}
+	partitioned := append(broadcast[:len(broadcast):len(broadcast)], "--nemesis", "partition",
+		"--nemesis-interval", "10", "--nemesis-seed", "2", "--topology", "total")
+	counter := []string{
+		"-w", "g-counter", "--node-count", "3", "--time-limit", "3", "--rate", "100", "--recovery", "2",
+	}
 	py := func(old, new string) string { return modifiedExample(t, "python/echo.py", old, new) }
 	runAll(t, harness, t.TempDir(),
-		harnessRun{"ignores a failed cas", modifiedExample(t, "python/g_counter.py", `if answer["type"] == "cas_ok":`, `if True:`), counter, 1,
+		harnessRun{"ignores a failed cas", modifiedExample(t, "python/g_counter.py",
+			`if answer["type"] == "cas_ok":`, `if True:`), counter, 1,
 			[]string{"final read", "the acknowledged adds sum to"}},
-		harnessRun{"prints on stdout", py(`    request = message["body"]`, `    request = message["body"]; print("got", request["type"], flush=True)`), echo, 1,
+		harnessRun{"prints on stdout", py(`    request = message["body"]`,
+			`    request = message["body"]; print("got", request["type"], flush=True)`), echo, 1,
 			[]string{"n0 printed a line on stdout that is not a valid message: byte 1: invalid JSON",
 				"write logs to stderr", "| got init"}},
-		harnessRun{"JavaScript prints on stdout", modifiedExample(t, "javascript/echo.js", "  } else {", "  } else {\n    console.log(`answering ${src}`);"), echo, 1,
+		harnessRun{"JavaScript prints on stdout", modifiedExample(t, "javascript/echo.js",
+			"  } else {", "  } else {\n    console.log(`answering ${src}`);"), echo, 1,
 			[]string{"printed a line on stdout that is not a valid message", "| answering c"}},
-		harnessRun{"does not flush", py("}), flush=True)", "}))"), echo, 255, []string{"Does it flush its output after each message?"}},
+		harnessRun{
+			"does not flush", py("}), flush=True)", "}))"), echo, 255,
+			[]string{"Does it flush its output after each message?"},
+		},
 		harnessRun{"omits the newline", py("}), flush=True)", "}), end='', flush=True)"), echo,
 			255, []string{"the node printed a message without a trailing newline", `{"src": "n`}},
 		harnessRun{"prints no JSON", py("print(json.dumps({", "print(({"), echo, 255,
 			[]string{"JSON needs double quotes: in Python, print json.dumps(message)"}},
-		harnessRun{"does not reply", py(`    send(message["src"], reply)`, `    if not reply.get("echo", "").endswith(tuple("13579")): send(message["src"], reply)`), echo, 1,
+		harnessRun{"does not reply",
+			py(`    send(message["src"], reply)`,
+				`    if not reply.get("echo", "").endswith(tuple("13579")): send(message["src"], reply)`), echo, 1,
 			[]string{`did not echo a request: the request with "Please echo `, "timed out at"}},
-		harnessRun{"replies to another request", py(`{"in_reply_to": request["msg_id"]}`, `{"in_reply_to": request["msg_id"] + (request["type"] == "echo")}`), echo, 1,
+		harnessRun{"replies to another request", py(`{"in_reply_to": request["msg_id"]}`,
+			`{"in_reply_to": request["msg_id"] + (request["type"] == "echo")}`), echo, 1,
 			[]string{`a reply refers to a request that was never sent: "in_reply_to" is 2`,
 				` did not echo a request: the request with "Please echo `}},
 		harnessRun{"wrong type", py(`"echo_ok"`, `"echo"`), echo, 1,
 			[]string{`the reply to echo has type "echo", but it must have type "echo_ok"`}},
-		harnessRun{"extra field", py(`reply["type"] = "echo_ok"`, `reply["type"] = "echo_ok"; reply["debug"] = 1`), echo, 1,
+		harnessRun{"extra field", py(`reply["type"] = "echo_ok"`,
+			`reply["type"] = "echo_ok"; reply["debug"] = 1`), echo, 1,
 			[]string{`echo_ok has an unexpected field "debug"`}},
-		harnessRun{"string instead of a number", py(`{"in_reply_to": request["msg_id"]}`, `{"in_reply_to": request["msg_id"] if request["type"] == "init" else str(request["msg_id"])}`), echo, 1,
+		harnessRun{"string instead of a number",
+			py(`{"in_reply_to": request["msg_id"]}`,
+				`{"in_reply_to": request["msg_id"] if request["type"] == "init" else str(request["msg_id"])}`), echo, 1,
 			[]string{`"in_reply_to"`}},
-		harnessRun{"no body", py(`"dest": dest, "body": body}`, `"dest": dest, **(body if body["type"] != "init_ok" else {"body": body})}`), echo, 1,
+		harnessRun{"no body", py(`"dest": dest, "body": body}`,
+			`"dest": dest, **(body if body["type"] != "init_ok" else {"body": body})}`), echo, 1,
 			[]string{"unexpected field ", "move it into the body"}},
 		harnessRun{"crashes", py(`reply["echo"] = request["echo"]`, `reply["echo"] = request["ehco"]`), echo, 1,
 			[]string{"exited unexpectedly: exit status 1", "| stderr: KeyError: 'ehco'"}},
 		harnessRun{"cannot start", py("import sys", "import sys, no_such_module"), echo, 255,
 			[]string{"the process exited (exit status 1) before it replied to init",
 				"No module named 'no_such_module'"}},
-		harnessRun{"no topology", modifiedExample(t, "python/broadcast.py", `return {"type": "topology_ok"}`, `print("what is that?", file=sys.stderr)`), broadcast, 255,
+		harnessRun{"no topology",
+			modifiedExample(t, "python/broadcast.py", `return {"type": "topology_ok"}`,
+				`print("what is that?", file=sys.stderr)`), broadcast, 255,
 			[]string{`did not reply to "topology" within `, "stderr: what is that?"}},
-		harnessRun{"unknown destination", py(`    send(message["src"], reply)`, `    send(message["src"], reply); send("n9", reply)`), echo, 1,
+		harnessRun{"unknown destination", py(`    send(message["src"], reply)`,
+			`    send(message["src"], reply); send("n9", reply)`), echo, 1,
 			[]string{`sent a message to "n9", which does not exist`}},
-		harnessRun{"string instead of an array", modifiedExample(t, "python/broadcast.py", `"messages": values}`, `"messages": str(values)}`), broadcast, 1,
+		harnessRun{"string instead of an array", modifiedExample(t, "python/broadcast.py",
+			`"messages": values}`, `"messages": str(values)}`), broadcast, 1,
 			[]string{`"messages" of read_ok must be an array, not "[`}},
-		harnessRun{"sends once", filepath.Join(examples, "python/naive_broadcast.py"), partitioned, 1, []string{"final read at", "(acknowledged by"}},
+		harnessRun{
+			"sends once", filepath.Join(examples, "python/naive_broadcast.py"), partitioned,
+			1, []string{"final read at", "(acknowledged by"},
+		},
 		harnessRun{"loses a value", modifiedExample(t, "javascript/broadcast.js", "values.add(v)",
 			"v === 5 || values.add(v)"), broadcast, 1, []string{"missing 5 (acknowledged by"}},
 	)
@@ -234,19 +273,27 @@ func TestMaelstromReports(t *testing.T) {
 		"    kind = body[\"type\"]\n    print('heard <b>', kind, file=sys.stderr)\n"+
 			"    if kind == \"read\":\n        print('<script>document.title = \"taken\"</script>', flush=True)")
 	args := func(more ...string) []string {
-		return append([]string{"-w", "broadcast", "--node-count", "3", "--time-limit", "2", "--rate", "40", "--recovery", "3"}, more...)
+		return append([]string{
+			"-w", "broadcast", "--node-count", "3", "--time-limit", "2", "--rate", "40", "--recovery", "3",
+		}, more...)
 	}
 	store := t.TempDir()
 	reports := runAll(t, harness, store,
-		harnessRun{"passes", filepath.Join(examples, "python/broadcast.py"), args("--nemesis", "partition", "--nemesis-interval", "3", "--topology", "total"), 0, nil},
-		harnessRun{"forgets", harness, args("--", "node", "mutant", "broadcast-forgetful"), 1, []string{"missing 7 "}},
+		harnessRun{
+			"passes", filepath.Join(examples, "python/broadcast.py"), args("--nemesis", "partition",
+				"--nemesis-interval", "3", "--topology", "total"), 0, nil,
+		},
+		harnessRun{
+			"forgets", harness, args("--", "node", "mutant", "broadcast-forgetful"), 1, []string{"missing 7 "},
+		},
 		harnessRun{"prints markup", markup, args(), 1, nil})
 	base := serveReports(t, harness, store) + "/"
 	openReport := func(name string, i int) *tab { return newTab(t, browser, name, base+reports[i]) }
 
 	list := newTab(t, browser, "list", base)
 	list.waitFor("all runs", `document.querySelectorAll('td.verdict').length === 3`)
-	list.waitFor("their verdicts", `document.querySelectorAll('td.verdict.pass').length === 1 && document.querySelectorAll('td.verdict.fail').length === 2`)
+	list.waitFor("their verdicts",
+		`document.querySelectorAll('td.verdict.pass').length === 1 && document.querySelectorAll('td.verdict.fail').length === 2`)
 	list.checkReportLayout("list")
 	eval[bool](list, `document.querySelector('td.verdict.pass').closest('tr').querySelector('a').click(), true`)
 	list.waitFor("the run's report", `document.querySelector('.banner.pass')`)
@@ -265,7 +312,8 @@ func TestMaelstromReports(t *testing.T) {
 	printed := openReport("printed", 2)
 	printed.waitFor("the reason",
 		`document.querySelector('.banner li').textContent.includes('printed a line on stdout that is not a valid message')`)
-	printed.waitFor("the line as text", `document.querySelector('.finding pre').textContent.includes('<script>document.title')`)
+	printed.waitFor("the line as text",
+		`document.querySelector('.finding pre').textContent.includes('<script>document.title')`)
 	if title := eval[string](printed, "document.title"); title != "broadcast: Failed" {
 		t.Errorf("document.title = %q, want broadcast: Failed", title)
 	}
@@ -274,8 +322,11 @@ func TestMaelstromReports(t *testing.T) {
 
 	eval[bool](list, `history.back(), true`)
 	list.waitFor("all runs again", `document.querySelectorAll('input[name=run]').length === 3`)
-	eval[bool](list, `document.querySelectorAll('input[name=run]').forEach((run, i) => { run.checked = i > 0; }), document.querySelector('form button').click(), true`)
-	list.waitFor("two runs side by side", `location.pathname === '/compare' && document.querySelectorAll('td.verdict').length === 2 && `+loadedImageCountJS+` === 6`)
+	eval[bool](list,
+		`document.querySelectorAll('input[name=run]').forEach((run, i) => { run.checked = i > 0; }), document.querySelector('form button').click(), true`)
+	list.waitFor("two runs side by side",
+		`location.pathname === '/compare' && document.querySelectorAll('td.verdict').length === 2 && `+
+			loadedImageCountJS+` === 6`)
 	// Even a very large number must fit on the page.
 	eval[string](list, `document.querySelector('td.number').textContent = '× 1,234,567,890'`)
 	list.checkReportLayout("compared")
@@ -284,15 +335,20 @@ func TestMaelstromReports(t *testing.T) {
 // checkLogSearch searches the nodes' standard error output in a report.
 func checkLogSearch(page *tab) {
 	search := func(word string) {
-		eval[bool](page, fmt.Sprintf(`(() => { const search = document.querySelector('#search'); search.value = %q; search.dispatchEvent(new Event('input')); return true; })()`, word))
+		eval[bool](page,
+			fmt.Sprintf(
+				`(() => { const search = document.querySelector('#search'); search.value = %q; search.dispatchEvent(new Event('input')); return true; })()`, word))
 	}
 	search("<B> topology")
-	page.waitFor("a line of each node", `document.querySelector('#found').textContent === '3 lines' && document.querySelectorAll('.log[open] mark').length === 3`)
+	page.waitFor("a line of each node",
+		`document.querySelector('#found').textContent === '3 lines' && document.querySelectorAll('.log[open] mark').length === 3`)
 	page.waitFor("markup as text", `document.querySelector('.log mark').textContent === '<b> topology'`)
 	search("no such line")
-	page.waitFor("no line", `document.querySelector('#found').textContent === '0 lines' && document.querySelectorAll('.log:not([hidden])').length === 0`)
+	page.waitFor("no line",
+		`document.querySelector('#found').textContent === '0 lines' && document.querySelectorAll('.log:not([hidden])').length === 0`)
 	search("")
-	page.waitFor("all lines again", `document.querySelectorAll('.log:not([hidden])').length === 3 && document.querySelector('.log pre').textContent.includes('heard <b> init')`)
+	page.waitFor("all lines again",
+		`document.querySelectorAll('.log:not([hidden])').length === 3 && document.querySelector('.log pre').textContent.includes('heard <b> init')`)
 }
 
 // inDiagram wraps a JavaScript expression in which frame is the document of the diagram's iframe.
@@ -304,9 +360,11 @@ func inDiagram(expression string) string {
 func checkPassedReport(t *testing.T, page *tab) {
 	page.waitFor("the verdict", `document.querySelector('.banner.pass .verdict')?.textContent === 'Passed'`)
 	page.waitFor("the plots", loadedImageCountJS+" === 3")
-	page.waitFor("the diagram", inDiagram(`frame.querySelectorAll('g path').length > 20 && !frame.getElementById('tools').hidden`))
+	page.waitFor("the diagram",
+		inDiagram(`frame.querySelectorAll('g path').length > 20 && !frame.getElementById('tools').hidden`))
 	page.waitFor("the shaded partition", inDiagram(`frame.querySelectorAll('.fault').length > 0`))
-	if text := eval[string](page, "document.body.innerText"); !strings.Contains(text, "partition") || !strings.Contains(text, "stable latency") {
+	if text := eval[string](page, "document.body.innerText"); !strings.Contains(text, "partition") ||
+		!strings.Contains(text, "stable latency") {
 		t.Errorf("the page does not mention the partition or the stable latency:\n%s", text)
 	}
 	page.checkReportLayout("report")
@@ -322,13 +380,20 @@ func checkPassedReport(t *testing.T, page *tab) {
 func checkDiagram(page *tab) {
 	const shown = `[...frame.querySelectorAll('g[data-m]')].filter((g) => g.style.display !== 'none')`
 	before := eval[float64](page, inDiagram(`frame.querySelector('svg').getBoundingClientRect().height`))
-	eval[bool](page, inDiagram(`(() => { const kind = frame.getElementById('kind'); kind.value = 'gossip'; kind.dispatchEvent(new Event('change')); return true; })()`))
-	page.waitFor("only gossip messages", inDiagram(shown+`.length > 0 && `+shown+`.every((g) => g.dataset.kind === 'gossip')`))
-	page.waitFor("fewer rows", inDiagram(fmt.Sprintf(`frame.querySelector('svg').getBoundingClientRect().height < %f`, before)))
-	page.waitFor("only the nodes' columns", inDiagram(`/^n+$/.test([...frame.querySelectorAll('.name')].map((name) => name.style.display === 'none' ? '' : name.textContent[0]).join(''))`))
+	eval[bool](page,
+		inDiagram(`(() => { const kind = frame.getElementById('kind'); kind.value = 'gossip'; kind.dispatchEvent(new Event('change')); return true; })()`))
+	page.waitFor("only gossip messages",
+		inDiagram(shown+`.length > 0 && `+shown+`.every((g) => g.dataset.kind === 'gossip')`))
+	page.waitFor("fewer rows",
+		inDiagram(fmt.Sprintf(`frame.querySelector('svg').getBoundingClientRect().height < %f`, before)))
+	page.waitFor("only the nodes' columns",
+		inDiagram(`/^n+$/.test([...frame.querySelectorAll('.name')].map((name) => name.style.display === 'none' ? '' : name.textContent[0]).join(''))`))
 	eval[bool](page, inDiagram(`(frame.getElementById('closer').click(), true)`))
-	eval[bool](page, inDiagram(`(frame.querySelector('text[data-m="' + `+shown+`.find((g) => g.dataset.cause).dataset.m + '"]').dispatchEvent(new MouseEvent('click', { bubbles: true })), true)`))
-	page.waitFor("the message's causal chain", inDiagram(`frame.querySelectorAll('#chain li').length > 1 && /^c\d+ → n\d/.test(frame.querySelector('#chain li').textContent)`))
+	eval[bool](page,
+		inDiagram(`(frame.querySelector('text[data-m="' + `+shown+
+			`.find((g) => g.dataset.cause).dataset.m + '"]').dispatchEvent(new MouseEvent('click', { bubbles: true })), true)`))
+	page.waitFor("the message's causal chain",
+		inDiagram(`frame.querySelectorAll('#chain li').length > 1 && /^c\d+ → n\d/.test(frame.querySelector('#chain li').textContent)`))
 	eval[bool](page, `document.querySelector('#messages').scrollIntoView(), true`)
 	page.screenshot("diagram")
 }

@@ -15,7 +15,8 @@ import (
 // browser tests time out.
 func TestTakeCreatesWorkingModule(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "market")
-	runIn(t, root, nil, servetest.Program(t, "dongne"), "take", dir, "-module", "example.test/market", "-services", "auth")
+	runIn(t, root, nil, servetest.Program(t, "dongne"), "take", dir, "-module", "example.test/market",
+		"-services", "auth")
 	program := filepath.Join(t.TempDir(), "market")
 	runIn(t, dir, nil, "go", "build", "-o", program, ".")
 	runIn(t, dir, nil, program, "new", "reviews")
@@ -42,7 +43,8 @@ func TestTakeCreatesWorkingModule(t *testing.T) {
 		t.Errorf("/status still lists the deleted auth:\n%s", text)
 	}
 	page := newTab(t, newBrowser(t), "stranger", g.URL())
-	page.waitFor("a page without login or logout", "!$('open').hidden && $('log-in-link').hidden && !$('site-logout')")
+	page.waitFor("a page without login or logout",
+		"!$('open').hidden && $('log-in-link').hidden && !$('site-logout')")
 	g.End(t)
 }
 
@@ -65,8 +67,10 @@ func publishLocally(t *testing.T) (env []string) {
 	}
 	cache := strings.TrimSpace(runIn(t, root, nil, "go", "env", "GOMODCACHE"))
 	return []string{
-		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url." + repository + ".insteadOf", "GIT_CONFIG_VALUE_0=https://github.com/you/dongne",
-		"GOPRIVATE=github.com/you/*", "GOPROXY=file://" + filepath.ToSlash(cache) + "/cache/download", "GOSUMDB=off",
+		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url." + repository + ".insteadOf",
+		"GIT_CONFIG_VALUE_0=https://github.com/you/dongne",
+		"GOPRIVATE=github.com/you/*", "GOPROXY=file://" + filepath.ToSlash(cache) + "/cache/download",
+		"GOSUMDB=off",
 		"GOMODCACHE=" + t.TempDir(), "GOFLAGS=-modcacherw -trimpath", "GOWORK=off",
 	}
 }
@@ -126,7 +130,8 @@ func TestFromAnotherModule(t *testing.T) {
 	runIn(t, dir, env, "go", "mod", "tidy")
 
 	runIn(t, dir, env, "go", "build", "-o", "node", ".")
-	output := runIn(t, dir, env, "go", "tool", "maelstrom", "test", "-w", "echo", "--bin", "node", "--time-limit", "1")
+	output := runIn(t, dir, env, "go", "tool", "maelstrom", "test", "-w", "echo", "--bin", "node",
+		"--time-limit", "1")
 	for _, want := range []string{"Everything looks good!", "\nAgain: go tool maelstrom test -w echo --bin node "} {
 		if !strings.Contains(output, want) {
 			t.Errorf("go tool maelstrom test did not print %q:\n%s", want, output)

@@ -93,7 +93,8 @@ func TestResponsesMatchLastRelease(t *testing.T) {
 				}
 				checked++
 				if err := spec.Check(e); err != nil {
-					t.Errorf("%s: %s %s: the %d response violates the released spec: %v", e.Test, e.Method, e.URL, e.Response.Status, err)
+					t.Errorf("%s: %s %s: the %d response violates the released spec: %v",
+						e.Test, e.Method, e.URL, e.Response.Status, err)
 				}
 			}
 			if checked == 0 {

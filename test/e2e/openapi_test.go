@@ -159,7 +159,8 @@ func mergedSpec(t *testing.T) []byte {
 // Some tests record thousands.
 const maxSimilarExchanges = 100
 
-// TestRecordedExchangesMatchSpecs validates the exchanges that the services' own tests recorded against their specs.
+// TestRecordedExchangesMatchSpecs validates the exchanges that the services' own tests recorded
+// against their specs.
 func TestRecordedExchangesMatchSpecs(t *testing.T) {
 	t.Parallel() // Most other parallel tests are idle.
 	dir := exchanges(t)
@@ -173,14 +174,17 @@ func TestRecordedExchangesMatchSpecs(t *testing.T) {
 			for i, e := range all {
 				operation, err := c.check(e)
 				if err != nil {
-					t.Errorf("exchange %d (%s, %s): %s %s with status %d violates the spec: %v", i+1, e.Test, e.Route, e.Method, e.URL, e.Response.Status, err)
+					t.Errorf("exchange %d (%s, %s): %s %s with status %d violates the spec: %v",
+						i+1, e.Test, e.Route, e.Method, e.URL, e.Response.Status, err)
 				}
 				if err := c.servetestDoc.Check(e); err != nil {
-					t.Errorf("exchange %d: %s %s: %d: servetest's validator: %v", i+1, e.Method, e.URL, e.Response.Status, err)
+					t.Errorf("exchange %d: %s %s: %d: servetest's validator: %v",
+						i+1, e.Method, e.URL, e.Response.Status, err)
 				}
 				code := codeOf(e)
 				if code != "" && codes != nil && !slices.Contains(codes.Value.Examples, any(code)) {
-					t.Errorf("%s %s: %d: the spec does not list the code %s", e.Method, e.URL, e.Response.Status, code)
+					t.Errorf("%s %s: %d: the spec does not list the code %s",
+						e.Method, e.URL, e.Response.Status, code)
 				}
 				seen[operation]++
 			}
@@ -242,7 +246,9 @@ func exchanges(t *testing.T) string {
 		return dir
 	}
 	// These packages make most of the requests to logs.
-	args := []string{"test", "-count=1", "./logs/api", "./logs/elastic", "./logs/loki", "./logs/alert", "./logs/topic"}
+	args := []string{
+		"test", "-count=1", "./logs/api", "./logs/elastic", "./logs/loki", "./logs/alert", "./logs/topic",
+	}
 	for _, name := range append(serviceNames(t), exampleDirs...) {
 		args = append(args, "./"+name)
 	}
@@ -372,7 +378,8 @@ func bodyOf(m servetest.Message) (string, error) {
 // checkUnrouted validates the response to a request that was rejected before routing. It must be a
 // problem, with any error status.
 func (c *apiSpec) checkUnrouted(e servetest.Exchange) error {
-	if kind := e.Response.Header.Get("Content-Type"); e.Response.Status < 400 || kind != "application/problem+json" {
+	if kind := e.Response.Header.Get("Content-Type"); e.Response.Status < 400 ||
+		kind != "application/problem+json" {
 		return fmt.Errorf("status %d, content type %q: want a problem", e.Response.Status, kind)
 	}
 	if e.Method == http.MethodHead {
@@ -386,7 +393,9 @@ func (c *apiSpec) checkUnrouted(e servetest.Exchange) error {
 }
 
 // plainTextTypes are the content types whose bodies are validated as plain strings.
-var plainTextTypes = []string{"text/html", "text/javascript", "text/event-stream", "application/yaml", "application/x-ndjson"}
+var plainTextTypes = []string{
+	"text/html", "text/javascript", "text/event-stream", "application/yaml", "application/x-ndjson",
+}
 
 func init() { // The decoders are global in kin-openapi, so register them before any test runs.
 	for _, kind := range plainTextTypes {
@@ -394,10 +403,14 @@ func init() { // The decoders are global in kin-openapi, so register them before
 	}
 }
 
-func (c *apiSpec) checkRouted(e servetest.Exchange, r *http.Request, route *routers.Route, params map[string]string) error {
+func (c *apiSpec) checkRouted(
+	e servetest.Exchange, r *http.Request, route *routers.Route, params map[string]string,
+) error {
 	input := &openapi3filter.RequestValidationInput{
 		Request: r, PathParams: params, Route: route,
-		Options: &openapi3filter.Options{IncludeResponseStatus: true, AuthenticationFunc: openapi3filter.NoopAuthenticationFunc},
+		Options: &openapi3filter.Options{
+			IncludeResponseStatus: true, AuthenticationFunc: openapi3filter.NoopAuthenticationFunc,
+		},
 	}
 	if e.Response.Status < 300 && !e.Request.Truncated {
 		if err := openapi3filter.ValidateRequest(context.Background(), input); err != nil {
@@ -446,7 +459,10 @@ func TestMutants(t *testing.T) {
 	valid := func() servetest.Exchange {
 		return servetest.Exchange{
 			Method: "POST", URL: "/rooms/0sa5mqe1c01vb/messages", Route: "POST /rooms/{room}/messages",
-			Request: servetest.Message{Header: http.Header{"Content-Type": {"application/json"}, "X-User": {"minji"}, "Idempotency-Key": {"k"}}, Body: `{"text":"안녕"}`},
+			Request: servetest.Message{
+				Header: http.Header{"Content-Type": {"application/json"}, "X-User": {"minji"},
+					"Idempotency-Key": {"k"}}, Body: `{"text":"안녕"}`,
+			},
 			Response: servetest.Response{Status: 201, Message: servetest.Message{
 				Header: http.Header{"Content-Type": {"application/json"}},
 				Body:   `{"id":"0sa5mqe1c01vb","room":"0sa5mqe1c01va","from":"minji","text":"안녕","at":"2026-11-22T03:08:17.291Z"}`,
@@ -459,7 +475,12 @@ func TestMutants(t *testing.T) {
 	stream := func(e *servetest.Exchange) {
 		e.Method, e.URL, e.Route, e.Stream = "GET", "/stream", "GET /stream", true
 		e.Request = servetest.Message{Header: http.Header{"X-User": {"minji"}}}
-		e.Response = servetest.Response{Status: 200, Message: servetest.Message{Header: http.Header{"Content-Type": {"text/event-stream"}}, Body: "retry: 1000\n\n", Truncated: true}}
+		e.Response = servetest.Response{
+			Status: 200, Message: servetest.Message{
+				Header: http.Header{"Content-Type": {"text/event-stream"}}, Body: "retry: 1000\n\n",
+				Truncated: true,
+			},
+		}
 	}
 	e := valid()
 	stream(&e)
@@ -476,31 +497,46 @@ func TestMutants(t *testing.T) {
 		}
 	}
 	for name, mutate := range map[string]func(*servetest.Exchange){
-		"another status":           func(e *servetest.Exchange) { e.Response.Status = 202 },
-		"another content type":     func(e *servetest.Exchange) { e.Response.Header.Set("Content-Type", "text/plain") },
-		"no content type":          func(e *servetest.Exchange) { e.Response.Header.Del("Content-Type") },
-		"a field missing":          replace(`"from":"minji",`, ``),
-		"a field of another type":  replace(`"안녕"`, `7`),
-		"an id of another form":    replace(`0sa5mqe1c01vb`, `1`),
-		"not JSON":                 replace(`}`, ``),
-		"a header of another form": func(e *servetest.Exchange) { e.Response.Header.Set("Idempotency-Replayed", "maybe") },
+		"another status": func(e *servetest.Exchange) { e.Response.Status = 202 },
+		"another content type": func(e *servetest.Exchange) {
+			e.Response.Header.Set("Content-Type", "text/plain")
+		},
+		"no content type":         func(e *servetest.Exchange) { e.Response.Header.Del("Content-Type") },
+		"a field missing":         replace(`"from":"minji",`, ``),
+		"a field of another type": replace(`"안녕"`, `7`),
+		"an id of another form":   replace(`0sa5mqe1c01vb`, `1`),
+		"not JSON":                replace(`}`, ``),
+		"a header of another form": func(e *servetest.Exchange) {
+			e.Response.Header.Set("Idempotency-Replayed", "maybe")
+		},
 		"a required header missing": func(e *servetest.Exchange) {
 			e.Response = problemResponse(429)
 			e.Response.Header.Del("Retry-After")
 		},
-		"a problem without code":                    func(e *servetest.Exchange) { e.Response = problemResponse(404); replace(`"code":"c",`, ``)(e) },
-		"an accepted request with an unknown field": func(e *servetest.Exchange) { e.Request.Body = `{"text":"안녕","colour":"red"}` },
+		"a problem without code": func(e *servetest.Exchange) {
+			e.Response = problemResponse(404)
+			replace(`"code":"c",`, ``)(e)
+		},
+		"an accepted request with an unknown field": func(e *servetest.Exchange) {
+			e.Request.Body = `{"text":"안녕","colour":"red"}`
+		},
 		"an accepted field in a shared schema": func(e *servetest.Exchange) {
 			e.Request.Body = `{"attachments":[{"url":"/a","type":"image/png","size":1,"color":"red"}]}`
 		},
-		"an accepted body missing":          func(e *servetest.Exchange) { e.Request.Body = `` },
-		"a route that is not there":         func(e *servetest.Exchange) { e.URL, e.Route = "/hidden", "POST /hidden" },
+		"an accepted body missing": func(e *servetest.Exchange) { e.Request.Body = `` },
+		"a route that is not there": func(e *servetest.Exchange) {
+			e.URL, e.Route = "/hidden", "POST /hidden"
+		},
 		"a method that is not there":        func(e *servetest.Exchange) { e.Method = "TRACE" },
 		"a rejection that is not a problem": func(e *servetest.Exchange) { e.Route = ""; e.Response.Status = 405 },
-		"a stream that is not one":          func(e *servetest.Exchange) { stream(e); e.Response.Header.Set("Content-Type", "application/json") },
-		"a stream of another status":        func(e *servetest.Exchange) { stream(e); e.Response.Status = 206 },
+		"a stream that is not one": func(e *servetest.Exchange) {
+			stream(e)
+			e.Response.Header.Set("Content-Type", "application/json")
+		},
+		"a stream of another status": func(e *servetest.Exchange) { stream(e); e.Response.Status = 206 },
 		"a body where there is none": func(e *servetest.Exchange) {
-			e.URL, e.Route, e.Request.Body, e.Response.Status = "/rooms/0sa5mqe1c01vb/typing", "POST /rooms/{room}/typing", "", 204
+			e.URL, e.Route, e.Request.Body, e.Response.Status = "/rooms/0sa5mqe1c01vb/typing",
+				"POST /rooms/{room}/typing", "", 204
 		},
 	} {
 		e := valid()
@@ -533,6 +569,7 @@ func TestMutants(t *testing.T) {
 func problemResponse(status int) servetest.Response {
 	return servetest.Response{Status: status, Message: servetest.Message{
 		Header: http.Header{"Content-Type": {"application/problem+json"}, "Retry-After": {"1"}},
-		Body:   fmt.Sprintf(`{"type":"tag:dongne,2026:c","title":"t","status":%d,"code":"c","trace_id":"0af7651916cd43dd8448eb211c80319c","retryable":false}`, status),
+		Body: fmt.Sprintf(
+			`{"type":"tag:dongne,2026:c","title":"t","status":%d,"code":"c","trace_id":"0af7651916cd43dd8448eb211c80319c","retryable":false}`, status),
 	}}
 }

@@ -29,7 +29,8 @@ func (p *tab) openAccount(id, kind string) {
 
 // accountJS finds an account in the list.
 func accountJS(id string) string {
-	return fmt.Sprintf("[...document.querySelectorAll('#accounts button')].find((b) => b.dataset.id === %s)", quoted(id))
+	return fmt.Sprintf(
+		"[...document.querySelectorAll('#accounts button')].find((b) => b.dataset.id === %s)", quoted(id))
 }
 
 // submitTransfer fills in and submits the transfer form with the keyboard.
@@ -52,7 +53,8 @@ func (p *tab) confirmPayment(question string) {
 // waitForBalance waits until the list shows this balance for an account.
 func (p *tab) waitForBalance(id, balance string) {
 	p.t.Helper()
-	p.waitFor(fmt.Sprintf("%s with %s", id, balance), fmt.Sprintf("%s?.querySelector('.sum').textContent === %s", accountJS(id), quoted(balance)))
+	p.waitFor(fmt.Sprintf("%s with %s", id, balance),
+		fmt.Sprintf("%s?.querySelector('.sum').textContent === %s", accountJS(id), quoted(balance)))
 }
 
 // TestPayPageTransfers checks that one user's transfers, holds and escrows appear live on the
@@ -75,8 +77,10 @@ func TestPayPageTransfers(t *testing.T) {
 	minji.waitFor("the confirmation", "$('transfer-status').textContent === 'Sent ₩50,000 to minji.'")
 	minji.submitTransfer("minji", "junho", "12000", "자전거 <img src=x onerror=alert(1)> <b>&amp;")
 	junho.waitForBalance("junho", "₩12,000")
-	junho.waitFor("the event", `$('feed').firstChild.querySelector('.what').textContent === 'Transfer ₩12,000 from minji to junho'`)
-	junho.waitFor("the memo as text", `$('feed').firstChild.querySelector('.memo').textContent === '자전거 <img src=x onerror=alert(1)> <b>&amp;' && !document.querySelector('img')`)
+	junho.waitFor("the event",
+		`$('feed').firstChild.querySelector('.what').textContent === 'Transfer ₩12,000 from minji to junho'`)
+	junho.waitFor("the memo as text",
+		`$('feed').firstChild.querySelector('.memo').textContent === '자전거 <img src=x onerror=alert(1)> <b>&amp;' && !document.querySelector('img')`)
 	minji.waitForBalance("minji", "₩38,000")
 
 	minji.submitTransfer("minji", "junho", "38001", "")
@@ -84,7 +88,8 @@ func TestPayPageTransfers(t *testing.T) {
 	minji.submitTransfer("minji", "nobody", "1", "")
 	minji.waitFor("the rejection", `$('transfer-error').textContent === 'This account does not exist.'`)
 	minji.submitTransfer("minji", "junho", "1.5", "")
-	minji.waitFor("the error about decimals", `$('transfer-error').textContent === 'Enter the KRW amount without decimals.'`)
+	minji.waitFor("the error about decimals",
+		`$('transfer-error').textContent === 'Enter the KRW amount without decimals.'`)
 	minji.screenshot("refused")
 	minji.waitForBalance("minji", "₩38,000")
 
@@ -113,21 +118,24 @@ func TestPayPageTransfers(t *testing.T) {
 	// The payer releases an escrow, and the payee finds it by its reference.
 	minji.do(chromedp.Click(chromedp.CSS("#escrow")), chromedp.SendKeys(chromedp.CSS("#reference"), "item-7"))
 	minji.submitTransfer("minji", "junho", "5000", "bicycle")
-	minji.waitFor("the button", "$('feed').firstChild.querySelector('.todo button')?.textContent === 'Confirm receipt'")
+	minji.waitFor("the button",
+		"$('feed').firstChild.querySelector('.todo button')?.textContent === 'Confirm receipt'")
 	eval[bool](minji, "$('feed').firstChild.querySelector('.todo button').click(), true")
 	junho.waitForBalance("junho", "₩25,000")
 	junho.waitFor("the capture with the hold's memo", `!$('feed').firstChild.querySelector('.todo') &&
 		$('feed').firstChild.querySelector('.what').textContent.startsWith(t('transfer.captured')) &&
 		$('feed').firstChild.querySelector('.memo')?.textContent === 'bicycle'`)
 	junho.do(chromedp.SendKeys(chromedp.CSS("#find-reference"), "item-7"), enter)
-	junho.waitFor("the payment", `$('found').children.length === 1 && $('found').firstChild.querySelector('.memo').textContent === 'bicycle'`)
+	junho.waitFor("the payment",
+		`$('found').children.length === 1 && $('found').firstChild.querySelector('.memo').textContent === 'bicycle'`)
 	junho.screenshot("found")
 }
 
 // pressIn waits for a button with this label inside the container, and presses it.
 func (p *tab) pressIn(container, label string) {
 	p.t.Helper()
-	button := fmt.Sprintf("[...document.querySelectorAll(%s)].find((b) => b.textContent === %s && b.checkVisibility() && !b.disabled)", quoted(container+" button"), quoted(label))
+	button := fmt.Sprintf(
+		"[...document.querySelectorAll(%s)].find((b) => b.textContent === %s && b.checkVisibility() && !b.disabled)", quoted(container+" button"), quoted(label))
 	p.waitFor("the button "+label, button)
 	eval[bool](p, button+".click(), true")
 }
@@ -158,8 +166,10 @@ func TestPayPageStatementAndRefund(t *testing.T) {
 	// Money for a user without a wallet waits to be claimed.
 	minji.submitTransfer("minji", "@hana", "3000", "생일 축하해")
 	minji.confirmPayment("Send ₩3,000 to @hana?")
-	minji.waitFor("the claimable transfer", "$('transfer-status').textContent === '₩3,000 is waiting for @hana to claim it.'")
-	minji.waitFor("the remaining balance", "$('balance').textContent === '₩6,000' && $('balance-label').textContent === 'Available in minji'")
+	minji.waitFor("the claimable transfer",
+		"$('transfer-status').textContent === '₩3,000 is waiting for @hana to claim it.'")
+	minji.waitFor("the remaining balance",
+		"$('balance').textContent === '₩6,000' && $('balance-label').textContent === 'Available in minji'")
 	hana := newTab(t, browser, "hana", userPageURL(base, "hana", ""))
 	hana.waitFor("the claim", "!$('waiting-part').hidden && $('waiting').children.length === 1")
 	hana.screenshot("claim")
@@ -171,13 +181,15 @@ func TestPayPageStatementAndRefund(t *testing.T) {
 	eval[bool](hana, accountJS("acct_hana:KRW")+".click(), true")
 	hana.waitForStatementLine(1, "Claimed from minji", "+₩3,000", "생일 축하해")
 	hana.pressIn("#past", "Refund")
-	hana.waitFor("the full amount as the default", "$('past').querySelector('input').value === '3000' && document.activeElement === $('past').querySelector('input')")
+	hana.waitFor("the full amount as the default",
+		"$('past').querySelector('input').value === '3000' && document.activeElement === $('past').querySelector('input')")
 	hana.screenshot("refund")
 	// Typing replaces the selected default.
 	hana.do(chromedp.SendKeys(chromedp.CSS("#past input"), "1,000"), enter)
 	hana.waitForBalance("acct_hana:KRW", "₩2,000")
 	hana.waitForStatementLine(1, "Refunded to minji", "-₩1,000", "생일 축하해")
-	hana.waitFor("the opening and closing balances", "$('past-ends').textContent === 'Opening balance ₩0, current balance ₩2,000'")
+	hana.waitFor("the opening and closing balances",
+		"$('past-ends').textContent === 'Opening balance ₩0, current balance ₩2,000'")
 	eval[bool](hana, `{ // Copy the text of the next download to the global variable exportedCSV.
 		const createURL = URL.createObjectURL;
 		URL.createObjectURL = (blob) => {
@@ -196,7 +208,8 @@ func TestPayPageStatementAndRefund(t *testing.T) {
 	minji.waitFor("the hold", "$('waiting').children.length === 1")
 	minji.do(chromedp.Reload())
 	minji.pressIn("#waiting", "Return to payer")
-	minji.waitFor("no open payments", "loaded && $('waiting-part').hidden && accounts.get('minji').available.amount === '7000'")
+	minji.waitFor("no open payments",
+		"loaded && $('waiting-part').hidden && accounts.get('minji').available.amount === '7000'")
 	eval[bool](minji, accountJS("minji")+".click(), true")
 	minji.waitForStatementLine(3, "Transfer from bank", "+₩9,000", "자전거")
 }
@@ -209,15 +222,21 @@ func TestPayPageParsesAmounts(t *testing.T) {
 	p := newTab(t, newBrowser(t), "anna", userPageURL(service.URL()+"/", "anna", ""))
 	p.waitFor("the accounts", "loaded")
 	for _, test := range []struct{ text, currency, want string }{
-		{"12,50", "EUR", "1250"}, {"12.50", "EUR", "1250"}, {"12,5", "EUR", "1250"}, {"12.5", "EUR", "1250"}, {" 12 ", "EUR", "1200"}, {"0,05", "EUR", "5"},
-		{"1,250", "EUR", "125000"}, {"1,250.00", "EUR", "125000"}, {"1.250,00", "EUR", "125000"}, {"1 250", "EUR", "125000"},
+		{"12,50", "EUR", "1250"}, {"12.50", "EUR", "1250"}, {"12,5", "EUR", "1250"},
+		{"12.5", "EUR", "1250"}, {" 12 ", "EUR", "1200"}, {"0,05", "EUR", "5"},
+		{"1,250", "EUR", "125000"}, {"1,250.00", "EUR", "125000"}, {"1.250,00", "EUR", "125000"},
+		{"1 250", "EUR", "125000"},
 		{"1\u202f250,5", "EUR", "125050"}, {"1,250,000.5", "EUR", "125000050"}, {"1.250.000,5", "EUR", "125000050"},
-		{"1.250", "EUR", ""}, {"12,505", "EUR", "1250500"}, {"0,500", "EUR", ""}, {"1,25,0", "EUR", ""}, {"12,50,00", "EUR", ""}, {"1,250,00", "EUR", ""}, {"12 50", "EUR", ""},
-		{"1250", "KRW", "1250"}, {"1,250", "KRW", "1250"}, {"1 250", "KRW", "1250"}, {"１，２５０", "KRW", "1250"}, {"12,50", "KRW", ""}, {"1.250", "KRW", ""}, {"12.0", "KRW", ""},
+		{"1.250", "EUR", ""}, {"12,505", "EUR", "1250500"}, {"0,500", "EUR", ""}, {"1,25,0", "EUR",
+			""}, {"12,50,00", "EUR", ""}, {"1,250,00", "EUR", ""}, {"12 50", "EUR", ""},
+		{"1250", "KRW", "1250"}, {"1,250", "KRW", "1250"}, {"1 250", "KRW", "1250"},
+		{"１，２５０", "KRW", "1250"}, {"12,50", "KRW", ""}, {"1.250", "KRW", ""}, {"12.0", "KRW", ""},
 		{"1.250", "KWD", "1250"}, {"1,25", "KWD", "1250"}, {"1,250", "KWD", ""}, {"1,250.000", "KWD", "1250000"},
-		{"１２．５", "USD", "1250"}, {"", "USD", ""}, {"-1", "USD", ""}, {"1e3", "USD", ""}, {",50", "USD", ""}, {"12,", "USD", ""}, {"٣", "USD", ""},
+		{"１２．５", "USD", "1250"}, {"", "USD", ""}, {"-1", "USD", ""}, {"1e3", "USD", ""},
+		{",50", "USD", ""}, {"12,", "USD", ""}, {"٣", "USD", ""},
 	} {
-		if got := eval[string](p, fmt.Sprintf("minorUnits(%s, %s) ?? ''", quoted(test.text), quoted(test.currency))); got != test.want {
+		if got := eval[string](p, fmt.Sprintf("minorUnits(%s, %s) ?? ''",
+			quoted(test.text), quoted(test.currency))); got != test.want {
 			t.Errorf("minorUnits(%q, %s) = %q, want %q", test.text, test.currency, got, test.want)
 		}
 	}
@@ -359,7 +378,8 @@ func TestPayPageLayout(t *testing.T) {
 	p.openAccount("a.rather-long-account:id-that_has_no_place_to_break_at_all_012", "liability")
 	p.submitTransfer("bank", "minji", "125000", "salary")
 	p.waitForBalance("minji", "₩125,000")
-	p.submitTransfer("minji", "a.rather-long-account:id-that_has_no_place_to_break_at_all_012", "4500", "커피 두 잔 — "+strings.Repeat("long", 40))
+	p.submitTransfer("minji", "a.rather-long-account:id-that_has_no_place_to_break_at_all_012", "4500",
+		"커피 두 잔 — "+strings.Repeat("long", 40))
 	p.waitForBalance("minji", "₩120,500")
 	p.do(chromedp.Click(chromedp.CSS("#hold")))
 	p.submitTransfer("minji", "bank", "500", "")
@@ -376,7 +396,8 @@ func TestPayPageLayout(t *testing.T) {
 	}
 	p.setLanguage("ko-KR")
 	p.do(chromedp.Reload())
-	p.waitFor("Korean", "document.documentElement.lang === 'ko' && $('waiting').textContent.includes('₩500') && $('past').children.length > 0")
+	p.waitFor("Korean",
+		"document.documentElement.lang === 'ko' && $('waiting').textContent.includes('₩500') && $('past').children.length > 0")
 	if !eval[bool](p, "Object.values(words).every((pair) => pair.length === 2 && pair.every(Boolean))") {
 		t.Error("a string lacks its English or Korean translation")
 	}

@@ -33,7 +33,9 @@ func (r storageWithRoles) ClientCredentials(ctx context.Context, id, secret stri
 	return jwtClient{client}, err
 }
 
-func (r storageWithRoles) GetPrivateClaimsFromScopes(context.Context, string, string, []string) (map[string]any, error) {
+func (r storageWithRoles) GetPrivateClaimsFromScopes(
+	context.Context, string, string, []string,
+) (map[string]any, error) {
 	return map[string]any{"realm_access": map[string]any{"roles": []string{"pay:write"}}}, nil
 }
 
@@ -46,7 +48,8 @@ func startProvider(t *testing.T) (issuer string) {
 	t.Helper()
 	server := httptest.NewUnstartedServer(nil)
 	issuer = "http://" + server.Listener.Addr().String()
-	server.Config.Handler = exampleop.SetupServer(issuer, storageWithRoles{storage.NewStorage(storage.NewUserStore(issuer))},
+	server.Config.Handler = exampleop.SetupServer(issuer,
+		storageWithRoles{storage.NewStorage(storage.NewUserStore(issuer))},
 		slog.New(slog.NewTextHandler(io.Discard, nil)), false)
 	server.Start()
 	t.Cleanup(server.Close)
@@ -69,7 +72,8 @@ func TestThirdPartyIdentityProvider(t *testing.T) {
 	env := []string{"AUTH_URL=" + issuer, "AUDIENCE=" + serviceUser, "GROUPS_CLAIM=realm_access.roles"}
 	pay := start(t, "pay", env...)
 	routes := filepath.Join(t.TempDir(), "routes.json")
-	if err := os.WriteFile(routes, []byte(`{"routes": {"chat": false, "geo": false, "logs": false, "search": false}}`), 0o600); err != nil {
+	if err := os.WriteFile(routes,
+		[]byte(`{"routes": {"chat": false, "geo": false, "logs": false, "search": false}}`), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	gateway := startGateway(t, append(env, gatewayData(t), "PAY_URL=http://"+pay.Addr, "ROUTES="+routes)...)

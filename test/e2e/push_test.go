@@ -73,7 +73,8 @@ func TestPushFollowsLogin(t *testing.T) {
 		p.waitFor("the market", "location.pathname === '/market/'")
 	}
 	switchUser("junho")
-	p.waitFor("the renewal", "performance.getEntriesByType('resource').some((e) => e.name.endsWith('/push/subscriptions'))")
+	p.waitFor("the renewal",
+		"performance.getEntriesByType('resource').some((e) => e.name.endsWith('/push/subscriptions'))")
 	minji.waitFor("junho offline", "!chat.online.has('junho')")
 	minji.sendMessage("welcome back")
 	// An unread message of the demo is pushed first if it was sent just before the subscription.

@@ -44,7 +44,8 @@ func TestSaleThroughChatAndEscrow(t *testing.T) {
 	}
 	goTo(minji, "/chat/")
 	goTo(junho, "/chat/")
-	itemID := eval[string](minji, `fetch('rooms', { method: 'POST', headers: { 'Content-Type': 'application/json', 'Idempotency-Key': 'item-7' },
+	itemID := eval[string](minji,
+		`fetch('rooms', { method: 'POST', headers: { 'Content-Type': 'application/json', 'Idempotency-Key': 'item-7' },
 		body: JSON.stringify({ kind: 'direct', members: ['junho'], item: { id: 'item-7', title: '자전거' } }) }).then((response) => response.json()).then((room) => room.item.id)`)
 	if itemID != "item-7" {
 		t.Fatalf("the room's item ID is %q, want item-7", itemID)
@@ -59,16 +60,20 @@ func TestSaleThroughChatAndEscrow(t *testing.T) {
 	goTo(minji, "/pay/")
 	minji.waitFor("the buyer's account selected", "$('from').value === 'acct_minji:KRW'")
 	minji.do(chromedp.Click(chromedp.CSS("#options summary")))
-	minji.do(chromedp.SendKeys(chromedp.CSS("#to"), "@junho"), chromedp.SendKeys(chromedp.CSS("#amount"), "80,000"), chromedp.SendKeys(chromedp.CSS("#memo"), "자전거"),
+	minji.do(chromedp.SendKeys(chromedp.CSS("#to"), "@junho"),
+		chromedp.SendKeys(chromedp.CSS("#amount"), "80,000"), chromedp.SendKeys(chromedp.CSS("#memo"), "자전거"),
 		chromedp.SendKeys(chromedp.CSS("#reference"), "item-7"), chromedp.Click(chromedp.CSS("#escrow")))
 	minji.waitFor("the payee's name", "$('receiver').textContent === 'You are paying @junho.'")
 	minji.do(chromedp.Click(chromedp.CSS("#send")))
 	minji.confirmPayment("Put ₩80,000 on hold for @junho?")
-	minji.waitFor("the hold", "$('transfer-status').textContent === '₩80,000 is on hold for @junho.' && $('balance').textContent === '₩20,000'")
+	minji.waitFor("the hold",
+		"$('transfer-status').textContent === '₩80,000 is on hold for @junho.' && $('balance').textContent === '₩20,000'")
 	minji.screenshot("held")
 	goTo(junho, "/pay/")
-	junho.waitFor("the escrow on the seller's page", "$('waiting').querySelector('.what').textContent === '보류 ₩80,000 · 보낸 사람 minji · 받는 사람 junho'")
-	junho.waitFor("only the button that returns the money", "[...$('waiting').querySelectorAll('button')].map((b) => b.textContent).join() === '돌려주기'")
+	junho.waitFor("the escrow on the seller's page",
+		"$('waiting').querySelector('.what').textContent === '보류 ₩80,000 · 보낸 사람 minji · 받는 사람 junho'")
+	junho.waitFor("only the button that returns the money",
+		"[...$('waiting').querySelectorAll('button')].map((b) => b.textContent).join() === '돌려주기'")
 	junho.screenshot("held")
 
 	goTo(junho, "/chat/")
@@ -83,7 +88,8 @@ func TestSaleThroughChatAndEscrow(t *testing.T) {
 	goTo(junho, "/pay/")
 	junho.waitForStatementLine(1, "결제 · 보낸 사람 minji", "+₩80,000", "자전거")
 	for _, p := range []*tab{minji, junho} {
-		p.waitFor("no open payments and no horizontal overflow", "$('waiting-part').hidden && document.documentElement.scrollWidth <= 390")
+		p.waitFor("no open payments and no horizontal overflow",
+			"$('waiting-part').hidden && document.documentElement.scrollWidth <= 390")
 		eval[bool](p, "$('past-part').scrollIntoView(), true")
 		p.screenshot("statement")
 		p.checkConsole()

@@ -28,7 +28,9 @@ func (p *tab) compose(steps ...string) {
 	p.t.Helper()
 	for _, text := range steps {
 		end := int64(len([]rune(text)))
-		devTools(p, input.ImeSetComposition, input.ImeSetCompositionParams{Text: text, SelectionStart: end, SelectionEnd: end})
+		devTools(p, input.ImeSetComposition, input.ImeSetCompositionParams{
+			Text: text, SelectionStart: end, SelectionEnd: end,
+		})
 	}
 	p.waitForResults()
 }
@@ -44,7 +46,8 @@ func (p *tab) commitComposition(text string) {
 // waitForResults waits until the page shows the results for the current query.
 func (p *tab) waitForResults() {
 	p.t.Helper()
-	p.waitFor("the search results", "criteria.q === $('query').value.trim() && $('results-area').ariaBusy === 'false' && $('error').textContent === ''")
+	p.waitFor("the search results",
+		"criteria.q === $('query').value.trim() && $('results-area').ariaBusy === 'false' && $('error').textContent === ''")
 }
 
 // titlesJS lists the titles of the visible listings, from the top.
@@ -59,14 +62,16 @@ func TestSearchPageAsYouType(t *testing.T) {
 	p.waitFor("the offer to load the demo data", "!$('empty').hidden")
 	p.screenshot("empty")
 	p.do(chromedp.Click(chromedp.CSS("#demo")))
-	p.waitFor("listings", "document.querySelectorAll('#results > li').length === 20 && $('total').textContent === '20,000 listings'")
+	p.waitFor("listings",
+		"document.querySelectorAll('#results > li').length === 20 && $('total').textContent === '20,000 listings'")
 	testwait.Eventually(t, "suggestions are available", func() bool {
 		return strings.Contains(servetest.NewClient(t, base).Get("suggest?q=%EC%9E%90%EC%A0%84").Body, "자전거")
 	})
 
 	p.do(chromedp.Click(chromedp.CSS("#query")))
 	p.compose("ㅈ", "자", "잦", "자저", "자전", "자전ㄱ")
-	p.waitFor("matches for the half-typed word", "document.querySelector('#results mark').textContent.startsWith('자전')")
+	p.waitFor("matches for the half-typed word",
+		"document.querySelector('#results mark').textContent.startsWith('자전')")
 	p.waitFor("the suggested completion", "[...$('suggestions').children].some((s) => s.textContent === '자전거')")
 	p.screenshot("half-typed")
 	p.compose("자전거")
@@ -80,23 +85,30 @@ func TestSearchPageAsYouType(t *testing.T) {
 	p.waitFor("matches for the initial consonants", "document.querySelector('#results mark').textContent === '자전거'")
 
 	p.waitFor("suggestions", "$('suggestions').firstChild?.textContent === '자전거'")
-	down := input.DispatchKeyEventParams{Type: input.DispatchKeyEventTypeRawKeyDown, Key: "ArrowDown", Code: "ArrowDown", WindowsVirtualKeyCode: 40}
+	down := input.DispatchKeyEventParams{
+		Type: input.DispatchKeyEventTypeRawKeyDown, Key: "ArrowDown", Code: "ArrowDown", WindowsVirtualKeyCode: 40,
+	}
 	devTools(p, input.DispatchKeyEvent, down)
-	p.waitFor("the first suggestion selected", "$('query').getAttribute('aria-activedescendant') === 'suggestion-0'")
+	p.waitFor("the first suggestion selected",
+		"$('query').getAttribute('aria-activedescendant') === 'suggestion-0'")
 	p.do(enter)
 	p.waitFor("the suggestion in the query field", "$('query').value === '자전거'")
 	p.waitFor("the same total as for the typed word", "$('total').textContent === "+quoted(total))
 
 	before := eval[int64](p, "parseInt($('total').textContent.replace(',', ''))")
-	eval[bool](p, "[...$('categories').querySelectorAll('button')].find((b) => b.textContent.startsWith('자전거')).click(), true")
-	p.waitFor("only that category", "document.querySelector('#categories [aria-pressed=true]') && [...document.querySelectorAll('#results .about')].every((a) => a.textContent.endsWith('자전거'))")
+	eval[bool](p,
+		"[...$('categories').querySelectorAll('button')].find((b) => b.textContent.startsWith('자전거')).click(), true")
+	p.waitFor("only that category",
+		"document.querySelector('#categories [aria-pressed=true]') && [...document.querySelectorAll('#results .about')].every((a) => a.textContent.endsWith('자전거'))")
 	eval[bool](p, "$('prices').children[3].firstChild.click(), true")
 	p.waitFor("only those prices", fmt.Sprintf(`$('results-area').ariaBusy === 'false' &&
 		[...document.querySelectorAll('#results .price')].every(({ textContent: price }) =>
 			price.length === '₩50,000'.length || price === '₩100,000') &&
 		parseInt($('total').textContent) < %d`, before))
 	eval[bool](p, "history.go(-2), true")
-	p.waitFor("the unfiltered results", fmt.Sprintf("$('total').textContent === %s && !document.querySelector('#results-area [aria-pressed=true]')", quoted(total)))
+	p.waitFor("the unfiltered results",
+		fmt.Sprintf(
+			"$('total').textContent === %s && !document.querySelector('#results-area [aria-pressed=true]')", quoted(total)))
 
 	p.waitFor("no notice", "$('partial').textContent + $('corrected').textContent === ''")
 	eval[bool](p, "$('query').select(), true")
@@ -108,7 +120,8 @@ func TestSearchPageAsYouType(t *testing.T) {
 	if guess != "similar result" {
 		t.Errorf("a guess is labeled %q, want %q", guess, "similar result")
 	}
-	eval[bool](p, "appendPage({ items: [], coverage: { complete: false, answered: 6, shards_total: 8, doc_share: .714 } }), true")
+	eval[bool](p,
+		"appendPage({ items: [], coverage: { complete: false, answered: 6, shards_total: 8, doc_share: .714 } }), true")
 	p.waitFor("the notice about partial results",
 		"$('partial').textContent === 'Some results may be missing. 2 of 8 shards did not respond, so only 71.4% of the listings were searched.'")
 	p.screenshot("notices")
@@ -144,12 +157,14 @@ func TestSearchPageFiltersByPlace(t *testing.T) {
 	})()`)
 	p.screenshot("nearest")
 	eval[bool](p, "$('km').value = '', $('km').dispatchEvent(new Event('change')), true")
-	p.waitFor("only listings in that neighborhood", "document.querySelector('#results .about') && [...document.querySelectorAll('#results .about')].every((a) => a.textContent.startsWith('하늘모퉁이동'))")
+	p.waitFor("only listings in that neighborhood",
+		"document.querySelector('#results .about') && [...document.querySelectorAll('#results .about')].every((a) => a.textContent.startsWith('하늘모퉁이동'))")
 
 	p.setLanguage("ko-KR")
 	p.do(chromedp.EmulateViewport(390, 800), chromedp.Reload())
 	p.waitFor("Korean", "document.documentElement.lang === 'ko' && /^물건 [\\d,]+개$/.test($('total').textContent)")
-	if !eval[bool](p, "Object.values(words).every((pair) => pair.length === 2 && pair.every(Boolean)) && document.documentElement.scrollWidth <= 390") {
+	if !eval[bool](p,
+		"Object.values(words).every((pair) => pair.length === 2 && pair.every(Boolean)) && document.documentElement.scrollWidth <= 390") {
 		t.Error("a string lacks a translation, or the page is wider than 390 px")
 	}
 	p.screenshot("korean")
@@ -162,18 +177,23 @@ func TestSearchPageEscapesMarkupAndShowsErrors(t *testing.T) {
 	t.Parallel()
 	base := startSearch(t, false)
 	const attack = `<script>hacked = 1</script><img src=x onerror='hacked = 1'> &amp; 자전거`
-	listing := fmt.Sprintf(`{"id":"<b>","title":%[1]q,"body":%[1]q,"category":%[1]q,"region":%[1]q,"fields":{%[1]q:%[1]q}}`, attack)
+	listing := fmt.Sprintf(
+		`{"id":"<b>","title":%[1]q,"body":%[1]q,"category":%[1]q,"region":%[1]q,"fields":{%[1]q:%[1]q}}`, attack)
 	servetest.NewClient(t, base).Post("documents:bulk", listing, "Content-Type", ndjson).Want(200)
 	p := newTab(t, newBrowser(t), "minji", base+"?q=%EC%9E%90%EC%A0%84%EA%B1%B0")
 	p.waitFor("the listing", "JSON.stringify("+titlesJS+") === JSON.stringify(["+quoted(attack)+"])")
-	eval[bool](p, "document.querySelector('#results summary').click(), document.querySelector('#categories button').click(), true")
-	p.waitFor("the expanded listing, filtered by its category", "document.querySelector('#categories [aria-pressed=true]') && $('total').textContent === '1 listing'")
-	if eval[bool](p, "Boolean(document.querySelector('#results img, #results script, #categories img')) || typeof hacked !== 'undefined'") {
+	eval[bool](p,
+		"document.querySelector('#results summary').click(), document.querySelector('#categories button').click(), true")
+	p.waitFor("the expanded listing, filtered by its category",
+		"document.querySelector('#categories [aria-pressed=true]') && $('total').textContent === '1 listing'")
+	if eval[bool](p,
+		"Boolean(document.querySelector('#results img, #results script, #categories img')) || typeof hacked !== 'undefined'") {
 		t.Error("the page rendered a listing as HTML")
 	}
 	p.checkConsole()
 	eval[bool](p, "$('query').value = '!!!', $('query').dispatchEvent(new Event('input')), true")
-	p.waitFor("the query error", "$('error').textContent.startsWith('q: ') && $('query').ariaInvalid === 'true' && document.querySelector('#results li')")
+	p.waitFor("the query error",
+		"$('error').textContent.startsWith('q: ') && $('query').ariaInvalid === 'true' && document.querySelector('#results li')")
 }
 
 // TestSearchPageActivatesShardPlan computes a shard plan, checks its map, activates it, and rolls
@@ -182,22 +202,27 @@ func TestSearchPageActivatesShardPlan(t *testing.T) {
 	t.Parallel()
 	p := newTab(t, newBrowser(t), "minji", startSearch(t, true)+"#shards")
 	const mapsLoadedJS = "[...document.querySelectorAll('#maps img')].every((i) => i.complete && i.naturalWidth > 0)"
-	p.waitFor("the current shards", "document.querySelectorAll('#shard-table tbody tr').length === 8 && document.querySelectorAll('#maps figure').length === 1 && "+mapsLoadedJS)
+	p.waitFor("the current shards",
+		"document.querySelectorAll('#shard-table tbody tr').length === 8 && document.querySelectorAll('#maps figure').length === 1 && "+mapsLoadedJS)
 	p.waitFor("the searches as a count",
 		"$('shard-table').querySelectorAll('th')[6].textContent === 'Total searches' && "+
 			"/^[0-9,]+$/.test($('shard-table').querySelector('tbody tr').children[6].textContent)")
 	p.do(chromedp.Click(chromedp.CSS("#compute")))
-	p.waitFor("the new plan next to the current one", "document.querySelectorAll('#maps figure').length === 2 && "+mapsLoadedJS)
+	p.waitFor("the new plan next to the current one",
+		"document.querySelectorAll('#maps figure').length === 2 && "+mapsLoadedJS)
 	const largestLoadJS = "Math.max(...[...picture.matchAll(/load ([0-9.]+)/g)].map((m) => Number(m[1]))).toFixed(2)"
-	for _, mismatch := range eval[[]string](p, `Promise.all([...document.querySelectorAll('#maps figure')].map(async (f) => {
+	for _, mismatch := range eval[[]string](p,
+		`Promise.all([...document.querySelectorAll('#maps figure')].map(async (f) => {
 		const picture = await (await fetch(f.querySelector('img').src)).text(), below = f.querySelectorAll('dd')[1].textContent;
-		return `+largestLoadJS+` === below ? '' : 'the map says ' + `+largestLoadJS+` + ', the table below it ' + below;
+		return `+largestLoadJS+` === below ? '' : 'the map says ' + `+largestLoadJS+
+			` + ', the table below it ' + below;
 	})).then((all) => all.filter(Boolean))`) {
 		t.Error("the largest load differs:", mismatch)
 	}
 	p.screenshot("plan")
 	p.do(chromedp.Click(chromedp.CSS("#maps .main-button")))
-	p.waitFor("the new plan active", "document.querySelectorAll('#shard-table tbody tr').length === 16 && "+mapsLoadedJS)
+	p.waitFor("the new plan active",
+		"document.querySelectorAll('#shard-table tbody tr').length === 16 && "+mapsLoadedJS)
 	p.screenshot("active")
 	p.do(chromedp.Click(chromedp.CSS("#maps .tools button")))
 	p.waitFor("the previous plan active", "document.querySelectorAll('#shard-table tbody tr').length === 8")
@@ -215,9 +240,12 @@ func TestSearchPageLayoutAndContrast(t *testing.T) {
 		p.waitFor("the scheme", "matchMedia('(prefers-color-scheme: "+scheme+")').matches")
 		for _, width := range []int64{1280, 400} {
 			p.do(chromedp.EmulateViewport(width, 800))
-			for part, address := range map[string]string{"listings": "?q=%EC%9E%90%EC%A0%84%EA%B1%B0&price=10000..50000", "shards": "#shards"} {
+			for part, address := range map[string]string{
+				"listings": "?q=%EC%9E%90%EC%A0%84%EA%B1%B0&price=10000..50000", "shards": "#shards",
+			} {
 				p.do(chromedp.Navigate("about:blank"), chromedp.Navigate(base+address))
-				p.waitFor("its content", "document.querySelector(location.hash ? '#maps img' : '#results li')?.checkVisibility() && [...document.images].every((i) => i.complete)")
+				p.waitFor("its content",
+					"document.querySelector(location.hash ? '#maps img' : '#results li')?.checkVisibility() && [...document.images].every((i) => i.complete)")
 				p.screenshot(fmt.Sprintf("%s-%d-%s", scheme, width, part))
 				for _, lowContrast := range eval[[]string](p, lowContrastJS) {
 					t.Errorf("%s, %d px: low contrast: %s", scheme, width, lowContrast)
@@ -246,6 +274,7 @@ func TestSearchBehindGateway(t *testing.T) {
 	eval[bool](minji, "location.hash = '#shards', true")
 	minji.waitFor("the shards", "document.querySelector('#maps img')?.naturalWidth > 0")
 	minji.do(chromedp.Click(chromedp.CSS("#compute")))
-	minji.waitFor("the error about the missing scope", "$('error').textContent === 'this request requires a token with the scope search:write'")
+	minji.waitFor("the error about the missing scope",
+		"$('error').textContent === 'this request requires a token with the scope search:write'")
 	sys.End(t)
 }

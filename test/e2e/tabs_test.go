@@ -38,7 +38,9 @@ func TestTabsShareOneStream(t *testing.T) {
 		p.sendMessage(want)
 		junho.waitFor(want, "currentRoom().messages.at(-1)?.text === "+quoted(want))
 	}
-	want := []string{"from tab 0", "from tab 1", "from tab 2", "from tab 3", "from tab 4", "from tab 5", "from tab 6"}
+	want := []string{
+		"from tab 0", "from tab 1", "from tab 2", "from tab 3", "from tab 4", "from tab 5", "from tab 6",
+	}
 	for _, p := range tabs {
 		p.waitForMessages(want...)
 	}
@@ -58,11 +60,15 @@ func TestVisibleTabTakesOverFromFrozenTab(t *testing.T) {
 	second := minji.openSiblingTab("minji-2", userPageURL(c.url("n1"), "minji", ""))
 	second.openRoom("junho")
 	eval[bool](minji, "Object.defineProperty(document, 'hidden', { configurable: true, value: true }), true")
-	devTools(minji, page.SetWebLifecycleState, page.SetWebLifecycleStateParams{State: page.SetWebLifecycleStateStateFrozen})
+	devTools(minji, page.SetWebLifecycleState, page.SetWebLifecycleStateParams{
+		State: page.SetWebLifecycleStateStateFrozen,
+	})
 	eval[bool](second, "document.dispatchEvent(new Event('visibilitychange'))")
 	junho.sendMessage("is the bike still there?")
 	second.waitForMessages("is the bike still there?")
-	devTools(minji, page.SetWebLifecycleState, page.SetWebLifecycleStateParams{State: page.SetWebLifecycleStateStateActive})
+	devTools(minji, page.SetWebLifecycleState, page.SetWebLifecycleStateParams{
+		State: page.SetWebLifecycleStateStateActive,
+	})
 	second.sendMessage("yes")
 	junho.waitForMessages("is the bike still there?", "yes")
 	minji.waitForMessages("is the bike still there?", "yes")
@@ -74,7 +80,8 @@ func TestVisibleTabTakesOverFromFrozenTab(t *testing.T) {
 func TestTabsWithoutLocks(t *testing.T) {
 	t.Parallel()
 	c, minji, junho := startDirectChat(t)
-	devTools(minji, page.AddScriptToEvaluateOnNewDocument, page.AddScriptToEvaluateOnNewDocumentParams{Source: "delete Navigator.prototype.locks"})
+	devTools(minji, page.AddScriptToEvaluateOnNewDocument,
+		page.AddScriptToEvaluateOnNewDocumentParams{Source: "delete Navigator.prototype.locks"})
 	minji.do(chromedp.Navigate("about:blank"), chromedp.Navigate(userPageURL(c.url("n1"), "minji", "")))
 	minji.openRoom("junho")
 	const setHiddenJS = "Object.defineProperty(document, 'hidden', { configurable: true, value: %v }), document.dispatchEvent(new Event('visibilitychange'))"

@@ -237,6 +237,7 @@ func TestGoTestPage(t *testing.T) {
 	send := "\t\t\t\tn.Send(other, map[string]any{\"type\": \"gossip\", \"message\": body.Message})\n"
 	node = replaceOnce(t, node, send, call)
 	node = replaceOnce(t, node, "\t\tvalues = append(values, body.Message)\n\t\treturn nil\n", confirm)
-	save("main.go", replaceOnce(t, node, "import (\n", "import (\n\t\"context\"\n\t\"slices\"\n\t\"time\"\n")+deliver)
+	save("main.go",
+		replaceOnce(t, node, "import (\n", "import (\n\t\"context\"\n\t\"slices\"\n\t\"time\"\n")+deliver)
 	runIn(t, dir, env, "go", "test")
 }

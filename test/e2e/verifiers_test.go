@@ -85,12 +85,16 @@ func TestThirdPartyVerifiers(t *testing.T) {
 		t.Run(alg, func(t *testing.T) {
 			t.Parallel()
 			auth := startAuth(t, "TOKEN_ALG="+alg, "KEY_CACHE=1s")
-			verifiers := map[string]tokenVerifier{"go-oidc": newGoOIDCVerifier(t, auth.issuer, audience), "jose": newJoseVerifier(t, dir, auth.issuer, audience)}
+			verifiers := map[string]tokenVerifier{
+				"go-oidc": newGoOIDCVerifier(t, auth.issuer, audience),
+				"jose":    newJoseVerifier(t, dir, auth.issuer, audience),
+			}
 			verify := func(raw string) {
 				t.Helper()
 				for name, f := range verifiers {
 					if subject, kid, err := f(raw); err != nil || subject != "minji" || kid != kidOf(t, raw) {
-						t.Fatalf("%s: subject %q, key %q, %v; want minji, by %s", name, subject, kid, err, kidOf(t, raw))
+						t.Fatalf("%s: subject %q, key %q, %v; want minji, by %s",
+							name, subject, kid, err, kidOf(t, raw))
 					}
 				}
 			}
@@ -108,10 +112,14 @@ func TestThirdPartyVerifiers(t *testing.T) {
 			verify(first.Access)
 			verify(current.Access)
 
-			verifiers = map[string]tokenVerifier{"go-oidc, new": newGoOIDCVerifier(t, auth.issuer, audience), "jose, new": newJoseVerifier(t, dir, auth.issuer, audience)}
+			verifiers = map[string]tokenVerifier{
+				"go-oidc, new": newGoOIDCVerifier(t, auth.issuer, audience),
+				"jose, new":    newJoseVerifier(t, dir, auth.issuer, audience),
+			}
 			verify(first.Access)
 			verify(current.Access)
-			verifiers["go-oidc, others"], verifiers["jose, others"] = newGoOIDCVerifier(t, auth.issuer, "others"), newJoseVerifier(t, dir, auth.issuer, "others")
+			verifiers["go-oidc, others"], verifiers["jose, others"] = newGoOIDCVerifier(t, auth.issuer,
+				"others"), newJoseVerifier(t, dir, auth.issuer, "others")
 			for name, f := range verifiers {
 				raw := current.Access
 				if !strings.HasSuffix(name, "others") {

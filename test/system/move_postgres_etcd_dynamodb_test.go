@@ -154,7 +154,8 @@ func (m *installation) checkRetries(c servetest.Client) {
 	for i := range m.round {
 		transfer, message := m.pay(c, i+1), m.send(c, i+1)
 		if transfer != m.transfers[i] || message != m.messages[i] {
-			m.t.Errorf("the retries of round %d returned %q and %q, want %q and %q", i+1, transfer, message, m.transfers[i], m.messages[i])
+			m.t.Errorf("the retries of round %d returned %q and %q, want %q and %q",
+				i+1, transfer, message, m.transfers[i], m.messages[i])
 		}
 	}
 	c.Get("/pay/accounts/shop").WantText(fmt.Sprintf(`"%d"`, 5000*m.round))

@@ -90,7 +90,8 @@ const settingsIntro = `# Settings
 
 <!-- Generated from -h. To update it: ` + updateCommand + ` -->
 
-You configure every program with environment variables, and ` + "`-h`" + ` lists them. An empty value is the same as an
+You configure every program with environment variables, and ` + "`-h`" +
+	` lists them. An empty value is the same as an
 unset one. A program with an invalid value exits before it opens any data. Services that the gateway starts inherit
 [its environment](gateway.md#shared-variables).
 

@@ -242,7 +242,8 @@ func wantNoStartWithLogoutURI(r *rollout) {
 	env := []string{clients, "STORE=" + r.store, "DATA_DIR=" + r.t.TempDir()}
 	result := (&servetest.Process{Binary: r.newBinary, Env: env}).Run(r.t)
 	if result.Code != 1 || !strings.Contains(result.Stderr, "backchannel_logout_uri") {
-		r.t.Errorf("with a logout URI in CLIENTS, auth exited with %d and %q, want 1 and an error about that field", result.Code, result.Stderr)
+		r.t.Errorf(
+			"with a logout URI in CLIENTS, auth exited with %d and %q, want 1 and an error about that field", result.Code, result.Stderr)
 	}
 }
 

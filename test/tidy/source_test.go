@@ -100,7 +100,9 @@ func TestNoLocalPathsOrRegistries(t *testing.T) {
 			return nil
 		}
 		for line := range strings.Lines(f.text) {
-			hinted := slices.ContainsFunc(matchHints, func(hint string) bool { return strings.Contains(line, hint) })
+			hinted := slices.ContainsFunc(matchHints, func(hint string) bool {
+				return strings.Contains(line, hint)
+			})
 			if hinted && localPathOrRegistry.MatchString(line) {
 				problems = append(problems, "names a path or a registry in: "+line)
 			}

@@ -41,7 +41,8 @@ func declaredVariables(f file) (vars []serve.Var) {
 
 var (
 	// looksSecret matches a variable's name or help text if it suggests a secret.
-	looksSecret = regexp.MustCompile(`^[A-Z_]*(KEY|SECRET|TOKEN|PASSWORD|SEED)|\ba secret\b|\bid:secret\b|:password@`)
+	looksSecret = regexp.MustCompile(
+		`^[A-Z_]*(KEY|SECRET|TOKEN|PASSWORD|SEED)|\ba secret\b|\bid:secret\b|:password@`)
 	// secretByName matches the names that serve.Var automatically treats as secret.
 	secretByName = regexp.MustCompile(`(SECRET|TOKEN|PASSWORD)$`)
 	// notSecret lists the variables that only look like secrets: numbers, files, an algorithm, and

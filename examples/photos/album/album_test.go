@@ -40,7 +40,9 @@ func (s *gatedBucket) Get(ctx context.Context, name string, offset, length int64
 // openWithPhoto opens an album with one photo.
 func openWithPhoto(t *testing.T) (*Album, *gatedBucket, ID) {
 	dir := t.TempDir()
-	getenv := serve.Env(append(serve.Common("photos", 0), store.Vars...), func(name string) string { return map[string]string{"DATA_DIR": dir}[name] })
+	getenv := serve.Env(append(serve.Common("photos", 0), store.Vars...), func(name string) string {
+		return map[string]string{"DATA_DIR": dir}[name]
+	})
 	originals, err := bucket.Open("dir", filepath.Join(dir, "originals"), getenv)
 	if err != nil {
 		t.Fatal(err)
@@ -119,7 +121,8 @@ func TestSizeFallsBackToSmallerOne(t *testing.T) {
 		wantFallback := func(when string) {
 			t.Helper()
 			if jpeg, exact, err := a.Size(t.Context(), id, 640); err != nil || exact || !bytes.Equal(jpeg, small) {
-				t.Errorf("%s: Size returned %d bytes, exact = %v, %v; want the smaller size", when, len(jpeg), exact, err)
+				t.Errorf("%s: Size returned %d bytes, exact = %v, %v; want the smaller size",
+					when, len(jpeg), exact, err)
 			}
 		}
 		s.gate = make(chan struct{})

@@ -22,7 +22,9 @@ import (
 // testdata.
 func quadrants(width, height int) image.Image {
 	m := image.NewRGBA(image.Rect(0, 0, width, height))
-	colors := []color.Color{color.RGBA{255, 0, 0, 255}, color.RGBA{0, 255, 0, 255}, color.RGBA{0, 0, 255, 255}, color.White}
+	colors := []color.Color{
+		color.RGBA{255, 0, 0, 255}, color.RGBA{0, 255, 0, 255}, color.RGBA{0, 0, 255, 255}, color.White,
+	}
 	for y := range height {
 		for x := range width {
 			column, row := x*2/width, y*2/height
@@ -42,7 +44,9 @@ func describeJPEG(t *testing.T, photo []byte) string {
 	}
 	w, h := m.Bounds().Dx(), m.Bounds().Dy()
 	text := fmt.Sprintf("%d×%d ", w, h)
-	for _, at := range []image.Point{{w / 4, h / 4}, {w * 3 / 4, h / 4}, {w / 4, h * 3 / 4}, {w * 3 / 4, h * 3 / 4}} {
+	for _, at := range []image.Point{
+		{w / 4, h / 4}, {w * 3 / 4, h / 4}, {w / 4, h * 3 / 4}, {w * 3 / 4, h * 3 / 4},
+	} {
 		r, g, b, _ := m.At(at.X, at.Y).RGBA()
 		// bright has one bit each for red, green and blue, and indexes the color's letter.
 		bright := 0
@@ -59,9 +63,11 @@ func describeJPEG(t *testing.T, photo []byte) string {
 // withOrientation adds an EXIF orientation to a JPEG, as phones do. It uses big-endian EXIF for odd
 // orientations, and little-endian for even ones.
 func withOrientation(photo []byte, orientation uint16) []byte {
-	exif := binary.BigEndian.AppendUint16([]byte("MM\x00\x2a\x00\x00\x00\x08\x00\x01\x01\x12\x00\x03\x00\x00\x00\x01"), orientation)
+	exif := binary.BigEndian.AppendUint16(
+		[]byte("MM\x00\x2a\x00\x00\x00\x08\x00\x01\x01\x12\x00\x03\x00\x00\x00\x01"), orientation)
 	if orientation%2 == 0 {
-		exif = binary.LittleEndian.AppendUint16([]byte("II\x2a\x00\x08\x00\x00\x00\x01\x00\x12\x01\x03\x00\x01\x00\x00\x00"), orientation)
+		exif = binary.LittleEndian.AppendUint16(
+			[]byte("II\x2a\x00\x08\x00\x00\x00\x01\x00\x12\x01\x03\x00\x01\x00\x00\x00"), orientation)
 	}
 	exif = append(exif, make([]byte, 6)...) // padding for the value, and a zero offset to the next IFD
 	segment := append([]byte("Exif\x00\x00"), exif...)
@@ -87,8 +93,10 @@ func checkFormats(t *testing.T, e *Engine, extraFormats map[string]string) {
 		}
 		return photo
 	}
-	photos, want := map[string][]byte{}, map[string]string{"cmyk.jpg": "48×32 RGBW", "deep.png": "48×32 RGBW", "gray.jpg": "48×32 .W.W", "interlaced.png": "48×32 RGBW",
-		"palette.png": "48×32 RGBW", "progressive.jpg": "48×32 RGBW", "transparent.png": "48×32 RGBW", "animated.gif": "48×32 RGBW"}
+	photos, want := map[string][]byte{}, map[string]string{"cmyk.jpg": "48×32 RGBW",
+		"deep.png": "48×32 RGBW", "gray.jpg": "48×32 .W.W", "interlaced.png": "48×32 RGBW",
+		"palette.png": "48×32 RGBW", "progressive.jpg": "48×32 RGBW", "transparent.png": "48×32 RGBW",
+		"animated.gif": "48×32 RGBW"}
 	for name, description := range extraFormats {
 		want[name] = description
 	}
@@ -124,7 +132,8 @@ func TestWideGamutProfileIsKept(t *testing.T) {
 		segment := "ICC_PROFILE\x00\x01\x01" + name
 		photo := append([]byte("\xff\xd8\xff\xe2\x00"+string(rune(len(segment)+2))+segment), plain[2:]...)
 		output, err := open(t, "go").JPEG(t.Context(), bytes.NewReader(photo), Options{48, 48, 90})
-		if err != nil || bytes.Contains(output, []byte(segment)) != want || describeJPEG(t, output) != "48×32 RGBW" {
+		if err != nil || bytes.Contains(output, []byte(segment)) != want ||
+			describeJPEG(t, output) != "48×32 RGBW" {
 			t.Errorf("JPEG with the profile %q = %.60q, %v; want the profile kept = %t", name, output, err, want)
 		}
 	}
@@ -162,7 +171,8 @@ func checkRejections(t *testing.T, e *Engine) {
 		"a bomb that overflows": {pngHeader(1<<31-1, 1<<31-1), ErrPixels},
 		"a long bomb":           {pngHeader(1, 1<<31-1), ErrPixels},
 	} {
-		if output, err := e.JPEG(t.Context(), bytes.NewReader(c.photo), Options{48, 48, 90}); !errors.Is(err, c.want) {
+		if output, err := e.JPEG(t.Context(), bytes.NewReader(c.photo),
+			Options{48, 48, 90}); !errors.Is(err, c.want) {
 			t.Errorf("JPEG of %s returned %d bytes, %v, want %v", name, len(output), err, c.want)
 		}
 	}
@@ -187,14 +197,17 @@ func TestGoEngine(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer photo.Close()
-		if _, err := e.JPEG(t.Context(), photo, Options{48, 48, 90}); !errors.Is(err, ErrFormat) || !strings.Contains(err.Error(), "send JPEG") {
+		if _, err := e.JPEG(t.Context(), photo, Options{48, 48, 90}); !errors.Is(err, ErrFormat) ||
+			!strings.Contains(err.Error(), "send JPEG") {
 			t.Errorf("JPEG of %s = %v, want ErrFormat with the advice to send JPEG", name, err)
 		}
 	}
-	if _, err := e.JPEG(t.Context(), bytes.NewReader(pngHeader(100, 100)), Options{48, 48, 90}); !errors.Is(err, ErrFormat) {
+	if _, err := e.JPEG(t.Context(), bytes.NewReader(pngHeader(100, 100)),
+		Options{48, 48, 90}); !errors.Is(err, ErrFormat) {
 		t.Errorf("JPEG of a PNG without pixel data = %v, want ErrFormat", err)
 	}
-	if _, err := e.JPEG(t.Context(), bytes.NewReader(pngHeader(8000, 6000)), Options{48, 48, 90}); !errors.Is(err, ErrPixels) {
+	if _, err := e.JPEG(t.Context(), bytes.NewReader(pngHeader(8000, 6000)),
+		Options{48, 48, 90}); !errors.Is(err, ErrPixels) {
 		t.Errorf("JPEG of 48 million pixels without vips = %v, want ErrPixels", err)
 	}
 }
@@ -207,7 +220,8 @@ func TestScaledSize(t *testing.T) {
 		w, h := scaledSize(picture.Info{Width: c.width, Height: c.height, Orientation: c.orientation},
 			Options{Width: 320, Height: 2048})
 		if w != c.wantWidth || h != c.wantHeight {
-			t.Errorf("scaledSize(%d × %d, orientation %d) = %d × %d, want %d × %d", c.width, c.height, c.orientation, w, h, c.wantWidth, c.wantHeight)
+			t.Errorf("scaledSize(%d × %d, orientation %d) = %d × %d, want %d × %d",
+				c.width, c.height, c.orientation, w, h, c.wantWidth, c.wantHeight)
 		}
 	}
 }

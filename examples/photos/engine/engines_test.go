@@ -80,8 +80,11 @@ func TestEnginesAgree(t *testing.T) {
 	if err := (&png.Encoder{CompressionLevel: png.NoCompression}).Encode(&lossless, large); err != nil {
 		t.Fatal(err)
 	}
-	for name, file := range map[string][]byte{"JPEG": jpegOf(t, large), "PNG": lossless.Bytes(), "rotated": withOrientation(jpegOf(t, large), 6)} {
-		if _, err := e.JPEG(t.Context(), bytes.NewReader(file[:len(file)/2]), Options{320, 320, 80}); !errors.Is(err, ErrFormat) {
+	for name, file := range map[string][]byte{
+		"JPEG": jpegOf(t, large), "PNG": lossless.Bytes(), "rotated": withOrientation(jpegOf(t, large), 6),
+	} {
+		if _, err := e.JPEG(t.Context(), bytes.NewReader(file[:len(file)/2]),
+			Options{320, 320, 80}); !errors.Is(err, ErrFormat) {
 			t.Errorf("JPEG of a truncated %s = %v, want ErrFormat", name, err)
 		}
 		for _, options := range []Options{{Width: 320, Height: 2048}, {Width: 1600, Height: 2048}} {
@@ -102,7 +105,8 @@ func TestEnginesAgree(t *testing.T) {
 				t.Fatal(err)
 			}
 			if fromGo.Bounds() != fromVips.Bounds() {
-				t.Errorf("%s at width %d: the bounds are %v from Go and %v from vips, want them equal", name, options.Width, fromGo.Bounds(), fromVips.Bounds())
+				t.Errorf("%s at width %d: the bounds are %v from Go and %v from vips, want them equal",
+					name, options.Width, fromGo.Bounds(), fromVips.Bounds())
 			} else if got := psnr(fromGo, fromVips); got < 40 {
 				t.Errorf("%s at width %d: PSNR %.1f dB, want at least 40", name, options.Width, got)
 			} else {
@@ -119,7 +123,9 @@ func psnr(a, b image.Image) float64 {
 		for x := range a.Bounds().Dx() {
 			r1, g1, b1, _ := a.At(x, y).RGBA()
 			r2, g2, b2, _ := b.At(x, y).RGBA()
-			for _, d := range []float64{float64(r1>>8) - float64(r2>>8), float64(g1>>8) - float64(g2>>8), float64(b1>>8) - float64(b2>>8)} {
+			for _, d := range []float64{
+				float64(r1>>8) - float64(r2>>8), float64(g1>>8) - float64(g2>>8), float64(b1>>8) - float64(b2>>8),
+			} {
 				sum += d * d
 				n++
 			}

@@ -33,8 +33,10 @@ func TestSolidColorIsPreserved(t *testing.T) {
 				to = image.Pt(min(to.X, size.X), min(to.Y, size.Y))
 				got := Down(m, to.X, to.Y)
 				for i := range got.Y {
-					if math.Abs(float64(got.Y[i])-y) > 1 || math.Abs(float64(got.Cb[i])-cb) > 1 || math.Abs(float64(got.Cr[i])-cr) > 1 {
-						t.Fatalf("Down(%s of %v, %v): pixel %d is %d %d %d, want 200 90 160", name, size, to, i, got.Y[i], got.Cb[i], got.Cr[i])
+					if math.Abs(float64(got.Y[i])-y) > 1 || math.Abs(float64(got.Cb[i])-cb) > 1 ||
+						math.Abs(float64(got.Cr[i])-cr) > 1 {
+						t.Fatalf("Down(%s of %v, %v): pixel %d is %d %d %d, want 200 90 160",
+							name, size, to, i, got.Y[i], got.Cb[i], got.Cr[i])
 					}
 				}
 			}
@@ -59,7 +61,8 @@ func TestGradientIsNotShifted(t *testing.T) {
 		for _, at := range []image.Point{{w / 3, h / 3}, {w / 2, h * 3 / 4}} {
 			x, y := (float64(at.X)+0.5)*width/float64(w), (float64(at.Y)+0.5)*height/float64(h)
 			c := got.YCbCrAt(at.X, at.Y)
-			if math.Abs(float64(c.Y)-x/5) > 1 || math.Abs(float64(c.Cb)-x/5) > 1 || math.Abs(float64(c.Cr)-y/4) > 1 {
+			if math.Abs(float64(c.Y)-x/5) > 1 || math.Abs(float64(c.Cb)-x/5) > 1 ||
+				math.Abs(float64(c.Cr)-y/4) > 1 {
 				t.Errorf("Down to width %d: the color is %v at %v, want %.1f %.1f %.1f", w, c, at, x/5, x/5, y/4)
 			}
 		}
