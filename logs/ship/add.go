@@ -79,9 +79,9 @@ func (b *batch) eventAdder(t *timeRange) eventFunc {
 // buildRecord adds the record of an event whose text is valid UTF-8.
 func (b *batch) buildRecord(event record.Event, id string) error {
 	if len(b.labels) > 0 {
-		b.merged = append(b.merged[:0], b.labels...)
-		b.merged = append(b.merged, event.Labels...)
-		event.Labels = b.merged
+		b.mergedLabels = append(b.mergedLabels[:0], b.labels...)
+		b.mergedLabels = append(b.mergedLabels, event.Labels...)
+		event.Labels = b.mergedLabels
 	}
 	start := len(b.records)
 	b.builder.Reader, b.builder.Now = b.reader, b.now
@@ -128,7 +128,7 @@ func (b *batch) appendEntry(raw []byte, id string) error {
 	err := b.check(raw, b.cells)
 	b.entries = append(b.entries, store.Entry{Line: raw, ID: id, Rejected: err != nil})
 	if err != nil {
-		b.skipped++
+		b.failedCheck++
 	}
 	return err
 }

@@ -35,11 +35,11 @@ const (
 
 // batch is a request body and its lines. Later requests reuse its buffers.
 type batch struct {
-	body    bytes.Buffer // decompressed
-	entries []store.Entry
-	skipped int   // the number of entries that check rejected
-	lines   int   // lines found, including rejected ones
-	err     error // fails the entire batch
+	body        bytes.Buffer // decompressed
+	entries     []store.Entry
+	failedCheck int   // the number of entries that check rejected
+	lines       int   // lines found, including rejected ones
+	err         error // fails the entire batch
 
 	rejected        int
 	lineErrors      []lineError // the first maxReportedErrors rejected lines
@@ -49,12 +49,12 @@ type batch struct {
 	reader *format.Reader // parses text lines
 	now    int64          // the arrival time in Unix nanoseconds
 
-	records []byte // the records that are not slices of body
-	cells   []line.Cell
-	builder record.Builder
-	labels  []record.Field // added to every line of the batch
-	merged  []record.Field // labels, followed by the labels of the current line
-	gzip    gzip.Reader
+	records      []byte // the records that are not slices of body
+	cells        []line.Cell
+	builder      record.Builder
+	labels       []record.Field // added to every line of the batch
+	mergedLabels []record.Field // labels, followed by the labels of the current line
+	gzip         gzip.Reader
 
 	check func(raw []byte, cells []line.Cell) error // rejects expired and deleted lines
 
@@ -180,7 +180,7 @@ func (m *meteredReader) Read(p []byte) (int, error) {
 }
 
 // accepted returns the number of lines to store.
-func (b *batch) accepted() int { return len(b.entries) - b.skipped }
+func (b *batch) accepted() int { return len(b.entries) - b.failedCheck }
 
 // countLine counts a valid or invalid line, and fails the batch if it has too many.
 func (b *batch) countLine() {

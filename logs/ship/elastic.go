@@ -104,9 +104,9 @@ var elasticErrorTypes = map[int]string{
 // addBulkItems adds the documents of a bulk request, and returns an item for each action. It sets
 // the status of rejected items only.
 func (b *batch) addBulkItems(data []byte, defaultIndex string) (items []bulkItem) {
-	var a bulkAction
+	var action bulkAction
 	// The line that a was parsed from; consecutive actions without an _id are often identical.
-	var parsed []byte
+	var lastActionLine []byte
 	var metadata []record.Field
 	for b.err == nil {
 		var actionLine, document []byte
@@ -115,23 +115,23 @@ func (b *batch) addBulkItems(data []byte, defaultIndex string) (items []bulkItem
 			break
 		}
 		var err error
-		if !bytes.Equal(actionLine, parsed) {
-			a, err = b.parseAction(actionLine, defaultIndex)
-			parsed, metadata = actionLine, a.metadata()
+		if !bytes.Equal(actionLine, lastActionLine) {
+			action, err = b.parseAction(actionLine, defaultIndex)
+			lastActionLine, metadata = actionLine, action.metadata()
 		}
-		if a.op != "delete" {
+		if action.op != "delete" {
 			document, data = b.nextDocument(data)
 		}
-		item := bulkItem{bulkAction: a, entry: len(b.entries)}
+		item := bulkItem{bulkAction: action, entry: len(b.entries)}
 		switch {
 		case err != nil:
-			parsed = nil
+			lastActionLine = nil
 			b.countLine()
-		case a.op == "delete" || a.op == "update":
-			err = fmt.Errorf("%s is not supported because lines are immutable", a.op)
+		case action.op == "delete" || action.op == "update":
+			err = fmt.Errorf("%s is not supported because lines are immutable", action.op)
 			b.countLine()
 		default:
-			err = b.addDocument(document, metadata, a.lineID())
+			err = b.addDocument(document, metadata, action.lineID())
 		}
 		if err != nil {
 			item.status, item.reason = http.StatusBadRequest, err.Error()

@@ -42,11 +42,11 @@ func (b *batch) decodeBody(r *http.Request, separator byte) ([]byte, error) {
 	if !declared.IsDeclared() && utf8.Valid(body) {
 		return body, nil
 	}
-	text, firstKorean := charset.DecodeLines(body, separator, declared)
+	text, firstCP949Line := charset.DecodeLines(body, separator, declared)
 	if valid := charset.ValidPrefix(text); valid < len(text) {
 		b.recordEncodingWarning(1+bytes.Count(text[:valid], []byte{separator}), warningEscaped)
-	} else if firstKorean > 0 {
-		b.recordEncodingWarning(firstKorean, warningCP949)
+	} else if firstCP949Line > 0 {
+		b.recordEncodingWarning(firstCP949Line, warningCP949)
 	}
 	if bytes.Equal(text, body) {
 		return body, nil

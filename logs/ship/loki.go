@@ -59,7 +59,7 @@ func (b *batch) readLokiJSON(body []byte, onEvent eventFunc) error {
 			Values [][]json.RawMessage
 		}
 	}
-	skipped, err := b.readJSON(body, &request)
+	typeWarning, err := b.readJSON(body, &request)
 	if err != nil {
 		return err
 	}
@@ -71,8 +71,8 @@ func (b *batch) readLokiJSON(body []byte, onEvent eventFunc) error {
 			}
 		}
 	}
-	if skipped != nil {
-		return onEvent(record.Event{}, skipped)
+	if typeWarning != nil {
+		return onEvent(record.Event{}, typeWarning)
 	}
 	return nil
 }
