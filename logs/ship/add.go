@@ -15,7 +15,8 @@ import (
 // The methods in this file turn the lines of every route into records. If a line is rejected, they
 // return the reason. id is the line's ID for deduplication, or "" if it has none.
 
-// add counts and adds a JSON object that has no envelope. The batch may refer to raw.
+// add counts and adds a JSON object that has no envelope, which means no timestamp, labels or
+// metadata from a shipper. The batch may keep a reference to raw.
 func (b *batch) add(raw []byte, id string) error {
 	b.countLine()
 	return b.addObject(raw, id)
@@ -58,7 +59,8 @@ func (b *batch) addRecord(event record.Event, id string) error {
 // error if the entire request has failed.
 type eventFunc func(record.Event, error) error
 
-// eventAdder returns a function that adds events to the batch, and records their timestamps in t.
+// eventAdder returns a function that adds events to the batch, and extends t to include their
+// timestamps.
 func (b *batch) eventAdder(t *timeRange) eventFunc {
 	number := 0
 	return func(event record.Event, err error) error {
@@ -109,7 +111,7 @@ func (b *batch) scanObject(raw []byte) (_ []byte, err error) {
 	return raw, err
 }
 
-// toUTF8 returns text in UTF-8, with each byte that cannot be decoded as an escape such as \xb0.
+// toUTF8 converts text to UTF-8. Each byte that cannot be decoded becomes an escape such as \xb0.
 func (b *batch) toUTF8(text []byte) []byte {
 	if utf8.Valid(text) {
 		return text
@@ -133,8 +135,9 @@ func (b *batch) appendEntry(raw []byte, id string) error {
 	return err
 }
 
-// reserveRecords reserves memory for the bytes that were added to b.records, and fails the batch
-// if there is not enough. A small body can expand into many lines with long labels.
+// reserveRecords counts the bytes that were added to b.records against the memory limits, and fails
+// the batch if it exceeds them. This is needed because a small body can expand into many lines with
+// long labels.
 func (b *batch) reserveRecords() {
 	if n := len(b.records) - b.reservedRecordBytes; n > 0 {
 		b.reservedRecordBytes += n
@@ -142,7 +145,8 @@ func (b *batch) reserveRecords() {
 	}
 }
 
-// noLinesError returns the error for a batch that has no line to store. want describes a valid body.
+// noLinesError returns the error for a batch that has no line to store. The argument describes a
+// valid body, for the error message.
 func (b *batch) noLinesError(want string) error {
 	if b.rejected > 0 {
 		return serve.Problem(http.StatusBadRequest, "no-lines",

@@ -27,7 +27,9 @@ const (
 	maxLines          = 1 << 19   // per batch
 	maxReportedErrors = 100       // the number of rejected lines whose reason is reported
 	maxJSONValues     = 1 << 20   // for a JSON body that is decoded in one piece
-	// Memory reserved per value; one may use 300, so only one of the largest bodies fits at a time.
+	// bytesPerJSONValue is the memory that is reserved for each decoded JSON value. A value can
+	// really use up to 300 bytes, but 80 is enough to ensure that only one body with maxJSONValues
+	// values fits into maxTotalBytes at a time.
 	bytesPerJSONValue = 80
 	maxReusedBytes    = 4 << 20 // for a buffer that is reused
 	maxReusedEntries  = 1 << 16
@@ -39,7 +41,7 @@ type batch struct {
 	entries     []store.Entry
 	failedCheck int   // the number of entries that check rejected
 	lines       int   // lines found, including rejected ones
-	err         error // fails the entire batch
+	err         error // if set, the entire batch fails with this error
 
 	rejected        int
 	lineErrors      []lineError // the first maxReportedErrors rejected lines
@@ -53,7 +55,7 @@ type batch struct {
 	cells        []line.Cell
 	builder      record.Builder
 	labels       []record.Field // added to every line of the batch
-	mergedLabels []record.Field // labels, followed by the labels of the current line
+	mergedLabels []record.Field // b.labels, followed by the labels of the current line
 	gzip         gzip.Reader
 
 	check func(raw []byte, cells []line.Cell) error // rejects expired and deleted lines
@@ -61,7 +63,7 @@ type batch struct {
 	totalReserved       *atomic.Int64 // bytes reserved by all batches
 	reservedBytes       int           // bytes reserved by this batch
 	reservedRecordBytes int           // the part of reservedBytes that is for records
-	jsonValues          int           // values reserved by readJSON
+	jsonValues          int           // the number of JSON values for which readJSON reserved memory
 }
 
 // lineError is a rejection or a warning for one line.
@@ -110,7 +112,7 @@ func (b *batch) readBody(r *http.Request) error {
 	var decompressed io.Reader = body
 	var err error
 	switch encoding := strings.ToLower(r.Header.Get("Content-Encoding")); encoding {
-	case "", "identity", "snappy": // Snappy is part of Loki's format, which decodes it later
+	case "", "identity", "snappy": // Snappy is part of Loki's format, so readLokiProto decodes it
 	case "gzip", "x-gzip":
 		decompressed, err = &b.gzip, b.gzip.Reset(body)
 	case "deflate":
@@ -140,7 +142,8 @@ func (b *batch) readBody(r *http.Request) error {
 func newDeflateReader(body io.Reader) (io.Reader, error) {
 	peeked := bufio.NewReader(body)
 	head, _ := peeked.Peek(2)
-	// A zlib header has the compression method 8 and is a multiple of 31 (RFC 1950, section 2.2).
+	// In a zlib header, the low four bits of the first byte are the compression method 8, and the
+	// first two bytes form a multiple of 31 (RFC 1950, section 2.2).
 	if len(head) == 2 && head[0]&15 == 8 && (int(head[0])<<8|int(head[1]))%31 == 0 {
 		return zlib.NewReader(peeked)
 	}
@@ -162,7 +165,8 @@ func (s *bodyReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// meteredReader reserves memory for the bytes that it reads, and remembers why that failed.
+// meteredReader reserves memory for the bytes that it reads. If a reservation fails, it stores the
+// error in err.
 type meteredReader struct {
 	io.Reader
 	batch *batch
@@ -212,8 +216,9 @@ func (t *timeRange) add(ns int64) {
 	t.min, t.max = min(t.min, ns), max(t.max, ns)
 }
 
-// idempotencyKey returns a key that is derived from the body. It returns "" if a different batch
-// could have the same body, because all lines have the same timestamp or a line has none.
+// idempotencyKey returns a key that is derived from the body. It returns "" if all lines have the
+// same timestamp, or if a line has none. In those cases, a batch with the same body may be a new
+// batch and not a retry.
 func (t *timeRange) idempotencyKey(b *batch) string {
 	if t.min == t.max || t.min == 0 {
 		return ""

@@ -31,9 +31,9 @@ const reasonDuplicateID = "a line with this _id already exists"
 
 // bulk handles Elasticsearch's bulk requests.
 //
-// Lines are immutable. An index action with an existing _id changes nothing and succeeds. A create
-// action is a conflict in that case, which shippers treat as a success. Neither sets "errors" in
-// the response, which is true only if a line is missing from the store.
+// Lines are immutable, so an action with an existing _id changes nothing. An index action then
+// succeeds. A create action gets a conflict, which shippers treat as a success. Neither case sets
+// "errors" in the response, which is true only if a line was not stored.
 func (h *handlers) bulk(w http.ResponseWriter, r *http.Request, b *batch) error {
 	start := h.now()
 	body, err := b.decodeBody(r, '\n')
@@ -105,7 +105,8 @@ var elasticErrorTypes = map[int]string{
 // the status of rejected items only.
 func (b *batch) addBulkItems(data []byte, defaultIndex string) (items []bulkItem) {
 	var action bulkAction
-	// The line that a was parsed from; consecutive actions without an _id are often identical.
+	// Consecutive actions without an _id are often identical, so a line that equals lastActionLine
+	// is not parsed again.
 	var lastActionLine []byte
 	var metadata []record.Field
 	for b.err == nil {
@@ -141,8 +142,9 @@ func (b *batch) addBulkItems(data []byte, defaultIndex string) (items []bulkItem
 			// A conflict is the only error of an item that Fluent Bit does not count as a failure
 			// to retry (see the error check in its plugins/out_opensearch/opensearch.c).
 			item.status = http.StatusConflict
-			// winston-elasticsearch, which counts its attempts in the action, resends all lines 400
-			// times if the response has "errors":true (see write in its bulk_writer.js).
+			// winston-elasticsearch resends all lines 400 times if the response has "errors":true
+			// (see write in its bulk_writer.js), so this rejection is not counted. That shipper is
+			// recognized by the key "attempts" in its actions.
 			if bytes.Contains(actionLine, []byte(`"attempts":`)) {
 				b.rejected--
 			}
@@ -152,8 +154,9 @@ func (b *batch) addBulkItems(data []byte, defaultIndex string) (items []bulkItem
 	return items
 }
 
-// nextDocument returns the line after an action. As in Elasticsearch's BulkRequestParser, an empty
-// line is an empty document. However, empty lines are skipped if no action follows them.
+// nextDocument returns the line after an action. If that line is empty and another action follows,
+// the document is empty, as in Elasticsearch's BulkRequestParser. Otherwise, empty lines before the
+// document are skipped.
 func (b *batch) nextDocument(data []byte) (document, rest []byte) {
 	first, afterFirst, _ := bytes.Cut(data, []byte("\n"))
 	first = bytes.TrimSpace(first)
@@ -180,8 +183,8 @@ func nextLine(data []byte) (raw, rest []byte) {
 }
 
 // parseAction parses {"create":{"_index":"…","_id":"…"}}, and ignores options such as routing and
-// version. Like Elasticsearch, it also ignores other top-level keys: winston-elasticsearch counts
-// its attempts in one.
+// version. Like Elasticsearch, it also ignores other top-level keys, such as the key "attempts"
+// that winston-elasticsearch adds.
 func (b *batch) parseAction(raw []byte, defaultIndex string) (a bulkAction, err error) {
 	a = bulkAction{op: "index", index: defaultIndex}
 	raw = escapeJSON(raw)
@@ -246,7 +249,9 @@ func (b *batch) addDocument(document []byte, metadata []record.Field, id string)
 		return err
 	}
 	replaceWithSpaces(document, '\n')
-	replaceWithSpaces(document, '\t') // otherwise _source would also have the field _text
+	// Tabs mark the parts of a record. A document that contains tabs would be stored with the extra
+	// field _text, which would then appear in _source.
+	replaceWithSpaces(document, '\t')
 	event := record.Event{Text: document, Cells: b.cells, Metadata: metadata, IsDocument: true}
 	return b.buildRecord(event, id)
 }
@@ -278,12 +283,13 @@ func (h *handlers) singleDocument(w http.ResponseWriter, r *http.Request, b *bat
 	}
 	text := record.AppendString([]byte(`{"_index":`), a.index)
 	text = record.AppendString(append(text, `,"_id":`...), cmp.Or(a.id, rand.Text()))
+	// elasticShards[1:] supplies the member _shards and the closing brace.
 	text = fmt.Appendf(text, `,"_version":1,"result":"%s",%s`, result, elasticShards[1:])
 	return writeElasticJSON(w, r, status, text)
 }
 
-// writeBulkFailure reports a store error so that the shipper retries. No single response does that
-// for all shippers:
+// writeBulkFailure reports a store error in a way that makes the shipper retry. Shippers differ in
+// what makes them retry:
 //
 //   - rsyslog treats any response as final, so its connection is closed instead. It is the only
 //     shipper that sends no User-Agent.

@@ -9,9 +9,9 @@ import (
 	"dongne/logs/record"
 )
 
-// Before they send any lines, Elasticsearch shippers check the version, the license, and the
-// templates and policies that they would set up. These have no meaning here, so the service reports
-// that each of them exists.
+// Before they send any lines, Elasticsearch shippers check the version and the license, and whether
+// their index templates and lifecycle policies exist. Templates and policies have no meaning here,
+// so the service reports that each of them exists.
 const (
 	elasticVersion = `{"name":"dongne","cluster_name":"dongne","cluster_uuid":"dongne",` +
 		`"version":{"number":"8.19.0","build_flavor":"default",` +
@@ -86,7 +86,9 @@ func createIndex(w http.ResponseWriter, r *http.Request, b *batch) error {
 	return writeElasticJSON(w, r, http.StatusOK, []byte(`{"acknowledged":true,"shards_acknowledged":true}`))
 }
 
-// writeFixedElasticResponse sends the fixed response for the first segment of the path that has one.
+// writeFixedElasticResponse finds the first segment of the path that is a key of
+// fixedElasticResponses, and sends that response. If there is no such segment, it returns a 404
+// error.
 func writeFixedElasticResponse(w http.ResponseWriter, r *http.Request) error {
 	for part := range strings.SplitSeq(r.URL.Path, "/") {
 		response, ok := fixedElasticResponses[part]
@@ -105,7 +107,8 @@ func WriteElasticVersion(w http.ResponseWriter, r *http.Request) error {
 	return writeElasticJSON(w, r, http.StatusOK, []byte(elasticVersion))
 }
 
-// MayBeElasticClient reports whether GET / may be from an Elasticsearch client. Only browsers request HTML.
+// MayBeElasticClient reports whether a request for / might be from an Elasticsearch client. That is
+// the case unless it accepts HTML, which only browsers do.
 func MayBeElasticClient(r *http.Request) bool {
 	return !strings.Contains(r.Header.Get("Accept"), "text/html")
 }

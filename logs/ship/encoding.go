@@ -22,9 +22,9 @@ const (
 	warningEscaped = `bytes that could not be decoded were stored as \xNN; ` + encodingAdvice
 )
 
-// decodeBody returns a text body with as many lines as possible converted to UTF-8. Lines end with
-// separator. The remaining invalid bytes are escaped later, because the escape depends on whether
-// the line is JSON.
+// decodeBody returns a text body with as many lines as possible converted to UTF-8. The given
+// separator ends a line. Any remaining invalid bytes are escaped later, because the escape depends
+// on whether the line is JSON.
 func (b *batch) decodeBody(r *http.Request, separator byte) ([]byte, error) {
 	b.decoded = true
 	body := b.body.Bytes()
@@ -32,7 +32,7 @@ func (b *batch) decodeBody(r *http.Request, separator byte) ([]byte, error) {
 	declared := charset.Label(media["charset"])
 	original := bufio.NewReader(bytes.NewReader(body))
 	if text := charset.ConvertUTF16(original, declared); text != original {
-		// A UTF-16 code unit needs at most 3 bytes.
+		// A UTF-16 code unit has 2 bytes, and needs at most 3 bytes in UTF-8.
 		if err := b.reserve(len(body)/2*3, maxBatchBytes); err != nil {
 			return nil, err
 		}
@@ -63,7 +63,8 @@ func (b *batch) decodeProtoOrJSONBody(r *http.Request) ([]byte, error) {
 	return b.decodeBody(r, '"')
 }
 
-// decodeText is decodeBody for a single line from syslog or protobuf, which declare no encoding.
+// decodeText is like decodeBody, but converts a single line from syslog or protobuf. These
+// protocols do not declare an encoding.
 func (b *batch) decodeText(text []byte) []byte {
 	if b.decoded || utf8.Valid(text) {
 		return text
@@ -115,8 +116,9 @@ func escapeJSON(text []byte) []byte {
 	return appendEscaped(escaped[:0], text, `\\x`, true)
 }
 
-// appendEscaped appends text with each invalid byte as prefix and two hexadecimal digits. With
-// trailingBackslash, it also escapes a backslash that follows a non-ASCII byte.
+// appendEscaped appends text to dst, and replaces each invalid byte with the given prefix and two
+// hexadecimal digits. If trailingBackslash is set, it also escapes a backslash that follows a
+// non-ASCII byte.
 func appendEscaped(dst, text []byte, prefix string, trailingBackslash bool) []byte {
 	const hex = "0123456789abcdef"
 	for i := 0; i < len(text); {

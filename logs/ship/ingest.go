@@ -81,8 +81,9 @@ func (h *handlers) ingest(w http.ResponseWriter, r *http.Request, b *batch) erro
 // commandKey matches the idempotency keys of the ingest command.
 var commandKey = regexp.MustCompile(`^cli:[0-9a-f]{64}$`)
 
-// hasCommandKey reports whether the ingest command sent a request. Its keys are hashes of the body,
-// so a known key means a retry, even if an earlier release built other records from that body.
+// hasCommandKey reports whether a request has an idempotency key from the ingest command. Those
+// keys are hashes of the body, so a reused key always means a retry, even if an earlier release
+// built different records from that body.
 func hasCommandKey(r *http.Request) bool {
 	return commandKey.MatchString(r.Header.Get("Idempotency-Key"))
 }
@@ -163,7 +164,8 @@ func (b *batch) addTable(body []byte, table *format.Table) (ambiguousTime *lineE
 // rejectAt rejects the line that starts at an offset of body.
 func (b *batch) rejectAt(body []byte, offset int, reason error) {
 	number := 0
-	if len(b.lineErrors) < maxReportedErrors { // counting is slow, and later numbers are not reported
+	// Counting lines is slow, so skip it if the error is not reported.
+	if len(b.lineErrors) < maxReportedErrors {
 		number = lineNumber(body, offset)
 	}
 	b.reject(number, reason)

@@ -12,8 +12,8 @@ import (
 	"dongne/logs/store"
 )
 
-// readJSON decodes body into v, after it has reserved memory for the decoded values. A value of the
-// wrong type is skipped, and the first such value is reported in warning.
+// readJSON reserves memory for the decoded values, and then decodes body into v. A value of the
+// wrong type is skipped, and the first such value is reported as the warning.
 func (b *batch) readJSON(body []byte, v any) (warning, err error) {
 	body, err = b.escapeBody(body)
 	if err != nil {
@@ -71,8 +71,9 @@ func trimQuotes(value json.RawMessage) string {
 	return string(value)
 }
 
-// replaceWithSpaces replaces every newline or every tab in valid JSON, in place. This does not
-// change its value, because a JSON string cannot contain either unescaped.
+// replaceWithSpaces replaces each occurrence of a whitespace byte, which is a newline or a tab,
+// with a space. It modifies raw, which must be valid JSON. The JSON value does not change, because
+// a string cannot contain either byte unescaped.
 func replaceWithSpaces(raw []byte, whitespace byte) {
 	for {
 		i := bytes.IndexByte(raw, whitespace)

@@ -13,8 +13,8 @@ import (
 
 const minKeyBytes = 16
 
-// Keys are secrets that allow only sending lines, for shippers that cannot refresh tokens. The zero
-// value has no keys.
+// Keys are secrets that permit sending lines and nothing else. They are for shippers that cannot
+// refresh tokens. The zero value has no keys.
 type Keys struct{ sums [][sha256.Size]byte }
 
 // ParseKeys reads the keys of INGEST_KEYS, which are separated by commas.
@@ -63,7 +63,9 @@ func (h *handlers) authorize(w http.ResponseWriter, r *http.Request) error {
 		return nil
 	}
 	if len(r.Header["X-User"]) == 0 {
-		r.Header.Set("X-User", "shipper") // ignored if callers need tokens
+		// In development mode, X-User identifies the caller, so give anonymous shippers a name. The
+		// header is ignored if the service requires tokens.
+		r.Header.Set("X-User", "shipper")
 	}
 	_, err := serve.Scope(r, writeScope)
 	scheme, _, _ := strings.Cut(authorization, " ")

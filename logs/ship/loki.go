@@ -112,16 +112,18 @@ func sortedFields(values map[string]json.RawMessage) (fields []record.Field) {
 func (b *batch) readLokiProto(body []byte, onEvent eventFunc) error {
 	message, err := decodeSnappy(body, func(n int) error { return b.reserve(n, maxBatchBytes) })
 	if err == nil {
+		// Field 1 of a PushRequest is the list of streams.
 		err = forEachMessage(message, 1, func(stream []byte) error { return readLokiStream(stream, onEvent) })
 	}
 	return protoProblem(err)
 }
 
-// readLokiStream reads a StreamAdapter. If its labels are invalid, only its own lines are rejected.
+// readLokiStream reads a StreamAdapter, which has the labels in field 1 and the entries in field 2.
+// If the labels are invalid, only this stream's lines are rejected.
 func readLokiStream(message []byte, onEvent eventFunc) error {
 	var labels []record.Field
 	labelsErr := forEachMessage(message, 1, func(data []byte) (err error) {
-		// Without the escapes, strconv.Unquote would replace invalid bytes with U+FFFD.
+		// Escape invalid bytes first, because strconv.Unquote would replace them with U+FFFD.
 		labels, err = parseLokiLabels(string(appendEscaped(nil, data, `\x`, false)))
 		return err
 	})

@@ -21,8 +21,10 @@ const otlpExample = `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"str
 //
 // The OTLP specification asks for a successful response to an empty export. An export that has no
 // records but is not empty gets a warning, or a 400 if it is evidently some other kind of data.
-// Rejected records are a partial success even if none was stored, because a Collector that reads
-// from Kafka stops at a message that gets a 400.
+//
+// Rejected records are reported as a partial success, even if no record was stored. A 400 would
+// block an OpenTelemetry Collector that reads from Kafka, because it does not move past a message
+// that fails.
 func (h *handlers) otlp(w http.ResponseWriter, r *http.Request, b *batch) error {
 	body, err := b.decodeProtoOrJSONBody(r)
 	if err != nil {
@@ -52,7 +54,8 @@ func (h *handlers) otlp(w http.ResponseWriter, r *http.Request, b *batch) error 
 // errNoRecords is the warning for an export that has resources, but no records.
 var errNoRecords = errors.New("nothing was stored, because the export contains no log records")
 
-// readOTLPJSON calls onEvent for every record of an export. The warning reports a skipped value.
+// readOTLPJSON calls onEvent for every record of an export. It returns a warning if it skipped a
+// value of the wrong type, or if the export has resources but no records.
 func (b *batch) readOTLPJSON(body []byte, onEvent eventFunc) (warning, err error) {
 	var request exportRequest
 	warning, err = b.readJSON(body, &request)
@@ -144,9 +147,10 @@ func writeOTLPFailure(w http.ResponseWriter, r *http.Request, f storeFailure) er
 	return serve.JSON(w, f.status, map[string]any{"code": code, "message": f.err.Error()})
 }
 
-// otlpProblems converts a problem to a google.rpc.Status if the request is protobuf, because
-// exporters cannot read anything else (OTLP specification, "OTLP/HTTP Response", "Failures"). A 401
-// is left to the server framework, which adds its header.
+// otlpProblems wraps a handler. If the request is protobuf, it converts a serve.Problem to a
+// google.rpc.Status, because exporters cannot read anything else (OTLP specification, "OTLP/HTTP
+// Response", "Failures"). A 401 is left to the server framework, which adds the WWW-Authenticate
+// header.
 func otlpProblems(next serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		err := next(w, r)

@@ -9,8 +9,8 @@ import (
 	"dongne/logs/record"
 )
 
-// These types mirror logs.proto and common.proto of opentelemetry-proto, in their JSON form. There,
-// a 64-bit integer may be a string.
+// These types mirror the JSON form of logs.proto and common.proto in opentelemetry-proto. That form
+// allows a 64-bit integer to be a number or a string, so such fields are json.RawMessage.
 type (
 	exportRequest struct {
 		ResourceLogs []struct {
@@ -46,8 +46,8 @@ type (
 	}
 )
 
-// labelAttributes are the resource attributes that become stream labels. They are those that Loki
-// uses by default (https://grafana.com/docs/loki/latest/send-data/otel/).
+// labelAttributes are the resource attributes that become stream labels. The list is the same as
+// Loki's default (https://grafana.com/docs/loki/latest/send-data/otel/).
 var labelAttributes = []string{
 	"cloud.availability_zone", "cloud.region", "container.name", "deployment.environment",
 	"deployment.environment.name", "k8s.cluster.name", "k8s.container.name", "k8s.cronjob.name",
@@ -146,7 +146,7 @@ func (c *otlpConverter) addString(name string, value *string) {
 // parseUnixNano returns a timestamp, or 0 if it is missing or invalid.
 func parseUnixNano(value json.RawMessage) int64 {
 	if len(value) == 0 {
-		return 0 // without allocating an error
+		return 0 // ParseInt would allocate an error
 	}
 	ns, err := strconv.ParseInt(trimQuotes(value), 10, 64)
 	if err != nil {
@@ -156,8 +156,9 @@ func parseUnixNano(value json.RawMessage) int64 {
 }
 
 // level returns the severity text if it is the name of a level, and otherwise the name of the
-// severity number. The Logs Data Model assigns four numbers to each level, starting at 1. A text
-// that is a number has no known scale, so it counts only if there is no severity number.
+// severity number. OpenTelemetry's Logs Data Model assigns four numbers to each level, starting at
+// 1. If the severity text is itself a number, its scale is unknown, so it is used only if the
+// record has no severity number.
 func (r *logRecord) level() string {
 	names := [...]string{"TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"}
 	if r.SeverityNumber < 1 || r.SeverityNumber > 4*len(names) {

@@ -29,8 +29,9 @@ var (
 func readOTLPProto(body []byte, onEvent eventFunc) (warning, err error) {
 	var converter otlpConverter
 	records := 0
-	// At each level, field 1 of the message describes the source, and field 2 is the list of
-	// children. The request itself has only the list of ResourceLogs, in field 1.
+	// Field 1 of the request is the list of ResourceLogs. In a ResourceLogs, field 1 is the
+	// resource and field 2 is the list of ScopeLogs. In a ScopeLogs, field 1 is the scope and field
+	// 2 is the list of records.
 	err = forEachMessage(body, 1, func(resourceLogs []byte) error {
 		attributes, resourceErr := readResource(resourceLogs)
 		converter.setResource(attributes)
@@ -43,7 +44,8 @@ func readOTLPProto(body []byte, onEvent eventFunc) (warning, err error) {
 				var r logRecord
 				recordErr := r.read(data)
 				if err := cmp.Or(resourceErr, scopeErr, recordErr); err != nil {
-					// Converting it would copy the resource's attributes, with no limit on the total.
+					// Do not convert a rejected record. That would copy the resource's attributes
+					// for each such record, and no limit would apply to the total.
 					return onEvent(record.Event{}, err)
 				}
 				return onEvent(converter.toEvent(&r), nil)
@@ -59,7 +61,8 @@ func readOTLPProto(body []byte, onEvent eventFunc) (warning, err error) {
 	return nil, nil
 }
 
-// protoProblem returns the response for an error that ended the reading of a protobuf message.
+// protoProblem converts an error about invalid protobuf or Snappy data to a 400 response. It
+// returns any other error unchanged.
 func protoProblem(err error) error {
 	if err == errInvalidProtobuf || err == errInvalidSnappy {
 		return serve.Problem(http.StatusBadRequest, "protobuf-invalid", "%v", err)
@@ -89,7 +92,8 @@ func forEachLineField(message []byte, f func(field int, number uint64, data []by
 	return forEachField(message, f)
 }
 
-// forEachMessage calls f for each length-delimited field with the given number, until it fails.
+// forEachMessage calls f for each length-delimited field with the given field number. It stops at
+// the first error.
 func forEachMessage(message []byte, number int, f func([]byte) error) error {
 	return forEachField(message, func(field int, _ uint64, data []byte) error {
 		if field != number {

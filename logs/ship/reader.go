@@ -8,8 +8,8 @@ import (
 	"dongne/logs/format"
 )
 
-// newReader returns a reader with the parameters format, time_zone and time_layout of a request. It
-// fails if one of them is invalid.
+// newReader returns a format.Reader that is configured by the request's query parameters format,
+// time_zone and time_layout. It fails if one of them is invalid.
 func newReader(r *http.Request) (*format.Reader, error) {
 	query := r.URL.Query()
 	// Query drops a parameter with an invalid escape, such as the %Y of a layout.

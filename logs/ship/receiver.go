@@ -34,10 +34,10 @@ type StoreFunc func([]Message) error
 // A Receiver receives syslog messages over UDP (RFC 5426) and TCP (RFC 6587) on the same port, until
 // it is closed.
 //
-// The protocol has no acknowledgement. Messages are stored in batches; the next batch is collected
-// while one is written. While the store accepts nothing, TCP senders wait, and datagrams are lost
-// once the socket buffer is full. Unread messages are lost when the process exits, and after
-// kill -9 so is the batch that was being written.
+// Syslog has no acknowledgments. Messages are stored in batches, and the next batch is collected
+// while one is written. While the store rejects writes, TCP senders block, and datagrams are lost
+// once the socket buffer is full. Unread messages are lost when the process exits. After kill -9,
+// the batch that was being written is lost too.
 type Receiver struct {
 	storeMessages StoreFunc
 	logger        *slog.Logger
@@ -76,7 +76,8 @@ func ListenSyslog(address string, storeMessages StoreFunc, logger *slog.Logger) 
 	if err != nil {
 		return nil, err
 	}
-	// A port that is free for TCP may be in use for UDP. With port 0, try another one.
+	// A port that is free for TCP may be in use for UDP. If the address has port 0, so that the
+	// system picks the port, try again with another one.
 	for range 10 {
 		r.tcp, err = net.Listen("tcp", address)
 		if err != nil {

@@ -25,9 +25,9 @@
 //
 // Each protocol only decodes its requests into events. Package record turns these into stored lines
 // (see add.go). An invalid line does not affect the rest of the batch. It is rejected, with its
-// number and the reason if the protocol can report them. A request without any valid line never
-// gets a plain success, unless it is an empty OpenTelemetry export. Content-Type is ignored unless
-// the protocol needs it. Edge cases are handled as follows:
+// number and the reason if the protocol can report them. If a request has no valid line, the
+// response reports an error or a warning, except for an empty OpenTelemetry export. Content-Type is
+// ignored unless the protocol needs it. Edge cases are handled as follows:
 //
 //   - Text is decoded by the rules of package charset. Bytes that cannot be decoded are stored as
 //     escapes such as \xb0, and are reported (see encoding.go). A lone surrogate (\ud800) is stored
@@ -75,8 +75,9 @@ type Store interface {
 }
 
 // Routes returns the handlers for ingestion, and for the requests that shippers make at startup. A
-// sender needs a token with the scope logs:write, or one of keys. searches holds Elasticsearch's
-// search routes, such as "POST /_search", which are then also served under an index name.
+// sender needs a token with the scope logs:write, or one of the given keys. The searches argument
+// holds Elasticsearch's search routes, such as "POST /_search". The returned handlers serve them
+// under an index name, as in POST /{index}/_search.
 func Routes(dest Store, keys Keys, searches map[string]serve.Handler) map[string]serve.Handler {
 	h := &handlers{store: dest, keys: keys, now: time.Now}
 	h.batches.New = func() any { return &batch{totalReserved: &h.totalReserved, check: dest.Check} }
@@ -99,8 +100,9 @@ type handlers struct {
 	batches       sync.Pool    // of *batch
 }
 
-// newHandler returns the handler for a protocol. handle converts the body to lines, stores them and
-// responds. reportFailure reports a store error in the protocol's format.
+// newHandler returns the handler for a protocol. The handle function converts the body to lines,
+// stores them and responds. If it fails with a store error, reportFailure reports that error in the
+// protocol's format.
 func (h *handlers) newHandler(handle func(http.ResponseWriter, *http.Request, *batch) error,
 	reportFailure func(http.ResponseWriter, *http.Request, storeFailure) error) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
@@ -183,7 +185,7 @@ func (f storeFailure) isRetryable() bool {
 	return f.status == http.StatusTooManyRequests || f.status >= 500
 }
 
-// writeFailure reports a store error as a problem.
+// writeFailure reports a store error as a serve.Problem.
 func writeFailure(_ http.ResponseWriter, _ *http.Request, f storeFailure) error {
 	p := serve.Problem(f.status, f.code, "%v", f.err).Outcome(f.outcome)
 	if f.isRetryable() {

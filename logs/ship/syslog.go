@@ -12,8 +12,8 @@ import (
 	"dongne/logs/record"
 )
 
-// Syslog returns a function that stores syslog messages as lines. Syslog has no responses, so it
-// logs a warning about messages that are rejected or are not UTF-8.
+// Syslog returns a function that stores syslog messages as lines. The protocol has no responses, so
+// the function logs a warning about messages that are rejected or are not UTF-8.
 func Syslog(dest Store, logger *slog.Logger) StoreFunc {
 	totalReserved := new(atomic.Int64)
 	return func(messages []Message) error {
@@ -50,7 +50,8 @@ func Syslog(dest Store, logger *slog.Logger) StoreFunc {
 func (b *batch) syslogEvent(m Message) record.Event {
 	message := b.decodeText(bytes.TrimRight(m.Text, "\r\n\x00"))
 	header, ns, text := format.Syslog(message, line.Clock{Zone: time.Local, Now: b.now})
-	text = bytes.ReplaceAll(text, []byte("#033["), []byte("\x1b[")) // a color code from rsyslog
+	// Rsyslog writes a color code's ESC as #033.
+	text = bytes.ReplaceAll(text, []byte("#033["), []byte("\x1b["))
 	event := record.Event{Time: ns, Text: text}
 	if textLevel := line.LevelInMessage(text); format.Level(header) == line.DefaultSyslogLevel &&
 		textLevel != "info" {

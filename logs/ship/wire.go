@@ -12,8 +12,8 @@ var (
 	errInvalidSnappy   = errors.New("invalid Snappy data")
 )
 
-// forEachField calls f for each field of a protobuf message, until f fails. It passes a length-delimited
-// value as data, and any other value as number.
+// forEachField calls f for each field of a protobuf message, until f fails. It passes a
+// length-delimited value in the argument data, and any other value in the argument number.
 func forEachField(message []byte, f func(field int, number uint64, data []byte) error) error {
 	for r := wire.NewReader(message); r.Len() > 0; {
 		var number uint64
@@ -50,8 +50,9 @@ func appendBytesField(dst []byte, field int, data []byte) []byte {
 	return wire.AppendString(binary.AppendUvarint(dst, uint64(field)<<3|2), data)
 }
 
-// decodeSnappy decompresses a Snappy block (github.com/google/snappy, format_description.txt). It first
-// calls reserve with the decompressed length, and fails if that fails.
+// decodeSnappy decompresses a Snappy block (github.com/google/snappy, format_description.txt).
+// Before it allocates the output, it calls reserve with the decompressed length, and returns any
+// error from that call.
 func decodeSnappy(data []byte, reserve func(n int) error) ([]byte, error) {
 	length, n := binary.Uvarint(data)
 	if n <= 0 || length > maxBodyBytes {
