@@ -75,7 +75,8 @@ type lineError struct {
 // recycleBatch releases the memory that b reserved, and returns b to the pool unless it is large.
 func (h *handlers) recycleBatch(b *batch) {
 	h.totalReserved.Add(-int64(b.reservedBytes + b.jsonValues*bytesPerJSONValue))
-	if b.body.Cap() > maxReusedBytes || cap(b.records) > maxReusedBytes || cap(b.entries) > maxReusedEntries {
+	if b.body.Cap() > maxReusedBytes || cap(b.records) > maxReusedBytes ||
+		cap(b.entries) > maxReusedEntries {
 		return
 	}
 	clear(b.entries)
@@ -211,7 +212,7 @@ type timeRange struct {
 
 func (t *timeRange) add(ns int64) {
 	if !t.isSet {
-		*t = timeRange{ns, ns, true}
+		*t = timeRange{min: ns, max: ns, isSet: true}
 	}
 	t.min, t.max = min(t.min, ns), max(t.max, ns)
 }

@@ -46,15 +46,17 @@ func (h *handlers) bulk(w http.ResponseWriter, r *http.Request, b *batch) error 
 			"the request body contains no actions")
 	}
 	appended, err := h.storeBatch(r, b, "")
-	retryItems := r.Header.Get("X-Elastic-Client-Meta") != "" && // see writeBulkFailure
-		(errors.Is(err, store.ErrBusy) || errors.Is(err, store.ErrDiskFull))
+	// Elastic's own clients retry only the items that have the status 429. See writeBulkFailure.
+	isOfficialClient := r.Header.Get("X-Elastic-Client-Meta") != ""
+	isTemporary := errors.Is(err, store.ErrBusy) || errors.Is(err, store.ErrDiskFull)
+	retryItems := isOfficialClient && isTemporary
 	if err != nil && !retryItems {
 		return err
 	}
 	for i := range items {
 		item := &items[i]
 		switch {
-		case item.status != 0:
+		case item.status != 0: // addBulkItems has rejected it
 		case retryItems:
 			item.status, item.reason = http.StatusTooManyRequests, "nothing was stored; retry the request"
 		case appended.IsDuplicate == nil || !appended.IsDuplicate[item.entry]:
@@ -259,7 +261,7 @@ func (b *batch) addDocument(document []byte, metadata []record.Field, id string)
 // singleDocument handles the requests for one document: /{index}/_doc and /{index}/_create, with
 // or without an _id.
 func (h *handlers) singleDocument(w http.ResponseWriter, r *http.Request, b *batch) error {
-	a := bulkAction{r.PathValue("action"), r.PathValue("index"), r.PathValue("id")}
+	a := bulkAction{op: r.PathValue("action"), index: r.PathValue("index"), id: r.PathValue("id")}
 	body, err := b.decodeBody(r, '\n')
 	if err != nil {
 		return err

@@ -81,7 +81,8 @@ func (b *batch) decodeText(text []byte) []byte {
 // recordEncodingWarning stores the batch's first warning about an encoding. A warning about escaped
 // bytes replaces one about CP949.
 func (b *batch) recordEncodingWarning(number int, warning string) {
-	if b.encodingWarning == nil || b.encodingWarning.Reason == warningCP949 && warning == warningEscaped {
+	old := b.encodingWarning
+	if old == nil || old.Reason == warningCP949 && warning == warningEscaped {
 		b.encodingWarning = &lineError{number, warning}
 	}
 }

@@ -109,9 +109,10 @@ func (b *batch) addEvents(body []byte) (ambiguousTime *lineError) {
 }
 
 func ambiguousTimeWarning(number int, timestamp []byte) *lineError {
-	return &lineError{number, fmt.Sprintf("the order of day, month and year in %q is ambiguous, so the "+
+	reason := fmt.Sprintf("the order of day, month and year in %q is ambiguous, so the "+
 		"line is indexed by its arrival time; specify a layout, for example with -time-layout "+
-		"'%%d/%%m/%%Y %%H:%%M:%%S' (over HTTP, with time_layout)", timestamp)}
+		"'%%d/%%m/%%Y %%H:%%M:%%S' (over HTTP, with time_layout)", timestamp)
+	return &lineError{Line: number, Reason: reason}
 }
 
 // addEvent adds one event, or returns why it is rejected.

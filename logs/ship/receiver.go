@@ -190,8 +190,8 @@ func (r *Receiver) readConnection(c net.Conn) {
 		}
 		if err != nil {
 			if err != io.EOF && !errors.Is(err, net.ErrClosed) {
-				r.logger.Warn("syslog: connection closed with an error", "from",
-					c.RemoteAddr().String(), "error", err)
+				r.logger.Warn("syslog: connection closed with an error",
+					"from", c.RemoteAddr().String(), "error", err)
 			}
 			return
 		}

@@ -53,8 +53,9 @@ func (b *batch) syslogEvent(m Message) record.Event {
 	// Rsyslog writes a color code's ESC as #033.
 	text = bytes.ReplaceAll(text, []byte("#033["), []byte("\x1b["))
 	event := record.Event{Time: ns, Text: text}
-	if textLevel := line.LevelInMessage(text); format.Level(header) == line.DefaultSyslogLevel &&
-		textLevel != "info" {
+	// Many senders leave the header at the default level, so a level in the text overrides it.
+	textLevel := line.LevelInMessage(text)
+	if format.Level(header) == line.DefaultSyslogLevel && textLevel != "info" {
 		event.Level = textLevel
 	}
 	hasHost := false

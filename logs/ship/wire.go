@@ -21,13 +21,13 @@ func forEachField(message []byte, f func(field int, number uint64, data []byte) 
 		tag := r.Uvarint()
 		// The low three bits of a tag are the wire type, and the rest is the field number.
 		switch tag & 7 {
-		case 0:
+		case 0: // a varint
 			number = r.Uvarint()
-		case 1:
+		case 1: // 8 bytes
 			number = r.Uint64()
-		case 2:
+		case 2: // length-delimited
 			data = r.Bytes()
-		case 5:
+		case 5: // 4 bytes
 			number = uint64(r.Uint32())
 		default:
 			return errInvalidProtobuf
