@@ -57,9 +57,9 @@ func deleteLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 	}
 	var response struct {
 		store.Preview
-		Number uint64
-		Q      string
-		Left   int `json:"splits_left"`
+		Number     uint64
+		Q          string
+		SplitsLeft int `json:"splits_left"`
 	}
 	if err := c.Call(ctx, http.MethodPost, "/admin/deletions", body,
 		http.Header{"Content-Type": {"application/json"}}, &response); err != nil {
@@ -78,10 +78,10 @@ func deleteLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 	}
 	fmt.Fprintf(c.Stdout, "%s deleted\nMatching lines in this time range are rejected for 30 days.\n"+
 		"To load them again, first run: logs delete -withdraw %d\n", count, response.Number)
-	if response.Left > 0 {
+	if response.SplitsLeft > 0 {
 		fmt.Fprintf(c.Stdout,
 			"%d files are still being processed in the background; "+
-				"until then, searches may return some of the lines\n", response.Left)
+				"until then, searches may return some of the lines\n", response.SplitsLeft)
 	}
 	return terminal.ExitOK, nil
 }

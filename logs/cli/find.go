@@ -138,7 +138,7 @@ func (s *fileSet) includes(path string) bool {
 
 // find returns the set's files and their rotated files, sorted by path. It also looks for the
 // rotated files of the known paths that are in the set, because a path is missing during rotation.
-func (s *fileSet) find(known []string) []foundFile {
+func (s *fileSet) find(knownPaths []string) []foundFile {
 	listed := map[string]fs.FileInfo{}
 	for path := range s.paths {
 		listed[path] = statRegular(path)
@@ -147,7 +147,7 @@ func (s *fileSet) find(known []string) []foundFile {
 		matches, _ := expandPattern(pattern) // addPattern has validated it
 		maps.Copy(listed, matches)
 	}
-	for _, path := range known {
+	for _, path := range knownPaths {
 		if listed[path] == nil && s.includes(path) {
 			listed[path] = nil
 		}

@@ -55,7 +55,7 @@ func (t *tracker) hasSentText(f *file, p *position) bool {
 // identify assigns a position to a file: an existing one, or a new one if the file should be sent.
 // A file that is a copy of another file gets no position.
 func (t *tracker) identify(f *file, text content) error {
-	if f.decoded && !f.isQuiet() { // the compression may still be in progress
+	if f.needsDecoding && !f.isQuiet() { // the compression may still be in progress
 		return nil
 	}
 	f.idle, f.copyOf = true, nil
@@ -66,8 +66,8 @@ func (t *tracker) identify(f *file, text content) error {
 	if err != nil && err != io.EOF && err != io.ErrUnexpectedEOF { // a cut-off gzip file has lines too
 		return readError{err}
 	}
-	start := hashBytes(head)
-	for _, p := range t.findCandidates(f, start) {
+	startHash := hashBytes(head)
+	for _, p := range t.findCandidates(f, startHash) {
 		result := matchFull
 		if p.Start == "" || p.Done != f.version() { // avoids decompressing a finished file
 			result, err = compareText(p, text)
@@ -79,7 +79,7 @@ func (t *tracker) identify(f *file, text content) error {
 			return readError{err}
 		}
 		if f.position != nil && p.end() >= fingerprintBytes {
-			p.Start = start // release 69627d4 did not save it
+			p.Start = startHash // release 69627d4 did not save it
 		}
 		if f.position != nil || f.copyOf != nil {
 			return nil
@@ -94,10 +94,10 @@ func (t *tracker) identify(f *file, text content) error {
 }
 
 // findCandidates returns the positions that a file may belong to, with the most likely first.
-func (t *tracker) findCandidates(f *file, start string) (candidates []*position) {
+func (t *tracker) findCandidates(f *file, startHash string) (candidates []*position) {
 	name := printablePath(f.path)
 	for _, p := range t.positions.inSameDir(name) {
-		likely := p.Start == start
+		likely := p.Start == startHash
 		if p.Start == "" && p.File == name {
 			likely = !p.Replaced
 		} else if p.Start == "" {

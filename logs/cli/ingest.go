@@ -170,10 +170,10 @@ func (in *ingest) charsetParameter() string {
 // newPosition returns the position at the start of a file. Unless unique is set, its ID depends only
 // on the path, the labels and the machine, so that the service recognizes a repeated import even if
 // the position was lost.
-func (in *ingest) newPosition(path string, unique bool) *position {
+func (in *ingest) newPosition(path string, randomID bool) *position {
 	host := cmp.Or(in.labels["host"], in.hostname)
 	id := hashBytes([]byte(host + "\n" + path + "\n" + in.labelQuery(path)))
-	if unique || in.resend {
+	if randomID || in.resend {
 		id = rand.Text()
 	}
 	options := in.formatQuery(in.format) + in.charsetParameter()

@@ -21,8 +21,8 @@ type meter struct {
 	bytes       atomic.Int64 // bytes that were sent, counted before decompression
 	lines       atomic.Int64 // lines that the service accepted
 
-	cancel  context.CancelFunc
-	showing sync.WaitGroup
+	cancel      context.CancelFunc
+	progressBar sync.WaitGroup
 }
 
 // startProgress shows a progress bar until stopProgress, if standard error is a terminal.
@@ -32,7 +32,7 @@ func (m *meter) startProgress(c *terminal.Command) {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
-	m.showing.Go(func() {
+	m.progressBar.Go(func() {
 		wait.Every(ctx, progressInterval, func(context.Context) {
 			c.ClearProgress()
 			fmt.Fprint(c.Stderr, m.formatBar(time.Since(m.startTime)))
@@ -44,7 +44,7 @@ func (m *meter) startProgress(c *terminal.Command) {
 func (m *meter) stopProgress() {
 	if m.cancel != nil {
 		m.cancel()
-		m.showing.Wait()
+		m.progressBar.Wait()
 	}
 }
 

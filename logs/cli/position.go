@@ -198,8 +198,8 @@ func (s *positionStore) load() error {
 		return err
 	}
 	for _, entry := range entries {
-		name := positionName.FindStringSubmatch(entry.Name())
-		if name == nil {
+		parts := positionName.FindStringSubmatch(entry.Name())
+		if parts == nil {
 			continue
 		}
 		p, err := loadPosition(filepath.Join(s.dir, entry.Name()))
@@ -209,7 +209,7 @@ func (s *positionStore) load() error {
 		if err != nil {
 			return err
 		}
-		if name[1] == s.hashName(p.File) {
+		if parts[1] == s.hashName(p.File) {
 			s.add(p)
 		}
 	}

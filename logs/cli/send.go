@@ -51,9 +51,9 @@ type ingestResponse struct {
 
 // batchKey returns the Idempotency-Key of the text at an offset of a stream. It must not change
 // between releases, because a saved position may have batches that an older release sent.
-func batchKey(stream string, offset int64, text []byte) string {
+func batchKey(scope string, offset int64, text []byte) string {
 	sum := sha256.New()
-	io.WriteString(sum, stream)
+	io.WriteString(sum, scope)
 	sum.Write(binary.BigEndian.AppendUint64(nil, uint64(offset)))
 	sum.Write(text)
 	return "cli:" + hex.EncodeToString(sum.Sum(nil))

@@ -35,29 +35,29 @@ const (
 
 // file is one log file, under whatever name it has now.
 type file struct {
-	path    string
-	label   string // the value of the file label, if the file gets a new position
-	info    fs.FileInfo
-	handle  *os.File // nil if the file is opened for each read
-	listed  bool     // an argument of the command selects it
-	rotated bool     // it has moved, or has the name of a rotated file
-	gone    bool     // it was deleted or moved elsewhere, and only the handle remains
-	decoded bool     // it is compressed or UTF-16
+	path          string
+	label         string // the value of the file label, if the file gets a new position
+	info          fs.FileInfo
+	handle        *os.File // nil if the file is opened for each read
+	listed        bool     // an argument of the command selects it
+	rotated       bool     // it has moved, or has the name of a rotated file
+	gone          bool     // it was deleted or moved elsewhere, and only the handle remains
+	needsDecoding bool     // it is compressed or UTF-16
 
 	position   *position // nil until the file is identified
 	copyOf     *position // the position of the file that this is a copy of
 	superseded bool      // another file continues from its position
 
 	// These times are counted in polls, so they do not advance while the service is unavailable.
-	age   time.Duration // the time since the file was found
-	quiet time.Duration // the time since the file last changed
-	held  time.Duration // the time for which unsent text has been held back
+	age      time.Duration // the time since the file was found
+	quietFor time.Duration // the time since the file last changed
+	heldFor  time.Duration // the time for which unsent text has been held back
 
 	idle      bool // there is nothing to do until the file changes
 	lastError string
 }
 
-func (f *file) isQuiet() bool { return f.quiet >= quietTime }
+func (f *file) isQuiet() bool { return f.quietFor >= quietTime }
 
 // stat returns the file's current state, or nil if it does not exist.
 func (f *file) stat() fs.FileInfo {
@@ -156,7 +156,7 @@ func (t *tracker) sendOnce(ctx context.Context) error {
 	t.scan()
 	var wait time.Duration
 	for _, f := range t.files {
-		f.quiet = quietTime
+		f.quietFor = quietTime
 		if age := t.Now().Sub(f.info.ModTime()); age.Abs() < quietTime {
 			wait = max(wait, min(quietTime-age, quietTime))
 		}
@@ -215,16 +215,16 @@ func (t *tracker) scan() {
 		}
 	}
 	seen := map[*file]fs.FileInfo{}
-	var others []foundFile
+	var unknown []foundFile
 	for _, found := range t.set.find(known) {
 		f := byPath[found.path]
 		if f != nil && os.SameFile(f.info, found.info) {
 			seen[f] = found.info
 		} else if !t.positions.contains(found.path) {
-			others = append(others, found)
+			unknown = append(unknown, found)
 		}
 	}
-	for _, found := range others {
+	for _, found := range unknown {
 		t.addFile(found, seen)
 	}
 	t.files = slices.DeleteFunc(t.files, func(f *file) bool { return !t.updateFile(f, seen[f]) })
@@ -255,7 +255,7 @@ func (t *tracker) addFile(found foundFile, seen map[*file]fs.FileInfo) {
 	if !found.listed {
 		f.label = printablePath(found.origin)
 	}
-	f.quiet = -pollInterval // updateFile counts this poll
+	f.quietFor = -pollInterval // updateFile counts this poll
 	if !f.rotated && t.openFiles < maxOpenFiles {
 		f.handle, _ = openSameFile(f.path, f.info) // withContent reports the error
 	}
@@ -270,10 +270,10 @@ func (t *tracker) addFile(found foundFile, seen map[*file]fs.FileInfo) {
 // if the file is no longer needed.
 func (t *tracker) updateFile(f *file, info fs.FileInfo) bool {
 	if info == nil && !f.gone { // the writer may still have it open, so wait again
-		f.quiet, f.idle = 0, false
+		f.quietFor, f.idle = 0, false
 	}
 	f.gone = info == nil
-	if f.gone && f.handle != nil && !f.superseded && f.quiet < goneQuietTime {
+	if f.gone && f.handle != nil && !f.superseded && f.quietFor < goneQuietTime {
 		info = f.stat()
 	}
 	if info == nil {
@@ -284,17 +284,17 @@ func (t *tracker) updateFile(f *file, info fs.FileInfo) bool {
 	before := f.version()
 	f.info = info
 	f.age += pollInterval
-	f.quiet += pollInterval
+	f.quietFor += pollInterval
 	if f.version() != before {
-		f.quiet, f.idle = 0, false
-		if f.position != nil && (f.decoded || !t.hasSentText(f, f.position)) {
+		f.quietFor, f.idle = 0, false
+		if f.position != nil && (f.needsDecoding || !t.hasSentText(f, f.position)) {
 			t.release(f)
 		}
 	}
-	if f.lastError != "" && f.quiet%errorRetryDelay == 0 {
+	if f.lastError != "" && f.quietFor%errorRetryDelay == 0 {
 		f.idle = false
 	}
-	if f.rotated && !f.gone && f.quiet >= rotatedQuietTime {
+	if f.rotated && !f.gone && f.quietFor >= rotatedQuietTime {
 		t.closeFile(f)
 	}
 	return true
@@ -359,23 +359,23 @@ func (t *tracker) sendFile(ctx context.Context, f *file, text content) error {
 	if err := u.run(ctx); err != nil {
 		return err
 	}
-	f.held += pollInterval
+	f.heldFor += pollInterval
 	if p.Sent > before || !u.unsent {
-		f.held = 0
+		f.heldFor = 0
 	}
 	if !u.unsent {
 		p.Done, p.dirty = f.version(), true
 	}
-	f.idle = !u.unsent || f.held > maxHoldTime && f.quiet >= rotatedQuietTime
+	f.idle = !u.unsent || f.heldFor > maxHoldTime && f.quietFor >= rotatedQuietTime
 	return nil
 }
 
 // chooseFlushMode decides how much of the end of a file is complete and can be sent.
 func (t *tracker) chooseFlushMode(f *file) flushMode {
 	switch {
-	case (f.rotated || f.gone || f.decoded) && f.quiet >= rotatedQuietTime:
+	case (f.rotated || f.gone || f.needsDecoding) && f.quietFor >= rotatedQuietTime:
 		return flushAll
-	case f.held >= maxHoldTime:
+	case f.heldFor >= maxHoldTime:
 		return flushOverdue
 	case !f.isQuiet():
 		return flushEvents
@@ -389,7 +389,7 @@ func (t *tracker) chooseFlushMode(f *file) flushMode {
 
 // withContent calls use with the text that a file had at the last scan. It returns use's error, or
 // a readError.
-func (t *tracker) withContent(f *file, use func(content) error) error {
+func (t *tracker) withContent(f *file, fn func(content) error) error {
 	handle := f.handle
 	if handle == nil {
 		var err error
@@ -400,11 +400,11 @@ func (t *tracker) withContent(f *file, use func(content) error) error {
 		defer handle.Close()
 	}
 	text, err := openContent(handle, f.info.Size(), t.encoding)
-	_, f.decoded = text.(*streamContent)
+	_, f.needsDecoding = text.(*streamContent)
 	if err != nil {
 		return readError{err}
 	}
-	return use(text)
+	return fn(text)
 }
 
 // openSameFile opens a path, and returns errChanged if it is no longer the file that info describes.
@@ -461,7 +461,7 @@ func (t *tracker) prunePositions() {
 	uncertainDirs := map[string]bool{}
 	for _, f := range t.files {
 		used[f.position], used[f.copyOf] = true, true
-		if f.lastError != "" || f.position == nil && f.decoded && !f.idle {
+		if f.lastError != "" || f.position == nil && f.needsDecoding && !f.idle {
 			uncertainDirs[filepath.Dir(f.path)] = true
 		}
 	}

@@ -84,8 +84,8 @@ func (u *upload) run(ctx context.Context) error {
 		}
 	}
 	consumed := u.text.consumed(p.Sent)
-	for size := int64(0); ; {
-		w, err := u.readWindow(size)
+	for minSize := int64(0); ; {
+		w, err := u.readWindow(minSize)
 		if err != nil {
 			return err
 		}
@@ -97,9 +97,9 @@ func (u *upload) run(ctx context.Context) error {
 		consumed = u.text.consumed(p.Sent)
 		switch {
 		case p.Sent > before:
-			size = 0
+			minSize = 0
 		case w.err == nil: // the window does not contain the end of a line
-			size = min(2*(w.end()-p.Sent), maxLineBytes)
+			minSize = min(2*(w.end()-p.Sent), maxLineBytes)
 		case w.err == io.EOF:
 			u.unsent = w.end() > p.Sent
 			return nil
