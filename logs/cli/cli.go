@@ -1,7 +1,8 @@
 // Package cli implements the ingest, search and delete commands, which call a running logs service
 // over HTTP. Start with [Commands].
 //
-// The ingest command works the same way with and without -f, which only repeats it:
+// The ingest command makes one pass over its files. With -f, it repeats that pass until it is
+// stopped. Its code is in these files:
 //
 //	ingest.go    parses the flags and prints the summary
 //	find.go      expands patterns, and finds the rotated files of a path

@@ -26,12 +26,13 @@ type content interface {
 	read(start, end int64) ([]byte, error)
 	// size returns the length of the text.
 	size() (int64, error)
-	// consumed returns how many bytes of the input were needed for the text up to an offset.
+	// consumed returns how many bytes of the input, before decoding, were read to produce the text
+	// up to the given offset. It is used for the progress bar.
 	consumed(offset int64) int64
 }
 
-// openContent returns the text of the first size bytes of a file. It fails if the file has an
-// unsupported compression.
+// openContent returns the text of the first size bytes of a file. It fails if the file is
+// compressed in a format other than gzip.
 func openContent(file io.ReaderAt, size int64, encoding charset.Encoding) (content, error) {
 	head := bufio.NewReader(io.NewSectionReader(file, 0, size))
 	magic, _ := head.Peek(4)

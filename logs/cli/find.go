@@ -30,8 +30,8 @@ type foundFile struct {
 	listed bool   // a path or pattern of the fileSet matches it
 }
 
-// parseInputs sorts the arguments into files and streams, which are "-" and pipes. Without follow,
-// it fails if an argument matches nothing.
+// parseInputs divides the arguments into files and streams. A stream is "-" (standard input) or a
+// pipe. Unless follow is set, it fails if an argument matches nothing.
 func parseInputs(args []string, follow bool) (files *fileSet, streams []string, err error) {
 	files = &fileSet{paths: map[string]bool{}}
 	workDir, err := os.Getwd()
@@ -94,8 +94,8 @@ func (s *fileSet) addPattern(workDir, arg string, follow bool) error {
 	return nil
 }
 
-// expandPattern returns the regular files that match a pattern. As in a shell, a name that starts
-// with a dot matches only if the pattern's does too.
+// expandPattern returns the regular files that match a pattern. As in a shell, a file name that
+// starts with a dot matches only if the last element of the pattern starts with a dot too.
 func expandPattern(pattern string) (map[string]fs.FileInfo, error) {
 	paths, err := filepath.Glob(pattern)
 	matches := map[string]fs.FileInfo{}
@@ -128,7 +128,8 @@ func (s *fileSet) String() string {
 	return strings.Join(names, "\n")
 }
 
-// includes reports whether the set names a path, which does not have to exist.
+// includes reports whether one of the set's paths or patterns matches the given path. The file does
+// not have to exist.
 func (s *fileSet) includes(path string) bool {
 	return s.paths[path] || slices.ContainsFunc(s.patterns, func(pattern string) bool {
 		matches, _ := filepath.Match(pattern, path)
@@ -136,8 +137,9 @@ func (s *fileSet) includes(path string) bool {
 	})
 }
 
-// find returns the set's files and their rotated files, sorted by path. It also looks for the
-// rotated files of the known paths that are in the set, because a path is missing during rotation.
+// find returns the set's files and their rotated files, sorted by path. The argument lists the
+// paths at which files were found earlier. During a rotation, such a path may briefly not exist, so
+// no pattern finds it. If the set includes the path, find still looks for its rotated files.
 func (s *fileSet) find(knownPaths []string) []foundFile {
 	listed := map[string]fs.FileInfo{}
 	for path := range s.paths {
@@ -174,7 +176,8 @@ func (s *fileSet) find(knownPaths []string) []foundFile {
 // rotationSuffix matches the counter or date that logrotate and most programs append to a name.
 var rotationSuffix = regexp.MustCompile(`^[.-]\d[\d.T_-]*(\.gz)?$`)
 
-// findRotated returns the rotated files of paths, each with the path that it was rotated from.
+// findRotated finds the rotated files of the given paths. It returns a map from each rotated file's
+// path to the path that the file had before the rotation.
 func findRotated(paths map[string]fs.FileInfo) map[string]string {
 	dirs := map[string]bool{}
 	for path := range paths {
@@ -185,6 +188,7 @@ func findRotated(paths map[string]fs.FileInfo) map[string]string {
 		entries, _ := os.ReadDir(dir)
 		for _, entry := range entries {
 			path := filepath.Join(dir, entry.Name())
+			// Try each dot or dash in the file name as the start of a rotation suffix.
 			for i := len(path) - len(entry.Name()); i < len(path); i++ {
 				if path[i] != '.' && path[i] != '-' {
 					continue

@@ -9,9 +9,10 @@ import (
 )
 
 // A file is recognized by its contents, because rotation renames, copies and compresses it. Two
-// small files can have the same contents by chance, so until fingerprintBytes of a file were sent,
-// its name must fit too. Different files can start with the same header or banner, so a file counts
-// as a copy only if its end matches as well.
+// small files can have the same contents by chance. If less than fingerprintBytes of a file were
+// sent, a file is therefore recognized only if it also has the same name, or a rotated form of that
+// name. Different files can start with the same header or banner, so a file counts as a copy only
+// if its end matches as well.
 
 // match is the result of comparing a file with a position.
 type match int
@@ -22,7 +23,8 @@ const (
 	matchFull          // the file has the text that was sent
 )
 
-// compareText reports how well text matches the text that a position has recorded.
+// compareText reports whether a text contains the bytes that were last sent from a position. It
+// compares the hash of the bytes just before the position's end.
 func compareText(p *position, text content) (match, error) {
 	before, err := text.read(max(0, p.end()-fingerprintBytes), p.end())
 	switch {
@@ -45,7 +47,8 @@ func (f *file) version() string {
 // hasSentText reports whether a file contains the text that a position records as sent.
 func (t *tracker) hasSentText(f *file, p *position) bool {
 	result := matchNone
-	t.withContent(f, func(text content) (err error) { // after an error, the file is identified again
+	// An error counts as no match, which makes the tracker identify the file again.
+	t.withContent(f, func(text content) (err error) {
 		result, err = compareText(p, text)
 		return err
 	})
@@ -55,7 +58,7 @@ func (t *tracker) hasSentText(f *file, p *position) bool {
 // identify assigns a position to a file: an existing one, or a new one if the file should be sent.
 // A file that is a copy of another file gets no position.
 func (t *tracker) identify(f *file, text content) error {
-	if f.needsDecoding && !f.isQuiet() { // the compression may still be in progress
+	if f.needsDecoding && !f.isQuiet() { // another program may still be compressing the file
 		return nil
 	}
 	f.idle, f.copyOf = true, nil
@@ -63,13 +66,16 @@ func (t *tracker) identify(f *file, text content) error {
 		return nil
 	}
 	head, err := text.read(0, fingerprintBytes)
-	if err != nil && err != io.EOF && err != io.ErrUnexpectedEOF { // a cut-off gzip file has lines too
+	// io.ErrUnexpectedEOF means a truncated gzip file, whose first lines can still be sent.
+	if err != nil && err != io.EOF && err != io.ErrUnexpectedEOF {
 		return readError{err}
 	}
 	startHash := hashBytes(head)
 	for _, p := range t.findCandidates(f, startHash) {
 		result := matchFull
-		if p.Start == "" || p.Done != f.version() { // avoids decompressing a finished file
+		// The comparison is skipped for an unchanged file that was sent completely, to avoid
+		// decompressing it.
+		if p.Start == "" || p.Done != f.version() {
 			result, err = compareText(p, text)
 		}
 		if err == nil && result != matchNone {
@@ -79,7 +85,7 @@ func (t *tracker) identify(f *file, text content) error {
 			return readError{err}
 		}
 		if f.position != nil && p.end() >= fingerprintBytes {
-			p.Start = startHash // release 69627d4 did not save it
+			p.Start = startHash // release 69627d4 did not save this hash
 		}
 		if f.position != nil || f.copyOf != nil {
 			return nil
@@ -94,6 +100,7 @@ func (t *tracker) identify(f *file, text content) error {
 }
 
 // findCandidates returns the positions that a file may belong to, with the most likely first.
+// startHash is the hash of the file's first fingerprintBytes.
 func (t *tracker) findCandidates(f *file, startHash string) (candidates []*position) {
 	name := printablePath(f.path)
 	for _, p := range t.positions.inSameDir(name) {
@@ -107,6 +114,8 @@ func (t *tracker) findCandidates(f *file, startHash string) (candidates []*posit
 			candidates = append(candidates, p)
 		}
 	}
+	// Among positions at the same offset, prefer those that no file is using, and then those with
+	// this file's name.
 	rank := func(p *position) int {
 		switch {
 		case p.holder != nil:
@@ -122,9 +131,9 @@ func (t *tracker) findCandidates(f *file, startHash string) (candidates []*posit
 	return candidates
 }
 
-// resolveMatch handles a file whose text matches a position. There are three cases. The file may
-// continue from the position, or it may be a copy with no new lines. Otherwise, it is a different
-// file that has the same start, and nothing changes.
+// resolveMatch handles a file whose text matches a position. There are three cases. If the file
+// continues the text that was sent, it gets the position. If it is a copy with no new lines,
+// f.copyOf is set. Otherwise, it is a different file that has the same start, and nothing changes.
 func (t *tracker) resolveMatch(f *file, text content, p *position, result match) error {
 	name := printablePath(f.path)
 	rotated := name != p.File && isRotatedName(p.File, name)
@@ -137,7 +146,8 @@ func (t *tracker) resolveMatch(f *file, text content, p *position, result match)
 		}
 		isCopy = t.hasSentText(original, end)
 	}
-	// This check comes second, because the original can be truncated during the comparison.
+	// The original is checked only now, because it may have been truncated during the comparison
+	// above.
 	if original != nil && !t.hasSentText(original, p) {
 		original = nil
 	}
@@ -145,13 +155,14 @@ func (t *tracker) resolveMatch(f *file, text content, p *position, result match)
 	case original == nil && result == matchFull:
 		t.resumeFile(f, p)
 	case original == nil:
-		// With copytruncate, the original can grow between the copy and the truncation.
+		// The file ends before the position, but it may still be a copy. With logrotate's
+		// copytruncate, the original can grow after it is copied and before it is truncated.
 		modified := f.info.ModTime()
 		if rotated && !modified.Before(p.Since) && !modified.After(p.Modified) {
 			f.copyOf = p
 		}
 	case isCopy:
-		f.copyOf = p // it takes over when the original is truncated or deleted
+		f.copyOf = p // the copy gets the position when the original is truncated or deleted
 	case original.gone && name == p.File && (p.Start != "" || f.info.Size() > original.info.Size()):
 		if t.startsWith(text, original) { // a new version has replaced the file, as with rsync
 			t.resumeFile(f, p)
@@ -185,7 +196,8 @@ func findEnd(text content) (*position, error) {
 	return &position{Sent: size, Before: hashBytes(last)}, err
 }
 
-// startsWith reports whether text has the last bytes of a file at the same offset.
+// startsWith reports whether text starts with the contents of f. It compares only the last
+// fingerprintBytes of f.
 func (t *tracker) startsWith(text content, f *file) bool {
 	result := matchNone
 	t.withContent(f, func(prefix content) error {
@@ -198,7 +210,8 @@ func (t *tracker) startsWith(text content, f *file) bool {
 	return result == matchFull
 }
 
-// resumeFile continues a file from a saved position, unless the flags ask to start again.
+// resumeFile continues sending a file from a saved position. It starts from the beginning instead
+// if -resend is set, or if a run without -f has different parsing flags.
 func (t *tracker) resumeFile(f *file, p *position) {
 	if p.holder != nil {
 		p.holder.superseded = p.holder.gone
@@ -238,7 +251,9 @@ func (t *tracker) isNewRotation(f *file) bool {
 
 // startFile creates the position of a new file.
 func (t *tracker) startFile(f *file) {
-	hasPredecessor := false // an earlier file at this path, which may have started with the same lines
+	// A predecessor is an earlier file at this path. It may have started with the same lines, so
+	// the new file needs different idempotency keys.
+	hasPredecessor := false
 	for _, p := range t.positions.inSameDir(f.label) {
 		if p.File != f.label {
 			continue

@@ -126,8 +126,9 @@ func (in *ingest) newReader() (*format.Reader, error) {
 	return reader, reader.SetTimeLayout(in.layout)
 }
 
-// formatQuery returns the query string that tells the service how to parse lines in a format,
-// with its question mark, or "" for the defaults. It is part of the idempotency keys.
+// formatQuery returns the query string, including the question mark, that tells the service how to
+// parse lines in the given format. It returns "" if all settings are the defaults. The result is
+// part of the idempotency keys.
 func (in *ingest) formatQuery(format string) string {
 	query := url.Values{}
 	if format != "auto" {
@@ -159,7 +160,8 @@ func (in *ingest) labelQuery(path string) string {
 	return query.Encode()
 }
 
-// charsetParameter returns the suffix of Content-Type that declares the encoding, if there is one.
+// charsetParameter returns the suffix of Content-Type that declares the encoding, or "" if the user
+// did not specify an encoding.
 func (in *ingest) charsetParameter() string {
 	if !in.encoding.IsDeclared() {
 		return ""
@@ -167,9 +169,9 @@ func (in *ingest) charsetParameter() string {
 	return "; charset=" + in.encoding.String()
 }
 
-// newPosition returns the position at the start of a file. Unless unique is set, its ID depends only
-// on the path, the labels and the machine, so that the service recognizes a repeated import even if
-// the position was lost.
+// newPosition returns the position at the start of a file. The position's ID is random if randomID
+// or -resend is set. Otherwise, it depends only on the path, the labels and the machine, so that
+// the service recognizes a repeated import even if the position was lost.
 func (in *ingest) newPosition(path string, randomID bool) *position {
 	host := cmp.Or(in.labels["host"], in.hostname)
 	id := hashBytes([]byte(host + "\n" + path + "\n" + in.labelQuery(path)))
@@ -197,7 +199,8 @@ func (in *ingest) sendInputs(ctx context.Context, files *fileSet, streams []stri
 	return nil
 }
 
-// sendStream sends standard input or a pipe. They cannot be read again, so no position is saved.
+// sendStream sends standard input or a pipe. A stream cannot be read again, so no position is
+// saved.
 func (in *ingest) sendStream(ctx context.Context, name string) error {
 	source, label := in.Stdin, ""
 	if name != "-" {

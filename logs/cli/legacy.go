@@ -11,7 +11,9 @@ import (
 // text, so the service recognized a repeated import for twelve hours. This file keeps that guarantee
 // across an upgrade.
 
-// skipLegacyImport moves a new position past the batches that such a release has recently sent.
+// skipLegacyImport advances a new position past the batches that release 69627d4 or an earlier one
+// has recently sent. It cuts the batches as those releases did, and checks whether the service
+// still has their keys.
 func (u *upload) skipLegacyImport(ctx context.Context) error {
 	p := u.position
 	for end := int64(batchBytes); end-p.Sent <= maxLineBytes; end += batchBytes {
@@ -65,8 +67,9 @@ func (u *upload) measureLegacyBatch(text []byte) int {
 	return end
 }
 
-// isKeyUsed reports whether the service has recently stored lines under an idempotency key. It sends
-// an empty batch, which stores nothing and conflicts only with a batch that had lines.
+// isKeyUsed reports whether the service has recently stored lines under an idempotency key. It
+// sends an empty batch with that key. The service stores nothing, and reports that the key is
+// reused only if an earlier batch with the key had lines.
 func (in *ingest) isKeyUsed(ctx context.Context, key string) (bool, error) {
 	header := http.Header{"Idempotency-Key": {key}}
 	err := in.Retry(ctx, func() error {

@@ -9,10 +9,12 @@ import (
 
 const (
 	liveChunkBytes = 64 << 10
-	liveInterval   = 2 * time.Second // between batches of a stream that is slow but never quiet
+	// liveInterval is the time between batches if a stream is slow but never pauses.
+	liveInterval = 2 * time.Second
 )
 
-// A liveReader returns these errors when the input so far should be sent. Reading can continue.
+// A liveReader returns these errors to signal that the input read so far should be sent. They are
+// not fatal, and the caller can continue reading.
 var (
 	errQuiet    = errors.New("the input has paused")
 	errInterval = errors.New("the next batch is due")

@@ -22,25 +22,27 @@ import (
 const fingerprintBytes = 4 << 10
 
 // position records how much of one file was sent, and follows that file when it is rotated. It is
-// saved as a JSON file. Release 69627d4 wrote only the first group of fields.
+// saved as a JSON file. Offsets refer to the decoded text. Release 69627d4 wrote only the fields
+// from File to Head.
 type position struct {
 	File    string // the path at which the file was first found; the value of the file label
 	ID      string // part of the idempotency keys
-	Line    int64  // the number of the line at Sent, from 1
-	Sent    int64  // the service has stored the text up to here
+	Line    int64  // the number of the line at the offset Sent, starting at 1
+	Sent    int64  // the service has stored the text up to this offset
 	Sending int64  // the end of the text in flight, which the service may have stored
-	Before  string // the hash of the fingerprintBytes before Sending
+	Before  string // the hash of the last fingerprintBytes before the offset Sending
 	Head    string // the header of a CSV file
 
-	// The ends of earlier batches in flight; only release 99e0cae3 wrote them.
+	// Cuts are the ends of further batches in flight, between Sent and Sending. Only release
+	// 99e0cae3 wrote this field.
 	Cuts     []int64   `json:",omitempty"`
 	Start    string    `json:",omitempty"` // the hash of the first fingerprintBytes, once sent
 	Options  string    `json:",omitempty"` // the flags that affect parsing
 	Since    time.Time `json:",omitzero"`  // when the file was first found
 	Modified time.Time `json:",omitzero"`  // the file's modification time when it was last read
-	Done     string    `json:",omitempty"` // the file's size and time when all of it was sent
-	Skipping bool      `json:",omitempty"` // Sent is inside a line that is too long
-	Replaced bool      `json:",omitempty"` // a newer file was found at File
+	Done     string    `json:",omitempty"` // the file's version when all of it had been sent
+	Skipping bool      `json:",omitempty"` // the offset Sent is inside a line that is too long
+	Replaced bool      `json:",omitempty"` // a newer file now has the path in File
 
 	path     string    // the path of the JSON file; empty if the position is not saved
 	lastSeen time.Time // when the file was last known to exist
@@ -83,8 +85,9 @@ func (p *position) skipTo(w window, end int64) {
 	p.commitBatch(w)
 }
 
-// save writes the position atomically. Only -f needs it to be durable, because the batches of an
-// import have the same keys in every run. Syncing would make an import of many files very slow.
+// save writes the position atomically, and syncs it to disk if durable is set. Only -f needs that.
+// Without -f, a file's batches have the same keys in every run, so a lost position causes no
+// duplicates. Syncing would make an import of many files very slow.
 func (p *position) save(durable bool) error {
 	if p.path == "" {
 		return nil
@@ -140,9 +143,9 @@ func hashBytes(text []byte) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// positionName matches the name of a position file. The name has a hash of the service's URL and
-// File, and then a random part, because a path has a position for each of its rotated files.
-// Release 69627d4 had one position for each path, and no random part.
+// positionName matches the name of a position file. The name starts with a hash of the service's
+// URL and of position.File. A random part follows, because a path has a position for each of its
+// rotated files. Release 69627d4 had one position for each path, and no random part.
 var positionName = regexp.MustCompile(`^([0-9a-f]{32})(-[A-Z2-7]+)?\.json$`)
 
 // positionStore holds the positions for one logs service. With an empty dir, it saves nothing.
@@ -150,7 +153,7 @@ type positionStore struct {
 	dir        string
 	serviceURL string
 	lock       *os.File
-	byDir      map[string][]*position // by the directory of File
+	byDir      map[string][]*position // keyed by the directory of position.File
 }
 
 // defaultPositionsDir returns dongne/ingest in the user's configuration directory.
@@ -209,6 +212,7 @@ func (s *positionStore) load() error {
 		if err != nil {
 			return err
 		}
+		// A different hash means that the position is for another service.
 		if parts[1] == s.hashName(p.File) {
 			s.add(p)
 		}
@@ -216,7 +220,7 @@ func (s *positionStore) load() error {
 	return nil
 }
 
-// add adds a position. A new one is saved with its first batch.
+// add adds a position to the store. A new position is not saved until its first batch is sent.
 func (s *positionStore) add(p *position) {
 	if p.path == "" && s.dir != "" {
 		p.path = filepath.Join(s.dir, s.hashName(p.File)+"-"+rand.Text()+".json")

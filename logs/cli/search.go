@@ -42,10 +42,11 @@ type searchHit struct {
 	Line  json.RawMessage
 }
 
-// searchPage is a response of /search. Nothing is set if no line matched. It describes how the
-// query was interpreted, and the nearest query that has a match.
+// searchPage is a response of /search.
 type searchPage struct {
-	Items   []searchHit
+	Items []searchHit
+	// The field Nothing is set only if no line matched. It describes how the query was interpreted
+	// (Read), and gives the most similar query that has a match (Nearest).
 	Nothing *struct {
 		Read    string
 		Nearest *struct {
@@ -115,8 +116,9 @@ func resolveLocalTime(text string, now time.Time) string {
 	return text
 }
 
-// printStored prints the newest limit matching lines, oldest first, or all matching lines if limit
-// is 0. It returns the IDs in the page with the newest lines.
+// printStored prints the newest matching lines, up to the given limit, with the oldest of them
+// first. A limit of 0 prints all matching lines. It returns the IDs of the lines in the newest
+// page.
 func (s *search) printStored(ctx context.Context, limit int) (lastPageIDs map[string]bool, err error) {
 	// With a limit, fetch the newest lines first and reverse them at the end. Without one, fetch
 	// the oldest first and print each page as it arrives.

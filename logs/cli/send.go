@@ -49,8 +49,9 @@ type ingestResponse struct {
 	AmbiguousTime *lineError  `json:"ambiguous_time"`
 }
 
-// batchKey returns the Idempotency-Key of the text at an offset of a stream. It must not change
-// between releases, because a saved position may have batches that an older release sent.
+// batchKey returns the Idempotency-Key of the text at an offset of an input. The scope identifies
+// the input and its parsing options. The formula must not change between releases, because a saved
+// position may have batches in flight that an older release sent.
 func batchKey(scope string, offset int64, text []byte) string {
 	sum := sha256.New()
 	io.WriteString(sum, scope)
@@ -97,10 +98,11 @@ func (in *ingest) postBatch(ctx context.Context, b *batch) (ingestResponse, erro
 	case !ok:
 		return response, err
 	case isKeyReused(err):
-		// The key is a hash of the text, so another release of the service has stored the text.
+		// The key is a hash of the text, so this text is already stored. The conflict means only
+		// that another release of the service built different records from it.
 		return ingestResponse{Accepted: b.lines, Duplicates: b.lines}, nil
 	case problem.Code == "no-lines" && strings.Contains(problem.Detail, "contains no lines"):
-		return ingestResponse{}, nil // such as a CSV header
+		return ingestResponse{}, nil // for example, the batch has only a CSV header
 	case problem.Code == "no-lines", in.follow && problem.Status == http.StatusRequestEntityTooLarge:
 		rejected := []lineError{{Line: 1, Reason: problem.Detail}}
 		return ingestResponse{Rejected: rejected, RejectedTotal: b.lines}, nil

@@ -45,7 +45,7 @@ func (s *search) formatHit(hit searchHit) string {
 		if cells[n].Kind == line.String {
 			text = line.StripColors(line.Unescape(text, nil))
 		}
-		if path == "_text" { // it repeats the other fields
+		if path == "_text" { // _text is the original text, which repeats the other fields
 			continue
 		}
 		fieldTime, ok := line.Clock{Zone: time.Local, Now: hit.Time.UnixNano()}.Time(cells[n].Kind, text)

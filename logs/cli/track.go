@@ -28,8 +28,8 @@ const (
 	pruneInterval = time.Hour
 	positionTTL   = 30 * 24 * time.Hour // how long the position of a deleted file is retained
 
-	// maxOpenFiles limits the files that stay open, which allows reading them to their end after they
-	// are moved or deleted. Any further files are opened for each read.
+	// maxOpenFiles limits the number of files that stay open. An open file can be read to its end
+	// even after it is moved or deleted. Files beyond the limit are opened for each read.
 	maxOpenFiles = 256
 )
 
@@ -46,9 +46,10 @@ type file struct {
 
 	position   *position // nil until the file is identified
 	copyOf     *position // the position of the file that this is a copy of
-	superseded bool      // another file continues from its position
+	superseded bool      // another file has taken over this file's position
 
-	// These times are counted in polls, so they do not advance while the service is unavailable.
+	// These durations advance by pollInterval at each poll. They do not advance while the command
+	// waits for an unavailable service.
 	age      time.Duration // the time since the file was found
 	quietFor time.Duration // the time since the file last changed
 	heldFor  time.Duration // the time for which unsent text has been held back
@@ -81,7 +82,7 @@ type tracker struct {
 	replaced  []*position // positions whose paths got a new file since the last warnAboutLostFiles
 }
 
-// trackFiles sends the new lines of the files: once, or with -f until ctx is canceled.
+// trackFiles sends the new lines of the files. With -f, it continues until ctx is canceled.
 func (in *ingest) trackFiles(ctx context.Context, set *fileSet) (err error) {
 	positions, err := in.openPositions(set)
 	if err != nil {
@@ -106,8 +107,9 @@ func (in *ingest) trackFiles(ctx context.Context, set *fileSet) (err error) {
 	return nil
 }
 
-// openPositions loads the saved positions. Without -f and -positions, it only prints a warning if
-// the default directory cannot be used.
+// openPositions locks the positions directory and loads the saved positions. If the directory
+// cannot be used, it fails, unless neither -f nor -positions is set. In that case, it prints a
+// warning and returns a store that saves nothing.
 func (in *ingest) openPositions(set *fileSet) (*positionStore, error) {
 	s := &positionStore{serviceURL: in.Base, byDir: map[string][]*position{}}
 	err := s.lockDir(in.positionsDir, set.String())
@@ -141,6 +143,7 @@ func (t *tracker) followFiles(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		// Prune once per pruneInterval, starting goneQuietTime after the first poll.
 		if elapsed%pruneInterval == goneQuietTime {
 			t.prunePositions()
 		}
@@ -150,8 +153,8 @@ func (t *tracker) followFiles(ctx context.Context) error {
 	}
 }
 
-// sendOnce sends the files as they are now. If one has just changed, it first waits to see whether
-// the file is still being written.
+// sendOnce sends the files as they are now. If a file has just changed, sendOnce first waits to see
+// whether the file is still being written.
 func (t *tracker) sendOnce(ctx context.Context) error {
 	t.scan()
 	var wait time.Duration
@@ -233,8 +236,9 @@ func (t *tracker) scan() {
 	})
 }
 
-// addFile adds a file to the list and to seen, unless it is a known file under another name. The
-// inode of a file that is neither open nor seen may have been reused, so it proves nothing.
+// addFile adds a newly found file to t.files and to seen, unless it is a known file under another
+// name. A known file is recognized by its inode, but only if it is open or was seen in this scan.
+// Otherwise, it may have been deleted, and the new file may have reused its inode.
 func (t *tracker) addFile(found foundFile, seen map[*file]fs.FileInfo) {
 	for _, f := range t.files {
 		if !os.SameFile(f.info, found.info) {
@@ -255,7 +259,7 @@ func (t *tracker) addFile(found foundFile, seen map[*file]fs.FileInfo) {
 	if !found.listed {
 		f.label = printablePath(found.origin)
 	}
-	f.quietFor = -pollInterval // updateFile counts this poll
+	f.quietFor = -pollInterval // updateFile adds pollInterval for this poll, which makes it 0
 	if !f.rotated && t.openFiles < maxOpenFiles {
 		f.handle, _ = openSameFile(f.path, f.info) // withContent reports the error
 	}
@@ -266,10 +270,11 @@ func (t *tracker) addFile(found foundFile, seen map[*file]fs.FileInfo) {
 	seen[f] = found.info
 }
 
-// updateFile records a file's new state, which is nil if the scan did not find it. It returns false
-// if the file is no longer needed.
+// updateFile records a file's new state. info is nil if the scan did not find the file. It returns
+// false if the file no longer needs to be tracked.
 func (t *tracker) updateFile(f *file, info fs.FileInfo) bool {
-	if info == nil && !f.gone { // the writer may still have it open, so wait again
+	if info == nil && !f.gone {
+		// The file has just disappeared. Its writer may still have it open, so wait for more lines.
 		f.quietFor, f.idle = 0, false
 	}
 	f.gone = info == nil
@@ -304,7 +309,7 @@ func (t *tracker) updateFile(f *file, info fs.FileInfo) bool {
 func (t *tracker) warnAboutLostFiles() {
 	isUnread := func(f *file) bool { return f.position == nil && !f.idle }
 	if slices.ContainsFunc(t.files, isUnread) {
-		return // this may turn out to be the file
+		return // an unidentified file may turn out to be the missing one
 	}
 	for _, p := range t.replaced {
 		isCopy := func(f *file) bool { return f.copyOf == p }
@@ -330,7 +335,7 @@ func (t *tracker) sendFiles(ctx context.Context) error {
 			}
 			t.recordError(f, err)
 		}
-		// Subtract the bytes that did not have to be sent.
+		// Reduce the progress bar's total by the bytes of this file that did not have to be sent.
 		t.size.Add(t.bytes.Load() - before - f.info.Size())
 		if f.position != nil && f.position.dirty && f.isQuiet() {
 			if err := f.position.save(t.follow); err != nil {
@@ -387,8 +392,8 @@ func (t *tracker) chooseFlushMode(f *file) flushMode {
 	return flushAll
 }
 
-// withContent calls use with the text that a file had at the last scan. It returns use's error, or
-// a readError.
+// withContent calls fn with the text that a file had at the last scan, and returns fn's error. It
+// returns a readError if the file cannot be opened.
 func (t *tracker) withContent(f *file, fn func(content) error) error {
 	handle := f.handle
 	if handle == nil {
@@ -458,6 +463,7 @@ func (t *tracker) recordError(f *file, err error) {
 // prunePositions removes the old positions of files that no longer exist.
 func (t *tracker) prunePositions() {
 	used := map[*position]bool{}
+	// In these directories, a file is not identified yet, so any position may belong to it.
 	uncertainDirs := map[string]bool{}
 	for _, f := range t.files {
 		used[f.position], used[f.copyOf] = true, true

@@ -49,7 +49,7 @@ type upload struct {
 
 	reader *format.Reader
 	table  *format.Table // nil unless the text is CSV
-	unsent bool          // run has left the end of the text for later
+	unsent bool          // the run method has held back the end of the text
 }
 
 // window is the part of a text that is in memory. It starts up to fingerprintBytes before the
@@ -73,7 +73,8 @@ func (w window) fingerprint(end int64) string {
 func (u *upload) run(ctx context.Context) error {
 	u.reader, _ = u.newReader() // parseFlags has validated the settings
 	p := u.position
-	// Restore the CSV table; a header without records was not detected as one.
+	// When resuming, detect the CSV table again. This is also needed near the start of a file
+	// without a saved header, because a header is not recognized until records follow it.
 	if p.Sent > 0 && (p.Head != "" || p.Sent < batchBytes) {
 		head, _ := u.text.read(0, batchBytes) // readWindow reports the error
 		u.detectTable(head)
@@ -109,14 +110,15 @@ func (u *upload) run(ctx context.Context) error {
 	}
 }
 
-// firstBoundary returns the offset at or before which the next batch ends. Boundaries are multiples
-// of batchBytes, so that the batches of a file and their keys are the same in every run.
+// firstBoundary returns the first boundary that is more than half a batch after the position. The
+// next batch ends at or before this offset, if an event ends there. Boundaries are multiples of
+// batchBytes, so that the batches of a file and their keys are the same in every run.
 func (u *upload) firstBoundary() int64 {
 	return (u.position.Sent+batchBytes/2)/batchBytes*batchBytes + batchBytes
 }
 
-// readWindow reads the text for one batch, and at least minSize bytes. It fails if the text before
-// the position is not the one that was sent.
+// readWindow reads the text for one batch, and at least minSize bytes after the position. It fails
+// if the text before the position differs from the text that was sent.
 func (u *upload) readWindow(minSize int64) (window, error) {
 	p := u.position
 	w := window{start: max(0, p.Sent-fingerprintBytes)}
@@ -137,7 +139,8 @@ func (u *upload) sendNextBatch(ctx context.Context, w window) error {
 		u.detectTable(w.text[:min(len(w.text), batchBytes)])
 	}
 	if p.Sending <= p.Sent {
-		// After copytruncate, a program that keeps its offset leaves NUL bytes before its next line.
+		// After logrotate's copytruncate, a program that continues to write at its old offset
+		// leaves NUL bytes before its next line. Skip them.
 		text := w.slice(p.Sent, w.end())
 		if rest := bytes.TrimLeft(text, "\x00"); len(rest) < len(text) {
 			p.skipTo(w, w.end()-int64(len(rest)))
@@ -179,6 +182,7 @@ func (u *upload) measureNextBatch(w window) int {
 	return u.measureBatch(w.slice(start, w.end()), u.flushAtEnd(w))
 }
 
+// flushAtEnd returns the flush mode for the end of a window, which depends on why the read stopped.
 func (u *upload) flushAtEnd(w window) flushMode {
 	switch w.err {
 	case nil, errInterval:
@@ -269,6 +273,8 @@ func (u *upload) textFormat() string {
 	return u.format
 }
 
+// textCharset returns the charset parameter for the batches. It returns "" for UTF-16 input, which
+// has already been converted to UTF-8.
 func (u *upload) textCharset() string {
 	if stream, ok := u.text.(*streamContent); ok && stream.fromUTF16 {
 		return ""
