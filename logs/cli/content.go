@@ -40,7 +40,9 @@ func openContent(file io.ReaderAt, size int64, encoding charset.Encoding) (conte
 		return nil, errors.New("only gzip compression is supported; decompress the file first")
 	}
 	section := io.NewSectionReader(file, 0, size)
-	if !strings.HasPrefix(string(magic), gzipMagic) && charset.ConvertUTF16(head, encoding) == head {
+	isGzip := strings.HasPrefix(string(magic), gzipMagic)
+	// ConvertUTF16 returns the same reader if the text is not UTF-16.
+	if !isGzip && charset.ConvertUTF16(head, encoding) == head {
 		return plainContent{section}, nil
 	}
 	text := &streamContent{file: section, encoding: encoding}

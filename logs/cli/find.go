@@ -158,7 +158,7 @@ func (s *fileSet) find(knownPaths []string) []foundFile {
 	var found []foundFile
 	for path, info := range listed {
 		if info != nil {
-			found = append(found, foundFile{path, info, origins[path], true})
+			found = append(found, foundFile{path: path, info: info, origin: origins[path], listed: true})
 		}
 	}
 	for path, origin := range origins {
@@ -166,7 +166,7 @@ func (s *fileSet) find(knownPaths []string) []foundFile {
 			continue
 		}
 		if info := statRegular(path); info != nil {
-			found = append(found, foundFile{path, info, origin, false})
+			found = append(found, foundFile{path: path, info: info, origin: origin})
 		}
 	}
 	slices.SortFunc(found, func(a, b foundFile) int { return strings.Compare(a.path, b.path) })

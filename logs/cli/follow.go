@@ -57,8 +57,8 @@ func (s *search) follow(ctx context.Context, t *tailStream, shown map[string]boo
 				return nil // ctx was canceled
 			}
 			t, err = s.openTail(ctx, lastEventID)
-			if problem, ok := errors.AsType[*terminal.ResponseError](err); ok &&
-				problem.Status < http.StatusInternalServerError {
+			response, rejected := errors.AsType[*terminal.ResponseError](err)
+			if rejected && response.Status < http.StatusInternalServerError {
 				return err
 			}
 		}

@@ -36,7 +36,8 @@ func (u *upload) skipLegacyImport(ctx context.Context) error {
 		if p.Sent > 0 {
 			body = slices.Concat([]byte(p.Head), text)
 		}
-		used, err := u.isKeyUsed(ctx, batchKey(u.formatQuery(u.format)+u.textCharset(), p.Sent, body))
+		key := batchKey(u.formatQuery(u.format)+u.textCharset(), p.Sent, body)
+		used, err := u.isKeyUsed(ctx, key)
 		if !used {
 			return err
 		}

@@ -110,7 +110,8 @@ func searchLines(ctx context.Context, c *terminal.Command, args []string) (int, 
 // because the service may be in another zone. Any other text, such as 15m, is returned unchanged
 // for the service to parse.
 func resolveLocalTime(text string, now time.Time) string {
-	if ns, ok := (line.Clock{Zone: time.Local, Now: now.UnixNano()}).ParseUserTime(text); ok {
+	clock := line.Clock{Zone: time.Local, Now: now.UnixNano()}
+	if ns, ok := clock.ParseUserTime(text); ok {
 		return time.Unix(0, ns).UTC().Format(time.RFC3339Nano)
 	}
 	return text

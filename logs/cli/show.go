@@ -48,7 +48,8 @@ func (s *search) formatHit(hit searchHit) string {
 		if path == "_text" { // _text is the original text, which repeats the other fields
 			continue
 		}
-		fieldTime, ok := line.Clock{Zone: time.Local, Now: hit.Time.UnixNano()}.Time(cells[n].Kind, text)
+		clock := line.Clock{Zone: time.Local, Now: hit.Time.UnixNano()}
+		fieldTime, ok := clock.Time(cells[n].Kind, text)
 		// Show a time field only if it is too far in the future to have been used as the line's time.
 		isFuture := ok && line.IsTooFarAhead(fieldTime, hit.Time.UnixNano())
 		if isFuture || !slices.Contains(line.TimeFields, path) {
@@ -88,9 +89,14 @@ func (s *search) formatHit(hit searchHit) string {
 }
 
 // levelColors maps the prefix of a level to its color.
-var levelColors = map[string]string{"err": terminal.Red, "fatal": terminal.Red, "crit": terminal.Red,
+var levelColors = map[string]string{
+	"err":   terminal.Red,
+	"fatal": terminal.Red,
+	"crit":  terminal.Red,
 	"panic": terminal.Red,
-	"warn":  terminal.Yellow, "info": terminal.Blue}
+	"warn":  terminal.Yellow,
+	"info":  terminal.Blue,
+}
 
 func levelColor(level string) string {
 	for prefix, color := range levelColors {

@@ -328,7 +328,8 @@ func (t *tracker) sendFiles(ctx context.Context) error {
 	t.released = false
 	for _, f := range t.files {
 		before := t.bytes.Load()
-		if !f.superseded && (!f.idle || released && f.position == nil) {
+		mayTakeOver := released && f.position == nil
+		if !f.superseded && (!f.idle || mayTakeOver) {
 			err := t.withContent(f, func(text content) error { return t.sendFile(ctx, f, text) })
 			if _, ok := errors.AsType[readError](err); err != nil && !ok {
 				return err
@@ -371,7 +372,8 @@ func (t *tracker) sendFile(ctx context.Context, f *file, text content) error {
 	if !u.unsent {
 		p.Done, p.dirty = f.version(), true
 	}
-	f.idle = !u.unsent || f.heldFor > maxHoldTime && f.quietFor >= rotatedQuietTime
+	waitedEnough := f.heldFor > maxHoldTime && f.quietFor >= rotatedQuietTime
+	f.idle = !u.unsent || waitedEnough
 	return nil
 }
 

@@ -22,10 +22,17 @@ const (
 type flushMode int
 
 const (
-	flushEvents   flushMode = iota // all but the last event, which later lines may continue
-	flushLines                     // like flushOverdue, unless a container's line is partial
-	flushOverdue                   // all lines that end with a newline
-	flushFinished                  // everything, unless a container's line or a JSON object is partial
+	// flushEvents sends all but the last event, which later lines may continue.
+	flushEvents flushMode = iota
+	// flushLines sends all lines that end with a newline. If a container runtime has split a line
+	// and the rest is still missing, it acts like flushEvents.
+	flushLines
+	// flushOverdue sends all lines that end with a newline, without exception.
+	flushOverdue
+	// flushFinished also sends a last line without a newline, unless that line is an incomplete
+	// JSON object. It treats a split container line as flushLines does.
+	flushFinished
+	// flushAll sends everything.
 	flushAll
 )
 
@@ -241,7 +248,7 @@ func (u *upload) skipLongLine(w window) {
 	text := w.slice(p.Sent, w.end())
 	if !p.Skipping && len(text) >= maxLineBytes {
 		reason := fmt.Sprintf("the line exceeds the limit of %d MiB", maxLineBytes>>20)
-		response := ingestResponse{Rejected: []lineError{{1, reason}}, RejectedTotal: 1}
+		response := ingestResponse{Rejected: []lineError{{Line: 1, Reason: reason}}, RejectedTotal: 1}
 		u.recordResponse(&batch{name: u.name, firstLine: p.Line}, response)
 		p.Skipping = true
 	}
