@@ -9,24 +9,24 @@ import (
 )
 
 const (
-	separators       = ",;\t|"
-	maxTitleRows     = 10 // the number of rows above the header, including empty ones
-	sampleRows       = 20 // the number of rows that are checked to decide whether a text is a table
-	sampleBytes      = 256 << 10
-	maxQuotedBytes   = 64 << 10 // in a longer value, the quote is an ordinary character
-	maxNameBytes     = 100
-	notInName        = ":=\"{}[]\n"
-	notAtStartOfName = "0123456789+-."
+	separators        = ",;\t|"
+	maxTitleRows      = 10 // the number of rows above the header, including empty ones
+	sampleRows        = 20 // the number of rows that are checked to decide whether a text is a table
+	sampleBytes       = 256 << 10
+	maxQuotedBytes    = 64 << 10 // in a longer value, the quote is an ordinary character
+	maxNameBytes      = 100
+	invalidNameChars  = ":=\"{}[]\n"
+	invalidFirstChars = "0123456789+-."
 )
 
 // Table is CSV with a header (RFC 4180, or with another separator). Each record is an event whose
 // fields are named by the header.
 type Table struct {
-	Head      []byte // the header row
-	Start     int    // the offset of the first record
-	separator byte
-	columns   []string
-	times     []int // the columns whose names suggest a time, in order of precedence
+	Head        []byte // the header row
+	Start       int    // the offset of the first record
+	separator   byte
+	columns     []string
+	timeColumns []int // the columns whose names suggest a time, in order of precedence
 }
 
 // Table returns the table in text, or nil if there is none. If there is one, [Reader.Read] parses
@@ -45,7 +45,7 @@ func (r *Reader) Table(text []byte, now int64) *Table {
 	// Try each separator and each candidate header row. likely is the widest table whose records
 	// have times. possible is the first table with a valid header, and is used only if the format
 	// is csv.
-	var likely, possible *Table
+	var widestTimed, firstValid *Table
 	for i := range len(separators) {
 		offset := 0
 		for range maxTitleRows {
@@ -60,18 +60,18 @@ func (r *Reader) Table(text []byte, now int64) *Table {
 				continue
 			}
 			if t.hasTimedRecords(text[offset:], clock) &&
-				(likely == nil || len(t.columns) > len(likely.columns)) {
-				likely = t
+				(widestTimed == nil || len(t.columns) > len(widestTimed.columns)) {
+				widestTimed = t
 			}
-			if possible == nil || t.Start < possible.Start ||
-				t.Start == possible.Start && len(t.columns) > len(possible.columns) {
-				possible = t
+			if firstValid == nil || t.Start < firstValid.Start ||
+				t.Start == firstValid.Start && len(t.columns) > len(firstValid.columns) {
+				firstValid = t
 			}
 		}
 	}
-	r.table = likely
-	if likely == nil && r.formatName == "csv" {
-		r.table = possible
+	r.table = widestTimed
+	if widestTimed == nil && r.formatName == "csv" {
+		r.table = firstValid
 	}
 	return r.table
 }
@@ -85,14 +85,14 @@ func (t *Table) parseHeader() bool {
 		if cell != "" {
 			names++
 		}
-		if len(cell) > maxNameBytes || strings.ContainsAny(cell, notInName) ||
-			cell != "" && strings.Contains(notAtStartOfName, cell[:1]) {
+		if len(cell) > maxNameBytes || strings.ContainsAny(cell, invalidNameChars) ||
+			cell != "" && strings.Contains(invalidFirstChars, cell[:1]) {
 			return false
 		}
 		t.columns = append(t.columns, cell)
 	}
 	for _, stamp := range line.TimeCells(decodeNames(t.columns)) {
-		t.times = append(t.times, stamp.Index)
+		t.timeColumns = append(t.timeColumns, stamp.Index)
 	}
 	return names > 1
 }
@@ -218,14 +218,14 @@ func (t *Table) Blank(record []byte) bool {
 // findTime returns the time of a record, the first column that holds it, and the number of such
 // columns. The date and the time of day may be in adjacent columns. If no column name suggests a
 // time, it uses the first timestamp that is not a number.
-func (t *Table) findTime(cells []string, clock line.Clock) (column int, ns int64, columns int) {
+func (t *Table) findTime(cells []string, clock line.Clock) (column int, ns int64, columnCount int) {
 	parse := func(text string) int64 {
 		if ns, ok := clock.Time(line.String, []byte(strings.TrimSpace(text))); ok {
 			return ns
 		}
 		return 0
 	}
-	for _, i := range t.times {
+	for _, i := range t.timeColumns {
 		if i < len(cells) {
 			if ns := parse(cells[i]); ns != 0 {
 				return i, ns, 1
@@ -266,10 +266,10 @@ func (t *Table) AmbiguousTime(record []byte, clock line.Clock) []byte {
 // read returns the fields and the time of a record.
 func (t *Table) read(record []byte, clock line.Clock) (fields []Field, ns int64) {
 	cells := t.splitRecord(record, len(t.columns))
-	column, ns, columns := t.findTime(cells, clock)
+	column, ns, columnCount := t.findTime(cells, clock)
 	for i, cell := range cells {
 		cell = strings.TrimSpace(cell)
-		if cell != "" && t.columns[i] != "" && (i < column || i >= column+columns) {
+		if cell != "" && t.columns[i] != "" && (i < column || i >= column+columnCount) {
 			fields = appendField(fields, t.columns[i], cell)
 		}
 	}

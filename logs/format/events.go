@@ -116,12 +116,12 @@ type splitter struct {
 	yield   func(Event) bool
 	stopped bool // yield returned false
 
-	offset  int             // the end of the current line
-	scanned int             // no sequence of JSON objects starts between the current line and this offset
-	latest  int64           // the last time that a container runtime recorded
-	queue   []*pendingEvent // events that were not yielded yet, in the order of their first lines
-	streams []*stream
-	cells   []line.Cell
+	offset       int             // the end of the current line
+	noJSONBefore int             // no sequence of JSON objects starts between the current line and this offset
+	latestTime   int64           // the last time that a container runtime recorded
+	queue        []*pendingEvent // events that were not yielded yet, in the order of their first lines
+	streams      []*stream
+	cells        []line.Cell
 }
 
 // stream is the output of one container stream, or the lines without an envelope.
@@ -137,14 +137,14 @@ type stream struct {
 // pendingEvent is an event that later lines may continue.
 type pendingEvent struct {
 	Event
-	closed  bool
-	partial bool // Text is the first parts of a line
-	copied  bool // Text is not a slice of the file
-	lines   int
-	blanks  int   // blank lines after the last line
-	latest  int64 // the runtime's time of the last line
-	stamp   stamp
-	trace   trace
+	closed       bool
+	partial      bool // Text is the first parts of a line
+	copied       bool // Text is not a slice of the file
+	lines        int
+	blanks       int   // blank lines after the last line
+	lastLineTime int64 // the runtime's time of the last line
+	stamp        stamp
+	trace        trace
 }
 
 func (s *splitter) split() {
@@ -216,7 +216,7 @@ func (s *splitter) isOpen(e *pendingEvent) bool {
 		return false
 	case e.partial:
 		return s.offset-e.Start <= maxLineBytes
-	case e.latest != 0 && s.latest-e.latest > maxPause:
+	case e.lastLineTime != 0 && s.latestTime-e.lastLineTime > maxPause:
 		return false
 	}
 	return e.lines+e.blanks < maxEventLines && s.offset-e.Start <= maxEventBytes
@@ -262,12 +262,12 @@ func (s *splitter) addJSON(source *stream, text []byte, start int) bool {
 // there are none. It remembers how far a failed scan got, because repeating that scan from each of
 // the following lines would take quadratic time.
 func (s *splitter) findObjectsEnd(start int) int {
-	if start < s.scanned {
+	if start < s.noJSONBefore {
 		return start
 	}
 	length, ok := measureObjects(s.file[start:])
 	if !ok {
-		s.scanned = start + length
+		s.noJSONBefore = start + length
 		return start
 	}
 	return start + length
@@ -309,7 +309,7 @@ func measureObjects(text []byte) (length int, ok bool) {
 // addPart adds a line from a container, or a part of one. Until the last part arrives, the parts
 // wait in the queue as an event of their own, which is yielded if the file ends first.
 func (s *splitter) addPart(source *stream, out unwrappedLine, start int) {
-	s.latest = out.time
+	s.latestTime = out.time
 	parts := source.parts
 	if parts == nil || !s.isOpen(parts) {
 		if !out.partial {
@@ -360,7 +360,7 @@ func (s *splitter) addLine(source *stream, out unwrappedLine, start int) {
 		return
 	}
 	source.closeEvent()
-	e = &pendingEvent{lines: 1, latest: out.time, stamp: found, closed: isObject}
+	e = &pendingEvent{lines: 1, lastLineTime: out.time, stamp: found, closed: isObject}
 	e.Event = Event{Text: out.text, Start: start, End: s.offset, Time: out.time, Labels: out.labels}
 	e.trace = noTrace.after(out.text)
 	switch {
@@ -431,6 +431,6 @@ func (e *pendingEvent) appendLine(out unwrappedLine, end int) {
 	e.lines += e.blanks + 1
 	e.blanks = 0
 	e.End = end
-	e.latest = out.time
+	e.lastLineTime = out.time
 	e.trace = e.trace.after(out.text)
 }
