@@ -15,7 +15,7 @@ type unwrappedLine struct {
 	stream  string  // "" if the line had no envelope
 	labels  []Field // from the envelope
 	time    int64   // from the envelope, in Unix ns, or 0
-	partial bool    // the runtime split the line, and the rest follows in the same stream
+	partial bool    // the container runtime split the line, and the rest follows in the same stream
 }
 
 // unwrap removes the envelope of CRI, Docker or Compose from a line. A line without an envelope is

@@ -9,11 +9,13 @@ import (
 )
 
 const (
-	separators        = ",;\t|"
-	maxTitleRows      = 10 // the number of rows above the header, including empty ones
-	sampleRows        = 20 // the number of rows that are checked to decide whether a text is a table
-	sampleBytes       = 256 << 10
-	maxQuotedBytes    = 64 << 10 // in a longer value, the quote is an ordinary character
+	separators   = ",;\t|"
+	maxTitleRows = 10 // the maximum number of rows above the header, including empty ones
+	sampleRows   = 20 // the number of rows that are checked to decide whether a text is a table
+	sampleBytes  = 256 << 10
+	// maxQuotedBytes limits a quoted value. If no closing quote follows within this length, the
+	// opening quote is an ordinary character.
+	maxQuotedBytes    = 64 << 10
 	maxNameBytes      = 100
 	invalidNameChars  = ":=\"{}[]\n"
 	invalidFirstChars = "0123456789+-."
@@ -29,9 +31,10 @@ type Table struct {
 	timeColumns []int // the columns whose names suggest a time, in order of precedence
 }
 
-// Table returns the table in text, or nil if there is none. If there is one, [Reader.Read] parses
-// its records from then on. Unless the format is csv, at least half of the first records must have
-// a time in a column of its own. Titles and empty rows may precede the header.
+// Table returns the CSV table in text, or nil if there is none. If there is one, later calls to
+// [Reader.Read] parse their text as a record of that table. Unless the reader's format is csv, a
+// text counts as a table only if at least half of its first records have a timestamp column. Titles
+// and empty rows may precede the header.
 func (r *Reader) Table(text []byte, now int64) *Table {
 	start := bytes.TrimLeft(text, "\uFEFF \t\r\n")
 	if len(start) == 0 {
@@ -42,9 +45,9 @@ func (r *Reader) Table(text []byte, now int64) *Table {
 	}
 	clock := r.Clock(now)
 	text = text[:min(len(text), sampleBytes)]
-	// Try each separator and each candidate header row. likely is the widest table whose records
-	// have times. possible is the first table with a valid header, and is used only if the format
-	// is csv.
+	// Try each separator and each candidate header row. The preferred result is widestTimed, the
+	// table with the most columns whose records have times. If the format is csv, the fallback is
+	// firstValid, the first table with a valid header.
 	var widestTimed, firstValid *Table
 	for i := range len(separators) {
 		offset := 0
@@ -76,8 +79,9 @@ func (r *Reader) Table(text []byte, now int64) *Table {
 	return r.table
 }
 
-// parseHeader stores the column names, and reports whether the row has at least two names and
-// nothing else. A name may be empty, as it is for the index column of pandas.
+// parseHeader stores the column names. It reports whether the row is a valid header: each cell must
+// be a plausible name or empty, and at least two must be names. For example, pandas leaves the name
+// of its index column empty.
 func (t *Table) parseHeader() bool {
 	names := 0
 	for _, cell := range t.splitRecord(t.Head, 0) {
@@ -97,8 +101,8 @@ func (t *Table) parseHeader() bool {
 	return names > 1
 }
 
-// decodeNames returns column names in UTF-8, to find the time column of a table that is not decoded
-// yet, as in the ingest command.
+// decodeNames converts column names to UTF-8, so that the time column can be found by its name.
+// This is needed because the ingest command detects tables in text that has not been decoded.
 func decodeNames(columns []string) []string {
 	names, _ := charset.DecodeLines([]byte(strings.Join(columns, "\n")), '\n', charset.Encoding{})
 	return strings.Split(string(names), "\n")
@@ -128,7 +132,8 @@ func (t *Table) hasTimedRecords(text []byte, clock line.Clock) bool {
 	return rows > 0 && 2*timed >= rows
 }
 
-// splitsFraction reports whether the first cell ends within a timestamp, as in 10:00:00,250.
+// splitsFraction reports whether the separator after the first cell is really the decimal comma of
+// a timestamp, as in 10:00:00,250.
 func splitsFraction(record []byte, first string, clock line.Clock) bool {
 	found, ok := clock.LeadingTimestamp(record)
 	return ok && found.End > len(first) && strings.Contains(first, ":")
@@ -185,8 +190,9 @@ func (t *Table) findClosingQuote(text []byte) int {
 	return 0
 }
 
-// splitRecord returns the values of a record. If maxCells is not 0, it returns at most that many,
-// and the last one contains the rest of the record, because many programs do not quote commas.
+// splitRecord returns the values of a record. If maxCells is not 0, it returns at most that many
+// values, and the last one contains the rest of the record. This is needed because many programs do
+// not quote a message that contains commas.
 func (t *Table) splitRecord(record []byte, maxCells int) (cells []string) {
 	record = bytes.TrimRight(record, "\r\n")
 	for {
@@ -215,9 +221,10 @@ func (t *Table) Blank(record []byte) bool {
 	return len(bytes.Trim(record, " \t\r\n\""+string(t.separator))) == 0
 }
 
-// findTime returns the time of a record, the first column that holds it, and the number of such
-// columns. The date and the time of day may be in adjacent columns. If no column name suggests a
-// time, it uses the first timestamp that is not a number.
+// findTime returns the index of the column that holds a record's time, the time itself, and the
+// number of columns that hold it. That number is 2 if the date and the time of day are in adjacent
+// columns, and 0 if there is no time. If no column name suggests a time, findTime uses the first
+// cell that is a timestamp and not a plain number.
 func (t *Table) findTime(cells []string, clock line.Clock) (column int, ns int64, columnCount int) {
 	parse := func(text string) int64 {
 		if ns, ok := clock.Time(line.String, []byte(strings.TrimSpace(text))); ok {

@@ -15,7 +15,8 @@ const (
 	maxLineBytes  = 512 << 10 // measured in the file, for a line that a container runtime split into parts
 	maxStreams    = 64        // the number of container streams that are tracked at the same time
 
-	// maxPause is the longest pause within an event, if a container runtime recorded the times.
+	// maxPause is the longest pause between two lines of an event. It applies only to lines whose
+	// times a container runtime recorded.
 	maxPause = int64(5 * time.Second)
 
 	// JSONSeparators may appear between JSON objects, so that arrays of objects are accepted too.
@@ -31,8 +32,8 @@ type Event struct {
 	// Start and End are the offsets of the event in the file. The events of different container
 	// streams can overlap.
 	Start, End int
-	// Time is the container runtime's time, in Unix ns. Without one, it is the time of the previous
-	// event if Text has no timestamp. Otherwise it is 0.
+	// Time is the time that the container runtime recorded, in Unix ns. If there is none and Text
+	// has no timestamp either, it is the time of the previous event. In all other cases, it is 0.
 	Time int64
 	// Labels are the fields of the container envelope, such as stream.
 	Labels []Field
@@ -50,8 +51,8 @@ type Event struct {
 //
 //   - A JSON object on a line of its own is an event.
 //   - A line with a timestamp starts an event, and so does the report of a crash, such as a panic.
-//     A Python traceback continues a warning or an error, however.
-//   - So does a line that starts with a level or a time of day.
+//     As an exception, a Python traceback continues an event whose level is warn or higher.
+//   - A line that starts with a level or a time of day also starts an event.
 //   - Any other line continues an event that has a timestamp.
 //   - It continues an event without a timestamp only if it is indented or part of a stack trace.
 //   - An event ends at maxEventLines or maxEventBytes.
@@ -66,9 +67,9 @@ func (r *Reader) Events(text []byte, now int64) iter.Seq[Event] {
 }
 
 // Cut returns the length of a prefix of text that contains only complete events, no matter what is
-// appended to text later. It returns 0 if there is no such prefix, unless text is longer than any
-// event can be. If possible, it cuts before an event with a timestamp, so that the following events
-// can inherit its time.
+// appended to text later. If there is no such prefix, it returns 0, or the length of all complete
+// lines if text is longer than any event can be. If possible, it cuts just before an event with its
+// own timestamp, so that no event is separated from the event whose time it inherits.
 func (r *Reader) Cut(text []byte, now int64) int {
 	lines := text[:bytes.LastIndexByte(text, '\n')+1]
 	var cut, independentCut, end int
@@ -130,7 +131,9 @@ type stream struct {
 	event *pendingEvent // the last event
 	parts *pendingEvent // a line whose last part has not arrived
 
-	previous     []byte // the last event that may have a timestamp, until it is parsed
+	// previous is the text of the last event that may have a timestamp. It is parsed only when a
+	// later event needs that time, and the result then replaces it in previousTime.
+	previous     []byte
 	previousTime int64
 }
 
@@ -142,7 +145,7 @@ type pendingEvent struct {
 	copied       bool // Text is not a slice of the file
 	lines        int
 	blanks       int   // blank lines after the last line
-	lastLineTime int64 // the runtime's time of the last line
+	lastLineTime int64 // the time that the container runtime recorded for the last line
 	stamp        stamp
 	trace        trace
 }
@@ -160,7 +163,7 @@ func (s *splitter) split() {
 		switch {
 		case out.stream != "":
 			s.addPart(source, out, start)
-		case afterJSON && string(trimmed) == "]": // the array started in an earlier batch
+		case afterJSON && string(trimmed) == "]": // it closes an array that started in an earlier batch
 		case s.addJSON(source, text, start):
 			afterJSON = true
 		case s.growing && string(trimmed) == "{" && len(s.file)-start < maxEventBytes:
@@ -189,7 +192,8 @@ func (s *splitter) findStream(name string) *stream {
 	return created
 }
 
-// flush yields the events at the head of the queue that are complete, or all events.
+// flush yields the complete events at the head of the queue. If all is true, it also yields the
+// incomplete ones.
 func (s *splitter) flush(all bool) {
 	done := 0
 	for _, e := range s.queue {
@@ -233,7 +237,8 @@ func (s *splitter) addJSON(source *stream, text []byte, start int) bool {
 	if inEvent && text[0] != '{' {
 		return false
 	}
-	// This check avoids scanning each line of a JSON file twice.
+	// In a file of JSON lines, the next line starts an object too. Skipping findObjectsEnd in that
+	// case avoids scanning each line twice.
 	rest := s.file[s.offset:]
 	isSingleLineObject := looksLikeObject(trimmed) && (len(rest) == 0 || rest[0] == '{')
 	if !isSingleLineObject {
@@ -289,9 +294,10 @@ func IsJSONObjects(text []byte) bool {
 	return ok && length == len(text)
 }
 
-// measureObjects returns the length of the JSON objects that text starts with, up to the end of a
-// line. A line can have several, because curl -d removes newlines. If other text comes first, it
-// fails and returns the offset of that text.
+// measureObjects returns the length of the JSON objects that text starts with, up to the end of the
+// line on which an object ends. A line can have several objects, because curl -d removes newlines.
+// If it finds anything other than objects and separators before that, it returns the offset of that
+// text and false.
 func measureObjects(text []byte) (length int, ok bool) {
 	for rest := text; ; {
 		rest = bytes.TrimLeft(rest, JSONSeparators)
@@ -306,8 +312,9 @@ func measureObjects(text []byte) (length int, ok bool) {
 	}
 }
 
-// addPart adds a line from a container, or a part of one. Until the last part arrives, the parts
-// wait in the queue as an event of their own, which is yielded if the file ends first.
+// addPart adds a line from a container, or a part of such a line. Until the last part arrives, the
+// earlier parts wait in the queue as a separate event. If the file ends first, that event is
+// yielded as it is.
 func (s *splitter) addPart(source *stream, out unwrappedLine, start int) {
 	s.latestTime = out.time
 	parts := source.parts
@@ -348,7 +355,8 @@ func (s *splitter) addLine(source *stream, out unwrappedLine, start int) {
 		}
 		return
 	}
-	// An indented line continues an event even if it has a timestamp, unless the event is indented too.
+	// An indented line continues an event even if it has a timestamp, so the search for a timestamp
+	// is skipped. This does not apply if the event is indented too, or after a blank line.
 	var found stamp
 	var ambiguous []byte
 	if !open || !isIndented(out.text) || isIndented(e.Text) || e.blanks > 0 {

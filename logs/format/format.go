@@ -3,9 +3,9 @@
 // and the time of an event, and [Table] handles CSV.
 //
 // A format is a regular expression whose group names are field names. Each event is parsed
-// independently, with the first format that matches its first line. A group named time holds the
-// event's time instead of a field. A group named level is normalized. The value "-" means that a
-// field is absent.
+// independently, with the first format that matches its first line. A group named "time" holds the
+// event's time, and does not become a field. The value of a group named "level" is normalized. The
+// value "-" means that a field is absent.
 package format
 
 import (
@@ -39,9 +39,9 @@ type Reader struct {
 // pair must follow a space, so that the parameters of a URL do not become fields.
 var pairPattern = regexp.MustCompile(`(?:^|\s)([A-Za-z_][\w.@/-]*)=(?:"((?:[^"\\]|\\.)*)"|([^\s"\]]*))`)
 
-// New returns a reader for the named format. "" and "auto" detect the format, and "text" parses
-// nothing. zone names the time zone of times without an offset, such as Europe/Paris, and "" means
-// UTC. New fails if either name is unknown.
+// New returns a reader for the named format. With "" or "auto", the reader detects the format, and
+// with "text", it parses no fields. The zone, such as Europe/Paris, applies to times without an
+// offset, and "" means UTC. New fails if the format or the zone is unknown.
 func New(name, zone string) (*Reader, error) {
 	r := &Reader{formatName: name}
 	if name == "auto" {
@@ -71,8 +71,8 @@ func Names() []string {
 	return names
 }
 
-// SetTimeLayout sets a strftime layout that is tried before all detected ones. "" sets none. It fails
-// if the layout is invalid.
+// SetTimeLayout sets a strftime layout that is tried before all built-in layouts. An empty string
+// removes it. It fails if the layout is invalid.
 func (r *Reader) SetTimeLayout(layout string) (err error) {
 	r.layout = nil
 	if layout != "" {
@@ -84,7 +84,8 @@ func (r *Reader) SetTimeLayout(layout string) (err error) {
 // HasTimeSettings reports whether the reader has a time zone or a time layout.
 func (r *Reader) HasTimeSettings() bool { return r.zone != nil || r.layout != nil }
 
-// Clock returns the settings for parsing the times of lines that arrived at now, in Unix ns.
+// Clock returns the settings for parsing the times of lines. now is the lines' arrival time in Unix
+// ns.
 func (r *Reader) Clock(now int64) line.Clock {
 	return line.Clock{Zone: r.zone, Now: now, Layout: r.layout}
 }
@@ -102,7 +103,7 @@ func (r *Reader) Read(text []byte, now int64) (fields []Field, ns int64) {
 	if r.formatName == "text" {
 		return nil, specified.Time
 	}
-	clock.Layout = nil // it has been tried
+	clock.Layout = nil // FindLayout has already tried it
 	fields, ns = r.readFormat(first, clock)
 	if fields == nil {
 		fields = readLevelColumn(first)

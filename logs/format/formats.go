@@ -8,8 +8,8 @@ import (
 	"dongne/logs/line"
 )
 
-// format is a log format. firstBytes, contains and check are cheap tests that rule out most lines
-// before pattern runs.
+// format is a log format. The fields firstBytes, contains and check are cheap tests that rule out
+// most lines before the pattern runs.
 type format struct {
 	name       string
 	firstBytes string            // if not "", a matching line starts with one of these bytes
@@ -82,13 +82,13 @@ var formats = []format{
 		pattern: regexp.MustCompile(`^(?P<time>\d\d-\d\d \d\d:\d\d:\d\d\.\d+) +(?P<pid>\d+) +` +
 			`(?P<thread>\d+) (?P<level>[VDIWEFA]) (?P<service>[^:]*[^:\s]) *:`),
 	},
-	{ // the default log_line_prefix, and Debian's
+	{ // PostgreSQL's default log_line_prefix, and the one that Debian configures
 		name: "postgresql", firstBytes: digits, contains: "] ",
 		pattern: regexp.MustCompile(`^(?P<time>` + isoTime + `) \[(?P<pid>\d+)(?:-\d+)?\] ` +
 			`(?:(?P<user>[^@\s]+)@(?P<database>\S+) )?` +
 			`(?:(?P<level>` + levels + `)|` + strings.Join(postgresParts, "|") + `): `),
 	},
-	{ // also logback and Spring Boot
+	{ // log4j, logback and Spring Boot
 		name: "log4j", firstBytes: digits,
 		pattern: regexp.MustCompile(`^(?P<time>` + isoTime + `|\d\d:\d\d:\d\d[.,]\d{3})(?: -|,)? +` +
 			`(?:\[(?P<thread>[^\]]*)\] +)?\[?(?P<level>` + levels + `)\b\]?:? *(?:(?P<pid>\d+) --- )?` +
@@ -108,7 +108,7 @@ var formats = []format{
 		name: "epoch", firstBytes: "-1",
 		pattern: regexp.MustCompile(`^(?:- )?(?P<time>1\d{9}(?:\.\d+)?)[ \t]`),
 	},
-	{ // supercomputers, whose alerts have a category in place of the "-"
+	{ // supercomputer logs, in which an alert has a category in place of the leading "-"
 		name: "epoch", firstBytes: "ABCDEFGHIJKLMNOPQRSTUVWXYZ", check: startsWithCapitalsOrDigits,
 		pattern: regexp.MustCompile(`^[A-Z_]+ (?P<time>1\d{9}) \d{4}\.\d\d\.\d\d `),
 	},
@@ -123,8 +123,8 @@ var formats = []format{
 	},
 }
 
-// startsWithCapitalsOrDigits distinguishes a level or a year from a capitalized word by the second
-// byte.
+// startsWithCapitalsOrDigits reports whether the second byte of text sorts before the lowercase
+// letters. This distinguishes a level such as INFO, or a year, from a capitalized word.
 func startsWithCapitalsOrDigits(text []byte) bool { return len(text) > 1 && text[1] < 'a' }
 
 // startsWithPair reports whether the first word of text has an equals sign.

@@ -15,8 +15,9 @@ const (
 	labeledStamp // see line.Timestamp.Labeled
 )
 
-// findStamp returns the kind of timestamp that a line has, and its text if Read does not use it
-// because it is ambiguous. For most lines, it is much faster than Read.
+// findStamp returns the kind of timestamp that a line has. If the timestamp is ambiguous, so that
+// Read does not use it, findStamp also returns its text. For most lines, it is much faster than
+// Read.
 func (r *Reader) findStamp(text []byte, now int64) (kind stamp, ambiguous []byte) {
 	text = line.StripColors(text)
 	clock := r.Clock(now)
@@ -45,7 +46,8 @@ func (r *Reader) findStamp(text []byte, now int64) (kind stamp, ambiguous []byte
 	return kind, ambiguous
 }
 
-// isUntimedLogfmt reports whether a line starts with name=value and has no name for a time.
+// isUntimedLogfmt reports whether a line starts with name=value and has no pair whose name is one
+// of line.TimeFields.
 func isUntimedLogfmt(text []byte) bool {
 	if !startsWithPair(text) {
 		return false

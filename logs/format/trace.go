@@ -40,18 +40,20 @@ var (
 		`TRACE|DEBUG|INFO|NOTICE|WARN|WARNING|ERROR|SEVERE|FATAL|CRITICAL)\b)`)
 )
 
-// startsMessage reports whether a line without a timestamp is from a logger that writes none, and
-// so is unrelated to the event before it.
+// startsMessage reports whether a line without a timestamp is a new log message that is unrelated
+// to the event e. Such a line comes from a logger that writes no dates, and starts with a level or
+// a time of day.
 func (e *pendingEvent) startsMessage(text []byte) bool {
 	if isIndented(text) || !messageHeader.Match(line.StripColors(text)) {
 		return false
 	}
-	// java.util.logging writes the time on one line, and "LEVEL: message" on the next.
+	// java.util.logging writes the time on one line, and "LEVEL: message" on the next. Such a
+	// second line continues an event that has only one line and no level.
 	level, _, _ := bytes.Cut(text, []byte(": "))
 	return e.lines > 1 || line.ParseLevel(string(level)) == "" || line.LevelInMessage(e.Text) != ""
 }
 
-// continuesTrace reports whether a line without a timestamp continues an event without one.
+// continuesTrace reports whether a line continues an event when neither of them has a timestamp.
 func (s *splitter) continuesTrace(e *pendingEvent, text []byte) bool {
 	switch {
 	case e.trace == goTrace:
@@ -80,7 +82,8 @@ func (t trace) after(text []byte) trace {
 		return pythonChained
 	case bytes.HasPrefix(text, []byte("Node.js v")):
 		return noTrace
-	case bytes.IndexByte(text, ' ') < 0 && line.StartsCrash(text): // only Node.js starts with a path
+	// Of all crash reports, only Node.js's starts with a bare file path.
+	case bytes.IndexByte(text, ' ') < 0 && line.StartsCrash(text):
 		return nodeTrace
 	case hasAnyPrefix(text, []string{"panic: ", "fatal error: "}):
 		return goTrace
@@ -92,8 +95,9 @@ func (t trace) after(text []byte) trace {
 	return t
 }
 
-// continuesPostgres reports whether text is a part of the PostgreSQL message that starts event.
-// PostgreSQL repeats the line prefix, including its timestamp, before every part.
+// continuesPostgres reports whether text is a further part, such as DETAIL, of the PostgreSQL
+// message in the given event. PostgreSQL repeats the line prefix, including its timestamp, before
+// every part.
 func continuesPostgres(event, text []byte) bool {
 	prefix, _, found := bytes.Cut(text, []byte(":  "))
 	if !found {
@@ -119,8 +123,9 @@ func (s *splitter) reportsFailure(e *pendingEvent) bool {
 	return line.IsFailure(cmp.Or(Level(fields), line.LevelInMessage(e.Text)))
 }
 
-// ownsTraceback reports whether text starts a Python traceback that belongs to an event. Python
-// prints the same text for an exception that was logged and for one that ends the program.
+// ownsTraceback reports whether text starts a Python traceback that belongs to the event e. Python
+// prints the same text for an exception that was logged and for one that ends the program. The
+// traceback therefore belongs to e only if e reports a failure, or announces a chained traceback.
 func (s *splitter) ownsTraceback(e *pendingEvent, text []byte) bool {
 	if e.trace == pythonFrames && isIndented(text) { // the last frame is a syntax error
 		return true
@@ -129,7 +134,8 @@ func (s *splitter) ownsTraceback(e *pendingEvent, text []byte) bool {
 		(e.trace == pythonChained || e.trace == noTrace && s.reportsFailure(e))
 }
 
-// isIndented reports whether text starts with whitespace that is not the padding of a level.
+// isIndented reports whether text starts with whitespace. A space that pads a level to five
+// characters, as in " INFO ", does not count.
 func isIndented(text []byte) bool {
 	if len(text) == 0 || text[0] != ' ' && text[0] != '\t' {
 		return false
