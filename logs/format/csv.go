@@ -260,7 +260,8 @@ func (t *Table) findTime(cells []string, clock line.Clock) (column int, ns int64
 func (t *Table) AmbiguousTime(record []byte, clock line.Clock) []byte {
 	for cell := range bytes.SplitSeq(record, []byte{t.separator}) {
 		cell = bytes.Trim(cell, ` "`)
-		if found, ok := clock.LeadingTimestamp(cell); !ok || !found.Ambiguous || found.End < len(cell) {
+		found, ok := clock.LeadingTimestamp(cell)
+		if !ok || !found.Ambiguous || found.End < len(cell) {
 			continue
 		}
 		if _, ns := t.read(record, clock); ns == 0 {

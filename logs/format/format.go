@@ -218,7 +218,8 @@ func (f *format) read(text []byte, clock line.Clock) (fields []Field, ns int64, 
 		case name == "priority":
 			n, _ := strconv.Atoi(value)
 			fields = append(fields,
-				Field{"level", line.SyslogLevel(n), false}, Field{"facility", strconv.Itoa(n / 8), true})
+				Field{Name: "level", Value: line.SyslogLevel(n)},
+				Field{Name: "facility", Value: strconv.Itoa(n / 8), Number: true})
 		case name == "data":
 			more, _ := parsePairs(m[i], clock)
 			fields = append(fields, more...)
@@ -273,5 +274,5 @@ func appendField(fields []Field, name, value string) []Field {
 			value = level
 		}
 	}
-	return append(fields, Field{name, value, decimalPattern.MatchString(value)})
+	return append(fields, Field{Name: name, Value: value, Number: decimalPattern.MatchString(value)})
 }

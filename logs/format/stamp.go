@@ -34,7 +34,8 @@ func (r *Reader) findStamp(text []byte, now int64) (kind stamp, ambiguous []byte
 	case ok:
 		kind = plainStamp
 	}
-	if ok && !found.Ambiguous || !ok && isUntimedLogfmt(text) {
+	isCertain := ok && !found.Ambiguous || !ok && isUntimedLogfmt(text)
+	if isCertain {
 		return kind, nil
 	}
 	if _, ns := r.readFormat(text, clock); ns != 0 { // some formats have a layout of their own
