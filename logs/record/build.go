@@ -256,7 +256,7 @@ func (b *Builder) deriveTime(c *content, e *Event) (key string, ns int64) {
 	}
 	ns = c.time(e, b.Reader.Clock(b.Now))
 	switch {
-	case ns == 0 || b.readerFindsTime(c, ns):
+	case ns == 0 || b.ownFieldsHaveTime(c, ns):
 	case hasStamps || b.isTaken("time") || b.isTaken("@timestamp"):
 		key = "@timestamp" // this name has the highest precedence, and the first of two such keys wins
 	default:
@@ -266,9 +266,9 @@ func (b *Builder) deriveTime(c *content, e *Event) (key string, ns int64) {
 	return key, ns
 }
 
-// readerFindsTime reports whether the line's own fields yield the time ns in UTC, and no derived
+// ownFieldsHaveTime reports whether the line's own fields yield the time ns in UTC, and no derived
 // field can override them.
-func (b *Builder) readerFindsTime(c *content, ns int64) bool {
+func (b *Builder) ownFieldsHaveTime(c *content, ns int64) bool {
 	if len(c.objects) == 0 || c.objects[0].time(line.Clock{Now: b.Now}) != ns {
 		return false
 	}

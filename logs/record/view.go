@@ -24,12 +24,12 @@ type Entry struct {
 	envelopeStart int // raw[envelopeStart:envelopeEnd] holds the labels and the metadata
 	envelopeEnd   int
 
-	shape  *shape // nil until scan is called
-	cells  []line.Cell
-	shapes shapeCache
-	stream *Entry // caches the most recent labels section in raw, and its parsed Labels
-	fields []Label
-	buffer []byte // holds names and values that are not slices of raw
+	shape      *shape // nil until scan is called
+	cells      []line.Cell
+	shapes     shapeCache
+	lastLabels *Entry // caches the most recent labels section in raw, and its parsed Labels
+	fields     []Label
+	buffer     []byte // holds names and values that are not slices of raw
 }
 
 // Viewer decodes records. The zero value is ready to use. It reuses its memory, so each goroutine
@@ -88,14 +88,14 @@ func (e *Entry) readSections() {
 // streamLabels returns the labels in a labels section. Consecutive records usually belong to the
 // same stream, so it parses a section only if it differs from the previous one.
 func (e *Entry) streamLabels(section []byte) []Label {
-	if e.stream == nil {
-		e.stream = &Entry{}
+	if e.lastLabels == nil {
+		e.lastLabels = &Entry{}
 	}
-	if s := e.stream; !bytes.Equal(s.raw, section) {
+	if s := e.lastLabels; !bytes.Equal(s.raw, section) {
 		s.raw, s.buffer = append(s.raw[:0], section...), s.buffer[:0]
 		s.Labels = s.appendSection(s.Labels[:0], s.raw)
 	}
-	return e.stream.Labels
+	return e.lastLabels.Labels
 }
 
 // readQuotedText sets Text to the string whose opening quote is the last byte of prefix.
