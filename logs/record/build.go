@@ -11,8 +11,8 @@ import (
 	"dongne/logs/line"
 )
 
-// maxReusedNames is the size above which the set of names is replaced, because clearing a large map
-// would slow down every later line.
+// maxReusedNames is the size above which Builder.taken is replaced with a new map. Clearing a large
+// map would slow down every later line.
 const maxReusedNames = 1000
 
 // Builder turns events into records. It reuses its memory, so each goroutine needs its own.
@@ -53,7 +53,8 @@ func (b *Builder) IsPlain(object []byte, cells []line.Cell) bool {
 	return true
 }
 
-// hasContent reports whether fields or a time may be parsed from the content of a JSON string.
+// hasContent reports whether the content of a JSON string might yield fields or a time when it is
+// parsed.
 func (b *Builder) hasContent(value []byte) bool {
 	text := line.Unescape(value, nil)
 	fields, ns := b.Reader.Read(text, b.Now)
@@ -61,7 +62,7 @@ func (b *Builder) hasContent(value []byte) bool {
 }
 
 // AppendPlain returns the record of an object for which [Builder.IsPlain] is true, and the extended
-// buffer. Most objects are their own record, and are not copied to the buffer.
+// buffer. For most objects, the record is the object itself, and nothing is appended to the buffer.
 func AppendPlain(buffer, object []byte) (record, extended []byte) {
 	if !needsBareMarker(object) {
 		return object, buffer
@@ -87,7 +88,8 @@ func (b *Builder) Release() {
 	b.objects, b.derived = [1 + maxInnerObjects]object{}, nil
 }
 
-// appendRecord appends a record, with or without the fields that are derived from its text.
+// appendRecord appends the record of an event. If derive is false, it leaves out the fields that
+// are parsed from the event's text.
 func (b *Builder) appendRecord(dst []byte, e *Event, derive bool) []byte {
 	c := b.parse(e, derive)
 	b.startRecord(&c, e)
@@ -147,14 +149,16 @@ func appendBare(dst, object []byte) []byte {
 	return dst
 }
 
-// needsBareMarker reports whether an object could be mistaken for a text line of an earlier version.
-// An object of the maximum length has no room for the marker, so LogQL shows only its message.
+// needsBareMarker reports whether an object starts like the record of a text line from an earlier
+// version, and so needs bareMarker to be recognized as an object. An object of the maximum length
+// has no room for the marker. It is then read as a text line, and LogQL shows only its message.
 func needsBareMarker(object []byte) bool {
 	return bytes.HasPrefix(object, []byte(textPrefix)) && len(object) < line.MaxBytes
 }
 
-// startRecord releases all names that the line itself does not use. It reserves IndexField, so that
-// a field in a document's message cannot put the document into a second index.
+// startRecord resets the set of taken names, so that only the names of the line's own fields are
+// taken. For a document, it also reserves IndexField, so that a field in the document's message
+// cannot put the document into a second index.
 func (b *Builder) startRecord(c *content, e *Event) {
 	if b.taken == nil || len(b.taken) > maxReusedNames {
 		b.taken = map[string]bool{}
@@ -175,7 +179,8 @@ func (b *Builder) isTaken(name string) bool {
 		b.hasTime && slices.Contains(line.TimeFields, name)
 }
 
-// reserveName reserves a name and returns it. If the name is taken, it gets group as a prefix.
+// reserveName reserves a name and returns it. If the name is already taken, it is prefixed with the
+// group and a dot.
 func (b *Builder) reserveName(group Group, name string) string {
 	if b.isTaken(name) {
 		name = string(group) + "." + name
@@ -219,8 +224,10 @@ func (b *Builder) deriveFields(c *content) {
 	b.derived = w.buffer
 }
 
-// deriveLevel adds the level of a line in a syslog envelope, or else the shipper's level. If the
-// line has a level field, it only reserves the name level, so that a label cannot override it.
+// deriveLevel adds a level to the derived section. For a line in a syslog envelope, that is the
+// line's own level if it overrides the envelope's. Otherwise, it is the shipper's level. If the
+// line already has a level field, deriveLevel only reserves the name "level", so that a label
+// cannot override that field.
 func (b *Builder) deriveLevel(c *content, e *Event) {
 	level := cmp.Or(c.ownLevel, e.Level)
 	isLevel := func(f Field) bool { return f.Name == "level" }
@@ -237,7 +244,7 @@ func (b *Builder) deriveLevel(c *content, e *Event) {
 		return
 	}
 	name := "level"
-	if b.isTaken(name) { // by a field that is not a log level, such as a water level
+	if b.isTaken(name) { // the name is used by a field that is not a log level, such as a water level
 		name = "severity"
 	}
 	w := writer{buffer: b.derived, hasMembers: len(b.derived) > 0}
@@ -245,9 +252,9 @@ func (b *Builder) deriveLevel(c *content, e *Event) {
 	b.derived = AppendString(w.buffer, level)
 }
 
-// deriveTime returns the record's time, and the key under which to write it in the head section.
-// The key is empty if there is no time, or if a reader finds the same time in the line's own
-// fields. deriveTime also reserves the names that could override the time.
+// deriveTime returns the key under which to write the record's time in the head section, and that
+// time. The key is empty if there is no time, or if parsing the line's own fields gives the same
+// time. deriveTime also reserves the field names that could override the time.
 func (b *Builder) deriveTime(c *content, e *Event) (key string, ns int64) {
 	hasStamps := slices.ContainsFunc(c.objects, func(o object) bool { return len(o.stamps) > 0 })
 	if e.Time == 0 && c.textTime == 0 && len(b.derived) == 0 && !b.Reader.HasTimeSettings() {
@@ -258,7 +265,9 @@ func (b *Builder) deriveTime(c *content, e *Event) (key string, ns int64) {
 	switch {
 	case ns == 0 || b.ownFieldsHaveTime(c, ns):
 	case hasStamps || b.isTaken("time") || b.isTaken("@timestamp"):
-		key = "@timestamp" // this name has the highest precedence, and the first of two such keys wins
+		// This name has the highest precedence among the time fields. If the line has it too, the
+		// key in the head wins because it comes first.
+		key = "@timestamp"
 	default:
 		key = "time"
 	}
@@ -266,8 +275,8 @@ func (b *Builder) deriveTime(c *content, e *Event) (key string, ns int64) {
 	return key, ns
 }
 
-// ownFieldsHaveTime reports whether the line's own fields yield the time ns in UTC, and no derived
-// field can override them.
+// ownFieldsHaveTime reports whether parsing the line's own fields in UTC gives the time ns, and no
+// derived field can override that time.
 func (b *Builder) ownFieldsHaveTime(c *content, ns int64) bool {
 	if len(c.objects) == 0 || c.objects[0].time(line.Clock{Now: b.Now}) != ns {
 		return false
@@ -300,6 +309,7 @@ func (b *Builder) writeEnvelope(w *writer, fields []Field, section Group) {
 			name = b.reserveName(cmp.Or(f.Group, section), name)
 		}
 		w.writeComma()
+		// A space before the key marks the field as renamed.
 		if name != f.Name {
 			w.buffer = append(w.buffer, ' ')
 		}
@@ -337,8 +347,8 @@ func (w *writer) nextSection() {
 	w.buffer = append(w.buffer, separator)
 }
 
-// writeObjectSection ends the head and writes the members of o. The comma before them belongs to the
-// head, so that the section has nothing but the line's own bytes.
+// writeObjectSection ends the head section and writes the members of o. The comma before them is
+// written in the head, so that the object section has only the line's own bytes.
 func (w *writer) writeObjectSection(o object) {
 	if len(o.cells) > 0 {
 		w.writeComma()

@@ -8,7 +8,8 @@ import (
 	"dongne/logs/line"
 )
 
-// Needs lists the parts of an [Entry] that a reader uses, besides its labels.
+// Needs lists the parts of an [Entry] that a reader, such as a LogQL query, uses. The labels are
+// always needed, so they are not listed.
 type Needs struct {
 	Names         []string // names of metadata, of fields, and of the members of a JSON text
 	Inferred      []string // further names that are needed only for records without labels
@@ -17,9 +18,9 @@ type Needs struct {
 	ReadsMetadata bool     // the reader uses all metadata
 }
 
-// Scalars reports for each scalar of a record whether the reader may depend on its value, and
-// whether the reader may depend on the record's level. The result is the same for all records that
-// differ only in their scalars. In case of doubt, it is true.
+// Scalars reports for each scalar of a record whether the reader might depend on its value, and
+// whether the reader might depend on the record's level. The result is the same for all records
+// that differ only in their scalars. When in doubt, it reports true.
 func (n Needs) Scalars(raw []byte) (needed []bool, level bool) {
 	e := new(Viewer).View(raw)
 	e.scan()
@@ -47,9 +48,9 @@ func (n Needs) Scalars(raw []byte) (needed []bool, level bool) {
 	return needed, slices.Contains(n.Names, "level") || slices.Contains(n.Names, "detected_level")
 }
 
-// mayReferTo reports whether one of n.Names may refer to the value at path, or to an array or
-// object that contains it. It ignores prefixes and punctuation, because they differ between
-// readers.
+// mayReferTo reports whether one of n.Names might refer to the value at path, or to an array or
+// object that contains that value. It ignores prefixes and punctuation, because different parsers
+// derive different names from the same path.
 func (n Needs) mayReferTo(path string) bool {
 	letters := Alphanumeric(path)
 	return slices.ContainsFunc(n.Names, func(name string) bool {

@@ -31,8 +31,8 @@ type content struct {
 	ownLevel string // the program's level, if it overrides a syslog envelope's level
 }
 
-// parse returns the content of an event's text. Without derive, it only checks whether the text is
-// an object. The content is valid until the next call.
+// parse returns the content of an event's text. If derive is false, it only checks whether the text
+// is an object. The content is valid until the next call.
 func (b *Builder) parse(e *Event, derive bool) content {
 	c := content{objects: b.objects[:0]}
 	text, readFormats := e.Text, derive
@@ -62,7 +62,7 @@ func (b *Builder) parse(e *Event, derive bool) content {
 	return c
 }
 
-// scanObject returns text as an object, if it is one. It reuses the memory of the given depth.
+// scanObject returns text as an object, if it is one. It reuses the memory of b.objects[depth].
 func (b *Builder) scanObject(e *Event, text []byte, depth int) (o object, ok bool) {
 	o.raw = bytes.TrimSpace(text)
 	if len(o.raw) == 0 || o.raw[0] != '{' {
@@ -119,8 +119,8 @@ func startsLikeObject(value []byte) bool {
 	return len(value) > 0 && value[0] == '{'
 }
 
-// oddZone is one second ahead of UTC. If a timestamp has the same value in UTC and in oddZone, it
-// must specify its own zone.
+// oddZone is one second ahead of UTC. A timestamp that parses to the same time in UTC and in
+// oddZone does not depend on the default zone, which means that it specifies its own.
 var oddZone = time.FixedZone("", 1)
 
 // time returns the time of a record, or 0 if it has none. The package comment has the rules.

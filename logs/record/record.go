@@ -13,18 +13,19 @@
 //	space   An object that arrived without an envelope, and whose first member is a string "msg".
 //	}       Any other object that arrived without an envelope, or a record of an earlier version.
 //
-// An object without an envelope is its own text. Earlier versions stored a text line as an object
-// that starts with {"msg":" and wrote no markers, so that string is the text of an unmarked record.
+// For an object without an envelope, the line's text is the object itself. Earlier versions wrote
+// no markers, and stored a text line as an object that starts with {"msg":". If an unmarked record
+// starts like that, its text is therefore the value of "msg".
 //
 // The five sections hold the members of the object, in this order:
 //
-//	head      The text as the string "msg", unless it is a JSON object. If it is an object that the
-//	          next section cannot reproduce, because of its whitespace or because it is a syslog
-//	          envelope that was changed, the text as "_text". Then the time as "time" or
-//	          "@timestamp", unless a reader finds the same in the next section.
+//	head      The line's text as the string "msg", unless the text is a JSON object. For an object
+//	          that the object section cannot reproduce, the head has the text as "_text". (That is
+//	          the case if it has tabs or newlines, or is a syslog envelope that was changed.) The
+//	          time follows as "time" or "@timestamp", unless the object section has the same time.
 //	object    The members of the text, if it is a JSON object. If the head does not have the text,
-//	          the text is this section in braces, byte for byte. It ends with a newline if a space
-//	          precedes the record's closing brace.
+//	          the text is this section in braces, byte for byte. A space before the record's closing
+//	          brace means that the text ends with a newline.
 //	labels    The labels of the line's stream.
 //	metadata  The structured metadata of the line.
 //	derived   The fields that were parsed from the text, and the shipper's level.
@@ -46,8 +47,9 @@
 // package format parses from it. The outer object keeps its names, so an inner field whose name is
 // taken gets the prefix "text.", or is left out if the outer field has the same value.
 //
-// Text in msg is parsed only in an Elasticsearch document, because rsyslog puts a line there. In other
-// objects, msg is the message of a structured logger, or the text of a record that was exported.
+// A plain text in the field "msg" is parsed only in an Elasticsearch document, because rsyslog puts
+// a line there. In other objects, "msg" is the message of a structured logger, or the text of a
+// record that was exported.
 //
 // Strings are parsed up to three levels deep. If the derived fields would make a record longer than
 // line.MaxBytes, they are left out.
@@ -56,18 +58,20 @@
 //
 // A record has the first of these times that exists:
 //
-//  1. A time field of a JSON line that has a zone or is a Unix time, from the outermost object on.
+//  1. A time field of a JSON line that has a zone or is a Unix time. Outer objects come first.
 //  2. The shipper's timestamp.
-//  3. Any other time in the line, in the reader's zone.
+//  3. Any other time in the line, interpreted in the zone of [Builder.Reader].
 //
-// A time in a text ranks below the shipper's even if it has a zone, as in Loki, because it often
-// has only whole seconds. However, a time with a zone ranks above [Event.IsObservedTime].
+// As in Loki, a time in a plain text line ranks below the shipper's timestamp even if it has a
+// zone, because it often has only whole seconds. The exception is a shipper's timestamp that only
+// says when the line was read ([Event.IsObservedTime]). A time with a zone ranks above that.
 //
 // # Level
 //
 // A level field of the line wins over the shipper's level, which wins over a level that is only a
 // word in the message (see line.Level). A *syslog envelope* is an object from rsyslog, syslog-ng or
-// the journal. Its level counts as the shipper's, but loses even to a word if it is the default.
+// the systemd journal. Its level counts as the shipper's level. If that level is syslog's default,
+// however, even a word in the message overrides it.
 package record
 
 import (
@@ -99,7 +103,7 @@ type Event struct {
 type Field struct {
 	Name  string
 	Value []byte // valid JSON
-	Group Group  // if empty, the field's section
+	Group Group  // the prefix after a name clash; if empty, Labels or Metadata
 }
 
 // StringField returns a field whose value is a string. The value must be valid UTF-8.

@@ -20,7 +20,7 @@ type shape struct {
 	hasSyslogFields bool
 
 	names []string        // the LogQL name of each scalar; set by labelNames
-	keys  map[string]bool // the paths and their first parts; set by hasName
+	keys  map[string]bool // the paths and their top-level keys; set by hasName
 }
 
 // hasName reports whether a top-level key with this name would clash with the object's fields.

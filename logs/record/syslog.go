@@ -8,16 +8,17 @@ import (
 	"dongne/logs/line"
 )
 
-// isSyslog reports whether an object is a syslog envelope. An rsyslog template may have no syslog
-// fields. Such a document is recognized by its msg, which starts with the space that follows the
-// tag.
+// isSyslog reports whether an object is a syslog envelope. A document from a custom rsyslog
+// template may have no syslog fields. It is recognized by a leading space in "msg", because rsyslog
+// keeps the space that follows the syslog tag.
 func (o object) isSyslog(e *Event) bool {
 	i := slices.Index(o.paths, "msg")
 	return o.hasSyslogFields || e.IsDocument && i >= 0 && o.raw[o.cells[i].Start] == ' '
 }
 
-// decodeMessage undoes the encodings of a color code in a syslog envelope. rsyslog writes an escape
-// as #033, and journalctl writes a message with any control character as an array of bytes.
+// decodeMessage restores the color codes of a message in a syslog envelope. rsyslog writes the ESC
+// character as #033, and journalctl writes a message with any control character as an array of
+// bytes.
 func (b *Builder) decodeMessage(o object) object {
 	if bytes.Contains(o.raw, []byte("#033[")) {
 		return b.replaceOuter(o, bytes.ReplaceAll(o.raw, []byte("#033["), []byte(`\u001b[`)))
@@ -34,8 +35,9 @@ func (b *Builder) decodeMessage(o object) object {
 	return b.replaceOuter(o, bytes.Replace(o.raw, array, text, 1))
 }
 
-// preferOwnLevel sets c.ownLevel if the line in a syslog envelope has another level than the
-// envelope. It then renames the envelope's field level, so that no query finds the line by it.
+// preferOwnLevel sets c.ownLevel if the line in a syslog envelope has a different level than the
+// envelope. It then renames the envelope's field "level" to "labels.level", so that a query for a
+// level does not match the envelope's value.
 func (b *Builder) preferOwnLevel(c *content) {
 	outer, own := statedLevel(c.objects[:1], nil), statedLevel(c.objects[1:], c.fields)
 	if own == "" && outer == line.DefaultSyslogLevel {
@@ -52,7 +54,8 @@ func (b *Builder) preferOwnLevel(c *content) {
 	}
 }
 
-// replaceOuter returns raw as the outermost object, or o if raw is invalid or too long.
+// replaceOuter parses raw as a replacement for the outermost object o. It returns o unchanged if
+// raw is invalid or too long.
 func (b *Builder) replaceOuter(o object, raw []byte) object {
 	cells, err := line.Scan(raw, nil)
 	if err != nil {

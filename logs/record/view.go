@@ -24,10 +24,11 @@ type Entry struct {
 	envelopeStart int // raw[envelopeStart:envelopeEnd] holds the labels and the metadata
 	envelopeEnd   int
 
-	shape      *shape // nil until scan is called
-	cells      []line.Cell
-	shapes     shapeCache
-	lastLabels *Entry // caches the most recent labels section in raw, and its parsed Labels
+	shape  *shape // nil until scan is called
+	cells  []line.Cell
+	shapes shapeCache
+	// A cache: its raw is the most recent labels section, and its Labels are the parsed form.
+	lastLabels *Entry
 	fields     []Label
 	buffer     []byte // holds names and values that are not slices of raw
 }
@@ -144,9 +145,9 @@ func (e *Entry) Level() string {
 	return line.Level(e.raw, e.cells, e.shape.levelCells)
 }
 
-// Field returns the first value with the given LogQL name that is not a label or metadata. The
-// names level and detected_level return [Entry.Level] if the line has one. The values null, [] and
-// {} count as missing.
+// Field returns the first value with the given LogQL name that is not a label or metadata. For the
+// names "level" and "detected_level", it returns [Entry.Level] if the line has a level. The values
+// null, [] and {} count as missing.
 func (e *Entry) Field(name string) (value []byte, ok bool) {
 	e.scan()
 	if name == "level" || name == "detected_level" {
@@ -208,7 +209,8 @@ func (e *Entry) copyToBuffer(text string) []byte {
 	return e.bufferFrom(start)
 }
 
-// bufferFrom returns the end of the buffer, with a capacity that protects later bytes from append.
+// bufferFrom returns the buffer from start to its end. The result has no spare capacity, so
+// appending to it cannot overwrite bytes that are added to the buffer later.
 func (e *Entry) bufferFrom(start int) []byte {
 	return e.buffer[start:len(e.buffer):len(e.buffer)]
 }
