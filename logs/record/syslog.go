@@ -61,5 +61,5 @@ func (b *Builder) replaceOuter(o object, raw []byte) object {
 	if err != nil {
 		return o
 	}
-	return object{b.shapes.get(raw, cells), raw, cells}
+	return object{shape: b.shapes.get(raw, cells), raw: raw, cells: cells}
 }

@@ -133,7 +133,7 @@ func (e *Entry) appendLabel(labels []Label, name, value []byte) []Label {
 		return labels
 	case '"':
 		value = e.unescape(value[1 : len(value)-1])
-	case 'n':
+	case 'n': // null
 		value = nil
 	}
 	return append(labels, Label{name, value})
