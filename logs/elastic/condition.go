@@ -83,12 +83,12 @@ func atLeast(n int, conditions []*condition) *condition {
 	}
 	combined.candidates = union(candidates...)
 	combined.matches = func(d *document) bool {
-		missing := n
+		stillNeeded := n
 		for _, c := range conditions {
 			if c.matches(d) {
-				missing--
+				stillNeeded--
 			}
-			if missing == 0 {
+			if stillNeeded == 0 {
 				return true
 			}
 		}

@@ -356,8 +356,8 @@ func (p *parser) parseRange(f field, raw json.RawMessage) (*condition, error) {
 }
 
 // parseBound parses one end of a range, which has three spellings such as gt, gte and from.
-func parseBound(exclusive, inclusive, either json.RawMessage, include bool) (bound, error) {
-	present := slices.DeleteFunc([]json.RawMessage{exclusive, inclusive, either}, isAbsent)
+func parseBound(exclusive, inclusive, fromOrTo json.RawMessage, include bool) (bound, error) {
+	present := slices.DeleteFunc([]json.RawMessage{exclusive, inclusive, fromOrTo}, isAbsent)
 	if len(present) == 0 {
 		return bound{}, nil
 	}
@@ -365,7 +365,7 @@ func parseBound(exclusive, inclusive, either json.RawMessage, include bool) (bou
 		return bound{}, parseError("range: want at most one lower bound and one upper bound")
 	}
 	text, err := decodeScalar(present[0], "range")
-	if isAbsent(either) {
+	if isAbsent(fromOrTo) {
 		include = isAbsent(exclusive)
 	}
 	return bound{text: text, set: true, inclusive: include}, err

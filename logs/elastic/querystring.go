@@ -336,8 +336,8 @@ func (l *luceneParser) comparisonCondition(f field, text string) (*condition, er
 }
 
 func (l *luceneParser) matchLuceneRange(f field, r valueRange) (*condition, error) {
-	lower := r
-	lower.low.text = strings.ToLower(r.low.text)
-	lower.high.text = strings.ToLower(r.high.text)
-	return l.matchRange(f, r, lower, l.zonedCalendar)
+	lowerCase := r
+	lowerCase.low.text = strings.ToLower(r.low.text)
+	lowerCase.high.text = strings.ToLower(r.high.text)
+	return l.matchRange(f, r, lowerCase, l.zonedCalendar)
 }

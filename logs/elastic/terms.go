@@ -53,9 +53,9 @@ func (k termKey) compare(o termKey) int {
 
 // A termOrder is one criterion for the order of buckets.
 type termOrder struct {
-	by         string // _count, _key, or the name of a value in the metric
-	metric     int    // the position of a nested aggregation, or -1
-	descending bool
+	by          string // _count, _key, or the name of a value in the metric
+	metricIndex int    // the position of a nested aggregation, or -1
+	descending  bool
 }
 
 func (p *parser) parseTermsAggregation(raw json.RawMessage, subAggregations []*aggregation) (*terms, error) {
@@ -130,19 +130,19 @@ func (t *terms) parseOrder(raw json.RawMessage) error {
 		if err != nil {
 			return err
 		}
-		order := termOrder{by: by, metric: -1, descending: strings.EqualFold(string(direction), `"desc"`)}
+		order := termOrder{by: by, metricIndex: -1, descending: strings.EqualFold(string(direction), `"desc"`)}
 		if !order.descending && !strings.EqualFold(string(direction), `"asc"`) {
 			return parseError("order: want asc or desc, not %s", direction)
 		}
 		if by != "_count" && by != "_key" && by != "_term" {
-			order.metric, order.by, err = findMetric(t.subAggregations, by)
+			order.metricIndex, order.by, err = findMetric(t.subAggregations, by)
 			if err != nil {
 				return err
 			}
 		}
 		t.order = append(t.order, order)
 	}
-	t.order = append(t.order, termOrder{by: "_key", metric: -1})
+	t.order = append(t.order, termOrder{by: "_key", metricIndex: -1})
 	return nil
 }
 
@@ -209,13 +209,13 @@ func (c *termsCollector) typeName() string {
 
 func (c *termsCollector) result(state *aggregationState) map[string]any {
 	results := []map[string]any{}
-	var other int64
+	var otherCount int64
 	for _, b := range slices.SortedFunc(maps.Values(c.buckets), c.compare) {
 		if b.count < c.minDocCount {
 			continue
 		}
 		if len(results) == c.size || state.err != nil {
-			other += b.count
+			otherCount += b.count
 			continue
 		}
 		result := b.result(state)
@@ -233,7 +233,7 @@ func (c *termsCollector) result(state *aggregationState) map[string]any {
 	}
 	return map[string]any{
 		"doc_count_error_upper_bound": 0,
-		"sum_other_doc_count":         other,
+		"sum_other_doc_count":         otherCount,
 		"buckets":                     results,
 	}
 }
@@ -243,9 +243,9 @@ func (t *terms) compare(a, b *termBucket) int {
 	for _, order := range t.order {
 		var result int
 		switch {
-		case order.metric >= 0:
-			x := a.collectors[order.metric].(*metricCollector).value(order.by)
-			y := b.collectors[order.metric].(*metricCollector).value(order.by)
+		case order.metricIndex >= 0:
+			x := a.collectors[order.metricIndex].(*metricCollector).value(order.by)
+			y := b.collectors[order.metricIndex].(*metricCollector).value(order.by)
 			result = cmp.Compare(x, y)
 			if result != 0 && (math.IsNaN(x) || math.IsNaN(y)) {
 				return -result
