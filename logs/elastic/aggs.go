@@ -31,11 +31,12 @@ type aggregationDefinition interface {
 
 // A collector computes an aggregation of the documents in one bucket.
 type collector interface {
-	// collect adds a document once for each element of times, which is not empty. The store passes
-	// lines that differ only in their time as one document.
+	// collect adds a document once for each element of times, which is not empty. The store
+	// combines lines that differ only in their time into one document with several times.
 	collect(d *document, times []int64, state *aggregationState)
 	result(*aggregationState) map[string]any
-	// typeName returns the prefix of the aggregation's name for typed_keys.
+	// typeName returns the prefix that the aggregation's name gets in the response if the request
+	// has the parameter typed_keys.
 	typeName() string
 }
 
@@ -174,8 +175,8 @@ func (p *parser) parseDefinition(
 	return nil, parseError("aggs: [%s] is not supported", kind)
 }
 
-// useField records that an aggregation reads a field. It fails if the name is empty or a pattern,
-// or is _id in an aggregation other than value_count.
+// useField records that an aggregation reads a field. It fails if the name is empty or contains *.
+// The field _id is allowed only in value_count.
 func (p *parser) useField(kind, name string) error {
 	if name == "" {
 		return parseError("%s: a field is required", kind)

@@ -56,8 +56,9 @@ func (s selector) anyString() *query.Node { return s.ofKind(line.String) }
 
 func (s selector) equal(text string) *query.Node { return query.Equals(string(s), text) }
 
-// token selects the lines that have a token of the standard analyzer. A token consists of whole
-// words of the index, except in scripts without spaces, where it is part of a word.
+// token selects the lines that have the given token of the standard analyzer. A token normally
+// consists of one or more whole words of the store's index. In scripts without spaces, it can be
+// part of a word, so it is searched as a substring.
 func (s selector) token(token string) *query.Node {
 	class, _ := firstClass(token)
 	if class == standalone || class == katakana || class == unspaced || len(token) >= maxTokenRunes {
@@ -70,7 +71,7 @@ func (s selector) token(token string) *query.Node {
 	return intersection(words...)
 }
 
-// substring selects the lines with a string that contains a text, in any case.
+// substring selects at least the lines with a string that contains the given text, ignoring case.
 func (s selector) substring(text string) *query.Node {
 	longest := ""
 	for _, word := range splitWords(text) {
@@ -89,8 +90,9 @@ func splitWords(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return !line.IsWordRune(r) })
 }
 
-// matchValues returns the exact condition that a value in one of the included fields passes a test.
-// The store runs the test on its columns. hint must select at least the lines that match.
+// matchValues returns the condition that a value passes a test, in any field whose path include
+// accepts. The condition is exact, because the store runs the same test on its columns. hint is an
+// index query that narrows the search, and must select at least the lines that match.
 func matchValues(include func(path string) bool, test func(value) bool, hint *query.Node) *condition {
 	inStore := query.Satisfies("", func(kind line.Kind, text []byte) bool {
 		return test(value{kind: kind, text: string(text)})

@@ -16,7 +16,7 @@ type condition struct {
 	readsTime  bool        // the result of matches depends on the document's time
 }
 
-// matchingTimes returns the times at which a document matches. It changes the document's time.
+// matchingTimes returns the elements of times at which a document matches. It may overwrite d.time.
 func (c *condition) matchingTimes(d *document, times []int64) []int64 {
 	if !c.readsTime {
 		if c.matches(d) {
@@ -99,9 +99,10 @@ func atLeast(n int, conditions []*condition) *condition {
 
 // not matches the documents that c does not match.
 func not(c *condition) *condition {
+	// Unless c is exact, a candidate of c may still fail to match c, so no line can be skipped.
 	negated := &condition{
 		matches:    func(d *document) bool { return !c.matches(d) },
-		candidates: everyLine(), // a candidate of c does not necessarily match c, so no line can be skipped
+		candidates: everyLine(),
 		span:       allTime,
 		readsTime:  c.readsTime,
 	}

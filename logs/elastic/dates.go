@@ -45,8 +45,8 @@ type calendar struct {
 	format string         // in Elasticsearch's syntax; empty for the default
 }
 
-// withOptions returns a copy of the calendar with the request options format and time_zone. A zone
-// is an offset such as +09:00, or a name such as Asia/Seoul.
+// withOptions returns a copy of the calendar with the values of the request options "format" and
+// "time_zone". A zone is an offset such as +09:00, or a name such as Asia/Seoul.
 // +09:00, or a name such as Asia/Seoul.
 func (c calendar) withOptions(format, zone string) (calendar, error) {
 	c.format = format
@@ -79,7 +79,8 @@ func (c calendar) parse(text string) (timeSpan, error) {
 	}
 	from, length, err := c.parseAnchor(anchor)
 	if hasMath {
-		length = min(length, time.Millisecond) // missing components are not rounded up
+		// With date math, a date without a time means its first millisecond.
+		length = min(length, time.Millisecond)
 	}
 	last := from.Add(length - 1)
 	for err == nil && steps != "" {
@@ -113,7 +114,8 @@ var isoLayouts = []string{
 	"2006-01-02", "2006-01", "2006",
 }
 
-// parseAnchor parses a date without date math. It returns the start and length of its period.
+// parseAnchor parses a date without date math. It returns the start and length of its period. An
+// instant, such as "now", has the length 1 ns.
 func (c calendar) parseAnchor(text string) (time.Time, time.Duration, error) {
 	if text == "now" {
 		return c.now, 1, nil
@@ -153,6 +155,7 @@ func (c calendar) parseAnchor(text string) (time.Time, time.Duration, error) {
 		return c.now.Add(-ago), 1, nil
 	}
 	if ns, ok := (line.Clock{Zone: c.zone, Now: c.now.UnixNano()}).ParseUserTime(text); ok {
+		// "05" is the layout of seconds, so the period is a second or the last digit of a fraction.
 		return time.Unix(0, ns), precision("05", text), nil
 	}
 	return time.Time{}, 0, errors.New(
@@ -162,8 +165,8 @@ func (c calendar) parseAnchor(text string) (time.Time, time.Duration, error) {
 var unixTimeSyntax = regexp.MustCompile(`^-?\d+(\.\d+)?$`)
 
 // parseUnixTime parses a number of seconds or milliseconds, and returns the start and length of its
-// period. The calendar's zone has no effect. OpenSearch 3.5 shifts the time by the zone's
-// offset, which no client can intend.
+// period. The calendar's zone deliberately has no effect. This differs from OpenSearch 3.5, which
+// shifts a Unix time by the zone's offset.
 func parseUnixTime(text string, unit time.Duration) (time.Time, time.Duration, error) {
 	whole, fraction, _ := strings.Cut(text, ".")
 	n, err := strconv.ParseInt(whole, 10, 64)
@@ -174,14 +177,15 @@ func parseUnixTime(text string, unit time.Duration) (time.Time, time.Duration, e
 	if fraction == "" {
 		return t, unit, err
 	}
+	// Trimming the digits from whole leaves its sign, which applies to the fraction too.
 	part, _ := strconv.ParseFloat(strings.TrimRight(whole, "0123456789")+"0."+fraction, 64)
 	return t.Add(time.Duration(math.Round(part * float64(unit)))), 1, err
 }
 
 var fractionSyntax = regexp.MustCompile(`:\d\d[.,](\d+)`)
 
-// precision returns the length of the last component of a date. It is at most a day, because a
-// missing month or day means the first one.
+// precision returns the duration of the smallest unit in a date, such as a minute for 10:30. It is
+// at most a day, because a date without a month or a day means January or the first day.
 func precision(layout, text string) time.Duration {
 	if fraction := fractionSyntax.FindStringSubmatch(text); fraction != nil {
 		digits := min(max(len(fraction[1]), 3), 9)

@@ -13,7 +13,8 @@ const (
 	defaultIndex = "logs" // for lines that were sent without an index
 
 	keywordSuffix = ".keyword"
-	ignoreAbove   = 256 // longer strings have no keyword, as in OpenSearch's dynamic mapping
+	// Longer strings are not in the keyword subfield, as in OpenSearch's dynamic mapping.
+	ignoreAbove = 256
 
 	maxLayoutBytes = 256 << 10 // the total size of the keys in one document's cache of layouts
 )
@@ -139,7 +140,9 @@ func (d *document) appendFieldValues(values []value, name string) []value {
 // exists reports whether the value is something other than null, [] and {}.
 func (v value) exists() bool { return v.kind != line.Null && v.kind != line.Empty }
 
-// hasKeyword reports whether the value is in the keyword subfield. Java counts UTF-16 code units.
+// hasKeyword reports whether the value is a string that is short enough to be in the keyword
+// subfield. OpenSearch is written in Java, so it measures ignore_above in UTF-16 code units. A code
+// unit takes 1 to 3 bytes in UTF-8.
 func (v value) hasKeyword() bool {
 	if v.kind != line.String || len(v.text) > 3*ignoreAbove {
 		return false
@@ -150,9 +153,10 @@ func (v value) hasKeyword() bool {
 // isTimeField reports whether a field name is @timestamp or one of its aliases.
 func isTimeField(name string) bool { return slices.Contains(line.TimeFields, name) }
 
-// comparesTime reports whether comparing a field with a text refers to the line's time. An alias
-// such as time or ts may instead hold a duration, or a Unix time in another unit. A number is
-// therefore compared with the alias's own value.
+// comparesTime reports whether a query that compares the named field with the given text is about
+// the line's time. That is always true for @timestamp. An alias such as "time" or "ts" may instead
+// hold a duration, or a Unix time in another unit. If the text is a number, it is therefore
+// compared with the value that is stored in the alias.
 func comparesTime(name, text string) bool {
 	return name == line.TimeFields[0] || isTimeField(name) && !isNumber(text)
 }

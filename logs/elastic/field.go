@@ -19,8 +19,8 @@ func (f field) isPattern() bool { return strings.Contains(f.name, "*") }
 // isText reports whether the name refers to one field, and not to a keyword subfield.
 func (f field) isText() bool { return !f.isPattern() && !strings.HasSuffix(f.name, keywordSuffix) }
 
-// includes reports whether the field's name matches path plus suffix. The suffix is "" or names a
-// subfield. A pattern never matches the time or the index name.
+// includes reports whether the field's name matches the given path followed by suffix, which is ""
+// or keywordSuffix. A pattern never matches the time field or _index.
 func (f field) includes(path, suffix string) bool {
 	if f.isPattern() && (isTimeField(path) || path == indexField) {
 		return false
@@ -28,8 +28,8 @@ func (f field) includes(path, suffix string) bool {
 	return f.name == "*" || matchGlob(f.name, path+suffix)
 }
 
-// selector returns an index selector that covers the field's values. It removes suffix from the
-// name.
+// selector returns an index selector that covers the field's values. Its path is the field's name
+// without the given suffix.
 func (f field) selector(suffix string) selector {
 	if f.isPattern() {
 		return ""
@@ -47,10 +47,12 @@ type fieldTest struct {
 	boolean string              // "true" or "false", or "" if neither matches
 
 	// allTokens is for queries that require several tokens, which may be in different elements of
-	// an array. Each test must accept a token of the field, and text only selects candidates.
+	// an array. Each of these tests must accept a token of the field. The text function is then
+	// used only to select candidates.
 	allTokens []func(string) bool
 
-	// These functions select the candidates for text and keyword.
+	// These functions return index queries that select at least the lines that can pass the text
+	// test and the keyword test.
 	textCandidates, keywordCandidates func(selector) *query.Node
 }
 
@@ -79,7 +81,8 @@ func (p *parser) matchField(f field, t *fieldTest) (*condition, error) {
 		}
 		return c, nil
 	}
-	// c is needed for a name such as a.keyword too, because the object a can have a member keyword.
+	// A name such as a.keyword can mean the keyword subfield of a, or the member "keyword" of an
+	// object a. The condition c covers the second meaning.
 	return anyOf(c, matchValues(
 		func(path string) bool { return f.includes(path, keywordSuffix) },
 		func(v value) bool { return v.hasKeyword() && t.keyword(v.text) },
@@ -142,8 +145,8 @@ type typeCheck struct {
 	strings, numbers, booleans bool
 }
 
-// selectLines selects the lines with a value that passes the check, or with one that fails it. A
-// string that contains only a number passes as a number.
+// selectLines selects the lines in which the field has a value of an accepted type or, if passing
+// is false, a value of another type. A string that contains only a number counts as a number too.
 func (c typeCheck) selectLines(passing bool) *query.Node {
 	test := func(v value) bool {
 		switch v.kind {

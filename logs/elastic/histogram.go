@@ -105,7 +105,8 @@ func (h *histogram) parseBounds(c calendar, bounds ...json.RawMessage) error {
 		if year := time.Unix(0, s.from).Year(); year < 1800 || year > 2100 {
 			return illegalArgument("extended_bounds: want a year from 1800 to 2100, not [%s]", text)
 		}
-		h.bounds = append(h.bounds, s.from+h.offset) // OpenSearch rounds a bound without the offset
+		// startOf subtracts the offset, but OpenSearch does not.
+		h.bounds = append(h.bounds, s.from+h.offset)
 	}
 	if !slices.IsSorted(h.bounds) {
 		return illegalArgument("[extended_bounds.min] cannot be greater than [extended_bounds.max]")
@@ -121,8 +122,10 @@ func (h *histogram) startOf(ns int64) int64 {
 	return unixNano(startOfUnit(time.Unix(0, ns-h.offset).In(h.zone), h.unit)) + h.offset
 }
 
-// startOfInterval returns the latest time up to ns at which the local time is a multiple of the
-// interval, or at which the clocks skip a multiple. OpenSearch's TimeIntervalRounding does the same.
+// startOfInterval returns the start of the fixed interval that contains ns. That is the latest time
+// at or before ns at which the local time is a multiple of the interval. If a change to daylight
+// saving time skips that multiple, the interval starts at the change. OpenSearch's
+// TimeIntervalRounding does the same.
 func startOfInterval(ns, interval int64, zone *time.Location) int64 {
 	t := time.Unix(0, ns).In(zone)
 	_, offset := t.Zone()

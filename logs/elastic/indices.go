@@ -11,7 +11,8 @@ import (
 const maxIndexNames = 1000
 
 // matchIndices returns the condition for a comma-separated list of index names. A name can contain
-// *, and a - before it excludes it. The empty list matches every line.
+// the wildcard *. A name that starts with a minus sign excludes those indices. The empty list
+// matches every line.
 func matchIndices(names string) (*condition, error) {
 	if strings.Count(names, ",") >= maxIndexNames {
 		return nil, parseError("the list of indices is too long; use a pattern such as logs-*")

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// The functions in this file have a parameter part, which names the part of the request in error
-// messages.
+// Several functions in this file have a parameter named "part". It names the part of the request
+// that is being decoded, for error messages.
 
 // decode decodes JSON into v. It rejects unknown members, so that no option is silently ignored.
 func decode(raw []byte, v any, part string) error {

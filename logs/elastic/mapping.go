@@ -68,8 +68,8 @@ func (h *handlers) mapping(w http.ResponseWriter, r *http.Request) error {
 	return writeJSON(w, r, map[string]any{responseIndex(r): map[string]any{"mappings": root}})
 }
 
-// responseIndex returns the index name for a response. It is the requested name if there is exactly
-// one.
+// responseIndex returns the index name for a response. It is the requested name if the request
+// names exactly one index, and defaultIndex otherwise.
 func responseIndex(r *http.Request) string {
 	name := r.PathValue("index")
 	if name == "" || name == "_all" || strings.ContainsAny(name, "*,") {

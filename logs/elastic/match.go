@@ -10,8 +10,9 @@ import (
 
 // This file builds the conditions on one field, which the query DSL and query_string share.
 
-// maxSlop is less than the gap of 100 positions that OpenSearch leaves between the elements of an
-// array, so a phrase is always within one element.
+// maxSlop limits how far the tokens of a phrase may be from their expected positions. It is less
+// than the gap of 100 positions that OpenSearch leaves between the elements of an array, so a
+// phrase is always within one element.
 const maxSlop = 99
 
 // matchOptions describe how the tokens of a query must occur in a text field.
@@ -19,7 +20,7 @@ type matchOptions struct {
 	all    bool // every token is required, rather than any
 	phrase bool
 	slop   int  // how many positions the tokens of a phrase may move
-	prefix bool // the last token is a prefix, and so is the entire text for a keyword
+	prefix bool // the last token is a prefix; for a keyword field, the entire text is a prefix
 }
 
 // matchText returns the condition of a full-text query. It returns nil if the field is a text field and
@@ -57,7 +58,7 @@ func (o matchOptions) validate(tokens []string) error {
 	return nil
 }
 
-// addTextTest completes a test with the part for text fields.
+// addTextTest sets the functions of t that apply to text fields.
 func (o matchOptions) addTextTest(t *fieldTest, tokens []string) {
 	var tests []func(string) bool
 	var candidates []func(selector) *query.Node
@@ -94,8 +95,9 @@ func (o matchOptions) addTextTest(t *fieldTest, tokens []string) {
 	}
 }
 
-// containsPhrase reports whether there is a start such that each token i of the phrase is at a
-// position from start+i to start+i+slop. As in Lucene, two tokens can swap places with a slop of 2.
+// containsPhrase reports whether tokens contains the phrase, with the given slop. That is the case
+// if, for some offset start, each phrase[i] is at a position from start+i to start+i+slop. As in
+// Lucene, two tokens can swap places with a slop of 2.
 func containsPhrase(tokens, phrase []string, slop int) bool {
 	for start := -slop; start < len(tokens); start++ {
 		found := true
@@ -128,8 +130,8 @@ func (p *parser) matchTerm(f field, text string, ignoreCase bool) (*condition, e
 		t.keyword = func(s string) bool { return lowerASCII(s) == lowerASCII(text) }
 		t.keywordCandidates = func(s selector) *query.Node { return s.substring(text) }
 	}
-	// OpenSearch tests only the tokens. The entire value matches too, because clients that do not
-	// use .keyword expect that.
+	// On a text field, OpenSearch compares the term only with each token. Here, the entire value
+	// matches too, because clients that do not use .keyword expect that.
 	t.text = func(s string) bool { return t.keyword(s) || anyToken(s, t.keyword) }
 	t.textCandidates = func(s selector) *query.Node {
 		return union(s.token(strings.ToLower(text)), t.keywordCandidates(s))
@@ -188,7 +190,8 @@ func (p *parser) matchExists(name string) (*condition, error) {
 	), p.countClauses(1)
 }
 
-// lowerASCII converts ASCII letters to lower case. case_insensitive applies only to those.
+// lowerASCII converts ASCII letters to lower case. The option case_insensitive applies only to
+// ASCII letters.
 func lowerASCII(text string) string {
 	return strings.Map(func(r rune) rune {
 		if r >= 'A' && r <= 'Z' {

@@ -17,7 +17,7 @@ import (
 // metric is an aggregation that summarizes the values of a field, such as avg or cardinality.
 type metric struct {
 	kind, field string
-	missing     string // the number for documents without a value; empty to leave them out
+	missing     string // the number to use for documents without a value; empty to leave them out
 	percents    []float64
 	keyed       bool // percentiles are an object, rather than an array
 }
@@ -30,7 +30,7 @@ func (p *parser) parseMetric(kind string, raw json.RawMessage) (*metric, error) 
 		Percents  []json.Number
 		Keyed     bool
 		Missing   json.Number
-		Precision any `json:"precision_threshold"` // cardinality is exact
+		Precision any `json:"precision_threshold"` // ignored, because cardinality is always exact
 	}{Percents: []json.Number{"1", "5", "25", "50", "75", "95", "99"}, Keyed: true}
 	err := cmp.Or(decode(raw, &options, kind), p.useField(kind, options.Field))
 	if err != nil {
@@ -61,8 +61,9 @@ func (p *parser) parseMetric(kind string, raw json.RawMessage) (*metric, error) 
 	return m, nil
 }
 
-// findMetric resolves a path such as "latency", "latency.avg" or "latency[99.9]" in a terms order.
-// It returns the position of the metric, and the name of its value.
+// findMetric resolves a path such as "latency", "latency.avg" or "latency[99.9]" in the order
+// option of a terms aggregation. It returns the metric's index in aggregations, and the name of the
+// value to sort by.
 func findMetric(aggregations []*aggregation, path string) (int, string, error) {
 	name, valueName, hasBrackets := strings.Cut(strings.TrimSuffix(path, "]"), "[")
 	if !hasBrackets {

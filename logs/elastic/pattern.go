@@ -31,7 +31,9 @@ func compilePattern(syntax patternSyntax, text string, ignoreCase bool) (*patter
 	if ignoreCase {
 		flags = "(?si)"
 	}
-	if _, err := regexp.Compile(expression); err != nil { // a)(b would be valid inside parentheses
+	// Validate the expression before it is wrapped, because the added parentheses would make an
+	// invalid one such as a)(b valid.
+	if _, err := regexp.Compile(expression); err != nil {
 		return nil, parseError("invalid regular expression [%s]: %v", text, err)
 	}
 	compiled, err := regexp.Compile(flags + "^(?:" + expression + ")$")

@@ -124,7 +124,7 @@ func (p *parser) parseBool(raw json.RawMessage, depth int) (*condition, error) {
 		if len(mustNot) > 0 && !options.AdjustPureNegative {
 			return matchNone(), nil
 		}
-		minShould = 0 // as in OpenSearch
+		minShould = 0 // OpenSearch ignores minimum_should_match in this case
 	}
 	b := boolQuery{append(must, filter...), should, mustNot, minShould}
 	return b.condition(), nil
@@ -241,8 +241,8 @@ func parseFields(names []string, lenient bool) []field {
 	return fields
 }
 
-// matchAnyField returns the condition that at least one field matches, where build returns the
-// condition for a field. It ignores nil conditions, and returns nil if all are nil.
+// matchAnyField calls build for each field, and returns the condition that at least one of the
+// results matches. It ignores nil results, and returns nil if all of them are nil.
 func matchAnyField(fields []field, build func(field) (*condition, error)) (*condition, error) {
 	if len(fields) > maxClauses {
 		return nil, parseError("a query may name at most %d fields", maxClauses)
@@ -355,7 +355,9 @@ func (p *parser) parseRange(f field, raw json.RawMessage) (*condition, error) {
 	return p.matchRange(f, r, r, c)
 }
 
-// parseBound parses one end of a range, which has three spellings such as gt, gte and from.
+// parseBound parses one end of a range. The three JSON arguments are its alternative spellings,
+// such as gt, gte and from, and at most one may be present. For the last spelling, include
+// specifies whether the bound is inclusive.
 func parseBound(exclusive, inclusive, fromOrTo json.RawMessage, include bool) (bound, error) {
 	present := slices.DeleteFunc([]json.RawMessage{exclusive, inclusive, fromOrTo}, isAbsent)
 	if len(present) == 0 {

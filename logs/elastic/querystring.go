@@ -23,7 +23,7 @@ type queryStringOptions struct {
 	PhraseSlop           int        `json:"phrase_slop"`
 	TimeZone             string     `json:"time_zone"`
 	Lenient              boolOption
-	Synonyms             any `json:"auto_generate_synonyms_phrase_query"` // there are no synonyms
+	Synonyms             any `json:"auto_generate_synonyms_phrase_query"` // ignored
 }
 
 // A luceneParser parses Lucene's query syntax. It follows Lucene's classic QueryParser, with the
@@ -98,7 +98,8 @@ func (l *luceneParser) next() lexeme {
 	return first
 }
 
-// nextOf consumes the next lexeme if it has one of the kinds. Otherwise it returns lexEnd.
+// nextOf consumes and returns the next lexeme if it has one of the given kinds. Otherwise, it
+// returns a lexeme of the kind lexEnd, which then means "none".
 func (l *luceneParser) nextOf(kinds ...lexemeKind) lexeme {
 	for _, kind := range kinds {
 		if l.peek(0) == kind {
@@ -170,7 +171,8 @@ func combineClauses(clauses []luceneClause) *condition {
 }
 
 // joinPlainTerms joins the next terms into one if only spaces separate them, as Lucene's MultiTerm
-// rule does. They are then analyzed together, and a keyword must equal all of them.
+// rule does. They are then analyzed together, and a keyword field must equal the entire joined
+// text.
 func (l *luceneParser) joinPlainTerms() {
 	for l.peek(0) == lexTerm && l.peek(1) == lexTerm {
 		switch l.peek(2) {
@@ -261,9 +263,9 @@ func (l *luceneParser) termCondition(f field, term lexeme, slop string) (*condit
 		b := bound{text: text, set: true, inclusive: true}
 		return l.matchLuceneRange(f, valueRange{b, b})
 	}
-	// Without the option fields, OpenSearch is lenient about types. A single value of the wrong
-	// type, as in status:(500 OR unknown), simply matches no line. Several values, as in
-	// status:(500 503), are probably a mistake, so they are still reported.
+	// If the option "fields" is not set, OpenSearch is lenient about types. A single value of the
+	// wrong type, as in status:(500 OR unknown), simply matches no line. Several values, as in
+	// status:(500 503), are probably a mistake, so they still cause an error.
 	if len(l.options.Fields) == 0 && (options.phrase || !strings.Contains(text, " ")) {
 		f.lenient = true
 	}
@@ -272,7 +274,8 @@ func (l *luceneParser) termCondition(f field, term lexeme, slop string) (*condit
 
 func trimDelimiters(text string) string { return text[1 : len(text)-1] }
 
-// patternCondition matches keywords with a pattern, and tokens with its lower-case form.
+// patternCondition returns the condition for a pattern. Keywords are matched with the pattern as it
+// is, and the tokens of text fields with its lower-case form.
 func (l *luceneParser) patternCondition(
 	f field, syntax patternSyntax, text string,
 ) (*condition, error) {

@@ -57,8 +57,9 @@ func (r valueRange) span(c calendar) (timeSpan, error) {
 	return within, nil
 }
 
-// matchRange returns the condition of a range query. Tokens are compared with tokenRange, because
-// query_string converts the bounds to lower case for text fields.
+// matchRange returns the condition of a range query. The tokens of text fields are compared with
+// tokenRange, and all other values with r. The two differ for query_string, which converts the
+// bounds to lower case for text fields.
 func (p *parser) matchRange(f field, r, tokenRange valueRange, c calendar) (*condition, error) {
 	if f.isPattern() {
 		return nil, parseError("a range needs the name of one field, not [%s]", f.name)

@@ -63,8 +63,8 @@ type search struct {
 	fields     []hitField
 }
 
-// ignoredParameters are URL parameters that are accepted but have no effect. For scroll, only the
-// value is ignored.
+// ignoredParameters are URL parameters that are accepted but have no effect. The exception is
+// "scroll", whose presence starts a scroll. Only its value, a timeout, is ignored.
 var ignoredParameters = []string{
 	"allow_no_indices", "allow_partial_search_results", "batched_reduce_size",
 	"ccs_minimize_roundtrips", "error_trace", "expand_wildcards", "filter_path", "human",
@@ -119,7 +119,7 @@ func (s *search) parseQueryAndAggregations(indices string, body *searchBody) err
 		s.condition = allOf(s.condition, c)
 	}
 	if s.condition.exact {
-		p.fieldNames = nil // the store evaluates the query
+		p.fieldNames = nil // the store evaluates the query, so the scan does not need its fields
 	}
 	s.aggregations, err = p.parseAggregations(firstPresent(body.Aggs, body.Aggregations), 0)
 	s.typeChecks = p.typeChecks

@@ -25,7 +25,8 @@ type result struct {
 	heldBytes int64
 }
 
-// shards reports the store's coverage. Each split is a shard, and so are the lines in memory.
+// shards reports the store's coverage in Elasticsearch's terms. Each split counts as a shard, and
+// the lines in memory count as one more.
 type shards struct {
 	Total      int `json:"total"`
 	Successful int `json:"successful"`
@@ -33,8 +34,9 @@ type shards struct {
 	Failed     int `json:"failed"` // always 0
 }
 
-// checkCoverage records the coverage of a store query, and fails if any lines were skipped.
-// OpenSearch would mark the result as partial, but clients such as Grafana ignore that.
+// checkCoverage records the coverage of a store query, and fails if any lines could not be
+// searched. OpenSearch would return a result that is marked as partial, but clients such as Grafana
+// ignore that mark.
 func (r *result) checkCoverage(c store.Coverage) error {
 	if len(c.Failed) > 0 {
 		reason := fmt.Sprintf("split %s is unreadable: %s; use /search to get the remaining lines",

@@ -32,7 +32,8 @@ func (h *handlers) runSearch(ctx context.Context, s *search) (*result, error) {
 // release releases the memory that was reserved for a result's hits.
 func (h *handlers) release(r *result) { h.heldBytes.Add(-r.heldBytes) }
 
-// storeQuery returns the store's arguments for the candidates in a span.
+// storeQuery returns the query and the time range with which the store selects the given candidates
+// in a span. For an empty span, it returns a query that matches nothing.
 func storeQuery(candidates *query.Node, within timeSpan) (q *query.Query, from, to int64) {
 	if within.isEmpty() {
 		return &query.Query{Root: query.Negate(everyLine())}, 0, 1
@@ -79,7 +80,9 @@ func (h *handlers) findHits(ctx context.Context, r *result) error {
 		}
 	}
 	q.Query, q.From, q.To = storeQuery(s.condition.candidates, within)
-	for s.size > 0 && len(r.hits) < s.from+s.size { // the store shortens pages of long lines
+	// The store returns fewer hits than requested if the lines are long, so it may take several
+	// requests to fill the page.
+	for s.size > 0 && len(r.hits) < s.from+s.size {
 		q.Limit = s.from + s.size - len(r.hits)
 		found, err := h.engine.Search(ctx, q)
 		if err := cmp.Or(err, r.checkCoverage(found.Coverage)); err != nil {
@@ -154,8 +157,8 @@ func (h *handlers) fillBucket(
 	return nil
 }
 
-// needsLines reports whether a collector needs decoded lines. Only filters with exact conditions do
-// not.
+// needsLines reports whether a collector needs decoded lines. All collectors do, except for filters
+// whose conditions are all exact.
 func needsLines(c collector) bool {
 	f, ok := c.(*filtersCollector)
 	return !ok || slices.ContainsFunc(f.conditions, func(c *condition) bool { return !c.exact })

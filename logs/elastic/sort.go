@@ -11,7 +11,8 @@ import (
 	"dongne/logs/store"
 )
 
-// A sortKey is the time, or a tiebreaker that orders lines with equal times as the store does.
+// A sortKey is one key of a search's sort order. It is either the time, or a tiebreaker that puts
+// lines with equal times in the store's order.
 type sortKey struct {
 	isTime bool
 	format timeFormatter // nil for Unix milliseconds

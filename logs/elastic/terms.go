@@ -54,7 +54,7 @@ func (k termKey) compare(o termKey) int {
 // A termOrder is one criterion for the order of buckets.
 type termOrder struct {
 	by          string // _count, _key, or the name of a value in the metric
-	metricIndex int    // the position of a nested aggregation, or -1
+	metricIndex int    // the index of the metric in subAggregations, or -1 for _count and _key
 	descending  bool
 }
 
@@ -97,8 +97,9 @@ func (p *parser) parseTermsAggregation(raw json.RawMessage, subAggregations []*a
 	return t, t.parseOrder(options.Order)
 }
 
-// missingKey returns the key for the option missing. OpenSearch converts it to the field's type,
-// and Grafana sends it as a string for every type.
+// missingKey returns the bucket key for the value of the option "missing". Grafana always sends
+// that value as a string, and OpenSearch converts it to the field's type. There is no mapping here,
+// so the type is inferred from the text.
 func missingKey(fieldName, text string) termKey {
 	v := value{kind: line.String, text: text}
 	switch {
@@ -113,7 +114,8 @@ func missingKey(fieldName, text string) termKey {
 	return keyOf(v)
 }
 
-// parseOrder parses {"_count": "desc"}, or an array of such criteria. Keys break remaining ties.
+// parseOrder parses {"_count": "desc"}, or an array of such criteria. Buckets that tie on all
+// criteria are ordered by their keys.
 func (t *terms) parseOrder(raw json.RawMessage) error {
 	if isAbsent(raw) || string(raw) == "{}" {
 		raw = json.RawMessage(`{"_count":"desc"}`)
@@ -247,6 +249,7 @@ func (t *terms) compare(a, b *termBucket) int {
 			x := a.collectors[order.metricIndex].(*metricCollector).value(order.by)
 			y := b.collectors[order.metricIndex].(*metricCollector).value(order.by)
 			result = cmp.Compare(x, y)
+			// cmp.Compare sorts NaN first, so reverse the result and ignore the direction.
 			if result != 0 && (math.IsNaN(x) || math.IsNaN(y)) {
 				return -result
 			}
