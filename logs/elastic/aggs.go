@@ -126,8 +126,8 @@ func (p *parser) parseAggregations(raw json.RawMessage, depth int) ([]*aggregati
 	var aggregations []*aggregation
 	for _, name := range slices.Sorted(maps.Keys(byName)) {
 		members := byName[name]
-		subAggregations, err := p.parseAggregations(firstPresent(members["aggs"],
-			members["aggregations"]), depth+1)
+		nested := firstPresent(members["aggs"], members["aggregations"])
+		subAggregations, err := p.parseAggregations(nested, depth+1)
 		if err != nil {
 			return nil, err
 		}

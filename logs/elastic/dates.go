@@ -154,7 +154,8 @@ func (c calendar) parseAnchor(text string) (time.Time, time.Duration, error) {
 	if ago, ok := parseDuration(strings.TrimPrefix(text, "-")); ok && ago > 0 {
 		return c.now.Add(-ago), 1, nil
 	}
-	if ns, ok := (line.Clock{Zone: c.zone, Now: c.now.UnixNano()}).ParseUserTime(text); ok {
+	clock := line.Clock{Zone: c.zone, Now: c.now.UnixNano()}
+	if ns, ok := clock.ParseUserTime(text); ok {
 		// "05" is the layout of seconds, so the period is a second or the last digit of a fraction.
 		return time.Unix(0, ns), precision("05", text), nil
 	}

@@ -77,7 +77,9 @@ func (p *parser) matchField(f field, t *fieldTest) (*condition, error) {
 	}
 	if f.isText() {
 		if !f.lenient {
-			p.requireType(typeCheck{f.name, true, t.number != nil, t.boolean != ""})
+			p.requireType(typeCheck{
+				path: f.name, strings: true, numbers: t.number != nil, booleans: t.boolean != "",
+			})
 		}
 		return c, nil
 	}

@@ -99,11 +99,16 @@ func (h *handlers) fieldCaps(w http.ResponseWriter, r *http.Request) error {
 	fields := map[string]map[string]capability{}
 	add := func(name, fieldType string) {
 		if slices.ContainsFunc(patterns, func(p string) bool { return matchGlob(p, name) }) {
-			c := capability{fieldType, name == indexField, true, fieldType != "text"}
+			c := capability{
+				Type:         fieldType,
+				Metadata:     name == indexField,
+				Searchable:   true,
+				Aggregatable: fieldType != "text",
+			}
 			fields[name] = map[string]capability{fieldType: c}
 		}
 	}
-	add(indexField, indexField)
+	add(indexField, indexField) // the type of _index is also called _index
 	for path, fieldType := range types {
 		add(path, fieldType)
 		if fieldType == "text" {

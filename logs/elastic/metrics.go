@@ -56,7 +56,8 @@ func (p *parser) parseMetric(kind string, raw json.RawMessage) (*metric, error) 
 			return nil, parseError("%s: the time field supports only min, max and value_count", kind)
 		}
 	case kind != "cardinality":
-		p.requireType(typeCheck{strings.TrimSuffix(m.field, keywordSuffix), false, true, true})
+		path := strings.TrimSuffix(m.field, keywordSuffix)
+		p.requireType(typeCheck{path: path, numbers: true, booleans: true})
 	}
 	return m, nil
 }

@@ -126,7 +126,7 @@ func (p *parser) parseBool(raw json.RawMessage, depth int) (*condition, error) {
 		}
 		minShould = 0 // OpenSearch ignores minimum_should_match in this case
 	}
-	b := boolQuery{append(must, filter...), should, mustNot, minShould}
+	b := boolQuery{must: append(must, filter...), should: should, mustNot: mustNot, minShould: minShould}
 	return b.condition(), nil
 }
 
@@ -236,7 +236,7 @@ func parseFields(names []string, lenient bool) []field {
 	var fields []field
 	for _, name := range names {
 		name, _, _ = strings.Cut(name, "^")
-		fields = append(fields, field{name, lenient})
+		fields = append(fields, field{name: name, lenient: lenient})
 	}
 	return fields
 }

@@ -146,7 +146,8 @@ func (l *luceneParser) parseClauses(fields []field, depth int) (*condition, erro
 			required = conjunction != lexOr
 		}
 		if c != nil {
-			clauses = append(clauses, luceneClause{c, required, modifier == lexNot})
+			prohibited := modifier == lexNot
+			clauses = append(clauses, luceneClause{condition: c, required: required, prohibited: prohibited})
 		}
 	}
 	return combineClauses(clauses), nil
@@ -191,7 +192,7 @@ func (l *luceneParser) parseClause(fields []field, depth int) (*condition, error
 			return nil, err
 		}
 		l.next()
-		fields = []field{{name, bool(l.options.Lenient)}}
+		fields = []field{{name: name, lenient: bool(l.options.Lenient)}}
 	}
 	term := l.next()
 	if term.kind == lexOpen {
@@ -208,7 +209,7 @@ func (l *luceneParser) parseClause(fields []field, depth int) (*condition, error
 	switch {
 	case term.kind == lexEnd:
 		return nil, errors.New("want a term at the end")
-	case term.kind < lexBare:
+	case term.kind < lexBare: // an operator or punctuation
 		return nil, fmt.Errorf("want a term, not [%s]", term.text)
 	case slop != "" && term.kind != lexPhrase:
 		return nil, fmt.Errorf("the fuzzy query [%s%s] is not supported", term.text, slop)

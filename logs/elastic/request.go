@@ -83,7 +83,7 @@ func parseSearch(indices string, parameters url.Values, raw []byte, now time.Tim
 	}
 	s := &search{start: now}
 	if parameters.Has("scroll") {
-		s.scroll = &scroll{indices, parameters, raw, now, ""}
+		s.scroll = &scroll{Indices: indices, Parameters: parameters, Body: raw, Now: now}
 	}
 	if err := s.applyParameters(parameters, &body); err != nil {
 		return nil, err

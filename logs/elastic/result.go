@@ -53,7 +53,7 @@ func (r *result) checkCoverage(c store.Coverage) error {
 // write writes the response. It does not use encoding/json for hits, which would reformat the lines.
 func (r *result) write(out *bufio.Writer) {
 	head := api.AppendJSON(nil, r)
-	out.Write(head[:len(head)-1])
+	out.Write(head[:len(head)-1]) // without the closing brace
 	out.WriteString(`,"hits":{`)
 	if r.search.totalAsInt {
 		fmt.Fprintf(out, `"total":%d,`, r.total)
