@@ -101,10 +101,10 @@ func (r *request) groupByStream(reader *recordReader, hits []store.Hit) ([]*stre
 		for _, label := range reader.pipeline.Labels() {
 			name, value := string(label.Name), string(label.Value)
 			memory += labelBytes + len(name) + len(value)
-			switch opcode := reader.kindOf(label); {
-			case categorize && opcode == logql.Parsed:
+			switch kind := reader.kindOf(label); {
+			case categorize && kind == logql.Parsed:
 				categories.Parsed[name] = value
-			case categorize && opcode == logql.Metadata:
+			case categorize && kind == logql.Metadata:
 				categories.Metadata[name] = value
 			default:
 				encoded = metric.AppendLabel(encoded, name, value)

@@ -63,12 +63,12 @@ func (r *request) tail(w http.ResponseWriter) error {
 
 // follower sends the lines of one tail request.
 type follower struct {
-	request *request
-	query   *logql.LogQuery
-	from    int64
-	reader  *recordReader
-	socket  *socket
-	initial map[string]bool // the IDs of the lines in the first message, which Tail may repeat
+	request    *request
+	query      *logql.LogQuery
+	from       int64
+	reader     *recordReader
+	socket     *socket
+	initialIDs map[string]bool // the IDs of the lines in the first message, which Tail may repeat
 }
 
 // newFollower validates the parameters of a tail request. It runs before the WebSocket upgrade, so
@@ -101,8 +101,8 @@ func (r *request) newFollower() (*follower, error) {
 // between the search and the tail.
 func (f *follower) receive(hits []store.Hit, _ string, skipped bool) error {
 	defer f.request.release()
-	if f.initial != nil {
-		wasSent := func(hit store.Hit) bool { return f.initial[hit.ID] }
+	if f.initialIDs != nil {
+		wasSent := func(hit store.Hit) bool { return f.initialIDs[hit.ID] }
 		return f.send(slices.DeleteFunc(hits, wasSent), skipped)
 	}
 	r := f.request
@@ -115,9 +115,9 @@ func (f *follower) receive(hits []store.Hit, _ string, skipped bool) error {
 		return err
 	}
 	slices.Reverse(hits)
-	f.initial = map[string]bool{}
+	f.initialIDs = map[string]bool{}
 	for _, hit := range hits {
-		f.initial[hit.ID] = true
+		f.initialIDs[hit.ID] = true
 	}
 	return f.send(hits, false)
 }
