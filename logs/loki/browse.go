@@ -40,7 +40,7 @@ func (g groupSizes) sortedLabels() []metric.Labels {
 	return slices.SortedFunc(maps.Keys(g), metric.Labels.Compare)
 }
 
-// sizeSampleLines is about how many lines measureLines reads to estimate sizes.
+// sizeSampleLines is the approximate number of lines that measureLines reads to estimate sizes.
 const sizeSampleLines = 25_000
 
 // newSampleQuery returns the query for the lines in the request's time range that match a selector.
@@ -89,8 +89,8 @@ func (r *request) measureLines(selector string, by ...string) (groupSizes, error
 	splits := r.splitsScanned
 	s.aggregation.Op = "bytes_over_time"
 	var sampled groupSizes
-	// If the sample is empty, try one that is four times as dense. With oneIn <= 1, all lines are
-	// read, and the result is exact.
+	// The store reads one in s.oneIn lines. If that sample is empty, try one that is four times as
+	// dense. With s.oneIn <= 1, all lines are read, and the result is exact.
 	for s.oneIn = int(all.total().lines / sizeSampleLines); ; s.oneIn /= 4 {
 		sampled, err = r.readGroups(s)
 		r.splitsScanned = splits
@@ -129,7 +129,7 @@ func (r *request) readGroups(s sampleQuery) (groupSizes, error) {
 func (r *request) addLines(g groupSizes, labels []byte, lines, bytesPerLine int64) error {
 	s := g[metric.Labels(labels)]
 	if s == nil {
-		// The response holds the labels in a map, and then as JSON.
+		// The response holds the labels in a map, and then as JSON. Reserve an estimate for both.
 		if err := r.Reserve(8*labelBytes + 3*len(labels)); err != nil {
 			return err
 		}
@@ -149,8 +149,9 @@ func (r *request) listLabels(w http.ResponseWriter) error {
 	}
 	names := map[string]string{}
 	if !s.aggregation.Query.HasStages() {
-		// Each inferred label is known to occur, except perhaps for level. Reading the other labels
-		// from every line would only multiply the number of groups.
+		// The inferred labels are known to occur in some line, so list them without reading them.
+		// Reading them from every line would only multiply the number of groups. The exception is
+		// "level", which inferLabels always returns.
 		for _, name := range s.inferred {
 			names[name] = ""
 		}
@@ -204,8 +205,8 @@ func (r *request) listSeries(w http.ResponseWriter) error {
 	return writeData(w, result)
 }
 
-// indexStats responds with the number of streams, lines and bytes that match a selector. It reports the
-// splits that it has read as chunks.
+// indexStats responds with the number of streams, lines and bytes that match a selector. In place
+// of Loki's number of chunks, it reports the number of splits that it has read.
 func (r *request) indexStats(w http.ResponseWriter) error {
 	streams, err := r.measureLines(r.form.Get("query"))
 	if err != nil {
@@ -218,8 +219,8 @@ func (r *request) indexStats(w http.ResponseWriter) error {
 	})
 }
 
-// indexVolume responds with the bytes that match a selector, largest group first. It groups them by
-// targetLabels, or else by the labels in the selector.
+// indexVolume responds with the number of bytes in the lines that match a selector, largest group
+// first. It groups the lines by the parameter targetLabels, or else by the labels in the selector.
 func (r *request) indexVolume(w http.ResponseWriter) error {
 	if by := r.form.Get("aggregateBy"); by != "" && by != "series" {
 		return serve.Invalid("aggregateBy", "only series is supported, not %.40q", by)

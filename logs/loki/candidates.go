@@ -61,9 +61,11 @@ func satisfies(accept func(value []byte) bool) *query.Node {
 	return query.Satisfies("", func(_ line.Kind, value []byte) bool { return accept(value) })
 }
 
-// labelCandidates selects the records in which a label, metadata or another field may satisfy m.
+// labelCandidates selects the records in which a label, metadata or another field might satisfy m.
 func labelCandidates(m *logql.Matcher) *query.Node {
-	if m.Matches(nil) || strings.HasPrefix(m.Name, "__") { // A record may match without storing the label.
+	// A record can match without storing the label, if m accepts a missing label or the label is an
+	// internal one such as __error__.
+	if m.Matches(nil) || strings.HasPrefix(m.Name, "__") {
 		return everyRecord()
 	}
 	if m.Name == serviceLabel && m.Matches([]byte(unknownService)) ||
@@ -129,8 +131,9 @@ func mayMatchArray(m *logql.Matcher) bool {
 	return false
 }
 
-// textCandidates selects the records whose text may contain a literal. The index has only the paths
-// and the unescaped values of a JSON line, so it looks for each fragment in both.
+// textCandidates selects the records whose text might contain a literal. For a JSON line, the index
+// does not have the text, but only the paths and the unescaped values. The literal is therefore
+// split into fragments, and each fragment must be in a path or in a value.
 func textCandidates(literal logql.Literal) *query.Node {
 	var terms []*query.Node
 	for _, fragment := range splitFragments(literal.Text) {
@@ -155,8 +158,8 @@ func textCandidates(literal logql.Literal) *query.Node {
 
 func isObject(raw []byte) bool { return !record.IsText(raw) }
 
-// escapeSuffix matches the prefix of a text that could be the rest of a JSON escape sequence, if a
-// backslash preceded it.
+// escapeSuffix matches characters at the start of a text that would be part of a JSON escape
+// sequence if a backslash came before the text, such as the n of \n.
 var escapeSuffix = regexp.MustCompile(`^(?i:u[0-9a-f]{0,4}|[0-9a-f]{1,4}|[nrt])`)
 
 // splitFragments returns the longest parts of text that are safe to look up in the index. Wherever
@@ -177,8 +180,8 @@ func splitFragments(text string) []string {
 	return parts[:min(len(parts), maxFragments)]
 }
 
-// extractedCandidates selects the records in which a matcher may hold after a parser has run. The
-// label is then either stored with the record, or extracted from its text.
+// extractedCandidates selects the records that might satisfy a matcher that follows a parser stage.
+// The matcher's label is either stored with the record, or extracted from its text.
 func extractedCandidates(e logql.Extracted) *query.Node {
 	if e.Parser == "json" {
 		return anyOf(labelCandidates(e.Matcher), memberCandidates(e.Name, e.MayMatch))
@@ -186,7 +189,8 @@ func extractedCandidates(e logql.Extracted) *query.Node {
 	if e.Regexp != nil || e.Negated {
 		return everyRecord()
 	}
-	// A parser may have replaced invalid characters with spaces, so split the value there too.
+	// A space in the value may stand for an invalid character in the text, which the parser
+	// replaced. Turn spaces into commas, so that splitFragments splits the value there too.
 	inText := textCandidates(logql.Literal{Text: strings.ReplaceAll(e.Value, " ", ",")})
 	if e.Parser == "logfmt" { // logfmt resolves escape sequences in quoted values.
 		inText = anyOf(inText, query.Contains(textField, `\`))
@@ -194,31 +198,34 @@ func extractedCandidates(e logql.Extracted) *query.Node {
 	return anyOf(labelCandidates(e.Matcher), inText)
 }
 
-// comparisonCandidates selects the records that a comparison with a number may keep.
+// comparisonCandidates selects the records that might pass a label filter that compares with a
+// number.
 func comparisonCandidates(c logql.Comparison) *query.Node {
 	isDerived := strings.HasPrefix(c.Name, "__") ||
 		c.Name == "level" || c.Name == levelLabel || c.Name == serviceLabel
 	if isDerived || c.Parser != "" && c.Parser != "json" {
 		return everyRecord()
 	}
-	// A label or metadata may be an array, of which the index has only the elements.
+	// Select every record that has a label or metadata with this name. Its value may be an array,
+	// of which the index has only the elements, so the index cannot test it.
 	isDeclared := memoize(func(blank []byte) bool {
 		view := new(record.Viewer).View(blank)
 		hasName := func(label record.Label) bool { return string(label.Name) == c.Name }
 		return slices.ContainsFunc(view.Labels, hasName) || slices.ContainsFunc(view.Metadata, hasName)
 	})
-	// This also covers a field that no parser has extracted.
+	// memberCandidates also covers a stored field that the filter reads without a parser stage.
 	return anyOf(query.Shape(isDeclared), memberCandidates(c.Name, c.Keeps))
 }
 
-// memberCandidates selects the records from which the json stage may extract a label with the given
-// name and a value that satisfies accept.
+// memberCandidates selects the records from which the json stage might extract a label with the
+// given name and a value that satisfies accept.
 func memberCandidates(name string, accept func(value []byte) bool) *query.Node {
 	// The parser trims keys and skips empty ones, so compare only letters and digits.
 	want := record.Alphanumeric(name)
 	hasName := memoize(func(path string) bool { return record.Alphanumeric(path) == want })
 	value := satisfies(func(v []byte) bool { return accept(v) || bytes.ContainsRune(v, utf8.RuneError) })
-	// It also extracts the start of a broken object, which is stored as text.
+	// The json stage also extracts the first members of an invalid object, which is stored as a
+	// text line.
 	brokenObject := query.Satisfies(textField, func(_ line.Kind, text []byte) bool {
 		return bytes.HasPrefix(bytes.TrimSpace(text), []byte("{"))
 	})

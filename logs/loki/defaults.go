@@ -7,7 +7,8 @@ import (
 )
 
 // Loki adds these two labels when it receives a line (discover_service_name and discover_log_levels
-// in its limits_config). Dashboards rely on them, so we compute them when a query names them.
+// in its limits_config). Dashboards rely on them, so we compute them when a query names them. Each
+// line below has the label's name and its default value.
 const (
 	serviceLabel, unknownService = "service_name", "unknown_service"
 	levelLabel, unknownLevel     = "detected_level", "unknown"
@@ -23,7 +24,9 @@ var serviceSources = []string{
 // it returns the value that Loki would have added, if there is one.
 func fieldOrDefault(entry *record.Entry, name string) ([]byte, bool) {
 	if name == textField && !entry.IsObject && len(entry.Labels) > 0 {
-		return nil, false // The field only stores the text, and must not be mistaken for logfmt's msg.
+		// In a text line, the field "msg" only stores the text. A query must not mistake it for the
+		// msg key of a logfmt line.
+		return nil, false
 	}
 	value, found := entry.Field(name)
 	if found || len(entry.Labels) == 0 {

@@ -22,9 +22,10 @@ var messageFields = []string{"msg", "message", "log", "body", "event"}
 // inferLabels returns the sorted names of the fields that act as stream labels in lines whose
 // sender declared none. It decides from a sample of the lines that match a query's selector.
 //
-// The level is always a label. Another field is a label if its values are short strings, and the
-// square of its number of distinct values is at most its number of lines. That allows 31 values in
-// 1,000 lines, which includes fields such as service and host, but not IDs.
+// The level is always a label. Another field is a label if its values are short strings and repeat
+// often: the number of distinct values must be at most the square root of the number of lines that
+// have the field. That allows 31 values in 1,000 lines, which includes fields such as service and
+// host, but not IDs.
 func (r *request) inferLabels(q *logql.LogQuery, times timeRange) ([]string, error) {
 	selector := &logql.LogQuery{Selector: q.Selector}
 	reader := newRecordReader(logql.NewPipeline(selector, r.env()), nil)

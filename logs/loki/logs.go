@@ -62,7 +62,8 @@ func (r *request) findLines(q *logql.LogQuery, times timeRange, forward bool) ([
 		},
 	}
 	var hits []store.Hit
-	for { // A page of long lines ends before its limit.
+	// The store returns fewer lines than the limit if they are long, so it may take several pages.
+	for {
 		search.Limit = limit - len(hits)
 		page, err := r.search(search)
 		if err != nil {
@@ -137,7 +138,8 @@ const labelBytes = 64
 // see them otherwise.
 //
 // A line with declared labels gets detected_level, which Grafana uses for colors. A text line
-// without them gets all its fields, because earlier versions stored labels and metadata as fields.
+// without declared labels gets all its fields, because earlier versions stored labels and metadata
+// as fields.
 func (r *recordReader) showExtraFields() {
 	if len(r.view.Labels) > 0 {
 		r.entry.Inferred = []string{levelLabel}

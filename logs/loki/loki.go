@@ -34,7 +34,7 @@ import (
 	"dongne/logs/store"
 )
 
-// These limit the memory for series, samples and responses.
+// These constants limit the memory for series, samples and responses.
 const (
 	maxRequestBytes = 256 << 20
 	maxTotalBytes   = 512 << 20 // for all requests together
@@ -49,7 +49,7 @@ type Engine interface {
 		emit func(hits []store.Hit, at string, reset bool) error) error
 }
 
-// Streams lists the routes that have no time limit.
+// Streams lists the streaming routes, which have no time limit.
 var Streams = []string{"GET /loki/api/v1/tail"}
 
 // Routes returns the handlers of Loki's query API. Like Loki with auth_enabled: false, they ignore
@@ -123,8 +123,8 @@ func (s *server) handler(handle func(*request, http.ResponseWriter) error) serve
 	})
 }
 
-// toProblem gives an error the status that a client should see. It returns unexpected errors
-// unchanged.
+// toProblem converts an error to a serve.Problem with the status that a client should see. It
+// returns unexpected errors unchanged.
 func toProblem(err error) error {
 	_, isSyntax := errors.AsType[*logql.Error](err)
 	_, isMetric := errors.AsType[*metric.Error](err)

@@ -5,8 +5,9 @@ import "sync"
 // maxMemoBytes limits the total length of the arguments that memoize remembers for a predicate.
 const maxMemoBytes = 64 << 10
 
-// memoize returns a predicate that remembers the results of test, and is safe for concurrent use.
-// The store tests the paths and shapes of every block, and most blocks have the same ones.
+// memoize returns a predicate that caches the results of test, and is safe for concurrent use. The
+// store calls such predicates for the paths and shapes of every block, and most blocks have the
+// same paths and shapes.
 func memoize[T string | []byte](test func(T) bool) func(T) bool {
 	var mu sync.Mutex
 	results, bytes := map[string]bool{}, 0

@@ -40,8 +40,9 @@ func parseForm(r *http.Request) (url.Values, error) {
 // timeRange is a range of Unix nanoseconds. It includes from and excludes to.
 type timeRange struct{ from, to int64 }
 
-// timeParam returns a parameter as Unix nanoseconds. Like parseTimestamp in Loki's loghttp package,
-// it takes a number to be seconds if it has a decimal point or at most ten digits.
+// timeParam returns a parameter as Unix nanoseconds, or fallback if it is not set. Like
+// parseTimestamp in Loki's loghttp package, it interprets a number as seconds if it has a decimal
+// point or at most ten digits.
 func (r *request) timeParam(name string, fallback int64) (int64, error) {
 	text := r.form.Get(name)
 	if text == "" {
@@ -82,7 +83,7 @@ func (r *request) durationParam(name string, fallback time.Duration) (time.Durat
 	return duration, nil
 }
 
-// timeRange returns the range that start, end and since specify.
+// timeRange returns the range that the parameters "start", "end" and "since" specify.
 func (r *request) timeRange() (timeRange, error) {
 	now := r.startTime.UnixNano()
 	to, err := r.timeParam("end", now)
@@ -140,7 +141,7 @@ func (r *request) limit() (int, error) {
 	return limit, nil
 }
 
-// isForward reports whether the parameter direction puts the oldest lines first.
+// isForward reports whether the parameter "direction" asks for the oldest lines first.
 func (r *request) isForward() (bool, error) {
 	direction := strings.ToLower(r.form.Get("direction"))
 	if direction != "" && direction != "forward" && direction != "backward" {

@@ -64,7 +64,8 @@ func (p pointJSON) MarshalJSON() ([]byte, error) {
 	return appendPoint(nil, metric.Point(p)), nil
 }
 
-// pointsJSON is encoded as an array of pointJSON, which is faster than encoding them one by one.
+// pointsJSON is encoded like a []pointJSON, but faster, because it needs only one call of
+// MarshalJSON.
 type pointsJSON []metric.Point
 
 // MarshalJSON implements json.Marshaler. The list must not be empty.
@@ -105,7 +106,7 @@ func matrixJSON(series []metric.Series) []seriesJSON {
 	return result
 }
 
-// vectorJSON returns series that have one point each.
+// vectorJSON returns the JSON form of series that have one point each.
 func vectorJSON(series []metric.Series) []seriesJSON {
 	result := make([]seriesJSON, len(series))
 	for i, s := range series {

@@ -29,7 +29,7 @@ type sampleQuery struct {
 	covers      func(time int64) bool // selects times within the range; nil selects all
 	inferred    []string              // see inferLabels
 	streamsOnly bool                  // samples have only their stream labels
-	oneIn       int                   // see store.Scan
+	oneIn       int                   // if above 1, read only a sample of the lines; see store.Scan
 }
 
 // needs returns the parts of a record that a sample depends on, or nil if it may depend on the
@@ -120,7 +120,7 @@ func (s *sampler) read(times []int64, raw []byte) error {
 
 // lookUp returns the sample of a record, from the cache if possible.
 func (s *sampler) lookUp(time int64, raw []byte) (sample, error) {
-	if s.needs == nil || s.needs.ReadsText { // Complete texts rarely repeat.
+	if s.needs == nil || s.needs.ReadsText { // Complete texts rarely repeat, so do not cache them.
 		return s.evaluate(time, raw)
 	}
 	if cached, ok := s.cache[string(raw)]; ok {

@@ -45,11 +45,12 @@ type socket struct {
 	writeMu sync.Mutex
 }
 
-// upgrade turns a request into a WebSocket. It rejects pages from other origins, because browsers
-// let them open WebSockets with the user's credentials.
+// upgrade turns a request into a WebSocket. It rejects requests from web pages of other origins,
+// because browsers let such pages open WebSockets with the user's credentials.
 func upgrade(w http.ResponseWriter, r *http.Request) (*socket, error) {
+	// serve.CrossOrigin allows every GET, so check the request as if it were a POST.
 	asPost := *r
-	asPost.Method = http.MethodPost // serve.CrossOrigin allows every GET.
+	asPost.Method = http.MethodPost
 	if err := serve.CrossOrigin(&asPost); err != nil {
 		return nil, err
 	}
@@ -101,7 +102,7 @@ func (s *socket) writeFrame(opcode byte, payload []byte) error {
 
 // close tries to send a close frame, and closes the connection.
 func (s *socket) close(status uint16, reason string) {
-	const maxReasonBytes = 123 // A control frame has at most 125 bytes.
+	const maxReasonBytes = 123 // A control frame has at most 125 bytes, and the status takes 2.
 	reason = strings.ToValidUTF8(reason[:min(len(reason), maxReasonBytes)], "")
 	s.writeFrame(frameClose, append(binary.BigEndian.AppendUint16(nil, status), reason...))
 	s.conn.Close()
@@ -120,7 +121,8 @@ func (s *socket) readLoop() error {
 	}
 }
 
-// readFrame reads and unmasks a frame. It fails if the frame is unmasked or too long.
+// readFrame reads and unmasks a frame. It fails if the client did not mask the frame, or if the
+// frame is too long.
 func (s *socket) readFrame() (opcode byte, payload []byte, err error) {
 	var header [2]byte
 	if _, err := io.ReadFull(s.reader, header[:]); err != nil {

@@ -96,9 +96,9 @@ func (r *request) newFollower() (*follower, error) {
 	return &follower{request: r, query: q, from: times.from, reader: reader}, nil
 }
 
-// receive is the callback of [store.Store.Tail]. The first call has no lines, and shows that the
-// tail has started. receive searches for the existing lines in that call, so that no line is missed
-// between the search and the tail.
+// receive is the callback of [store.Store.Tail]. The first call has no lines, and signals that the
+// tail has started. During that call, receive searches for the existing lines and sends them.
+// Searching only after the tail has started ensures that no line is missed between the two.
 func (f *follower) receive(hits []store.Hit, _ string, skipped bool) error {
 	defer f.request.release()
 	if f.initialIDs != nil {
