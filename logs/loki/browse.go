@@ -93,7 +93,7 @@ func (r *request) measureLines(selector string, by ...string) (groupSizes, error
 	// dense. With s.oneIn <= 1, all lines are read, and the result is exact.
 	for s.oneIn = int(all.total().lines / sizeSampleLines); ; s.oneIn /= 4 {
 		sampled, err = r.readGroups(s)
-		r.splitsScanned = splits
+		r.splitsScanned = splits // Count each split only once.
 		if err != nil || s.oneIn <= 1 {
 			return sampled, err
 		}

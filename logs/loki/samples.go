@@ -68,13 +68,13 @@ func (r *request) readSamples(s sampleQuery, newVisitor func() sampleVisitor) er
 		scan.Needed = needs.Scalars
 	}
 	var cachedBytes atomic.Int64
-	coverage, err := r.server.engine.ScanValues(r.http.Context(), scan,
-		func() func([]int64, []byte) error {
-			worker := &sampler{sampleQuery: s, needs: needs, visit: newVisitor()}
-			worker.reader = newRecordReader(logql.NewSampler(s.aggregation, r.env()), s.inferred)
-			worker.allCacheBytes = &cachedBytes
-			return worker.read
-		})
+	newWorker := func() func([]int64, []byte) error {
+		worker := &sampler{sampleQuery: s, needs: needs, visit: newVisitor()}
+		worker.reader = newRecordReader(logql.NewSampler(s.aggregation, r.env()), s.inferred)
+		worker.allCacheBytes = &cachedBytes
+		return worker.read
+	}
+	coverage, err := r.server.engine.ScanValues(r.http.Context(), scan, newWorker)
 	if err != nil {
 		return err
 	}
@@ -154,5 +154,5 @@ func (s *sampler) evaluate(time int64, raw []byte) (sample, error) {
 			s.labels = metric.AppendLabel(s.labels, label.Name, label.Value)
 		}
 	}
-	return sample{true, s.labels, s.reader.pipeline.Value()}, nil
+	return sample{isKept: true, labels: s.labels, value: s.reader.pipeline.Value()}, nil
 }

@@ -108,9 +108,12 @@ func (f *follower) receive(hits []store.Hit, _ string, skipped bool) error {
 	r := f.request
 	ctx, cancel := context.WithTimeout(r.http.Context(), firstSearchTimeout)
 	defer cancel()
-	search := &request{server: r.server, http: r.http.WithContext(ctx), form: r.form, startTime: r.startTime}
+	search := &request{
+		server: r.server, http: r.http.WithContext(ctx), form: r.form, startTime: r.startTime,
+	}
 	defer search.release()
-	hits, err := search.findLines(f.query, timeRange{f.from, math.MaxInt64}, false)
+	const forward = false // Find the newest lines.
+	hits, err := search.findLines(f.query, timeRange{f.from, math.MaxInt64}, forward)
 	if err != nil {
 		return err
 	}
