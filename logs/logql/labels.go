@@ -126,7 +126,7 @@ func (p *Pipeline) setSlot(s *labelSlot, name, value []byte) {
 		s = &p.labels[len(p.labels)-1]
 	}
 	if s.Kind != Parsed && containsName(p.wanted, name) {
-		p.missing--
+		p.missingLabels--
 	}
 	s.ResultLabel = ResultLabel{Label{name, value}, Parsed}
 	s.removed = false
@@ -183,7 +183,7 @@ func (p *Pipeline) removeLabel(name string) {
 
 func (p *Pipeline) removeSlot(s *labelSlot) {
 	if s.Kind == Parsed && containsName(p.wanted, s.Name) {
-		p.missing++
+		p.missingLabels++
 	}
 	s.Kind, s.Value, s.removed = Metadata, nil, true
 }
@@ -262,7 +262,7 @@ func (p *Pipeline) mayWant(key []byte) bool {
 
 // hasAllWanted reports whether every label that the query needs has been extracted. Parsers then stop,
 // as Loki's do, and so do not report errors in the rest of the line.
-func (p *Pipeline) hasAllWanted() bool { return !p.wantsAll && p.missing == 0 }
+func (p *Pipeline) hasAllWanted() bool { return !p.wantsAll && p.missingLabels == 0 }
 
 // appendLabelName appends key to a partial label name, with an underscore between them. It trims
 // spaces from key, and replaces each character that Prometheus does not allow in a name.

@@ -56,21 +56,21 @@ type Pipeline struct {
 	wanted   []string
 
 	// The state of the current entry.
-	entry        *Entry
-	text         []byte
-	value        float64
-	labels       []labelSlot
-	slotIndex    map[string]int // the positions of labels[:indexedSlots], if there are many
-	indexedSlots int
-	missing      int    // the number of wanted labels that have not been extracted
-	fieldsHidden bool   // keep has run, so Entry.Field no longer applies
-	parsed       bool   // json or logfmt has run without expressions
-	errorKind    []byte // the value of __error__
-	errorDetails []byte
-	errorWanted  bool  // the error is from a parser, and the query asks for such errors
-	limitErr     error // fails the query
-	steps        int   // see chargeStep
-	scannedBytes int64 // see chargeScan
+	entry         *Entry
+	text          []byte
+	value         float64
+	labels        []labelSlot
+	slotIndex     map[string]int // the positions of labels[:indexedSlots], if there are many
+	indexedSlots  int
+	missingLabels int    // the number of wanted labels that have not been extracted
+	fieldsHidden  bool   // keep has run, so Entry.Field no longer applies
+	parsed        bool   // json or logfmt has run without expressions
+	errorKind     []byte // the value of __error__
+	errorDetails  []byte
+	errorWanted   bool  // the error is from a parser, and the query asks for such errors
+	limitErr      error // fails the query
+	steps         int   // see chargeStep
+	scannedBytes  int64 // see chargeScan
 
 	// Buffers that are reused for each entry.
 	scratch  []byte // only grows during an entry, so slices of it stay valid
@@ -177,7 +177,7 @@ func (p *Pipeline) selects(e *Entry) bool {
 func (p *Pipeline) reset(e *Entry) {
 	p.entry = e
 	p.text = e.Text
-	p.missing = len(p.wanted)
+	p.missingLabels = len(p.wanted)
 	p.fieldsHidden, p.parsed = false, false
 	p.errorKind, p.errorDetails, p.errorWanted = nil, nil, false
 	p.scratch = p.scratch[:0]
