@@ -12,7 +12,7 @@
 // comma or a pattern that captures nothing.
 //
 // Where Loki's code contradicts its documentation, we follow the documentation: the regular
-// expression of a label filter is always anchored, a comma binds more tightly than or, and a line
+// expression of a label filter is always anchored, a comma binds more tightly than "or", and a line
 // filter after decolorize sees the text without colors.
 package logql
 
@@ -40,14 +40,15 @@ type RangeAggregation struct {
 	Range    time.Duration
 	Offset   time.Duration // may be negative
 
-	// Grouping selects the labels that identify a series. If it is nil, all labels do. It is also
-	// set to the grouping of an enclosing sum if that does not change the sum's result.
+	// Grouping selects the labels that identify a series. If it is nil, all labels identify the
+	// series. The parser also sets it to the grouping of an enclosing sum, if that does not change
+	// the sum's result.
 	Grouping *Grouping
 
 	outerLabels []string // labels that the enclosing expressions refer to
 }
 
-// Unwrap is the stage unwrap, which uses a label's value as the sample.
+// Unwrap is the unwrap stage, which uses a label's value as the sample.
 type Unwrap struct {
 	Label   string
 	convert converter
@@ -62,20 +63,20 @@ type VectorAggregation struct {
 	Operand  Expr
 }
 
-// Grouping is a by or without clause. The zero value puts all series into one group.
+// Grouping is a "by" or "without" clause. The zero value puts all series into one group.
 type Grouping struct {
 	Labels  []string // sorted and distinct
 	Without bool
 }
 
-// Binary is a binary operation. The operands of and, or and unless are never scalars.
+// Binary is a binary operation. The operands of "and", "or" and "unless" are never scalars.
 type Binary struct {
 	Op          string // + - * / % ^ == != > >= < <= and or unless
 	Left, Right Expr
 	Bool        bool // a comparison returns 0 or 1 instead of filtering
 
-	// Matching selects the labels on which series are matched: on (a) is Grouping{{"a"}, false},
-	// and ignoring (a) is Grouping{{"a"}, true}. The default ignores no labels.
+	// Matching selects the labels on which series are matched. The modifier "on (a)" gives Labels
+	// ["a"], and "ignoring (a)" also sets Without. By default, series are matched on all labels.
 	Matching Grouping
 
 	GroupLeft, GroupRight bool

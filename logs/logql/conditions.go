@@ -2,13 +2,15 @@ package logql
 
 import "strings"
 
-// Conditions hold for every entry that a query keeps. An index can use any of them to skip entries,
-// but only a Pipeline decides which entries match.
+// Conditions are facts that are true of every entry that a query keeps. An index can use any of
+// them to skip entries, but only a Pipeline decides which entries match.
 type Conditions struct {
-	// Each of Labels matches the entry's label of that name, or else its metadata or field.
+	// Each matcher in Labels accepts the entry's label with the matcher's name. If the entry has no
+	// such label, the matcher accepts its metadata or field with that name.
 	Labels []*Matcher
 
-	// Text has a list for each line filter. The original text contains one literal of each list.
+	// Text has a list for each line filter. The entry's original text contains at least one literal
+	// from each list.
 	Text [][]Literal
 
 	Extracted []Extracted
@@ -29,11 +31,12 @@ type Literal struct {
 	IgnoreCase bool // with Unicode's simple case folding, as in strings.EqualFold
 }
 
-// Extracted is a matcher that holds either as in Conditions.Labels, or for the label that a parser
-// extracts from the original text. It does not match the empty string.
+// Extracted is a matcher that follows a parser stage. It accepts either a value that the entry
+// already has, as in Conditions.Labels, or the label that the parser extracts from the original
+// text. It never matches the empty string.
 type Extracted struct {
 	*Matcher
-	Parser string // json or logfmt without expressions, pattern, or regexp
+	Parser string // "json" or "logfmt" (both without expressions), "pattern" or "regexp"
 }
 
 // Conditions returns the conditions that follow from the selector and the filters.
@@ -70,7 +73,8 @@ func (f *lineFilter) literals() []Literal {
 	return all
 }
 
-// addLabelFilters adds the matchers that follow only filters and at most one parser.
+// addLabelFilters adds the label filters at the start of a pipeline. It stops at the second parser,
+// or at any stage that is neither a filter nor a parser.
 func (c *Conditions) addLabelFilters(stages []stage) {
 	parser := ""
 	for _, s := range stages {
@@ -98,7 +102,8 @@ func (c *Conditions) addMatchers(s stage, parser string) {
 	case *Matcher:
 		switch {
 		case s.Name == errorLabel || s.Name == errorDetailsLabel:
-		case strings.HasSuffix(s.Name, clashSuffix): // the entry has it under another name
+		// The entry stores the value under the name without the suffix.
+		case strings.HasSuffix(s.Name, clashSuffix):
 		case parser == "":
 			c.Labels = append(c.Labels, s)
 		case !s.Matches(nil):

@@ -18,10 +18,12 @@ type lineFilter struct {
 type textMatcher interface {
 	matches(text []byte) bool
 
-	// passes returns the worst-case cost of matches, in passes over the text; see maxScannedBytes.
+	// passes returns the worst-case cost of the matches method, as a number of passes over the
+	// text. See maxScannedBytes.
 	passes() int
 
-	// literals returns strings of which every matching text contains at least one, or nil.
+	// literals returns a list of strings such that every matching text contains at least one of
+	// them. It returns nil if there is no such list.
 	literals() []Literal
 }
 
@@ -53,7 +55,7 @@ func (s substring) literals() []Literal {
 type regexpMatcher struct {
 	re       sizedRegexp
 	required []Literal
-	needles  [][]byte // the texts of required
+	needles  [][]byte // the Text of each literal in required
 }
 
 func newRegexpMatcher(re sizedRegexp) *regexpMatcher {
@@ -80,8 +82,8 @@ func (m *regexpMatcher) mayMatch(text []byte) bool {
 	return m.required == nil
 }
 
-// mayContainFold reports whether text contains a lowercase string in any case. It also returns true
-// for text that is not ASCII, where case folding is more complex.
+// mayContainFold reports whether text contains the lowercase string lower, ignoring case. It also
+// returns true for text that is not ASCII, where case folding is more complex.
 func mayContainFold(text []byte, lower string) bool {
 	for start, c := range text {
 		if c >= utf8.RuneSelf {
@@ -98,7 +100,8 @@ func mayContainFold(text []byte, lower string) bool {
 	return false
 }
 
-// requiredLiterals returns strings of which every match of re contains at least one, or nil.
+// requiredLiterals returns a list of strings such that every match of re contains at least one of
+// them. It returns nil if it finds no such list.
 func requiredLiterals(re *syntax.Regexp) []Literal {
 	var literals []Literal
 	switch re.Op {
@@ -211,7 +214,8 @@ func (f *numberFilter) compare(n float64) bool {
 	return n == f.value
 }
 
-// allFilter joins label filters with "and". As in Loki, all of them run, and any may set __error__.
+// allFilter joins label filters with "and". As in Loki, it does not stop at the first filter that
+// fails, so any of them can set __error__.
 type allFilter []stage
 
 func (filters allFilter) run(p *Pipeline) bool {

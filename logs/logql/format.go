@@ -7,7 +7,7 @@ import (
 
 const templateError = "TemplateFormatErr"
 
-// lineFormat is the stage line_format. If its template fails, the text does not change.
+// lineFormat is the line_format stage. If its template fails, the text does not change.
 type lineFormat struct{ format *stageTemplate }
 
 func (s lineFormat) run(p *Pipeline) bool {
@@ -20,7 +20,7 @@ func (s lineFormat) run(p *Pipeline) bool {
 	return true
 }
 
-// labelFormat is the stage label_format.
+// labelFormat is the label_format stage.
 type labelFormat []assignment
 
 // assignment sets a label from a template or, if format is nil, by renaming the source label.
@@ -36,8 +36,8 @@ type renderResult struct {
 	err  error
 }
 
-// run applies the assignments in order. As in Loki (log/fmt.go), all templates of one stage see the
-// labels as they are when the first template is reached.
+// run applies the assignments in order. As in Loki (log/fmt.go), all templates of one stage are
+// rendered when the first one is reached, so no template sees the result of another.
 func (s labelFormat) run(p *Pipeline) bool {
 	var pending []renderResult
 	for i, a := range s {

@@ -17,7 +17,8 @@ const (
 	maxCachedRegexps = 32
 
 	// maxTemplateRegexpSize limits both the bytes and the instructions of a regular expression in a
-	// template, which may compute a different one for each line.
+	// template. The limit is low because a template can build and compile a different expression
+	// for each line.
 	maxTemplateRegexpSize = 10_000
 )
 
@@ -82,7 +83,7 @@ func (p *Pipeline) trimAll(cutset, s string) (string, error) {
 	return strings.Trim(s, cutset), nil
 }
 
-// trunc returns the first n bytes of s, or the last -n.
+// trunc returns the first n bytes of s. If n is negative, it returns the last -n bytes.
 func trunc(n int, s string) string {
 	if n < 0 {
 		return s[max(len(s)+n, 0):]
@@ -187,6 +188,7 @@ func (p *Pipeline) indent(spaces int, s string) (string, error) {
 // verbSyntax matches a formatting verb up to its letter.
 var verbSyntax = regexp.MustCompile(`%[-+#.*\[\] \d]*`)
 
+// printf is like fmt.Sprintf, but first counts the largest possible output against the limits.
 func (p *Pipeline) printf(layout string, args ...any) (string, error) {
 	const maxFmtWidth = 1e6 // the package fmt rejects larger widths
 	isSeparator := func(r rune) bool { return !unicode.IsDigit(r) }
@@ -238,9 +240,9 @@ func (p *Pipeline) countMatches(expression, s string) (int, error) {
 	if !p.chargeScan(re.instructions, len(s)) {
 		return 0, p.limitErr
 	}
-	// The search for each match can read all of s, as it does for x*y|x, and cannot be interrupted.
-	// So start with a few matches and double the limit, checking for cancellation between the
-	// rounds.
+	// Finding one match can read all of s, as it does for the expression x*y|x, and the search
+	// cannot be interrupted. Therefore, ask for only a few matches at first, and double that number
+	// in each round. Cancellation is checked between the rounds.
 	limit := 1 + maxScannedBytes/(re.instructions*len(s)+1)
 	for {
 		limit = min(limit, maxTemplateSteps)

@@ -9,7 +9,8 @@ import (
 
 const maxCachedLocations = 32
 
-// timeFunctions returns the functions for times, which are in UTC unless they name a zone.
+// timeFunctions returns the template functions for times. They use UTC unless the call names a
+// zone.
 func (p *Pipeline) timeFunctions() template.FuncMap {
 	cache := map[string]*time.Location{}
 	loadLocation := func(name string) *time.Location {

@@ -17,7 +17,7 @@ type Inputs struct {
 }
 
 // Inputs returns the inputs of a range aggregation. It returns false if the aggregation has a stage
-// that rewrites the entry, and may therefore depend on all of it.
+// that rewrites the entry, because the result may then depend on any part of the entry.
 func (r *RangeAggregation) Inputs() (in Inputs, ok bool) {
 	stages := r.Query.stages
 	usage := labelUsage{names: slices.Clone(r.outerLabels)}

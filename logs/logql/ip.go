@@ -42,8 +42,8 @@ func (r ipRange) contains(text []byte) bool {
 	return r.first.Compare(a) <= 0 && a.Compare(r.last) <= 0
 }
 
-// matches reports whether text contains an address in the range. It tries each maximal run of the
-// characters that the address family allows.
+// matches reports whether text contains an address in the range. It tries to parse each unbroken
+// sequence of the characters that can occur in an IPv4 or IPv6 address, whichever the range has.
 func (r ipRange) matches(text []byte) bool {
 	alphabet, separator := "0123456789.", byte('.')
 	if r.prefix.Addr().Is6() || r.first.Is6() {

@@ -14,7 +14,7 @@ const (
 
 var errJSONTooDeep = fmt.Errorf("the line has more than %d levels of JSON objects", maxJSONDepth)
 
-// jsonParser is the stage json without expressions. It joins the keys of nested objects with
+// jsonParser is the json stage without expressions. It joins the keys of nested objects with
 // underscores, and skips arrays and nulls.
 type jsonParser struct{}
 
@@ -71,8 +71,8 @@ func (p *Pipeline) wantsPrefix(prefix []byte) bool {
 	return p.wantsAll
 }
 
-// decodeJSON returns a value as a label: the content of a string, nothing for null or an invalid
-// string, and otherwise the source text.
+// decodeJSON converts a JSON value to a label value. The result is the content of a string, nil for
+// null or an invalid string, and the source text for anything else.
 func (p *Pipeline) decodeJSON(value []byte) []byte {
 	switch value[0] {
 	case 'n':
@@ -84,7 +84,7 @@ func (p *Pipeline) decodeJSON(value []byte) []byte {
 	return value
 }
 
-// jsonPathParser is the stage json with expressions. A path that a line lacks gives an empty label.
+// jsonPathParser is the json stage with expressions. If a line lacks a path, its label is empty.
 type jsonPathParser []jsonExtraction
 
 type jsonExtraction struct {
@@ -131,7 +131,7 @@ func (extractions jsonPathParser) run(p *Pipeline) bool {
 	if !p.chargeScan(len(extractions), len(p.text)) {
 		return false
 	}
-	// Loki (log/parser.go) checks only the first byte here.
+	// To decide whether the line is JSON, Loki (log/parser.go) checks only the first byte.
 	if first := byteAt(p.text, 0); first != '{' && first != '[' && first != '"' {
 		if len(p.text) > 0 {
 			p.setParserError(jsonError, errNotJSONObject)
@@ -184,8 +184,8 @@ func findElement(array []byte, index int) []byte {
 	return nil
 }
 
-// unpackParser is the stage unpack. If the line is an object with the string _entry, that becomes
-// the text, and the object's other strings become labels.
+// unpackParser is the unpack stage. If the line is an object with a string member "_entry", that
+// string becomes the text, and the object's other strings become labels.
 type unpackParser struct{}
 
 const packedTextKey = "_entry"

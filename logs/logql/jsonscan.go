@@ -28,7 +28,8 @@ type jsonScanner struct {
 	value []byte // the source text of the current member
 }
 
-// scanJSON returns a scanner for the object or array in text, depending on the opening bracket.
+// scanJSON returns a scanner for the object or array in text. The argument opening is the expected
+// first byte, '{' or '['.
 func scanJSON(text []byte, opening byte) jsonScanner {
 	i := skipSpace(text, 0)
 	s := jsonScanner{text: text, offset: i + 1, closing: '}'}
@@ -41,7 +42,8 @@ func scanJSON(text []byte, opening byte) jsonScanner {
 	return s
 }
 
-// next advances to the next member. It returns false at the end, and if it has set s.err.
+// next advances to the next member. It returns false after the last member, or after an error,
+// which it stores in s.err.
 func (s *jsonScanner) next() bool {
 	if s.err != nil {
 		return false

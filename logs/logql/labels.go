@@ -11,7 +11,8 @@ const (
 	errorLabel        = "__error__"
 	errorDetailsLabel = "__error_details__"
 
-	// clashSuffix is added to an extracted label if the entry already has that name.
+	// clashSuffix is appended to the name of an extracted label if the entry already has a label
+	// with that name.
 	clashSuffix = "_extracted"
 
 	// maxUnindexedSlots is the number of labels up to which a linear search is faster than a map.
@@ -33,8 +34,8 @@ type ResultLabel struct {
 	Kind Kind
 }
 
-// labelSlot holds a label of the current entry. A removed label keeps its slot, which hides the
-// field of the same name.
+// labelSlot holds a label of the current entry. A removed label keeps its slot, so that getLabel
+// does not fall back to the entry's field with the same name.
 type labelSlot struct {
 	ResultLabel
 	removed bool
@@ -105,8 +106,10 @@ func (p *Pipeline) getLabel(name string) ([]byte, bool) {
 	if p.entry.Field == nil || p.fieldsHidden {
 		return nil, false
 	}
-	// A query that parses a labeled stream must see only what it would see in Loki. Otherwise,
-	// json | status="500" would also select logfmt lines, and then fail on their parser errors.
+	// After a parser has run on an entry with declared labels, do not fall back to the entry's
+	// fields, because Loki has none. Otherwise, json | status="500" would also select logfmt lines,
+	// and the query would then fail on their parser errors. The two exceptions are labels that Loki
+	// adds itself.
 	if p.parsed && len(p.entry.Labels) > 0 && name != "detected_level" && name != "service_name" {
 		return nil, false
 	}
@@ -154,8 +157,9 @@ func (p *Pipeline) overwriteExtracted(name, value []byte) {
 	p.setLabel(name, value)
 }
 
-// clashes reports whether s, which may be nil, is metadata or has the name of a stream label. As in
-// Loki, a stream label clashes even after it has been dropped or overwritten.
+// clashes reports whether an extracted label with the name of s needs clashSuffix. That is the case
+// if s is metadata or has the name of a stream label. As in Loki, a stream label clashes even after
+// it has been dropped or overwritten. s may be nil.
 func (s *labelSlot) clashes() bool {
 	return s != nil && (s.inStream || s.inMetadata && s.Kind == Metadata && !s.removed)
 }
@@ -188,8 +192,9 @@ func (p *Pipeline) removeSlot(s *labelSlot) {
 	s.Kind, s.Value, s.removed = Metadata, nil, true
 }
 
-// hideField stops a name from falling back to Entry.Field. A parser that names its labels calls it
-// for each label that it did not find, so that an unrelated field is not mistaken for its result.
+// hideField stops lookups of the given name from falling back to Entry.Field. A parser whose labels
+// are named in the query calls it for each label that it did not find, so that an unrelated field
+// is not mistaken for the parser's result.
 func (p *Pipeline) hideField(name []byte) {
 	if findSlot(p, name) == nil {
 		p.labels = append(p.labels, labelSlot{
@@ -245,8 +250,8 @@ func (p *Pipeline) wants(name []byte) bool {
 	return p.wantsAll || containsName(p.wanted, name)
 }
 
-// mayWant reports whether the query may need a label whose name starts with a key. It lets parsers
-// skip most keys without converting them to names.
+// mayWant reports whether the query might need a label whose name starts with the given key. It
+// compares only the first byte, which lets parsers skip most keys without converting them to names.
 func (p *Pipeline) mayWant(key []byte) bool {
 	first := byteAt(key, 0)
 	if p.wantsAll || !isNameByte(first) || isDigit(first) {
@@ -309,7 +314,7 @@ func replaceInvalidUTF8(value []byte) []byte {
 
 var anyValue = regexp.MustCompile(`^(?s:.*)$`)
 
-// dropLabels is the stage drop.
+// dropLabels is the drop stage.
 type dropLabels []*Matcher
 
 func (d dropLabels) run(p *Pipeline) bool {
@@ -321,7 +326,7 @@ func (d dropLabels) run(p *Pipeline) bool {
 	return true
 }
 
-// keepLabels is the stage keep. It never removes an error.
+// keepLabels is the keep stage. It never removes __error__ or __error_details__.
 type keepLabels []*Matcher
 
 func (k keepLabels) run(p *Pipeline) bool {

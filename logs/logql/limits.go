@@ -12,9 +12,9 @@ const (
 	// maxScratchBytes limits the text and labels that the stages may produce.
 	maxScratchBytes = 16 << 20
 
-	// maxScannedBytes limits the time that filters and parsers take. It is needed because a search
-	// cannot be interrupted. In the worst case, a regular expression makes one pass over the text
-	// for each of its instructions.
+	// maxScannedBytes limits the time that filters and parsers take, measured in the bytes that
+	// they read. It is needed because a running regular expression cannot be interrupted. In the
+	// worst case, a regular expression makes one pass over the text for each of its instructions.
 	maxScannedBytes = 1 << 30
 
 	// maxTemplateSteps limits the time that templates take. A function call and an iteration of a
@@ -42,8 +42,8 @@ func (p *Pipeline) hasFailed() bool {
 	return p.limitErr != nil
 }
 
-// chargeScan counts passes over a text of size bytes against maxScannedBytes, and reports whether
-// the entry is still within its limits.
+// chargeScan adds the given number of passes over a text of the given size to the entry's scanned
+// bytes. It reports whether the entry is still within its limits.
 func (p *Pipeline) chargeScan(passes, size int) bool {
 	p.scannedBytes += int64(passes) * int64(size)
 	if p.scannedBytes > maxScannedBytes {
@@ -52,9 +52,9 @@ func (p *Pipeline) chargeScan(passes, size int) bool {
 	return p.limitErr == nil
 }
 
-// chargeStep counts one template step that handles size bytes against maxTemplateSteps, and returns
-// an error if the template must stop. The size is a float so that callers can multiply without
-// overflow.
+// chargeStep charges the entry for one template step, and for the size in bytes of the data that
+// the step handles. It returns an error if the template must stop. The size is a float so that
+// callers can multiply without overflow.
 func (p *Pipeline) chargeStep(size float64) error {
 	p.steps += 1 + int(min(max(size, 0)/bytesPerStep, maxTemplateSteps))
 	if p.steps > maxTemplateSteps {
@@ -73,7 +73,7 @@ type sizedRegexp struct {
 }
 
 // compileSized compiles an expression with a prefix and a suffix around it. It fails if the
-// expression is invalid or has more than about maxInstructions.
+// expression is invalid, or if its estimated size exceeds maxInstructions.
 func compileSized(prefix, expression, suffix string, maxInstructions int) (sizedRegexp, error) {
 	tree, err := syntax.Parse(expression, syntax.Perl)
 	if err != nil {

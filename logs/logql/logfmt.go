@@ -12,7 +12,7 @@ var (
 	errLogfmtQuote = errors.New("logfmt syntax error: invalid or unterminated quoted value")
 )
 
-// logfmtParser is the stage logfmt. Unless it is strict, it skips invalid pairs.
+// logfmtParser is the logfmt stage. Unless it is strict, it skips invalid pairs.
 type logfmtParser struct {
 	strict, keepEmpty bool
 	extractions       []logfmtExtraction // if there are none, it extracts all keys

@@ -35,8 +35,9 @@ func Parse(query string) (Expr, error) {
 	return e, nil
 }
 
-// parser is a recursive descent parser. It records the first error and then skips to the end of
-// the query, so its methods return incomplete values instead of errors, and every loop stops.
+// parser is a recursive descent parser. It records the first error and then skips to the end of the
+// query, which ends all of its loops. Its methods therefore return no errors, and their results are
+// incomplete after a failure.
 type parser struct {
 	query  string
 	tokens []token // not consumed yet; the endToken always remains
@@ -69,7 +70,7 @@ func (p *parser) next() token {
 	return t
 }
 
-// is reports whether t is one of the symbols or keywords. Keywords ignore case.
+// is reports whether t is one of the given symbols or keywords. Keywords are not case-sensitive.
 func (t token) is(texts ...string) bool {
 	if t.kind != symbolToken && t.kind != nameToken {
 		return false
@@ -77,7 +78,8 @@ func (t token) is(texts ...string) bool {
 	return slices.Contains(texts, strings.ToLower(t.text))
 }
 
-// accept consumes a symbol or keyword if it is next.
+// accept consumes the next token if it is one of the given symbols or keywords, and reports whether
+// it did.
 func (p *parser) accept(texts ...string) bool {
 	found := p.peek().is(texts...)
 	if found {

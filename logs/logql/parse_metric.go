@@ -16,8 +16,8 @@ var (
 
 // rangeFunctions describes the range aggregations.
 var rangeFunctions = map[string]struct {
-	lines, unwrapped bool // the kinds of samples that it accepts
-	grouping         bool // it accepts by and without
+	lines, unwrapped bool // whether it accepts a query without unwrap, and one with unwrap
+	grouping         bool // it accepts a "by" or "without" clause
 	additive         bool // the sum over several series equals the result for their merged samples
 }{
 	"count_over_time":    {lines: true, additive: true},
@@ -199,8 +199,8 @@ func (p *parser) parseRangeAggregation(name token) Expr {
 	return r
 }
 
-// parseLogRange parses a log query and its range, if one follows. The stages may be on either side
-// of the range, and any prefix may be in parentheses.
+// parseLogRange parses a log query and its range, if one follows. Stages may come before or after
+// the range. Parentheses may enclose the selector together with any of the parts that follow it.
 func (p *parser) parseLogRange(r *RangeAggregation) {
 	if p.peek().is("(") {
 		p.openParen()
@@ -242,7 +242,7 @@ func (p *parser) parseLabelReplace(name token) Expr {
 	return l
 }
 
-// parseGrouping parses a by or without clause. It returns nil if there is none.
+// parseGrouping parses a "by" or "without" clause. It returns nil if there is none.
 func (p *parser) parseGrouping() *Grouping {
 	keyword := p.peek()
 	if !p.accept("by", "without") {
@@ -282,7 +282,7 @@ func recordOuterLabels(e Expr, names []string) {
 	}
 }
 
-// included returns the labels of a by clause, and nil for a without clause.
+// included returns the labels of a "by" clause, and nil for a "without" clause.
 func (g Grouping) included() []string {
 	if g.Without {
 		return nil

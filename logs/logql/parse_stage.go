@@ -33,7 +33,8 @@ func (p *parser) parseMatcher(label token) *Matcher {
 	return m
 }
 
-// parseStages appends stages to q. It allows unwrap only if q is the input of r, which may be nil.
+// parseStages appends stages to q. r is the range aggregation that encloses q, or nil if there is
+// none, in which case unwrap is not allowed.
 func (p *parser) parseStages(q *LogQuery, r *RangeAggregation) {
 	for p.peek().is("|", "|=", "!=", "|~", "!~", "|>", "!>") {
 		op := p.next()
@@ -152,8 +153,8 @@ func (p *parser) parseIPRange() ipRange {
 	return r
 }
 
-// parseExtractions calls add for each item of a list such as a="b.c", d. The expression of an item
-// that has none is its label.
+// parseExtractions calls add for each item of a list such as a="b.c", d. For an item without an
+// expression, such as d, the label's name is also the expression.
 func (p *parser) parseExtractions(add func(label, expression token)) {
 	for p.peek().kind == nameToken {
 		label := p.next()
@@ -245,7 +246,7 @@ func (p *parser) parseLabelFormat() stage {
 	}
 }
 
-// parseLabelChoices parses the list after drop or keep. A plain name matches any value.
+// parseLabelChoices parses the list after "drop" or "keep". A plain name matches any value.
 func (p *parser) parseLabelChoices() []*Matcher {
 	var matchers []*Matcher
 	for {

@@ -38,7 +38,7 @@ func parsePattern(text string) (pattern, error) {
 	return p, nil
 }
 
-// patternParser is the stage pattern.
+// patternParser is the pattern stage.
 type patternParser struct{ pattern }
 
 func newPatternParser(text string) (*patternParser, error) {
@@ -65,8 +65,9 @@ func checkDistinct(names [][]byte) error {
 	return nil
 }
 
-// run extracts captures from left to right. As in Loki (log/pattern/pattern.go), a capture whose
-// delimiter is missing takes the rest of the line, and is the last one.
+// run extracts captures from left to right. As in Loki (log/pattern/pattern.go), if a capture's
+// delimiter is not in the line, that capture gets the rest of the line, and later captures get
+// nothing.
 func (s *patternParser) run(p *Pipeline) bool {
 	rest, matching := bytes.CutPrefix(p.text, s.prefix)
 	matching = matching && len(p.text) > 0
@@ -104,9 +105,9 @@ func newPatternMatcher(text string) (*patternMatcher, error) {
 	return &patternMatcher{p}, err
 }
 
-// matches follows Loki (log/pattern/pattern.go). Each literal matches at its first occurrence, and
-// the prefix need not be at the start of the text. No capture may be empty, and the pattern must
-// end where the text ends.
+// matches reports whether text matches the pattern, by Loki's rules (log/pattern/pattern.go). Each
+// literal matches at its first occurrence, and the prefix need not be at the start of the text. No
+// capture may be empty, and the pattern must end where the text ends.
 func (m *patternMatcher) matches(text []byte) bool {
 	_, rest, found := bytes.Cut(text, m.prefix)
 	if !found {
@@ -137,7 +138,7 @@ func (m *patternMatcher) literals() []Literal {
 	return substring(longest).literals()
 }
 
-// regexpParser is the stage regexp.
+// regexpParser is the regexp stage.
 type regexpParser struct {
 	*regexpMatcher
 	names [][]byte // by group number; nil for a group without a name

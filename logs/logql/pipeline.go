@@ -20,12 +20,13 @@ type Entry struct {
 	Metadata []Label // structured metadata
 
 	// Field, if not nil, looks up a name that the query uses but that is not a label, is not
-	// metadata, and has not been extracted. A field never causes a parser to rename a label. The
-	// value must remain valid until the pipeline processes the next entry.
+	// metadata, and has not been extracted. Unlike a label, a field does not make a parser add
+	// _extracted to an extracted label with the same name. The value must remain valid until the
+	// pipeline processes the next entry.
 	Field func(name string) (value []byte, ok bool)
 
-	// Inferred names the fields that results show although the query does not mention them. They
-	// count as stream labels, except for detected_level, which is metadata in Loki.
+	// Inferred lists the fields that appear in results even if the query does not mention them.
+	// They count as stream labels, except for detected_level, which is metadata in Loki.
 	Inferred []string
 }
 
@@ -63,7 +64,7 @@ type Pipeline struct {
 	slotIndex     map[string]int // the positions of labels[:indexedSlots], if there are many
 	indexedSlots  int
 	missingLabels int    // the number of wanted labels that have not been extracted
-	fieldsHidden  bool   // keep has run, so Entry.Field no longer applies
+	fieldsHidden  bool   // a keep stage has run, so Entry.Field no longer applies
 	parsed        bool   // json or logfmt has run without expressions
 	errorKind     []byte // the value of __error__
 	errorDetails  []byte
@@ -234,9 +235,9 @@ func (p *Pipeline) setError(kind string, details error) {
 	p.errorDetails = copyToScratch(p, details.Error())
 }
 
-// setParserError is like setError, but for a parser. As in Loki (log/parser_hints.go), such an
-// error does not fail a grouped metric query that refers to __error__, so that the query can count
-// errors.
+// setParserError is like setError, but for a parser. As in Loki (log/parser_hints.go), a parser's
+// error does not fail a metric query that has a "by" clause and refers to __error__. This lets a
+// query count errors.
 func (p *Pipeline) setParserError(kind string, details error) {
 	p.setError(kind, details)
 	p.errorWanted = slices.Contains(p.wanted, errorLabel)
@@ -276,7 +277,8 @@ func (p *Pipeline) Labels() []ResultLabel {
 	return p.result
 }
 
-// omits reports whether a label is left out of the series of an aggregation without a by clause.
+// omits reports whether a label is left out of the series of an aggregation that has no "by"
+// clause.
 func (r *RangeAggregation) omits(l ResultLabel) bool {
 	return len(l.Value) == 0 ||
 		r.Unwrap != nil && r.Unwrap.Label == string(l.Name) ||
@@ -286,7 +288,7 @@ func (r *RangeAggregation) omits(l ResultLabel) bool {
 // labelUsage collects the labels that stages read.
 type labelUsage struct {
 	names []string
-	all   bool // a template reads the complete set
+	all   bool // a template reads all labels, through . or $
 }
 
 func (u *labelUsage) addStages(stages []stage) {

@@ -43,7 +43,8 @@ func newStageTemplate(source string) (*stageTemplate, error) {
 	return f, f.instrument(t.Root)
 }
 
-// splitSimple returns the pieces of a template, and false if it has other kinds of nodes.
+// splitSimple returns the pieces of a template that consists only of text and {{.label}} actions.
+// It returns false for any other template.
 func splitSimple(root *parse.ListNode) ([]piece, bool) {
 	var pieces []piece
 	for _, node := range root.Nodes {
@@ -128,8 +129,8 @@ func insertMeters(pipe *parse.PipeNode) {
 	pipe.Cmds = commands
 }
 
-// mayBeLarge reports whether an argument needs a call of the meter. A nested pipeline already has
-// one.
+// mayBeLarge reports whether an argument must be passed through Pipeline.meter. A nested pipeline
+// does not, because insertMeters is called for it separately.
 func mayBeLarge(argument parse.Node) bool {
 	switch n := argument.(type) {
 	case *parse.NumberNode, *parse.BoolNode, *parse.NilNode, *parse.PipeNode:
@@ -175,7 +176,7 @@ func measure(value any) (size, count int) {
 		size = len(value)
 	case []byte: // from methods such as Time.AppendFormat
 		size, count = len(value), len(value)
-	case *time.Location: // Its tables have a few thousand fields.
+	case *time.Location: // Printing a Location's tables produces a few thousand fields.
 		size, count = 1<<16, 1<<12
 	case []any:
 		for _, element := range value {

@@ -58,13 +58,14 @@ func convertNumber(value []byte) (float64, error) {
 	return strconv.ParseFloat(string(value), 64)
 }
 
-// convertDuration returns seconds. Unlike a duration in a query, a label cannot use d, w or y.
+// convertDuration parses a label's value as a duration, and returns it in seconds. Unlike a
+// duration in a query, the value cannot use the units d, w or y.
 func convertDuration(value []byte) (float64, error) {
 	d, err := time.ParseDuration(string(value))
 	return d.Seconds(), err
 }
 
-// convertBytes accepts the sizes that Loki does, such as 42, "1,024 kB", 3M and 1.5GiB.
+// convertBytes parses a size in the forms that Loki accepts, such as 42, "1,024 kB", 3M and 1.5GiB.
 func convertBytes(value []byte) (float64, error) {
 	unit := bytes.TrimLeft(value, "0123456789.,")
 	digits := value[:len(value)-len(unit)]
