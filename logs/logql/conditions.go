@@ -97,7 +97,7 @@ func (c *Conditions) addMatchers(s stage, parser string) {
 		}
 	case *numberFilter:
 		if !strings.HasSuffix(s.label, clashSuffix) {
-			c.Numbers = append(c.Numbers, Comparison{s.label, s.keeps, parser})
+			c.Numbers = append(c.Numbers, Comparison{Name: s.label, Keeps: s.keeps, Parser: parser})
 		}
 	case *Matcher:
 		switch {

@@ -63,7 +63,7 @@ func unixToTime(s string) (time.Time, error) {
 	n, err := strconv.ParseInt(s, 10, 64)
 	switch {
 	case err != nil:
-	case len(s) == 5:
+	case len(s) == 5: // days
 		return time.Unix(n*int64(day/time.Second), 0).UTC(), nil
 	case len(s) == 10:
 		return time.Unix(n, 0).UTC(), nil

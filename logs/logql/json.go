@@ -51,8 +51,9 @@ func (p *Pipeline) extractObject(object []byte, depth int) error {
 			if err := p.extractObject(s.value, depth+1); err != nil {
 				return err
 			}
-		case first == '{' || first == '[' || first == 'n' || len(p.name) == 0 || !p.wants(p.name): // Skip it.
-		case len(p.scratch) > maxScratchBytes: // Every name repeats the prefix.
+		case first == '{' || first == '[' || first == 'n': // Skip other objects, arrays and null.
+		case len(p.name) == 0 || !p.wants(p.name): // Skip a label that is not needed.
+		case len(p.scratch) > maxScratchBytes: // Long prefixes can make the names much larger than the line.
 			return errTooMuchOutput
 		default:
 			p.addExtracted(copyToScratch(p, p.name), p.decodeJSON(s.value))
