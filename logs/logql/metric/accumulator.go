@@ -158,17 +158,17 @@ func (r *Range) merge() map[Labels]*seriesData {
 
 // summary describes a set of samples. The zero value describes the empty set.
 type summary struct {
-	count, sum  float64
-	squares     float64 // the sum of the squared differences from the mean
-	min, max    float64 // NaN only if all samples are NaN
-	first, last Point
+	count, sum        float64
+	squaredDeviations float64 // the sum of the squared differences from the mean
+	min, max          float64 // NaN only if all samples are NaN
+	first, last       Point
 }
 
 func summarize(time int64, value float64) summary {
 	sample := Point{time, value}
 	return summary{
 		count: 1, sum: value, min: value, max: value, first: sample, last: sample,
-		squares: math.Abs(0 * value), // NaN unless the value is finite
+		squaredDeviations: math.Abs(0 * value), // NaN unless the value is finite
 	}
 }
 
@@ -184,7 +184,7 @@ func (s *summary) merge(other summary) {
 	// Chan, Golub and LeVeque, "Updating Formulae and a Pairwise Algorithm for Computing Sample
 	// Variances" (1979).
 	delta := other.sum/other.count - s.sum/s.count
-	s.squares += other.squares + delta*delta*s.count*other.count/(s.count+other.count)
+	s.squaredDeviations += other.squaredDeviations + delta*delta*s.count*other.count/(s.count+other.count)
 	s.count += other.count
 	s.sum += other.sum
 	if other.min < s.min || math.IsNaN(s.min) {
@@ -225,9 +225,9 @@ func (s *summary) statistic(name string) float64 {
 	case "max":
 		return s.max
 	case "stdvar":
-		return s.squares / s.count
+		return s.squaredDeviations / s.count
 	case "stddev":
-		return math.Sqrt(s.squares / s.count)
+		return math.Sqrt(s.squaredDeviations / s.count)
 	case "first":
 		return s.first.Value
 	case "last":

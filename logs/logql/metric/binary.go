@@ -82,7 +82,7 @@ func isFilter(expr *logql.Binary) bool {
 
 // applyScalar combines each element of a vector with a scalar.
 func applyScalar(expr *logql.Binary, values vector, scalar float64, scalarIsLeft bool) vector {
-	filters := isFilter(expr)
+	isFiltering := isFilter(expr)
 	result := values[:0]
 	for _, v := range values {
 		a, b := v.value, scalar
@@ -90,7 +90,7 @@ func applyScalar(expr *logql.Binary, values vector, scalar float64, scalarIsLeft
 			a, b = b, a
 		}
 		value := calculate(expr.Op, a, b)
-		if !filters {
+		if !isFiltering {
 			result = append(result, element{v.labels, value})
 		} else if value == 1 {
 			result = append(result, v)
@@ -126,7 +126,7 @@ func join(expr *logql.Binary, left, right vector) (vector, error) {
 		}
 		partners[key] = v
 	}
-	filters, grouped := isFilter(expr), expr.GroupLeft || expr.GroupRight
+	isFiltering, grouped := isFilter(expr), expr.GroupLeft || expr.GroupRight
 	var result vector
 	seen := map[[2]Labels]bool{}
 	for _, v := range manySide {
@@ -153,7 +153,7 @@ func join(expr *logql.Binary, left, right vector) (vector, error) {
 			a, b = b, a
 		}
 		value := calculate(expr.Op, a, b)
-		if !filters {
+		if !isFiltering {
 			result = append(result, element{labels, value})
 		} else if value == 1 {
 			result = append(result, element{labels, a})
