@@ -50,8 +50,9 @@ func (r *Range) stepsAt(time int64) stepSpan {
 	return stepSpan{int32(first), int32(last)}
 }
 
-// NewAccumulator returns an accumulator for a share of the samples. Calls must not be concurrent,
-// but each accumulator can then be used by a different goroutine.
+// NewAccumulator returns a new accumulator, which can receive any subset of the samples. Calls to
+// NewAccumulator must not be concurrent, but each accumulator can then be used by a different
+// goroutine.
 func (r *Range) NewAccumulator() *Accumulator {
 	op := r.Aggregation.Op
 	a := &Accumulator{
@@ -210,8 +211,8 @@ func comparePoints(a, b Point) int {
 	return cmp.Compare(a.Value, b.Value)
 }
 
-// statistic returns the value of a function that vector aggregations and range aggregations share,
-// such as avg for avg_over_time.
+// statistic returns the named statistic of the samples. The name is that of a vector aggregation,
+// or of a range aggregation without _over_time, such as "avg" for avg_over_time.
 func (s *summary) statistic(name string) float64 {
 	switch name {
 	case "count":

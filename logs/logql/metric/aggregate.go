@@ -37,7 +37,7 @@ func (e *evaluator) compileAggregation(expr *logql.VectorAggregation) (operator,
 }
 
 // isRedundant reports whether expr is a sum whose operand already has one series for each group.
-// That is the usual case, because the parser copies the by clause of a sum to its operand.
+// That is the usual case, because the parser copies the "by" clause of a sum to its operand.
 func isRedundant(expr *logql.VectorAggregation) bool {
 	r, ok := expr.Operand.(*logql.RangeAggregation)
 	return ok && expr.Op == "sum" && r.Op != "absent_over_time" && r.Grouping != nil &&
@@ -48,6 +48,7 @@ func isRedundant(expr *logql.VectorAggregation) bool {
 // sortByValue sorts a vector, with NaN last in both directions.
 func sortByValue(values vector, descending bool) {
 	slices.SortStableFunc(values, func(a, b element) int {
+		// cmp.Compare puts NaN first, so the reversed comparison puts it last.
 		if descending || math.IsNaN(a.value) || math.IsNaN(b.value) {
 			return cmp.Compare(b.value, a.value)
 		}

@@ -99,7 +99,8 @@ func applyScalar(expr *logql.Binary, values vector, scalar float64, scalarIsLeft
 	return result
 }
 
-// filterByMatch returns the elements of values that have a match in others, or those that have none.
+// filterByMatch returns the elements of values that have a match in others. If wantMatch is false,
+// it returns the elements that have no match.
 func filterByMatch(values, others vector, matching logql.Grouping, wantMatch bool) vector {
 	present := map[Labels]bool{}
 	for _, other := range others {

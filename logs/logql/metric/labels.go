@@ -12,10 +12,12 @@ import (
 )
 
 // Labels is a set of labels, encoded so that it can be a map key. It is a sequence of names and
-// values, sorted by name. Each of them follows its length in four big-endian bytes.
+// values, sorted by name. Each name and each value is preceded by its length, in four big-endian
+// bytes.
 type Labels string
 
-// AppendLabel appends a label to the encoding of a [Labels] whose names all sort before it.
+// AppendLabel appends a label to the encoding of a [Labels]. The name must sort after all names
+// that are already in the encoding.
 func AppendLabel[T string | []byte](labels []byte, name, value T) []byte {
 	labels = binary.BigEndian.AppendUint32(labels, uint32(len(name)))
 	labels = append(labels, name...)
@@ -75,7 +77,8 @@ func (l Labels) String() string {
 	return "{" + strings.Join(pairs, ", ") + "}"
 }
 
-// with returns the set with one label replaced. An empty value removes the label.
+// with returns a copy of the set in which the named label has the given value. An empty value
+// removes the label.
 func (l Labels) with(name, value string) Labels {
 	var before, after []byte
 	for n, v := range l.All() {

@@ -31,8 +31,9 @@ type Source interface {
 	// Read passes every sample of r.Aggregation to one of r's accumulators, in any order.
 	Read(r *Range) error
 
-	// Reserve is called before the query uses more memory, and with 0 at every step. An error
-	// stops the query. Accumulators call it from the goroutines that use them.
+	// Reserve is called before the query uses more memory. It is also called at every step,
+	// possibly with 0, so that the source can cancel the query. An error stops the query.
+	// Accumulators call it from the goroutines that use them.
 	Reserve(bytes int) error
 }
 
@@ -58,7 +59,7 @@ type Point struct {
 	Value float64
 }
 
-// Error reports that a query is valid but has no result for the data that it selected.
+// Error reports that a query is valid, but cannot be evaluated for the data that it selected.
 type Error struct{ Message string }
 
 // Error returns the message.
@@ -66,9 +67,9 @@ func (e *Error) Error() string { return e.Message }
 
 func errorf(format string, args ...any) error { return &Error{fmt.Sprintf(format, args...)} }
 
-// Evaluate returns the result of a metric query. The series are sorted by their labels, except that
-// a query with one step keeps the order of sort and sort_desc. An error is either an *Error or
-// comes from the source.
+// Evaluate returns the result of a metric query. The series are sorted by their labels, unless the
+// query has only one step and uses sort or sort_desc. An error is either an *Error or comes from
+// the source.
 func Evaluate(expr logql.Expr, steps Steps, source Source) ([]Series, error) {
 	e := &evaluator{steps: steps, source: source}
 	root, err := e.compile(expr)

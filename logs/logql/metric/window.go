@@ -31,11 +31,13 @@ func (r *Range) reduce(s *seriesData, emit func(step int, value float64)) error 
 // however many windows it is in. See Tangwongsan, Hirzel and Schneider, "Low-Latency Sliding-Window
 // Aggregation in Worst-Case Constant Time" (DEBS 2017), which calls this Two-Stacks.
 func slideOverPanes(panes []pane, emit func(step int, window summary)) {
+	// Sort the panes by time. Both ends of a pane's span grow with time, so their sum does too.
 	slices.SortFunc(panes, func(a, b pane) int {
 		return cmp.Compare(a.steps.first+a.steps.last, b.steps.first+b.steps.last)
 	})
-	// The window is panes[start:end]. Each pane before middle also summarizes the later panes
-	// before middle, and back summarizes panes[middle:end].
+	// The window is panes[start:end], and middle divides it into the two stacks. For i < middle,
+	// panes[i] has been overwritten with the summary of panes[i:middle]. The variable back
+	// summarizes panes[middle:end].
 	var start, middle, end int
 	var back summary
 	for step := int32(0); ; step++ {
@@ -62,7 +64,8 @@ func slideOverPanes(panes []pane, emit func(step int, window summary)) {
 	}
 }
 
-// reduceSamples computes the functions that need every sample.
+// reduceSamples is like reduce, for the functions that need every sample: quantile_over_time and
+// rate_counter.
 func (r *Range) reduceSamples(samples []Point, emit func(step int, value float64)) error {
 	slices.SortFunc(samples, comparePoints)
 	var start, end int // The window is samples[start:end].
@@ -105,7 +108,8 @@ func sortValues(samples []Point) []float64 {
 	return values
 }
 
-// insert merges the values of samples into s, from the largest to the smallest.
+// insert adds the values of samples to s. It merges the two sorted lists in place, starting with
+// the largest values.
 func (s *sortedValues) insert(samples []Point) {
 	added := sortValues(samples)
 	values := append(*s, added...)
