@@ -47,7 +47,6 @@ type calendar struct {
 
 // withOptions returns a copy of the calendar with the values of the request options "format" and
 // "time_zone". A zone is an offset such as +09:00, or a name such as Asia/Seoul.
-// +09:00, or a name such as Asia/Seoul.
 func (c calendar) withOptions(format, zone string) (calendar, error) {
 	c.format = format
 	c.zone = time.UTC

@@ -26,7 +26,7 @@ const (
 	lexColon
 	lexBoost      // ^2
 	lexSlop       // ~ or ~2
-	lexBare       // +, - or ! before a space, which is a term
+	lexBare       // a +, - or ! followed by a space, which Lucene treats as a term
 	lexPhrase     // "a b"
 	lexRegexp     // /a.*/
 	lexRange      // [1 TO 5}

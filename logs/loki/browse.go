@@ -89,7 +89,7 @@ func (r *request) measureLines(selector string, by ...string) (groupSizes, error
 	splits := r.splitsScanned
 	s.aggregation.Op = "bytes_over_time"
 	var sampled groupSizes
-	// The store reads one in s.oneIn lines. If that sample is empty, try one that is four times as
+	// The store reads one in s.oneIn blocks. If that sample is empty, try one that is four times as
 	// dense. With s.oneIn <= 1, all lines are read, and the result is exact.
 	for s.oneIn = int(all.total().lines / sizeSampleLines); ; s.oneIn /= 4 {
 		sampled, err = r.readGroups(s)
