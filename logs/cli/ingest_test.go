@@ -125,9 +125,9 @@ func TestImportWithoutSavedPosition(t *testing.T) {
 	m := newMachine(t)
 	m.write("a.log", firstEvent)
 	m.follow(10, nil, "a.log")
-	m.positions = t.TempDir()
+	m.positionsDir = t.TempDir()
 	wantOutput(t, m.ingest("a.log"), "1 of which were already stored")
-	saved, _ := filepath.Glob(filepath.Join(m.positions, "*.json"))
+	saved, _ := filepath.Glob(filepath.Join(m.positionsDir, "*.json"))
 	m.truncate(saved[0]) // as after a power failure
 	wantOutput(t, m.ingest("a.log"), "1 of which were already stored")
 	m.ingest("-positions", t.TempDir(), "-label", "host=other", "a.log")
@@ -189,7 +189,7 @@ func TestFilePatterns(t *testing.T) {
 	m.dir = filepath.Join(m.dir, "[x]")
 	testcheck.NoError(t, os.MkdirAll(filepath.Join(m.dir, "dir.log"), 0o700))
 	t.Chdir(m.dir)
-	m.positions = m.dir
+	m.positionsDir = m.dir
 	for _, name := range []string{"a.log", "b.log", ".hidden.log", "dir.log/c.log", "[d].txt"} {
 		m.write(name, name+"\n")
 	}

@@ -22,17 +22,17 @@ import (
 // machine is a working directory with log files, a fake clock and a fake service.
 type machine struct {
 	*fakeService
-	t         *testing.T
-	url       string
-	dir       string
-	positions string
-	now       time.Time
-	stdin     string
-	cancel    context.CancelFunc // stops the running command
+	t            *testing.T
+	url          string
+	dir          string
+	positionsDir string
+	now          time.Time
+	stdin        string
+	cancel       context.CancelFunc // stops the running command
 }
 
 func newMachine(t *testing.T) *machine {
-	m := &machine{fakeService: &fakeService{}, t: t, dir: t.TempDir(), positions: t.TempDir()}
+	m := &machine{fakeService: &fakeService{}, t: t, dir: t.TempDir(), positionsDir: t.TempDir()}
 	m.now = time.Now()
 	server := httptest.NewServer(m.fakeService)
 	t.Cleanup(server.Close)
@@ -87,7 +87,7 @@ func (m *machine) run(onSleep func(), args ...string) (code int, output string) 
 		onSleep()
 		return ctx.Err()
 	}
-	args = append([]string{"-positions", m.positions, "-time-zone", "UTC"}, args...)
+	args = append([]string{"-positions", m.positionsDir, "-time-zone", "UTC"}, args...)
 	code, err := ingestFiles(ctx, c, args)
 	if err != nil {
 		fmt.Fprintln(&stderr, err)

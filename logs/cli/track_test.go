@@ -17,9 +17,9 @@ import (
 // rotator writes numbered lines to a.log, and rotates it in the ways that logrotate does.
 type rotator struct {
 	*machine
-	rng     *rand.Rand
-	written strings.Builder
-	older   []string // the suffixes of a.log.1, a.log.2 and so on: "" or ".gz"
+	rng             *rand.Rand
+	written         strings.Builder
+	rotatedSuffixes []string // the suffixes of a.log.1, a.log.2 and so on: "" or ".gz"
 }
 
 func (r *rotator) writeLines(name string) {
@@ -32,15 +32,15 @@ func (r *rotator) writeLines(name string) {
 
 // shiftRotatedFiles renames the rotated files to make room for a.log.1, and may compress the previous one.
 func (r *rotator) shiftRotatedFiles() {
-	for i := len(r.older); i > 0; i-- {
-		suffix := r.older[i-1]
+	for i := len(r.rotatedSuffixes); i > 0; i-- {
+		suffix := r.rotatedSuffixes[i-1]
 		r.rename(fmt.Sprintf("a.log.%d%s", i, suffix), fmt.Sprintf("a.log.%d%s", i+1, suffix))
 	}
-	r.older = append([]string{""}, r.older...)
-	if len(r.older) > 1 && r.rng.IntN(2) == 0 {
+	r.rotatedSuffixes = append([]string{""}, r.rotatedSuffixes...)
+	if len(r.rotatedSuffixes) > 1 && r.rng.IntN(2) == 0 {
 		r.write("a.log.2.gz", compress(r.read("a.log.2")))
 		r.remove("a.log.2")
-		r.older[1] = ".gz"
+		r.rotatedSuffixes[1] = ".gz"
 	}
 }
 
@@ -75,7 +75,7 @@ func (r *rotator) runAndKill(args ...string) {
 		batches--
 		if batches == 0 {
 			savedPositions = r.t.TempDir()
-			testcheck.NoError(r.t, os.CopyFS(savedPositions, os.DirFS(r.positions)))
+			testcheck.NoError(r.t, os.CopyFS(savedPositions, os.DirFS(r.positionsDir)))
 			r.cancel()
 		}
 	}
@@ -90,7 +90,7 @@ func (r *rotator) runAndKill(args ...string) {
 	defer r.mu.Unlock()
 	r.onStored = nil
 	if savedPositions != "" {
-		r.positions = savedPositions
+		r.positionsDir = savedPositions
 	}
 }
 
@@ -327,7 +327,7 @@ func TestOldPositionsAreRemoved(t *testing.T) {
 	m.forgetKeys()
 	m.now = m.now.Add(positionTTL + time.Hour)
 	m.ingest("*.log")
-	if left, _ := os.ReadDir(m.positions); len(left) != 2 {
+	if left, _ := os.ReadDir(m.positionsDir); len(left) != 2 {
 		t.Errorf("%d positions are left, want 2", len(left))
 	}
 	m.ingest("*")
@@ -349,7 +349,7 @@ func TestPositionOf69627d4(t *testing.T) {
 			m.keys = map[string]storedBatch{key: {body: "one\ntwo\n"}}
 		}
 		name := hashBytes([]byte(m.url + "\n" + path))[:32] + ".json"
-		m.write(filepath.Join(m.positions, name), saved)
+		m.write(filepath.Join(m.positionsDir, name), saved)
 		m.write("app.log.3", "zero\n")
 		m.write("app.log.2", "one\ntwo\nthree\n")
 		m.write("app.log.1", "four\n")

@@ -51,7 +51,7 @@ func TestSeveralBatchesInFlight(t *testing.T) {
 	m := newMachine(t)
 	m.write("a.log", "a\nb\nc\n")
 	m.ingest("a.log")
-	paths, _ := filepath.Glob(filepath.Join(m.positions, "*.json"))
+	paths, _ := filepath.Glob(filepath.Join(m.positionsDir, "*.json"))
 	p, err := loadPosition(paths[0])
 	testcheck.NoError(t, err)
 	p.Line, p.Sent, p.Cuts, p.Done = 1, 0, []int64{2, 4}, ""

@@ -135,21 +135,21 @@ func TestTenantHeaderIsIgnored(t *testing.T) {
 	c.Get("/loki/api/v1/label/app/values", "X-Scope-OrgID", "b").WantText(`["shop","till"]`)
 }
 
-// hookedEngine wraps a store. It limits the lines in each page, and reports a fixed coverage.
-type hookedEngine struct {
+// limitedEngine wraps a store. It limits the lines in each page, and reports a fixed coverage.
+type limitedEngine struct {
 	Engine
 	pageLines int
 	coverage  store.Coverage
 }
 
-func (e hookedEngine) Search(ctx context.Context, search store.Search) (store.SearchResult, error) {
+func (e limitedEngine) Search(ctx context.Context, search store.Search) (store.SearchResult, error) {
 	search.Limit = min(search.Limit, e.pageLines)
 	found, err := e.Engine.Search(ctx, search)
 	found.Coverage = e.coverage
 	return found, err
 }
 
-func (e hookedEngine) ScanValues(
+func (e limitedEngine) ScanValues(
 	ctx context.Context, scan store.Scan,
 	newVisitor func() func([]int64, []byte) error,
 ) (store.Coverage, error) {
@@ -159,7 +159,7 @@ func (e hookedEngine) ScanValues(
 
 // TestLimitIsFilled checks that neither short pages nor rejected candidates shorten a result.
 func TestLimitIsFilled(t *testing.T) {
-	c := startServer(t, func(s *server) { s.engine = hookedEngine{s.engine, 2, store.Coverage{Complete: true}} })
+	c := startServer(t, func(s *server) { s.engine = limitedEngine{s.engine, 2, store.Coverage{Complete: true}} })
 	var lines strings.Builder
 	for i := range 3000 {
 		fmt.Fprintf(&lines, `{"time":%d,"n":%d}`+"\n", now-3000+i, i)
@@ -185,7 +185,7 @@ func TestLimitIsFilled(t *testing.T) {
 
 func TestNoPartialResults(t *testing.T) {
 	withCoverage := func(c store.Coverage) func(*server) {
-		return func(s *server) { s.engine = hookedEngine{s.engine, maxLimit, c} }
+		return func(s *server) { s.engine = limitedEngine{s.engine, maxLimit, c} }
 	}
 	damaged := store.Coverage{Failed: []store.Failure{{Split: "s1", Reason: "damaged"}}}
 	for _, test := range []struct {

@@ -147,23 +147,23 @@ func checkRoundTrip(t *rapid.T, builder *Builder, viewer *Viewer) {
 }
 
 func TestTimePrecedence(t *testing.T) {
-	const shipper, nine = "12:00:00", "09:00:00"
+	const atNoon, atNine = "12:00:00", "09:00:00"
 	for _, test := range []struct {
 		text, zone  string
 		shipperTime int64
 		want        string
 	}{
-		{`{"asctime":"2026-03-04 09:00:00,000"}`, "", noon, shipper},
-		{`{"@timestamp":"2026-03-04T09:00:00"}`, "Asia/Seoul", noon, shipper},
-		{`{"time":"2026-03-04T18:00:00+09:00"}`, "", noon, nine},
-		{`{"ts":1772614800}`, "", noon, nine},
-		{`2026-03-04T09:00:00Z paid`, "", noon, shipper},
-		{`2026-03-04 18:00:00 paid`, "Asia/Seoul", 0, nine},
-		{`{"@timestamp":"2026-03-04 18:00:00"}`, "Asia/Seoul", 0, nine},
-		{inString("log", `{"time":"2026-03-04 09:00:00"}`), "", noon, shipper},
-		{inString("log", `{"time":"2026-03-04T09:00:00Z"}`), "", noon, nine},
-		{`{"date":1772625600.0,"log":"{\"time\":\"2026-03-04 09:00:00\"}"}`, "", 0, shipper},
-		{`{"time":"soon","log":"2026-03-04 09:00:00 paid"}`, "", 0, nine},
+		{`{"asctime":"2026-03-04 09:00:00,000"}`, "", noon, atNoon},
+		{`{"@timestamp":"2026-03-04T09:00:00"}`, "Asia/Seoul", noon, atNoon},
+		{`{"time":"2026-03-04T18:00:00+09:00"}`, "", noon, atNine},
+		{`{"ts":1772614800}`, "", noon, atNine},
+		{`2026-03-04T09:00:00Z paid`, "", noon, atNoon},
+		{`2026-03-04 18:00:00 paid`, "Asia/Seoul", 0, atNine},
+		{`{"@timestamp":"2026-03-04 18:00:00"}`, "Asia/Seoul", 0, atNine},
+		{inString("log", `{"time":"2026-03-04 09:00:00"}`), "", noon, atNoon},
+		{inString("log", `{"time":"2026-03-04T09:00:00Z"}`), "", noon, atNine},
+		{`{"date":1772625600.0,"log":"{\"time\":\"2026-03-04 09:00:00\"}"}`, "", 0, atNoon},
+		{`{"time":"soon","log":"2026-03-04 09:00:00 paid"}`, "", 0, atNine},
 	} {
 		event := Event{
 			Time:   test.shipperTime,

@@ -48,7 +48,7 @@ func (s shippedLine) document(key string) string {
 type route struct {
 	name        string
 	send        func(c servetest.Client, m *memoryStore, s shippedLine)
-	adds        []string // other fields that the route adds
+	addedFields []string // other fields that the route adds
 	clashedHost string   // the path of the shipper's host if the line has a host too
 	carrier     string   // the field of a document that carries the line, if any
 }
@@ -64,15 +64,15 @@ var matrixRoutes = []route{
 		send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
 			c.Post("/ingest", s.document("message")).Want(200)
 		}},
-	{name: "_bulk in log", carrier: "log", adds: []string{"_index"},
+	{name: "_bulk in log", carrier: "log", addedFields: []string{"_index"},
 		send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
 			c.Post("/pods/_bulk", `{"create":{}}`+"\n"+s.document("log")).WantText(`"errors":false`)
 		}},
-	{name: "_doc in message", carrier: "message", adds: []string{"_index"},
+	{name: "_doc in message", carrier: "message", addedFields: []string{"_index"},
 		send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
 			c.Post("/pods/_doc", s.document("message")).Want(201)
 		}},
-	{name: "_doc in msg", carrier: "msg", adds: []string{"_index"},
+	{name: "_doc in msg", carrier: "msg", addedFields: []string{"_index"},
 		send: func(c servetest.Client, _ *memoryStore, s shippedLine) {
 			c.Post("/pods/_doc", s.document("msg")).Want(201)
 		}},
@@ -103,7 +103,7 @@ var matrixRoutes = []route{
 			body := protoMessage(1, protoMessage(1, "{}", 2, entry))
 			c.Post("/loki/api/v1/push", snappyLiteral(body), protobufHeader...).Want(204)
 		}},
-	{name: "syslog", clashedHost: "labels.host", adds: []string{"facility", "labels.level"},
+	{name: "syslog", clashedHost: "labels.host", addedFields: []string{"facility", "labels.level"},
 		send: func(c servetest.Client, m *memoryStore, s shippedLine) {
 			text := s.text // without a header, the host is the sender's address
 			if !s.time.IsZero() {
@@ -190,7 +190,7 @@ type storedLine struct {
 
 // takeStored returns the records that were appended since the last call.
 func (r route) takeStored(t *testing.T, m *memoryStore) (all []storedLine) {
-	ignored := append([]string{"time", "@timestamp", "level", r.carrier}, r.adds...)
+	ignored := append([]string{"time", "@timestamp", "level", r.carrier}, r.addedFields...)
 	ignored = append(ignored, "msg", "message", "text.msg", "text.message")
 	for _, raw := range m.takeRecords() {
 		entry := new(record.Viewer).View(raw)
