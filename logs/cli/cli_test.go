@@ -85,6 +85,7 @@ func (s *fakeService) ingest(w http.ResponseWriter, r *http.Request) {
 	json.NewEncoder(w).Encode(describeBatch(b.body, replayed))
 }
 
+// describeBatch returns the fake service's response to a batch.
 func describeBatch(body string, replayed bool) (response ingestResponse) {
 	for i, line := range strings.Split(body, "\n") {
 		switch {

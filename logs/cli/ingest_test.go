@@ -134,7 +134,8 @@ func TestImportWithoutSavedPosition(t *testing.T) {
 	m.wantBodies(firstEvent, firstEvent)
 }
 
-// TestImportAfter69627d4 uses the keys that 69627d4 sent for files with these texts.
+// TestImportAfter69627d4 checks that files that release 69627d4 has recently imported are not sent
+// again. The service starts with the idempotency keys that this release used for the three files.
 func TestImportAfter69627d4(t *testing.T) {
 	m := newMachine(t)
 	m.keys = map[string]storedBatch{}

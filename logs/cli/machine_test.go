@@ -64,7 +64,8 @@ func (m *machine) remove(name string) { testcheck.NoError(m.t, os.Remove(name)) 
 
 func (m *machine) truncate(name string) { testcheck.NoError(m.t, os.Truncate(name, 0)) }
 
-// forgetKeys advances the clock so far that the service no longer recognizes a repeated batch.
+// forgetKeys makes the service forget its idempotency keys, as it does after a day, and advances
+// the clock to match. The service then no longer recognizes a repeated batch.
 func (m *machine) forgetKeys() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -72,7 +73,8 @@ func (m *machine) forgetKeys() {
 	clear(m.keys)
 }
 
-// run runs the ingest command, calls onSleep whenever it waits, and returns its output and error.
+// run runs the ingest command, and calls onSleep whenever the command waits. It returns the exit
+// code, and the output followed by any error.
 func (m *machine) run(onSleep func(), args ...string) (code int, output string) {
 	ctx, cancel := context.WithCancel(m.t.Context())
 	defer cancel()
@@ -105,7 +107,8 @@ func (m *machine) ingest(args ...string) (output string) {
 	return output
 }
 
-// follow runs the command with -f for a number of polls, and calls steps[n] after poll n, from 1.
+// follow runs the command with -f for the given number of polls. After the nth poll, counting from
+// 1, it calls steps[n] if there is one.
 func (m *machine) follow(polls int, steps map[int]func(), args ...string) (output string) {
 	m.t.Helper()
 	poll := 0

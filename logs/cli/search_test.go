@@ -139,7 +139,8 @@ func TestSearchMarksColumnOfSyntaxError(t *testing.T) {
 	}
 }
 
-// TestFollowResumesAfterDisconnect checks that no line is printed twice, and that none is lost after a disconnect.
+// TestFollowResumesAfterDisconnect checks that search -f resumes from the last event after a
+// disconnect, prints no line twice, and reports lines that the service skipped.
 func TestFollowResumesAfterDisconnect(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

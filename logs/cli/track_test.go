@@ -30,7 +30,8 @@ func (r *rotator) writeLines(name string) {
 	}
 }
 
-// shiftRotatedFiles renames the rotated files to make room for a.log.1, and may compress the previous one.
+// shiftRotatedFiles renames a.log.1 to a.log.2 and so on, to make room for a new a.log.1. It
+// sometimes compresses a.log.2.
 func (r *rotator) shiftRotatedFiles() {
 	for i := len(r.rotatedSuffixes); i > 0; i-- {
 		suffix := r.rotatedSuffixes[i-1]
@@ -48,7 +49,7 @@ func (r *rotator) shiftRotatedFiles() {
 // does nothing.
 func (r *rotator) randomStep() {
 	switch r.rng.IntN(12) {
-	case 0: // the program writes to the renamed file until it gets a signal
+	case 0: // rotate by renaming; the program writes to the renamed file until it gets a signal
 		r.shiftRotatedFiles()
 		r.rename("a.log", "a.log.1")
 		r.writeLines("a.log.1")
@@ -66,8 +67,9 @@ func (r *rotator) randomStep() {
 	}
 }
 
-// runAndKill runs the command while the file changes. After a random number of batches, it restores
-// the positions as they were before the response, as if the command had been killed.
+// runAndKill runs the command while the file changes. After a random number of batches, it
+// simulates a kill. It stops the command, and restores the position files to their state before the
+// last response arrived.
 func (r *rotator) runAndKill(args ...string) {
 	batches, polls := r.rng.IntN(8), 20
 	savedPositions := ""
@@ -123,7 +125,7 @@ func TestFollowPattern(t *testing.T) {
 	output := m.follow(50, map[int]func(){
 		1: func() { m.write("a.log", "starting\n") },
 		8: func() { m.write("b.log", "starting\n") },
-		16: func() { // as lumberjack rotates
+		16: func() { // rotate as the Go library lumberjack does
 			m.write("a.log", "last\n")
 			m.rename("a.log", "a-2026-03-04T09-00-00.000.log")
 			m.write("a.log", "starting\nagain\n")
@@ -219,7 +221,8 @@ func TestFilesWithSameStartAreNotCopies(t *testing.T) {
 	}
 }
 
-// TestCompressedUnderOtherName uses a name that is not known as the name of a rotated file.
+// TestCompressedUnderOtherName checks that a file is not sent again after it is compressed to a
+// name that does not look like that of a rotated file.
 func TestCompressedUnderOtherName(t *testing.T) {
 	m := newMachine(t)
 	text := jsonLines("a", 2*fingerprintBytes)
@@ -239,7 +242,8 @@ func TestRenamedDuringPoll(t *testing.T) {
 	m.write("a.log", "two\n")
 	m.rename("a.log", "a.log.1")
 	m.write("a.log", "three\nfour\n")
-	testcheck.NoError(t, os.Chtimes("a.log", time.Time{}, m.now.Add(-time.Minute))) // read first
+	// Make a.log the oldest file, so that it is read first.
+	testcheck.NoError(t, os.Chtimes("a.log", time.Time{}, m.now.Add(-time.Minute)))
 	m.onStored = func() {
 		m.onStored = nil
 		m.rename("a.log.1", "a.log.2")

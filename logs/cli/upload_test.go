@@ -34,7 +34,8 @@ func TestCopyTruncateHole(t *testing.T) {
 	}
 }
 
-// TestImportKeepsOrder makes the first request fail, so that a concurrent one would overtake it.
+// TestImportKeepsOrder checks that batches are stored in the order of the input. The first request
+// fails, so a second batch would overtake it if batches were sent concurrently.
 func TestImportKeepsOrder(t *testing.T) {
 	m := newMachine(t)
 	text := jsonLines("a", 3*batchBytes)

@@ -9,7 +9,7 @@ import (
 // docs/logs-elasticsearch.md lists them, and TestOpenSearch checks that they differ.
 type difference struct {
 	name    string
-	members []string // the members of each document, apart from its time and number
+	members []string // the JSON members of each document, apart from @timestamp and n
 	search  string
 	want    string // our outcome, as JSON
 }

@@ -61,7 +61,8 @@ var (
 	numberFields = []string{"status", "took", "codes", "error.code"}
 )
 
-// documents returns documents with the numbers n from 0, whose times increase over about 16 days.
+// documents returns documents whose field n counts from 0, and whose times increase over about 16
+// days.
 func (g generator) documents(count int) []string {
 	text := func(field string) string { return pick(g, stringValues[field]...) }
 	number := func(field string) json.Number { return json.Number(pick(g, numberValues[field]...)) }
@@ -178,6 +179,7 @@ func (g generator) luceneTerm(text string) string {
 func (g generator) luceneClause(depth int) string {
 	name, text := g.stringValue()
 	numberField, number := g.numberValue()
+	// The last two cases nest further clauses, so they are possible only if depth > 0.
 	switch g.IntN(10 + 2*min(depth, 1)) {
 	case 0, 1:
 		return g.luceneTerm(text)
@@ -242,6 +244,7 @@ func (g generator) query(depth int) object {
 	name, text := g.stringValue()
 	keyword := strings.TrimSuffix(name, keywordSuffix) + keywordSuffix
 	numberField, number := g.numberValue()
+	// The values from 10 on produce a bool query, and are possible only if depth > 0.
 	switch g.IntN(10 + 4*min(depth, 1)) {
 	case 0:
 		return object{"match": object{name: object{"query": text, "operator": pick(g, "and", "or")}}}
@@ -293,7 +296,8 @@ func (g generator) query(depth int) object {
 }
 
 func (g generator) metric() object {
-	// The field exists, because OpenSearch 3.5 can report empty parent buckets if it does not.
+	// Use only fields that exist. For a missing field, OpenSearch 3.5 can report empty parent
+	// buckets.
 	name := pick(g, "status", "took", "codes")
 	return pick(g,
 		object{pick(g, "min", "max", "avg", "sum", "value_count"): object{"field": name}},

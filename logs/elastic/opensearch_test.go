@@ -20,7 +20,7 @@ import (
 
 var update = flag.Bool("update", false, "record OpenSearch's results in "+recordedFile)
 
-const maxRejectedPercent = 1 // of the generated searches that OpenSearch accepts
+const maxRejectedPercent = 1 // the share of valid generated searches that logs may reject
 
 // TestOpenSearch loads the same documents into logs and into a real OpenSearch, and compares their
 // results.

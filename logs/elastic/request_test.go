@@ -29,7 +29,8 @@ func TestPagination(t *testing.T) {
 		}
 	}
 	c := newClientWithLines(t, lines...)
-	const query = `{"bool":{"must_not":{"bool":{"must_not":` + // so that every line is a candidate
+	// The double negation makes every line a candidate.
+	const query = `{"bool":{"must_not":{"bool":{"must_not":` +
 		`{"match":{"tags":{"query":"a b","operator":"and"}}}}}}}`
 	for _, sort := range []string{
 		`[{"@timestamp":"asc"},{"_doc":"asc"}]`,
@@ -68,6 +69,7 @@ func TestPagination(t *testing.T) {
 func TestIndexSelection(t *testing.T) {
 	c := newClientWithLines(t, `{"n":1,"_index":"logs-a"}`, `{"n":2,"_index":"logs-b"}`, `{"n":3,"_index":"logs"}`,
 		`{"n":4}`, `{"n":5,"_index":"shop.1"}`)
+	// The index of each line, by its field n.
 	indices := []string{"", "logs-a", "logs-b", "logs", "logs", "shop.1"}
 	for path, want := range map[string][]int{
 		"/_all/_search":            {1, 2, 3, 4, 5},

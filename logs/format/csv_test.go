@@ -8,8 +8,9 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// describeTable parses text as a table in the named format, and returns the time and fields of each
-// record. It returns "" if the text is not a table.
+// describeTable parses text as a table in the named format. For each record, it returns a line with
+// the Unix time and the fields, each as {name value isNumber}. It returns "" if the text is not a
+// table.
 func describeTable(t *testing.T, name, text string) (all string) {
 	t.Helper()
 	r, err := New(name, "")
@@ -65,7 +66,8 @@ func TestTableAcceptsCSVDialects(t *testing.T) {
 		"Excel": "\uFEFF" +
 			strings.ReplaceAll(strings.ReplaceAll(clean, "two\nlines", "two\x00lines"), "\n", "\r\n"),
 	} {
-		// The Excel case protects the newline within a value from its CRLF conversion as a NUL.
+		// The Excel case ends its rows with CRLF. It writes the newline within a value as NUL, so
+		// that this newline is not converted too. Change it back.
 		got := strings.ReplaceAll(describeTable(t, "", text), "\x00", "\n")
 		if got != want {
 			t.Errorf("%s: records = %s\nwant %s", name, got, want)

@@ -25,7 +25,8 @@ const (
 		pythonTrace
 )
 
-// describeEvents returns the text of each event, after its labels and the second of its Time.
+// describeEvents returns each event of a file as a string such as "stdout @3 text". That is the
+// values of its labels, then @ and the seconds of Event.Time if it is set, and then its text.
 func describeEvents(file string) (events []string) {
 	for e := range new(Reader).Events([]byte(file), now) {
 		prefix := ""
@@ -40,6 +41,7 @@ func describeEvents(file string) (events []string) {
 	return events
 }
 
+// cri returns a line in the CRI format. The argument rest has the stream, the tag and the text.
 func cri(second int, rest string) string {
 	return fmt.Sprintf("2026-12-21T11:00:%02d.5Z %s\n", second, rest)
 }
@@ -48,7 +50,8 @@ func docker(text string) string {
 	return fmt.Sprintf(`{"log":%q,"stream":"stdout","time":"2026-12-21T11:00:03Z"}`+"\n", text)
 }
 
-// TestEventBoundaries joins events with newlines, and expects to get them back.
+// TestEventBoundaries joins events with newlines, and checks that Events splits the result into the
+// same events.
 func TestEventBoundaries(t *testing.T) {
 	const postgres = "2026-12-21 11:00:09.500 UTC [77] "
 	for name, events := range map[string][]string{
@@ -152,8 +155,9 @@ func TestEventTimesAndContainers(t *testing.T) {
 	}
 }
 
-// TestEventsTakeLinearTime has lines that all look like the start of the same JSON text. It would
-// take many minutes to scan the rest of the file from each of them.
+// TestEventsTakeLinearTime uses a file in which every line looks like the start of a JSON text that
+// continues to the end of the file. Scanning the rest of the file from each line would take many
+// minutes.
 func TestEventsTakeLinearTime(t *testing.T) {
 	const lines = 200_000
 	events := 0
@@ -166,6 +170,7 @@ func TestEventsTakeLinearTime(t *testing.T) {
 }
 
 func TestCut(t *testing.T) {
+	// Cut must return the length of the first string when it gets both strings together.
 	for _, test := range []struct{ sent, held string }{
 		{"", "a"},
 		{"a\n", "b\nc"},

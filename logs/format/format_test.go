@@ -11,8 +11,9 @@ import (
 
 var now = time.Date(2026, 12, 21, 12, 0, 0, 0, time.UTC).UnixNano()
 
-// TestRead describes each result as the time of day ("-" if there is none), followed by name=value
-// for each string field and name:value for each number.
+// TestRead checks the time and the fields of lines in each format. A wanted result is the time of
+// day ("-" if there is none), followed by name=value for each string field and name:value for each
+// number.
 func TestRead(t *testing.T) {
 	for text, want := range map[string]string{
 		`192.0.2.7 - ana [21/Dec/2026:11:00:09 +0000] "GET /a?b=1 HTTP/1.1" 502 17`:                                "11:00:09 client=192.0.2.7 user=ana method=GET path=/a?b=1 status:502 bytes:17",

@@ -13,6 +13,9 @@ import (
 	_ "dongne/internal/testsize"
 )
 
+// TestConditions checks the conditions that follow from each query. A wanted result lists the name
+// of each label matcher, then each line filter's literals in brackets (with an i if they ignore
+// case), and then each extracted label as parser:name.
 func TestConditions(t *testing.T) {
 	for query, want := range map[string]string{
 		`{a="1"} | b!="2", c > 1 | (d="3" or e="4")`:               "a b",
@@ -95,7 +98,8 @@ func TestRegexpFilterAgreesWithRegexp(t *testing.T) {
 	})
 }
 
-// Extracting only the labels that a query needs must not change its samples.
+// TestSamplerAgreesWithFullExtraction checks that extracting only the labels that a query needs
+// does not change its samples.
 func TestSamplerAgreesWithFullExtraction(t *testing.T) {
 	pipelines := concatenations(`| json`, `| logfmt`, `| logfmt a="b"`, `| json b="n.a"`, `| drop a`,
 		`| keep b, job`, `| label_format a=b`, `| label_format b="{{.a}}{{.n_a}}"`, `| a!="1"`,

@@ -8,7 +8,14 @@ import (
 	"time"
 )
 
-// outline prints the structure of a metric query.
+// outline returns the structure of a query as text, in these forms:
+//
+//	range aggregation    op(query range offset grouping)
+//	vector aggregation   op(k grouping operand)
+//	binary operation     (left op right)
+//	with modifiers       (left op bool matching groupLeft groupRight include right)
+//
+// A grouping or a matching is printed as {[labels] without}.
 func outline(e Expr) string {
 	switch e := e.(type) {
 	case *Number:
@@ -55,7 +62,8 @@ func TestParse(t *testing.T) {
 		`topk(3, vector(1)) without (a)`:                    "topk(3 {[a] true} vector(1))",
 		`label_replace(vector(1), "a", "$1", "b", "(.)|x")`: "replace(vector(1) a $1 b ^(?:(.)|x)$)",
 
-		// Only a sum passes its grouping on, and only to a function that adds up.
+		// Only a sum passes its grouping to its operand, and only if the operand's function is
+		// additive.
 		`sum by (a) (rate({}[1h30m] offset -1d))`: "sum(0 {[a] false} " +
 			"rate({0 matchers, 0 stages} 1h30m0s -24h0m0s &{[a] false}))",
 		`max by (a) (rate({a="b"} |= "c" [5m]))`: "max(0 {[a] false} " + rate + ")",
@@ -69,7 +77,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// Earlier releases accepted these queries, although Loki does not.
+// TestParseExtensions checks queries that Loki rejects, but that earlier releases accepted.
 func TestParseExtensions(t *testing.T) {
 	for _, query := range []string{
 		`{a=~".*"} | pattern "<_> x" | regexp "x" | json t="@time.a-b"`,
@@ -145,7 +153,8 @@ func TestParseDuration(t *testing.T) {
 	}
 }
 
-// FuzzQuery checks that any text is a query or an *Error, and that any query runs on any line.
+// FuzzQuery checks that Parse returns either a query or an *Error for any text, and that any query
+// runs on any line.
 func FuzzQuery(f *testing.F) {
 	f.Add(`topk(2, sum by (a) (rate({b!~"e"} |= "f" or "g" | json | k >= 5, (l="m") [5m] offset 1h))) / -2`,
 		`{"f":{"k":"\u00e9"},"k":[5]}`)

@@ -62,8 +62,9 @@ func compile(t testing.TB, query string) *Pipeline {
 	return firstPipeline(e)
 }
 
-// describeResult runs a query and returns "dropped", an error, or the labels followed by any sample. It
-// omits the details of errors.
+// describeResult runs a query on an entry. It returns "dropped", or the start of the error, or the
+// labels as name=value. For a metric query, the sample's value follows the labels. The label
+// __error_details__ is omitted.
 func describeResult(t *testing.T, query string, e *Entry) string {
 	t.Helper()
 	p := compile(t, query)
@@ -144,6 +145,7 @@ func TestParsers(t *testing.T) {
 
 func TestFilters(t *testing.T) {
 	const text = `GET /api/users status=500 took=1.5s size=2KiB ip=192.0.2.17 v6=2001:db8::5 word=abc`
+	// Each pipeline is mapped to whether it keeps the line.
 	for stages, want := range map[string]bool{
 		`|= "status=5"`: true, `|= "get"`: false, `|= ""`: true, `!= ""`: false, `|= "job"`: false,
 		`|= "x" or "GET"`: true, `!= "x" or "GET"`: false, `!= "x" or "y" |= "GET"`: true,

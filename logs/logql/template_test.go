@@ -4,7 +4,8 @@ import (
 	"testing"
 )
 
-// formatLine runs a template on a line of logfmt, and returns the text or the label __error__.
+// formatLine runs a template on a line of logfmt, and returns the resulting text. If the template
+// fails, it returns the value of the label __error__ instead.
 func formatLine(t *testing.T, template, text string) (string, error) {
 	t.Helper()
 	p := compile(t, "{} | logfmt | line_format `"+template+"`")

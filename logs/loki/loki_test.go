@@ -74,8 +74,9 @@ func ingestSamples(c servetest.Client) {
 	c.Post("/ingest", sampleObjects, "Content-Type", "").Want(200)
 }
 
-// TestRecordedClientRequests sends the requests of Loki's clients, by GET and by POST. Each paragraph of a file has
-// a comment, the request, its headers and the response.
+// TestRecordedClientRequests sends the recorded requests of Loki's clients, by GET and by POST.
+// Each paragraph of a testdata file has a comment, the request's path, its headers and the wanted
+// response.
 func TestRecordedClientRequests(t *testing.T) {
 	c := startServer(t)
 	ingestSamples(c)

@@ -32,6 +32,7 @@ func TestMetricWindowsAndStepAlignment(t *testing.T) {
 	server := startServer(t)
 	rng := rand.New(rand.NewPCG(1, 1))
 	var lines strings.Builder
+	// All times and durations in this test are in milliseconds.
 	times := map[string][]int64{}
 	for range 300 {
 		lineTime := now*1000 - 600_000 + rng.Int64N(600_000)/250*250

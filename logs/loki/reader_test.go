@@ -10,7 +10,8 @@ import (
 	"dongne/logs/logql"
 )
 
-// The store checks the deadline only between blocks, and a slow pipeline can take hours for one.
+// TestReaderStopsAtTheDeadline checks that the pipeline itself stops at the request's deadline. The
+// store checks the deadline only between blocks, and a slow pipeline can take hours for one block.
 func TestReaderStopsAtTheDeadline(t *testing.T) {
 	ctx, cancel := context.WithDeadline(t.Context(), time.Time{})
 	defer cancel()

@@ -49,7 +49,7 @@ func storedTime(t rapid.TB, raw []byte) int64 {
 	return ns
 }
 
-// The generators draw from few names, so that they clash often.
+// The generators draw from a short list of names, so that the names often clash.
 var (
 	names = rapid.SampledFrom([]string{
 		"msg", "log", "message", "level", "severity", "time", "@timestamp", "ts", "host", "a.b", "a",
@@ -272,7 +272,8 @@ func TestStoredRecords(t *testing.T) {
 	}
 }
 
-// FuzzView checks that any whitespace is safe, because earlier versions stored it as it was sent.
+// FuzzView checks that View does not panic on a record with tabs in any place, because earlier
+// versions stored a line's whitespace as it was sent.
 func FuzzView(f *testing.F) {
 	f.Add([]byte("{\t\t\"a\"\t:\t[\"b\",\"c\"]}\t"))
 	f.Add([]byte("{\"a\":[\t\t\"b\",{\"c\"\t:\t1}]}\t"))

@@ -10,6 +10,8 @@ import (
 
 func TestBulk(t *testing.T) {
 	c, m := newTestService(t)
+	// In a response below, R" stands for the status 400, the error type and the start of the reason
+	// of a rejected item.
 	for _, test := range []struct {
 		name, path, body, response string
 		lines                      []string
@@ -96,7 +98,7 @@ what
 	} {
 		reply := c.Post(test.path, test.body, "Content-Type", "application/x-ndjson").Want(200)
 		reply.Body = regexp.MustCompile(`^{"took":\d+,`).ReplaceAllString(reply.Body, "{")
-		// In the table, R" abbreviates the status and error type of a rejected item.
+		// Expand the abbreviation R".
 		want := strings.ReplaceAll(test.response, `R"`,
 			`"status":400,"error":{"type":"document_parsing_exception","reason":"`)
 		reply.WantBody(want).WantHeader("X-Elastic-Product", "Elasticsearch")

@@ -78,7 +78,8 @@ func TestCharsets(t *testing.T) {
 	}
 }
 
-// TestBackslashInCharacter sends 表示 in Shift JIS, whose second byte is a backslash.
+// TestBackslashInCharacter sends 表示 in Shift JIS. The second byte of 表 is a backslash, which must
+// not be read as a JSON escape.
 func TestBackslashInCharacter(t *testing.T) {
 	c, m := newTestService(t)
 	c.Post("/app/_bulk", "{\"index\":{}}\n{\"msg\":\"\x95\x5c\x8e\xa6\"}\n")

@@ -49,7 +49,8 @@ func TestLokiProto(t *testing.T) {
 		}
 		return encoded
 	}
-	// stream encodes a PushRequest with one stream. Concatenating two gives one with both streams.
+	// stream encodes a PushRequest with one stream. Concatenating two such messages gives a
+	// PushRequest with both streams.
 	stream := func(labels string, entries ...[]byte) []byte {
 		encoded := protoMessage(1, labels)
 		for _, e := range entries {

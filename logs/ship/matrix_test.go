@@ -49,7 +49,7 @@ type route struct {
 	name        string
 	send        func(c servetest.Client, m *memoryStore, s shippedLine)
 	addedFields []string // other fields that the route adds
-	clashedHost string   // the path of the shipper's host if the line has a host too
+	clashedHost string   // the field that gets the shipper's host if the line has its own host
 	carrier     string   // the field of a document that carries the line, if any
 }
 
@@ -253,7 +253,7 @@ func TestOTLPSeverity(t *testing.T) {
 	}{
 		{"Fehler", 17, "error"},
 		{"", 21, "fatal"},
-		{"40", 17, "error"}, // Python's ERROR, but pino's WARN
+		{"40", 17, "error"}, // 40 is ERROR in Python, but WARN in pino
 		{"warning", 0, "warn"},
 		{"Fehler", 0, ""},
 	} {
@@ -266,7 +266,8 @@ func TestOTLPSeverity(t *testing.T) {
 	}
 }
 
-// TestRequestWithoutLinesIsReported checks that only an empty OTLP export gets a plain 200 without storing a line.
+// TestRequestWithoutLinesIsReported checks that a request that stores no line gets an error or a
+// warning. The only exception is an empty OTLP export.
 func TestRequestWithoutLinesIsReported(t *testing.T) {
 	c, m := newTestService(t)
 	tooLong := `{"body":{"stringValue":"` + strings.Repeat("x", line.MaxBytes) + `"}}`
@@ -297,7 +298,8 @@ func TestRequestWithoutLinesIsReported(t *testing.T) {
 	m.wantLines(t)
 }
 
-// TestLineOfMaximumLengthIsAccepted checks that a marker does not make a line too long for the store.
+// TestLineOfMaximumLengthIsAccepted checks that a record's final marker byte does not make a line
+// too long for the store.
 func TestLineOfMaximumLengthIsAccepted(t *testing.T) {
 	c, m := newTestService(t)
 	longest := `{"msg":"` + strings.Repeat("x", line.MaxBytes-len(`{"msg":""}`)) + `"}`

@@ -16,7 +16,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestReadFrame uses "!" for a message that was rejected as too long.
+// TestReadFrame checks how a TCP stream is split into messages. In the table, "!" stands for a
+// message that was rejected as too long.
 func TestReadFrame(t *testing.T) {
 	long := strings.Repeat("x", maxMessageBytes)
 	for stream, want := range map[string][]string{

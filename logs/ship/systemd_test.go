@@ -11,7 +11,8 @@ import (
 	"dongne/logs/record"
 )
 
-// TestSystemdService sends the output of a service, which has the priority info, by every route.
+// TestSystemdService sends the output of a systemd service through each kind of shipper. systemd
+// gives all of that output the priority info, so a level in the line itself must override it.
 func TestSystemdService(t *testing.T) {
 	c, m := newTestService(t)
 	quote := func(text string) string { return shippedLine{text: text}.quoted() }

@@ -32,8 +32,9 @@ type testSample struct {
 	Point
 }
 
-// testSource has samples for each value of a selector's first matcher. It distributes them over
-// three accumulators, and fails when more than maxBytes are reserved.
+// testSource is a Source with fixed samples, keyed by the value of a selector's first matcher. It
+// distributes them over three accumulators, and fails when more than maxBytes are reserved. A
+// maxBytes of 0 means no limit.
 type testSource struct {
 	samples            map[string][]testSample
 	reserved, maxBytes int
@@ -116,7 +117,8 @@ func naiveWindow(samples []testSample, end, length int64) map[Labels][]float64 {
 	return window
 }
 
-// drawSamples returns samples whose times are so close that many are on the edge of a window.
+// drawSamples generates samples whose times are so close together that many are on the edge of a
+// window.
 var drawSamples = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) testSample {
 	value := rapid.SampledFrom([]string{"", "x", "y"})
 	return testSample{
