@@ -47,9 +47,9 @@ func TestImportGrownFile(t *testing.T) {
 	const dockerRest = `{"log":"end\n","stream":"stdout","time":"2026-03-04T09:00:01Z"}` + "\n"
 	dockerPart := strings.Replace(dockerRest, `end\n`, strings.Repeat("x", 16<<10), 1)
 	for name, c := range map[string]struct {
-		first, second string
-		want          []string
-		output        string
+		first, second string   // the text that is appended to the file before each of two runs
+		want          []string // the stored batches
+		output        string   // a part of the command's output
 	}{
 		"line":       {firstEvent, nextEvent, []string{firstEvent, nextEvent}, "Skipped 1 line"},
 		"no newline": {"one", "\ntwo\n", []string{"one", "\ntwo\n"}, ""},
@@ -268,7 +268,8 @@ func TestOnlyLinesOverLimitAreRejected(t *testing.T) {
 	m.write("a.log", "{}\n"+strings.Repeat("x", maxLineBytes+5*batchBytes)+"\n\xb0\n"+long+"\xb0\n")
 	code, output := m.run(func() {}, "a.log")
 	if code != terminal.ExitIncomplete || strings.Count(output, "not UTF-8") != 1 {
-		t.Errorf("ingest: exit code %d and output %s; want terminal.ExitIncomplete and one warning about UTF-8", code, output)
+		t.Errorf("ingest: exit code %d and output %s; "+
+			"want terminal.ExitIncomplete and one warning about UTF-8", code, output)
 	}
 	wantOutput(t, output, "a.log:2: the line exceeds the limit of 16 MiB\n", "; 1 rejected\n")
 	m.wantLines("{}\n\xb0\n" + long + "\xb0\n")

@@ -22,7 +22,11 @@ func TestLiveReader(t *testing.T) {
 		for _, want := range []struct {
 			text string
 			err  error
-		}{{"one ", errQuiet}, {"one two ", errInterval}, {"one two three", io.EOF}} {
+		}{
+			{"one ", errQuiet},
+			{"one two ", errInterval},
+			{"one two three", io.EOF},
+		} {
 			got, err := text.read(0, 100)
 			if string(got) != want.text || err != want.err {
 				t.Errorf("read = %q, %v; want %q, %v", got, err, want.text, want.err)

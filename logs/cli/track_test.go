@@ -54,13 +54,14 @@ func (r *rotator) randomStep() {
 		r.rename("a.log", "a.log.1")
 		r.writeLines("a.log.1")
 		r.write("a.log", "")
-	case 1:
+	case 1: // rotate with copytruncate
 		r.shiftRotatedFiles()
 		r.write("a.log.1", r.read("a.log"))
 		r.truncate("a.log")
 	case 2:
 		r.mu.Lock()
-		r.faults = []int{[]int{dropResponse, 503, 429}[r.rng.IntN(3)]}
+		faults := []int{dropResponse, 503, 429}
+		r.faults = []int{faults[r.rng.IntN(len(faults))]}
 		r.mu.Unlock()
 	case 3, 4, 5, 6:
 		r.writeLines("a.log")
@@ -316,7 +317,8 @@ func TestConcurrentIngestOfSameFilesFails(t *testing.T) {
 		code, output := m.run(func() {}, "a.log")
 		m.cancel = cancel
 		if code != terminal.ExitFailed || !strings.Contains(output, "already sending these files") {
-			t.Errorf("second ingest: exit code %d and output %q, want a failure because the files are locked", code, output)
+			t.Errorf("second ingest: exit code %d and output %q, "+
+				"want a failure because the files are locked", code, output)
 		}
 	}}, "a.log")
 }

@@ -69,7 +69,8 @@ func (g generator) documents(count int) []string {
 	step := 16 * day / time.Duration(count)
 	var documents []string
 	for n := range count {
-		timestamp := firstTime.Add(time.Duration(n) * step).Add(pick(g, 0, time.Duration(g.Int64N(int64(step/2)))))
+		jitter := pick(g, 0, time.Duration(g.Int64N(int64(step/2))))
+		timestamp := firstTime.Add(time.Duration(n)*step + jitter)
 		d := object{
 			"@timestamp": timestamp.Format(defaultLayout),
 			"n":          n,

@@ -150,7 +150,8 @@ func TestStoreAgreesWithDocuments(t *testing.T) {
 		want := object{"a": object{"doc_count": float64(selected.Total)}, "b": object{"value": 0.0}}
 		diff := cmp.Diff(want, scanned.Aggregations)
 		if !scanned.Rejected && diff != "" || len(selected.Hits) != selected.Total {
-			t.Errorf("%s: the indexed search has %d hits, want the same total as a scan (-total +scan):\n%s", toJSON(query), len(selected.Hits), diff)
+			t.Errorf("%s: the indexed search has %d hits, want the same total as a scan "+
+				"(-total +scan):\n%s", toJSON(query), len(selected.Hits), diff)
 		}
 	}
 }

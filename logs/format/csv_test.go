@@ -44,6 +44,7 @@ func TestTableAcceptsCSVDialects(t *testing.T) {
 	}
 	toSemicolons := strings.NewReplacer("time,", "time;", "level,", "level;", "user,", "user;",
 		"message,", "message;", "Z,", "Z;", "ERROR,", "ERROR;", "info,,", "info;;", "지,", "지;", "\",", "\";")
+	withDateColumn := strings.Replace(clean, "time", "date,time", 1)
 	for name, text := range map[string]string{
 		"semicolons": toSemicolons.Replace(clean),
 		"tabs":       strings.ReplaceAll(toSemicolons.Replace(clean), ";", "\t"),
@@ -57,12 +58,11 @@ func TestTableAcceptsCSVDialects(t *testing.T) {
 		"empty rows":                 strings.ReplaceAll(clean, "\n2026", "\n,,,,\n\n2026"),
 		"names in quotes":            strings.Replace(clean, "time,level", `"time","level"`, 1),
 		"time without a zone":        strings.ReplaceAll(strings.ReplaceAll(clean, "T10", " 10"), "Z", ""),
-		"separate date and time": strings.ReplaceAll(strings.ReplaceAll(strings.Replace(clean,
-			"time", "date,time", 1), "T10", ",10"), "Z", ""),
-		"Korean Windows":   strings.ReplaceAll(strings.ReplaceAll(clean, "T10", " 오전 10"), "Z", ""),
-		"Korean names":     strings.Replace(clean, "time,", "일시,", 1),
-		"sep= line":        "sep=,\n" + clean,
-		"no final newline": strings.TrimSuffix(clean, "\n"),
+		"separate date and time":     strings.NewReplacer("T10", ",10", "Z", "").Replace(withDateColumn),
+		"Korean Windows":             strings.ReplaceAll(strings.ReplaceAll(clean, "T10", " 오전 10"), "Z", ""),
+		"Korean names":               strings.Replace(clean, "time,", "일시,", 1),
+		"sep= line":                  "sep=,\n" + clean,
+		"no final newline":           strings.TrimSuffix(clean, "\n"),
 		"Excel": "\uFEFF" +
 			strings.ReplaceAll(strings.ReplaceAll(clean, "two\nlines", "two\x00lines"), "\n", "\r\n"),
 	} {
@@ -119,7 +119,9 @@ func TestNextWaitsForCompleteRecord(t *testing.T) {
 		table := &Table{separator: ','}
 		want := table.Next([]byte(text), false)
 		for n := range text {
-			if got := table.Next([]byte(text[:n]), true); got != 0 && got != want || n >= want && got == 0 {
+			got := table.Next([]byte(text[:n]), true)
+			isComplete := n >= want
+			if got != want && (got != 0 || isComplete) {
 				t.Errorf("Next(%q, true) = %d, want %d", text[:n], got, want)
 			}
 		}

@@ -59,7 +59,11 @@ func TestRead(t *testing.T) {
 			got = strings.TrimPrefix(time.Unix(0, ns).UTC().Format("2006-01-02T15:04:05.999999999"), "2026-12-21T")
 		}
 		for _, f := range fields {
-			got += fmt.Sprintf(" %s%s%s", f.Name, map[bool]string{true: ":", false: "="}[f.Number], f.Value)
+			separator := "="
+			if f.Number {
+				separator = ":"
+			}
+			got += fmt.Sprintf(" %s%s%s", f.Name, separator, f.Value)
 		}
 		if got != want {
 			t.Errorf("Read(%s)\n got %s\nwant %s", text, got, want)
@@ -76,9 +80,9 @@ func TestNew(t *testing.T) {
 	if fields, _ := r.Read([]byte("a=1 b=2"), now); fields != nil {
 		t.Errorf("Read of a logfmt line with format log4j = %v, want no fields", fields)
 	}
-	for _, bad := range [][2]string{{"nginx", ""}, {"", "Seoul"}} {
-		if _, err := New(bad[0], bad[1]); err == nil {
-			t.Errorf("New(%q) succeeded, want an error", bad)
+	for _, bad := range []struct{ format, zone string }{{format: "nginx"}, {zone: "Seoul"}} {
+		if _, err := New(bad.format, bad.zone); err == nil {
+			t.Errorf("New(%q, %q) succeeded, want an error", bad.format, bad.zone)
 		}
 	}
 }

@@ -56,8 +56,11 @@ func TestLongLineLimits(t *testing.T) {
 	}
 
 	m := compile(t, `{a=~"`+slow+`"}`).query.Selector[0]
-	if m.MayMatch([]byte("x")) || !m.MayMatch([]byte(text)) {
-		t.Error("MayMatch returned the wrong result; want false for a short mismatch, and true for a value that is too long to test")
+	if m.MayMatch([]byte("x")) {
+		t.Error("MayMatch of a short value that does not match = true, want false")
+	}
+	if !m.MayMatch([]byte(text)) {
+		t.Error("MayMatch of a value that is too long to test = false, want true")
 	}
 
 	longNames := `{"` + text[:1<<19] + `":{` + strings.Repeat(`"a":1,`, 80_000) + `"a":1}}`
@@ -97,22 +100,22 @@ func TestCountHandlesManyMatches(t *testing.T) {
 
 func TestLineWithManyLabels(t *testing.T) {
 	const keys = 10_000
-	for parser, layout := range map[string][2]string{
+	for parser, layout := range map[string]struct{ line, member string }{
 		"logfmt": {"%s k0=again job=x", "k%d=%[1]d "},
 		"json":   {`{%s "k0":"again","job":"x"}`, `"k%d":%[1]d,`},
 	} {
 		var members strings.Builder
 		for i := range keys {
-			fmt.Fprintf(&members, layout[1], i)
+			fmt.Fprintf(&members, layout.member, i)
 		}
-		e := newEntry(fmt.Sprintf(layout[0], members.String()))
+		e := newEntry(fmt.Sprintf(layout.line, members.String()))
 		p := compile(t, `{} | `+parser+` | k9999="9999", k0="0", job_extracted="x" | drop k7`)
 		for range 2 {
 			if keep, err := p.Process(e); !keep || len(p.Labels()) != keys+1 {
 				t.Errorf("Process with %s = %v, %v and %d labels; want true and %d",
 					parser, keep, err, len(p.Labels()), keys+1)
 			}
-			e.Metadata, e.Labels = e.Labels, nil
+			e.Metadata, e.Labels = e.Labels, nil // In the second run, job is metadata.
 		}
 	}
 }

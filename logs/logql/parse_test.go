@@ -88,7 +88,7 @@ func TestParseExtensions(t *testing.T) {
 }
 
 func TestParseErrors(t *testing.T) {
-	for _, test := range [][2]string{
+	for _, test := range []struct{ query, want string }{
 		{``, "line 1, col 1: expected a stream selector"},
 		{`{a="é"} x`, `col 9: expected the end of the query, found "x"`},
 		{"{}\n | distinct a", `line 2, col 4: the stage "distinct" is not supported`},
@@ -136,8 +136,8 @@ func TestParseErrors(t *testing.T) {
 		{"{}" + strings.Repeat(`|~ "x{1000}"`, 300), "the regular expressions are too large"},
 		{strings.Repeat(" ", maxQueryBytes+1), "the limit is 131072"},
 	} {
-		if _, err := Parse(test[0]); err == nil || !strings.Contains(err.Error(), test[1]) {
-			t.Errorf("Parse(%.60s):\n got %v\nwant %s", test[0], err, test[1])
+		if _, err := Parse(test.query); err == nil || !strings.Contains(err.Error(), test.want) {
+			t.Errorf("Parse(%.60s):\n got %v\nwant %s", test.query, err, test.want)
 		}
 	}
 }

@@ -164,10 +164,11 @@ func TestFilters(t *testing.T) {
 		`| logfmt | size > 2KB`: true, `| logfmt | size <= 2047B`: false,
 		`| logfmt | word > 1`: true, `| logfmt | word > 1 | __error__=""`: false,
 		`| logfmt | status > 1s | __error__="LabelFilterErr"`: true,
-		`| logfmt | ip = ip("192.0.2.16/28")`:                 true, `| logfmt | v6 != ip("2001:db8::5")`: false,
-		`| logfmt | status=500 or word="x" and size=1B`:   true,
-		`| logfmt | (status=500 or word="x"), size=1B`:    false,
-		`| logfmt | status=500 word="abc" | took != 1.5s`: false,
+		`| logfmt | ip = ip("192.0.2.16/28")`:                 true,
+		`| logfmt | v6 != ip("2001:db8::5")`:                  false,
+		`| logfmt | status=500 or word="x" and size=1B`:       true,
+		`| logfmt | (status=500 or word="x"), size=1B`:        false,
+		`| logfmt | status=500 word="abc" | took != 1.5s`:     false,
 	} {
 		if got := describeResult(t, `{job="api"} `+stages, newEntry(text)); (got != "dropped") != want {
 			t.Errorf("running %s gave %s, want kept = %v", stages, got, want)

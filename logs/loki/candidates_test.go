@@ -184,7 +184,8 @@ func TestCandidatesIncludeEveryMatch(t *testing.T) {
 			}
 		}
 		if matched < queries/2 || narrowed < queries/5 {
-			t.Errorf("%d queries have matches and the index narrows %d, want at least a half and a fifth of them", matched, narrowed)
+			t.Errorf("of %d queries, %d have matches and %d are narrowed by the index; "+
+				"want at least a half and a fifth", queries, matched, narrowed)
 		}
 	}
 }

@@ -160,7 +160,9 @@ func (e limitedEngine) ScanValues(
 
 // TestLimitIsFilled checks that neither short pages nor rejected candidates shorten a result.
 func TestLimitIsFilled(t *testing.T) {
-	c := startServer(t, func(s *server) { s.engine = limitedEngine{s.engine, 2, store.Coverage{Complete: true}} })
+	c := startServer(t, func(s *server) {
+		s.engine = limitedEngine{Engine: s.engine, pageLines: 2, coverage: store.Coverage{Complete: true}}
+	})
 	var lines strings.Builder
 	for i := range 3000 {
 		fmt.Fprintf(&lines, `{"time":%d,"n":%d}`+"\n", now-3000+i, i)
@@ -186,7 +188,9 @@ func TestLimitIsFilled(t *testing.T) {
 
 func TestNoPartialResults(t *testing.T) {
 	withCoverage := func(c store.Coverage) func(*server) {
-		return func(s *server) { s.engine = limitedEngine{s.engine, maxLimit, c} }
+		return func(s *server) {
+			s.engine = limitedEngine{Engine: s.engine, pageLines: maxLimit, coverage: c}
+		}
 	}
 	damaged := store.Coverage{Failed: []store.Failure{{Split: "s1", Reason: "damaged"}}}
 	for _, test := range []struct {

@@ -41,12 +41,12 @@ func dial(t *testing.T, base, path string) *socketClient {
 // send sends a masked frame.
 func (c *socketClient) send(opcode byte, text string) {
 	c.t.Helper()
-	frame := []byte{0x80 | opcode, 0x80 | byte(len(text)), 1, 2, 3, 4}
+	mask := []byte{1, 2, 3, 4}
+	frame := []byte{0x80 | opcode, 0x80 | byte(len(text))} // 0x80 sets the FIN bit and the mask bit
 	if len(text) > 125 {
-		frame = append(binary.BigEndian.AppendUint16([]byte{0x80 | opcode, 0x80 | 126},
-			uint16(len(text))), 1, 2, 3, 4)
+		frame = binary.BigEndian.AppendUint16([]byte{0x80 | opcode, 0x80 | 126}, uint16(len(text)))
 	}
-	mask := frame[len(frame)-4:]
+	frame = append(frame, mask...)
 	for i := range len(text) {
 		frame = append(frame, text[i]^mask[i%4])
 	}
@@ -71,7 +71,8 @@ func (c *socketClient) wantFrame(opcode byte, text string) {
 		n = int(binary.BigEndian.Uint16(extendedLength))
 	}
 	payload := make([]byte, n)
-	if _, err := io.ReadFull(c.reader, payload); err != nil || head[0] != 0x80|opcode || string(payload) != text {
+	_, err := io.ReadFull(c.reader, payload)
+	if err != nil || head[0] != 0x80|opcode || string(payload) != text {
 		c.t.Fatalf("read the frame %x %s (%v)\nwant %x %s", head[0], payload, err, 0x80|opcode, text)
 	}
 }
@@ -94,8 +95,9 @@ func TestTailSendsExistingThenNewLines(t *testing.T) {
 	c.send(framePing, "are you there?")
 	c.wantFrame(framePong, "are you there?")
 	c.send(frameText, strings.Repeat("is ignored ...", 20))
-	c.send(frameClose, "\x03\xe8")
-	c.wantFrame(frameClose, "\x03\xe8")
+	const normalStatus = "\x03\xe8" // 1000
+	c.send(frameClose, normalStatus)
+	c.wantFrame(frameClose, normalStatus)
 	if _, err := c.reader.ReadByte(); err != io.EOF {
 		t.Errorf("reading after the close frame returned %v, want io.EOF", err)
 	}

@@ -247,7 +247,9 @@ func TestDerivedFieldsRespectDepthAndSizeLimits(t *testing.T) {
 		entry := new(Viewer).View(raw)
 		_, parsed := entry.Field("order")
 		if len(raw) > line.MaxBytes || string(entry.Text) != test.text || parsed != test.wantParsed {
-			t.Errorf("%s: Append returned %d bytes and parsed = %t: %.200s; want the same text within the size limit, and parsed = wantParsed", name, len(raw), parsed, raw)
+			t.Errorf("%s: Append returned %d bytes and parsed = %t: %.200s; "+
+				"want the same text within the size limit, and parsed = %t",
+				name, len(raw), parsed, raw, test.wantParsed)
 		}
 	}
 }

@@ -29,6 +29,15 @@ const sampleLine = `{"time":"2026-12-18T01:25:53.123456Z","service":"pay","level
 // BenchmarkReceive measures the whole handler with 2,000 lines in a body, without the store and the network.
 func BenchmarkReceive(b *testing.B) {
 	doc := strings.TrimSpace(sampleLine)
+	// list returns 2,000 copies of a JSON value, separated by commas.
+	list := func(value string) string {
+		return strings.TrimSuffix(strings.Repeat(value+",", 2000), ",")
+	}
+	const otlpRecord = `{"timeUnixNano":"1734485153123456789","severityNumber":9,` +
+		`"body":{"stringValue":"captured the hold"},` +
+		`"attributes":[{"key":"user","value":{"stringValue":"u104233"}}]}`
+	lokiValue := `["1734485153123456789",` + string(record.AppendString(nil, doc)) + `]`
+	// Each key is the request's path. A query without a value, such as ?log4j, only names the case.
 	for name, body := range map[string]string{
 		"/ingest":           strings.Repeat(sampleLine, 2000),
 		"/ingest?label=a=b": strings.Repeat(sampleLine, 2000),
@@ -41,13 +50,9 @@ func BenchmarkReceive(b *testing.B) {
 		"/ingest?cri":   strings.Repeat("2026-12-18T01:25:53.123456789Z stdout F "+sampleLine, 2000),
 		"/ingest?array": "[" + strings.Repeat(doc+",", 2000) + "]",
 		"/_bulk":        strings.Repeat(`{"create":{"_index":"app"}}`+"\n"+sampleLine, 2000),
-		"/v1/logs": `{"resourceLogs":[{"scopeLogs":[{"logRecords":[` +
-			strings.TrimSuffix(
-				strings.Repeat(
-					`{"timeUnixNano":"1734485153123456789","severityNumber":9,"body":{"stringValue":"captured the hold"},"attributes":[{"key":"user","value":{"stringValue":"u104233"}}]},`, 2000), ",") + `]}]}]}`,
+		"/v1/logs":      `{"resourceLogs":[{"scopeLogs":[{"logRecords":[` + list(otlpRecord) + `]}]}]}`,
 		"/loki/api/v1/push": `{"streams":[{"stream":{"app":"pay"},"values":[` +
-			strings.TrimSuffix(strings.Repeat(`["1734485153123456789",`+
-				string(record.AppendString(nil, doc))+`],`, 2000), ",") + `]}]}`,
+			list(lokiValue) + `]}]}`,
 	} {
 		b.Run(name, func(b *testing.B) {
 			s := newHandler(b, discardStore{}, Keys{}, "", io.Discard)

@@ -161,8 +161,11 @@ func TestElasticHandshakeResponses(t *testing.T) {
 			"application/vnd.elasticsearch+json; compatible-with=9,text/plain",
 			"application/vnd.elasticsearch+json;compatible-with=9",
 		},
-		{"application/vnd.elasticsearch+json;compatible-with=8",
-			"application/vnd.elasticsearch+json;compatible-with=8"}, {"*/*", "application/json"},
+		{
+			"application/vnd.elasticsearch+json;compatible-with=8",
+			"application/vnd.elasticsearch+json;compatible-with=8",
+		},
+		{"*/*", "application/json"},
 	} {
 		c.Post("/_all/_refresh", "", "Accept", test.accept).
 			WantBody(elasticShards).WantHeader("Content-Type", test.want)

@@ -44,6 +44,8 @@ func TestCharsets(t *testing.T) {
 				t.Errorf("%s: stored %q and reported %s; want %#v", protocol, got, report, test)
 			}
 		}
+		// A protocol reports a warning in its response if it can, and otherwise only in the log.
+		const inResponse, inLog = true, false
 		post := func(path, contentType, body string, warnsInResponse bool) {
 			t.Helper()
 			logged.Reset()
@@ -58,19 +60,20 @@ func TestCharsets(t *testing.T) {
 			}
 		}
 		contentType, object := "application/json"+test.charset, `{"msg":"`+test.text+`"}`
-		post("/ingest", contentType, test.text, true)
-		post("/ingest", contentType, object, true)
-		post("/app/_doc", contentType, object, false)
-		post("/app/_bulk", contentType, "{\"index\":{}}\n"+object+"\n", false)
-		post("/loki/api/v1/push", contentType, `{"streams":[{"values":[["1","`+test.text+`"]]}]}`, false)
-		post("/v1/logs", contentType,
-			`{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"`+test.text+`"}}]}]}]}`, true)
+		post("/ingest", contentType, test.text, inResponse)
+		post("/ingest", contentType, object, inResponse)
+		post("/app/_doc", contentType, object, inLog)
+		post("/app/_bulk", contentType, "{\"index\":{}}\n"+object+"\n", inLog)
+		post("/loki/api/v1/push", contentType, `{"streams":[{"values":[["1","`+test.text+`"]]}]}`, inLog)
+		export := `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"` +
+			test.text + `"}}]}]}]}`
+		post("/v1/logs", contentType, export, inResponse)
 		if test.charset != "" {
 			continue
 		}
-		post("/v1/logs", "application/x-protobuf",
-			string(protoMessage(1,
-				protoMessage(2, protoMessage(2, protoMessage(5, protoMessage(1, test.text)))))), true)
+		scopeLogs := protoMessage(2, recordWithBody(stringValue(test.text)))
+		resourceLogs := protoMessage(2, scopeLogs)
+		post("/v1/logs", "application/x-protobuf", string(protoMessage(1, resourceLogs)), inResponse)
 		logged.Reset()
 		storeMessages := Syslog(m, slog.New(slog.NewTextHandler(&logged, nil)))
 		testcheck.NoError(t, storeMessages([]Message{{Text: []byte("<13>1 - host app - - - " + test.text)}}))

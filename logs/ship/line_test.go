@@ -93,15 +93,13 @@ func TestTextLinesAreParsedOnEveryRoute(t *testing.T) {
 			"Elasticsearch, in CP949",
 			"/app/_bulk",
 			"{\"index\":{}}\n{\"msg\":\"host=\xb0\xe1\xc1\xa6 order=17\"}\n",
-			[]string{
-				`{"msg":"host=결제 order=17","_index":"app","host":"결제","order":17}`},
+			[]string{`{"msg":"host=결제 order=17","_index":"app","host":"결제","order":17}`},
 		},
 		{
 			"Loki, in CP949",
 			"/loki/api/v1/push",
 			"{\"streams\":[{\"stream\":{\"a\":\"b\"},\"values\":[[\"1797850809000000000\",\"\xb0\xe1\xc1\xa6\"]]}]}",
-			[]string{
-				`{"msg":"결제","time":"2026-12-21T11:00:09Z","a":"b"}`},
+			[]string{`{"msg":"결제","time":"2026-12-21T11:00:09Z","a":"b"}`},
 		},
 		{
 			"OpenTelemetry",

@@ -30,7 +30,8 @@ func TestLokiJSON(t *testing.T) {
 	}
 	m.wantLines(t, lokiLines...)
 	for body, want := range map[string]string{
-		"{": "unexpected end", `{"streams":[{"values":[["now","x"]]}]}`: `want [\"Unix ns\",\"text\"]`,
+		"{":                                      "unexpected end",
+		`{"streams":[{"values":[["now","x"]]}]}`: `want [\"Unix ns\",\"text\"]`,
 		`{"streams":[{"values":[["1","x",3]]}]}`: "want an object with structured metadata after the text",
 		`{"streams":[{"values":"x"}]}`:           "unexpected JSON string",
 		`{"stream":{}}`:                          "the request contains no lines; want",

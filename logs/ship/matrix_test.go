@@ -120,8 +120,8 @@ func TestRouteMatrix(t *testing.T) {
 	shipperTime := time.Date(2026, 3, 4, 17, 0, 1, 123456789, time.UTC)
 	for _, test := range []struct {
 		name, text  string
-		fields      map[string]string // besides level and the fields for the text and the time
-		time, level string
+		fields      map[string]string // the wanted fields, apart from the level, the text and the time
+		time, level string            // the wanted time if the shipper sends none, and the wanted level
 	}{
 		{"JSON", `{"level":"error","order":{"id":17},"paid":false}`,
 			map[string]string{"order.id": "17", "paid": "false"}, "", "error"},

@@ -111,8 +111,8 @@ func TestOTLP(t *testing.T) {
 	} {
 		c, m := newTestService(t)
 		for range 2 { // the second request is a duplicate
-			c.Post("/v1/logs", compress(t, test.body, newGzipWriter), "Content-Type", test.media,
-				"Content-Encoding", "gzip").
+			body := compress(t, test.body, newGzipWriter)
+			c.Post("/v1/logs", body, "Content-Type", test.media, "Content-Encoding", "gzip").
 				Want(200).WantBody(test.response).WantHeader("Content-Type", test.media)
 		}
 		m.wantLines(t, exportLines...)
@@ -151,9 +151,9 @@ func TestOTLPRejectsOnlyInvalidRecords(t *testing.T) {
 	body = strings.Replace(exportJSON, `{"boolValue":true}`, arrays, 1)
 	c.Post("/v1/logs", body).Want(200).
 		WantText(`{"partialSuccess":{"rejectedLogRecords":"1","errorMessage":"record 1: byte 297: nested deeper`)
-	c.Post("/v1/logs", strings.Replace(exportJSON, `"severityNumber":9`,
-		`"severityNumber":"SEVERITY_NUMBER_INFO"`, 1)).
-		Want(200).
+	body = strings.Replace(exportJSON,
+		`"severityNumber":9`, `"severityNumber":"SEVERITY_NUMBER_INFO"`, 1)
+	c.Post("/v1/logs", body).Want(200).
 		WantText(`{"partialSuccess":{"rejectedLogRecords":"0","errorMessage":"ResourceLogs`)
 	if lines := m.takeLines(); len(lines) != 3 {
 		t.Errorf("stored %q, want 3 lines", lines)

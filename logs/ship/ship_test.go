@@ -304,7 +304,8 @@ func TestContentEncodings(t *testing.T) {
 		reply := c.Post("/ingest", test.body, "Content-Encoding", test.encoding)
 		lines := m.takeLines()
 		if reply.Status != test.status || reply.Status == 200 && !slices.Equal(lines, []string{text}) {
-			t.Errorf("%s: POST /ingest = %v and stored %q; want status %d, and the line if that is 200", test.name, reply, lines, test.status)
+			t.Errorf("%s: POST /ingest = %v and stored %q; want status %d, and the line if that is 200",
+				test.name, reply, lines, test.status)
 		}
 	}
 }
@@ -416,8 +417,8 @@ func FuzzIngest(f *testing.F) {
 				t.Errorf("stored %q, want a JSON object in UTF-8 on one line", e.Line)
 			}
 		}
-		if object := bytes.TrimSpace(body); b.isObject(object) &&
-			!bytes.Contains(object, []byte("\n")) && b.rejected > 0 {
+		object := bytes.TrimSpace(body)
+		if b.isObject(object) && !bytes.Contains(object, []byte("\n")) && b.rejected > 0 {
 			t.Errorf("the valid object %q was rejected, want it to be accepted", body)
 		}
 	})

@@ -176,11 +176,14 @@ func TestRangeAggregationsAgreeWithNaive(t *testing.T) {
 
 func TestVectorAggregationsAgreeWithNaive(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		samples, steps, inner := drawSamples.Draw(t, "samples"), drawSteps.Draw(t,
-			"steps"), drawRange(t, "sum_over_time")
+		samples, steps := drawSamples.Draw(t, "samples"), drawSteps.Draw(t, "steps")
+		inner := drawRange(t, "sum_over_time")
 		op := rapid.SampledFrom(strings.Fields("sum avg min max count stddev stdvar")).Draw(t, "op")
 		grouping := logql.Grouping{Labels: []string{"a"}, Without: rapid.Bool().Draw(t, "without")}
-		kept := map[bool]string{false: "a", true: "b"}[grouping.Without]
+		kept := "a" // the label that the grouping keeps
+		if grouping.Without {
+			kept = "b"
+		}
 		want := map[Labels][]Point{}
 		for step := range steps.Count {
 			now := steps.Time(step)
@@ -254,7 +257,8 @@ func TestOperators(t *testing.T) {
 		for name := range maps.Keys(samples) {
 			text = strings.ReplaceAll(text, "$"+name, `last_over_time({job="`+name+`"} | unwrap v [1m])`)
 		}
-		series, err := evaluateQuery(t, text, Steps{60e9, 1, 1}, &testSource{samples: samples})
+		steps := Steps{Start: 60e9, Interval: 1, Count: 1}
+		series, err := evaluateQuery(t, text, steps, &testSource{samples: samples})
 		var results []string
 		for _, s := range series {
 			results = append(results, fmt.Sprint(s.Labels, " ", s.Points[0].Value))
@@ -263,7 +267,8 @@ func TestOperators(t *testing.T) {
 		if err != nil {
 			got = "error: " + err.Error()
 		}
-		if got != want && (err == nil || want == "" || !strings.HasPrefix(got, want)) {
+		hasWantedError := err != nil && want != "" && strings.HasPrefix(got, want)
+		if got != want && !hasWantedError {
 			t.Errorf("Evaluate(%s)\n got %s\nwant %s", query, got, want)
 		}
 	}
@@ -292,8 +297,8 @@ func TestMemoryAndSeriesLimits(t *testing.T) {
 		{`topk(3, rate({job="many"}[5s]))`, 0, "<nil>"},
 		{growing, 100_000, "out of memory"},
 	} {
-		_, err := evaluateQuery(t, test.query, Steps{1, 2e9, 10},
-			&testSource{samples: samples, maxBytes: test.maxBytes})
+		source := &testSource{samples: samples, maxBytes: test.maxBytes}
+		_, err := evaluateQuery(t, test.query, Steps{Start: 1, Interval: 2e9, Count: 10}, source)
 		if !strings.HasPrefix(fmt.Sprint(err), test.want) {
 			t.Errorf("Evaluate(%.60s) returned the error %v, want %s", test.query, err, test.want)
 		}
@@ -301,7 +306,8 @@ func TestMemoryAndSeriesLimits(t *testing.T) {
 }
 
 func TestWindowsMustNotOverflow(t *testing.T) {
-	_, err := evaluateQuery(t, `rate({job="a"}[100y] offset 100y)`, Steps{-4e18, 1, 1}, &testSource{})
+	steps := Steps{Start: -4e18, Interval: 1, Count: 1}
+	_, err := evaluateQuery(t, `rate({job="a"}[100y] offset 100y)`, steps, &testSource{})
 	if _, ok := errors.AsType[*Error](err); !ok {
 		t.Errorf("Evaluate returned the error %v, want an *Error", err)
 	}
