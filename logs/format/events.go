@@ -118,7 +118,7 @@ type splitter struct {
 	stopped bool // yield returned false
 
 	offset       int             // the end of the current line
-	noJSONBefore int             // no sequence of JSON objects starts between the current line and this offset
+	noJSONBefore int             // no JSON starts between the current line and this offset
 	latestTime   int64           // the last time that a container runtime recorded
 	queue        []*pendingEvent // events that were not yielded yet, in the order of their first lines
 	streams      []*stream
