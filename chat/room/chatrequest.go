@@ -139,8 +139,8 @@ func (s *State) replayChatRequest(name string, e *Event) []Update {
 
 // replayAcceptance returns an update if the named user accepted a chat request on another device.
 // The arguments by and accepts are the author of the missed event and its Accepts flag.
-func (s *State) replayAcceptance(name, by string, roomID ID, accepts bool) []Update {
-	if !accepts || name != by {
+func (s *State) replayAcceptance(name, author string, roomID ID, accepts bool) []Update {
+	if !accepts || name != author {
 		return nil
 	}
 	return []Update{s.rooms[roomID].settingsUpdate(name, s.users[name])}

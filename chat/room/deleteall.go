@@ -98,9 +98,9 @@ type roomRange struct {
 
 // appendRange appends the part of a room, starting at the ID from, in which d may delete messages of
 // the author. It appends nothing if there is no such part.
-func (d deleteAll) appendRange(ranges []roomRange, r *room, author *user, from ID) []roomRange {
+func (d deleteAll) appendRange(ranges []roomRange, r *room, author *user, minID ID) []roomRange {
 	posts := r.posts.get(author.number)
-	ids := idRange{first: max(posts.first, from), last: min(posts.last, idBefore(d.at))}
+	ids := idRange{first: max(posts.first, minID), last: min(posts.last, idBefore(d.at))}
 	if posts.last == 0 || ids.first > ids.last || !d.coversShardOf(r.id) {
 		return ranges
 	}

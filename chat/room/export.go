@@ -31,8 +31,8 @@ type ExportedRoom struct {
 // An ExportCursor is a position in an export, which visits rooms in the order in which this node
 // first saw them. The zero value is the start.
 type ExportCursor struct {
-	room  int // room number
-	after ID  // the last message scanned in that room
+	roomNumber int // room number
+	after      ID  // the last message scanned in that room
 }
 
 // ExportRooms returns the next batch of rooms in which a user is or was a member. If more is true,
@@ -44,16 +44,16 @@ func (s *State) ExportRooms(
 	if u == nil {
 		return nil, from, false
 	}
-	end := min(len(s.roomsByNumber), from.room+maxExportRoomsScanned)
+	end := min(len(s.roomsByNumber), from.roomNumber+maxExportRoomsScanned)
 	next = from
-	for next.room < end && len(rooms) < maxExportRooms {
-		r := s.roomsByNumber[next.room]
+	for next.roomNumber < end && len(rooms) < maxExportRooms {
+		r := s.roomsByNumber[next.roomNumber]
 		if r.membership.has(u.number) && r.kind != "" {
 			rooms = append(rooms, s.exportRoom(r, u))
 		}
-		next.room++
+		next.roomNumber++
 	}
-	return rooms, next, next.room < len(s.roomsByNumber)
+	return rooms, next, next.roomNumber < len(s.roomsByNumber)
 }
 
 func (s *State) exportRoom(r *room, u *user) ExportedRoom {
@@ -88,14 +88,14 @@ func (s *State) ExportMessages(
 	if u == nil {
 		return 0, nil, from, false
 	}
-	end := min(len(s.roomsByNumber), from.room+maxExportRoomsScanned)
+	end := min(len(s.roomsByNumber), from.roomNumber+maxExportRoomsScanned)
 	scanned := 0
 	next = from
-	for next.room < end {
-		r := s.roomsByNumber[next.room]
+	for next.roomNumber < end {
+		r := s.roomsByNumber[next.roomNumber]
 		posts := r.posts.get(u.number)
 		if posts.last == 0 {
-			next = ExportCursor{room: next.room + 1}
+			next = ExportCursor{roomNumber: next.roomNumber + 1}
 			continue
 		}
 		for m := range s.messagesAfter(r, max(next.after, posts.first-1)) {
@@ -111,10 +111,10 @@ func (s *State) ExportMessages(
 				refs = append(refs, s.messageRef(r, m))
 			}
 		}
-		next = ExportCursor{room: next.room + 1}
+		next = ExportCursor{roomNumber: next.roomNumber + 1}
 		if len(refs) > 0 {
-			return r.id, refs, next, next.room < len(s.roomsByNumber)
+			return r.id, refs, next, next.roomNumber < len(s.roomsByNumber)
 		}
 	}
-	return 0, nil, next, next.room < len(s.roomsByNumber)
+	return 0, nil, next, next.roomNumber < len(s.roomsByNumber)
 }

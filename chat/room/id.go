@@ -101,8 +101,8 @@ func (id ID) Time() time.Time { return time.UnixMilli(id.UnixMilli()).UTC() }
 // directID returns the ID of the direct room of two users, who can be given in either order.
 func directID(a, b string) ID { return deriveID(min(a, b), max(a, b)) }
 
-// itemID returns the ID of the direct room in which two users discuss an item.
-func itemID(a, b, item string) ID { return deriveID(min(a, b), max(a, b), item) }
+// itemRoomID returns the ID of the direct room in which two users discuss an item.
+func itemRoomID(a, b, item string) ID { return deriveID(min(a, b), max(a, b), item) }
 
 // deriveID hashes parts into the ID of a direct room. The parts are separated by zero bytes, so
 // only the last part may contain one.

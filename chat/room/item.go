@@ -35,5 +35,5 @@ func (e *Event) directRoomID() ID {
 	if e.Item == nil {
 		return directID(e.Members[0], e.Members[1])
 	}
-	return itemID(e.Members[0], e.Members[1], e.Item.ID)
+	return itemRoomID(e.Members[0], e.Members[1], e.Item.ID)
 }

@@ -271,7 +271,7 @@ func (s *State) applyPosted(record uint32, e *Event) []Update {
 	m.record = record
 	m.flags |= flagPosted
 	s.storeMessage(r, m)
-	r.notePost(m)
+	r.extendPostRange(m)
 	r.markIfLate(m)
 	updates := s.rejoinDirect(r)
 	if e.Accepts {
@@ -286,8 +286,8 @@ func (s *State) applyPosted(record uint32, e *Event) []Update {
 	return append(updates, s.messageUpdate("message", r, m, e))
 }
 
-// notePost updates r.posts for a message that has just arrived.
-func (r *room) notePost(m messageInfo) {
+// extendPostRange updates r.posts for a message that has just arrived.
+func (r *room) extendPostRange(m messageInfo) {
 	posts := r.posts.get(m.author)
 	posts.first = min(cmp.Or(posts.first, m.id), m.id)
 	posts.last = max(posts.last, m.id)
@@ -296,11 +296,11 @@ func (r *room) notePost(m messageInfo) {
 
 func (s *State) applyEdited(record uint32, e *Event) []Update {
 	r := s.mutableRoom(e.Room)
-	named := s.loadMessage(r, e.Message)
-	if e.ID <= s.loadEdit(r, named).at {
+	target := s.loadMessage(r, e.Message)
+	if e.ID <= s.loadEdit(r, target).at {
 		return nil
 	}
-	s.storeEdit(r, named, edit{e.ID, record})
+	s.storeEdit(r, target, edit{e.ID, record})
 	m, found := s.lookup(r, e.Message)
 	if !found || s.isDeleted(r, m) || s.latestEdit(r, m).at != e.ID {
 		return nil
@@ -312,9 +312,9 @@ func (s *State) applyDeleted(_ uint32, e *Event) []Update {
 	r := s.mutableRoom(e.Room)
 	m, found := s.lookup(r, e.Message)
 	wasDeleted := s.isDeleted(r, m)
-	named := s.loadMessage(r, e.Message)
-	named.flags |= flagDeleted
-	s.storeMessage(r, named)
+	target := s.loadMessage(r, e.Message)
+	target.flags |= flagDeleted
+	s.storeMessage(r, target)
 	if !found || wasDeleted {
 		return nil
 	}

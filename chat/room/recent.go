@@ -8,13 +8,13 @@ import (
 // RecentMessages scans up to limit messages across all of a user's rooms, newest first, and returns
 // the ones that the user can see and that are not deleted. The scan starts below the ID before, or
 // at the newest message if before is 0. Pass next as before to continue. It is 0 at the end.
-func (s *State) RecentMessages(name string, before ID, limit int) (refs []MessageRef, next ID) {
+func (s *State) RecentMessages(name string, beforeID ID, limit int) (refs []MessageRef, next ID) {
 	u := s.users[name]
 	if u == nil {
 		return nil, 0
 	}
-	if before == 0 {
-		before = math.MaxUint64
+	if beforeID == 0 {
+		beforeID = math.MaxUint64
 	}
 	var cursors cursorHeap
 	for _, r := range u.rooms {
@@ -22,7 +22,7 @@ func (s *State) RecentMessages(name string, before ID, limit int) (refs []Messag
 			continue
 		}
 		c := roomCursor{room: r}
-		s.fillCursor(&c, before)
+		s.fillCursor(&c, beforeID)
 		if len(c.loaded) > 0 {
 			cursors = append(cursors, c)
 		}

@@ -21,7 +21,7 @@ func TestStoredHashes(t *testing.T) {
 			46458807536696401},
 		"a message with optional fields": {hashRequest(&Event{Kind: Posted, Room: 77, By: "pay",
 			Text: "paid", Type: "paid", Data: json.RawMessage(`{"won":5000}`)}), 7268348115803422853},
-		"a room about an item": {uint64(itemID("minji", "junho", "bicycle")), 15384128959455097033},
+		"a room about an item": {uint64(itemRoomID("minji", "junho", "bicycle")), 15384128959455097033},
 		"a direct room":        {uint64(directID("minji", "junho")), 18278327944579727065},
 		"a node tag":           {uint64(NodeTag("n1")), 1899},
 	} {

@@ -269,16 +269,16 @@ func (s *State) messageRef(r *room, m messageInfo) MessageRef {
 // that range, and otherwise the last ones. It reports whether the range has more messages, and
 // fails with ErrRoomUnknown or ErrNotMember.
 func (s *State) History(
-	roomID ID, name string, before, after ID, limit int,
+	roomID ID, name string, beforeID, afterID ID, limit int,
 ) (refs []MessageRef, more bool, err error) {
 	r, err := s.roomForMember(roomID, name)
 	if err != nil {
 		return nil, false, err
 	}
 	u := s.users[name]
-	if after != 0 {
-		for m := range s.unexpiredAfter(r, after) {
-			if before != 0 && m.id >= before {
+	if afterID != 0 {
+		for m := range s.unexpiredAfter(r, afterID) {
+			if beforeID != 0 && m.id >= beforeID {
 				break
 			}
 			if !s.canSee(u, r, m) {
@@ -291,7 +291,7 @@ func (s *State) History(
 		}
 		return refs, false, nil
 	}
-	for m := range s.messagesBefore(r, cmp.Or(before, math.MaxUint64)) {
+	for m := range s.messagesBefore(r, cmp.Or(beforeID, math.MaxUint64)) {
 		if s.isExpired(r, m.id) {
 			break // all older messages have expired too
 		}
