@@ -12,16 +12,16 @@ const (
 	MaxTextBytes             = 8 << 10
 	MaxNameBytes             = 256 // for a room's name and an item's title
 	MaxMembers               = 2_000
-	MaxRoomsPerUser          = 10_000 // not counting pending chat requests
-	MaxChatRequests          = 5_000  // pending for one user
-	MaxChatRequestsPerSender = 100    // pending for one user from the same non-contact
+	MaxRoomsPerUser          = 10_000 // does not include pending chat requests
+	MaxChatRequests          = 5_000  // pending chat requests that one user can have
+	MaxChatRequestsPerSender = 100    // the same, but from a single non-contact
 	MaxBlocksPerUser         = 10_000
 	MaxSilenceDays           = 3_650
 	MaxAttachments           = 10
 	MaxURLBytes              = 2 << 10 // for an attachment and an item's image
 	MaxItemIDBytes           = 128
 	MaxDataBytes             = 4 << 10
-	maxEverBlocked           = 100_000 // by one user, including the unblocked
+	maxEverBlocked           = 100_000 // users whom one user has ever blocked
 	maxMediaTypeBytes        = 128
 	maxMessageTypeBytes      = 64
 )

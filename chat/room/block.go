@@ -113,7 +113,8 @@ func (s *State) isBlockedIn(r *room, sender string) bool {
 }
 
 // pairHasBlock reports whether either user of a direct room blocks the other. Such a room accepts
-// only essential system messages, or a blocked seller could trigger one with every price change.
+// only essential system messages. Otherwise, a blocked seller could still reach the buyer, for
+// example through the system message that announces a price change.
 func (s *State) pairHasBlock(r *room) bool {
 	pair := s.directPair(r)
 	return len(pair) == 2 && s.BlockBetween(pair[0], pair[1])
@@ -129,6 +130,7 @@ func (s *State) canSee(u *user, r *room, m messageInfo) bool {
 		return true
 	}
 	block := u.blocks[s.userNames[m.author]]
+	// A block hides only the messages that were sent or edited after it.
 	return !block.on || max(m.id, s.latestEdit(r, m).at) < block.at
 }
 
@@ -154,13 +156,14 @@ func (update *Update) messageID() ID {
 	return 0
 }
 
-// filterUpdates removes the updates that the user may not receive, and returns the rest.
+// filterUpdates removes the updates that the user is not allowed to receive, and returns the rest.
 func (s *State) filterUpdates(name string, updates []Update) []Update {
 	return slices.DeleteFunc(updates, func(update Update) bool { return !s.CanReceive(name, &update) })
 }
 
-// Audience returns the sorted names of the members who may receive an update. If every member may,
-// all is true and names can be nil. That is the common case, and it is cheap to detect.
+// Audience returns the sorted names of the members who are allowed to receive an update. If all
+// members are, then all is true and names can be nil. That is the common case, and it is cheap to
+// detect.
 func (s *State) Audience(update *Update) (names []string, all bool) {
 	id := update.messageID()
 	if id != 0 && len(s.oldestVisible) > 0 && s.isExpired(s.rooms[update.Room], id) {

@@ -6,7 +6,8 @@ import (
 	"dongne/internal/text"
 )
 
-// maxChannelsScanned limits the work for one page of Channels, during which writes wait.
+// maxChannelsScanned limits the work for one page of Channels, because writes have to wait while
+// the page is collected.
 const maxChannelsScanned = 2_000
 
 // ChannelSummary is the public information about a channel.
@@ -19,9 +20,11 @@ type ChannelSummary struct {
 }
 
 // Channels returns up to limit channels that a user can join or has joined, in the order of their
-// IDs, starting after the given ID. It returns only those whose name contains filter, which must be
-// UTF-8, ignoring case. Pass next as after to continue; it is 0 at the end. A page can be short or
-// empty before the end.
+// IDs, starting after the given ID. It returns only channels whose name contains the filter text,
+// ignoring case. The filter must be valid UTF-8.
+//
+// To get the next page, call Channels again with after set to the returned next. On the last page,
+// next is 0. Earlier pages can be short or even empty.
 func (s *State) Channels(
 	user, filter string, after ID, limit int,
 ) (page []ChannelSummary, next ID) {
@@ -48,7 +51,8 @@ func (s *State) Channels(
 }
 
 // isOpenTo reports whether a channel is offered to a user who is not a member. A channel that
-// everyone has left is not, because the next user to join would own it and its history.
+// everyone has left is not offered, because the next user to join would become its owner and gain
+// access to its history.
 func (s *State) isOpenTo(r *room, user string) bool {
 	return r.memberCount > 0 && r.memberCount < MaxMembers && !s.IsBlocking(s.owner(r), user)
 }

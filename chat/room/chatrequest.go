@@ -75,9 +75,10 @@ func areContacts(a, b *user) bool {
 	return false
 }
 
-// checkRoomLimits returns ErrFull if sender cannot add the named user to another room. Chat
-// requests have their own limits, per sender and in total, so that a flood of them does not lock
-// out the user's contacts, and one non-contact does not lock out the rest.
+// checkRoomLimits returns ErrFull if the sender cannot add the named user to another room. Chat
+// requests have two limits of their own. The total limit keeps a flood of requests from using up
+// the rooms that the user's contacts need. The limit per sender keeps one non-contact from using up
+// the total.
 func (s *State) checkRoomLimits(name, sender string, isRequest bool) error {
 	u := s.users[name]
 	if u == nil || len(u.rooms) < MaxChatRequestsPerSender {
@@ -138,7 +139,8 @@ func (s *State) replayChatRequest(name string, e *Event) []Update {
 }
 
 // replayAcceptance returns an update if the named user accepted a chat request on another device.
-// The arguments by and accepts are the author of the missed event and its Accepts flag.
+// The author and accepts arguments are the By and Accepts fields of the event that their stream
+// missed.
 func (s *State) replayAcceptance(name, author string, roomID ID, accepts bool) []Update {
 	if !accepts || name != author {
 		return nil

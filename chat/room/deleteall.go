@@ -38,13 +38,17 @@ func (u *user) deletedBefore(roomID ID) ID {
 	return end
 }
 
-// Streams get a reset instead of an update for each deleted message if there are more than
-// maxDeletedUpdates, or if it takes a scan of more than maxDeletionsScanned messages to find them.
+// These constants limit the work of notifying streams of a DeletedAll event. Streams normally get
+// one update for each deleted message. They get a single reset instead if more than
+// maxDeletedUpdates messages were deleted, or if finding them requires scanning more than
+// maxDeletionsScanned messages.
 const (
 	maxDeletedUpdates   = 100
 	maxDeletionsScanned = 50_000
 )
 
+// applyDeletedAll applies a DeletedAll event. It collects the updates before it stores the
+// deletion, so that it can skip the messages that were already deleted.
 func (s *State) applyDeletedAll(record uint32, e *Event) []Update {
 	author := s.ensureUser(e.Target)
 	d := newDeleteAll(e, record)
@@ -57,6 +61,7 @@ func (s *State) applyDeletedAll(record uint32, e *Event) []Update {
 	if ok {
 		return updates
 	}
+	// There are too many deleted messages to list, so reset the members of the affected rooms.
 	affected := make(map[string]struct{})
 	for _, part := range ranges {
 		for number, member := range part.room.membership.all() {
@@ -90,14 +95,14 @@ func (s *State) storeDeleteAll(u *user, d deleteAll) {
 	u.deleteAlls = append(u.deleteAlls, d)
 }
 
-// A roomRange is a part of a room's messages.
+// A roomRange selects the messages of one room whose IDs are in a range.
 type roomRange struct {
 	room *room
 	idRange
 }
 
-// appendRange appends the part of a room, starting at the ID from, in which d may delete messages of
-// the author. It appends nothing if there is no such part.
+// appendRange appends the range of IDs in which the deletion d can affect the author's messages in
+// a room. The range starts no earlier than minID. If the range is empty, nothing is appended.
 func (d deleteAll) appendRange(ranges []roomRange, r *room, author *user, minID ID) []roomRange {
 	posts := r.posts.get(author.number)
 	ids := idRange{first: max(posts.first, minID), last: min(posts.last, idBefore(d.at))}

@@ -58,9 +58,10 @@ func exceedsKeyRetention(earlier, later ID) bool {
 	return later.UnixMilli()-earlier.UnixMilli() > KeyRetention.Milliseconds()
 }
 
-// findSameRequest returns the sorted IDs of the message e and the other messages that its request
-// created, or nil if there are no others. It stops at a gap of more than KeyRetention between two
-// of them, because messages beyond such a gap cannot affect which ones are duplicates.
+// findSameRequest returns the sorted IDs of the message that e posts and of the other messages that
+// the same request created. It returns nil if the idempotency key has not been used before. The
+// search stops at a gap of more than KeyRetention between two of these messages, because messages
+// beyond such a gap cannot affect which ones are duplicates.
 func (s *State) findSameRequest(r *room, e *Event) []ID {
 	if e.KeyHash == 0 {
 		return nil

@@ -37,7 +37,8 @@ type Event struct {
 	RequestHash uint64 `json:"kb,omitempty"`
 
 	// At is the time of the event, and SentAt is the time of the message that it edits, in Unix
-	// milliseconds. Each is set only if the time in the corresponding ID is ahead (see Stamp).
+	// milliseconds. These times are normally taken from the IDs, so each field is set only if the
+	// time in the corresponding ID was ahead of the clock (see Stamp).
 	At     int64 `json:"at,omitempty"`
 	SentAt int64 `json:"sa,omitempty"`
 
@@ -63,18 +64,19 @@ type Event struct {
 	// is empty with a shared store, where the order of the log shows which events came before.
 	Seen string `json:"se,omitempty"`
 
-	// Gone lists the named users whose accounts are deleted or disabled. The caller sets it before
-	// Accept, which does not add them to a room.
+	// Gone lists the users in this event whose accounts are deleted or disabled. The caller sets it
+	// before Accept, which rejects a request to add them to a room.
 	Gone []string `json:"-"`
 
-	// Essential lets a system message pass a block. The caller sets it before Accept.
+	// Essential allows a system message in a direct room even if one user blocks the other. The
+	// caller sets it before Accept.
 	Essential bool `json:"-"`
 
 	// HadRecord reports whether Seen covers a record of the local log. The caller sets it before
 	// Apply. If it is nil, all records count as covered.
 	HadRecord func(record uint32) bool `json:"-"`
-	// HadBelow is an ID below which Seen covers every message in the local log. It is optional, and
-	// spares Apply a scan of the older messages.
+	// HadBelow is an ID such that Seen covers every local message with a smaller ID. It is
+	// optional, and saves Apply from scanning those older messages.
 	HadBelow ID `json:"-"`
 }
 

@@ -5,7 +5,7 @@ import "encoding/json"
 // A user's data is exported in small batches, because writes wait while a batch is collected. These
 // are the limits for one batch.
 const (
-	maxExportRooms           = 50 // each lists up to MaxMembers names
+	maxExportRooms           = 50 // each room lists up to MaxMembers names
 	maxExportRoomsScanned    = 10_000
 	maxExportMessages        = 200
 	maxExportMessagesScanned = 100_000
@@ -31,12 +31,12 @@ type ExportedRoom struct {
 // An ExportCursor is a position in an export, which visits rooms in the order in which this node
 // first saw them. The zero value is the start.
 type ExportCursor struct {
-	roomNumber int // room number
-	after      ID  // the last message scanned in that room
+	roomNumber int
+	after      ID // the last message that was scanned in that room
 }
 
 // ExportRooms returns the next batch of rooms in which a user is or was a member. If more is true,
-// call it again with next. A batch can be empty before the end.
+// call it again with the returned cursor. A batch can be empty even if more is true.
 func (s *State) ExportRooms(
 	name string, from ExportCursor,
 ) (rooms []ExportedRoom, next ExportCursor, more bool) {
@@ -78,9 +78,9 @@ func (s *State) exportRoom(r *room, u *user) ExportedRoom {
 }
 
 // ExportMessages returns the next batch of messages that a user wrote. They are all from one room,
-// oldest first. It includes deleted messages and rooms that the user has left, but not duplicates
-// or expired messages. If more is true, call it again with next. A batch can be empty before the
-// end.
+// oldest first. The export includes deleted messages and messages in rooms that the user has left,
+// but not duplicates or expired messages. If more is true, call it again with the returned cursor.
+// A batch can be empty even if more is true.
 func (s *State) ExportMessages(
 	name string, from ExportCursor,
 ) (roomID ID, refs []MessageRef, next ExportCursor, more bool) {

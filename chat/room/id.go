@@ -17,7 +17,8 @@ import (
 // characters and sorts in the same order as the number.
 //
 // The ID of a direct room is instead a hash of its two users and its item, so that both sides of a
-// network partition create the same room. Its top bit is set, which no clock does before 2089.
+// network partition create the same room. Such an ID has its top bit set. In a clock value, that
+// bit is zero until the year 2089.
 type ID uint64
 
 const (

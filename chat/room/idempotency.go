@@ -23,8 +23,8 @@ func decodeKeyEntry(value []byte) keyEntry {
 	return keyEntry{requestHash: binary.LittleEndian.Uint64(value), resultID: decodeID(value[8:])}
 }
 
-// SetKey computes the event's hashes from its idempotency key and its current fields. It does nothing
-// if key is empty or the event already has them.
+// SetKey computes KeyHash and RequestHash from an idempotency key and the event's current fields.
+// It does nothing if the key is empty or the hashes are already set.
 func (e *Event) SetKey(key string) {
 	if key != "" && e.KeyHash == 0 {
 		e.KeyHash = hashKey(e.By, key)

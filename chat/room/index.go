@@ -8,8 +8,9 @@ import (
 	"dongne/internal/history"
 )
 
-// indexes holds the part of the state that grows with the number of messages. Integers are little
-// endian, and a record or user number has 4 bytes.
+// indexes holds the part of the state that grows with the number of messages. The key of an entry
+// consists of a group and an item (see history.Key). Integers are little endian, and a record or
+// user number has 4 bytes.
 //
 //	index        group       item          value
 //	messages     room ID     message ID    author, record, flags (1 byte)
@@ -18,8 +19,9 @@ import (
 //	duplicates   original    duplicate     none; the entry is outdated unless originals agrees
 //	keys         key hash    event ID      request hash, result ID
 //
-// A message's flags show which of the other indexes have entries for it, so a scan of ordinary
-// messages reads only the first one.
+// An entry in the duplicates index is never removed, so check it against the originals index. A
+// message's flags show which of the other indexes have entries for it, so a scan of ordinary
+// messages reads only the messages index.
 type indexes struct {
 	messages, edits, originals, duplicates, keys *history.Index
 }
@@ -48,7 +50,7 @@ func indexKey(group, item ID) history.Key {
 type messageInfo struct {
 	id     ID
 	author uint32 // user number
-	record uint32 // the Posted event
+	record uint32 // record number of the Posted event
 	flags  byte
 }
 
@@ -120,7 +122,8 @@ func (s *State) lookup(r *room, id ID) (messageInfo, bool) {
 	return m, m.isPosted()
 }
 
-// idBefore returns the argument for messagesAfter that makes it start at the given ID.
+// idBefore returns the ID that precedes id, or 0 if there is none. Pass the result to messagesAfter
+// to start a scan at id itself.
 func idBefore(id ID) ID { return max(id, 1) - 1 }
 
 // messagesAfter returns the messages whose IDs are greater than id, oldest first.

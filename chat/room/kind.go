@@ -29,7 +29,7 @@ const (
 // rules holds the functions that implement one kind of event.
 type rules struct {
 	// check validates a request and fills in the fields of the event that depend on the state. It
-	// returns unchanged if the event would have no effect, and an error if it is not allowed.
+	// reports whether the event would have no effect, and returns an error if it is not allowed.
 	check func(s *State, e *Event) (unchanged bool, err error)
 
 	// apply applies the event and returns the resulting updates. It cannot reject the event,
@@ -72,6 +72,6 @@ func (k Kind) rules() rules {
 	return rules{}
 }
 
-// checkNothing accepts every request, even one that changes nothing here: another node may have
-// messages, or a silence, that this node has not received yet.
+// checkNothing accepts every request, even one that changes nothing on this node. Another node
+// might have messages to delete, or a silence to lift, that this node has not received yet.
 func (s *State) checkNothing(*Event) (unchanged bool, err error) { return false, nil }

@@ -135,7 +135,7 @@ func (s *State) applyLeftDirect(_ uint32, e *Event) []Update {
 	return makePrivate(updates)
 }
 
-// missedMessage reports whether the room has a message that the node of the event did not have.
+// missedMessage reports whether the room has a message that was missing on the node that wrote e.
 func (s *State) missedMessage(r *room, e *Event) bool {
 	for range s.missedMessages(r, e, 0, math.MaxUint64) {
 		return true
@@ -143,7 +143,8 @@ func (s *State) missedMessage(r *room, e *Event) bool {
 	return false
 }
 
-// replayLeftDirect is called only for current members, so a user who left has since rejoined.
+// replayLeftDirect tells the user who left a direct room that they are a member again. Replay calls
+// it only for current members, so that user must have rejoined since the event.
 func (s *State) replayLeftDirect(name string, e *Event) []Update {
 	if e.Target != name {
 		return nil
@@ -179,9 +180,9 @@ func (s *State) rejoinDirect(r *room) []Update {
 	return makePrivate(updates)
 }
 
-// replayRejoin returns an update if the missed message e may have brought the user back into a
-// direct room. That is true of the first message after they left, and of any earlier message,
-// because it may have arrived late.
+// replayRejoin returns an update if the missed message e might have brought the user back into a
+// direct room. The first message after they left does that. So can a message from before they left,
+// if it arrived late.
 func (s *State) replayRejoin(name string, r *room, e *Event) []Update {
 	leftAt := r.membership.get(s.users[name].number).at
 	if r.kind != Direct || leftAt == r.created {

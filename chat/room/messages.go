@@ -239,7 +239,7 @@ func isLink(text string) bool {
 		return false
 	}
 	if path, ok := strings.CutPrefix(text, "/"); ok {
-		// For a browser, both //host and /\host name another host.
+		// Browsers treat both //host and /\host as a link to another host.
 		return !strings.HasPrefix(path, "/") && !strings.HasPrefix(path, `\`)
 	}
 	return u.Host != "" && (u.Scheme == "https" || u.Scheme == "http")
@@ -286,7 +286,7 @@ func (s *State) applyPosted(record uint32, e *Event) []Update {
 	return append(updates, s.messageUpdate("message", r, m, e))
 }
 
-// extendPostRange updates r.posts for a message that has just arrived.
+// extendPostRange extends the author's range in r.posts to include a message that has just arrived.
 func (r *room) extendPostRange(m messageInfo) {
 	posts := r.posts.get(m.author)
 	posts.first = min(cmp.Or(posts.first, m.id), m.id)
@@ -296,6 +296,8 @@ func (r *room) extendPostRange(m messageInfo) {
 
 func (s *State) applyEdited(record uint32, e *Event) []Update {
 	r := s.mutableRoom(e.Room)
+	// The edit is stored with the message that it names, which can be a duplicate. The update below
+	// is for the original.
 	target := s.loadMessage(r, e.Message)
 	if e.ID <= s.loadEdit(r, target).at {
 		return nil
@@ -310,6 +312,8 @@ func (s *State) applyEdited(record uint32, e *Event) []Update {
 
 func (s *State) applyDeleted(_ uint32, e *Event) []Update {
 	r := s.mutableRoom(e.Room)
+	// As with an edit, the flag is stored with the message that the event names, and the update is
+	// for the original.
 	m, found := s.lookup(r, e.Message)
 	wasDeleted := s.isDeleted(r, m)
 	target := s.loadMessage(r, e.Message)
@@ -321,9 +325,9 @@ func (s *State) applyDeleted(_ uint32, e *Event) []Update {
 	return []Update{s.deletedUpdate(r, m)}
 }
 
-// messageUpdate returns an update with the current content of a message. If posted is the message's
-// own event and there are no edits, the update has the content itself. Otherwise it has a
-// StoredMessage. posted may be nil.
+// messageUpdate returns an update with the current content of a message. If the posted argument is
+// the event that created the message, and there are no edits, the update contains a Message.
+// Otherwise, or if posted is nil, it contains a StoredMessage that the caller has to load.
 func (s *State) messageUpdate(updateName string, r *room, m messageInfo, posted *Event) Update {
 	if latest := s.latestEdit(r, m); latest.at != 0 {
 		return Update{Name: updateName, Room: r.id, Data: StoredMessage{latest.record, m.id}}
@@ -382,7 +386,8 @@ func (s *State) changeUpdates(r *room, m messageInfo) []Update {
 }
 
 // A StoredMessage takes the place of a Message in Update.Data if the content has to be loaded
-// first. Read the event at Record and call its ToMessage method with ID.
+// first. To load it, read the event with the record number Record, and pass ID to its ToMessage
+// method.
 type StoredMessage struct {
 	Record uint32
 	ID     ID

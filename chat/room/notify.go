@@ -63,7 +63,7 @@ func (s *State) Recipients(
 		return ref, nil, true
 	}
 	for _, name := range names {
-		// History still shows a message that is older than a block, so canSee is not enough.
+		// canSee is not enough here, because it allows messages that were sent before the block.
 		if s.isMember(r, name) && s.canSee(s.users[name], r, m) && !s.IsBlocking(name, ref.Author) {
 			recipients = append(recipients, name)
 		}

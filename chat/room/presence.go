@@ -9,7 +9,7 @@ import (
 // and, except in channels, presence and typing. This traffic grows with the square of the size.
 const MaxSmallRoomMembers = 50
 
-// maxPresenceRooms is the number of a user's rooms in which presence is shared.
+// maxPresenceRooms is the maximum number of one user's rooms that PresencePeers considers.
 const maxPresenceRooms = 500
 
 // CheckTyping returns an error if the user may not send a typing indicator to a room, because they

@@ -11,7 +11,8 @@ import (
 // read position. Such a message is late, and it counts as unread.
 //
 // To detect this, a Read event lists the events that its node had (Event.Seen). Events from a
-// shared store or from earlier versions do not, and cover all messages up to the position.
+// shared store or from earlier versions have no such list. They mark all messages up to the
+// position as read.
 
 // A ReadPosition is the message up to which a user has read a room.
 type ReadPosition struct {
@@ -32,8 +33,8 @@ func (e *Event) hadMessage(m messageInfo) bool {
 	return e.HadRecord == nil || e.HadRecord(m.record)
 }
 
-// missedMessages returns the messages after an ID, up to and including upTo, that the node of the
-// event did not have, oldest first.
+// missedMessages returns the messages that were missing on the node that wrote e, oldest first. It
+// considers only IDs in the range (after, upTo].
 func (s *State) missedMessages(r *room, e *Event, after, upTo ID) iter.Seq[messageInfo] {
 	return func(yield func(messageInfo) bool) {
 		if e.HadRecord == nil {
@@ -125,6 +126,7 @@ func (s *State) applyReads(_ uint32, e *Event) []Update {
 			continue
 		}
 		update := readUpdate(r.id, p.User, position)
+		// Large rooms do not share read positions.
 		// If only late messages were read, that matters only to the user's other devices.
 		if r.memberCount > MaxSmallRoomMembers || !moved {
 			update.OnlyUser = p.User
@@ -134,8 +136,8 @@ func (s *State) applyReads(_ uint32, e *Event) []Update {
 	return updates
 }
 
-// markRead records that a user has read up to a message. The messages that the node of the event e
-// did not have remain unread, up to MaxUnread of them.
+// markRead records that a user has read up to a message. The messages that were missing on the node
+// that wrote e become late messages and remain unread. At most MaxUnread of them are stored.
 func (s *State) markRead(r *room, u *user, upTo ID, e *Event) {
 	old := r.reads.get(u.number)
 	next := readState{position: max(old.position, upTo), allThrough: old.allThrough}

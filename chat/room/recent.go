@@ -6,8 +6,9 @@ import (
 )
 
 // RecentMessages scans up to limit messages across all of a user's rooms, newest first, and returns
-// the ones that the user can see and that are not deleted. The scan starts below the ID before, or
-// at the newest message if before is 0. Pass next as before to continue. It is 0 at the end.
+// the ones that the user can see and that are not deleted. It scans only IDs less than beforeID, or
+// all messages if beforeID is 0. To continue, pass the returned next as beforeID. After the last
+// message, next is 0.
 func (s *State) RecentMessages(name string, beforeID ID, limit int) (refs []MessageRef, next ID) {
 	u := s.users[name]
 	if u == nil {

@@ -9,7 +9,7 @@ import (
 // it can reject a corrupt count before anything is allocated for it.
 const (
 	idBytes        = 8
-	minNumberBytes = 1 // also the minimum for a user, a time, a string and a list
+	minNumberBytes = 1 // a user number, a time, a string and a list have this minimum too
 	minToggleBytes = 2*minNumberBytes + idBytes
 	minRoomBytes   = 34
 )

@@ -10,9 +10,10 @@ import (
 	"dongne/internal/units"
 )
 
-// Retention is how long messages stay visible in each kind of room. Messages in a kind without an
-// entry never expire. A message's age comes from its ID, so nodes with the same retention agree.
-// Expiry is not stored, so a longer retention shows expired messages again unless they were erased.
+// Retention is how long messages stay visible in each kind of room. If a kind of room has no entry,
+// its messages never expire. A message's age is computed from its ID, so nodes with the same
+// retention hide the same messages. Expiry is not stored, so a longer retention shows expired
+// messages again unless they were erased.
 type Retention map[RoomKind]time.Duration
 
 const (

@@ -152,7 +152,8 @@ func (s *State) checkRoomChange(e *Event) (unchanged bool, err error) {
 	case r.kind == Channel && s.owner(r) != e.By:
 		return false, fmt.Errorf("%w: only the owner can change a channel's name or data", ErrForbidden)
 	case r.kind != Channel && s.isBlockedIn(r, e.By):
-		// Unlike a message, a name cannot be hidden from only the member who blocks its author.
+		// A message can be hidden from a member who blocks its author, but a room's name or data
+		// cannot. The change is therefore rejected.
 		return false, ErrBlocked
 	}
 	sameName := e.Kind == DataChanged || r.name == e.Name

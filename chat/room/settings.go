@@ -60,8 +60,8 @@ func (s *State) applySettings(_ uint32, e *Event) []Update {
 	return []Update{r.settingsUpdate(e.By, u)}
 }
 
-// isHidden reports whether the user has hidden the room and no message has arrived since. activity
-// is the result of s.activity.
+// isHidden reports whether the user has hidden the room and no message has arrived since. The
+// activity argument must be the result of s.activity(r, u).
 func (s *State) isHidden(r *room, u *user, activity ID) bool {
 	settings := r.settings.get(u.number)
 	return settings.Hidden && activity <= settings.at && len(r.late.get(u.number)) == 0

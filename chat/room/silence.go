@@ -41,7 +41,8 @@ func (s *State) applySilenced(_ uint32, e *Event) []Update {
 }
 
 // CheckSilence returns ErrSilenced, with the end of the silence, if the user is silenced at the
-// given time. It is separate from Accept, which has only the time in an ID, and that can be ahead.
+// given time. Accept cannot do this check, because it knows only the time in the event's ID, which
+// can be ahead of the real time.
 func (s *State) CheckSilence(name string, now time.Time) error {
 	u := s.users[name]
 	if u == nil || s.silences[u.number].until <= Time(now.UnixMilli()) {

@@ -107,7 +107,8 @@ func (snap *Snapshot) AppendBinary(b []byte) []byte {
 	for _, r := range snap.rooms {
 		size += len(r)
 	}
-	b = append(make([]byte, 0, len(b)+size), b...) // growing it would allocate a quarter more
+	// Allocate the exact size. Letting append grow the slice would allocate about 25% too much.
+	b = append(make([]byte, 0, len(b)+size), b...)
 	for _, r := range snap.rooms {
 		b = append(b, r...)
 	}

@@ -12,10 +12,11 @@ const maxBlockIDs = 1024
 // sortedIDs holds distinct IDs in ascending order. Shards are replayed one after another, so IDs
 // arrive out of order. They are stored in blocks so that an insertion moves only one block's IDs.
 type sortedIDs struct {
-	blocks [][]ID // none is empty
+	blocks [][]ID // no block is empty
 }
 
-// find returns the position that follows all IDs up to and including id. There must be a block.
+// find returns the block and the index in it at which id would be inserted, after any equal ID. s
+// must not be empty.
 func (s *sortedIDs) find(id ID) (block, i int) {
 	block = sort.Search(len(s.blocks)-1, func(b int) bool { return s.blocks[b+1][0] > id })
 	ids := s.blocks[block]

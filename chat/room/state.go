@@ -12,9 +12,9 @@
 // of several duplicate messages wins.
 //
 // Rooms, users and their relations are in memory. Everything that grows with the number of messages
-// is in a [history.Store] (see index.go), so any method that looks at messages or idempotency keys
-// may panic as that package describes. The state does not hold message text. It has the record
-// number of each message, and the caller loads the text when it is needed.
+// is in a [history.Store] (see index.go). A Store panics if its files are damaged, so any method
+// that reads messages or idempotency keys can panic too. The state does not hold message text. It
+// has the record number of each message, and the caller loads the text when it is needed.
 //
 // The package uses these terms:
 //
@@ -42,10 +42,10 @@ type State struct {
 
 	silences map[uint32]silence // by user number
 
-	// These lists spare snapshots and queries a scan of all users.
-	usersWithBlocks    []*user // have ever blocked a user
-	usersWithRequests  []*user // have ever sent a chat request
-	usersWithDeleteAll []*user // have had all their messages deleted
+	// With these lists, snapshots and queries do not have to scan all users.
+	usersWithBlocks    []*user // users who have ever blocked another user
+	usersWithRequests  []*user // users who have ever sent a chat request
+	usersWithDeleteAll []*user // users who have had all their messages deleted
 
 	snapshot *Snapshot // the snapshot that is still copying rooms, or nil
 }
@@ -55,7 +55,7 @@ type user struct {
 	rooms        []*room           // current memberships, in no particular order
 	blocks       map[string]toggle // by the name of the blocked user; may be nil
 	blockerCount int               // how many users block this user
-	sentRequests []sentRequests    // of the last day; nil if the user never sent a chat request
+	sentRequests []sentRequests    // sent in the last day; nil if the user never sent any
 	deleteAlls   []deleteAll       // at most one for each shard
 }
 
@@ -76,7 +76,7 @@ type room struct {
 	// These fields summarize the room's part of the message index, so that most operations need not
 	// read it.
 	newest       messageInfo // the message with the highest ID, or the zero value
-	highestID    ID          // of any entry, even if its message has not arrived
+	highestID    ID          // the highest ID in the index, even if only an edit or deletion arrived
 	lateArrivals int         // see State.LateArrivals
 
 	membership userMap[toggle] // includes former members
@@ -137,8 +137,9 @@ func (s *State) ensureUser(name string) *user {
 	return u
 }
 
-// mutableRoom returns a room that the caller is about to change, after a snapshot in progress has
-// copied it. It creates the room if necessary, because a message can arrive before its room.
+// mutableRoom returns a room that the caller is about to change. If a snapshot is in progress, it
+// first copies the room into the snapshot. It creates the room if necessary, because a message can
+// arrive before its room.
 func (s *State) mutableRoom(id ID) *room {
 	r := s.rooms[id]
 	if r == nil {

@@ -37,8 +37,9 @@ type Room struct {
 	Latest MessageRef `json:"-"` // the caller loads this message into Last
 }
 
-// A MessageRef locates the current content of a message in the log. Unless Deleted is true, read
-// the event at Record and call its ToMessage method with ID.
+// A MessageRef locates the current content of a message in the log. To load the content, read the
+// event with the record number Record, and pass ID to its ToMessage method. If Deleted is true,
+// there is no content to load.
 type MessageRef struct {
 	ID      ID
 	Record  uint32
@@ -111,8 +112,9 @@ type Unread struct {
 	Rooms    int `json:"rooms"`
 }
 
-// Unread counts a user's unread messages in the listed rooms that are not quiet. It stops at
-// MaxUnread messages.
+// Unread counts a user's unread messages in the rooms that appear in their default room list. It
+// skips muted rooms and pending group or channel requests (see isQuietFor), and stops at MaxUnread
+// messages.
 func (s *State) Unread(name string) Unread {
 	var total Unread
 	u := s.users[name]
@@ -264,10 +266,10 @@ func (s *State) messageRef(r *room, m messageInfo) MessageRef {
 	return MessageRef{ID: m.id, Record: record, Author: author, Deleted: s.isDeleted(r, m)}
 }
 
-// History returns up to limit messages of a room, oldest first. They lie strictly between the IDs
-// after and before, where 0 means no bound. If after is set, History returns the first messages in
-// that range, and otherwise the last ones. It reports whether the range has more messages, and
-// fails with ErrRoomUnknown or ErrNotMember.
+// History returns up to limit messages of a room, oldest first. Their IDs are greater than afterID
+// and less than beforeID, where 0 means no bound. If afterID is set, History returns the first
+// messages in that range, and otherwise the last ones. It reports whether the range has more
+// messages, and fails with ErrRoomUnknown or ErrNotMember.
 func (s *State) History(
 	roomID ID, name string, beforeID, afterID ID, limit int,
 ) (refs []MessageRef, more bool, err error) {
