@@ -67,7 +67,8 @@ func (s *State) Accept(e *Event, key string, id ID) (result Result, done bool, e
 	}
 	e.ID = id
 	unchanged, err := e.Kind.rules().check(s, e)
-	return Result{ID: e.resultID(), NoChange: unchanged}, err != nil || unchanged, err
+	done = err != nil || unchanged
+	return Result{ID: e.resultID(), NoChange: unchanged}, done, err
 }
 
 // Result returns the result of the request that wrote the event.

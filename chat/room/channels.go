@@ -44,7 +44,13 @@ func (s *State) Channels(
 		}
 		joined := s.isMember(r, user)
 		if joined || s.isOpenTo(r, user) {
-			page = append(page, ChannelSummary{r.id, r.name, r.memberCount, r.createdAt, joined})
+			page = append(page, ChannelSummary{
+				ID:          r.id,
+				Name:        r.name,
+				MemberCount: r.memberCount,
+				CreatedAt:   r.createdAt,
+				Joined:      joined,
+			})
 		}
 	}
 	return page, 0

@@ -12,9 +12,9 @@ import (
 
 // A deleteAll is the part of a DeletedAll event that stays in memory.
 type deleteAll struct {
-	at     ID
-	shards int // the number of shards, or 0 if the event covers all rooms
-	record uint32
+	at     ID     // the ID of the event
+	shards int    // the number of shards, or 0 if the event covers all rooms
+	record uint32 // the record number of the event
 }
 
 func newDeleteAll(e *Event, record uint32) deleteAll {
@@ -147,7 +147,8 @@ func (s *State) replayDeletedAll(name string, e *Event) []Update {
 	for _, roomID := range s.RoomIDs(name) {
 		ranges = d.appendRange(ranges, s.rooms[roomID], author, 0)
 	}
-	updates, ok := s.deletedUpdates(ranges, author, func(*room, messageInfo) bool { return false })
+	skipNone := func(*room, messageInfo) bool { return false }
+	updates, ok := s.deletedUpdates(ranges, author, skipNone)
 	if !ok {
 		return []Update{resetUpdate(name)}
 	}

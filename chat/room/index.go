@@ -27,7 +27,7 @@ type indexes struct {
 }
 
 const (
-	messageBytes = 4 + 4 + 1
+	messageBytes = 4 + 4 + 1 // author, record and flags
 	editBytes    = idBytes + 4
 )
 
@@ -145,8 +145,13 @@ func (s *State) messagesAfter(r *room, id ID) iter.Seq[messageInfo] {
 // index if the caller stops at the room's newest message.
 func (s *State) messagesBefore(r *room, id ID) iter.Seq[messageInfo] {
 	return func(yield func(messageInfo) bool) {
-		if !r.newest.isPosted() || r.newest.id < id && !yield(r.newest) {
-			return
+		if !r.newest.isPosted() {
+			return // the room has no messages
+		}
+		if r.newest.id < id {
+			if !yield(r.newest) {
+				return
+			}
 		}
 		end := min(id, r.newest.id)
 		if end == 0 {

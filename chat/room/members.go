@@ -110,14 +110,16 @@ func (s *State) owner(r *room) string {
 	if r.membership.get(creator.number) == (toggle{on: true, at: r.created}) {
 		return r.creator // the creator has never left
 	}
-	owner, joinedAt := r.creator, ID(0)
+	owner, ownerJoinedAt := r.creator, ID(0)
 	for number, member := range r.membership.all() {
 		if !member.on {
 			continue
 		}
 		name := s.userNames[number]
-		if joinedAt == 0 || member.at < joinedAt || (member.at == joinedAt && name < owner) {
-			owner, joinedAt = name, member.at
+		joinedEarlier := ownerJoinedAt == 0 || member.at < ownerJoinedAt
+		winsTie := member.at == ownerJoinedAt && name < owner
+		if joinedEarlier || winsTie {
+			owner, ownerJoinedAt = name, member.at
 		}
 	}
 	return owner
@@ -131,7 +133,8 @@ func (s *State) applyLeftDirect(_ uint32, e *Event) []Update {
 	if e.ID < r.membership.get(u.number).at {
 		return nil
 	}
-	updates := s.setMember(r, e.Target, s.missedMessage(r, e), e.ID)
+	staysMember := s.missedMessage(r, e)
+	updates := s.setMember(r, e.Target, staysMember, e.ID)
 	return makePrivate(updates)
 }
 

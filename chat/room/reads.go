@@ -41,7 +41,13 @@ func (s *State) missedMessages(r *room, e *Event, after, upTo ID) iter.Seq[messa
 			return
 		}
 		for m := range s.messagesAfter(r, max(after, idBefore(e.HadBelow))) {
-			if m.id > upTo || !e.hadMessage(m) && !yield(m) {
+			if m.id > upTo {
+				return
+			}
+			if e.hadMessage(m) {
+				continue
+			}
+			if !yield(m) {
 				return
 			}
 		}

@@ -83,6 +83,10 @@ type SettingsUpdate struct {
 }
 
 func (r *room) settingsUpdate(name string, u *user) Update {
-	data := SettingsUpdate{r.id, r.isRequestFor(u), r.settings.get(u.number).Settings}
+	data := SettingsUpdate{
+		Room:     r.id,
+		Request:  r.isRequestFor(u),
+		Settings: r.settings.get(u.number).Settings,
+	}
 	return Update{Name: "settings", Room: r.id, OnlyUser: name, Data: data}
 }
