@@ -28,23 +28,23 @@ type Changes struct {
 func (n *Node) ChangesSince(
 	ctx context.Context, id room.ID, user, position string, limit int,
 ) (Changes, error) {
-	at, err := parseCursor(position)
+	start, err := parseCursor(position)
 	if err != nil {
 		return Changes{}, err
 	}
-	n.catchUp(ctx, at.seen)
+	n.catchUp(ctx, start.seen)
 	var changes Changes
 	var missed []record
 	err = n.view(func() (err error) {
 		changes.Position = n.position.text
-		missed, err = n.missedInRoom(id, user, at)
+		missed, err = n.missedInRoom(id, user, start)
 		return err
 	})
 	if err != nil {
 		return Changes{}, err
 	}
 	var ids []room.ID
-	var page []record // the covered records, if there is another page
+	var consumed []record // the covered records, if there is another page
 	for i, r := range missed {
 		e, err := n.cachedEvent(r.number)
 		if errors.Is(err, room.ErrCorrupt) {
@@ -57,15 +57,15 @@ func (n *Node) ChangesSince(
 			ids = append(ids, message)
 		}
 		if len(ids) == limit && i+1 < len(missed) {
-			page = missed[:i+1]
+			consumed = missed[:i+1]
 			break
 		}
 	}
 	var refs []room.MessageRef
 	var events [][]byte
 	err = n.view(func() (err error) {
-		if page != nil {
-			changes.Position = n.positionAfter(at, page)
+		if consumed != nil {
+			changes.Position = n.positionAfter(start, consumed)
 			changes.Next = changes.Position
 		}
 		refs, err = n.state.Messages(id, user, ids)
@@ -81,11 +81,11 @@ func (n *Node) ChangesSince(
 
 // missedInRoom returns a room's records that a cursor does not cover. It fails if the user is not a
 // member, or with ErrPositionGone. Call it inside n.view.
-func (n *Node) missedInRoom(id room.ID, user string, at cursor) ([]record, error) {
+func (n *Node) missedInRoom(id room.ID, user string, start cursor) ([]record, error) {
 	if _, err := n.state.Messages(id, user, nil); err != nil { // checks the membership
 		return nil, err
 	}
-	numbers, reset := n.missedSince(user, at)
+	numbers, reset := n.missedSince(user, start)
 	if reset != nil {
 		return nil, fmt.Errorf("%w: %s", ErrPositionGone, reset.Reason)
 	}
@@ -103,8 +103,8 @@ func (n *Node) missedInRoom(id room.ID, user string, at cursor) ([]record, error
 
 // positionAfter returns the text of a cursor after advancing it past the given records. Call it
 // inside n.view.
-func (n *Node) positionAfter(at cursor, records []record) string {
-	seen := at.seen.Clone()
+func (n *Node) positionAfter(start cursor, records []record) string {
+	seen := start.seen.Clone()
 	for _, r := range records {
 		seen[n.journal.origins[r.origin].origin] = uint64(r.seq)
 	}

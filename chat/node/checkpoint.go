@@ -96,14 +96,14 @@ func (n *Node) loadState(h *history.Store, state []byte) error {
 	n.journal = newJournal(h)
 	if state == nil {
 		n.state = room.New(h)
-		n.corrupt = 0
+		n.corruptEntries = 0
 		for _, p := range n.progress {
 			p.latest = 0
 		}
 		return nil
 	}
 	r := wire.NewReader(state)
-	n.corrupt = int(r.Uvarint())
+	n.corruptEntries = int(r.Uvarint())
 	for _, p := range n.progress {
 		p.latest = room.ID(r.Uint64())
 	}
@@ -119,7 +119,7 @@ func (n *Node) loadState(h *history.Store, state []byte) error {
 
 // captureState implements checkpoint.Config.Capture.
 func (n *Node) captureState() (encode func() []byte) {
-	b := binary.AppendUvarint(nil, uint64(n.corrupt))
+	b := binary.AppendUvarint(nil, uint64(n.corruptEntries))
 	for _, p := range n.progress {
 		b = binary.LittleEndian.AppendUint64(b, uint64(p.latest))
 	}

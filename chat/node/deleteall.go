@@ -13,12 +13,12 @@ import (
 // DeleteAll deletes all messages that user has sent so far, at the request of by. It returns once
 // the deletion is durable. With shared logs, it writes one event to each shard. If some of those
 // writes fail, repeating the call completes the deletion.
-func (n *Node) DeleteAll(ctx context.Context, by, user, key string) error {
-	allowed := n.deleteAllLimit.allow(by, n.config.Now())
+func (n *Node) DeleteAll(ctx context.Context, requester, user, key string) error {
+	allowed := n.deleteAllLimit.allow(requester, n.config.Now())
 	if !allowed {
 		return fmt.Errorf("%w: at most one request to delete all messages per second", ErrRateLimited)
 	}
-	e := room.Event{Kind: room.DeletedAll, By: by, Target: user, Shards: n.log.shardCount()}
+	e := room.Event{Kind: room.DeletedAll, By: requester, Target: user, Shards: n.log.shardCount()}
 	if e.Shards == 0 {
 		_, err := n.log.write(ctx, &request{event: e, key: key})
 		return err

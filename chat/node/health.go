@@ -22,7 +22,7 @@ func (n *Node) ShardCount() int { return n.log.shardCount() }
 func (n *Node) Metrics(w io.Writer) {
 	streams := n.hub.Stats()
 	n.mu.RLock()
-	entries, catchingUp, corrupt := n.journal.len(), n.catchingUp, n.corrupt
+	entries, catchingUp, corrupt := n.journal.len(), n.catchingUp, n.corruptEntries
 	n.mu.RUnlock()
 	metrics.Gauge(w, "chat_log_entries", "Entries in the log.").Sample(entries)
 	metrics.Gauge(w, "chat_streams", "Open event streams.").Sample(streams.Streams)

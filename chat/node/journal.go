@@ -38,14 +38,14 @@ const defaultMaxRecords = min(math.MaxUint32, math.MaxInt) - 1<<24
 
 // A record describes one entry. Its row has the fields after number in this order, little endian.
 type record struct {
-	number     uint32  // of the row
-	command    uint64  // reference into journal.commands
-	room       room.ID // 0 if the event concerns several rooms, or none
-	length     uint32  // of the command, in bytes
-	eventBytes uint32  // the command ends with the encoded event
-	seq        uint32  // sequence number within the origin
-	origin     uint16  // index in journal.origins
-	check      uint16  // short checksum of the encoded event
+	number       uint32  // of the row
+	command      uint64  // reference into journal.commands
+	room         room.ID // 0 if the event concerns several rooms, or none
+	commandBytes uint32  // of the command, in bytes
+	eventBytes   uint32  // the command ends with the encoded event
+	seq          uint32  // sequence number within the origin
+	origin       uint16  // index in journal.origins
+	checksum     uint16  // short checksum of the encoded event
 }
 
 const (
@@ -121,14 +121,14 @@ func (j *journal) add(id entryID, roomID room.ID, command, event []byte) record 
 		panic(fmt.Sprintf("node: entry %d of %v follows entry %d", id.seq, id.origin, log.lastSeq()))
 	}
 	r := record{
-		number:     uint32(j.len()),
-		command:    j.commands.Append(command),
-		room:       roomID,
-		length:     uint32(len(command)),
-		eventBytes: uint32(len(event)),
-		seq:        uint32(id.seq),
-		origin:     origin,
-		check:      room.ShortChecksum(event),
+		number:       uint32(j.len()),
+		command:      j.commands.Append(command),
+		room:         roomID,
+		commandBytes: uint32(len(command)),
+		eventBytes:   uint32(len(event)),
+		seq:          uint32(id.seq),
+		origin:       origin,
+		checksum:     room.ShortChecksum(event),
 	}
 	var row [recordBytes]byte
 	j.records.Append(r.appendRow(row[:0]))
@@ -140,25 +140,25 @@ func (j *journal) add(id entryID, roomID room.ID, command, event []byte) record 
 func (r record) appendRow(b []byte) []byte {
 	b = binary.LittleEndian.AppendUint64(b, r.command)
 	b = binary.LittleEndian.AppendUint64(b, uint64(r.room))
-	b = binary.LittleEndian.AppendUint32(b, r.length)
+	b = binary.LittleEndian.AppendUint32(b, r.commandBytes)
 	b = binary.LittleEndian.AppendUint32(b, r.eventBytes)
 	b = binary.LittleEndian.AppendUint32(b, r.seq)
 	b = binary.LittleEndian.AppendUint16(b, r.origin)
-	return binary.LittleEndian.AppendUint16(b, r.check)
+	return binary.LittleEndian.AppendUint16(b, r.checksum)
 }
 
 // record returns the record with the given number, which must exist.
 func (j *journal) record(number uint32) record {
 	row := j.records.Row(int(number))
 	return record{
-		number:     number,
-		command:    binary.LittleEndian.Uint64(row),
-		room:       room.ID(binary.LittleEndian.Uint64(row[8:])),
-		length:     binary.LittleEndian.Uint32(row[16:]),
-		eventBytes: binary.LittleEndian.Uint32(row[20:]),
-		seq:        binary.LittleEndian.Uint32(row[24:]),
-		origin:     binary.LittleEndian.Uint16(row[28:]),
-		check:      binary.LittleEndian.Uint16(row[30:]),
+		number:       number,
+		command:      binary.LittleEndian.Uint64(row),
+		room:         room.ID(binary.LittleEndian.Uint64(row[8:])),
+		commandBytes: binary.LittleEndian.Uint32(row[16:]),
+		eventBytes:   binary.LittleEndian.Uint32(row[20:]),
+		seq:          binary.LittleEndian.Uint32(row[24:]),
+		origin:       binary.LittleEndian.Uint16(row[28:]),
+		checksum:     binary.LittleEndian.Uint16(row[30:]),
 	}
 }
 
@@ -166,7 +166,7 @@ func (j *journal) record(number uint32) record {
 // than copying, so most callers do that after they have released Node.mu.
 func (j *journal) copyEvent(number uint32) []byte {
 	r := j.record(number)
-	return bytes.Clone(j.commands.Get(r.command)[r.length-r.eventBytes:])
+	return bytes.Clone(j.commands.Get(r.command)[r.commandBytes-r.eventBytes:])
 }
 
 // checksum returns a checksum of the last entry that a vector covers in each origin. It
@@ -178,15 +178,15 @@ func (j *journal) checksum(seen gossip.Vector) uint64 {
 		if seq > j.have[o] {
 			return 0
 		}
-		sum += checksumTerm(hashOrigin(o), seq, j.entryCheck(o, seq))
+		sum += checksumTerm(hashOrigin(o), seq, j.entryChecksum(o, seq))
 	}
 	return sum
 }
 
-// entryCheck returns the short checksum of an entry, which must be in the journal.
-func (j *journal) entryCheck(o gossip.Origin, seq uint64) uint16 {
+// entryChecksum returns the short checksum of an entry, which must be in the journal.
+func (j *journal) entryChecksum(o gossip.Origin, seq uint64) uint16 {
 	log := j.origins[j.numbers[o]]
-	return j.record(log.recordNumber(seq)).check
+	return j.record(log.recordNumber(seq)).checksum
 }
 
 // contradicts reports whether a client saw different entries under its cursor's sequence numbers.
@@ -206,7 +206,7 @@ func (j *journal) originCommands(o gossip.Origin, after uint64, maxBytes int) []
 	size := 0
 	for seq := after + 1; seq <= log.lastSeq(); seq++ {
 		r := j.record(log.recordNumber(seq))
-		size += int(r.length)
+		size += int(r.commandBytes)
 		if size > maxBytes && len(commands) > 0 {
 			break
 		}
@@ -264,7 +264,7 @@ func (j *journal) recordsAfter(seen gossip.Vector, limit int) (numbers []uint32,
 func (j *journal) positionAt(seen gossip.Vector) position {
 	p := newPosition()
 	for o, seq := range seen {
-		p.set(o, seq, j.entryCheck(o, seq))
+		p.set(o, seq, j.entryChecksum(o, seq))
 	}
 	return p
 }
@@ -273,7 +273,7 @@ func (j *journal) positionAt(seen gossip.Vector) position {
 func (j *journal) endPosition() position {
 	p := newPosition()
 	for o, seq := range j.have {
-		p.advance(o, seq, j.entryCheck(o, seq))
+		p.advance(o, seq, j.entryChecksum(o, seq))
 	}
 	return p
 }

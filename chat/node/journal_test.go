@@ -31,7 +31,7 @@ func TestJournalMatchesEntryList(t *testing.T) {
 			e := gossip.Entry{Origin: o, Seq: j.have[o] + 1}
 			command := bytes.Repeat([]byte{byte(len(all))}, entryBytes)
 			r := j.add(entryID{o, e.Seq}, 0, command, command[4:])
-			current.advance(e.Origin, e.Seq, r.check)
+			current.advance(e.Origin, e.Seq, r.checksum)
 			all = append(all, e)
 		}
 		if want := (cursor{seen: j.have, sum: j.checksum(j.have)}).String(); len(all) > 0 &&

@@ -72,7 +72,7 @@ type Node struct {
 	config  Config
 	store   *store.Store
 	log     eventLog
-	polled  []*shard // the shared logs; nil with a gossip log
+	shards  []*shard // the shared logs; nil with a gossip log
 	hub     *stream.Hub
 	cluster *peer.Cluster
 	peers   *peer.Driver
@@ -93,18 +93,18 @@ type Node struct {
 
 	// mu guards the fields below. Only the logs' goroutines modify state, journal and position,
 	// except that applyRetention also modifies state.
-	mu         sync.RWMutex
-	state      *room.State
-	journal    *journal
-	position   position                            // valid once serving is set
-	streams    map[string]map[*subscriber]struct{} // by user
-	presence   presence
-	catchingUp int            // number of clients that are waiting in catchUp
-	applied    chan struct{}  // closed when the next slot is applied; nil if nothing is waiting
-	pending    []stream.Event // frames of the current slot that are not published yet
-	announced  string         // the last position that was sent to all streams
-	corrupt    int            // number of entries that could not be decoded
-	serving    bool           // the log has been read, and streams may be open
+	mu                sync.RWMutex
+	state             *room.State
+	journal           *journal
+	position          position                            // valid once serving is set
+	streams           map[string]map[*subscriber]struct{} // by user
+	presence          presence
+	catchingUp        int            // number of clients that are waiting in catchUp
+	slotApplied       chan struct{}  // closed when the next slot is applied; nil if nothing is waiting
+	pending           []stream.Event // frames of the current slot that are not published yet
+	announcedPosition string         // the last position that was sent to all streams
+	corruptEntries    int            // number of entries that could not be decoded
+	serving           bool           // the log has been read, and streams may be open
 }
 
 // An eventLog stores events and replicates them to the other nodes. It is implemented by gossipLog
@@ -233,14 +233,14 @@ func openLog(ctx context.Context, n *Node) (eventLog, error) {
 // read the node's state for a client. See live.Log.CatchUp.
 func (n *Node) CatchUp(ctx context.Context) {
 	n.markActive() // so that the logs read concurrently
-	for _, sh := range n.polled {
+	for _, sh := range n.shards {
 		sh.live.CatchUp(ctx)
 	}
 }
 
 // markActive makes the node poll its shared logs frequently for the next few seconds.
 func (n *Node) markActive() {
-	for _, sh := range n.polled {
+	for _, sh := range n.shards {
 		sh.live.MarkActive()
 	}
 }

@@ -28,14 +28,14 @@ type positionPart struct {
 func newPosition() position { return position{text: emptyCursor} }
 
 // advance moves the position to just after an entry, and updates p.text.
-func (p *position) advance(o gossip.Origin, seq uint64, check uint16) {
-	p.set(o, seq, check)
+func (p *position) advance(o gossip.Origin, seq uint64, checksum uint16) {
+	p.set(o, seq, checksum)
 	buf := make([]byte, 0, len(p.text)+32)
 	p.text = string(p.appendText(buf))
 }
 
 // set is like advance, but does not update p.text.
-func (p *position) set(o gossip.Origin, seq uint64, check uint16) {
+func (p *position) set(o gossip.Origin, seq uint64, checksum uint16) {
 	i, found := slices.BinarySearchFunc(p.parts, o, func(part positionPart, o gossip.Origin) int {
 		return part.origin.Compare(o)
 	})
@@ -45,7 +45,7 @@ func (p *position) set(o gossip.Origin, seq uint64, check uint16) {
 	}
 	part := &p.parts[i]
 	part.seq = seq
-	part.sum = checksumTerm(part.hash, seq, check)
+	part.sum = checksumTerm(part.hash, seq, checksum)
 }
 
 // appendText appends the position in the text format of a cursor.
@@ -74,8 +74,8 @@ func hashOrigin(o gossip.Origin) uint64 {
 
 // checksumTerm returns an entry's contribution to the checksum of a cursor. It is a nonzero 32-bit
 // hash of the entry's origin, sequence number and short checksum.
-func checksumTerm(originHash, seq uint64, check uint16) uint64 {
-	x := originHash ^ seq<<16 ^ uint64(check)
+func checksumTerm(originHash, seq uint64, checksum uint16) uint64 {
+	x := originHash ^ seq<<16 ^ uint64(checksum)
 	x = (x ^ x>>33) * 0xff51afd7ed558ccd // as in MurmurHash3's finalizer
 	return max(1, x>>32)
 }

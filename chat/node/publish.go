@@ -80,9 +80,9 @@ func (n *Node) sendToUser(user string, frame []byte) {
 // caller must hold n.mu.
 func (n *Node) finishSlot() {
 	n.flushPending()
-	if n.applied != nil {
-		close(n.applied)
-		n.applied = nil
+	if n.slotApplied != nil {
+		close(n.slotApplied)
+		n.slotApplied = nil
 	}
 }
 
@@ -99,11 +99,11 @@ func (n *Node) flushPending() {
 func (n *Node) publishPosition() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.announced == n.position.text {
+	if n.announcedPosition == n.position.text {
 		return
 	}
-	n.announced = n.position.text
-	n.hub.Publish([]stream.Event{{Topic: topicAll, Frame: sse.AppendID(nil, n.announced)}})
+	n.announcedPosition = n.position.text
+	n.hub.Publish([]stream.Event{{Topic: topicAll, Frame: sse.AppendID(nil, n.announcedPosition)}})
 }
 
 // encodeFrame encodes an update as an SSE event with the given ID. If the update's message cannot

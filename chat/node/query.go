@@ -21,10 +21,10 @@ var (
 // A searchQuery matches the messages that contain all of its words. It is not safe for concurrent
 // use.
 type searchQuery struct {
-	words     queryWords
-	ungrouped queryWords // words after ungroupNumbers; nil if the query has no digits
-	names     [][]byte   // the matches of symbolName, which a message must contain literally
-	folded    []byte     // the normalized text of the message that is being matched
+	words       queryWords
+	ungrouped   queryWords // words after ungroupNumbers; nil if the query has no digits
+	symbolNames [][]byte   // the matches of symbolName, which a message must contain literally
+	folded      []byte     // the normalized text of the message that is being matched
 }
 
 // queryWords has the alternative patterns for each word of a query.
@@ -43,7 +43,7 @@ func parseQuery(input string) (*searchQuery, error) {
 		return nil, fmt.Errorf("%w: q is not valid UTF-8", ErrInvalidQuery)
 	}
 	folded := text.Fold(nil, input)
-	q := &searchQuery{words: compileWords(folded), names: symbolName.FindAll(folded, -1)}
+	q := &searchQuery{words: compileWords(folded), symbolNames: symbolName.FindAll(folded, -1)}
 	if len(q.words) == 0 {
 		return nil, fmt.Errorf("%w: q must contain at least one word, got %q", ErrInvalidQuery, input)
 	}
@@ -77,7 +77,7 @@ func ungroupNumbers(folded []byte) []byte {
 // matches reports whether a message contains all words of the query.
 func (q *searchQuery) matches(message string) bool {
 	q.folded = text.Fold(q.folded[:0], message)
-	for _, name := range q.names {
+	for _, name := range q.symbolNames {
 		if !bytes.Contains(q.folded, name) {
 			return false
 		}

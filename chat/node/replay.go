@@ -11,11 +11,11 @@ import (
 
 // A resumePoint describes what a new stream must be sent before its live updates.
 type resumePoint struct {
-	cursor                    // the client's position
-	fresh   bool              // the client did not send a position
-	missed  []uint32          // numbers of the records to replay
-	reset   *room.ResetUpdate // why the missed records cannot be replayed, or nil
-	current string            // the node's position when the stream was subscribed
+	cursor                         // the client's position
+	fresh        bool              // the client did not send a position
+	missed       []uint32          // numbers of the records to replay
+	reset        *room.ResetUpdate // why the missed records cannot be replayed, or nil
+	nodePosition string            // the node's position when the stream was subscribed
 }
 
 // missedSince returns the numbers of the records that a client has not seen, or the reason why they
@@ -59,7 +59,7 @@ func (n *Node) missedSince(user string, at cursor) (missed []uint32, reset *room
 		}
 		if relevant {
 			missed = append(missed, number)
-			size += int(r.length)
+			size += int(r.commandBytes)
 		}
 	}
 	if size > maxReplayBytes {
@@ -99,7 +99,7 @@ func (n *Node) buildPreamble(user string, from resumePoint) ([][]byte, error) {
 		}
 	}
 	if !resuming {
-		tail = sse.AppendID(tail, from.current)
+		tail = sse.AppendID(tail, from.nodePosition)
 	}
 	return [][]byte{head, missed, tail}, nil
 }
@@ -133,7 +133,7 @@ func (n *Node) replay(user string, from resumePoint) ([]byte, error) {
 		}
 		err = n.view(func() error {
 			r := n.journal.record(number)
-			at.set(n.journal.origins[r.origin].origin, uint64(r.seq), r.check)
+			at.set(n.journal.origins[r.origin].origin, uint64(r.seq), r.checksum)
 			id = at.appendText(id[:0])
 			b = n.appendReplay(b, user, number, e, string(id))
 			return nil

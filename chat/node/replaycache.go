@@ -22,22 +22,22 @@ const eventOverheadBytes = 256
 // reconnect at the same time, and most have missed the same events. With the cache, each event is
 // read once, each message is encoded once, and identical replays share their memory.
 type replayCache struct {
-	builders semaphore                         // limits how many replays are built concurrently
-	events   cache[uint32, *room.Event]        // by record number
-	messages cache[room.StoredMessage, []byte] // encoded as JSON
-	replays  cache[uint64, []byte]             // complete replays, by their hash
-	seed     maphash.Seed
-	buffers  sync.Pool // of *[]byte
+	buildPermits semaphore                         // limits how many replays are built concurrently
+	events       cache[uint32, *room.Event]        // by record number
+	messages     cache[room.StoredMessage, []byte] // encoded as JSON
+	replays      cache[uint64, []byte]             // complete replays, by their hash
+	seed         maphash.Seed
+	buffers      sync.Pool // of *[]byte
 }
 
 func newReplayCache() *replayCache {
 	return &replayCache{
-		builders: newSemaphore(),
-		events:   cache[uint32, *room.Event]{maxBytes: maxCachedEventBytes},
-		messages: cache[room.StoredMessage, []byte]{maxBytes: maxCachedMessageBytes},
-		replays:  cache[uint64, []byte]{maxBytes: maxCachedReplayBytes},
-		seed:     maphash.MakeSeed(),
-		buffers:  sync.Pool{New: func() any { return new([]byte) }},
+		buildPermits: newSemaphore(),
+		events:       cache[uint32, *room.Event]{maxBytes: maxCachedEventBytes},
+		messages:     cache[room.StoredMessage, []byte]{maxBytes: maxCachedMessageBytes},
+		replays:      cache[uint64, []byte]{maxBytes: maxCachedReplayBytes},
+		seed:         maphash.MakeSeed(),
+		buffers:      sync.Pool{New: func() any { return new([]byte) }},
 	}
 }
 

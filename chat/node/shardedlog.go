@@ -45,22 +45,22 @@ var ErrStoreUnavailable = errors.New("the shared store is unavailable")
 // An event's ID is derived from the time of its slot, by a clock that has observed all earlier IDs
 // in the shard. IDs, and therefore each room's history, follow the order of the log.
 type shardedLog struct {
-	node   *Node
-	shared *SharedLogs
-	shards []*shard
-	spread atomic.Uint64 // a counter that distributes the events that can go to any shard
-	failed atomic.Int64  // number of writes that failed with ErrStoreUnavailable
+	node         *Node
+	shared       *SharedLogs
+	shards       []*shard
+	spread       atomic.Uint64 // a counter that distributes the events that can go to any shard
+	failedWrites atomic.Int64  // number of writes that failed with ErrStoreUnavailable
 }
 
 // A shard is one shared log, and the state machine that package live runs for it.
 type shard struct {
 	progress
-	node   *Node
-	origin gossip.Origin
-	live   *live.Log[*request, result]
-	writer sharedlog.Writer // identifies the slots that this process writes
-	count  uint64           // number of applied commands; used only by the log's goroutine
-	slot   atomic.Uint64    // the last applied slot
+	node            *Node
+	origin          gossip.Origin
+	live            *live.Log[*request, result]
+	writer          sharedlog.Writer // identifies the slots that this process writes
+	appliedCommands uint64           // number of applied commands; used only by the log's goroutine
+	lastSlot        atomic.Uint64    // the last applied slot
 }
 
 // openShardedLog applies all entries of the shared logs to the node.
@@ -72,7 +72,7 @@ func openShardedLog(ctx context.Context, n *Node, shared *SharedLogs) (eventLog,
 	if err := s.open(ctx); err != nil {
 		return nil, errors.Join(err, s.close())
 	}
-	n.polled = s.shards
+	n.shards = s.shards
 	return s, nil
 }
 
@@ -113,8 +113,8 @@ func (s *shardedLog) open(ctx context.Context) error {
 func (sh *shard) open(ctx context.Context, engine live.Engine) error {
 	n := sh.node
 	from := n.checkpoint.Position(sh.number)
-	sh.count = n.journal.have[sh.origin]
-	sh.slot.Store(from.Slot)
+	sh.appliedCommands = n.journal.have[sh.origin]
+	sh.lastSlot.Store(from.Slot)
 	var err error
 	sh.live, err = live.Open(ctx, engine, sh, live.Options{
 		Name:   chatlayout.ShardLog(sh.number),
@@ -127,7 +127,7 @@ func (sh *shard) open(ctx context.Context, engine live.Engine) error {
 		return err
 	}
 	n.config.Logger.Info("shared log opened",
-		"shard", sh.number, "slots", sh.slot.Load(), "entries", sh.count)
+		"shard", sh.number, "slots", sh.lastSlot.Load(), "entries", sh.appliedCommands)
 	return nil
 }
 
@@ -150,7 +150,7 @@ func (s *shardedLog) write(ctx context.Context, req *request) (room.Result, erro
 	if ctx.Err() != nil || isLogError(err) {
 		return room.Result{}, err
 	}
-	s.failed.Add(1)
+	s.failedWrites.Add(1)
 	return room.Result{}, fmt.Errorf("%w: %w", ErrStoreUnavailable, err)
 }
 
@@ -187,7 +187,7 @@ func (s *shardedLog) mayLag(o gossip.Origin) bool {
 func (s *shardedLog) hint() []byte {
 	b := []byte{kindHint}
 	for _, sh := range s.shards {
-		b = binary.AppendUvarint(b, sh.slot.Load())
+		b = binary.AppendUvarint(b, sh.lastSlot.Load())
 	}
 	return b
 }
@@ -207,7 +207,7 @@ func (s *shardedLog) receive(_ context.Context, _ string, kind byte, body []byte
 		return fmt.Errorf("%w: want a hint for %d shared logs: %v", peer.ErrMessage, len(slots), err)
 	}
 	for i, sh := range s.shards {
-		if slots[i] > sh.slot.Load() {
+		if slots[i] > sh.lastSlot.Load() {
 			sh.live.Poll()
 		}
 	}
@@ -217,11 +217,11 @@ func (s *shardedLog) receive(_ context.Context, _ string, kind byte, body []byte
 func (s *shardedLog) writeMetrics(w io.Writer) {
 	var slots uint64
 	for _, sh := range s.shards {
-		slots += sh.slot.Load()
+		slots += sh.lastSlot.Load()
 	}
 	metrics.Gauge(w, "chat_shared_log_slots", "Slots applied from all shared logs.").Sample(slots)
 	metrics.Counter(w, "chat_shared_log_failures_total",
-		"Writes that the store did not complete in time.").Sample(s.failed.Load())
+		"Writes that the store did not complete in time.").Sample(s.failedWrites.Load())
 	s.node.store.Metrics(w)
 }
 
@@ -279,13 +279,13 @@ func (sh *shard) Apply(b *sharedlog.Batch) []result {
 		return nil
 	}
 	results := sh.node.applyBatch(&sh.progress, b, func(command []byte) (entryID, []byte) {
-		sh.count++
-		return entryID{sh.origin, sh.count}, command
+		sh.appliedCommands++
+		return entryID{sh.origin, sh.appliedCommands}, command
 	})
 	if b.Unreadable != nil {
 		return nil
 	}
-	sh.slot.Store(b.Slot)
+	sh.lastSlot.Store(b.Slot)
 	if b.Writer == sh.writer && len(b.Commands) > 0 {
 		sh.node.peers.SendHint()
 	}

@@ -64,23 +64,23 @@ type subscriber struct {
 // position from, or starts at the current position if from is "". Stream takes over the connection
 // and returns as soon as the stream is running. It fails if the position is invalid, if a limit on
 // streams is reached, or if the node is shutting down.
-func (n *Node) Stream(w http.ResponseWriter, r *http.Request, user, from string) error {
-	at, err := parseCursor(from)
+func (n *Node) Stream(w http.ResponseWriter, r *http.Request, user, lastPosition string) error {
+	at, err := parseCursor(lastPosition)
 	if err != nil {
 		return err
 	}
-	fresh := from == ""
+	fresh := lastPosition == ""
 	s := &subscriber{user: user}
 	if err := n.addSubscriber(s); err != nil {
 		return err
 	}
 	n.catchUp(r.Context(), at.seen)
 	if !fresh {
-		if err := n.journal.cache.builders.acquire(r.Context()); err != nil {
+		if err := n.journal.cache.buildPermits.acquire(r.Context()); err != nil {
 			n.removeSubscriber(s)
 			return err
 		}
-		defer n.journal.cache.builders.release()
+		defer n.journal.cache.buildPermits.release()
 	}
 	conn, err := n.hub.Accept(w, r, func(*stream.Conn) { n.removeSubscriber(s) })
 	if err != nil {
@@ -172,7 +172,7 @@ func (n *Node) removeSubscriber(s *subscriber) {
 func (n *Node) subscribe(s *subscriber, conn *stream.Conn, at cursor, fresh bool) (resumePoint, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	from := resumePoint{cursor: at, current: n.position.text, fresh: fresh}
+	from := resumePoint{cursor: at, nodePosition: n.position.text, fresh: fresh}
 	if _, isOpen := n.streams[s.user][s]; !isOpen {
 		return from, nil
 	}
@@ -212,10 +212,10 @@ func (n *Node) catchUp(ctx context.Context, seen gossip.Vector) {
 // awaitSlot waits until the next slot is applied or ctx is done. The caller must hold n.mu, which
 // is released during the wait.
 func (n *Node) awaitSlot(ctx context.Context) {
-	if n.applied == nil {
-		n.applied = make(chan struct{})
+	if n.slotApplied == nil {
+		n.slotApplied = make(chan struct{})
 	}
-	applied := n.applied
+	applied := n.slotApplied
 	n.mu.Unlock()
 	select {
 	case <-applied:

@@ -278,7 +278,7 @@ func (n *Node) applyEvent(id entryID, r record, e *room.Event) {
 	sharedPresence := n.pairSharesPresence(e)
 	updates := n.state.Apply(r.number, e)
 	if n.serving {
-		n.position.advance(id.origin, id.seq, r.check)
+		n.position.advance(id.origin, id.seq, r.checksum)
 		n.publish(updates)
 		n.updatePairPresence(e, sharedPresence)
 	}
@@ -293,7 +293,7 @@ func (n *Node) commandEvent(prepared []*room.Event, i int, data []byte) *room.Ev
 	e, err := room.DecodeEvent(data)
 	if err != nil {
 		// Another node wrote an invalid event. It has no effect, but keeps its sequence number.
-		n.corrupt++
+		n.corruptEntries++
 	}
 	return &e
 }
