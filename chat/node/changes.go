@@ -44,7 +44,7 @@ func (n *Node) ChangesSince(
 		return Changes{}, err
 	}
 	var ids []room.ID
-	var consumed []record // the covered records, if there is another page
+	var consumed []record // the records in this page; nil if this is the last page
 	for i, r := range missed {
 		e, err := n.cachedEvent(r.number)
 		if errors.Is(err, room.ErrCorrupt) {

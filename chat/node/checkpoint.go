@@ -18,8 +18,9 @@ import (
 	"dongne/internal/wire"
 )
 
-// A node has one checkpoint for all of its logs (see package checkpoint). Its history consists of
-// the journal and the indexes of package room. Its live state is encoded with package wire:
+// A node has one checkpoint for all of its logs (see package checkpoint). The checkpoint has two
+// parts. The history files contain the journal and the indexes of package room. The in-memory state
+// is encoded with package wire, as follows:
 //
 //	the number of corrupt entries
 //	for each log: its highest event ID (8 bytes)
@@ -31,7 +32,7 @@ const (
 	checkpointFormat = 1
 	gossipLayout     = "gossip" // the layout of a node without a shared store
 
-	snapshotBytesPerLock = 64 << 10 // how much of the rooms is copied each time Node.mu is held
+	snapshotBytesPerLock = 64 << 10 // bytes of rooms to copy each time Node.mu is held
 
 	// oldSnapshotName is the file in which earlier versions saved their state.
 	oldSnapshotName = "snapshot"
@@ -55,7 +56,8 @@ func (n *Node) openCheckpoint(ctx context.Context, layout string, logs []live.En
 			serve.Abort(ctx, err)
 			n.closeStreams()
 		},
-		// Peers repair a gossip log that has lost entries. Nothing repairs a shared store.
+		// A checkpoint is ahead of its log if the log has lost entries. A gossip node can rebuild
+		// its history and fetch those entries from its peers. With a shared store, they are gone.
 		RebuildIfAhead: layout == gossipLayout,
 		SaveBytes:      n.config.saveBytes,
 		Logger:         n.config.Logger,
@@ -135,7 +137,7 @@ func (n *Node) captureState() (encode func() []byte) {
 	}
 }
 
-// view calls f with n.mu held for reading, and returns the result of guard.
+// view calls f through guard, while holding n.mu for reading.
 func (n *Node) view(f func() error) error {
 	n.mu.RLock()
 	defer n.mu.RUnlock()

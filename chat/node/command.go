@@ -83,7 +83,7 @@ func runErase(ctx context.Context, c *terminal.Command, args []string, env *serv
 	return warnOfOldCopies(c.Stderr, dir)
 }
 
-// warnOfOldCopies prints a warning for each directory that a move has left in dir.
+// warnOfOldCopies prints a warning for each subdirectory of dir that "chat move" has left behind.
 func warnOfOldCopies(w io.Writer, dir string) error {
 	entries, err := os.ReadDir(dir)
 	for _, entry := range entries {

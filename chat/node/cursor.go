@@ -12,15 +12,17 @@ import (
 //
 //	--.SUM:1,n1.k3f9a2:1f4,n2.k3f9b0:3
 //
-// The leading "-" is followed by a version vector. The vector's first origin, "-", is not a log.
-// Its incarnation is a checksum of the last entry in each of the other origins. A node that was
-// restored from a backup may have different entries under the same sequence numbers. The checksum
-// then differs, and the client must fetch everything again. A cursor without a checksum is trusted.
+// The leading "-" is followed by a version vector. The vector's first origin, which is also named
+// "-", is not a log. Its incarnation field (SUM above) holds a checksum of the last entry in each
+// of the other origins. A node that was restored from a backup may have different entries under the
+// same sequence numbers. The checksum then differs, and the client must fetch everything again. A
+// cursor without a checksum is trusted.
 type cursor struct {
 	seen gossip.Vector
 	sum  uint64 // see journal.checksum; 0 if it is unknown
-	// doubtful is set if "!" follows the vector. Earlier versions wrote that when a client had seen
-	// more than its node, and may have received contradicting updates.
+	// doubtful is set if "!" follows the vector. Earlier versions added that mark if a client had
+	// seen entries that its node lacked, because the client might then receive contradictory
+	// updates. Such a cursor causes a reset.
 	doubtful bool
 }
 

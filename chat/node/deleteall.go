@@ -10,9 +10,9 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// DeleteAll deletes all messages that user has sent so far, at the request of by. It returns once
-// the deletion is durable. With shared logs, it writes one event to each shard. If some of those
-// writes fail, repeating the call completes the deletion.
+// DeleteAll deletes all messages that a user has sent so far. The requester is the user who asked
+// for the deletion. It returns once the deletion is durable. With shared logs, it writes one event
+// to each shard. If some of those writes fail, repeating the call completes the deletion.
 func (n *Node) DeleteAll(ctx context.Context, requester, user, key string) error {
 	allowed := n.deleteAllLimit.allow(requester, n.config.Now())
 	if !allowed {

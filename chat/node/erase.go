@@ -36,7 +36,7 @@ const (
 
 	eraseSlotBytes = 1 << 20 // approximate size of a slot in the new log
 
-	eraseHistoryName = "erase" // the temporary history directory for the state of the old log
+	eraseHistoryName = "erase" // name of the temporary history in which the old log is indexed
 )
 
 // An EraseResult summarizes a call to [Erase].
@@ -100,8 +100,8 @@ func (e *eraser) erase(ctx context.Context, retention room.Retention, now time.T
 // rewriteIfNeeded writes the new log, deletes the history files and returns true, unless there is
 // nothing to erase. In that case the old log and its history remain valid.
 //
-// The history is deleted while the old log is locked, so no node is using it. If that is
-// interrupted, the old log still has the content, so the next Erase repeats the work.
+// The history is deleted while the old log is locked, so no node is using it. If the deletion is
+// interrupted, the old log still has the content to erase, so the next Erase repeats the work.
 func (e *eraser) rewriteIfNeeded(
 	ctx context.Context, oldLog *filelog.Log, retention room.Retention, now time.Time,
 ) (bool, error) {
@@ -143,13 +143,14 @@ func (e *eraser) openState(ctx context.Context, log *filelog.Log) error {
 		Lock: &e.mu,
 		// The checkpoint is never loaded, so it needs no live state.
 		Capture: func() func() []byte { return func() []byte { return nil } },
-		// The next call to Guard returns the error.
+		// There is no need to handle a failure here, because the next call to Guard returns it.
 		OnFailure: func(error) {},
 	})
 	return err
 }
 
-// guarded returns a function that calls f, which may use e.state.
+// guarded wraps f so that it runs with e.mu held and inside the history's Guard. Any function that
+// uses e.state needs this.
 func (e *eraser) guarded(f func(*sharedlog.Batch) error) func(*sharedlog.Batch) error {
 	return func(b *sharedlog.Batch) error {
 		e.mu.Lock()
@@ -177,8 +178,9 @@ func (e *eraser) applyBatch(b *sharedlog.Batch) error {
 	})(b)
 }
 
-// removeHistories deletes all history directories. It keeps the tag that marks their parent as a
-// cache, so that a backup skips any files that an interruption leaves.
+// removeHistories deletes all history directories. It keeps the file that marks their parent
+// directory as a cache. If the deletion is interrupted, backups therefore still skip the remaining
+// files.
 func (e *eraser) removeHistories() error {
 	root := e.path(checkpoint.DirName)
 	entries, err := os.ReadDir(root)
@@ -264,6 +266,7 @@ func decodeCommand(command []byte) (gossip.Entry, room.Event, error) {
 // copyBatch adds the entries of an old slot to the pending slot, without the content to erase. It
 // merges small slots, because every slot costs an fsync.
 func (e *eraser) copyBatch(ctx context.Context, b *sharedlog.Batch) error {
+	// Ahead describes a clock correction at one particular slot, so such a slot starts a new one.
 	if e.pendingBytes > e.slotBytes || b.Ahead != 0 {
 		if err := e.flush(ctx); err != nil {
 			return err

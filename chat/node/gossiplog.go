@@ -49,7 +49,8 @@ type gossipLog struct {
 }
 
 // An initialSync tracks how a node that started empty fetches the other nodes' entries. The node is
-// not ready until it has them, because it would report that existing users have no rooms.
+// not ready until it has them, because until then it would report that existing users have no
+// rooms.
 type initialSync struct {
 	done bool
 	// targets holds the vector that each peer first reported. The node does not wait for later
@@ -66,7 +67,8 @@ func openGossipLog(ctx context.Context, n *Node) (eventLog, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer unlock() // the lock of the open log keeps Erase out after that
+	// After this function returns, the open log's own lock keeps Erase from running.
+	defer unlock()
 	if err := finishErase(n.config.Dir); err != nil {
 		return nil, err
 	}
@@ -297,9 +299,10 @@ func (g *gossipLog) receive(ctx context.Context, from string, kind byte, body []
 // addEvent decodes an event from another node, and fails if it is malformed. If the event changes a
 // membership, addEvent adds that to req.memberships.
 //
-// An event ID contains a time, and addEvent deliberately accepts a time in the future. A node writes
-// such IDs while its clock is ahead. Package peer rejects that node's messages until its clock is
-// corrected. After that its events must replicate, and the other nodes generate even higher IDs.
+// An event ID contains a time, and addEvent deliberately accepts a time in the future. A node
+// writes such IDs while its clock is ahead. Package peer rejects that node's messages until its
+// clock is corrected. After the correction, its events must still be replicated, although their IDs
+// are in the future. The other nodes then generate even higher IDs.
 func (req *request) addEvent(data []byte) error {
 	e, err := room.DecodeEvent(data)
 	if m, ok := changedMembership(&e); ok {

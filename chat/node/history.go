@@ -149,10 +149,12 @@ func setLastMessage(r *room.Room, event []byte) error {
 	return err
 }
 
-// History returns a page of a room's messages, oldest first. The page ends just before the message
-// ID before, or starts just after the ID after. If both are "", it contains the newest messages.
-// To continue in the same direction, pass next as after if after was set, and as before otherwise.
-// next is "" if there are no more messages. History fails if the user is not a member.
+// History returns a page of a room's messages, oldest first. The before and after arguments are
+// message IDs that bound the page and are not part of it. If both are "", the page contains the
+// newest messages. History fails if the user is not a member.
+//
+// The result next is the bound for the following page, or "" if there are no more messages. If this
+// call set "after", pass it as "after" again. Otherwise, pass it as "before".
 func (n *Node) History(
 	id room.ID, user, before, after string, limit int,
 ) (messages []room.Message, next string, err error) {

@@ -33,16 +33,18 @@ type journal struct {
 }
 
 // defaultMaxRecords is the number of records at which a node stops accepting writes. Record numbers
-// have 32 bits, and the rest of that range is for entries that other nodes have already accepted.
+// have 32 bits. The last 1<<24 numbers are reserved for entries that other nodes have already
+// accepted, which this node cannot reject.
 const defaultMaxRecords = min(math.MaxUint32, math.MaxInt) - 1<<24
 
-// A record describes one entry. Its row has the fields after number in this order, little endian.
+// A record describes one entry. Its row in the records table contains all fields except number, in
+// this order, little endian.
 type record struct {
-	number       uint32  // of the row
+	number       uint32  // index of the row
 	command      uint64  // reference into journal.commands
 	room         room.ID // 0 if the event concerns several rooms, or none
-	commandBytes uint32  // of the command, in bytes
-	eventBytes   uint32  // the command ends with the encoded event
+	commandBytes uint32  // size of the command in bytes
+	eventBytes   uint32  // size of the encoded event, which is the end of the command
 	seq          uint32  // sequence number within the origin
 	origin       uint16  // index in journal.origins
 	checksum     uint16  // short checksum of the encoded event
@@ -112,8 +114,8 @@ func (j *journal) originNumber(o gossip.Origin) uint16 {
 // len returns the number of records.
 func (j *journal) len() int { return j.records.Len() }
 
-// add appends an entry and returns its record. event is the end of the command. add panics if the
-// entry is not the next one of its origin.
+// add appends an entry and returns its record. The encoded event must be a suffix of the command.
+// add panics if the entry is not the next one of its origin.
 func (j *journal) add(id entryID, roomID room.ID, command, event []byte) record {
 	origin := j.originNumber(id.origin)
 	log := j.origins[origin]
@@ -215,9 +217,10 @@ func (j *journal) originCommands(o gossip.Origin, after uint64, maxBytes int) []
 	return commands
 }
 
-// coveredBy returns a function that reports whether an encoded vector covers the record with a
-// given number, and an ID below which it covers all events. If the vector is empty or invalid, the
-// function is nil, which stands for all records.
+// coveredBy returns the values of room.Event.HadRecord and HadBelow for an encoded version vector.
+// The function reports whether the vector covers the record with a given number. The vector covers
+// every event whose ID is less than the returned ID. If the vector is empty or invalid, the
+// function is nil, which means that all records count as covered.
 func (j *journal) coveredBy(vector string) (covers func(number uint32) bool, below room.ID) {
 	if vector == "" {
 		return nil, 0
@@ -229,7 +232,9 @@ func (j *journal) coveredBy(vector string) (covers func(number uint32) bool, bel
 	below = math.MaxUint64
 	for _, log := range j.origins {
 		if seq := seen[log.origin]; seq < log.lastSeq() {
-			// The IDs of an origin increase. A corrupt event has the ID 0, which is a valid bound too.
+			// The IDs of an origin increase, so its first uncovered event has the lowest uncovered
+			// ID. A corrupt event decodes with the ID 0, which is a safe lower bound, so the error
+			// is ignored.
 			e, _ := room.DecodeEvent(j.copyEvent(log.recordNumber(seq + 1)))
 			below = min(below, e.ID)
 		}

@@ -89,7 +89,7 @@ type Node struct {
 	progress     []*progress // one per log, set before the log is read
 	checkpoint   *checkpoint.Dir
 	closeStreams context.CancelFunc
-	upkeepDue    chan struct{} // makes upkeep run within a second
+	upkeepDue    chan struct{} // a signal here makes upkeep run within a second
 
 	// mu guards the fields below. Only the logs' goroutines modify state, journal and position,
 	// except that applyRetention also modifies state.
@@ -114,8 +114,9 @@ type eventLog interface {
 	start(ctx context.Context)
 	// write returns once the request's event is durable and applied, or the request is rejected.
 	write(ctx context.Context, req *request) (room.Result, error)
-	// refresh waits until the node has every acknowledged event of the log that would store e. A
-	// gossip log cannot know that, and returns immediately.
+	// refresh waits until the node has applied every acknowledged event in the shard that would
+	// store e. A gossip log cannot know what other nodes have acknowledged, so it returns
+	// immediately.
 	refresh(ctx context.Context, e *room.Event) error
 	// shardCount returns the number of shared logs, or 0 for a gossip log.
 	shardCount() int
@@ -229,10 +230,11 @@ func openLog(ctx context.Context, n *Node) (eventLog, error) {
 	return openGossipLog(ctx, n)
 }
 
-// CatchUp reads the shared logs if they were quiet, and therefore polled rarely. Call it before you
-// read the node's state for a client. See live.Log.CatchUp.
+// CatchUp brings the node up to date with its shared logs. An idle node polls them rarely, so its
+// state can be stale. Call CatchUp before you read the node's state for a client. See
+// live.Log.CatchUp.
 func (n *Node) CatchUp(ctx context.Context) {
-	n.markActive() // so that the logs read concurrently
+	n.markActive() // start all reads now, so that they run concurrently
 	for _, sh := range n.shards {
 		sh.live.CatchUp(ctx)
 	}

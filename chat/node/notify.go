@@ -167,7 +167,9 @@ func (n *Node) Current(m notify.Message, users []string) (text string, recipient
 	}
 	current, err := decodeMessage(roomID, ref, event)
 	if err != nil {
-		return "", nil, nil // a retry would fail too, and hold up the webhooks
+		// Report no recipients instead of an error. A retry would fail in the same way, and would
+		// block the webhook deliveries that follow.
+		return "", nil, nil
 	}
 	return current.NotificationText(), recipients, nil
 }

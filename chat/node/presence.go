@@ -144,9 +144,10 @@ func (n *Node) introduceMember(id room.ID, user string) {
 	}
 }
 
-// counterpart returns the other user of an event that blocks or unblocks a user, or leaves a direct
-// room. These events can change whether two users see each other's presence. ok is false for all
-// other events. Joining or leaving a group needs no such handling, because it sends a member update.
+// counterpart returns the second user who is affected by a Blocked, Unblocked or LeftDirect event.
+// These events can change whether the event's author and that user see each other's presence. ok is
+// false for all other events. Joining or leaving a group needs no such handling, because it sends a
+// member update.
 func (n *Node) counterpart(e *room.Event) (other string, ok bool) {
 	switch e.Kind {
 	case room.Blocked, room.Unblocked:

@@ -22,7 +22,7 @@ var (
 // use.
 type searchQuery struct {
 	words       queryWords
-	ungrouped   queryWords // words after ungroupNumbers; nil if the query has no digits
+	ungrouped   queryWords // the words after ungroupNumbers; nil if the query has no digits
 	symbolNames [][]byte   // the matches of symbolName, which a message must contain literally
 	folded      []byte     // the normalized text of the message that is being matched
 }
@@ -66,7 +66,8 @@ func compileWords(folded []byte) queryWords {
 	return words
 }
 
-// ungroupNumbers returns a copy of a text in which 45,000 is 45000.
+// ungroupNumbers returns a copy of a text without the commas and hyphens inside grouped numbers.
+// For example, 45,000 becomes 45000.
 func ungroupNumbers(folded []byte) []byte {
 	return groupedNumber.ReplaceAllFunc(folded, func(number []byte) []byte {
 		number = bytes.ReplaceAll(number, []byte(","), nil)

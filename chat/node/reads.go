@@ -21,7 +21,7 @@ const (
 // A readQueue collects read positions for a short time, so that scrolling through a room writes one
 // log entry instead of a hundred.
 type readQueue struct {
-	wake chan struct{} // signals that furthest is not empty
+	wake chan struct{} // receives a signal when a position is queued
 
 	mu       sync.Mutex
 	furthest map[room.ReadPosition]queuedRead // the key has only User and Room set
@@ -53,7 +53,9 @@ func (n *Node) MarkReadBySender(p room.ReadPosition) {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
 	if n.state.MayHaveUnread(p.Room, p.User) {
-		n.queueRead(p) // the message is stored, so its request must not fail
+		// Ignore a full queue. The message is already stored, so the request that sent it must not
+		// fail.
+		n.queueRead(p)
 	}
 }
 
@@ -105,8 +107,9 @@ type readGroup struct {
 // groupReads groups queued positions by shard and version vector.
 //
 // Most positions use the node's current vector, so they can share an event. The exception is a room
-// in which a delayed message has arrived since. That message may be before the position although
-// the user has not read it, so the position uses the vector from when it was queued.
+// in which a delayed message has arrived since the position was queued. That message can have an ID
+// below the position, although the user has not read it. To keep it unread, the position uses the
+// vector from the time when it was queued.
 func (n *Node) groupReads(queued map[room.ReadPosition]queuedRead) map[readGroup][]room.ReadPosition {
 	n.mu.RLock()
 	defer n.mu.RUnlock()

@@ -26,12 +26,13 @@ import (
 const (
 	// MaxShards is the maximum number of shared logs. Every stream position lists all of them.
 	MaxShards = chatlayout.MaxShards
-	// writeTimeout is the default for Config.StoreTimeout, and limits the last writes in Close.
-	// Together with the half second that CatchUp may wait, a write fails within 3 seconds.
+	// writeTimeout is the default for Config.StoreTimeout, and also limits the last writes in
+	// Close. CatchUp can wait for another half second, so a write fails within 3 seconds in total.
 	writeTimeout = 2500 * time.Millisecond
 	// pollInterval is how often a node checks for other nodes' writes, in case no hint arrives.
 	pollInterval = 200 * time.Millisecond
-	// quietPollInterval applies while the node has no requests, no streams and no new slots.
+	// quietPollInterval replaces pollInterval while the node has no requests, no streams and no new
+	// slots.
 	quietPollInterval = 2 * time.Second
 )
 
@@ -49,7 +50,7 @@ type shardedLog struct {
 	shared       *SharedLogs
 	shards       []*shard
 	spread       atomic.Uint64 // a counter that distributes the events that can go to any shard
-	failedWrites atomic.Int64  // number of writes that failed with ErrStoreUnavailable
+	failedWrites atomic.Int64  // writes that failed with ErrStoreUnavailable
 }
 
 // A shard is one shared log, and the state machine that package live runs for it.
@@ -59,7 +60,7 @@ type shard struct {
 	origin          gossip.Origin
 	live            *live.Log[*request, result]
 	writer          sharedlog.Writer // identifies the slots that this process writes
-	appliedCommands uint64           // number of applied commands; used only by the log's goroutine
+	appliedCommands uint64           // used only by the log's goroutine
 	lastSlot        atomic.Uint64    // the last applied slot
 }
 
@@ -155,6 +156,7 @@ func (s *shardedLog) write(ctx context.Context, req *request) (room.Result, erro
 }
 
 func (s *shardedLog) refresh(ctx context.Context, e *room.Event) error {
+	// The key and the spread only select the shard for a new room, so they are left empty.
 	sh := s.shards[e.Shard("", 0, len(s.shards))]
 	readCtx, cancel := context.WithTimeout(ctx, cmp.Or(s.node.config.StoreTimeout, writeTimeout))
 	defer cancel()
@@ -292,9 +294,10 @@ func (sh *shard) Apply(b *sharedlog.Batch) []result {
 	return results
 }
 
-// decodeEvents puts the events of another node's slot into sh.prepared, where applyBatch finds them.
-// It fails if an event is invalid or of an unknown kind. A gossip node stores such an event, because
-// gossip nodes may disagree for a while. The nodes of a shared store must not.
+// decodeEvents puts the events of another node's slot into sh.prepared, where applyBatch finds
+// them. It fails if an event is invalid or of an unknown kind. A gossip node would store and ignore
+// such an event, because gossip nodes are allowed to disagree for a while. Nodes that share a store
+// must always agree, so this node stops instead.
 func (sh *shard) decodeEvents(b *sharedlog.Batch) error {
 	for _, c := range b.Commands[min(len(sh.prepared), len(b.Commands)):] {
 		e, err := room.DecodeEvent(c.Data)

@@ -65,8 +65,9 @@ func openSharedLogs(ctx context.Context, s *store.Store, config Config) (*Shared
 	return shared, nil
 }
 
-// readLayout returns the store's shards, and its import if it has one. The first node that uses a
-// store chooses the shards: config.Shards of them, with its time in milliseconds as incarnation.
+// readLayout returns the store's shards, and the description of its imported log if it has one. The
+// first node that uses a store determines the shards. It stores config.Shards as their number, and
+// its current time in milliseconds as their incarnation.
 func readLayout(
 	ctx context.Context, s *store.Store, config Config,
 ) (chatlayout.Shards, chatlayout.Import, error) {

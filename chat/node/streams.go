@@ -60,10 +60,10 @@ type subscriber struct {
 	unwatch func()       // stops watching the caller's token; nil until watchToken is called
 }
 
-// Stream starts a Server-Sent Events stream of all updates for a user. It resumes after the
-// position from, or starts at the current position if from is "". Stream takes over the connection
-// and returns as soon as the stream is running. It fails if the position is invalid, if a limit on
-// streams is reached, or if the node is shutting down.
+// Stream starts a Server-Sent Events stream of all updates for a user. It resumes after
+// lastPosition, or starts at the current position if lastPosition is "". Stream takes over the
+// connection and returns as soon as the stream is running. It fails if the position is invalid, if
+// a limit on streams is reached, or if the node is shutting down.
 func (n *Node) Stream(w http.ResponseWriter, r *http.Request, user, lastPosition string) error {
 	at, err := parseCursor(lastPosition)
 	if err != nil {
@@ -166,9 +166,9 @@ func (n *Node) removeSubscriber(s *subscriber) {
 	}
 }
 
-// subscribe subscribes a stream to the user's rooms, and returns what it must be sent first. Both
-// happen under one lock, so every entry is either replayed or delivered live. It fails if the
-// history is damaged.
+// subscribe subscribes a stream to the user's rooms, and returns a description of what the stream
+// has missed. Both happen under one lock, so every entry is either replayed or delivered live. It
+// fails if the history is damaged.
 func (n *Node) subscribe(s *subscriber, conn *stream.Conn, at cursor, fresh bool) (resumePoint, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

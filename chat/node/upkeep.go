@@ -21,7 +21,8 @@ func (n *Node) upkeep(context.Context) {
 	}
 }
 
-// announce reports this node's online users and position, and drops unused entries from its cache.
+// announce sends this node's online users to its peers, and its position to its streams. It also
+// drops old entries from the replay cache.
 func (n *Node) announce(context.Context) {
 	n.broadcastPresence()
 	n.publishPosition()

@@ -85,8 +85,8 @@ func (n *Node) EarlierResult(e *room.Event) (result room.Result, used bool, err 
 // chargeRateLimit counts an event against its author's rate limit. It returns ErrRateLimited if the
 // limit is exhausted.
 func (n *Node) chargeRateLimit(e *room.Event) error {
-	// A Read event combines the positions of many users. An event with a type comes from a service,
-	// which also acts for many users.
+	// Two kinds of events are exempt. A Read event combines the positions of many users. A system
+	// message (one with a Type) comes from a service, which also acts for many users.
 	if e.Kind == room.Read || e.Type != "" {
 		return nil
 	}
@@ -246,7 +246,7 @@ type unwrapFunc func(command []byte) (entryID, []byte)
 // updates to the streams. It returns one result per command. If the history has failed, it sets
 // b.Unreadable instead, which stops the log.
 func (n *Node) applyBatch(p *progress, b *sharedlog.Batch, unwrap unwrapFunc) []result {
-	defer n.checkpoint.Throttle() // after the lock is released
+	defer n.checkpoint.Throttle() // deferred first, so that it runs after the unlock
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	results := make([]result, len(b.Commands))
