@@ -239,10 +239,11 @@ func (j *journal) coveredBy(vector string) (covers func(number uint32) bool, bel
 			below = min(below, e.ID)
 		}
 	}
-	return func(number uint32) bool {
+	covers = func(number uint32) bool {
 		r := j.record(number)
 		return uint64(r.seq) <= seen[j.origins[r.origin].origin]
-	}, below
+	}
+	return covers, below
 }
 
 // recordsAfter returns the numbers of all records that a vector does not cover, oldest first. ok is
