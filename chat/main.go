@@ -125,8 +125,8 @@ type config struct {
 func readConfig(getenv func(string) string, stdout io.Writer) (config, error) {
 	env := serve.NewSettings(getenv)
 	name := env.String("NODE_ID")
-	where := store.Read(env)
-	peers, err := parsePeers(env.String("PEERS"), name, where)
+	storeLocation := store.Read(env)
+	peers, err := parsePeers(env.String("PEERS"), name, storeLocation)
 	env.Check("PEERS", err)
 	env.Check("PUSH_CONTACT", webpush.CheckContact(env.String("PUSH_CONTACT")))
 	c := config{
@@ -135,7 +135,7 @@ func readConfig(getenv func(string) string, stdout io.Writer) (config, error) {
 			Peers:           peers,
 			Secret:          []byte(env.String("PEER_SECRET")),
 			Dir:             env.String("DATA_DIR"),
-			Store:           where,
+			Store:           storeLocation,
 			Shards:          env.Int("SHARDS", 1, node.MaxShards),
 			SendsPerSecond:  env.Int("SENDS_PER_SECOND", 1, 1_000_000),
 			StrangersPerDay: env.Int("STRANGERS_PER_DAY", 0, 1_000_000),
@@ -163,8 +163,8 @@ func readConfig(getenv func(string) string, stdout io.Writer) (config, error) {
 // parsePeers returns the URLs of the other nodes. With a shared store, the list may include this
 // node, because the pods of a StatefulSet all get the same list. With gossip, that remains an error,
 // because two nodes with one name would generate the same IDs.
-func parsePeers(list, self, where string) (map[string]string, error) {
-	if !store.IsShared(where) {
+func parsePeers(list, self, storeLocation string) (map[string]string, error) {
+	if !store.IsShared(storeLocation) {
 		return peer.Parse(list, self)
 	}
 	peers, err := peer.ParseAll(list)

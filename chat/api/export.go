@@ -36,14 +36,14 @@ func (h handlers) exportUser(w http.ResponseWriter, r *http.Request) error {
 
 // targetUser returns the user whose data a request applies to: the named user, or the caller if
 // named is empty. It returns an error if a caller without the admin scope names another user.
-func targetUser(r *http.Request, named string) (string, error) {
+func targetUser(r *http.Request, requestedUser string) (string, error) {
 	serve.AllowScopes(r, serve.AdminScope)
 	user, err := serve.User(r)
-	if err != nil || named == "" || named == user {
+	if err != nil || requestedUser == "" || requestedUser == user {
 		return user, err
 	}
 	if _, err := serve.Scope(r, serve.AdminScope); err != nil {
 		return "", err
 	}
-	return named, room.CheckUser("user", named)
+	return requestedUser, room.CheckUser("user", requestedUser)
 }

@@ -61,12 +61,12 @@ func (h handlers) resolve(r *http.Request, references []string) (map[string]peop
 	defer cancel()
 	authorization := r.Header.Get("Authorization")
 
-	var logins, bare []string
+	var logins, possibleIDs []string
 	for _, reference := range references {
 		if strings.HasPrefix(reference, "@") {
 			logins = append(logins, reference)
 		} else {
-			bare = append(bare, reference)
+			possibleIDs = append(possibleIDs, reference)
 		}
 	}
 	if len(logins) > maxLoginsPerRequest {
@@ -82,7 +82,7 @@ func (h handlers) resolve(r *http.Request, references []string) (map[string]peop
 		users[login] = person
 	}
 
-	found, err := h.directory.People.ByIDs(ctx, authorization, bare)
+	found, err := h.directory.People.ByIDs(ctx, authorization, possibleIDs)
 	if err != nil {
 		return users, nil
 	}
@@ -90,7 +90,7 @@ func (h handlers) resolve(r *http.Request, references []string) (map[string]peop
 		users[person.ID] = person
 	}
 	// A name that chat already has, such as a service's, is never treated as a login.
-	unknown := slices.DeleteFunc(bare, func(name string) bool {
+	unknown := slices.DeleteFunc(possibleIDs, func(name string) bool {
 		return users[name].ID != "" || h.node.HasUser(name)
 	})
 	if len(logins)+len(unknown) > maxLoginsPerRequest {

@@ -80,16 +80,16 @@ func (c *Conn) open(nc net.Conn) error {
 // field and missed events), and then everything that was published since Accept. The frames in
 // first do not count as lag, so the caller must limit their size. Streams may share them, and they
 // must not be modified afterwards. A second call does nothing.
-func (c *Conn) Uncork(first ...[]byte) {
+func (c *Conn) Uncork(initial ...[]byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed || !c.corked {
 		return
 	}
 	c.corked = false
-	first = slices.DeleteFunc(first, func(b []byte) bool { return len(b) == 0 })
-	c.queue = slices.Insert(c.queue, 1, first...) // after the response head
-	for _, b := range first {
+	initial = slices.DeleteFunc(initial, func(b []byte) bool { return len(b) == 0 })
+	c.queue = slices.Insert(c.queue, 1, initial...) // after the response head
+	for _, b := range initial {
 		c.queuedBytes += len(b)
 		c.exemptBytes += len(b)
 	}
@@ -97,7 +97,7 @@ func (c *Conn) Uncork(first ...[]byte) {
 }
 
 // End closes the stream after writing its pending events and then last, which may be nil.
-func (c *Conn) End(last []byte) { c.hub.send(c, last, true) }
+func (c *Conn) End(lastFrame []byte) { c.hub.send(c, lastFrame, true) }
 
 // deliver writes frames to the socket, and queues any remainder without copying it. If the queue
 // grows beyond Config.QueueBytes, it closes the stream. If end is set, the stream is closed once

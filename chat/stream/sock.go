@@ -61,14 +61,14 @@ func (s *netSock) writeLoop(c *Conn) {
 
 // recordRead records that the client sent n bytes, and reports whether to continue reading. It
 // closes the stream if end is set or the client has sent too much.
-func (c *Conn) recordRead(n int, end bool) bool {
+func (c *Conn) recordRead(n int, failed bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
 		return false
 	}
 	c.received += int32(n)
-	if end || c.received > maxClientBytes {
+	if failed || c.received > maxClientBytes {
 		c.closeLocked(true)
 		return false
 	}

@@ -110,15 +110,15 @@ type Hub struct {
 	startPoll sync.Once // starts the poller for the first TCP connection
 	poll      *poller   // nil before that, and on systems without epoll
 
-	mu         sync.Mutex
-	subs       subscriptions // guarded by mu
-	hasSpace   *sync.Cond    // uses mu; signals that the window has space or the hub is closing
-	slots      []*Conn       // guarded by mu; a Conn keeps its index
-	free       []uint32      // guarded by mu; empty slots
-	lastSerial uint32        // guarded by mu
-	closing    bool          // guarded by mu; new streams and events are rejected
-	emptied    bool          // guarded by mu; empty is closed
-	nextGroup  int           // guarded by mu; the group of streams whose heartbeat is next
+	mu            sync.Mutex
+	subs          subscriptions // guarded by mu
+	hasSpace      *sync.Cond    // uses mu; signals that the window has space or the hub is closing
+	slots         []*Conn       // guarded by mu; a Conn keeps its index
+	freeSlots     []uint32      // guarded by mu; empty slots
+	lastSerial    uint32        // guarded by mu
+	closing       bool          // guarded by mu; new streams and events are rejected
+	emptySignaled bool          // guarded by mu; empty is closed
+	nextGroup     int           // guarded by mu; the group of streams whose heartbeat is next
 
 	wake       chan struct{} // the window is no longer empty
 	windowFull chan struct{} // the window is full
@@ -231,15 +231,15 @@ func (h *Hub) reserveSlot(c *Conn) error {
 	if h.closing || h.ctx.Err() != nil {
 		return ErrClosed
 	}
-	if len(h.slots)-len(h.free) >= h.cfg.MaxStreams {
+	if len(h.slots)-len(h.freeSlots) >= h.cfg.MaxStreams {
 		return ErrFull
 	}
 	wait.Wake(h.admitted)
 	h.lastSerial++
 	c.serial = h.lastSerial
-	if n := len(h.free); n > 0 {
-		c.slot = h.free[n-1]
-		h.free = h.free[:n-1]
+	if n := len(h.freeSlots); n > 0 {
+		c.slot = h.freeSlots[n-1]
+		h.freeSlots = h.freeSlots[:n-1]
 		h.slots[c.slot] = c
 	} else {
 		c.slot = uint32(len(h.slots))
@@ -254,14 +254,14 @@ func (h *Hub) releaseSlot(c *Conn) {
 	defer h.mu.Unlock()
 	h.subs.unsubscribeAll(c)
 	h.slots[c.slot] = nil
-	h.free = append(h.free, c.slot)
+	h.freeSlots = append(h.freeSlots, c.slot)
 	h.signalIfEmpty()
 }
 
 // signalIfEmpty notifies drain when the last stream has been removed. The caller holds mu.
 func (h *Hub) signalIfEmpty() {
-	if h.closing && !h.emptied && len(h.free) == len(h.slots) {
-		h.emptied = true
+	if h.closing && !h.emptySignaled && len(h.freeSlots) == len(h.slots) {
+		h.emptySignaled = true
 		close(h.empty)
 	}
 }
@@ -371,7 +371,7 @@ func (h *Hub) Stats() Stats {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return Stats{
-		Streams:    len(h.slots) - len(h.free),
+		Streams:    len(h.slots) - len(h.freeSlots),
 		Topics:     len(h.subs.topics),
 		Slow:       h.count.slow.Load(),
 		Deliveries: h.count.deliveries.Load(),

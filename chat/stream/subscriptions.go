@@ -36,7 +36,7 @@ type subscriptions struct {
 type topic struct {
 	name          Topic
 	subs          []member // current subscribers; their until is 0
-	left          []member // unsubscribed during this window, but still owed earlier events
+	leavers       []member // unsubscribed during this window, but still owed earlier events
 	hasLateJoiner bool     // a member of subs has since > 0
 	batch         *batch   // nil if nothing was published in this window
 }
@@ -128,7 +128,7 @@ func (b *subscriptions) removeMember(l link) {
 	m := t.subs[l.index]
 	if t.batch != nil && int(m.since) < len(t.batch.entries) {
 		m.until = uint32(len(t.batch.entries))
-		t.left = append(t.left, m)
+		t.leavers = append(t.leavers, m)
 	}
 	// Move the last subscriber into the gap, and update its link.
 	last := len(t.subs) - 1
@@ -216,10 +216,10 @@ type part struct {
 func (b *subscriptions) takeWindow(w *window) {
 	for _, t := range b.dirty {
 		w.batches = append(w.batches, t.batch)
-		w.members = append(append(w.members, t.subs...), t.left...)
+		w.members = append(append(w.members, t.subs...), t.leavers...)
 		w.memberEnds = append(w.memberEnds, len(w.members))
 		t.batch = nil
-		t.left = nil
+		t.leavers = nil
 		if t.hasLateJoiner {
 			t.hasLateJoiner = false
 			for i := range t.subs {

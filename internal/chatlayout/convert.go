@@ -131,10 +131,10 @@ func planImport(ctx context.Context, from *store.Source, gossipLog inputs) (Impo
 		imported.Incarnation = max(imported.Incarnation, origin.Incarnation)
 		nodes[origin.Node] = true
 	}
-	notifies := slices.ContainsFunc(from.Logs, func(log *store.SourceLog) bool {
+	hasNotifyLog := slices.ContainsFunc(from.Logs, func(log *store.SourceLog) bool {
 		return log.Name == notifyLog
 	})
-	if len(nodes) > 1 && !notifies {
+	if len(nodes) > 1 && !hasNotifyLog {
 		return Import{}, errNotFirstNode
 	}
 	return imported, nil

@@ -30,8 +30,8 @@ type input struct {
 type inputs []input
 
 // read calls each for the slots of a gossip log that has the entries of one input after another.
-func (all inputs) read(ctx context.Context, each func(slot uint64, data []byte) error) error {
-	m := &merger{have: gossip.Vector{}, emit: each}
+func (all inputs) read(ctx context.Context, emit func(slot uint64, data []byte) error) error {
+	m := &merger{have: gossip.Vector{}, emit: emit}
 	return m.merge(ctx, all)
 }
 
