@@ -161,8 +161,8 @@ func readConfig(getenv func(string) string, stdout io.Writer) (config, error) {
 }
 
 // parsePeers returns the URLs of the other nodes. With a shared store, the list may include this
-// node, because the pods of a StatefulSet all get the same list. With gossip, that remains an error,
-// because two nodes with one name would generate the same IDs.
+// node, because the pods of a StatefulSet all get the same list. With gossip, a peer with this
+// node's name is an error, because two nodes with one name would generate the same IDs.
 func parsePeers(list, self, storeLocation string) (map[string]string, error) {
 	if !store.IsShared(storeLocation) {
 		return peer.Parse(list, self)

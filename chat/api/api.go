@@ -87,7 +87,9 @@ func Routes(
 		routes[pattern] = h.forwardToNotifier(handle)
 	}
 	for pattern, handle := range routes {
-		if pattern != "POST /gossip" { // peers send it periodically, also when they are idle
+		// Peers post to /gossip periodically, even when they are idle. If that counted as activity,
+		// the node would never slow down its polling.
+		if pattern != "POST /gossip" {
 			handle = h.withCatchUp(handle)
 		}
 		routes[pattern] = withProblems(handle)
@@ -95,7 +97,8 @@ func Routes(
 	return routes
 }
 
-// withCatchUp makes sure that the first request after a quiet period does not see an old state.
+// withCatchUp makes the node read its shared logs before it handles a request. An idle node polls
+// them rarely, so the first request after a quiet period could otherwise see stale state.
 func (h handlers) withCatchUp(handle serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		h.node.CatchUp(r.Context())

@@ -34,8 +34,9 @@ func (h handlers) exportUser(w http.ResponseWriter, r *http.Request) error {
 	return buffer.Flush()
 }
 
-// targetUser returns the user whose data a request applies to: the named user, or the caller if
-// named is empty. It returns an error if a caller without the admin scope names another user.
+// targetUser returns the user whose data a request applies to. That is requestedUser, or the caller
+// if requestedUser is empty. It returns an error if a caller without the admin scope requests
+// another user.
 func targetUser(r *http.Request, requestedUser string) (string, error) {
 	serve.AllowScopes(r, serve.AdminScope)
 	user, err := serve.User(r)

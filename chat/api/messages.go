@@ -13,7 +13,8 @@ import (
 // check whether one user blocks another.
 const systemScope = "chat:system"
 
-// messageRequest is the body of a new message, together with the request for checking scopes.
+// messageRequest is the body of a new message. It also holds the HTTP request, so that Fill can
+// check the caller's scopes.
 type messageRequest struct {
 	room.MessageBody
 	request *http.Request
@@ -59,9 +60,11 @@ func (h handlers) postMessage(w http.ResponseWriter, r *http.Request) error {
 		h.node.MarkReadBySender(room.ReadPosition{User: event.By, Room: event.Room, Message: result.ID})
 	}
 	if event.Essential {
-		// A block would otherwise remove the chat request, with this message, from the user's list.
+		// If the room is still a chat request and its recipient blocks the other user, the room is
+		// not listed, and they would never see this message. Accept the room on their behalf.
 		if err := h.node.AcceptDirectRoom(r.Context(), event.Room); err != nil {
-			// The message is stored, so the outcome must not be "not applied". A retry does the rest.
+			// The message is already stored, so the outcome must not be "not applied". If the
+			// client retries, the retry accepts the room.
 			return &sharedlog.Error{Outcome: sharedlog.Unknown, Err: err}
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"dongne/internal/webpush"
 )
 
-// notifyRoutes returns the routes of push subscriptions and webhooks.
+// notifyRoutes returns the routes for push subscriptions and webhooks.
 func (h handlers) notifyRoutes() map[string]serve.Handler {
 	routes := map[string]serve.Handler{
 		"GET /push/key":                             h.getPushKey,

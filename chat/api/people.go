@@ -27,8 +27,8 @@ type Directory struct {
 
 // writeResolved replaces the logins in an event with user IDs, and writes it.
 //
-// A retry is recognized by the request as it was sent, and before any lookup. It therefore gets the
-// first result even if the login has changed, the user is gone or auth is down.
+// A retry is recognized before any lookup, by the hash of the request with its original logins. It
+// therefore gets the first result even if the login has changed, the user is gone or auth is down.
 func (h handlers) writeResolved(r *http.Request, e room.Event, key string) (room.Result, error) {
 	e.SetKey(key)
 	result, replayed, err := h.node.EarlierResult(&e)
@@ -53,9 +53,10 @@ func (h handlers) writeResolved(r *http.Request, e room.Event, key string) (room
 	return h.node.Write(r.Context(), e, key)
 }
 
-// resolve looks up users with the caller's token, and returns them by reference. It fails if it
-// cannot resolve an @login. Any other reference that it leaves out is to be used as an ID, so that
-// requests with IDs work without auth.
+// resolve looks up users with the caller's token, and returns a map from reference to user. It
+// fails if it cannot resolve a reference that starts with "@". Other references that it cannot
+// resolve are left out of the map, and the caller uses them as IDs. Requests with IDs therefore
+// work even while auth is down.
 func (h handlers) resolve(r *http.Request, references []string) (map[string]people.Person, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), lookupTimeout)
 	defer cancel()
@@ -89,7 +90,8 @@ func (h handlers) resolve(r *http.Request, references []string) (map[string]peop
 	for _, person := range found {
 		users[person.ID] = person
 	}
-	// A name that chat already has, such as a service's, is never treated as a login.
+	// A reference that is not a known ID might be a login without the "@". A name that chat already
+	// knows, such as a service's name, is never treated as a login.
 	unknown := slices.DeleteFunc(possibleIDs, func(name string) bool {
 		return users[name].ID != "" || h.node.HasUser(name)
 	})

@@ -10,8 +10,9 @@ import (
 	"dongne/internal/sse"
 )
 
-// usedTicketRetry is how long a browser waits before it reconnects with an invalid ticket, if the
-// page has not opened a new stream by then.
+// usedTicketRetry is the reconnection delay that is sent to a browser whose ticket is invalid. It
+// is long because the browser would retry with the same ticket. The page normally opens a new
+// stream with a new ticket before then.
 const usedTicketRetry = time.Minute
 
 // openStream streams the caller's updates as server-sent events. The caller authenticates with an

@@ -135,8 +135,9 @@ func (t *Tickets) redeem(text string) (serve.Identity, error) {
 	return caller, nil
 }
 
-// markUsed records the use of a ticket. It returns errInvalidTicket if the ticket was already used,
-// has expired, would outlive replayWindow, or exceeds maxUsedTickets.
+// markUsed records the use of a ticket. It returns errInvalidTicket if the ticket was already used
+// or has expired, or if maxUsedTickets have been used in this window. It also rejects a ticket that
+// is valid for longer than replayWindow, because its use would be forgotten before it expires.
 func (t *Tickets) markUsed(n nonce, until time.Time) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()

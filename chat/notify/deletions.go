@@ -11,8 +11,9 @@ import (
 	"dongne/internal/wait"
 )
 
-// followDeletions removes the subscriptions of deleted users, until the Notifier is closed. It waits
-// for a confirmed upgrade, because an entry with the feed's position would stop an older process.
+// followDeletions removes the subscriptions of deleted users, until the Notifier is closed. It
+// saves its position in auth's feed as a log entry, which an older process cannot read and would
+// stop at. It therefore waits until the store's format has been upgraded (see Config.OldFormat).
 func (n *Notifier) followDeletions() {
 	for n.config.OldFormat() && n.ctx.Err() == nil {
 		wait.Sleep(n.ctx, pollInterval)

@@ -1,18 +1,18 @@
 // Package notify notifies users of messages that they have not read. It sends Web Push messages to
-// their browsers, whether or not they are online, because an open stream may be a forgotten tab. For
-// users who are offline, it also emits the webhook event dongne.chat.message.unseen, which an
-// operator can use to send app notifications, e-mail or SMS.
+// their browsers even if they are online, because an open stream may be a forgotten tab. For users
+// who are offline, it also emits the webhook event dongne.chat.message.unseen, which an operator
+// can use to send app notifications, e-mail or SMS.
 //
 // A [Notifier] reads messages through the [Chat] interface. Start reading at [OpenIn], and then
 // read watch.go.
 //
 // # Guarantees
 //
-// When a message is Config.After old, the notifier queries Chat for the users who have not seen it,
-// and writes a decision to its log, which lists only the offline users. There is one decision per
-// message, even if several processes share the log, because each decision names the position in
-// chat's log that it continues from, and only the first decision from that position takes effect.
-// The process that wrote it sends the pushes.
+// When a message reaches the age Config.After, the notifier queries Chat for the users who have not
+// seen it. It then writes a decision to its own log. The decision lists the offline users among
+// them, for the webhooks. There is one decision per message, even if several processes share the
+// log. Each decision names the position in chat's log that it continues from, and only the first
+// decision from that position takes effect. The process that wrote that decision sends the pushes.
 //
 // A push is lost if its process is killed while sending it. A webhook event is delivered at least
 // once, and has the same ID as its message. No decision is recorded for a message that is already
@@ -87,7 +87,7 @@ var ErrUnknownPosition = errors.New("notify: unknown position in chat's log")
 type Message struct {
 	ID, Room, From string
 	At             time.Time
-	Position       string // in chat's log, after the message
+	Position       string // the position in chat's log just after the message
 }
 
 // Errors that the methods of Notifier return, in addition to the log's errors.
@@ -107,8 +107,9 @@ type Config struct {
 	Log      live.Engine // stores the subscriptions and decisions
 	Webhooks live.Engine // stores the webhook registrations
 	Chat     Chat
-	// Sessions checks the sessions that subscribed. It is nil where callers have none: in open
-	// development mode, and with another provider's tokens.
+	// Sessions checks whether the session that created a subscription is still active. It is nil if
+	// callers have no sessions, which is the case in open development mode and with another
+	// provider's tokens.
 	Sessions *verify.Sessions
 	Name     string // this node's name
 	Contact  string // a mailto: or https: URL at which push services can report problems
@@ -122,9 +123,9 @@ type Config struct {
 	Transport    http.RoundTripper // nil selects a transport that enforces AllowPrivate
 	// Credentials let the notifier follow auth's feed of deleted users. They may be empty.
 	Credentials servicetoken.Credentials
-	// OldFormat reports whether a process that reads only format 1 may share the log. Decisions then
-	// include the beginning of the message, because that process may send their webhooks. nil means
-	// false.
+	// OldFormat reports whether an older process, which reads only format 1, might share the log.
+	// Decisions then include the beginning of the message's text, because the older process takes
+	// the text for its webhooks from the decision. nil means false.
 	OldFormat func() bool
 }
 
@@ -227,8 +228,8 @@ func (n *Notifier) Key() string { return n.push.PublicKey() }
 
 // Subscribe registers a user's browser and returns the subscription's ID. A browser belongs to the
 // user who registered it most recently. If the user already has MaxBrowsers, the oldest is removed.
-// The subscription lasts as long as session, the sid of the caller's token. Subscribing again binds
-// it to the new session.
+// The session argument is the sid claim of the caller's token, and the subscription ends when that
+// session does. Subscribing again binds the subscription to the new session.
 func (n *Notifier) Subscribe(
 	ctx context.Context, user, session string, s webpush.Subscription,
 ) (id string, err error) {

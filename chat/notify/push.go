@@ -23,8 +23,8 @@ const (
 // pushRetryDelays are the delays after the first, second and third failed attempt.
 var pushRetryDelays = []time.Duration{5 * time.Second, time.Minute, 10 * time.Minute}
 
-// errCanceled means that a push must not be sent: its message has been read, or its message,
-// subscription or session is gone.
+// errCanceled means that a push must not be sent, because the user has read the message, or because
+// the message, the subscription or the session no longer exists.
 var errCanceled = errors.New("notify: push canceled")
 
 // A push is the notification of one message for one browser. It holds no text and no session,
@@ -99,8 +99,8 @@ func (n *Notifier) deliver(p push) {
 	}
 }
 
-// attempt checks the subscription and its session, reads the message, and sends it once. After an
-// error nothing was sent. Every error except errCanceled is worth a retry.
+// attempt checks the subscription and its session, reads the message, and sends it once. If it
+// returns an error, nothing was sent. Every error except errCanceled is worth a retry.
 func (n *Notifier) attempt(p push) (webpush.Outcome, error) {
 	b, ok := findBrowser(n.browsers(p.user), p.subscription)
 	if !ok {
@@ -123,7 +123,8 @@ func (n *Notifier) attempt(p push) (webpush.Outcome, error) {
 	if len(recipients) == 0 || !unseen {
 		return webpush.Outcome{}, errCanceled
 	}
-	// The room is private too: the ID of a direct room is a hash of its members.
+	// If the session cannot be trusted, the push reveals only that there is a new message. Even the
+	// room's ID is private, because the ID of a direct room is a hash of its members.
 	content := payload{Text: "New message", At: m.At.UTC()}
 	if trusted {
 		content.Room, content.Message, content.From, content.Text = m.Room, m.ID, m.From, truncateText(text)
@@ -139,9 +140,9 @@ func (n *Notifier) attempt(p push) (webpush.Outcome, error) {
 	return n.push.Send(n.ctx, b.Subscription, message, n.config.Now()), nil
 }
 
-// checkSession reports whether a push may contain private data. It may not if there is no way to
-// find out whether the user has logged out. If the session has ended, checkSession removes the
-// subscription and returns errCanceled.
+// checkSession reports whether a push is allowed to contain private data. That is not allowed if
+// there is no way to find out whether the user has logged out. If the session has ended,
+// checkSession removes the subscription and returns errCanceled.
 func (n *Notifier) checkSession(p push, session string) (trusted bool, err error) {
 	if n.config.Sessions == nil {
 		return true, nil
@@ -176,8 +177,9 @@ func (n *Notifier) removeSubscription(user string, c command) {
 	}
 }
 
-// checkContact warns of a contact at localhost, such as the default. Apple's push service rejects
-// it with 403 BadJwtToken (github.com/web-push-libs/web-push/issues/947).
+// checkContact logs a warning if the contact address is at localhost, as the default is. Apple's
+// push service rejects such an address with 403 BadJwtToken
+// (github.com/web-push-libs/web-push/issues/947).
 func (n *Notifier) checkContact() {
 	contact := n.config.Contact
 	if strings.HasSuffix(contact, "@localhost") || strings.HasPrefix(contact, "https://localhost") {

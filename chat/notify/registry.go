@@ -21,16 +21,18 @@ const (
 	maxRecipients    = 100_000 // total users in the retained events
 )
 
-// command is one entry of the log, as JSON. Which fields it has depends on its kind:
+// command is one entry of the log, as JSON. Its kind determines its meaning and its fields:
 //
-//	begin        key, to
-//	subscribe    user, session, subscription
-//	unsubscribe  user, id
-//	gone         id
-//	tell         by, from, to, events
-//	follow       from, to (since format 2)
+//	kind         fields                        meaning
+//	begin        key, to                       set the VAPID key and the starting position
+//	subscribe    user, session, subscription   register a browser
+//	unsubscribe  user, id                      the user removes a subscription
+//	gone         id                            the notifier removes a subscription
+//	tell         by, from, to, events          a decision on the messages between two positions
+//	follow       from, to                      advance in auth's feed (since format 2)
 //
-// The request logout (id, session) is written as gone, which older versions also read.
+// The kind "logout" (id, session) removes a subscription whose session has ended. It is only
+// proposed. Prepare writes it as "gone", which older versions can read too.
 type command struct {
 	Kind         string                `json:"kind"`
 	User         string                `json:"user,omitempty"`
@@ -83,14 +85,14 @@ type registry struct {
 // progress is the registry without the browsers. A copy stays valid when the registry changes.
 type progress struct {
 	Key []byte `json:"key,omitempty"` // PKCS #8
-	// Position in chat's log up to which users were notified.
+	// Position is the position in chat's log up to which users have been notified.
 	Position    string  `json:"place,omitempty"`
 	DecidedBy   string  `json:"by,omitempty"`         // the node that wrote the latest decision
 	TotalEvents uint64  `json:"told,omitempty"`       // number of events ever recorded
 	Events      []event `json:"events,omitempty"`     // the latest events; replaced, never changed in place
 	Recipients  int     `json:"recipients,omitempty"` // total users in Events
 
-	FeedPosition string `json:"feed_position,omitempty"` // in auth's GET /people/events
+	FeedPosition string `json:"feed_position,omitempty"` // the position in auth's GET /people/events
 }
 
 // subscriptionID returns an ID for a subscription that does not reveal its endpoint, which is a
@@ -105,7 +107,9 @@ func subscriptionID(s webpush.Subscription) string {
 func (r *registry) Prepare(_ sharedlog.Position, requests []command) []sharedlog.Prepared[error] {
 	prepared := make([]sharedlog.Prepared[error], len(requests))
 	for i, c := range requests {
-		if c.Kind == "logout" && i > 0 { // an earlier request may replace the session
+		// A logout is validated only here, and an earlier request in this batch might bind the
+		// subscription to a new session. The logout therefore waits for the next slot.
+		if c.Kind == "logout" && i > 0 {
 			prepared[i].Later = true
 			break
 		}
@@ -225,8 +229,10 @@ func (r *registry) validateSubscribe(c command) (change func(), err error) {
 	user, known := r.users[id]
 	switch {
 	case known && user == c.User && slices.Contains(r.Browsers[user], b):
+		// The browser is already registered with this session.
 		return nil, nil
 	case !known && len(r.users) >= MaxSubscriptions && len(r.Browsers[c.User]) < MaxBrowsers:
+		// A user who has MaxBrowsers would only replace one, so the limit does not apply to them.
 		return nil, ErrLimit
 	}
 	return func() {
@@ -242,7 +248,7 @@ func (r *registry) validateSubscribe(c command) (change func(), err error) {
 	}, nil
 }
 
-// findBrowser returns the browser whose subscription has that id.
+// findBrowser returns the browser whose subscription has the given ID.
 func findBrowser(browsers []browser, id string) (browser, bool) {
 	for _, b := range browsers {
 		if subscriptionID(b.Subscription) == id {
@@ -252,7 +258,7 @@ func findBrowser(browsers []browser, id string) (browser, bool) {
 	return browser{}, false
 }
 
-// removeBrowser removes the subscription with that ID, if it exists.
+// removeBrowser removes the subscription with the given ID, if it exists.
 func (r *registry) removeBrowser(id string) {
 	user, ok := r.users[id]
 	if !ok {

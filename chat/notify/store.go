@@ -15,7 +15,8 @@ func OpenIn(ctx context.Context, s *store.Store, config Config) (*Notifier, erro
 	if err != nil {
 		return nil, fmt.Errorf("notify: open log: %w", err)
 	}
-	webhooks, _, err := s.Log(ctx, "notify-webhooks", store.Trim) // pay uses the name "webhooks"
+	// The name has a prefix because the pay service already has a log named "webhooks".
+	webhooks, _, err := s.Log(ctx, "notify-webhooks", store.Trim)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("notify: open webhook log: %w", err), log.Close())
 	}

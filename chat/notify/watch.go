@@ -22,7 +22,8 @@ const (
 	maxDecisionBytes  = 256 << 10       // a decision may exceed this by one message
 )
 
-// A queuedMessage is a message whose recipients have until due to read it.
+// A queuedMessage is a message that is waiting for its due time. Recipients who have not read it by
+// then are notified.
 type queuedMessage struct {
 	Message
 	due time.Time
@@ -32,7 +33,8 @@ type queuedMessage struct {
 type watcher struct {
 	*Notifier
 	savedPos string // the position that is saved in the notifier's log
-	// The position after the last message read; "" makes step restart from the saved position.
+	// readPos is the position after the last message that was read. Setting it to "" makes step
+	// restart from the saved position.
 	readPos string
 	queue   []queuedMessage // oldest first
 	lastEnd string          // Chat.End at the previous skipAhead; "" if the watcher is not skipping
@@ -95,9 +97,9 @@ func (w *watcher) step() error {
 }
 
 // skipAhead skips messages without reading them while there are no browsers or webhooks. Reading
-// them would add about 10% to the cost of sending them. It advances only to the end that the
-// previous call saw, so that a user who subscribes in between misses nothing. If save is set, it
-// saves the position in the log.
+// them would add about 10% to the cost of sending them. It advances only to the position that
+// Chat.End returned in the previous call, so that a user who subscribes in between misses nothing.
+// If save is set, it saves the position in the log.
 func (w *watcher) skipAhead(save bool) error {
 	w.queue = nil
 	w.readPos = cmp.Or(w.lastEnd, w.readPos)
@@ -128,7 +130,7 @@ func (w *watcher) fillQueue() error {
 		}
 		now := w.config.Now()
 		for _, m := range messages {
-			// Capped, in case the sending node's clock is ahead.
+			// The wait is at most Config.After, even if the sending node's clock is ahead.
 			remaining := min(m.At.Add(w.config.After).Sub(now), w.config.After)
 			w.queue = append(w.queue, queuedMessage{m, now.Add(remaining)})
 		}
@@ -142,7 +144,7 @@ func (w *watcher) fillQueue() error {
 
 // A decision lists the users to notify of a range of consecutive messages.
 type decision struct {
-	position string     // after the last of the messages
+	position string     // the position after the last of the messages
 	events   []event    // for webhooks; stored in the log
 	pushes   []audience // for browsers; not stored, because only this process sends them
 	bytes    int        // the approximate size of events and pushes
@@ -185,6 +187,7 @@ func (w *watcher) addMessage(d *decision, m Message, hasWebhooks bool) error {
 		if !hasBrowser && !hasWebhooks {
 			continue
 		}
+		// Count the user's name as it appears in a JSON list.
 		d.bytes += len(user) + len(`"",`)
 		if hasBrowser {
 			subscribed = append(subscribed, user)

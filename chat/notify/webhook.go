@@ -24,11 +24,12 @@ type unseenData struct {
 	Users   []string `json:"users"`
 }
 
-// webhookSource is the outbox of the webhooks. A cursor is the number of decisions before it.
+// webhookSource provides the recorded events to package outbox, which delivers them to the
+// webhooks. A cursor is the number of events that precede it.
 type webhookSource struct{ *Notifier }
 
-// Events implements outbox.Source. It skips decisions that have no recipients left. It returns at
-// most one event, because the text of a second one could change while the first is being sent.
+// Events implements outbox.Source. It skips events that have no recipients left. It returns at most
+// one event, because the text of a second one could change while the first is being sent.
 func (s webhookSource) Events(after string, _ int) ([]outbox.Event, string, error) {
 	cursor, err := parseCursor(after)
 	if err != nil {
@@ -101,8 +102,8 @@ func parseCursor(text string) (uint64, error) {
 	return cursor, nil
 }
 
-// render builds the webhook event of a decision from the message's current state. It returns false
-// if no recipients are left.
+// render builds the webhook event for a recorded event from the message's current state. It returns
+// false if no recipients are left.
 func (s webhookSource) render(e *event, position string) (outbox.Event, bool, error) {
 	m := e.message(position)
 	text, users, err := s.config.Chat.Current(m, e.Users)

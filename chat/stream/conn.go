@@ -76,10 +76,10 @@ func (c *Conn) open(nc net.Conn) error {
 	return err
 }
 
-// Uncork starts the stream. It writes the response head, then the frames in first (such as a retry
-// field and missed events), and then everything that was published since Accept. The frames in
-// first do not count as lag, so the caller must limit their size. Streams may share them, and they
-// must not be modified afterwards. A second call does nothing.
+// Uncork starts the stream. It writes the response head, then the initial frames (such as a retry
+// field and missed events), and then everything that was published since Accept. The initial frames
+// do not count toward Config.QueueBytes, so the caller must limit their size. Streams may share
+// them, and they must not be modified afterwards. A second call does nothing.
 func (c *Conn) Uncork(initial ...[]byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -96,7 +96,7 @@ func (c *Conn) Uncork(initial ...[]byte) {
 	c.writeQueued()
 }
 
-// End closes the stream after writing its pending events and then last, which may be nil.
+// End closes the stream after writing its pending events and then lastFrame, which may be nil.
 func (c *Conn) End(lastFrame []byte) { c.hub.send(c, lastFrame, true) }
 
 // deliver writes frames to the socket, and queues any remainder without copying it. If the queue
@@ -238,8 +238,8 @@ func (c *Conn) abort() {
 	}
 }
 
-// closeLocked closes the connection, and schedules the onClose callback. The caller holds mu, and
-// has checked that c is not closed yet.
+// closeLocked closes the connection, and schedules the onClose callback. If reset is true, it
+// discards unsent data. The caller holds mu, and has checked that c is not closed yet.
 func (c *Conn) closeLocked(reset bool) {
 	c.closed = true
 	c.queue = nil

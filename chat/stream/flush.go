@@ -160,6 +160,7 @@ func (w *flushWorkers) stop() { close(w.jobs) }
 func (w *flushWorkers) deliver(deliveries []delivery) {
 	w.deliveries = deliveries
 	w.next.Store(0)
+	// The flusher takes one chunk itself, so start one worker for each additional chunk.
 	helpers := min(w.workers, (len(deliveries)-1)/deliveriesPerChunk)
 	for range max(helpers, 0) {
 		w.running.Add(1)
@@ -211,7 +212,9 @@ type closedStreams struct {
 
 func (r *closedStreams) add(c *Conn) {
 	r.mu.Lock()
-	defer r.mu.Unlock() // c keeps its slot until this unlock, so ready cannot be closed yet
+	// The lock is held while ready is signaled. Until the unlock, reapClosed cannot free c's slot,
+	// so drain cannot have closed the channel yet.
+	defer r.mu.Unlock()
 	r.conns = append(r.conns, c)
 	wait.Wake(r.ready)
 }

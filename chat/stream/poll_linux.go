@@ -120,7 +120,8 @@ func (h *Hub) attach(c *Conn, nc net.Conn) error {
 	}
 	var fd uintptr
 	var errno syscall.Errno
-	// The copy shares the open file description, so it is non-blocking, too, and outlives tcp.
+	// The duplicate descriptor shares the open file description. It is therefore non-blocking too,
+	// and stays valid after tcp is closed.
 	err = raw.Control(func(original uintptr) {
 		fd, _, errno = syscall.Syscall(syscall.SYS_FCNTL, original, syscall.F_DUPFD_CLOEXEC, 0)
 	})
@@ -206,6 +207,7 @@ func (s *fdSock) write(p []byte) (int, error) {
 
 func (s *fdSock) close(reset bool) {
 	if reset {
+		// With a linger time of zero, Close discards unsent data and resets the connection.
 		syscall.SetsockoptLinger(s.fd, syscall.SOL_SOCKET, syscall.SO_LINGER, &syscall.Linger{Onoff: 1})
 	}
 	syscall.Close(s.fd)

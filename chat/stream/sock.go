@@ -60,7 +60,7 @@ func (s *netSock) writeLoop(c *Conn) {
 }
 
 // recordRead records that the client sent n bytes, and reports whether to continue reading. It
-// closes the stream if end is set or the client has sent too much.
+// closes the stream if the read failed or the client has sent too much.
 func (c *Conn) recordRead(n int, failed bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

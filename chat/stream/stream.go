@@ -83,8 +83,8 @@ const (
 	writeBufferBytes = 64 << 10
 	// maxMergedBytes limits the size of a flush worker's cache of merged frames.
 	maxMergedBytes = 4 << 20
-	// maxReusedMembers limits the scratch memory that is reused by the next flush. A member takes
-	// 16 bytes.
+	// maxReusedMembers limits how large a window's list of members (16 bytes each) can be and still
+	// be reused by the next flush.
 	maxReusedMembers = 1 << 20
 	// deliveriesPerChunk is the number of deliveries that a flush worker claims at a time.
 	deliveriesPerChunk = 32
@@ -353,8 +353,8 @@ func (h *Hub) wakeFlusher() {
 
 // Stats contains a hub's current size and its cumulative counters.
 type Stats struct {
-	Streams    int   // open now
-	Topics     int   // with a subscriber now
+	Streams    int   // streams that are open now
+	Topics     int   // topics that have a subscriber now
 	Slow       int64 // streams that were closed because their reader lagged
 	Deliveries int64 // events, counted once for each receiving stream
 	Writes     int64 // write calls that wrote at least one byte

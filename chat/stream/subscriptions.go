@@ -35,9 +35,9 @@ type subscriptions struct {
 
 type topic struct {
 	name          Topic
-	subs          []member // current subscribers; their until is 0
-	leavers       []member // unsubscribed during this window, but still owed earlier events
-	hasLateJoiner bool     // a member of subs has since > 0
+	subs          []member // current subscribers, whose until field is 0
+	leavers       []member // unsubscribed in this window, but still get its earlier events
+	hasLateJoiner bool     // a member of subs subscribed during this window
 	batch         *batch   // nil if nothing was published in this window
 }
 

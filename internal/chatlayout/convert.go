@@ -28,8 +28,9 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// Convert is chat's [store.Converter]. The result depends only on the source, and reading it needs
-// memory for a few slots. Convert, or reading its result, fails if the source is damaged.
+// Convert is chat's [store.Converter]. The result depends only on the source. Its logs are
+// converted as they are read, so only a few slots are in memory at a time. If the source is
+// damaged, either Convert or a later read of its result fails.
 func Convert(ctx context.Context, from *store.Source) (*store.Source, error) {
 	to := &store.Source{Shared: !from.Shared, Settings: map[string]string{}}
 	maps.Copy(to.Settings, from.Settings)

@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	// slotBytes is the size up to which entries share a slot. A gossip log's own slots can be too
-	// large for a shared store, but most have one entry, and a node reads one slot per request.
+	// slotBytes is the size up to which entries share a slot in the new log. The original slots are
+	// not kept, for two reasons. Some can be too large for a shared store. Most have only one
+	// entry, which would make the log slow to read, because a node needs one request per slot.
 	slotBytes = 256 << 10
 	// maxEntryBytes leaves space for a batch header in the largest slot that every store accepts.
 	maxEntryBytes = live.LargeBatchBytes - 128
@@ -29,7 +30,7 @@ type input struct {
 // inputs lists event logs, with any shards at the end.
 type inputs []input
 
-// read calls each for the slots of a gossip log that has the entries of one input after another.
+// read merges the inputs, in order, into one gossip log, and calls emit for each of its slots.
 func (all inputs) read(ctx context.Context, emit func(slot uint64, data []byte) error) error {
 	m := &merger{have: gossip.Vector{}, emit: emit}
 	return m.merge(ctx, all)
@@ -44,12 +45,12 @@ type merger struct {
 	beforeShards gossip.Vector
 
 	slot         uint64         // the last slot that was emitted
-	hash         sharedlog.Hash // of that slot
+	hash         sharedlog.Hash // the hash of that slot
 	pending      []sharedlog.Command
 	pendingBytes int
 }
 
-// merge emits the entries of the inputs in at least one slot.
+// merge emits the entries of all inputs. It emits at least one slot, even if there are no entries.
 func (m *merger) merge(ctx context.Context, all inputs) error {
 	for _, in := range all {
 		if err := m.addLog(ctx, in); err != nil {
@@ -62,8 +63,8 @@ func (m *merger) merge(ctx context.Context, all inputs) error {
 	return m.flush()
 }
 
-// addLog adds the entries of one input. It verifies the input's hash chain, because the new log gets
-// its own, which would hide any damage.
+// addLog adds the entries of one input. It verifies the input's hash chain, because the new log
+// gets a new chain, which would hide any damage in the input.
 func (m *merger) addLog(ctx context.Context, in input) error {
 	var last uint64
 	var lastHash sharedlog.Hash
@@ -137,7 +138,8 @@ func (m *merger) add(entry []byte) error {
 }
 
 // flush emits the pending slot. Events have their own times, so the slot's time is just its number.
-// The new log is therefore never ahead of the clock, and needs none of its inputs' corrections.
+// The new log is therefore never ahead of the clock, and does not need the clock corrections
+// (Batch.Ahead) that its inputs contain.
 func (m *merger) flush() error {
 	m.slot++
 	b := sharedlog.Batch{Slot: m.slot, Time: int64(m.slot), N: m.slot, Prev: m.hash, Commands: m.pending}

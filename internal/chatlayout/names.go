@@ -8,7 +8,7 @@ import (
 	"dongne/internal/gossip"
 )
 
-// The names of chat's logs and settings, besides ShardLog.
+// These are the names of chat's logs and settings. The function ShardLog returns the shards' names.
 const (
 	// GossipLog is the event log in files.
 	GossipLog = "log"

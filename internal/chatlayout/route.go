@@ -5,8 +5,8 @@ import "strings"
 // ShardsHeader is the header in which chat's /ready reports the number of shards, or 0 with files.
 const ShardsHeader = "Chat-Shards"
 
-// PathShard returns the shard of the room in a path such as /rooms/{room}/messages, or 0 if the path
-// has no room. For a malformed room ID, it returns any shard.
+// PathShard returns the shard of the room in a path such as /rooms/{room}/messages, or 0 if the
+// path has no room. For a malformed room ID, it returns an arbitrary shard.
 //
 // It repeats room.ParseID and room.ID.Shard, because the gateway must build without chat. A test in
 // package room compares them.
