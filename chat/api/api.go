@@ -42,7 +42,7 @@ type handlers struct {
 func Routes(
 	n *node.Node, tickets *Tickets, directory Directory, notifier *notify.Notifier,
 ) map[string]serve.Handler {
-	h := handlers{n, tickets, directory, notifier}
+	h := handlers{node: n, tickets: tickets, directory: directory, notifier: notifier}
 	silence := h.writeHandler(room.Silenced, newSilenceBody)
 	liftSilence := h.writeHandler(room.Silenced, nil)
 	routes := map[string]serve.Handler{

@@ -158,7 +158,9 @@ type Notifier struct {
 	active    sync.WaitGroup // the background loops and the pending pushes
 	sendSlots chan struct{}  // semaphore that limits concurrent push attempts
 
-	pending                                 atomic.Int64 // pushes in flight or waiting for a retry
+	pending atomic.Int64 // pushes in flight or waiting for a retry
+
+	// These fields count the finished pushes by outcome.
 	pushed, gone, failed, dropped, canceled atomic.Uint64
 
 	contactWarning, sessionWarning sync.Once
@@ -180,9 +182,14 @@ func Open(ctx context.Context, config Config) (*Notifier, error) {
 		return nil, errors.Join(err, n.Close())
 	}
 	n.hooks, err = outbox.Open(ctx, outbox.Config{
-		Engine: config.Webhooks, Source: webhookSource{n}, Types: []string{UnseenType},
-		AllowPrivate: config.AllowPrivate, Transport: config.Transport,
-		Name: config.Name, Now: config.Now, Logger: config.Logger,
+		Engine:       config.Webhooks,
+		Source:       webhookSource{n},
+		Types:        []string{UnseenType},
+		AllowPrivate: config.AllowPrivate,
+		Transport:    config.Transport,
+		Name:         config.Name,
+		Now:          config.Now,
+		Logger:       config.Logger,
 	})
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("notify: open webhooks: %w", err), n.Close())

@@ -95,7 +95,8 @@ func (n *Notifier) deliver(p push) {
 				"user", p.user, "status", outcome.Status, "error", err, "reason", outcome.Reason)
 			return
 		}
-		wait.Sleep(n.ctx, min(max(pushRetryDelays[retries], outcome.RetryAfter), pushTTL))
+		delay := min(max(pushRetryDelays[retries], outcome.RetryAfter), pushTTL)
+		wait.Sleep(n.ctx, delay)
 	}
 }
 
@@ -127,7 +128,10 @@ func (n *Notifier) attempt(p push) (webpush.Outcome, error) {
 	// room's ID is private, because the ID of a direct room is a hash of its members.
 	content := payload{Text: "New message", At: m.At.UTC()}
 	if trusted {
-		content.Room, content.Message, content.From, content.Text = m.Room, m.ID, m.From, truncateText(text)
+		content.Room = m.Room
+		content.Message = m.ID
+		content.From = m.From
+		content.Text = truncateText(text)
 	}
 	body, err := json.Marshal(content)
 	if err != nil {

@@ -196,7 +196,8 @@ func (r *registry) validate(c command) (change func(), err error) {
 		return r.validateSubscribe(c)
 	case "unsubscribe", "gone":
 		user, ok := r.users[c.ID]
-		if !ok || c.Kind == "unsubscribe" && user != c.User {
+		ownedByOther := c.Kind == "unsubscribe" && user != c.User
+		if !ok || ownedByOther {
 			return nil, ErrUnknown
 		}
 		return func() { r.removeBrowser(c.ID) }, nil
@@ -283,7 +284,7 @@ func (r *registry) recordDecision(c command) {
 	for _, e := range c.Events {
 		r.Recipients += len(e.Users)
 	}
-	for len(events) > maxEvents || len(events) > 1 && r.Recipients > maxRecipients {
+	for len(events) > maxEvents || (len(events) > 1 && r.Recipients > maxRecipients) {
 		r.Recipients -= len(events[0].Users)
 		events = events[1:]
 	}

@@ -71,11 +71,15 @@ func (w *watcher) step() error {
 		delay, interval = standbyDelay, 2*saveInterval
 	}
 	if !w.hasBrowsers() && len(w.hooks.List()) == 0 {
-		return w.skipAhead(now.Sub(w.savedAt) >= interval)
+		saveDue := now.Sub(w.savedAt) >= interval
+		return w.skipAhead(saveDue)
 	}
 	w.lastEnd = ""
-	if err := w.fillQueue(); err != nil || w.readPos == "" { // "" if the position was lost
+	if err := w.fillQueue(); err != nil {
 		return err
+	}
+	if w.readPos == "" {
+		return nil // fillQueue could not resume, so the next step starts from the new position
 	}
 	now = w.config.Now()
 	if len(w.queue) == 0 {

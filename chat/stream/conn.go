@@ -18,20 +18,28 @@ type Conn struct {
 	sock    sock
 	onClose func(*Conn)
 
-	links          []link // guarded by hub.mu; sorted by topic name
-	endPublished   bool   // guarded by hub.mu; the end of the stream is queued
-	slot           uint32 // constant; index in hub.slots
-	serial         uint32 // constant; distinguishes successive streams in the same slot
-	deliveryNumber uint32 // used only by the flusher; 1 + the index of this stream's delivery, or 0
+	// hub.mu guards these fields.
+	links        []link // sorted by topic name
+	endPublished bool   // the end of the stream is queued
 
-	mu          sync.Mutex
-	corked      bool     // guarded by mu; nothing is written until Uncork
-	ending      bool     // guarded by mu; to be closed when the queue is empty
-	closed      bool     // guarded by mu
-	received    int32    // guarded by mu; bytes from the client after its request
-	queue       [][]byte // guarded by mu; data that the socket has not accepted yet
-	queuedBytes int      // guarded by mu; bytes in queue
-	exemptBytes int      // guarded by mu; the head and replay at the front of queue, which are not lag
+	// These fields never change.
+	slot   uint32 // index in hub.slots
+	serial uint32 // distinguishes successive streams in the same slot
+
+	// deliveryNumber is 1 plus the index of this stream's delivery in the current window, or 0 if
+	// it has none. Only the flusher uses it.
+	deliveryNumber uint32
+
+	mu          sync.Mutex // guards the fields below
+	corked      bool       // nothing is written until Uncork
+	ending      bool       // close the stream when the queue is empty
+	closed      bool
+	received    int32    // bytes from the client after its request
+	queue       [][]byte // data that the socket has not accepted yet
+	queuedBytes int      // total size of queue
+	// exemptBytes is the size of the response head and the initial frames that are still at the
+	// front of the queue. They do not count toward Config.QueueBytes.
+	exemptBytes int
 }
 
 // A sock is a connection whose writes never block.

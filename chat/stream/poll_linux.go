@@ -50,7 +50,13 @@ func newPoller(h *Hub) *poller {
 		syscall.Close(epoll)
 		return nil
 	}
-	p := &poller{hub: h, epoll: epoll, stopReader: pipe[0], stopWriter: pipe[1], stopped: make(chan struct{})}
+	p := &poller{
+		hub:        h,
+		epoll:      epoll,
+		stopReader: pipe[0],
+		stopWriter: pipe[1],
+		stopped:    make(chan struct{}),
+	}
 	event := syscall.EpollEvent{Events: syscall.EPOLLIN, Fd: stopSlot}
 	if err := syscall.EpollCtl(epoll, syscall.EPOLL_CTL_ADD, p.stopReader, &event); err != nil {
 		panic("stream: register wakeup pipe with epoll: " + err.Error())
@@ -159,9 +165,12 @@ func (c *Conn) handleEvents(events uint32, buf []byte) {
 		c.closeLocked(true)
 		return
 	}
-	if events&(syscall.EPOLLIN|syscall.EPOLLRDHUP) != 0 && !c.discardInput(buf) {
-		c.closeLocked(true)
-		return
+	if events&(syscall.EPOLLIN|syscall.EPOLLRDHUP) != 0 {
+		keepOpen := c.discardInput(buf)
+		if !keepOpen {
+			c.closeLocked(true)
+			return
+		}
 	}
 	if events&syscall.EPOLLOUT != 0 && !c.corked {
 		c.writeQueued()

@@ -110,21 +110,23 @@ type Hub struct {
 	startPoll sync.Once // starts the poller for the first TCP connection
 	poll      *poller   // nil before that, and on systems without epoll
 
-	mu            sync.Mutex
-	subs          subscriptions // guarded by mu
-	hasSpace      *sync.Cond    // uses mu; signals that the window has space or the hub is closing
-	slots         []*Conn       // guarded by mu; a Conn keeps its index
-	freeSlots     []uint32      // guarded by mu; empty slots
-	lastSerial    uint32        // guarded by mu
-	closing       bool          // guarded by mu; new streams and events are rejected
-	emptySignaled bool          // guarded by mu; empty is closed
-	nextGroup     int           // guarded by mu; the group of streams whose heartbeat is next
+	mu            sync.Mutex // guards the fields in this group
+	subs          subscriptions
+	hasSpace      *sync.Cond // signals that the window has space or the hub is closing
+	slots         []*Conn    // a Conn keeps its index while it is open
+	freeSlots     []uint32
+	lastSerial    uint32
+	closing       bool // new streams and events are rejected
+	emptySignaled bool // the channel Hub.empty has been closed
+	nextGroup     int  // the group of streams whose heartbeat is next
 
+	// These channels notify the flusher.
 	wake       chan struct{} // the window is no longer empty
 	windowFull chan struct{} // the window is full
 	admitted   chan struct{} // a stream was opened
-	window     window        // used only by the flusher
-	workers    flushWorkers
+
+	window  window // used only by the flusher
+	workers flushWorkers
 
 	closed closedStreams
 	count  counters

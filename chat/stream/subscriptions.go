@@ -216,7 +216,8 @@ type part struct {
 func (b *subscriptions) takeWindow(w *window) {
 	for _, t := range b.dirty {
 		w.batches = append(w.batches, t.batch)
-		w.members = append(append(w.members, t.subs...), t.leavers...)
+		w.members = append(w.members, t.subs...)
+		w.members = append(w.members, t.leavers...)
 		w.memberEnds = append(w.memberEnds, len(w.members))
 		t.batch = nil
 		t.leavers = nil
@@ -282,8 +283,13 @@ func (w *window) reset() {
 	clear(w.members)
 	clear(w.directs)
 	clear(w.deliveries)
-	*w = window{batches: w.batches[:0], members: w.members[:0], memberEnds: w.memberEnds[:0],
-		directs: w.directs[:0], deliveries: w.deliveries[:0]}
+	*w = window{
+		batches:    w.batches[:0],
+		members:    w.members[:0],
+		memberEnds: w.memberEnds[:0],
+		directs:    w.directs[:0],
+		deliveries: w.deliveries[:0],
+	}
 }
 
 // freeze prepares the batch for concurrent readers. It must not be modified afterwards.

@@ -142,7 +142,13 @@ func (m *merger) add(entry []byte) error {
 // (Batch.Ahead) that its inputs contain.
 func (m *merger) flush() error {
 	m.slot++
-	b := sharedlog.Batch{Slot: m.slot, Time: int64(m.slot), N: m.slot, Prev: m.hash, Commands: m.pending}
+	b := sharedlog.Batch{
+		Slot:     m.slot,
+		Time:     int64(m.slot),
+		N:        m.slot,
+		Prev:     m.hash,
+		Commands: m.pending,
+	}
 	data := b.Encode()
 	m.hash = sharedlog.Sum(data)
 	m.pending = nil
