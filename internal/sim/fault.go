@@ -246,10 +246,10 @@ func CutMajoritiesRing(r *rand.Rand, nodes []string) Cut {
 
 // leastConnected returns a random node among those that have the fewest links and are not in
 // except. It returns "" if there is none.
-func leastConnected(r *rand.Rand, nodes []string, reachable map[string][]string, except []string) string {
+func leastConnected(r *rand.Rand, nodes []string, reachable map[string][]string, excluded []string) string {
 	var best []string
 	for _, node := range nodes {
-		if slices.Contains(except, node) {
+		if slices.Contains(excluded, node) {
 			continue
 		}
 		if len(best) > 0 && len(reachable[node]) < len(reachable[best[0]]) {

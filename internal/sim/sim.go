@@ -30,9 +30,9 @@ type World struct {
 }
 
 type event struct {
-	at  time.Duration
-	seq uint64
-	do  func()
+	at     time.Duration
+	seq    uint64
+	action func()
 }
 
 // New returns a world at time 0. If trace is not nil, Note writes one line to it per call.
@@ -45,13 +45,13 @@ func (w *World) Now() time.Duration { return w.now }
 
 // At schedules do for the given time, or for now if that time has passed. Events with the same time
 // run in the order in which they were scheduled.
-func (w *World) At(at time.Duration, do func()) {
-	w.events.push(event{max(at, w.now), w.next, do})
+func (w *World) At(at time.Duration, action func()) {
+	w.events.push(event{max(at, w.now), w.next, action})
 	w.next++
 }
 
 // After schedules do to run once d has passed.
-func (w *World) After(d time.Duration, do func()) { w.At(w.now+d, do) }
+func (w *World) After(d time.Duration, action func()) { w.At(w.now+d, action) }
 
 // Run executes the events that are scheduled up to and including until, and advances the clock to
 // that time.
@@ -59,7 +59,7 @@ func (w *World) Run(until time.Duration) {
 	for len(w.events) > 0 && w.events[0].at <= until {
 		e := w.events.pop()
 		w.now = e.at
-		e.do()
+		e.action()
 	}
 	w.now = max(w.now, until)
 }

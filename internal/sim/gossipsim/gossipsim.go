@@ -102,7 +102,7 @@ func Run(o Options) Result {
 	c := &cluster{Options: o, world: w, net: sim.NewNetwork(w, o.Latency), clientRand: w.Rand("clients"),
 		diskRand: w.Rand("disks"), byName: map[string]*host{}, checker: newChecker()}
 	for i := range o.Nodes {
-		h := &host{cluster: c, name: fmt.Sprintf("n%d", i), number: i, delay: o.Disk}
+		h := &host{cluster: c, name: fmt.Sprintf("n%d", i), number: i, diskDelay: o.Disk}
 		c.names = append(c.names, h.name)
 		c.hosts = append(c.hosts, h)
 		c.byName[h.name] = h
@@ -219,5 +219,5 @@ func (c *cluster) Resume(node string) {
 // Disk implements sim.Target.
 func (c *cluster) Disk(node string, delay time.Duration, full bool) {
 	h := c.byName[node]
-	h.delay, h.full = max(delay, c.Options.Disk), full
+	h.diskDelay, h.diskFull = max(delay, c.Options.Disk), full
 }

@@ -29,10 +29,10 @@ type host struct {
 	durable gossip.Vector // covers log
 	seen    gossip.Vector // covers log and queue
 
-	queue   []gossip.Entry // accepted, but not durable yet
-	writing int            // number of entries at the front of queue that are being written
-	delay   time.Duration
-	full    bool
+	queue     []gossip.Entry // accepted, but not durable yet
+	writing   int            // number of entries at the front of queue that are being written
+	diskDelay time.Duration
+	diskFull  bool
 
 	wakeAt time.Duration // time of the earliest scheduled wakeup
 
@@ -105,17 +105,17 @@ func (h *host) kill(state sim.State) {
 
 // whenUp calls do immediately, or when the process resumes if it is paused. It never calls do if
 // the process is down or is killed first.
-func (h *host) whenUp(do func()) {
+func (h *host) whenUp(action func()) {
 	switch generation := h.generation; {
 	case !h.up:
 	case h.paused:
 		h.waiting = append(h.waiting, func() {
 			if h.up && h.generation == generation {
-				do()
+				action()
 			}
 		})
 	default:
-		do()
+		action()
 	}
 }
 
@@ -155,12 +155,12 @@ func (h *host) startWrite() {
 		return
 	}
 	h.writing = len(h.queue)
-	if h.delay == 0 && !h.full {
+	if h.diskDelay == 0 && !h.diskFull {
 		h.finishWrite()
 		return
 	}
 	generation := h.generation
-	h.world.After(h.delay, func() {
+	h.world.After(h.diskDelay, func() {
 		if h.generation == generation {
 			h.whenUp(func() { h.finishWrite(); h.sendReady() })
 		}
@@ -168,7 +168,7 @@ func (h *host) startWrite() {
 }
 
 func (h *host) finishWrite() {
-	if h.full {
+	if h.diskFull {
 		h.world.Note("full", h.name, "", nil)
 		h.queue, h.writing = nil, 0
 		h.seen = h.durable.Clone()
