@@ -2,8 +2,8 @@ package gossip
 
 import "time"
 
-// This file is anti-entropy, the idea behind the package: send a version vector, and receive what
-// is missing.
+// This file implements anti-entropy, the idea behind the package: a node sends its version vector,
+// and receives the entries that it is missing.
 //
 // A simple broadcast node sends everything that it has to a peer from time to time. That repairs
 // any loss, but the messages grow forever. Here each node numbers its own entries 1, 2, 3, so a
@@ -20,8 +20,9 @@ import "time"
 // starts again, so the nodes converge after a partition heals.
 //
 // Node.Ready runs steps 1, 3 and 4, and Node.Receive runs steps 2 and 5. The first three steps only
-// set flags on a peer, so that step 4 can put everything that is due into a single message. Calls
-// marked with a file name are optimizations that you can skip on a first reading.
+// set flags on a peer, so that step 4 can put everything that is due into a single message. Below,
+// a call that is followed by a comment with a file name is an optimization from that file. You can
+// skip those calls on a first reading.
 
 // scheduleDigest is step 1. Once per tick, it picks the next peer in turn to receive our vector.
 func (n *Node) scheduleDigest(now time.Duration) {
@@ -46,7 +47,8 @@ func (n *Node) scheduleDigest(now time.Duration) {
 // that we have, and a request if p has entries that we lack.
 func (n *Node) compareVectors(now time.Duration, p *peer, m Message) {
 	// A digest may predate a push that is still in flight, so it is compared with what we had a
-	// moment ago. A peer that asks, or that answers our request, is compared with all that we have.
+	// moment ago. If the peer asks, or answers our request, its vector is compared with everything
+	// that we have.
 	expected := n.settled
 	if m.Ask || m.Answer {
 		expected = n.have

@@ -98,9 +98,10 @@ func (h *heldEntries) deleteFunc(del func(Entry) bool) {
 	}
 }
 
-// readEntries reads from Storage, for each origin in after, the entries that follow that sequence
-// number. It returns them in causal order, so the receiver can accept them even if the list is cut
-// short. It sets more if maxBytes was too small for all of them.
+// readEntries reads entries from Storage. For each origin in the given vector, it reads the entries
+// that follow the vector's sequence number. It returns them in causal order, so the receiver can
+// accept them even if the list is cut short. The result more is true if maxBytes was too small for
+// all of them.
 func (n *Node) readEntries(after Vector, maxBytes int) (entries []Entry, more bool) {
 	if len(after) == 0 {
 		return nil, false

@@ -59,9 +59,9 @@ const MaxDataBytes = 8 << 20
 
 // Limits on what a peer can make a node store.
 const (
-	maxNameBytes       = 64       // of a node name
-	maxOrigins         = 1 << 14  // in one vector
-	maxEntryBytes      = 16 << 20 // of one encoded entry
+	maxNameBytes       = 64       // length of a node name
+	maxOrigins         = 1 << 14  // origins in one vector
+	maxEntryBytes      = 16 << 20 // size of one encoded entry
 	maxVectorTextBytes = 2 << 20
 	seqLimit           = 1 << 63 // sequence numbers are less than this
 )

@@ -38,7 +38,8 @@ func (n *Node) hasEntriesToRelay() bool {
 	return n.relaying || slices.ContainsFunc(n.pending, func(e pendingEntry) bool { return e.relay })
 }
 
-// recordBatchSent notes a batch. It includes our own entries, so they no longer need an upload.
+// recordBatchSent records that we have sent a batch as the hub. The batch includes our own entries,
+// so they no longer need an upload.
 func (n *Node) recordBatchSent(now time.Duration) {
 	n.batchSentAt = now
 	n.upload = upload{sentAt: never, ackedSeq: n.have[n.own]}
@@ -50,11 +51,12 @@ type upload struct {
 	sentSeq  uint64        // the last entry that was uploaded; 0 if nothing is outstanding
 	ackedSeq uint64        // the last entry that any hub has acknowledged
 	sentAt   time.Duration // when the timeout started; never if nothing is outstanding
-	timeouts int           // since the last acknowledgement or change of hub
+	timeouts int           // timeouts since the last acknowledgment or change of hub
 }
 
-// nextUploadAt returns the time at which an upload reaches the hub just before its next batch,
-// judging by the last batch. If the hub is idle, the upload waits only for Profile.Delay.
+// nextUploadAt returns the time at which to send an upload so that it reaches the hub just before
+// the hub's next batch. It predicts the next two batches from the time of the last one. If the
+// entries were queued after both, the hub is idle, and the upload waits only for Profile.Delay.
 func (n *Node) nextUploadAt() time.Duration {
 	uploadAt := n.batchHeardAt + n.profile.HubInterval - n.profile.Lead
 	for range 2 {
@@ -66,7 +68,8 @@ func (n *Node) nextUploadAt() time.Duration {
 	return n.unpushedSince + n.profile.Delay
 }
 
-// recordUploadSent notes an upload, and starts its timeout unless one is running.
+// recordUploadSent records that we have sent an upload, and starts the upload timeout unless it is
+// already running.
 func (n *Node) recordUploadSent(now time.Duration) {
 	if n.have[n.own] <= n.upload.ackedSeq {
 		return
@@ -78,7 +81,9 @@ func (n *Node) recordUploadSent(now time.Duration) {
 	}
 }
 
-// recordUploadAck restarts or stops the timeout if p is our hub and has received more of our log.
+// recordUploadAck handles an acknowledgment, which is a vector from our hub p that covers more of
+// our log than before. It stops the upload timeout if all uploaded entries are acknowledged, and
+// restarts the timeout otherwise.
 func (n *Node) recordUploadAck(now time.Duration, p *peer) {
 	if n.upload.sentSeq == 0 || p.name != n.upload.hub {
 		return

@@ -74,9 +74,9 @@ func (n *Node) startNewLog() {
 	clear(n.listedDeps)
 }
 
-// heardIncarnation returns Message.Heard for p, which proves that our vector is newer than p's
-// start. It returns 0 while entries of p are pending, because our vector omits them and p must not
-// take it as a confirmation.
+// heardIncarnation returns the value of Message.Heard for a message to p. By echoing p's
+// incarnation, we prove that our vector was taken after p started. It returns 0 while entries from
+// p are pending, because our vector omits them, and p must not treat that vector as a confirmation.
 func (n *Node) heardIncarnation(p *peer) uint64 {
 	for _, e := range n.pending {
 		if e.origin.Node == p.name {
@@ -118,9 +118,9 @@ func (n *Node) detectRollback(m Message) {
 	}
 }
 
-// isRetired reports whether sender is an earlier process of p. Messages can arrive out of order, so
-// the process that we take for the current one may be the dead one. Once it has been silent for a
-// while, we accept the others again.
+// isRetired reports whether sender is the incarnation of an earlier process of p. Messages can
+// arrive out of order, so the process that we consider current might actually be the old one. If it
+// has been silent for maxWaitTicks, we therefore accept the retired incarnations again.
 func (n *Node) isRetired(now time.Duration, p *peer, sender uint64) bool {
 	return slices.Contains(p.retired, sender) && now < p.heardAt+maxWaitTicks*n.profile.Tick
 }

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// never is the time of an event that is not scheduled, and longAgo of one that has not happened.
+// never is the time of an event that is not scheduled. longAgo is the time of an event that has not
+// happened yet, and is earlier than every real time.
 const (
 	never   = time.Duration(math.MaxInt64)
 	longAgo = -never
@@ -38,10 +39,10 @@ type Node struct {
 
 	peers  []*peer // sorted by name
 	byName map[string]*peer
-	names  []string // of all nodes, including this one, sorted
+	names  []string // the sorted names of all nodes, including this one
 
-	have     Vector         // the persisted entries; only these are sent or listed in a digest
-	accepted Vector         // have, plus the pending entries
+	have     Vector         // the persisted entries; no others are sent or listed in a digest
+	accepted Vector         // the persisted and the pending entries
 	pending  []pendingEntry // accepted but not yet persisted, in order
 	// The numbers of entries that this process has accepted and persisted. Discard makes them equal.
 	acceptedCount, persistedCount uint64
@@ -52,8 +53,8 @@ type Node struct {
 	lastRequestAt time.Duration
 
 	// push.go
-	unpushed      Vector        // for each origin, the entries after this one still need a push
-	unpushedSince time.Duration // never if there are none
+	unpushed      Vector        // for each origin, the last entry that needs no push
+	unpushedSince time.Duration // when the oldest of them was queued, or never
 
 	// hub.go
 	relaying     bool          // unpushed includes entries that a spoke asked us to forward
@@ -63,10 +64,10 @@ type Node struct {
 
 	// causal.go
 	held       heldEntries
-	listedDeps Vector // the dependencies that earlier entries of own already list
+	listedDeps Vector // the dependencies that our log's earlier entries already list
 
 	// pacing.go
-	settled      Vector // a copy of have that is at least Profile.Settle old
+	settled      Vector // a copy of the have vector that is at least Profile.Settle old
 	settling     Vector // the copy that replaces settled at nextSettleAt
 	nextSettleAt time.Duration
 	source       source
@@ -195,8 +196,9 @@ func (n *Node) Persisted(now time.Duration, count int) {
 }
 
 // Discard drops all entries that were accepted but not persisted, for example because the disk is
-// full. The node reuses its own sequence numbers, and requests the other entries again. The driver
-// must make sure that none of the entries is in Storage after a restart.
+// full. The node reuses the sequence numbers of its own dropped entries, and requests the other
+// dropped entries from its peers again. The driver must make sure that none of the entries is in
+// Storage after a restart.
 func (n *Node) Discard() {
 	n.accepted = n.have.Clone()
 	n.pending = n.pending[:0]

@@ -56,15 +56,15 @@ func (n *Node) byteLimit(p *peer, isRepair bool) int {
 // peer's vector acknowledges it.
 //
 // A message that is not acknowledged in time may be lost, or just slow. The sender therefore probes
-// with a small Ask before it resends. The probe rarely overtakes the message, so the entries that
-// the answer lacks were lost.
+// with a small Ask before it resends. The probe rarely overtakes the message, so if the peer's
+// answer still lacks the entries, they were lost.
 type transfer struct {
 	inFlight    Vector // the entries of the unacknowledged message; nil if there is none
 	hasMore     bool   // more entries follow that message
 	sentAt      time.Duration
 	probeAt     time.Duration // the earliest time for the next probe
 	probed      bool
-	timeout     time.Duration // from sentAt, or the last probe, to probeAt
+	timeout     time.Duration // how long to wait after a message or a probe
 	windowBytes int           // the payload limit of the next message
 }
 
@@ -75,14 +75,15 @@ func newTransfer(profile Profile) transfer {
 	}
 }
 
-// scheduleRepair schedules a repair for p, which lacks entries. If one is already in flight, it
-// waits, probes or resends. isAnswer is whether p's vector came in an answer to our Ask.
+// scheduleRepair schedules a repair for p, which lacks entries. If a repair is already in flight,
+// it waits, probes or resends. isAnswer reports whether p's vector came in an answer to our Ask.
 func (n *Node) scheduleRepair(now time.Duration, p *peer, isAnswer bool) {
 	t := &p.transfer
 	switch {
 	case t.inFlight == nil:
 		p.repairDue = true
-	case isAnswer && t.probed: // lost, perhaps because it was too large for the driver's timeout
+	case isAnswer && t.probed:
+		// The message was lost, perhaps because it was too large for the driver's timeout.
 		t.inFlight = nil
 		t.windowBytes = max(t.windowBytes/2, min(minWindowBytes, n.profile.MessageBytes))
 		p.repairDue = true
@@ -94,7 +95,7 @@ func (n *Node) scheduleRepair(now time.Duration, p *peer, isAnswer bool) {
 	}
 }
 
-// recordSent notes the entries of a repair as in flight.
+// recordSent records that the entries of a repair are in flight.
 func (t *transfer) recordSent(now time.Duration, entries []Entry, hasMore bool) {
 	if len(entries) == 0 {
 		return
@@ -137,7 +138,7 @@ func (t *transfer) isCatchingUp(now time.Duration) bool {
 // vector would send the same entries.
 type source struct {
 	peer        *peer
-	heardAt     time.Duration // of its last message with entries
+	heardAt     time.Duration // when its last message with entries arrived
 	activeUntil time.Duration
 }
 
@@ -148,8 +149,8 @@ func (s *source) isOtherThan(now time.Duration, p *peer) bool {
 	return s.isActive(now) && p != s.peer
 }
 
-// update starts, extends or ends the source's turn after a message. hasNew is whether m had entries
-// that we lacked.
+// update makes the sender of m the active source, extends the time for which it is active, or ends
+// that time. hasNew reports whether m had entries that we lacked.
 func (s *source) update(now time.Duration, from *peer, m Message, hasNew bool, profile Profile) {
 	if len(m.Entries) == 0 || s.isOtherThan(now, from) {
 		return

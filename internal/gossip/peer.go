@@ -15,7 +15,7 @@ type peer struct {
 	repairDue bool // the entries that it lacks
 	askDue    bool // a request for its vector, and for the entries that we lack
 	reply     pendingReply
-	requestAt time.Duration // when to set askDue if we still lack entries; never if we lack none
+	requestAt time.Duration // when to ask, if we still lack entries by then; never if we lack none
 
 	isNeighbor bool     // topology.go
 	transfer   transfer // pacing.go
@@ -25,13 +25,14 @@ type peer struct {
 	suspectedAt time.Duration // never if the peer is not suspected
 
 	// incarnation.go
-	incarnation uint64   // of its current process; 0 until its first message
-	retired     []uint64 // of its earlier processes, whose delayed messages are rejected
+	incarnation uint64   // identifies its current process; 0 until its first message
+	retired     []uint64 // its earlier incarnations, whose delayed messages are rejected
 	confirmed   bool     // it has sent its vector since it heard from this process
 }
 
-// A pendingReply is our vector, owed to a peer. It waits until the entries that we had accepted are
-// persisted, because the vector would otherwise omit them and the peer would send them again.
+// A pendingReply records that we have to send our vector to a peer. The reply waits until the
+// entries that we had accepted are persisted. Otherwise the vector would omit them, and the peer
+// would send them again.
 type pendingReply struct {
 	wanted         bool
 	isAnswer       bool   // the reply sets Message.Answer
@@ -76,6 +77,7 @@ func (n *Node) nextPeer() *peer {
 // schedules a reply, so that p can compare the full vectors. A node that is catching up does not
 // reply, because it would send only its hash, and two such nodes would never stop replying.
 func (n *Node) recordVector(now time.Duration, p *peer, m Message) {
+	// Keep the size bounded if the peer sends ever more origins.
 	if len(p.have)+len(m.Vector) > 2*maxOrigins {
 		p.have = Vector{}
 	}

@@ -76,8 +76,9 @@ func (n *Node) clearUnpushed() {
 	n.relaying = false
 }
 
-// addTo records in after which of the pushed entries p needs. A peer that is catching up could not
-// accept a direct push yet, so it gets the entries later, as part of its repair.
+// addTo adds the part of the push that p needs to the given vector, which holds the last sequence
+// number to skip for each origin. A peer that is catching up could not accept a direct push yet, so
+// it gets the entries later, as part of its repair.
 func (push push) addTo(after Vector, now time.Duration, p *peer) {
 	if push.kind == pushDirect && p.transfer.isCatchingUp(now) {
 		return

@@ -6,8 +6,9 @@ import "time"
 // and one retry go unacknowledged, and then uses the next node by name. A wrong suspicion only
 // costs messages, because anti-entropy still runs with suspected peers.
 
-// minSuspicionPeriods is how long a peer stays suspected at least, in multiples of
-// Profile.Suspicion. Without it, a hub that can send but not receive would be tried for every entry.
+// minSuspicionPeriods is the minimum time for which a peer stays suspected, in multiples of
+// Profile.Suspicion. Any message from a peer would otherwise clear the suspicion, and a hub that
+// can send but not receive would be tried again for every entry.
 const minSuspicionPeriods = 8
 
 // uploadDeadline returns when the outstanding upload times out, or never if there is none.
@@ -37,7 +38,7 @@ func (n *Node) suspect(now time.Duration, p *peer) {
 	n.upload.timeouts = 0
 }
 
-// recordHeard notes that p is alive, and that it acts as a hub if m is a batch.
+// recordHeard records that p is alive. If m is a batch, it also records that p acts as a hub.
 func (n *Node) recordHeard(now time.Duration, p *peer, m Message) {
 	p.heardAt = now
 	if m.Hub {
@@ -46,8 +47,9 @@ func (n *Node) recordHeard(now time.Duration, p *peer, m Message) {
 	}
 }
 
-// suspectSilentBefore suspects the silent peers whose names sort before actingHub. Its batch shows
-// that another node has given up on them, so we need not wait for our own upload to time out.
+// suspectSilentBefore suspects the silent peers whose names sort before actingHub. Those peers
+// would normally be preferred as the hub. A batch from actingHub shows that another node has given
+// up on them, so we need not wait for our own upload to time out.
 func (n *Node) suspectSilentBefore(now time.Duration, actingHub string) {
 	for _, p := range n.peers {
 		isSilent := p.heardAt < now-n.profile.Suspicion/2

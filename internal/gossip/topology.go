@@ -31,7 +31,7 @@ func areTreeNeighbors(a, b, fanout int) bool {
 	return child > 0 && (child-1)/fanout == parent
 }
 
-// pushFor returns due if the topology sends it to p, and an empty push otherwise.
+// pushFor returns the given push if the topology sends it to p, and an empty push otherwise.
 func (n *Node) pushFor(p *peer, due push) push {
 	if due.kind == pushToHub && p.name != n.Hub() {
 		return push{}

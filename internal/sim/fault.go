@@ -11,7 +11,8 @@ import (
 // A Kind is a type of fault.
 type Kind uint8
 
-// The network faults come first, up to and including Slowness.
+// These are the kinds of faults. The comments refer to the fields of Fault. The network faults come
+// first, up to and including Slowness.
 const (
 	Partition   Kind = iota // messages on the links in Cut are lost
 	Loss                    // each message is lost with Probability
@@ -47,7 +48,8 @@ func (s State) String() string { return stateNames[s] }
 type Fault struct {
 	At, For time.Duration
 	Kind    Kind
-	// The affected nodes; a network fault matches senders and receivers, and nil means all.
+	// Nodes lists the affected nodes. A network fault affects the messages from or to them, or all
+	// messages if Nodes is nil.
 	Nodes       []string
 	Cut         Cut
 	State       State
@@ -244,8 +246,8 @@ func CutMajoritiesRing(r *rand.Rand, nodes []string) Cut {
 	return c
 }
 
-// leastConnected returns a random node among those that have the fewest links and are not in
-// except. It returns "" if there is none.
+// leastConnected returns a random node among those that have the fewest links and are not excluded.
+// It returns "" if there is none.
 func leastConnected(r *rand.Rand, nodes []string, reachable map[string][]string, excluded []string) string {
 	var best []string
 	for _, node := range nodes {

@@ -47,7 +47,7 @@ type Network struct {
 	links    map[linkKey]*link
 	faults   []*Fault // the active faults other than partitions
 
-	Sent, Delivered, Dropped, Bytes uint64 // messages sent, delivered, lost by faults; bytes sent
+	Sent, Delivered, Dropped, Bytes uint64 // counts of messages, and the total bytes sent
 }
 
 type linkKey struct{ from, to string }

@@ -43,18 +43,18 @@ func New(seed uint64, trace io.Writer) *World {
 // Now returns the virtual time since the start.
 func (w *World) Now() time.Duration { return w.now }
 
-// At schedules do for the given time, or for now if that time has passed. Events with the same time
-// run in the order in which they were scheduled.
+// At schedules a call of action for the given time, or for now if that time has passed. Events with
+// the same time run in the order in which they were scheduled.
 func (w *World) At(at time.Duration, action func()) {
 	w.events.push(event{max(at, w.now), w.next, action})
 	w.next++
 }
 
-// After schedules do to run once d has passed.
+// After schedules a call of action once d has passed.
 func (w *World) After(d time.Duration, action func()) { w.At(w.now+d, action) }
 
-// Run executes the events that are scheduled up to and including until, and advances the clock to
-// that time.
+// Run executes the events that are scheduled up to and including the given time, and advances the
+// clock to that time.
 func (w *World) Run(until time.Duration) {
 	for len(w.events) > 0 && w.events[0].at <= until {
 		e := w.events.pop()

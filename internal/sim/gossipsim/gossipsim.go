@@ -61,11 +61,12 @@ type Result struct {
 	Messages   uint64 // sent before the quiet period
 	Bytes      uint64
 	QuietRate  float64 // messages per second in the quiet period
-	// Sorted times from an append until all nodes had it, ignoring killed and paused nodes.
+	// Latencies holds the sorted times from an append until all nodes had the entry. It ignores
+	// nodes that are killed or paused during the run.
 	Latencies []time.Duration
-	Stable    []time.Duration // sorted; the stable-latencies of Jepsen's set-full checker
+	Stable    []time.Duration // the sorted stable-latencies of Jepsen's set-full checker
 	Stats     map[string]gossip.Stats
-	Elapsed   time.Duration // virtual
+	Elapsed   time.Duration // virtual time at the end of the run
 }
 
 // Quantile returns the value at index min(n-1, ⌊n·q⌋) of the sorted values, 0 if there are none.

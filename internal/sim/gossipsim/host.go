@@ -26,8 +26,8 @@ type host struct {
 
 	log     []gossip.Entry // durable entries in the order of acceptance, as the application saw them
 	store   *gossip.MemoryStorage
-	durable gossip.Vector // covers log
-	seen    gossip.Vector // covers log and queue
+	durable gossip.Vector // the vector of the entries in log
+	seen    gossip.Vector // the vector of the entries in log and queue
 
 	queue     []gossip.Entry // accepted, but not durable yet
 	writing   int            // number of entries at the front of queue that are being written
@@ -103,8 +103,8 @@ func (h *host) kill(state sim.State) {
 	}
 }
 
-// whenUp calls do immediately, or when the process resumes if it is paused. It never calls do if
-// the process is down or is killed first.
+// whenUp calls action immediately, or when the process resumes if it is paused. It never calls
+// action if the process is down or is killed first.
 func (h *host) whenUp(action func()) {
 	switch generation := h.generation; {
 	case !h.up:
