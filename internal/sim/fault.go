@@ -214,7 +214,8 @@ func CutMajoritiesRing(r *rand.Rand, nodes []string) Cut {
 	majority := n/2 + 1
 	// reachable maps each node to the nodes that it receives from, including itself.
 	reachable := map[string][]string{}
-	if s := shuffled(r, nodes); n <= 5 {
+	s := shuffled(r, nodes)
+	if n <= 5 {
 		for i := range s {
 			window := make([]string, 0, majority)
 			for k := range majority {
@@ -232,7 +233,8 @@ func CutMajoritiesRing(r *rand.Rand, nodes []string) Cut {
 				break
 			}
 			b := leastConnected(r, s, reachable, reachable[a])
-			reachable[a], reachable[b] = append(reachable[a], b), append(reachable[b], a)
+			reachable[a] = append(reachable[a], b)
+			reachable[b] = append(reachable[b], a)
 		}
 	}
 	c := Cut{}

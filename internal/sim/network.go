@@ -62,9 +62,14 @@ type link struct {
 // NewNetwork returns a network without nodes.
 func NewNetwork(w *World, latency Latency) *Network {
 	source := &rand.PCG{}
-	return &Network{world: w, latency: latency, source: source, rand: rand.New(source),
+	return &Network{
+		world:    w,
+		latency:  latency,
+		source:   source,
+		rand:     rand.New(source),
 		links:    map[linkKey]*link{},
-		handlers: map[string]func(string, []byte){}}
+		handlers: map[string]func(string, []byte){},
+	}
 }
 
 func (n *Network) link(from, to string) *link {
@@ -94,7 +99,10 @@ func (n *Network) Send(from, to string, data []byte) {
 	n.source.Seed(l.seed, m.Number)
 	copies, delay := 1, time.Duration(0)
 	for _, f := range n.faults {
-		if !f.affects(from, to) || f.Probability < 1 && n.rand.Float64() >= f.Probability {
+		if !f.affects(from, to) {
+			continue
+		}
+		if f.Probability < 1 && n.rand.Float64() >= f.Probability {
 			continue
 		}
 		switch f.Kind {

@@ -110,7 +110,7 @@ func (w *World) mixString(s string) {
 type eventHeap []event
 
 func (e *event) before(other *event) bool {
-	return e.at < other.at || e.at == other.at && e.seq < other.seq
+	return e.at < other.at || (e.at == other.at && e.seq < other.seq)
 }
 
 func (h *eventHeap) push(e event) {

@@ -80,7 +80,9 @@ func (c *checker) operationOf(e gossip.Entry) (uint64, bool) {
 func (c *checker) recordAccept(now time.Duration, node int, e gossip.Entry) {
 	if id, ok := c.operationOf(e); ok {
 		op := &c.ops[id]
-		if op.acceptedBy&c.steadyNodes != c.steadyNodes && op.acceptedBy&(1<<node) == 0 {
+		wasPropagated := op.acceptedBy&c.steadyNodes == c.steadyNodes
+		isNewForNode := op.acceptedBy&(1<<node) == 0
+		if !wasPropagated && isNewForNode {
 			op.propagatedAt = now
 		}
 		op.acceptedBy |= 1 << node

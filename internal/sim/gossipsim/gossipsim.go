@@ -100,8 +100,15 @@ func Run(o Options) Result {
 		o.Store = func(s gossip.Storage) gossip.Storage { return s }
 	}
 	w := sim.New(o.Seed, o.Trace)
-	c := &cluster{Options: o, world: w, net: sim.NewNetwork(w, o.Latency), clientRand: w.Rand("clients"),
-		diskRand: w.Rand("disks"), byName: map[string]*host{}, checker: newChecker()}
+	c := &cluster{
+		Options:    o,
+		world:      w,
+		net:        sim.NewNetwork(w, o.Latency),
+		clientRand: w.Rand("clients"),
+		diskRand:   w.Rand("disks"),
+		byName:     map[string]*host{},
+		checker:    newChecker(),
+	}
 	for i := range o.Nodes {
 		h := &host{cluster: c, name: fmt.Sprintf("n%d", i), number: i, diskDelay: o.Disk}
 		c.names = append(c.names, h.name)
@@ -165,7 +172,8 @@ func (c *cluster) runOperation() {
 	if now >= c.Busy {
 		return
 	}
-	if h := c.hosts[c.clientRand.IntN(len(c.hosts))]; h.up && !h.paused {
+	h := c.hosts[c.clientRand.IntN(len(c.hosts))]
+	if h.up && !h.paused {
 		c.operations++
 		if c.operations%2 == 0 {
 			c.recordRead(now, h.number)

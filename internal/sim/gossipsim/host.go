@@ -68,10 +68,16 @@ func (h *host) start() {
 		}
 	}
 	h.world.Note("start", h.name, "", nil)
-	h.core = h.Options.Start(gossip.Config{Self: h.name, Peers: h.names,
-		Incarnation: h.generation * 16, Restored: h.durable,
-		Storage: h.Store(h.store), Profile: h.Profile,
-		Rand: h.world.Rand(fmt.Sprint(h.name, " ", h.generation))})
+	h.core = h.Options.Start(gossip.Config{
+		Self:  h.name,
+		Peers: h.names,
+		// A process uses the following numbers for any further logs, so leave a gap.
+		Incarnation: h.generation * 16,
+		Restored:    h.durable,
+		Storage:     h.Store(h.store),
+		Profile:     h.Profile,
+		Rand:        h.world.Rand(fmt.Sprint(h.name, " ", h.generation)),
+	})
 	h.sendReady()
 }
 

@@ -13,13 +13,20 @@ import (
 // faults that may overlap. The topology and the latency distribution are random too.
 func Random(seed uint64) Options {
 	r := sim.New(seed, nil).Rand("scenario")
-	o := Options{Seed: seed, Nodes: 2 + r.IntN(4), Profile: randomProfile(r), Rate: 10 + 60*r.Float64(),
-		Busy: 1500 * time.Millisecond, Converge: time.Second}
+	o := Options{
+		Seed:     seed,
+		Nodes:    2 + r.IntN(4),
+		Profile:  randomProfile(r),
+		Rate:     10 + 60*r.Float64(),
+		Busy:     1500 * time.Millisecond,
+		Converge: time.Second,
+	}
 	if r.IntN(50) == 0 {
 		o.Nodes = 25
 	}
 	mean := time.Duration(1+r.IntN(12)) * time.Millisecond
-	o.Latency = []func(time.Duration) sim.Latency{sim.Constant, sim.Uniform, sim.Exponential}[r.IntN(3)](mean)
+	distributions := []func(time.Duration) sim.Latency{sim.Constant, sim.Uniform, sim.Exponential}
+	o.Latency = distributions[r.IntN(3)](mean)
 	if r.IntN(2) == 0 {
 		o.Disk = time.Duration(r.IntN(4000)) * time.Microsecond
 	}
@@ -41,7 +48,9 @@ func randomProfile(r *rand.Rand) gossip.Profile {
 	case 0:
 		p.Topology, p.Fanout = gossip.Tree, 1+r.IntN(3)
 	case 1, 2:
-		p.Topology, p.HubInterval, p.Suspicion = gossip.Hub, 20*time.Millisecond, 120*time.Millisecond
+		p.Topology = gossip.Hub
+		p.HubInterval = 20 * time.Millisecond
+		p.Suspicion = 120 * time.Millisecond
 		p.Delay = time.Duration(r.IntN(2)) * 15 * time.Millisecond
 	case 3:
 		p.MessageBytes = 400 // a repair takes many messages
@@ -58,7 +67,10 @@ func randomFault(r *rand.Rand, names []string) sim.Fault {
 	f.Probability = 0.05 + 0.6*r.Float64()
 	switch r.IntN(9) {
 	case 0, 1:
-		f.Kind, f.Cut, f.Probability = sim.Partition, sim.Partitions[r.IntN(len(sim.Partitions))](r, names), 0
+		partition := sim.Partitions[r.IntN(len(sim.Partitions))]
+		f.Kind = sim.Partition
+		f.Cut = partition(r, names)
+		f.Probability = 0
 	case 2:
 		f.Kind = []sim.Kind{sim.Loss, sim.Duplication}[r.IntN(2)]
 	case 3:
