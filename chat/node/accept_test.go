@@ -51,8 +51,8 @@ func TestMembershipChangesInOneSlot(t *testing.T) {
 	batch := newBatchState(now, clock)
 	join := func(user string) room.Event { return room.Event{Kind: room.Joined, By: user, Target: user} }
 	for _, test := range []struct {
-		event room.Event
-		later bool
+		event    room.Event
+		deferred bool
 	}{
 		{join("bo"), false},
 		{room.Event{Kind: room.Posted, By: "ana", Text: "welcome"}, false},
@@ -65,8 +65,8 @@ func TestMembershipChangesInOneSlot(t *testing.T) {
 	} {
 		test.event.Room = created.Room
 		if event, prepared := n.accept(&request{event: test.event},
-			batch); prepared.Later != test.later || (event == nil) != test.later {
-			t.Errorf("accept(%+v) = %+v with Later = %v, want %v", test.event, prepared, prepared.Later, test.later)
+			batch); prepared.Later != test.deferred || (event == nil) != test.deferred {
+			t.Errorf("accept(%+v) = %+v with Later = %v, want %v", test.event, prepared, prepared.Later, test.deferred)
 		}
 	}
 }

@@ -157,9 +157,9 @@ func copyDir(t *testing.T, dir string) string {
 	return copied
 }
 
-func replaceDir(t *testing.T, dir, from string) {
+func replaceDir(t *testing.T, dir, source string) {
 	testcheck.NoError(t, os.RemoveAll(dir))
-	testcheck.NoError(t, os.CopyFS(dir, os.DirFS(from)))
+	testcheck.NoError(t, os.CopyFS(dir, os.DirFS(source)))
 }
 
 // corruptFile inverts the second half of a file in place, so that a memory mapping of it changes
@@ -387,7 +387,7 @@ func TestStoreOlderThanCheckpoint(t *testing.T) {
 // Damage that a running node finds fails its requests with 503 and aborts the service. The next
 // start rebuilds the history.
 func TestDamageWhileRunning(t *testing.T) {
-	finders := map[string]struct {
+	readers := map[string]struct {
 		file string
 		find func(n *Node, id room.ID) error
 	}{
@@ -404,9 +404,9 @@ func TestDamageWhileRunning(t *testing.T) {
 			return err
 		}},
 	}
-	for name, finder := range finders {
+	for name, reader := range readers {
 		t.Run(name, func(t *testing.T) {
-			forEachLayout(t, func(t *testing.T, r *restartFixture) { testDamage(t, r, finder.file, finder.find) })
+			forEachLayout(t, func(t *testing.T, r *restartFixture) { testDamage(t, r, reader.file, reader.find) })
 		})
 	}
 }

@@ -78,13 +78,13 @@ func TestSharedStoreOlderThanCheckpoint(t *testing.T) {
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
-	slots, err := json.Marshal(map[string][]byte{
+	keyRange, err := json.Marshal(map[string][]byte{
 		"key": []byte("chat/shard-0/"), "range_end": []byte("chat/shard-00"),
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	response, err := http.Post("http://"+endpoint+"/v3/kv/deleterange", "application/json", bytes.NewReader(slots))
+	response, err := http.Post("http://"+endpoint+"/v3/kv/deleterange", "application/json", bytes.NewReader(keyRange))
 	if err != nil {
 		t.Fatal(err)
 	}

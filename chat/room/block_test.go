@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// newBlocked returns a fixture in which bo blocks ana. Both are in a group with chae, which has messages.
-func newBlocked(t *testing.T) *fixture {
+// newFixtureWithBlock returns a fixture in which bo blocks ana. Both are in a group with chae, which has messages.
+func newFixtureWithBlock(t *testing.T) *fixture {
 	fx := newFixture(t)
 	fx.group = fx.mustWrite(create(Group, users...)).ID
 	fx.hello = fx.mustWrite(post("ana", fx.group, "hello")).ID
@@ -27,30 +27,30 @@ func (fx *fixture) texts(name string) string {
 		fx.t.Fatal(err)
 	}
 	var texts []string
-	for _, l := range refs {
-		texts = append(texts, fx.events[l.Record].Text)
+	for _, ref := range refs {
+		texts = append(texts, fx.events[ref.Record].Text)
 	}
 	return strings.Join(texts, " ")
 }
 
 // A blocked user cannot add the blocker to any room, or rename a group that they share.
 func TestBlockedUserCannotAddBlockerOrRename(t *testing.T) {
-	fx := newBlocked(t)
+	fx := newFixtureWithBlock(t)
 	channel := fx.mustWrite(create(Channel, "ana")).ID
-	left := fx.mustWrite(Event{Kind: Created, By: "chae", RoomKind: Group, Members: users}).ID
-	fx.mustWrite(Event{Kind: Left, By: "bo", Room: left, Target: "bo"})
+	leftGroup := fx.mustWrite(Event{Kind: Created, By: "chae", RoomKind: Group, Members: users}).ID
+	fx.mustWrite(Event{Kind: Left, By: "bo", Room: leftGroup, Target: "bo"})
 	for name, event := range map[string]Event{
 		"creating a direct room":         {Kind: Created, RoomKind: Direct, Members: []string{"ana", "bo"}},
 		"creating a group":               {Kind: Created, RoomKind: Group, Members: users},
 		"creating a channel":             {Kind: Created, RoomKind: Channel, Members: users},
 		"adding to a channel":            {Kind: Joined, Room: channel, Target: "bo"},
-		"adding to a group that bo left": {Kind: Joined, Room: left, Target: "bo"},
+		"adding to a group that bo left": {Kind: Joined, Room: leftGroup, Target: "bo"},
 		"renaming a shared group":        {Kind: Renamed, Room: fx.group, Name: "you cannot escape"},
 	} {
 		event.By = "ana"
 		fx.wantRejected(name, event, ErrBlocked)
 	}
-	fx.mustWrite(Event{Kind: Joined, By: "chae", Room: left, Target: "bo"})
+	fx.mustWrite(Event{Kind: Joined, By: "chae", Room: leftGroup, Target: "bo"})
 	fx.mustWrite(Event{Kind: Renamed, By: "chae", Room: fx.group, Name: "market"})
 	fx.mustWrite(create(Group, "ana", "chae"))
 	fx.mustWrite(Event{Kind: Created, By: "bo", RoomKind: Direct, Members: []string{"ana", "bo"}})
@@ -59,7 +59,7 @@ func TestBlockedUserCannotAddBlockerOrRename(t *testing.T) {
 // In a group, the blocker does not see messages that the blocked user sends or edits after the
 // block. The other members do.
 func TestBlockHidesMessages(t *testing.T) {
-	fx := newBlocked(t)
+	fx := newFixtureWithBlock(t)
 	other := fx.mustWrite(Event{Kind: Created, By: "chae", RoomKind: Group, Members: users}).ID
 	spam, updates := fx.write(post("ana", fx.group, "spam"))
 	if names, all := fx.state.Audience(&updates[0]); all || !slices.Equal(names, []string{"ana", "chae"}) {
@@ -95,7 +95,7 @@ func TestBlockHidesMessages(t *testing.T) {
 }
 
 func TestBlockingOneselfHasNoEffect(t *testing.T) {
-	fx := newBlocked(t)
+	fx := newFixtureWithBlock(t)
 	fx.mustWrite(Event{Kind: Blocked, By: "chae", Target: "chae"})
 	direct := fx.mustWrite(Event{Kind: Created, By: "chae", RoomKind: Direct, Members: []string{"ana", "chae"}}).ID
 	fx.mustWrite(post("chae", direct, "to ana"))

@@ -8,8 +8,8 @@ import (
 // Streams get a reset if a user has many messages, or a few that are far apart in a long room.
 func TestDeletedAllUpdates(t *testing.T) {
 	for name, test := range map[string]struct {
-		own, between int
-		want         []string
+		deletedMessages, messagesBetween int
+		want                             []string
 	}{
 		"few":       {2, 10, []string{"deleted", "deleted"}},
 		"many":      {maxDeletedUpdates + 1, 0, []string{"reset", "reset"}},
@@ -18,10 +18,10 @@ func TestDeletedAllUpdates(t *testing.T) {
 		fx := newFixture(t)
 		fx.mustWrite(create(Group, "chae")) // not affected
 		id := fx.mustWrite(create(Group, "ana", "bo")).ID
-		for range test.own - 1 {
+		for range test.deletedMessages - 1 {
 			fx.mustWrite(post("ana", id, "hi"))
 		}
-		for range test.between {
+		for range test.messagesBetween {
 			e := Event{Kind: Posted, ID: fx.clock.Next(now), By: "bo", Room: id}
 			fx.state.Apply(0, &e)
 		}

@@ -39,7 +39,7 @@ type fixture struct {
 	events []Event
 	key    string // idempotency key for the next request
 
-	group, hello ID // set by newBlocked: the group, and ana's message from before the block
+	group, hello ID // set by newFixtureWithBlock: the group, and ana's message from before the block
 }
 
 func newFixture(t *testing.T) *fixture {

@@ -9,7 +9,7 @@ import (
 
 // Two users have one direct room for each item, and one without an item.
 func TestEachItemHasItsOwnRoom(t *testing.T) {
-	fx := newBlocked(t)
+	fx := newFixtureWithBlock(t)
 	open := func(by, other string, item *Item) (Result, error) {
 		result, _, err := fx.try(Event{
 			Kind: Created, By: by, RoomKind: Direct, Members: []string{by, other}, Item: item,
@@ -40,7 +40,7 @@ func TestEachItemHasItsOwnRoom(t *testing.T) {
 // Only a system message can be sent by a non-member. It is rejected in a direct room if either user
 // blocks the other.
 func TestSystemMessages(t *testing.T) {
-	fx := newBlocked(t)
+	fx := newFixtureWithBlock(t)
 	paid := Event{Kind: Posted, By: "pay", Room: fx.group, Text: "paid", Type: "paid",
 		Data: json.RawMessage(`{"won":5000}`)}
 	id := fx.mustWrite(paid).ID
@@ -102,7 +102,7 @@ func TestBodyValidation(t *testing.T) {
 // Any user who may rename a room can replace its data. In a direct room, both users can, unless the
 // other one blocks them.
 func TestRoomData(t *testing.T) {
-	fx := newBlocked(t)
+	fx := newFixtureWithBlock(t)
 	direct := fx.mustWrite(Event{Kind: Created, By: "bo", RoomKind: Direct,
 		Members: []string{"ana", "bo"}, Data: json.RawMessage(`{"price":1}`)}).ID
 	data := func() string { r, _ := fx.state.Room(direct, "ana"); return string(r.Data) }

@@ -10,9 +10,9 @@ import (
 // not yet accepted the group.
 func TestMembersToNotify(t *testing.T) {
 	fx := newFixture(t)
-	others := []string{"ana", "blocks", "muted", "read", "stranger", "waits"}
-	id := fx.mustWrite(create(Group, others...)).ID
-	for _, name := range others[1:] {
+	members := []string{"ana", "blocks", "muted", "read", "stranger", "waits"}
+	id := fx.mustWrite(create(Group, members...)).ID
+	for _, name := range members[1:] {
 		if name != "stranger" {
 			fx.mustWrite(Event{Kind: Accepted, By: name, Room: id})
 		}

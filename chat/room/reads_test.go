@@ -71,7 +71,7 @@ func TestLateOriginalOfReadDuplicateIsRead(t *testing.T) {
 
 // In a small room, members see each other's read positions, unless one blocks the other.
 func TestReadPositionsRespectBlocks(t *testing.T) {
-	fx := newBlocked(t)
+	fx := newFixtureWithBlock(t)
 	for _, name := range users {
 		fx.mustWrite(Event{Kind: Read, Reads: []ReadPosition{{User: name, Room: fx.group, Message: fx.hello}}})
 	}

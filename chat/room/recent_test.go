@@ -25,7 +25,7 @@ func TestRecentMessagesMatchHistories(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				want = append(want, slices.DeleteFunc(refs, func(l MessageRef) bool { return l.Deleted })...)
+				want = append(want, slices.DeleteFunc(refs, func(ref MessageRef) bool { return ref.Deleted })...)
 			}
 			slices.SortFunc(want, func(a, b MessageRef) int { return cmp.Compare(b.ID, a.ID) })
 			limit := rapid.IntRange(1, 5).Draw(t, "limit")

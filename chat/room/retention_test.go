@@ -53,8 +53,8 @@ func TestRetentionHidesOnlyExpiredMessages(t *testing.T) {
 					continue
 				}
 				want, _, _ := unlimited.History(id, user, 0, 0, 1000)
-				want = slices.DeleteFunc(want, func(l MessageRef) bool {
-					return unlimited.rooms[id].kind == Group && l.ID.Time().Before(w.now.Add(-retention))
+				want = slices.DeleteFunc(want, func(ref MessageRef) bool {
+					return unlimited.rooms[id].kind == Group && ref.ID.Time().Before(w.now.Add(-retention))
 				})
 				got, _, err := shuffled.History(id, user, 0, 0, 1000)
 				for _, refs := range [][]MessageRef{want, got} { // record numbers are not compared

@@ -193,11 +193,11 @@ func (w *world) drawEvent() {
 
 // drawRequests returns a value for Event.Requests. It is either nil or all members except the
 // sender by.
-func (w *world) drawRequests(members []string, by string) []string {
+func (w *world) drawRequests(members []string, sender string) []string {
 	if rapid.Bool().Draw(w.t, "friends") {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(members), func(name string) bool { return name == by })
+	return slices.DeleteFunc(slices.Clone(members), func(name string) bool { return name == sender })
 }
 
 // drawHadRecord returns a value for Event.HadRecord, which covers the given message and a random

@@ -10,7 +10,7 @@ func TestSettings(t *testing.T) {
 	set := func(s Settings) Result {
 		return fx.mustWrite(Event{Kind: SettingsChanged, By: "ana", Room: id, Settings: &s})
 	}
-	listed := func(filter Filter) int { rooms, _ := fx.state.Rooms("ana", filter, 0, 0, 10); return len(rooms) }
+	countListed := func(filter Filter) int { rooms, _ := fx.state.Rooms("ana", filter, 0, 0, 10); return len(rooms) }
 	yes, no := true, false
 
 	_, updates := fx.write(Event{Kind: SettingsChanged, By: "ana", Room: id, Settings: &Settings{Archived: true}})
@@ -21,20 +21,20 @@ func TestSettings(t *testing.T) {
 	if !fx.roomFor("ana", id).Settings.Archived || fx.roomFor("bo", id).Settings.Archived {
 		t.Error("the room must be archived for ana, and not for bo")
 	}
-	if listed(Filter{}) != 1 || listed(Filter{Archived: &yes}) != 1 || listed(Filter{Archived: &no}) != 0 {
+	if countListed(Filter{}) != 1 || countListed(Filter{Archived: &yes}) != 1 || countListed(Filter{Archived: &no}) != 0 {
 		t.Error("an archived room must match the default filter and Archived=true, but not Archived=false")
 	}
 	if !set(Settings{Archived: true}).NoChange || set(Settings{Muted: true, Hidden: true}).NoChange {
 		t.Error("SettingsChanged must return NoChange for the same settings, and only for those")
 	}
-	if listed(Filter{}) != 0 || listed(Filter{Hidden: &yes}) != 1 {
+	if countListed(Filter{}) != 0 || countListed(Filter{Hidden: &yes}) != 1 {
 		t.Error("a hidden room must match Hidden=true, but not the default filter")
 	}
 	fx.mustWrite(post("bo", id, "hello"))
-	if listed(Filter{}) != 1 || listed(Filter{Hidden: &yes}) != 0 {
+	if countListed(Filter{}) != 1 || countListed(Filter{Hidden: &yes}) != 0 {
 		t.Error("after a message the room is still hidden")
 	}
-	if set(Settings{Muted: true, Hidden: true}).NoChange || listed(Filter{}) != 0 {
+	if set(Settings{Muted: true, Hidden: true}).NoChange || countListed(Filter{}) != 0 {
 		t.Error("hiding the room again after a message had no effect")
 	}
 }

@@ -76,12 +76,12 @@ func (l *sharedLogs) write() {
 	if done || err != nil {
 		return
 	}
-	owner := event.Shard(key, 0, testShards)
+	wantShard := event.Shard(key, 0, testShards)
 	if event.Kind == Created {
-		owner = event.Room.Shard(testShards)
+		wantShard = event.Room.Shard(testShards)
 	}
-	if owner != shard {
-		l.t.Fatalf("%+v was written to shard %d, but belongs to shard %d", event, shard, owner)
+	if wantShard != shard {
+		l.t.Fatalf("%+v was written to shard %d, but belongs to shard %d", event, shard, wantShard)
 	}
 	if log := l.logs[shard]; len(log) > 0 && l.events[log[len(log)-1]].ID >= event.ID {
 		l.t.Fatalf("ID %v follows %v in shard %d, want ascending IDs",
