@@ -116,7 +116,7 @@ func (r *restartFixture) populate(seed uint64) string {
 	return visible
 }
 
-// wantState opens the node, and compares its visible state with want.
+// wantState opens the node, and checks that it has the given visible state.
 func (r *restartFixture) wantState(want string) {
 	r.t.Helper()
 	n := r.open()
@@ -356,8 +356,8 @@ func TestLogOlderThanCheckpoint(t *testing.T) {
 	}
 }
 
-// A history that belongs to other logs is rebuilt from a gossip log. With shared logs, the node does
-// not start, because the store may have lost messages.
+// If the history belongs to other logs, a node with a gossip log rebuilds it. A node with shared
+// logs does not start, because the store may have lost messages.
 func TestForeignHistory(t *testing.T) {
 	forEachLayout(t, func(t *testing.T, r *restartFixture) {
 		want := r.populate(1)
@@ -384,9 +384,10 @@ func TestStoreOlderThanCheckpoint(t *testing.T) {
 	}
 }
 
-// Damage that a running node finds fails its requests with 503 and aborts the service. The next
-// start rebuilds the history.
+// If a running node finds damage in its history, it fails requests with 503 and aborts the service.
+// The next start rebuilds the history.
 func TestDamageWhileRunning(t *testing.T) {
+	// Each case has the name pattern of the file to damage, and an operation that reads that file.
 	readers := map[string]struct {
 		file string
 		find func(n *Node, id room.ID) error

@@ -70,6 +70,7 @@ func TestEraseSurvivesKillAtEveryStep(t *testing.T) {
 		!dirContains(t, historyDir(original), "secret") {
 		t.Fatal("the deleted text is not in both the log and the history")
 	}
+	// Erase must also delete any further history directory.
 	testcheck.NoError(t, os.CopyFS(historyDir(original)+".2", os.DirFS(historyDir(original))))
 	want := historyOf(t, original, id)
 	for killStep, completed := 1, false; !completed; killStep++ {

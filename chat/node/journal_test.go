@@ -63,6 +63,7 @@ func TestJournalMatchesEntryList(t *testing.T) {
 			t.Fatalf("originCommands(%v, %d, %d) has %d records, want %d", o, after, maxBytes, len(records), want)
 		}
 		for i, r := range records {
+			// Every byte of a command is the index of its entry.
 			if e := all[r[0]]; e.Origin != o || e.Seq != after+1+uint64(i) {
 				t.Fatalf("originCommands(%v, %d, %d)[%d] = %v:%d, want that origin's next entry",
 					o, after, maxBytes, i, e.Origin, e.Seq)

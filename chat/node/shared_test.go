@@ -68,7 +68,8 @@ func TestStoreOutageIsLogged(t *testing.T) {
 	})
 }
 
-// Unlike a gossip log, a shared store that has lost messages is not repaired, so the node must not start.
+// Unlike a gossip log, a shared store that has lost messages cannot be repaired, so the node must
+// not start.
 func TestSharedStoreOlderThanCheckpoint(t *testing.T) {
 	endpoint := etcdtest.Start(t, 1).Endpoints()[0]
 	config := testConfig(t.TempDir())
@@ -78,6 +79,7 @@ func TestSharedStoreOlderThanCheckpoint(t *testing.T) {
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
+	// Delete all slots of the shard, which are the keys with this prefix.
 	keyRange, err := json.Marshal(map[string][]byte{
 		"key": []byte("chat/shard-0/"), "range_end": []byte("chat/shard-00"),
 	})

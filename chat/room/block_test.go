@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// newFixtureWithBlock returns a fixture in which bo blocks ana. Both are in a group with chae, which has messages.
+// newFixtureWithBlock returns a fixture in which bo blocks ana. Both are in a group with chae, and
+// the group has two messages.
 func newFixtureWithBlock(t *testing.T) *fixture {
 	fx := newFixture(t)
 	fx.group = fx.mustWrite(create(Group, users...)).ID

@@ -92,7 +92,9 @@ func TestRequestsAreBounded(t *testing.T) {
 	fx := newFixture(t)
 	friends := fx.mustWrite(create(Group, "bo", "chae")).ID
 	fx.mustWrite(Event{Kind: Accepted, By: "chae", Room: friends})
-	for i := range MaxChatRequests - 1 { // accepted by other nodes
+	// Apply the events without validation, as if other nodes had accepted them. Each sender sends
+	// its maximum number of requests.
+	for i := range MaxChatRequests - 1 {
 		by := fmt.Sprint("bad", i/MaxChatRequestsPerSender)
 		event := Event{Kind: Created, ID: fx.clock.Next(now), By: by, RoomKind: Group,
 			Members: []string{by, "bo"}, Requests: []string{"bo"}}

@@ -79,7 +79,7 @@ func (fx *fixture) mustWrite(event Event) Result {
 	return result
 }
 
-// wantRejected checks that a request fails with the error want.
+// wantRejected checks that a request fails with the given error.
 func (fx *fixture) wantRejected(description string, event Event, want error) {
 	fx.t.Helper()
 	if _, _, err := fx.try(event); !errors.Is(err, want) {

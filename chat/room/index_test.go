@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A memoryDisk is a history.Disk for indexes, whose files are written only once.
+// A memoryDisk is a history.Disk in memory. It supports only indexes, whose files are written once.
 type memoryDisk struct{ content []byte }
 
 func (d *memoryDisk) WriteAt(b []byte, offset int64) (int, error) {

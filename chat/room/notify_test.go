@@ -10,6 +10,7 @@ import (
 // not yet accepted the group.
 func TestMembersToNotify(t *testing.T) {
 	fx := newFixture(t)
+	// ana is the author. The other members are named after what they do, and "waits" does nothing.
 	members := []string{"ana", "blocks", "muted", "read", "stranger", "waits"}
 	id := fx.mustWrite(create(Group, members...)).ID
 	for _, name := range members[1:] {

@@ -15,14 +15,16 @@ func TestLateMessageIsUnread(t *testing.T) {
 		return Event{Kind: Posted, ID: clock.Next(now), By: by, Room: created.ID, Text: text}
 	}
 	late, own, seen := posted("ana", "I take it"), posted("bo", "from my other side"), posted("chae", "hi all")
-	// read returns an event in which bo reads up to seen, on a node that had the given records.
+	// read returns an event in which bo reads up to chae's message, on a node that had the records
+	// with the given numbers.
 	read := func(had ...uint32) Event {
 		event := Event{Kind: Read, ID: clock.Next(now),
 			Reads: []ReadPosition{{User: "bo", Room: created.ID, Message: seen.ID}}}
 		event.HadRecord = func(record uint32) bool { return slices.Contains(had, record) }
 		return event
 	}
-	// Event 4 is a read without the late message, and event 5 is a read with it.
+	// The orders below are indexes into this list. Event 4 is a read on a node without the late
+	// message, and event 5 is a read on a node that has it.
 	w := &world{events: []Event{created, late, own, seen, read(0, 3), read(0, 1, 2, 3)}}
 	for name, test := range map[string]struct {
 		order  []int
@@ -96,7 +98,7 @@ func TestReadSkipsCoveredMessages(t *testing.T) {
 	for range 100 {
 		ids = append(ids, fx.mustWrite(post("ana", id, "hi")).ID)
 	}
-	const missedRecord = 99 // ids[98]
+	const missedRecord = 99 // the record number of ids[98]
 	checked := 0
 	fx.mustWrite(Event{
 		Kind:     Read,

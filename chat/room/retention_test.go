@@ -11,6 +11,7 @@ import (
 )
 
 func TestParseRetention(t *testing.T) {
+	// A nil Retention means that the list is invalid.
 	for list, want := range map[string]Retention{
 		"":                         {},
 		"direct=2y, group=90d":     {Direct: 730 * 24 * time.Hour, Group: 90 * 24 * time.Hour},

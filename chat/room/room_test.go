@@ -192,7 +192,7 @@ func (w *world) drawEvent() {
 }
 
 // drawRequests returns a value for Event.Requests. It is either nil or all members except the
-// sender by.
+// sender.
 func (w *world) drawRequests(members []string, sender string) []string {
 	if rapid.Bool().Draw(w.t, "friends") {
 		return nil
@@ -210,8 +210,8 @@ func (w *world) drawHadRecord(message ID) func(uint32) bool {
 	return func(record uint32) bool { return int(record) < len(known) && known[record] }
 }
 
-// sortCausally reorders events so that none comes before an event that it depends on, as mustWait
-// defines.
+// sortCausally reorders events so that each comes after the events that it depends on (see
+// mustWait).
 func (w *world) sortCausally(order []int) []int {
 	var sorted []int
 	for len(order) > 0 {
