@@ -29,8 +29,8 @@ func TestRetryInSameSlotWaits(t *testing.T) {
 		t.Errorf("accept of a retry in the same slot = %+v, %+v; want it deferred", event, prepared)
 	}
 	n.state.Apply(0, first)
-	if event, prepared := n.accept(req, newBatchState(now, clock)); event != nil || !prepared.Done ||
-		!prepared.Result.Replayed || prepared.Result.ID != first.Room {
+	event, prepared := n.accept(req, newBatchState(now, clock))
+	if event != nil || !prepared.Done || !prepared.Result.Replayed || prepared.Result.ID != first.Room {
 		t.Errorf("accept of a retry in the next slot = %+v, %+v; want a replay of room %v",
 			event, prepared, first.Room)
 	}
@@ -45,8 +45,8 @@ func TestMembershipChangesInOneSlot(t *testing.T) {
 	for len(members) < room.MaxMembers-2 {
 		members = append(members, fmt.Sprint("u", len(members)))
 	}
-	created, _ := n.accept(&request{event: room.Event{Kind: room.Created, By: "ana",
-		RoomKind: room.Channel, Members: members}}, newBatchState(now, clock))
+	channel := room.Event{Kind: room.Created, By: "ana", RoomKind: room.Channel, Members: members}
+	created, _ := n.accept(&request{event: channel}, newBatchState(now, clock))
 	n.state.Apply(0, created)
 	batch := newBatchState(now, clock)
 	join := func(user string) room.Event { return room.Event{Kind: room.Joined, By: user, Target: user} }
@@ -64,8 +64,8 @@ func TestMembershipChangesInOneSlot(t *testing.T) {
 		{room.Event{Kind: room.Left, By: "u1", Target: "u1"}, true},
 	} {
 		test.event.Room = created.Room
-		if event, prepared := n.accept(&request{event: test.event},
-			batch); prepared.Later != test.deferred || (event == nil) != test.deferred {
+		event, prepared := n.accept(&request{event: test.event}, batch)
+		if prepared.Later != test.deferred || (event == nil) != test.deferred {
 			t.Errorf("accept(%+v) = %+v with Later = %v, want %v", test.event, prepared, prepared.Later, test.deferred)
 		}
 	}
@@ -74,15 +74,23 @@ func TestMembershipChangesInOneSlot(t *testing.T) {
 // Each user has one rate limit for messages, and another for all other writes.
 func TestMessagesAndOtherWritesHaveSeparateLimits(t *testing.T) {
 	config := testConfig(t.TempDir())
-	config.Now, config.SendsPerSecond = func() time.Time { return now }, 1
+	config.Now = func() time.Time { return now }
+	config.SendsPerSecond = 1 // so the burst is 2
 	n := openWith(t, config)
 	defer n.Close()
 	id := write(t, n, group("ana"))
-	rename, message := room.Event{Kind: room.Renamed, By: "ana", Room: id, Name: "x"}, post("ana", id, "x")
+	rename := room.Event{Kind: room.Renamed, By: "ana", Room: id, Name: "x"}
+	message := post("ana", id, "x")
 	for _, test := range []struct {
 		event room.Event
 		want  error
-	}{{rename, nil}, {rename, ErrRateLimited}, {message, nil}, {message, nil}, {message, ErrRateLimited}} {
+	}{
+		{rename, nil}, // creating the group was the first change
+		{rename, ErrRateLimited},
+		{message, nil},
+		{message, nil},
+		{message, ErrRateLimited},
+	} {
 		if _, err := n.Write(t.Context(), test.event, ""); !errors.Is(err, test.want) {
 			t.Errorf("Write(%+v) = %v, want %v", test.event, err, test.want)
 		}
@@ -139,8 +147,8 @@ func TestStrangersPerDay(t *testing.T) {
 		{2 * time.Hour, nil, nil},
 		{25 * time.Hour, []string{"eve"}, nil},
 	} {
-		if err := createGroup(newBatchState(now.Add(test.after), clock), "ana",
-			test.others...); !errors.Is(err, test.want) {
+		err := createGroup(newBatchState(now.Add(test.after), clock), "ana", test.others...)
+		if !errors.Is(err, test.want) {
 			t.Errorf("creating a group with %v after %v = %v, want %v", test.others, test.after, err, test.want)
 		}
 	}

@@ -278,7 +278,8 @@ func TestCheckpointsEqualMemory(t *testing.T) {
 			}
 			r.wantState(want)
 			if loaded := r.loadedEntries(); loaded == 0 || (loaded < entries) != killed {
-				t.Fatalf("round %d: the checkpoint had %d of %d entries, want all after a clean stop and only some after a kill", round, loaded, entries)
+				t.Fatalf("round %d: the checkpoint had %d of %d entries, "+
+					"want all after a clean stop and only some after a kill", round, loaded, entries)
 			}
 
 			saved := copyDir(t, historyDir(r.dir))
@@ -455,7 +456,8 @@ func TestDamageWhileApplying(t *testing.T) {
 		paths, _ := filepath.Glob(filepath.Join(historyDir(r.dir), "messages.*"))
 		corruptFile(t, paths[0])
 		e := room.Event{Kind: room.DeletedAll, By: "ana", Target: "ana"}
-		if _, err := n.Write(t.Context(), e, ""); err == nil || sharedlog.OutcomeOf(err) == sharedlog.NotApplied {
+		_, err := n.Write(t.Context(), e, "")
+		if err == nil || sharedlog.OutcomeOf(err) == sharedlog.NotApplied {
 			t.Errorf("Write returned %v, want an unknown outcome", err)
 		}
 		n.Close()
@@ -491,6 +493,7 @@ func TestOldSnapshotIsDeleted(t *testing.T) {
 	n := open(t, dir)
 	defer n.Close()
 	if exists(path) || n.entryCount() == 0 {
-		t.Errorf("after Open, the old snapshot exists: %v, and the node has %d entries; want false and some entries", exists(path), n.entryCount())
+		t.Errorf("after Open, the old snapshot exists: %v, and the node has %d entries; "+
+			"want false and some entries", exists(path), n.entryCount())
 	}
 }

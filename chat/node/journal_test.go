@@ -34,9 +34,9 @@ func TestJournalMatchesEntryList(t *testing.T) {
 			current.advance(e.Origin, e.Seq, r.checksum)
 			all = append(all, e)
 		}
-		if want := (cursor{seen: j.have, sum: j.checksum(j.have)}).String(); len(all) > 0 &&
-			(current.text != want || j.endPosition().text != want) {
-			t.Fatalf("position = %q, want %q", current.text, want)
+		wantText := cursor{seen: j.have, sum: j.checksum(j.have)}.String()
+		if len(all) > 0 && (current.text != wantText || j.endPosition().text != wantText) {
+			t.Fatalf("position = %q, endPosition = %q, want %q", current.text, j.endPosition().text, wantText)
 		}
 		seen := gossip.Vector{}
 		for _, o := range origins {
@@ -57,9 +57,12 @@ func TestJournalMatchesEntryList(t *testing.T) {
 			}
 		}
 		o := rapid.SampledFrom(origins).Draw(t, "asked")
-		after, maxBytes := rapid.Uint64Range(0, 12).Draw(t, "after"), rapid.IntRange(0, 200).Draw(t, "bytes")
+		after := rapid.Uint64Range(0, 12).Draw(t, "after")
+		maxBytes := rapid.IntRange(0, 200).Draw(t, "bytes")
 		records := j.originCommands(o, after, maxBytes)
-		if want := min(max(1, maxBytes/entryBytes), max(0, int(j.have[o])-int(after))); len(records) != want {
+		fitting := max(1, maxBytes/entryBytes)
+		available := max(0, int(j.have[o])-int(after))
+		if want := min(fitting, available); len(records) != want {
 			t.Fatalf("originCommands(%v, %d, %d) has %d records, want %d", o, after, maxBytes, len(records), want)
 		}
 		for i, r := range records {

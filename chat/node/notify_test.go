@@ -13,7 +13,8 @@ func TestCurrentOfUnknownMessage(t *testing.T) {
 	n := open(t, t.TempDir())
 	defer n.Close()
 	m := notify.Message{ID: "0sn59w8fg01vb", Room: "fvadadh0cafps", Position: "n2.1:5"}
-	if _, _, err := n.Current(m, []string{"junho"}); err == nil || !strings.Contains(err.Error(), "not reached") {
+	_, _, err := n.Current(m, []string{"junho"})
+	if err == nil || !strings.Contains(err.Error(), "not reached") {
 		t.Errorf("Current before the node has caught up = %v, want an error", err)
 	}
 	m.Position = n.End()

@@ -51,7 +51,8 @@ func TestResumedStreamsShareReplay(t *testing.T) {
 	blocker := users[5]
 	write(t, n, room.Event{Kind: room.Blocked, By: blocker, Target: "owner"})
 	write(t, n, post("owner", id, "not for all"))
-	if blockerReplay, ownerReplay := replay(blocker), replay("owner"); len(blockerReplay) >= len(ownerReplay) {
+	blockerReplay, ownerReplay := replay(blocker), replay("owner")
+	if len(blockerReplay) >= len(ownerReplay) {
 		t.Errorf("the replay for a user who blocks the author is\n%s\nwant it shorter than\n%s",
 			blockerReplay, ownerReplay)
 	}
@@ -100,8 +101,9 @@ func TestPositionAt(t *testing.T) {
 	}
 	for _, seen := range []gossip.Vector{{a: 3}, {a: 1, b: 5}} {
 		at := j.positionAt(seen)
-		if got, want := string(at.appendText(nil)),
-			(cursor{seen: seen, sum: j.checksum(seen)}).String(); got != want {
+		got := string(at.appendText(nil))
+		want := cursor{seen: seen, sum: j.checksum(seen)}.String()
+		if got != want {
 			t.Errorf("positionAt(%v) = %s, want %s", seen, got, want)
 		}
 	}

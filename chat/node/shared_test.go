@@ -26,7 +26,10 @@ func TestStartFromShared(t *testing.T) {
 	open := func(name string, saveBytes int) (*Node, *logBuffer) {
 		logged := &logBuffer{}
 		config := testConfig(t.TempDir())
-		config.Name, config.Now, config.Store, config.Shards = name, clock.tick, etcd, 3
+		config.Name = name
+		config.Now = clock.tick
+		config.Store = etcd
+		config.Shards = 3
 		config.Logger = slog.New(slog.NewTextHandler(logged, nil))
 		config.saveBytes = saveBytes
 		return openWith(t, config), logged
@@ -73,7 +76,9 @@ func TestStoreOutageIsLogged(t *testing.T) {
 func TestSharedStoreOlderThanCheckpoint(t *testing.T) {
 	endpoint := etcdtest.Start(t, 1).Endpoints()[0]
 	config := testConfig(t.TempDir())
-	config.Now, config.Store, config.Shards = (&restartFixture{now: now}).tick, "etcd://"+endpoint+"/chat", 1
+	config.Now = (&restartFixture{now: now}).tick
+	config.Store = "etcd://" + endpoint + "/chat"
+	config.Shards = 1
 	n := openWith(t, config)
 	writeRandomEvents(t, n, rand.New(rand.NewPCG(1, 1)), 10)
 	if err := n.Close(); err != nil {

@@ -63,7 +63,8 @@ func TestBlockHidesMessages(t *testing.T) {
 	fx := newFixtureWithBlock(t)
 	other := fx.mustWrite(Event{Kind: Created, By: "chae", RoomKind: Group, Members: users}).ID
 	spam, updates := fx.write(post("ana", fx.group, "spam"))
-	if names, all := fx.state.Audience(&updates[0]); all || !slices.Equal(names, []string{"ana", "chae"}) {
+	names, all := fx.state.Audience(&updates[0])
+	if all || !slices.Equal(names, []string{"ana", "chae"}) {
 		t.Errorf("Audience = %v, %v, want ana and chae", names, all)
 	}
 	posted := &fx.events[len(fx.events)-1]
@@ -73,7 +74,11 @@ func TestBlockHidesMessages(t *testing.T) {
 	if updates := fx.state.Replay("chae", posted); len(updates) != 1 {
 		t.Errorf("Replay for chae = %+v, want the message", updates)
 	}
-	for name, want := range map[string]string{"ana": "hello hi spam", "bo": "hello hi", "chae": "hello hi spam"} {
+	for name, want := range map[string]string{
+		"ana":  "hello hi spam",
+		"bo":   "hello hi",
+		"chae": "hello hi spam",
+	} {
 		if got := fx.texts(name); got != want {
 			t.Errorf("%s sees %q, want %q", name, got, want)
 		}
@@ -83,7 +88,8 @@ func TestBlockHidesMessages(t *testing.T) {
 	}
 	rooms, _ := fx.state.Rooms("bo", Filter{}, 0, 0, 10)
 	if rooms[0].ID != other || rooms[1].Unread != 2 || rooms[1].Latest.Author != "chae" {
-		t.Errorf("Rooms = %+v, want the new group, and then the old one with two unread messages, the latest by chae", rooms)
+		t.Errorf("Rooms = %+v, want the new group, and then the old one with two unread messages, "+
+			"the latest by chae", rooms)
 	}
 	fx.mustWrite(Event{Kind: Edited, By: "ana", Room: fx.group, Message: fx.hello, Text: "HELLO"})
 	if got := fx.texts("bo"); got != "hi" {
@@ -91,7 +97,7 @@ func TestBlockHidesMessages(t *testing.T) {
 	}
 	fx.mustWrite(Event{Kind: Unblocked, By: "bo", Target: "ana"})
 	if got := fx.texts("bo"); got != "HELLO hi spam" {
-		t.Errorf("without the block bo sees %q, want all", got)
+		t.Errorf("after unblocking, bo sees %q, want all three messages", got)
 	}
 }
 
@@ -102,7 +108,7 @@ func TestBlockingOneselfHasNoEffect(t *testing.T) {
 	fx.mustWrite(post("chae", direct, "to ana"))
 	fx.mustWrite(post("chae", fx.group, "to all"))
 	if got := fx.texts("chae"); got != "hello hi to all" {
-		t.Errorf("chae sees %q, want all", got)
+		t.Errorf("chae sees %q, want all three messages", got)
 	}
 }
 

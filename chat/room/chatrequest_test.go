@@ -13,18 +13,20 @@ func TestChatRequestUntilAccepted(t *testing.T) {
 	fx := newFixture(t)
 	first := fx.mustWrite(create(Direct, "ana", "bo")).ID
 	fx.mustWrite(post("ana", first, "hello"))
-	if ana, bo := fx.roomFor("ana", first), fx.roomFor("bo", first); ana.Request || !bo.Request || bo.Unread != 1 {
+	ana, bo := fx.roomFor("ana", first), fx.roomFor("bo", first)
+	if ana.Request || !bo.Request || bo.Unread != 1 {
 		t.Errorf("ana has %+v and bo %+v; want a request to bo", ana, bo)
 	}
-	if second := fx.mustWrite(create(Group, "ana", "bo")).ID; !fx.roomFor("bo", second).Request {
+	second := fx.mustWrite(create(Group, "ana", "bo")).ID
+	if !fx.roomFor("bo", second).Request {
 		t.Error("a group with the same users is not a request, although bo has not accepted the first room")
 	}
 	_, updates := fx.write(post("bo", first, "hi"))
 	if len(updates) != 2 || updates[0].OnlyUser != "bo" || updates[0].Data != (SettingsUpdate{Room: first}) {
 		t.Errorf("the updates for bo's reply are %+v, want bo's settings and then the message", updates)
 	}
-	if missed := fx.state.Replay("bo", &fx.events[len(fx.events)-1]); len(missed) != 2 ||
-		missed[0].Data != updates[0].Data {
+	missed := fx.state.Replay("bo", &fx.events[len(fx.events)-1])
+	if len(missed) != 2 || missed[0].Data != updates[0].Data {
 		t.Errorf("Replay of bo's reply = %+v, want bo's settings and then the message", missed)
 	}
 	fx.mustWrite(post("ana", first, "well?"))
@@ -44,7 +46,8 @@ func TestChatRequestUntilAccepted(t *testing.T) {
 	if fx.roomFor("chae", third).Request {
 		t.Error("the group is still a request after chae accepted it")
 	}
-	if fourth := fx.mustWrite(create(Direct, "chae", "bo")).ID; fx.roomFor("bo", fourth).Request {
+	fourth := fx.mustWrite(create(Direct, "chae", "bo")).ID
+	if fx.roomFor("bo", fourth).Request {
 		t.Error("a direct room is a request, although both users have accepted a shared group")
 	}
 }

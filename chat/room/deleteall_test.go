@@ -8,8 +8,9 @@ import (
 // Streams get a reset if a user has many messages, or a few that are far apart in a long room.
 func TestDeletedAllUpdates(t *testing.T) {
 	for name, test := range map[string]struct {
-		deletedMessages, messagesBetween int
-		want                             []string
+		deletedMessages int // by ana
+		messagesBetween int // by bo, before ana's last message
+		want            []string
 	}{
 		"few":       {2, 10, []string{"deleted", "deleted"}},
 		"many":      {maxDeletedUpdates + 1, 0, []string{"reset", "reset"}},

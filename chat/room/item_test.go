@@ -105,7 +105,10 @@ func TestRoomData(t *testing.T) {
 	fx := newFixtureWithBlock(t)
 	direct := fx.mustWrite(Event{Kind: Created, By: "bo", RoomKind: Direct,
 		Members: []string{"ana", "bo"}, Data: json.RawMessage(`{"price":1}`)}).ID
-	data := func() string { r, _ := fx.state.Room(direct, "ana"); return string(r.Data) }
+	data := func() string {
+		r, _ := fx.state.Room(direct, "ana")
+		return string(r.Data)
+	}
 	if got := data(); got != `{"price":1}` {
 		t.Errorf("the new room's data is %s, want the price 1", got)
 	}

@@ -15,7 +15,8 @@ func TestLeaveDirectRoom(t *testing.T) {
 		_, updates := fx.write(Event{Kind: Left, By: "bo", Room: id, Target: "bo"})
 		return updates
 	}
-	if updates := leave(); len(updates) != 1 || updates[0].OnlyUser != "bo" || updates[0].Unsubscribe != "bo" {
+	updates := leave()
+	if len(updates) != 1 || updates[0].OnlyUser != "bo" || updates[0].Unsubscribe != "bo" {
 		t.Errorf("the updates for bo's leaving are %+v, want one that goes only to bo", updates)
 	}
 	if _, err := fx.state.Room(id, "bo"); !errors.Is(err, ErrNotMember) {
@@ -24,7 +25,7 @@ func TestLeaveDirectRoom(t *testing.T) {
 	if r := fx.roomFor("ana", id); len(r.Members) != 2 {
 		t.Errorf("ana sees the members %v, want both", r.Members)
 	}
-	_, updates := fx.write(post("ana", id, "hello?"))
+	_, updates = fx.write(post("ana", id, "hello?"))
 	if len(updates) != 2 || updates[0].Subscribe != "bo" || updates[0].OnlyUser != "bo" {
 		t.Errorf("the updates for the next message are %+v, want bo's rejoining and then the message", updates)
 	}
@@ -35,8 +36,10 @@ func TestLeaveDirectRoom(t *testing.T) {
 	if result := fx.mustWrite(create(Direct, "ana", "bo")); !result.NoChange {
 		t.Error("ana opening the room again wrote an event, want NoChange so that bo stays out")
 	}
-	if result := fx.mustWrite(Event{Kind: Created, By: "bo", RoomKind: Direct,
-		Members: []string{"ana", "bo"}}); result.ID != id || fx.roomFor("bo", id).ID != id {
+	result := fx.mustWrite(Event{
+		Kind: Created, By: "bo", RoomKind: Direct, Members: []string{"ana", "bo"},
+	})
+	if result.ID != id || fx.roomFor("bo", id).ID != id {
 		t.Errorf("bo opening the room again returned %v, want %v", result, id)
 	}
 	leave()
@@ -51,8 +54,8 @@ func TestOwnershipPassesToLongestMember(t *testing.T) {
 	id := fx.mustWrite(create(Group, "ana", "chae")).ID
 	fx.mustWrite(Event{Kind: Joined, By: "ana", Target: "bo", Room: id})
 	_, updates := fx.write(Event{Kind: Left, By: "ana", Target: "ana", Room: id})
-	if got := fx.roomFor("bo", id).Owner; got != "chae" || len(updates) != 2 ||
-		updates[1].Data.(RoomUpdate).Owner != "chae" {
+	got := fx.roomFor("bo", id).Owner
+	if got != "chae" || len(updates) != 2 || updates[1].Data.(RoomUpdate).Owner != "chae" {
 		t.Errorf("the owner is %s, with the updates %+v; want chae", got, updates)
 	}
 	fx.mustWrite(Event{Kind: Joined, By: "bo", Target: "ana", Room: id})

@@ -14,7 +14,9 @@ func TestLateMessageIsUnread(t *testing.T) {
 	posted := func(by, text string) Event {
 		return Event{Kind: Posted, ID: clock.Next(now), By: by, Room: created.ID, Text: text}
 	}
-	late, own, seen := posted("ana", "I take it"), posted("bo", "from my other side"), posted("chae", "hi all")
+	late := posted("ana", "I take it")
+	own := posted("bo", "from my other side")
+	seen := posted("chae", "hi all")
 	// read returns an event in which bo reads up to chae's message, on a node that had the records
 	// with the given numbers.
 	read := func(had ...uint32) Event {
@@ -110,6 +112,6 @@ func TestReadSkipsCoveredMessages(t *testing.T) {
 		},
 	})
 	if unread := fx.roomFor("bo", id).Unread; unread != 1 || checked != 2 {
-		t.Errorf("%d unread after checking %d messages, want 1 and 2", unread, checked)
+		t.Errorf("bo has %d unread messages, and HadRecord was called %d times; want 1 and 2", unread, checked)
 	}
 }

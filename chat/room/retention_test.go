@@ -41,7 +41,9 @@ func TestRetentionHidesOnlyExpiredMessages(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorld(t)
 		retention := time.Duration(rapid.IntRange(1, 60).Draw(t, "hours")) * time.Hour
-		unlimited, inOrder, shuffled := w.apply(w.shuffled()), w.apply(w.inOrder()), w.apply(w.shuffled())
+		unlimited := w.apply(w.shuffled())
+		inOrder := w.apply(w.inOrder())
+		shuffled := w.apply(w.shuffled())
 		for _, s := range []*State{inOrder, shuffled} {
 			s.ApplyRetention(Retention{Group: retention}, w.now)
 		}

@@ -146,7 +146,7 @@ func (w *world) drawEvent() {
 		id, user := room(), w.drawUser()
 		event := Event{Kind: kind, Room: id, By: "chae", Target: user}
 		if id&idDirectBit != 0 { // a direct room can only be left, and only by ana or bo
-			leaver := users[len(user)%2]
+			leaver := users[len(user)%2] // an arbitrary way to pick one of the two
 			event.Kind, event.By, event.Target = LeftDirect, leaver, leaver
 			event.HadRecord = w.drawHadRecord(0)
 		} else if kind == LeftDirect {
@@ -183,7 +183,7 @@ func (w *world) drawEvent() {
 			event := Event{Kind: Read,
 				Reads: []ReadPosition{{User: w.drawUser(), Room: m.Room, Message: m.ID,
 					Accepts: rapid.Bool().Draw(w.t, "accepts")}}}
-			if rapid.Bool().Draw(w.t, "says what its node had") {
+			if rapid.Bool().Draw(w.t, "has HadRecord") {
 				event.HadRecord = w.drawHadRecord(m.ID)
 			}
 			w.add(event)
@@ -205,7 +205,7 @@ func (w *world) drawRequests(members []string, sender string) []string {
 func (w *world) drawHadRecord(message ID) func(uint32) bool {
 	known := make([]bool, len(w.events))
 	for i, event := range w.events {
-		known[i] = event.ID == message || rapid.Bool().Draw(w.t, "heard")
+		known[i] = event.ID == message || rapid.Bool().Draw(w.t, "had event")
 	}
 	return func(record uint32) bool { return int(record) < len(known) && known[record] }
 }
@@ -372,7 +372,8 @@ func newClient(w *world, user string) *client {
 
 func (c *client) receive(s *State, updates []Update) {
 	for _, update := range updates {
-		if update.Name == "" || !s.InRoom(update.Room, c.user) && update.Unsubscribe != c.user {
+		inRoom := s.InRoom(update.Room, c.user) || update.Unsubscribe == c.user
+		if update.Name == "" || !inRoom {
 			continue
 		}
 		room := c.messages[update.Room]
@@ -387,7 +388,8 @@ func (c *client) receive(s *State, updates []Update) {
 				}
 				c.announced[data.ID] = true
 			}
-			if room != nil && (update.Name == "message" || !room[data.ID].Deleted && room[data.ID].ID != 0) {
+			isShown := room[data.ID].ID != 0 && !room[data.ID].Deleted
+			if room != nil && (update.Name == "message" || isShown) {
 				room[data.ID] = data
 			}
 		case DeletedUpdate:
@@ -440,8 +442,9 @@ func (c *client) diffHistory(s *State) string {
 		// Ignore deleted messages, because a client need not learn of one that was deleted before
 		// it arrived.
 		deleted := func(m Message) bool { return m.Deleted }
-		if diff := cmp.Diff(slices.DeleteFunc(c.w.loadMessages(id, refs), deleted),
-			slices.DeleteFunc(shown, deleted), cmpopts.EquateEmpty()); diff != "" {
+		want := slices.DeleteFunc(c.w.loadMessages(id, refs), deleted)
+		got := slices.DeleteFunc(shown, deleted)
+		if diff := cmp.Diff(want, got, cmpopts.EquateEmpty()); diff != "" {
 			return fmt.Sprintf("room %v for %s (-history +client):\n%s", id, c.user, diff)
 		}
 	}
@@ -454,8 +457,8 @@ func TestUpdatesReproduceHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorld(t)
 		order := w.shuffled()
-		disconnectAt := rapid.IntRange(0, len(order)).Draw(t, "cut")
-		resumeAt := rapid.IntRange(disconnectAt, len(order)).Draw(t, "back")
+		disconnectAt := rapid.IntRange(0, len(order)).Draw(t, "disconnect at")
+		resumeAt := rapid.IntRange(disconnectAt, len(order)).Draw(t, "resume at")
 		s := newState()
 		for _, user := range users {
 			s.ensureUser(user)
@@ -540,12 +543,14 @@ func TestResumingOnAnotherNodeReproducesHistory(t *testing.T) {
 		}
 		c := newClient(w, "ana")
 		received := map[int]bool{}
-		for _, i := range w.drawCausalOrder()[:rapid.IntRange(0, len(w.events)).Draw(t, "heard there")] {
+		oldOrder := w.drawCausalOrder()
+		receivedCount := rapid.IntRange(0, len(w.events)).Draw(t, "events on the old node")
+		for _, i := range oldOrder[:receivedCount] {
 			c.receive(oldNode, oldNode.Apply(uint32(i), &w.events[i]))
 			received[i] = true
 		}
 		order := w.drawCausalOrder()
-		resumeAt := rapid.IntRange(0, len(order)).Draw(t, "known here")
+		resumeAt := rapid.IntRange(0, len(order)).Draw(t, "events on the new node")
 		// The new node must have every event that the client has received.
 		for i := range received {
 			resumeAt = max(resumeAt, slices.Index(order, i)+1)
@@ -668,7 +673,8 @@ func TestAccept(t *testing.T) {
 	} {
 		fx.withKey(test.key).wantRejected(test.name, test.event, test.want)
 	}
-	if result := fx.withKey("k").mustWrite(post("ana", group, "hello")); !result.Replayed || result.ID != hello.ID {
+	result := fx.withKey("k").mustWrite(post("ana", group, "hello"))
+	if !result.Replayed || result.ID != hello.ID {
 		t.Errorf("retry = %+v, want %v again", result, hello.ID)
 	}
 	if result := fx.withKey("k").mustWrite(post("bo", group, "hello")); result.Replayed {
@@ -736,7 +742,8 @@ func TestLargeRoomDoesNotShareReadsOrPresence(t *testing.T) {
 		replayed := len(s.Replay("ana", &read)) > 0
 		own := len(s.Replay("bo", &read))
 		if replayed != want.sharesPresence || own != 1 {
-			t.Errorf("%d members: bo's read is replayed to ana: %v, and to bo in %d updates; want %v and 1", want.members, replayed, own, want.sharesPresence)
+			t.Errorf("%d members: bo's read is replayed to ana: %v, and to bo in %d updates; want %v and 1",
+				want.members, replayed, own, want.sharesPresence)
 		}
 	}
 }
@@ -772,7 +779,9 @@ func TestDuplicatesCollapseIntoOriginal(t *testing.T) {
 	late := now.Add(100 * KeyRetention)
 	other := Event{Kind: Posted, ID: a.Next(late), By: "bo", Room: created.ID, Text: "much later"}
 	for name, order := range map[string][]int{
-		"in order": {0, 1, 2, 3, 4}, "backwards": {0, 3, 2, 1, 4}, "original arrives months later": {0, 2, 3, 4, 1},
+		"in order":                      {0, 1, 2, 3, 4},
+		"backwards":                     {0, 3, 2, 1, 4},
+		"original arrives months later": {0, 2, 3, 4, 1},
 	} {
 		w := &world{events: []Event{created, first, second, edited, other}}
 		s := w.apply(order)

@@ -10,7 +10,10 @@ func TestSettings(t *testing.T) {
 	set := func(s Settings) Result {
 		return fx.mustWrite(Event{Kind: SettingsChanged, By: "ana", Room: id, Settings: &s})
 	}
-	countListed := func(filter Filter) int { rooms, _ := fx.state.Rooms("ana", filter, 0, 0, 10); return len(rooms) }
+	countListed := func(filter Filter) int {
+		rooms, _ := fx.state.Rooms("ana", filter, 0, 0, 10)
+		return len(rooms)
+	}
 	yes, no := true, false
 
 	_, updates := fx.write(Event{Kind: SettingsChanged, By: "ana", Room: id, Settings: &Settings{Archived: true}})

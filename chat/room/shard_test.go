@@ -66,8 +66,8 @@ func (l *sharedLogs) drawRequest() (event Event, key string) {
 func (l *sharedLogs) write() {
 	event, key := l.drawRequest()
 	if rapid.IntRange(0, 9).Draw(l.t, "block") == 0 {
-		event, key = Event{Kind: rapid.SampledFrom([]Kind{Blocked, Unblocked}).Draw(l.t, "which"),
-			By: "ana", Target: "bo"}, ""
+		kind := rapid.SampledFrom([]Kind{Blocked, Unblocked}).Draw(l.t, "which")
+		event, key = Event{Kind: kind, By: "ana", Target: "bo"}, ""
 	}
 	shard := event.Shard(key, rapid.Uint64().Draw(l.t, "spread"), testShards)
 	id := l.clocks[shard].Next(l.now)
@@ -133,7 +133,8 @@ func TestShardInterleavingDoesNotMatter(t *testing.T) {
 			}
 		}
 		for _, id := range l.rooms {
-			if a, b := l.node.CheckTyping(id, "bo"), other.CheckTyping(id, "bo"); fmt.Sprint(a) != fmt.Sprint(b) {
+			a, b := l.node.CheckTyping(id, "bo"), other.CheckTyping(id, "bo")
+			if fmt.Sprint(a) != fmt.Sprint(b) {
 				t.Fatalf("CheckTyping(%v, bo) = %v in the original order, but %v in another order", id, a, b)
 			}
 			l.checkOrder(t, id)
@@ -168,7 +169,8 @@ func TestShardClock(t *testing.T) {
 		for range 3 {
 			id := c.Next(now)
 			if seen[id] || id.Shard(16) != shard {
-				t.Errorf("ID %v from shard %d: repeated %v, Shard() = %d; want a new ID that maps to the same shard", id, shard, seen[id], id.Shard(16))
+				t.Errorf("ID %v from shard %d: repeated %v, Shard() = %d; want a new ID in the same shard",
+					id, shard, seen[id], id.Shard(16))
 			}
 			seen[id] = true
 		}

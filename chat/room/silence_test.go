@@ -14,8 +14,8 @@ func TestSilenceEnds(t *testing.T) {
 	event.Stamp(now)
 	s.Apply(0, &event)
 	expiry := now.AddDate(0, 0, 7)
-	if got, want := fmt.Sprint(s.CheckSilence("bo", expiry.Add(-time.Millisecond))),
-		"silenced until 2026-11-29T00:00:00.000Z"; got != want {
+	got := fmt.Sprint(s.CheckSilence("bo", expiry.Add(-time.Millisecond)))
+	if want := "silenced until 2026-11-29T00:00:00.000Z"; got != want {
 		t.Errorf("CheckSilence just before the end = %s, want %s", got, want)
 	}
 	if err := s.CheckSilence("bo", expiry); err != nil {

@@ -34,11 +34,12 @@ func TestRestoredSnapshotBehavesLikeOriginal(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorldWithBlocks(t)
 		order := w.shuffled()
-		snapshotAt := rapid.IntRange(0, len(order)).Draw(t, "cut")
-		copyEnd := rapid.IntRange(snapshotAt, len(order)).Draw(t, "until")
+		snapshotAt := rapid.IntRange(0, len(order)).Draw(t, "snapshot at")
+		copyEnd := rapid.IntRange(snapshotAt, len(order)).Draw(t, "copy until")
 		original := w.apply(order[:snapshotAt])
 		snapshot := w.takeSnapshot(original, order[snapshotAt:copyEnd])
-		if undisturbed := w.takeSnapshot(w.apply(order[:snapshotAt]), nil); !bytes.Equal(snapshot, undisturbed) {
+		undisturbed := w.takeSnapshot(w.apply(order[:snapshotAt]), nil)
+		if !bytes.Equal(snapshot, undisturbed) {
 			t.Fatal("the snapshot differs from one of the same state without concurrent events")
 		}
 		restored, err := Restore(history.New(), snapshot)
@@ -74,8 +75,8 @@ func TestRestoredSnapshotBehavesLikeOriginal(t *testing.T) {
 				if diff := cmp.Diff(original.Replay(user, event), restored.Replay(user, event)); diff != "" {
 					t.Fatalf("Replay(%s, %+v) (-original +restored):\n%s", user, event, diff)
 				}
-				if diff := cmp.Diff(original.PresencePeers(user, 10),
-					restored.PresencePeers(user, 10)); diff != "" {
+				wantPeers, gotPeers := original.PresencePeers(user, 10), restored.PresencePeers(user, 10)
+				if diff := cmp.Diff(wantPeers, gotPeers); diff != "" {
 					t.Fatalf("PresencePeers(%s) (-original +restored):\n%s", user, diff)
 				}
 			}

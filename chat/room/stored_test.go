@@ -8,11 +8,12 @@ import (
 // These values are stored, so they must never change. Otherwise retries would not be recognized
 // after an upgrade, and rooms would get new IDs.
 func TestStoredHashes(t *testing.T) {
-	event := Event{Kind: Posted, Room: 77, Message: 78, ReplyTo: 79, By: "minji", RoomKind: "group",
+	event := Event{
+		Kind: Posted, Room: 77, Message: 78, ReplyTo: 79, By: "minji", RoomKind: "group",
 		Name: "동네", Target: "junho", Text: "on my way",
-		Members: []string{"junho", "minji"}, Attachments: []Attachment{
-			{URL: "https://example.test/a.jpg", Type: "image/jpeg", Size: 5},
-		}}
+		Members:     []string{"junho", "minji"},
+		Attachments: []Attachment{{URL: "https://example.test/a.jpg", Type: "image/jpeg", Size: 5}},
+	}
 	event.KeyHash = hashKey("minji", "k")
 	for name, c := range map[string]struct{ got, want uint64 }{
 		"a key":     {event.KeyHash, 13075251015140328318},
