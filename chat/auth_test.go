@@ -6,8 +6,8 @@ import "testing"
 // ignored.
 func TestScenariosWithTokens(t *testing.T) {
 	for name, test := range map[string]scenario{
-		"rooms": rooms, "messages": messages, "resumes": streamResumes, "removed": removedInMidStream,
-		"typing": typingAndPresence, "tickets": tickets,
+		"rooms": testRooms, "messages": testMessages, "resumes": testStreamResumes, "removed": testRemovedInMidStream,
+		"typing": testTypingAndPresence, "tickets": testTickets,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, withAuth(t)) })
 	}
@@ -24,14 +24,14 @@ func TestScenariosWithTokens(t *testing.T) {
 // A limited API key can do what its scope grants, but cannot read or write as its owner.
 func TestLimitedKey(t *testing.T) {
 	c := withAuth(t).start("a")
-	key := c.as("minji", "a")
-	messages := "/rooms/" + key.createRoom("group", "ana") + "/messages"
-	key.Client = key.Bearer(c.auth.LimitedKey("minji", "chat:system"))
-	key.Post(messages, `{"type":"paid","text":"Paid"}`).Want(201)
-	key.Post(messages, `{"text":"Hello"}`).WantProblem(403, "scope-missing")
-	key.Get(messages).WantProblem(403, "scope-missing")
-	key.Get("/export").WantProblem(403, "scope-missing")
-	key.Client = key.Bearer(c.auth.LimitedKey("minji", "admin"))
-	key.Get("/export?user=ana").Want(200)
-	key.Get("/rooms").WantProblem(403, "scope-missing")
+	minji := c.as("minji", "a")
+	messages := "/rooms/" + minji.createRoom("group", "ana") + "/messages"
+	minji.Client = minji.Bearer(c.auth.LimitedKey("minji", "chat:system"))
+	minji.Post(messages, `{"type":"paid","text":"Paid"}`).Want(201)
+	minji.Post(messages, `{"text":"Hello"}`).WantProblem(403, "scope-missing")
+	minji.Get(messages).WantProblem(403, "scope-missing")
+	minji.Get("/export").WantProblem(403, "scope-missing")
+	minji.Client = minji.Bearer(c.auth.LimitedKey("minji", "admin"))
+	minji.Get("/export?user=ana").Want(200)
+	minji.Get("/rooms").WantProblem(403, "scope-missing")
 }

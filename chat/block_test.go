@@ -9,9 +9,9 @@ import (
 // After bo blocks ana, bo receives none of ana's events, even in a group that a third user created,
 // and ana no longer sees bo's presence, typing or read positions. Other members receive the events
 // of both.
-func TestBlockHidesUsersFromEachOther(t *testing.T) { onEachLog(t, block) }
+func TestBlockHidesUsersFromEachOther(t *testing.T) { onEachLog(t, testBlock) }
 
-func block(t *testing.T, c *cluster) {
+func testBlock(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo, chae := c.as("ana", "n1"), c.as("bo", "n1"), c.as("chae", "n1")
 	id := chae.createRoom("group", "ana", "bo")

@@ -57,9 +57,9 @@ func (a userClient) wantChannels(filter, want string) {
 	}
 }
 
-func TestChannels(t *testing.T) { onEachLog(t, channels) }
+func TestChannels(t *testing.T) { onEachLog(t, testChannels) }
 
-func channels(t *testing.T, c *cluster) {
+func testChannels(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
 	bo.wantChannels("", "")
@@ -108,9 +108,9 @@ func TestChannelsRejectBadQueries(t *testing.T) {
 	})
 }
 
-func TestChannelsThatAreNotListed(t *testing.T) { onEachLog(t, channelsThatAreNotListed) }
+func TestChannelsThatAreNotListed(t *testing.T) { onEachLog(t, testChannelsThatAreNotListed) }
 
-func channelsThatAreNotListed(t *testing.T, c *cluster) {
+func testChannelsThatAreNotListed(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo, chae := c.as("ana", "n1"), c.as("bo", "n1"), c.as("chae", "n1")
 	id := ana.createChannel("general")
@@ -131,9 +131,9 @@ func channelsThatAreNotListed(t *testing.T, c *cluster) {
 }
 
 // Both nodes list the channels in the same order, regardless of where they were created.
-func TestChannelsOnTwoNodes(t *testing.T) { onEachLog(t, channelsOnTwoNodes) }
+func TestChannelsOnTwoNodes(t *testing.T) { onEachLog(t, testChannelsOnTwoNodes) }
 
-func channelsOnTwoNodes(t *testing.T, c *cluster) {
+func testChannelsOnTwoNodes(t *testing.T, c *cluster) {
 	c.start("n1", "n2")
 	c.setLink("n1", "n2", false)
 	for i, node := range []string{"n1", "n2", "n1", "n2"} {

@@ -149,9 +149,9 @@ func (a userClient) streamWithoutHeaders(query string) *eventStream {
 }
 
 // stream opens a stream that resumes at from, or starts at the current position if from is empty.
-func (a userClient) stream(from string) *eventStream {
+func (a userClient) stream(position string) *eventStream {
 	a.T.Helper()
-	return &eventStream{a.Stream("/stream", "Last-Event-ID", from), a.T, from}
+	return &eventStream{a.Stream("/stream", "Last-Event-ID", position), a.T, position}
 }
 
 // nextEvent returns the next event. Like an EventSource, it gives unnamed events with data the name

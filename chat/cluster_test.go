@@ -30,16 +30,16 @@ const secret = "a secret of the test's own"
 // A cluster runs several nodes in this process, on an in-memory network whose links can be cut. Set
 // the fields from env to auth before opening a node.
 type cluster struct {
-	t       *testing.T
-	network testnet.Network
-	nodes   map[string]*testNode
-	cut     sync.Map // [2]string{from, to} → bool
-	virtual bool     // the test runs in a synctest bubble
+	t           *testing.T
+	network     testnet.Network
+	nodes       map[string]*testNode
+	cutLinks    sync.Map // [2]string{from, to} → bool
+	virtualTime bool     // the test runs in a synctest bubble
 
 	env          map[string]string        // environment variables of all nodes
-	adjust       func(*config)            // modifies a node's configuration before it is opened
+	adjustConfig func(*config)            // modifies a node's configuration before it is opened
 	clockOffsets map[string]time.Duration // by node name
-	logs         []*enginetest.Memory     // shared logs; none if each node has its own
+	sharedLogs   []*enginetest.Memory     // shared logs; none if each node has its own
 	auth         *servetest.Auth          // nil in development mode
 }
 
@@ -52,8 +52,8 @@ type testNode struct {
 	stop      func()
 }
 
-func (m *testNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	handle := m.handler.Load()
+func (n *testNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	handle := n.handler.Load()
 	if handle == nil {
 		panic(http.ErrAbortHandler)
 	}
@@ -61,7 +61,7 @@ func (m *testNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func newCluster(t *testing.T) *cluster {
-	return &cluster{t: t, nodes: map[string]*testNode{}, adjust: func(*config) {}, env: map[string]string{
+	return &cluster{t: t, nodes: map[string]*testNode{}, adjustConfig: func(*config) {}, env: map[string]string{
 		"PEER_SECRET": secret, "SENDS_PER_SECOND": "100000", "NOTIFY_AFTER": "10ms", "WEBHOOKS_PRIVATE": "true",
 	}}
 }
@@ -83,7 +83,7 @@ func simulate(t *testing.T, test scenario) {
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))) // IDs start in 2020
 		c := newCluster(t)
-		c.virtual = true
+		c.virtualTime = true
 		test(t, c)
 	})
 }
@@ -100,7 +100,7 @@ func onEachLog(t *testing.T, test scenario) {
 // any order.
 func (c *cluster) useSharedLogs(shards int) *cluster {
 	for range shards {
-		c.logs = append(c.logs, enginetest.NewMemory())
+		c.sharedLogs = append(c.sharedLogs, enginetest.NewMemory())
 	}
 	c.clockOffsets = skewedClocks
 	return c
@@ -109,19 +109,19 @@ func (c *cluster) useSharedLogs(shards int) *cluster {
 // start opens nodes, which stop when the test ends.
 func (c *cluster) start(names ...string) *cluster {
 	for _, name := range names {
-		m := &testNode{dir: c.t.TempDir()}
-		m.client = testhttp.ServeOn(c.t, &c.network, m)
-		if c.virtual {
-			m.client.Check = func(*servetest.Reply) { time.Sleep(time.Millisecond) }
+		n := &testNode{dir: c.t.TempDir()}
+		n.client = testhttp.ServeOn(c.t, &c.network, n)
+		if c.virtualTime {
+			n.client.Check = func(*servetest.Reply) { time.Sleep(time.Millisecond) }
 		}
-		c.nodes[name] = m
+		c.nodes[name] = n
 	}
 	for _, name := range names {
 		c.open(name)
 	}
 	if c.auth != nil {
-		for _, m := range c.nodes {
-			m.client.AwaitReady()
+		for _, n := range c.nodes {
+			n.client.AwaitReady()
 		}
 	}
 	return c
@@ -129,9 +129,9 @@ func (c *cluster) start(names ...string) *cluster {
 
 func (c *cluster) getenv(name string) func(string) string {
 	var peers []string
-	for other, m := range c.nodes {
+	for other, n := range c.nodes {
 		if other != name {
-			peers = append(peers, other+"="+m.client.URL)
+			peers = append(peers, other+"="+n.client.URL)
 		}
 	}
 	values := map[string]string{"NODE_ID": name, "DATA_DIR": c.nodes[name].dir, "PEERS": strings.Join(peers, ",")}
@@ -140,7 +140,7 @@ func (c *cluster) getenv(name string) func(string) string {
 }
 
 func (c *cluster) open(name string) {
-	t, m := c.t, c.nodes[name]
+	t, n := c.t, c.nodes[name]
 	config, err := readConfig(c.getenv(name), io.Discard)
 	testcheck.NoError(t, err)
 	offset := c.clockOffsets[name]
@@ -148,14 +148,14 @@ func (c *cluster) open(name string) {
 	config.node.Rand = rand.New(rand.NewPCG(1, 2))
 	config.node.Logger = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	config.node.Client = &http.Client{Transport: peerTransport{c, name}}
-	config.notify.Transport = m.client.HTTP.Transport
-	if c.logs != nil {
+	config.notify.Transport = n.client.HTTP.Transport
+	if c.sharedLogs != nil {
 		config.node.Shared = &node.SharedLogs{Incarnation: 1}
-		for _, log := range c.logs {
-			config.node.Shared.Engines = append(config.node.Shared.Engines, m.storeLink.connect(log))
+		for _, log := range c.sharedLogs {
+			config.node.Shared.Engines = append(config.node.Shared.Engines, n.storeLink.connect(log))
 		}
 	}
-	c.adjust(&config)
+	c.adjustConfig(&config)
 
 	ctx, cancel := context.WithCancel(t.Context())
 	running, err := open(ctx, config)
@@ -163,28 +163,28 @@ func (c *cluster) open(name string) {
 	handler, err := serve.New(ctx, c.getenv(name), io.Discard, running.service())
 	testcheck.NoError(t, err)
 	recorded := servetest.Record(t, "chat", handler)
-	m.handler.Store(new(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if c.virtual && r.Header.Get("Accept") == "text/event-stream" {
+	n.handler.Store(new(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if c.virtualTime && r.Header.Get("Accept") == "text/event-stream" {
 			handler.ServeHTTP(w, r) // recording a stream needs a real socket, which stops virtual time
 			return
 		}
 		recorded.ServeHTTP(w, r)
 	})))
-	m.stop = sync.OnceFunc(func() {
-		m.handler.Store(nil)
+	n.stop = sync.OnceFunc(func() {
+		n.handler.Store(nil)
 		cancel()
 		testcheck.NoError(t, running.close())
 	})
-	t.Cleanup(m.stop)
+	t.Cleanup(n.stop)
 }
 
 // restart stops a node and opens it again. In between, it calls whileStopped, if not nil, with the
 // node's directory.
 func (c *cluster) restart(name string, whileStopped func(dir string) error) {
-	m := c.nodes[name]
-	m.stop()
+	n := c.nodes[name]
+	n.stop()
 	if whileStopped != nil {
-		testcheck.NoError(c.t, whileStopped(m.dir))
+		testcheck.NoError(c.t, whileStopped(n.dir))
 	}
 	time.Sleep(time.Millisecond) // the start time is the incarnation number, so it must change
 	c.open(name)
@@ -199,7 +199,7 @@ type peerTransport struct {
 }
 
 func (c peerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	if cut, _ := c.cut.Load([2]string{c.from, r.Header.Get("X-Peer-To")}); cut == true {
+	if cut, _ := c.cutLinks.Load([2]string{c.from, r.Header.Get("X-Peer-To")}); cut == true {
 		return nil, errCut
 	}
 	return c.nodes[c.from].client.HTTP.Transport.RoundTrip(r)
@@ -207,8 +207,8 @@ func (c peerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // setLink connects or disconnects two nodes, in both directions.
 func (c *cluster) setLink(a, b string, up bool) {
-	c.cut.Store([2]string{a, b}, !up)
-	c.cut.Store([2]string{b, a}, !up)
+	c.cutLinks.Store([2]string{a, b}, !up)
+	c.cutLinks.Store([2]string{b, a}, !up)
 }
 
 // as returns a user's client of a node.

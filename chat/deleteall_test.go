@@ -16,9 +16,9 @@ import (
 
 // Deleting all of a user's messages takes effect for every member, on all nodes, and survives a
 // restart. Later messages are not affected.
-func TestDeleteAll(t *testing.T) { onEachLog(t, deleteAll) }
+func TestDeleteAll(t *testing.T) { onEachLog(t, testDeleteAll) }
 
-func deleteAll(t *testing.T, c *cluster) {
+func testDeleteAll(t *testing.T, c *cluster) {
 	c.start("n1", "n2")
 	minji, junho2 := c.as("minji", "n1"), c.as("junho", "n2")
 	stream2 := junho2.stream("")

@@ -26,9 +26,9 @@ func (a userClient) ticket() string {
 
 // A ticket opens one stream on any node, for the user who requested it. A stream with a used or
 // invalid ticket gets a "ticket" event, which asks the client to fetch a new one.
-func TestTickets(t *testing.T) { simulate(t, tickets) }
+func TestTickets(t *testing.T) { simulate(t, testTickets) }
 
-func tickets(t *testing.T, c *cluster) {
+func testTickets(t *testing.T, c *cluster) {
 	c.start("a", "b")
 	minji, ana := c.as("minji", "a"), c.as("ana", "b")
 	id := minji.createRoom("direct", "ana")

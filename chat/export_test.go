@@ -11,10 +11,10 @@ import (
 
 // exportData holds the parsed lines of an export.
 type exportData struct {
-	rooms    map[string]exportedRoom
-	blocks   []string
-	messages map[string][]messageJSON
-	count    int
+	rooms        map[string]exportedRoom
+	blocks       []string
+	messages     map[string][]messageJSON
+	messageCount int
 }
 
 type exportedRoom struct {
@@ -49,10 +49,10 @@ func (a userClient) export(query string) exportData {
 			e.blocks = append(e.blocks, record.Block.User)
 		case record.Message != nil:
 			e.messages[record.Message.Room] = append(e.messages[record.Message.Room], *record.Message)
-			e.count++
+			e.messageCount++
 		case record.End != nil:
 			ended = record.End.Rooms == len(e.rooms) && record.End.Blocks == len(e.blocks) &&
-				record.End.Messages == e.count
+				record.End.Messages == e.messageCount
 		}
 	}
 	if !ended {
@@ -63,9 +63,9 @@ func (a userClient) export(query string) exportData {
 
 // An export contains all of a user's data, including rooms that they have left, but no messages
 // from other users.
-func TestExport(t *testing.T) { onEachLog(t, export) }
+func TestExport(t *testing.T) { onEachLog(t, testExport) }
 
-func export(t *testing.T, c *cluster) {
+func testExport(t *testing.T, c *cluster) {
 	c.start("n1")
 	minji, junho := c.as("minji", "n1"), c.as("junho", "n1")
 	direct, group := minji.createRoom("direct", "junho"), junho.createRoom("group", "minji")
@@ -95,10 +95,10 @@ func export(t *testing.T, c *cluster) {
 		len(e.rooms[direct].Members) != 2 {
 		t.Errorf("minji's export has the rooms %+v, want the group as left, muted and without members, and the direct room with 2 members", e.rooms)
 	}
-	if e := junho.export(""); e.count != 1 || len(e.rooms) != 2 {
+	if e := junho.export(""); e.messageCount != 1 || len(e.rooms) != 2 {
 		t.Errorf("junho's export is %+v, want 1 message and 2 rooms", e)
 	}
-	if e := c.as("nobody", "n1").export(""); e.count != 0 {
+	if e := c.as("nobody", "n1").export(""); e.messageCount != 0 {
 		t.Errorf("the export of an unknown user is %+v, want no messages", e)
 	}
 	minji.Get("/export?user=%20").WantProblem(400, "request-invalid")
@@ -110,10 +110,10 @@ func TestExportOfAnotherUserNeedsAdmin(t *testing.T) {
 	minji.post(minji.createRoom("group"), "hello")
 	root.Get("/export?user=minji").WantProblem(403, "scope-missing")
 	root.Client = root.Bearer(c.auth.Token("root", "admin"))
-	if e := root.export("?user=minji"); e.count != 1 {
+	if e := root.export("?user=minji"); e.messageCount != 1 {
 		t.Errorf("minji's export, requested by an administrator, is %+v, want 1 message", e)
 	}
-	if e := minji.export("?user=minji"); e.count != 1 {
+	if e := minji.export("?user=minji"); e.messageCount != 1 {
 		t.Errorf("minji's own export is %+v, want 1 message", e)
 	}
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestRooms(t *testing.T) { onEachLog(t, rooms) }
+func TestRooms(t *testing.T) { onEachLog(t, testRooms) }
 
-func rooms(t *testing.T, c *cluster) {
+func testRooms(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo, chae := c.as("ana", "n1"), c.as("bo", "n1"), c.as("chae", "n1")
 
@@ -64,9 +64,9 @@ func rooms(t *testing.T, c *cluster) {
 	}
 }
 
-func TestMessages(t *testing.T) { onEachLog(t, messages) }
+func TestMessages(t *testing.T) { onEachLog(t, testMessages) }
 
-func messages(t *testing.T, c *cluster) {
+func testMessages(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
 	id := ana.createRoom("group", "bo")
@@ -136,9 +136,9 @@ func messages(t *testing.T, c *cluster) {
 	}
 }
 
-func TestBadInput(t *testing.T) { onEachLog(t, badInput) }
+func TestBadInput(t *testing.T) { onEachLog(t, testBadInput) }
 
-func badInput(t *testing.T, c *cluster) {
+func testBadInput(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
 	id := ana.createRoom("direct", "bo")
@@ -196,9 +196,9 @@ func badInput(t *testing.T, c *cluster) {
 	ana.post(id, "friends again")
 }
 
-func TestStreamResumes(t *testing.T) { onEachLog(t, streamResumes) }
+func TestStreamResumes(t *testing.T) { onEachLog(t, testStreamResumes) }
 
-func streamResumes(t *testing.T, c *cluster) {
+func testStreamResumes(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
 	id := ana.createRoom("group", "bo", "chae")
@@ -243,9 +243,9 @@ func streamResumes(t *testing.T, c *cluster) {
 	reset.awaitMessage("after the reset")
 }
 
-func TestRemovedInMidStream(t *testing.T) { onEachLog(t, removedInMidStream) }
+func TestRemovedInMidStream(t *testing.T) { onEachLog(t, testRemovedInMidStream) }
 
-func removedInMidStream(t *testing.T, c *cluster) {
+func testRemovedInMidStream(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
 	id, other := ana.createRoom("group", "bo"), ana.createRoom("group", "bo")
@@ -269,9 +269,9 @@ func removedInMidStream(t *testing.T, c *cluster) {
 	stream.awaitMessage("welcome back")
 }
 
-func TestRestart(t *testing.T) { onEachLog(t, restart) }
+func TestRestart(t *testing.T) { onEachLog(t, testRestart) }
 
-func restart(t *testing.T, c *cluster) {
+func testRestart(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana := c.as("ana", "n1")
 	id := ana.createRoom("group", "bo")
@@ -302,9 +302,9 @@ func TestMessageAndStreamLimits(t *testing.T) {
 	})
 }
 
-func TestTypingAndPresence(t *testing.T) { onEachLog(t, typingAndPresence) }
+func TestTypingAndPresence(t *testing.T) { onEachLog(t, testTypingAndPresence) }
 
-func typingAndPresence(t *testing.T, c *cluster) {
+func testTypingAndPresence(t *testing.T, c *cluster) {
 	c.start("n1", "n2")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n2")
 	id := ana.createRoom("direct", "bo")
@@ -375,9 +375,9 @@ func TestRetryAfterRemoval(t *testing.T) {
 }
 
 // A client that never reads is disconnected, and does not delay other clients.
-func TestStalledReaderIsDisconnected(t *testing.T) { simulate(t, stalledReader) }
+func TestStalledReaderIsDisconnected(t *testing.T) { simulate(t, testStalledReader) }
 
-func stalledReader(t *testing.T, c *cluster) {
+func testStalledReader(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana := c.as("ana", "n1")
 	id := ana.createRoom("group", "bo", "chae")
@@ -396,9 +396,9 @@ func stalledReader(t *testing.T, c *cluster) {
 }
 
 // At shutdown, streams end with a bye event. They can resume after the restart.
-func TestShutdown(t *testing.T) { onEachLog(t, shutdown) }
+func TestShutdown(t *testing.T) { onEachLog(t, testShutdown) }
 
-func shutdown(t *testing.T, c *cluster) {
+func testShutdown(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
 	id := ana.createRoom("group", "bo")
@@ -417,9 +417,9 @@ func shutdown(t *testing.T, c *cluster) {
 
 // When messages race with their author's removal, the history contains exactly those that got a
 // 201.
-func TestRemovedWhileSending(t *testing.T) { onEachLog(t, removedWhileSending) }
+func TestRemovedWhileSending(t *testing.T) { onEachLog(t, testRemovedWhileSending) }
 
-func removedWhileSending(t *testing.T, c *cluster) {
+func testRemovedWhileSending(t *testing.T, c *cluster) {
 	c.start("n1")
 	ana, bo := c.as("ana", "n1"), c.as("bo", "n1")
 	for range 10 {

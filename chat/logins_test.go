@@ -53,7 +53,7 @@ func withPeople(t *testing.T, c *cluster) (ana userClient, directory *fakePeople
 	directory = new(fakePeople)
 	directory.set(200, sujin)
 	auth := testhttp.ServeOn(t, &c.network, directory)
-	c.adjust = func(config *config) {
+	c.adjustConfig = func(config *config) {
 		address, _ := url.Parse(auth.URL)
 		config.directory = api.Directory{People: people.NewClient(address, auth.HTTP)}
 	}
@@ -104,10 +104,10 @@ func TestLoginFailures(t *testing.T) {
 		}
 		ana.Post("/rooms", groupWith(logins...)).Want(400)
 		for _, test := range []struct {
-			auth, status int
-			code         string
+			authStatus, status int
+			code               string
 		}{{404, 400, "request-invalid"}, {429, 429, "too-many-lookups"}, {503, 503, "auth-away"}} {
-			directory.set(test.auth, sujin)
+			directory.set(test.authStatus, sujin)
 			ana.Post("/rooms", groupWith("@sujin")).WantProblem(test.status, test.code)
 			ana.Post("/rooms", groupWith("u_1")).Want(201)
 		}

@@ -53,8 +53,8 @@ func newStores(t *testing.T) func(shards int) destination {
 // other nodes get empty directories.
 func (c *cluster) move(to destination) {
 	c.t.Helper()
-	for _, m := range c.nodes {
-		m.stop()
+	for _, n := range c.nodes {
+		n.stop()
 	}
 	t, getenv := c.t, c.getenv("n1")
 	move, err := store.PlanMove(t.Context(), getenv("STORE"), to.store, getenv("DATA_DIR"), "chat",
@@ -69,9 +69,9 @@ func (c *cluster) move(to destination) {
 	testcheck.NoError(t, os.RemoveAll(move.Retired()))
 	c.env["STORE"] = to.store
 	c.env["SHARDS"] = strconv.Itoa(to.shards)
-	for name, m := range c.nodes {
+	for name, n := range c.nodes {
 		if name != "n1" {
-			m.dir = c.t.TempDir()
+			n.dir = c.t.TempDir()
 		}
 		c.open(name)
 	}
@@ -86,15 +86,15 @@ var (
 type workload struct {
 	*cluster
 	rng     *rand.Rand
-	lobby   string       // a group of all users, in which only "host" posts
-	markers int          // number of messages in the lobby
-	posts   []keyedPost  // every post that was accepted
-	cursors []streamFrom // positions at which to resume the users' streams
+	lobby   string        // a group of all users, in which only "host" posts
+	markers int           // number of messages in the lobby
+	posts   []keyedPost   // every post that was accepted
+	cursors []streamStart // positions at which to resume the users' streams
 }
 
 type keyedPost struct{ user, room, text string } // the text is also the idempotency key
 
-type streamFrom struct{ user, position string }
+type streamStart struct{ user, position string }
 
 // TestMoveDataPreservesResponses moves a random history back and forth, and adds to it in each store.
 // Every response and every resumed stream must be the same before and after a move, on both nodes.
@@ -108,7 +108,7 @@ func TestMoveDataPreservesResponses(t *testing.T) {
 		w.flushAndSync()
 		// Record a stream position for two of the users, alternating between the pairs.
 		for _, user := range moveUsers[i%2*2:][:2] {
-			w.cursors = append(w.cursors, streamFrom{user, w.position("n1")})
+			w.cursors = append(w.cursors, streamStart{user, w.position("n1")})
 		}
 		w.sendRequests(30)
 		w.sendRequestsWhilePartitioned(30)
@@ -276,7 +276,7 @@ func (w *workload) collectResponses(name string) map[string]string {
 // resumeStreams resumes a stream at each cursor, and returns the missed events. They are sorted,
 // because each node has its own order. It finds their end by posting a marker in the lobby, and
 // checks that the marker sorts after the earlier ones.
-func (w *workload) resumeStreams(name string) map[streamFrom][]string {
+func (w *workload) resumeStreams(name string) map[streamStart][]string {
 	host := w.as("host", name)
 	w.awaitAgreement()
 	w.markers++
@@ -284,7 +284,7 @@ func (w *workload) resumeStreams(name string) map[streamFrom][]string {
 	if history := host.history(w.lobby); history[len(history)-1].ID != marker.ID {
 		w.t.Errorf("%+v does not sort last in %+v", marker, history)
 	}
-	events := map[streamFrom][]string{}
+	events := map[streamStart][]string{}
 	for _, from := range w.cursors {
 		s := w.as(from.user, name).stream(from.position)
 		for e := s.nextEvent(); !strings.Contains(e.Data, marker.ID); e = s.nextEvent() {

@@ -16,11 +16,11 @@ import (
 
 // An offline user's browser and the operator's webhook are notified of a message, whichever node
 // handles the requests. The webhook event leaves out users who are online.
-func TestNotify(t *testing.T) { onEachLog(t, notifies) }
+func TestNotify(t *testing.T) { onEachLog(t, testNotify) }
 
-func notifies(t *testing.T, c *cluster) {
+func testNotify(t *testing.T, c *cluster) {
 	notifierNode := "a" // with gossip, b forwards notification requests to a
-	if c.logs != nil {
+	if c.sharedLogs != nil {
 		notifierNode = "b"
 	}
 	browser := webpushtest.NewBrowser(1)

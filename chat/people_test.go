@@ -21,9 +21,9 @@ func (a userClient) roomIDs(query string) (ids []string) {
 // A room that a stranger creates is a chat request. It can be listed separately, and has an unread
 // count like any room. The user's streams on every node are notified of the request, its
 // acceptance, and changes to the settings.
-func TestChatRequest(t *testing.T) { onEachLog(t, chatRequest) }
+func TestChatRequest(t *testing.T) { onEachLog(t, testChatRequest) }
 
-func chatRequest(t *testing.T, c *cluster) {
+func testChatRequest(t *testing.T, c *cluster) {
 	c.start("n1", "n2")
 	minji1, junho1, junho2 := c.as("minji", "n1"), c.as("junho", "n1"), c.as("junho", "n2")
 	stream2 := junho2.stream("")
@@ -66,9 +66,9 @@ func chatRequest(t *testing.T, c *cluster) {
 }
 
 // A user who leaves a direct room loses it on all devices, and rejoins it with the next message.
-func TestLeaveAndRejoinDirectRoom(t *testing.T) { onEachLog(t, leaveAndRejoinDirectRoom) }
+func TestLeaveAndRejoinDirectRoom(t *testing.T) { onEachLog(t, testLeaveAndRejoinDirectRoom) }
 
-func leaveAndRejoinDirectRoom(t *testing.T, c *cluster) {
+func testLeaveAndRejoinDirectRoom(t *testing.T, c *cluster) {
 	c.start("n1", "n2")
 	minji1, junho1 := c.as("minji", "n1"), c.as("junho", "n1")
 	stream2 := c.as("junho", "n2").stream("")

@@ -229,7 +229,7 @@ func TestEtcd(t *testing.T) {
 	n3Relay := startRelay(t, func() string { return strings.Replace(store, "etcd", "http", 1) })
 	c := newCluster(t)
 	c.clockOffsets = skewedClocks
-	c.adjust = func(config *config) {
+	c.adjustConfig = func(config *config) {
 		config.node.Store, config.node.StoreTimeout = store, testwait.Timeout
 		if config.node.Name == "n3" {
 			config.node.Store, config.node.StoreTimeout = strings.Replace(n3Relay.url, "http", "etcd",

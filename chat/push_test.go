@@ -43,7 +43,7 @@ func TestPushIsCurrent(t *testing.T) {
 		texts <- content.Text
 	}))
 
-	c.adjust = func(config *config) {
+	c.adjustConfig = func(config *config) {
 		address, _ := url.Parse(sessions.URL)
 		config.notify.Sessions = verify.NewSessions(address, sessions.HTTP.Transport)
 	}

@@ -7,7 +7,7 @@ import "testing"
 func TestEmptyNodeIsReadyAfterCatchingUp(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		for _, other := range []string{"n1", "n2"} { // n3 can send to them, but receives nothing
-			c.cut.Store([2]string{other, "n3"}, true)
+			c.cutLinks.Store([2]string{other, "n3"}, true)
 		}
 		c.start("n1", "n2", "n3")
 		c.as("", "n1").AwaitReady()
@@ -15,7 +15,7 @@ func TestEmptyNodeIsReadyAfterCatchingUp(t *testing.T) {
 		id := c.as("ana", "n1").createRoom("group", "bo")
 		bo := c.as("bo", "n3")
 		bo.Get("/ready").Want(503).WantText("waiting for a response from n1")
-		c.cut.Clear()
+		c.cutLinks.Clear()
 		bo.AwaitReady()
 		bo.room(id)
 	})

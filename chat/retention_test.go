@@ -7,9 +7,9 @@ import (
 
 // Messages that are older than the retention period of their room's kind disappear from the
 // history, search, unread counts and exports. Other messages stay.
-func TestRetention(t *testing.T) { onEachLog(t, retention) }
+func TestRetention(t *testing.T) { onEachLog(t, testRetention) }
 
-func retention(t *testing.T, c *cluster) {
+func testRetention(t *testing.T, c *cluster) {
 	c.env["MESSAGE_RETENTION"] = "group=90d"
 	c.start("n1")
 	advanceDays := func(days time.Duration) { // while the node is stopped, so that its timers do not run
@@ -33,8 +33,8 @@ func retention(t *testing.T, c *cluster) {
 		if r := junho.room(group); r.Unread != unread {
 			t.Errorf("%d messages are unread, want %d", r.Unread, unread)
 		}
-		if e := minji.export(""); e.count != exported {
-			t.Errorf("minji's export has %d messages, want %d", e.count, exported)
+		if e := minji.export(""); e.messageCount != exported {
+			t.Errorf("minji's export has %d messages, want %d", e.messageCount, exported)
 		}
 	}
 	verify("old new", "old of us; old", 2, 3)

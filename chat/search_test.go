@@ -27,9 +27,9 @@ func (a userClient) searchTexts(words string, limit int) string {
 
 // A search covers the current text of the messages in all of the user's rooms. It omits deleted
 // messages and those of blocked users.
-func TestSearch(t *testing.T) { onEachLog(t, search) }
+func TestSearch(t *testing.T) { onEachLog(t, testSearch) }
 
-func search(t *testing.T, c *cluster) {
+func testSearch(t *testing.T, c *cluster) {
 	c.start("n1")
 	minji, junho, eve := c.as("minji", "n1"), c.as("junho", "n1"), c.as("eve", "n1")
 	direct, group := minji.createRoom("direct", "junho"), minji.createRoom("group", "junho", "eve")

@@ -69,7 +69,7 @@ func TestStreamOrderAcrossNodes(t *testing.T) {
 		got := stream1.nextMessage().Text + stream1.nextMessage().Text + stream2.nextMessage().Text +
 			stream2.nextMessage().Text
 		want := "abba"
-		if c.logs != nil {
+		if c.sharedLogs != nil {
 			want = "abab"
 		}
 		if got != want {
@@ -141,8 +141,8 @@ func TestSameOrderDespiteLostRequests(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.useSharedLogs(2).setLink("n1", "n2", false)
 		c.checkConcurrentPublishers(func(acknowledged int) {
-			for _, m := range c.nodes {
-				m.storeLink.loss.Store(func(percent int) bool {
+			for _, n := range c.nodes {
+				n.storeLink.loss.Store(func(percent int) bool {
 					return acknowledged < publishers*messagesPerPublisher && lose(percent)
 				})
 			}

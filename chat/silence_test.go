@@ -4,9 +4,9 @@ import "testing"
 
 // A silenced user can read but not write, on all nodes and after a restart, until the silence is
 // removed.
-func TestSilence(t *testing.T) { onEachLog(t, silence) }
+func TestSilence(t *testing.T) { onEachLog(t, testSilence) }
 
-func silence(t *testing.T, c *cluster) {
+func testSilence(t *testing.T, c *cluster) {
 	c.start("n1", "n2")
 	root, junho := c.as("root", "n1"), c.as("junho", "n2")
 	const path = "/users/junho/silence"

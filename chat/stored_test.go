@@ -37,9 +37,9 @@ type recordedEvent struct {
 	Data     any
 }
 
-// summaryPrefix matches the summary at the start of a stream position, which the recorded versions
+// checksumPrefix matches the summary at the start of a stream position, which the recorded versions
 // did not have.
-var summaryPrefix = regexp.MustCompile(`^--\.[0-9a-z]+:1,`)
+var checksumPrefix = regexp.MustCompile(`^--\.[0-9a-z]+:1,`)
 
 // TestStored opens the data directories of the released versions. This version must give the same
 // responses, also to retries, and the same events to resumed streams: from the log, from a snapshot,
@@ -108,7 +108,7 @@ func (want recording) check(t *testing.T, c *cluster) {
 			if e.Data == "" { // a periodic position update
 				continue
 			}
-			event := recordedEvent{Name: e.Name, ID: summaryPrefix.ReplaceAllString(e.ID, "")}
+			event := recordedEvent{Name: e.Name, ID: checksumPrefix.ReplaceAllString(e.ID, "")}
 			testcheck.NoError(t, json.Unmarshal([]byte(e.Data), &event.Data))
 			got = append(got, event)
 		}

@@ -13,27 +13,27 @@ func TestUnreadTotal(t *testing.T) {
 	onEachLog(t, func(t *testing.T, c *cluster) {
 		c.start("n1")
 		ana, bo, chae := c.as("ana", "n1"), c.as("bo", "n1"), c.as("chae", "n1")
-		want := func(messages, rooms int) {
+		wantUnread := func(messages, rooms int) {
 			t.Helper()
 			ana.Get("/unread").Want(200).WantText(fmt.Sprintf(`{"messages":%d,"rooms":%d}`, messages, rooms))
 		}
-		want(0, 0)
+		wantUnread(0, 0)
 		direct, group := bo.createRoom("direct", "ana"), chae.createRoom("group", "ana")
 		first := bo.post(direct, "one")
 		bo.post(direct, "two")
 		chae.post(group, "three")
-		want(2, 1) // the group is still a chat request
+		wantUnread(2, 1) // the group is still a chat request
 		ana.Post("/rooms/"+group+"/accept", nil).Want(204)
-		want(3, 2)
+		wantUnread(3, 2)
 		for _, settings := range []string{`{"muted":true}`, `{"hidden":true}`} {
 			ana.Put("/rooms/"+group+"/settings", settings).Want(204)
-			want(2, 1)
+			wantUnread(2, 1)
 		}
 		ana.markRead(first)
 		time.Sleep(time.Second) // read positions are written in batches
-		want(1, 1)
+		wantUnread(1, 1)
 		chae.post(group, "this shows the hidden room again")
-		want(3, 2)
+		wantUnread(3, 2)
 		for range 1000 {
 			bo.post(direct, "more")
 		}
