@@ -55,7 +55,8 @@ func testBlock(t *testing.T, c *cluster) {
 	awaitPresence(boStream, "ana", true)
 }
 
-// With a shared store, a node reports a block that another node has just acknowledged, or fails.
+// With a shared store, a block check never returns a stale result. A node either reports a block
+// that another node has just acknowledged, or fails the request.
 func TestBlockCheckIsCurrent(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.useSharedLogs(4).start("n1", "n2")

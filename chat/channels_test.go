@@ -29,7 +29,8 @@ func (a userClient) join(id, user string) *servetest.Reply {
 	return a.Post("/rooms/"+id+"/members", map[string]string{"user": user})
 }
 
-// channels follows all pages, and returns "name:members" for each channel, with "*" if it is joined.
+// channels lists the channels that match a filter, across all pages. It formats each one as its
+// name, a colon and its number of members, followed by "*" if the user has joined it.
 func (a userClient) channels(filter string) string {
 	a.T.Helper()
 	var all []string
@@ -150,7 +151,8 @@ func testChannelsOnTwoNodes(t *testing.T, c *cluster) {
 	c.as("bo", "n2").wantChannels("", want)
 }
 
-// TestStoredChannels lists the channels in a data directory of 69627d4, which had no such list.
+// TestStoredChannels lists the channels in a data directory that was written by commit 69627d4,
+// before chat could list channels.
 func TestStoredChannels(t *testing.T) {
 	for _, from := range []string{"snapshot", "log"} {
 		t.Run(from, func(t *testing.T) {

@@ -17,7 +17,7 @@ import (
 // A userClient sends one user's requests to one node.
 type userClient struct{ servetest.Client }
 
-// The API's objects as a client reads them.
+// These types are the API's objects as a client decodes them.
 type (
 	roomJSON struct {
 		ID, Kind, Name, Read string
@@ -69,7 +69,7 @@ func (a userClient) sendTyping(id string) {
 	a.Post("/rooms/"+id+"/typing", nil).Want(204)
 }
 
-// send posts a message, and returns whatever the response is.
+// send posts a message, and returns the response without checking its status.
 func (a userClient) send(id, text string, headers ...string) *servetest.Reply {
 	a.T.Helper()
 	return a.Post("/rooms/"+id+"/messages", map[string]string{"text": text}, headers...)
@@ -148,7 +148,8 @@ func (a userClient) streamWithoutHeaders(query string) *eventStream {
 	return &eventStream{Stream: a.As("").Bearer("").Stream("/stream" + query), t: a.T}
 }
 
-// stream opens a stream that resumes at from, or starts at the current position if from is empty.
+// stream opens a stream that resumes after the given position. If that is empty, the stream starts
+// at the current position.
 func (a userClient) stream(position string) *eventStream {
 	a.T.Helper()
 	return &eventStream{a.Stream("/stream", "Last-Event-ID", position), a.T, position}
@@ -169,7 +170,8 @@ func (s *eventStream) nextEvent() sse.Event {
 	return e
 }
 
-// next skips to the next event that has one of the names. An ID without data has the name "".
+// next skips to the next event that has one of the given names. An event that has only an ID and no
+// data has the name "".
 func (s *eventStream) next(names ...string) sse.Event {
 	s.t.Helper()
 	for {

@@ -28,7 +28,7 @@ import (
 const secret = "a secret of the test's own"
 
 // A cluster runs several nodes in this process, on an in-memory network whose links can be cut. Set
-// the fields from env to auth before opening a node.
+// the second group of fields before opening a node.
 type cluster struct {
 	t           *testing.T
 	network     testnet.Network
@@ -39,7 +39,7 @@ type cluster struct {
 	env          map[string]string        // environment variables of all nodes
 	adjustConfig func(*config)            // modifies a node's configuration before it is opened
 	clockOffsets map[string]time.Duration // by node name
-	sharedLogs   []*enginetest.Memory     // shared logs; none if each node has its own
+	sharedLogs   []*enginetest.Memory     // empty if the nodes use gossip
 	auth         *servetest.Auth          // nil in development mode
 }
 
@@ -178,8 +178,8 @@ func (c *cluster) open(name string) {
 	t.Cleanup(n.stop)
 }
 
-// restart stops a node and opens it again. In between, it calls whileStopped, if not nil, with the
-// node's directory.
+// restart stops a node and opens it again. If whileStopped is not nil, restart calls it in between,
+// with the node's directory.
 func (c *cluster) restart(name string, whileStopped func(dir string) error) {
 	n := c.nodes[name]
 	n.stop()
@@ -211,7 +211,7 @@ func (c *cluster) setLink(a, b string, up bool) {
 	c.cutLinks.Store([2]string{b, a}, !up)
 }
 
-// as returns a user's client of a node.
+// as returns a client that sends requests to the named node as the given user.
 func (c *cluster) as(user, name string) userClient {
 	if c.auth != nil {
 		return userClient{c.nodes[name].client.Bearer(c.auth.Token(user))}

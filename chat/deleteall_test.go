@@ -118,8 +118,8 @@ func TestDeleteAllOfAnotherUserNeedsAdmin(t *testing.T) {
 	minji.wantTexts(id, "")
 }
 
-// After deleted messages are erased from a node's log, the node still replicates with its peer, and
-// can refill that peer when it has lost its data.
+// After deleted messages are erased from a node's log, the node still replicates with its peer. If
+// the peer loses its data, it can copy the whole log from that node.
 func TestErasedNodeKeepsReplicating(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")

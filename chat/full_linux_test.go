@@ -42,6 +42,7 @@ func TestFullDisk(t *testing.T) {
 	if strings.Contains(reply.Body, ".log") {
 		t.Errorf("%v; want no file name", reply)
 	}
+	// Reads must still work.
 	ana.history(id)
 	testcheck.NoError(t, os.Remove(filler))
 	sendLast().Want(201).WantHeader("Idempotency-Replayed", "")

@@ -30,6 +30,7 @@ func testRooms(t *testing.T, c *cluster) {
 	group := ana.createRoom("group", "bo")
 	channel := ana.createRoom("channel")
 	ana.Patch("/rooms/"+group, `{"name":"동네 장터"}`).Want(200)
+	// Adding a member twice succeeds.
 	bo.Post("/rooms/"+group+"/members", `{"user":"chae"}`).Want(204)
 	bo.Post("/rooms/"+group+"/members", `{"user":"chae"}`).Want(204)
 	chae.Post("/rooms/"+channel+"/members", `{"user":"chae"}`).Want(204)
@@ -383,7 +384,7 @@ func testStalledReader(t *testing.T, c *cluster) {
 	id := ana.createRoom("group", "bo", "chae")
 	c.as("chae", "n1").Open("GET", "/stream", nil, "Accept", "text/event-stream")
 	reader := c.as("bo", "n1").stream("")
-	for range 200 { // 1.6 MB: more than the network and the queue hold
+	for range 200 { // 1.6 MB, which is more than the network and the stream's queue hold
 		ana.post(id, strings.Repeat("x", room.MaxTextBytes))
 		reader.next("message")
 	}

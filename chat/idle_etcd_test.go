@@ -7,8 +7,8 @@ import (
 	"dongne/internal/testserver/etcd/etcdtest"
 )
 
-// TestIdleRate limits the requests per second that an idle node sends to etcd, including those for
-// the notification and webhook logs.
+// TestIdleRate checks how many requests per second an idle node sends to etcd, including the
+// requests for the notification and webhook logs.
 func TestIdleRate(t *testing.T) {
 	etcd := etcdtest.StartVirtual(t)
 	simulate(t, func(t *testing.T, c *cluster) {
@@ -18,7 +18,8 @@ func TestIdleRate(t *testing.T) {
 	})
 }
 
-// Without hints from its peers, a node has a message within 200 ms, even after a quiet period.
+// Even without hints from its peers, a node receives a message within 200 ms, also after a quiet
+// period.
 func TestDeliveryWithoutHints(t *testing.T) {
 	etcd := etcdtest.StartVirtual(t)
 	simulate(t, func(t *testing.T, c *cluster) {

@@ -91,7 +91,8 @@ func TestImageAndAttachmentURLsAreValidated(t *testing.T) {
 	})
 }
 
-// An essential message passes a block, and turns a chat request into a room that stays listed.
+// An essential system message is delivered despite a block. It also accepts the chat request, so
+// that the room stays listed.
 func TestEssentialMessage(t *testing.T) {
 	onEachLog(t, func(t *testing.T, c *cluster) {
 		c.start("n1", "n2")
@@ -118,7 +119,7 @@ func TestEssentialMessage(t *testing.T) {
 		sellerStream.next("settings")
 		buyer.send(id, "spam").WantProblem(403, "blocked")
 
-		time.Sleep(time.Second) // for the second node
+		time.Sleep(time.Second) // let the second node catch up
 		for _, user := range []userClient{buyer, seller, c.as("junho", "n2")} {
 			user.wantTexts(id, "cheaper paid")
 			if rooms := list[roomJSON](user, "/rooms").Items; len(rooms) != 1 || rooms[0].Request {

@@ -23,7 +23,7 @@ func TestLateMessageIsUnread(t *testing.T) {
 		last := sora2.post(id, "hi all")
 		stream2.awaitMessage("hi all")
 		junho2.markRead(last)
-		c.setLink("n1", "n2", true) // the read position may be written only after this
+		c.setLink("n1", "n2", true) // the queued read position might not have been written yet
 		stream2.awaitMessage("I take it")
 		stream1.next("read")
 		awaitUnread := func(want int) {

@@ -82,7 +82,8 @@ func TestLogins(t *testing.T) {
 		ana.Delete("/blocks/sujin").Want(204)
 		ana.Get("/blocks").WantText(`[]`)
 
-		// A user who takes a known ID as their login does not receive that ID's rooms.
+		// If a user chooses a login that equals an ID that chat already knows, the name still
+		// refers to that ID.
 		before := directory.set(200, people.Person{ID: "u_2", Login: "desk"})
 		ana.post(direct, "sending does not call auth")
 		if directory.set(200, people.Person{ID: "u_2", Login: "desk"}) != before {

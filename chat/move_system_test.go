@@ -11,7 +11,8 @@ import (
 	"dongne/internal/testserver/postgres/postgrestest"
 )
 
-// TestMoveCommand takes chat from files to PostgreSQL and back, with move and with a backup.
+// TestMoveCommand moves chat's data from files to PostgreSQL and back with "chat move". It also
+// restores a backup of the PostgreSQL store into files.
 func TestMoveCommand(t *testing.T) {
 	shared := postgrestest.Start(t).URL()
 	dir := t.TempDir()

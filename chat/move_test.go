@@ -28,8 +28,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// These tests use an etcd in memory, and TestMoveCommand uses a real store. They run in real time,
-// because the store is reached through a socket.
+// These tests use an in-memory etcd, while TestMoveCommand uses a real store. They run in real
+// time, because the store is reached through a socket.
 
 // A destination is a value of STORE and of SHARDS.
 type destination struct {
@@ -39,7 +39,8 @@ type destination struct {
 
 var toFiles = destination{"file", 4}
 
-// newStores returns a function that returns an unused prefix of one etcd.
+// newStores starts an etcd, and returns a function that creates destinations in it. Each
+// destination has its own key prefix.
 func newStores(t *testing.T) func(shards int) destination {
 	endpoint := etcdtest.Start(t, 1).Endpoints()[0]
 	count := 0
@@ -96,8 +97,9 @@ type keyedPost struct{ user, room, text string } // the text is also the idempot
 
 type streamStart struct{ user, position string }
 
-// TestMoveDataPreservesResponses moves a random history back and forth, and adds to it in each store.
-// Every response and every resumed stream must be the same before and after a move, on both nodes.
+// TestMoveDataPreservesResponses moves a random history between files and shared stores, and adds
+// to the history in each of them. Every response and every resumed stream must be the same before
+// and after a move, on both nodes.
 func TestMoveDataPreservesResponses(t *testing.T) {
 	t.Parallel()
 	newStore := newStores(t)
@@ -274,8 +276,8 @@ func (w *workload) collectResponses(name string) map[string]string {
 }
 
 // resumeStreams resumes a stream at each cursor, and returns the missed events. They are sorted,
-// because each node has its own order. It finds their end by posting a marker in the lobby, and
-// checks that the marker sorts after the earlier ones.
+// because each node has its own order. To find the end of the missed events, it posts a marker
+// message in the lobby. It also checks that this marker sorts after the earlier markers.
 func (w *workload) resumeStreams(name string) map[streamStart][]string {
 	host := w.as("host", name)
 	w.awaitAgreement()
@@ -327,7 +329,7 @@ func TestMoveDataPreservesNotifications(t *testing.T) {
 	junho.Post("/push/subscriptions", browser.Subscription(receiver.URL+"/push")).Want(201)
 	admin.Post("/webhooks", map[string]string{"url": receiver.URL + "/hook"}, "Idempotency-Key", "k").Want(201)
 	id := minji.createRoom("direct", "junho")
-	delivered := 0 // by the running process
+	delivered := 0 // webhooks that the current process has delivered
 	wantNotified := func(m messageJSON) {
 		t.Helper()
 		if p := testwait.Receive(t, "a push", pushes); !strings.Contains(p.Text, m.ID) || p.Key != key {

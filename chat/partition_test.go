@@ -31,7 +31,7 @@ func TestNodesConvergeAfterPartition(t *testing.T) {
 		bo2.post(id, "on-n2")
 		ana1.deleteMessage(old)
 		ana2.edit(old, "edited elsewhere")
-		// n2 has not received it yet.
+		// n2 has not received the first message yet.
 		ana2.Patch(first.path(), `{"text":"x"}`).WantProblem(404, "message-unknown")
 		c.setLink("n1", "n2", true)
 

@@ -27,7 +27,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// relay is a proxy whose address stays the same when its target restarts. It can be cut.
+// A relay is a proxy whose address stays the same when its target restarts. While cut is set, it
+// aborts every request.
 type relay struct {
 	url string
 	cut atomic.Bool
@@ -57,7 +58,7 @@ func startRelay(t *testing.T, target func() string) *relay {
 type processes struct {
 	t      *testing.T
 	nodes  [3]servetest.Process
-	relays map[[2]int]*relay // from, to
+	relays map[[2]int]*relay // by sending and receiving node
 }
 
 func startProcesses(t *testing.T) *processes {
@@ -81,12 +82,14 @@ func startProcesses(t *testing.T) *processes {
 	return p
 }
 
-// as returns a user's client of a node. The numbers wrap around.
+// as returns a client that sends requests to a node as the given user. The node number is taken
+// modulo 3.
 func (p *processes) as(user string, node int) userClient {
 	return userClient{p.nodes[node%3].Client(p.t).As(user)}
 }
 
-// accepted reports whether a request succeeded. It fails the test unless a retry may still succeed.
+// accepted reports whether a status means success. It fails the test for any other status, except
+// for those that are worth a retry. The status 0 means that there was no response.
 func (p *processes) accepted(status int) bool {
 	if !slices.Contains([]int{0, 200, 201, 429, 503}, status) {
 		p.t.Errorf("unexpected status %d", status)
@@ -147,8 +150,9 @@ func (p *processes) runReader(user string, node int, resumed *atomic.Int64) []st
 	return slices.Sorted(maps.Values(shown))
 }
 
-// TestKilledInMidStream runs three processes under load. One is killed and comes back, and then links
-// are cut and heal. Nothing acknowledged is lost or shown twice, and all histories are equal.
+// TestKilledInMidStream runs three processes under load. One is killed and restarted, and then some
+// links are cut and restored. No acknowledged message may be lost or shown twice, and all histories
+// must be equal.
 func TestKilledInMidStream(t *testing.T) {
 	p := startProcesses(t)
 	users := strings.Fields("u0 u1 u2 u3 u4 u5")
@@ -223,7 +227,8 @@ func TestKilledInMidStream(t *testing.T) {
 	}
 }
 
-// TestEtcd is TestSameOrderDespiteLostRequests on a real etcd, from which one node is cut off for a while.
+// TestEtcd is like TestSameOrderDespiteLostRequests, but uses a real etcd. One node is cut off from
+// it for a while.
 func TestEtcd(t *testing.T) {
 	store := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
 	n3Relay := startRelay(t, func() string { return strings.Replace(store, "etcd", "http", 1) })

@@ -12,7 +12,8 @@ func TestRetention(t *testing.T) { onEachLog(t, testRetention) }
 func testRetention(t *testing.T, c *cluster) {
 	c.env["MESSAGE_RETENTION"] = "group=90d"
 	c.start("n1")
-	advanceDays := func(days time.Duration) { // while the node is stopped, so that its timers do not run
+	// advanceDays lets time pass while the node is stopped, so that its timers do not run.
+	advanceDays := func(days time.Duration) {
 		c.restart("n1", func(string) error {
 			time.Sleep(days * 24 * time.Hour)
 			return nil
@@ -24,6 +25,8 @@ func testRetention(t *testing.T, c *cluster) {
 	minji.post(direct, "old of us")
 	advanceDays(80)
 	minji.post(group, "new")
+	// verify checks the group's texts, the results of a search for "old", junho's unread count, and
+	// the number of messages in minji's export.
 	verify := func(texts, found string, unread, exported int) {
 		t.Helper()
 		junho.wantTexts(group, texts)

@@ -17,6 +17,7 @@ func testSilence(t *testing.T, c *cluster) {
 
 	root.Put(path, `{"days":7}`, "Idempotency-Key", "k").Want(204)
 	root.Put(path, `{"days":8}`, "Idempotency-Key", "k").WantProblem(422, "idempotency-key-reused")
+	// Each request is a method, a path and a body.
 	for _, r := range [][3]string{
 		{"POST", group + "/messages", `{"text":"hey"}`},
 		{"PATCH", message, `{"text":"hey"}`},

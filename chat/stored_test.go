@@ -37,14 +37,15 @@ type recordedEvent struct {
 	Data     any
 }
 
-// checksumPrefix matches the summary at the start of a stream position, which the recorded versions
-// did not have.
+// checksumPrefix matches the checksum at the start of a stream position. The recorded versions did
+// not have it.
 var checksumPrefix = regexp.MustCompile(`^--\.[0-9a-z]+:1,`)
 
 // TestStored opens the data directories of the released versions. This version must give the same
-// responses, also to retries, and the same events to resumed streams: from the log, from a snapshot,
-// and after deleted messages were erased. 69627d4's directory also has items, requests, settings,
-// a deletion of all messages, a silence and a disabled webhook.
+// responses as they did, also to retries, and send the same events to resumed streams. That must
+// hold whether the directory has only a log, also has a snapshot, or had its deleted messages
+// erased. The directory of version 69627d4 also has items, chat requests, settings, a deletion of
+// all messages, a silence and a disabled webhook.
 func TestStored(t *testing.T) {
 	removeSnapshot := func(dir string) error { return os.Remove(filepath.Join(dir, "snapshot")) }
 	addSnapshot := func(dir string) error {
@@ -64,8 +65,8 @@ func TestStored(t *testing.T) {
 	}
 }
 
-// startStored starts n1 on the data directory of a released version, after calling change with it
-// unless that is nil. It returns the responses of that version.
+// startStored starts n1 on the data directory of a released version. If change is not nil, it is
+// called with the directory first. startStored returns the recorded responses of that version.
 func (c *cluster) startStored(version string, change func(dir string) error) recording {
 	t := c.t
 	text, err := os.ReadFile("testdata/" + version + ".json")
@@ -76,7 +77,7 @@ func (c *cluster) startStored(version string, change func(dir string) error) rec
 	if change != nil {
 		testcheck.NoError(t, change(dir))
 	}
-	// Idempotency keys expire after a day.
+	// Set the clock back to the time of the recording, because idempotency keys expire after a day.
 	c.clockOffsets = map[string]time.Duration{"n1": time.Until(time.UnixMilli(want.At))}
 	c.env["DATA_DIR"] = dir
 	c.start("n1")
