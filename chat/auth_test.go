@@ -6,8 +6,12 @@ import "testing"
 // ignored.
 func TestScenariosWithTokens(t *testing.T) {
 	for name, test := range map[string]scenario{
-		"rooms": testRooms, "messages": testMessages, "resumes": testStreamResumes, "removed": testRemovedInMidStream,
-		"typing": testTypingAndPresence, "tickets": testTickets,
+		"rooms":    testRooms,
+		"messages": testMessages,
+		"resumes":  testStreamResumes,
+		"removed":  testRemovedInMidStream,
+		"typing":   testTypingAndPresence,
+		"tickets":  testTickets,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, withAuth(t)) })
 	}

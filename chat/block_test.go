@@ -46,7 +46,8 @@ func testBlock(t *testing.T, c *cluster) {
 			t.Errorf("bo's stream mentions ana, whom bo has blocked:\n%s", all)
 		}
 	}
-	if all := anaStream.readUntil(`"end"`); strings.Count(all, `"bo"`) != 1 || !strings.Contains(all, "for all") {
+	all := anaStream.readUntil(`"end"`)
+	if strings.Count(all, `"bo"`) != 1 || !strings.Contains(all, "for all") {
 		t.Errorf("ana's stream must contain bo's message and no other event of bo, got:\n%s", all)
 	}
 	bo.wantTexts(id, "hello for all end")

@@ -87,7 +87,8 @@ func testChannels(t *testing.T, c *cluster) {
 	ana.createChannel("a")
 	rest := list[channelJSON](bo, "/channels?cursor="+first.Next)
 	if len(first.Items) != 1 || len(rest.Items) != 3 || rest.Items[0].ID != cafe || rest.Next != "" {
-		t.Errorf("the pages are %v and %v, want 1 channel and then the other 3, starting with the renamed one", first, rest)
+		t.Errorf("the pages are %v and %v, "+
+			"want 1 channel and then the other 3, starting with the renamed one", first, rest)
 	}
 
 	const want = "general:2* tea:1 동네소식:1 a:1"

@@ -61,9 +61,17 @@ func (n *testNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func newCluster(t *testing.T) *cluster {
-	return &cluster{t: t, nodes: map[string]*testNode{}, adjustConfig: func(*config) {}, env: map[string]string{
-		"PEER_SECRET": secret, "SENDS_PER_SECOND": "100000", "NOTIFY_AFTER": "10ms", "WEBHOOKS_PRIVATE": "true",
-	}}
+	return &cluster{
+		t:            t,
+		nodes:        map[string]*testNode{},
+		adjustConfig: func(*config) {},
+		env: map[string]string{
+			"PEER_SECRET":      secret,
+			"SENDS_PER_SECOND": "100000",
+			"NOTIFY_AFTER":     "10ms",
+			"WEBHOOKS_PRIVATE": "true",
+		},
+	}
 }
 
 // withAuth returns a cluster that verifies tokens. It runs in real time, like its auth server.
@@ -134,7 +142,11 @@ func (c *cluster) getenv(name string) func(string) string {
 			peers = append(peers, other+"="+n.client.URL)
 		}
 	}
-	values := map[string]string{"NODE_ID": name, "DATA_DIR": c.nodes[name].dir, "PEERS": strings.Join(peers, ",")}
+	values := map[string]string{
+		"NODE_ID":  name,
+		"DATA_DIR": c.nodes[name].dir,
+		"PEERS":    strings.Join(peers, ","),
+	}
 	maps.Copy(values, c.env)
 	return environment(values)
 }

@@ -83,17 +83,22 @@ func testExport(t *testing.T, c *cluster) {
 	minji.Put("/blocks/eve", nil).Want(204)
 
 	e := minji.export("")
-	if len(e.messages[direct]) != messageCount ||
-		e.messages[direct][messageCount-1].Text != fmt.Sprint(messageCount-1) || len(e.blocks) != 1 {
-		t.Errorf("minji's export has %d messages of the direct room and the blocks %v, want 210 messages in order and one block", len(e.messages[direct]), e.blocks)
+	directMessages := e.messages[direct]
+	if len(directMessages) != messageCount ||
+		directMessages[messageCount-1].Text != fmt.Sprint(messageCount-1) || len(e.blocks) != 1 {
+		t.Errorf("minji's export has %d messages of the direct room and the blocks %v, "+
+			"want 210 messages in order and one block", len(directMessages), e.blocks)
 	}
-	if messages := e.messages[group]; len(messages) != 2 || messages[0].ID != last.ID ||
-		messages[0].Text != "<동네>" || !messages[1].Deleted || messages[1].Text != "" {
-		t.Errorf("minji's export has %+v for the group, want the posted message and a deleted one without text", messages)
+	messages := e.messages[group]
+	if len(messages) != 2 || messages[0].ID != last.ID || messages[0].Text != "<동네>" ||
+		!messages[1].Deleted || messages[1].Text != "" {
+		t.Errorf("minji's export has %+v for the group, "+
+			"want the posted message and a deleted one without text", messages)
 	}
-	if left := e.rooms[group]; !left.Left || !left.Settings.Muted || len(left.Members) > 0 ||
-		len(e.rooms[direct].Members) != 2 {
-		t.Errorf("minji's export has the rooms %+v, want the group as left, muted and without members, and the direct room with 2 members", e.rooms)
+	left := e.rooms[group]
+	if !left.Left || !left.Settings.Muted || len(left.Members) > 0 || len(e.rooms[direct].Members) != 2 {
+		t.Errorf("minji's export has the rooms %+v, want the group as left, muted and without members, "+
+			"and the direct room with 2 members", e.rooms)
 	}
 	if e := junho.export(""); e.messageCount != 1 || len(e.rooms) != 2 {
 		t.Errorf("junho's export is %+v, want 1 message and 2 rooms", e)

@@ -40,7 +40,7 @@ func TestFullDisk(t *testing.T) {
 	}
 	reply.WantProblem(507, "disk-full").WantText(`"outcome":"not_applied"`)
 	if strings.Contains(reply.Body, ".log") {
-		t.Errorf("%v; want no file name", reply)
+		t.Errorf("the response is %v, want it not to reveal a file name", reply)
 	}
 	// Reads must still work.
 	ana.history(id)

@@ -94,11 +94,12 @@ func testMessages(t *testing.T, c *cluster) {
 	m := ana.post(id, "first", "Idempotency-Key", "k1")
 	again := ana.Post(path, `{ "text" : "first" }`, "Idempotency-Key", "k1").Want(201)
 	if servetest.Decode[messageJSON](again) != m || again.Header.Get("Idempotency-Replayed") != "true" {
-		t.Errorf("the retry returned %s with the headers %v, want the original message and Idempotency-Replayed", again.Body, again.Header)
+		t.Errorf("the retry returned %s with the headers %v, "+
+			"want the original message and Idempotency-Replayed", again.Body, again.Header)
 	}
 	ana.send(id, "second", "Idempotency-Key", "k1").WantProblem(422, "idempotency-key-reused")
-	ana.Post(path,
-		`{"text":"x","attachments":[{"url":"https://img.example/1.jpg","type":"image/jpeg","size":1024}],"reply_to":"`+m.ID+`"}`).Want(201)
+	attachment := `{"url":"https://img.example/1.jpg","type":"image/jpeg","size":1024}`
+	ana.Post(path, `{"text":"x","attachments":[`+attachment+`],"reply_to":"`+m.ID+`"}`).Want(201)
 
 	edited := ana.edit(m, "1st")
 	if edited.Text != "1st" || edited.ID != m.ID || edited.EditedAt == "" {
@@ -259,8 +260,9 @@ func testRemovedInMidStream(t *testing.T, c *cluster) {
 	ana.sendTyping(id)
 	ana.post(other, "after")
 	for _, s := range []*eventStream{stream, bo.stream(position)} {
-		if all := s.readUntil(`"after"`); strings.Contains(all, "secret") ||
-			strings.Contains(all, "typing") || !strings.Contains(all, `"joined":false`) {
+		all := s.readUntil(`"after"`)
+		leaked := strings.Contains(all, "secret") || strings.Contains(all, "typing")
+		if leaked || !strings.Contains(all, `"joined":false`) {
 			t.Errorf("a removed member got these events, want the removal but no later message or typing:\n%s", all)
 		}
 	}
@@ -351,12 +353,13 @@ func TestLargeRoomDoesNotShareReadsOrTyping(t *testing.T) {
 		bo.markRead(m)
 		boStream.next("read")
 		ana.post(id, "end")
-		if all := anaStream.readUntil(`"end"`); strings.Contains(all, "read") || strings.Contains(all, "typing") {
+		all := anaStream.readUntil(`"end"`)
+		if strings.Contains(all, "read") || strings.Contains(all, "typing") {
 			t.Errorf("another member got a read or typing event:\n%s", all)
 		}
 		resumed := bo.stream(boStream.lastID)
 		if e := resumed.next("message", "read"); !strings.Contains(e.Data, `"end"`) {
-			t.Errorf("the stream resumed after the read event starts with %+v, want the message end", e)
+			t.Errorf("the stream resumed after the read event starts with %+v, want the message \"end\"", e)
 		}
 	})
 }
@@ -412,7 +415,7 @@ func testShutdown(t *testing.T, c *cluster) {
 	c.as("ana", "n1").post(id, "after")
 	resumed := c.as("bo", "n1").stream(stream.lastID)
 	if e := resumed.next("message"); !strings.Contains(e.Data, `"after"`) {
-		t.Errorf("the resumed stream starts with %+v, want the message after", e)
+		t.Errorf("the resumed stream starts with %+v, want the message \"after\"", e)
 	}
 }
 

@@ -32,8 +32,10 @@ func TestItemRoom(t *testing.T) {
 		}
 		c.setLink("n1", "n2", false)
 		id := openItemRoom(minji1, "junho", 201)
-		if other := openItemRoom(junho2, "minji", 201); other != id || minji1.createRoom("direct", "junho") == id {
-			t.Errorf("the item's room on n2 is %v, want %v as on n1, which must differ from the plain direct room", other, id)
+		idOnN2 := openItemRoom(junho2, "minji", 201)
+		if idOnN2 != id || minji1.createRoom("direct", "junho") == id {
+			t.Errorf("the item's room on n2 is %v, want %v as on n1, "+
+				"which must differ from the plain direct room", idOnN2, id)
 		}
 		c.setLink("n1", "n2", true)
 		minji1.post(id, "is it still there?")
@@ -44,7 +46,8 @@ func TestItemRoom(t *testing.T) {
 		pay := c.as("pay", "n1")
 		pay.Post(path+"/messages",
 			`{"type":"reserved","text":"minji has reserved the bicycle","data":{"hold":"h1"}}`).Want(201)
-		if data := stream2.next("message").Data; !strings.Contains(data, `"type":"reserved","data":{"hold":"h1"}`) {
+		data := stream2.next("message").Data
+		if !strings.Contains(data, `"type":"reserved","data":{"hold":"h1"}`) {
 			t.Errorf("junho's stream got %s, want the system message's type and data", data)
 		}
 		offer := servetest.Decode[messageJSON](
@@ -78,9 +81,14 @@ func TestImageAndAttachmentURLsAreValidated(t *testing.T) {
 		ana := c.start("n1").as("ana", "n1")
 		messages := "/rooms/" + ana.createRoom("direct", "bo") + "/messages"
 		for link, status := range map[string]int{
-			"/photos/photos/a/320": 201, "https://example.test/a": 201,
-			"photos/a": 400, "//example.test/a": 400, `/\example.test/a`: 400, "/\t/example.test/a": 400,
-			"///example.test/a": 400, "javascript:alert(1)": 400,
+			"/photos/photos/a/320":   201,
+			"https://example.test/a": 201,
+			"photos/a":               400,
+			"//example.test/a":       400,
+			`/\example.test/a`:       400,
+			"/\t/example.test/a":     400,
+			"///example.test/a":      400,
+			"javascript:alert(1)":    400,
 		} {
 			item := map[string]string{"id": link, "image": link}
 			ana.Post("/rooms", map[string]any{"kind": "direct", "members": []string{"bo"}, "item": item}).

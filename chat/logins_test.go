@@ -107,7 +107,11 @@ func TestLoginFailures(t *testing.T) {
 		for _, test := range []struct {
 			authStatus, status int
 			code               string
-		}{{404, 400, "request-invalid"}, {429, 429, "too-many-lookups"}, {503, 503, "auth-away"}} {
+		}{
+			{404, 400, "request-invalid"},
+			{429, 429, "too-many-lookups"},
+			{503, 503, "auth-away"},
+		} {
 			directory.set(test.authStatus, sujin)
 			ana.Post("/rooms", groupWith("@sujin")).WantProblem(test.status, test.code)
 			ana.Post("/rooms", groupWith("u_1")).Want(201)

@@ -34,10 +34,12 @@ func TestInvalidSettings(t *testing.T) {
 		{"WEBHOOKS_PRIVATE", "x"},
 	} {
 		dir := t.TempDir()
-		err := run(t.Context(), environment(map[string]string{test.name: test.value, "DATA_DIR": dir}), io.Discard)
+		getenv := environment(map[string]string{test.name: test.value, "DATA_DIR": dir})
+		err := run(t.Context(), getenv, io.Discard)
 		files, _ := os.ReadDir(dir)
 		if err == nil || !strings.Contains(err.Error(), test.name) || len(files) > 0 {
-			t.Errorf("run with %s=%q: error %v, files %v; want an error that names the variable, and no files", test.name, test.value, err, files)
+			t.Errorf("run with %s=%q: error %v, files %v; want an error that names the variable, and no files",
+				test.name, test.value, err, files)
 		}
 	}
 }

@@ -109,7 +109,8 @@ func TestMoveDataPreservesResponses(t *testing.T) {
 	for i, to := range []destination{newStore(3), newStore(3), toFiles, newStore(2), toFiles} {
 		w.flushAndSync()
 		// Record a stream position for two of the users, alternating between the pairs.
-		for _, user := range moveUsers[i%2*2:][:2] {
+		pair := i % 2
+		for _, user := range moveUsers[2*pair : 2*pair+2] {
 			w.cursors = append(w.cursors, streamStart{user, w.position("n1")})
 		}
 		w.sendRequests(30)

@@ -41,8 +41,8 @@ func TestNodesConvergeAfterPartition(t *testing.T) {
 		want := "early on-n1 on-n2"
 		ana1.wantTexts(id, want)
 		ana2.wantTexts(id, want)
-		if a, b := ana1.history(id), ana2.history(id); len(a) != len(b) || a[1].ID != early.ID ||
-			b[1].ID != early.ID {
+		a, b := ana1.history(id), ana2.history(id)
+		if len(a) != len(b) || a[1].ID != early.ID || b[1].ID != early.ID {
 			t.Errorf("the histories must have the same length and keep the earlier copy, got:\n%v\n%v", a, b)
 		}
 	})
@@ -64,8 +64,8 @@ func TestRemovalAppliesBeforeLaterMessage(t *testing.T) {
 		stream3.readUntil(`"joined":false`)
 		c.as("ana", "n3").post(id, "secret")
 		c.as("ana", "n3").post(other, "after")
-		if all := stream.readUntil(`"after"`); strings.Contains(all, "secret") ||
-			!strings.Contains(all, `"joined":false`) {
+		all := stream.readUntil(`"after"`)
+		if strings.Contains(all, "secret") || !strings.Contains(all, `"joined":false`) {
 			t.Errorf("bo got these events on n2, want the removal and not the secret message:\n%s", all)
 		}
 		bo.Get("/rooms/"+id+"/messages").WantProblem(403, "not-a-member")
@@ -153,7 +153,8 @@ func TestClockThatWasAhead(t *testing.T) {
 			bo := c.as("bo", name)
 			bo.wantTexts(id, "ahead on-n1 edited")
 			for _, m := range bo.history(id) {
-				if m.ID != ahead.ID && (m.At.Before(start.Truncate(time.Millisecond)) || m.At.After(time.Now())) {
+				isNow := !m.At.Before(start.Truncate(time.Millisecond)) && !m.At.After(time.Now())
+				if m.ID != ahead.ID && !isNow {
 					t.Errorf("on %s, %q has the time %v, want between %v and now", name, m.Text, m.At, start)
 				}
 			}
@@ -173,7 +174,8 @@ func TestRestartsDoNotGrowPosition(t *testing.T) {
 		}
 		stream := c.as("bo", "n1").stream("")
 		c.as("ana", "n1").post(id, "last")
-		if last := stream.next("message"); strings.Count(last.ID, "n1.") != 1 || strings.Count(last.ID, "n2.") > 1 {
+		last := stream.next("message")
+		if strings.Count(last.ID, "n1.") != 1 || strings.Count(last.ID, "n2.") > 1 {
 			t.Errorf("the position is %s, want at most one origin per node", last.ID)
 		}
 	})
@@ -200,16 +202,16 @@ func TestRestoredSingleNodeResetsStreams(t *testing.T) {
 			ana.post(id, fmt.Sprint("new ", i))
 		}
 		resumed := c.as("bo", "n1").stream(oldStream.lastID)
-		if e := resumed.next("message", "reset"); e.Name != "reset" ||
-			!strings.Contains(e.Data, `"code":"history-`) {
-			t.Errorf("first event = %s %s, want a reset because of a different history", e.Name, e.Data)
+		first := resumed.next("message", "reset")
+		if first.Name != "reset" || !strings.Contains(first.Data, `"code":"history-`) {
+			t.Errorf("first event = %s %s, want a reset because of a different history", first.Name, first.Data)
 		}
 		ana.post(id, "after")
 		last := resumed.next("message")
 		ana.post(id, "more")
 		e := c.as("bo", "n1").stream(last.ID).next("message", "reset")
 		if e.Name != "message" || !strings.Contains(e.Data, "more") {
-			t.Errorf("the stream resumed at a new position got %s %s, want the message more", e.Name, e.Data)
+			t.Errorf("the stream resumed at a new position got %s %s, want the message \"more\"", e.Name, e.Data)
 		}
 	})
 }
@@ -230,8 +232,9 @@ func TestResumedStreamCorrectsConflicts(t *testing.T) {
 			simulate(t, func(t *testing.T, c *cluster) {
 				c.start("n1", "n2", "n3")
 				ana1, ana2, ana3 := c.as("ana", "n1"), c.as("ana", "n2"), c.as("ana", "n3")
-				stream1, stream2, stream3 := c.as("bo", "n1").stream(""), c.as("bo", "n2").
-					stream(""), c.as("bo", "n3").stream("")
+				stream1 := c.as("bo", "n1").stream("")
+				stream2 := c.as("bo", "n2").stream("")
+				stream3 := c.as("bo", "n3").stream("")
 				id := ana1.createRoom("group", "bo")
 				first := ana1.post(id, "first")
 				for _, s := range []*eventStream{stream1, stream2, stream3} {
@@ -259,7 +262,8 @@ func TestResumedStreamCorrectsConflicts(t *testing.T) {
 				ana2.post(id, "from n2")
 				stream3.awaitMessage("from n2")
 				ana3.post(id, "end")
-				if events := c.as("bo", "n3").stream(position).readUntil(`"end"`); !strings.Contains(events, want) {
+				events := c.as("bo", "n3").stream(position).readUntil(`"end"`)
+				if !strings.Contains(events, want) {
 					t.Errorf("bo's stream resumed on n3 at %s got\n%s\nwant an event with %s",
 						position, events, want)
 				}

@@ -80,24 +80,27 @@ func testLeaveAndRejoinDirectRoom(t *testing.T, c *cluster) {
 	minjiStream := minji1.stream("")
 	wantJunhoOnline := func(online bool) {
 		t.Helper()
-		if e := minjiStream.next("presence"); e.Data != fmt.Sprintf(`{"user":"junho","online":%v}`, online) {
+		e := minjiStream.next("presence")
+		if e.Data != fmt.Sprintf(`{"user":"junho","online":%v}`, online) {
 			t.Errorf("minji's presence event is %s, want junho with online = %v", e.Data, online)
 		}
 	}
 	wantJunhoOnline(true)
 	junho1.Delete(path + "/members/junho").Want(204)
-	if e := stream2.next("member"); e.Data != fmt.Sprintf(`{"room":%q,"user":"junho","joined":false}`, id) {
+	e := stream2.next("member")
+	if e.Data != fmt.Sprintf(`{"room":%q,"user":"junho","joined":false}`, id) {
 		t.Errorf("junho's other device got %s, want that junho left", e.Data)
 	}
 	wantJunhoOnline(false)
 	junho1.Get(path).WantProblem(403, "not-a-member")
 	minji1.post(id, "are you there?")
-	if e := stream2.next("member",
-		"message"); e.Data != fmt.Sprintf(`{"room":%q,"user":"junho","joined":true}`, id) {
+	e = stream2.next("member", "message")
+	if e.Data != fmt.Sprintf(`{"room":%q,"user":"junho","joined":true}`, id) {
 		t.Errorf("the event before the next message is %s, want that junho joined", e.Data)
 	}
 	stream2.awaitMessage("are you there?")
-	if all := minjiStream.readUntil("are you there?"); len(minji1.room(id).Members) != 2 {
+	all := minjiStream.readUntil("are you there?")
+	if len(minji1.room(id).Members) != 2 {
 		t.Errorf("minji's room does not have 2 members after these events:\n%s", all)
 	}
 	c.as("junho", "n2").wantTexts(id, "hello are you there?")
@@ -115,8 +118,8 @@ func TestBlocksAreListed(t *testing.T) {
 		junho.Delete("/blocks/eve").Want(204)
 		first := list[string](junho, "/blocks?limit=1")
 		rest := list[string](junho, "/blocks?cursor="+first.Next)
-		if got := append(first.Items, rest.Items...); !slices.Equal(got, []string{"bad", "spam"}) ||
-			rest.Next != "" {
+		got := append(first.Items, rest.Items...)
+		if !slices.Equal(got, []string{"bad", "spam"}) || rest.Next != "" {
 			t.Errorf("the pages of junho's blocks are %v, want bad and spam", got)
 		}
 	})
@@ -145,14 +148,15 @@ func TestGetMessage(t *testing.T) {
 		before := minji.post(id, "hello")
 		junho.Put("/blocks/minji", nil).Want(204)
 		after := minji.post(id, "hello?")
-		if diff := cmp.Diff(before, servetest.Decode[messageJSON](junho.Get(before.path()).Want(200))); diff != "" {
+		got := servetest.Decode[messageJSON](junho.Get(before.path()).Want(200))
+		if diff := cmp.Diff(before, got); diff != "" {
 			t.Errorf("GET %s mismatch (-want +got):\n%s", before.path(), diff)
 		}
 		junho.Get(after.path()).WantProblem(404, "message-unknown")
 		c.as("sora", "n1").Get(before.path()).WantProblem(403, "not-a-member")
 		minji.deleteMessage(before)
-		if got := servetest.Decode[messageJSON](junho.Get(before.path()).Want(200)); !got.Deleted ||
-			got.Text != "" {
+		got = servetest.Decode[messageJSON](junho.Get(before.path()).Want(200))
+		if !got.Deleted || got.Text != "" {
 			t.Errorf("GET of a deleted message returned %+v, want Deleted and no text", got)
 		}
 	})

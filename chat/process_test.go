@@ -213,7 +213,8 @@ func TestKilledInMidStream(t *testing.T) {
 	slices.Sort(history)
 	for _, text := range want {
 		i, found := slices.BinarySearch(history, text)
-		if !found || i+1 < len(history) && history[i+1] == text {
+		isRepeated := i+1 < len(history) && history[i+1] == text
+		if !found || isRepeated {
 			t.Errorf("%s was acknowledged, but is not in the history exactly once", text)
 		}
 	}
@@ -237,8 +238,8 @@ func TestEtcd(t *testing.T) {
 	c.adjustConfig = func(config *config) {
 		config.node.Store, config.node.StoreTimeout = store, testwait.Timeout
 		if config.node.Name == "n3" {
-			config.node.Store, config.node.StoreTimeout = strings.Replace(n3Relay.url, "http", "etcd",
-				1), time.Second
+			config.node.Store = strings.Replace(n3Relay.url, "http", "etcd", 1)
+			config.node.StoreTimeout = time.Second
 		}
 	}
 	c.checkConcurrentPublishers(func(acknowledged int) {

@@ -21,10 +21,12 @@ import (
 
 // A storeLink injects faults between a node and the shared logs.
 type storeLink struct {
-	cut           atomic.Bool  // no request arrives
-	dropResponses atomic.Bool  // requests arrive, but no response comes back
-	stall         atomic.Bool  // calls of Create block
-	loss          atomic.Value // func(percent int) bool, which decides whether a Create or its response is lost
+	cut           atomic.Bool // no request arrives
+	dropResponses atomic.Bool // requests arrive, but no response comes back
+	stall         atomic.Bool // calls of Create block
+
+	// loss holds a func(percent int) bool, which decides whether a Create or its response is lost.
+	loss atomic.Value
 }
 
 var errCut = errors.New("the link is cut")
@@ -37,7 +39,7 @@ var skewedClocks = map[string]time.Duration{"n2": -40 * time.Second, "n3": 30 * 
 func (link *storeLink) connect(log *enginetest.Memory) *enginetest.Memory {
 	fail := func(broken bool, percent int) error {
 		lose, _ := link.loss.Load().(func(int) bool)
-		if broken || lose != nil && lose(percent) {
+		if broken || (lose != nil && lose(percent)) {
 			return errCut
 		}
 		return nil
@@ -66,8 +68,8 @@ func TestStreamOrderAcrossNodes(t *testing.T) {
 		c.as("ana", "n1").post(id, "a")
 		c.as("ana", "n2").post(id, "b")
 		c.setLink("n1", "n2", true)
-		got := stream1.nextMessage().Text + stream1.nextMessage().Text + stream2.nextMessage().Text +
-			stream2.nextMessage().Text
+		got := stream1.nextMessage().Text + stream1.nextMessage().Text
+		got += stream2.nextMessage().Text + stream2.nextMessage().Text
 		want := "abba"
 		if c.sharedLogs != nil {
 			want = "abab"
@@ -192,7 +194,7 @@ func TestNodeCutOffFromStore(t *testing.T) {
 
 				bo2.wantTexts(id, "before")
 				if r := bo2.room(id); r.Unread != 1 || r.Last.Text != "before" {
-					t.Errorf("the room during the outage is %+v, want 1 unread and the last message before", r)
+					t.Errorf("the room during the outage is %+v, want 1 unread and the last message \"before\"", r)
 				}
 				ana1.sendTyping(id)
 				stream2.next("typing")

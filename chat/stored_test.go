@@ -53,8 +53,11 @@ func TestStored(t *testing.T) {
 		return errors.Join(err, os.WriteFile(filepath.Join(dir, "snapshot"), data, 0o600))
 	}
 	for name, change := range map[string]func(dir string) error{
-		"aa7bca6 log": nil, "aa7bca6 snapshot": addSnapshot, "aa7bca6 erased": erase,
-		"69627d4 log": removeSnapshot, "69627d4 snapshot": nil,
+		"aa7bca6 log":      nil,
+		"aa7bca6 snapshot": addSnapshot,
+		"aa7bca6 erased":   erase,
+		"69627d4 log":      removeSnapshot,
+		"69627d4 snapshot": nil,
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, c *cluster) {
@@ -100,7 +103,8 @@ func (want recording) check(t *testing.T, c *cluster) {
 		}
 	}
 	// The first recorded response is a list of rooms.
-	room := want.Answers[0].Answer.(map[string]any)["items"].([]any)[0].(map[string]any)["id"].(string)
+	rooms := want.Answers[0].Answer.(map[string]any)["items"].([]any)
+	room := rooms[0].(map[string]any)["id"].(string)
 	for _, w := range want.Streams {
 		s := c.as(w.User, "n1").stream(w.From)
 		c.as("chae", "n1").post(room, "end")
