@@ -94,8 +94,8 @@ func TestEveryWebhookAttemptReadsTheMessage(t *testing.T) {
 func TestLogoutRemovesSubscription(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
-		id := c.subscribeIn(n, "junho", "laptop", 1)
-		c.subscribeIn(n, "junho", "phone", 2)
+		id := c.subscribeInSession(n, "junho", "laptop", 1)
+		c.subscribeInSession(n, "junho", "phone", 2)
 		testcheck.NoError(t, n.Close())
 		c.auth.ended.Store("laptop", true)
 		n = c.open("n1")
@@ -107,7 +107,7 @@ func TestLogoutRemovesSubscription(t *testing.T) {
 		if err := n.Unsubscribe(t.Context(), "junho", id); !errors.Is(err, ErrUnknown) {
 			t.Errorf("Unsubscribe after the logout = %v, want %v", err, ErrUnknown)
 		}
-		c.subscribeIn(n, "junho", "laptop again", 1)
+		c.subscribeInSession(n, "junho", "laptop again", 1)
 		c.chat.post("junho")
 		advance(time.Minute)
 		c.wantTexts("after a new login", "text 2", "text 2")
@@ -137,9 +137,9 @@ func TestRetryStopsWithTheSubscription(t *testing.T) {
 func TestLoginDuringSessionCheck(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
-		c.subscribeIn(n, "junho", "old", 1)
+		c.subscribeInSession(n, "junho", "old", 1)
 		c.auth.ended.Store("old", true)
-		c.auth.before = func() { c.subscribeIn(n, "junho", "new", 1) }
+		c.auth.beforeResponse = func() { c.subscribeInSession(n, "junho", "new", 1) }
 		c.chat.post("junho")
 		advance(time.Minute)
 		c.chat.post("junho")

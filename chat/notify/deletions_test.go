@@ -33,7 +33,7 @@ func TestDeletedUsersLoseSubscriptions(t *testing.T) {
 	}
 	n := c.open("n1") // without credentials
 	for i, user := range []string{"early", "live", "live", "meanwhile", "disabled"} {
-		c.subscribeIn(n, user, "s", i)
+		c.subscribeInSession(n, user, "s", i)
 	}
 	testcheck.NoError(t, n.Close())
 	auth.SetStatus("early", people.Deleted)
@@ -41,7 +41,7 @@ func TestDeletedUsersLoseSubscriptions(t *testing.T) {
 
 	n = open()
 	wantRemoved(n, "early")
-	c.subscribeIn(n, "live", "", 5)
+	c.subscribeInSession(n, "live", "", 5)
 	auth.SetStatus("live", people.Deleted)
 	wantRemoved(n, "live")
 	testwait.Eventually(t, "the position", func() bool { return n.progress().FeedPosition == "3" })

@@ -44,51 +44,51 @@ func newFakeChat() *fakeChat {
 
 // post adds a message that the given users have not read, and returns its ID. The n-th message has
 // the text "text n".
-func (t *fakeChat) post(unseen ...string) string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	number := len(t.messages) + 1
+func (c *fakeChat) post(unseen ...string) string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	number := len(c.messages) + 1
 	m := Message{
 		ID: fmt.Sprintf("m%04d", number), Room: "r1", From: "minji", At: time.Now(),
 		Position: strconv.Itoa(number + 1),
 	}
-	t.messages = append(t.messages, m)
-	t.unseen[m.ID] = unseen
-	t.texts[m.ID] = fmt.Sprint("text ", number)
-	close(t.changed)
-	t.changed = make(chan struct{})
+	c.messages = append(c.messages, m)
+	c.unseen[m.ID] = unseen
+	c.texts[m.ID] = fmt.Sprint("text ", number)
+	close(c.changed)
+	c.changed = make(chan struct{})
 	return m.ID
 }
 
-func (t *fakeChat) markRead(message string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.unseen[message] = nil
+func (c *fakeChat) markRead(message string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.unseen[message] = nil
 }
 
-func (t *fakeChat) Messages(after string, limit int) ([]Message, string, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+func (c *fakeChat) Messages(after string, limit int) ([]Message, string, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	at, err := strconv.Atoi(after)
-	if err != nil || t.positionLost {
-		t.positionLost = false
+	if err != nil || c.positionLost {
+		c.positionLost = false
 		return nil, "", fmt.Errorf("%w: %q", ErrUnknownPosition, after)
 	}
-	end := min(len(t.messages), at-1+limit)
-	t.readCount += end - (at - 1)
-	return slices.Clone(t.messages[at-1 : end]), strconv.Itoa(end + 1), nil
+	end := min(len(c.messages), at-1+limit)
+	c.readCount += end - (at - 1)
+	return slices.Clone(c.messages[at-1 : end]), strconv.Itoa(end + 1), nil
 }
 
-func (t *fakeChat) End() string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return strconv.Itoa(len(t.messages) + 1)
+func (c *fakeChat) End() string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return strconv.Itoa(len(c.messages) + 1)
 }
 
-func (t *fakeChat) Wait(ctx context.Context, after string) error {
-	t.mu.Lock()
-	ready, changed := after != strconv.Itoa(len(t.messages)+1), t.changed
-	t.mu.Unlock()
+func (c *fakeChat) Wait(ctx context.Context, after string) error {
+	c.mu.Lock()
+	ready, changed := after != strconv.Itoa(len(c.messages)+1), c.changed
+	c.mu.Unlock()
 	if ready {
 		return nil
 	}
@@ -100,42 +100,42 @@ func (t *fakeChat) Wait(ctx context.Context, after string) error {
 	}
 }
 
-func (t *fakeChat) Unseen(m Message) ([]string, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return slices.Clone(t.unseen[m.ID]), nil
+func (c *fakeChat) Unseen(m Message) ([]string, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.unseen[m.ID]), nil
 }
 
-func (t *fakeChat) IsUnseen(m Message, user string) (bool, error) {
-	users, err := t.Unseen(m)
+func (c *fakeChat) IsUnseen(m Message, user string) (bool, error) {
+	users, err := c.Unseen(m)
 	return slices.Contains(users, user), err
 }
 
-func (t *fakeChat) IsOnline(string) bool { return false }
+func (c *fakeChat) IsOnline(string) bool { return false }
 
-func (t *fakeChat) Current(m Message, users []string) (string, []string, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.lagging {
+func (c *fakeChat) Current(m Message, users []string) (string, []string, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.lagging {
 		return "", nil, errors.New("the message has not arrived")
 	}
-	if t.texts[m.ID] == "" {
+	if c.texts[m.ID] == "" {
 		return "", nil, nil
 	}
-	return t.texts[m.ID], users, nil
+	return c.texts[m.ID], users, nil
 }
 
 // edit changes the text of a message. An empty text deletes it.
-func (t *fakeChat) edit(message, text string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.texts[message] = text
+func (c *fakeChat) edit(message, text string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.texts[message] = text
 }
 
-func (t *fakeChat) setLagging(lagging bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.lagging = lagging
+func (c *fakeChat) setLagging(lagging bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.lagging = lagging
 }
 
 // roundTripper adapts an HTTP handler to http.RoundTripper.
@@ -149,16 +149,16 @@ func (handle roundTripper) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // fakeAuth reports the status of sessions.
 type fakeAuth struct {
-	ended  sync.Map     // sessions that are not active
-	status atomic.Int32 // status of every response; 0 means 200
-	before func()       // called before each response, if set
+	ended          sync.Map     // sessions that are not active
+	status         atomic.Int32 // status of every response; 0 means 200
+	beforeResponse func()       // called before each response, if set
 }
 
 func (a *fakeAuth) client() *verify.Sessions {
 	handle := func(w http.ResponseWriter, r *http.Request) {
 		_, ended := a.ended.Load(path.Base(r.URL.Path))
-		if a.before != nil {
-			a.before()
+		if a.beforeResponse != nil {
+			a.beforeResponse()
 		}
 		w.WriteHeader(cmp.Or(int(a.status.Load()), http.StatusOK))
 		fmt.Fprintf(w, `{"active":%t}`, !ended)
@@ -179,32 +179,32 @@ type fakeNetwork struct {
 	hooks  []string // request bodies that the webhook received
 }
 
-func (i *fakeNetwork) RoundTrip(r *http.Request) (*http.Response, error) {
+func (n *fakeNetwork) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err := r.Context().Err(); err != nil {
 		return nil, err
 	}
-	i.mu.Lock()
-	defer i.mu.Unlock()
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	w := httptest.NewRecorder()
-	browser := i.browsers[r.URL.Path]
+	browser := n.browsers[r.URL.Path]
 	if browser == nil {
 		body := make([]byte, r.ContentLength)
 		if _, err := r.Body.Read(body); err != nil {
-			i.t.Error(err)
+			n.t.Error(err)
 		}
-		i.hooks = append(i.hooks, string(body))
-		if i.respondToHook != nil {
-			i.respondToHook(w)
+		n.hooks = append(n.hooks, string(body))
+		if n.respondToHook != nil {
+			n.respondToHook(w)
 		}
 		return w.Result(), nil
 	}
 	p, err := browser.Read(r, time.Now())
 	if err != nil {
-		i.t.Error(err)
+		n.t.Error(err)
 	}
-	i.pushes = append(i.pushes, p)
-	if i.respondToPush != nil {
-		i.respondToPush(r.URL.Path, w)
+	n.pushes = append(n.pushes, p)
+	if n.respondToPush != nil {
+		n.respondToPush(r.URL.Path, w)
 	} else {
 		w.WriteHeader(http.StatusCreated)
 	}
@@ -212,11 +212,11 @@ func (i *fakeNetwork) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // takeRequests returns the pushes and webhook bodies that arrived since the previous call.
-func (i *fakeNetwork) takeRequests() (pushes []webpushtest.Push, hooks []string) {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	pushes, hooks = i.pushes, i.hooks
-	i.pushes, i.hooks = nil, nil
+func (n *fakeNetwork) takeRequests() (pushes []webpushtest.Push, hooks []string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	pushes, hooks = n.pushes, n.hooks
+	n.pushes, n.hooks = nil, nil
 	return pushes, hooks
 }
 
@@ -254,10 +254,10 @@ func (c *cluster) open(name string) *Notifier {
 // subscribe registers a browser of a user, in the session "s_" + user.
 func (c *cluster) subscribe(n *Notifier, user string, browser int) string {
 	c.t.Helper()
-	return c.subscribeIn(n, user, "s_"+user, browser)
+	return c.subscribeInSession(n, user, "s_"+user, browser)
 }
 
-func (c *cluster) subscribeIn(n *Notifier, user, session string, browser int) string {
+func (c *cluster) subscribeInSession(n *Notifier, user, session string, browser int) string {
 	c.t.Helper()
 	path := fmt.Sprintf("/browser/%d", browser)
 	id, err := n.Subscribe(c.t.Context(), user, session,

@@ -135,7 +135,7 @@ func TestLogIsTrimmed(t *testing.T) {
 		n, err := Open(t.Context(), config)
 		testcheck.NoError(t, err)
 		for session := range snapshotSlots {
-			c.subscribeIn(n, "junho", fmt.Sprint("s", session), 0)
+			c.subscribeInSession(n, "junho", fmt.Sprint("s", session), 0)
 		}
 		synctest.Wait()
 		testcheck.NoError(t, n.Close())

@@ -182,7 +182,7 @@ var benchFrame = sse.Append(nil, "0123456789", "message", bytes.Repeat([]byte{'x
 
 // fanOut publishes from eight goroutines for about d, and returns the deliveries per second. The
 // publishers stay at most ahead events in front of the clients.
-func fanOut(b *testing.B, clients *clientProcess, d time.Duration, ahead int, publish func(publisher int)) float64 {
+func fanOut(b *testing.B, clients *clientProcess, d time.Duration, maxLead int, publish func(publisher int)) float64 {
 	b.Helper()
 	var mu sync.Mutex
 	published := 0
@@ -193,7 +193,7 @@ func fanOut(b *testing.B, clients *clientProcess, d time.Duration, ahead int, pu
 			for time.Since(start) < d {
 				mu.Lock()
 				published++
-				read := published - ahead
+				read := published - maxLead
 				mu.Unlock()
 				if err := clients.wait(read * benchStreams * linesPerEvent); err != nil {
 					b.Error(err)
@@ -230,7 +230,7 @@ func BenchmarkFanOut(b *testing.B) {
 	}
 }
 
-func benchHub(b *testing.B, d time.Duration, ahead int, topic func(publisher int) Topic) float64 {
+func benchHub(b *testing.B, d time.Duration, maxLead int, topic func(publisher int) Topic) float64 {
 	h := New(context.Background(), Config{})
 	defer h.Close()
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -248,14 +248,14 @@ func benchHub(b *testing.B, d time.Duration, ahead int, topic func(publisher int
 	clients := startClients(b, srv.Listener.Addr().String(), benchStreams)
 	defer clients.stop()
 	before, cpuBefore := h.Stats(), testsize.CPUTime(b)
-	rate := fanOut(b, clients, d, ahead, func(i int) { h.Publish([]Event{{topic(i), benchFrame}}) })
+	rate := fanOut(b, clients, d, maxLead, func(i int) { h.Publish([]Event{{topic(i), benchFrame}}) })
 	after := h.Stats()
 	if after.Slow > 0 {
 		b.Errorf("%d streams were closed as slow, want 0", after.Slow)
 	}
 	deliveries := after.Deliveries - before.Deliveries
 	writes := after.Writes - before.Writes
-	b.Logf("at most %d ahead: %.0f deliveries/s, %.4f writes per delivery, %d flushes, %v of CPU per write", ahead, rate,
+	b.Logf("at most %d ahead: %.0f deliveries/s, %.4f writes per delivery, %d flushes, %v of CPU per write", maxLead, rate,
 		float64(writes)/float64(deliveries), after.Flushes-before.Flushes,
 		(testsize.CPUTime(b)-cpuBefore)/time.Duration(writes))
 	return rate
@@ -263,7 +263,7 @@ func benchHub(b *testing.B, d time.Duration, ahead int, topic func(publisher int
 
 // benchNaive measures the conventional design, with a goroutine and a channel for each stream, and
 // a Flush for each message.
-func benchNaive(b *testing.B, d time.Duration, ahead int) float64 {
+func benchNaive(b *testing.B, d time.Duration, maxLead int) float64 {
 	var mu sync.Mutex
 	var streams []chan []byte
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -282,7 +282,7 @@ func benchNaive(b *testing.B, d time.Duration, ahead int) float64 {
 	}))
 	defer srv.Close()
 	clients := startClients(b, srv.Listener.Addr().String(), benchStreams)
-	rate := fanOut(b, clients, d, ahead, func(int) {
+	rate := fanOut(b, clients, d, maxLead, func(int) {
 		mu.Lock()
 		defer mu.Unlock()
 		for _, s := range streams {
@@ -293,7 +293,7 @@ func benchNaive(b *testing.B, d time.Duration, ahead int) float64 {
 	for _, s := range streams {
 		close(s)
 	}
-	b.Logf("at most %d ahead: %.0f deliveries/s with the naive implementation", ahead, rate)
+	b.Logf("at most %d ahead: %.0f deliveries/s with the naive implementation", maxLead, rate)
 	return rate
 }
 

@@ -58,12 +58,12 @@ func checkConnScript(s connScript, skip int) error {
 	sock := &partialSock{limits: s.writeLimits, skip: skip}
 	c := &Conn{hub: h, sock: sock, corked: true}
 	c.enqueue([]byte("head,"))
-	var want, live []byte
+	var want, heldBack []byte
 	uncork := func(first string) {
 		if c.corked {
 			c.Uncork([]byte(first))
-			want = append(append(want, "head,"+first...), live...)
-			live = nil
+			want = append(append(want, "head,"+first...), heldBack...)
+			heldBack = nil
 		}
 	}
 	writable := func() {
@@ -91,9 +91,9 @@ func checkConnScript(s connScript, skip int) error {
 			for i := range frames {
 				frames[i] = byte(rng.Uint32())
 			}
-			live = append(live, frames...)
+			heldBack = append(heldBack, frames...)
 			if !c.corked {
-				want, live = append(want, live...), nil
+				want, heldBack = append(want, heldBack...), nil
 			}
 			c.deliver(frames, false, &stats)
 		}

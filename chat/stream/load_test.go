@@ -26,14 +26,14 @@ func TestOrderUnderLoad(t *testing.T) {
 		cfg.Heartbeat = heartbeatGroups * time.Millisecond
 		cfg.Window = time.Millisecond
 		cfg.WindowBytes = 64 << 10
-		r := newFixture(t, cfg)
+		fx := newFixture(t, cfg)
 		const streams, topics, publishers, rounds = deliveriesPerChunk + 2, 5, 4, 300
 		var conns [streams]*Conn
 		var got [streams]strings.Builder
 		var readers sync.WaitGroup
 		published := make(chan struct{}) // half of the readers wait for it
 		for i := range conns {
-			c, client := r.start()
+			c, client := fx.start()
 			conns[i] = c
 			readers.Go(func() {
 				if i%2 == 0 {
@@ -57,16 +57,16 @@ func TestOrderUnderLoad(t *testing.T) {
 					text := fmt.Sprintf("%d.%d %s", p, n, strings.Repeat("x", rng.IntN(4000)))
 					switch rng.IntN(10) {
 					case 0, 1, 2:
-						r.hub.Subscribe(conns[s], topic)
+						fx.hub.Subscribe(conns[s], topic)
 						subscribed[s][k] = true
 					case 3:
-						r.hub.Unsubscribe(conns[s], topic)
+						fx.hub.Unsubscribe(conns[s], topic)
 						subscribed[s][k] = false
 					case 4:
-						r.hub.Send(conns[s], data(text))
+						fx.hub.Send(conns[s], data(text))
 						want[s] = append(want[s], text)
 					default:
-						r.hub.Publish([]Event{{topic, data(text)}})
+						fx.hub.Publish([]Event{{topic, data(text)}})
 						for i := range want {
 							if subscribed[i][k] {
 								want[i] = append(want[i], text)

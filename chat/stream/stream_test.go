@@ -33,47 +33,47 @@ type manualClock struct {
 }
 
 func newManualClock() *manualClock {
-	k := &manualClock{now: time.Unix(1e9, 0), timers: map[chan time.Time]time.Time{}}
-	k.timerAdded = sync.NewCond(&k.mu)
-	return k
+	m := &manualClock{now: time.Unix(1e9, 0), timers: map[chan time.Time]time.Time{}}
+	m.timerAdded = sync.NewCond(&m.mu)
+	return m
 }
 
-func (k *manualClock) Now() time.Time {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return k.now
+func (m *manualClock) Now() time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.now
 }
 
-func (k *manualClock) At(t time.Time) <-chan time.Time {
-	k.mu.Lock()
-	defer k.mu.Unlock()
+func (m *manualClock) At(t time.Time) <-chan time.Time {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	c := make(chan time.Time, 1)
-	if t.After(k.now) {
-		k.timers[c] = t
+	if t.After(m.now) {
+		m.timers[c] = t
 	} else {
-		c <- k.now
+		c <- m.now
 	}
-	k.timerAdded.Broadcast()
+	m.timerAdded.Broadcast()
 	return c
 }
 
 // advance waits until a timer is due within d, and then moves the clock forward by d.
-func (k *manualClock) advance(d time.Duration) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	to := k.now.Add(d)
+func (m *manualClock) advance(d time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	to := m.now.Add(d)
 	for {
-		for c, t := range k.timers {
+		for c, t := range m.timers {
 			if !t.After(to) {
-				k.now = to
-				delete(k.timers, c)
+				m.now = to
+				delete(m.timers, c)
 				c <- to
 			}
 		}
-		if k.now.Equal(to) {
+		if m.now.Equal(to) {
 			return
 		}
-		k.timerAdded.Wait()
+		m.timerAdded.Wait()
 	}
 }
 
@@ -101,25 +101,25 @@ func newFixture(t *testing.T, cfg Config) *fixture {
 		cfg.Heartbeat = cmp.Or(cfg.Heartbeat, 1000*time.Hour)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	r := &fixture{T: t, hub: New(ctx, cfg), cancel: cancel,
+	fx := &fixture{T: t, hub: New(ctx, cfg), cancel: cancel,
 		opened: make(chan *Conn, 100), closed: make(chan *Conn, 100), failed: make(chan error, 100)}
-	r.srv = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+	fx.srv = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		w.Header().Set("X-Test", "yes")
-		c, err := r.hub.Accept(w, req, func(c *Conn) { r.closed <- c })
+		c, err := fx.hub.Accept(w, req, func(c *Conn) { fx.closed <- c })
 		if err != nil {
-			r.failed <- err
+			fx.failed <- err
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
-		r.opened <- c
+		fx.opened <- c
 	}))
-	r.srv.Config.ErrorLog = log.New(io.Discard, "", 0) // hide warnings about writes to hijacked connections
-	r.srv.Start()
+	fx.srv.Config.ErrorLog = log.New(io.Discard, "", 0) // hide warnings about writes to hijacked connections
+	fx.srv.Start()
 	t.Cleanup(func() {
-		r.srv.Close()
-		r.hub.Close()
+		fx.srv.Close()
+		fx.hub.Close()
 	})
-	return r
+	return fx
 }
 
 // A testClient is the client side of a stream.
@@ -130,63 +130,63 @@ type testClient struct {
 }
 
 // dial sends a request.
-func (r *fixture) dial(request string) *testClient {
-	r.Helper()
-	nc, err := net.Dial("tcp", r.srv.Listener.Addr().String())
+func (fx *fixture) dial(request string) *testClient {
+	fx.Helper()
+	nc, err := net.Dial("tcp", fx.srv.Listener.Addr().String())
 	if err != nil {
-		r.Fatal(err)
+		fx.Fatal(err)
 	}
-	r.Cleanup(func() { nc.Close() })
+	fx.Cleanup(func() { nc.Close() })
 	nc.SetDeadline(time.Now().Add(testwait.Timeout))
 	if _, err := io.WriteString(nc, request); err != nil {
-		r.Fatal(err)
+		fx.Fatal(err)
 	}
-	return &testClient{r, nc, bufio.NewReader(nc)}
+	return &testClient{fx, nc, bufio.NewReader(nc)}
 }
 
 const request = "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n"
 
 // open opens a stream that is subscribed and still corked.
-func (r *fixture) open(topics ...Topic) (*Conn, *testClient) {
-	r.Helper()
-	client := r.dial(request)
+func (fx *fixture) open(topics ...Topic) (*Conn, *testClient) {
+	fx.Helper()
+	client := fx.dial(request)
 	select {
-	case c := <-r.opened:
-		r.hub.Subscribe(c, topics...)
+	case c := <-fx.opened:
+		fx.hub.Subscribe(c, topics...)
 		return c, client
-	case err := <-r.failed:
-		r.Fatalf("Accept: %v", err)
+	case err := <-fx.failed:
+		fx.Fatalf("Accept: %v", err)
 	case <-time.After(testwait.Timeout):
-		r.Fatal("timed out waiting for Accept")
+		fx.Fatal("timed out waiting for Accept")
 	}
 	return nil, nil
 }
 
 // start opens a stream, uncorks it, and reads the head.
-func (r *fixture) start(topics ...Topic) (*Conn, *testClient) {
-	r.Helper()
-	c, client := r.open(topics...)
+func (fx *fixture) start(topics ...Topic) (*Conn, *testClient) {
+	fx.Helper()
+	c, client := fx.open(topics...)
 	c.Uncork(nil)
 	client.readHead()
 	return c, client
 }
 
 // publish publishes events, given as pairs of a topic and a text.
-func (r *fixture) publish(pairs ...string) {
+func (fx *fixture) publish(pairs ...string) {
 	var events []Event
 	for i := 0; i < len(pairs); i += 2 {
 		events = append(events, Event{Topic(pairs[i]), data(pairs[i+1])})
 	}
-	r.hub.Publish(events)
+	fx.hub.Publish(events)
 }
 
 func data(text string) []byte { return sse.Append(nil, "", "", []byte(text)) }
 
 // wantClosed waits for onClose of c.
-func (r *fixture) wantClosed(c *Conn) {
-	r.Helper()
-	if testwait.Receive(r, "onClose", r.closed) != c {
-		r.Fatal("onClose was called for the wrong stream")
+func (fx *fixture) wantClosed(c *Conn) {
+	fx.Helper()
+	if testwait.Receive(fx, "onClose", fx.closed) != c {
+		fx.Fatal("onClose was called for the wrong stream")
 	}
 }
 
@@ -232,8 +232,8 @@ func (c *testClient) wantEOF() {
 
 func TestResponseHead(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
-		r := newFixture(t, cfg)
-		c, client := r.open()
+		fx := newFixture(t, cfg)
+		c, client := fx.open()
 		c.Uncork(sse.AppendRetry(nil, time.Second))
 		res := client.readHead()
 		res.Header.Del("Date")
@@ -252,16 +252,16 @@ func TestResponseHead(t *testing.T) {
 // Uncork does nothing.
 func TestUncorkWritesReplayBeforeQueuedEvents(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
-		r := newFixture(t, cfg)
-		c, client := r.open("a")
-		_, other := r.start("a")
-		r.publish("a", "1", "a", "2")
+		fx := newFixture(t, cfg)
+		c, client := fx.open("a")
+		_, other := fx.start("a")
+		fx.publish("a", "1", "a", "2")
 		other.wantEvents("1", "2") // so the same flush has reached the corked stream, or is about to
 		c.Uncork(data("replayed"))
 		c.Uncork(data("again"))
 		client.readHead()
 		client.wantEvents("replayed", "1", "2")
-		r.publish("a", "3")
+		fx.publish("a", "3")
 		client.wantEvents("3")
 	})
 }
@@ -269,15 +269,15 @@ func TestUncorkWritesReplayBeforeQueuedEvents(t *testing.T) {
 func TestCorkedStreamIsBounded(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		cfg.QueueBytes = 100
-		r := newFixture(t, cfg)
-		c, client := r.open("a")
-		r.publish("a", strings.Repeat("x", 100))
-		r.wantClosed(c)
+		fx := newFixture(t, cfg)
+		c, client := fx.open("a")
+		fx.publish("a", strings.Repeat("x", 100))
+		fx.wantClosed(c)
 		c.Uncork(data("late"))
 		if n, err := io.Copy(io.Discard, client.buf); n > 0 {
 			t.Errorf("read %d bytes (error %v) from a stream that was closed while corked, want 0", n, err)
 		}
-		if s := r.hub.Stats(); s.Slow != 1 || s.Streams != 0 || s.Topics != 0 {
+		if s := fx.hub.Stats(); s.Slow != 1 || s.Streams != 0 || s.Topics != 0 {
 			t.Errorf("Stats() = %+v, want one slow stream and none open", s)
 		}
 	})
@@ -287,13 +287,13 @@ func TestCorkedStreamIsBounded(t *testing.T) {
 func TestReplayIsNotLag(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		cfg.QueueBytes = 1000
-		r := newFixture(t, cfg)
-		c, client := r.open("a")
+		fx := newFixture(t, cfg)
+		c, client := fx.open("a")
 		replay := strings.Repeat("x", 16<<20) // more than the kernel buffers
 		c.Uncork(data(replay))
-		r.publish("a", "live")
-		_, other := r.start("b")
-		r.publish("b", "flushed")
+		fx.publish("a", "live")
+		_, other := fx.start("b")
+		fx.publish("b", "flushed")
 		other.wantEvents("flushed")
 		client.readHead()
 		client.wantEvents(replay, "live")
@@ -304,33 +304,33 @@ func TestReplayIsNotLag(t *testing.T) {
 // write call per stream.
 func TestEventsInOneWindowShareAWrite(t *testing.T) {
 	clock := newManualClock()
-	r := newFixture(t, Config{clock: clock, Window: time.Second})
-	_, one := r.start("a")
-	_, two := r.start("a", "b")
-	r.publish("a", "first")
+	fx := newFixture(t, Config{clock: clock, Window: time.Second})
+	_, one := fx.start("a")
+	_, two := fx.start("a", "b")
+	fx.publish("a", "first")
 	one.wantEvents("first")
 	two.wantEvents("first")
-	testwait.Eventually(t, "the first flush is counted", func() bool { return r.hub.Stats().Flushes > 0 })
-	before := r.hub.Stats()
+	testwait.Eventually(t, "the first flush is counted", func() bool { return fx.hub.Stats().Flushes > 0 })
+	before := fx.hub.Stats()
 	for range 50 {
-		r.publish("a", "a")
-		r.publish("b", "b")
+		fx.publish("a", "a")
+		fx.publish("b", "b")
 	}
 	clock.advance(time.Second)
 	for range 50 {
 		one.wantEvents("a")
 		two.wantEvents("a", "b")
 	}
-	r.publish("a", "last")
+	fx.publish("a", "last")
 	clock.advance(time.Second)
 	one.wantEvents("last")
 	two.wantEvents("last")
-	after := r.hub.Stats() // the flush before "last" is counted
+	after := fx.hub.Stats() // the flush before "last" is counted
 	if n := after.Flushes - before.Flushes; n < 1 || n > 3 {
 		t.Errorf("%d flushes, want 1 to 3", n)
 	}
-	r.hub.Close()
-	after = r.hub.Stats()
+	fx.hub.Close()
+	after = fx.hub.Stats()
 	if n := after.Writes - before.Writes; n != 4 {
 		t.Errorf("%d write calls for two windows and two streams, want 4", n)
 	}
@@ -343,38 +343,38 @@ func TestEventsInOneWindowShareAWrite(t *testing.T) {
 // while it existed.
 func TestSubscriptionChangesWithinWindow(t *testing.T) {
 	clock := newManualClock()
-	r := newFixture(t, Config{clock: clock, Window: time.Second})
-	c, client := r.start("a")
-	r.publish("a", "0")
+	fx := newFixture(t, Config{clock: clock, Window: time.Second})
+	c, client := fx.start("a")
+	fx.publish("a", "0")
 	client.wantEvents("0")
-	r.publish("b", "before", "a", "1")
-	r.hub.Subscribe(c, "b", "b")
-	r.publish("b", "2")
-	r.hub.Send(c, data("3"))
-	r.hub.Unsubscribe(c, "a", "none")
-	r.publish("a", "after", "b", "4")
+	fx.publish("b", "before", "a", "1")
+	fx.hub.Subscribe(c, "b", "b")
+	fx.publish("b", "2")
+	fx.hub.Send(c, data("3"))
+	fx.hub.Unsubscribe(c, "a", "none")
+	fx.publish("a", "after", "b", "4")
 	c.End(data("5"))
-	r.publish("b", "after the end")
-	r.hub.Subscribe(c, "a")
-	r.hub.Send(c, data("after the end"))
+	fx.publish("b", "after the end")
+	fx.hub.Subscribe(c, "a")
+	fx.hub.Send(c, data("after the end"))
 	clock.advance(time.Second)
 	client.wantEvents("1", "2", "3", "4", "5")
 	client.wantEOF()
-	r.wantClosed(c)
+	fx.wantClosed(c)
 }
 
 // A window that reaches WindowBytes is flushed before its time is up. The next publisher waits for
 // that flush, but not for a stalled reader.
 func TestFullWindowIsFlushedEarly(t *testing.T) {
 	clock := newManualClock()
-	r := newFixture(t, Config{clock: clock, Window: time.Hour, WindowBytes: 10, QueueBytes: 64 << 20})
-	stalled, _ := r.start("a")
-	_, client := r.start("a")
-	r.publish("a", "0")
+	fx := newFixture(t, Config{clock: clock, Window: time.Hour, WindowBytes: 10, QueueBytes: 64 << 20})
+	stalled, _ := fx.start("a")
+	_, client := fx.start("a")
+	fx.publish("a", "0")
 	client.wantEvents("0")
 	big := strings.Repeat("x", 256<<10)
 	for range 80 { // more than the kernel buffers
-		r.publish("a", big)
+		fx.publish("a", big)
 		client.wantEvents(big)
 	}
 	stalled.mu.Lock()
@@ -390,21 +390,21 @@ func TestFullWindowIsFlushedEarly(t *testing.T) {
 func TestSlowReaderIsDisconnected(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		cfg.QueueBytes = 256 << 10
-		r := newFixture(t, cfg)
-		slow, stalled := r.start("a")
-		_, healthy := r.start("a")
+		fx := newFixture(t, cfg)
+		slow, stalled := fx.start("a")
+		_, healthy := fx.start("a")
 		var want strings.Builder
 		frame := strings.Repeat("y", 100_000)
-		for i := 0; r.hub.Stats().Slow == 0; i++ {
+		for i := 0; fx.hub.Stats().Slow == 0; i++ {
 			if i > 1000 {
 				t.Fatal("the stalled reader is still connected after 100 MB, want it closed as slow")
 			}
 			text := fmt.Sprint(i, frame)
-			r.publish("a", text)
+			fx.publish("a", text)
 			healthy.wantEvents(text)
 			want.Write(data(text))
 		}
-		r.wantClosed(slow)
+		fx.wantClosed(slow)
 		got, err := io.ReadAll(stalled.buf)
 		if err == nil {
 			t.Error("reading the slow stream ended with a clean EOF, want an error")
@@ -412,7 +412,7 @@ func TestSlowReaderIsDisconnected(t *testing.T) {
 		if !strings.HasPrefix(want.String(), string(got)) {
 			t.Error("the slow stream's data is not a prefix of the published events")
 		}
-		r.publish("a", "on")
+		fx.publish("a", "on")
 		healthy.wantEvents("on")
 	})
 }
@@ -430,25 +430,25 @@ func TestDisconnectRemovesStream(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			forEachSocketType(t, func(t *testing.T, cfg Config) {
-				r := newFixture(t, cfg)
-				corked, leaver := r.open("a")
+				fx := newFixture(t, cfg)
+				corked, leaver := fx.open("a")
 				leave(leaver)
-				r.wantClosed(corked)
-				c, leaver := r.start("a", "b")
-				_, remaining := r.start("a")
+				fx.wantClosed(corked)
+				c, leaver := fx.start("a", "b")
+				_, remaining := fx.start("a")
 				leave(leaver)
-				r.wantClosed(c)
-				r.publish("a", "after", "b", "nobody")
-				r.hub.Send(c, data("nobody"))
+				fx.wantClosed(c)
+				fx.publish("a", "after", "b", "nobody")
+				fx.hub.Send(c, data("nobody"))
 				c.End(nil)
-				r.hub.Subscribe(c, "c")
-				r.hub.Unsubscribe(c, "a")
+				fx.hub.Subscribe(c, "c")
+				fx.hub.Unsubscribe(c, "a")
 				remaining.wantEvents("after")
-				if s := r.hub.Stats(); s.Streams != 1 || s.Topics != 1 || s.Slow != 0 {
+				if s := fx.hub.Stats(); s.Streams != 1 || s.Topics != 1 || s.Slow != 0 {
 					t.Errorf("Stats() = %+v, want one stream and one topic", s)
 				}
-				r.hub.Close()
-				if n := len(r.closed); n != 1 {
+				fx.hub.Close()
+				if n := len(fx.closed); n != 1 {
 					t.Errorf("onClose called %d times, want once, for the stream that stayed", n)
 				}
 			})
@@ -458,10 +458,10 @@ func TestDisconnectRemovesStream(t *testing.T) {
 
 func TestClientInputIsDiscarded(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
-		r := newFixture(t, cfg)
-		_, client := r.start("a")
+		fx := newFixture(t, cfg)
+		_, client := fx.start("a")
 		client.Write(make([]byte, maxClientBytes))
-		r.publish("a", "1")
+		fx.publish("a", "1")
 		client.wantEvents("1")
 	})
 }
@@ -472,21 +472,21 @@ func TestShutdownDeliversPendingEvents(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		cfg.Last = sse.Append(nil, "", "bye", nil)
 		cfg.Drain = testwait.Timeout
-		r := newFixture(t, cfg)
-		c, live := r.start("a")
-		corked, corkedClient := r.open("a")
-		ended, endedClient := r.open("a")
+		fx := newFixture(t, cfg)
+		c, live := fx.start("a")
+		corked, corkedClient := fx.open("a")
+		ended, endedClient := fx.open("a")
 		ended.End(data("ended before"))
-		r.publish("a", "1")
-		r.cancel()
+		fx.publish("a", "1")
+		fx.cancel()
 		live.wantEvents("1")
 		live.wantBytes(string(cfg.Last))
 		live.wantEOF()
-		r.wantClosed(c)
-		r.publish("a", "nobody")
-		r.hub.Send(corked, data("nobody"))
-		r.dial(request)
-		if err := <-r.failed; !errors.Is(err, ErrClosed) {
+		fx.wantClosed(c)
+		fx.publish("a", "nobody")
+		fx.hub.Send(corked, data("nobody"))
+		fx.dial(request)
+		if err := <-fx.failed; !errors.Is(err, ErrClosed) {
 			t.Errorf("Accept = %v, want ErrClosed", err)
 		}
 		corked.Uncork(nil)
@@ -494,14 +494,14 @@ func TestShutdownDeliversPendingEvents(t *testing.T) {
 		corkedClient.wantEvents("1")
 		corkedClient.wantBytes(string(cfg.Last))
 		corkedClient.wantEOF()
-		r.wantClosed(corked)
+		fx.wantClosed(corked)
 		ended.Uncork(nil)
 		endedClient.readHead()
 		endedClient.wantEvents("ended before")
 		endedClient.wantEOF()
-		r.hub.Close()
-		r.hub.Close()
-		if s := r.hub.Stats(); s.Streams != 0 || s.Topics != 0 {
+		fx.hub.Close()
+		fx.hub.Close()
+		if s := fx.hub.Stats(); s.Streams != 0 || s.Topics != 0 {
 			t.Errorf("Stats() = %+v, want nothing open", s)
 		}
 	})
@@ -512,14 +512,14 @@ func TestShutdownDeliversPendingEvents(t *testing.T) {
 func TestShutdownIsBounded(t *testing.T) {
 	for _, portable := range []bool{false, true} {
 		clock := newManualClock()
-		r := newFixture(t, Config{clock: clock, portable: portable, Drain: time.Minute, QueueBytes: 64 << 20})
-		stalled, _ := r.start("a")
-		r.publish("a", strings.Repeat("z", 16<<20))
-		corked, _ := r.open("a")
-		r.cancel()
+		fx := newFixture(t, Config{clock: clock, portable: portable, Drain: time.Minute, QueueBytes: 64 << 20})
+		stalled, _ := fx.start("a")
+		fx.publish("a", strings.Repeat("z", 16<<20))
+		corked, _ := fx.open("a")
+		fx.cancel()
 		clock.advance(time.Minute)
-		r.hub.Close()
-		got := []*Conn{<-r.closed, <-r.closed}
+		fx.hub.Close()
+		got := []*Conn{<-fx.closed, <-fx.closed}
 		if !slices.Contains(got, stalled) || !slices.Contains(got, corked) {
 			t.Errorf("onClose was called for %p and %p, want %p and %p", got[0], got[1], stalled, corked)
 		}
@@ -588,49 +588,49 @@ func TestOnCloseMayPublish(t *testing.T) {
 func TestStreamLimit(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		cfg.MaxStreams = 2
-		r := newFixture(t, cfg)
-		c, first := r.start("a")
-		r.start("a")
-		rejected := r.dial(request)
-		if err := <-r.failed; !errors.Is(err, ErrFull) {
+		fx := newFixture(t, cfg)
+		c, first := fx.start("a")
+		fx.start("a")
+		rejected := fx.dial(request)
+		if err := <-fx.failed; !errors.Is(err, ErrFull) {
 			t.Fatalf("Accept = %v, want ErrFull", err)
 		}
 		if res := rejected.readHead(); res.StatusCode != http.StatusServiceUnavailable {
 			t.Errorf("the rejected request got %s, want 503", res.Status)
 		}
 		first.Close()
-		r.wantClosed(c)
-		_, third := r.start("a")
-		r.publish("a", "1")
+		fx.wantClosed(c)
+		_, third := fx.start("a")
+		fx.publish("a", "1")
 		third.wantEvents("1")
-		if s := r.hub.Stats(); s.Streams != 2 {
+		if s := fx.hub.Stats(); s.Streams != 2 {
 			t.Errorf("Stats() = %+v, want 2 open", s)
 		}
 	})
 }
 
 func TestAcceptRejectsInvalidRequests(t *testing.T) {
-	r := newFixture(t, Config{})
-	if res := r.dial("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n").
+	fx := newFixture(t, Config{})
+	if res := fx.dial("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n").
 		readHead(); res.StatusCode != 503 {
 		t.Errorf("POST returned %s, want 503", res.Status)
 	}
-	if err := <-r.failed; !errors.Is(err, ErrMethod) {
+	if err := <-fx.failed; !errors.Is(err, ErrMethod) {
 		t.Errorf("Accept(POST) = %v, want ErrMethod", err)
 	}
 	// The second request is in the same packet, so net/http has read it.
-	pipelined := r.dial(request + request)
-	if err := <-r.failed; !errors.Is(err, ErrPipelined) {
+	pipelined := fx.dial(request + request)
+	if err := <-fx.failed; !errors.Is(err, ErrPipelined) {
 		t.Errorf("Accept(pipelined) = %v, want ErrPipelined", err)
 	}
 	if n, _ := io.Copy(io.Discard, pipelined.buf); n > 0 {
 		t.Errorf("read %d bytes in response to pipelined requests, want none", n)
 	}
-	if _, err := r.hub.Accept(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil),
+	if _, err := fx.hub.Accept(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil),
 		nil); !errors.Is(err, http.ErrNotSupported) {
 		t.Errorf("Accept(not a connection) = %v, want ErrNotSupported", err)
 	}
-	if s := r.hub.Stats(); s.Streams != 0 {
+	if s := fx.hub.Stats(); s.Streams != 0 {
 		t.Errorf("%d streams are open after the rejections, want 0", s.Streams)
 	}
 }
@@ -667,13 +667,13 @@ func (u unwrapper) Unwrap() http.ResponseWriter { return u.ResponseWriter }
 // Each idle stream receives one heartbeat per period, and a corked stream receives none.
 func TestHeartbeat(t *testing.T) {
 	clock := newManualClock()
-	r := newFixture(t, Config{clock: clock, Heartbeat: heartbeatGroups * time.Second})
+	fx := newFixture(t, Config{clock: clock, Heartbeat: heartbeatGroups * time.Second})
 	var clients []*testClient
 	for range 3 {
-		_, client := r.start("a")
+		_, client := fx.start("a")
 		clients = append(clients, client)
 	}
-	corked, corkedClient := r.open("a")
+	corked, corkedClient := fx.open("a")
 	for range 2 * heartbeatGroups {
 		clock.advance(time.Second)
 	}
@@ -681,7 +681,7 @@ func TestHeartbeat(t *testing.T) {
 	for _, c := range clients {
 		c.wantBytes(":\n\n:\n\n")
 	}
-	r.publish("a", "1")
+	fx.publish("a", "1")
 	for _, c := range clients {
 		c.wantEvents("1")
 	}

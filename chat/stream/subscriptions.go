@@ -75,7 +75,7 @@ type entry struct {
 
 func newSubscriptions() subscriptions { return subscriptions{topics: map[Topic]*topic{}} }
 
-func (b *subscriptions) empty() bool { return len(b.dirty) == 0 && len(b.directs) == 0 }
+func (s *subscriptions) empty() bool { return len(s.dirty) == 0 && len(s.directs) == 0 }
 
 func (c *Conn) findLink(name Topic) (int, bool) {
 	return slices.BinarySearchFunc(c.links, name, func(l link, name Topic) int {
@@ -83,15 +83,15 @@ func (c *Conn) findLink(name Topic) (int, bool) {
 	})
 }
 
-func (b *subscriptions) subscribe(c *Conn, name Topic) {
+func (s *subscriptions) subscribe(c *Conn, name Topic) {
 	i, found := c.findLink(name)
 	if found {
 		return
 	}
-	t := b.topics[name]
+	t := s.topics[name]
 	if t == nil {
 		t = &topic{name: name}
-		b.topics[name] = t
+		s.topics[name] = t
 	}
 	m := member{conn: c}
 	if t.batch != nil {
@@ -104,26 +104,26 @@ func (b *subscriptions) subscribe(c *Conn, name Topic) {
 
 // unsubscribe removes a subscription. Events that were published earlier are still delivered by the
 // next flush.
-func (b *subscriptions) unsubscribe(c *Conn, name Topic) {
+func (s *subscriptions) unsubscribe(c *Conn, name Topic) {
 	i, found := c.findLink(name)
 	if !found {
 		return
 	}
 	l := c.links[i]
 	c.links = slices.Delete(c.links, i, i+1)
-	b.removeMember(l)
+	s.removeMember(l)
 }
 
 // unsubscribeAll removes every subscription of c.
-func (b *subscriptions) unsubscribeAll(c *Conn) {
+func (s *subscriptions) unsubscribeAll(c *Conn) {
 	for _, l := range c.links {
-		b.removeMember(l)
+		s.removeMember(l)
 	}
 	c.links = nil
 }
 
 // removeMember removes the subscription that l points to. The caller removes the link itself.
-func (b *subscriptions) removeMember(l link) {
+func (s *subscriptions) removeMember(l link) {
 	t := l.topic
 	m := t.subs[l.index]
 	if t.batch != nil && int(m.since) < len(t.batch.entries) {
@@ -147,42 +147,42 @@ func (b *subscriptions) removeMember(l link) {
 	if cap(t.subs) > 64 && len(t.subs) < cap(t.subs)/4 {
 		t.subs = slices.Clip(slices.Clone(t.subs))
 	}
-	b.dropIfUnused(t)
+	s.dropIfUnused(t)
 }
 
 // dropIfUnused deletes a topic that has neither subscribers nor pending frames.
-func (b *subscriptions) dropIfUnused(t *topic) {
+func (s *subscriptions) dropIfUnused(t *topic) {
 	if len(t.subs) == 0 && t.batch == nil {
-		delete(b.topics, t.name)
+		delete(s.topics, t.name)
 	}
 }
 
-func (b *subscriptions) publish(name Topic, frame []byte) {
-	t := b.topics[name]
+func (s *subscriptions) publish(name Topic, frame []byte) {
+	t := s.topics[name]
 	if t == nil || len(t.subs) == 0 || len(frame) == 0 {
 		return
 	}
 	if t.batch == nil {
 		t.batch = &batch{}
-		b.dirty = append(b.dirty, t)
+		s.dirty = append(s.dirty, t)
 	}
-	t.batch.entries = append(t.batch.entries, b.newEntry(frame))
+	t.batch.entries = append(t.batch.entries, s.newEntry(frame))
 }
 
 // send queues a frame, which may be nil, for one stream. If end is set, the stream is closed after
 // the frame.
-func (b *subscriptions) send(c *Conn, frame []byte, end bool) {
+func (s *subscriptions) send(c *Conn, frame []byte, end bool) {
 	single := &batch{}
 	if len(frame) > 0 {
-		single.entries = []entry{b.newEntry(frame)}
+		single.entries = []entry{s.newEntry(frame)}
 	}
-	b.directs = append(b.directs, directFrame{c, single, end})
+	s.directs = append(s.directs, directFrame{c, single, end})
 }
 
-func (b *subscriptions) newEntry(frame []byte) entry {
-	b.seq++
-	b.bytes += len(frame)
-	return entry{b.seq, frame}
+func (s *subscriptions) newEntry(frame []byte) entry {
+	s.seq++
+	s.bytes += len(frame)
+	return entry{s.seq, frame}
 }
 
 // A window holds everything that was published between two flushes, and the deliveries that are
@@ -213,8 +213,8 @@ type part struct {
 // takeWindow moves the pending frames to w. The caller holds the lock that publishers wait for, so
 // takeWindow only copies the subscriber lists (16 bytes per subscription) and leaves the remaining
 // work to planDeliveries.
-func (b *subscriptions) takeWindow(w *window) {
-	for _, t := range b.dirty {
+func (s *subscriptions) takeWindow(w *window) {
+	for _, t := range s.dirty {
 		w.batches = append(w.batches, t.batch)
 		w.members = append(w.members, t.subs...)
 		w.members = append(w.members, t.leavers...)
@@ -227,13 +227,13 @@ func (b *subscriptions) takeWindow(w *window) {
 				t.subs[i].since = 0
 			}
 		}
-		b.dropIfUnused(t)
+		s.dropIfUnused(t)
 	}
-	w.directs = append(w.directs, b.directs...)
-	w.bytes = b.bytes
-	clear(b.dirty)
-	clear(b.directs)
-	b.dirty, b.directs, b.bytes = b.dirty[:0], b.directs[:0], 0
+	w.directs = append(w.directs, s.directs...)
+	w.bytes = s.bytes
+	clear(s.dirty)
+	clear(s.directs)
+	s.dirty, s.directs, s.bytes = s.dirty[:0], s.directs[:0], 0
 }
 
 // planDeliveries groups the window's frames into one delivery per stream.

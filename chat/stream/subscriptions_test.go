@@ -36,7 +36,7 @@ var scripts = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) op {
 // immediately reaches every current subscriber. It returns an error if the results differ. If
 // mutate is not nil, it is called to corrupt each window before delivery.
 func checkScript(script []op, mutate func(*window)) error {
-	b := newSubscriptions()
+	subs := newSubscriptions()
 	var w window
 	var conns [scriptConns]*Conn
 	var want, got [scriptConns]string
@@ -46,7 +46,7 @@ func checkScript(script []op, mutate func(*window)) error {
 		conns[i] = &Conn{}
 	}
 	flush := func() {
-		b.takeWindow(&w)
+		subs.takeWindow(&w)
 		if mutate != nil {
 			mutate(&w)
 		}
@@ -66,7 +66,7 @@ func checkScript(script []op, mutate func(*window)) error {
 		topic := Topic(strconv.Itoa(o.topic))
 		switch o.kind {
 		case "publish":
-			b.publish(topic, []byte(frame))
+			subs.publish(topic, []byte(frame))
 			for c := range conns {
 				if subscribed[c][o.topic] {
 					want[c] += frame
@@ -74,21 +74,21 @@ func checkScript(script []op, mutate func(*window)) error {
 			}
 		case "subscribe":
 			if !ended[o.conn] {
-				b.subscribe(conns[o.conn], topic)
+				subs.subscribe(conns[o.conn], topic)
 				subscribed[o.conn][o.topic] = true
 			}
 		case "unsubscribe":
-			b.unsubscribe(conns[o.conn], topic)
+			subs.unsubscribe(conns[o.conn], topic)
 			subscribed[o.conn][o.topic] = false
 		case "send", "end":
 			if ended[o.conn] {
 				continue
 			}
 			ended[o.conn] = o.kind == "end"
-			b.send(conns[o.conn], []byte(frame), ended[o.conn])
+			subs.send(conns[o.conn], []byte(frame), ended[o.conn])
 			want[o.conn] += frame
 			if ended[o.conn] {
-				b.unsubscribeAll(conns[o.conn])
+				subs.unsubscribeAll(conns[o.conn])
 				subscribed[o.conn] = [scriptTopics]bool{}
 			}
 		case "flush":
@@ -99,11 +99,11 @@ func checkScript(script []op, mutate func(*window)) error {
 		return fmt.Errorf("streams got %q, ended %v; want %q, ended %v", got, gotEnd, want, ended)
 	}
 	for _, c := range conns {
-		b.unsubscribeAll(c)
+		subs.unsubscribeAll(c)
 	}
-	if len(b.topics) > 0 || !b.empty() || b.bytes != 0 {
+	if len(subs.topics) > 0 || !subs.empty() || subs.bytes != 0 {
 		return fmt.Errorf("after all streams unsubscribed: %d topics, %d dirty, %d bytes; want none",
-			len(b.topics), len(b.dirty), b.bytes)
+			len(subs.topics), len(subs.dirty), subs.bytes)
 	}
 	return nil
 }
@@ -168,11 +168,11 @@ func TestSubscriptionMutantsAreCaught(t *testing.T) {
 // Streams with the same events share one buffer, and a single frame is not copied at all. The
 // merger clears its cache when that would exceed maxMergedBytes.
 func TestSubscribersShareBuffers(t *testing.T) {
-	b := newSubscriptions()
+	subs := newSubscriptions()
 	one, two := &Conn{}, &Conn{}
 	render := func(m *merger) [2][]byte {
 		var w window
-		b.takeWindow(&w)
+		subs.takeWindow(&w)
 		w.planDeliveries()
 		if len(w.deliveries) != 2 {
 			t.Fatalf("%d deliveries, want 2", len(w.deliveries))
@@ -185,22 +185,22 @@ func TestSubscribersShareBuffers(t *testing.T) {
 		return [2][]byte{first, second}
 	}
 	for _, c := range []*Conn{one, two} {
-		b.subscribe(c, "a")
-		b.subscribe(c, "b")
+		subs.subscribe(c, "a")
+		subs.subscribe(c, "b")
 	}
 	frame := []byte("frame")
-	b.publish("a", frame)
+	subs.publish("a", frame)
 	if got := render(&merger{}); &got[0][0] != &frame[0] || &got[1][0] != &frame[0] {
 		t.Error("render copied a single frame, want the published slice")
 	}
-	b.publish("a", frame)
-	b.publish("b", frame)
-	b.publish("a", frame)
+	subs.publish("a", frame)
+	subs.publish("b", frame)
+	subs.publish("a", frame)
 	if got := render(&merger{}); &got[0][0] != &got[1][0] {
 		t.Error("render returned separate buffers for the same topics, want one shared buffer")
 	}
-	b.publish("a", frame)
-	b.publish("b", frame)
+	subs.publish("a", frame)
+	subs.publish("b", frame)
 	m := &merger{bytes: maxMergedBytes}
 	render(m)
 	if m.bytes != 2*len(frame) {
@@ -210,17 +210,17 @@ func TestSubscribersShareBuffers(t *testing.T) {
 
 func TestAllocationsDoNotGrowWithSubscribers(t *testing.T) {
 	allocs := func(conns int) float64 {
-		b := newSubscriptions()
+		subs := newSubscriptions()
 		var w window
 		for range conns {
-			b.subscribe(&Conn{}, "a")
+			subs.subscribe(&Conn{}, "a")
 		}
 		frame := []byte("frame")
 		return testing.AllocsPerRun(100, func() {
 			for range 10 {
-				b.publish("a", frame)
+				subs.publish("a", frame)
 			}
-			b.takeWindow(&w)
+			subs.takeWindow(&w)
 			w.planDeliveries()
 			w.reset()
 		})
@@ -231,22 +231,22 @@ func TestAllocationsDoNotGrowWithSubscribers(t *testing.T) {
 }
 
 func TestSubscriberListShrinks(t *testing.T) {
-	b := newSubscriptions()
+	subs := newSubscriptions()
 	var conns []*Conn
 	for range 4096 {
 		c := &Conn{}
-		b.subscribe(c, "a")
+		subs.subscribe(c, "a")
 		conns = append(conns, c)
 	}
 	for _, c := range conns[10:] {
-		b.unsubscribe(c, "a")
+		subs.unsubscribe(c, "a")
 	}
-	if got := cap(b.topics["a"].subs); got > 64 {
+	if got := cap(subs.topics["a"].subs); got > 64 {
 		t.Errorf("cap(subs) = %d with 10 subscribers left, want at most 64", got)
 	}
-	b.publish("a", []byte("x"))
+	subs.publish("a", []byte("x"))
 	var w window
-	b.takeWindow(&w)
+	subs.takeWindow(&w)
 	w.planDeliveries()
 	if len(w.deliveries) != 10 {
 		t.Errorf("%d deliveries, want 10", len(w.deliveries))

@@ -70,54 +70,54 @@ type laggingCluster struct {
 }
 
 func newLaggingCluster(nodes, entries int, link pipe) *laggingCluster {
-	b := &laggingCluster{cluster: newCluster(nodes, LAN), pipes: map[string]map[string]*pipe{}}
-	b.lagging = b.names[nodes-1]
+	c := &laggingCluster{cluster: newCluster(nodes, LAN), pipes: map[string]map[string]*pipe{}}
+	c.lagging = c.names[nodes-1]
 	for range entries {
-		e := b.append("n0", fmt.Sprintf("%100d", 0))
-		for _, name := range b.names[1 : nodes-1] {
-			b.stores[name].Append(e)
+		e := c.append("n0", fmt.Sprintf("%100d", 0))
+		for _, name := range c.names[1 : nodes-1] {
+			c.stores[name].Append(e)
 		}
 	}
-	for _, from := range b.names {
-		b.pipes[from] = map[string]*pipe{}
-		for _, to := range b.names {
-			b.pipes[from][to] = &pipe{latency: link.latency, rate: link.rate}
+	for _, from := range c.names {
+		c.pipes[from] = map[string]*pipe{}
+		for _, to := range c.names {
+			c.pipes[from][to] = &pipe{latency: link.latency, rate: link.rate}
 		}
-		b.start(from, LAN, 2)
+		c.start(from, LAN, 2)
 	}
-	return b
+	return c
 }
 
 // run advances the time until done returns true, and fails the test if that takes too long.
-func (b *laggingCluster) run(t *testing.T, timeout time.Duration, done func() bool) {
+func (c *laggingCluster) run(t *testing.T, timeout time.Duration, done func() bool) {
 	t.Helper()
-	for end := b.now + timeout; !done(); b.now += time.Millisecond {
-		if b.now >= end {
+	for end := c.now + timeout; !done(); c.now += time.Millisecond {
+		if c.now >= end {
 			t.Fatalf("timed out after %v: %s has %v, n0 has %v",
-				timeout, b.lagging, b.nodes[b.lagging].Have(), b.nodes["n0"].Have())
+				timeout, c.lagging, c.nodes[c.lagging].Have(), c.nodes["n0"].Have())
 		}
-		for _, name := range b.names {
-			for _, from := range b.names {
-				if m, ok := b.pipes[from][name].receive(b.now); ok {
-					b.persist(name, b.nodes[name].Receive(b.now, from, m)...)
+		for _, name := range c.names {
+			for _, from := range c.names {
+				if m, ok := c.pipes[from][name].receive(c.now); ok {
+					c.persist(name, c.nodes[name].Receive(c.now, from, m)...)
 				}
 			}
-			for _, e := range b.nodes[name].Ready(b.now) {
-				b.pipes[name][e.To].send(e.Message)
+			for _, e := range c.nodes[name].Ready(c.now) {
+				c.pipes[name][e.To].send(e.Message)
 			}
 		}
 	}
 }
 
-func (b *laggingCluster) caughtUp() bool {
-	return b.nodes[b.lagging].Have().Covers(b.nodes["n0"].Have())
+func (c *laggingCluster) caughtUp() bool {
+	return c.nodes[c.lagging].Have().Covers(c.nodes["n0"].Have())
 }
 
 // received returns how many entries and bytes were sent to the last node.
-func (b *laggingCluster) received() (entries, bytes int) {
-	for _, outgoing := range b.pipes {
-		entries += outgoing[b.lagging].entries
-		bytes += outgoing[b.lagging].bytes
+func (c *laggingCluster) received() (entries, bytes int) {
+	for _, outgoing := range c.pipes {
+		entries += outgoing[c.lagging].entries
+		bytes += outgoing[c.lagging].bytes
 	}
 	return entries, bytes
 }
@@ -125,19 +125,19 @@ func (b *laggingCluster) received() (entries, bytes int) {
 // A lost message or a restart delays a repair, and costs at most two extra messages.
 func TestRepairResumes(t *testing.T) {
 	for name, injectFault := range map[string]func(*laggingCluster){
-		"lost entries":       func(b *laggingCluster) { b.pipes["n0"][b.lagging].toDrop = 2 },
-		"lost answers":       func(b *laggingCluster) { b.pipes[b.lagging]["n0"].toDrop = 2 },
-		"restarted receiver": func(b *laggingCluster) { b.start(b.lagging, LAN, 3) },
-		"restarted sender":   func(b *laggingCluster) { b.start("n0", LAN, 3) },
+		"lost entries":       func(c *laggingCluster) { c.pipes["n0"][c.lagging].toDrop = 2 },
+		"lost answers":       func(c *laggingCluster) { c.pipes[c.lagging]["n0"].toDrop = 2 },
+		"restarted receiver": func(c *laggingCluster) { c.start(c.lagging, LAN, 3) },
+		"restarted sender":   func(c *laggingCluster) { c.start("n0", LAN, 3) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newLaggingCluster(2, 20_000, pipe{latency: time.Millisecond, rate: 1_000_000})
-			halfDone := func() bool { return len(b.delivered[b.lagging]) > 10_000 }
-			b.run(t, 3*time.Second, halfDone)
-			injectFault(b)
-			b.run(t, 6*time.Second, b.caughtUp)
-			entries, _ := b.received()
-			t.Logf("%v, %d entries", b.now, entries)
+			c := newLaggingCluster(2, 20_000, pipe{latency: time.Millisecond, rate: 1_000_000})
+			halfDone := func() bool { return len(c.delivered[c.lagging]) > 10_000 }
+			c.run(t, 3*time.Second, halfDone)
+			injectFault(c)
+			c.run(t, 6*time.Second, c.caughtUp)
+			entries, _ := c.received()
+			t.Logf("%v, %d entries", c.now, entries)
 			if entries > 28_000 { // two extra messages hold 8,000 entries
 				t.Errorf("%d entries were sent to repair 20,000, want at most 28,000", entries)
 			}
