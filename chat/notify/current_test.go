@@ -18,7 +18,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// wantTexts compares the texts of the pushes, and then of the webhook events, since the last call.
+// wantTexts checks the texts of the notifications since the last call. It lists the pushes first,
+// and then the webhook events.
 func (c *cluster) wantTexts(when string, want ...string) {
 	c.t.Helper()
 	pushes, hooks := c.network.takeRequests()
@@ -68,10 +69,10 @@ func TestEveryWebhookAttemptReadsTheMessage(t *testing.T) {
 		c.network.respondToHook = func(w http.ResponseWriter) {
 			requests++
 			switch requests {
-			case 1: // for the first message
+			case 1: // the attempt for the first message
 				c.chat.edit("m0001", "")
 				w.WriteHeader(http.StatusServiceUnavailable)
-			case 2: // for the second, while the third is already due
+			case 2: // the attempt for the second message, while the third is already due
 				c.chat.edit("m0003", "edited")
 			}
 		}
@@ -90,7 +91,8 @@ func TestEveryWebhookAttemptReadsTheMessage(t *testing.T) {
 	})
 }
 
-// A logout counts even if it happened while chat was down, and only for that session's browser.
+// A logout removes the subscription of that session's browser and no other, even if it happened
+// while chat was down.
 func TestLogoutRemovesSubscription(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
@@ -133,7 +135,8 @@ func TestRetryStopsWithTheSubscription(t *testing.T) {
 	}
 }
 
-// A subscription is not removed for its old session if a new one has just registered it.
+// If a new session registers a browser while the old session is being checked, the end of the old
+// session does not remove the subscription.
 func TestLoginDuringSessionCheck(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		n := c.open("n1")
@@ -165,8 +168,9 @@ func TestPushWhenSessionCheckFails(t *testing.T) {
 	})
 }
 
-// In this data directory of 69627d4, junho subscribed browser 1 and got one push. The subscription
-// has no session, so its pushes contain nothing private until it is registered again.
+// In this data directory, written by commit 69627d4, junho subscribed browser 1 and got one push.
+// The subscription has no session, so its pushes contain nothing private until it is registered
+// again.
 func TestOldSubscriptionGetsNoPrivateData(t *testing.T) {
 	const key = "BIjNhcmfvsEL8epXGe4p1GQ8qrEEYFctzDHMu4XicCCzeMiZiX85j8HB98VAYaodwjok9gPSQLpsEC8NJ30iEz4"
 	dir := servetest.Stored(t, "testdata/69627d4.tar.gz")
@@ -196,7 +200,8 @@ func TestOldSubscriptionGetsNoPrivateData(t *testing.T) {
 	})
 }
 
-// A snapshot of 69627d4 has subscriptions without a session, and events with a text.
+// A snapshot written by commit 69627d4 has subscriptions without a session, and events with a text.
+// The next snapshot must not contain those texts.
 func TestOldSnapshotLosesTexts(t *testing.T) {
 	const browsers = `"browsers":{"junho":[{"endpoint":"https://push.example/1","keys":{"p256dh":"p","auth":"a"}}]}`
 	const event = `{"id":"m1","room":"r1","from":"minji",%s"at":1,"users":["junho"]}`
@@ -249,7 +254,8 @@ func TestRejectionIsExplained(t *testing.T) {
 	}
 }
 
-// An older process sends the stored text, so a decision waits until the message can be read.
+// In the old format, a decision must contain the message's text, because an older process sends
+// that text to its webhooks. The decision therefore waits until the message can be read.
 func TestStoredTextAfterFailedRead(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		config := c.config("n1")

@@ -62,7 +62,8 @@ func TestDeletedUsersLoseSubscriptions(t *testing.T) {
 	}
 }
 
-// An older process would stop at an entry with the feed's position.
+// The notifier does not follow auth's feed until the upgrade is confirmed, because an older process
+// cannot read the log entries that store the feed's position.
 func TestFeedWaitsForConfirmedUpgrade(t *testing.T) {
 	simulate(t, func(t *testing.T, c *cluster) {
 		var confirmed atomic.Bool

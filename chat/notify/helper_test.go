@@ -166,8 +166,8 @@ func (a *fakeAuth) client() *verify.Sessions {
 	return verify.NewSessions(&url.URL{Scheme: "http", Host: "auth.example"}, roundTripper(handle))
 }
 
-// fakeNetwork is a transport that plays the push services and a webhook in memory, so that tests
-// can use virtual time.
+// fakeNetwork is a transport that simulates the push services and a webhook in memory, so that
+// tests can use virtual time.
 type fakeNetwork struct {
 	t             *testing.T
 	browsers      map[string]*webpushtest.Browser          // by path

@@ -160,6 +160,7 @@ func TestBrowserOwnershipAndLimit(t *testing.T) {
 			slices.Sort(paths)
 			return paths
 		}
+		// Browsers 0 and 1 were the oldest and were removed, and browser 5 now belongs to sora.
 		if diff := cmp.Diff(strings.Fields("10 11 2 3 4 6 7 8 9"), pushedBrowsers("junho")); diff != "" {
 			t.Errorf("junho's browsers (-want +got):\n%s", diff)
 		}

@@ -181,7 +181,7 @@ const (
 var benchFrame = sse.Append(nil, "0123456789", "message", bytes.Repeat([]byte{'x'}, 200-15-15-8))
 
 // fanOut publishes from eight goroutines for about d, and returns the deliveries per second. The
-// publishers stay at most ahead events in front of the clients.
+// publishers wait if they are more than maxLead events ahead of the clients.
 func fanOut(b *testing.B, clients *clientProcess, d time.Duration, maxLead int, publish func(publisher int)) float64 {
 	b.Helper()
 	var mu sync.Mutex
@@ -311,7 +311,8 @@ func BenchmarkIdle(b *testing.B) {
 	}
 }
 
-// benchIdle returns bytes per stream.
+// benchIdle opens idle streams with the given number of subscriptions each, and returns the memory
+// per stream in bytes.
 func benchIdle(b *testing.B, topics int) (inUse, rss float64) {
 	const streams = 5000
 	h := New(context.Background(), Config{})

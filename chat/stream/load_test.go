@@ -31,7 +31,7 @@ func TestOrderUnderLoad(t *testing.T) {
 		var conns [streams]*Conn
 		var got [streams]strings.Builder
 		var readers sync.WaitGroup
-		published := make(chan struct{}) // half of the readers wait for it
+		published := make(chan struct{}) // half of the readers start only after this is closed
 		for i := range conns {
 			c, client := fx.start()
 			conns[i] = c

@@ -24,7 +24,7 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 )
 
-// manualClock is a fake clock that only advance moves.
+// manualClock is a fake clock that moves only when advance is called.
 type manualClock struct {
 	mu         sync.Mutex
 	timerAdded *sync.Cond
@@ -129,7 +129,7 @@ type testClient struct {
 	buf *bufio.Reader
 }
 
-// dial sends a request.
+// dial connects to the server and sends a raw HTTP request.
 func (fx *fixture) dial(request string) *testClient {
 	fx.Helper()
 	nc, err := net.Dial("tcp", fx.srv.Listener.Addr().String())
@@ -256,7 +256,9 @@ func TestUncorkWritesReplayBeforeQueuedEvents(t *testing.T) {
 		c, client := fx.open("a")
 		_, other := fx.start("a")
 		fx.publish("a", "1", "a", "2")
-		other.wantEvents("1", "2") // so the same flush has reached the corked stream, or is about to
+		// Once the other stream has the events, the same flush has reached the corked stream or is
+		// about to.
+		other.wantEvents("1", "2")
 		c.Uncork(data("replayed"))
 		c.Uncork(data("again"))
 		client.readHead()
@@ -325,7 +327,8 @@ func TestEventsInOneWindowShareAWrite(t *testing.T) {
 	clock.advance(time.Second)
 	one.wantEvents("last")
 	two.wantEvents("last")
-	after := fx.hub.Stats() // the flush before "last" is counted
+	// The first stream has received "last", so at least the flush before that has been counted.
+	after := fx.hub.Stats()
 	if n := after.Flushes - before.Flushes; n < 1 || n > 3 {
 		t.Errorf("%d flushes, want 1 to 3", n)
 	}
@@ -557,7 +560,7 @@ func TestShutdownDuringAccept(t *testing.T) {
 	}
 }
 
-// Presence updates are published from onClose. During shutdown, Publish must not block there
+// Chat publishes presence updates from onClose. During shutdown, Publish must not block there
 // waiting for a flush that never comes.
 func TestOnCloseMayPublish(t *testing.T) {
 	hub := New(context.Background(), Config{WindowBytes: 1})

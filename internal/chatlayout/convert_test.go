@@ -100,7 +100,7 @@ func wantEntries(t *testing.T, slots [][]byte, want []gossip.Entry) {
 }
 
 // TestRoundTrip converts a gossip log with an oversized slot, adds shards, and converts the result
-// back and forth. None of the data is a valid event.
+// back and forth. The entries do not contain valid events, which must not matter to Convert.
 func TestRoundTrip(t *testing.T) {
 	entries := []gossip.Entry{{Origin: n2, Seq: 1, Data: []byte("first")}}
 	for seq := range uint64(20) {
@@ -177,6 +177,7 @@ func TestRejectedSources(t *testing.T) {
 	valid := encodeSlots(entry(n1, 1), entry(n1, 2))
 	other := encodeSlots(entry(n2, 1))
 	huge := encodeEntries(gossip.Entry{Origin: n1, Seq: 1, Data: make([]byte, live.LargeBatchBytes)})
+	// Each key is a part of the expected error message.
 	for want, from := range map[string]*store.Source{
 		"`chat erase` was interrupted": files(OldGossipLog, valid),
 		"no batch header":              files(GossipLog, [][]byte{[]byte("junk")}),

@@ -281,8 +281,8 @@ func TestEarlyEntriesAreHeldInBoundedBuffer(t *testing.T) {
 	}
 }
 
-// A large gap of entries that depend on each other across origins is repaired in small messages. The
-// receiver must be able to make progress with each of them.
+// A node lacks many entries that depend on each other across origins, and gets them in small
+// messages. It must be able to make progress with each message.
 func TestRepairInSmallMessages(t *testing.T) {
 	profile := LAN
 	profile.MessageBytes = 600
@@ -338,7 +338,7 @@ func TestPersistedTooMuchPanics(t *testing.T) {
 	newCluster(2, LAN).nodes["n0"].Persisted(0, 1)
 }
 
-// While n1 has pending entries of n0, its vector must not confirm n0's restored log.
+// While n1 has pending entries from n0, its vector must not confirm n0's restored log.
 func TestNoConfirmationWhileEntriesArePending(t *testing.T) {
 	c := newCluster(2, LAN)
 	c.run(time.Second)

@@ -15,7 +15,7 @@ type pipe struct {
 	queue     []Message
 	arrivesAt time.Duration // when the first queued message arrives; 0 if it is not in flight
 	toDrop    int           // how many more answers or messages with entries to drop
-	entries   int           // sent so far
+	entries   int           // entries sent so far
 	bytes     int
 }
 
@@ -66,7 +66,7 @@ func (p *pipe) receive(now time.Duration) (m Message, ok bool) {
 type laggingCluster struct {
 	*cluster
 	lagging string
-	pipes   map[string]map[string]*pipe // from, to
+	pipes   map[string]map[string]*pipe // by sender and receiver
 }
 
 func newLaggingCluster(nodes, entries int, link pipe) *laggingCluster {

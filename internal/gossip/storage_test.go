@@ -19,6 +19,7 @@ func TestMemoryStorage(t *testing.T) {
 		}
 		return out
 	}
+	// check takes the arguments of Entries, followed by the expected sequence numbers.
 	check := func(after uint64, maxBytes int, want ...uint64) {
 		t.Helper()
 		if diff := cmp.Diff(want, seqs(s.Entries(a, after, maxBytes))); diff != "" {
