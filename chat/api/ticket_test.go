@@ -66,7 +66,8 @@ func TestTicketRedeem(t *testing.T) {
 func TestTicketIsAcceptedOnlyOnce(t *testing.T) {
 	for _, skew := range []time.Duration{0, maxClockSkew, -ticketLifetime / 2} {
 		clock := &fakeClock{start}
-		issuerClock, redeemer := &fakeClock{start.Add(skew)}, NewTickets([]byte(sharedSecret), clock.now)
+		issuerClock := &fakeClock{start.Add(skew)}
+		redeemer := NewTickets([]byte(sharedSecret), clock.now)
 		issuer := NewTickets([]byte(sharedSecret), issuerClock.now)
 		for wait := time.Duration(0); wait < 3*replayWindow; wait += 7 * time.Second {
 			clock.Time, issuerClock.Time = clock.Add(wait), issuerClock.Add(wait)
@@ -79,7 +80,8 @@ func TestTicketIsAcceptedOnlyOnce(t *testing.T) {
 				clock.Time, issuerClock.Time = clock.Add(time.Second), issuerClock.Add(time.Second)
 			}
 			if accepted != 1 {
-				t.Errorf("with the issuer's clock %v ahead, after waiting %v: the ticket was accepted %d times, want 1", skew, wait, accepted)
+				t.Errorf("with the issuer's clock %v ahead, after waiting %v: "+
+					"the ticket was accepted %d times, want 1", skew, wait, accepted)
 			}
 		}
 	}

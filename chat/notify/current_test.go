@@ -178,7 +178,8 @@ func TestOldSubscriptionGetsNoPrivateData(t *testing.T) {
 		n := c.openFiles(dir)
 		browsers, events := n.browsers("junho"), n.progress().Events
 		if n.Key() != key || len(browsers) != 1 || len(events) != 1 {
-			t.Fatalf("stored data has key %s, browsers %+v, events %+v; want the known key, one browser and one event", n.Key(), browsers, events)
+			t.Fatalf("stored data has key %s, browsers %+v, events %+v; "+
+				"want the known key, one browser and one event", n.Key(), browsers, events)
 		}
 		advance(time.Minute)
 

@@ -84,8 +84,8 @@ func TestMessagesAreSkippedWithoutSubscribers(t *testing.T) {
 		c.subscribe(n, "junho", 1)
 		c.chat.post("junho")
 		advance(time.Minute)
-		if pushes, _ := c.network.takeRequests(); len(pushes) == 0 ||
-			!strings.Contains(pushes[len(pushes)-1].Text, "text 101") || len(pushes) > 5 {
+		pushes, _ := c.network.takeRequests()
+		if len(pushes) == 0 || len(pushes) > 5 || !strings.Contains(pushes[len(pushes)-1].Text, "text 101") {
 			t.Errorf("after subscribing: got pushes %+v, want 1 to 5 that end with text 101", pushes)
 		}
 	})
@@ -131,8 +131,8 @@ func TestExactlyOnePushAcrossRestarts(t *testing.T) {
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Errorf("seed %d: pushes (-want +got):\n%s", seed, diff)
 			}
-			if keys := []string{processes[0].Key(), processes[1].Key(),
-				processes[2].Key()}; keys[0] != keys[1] || keys[1] != keys[2] {
+			keys := []string{processes[0].Key(), processes[1].Key(), processes[2].Key()}
+			if keys[0] != keys[1] || keys[1] != keys[2] {
 				t.Errorf("the processes have the keys %q, want the same key", keys)
 			}
 		})
@@ -248,7 +248,8 @@ func TestOldMessagesAndLostPositionAreSkipped(t *testing.T) {
 		advance(time.Minute)
 		c.open("n2")
 		advance(time.Minute)
-		if pushes, _ := c.network.takeRequests(); len(pushes) != 1 || !strings.Contains(pushes[0].Text, "text 2") {
+		pushes, _ := c.network.takeRequests()
+		if len(pushes) != 1 || !strings.Contains(pushes[0].Text, "text 2") {
 			t.Errorf("after an hour: %+v, want the second message", pushes)
 		}
 		c.chat.mu.Lock()
@@ -258,7 +259,8 @@ func TestOldMessagesAndLostPositionAreSkipped(t *testing.T) {
 		advance(time.Minute)
 		c.chat.post("junho")
 		advance(time.Minute)
-		if pushes, _ := c.network.takeRequests(); len(pushes) != 1 || !strings.Contains(pushes[0].Text, "text 4") {
+		pushes, _ = c.network.takeRequests()
+		if len(pushes) != 1 || !strings.Contains(pushes[0].Text, "text 4") {
 			t.Errorf("after the position was lost: %+v, want the fourth message", pushes)
 		}
 	})
@@ -293,8 +295,8 @@ func TestWebhookTextHasNoNUL(t *testing.T) {
 	var got struct{ Data unseenData }
 	chat := newFakeChat()
 	chat.edit("m1", "a\x00b")
-	e, _, _ := webhookSource{&Notifier{config: Config{Chat: chat}}}.
-		render(&event{ID: "m1", Users: []string{"junho"}}, "1")
+	source := webhookSource{&Notifier{config: Config{Chat: chat}}}
+	e, _, _ := source.render(&event{ID: "m1", Users: []string{"junho"}}, "1")
 	body := e.Body
 	if err := json.Unmarshal(body, &got); err != nil || got.Data.Text != "a\uFFFDb" {
 		t.Errorf("the webhook body is %s (error %v), want the NUL replaced by U+FFFD", body, err)

@@ -38,14 +38,17 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 				Endpoint: "https://push.example/" + rapid.StringMatching("[a-m]").Draw(t, "browser"),
 			}
 			s.Keys.Auth = rapid.SampledFrom([]string{"x", "y"}).Draw(t, "auth")
+			kinds := []string{"begin", "subscribe", "subscribe", "unsubscribe", "gone", "logout", "tell"}
 			c := command{
-				Kind: rapid.SampledFrom([]string{"begin", "subscribe", "subscribe", "unsubscribe",
-					"gone", "logout", "tell"}).Draw(t, "kind"),
-				User:    rapid.SampledFrom([]string{"junho", "sora"}).Draw(t, "user"),
-				Session: rapid.SampledFrom([]string{"", "s1", "s2"}).Draw(t, "session"),
-				ID:      subscriptionID(s), Subscription: &s, Key: []byte{1}, From: r.Position,
-				To:     fmt.Sprint(len(log)),
-				Events: []event{{ID: fmt.Sprint(len(log)), Users: []string{"junho"}}},
+				Kind:         rapid.SampledFrom(kinds).Draw(t, "kind"),
+				User:         rapid.SampledFrom([]string{"junho", "sora"}).Draw(t, "user"),
+				Session:      rapid.SampledFrom([]string{"", "s1", "s2"}).Draw(t, "session"),
+				ID:           subscriptionID(s),
+				Subscription: &s,
+				Key:          []byte{1},
+				From:         r.Position,
+				To:           fmt.Sprint(len(log)),
+				Events:       []event{{ID: fmt.Sprint(len(log)), Users: []string{"junho"}}},
 			}
 			if p := r.Prepare(sharedlog.Position{}, []command{c})[0]; !p.Done {
 				b := &sharedlog.Batch{Commands: []sharedlog.Command{{Data: p.Commands[0]}}}
@@ -61,8 +64,9 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 			for _, b := range log[slot:] {
 				restored.Apply(b)
 			}
-			if diff := cmp.Diff(snapshotJSON(t, r), snapshotJSON(t, restored)); diff != "" ||
-				!cmp.Equal(r.users, restored.users) && len(r.users) > 0 {
+			diff := cmp.Diff(snapshotJSON(t, r), snapshotJSON(t, restored))
+			usersDiffer := len(r.users) > 0 && !cmp.Equal(r.users, restored.users)
+			if diff != "" || usersDiffer {
 				t.Fatalf("snapshot after %d of %d slots, and the rest (-replay +snapshot):\n%s",
 					slot, len(log), diff)
 			}
@@ -97,14 +101,16 @@ func TestFirstDecisionWinsAndOldEventsExpire(t *testing.T) {
 	manyUsers := make([]string, maxRecipients/4)
 	chat.edit("m1", "text")
 	for i := range 6 {
-		chat.edit(fmt.Sprint("m", i+2), "text")
-		if err := decide(fmt.Sprint(i+2), fmt.Sprint(i+3),
-			event{ID: fmt.Sprint("m", i+2), Users: manyUsers}); err != nil {
+		id := fmt.Sprint("m", i+2)
+		chat.edit(id, "text")
+		err := decide(fmt.Sprint(i+2), fmt.Sprint(i+3), event{ID: id, Users: manyUsers})
+		if err != nil {
 			t.Error(err)
 		}
 	}
 	if p := n.progress(); len(p.Events) != 4 || p.Recipients != maxRecipients || source.End() != "7" {
-		t.Errorf("retained %d events with %d users, End() = %s; want 4 events, maxRecipients users and 7", len(p.Events), p.Recipients, source.End())
+		t.Errorf("retained %d events with %d users, End() = %s; want 4 events, maxRecipients users and 7",
+			len(p.Events), p.Recipients, source.End())
 	}
 	if _, _, err := source.Events("2", 10); !errors.Is(err, outbox.ErrGone) {
 		t.Errorf("Events(2) for a dropped event = %v, want ErrGone", err)

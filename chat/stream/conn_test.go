@@ -36,8 +36,14 @@ func (s *partialSock) write(p []byte) (int, error) {
 
 func (s *partialSock) close(bool) { s.closed++ }
 
-// A connScript lists the events of one connection. A positive step delivers that many bytes, 0
-// makes the socket writable, -1 sends a heartbeat, and -2 calls Uncork.
+// These are the steps of a connScript that deliver nothing.
+const (
+	stepWritable  = 0 // the socket becomes writable
+	stepHeartbeat = -1
+	stepUncork    = -2
+)
+
+// A connScript lists the events of one connection. A positive step delivers that many bytes.
 type connScript struct {
 	steps       []int
 	writeLimits []int
@@ -46,8 +52,8 @@ type connScript struct {
 var connScripts = rapid.Custom(func(t *rapid.T) connScript {
 	size := rapid.OneOf(rapid.IntRange(1, 50), rapid.IntRange(writeBufferBytes/3, writeBufferBytes*2))
 	return connScript{
-		rapid.SliceOfN(rapid.OneOf(size, rapid.IntRange(-2, 0)), 1, 30).Draw(t, "steps"),
-		rapid.SliceOfN(rapid.OneOf(rapid.IntRange(0, 20), size), 0, 40).Draw(t, "takes"),
+		steps:       rapid.SliceOfN(rapid.OneOf(size, rapid.IntRange(stepUncork, stepWritable)), 1, 30).Draw(t, "steps"),
+		writeLimits: rapid.SliceOfN(rapid.OneOf(rapid.IntRange(0, 20), size), 0, 40).Draw(t, "limits"),
 	}
 })
 
@@ -77,14 +83,14 @@ func checkConnScript(s connScript, skip int) error {
 	var stats localCounters
 	for _, step := range s.steps {
 		switch step {
-		case 0:
+		case stepWritable:
 			writable()
-		case -1:
+		case stepHeartbeat:
 			if !c.corked && len(c.queue) == 0 {
 				want = append(want, heartbeatFrame...)
 			}
 			c.sendHeartbeat()
-		case -2:
+		case stepUncork:
 			uncork("first,")
 		default:
 			frames := make([]byte, step)

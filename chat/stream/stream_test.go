@@ -101,8 +101,14 @@ func newFixture(t *testing.T, cfg Config) *fixture {
 		cfg.Heartbeat = cmp.Or(cfg.Heartbeat, 1000*time.Hour)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	fx := &fixture{T: t, hub: New(ctx, cfg), cancel: cancel,
-		opened: make(chan *Conn, 100), closed: make(chan *Conn, 100), failed: make(chan error, 100)}
+	fx := &fixture{
+		T:      t,
+		hub:    New(ctx, cfg),
+		cancel: cancel,
+		opened: make(chan *Conn, 100),
+		closed: make(chan *Conn, 100),
+		failed: make(chan error, 100),
+	}
 	fx.srv = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		w.Header().Set("X-Test", "yes")
 		c, err := fx.hub.Accept(w, req, func(c *Conn) { fx.closed <- c })
@@ -614,8 +620,8 @@ func TestStreamLimit(t *testing.T) {
 
 func TestAcceptRejectsInvalidRequests(t *testing.T) {
 	fx := newFixture(t, Config{})
-	if res := fx.dial("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n").
-		readHead(); res.StatusCode != 503 {
+	post := fx.dial("POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n\r\n")
+	if res := post.readHead(); res.StatusCode != 503 {
 		t.Errorf("POST returned %s, want 503", res.Status)
 	}
 	if err := <-fx.failed; !errors.Is(err, ErrMethod) {
@@ -629,8 +635,8 @@ func TestAcceptRejectsInvalidRequests(t *testing.T) {
 	if n, _ := io.Copy(io.Discard, pipelined.buf); n > 0 {
 		t.Errorf("read %d bytes in response to pipelined requests, want none", n)
 	}
-	if _, err := fx.hub.Accept(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil),
-		nil); !errors.Is(err, http.ErrNotSupported) {
+	_, err := fx.hub.Accept(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil), nil)
+	if !errors.Is(err, http.ErrNotSupported) {
 		t.Errorf("Accept(not a connection) = %v, want ErrNotSupported", err)
 	}
 	if s := fx.hub.Stats(); s.Streams != 0 {

@@ -180,7 +180,8 @@ func TestSubscribersShareBuffers(t *testing.T) {
 		first, n := m.render(&w.deliveries[0])
 		second, k := m.render(&w.deliveries[1])
 		if n != k || string(first) != string(second) {
-			t.Errorf("two streams with the same topics got %q (%d events) and %q (%d events), want the same", first, n, second, k)
+			t.Errorf("two streams with the same topics got %q (%d events) and %q (%d events), want the same",
+				first, n, second, k)
 		}
 		return [2][]byte{first, second}
 	}

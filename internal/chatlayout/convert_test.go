@@ -84,7 +84,8 @@ func wantEntries(t *testing.T, slots [][]byte, want []gossip.Entry) {
 		b, err := sharedlog.DecodeBatch(data)
 		testcheck.NoError(t, err)
 		if len(data) > live.LargeBatchBytes || b.Ahead != 0 || b.Time != int64(b.Slot) {
-			t.Errorf("slot %d has %d bytes, the time %d and the correction %d; want at most LargeBatchBytes, the slot number and 0",
+			t.Errorf("slot %d has %d bytes, the time %d and the correction %d; "+
+				"want at most LargeBatchBytes, the slot number and 0",
 				b.Slot, len(data), b.Time, b.Ahead)
 		}
 		for _, c := range b.Commands {
@@ -118,7 +119,8 @@ func TestRoundTrip(t *testing.T) {
 	wantEntries(t, logs[ImportedLog], entries)
 	wantSettings := map[string]string{"other": "x", "shards": "imported slots=11,incarnation=9"}
 	if !shared.Shared || len(logs) != 2 || shared.Logs[0] != notify || !cmp.Equal(shared.Settings, wantSettings) {
-		t.Fatalf("Convert to a shared store = %+v, want the imported and notify logs, and the import in its settings", shared)
+		t.Fatalf("Convert to a shared store = %+v, "+
+			"want the imported and notify logs, and the import in its settings", shared)
 	}
 	_, again, err := convertAll(t, files)
 	if err != nil || !cmp.Equal(logs, again, cmp.Comparer(bytes.Equal)) {
@@ -197,7 +199,7 @@ func TestRejectedSources(t *testing.T) {
 	} {
 		_, _, err := convertAll(t, from)
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got the error %v, want %q", err, want)
+			t.Errorf("Convert returned the error %v, want one that contains %q", err, want)
 		}
 	}
 }

@@ -30,9 +30,15 @@ var (
 	})
 	genMessage = rapid.Custom(func(t *rapid.T) Message {
 		flag := func(name string) bool { return rapid.Bool().Draw(t, name) }
-		m := Message{Sender: rapid.Uint64().Draw(t, "sender"), Heard: rapid.Uint64().Draw(t, "heard"),
-			Ask:    flag("ask"),
-			Answer: flag("answer"), Relay: flag("relay"), Hub: flag("hub"), HasHash: flag("hash")}
+		m := Message{
+			Sender:  rapid.Uint64().Draw(t, "sender"),
+			Heard:   rapid.Uint64().Draw(t, "heard"),
+			Ask:     flag("ask"),
+			Answer:  flag("answer"),
+			Relay:   flag("relay"),
+			Hub:     flag("hub"),
+			HasHash: flag("hash"),
+		}
 		if m.HasHash {
 			m.Hash = rapid.Uint64().Draw(t, "hash")
 		}
@@ -102,7 +108,8 @@ func TestVectorText(t *testing.T) {
 func TestVectorCoversAndMerge(t *testing.T) {
 	a, b := Vector{{"n1", 1}: 2, {"n2", 1}: 5}, Vector{{"n1", 1}: 3}
 	if a.Covers(b) || b.Covers(a) || !a.Covers(nil) || Vector(nil).Covers(a) {
-		t.Errorf("Covers for %q and %q: want neither to cover the other, and the first to cover nil but not vice versa", a, b)
+		t.Errorf("Covers for %q and %q: want neither to cover the other, "+
+			"and the first to cover nil but not vice versa", a, b)
 	}
 	merged := a.Clone()
 	merged.Merge(b)

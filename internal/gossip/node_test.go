@@ -27,8 +27,13 @@ type packet struct {
 }
 
 func newCluster(size int, profile Profile) *cluster {
-	c := &cluster{latency: 10 * time.Millisecond, nodes: map[string]*Node{}, stores: map[string]*MemoryStorage{},
-		delivered: map[string][]Entry{}, isCut: func(string, string) bool { return false }}
+	c := &cluster{
+		latency:   10 * time.Millisecond,
+		nodes:     map[string]*Node{},
+		stores:    map[string]*MemoryStorage{},
+		delivered: map[string][]Entry{},
+		isCut:     func(string, string) bool { return false },
+	}
 	for i := range size {
 		c.names = append(c.names, fmt.Sprintf("n%d", i))
 	}
@@ -40,9 +45,15 @@ func newCluster(size int, profile Profile) *cluster {
 }
 
 func (c *cluster) start(name string, profile Profile, incarnation uint64) {
-	c.nodes[name] = New(Config{Self: name, Peers: c.names, Incarnation: incarnation,
-		Restored: c.stores[name].Vector(),
-		Storage:  c.stores[name], Profile: profile, Rand: rand.New(rand.NewPCG(incarnation, uint64(len(name))))})
+	c.nodes[name] = New(Config{
+		Self:        name,
+		Peers:       c.names,
+		Incarnation: incarnation,
+		Restored:    c.stores[name].Vector(),
+		Storage:     c.stores[name],
+		Profile:     profile,
+		Rand:        rand.New(rand.NewPCG(incarnation, uint64(len(name)))),
+	})
 }
 
 func (c *cluster) append(name, data string) Entry {
@@ -77,7 +88,7 @@ func (c *cluster) run(d time.Duration) {
 				c.sent++
 				if !c.isCut(name, e.To) {
 					c.inFlight = append(c.inFlight, packet{
-						c.now + c.latency, name, e.To, e.Message.AppendBinary(nil),
+						at: c.now + c.latency, from: name, to: e.To, data: e.Message.AppendBinary(nil),
 					})
 				}
 			}

@@ -250,7 +250,9 @@ func CutMajoritiesRing(r *rand.Rand, nodes []string) Cut {
 
 // leastConnected returns a random node among those that have the fewest links and are not excluded.
 // It returns "" if there is none.
-func leastConnected(r *rand.Rand, nodes []string, reachable map[string][]string, excluded []string) string {
+func leastConnected(
+	r *rand.Rand, nodes []string, reachable map[string][]string, excluded []string,
+) string {
 	var best []string
 	for _, node := range nodes {
 		if slices.Contains(excluded, node) {

@@ -60,9 +60,14 @@ func TestHashCoversEveryField(t *testing.T) {
 	if base != hash(1, "send", "a", "b", "x") {
 		t.Error("equal notes have different hashes")
 	}
-	for _, other := range []uint64{hash(2, "send", "a", "b", "x"), hash(1, "drop", "a", "b", "x"),
+	for _, other := range []uint64{
+		hash(2, "send", "a", "b", "x"),
+		hash(1, "drop", "a", "b", "x"),
 		hash(1, "send", "b", "a", "x"),
-		hash(1, "send", "ab", "", "x"), hash(1, "send", "a", "b", "y"), New(1, nil).Hash()} {
+		hash(1, "send", "ab", "", "x"),
+		hash(1, "send", "a", "b", "y"),
+		New(1, nil).Hash(),
+	} {
 		if other == base {
 			t.Error("different notes have equal hashes")
 		}
@@ -98,8 +103,10 @@ func TestPartitions(t *testing.T) {
 				"minority-third": {CutMinorityThird(r, nodes), (n - 1) / 3},
 				"majority":       {CutMajority(r, nodes), n / 2},
 			} {
-				if pairs, symmetric := countCutLinks(c.cut); pairs != 2*c.side*(n-c.side) || !symmetric {
-					t.Fatalf("%s of %d nodes, seed %d: %d pairs cut, symmetric %v; want %d and true: %v", name, n, seed, pairs, symmetric, 2*c.side*(n-c.side), c.cut)
+				pairs, symmetric := countCutLinks(c.cut)
+				if want := 2 * c.side * (n - c.side); pairs != want || !symmetric {
+					t.Fatalf("%s of %d nodes, seed %d: %d pairs cut, symmetric %v; want %d and true: %v",
+						name, n, seed, pairs, symmetric, want, c.cut)
 				}
 			}
 			if n >= 2 {
@@ -117,7 +124,9 @@ func TestPartitions(t *testing.T) {
 func checkRing(t *testing.T, c Cut, n int) {
 	t.Helper()
 	pairs, symmetric := countCutLinks(c)
-	if n <= 5 && pairs != n*(n-n/2-1) || symmetric != (n != 3) {
+	wrongCount := n <= 5 && pairs != n*(n-n/2-1)
+	wantSymmetric := n != 3
+	if wrongCount || symmetric != wantSymmetric {
 		t.Fatalf("ring of %d nodes has the wrong shape: %d pairs cut, symmetric %v: %v", n, pairs, symmetric, c)
 	}
 	for node, blocked := range c {
@@ -150,9 +159,11 @@ func TestInject(t *testing.T) {
 		{At: 8, For: 1, Kind: FullDisk, Nodes: []string{"c"}},
 	})
 	w.Run(9)
-	if diff := cmp.Diff([]string{"kill a rolled back", "kill b rolled back", "pause c",
-		"disk c 5ns false", "start a", "start b",
-		"resume c", "disk c 0s false", "disk c 0s true", "disk c 0s false"}, target.got); diff != "" {
+	want := []string{
+		"kill a rolled back", "kill b rolled back", "pause c", "disk c 5ns false",
+		"start a", "start b", "resume c", "disk c 0s false", "disk c 0s true", "disk c 0s false",
+	}
+	if diff := cmp.Diff(want, target.got); diff != "" {
 		t.Errorf("faults mismatch (-want +got):\n%s", diff)
 	}
 }
@@ -190,17 +201,19 @@ func TestNetworkFaults(t *testing.T) {
 	wantCount("loss", during(Fault{Kind: Loss, Probability: 0.5}), 700, 800)
 	wantCount("duplication", during(Fault{Kind: Duplication, Probability: 0.5}), 1200, 1300)
 	partitioned := during(Fault{Kind: Partition, Cut: Cut{"b": {"a"}}})
-	if i := slices.IndexFunc(partitioned,
-		func(at time.Duration) bool { return at >= 200*time.Millisecond }); partitioned[i] != 700*time.Millisecond {
-		t.Errorf("the first message after the partition arrived at %v, want 700ms, because messages in flight at its end are delivered", partitioned[i])
+	i := slices.IndexFunc(partitioned, func(at time.Duration) bool { return at >= 200*time.Millisecond })
+	if partitioned[i] != 700*time.Millisecond {
+		t.Errorf("the first message after the partition arrived at %v, want 700ms, "+
+			"because messages in flight at its end are delivered", partitioned[i])
 	}
-	if slow := during(Fault{Kind: Slowness, Probability: 1,
-		Delay: time.Second}); slow[len(slow)-1] != 1710*time.Millisecond {
+	slow := during(Fault{Kind: Slowness, Probability: 1, Delay: time.Second})
+	if slow[len(slow)-1] != 1710*time.Millisecond {
 		t.Errorf("slowness: the last message arrived at %v, want 1.71s", slow[len(slow)-1])
 	}
-	if late := during(Fault{Kind: Reordering, Probability: 0.5,
-		Delay: time.Second}); len(late) != 1000 || late[999] < 1100*time.Millisecond {
-		t.Errorf("reordering: %d messages arrived, the last at %v; want 1000, the last at 1.1s or later", len(late), late[len(late)-1])
+	late := during(Fault{Kind: Reordering, Probability: 0.5, Delay: time.Second})
+	if len(late) != 1000 || late[999] < 1100*time.Millisecond {
+		t.Errorf("reordering: %d messages arrived, the last at %v; want 1000, the last at 1.1s or later",
+			len(late), late[len(late)-1])
 	}
 }
 
@@ -229,7 +242,9 @@ func TestLinksHaveIndependentRandomness(t *testing.T) {
 		t.Errorf("arrival times changed with traffic on another link (-without +with):\n%s", diff)
 	}
 	for i := range 10 {
-		if at := alone[i*1000+500]; (at - time.Duration(2*i+1)*100*time.Millisecond).Abs() > 50*time.Millisecond {
+		at := alone[i*1000+500]
+		want := time.Duration(2*i+1) * 100 * time.Millisecond
+		if (at - want).Abs() > 50*time.Millisecond {
 			t.Errorf("message %d of 10,000 arrived after %v, want about %d ms", i*1000+500, at, (2*i+1)*100)
 		}
 	}
@@ -280,9 +295,9 @@ func TestImportsAreDeterministic(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		forbidden := []string{`"os"`, `"sync"`, `"net"`, `"context"`, `"runtime"`, `"crypto/rand"`, `"math/rand"`}
 		for _, i := range file.Imports {
-			if slices.Contains([]string{`"os"`, `"sync"`, `"net"`, `"context"`, `"runtime"`,
-				`"crypto/rand"`, `"math/rand"`}, i.Path.Value) {
+			if slices.Contains(forbidden, i.Path.Value) {
 				t.Errorf("%s imports %s, which is not deterministic", name, i.Path.Value)
 			}
 		}

@@ -13,8 +13,16 @@ import (
 // glomersOptions returns the setup of Gossip Glomers, which has 25 nodes, a constant latency of 100
 // ms, and 100 operations per second, half of them reads.
 func glomersOptions(profile gossip.Profile) Options {
-	return Options{Seed: 1, Nodes: 25, Profile: profile, Latency: sim.Constant(100 * time.Millisecond), Rate: 100,
-		Busy: 20 * time.Second, Converge: 10 * time.Second, Quiet: 60 * time.Second}
+	return Options{
+		Seed:     1,
+		Nodes:    25,
+		Profile:  profile,
+		Latency:  sim.Constant(100 * time.Millisecond),
+		Rate:     100,
+		Busy:     20 * time.Second,
+		Converge: 10 * time.Second,
+		Quiet:    60 * time.Second,
+	}
 }
 
 // TestCost logs and checks the message count and latency of each profile. Messages are counted from
@@ -36,20 +44,20 @@ func TestCost(t *testing.T) {
 				t.Fatalf("Run reported the violations %q, want none", r.Violations)
 			}
 			perOperation := float64(r.Messages) / float64(r.Operations)
-			t.Logf("%.3f messages and %.0f bytes per operation, propagation median %v p95 %v max %v, stable-latencies "+
-				"0.5: %v 0.95: %v 0.99: %v 1: %v, idle %.1f messages/s", perOperation,
-				float64(r.Bytes)/float64(r.Operations),
-				Quantile(r.Latencies, 0.5), Quantile(r.Latencies, 0.95), Quantile(r.Latencies, 1),
-				Quantile(r.Stable, 0.5),
-				Quantile(r.Stable, 0.95), Quantile(r.Stable, 0.99), Quantile(r.Stable, 1), r.QuietRate)
+			t.Logf("%.3f messages and %.0f bytes per operation, idle %.1f messages/s",
+				perOperation, float64(r.Bytes)/float64(r.Operations), r.QuietRate)
+			t.Logf("propagation median %v p95 %v max %v",
+				Quantile(r.Latencies, 0.5), Quantile(r.Latencies, 0.95), Quantile(r.Latencies, 1))
+			t.Logf("stable-latencies 0.5: %v 0.95: %v 0.99: %v 1: %v",
+				Quantile(r.Stable, 0.5), Quantile(r.Stable, 0.95), Quantile(r.Stable, 0.99), Quantile(r.Stable, 1))
 			if len(r.Latencies) != r.Appends {
 				t.Errorf("%d of %d entries reached every node, want all", len(r.Latencies), r.Appends)
 			}
 			if perOperation > c.messages {
 				t.Errorf("%.3f messages per operation, want at most %.2f", perOperation, c.messages)
 			}
-			if median, worst := Quantile(r.Latencies, 0.5), Quantile(r.Latencies,
-				1); median > c.median || worst > c.max {
+			median, worst := Quantile(r.Latencies, 0.5), Quantile(r.Latencies, 1)
+			if median > c.median || worst > c.max {
 				t.Errorf("propagation %v median, %v max, want at most %v and %v", median, worst, c.median, c.max)
 			}
 		})

@@ -29,24 +29,20 @@ func TestMutantsAreCaught(t *testing.T) {
 			store: func(s gossip.Storage) gossip.Storage { return lossyStorage{s} },
 		},
 		{
-			name: "delivers twice", want: "delivered twice", start: wrap(func(n *gossip.Node) Core {
-				return duplicatingNode{n}
-			}),
+			name: "delivers twice", want: "delivered twice",
+			start: wrap(func(n *gossip.Node) Core { return duplicatingNode{n} }),
 		},
 		{
-			name: "skips an entry", want: "delivered after", start: wrap(func(n *gossip.Node) Core {
-				return &skippingNode{Node: n}
-			}),
+			name: "skips an entry", want: "delivered after",
+			start: wrap(func(n *gossip.Node) Core { return &skippingNode{Node: n} }),
 		},
 		{
-			name: "invents an entry", want: "never appended", start: wrap(func(n *gossip.Node) Core {
-				return corruptingNode{n}
-			}),
+			name: "invents an entry", want: "never appended",
+			start: wrap(func(n *gossip.Node) Core { return corruptingNode{n} }),
 		},
 		{
-			name: "ignores causes", want: "before its causes", start: wrap(func(n *gossip.Node) Core {
-				return acausalNode{n}
-			}),
+			name: "ignores causes", want: "before its causes",
+			start: wrap(func(n *gossip.Node) Core { return acausalNode{n} }),
 		},
 		{
 			name: "advertises entries before they are durable", want: "advertised",
@@ -69,23 +65,20 @@ func TestMutantsAreCaught(t *testing.T) {
 			return gossip.New(c)
 		}},
 		{
-			name: "misses a rollback", want: "did not detect it", start: wrap(func(n *gossip.Node) Core {
-				return rollbackHidingNode{n}
-			}),
+			name: "misses a rollback", want: "did not detect it",
+			start: wrap(func(n *gossip.Node) Core { return rollbackHidingNode{n} }),
 		},
 		{
 			name: "reports false rollbacks", want: "a rollback that did not happen",
 			start: wrap(func(n *gossip.Node) Core { return falseRollbackNode{n} }),
 		},
 		{
-			name: "never trims", want: "cannot trim", start: wrap(func(n *gossip.Node) Core {
-				return neverTrimmingNode{n}
-			}),
+			name: "never trims", want: "cannot trim",
+			start: wrap(func(n *gossip.Node) Core { return neverTrimmingNode{n} }),
 		},
 		{
-			name: "buffers without a limit", want: "holds back", start: wrap(func(n *gossip.Node) Core {
-				return unboundedBufferNode{n}
-			}),
+			name: "buffers without a limit", want: "holds back",
+			start: wrap(func(n *gossip.Node) Core { return unboundedBufferNode{n} }),
 		},
 	} {
 		t.Run(m.name, func(t *testing.T) {
