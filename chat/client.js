@@ -24,8 +24,10 @@ const requestTimeoutMs = 15_000;
 const maxSilenceMs = 45_000; // the server writes to the stream every 15 seconds
 const maxReconnectDelayMs = 30_000; // before jitter
 const maxSendAttempts = 5;
-const readerReplyTimeoutMs = 2_000; // for the reading tab to report that it is visible
-const pushStorageKey = 'push'; // in localStorage: the user who enabled Web Push, and the subscription
+// How long a visible tab waits for the tab that reads the stream to report that it is visible too.
+const readerReplyTimeoutMs = 2_000;
+// The localStorage key that holds the user who enabled Web Push, and their subscription ID.
+const pushStorageKey = 'push';
 
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
@@ -65,7 +67,8 @@ export class Chat extends EventTarget {
   });
   /** @type {Map<string, Room>} */ #rooms = new Map();
   #channel; // the BroadcastChannel to the other tabs
-  #reading; // an AbortController that stops this tab from waiting for the lock or reading the stream
+  // An AbortController that stops this tab from waiting for the lock or reading the stream.
+  #reading;
   #endWait; // ends the wait before the next connection attempt
   #closeStream; // closes the stream; set only in the tab that reads it
   #hasVisibleReader = false; // whether another visible tab is reading the stream
@@ -218,7 +221,8 @@ export class Chat extends EventTarget {
     this.#stopReading();
     this.#channel?.close();
     this.#channel = undefined;
-    // Other tabs may continue, and they will not replay the events that this tab misses.
+    // Forget the position. Other tabs may keep reading the stream, and they will not replay the
+    // events that this tab misses in the meantime.
     Object.assign(this, { position: '', connection: 'connecting' });
   }
 
@@ -288,7 +292,8 @@ export class Chat extends EventTarget {
   // Handles a message from this tab or from another one.
   #handleMessage(type, data) {
     if (type === 'wake') {
-      // A timer sends the delay for which it was set, so that an outdated timer has no effect.
+      // A wake message from a timer carries the delay that the timer was set for. If that is not
+      // the current delay, the timer is outdated and is ignored.
       if (!data || data === this.#nextDelayMs) this.#endWait?.();
       return;
     }
@@ -317,12 +322,13 @@ export class Chat extends EventTarget {
   }
 
   // Copies the stream's state from the reading tab, and dispatches the events that follow from it.
-  // wait and reader are part of the message, but not properties of this object.
+  // The message's wait and reader fields are split off, so that they are not copied to this object.
   #applyState({ wait, reader, ...state }) {
     const isFirstOpen = this.position === '' && Boolean(state.position);
     const previousConnection = this.connection;
     Object.assign(this, state);
-    // Every tab sets this timer, because browsers throttle the timers of hidden tabs.
+    // Every tab sets the reconnection timer, because the reading tab may be hidden, and browsers
+    // throttle the timers of hidden tabs.
     if (wait) setTimeout(() => this.#broadcast('wake', wait), wait);
     if (this.position || wait) this.#resolveBegun();
     if (this.connection !== previousConnection) this.#emit('connection', this.connection);

@@ -1,8 +1,11 @@
 // Blocking and reporting users.
 'use strict';
 
-const blocked = new Set(); // the stream has no event for blocks, so dialogs fetch them when opened
-let blockChanges = 0; // counts this tab's changes, so that an older response is dropped
+// The users whom this user blocks. The stream has no event for blocks, so the dialogs fetch the
+// list when they open.
+const blocked = new Set();
+// Counts the changes made in this tab, so that a response from before a change can be ignored.
+let blockChanges = 0;
 
 async function loadBlocked() {
   const changesBefore = blockChanges;
@@ -39,7 +42,8 @@ async function setBlocked(user, isBlocked) {
   reloadAll();
 }
 
-// reportLink returns the URL of the help desk's form about a subject, or '' if there is no desk.
+// reportLink returns the URL of the help desk's form for reporting something, such as a message. It
+// returns '' if the desk service is not running.
 const reportLink = (about) =>
   services.has('desk') ? withQuery(services.get('desk'), { about }) : '';
 

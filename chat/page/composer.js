@@ -5,8 +5,9 @@ const maxTextBytes = 8 << 10; // room.MaxTextBytes
 const typingIntervalMs = 2_000;
 
 const drafts = new Map(); // by room ID
-let replyingTo; // a message
-let editing; // a message
+// The message that the user is replying to, and the one that they are editing, if any.
+let replyingTo;
+let editing;
 let typingSentAt = 0;
 
 // postingBarrierOf returns why the user cannot post in a room, or '' if they can.
@@ -105,7 +106,8 @@ $('text').oninput = () => {
 };
 
 $('text').onkeydown = (event) => {
-  // While an input method composes a syllable, the keys belong to it.
+  // While an input method is composing a syllable, it handles the keys. Some browsers report that
+  // only through the key code 229.
   if (event.isComposing || event.keyCode === 229) return;
   if (event.key === 'Enter' && !event.shiftKey && !matchMedia('(pointer: coarse)').matches) {
     event.preventDefault();

@@ -1,14 +1,14 @@
 // Elements and DOM helpers that several parts of the page use.
 'use strict';
 
-// classes returns the names whose value is truthy, as a className.
+// classes takes an object of flags, and returns the names of the truthy ones as a className.
 const classes = (flags) =>
   Object.keys(flags)
     .filter((name) => flags[name])
     .join(' ');
 
-// setText changes an element's text only if it differs, so that a selection survives and a screen
-// reader does not repeat it.
+// setText changes an element's text only if it differs, so that the user's text selection is kept
+// and a screen reader does not announce the text again.
 function setText(node, text) {
   if (node.textContent !== text) node.textContent = text;
 }
@@ -69,7 +69,8 @@ function makeAvatar(name, { square, small, online, image } = {}) {
 
 const formatBadge = (count) => (count > 99 ? '99+' : String(count));
 
-// makeConfirmButton returns a button that runs its action when it is pressed a second time.
+// makeConfirmButton returns a button that asks for confirmation on the first press, and runs its
+// action on the second.
 function makeConfirmButton(label, action) {
   const node = make('button', { className: 'wrong-button' }, label);
   node.onblur = () => {

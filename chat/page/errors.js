@@ -33,7 +33,8 @@ const problemTexts = {
 
 function describeError(error) {
   if (error.status === 0) return t('The server did not respond.');
-  // The server's own text for this code is more precise, but it is in English.
+  // The server's message for this code is more precise, but it is in English, so Korean users get a
+  // general one.
   if (ko && error.code === 'request-invalid') return t('Check what you entered.');
   return errorText(error, problemTexts);
 }
@@ -55,7 +56,7 @@ function setDialogError(dialog, error) {
   dialog.querySelector('.error').textContent = error ? describeError(error) : '';
 }
 
-// runInDialog runs an action, and shows in the dialog why it failed.
+// runInDialog runs an action. If the action fails, it shows the error in the dialog.
 async function runInDialog(dialog, action) {
   try {
     await action();

@@ -1,7 +1,7 @@
 // Turns times, counts and messages into text.
 'use strict';
 
-// The page is in English for any language but Korean, and so are its dates.
+// The page falls back to English for languages other than Korean, so its dates do too.
 const dateLocale = /^(en|ko)\b/i.test(locale) ? locale : 'en';
 const timeFormat = new Intl.DateTimeFormat(dateLocale, { hour: 'numeric', minute: '2-digit' });
 

@@ -31,7 +31,8 @@ async function openRoom() {
   if (room.unread) unreadAfter = room.read ?? '';
   if (room.floor === undefined) {
     await loadOlder(room);
-    if (room.floor !== undefined) refreshRoom(id); // the list lacks the members' read positions
+    // The list of rooms does not include the members' read positions, so fetch the room itself.
+    if (room.floor !== undefined) refreshRoom(id);
   }
   if (id !== currentRoomId) return;
   if (targetMessageId) return scrollToTarget(room);
@@ -75,7 +76,8 @@ async function loadOlder(room, limit = historyPageSize) {
 function markRead() {
   readTimer ||= setTimeout(() => {
     readTimer = 0;
-    // A message that is read is not pushed, so a tab in the background must not read it.
+    // Marking a message as read suppresses its push notification, so a background tab must not do
+    // it.
     const isWatching = !document.hidden && document.hasFocus() && isAtEnd();
     const room = currentRoom();
     // Reading a chat request would accept it.

@@ -31,8 +31,8 @@ function itemLinkOf(room) {
 
 const itemTitleOf = (room) => room.currentItem?.title ?? room.item?.title;
 
-// refreshItem fetches the current title, price and status of a room's item. After a failure the
-// room has none of them, because an outdated status would mislead.
+// refreshItem fetches the current title, price and status of a room's item. If that fails, it
+// clears them, because an outdated status would mislead the user.
 async function refreshItem(room) {
   const link = room && parseWebURL(itemLinkOf(room));
   const service = link && services.get(link.pathname.split('/')[1]);

@@ -1,7 +1,9 @@
 // The scrolling list of messages. It follows new messages only while the user is at its end.
 'use strict';
 
-const maxShownMessages = 400; // while at the end; older ones are fetched again on the way up
+// The limit applies while the user is at the end. Older messages are dropped, and are fetched again
+// when the user scrolls up.
+const maxShownMessages = 400;
 const endTolerancePx = 40;
 const loadOlderAtPx = 150;
 
@@ -18,8 +20,8 @@ function scrollToEnd() {
   $('log').scrollTop = $('log').scrollHeight;
 }
 
-// measureScroll records the scroll position. Away from the end, that is the offset of the first
-// visible message.
+// measureScroll returns the scroll position. Unless the user is at the end, the position consists
+// of the first visible message and its offset.
 function measureScroll() {
   if (isAtEnd() && !targetMessageId) return { atEnd: true, range: scrollRange() };
   const anchor = messageNodes().find((node) => offsetInLog(node) + node.offsetHeight > 0);
@@ -46,7 +48,8 @@ function renderLog(room, scroll) {
   } else {
     const anchor = messageNodes().find((node) => node.dataset.id === scroll.anchorId);
     const shift = anchor ? offsetInLog(anchor) - scroll.offset : 0;
-    if (shift !== 0) $('log').scrollTop += shift; // any assignment would stop a touch scroll
+    // Set scrollTop only if needed, because any assignment stops a touch scroll in progress.
+    if (shift !== 0) $('log').scrollTop += shift;
     if (isSameRoom && newestId > newestShownId) $('jump').hidden = false;
   }
   shownRoomId = room.id;

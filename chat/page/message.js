@@ -3,7 +3,8 @@
 
 const maxGroupGapMs = 5 * 60_000; // a sender's messages this close together share one heading
 
-// messageItems returns the items of updateChildren for a room's messages, followed by unsent ones.
+// messageItems returns the items to pass to updateChildren: a room's messages, followed by the ones
+// that are not sent yet.
 function messageItems(room, messages) {
   const isUnread = (message) => message.from !== me && message.id > unreadAfter;
   const firstUnread = unreadAfter !== undefined && messages.find(isUnread);
@@ -96,7 +97,7 @@ function makeMessage(view) {
   return make('div', { className }, makeAvatar(author, { small: true }), body);
 }
 
-// makeAttachment shows a picture from this site, and only links to anything else.
+// makeAttachment shows an image inline if it is on this site. Any other attachment is only a link.
 function makeAttachment({ url: text, type }) {
   const url = parseWebURL(text);
   if (!url) return make('span', { className: 'attachment' }, `📎 ${text} (${type})`);

@@ -5,7 +5,7 @@ let renderQueued = false;
 let countedAtEvent = -1; // the eventCount when the server was last asked for the unread count
 let countingUnread = false;
 
-// render updates the document once, after the running code has finished its changes.
+// render schedules one update of the document for after the running code has finished its changes.
 function render() {
   if (renderQueued) return;
   renderQueued = true;
@@ -36,13 +36,15 @@ function renderConnection() {
   setText($('connection'), text);
 }
 
-// countUnread counts as GET /unread does: without muted rooms and invitations to groups.
+// countUnread adds up the unread messages of some rooms. Like GET /unread, it skips muted rooms and
+// pending invitations to groups and channels.
 function countUnread(list) {
   const counts = (room) => !room.settings.muted && (!room.request || room.kind === 'direct');
   return list.filter(counts).reduce((sum, room) => sum + room.unread, 0);
 }
 
-// renderUnread sets the header's badge, and that of the back button for when the header is hidden.
+// renderUnread updates the unread badge in the site header. It also updates the badge on the back
+// button, which the user sees while the header is hidden.
 function renderUnread() {
   if (!loaded) return;
   const listed = [...rooms.values()];

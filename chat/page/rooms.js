@@ -53,7 +53,8 @@ async function loadRooms(cursor) {
 
 // refreshRoom fetches one room, and handles any failure.
 async function refreshRoom(id) {
-  if (refreshing.has(id)) return; // the running call sees the new event
+  // If a fetch is already running, it notices the new event and fetches again.
+  if (refreshing.has(id)) return;
   refreshing.add(id);
   try {
     await fetchUntilCurrent(id);
@@ -68,7 +69,8 @@ async function refreshRoom(id) {
   markRead();
 }
 
-// fetchUntilCurrent fetches a room until no event about it arrives during the request.
+// fetchUntilCurrent fetches a room, and repeats that as long as an event about the room arrives
+// during the request.
 async function fetchUntilCurrent(id) {
   let added = false;
   let eventsBefore;
@@ -80,7 +82,8 @@ async function fetchUntilCurrent(id) {
     }
     added ||= !rooms.has(id);
     mergeRoom(fetched);
-    // The setting stays after the next message, so only the list knows if the room is still hidden.
+    // The hidden setting stays set even after a new message has made the room reappear. Only the
+    // server's list of rooms shows whether the room is still hidden.
     if (added && fetched.settings?.hidden && id !== currentRoomId) await loadRooms();
   } while (lastEventOf.get(id) > eventsBefore);
 }

@@ -1,5 +1,5 @@
-// Applies the events of the stream to the rooms. client.js has already stored the messages, or does
-// so right after a handler returns.
+// Applies the events of the stream to the rooms. client.js stores the messages themselves, which it
+// does right after the handler here has returned.
 'use strict';
 
 const typingShownMs = 4_000;
@@ -72,7 +72,8 @@ const eventHandlers = {
       rooms.delete(id);
       if (id === currentRoomId) currentRoomError = new Error(t('You are no longer in this room.'));
     } else if (room) {
-      // If every member fetched the room for every change, the load would be quadratic.
+      // Update the members locally. If every member fetched the room after every change, the load
+      // would grow quadratically.
       const others = room.members.filter((member) => member !== user);
       room.members = joined ? [...others, user].sort() : others;
     }
@@ -89,7 +90,8 @@ const eventHandlers = {
   async settings({ room: id, request: isRequest = false, ...settings }) {
     const room = recordEvent(id);
     if (settings.hidden) {
-      // A later message shows the room again, and only the list knows whether there was one.
+      // A later message makes a hidden room reappear, and only the server's list of rooms shows
+      // whether that has happened.
       await loadRooms().catch(showError);
       if (id === currentRoomId && !rooms.has(id)) goToRoom('');
       return;

@@ -17,8 +17,8 @@ function nameOf(user) {
 const namesOf = (users) => [...users].map(nameOf).join(', ');
 const isGone = (user) => Boolean(personOf(user).gone);
 
-// queueLookup collects the users of one render into one call. loadPeople caches its results, so
-// only failed lookups are really repeated.
+// queueLookup collects the users that one render needs into a single call of loadPeople. That
+// function caches its results, so only failed lookups cause another request.
 function queueLookup(user) {
   if (Date.now() - (lookupTimes.get(user) ?? 0) < nameRetryMs) return;
   lookupTimes.set(user, Date.now());
@@ -33,7 +33,8 @@ function queueLookup(user) {
   });
 }
 
-// refreshPartner looks up the other user of a direct room again, because they may have left.
+// refreshPartner looks up the other user of a direct room again, because their account may have
+// been deleted or disabled.
 async function refreshPartner(room) {
   const partner = partnerOf(room);
   if (!lookedUp.has(partner)) return;
