@@ -31,8 +31,7 @@ func BenchmarkPost(b *testing.B) {
 	}
 }
 
-var startMessages = flag.Int("the number of messages that the benchmarks write", 200_000,
-	"how many BenchmarkStart writes")
+var startMessages = flag.Int("messages", 200_000, "number of messages that the benchmarks write")
 
 // BenchmarkStart writes messages of 100 bytes, and then opens the node repeatedly, with and without
 // its checkpoint. It reports the time until ready, and the heap and disk space for each message.

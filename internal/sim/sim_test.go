@@ -17,8 +17,7 @@ import (
 
 var (
 	seedFlag  = flag.Uint64("seed", 1, "the first seed of TestPartitions")
-	seedsFlag = flag.Uint64("the number of seeds for TestPartitions, at most 1000", 20,
-		"how many seeds TestPartitions takes, at most 1000")
+	seedsFlag = flag.Uint64("seeds", 20, "number of seeds for TestPartitions, at most 1000")
 )
 
 func TestEventsRunInOrder(t *testing.T) {
