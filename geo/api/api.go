@@ -49,8 +49,8 @@ type handlers struct {
 // Routes returns the route table. The handler page serves the map.
 func Routes(a *archive.Archive, page serve.Handler) map[string]serve.Handler {
 	h := &handlers{archive: a, page: page, tiles: newTileCache()}
-	writes := func(handle serve.Handler) serve.Handler { return serve.Scoped(Write, handle) }
-	changes := func(handle serve.Handler) serve.Handler { return writes(rejectQuery(handle)) }
+	requireWrite := func(handle serve.Handler) serve.Handler { return serve.Scoped(Write, handle) }
+	writeWithoutQuery := func(handle serve.Handler) serve.Handler { return requireWrite(rejectQuery(handle)) }
 	routes := map[string]serve.Handler{
 		"GET /{$}":                    h.home,
 		"GET /lookup":                 h.lookup,
@@ -71,16 +71,16 @@ func Routes(a *archive.Archive, page serve.Handler) map[string]serve.Handler {
 		"GET /tiles/{version}/{layer}/{z}/{x}/{tile}": h.tile,
 
 		"GET /datasets":                           h.datasets,
-		"POST /datasets":                          writes(h.upload),
+		"POST /datasets":                          requireWrite(h.upload),
 		"GET /datasets/{version}/report":          h.report,
 		"GET /datasets/{version}/pictures/{name}": h.picture,
 		"GET /datasets/{version}/diff":            h.diff,
-		"POST /datasets/{version}/activate":       changes(h.activate),
-		"POST /datasets/{version}/rollback":       changes(h.change((*archive.Archive).Rollback)),
-		"POST /datasets/{version}/withdraw":       changes(h.change((*archive.Archive).Withdraw)),
-		"DELETE /datasets/{version}":              changes(h.change((*archive.Archive).Delete)),
+		"POST /datasets/{version}/activate":       writeWithoutQuery(h.activate),
+		"POST /datasets/{version}/rollback":       writeWithoutQuery(h.change((*archive.Archive).Rollback)),
+		"POST /datasets/{version}/withdraw":       writeWithoutQuery(h.change((*archive.Archive).Withdraw)),
+		"DELETE /datasets/{version}":              writeWithoutQuery(h.change((*archive.Archive).Delete)),
 		"GET /runs/{id}":                          h.run,
-		"POST /demo":                              changes(h.demo),
+		"POST /demo":                              writeWithoutQuery(h.demo),
 	}
 	for pattern, handle := range routes {
 		if strings.HasPrefix(pattern, "GET ") {

@@ -39,11 +39,11 @@ func (h *handlers) batch(w http.ResponseWriter, r *http.Request) error {
 				"with a JSON body, send options in the body and not in the URL")
 		}
 		return h.batchJSON(w, b)
-	case typeLines[0]:
+	case typeNDJSON[0]:
 		return h.batchNDJSON(w, r, b)
 	}
 	return serve.Problem(http.StatusUnsupportedMediaType, "content-type",
-		"Content-Type is %q; want %s or %s", mediaType, typeJSON[0], typeLines[0])
+		"Content-Type is %q; want %s or %s", mediaType, typeJSON[0], typeNDJSON[0])
 }
 
 // batchJSON serves a batch request whose body is one JSON object.
@@ -96,7 +96,7 @@ func (h *handlers) batchNDJSON(w http.ResponseWriter, r *http.Request, b *batchB
 		b.response = append(q.appendBatchItem(b.response, p, layers), '\n')
 	}
 	w.Header().Set("Dataset-Version", q.Version)
-	return send(w, typeLines, b.response)
+	return send(w, typeNDJSON, b.response)
 }
 
 // appendBatchItem appends the result for one point: its region ID in each layer, and its distance

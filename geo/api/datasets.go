@@ -24,7 +24,7 @@ import (
 func (h *handlers) datasets(w http.ResponseWriter, _ *http.Request) error {
 	runs := h.archive.Runs()
 	for i := range runs {
-		fillRun(&runs[i])
+		replaceNilCollections(&runs[i])
 	}
 	return serve.JSON(w, http.StatusOK, struct {
 		Items    []archive.Version `json:"items"`
@@ -39,8 +39,8 @@ func (h *handlers) timeline() []archive.Entry {
 	return append([]archive.Entry{}, h.archive.View().Entries...)
 }
 
-// fillRun replaces the nil collections of a run with empty ones, so that its JSON has no null.
-func fillRun(r *archive.Run) {
+// replaceNilCollections replaces the nil collections of a run with empty ones, so that its JSON has no null.
+func replaceNilCollections(r *archive.Run) {
 	r.Stages = append([]archive.Stage{}, r.Stages...)
 	if r.Findings == nil {
 		r.Findings = map[string]int{}
@@ -52,7 +52,7 @@ func sendRun(w http.ResponseWriter, status int, r archive.Run, err error) error 
 	if err != nil {
 		return err
 	}
-	fillRun(&r)
+	replaceNilCollections(&r)
 	return serve.JSON(w, status, r)
 }
 
@@ -67,9 +67,9 @@ func (h *handlers) upload(w http.ResponseWriter, r *http.Request) error {
 			"multipart forms are not supported; send the file as the request body, "+
 				"for example with curl --data-binary @FILE")
 	}
-	_, media, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
-	if charset.Label(media["charset"]) != (charset.Encoding{}) {
-		o.Charset = media["charset"]
+	_, typeParams, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	if charset.Label(typeParams["charset"]) != (charset.Encoding{}) {
+		o.Charset = typeParams["charset"]
 	}
 	o.SHA256, err = parseDigest(r.Header.Get("Content-Digest"))
 	if err != nil {
@@ -268,9 +268,9 @@ func (h *handlers) activate(w http.ResponseWriter, r *http.Request) error {
 
 // change returns a handler that applies do to the version in the path, and responds with the new
 // timeline.
-func (h *handlers) change(do func(a *archive.Archive, version string) error) serve.Handler {
+func (h *handlers) change(apply func(a *archive.Archive, version string) error) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if err := do(h.archive, r.PathValue("version")); err != nil {
+		if err := apply(h.archive, r.PathValue("version")); err != nil {
 			return err
 		}
 		return serve.List(w, h.timeline(), "")

@@ -181,7 +181,7 @@ func (h *handlers) items(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	first := q.cursorOffset()
+	offset := q.cursorOffset()
 	if q.err != nil {
 		return q.err
 	}
@@ -191,11 +191,11 @@ func (h *handlers) items(w http.ResponseWriter, r *http.Request) error {
 			return serve.Invalid("limit", "%.100q is not a positive integer", text)
 		}
 	}
-	return q.sendItems(w, r, layer, boxes, first, min(limit, maxRegionLimit))
+	return q.sendItems(w, r, layer, boxes, offset, min(limit, maxRegionLimit))
 }
 
 func (q query) sendItems(
-	w http.ResponseWriter, r *http.Request, layer int, boxes []plane.Box, first, limit int,
+	w http.ResponseWriter, r *http.Request, layer int, boxes []plane.Box, offset, limit int,
 ) error {
 	var matched []int32
 	for number := range int32(len(q.Coverage.Layers()[layer].Regions)) {
@@ -203,7 +203,7 @@ func (q query) sendItems(
 			matched = append(matched, number)
 		}
 	}
-	numbers, next := paginate(q, matched, first, limit)
+	numbers, next := paginate(q, matched, offset, limit)
 	path := "/collections/" + url.PathEscape(r.PathValue("layer"))
 	links := []link{
 		linkTo(r, path+"/items?"+q.Encode(), "self", typeGeoJSON[0], ""),

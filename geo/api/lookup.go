@@ -62,16 +62,16 @@ func (q query) appendLookup(buf []byte, p plane.Point, layers []int) []byte {
 	buf = plane.AppendDegrees(append(buf, `{"lon":`...), p.X)
 	buf = plane.AppendDegrees(append(buf, `,"lat":`...), p.Y)
 	buf = append(buf, `,"regions":[`...)
-	finest, first := q.locate(p), true
+	finest, isFirst := q.locate(p), true
 	for _, layer := range layers {
 		number := q.Coverage.Above(layer, finest)
 		if number == region.None {
 			continue
 		}
-		if !first {
+		if !isFirst {
 			buf = append(buf, ',')
 		}
-		first = false
+		isFirst = false
 		l := &q.Coverage.Layers()[layer]
 		from, to := q.Valid(layer, number)
 		buf = appendJSONString(append(buf, `{"layer":`...), l.Name)

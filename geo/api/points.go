@@ -117,9 +117,9 @@ func scanPoints(text []byte, pos int, points []plane.Point) ([]plane.Point, int)
 // parseNDJSON parses one point per line, either [lon,lat] or an object with lon and lat. It skips
 // empty lines.
 func parseNDJSON(text []byte, points []plane.Point) ([]plane.Point, error) {
-	number := 0
+	lineNumber := 0
 	for line := range bytes.Lines(text) {
-		number++
+		lineNumber++
 		p, end := scanPoint(line, 0)
 		if skipSpace(line, end) == len(line) {
 			points = append(points, p)
@@ -131,7 +131,7 @@ func parseNDJSON(text []byte, points []plane.Point) ([]plane.Point, error) {
 		}
 		p, problem := parseLineSlow(line)
 		if problem != "" {
-			return points, invalidPoint(fmt.Sprintf("line %d", number), problem)
+			return points, invalidPoint(fmt.Sprintf("line %d", lineNumber), problem)
 		}
 		points = append(points, p)
 	}

@@ -42,25 +42,25 @@ func scanDegrees[T string | []byte](text T, pos int) (units, end int) {
 	if negative {
 		pos++
 	}
-	first := pos
+	start := pos
 	for ; pos >= 0 && pos < len(text) && text[pos]-'0' <= 9; pos++ {
 		units = units*10 + int(text[pos]-'0')
 	}
-	if n := pos - first; n == 0 || n > 3 || n > 1 && text[first] == '0' {
+	if n := pos - start; n == 0 || n > 3 || n > 1 && text[start] == '0' {
 		return 0, noMatch
 	}
-	digits := 0
+	decimals := 0
 	if pos < len(text) && text[pos] == '.' {
 		pos++
-		for first = pos; pos < len(text) && text[pos]-'0' <= 9; pos++ {
-			if digits < gridDecimals {
+		for start = pos; pos < len(text) && text[pos]-'0' <= 9; pos++ {
+			if decimals < gridDecimals {
 				units = units*10 + int(text[pos]-'0')
-				digits++
-			} else if pos == first+gridDecimals && text[pos] >= '5' {
+				decimals++
+			} else if pos == start+gridDecimals && text[pos] >= '5' {
 				units++
 			}
 		}
-		if pos == first {
+		if pos == start {
 			return 0, noMatch
 		}
 	}
@@ -68,7 +68,7 @@ func scanDegrees[T string | []byte](text T, pos int) (units, end int) {
 	if pos < len(text) && text[pos]|0x20 == 'e' {
 		return 0, noMatch
 	}
-	for ; digits < gridDecimals; digits++ {
+	for ; decimals < gridDecimals; decimals++ {
 		units *= 10
 	}
 	if negative {

@@ -20,7 +20,7 @@ const (
 
 // tileCache holds tiles with gzip compression, which nearly every client accepts.
 type tileCache struct {
-	encoders chan struct{} // has an element for each tile that is being encoded
+	encodingSlots chan struct{} // has an element for each tile that is being encoded
 
 	mu    sync.RWMutex
 	tiles map[tileKey][]byte // guarded by mu
@@ -29,8 +29,8 @@ type tileCache struct {
 
 func newTileCache() *tileCache {
 	return &tileCache{
-		encoders: make(chan struct{}, min(maxEncoders, runtime.GOMAXPROCS(0))),
-		tiles:    map[tileKey][]byte{},
+		encodingSlots: make(chan struct{}, min(maxEncoders, runtime.GOMAXPROCS(0))),
+		tiles:         map[tileKey][]byte{},
 	}
 }
 
@@ -42,8 +42,8 @@ func (c *tileCache) load(ctx context.Context, k tileKey,
 		return compressed, nil
 	}
 	select {
-	case c.encoders <- struct{}{}:
-		defer func() { <-c.encoders }()
+	case c.encodingSlots <- struct{}{}:
+		defer func() { <-c.encodingSlots }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

@@ -18,7 +18,7 @@ import (
 // Header values, as slices that can be assigned to an http.Header without allocating.
 var (
 	typeJSON    = []string{"application/json"}
-	typeLines   = []string{"application/x-ndjson"}
+	typeNDJSON  = []string{"application/x-ndjson"}
 	typeGeoJSON = []string{"application/geo+json"}
 	typeTile    = []string{"application/vnd.mapbox-vector-tile"}
 	noStore     = []string{"no-store"}

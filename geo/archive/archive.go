@@ -90,8 +90,8 @@ type Archive struct {
 	background sync.WaitGroup
 	wake       chan struct{} // signals that a run is queued
 
-	view   atomic.Pointer[View]
-	loaded lruCache[*dataset.Dataset]
+	view         atomic.Pointer[View]
+	datasetCache lruCache[*dataset.Dataset]
 
 	changeMu  sync.Mutex // held while the timeline changes; lock it before mu
 	timelines []timeline // the last one is current; guarded by changeMu
@@ -109,7 +109,7 @@ type Archive struct {
 // versionInfo holds the metadata of a version, which stays in memory.
 type versionInfo struct {
 	*dataset.Summary
-	bytes int
+	fileBytes int
 }
 
 const (
@@ -130,11 +130,11 @@ const MaxLoaded = 3
 // It skips damaged files; see [Archive.Damaged].
 func Open(c Config) (*Archive, error) {
 	a := &Archive{
-		Config:   c,
-		wake:     make(chan struct{}, 1),
-		loaded:   lruCache[*dataset.Dataset]{size: MaxLoaded - 1},
-		versions: map[string]*versionInfo{},
-		damaged:  map[string]string{},
+		Config:       c,
+		wake:         make(chan struct{}, 1),
+		datasetCache: lruCache[*dataset.Dataset]{capacity: MaxLoaded - 1},
+		versions:     map[string]*versionInfo{},
+		damaged:      map[string]string{},
 	}
 	if a.Now == nil {
 		a.Now = time.Now
@@ -183,16 +183,16 @@ func (a *Archive) open() (err error) {
 // removeLeftovers removes temporary files and the uploads of finished runs. It also sets
 // a.lastRunID.
 func (a *Archive) removeLeftovers() error {
-	waiting := map[string]bool{}
+	unfinished := map[string]bool{}
 	for _, r := range a.runs {
 		number, _ := strconv.Atoi(r.ID)
 		a.lastRunID = max(a.lastRunID, number)
-		waiting[r.ID] = r.State == Running
+		unfinished[r.ID] = r.State == Running
 	}
 	return errors.Join(
 		removeFiles(a.Dir, isTemporary),
 		removeFiles(filepath.Join(a.Dir, versionsDir), isTemporary),
-		removeFiles(filepath.Join(a.Dir, uploadsDir), func(name string) bool { return !waiting[name] }),
+		removeFiles(filepath.Join(a.Dir, uploadsDir), func(name string) bool { return !unfinished[name] }),
 	)
 }
 

@@ -8,9 +8,9 @@ import (
 // An lruCache holds a few recently used values. It loads only one value at a time, and all other
 // callers wait meanwhile.
 type lruCache[T any] struct {
-	size  int
-	mu    sync.Mutex
-	items []cacheItem[T] // the most recently used last
+	capacity int
+	mu       sync.Mutex
+	items    []cacheItem[T] // the most recently used last
 }
 
 type cacheItem[T any] struct {
@@ -29,7 +29,7 @@ func (s *lruCache[T]) get(key string, load func() (T, error)) (T, error) {
 		s.items = append(slices.Delete(s.items, i, i+1), cacheItem[T]{key, it.value, false})
 		return it.value, nil
 	}
-	if len(s.items) == s.size { // evict first, to limit the peak memory
+	if len(s.items) == s.capacity { // evict first, to limit the peak memory
 		s.items = slices.Delete(s.items, 0, 1)
 	}
 	value, err := load()

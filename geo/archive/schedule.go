@@ -32,12 +32,12 @@ func ParseSchedule(text string) (Schedule, error) {
 
 // isDue reports whether the scheduled time has passed since the last run. last is zero if there was
 // none.
-func (s Schedule) isDue(last, now time.Time) bool {
-	latest := time.Date(now.Year(), now.Month(), now.Day(), s.hour, s.minute, 0, 0, now.Location())
-	if latest.After(now) {
-		latest = latest.AddDate(0, 0, -1)
+func (s Schedule) isDue(lastRun, now time.Time) bool {
+	lastDue := time.Date(now.Year(), now.Month(), now.Day(), s.hour, s.minute, 0, 0, now.Location())
+	if lastDue.After(now) {
+		lastDue = lastDue.AddDate(0, 0, -1)
 	}
-	return s.daily && last.Before(latest)
+	return s.daily && lastRun.Before(lastDue)
 }
 
 // runTicks calls tick at the start of every minute, until ctx is done.
@@ -52,7 +52,7 @@ func (a *Archive) runTicks(ctx context.Context) {
 // tick evicts idle datasets, and starts a scheduled run if one is due. When the date changes, it
 // also verifies all files, and selects the dataset for the new day.
 func (a *Archive) tick(now time.Time) {
-	a.loaded.evictIdle()
+	a.datasetCache.evictIdle()
 	if now.Format(time.DateOnly) != a.View().Today {
 		a.changeMu.Lock()
 		if err := a.inspectAll(a.View().active); err != nil {

@@ -72,13 +72,13 @@ func (a *Archive) uploadPath(id string) string { return filepath.Join(a.Dir, upl
 func (a *Archive) reserveRunID() (id string, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	waiting := a.activeUploads
+	pending := a.activeUploads
 	for _, r := range a.runs {
 		if r.State == Running {
-			waiting++
+			pending++
 		}
 	}
-	if waiting >= maxPendingRuns {
+	if pending >= maxPendingRuns {
 		return "", ErrBusy
 	}
 	a.activeUploads++

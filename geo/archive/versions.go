@@ -37,9 +37,9 @@ func (a *Archive) Versions() []Version {
 			continue
 		}
 		v := Version{Version: info.Version, ValidFrom: info.ValidFrom, Regions: info.Layers[0].Regions,
-			Bytes:  info.bytes,
+			Bytes:  info.fileBytes,
 			Active: view.active != nil && view.active.Version == info.Version,
-			Undo:   view.undo == info.Version}
+			Undo:   view.rollbackVersion == info.Version}
 		for _, l := range info.Layers {
 			v.Layers = append(v.Layers, l.Name)
 		}
@@ -69,7 +69,7 @@ func (a *Archive) Dataset(version string) (*dataset.Dataset, error) {
 	if !a.hasVersion(version) {
 		return nil, fmt.Errorf("archive: version %q: %w", version, ErrNotFound)
 	}
-	return a.loaded.get(version, func() (*dataset.Dataset, error) {
+	return a.datasetCache.get(version, func() (*dataset.Dataset, error) {
 		data, err := os.ReadFile(a.path(version))
 		if err != nil {
 			return nil, a.markUnreadable(version, err)
@@ -210,6 +210,6 @@ func (a *Archive) storeLocked(d *dataset.Dataset) (version string, err error) {
 	if err := writeFile(a.path(stored.Version), bytes.NewReader(file), nil); err != nil {
 		return "", fmt.Errorf("archive: store version %s: %w", stored.Version, err)
 	}
-	a.loaded.get(stored.Version, func() (*dataset.Dataset, error) { return &stored, nil })
+	a.datasetCache.get(stored.Version, func() (*dataset.Dataset, error) { return &stored, nil })
 	return stored.Version, a.inspectVersion(stored.Version)
 }

@@ -13,13 +13,13 @@ type View struct {
 	Today   string  // the date on which the view was created
 	Entries []Entry // the readable entries, sorted by ValidFrom; read-only
 
-	archive     *Archive
-	zone        *time.Location
-	marks       [][]dataset.Mark // one list per entry
-	activeIndex int              // the entry that is active today, or -1
-	active      *Edition
-	undo        string             // the version that Rollback accepts, or ""
-	spans       lruCache[[][]span] // by version
+	archive         *Archive
+	zone            *time.Location
+	marks           [][]dataset.Mark // one list per entry
+	activeIndex     int              // the entry that is active today, or -1
+	active          *Edition
+	rollbackVersion string             // the version that Rollback accepts, or ""
+	spans           lruCache[[][]span] // by version
 }
 
 // maxCachedSpans is the number of versions whose spans a View caches. They need 4 bytes per region.
@@ -119,10 +119,10 @@ func (a *Archive) newView(timelines []timeline) *View {
 			Today:   now.Format(time.DateOnly),
 			archive: a,
 			zone:    now.Location(),
-			spans:   lruCache[[][]span]{size: maxCachedSpans},
+			spans:   lruCache[[][]span]{capacity: maxCachedSpans},
 		}
 		if len(timelines) > 1 {
-			v.undo = last.Activated
+			v.rollbackVersion = last.Activated
 		}
 		a.mu.Lock()
 		for _, e := range last.Entries {

@@ -24,12 +24,12 @@ func (l *pieceMap) mergeSmallPieces(minPeople []float64) {
 	}
 	l.mergeRepeatedly(isSmall, func(b link) float64 {
 		if b.bridge {
-			b.open += bridgeMeters
+			b.openMeters += bridgeMeters
 		}
-		return b.open
+		return b.openMeters
 	})
 	l.mergeRepeatedly(func(p *piece) bool { return p.people == 0 }, func(b link) float64 {
-		return b.open + b.closed
+		return b.openMeters + b.barrierMeters
 	})
 }
 
@@ -76,7 +76,7 @@ func (l *pieceMap) merge(i, into int32) {
 	between := q.links[i]
 	q.people += p.people
 	q.area += p.area
-	q.perimeter = q.perimeter + p.perimeter - 2*(between.open+between.closed)
+	q.perimeter = q.perimeter + p.perimeter - 2*(between.openMeters+between.barrierMeters)
 	for j, b := range p.links {
 		delete(l.pieces[j].links, i)
 		if j != into {

@@ -21,15 +21,15 @@ const (
 type picture struct {
 	strings.Builder
 	window     plane.Box
-	pixel      float64 // the size of a pixel, in units of latitude
+	pixelSize  float64 // the size of a pixel, in units of latitude
 	zoom       int     // the zoom level whose detail matches the pixel size
 	projection localProjection
 }
 
 func newPicture(window plane.Box) *picture {
-	p := &picture{window: window, pixel: (float64(window.Max.Y) - float64(window.Min.Y)) / pictureHeight}
-	p.zoom = outline.ZoomOf(p.pixel * plane.UnitMeters)
-	p.projection = localProjection{pictureWidth * p.pixel / (float64(window.Max.X) - float64(window.Min.X))}
+	p := &picture{window: window, pixelSize: (float64(window.Max.Y) - float64(window.Min.Y)) / pictureHeight}
+	p.zoom = outline.ZoomOf(p.pixelSize * plane.UnitMeters)
+	p.projection = localProjection{pictureWidth * p.pixelSize / (float64(window.Max.X) - float64(window.Min.X))}
 	fmt.Fprintf(p, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d"><style>%s</style>`,
 		pictureWidth, pictureHeight, style)
 	fmt.Fprintf(p, `<rect width="%d" height="%d" fill="var(--paper)"/>`, pictureWidth, pictureHeight)
@@ -38,8 +38,8 @@ func newPicture(window plane.Box) *picture {
 
 // toPixels converts a point to picture coordinates.
 func (p *picture) toPixels(q plane.Point) (x, y float64) {
-	return (float64(q.X) - float64(p.window.Min.X)) * p.projection.lonScale / p.pixel,
-		(float64(p.window.Max.Y) - float64(q.Y)) / p.pixel
+	return (float64(q.X) - float64(p.window.Min.X)) * p.projection.lonScale / p.pixelSize,
+		(float64(p.window.Max.Y) - float64(q.Y)) / p.pixelSize
 }
 
 // drawPath draws the lines that are visible in the window, with a CSS class.

@@ -24,8 +24,8 @@ type piece struct {
 
 // A link describes the border between two pieces.
 type link struct {
-	open, closed float64 // its meters without and with a barrier
-	bridge       bool    // a bridge connects the pieces
+	openMeters, barrierMeters float64 // its meters without and with a barrier
+	bridge                    bool    // a bridge connects the pieces
 }
 
 // unionConnectedFaces merges adjacent faces of the same region, unless a barrier or a line between
@@ -42,12 +42,12 @@ func (l *pieceMap) unionConnectedFaces(edgeKinds []edgeKind, open []bool) {
 func (l *pieceMap) measurePieces(edgeKinds []edgeKind) {
 	bridges := map[int32]map[int32]bool{} // the pieces from which each bridge can be entered
 	for i, e := range l.Edges {
-		a, b, w := l.root(e.Left), l.root(e.Right), edgeKinds[i]
-		if w.bridge != none && !w.barrier {
-			if bridges[w.bridge] == nil {
-				bridges[w.bridge] = map[int32]bool{}
+		a, b, kind := l.root(e.Left), l.root(e.Right), edgeKinds[i]
+		if kind.bridge != none && !kind.barrier {
+			if bridges[kind.bridge] == nil {
+				bridges[kind.bridge] = map[int32]bool{}
 			}
-			bridges[w.bridge][a], bridges[w.bridge][b] = true, true
+			bridges[kind.bridge][a], bridges[kind.bridge][b] = true, true
 		}
 		if a == b {
 			continue
@@ -57,10 +57,10 @@ func (l *pieceMap) measurePieces(edgeKinds []edgeKind) {
 		l.pieces[b].perimeter += length
 		switch {
 		case l.pieces[a].region != l.pieces[b].region:
-		case w.barrier:
-			l.addLink(a, b, link{closed: length})
+		case kind.barrier:
+			l.addLink(a, b, link{barrierMeters: length})
 		default:
-			l.addLink(a, b, link{open: length})
+			l.addLink(a, b, link{openMeters: length})
 		}
 	}
 	for _, connected := range bridges {
@@ -85,7 +85,7 @@ func (l *pieceMap) measurePieces(edgeKinds []edgeKind) {
 // addLink adds a part of a border to the link between pieces a and b.
 func (l *pieceMap) addLink(a, b int32, added link) {
 	sum := l.pieces[a].links[b]
-	sum = link{sum.open + added.open, sum.closed + added.closed, sum.bridge || added.bridge}
+	sum = link{sum.openMeters + added.openMeters, sum.barrierMeters + added.barrierMeters, sum.bridge || added.bridge}
 	l.pieces[a].links[b], l.pieces[b].links[a] = sum, sum
 }
 
