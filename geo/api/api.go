@@ -46,7 +46,7 @@ type handlers struct {
 	lastDiff diffCache
 }
 
-// Routes returns the route table. The handler page serves the map.
+// Routes returns the route table. The page argument is the handler that serves the map page.
 func Routes(a *archive.Archive, page serve.Handler) map[string]serve.Handler {
 	h := &handlers{archive: a, page: page, tiles: newTileCache()}
 	requireWrite := func(handle serve.Handler) serve.Handler { return serve.Scoped(Write, handle) }
@@ -103,7 +103,8 @@ func rejectQuery(handle serve.Handler) serve.Handler {
 
 var anyOrigin = []string{"*"}
 
-// allowAnyOrigin lets pages on any origin read the responses of a handler, as map libraries need.
+// allowAnyOrigin lets pages on any origin read the responses of a handler. Map libraries need this,
+// because they fetch tiles from pages on other sites.
 func allowAnyOrigin(handle serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		w.Header()["Access-Control-Allow-Origin"] = anyOrigin

@@ -11,7 +11,7 @@ import (
 	"dongne/internal/serve"
 )
 
-// maxBatchPoints is the number of points that one batch request may have.
+// maxBatchPoints is the maximum number of points in one batch request.
 const maxBatchPoints = 10_000
 
 // batchBuffers holds the reusable memory of a batch request.

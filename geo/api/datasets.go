@@ -68,6 +68,7 @@ func (h *handlers) upload(w http.ResponseWriter, r *http.Request) error {
 				"for example with curl --data-binary @FILE")
 	}
 	_, typeParams, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	// Ignore a charset that geo does not support.
 	if charset.Label(typeParams["charset"]) != (charset.Encoding{}) {
 		o.Charset = typeParams["charset"]
 	}
@@ -179,7 +180,8 @@ func (h *handlers) picture(w http.ResponseWriter, r *http.Request) error {
 	}
 	for _, p := range d.Pictures {
 		if p.Name == r.PathValue("name") {
-			// The picture contains region names from an upload.
+			// The SVG contains region names from an upload, so forbid scripts in case a name was
+			// not escaped.
 			w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'")
 			w.Header().Set("Cache-Control", "public, max-age=31536000, immutable")
 			return send(w, []string{"image/svg+xml"}, []byte(p.SVG))
@@ -205,7 +207,9 @@ func (h *handlers) diff(w http.ResponseWriter, r *http.Request) error {
 		return serve.Invalid("from",
 			"no other dataset is active on %s; specify the version to compare with", day)
 	}
-	if _, err := h.archive.StartDate(from); err != nil { // it must exist even for a cached response
+	// Check that the older version still exists, before a cached response hides that it was
+	// deleted.
+	if _, err := h.archive.StartDate(from); err != nil {
 		return err
 	}
 	if notModified(w, r, `"`+from+"-"+to+`"`, "no-cache") {
@@ -218,7 +222,8 @@ func (h *handlers) diff(w http.ResponseWriter, r *http.Request) error {
 	return send(w, typeJSON, body)
 }
 
-// findPrevious returns the version that would be active on a day without the given version, or "".
+// findPrevious returns the version that would be active on a day if the given version were not in
+// the timeline. It returns "" if there would be none.
 func findPrevious(entries []archive.Entry, version, day string) (previous string) {
 	for _, e := range entries {
 		if e.ValidFrom <= day && e.Version != version {
@@ -266,8 +271,8 @@ func (h *handlers) activate(w http.ResponseWriter, r *http.Request) error {
 	return serve.List(w, h.timeline(), "")
 }
 
-// change returns a handler that applies do to the version in the path, and responds with the new
-// timeline.
+// change returns a handler that calls apply with the version in the request's path, and responds
+// with the new timeline.
 func (h *handlers) change(apply func(a *archive.Archive, version string) error) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if err := apply(h.archive, r.PathValue("version")); err != nil {

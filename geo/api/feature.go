@@ -10,7 +10,8 @@ import (
 	"dongne/geo/tile"
 )
 
-// standardProperties are the properties of every feature. The source file's properties follow them.
+// standardProperties are the GeoJSON properties that geo sets on every feature. In a response, the
+// region's properties from the uploaded file follow them.
 type standardProperties struct {
 	Layer    string     `json:"layer"`
 	ID       string     `json:"id"`

@@ -38,7 +38,8 @@ func linkTo(r *http.Request, path, rel, mediaType, title string) link {
 	return link{baseURL(r) + path, rel, mediaType, title}
 }
 
-// baseURL returns the URL at which the client reached this service, also through a proxy.
+// baseURL returns the URL at which the client reached this service. Behind a proxy, that is the
+// proxy's URL.
 func baseURL(r *http.Request) string {
 	scheme, host, prefix := "http", r.Host, ""
 	if serve.Proxied(r) {
@@ -94,6 +95,8 @@ type collection struct {
 	Links    []link   `json:"links"`
 }
 
+// describeCollection describes a layer as an OGC collection. Its time interval starts with the
+// first of the timeline entries, and has no end.
 func (q query) describeCollection(r *http.Request, entries []archive.Entry, layer int) collection {
 	name := q.Coverage.Layers()[layer].Name
 	path := "/collections/" + url.PathEscape(name)
@@ -144,6 +147,7 @@ func (h *handlers) collection(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, query{Edition: edition}.describeCollection(r, view.Entries, layer))
 }
 
+// pathLayer returns the number of the layer that the request's path names.
 func pathLayer(r *http.Request, c *region.Coverage) (int, error) {
 	name := r.PathValue("layer")
 	if i := c.LayerNumber(name); i >= 0 {
@@ -194,6 +198,7 @@ func (h *handlers) items(w http.ResponseWriter, r *http.Request) error {
 	return q.sendItems(w, r, layer, boxes, offset, min(limit, maxRegionLimit))
 }
 
+// sendItems responds with one page of the regions whose bounding box intersects one of the boxes.
 func (q query) sendItems(
 	w http.ResponseWriter, r *http.Request, layer int, boxes []plane.Box, offset, limit int,
 ) error {
@@ -231,9 +236,9 @@ func (q query) sendItems(
 	return sendWithETag(w, r, typeGeoJSON, append(body, "]}\n"...))
 }
 
-// parseDatetime returns the date that a datetime parameter selects. For an interval such as
-// 2026-01-01/2026-02-01, that is its end. For an open interval such as 2026-01-01/.., it is today,
-// or the start if that is later. A value that is not an interval is returned unchanged.
+// parseDatetime returns the date that a datetime parameter selects. An interval such as
+// 2026-01-01/2026-02-01 selects its end. An interval without an end, such as 2026-01-01/.., selects
+// today or its start, whichever is later. A value that is not an interval is returned unchanged.
 func parseDatetime(interval, today string) (string, error) {
 	from, to, ok := strings.Cut(interval, "/")
 	if !ok {

@@ -24,8 +24,8 @@ func (h *handlers) lookup(w http.ResponseWriter, r *http.Request) error {
 	return q.sendLookup(w, p, q.allLayers())
 }
 
-// parsePlainQuery parses a query that consists of exactly lon=…&lat=…. ok is false for any other
-// query.
+// parsePlainQuery parses a query that consists of exactly lon=…&lat=…. It returns false for any
+// other query.
 func parsePlainQuery(query string) (p plane.Point, ok bool) {
 	x, y, _ := strings.Cut(query, "&")
 	x, okX := strings.CutPrefix(x, "lon=")
@@ -58,6 +58,7 @@ func (q query) sendLookup(w http.ResponseWriter, p plane.Point, layers []int) er
 	return send(w, typeJSON, *buf)
 }
 
+// appendLookup appends the JSON response for a point.
 func (q query) appendLookup(buf []byte, p plane.Point, layers []int) []byte {
 	buf = plane.AppendDegrees(append(buf, `{"lon":`...), p.X)
 	buf = plane.AppendDegrees(append(buf, `,"lat":`...), p.Y)
@@ -90,6 +91,7 @@ func (q query) appendLookup(buf []byte, p plane.Point, layers []int) []byte {
 	return append(buf, "}\n"...)
 }
 
+// appendBorder appends the JSON fields that give a point's distance from the nearest border.
 func appendBorder(buf []byte, meters float64) []byte {
 	buf = appendMeters(append(buf, `"border_m":`...), meters)
 	return strconv.AppendBool(append(buf, `,"on_border":`...), meters == 0)

@@ -31,8 +31,8 @@ func parseBatch(text []byte, points []plane.Point) ([]plane.Point, batchOptions,
 	return points, opts, checkCount(len(points))
 }
 
-// parseBatchFast scans the array of points by hand, because it is nearly the entire body. It then
-// replaces the array with null, and decodes the rest with serve.Unmarshal.
+// parseBatchFast scans the array of points without encoding/json, because the array is nearly the
+// entire body. It then replaces the array with null, and decodes the rest with serve.Unmarshal.
 func parseBatchFast(text []byte, points []plane.Point) ([]plane.Point, batchOptions, bool) {
 	var opts struct {
 		Points *struct{} `json:"points"`
@@ -47,6 +47,7 @@ func parseBatchFast(text []byte, points []plane.Point) ([]plane.Point, batchOpti
 	return points, opts.batchOptions, err == nil
 }
 
+// parseBatchSlow decodes the entire body with serve.Unmarshal, and validates each point.
 func parseBatchSlow(text []byte, points []plane.Point) ([]plane.Point, batchOptions, error) {
 	var opts struct {
 		Points [][]*float64 `json:"points"`

@@ -19,10 +19,11 @@ import (
 type query struct {
 	url.Values
 	*archive.Edition
-	nearMeters float64 // a point outside all regions gets the nearest one within this distance
+	// If a point is outside all regions, locate returns the nearest region within nearMeters.
+	nearMeters float64
 
-	// err is the error of the first invalid parameter. The methods that read parameters set it, and
-	// their results must not be used until it was checked.
+	// err is the error of the first invalid parameter. The methods that read parameters set it, so
+	// check err before you use their results.
 	err error
 }
 
@@ -35,8 +36,8 @@ func (q *query) fail(err error) {
 
 const maxNearMeters = 10_000
 
-// locate returns the finest region that contains p. If there is none, it returns the nearest region
-// within q.nearMeters, or region.None.
+// locate returns the region of the finest layer that contains p. If there is none, it returns the
+// nearest region within q.nearMeters, or region.None.
 func (q *query) locate(p plane.Point) int32 {
 	finest := q.Coverage.Locate(p)
 	if finest == region.None && q.nearMeters > 0 {
@@ -47,8 +48,8 @@ func (q *query) locate(p plane.Point) int32 {
 	return finest
 }
 
-// parseQuery reads a request's parameters, and selects the dataset for the parameter "at". It fails
-// if the request has any other parameter that is not allowed.
+// parseQuery reads a request's parameters, and selects the dataset for the date in the parameter
+// "at". It fails if the request has a parameter that is neither "at" nor in the allowed list.
 func (h *handlers) parseQuery(r *http.Request, allowed ...string) (q query, err error) {
 	if q.Values, err = serve.Parameters(r, append(allowed, "at")); err != nil {
 		return q, err
@@ -70,8 +71,8 @@ func (q *query) point() plane.Point {
 	return plane.Point{X: int32(x), Y: int32(y)}
 }
 
-// number reads a parameter that must be between low and high. It returns fallback if the parameter
-// is absent.
+// number reads a numeric parameter, which must be in the range [low, high]. It returns the fallback
+// value if the parameter is absent.
 func (q *query) number(name string, fallback, low, high float64) float64 {
 	if !q.Has(name) {
 		return fallback
@@ -93,7 +94,8 @@ func (q *query) limit(r *http.Request) int {
 // defaultLayer is the layer that a request without a layer refers to, if the dataset has it.
 const defaultLayer = "neighbourhood"
 
-// layer reads the parameter layer. The default is defaultLayer, or else the finest layer.
+// layer reads the parameter "layer". The default is defaultLayer if the dataset has that layer, and
+// otherwise the finest layer.
 func (q *query) layer() int {
 	if name := q.Get("layer"); name != "" {
 		return q.findLayer("layer", name)
@@ -120,7 +122,7 @@ func (q query) allLayers() []int {
 	return layers
 }
 
-// layers reads the parameter layers, a comma-separated list of names.
+// layers reads the parameter "layers", a comma-separated list of names.
 func (q *query) layers() []int {
 	return q.layersOf(strings.FieldsFunc(q.Get("layers"), func(r rune) bool { return r == ',' }))
 }
@@ -158,8 +160,8 @@ func (q *query) regionFromPath(r *http.Request) (layer int, number int32) {
 	return 0, 0
 }
 
-// cursorOffset reads the parameter cursor, which has the form VERSION.OFFSET. A cursor is valid
-// only for its version.
+// cursorOffset returns the offset in the parameter "cursor", which has the form VERSION.OFFSET. A
+// cursor is valid only for the dataset version that it names.
 func (q *query) cursorOffset() int {
 	text := q.Get("cursor")
 	if text == "" {

@@ -104,8 +104,8 @@ func (h *handlers) regions(w http.ResponseWriter, r *http.Request) error {
 	return sendJSON(w, r, response)
 }
 
-// matchingRegions returns the regions of a layer that match the parameters parent and q, the best
-// matches first.
+// matchingRegions returns the regions of a layer that match the query parameters "parent" and "q",
+// the best matches first.
 func (q query) matchingRegions(layer int) (numbers []int32) {
 	words := parseWords(q.Get("q"))
 	scores := map[int32]int{}
@@ -153,8 +153,9 @@ func parseWords(typed string) (words []queryWord) {
 	return words
 }
 
-// score returns how well a region matches the words, or 0 if any word does not match. A word may
-// match the region's own name or, for one point less, an ancestor's name.
+// score returns how well a region matches the words, or 0 if any word does not match. A word can
+// match the region's own name or an ancestor's name. A match with an ancestor's name scores one
+// point less.
 func (q query) score(layer int, number int32, words []queryWord) (score int) {
 	for _, w := range words {
 		best := 0
@@ -184,7 +185,7 @@ func (w queryWord) match(name string) (best text.Class) {
 	return best
 }
 
-// A neighbor is a region that is Depth borders away from the requested region.
+// A neighbor is a region that can be reached from the requested region by crossing Depth borders.
 type neighbor struct {
 	ID     string  `json:"id"`
 	Name   string  `json:"name"`
@@ -212,8 +213,9 @@ func (h *handlers) neighbors(w http.ResponseWriter, r *http.Request) error {
 	}{q.neighborsWithin(layer, number, int(depth)), q.Version})
 }
 
-// neighborsWithin returns the regions up to depth borders away, in breadth-first order. Each level
-// is sorted by the length of its border with the previous level, the longest first.
+// neighborsWithin returns the regions that can be reached by crossing at most the given number of
+// borders, in breadth-first order. Regions of the same depth are sorted by the length of their
+// border with the regions of the previous depth, the longest first.
 func (q query) neighborsWithin(layer int, number int32, depth int) []neighbor {
 	regions := q.Coverage.Layers()[layer].Regions
 	all, seen := []neighbor{}, map[int32]bool{number: true}

@@ -46,6 +46,7 @@ func scanDegrees[T string | []byte](text T, pos int) (units, end int) {
 	for ; pos >= 0 && pos < len(text) && text[pos]-'0' <= 9; pos++ {
 		units = units*10 + int(text[pos]-'0')
 	}
+	// Reject a number without digits, with more than three, or with a leading zero.
 	if n := pos - start; n == 0 || n > 3 || n > 1 && text[start] == '0' {
 		return 0, noMatch
 	}

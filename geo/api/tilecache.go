@@ -18,9 +18,10 @@ const (
 	maxEncoders = 4
 )
 
-// tileCache holds tiles with gzip compression, which nearly every client accepts.
+// tileCache holds encoded tiles. It stores them gzip-compressed, because nearly every client
+// accepts gzip.
 type tileCache struct {
-	encodingSlots chan struct{} // has an element for each tile that is being encoded
+	encodingSlots chan struct{} // a semaphore; holds one element for each tile being encoded
 
 	mu    sync.RWMutex
 	tiles map[tileKey][]byte // guarded by mu

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	maxZoom   = 22
+	maxZoom = 22
+	// allLayers is the layer name that selects every layer in the URL of a tile.
 	allLayers = "all"
 )
 
@@ -21,8 +22,8 @@ type tileKey struct {
 	z, x, y        int
 }
 
-// tile serves a vector tile. Clients may cache it forever if its URL has a version, and otherwise
-// for a minute.
+// tile serves a vector tile. Clients may cache the tile forever if its URL has a dataset version,
+// and otherwise for a minute.
 func (h *handlers) tile(w http.ResponseWriter, r *http.Request) error {
 	k, err := parseTileKey(r)
 	if err != nil {
@@ -92,6 +93,7 @@ func parseTileKey(r *http.Request) (tileKey, error) {
 	return k, nil
 }
 
+// tileJSON responds with the TileJSON document that tells a map library where the tiles are.
 func (h *handlers) tileJSON(w http.ResponseWriter, r *http.Request) error {
 	q, err := h.parseQuery(r)
 	if err != nil {
@@ -105,7 +107,7 @@ func (h *handlers) tileJSON(w http.ResponseWriter, r *http.Request) error {
 	response := struct {
 		TileJSON string     `json:"tilejson"`
 		Name     string     `json:"name"`
-		Version  string     `json:"version"` // of the tiles' schema
+		Version  string     `json:"version"` // the version of the tiles' schema, not of the dataset
 		Dataset  string     `json:"dataset"`
 		Tiles    []string   `json:"tiles"`
 		Layers   []layer    `json:"vector_layers"`

@@ -84,6 +84,7 @@ func notModified(w http.ResponseWriter, r *http.Request, tag, cacheControl strin
 	return false
 }
 
+// appendJSONString appends s as a JSON string. It allocates only if s needs escaping.
 func appendJSONString(buf []byte, s string) []byte {
 	plain := utf8.ValidString(s)
 	for i := 0; plain && i < len(s); i++ {

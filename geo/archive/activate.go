@@ -10,11 +10,12 @@ import (
 )
 
 // Activate adds a version to the timeline at its start date, and replaces any version with the same
-// start date. Unless force is set, it returns ErrTooManyChanges if the version exceeds Config.MaxChanged
-// or Config.MaxRepaired, and ErrMemory if there is not enough memory to check that.
+// start date. Unless force is set, it returns ErrTooManyChanges if the version exceeds
+// Config.MaxChanged or Config.MaxRepaired, and ErrMemory if there is not enough memory for that
+// check.
 //
-// After an error the timeline is unchanged. The one exception is a disk failure in the last step,
-// after which the version may be active at the next start.
+// After an error the timeline is unchanged. The one exception is a disk failure while the timeline
+// is being saved, after which the version might be active at the next start.
 func (a *Archive) Activate(version string, force bool) error {
 	a.changeMu.Lock()
 	defer a.changeMu.Unlock()
@@ -29,7 +30,9 @@ func (a *Archive) Activate(version string, force bool) error {
 	before := currentTimeline(a.timelines).Entries
 	entries := withEntry(before, Entry{version, d.ValidFrom})
 	if slices.Equal(entries, before) {
-		a.view.Store(a.newView(a.timelines)) // its file may have been damaged until now
+		// The timeline is unchanged, but the current view omits this version if its file was
+		// damaged and has just been repaired.
+		a.view.Store(a.newView(a.timelines))
 		return nil
 	}
 	if len(entries) > maxEntries {

@@ -45,9 +45,11 @@ var (
 	ErrInvalidDate = errors.New("want a date such as 2026-01-31 or a time such as 2026-01-31T09:00:00Z")
 	// ErrNotFound means that a version or a run does not exist.
 	ErrNotFound = errors.New("not found")
-	// ErrTooManyChanges means that a dataset reassigns too much land, or that its repairs affect too much.
+	// ErrTooManyChanges means that a dataset moves too much land to other regions, or that the
+	// repairs of its geometry affect too much land.
 	ErrTooManyChanges = errors.New("too many changes")
-	// ErrRollback means that a change was not the last one, or that there is no earlier timeline.
+	// ErrRollback means that the change to roll back was not the last one, or that there is no
+	// earlier timeline.
 	ErrRollback = errors.New("cannot be undone")
 	// ErrTimeline means that the timeline does not allow a dataset to be withdrawn or deleted.
 	ErrTimeline = errors.New("conflict with the timeline")
@@ -99,7 +101,7 @@ type Archive struct {
 	saveMu sync.Mutex // held while runs are written; lock it before mu
 
 	mu            sync.Mutex              // guards the following fields
-	versions      map[string]*versionInfo // by version; nil if the file should exist but cannot be read
+	versions      map[string]*versionInfo // keyed by version; the value is nil if the file is unreadable
 	damaged       map[string]string       // the error of each damaged file
 	runs          []*Run                  // newest first
 	lastRunID     int                     // the highest run number

@@ -6,7 +6,7 @@ import (
 )
 
 // An lruCache holds a few recently used values. It loads only one value at a time, and all other
-// callers wait meanwhile.
+// callers wait until that load has finished.
 type lruCache[T any] struct {
 	capacity int
 	mu       sync.Mutex

@@ -12,7 +12,7 @@ type Comparison struct {
 }
 
 // Diff compares two versions without loading them into this process. It returns ErrNotFound,
-// dataset.ErrDamaged or ErrMemory if it cannot.
+// dataset.ErrDamaged or ErrMemory if it cannot compare them.
 func (a *Archive) Diff(ctx context.Context, from, to string) (Comparison, error) {
 	a.changeMu.Lock()
 	fromPath, fromErr := a.verifyFile(from)
@@ -40,8 +40,9 @@ func (a *Archive) StartDate(version string) (string, error) {
 	return d.ValidFrom, nil
 }
 
-// previousFile returns the path of the dataset that is active on a day, or else of the first
-// dataset in the timeline. It returns "" if the timeline is empty.
+// previousFile returns the path of the dataset that is active on a day. For a day before the
+// timeline starts, it returns the path of the first dataset. It returns "" if the timeline is
+// empty.
 func (a *Archive) previousFile(day string) (string, error) {
 	a.changeMu.Lock()
 	defer a.changeMu.Unlock()

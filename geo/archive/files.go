@@ -31,7 +31,8 @@ func mapDiskFull(err error) error {
 	return err
 }
 
-// writeFile atomically replaces the file at path with data. rename is as in disk.Options.
+// writeFile atomically replaces the file at path with data. If rename is not nil, it is called
+// instead of os.Rename to move the new file into place.
 func writeFile(path string, data io.Reader, rename func(temporary, path string) error) error {
 	options := disk.Options{Suffix: tempSuffix, Perm: 0o666, Rename: rename}
 	return mapDiskFull(disk.Write(path, options, func(f *os.File) error {
@@ -40,7 +41,7 @@ func writeFile(path string, data io.Reader, rename func(temporary, path string) 
 	}))
 }
 
-// renameWithBackup is like os.Rename, but retains the replaced file with backupSuffix.
+// renameWithBackup is like os.Rename, but first renames the existing file to path+backupSuffix.
 func renameWithBackup(temporary, path string) error {
 	if err := os.Rename(path, path+backupSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -87,7 +88,9 @@ func (a *Archive) loadJSON(name string, content any) error {
 	path := filepath.Join(a.Dir, name)
 	for _, file := range []string{path, path + backupSuffix} {
 		data, err := os.ReadFile(file)
-		if errors.Is(err, fs.ErrNotExist) { // never written, or a crash between the two renames
+		// The file was never written, or the process crashed between the two renames in
+		// renameWithBackup.
+		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		} else if err != nil {
 			return err

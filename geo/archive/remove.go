@@ -31,15 +31,15 @@ func (a *Archive) Withdraw(version string) error {
 }
 
 // Delete deletes a version's file. It returns ErrTimeline if the version is in the current
-// timeline. Earlier timelines, up to the last one that contains the version, can no longer be
-// restored by Rollback.
+// timeline. If an earlier timeline contains the version, Rollback can no longer restore that
+// timeline or any older one.
 func (a *Archive) Delete(version string) error {
 	a.changeMu.Lock()
 	defer a.changeMu.Unlock()
 	if !a.hasVersion(version) {
 		return fmt.Errorf("archive: delete version %q: %w", version, ErrNotFound)
 	}
-	obsolete := 0 // the number of timelines up to the last one with the version
+	obsolete := 0 // the number of old timelines that can no longer be restored
 	for i, t := range a.timelines {
 		if slices.ContainsFunc(t.Entries, func(e Entry) bool { return e.Version == version }) {
 			obsolete = i + 1
@@ -49,8 +49,9 @@ func (a *Archive) Delete(version string) error {
 		return fmt.Errorf("archive: delete version %s: %w: it is still in use; withdraw it first",
 			version, ErrTimeline)
 	}
-	// If no timeline contains the version, this write only replaces timeline.json.before, which
-	// might. An error is then ignored, so that Delete can free space on a full disk.
+	// Save the timelines even if none of them contains the version, because the backup copy,
+	// timeline.json.before, might still contain it. In that case an error is ignored, so that
+	// Delete can free space on a full disk.
 	if err := a.replaceTimelines(a.timelines[obsolete:]); err != nil && obsolete > 0 {
 		return err
 	}
@@ -67,8 +68,8 @@ func (a *Archive) Delete(version string) error {
 }
 
 // removeVersion deletes a version's file and metadata. The caller holds a.changeMu and a.mu. A
-// reader that finds the file missing then waits for a.mu, and sees that the version is gone rather
-// than damaged.
+// concurrent reader that finds the file missing must wait for a.mu, so it reports the version as
+// deleted rather than damaged.
 func (a *Archive) removeVersion(version string) error {
 	if err := os.Remove(a.path(version)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -12,7 +12,7 @@ type State string
 
 // The states of a run.
 const (
-	Running State = "running" // or queued
+	Running State = "running" // the run is queued or in progress
 	Done    State = "done"
 	Failed  State = "failed"
 	Refused State = "refused" // the dataset was built, but not activated
@@ -45,17 +45,18 @@ type Options struct {
 
 // A Run builds a dataset from an upload, and optionally activates it.
 type Run struct {
-	ID        string         `json:"id"` // a number
-	State     State          `json:"state"`
-	Stage     string         `json:"stage"` // the current stage, or the stage that failed
-	Share     float64        `json:"share"` // the progress, from 0 to 1
-	Stages    []Stage        `json:"stages"`
-	Version   string         `json:"version,omitempty"`
-	Error     string         `json:"error,omitempty"`
-	StartedAt time.Time      `json:"started_at"`
-	EndedAt   time.Time      `json:"ended_at,omitzero"`
-	Unchanged bool           `json:"unchanged,omitempty"` // the last scheduled run built this file
-	Findings  map[string]int `json:"findings"`            // the number of findings of each kind
+	ID        string    `json:"id"` // a number
+	State     State     `json:"state"`
+	Stage     string    `json:"stage"` // the current stage, or the stage that failed
+	Share     float64   `json:"share"` // the progress, from 0 to 1
+	Stages    []Stage   `json:"stages"`
+	Version   string    `json:"version,omitempty"`
+	Error     string    `json:"error,omitempty"`
+	StartedAt time.Time `json:"started_at"`
+	EndedAt   time.Time `json:"ended_at,omitzero"`
+	// Skipped, because the last scheduled run built the same file.
+	Unchanged bool           `json:"unchanged,omitempty"`
+	Findings  map[string]int `json:"findings"` // the number of findings of each kind
 	Options   Options        `json:"options"`
 	Attempts  int            `json:"attempts"` // more than 1 if the service crashed during the run
 }

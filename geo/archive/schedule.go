@@ -12,7 +12,7 @@ import (
 	"dongne/internal/wait"
 )
 
-// A Schedule is a daily time. The zero value means never.
+// A Schedule is a time of day at which a run starts every day. The zero value means never.
 type Schedule struct {
 	hour, minute int
 	daily        bool
@@ -30,8 +30,8 @@ func ParseSchedule(text string) (Schedule, error) {
 	return Schedule{t.Hour(), t.Minute(), true}, nil
 }
 
-// isDue reports whether the scheduled time has passed since the last run. last is zero if there was
-// none.
+// isDue reports whether the scheduled time has passed since lastRun, which is the zero time if
+// there has been no run.
 func (s Schedule) isDue(lastRun, now time.Time) bool {
 	lastDue := time.Date(now.Year(), now.Month(), now.Day(), s.hour, s.minute, 0, 0, now.Location())
 	if lastDue.After(now) {

@@ -47,8 +47,9 @@ func entryOn(entries []Entry, day string) int {
 	return sort.Search(len(entries), func(i int) bool { return entries[i].ValidFrom > day }) - 1
 }
 
-// unchangedRange returns the longest range of consecutive editions around i in which the region
-// with mark m is unchanged. Each edition is a list of marks, sorted by key.
+// unchangedRange returns the longest range of consecutive editions, including edition i, in which
+// the region with mark m is unchanged. Each edition is given as the marks of its regions, sorted by
+// key. A [dataset.Mark] summarizes a region's identity and shape.
 func unchangedRange(editions [][]dataset.Mark, i int, m dataset.Mark) (first, last int) {
 	hasRegion := func(edition []dataset.Mark) bool {
 		j, found := slices.BinarySearchFunc(edition, m.Key, func(n dataset.Mark, key uint64) int {

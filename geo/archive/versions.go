@@ -60,8 +60,8 @@ func (a *Archive) path(version string) string {
 	return filepath.Join(a.Dir, versionsDir, version+datasetSuffix)
 }
 
-// Dataset returns the dataset of a version, which need not be in the timeline. It returns ErrNotFound
-// or dataset.ErrDamaged if it cannot.
+// Dataset returns the dataset of a version, which need not be in the timeline. It returns
+// ErrNotFound if the version does not exist, and dataset.ErrDamaged if its file is damaged.
 func (a *Archive) Dataset(version string) (*dataset.Dataset, error) {
 	if v := a.View(); v != nil && v.active != nil && v.active.Version == version {
 		return v.active.Dataset, nil
@@ -144,9 +144,9 @@ func (a *Archive) readVersionInfo(version string) (*versionInfo, error) {
 	return &versionInfo{s, int(info.Size())}, err
 }
 
-// markUnreadable records that reading a version failed with err, and returns the error for the
-// caller. That is ErrNotFound if the version is not supposed to exist. The active version stays
-// usable, because it is in memory.
+// markUnreadable records that reading a version failed with err, and returns the error to report.
+// If the archive has no record of the version, a missing file is not damage, and the result is
+// ErrNotFound. The active version stays usable, because it is in memory.
 func (a *Archive) markUnreadable(version string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		if !a.hasVersion(version) {

@@ -19,7 +19,7 @@ type View struct {
 	activeIndex     int              // the entry that is active today, or -1
 	active          *Edition
 	rollbackVersion string             // the version that Rollback accepts, or ""
-	spans           lruCache[[][]span] // by version
+	spans           lruCache[[][]span] // keyed by version; each value is indexed by layer and region
 }
 
 // maxCachedSpans is the number of versions whose spans a View caches. They need 4 bytes per region.
@@ -36,8 +36,8 @@ type Edition struct {
 // A span is the range of timeline entries in which a region is unchanged.
 type span struct{ first, last uint16 }
 
-// Valid returns the period in which a region is unchanged. to is exclusive, and is "" if there is
-// no end.
+// Valid returns the period in which a region is unchanged. The end date is exclusive, and is "" if
+// the period has no end.
 func (e *Edition) Valid(layer int, region int32) (from, to string) {
 	s := e.spans[layer][region]
 	return e.entries[s.first].ValidFrom, endDate(e.entries, int(s.last))
@@ -54,9 +54,10 @@ func endDate(entries []Entry, i int) string {
 // View returns the current snapshot of the timeline. It is a single atomic load.
 func (a *Archive) View() *View { return a.view.Load() }
 
-// On returns the edition that is active at a time, which is a date such as 2026-01-31, an RFC 3339
-// time, or "" for today. It returns ErrInvalidDate if the time is invalid, and ErrNoDataset if no dataset is
-// active then. Today's edition is in memory. Any other is read from disk unless it is cached.
+// On returns the edition that is active at the given time, which is a date such as 2026-01-31, an
+// RFC 3339 time, or "" for today. It returns ErrInvalidDate if the time is invalid, and
+// ErrNoDataset if no dataset is active then. Today's edition is in memory. Any other edition is
+// read from disk unless it is cached.
 func (v *View) On(at string) (*Edition, error) {
 	i := v.activeIndex
 	if at != "" {
@@ -77,6 +78,7 @@ func (v *View) On(at string) (*Edition, error) {
 	return v.loadEdition(i)
 }
 
+// parseDate converts a date or an RFC 3339 time to a date in the archive's time zone.
 func (v *View) parseDate(at string) (string, error) {
 	if _, err := time.Parse(time.DateOnly, at); err == nil {
 		return at, nil
@@ -98,6 +100,7 @@ func (v *View) loadEdition(i int) (*Edition, error) {
 	return &Edition{d, v.Entries[i].ValidFrom, endDate(v.Entries, i), v.Entries, spans}, err
 }
 
+// spansOf returns the span of every region in d, which is the dataset of entry i.
 func (v *View) spansOf(i int, d *dataset.Dataset) (all [][]span) {
 	for layer, l := range d.Coverage.Layers() {
 		spans := make([]span, len(l.Regions))

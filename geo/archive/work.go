@@ -40,8 +40,9 @@ func (a *Archive) nextRun() *Run {
 
 // executeRun finishes a run, unless the archive is closed first.
 //
-// It counts each attempt beforehand, as a last defense against a crash loop. A build can still take
-// the service down if there is a memory limit that the service cannot read.
+// It saves the number of attempts before it starts the build, as a last defense against a crash
+// loop. Although a build runs in a child process, it can still get the service killed if there is a
+// memory limit that the service cannot read.
 func (a *Archive) executeRun(ctx context.Context, r *Run) {
 	a.updateRun(r, func(r *Run) { r.Attempts, r.Stage, r.Stages = r.Attempts+1, "", nil })
 	err := fmt.Errorf("the process crashed or was killed %d times during this run", maxAttempts)
@@ -49,6 +50,7 @@ func (a *Archive) executeRun(ctx context.Context, r *Run) {
 		err = a.buildRun(ctx, r)
 	}
 	if err != nil && ctx.Err() != nil {
+		// The archive is closing. That is not a crash, so the attempt does not count.
 		a.updateRun(r, func(r *Run) { r.Attempts-- })
 		return
 	}
@@ -66,7 +68,8 @@ func (a *Archive) executeRun(ctx context.Context, r *Run) {
 	}
 	level := slog.LevelInfo
 	if r.State != Done {
-		level = slog.LevelWarn // no client polls a scheduled run
+		// After a scheduled run, the log is the only place where anyone would notice the failure.
+		level = slog.LevelWarn
 	}
 	a.Logger.Log(ctx, level, "run finished",
 		"run", r.ID, "state", r.State, "version", r.Version, "error", r.Error)
@@ -74,8 +77,9 @@ func (a *Archive) executeRun(ctx context.Context, r *Run) {
 }
 
 // updateRun changes a run, and reports whether the change was saved. Readers see the change only
-// after the write. Otherwise a client could see a finished run and activate another version, and
-// after a crash the run would restart and undo that.
+// after it has been written to disk. Otherwise a client could see that the run has finished and
+// activate another version. After a crash, the run would then restart, and activate its own version
+// again.
 func (a *Archive) updateRun(r *Run, change func(*Run)) bool {
 	a.saveMu.Lock()
 	defer a.saveMu.Unlock()
@@ -163,8 +167,8 @@ func (a *Archive) trackProgress(r *Run) func(stage string, share float64) {
 	}
 }
 
-// pruneRuns deletes the oldest runs. It also deletes their datasets, unless they are in the current
-// timeline or in an earlier one that a rollback could restore.
+// pruneRuns deletes all but the newest maxRuns runs. It also deletes the datasets of the deleted
+// runs, unless a remaining run, the current timeline or an earlier timeline refers to them.
 func (a *Archive) pruneRuns() {
 	a.changeMu.Lock()
 	defer a.changeMu.Unlock()

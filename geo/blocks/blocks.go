@@ -3,8 +3,9 @@
 //
 // [Divide] first overlays the region borders with all barriers. This produces plots, within which a
 // person can walk between any two places. The buildings of a populous plot are then clustered, and
-// the plot is cut halfway between the clusters. Finally, each small piece is merged with the
-// neighbor with which it shares the longest open border. A block never spans two regions.
+// the plot is cut into pieces halfway between the clusters. Finally, each small piece is merged
+// into the neighbor with which it shares the longest open border, which is a border without a
+// barrier. A block never spans two regions.
 package blocks
 
 import (
@@ -25,12 +26,14 @@ const (
 	meanDivisor   = 4
 )
 
-// maxWeight is the largest valid weight of a building.
+// maxWeight is the largest valid weight of a building. The weight is the building's population.
 const maxWeight = 1e12
 
 // Options control the size of the blocks.
 type Options struct {
-	People float64 // a block's minimum weight, unless barriers prevent it; 0 selects the default
+	// People is the minimum population of a block. Barriers can force a block to be smaller. Zero
+	// selects the default, which depends on the region's population.
+	People float64
 }
 
 // Divide returns c with a new first layer of blocks, and a picture of each stage. Within a block, a

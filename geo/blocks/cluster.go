@@ -15,13 +15,15 @@ type cluster struct {
 
 // A mergeCandidate is a pair of adjacent clusters.
 type mergeCandidate struct {
-	a, b   int32
-	merges int // the sum of their merges when queued; detects stale entries
+	a, b int32
+	// merges is the sum of both clusters' merge counts when the pair was queued. If the sum has
+	// changed since then, the candidate is out of date.
+	merges int
 }
 
-// clusterPoints returns the cluster of each point. It merges adjacent clusters until each has at
-// least minWeight. It always picks the pair that least increases the squared distances from the
-// buildings to their centroids (Ward 1963).
+// clusterPoints returns the cluster of each point. It merges adjacent clusters until each weighs at
+// least minWeight. It always picks the pair whose merge adds the least to the sum of squared
+// distances between buildings and their cluster's centroid (Ward 1963).
 func clusterPoints(t *delaunay.Triangulation, weights []float64, minWeight float64) []int32 {
 	nodes := make([]cluster, len(weights))
 	var queue plane.Queue[mergeCandidate]

@@ -163,8 +163,8 @@ func (t *buildingClusters) centroid(e int32) plane.Point {
 	return plane.Centroid(t.corner(first), t.corner(first+1), t.corner(first+2))
 }
 
-// exitPoint returns where the perpendicular bisector of a hull edge leaves the box, on the side
-// away from the buildings.
+// exitPoint returns the point where the perpendicular bisector of an edge of the convex hull leaves
+// t.box, on the side away from the buildings.
 func (t *buildingClusters) exitPoint(e int32) plane.Point {
 	a, b, m := t.corner(e), t.corner(delaunay.Next(e)), t.midpoint(e)
 	dx, dy := float64(b.Y)-float64(a.Y), float64(a.X)-float64(b.X) // the outward normal
@@ -175,7 +175,7 @@ func (t *buildingClusters) exitPoint(e int32) plane.Point {
 		{float64(t.box.Max.Y) - float64(m.Y), dy},
 		{float64(t.box.Min.Y) - float64(m.Y), dy},
 	} {
-		if side.distance*side.step > 0 { // the side is ahead
+		if side.distance*side.step > 0 { // the normal points toward this side of the box
 			steps = min(steps, side.distance/side.step)
 		}
 	}

@@ -19,18 +19,18 @@ type borderSegment struct {
 	left, right int32
 }
 
-// labelFaces returns the label of the area that contains each face. borders must be the first lines
-// of the arrangement, and must enclose all land.
+// labelFaces returns, for each face, the label of the area that contains it. The arrangement's
+// first lines must be the given borders, and those must enclose all land.
 func labelFaces(a *plane.Arrangement, borders []borderSegment) []int32 {
 	groups, labels := newDisjointSets(len(a.Faces)), slices.Repeat([]int32{none}, len(a.Faces))
-	// Faces that only other lines separate are in the same area.
+	// Two faces are in the same area if the line between them is not a border.
 	for _, e := range a.Edges {
 		if int(e.Lines[0]) >= len(borders) {
 			groups.union(e.Left, e.Right)
 		}
 	}
-	// If snapping made several borders overlap, their labels are unreliable. Apply those first, so
-	// that the other edges overwrite them.
+	// If snapping moved several borders onto the same edge, the labels of that edge are unreliable.
+	// Apply the labels of such edges first, so that the labels of the other edges overwrite them.
 	for _, overlapping := range []bool{true, false} {
 		for _, e := range a.Edges {
 			if int(e.Lines[0]) >= len(borders) ||

@@ -17,9 +17,11 @@ const (
 
 // mergeSmallPieces merges each piece that is too thin or has too few people into the neighbor with
 // which it shares the longest open border. It then merges the remaining unpopulated pieces across
-// their longest border of any kind. minPeople holds the target for each region.
+// their longest border of any kind. minPeople holds the minimum population of a block for each
+// region.
 func (l *pieceMap) mergeSmallPieces(minPeople []float64) {
 	isSmall := func(p *piece) bool {
+		// Twice the area divided by the perimeter is the average width.
 		return p.people < minPeople[p.region]/2 || 2*p.area < minWidthMeters*p.perimeter
 	}
 	l.mergeRepeatedly(isSmall, func(b link) float64 {
@@ -44,6 +46,7 @@ func (l *pieceMap) mergeRepeatedly(isSmall func(p *piece) bool, score func(b lin
 				continue
 			}
 			for j, between := range l.pieces[i].links {
+				// In a tie the lower number wins, so that the map's order does not matter.
 				if w := score(between); w > bestScore || w == bestScore && w > 0 && j < best {
 					best, bestScore = j, w
 				}

@@ -118,7 +118,7 @@ func (p *picture) drawBorders(c *region.Coverage) {
 	p.drawPath("border", lines...)
 }
 
-// drawNames labels the regions that are wide enough.
+// drawNames writes the name of each region that is wide enough for a label.
 func (p *picture) drawNames(c *region.Coverage) {
 	for r := range c.Within(0, p.window) {
 		f, name := c.Facts(0, r), c.Region(0, r).Name

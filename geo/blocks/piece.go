@@ -24,12 +24,12 @@ type piece struct {
 
 // A link describes the border between two pieces.
 type link struct {
-	openMeters, barrierMeters float64 // its meters without and with a barrier
+	openMeters, barrierMeters float64 // the length of the border without a barrier, and with one
 	bridge                    bool    // a bridge connects the pieces
 }
 
 // unionConnectedFaces merges adjacent faces of the same region, unless a barrier or a line between
-// clusters separates them. open is false for the edges of such lines.
+// clusters separates them. open[i] is false if edge i is part of a line between clusters.
 func (l *pieceMap) unionConnectedFaces(edgeKinds []edgeKind, open []bool) {
 	for i, e := range l.Edges {
 		if open[i] && !edgeKinds[i].barrier && l.pieces[e.Left].region == l.pieces[e.Right].region {

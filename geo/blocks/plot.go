@@ -104,7 +104,8 @@ func (p *plots) newPieceMap(a *plane.Arrangement, borders []borderSegment, cutPl
 		edgeKinds[i].bridge, open[i] = none, true
 		for _, line := range e.Lines {
 			if cut := int(line) - len(borders); cut >= 0 {
-				// Ignore another plot's line that passes through this plot.
+				// A dividing line extends to its plot's bounding box, so it can pass through other
+				// plots. It cuts only its own plot.
 				open[i] = open[i] && cutPlots[cut] != plotOf[e.Left]
 			} else {
 				edgeKinds[i] = edgeKind{
