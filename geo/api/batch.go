@@ -72,7 +72,8 @@ func (h *handlers) batchJSON(w http.ResponseWriter, b *batchBuffers) (err error)
 	b.response = plane.AppendArray(b.response, layers, func(buf []byte, layer int) []byte {
 		return appendJSONString(buf, q.Coverage.Layers()[layer].Name)
 	})
-	b.response = append(appendJSONString(append(b.response, `,"version":`...), q.Version), "}\n"...)
+	b.response = appendJSONString(append(b.response, `,"version":`...), q.Version)
+	b.response = append(b.response, "}\n"...)
 	return send(w, typeJSON, b.response)
 }
 
@@ -115,5 +116,7 @@ func (q *query) appendBatchItem(buf []byte, p plane.Point, layers []int) []byte 
 			}
 		}
 	}
-	return append(appendBorder(append(buf, ']', ','), q.Coverage.ToBorder(p)), '}')
+	buf = append(buf, "],"...)
+	buf = appendBorder(buf, q.Coverage.ToBorder(p))
+	return append(buf, '}')
 }

@@ -37,9 +37,16 @@ const maxToleranceMeters = 1e6
 // tolerance in meters.
 func (q query) appendFeature(buf []byte, layer int, number int32, tolerance float64) ([]byte, error) {
 	r, facts := q.Coverage.Region(layer, number), q.Coverage.Facts(layer, number)
-	standard := standardProperties{Layer: q.Coverage.Layers()[layer].Name, ID: r.ID, Name: r.Name,
-		Parent: q.ancestorsOf(layer, number), Area: km2(facts.Area),
-		Centroid: geoJSONPosition(facts.Centroid), Label: geoJSONPosition(facts.Label), Version: q.Version}
+	standard := standardProperties{
+		Layer:    q.Coverage.Layers()[layer].Name,
+		ID:       r.ID,
+		Name:     r.Name,
+		Parent:   q.ancestorsOf(layer, number),
+		Area:     km2(facts.Area),
+		Centroid: geoJSONPosition(facts.Centroid),
+		Label:    geoJSONPosition(facts.Label),
+		Version:  q.Version,
+	}
 	from, to := q.Valid(layer, number)
 	standard.From = from
 	if to != "" {

@@ -100,8 +100,11 @@ type collection struct {
 func (q query) describeCollection(r *http.Request, entries []archive.Entry, layer int) collection {
 	name := q.Coverage.Layers()[layer].Name
 	path := "/collections/" + url.PathEscape(name)
-	c := collection{ID: name, Title: name, ItemType: "feature", CRS: []string{crs84}, Links: []link{
-		linkTo(r, path, "self", typeJSON[0], ""), linkTo(r, path+"/items", "items", typeGeoJSON[0], name)}}
+	c := collection{ID: name, Title: name, ItemType: "feature", CRS: []string{crs84}}
+	c.Links = []link{
+		linkTo(r, path, "self", typeJSON[0], ""),
+		linkTo(r, path+"/items", "items", typeGeoJSON[0], name),
+	}
 	c.Extent.Spatial.Bbox, c.Extent.Spatial.CRS = [][4]float64{bounds(q.Coverage)}, crs84
 	start := entries[0].ValidFrom + "T00:00:00Z"
 	c.Extent.Temporal.Interval, c.Extent.Temporal.TRS = [][2]*string{{&start, nil}}, gregorian

@@ -36,7 +36,10 @@ func (q query) ancestorsOf(layer int, number int32) *ancestor {
 	}
 	parent := q.Coverage.Region(layer+1, parentNumber)
 	return &ancestor{
-		q.Coverage.Layers()[layer+1].Name, parent.ID, parent.Name, q.ancestorsOf(layer+1, parentNumber),
+		Layer:  q.Coverage.Layers()[layer+1].Name,
+		ID:     parent.ID,
+		Name:   parent.Name,
+		Parent: q.ancestorsOf(layer+1, parentNumber),
 	}
 }
 
@@ -232,7 +235,9 @@ func (q query) neighborsWithin(layer int, number int32, depth int) []neighbor {
 		frontier = nil
 		for n, m := range meters {
 			seen[n] = true
-			frontier = append(frontier, neighbor{regions[n].ID, regions[n].Name, step, round(m, 1), n})
+			frontier = append(frontier, neighbor{
+				ID: regions[n].ID, Name: regions[n].Name, Depth: step, Border: round(m, 1), number: n,
+			})
 		}
 		slices.SortFunc(frontier, func(a, b neighbor) int {
 			return cmp.Or(cmp.Compare(b.Border, a.Border), cmp.Compare(a.number, b.number))

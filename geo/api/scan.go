@@ -92,8 +92,8 @@ func scanPoint(text []byte, pos int) (plane.Point, int) {
 
 // pointFromUnits returns a point, and whether its coordinates are in range.
 func pointFromUnits(x, y int) (plane.Point, bool) {
-	return plane.Point{X: int32(x), Y: int32(y)}, x >= plane.MinX && x <= plane.MaxX &&
-		y >= plane.MinY && y <= plane.MaxY
+	inRange := x >= plane.MinX && x <= plane.MaxX && y >= plane.MinY && y <= plane.MaxY
+	return plane.Point{X: int32(x), Y: int32(y)}, inRange
 }
 
 // parseDecimal is like strconv.ParseFloat, but rejects Go syntax such as 1_0 and 0x1p3.

@@ -124,7 +124,9 @@ func (h *handlers) tileJSON(w http.ResponseWriter, r *http.Request) error {
 		MaxZoom:  region.MaxZoom,
 		Bounds:   box,
 		Center: [3]float64{
-			round((box[0]+box[2])/2, gridDecimals), round((box[1]+box[3])/2, gridDecimals), 9,
+			round((box[0]+box[2])/2, gridDecimals), // longitude
+			round((box[1]+box[3])/2, gridDecimals), // latitude
+			9,                                      // zoom level
 		},
 	}
 	fields := map[string]string{"id": "text", "name": "text", "parent": "text, the ID of the parent region"}

@@ -26,7 +26,7 @@ func (s *lruCache[T]) get(key string, load func() (T, error)) (T, error) {
 	i := slices.IndexFunc(s.items, func(it cacheItem[T]) bool { return it.key == key })
 	if i >= 0 {
 		it := s.items[i]
-		s.items = append(slices.Delete(s.items, i, i+1), cacheItem[T]{key, it.value, false})
+		s.items = append(slices.Delete(s.items, i, i+1), cacheItem[T]{key: key, value: it.value})
 		return it.value, nil
 	}
 	if len(s.items) == s.capacity { // evict first, to limit the peak memory
@@ -34,7 +34,7 @@ func (s *lruCache[T]) get(key string, load func() (T, error)) (T, error) {
 	}
 	value, err := load()
 	if err == nil {
-		s.items = append(s.items, cacheItem[T]{key, value, false})
+		s.items = append(s.items, cacheItem[T]{key: key, value: value})
 	}
 	return value, err
 }

@@ -27,7 +27,7 @@ func ParseSchedule(text string) (Schedule, error) {
 	if err != nil {
 		return Schedule{}, fmt.Errorf("%q: want a daily time such as daily@04:00", text)
 	}
-	return Schedule{t.Hour(), t.Minute(), true}, nil
+	return Schedule{hour: t.Hour(), minute: t.Minute(), daily: true}, nil
 }
 
 // isDue reports whether the scheduled time has passed since lastRun, which is the zero time if

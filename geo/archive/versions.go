@@ -36,10 +36,14 @@ func (a *Archive) Versions() []Version {
 		if info == nil {
 			continue
 		}
-		v := Version{Version: info.Version, ValidFrom: info.ValidFrom, Regions: info.Layers[0].Regions,
-			Bytes:  info.fileBytes,
-			Active: view.active != nil && view.active.Version == info.Version,
-			Undo:   view.rollbackVersion == info.Version}
+		v := Version{
+			Version:   info.Version,
+			ValidFrom: info.ValidFrom,
+			Regions:   info.Layers[0].Regions,
+			Bytes:     info.fileBytes,
+			Active:    view.active != nil && view.active.Version == info.Version,
+			Undo:      view.rollbackVersion == info.Version,
+		}
 		for _, l := range info.Layers {
 			v.Layers = append(v.Layers, l.Name)
 		}

@@ -30,7 +30,7 @@ type Edition struct {
 	*dataset.Dataset
 	From, To string // the first day and the day after the last; To is "" if there is no end
 	entries  []Entry
-	spans    [][]span
+	spans    [][]span // indexed by layer and region
 }
 
 // A span is the range of timeline entries in which a region is unchanged.

@@ -146,7 +146,7 @@ func (a *Archive) buildRun(ctx context.Context, r *Run) (err error) {
 			return err
 		}
 	}
-	progress("", 1)
+	progress("", 1) // ends the last stage
 	return nil
 }
 

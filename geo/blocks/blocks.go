@@ -75,7 +75,8 @@ func Divide(
 
 // minPopulations returns the minimum population of a block for each region.
 func minPopulations(c *region.Coverage, buildings []source.Building, o Options) []float64 {
-	populations, sum, populated := make([]float64, len(c.Layers()[0].Regions)), 0.0, 0.0
+	populations := make([]float64, len(c.Layers()[0].Regions))
+	sum, populated := 0.0, 0.0
 	for _, b := range buildings {
 		if r := c.Locate(b.Point); r != region.None {
 			populations[r] += b.Weight

@@ -33,8 +33,9 @@ func labelFaces(a *plane.Arrangement, borders []borderSegment) []int32 {
 	// Apply the labels of such edges first, so that the labels of the other edges overwrite them.
 	for _, overlapping := range []bool{true, false} {
 		for _, e := range a.Edges {
-			if int(e.Lines[0]) >= len(borders) ||
-				overlapping != (len(e.Lines) > 1 && int(e.Lines[1]) < len(borders)) {
+			isBorder := int(e.Lines[0]) < len(borders)
+			hasSecondBorder := len(e.Lines) > 1 && int(e.Lines[1]) < len(borders)
+			if !isBorder || hasSecondBorder != overlapping {
 				continue
 			}
 			f := &borders[e.Lines[0]]
@@ -137,7 +138,7 @@ func (s *sweep) advanceTo(p plane.Point) int32 {
 		return side < 0 || side == 0 && to.Y > from.Y
 	})
 	if above == 0 {
-		return 0
+		return 0 // the unbounded face
 	}
 	return s.crossed[above-1].Left
 }

@@ -56,7 +56,7 @@ func (l *pieceMap) measurePieces(edgeKinds []edgeKind) {
 		l.pieces[a].perimeter += length
 		l.pieces[b].perimeter += length
 		switch {
-		case l.pieces[a].region != l.pieces[b].region:
+		case l.pieces[a].region != l.pieces[b].region: // pieces of different regions are never linked
 		case kind.barrier:
 			l.addLink(a, b, link{barrierMeters: length})
 		default:

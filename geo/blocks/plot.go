@@ -40,7 +40,10 @@ func newPlots(c *region.Coverage, barriers []source.Barrier, buildings []source.
 		return nil, err
 	}
 	p := &plots{
-		a, labelFaces(a, borders), make([][]source.Building, len(a.Faces)), make([]edgeKind, len(a.Edges)),
+		Arrangement: a,
+		regions:     labelFaces(a, borders),
+		buildings:   make([][]source.Building, len(a.Faces)),
+		edgeKinds:   make([]edgeKind, len(a.Edges)),
 	}
 	for i, e := range a.Edges {
 		p.edgeKinds[i].bridge = none
@@ -77,8 +80,8 @@ func (p *plots) cutBetweenClusters(minPeople []float64) (*pieceMap, error) {
 		if len(buildings) == 0 || totalWeight(buildings) < 2*minPeople[p.regions[plot]] {
 			continue
 		}
-		for _, line := range newBuildingClusters(buildings, boxes[plot], minPeople[p.regions[plot]]).
-			dividingLines() {
+		clusters := newBuildingClusters(buildings, boxes[plot], minPeople[p.regions[plot]])
+		for _, line := range clusters.dividingLines() {
 			lines = append(lines, plane.Line{Points: line, Area: plane.NoArea})
 			cutPlots = append(cutPlots, int32(plot))
 		}
@@ -109,8 +112,8 @@ func (p *plots) newPieceMap(a *plane.Arrangement, borders []borderSegment, cutPl
 				open[i] = open[i] && cutPlots[cut] != plotOf[e.Left]
 			} else {
 				edgeKinds[i] = edgeKind{
-					edgeKinds[i].barrier || p.edgeKinds[line].barrier,
-					max(edgeKinds[i].bridge, p.edgeKinds[line].bridge),
+					barrier: edgeKinds[i].barrier || p.edgeKinds[line].barrier,
+					bridge:  max(edgeKinds[i].bridge, p.edgeKinds[line].bridge),
 				}
 			}
 		}
