@@ -113,10 +113,10 @@ func (l *landMap) regionSizes(regions int) []float64 {
 }
 
 // smallestRegion returns the smallest candidate whose Rest field equals rest, or region.None.
-func smallestRegion(candidates []int32, regions []source.Region, sizes []float64, rest bool) int32 {
+func smallestRegion(candidates []int32, regions []source.Region, sizes []float64, wantRest bool) int32 {
 	best := int32(region.None)
 	for _, r := range candidates {
-		if regions[r].Rest == rest && (best == region.None || sizes[r] < sizes[best]) {
+		if regions[r].Rest == wantRest && (best == region.None || sizes[r] < sizes[best]) {
 			best = r
 		}
 	}
@@ -138,7 +138,7 @@ func (l *landMap) closeGaps(regions []source.Region, owners []int32, report *sou
 			if g.borderMeters == nil {
 				continue
 			}
-			perimeter, longest := 0.0, int32(region.None)
+			perimeter, winner := 0.0, int32(region.None)
 			borders := map[int32]float64{}
 			for face, meters := range g.borderMeters {
 				perimeter += meters
@@ -147,23 +147,23 @@ func (l *landMap) closeGaps(regions []source.Region, owners []int32, report *sou
 				}
 			}
 			for owner, meters := range borders {
-				if longest == region.None || meters > borders[longest] ||
-					meters == borders[longest] && owner < longest {
-					longest = owner
+				if winner == region.None || meters > borders[winner] ||
+					meters == borders[winner] && owner < winner {
+					winner = owner
 				}
 			}
 			size := l.squareMeters(g.face)
 			// Twice the area divided by the perimeter approximates the width of a thin shape.
-			if longest == region.None || 2*size/perimeter > maxGapMeters {
+			if winner == region.None || 2*size/perimeter > maxGapMeters {
 				continue
 			}
-			owners[g.face] = longest
+			owners[g.face] = winner
 			gaps[i].borderMeters = nil
 			changed = true
 			lon, lat := l.pointOn(g.face).LonLat()
 			report.Add(source.Finding{
 				Kind:    "gap",
-				Feature: regions[longest].Places[0].ID,
+				Feature: regions[winner].Places[0].ID,
 				Lon:     lon,
 				Lat:     lat,
 				Area:    int64(size),

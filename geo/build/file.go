@@ -147,7 +147,7 @@ func (r *inputReader) readFeatures(text *bufio.Reader, f convert.File) error {
 	}
 	o := r.Options
 	o.CRS = cmp.Or(o.CRS, f.CRS)
-	if !allNameProperties(r.layers) {
+	if !allSpecifyProperties(r.layers) {
 		o.Layers = ""
 	}
 	var earlier []*source.Set

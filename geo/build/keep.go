@@ -41,18 +41,18 @@ func KeepIDs(d, previous *dataset.Dataset, o source.Options) (*dataset.Dataset, 
 	changed := false
 	for i, layer := range slices.Backward(d.Coverage.Layers()) { // a block needs its parent's ID
 		m := matcher{
-			before:   layerView{previous.Coverage, previousLayer(previous.Coverage, d.Coverage, i)},
-			after:    layerView{d.Coverage, i},
-			regions:  slices.Clone(layer.Regions),
-			blocks:   i == 0 && layer.Name == blocks.Layer && len(d.Pictures) > 0 && len(layers) > 1,
-			explicit: hasExplicitIDs(layer.Name, o.ID, levels, &d.Report),
+			before:       layerView{previous.Coverage, previousLayer(previous.Coverage, d.Coverage, i)},
+			after:        layerView{d.Coverage, i},
+			regions:      slices.Clone(layer.Regions),
+			isBlockLayer: i == 0 && layer.Name == blocks.Layer && len(d.Pictures) > 0 && len(layers) > 1,
+			explicitIDs:  hasExplicitIDs(layer.Name, o.ID, levels, &d.Report),
 		}
-		if m.blocks {
+		if m.isBlockLayer {
 			m.parents = layers[1].Regions
 			renameBlocks(m.regions, d.Coverage.Layers()[1].Regions, m.parents)
 		}
 		if m.before.layer >= 0 {
-			m.sameKey = !m.blocks && m.hasSameKey(&previous.Report, &d.Report)
+			m.sameKey = !m.isBlockLayer && m.hasSameKey(&previous.Report, &d.Report)
 			m.assignIDs(&result.Report)
 		}
 		layers[i].Regions = m.regions
@@ -146,7 +146,7 @@ func (m *matcher) assignIDs(report *source.Report) {
 		idInFile, finding := r.ID, source.Finding{}
 		var code, keyCode string // of the message; keyCode applies if the file's key is overridden
 		value, derived := source.CutDerivedID(idInFile)
-		mayReuseID := (m.explicit || m.sameKey) && !derived && !keptIDs[r.ID]
+		mayReuseID := (m.explicitIDs || m.sameKey) && !derived && !keptIDs[r.ID]
 		switch {
 		case matches[i] != region.None:
 			old := m.before.regions()[matches[i]]
@@ -167,7 +167,7 @@ func (m *matcher) assignIDs(report *source.Report) {
 		finding.Feature = r.ID
 		finding.Lon, finding.Lat = label.LonLat()
 		isVariant := derived && strings.HasPrefix(r.ID, value)
-		if !m.blocks && !isVariant {
+		if !m.isBlockLayer && !isVariant {
 			r.Properties = withSourceID(r.Properties, idInFile)
 			code = keyCode
 		}

@@ -76,7 +76,7 @@ func joinFiles(files []*source.Set, o source.Options, layers []source.Level,
 		levelCount++
 	}
 	if len(layers) > 0 && len(layers) != levelCount {
-		return nil, countError(levelCount, layers)
+		return nil, levelCountError(levelCount, layers)
 	}
 	var levels, withoutRegions []*level
 	for i, s := range files {
@@ -114,7 +114,7 @@ func joinFiles(files []*source.Set, o source.Options, layers []source.Level,
 // levels. If layers name their properties, it reads only the largest object.
 func joinObjects(objects []*source.Set, o source.Options, layers []source.Level,
 	report *source.Report) (*source.Data, error) {
-	if len(layers) > 0 && allNameProperties(layers) {
+	if len(layers) > 0 && allSpecifyProperties(layers) {
 		for _, s := range objects[1:] {
 			report.Add(s.SkippedFinding(objects[0]))
 		}
@@ -140,12 +140,12 @@ func joinObjects(objects []*source.Set, o source.Options, layers []source.Level,
 	return joinLevels(levels, layers, report)
 }
 
-// allNameProperties reports whether every layer specifies the property that holds its IDs.
-func allNameProperties(layers []source.Level) bool {
+// allSpecifyProperties reports whether every layer specifies the property that holds its IDs.
+func allSpecifyProperties(layers []source.Level) bool {
 	return !slices.ContainsFunc(layers, func(l source.Level) bool { return l.Layers == "" })
 }
 
-func countError(levels int, layers []source.Level) error {
+func levelCountError(levels int, layers []source.Level) error {
 	return fmt.Errorf("build: layers: got names for %d levels, but the input has %d; "+
 		"give one name per level, or for a single file name the properties, "+
 		"such as neighbourhood=adm_cd:adm_nm,district=sgg", len(layers), levels)
@@ -198,7 +198,7 @@ func joinLevels(levels []*level, layers []source.Level, report *source.Report) (
 // files, objects and properties, and falls back to defaultLayers if the guesses are out of order.
 func layerNames(levels []*level, layers []source.Level) (names []string, err error) {
 	if len(layers) > 0 && len(layers) != len(levels) {
-		return nil, countError(len(levels), layers)
+		return nil, levelCountError(len(levels), layers)
 	}
 	for _, l := range layers {
 		names = append(names, l.Name)

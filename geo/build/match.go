@@ -28,9 +28,9 @@ func (v layerView) locate(p plane.Point) int32 {
 type matcher struct {
 	before, after layerView
 	regions       []region.Region // a copy of after's regions, which receives the final IDs
-	blocks        bool            // the regions are generated blocks
+	isBlockLayer  bool            // the regions are generated blocks
 	parents       []region.Region // for blocks, the parent layer with its final IDs
-	explicit      bool            // the options specify the ID property
+	explicitIDs   bool            // the options specify the ID property
 	sameKey       bool            // both files have their IDs in the same key property
 }
 
@@ -62,7 +62,7 @@ func (m *matcher) rules() []rule {
 		// A key and a unique name identify a region even if its coordinates were corrected.
 		{withSameID, func(old, n int32) bool {
 			r := m.regions[n]
-			hasKey := !m.blocks && !strings.HasSuffix(r.ID, r.Name)
+			hasKey := !m.isBlockLayer && !strings.HasSuffix(r.ID, r.Name)
 			return hasKey && m.hasSameName(old, n) && nameUses[r.Name] == 1
 		}},
 	}
@@ -100,10 +100,10 @@ func (m *matcher) match() []int32 {
 // derived from a missing or duplicate value may still be replaced by another variant of that value.
 func (m *matcher) mayKeepID(old, n int32) bool {
 	oldID, id := m.before.regions()[old].ID, m.regions[n].ID
-	if m.blocks { // a block's ID starts with its parent's ID
+	if m.isBlockLayer { // a block's ID starts with its parent's ID
 		return strings.HasPrefix(oldID, m.parents[m.regions[n].Parent].ID+"-")
 	}
-	if oldID == id || !m.explicit && !m.sameKey {
+	if oldID == id || !m.explicitIDs && !m.sameKey {
 		return true
 	}
 	value, derived := source.CutDerivedID(id)
@@ -111,7 +111,7 @@ func (m *matcher) mayKeepID(old, n int32) bool {
 	// Earlier releases appended -2, -3 and so on to a duplicate value.
 	wasDuplicate := strings.HasPrefix(oldID, value+"-") &&
 		m.before.coverage.Layers()[m.before.layer].Find(value) != region.None
-	if !m.explicit && (oldValue == value || wasDuplicate) {
+	if !m.explicitIDs && (oldValue == value || wasDuplicate) {
 		return true
 	}
 	usedInFile := m.after.coverage.Layers()[m.after.layer].Find(oldID) != region.None
@@ -126,7 +126,7 @@ func (m *matcher) hasSameShape(old, n int32) bool {
 	a, b := m.before.facts(old), m.after.facts(n)
 	sameArea := math.Abs(a.Area-b.Area) <= areaTolerance*a.Area
 	similar := sameArea || similarBoxes(a.Box, b.Box)
-	hasName := !m.blocks && !strings.HasPrefix(m.regions[n].Name, source.Nameless)
+	hasName := !m.isBlockLayer && !strings.HasPrefix(m.regions[n].Name, source.Nameless)
 	if hasName && !m.hasSameName(old, n) {
 		similar = sameArea && similarBoxes(a.Box, b.Box)
 	}

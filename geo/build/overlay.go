@@ -11,9 +11,9 @@ import (
 
 // An overlay holds the areas, in square meters, that the regions of two levels share.
 type overlay struct {
-	shares    []map[int32]float64 // for each finer region, by coarser region or region.None
-	uncovered []float64           // each coarser region's area outside all finer regions
-	sizes     []float64           // each coarser region's total area
+	commonAreas []map[int32]float64 // for each finer region, by coarser region or region.None
+	uncovered   []float64           // each coarser region's area outside all finer regions
+	sizes       []float64           // each coarser region's total area
 }
 
 // newOverlay intersects the regions of two levels.
@@ -26,8 +26,8 @@ func newOverlay(fine, coarse []source.Region) (*overlay, error) {
 	o := &overlay{
 		make([]map[int32]float64, len(fine)), make([]float64, len(coarse)), make([]float64, len(coarse)),
 	}
-	for i := range o.shares {
-		o.shares[i] = map[int32]float64{}
+	for i := range o.commonAreas {
+		o.commonAreas[i] = map[int32]float64{}
 	}
 	sizes := l.regionSizes(len(all))
 	for i, f := range l.Faces {
@@ -43,7 +43,7 @@ func newOverlay(fine, coarse []source.Region) (*overlay, error) {
 			o.sizes[coarseOwner] += size
 		}
 		if fineOwner != region.None {
-			o.shares[fineOwner][coarseOwner] += size
+			o.commonAreas[fineOwner][coarseOwner] += size
 		} else {
 			o.uncovered[coarseOwner] += size
 		}
@@ -63,20 +63,20 @@ func faceOwner(candidates []int32, regions []source.Region, sizes []float64) int
 // is relative to the part of the finer region that any coarser region covers.
 func (o *overlay) mainParent(fine int) (parent int32, share float64) {
 	parent, total := region.None, 0.0
-	for _, r := range slices.Sorted(maps.Keys(o.shares[fine])) {
-		size := o.shares[fine][r]
+	for _, r := range slices.Sorted(maps.Keys(o.commonAreas[fine])) {
+		size := o.commonAreas[fine][r]
 		if r == region.None || size == 0 {
 			continue
 		}
 		total += size
-		if parent == region.None || size > o.shares[fine][parent] {
+		if parent == region.None || size > o.commonAreas[fine][parent] {
 			parent = r
 		}
 	}
 	if parent == region.None {
 		return parent, 0
 	}
-	return parent, o.shares[fine][parent] / total
+	return parent, o.commonAreas[fine][parent] / total
 }
 
 const (
@@ -91,7 +91,7 @@ const (
 // cover most of the other. If requireMutual is set, each must cover most of the other.
 func (o *overlay) checkLevels(requireMutual bool) string {
 	var fineArea, fineAreaInCoarse float64
-	for _, shares := range o.shares {
+	for _, shares := range o.commonAreas {
 		for _, parent := range slices.Sorted(maps.Keys(shares)) {
 			fineArea += shares[parent]
 			if parent != region.None {
@@ -113,9 +113,9 @@ func (o *overlay) checkLevels(requireMutual bool) string {
 	switch {
 	case !coversFine && !coversCoarse || requireMutual && !(coversFine && coversCoarse):
 		return "they do not cover each other"
-	case float64(len(o.shares)) < minRegionRatio*float64(covered):
+	case float64(len(o.commonAreas)) < minRegionRatio*float64(covered):
 		return fmt.Sprintf("they have a similar number of regions in the same area (%d and %d)",
-			len(o.shares), covered)
+			len(o.commonAreas), covered)
 	}
 	return ""
 }

@@ -98,8 +98,8 @@ var errShortRecord = errors.New("the record is too short for its number of parts
 // appendShape appends a shape as a GeoJSON geometry.
 func appendShape(line, shape []byte) ([]byte, error) {
 	r := wire.NewReader(shape)
-	stored := r.Uint32()
-	kind := stored
+	storedType := r.Uint32()
+	kind := storedType
 	if kind > withHeights {
 		kind %= withHeights
 	}
@@ -124,7 +124,7 @@ func appendShape(line, shape []byte) ([]byte, error) {
 		line = append(line, `{"type":"MultiPolygon","coordinates":`...)
 		line = plane.AppendArray(line, polygonsOf(rings), appendParts)
 	default:
-		return nil, fmt.Errorf("shape type %d is not supported", stored)
+		return nil, fmt.Errorf("shape type %d is not supported", storedType)
 	}
 	if r.Err() != nil {
 		return nil, errShortRecord

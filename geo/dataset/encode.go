@@ -109,16 +109,16 @@ func Decode(file []byte) (*Dataset, error) {
 		return nil, err
 	}
 	d := &Dataset{Version: version, ValidFrom: summary.ValidFrom}
-	regions, borders, findings, pictures := sections[2], sections[3], sections[4], sections[5]
+	regions, borders, report, pictures := sections[2], sections[3], sections[4], sections[5]
 	layers := readLayers(regions, summary.Layers)
 	arcs := readArcs(borders, summary.Layers[0].Regions)
-	if err := json.Unmarshal(findings.Next(findings.Len()), &d.Report); err != nil {
-		findings.FailAt(0, "%w", err)
+	if err := json.Unmarshal(report.Next(report.Len()), &d.Report); err != nil {
+		report.FailAt(0, "%w", err)
 	}
 	for range pictures.Count(2) {
 		d.Pictures = append(d.Pictures, Picture{pictures.Text(), pictures.Text()})
 	}
-	if err := cmp.Or(regions.finish(), borders.finish(), findings.finish(), pictures.finish()); err != nil {
+	if err := cmp.Or(regions.finish(), borders.finish(), report.finish(), pictures.finish()); err != nil {
 		return nil, err
 	}
 	d.Coverage, err = region.New(arcs, layers)

@@ -49,7 +49,7 @@ func assembleFile(contents [len(sectionNames)][]byte) []byte {
 // readSections verifies all checksums of a file of the given size. It returns the contents of only
 // the first wanted sections, so the others need no memory.
 func readSections(
-	file io.Reader, size, wanted int,
+	file io.Reader, size, keepCount int,
 ) (version string, sections [len(sectionNames)]sectionReader, err error) {
 	header, sum := make([]byte, headerBytes), sha256.New()
 	if _, err := io.ReadFull(file, header); err != nil || string(header[:len(Magic)]) != Magic {
@@ -72,7 +72,7 @@ func readSections(
 		}
 		content, crc := &bytes.Buffer{}, crc32.New(wire.Castagnoli)
 		dst := io.Writer(crc)
-		if i < wanted {
+		if i < keepCount {
 			content.Grow(int(length))
 			dst = io.MultiWriter(crc, content)
 		}

@@ -114,12 +114,12 @@ func routeFeatures(rng *rand.Rand, kind string, stops []plane.Point) []feature {
 }
 
 // bridge returns a short road that crosses a line at a right angle, at the point with index at.
-func bridge(line []plane.Point, at int) feature {
-	a, b := line[max(at-1, 0)], line[min(at+1, len(line)-1)]
+func bridge(line []plane.Point, index int) feature {
+	a, b := line[max(index-1, 0)], line[min(index+1, len(line)-1)]
 	dx, dy := float64(b.X-a.X)*samplecountry.KmPerLon, float64(b.Y-a.Y)*samplecountry.KmPerLat
 	fraction := halfBridgeKm * plane.Unit / math.Hypot(dx, dy)
 	x, y := int32(-dy*fraction/samplecountry.KmPerLon), int32(dx*fraction/samplecountry.KmPerLat)
-	p := line[at]
+	p := line[index]
 	return feature{
 		kind:   "road",
 		bridge: true,

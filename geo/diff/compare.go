@@ -156,7 +156,7 @@ func (l *Layer) dropRedrawn() {
 // compareRegion records the changes of a region whose ID exists in both layers. kept is the area
 // that it has in both.
 func (l *Layer) compareRegion(
-	before, after *layerView, oldNumber, newNumber int32, kept float64, recodedParents map[string]string,
+	before, after *layerView, oldNumber, newNumber int32, keptArea float64, recodedParents map[string]string,
 ) {
 	place := after.place(newNumber)
 	if name := before.place(oldNumber).Name; name != place.Name {
@@ -167,8 +167,8 @@ func (l *Layer) compareRegion(
 		l.Moved = append(l.Moved, Change{place, from, to})
 	}
 	l.common++
-	if x, y := before.area(oldNumber), after.area(newNumber); max(x, y)-kept >= minSquareMeters {
-		l.Reshaped = append(l.Reshaped, Shape{place, x, y, 1 - kept/max(x, y)})
+	if x, y := before.area(oldNumber), after.area(newNumber); max(x, y)-keptArea >= minSquareMeters {
+		l.Reshaped = append(l.Reshaped, Shape{place, x, y, 1 - keptArea/max(x, y)})
 	}
 }
 

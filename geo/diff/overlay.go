@@ -26,20 +26,20 @@ func overlay(a, b *region.Coverage) []piece {
 	oldRegions, newRegions := a.Layers()[0].Regions, b.Layers()[0].Regions
 	var pieces []piece
 	var lines []plane.Line
-	stillExists := make([]bool, len(newRegions))
+	unchanged := make([]bool, len(newRegions))
 	for i, r := range oldRegions {
 		j, facts := b.Layers()[0].Find(r.ID), a.Facts(0, int32(i))
 		if j == region.None || !sameShape(facts, b.Facts(0, j)) {
 			lines = appendRings(lines, a, int32(i), int32(i))
 			continue
 		}
-		stillExists[j] = true
+		unchanged[j] = true
 		if facts.Area > 0 {
 			pieces = append(pieces, piece{int32(i), j, facts.Area})
 		}
 	}
 	for j := range newRegions {
-		if !stillExists[j] {
+		if !unchanged[j] {
 			lines = appendRings(lines, b, int32(j), int32(len(oldRegions)+j))
 		}
 	}

@@ -109,9 +109,9 @@ func newSimplifier(arcs []plane.Arc) (*simplifier, [][]uint8) {
 
 // simplify removes the points whose triangles cover less than half a pixel. pixel is a pixel's
 // width in grid units.
-func (o *simplifier) simplify(pixel float64) {
+func (o *simplifier) simplify(pixelUnits float64) {
 	o.tree = newPointTree(o.points)
-	limit := float32(pixel * pixel / 2)
+	limit := float32(pixelUnits * pixelUnits / 2)
 	start := int32(0)
 	for _, end := range o.ends {
 		if end-start > 2 {
@@ -123,7 +123,7 @@ func (o *simplifier) simplify(pixel float64) {
 
 // simplifyArc removes points between first and last, the smallest triangle first, until all
 // remaining triangles reach limit or are blocked by other points.
-func (o *simplifier) simplifyArc(first, last int32, limit float32) {
+func (o *simplifier) simplifyArc(first, last int32, minArea float32) {
 	minPoints := int32(2)
 	if o.points[first] == o.points[last] {
 		minPoints = 4
@@ -131,7 +131,7 @@ func (o *simplifier) simplifyArc(first, last int32, limit float32) {
 	o.queue = o.queue[:0]
 	for i := first + 1; i < last; i++ {
 		o.prev[i], o.next[i] = i-1, i+1
-		o.updateArea(i, limit)
+		o.updateArea(i, minArea)
 	}
 	for remaining := last - first + 1; remaining > minPoints && len(o.queue) > 0; {
 		smallest := o.queue.Pop()
@@ -153,20 +153,20 @@ func (o *simplifier) simplifyArc(first, last int32, limit float32) {
 		}
 		if prev != first {
 			o.next[prev] = next
-			o.updateArea(prev, limit)
+			o.updateArea(prev, minArea)
 		}
 		if next != last {
 			o.prev[next] = prev
-			o.updateArea(next, limit)
+			o.updateArea(next, minArea)
 		}
 	}
 }
 
 // updateArea computes the area of point i's triangle, and queues the point if it is below limit.
-func (o *simplifier) updateArea(i int32, limit float32) {
+func (o *simplifier) updateArea(i int32, minArea float32) {
 	area := mercatorArea(o.points[o.prev[i]], o.points[i], o.points[o.next[i]])
 	o.areas[i] = area
-	if area < limit {
+	if area < minArea {
 		o.queue.Push(struct{}{}, float64(area), int64(i))
 	}
 }

@@ -12,15 +12,15 @@ type Arc struct {
 // Borders returns the arcs between faces with different labels, sorted by their first points. label
 // holds each face's label. An open arc starts at its smaller endpoint. A closed arc without a
 // junction starts at its smallest point, toward the smaller of the two adjacent points.
-func (a *Arrangement) Borders(label []int32) []Arc {
-	adjacency := a.buildAdjacency(func(e *Edge) bool { return label[e.Left] != label[e.Right] })
+func (a *Arrangement) Borders(labels []int32) []Arc {
+	adjacency := a.buildAdjacency(func(e *Edge) bool { return labels[e.Left] != labels[e.Right] })
 	var arcs []Arc
 	done := make([]bool, len(a.Edges))
 	traceArc := func(h halfEdge) {
 		arc := Arc{
 			Points: []Point{a.Points[a.start(h)]},
-			Left:   label[a.Edges[h/2].Left],
-			Right:  label[a.Edges[h/2].Right],
+			Left:   labels[a.Edges[h/2].Left],
+			Right:  labels[a.Edges[h/2].Right],
 		}
 		if h&1 == 1 {
 			arc.Left, arc.Right = arc.Right, arc.Left

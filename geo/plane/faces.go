@@ -141,21 +141,21 @@ func (f *faceFinder) containingFace(p int32) int32 {
 func (f *faceFinder) enclosureAcross(h halfEdge) *enclosure {
 	f.windings = append(f.windings[:0], f.enclosures[f.left[h]].windings...)
 	for _, l := range f.Edges[h/2].Lines { // encoded like segment.line
-		t := winding{l / 2, 1}
-		if f.lines[t.line].Area == NoArea {
+		change := winding{l / 2, 1}
+		if f.lines[change.line].Area == NoArea {
 			continue
 		}
 		if l&1 == int32(h&1) {
-			t.count = -1
+			change.count = -1
 		}
-		i, found := slices.BinarySearchFunc(f.windings, t, func(a, b winding) int {
+		i, found := slices.BinarySearchFunc(f.windings, change, func(a, b winding) int {
 			return cmp.Compare(a.line, b.line)
 		})
 		if !found {
-			f.windings = slices.Insert(f.windings, i, t)
+			f.windings = slices.Insert(f.windings, i, change)
 			continue
 		}
-		f.windings[i].count += t.count
+		f.windings[i].count += change.count
 		if f.windings[i].count == 0 {
 			f.windings = slices.Delete(f.windings, i, i+1)
 		}

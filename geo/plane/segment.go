@@ -47,14 +47,14 @@ func (s *segment) intersectsPixel(p Point) bool {
 	// corners. Both are scaled by the segment's length, as cross products.
 	width, height := uint64(int64(s.to.X)-int64(s.from.X)), uint64(abs(int64(s.to.Y)-int64(s.from.Y)))
 	x, y := uint64(int64(p.X)-int64(s.from.X)), uint64(abs(int64(p.Y)-int64(s.from.Y)))
-	up, distance := width*y, height*x // both fit in a uint64
-	cross, corners := max(up, distance)-min(up, distance), width+height
-	if cross > corners { // doubling cross could overflow
+	widthY, heightX := width*y, height*x // both fit in a uint64
+	cross, cornerCross := max(widthY, heightX)-min(widthY, heightX), width+height
+	if cross > cornerCross { // doubling cross could overflow
 		return false
 	}
 	// If the distances are equal, the line touches a corner. Only the lower left corner belongs to
 	// the pixel.
-	return 2*cross < corners || 2*cross == corners && s.descends() && up < distance
+	return 2*cross < cornerCross || 2*cross == cornerCross && s.descends() && widthY < heightX
 }
 
 // crosses reports whether two segments cross at a point that is not an endpoint of either.
