@@ -5,9 +5,9 @@
 // and replaces the previous dataset atomically. Anyone can read, but changing datasets requires the
 // scope geo:write.
 //
-// Run geo -h for the settings and commands. To read the code, start with run below. Package api has
-// the routes, archive stores the datasets and their timeline, build creates a dataset from files,
-// worker runs each build in a child process, and region looks up points.
+// Run geo -h for the settings and commands. To read the code, start with the function run in this
+// file. Package api has the routes, archive stores the datasets and their timeline, build creates a
+// dataset from files, worker runs each build in a child process, and region looks up points.
 package main
 
 import (

@@ -96,7 +96,7 @@ func (s *stagePictures) addPieces(l *pieceMap) error {
 }
 
 // visibleCoverage returns a coverage of the faces in the window, with one region per group of
-// faces. It also returns each region's group. Faces whose group is none are omitted.
+// faces. It also returns each region's group. It omits a face if groupOf returns none for it.
 func (s *stagePictures) visibleCoverage(
 	a *plane.Arrangement, groupOf func(face int32) int32,
 ) (*region.Coverage, []int32, error) {
@@ -189,7 +189,7 @@ func chooseWindow(c *region.Coverage, buildings []source.Building) plane.Box {
 	}
 	x, y := largest.x/largest.people, largest.y/largest.people
 	f := projectionAt(y)
-	// Each scale is the smallest size of the window that still contains one building.
+	// scales[i] is the smallest scale at which the window contains building i.
 	scales := make([]float64, len(buildings))
 	for i, b := range buildings {
 		scales[i] = max(math.Abs(float64(b.X)-x)*f.lonScale/pictureWidth,

@@ -26,8 +26,8 @@ import (
 // Progress receives the current stage and the completed fraction of the build, from 0 to 1.
 type Progress func(stage string, share float64)
 
-// Build builds a dataset that starts on validFrom, and adds its repairs to found, which becomes the
-// dataset's report. If data has buildings, the regions are also split into blocks.
+// Build builds a dataset that starts on validFrom. It adds its repairs to the given report, which
+// becomes the dataset's report. If data has buildings, the regions are also split into blocks.
 func Build(ctx context.Context, data *source.Data, report *source.Report, validFrom string,
 	progress Progress) (*dataset.Dataset, error) {
 	if len(data.Regions) == 0 {
@@ -63,7 +63,8 @@ func Build(ctx context.Context, data *source.Data, report *source.Report, validF
 			return nil, fmt.Errorf("narrow: %w", err)
 		}
 		d.Pictures = pictures
-		// A few stray points split no region, and do not justify another layer.
+		// If the file has only a few stray points, no region is split. A layer of blocks would then
+		// repeat the layer above it.
 		if len(blocks.Layers()[0].Regions) > len(c.Layers()[0].Regions) {
 			d.Coverage = blocks
 		}
@@ -88,7 +89,8 @@ func splitIntoBlocks(c *region.Coverage,
 }
 
 // shareOf returns an area as a fraction of all land. The result is capped at 1, because several
-// repairs may affect the same land. It is rounded, because it is part of the version's hash.
+// repairs can affect the same land. It is rounded, because it is stored in the dataset's file,
+// where a tiny floating-point difference would change the version.
 func shareOf(c *region.Coverage, squareMeters int64) float64 {
 	totalArea := 0.0
 	for i := range c.Layers()[0].Regions {
@@ -97,11 +99,12 @@ func shareOf(c *region.Coverage, squareMeters int64) float64 {
 	return min(math.Round(1e6*float64(squareMeters)/max(totalArea, 1))/1e6, 1)
 }
 
-// tinySquareMeters is the area up to which a region may contain no grid point.
+// tinySquareMeters is the area up to which a region might not contain any grid point, and so might
+// not contain its own label.
 const tinySquareMeters = 1
 
-// checkLabels verifies that a lookup of each region's label returns that region. This exercises the
-// arcs, the rings and the lookup grid.
+// checkLabels verifies that a lookup of each region's label, which is a point inside it, returns
+// that region. This exercises the arcs, the rings and the lookup grid.
 func checkLabels(c *region.Coverage) error {
 	for layer, l := range c.Layers() {
 		for i, r := range l.Regions {

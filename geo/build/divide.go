@@ -9,8 +9,8 @@ import (
 	"dongne/geo/source"
 )
 
-// maxGapMeters is the largest average width of a gap that is closed. Such gaps appear when a border
-// is digitized separately for both regions.
+// maxGapMeters is the largest average width of a gap that the build closes. Such gaps appear when a
+// border is digitized separately for each of its two regions.
 const maxGapMeters = 20
 
 // A landMap is an arrangement of the regions' borders. The Areas of its faces are region indexes.
@@ -60,11 +60,11 @@ func (l *landMap) squareMeters(face int32) float64 {
 
 // assignFaces returns the region that owns each face, or region.None. Where regions overlap, the
 // smaller one wins. A town that is drawn on top of a county is therefore preserved, and a defective
-// ring around everything takes no land from other regions.
+// ring that encloses the entire map takes no land from other regions.
 func (l *landMap) assignFaces(regions []source.Region, report *source.Report) (owners []int32) {
 	sizes := l.regionSizes(len(regions))
 	owners = make([]int32, len(l.Faces))
-	overlaps := map[[2]int32]float64{} // square meters, by winner and loser
+	overlaps := map[[2]int32]float64{} // square meters, by the pair {winner, loser}
 	var pairs [][2]int32               // the keys of overlaps, in a deterministic order
 	firstFace := map[[2]int32]int32{}
 	for i, f := range l.Faces {
@@ -92,7 +92,8 @@ func (l *landMap) assignFaces(regions []source.Region, report *source.Report) (o
 		})
 	}
 	l.closeGaps(regions, owners, report)
-	// Regions with Rest set get the faces that are still unowned.
+	// A region with Rest set stands for land that no finer region covers, so it gets only the faces
+	// that are still unowned.
 	for i, f := range l.Faces {
 		if owners[i] == region.None {
 			owners[i] = smallestRegion(f.Areas, regions, sizes, true)
@@ -112,7 +113,7 @@ func (l *landMap) regionSizes(regions int) []float64 {
 	return sizes
 }
 
-// smallestRegion returns the smallest candidate whose Rest field equals rest, or region.None.
+// smallestRegion returns the smallest candidate whose Rest field equals wantRest, or region.None.
 func smallestRegion(candidates []int32, regions []source.Region, sizes []float64, wantRest bool) int32 {
 	best := int32(region.None)
 	for _, r := range candidates {
@@ -132,7 +133,8 @@ type gap struct {
 // closeGaps assigns each narrow gap to the region with which it shares the longest border.
 func (l *landMap) closeGaps(regions []source.Region, owners []int32, report *source.Report) {
 	gaps := l.findGaps(owners)
-	for changed := true; changed; { // at first, a gap may border only other gaps
+	// Repeat, because a gap that borders only other gaps can be closed only after one of them.
+	for changed := true; changed; {
 		changed = false
 		for i, g := range gaps {
 			if g.borderMeters == nil {

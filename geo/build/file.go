@@ -23,8 +23,9 @@ const readingShare = 0.25
 var ErrAlreadyBuilt = errors.New("build: the file is already a built dataset; " +
 	"omit the options id, name, layers and crs")
 
-// File builds a dataset from one file, which may be gzip-compressed. size is used for progress, and
-// is 0 if unknown. A built dataset is returned unchanged.
+// File builds a dataset from one file, which may be gzip-compressed. The file's size is needed only
+// to report progress, and is 0 if unknown. If the file is already a built dataset, File returns it
+// unchanged.
 func File(
 	ctx context.Context, file io.Reader, size int64, o source.Options, validFrom string, progress Progress,
 ) (*dataset.Dataset, error) {
@@ -98,6 +99,7 @@ func (r *inputReader) readFile(f convert.File) error {
 	head, _ := text.Peek(len(dataset.Magic))
 	switch {
 	case string(head) == dataset.Magic:
+		// The encoding is the only option that is allowed with a built dataset.
 		if r.Options != (source.Options{Encoding: r.Encoding}) {
 			return ErrAlreadyBuilt
 		}
@@ -123,7 +125,8 @@ func (r *inputReader) readFile(f convert.File) error {
 // readFeatures reads GeoJSON, TopoJSON or CSV.
 func (r *inputReader) readFeatures(text *bufio.Reader, f convert.File) error {
 	head, _ := text.Peek(512)
-	// Check before decoding, which would fail on binary data.
+	// Check the format before decoding the text, because decoding would fail on a binary file with
+	// a less helpful error.
 	if err := source.CheckFormat(head); err != nil {
 		return fmt.Errorf("build: %w", err)
 	}

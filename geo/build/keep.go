@@ -15,16 +15,20 @@ import (
 	"dongne/geo/source"
 )
 
-// sourceIDProperty holds the ID from the file, in a region that has a different ID in the dataset.
+// sourceIDProperty is the property that holds a region's ID from the uploaded file, if the region
+// has a different ID in the dataset.
 const sourceIDProperty = "source_id"
 
-// KeepIDs returns d with the region IDs of an earlier dataset, which clients may have stored. It
+// KeepIDs returns d with the region IDs of the previous dataset, which clients may have stored. It
 // does not modify its arguments, and returns d itself if previous is nil or no ID needs to change.
 //
-// A region that also exists in previous gets the ID that it has there. Any other region whose ID is
-// used in previous gets a derived ID, so that a stored ID does not refer to a different place. The
-// report lists both cases. However, the file's IDs win in a layer whose ID property o specifies, and
-// a new code wins if it is in the same key property as before.
+// A region that also exists in the previous dataset gets the ID that it has there. Any other region
+// whose ID is used there gets a derived ID, so that a stored ID does not refer to a different
+// place. The report lists both cases.
+//
+// There are two exceptions, in which a region keeps the ID from the new file: if o specifies the
+// layer's ID property, and if the new file has its IDs in the same key property as the previous
+// file.
 func KeepIDs(d, previous *dataset.Dataset, o source.Options) (*dataset.Dataset, error) {
 	if previous == nil {
 		return d, nil
@@ -39,7 +43,8 @@ func KeepIDs(d, previous *dataset.Dataset, o source.Options) (*dataset.Dataset, 
 
 	layers := slices.Clone(d.Coverage.Layers())
 	changed := false
-	for i, layer := range slices.Backward(d.Coverage.Layers()) { // a block needs its parent's ID
+	// Start with the coarsest layer, because a block's ID is derived from its parent's final ID.
+	for i, layer := range slices.Backward(d.Coverage.Layers()) {
 		m := matcher{
 			before:       layerView{previous.Coverage, previousLayer(previous.Coverage, d.Coverage, i)},
 			after:        layerView{d.Coverage, i},
@@ -68,8 +73,9 @@ func KeepIDs(d, previous *dataset.Dataset, o source.Options) (*dataset.Dataset, 
 	return &result, nil
 }
 
-// previousLayer returns the index of the layer in before that corresponds to a layer of after, or
-// -1. Layers correspond if they have the same name, or if one was renamed in the same position.
+// previousLayer returns the index of the previous coverage's layer that corresponds to the given
+// layer of the new coverage, or -1. Layers correspond if they have the same name, or if a layer was
+// renamed and has kept its position.
 func previousLayer(before, after *region.Coverage, layer int) int {
 	if i := before.LayerNumber(after.Layers()[layer].Name); i >= 0 {
 		return i
@@ -93,8 +99,8 @@ func hasExplicitIDs(layer, id string, levels []source.Level, report *source.Repo
 	})
 }
 
-// hasSameKey reports whether the layer's IDs are in a guessed key property that also held them in
-// the previous file. Names and row numbers are not keys.
+// hasSameKey reports whether the layer's IDs come from a guessed key property, such as a code, and
+// the previous file had its IDs in the same property. Names and row numbers do not count as keys.
 func (m *matcher) hasSameKey(before, after *source.Report) bool {
 	key, _ := after.GuessedKey(m.after.name())
 	if key == "" || strings.EqualFold(key, "id") && countsFromOne(m.regions) {
@@ -103,7 +109,9 @@ func (m *matcher) hasSameKey(before, after *source.Report) bool {
 	if oldKey, ok := before.GuessedKey(m.before.name()); ok {
 		return strings.EqualFold(oldKey, key)
 	}
-	// The options specified the previous key. A region stores only the properties that no layer uses.
+	// The previous key was not guessed but specified, so the report does not name it. However, a
+	// region stores only the properties that no layer uses. If no previous region has this
+	// property, assume that it was the key.
 	return !slices.ContainsFunc(m.before.regions(), func(r region.Region) bool {
 		return decodeProperties(r)[key] != nil
 	})
@@ -144,7 +152,9 @@ func (m *matcher) assignIDs(report *source.Report) {
 	for i := range m.regions {
 		r, label := &m.regions[i], m.after.facts(int32(i)).Label
 		idInFile, finding := r.ID, source.Finding{}
-		var code, keyCode string // of the message; keyCode applies if the file's key is overridden
+		// These are two codes for the finding's message. keyCode is used if the ID that is replaced
+		// was a value in the file, and code otherwise.
+		var code, keyCode string
 		value, derived := source.CutDerivedID(idInFile)
 		mayReuseID := (m.explicitIDs || m.sameKey) && !derived && !keptIDs[r.ID]
 		switch {
@@ -213,8 +223,9 @@ func decodeProperties(r region.Region) (fields map[string]any) {
 	return fields
 }
 
-// withLayers returns c with layers in place of its own, whose regions must be in the same order. A
-// coverage numbers regions by ID, so withLayers sorts them and updates all references.
+// withLayers returns a copy of c that has the given layers. They must list the same regions in the
+// same order as c's layers, but may give them other IDs. A coverage numbers its regions in the
+// order of their IDs, so withLayers sorts them and updates all references.
 func withLayers(c *region.Coverage, layers []region.Layer) (*region.Coverage, error) {
 	var numbers []int32 // the new number of each region in the layer that was sorted last
 	renumber := func(n int32) int32 {

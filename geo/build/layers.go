@@ -8,7 +8,8 @@ import (
 	"dongne/geo/source"
 )
 
-// dropEmptyRegions removes the regions that own no face, and renumbers the others in owners.
+// dropEmptyRegions removes the regions that own no face. It returns the remaining regions, and each
+// face's owner as an index into them.
 func dropEmptyRegions(
 	regions []source.Region, owners []int32, report *source.Report,
 ) ([]source.Region, []int32) {
@@ -38,8 +39,8 @@ func dropEmptyRegions(
 	return kept, owners
 }
 
-// buildLayers returns one layer per name. The first holds regions, and the others hold their
-// distinct ancestors.
+// buildLayers returns one layer per name. The first layer holds the given regions, and the others
+// hold their distinct ancestors.
 func buildLayers(names []string, regions []source.Region, report *source.Report) []region.Layer {
 	layers := make([]region.Layer, len(names))
 	for i, name := range names {
@@ -74,7 +75,8 @@ func buildLayers(names []string, regions []source.Region, report *source.Report)
 	return layers
 }
 
-// setParent records the parent of a region in the next layer, and reports a second, different parent.
+// setParent makes r.Places[i+1] the parent of r.Places[i]. If that region already has a different
+// parent, it keeps that parent, and the conflict is reported.
 func setParent(layer, next *region.Layer, r *source.Region, i int, report *source.Report) {
 	number, parent := layer.Find(r.Places[i].ID), next.Find(r.Places[i+1].ID)
 	current := &layer.Regions[number].Parent

@@ -13,11 +13,12 @@ import (
 var defaultLayers = []string{"neighbourhood", "district", "province", "country"}
 
 const (
-	// If finer regions leave this share of a region uncovered, that land becomes a finer region.
+	// If finer regions leave at least this share of a coarser region uncovered, the uncovered land
+	// becomes a region of the finer level.
 	minRestShare = 0.1
-	// A region with a smaller share of its land in its parent is reported.
+	// A region is reported if less than this share of its land is in its parent.
 	minParentShare = 0.9
-	// Less uncovered land than this is not reported.
+	// Uncovered land is reported only if it has at least this area.
 	minReportedSquareMeters = 1e4
 )
 
@@ -43,8 +44,8 @@ func readLevel(s *source.Set, i int, o source.Options, layers []source.Level) (*
 	return l, err
 }
 
-// overlayWith computes the overlay with a coarser level. It returns why the two are not levels of
-// the same territory, or "".
+// overlayWith computes the overlay with a coarser level. If the two are not levels of the same
+// territory, it returns the reason, and otherwise "". For requireMutual, see overlay.checkLevels.
 func (l *level) overlayWith(coarse *level, requireMutual bool) (problem string) {
 	over, err := newOverlay(l.Regions, coarse.Regions)
 	if err != nil {
@@ -66,8 +67,9 @@ func (l *level) isNameless() bool {
 // only barriers and buildings.
 func joinFiles(files []*source.Set, o source.Options, layers []source.Level,
 	report *source.Report) (*source.Data, error) {
-	// Sort by the size of the regions, with files without regions last. The number of regions is
-	// misleading, because the finest level may cover only one town.
+	// Sort the files from finest to coarsest by the size of their regions, and put files without
+	// regions last. The number of regions would be misleading, because the finest level might cover
+	// only one town.
 	slices.SortStableFunc(files, func(a, b *source.Set) int {
 		return cmp.Or(-cmp.Compare(min(a.Regions(), 1), min(b.Regions(), 1)), cmp.Compare(a.Size(), b.Size()))
 	})
@@ -111,7 +113,8 @@ func joinFiles(files []*source.Set, o source.Options, layers []source.Level,
 }
 
 // joinObjects is like joinFiles for the objects of a TopoJSON file, but skips objects that are not
-// levels. If layers name their properties, it reads only the largest object.
+// levels. If the given layers specify their ID properties, they all come from one object, so it
+// reads only the largest.
 func joinObjects(objects []*source.Set, o source.Options, layers []source.Level,
 	report *source.Report) (*source.Data, error) {
 	if len(layers) > 0 && allSpecifyProperties(layers) {
@@ -194,8 +197,9 @@ func joinLevels(levels []*level, layers []source.Level, report *source.Report) (
 	return coarse, nil
 }
 
-// layerNames returns the names that layers specifies. Otherwise it guesses them from the names of
-// files, objects and properties, and falls back to defaultLayers if the guesses are out of order.
+// layerNames returns the names of the given layers. If there are none, it guesses a name for each
+// level from the names of files, objects and properties. If the guesses are not in order from
+// finest to coarsest, it uses defaultLayers.
 func layerNames(levels []*level, layers []source.Level) (names []string, err error) {
 	if len(layers) > 0 && len(layers) != len(levels) {
 		return nil, levelCountError(len(levels), layers)

@@ -27,17 +27,20 @@ func (v layerView) locate(p plane.Point) int32 {
 // A matcher finds the regions of a new layer in the same layer of the previous dataset.
 type matcher struct {
 	before, after layerView
-	regions       []region.Region // a copy of after's regions, which receives the final IDs
+	regions       []region.Region // a copy of the new layer's regions; receives the final IDs
 	isBlockLayer  bool            // the regions are generated blocks
 	parents       []region.Region // for blocks, the parent layer with its final IDs
 	explicitIDs   bool            // the options specify the ID property
 	sameKey       bool            // both files have their IDs in the same key property
 }
 
-// A rule proposes a previous region for region n, or region.None, and decides whether it matches.
+// A rule is one way to find a region in the previous dataset. In this file, n is the number of a
+// region in the new layer, and old is a number in the previous layer.
 type rule struct {
+	// candidate proposes a previous region, or returns region.None.
 	candidate func(n int32) int32
-	accept    func(old, n int32) bool
+	// accept reports whether the two are the same region.
+	accept func(old, n int32) bool
 }
 
 // rules returns the rules for matching regions, the strongest first.
@@ -59,7 +62,8 @@ func (m *matcher) rules() []rule {
 		{withSameBox, m.isSameSliver},
 		{withSameID, m.overlaps},
 		{atLabel, func(old, n int32) bool { return m.hasSameName(old, n) && m.containsLabel(old, n) }},
-		// A key and a unique name identify a region even if its coordinates were corrected.
+		// The same key and the same unique name identify a region even if it has moved, as happens
+		// when wrong coordinates are corrected. An ID that was made from the name is not a key.
 		{withSameID, func(old, n int32) bool {
 			r := m.regions[n]
 			hasKey := !m.isBlockLayer && !strings.HasSuffix(r.ID, r.Name)
@@ -94,10 +98,12 @@ func (m *matcher) match() []int32 {
 	return matches
 }
 
-// mayKeepID reports whether region n may have a previous region's ID.
+// mayKeepID reports whether region n is allowed to take over a previous region's ID.
 //
-// A new code wins if the ID property is explicit, or is the same key as before. An ID that was
-// derived from a missing or duplicate value may still be replaced by another variant of that value.
+// Usually it is. But if the ID property was specified, or is the same key as in the previous file,
+// a changed ID in the file is deliberate, and must not be replaced. The exception is an ID that geo
+// derived from a missing or duplicate value. It can still be replaced by another ID that was
+// derived from that value.
 func (m *matcher) mayKeepID(old, n int32) bool {
 	oldID, id := m.before.regions()[old].ID, m.regions[n].ID
 	if m.isBlockLayer { // a block's ID starts with its parent's ID
@@ -118,9 +124,10 @@ func (m *matcher) mayKeepID(old, n int32) bool {
 	return derived && strings.HasPrefix(oldID, value) && !usedInFile
 }
 
-// hasSameShape reports whether region n has roughly the shape of the previous region at its label.
-// Two unrelated maps have some regions with similar areas and centroids by chance, so the bounding
-// boxes must also be similar, or the areas nearly equal. A region with another name needs both.
+// hasSameShape reports whether region n has roughly the same shape as a previous region. Two
+// unrelated maps have some regions with similar areas and centroids by chance. So the bounding
+// boxes must also be similar, or the areas nearly equal. If the region's name has changed, both
+// must be true.
 func (m *matcher) hasSameShape(old, n int32) bool {
 	const areaTolerance = 0.001
 	a, b := m.before.facts(old), m.after.facts(n)
@@ -141,8 +148,8 @@ func similarBoxes(a, b plane.Box) bool {
 	return 20*dx <= distance(a.Min.X, a.Max.X) && 20*dy <= distance(a.Min.Y, a.Max.Y)
 }
 
-// isSameSliver reports whether two regions with the same bounding box are too small to contain
-// their labels.
+// isSameSliver reports whether two regions with the same bounding box are both tiny. Such regions
+// might not contain their labels, so the other rules cannot match them.
 func (m *matcher) isSameSliver(old, n int32) bool {
 	return max(m.before.facts(old).Area, m.after.facts(n).Area) <= tinySquareMeters
 }

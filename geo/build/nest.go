@@ -16,8 +16,9 @@ func layerRank(layer string) int {
 	return len(defaultLayers)
 }
 
-// attachParents appends each region's ancestors in coarse to its Places. It retains the level's own
-// layers from properties if they are coarser than all layers of coarse.
+// attachParents appends each region's ancestors in the coarser level to its Places. The level might
+// also have ancestor layers that were read from its own properties. They are kept only if they are
+// coarser than all layers of the coarser level.
 func (l *level) attachParents(coarse *source.Data, report *source.Report) {
 	layers := append(l.Layers[:1:1], coarse.Layers...)
 	var retained []int
@@ -42,8 +43,9 @@ func (l *level) attachParents(coarse *source.Data, report *source.Report) {
 	l.Layers = layers
 }
 
-// findParents returns each region's parent in coarse, or region.None. The parent is the region that
-// covers most of its land or, if none covers any, the region whose ID is a prefix of its ID.
+// findParents returns each region's parent in the coarser level, or region.None. The parent is the
+// region that covers most of the child's land. If no region covers any of it, the parent is the
+// region whose ID is a prefix of the child's ID.
 func (l *level) findParents(coarse *source.Data, report *source.Report) []int32 {
 	if len(coarse.Regions) == 0 {
 		return nil
@@ -81,8 +83,8 @@ func (l *level) findParents(coarse *source.Data, report *source.Report) []int32 
 }
 
 // parentsByIDPrefix returns, for each region, the coarser region whose ID is the longest prefix of
-// its ID. It returns nil if a region has none, or if the overlay contradicts most results, which
-// means that the prefixes are a coincidence.
+// its ID. It returns nil if any region has no such parent. It also returns nil if the overlay gives
+// most regions another parent, because the prefixes are then a coincidence.
 func (l *level) parentsByIDPrefix(coarse []source.Region) []int32 {
 	number := map[string]int32{}
 	for i, r := range coarse {
@@ -107,8 +109,9 @@ func (l *level) parentsByIDPrefix(coarse []source.Region) []int32 {
 	return parents
 }
 
-// addRestRegions adds a region for each coarser region that this level leaves largely uncovered,
-// and reports whether it added any. Smaller uncovered areas only get a finding.
+// addRestRegions looks for coarser regions that this level leaves largely uncovered. For each, it
+// adds a region with Rest set, which will own the uncovered land. It reports whether it added any.
+// Smaller uncovered areas only get a finding.
 func (l *level) addRestRegions(coarse *source.Data, report *source.Report) (added bool) {
 	taken, hasChildren := map[string]bool{}, map[string]bool{}
 	for _, r := range l.Regions {

@@ -11,9 +11,11 @@ import (
 
 // An overlay holds the areas, in square meters, that the regions of two levels share.
 type overlay struct {
-	commonAreas []map[int32]float64 // for each finer region, by coarser region or region.None
-	uncovered   []float64           // each coarser region's area outside all finer regions
-	sizes       []float64           // each coarser region's total area
+	// commonAreas[f][c] is the area that finer region f shares with coarser region c. The key
+	// region.None holds the area that is in no coarser region.
+	commonAreas []map[int32]float64
+	uncovered   []float64 // each coarser region's area outside all finer regions
+	sizes       []float64 // each coarser region's total area
 }
 
 // newOverlay intersects the regions of two levels.
@@ -59,8 +61,9 @@ func faceOwner(candidates []int32, regions []source.Region, sizes []float64) int
 	return smallestRegion(candidates, regions, sizes, true)
 }
 
-// mainParent returns the coarser region that covers most of a finer region, or region.None. share
-// is relative to the part of the finer region that any coarser region covers.
+// mainParent returns the coarser region that covers most of a finer region, or region.None. It also
+// returns the parent's share of the finer region, not counting land that is outside all coarser
+// regions.
 func (o *overlay) mainParent(fine int) (parent int32, share float64) {
 	parent, total := region.None, 0.0
 	for _, r := range slices.Sorted(maps.Keys(o.commonAreas[fine])) {
@@ -80,15 +83,16 @@ func (o *overlay) mainParent(fine int) (parent int32, share float64) {
 }
 
 const (
-	// A level needs this many times as many regions as the next coarser level has in the same area.
-	// Otherwise the two are versions of the same level.
+	// Within the same area, a level must have at least this many regions for each region of the
+	// next coarser level. Otherwise the two are probably versions of the same level.
 	minRegionRatio = 1.05
 	// A level must share this fraction of its land with the next level.
 	minCommonShare = 0.5
 )
 
-// checkLevels returns why the two inputs are not levels of the same territory, or "". One must
-// cover most of the other. If requireMutual is set, each must cover most of the other.
+// checkLevels returns the reason why the two inputs are not levels of the same territory, or "" if
+// they are. One input must cover most of the other. If requireMutual is set, each must cover most
+// of the other.
 func (o *overlay) checkLevels(requireMutual bool) string {
 	var fineArea, fineAreaInCoarse float64
 	for _, shares := range o.commonAreas {

@@ -23,7 +23,7 @@ import (
 	"dongne/internal/units"
 )
 
-const findingsShown = 3 // per kind
+const findingsShown = 3 // the number of findings to print for each kind
 
 // buildFile builds a dataset and prints its report.
 func buildFile(ctx context.Context, c *terminal.Command, args []string) (int, error) {
@@ -53,7 +53,8 @@ func buildFile(ctx context.Context, c *terminal.Command, args []string) (int, er
 			return terminal.ExitFailed, fmt.Errorf("-previous %s: %w", *previous, err)
 		}
 	}
-	d.ValidFrom = cmp.Or(in.validFrom, d.ValidFrom) // a built dataset already has a start date
+	// A file that is already a dataset has its own start date.
+	d.ValidFrom = cmp.Or(in.validFrom, d.ValidFrom)
 	var layers []string
 	for _, l := range d.Coverage.Layers() {
 		layers = append(layers, l.Name+" "+units.Grouped(len(l.Regions)))

@@ -70,8 +70,9 @@ func (in *input) addFormatFlags(set *flag.FlagSet) {
 			"or with their ID and name properties, such as neighbourhood=adm_cd:adm_nm,district=sgg")
 }
 
-// setEncoding also accepts an encoding that is known but not supported. Reading then fails with the
-// command that converts that kind of file, which is not iconv for a shapefile.
+// setEncoding handles the flag -encoding. It also accepts an encoding that is known but not
+// supported, so that the error comes later, when the file is read. That error can suggest the right
+// conversion command, which is ogr2ogr for a shapefile and iconv for other files.
 func (in *input) setEncoding(name string) error {
 	in.Encoding = charset.Label(name)
 	if in.Encoding.IsDeclared() {

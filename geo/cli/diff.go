@@ -14,7 +14,7 @@ import (
 	"dongne/internal/units"
 )
 
-const changesShown = 10 // per kind
+const changesShown = 10 // the number of changes to print for each kind
 
 // compareFiles prints the changes between two files. Like diff(1), it exits with 1 if there are
 // any.
@@ -35,7 +35,9 @@ func compareFiles(ctx context.Context, c *terminal.Command, args []string) (int,
 	for i, name := range names {
 		in.names = []string{name}
 		d, err := buildInput(ctx, c, in)
-		if errors.Is(err, build.ErrAlreadyBuilt) && name != "-" { // the options are meant for the other file
+		// A built dataset accepts no format options. Assume that they are meant for the other file,
+		// and read this one again without them.
+		if errors.Is(err, build.ErrAlreadyBuilt) && name != "-" {
 			d, err = buildInput(ctx, c, input{names: []string{name}})
 		}
 		if err != nil {

@@ -21,8 +21,8 @@ import (
 	"dongne/internal/charset"
 )
 
-// A File is data as GeoJSON. If the data names its coordinate system, CRS holds it in a form that
-// source.ParseCRS accepts.
+// A File is an input file that is ready to be parsed. If the original file names its coordinate
+// system, CRS holds it in a form that source.ParseCRS accepts.
 type File struct {
 	io.ReadCloser
 	Name string // the file's name, if it has one
@@ -31,9 +31,9 @@ type File struct {
 	IsUTF8 bool // the text is already decoded
 }
 
-// Shapefile opens the shapefile of that name, such as borders.shp, and the files next to it: .dbf
-// has the properties, .prj the coordinate system, and .cpg the encoding. A declared encoding
-// overrides the .cpg.
+// Shapefile opens the shapefile with the given name, such as borders.shp, and the files next to it:
+// the .dbf has the properties, the .prj the coordinate system, and the .cpg the encoding. If the
+// caller declares an encoding, it overrides the .cpg.
 func Shapefile(files fs.FS, name string, declared charset.Encoding) (File, error) {
 	shapes, err := files.Open(name)
 	if err != nil {
@@ -94,8 +94,8 @@ func readSibling(files fs.FS, base, extension string) (string, error) {
 const MaxFiles = 8
 
 // Archive calls visit for every border file in a ZIP archive. It converts shapefiles to GeoJSON,
-// and passes other files on unchanged. It first copies the archive to a temporary file, because the
-// list of files is at the end.
+// and passes other files on unchanged. It first copies the archive to a temporary file, because a
+// ZIP archive has its list of files at the end and cannot be read as a stream.
 func Archive(from io.Reader, declared charset.Encoding, visit func(File) error) error {
 	temp, err := os.CreateTemp("", "geo-*.zip")
 	if err != nil {
@@ -172,8 +172,8 @@ func openBorderFile(files fs.FS, name string, declared charset.Encoding) (File, 
 	return File{ReadCloser: f, Name: path.Base(name)}, err
 }
 
-// A pipeReader reads a goroutine's output. Close waits for the goroutine, which may have files
-// open.
+// A pipeReader reads a goroutine's output. Close waits until the goroutine has finished, so that
+// its files are closed too.
 type pipeReader struct {
 	*io.PipeReader
 	done chan struct{}
@@ -186,7 +186,8 @@ func (p pipeReader) Close() error {
 	return err
 }
 
-// pipe runs write in a goroutine, and returns a reader for its output and its error.
+// pipe runs write in a goroutine, and returns a reader for its output. If write fails, the reader
+// returns that error.
 func pipe(write func(to io.Writer) error) io.ReadCloser {
 	from, to := io.Pipe()
 	done := make(chan struct{})

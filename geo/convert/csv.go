@@ -22,6 +22,7 @@ var wktPattern = regexp.MustCompile(
 // HasWKT reports whether the start of a file looks like CSV with WKT geometries. It is always false
 // for JSON.
 func HasWKT(sample []byte) bool {
+	// GeoJSON text sequences start each feature with the byte 0x1e.
 	sample = bytes.TrimLeft(sample, "\x1e \t\r\n")
 	return !bytes.HasPrefix(sample, []byte("{")) && wktStartPattern.Match(sample)
 }
@@ -80,8 +81,8 @@ func Table(text io.Reader) (File, error) {
 	})}, nil
 }
 
-// findGeometry returns the index of a row's first geometry, or -1. crs is set if the geometry has
-// an SRID.
+// findGeometry returns the column of a row's first geometry, or -1. If the geometry has an SRID (a
+// spatial reference ID), it also returns that coordinate system.
 func findGeometry(row []string) (column int, crs string) {
 	for i, value := range row {
 		if m := wktPattern.FindStringSubmatch(strings.TrimSpace(value)); m != nil && m[1] != "" {

@@ -89,7 +89,7 @@ func (t *dbfTable) values(yield func(*column, []byte) bool) {
 	offset := 1
 	for i := range t.columns {
 		c := &t.columns[i]
-		// C programs leave garbage after it.
+		// A NUL byte ends the value. Some programs that are written in C leave garbage after it.
 		value, _, _ := bytes.Cut(t.row[offset:offset+c.length], []byte{0})
 		if !yield(c, bytes.TrimRight(value, " ")) {
 			return
@@ -123,9 +123,10 @@ func (t *dbfTable) appendRow(line []byte) ([]byte, error) {
 
 // appendText appends text as a JSON string, and fails if it is invalid in the table's encoding.
 //
-// Programs cut a value to the width of its column, even within a character. That remnant is
-// dropped if the value fills its column, or if its other characters show that the encoding is
-// right. Otherwise it is more likely a letter of another encoding, as in Café.
+// Programs truncate a value to the width of its column, even in the middle of a multibyte
+// character. Such an incomplete last character is dropped if the value fills its column, or if
+// other multibyte characters in the value show that the encoding is right. Otherwise it is an
+// error, because it is more likely a letter in another encoding, such as the é of a Latin-1 "Café".
 func (t *dbfTable) appendText(line, text []byte, fillsColumn bool) ([]byte, error) {
 	decoded, rest := t.encoding.Decode(nil, text)
 	hasMultibyte := utf8.RuneCount(decoded) < len(decoded)

@@ -13,11 +13,13 @@ import (
 	"dongne/internal/charset"
 )
 
-// languageDrivers lists the language driver IDs of each code page. They are those that GDAL trusts
+// languageDrivers lists the language driver IDs of each code page. A language driver ID is a byte
+// in the header of a .dbf that names its encoding. The list has the IDs that GDAL trusts
 // (ConvertCodePage in ogrshapelayer.cpp), without the code pages that package charset lacks.
 //
-// GDAL and ArcGIS write 87 ("ANSI") whatever the text is. So it and the other IDs of Windows-1252
-// are listed as ISO-8859-1, which charset.Label treats as a default.
+// GDAL and ArcGIS write 87 ("ANSI") whatever the text's encoding is. That ID and the other IDs of
+// Windows-1252 are therefore listed as ISO-8859-1, which charset.Label treats as a program's
+// default rather than as a reliable declaration.
 var languageDrivers = map[string][]byte{
 	"iso-8859-1": {3, 87, 88, 89},
 
@@ -31,8 +33,8 @@ var languageDrivers = map[string][]byte{
 	"10000": {4}, "10007": {150}, "10029": {151},
 }
 
-// tableLabel returns the encoding that a shapefile declares. As in GDAL, the .cpg comes before the
-// language driver, and may itself name one, as in LDID/201.
+// tableLabel returns the encoding that a shapefile declares. As in GDAL, the .cpg takes precedence
+// over the language driver ID in the .dbf. The .cpg can also contain such an ID, as in LDID/201.
 func tableLabel(cpg string, languageDriver byte) charset.Encoding {
 	if number, ok := strings.CutPrefix(strings.ToUpper(cpg), "LDID/"); ok {
 		id, _ := strconv.ParseUint(number, 10, 8)
@@ -106,8 +108,9 @@ func rowName(row int) string {
 	return fmt.Sprintf("row %d", row)
 }
 
-// encodingError adds advice to a problem with a .dbf. iconv would corrupt that file, because its
-// columns have fixed widths in bytes.
+// encodingError returns the error for an encoding problem in a .dbf, with advice. It suggests
+// ogr2ogr rather than iconv, which would corrupt the file because its columns have fixed widths in
+// bytes.
 func encodingError(p charset.Problem) error {
 	const convert = "ogr2ogr -oo ENCODING=%s -lco ENCODING=UTF-8 NEW_FILE.shp FILE.shp"
 	if p.IsUnsupported() {
@@ -118,8 +121,8 @@ func encodingError(p charset.Problem) error {
 }
 
 // decodeNames converts the names of an archive's files to UTF-8, which package fs requires. Windows
-// writes them in the system's code page without saying which. Names whose encoding is uncertain
-// get %NN for their bytes, so that they stay distinct.
+// writes the names in the system's code page, and does not record which one that is. If the
+// encoding is uncertain, non-ASCII bytes are written as %NN, so that the names stay distinct.
 func decodeNames(archive *zip.Reader, declared charset.Encoding) {
 	sample := charset.Sample{Declared: declared}
 	for _, f := range archive.File {

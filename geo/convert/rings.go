@@ -2,8 +2,9 @@ package convert
 
 import "math"
 
-// A shapefile does not record which shell a hole belongs to. Here, shells are counterclockwise and
-// holes are clockwise, because appendShape has reversed them.
+// A polygon has one outer ring, its shell, and any number of holes. A shapefile does not record
+// which shell a hole belongs to, so this file works that out. Shells are counterclockwise and holes
+// are clockwise here, as in GeoJSON, because appendShape has already reversed the rings.
 
 // A ring is a list of points with its signed area and bounding box.
 type ring struct {
@@ -61,8 +62,8 @@ func ringOf(points []point) ring {
 	return r
 }
 
-// surrounds reports whether the shell r contains most of five points of a hole. A single point
-// could lie on the shell.
+// surrounds reports whether the shell r contains a hole. It tests five points of the hole and lets
+// the majority decide, because a single point could be exactly on the shell.
 func (r ring) surrounds(hole ring) bool {
 	votes := 0
 	for i := range 5 {

@@ -27,13 +27,14 @@ const (
 	withMeasures    = 20
 	headerBytes     = 100
 	magicNumber     = 9994
-	boxBytes        = 32 // the bounding box, which follows the kind of all shapes but points
+	boxBytes        = 32 // the bounding box, which follows the type in all shapes but points
 	maxShapeBytes   = 512 << 20
 	pointBytes      = 16
 	recordHeadBytes = 8
 )
 
-// writeShapes writes each shape with its row of the table. A row without a shape has no geometry.
+// writeShapes writes each shape, with its row of the table, as a GeoJSON feature. A null shape
+// becomes a feature without a geometry.
 func writeShapes(to io.Writer, shapes, rows io.Reader, encoding charset.Encoding) error {
 	head := make([]byte, headerBytes)
 	if _, err := io.ReadFull(shapes, head); err != nil || binary.BigEndian.Uint32(head) != magicNumber {
@@ -119,7 +120,9 @@ func appendShape(line, shape []byte) ([]byte, error) {
 	case shapePolygons:
 		rings := readParts(r)
 		for _, ring := range rings {
-			slices.Reverse(ring) // shells run clockwise here, but not in GeoJSON (RFC 7946, 3.1.6)
+			// Shells run clockwise in a shapefile, but counterclockwise in GeoJSON (RFC 7946,
+			// 3.1.6).
+			slices.Reverse(ring)
 		}
 		line = append(line, `{"type":"MultiPolygon","coordinates":`...)
 		line = plane.AppendArray(line, polygonsOf(rings), appendParts)

@@ -25,9 +25,10 @@
 //	report    the build report as JSON
 //	pictures  a list with each picture's name and SVG
 //
-// An arc consists of the indexes + 1 of its left and right regions, and a list of points. A point
-// consists of its signed x and y offsets from the previous point, and one byte for its zoom level.
-// An arc's first point is relative to the last point of the previous arc.
+// An arc consists of its left region's index + 1, its right region's index + 1, and a list of
+// points. Here and for a parent, 0 means no region. A point consists of its signed x and y offsets
+// from the previous point, and one byte for its zoom level. An arc's first point is relative to the
+// last point of the previous arc.
 //
 // Encoding is deterministic: the same dataset always produces the same bytes.
 package dataset
@@ -70,7 +71,7 @@ type Layer struct {
 }
 
 // A Mark is a region's fingerprint. A region is unchanged between two datasets if both have a mark
-// with the same Key, and the two Facts are alike.
+// with the same Key, and [region.Facts.Alike] is true for the two marks.
 type Mark struct {
 	Key          uint64 // a hash of the layer's name, the region's ID and name, and its ancestors' IDs
 	region.Facts        // Label is not set

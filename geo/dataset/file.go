@@ -47,7 +47,7 @@ func assembleFile(contents [len(sectionNames)][]byte) []byte {
 }
 
 // readSections verifies all checksums of a file of the given size. It returns the contents of only
-// the first wanted sections, so the others need no memory.
+// the first keepCount sections, so the others need no memory.
 func readSections(
 	file io.Reader, size, keepCount int,
 ) (version string, sections [len(sectionNames)]sectionReader, err error) {
@@ -55,7 +55,8 @@ func readSections(
 	if _, err := io.ReadFull(file, header); err != nil || string(header[:len(Magic)]) != Magic {
 		return "", sections, fmt.Errorf("%w: it does not start with %q", ErrDamaged, Magic)
 	}
-	file = io.TeeReader(io.LimitReader(file, int64(size-headerBytes)), sum) // the file may have grown
+	// The limit ignores anything that was appended after the caller determined the size.
+	file = io.TeeReader(io.LimitReader(file, int64(size-headerBytes)), sum)
 	offset := headerBytes
 	for i, name := range sectionNames {
 		sectionHeader := make([]byte, sectionHeaderBytes)

@@ -26,7 +26,9 @@ type Triangulation struct {
 	Points []plane.Point
 	From   []int32 // the starting point of each half-edge
 	Twin   []int32 // the opposite half-edge in the adjacent triangle, or None on the hull
-	Out    []int32 // a half-edge from each point, on the hull if possible; None if the point is unused
+	// Out holds one half-edge that starts at each point, or None if the point is unused. For a
+	// point on the convex hull, it is the hull edge.
+	Out []int32
 }
 
 // New triangulates points. Among equal points, only the first is used. If all points are collinear,
@@ -97,8 +99,8 @@ func (t *Triangulation) Neighbors(p int32) iter.Seq[int32] {
 	}
 }
 
-// addTriangle adds the triangle a, b, c, given the twins of its three half-edges. It returns its
-// first half-edge.
+// addTriangle adds the triangle with the corners a, b and c, and returns its first half-edge. The
+// arguments ab, bc and ca are the twins of its three half-edges, or None.
 func (t *Triangulation) addTriangle(a, b, c, ab, bc, ca int32) int32 {
 	e := int32(len(t.From))
 	t.From = append(t.From, a, b, c)
@@ -119,10 +121,10 @@ func (t *Triangulation) setTwin(e, twin int32) {
 	}
 }
 
-// legalize flips edges until all circumcircles are empty again, after a point p was connected to
-// the endpoints u and v of half-edge e. The edge between the triangles u, v, p and v, u, q is
-// replaced by the edge pq if q is inside the first triangle's circumcircle. stack is a buffer,
-// which is returned for reuse.
+// legalize flips edges until all circumcircles are empty again. It is called after a new point p
+// was connected to u and v, the endpoints of half-edge e. The triangles (u, v, p) and (v, u, q)
+// then share the edge uv. If q is inside the first triangle's circumcircle, that edge is replaced
+// by pq. The stack is a buffer, which is returned for reuse.
 func (t *Triangulation) legalize(e int32, stack []int32) []int32 {
 	for stack = append(stack[:0], e); len(stack) > 0; {
 		e := stack[len(stack)-1]
@@ -131,7 +133,7 @@ func (t *Triangulation) legalize(e int32, stack []int32) []int32 {
 		if f == None {
 			continue
 		}
-		toU, toV := previous(e), previous(f) // from p to u, from q to v
+		toU, toV := previous(e), previous(f) // toU leads from p to u, and toV from q to v
 		p, q := t.From[toU], t.From[toV]
 		if !inCircle(t.Points[t.From[e]], t.Points[t.From[f]], t.Points[p], t.Points[q]) {
 			continue
@@ -180,8 +182,8 @@ type rankedPoint struct {
 	point           int32
 }
 
-// sortByDistance is an LSD radix sort with 11-bit digits. The result may or may not share memory
-// with its argument.
+// sortByDistance is a least-significant-digit radix sort with 11-bit digits. It overwrites its
+// argument, so use only the result.
 func sortByDistance(points []rankedPoint) []rankedPoint {
 	const digitBits = 11
 	largest, scratch := uint64(0), make([]rankedPoint, len(points))

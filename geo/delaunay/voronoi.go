@@ -41,7 +41,7 @@ func (t *Triangulation) Cell(p int32, box plane.Box) []plane.Point {
 type corner struct{ x, y float64 }
 
 // clipToBisector appends to dst the part of a convex polygon that is closer to the origin than to
-// x, y.
+// the point (x, y).
 func clipToBisector(dst, polygon []corner, x, y float64) []corner {
 	beyond := func(c corner) float64 { return c.x*x + c.y*y - (x*x+y*y)/2 }
 	for i, b := range polygon {

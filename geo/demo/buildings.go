@@ -85,7 +85,8 @@ func (l *land) pointNear(rng *rand.Rand, i int, center samplecountry.Point) samp
 	}
 }
 
-// isInland reports whether p is in a cell and not close to the sea.
+// isInland reports whether p is in a cell, and at least twice as far from the site of each adjacent
+// sea cell as from the cell's own site.
 func (l *land) isInland(cell int, p samplecountry.Point) bool {
 	for _, c := range l.cells[cell] {
 		factor := 1.0

@@ -28,13 +28,16 @@ const (
 // Options specify the country to generate.
 type Options struct {
 	Seed      uint64
-	Regions   int  // 1 to MaxRegions neighborhoods, with about 200 points each
-	Buildings int  // 0 to MaxBuildings
-	Faults    bool // add defects that real data has; the property "fault" names each
+	Regions   int // 1 to MaxRegions neighborhoods, with about 200 points each
+	Buildings int // 0 to MaxBuildings
+	// Faults adds defects that real data has. An affected feature names its defect in the property
+	// "fault".
+	Faults bool
 }
 
-// Each part of the country has its own random stream, so that changing one part does not affect the
-// others. Each border's stream is derived from borderStreams.
+// Each part of the country has its own stream of random numbers, so that changing one part does not
+// affect the others. Each border also has its own stream, whose number is derived from
+// borderStreams.
 const (
 	seaStream = iota + 100
 	enclaveStream

@@ -16,7 +16,7 @@ type feature struct {
 	weight int
 
 	polygons []polygon
-	line     []plane.Point // used if there are no polygons; a single point is a Point
+	line     []plane.Point // used if there are no polygons; one point is written as a GeoJSON Point
 }
 
 func (f *feature) appendJSON(b []byte) []byte {

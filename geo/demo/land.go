@@ -9,22 +9,25 @@ import (
 )
 
 const (
-	minSeaDistanceKm = 3.2  // from a sea site to the nearest neighborhood
-	maxSeaDistanceKm = 15.0 // the same, as an upper bound
+	minSeaDistanceKm = 3.2  // the least distance from a sea site to a neighborhood
+	maxSeaDistanceKm = 15.0 // a site farther than this from all neighborhoods is always sea
 	seaSpacingKm     = 3.0  // between adjacent sea sites
 	baySpacingKm     = 21.0 // between adjacent bays
 	minStepKm        = 0.06 // the approximate minimum length of a border's edges
 	maxSubdivisions  = 6    // a border has at most 1<<maxSubdivisions edges
-	maxWander        = 0.5  // the fraction of the distance to a site that a border may deviate
+	maxWander        = 0.5  // how far a border may deviate, as a fraction of its distance to a site
 )
 
 // sea is the owner of the cells that belong to no neighborhood.
 const sea = -1
 
-// A land is a country divided into Voronoi cells: one for each place, followed by those of the
-// surrounding sea. The border between two cells is a rough line that stays within the two triangles
-// formed by its endpoints and the cells' sites. No other border enters those triangles, so borders
-// never cross.
+// A land is a country divided into Voronoi cells. A cell is the area that is closest to one point,
+// which is called its site. There is one cell for each place (a neighborhood), followed by the
+// cells of the surrounding sea.
+//
+// The border between two cells is a rough line. It stays within the two triangles that its
+// endpoints form with the cells' sites. No other border enters those triangles, so borders never
+// cross.
 type land struct {
 	seed   uint64
 	places []samplecountry.Place
@@ -105,8 +108,9 @@ func (l *land) roughBorder(cells [2]int, from, to samplecountry.Point) []plane.P
 	length, rng := from.Km(to), l.newRNG(borderStreams+uint64(cells[0])<<32+uint64(cells[1]))
 	dx, dy := (to.X-from.X)/length, (to.Y-from.Y)/length
 	site, subdivisions := l.sites[cells[0]], 0
-	// The perpendicular from the site meets the line at the fraction foot, and has the length
-	// siteDistance. The other site is its mirror image.
+	// The perpendicular from the site meets the straight line between the corners. foot is that
+	// position, as a fraction of the line, and siteDistance is the perpendicular's length. The
+	// other cell's site is the mirror image, so the same values apply to it.
 	foot := ((site.X-from.X)*dx + (site.Y-from.Y)*dy) / length
 	siteDistance := math.Abs((site.X-from.X)*dy - (site.Y-from.Y)*dx)
 	for subdivisions < maxSubdivisions && length > minStepKm*float64(int(2)<<subdivisions) {

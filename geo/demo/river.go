@@ -11,9 +11,9 @@ const (
 // A channel is a border along which a river may flow.
 type channel struct{ cell, side int }
 
-// rivers returns rivers that follow borders to the sea. Rain falls on each corner and takes the
-// shortest path to a mouth, and the paths with enough rain become rivers. riverBorders holds the
-// pairs of cells that a river separates.
+// rivers returns rivers that follow borders to the sea. Rain falls on each corner of a cell and
+// takes the shortest path to a river mouth. The paths that carry enough rain become rivers. The
+// second result holds the pairs of cells that a river separates.
 func (l *land) rivers() (rivers []feature, riverBorders map[[2]int]bool) {
 	rng, number, channels := l.newRNG(riverStream), map[plane.Point]int{}, map[[2]int]channel{}
 	var graph [][]link

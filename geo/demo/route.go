@@ -13,7 +13,7 @@ const (
 	curveSteps    = 5 // the segments of a curve between two control points
 	overpassOneIn = 3 // one in this many neighborhoods on a route has a bridge over it
 	stationOneIn  = 3 // one in this many districts has a railway station
-	minGatePoints = 8 // a route crosses only borders with this many points
+	minGatePoints = 8 // a route crosses only borders with at least this many points
 )
 
 // A gate is the point at which a route crosses a border.
@@ -22,8 +22,9 @@ type gate struct {
 	index  int
 }
 
-// gateAt returns the gate on one side of a cell. It is on the straight line between the two sites,
-// moved back by offset times the border's length.
+// gateAt returns the gate on one side of a cell. With an offset of 0, the gate is roughly where the
+// straight line between the two sites crosses the border. Otherwise it is moved toward the border's
+// start, by that fraction of the border's length.
 func (l *land) gateAt(cell, side int, offset float64) gate {
 	arc, from, to, site := l.arc(cell, side), l.corner(cell, side), l.corner(cell, side+1), l.sites[cell]
 	fraction := ((site.X-from.X)*(to.X-from.X)+
@@ -31,11 +32,11 @@ func (l *land) gateAt(cell, side int, offset float64) gate {
 	return gate{arc, int(min(max(fraction, 0.1), 0.9) * float64(len(arc)-1))}
 }
 
-// A network describes the roads or the railways. A route passes through one hub in each
-// neighborhood, and one gate on each border.
+// A network describes the roads or the railways. A route passes through one point in each
+// neighborhood, called its hub, and through one gate on each border.
 type network struct {
 	kind       string
-	hubOffset  float64   // the fraction of the way from the site to the cell's first corner
+	hubOffset  float64   // a hub's position, as a fraction of the way from the site to the first corner
 	gateOffset float64   // the offset for gateAt
 	terminals  []float64 // 1 for each neighborhood where a route starts, else 0
 	roots      []int     // the neighborhoods that all terminals are connected to
@@ -113,7 +114,7 @@ func routeFeatures(rng *rand.Rand, kind string, stops []plane.Point) []feature {
 	return all
 }
 
-// bridge returns a short road that crosses a line at a right angle, at the point with index at.
+// bridge returns a short road that crosses a line at a right angle, at line[index].
 func bridge(line []plane.Point, index int) feature {
 	a, b := line[max(index-1, 0)], line[min(index+1, len(line)-1)]
 	dx, dy := float64(b.X-a.X)*samplecountry.KmPerLon, float64(b.Y-a.Y)*samplecountry.KmPerLat

@@ -150,7 +150,8 @@ func (l *land) freeCircle(cell, side int) (center samplecountry.Point, radius fl
 	return center, math.Abs((b.X-a.X)*(c.Y-a.Y)-(b.Y-a.Y)*(c.X-a.X)) / perimeter
 }
 
-// blob returns an irregular ring around center, between 0.4 and 1 times radius away from it.
+// blob returns an irregular ring whose distance from the center varies between 0.4*radius and
+// radius.
 func blob(rng *rand.Rand, center samplecountry.Point, radius float64) []plane.Point {
 	var ring []plane.Point
 	heights := fractal(rng, 6, 0.75)
@@ -172,7 +173,8 @@ func reversedRing(ring []plane.Point) []plane.Point {
 	return ring
 }
 
-// addJunction inserts the midpoint of a random edge whose midpoint is exactly on the grid.
+// addJunction adds a vertex to a ring without changing its shape. It inserts the midpoint of a
+// random edge whose midpoint is exactly on the grid.
 func addJunction(rng *rand.Rand, ring []plane.Point) []plane.Point {
 	for i := 1 + rng.IntN(len(ring)-1); i < len(ring); i++ {
 		a, b := ring[i-1], ring[i]

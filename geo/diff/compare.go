@@ -10,8 +10,8 @@ const (
 	// Smaller changes are ignored, because an overlay moves borders by up to a centimeter.
 	minSquareMeters = 1
 
-	// A removed and an added region are one region with a new ID if they share this much of their
-	// land. Less is enough if they have the same name.
+	// A removed and an added region count as one region with a new ID if they share this much of
+	// their land. A smaller share is enough if they have the same name.
 	minRecodedShare         = 0.999
 	minRecodedShareSameName = 0.5
 
@@ -64,8 +64,8 @@ func (v *layerView) parent(number int32) string {
 
 func (v *layerView) area(number int32) float64 { return v.Facts(v.layer, number).Area }
 
-// aggregatePieces converts pieces of the finest layers to the given layers, and sums equal pairs.
-// The result is sorted.
+// aggregatePieces replaces the finest regions in each piece with their ancestors in the given
+// layers, and adds up the pieces that then have the same pair of regions. The result is sorted.
 func aggregatePieces(pieces []piece, before, after *layerView) (mapped []piece) {
 	for _, p := range pieces {
 		p.before, p.after = before.above(p.before), after.above(p.after)
@@ -153,8 +153,8 @@ func (l *Layer) dropRedrawn() {
 	l.Reshaped = slices.DeleteFunc(l.Reshaped, func(s Shape) bool { return s.changed <= redrawFactor*median })
 }
 
-// compareRegion records the changes of a region whose ID exists in both layers. kept is the area
-// that it has in both.
+// compareRegion records the changes of a region whose ID exists in both versions. keptArea is the
+// area that belongs to the region in both.
 func (l *Layer) compareRegion(
 	before, after *layerView, oldNumber, newNumber int32, keptArea float64, recodedParents map[string]string,
 ) {

@@ -10,8 +10,9 @@ import (
 
 // A Diff describes the changes between two coverages.
 type Diff struct {
-	// Changed is the share of the land that was reassigned. It refers to the layer neighbourhood,
-	// or else the finest layer that both coverages have, or else the finest layer of each.
+	// Changed is the share of the land that was reassigned. It is measured in the layer
+	// "neighbourhood" if both coverages have it, and otherwise in the finest layer that both have.
+	// If they have no layer in common, their finest layers are compared.
 	Changed float64 `json:"changed"`
 	Layers  []Layer `json:"layers"` // the finest first
 }
@@ -20,12 +21,12 @@ type Diff struct {
 // the old ID, or by the new ID if there is no old one.
 type Layer struct {
 	Name     string   `json:"layer"`
-	Changed  float64  `json:"changed"` // the share of the land in either version whose region changed
+	Changed  float64  `json:"changed"` // the share of all land that now has another region
 	Added    []Place  `json:"added"`
 	Removed  []Place  `json:"removed"`
 	Renamed  []Change `json:"renamed"`
 	Recoded  []Change `json:"recoded"`  // same place, new ID; not listed as added or removed
-	Moved    []Change `json:"moved"`    // to another parent; a recoded parent does not count
+	Moved    []Change `json:"moved"`    // has another parent, not just a parent with a new ID
 	Reshaped []Shape  `json:"reshaped"` // if most regions changed shape, only the outliers
 
 	// Crosswalk lists where the land of each region went, unless the region kept all of it. It also
@@ -41,7 +42,8 @@ type Place struct {
 	Name string `json:"name"`
 }
 
-// A Change is a region, with its new ID and name, and the old and new value of what changed.
+// A Change describes a region whose name, ID or parent changed. Place holds its new ID and name,
+// and From and To hold the old and the new value.
 type Change struct {
 	Place
 	From string `json:"from"` // a name or an ID

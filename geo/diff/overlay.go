@@ -9,8 +9,8 @@ import (
 	"dongne/geo/region"
 )
 
-// A piece is the land that belongs to one region before and to one region after. Either may be
-// region.None.
+// A piece is the land that belongs to one particular region in the old coverage, and to one
+// particular region in the new coverage. Either can be region.None.
 type piece struct {
 	before, after int32
 	squareMeters  float64
@@ -64,8 +64,8 @@ func appendRings(lines []plane.Line, c *region.Coverage, number, area int32) []p
 	return lines
 }
 
-// intersectRegions returns the pieces of an overlay, with their sizes in square units. Areas below
-// firstNew are old regions, and the others are new regions plus firstNew.
+// intersectRegions returns the pieces of an overlay, with their sizes in square units. A line's
+// Area is either the number of an old region, or firstNew plus the number of a new region.
 func intersectRegions(lines []plane.Line, firstNew int32) (pieces []piece) {
 	a, err := plane.Arrange(lines)
 	if err != nil { // the borders cross too often, so assume that nothing is shared
@@ -90,7 +90,8 @@ func intersectRegions(lines []plane.Line, firstNew int32) (pieces []piece) {
 	return pieces
 }
 
-// disjointPieces returns one piece per region, as if no old and new regions overlapped.
+// disjointPieces returns one piece per region, as if no old and new regions overlapped. Each has
+// the size 1, which scaleToSquareMeters replaces with the region's area.
 func disjointPieces(lines []plane.Line, firstNew int32) (pieces []piece) {
 	for i, l := range lines {
 		switch {

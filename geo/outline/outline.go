@@ -24,8 +24,8 @@ const (
 func pixelWidth(zoom int) float64 { return math.Ldexp(1./tilePixels, -zoom) }
 
 // ZoomOf returns the lowest zoom level at which half a pixel is at most the given length, or
-// region.MaxZoom if there is none. At that level, nearly all of a simplified border is within that
-// distance of the original.
+// region.MaxZoom if there is none. At that level, a simplified border rarely deviates from the
+// original by more than the given length.
 func ZoomOf(meters float64) int {
 	zoom := 0
 	for zoom < region.MaxZoom && pixelWidth(zoom)*equatorMeters/2 > meters {
@@ -46,8 +46,9 @@ func Zooms(arcs []plane.Arc) [][]uint8 {
 	return zooms
 }
 
-// Coverage returns the coverage of an arrangement, with the zooms of its borders. owners holds the
-// region of the first layer to which each face belongs. It fails like region.New.
+// Coverage returns the coverage of an arrangement, with a zoom level for each border point.
+// owners[f] is the region of the finest layer that face f belongs to. Coverage returns the errors
+// of region.New.
 func Coverage(a *plane.Arrangement, owners []int32, layers ...region.Layer) (*region.Coverage, error) {
 	borders := a.Borders(owners)
 	arcs := make([]region.Arc, len(borders))
@@ -71,7 +72,7 @@ type simplifier struct {
 	queue      plane.Queue[struct{}] // Priority is the area, and Order is the point's index
 }
 
-type chord [2]plane.Point // the smaller point first
+type chord [2]plane.Point // chord identifies a straight line by its endpoints, the smaller point first.
 
 func chordOf(a, b plane.Point) chord {
 	if b.Less(a) {
@@ -107,7 +108,7 @@ func newSimplifier(arcs []plane.Arc) (*simplifier, [][]uint8) {
 	return o, zooms
 }
 
-// simplify removes the points whose triangles cover less than half a pixel. pixel is a pixel's
+// simplify removes the points whose triangles cover less than half a pixel. pixelUnits is a pixel's
 // width in grid units.
 func (o *simplifier) simplify(pixelUnits float64) {
 	o.tree = newPointTree(o.points)
@@ -121,8 +122,8 @@ func (o *simplifier) simplify(pixelUnits float64) {
 	}
 }
 
-// simplifyArc removes points between first and last, the smallest triangle first, until all
-// remaining triangles reach limit or are blocked by other points.
+// simplifyArc removes points between the indexes first and last, the smallest triangle first. It
+// stops when each remaining triangle has at least minArea, or contains another point.
 func (o *simplifier) simplifyArc(first, last int32, minArea float32) {
 	minPoints := int32(2)
 	if o.points[first] == o.points[last] {
@@ -162,7 +163,8 @@ func (o *simplifier) simplifyArc(first, last int32, minArea float32) {
 	}
 }
 
-// updateArea computes the area of point i's triangle, and queues the point if it is below limit.
+// updateArea computes the area of point i's triangle, and queues the point for removal if the area
+// is less than minArea.
 func (o *simplifier) updateArea(i int32, minArea float32) {
 	area := mercatorArea(o.points[o.prev[i]], o.points[i], o.points[o.next[i]])
 	o.areas[i] = area
@@ -181,7 +183,7 @@ func mercatorArea(a, b, c plane.Point) float32 {
 	return float32(doubled / 2 / math.Cos(float64(b.Y)*(math.Pi/180/plane.Unit)))
 }
 
-// compact assigns zoom to the removed points, and deletes them from the slices.
+// compact records the given zoom level for the removed points, and deletes them from the slices.
 func (o *simplifier) compact(zoom uint8) {
 	start, kept := int32(0), 0
 	for arc, end := range o.ends {

@@ -6,8 +6,9 @@ import (
 )
 
 // A Line is a polyline. A line that belongs to an area must be closed, and may cross itself and
-// other lines. It encloses the points around which its winding number is not zero. An area contains
-// the points that an odd number of its lines enclose.
+// other lines. A line encloses a point if it winds around that point, that is, if the winding
+// number is not zero. An area contains the points that an odd number of its lines enclose, so a
+// second line inside the first is a hole.
 type Line struct {
 	Points []Point
 	Area   int32 // the area that the line bounds, or NoArea
@@ -64,7 +65,8 @@ func Arrange(lines []Line) (*Arrangement, error) {
 	return a, nil
 }
 
-// CompareEdges returns -1 if e is below f, and 1 if it is above. A vertical line must cross both.
+// CompareEdges returns -1 if e is below f, and 1 if it is above. The edges must overlap in x, so
+// that some vertical line crosses both.
 func (a *Arrangement) CompareEdges(e, f *Edge) int {
 	if e.From > f.From {
 		return -a.CompareEdges(f, e)
@@ -98,7 +100,8 @@ func buildEdges(segments []segment) *Arrangement {
 		lines[i] = s.line
 		if i > 0 && s.sameEndpoints(segments[i-1]) {
 			last := &a.Edges[len(a.Edges)-1]
-			// The edges' Lines are consecutive parts of lines, so this appends lines[i].
+			// Each edge's Lines is a subslice of the array "lines", so extending it by one adds
+			// lines[i].
 			last.Lines = last.Lines[:len(last.Lines)+1]
 			continue
 		}

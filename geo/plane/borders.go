@@ -2,16 +2,17 @@ package plane
 
 import "slices"
 
-// An Arc is a border between faces with two different labels. It runs between two junctions, or is
-// closed.
+// An Arc is a border between faces with two different labels. It is closed, or runs between two
+// junctions, which are points where more than two borders meet.
 type Arc struct {
 	Points      []Point
 	Left, Right int32
 }
 
-// Borders returns the arcs between faces with different labels, sorted by their first points. label
-// holds each face's label. An open arc starts at its smaller endpoint. A closed arc without a
-// junction starts at its smallest point, toward the smaller of the two adjacent points.
+// Borders returns the arcs between faces with different labels, sorted by their first points.
+// labels[f] is the label of face f. An open arc starts at its smaller endpoint. A closed arc
+// without a junction starts at its smallest point, and leads toward the smaller of the two adjacent
+// points.
 func (a *Arrangement) Borders(labels []int32) []Arc {
 	adjacency := a.buildAdjacency(func(e *Edge) bool { return labels[e.Left] != labels[e.Right] })
 	var arcs []Arc
@@ -33,7 +34,8 @@ func (a *Arrangement) Borders(labels []int32) []Arc {
 			if len(outgoing) != 2 {
 				break
 			}
-			h = outgoing[0] ^ outgoing[1] ^ h.twin() // the half-edge other than the one that leads back
+			// XOR cancels the half-edge that leads back, and leaves the other one.
+			h = outgoing[0] ^ outgoing[1] ^ h.twin()
 		}
 		arcs = append(arcs, arc)
 	}

@@ -16,12 +16,12 @@ type faceFinder struct {
 	left         []int32    // the face on each half-edge's left, or -1 if not known yet
 	doubledAreas []uint64   // twice each face's area, modulo 1<<64
 	tree         *rtree     // an index of the edges, built only if there are several components
-	near         []int32    // a buffer
+	near         []int32    // a reusable buffer for searches in the tree
 
 	enclosures   []*enclosure          // one per face
 	interned     map[string]*enclosure // keyed by the encoded windings
 	windingCount int                   // the total length of the interned windings
-	windings     []winding             // a buffer, like key
+	windings     []winding             // reusable buffer for enclosureAcross
 	key          []byte
 }
 
@@ -55,11 +55,12 @@ func newFaceFinder(a *Arrangement, lines []Line) *faceFinder {
 }
 
 // findFaces assigns a face to each side of every edge. At each point, from west to east, it visits
-// the half-edges from top to bottom, and traces each boundary that has no face yet.
+// the outgoing half-edges from top to bottom. If a half-edge has no face yet, findFaces traces the
+// boundary that it is part of.
 //
-// If the topmost half-edge has no face, the point is the westernmost of a connected component, and
-// that boundary belongs to the face that contains the component. Any other new boundary is a new
-// face below an edge whose upper face is known.
+// If the topmost half-edge has no face, the point is the westernmost point of a connected group of
+// edges. That boundary is the group's outside, and belongs to the face that surrounds the group.
+// Any other new boundary encloses a new face, just below an edge whose upper face is already known.
 func (f *faceFinder) findFaces() error {
 	f.addFace(&enclosure{})
 	limit := maxIntersections(len(f.Edges))
@@ -97,8 +98,8 @@ func (f *faceFinder) addFace(enclosed *enclosure) int32 {
 	return int32(len(f.Faces) - 1)
 }
 
-// assignBoundary assigns the cycle of half-edges that contains h to a face, and adds its signed
-// area.
+// assignBoundary assigns the cycle of half-edges that contains h to a face, and adds the cycle's
+// signed area to the face's area.
 func (f *faceFinder) assignBoundary(h halfEdge, face int32) {
 	for ; f.left[h] < 0; h = f.next[h] {
 		f.left[h] = face

@@ -30,8 +30,9 @@ func (s *adjacencyList) outgoing(point int32) []halfEdge {
 // half-edges are sorted by their other endpoint.
 func (a *Arrangement) buildAdjacency(include func(*Edge) bool) *adjacencyList {
 	s := &adjacencyList{offsets: make([]int32, len(a.Points)+2)}
-	// This is a counting sort. next[p] is the position for p's next half-edge, so it ends up as the
-	// offset of point p+1.
+	// This is a counting sort. next[p] is the position at which point p's next half-edge is stored.
+	// Once all are stored, next[p] is therefore the offset of point p+1, which is why it shares
+	// memory with s.offsets[p+1].
 	next := s.offsets[1:]
 	for i := range a.Edges {
 		if e := &a.Edges[i]; include(e) {

@@ -87,7 +87,8 @@ func Orient(a, b, c Point) int {
 	abx, aby := int64(b.X)-int64(a.X), int64(b.Y)-int64(a.Y)
 	acx, acy := int64(c.X)-int64(a.X), int64(c.Y)-int64(a.Y)
 	const small = 1 << 31 // products of two such numbers, and their difference, are below 1<<63
-	// The first test is a shortcut for non-negative differences.
+	// The products cannot overflow if all differences are small. The first test is a faster check
+	// for the case that none of them is negative.
 	if abx|aby|acx|acy >= 0 && abx|aby|acx|acy < small ||
 		abs(abx) < small && abs(aby) < small && abs(acx) < small && abs(acy) < small {
 		return sign(abx*acy - aby*acx)
@@ -137,7 +138,8 @@ func (b Box) Add(points ...Point) Box {
 // Middle returns the center of the box.
 func (b Box) Middle() Point { return Midpoint(b.Min, b.Max) }
 
-// Enclose returns the box around each run of n boxes, which is the next level of an R-tree.
+// Enclose returns the bounding box of each group of n consecutive boxes. The result is the next
+// level of an R-tree.
 func Enclose(boxes []Box, n int) []Box {
 	level := make([]Box, 0, len(boxes)/n+1)
 	for run := range slices.Chunk(boxes, n) {

@@ -12,7 +12,7 @@ const fanout = 8
 // curve, so that nearby boxes usually share a parent.
 type rtree struct {
 	order  []int32 // the input index of each leaf
-	levels [][]Box // the leaves first; the children of box i start at i*fanout
+	levels [][]Box // levels[0] holds the leaves; box i's children start at i*fanout one level down
 }
 
 func newRTree(boxes []Box) *rtree {

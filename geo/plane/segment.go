@@ -43,8 +43,9 @@ func (s *segment) intersectsPixel(p Point) bool {
 	if !s.box().Contains(p) {
 		return false
 	}
-	// Compare the distance from p to the line with the distance from p to the pixel's outermost
-	// corners. Both are scaled by the segment's length, as cross products.
+	// The segment passes through the pixel if p is closer to the line than to the pixel's outermost
+	// corners, measured perpendicular to the line. Both distances are computed as cross products,
+	// which scales them by the segment's length. cornerCross is doubled to make it an integer.
 	width, height := uint64(int64(s.to.X)-int64(s.from.X)), uint64(abs(int64(s.to.Y)-int64(s.from.Y)))
 	x, y := uint64(int64(p.X)-int64(s.from.X)), uint64(abs(int64(p.Y)-int64(s.from.Y)))
 	widthY, heightX := width*y, height*x // both fit in a uint64
@@ -72,7 +73,7 @@ func (s *segment) crossing(t *segment) Point {
 	if max(sx, tx, abs(sy), abs(ty), abs(x), abs(y)) >= smallLimit {
 		return s.bigCrossing(sx, sy, tx, ty, x, y)
 	}
-	numerator, denominator := x*ty-y*tx, sx*ty-sy*tx // the intersection's fraction of s
+	numerator, denominator := x*ty-y*tx, sx*ty-sy*tx // the position of the intersection, as a fraction of s
 	if denominator < 0 {
 		numerator, denominator = -numerator, -denominator
 	}

@@ -24,12 +24,13 @@ func (e *CrowdedError) Error() string {
 		"for example at %.7f, %.7f", e.Line, lon, lat)
 }
 
-// maxIntersections returns the limit for a number of segments. A border that was digitized
-// separately for both neighbors has about two intersections per segment.
+// maxIntersections returns the number of intersections that is allowed for a number of segments.
+// For comparison, a border that was digitized separately for each of its two regions has about two
+// intersections per segment.
 func maxIntersections(segments int) int { return 1<<20 + 16*segments }
 
-// maxPairsPerIntersection limits the pairs of segments whose boxes intersect, relative to
-// maxIntersections.
+// maxPairsPerIntersection limits the work for segments that are close but do not cross. At most
+// this many times maxIntersections pairs of segments may have intersecting boxes.
 const maxPairsPerIntersection = 64
 
 // A cut is a hot pixel that a segment passes through between its endpoints.
@@ -42,11 +43,12 @@ type cut struct {
 type snapper struct {
 	segments  []segment
 	tree      *rtree
-	near      []int32 // a buffer
+	near      []int32 // a reusable buffer for searches in the tree
 	cuts      []cut
 	crossings []Point
 }
 
+// maybeCut records a cut if segment i passes through the pixel of p, and p is not an endpoint.
 func (s *snapper) maybeCut(i int32, p Point) {
 	if t := &s.segments[i]; p != t.from && p != t.to && t.intersectsPixel(p) {
 		s.cuts = append(s.cuts, cut{i, p})
