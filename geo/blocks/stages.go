@@ -53,8 +53,9 @@ func (s *stagePictures) addClusters(plots *plots, minPeople []float64) error {
 		p.drawPath(fmt.Sprintf("c%d", i%colorCount), shape...)
 		fmt.Fprintf(p, `<clipPath id="p%d"><path d="%s"/></clipPath><g clip-path="url(#p%[1]d)">`,
 			i, p.pathData(shape...))
-		clustered, colorIndex := newBuildingClusters(plots.buildings[plot], boxes[plot],
-			minPeople[plots.regions[plot]]), map[int32]int{}
+		minWeight := minPeople[plots.regions[plot]]
+		clustered := newBuildingClusters(plots.buildings[plot], boxes[plot], minWeight)
+		colorIndex := map[int32]int{}
 		for site, cluster := range clustered.clusters {
 			if _, ok := colorIndex[cluster]; !ok {
 				colorIndex[cluster] = len(colorIndex)
@@ -151,7 +152,7 @@ func (s *stagePictures) drawBarriers(p *picture) {
 		p.drawPath(class, lines[class]...)
 	}
 	for _, class := range []string{"road", "bridge"} {
-		p.drawPath("case", lines[class]...)
+		p.drawPath("case", lines[class]...) // the casing, a wider stroke that outlines the road
 		p.drawPath("road", lines[class]...)
 	}
 }
@@ -173,10 +174,9 @@ func chooseWindow(c *region.Coverage, buildings []source.Building) plane.Box {
 	sums, largest := make([]weightedSum, len(c.Layers()[0].Regions)), weightedSum{}
 	for _, b := range buildings {
 		if r := c.Locate(b.Point); r != region.None {
-			sums[r] = weightedSum{
-				sums[r].people + b.Weight, sums[r].x + b.Weight*float64(b.X),
-				sums[r].y + b.Weight*float64(b.Y),
-			}
+			sums[r].people += b.Weight
+			sums[r].x += b.Weight * float64(b.X)
+			sums[r].y += b.Weight * float64(b.Y)
 		}
 	}
 	for _, r := range sums {

@@ -109,8 +109,8 @@ func checkLabels(c *region.Coverage) error {
 	for layer, l := range c.Layers() {
 		for i, r := range l.Regions {
 			f := c.Facts(layer, int32(i))
-			if located := c.Above(layer, c.Locate(f.Label)); located != int32(i) &&
-				f.Area > tinySquareMeters {
+			located := c.Above(layer, c.Locate(f.Label))
+			if located != int32(i) && f.Area > tinySquareMeters {
 				return fmt.Errorf("build: internal error: the label of %s %q is in region %d, not %d",
 					l.Name, r.ID, located, i)
 			}

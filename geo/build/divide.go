@@ -68,7 +68,7 @@ func (l *landMap) assignFaces(regions []source.Region, report *source.Report) (o
 	var pairs [][2]int32               // the keys of overlaps, in a deterministic order
 	firstFace := map[[2]int32]int32{}
 	for i, f := range l.Faces {
-		owners[i] = smallestRegion(f.Areas, regions, sizes, false)
+		owners[i] = smallestRegion(f.Areas, regions, sizes, false) // without Rest regions
 		for _, r := range f.Areas {
 			if pair := [2]int32{owners[i], r}; r != owners[i] && !regions[r].Rest {
 				if _, known := firstFace[pair]; !known {
@@ -188,8 +188,8 @@ func (l *landMap) findGaps(owners []int32) (gaps []gap) {
 			if n := number[side[0]]; n > 0 && e.Left != e.Right {
 				p, q := l.Points[e.From], l.Points[e.To]
 				dx, dy := float64(q.X)-float64(p.X), float64(q.Y)-float64(p.Y)
-				gaps[n-1].borderMeters[side[1]] += math.Hypot(dx*plane.LonScale(float64(p.Y)),
-					dy) * plane.UnitMeters
+				dx *= plane.LonScale(float64(p.Y))
+				gaps[n-1].borderMeters[side[1]] += math.Hypot(dx, dy) * plane.UnitMeters
 			}
 		}
 	}

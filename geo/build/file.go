@@ -89,7 +89,7 @@ type scannedFile struct {
 // readFile detects the format of a file, and reads it.
 func (r *inputReader) readFile(f convert.File) error {
 	text := bufio.NewReaderSize(&progressReader{r, f}, 1<<16)
-	if head, _ := text.Peek(2); string(head) == "\x1f\x8b" {
+	if head, _ := text.Peek(2); string(head) == "\x1f\x8b" { // gzip's magic number
 		z, err := gzip.NewReader(text)
 		if err != nil {
 			return fmt.Errorf("build: decompress: %w", err)

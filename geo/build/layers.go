@@ -28,8 +28,14 @@ func dropEmptyRegions(
 			continue
 		}
 		lon, lat := r.Polygons[0][0][0].LonLat()
-		report.Add(source.Finding{Kind: "no-land", Feature: r.Places[0].ID, Lon: lon, Lat: lat, Refused: true,
-			Detail: source.Message("dropped-without-land")})
+		report.Add(source.Finding{
+			Kind:    "no-land",
+			Feature: r.Places[0].ID,
+			Lon:     lon,
+			Lat:     lat,
+			Refused: true,
+			Detail:  source.Message("dropped-without-land"),
+		})
 	}
 	for i, r := range owners {
 		if r != region.None {

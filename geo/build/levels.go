@@ -106,8 +106,8 @@ func joinFiles(files []*source.Set, o source.Options, layers []source.Level,
 		return nil, err
 	}
 	for _, l := range slices.Concat(levels[1:], withoutRegions) {
-		data.Barriers, data.Buildings = append(data.Barriers, l.Barriers...), append(data.Buildings,
-			l.Buildings...)
+		data.Barriers = append(data.Barriers, l.Barriers...)
+		data.Buildings = append(data.Buildings, l.Buildings...)
 	}
 	return data, nil
 }

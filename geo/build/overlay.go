@@ -26,7 +26,9 @@ func newOverlay(fine, coarse []source.Region) (*overlay, error) {
 		return nil, err
 	}
 	o := &overlay{
-		make([]map[int32]float64, len(fine)), make([]float64, len(coarse)), make([]float64, len(coarse)),
+		commonAreas: make([]map[int32]float64, len(fine)),
+		uncovered:   make([]float64, len(coarse)),
+		sizes:       make([]float64, len(coarse)),
 	}
 	for i := range o.commonAreas {
 		o.commonAreas[i] = map[int32]float64{}

@@ -38,8 +38,18 @@ lookup queries the service at GEO_URL (default http://127.0.0.1:8083), unless -i
 `
 
 // Commands are geo's subcommands.
-var Commands = terminal.Set{Service: "geo", Port: 8083, Usage: usage, Funcs: map[string]terminal.Func{
-	"generate": generate, "build": buildFile, "narrow": writeBlocks, "lookup": lookup, "diff": compareFiles}}
+var Commands = terminal.Set{
+	Service: "geo",
+	Port:    8083,
+	Usage:   usage,
+	Funcs: map[string]terminal.Func{
+		"generate": generate,
+		"build":    buildFile,
+		"narrow":   writeBlocks,
+		"lookup":   lookup,
+		"diff":     compareFiles,
+	},
+}
 
 // An input specifies the files of a dataset, and how to read them.
 type input struct {
@@ -50,11 +60,11 @@ type input struct {
 
 // addFlags defines -in, and the flags of addFormatFlags.
 func (in *input) addFlags(set *flag.FlagSet) {
-	set.Func("in",
-		"read borders from this `file`; repeat the flag for several levels", func(name string) error {
-			in.names = append(in.names, name)
-			return nil
-		})
+	const help = "read borders from this `file`; repeat the flag for several levels"
+	set.Func("in", help, func(name string) error {
+		in.names = append(in.names, name)
+		return nil
+	})
 	in.addFormatFlags(set)
 }
 

@@ -45,8 +45,8 @@ func openTable(file io.Reader) (*dbfTable, error) {
 	if _, err := io.ReadFull(t.from, head); err != nil {
 		return nil, errors.New("the header of the .dbf is truncated")
 	}
-	headBytes, rowBytes := int(binary.LittleEndian.Uint16(head[8:])),
-		int(binary.LittleEndian.Uint16(head[10:]))
+	headBytes := int(binary.LittleEndian.Uint16(head[8:]))
+	rowBytes := int(binary.LittleEndian.Uint16(head[10:]))
 	descriptors := make([]byte, max(0, headBytes-descriptorBytes))
 	if _, err := io.ReadFull(t.from, descriptors); err != nil {
 		return nil, errors.New("the header of the .dbf is truncated")
@@ -86,7 +86,7 @@ func (t *dbfTable) setEncoding(encoding charset.Encoding) error {
 
 // values iterates over the columns and their values in the current row, without padding.
 func (t *dbfTable) values(yield func(*column, []byte) bool) {
-	offset := 1
+	offset := 1 // skip the deletion flag
 	for i := range t.columns {
 		c := &t.columns[i]
 		// A NUL byte ends the value. Some programs that are written in C leave garbage after it.

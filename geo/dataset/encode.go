@@ -72,7 +72,7 @@ func appendArcs(b []byte, c *region.Coverage) []byte {
 // Inspect verifies all checksums of a file of the given size, and returns its summary. It returns
 // ErrDamaged if the file is invalid.
 func Inspect(file io.Reader, size int) (*Summary, error) {
-	version, sections, err := readSections(file, size, 2)
+	version, sections, err := readSections(file, size, 2) // only "about" and "marks"
 	if err != nil {
 		return nil, err
 	}
@@ -82,8 +82,8 @@ func Inspect(file io.Reader, size int) (*Summary, error) {
 func summarize(version string, about, marks sectionReader) (*Summary, error) {
 	s := &Summary{Version: version, ValidFrom: about.Text()}
 	regions := 0
-	for range about.Count(2) {
-		l := Layer{about.Text(), about.Below(math.MaxInt32)}
+	for range about.Count(2) { // a layer needs at least 2 bytes
+		l := Layer{Name: about.Text(), Regions: about.Below(math.MaxInt32)}
 		s.Layers = append(s.Layers, l)
 		regions += l.Regions
 	}
@@ -115,7 +115,7 @@ func Decode(file []byte) (*Dataset, error) {
 	if err := json.Unmarshal(report.Next(report.Len()), &d.Report); err != nil {
 		report.FailAt(0, "%w", err)
 	}
-	for range pictures.Count(2) {
+	for range pictures.Count(2) { // a picture needs at least 2 bytes
 		d.Pictures = append(d.Pictures, Picture{pictures.Text(), pictures.Text()})
 	}
 	if err := cmp.Or(regions.finish(), borders.finish(), report.finish(), pictures.finish()); err != nil {

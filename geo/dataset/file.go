@@ -60,8 +60,8 @@ func readSections(
 	offset := headerBytes
 	for i, name := range sectionNames {
 		sectionHeader := make([]byte, sectionHeaderBytes)
-		if _, err := io.ReadFull(file, sectionHeader); err != nil ||
-			strings.TrimRight(string(sectionHeader[:sectionNameBytes]), " ") != name {
+		_, err := io.ReadFull(file, sectionHeader)
+		if err != nil || strings.TrimRight(string(sectionHeader[:sectionNameBytes]), " ") != name {
 			return "", sections, fmt.Errorf("%w: no section %q at byte %d", ErrDamaged, name, offset)
 		}
 		length := binary.LittleEndian.Uint64(sectionHeader[sectionNameBytes:])

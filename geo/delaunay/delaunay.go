@@ -158,8 +158,9 @@ func insertionOrder(points []plane.Point) (plane.Point, []int32) {
 	sorted = sortByDistance(sorted)
 	// Sort each run of equal distances by position, so that duplicates are adjacent.
 	for start, end := 0, 0; start < len(sorted); start = end {
-		for end = start + 1; end < len(sorted) &&
-			sorted[end].squaredDistance == sorted[start].squaredDistance; end++ {
+		end = start + 1
+		for end < len(sorted) && sorted[end].squaredDistance == sorted[start].squaredDistance {
+			end++
 		}
 		if end > start+1 {
 			slices.SortFunc(sorted[start:end], func(a, b rankedPoint) int {

@@ -82,8 +82,8 @@ func Write(w io.Writer, o Options) error {
 		}
 	}
 	for location, people := range l.buildings(o.Buildings) {
-		if err := write(&feature{kind: "building", weight: people,
-			line: []plane.Point{toGrid(location)}}); err != nil {
+		building := feature{kind: "building", weight: people, line: []plane.Point{toGrid(location)}}
+		if err := write(&building); err != nil {
 			return err
 		}
 	}

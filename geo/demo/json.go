@@ -39,7 +39,7 @@ func (f *feature) appendJSON(b []byte) []byte {
 	if f.weight > 0 {
 		b = append(strconv.AppendInt(append(b, `"weight":`...), int64(f.weight), 10), ',')
 	}
-	b = append(b[:len(b)-1], `},"geometry":{"type":"`...)
+	b = append(b[:len(b)-1], `},"geometry":{"type":"`...) // overwrites the last comma
 	switch {
 	case len(f.polygons) > 1:
 		b = append(b, `MultiPolygon","coordinates":`...)

@@ -166,17 +166,14 @@ func fractal(rng *rand.Rand, subdivisions int, roughness float64) []float64 {
 // jittered grid around the places.
 func seaSites(rng *rand.Rand, places []samplecountry.Place) []samplecountry.Point {
 	const reach = 8 // in grid steps; places farther away are ignored
-	low, high := samplecountry.Point{X: math.Inf(1), Y: math.Inf(1)}, samplecountry.Point{
-		X: math.Inf(-1),
-		Y: math.Inf(-1),
-	}
+	low := samplecountry.Point{X: math.Inf(1), Y: math.Inf(1)}
+	high := samplecountry.Point{X: math.Inf(-1), Y: math.Inf(-1)}
 	for _, p := range places {
-		low, high = samplecountry.Point{X: min(low.X, p.X), Y: min(low.Y, p.Y)}, samplecountry.Point{
-			X: max(high.X, p.X),
-			Y: max(high.Y, p.Y),
-		}
+		low = samplecountry.Point{X: min(low.X, p.X), Y: min(low.Y, p.Y)}
+		high = samplecountry.Point{X: max(high.X, p.X), Y: max(high.Y, p.Y)}
 	}
-	width, height := int((high.X-low.X)/seaSpacingKm)+2*reach+2, int((high.Y-low.Y)/seaSpacingKm)+2*reach+2
+	width := int((high.X-low.X)/seaSpacingKm) + 2*reach + 2
+	height := int((high.Y-low.Y)/seaSpacingKm) + 2*reach + 2
 	// distanceKm holds each point's distance to the nearest neighborhood.
 	points, distanceKm := make([]samplecountry.Point, width*height), make([]float64, width*height)
 	for i := range points {
@@ -200,8 +197,8 @@ func seaSites(rng *rand.Rand, places []samplecountry.Place) []samplecountry.Poin
 	isOpenSea := floodFill(isWater, width)
 	var sites []samplecountry.Point
 	for i, p := range points {
-		if (isOpenSea[i] || distanceKm[i] > maxSeaDistanceKm) &&
-			distanceKm[i] < maxSeaDistanceKm+2*seaSpacingKm {
+		isSea := isOpenSea[i] || distanceKm[i] > maxSeaDistanceKm
+		if isSea && distanceKm[i] < maxSeaDistanceKm+2*seaSpacingKm {
 			sites = append(sites, p)
 		}
 	}

@@ -15,7 +15,9 @@ type channel struct{ cell, side int }
 // takes the shortest path to a river mouth. The paths that carry enough rain become rivers. The
 // second result holds the pairs of cells that a river separates.
 func (l *land) rivers() (rivers []feature, riverBorders map[[2]int]bool) {
-	rng, number, channels := l.newRNG(riverStream), map[plane.Point]int{}, map[[2]int]channel{}
+	rng := l.newRNG(riverStream)
+	number := map[plane.Point]int{}  // each corner's node in the graph
+	channels := map[[2]int]channel{} // by the pair of nodes that they connect
 	var graph [][]link
 	var rain []float64
 	var mouths []int
@@ -41,8 +43,8 @@ func (l *land) rivers() (rivers []feature, riverBorders map[[2]int]bool) {
 			case c.Neighbor > i && from != to:
 				km := l.corner(i, s).Km(l.corner(i, s+1))
 				cost := km * (0.5 + 2*rng.Float64())
-				graph[from], graph[to] = append(graph[from], link{to, cost}), append(graph[to],
-					link{from, cost})
+				graph[from] = append(graph[from], link{to, cost})
+				graph[to] = append(graph[to], link{from, cost})
 				rain[from], rain[to] = rain[from]+km*km, rain[to]+km*km
 				channels[[2]int{from, to}], channels[[2]int{to, from}] = channel{i, s}, channel{i, s}
 			}

@@ -27,8 +27,8 @@ type gate struct {
 // start, by that fraction of the border's length.
 func (l *land) gateAt(cell, side int, offset float64) gate {
 	arc, from, to, site := l.arc(cell, side), l.corner(cell, side), l.corner(cell, side+1), l.sites[cell]
-	fraction := ((site.X-from.X)*(to.X-from.X)+
-		(site.Y-from.Y)*(to.Y-from.Y))/(from.Km(to)*from.Km(to)) - offset
+	dotProduct := (site.X-from.X)*(to.X-from.X) + (site.Y-from.Y)*(to.Y-from.Y)
+	fraction := dotProduct/(from.Km(to)*from.Km(to)) - offset
 	return gate{arc, int(min(max(fraction, 0.1), 0.9) * float64(len(arc)-1))}
 }
 
@@ -54,9 +54,12 @@ func (l *land) routes(riverBorders map[[2]int]bool) []feature {
 			}
 		}
 	}
-	roads := l.buildNetwork(rng, network{"road", 0, 0, districts, []int{0, n / 6}}, riverBorders)
-	return append(roads,
-		l.buildNetwork(rng, network{"railway", 0.3, 0.2, stations, []int{n / 10}}, riverBorders)...)
+	roads := network{kind: "road", terminals: districts, roots: []int{0, n / 6}}
+	railways := network{
+		kind: "railway", hubOffset: 0.3, gateOffset: 0.2, terminals: stations, roots: []int{n / 10},
+	}
+	all := l.buildNetwork(rng, roads, riverBorders)
+	return append(all, l.buildNetwork(rng, railways, riverBorders)...)
 }
 
 // buildNetwork returns the routes of a network, with bridges. No border is crossed twice.
@@ -66,8 +69,8 @@ func (l *land) buildNetwork(rng *rand.Rand, net network, riverBorders map[[2]int
 		for s, c := range l.cells[i] {
 			if c.Neighbor > i && l.owner[c.Neighbor] != sea && len(l.arc(i, s)) >= minGatePoints {
 				km := l.sites[i].Km(l.sites[c.Neighbor].Point) * (1 + rng.Float64())
-				graph[i], graph[c.Neighbor] = append(graph[i], link{c.Neighbor, km}),
-					append(graph[c.Neighbor], link{i, km})
+				graph[i] = append(graph[i], link{c.Neighbor, km})
+				graph[c.Neighbor] = append(graph[c.Neighbor], link{i, km})
 				gates[[2]int{i, c.Neighbor}] = l.gateAt(i, s, net.gateOffset)
 			}
 		}
@@ -140,8 +143,8 @@ func curve(points ...plane.Point) []plane.Point {
 				p, q, r, s := float64(a), float64(b), float64(c), float64(d)
 				return int32(math.Round(q + t*(r-p+t*(2*p-5*q+4*r-s+t*(3*(q-r)+s-p)))/2))
 			}
-			if p := (plane.Point{X: spline(a.X, b.X, c.X, d.X),
-				Y: spline(a.Y, b.Y, c.Y, d.Y)}); p != line[len(line)-1] {
+			p := plane.Point{X: spline(a.X, b.X, c.X, d.X), Y: spline(a.Y, b.Y, c.Y, d.Y)}
+			if p != line[len(line)-1] {
 				line = append(line, p)
 			}
 		}

@@ -88,9 +88,11 @@ func aggregatePieces(pieces []piece, before, after *layerView) (mapped []piece) 
 // compareLayer returns the changes in one layer. recodedParents maps the old IDs of recoded regions
 // in the next coarser layer to their new IDs.
 func compareLayer(before, after *layerView, pieces []piece, recodedParents map[string]string) Layer {
-	l := Layer{Added: []Place{}, Removed: []Place{}, Renamed: []Change{}, Recoded: []Change{},
-		Moved: []Change{}, Reshaped: []Shape{},
-		Crosswalk: []Share{}} // empty rather than nil, so that JSON has no null
+	// The lists are empty rather than nil, so that the JSON has no null.
+	l := Layer{
+		Added: []Place{}, Removed: []Place{}, Renamed: []Change{}, Recoded: []Change{},
+		Moved: []Change{}, Reshaped: []Shape{}, Crosswalk: []Share{},
+	}
 	pieces = aggregatePieces(pieces, before, after)
 	kept := make([]float64, len(before.regions)) // the square meters that each region keeps
 	recoded := map[string]bool{}                 // both the old and the new IDs
@@ -101,12 +103,11 @@ func compareLayer(before, after *layerView, pieces []piece, recodedParents map[s
 		oldPlace, newPlace := before.place(p.before), after.place(p.after)
 		_, stillExists := after.numbers[oldPlace.ID]
 		_, existed := before.numbers[newPlace.ID]
+		largerArea := max(before.area(p.before), after.area(p.after))
 		switch {
 		case oldPlace.ID == newPlace.ID:
 			kept[p.before] = p.squareMeters
-		case !stillExists && !existed &&
-			p.squareMeters > requiredShare(oldPlace, newPlace)*max(before.area(p.before),
-				after.area(p.after)):
+		case !stillExists && !existed && p.squareMeters > requiredShare(oldPlace, newPlace)*largerArea:
 			l.Recoded = append(l.Recoded, Change{newPlace, oldPlace.ID, newPlace.ID})
 			recoded[oldPlace.ID], recoded[newPlace.ID] = true, true
 		}
@@ -181,8 +182,8 @@ func (l *Layer) buildCrosswalk(before, after *layerView, pieces []piece, kept []
 		if from != to {
 			changed += p.squareMeters
 		}
-		if p.squareMeters < minSquareMeters ||
-			from == to && before.area(p.before)-kept[p.before] < minSquareMeters {
+		keptAllLand := from == to && before.area(p.before)-kept[p.before] < minSquareMeters
+		if p.squareMeters < minSquareMeters || keptAllLand {
 			continue
 		}
 		s := Share{From: from, To: to, SquareMeters: p.squareMeters}

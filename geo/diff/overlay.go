@@ -95,7 +95,7 @@ func intersectRegions(lines []plane.Line, firstNew int32) (pieces []piece) {
 func disjointPieces(lines []plane.Line, firstNew int32) (pieces []piece) {
 	for i, l := range lines {
 		switch {
-		case i > 0 && l.Area == lines[i-1].Area:
+		case i > 0 && l.Area == lines[i-1].Area: // another ring of the same region
 		case l.Area < firstNew:
 			pieces = append(pieces, piece{l.Area, region.None, 1})
 		default:

@@ -93,9 +93,14 @@ func newSimplifier(arcs []plane.Arc) (*simplifier, [][]uint8) {
 	for i, a := range arcs {
 		zooms[i], storage = storage[:len(a.Points):len(a.Points)], storage[len(a.Points):]
 	}
-	o := &simplifier{points: make([]plane.Point, 0, count), zooms: make([]*uint8, 0, count),
+	o := &simplifier{
+		points:       make([]plane.Point, 0, count),
+		zooms:        make([]*uint8, 0, count),
 		straightArcs: map[chord]bool{},
-		areas:        make([]float32, count), prev: make([]int32, count), next: make([]int32, count)}
+		areas:        make([]float32, count),
+		prev:         make([]int32, count),
+		next:         make([]int32, count),
+	}
 	for _, i := range sortByZOrder(arcs) {
 		for j, p := range arcs[i].Points {
 			o.points, o.zooms = append(o.points, p), append(o.zooms, &zooms[i][j])

@@ -22,7 +22,7 @@ type faceFinder struct {
 	interned     map[string]*enclosure // keyed by the encoded windings
 	windingCount int                   // the total length of the interned windings
 	windings     []winding             // reusable buffer for enclosureAcross
-	key          []byte
+	key          []byte                // reusable buffer for a key of interned
 }
 
 // An enclosure lists the lines that wind around a face, sorted by line.
@@ -69,14 +69,14 @@ func (f *faceFinder) findFaces() error {
 		for i := len(outgoing) - 1; i >= 0; i-- {
 			h := outgoing[i]
 			switch {
-			case f.left[h] >= 0:
+			case f.left[h] >= 0: // already assigned
 			case i == len(outgoing)-1:
 				f.assignBoundary(h, f.containingFace(int32(p)))
 			default:
 				above := outgoing[i+1]
 				f.assignBoundary(h, f.addFace(f.enclosureAcross(above)))
 				if f.windingCount > limit {
-					return &CrowdedError{f.Edges[above/2].Lines[0] / 2, f.Points[p]}
+					return &CrowdedError{Line: f.Edges[above/2].Lines[0] / 2, At: f.Points[p]}
 				}
 			}
 		}
@@ -142,7 +142,7 @@ func (f *faceFinder) containingFace(p int32) int32 {
 func (f *faceFinder) enclosureAcross(h halfEdge) *enclosure {
 	f.windings = append(f.windings[:0], f.enclosures[f.left[h]].windings...)
 	for _, l := range f.Edges[h/2].Lines { // encoded like segment.line
-		change := winding{l / 2, 1}
+		change := winding{line: l / 2, count: 1}
 		if f.lines[change.line].Area == NoArea {
 			continue
 		}

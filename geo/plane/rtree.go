@@ -53,7 +53,7 @@ func (t *rtree) descend(found []int32, b Box, level, from int) []int32 {
 	boxes := t.levels[level]
 	for i := from; i < min(from+fanout, len(boxes)); i++ {
 		switch {
-		case !boxes[i].Intersects(b):
+		case !boxes[i].Intersects(b): // skip this subtree
 		case level == 0:
 			found = append(found, t.order[i])
 		default:

@@ -91,8 +91,8 @@ func (s *segment) crossing(t *segment) Point {
 // bigCrossing computes crossing with arbitrary precision.
 func (s *segment) bigCrossing(sx, sy, tx, ty, x, y int64) Point {
 	cross := func(a, b, c, d int64) *big.Int {
-		ab, cd := new(big.Int).Mul(big.NewInt(a), big.NewInt(b)), new(big.Int).Mul(big.NewInt(c),
-			big.NewInt(d))
+		ab := new(big.Int).Mul(big.NewInt(a), big.NewInt(b))
+		cd := new(big.Int).Mul(big.NewInt(c), big.NewInt(d))
 		return ab.Sub(ab, cd)
 	}
 	numerator, denominator := cross(x, ty, y, tx), cross(sx, ty, sy, tx)

@@ -107,7 +107,8 @@ func (s *snapper) cutAtNeighbors(i int32) {
 // crowdedError returns an error for the line with the most cuts, or for the line of segment i if
 // there are no cuts.
 func (s *snapper) crowdedError(i int32) error {
-	worst, cuts := &CrowdedError{s.segments[i].line / 2, s.segments[i].from}, map[int32]int{}
+	worst := &CrowdedError{Line: s.segments[i].line / 2, At: s.segments[i].from}
+	cuts := map[int32]int{} // by line
 	for _, c := range s.cuts {
 		line := s.segments[c.segment].line / 2
 		cuts[line]++

@@ -62,8 +62,8 @@ func fractalBorder(r *rand.Rand, from, to plane.Point, points int) []plane.Point
 	displace = func(i, j int) {
 		if m := (i + j) / 2; m > i {
 			limit := 0.8 * float64(min(m, points-1-m)) / float64(points)
-			offsets[m] = max(-limit,
-				min(limit, (offsets[i]+offsets[j])/2+(r.Float64()-0.5)*0.3*float64(j-i)/float64(points)))
+			offset := (offsets[i]+offsets[j])/2 + (r.Float64()-0.5)*0.3*float64(j-i)/float64(points)
+			offsets[m] = max(-limit, min(limit, offset))
 			displace(i, m)
 			displace(m, j)
 		}
