@@ -142,9 +142,9 @@ func (c *Coverage) squaredDistanceToLeaf(v *queryPoint, l *leaf) float64 {
 
 // A pendingNode is a box or leaf that search has not visited yet.
 type pendingNode struct {
-	squared float64
-	level   int // an index of boxes, or -1 for a leaf
-	number  int
+	squaredDistance float64
+	level           int // an index of boxes, or -1 for a leaf
+	number          int
 }
 
 const maxPendingNodes = 16 * fanout // the tree has at most 16 levels
@@ -162,7 +162,7 @@ func (c *Coverage) search(
 	for n > 0 {
 		n--
 		node := stack[n]
-		if node.squared > limit {
+		if node.squaredDistance > limit {
 			continue
 		}
 		if node.level < 0 {
@@ -181,7 +181,7 @@ func (c *Coverage) search(
 			}
 			slot := n
 			// Insert so that the nearest child is on top.
-			for ; slot > from && stack[slot-1].squared < squared; slot-- {
+			for ; slot > from && stack[slot-1].squaredDistance < squared; slot-- {
 				stack[slot] = stack[slot-1]
 			}
 			stack[slot] = pendingNode{squared, node.level - 1, i}

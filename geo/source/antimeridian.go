@@ -70,17 +70,17 @@ func closeAlongPole(ring []position, width int64) []position {
 	}
 	// at continues the ring periodically, and mapCopy returns which 360° interval contains a
 	// vertex.
-	at := func(i int) position { return position{ring[i%n].x + int64(i/n)*width, ring[i%n].y} }
-	mapCopy := func(i int) int64 { return floorDiv(at(i).x+halfTurn, fullTurn) }
+	vertex := func(i int) position { return position{ring[i%n].x + int64(i/n)*width, ring[i%n].y} }
+	mapCopy := func(i int) int64 { return floorDiv(vertex(i).x+halfTurn, fullTurn) }
 	first := 0
 	for first < n && mapCopy(first) == mapCopy(first+1) {
 		first++
 	}
 	seam := max(mapCopy(first), mapCopy(first+1))*fullTurn - halfTurn
-	start := position{seam, crossingLatitude(at(first), at(first+1), seam)}
+	start := position{seam, crossingLatitude(vertex(first), vertex(first+1), seam)}
 	closed := []position{start}
 	for i := range n {
-		closed = append(closed, at(first+1+i))
+		closed = append(closed, vertex(first+1+i))
 	}
 	return slices.Compact(append(closed, position{seam + width, start.y}, position{seam + width, pole},
 		position{seam, pole}))

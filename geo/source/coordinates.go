@@ -24,13 +24,13 @@ const (
 // A coordinateParser reads nested arrays of numbers.
 type coordinateParser struct {
 	*scanner
-	content   arrayContent
-	positions []position // the backing array of all rings
-	ringStart int        // the current ring's offset in positions
-	rings     [][]position
-	parts     [][][]position
-	bad       int // the number of invalid positions or arc references
-	tooDeep   bool
+	content      arrayContent
+	positions    []position // the backing array of all rings
+	ringStart    int        // the current ring's offset in positions
+	rings        [][]position
+	parts        [][][]position
+	invalidCount int // the number of invalid positions or arc references
+	tooDeep      bool
 }
 
 // readCoordinates reads positions or arc references at any nesting depth, and returns them as
@@ -50,7 +50,7 @@ func (r *reader) readCoordinates(f *feature, content arrayContent) [][][]positio
 	c.endRing()
 	c.endPolygon()
 	r.positions = c.positions
-	f.badPositions += c.bad
+	f.badPositions += c.invalidCount
 	f.tooDeep = f.tooDeep || c.tooDeep
 	return c.parts
 }
@@ -73,7 +73,7 @@ func (c *coordinateParser) readArray(depth int) (height int) {
 	for more := true; more; more = c.nextElement(']') {
 		if c.peek() != '[' || depth == heightMultiPolygon {
 			c.tooDeep = c.tooDeep || depth == heightMultiPolygon
-			c.bad++
+			c.invalidCount++
 			c.skipValue()
 			continue
 		}
@@ -100,7 +100,7 @@ func (c *coordinateParser) readPosition() int {
 		}
 	}
 	if !ok || !okY {
-		c.bad++
+		c.invalidCount++
 		return heightPosition
 	}
 	if len(c.positions) == maxPositions {
@@ -116,7 +116,7 @@ func (c *coordinateParser) readArcRefs() int {
 		if n, ok := c.readCoordinate(); ok {
 			c.positions = append(c.positions, position{x: n})
 		} else {
-			c.bad++
+			c.invalidCount++
 		}
 	}
 	return heightRing

@@ -221,21 +221,21 @@ func (f *feature) firstPoint() (p plane.Point, ok bool) {
 // swapping the axes makes all positions valid, it swaps them. Otherwise it drops the invalid
 // positions.
 func (r *reader) repairOutOfRange(f *feature) {
-	invalid, swapped := 0, true
+	invalid, validIfSwapped := 0, true
 	for ring := range f.rings {
 		for _, s := range *ring {
 			if !s.inRange() {
 				invalid++
 				r.lastOutOfRange = s
 			}
-			swapped = swapped && position{s.y, s.x}.inRange()
+			validIfSwapped = validIfSwapped && position{s.y, s.x}.inRange()
 		}
 	}
 	if invalid == 0 {
 		return
 	}
 	for ring := range f.rings {
-		if !swapped {
+		if !validIfSwapped {
 			*ring = slices.DeleteFunc(*ring, func(s position) bool { return !s.inRange() })
 			continue
 		}
@@ -243,7 +243,7 @@ func (r *reader) repairOutOfRange(f *feature) {
 			(*ring)[i] = position{s.y, s.x}
 		}
 	}
-	if swapped {
+	if validIfSwapped {
 		r.addFinding(f, "swapped", nil, Message("swapped-axes"))
 	} else {
 		r.outOfRangeCount++

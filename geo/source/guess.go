@@ -63,7 +63,7 @@ func columnsOf(regionFeatures []regionFeature) columns {
 		case 2*uses[name] <= len(regionFeatures):
 		case c.isRowCounter(name):
 			delete(c.byLower, strings.ToLower(name))
-		case !calledStyle(name) && !c.hasColors(name) && !c.isConstant(name):
+		case !meansStyle(name) && !c.hasColors(name) && !c.isConstant(name):
 			c.candidates = append(c.candidates, name)
 		}
 	}
@@ -71,7 +71,7 @@ func columnsOf(regionFeatures []regionFeature) columns {
 }
 
 // count returns the number of features that have a property, and its number of distinct values.
-func (c columns) count(name string) (filled, values int) {
+func (c columns) count(name string) (filled, distinctValues int) {
 	distinct := map[string]bool{}
 	for _, s := range c.regionFeatures {
 		if v := propertyText(s.fields, name); v != "" {
@@ -156,7 +156,7 @@ func (c columns) guessFinest(name string) (layerKey, int) {
 		}
 		return layerKey{l.layer, id, levelName}, i
 	}
-	id := cmp.Or(guessed, name, c.firstUniqueText(), c.firstCalledName())
+	id := cmp.Or(guessed, name, c.firstUniqueText(), c.firstNameProperty())
 	return layerKey{"neighbourhood", id, name}, 1
 }
 
@@ -181,7 +181,7 @@ func (c columns) guessKey(name string) (best string) {
 // isKey reports whether a property with the given number of values identifies regions. A value may
 // repeat for the parts of one region, which have the same name. Real files have a few missing or
 // wrong keys, so each condition must hold for only nine tenths of the data.
-func (c columns) isKey(property, name string, values int) bool {
+func (c columns) isKey(property, nameProperty string, values int) bool {
 	isValid := isCode
 	if keyRank(property) == numberKey {
 		isValid = isNumbered
@@ -192,7 +192,7 @@ func (c columns) isKey(property, name string, values int) bool {
 	pairs := map[Place]bool{}
 	for _, s := range c.regionFeatures {
 		if id := propertyText(s.fields, property); id != "" {
-			pairs[Place{id, propertyText(s.fields, name)}] = true
+			pairs[Place{id, propertyText(s.fields, nameProperty)}] = true
 		}
 	}
 	if 10*values < 9*len(pairs) {
@@ -233,13 +233,13 @@ func (c columns) groupsIslands(property string) bool {
 // the values with the rows' positions, because the result would then depend on the file's order.
 func (c columns) isRowCounter(name string) bool {
 	if !strings.EqualFold(name, "id") {
-		return calledRowCounter(name) && 2*c.countMatching(name, isInteger) > len(c.regionFeatures)
+		return meansRowCounter(name) && 2*c.countMatching(name, isInteger) > len(c.regionFeatures)
 	}
 	// GeoPandas writes its zero-based row index as the id, and ArcGIS copies OBJECTID to it.
 	return c.countsFrom(name, 0) || !slices.ContainsFunc(c.regionFeatures, func(s regionFeature) bool {
 		id := propertyText(s.fields, name)
 		return !isInteger(id) || !slices.ContainsFunc(s.fields, func(f field) bool {
-			return textOf(f.value) == id && calledRowCounter(f.name)
+			return textOf(f.value) == id && meansRowCounter(f.name)
 		})
 	})
 }
@@ -270,9 +270,9 @@ func (c columns) firstUniqueText() string {
 	return ""
 }
 
-// firstCalledName returns the first property that is called a name, whatever its values, or "".
-func (c columns) firstCalledName() string {
-	if i := slices.IndexFunc(c.candidates, calledName); i >= 0 {
+// firstNameProperty returns the first property that is called a name, whatever its values, or "".
+func (c columns) firstNameProperty() string {
+	if i := slices.IndexFunc(c.candidates, meansName); i >= 0 {
 		return c.candidates[i]
 	}
 	return ""
@@ -292,10 +292,10 @@ func (c columns) guessName() (best string) {
 			}
 		}
 		score := len(distinct)
-		if calledName(name) {
+		if meansName(name) {
 			score *= 2
 		}
-		if 2*texts > len(c.regionFeatures) && score > bestScore && !calledPerson(name) {
+		if 2*texts > len(c.regionFeatures) && score > bestScore && !meansPerson(name) {
 			best, bestScore = name, score
 		}
 	}
@@ -304,10 +304,10 @@ func (c columns) guessName() (best string) {
 
 // isCategory reports whether a property is too coarse to name the regions that id identifies. It
 // either has one value for all of them, or is not called a name and has less than half as many.
-func (c columns) isCategory(property, id string) bool {
+func (c columns) isCategory(property, idProperty string) bool {
 	_, values := c.count(property)
-	_, regions := c.count(id)
-	return values == 1 && regions > 1 || !calledName(property) && 2*values < regions
+	_, regions := c.count(idProperty)
+	return values == 1 && regions > 1 || !meansName(property) && 2*values < regions
 }
 
 // isConstant reports whether a property has only one value, although the features are not the

@@ -90,7 +90,7 @@ func compareOutlines(a, b outline) int {
 
 // compareFields compares two properties, but ignores values that may be row numbers.
 func compareFields(a, b field) int {
-	if a.name != b.name || a.name == "id" || calledRowCounter(a.name) {
+	if a.name != b.name || a.name == "id" || meansRowCounter(a.name) {
 		return strings.Compare(a.name, b.name)
 	}
 	return strings.Compare(a.value, b.value)

@@ -39,7 +39,7 @@ const maxCoordinate = 1e10
 // length in bytes. The length is 0 if the number needs strconv.ParseFloat. It rounds the decimal
 // digits directly, which avoids the rounding error of a float64.
 func parseFixedPoint(b []byte) (units int64, n int) {
-	i, v, digits := 0, uint64(0), 0
+	i, v, decimals := 0, uint64(0), 0
 	if i < len(b) && b[i] == '-' {
 		i++
 	}
@@ -52,10 +52,10 @@ func parseFixedPoint(b []byte) (units int64, n int) {
 	}
 	if i < len(b) && b[i] == '.' {
 		for i++; i < len(b) && b[i]-'0' < 10; i++ {
-			digits++
-			if digits <= 7 {
+			decimals++
+			if decimals <= 7 {
 				v = v*10 + uint64(b[i]-'0')
-			} else if digits == 8 && b[i] >= '5' {
+			} else if decimals == 8 && b[i] >= '5' {
 				v++
 			}
 		}
@@ -63,7 +63,7 @@ func parseFixedPoint(b []byte) (units int64, n int) {
 	if i < len(b) && !isDelimiter(b[i]) {
 		return 0, 0
 	}
-	for ; digits < 7; digits++ {
+	for ; decimals < 7; decimals++ {
 		v *= 10
 	}
 	if b[0] == '-' {

@@ -143,6 +143,6 @@ func isLabel(fields []field) bool {
 		return false
 	}
 	return slices.ContainsFunc(fields, func(f field) bool {
-		return calledName(f.name) && textOf(f.value) != ""
+		return meansName(f.name) && textOf(f.value) != ""
 	})
 }

@@ -69,22 +69,22 @@ func (s position) point() plane.Point {
 
 // cleanRing removes repeated vertices and spikes from an open ring, counts them in f, and closes
 // the ring. It returns nil if fewer than three vertices are left.
-func cleanRing(ring []position, f *ringDefects) []plane.Point {
+func cleanRing(ring []position, defects *ringDefects) []plane.Point {
 	kept := make([]plane.Point, 0, len(ring)+1)
 	for n := len(ring); n > 1 && ring[n-1] == ring[0]; n = len(ring) {
-		f.duplicates++
-		f.lastDuplicate = ring[0].point()
+		defects.duplicates++
+		defects.lastDuplicate = ring[0].point()
 		ring = ring[:n-1]
 	}
 	var previous plane.Point
 	for i, s := range ring {
 		p := s.point()
 		if p == previous && i > 0 {
-			f.duplicates++
-			f.lastDuplicate = p
+			defects.duplicates++
+			defects.lastDuplicate = p
 			continue
 		}
-		for n := len(kept); n > 0 && f.dropVertex(kept[max(n-2, 0)], kept[n-1], p); n-- {
+		for n := len(kept); n > 0 && defects.dropVertex(kept[max(n-2, 0)], kept[n-1], p); n-- {
 			kept = kept[:n-1]
 		}
 		kept = append(kept, p)
@@ -93,9 +93,9 @@ func cleanRing(ring []position, f *ringDefects) []plane.Point {
 	// A spike may also span the end and the start of the ring, so trim both.
 	first := 0
 	for n := len(kept); n-first > 2; n = len(kept) {
-		if f.dropVertex(kept[n-2], kept[n-1], kept[first]) {
+		if defects.dropVertex(kept[n-2], kept[n-1], kept[first]) {
 			kept = kept[:n-1]
-		} else if f.dropVertex(kept[n-1], kept[first], kept[first+1]) {
+		} else if defects.dropVertex(kept[n-1], kept[first], kept[first+1]) {
 			first++
 		} else {
 			return append(kept[first:], kept[first])

@@ -22,14 +22,14 @@ type limitUsage struct {
 
 // Scan reads UTF-8 text and returns its features. For TopoJSON it returns one set per object, the
 // largest first. The limits are shared with before, the sets of the dataset's earlier files.
-func Scan(in io.Reader, o Options, before []*Set) ([]*Set, error) {
+func Scan(in io.Reader, o Options, earlierSets []*Set) ([]*Set, error) {
 	known, err := parseLayers(o)
 	if err != nil {
 		return nil, fmt.Errorf("source: %w", err)
 	}
 	r := newReader(newScanner(in), &limitUsage{})
-	if len(before) > 0 {
-		r.limitUsage = before[0].limitUsage
+	if len(earlierSets) > 0 {
+		r.limitUsage = earlierSets[0].limitUsage
 	}
 	r.idProperty = o.ID
 	if len(known) > 0 {
@@ -116,14 +116,14 @@ func (s *Set) Size() float64 {
 }
 
 // SkippedFinding returns the finding that this TopoJSON object was skipped in favor of read.
-func (s *Set) SkippedFinding(read *Set) Finding {
-	return skippedFinding(s.Name, s.featureCount, read.Name, read.featureCount)
+func (s *Set) SkippedFinding(mainSet *Set) Finding {
+	return skippedFinding(s.Name, s.featureCount, mainSet.Name, mainSet.featureCount)
 }
 
-func skippedFinding(name string, features int, read string, readFeatures int) Finding {
+func skippedFinding(name string, features int, mainName string, mainFeatures int) Finding {
 	return Finding{
 		Kind:   "layer",
-		Detail: Message("skipped-object", features, name, read, readFeatures),
+		Detail: Message("skipped-object", features, name, mainName, mainFeatures),
 	}
 }
 

@@ -61,23 +61,23 @@ func keyRank(property string) int {
 	return notKey
 }
 
-// calledRowCounter reports whether a property has a name that GIS programs give to row numbers.
-func calledRowCounter(property string) bool {
+// meansRowCounter reports whether a property has a name that GIS programs give to row numbers.
+func meansRowCounter(property string) bool {
 	isGADM := strings.HasPrefix(strings.ToLower(property), "gid_") // GID_1 is a real key
 	return !isGADM && rowCounterPattern.MatchString(lowerWords(property))
 }
 
-// calledPerson reports whether a property's name refers to a person, such as a ward's councilor.
-func calledPerson(property string) bool { return personPattern.MatchString(lowerWords(property)) }
+// meansPerson reports whether a property's name refers to a person, such as a ward's councilor.
+func meansPerson(property string) bool { return personPattern.MatchString(lowerWords(property)) }
 
-// calledStyle reports whether a property's name refers to a drawing style, as in simplestyle, KML,
+// meansStyle reports whether a property's name refers to a drawing style, as in simplestyle, KML,
 // Leaflet and GDAL.
-func calledStyle(property string) bool {
+func meansStyle(property string) bool {
 	return strings.HasPrefix(property, "marker-") || stylePattern.MatchString(lowerWords(property))
 }
 
-// calledName reports whether a property's name means "name" in a language of common public files.
-func calledName(property string) bool {
+// meansName reports whether a property's name means "name" in a language of common public files.
+func meansName(property string) bool {
 	lower := strings.TrimRight(strings.ToLower(property), "0123456789_")
 	stems := strings.Fields("nam naam nazw naziv nimi navn libel label title 이름 명 名")
 	return slices.ContainsFunc(stems, func(stem string) bool { return strings.Contains(lower, stem) }) ||
