@@ -54,6 +54,7 @@ func newBorderTree(c *Coverage) (t borderTree) {
 	for i := range t.leaves {
 		below[i] = t.leaves[i].box
 	}
+	// Add levels until one box is left. Even a single leaf gets a root box.
 	for len(below) > 1 || len(t.boxes) == 0 && len(below) > 0 {
 		below = plane.Enclose(below, fanout)
 		t.boxes = append(t.boxes, below)
@@ -85,8 +86,8 @@ func (t *borderTree) groupByRegion(c *Coverage) {
 	})
 }
 
-// A queryPoint is the origin of a distance search. Distances are measured in the tangent plane at
-// that point, in units of latitude.
+// A queryPoint is the origin of a distance search. Distances are measured on a flat map around that
+// point, in units of latitude. lonScale converts units of longitude to those units.
 type queryPoint struct {
 	x, y, lonScale float64
 	original       plane.Point
@@ -104,7 +105,8 @@ func (v *queryPoint) squaredDistanceToBox(b *plane.Box) float64 {
 	return dx*dx + dy*dy
 }
 
-// squaredDistanceToEdge returns 0 only if the point is exactly on the edge ab.
+// squaredDistanceToEdge returns the squared distance to the edge ab. The result is 0 only if the
+// point is exactly on the edge.
 func (v *queryPoint) squaredDistanceToEdge(a, b plane.Point) float64 {
 	ax, ay := (float64(a.X)-v.x)*v.lonScale, float64(a.Y)-v.y
 	dx, dy := (float64(b.X)-float64(a.X))*v.lonScale, float64(b.Y)-float64(a.Y)
@@ -112,6 +114,8 @@ func (v *queryPoint) squaredDistanceToEdge(a, b plane.Point) float64 {
 	along = max(0, min(1, along))
 	ax, ay = ax+along*dx, ay+along*dy
 	squared := ax*ax + ay*ay
+	// At such a small distance, rounding errors matter. Decide with exact arithmetic whether the
+	// point is on the edge.
 	if squared < 1 {
 		if !v.wrapped && plane.Orient(a, b, v.original) == 0 &&
 			(plane.EmptyBox.Add(a, b)).Contains(v.original) {
@@ -143,7 +147,7 @@ func (c *Coverage) squaredDistanceToLeaf(v *queryPoint, l *leaf) float64 {
 // A pendingNode is a box or leaf that search has not visited yet.
 type pendingNode struct {
 	squaredDistance float64
-	level           int // an index of boxes, or -1 for a leaf
+	level           int // an index into borderTree.boxes, or -1 for a leaf
 	number          int
 }
 

@@ -13,8 +13,9 @@ import (
 // A Coverage holds layers of regions and their geometry. It is immutable and safe for concurrent
 // use.
 type Coverage struct {
-	layers    []Layer
-	ancestors [][]int32 // ancestors[layer-1][r] contains the finest region r
+	layers []Layer
+	// ancestors[layer-1][r] is the region of that layer that contains region r of the finest layer.
+	ancestors [][]int32
 	points    []plane.Point
 	box       plane.Box // the bounding box of all points
 	zooms     []uint8
@@ -39,9 +40,9 @@ type shape struct {
 // maxPoints limits the points of all arcs together.
 const maxPoints = 1 << 30
 
-// New builds a coverage from arcs, which must not cross. It retains layers. It fails if the layers
-// or arcs are invalid, if a region's border does not close, or if the borders are too dense to
-// index.
+// New builds a coverage from arcs, which must not cross. The coverage keeps the layers slice, so
+// the caller must not change it. New fails if the layers or arcs are invalid, if a region's border
+// does not close, or if the borders are too dense to index.
 func New(arcs []Arc, layers []Layer) (*Coverage, error) {
 	c := &Coverage{layers: layers}
 	if err := errors.Join(c.computeAncestors(), c.packArcs(arcs)); err != nil {
@@ -132,7 +133,7 @@ func (c *Coverage) packArcs(arcs []Arc) error {
 // Layers returns all layers, the finest first. The caller must not change them.
 func (c *Coverage) Layers() []Layer { return c.layers }
 
-// LayerNumber returns the number of the layer with that name, or -1.
+// LayerNumber returns the number of the layer with the given name, or -1.
 func (c *Coverage) LayerNumber(name string) int {
 	return slices.IndexFunc(c.layers, func(l Layer) bool { return l.Name == name })
 }
@@ -143,7 +144,8 @@ func (c *Coverage) Region(layer int, number int32) *Region { return &c.layers[la
 // Box returns the box around all regions.
 func (c *Coverage) Box() plane.Box { return c.box }
 
-// Above returns the region of a layer that contains a region of the finest layer, or None.
+// Above returns the region of the given layer that contains the given region of the finest layer,
+// or None.
 func (c *Coverage) Above(layer int, finest int32) int32 {
 	if layer == 0 || finest == None {
 		return finest
@@ -157,7 +159,8 @@ func (c *Coverage) Locate(p plane.Point) int32 {
 	if p.X == plane.MaxX {
 		p.X = plane.MinX // the same meridian
 	}
-	// No region is north of the pole.
+	// A point on a horizontal border belongs to the region north of it, but no region is north of
+	// the North Pole. Look up the point just below the pole instead.
 	return c.grid.locate(c.points, plane.Point{X: p.X, Y: min(p.Y, plane.MaxY-1)})
 }
 
@@ -202,7 +205,7 @@ func (c *Coverage) AppendRing(points []plane.Point, r Ring, zoom int) []plane.Po
 	return append(points, points[first])
 }
 
-// Rings returns the points of all shells and holes of a region at a zoom.
+// Rings returns the points of all shells and holes of a region, simplified for a zoom level.
 func (c *Coverage) Rings(layer int, region int32, zoom int) (rings [][]plane.Point) {
 	for _, ring := range slices.Concat(c.Polygons(layer, region)...) {
 		rings = append(rings, c.AppendRing(nil, ring, zoom))
@@ -210,7 +213,8 @@ func (c *Coverage) Rings(layer int, region int32, zoom int) (rings [][]plane.Poi
 	return rings
 }
 
-// Within iterates over the regions of a layer whose boxes meet box, in ascending order.
+// Within iterates, in ascending order, over the regions of a layer whose bounding boxes intersect
+// the given box.
 func (c *Coverage) Within(layer int, box plane.Box) iter.Seq[int32] {
 	return func(yield func(int32) bool) {
 		for i := range c.shapes[layer] {

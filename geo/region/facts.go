@@ -82,15 +82,16 @@ func sumMoments(moments []moment, arcs Ring) moment {
 	return sum
 }
 
-// doubledArea returns twice the planar area of closed rings. exactArea2 is exact for tiny rings but
-// overflows for huge ones, so roughArea2 determines how often it has wrapped around.
+// doubledArea returns twice the planar area of closed rings. exactArea2 has no rounding errors,
+// which matters for tiny rings, but it overflows for huge ones. roughArea2 tells how many times it
+// has overflowed.
 func (m *moment) doubledArea() float64 {
 	const wrap = 1 << 64
 	return float64(m.exactArea2) + wrap*math.Round((m.roughArea2-float64(m.exactArea2))/wrap)
 }
 
-// clampToBox returns the point of b that is nearest to x, y. Rounding errors can put the centroid
-// of a tiny region outside its box.
+// clampToBox returns the point of b that is nearest to (x, y). It is needed because rounding errors
+// can put the centroid of a tiny region outside its box.
 func clampToBox(b plane.Box, x, y float64) plane.Point {
 	return plane.Point{
 		X: int32(math.Round(min(max(x, float64(b.Min.X)), float64(b.Max.X)))),

@@ -10,8 +10,8 @@ import (
 // and returns the region on the east side of the first border that the ray hits. An edge includes
 // its lower endpoint and excludes its upper one, so a point on a border is in exactly one region.
 //
-// Each cell holds a single region, the list of walls that a ray can hit within the cell, or a finer
-// subgrid. All arithmetic uses integers and is exact.
+// Each cell holds a single region, a finer subgrid, or a list of walls, which are the parts of
+// borders that a ray can hit within the cell. All arithmetic uses integers and is exact.
 type lookupGrid struct {
 	min           plane.Point // the southwest corner
 	width, height uint32
@@ -28,8 +28,9 @@ const (
 	cellSubgrid        // the index of the subgrid's first cell
 )
 
-// A wall is the part of an edge that is within a cell. A cell's last walls have no edge. They hold
-// the regions along the cell's west side, for rays that hit nothing else.
+// A wall is the part of an edge that is within a cell. The last walls in a cell's list are not
+// parts of edges. They stand for the cell's west side and hold the regions there, for rays that hit
+// no edge within the cell.
 type wall struct {
 	low, count uint32 // covers low <= y < low+count, relative to the grid's corner
 	edge       uint32 // the index of the edge's first point, or noEdge
@@ -41,6 +42,8 @@ const (
 	subgridBits = 2 // a subgrid has 4×4 cells
 )
 
+// locate returns the region that contains p, or None. The walls refer to edges by their index in
+// points.
 func (g *lookupGrid) locate(points []plane.Point, p plane.Point) int32 {
 	dx, dy := uint32(p.X)-uint32(g.min.X), uint32(p.Y)-uint32(g.min.Y)
 	if dx > g.width || dy > g.height {

@@ -10,12 +10,14 @@ import (
 
 const (
 	maxTopLevelCells = 1 << 18
-	maxWallsPerCell  = 16      // a cell with more gets a subgrid, if it is large enough
-	minWallsPerList  = 1 << 14 // rows share a list, because large allocations waste less memory
-	spanBufferSize   = 1 << 14
+	maxWallsPerCell  = 16 // a cell with more gets a subgrid, if it is large enough
+	// Consecutive rows share one list of walls until it is this long, because large allocations
+	// waste less memory.
+	minWallsPerList = 1 << 14
+	spanBufferSize  = 1 << 14
 
-	// Long borders that run close together need many full cells, so the number of pieces is
-	// limited. Real data has one or two pieces per point.
+	// Long borders that run close together would need very many subgrids, so the total number of
+	// pieces is limited. Real data has one or two pieces per point.
 	basePieceBudget     = 1 << 20
 	pieceBudgetPerPoint = 8
 )
@@ -85,7 +87,8 @@ func buildGrid(c *Coverage) (lookupGrid, error) {
 		}
 		g.spanBuffer = g.spanBuffer[:0]
 		g.fillRow(top, uint32(row), pieces, []span{{low, low + 1<<g.shift, None}})
-		// Once enough walls are pending, all rows since first get one shared copy.
+		// Once enough walls are pending, copy them into one list, which is shared by all rows that
+		// have no list yet.
 		if len(g.pendingWalls) >= minWallsPerList || row == len(g.walls)-1 {
 			for shared := slices.Clone(g.pendingWalls); first <= row; first++ {
 				g.walls[first] = shared
@@ -159,7 +162,7 @@ func (g *gridBuilder) appendPieces(pieces []piece, b *block, w wall) []piece {
 		row := (low - b.y) >> b.shift
 		high := min(end, b.y+(row+1)<<b.shift)
 		for low < high {
-			// At height low, the wall is hit by rays that start at this x or east of it.
+			// At y = low, a ray hits the wall if it starts at firstX or east of it.
 			firstX := x + ceilDiv((int64(low)-y)*dx, dy)
 			column := uint32(firstX-int64(b.x)) >> b.shift
 			next := int64(high) // the y at which the wall enters another column
@@ -188,8 +191,8 @@ func ceilDiv(a, b int64) int64 {
 	return a / b
 }
 
-// fillRow builds the cells of one row of a block. spans are the regions along the row's west side.
-// It returns the regions along its east side.
+// fillRow builds the cells of one row of a block. It takes the spans of the regions along the row's
+// west side, and returns those along its east side.
 func (g *gridBuilder) fillRow(b *block, row uint32, pieces []piece, spans []span) (east []span) {
 	slices.SortFunc(pieces, func(p, q piece) int { return cmp.Compare(p.cell, q.cell) })
 	for cell := row * b.columns; cell < (row+1)*b.columns; cell++ {
@@ -198,7 +201,7 @@ func (g *gridBuilder) fillRow(b *block, row uint32, pieces []piece, spans []span
 			n++
 		}
 		if n == 0 && len(spans) == 1 {
-			g.cells[b.first+cell] = uint32(spans[0].region+1) << 2 // cellRegion
+			g.cells[b.first+cell] = uint32(spans[0].region+1) << 2 // the kind is cellRegion, which is 0
 			continue
 		}
 		spans = g.fillCell(b, cell, pieces[:n], spans)
@@ -282,14 +285,17 @@ func (g *gridBuilder) fillCell(b *block, cell uint32, pieces []piece, west []spa
 	return g.spansAfterWalls(g.pendingWalls[first:], west[0].low, west[len(west)-1].high)
 }
 
-// spansAfterWalls returns the regions along a cell's east side from low to high. At each y, the
-// first wall that covers y determines the region, because walls are sorted from east to west.
+// spansAfterWalls returns the regions along a cell's east side, from y = low to y = high. At each
+// y, the first wall that covers y determines the region, because walls are sorted from east to
+// west.
 func (g *gridBuilder) spansAfterWalls(walls []wall, low, high uint32) []span {
 	spans := g.spanBuffer[len(g.spanBuffer):]
 	for low < high {
 		until := high
 		for _, w := range walls {
-			if low-w.low < w.count { // w covers low; the difference wraps around below w.low
+			// This tests whether w covers y = low. If low is less than w.low, the unsigned
+			// difference wraps around and fails the test.
+			if low-w.low < w.count {
 				until = min(until, w.low+w.count)
 				spans = appendSpan(spans, span{low, until, w.eastRegion})
 				break

@@ -16,18 +16,19 @@ type labelCell struct {
 func (s *labelCell) maxDistance() float64 { return s.distance + s.half*math.Sqrt2 }
 
 const (
-	labelPixels    = 100 // the border is simplified for drawing the region this wide
+	labelPixels    = 100 // the border is simplified as if the region were drawn this many pixels wide
 	maxLabelSteps  = 200
 	labelTolerance = 0.05 // relative to the best possible distance
 )
 
 // findLabel returns a point in the shape's largest polygon that is approximately the farthest from
-// its border (D. Garcia-Castellanos and U. Lombardo, Poles of Inaccessibility, 2007). It subdivides
-// the cells that may contain a better point (V. Agafonkin, polylabel, 2016). It uses the border as
-// simplified for drawing the region the given number of pixels wide.
+// its border (D. Garcia-Castellanos and U. Lombardo, Poles of Inaccessibility, 2007). It repeatedly
+// subdivides the cells that might contain a better point (V. Agafonkin, polylabel, 2016). For
+// speed, it simplifies the border as if the region were drawn with the given width in pixels.
 func (c *Coverage) findLabel(s *shape, pixels float64) plane.Point {
 	width := max(float64(s.facts.Box.Max.X)-float64(s.facts.Box.Min.X),
 		float64(s.facts.Box.Max.Y)-float64(s.facts.Box.Min.Y), 1)
+	// At zoom level 0, the 360° of the world are 512 pixels wide, and each level doubles that.
 	zoom := int(min(max(math.Ceil(math.Log2(360*plane.Unit/width*pixels/512)), 0), MaxZoom))
 	lonScale := plane.LonScale(float64(s.facts.Centroid.Y))
 	var rings [][]plane.Point
@@ -62,7 +63,7 @@ func (c *Coverage) findLabel(s *shape, pixels float64) plane.Point {
 	return plane.Point{X: int32(math.Round(best.x)), Y: int32(math.Round(best.y))}
 }
 
-// signedDistance returns the distance from x, y to a polygon's border. It is negative outside the
+// signedDistance returns the distance from (x, y) to a polygon's border. It is negative outside the
 // polygon.
 func signedDistance(rings [][]plane.Point, x, y, lonScale float64) float64 {
 	minSquared, inside := math.Inf(1), false
@@ -75,7 +76,7 @@ func signedDistance(rings [][]plane.Point, x, y, lonScale float64) float64 {
 				inside = !inside
 			}
 			dx, dy := bx-ax, by-ay
-			// Find the point of the edge that is nearest to x, y.
+			// Find the point of the edge that is nearest to (x, y).
 			t := 0.0
 			if dx != 0 || dy != 0 {
 				t = max(0, min(1, -(ax*dx+ay*dy)/(dx*dx+dy*dy)))

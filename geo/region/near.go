@@ -49,8 +49,8 @@ func (c *Coverage) squaredDistanceToOwnBorder(v *queryPoint, r int32) float64 {
 }
 
 // wrapAround moves the query point by 360°, so that a second search finds borders across the
-// antimeridian. It does so, and returns true, only once and only if the antimeridian is within the
-// squared distance.
+// antimeridian. It reports whether it moved the point. It does not if the point was already moved,
+// or if the antimeridian is beyond the given squared distance.
 func (v *queryPoint) wrapAround(squared float64) bool {
 	toAntimeridian := (plane.MaxX - math.Abs(v.x)) * v.lonScale
 	if v.wrapped || toAntimeridian*toAntimeridian >= squared {
@@ -103,7 +103,7 @@ func (c *Coverage) Neighbors(layer int, region int32) []Near {
 			for _, i := range ring {
 				i = max(i, ^i)
 				left, right := c.sides(layer, i)
-				// One side is region itself, so the sum yields the other side.
+				// One side is the given region, so subtracting it from the sum leaves the other.
 				if other := left + right - region; other != None {
 					meters[other] += float64(c.arcs[i].meters)
 				}

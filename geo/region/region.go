@@ -27,7 +27,7 @@ type Layer struct {
 	Regions []Region // sorted by ID; a region's number is its index
 }
 
-// Find returns the number of the region with that ID, or None.
+// Find returns the number of the region with the given ID, or None.
 func (l *Layer) Find(id string) int32 {
 	i, ok := slices.BinarySearchFunc(l.Regions, id, func(r Region, id string) int {
 		return cmp.Compare(r.ID, id)
@@ -53,11 +53,11 @@ type Arc struct {
 	Left, Right int32   // region numbers, or None
 }
 
-// A Ring is a closed border, as a sequence of arc indexes. ^i means arc i in reverse. The ring's
-// region is on its left.
+// A Ring is a closed border, as a sequence of arc indexes. The negative number ^i means arc i in
+// reverse. The ring's region is on its left.
 type Ring []int32
 
-// A Polygon is a shell followed by its holes.
+// A Polygon is an outer ring, called its shell, followed by its holes.
 type Polygon []Ring
 
 // Facts are the measurements of a region's shape.
@@ -82,7 +82,8 @@ func (f *Facts) Alike(o *Facts) bool {
 
 const metersPerDegree = 6371008.8 * math.Pi / 180 // on a sphere with the Earth's mean radius
 
-// A Near is a region with its distance, or, for Neighbors, with the length of the shared border.
+// A Near is a region and a length. In the result of [Coverage.Near], Meters is the region's
+// distance. In the result of [Coverage.Neighbors], it is the length of the shared border.
 type Near struct {
 	Region int32
 	Meters float64

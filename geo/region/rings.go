@@ -54,7 +54,7 @@ func (c *Coverage) traceShapes(layer int, moments []moment) ([]shape, error) {
 }
 
 // traceRings joins one region's half-arcs, sorted by starting point, into rings. When a path
-// returns to a junction that it has visited, that loop becomes a separate ring. closed is false if
+// returns to a junction that it has visited, that loop becomes a separate ring. It returns false if
 // a path has no continuation.
 func (c *Coverage) traceRings(halfArcs []halfArc) (rings []Ring, closed bool) {
 	for i := range halfArcs {
@@ -133,8 +133,8 @@ func (c *Coverage) secondPoint(h *halfArc) plane.Point {
 	return c.Arc(h.arc).Points[1]
 }
 
-// comesFirstClockwise reports whether a ray from center that rotates clockwise from start reaches p
-// before q.
+// comesFirstClockwise reports whether a ray from the center reaches p before q, if it first points
+// at start and then rotates clockwise.
 func comesFirstClockwise(center, start, p, q plane.Point) bool {
 	sideP, sideQ := plane.Orient(center, start, p), plane.Orient(center, start, q)
 	if sideP != sideQ {
@@ -158,7 +158,7 @@ func (c *Coverage) assemblePolygons(rings []Ring, moments []moment) (polygons []
 		sum := sumMoments(moments, r)
 		measured[i] = measuredRing{r, sum.doubledArea(), sum.box}
 	}
-	// The holes come last.
+	// Sort by descending signed area, so that the largest shell is first and the holes are last.
 	slices.SortStableFunc(measured, func(a, b measuredRing) int { return cmp.Compare(b.size, a.size) })
 	for _, r := range measured {
 		if r.size > 0 {

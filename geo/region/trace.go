@@ -2,10 +2,10 @@ package region
 
 import "dongne/geo/plane"
 
-// Trace joins borders into polygons, without building the indexes of a [Coverage]. The sides of the
-// borders are region numbers below count, or [None]. For each region, Trace returns the closed rings
-// of its polygons: each shell counterclockwise, followed by its holes. A ring never touches itself.
-// Trace fails if the borders of a region do not close.
+// Trace joins borders into polygons, without building the indexes of a [Coverage]. Each border's
+// Left and Right must be a region number less than regionCount, or [None]. For each region, Trace
+// returns the closed rings of its polygons: each shell counterclockwise, followed by its holes. A
+// ring never touches itself. Trace fails if the borders of a region do not close.
 func Trace(borders []plane.Arc, regionCount int) ([][][]plane.Point, error) {
 	arcs := make([]Arc, len(borders))
 	for i, b := range borders {

@@ -60,16 +60,16 @@ func unwrapLongitudes(ring []position) []position {
 	return unwrapped
 }
 
-// closeAlongPole closes an unwrapped ring that ends width units east of its start. The result
-// starts where the ring crosses the antimeridian, follows the ring once around, and returns along
-// the pole.
+// closeAlongPole closes an unwrapped ring that encircles a pole. Such a ring ends a full turn east
+// or west of its start, and width is that signed distance. The result starts where the ring crosses
+// the antimeridian, follows the ring once around, and returns along the pole.
 func closeAlongPole(ring []position, width int64) []position {
 	n, pole := len(ring), int64(poleY)
 	if meanLatitude(ring) < 0 {
 		pole = -poleY
 	}
-	// at continues the ring periodically, and mapCopy returns which 360° interval contains a
-	// vertex.
+	// vertex(i) is vertex i of the ring, which is repeated for as many turns as needed. mapCopy(i)
+	// is the number of the 360° interval that contains that vertex.
 	vertex := func(i int) position { return position{ring[i%n].x + int64(i/n)*width, ring[i%n].y} }
 	mapCopy := func(i int) int64 { return floorDiv(vertex(i).x+halfTurn, fullTurn) }
 	first := 0
@@ -95,8 +95,8 @@ func longitudeDelta(a, b position) int64 {
 	return step
 }
 
-// encirclesOnlyPole reports whether a ring circles a pole within a kilometer of it. Tools that
-// stitch land across the antimeridian leave such rings.
+// encirclesOnlyPole reports whether a ring circles a pole and stays within a kilometer of it. Such
+// rings are left behind by tools that join the parts of a polygon across the antimeridian.
 func encirclesOnlyPole(ring []position) bool {
 	west, east := int64(maxLongitude), int64(-maxLongitude)
 	for _, s := range ring {

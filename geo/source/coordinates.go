@@ -9,10 +9,11 @@ type arrayContent int
 const (
 	contentPositions arrayContent = iota
 	contentArcRefs                // indexes of TopoJSON arcs, which form a ring
-	contentArcs                   // positions of TopoJSON arcs; an empty arc still has an index
+	contentArcs                   // positions of TopoJSON arcs; empty arcs are kept, because indexes count them
 )
 
-// The height of a nested array, counted from its numbers, determines what it represents.
+// The height of a nested array is its number of levels of brackets, and determines what the array
+// represents. For example, [1,2] is a position, and [[1,2],[3,4]] is a ring.
 const (
 	heightEmpty = iota
 	heightPosition

@@ -8,9 +8,10 @@ import (
 	"dongne/geo/plane"
 )
 
-// readCRSMember reads a crs member, which the 2008 version of GeoJSON had and ogr2ogr still writes. It
-// does nothing if the system is already set. An unsupported system makes the file invalid, because
-// even degrees can be hundreds of meters off in another datum.
+// readCRSMember reads the "crs" member of an object, which names the coordinate system. The 2008
+// version of GeoJSON had that member, and ogr2ogr still writes it. It is ignored if the system is
+// already set. An unsupported system makes the file invalid, even if its coordinates are degrees,
+// because degrees in another datum can be hundreds of meters off.
 func (r *reader) readCRSMember(text []byte) {
 	var crs struct {
 		Properties struct {
@@ -32,8 +33,9 @@ func (r *reader) readCRSMember(text []byte) {
 	}
 }
 
-// convertToDegrees converts a feature's coordinates to degrees. Coordinates that are all valid as degrees
-// are left as they are, because as meters they would be within 180 m of the system's origin.
+// convertToDegrees converts a feature's coordinates to degrees. If they are all valid as degrees,
+// it assumes that they already are degrees, because as meters they would all be within a few
+// hundred meters of the system's origin.
 func (r *reader) convertToDegrees(f *feature) {
 	if r.system == nil {
 		return

@@ -8,8 +8,8 @@ import (
 
 // An edgeIndex is a bounding volume hierarchy over the edges of a feature's rings. Edge i goes from
 // points[i] to points[i+1]. A leaf box encloses a run of consecutive edges, and every other box
-// encloses two boxes of the level below. Consecutive edges are close together, so few boxes
-// intersect.
+// encloses two boxes of the level below. Because consecutive edges are close together, the boxes
+// are small, and few of them intersect.
 type edgeIndex struct {
 	points  []plane.Point // the closed rings, concatenated
 	ringOf  []int32       // the ring number of each point
@@ -19,7 +19,7 @@ type edgeIndex struct {
 }
 
 // The budget limits the time spent on a feature whose edges nearly all intersect. It is counted in
-// box visits. Real borders need about a tenth of it.
+// visits to boxes, and grows with the number of runs. Real borders need about a tenth of it.
 const (
 	budgetPerRun      = 2048
 	runComparisonCost = 64
@@ -40,7 +40,8 @@ func (e *edgeIndex) reset(rings []outline) {
 	}
 	n := (len(e.points) + edgesPerRun - 1) / edgesPerRun
 	e.budget = budgetPerRun * (n + 64)
-	// Rounding up adds at most one box to each of at most 64 levels.
+	// A binary tree with n leaves has fewer than 2n boxes. A level with an odd number of boxes adds
+	// one more, and there are at most 64 levels.
 	boxes := slices.Grow(e.storage[:0], 2*n+64)
 	e.storage = boxes
 	for i := range n {
@@ -60,7 +61,7 @@ func (e *edgeIndex) reset(rings []outline) {
 }
 
 // forEachContact calls visit for each pair of edges i < k that share a point and are not adjacent
-// in a ring. crosses is true if they cross rather than touch.
+// in a ring. The argument crosses is true if they cross rather than touch.
 func (e *edgeIndex) forEachContact(visit func(i, k int, crosses bool)) {
 	for level := range e.boxes {
 		for i := 0; i < len(e.boxes[level]); i += 2 {

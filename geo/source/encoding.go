@@ -10,9 +10,9 @@ import (
 	"dongne/internal/nfc"
 )
 
-// normalizedText returns a property's text in Unicode NFC, as people type it (macOS file names, for
-// example, are decomposed). It also repairs text that was decoded as Latin-1 by mistake. It reports
-// each change.
+// normalizedText returns a property's text in Unicode NFC, the composed form that keyboards
+// produce. Some sources, such as macOS file names, use the decomposed form, which would not match a
+// search. It also repairs text that was decoded as Latin-1 by mistake. It reports each change.
 func (r *reader) normalizedText(s *regionFeature, name string) string {
 	text := propertyText(s.fields, name)
 	if strings.ContainsRune(text, '\ufffd') {
@@ -51,8 +51,8 @@ func (r *reader) checkNamesLegible() error {
 		len(r.regionFeatures), example)
 }
 
-// isGarbled reports whether at least half of a name is U+FFFD, or the name is UTF-8 that was
-// decoded as CP949.
+// isGarbled reports whether at least half of a name consists of the replacement character U+FFFD,
+// or the name is UTF-8 that was decoded as the Korean encoding CP949.
 func isGarbled(name string) bool {
 	return name != "" && 2*strings.Count(name, "\ufffd") >= utf8.RuneCountInString(name) ||
 		charset.IsReadAsCP949(name)

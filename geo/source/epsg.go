@@ -24,8 +24,9 @@ var epsgPattern = regexp.MustCompile(`(?:^|EPSG.*[:/#])(\d{1,9})(?:\+\d+|/\w*/?)
 var wgs84Pattern = regexp.MustCompile(`(CRS:?84H?|OGC:2:84|^(GCS_)?WGS[ _-]?(19)?84)$` +
 	`|^\+PROJ=LONGLAT (\+ELLPS=WGS84 )?\+DATUM=WGS84\b`)
 
-// koreanBelts are Korea's transverse Mercator zones, by EPSG code. Each has a central meridian in
-// degrees, and a false easting and northing in meters.
+// koreanBelts are Korea's transverse Mercator zones, by EPSG code. The values are whether the zone
+// uses the Bessel ellipsoid rather than GRS 80, its central meridian in degrees, and its false
+// easting and false northing in meters.
 var koreanBelts = map[int]struct {
 	bessel           bool
 	lon, east, north float64

@@ -23,10 +23,12 @@ type reader struct {
 	lastOutOfRange  position   // an example for error messages
 	keys            []layerKey // one per layer
 	regionFeatures  []regionFeature
-	dropped         []regionFeature   // features without any geometry
-	regionIDs       map[string]string // maps a feature's "#12" name in findings to its region's ID
-	positions       []position        // a buffer for the current feature
-	otherObjects    []*Set            // the objects of a TopoJSON file, except the largest
+	dropped         []regionFeature // features without any geometry
+	// Findings first refer to a feature by its position in the file, such as "#12". regionIDs maps
+	// those references to region IDs, once the IDs are known.
+	regionIDs    map[string]string
+	positions    []position // a buffer for the current feature
+	otherObjects []*Set     // the objects of a TopoJSON file, except the largest
 }
 
 // A regionFeature is a feature that describes a region, or a part of one. Its properties are
@@ -51,15 +53,15 @@ func (r *reader) rejectFeature(f *feature, kind, detail string) {
 	r.report.Add(finding)
 }
 
-// rejectEmpty drops a feature that has no geometry. It retains the properties, because the
-// feature's ID is known only after all features have been read.
+// rejectEmpty drops a feature that has no geometry. It retains the properties, so that the finding
+// can name the feature's ID, which is known only after all features have been read.
 func (r *reader) rejectEmpty(f *feature, fields []field, detail string) {
 	r.rejectFeature(f, "empty", detail)
 	r.dropped = append(r.dropped, r.retainFeature(f, fields, nil))
 }
 
 // retainFeature returns f as a regionFeature. It counts the properties toward maxPropertyBytes, and
-// fails the reader if they exceed it.
+// sets the reader's error if they exceed that limit.
 func (r *reader) retainFeature(f *feature, fields []field, outlines []outline) regionFeature {
 	r.propertyBytes += featureBytes + len(f.id) + len(f.properties)
 	if r.propertyBytes > maxPropertyBytes {

@@ -33,8 +33,9 @@ func CheckFormat(head []byte) error {
 	return nil
 }
 
-// checkStart fails the reader if the file is in a known format that is not supported. It reports
-// whether the file could be JSON.
+// checkStart sets the reader's error if the file is in a known format that is not supported. It
+// returns false if the format is unknown, that is, if the file is not such a format and does not
+// start like JSON either.
 func (r *reader) checkStart() bool {
 	first := r.peek()
 	r.fillForNumber()

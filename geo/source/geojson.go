@@ -77,7 +77,7 @@ func (r *reader) readObject(f *feature, depth int) {
 			}
 		}
 	})
-	f.kind = g.kind // the outermost object is the last to set this
+	f.kind = g.kind // The outermost object finishes last, so its type is the one that remains.
 	if g.parts != nil {
 		f.geometries = append(f.geometries, g)
 	}

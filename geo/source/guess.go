@@ -10,7 +10,7 @@ import (
 	"dongne/geo/plane"
 )
 
-// checkProperties fails if keys name a property that no feature has.
+// checkProperties fails if one of the keys names a property that no feature has.
 func checkProperties(regionFeatures []regionFeature, keys []layerKey) error {
 	for _, k := range keys {
 		for _, name := range []string{k.id, k.name} {
@@ -92,8 +92,10 @@ func (c columns) countMatching(name string, match func(value string) bool) (n in
 	return n
 }
 
-// firstPresent returns the first of the space-separated properties that nearly all features have,
-// or else the most common one that more than half have. It also returns its number of values.
+// firstPresent chooses one of the given space-separated property names. It prefers the first that
+// at least nine tenths of the features have. Otherwise it chooses the most common one, provided
+// that more than half of the features have it. It also returns the property's number of distinct
+// values.
 func (c columns) firstPresent(names string) (name string, values int) {
 	maxFilled := len(c.regionFeatures) / 2
 	for lower := range strings.FieldsSeq(names) {
@@ -108,7 +110,7 @@ func (c columns) firstPresent(names string) (name string, values int) {
 	return name, values
 }
 
-// guessLayers returns the properties of the finest layer and of its parents.
+// guessLayers returns the ID and name properties of the finest layer and of its parent layers.
 func (c columns) guessLayers(o Options) []layerKey {
 	name, _ := c.firstPresent(knownLevels[0].names + " " + knownLevels[1].names)
 	if name == "" || c.isConstant(name) {
@@ -135,9 +137,10 @@ func (c columns) guessLayers(o Options) []layerKey {
 // guessFinest returns the properties of the finest layer, and its index in knownLevels. The
 // argument is the property that most likely holds the regions' names.
 //
-// It prefers the first well-known ID that is distinct for most features. If that ID belongs to a
-// coarse level with another name property, the features are smaller regions within that level,
-// unless every feature has its own ID.
+// It prefers the first well-known ID property that is distinct for most features. But suppose that
+// this ID belongs to a coarse level, such as districts, and that the features have their own names
+// besides the district's. Then they are smaller regions within the districts, unless every feature
+// has a different ID.
 func (c columns) guessFinest(name string) (layerKey, int) {
 	guessed := c.guessKey(name)
 	for i, l := range knownLevels {
@@ -161,7 +164,8 @@ func (c columns) guessFinest(name string) (layerKey, int) {
 }
 
 // guessKey returns the property that most likely identifies the regions, or "" if there is none. It
-// prefers the key with the most values, so that a ward's number wins over its zone's number.
+// prefers the key with the most distinct values. For example, if a city's zones are divided into
+// wards, the ward number wins over the zone number.
 func (c columns) guessKey(name string) (best string) {
 	bestValues, bestRank := 0, notKey
 	for _, candidate := range c.candidates {
@@ -178,9 +182,10 @@ func (c columns) guessKey(name string) (best string) {
 	return best
 }
 
-// isKey reports whether a property with the given number of values identifies regions. A value may
-// repeat for the parts of one region, which have the same name. Real files have a few missing or
-// wrong keys, so each condition must hold for only nine tenths of the data.
+// isKey reports whether a property with the given number of distinct values identifies regions. A
+// value may repeat for the parts of one region, which have the same value of nameProperty. Real
+// files have a few missing or wrong keys, so each condition needs to hold for only nine tenths of
+// the data.
 func (c columns) isKey(property, nameProperty string, values int) bool {
 	isValid := isCode
 	if keyRank(property) == numberKey {
@@ -201,9 +206,9 @@ func (c columns) isKey(property, nameProperty string, values int) bool {
 	return 2*values > len(c.regionFeatures) || values > 1 && c.groupsIslands(property)
 }
 
-// groupsIslands reports whether features with the same value of a property rarely touch. The
-// islands of one region do not touch, but the wards of one zone do. To limit memory, it checks only
-// a few points of each feature.
+// groupsIslands reports whether features with the same value of a property rarely touch each other.
+// If so, they are probably the islands of one region. If they do touch, they are probably separate
+// regions with the same parent. To limit memory, it checks only a few points of each feature.
 func (c columns) groupsIslands(property string) bool {
 	const samplesPerFeature = 4
 	type sample struct {
@@ -244,8 +249,8 @@ func (c columns) isRowCounter(name string) bool {
 	})
 }
 
-// countsFrom reports whether a property's values are the consecutive integers from first, each
-// exactly once and in any order.
+// countsFrom reports whether a property's values are consecutive integers that start with the given
+// number, each exactly once and in any order.
 func (c columns) countsFrom(name string, first int) bool {
 	seen := make([]bool, len(c.regionFeatures))
 	for _, s := range c.regionFeatures {
@@ -270,7 +275,8 @@ func (c columns) firstUniqueText() string {
 	return ""
 }
 
-// firstNameProperty returns the first property that is called a name, whatever its values, or "".
+// firstNameProperty returns the first property whose own name means "name", whatever its values
+// are. It returns "" if there is none.
 func (c columns) firstNameProperty() string {
 	if i := slices.IndexFunc(c.candidates, meansName); i >= 0 {
 		return c.candidates[i]
@@ -278,8 +284,9 @@ func (c columns) firstNameProperty() string {
 	return ""
 }
 
-// guessName returns the text property with the most values, or "" if there is none. A property that
-// is called a name counts twice, and properties that describe people are skipped.
+// guessName returns the text property with the most distinct values, or "" if there is none. The
+// count is doubled for a property whose own name means "name". Properties that describe people are
+// skipped.
 func (c columns) guessName() (best string) {
 	bestScore := 0
 	for _, name := range c.candidates {
@@ -302,8 +309,10 @@ func (c columns) guessName() (best string) {
 	return best
 }
 
-// isCategory reports whether a property is too coarse to name the regions that id identifies. It
-// either has one value for all of them, or is not called a name and has less than half as many.
+// isCategory reports whether a property has too few distinct values to hold the names of the
+// regions that idProperty identifies. That is the case if it has one value for all regions. It is
+// also the case if it has fewer values than half the number of regions, unless its own name means
+// "name".
 func (c columns) isCategory(property, idProperty string) bool {
 	_, values := c.count(property)
 	_, regions := c.count(idProperty)

@@ -21,8 +21,8 @@ const Nameless = namelessBase + derivedMark
 
 const namelessBase = "feature"
 
-// DeriveID returns base followed by the geohash of a location. If taken contains that ID, it also
-// appends a number. It adds the result to taken.
+// DeriveID returns the given base followed by the geohash of a location. If that ID is already in
+// the set of taken IDs, it also appends a number. It adds the result to the set.
 func DeriveID(base string, location plane.Point, taken map[string]bool) string {
 	prefix := base + derivedMark + geohash(location)
 	id := prefix
@@ -33,7 +33,8 @@ func DeriveID(base string, location plane.Point, taken map[string]bool) string {
 	return id
 }
 
-// CutDerivedID returns the base of an ID that DeriveID created, and reports whether id is one.
+// CutDerivedID reports whether an ID was created by DeriveID, and returns its base. It returns any
+// other ID unchanged.
 func CutDerivedID(id string) (base string, derived bool) {
 	base = derivedSuffix.ReplaceAllLiteralString(id, "")
 	return base, base != id
@@ -88,7 +89,8 @@ func compareOutlines(a, b outline) int {
 	return slices.CompareFunc(a.points, b.points, plane.Point.Compare)
 }
 
-// compareFields compares two properties, but ignores values that may be row numbers.
+// compareFields compares two properties. It ignores values that might be row numbers, which depend
+// on the file's order.
 func compareFields(a, b field) int {
 	if a.name != b.name || a.name == "id" || meansRowCounter(a.name) {
 		return strings.Compare(a.name, b.name)
@@ -123,8 +125,9 @@ func groupParts(regionFeatures []regionFeature, merge bool) (regions [][]*region
 }
 
 // deriveIDs assigns a derived ID to each region that has no ID, or that shares its ID with another
-// region. A region retains a shared ID only if it is far larger than all others with that ID, as
-// Australia is compared with its Ashmore and Cartier Islands in Natural Earth.
+// region. A region keeps a shared ID only if it is far larger than all others with that ID. In
+// Natural Earth, for example, Australia has the same ID as the tiny Ashmore and Cartier Islands,
+// and keeps it.
 func (r *reader) deriveIDs(regions [][]*regionFeature) {
 	const minOwnedShare = 0.9 // of the area of all regions with the ID
 	uses, areas, taken := map[string]int{}, map[string]float64{}, map[string]bool{}

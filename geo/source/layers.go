@@ -42,7 +42,8 @@ func parseLayers(o Options) (keys []layerKey, err error) {
 	return keys, nil
 }
 
-// A Level holds the options for reading one of several files or objects that are each a layer.
+// A Level holds the options for reading one layer, if each layer is a separate file or TopoJSON
+// object.
 type Level struct {
 	Name string // the layer's name
 	Options

@@ -27,8 +27,8 @@ func Message(code string, values ...any) string {
 	return strings.ToValidUTF8(detail, "\ufffd") // so that JSON preserves it exactly
 }
 
-// Text returns the finding's Detail as a sentence. A sentence from an earlier release, or a code from
-// a later one, is returned unchanged.
+// Text returns the finding's Detail as a sentence. It returns Detail unchanged if an earlier
+// release stored a sentence there, or a later release stored a code that this one does not know.
 func (f Finding) Text() string {
 	message, isCoded := strings.CutPrefix(f.Detail, messagePrefix)
 	code, joined, _ := strings.Cut(message, " ")

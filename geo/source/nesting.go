@@ -7,8 +7,9 @@ import (
 	"dongne/geo/plane"
 )
 
-// dropMisplacedHoles drops holes that would add land under the even-odd rule: those that enclose
-// their shell, and those inside another hole.
+// dropMisplacedHoles drops holes that enclose their shell, and holes inside another hole. Under the
+// even-odd rule, a point is land if an odd number of rings enclose it, so such holes would add land
+// instead of removing it.
 func (r *reader) dropMisplacedHoles(f *feature, rings []outline) {
 	shells := map[int][]int{} // ring indexes by polygon
 	for i, o := range rings {
@@ -17,8 +18,9 @@ func (r *reader) dropMisplacedHoles(f *feature, rings []outline) {
 		}
 	}
 	r.convertHolesToIslands(f, rings, shells)
-	// For a shell, depth counts the shells of other polygons around it, minus their holes around
-	// it. For a hole, it counts the other holes around it.
+	// A positive depth means that a ring is nested where it should not be. For a shell, the depth
+	// is the number of other polygons' shells around it, minus the number of their holes around it.
+	// For a hole, it is the number of other holes around it.
 	depth := make([]int, len(rings))
 	r.edges.forEachNestedRing(rings, func(inner, outer int) {
 		if rings[outer].hole && !rings[inner].hole {
@@ -68,7 +70,7 @@ func (r *reader) convertHolesToIslands(f *feature, rings []outline, shells map[i
 			}) {
 			continue
 		}
-		// A negative number cannot collide with an existing polygon.
+		// The new polygon gets a negative number, which no existing polygon has.
 		o.hole, o.polygon = false, -1-i
 		r.addFinding(f, "hole-outside", &o.points[0], Message("hole-became-island"))
 	}
@@ -131,8 +133,8 @@ func (e *edgeIndex) vote(p plane.Point, outer *outline) int {
 	return 1
 }
 
-// reportContacts reports the first place of each kind where rings cross or touch. These need no
-// repair, because the even-odd rule still determines which points a polygon contains.
+// reportContacts reports where rings cross or touch, once for each kind of finding. Such rings need
+// no repair, because the even-odd rule still determines which points a polygon contains.
 func (r *reader) reportContacts(f *feature, rings []outline) {
 	reported := map[string]bool{}
 	e := &r.edges

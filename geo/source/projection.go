@@ -5,7 +5,7 @@ import "math"
 // A System is a coordinate reference system: one of Korea's official systems, UTM, or Web Mercator.
 // ParseCRS returns one for an EPSG code, or for the .prj file of a shapefile.
 type System struct {
-	// The inverse projection, to radians; nil if the input is degrees.
+	// inverse converts projected coordinates to radians. It is nil if the coordinates are degrees.
 	inverse      func(x, y float64) (lon, lat float64)
 	isKorean1985 bool // the datum needs a shift to WGS 84
 }

@@ -47,9 +47,9 @@ func unquote(value []byte) []byte {
 	return inside
 }
 
-// textOf converts a JSON value to the text of an ID or name, or to "" if it cannot be one. 11110.0
-// becomes 11110, because table programs write integers that way. Natural Earth uses -99 for a
-// missing value.
+// textOf converts a JSON value to the text of an ID or name, or to "" if it cannot be one. It
+// converts 11110.0 to 11110, because spreadsheet and data frame software writes integers that way.
+// It treats -99 as missing, because Natural Earth uses that for a missing value.
 func textOf(value string) string {
 	switch {
 	case value == "" || value == "null" || value == "true" || value == "false" || value[0] == '{' ||
@@ -112,11 +112,13 @@ func barrierOf(fields []field) (kind string, bridge bool) {
 		return "", false
 	}
 	if street := propertyText(fields, "highway"); street != "" && bridge {
-		return "road", true // every kind of street counts as a bridge
+		return "road", true // a bridge of any kind of street lets people cross a barrier
 	}
 	for _, k := range barrierTags {
 		if v := propertyText(fields, k.name); v != "" && slices.Contains(strings.Fields(k.values), v) {
-			return k.kind, false // pedestrians cannot use a railway bridge
+			// This is not a bridge even if it is tagged as one. Pedestrians cannot use a railway
+			// bridge, for example.
+			return k.kind, false
 		}
 	}
 	return "", false

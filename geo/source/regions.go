@@ -11,11 +11,12 @@ import (
 	"dongne/geo/plane"
 )
 
-// buildRegions turns the features into regions, with one place per layer. It guesses the layers if
-// keys is nil, and fails if no feature has a property that keys or o specifies.
+// buildRegions turns the features into regions, with one Place per layer. It guesses the layers if
+// keys is nil. It fails if the keys or the options specify a property that no feature has.
 func (r *reader) buildRegions(keys []layerKey, o Options) error {
 	for i := range r.regionFeatures {
-		// The feature's id member.
+		// Treat a feature's "id" member as a property, unless the feature has a property of that
+		// name.
 		if s := &r.regionFeatures[i]; s.id != "" && rawProperty(s.fields, "id") == "" {
 			text, _ := json.Marshal(s.id)
 			s.fields = append(s.fields, field{"id", string(text)})
@@ -53,7 +54,8 @@ func (r *reader) buildRegions(keys []layerKey, o Options) error {
 	for level := len(keys) - 1; level > 0; level-- {
 		r.reconcileParents(level, keys[level].id == keys[level].name)
 	}
-	// Without a key or a parent, two features with the same name may be unrelated places.
+	// Merge features with the same ID, unless that ID is only a name and there is no parent layer.
+	// Two features with the same name might then be unrelated places.
 	merge := len(keys) > 1 || finest.id != finest.name || keyRank(finest.id) != notKey
 	regions := groupParts(r.regionFeatures, merge)
 	r.deriveIDs(regions)
@@ -86,9 +88,10 @@ func (r *reader) readPlaces(s *regionFeature, keys []layerKey) []Place {
 	return places
 }
 
-// reconcileParents gives each place of a level one name and one parent, which the westernmost
-// feature determines. If the level's IDs are names, places with the same name and different parents
-// are distinct instead, and the parent's ID is prepended to their IDs.
+// reconcileParents makes all features agree on the name and the parent of each place of a level. If
+// they disagree, the westernmost feature decides. The exception is a level whose IDs are names.
+// There, the same name under different parents means different places, so the parent's ID is
+// prepended to each one's ID.
 func (r *reader) reconcileParents(level int, idsAreNames bool) {
 	first, ambiguous := map[string][]Place{}, map[string]bool{}
 	for _, s := range r.regionFeatures {
@@ -115,13 +118,15 @@ func (r *reader) reconcileParents(level int, idsAreNames bool) {
 	}
 }
 
-// addRegion adds the region that consists of parts. It has the first part's properties.
+// addRegion adds a region that consists of the given features. The region gets the first feature's
+// properties.
 func (r *reader) addRegion(parts []*regionFeature, keys []layerKey) {
 	s := parts[0]
 	if len(parts) > 1 {
 		var outlines []outline
 		for i, part := range parts {
 			for _, o := range part.outlines {
+				// Renumber the polygons, so that those of different features stay distinct.
 				o.polygon = len(parts)*o.polygon + i
 				outlines = append(outlines, o)
 			}
@@ -184,6 +189,7 @@ func (r *reader) reportSwapped() {
 	slices.Sort(lons)
 	slices.Sort(lats)
 	n := len(lons)
+	// The middle half of the regions must be within 20 degrees on both axes.
 	if n < 5 || lons[n*3/4]-lons[n/4] > 20 || lats[n*3/4]-lats[n/4] > 20 {
 		return
 	}

@@ -18,7 +18,8 @@ const maxLargestRepairs = 3
 // A Finding describes one defect in the data.
 type Finding struct {
 	Kind string `json:"kind"` // such as self-intersection
-	// The region's ID, or "#12" for the twelfth feature if it has none.
+	// Feature is the region's ID. For a feature without one, it is the position in the file, such
+	// as "#12".
 	Feature string   `json:"feature,omitempty"`
 	Lon     float64  `json:"lon"`
 	Lat     float64  `json:"lat"`
@@ -36,8 +37,9 @@ type Report struct {
 	Repaired Repaired       `json:"repaired,omitzero"`
 }
 
-// Repaired summarizes the land that repairs added to regions or removed from them. It includes
-// findings that are not listed. Overlaps between the parts of one region do not count.
+// Repaired summarizes the land that repairs added to regions or removed from them. It also counts
+// the findings that the report omits because of MaxFindings. Overlaps between the parts of one
+// region do not count.
 type Repaired struct {
 	Area    int64     `json:"area_m2"` // in square meters
 	Share   float64   `json:"share"`   // the fraction of all land, from 0 to 1; set at the end of the build
@@ -62,8 +64,8 @@ func (r Repaired) String() string {
 		FormatArea(float64(r.Area)), 100*r.Share, strings.Join(largest, ", "))
 }
 
-// FormatArea returns an area in m² or km². Findings store the result, so changing the format changes
-// the version that a file builds to.
+// FormatArea returns an area in m² or km². Findings store the result, so a change to the format
+// would give the same upload a different dataset version.
 func FormatArea(squareMeters float64) string {
 	if squareMeters >= 1e5 {
 		return fmt.Sprintf("%.1f km²", squareMeters/1e6)

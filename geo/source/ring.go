@@ -42,7 +42,8 @@ func (r *reader) repairRing(f *feature, positions []position) (rings [][]plane.P
 			rings = append(rings, points)
 		}
 	}
-	// An edge may really span the globe, as in a box from -180 to 180.
+	// If splitting left nothing, an edge might really span the globe, as in a box from -180 to 180.
+	// Try again with the ring as it is.
 	if rings == nil && !isWithinMap(positions) {
 		if points := cleanRing(positions, new(ringDefects)); points != nil {
 			return [][]plane.Point{points}
@@ -67,8 +68,9 @@ func (s position) point() plane.Point {
 	return plane.Point{X: int32(max(-halfTurn, min(s.x, halfTurn))), Y: int32(max(-poleY, min(s.y, poleY)))}
 }
 
-// cleanRing removes repeated vertices and spikes from an open ring, counts them in f, and closes
-// the ring. It returns nil if fewer than three vertices are left.
+// cleanRing removes repeated vertices and spikes from an open ring, counts them in defects, and
+// closes the ring. A spike is a path that goes out and returns along the same line. cleanRing
+// returns nil if fewer than three vertices are left.
 func cleanRing(ring []position, defects *ringDefects) []plane.Point {
 	kept := make([]plane.Point, 0, len(ring)+1)
 	for n := len(ring); n > 1 && ring[n-1] == ring[0]; n = len(ring) {

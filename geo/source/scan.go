@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// Size limits. A value above maxValueBytes is an error that names the line.
+// Size limits. A value that is longer than maxValueBytes is an error.
 const (
 	bufferBytes    = 256 << 10
 	maxValueBytes  = 16 << 20 // a feature's properties, or any string
@@ -79,7 +79,8 @@ func (s *scanner) fill() bool {
 	if err != nil {
 		s.eof = true
 		if err != io.EOF {
-			// Omit the position, which would be wrong for input converted from another format.
+			// Set the error here, so that fail only ends the input and adds no position. A position
+			// would be wrong for input that was converted from another format.
 			if s.err == nil {
 				s.err = fmt.Errorf("read: %w", err)
 			}
@@ -104,7 +105,7 @@ func (s *scanner) peek() byte {
 	}
 }
 
-// expect consumes the byte c, or fails the scanner.
+// expect consumes the byte c, or sets the scanner's error.
 func (s *scanner) expect(c byte) {
 	if got := s.peek(); got == c {
 		s.pos++
@@ -137,8 +138,8 @@ func (s *scanner) nextElement(end byte) bool {
 	return false
 }
 
-// forEachMember calls visit for each member of an object. visit must consume the value, which may
-// overwrite name.
+// forEachMember calls visit for each member of an object. visit must consume the member's value.
+// The name is valid only until then, because reading a nested object overwrites it.
 func (s *scanner) forEachMember(visit func(name []byte)) {
 	s.expect('{')
 	if s.peek() == '}' {
@@ -239,7 +240,8 @@ func (s *scanner) skipString() {
 	}
 }
 
-// fillForNumber reads until the buffer can hold an entire number, or the input ends.
+// fillForNumber reads until the buffer has enough input for the longest valid number, or the input
+// ends.
 func (s *scanner) fillForNumber() {
 	for len(s.buf)-s.pos <= maxNumberBytes && s.fill() {
 	}

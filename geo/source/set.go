@@ -21,7 +21,8 @@ type limitUsage struct {
 }
 
 // Scan reads UTF-8 text and returns its features. For TopoJSON it returns one set per object, the
-// largest first. The limits are shared with before, the sets of the dataset's earlier files.
+// largest first. earlierSets are the sets of the dataset's earlier files, which count toward the
+// same size limits.
 func Scan(in io.Reader, o Options, earlierSets []*Set) ([]*Set, error) {
 	known, err := parseLayers(o)
 	if err != nil {
@@ -51,7 +52,8 @@ func Scan(in io.Reader, o Options, earlierSets []*Set) ([]*Set, error) {
 		}
 		r.resolveTopology(first)
 	}
-	if !isJSON && r.featureCount == 0 { // a comment before the first feature is allowed
+	// A file that starts with something else, such as a comment, is accepted if features follow.
+	if !isJSON && r.featureCount == 0 {
 		return nil, errors.New("source: unknown file format; want GeoJSON, TopoJSON, a shapefile, " +
 			"or CSV with a column of geometries such as POLYGON ((127 37, …))")
 	}
@@ -115,7 +117,8 @@ func (s *Set) Size() float64 {
 	return sizes[len(sizes)/2]
 }
 
-// SkippedFinding returns the finding that this TopoJSON object was skipped in favor of read.
+// SkippedFinding returns the finding that this TopoJSON object was skipped, and that mainSet was
+// read instead.
 func (s *Set) SkippedFinding(mainSet *Set) Finding {
 	return skippedFinding(s.Name, s.featureCount, mainSet.Name, mainSet.featureCount)
 }

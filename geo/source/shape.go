@@ -8,7 +8,8 @@ import (
 	"dongne/geo/plane"
 )
 
-// An outline is a repaired ring. A shell is counterclockwise, and a hole is clockwise.
+// An outline is a repaired ring. It is either a polygon's outer ring (its shell), which is
+// counterclockwise, or a hole, which is clockwise.
 type outline struct {
 	points  []plane.Point
 	number  int // its original position among the region's rings
@@ -67,7 +68,8 @@ func (r *reader) repairNesting(f *feature, rings []outline) []outline {
 	return rings
 }
 
-// zOrder orders rings so that consecutive ones are usually close. X is the more significant axis.
+// zOrder returns a sort key that usually puts nearby rings next to each other. It swaps the axes to
+// make X the more significant one.
 func (o outline) zOrder() uint64 {
 	p := o.box.Middle()
 	return plane.Point{X: p.Y, Y: p.X}.ZOrder()
@@ -109,7 +111,7 @@ func signedArea(ring []plane.Point) float64 {
 func (r *reader) dropDuplicateRings(f *feature, rings []outline) {
 	type key struct {
 		hash    uint64
-		polygon int // -1 if hash identifies a shell together with its entire polygon
+		polygon int // -1 if the hash is of a shell together with all rings of its polygon
 	}
 	ringHashes, polygonHashes := make([]uint64, len(rings)), map[int]uint64{}
 	for i, o := range rings {

@@ -36,7 +36,9 @@ type Region struct {
 	// that an odd number of its rings enclose, and the region is the union of its polygons.
 	Polygons [][][]plane.Point
 
-	Rest bool // the region gets only the land that belongs to no other region
+	// Rest marks a region that stands for the uncovered rest of a coarser region. It gets only the
+	// land that belongs to no other region.
+	Rest bool
 }
 
 // A Place identifies a region of one layer. Its ID is empty if there is no such region.

@@ -11,7 +11,8 @@ import (
 // A topology holds the state of a TopoJSON (version 1) file, whose objects share arcs. The arcs may
 // follow the objects, so features are buffered until the end.
 type topology struct {
-	arcs              [][][]position // arcs[0] has all arcs, because readCoordinates returns polygons
+	// All arcs are in arcs[0]. The extra level exists because readCoordinates returns polygons.
+	arcs              [][][]position
 	objects           []topoObject
 	quantized         *transform
 	expandedPositions int // the positions copied from arcs into rings so far
@@ -23,6 +24,7 @@ type topoObject struct {
 	features []feature
 }
 
+// A transform converts the integer coordinates of a quantized TopoJSON file to real ones.
 type transform struct{ Scale, Translate [2]float64 }
 
 // readTopologyMember reads the value of a member that only TopoJSON has, and reports whether name

@@ -40,7 +40,7 @@ func lowerWords(property string) string {
 	return strings.ToLower(strings.Join(wordPattern.FindAllString(property, -1), " "))
 }
 
-// The ranks of a property's name as a key, in ascending order of preference.
+// The results of keyRank, in ascending order of preference.
 const (
 	notKey    = iota
 	numberKey // such as Ward_No; the values must contain digits
@@ -63,7 +63,7 @@ func keyRank(property string) int {
 
 // meansRowCounter reports whether a property has a name that GIS programs give to row numbers.
 func meansRowCounter(property string) bool {
-	isGADM := strings.HasPrefix(strings.ToLower(property), "gid_") // GID_1 is a real key
+	isGADM := strings.HasPrefix(strings.ToLower(property), "gid_") // in GADM's data, GID_1 is a real key
 	return !isGADM && rowCounterPattern.MatchString(lowerWords(property))
 }
 

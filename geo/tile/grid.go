@@ -9,18 +9,19 @@ import (
 // Tile coordinates start in the northwest corner, and y grows to the south.
 const (
 	extent        = 4096 // the width and height of a tile
-	buffer        = 64   // the width of the margin that is drawn around it
+	buffer        = 64   // the width of the buffer, a margin that is drawn around the tile
 	minCoordinate = -buffer
 	maxCoordinate = extent + buffer
 )
 
-// cuts are the edges of a tile's buffer and of its neighbors' buffers. A border gets a point wherever
-// it crosses one of them, so that it has the same points in all of these tiles.
+// cuts are the coordinates of the edges of a tile's buffer, and of its neighbors' buffers. A border
+// gets an extra point wherever it crosses a cut, so that rounding gives it the same shape in all of
+// these tiles.
 var cuts = [...]int64{-buffer, buffer, extent - buffer, extent + buffer}
 
 // grid converts between locations and the coordinates of one tile, in Web Mercator (EPSG:3857).
 type grid struct {
-	size float64   // the width of the world
+	size float64   // the width of the world, in tile coordinates
 	x, y int64     // the tile's northwest corner in the world
 	box  plane.Box // the tile with its buffer and one more unit
 }
@@ -61,8 +62,9 @@ func (g *grid) outsideSides(p plane.Point) (sides uint8) {
 	return sides
 }
 
-// path clips a line to the buffer by moving each outside point to the nearest point on its edge.
-// Since a line gets a point wherever it crosses that edge, nothing changes inside of it.
+// A path is a line that is clipped to the tile and its buffer. Each point outside is moved to the
+// nearest point on the buffer's outer edge. This does not change the visible part, because the line
+// gets an extra point wherever it crosses that edge.
 type path struct {
 	points []plane.Point
 	x, y   int64 // the last point before it was moved
@@ -104,7 +106,8 @@ func clamp(coordinate int64) int32 {
 	return int32(max(minCoordinate, min(maxCoordinate, coordinate)))
 }
 
-// crossedCut returns the i-th cut in the direction of travel, and whether it is between from and to.
+// crossedCut returns the i-th cut in the direction of travel, and whether a move between the two
+// given coordinates crosses it.
 func crossedCut(i int, from, to int64) (cut int64, crossed bool) {
 	if to < from {
 		cut = cuts[len(cuts)-1-i]

@@ -8,7 +8,8 @@ import (
 	"dongne/internal/wire"
 )
 
-// The keys of the fields in vector_tile.proto: number<<3, plus 2 if the field has a length.
+// The Protocol Buffers keys of the fields in vector_tile.proto. A key is the field's number<<3,
+// plus 2 if the field's value has a length prefix.
 const (
 	tileLayer = 3<<3 | 2
 
@@ -32,7 +33,8 @@ const (
 	polygonType   = 3
 )
 
-// The commands of a geometry. A command's count is in the bits above the lowest three.
+// The commands of a geometry. The lowest three bits identify a command, and the higher bits hold
+// its repeat count. The count is always 1 for MoveTo and ClosePath.
 const (
 	moveToCommand    = 1 | 1<<3
 	lineToCommand    = 2

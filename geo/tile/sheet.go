@@ -7,8 +7,8 @@ import (
 	"dongne/geo/region"
 )
 
-// sheet projects a coverage onto a tile. A tile whose buffer crosses the antimeridian has a second
-// sheet for the copy of the world on the other side.
+// A sheet projects a coverage onto a tile. If a tile's buffer crosses the antimeridian, the tile
+// has a second sheet, which draws the land on the other side.
 type sheet struct {
 	grid
 	coverage *region.Coverage
@@ -16,13 +16,15 @@ type sheet struct {
 	arcs     map[int32][]plane.Point // the arcs that were already drawn
 }
 
-// newSheet returns the sheet for a tile. The column x may be just outside of the world.
+// newSheet returns the sheet for a tile. For a second sheet, the column x is -1 or 2^z, just
+// outside of the world.
 func newSheet(c *region.Coverage, z, x, y int) *sheet {
 	zoom := uint8(min(z, region.MaxZoom))
 	return &sheet{grid: newGrid(z, x, y), coverage: c, zoom: zoom, arcs: map[int32][]plane.Point{}}
 }
 
-// drawRegion returns the closed rings of a region, rounded and clipped. They may be invalid.
+// drawRegion returns the closed rings of a region, rounded and clipped. They might touch or cross
+// each other, which drawLayer repairs.
 func (s *sheet) drawRegion(layer int, number int32) (rings [][]plane.Point) {
 	if !s.box.Intersects(s.coverage.Facts(layer, number).Box) {
 		return nil
@@ -92,7 +94,7 @@ func (s *sheet) drawArc(number int32) []plane.Point {
 	var path path
 	previous := arc.Points[0]
 	previousSides := s.outsideSides(previous)
-	commonSides := uint8(0) // of all points since the last one that was drawn
+	commonSides := uint8(0) // the sides that all points since the last drawn one are outside of
 	for i, p := range arc.Points[1:] {
 		if arc.Zooms[i+1] > s.zoom {
 			continue

@@ -55,7 +55,7 @@ func drawLayer(c *region.Coverage, layer int, sheets []*sheet) ([]feature, error
 	for _, s := range sheets {
 		box = box.Add(s.box.Min, s.box.Max)
 	}
-	var regions []int32 // by the Area of a line
+	var regions []int32 // maps a line's Area to its region's number
 	var lines []plane.Line
 	for number := range c.Within(layer, box) {
 		for _, s := range sheets {
@@ -72,7 +72,9 @@ func drawLayer(c *region.Coverage, layer int, sheets []*sheet) ([]feature, error
 	owners := make([]int32, len(arrangement.Faces))
 	for i, face := range arrangement.Faces {
 		owners[i] = region.None
-		if len(face.Areas) > 0 { // Several areas cover only a sliver between borders that cross.
+		// If several areas cover a face, it is only a sliver between borders that cross, so any of
+		// them can own it.
+		if len(face.Areas) > 0 {
 			owners[i] = face.Areas[0]
 		}
 	}

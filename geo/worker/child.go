@@ -20,13 +20,15 @@ const (
 	minProgressStep   = 0.005 // a smaller change within a stage is not reported
 )
 
-// Command is the child's main function. It is a serve.Command, for the service's own use.
+// Command is the child's main function. It is registered as a serve.Command, but only the service
+// itself is meant to run it.
 func Command(args []string) (exitCode int, handled bool) {
 	if len(args) != 1 || args[0] != commandName {
 		return 0, false
 	}
-	// A supervisor may signal all processes of the service. The job must not fail then, because it
-	// is to run again after the restart. The service kills the child when it shuts down.
+	// A supervisor might send a signal to all processes of the service. If the child exited on it,
+	// the job would be recorded as failed instead of running again after the restart. The service
+	// kills the child itself when it shuts down.
 	signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	if err := serveRequest(os.Stdin, os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "geo worker (an internal command of the service):", err)
@@ -82,8 +84,9 @@ type sender struct {
 	to io.Writer
 }
 
-// send writes a message and its result. It exits the process if the service has exited, so a child
-// does not outlive the service even on systems that do not kill it.
+// send writes a message and its result. If the write fails, the service has exited, so send exits
+// this process too. A child therefore does not outlive the service, even on systems that do not
+// kill it automatically.
 func (s *sender) send(m message) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -42,7 +42,7 @@ func buildDataset(ctx context.Context, r request, file io.Reader,
 		Encoding: charset.Label(r.Upload.Charset),
 	}
 	d, err := build.File(ctx, file, r.Upload.Bytes, options, r.Upload.ValidFrom, progress)
-	if errors.Is(err, syscall.EFBIG) { // see limitProcess
+	if errors.Is(err, syscall.EFBIG) { // limitProcess limits the size of temporary files
 		return nil, fmt.Errorf("build: the gzip file contains a ZIP archive of more than %d MiB; "+
 			"upload the ZIP archive itself", archive.MaxUploadBytes>>20)
 	}
@@ -53,7 +53,8 @@ func buildDataset(ctx context.Context, r request, file io.Reader,
 	if r.Previous == "" || wasBuiltElsewhere {
 		return d, nil
 	}
-	previous, err := readDataset(r.Previous) // after the build, whose peak memory is the highest
+	// Load the previous dataset only now, so that it does not add to the build's peak memory.
+	previous, err := readDataset(r.Previous)
 	if err != nil {
 		return nil, err
 	}

@@ -47,7 +47,8 @@ func divideMemory(available, used, perProcess int64) limits {
 	reserve := max(minReserveBytes, min(available/10, 1<<30))
 	return limits{
 		reserveBytes: reserve,
-		// The service's heap doubles between two garbage collections.
+		// Subtract the service's memory a second time, because its heap can double between two
+		// garbage collections.
 		budgetBytes: max(0, min(available-reserve-used, perProcess)),
 		// A quarter is left for requests and cached tiles.
 		capacityBytes: min(available+used, perProcess) / 4 * 3,
@@ -74,8 +75,10 @@ func LimitHeap() {
 }
 
 // awaitLowMemory returns true when less than reserveBytes are available, or false when ctx is done.
-// The child's own limit is not enough: other processes may grow, and Linux lets a Go program exceed
-// RLIMIT_DATA by one allocation, because the runtime has reserved the addresses beforehand.
+//
+// The child's own limit is not enough, for two reasons. Other processes can grow in the meantime.
+// And Linux lets a Go program exceed RLIMIT_DATA by one allocation, because the Go runtime has
+// reserved the addresses beforehand.
 func awaitLowMemory(ctx context.Context, reserveBytes int64) bool {
 	root := os.DirFS("/")
 	for ctx.Err() == nil {
@@ -99,8 +102,9 @@ func budgetError(budgetBytes int64) error {
 // checkCapacity loads a dataset file as the service does, and fails if the service would need more
 // than capacityBytes to serve datasets of that size. It measures the heap of the entire process.
 //
-// The service holds up to [archive.MaxLoaded] datasets while it loads the result of a build. Loading
-// also needs the file, a copy of its sections, and the decoded points, which are twice as large.
+// The service holds up to [archive.MaxLoaded] datasets while it loads one more, the result of a
+// build. Loading temporarily needs four times the file's size: the file, a copy of its sections,
+// and the decoded points, which are twice as large as the file.
 func checkCapacity(file []byte, capacityBytes int64) error {
 	var before, after runtime.MemStats
 	runtime.GC()

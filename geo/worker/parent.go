@@ -20,8 +20,9 @@ import (
 const maxCrashBytes = 16 << 10
 
 // allocationFailure matches the messages of the Go runtime when it cannot get memory or a thread.
-// The garbage collector does not check all of its own allocations, and then dies with a bare
-// SIGSEGV. A nil pointer in our code starts with "panic:" instead.
+// That includes a bare SIGSEGV, because the garbage collector does not check all of its own
+// allocations. A nil pointer dereference in our code does not match, because its message starts
+// with "panic:".
 var allocationFailure = regexp.MustCompile(`out of memory|cannot allocate memory|^SIGSEGV|` +
 	`pthread_create failed|failed to create new OS thread`)
 
@@ -36,7 +37,9 @@ func (p Pool) runChild(ctx context.Context, r request, file io.Reader,
 	}
 	reserveBytes := limits.reserveBytes
 	if r.Upload == nil {
-		reserveBytes += reserveBytes / 2 // anyone can request a comparison, so it yields to a build
+		// Anyone can request a comparison, so it must not starve a build. With a larger reserve, it
+		// is killed first if memory runs low.
+		reserveBytes += reserveBytes / 2
 	}
 	line, err := json.Marshal(r)
 	if err != nil {
@@ -68,7 +71,7 @@ func (p Pool) runChild(ctx context.Context, r request, file io.Reader,
 	}()
 
 	outcome, readErr := readMessages(stdout, progress)
-	stdout.Close() // a child that is still running exits at its next heartbeat
+	stdout.Close() // If the child is still running, its next heartbeat fails, and it exits.
 	exitErr := cmd.Wait()
 	switch {
 	case readErr == nil:

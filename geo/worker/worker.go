@@ -106,7 +106,8 @@ func (p Pool) run(ctx context.Context, r request, file io.Reader,
 	return outcome, err
 }
 
-// readMessages passes a child's progress on, and returns its last message with the result.
+// readMessages calls progress for each progress message of a child, and returns the child's last
+// message with its result.
 func readMessages(output io.Reader, progress func(stage string, share float64)) (message, error) {
 	lines := bufio.NewReader(output)
 	for {
