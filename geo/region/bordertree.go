@@ -40,7 +40,10 @@ func newBorderTree(c *Coverage) (t borderTree) {
 		for first, end := c.arcs[i].first, c.arcs[i+1].first-1; first < end; {
 			edges := min(edgesPerLeaf, end-first)
 			t.leaves = append(t.leaves, leaf{
-				plane.EmptyBox.Add(c.points[first : first+edges+1]...), i, first, edges,
+				box:   plane.EmptyBox.Add(c.points[first : first+edges+1]...),
+				arc:   i,
+				first: first,
+				edges: edges,
 			})
 			first += edges
 		}
@@ -95,7 +98,7 @@ type queryPoint struct {
 }
 
 func newQueryPoint(p plane.Point) queryPoint {
-	return queryPoint{float64(p.X), float64(p.Y), plane.LonScale(float64(p.Y)), p, false}
+	return queryPoint{x: float64(p.X), y: float64(p.Y), lonScale: plane.LonScale(float64(p.Y)), original: p}
 }
 
 // squaredDistanceToBox returns 0 if the point is inside b.
@@ -177,8 +180,8 @@ func (c *Coverage) search(
 			continue
 		}
 		from := n
-		for i := node.number * fanout; i < min((node.number+1)*fanout,
-			c.borders.levelSize(node.level-1)); i++ {
+		end := min((node.number+1)*fanout, c.borders.levelSize(node.level-1))
+		for i := node.number * fanout; i < end; i++ {
 			squared := v.squaredDistanceToBox(c.borders.box(node.level-1, i))
 			if squared > limit {
 				continue

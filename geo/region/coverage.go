@@ -121,7 +121,10 @@ func (c *Coverage) packArcs(arcs []Arc) error {
 	c.arcs = make([]packedArc, 0, len(arcs)+1)
 	for _, a := range arcs {
 		c.arcs = append(c.arcs, packedArc{
-			uint32(len(c.points)), a.Left, a.Right, float32(lengthMeters(a.Points)),
+			first:  uint32(len(c.points)),
+			left:   a.Left,
+			right:  a.Right,
+			meters: float32(lengthMeters(a.Points)),
 		})
 		c.points, c.zooms = append(c.points, a.Points...), append(c.zooms, a.Zooms...)
 	}
@@ -191,7 +194,7 @@ func (c *Coverage) sides(layer int, i int32) (left, right int32) {
 func (c *Coverage) AppendRing(points []plane.Point, r Ring, zoom int) []plane.Point {
 	first := len(points)
 	for _, i := range r {
-		a := c.Arc(max(i, ^i))
+		a := c.Arc(max(i, ^i))    // a negative i means arc ^i in reverse
 		last := len(a.Points) - 1 // omitted, because the next arc starts there
 		for j := range last {
 			if i < 0 {

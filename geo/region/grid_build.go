@@ -143,15 +143,20 @@ func (g *gridBuilder) wallOf(edge uint32, a *packedArc) wall {
 	if from.Y > to.Y {
 		from, to, east = to, from, a.left
 	}
-	return wall{uint32(from.Y) - uint32(g.min.Y), uint32(to.Y) - uint32(from.Y), edge, east}
+	return wall{
+		low:        uint32(from.Y) - uint32(g.min.Y),
+		count:      uint32(to.Y) - uint32(from.Y),
+		edge:       edge,
+		eastRegion: east,
+	}
 }
 
 // edgeVector returns an edge's lower endpoint, relative to the grid's corner, and the offset to its
 // upper endpoint.
 func (g *gridBuilder) edgeVector(edge uint32) (x, y, dx, dy int64) {
 	a, b := g.endpointsByY(edge)
-	return int64(a.X) - int64(g.min.X), int64(a.Y) - int64(g.min.Y), int64(b.X) - int64(a.X),
-		int64(b.Y) - int64(a.Y)
+	x, y = int64(a.X)-int64(g.min.X), int64(a.Y)-int64(g.min.Y)
+	return x, y, int64(b.X) - int64(a.X), int64(b.Y) - int64(a.Y)
 }
 
 // appendPieces splits a wall at the cell boundaries of a block, and appends the pieces. The wall
@@ -175,7 +180,8 @@ func (g *gridBuilder) appendPieces(pieces []piece, b *block, w wall) []piece {
 			}
 			until := uint32(min(next, int64(high)))
 			pieces = append(pieces, piece{
-				row*b.columns + column, wall{low, until - low, w.edge, w.eastRegion},
+				cell: row*b.columns + column,
+				wall: wall{low: low, count: until - low, edge: w.edge, eastRegion: w.eastRegion},
 			})
 			low = until
 		}
@@ -267,7 +273,12 @@ func (g *gridBuilder) fillCell(b *block, cell uint32, pieces []piece, west []spa
 	}
 	if len(pieces) > maxWallsPerCell && b.shift >= subgridBits {
 		subgrid := &block{
-			x, y, 1 << subgridBits, 1 << subgridBits, b.shift - subgridBits, uint32(len(g.cells)),
+			x:       x,
+			y:       y,
+			columns: 1 << subgridBits,
+			rows:    1 << subgridBits,
+			shift:   b.shift - subgridBits,
+			first:   uint32(len(g.cells)),
 		}
 		g.cells = append(g.cells, make([]uint32, subgrid.columns*subgrid.rows)...)
 		g.cells[b.first+cell] = subgrid.first<<2 | cellSubgrid

@@ -27,10 +27,10 @@ func (c *Coverage) traceShapes(layer int, moments []moment) ([]shape, error) {
 		}
 		points := c.Arc(i).Points
 		if left != None {
-			halfArcs = append(halfArcs, halfArc{left, points[0], i, false})
+			halfArcs = append(halfArcs, halfArc{region: left, from: points[0], arc: i})
 		}
 		if right != None {
-			halfArcs = append(halfArcs, halfArc{right, points[len(points)-1], ^i, false})
+			halfArcs = append(halfArcs, halfArc{region: right, from: points[len(points)-1], arc: ^i})
 		}
 	}
 	slices.SortStableFunc(halfArcs, func(a, b halfArc) int {

@@ -30,7 +30,8 @@ func isWithinMap(ring []position) bool {
 // crossesAntimeridian reports whether the shorter path from a to b crosses the antimeridian. An
 // edge along a pole never does.
 func crossesAntimeridian(a, b position) bool {
-	return (b.x-a.x > halfTurn || a.x-b.x > halfTurn) && (a.y != b.y || a.y != poleY && a.y != -poleY)
+	isAlongPole := a.y == b.y && (a.y == poleY || a.y == -poleY)
+	return (b.x-a.x > halfTurn || a.x-b.x > halfTurn) && !isAlongPole
 }
 
 // normalized returns the same location with a longitude between -180 and 180.
@@ -82,8 +83,9 @@ func closeAlongPole(ring []position, width int64) []position {
 	for i := range n {
 		closed = append(closed, vertex(first+1+i))
 	}
-	return slices.Compact(append(closed, position{seam + width, start.y}, position{seam + width, pole},
-		position{seam, pole}))
+	closed = append(closed,
+		position{seam + width, start.y}, position{seam + width, pole}, position{seam, pole})
+	return slices.Compact(closed)
 }
 
 // longitudeDelta returns the signed eastward distance from a to b along the shorter path.

@@ -45,8 +45,8 @@ func (e *edgeIndex) reset(rings []outline) {
 	boxes := slices.Grow(e.storage[:0], 2*n+64)
 	e.storage = boxes
 	for i := range n {
-		boxes = append(boxes,
-			plane.EmptyBox.Add(e.points[i*edgesPerRun:min(i*edgesPerRun+edgesPerRun+1, len(e.points))]...))
+		end := min(i*edgesPerRun+edgesPerRun+1, len(e.points))
+		boxes = append(boxes, plane.EmptyBox.Add(e.points[i*edgesPerRun:end]...))
 	}
 	e.boxes = append(e.boxes[:0], boxes)
 	for below := boxes; len(below) > 1; {

@@ -31,17 +31,23 @@ var koreanBelts = map[int]struct {
 	bessel           bool
 	lon, east, north float64
 }{
-	2096: {true, 129, 200_000, 500_000}, 2097: {true, 127, 200_000, 500_000},
+	2096: {true, 129, 200_000, 500_000},
+	2097: {true, 127, 200_000, 500_000},
 	2098: {true, 125, 200_000, 500_000},
-	5173: {true, 125 + modifiedBeltOffset, 200_000, 500_000}, 5174: {true, 127 + modifiedBeltOffset,
-		200_000, 500_000}, 5175: {true, 127 + modifiedBeltOffset, 200_000, 550_000},
+	5173: {true, 125 + modifiedBeltOffset, 200_000, 500_000},
+	5174: {true, 127 + modifiedBeltOffset, 200_000, 500_000},
+	5175: {true, 127 + modifiedBeltOffset, 200_000, 550_000},
 	5176: {true, 129 + modifiedBeltOffset, 200_000, 500_000},
 	5177: {true, 131 + modifiedBeltOffset, 200_000, 500_000},
-	5180: {false, 125, 200_000, 500_000}, 5181: {false, 127, 200_000, 500_000},
+	5180: {false, 125, 200_000, 500_000},
+	5181: {false, 127, 200_000, 500_000},
 	5182: {false, 127, 200_000, 550_000},
-	5183: {false, 129, 200_000, 500_000}, 5184: {false, 131, 200_000, 500_000},
-	5185: {false, 125, 200_000, 600_000}, 5186: {false, 127, 200_000, 600_000},
-	5187: {false, 129, 200_000, 600_000}, 5188: {false, 131, 200_000, 600_000},
+	5183: {false, 129, 200_000, 500_000},
+	5184: {false, 131, 200_000, 500_000},
+	5185: {false, 125, 200_000, 600_000},
+	5186: {false, 127, 200_000, 600_000},
+	5187: {false, 129, 200_000, 600_000},
+	5188: {false, 131, 200_000, 600_000},
 }
 
 // modifiedBeltOffset is how far east the central meridian of a "modified" belt is shifted: 10.405
@@ -69,23 +75,29 @@ func ParseCRS(text string) (*System, error) {
 
 func systemByEPSGCode(code int) (*System, error) {
 	belt, korean := koreanBelts[code]
-	switch zone := code % 100; {
+	beltOrigin := origin{
+		lon: belt.lon * degree, lat: 38 * degree, scale: 1, east: belt.east, north: belt.north,
+	}
+	// A UTM code is a series followed by a two-digit zone. The series are 326 and 327 for the
+	// northern and southern hemisphere of WGS 84, 258 for ETRS89, and 269 for NAD83.
+	series, zone := code/100, code%100
+	isUTM := slices.Contains([]int{326, 327, 258, 269}, series) && zone >= 1 && zone <= 60
+	switch {
 	case slices.Contains(geographicCodes, code):
 		return &System{}, nil
 	case code == 3857 || code == 900913:
 		return &System{inverse: inverseWebMercator}, nil
 	case korean && belt.bessel:
-		return koreanSystem(bessel, origin{belt.lon * degree, 38 * degree, 1, belt.east, belt.north}), nil
+		return koreanSystem(bessel, beltOrigin), nil
 	case korean:
-		return koreanSystem(grs80, origin{belt.lon * degree, 38 * degree, 1, belt.east, belt.north}), nil
+		return koreanSystem(grs80, beltOrigin), nil
 	case code == 5178:
 		return koreanSystem(bessel, unifiedOrigin), nil
 	case code == 5179:
 		return koreanSystem(grs80, unifiedOrigin), nil
-	case (code/100 == 326 || code/100 == 327 || code/100 == 258 || code/100 == 269) && zone >= 1 &&
-		zone <= 60: // UTM of WGS 84, ETRS89 and NAD83
+	case isUTM:
 		o := origin{lon: float64(6*zone-183) * degree, scale: 0.9996, east: 500_000}
-		if code/100 == 327 {
+		if series == 327 {
 			o.north = 10_000_000
 		}
 		return &System{inverse: inverseTransverseMercator(grs80, o)}, nil
@@ -95,7 +107,9 @@ func systemByEPSGCode(code int) (*System, error) {
 }
 
 // unifiedOrigin is the origin of the Unified Coordinate System, which covers all of Korea.
-var unifiedOrigin = origin{127.5 * degree, 38 * degree, 0.9996, 1_000_000, 2_000_000}
+var unifiedOrigin = origin{
+	lon: 127.5 * degree, lat: 38 * degree, scale: 0.9996, east: 1_000_000, north: 2_000_000,
+}
 
 func koreanSystem(e ellipsoid, o origin) *System {
 	return &System{inverse: inverseTransverseMercator(e, o), isKorean1985: e == bessel}

@@ -60,7 +60,7 @@ func columnsOf(regionFeatures []regionFeature) columns {
 	}
 	for _, name := range names {
 		switch {
-		case 2*uses[name] <= len(regionFeatures):
+		case 2*uses[name] <= len(regionFeatures): // too few features have it
 		case c.isRowCounter(name):
 			delete(c.byLower, strings.ToLower(name))
 		case !meansStyle(name) && !c.hasColors(name) && !c.isConstant(name):
@@ -116,7 +116,7 @@ func (c columns) guessLayers(o Options) []layerKey {
 	if name == "" || c.isConstant(name) {
 		name = c.guessName()
 	}
-	finest, level := layerKey{"neighbourhood", o.ID, name}, 1
+	finest, level := layerKey{layer: "neighbourhood", id: o.ID, name: name}, 1 // level indexes knownLevels
 	if o.ID == "" {
 		finest, level = c.guessFinest(name)
 	}
@@ -241,12 +241,16 @@ func (c columns) isRowCounter(name string) bool {
 		return meansRowCounter(name) && 2*c.countMatching(name, isInteger) > len(c.regionFeatures)
 	}
 	// GeoPandas writes its zero-based row index as the id, and ArcGIS copies OBJECTID to it.
-	return c.countsFrom(name, 0) || !slices.ContainsFunc(c.regionFeatures, func(s regionFeature) bool {
+	if c.countsFrom(name, 0) {
+		return true
+	}
+	isRealID := func(s regionFeature) bool {
 		id := propertyText(s.fields, name)
 		return !isInteger(id) || !slices.ContainsFunc(s.fields, func(f field) bool {
 			return textOf(f.value) == id && meansRowCounter(f.name)
 		})
-	})
+	}
+	return !slices.ContainsFunc(c.regionFeatures, isRealID)
 }
 
 // countsFrom reports whether a property's values are consecutive integers that start with the given
@@ -292,8 +296,8 @@ func (c columns) guessName() (best string) {
 	for _, name := range c.candidates {
 		texts, distinct := 0, map[string]bool{}
 		for _, s := range c.regionFeatures {
-			if v := propertyText(s.fields, name); isText(v) &&
-				strings.HasPrefix(rawProperty(s.fields, name), `"`) {
+			v := propertyText(s.fields, name)
+			if isText(v) && strings.HasPrefix(rawProperty(s.fields, name), `"`) {
 				texts++
 				distinct[v] = true
 			}

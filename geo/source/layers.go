@@ -66,9 +66,8 @@ func (o Options) Levels() (levels []Level, err error) {
 			}
 			l.Name = keys[0].layer
 		}
-		if l.Name == "" || slices.ContainsFunc(levels, func(other Level) bool {
-			return other.Name == l.Name
-		}) {
+		isDuplicate := slices.ContainsFunc(levels, func(other Level) bool { return other.Name == l.Name })
+		if l.Name == "" || isDuplicate {
 			return nil, fmt.Errorf("source: layers: %q: each layer needs a unique name, "+
 				"such as neighbourhood,district", o.Layers)
 		}
@@ -103,9 +102,8 @@ var layerWords = map[string]string{
 
 // LayerOf returns the layer that the name of a file or TopoJSON object suggests, or "".
 func LayerOf(name string) string {
-	for word := range strings.FieldsFuncSeq(strings.ToLower(name), func(c rune) bool {
-		return !unicode.IsLetter(c)
-	}) {
+	isSeparator := func(c rune) bool { return !unicode.IsLetter(c) }
+	for word := range strings.FieldsFuncSeq(strings.ToLower(name), isSeparator) {
 		for layer, words := range layerWords {
 			if slices.Contains(strings.Fields(words), word) {
 				return layer

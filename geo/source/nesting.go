@@ -54,8 +54,8 @@ func (r *reader) dropMisplacedHoles(f *feature, rings []outline) {
 // reportDroppedHole reports a dropped hole with its area, because that land changes its owner.
 func (r *reader) reportDroppedHole(f *feature, kind string, hole *outline, detail string) {
 	finding := f.finding(kind, &hole.points[0], detail)
-	finding.Area = int64(
-		hole.size * plane.UnitMeters * plane.UnitMeters * plane.LonScale(float64(hole.box.Middle().Y)))
+	lonScale := plane.LonScale(float64(hole.box.Middle().Y))
+	finding.Area = int64(hole.size * plane.UnitMeters * plane.UnitMeters * lonScale)
 	r.report.Add(finding)
 }
 
@@ -64,10 +64,10 @@ func (r *reader) reportDroppedHole(f *feature, kind string, hole *outline, detai
 func (r *reader) convertHolesToIslands(f *feature, rings []outline, shells map[int][]int) {
 	for i := range rings {
 		o := &rings[i]
-		if !o.hole || shells[o.polygon] == nil ||
-			slices.ContainsFunc(shells[o.polygon], func(shell int) bool {
-				return r.edges.isInside(o, &rings[shell]) || r.edges.isInside(&rings[shell], o)
-			}) {
+		isNested := func(shell int) bool {
+			return r.edges.isInside(o, &rings[shell]) || r.edges.isInside(&rings[shell], o)
+		}
+		if !o.hole || shells[o.polygon] == nil || slices.ContainsFunc(shells[o.polygon], isNested) {
 			continue
 		}
 		// The new polygon gets a negative number, which no existing polygon has.
@@ -99,7 +99,8 @@ func (e *edgeIndex) forEachNestedRing(rings []outline, visit func(inner, outer i
 		}
 		for _, k := range active {
 			outer := &rings[k]
-			relevant := (o.polygon == outer.polygon) == o.hole && (outer.hole || !o.hole)
+			samePolygon := o.polygon == outer.polygon
+			relevant := o.hole && outer.hole && samePolygon || !o.hole && !samePolygon
 			fits := outer.size > o.size && outer.box.Contains(o.box.Min) && outer.box.Contains(o.box.Max)
 			if relevant && fits && e.isInside(o, outer) {
 				visit(i, k)

@@ -105,9 +105,8 @@ func inverseWebMercator(x, y float64) (lon, lat float64) {
 // National Geographic Information Institute (EPSG:5189).
 func shiftKorean1985(lon, lat float64) (float64, float64) {
 	const arcsecond = degree / 3600
-	pivot, translation := [3]float64{-3159521.31, 4068151.32, 3748113.85}, [3]float64{
-		-145.907, 505.034, 685.756,
-	}
+	pivot := [3]float64{-3159521.31, 4068151.32, 3748113.85}
+	translation := [3]float64{-145.907, 505.034, 685.756}
 	rx, ry, rz, scale := -1.162*arcsecond, 2.347*arcsecond, 1.592*arcsecond, 1+6.342e-6
 	p := bessel.toGeocentric(lon, lat)
 	for i := range p {
@@ -136,6 +135,7 @@ func (e ellipsoid) fromGeocentric(p [3]float64) (lon, lat float64) {
 	axisDistance, polarRadius := math.Hypot(p[0], p[1]), e.radius*(1-e.flattening)
 	secondE2 := e.eccentricitySquared() / (1 - e.eccentricitySquared())
 	sin, cos := math.Sincos(math.Atan2(p[2]*e.radius, axisDistance*polarRadius))
-	return math.Atan2(p[1], p[0]), math.Atan2(p[2]+secondE2*polarRadius*sin*sin*sin,
+	lat = math.Atan2(p[2]+secondE2*polarRadius*sin*sin*sin,
 		axisDistance-e.eccentricitySquared()*e.radius*cos*cos*cos)
+	return math.Atan2(p[1], p[0]), lat
 }

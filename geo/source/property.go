@@ -132,16 +132,15 @@ func isOtherOSMArea(fields []field) bool {
 			return propertyText(fields, name) != ""
 		})
 	}
-	return has(
-		"amenity barrier highway landuse leisure man_made natural power railway shop waterway") &&
-		!has("admin_level boundary place")
+	const areaTags = "amenity barrier highway landuse leisure man_made natural power railway shop waterway"
+	return has(areaTags) && !has("admin_level boundary place")
 }
 
 // isLabel reports whether a point has a name, like a shop, a bus stop or a town's label, and is not
 // marked as a building.
 func isLabel(fields []field) bool {
-	if buildingTag := propertyText(fields, "building"); buildingTag != "" && buildingTag != "no" ||
-		propertyText(fields, "weight") != "" {
+	buildingTag := propertyText(fields, "building")
+	if buildingTag != "" && buildingTag != "no" || propertyText(fields, "weight") != "" {
 		return false
 	}
 	return slices.ContainsFunc(fields, func(f field) bool {

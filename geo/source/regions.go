@@ -105,7 +105,7 @@ func (r *reader) reconcileParents(level int, idsAreNames bool) {
 	for i := range r.regionFeatures {
 		s := &r.regionFeatures[i]
 		switch place := &s.places[level]; {
-		case place.ID == "":
+		case place.ID == "": // the feature has no place at this level
 		case !ambiguous[place.ID]:
 			place.Name = first[place.ID][0].Name
 		case idsAreNames && s.places[level+1].ID != "":
