@@ -54,15 +54,15 @@ func start(t *testing.T, dir string) geo {
 }
 
 // publish uploads a file, waits until its run ends in the state want, and returns the version.
-func (g geo) publish(query, file string, want archive.State, headers ...string) (version string) {
+func (g geo) publish(query, file string, wantState archive.State, headers ...string) (version string) {
 	g.T.Helper()
 	run := servetest.Decode[archive.Run](g.Post("/datasets?"+query, file, headers...).Want(202))
 	testwait.Eventually(g.T, "the run ends", func() bool {
 		run = servetest.Decode[archive.Run](g.Get("/runs/" + run.ID).Want(200))
 		return run.State != archive.Running
 	})
-	if run.State != want {
-		g.T.Fatalf("run %+v, want the state %s", run, want)
+	if run.State != wantState {
+		g.T.Fatalf("run %+v, want the state %s", run, wantState)
 	}
 	return run.Version
 }

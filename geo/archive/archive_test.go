@@ -91,8 +91,8 @@ func openArchive(t *testing.T, dir string, configure ...func(*Config)) *Archive 
 			return time.Now().UTC()
 		},
 	}
-	for _, s := range configure {
-		s(&c)
+	for _, apply := range configure {
+		apply(&c)
 	}
 	a, err := Open(c)
 	testcheck.NoError(t, err)
@@ -265,11 +265,11 @@ func TestRunProgressFailureAndPruning(t *testing.T) {
 		a.Build = func(context.Context, io.Reader, Options, func(string, float64)) (*dataset.Dataset, error) {
 			panic("oh")
 		}
-		bug := buildAndActivate(t, a, "?", Options{})
+		panicked := buildAndActivate(t, a, "?", Options{})
 		a.Build = buildStrips
-		bad := buildAndActivate(t, a, "?", Options{})
-		if bug.State != Failed || !strings.Contains(bug.Error, "oh") || bad.State != Failed || bad.Stage != "read" {
-			t.Errorf("runs = %+v and %+v; want one failed by the panic, and one failed in the stage read", bug, bad)
+		invalid := buildAndActivate(t, a, "?", Options{})
+		if panicked.State != Failed || !strings.Contains(panicked.Error, "oh") || invalid.State != Failed || invalid.Stage != "read" {
+			t.Errorf("runs = %+v and %+v; want one failed by the panic, and one failed in the stage read", panicked, invalid)
 		}
 		a.mu.Lock()
 		for range maxRuns {

@@ -36,15 +36,15 @@ func TestDamagedDatasetIsNeverServed(t *testing.T) {
 		a := openArchive(t, dir)
 		past := buildAndActivate(t, a, "a 가동 100\n", Options{ValidFrom: "1999-01-01"}).Version
 		present := buildAndActivate(t, a, "a 가동 101\n", Options{}).Version
-		other := buildAndActivate(t, a, "a 가동 102\n", Options{Activate: true}).Version
-		testcheck.NoError(t, a.Rollback(other))
+		inactive := buildAndActivate(t, a, "a 가동 102\n", Options{Activate: true}).Version
+		testcheck.NoError(t, a.Rollback(inactive))
 		testcheck.NoError(t, a.Close())
 
 		// Damage while the archive is open.
 		a = openArchive(t, dir)
-		flipBit(t, a.path(other))
-		if err := a.Activate(other, true); !errors.Is(err, dataset.ErrDamaged) ||
-			a.Damaged()[other+datasetSuffix] == "" {
+		flipBit(t, a.path(inactive))
+		if err := a.Activate(inactive, true); !errors.Is(err, dataset.ErrDamaged) ||
+			a.Damaged()[inactive+datasetSuffix] == "" {
 			t.Errorf("Activate of a damaged version = %v, Damaged = %v; want ErrDamaged and the file listed", err, a.Damaged())
 		}
 		flipBit(t, a.path(past))

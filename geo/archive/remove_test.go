@@ -19,21 +19,21 @@ func TestWithdrawAndDelete(t *testing.T) {
 		first := buildAndActivate(t, a, "a 가동 100\n", Options{ValidFrom: "1998-01-01"}).Version
 		second := buildAndActivate(t, a, "a 나동 100\n", Options{ValidFrom: "1999-01-01"}).Version
 		future := buildAndActivate(t, a, "a 다동 100\n", Options{ValidFrom: "2000-06-01"}).Version
-		want := func(now, later string) {
+		wantNowAndLater := func(now, later string) {
 			t.Helper()
 			wantActive(t, a, "", now)
 			wantActive(t, a, "2000-06-01", later)
 		}
 		wantError(t, a.Delete(second), ErrTimeline)
 		testcheck.NoError(t, a.Withdraw(second))
-		want(first, future)
+		wantNowAndLater(first, future)
 		wantError(t, a.Withdraw(second), ErrTimeline)
 		wantError(t, a.Withdraw(first), ErrTimeline) // no dataset would be active today
 		testcheck.NoError(t, a.Rollback(second))
-		want(second, future)
+		wantNowAndLater(second, future)
 
 		testcheck.NoError(t, a.Withdraw(future))
-		want(second, second)
+		wantNowAndLater(second, second)
 		testcheck.NoError(t, a.Delete(future))
 		wantError(t, a.Rollback(future), ErrRollback)
 		wantError(t, a.Delete(future), ErrNotFound)
@@ -46,7 +46,7 @@ func TestWithdrawAndDelete(t *testing.T) {
 		}
 		testcheck.NoError(t, a.Close())
 		a = openArchive(t, dir)
-		want(second, second)
+		wantNowAndLater(second, second)
 		if _, err := os.Stat(a.path(future)); err == nil || len(a.Versions()) != 2 || len(a.Damaged()) > 0 {
 			t.Errorf("Versions = %+v, Damaged = %v, Stat = %v; want two versions, no damage and no file", a.Versions(), a.Damaged(), err)
 		}
@@ -57,6 +57,6 @@ func TestWithdrawAndDelete(t *testing.T) {
 		testcheck.NoError(t, a.Close())
 		flipBit(t, filepath.Join(dir, timelineName))
 		a = openArchive(t, dir)
-		want(second, second) // the backup of the timeline has no deleted version either
+		wantNowAndLater(second, second) // the backup of the timeline has no deleted version either
 	})
 }

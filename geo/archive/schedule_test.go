@@ -64,7 +64,7 @@ func TestScheduleBuildsNewestFile(t *testing.T) {
 		}
 		// want checks the number of runs, and the most recent run.
 		var a *Archive
-		want := func(runs int, state State, unchanged bool, file string) Run {
+		wantRuns := func(runs int, state State, unchanged bool, file string) Run {
 			t.Helper()
 			synctest.Wait()
 			all := a.Runs()
@@ -79,18 +79,18 @@ func TestScheduleBuildsNewestFile(t *testing.T) {
 		writeSource("new.txt", "a 가동 101\n", 0)
 		writeSource(".hidden", "?", -time.Hour)
 		a = openArchive(t, dir, daily)
-		first := want(1, Done, false, "new.txt") // the first run starts immediately
+		first := wantRuns(1, Done, false, "new.txt") // the first run starts immediately
 		wantActive(t, a, "", first.Version)
 		time.Sleep(4*time.Hour - time.Second)
-		want(1, Done, false, "new.txt")
+		wantRuns(1, Done, false, "new.txt")
 		time.Sleep(time.Second)
-		if r := want(2, Done, true, "new.txt"); r.Version != first.Version {
+		if r := wantRuns(2, Done, true, "new.txt"); r.Version != first.Version {
 			t.Errorf("unchanged run = %+v, want version %s", r, first.Version)
 		}
 		wantNoUploads(t, a)
 		writeSource("old.txt", "a 가동 102\n", 0)
 		time.Sleep(24 * time.Hour)
-		second := want(3, Done, false, "old.txt")
+		second := wantRuns(3, Done, false, "old.txt")
 		if e := wantActive(t, a, "", second.Version); e.From != "2000-01-02" {
 			t.Errorf("the second version is active from %s, want 2000-01-02", e.From)
 		}
@@ -98,11 +98,11 @@ func TestScheduleBuildsNewestFile(t *testing.T) {
 		writeSource("old.txt", "a 가동 999\n", 0)
 		time.Sleep(30 * 24 * time.Hour)
 		a = openArchive(t, dir, daily) // one run makes up for all missed days
-		want(4, Refused, false, "old.txt")
+		wantRuns(4, Refused, false, "old.txt")
 		wantActive(t, a, "", second.Version)
 		testcheck.NoError(t, os.RemoveAll(source))
 		time.Sleep(24 * time.Hour)
-		if r := want(5, Failed, false, ""); !strings.Contains(r.Error, source) {
+		if r := wantRuns(5, Failed, false, ""); !strings.Contains(r.Error, source) {
 			t.Errorf("run = %+v, want an error that names the missing directory", r)
 		}
 		wantActive(t, a, "", second.Version)

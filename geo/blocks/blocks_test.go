@@ -147,7 +147,7 @@ func (o town) walkableNeighbors(a *plane.Arrangement) [][]int32 {
 }
 
 func TestBlocksAreWalkable(t *testing.T) {
-	caught := 0
+	controlFailures := 0
 	for seed := range uint64(testsize.Fewer(150)) {
 		sample := randomTown(t, rand.New(rand.NewPCG(seed, 1)))
 		divided, _, err := Divide(sample.Coverage, sample.barriers, sample.buildings, Options{People: 100})
@@ -160,11 +160,11 @@ func TestBlocksAreWalkable(t *testing.T) {
 		// As a control, blocks that were built without the barriers must often fail the check.
 		if unrestricted, _, err := Divide(sample.Coverage, nil, sample.buildings,
 			Options{People: 100}); err != nil || sample.findUnreachable(t, unrestricted) != "" {
-			caught++
+			controlFailures++
 		}
 	}
-	if caught < testsize.Fewer(50) {
-		t.Errorf("the control failed for only %d towns, want at least a third of them", caught)
+	if controlFailures < testsize.Fewer(50) {
+		t.Errorf("the control failed for only %d towns, want at least a third of them", controlFailures)
 	}
 }
 

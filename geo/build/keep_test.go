@@ -124,7 +124,7 @@ func idsAlongStrips(d *dataset.Dataset) string {
 
 func TestKeepIDs(t *testing.T) {
 	// The released versions numbered regions with the same name in the order of the file.
-	released := strip(0, 4, `"id":"North-2","name":"North"`) + strip(4, 8, `"id":"North","name":"North"`)
+	legacyIDs := strip(0, 4, `"id":"North-2","name":"North"`) + strip(4, 8, `"id":"North","name":"North"`)
 	ward := func(west, east, number int) string {
 		return strip(west, east, fmt.Sprintf(`"Ward_No":%d,"Zone_Name":"North"`, number))
 	}
@@ -140,14 +140,14 @@ func TestKeepIDs(t *testing.T) {
 		taken   int
 	}{
 		{name: "same file", files: []string{wards, wards}, want: "1 2"},
-		{name: "another column", files: []string{released, wards}, want: "North-2 North", kept: 2},
-		{name: "third upload", files: []string{released, wards, wards}, want: "North-2 North", kept: 2},
-		{name: "explicit id", files: []string{released, wards},
+		{name: "another column", files: []string{legacyIDs, wards}, want: "North-2 North", kept: 2},
+		{name: "third upload", files: []string{legacyIDs, wards, wards}, want: "North-2 North", kept: 2},
+		{name: "explicit id", files: []string{legacyIDs, wards},
 			options: source.Options{ID: "Ward_No"}, want: "1 2"},
 		{name: "explicit layers", files: []string{wards, ward(0, 4, 2) + ward(4, 8, 1)},
 			options: source.Options{Layers: "neighbourhood=Ward_No"}, want: "2 1"},
 		{name: "explicit id with duplicates", files: []string{
-			released, named(0, 4, "North") + named(4, 8, "North"),
+			legacyIDs, named(0, 4, "North") + named(4, 8, "North"),
 		},
 			options: source.Options{ID: "name"}, want: "North-2 North", kept: 2},
 		{name: "renumbered", files: []string{wards, ward(0, 4, 2) + ward(4, 8, 3) + ward(8, 12, 1)},
@@ -155,7 +155,7 @@ func TestKeepIDs(t *testing.T) {
 		{name: "renumbered in another column", want: "1 2 1~s000478", kept: 2, taken: 1, files: []string{wards,
 			strings.ReplaceAll(ward(0, 4, 2)+ward(4, 8, 3)+ward(8, 12, 1), "Ward_No", "code")}},
 		{name: "new code after a carry-over", want: "North-2 9", kept: 1,
-			files: []string{released, wards, ward(0, 4, 1) + ward(4, 8, 9)}},
+			files: []string{legacyIDs, wards, ward(0, 4, 1) + ward(4, 8, 9)}},
 		{name: "a new code is a kept ID", want: "7 8 7~s000478", kept: 2, taken: 1, files: []string{
 			strip(0, 4, `"code":7`) + strip(4, 8, `"code":8`), wards, wards + ward(8, 12, 7)}},
 		{name: "a far larger region owns a shared ID", want: "36 36~s000478 40", files: []string{
@@ -168,7 +168,7 @@ func TestKeepIDs(t *testing.T) {
 		{name: "renamed without a key", files: []string{named(0, 4, "A"), named(0, 4, "B")}, want: "A", kept: 1},
 		{name: "an unrelated region with a similar box", want: "B",
 			files: []string{named(0, 26, "A"), named(1, 26, "B")}},
-		{name: "redrawn after a carry-over", want: "North-2 North", kept: 2, files: []string{released, wards,
+		{name: "redrawn after a carry-over", want: "North-2 North", kept: 2, files: []string{legacyIDs, wards,
 			strip(0, 5, `"Ward_No":1`) + strip(5, 8, `"Ward_No":2`)}},
 		{name: "an unrelated region with a similar area", want: "B",
 			files: []string{named(0, 26, "A"), named(2, 26, "B")}},

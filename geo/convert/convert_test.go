@@ -77,7 +77,7 @@ var (
 	island = []float64{9, 9, 9, 10, 10, 10, 9, 9}
 )
 
-const village = `{"type":"Feature","properties":{"NAME":"새빛동","NO":1},"geometry":{"type":"MultiPolygon","coordinates":` +
+const villageGeoJSON = `{"type":"Feature","properties":{"NAME":"새빛동","NO":1},"geometry":{"type":"MultiPolygon","coordinates":` +
 	`[[[[0,0],[4,0],[4,4],[0,4],[0,0]],[[1,1],[1,2],[2,2],[2,1],[1,1]]],[[[9,9],[10,10],[9,10],[9,9]]]]}}` + "\n"
 
 func read(f convert.File, err error) (string, error) {
@@ -107,8 +107,8 @@ func TestShapefile(t *testing.T) {
 			"A.DBF": {Data: dbfFile("새빛동")},
 			"a.prj": {Data: []byte("EPSG:5186\n")},
 		}, "a.SHP", charset.Encoding{})
-		if got, err := read(f, err); got != village || err != nil || f.CRS != "EPSG:5186" {
-			t.Errorf("Shapefile of type %d: error %v, CRS %q, got\n%s, want\n%s", kind, err, f.CRS, got, village)
+		if got, err := read(f, err); got != villageGeoJSON || err != nil || f.CRS != "EPSG:5186" {
+			t.Errorf("Shapefile of type %d: error %v, CRS %q, got\n%s, want\n%s", kind, err, f.CRS, got, villageGeoJSON)
 		}
 	}
 }
@@ -147,14 +147,14 @@ func TestArchive(t *testing.T) {
 	for name, archive := range map[string]io.Reader{
 		"a shapefile in a folder": zipFile("x/", "", "x/읍면동.shp", shp, "x/읍면동.dbf", dbf, "x/읍면동.prj",
 			"", "__MACOSX/x/._읍면동.shp", "x", "readme.json", "{}"),
-		"GeoJSON": zipFile("borders.geojson", village, "README.txt", "x", "codes.csv", "x"),
+		"GeoJSON": zipFile("borders.geojson", villageGeoJSON, "README.txt", "x", "codes.csv", "x"),
 	} {
-		if got, err := readArchive(archive); got != village || err != nil {
+		if got, err := readArchive(archive); got != villageGeoJSON || err != nil {
 			t.Errorf("%s: Archive returned %v and\n%s, want the village", name, err, got)
 		}
 	}
 	two, err := readArchive(zipFile("a.shp", shp, "a.dbf", dbf, "b.shp", shp, "b.dbf", dbf))
-	if two != village+village || err != nil {
+	if two != villageGeoJSON+villageGeoJSON || err != nil {
 		t.Errorf("Archive with two shapefiles returned %v and\n%s, want the village twice", err, two)
 	}
 	for want, archive := range map[string]io.Reader{
@@ -185,7 +185,7 @@ func TestDamagedShapefileDoesNotPanic(t *testing.T) {
 }
 
 func TestTable(t *testing.T) {
-	want := strings.Replace(village, `"NO":1`, `"NO":"1"`, 1)
+	want := strings.Replace(villageGeoJSON, `"NO":1`, `"NO":"1"`, 1)
 	const wkt = "MULTIPOLYGON Z (((0 0 5, 4 0 5, 4 4 5, 0 4 5, 0 0 5), (1 1, 1 2, 2 2, 2 1, 1 1)), ((9 9, 10 10, 9 10, 9 9)))"
 	for name, text := range map[string]string{
 		"commas":   "NAME,NO,geom\n새빛동,1,\"" + wkt + "\"\n",

@@ -189,8 +189,8 @@ func TestCheckBordersFindsDefects(t *testing.T) {
 		return parsedFeature{ID: id, shapes: [][][]plane.Point{{append(ring, ring[0])}}}
 	}
 	for name, c := range map[string]struct {
-		regions []parsedFeature
-		bad     bool
+		regions      []parsedFeature
+		wantProblems bool
 	}{
 		"neighbours": {[]parsedFeature{square("a", 0, 0), square("b", 100, 0)}, false},
 		"a junction": {[]parsedFeature{square("a", 0, 0), square("b", 100, 0, plane.Point{X: 100, Y: 50})}, false},
@@ -202,8 +202,8 @@ func TestCheckBordersFindsDefects(t *testing.T) {
 		}, true},
 		"a crossing": {[]parsedFeature{square("a", 0, 0, plane.Point{X: 150, Y: 50})}, true},
 	} {
-		if b := checkBorders(c.regions); len(b.problems) > 0 != c.bad {
-			t.Errorf("%s: checkBorders found %q; want problems: %t", name, b.problems, c.bad)
+		if b := checkBorders(c.regions); len(b.problems) > 0 != c.wantProblems {
+			t.Errorf("%s: checkBorders found %q; want problems: %t", name, b.problems, c.wantProblems)
 		}
 	}
 }

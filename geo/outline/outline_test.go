@@ -44,7 +44,7 @@ func checkTopology(faces []face, arcs []plane.Arc) error {
 
 func TestSimplificationPreservesTopology(t *testing.T) {
 	cases := testsize.Fewer(100)
-	removed, caught := 0, 0
+	removed, controlFailures := 0, 0
 	for seed := range uint64(cases) {
 		arcs := randomArcs(rand.New(rand.NewPCG(seed, 1)))
 		zooms, faces := outline.Zooms(arcs), facesOf(arcs)
@@ -67,11 +67,11 @@ func TestSimplificationPreservesTopology(t *testing.T) {
 		}
 		// As a control, removing all interior points must usually break the topology.
 		if checkTopology(faces, arcsAtZoom(arcs, zooms, 0)) != nil {
-			caught++
+			controlFailures++
 		}
 	}
-	if removed < 10*cases || caught < cases/2 {
-		t.Errorf("removed %d points, and the control failed in %d of %d cases; want at least 10 points per case and half of the cases", removed, caught, cases)
+	if removed < 10*cases || controlFailures < cases/2 {
+		t.Errorf("removed %d points, and the control failed in %d of %d cases; want at least 10 points per case and half of the cases", removed, controlFailures, cases)
 	}
 }
 
