@@ -31,7 +31,7 @@ type publisher struct {
 }
 
 const (
-	maxKnown  = 10    // geo deletes old datasets
+	maxKnown  = 10    // use only recent datasets, because geo deletes old ones
 	firstName = "새빛동" // the original name of r0001
 )
 
@@ -143,7 +143,7 @@ func TestKilled(t *testing.T) {
 			for p.publishOne(t, rng) {
 			}
 		}()
-		// A random delay, not a wait for an event.
+		// This sleep does not wait for an event. It chooses a random moment for the kill.
 		<-time.After(time.Duration(timing.IntN(200)) * time.Millisecond)
 		p.Kill()
 		<-killed

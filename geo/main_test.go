@@ -53,7 +53,8 @@ func start(t *testing.T, dir string) geo {
 	return geo{servetest.Serve(t, servetest.Record(t, "geo", newHandler(t, dir, nil)))}
 }
 
-// publish uploads a file, waits until its run ends in the state want, and returns the version.
+// publish uploads a file, waits until its run ends, and returns the version. It fails the test
+// unless the run ends in wantState.
 func (g geo) publish(query, file string, wantState archive.State, headers ...string) (version string) {
 	g.T.Helper()
 	run := servetest.Decode[archive.Run](g.Post("/datasets?"+query, file, headers...).Want(202))
@@ -74,7 +75,8 @@ type step struct {
 	want   string
 }
 
-// check runs steps, after replacing VERSION in them with version.
+// check sends the request of each step, and checks the response. It replaces VERSION in the steps
+// with the given version.
 func (g geo) check(version string, steps []step) {
 	g.T.Helper()
 	fill := strings.NewReplacer("VERSION", version).Replace
@@ -90,8 +92,8 @@ func demoFile(t testing.TB, o demo.Options) string {
 	return file.String()
 }
 
-// firstEdition has three adjacent squares, and a fourth north of the first. In secondEdition, b is
-// renamed and absorbs c.
+// firstEdition has the squares a, b and c from west to east, and d north of a. In secondEdition, b
+// is renamed and absorbs c.
 const (
 	firstEdition = `{"type":"Feature","properties":{"id":"a","name":"역삼동","district":"강남구","province":"서울특별시","people":7},"geometry":{"type":"Polygon","coordinates":[[[127,37],[127.1,37],[127.1,37.1],[127,37.1],[127,37]]]}}
 {"type":"Feature","properties":{"id":"b","name":"삼성동","district":"강남구","province":"서울특별시"},"geometry":{"type":"Polygon","coordinates":[[[127.1,37],[127.2,37],[127.2,37.1],[127.1,37.1],[127.1,37]]]}}
@@ -316,8 +318,8 @@ var querySteps = []step{
 }
 
 // TestStoredDataOfEarlierRelease checks that an earlier release's data directory produces the same
-// responses as it did then. It has two editions of a small country with defects, the first with
-// blocks, and one dataset that is not in the timeline.
+// responses as it did then. The directory has two editions of a small country with defects, of
+// which the first has blocks. It also has one dataset that is not in the timeline.
 func TestStoredDataOfEarlierRelease(t *testing.T) {
 	g := start(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz"))
 	g.check("", []step{
@@ -344,7 +346,8 @@ func TestStoredDataOfEarlierRelease(t *testing.T) {
 	}
 }
 
-// The data of 69627d4 has one dataset, whose report also lists the repaired land.
+// The data directory that commit 69627d4 wrote has one dataset, whose report also lists the
+// repaired land.
 func TestStoredRepairs(t *testing.T) {
 	g := start(t, servetest.Stored(t, "testdata/69627d4.tar.gz"))
 	g.check("46cdba80a0e5", []step{

@@ -38,7 +38,8 @@ func startLimited(t *testing.T) (p *servetest.Process, version string) {
 	return p, geo{p.Client(t)}.publish("valid_from=2026-01-01&activate=true", firstEdition, archive.Done)
 }
 
-// compressRepeated returns a small gzip file that expands to prefix and then many copies of unit.
+// compressRepeated returns a small gzip file that expands to the prefix, followed by sizeMiB of
+// copies of the unit.
 func compressRepeated(prefix, unit string, sizeMiB int) string {
 	compress := func(text string) string {
 		var member bytes.Buffer

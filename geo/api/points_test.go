@@ -48,8 +48,8 @@ func TestTypicalBatchesUseFastParser(t *testing.T) {
 	})
 }
 
-// TestFastParserMatchesSlowParser mutates a valid body. If the fast parser accepts the result, the
-// slow parser must return the same.
+// TestFastParserMatchesSlowParser changes random bytes of a valid body. If the fast parser accepts
+// the result, the slow parser must return the same points and options.
 func TestFastParserMatchesSlowParser(t *testing.T) {
 	const text = `{"points":[[127.1,37.5],[-0.25,10],[0,-90]],"layers":["a"],"at":""}`
 	accepted := 0
@@ -108,6 +108,7 @@ func TestInvalidPointsAreExplained(t *testing.T) {
 	}
 }
 
+// tooMany repeats a text once more than maxBatchPoints allows.
 func tooMany(text, separator string) string {
 	return strings.Repeat(text+separator, maxBatchPoints) + text
 }

@@ -41,7 +41,7 @@ func TestTilesAreBounded(t *testing.T) {
 	for x := range 3 * maxTileCacheBytes / size {
 		k := tileKey{version: "v", layer: allLayers, z: 10, x: x}
 		cache.put(k, make([]byte, size))
-		cache.put(k, nil) // another request encoded it too
+		cache.put(k, nil) // A second put, as from a concurrent request, must not replace the tile.
 		if tile, ok := cache.get(k); !ok || len(tile) != size {
 			t.Fatalf("get after put did not return tile %d", x)
 		}

@@ -22,8 +22,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// buildStrips is a fake Config.Build. Each line of the file has a region's ID, name and width. The
-// regions are adjacent strips from west to east, and must be sorted by ID.
+// buildStrips is a fake Config.Build. Each line of the file has a region's ID, name and width, such
+// as "a 가동 100". The regions are adjacent strips from west to east, and must be sorted by ID.
 func buildStrips(
 	_ context.Context, file io.Reader, o Options, progress func(string, float64),
 ) (*dataset.Dataset, error) {
@@ -57,7 +57,8 @@ func buildStrips(
 	return &dataset.Dataset{ValidFrom: o.ValidFrom, Coverage: c}, err
 }
 
-// compareAreas compares the areas of the regions that have the same ID in two dataset files.
+// compareAreas is a fake Config.Compare. It compares the areas of the regions that have the same ID
+// in two dataset files.
 func compareAreas(_ context.Context, previous, next string) (Comparison, error) {
 	var coverages []*region.Coverage
 	for _, path := range []string{previous, next} {
@@ -129,8 +130,8 @@ func buildAndActivate(t *testing.T, a *Archive, text string, o Options) Run {
 	return r
 }
 
-// wantActive fails the test unless version is active at a time. An empty time means now, and an
-// empty version means that no dataset is active.
+// wantActive fails the test unless the given version is active at the given time. An empty time
+// means now, and an empty version means that no dataset may be active.
 func wantActive(t *testing.T, a *Archive, at, version string) *Edition {
 	t.Helper()
 	e, err := a.View().On(at)
@@ -271,6 +272,7 @@ func TestRunProgressFailureAndPruning(t *testing.T) {
 		if panicked.State != Failed || !strings.Contains(panicked.Error, "oh") || invalid.State != Failed || invalid.Stage != "read" {
 			t.Errorf("runs = %+v and %+v; want one failed by the panic, and one failed in the stage read", panicked, invalid)
 		}
+		// Fill the list with newer runs, so that the next run causes the first one to be deleted.
 		a.mu.Lock()
 		for range maxRuns {
 			a.runs = slices.Insert(a.runs, 0, &Run{State: Failed})

@@ -84,8 +84,8 @@ func TestDamagedDatasetIsNeverServed(t *testing.T) {
 	})
 }
 
-// TestDamagedTimelineFallsBackToBackup corrupts and truncates timeline.json. The timeline from
-// before the last activation must then apply.
+// TestDamagedTimelineFallsBackToBackup corrupts and truncates timeline.json. The archive must then
+// use the timeline from before the last activation.
 func TestDamagedTimelineFallsBackToBackup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()

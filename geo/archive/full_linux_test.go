@@ -40,7 +40,7 @@ func TestFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := openArchive(t, dir)
 		old := buildAndActivate(t, a, "a 가동 100\n", Options{}).Version
-		// This version is not activated, because it changes too much.
+		// This version is built, but its activation is rejected because it changes too much.
 		next := buildAndActivate(t, a, "a 가동 200\n", Options{})
 		free := fillDisk(t, dir)
 		if r, err := a.Add(strings.NewReader("a 가동 101\n"), Options{}); !errors.Is(err, ErrDiskFull) {

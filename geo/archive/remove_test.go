@@ -39,7 +39,7 @@ func TestWithdrawAndDelete(t *testing.T) {
 		wantError(t, a.Delete(future), ErrNotFound)
 		wantError(t, a.Activate(future, true), ErrNotFound)
 		wantError(t, a.Delete("../runs"), ErrNotFound)
-		// A reader raced with the deletion.
+		// A reader that finds the file missing just after the deletion must not report damage.
 		wantError(t, a.markUnreadable(future, fs.ErrNotExist), ErrNotFound)
 		if len(a.Damaged()) > 0 {
 			t.Errorf("Damaged = %v, want nothing", a.Damaged())
@@ -57,6 +57,8 @@ func TestWithdrawAndDelete(t *testing.T) {
 		testcheck.NoError(t, a.Close())
 		flipBit(t, filepath.Join(dir, timelineName))
 		a = openArchive(t, dir)
-		wantNowAndLater(second, second) // the backup of the timeline has no deleted version either
+		// The archive has fallen back to the timeline's backup, which must not contain the deleted
+		// version.
+		wantNowAndLater(second, second)
 	})
 }

@@ -37,8 +37,8 @@ func buildDemo(t testing.TB, regions int) *dataset.Dataset {
 	return mustBuild(t, file.String())
 }
 
-// polygonFeature returns a GeoJSON line for a polygon. corners alternates x and y, in hundredths of
-// a degree.
+// polygonFeature returns a GeoJSON line for a polygon. The corners are given as x, y, x, y and so
+// on, in hundredths of a degree.
 func polygonFeature(id string, corners ...int) string {
 	var points []string
 	for i := 0; i < len(corners); i += 2 {
@@ -48,13 +48,16 @@ func polygonFeature(id string, corners ...int) string {
 		`{"type":"Feature","properties":{"id":%q},"geometry":{"type":"Polygon","coordinates":[[%s,%s]]}}`+"\n", id, strings.Join(points, ","), points[0])
 }
 
-// TestOverlapsAndGapsAreResolved samples a 4×4 grid of points. want lists the region ID at each
-// point, row by row from the southwest, with a dot for no region.
+// TestOverlapsAndGapsAreResolved samples a 4×4 grid of points. In each case, "want" lists the
+// region ID at each point, row by row from the southwest, with a dot for no region. "kinds" lists
+// the kinds of findings in the report.
 func TestOverlapsAndGapsAreResolved(t *testing.T) {
 	left, right := polygonFeature("a", 0, 0, 2, 0, 2, 4, 0, 4), polygonFeature("b", 2, 0, 4, 0, 4, 4, 2, 4)
 	large := polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4)
 	holed := strings.Replace(large, "]]}}", "],[[0.01,0.01],[0.01,0.03],[0.03,0.03],[0.03,0.01],[0.01,0.01]]]}}", 1)
-	named := func(features string) string { // adds a second region, so that IDs and names can be told apart
+	// named gives the features a name, so that those with the same ID are merged. It also adds a
+	// second region, so that the ID and name properties can be told apart.
+	named := func(features string) string {
 		return strings.NewReplacer(`"id":"a"`, `"id":"a","name":"A"`, `"id":"b"`,
 			`"id":"b","name":"B"`).Replace(features + polygonFeature("b", 8, 8, 9, 8, 9, 9))
 	}
@@ -115,7 +118,9 @@ func TestRepairedShareIsReported(t *testing.T) {
 	large, adjacent := polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4), polygonFeature("b", 4, 0, 8, 0, 8, 4, 4, 4)
 	withHole := func(text string) string { return strings.Replace(large, "]]}}", "],"+text+"]}}", 1) }
 	manyOverlaps := polygonFeature("a", 0, 0, 200, 0, 200, 2, 0, 2) + polygonFeature("z", 0, 1, 50, 1, 50, 2, 0, 2)
-	for i := range 150 { // more findings than a report lists, all before the largest
+	// The report lists only 100 findings of a kind, so it omits the largest overlap, which is found
+	// last.
+	for i := range 150 {
 		manyOverlaps += polygonFeature(fmt.Sprint("b", i), i, 0, i+1, 0, i+1, 1, i, 1)
 	}
 	for _, test := range []struct{ name, file, want string }{

@@ -20,7 +20,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// strip returns a feature that extends from west to east, in hundredths of a degree.
+// strip returns a rectangular feature between two longitudes, in hundredths of a degree.
 func strip(west, east int, properties string) string {
 	feature := polygonFeature("", west, 0, east, 0, east, 4, west, 4)
 	return strings.Replace(feature, `"id":""`, properties, 1)
@@ -43,8 +43,9 @@ func shuffled(random *rand.Rand, features []string) []string {
 	return features
 }
 
-// TestIDsIgnoreOrder builds random files with missing, repeated and contradictory properties in two
-// orders. A row counter is renumbered, as it would be by an export.
+// TestIDsIgnoreOrder builds random files with missing, repeated and contradictory properties. It
+// builds each file twice, with its features in different orders. The property FID numbers the rows
+// in each order, as it would in a GIS export.
 func TestIDsIgnoreOrder(t *testing.T) {
 	columns := []string{"id", "Ward_No", "iso", "name", "label", "sgg", "sggnm", "district", "province"}
 	for seed := range uint64(testsize.Fewer(2000)) {
@@ -105,7 +106,8 @@ func TestBlockIDsAreStable(t *testing.T) {
 	}
 }
 
-// idsAlongStrips returns the IDs of the regions and their parents, from west to east.
+// idsAlongStrips returns the IDs of the regions from west to east. A region with parents is written
+// as id/parent.
 func idsAlongStrips(d *dataset.Dataset) string {
 	var all []string
 	for x := range 40 {
@@ -123,7 +125,8 @@ func idsAlongStrips(d *dataset.Dataset) string {
 }
 
 func TestKeepIDs(t *testing.T) {
-	// The released versions numbered regions with the same name in the order of the file.
+	// Earlier releases gave regions with the same name the IDs North, North-2 and so on, in the
+	// order of the file.
 	legacyIDs := strip(0, 4, `"id":"North-2","name":"North"`) + strip(4, 8, `"id":"North","name":"North"`)
 	ward := func(west, east, number int) string {
 		return strip(west, east, fmt.Sprintf(`"Ward_No":%d,"Zone_Name":"North"`, number))

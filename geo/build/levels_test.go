@@ -40,7 +40,8 @@ func buildFiles(t *testing.T, layers string, namesAndTexts ...string) (*dataset.
 }
 
 // describePlaces returns the layer names, the regions at six points along the bottom row, and the
-// kinds of findings. A point's regions are written as child<parent.
+// kinds of findings. In "neighbourhood,district: 1101<11 1102<11; straddles", for example, the
+// first point is in neighborhood 1101 of district 11, and there is one kind of finding.
 func describePlaces(d *dataset.Dataset) string {
 	var names, row []string
 	for _, l := range d.Coverage.Layers() {
@@ -175,8 +176,8 @@ func TestCSVErrorNamesOriginalLine(t *testing.T) {
 	}
 }
 
-// topology converts alternating names and GeoJSON texts to a TopoJSON file with one object each. No
-// arcs are shared.
+// topology returns a TopoJSON file. Its arguments alternate between the name of an object and that
+// object's features as GeoJSON. No arcs are shared.
 func topology(namesAndTexts ...string) string {
 	var objects, arcs []string
 	for i := 0; i < len(namesAndTexts); i += 2 {

@@ -58,7 +58,8 @@ func TestGenerateBuildDiffAndLookup(t *testing.T) {
 	}
 
 	writeFile(t, "b.geojson", strings.Replace(country, `"name":"`, `"name":"새`, 1))
-	wantRun(t, "", "diff -name name a.geo b.geojson", terminal.ExitIncomplete, `"from":"`) // -name is only for b
+	// The flag -name applies only to b.geojson, because a.geo is already built.
+	wantRun(t, "", "diff -name name a.geo b.geojson", terminal.ExitIncomplete, `"from":"`)
 	wantRun(t, "", "diff -json=false a.geo b.geojson", terminal.ExitIncomplete, "1 renamed\n")
 	wantRun(t, "", "diff a.geo a.geo", terminal.ExitOK)
 

@@ -9,8 +9,8 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestShapefilesOfGDAL reads what ogr2ogr writes. Where the encoding is not supported, it runs the
-// command that the error shows.
+// TestShapefilesOfGDAL reads shapefiles that ogr2ogr writes. If geo does not support the encoding,
+// the test runs the conversion command that the error suggests, and reads the result.
 func TestShapefilesOfGDAL(t *testing.T) {
 	execute := func(line string) {
 		t.Helper()

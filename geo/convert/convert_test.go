@@ -80,6 +80,7 @@ var (
 const villageGeoJSON = `{"type":"Feature","properties":{"NAME":"새빛동","NO":1},"geometry":{"type":"MultiPolygon","coordinates":` +
 	`[[[[0,0],[4,0],[4,4],[0,4],[0,0]],[[1,1],[1,2],[2,2],[2,1],[1,1]]],[[[9,9],[10,10],[9,10],[9,9]]]]}}` + "\n"
 
+// read returns the text of a converted file. It passes on the error of the conversion.
 func read(f convert.File, err error) (string, error) {
 	if err != nil {
 		return "", err
@@ -190,7 +191,7 @@ func TestTable(t *testing.T) {
 	for name, text := range map[string]string{
 		"commas":   "NAME,NO,geom\n새빛동,1,\"" + wkt + "\"\n",
 		"CR CR LF": "NAME,NO,geom\r\r\n새빛동,1,\"" + wkt + "\"\r\r\n",
-		// The unquoted SRID is split at its semicolon.
+		// The unquoted geometry is split at the semicolon after its SRID, so this file must fail.
 		"semicolons": "행정동 경계\n\nNAME;geom;NO\n새빛동;SRID=5186;" + "\n",
 		"tabs":       "NAME\tgeom\tNO\n새빛동\tSRID=5186;" + strings.ToLower(wkt) + "\t1\n",
 	} {

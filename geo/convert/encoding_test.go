@@ -11,6 +11,7 @@ import (
 )
 
 func TestShapefileEncodings(t *testing.T) {
+	// These are Арбат in Windows-1251, 새빛동 in CP949, and 朝阳区 in GBK.
 	const arbat, saebit, chaoyang = "\xc0\xf0\xe1\xe0\xf2", "\xbb\xf5\xba\xfb\xb5\xbf", "\xb3\xaf\xd1\xf4\xc7\xf8"
 	for _, test := range []struct {
 		name, option, cpg string

@@ -132,7 +132,9 @@ func TestInCircleIsExact(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		width := uint32(1) << (1 + r.IntN(31))
 		p := randomPoints(r, 4, min(width, 3_600_000_000), min(width, 1_800_000_000))
-		if seed%2 == 0 { // the corners of a rotated square are cocircular
+		// Use the corners of a rotated square, which are on one circle. Move the last one by -1, 0
+		// or 1.
+		if seed%2 == 0 {
 			x, y := p[0].X/4, p[0].Y/4
 			p = []plane.Point{{X: x, Y: y}, {X: -y, Y: x}, {X: -x, Y: -y}, {X: y + int32(seed/2%3) - 1, Y: -x}}
 		}

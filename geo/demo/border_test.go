@@ -26,8 +26,9 @@ func (b *borderReport) addProblem(format string, args ...any) {
 	b.problems = append(b.problems, fmt.Sprintf(format, args...))
 }
 
-// checkBorders checks that across each edge there is the same edge of one neighbor, two halves of
-// it, or no region. It also checks that edges meet only at their endpoints.
+// checkBorders checks that regions fit together. On the other side of each edge, there must be no
+// region, or one neighbor that has the same edge, possibly split into two halves. It also checks
+// that edges meet only at their endpoints.
 func checkBorders(regions []parsedFeature) (b borderReport) {
 	owner := map[edge]string{}
 	for _, r := range regions {

@@ -22,9 +22,11 @@ import (
 // width is the side of one square in a picture, about 11 m.
 const width = 1000
 
-// draw builds a coverage from a picture, in which each letter is a square of the finest region with
-// that ID, and a space is no region. Each layer is written like "neighbourhood: a=Apple<x
-// b=Berry<x", where a is an ID, Apple a name, and x the parent's ID.
+// draw builds a coverage from a picture. Each letter in the picture is a square of land, and is the
+// ID of the finest region that owns it. A space is a square without a region.
+//
+// Each layer is written like "neighbourhood: a=Apple<x b=Berry<x", where a is an ID, Apple is a
+// name, and x is the parent's ID.
 func draw(t *testing.T, picture string, layers ...string) *region.Coverage {
 	t.Helper()
 	var all []region.Layer
@@ -34,6 +36,7 @@ func draw(t *testing.T, picture string, layers ...string) *region.Coverage {
 		for _, place := range strings.Fields(places) {
 			place, parent, _ := strings.Cut(place, "<")
 			id, name, _ := strings.Cut(place, "=")
+			// Properties holds the parent's ID until all layers are known.
 			l.Regions = append(l.Regions, region.Region{ID: id, Name: name, Properties: parent})
 		}
 		all = append(all, l)
