@@ -79,8 +79,8 @@ func (p *publisher) awaitPendingRun(t *testing.T) bool {
 		}
 	}
 	if p.pending.State == archive.Done {
-		p.allowedNames, p.known = []string{p.pendingName}, append(p.known,
-			[2]string{p.pendingName, p.pending.Version})
+		p.allowedNames = []string{p.pendingName}
+		p.known = append(p.known, [2]string{p.pendingName, p.pending.Version})
 		p.known = p.known[max(0, len(p.known)-maxKnown):]
 	} else if p.pending.ID != "" {
 		t.Errorf("run = %+v, want it done", p.pending)

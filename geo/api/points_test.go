@@ -34,8 +34,8 @@ func TestTypicalBatchesUseFastParser(t *testing.T) {
 			pairs, lines = append(pairs, pair), append(lines, pair+"\n")
 		}
 		space := rapid.SampledFrom([]string{"", " ", "\n\t"}).Draw(t, "space")
-		text := strings.ReplaceAll(`{"at":"x", "points":[`+strings.Join(pairs, ",")+
-			`],"layers":["points","]"]}`, ",", space+","+space)
+		text := `{"at":"x", "points":[` + strings.Join(pairs, ",") + `],"layers":["points","]"]}`
+		text = strings.ReplaceAll(text, ",", space+","+space)
 		got, opts, ok := parseBatchFast([]byte(text), nil)
 		diff := cmp.Diff(points, got, cmpopts.EquateEmpty())
 		if !ok || diff != "" || opts.At != "x" || len(opts.Layers) != 2 {
@@ -102,8 +102,8 @@ func TestInvalidPointsAreExplained(t *testing.T) {
 			t.Errorf("parseNDJSON(%.60q) = %v, want %s", text, err, want)
 		}
 	}
-	if got, err := parseNDJSON([]byte("{\"lon\":127.1,\"lat\":37.5}\n  \n[1e2,-1]"),
-		nil); err != nil || !cmp.Equal(got, []plane.Point{plane.At(127.1, 37.5), plane.At(100, -1)}) {
+	got, err := parseNDJSON([]byte("{\"lon\":127.1,\"lat\":37.5}\n  \n[1e2,-1]"), nil)
+	if err != nil || !cmp.Equal(got, []plane.Point{plane.At(127.1, 37.5), plane.At(100, -1)}) {
 		t.Errorf("parseNDJSON with an object and an exponent = %v, %v; want two points", got, err)
 	}
 }

@@ -29,7 +29,7 @@ func TestEncodersAreLimited(t *testing.T) {
 		close(release)
 		synctest.Wait()
 		if calls.Load() > maxEncoders || served.Load() != requests {
-			t.Errorf("encoded %d tiles and served %d; want at most %d, and %d",
+			t.Errorf("encoded %d tiles and served %d; want at most %d encoded and %d served",
 				calls.Load(), served.Load(), maxEncoders, requests)
 		}
 	})

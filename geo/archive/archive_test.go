@@ -88,9 +88,11 @@ func compareAreas(_ context.Context, previous, next string) (Comparison, error) 
 func openArchive(t *testing.T, dir string, configure ...func(*Config)) *Archive {
 	t.Helper()
 	c := Config{
-		Dir: dir, Build: buildStrips, Compare: compareAreas, MaxChanged: 0.2, Now: func() time.Time {
-			return time.Now().UTC()
-		},
+		Dir:        dir,
+		Build:      buildStrips,
+		Compare:    compareAreas,
+		MaxChanged: 0.2,
+		Now:        func() time.Time { return time.Now().UTC() },
 	}
 	for _, apply := range configure {
 		apply(&c)
@@ -161,10 +163,15 @@ func TestTimelineSelectsVersionByDate(t *testing.T) {
 		check := func() {
 			t.Helper()
 			for at, version := range map[string]string{
-				"1997-12-31": "", "1998-01-01": first.Version, "1998-12-31": first.Version,
-				"1999-06-01": second.Version, "": third.Version,
-				"2000-01-01": third.Version, "1999-01-01T00:00:00Z": second.Version,
-				"2000-01-03": future.Version, "2026-01-01": future.Version,
+				"1997-12-31":           "", // no dataset
+				"1998-01-01":           first.Version,
+				"1998-12-31":           first.Version,
+				"1999-01-01T00:00:00Z": second.Version,
+				"1999-06-01":           second.Version,
+				"":                     third.Version, // now
+				"2000-01-01":           third.Version,
+				"2000-01-03":           future.Version,
+				"2026-01-01":           future.Version,
 			} {
 				wantActive(t, a, at, version)
 			}
@@ -240,8 +247,9 @@ func TestRunProgressFailureAndPruning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		a := openArchive(t, dir, func(c *Config) {
-			c.Build = func(ctx context.Context, file io.Reader, o Options, progress func(string,
-				float64)) (*dataset.Dataset, error) {
+			c.Build = func(
+				ctx context.Context, file io.Reader, o Options, progress func(string, float64),
+			) (*dataset.Dataset, error) {
 				time.Sleep(time.Second)
 				return buildStrips(ctx, file, o, func(stage string, share float64) {
 					progress(stage, share)
@@ -293,8 +301,9 @@ func TestInterrupted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		stuck := func(c *Config) {
-			c.Build = func(ctx context.Context, _ io.Reader, _ Options, _ func(string,
-				float64)) (*dataset.Dataset, error) {
+			c.Build = func(
+				ctx context.Context, _ io.Reader, _ Options, _ func(string, float64),
+			) (*dataset.Dataset, error) {
 				<-ctx.Done()
 				return nil, ctx.Err()
 			}

@@ -142,12 +142,12 @@ func TestInvalidUploadIsDiscarded(t *testing.T) {
 		if _, err := a.Add(broken, Options{}); !errors.Is(err, ErrUpload) || !errors.Is(err, iotest.ErrTimeout) {
 			t.Errorf("Add with a failing reader = %v, want ErrUpload that wraps the reader's error", err)
 		}
-		if _, err := a.Add(strings.NewReader(text), Options{ValidFrom: "tomorrow"}); !errors.Is(err,
-			ErrInvalidDate) {
+		_, err := a.Add(strings.NewReader(text), Options{ValidFrom: "tomorrow"})
+		if !errors.Is(err, ErrInvalidDate) {
 			t.Errorf("Add with an invalid start date = %v, want ErrInvalidDate", err)
 		}
-		if _, err := (&uploadReader{from: strings.NewReader(text), sum: sha256.New(),
-			bytes: MaxUploadBytes}).Read(make([]byte, 1)); !errors.Is(err, ErrTooLarge) {
+		atLimit := &uploadReader{from: strings.NewReader(text), sum: sha256.New(), bytes: MaxUploadBytes}
+		if _, err := atLimit.Read(make([]byte, 1)); !errors.Is(err, ErrTooLarge) {
 			t.Errorf("Read beyond the size limit = %v, want ErrTooLarge", err)
 		}
 		if files, err := os.ReadDir(filepath.Join(dir, uploadsDir)); err != nil || len(files) > 0 ||
@@ -156,8 +156,8 @@ func TestInvalidUploadIsDiscarded(t *testing.T) {
 		}
 		wantActive(t, a, "", version)
 		digest := a.Runs()[0].Options.SHA256
-		if r := buildAndActivate(t, a, text, Options{Bytes: int64(len(text)),
-			SHA256: strings.ToUpper(digest)}); r.State != Done || r.Version != version {
+		r := buildAndActivate(t, a, text, Options{Bytes: int64(len(text)), SHA256: strings.ToUpper(digest)})
+		if r.State != Done || r.Version != version {
 			t.Errorf("run with the correct size and digest = %+v, want it done with the same version", r)
 		}
 	})

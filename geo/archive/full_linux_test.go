@@ -49,8 +49,9 @@ func TestFullDisk(t *testing.T) {
 		wantError(t, a.Activate(next.Version, true), ErrDiskFull)
 		wantActive(t, a, "", old)
 		free()
-		a.Build = func(ctx context.Context, file io.Reader, o Options, progress func(string,
-			float64)) (*dataset.Dataset, error) {
+		a.Build = func(
+			ctx context.Context, file io.Reader, o Options, progress func(string, float64),
+		) (*dataset.Dataset, error) {
 			free = fillDisk(t, dir)
 			return buildStrips(ctx, file, o, progress)
 		}

@@ -13,7 +13,9 @@ import (
 
 func TestParseSchedule(t *testing.T) {
 	for text, want := range map[string]Schedule{
-		"": {}, "daily@04:00": {4, 0, true}, "daily@23:59": {23, 59, true},
+		"":            {},
+		"daily@04:00": {hour: 4, daily: true},
+		"daily@23:59": {hour: 23, minute: 59, daily: true},
 	} {
 		if s, err := ParseSchedule(text); err != nil || s != want {
 			t.Errorf("ParseSchedule(%q) = %v, %v; want %v", text, s, err, want)
@@ -33,14 +35,14 @@ func TestIsDue(t *testing.T) {
 		return when
 	}
 	for _, test := range []struct {
-		last, now string
+		last, now string // a day of the month and a time
 		want      bool
 	}{
 		{"1 04:00", "1 04:00", false}, {"1 04:00", "2 03:59", false}, {"1 04:00", "2 04:00", true},
 		{"1 12:00", "2 04:00", true},
 		{"1 03:59", "1 04:00", true}, {"1 04:00", "9 01:00", true}, {"2 04:00", "1 12:00", false},
 	} {
-		if got := (Schedule{4, 0, true}).isDue(at(test.last), at(test.now)); got != test.want {
+		if got := (Schedule{hour: 4, daily: true}).isDue(at(test.last), at(test.now)); got != test.want {
 			t.Errorf("isDue(%s, %s) = %v, want %v", test.last, test.now, got, test.want)
 		}
 	}
@@ -62,8 +64,9 @@ func TestScheduleBuildsNewestFile(t *testing.T) {
 			c.Source = source
 			c.Schedule, _ = ParseSchedule("daily@04:00")
 		}
-		// want checks the number of runs, and the most recent run.
 		var a *Archive
+		// wantRuns checks the number of runs. It also checks the state, the Unchanged flag and the
+		// source file of the most recent run.
 		wantRuns := func(runs int, state State, unchanged bool, file string) Run {
 			t.Helper()
 			synctest.Wait()

@@ -127,9 +127,8 @@ func (o town) walkableNeighbors(a *plane.Arrangement) [][]int32 {
 		}
 	}
 	for _, e := range a.Edges {
-		if slices.ContainsFunc(e.Lines, func(line int32) bool {
-			return int(line) < len(o.barriers) && !o.barriers[line].Bridge
-		}) {
+		isBarrier := func(line int32) bool { return int(line) < len(o.barriers) && !o.barriers[line].Bridge }
+		if slices.ContainsFunc(e.Lines, isBarrier) {
 			continue
 		}
 		connect(e.Left, e.Right)
@@ -158,8 +157,8 @@ func TestBlocksAreWalkable(t *testing.T) {
 			t.Errorf("seed %d: %s", seed, problem)
 		}
 		// As a control, blocks that were built without the barriers must often fail the check.
-		if unrestricted, _, err := Divide(sample.Coverage, nil, sample.buildings,
-			Options{People: 100}); err != nil || sample.findUnreachable(t, unrestricted) != "" {
+		unrestricted, _, err := Divide(sample.Coverage, nil, sample.buildings, Options{People: 100})
+		if err != nil || sample.findUnreachable(t, unrestricted) != "" {
 			controlFailures++
 		}
 	}
@@ -179,8 +178,9 @@ func TestNoGapAndNoOverlap(t *testing.T) {
 		}
 		for range 300 {
 			p := plane.Point{X: r.Int32N(side+200) - 100, Y: r.Int32N(side+200) - 100}
-			if got, want := divided.Above(1, divided.Locate(p)), sample.Locate(p); got != want &&
-				sample.ToBorder(p) > 0.03 {
+			got, want := divided.Above(1, divided.Locate(p)), sample.Locate(p)
+			// Snapping to the grid can move a border by a few centimeters.
+			if got != want && sample.ToBorder(p) > 0.03 {
 				t.Errorf("seed %d: %v is in a block of region %d, want %d", seed, p, got, want)
 			}
 		}

@@ -58,8 +58,8 @@ func TestOverlapsAndGapsAreResolved(t *testing.T) {
 	// named gives the features a name, so that those with the same ID are merged. It also adds a
 	// second region, so that the ID and name properties can be told apart.
 	named := func(features string) string {
-		return strings.NewReplacer(`"id":"a"`, `"id":"a","name":"A"`, `"id":"b"`,
-			`"id":"b","name":"B"`).Replace(features + polygonFeature("b", 8, 8, 9, 8, 9, 9))
+		addNames := strings.NewReplacer(`"id":"a"`, `"id":"a","name":"A"`, `"id":"b"`, `"id":"b","name":"B"`)
+		return addNames.Replace(features + polygonFeature("b", 8, 8, 9, 8, 9, 9))
 	}
 	for _, test := range []struct{ name, file, want, kinds string }{
 		{"side by side", left + right, "aabb aabb aabb aabb", ""},
@@ -77,21 +77,22 @@ func TestOverlapsAndGapsAreResolved(t *testing.T) {
 			"aa.. aa.. aa.. aa..", "no-land overlap"},
 		{"a lake",
 			polygonFeature("a", 0, 0, 4, 0, 4, 1, 0, 1) + polygonFeature("b", 0, 1, 1, 1, 1, 3, 0, 3) +
-				polygonFeature("c", 3, 1, 4, 1, 4, 3, 3, 3) + polygonFeature("d", 0, 3, 4, 3, 4,
-				4, 0, 4), "aaaa b..c b..c dddd", ""},
+				polygonFeature("c", 3, 1, 4, 1, 4, 3, 3, 3) + polygonFeature("d", 0, 3, 4, 3, 4, 4, 0, 4),
+			"aaaa b..c b..c dddd", ""},
 		{"nearly side by side",
 			left + `{"type":"Feature","properties":{"id":"b"},"geometry":{"type":"Polygon","coordinates":[[[0.02,0],[0.04,0],[0.04,0.04],[0.02,0.04],[0.02001,0.02],[0.02,0]]]}}`,
 			"aabb aabb aabb aabb", "gap"},
 		{"a region in two parts that overlap",
-			named(polygonFeature("a", 0, 0, 3, 0, 3, 3, 0, 3) + polygonFeature("a", 1, 1, 4, 1, 4,
-				4, 1, 4)), "aaa. aaaa aaaa .aaa", "duplicate-id overlapping-parts"},
-		{"in two parts, one nearly within the other",
+			named(polygonFeature("a", 0, 0, 3, 0, 3, 3, 0, 3) + polygonFeature("a", 1, 1, 4, 1, 4, 4, 1, 4)),
+			"aaa. aaaa aaaa .aaa", "duplicate-id overlapping-parts"},
+		{"a region in two parts, one nearly within the other",
 			named(polygonFeature("a", 0, 0, 4, 0, 4, 4, 3, 4, 3, 3, 0, 3) +
 				polygonFeature("a", 1, 1, 2, 1, 2, 2, 2, 4, 1, 4, 1, 2)), "aaaa aaaa aaaa .a.a",
 			"duplicate-id overlapping-parts shell-in-shell"},
-		{"once with a hole", named(holed + large), "aaaa aaaa aaaa aaaa", "duplicate-id"},
-		{"a ring that encloses some land twice", polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4, 0, 1,
-			3, 1, 3, 3, 1, 3, 1, 0), ".aaa aaaa aaaa aaaa", "self-intersection spike"},
+		{"the same region twice, once with a hole", named(holed + large), "aaaa aaaa aaaa aaaa", "duplicate-id"},
+		{"a ring that encloses some land twice",
+			polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4, 0, 1, 3, 1, 3, 3, 1, 3, 1, 0),
+			".aaa aaaa aaaa aaaa", "self-intersection spike"},
 	} {
 		d := mustBuild(t, test.file)
 		var got strings.Builder

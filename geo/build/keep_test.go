@@ -138,9 +138,9 @@ func TestKeepIDs(t *testing.T) {
 		name    string
 		files   []string // built one after the other
 		options source.Options
-		want    string
-		kept    int // the number of id-kept findings
-		taken   int
+		want    string // the result of idsAlongStrips; 1~s000478 is a derived ID
+		kept    int    // the number of id-kept findings
+		taken   int    // the number of id-taken findings
 	}{
 		{name: "same file", files: []string{wards, wards}, want: "1 2"},
 		{name: "another column", files: []string{legacyIDs, wards}, want: "North-2 North", kept: 2},

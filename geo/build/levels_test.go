@@ -80,23 +80,26 @@ func TestFilesAreCombinedAsLevels(t *testing.T) {
 	for _, test := range []struct {
 		name   string
 		layers string
-		files  []string
+		files  []string // alternating names and contents
 		want   string
 	}{
 		{"in any order", "", []string{"a", province, "b", neighborhoods, "c", districts},
 			"neighbourhood,district,province: " + all},
-		{"names of files", "", []string{"sigungu_2026.json", districts, "skorea-provinces.json",
-			province}, "district,province: 11<1 11<1 12<1 12<1;"},
-		{"explicit layer names", "town, county,state", []string{"sigungu.json", districts, "dong",
-			neighborhoods, "c", province}, "town,county,state: " + all},
-		{"explicit names and properties", "town=id,county", []string{"a", districts, "b",
-			neighborhoods}, "town,county: 1101<11 1102<11 1201<12 1202<12;"},
+		{"names of files", "",
+			[]string{"sigungu_2026.json", districts, "skorea-provinces.json", province},
+			"district,province: 11<1 11<1 12<1 12<1;"},
+		{"explicit layer names", "town, county,state",
+			[]string{"sigungu.json", districts, "dong", neighborhoods, "c", province},
+			"town,county,state: " + all},
+		{"explicit names and properties", "town=id,county",
+			[]string{"a", districts, "b", neighborhoods},
+			"town,county: 1101<11 1102<11 1201<12 1202<12;"},
 		{"a coarser layer by properties", "",
-			[]string{"a", neighborhoods, "b", strings.ReplaceAll(districts, `"id"`,
-				`"sido_cd":1,"id"`)}, "neighbourhood,district,province: " + all},
+			[]string{"a", neighborhoods, "b", strings.ReplaceAll(districts, `"id"`, `"sido_cd":1,"id"`)},
+			"neighbourhood,district,province: " + all},
 		{"a coarser layer by the finest level's properties", "",
-			[]string{"a", strings.ReplaceAll(neighborhoods, `"id"`, `"sido_cd":1,"sgg":7,"id"`),
-				"b", districts}, "neighbourhood,district,province: " + all},
+			[]string{"a", strings.ReplaceAll(neighborhoods, `"id"`, `"sido_cd":1,"sgg":7,"id"`), "b", districts},
+			"neighbourhood,district,province: " + all},
 		{"borders that do not match", "", []string{
 			"a", neighborhoods, "b", polygonFeature("11", 0, 0, 2, 0, 2, 1, 3, 2, 0, 2) +
 				polygonFeature("12", 2, 0, 4, 0, 4, 2, 3, 2, 2, 1),
@@ -115,19 +118,20 @@ func TestFilesAreCombinedAsLevels(t *testing.T) {
 		},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12  x; no-parent"},
 		{"a district without neighbourhoods", "", []string{
-			"a", neighborhoods, "b", districts + polygonFeature("13", 4, 0, 5, 0, 5, 2, 4, 2), "c",
-			polygonFeature("1", 0, 0, 6, 0, 6, 2, 0, 2),
+			"a", neighborhoods,
+			"b", districts + polygonFeature("13", 4, 0, 5, 0, 5, 2, 4, 2),
+			"c", polygonFeature("1", 0, 0, 6, 0, 6, 2, 0, 2),
 		},
 			"neighbourhood,district,province: 1101<11<1 1102<11<1 1201<12<1 1202<12<1 13<13<1 1<1<1; uncovered"},
 		{"neighborhoods for only one district", "", []string{
-			"a", districts + polygonFeature("13", 4, 0, 5, 0, 5, 2, 4, 2), "b",
-			neighborhoods[:strings.Index(neighborhoods, "1201")-strings.Index(neighborhoods, "1101")],
+			"a", districts + polygonFeature("13", 4, 0, 5, 0, 5, 2, 4, 2),
+			"b", polygonFeature("1101", 0, 0, 1, 0, 1, 2, 0, 2) + polygonFeature("1102", 1, 0, 2, 0, 2, 2, 1, 2),
 		},
 			"neighbourhood,district: 1101<11 1102<11 12<12 12<12 13<13; uncovered"},
 		{"districts for only one town", "", []string{
-			"a", polygonFeature("11", 0, 0, 2, 0, 2, 2, 0, 2), "b",
-			neighborhoods + polygonFeature("13", 4, 0, 5, 0, 5, 9, 4, 9), "c",
-			polygonFeature("1", 0, 0, 5, 0, 5, 9, 0, 9),
+			"a", polygonFeature("11", 0, 0, 2, 0, 2, 2, 0, 2),
+			"b", neighborhoods + polygonFeature("13", 4, 0, 5, 0, 5, 9, 4, 9),
+			"c", polygonFeature("1", 0, 0, 5, 0, 5, 9, 0, 9),
 		},
 			"neighbourhood,district,province: 1101<11<1 1102<11<1 1201<1<1 1202<1<1 13<1<1; uncovered"},
 		{"a small area without neighborhoods", "", []string{
@@ -146,23 +150,29 @@ func TestFilesAreCombinedAsLevels(t *testing.T) {
 
 func TestIncompatibleFilesAreRejected(t *testing.T) {
 	east := strings.NewReplacer("[0.", "[1.", "[0,", "[1,").Replace(neighborhoods)
-	for want, test := range map[string][]string{
-		"a and b are not levels of the same territory: they do not cover each other": {"", "a",
-			neighborhoods, "b", east[:strings.LastIndex(east[:len(east)-1], "\n")]},
-		"they have a similar number of regions in the same area (4 and 4)": {"", "a", neighborhoods,
-			"b", neighborhoods},
-		"layers: got names for 3 levels, but the input has 2": {"a,b,c", "a",
-			neighborhoods, "b", districts},
-		"layers: got names for 2 levels, but the input has 1": {"a,b", "a", neighborhoods},
-		`layers: "a,a"`:     {"a,a", "a", "not even JSON"},
-		"b: source: line 1": {"", "a", neighborhoods, "b", "["},
-		"got 9 files; the limit is 8": append([]string{""},
-			strings.Split(strings.Repeat("a,b,", 9)+"a", ",")[:18]...),
-		"a built dataset cannot be combined": {"", "a", neighborhoods, "b",
-			string(dataset.Encode(mustBuild(t, districts)))},
+	threeInEast := east[:strings.LastIndex(east[:len(east)-1], "\n")]
+	for _, test := range []struct {
+		layers string
+		files  []string // alternating names and contents
+		want   string
+	}{
+		{files: []string{"a", neighborhoods, "b", threeInEast},
+			want: "a and b are not levels of the same territory: they do not cover each other"},
+		{files: []string{"a", neighborhoods, "b", neighborhoods},
+			want: "they have a similar number of regions in the same area (4 and 4)"},
+		{layers: "a,b,c", files: []string{"a", neighborhoods, "b", districts},
+			want: "layers: got names for 3 levels, but the input has 2"},
+		{layers: "a,b", files: []string{"a", neighborhoods},
+			want: "layers: got names for 2 levels, but the input has 1"},
+		{layers: "a,a", files: []string{"a", "not even JSON"}, want: `layers: "a,a"`},
+		{files: []string{"a", neighborhoods, "b", "["}, want: "b: source: line 1"},
+		{files: strings.Fields(strings.Repeat("a b ", 9)), want: "got 9 files; the limit is 8"},
+		{files: []string{"a", neighborhoods, "b", string(dataset.Encode(mustBuild(t, districts)))},
+			want: "a built dataset cannot be combined"},
 	} {
-		if _, err := buildFiles(t, test[0], test[1:]...); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("Files = %v, want an error that contains %s", err, want)
+		_, err := buildFiles(t, test.layers, test.files...)
+		if err == nil || !strings.Contains(err.Error(), test.want) {
+			t.Errorf("Files = %v, want an error that contains %s", err, test.want)
 		}
 	}
 }

@@ -19,9 +19,8 @@ import (
 func run(t *testing.T, url, stdin, line string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errOut bytes.Buffer
-	handled, code := Commands.Run(t.Context(), strings.Fields(line), func(name string) string {
-		return map[string]string{"GEO_URL": url}[name]
-	},
+	getenv := func(name string) string { return map[string]string{"GEO_URL": url}[name] }
+	handled, code := Commands.Run(t.Context(), strings.Fields(line), getenv,
 		strings.NewReader(stdin), &out, &errOut)
 	if !handled {
 		t.Fatalf("Run(%s) did not recognize the command", line)

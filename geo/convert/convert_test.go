@@ -215,8 +215,8 @@ func TestTable(t *testing.T) {
 		`has no header`:                                                     "x,POINT (1 2)\ny,POINT (1 2)\n",
 		`lines 2 to 3: no column has a geometry such as POLY`:               "a,b\nx,1\ny,POINT\n",
 	} {
-		if _, err := read(convert.Table(strings.NewReader(text))); err == nil ||
-			!strings.Contains(err.Error(), want) {
+		_, err := read(convert.Table(strings.NewReader(text)))
+		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Table = %v, want an error that contains %s", err, want)
 		}
 	}

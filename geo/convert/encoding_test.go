@@ -15,7 +15,7 @@ func TestShapefileEncodings(t *testing.T) {
 	const arbat, saebit, chaoyang = "\xc0\xf0\xe1\xe0\xf2", "\xbb\xf5\xba\xfb\xb5\xbf", "\xb3\xaf\xd1\xf4\xc7\xf8"
 	for _, test := range []struct {
 		name, option, cpg string
-		driver            byte
+		driver            byte   // the language driver ID in the .dbf; 87 is "ANSI"
 		want              string // the name, or a part of the error
 	}{
 		{name: arbat, cpg: "1251", want: `"Арбат"`},
@@ -65,7 +65,7 @@ func TestShapefileEncodings(t *testing.T) {
 			got = err.Error()
 		}
 		if !strings.Contains(got, test.want) {
-			t.Errorf("Shapefile for %#v returned %s", test, got)
+			t.Errorf("Shapefile for %#v returned %s, want it to contain %s", test, got, test.want)
 		}
 	}
 }

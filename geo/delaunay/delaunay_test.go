@@ -160,16 +160,17 @@ func TestCellsFillTheBox(t *testing.T) {
 			for i, corner := range cell {
 				area += cross(cell[0], cell[i], cell[(i+1)%len(cell)])
 				for _, q := range points {
-					if toOwn, toOther := math.Sqrt(float64(squaredDistance(corner, points[p]))),
-						math.Sqrt(float64(squaredDistance(corner, q))); toOwn > toOther+2 {
+					toOwn := math.Sqrt(float64(squaredDistance(corner, points[p])))
+					toOther := math.Sqrt(float64(squaredDistance(corner, q)))
+					if toOwn > toOther+2 { // corners are rounded to the grid
 						t.Fatalf("seed %d: %v is a corner of the cell of %v, but is closer to %v",
 							seed, corner, points[p], q)
 					}
 				}
 			}
 		}
-		if want := int64(2 * 3300 * 2700); len(triangles.From) > 0 &&
-			math.Abs(float64(area-want)) > 0.005*float64(want) {
+		want := int64(2 * 3300 * 2700) // twice the area of the box, because cross doubles areas
+		if len(triangles.From) > 0 && math.Abs(float64(area-want)) > 0.005*float64(want) {
 			t.Errorf("seed %d: the cells have an area of %d, want %d", seed, area/2, want/2)
 		}
 	}

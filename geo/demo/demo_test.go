@@ -76,8 +76,8 @@ func (l *parsedFeature) rings() [][]plane.Point { return slices.Concat(l.shapes.
 func TestOutputIsStable(t *testing.T) {
 	o := Options{Seed: 1, Regions: 300, Buildings: 1000}
 	text := generate(t, o)
-	if got, want := fmt.Sprintf("%x", sha256.Sum256(text))[:12], "18cf003bf1dc"; got != want &&
-		runtime.GOARCH == "amd64" {
+	got, want := fmt.Sprintf("%x", sha256.Sum256(text))[:12], "18cf003bf1dc"
+	if got != want && runtime.GOARCH == "amd64" {
 		t.Errorf("SHA-256 of the output = %s, want %s", got, want)
 	}
 	small := func(seed uint64) []byte { return generate(t, Options{Seed: seed, Regions: 10, Buildings: 10}) }

@@ -203,8 +203,8 @@ func TestCrosswalkMatchesCountedSquares(t *testing.T) {
 				want = append(want, s)
 			}
 		}
-		got := Compare(draw(t, pictures[0], "block: a b c d"), draw(t, pictures[1], "block: a b c d")).
-			Layers[0].Crosswalk
+		before, after := draw(t, pictures[0], "block: a b c d"), draw(t, pictures[1], "block: a b c d")
+		got := Compare(before, after).Layers[0].Crosswalk
 		byID := cmpopts.SortSlices(func(s, t Share) bool { return s.From+"<"+s.To < t.From+"<"+t.To })
 		if diff := cmp.Diff(want, got, cmpopts.EquateApprox(0.01, 0),
 			cmpopts.IgnoreUnexported(Layer{}, Shape{}), byID); diff != "" {

@@ -62,7 +62,7 @@ func TestSimplificationPreservesTopology(t *testing.T) {
 				if zooms[i][j] > 0 {
 					removed++
 				}
-				zooms[i][j] = 1
+				zooms[i][j] = 1 // for the control below
 			}
 		}
 		// As a control, removing all interior points must usually break the topology.
