@@ -74,9 +74,9 @@ func TestIntersectsPixelMatchesRationals(t *testing.T) {
 		}
 		p := randomPoint(r, i%3)
 		if i%3 > 0 { // near the line
-			numerator := r.Float64()
-			p.X = s.from.X + int32(numerator*(float64(s.to.X)-float64(s.from.X))) + r.Int32N(3) - 1
-			p.Y = s.from.Y + int32(numerator*(float64(s.to.Y)-float64(s.from.Y))) + r.Int32N(3) - 1
+			along := r.Float64()
+			p.X = s.from.X + int32(along*(float64(s.to.X)-float64(s.from.X))) + r.Int32N(3) - 1
+			p.Y = s.from.Y + int32(along*(float64(s.to.Y)-float64(s.from.Y))) + r.Int32N(3) - 1
 		}
 		got, want := s.intersectsPixel(p), intersectsPixelExactly(s, p)
 		if got != want {

@@ -277,8 +277,8 @@ func TestNearMatchesBruteForce(t *testing.T) {
 			if r := q.Locate(p); r != region.None {
 				distances[r] = 0
 			}
-			reach := border * 3
-			got := q.Near(0, p, reach)
+			radius := border * 3
+			got := q.Near(0, p, radius)
 			for i, n := range got {
 				if !nearlyEqual(n.Meters, distances[n.Region]) || i > 0 && n.Meters < got[i-1].Meters {
 					t.Fatalf("Near(%v) = %+v, want these distances in ascending order: %v", p, got, distances)
@@ -286,8 +286,8 @@ func TestNearMatchesBruteForce(t *testing.T) {
 				delete(distances, n.Region)
 			}
 			for r, d := range distances {
-				if d < reach*0.999 {
-					t.Fatalf("Near(%v, %v) omits region %d, which is %v m away", p, reach, r, d)
+				if d < radius*0.999 {
+					t.Fatalf("Near(%v, %v) omits region %d, which is %v m away", p, radius, r, d)
 				}
 			}
 		}

@@ -203,9 +203,9 @@ const village = `{"type":"Feature","id":7,"properties":{"name":"새빛동","kind
 func TestAllGeoJSONFormsAreEquivalent(t *testing.T) {
 	river := `{"geometry":{"coordinates":[[0,0],[1,1]],"type":"LineString"},"properties":{"kind":"river"},"type":"Feature"}`
 	bridge := `{"type":"Feature","properties":{"highway":"footway","bridge":true},"geometry":{"type":"LineString","coordinates":[[0,1],[1,0]]}}`
-	buildingTag := `{"type":"Feature","properties":{"weight":2.5},"geometry":{"type":"Point","coordinates":[0.5,0.25]}}`
+	building := `{"type":"Feature","properties":{"weight":2.5},"geometry":{"type":"Point","coordinates":[0.5,0.25]}}`
 	park := `{"type":"Feature","properties":{"kind":"park","id":"p"},"geometry":{"type":"Polygon","coordinates":[[[0,0],[1,0],[1,1],[0,0]]]}}`
-	all := []string{village, river, bridge, buildingTag, park}
+	all := []string{village, river, bridge, building, park}
 	triangle := []plane.Point{{}, {X: 1e7}, {X: 1e7, Y: 1e7}, {}}
 	want := &source.Data{
 		Layers: []string{"neighbourhood"},

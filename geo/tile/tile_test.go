@@ -24,7 +24,7 @@ import (
 // regions is a district. The sea and the regions in holes have no district. The last region has no
 // land.
 func testCountry(side, points int) *region.Coverage {
-	arcs, sea := outlinetest.Country(rand.New(rand.NewPCG(1, 2)), side, points)
+	arcs, seaNumber := outlinetest.Country(rand.New(rand.NewPCG(1, 2)), side, points)
 	simplified := make([]region.Arc, len(arcs))
 	for i, zooms := range outline.Zooms(arcs) {
 		a := region.Arc{Points: arcs[i].Points, Zooms: zooms, Left: arcs[i].Left, Right: arcs[i].Right}
@@ -32,19 +32,19 @@ func testCountry(side, points int) *region.Coverage {
 		case a.Left == region.None && a.Points[0] == a.Points[len(a.Points)-1]:
 			a.Left = 0
 		case a.Left == region.None:
-			a.Left = int32(sea)
+			a.Left = int32(seaNumber)
 		case a.Right == region.None:
-			a.Right = int32(sea)
+			a.Right = int32(seaNumber)
 		}
 		simplified[i] = a
 	}
 	corner := func(x, y int32) plane.Point { return plane.Point{X: x * plane.MaxX, Y: y * plane.MaxY} }
 	frame := []plane.Point{corner(-1, -1), corner(1, -1), corner(1, 1), corner(-1, 1), corner(-1, -1)}
 	simplified = append(simplified, region.Arc{
-		Points: frame, Zooms: make([]uint8, 5), Left: int32(sea), Right: region.None,
+		Points: frame, Zooms: make([]uint8, 5), Left: int32(seaNumber), Right: region.None,
 	})
 	layers := []region.Layer{{Name: "neighbourhood"}, {Name: "district"}}
-	for i := range sea + 2 {
+	for i := range seaNumber + 2 {
 		r := region.Region{ID: fmt.Sprintf("r%05d", i), Name: fmt.Sprint("동", i%100), Parent: region.None}
 		if i < side*side {
 			r.Parent = int32(i/side/2*((side+1)/2) + i%side/2)
@@ -221,12 +221,12 @@ func TestAntimeridian(t *testing.T) {
 // edgesInOverlap returns the edges in the area where a tile overlaps the tile at the offset
 // neighbor, except those along a buffer's boundary. edges belong to the tile at the offset origin,
 // and are translated to the first tile's coordinates.
-func edgesInOverlap(edges map[edge]int, neighbor, origin point) map[edge]int {
+func edgesInOverlap(edges map[edge]int, neighborOffset, ownerOffset point) map[edge]int {
 	found := map[edge]int{}
-	west, north := bufferMin+4096*neighbor.x, bufferMin+4096*neighbor.y
+	west, north := bufferMin+4096*neighborOffset.x, bufferMin+4096*neighborOffset.y
 	for e, n := range edges {
 		for _, p := range []*point{&e.from, &e.to} {
-			p.x, p.y = p.x+4096*origin.x, p.y+4096*origin.y
+			p.x, p.y = p.x+4096*ownerOffset.x, p.y+4096*ownerOffset.y
 		}
 		minX, maxX := min(e.from.x, e.to.x), max(e.from.x, e.to.x)
 		minY, maxY := min(e.from.y, e.to.y), max(e.from.y, e.to.y)

@@ -12,15 +12,15 @@ import (
 )
 
 func TestDivideMemory(t *testing.T) {
-	const mib, none = 1 << 20, memory.Unlimited
+	const mib, unlimited = 1 << 20, memory.Unlimited
 	tests := []struct {
 		name                        string
 		available, used, perProcess int64
 		want                        limits
 	}{
-		{"unknown", none, 20 * mib, none, limits{0, none, none}},
-		{"container", 500 * mib, 20 * mib, none, limits{50 * mib, 430 * mib, 390 * mib}},
-		{"full container", 30 * mib, 90 * mib, none, limits{24 * mib, 0, 90 * mib}},
+		{"unknown", unlimited, 20 * mib, unlimited, limits{0, unlimited, unlimited}},
+		{"container", 500 * mib, 20 * mib, unlimited, limits{50 * mib, 430 * mib, 390 * mib}},
+		{"full container", 30 * mib, 90 * mib, unlimited, limits{24 * mib, 0, 90 * mib}},
 		{"RLIMIT_DATA", 20000 * mib, 20 * mib, 400 * mib, limits{1024 * mib, 400 * mib, 300 * mib}},
 	}
 	for _, test := range tests {
