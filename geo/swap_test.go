@@ -10,11 +10,11 @@ import (
 	"dongne/internal/testsize"
 )
 
-// A query is a request whose response names the version that it is from.
+// A query is a request whose response shows which dataset version it was computed from.
 type query struct{ method, path, contentType, body string }
 
 // TestSwaps switches between two versions while clients send queries. No request may fail, and each
-// response must be exactly what one of the versions returns when nothing changes.
+// response must be exactly what one of the two versions returns while no switch is in progress.
 func TestSwaps(t *testing.T) {
 	g := start(t, t.TempDir())
 	publish := func(day string, seed uint64) string {

@@ -20,6 +20,7 @@ func edgesConflict(e, f edge) bool {
 			plane.Orient(f.a, f.b, e.a)*plane.Orient(f.a, f.b, e.b) < 0
 }
 
+// checkPlanar returns an error if two edges share more than an endpoint, or an edge has no length.
 func checkPlanar(arcs []plane.Arc) error {
 	var edges []edge
 	for _, a := range arcs {
@@ -62,8 +63,8 @@ func randomArcs(r *rand.Rand) []plane.Arc {
 	return joinEdges(edges, degrees)
 }
 
-// joinEdges joins edges into arcs between points whose degree is not 2. The remaining edges become
-// closed arcs.
+// joinEdges joins edges into arcs. A point's degree is the number of its edges, and an arc ends at
+// any point whose degree is not 2. The remaining edges become closed arcs.
 func joinEdges(edges []edge, degrees map[plane.Point]int) (arcs []plane.Arc) {
 	removeEdgeAt := func(from plane.Point) (plane.Point, bool) {
 		i := slices.IndexFunc(edges, func(e edge) bool { return e.a == from || e.b == from })
@@ -163,8 +164,8 @@ func nextArc(arcs []plane.Arc, i int) int {
 	return best
 }
 
-// comesFirstClockwise reports whether a ray from center that rotates clockwise from start reaches p
-// before q.
+// comesFirstClockwise reports whether a ray from the center reaches p before q, if it first points
+// at start and then rotates clockwise.
 func comesFirstClockwise(center, start, p, q plane.Point) bool {
 	left := func(p plane.Point) bool { // the ray reaches the left half last
 		o := plane.Orient(center, start, p)

@@ -12,7 +12,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// smallGrid is a grid size at which every degenerate case occurs.
+// smallGrid is a grid size so small that random lines often overlap, touch and share points.
 const smallGrid = 8
 
 // randomLines usually returns a few polylines and polygons, most of which cross themselves.
@@ -52,8 +52,8 @@ func mustArrange(t testing.TB, lines []Line) *Arrangement {
 	return a
 }
 
-// forRandomArrangements calls check for count random arrangements, and prints the seed of a
-// failure.
+// forRandomArrangements calls check for the given number of random arrangements, and prints the
+// seed of a failure.
 func forRandomArrangements(
 	t *testing.T, count int, check func(t *testing.T, r *rand.Rand, lines []Line, a *Arrangement),
 ) {
@@ -99,6 +99,7 @@ func TestArrangementIsPlanar(t *testing.T) {
 	forRandomArrangements(t, testsize.Fewer(5000),
 		func(t *testing.T, _ *rand.Rand, _ []Line, a *Arrangement) { checkPlanar(t, a) })
 	checkPlanar(t, mustArrange(t, nil))
+	// As a control, planarityViolation must find each kind of defect.
 	square := []Point{{0, 0}, {0, 2}, {2, 0}, {2, 2}}
 	for want, a := range map[string]*Arrangement{
 		"edges cross":              {Points: square, Edges: []Edge{{From: 0, To: 3}, {From: 1, To: 2}}},
@@ -167,9 +168,12 @@ func countComponents(a *Arrangement) int {
 	return count
 }
 
-// A probe is a location so close to an edge that nothing else on a small grid is between them.
+// A probe is a location right next to an edge. On a small grid, no other edge or point can be
+// between the two.
 type probe struct{ x, y float64 }
 
+// probeBeside returns a probe to the left of the edge pq if side is 1, or to its right if side is
+// -1.
 func probeBeside(p, q Point, side float64) probe {
 	const offset, middle = 1e-4, 0.5123 // not exactly 0.5, so that no grid point is directly above or below
 	dx, dy := float64(q.X-p.X), float64(q.Y-p.Y)
@@ -246,8 +250,8 @@ func TestFacesMatchRayCasting(t *testing.T) {
 	}
 }
 
-// TestFacesWithinLoops checks that an area contains the points that its line winds around twice,
-// except for a hole.
+// TestFacesWithinLoops checks that an area also contains the points that its line winds around
+// twice, and that a second line still cuts a hole there.
 func TestFacesWithinLoops(t *testing.T) {
 	loops := []Point{{0, 0}, {9, 0}, {9, 9}, {0, 9}, {0, 2}, {6, 2}, {6, 6}, {2, 6}, {2, 0}, {0, 0}}
 	hole := []Point{{3, 3}, {4, 3}, {4, 4}, {3, 4}, {3, 3}}

@@ -20,7 +20,7 @@ func gridCountry(side, edgesPerSide, unequalPercent int) []Line {
 			})
 		}
 	}
-	border := func(a, b Point) []Point { // without b
+	border := func(a, b Point) []Point { // border returns a rough line from a toward b, without b itself.
 		points := []Point{a}
 		for i := 1; i < edgesPerSide; i++ {
 			fraction := float64(i) / float64(edgesPerSide)

@@ -17,8 +17,8 @@ type interval struct {
 	openFrom, openTo bool
 }
 
-// restrictToPixel narrows the interval to where a coordinate that goes from start to end is in
-// [at-0.5, at+0.5).
+// restrictToPixel considers one coordinate of a segment, which runs from start to end. It narrows
+// the interval to the part where that coordinate is in [at-0.5, at+0.5).
 func (s *interval) restrictToPixel(start, end, at int32) {
 	low := new(big.Rat).Sub(fraction(2*int64(at)-1, 2), fraction(int64(start), 1))
 	high := new(big.Rat).Add(low, fraction(1, 1))

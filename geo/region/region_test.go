@@ -126,9 +126,9 @@ func (q *patchGrid) joinArcs(rng *rand.Rand) {
 	q.arcs = kept
 }
 
-// locateExactly finds the region of p by ray casting with rational numbers. A point on a border
-// counts as slightly east of it, or even more slightly north. It fails the test if two regions
-// contain p.
+// locateExactly finds the region of p by ray casting with rational numbers. A point on a border is
+// treated as if it were moved slightly east, and a much smaller distance north. The test fails if
+// two regions contain p.
 func (q *patchGrid) locateExactly(t *testing.T, p plane.Point) int32 {
 	t.Helper()
 	odd := map[int32]bool{}

@@ -13,8 +13,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestTooDenseBordersAreRejected uses regions that all meet in one point. Without a limit, a 1 MB
-// file of them would need gigabytes.
+// TestTooDenseBordersAreRejected uses regions that all meet in one point, like the slices of a pie.
+// Without a limit, the lookup grid for a 1 MB file of them would need gigabytes.
 func TestTooDenseBordersAreRejected(t *testing.T) {
 	buildPie := func(rays int) error {
 		var arcs []region.Arc
@@ -46,8 +46,8 @@ func TestTooDenseBordersAreRejected(t *testing.T) {
 	}
 }
 
-// TestHoleAssignmentIsNotQuadratic assigns a lake to each of many islands, and counts the
-// allocations.
+// TestHoleAssignmentIsNotQuadratic builds a region of many islands that each have a lake. Testing
+// every lake against every island would show up in the number of allocations.
 func TestHoleAssignmentIsNotQuadratic(t *testing.T) {
 	const islands = 1000
 	var arcs []region.Arc
@@ -65,6 +65,7 @@ func TestHoleAssignmentIsNotQuadratic(t *testing.T) {
 		c, err := region.New(arcs, layers)
 		testcheck.NoError(t, err)
 		for _, p := range c.Polygons(0, 0) {
+			// A lake's arc directly follows its island's arc, and is used in reverse.
 			if len(p) != 2 || ^p[1][0] != p[0][0]+1 {
 				t.Fatalf("polygon = %v, want an island and its own lake", p)
 			}

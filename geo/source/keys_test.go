@@ -9,7 +9,8 @@ import (
 	"dongne/geo/source"
 )
 
-// table returns one feature per row. Columns and values are separated by spaces.
+// table returns one feature per row. The names of the columns, and the values in a row, are
+// separated by spaces.
 func table(columns string, rows ...string) string {
 	var properties []string
 	for _, row := range rows {
@@ -24,7 +25,7 @@ func table(columns string, rows ...string) string {
 }
 
 func TestGuessKey(t *testing.T) {
-	// Moving each triangle's western corner separates it from its neighbor.
+	// islands moves each triangle's western corner, so that it no longer touches its neighbor.
 	islands := strings.NewReplacer("[1,0],[2,0],[2,1],[1,0]", "[1.5,0],[2,0],[2,1],[1.5,0]",
 		"[2,0],[3,0],[3,1],[2,0]", "[2.5,0],[3,0],[3,1],[2.5,0]").Replace
 	for _, test := range []struct {

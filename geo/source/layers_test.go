@@ -210,8 +210,8 @@ func TestReadTopoJSON(t *testing.T) {
 	}
 }
 
-// TestOnlyLargestObjectsAreRead checks that the remaining TopoJSON objects are only counted in the
-// report.
+// TestOnlyLargestObjectsAreRead checks that only eight objects of a TopoJSON file are read. The
+// others are only counted in the report.
 func TestOnlyLargestObjectsAreRead(t *testing.T) {
 	var objects strings.Builder
 	for i := range 20_000 {

@@ -228,8 +228,8 @@ func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 	}
 }
 
-// TestTangledRingIsDroppedQuickly checks that a ring whose edges nearly all intersect is reported
-// instead of taking an hour.
+// TestTangledRingIsDroppedQuickly uses a ring whose edges nearly all intersect. It must be dropped
+// and reported, because checking it completely would take an hour.
 func TestTangledRingIsDroppedQuickly(t *testing.T) {
 	r, ring := rand.New(rand.NewPCG(1, 2)), make([]plane.Point, 10_000)
 	for i := range ring {

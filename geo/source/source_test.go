@@ -29,7 +29,8 @@ func sortByID(data *source.Data) {
 	})
 }
 
-// findingCounts returns the count of each kind of finding, except the guess that every file has.
+// findingCounts returns the number of findings of each kind, as "kind:count". It omits the kind
+// "guessed", which every file without options has.
 func findingCounts(report *source.Report) (all []string) {
 	for _, k := range report.Kinds() {
 		if k != "guessed" {
@@ -60,6 +61,7 @@ func TestDefectiveRingsAreRepaired(t *testing.T) {
 		squareJSON = `[[0,0],[9,0],[9,9],[0,9],[0,0]]`
 		holeJSON   = `[[2,2],[2,4],[4,4],[4,2],[2,2]]`
 	)
+	// In each case, want is the result of formatRings, and kinds is the result of findingCounts.
 	for _, test := range []struct{ name, coordinates, want, kinds string }{
 		{"fine", `[` + squareJSON + `]`, square, ""},
 		{"height", `[[[0,0,1],[9,0,1],[9,9,1,2],[0,9,1],[0,0,1]]]`, square, ""},

@@ -165,7 +165,8 @@ func decodeFeature(message []byte, keys, values []string) (f mvtFeature, err err
 }
 
 // decodeRings decodes a polygon geometry. Each ring is a MoveTo (command 1), a LineTo (2) and a
-// ClosePath (7). A command integer has the count above its lowest three bits.
+// ClosePath (7). The lowest three bits of a command integer are the command, and the higher bits
+// are its repeat count.
 func decodeRings(packed []byte) (rings [][]point, err error) {
 	words, err := parsePacked(packed)
 	if err != nil {

@@ -107,9 +107,9 @@ func decodedTile(t *testing.T, c *region.Coverage, z, x, y int) []mvtLayer {
 
 type edge struct{ from, to point }
 
-// countEdges counts each directed edge of a layer, except those along the buffer's boundary.
-// Opposite edges of one feature cancel, which happens where it is narrower than a unit. It also
-// validates each ring.
+// countEdges counts each directed edge of a layer, except those along the buffer's boundary. If one
+// feature has the same edge in both directions, the two cancel each other. That happens where the
+// feature is narrower than one tile unit. countEdges also validates each ring.
 func countEdges(t *testing.T, l *mvtLayer) map[edge]int {
 	t.Helper()
 	all := map[edge]int{}
@@ -218,9 +218,10 @@ func TestAntimeridian(t *testing.T) {
 	}
 }
 
-// edgesInOverlap returns the edges in the area where a tile overlaps the tile at the offset
-// neighbor, except those along a buffer's boundary. edges belong to the tile at the offset origin,
-// and are translated to the first tile's coordinates.
+// edgesInOverlap returns the edges in the area where a tile overlaps its neighbor at
+// neighborOffset, except those along a buffer's boundary. The given edges belong to the tile at
+// ownerOffset, which is either zero or neighborOffset. The result is in the first tile's
+// coordinates.
 func edgesInOverlap(edges map[edge]int, neighborOffset, ownerOffset point) map[edge]int {
 	found := map[edge]int{}
 	west, north := bufferMin+4096*neighborOffset.x, bufferMin+4096*neighborOffset.y

@@ -10,7 +10,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// side returns a positive or negative number for the side of the line ab that c is on, or 0.
+// side returns a number whose sign tells which side of the line ab the point c is on. It returns 0
+// if c is on the line.
 func side(a, b, c point) int {
 	return (b.x-a.x)*(c.y-a.y) - (b.y-a.y)*(c.x-a.x)
 }
