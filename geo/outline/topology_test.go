@@ -15,9 +15,11 @@ func edgesConflict(e, f edge) bool {
 	within := func(e edge, p plane.Point) bool {
 		return p != e.a && p != e.b && plane.Orient(e.a, e.b, p) == 0 && plane.EmptyBox.Add(e.a, e.b).Contains(p)
 	}
-	return e == f || e == edge{f.b, f.a} || within(e, f.a) || within(e, f.b) || within(f, e.a) || within(f, e.b) ||
-		plane.Orient(e.a, e.b, f.a)*plane.Orient(e.a, e.b, f.b) < 0 &&
-			plane.Orient(f.a, f.b, e.a)*plane.Orient(f.a, f.b, e.b) < 0
+	isSame := e == f || e == edge{f.b, f.a}
+	touches := within(e, f.a) || within(e, f.b) || within(f, e.a) || within(f, e.b)
+	crosses := plane.Orient(e.a, e.b, f.a)*plane.Orient(e.a, e.b, f.b) < 0 &&
+		plane.Orient(f.a, f.b, e.a)*plane.Orient(f.a, f.b, e.b) < 0
+	return isSame || touches || crosses
 }
 
 // checkPlanar returns an error if two edges share more than an endpoint, or an edge has no length.

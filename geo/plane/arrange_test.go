@@ -131,7 +131,7 @@ func TestArrangeFarApart(t *testing.T) {
 		for i := range int32(3) {
 			l := Line{Area: i}
 			for range 8 {
-				l.Points = append(l.Points, randomPoint(r, 1+r.IntN(2)))
+				l.Points = append(l.Points, randomPoint(r, anywhere+r.IntN(2))) // or nearCorner
 			}
 			l.Points = append(l.Points, l.Points[0])
 			lines = append(lines, l)
@@ -270,9 +270,8 @@ func TestFacesWithinLoops(t *testing.T) {
 func isMovedBySnapping(l Line, points []Point) bool {
 	for i := 1; i < len(l.Points); i++ {
 		s := newSegment(l.Points[i-1], l.Points[i], 0)
-		if slices.ContainsFunc(points, func(p Point) bool {
-			return s.intersectsPixel(p) && Orient(s.from, s.to, p) != 0
-		}) {
+		isMovedTo := func(p Point) bool { return s.intersectsPixel(p) && Orient(s.from, s.to, p) != 0 }
+		if slices.ContainsFunc(points, isMovedTo) {
 			return true
 		}
 	}

@@ -43,9 +43,11 @@ func TestBordersJoinEdgesBetweenJunctions(t *testing.T) {
 			if end.Less(first) || i > 0 && first.Less(arcs[i-1].Points[0]) {
 				t.Errorf("arc %v does not start at its smaller endpoint, or is out of order", arc)
 			}
-			if degree[first] == 2 &&
-				(first != end || slices.MinFunc(arc.Points, Point.Compare) != first) ||
-				degree[end] == 2 && first != end {
+			isLoop := first == end
+			startsAtSmallest := slices.MinFunc(arc.Points, Point.Compare) == first
+			badStart := degree[first] == 2 && !(isLoop && startsAtSmallest)
+			badEnd := degree[end] == 2 && !isLoop
+			if badStart || badEnd {
 				t.Errorf("arc %v neither ends at junctions nor is a loop from its smallest point", arc)
 			}
 			if first == end && arc.Points[last-1].Less(arc.Points[1]) {

@@ -52,13 +52,19 @@ func intersectsPixelExactly(s segment, p Point) bool {
 	return order < 0 || order == 0 && !inside.openFrom && !inside.openTo
 }
 
-// randomPoint returns a point on a small grid (mode 0), anywhere on the plane (mode 1), or near a
-// corner of the plane (mode 2).
+// The modes of randomPoint.
+const (
+	onSmallGrid = iota
+	anywhere
+	nearCorner // of the plane, where overflows are most likely
+)
+
+// randomPoint returns a random point in the area that the mode selects.
 func randomPoint(r *rand.Rand, mode int) Point {
 	switch mode {
-	case 0:
+	case onSmallGrid:
 		return Point{r.Int32N(smallGrid), r.Int32N(smallGrid)}
-	case 1:
+	case anywhere:
 		return Point{int32(r.Int64N(2*MaxX+1) - MaxX), int32(r.Int64N(2*MaxY+1) - MaxY)}
 	}
 	return Point{MaxX*(2*r.Int32N(2)-1) + r.Int32N(3) - 1, MaxY*(2*r.Int32N(2)-1) + r.Int32N(3) - 1}
@@ -73,7 +79,7 @@ func TestIntersectsPixelMatchesRationals(t *testing.T) {
 			continue
 		}
 		p := randomPoint(r, i%3)
-		if i%3 > 0 { // near the line
+		if i%3 != onSmallGrid { // a random point would never hit, so move it near the line
 			along := r.Float64()
 			p.X = s.from.X + int32(along*(float64(s.to.X)-float64(s.from.X))) + r.Int32N(3) - 1
 			p.Y = s.from.Y + int32(along*(float64(s.to.Y)-float64(s.from.Y))) + r.Int32N(3) - 1
@@ -97,15 +103,14 @@ func TestCrossingIsOnBothSegments(t *testing.T) {
 	r := rand.New(rand.NewPCG(2, 0))
 	count := 0
 	for i := range testsize.Fewer(60_000) {
-		a, b := newSegment(randomPoint(r, i%3), randomPoint(r, i%3),
-			0), newSegment(randomPoint(r, i%3), randomPoint(r, i%3), 0)
+		a := newSegment(randomPoint(r, i%3), randomPoint(r, i%3), 0)
+		b := newSegment(randomPoint(r, i%3), randomPoint(r, i%3), 0)
 		if !a.crosses(&b) {
 			continue
 		}
 		count++
-		got := a.crossing(&b)
-		if other := b.crossing(&a); got != other || !intersectsPixelExactly(a, got) ||
-			!intersectsPixelExactly(b, got) {
+		got, other := a.crossing(&b), b.crossing(&a)
+		if got != other || !intersectsPixelExactly(a, got) || !intersectsPixelExactly(b, got) {
 			t.Fatalf("crossing of %v and %v = %v, and %v when swapped; want one pixel on both segments", a, b, got, other)
 		}
 	}

@@ -271,7 +271,7 @@ func TestNearMatchesBruteForce(t *testing.T) {
 					}
 				}
 			}
-			if got := q.ToBorder(p); got == 0 != onBorder || !nearlyEqual(got, border) {
+			if got := q.ToBorder(p); (got == 0) != onBorder || !nearlyEqual(got, border) {
 				t.Fatalf("ToBorder(%v) = %v, want %v (on a border: %v)", p, got, border, onBorder)
 			}
 			if r := q.Locate(p); r != region.None {
@@ -314,8 +314,8 @@ func TestNeighborsAreSymmetric(t *testing.T) {
 		for layer, l := range q.Layers() {
 			want := map[[2]int32]bool{}
 			for _, a := range q.arcs {
-				if left, right := q.Above(layer, a.Left), q.Above(layer, a.Right); left != right &&
-					left != region.None && right != region.None {
+				left, right := q.Above(layer, a.Left), q.Above(layer, a.Right)
+				if left != right && left != region.None && right != region.None {
 					want[[2]int32{left, right}], want[[2]int32{right, left}] = true, true
 				}
 			}
@@ -347,8 +347,8 @@ func TestUnclosedBorderIsRejected(t *testing.T) {
 	}
 	layers := []region.Layer{{Name: "town", Regions: []region.Region{{ID: "a", Parent: region.None}}}}
 	for _, arcs := range [][]region.Arc{arcs, arcs[:1], arcs[1:]} {
-		if _, err := region.New(arcs, layers); err == nil ||
-			err.Error() != `region: the border of town "a" does not close` {
+		_, err := region.New(arcs, layers)
+		if err == nil || err.Error() != `region: the border of town "a" does not close` {
 			t.Errorf("New(%v) = %v, want an error that the border does not close", arcs, err)
 		}
 	}
@@ -361,10 +361,9 @@ func TestCentroidAcrossAntimeridian(t *testing.T) {
 		corners := []plane.Point{{X: west}, {X: east}, {X: east, Y: 1e7}, {X: west, Y: 1e7}, {X: west}}
 		return region.Arc{Points: corners, Zooms: make([]uint8, 5), Left: 0, Right: region.None}
 	}
-	c, err := region.New([]region.Arc{squareArc(plane.MaxX-3e7, plane.MaxX),
-		squareArc(plane.MinX, plane.MinX+1e7)}, []region.Layer{
-		{Name: "island", Regions: []region.Region{{ID: "a", Parent: region.None}}},
-	})
+	arcs := []region.Arc{squareArc(plane.MaxX-3e7, plane.MaxX), squareArc(plane.MinX, plane.MinX+1e7)}
+	layer := region.Layer{Name: "island", Regions: []region.Region{{ID: "a", Parent: region.None}}}
+	c, err := region.New(arcs, []region.Layer{layer})
 	testcheck.NoError(t, err)
 	if lon, lat := c.Facts(0, 0).Centroid.LonLat(); lon != 179 || lat != 0.5 {
 		t.Errorf("Centroid = %v, %v; want 179, 0.5", lon, lat)

@@ -29,7 +29,7 @@ func TestGuessKey(t *testing.T) {
 	islands := strings.NewReplacer("[1,0],[2,0],[2,1],[1,0]", "[1.5,0],[2,0],[2,1],[1.5,0]",
 		"[2,0],[3,0],[3,1],[2,0]", "[2.5,0],[3,0],[3,1],[2.5,0]").Replace
 	for _, test := range []struct {
-		name, file, want string
+		name, file, want string // want is the guessed ID property, or ID:NAME
 		regions          int
 	}{
 		{"ward number", table("Zone_No Ward_No Zone_Name", "I 7 North", "I 3 North", "II 1 South"),

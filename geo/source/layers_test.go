@@ -26,8 +26,10 @@ func TestLayersAreGuessedFromProperties(t *testing.T) {
 	for _, test := range []struct {
 		name, file string
 		options    source.Options
-		want       string
-		kinds      string
+		// want has the layer names and then the regions, separated by semicolons. A region is the
+		// "ID name" of each of its places, from finest to coarsest.
+		want  string
+		kinds string // the expected findings, as kind:count
 	}{
 		{name: "demo data", file: features(`"id":"r1","name":"새빛동","district":"가구","province":"나도"`,
 			`"id":"r2","name":"한빛동","district":"가구","province":"나도"`,
@@ -49,10 +51,8 @@ func TestLayersAreGuessedFromProperties(t *testing.T) {
 				`"ID_1":1,"NAME_1":"Busan","ID_2":8,"NAME_2":"Dong","NL_NAME_2":"??","TYPE_2":"Gu"`,
 				`"ID_1":2,"NAME_1":"Daegu","ID_2":9,"NAME_2":"Dong","TYPE_2":"Gu"`),
 			want: "district,province; 7 Buk, 1 Busan; 8 Dong, 1 Busan; 9 Dong, 2 Daegu"},
-		{
-			name: "France", file: features(`"code":"01001","nom":"Belley"`,
-				`"code":"01002","nom":"Gex"`), want: "neighbourhood; 01001 Belley; 01002 Gex",
-		},
+		{name: "France", file: features(`"code":"01001","nom":"Belley"`, `"code":"01002","nom":"Gex"`),
+			want: "neighbourhood; 01001 Belley; 01002 Gex"},
 		{name: "Great Britain",
 			file: features(`"LAD13CD":"E06000001","LAD13CDO":"00EB","LAD13NM":"Hartlepool"`,
 				`"LAD13CD":"E06000002","LAD13CDO":"00EC","LAD13NM":"Redcar"`),
@@ -69,16 +69,16 @@ func TestLayersAreGuessedFromProperties(t *testing.T) {
 		{name: "drawn by hand", file: features(`"stroke":"#555555","fill":"#aabbcc","이름":"역삼동"`,
 			`"stroke":"#555555","fill":"#ddbbcc","이름":"논현동"`),
 			want: "neighbourhood; 역삼동 역삼동; 논현동 논현동"},
-		{name: "styles beside a name",
+		{name: "styles and a name",
 			file: features(`"fill":"red","styleUrl":"a.kml#one","color_code":"r","zone":"East"`,
 				`"fill":"blue","styleUrl":"a.kml#two","color_code":"b","zone":"West"`),
 			want: "neighbourhood; East East; West West"},
-		{name: "styles alone",
+		{name: "only styles",
 			file: features(`"marker-symbol":"bus","lineColor":"red","OGR_STYLE":"PEN","색상":"빨강"`,
 				`"marker-symbol":"zoo","lineColor":"tan","OGR_STYLE":"BRUSH","색상":"파랑"`),
 			want:  "neighbourhood; feature~s006g7h feature~s006g7h; feature~s014f5h feature~s014f5h",
 			kinds: "no-id:2"},
-		{name: "colours alone", file: features(`"a":"#aabbcc","b":"#555","c":"rgb(0,0,0)"`,
+		{name: "only colors", file: features(`"a":"#aabbcc","b":"#555","c":"rgb(0,0,0)"`,
 			`"a":"#112233","b":"#F00","c":"rgb(9,9,9)"`),
 			want:  "neighbourhood; feature~s006g7h feature~s006g7h; feature~s014f5h feature~s014f5h",
 			kinds: "no-id:2"},
@@ -86,10 +86,8 @@ func TestLayersAreGuessedFromProperties(t *testing.T) {
 			name: "house numbers are not colors", file: features(`"lot":"#101"`, `"lot":"#102"`),
 			want: "neighbourhood; #101 #101; #102 #102",
 		},
-		{
-			name: "landfill is not a fill style", file: features(`"landfill":"East"`,
-				`"landfill":"West"`), want: "neighbourhood; East East; West West",
-		},
+		{name: "landfill is not a fill style", file: features(`"landfill":"East"`, `"landfill":"West"`),
+			want: "neighbourhood; East East; West West"},
 		{name: "row numbers", file: features(`"fid":0,"OBJECTID":100,"EMD_NM":"역삼1동","Shape_Area":1.5`,
 			`"fid":1,"OBJECTID":101,"EMD_NM":"역삼2동","Shape_Area":2.5`),
 			want: "neighbourhood; 역삼1동 역삼1동; 역삼2동 역삼2동"},
@@ -161,8 +159,8 @@ func TestLayersAreGuessedFromProperties(t *testing.T) {
 func TestFeaturesWithSameIDAreMerged(t *testing.T) {
 	data, _ := read(t, features(`"id":"a","name":"b"`, `"id":"a","name":"b"`, `"id":"c","name":"b"`),
 		source.Options{})
-	if got := formatRings(
-		data.Regions[0].Polygons); got != "0 0, 1 0, 1 1, 0 0 | 1 0, 2 0, 2 1, 1 0" || len(data.Regions) != 2 {
+	got := formatRings(data.Regions[0].Polygons)
+	if got != "0 0, 1 0, 1 1, 0 0 | 1 0, 2 0, 2 1, 1 0" || len(data.Regions) != 2 {
 		t.Errorf("got %d regions, the first with rings %s; want 2 regions, the first with two triangles", len(data.Regions), got)
 	}
 }
@@ -173,9 +171,12 @@ func TestSwappedOutlierIsReported(t *testing.T) {
 			`{"type":"Polygon","coordinates":[[[%v,%v],[%v,%v],[%v,%v],[%[1]v,%[2]v]]]}`,
 			lon, lat, lon+1, lat, lon+1, lat+1)
 	}
-	_, report := read(t,
-		strings.Join([]string{triangleAt(2, 48), triangleAt(3, 48), triangleAt(3, 47),
-			triangleAt(48, 2), triangleAt(2, 50)}, "\n"), source.Options{})
+	triangles := []string{
+		triangleAt(2, 48), triangleAt(3, 48), triangleAt(3, 47),
+		triangleAt(48, 2), // longitude and latitude are swapped
+		triangleAt(2, 50),
+	}
+	_, report := read(t, strings.Join(triangles, "\n"), source.Options{})
 	if report.Counts["swapped-suspected"] != 1 {
 		t.Errorf("findings = %v, want one swapped-suspected", report.Findings)
 	}

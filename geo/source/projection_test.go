@@ -66,11 +66,12 @@ func TestParseCRS(t *testing.T) {
 	} {
 		s, err := source.ParseCRS(text)
 		testcheck.NoError(t, err)
-		if lon, lat := s.LonLat(199930.275575797, 444198.851918242); math.Abs(lon-127) > 1e-7 ||
-			math.Abs(lat-37.5) > 1e-7 {
+		lon, lat := s.LonLat(199930.275575797, 444198.851918242)
+		if math.Abs(lon-127) > 1e-7 || math.Abs(lat-37.5) > 1e-7 {
 			t.Errorf("ParseCRS(%.20q).LonLat = %v, %v; want 127, 37.5", text, lon, lat)
 		}
 	}
+	seoulWith := func(old, replacement string) string { return strings.Replace(seoulWKT, old, replacement, 1) }
 	for text, want := range map[string]string{
 		"":             "want a name such as EPSG:5186",
 		"Seoul":        "want a name such as EPSG:5186",
@@ -80,12 +81,11 @@ func TestParseCRS(t *testing.T) {
 		`PROJCS["x"]`:  "has no spheroid",
 		"[[[[":         "incomplete",
 		`A["` + "\x00": "incomplete",
-		strings.Replace(seoulWKT, "127.0028902777778", "135", 1):                    "is not supported",
-		strings.Replace(seoulWKT, `UNIT["Meter",1.0]`, `UNIT["Foot_US",0.3048]`, 1): "is not meters",
-		strings.Replace(seoulWKT, "Transverse_Mercator\"]", "Lambert_Conformal_Conic\"]",
-			1): "Lambert_Conformal_Conic",
-		strings.Replace(seoulWKT, `"Greenwich",0.0`, `"Paris",2.33722917`,
-			1): "only Greenwich is supported",
+
+		seoulWith("127.0028902777778", "135"):                           "is not supported",
+		seoulWith(`UNIT["Meter",1.0]`, `UNIT["Foot_US",0.3048]`):        "is not meters",
+		seoulWith(`Transverse_Mercator"]`, `Lambert_Conformal_Conic"]`): "Lambert_Conformal_Conic",
+		seoulWith(`"Greenwich",0.0`, `"Paris",2.33722917`):              "only Greenwich is supported",
 	} {
 		if _, err := source.ParseCRS(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("ParseCRS(%.40q) = %v, want %s", text, err, want)

@@ -72,8 +72,8 @@ func TestValidDataRoundTrips(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		data := &source.Data{Layers: []string{"block", "town"}}
 		for i := range rapid.IntRange(0, 5).Draw(t, "regions") {
-			x, y := rapid.Int32Range(plane.MinX, plane.MaxX-100).
-				Draw(t, "x"), rapid.Int32Range(plane.MinY, plane.MaxY-100).Draw(t, "y")
+			x := rapid.Int32Range(plane.MinX, plane.MaxX-100).Draw(t, "x")
+			y := rapid.Int32Range(plane.MinY, plane.MaxY-100).Draw(t, "y")
 			rings := [][]plane.Point{box(x, y, 100, false)}
 			if rapid.Bool().Draw(t, "hole") {
 				rings = append(rings, box(x+10, y+10, rapid.Int32Range(1, 80).Draw(t, "size"), true))
@@ -82,15 +82,16 @@ func TestValidDataRoundTrips(t *testing.T) {
 			properties, _ := json.Marshal(map[string]any{
 				"note": words.Draw(t, "note"), "list": []any{nil, 1.5, map[string]any{"a": true}},
 			})
-			data.Regions = append(data.Regions, source.Region{Places: []source.Place{
-				{ID: strconv.Itoa(i), Name: name}, {ID: "t", Name: "town"},
-			},
-				Properties: string(properties), Polygons: [][][]plane.Point{rings}})
+			data.Regions = append(data.Regions, source.Region{
+				Places:     []source.Place{{ID: strconv.Itoa(i), Name: name}, {ID: "t", Name: "town"}},
+				Properties: string(properties),
+				Polygons:   [][][]plane.Point{rings},
+			})
 		}
 		for range rapid.IntRange(0, 3).Draw(t, "barriers") {
 			x := rapid.Int32Range(plane.MinX, 0).Draw(t, "x")
-			kind, bridge := rapid.SampledFrom([]string{"river", "road"}).Draw(t, "kind"), rapid.Bool().
-				Draw(t, "bridge")
+			kind := rapid.SampledFrom([]string{"river", "road"}).Draw(t, "kind")
+			bridge := rapid.Bool().Draw(t, "bridge")
 			data.Barriers = append(data.Barriers, source.Barrier{
 				Kind: kind, Bridge: bridge, Points: []plane.Point{{X: x, Y: 5}, {X: x + plane.MaxX, Y: 7}},
 			})
@@ -168,8 +169,9 @@ func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 	})
 	ring := rapid.Custom(func(t *rapid.T) []plane.Point {
 		if rapid.Bool().Draw(t, "box") {
-			x, y, size := rapid.Int32Range(0, 8).Draw(t, "x"), rapid.Int32Range(0, 8).
-				Draw(t, "y"), rapid.Int32Range(1, 12).Draw(t, "size")
+			x := rapid.Int32Range(0, 8).Draw(t, "x")
+			y := rapid.Int32Range(0, 8).Draw(t, "y")
+			size := rapid.Int32Range(1, 12).Draw(t, "size")
 			return box(1000*x, 1000*y, 1000*size, rapid.Bool().Draw(t, "clockwise"))
 		}
 		points := rapid.SliceOfN(corner, 3, 6).Draw(t, "points")
@@ -201,9 +203,8 @@ func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 		}
 		given := slices.Concat(polygons...)
 		total++
-		if len(given) > 1 &&
-			(ringsIntersect(distinctRings(given)) ||
-				report.Counts["hole-equals-shell"]+report.Counts["zero-area"] > 0) {
+		hasEmptyParts := report.Counts["hole-equals-shell"]+report.Counts["zero-area"] > 0
+		if len(given) > 1 && (ringsIntersect(distinctRings(given)) || hasEmptyParts) {
 			return
 		}
 		checked++
@@ -211,10 +212,11 @@ func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 			for y := int32(137); y < 21_000; y += 1000 {
 				p := plane.Point{X: x, Y: y}
 				want := slices.ContainsFunc(polygons, func(rings [][]plane.Point) bool {
-					// A hole around its shell is ignored.
-					return slices.ContainsFunc(rings[1:], func(hole []plane.Point) bool {
-						return surrounds(hole, p) && !surrounds(hole, rings[0][0])
-					}) != surrounds(rings[0], p)
+					inHole := slices.ContainsFunc(rings[1:], func(hole []plane.Point) bool {
+						return surrounds(hole, p) && !surrounds(hole, rings[0][0]) // ignore a hole around its shell
+					})
+					// A hole removes land inside the shell, and is an island outside of it.
+					return inHole != surrounds(rings[0], p)
 				})
 				if got := covers(land, p); got != want {
 					t.Fatalf("covers(%v) = %v, want %v\ninput: %v\nrepaired: %v\nfindings: %v",

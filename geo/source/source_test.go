@@ -18,7 +18,7 @@ func read(t *testing.T, text string, o source.Options) (*source.Data, *source.Re
 	t.Helper()
 	data, report, err := source.Read(strings.NewReader(text), o)
 	if err != nil {
-		t.Fatalf("Read(%.300s) = %v", text, err)
+		t.Fatalf("Read(%.300s) = %v, want no error", text, err)
 	}
 	return data, report
 }
@@ -63,7 +63,7 @@ func TestDefectiveRingsAreRepaired(t *testing.T) {
 	)
 	// In each case, want is the result of formatRings, and kinds is the result of findingCounts.
 	for _, test := range []struct{ name, coordinates, want, kinds string }{
-		{"fine", `[` + squareJSON + `]`, square, ""},
+		{"valid", `[` + squareJSON + `]`, square, ""},
 		{"height", `[[[0,0,1],[9,0,1],[9,9,1,2],[0,9,1],[0,0,1]]]`, square, ""},
 		{"self-intersection", `[[[0,0],[9,9],[9,0],[0,9],[0,0]]]`, "0 0, 9 9, 9 0, 0 9, 0 0",
 			"self-intersection:1"},
@@ -87,36 +87,37 @@ func TestDefectiveRingsAreRepaired(t *testing.T) {
 			"hole-equals-shell:1"},
 		{"hole twice", `[` + squareJSON + `,` + holeJSON + `,[[4,4],[4,2],[2,2],[2,4],[4,4]]]`, hole,
 			"repeated-ring:1"},
-		{"hole in hole", `[` + squareJSON + `,[[3,3],[3,3.5],[3.5,3.5],[3.5,3],[3,3]],` + holeJSON +
-			`]`, hole, "hole-in-hole:1"},
+		{"hole in hole", `[` + squareJSON + `,[[3,3],[3,3.5],[3.5,3.5],[3.5,3],[3,3]],` + holeJSON + `]`,
+			hole, "hole-in-hole:1"},
 		{"touching holes", `[` + squareJSON + `,` + holeJSON + `,[[4,4],[4,6],[6,6],[6,4],[4,4]]]`,
 			hole + " | 4 4, 4 6, 6 6, 6 4, 4 4", "touching-hole:1"},
-		{"shell without area, with a hole", `[[[[0,0],[9,0],[0,0],[0,0]],` + holeJSON + `],[` +
-			squareJSON + `]]`, square, "duplicate-vertex:1 zero-area:1"},
+		{"shell without area, with a hole",
+			`[[[[0,0],[9,0],[0,0],[0,0]],` + holeJSON + `],[` + squareJSON + `]]`,
+			square, "duplicate-vertex:1 zero-area:1"},
 		{"polygon twice", `[[` + squareJSON + `],[` + squareJSON + `]]`, square, "repeated-ring:1"},
 		{"polygon in polygon", `[[[[2,2],[4,2],[4,4],[2,4],[2,2]]],[` + squareJSON + `]]`,
 			"2 2, 4 2, 4 4, 2 4, 2 2 | " + square, "shell-in-shell:1"},
-		{"polygon twice, once with a hole", `[[` + squareJSON + `,` + holeJSON + `],[` + squareJSON +
-			`]]`, hole + " | " + square, ""},
+		{"polygon twice, once with a hole", `[[` + squareJSON + `,` + holeJSON + `],[` + squareJSON + `]]`,
+			hole + " | " + square, ""},
 		{"island in a hole", `[[` + squareJSON + `,` + holeJSON + `],[[[2.5,2.5],[3.5,2.5],[3,3],[2.5,2.5]]]]`,
 			hole + " | 2.5 2.5, 3.5 2.5, 3 3, 2.5 2.5", ""},
 		{"overlapping parts", `[[` + squareJSON + `],[[[8,8],[12,8],[12,12],[8,12],[8,8]]]]`,
 			square + " | 8 8, 12 8, 12 12, 8 12, 8 8", "overlapping-parts:1"},
-		{"no numbers", `[[[0,0],[NaN,0],[9,0],[1e400,5],[9,9],[null,1],["x",2],[7],[0,9],[0,0]]]`,
+		{"invalid numbers", `[[[0,0],[NaN,0],[9,0],[1e400,5],[9,9],[null,1],["x",2],[7],[0,9],[0,0]]]`,
 			square, "coordinate:1"},
 		{"depth bomb", `[` + squareJSON + `,` + strings.Repeat("[", 100_000) +
 			strings.Repeat("]", 100_000) + `]`, square, "coordinate:1 depth:1"},
 		{"swapped", `[[[37,127],[37,128],[38,128],[37,127]]]`, "127 37, 128 37, 128 38, 127 37", "swapped:1"},
-		{"one place outside", `[[[0,0],[9,0],[9,9],[999,999],[0,9],[0,0]]]`, square, "outside:1"},
+		{"one position out of range", `[[[0,0],[9,0],[9,9],[999,999],[0,9],[0,0]]]`, square, "outside:1"},
 		{"antimeridian", `[[[170,0],[-170,0],[-170,10],[170,10],[170,0]]]`,
 			"170 0, 180 0, 180 10, 170 10, 170 0 | -180 0, -170 0, -170 10, -180 10, -180 0", "antimeridian:1"},
 		{"beyond 180", `[[[190,0],[200,0],[200,10],[190,10],[190,0]]]`,
 			"-170 0, -160 0, -160 10, -170 10, -170 0", ""},
 		{"cut at the pole", `[[[-180,-90],[180,-90],[180,-80],[0,-70],[-180,-80],[-180,-90]]]`,
 			"-180 -90, 180 -90, 180 -80, 0 -70, -180 -80, -180 -90", ""},
-		{"all the way round", `[[[180,-60],[-180,-60],[-180,-90],[180,-90],[180,-60]]]`,
+		{"box around the globe", `[[[180,-60],[-180,-60],[-180,-90],[180,-90],[180,-60]]]`,
 			"180 -60, -180 -60, -180 -90, 180 -90, 180 -60", ""},
-		{"sewn at the pole",
+		{"tiny ring around the pole",
 			`[[[-180,-89.999],[170,-89.999],[0,-89.999],[-180,-89.999]],[[-180,-80],[90,-80],[0,-70],[-90,-80],[-180,-80]]]`,
 			"180 -80, 90 -80, 0 -70, -90 -80, -180 -80, -180 -90, 180 -90, 180 -80", "pole:1"},
 	} {
@@ -142,8 +143,8 @@ func TestDefectiveRingsAreRepaired(t *testing.T) {
 			if diff := cmp.Diff(test.want, formatRings(data.Regions[0].Polygons)); diff != "" {
 				t.Errorf("rings (-want +got):\n%s", diff)
 			}
-			if diff := cmp.Diff(strings.Fields(test.kinds), findingCounts(report)); diff != "" &&
-				test.kinds+strings.Join(findingCounts(report), "") != "" {
+			want, got := test.kinds, strings.Join(findingCounts(report), " ")
+			if diff := cmp.Diff(want, got); diff != "" {
 				t.Errorf("findings (-want +got):\n%s", diff)
 			}
 			for _, f := range report.Findings {
@@ -162,7 +163,7 @@ func TestRingAroundPoleCoversThePole(t *testing.T) {
 		plane.At(-179.9, -89), plane.At(179.9, -89), plane.At(0, -80), plane.At(100, -89.9),
 	} {
 		if !covers(data.Regions[0].Polygons, p) {
-			t.Errorf("%v is not in the ring round the pole: %s", p, formatRings(data.Regions[0].Polygons))
+			t.Errorf("%v is not in the ring around the pole: %s", p, formatRings(data.Regions[0].Polygons))
 		}
 	}
 	polygons := data.Regions[0].Polygons
@@ -189,7 +190,7 @@ func surrounds(ring []plane.Point, p plane.Point) bool {
 	for i, b := range ring[1:] {
 		a := ring[i]
 		switch up := b.Y > a.Y; {
-		case (a.Y > p.Y) == (b.Y > p.Y) || (plane.Orient(a, b, p) > 0) != up:
+		case (a.Y > p.Y) == (b.Y > p.Y) || (plane.Orient(a, b, p) > 0) != up: // the edge misses the ray to the east
 		case up:
 			winding++
 		default:
@@ -255,8 +256,9 @@ func TestReadErrors(t *testing.T) {
 		`{"type":"Polygon","coordinates"`: "unexpected end of file; want ':'",
 		`{"type":"Polygon","coordinates":[[[0,0],[1,0 2]]]}`: `unexpected '2'; want a comma or ']'`,
 		village + village[:90]:                               "unexpected end of file",
-		`{"type":"Polygon","coordinates":[[[953233,1952110],[953240,1952110],[953240,1952119]]]}`:// EPSG:5179
-		"1 of 1 features have coordinates out of range, such as 953240, 1952119",
+		// These coordinates are meters in EPSG:5179.
+		`{"type":"Polygon","coordinates":[[[953233,1952110],[953240,1952110],[953240,1952119]]]}`: "1 of 1 features " +
+			"have coordinates out of range, such as 953240, 1952119",
 		`{"type":"` + strings.Repeat("x", 16<<20+1) + `"}`:        "a value is longer than 16777216 bytes",
 		strings.ReplaceAll(village, "새빛동", "\ufffdV\ufffd\ufffd"): "an earlier conversion lost their characters",
 		strings.ReplaceAll(village, "새빛동", "꽦궡3룞"):                "UTF-8 that was read as CP949",
@@ -286,8 +288,8 @@ func TestReadErrors(t *testing.T) {
 		{ID: "nmae"}, {Name: "nmae"}, {Layers: "a=nmae"}, {Layers: "a=id:nmae"}, {Layers: "a=id,b=nmae"},
 	} {
 		_, _, err := source.Read(strings.NewReader(village), o)
-		if err == nil || !strings.Contains(err.Error(),
-			`no region has the property "nmae"; the first region has name, kind, n, id`) {
+		const want = `no region has the property "nmae"; the first region has name, kind, n, id`
+		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Read with %+v = %v, want an error that lists the properties", o, err)
 		}
 	}

@@ -43,8 +43,8 @@ func parseFields(message []byte) (all []field, err error) {
 		key := next()
 		f := field{number: key >> 3, value: next()}
 		switch key & 7 {
-		case 0:
-		case 2:
+		case 0: // a varint
+		case 2: // bytes with a length prefix
 			if f.value > uint64(len(message)) {
 				return nil, fmt.Errorf("field %d is longer than its message", f.number)
 			}
@@ -74,7 +74,7 @@ func decode(tile []byte) (layers []mvtLayer, err error) {
 		return nil, err
 	}
 	for _, m := range messages {
-		if m.number != 3 {
+		if m.number != 3 { // a layer
 			return nil, fmt.Errorf("unexpected field %d in a tile", m.number)
 		}
 		l, err := decodeLayer(m.bytes)
@@ -96,13 +96,13 @@ func decodeLayer(message []byte) (l mvtLayer, err error) {
 	extent, version := uint64(0), uint64(0)
 	for _, f := range all {
 		switch f.number {
-		case 1:
+		case 1: // name
 			l.name = string(f.bytes)
-		case 2:
+		case 2: // feature
 			features = append(features, f.bytes)
-		case 3:
+		case 3: // key
 			keys = append(keys, string(f.bytes))
-		case 4:
+		case 4: // value
 			value, err := parseFields(f.bytes)
 			if err != nil || len(value) != 1 || value[0].number != 1 {
 				return l, fmt.Errorf("a value is not a single string (error: %v)", err)

@@ -333,8 +333,10 @@ func TestDecoderRejectsInvalidTiles(t *testing.T) {
 		}
 	}
 	for _, commands := range []string{
-		"\x09\x00\x00\x0f", "\x09\x00\x00\x0a\x02\x02\x0f",
-		"\x09\x00\x00\x12\x02\x00\x00\x02", "\x12\x02\x00\x00\x02\x0f",
+		"\x09\x00\x00\x0f",                 // no LineTo
+		"\x09\x00\x00\x0a\x02\x02\x0f",     // only two points
+		"\x09\x00\x00\x12\x02\x00\x00\x02", // no ClosePath
+		"\x12\x02\x00\x00\x02\x0f",         // no MoveTo
 	} {
 		if rings, err := decodeRings([]byte(commands)); err == nil {
 			t.Errorf("decodeRings(%q) = %v, want an error", commands, rings)

@@ -16,7 +16,7 @@ func TestDivideMemory(t *testing.T) {
 	tests := []struct {
 		name                        string
 		available, used, perProcess int64
-		want                        limits
+		want                        limits // the reserve, the budget and the capacity
 	}{
 		{"unknown", unlimited, 20 * mib, unlimited, limits{0, unlimited, unlimited}},
 		{"container", 500 * mib, 20 * mib, unlimited, limits{50 * mib, 430 * mib, 390 * mib}},
