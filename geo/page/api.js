@@ -3,7 +3,8 @@
 
 const regionsPerPage = 1_000;
 
-// request returns a successful response, and throws the problem of any other.
+// request returns the response if it is successful. Otherwise it throws an error with the problem
+// details from the response.
 async function request(method, path, options = {}) {
   const response = await sendRequest(method, path, { cache: 'no-cache', ...options });
   return requireOK(response, t('needToken'));

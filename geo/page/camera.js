@@ -23,7 +23,8 @@ function startAnimation(advance, finalZoom = null) {
   redraw();
 }
 
-// viewChanged makes the next frame treat a direct change of the view like the end of an animation.
+// viewChanged must be called after the view was changed without an animation. It starts an
+// animation that ends immediately, so that the next frame constrains the view and redraws it.
 const viewChanged = () => startAnimation(() => false);
 
 function stopAnimation() {
@@ -66,7 +67,7 @@ function panBy(dx, dy) {
   view.y -= dy / worldSizePx();
 }
 
-// zoomAround sets the zoom, and keeps the point at the position x, y in its place.
+// zoomAround sets the zoom, and pans so that the map stays in place at the position (x, y).
 function zoomAround(z, x, y) {
   const before = pointAt(x, y);
   view.z = clampZoom(z);
@@ -102,8 +103,9 @@ function glide(speedX, speedY) {
 }
 
 // flightPath returns the path between two views that looks shortest, which zooms out, pans and
-// zooms back in. The views have the widths w0 and w1, and their centers are distance apart. The
-// result's at(progress) returns the share of the distance covered and the view's width, for 0 to 1.
+// zooms back in. The views have the widths w0 and w1, and the given distance between their centers.
+// The result has a function at(progress), where progress runs from 0 to 1. That function returns
+// the share of the distance covered so far, and the view's width.
 //
 // The formulas and their symbols are from van Wijk and Nuij (2003), "Smooth and efficient zooming
 // and panning".

@@ -76,8 +76,8 @@ function layerSection(layerDiff, previousDate) {
   return section;
 }
 
-// isSignificant is false for a region whose area hardly changed. The defaults make it true for a
-// change that reports no areas.
+// isSignificant is false for a region whose area hardly changed. Only a reshaped region reports its
+// areas. The default values make the result true for every other kind of change.
 function isSignificant({ before_metres2: before = 0, after_metres2: after = 1 }) {
   return Math.abs(after - before) > minListedShare * before;
 }
@@ -104,7 +104,8 @@ function describeChange(change, crosswalk) {
 }
 
 // flyToChange moves the map to a changed region. It looks the region up in the previous dataset,
-// because the new one may not be active. For an added region, it uses its largest predecessor.
+// because the new one might not be active. An added region does not exist there, so it uses the
+// region that most of its land came from.
 async function flyToChange(change, { layer, crosswalk }, previousDate) {
   let previousID = change.id;
   if (change.kind === 'added') previousID = landTransfers(change, crosswalk)[0]?.from;

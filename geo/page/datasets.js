@@ -8,7 +8,8 @@ const maxListedBuilds = 10;
 let buildPollTimer = 0;
 
 // The report or list of changes that is open, as { version, loadDetails }, or {} if there is none.
-// loadDetails(version, listing) returns its element.
+// loadDetails(version, listing) returns the element that shows it. listing is the response of GET
+// /datasets.
 let expanded = {};
 
 // The version whose activation was just rejected because it changes too much. The next attempt to
@@ -115,7 +116,8 @@ function buildHistoryCard(runs) {
   return card(make('h3', {}, t('buildHistory')), ...entries);
 }
 
-// datasetCard describes one item of the listing. details is its open report or list of changes.
+// datasetCard returns the card for one dataset. If the dataset's report or list of changes is open,
+// the argument details is that element.
 function datasetCard(item, { timeline, runs }, details) {
   const { version, valid_from: validFrom, active } = item;
   const isInTimeline = timeline.some((entry) => entry.version === version);
@@ -173,7 +175,8 @@ async function activateDataset(version) {
 }
 
 // deactivateButton returns a button that rolls back a dataset's activation if that is possible, or
-// else withdraws it from the timeline. It returns null if the only dataset cannot be rolled back.
+// else withdraws the dataset from the timeline. It returns null if neither is possible, because the
+// last dataset in the timeline cannot be withdrawn.
 function deactivateButton({ version, undo: canRollBack }, timeline) {
   const post = (action) =>
     showingErrors(() => changeDatasets('POST', `datasets/${version}/${action}`));

@@ -25,8 +25,9 @@ let lastMoveTime = 0;
 
 const worldSizePx = () => tileSizePx * 2 ** view.z;
 
-// layerScale returns how large a layer's regions are at the current zoom. At 1 their borders start
-// to fade in, and at 3 they are fully visible.
+// layerScale returns the width of a layer's typical region at the current zoom, as a multiple of
+// its style's minRegionPx. At 1 the layer's borders start to fade in, and at 3 they are fully
+// visible.
 const layerScale = (layer) => (layer.regionSize * worldSizePx()) / layer.style.minRegionPx;
 
 // selectableLayer returns the layer in which the pointer selects regions. It is the finest one
@@ -138,8 +139,8 @@ function drawTiles(visibleTiles, viewport, isIdle) {
   return isUpToDate;
 }
 
-// drawPlaceholders covers the gaps of tiles that are still loading with cached tiles of other
-// zooms.
+// drawPlaceholders draws the cached tiles of other zoom levels, to fill the gaps where tiles are
+// still loading.
 function drawPlaceholders(visibleTiles, viewport) {
   const tiles = [...tileCache.values()].filter(
     (tile) => tile.image && !visibleTiles.includes(tile),

@@ -39,8 +39,9 @@ const layerStyles = [
 ];
 const districtStyle = layerStyles[1];
 
-// loadDataset sets dataset to the one that is active on a date, or today if at is ''. It changes
-// nothing if the timeline is empty or no dataset is active today. It throws if at is too early.
+// loadDataset sets the variable dataset to the one that is active on the given date, or today if
+// the date is ''. It changes nothing if the timeline is empty, or if today was requested and no
+// dataset is active. It throws if the date is before the first dataset.
 async function loadDataset(at) {
   const { items, timeline } = await getJSON('datasets');
   const activeToday = items.find(({ active }) => active);
@@ -49,8 +50,8 @@ async function loadDataset(at) {
   const version = entry?.version;
   if (!version) throw new Error(t('tooEarly', formatDate(timeline[0].valid_from)));
 
-  // The coarsest layer has rank 0. With fewer than three layers, the finest one still has rank 2,
-  // so that it is drawn like neighborhoods.
+  // A layer's rank is its index in layerStyles, so the coarsest layer has rank 0. With fewer than
+  // three layers, the finest one still has rank 2, so that it is drawn like neighborhoods.
   const layerNames = items.find((item) => item.version === version).layers;
   const finestRank = Math.max(layerNames.length, 3) - 1;
   const [tileJSON, ...layers] = await Promise.all([
@@ -64,7 +65,8 @@ async function loadDataset(at) {
     layer.regionSize = coarsest.regionSize * Math.sqrt(coarsest.regionCount / layer.regionCount);
   }
 
-  // The labels were projected with the previous dataset's seam, so undo that.
+  // The new labels were projected while seamX (see projection.js) was still set for the previous
+  // dataset. Move them back, and reset the seam.
   const labels = layers.flatMap((layer) => [...layer.labelsByParent.values()].flat());
   for (const label of labels) label.x %= 1;
   seamX = 0;
@@ -146,8 +148,8 @@ function newLabel({ layer, id, name, lon, lat, area_km2: km2 }) {
   };
 }
 
-// loadLabels fetches the labels of a layer's regions inside one parent region, once. It sorts large
-// regions first, because earlier labels win when two overlap.
+// loadLabels fetches the labels of a layer's regions inside one parent region, unless that was done
+// before. It sorts large regions first, because the earlier label wins when two overlap.
 async function loadLabels(layer, parent) {
   if (layer.labelsByParent.has(parent)) return;
   const labels = [];

@@ -39,8 +39,8 @@ class ProtobufReader {
     return values;
   }
 
-  // readMessage reads fields up to the offset end, and calls handlers[fieldNumber] for each. The
-  // handler of a varint receives its value. Any other handler receives the offset at which its
+  // readMessage reads fields up to the given end offset, and calls handlers[fieldNumber] for each.
+  // The handler of a varint receives its value. Any other handler receives the offset at which its
   // field ends, and reads the content itself. Fields without a handler are skipped.
   readMessage(end, handlers) {
     while (this.offset < end) {
@@ -64,12 +64,13 @@ class ProtobufReader {
 // decodeTile returns an object that maps each layer's name to a Map of its regions by ID. A region
 // has the feature's properties, and its outline as a Path2D in tile coordinates.
 //
-// A region that crosses the antimeridian is cut there, but the cut must not look like a border.
-// hiddenEdges maps the x of each such tile edge to an x outside the tile. Segments that run along
-// the edge are moved there.
+// A region that crosses the antimeridian is cut there, but the cut must not look like a border. For
+// each tile edge on the antimeridian, hiddenEdges maps its x to an x outside the tile. Segments
+// that run along such an edge are moved out there, where they are not visible.
 function decodeTile(bytes, hiddenEdges) {
   const reader = new ProtobufReader(bytes);
   const layers = {};
+  // In vector_tile.proto, field 3 of a tile is a layer.
   reader.readMessage(bytes.length, {
     3: (end) => {
       const { name, regions } = readLayer(reader, end, hiddenEdges);

@@ -121,7 +121,8 @@ function showOverview() {
 // regionCard describes a region. lookup.regions are the regions that contain the pin, or the
 // region's label if there is no pin, from the finest to the coarsest.
 function regionCard(region, lookup) {
-  // Without a pin, the breadcrumbs end at the region, because the finer regions are arbitrary.
+  // Without a pin, the breadcrumbs end at the selected region. Any finer regions in the lookup just
+  // happen to contain its label.
   const finest = pinLookup ? 0 : lookup.regions.findIndex(({ layer }) => layer === region.layer);
   const breadcrumb = ({ layer, id, name }) => {
     const node = button(name || id, () => navigate({ layer, region: id }));

@@ -35,7 +35,8 @@ function saveViewInURL() {
   }
 }
 
-// restoreViewFromURL shows the entire dataset if the URL has no valid view.
+// restoreViewFromURL sets the view from the URL's fragment. If that has no valid view, it shows the
+// entire dataset.
 function restoreViewFromURL() {
   const [z, lat, lon] = location.hash.slice(1).split('/').map(Number);
   fitsDataset = !Number.isFinite(z + lat + lon);

@@ -7,8 +7,9 @@ const maxCachedImages = 40; // the number of those tiles that keep their image
 
 const tileCache = new Map(); // by URL, from the least to the most recently used
 
-// getTile returns a tile from the cache, or adds an empty one. East of the antimeridian, x is 2^z
-// or more. Such a tile has the data of column x - 2^z, and the URL's fragment gives it its own key.
+// getTile returns a tile from the cache, or adds an empty one. If the map continues east of the
+// antimeridian, x can be 2^z or more. Such a tile has the data of column x - 2^z. The fragment #x
+// in its URL gives it its own key in the cache.
 function getTile(z, x, y) {
   const url = `tiles/${dataset.tileVersion}/all/${z}/${x % 2 ** z}/${y}.mvt#${x}`;
   const tile = tileCache.get(url) ?? {
@@ -119,7 +120,8 @@ function renderTile(tile, width, height) {
   context.scale(width / tileExtent, height / tileExtent);
   context.lineJoin = 'round';
   if (layers.length) {
-    // The fill covers the inland part of these outlines, so only the coast remains.
+    // Outline all regions, and then fill them. The fill covers the outlines between regions, so
+    // only the coast remains visible.
     const coarsest = layers.at(-1);
     const outlines = joinPaths(coarsest.regions);
     stroke(outlines, theme.shallow, 10);

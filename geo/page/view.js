@@ -13,7 +13,8 @@ function formatDistance(meters) {
   return `${formatRounded(meters / 1_000)} km`;
 }
 
-// today returns the local date in the form 2026-01-31, which is how Swedish writes dates.
+// today returns the local date in the form 2026-01-31. It uses the Swedish locale, which has that
+// format.
 const today = () => new Date().toLocaleDateString('sv');
 
 // formatDate formats a date such as 2026-01-31 for the browser's locale.
