@@ -151,7 +151,8 @@ func TestInvalidSettings(t *testing.T) {
 	err := run(t.Context(), serve.Env(vars, func(name string) string { return settings[name] }), io.Discard)
 	for _, name := range []string{"DEMO", "SOURCE", "REPAIR_MAX"} {
 		if _, statErr := os.Stat(dir); statErr == nil || !strings.Contains(fmt.Sprint(err), name) {
-			t.Errorf("run = %v, Stat(DATA_DIR) = %v; want an error about %s and no directory", err, statErr, name)
+			t.Errorf("run = %v, Stat(DATA_DIR) = %v; want an error about %s and no directory",
+				err, statErr, name)
 		}
 	}
 }
@@ -341,7 +342,8 @@ func TestStoredDataOfEarlierRelease(t *testing.T) {
 	} {
 		tile := g.Get("/tiles/" + version + "/all/9/437/200.mvt").Body
 		if got := fmt.Sprintf("%x", sha256.Sum256([]byte(tile))); got != want {
-			t.Errorf("the tile of %s has %d bytes with the SHA-256 %s, want %s", version, len(tile), got, want)
+			t.Errorf("the tile of %s has %d bytes with the SHA-256 %s, want %s",
+				version, len(tile), got, want)
 		}
 	}
 }

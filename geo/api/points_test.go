@@ -39,7 +39,8 @@ func TestTypicalBatchesUseFastParser(t *testing.T) {
 		got, opts, ok := parseBatchFast([]byte(text), nil)
 		diff := cmp.Diff(points, got, cmpopts.EquateEmpty())
 		if !ok || diff != "" || opts.At != "x" || len(opts.Layers) != 2 {
-			t.Fatalf("parseBatchFast(%s): ok %v, options %+v, points (-want +got):\n%s", text, ok, opts, diff)
+			t.Fatalf("parseBatchFast(%s): ok %v, options %+v, points (-want +got):\n%s",
+				text, ok, opts, diff)
 		}
 		got, err := parseNDJSON([]byte(strings.Join(lines, "")), nil)
 		if diff := cmp.Diff(points, got, cmpopts.EquateEmpty()); err != nil || diff != "" {

@@ -51,6 +51,8 @@ func TestTilesAreBounded(t *testing.T) {
 		bytes += len(tile) + tileOverheadBytes
 	}
 	if bytes != cache.bytes || bytes > maxTileCacheBytes || bytes < maxTileCacheBytes/2 {
-		t.Errorf("the cache holds %d bytes and counts %d; want them equal, and between half of %d and that limit", bytes, cache.bytes, maxTileCacheBytes)
+		t.Errorf("the cache holds %d bytes and counts %d; "+
+			"want them equal, and between half of %d and that limit",
+			bytes, cache.bytes, maxTileCacheBytes)
 	}
 }

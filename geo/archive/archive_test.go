@@ -277,8 +277,10 @@ func TestRunProgressFailureAndPruning(t *testing.T) {
 		panicked := buildAndActivate(t, a, "?", Options{})
 		a.Build = buildStrips
 		invalid := buildAndActivate(t, a, "?", Options{})
-		if panicked.State != Failed || !strings.Contains(panicked.Error, "oh") || invalid.State != Failed || invalid.Stage != "read" {
-			t.Errorf("runs = %+v and %+v; want one failed by the panic, and one failed in the stage read", panicked, invalid)
+		if panicked.State != Failed || !strings.Contains(panicked.Error, "oh") ||
+			invalid.State != Failed || invalid.Stage != "read" {
+			t.Errorf("runs = %+v and %+v; want one failed by the panic, and one failed in the stage read",
+				panicked, invalid)
 		}
 		// Fill the list with newer runs, so that the next run causes the first one to be deleted.
 		a.mu.Lock()
@@ -289,7 +291,9 @@ func TestRunProgressFailureAndPruning(t *testing.T) {
 		buildAndActivate(t, a, "?", Options{})
 		if _, err := a.Run(r.ID); !errors.Is(err, ErrNotFound) || len(a.Runs()) != maxRuns ||
 			len(a.Versions()) != 0 {
-			t.Errorf("Run(oldest) = %v, with %d runs and the versions %v; want ErrNotFound, maxRuns runs and no version", err, len(a.Runs()), a.Versions())
+			t.Errorf("Run(oldest) = %v, with %d runs and the versions %v; "+
+				"want ErrNotFound, maxRuns runs and no version",
+				err, len(a.Runs()), a.Versions())
 		}
 		wantNoUploads(t, a)
 	})
@@ -348,7 +352,8 @@ func TestFinishedRunIsDurable(t *testing.T) {
 		testcheck.NoError(t, err)
 		var saved []Run
 		if err := a.loadJSON(runsName, &saved); err != nil || saved[0].State != Done {
-			t.Fatalf("run %+v is visible, but loading the runs returned %v and %+v; want it saved as done", r, err, saved[0])
+			t.Fatalf("run %+v is visible, but loading the runs returned %v and %+v; want it saved as done",
+				r, err, saved[0])
 		}
 	}
 }

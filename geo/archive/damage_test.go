@@ -45,7 +45,9 @@ func TestDamagedDatasetIsNeverServed(t *testing.T) {
 		flipBit(t, a.path(inactive))
 		if err := a.Activate(inactive, true); !errors.Is(err, dataset.ErrDamaged) ||
 			a.Damaged()[inactive+datasetSuffix] == "" {
-			t.Errorf("Activate of a damaged version = %v, Damaged = %v; want ErrDamaged and the file listed", err, a.Damaged())
+			t.Errorf("Activate of a damaged version = %v, Damaged = %v; "+
+				"want ErrDamaged and the file listed",
+				err, a.Damaged())
 		}
 		flipBit(t, a.path(past))
 		if _, err := a.View().On("1999-01-01"); !errors.Is(err, dataset.ErrDamaged) {
@@ -58,7 +60,9 @@ func TestDamagedDatasetIsNeverServed(t *testing.T) {
 		wantActive(t, a, "", present)
 		if data, err := os.ReadFile(a.path(present)); err != nil || !bytes.Equal(data, intact) ||
 			len(a.Damaged()) != 2 {
-			t.Errorf("a day later: ReadFile error %v, Damaged = %v; want the active file rewritten and two others listed", err, a.Damaged())
+			t.Errorf("a day later: ReadFile error %v, Damaged = %v; "+
+				"want the active file rewritten and two others listed",
+				err, a.Damaged())
 		}
 		testcheck.NoError(t, a.Close())
 
@@ -67,7 +71,9 @@ func TestDamagedDatasetIsNeverServed(t *testing.T) {
 		flipBit(t, a.path(present))
 		a = openArchive(t, dir)
 		if e := wantActive(t, a, "", past); e.To != "" || a.Damaged()[present+datasetSuffix] == "" {
-			t.Errorf("the past version is active until %q, Damaged = %v; want no end, and the newer file listed", e.To, a.Damaged())
+			t.Errorf("the past version is active until %q, Damaged = %v; "+
+				"want no end, and the newer file listed",
+				e.To, a.Damaged())
 		}
 		testcheck.NoError(t, a.Close())
 		testcheck.NoError(t, os.Remove(a.path(past)))
@@ -152,7 +158,8 @@ func TestInvalidUploadIsDiscarded(t *testing.T) {
 		}
 		if files, err := os.ReadDir(filepath.Join(dir, uploadsDir)); err != nil || len(files) > 0 ||
 			len(a.Runs()) != 1 {
-			t.Errorf("uploads = %v, %v; runs = %+v; want no uploads and only the first run", files, err, a.Runs())
+			t.Errorf("uploads = %v, %v; runs = %+v; want no uploads and only the first run",
+				files, err, a.Runs())
 		}
 		wantActive(t, a, "", version)
 		digest := a.Runs()[0].Options.SHA256

@@ -34,7 +34,8 @@ func fillDisk(t *testing.T, dir string) (free func()) {
 func TestFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"); err != nil {
-		t.Skipf("cannot mount a small tmpfs (%v); run it as root: go test -run TestFullDisk -exec sudo ./geo/archive", err)
+		t.Skipf("cannot mount a small tmpfs (%v); run it as root: go test -run TestFullDisk -exec sudo ./geo/archive",
+			err)
 	}
 	t.Cleanup(func() { syscall.Unmount(dir, syscall.MNT_DETACH) })
 	synctest.Test(t, func(t *testing.T) {

@@ -48,7 +48,8 @@ func TestWithdrawAndDelete(t *testing.T) {
 		a = openArchive(t, dir)
 		wantNowAndLater(second, second)
 		if _, err := os.Stat(a.path(future)); err == nil || len(a.Versions()) != 2 || len(a.Damaged()) > 0 {
-			t.Errorf("Versions = %+v, Damaged = %v, Stat = %v; want two versions, no damage and no file", a.Versions(), a.Damaged(), err)
+			t.Errorf("Versions = %+v, Damaged = %v, Stat = %v; want two versions, no damage and no file",
+				a.Versions(), a.Damaged(), err)
 		}
 
 		wrong := buildAndActivate(t, a, "a 라동 100\n", Options{ValidFrom: "1999-01-01"}).Version

@@ -85,7 +85,9 @@ func (l *pieceMap) measurePieces(edgeKinds []edgeKind) {
 // addLink adds a part of a border to the link between pieces a and b.
 func (l *pieceMap) addLink(a, b int32, added link) {
 	sum := l.pieces[a].links[b]
-	sum = link{sum.openMeters + added.openMeters, sum.barrierMeters + added.barrierMeters, sum.bridge || added.bridge}
+	sum.openMeters += added.openMeters
+	sum.barrierMeters += added.barrierMeters
+	sum.bridge = sum.bridge || added.bridge
 	l.pieces[a].links[b], l.pieces[b].links[a] = sum, sum
 }
 

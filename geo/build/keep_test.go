@@ -102,7 +102,8 @@ func TestBlockIDsAreStable(t *testing.T) {
 	kept, err = build.KeepIDs(recoded, first, source.Options{})
 	testcheck.NoError(t, err)
 	if diff := cmp.Diff(describeRegions(first), describeRegions(kept)); diff != "" || kept == recoded {
-		t.Errorf("KeepIDs with codes in another property (returned its argument: %v) (-want +got):\n%s", kept == recoded, diff)
+		t.Errorf("KeepIDs with codes in another property (returned its argument: %v) (-want +got):\n%s",
+			kept == recoded, diff)
 	}
 }
 

@@ -64,7 +64,9 @@ func TestGenerateBuildDiffAndLookup(t *testing.T) {
 
 	blocks := wantRun(t, "", "narrow -in a.geo -pictures .", terminal.ExitOK)
 	if pictures, _ := filepath.Glob("*.svg"); len(pictures) == 0 || strings.Count(blocks, "\n") < 8 {
-		t.Errorf("narrow wrote the pictures %q and the blocks %.1000s; want some pictures and at least 8 blocks", pictures, blocks)
+		t.Errorf("narrow wrote the pictures %q and the blocks %.1000s; "+
+			"want some pictures and at least 8 blocks",
+			pictures, blocks)
 	}
 	_, coordinates, _ := strings.Cut(country, "[[[")
 	corner, _, _ := strings.Cut(strings.TrimLeft(coordinates, "["), "]")
@@ -95,7 +97,9 @@ func TestLookupQueriesService(t *testing.T) {
 	code, out, errOut := run(t, service.URL, "", "lookup -73.9,40.7 -at 2026-01-01")
 	if code != terminal.ExitOK || out != "-73.9,40.7\t강남구 역삼동\ta\t132.4 m\n" || errOut != "" ||
 		len(requests) != 1 || requests[0] != "/lookup?at=2026-01-01&lat=40.7&lon=-73.9" {
-		t.Errorf("lookup: code %d, stdout %q, stderr %q, requests %q; want success with one line and one request", code, out, errOut, requests)
+		t.Errorf("lookup: code %d, stdout %q, stderr %q, requests %q; "+
+			"want success with one line and one request",
+			code, out, errOut, requests)
 	}
 }
 

@@ -31,7 +31,8 @@ func TestShapefilesOfGDAL(t *testing.T) {
 			_, stdout, stderr = run(t, "", "", "lookup -in NEW_FILE.shp 1.5,1.5")
 		}
 		if !strings.Contains(stdout, "\t"+name+"\t") {
-			t.Errorf("lookup in a shapefile with encoding %s printed %s%s; want %s", encoding, stdout, stderr, name)
+			t.Errorf("lookup in a shapefile with encoding %s printed %s%s; want %s",
+				encoding, stdout, stderr, name)
 		}
 	}
 }

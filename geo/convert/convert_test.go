@@ -109,7 +109,8 @@ func TestShapefile(t *testing.T) {
 			"a.prj": {Data: []byte("EPSG:5186\n")},
 		}, "a.SHP", charset.Encoding{})
 		if got, err := read(f, err); got != villageGeoJSON || err != nil || f.CRS != "EPSG:5186" {
-			t.Errorf("Shapefile of type %d: error %v, CRS %q, got\n%s, want\n%s", kind, err, f.CRS, got, villageGeoJSON)
+			t.Errorf("Shapefile of type %d: error %v, CRS %q, got\n%s, want\n%s",
+				kind, err, f.CRS, got, villageGeoJSON)
 		}
 	}
 }

@@ -85,7 +85,8 @@ func TestArchiveNames(t *testing.T) {
 			return err
 		})
 		if got != want || err != nil {
-			t.Errorf("Archive with the stored name %q: got name %q and error %v, want %q", stored, got, err, want)
+			t.Errorf("Archive with the stored name %q: got name %q and error %v, want %q",
+				stored, got, err, want)
 		}
 	}
 }

@@ -109,7 +109,8 @@ func TestEveryChangeChangesVersion(t *testing.T) {
 		change(d)
 		version := VersionOf(Encode(d))
 		if other, ok := seen[version]; ok || len(version) != 12 {
-			t.Errorf("changes %q and %q have the version %q, want distinct 12-digit versions", name, other, version)
+			t.Errorf("changes %q and %q have the version %q, want distinct 12-digit versions",
+				name, other, version)
 		}
 		seen[version] = name
 	}

@@ -177,7 +177,9 @@ func TestRegionsFitTogether(t *testing.T) {
 			t.Errorf("seed %d, %d regions: %s", seed, regions, p)
 		}
 		if regions == 120 && (b.halves < 20 || b.inner < 2*b.outer || b.outer < 1000) {
-			t.Errorf("got %d inner edges, %d outer edges and %d halves; want at least twice as many inner as outer, 1000 outer and 20 halves", b.inner, b.outer, b.halves)
+			t.Errorf("got %d inner edges, %d outer edges and %d halves; "+
+				"want at least twice as many inner as outer, 1000 outer and 20 halves",
+				b.inner, b.outer, b.halves)
 		}
 	}
 }

@@ -110,7 +110,9 @@ func TestCountryHasAllKindsOfFeatures(t *testing.T) {
 	mean := points / neighbourhoods
 	if len(regions) != neighbourhoods || mean < 180 || mean > 240 || islands < 50 || holes < 5 ||
 		kinds["building"] != buildings {
-		t.Errorf("got %d regions, %d points, %d islands, %d holes and %d buildings; want 600 regions of 180 to 240 points, at least 50 islands and 5 holes, and 5000 buildings", len(regions), points, islands, holes, kinds["building"])
+		t.Errorf("got %d regions, %d points, %d islands, %d holes and %d buildings; "+
+			"want 600 regions of 180 to 240 points, at least 50 islands and 5 holes, and 5000 buildings",
+			len(regions), points, islands, holes, kinds["building"])
 	}
 	for _, kind := range []string{"river", "stream", "road", "railway", "bridge", "park", "forest"} {
 		if kinds[kind] < 5 {

@@ -135,7 +135,8 @@ func TestCompareRenamedLayer(t *testing.T) {
 		1:    draw(t, "ccdd", "district: c=C d=D"),
 	} {
 		if d := Compare(before, after); math.Abs(d.Changed-want) > 0.001 || len(d.Layers) < 2 {
-			t.Errorf("Compare: Changed = %v, want %v, and at least two layers in %+v", d.Changed, want, d.Layers)
+			t.Errorf("Compare: Changed = %v, want %v, and at least two layers in %+v",
+				d.Changed, want, d.Layers)
 		}
 	}
 }
@@ -236,6 +237,7 @@ func TestCompareRedrawn(t *testing.T) {
 	}
 	if want := []Change{{Place{"z", "y동"}, "y", "z"}}; !slices.Equal(l.Recoded, want) ||
 		len(l.Added)+len(l.Removed) > 0 {
-		t.Errorf("Recoded = %v, Added = %v, Removed = %v; want only y recoded to z", l.Recoded, l.Added, l.Removed)
+		t.Errorf("Recoded = %v, Added = %v, Removed = %v; want only y recoded to z",
+			l.Recoded, l.Added, l.Removed)
 	}
 }

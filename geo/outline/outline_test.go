@@ -71,7 +71,9 @@ func TestSimplificationPreservesTopology(t *testing.T) {
 		}
 	}
 	if removed < 10*cases || controlFailures < cases/2 {
-		t.Errorf("removed %d points, and the control failed in %d of %d cases; want at least 10 points per case and half of the cases", removed, controlFailures, cases)
+		t.Errorf("removed %d points, and the control failed in %d of %d cases; "+
+			"want at least 10 points per case and half of the cases",
+			removed, controlFailures, cases)
 	}
 }
 
@@ -113,7 +115,9 @@ func TestSimplifiedBordersStayClose(t *testing.T) {
 	}
 	total := len(arcs) * 200 * (region.MaxZoom + 1)
 	if points > total*2/3 || overHalfPixel > total/200 {
-		t.Errorf("of %d points, %d are shown and %d are over half a pixel away; want at most 2/3 and 1/200", total, points, overHalfPixel)
+		t.Errorf("of %d points, %d are shown and %d are over half a pixel away; "+
+			"want at most 2/3 and 1/200",
+			total, points, overHalfPixel)
 	}
 }
 

@@ -73,7 +73,8 @@ func (s *segment) crossing(t *segment) Point {
 	if max(sx, tx, abs(sy), abs(ty), abs(x), abs(y)) >= smallLimit {
 		return s.bigCrossing(sx, sy, tx, ty, x, y)
 	}
-	numerator, denominator := x*ty-y*tx, sx*ty-sy*tx // the position of the intersection, as a fraction of s
+	// This fraction is how far along s the intersection is.
+	numerator, denominator := x*ty-y*tx, sx*ty-sy*tx
 	if denominator < 0 {
 		numerator, denominator = -numerator, -denominator
 	}

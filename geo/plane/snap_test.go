@@ -111,7 +111,8 @@ func TestCrossingIsOnBothSegments(t *testing.T) {
 		count++
 		got, other := a.crossing(&b), b.crossing(&a)
 		if got != other || !intersectsPixelExactly(a, got) || !intersectsPixelExactly(b, got) {
-			t.Fatalf("crossing of %v and %v = %v, and %v when swapped; want one pixel on both segments", a, b, got, other)
+			t.Fatalf("crossing of %v and %v = %v, and %v when swapped; want one pixel on both segments",
+				a, b, got, other)
 		}
 	}
 	if count < testsize.Fewer(5000) {

@@ -215,7 +215,8 @@ func TestPolygonsCoverTheirPatches(t *testing.T) {
 						ringArea := doubledRingArea(points)
 						size += ringArea
 						if (ringArea > 0) != (i == 0) {
-							t.Errorf("ring %d has the signed area %v, want it positive only for the shell", i, ringArea)
+							t.Errorf("ring %d has the signed area %v, want it positive only for the shell",
+								i, ringArea)
 						}
 						slices.SortFunc(points, plane.Point.Compare)
 						if len(slices.Compact(slices.Clone(points))) != len(points)-1 {
@@ -281,7 +282,8 @@ func TestNearMatchesBruteForce(t *testing.T) {
 			got := q.Near(0, p, radius)
 			for i, n := range got {
 				if !nearlyEqual(n.Meters, distances[n.Region]) || i > 0 && n.Meters < got[i-1].Meters {
-					t.Fatalf("Near(%v) = %+v, want these distances in ascending order: %v", p, got, distances)
+					t.Fatalf("Near(%v) = %+v, want these distances in ascending order: %v",
+						p, got, distances)
 				}
 				delete(distances, n.Region)
 			}
@@ -327,7 +329,9 @@ func TestNeighborsAreSymmetric(t *testing.T) {
 			}
 			for pair, length := range shared {
 				if !want[pair] || !nearlyEqual(length, shared[[2]int32{pair[1], pair[0]}]) || length <= 0 {
-					t.Errorf("Neighbors: regions %v share %v m, want adjacent regions with the same positive length both ways", pair, length)
+					t.Errorf("Neighbors: regions %v share %v m, "+
+						"want adjacent regions with the same positive length both ways",
+						pair, length)
 				}
 			}
 			if len(shared) != len(want) {

@@ -41,7 +41,8 @@ func TestTooDenseBordersAreRejected(t *testing.T) {
 	}
 	if err := buildPie(3000); err == nil ||
 		!strings.Contains(err.Error(), "too many borders run close to each other, for example at 12") {
-		t.Errorf("New with 3,000 regions that meet in one point = %v, want an error about close borders", err)
+		t.Errorf("New with 3,000 regions that meet in one point = %v, want an error about close borders",
+			err)
 	}
 }
 
@@ -71,6 +72,7 @@ func TestHoleAssignmentIsNotQuadratic(t *testing.T) {
 		}
 	})
 	if allocations > 100*islands {
-		t.Errorf("New made %v allocations for %d islands, want at most 100 per island", allocations, islands)
+		t.Errorf("New made %v allocations for %d islands, want at most 100 per island",
+			allocations, islands)
 	}
 }

@@ -9,7 +9,7 @@ type arrayContent int
 const (
 	contentPositions arrayContent = iota
 	contentArcRefs                // indexes of TopoJSON arcs, which form a ring
-	contentArcs                   // positions of TopoJSON arcs; empty arcs are kept, because indexes count them
+	contentArcs                   // positions of TopoJSON arcs; even an empty arc has an index
 )
 
 // The height of a nested array is its number of levels of brackets, and determines what the array

@@ -116,7 +116,7 @@ func (c columns) guessLayers(o Options) []layerKey {
 	if name == "" || c.isConstant(name) {
 		name = c.guessName()
 	}
-	finest, level := layerKey{layer: "neighbourhood", id: o.ID, name: name}, 1 // level indexes knownLevels
+	finest, level := layerKey{"neighbourhood", o.ID, name}, 1 // level is an index into knownLevels
 	if o.ID == "" {
 		finest, level = c.guessFinest(name)
 	}
@@ -241,16 +241,13 @@ func (c columns) isRowCounter(name string) bool {
 		return meansRowCounter(name) && 2*c.countMatching(name, isInteger) > len(c.regionFeatures)
 	}
 	// GeoPandas writes its zero-based row index as the id, and ArcGIS copies OBJECTID to it.
-	if c.countsFrom(name, 0) {
-		return true
-	}
 	isRealID := func(s regionFeature) bool {
 		id := propertyText(s.fields, name)
 		return !isInteger(id) || !slices.ContainsFunc(s.fields, func(f field) bool {
 			return textOf(f.value) == id && meansRowCounter(f.name)
 		})
 	}
-	return !slices.ContainsFunc(c.regionFeatures, isRealID)
+	return c.countsFrom(name, 0) || !slices.ContainsFunc(c.regionFeatures, isRealID)
 }
 
 // countsFrom reports whether a property's values are consecutive integers that start with the given

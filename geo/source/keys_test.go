@@ -61,7 +61,8 @@ func TestGuessKey(t *testing.T) {
 		data, report := read(t, test.file, source.Options{})
 		want := "the layers are neighbourhood=" + test.want
 		if got := report.Findings[0].Text(); got != want || len(data.Regions) != test.regions {
-			t.Errorf("%s: %s, %d regions; want %s, %d", test.name, got, len(data.Regions), want, test.regions)
+			t.Errorf("%s: %s, %d regions; want %s, %d",
+				test.name, got, len(data.Regions), want, test.regions)
 		}
 	}
 }

@@ -161,7 +161,8 @@ func TestFeaturesWithSameIDAreMerged(t *testing.T) {
 		source.Options{})
 	got := formatRings(data.Regions[0].Polygons)
 	if got != "0 0, 1 0, 1 1, 0 0 | 1 0, 2 0, 2 1, 1 0" || len(data.Regions) != 2 {
-		t.Errorf("got %d regions, the first with rings %s; want 2 regions, the first with two triangles", len(data.Regions), got)
+		t.Errorf("got %d regions, the first with rings %s; want 2 regions, the first with two triangles",
+			len(data.Regions), got)
 	}
 }
 

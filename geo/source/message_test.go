@@ -77,7 +77,8 @@ func TestMessageCallsMatchTexts(t *testing.T) {
 			calls++
 			text, isKnown := messageTexts[strings.Trim(literal.Value, `"`)]
 			if values := len(call.Args) - 1; !isKnown || strings.Count(text, "%") != values {
-				t.Errorf("%s: Message(%s) has %d values, but its text is %q", path, literal.Value, values, text)
+				t.Errorf("%s: Message(%s) has %d values, but its text is %q",
+					path, literal.Value, values, text)
 			}
 		}
 	}

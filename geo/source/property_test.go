@@ -213,7 +213,8 @@ func TestRepairedRingsCoverIntendedArea(t *testing.T) {
 				p := plane.Point{X: x, Y: y}
 				want := slices.ContainsFunc(polygons, func(rings [][]plane.Point) bool {
 					inHole := slices.ContainsFunc(rings[1:], func(hole []plane.Point) bool {
-						return surrounds(hole, p) && !surrounds(hole, rings[0][0]) // ignore a hole around its shell
+						// A hole around its shell is ignored.
+						return surrounds(hole, p) && !surrounds(hole, rings[0][0])
 					})
 					// A hole removes land inside the shell, and is an island outside of it.
 					return inHole != surrounds(rings[0], p)

@@ -190,7 +190,7 @@ func surrounds(ring []plane.Point, p plane.Point) bool {
 	for i, b := range ring[1:] {
 		a := ring[i]
 		switch up := b.Y > a.Y; {
-		case (a.Y > p.Y) == (b.Y > p.Y) || (plane.Orient(a, b, p) > 0) != up: // the edge misses the ray to the east
+		case (a.Y > p.Y) == (b.Y > p.Y) || (plane.Orient(a, b, p) > 0) != up: // no crossing
 		case up:
 			winding++
 		default:

@@ -71,12 +71,14 @@ func TestGeoJSONMatchesCoverage(t *testing.T) {
 					want = append(want, rings)
 				}
 				if !reflect.DeepEqual(want, got) {
-					t.Fatalf("%s %d at zoom %d mismatch (-want +got)\n%s", l.Name, i, zoom, cmp.Diff(want, got))
+					t.Fatalf("%s %d at zoom %d mismatch (-want +got)\n%s",
+						l.Name, i, zoom, cmp.Diff(want, got))
 				}
 				for _, polygon := range got {
 					for j, ring := range polygon {
 						if len(ring) < 4 || ring[0] != ring[len(ring)-1] || counterClockwise(ring) != (j == 0) {
-							t.Fatalf("%s %d at zoom %d: ring %d is too short, open or in the wrong direction: %v", l.Name, i, zoom, j, ring)
+							t.Fatalf("%s %d at zoom %d: ring %d is too short, open or in the wrong direction: %v",
+								l.Name, i, zoom, j, ring)
 						}
 					}
 				}

@@ -117,12 +117,15 @@ func countEdges(t *testing.T, l *mvtLayer) map[edge]int {
 		counts := map[edge]int{}
 		for i, ring := range f.rings {
 			if size := doubledArea(ring); size == 0 || i == 0 && size < 0 {
-				t.Fatalf("%s %d: ring %d has the area %d, want it nonzero, and positive for the first ring", l.name, f.id, i, size)
+				t.Fatalf("%s %d: ring %d has the area %d, "+
+					"want it nonzero, and positive for the first ring",
+					l.name, f.id, i, size)
 			}
 			for j, p := range ring {
 				q := ring[(j+1)%len(ring)]
 				if p == q || min(p.x, p.y, q.x, q.y) < bufferMin || max(p.x, p.y, q.x, q.y) > bufferMax {
-					t.Fatalf("%s %d: ring %d has the empty or out-of-range edge %v to %v", l.name, f.id, i, p, q)
+					t.Fatalf("%s %d: ring %d has the empty or out-of-range edge %v to %v",
+						l.name, f.id, i, p, q)
 				}
 				if p.x == q.x && (p.x == bufferMin || p.x == bufferMax) ||
 					p.y == q.y && (p.y == bufferMin || p.y == bufferMax) {
@@ -156,7 +159,9 @@ func TestNeighborsMatch(t *testing.T) {
 			found := countEdges(t, &layers[0])
 			for e, n := range found {
 				if n != 1 || found[edge{e.to, e.from}] != 1 {
-					t.Fatalf("tile %d/%d/%d: edge %v occurs %d times and its reverse %d times, want once each", z, x, y, e, n, found[edge{e.to, e.from}])
+					t.Fatalf("tile %d/%d/%d: edge %v occurs %d times and its reverse %d times, "+
+						"want once each",
+						z, x, y, e, n, found[edge{e.to, e.from}])
 				}
 			}
 		}
@@ -177,7 +182,8 @@ func TestTilesMatch(t *testing.T) {
 				for i := range min(len(here), len(next)) {
 					want := edgesInOverlap(countEdges(t, &here[i]), offset, point{})
 					if diff := cmp.Diff(want, edgesInOverlap(countEdges(t, &next[i]), offset, offset)); diff != "" {
-						t.Fatalf("tile %d/%d/%d and its neighbor at offset %v have different edges:\n%s", z, x, y, offset, diff)
+						t.Fatalf("tile %d/%d/%d and its neighbor at offset %v have different edges:\n%s",
+							z, x, y, offset, diff)
 					}
 					compared += len(want)
 				}
