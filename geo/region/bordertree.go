@@ -40,10 +40,7 @@ func newBorderTree(c *Coverage) (t borderTree) {
 		for first, end := c.arcs[i].first, c.arcs[i+1].first-1; first < end; {
 			edges := min(edgesPerLeaf, end-first)
 			t.leaves = append(t.leaves, leaf{
-				box:   plane.EmptyBox.Add(c.points[first : first+edges+1]...),
-				arc:   i,
-				first: first,
-				edges: edges,
+				plane.EmptyBox.Add(c.points[first : first+edges+1]...), i, first, edges,
 			})
 			first += edges
 		}

@@ -121,10 +121,7 @@ func (c *Coverage) packArcs(arcs []Arc) error {
 	c.arcs = make([]packedArc, 0, len(arcs)+1)
 	for _, a := range arcs {
 		c.arcs = append(c.arcs, packedArc{
-			first:  uint32(len(c.points)),
-			left:   a.Left,
-			right:  a.Right,
-			meters: float32(lengthMeters(a.Points)),
+			uint32(len(c.points)), a.Left, a.Right, float32(lengthMeters(a.Points)),
 		})
 		c.points, c.zooms = append(c.points, a.Points...), append(c.zooms, a.Zooms...)
 	}
