@@ -185,13 +185,13 @@ func (x *Index) Checkpoint() (uint64, error) {
 	m := &manifest{Position: current.position, Forgotten: min(x.forgotten.Load(), current.position)}
 	// A lost manifest needs no record, because the entire log is then replayed.
 	m.Damaged = slices.DeleteFunc(x.Damaged(), func(d Damage) bool { return d.File == manifestName })
-	bytes, err := x.save(m, *current.parts)
+	writtenBytes, err := x.save(m, *current.parts)
 	if err != nil {
 		return x.saved.position, fmt.Errorf("index: checkpoint: %w", err)
 	}
 	x.saved, x.savedSegments = current, m.Segments
 	x.logger.Debug("index saved", "dir", x.dir, "position", current.position, "segments",
-		len(m.Segments), "written_bytes", bytes)
+		len(m.Segments), "written_bytes", writtenBytes)
 	x.tryDeleteUnusedFiles()
 	return current.position, nil
 }

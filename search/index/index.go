@@ -127,11 +127,11 @@ func (x *Index) Apply(position uint64, writes []Write) {
 
 // sizeOf estimates the memory that a write uses.
 func sizeOf(w *Write) int64 {
-	const fixed = 100
+	const overhead = 100
 	if w.Document == nil {
-		return fixed
+		return overhead
 	}
-	size := 3*fixed + len(w.Document.Title) + len(w.Document.Body)
+	size := 3*overhead + len(w.Document.Title) + len(w.Document.Body)
 	for _, f := range w.Document.Fields {
 		size += max(64, len(f.Name)+len(f.Value))
 	}

@@ -107,9 +107,9 @@ func (x *Index) mergeParts(parts []*part) mergeResult {
 		return m
 	}
 	write := func(to io.Writer) error {
-		bad, err := segment.Merge(to, segments, m.docMap)
-		if bad >= 0 {
-			m.unreadable = parts[bad]
+		unreadableIndex, err := segment.Merge(to, segments, m.docMap)
+		if unreadableIndex >= 0 {
+			m.unreadable = parts[unreadableIndex]
 			x.reportDamage(m.unreadable, err)
 		}
 		return err

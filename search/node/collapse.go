@@ -55,9 +55,9 @@ func (n *Node) resolveGroups(
 }
 
 // addMissing adds the shards that did not respond to a follow-up request, whose result is other.
-func (r *shardResult) addMissing(other *shardResult) {
-	r.Busy = r.Busy || other.Busy
-	for _, key := range other.Missing {
+func (r *shardResult) addMissing(followUp *shardResult) {
+	r.Busy = r.Busy || followUp.Busy
+	for _, key := range followUp.Missing {
 		if !slices.Contains(r.Missing, key) {
 			r.Missing = append(r.Missing, key)
 		}

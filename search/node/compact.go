@@ -76,10 +76,10 @@ func (n *Node) lastExpiredSlot(ctx context.Context, first, last uint64) (uint64,
 		return b.Time
 	}
 	newest := slotTime(last)
-	kept := sort.Search(int(last-first), func(i int) bool {
+	expiredCount := sort.Search(int(last-first), func(i int) bool {
 		return newest-slotTime(first+uint64(i)) <= int64(historyRetention)
 	})
-	return first + uint64(kept) - 1, firstErr
+	return first + uint64(expiredCount) - 1, firstErr
 }
 
 // compact shortens the log. When the expired slots are as large as the base, it combines both into
@@ -158,8 +158,8 @@ func (n *Node) newBase(
 		upTo, writes, err := read(from)
 		return upTo, slices.DeleteFunc(writes, func(w base.Write) bool {
 			id, _ := listingIDOf(w.Data)
-			seq, changed := latest[string(id)]
-			return w.Data[0] != documentCommand || changed && seq != w.Seq
+			seq, rewritten := latest[string(id)]
+			return w.Data[0] != documentCommand || rewritten && seq != w.Seq
 		}), err
 	})
 	return f, commandBytes, err

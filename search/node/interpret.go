@@ -16,15 +16,15 @@ type queryResult struct {
 
 // runInterpreted has package interpret choose the meaning of a query. It returns the result for
 // the chosen version, followed by the result for its guesses, if there are any.
-func (n *Node) runInterpreted(ctx context.Context, base *shardRequest) ([]queryResult, error) {
+func (n *Node) runInterpreted(ctx context.Context, original *shardRequest) ([]queryResult, error) {
 	index := interpret.Index{Words: n.lexicon(ctx)}
 	n.log.Read(func() { index.Synonyms, index.Places = n.state.synonyms, n.state.places })
-	if base.After == nil {
-		base.Repeats = n.words.placeholderSeller.Load()
+	if original.After == nil {
+		original.Repeats = n.words.placeholderSeller.Load()
 	}
 
 	run := func(rewritten interpret.Query) (interpret.Result[queryResult], error) {
-		q := *base
+		q := *original
 		q.Q, q.query, q.Scoring = rewritten.Text, rewritten.Parsed, rewritten.Scoring
 		q.Regions, q.Limit, q.Count = rewritten.Regions, rewritten.Limit, rewritten.Count
 		q.Facets = rewritten.Facets
@@ -42,13 +42,13 @@ func (n *Node) runInterpreted(ctx context.Context, base *shardRequest) ([]queryR
 		}, err
 	}
 
-	page := interpret.FirstPage[queryResult]
-	if base.After != nil {
-		page = interpret.NextPage[queryResult]
+	fetchPage := interpret.FirstPage[queryResult]
+	if original.After != nil {
+		fetchPage = interpret.NextPage[queryResult]
 	}
-	results, err := page(index, interpret.Query{
-		Text: base.Q, Match: base.Match, Regions: base.Regions, Limit: base.Limit,
-		Count: base.Count, Facets: base.Facets, Scoring: base.Scoring, Reading: base.reading,
+	results, err := fetchPage(index, interpret.Query{
+		Text: original.Q, Match: original.Match, Regions: original.Regions, Limit: original.Limit,
+		Count: original.Count, Facets: original.Facets, Scoring: original.Scoring, Reading: original.reading,
 	}, run)
 	if err != nil {
 		return nil, err

@@ -58,11 +58,11 @@ func (n *Node) feed(b *sharedlog.Batch) {
 	n.feedMu.Lock()
 	defer n.feedMu.Unlock()
 	var live []*localShard
-	for _, h := range n.shards() {
+	for _, local := range n.shards() {
 		if b == nil { // the log skipped slots, which the shards may now lack
-			h.live.Store(h.slot == n.state.Slot)
-		} else if h.live.Load() {
-			live = append(live, h)
+			local.live.Store(local.slot == n.state.Slot)
+		} else if local.live.Load() {
+			live = append(live, local)
 		}
 	}
 	if len(live) > 0 {
@@ -171,20 +171,20 @@ func (n *Node) reconcileShards() error {
 			}
 		}
 	})
-	for _, h := range n.shards() {
-		if h.damaged.Load() || wanted[h.key] == nil {
+	for _, local := range n.shards() {
+		if local.damaged.Load() || wanted[local.key] == nil {
 			n.feedMu.Lock()
 			remaining := slices.DeleteFunc(slices.Clone(n.shards()), func(o *localShard) bool {
-				return o == h
+				return o == local
 			})
 			n.localShards.Store(&remaining)
 			n.feedMu.Unlock()
-			if err := errors.Join(h.close(), os.RemoveAll(n.shardDir(h.key))); err != nil &&
-				!h.damaged.Load() {
+			if err := errors.Join(local.close(), os.RemoveAll(n.shardDir(local.key))); err != nil &&
+				!local.damaged.Load() {
 				return err
 			}
 		} else {
-			delete(wanted, h.key)
+			delete(wanted, local.key)
 		}
 	}
 	for _, local := range wanted {
@@ -231,8 +231,8 @@ func (n *Node) openShard(local *localShard) error {
 		n.feedMu.Lock()
 		damage := x.Damaged()
 		ahead := x.Position() > endOfSlot(n.fedSlot)
-		behind := x.Position() > 0 && x.Position() < endOfSlot(n.base.Slot())
-		if len(damage) == 0 && !ahead && !behind {
+		beforeBase := x.Position() > 0 && x.Position() < endOfSlot(n.base.Slot())
+		if len(damage) == 0 && !ahead && !beforeBase {
 			x.Forget(n.earliest.Load())
 			local.index = x
 			local.slot = x.Position() >> slotBits
@@ -248,7 +248,7 @@ func (n *Node) openShard(local *localShard) error {
 		}
 		n.feedMu.Unlock()
 		n.config.Logger.Error("rebuilding the shard from the log",
-			"shard", local.key, "damaged", damage, "ahead", ahead, "behind", behind)
+			"shard", local.key, "damaged", damage, "ahead", ahead, "behind", beforeBase)
 		if err := errors.Join(x.Close(), os.RemoveAll(n.shardDir(local.key))); err != nil {
 			return fmt.Errorf("search: remove damaged shard %s: %w", local.key, err)
 		}
@@ -274,8 +274,8 @@ func (n *Node) catchUp(ctx context.Context) (more bool, err error) {
 		if len(lagging) == 0 {
 			return false, nil
 		}
-		now := n.config.Now()
-		if now.Sub(start) > catchUpTimeSlice {
+		slotStart := n.config.Now()
+		if slotStart.Sub(start) > catchUpTimeSlice {
 			return true, nil
 		}
 		upTo, writes, err := n.readWrites(ctx, slot)
@@ -288,7 +288,7 @@ func (n *Node) catchUp(ctx context.Context) (more bool, err error) {
 		if err != nil {
 			return true, fmt.Errorf("search: reread slot %d: %w", slot, err)
 		}
-		n.yieldToSearches(ctx, min(n.config.Now().Sub(now), maxCatchUpPause))
+		n.yieldToSearches(ctx, min(n.config.Now().Sub(slotStart), maxCatchUpPause))
 	}
 	return true, ctx.Err()
 }
@@ -313,20 +313,20 @@ func (n *Node) replayToShards(upTo uint64, writes []base.Write, lagging []*local
 func (n *Node) mostLagging() (slot uint64, lagging []*localShard) {
 	n.feedMu.Lock()
 	defer n.feedMu.Unlock()
-	for _, h := range n.shards() {
+	for _, local := range n.shards() {
 		switch {
-		case h.live.Load():
-		case h.slot == n.fedSlot:
-			h.live.Store(true)
+		case local.live.Load():
+		case local.slot == n.fedSlot:
+			local.live.Store(true)
 			n.invalidateCounts()
 		// A shard with a higher priority replaces the selection, and one with the same priority
 		// joins it.
 		case len(lagging) == 0,
-			h.preexisting && !lagging[0].preexisting,
-			h.preexisting == lagging[0].preexisting && h.slot+1 < slot:
-			slot, lagging = h.slot+1, []*localShard{h}
-		case h.preexisting == lagging[0].preexisting && h.slot+1 == slot:
-			lagging = append(lagging, h)
+			local.preexisting && !lagging[0].preexisting,
+			local.preexisting == lagging[0].preexisting && local.slot+1 < slot:
+			slot, lagging = local.slot+1, []*localShard{local}
+		case local.preexisting == lagging[0].preexisting && local.slot+1 == slot:
+			lagging = append(lagging, local)
 		}
 	}
 	return slot, lagging

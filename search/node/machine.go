@@ -47,7 +47,7 @@ type machine struct{ *Node }
 // slot, and postpones those that cannot share a slot with the earlier ones.
 func (m machine) Prepare(_ sharedlog.Position, proposals []*proposal) []sharedlog.Prepared[proposalResult] {
 	prepared := make([]sharedlog.Prepared[proposalResult], len(proposals))
-	used, commands := map[digest]bool{}, 0
+	keysInSlot, commands := map[digest]bool{}, 0
 	for i, prop := range proposals {
 		p := &prepared[i]
 		if prop.control != nil {
@@ -83,10 +83,10 @@ func (m machine) Prepare(_ sharedlog.Position, proposals []*proposal) []sharedlo
 				continue
 			}
 			// A second use of a key must wait until the first one has been applied.
-			if used[*prop.key] {
+			if keysInSlot[*prop.key] {
 				return postponeFrom(prepared, i)
 			}
-			used[*prop.key] = true
+			keysInSlot[*prop.key] = true
 			keyRecord := append([]byte{keyCommand}, prop.key[:]...)
 			keyRecord = append(keyRecord, prop.fingerprint[:]...)
 			p.Commands = append(p.Commands, keyRecord)

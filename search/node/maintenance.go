@@ -159,9 +159,9 @@ func (n *Node) runMaintenance(ctx context.Context) error {
 // warmNewShards counts the words of new shards before they are searched, which also flushes their
 // writes to segments.
 func (n *Node) warmNewShards() error {
-	for _, h := range n.shards() {
-		if h.lexicon.Load() == nil {
-			if _, err := n.countShardWords(h); err != nil {
+	for _, local := range n.shards() {
+		if local.lexicon.Load() == nil {
+			if _, err := n.countShardWords(local); err != nil {
 				return err
 			}
 		}
@@ -225,15 +225,15 @@ func (n *Node) nextTableSteps(s *state) (steps []*change, err error) {
 // shouldReportReady reports whether this node has built all its shards of t, and has not yet
 // recorded that in the log.
 func (n *Node) shouldReportReady(t *table) bool {
-	live := map[string]bool{}
-	for _, h := range n.shards() {
-		live[h.key] = h.live.Load() && h.lexicon.Load() != nil
+	built := map[string]bool{}
+	for _, local := range n.shards() {
+		built[local.key] = local.live.Load() && local.lexicon.Load() != nil
 	}
 	assigned := 0
 	for i, s := range t.Table.Shards {
 		if slices.Contains(s.Nodes, n.config.Name) {
 			assigned++
-			if !live[t.keys[i]] {
+			if !built[t.keys[i]] {
 				return false
 			}
 		}
@@ -245,10 +245,10 @@ func (n *Node) shouldReportReady(t *table) bool {
 // oneReplicaSuffices is set.
 func (t *table) canActivate(oneReplicaSuffices bool) bool {
 	for _, s := range t.Table.Shards {
-		missing := slices.DeleteFunc(slices.Clone(s.Nodes), func(node string) bool {
+		notReady := slices.DeleteFunc(slices.Clone(s.Nodes), func(node string) bool {
 			return slices.Contains(t.Ready, node)
 		})
-		if len(missing) == len(s.Nodes) || len(missing) > 0 && !oneReplicaSuffices {
+		if len(notReady) == len(s.Nodes) || len(notReady) > 0 && !oneReplicaSuffices {
 			return false
 		}
 	}
@@ -273,16 +273,16 @@ func (n *Node) expireHistory(context.Context) {
 		return
 	}
 	n.earliest.Store(n.positionMarks[0].position)
-	for _, h := range n.shards() {
-		h.withIndex(func(x *index.Index) { x.Forget(n.positionMarks[0].position) })
+	for _, local := range n.shards() {
+		local.withIndex(func(x *index.Index) { x.Forget(n.positionMarks[0].position) })
 	}
 }
 
 // checkpoint makes the shards durable, so that the next startup has fewer slots to replay.
 func (n *Node) checkpoint(context.Context) error {
 	var errs []error
-	for _, h := range n.shards() {
-		h.withIndex(func(x *index.Index) {
+	for _, local := range n.shards() {
+		local.withIndex(func(x *index.Index) {
 			_, err := x.Checkpoint()
 			errs = append(errs, err)
 		})

@@ -100,7 +100,7 @@ type Node struct {
 	savedTable     *shard.Table   // the content of table.json; used only by maintenance
 	earliest       atomic.Uint64  // the earliest position that searches may still use
 	lastErrors     sync.Map       // the last error text of each background task; see attempt
-	broken         atomic.Pointer[error]
+	fatal          atomic.Pointer[error]
 	abort          func(error) // stops the service
 }
 
@@ -215,9 +215,9 @@ func (n *Node) openLogAndShards(ctx context.Context) error {
 	if err := n.openShards(ctx); err != nil {
 		return err
 	}
-	loops, stop := context.WithCancel(context.WithoutCancel(ctx))
+	loopsCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	n.stop = stop
-	n.startLoops(loops)
+	n.startLoops(loopsCtx)
 	return nil
 }
 
@@ -242,8 +242,8 @@ func (n *Node) Close() error {
 	if n.log != nil {
 		errs = append(errs, n.log.Close())
 	}
-	for _, h := range n.shards() {
-		errs = append(errs, h.close())
+	for _, local := range n.shards() {
+		errs = append(errs, local.close())
 	}
 	if n.base != nil {
 		errs = append(errs, n.base.Close())
@@ -260,14 +260,14 @@ func (n *Node) withTimeout(ctx context.Context, timeout time.Duration) (context.
 // exits, the node rejects all requests, because their results would be incomplete.
 func (n *Node) fail(slot uint64, cause error) {
 	err := fmt.Errorf("search: %w", &sharedlog.UnreadableError{Slot: slot, Err: cause})
-	if n.broken.CompareAndSwap(nil, &err) {
+	if n.fatal.CompareAndSwap(nil, &err) {
 		n.abort(err)
 	}
 }
 
 // fatalError returns the error that fail recorded, if any.
 func (n *Node) fatalError() error {
-	if err := n.broken.Load(); err != nil {
+	if err := n.fatal.Load(); err != nil {
 		return *err
 	}
 	return nil

@@ -22,8 +22,8 @@ type Places func(ctx context.Context, points [][2]float64) (regions []string, er
 //
 // It covers the shards for which this node is the first replica. If all is set, it covers all local
 // shards, in case their first replica was down.
-func (n *Node) Relocate(ctx context.Context, lookUp Places, all bool) (moved int, err error) {
-	for _, key := range n.ownShardKeys(all) {
+func (n *Node) Relocate(ctx context.Context, lookUp Places, allLocal bool) (moved int, err error) {
+	for _, key := range n.ownShardKeys(allLocal) {
 		count, err := n.relocateShard(ctx, key, lookUp)
 		moved += count
 		if err != nil {
@@ -35,10 +35,10 @@ func (n *Node) Relocate(ctx context.Context, lookUp Places, all bool) (moved int
 
 // ownShardKeys returns the shards of the active table for which this node is the first replica, or
 // any replica if all is set.
-func (n *Node) ownShardKeys(all bool) (keys []string) {
+func (n *Node) ownShardKeys(allLocal bool) (keys []string) {
 	t := n.activeTable()
 	for i, s := range t.Table.Shards {
-		if replica := slices.Index(s.Nodes, n.config.Name); replica == 0 || all && replica > 0 {
+		if replica := slices.Index(s.Nodes, n.config.Name); replica == 0 || allLocal && replica > 0 {
 			keys = append(keys, t.keys[i])
 		}
 	}

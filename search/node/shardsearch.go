@@ -179,14 +179,14 @@ func (r *shardResult) lookUp(id string, shards []*localShard) error {
 // acquireShard returns a local shard that is up to date, or nil. The caller must call
 // indexMu.RUnlock on it.
 func (n *Node) acquireShard(key string) *localShard {
-	for _, h := range n.shards() {
-		if h.key != key || !h.live.Load() || h.damaged.Load() || !h.indexMu.TryRLock() {
+	for _, local := range n.shards() {
+		if local.key != key || !local.live.Load() || local.damaged.Load() || !local.indexMu.TryRLock() {
 			continue
 		}
-		if h.index != nil {
-			return h
+		if local.index != nil {
+			return local
 		}
-		h.indexMu.RUnlock()
+		local.indexMu.RUnlock()
 	}
 	return nil
 }

@@ -160,9 +160,9 @@ func (n *Node) restartFromBase(ctx context.Context, slot uint64) error {
 	n.earliest.Store(max(n.earliest.Load(), endOfSlot(n.base.Slot())))
 	n.feedMu.Lock()
 	defer n.feedMu.Unlock()
-	for _, h := range n.shards() {
-		if h.slot > 0 && h.slot < n.base.Slot() {
-			h.damaged.Store(true)
+	for _, local := range n.shards() {
+		if local.slot > 0 && local.slot < n.base.Slot() {
+			local.damaged.Store(true)
 		}
 	}
 	n.config.Logger.Info("rebuilding shards from the base, because the slots that they need were trimmed",

@@ -54,29 +54,29 @@ func (n *Node) Write(ctx context.Context, key string, writes []Write) (Written, 
 	defer cancel()
 	proposals := n.splitIntoProposals(key, writes)
 	var waits []func(context.Context) (proposalResult, error)
-	var failed error
+	var writeErr error
 	for _, prop := range proposals {
 		wait, err := n.log.Enqueue(prop)
-		failed = err
+		writeErr = err
 		if err != nil {
 			break
 		}
 		waits = append(waits, wait)
 	}
-	last, replayed := uint64(0), len(waits) > 0
+	lastSlot, replayed := uint64(0), len(waits) > 0
 	for _, wait := range waits {
 		result, err := wait(ctx)
-		failed = errors.Join(failed, err, result.err)
-		last = max(last, result.slot)
+		writeErr = errors.Join(writeErr, err, result.err)
+		lastSlot = max(lastSlot, result.slot)
 		replayed = replayed && result.replayed
 	}
-	if failed != nil && last > 0 { // only some of the proposals were written
-		failed = &sharedlog.Error{Outcome: sharedlog.Unknown, Err: failed}
+	if writeErr != nil && lastSlot > 0 { // only some of the proposals were written
+		writeErr = &sharedlog.Error{Outcome: sharedlog.Unknown, Err: writeErr}
 	}
-	if failed != nil {
-		return Written{}, failed
+	if writeErr != nil {
+		return Written{}, writeErr
 	}
-	return Written{strconv.FormatUint(endOfSlot(last), 36), replayed}, nil
+	return Written{strconv.FormatUint(endOfSlot(lastSlot), 36), replayed}, nil
 }
 
 // splitIntoProposals encodes writes, and divides them into as many proposals as necessary.
