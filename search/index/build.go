@@ -38,8 +38,8 @@ func (x *Index) flushBuffer() {
 // addSegment marks the versions that the writes replace as deleted, and adds a segment with the new
 // versions at the front. It reports whether anything changed.
 func (x *Index) addSegment(writes []Write) (changed bool) {
-	// Often only a few writes have a document. A shard also receives the writes to other shards as
-	// deletions, in case they moved a listing.
+	// Count the documents, to size the slice and the map. Often only a few writes have one, because
+	// a shard also receives the writes to other shards, as deletions, in case they moved a listing.
 	documents := 0
 	for _, w := range writes {
 		if w.Document != nil {

@@ -183,7 +183,8 @@ func (x *Index) Checkpoint() (uint64, error) {
 		return current.position, nil
 	}
 	m := &manifest{Position: current.position, Forgotten: min(x.forgotten.Load(), current.position)}
-	// A lost manifest needs no record, because the entire log is then replayed.
+	// Do not record damage to the manifest itself. An index that lost its manifest starts empty and
+	// replays the entire log, so no listings are missing.
 	m.Damaged = slices.DeleteFunc(x.Damaged(), func(d Damage) bool { return d.File == manifestName })
 	writtenBytes, err := x.save(m, *current.parts)
 	if err != nil {

@@ -98,8 +98,8 @@ type Index struct {
 // Position returns the position up to which all writes were applied.
 func (x *Index) Position() uint64 { return x.position.Load() }
 
-// Apply adds the log's writes up to a position, which must be in order. It ignores writes that were
-// already applied. It must not be called concurrently.
+// Apply adds the log's writes up to the given position. The writes must be in log order. Apply
+// ignores writes that were already applied. It must not be called concurrently.
 func (x *Index) Apply(position uint64, writes []Write) {
 	applied := x.position.Load()
 	if position <= applied {
@@ -165,8 +165,9 @@ func (x *Index) Search(ctx context.Context, collector *segment.Collector) error 
 	return nil
 }
 
-// Document returns the newest version of a listing, or nil. In that case, leftAt is the position at
-// which the listing was deleted or moved to another shard, if that is still known.
+// Document returns the newest version of a listing, or nil if the index does not have the listing.
+// With nil, leftAt is the position at which the listing was deleted or moved to another shard, or 0
+// if that is not known.
 func (x *Index) Document(id string) (v *segment.Version, leftAt uint64, err error) {
 	position := x.Position()
 	x.flushUpTo(position)
@@ -192,7 +193,8 @@ func (x *Index) Document(id string) (v *segment.Version, leftAt uint64, err erro
 	return nil, 0, nil
 }
 
-// IsCurrent reports whether the version that a write created is in this index and is still current.
+// IsCurrent reports whether the version that was written at position seq is in this index, and has
+// not been replaced or deleted.
 func (x *Index) IsCurrent(seq uint64) bool {
 	x.flushUpTo(x.Position())
 	for _, p := range *x.parts.Load() {

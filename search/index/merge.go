@@ -26,9 +26,9 @@ const (
 )
 
 // chooseMerge returns a range of adjacent parts to merge into a segment of at most maxBytes. The
-// range is empty unless more than maxCount parts could be merged. It picks the range in which the
-// largest part has the smallest share of the bytes. Every document then moves to a much larger
-// segment, and so is rarely copied.
+// range is empty unless more than maxCount parts could be merged. It picks the most evenly sized
+// range, in which the largest part has the smallest share of the bytes. Each merge then moves a
+// document to a much larger segment, so no document is copied often.
 func chooseMerge(parts []*part, maxCount int, maxBytes int64) (from, to int) {
 	mergeable, bestShare := 1, math.Inf(1)
 	for i := range parts {
@@ -54,8 +54,9 @@ func chooseMerge(parts []*part, maxCount int, maxBytes int64) (from, to int) {
 	return from, to
 }
 
-// chooseExpunge returns the range of a single part in which at least a third of the versions were
-// deleted at or before the position forgotten. The range is empty if there is no such part.
+// chooseExpunge finds a part that is worth rewriting because at least a third of its versions can
+// be removed. These are the versions that were deleted no later than the given position. It returns
+// a range of that one part, or an empty range if there is none.
 func chooseExpunge(parts []*part, forgotten uint64) (from, to int) {
 	for i, p := range parts {
 		if p.busy || expungeDivisor*p.tombstones.Len() < p.Len() {

@@ -16,7 +16,8 @@ type part struct {
 	tombstones *segment.Tombstones
 	bytes      int64
 	storage    atomic.Pointer[storage]
-	// The part is being merged, or is too damaged to be merged; guarded by Index.partsMu.
+	// busy is set while the part is being merged, and forever if it is too damaged to be merged. It
+	// is guarded by Index.partsMu.
 	busy         bool
 	tombstoneErr atomic.Pointer[error] // if set, a read failed and some tombstones may be missing
 }

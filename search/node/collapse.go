@@ -7,9 +7,10 @@ import (
 	"dongne/search/segment"
 )
 
-// resolveGroups counts the other matches in each hit's collapse group. A group belongs on the page
-// of its best match. If that match was on an earlier page, resolveGroups repeats the search without
-// the group, so that other hits take its place.
+// resolveGroups counts the other matches in each hit's collapse group, which consists of the
+// listings with the same seller and title. A group is shown only on the page of its best match. If
+// that match was on an earlier page, resolveGroups repeats the search without the group, so that
+// other hits take its place.
 func (n *Node) resolveGroups(
 	ctx context.Context, q *shardRequest, result *shardResult, targets []shardTarget,
 ) (*shardResult, error) {
@@ -54,7 +55,7 @@ func (n *Node) resolveGroups(
 	}
 }
 
-// addMissing adds the shards that did not respond to a follow-up request, whose result is other.
+// addMissing adds the shards that did not respond to a follow-up request to r.Missing.
 func (r *shardResult) addMissing(followUp *shardResult) {
 	r.Busy = r.Busy || followUp.Busy
 	for _, key := range followUp.Missing {

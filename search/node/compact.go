@@ -27,14 +27,14 @@ var errPostponed = errors.New("compaction was postponed for more urgent work")
 // A trimmable is a log that only this node reads, and whose first slots can be removed.
 type trimmable interface {
 	First() uint64
-	Bytes(slot uint64) int64 // the total size of the slots up to this one
+	Bytes(slot uint64) int64 // the total size of the slots up to and including the given one
 	Trim(slot uint64) error
 }
 
 func (n *Node) basePath() string { return filepath.Join(n.config.Dir, "log", "base") }
 
-// openBase opens the base of a log that ends at slot last, and sets the earliest position that
-// searches may use.
+// openBase opens the base, which is the file that replaces the trimmed slots of the log, and sets
+// the earliest position that searches may use. The argument last is the log's newest slot.
 func (n *Node) openBase(ctx context.Context, last uint64) error {
 	log, ok := n.engine.(trimmable)
 	if !ok {
@@ -58,9 +58,10 @@ func (n *Node) openBase(ctx context.Context, last uint64) error {
 	return nil
 }
 
-// lastExpiredSlot returns the last slot that was written more than historyRetention before the
-// newest slot, according to the log's timestamps. Without it, a node that is always restarted
-// within historyRetention would never discard anything.
+// lastExpiredSlot returns the last slot that is older than the newest slot by more than
+// historyRetention, according to the log's timestamps. A node calls it at startup, because
+// expireHistory only measures the time since the start. Otherwise a node that is restarted every
+// few minutes would never discard anything.
 func (n *Node) lastExpiredSlot(ctx context.Context, first, last uint64) (uint64, error) {
 	if first > last {
 		return last, nil
@@ -98,7 +99,8 @@ func (n *Node) compact(ctx context.Context) error {
 	}
 	log := n.engine.(trimmable)
 	slot := n.earliest.Load() >> slotBits
-	// The subtraction excludes slots that a crashed process left untrimmed.
+	// Count only the slots after the base. The log can still contain earlier ones, if a process
+	// crashed after it wrote the base and before it trimmed the log.
 	newBytes := log.Bytes(slot) - log.Bytes(n.base.Slot())
 	if newBytes >= max(n.base.Bytes(), cmp.Or(n.config.minCompactBytes, minCompactBytes)) {
 		f, _, err := n.newBase(ctx, n.basePath(), slot)
@@ -152,8 +154,8 @@ func (n *Node) newBase(
 		}
 		upTo = last
 	}
-	// Copy the writes again, without those that were replaced and without the commands that are not
-	// listings.
+	// Read the log again, from the old base on, and copy only the listings that were not replaced
+	// or deleted later.
 	f, err = base.Create(path, slot, func(from uint64) (uint64, []base.Write, error) {
 		upTo, writes, err := read(from)
 		return upTo, slices.DeleteFunc(writes, func(w base.Write) bool {
@@ -188,8 +190,8 @@ func listingIDOf(command []byte) ([]byte, error) {
 	return nil, nil
 }
 
-// readWrites returns the commands from slot through upTo. It reads one slot from the log, or one
-// block from the base.
+// readWrites reads the given slot from the log or, if the slot was trimmed, the block of the base
+// that contains it. It returns the number of the last slot that it read, and the commands.
 func (n *Node) readWrites(ctx context.Context, slot uint64) (upTo uint64, writes []base.Write, err error) {
 	if slot <= n.base.Slot() {
 		return n.base.Read(slot)

@@ -9,13 +9,14 @@ import (
 	"dongne/search/base"
 )
 
-// Counter is the backup.Counter of search.
+// Counter counts the listings in a backup. It implements backup.Counter.
 type Counter struct{ ids map[string]struct{} }
 
 // NewCounter returns a Counter for an empty collection.
 func NewCounter() *Counter { return &Counter{ids: map[string]struct{}{}} }
 
-// Add implements backup.Counter. The slots may overlap the base; the last write decides either way.
+// Add implements backup.Counter. A backup can contain a write twice, in the base and in a log slot.
+// That does not affect the count, because only the last write of each listing matters.
 func (c *Counter) Add(item backup.Item) error {
 	if item.Kind == backup.File && item.Name == "log/base" {
 		return c.addBase(item.Body)

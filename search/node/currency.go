@@ -16,8 +16,9 @@ import (
 // currencyFile is the file in DATA_DIR that records CURRENCY.
 const currencyFile = "currency"
 
-// RecordCurrency records the currency in dir when it is first set. It fails if dir has recorded
-// another one, because prices are stored without a currency and would change their meaning.
+// RecordCurrency stores the currency in a file in dir when CURRENCY is first set. It fails if the
+// file already names another currency. Prices are stored as plain numbers, so a new currency would
+// silently change their meaning.
 func RecordCurrency(dir string, code currency.Code, logger *slog.Logger) error {
 	path := filepath.Join(dir, currencyFile)
 	data, err := os.ReadFile(path)

@@ -48,8 +48,8 @@ type outcome struct {
 	err error
 }
 
-// fanOut sends q to one replica of each target that is not in tried, and merges the results. It
-// lists a shard as missing if none of its replicas responds.
+// fanOut sends q to one replica of each target shard, and merges the results. It does not use the
+// nodes that are listed in tried. It lists a shard as missing if none of its replicas responds.
 func (n *Node) fanOut(
 	ctx context.Context, q *shardRequest, targets []shardTarget, tried []string,
 ) (*shardResult, error) {
@@ -150,8 +150,8 @@ func (n *Node) retryMissing(
 // peerResponse.
 var peerErrors = map[string]error{"too-much": segment.ErrTooExpensive, "forgotten": ErrForgotten}
 
-// A peerResponse is the JSON response to a shardRequest. It has either a result or a key of
-// peerErrors.
+// A peerResponse is the JSON response to a shardRequest. Either Found is set, or Refused is an
+// error code from peerErrors.
 type peerResponse struct {
 	Found   *shardResult
 	Refused string
@@ -192,7 +192,7 @@ func (n *Node) callPeer(ctx context.Context, node, kind string, request, respons
 		err = json.Unmarshal(body, response)
 	}
 	searchSucceeded := err == nil && kind == kindSearch
-	// A cancellation is not the peer's fault.
+	// A cancellation is not the other node's fault.
 	peerFailed := err != nil && context.Cause(ctx) != context.Canceled
 	if searchSucceeded || peerFailed {
 		n.recordLatency(node, start, err != nil)
@@ -267,8 +267,9 @@ func (n *Node) statsOf(node string) peerStats {
 	return n.peers.stats[node]
 }
 
-// recordLatency updates a node's statistics after a call. A response slower than the estimate moves
-// it 19 times as far as a faster one, so the estimate converges to the 95th percentile.
+// recordLatency updates a node's statistics after a call. A response that is slower than the
+// latency estimate raises it by 19%, and a faster one lowers it by 1%. The estimate therefore
+// settles where 1 in 20 responses is slower, which is the 95th percentile.
 func (n *Node) recordLatency(node string, start time.Time, failed bool) {
 	n.peers.mu.Lock()
 	defer n.peers.mu.Unlock()
@@ -285,9 +286,9 @@ func (n *Node) recordLatency(node string, start time.Time, failed bool) {
 	n.peers.stats[node] = s
 }
 
-// pickReplica chooses one of nodes that is not in tried, or returns "" if there is none. It prefers
-// this node, and then the fastest node that has not failed recently. A node that has not been
-// called for a while is assumed to be fast, so that it is measured again.
+// pickReplica chooses one of the given nodes that is not listed in tried, or returns "" if there is
+// none. It prefers this node, and then the fastest node that has not failed recently. A node that
+// has not been called for a while is assumed to be fast, so that it is measured again.
 func (n *Node) pickReplica(nodes, tried []string) (best string) {
 	var bestLatency time.Duration
 	for _, node := range nodes {

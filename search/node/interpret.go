@@ -14,8 +14,9 @@ type queryResult struct {
 	result   *shardResult
 }
 
-// runInterpreted has package interpret choose the meaning of a query. It returns the result for
-// the chosen version, followed by the result for its guesses, if there are any.
+// runInterpreted passes the query to package interpret, which tries rewritten versions of it and
+// chooses one. It returns the result of the chosen version. A second result follows if there are
+// guesses, which are the hits that only a wider version finds.
 func (n *Node) runInterpreted(ctx context.Context, original *shardRequest) ([]queryResult, error) {
 	index := interpret.Index{Words: n.lexicon(ctx)}
 	n.log.Read(func() { index.Synonyms, index.Places = n.state.synonyms, n.state.places })
@@ -55,7 +56,7 @@ func (n *Node) runInterpreted(ctx context.Context, original *shardRequest) ([]qu
 	}
 	var all []queryResult
 	for _, result := range results {
-		// A request to a slow replica may still be reading the original.
+		// Modify a copy, because a call to a slow replica may still be reading the request.
 		q := *result.Page.request
 		q.reading = result.Query.Reading
 		result.Page.request = &q

@@ -23,7 +23,7 @@ import (
 const (
 	// catchUp returns after this long, so that other maintenance can run.
 	catchUpTimeSlice = 200 * time.Millisecond
-	// After a slot, catchUp pauses as long as the slot took, up to this limit.
+	// After replaying a slot, catchUp pauses for as long as the replay took, up to this limit.
 	maxCatchUpPause    = 20 * time.Millisecond
 	catchUpFlushWrites = 4000    // a shard that is catching up builds a segment after this many writes
 	seenBits           = 1 << 21 // the size of localShard.seen
@@ -32,18 +32,23 @@ const (
 // A localShard is a shard that this node stores. Its content depends only on the log. It receives
 // every slot in order, or the base in place of the slots that were trimmed.
 type localShard struct {
-	key         string // see shard.Table.Keys
-	table       *shard.Table
-	number      int // the shard's index in the table
-	index       *index.Index
-	preexisting bool // the index had data when it was opened, so startup waits for it to catch up
+	key    string // see shard.Table.Keys
+	table  *shard.Table
+	number int // the shard's index in the table
+	index  *index.Index
+	// preexisting is set if the index already had data when it was opened. Startup waits for such a
+	// shard to catch up.
+	preexisting bool
 
 	indexMu sync.RWMutex // read-locked to use the index, and write-locked to close it
 	// slot is the last slot applied. Only the goroutine that applies slots may use it and the next
 	// two fields.
 	slot      uint64
-	unflushed int      // the number of writes since the last segment, while catching up
-	seen      []uint64 // a bit for the hash of each ID that the shard ever had; nil for a preexisting shard
+	unflushed int // the number of writes since the last segment, while catching up
+	// seen is a bitmap with a bit set for the hash of each ID that the shard ever had. It lets the
+	// shard skip most writes to other shards. It is nil for a preexisting shard, whose earlier IDs
+	// are unknown.
+	seen []uint64
 	// live is set once the shard has caught up and receives each new slot. It changes only with
 	// Node.feedMu held.
 	live     atomic.Bool
@@ -76,8 +81,9 @@ func (n *Node) feed(b *sharedlog.Batch) {
 	wait.Wake(n.recountDue)
 }
 
-// applyToShards applies the commands that end at slot to the shards. A write of a listing that
-// belongs to another shard is applied as a deletion.
+// applyToShards applies commands to the shards, and advances the shards to the end of the given
+// slot. A write of a listing that belongs to another shard is applied as a deletion, because the
+// write may have moved the listing there.
 func applyToShards(slot uint64, commands []base.Write, shards []*localShard) error {
 	writes := make([][]index.Write, len(shards))
 	ownersByRegion := map[string][]bool{}
@@ -293,8 +299,9 @@ func (n *Node) catchUp(ctx context.Context) (more bool, err error) {
 	return true, ctx.Err()
 }
 
-// replayToShards applies old slots to lagging shards. It blocks merges and builds the segments
-// itself, so that searches compete for the CPU with only one background task.
+// replayToShards applies old slots to lagging shards. It holds diskLock, which blocks merges, and
+// it builds the segments on this goroutine instead of in the background. Searches then compete for
+// the CPU with only one other task.
 func (n *Node) replayToShards(upTo uint64, writes []base.Write, lagging []*localShard) error {
 	n.diskLock.Lock()
 	defer n.diskLock.Unlock()
@@ -319,8 +326,8 @@ func (n *Node) mostLagging() (slot uint64, lagging []*localShard) {
 		case local.slot == n.fedSlot:
 			local.live.Store(true)
 			n.invalidateCounts()
-		// A shard with a higher priority replaces the selection, and one with the same priority
-		// joins it.
+		// A shard has a higher priority if it is preexisting, and then if it lags more. A shard
+		// with a higher priority replaces the selection, and one with the same priority joins it.
 		case len(lagging) == 0,
 			local.preexisting && !lagging[0].preexisting,
 			local.preexisting == lagging[0].preexisting && local.slot+1 < slot:

@@ -25,11 +25,11 @@ type proposal struct {
 	key         *digest // the digest of the idempotency key, or nil
 	fingerprint digest  // the digest of the entire client request
 	writes      [][]byte
-	// stillWanted, if set, filters the writes. It is called after all earlier slots have been
-	// applied.
+	// stillWanted, if set, reports whether writes[write] should still be appended. It is called
+	// after all earlier slots have been applied.
 	stillWanted func(write int) bool
-	// control, if set, replaces writes. It returns the changes to make in the given state, or none
-	// if nothing is left to do.
+	// control is set instead of writes if the proposal changes the state. It returns the changes to
+	// make in the given state, or none if nothing is left to do.
 	control func(*state) ([]*change, error)
 }
 
@@ -52,7 +52,7 @@ func (m machine) Prepare(_ sharedlog.Position, proposals []*proposal) []sharedlo
 		p := &prepared[i]
 		if prop.control != nil {
 			if i > 0 {
-				return postponeFrom(prepared, i) // it may depend on the earlier proposals
+				return postponeFrom(prepared, i) // its changes may depend on the earlier proposals
 			}
 			changes, err := prop.control(m.state)
 			for _, c := range changes {
@@ -135,14 +135,15 @@ func mustMarshal(v any) []byte {
 	return data
 }
 
-// SetClock implements sharedlog.Timed. The state uses the clock to store all its times as
-// wall-clock times.
+// SetClock implements sharedlog.Timed. The state uses the clock to convert the log's timestamps to
+// wall-clock times before it stores them.
 func (m machine) SetClock(c sharedlog.Clock) {
 	m.state.clock = c
 }
 
-// Correct implements sharedlog.Timed. It moves the tables' timestamps back after a clock was ahead,
-// so that table changes do not wait for real time to catch up.
+// Correct implements sharedlog.Timed. The log calls it when it finds that a node's clock was ahead.
+// It moves the tables' timestamps back from the future, because the next step of a table change
+// would otherwise wait until real time has reached them.
 func (m machine) Correct(correctTime, _ int64) {
 	for _, t := range m.state.Tables {
 		t.Since = min(t.Since, m.state.clock.TimeOfDay(correctTime))

@@ -18,18 +18,18 @@ import (
 
 const (
 	maintainEvery = 100 * time.Millisecond
-	pollEvery     = 50 * time.Millisecond // for the writes of other nodes
-	countEvery    = time.Second           // recounts the collection's words, if they have changed
+	pollEvery     = 50 * time.Millisecond // how often a shared log is read for other nodes' writes
+	countEvery    = time.Second           // how often the collection's words are recounted, if they have changed
 	snapshotEvery = time.Minute
 	markEvery     = 10 * time.Second
 
-	quietPollEvery = 2 * time.Second // while the node has no requests and no new slots
+	quietPollEvery = 2 * time.Second // replaces pollEvery while there are no requests or new slots
 
 	// historyRetention is how long replaced versions stay searchable, which limits the age of a
 	// cursor.
 	historyRetention = 5 * time.Minute
-	// readyTimeout is how long a new table waits for slow replicas, once every shard has a ready
-	// one.
+	// readyTimeout is how long a new table waits for slow replicas, once at least one replica of
+	// every shard is ready.
 	readyTimeout      = 10 * time.Second
 	oldTableRetention = time.Minute // how long a replaced table stays live, for searches in progress
 	maxStartupWait    = time.Minute // how long startup waits for shards to catch up
@@ -56,8 +56,8 @@ func (n *Node) startLoops(ctx context.Context) {
 	}
 }
 
-// CatchUp reads a shared log if it was quiet, and therefore polled rarely. Call it before you use
-// the node for a client. See [live.Log.CatchUp].
+// CatchUp reads the newest slots of a shared log if the node has been idle, because an idle node
+// polls the log only rarely. Call it before you serve a client's request. See [live.Log.CatchUp].
 func (n *Node) CatchUp(ctx context.Context) { n.log.CatchUp(ctx) }
 
 // maintain calls runMaintenance, and schedules another call if that fails or a table is being

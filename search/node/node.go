@@ -47,7 +47,7 @@ import (
 )
 
 const (
-	purpose   = "dongne-search-1" // is included in everything that nodes sign; the digit is the version
+	purpose   = "dongne-search-1" // part of all that nodes sign; the digit is the format version
 	secretLen = 32
 )
 
@@ -163,7 +163,7 @@ func loadSecret(config Config) ([]byte, error) {
 	return secret, nil
 }
 
-// deriveKey derives a separate key for one use from the secret.
+// deriveKey derives a key from the secret. Each use, such as "cursor", gets a different key.
 func (n *Node) deriveKey(use string) []byte {
 	sum := sha256.Sum256(append([]byte(purpose+" "+use+" "), n.cluster.Secret...))
 	return sum[:]
@@ -273,8 +273,8 @@ func (n *Node) fatalError() error {
 	return nil
 }
 
-// await returns when done reports true, or with the error of ctx. It calls done within log.Read,
-// after every slot.
+// await waits until done returns true, or returns ctx's error if ctx ends first. It calls done
+// within log.Read, after every slot.
 func (n *Node) await(ctx context.Context, done func() bool) error {
 	for {
 		changed := n.log.Changed()

@@ -15,13 +15,13 @@ const relocateBatchSize = 500 // the number of listings that are looked up at a 
 // point is a longitude and a latitude.
 type Places func(ctx context.Context, points [][2]float64) (regions []string, err error)
 
-// Relocate looks up the derived regions of listings again, rewrites the listings whose region has
-// changed, and returns their number. It does not overwrite a listing that was written in the
-// meantime. Several nodes may therefore run it concurrently, and it can be interrupted and
-// restarted at any time.
+// Relocate looks up the region of every listing whose region was derived from its location. It
+// rewrites the listings whose region has changed, and returns how many it rewrote. It does not
+// overwrite a listing that was written in the meantime. Several nodes may therefore run it
+// concurrently, and it can be interrupted and restarted at any time.
 //
-// It covers the shards for which this node is the first replica. If all is set, it covers all local
-// shards, in case their first replica was down.
+// It covers the shards for which this node is the first replica. If allLocal is set, it covers all
+// local shards, in case their first replica was down.
 func (n *Node) Relocate(ctx context.Context, lookUp Places, allLocal bool) (moved int, err error) {
 	for _, key := range n.ownShardKeys(allLocal) {
 		count, err := n.relocateShard(ctx, key, lookUp)
@@ -33,8 +33,8 @@ func (n *Node) Relocate(ctx context.Context, lookUp Places, allLocal bool) (move
 	return moved, nil
 }
 
-// ownShardKeys returns the shards of the active table for which this node is the first replica, or
-// any replica if all is set.
+// ownShardKeys returns the keys of the active table's shards for which this node is the first
+// replica. If allLocal is set, it includes those for which this node is any other replica.
 func (n *Node) ownShardKeys(allLocal bool) (keys []string) {
 	t := n.activeTable()
 	for i, s := range t.Table.Shards {
@@ -91,8 +91,8 @@ func (n *Node) nextDerived(ctx context.Context, key string, after *segment.Key) 
 	return collector.Hits()
 }
 
-// writeChangedRegions rewrites each hit whose new region in regions differs from its current one,
-// unless the listing has been written since. It returns the number of rewritten listings.
+// writeChangedRegions rewrites each listing hits[i] whose region differs from regions[i], unless
+// the listing has been written since it was read. It returns the number of rewritten listings.
 func (n *Node) writeChangedRegions(
 	ctx context.Context, key string, hits []segment.Hit, regions []string,
 ) (moved int, err error) {

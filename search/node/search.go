@@ -38,7 +38,7 @@ func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
 	if err := n.setStart(ctx, &s, q); err != nil {
 		return Found{}, err
 	}
-	typed, err := query.Parse(s.Q, text.Whole) // the fastest mode, which has the same errors
+	typed, err := query.Parse(s.Q, text.Whole) // every mode finds the same errors; this one is the fastest
 	if err != nil {
 		return Found{}, err
 	}
@@ -81,7 +81,8 @@ func (n *Node) finishPage(ctx context.Context, s *Search, r queryResult) (_ Foun
 		return Found{}, ErrBusy
 	}
 	n.fillCoverage(&coverage, targets, result.Missing, ctx.Err() != nil)
-	// Otherwise Next would return empty pages while a shard is down.
+	// A later page that is both empty and incomplete is an error. Otherwise a client that follows
+	// the cursors would get empty pages for as long as a shard is down.
 	stuck := s.Cursor != "" && len(result.Hits) == 0
 	if !coverage.Complete && (coverage.Answered == 0 || stuck || s.RequireComplete) {
 		return Found{}, fmt.Errorf("%w: %d of %d responded",
@@ -111,11 +112,14 @@ func (n *Node) Document(ctx context.Context, id string) (segment.Document, error
 		case result.LeftAt <= position:
 			return segment.Document{}, ErrUnknown
 		}
-		position = result.LeftAt // it may have moved to a shard that had not yet applied the move
+		// The listing left a shard after this position. It may have moved to a shard that had not
+		// yet applied the move, so look again at the position of the move.
+		position = result.LeftAt
 	}
 }
 
-// setStart sets where a request starts: after its cursor, or at the first hit of a recent position.
+// setStart sets the log position and the starting point of q. They come from the cursor if there is
+// one. Otherwise q starts at the first hit, at a recent position.
 func (n *Node) setStart(ctx context.Context, s *Search, q *shardRequest) (err error) {
 	c := cursor{First: true}
 	if s.Cursor != "" {
@@ -152,7 +156,8 @@ func (n *Node) buildPage(s *Search, q *shardRequest, result *shardResult, covera
 	if len(result.Hits) > s.Limit || !coverage.Complete { // the shards that did not respond may have more
 		next := cursor{First: true, Search: s.fingerprint()}
 		result.Hits = result.Hits[:min(len(result.Hits), s.Limit)]
-		after := segment.Key{Value: math.MinInt64} // before the first guess
+		// Sorts before every hit; used if the matches have filled the page.
+		after := segment.Key{Value: math.MinInt64}
 		if len(result.Hits) > 0 {
 			after = result.Hits[len(result.Hits)-1].Key
 		}
@@ -253,7 +258,7 @@ func (n *Node) fillCoverage(c *Coverage, targets []shardTarget, missing []string
 
 // cursor identifies the start of the next page.
 type cursor struct {
-	First   bool `json:",omitempty"` // no hits were returned yet, so the search restarts
+	First   bool `json:",omitempty"` // no hits were returned yet, so the next page starts over
 	At      uint64
 	After   segment.Key
 	Scoring rank.Scoring
@@ -264,8 +269,8 @@ type cursor struct {
 	legacyCursor
 }
 
-// legacyCursor has the fields that only the first release wrote to cursors. Similar has the indexes of
-// the patterns that also match similar words.
+// legacyCursor has the cursor fields that only the first release wrote. Similar has the indexes of
+// the query's patterns that also match similar words.
 type legacyCursor struct {
 	Similar []int `json:",omitempty"`
 	Exact   bool  `json:",omitempty"`
@@ -322,8 +327,9 @@ func (n *Node) readCursor(s *Search) (c cursor, err error) {
 	return c, c.upgradeLegacy(s)
 }
 
-// viewThrottle chooses the log positions that searches read. Each new position creates a small segment
-// from the recent writes, so new positions are limited to 20 per second, with a burst of 20.
+// viewThrottle chooses the log positions that searches read. The first search at a new position
+// makes the index build a small segment from the recent writes. To limit that work, the position
+// advances at most 20 times per second, with a burst of 20.
 type viewThrottle struct {
 	mu      sync.Mutex
 	current uint64

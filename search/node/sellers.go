@@ -1,6 +1,7 @@
 package node
 
-// A seller value is a placeholder if it is in this share of at least this many listings.
+// A seller counts as a placeholder if at least placeholderPercent of all listings, and at least
+// minPlaceholderListings listings, have that seller.
 const (
 	placeholderPercent     = 90
 	minPlaceholderListings = 50

@@ -30,7 +30,8 @@ type shardRequest struct {
 	Count   bool
 	Facets  []string
 	At      uint64
-	// A seller's listings with the same title are all returned.
+	// Repeats turns off collapsing, so that all of a seller's listings with the same title are
+	// returned.
 	Repeats    bool                    `json:",omitempty"`
 	SkipGroups []uint64                `json:"Except,omitempty"` // see segment.Request
 	Groups     []segment.CollapseGroup `json:"Others,omitempty"`
@@ -64,10 +65,11 @@ type shardResult struct {
 	Total        int64
 	Facets       map[string][]segment.Facet
 	GroupMatches map[uint64]segment.GroupMatches `json:"Others,omitempty"`
-	// The last position at which the requested listing left one of the shards.
+	// LeftAt is set by a lookup by ID. It is the last position at which the listing was deleted
+	// from one of the shards, or moved out of it.
 	LeftAt  uint64   `json:"Left,omitempty"`
 	Missing []string // the keys of the shards that did not respond
-	Busy    bool     // some of them were running too many searches
+	Busy    bool     // a shard is missing because its node had too many searches
 }
 
 // merge adds the results of other shards.
@@ -151,7 +153,8 @@ func (r *shardResult) collect(ctx context.Context, q *shardRequest, shards []*lo
 		if err := local.index.Search(ctx, collector); err != nil {
 			return err
 		}
-		// Sleep, because only an idle processor polls for new requests.
+		// Pause during a long search. The Go runtime polls the network promptly only when a
+		// processor is idle, so new requests would otherwise have to wait.
 		if time.Since(start) > searchTimeSlice {
 			time.Sleep(searchPause)
 			start = time.Now()
@@ -220,8 +223,9 @@ const (
 	recentSearchWindow = time.Second
 )
 
-// searchLimiter limits the number of concurrent searches, because more would only slow each other down. A
-// slow search restarts in a smaller pool, so that it does not block fast searches.
+// searchLimiter limits the number of concurrent searches, because too many would only slow each
+// other down. A search starts in the light pool. If it is slow, it restarts in the smaller heavy
+// pool, so that it does not block fast searches.
 type searchLimiter struct {
 	light, heavy chan struct{}
 	waiting      atomic.Int64
@@ -238,7 +242,8 @@ func newSearchLimiter(patience int) *searchLimiter {
 	}
 }
 
-// run waits for a free slot and runs a search. It runs a slow search a second time.
+// run waits for room in the light pool and calls search. If that call is too slow, run cancels it
+// and calls search again in the heavy pool.
 func (l *searchLimiter) run(ctx context.Context, search func(context.Context) error) error {
 	l.lastStart.Store(time.Now().UnixNano())
 	lightCtx, cancel := context.WithCancel(ctx)
@@ -265,7 +270,8 @@ func (l *searchLimiter) runInPool(
 	return search(ctx)
 }
 
-// acquire takes a slot in pool. It returns ErrBusy if the queue is full or the wait is too long.
+// acquire takes a place in the pool. It returns ErrBusy if the queue is full or the wait is too
+// long.
 func (l *searchLimiter) acquire(ctx context.Context, pool chan struct{}) error {
 	select {
 	case pool <- struct{}{}:

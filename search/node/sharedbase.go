@@ -15,8 +15,9 @@ import (
 )
 
 // One node at a time compacts a shared log. Every node counts the bytes that were written since the
-// last base, and the first node that finds a compaction due claims it with a log entry. It uploads
-// the new base to the store, for the nodes whose shards need slots that have been trimmed.
+// last base. The first node to see that a compaction is due claims the job with a log entry. It
+// then uploads the new base to the store, where other nodes fetch it if their shards need slots
+// that have been trimmed.
 
 const (
 	// sharedCompactEvery is the minimum interval between attempts, even if a node crashed or
@@ -29,7 +30,7 @@ const (
 type sharedBase struct {
 	Slot  uint64 // the last slot of the base, or 0 if there is no base
 	Bytes int64  // the size of the base
-	Since int64  // the size of the commands after Slot
+	Since int64  // the number of command bytes written since Slot
 	Began int64  // when a node last claimed a compaction, in Unix ns
 }
 
@@ -50,7 +51,8 @@ func (s *sharedBase) applyChange(c *baseChange) {
 	}
 }
 
-// estimateSince estimates Since for a snapshot from a release that did not count it.
+// estimateSince estimates the field Since after restoring a snapshot from an older release, which
+// did not store that field.
 func (s *sharedBase) estimateSince(slot uint64) {
 	if *s == (sharedBase{}) {
 		s.Since = int64(slot) * assumedSlotBytes
@@ -75,7 +77,8 @@ func (n *Node) compactShared(ctx context.Context, log store.Based) error {
 	if !s.due(n.config.Now(), minBytes) {
 		return nil
 	}
-	// A log that was moved from files has a base that none of its slots announces.
+	// Get the newest base first. The state does not always name it: a log that was moved here from
+	// a file store has a base that no slot announces, so also check for trimmed slots.
 	_, err := log.Get(ctx, n.base.Slot()+1)
 	if s.Slot > n.base.Slot() || errors.Is(err, sharedlog.ErrTrimmed) {
 		if err := n.fetchBase(ctx, log); err != nil {
@@ -141,7 +144,8 @@ func (n *Node) fetchBase(ctx context.Context, log store.Based) error {
 }
 
 // restartFromBase handles shards that need a slot that has been trimmed. It fetches the newest
-// base, and marks the shards that end within it to be rebuilt.
+// base. A base cannot be replayed from the middle, so a shard that has applied only some of the
+// base's slots is marked to be rebuilt.
 func (n *Node) restartFromBase(ctx context.Context, slot uint64) error {
 	log, ok := n.engine.(store.Based)
 	if !ok {

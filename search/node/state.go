@@ -38,14 +38,14 @@ const (
 	maxChangeBytes     = 64 << 20 // after decompression
 )
 
-// change is a command that modifies the state. It does only one of these things.
+// change is a command that modifies the state. Each change sets the fields of only one operation.
 type change struct {
 	Regions  *[]shard.Region `json:"regions,omitempty"`
 	Synonyms *[][]string     `json:"synonyms,omitempty"`
 	Plan     *shard.Plan     `json:"plan,omitempty"`
-	// Starts preparing this table, and replaces any other in preparation.
+	// Table is a new table to prepare. It replaces any other table that is being prepared.
 	Table *shard.Table `json:"table,omitempty"`
-	// A node that has all its shards of the table with Version.
+	// Holds is the name of a node that has built all its shards of the table with Version.
 	Holds    string      `json:"holds,omitempty"`
 	Activate bool        `json:"activate,omitempty"` // activates the table with Version
 	Drop     bool        `json:"drop,omitempty"`     // removes the table with Version
@@ -84,7 +84,7 @@ type table struct {
 	Table *shard.Table
 	State string
 	Since int64    // when State or Ready last changed, in Unix ns of the log's clock
-	Ready []string // nodes, sorted
+	Ready []string // the nodes that have built their shards, sorted
 
 	keys []string // the keys of the shards
 }
@@ -102,7 +102,7 @@ type state struct {
 	Keys    idempotencyKeys
 	Base    sharedBase
 
-	Synonyms [][]string `json:",omitempty"` // the custom groups
+	Synonyms [][]string `json:",omitempty"` // the custom synonym groups
 
 	clock       sharedlog.Clock
 	regionsByID map[string]*shard.Region
@@ -309,7 +309,8 @@ func (k *idempotencyKeys) add(key digest, use keyUse) {
 	k.uses[key] = use
 }
 
-// MarshalJSON encodes the key, request and slot of each entry as one base64 string.
+// MarshalJSON encodes all entries as one base64 string. Each entry has 40 bytes: the digest of the
+// key (16), the digest of the request (16), and the slot (8).
 func (k idempotencyKeys) MarshalJSON() ([]byte, error) {
 	var data []byte
 	for _, key := range k.order {

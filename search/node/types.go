@@ -62,15 +62,17 @@ type Search struct {
 type Found struct {
 	Items     []Item
 	Next      string // the cursor for the next page, or empty on the last page
-	Total     int64  // -1: not counted
+	Total     int64  // the number of matches, or -1 if they were not counted
 	Facets    map[string][]segment.Facet
 	Coverage  Coverage
 	Corrected bool     // nothing matched as typed, so other words were used
 	Places    []string // the query words that were used as places
 }
 
-// FillPage builds a page from the results of package interpret. If the matches end on this page,
-// it fills the rest with guesses, and first lowers s.Limit to the remaining room, which may be 0.
+// FillPage builds a page from the results of package interpret: results[0] has the matches, and
+// results[1], if present, has the guesses. If the matches end on this page, FillPage fills the rest
+// of the page with guesses. Before it builds them, it lowers s.Limit to the number of items that
+// still fit, which may be 0.
 func FillPage[R any](s *Search, results []R, build func(R) (Found, error)) (Found, error) {
 	page, err := build(results[0])
 	if err != nil || page.Next != "" || len(results) == 1 {
@@ -91,7 +93,7 @@ type Item struct {
 	Highlights  map[string][]query.Span // for "title" and "body"
 	Explanation []rank.Part
 	Lacks       []string // the query words that the listing does not contain
-	Guess       bool     // it follows the matches and is not counted; see package interpret
+	Guess       bool     // found only by a wider query, and not in Total; see package interpret
 
 	MoreBySeller int64 // the number of other matches with the same seller and title
 }

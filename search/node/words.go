@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	// A search recounts the words if that is this fast, or if there are few listings.
+	// A search recounts the words itself if the last count took at most maxInlineCountTime, or if
+	// there are at most maxInlineCountListings listings.
 	maxInlineCountTime     = 5 * time.Millisecond
 	maxInlineCountListings = 10_000
 	countShare             = 20 // counting uses at most 1/countShare of the time
@@ -37,8 +38,8 @@ type shardLexicon struct {
 type wordCounts struct {
 	merged   atomic.Pointer[segment.Lexicon]
 	position atomic.Uint64 // the position up to which merged includes the local shards
-	// The earliest time of the next count, in ns since the start, because the clock may be set
-	// back.
+	// nextCount is the earliest time of the next count. It is in nanoseconds since the node's
+	// start, and not a wall-clock time, because the wall clock may be set back.
 	nextCount   atomic.Int64
 	countInline atomic.Bool // counting is fast enough to do during a search
 
@@ -47,7 +48,7 @@ type wordCounts struct {
 	mu          sync.Mutex
 	parts       map[string]*shardLexicon // by shard key; guarded by mu
 	mergedParts []*shardLexicon          // the parts that merged was built from; guarded by mu
-	knownShare  float64                  // their share of all shards; guarded by mu
+	knownShare  float64                  // the fraction of all shards that is in mergedParts; guarded by mu
 }
 
 // lexicon returns the words of the collection.
@@ -229,8 +230,9 @@ func (w *wordCounts) documentsOf(key string) int64 {
 	return 0
 }
 
-// searchedShare returns the fraction of the listings in some shards that are not in the missing shards. It
-// assumes that a shard of unknown size has the average size.
+// searchedShare returns the fraction of listings that a search examined, given the keys of the
+// shards that it needed and the keys of those that did not respond. It assumes that a shard of
+// unknown size has the average size.
 func (w *wordCounts) searchedShare(keys, missing []string) float64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -44,8 +44,8 @@ func (n *Node) proposeChange(ctx context.Context, c *change) error {
 
 // Write applies writes in order. If it succeeds, they are durable and visible to searches on this
 // node. A large batch uses several log slots, so it may be partly applied after an error. A retry
-// with the same key applies only the rest. If the key was used for other writes, Write returns
-// ErrKeyReused.
+// with the same idempotency key applies only the rest. If the key was used for other writes, Write
+// returns ErrKeyReused.
 func (n *Node) Write(ctx context.Context, key string, writes []Write) (Written, error) {
 	if err := n.fatalError(); err != nil {
 		return Written{}, err
@@ -143,8 +143,8 @@ func fingerprintOf(writes []Write) digest {
 	return digest(sum.Sum(nil)[:16])
 }
 
-// SetRegions replaces the regions. The first time that there are enough of them, it also computes
-// and activates a plan that assigns them to shards.
+// SetRegions replaces the regions. The first time that there are at least as many regions as
+// shards, it also computes and activates a plan that assigns the regions to shards.
 func (n *Node) SetRegions(ctx context.Context, regions []shard.Region) error {
 	if err := shard.Check(regions); err != nil {
 		return fmt.Errorf("%w: %w", ErrRegions, err)
@@ -187,8 +187,8 @@ func (n *Node) Synonyms() (groups [][]string) {
 	return groups
 }
 
-// Plan computes a plan and stores it on every node. If there are listings, it uses their actual
-// number in each region.
+// Plan computes a plan with k shards and stores it on every node. If the collection has listings,
+// the plan uses the actual number of listings in each region instead of the configured one.
 func (n *Node) Plan(ctx context.Context, k int, w shard.Weights) (*shard.Plan, error) {
 	regions := slices.Clone(n.Regions())
 	counted, err := n.Search(ctx, Search{
@@ -219,8 +219,8 @@ func (n *Node) Plans() (plans []*shard.Plan) {
 	return plans
 }
 
-// activeTable returns the table that searches use. Only its fields Table and keys, which never
-// change, may be read.
+// activeTable returns the table that searches use. The caller may read only its fields Table and
+// keys, because the other fields can change concurrently.
 func (n *Node) activeTable() (t *table) {
 	n.log.Read(func() { t = n.state.active() })
 	return t
