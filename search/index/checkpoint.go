@@ -48,7 +48,7 @@ func (m *manifest) encode() ([]byte, error) {
 }
 
 func decodeManifest(data []byte) (*manifest, error) {
-	const headerBytes = 9
+	const headerBytes = 9 // eight hexadecimal digits and a line feed
 	if len(data) < headerBytes ||
 		string(data[:headerBytes]) != fmt.Sprintf("%08x\n", wire.Checksum(data[headerBytes:])) {
 		return nil, errors.New("the manifest does not match its checksum at byte 0")
@@ -191,8 +191,8 @@ func (x *Index) Checkpoint() (uint64, error) {
 		return x.saved.position, fmt.Errorf("index: checkpoint: %w", err)
 	}
 	x.saved, x.savedSegments = current, m.Segments
-	x.logger.Debug("index saved", "dir", x.dir, "position", current.position, "segments",
-		len(m.Segments), "written_bytes", writtenBytes)
+	x.logger.Debug("index saved", "dir", x.dir, "position", current.position,
+		"segments", len(m.Segments), "written_bytes", writtenBytes)
 	x.tryDeleteUnusedFiles()
 	return current.position, nil
 }
@@ -214,8 +214,8 @@ func (x *Index) save(m *manifest, parts []*part) (written int64, err error) {
 		entry := manifestEntry{File: p.storage.Load().file, Bytes: p.bytes}
 		for n, deletedAt := range p.tombstones.All {
 			if deletedAt <= m.Position { // later deletions will be replayed from the log
-				entry.Tombstones = binary.AppendUvarint(binary.AppendUvarint(entry.Tombstones,
-					uint64(n)), m.Position-deletedAt)
+				entry.Tombstones = binary.AppendUvarint(entry.Tombstones, uint64(n))
+				entry.Tombstones = binary.AppendUvarint(entry.Tombstones, m.Position-deletedAt)
 			}
 		}
 		m.Segments = append(m.Segments, entry)

@@ -123,8 +123,8 @@ func (x *Index) mergeParts(parts []*part) mergeResult {
 		if err == nil || m.unreadable != nil {
 			return m
 		}
-		x.logger.Warn("cannot write the merged segment to disk; merging in memory instead", "dir",
-			x.dir, "error", err)
+		x.logger.Warn("cannot write the merged segment to disk; merging in memory instead",
+			"dir", x.dir, "error", err)
 	}
 	data := bytes.NewBuffer(make([]byte, 0, size))
 	if write(data) == nil {

@@ -69,9 +69,8 @@ func (r *shardResult) addMissing(followUp *shardResult) {
 func collapseHits(hits []segment.Hit) (kept []segment.Hit) {
 	kept = hits[:0]
 	for _, h := range hits {
-		if h.CollapseKey == 0 || !slices.ContainsFunc(kept, func(l segment.Hit) bool {
-			return l.CollapseKey == h.CollapseKey
-		}) {
+		sameGroup := func(earlier segment.Hit) bool { return earlier.CollapseKey == h.CollapseKey }
+		if h.CollapseKey == 0 || !slices.ContainsFunc(kept, sameGroup) {
 			kept = append(kept, h)
 		}
 	}

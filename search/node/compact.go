@@ -161,7 +161,8 @@ func (n *Node) newBase(
 		return upTo, slices.DeleteFunc(writes, func(w base.Write) bool {
 			id, _ := listingIDOf(w.Data)
 			seq, rewritten := latest[string(id)]
-			return w.Data[0] != documentCommand || rewritten && seq != w.Seq
+			superseded := rewritten && seq != w.Seq
+			return w.Data[0] != documentCommand || superseded
 		}), err
 	})
 	return f, commandBytes, err

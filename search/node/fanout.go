@@ -90,9 +90,10 @@ func (n *Node) fanOut(
 func (n *Node) searchHedged(
 	ctx context.Context, q *shardRequest, node string, targets []shardTarget, tried []string,
 ) (*shardResult, error) {
-	if !slices.ContainsFunc(targets, func(target shardTarget) bool {
+	hasUntriedReplica := func(target shardTarget) bool {
 		return n.pickReplica(target.nodes, tried) != ""
-	}) {
+	}
+	if !slices.ContainsFunc(targets, hasUntriedReplica) {
 		return n.searchNode(ctx, q, node, targets)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)

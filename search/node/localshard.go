@@ -180,13 +180,13 @@ func (n *Node) reconcileShards() error {
 	for _, local := range n.shards() {
 		if local.damaged.Load() || wanted[local.key] == nil {
 			n.feedMu.Lock()
-			remaining := slices.DeleteFunc(slices.Clone(n.shards()), func(o *localShard) bool {
-				return o == local
+			remaining := slices.DeleteFunc(slices.Clone(n.shards()), func(other *localShard) bool {
+				return other == local
 			})
 			n.localShards.Store(&remaining)
 			n.feedMu.Unlock()
-			if err := errors.Join(local.close(), os.RemoveAll(n.shardDir(local.key))); err != nil &&
-				!local.damaged.Load() {
+			err := errors.Join(local.close(), os.RemoveAll(n.shardDir(local.key)))
+			if err != nil && !local.damaged.Load() {
 				return err
 			}
 		} else {
@@ -213,9 +213,8 @@ func (n *Node) shardDir(key string) string {
 func (n *Node) removeStaleShardDirs() error {
 	dirs, err := filepath.Glob(filepath.Join(n.config.Dir, "shards", "*"))
 	for _, dir := range dirs {
-		if !slices.ContainsFunc(n.shards(), func(local *localShard) bool {
-			return n.shardDir(local.key) == dir
-		}) {
+		usesDir := func(local *localShard) bool { return n.shardDir(local.key) == dir }
+		if !slices.ContainsFunc(n.shards(), usesDir) {
 			err = errors.Join(err, os.RemoveAll(dir))
 		}
 	}

@@ -21,7 +21,7 @@ const (
 	pollEvery     = 50 * time.Millisecond // how often a shared log is read for other nodes' writes
 	countEvery    = time.Second           // how often the collection's words are recounted, if they have changed
 	snapshotEvery = time.Minute
-	markEvery     = 10 * time.Second
+	markEvery     = 10 * time.Second // how often expireHistory records the log's position
 
 	quietPollEvery = 2 * time.Second // replaces pollEvery while there are no requests or new slots
 
@@ -111,7 +111,8 @@ func (n *Node) openShards(ctx context.Context) error {
 	if err := errors.Join(n.reconcileShards(), n.removeStaleShardDirs()); err != nil {
 		return err
 	}
-	for start, lagging := n.config.Now(), true; lagging && n.config.Now().Sub(start) < maxStartupWait; {
+	start := n.config.Now()
+	for lagging := true; lagging && n.config.Now().Sub(start) < maxStartupWait; {
 		if _, err := n.catchUp(ctx); err != nil {
 			return err
 		}

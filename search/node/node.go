@@ -115,10 +115,16 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 		config.Now = time.Now
 	}
 	config.Logger = cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
-	n := &Node{config: config, start: config.Now(), state: newState(),
-		limiter: newSearchLimiter(config.Patience), cluster: &peer.Cluster{
+	n := &Node{
+		config:  config,
+		start:   config.Now(),
+		state:   newState(),
+		limiter: newSearchLimiter(config.Patience),
+		cluster: &peer.Cluster{
 			Purpose: purpose, Self: config.Name, URLs: config.Peers, Secret: config.Secret,
-			Now: config.Now, Client: config.Client}}
+			Now: config.Now, Client: config.Client,
+		},
+	}
 	n.maintenanceDue = make(chan struct{}, 1)
 	n.recountDue = make(chan struct{}, 1)
 	n.localShards.Store(new([]*localShard))

@@ -79,9 +79,14 @@ func (n *Node) nextDerived(ctx context.Context, key string, after *segment.Key) 
 		return nil, fmt.Errorf("%w: shard %s is not ready", ErrIncomplete, key)
 	}
 	defer local.indexMu.RUnlock()
-	collector, err := segment.NewCollector(&segment.Request{Query: &query.Query{},
+	collector, err := segment.NewCollector(&segment.Request{
+		Query:  &query.Query{},
 		Filter: query.Filter{{Field: segment.DerivedField, Values: []string{"region"}}},
-		Sort:   segment.Newest, Limit: relocateBatchSize, After: after, At: local.index.Position()})
+		Sort:   segment.Newest,
+		Limit:  relocateBatchSize,
+		After:  after,
+		At:     local.index.Position(),
+	})
 	if err == nil {
 		err = local.index.Search(ctx, collector)
 	}
@@ -106,7 +111,8 @@ func (n *Node) writeChangedRegions(
 			seqs = append(seqs, h.Seq)
 			size += len(writes[len(writes)-1])
 		}
-		if last := i == len(hits)-1; len(writes) > 0 && (last || size > maxProposalBytes/2) {
+		batchEnds := i == len(hits)-1 || size > maxProposalBytes/2
+		if batchEnds && len(writes) > 0 {
 			count, err := n.writeIfCurrent(ctx, key, writes, seqs)
 			moved += count
 			if err != nil {

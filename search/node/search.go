@@ -32,9 +32,11 @@ func (n *Node) Search(ctx context.Context, s Search) (Found, error) {
 	ctx, cancel := n.withTimeout(ctx, searchTimeout)
 	defer cancel()
 	s.Limit = max(s.Limit, 1)
-	q := &shardRequest{Q: s.Q, Match: s.Match, Filter: s.Filter, Regions: s.Regions, Near: s.Near,
-		Sort: s.Sort, Limit: s.Limit + 1,
-		Count: s.Count, Facets: s.Facets}
+	q := &shardRequest{
+		Q: s.Q, Match: s.Match, Filter: s.Filter, Regions: s.Regions, Near: s.Near,
+		Sort: s.Sort, Count: s.Count, Facets: s.Facets,
+		Limit: s.Limit + 1, // the extra hit shows whether there is a next page
+	}
 	if err := n.setStart(ctx, &s, q); err != nil {
 		return Found{}, err
 	}
@@ -223,7 +225,7 @@ func (n *Node) targetShards(s *Search) ([]shardTarget, Coverage) {
 	var targets []shardTarget
 	for i, key := range t.keys {
 		if needed[i] || regions == nil {
-			targets = append(targets, shardTarget{key, t.Table.Shards[i].Nodes})
+			targets = append(targets, shardTarget{key: key, nodes: t.Table.Shards[i].Nodes})
 		}
 	}
 	return targets, Coverage{Regions: len(regions), ShardsTotal: len(targets), Table: t.Table.Version}
@@ -307,10 +309,13 @@ func (s *Search) fingerprint() digest {
 	return digest(sum[:16])
 }
 
+// signatureBytes is the length of the signature at the start of a cursor.
+const signatureBytes = 16
+
 func (n *Node) signCursor(data []byte) []byte {
 	mac := hmac.New(sha256.New, n.deriveKey("cursor"))
 	mac.Write(data)
-	return mac.Sum(nil)[:16]
+	return mac.Sum(nil)[:signatureBytes]
 }
 
 func (n *Node) writeCursor(c *cursor) string {
@@ -320,8 +325,12 @@ func (n *Node) writeCursor(c *cursor) string {
 
 func (n *Node) readCursor(s *Search) (c cursor, err error) {
 	data, err := base64.RawURLEncoding.Strict().DecodeString(s.Cursor)
-	if err != nil || len(data) < 16 || !hmac.Equal(data[:16], n.signCursor(data[16:])) ||
-		json.Unmarshal(data[16:], &c) != nil || c.Search != s.fingerprint() {
+	if err != nil || len(data) < signatureBytes {
+		return cursor{}, ErrCursor
+	}
+	signature, payload := data[:signatureBytes], data[signatureBytes:]
+	authentic := hmac.Equal(signature, n.signCursor(payload))
+	if !authentic || json.Unmarshal(payload, &c) != nil || c.Search != s.fingerprint() {
 		return cursor{}, ErrCursor
 	}
 	return c, c.upgradeLegacy(s)
@@ -374,11 +383,14 @@ func (n *Node) Shards(context.Context) (Shards, error) {
 		t = n.state.active()
 		for _, live := range n.state.Tables {
 			states = append(states, TableState{
-				live.Table.Version, live.State, len(live.keys), append([]string{}, live.Ready...),
+				Version: live.Table.Version,
+				State:   live.State,
+				Shards:  len(live.keys),
+				Ready:   append([]string{}, live.Ready...),
 			})
 		}
 	})
-	s := Shards{t.Table, make([]Shard, len(t.keys)), states}
+	s := Shards{Table: t.Table, Shards: make([]Shard, len(t.keys)), Tables: states}
 	totalDocuments := n.words.documents()
 	for i, key := range t.keys {
 		status := &s.Shards[i]
@@ -387,8 +399,9 @@ func (n *Node) Shards(context.Context) (Shards, error) {
 			status.Load = float64(status.Documents) * float64(len(t.keys)) / float64(totalDocuments)
 		}
 		if local := n.acquireShard(key); local != nil {
-			status.State, status.Bytes, status.Searches = "live", local.index.Stats().
-				DiskBytes, local.searches.Load()
+			status.State = "live"
+			status.Bytes = local.index.Stats().DiskBytes
+			status.Searches = local.searches.Load()
 			local.indexMu.RUnlock()
 		} else if slices.Contains(t.Table.Shards[i].Nodes, n.config.Name) {
 			status.State = "building"

@@ -53,10 +53,13 @@ func (q *shardRequest) parse() (err error) {
 }
 
 func (q *shardRequest) segmentRequest() *segment.Request {
-	return &segment.Request{Query: q.query, Filter: q.filter, Regions: q.Regions, Near: q.Near,
-		Sort: q.Sort, Scoring: q.Scoring, Limit: q.Limit,
-		After: q.After, Count: q.Count, Facets: q.Facets, At: q.At,
-		Collapse: q.Scoring.Now != 0 && !q.Repeats, SkipGroups: q.SkipGroups, Groups: q.Groups}
+	isRankedText := q.Scoring.Now != 0 // Node.Search sets Now only for ranked text searches
+	return &segment.Request{
+		Query: q.query, Filter: q.filter, Regions: q.Regions, Near: q.Near,
+		Sort: q.Sort, Scoring: q.Scoring, Limit: q.Limit, After: q.After,
+		Count: q.Count, Facets: q.Facets, At: q.At,
+		Collapse: isRankedText && !q.Repeats, SkipGroups: q.SkipGroups, Groups: q.Groups,
+	}
 }
 
 // A shardResult has the combined results of one or more shards.

@@ -157,7 +157,7 @@ func (s *state) applyCommand(b *sharedlog.Batch, command []byte) error {
 		if len(body) != 2*len(digest{}) {
 			return fmt.Errorf("an idempotency record has %d bytes", len(body))
 		}
-		s.Keys.add(digest(body[:16]), keyUse{digest(body[16:]), b.Slot})
+		s.Keys.add(digest(body[:16]), keyUse{request: digest(body[16:]), slot: b.Slot})
 	case changeCommand:
 		c, err := decodeChange(body)
 		if err != nil {
@@ -195,7 +195,11 @@ func (s *state) extendRegion(header listingHeader) {
 	}
 	e := s.extents[string(header.region)]
 	if e == nil {
-		e = &extent{string(header.region), header.lon, header.lat, header.lon, header.lat}
+		e = &extent{
+			Region: string(header.region),
+			West:   header.lon, East: header.lon,
+			South: header.lat, North: header.lat,
+		}
 		s.extents[e.Region] = e
 		s.Extents = append(s.Extents, e)
 	}
@@ -218,8 +222,8 @@ func decodeHeader(data []byte) (header listingHeader, err error) {
 		r.Bytes()
 	}
 	header.region = r.Bytes()
-	r.Uvarint() // price
-	if r.Byte() != 0 {
+	r.Uvarint()        // price
+	if r.Byte() != 0 { // the listing has a location
 		header.lon, header.lat = math.Float64frombits(r.Uint64()), math.Float64frombits(r.Uint64())
 		header.placed = math.Abs(header.lon) <= 180 && math.Abs(header.lat) <= 90
 	}
@@ -250,7 +254,7 @@ func (s *state) applyChange(c *change, now int64) {
 		s.Tables = slices.DeleteFunc(s.Tables, func(t *table) bool { return t.State == preparing })
 		s.Tables = append(s.Tables, &table{Table: c.Table, State: preparing, Since: now})
 		s.rebuildDerived()
-	case t == nil:
+	case t == nil: // the remaining changes refer to a table, which no longer exists
 	case c.Holds != "" && !slices.Contains(t.Ready, c.Holds):
 		t.Ready, t.Since = append(slices.Clone(t.Ready), c.Holds), now
 		slices.Sort(t.Ready)
@@ -329,7 +333,8 @@ func (k *idempotencyKeys) UnmarshalJSON(text []byte) error {
 	}
 	*k = idempotencyKeys{uses: map[digest]keyUse{}}
 	for entry := range slices.Chunk(data, 40) {
-		k.add(digest(entry[:16]), keyUse{digest(entry[16:32]), binary.LittleEndian.Uint64(entry[32:])})
+		use := keyUse{request: digest(entry[16:32]), slot: binary.LittleEndian.Uint64(entry[32:])}
+		k.add(digest(entry[:16]), use)
 	}
 	return nil
 }

@@ -76,7 +76,7 @@ func (n *Node) Write(ctx context.Context, key string, writes []Write) (Written, 
 	if writeErr != nil {
 		return Written{}, writeErr
 	}
-	return Written{strconv.FormatUint(endOfSlot(lastSlot), 36), replayed}, nil
+	return Written{Position: strconv.FormatUint(endOfSlot(lastSlot), 36), Replayed: replayed}, nil
 }
 
 // splitIntoProposals encodes writes, and divides them into as many proposals as necessary.
