@@ -45,14 +45,14 @@ func parse(input string, mode text.Mode, maxBytes, maxPatterns int) (*Query, err
 		return nil, err
 	}
 	p := parser{
-		text:        strings.Map(toASCIIPunctuation, input),
-		mode:        mode,
-		keywords:    true,
-		maxPatterns: maxPatterns,
+		text:          strings.Map(toASCIIPunctuation, input),
+		mode:          mode,
+		wordOperators: true,
+		maxPatterns:   maxPatterns,
 	}
 	root, err := p.parseGroup()
 	if err == nil && root == nil { // the query may consist only of operators, so treat them as words
-		p.pos, p.keywords = 0, false
+		p.pos, p.wordOperators = 0, false
 		root, err = p.parseGroup()
 	}
 	if err == nil && root == nil && strings.TrimSpace(input) != "" {
@@ -66,10 +66,10 @@ func parse(input string, mode text.Mode, maxBytes, maxPatterns int) (*Query, err
 
 // checkText rejects a string that is too long or is not valid UTF-8. what names the string in the
 // error.
-func checkText(s string, maxBytes int, what string) error {
+func checkText(s string, maxBytes int, kind string) error {
 	if len(s) > maxBytes {
 		return &Error{
-			1, fmt.Sprintf("the %s is %d bytes long, which exceeds the limit of %d", what, len(s), maxBytes),
+			1, fmt.Sprintf("the %s is %d bytes long, which exceeds the limit of %d", kind, len(s), maxBytes),
 		}
 	}
 	for i, r := range s {
@@ -93,12 +93,12 @@ func toASCIIPunctuation(r rune) rune {
 
 // A parser is a recursive descent parser for queries.
 type parser struct {
-	text     string
-	mode     text.Mode
-	keywords bool // OR, AND and NOT are operators
-	pos      int
-	depth    int
-	patterns []*text.Pattern
+	text          string
+	mode          text.Mode
+	wordOperators bool // OR, AND and NOT are operators
+	pos           int
+	depth         int
+	patterns      []*text.Pattern
 
 	maxPatterns int
 }
@@ -188,7 +188,7 @@ func (p *parser) parseOperator() Op {
 	case rest[0] == '-' && negatable(rest[1:]):
 		p.pos++
 		return Not
-	case !p.keywords:
+	case !p.wordOperators:
 		return 0
 	}
 	typed := nextToken(rest)

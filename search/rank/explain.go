@@ -75,7 +75,7 @@ func (e *explainer) matches(n *query.Node) bool {
 	case query.Or:
 		return slices.ContainsFunc(n.Children, e.matches)
 	}
-	return !slices.ContainsFunc(n.Children, func(kid *query.Node) bool { return !e.matches(kid) })
+	return !slices.ContainsFunc(n.Children, func(child *query.Node) bool { return !e.matches(child) })
 }
 
 // scoreNode scores a subtree. It appends to e.parts only if the subtree matches.
@@ -90,8 +90,8 @@ func (e *explainer) scoreNode(n *query.Node) (matches bool, score int64) {
 		return !matches, 0
 	}
 	partCount, found := len(e.parts), 0
-	for _, k := range n.Children {
-		if matches, childScore := e.scoreNode(k); matches {
+	for _, child := range n.Children {
+		if matches, childScore := e.scoreNode(child); matches {
 			found++
 			score += childScore
 		}

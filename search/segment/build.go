@@ -33,7 +33,7 @@ type termCollector struct {
 
 // An occurrence is one use of a term in a document. word is its position in the title or, with
 // inBody set, in the body.
-type occurrence struct{ term, doc, word uint32 }
+type occurrence struct{ term, doc, position uint32 }
 
 // A docPosition has the document number of an occurrence in its upper 32 bits, and the word
 // position in its lower 32 bits.
@@ -87,7 +87,7 @@ func (b *builder) add(v *Version) {
 }
 
 // addText records the words of a field, and returns their number.
-func (b *builder) addText(n uint32, s string, field uint32) uint16 {
+func (b *builder) addText(n uint32, s string, fieldBit uint32) uint16 {
 	if s == "" {
 		return 0
 	}
@@ -96,7 +96,7 @@ func (b *builder) addText(n uint32, s string, field uint32) uint16 {
 	for start, end := text.Next(b.folded, 0); start < len(b.folded) &&
 		count < rank.MaxLength; start, end = text.Next(b.folded, end) {
 		term := b.words.add(b.folded[start:end])
-		b.words.occurrences = append(b.words.occurrences, occurrence{term, n, field | count})
+		b.words.occurrences = append(b.words.occurrences, occurrence{term, n, fieldBit | count})
 		count++
 	}
 	return uint16(count)
@@ -190,15 +190,15 @@ func nextPosting(
 	}
 	last, field := uint32(0), rank.Title
 	for len(occurrences) > 0 && uint32(occurrences[0]>>32) == p.doc {
-		word := uint32(occurrences[0])
-		if word&inBody != 0 && field == rank.Title {
+		position := uint32(occurrences[0])
+		if position&inBody != 0 && field == rank.Title {
 			last, field = 0, rank.Body
 		}
-		word &^= inBody
+		position &^= inBody
 		if p.counts[field] < rank.MaxOccurrences {
-			positions = binary.AppendUvarint(positions, uint64(word-last))
+			positions = binary.AppendUvarint(positions, uint64(position-last))
 			p.counts[field]++
-			last = word
+			last = position
 		}
 		occurrences = occurrences[1:]
 	}
@@ -217,7 +217,7 @@ func (t *termCollector) groupByTerm() iter.Seq[[]docPosition] {
 	}
 	sorted, next := make([]docPosition, len(t.occurrences)), slices.Clone(start)
 	for _, o := range t.occurrences {
-		sorted[next[o.term]] = docPosition(o.doc)<<32 | docPosition(o.word)
+		sorted[next[o.term]] = docPosition(o.doc)<<32 | docPosition(o.position)
 		next[o.term]++
 	}
 	t.occurrences = nil

@@ -100,14 +100,14 @@ func (c *cursor) next(target uint32) uint32 {
 
 // gallop returns the index of the first document that is at least target, or len(docs). It searches
 // from index at, first with doubling steps and then by bisection.
-func gallop(docs []uint32, at int, target uint32) int {
-	low, step := at, 1
-	for at < len(docs) && docs[at] < target {
-		low = at + 1
-		at += step
+func gallop(docs []uint32, start int, target uint32) int {
+	low, step := start, 1
+	for start < len(docs) && docs[start] < target {
+		low = start + 1
+		start += step
 		step *= 2
 	}
-	for high := min(at, len(docs)); low < high; {
+	for high := min(start, len(docs)); low < high; {
 		if middle := (low + high) / 2; docs[middle] < target {
 			low = middle + 1
 		} else {

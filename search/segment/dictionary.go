@@ -17,9 +17,9 @@ type dictionary struct {
 	// half full.
 	table []entry
 
-	indexOnce sync.Once // guards building the index for partial matches, which is start and terms
-	start     []uint32  // the offset in terms at which each bucket starts
-	terms     []uint32
+	indexOnce    sync.Once // guards building the index for partial matches, which is start and terms
+	bucketStarts []uint32  // the offset in terms at which each bucket starts
+	bucketTerms  []uint32
 }
 
 type entry struct {
@@ -96,9 +96,9 @@ type wordMatch struct {
 
 // appendMatches appends the words that match p to found, in ascending order of their numbers. words
 // is the number of terms that are words. The remaining terms are keywords, which never match.
-func (d *dictionary) appendMatches(found []wordMatch, p *text.Pattern, words int) []wordMatch {
+func (d *dictionary) appendMatches(found []wordMatch, p *text.Pattern, wordCount int) []wordMatch {
 	if p.Mode == text.Whole {
-		if n, ok := d.find([]byte(p.Word)); ok && int(n) < words {
+		if n, ok := d.find([]byte(p.Word)); ok && int(n) < wordCount {
 			found = append(found, wordMatch{n, text.Exact})
 		}
 		return found
@@ -112,12 +112,12 @@ func (d *dictionary) appendMatches(found []wordMatch, p *text.Pattern, words int
 	// candidate.
 	alternatives := p.Keys()
 	if alternatives == nil {
-		for n := range words {
+		for n := range wordCount {
 			check(uint32(n))
 		}
 		return found
 	}
-	d.prepare(words)
+	d.prepare(wordCount)
 	for _, keys := range alternatives {
 		for _, n := range d.smallestBucket(keys) {
 			check(n)
@@ -132,15 +132,15 @@ func (d *dictionary) appendMatches(found []wordMatch, p *text.Pattern, words int
 
 // prepare builds the index for partial matches once. For a large dictionary this takes longer than
 // a search is allowed to, so callers do it before the first search.
-func (d *dictionary) prepare(words int) { d.indexOnce.Do(func() { d.buildIndex(words) }) }
+func (d *dictionary) prepare(wordCount int) { d.indexOnce.Do(func() { d.buildIndex(wordCount) }) }
 
 // smallestBucket returns the words in the smallest of the keys' buckets.
 func (d *dictionary) smallestBucket(keys []uint32) []uint32 {
 	var best []uint32
 	for i, key := range keys {
 		// The number of buckets is len(d.start)-1, which is a power of two.
-		bucket := key & uint32(len(d.start)-2)
-		if list := d.terms[d.start[bucket]:d.start[bucket+1]]; i == 0 || len(list) < len(best) {
+		bucket := key & uint32(len(d.bucketStarts)-2)
+		if list := d.bucketTerms[d.bucketStarts[bucket]:d.bucketStarts[bucket+1]]; i == 0 || len(list) < len(best) {
 			best = list
 		}
 	}
@@ -149,15 +149,15 @@ func (d *dictionary) smallestBucket(keys []uint32) []uint32 {
 
 // buildIndex puts each word into the buckets of its keys (see text.AppendKeys). There are at least
 // as many buckets as words.
-func (d *dictionary) buildIndex(words int) {
-	buckets := 1 << bits.Len(uint(2*words))
-	d.start = make([]uint32, buckets+1)
+func (d *dictionary) buildIndex(wordCount int) {
+	buckets := 1 << bits.Len(uint(2*wordCount))
+	d.bucketStarts = make([]uint32, buckets+1)
 	type bucketEntry struct{ bucket, term uint32 }
 	// The capacity is an estimate for Korean, which has about three bytes and three keys per
 	// syllable.
-	all := make([]bucketEntry, 0, len(d.text)+3*words)
+	all := make([]bucketEntry, 0, len(d.text)+3*wordCount)
 	var keys []uint32
-	for n := range words {
+	for n := range wordCount {
 		keys = text.AppendKeys(keys[:0], d.term(uint32(n)))
 		for i, key := range keys {
 			keys[i] = key & uint32(buckets-1)
@@ -165,20 +165,20 @@ func (d *dictionary) buildIndex(words int) {
 		slices.Sort(keys)
 		for _, bucket := range slices.Compact(keys) {
 			all = append(all, bucketEntry{bucket, uint32(n)})
-			d.start[bucket+1]++
+			d.bucketStarts[bucket+1]++
 		}
 	}
 	// Turn the bucket sizes into offsets, and then put each entry into its bucket.
 	for i := range buckets {
-		d.start[i+1] += d.start[i]
+		d.bucketStarts[i+1] += d.bucketStarts[i]
 	}
-	d.terms = make([]uint32, len(all))
-	next := slices.Clone(d.start)
+	d.bucketTerms = make([]uint32, len(all))
+	next := slices.Clone(d.bucketStarts)
 	for _, e := range all {
-		d.terms[next[e.bucket]] = e.term
+		d.bucketTerms[next[e.bucket]] = e.term
 		next[e.bucket]++
 	}
 }
 
 // Prepared reports whether the index for parts of words exists. It must not be called during a search.
-func (d *dictionary) Prepared() bool { return d.start != nil }
+func (d *dictionary) Prepared() bool { return d.bucketStarts != nil }

@@ -117,21 +117,21 @@ func openPages(from io.ReaderAt, size int64) (*pageReader, error) {
 
 // read returns the bytes [from, to) of the content in data. It reads them into buffer, or into a
 // new buffer if that is too small, and returns the buffer that it used in grown.
-func (p *pageReader) read(buffer []byte, from, to int64) (grown, data []byte, err error) {
-	start := from / pageBytes * pageBytes
-	end := min((to+pageBytes-1)/pageBytes*pageBytes, p.length)
-	if int64(len(buffer)) < end-start {
-		buffer = make([]byte, end-start)
+func (p *pageReader) read(buffer []byte, start, end int64) (usedBuffer, data []byte, err error) {
+	pagesStart := start / pageBytes * pageBytes
+	pagesEnd := min((end+pageBytes-1)/pageBytes*pageBytes, p.length)
+	if int64(len(buffer)) < pagesEnd-pagesStart {
+		buffer = make([]byte, pagesEnd-pagesStart)
 	}
-	data = buffer[:end-start]
-	if _, err := p.from.ReadAt(data, start); err != nil && err != io.EOF {
-		return buffer, nil, fmt.Errorf("segment: read bytes %d to %d: %w", start, end, err)
+	data = buffer[:pagesEnd-pagesStart]
+	if _, err := p.from.ReadAt(data, pagesStart); err != nil && err != io.EOF {
+		return buffer, nil, fmt.Errorf("segment: read bytes %d to %d: %w", pagesStart, pagesEnd, err)
 	}
-	for at := start; at < end; at += pageBytes {
-		page := data[at-start : min(at-start+pageBytes, end-start)]
+	for at := pagesStart; at < pagesEnd; at += pageBytes {
+		page := data[at-pagesStart : min(at-pagesStart+pageBytes, pagesEnd-pagesStart)]
 		if wire.Checksum(page) != binary.LittleEndian.Uint32(p.checksums[at/pageBytes*4:]) {
 			return buffer, nil, fmt.Errorf("%w: checksum mismatch in the page at byte %d", ErrDamaged, at)
 		}
 	}
-	return buffer, data[from-start : to-start], nil
+	return buffer, data[start-pagesStart : end-pagesStart], nil
 }

@@ -96,15 +96,15 @@ type termSource struct{ part, term uint32 }
 
 // mergeTerms collects the terms that occur in at least one kept document. It collects the words if
 // words is true, and otherwise the keywords.
-func mergeTerms(parts []*Segment, docMap [][]uint32, words bool) *termUnion {
+func mergeTerms(parts []*Segment, docMap [][]uint32, wantWords bool) *termUnion {
 	u, maxTerms := &termUnion{}, 0
 	for _, p := range parts {
-		first, end := p.termRange(words)
+		first, end := p.termRange(wantWords)
 		maxTerms += int(end - first)
 	}
 	u.sources, u.order = make([]termSource, 0, maxTerms), make([]uint64, 0, maxTerms)
 	for i, p := range parts {
-		first, end := p.termRange(words)
+		first, end := p.termRange(wantWords)
 		for term := first; term < end; term++ {
 			if p.postingList(term).hasKeptDoc(docMap[i]) {
 				merged := u.add(p.term(term))
@@ -118,8 +118,8 @@ func mergeTerms(parts []*Segment, docMap [][]uint32, words bool) *termUnion {
 }
 
 // termRange returns the range of term numbers of the words, or of the keywords if words is false.
-func (s *Segment) termRange(words bool) (first, end uint32) {
-	if words {
+func (s *Segment) termRange(wantWords bool) (first, end uint32) {
+	if wantWords {
 		return 0, uint32(s.words)
 	}
 	return uint32(s.words), uint32(s.dictionary.len())

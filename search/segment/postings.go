@@ -93,12 +93,12 @@ func appendList(buf []byte, list []posting, ends []uint32, lengths [][rank.Field
 	skipOffset := len(buf)
 	buf = append(buf, make([]byte, (len(list)+blockLen-1)/blockLen*skipBytes)...)
 	blocksStart := len(buf)
-	from, done := uint32(0), 0
+	baseDoc, done := uint32(0), 0
 	for block := range slices.Chunk(list, blockLen) {
-		buf = appendBlock(buf, from, block)
+		buf = appendBlock(buf, baseDoc, block)
 		done += len(block)
 		last := block[len(block)-1].doc
-		from = last + 1
+		baseDoc = last + 1
 		// Appending to this empty slice fills in the skip entry that was reserved above.
 		entry := binary.LittleEndian.AppendUint32(buf[skipOffset:skipOffset], last)
 		entry = binary.LittleEndian.AppendUint32(entry, uint32(len(buf)-blocksStart))
@@ -123,8 +123,8 @@ func impactOf(list []posting, lengths [][rank.Fields]uint16) (im impact) {
 // appendBlock appends a block, which consists of the encoding of its counts (1 byte), the number of
 // bits per document (1 byte), each document minus from in that many bits, and the counts. All
 // widths are fixed, so any posting can be read without decoding the preceding ones.
-func appendBlock(buf []byte, from uint32, block []posting) []byte {
-	encoding, width := countsOmitted, bits.Len32(block[len(block)-1].doc-from)
+func appendBlock(buf []byte, baseDoc uint32, block []posting) []byte {
+	encoding, width := countsOmitted, bits.Len32(block[len(block)-1].doc-baseDoc)
 	for _, p := range block {
 		switch {
 		case p.counts == (counts{1, 0}):
@@ -138,7 +138,7 @@ func appendBlock(buf []byte, from uint32, block []posting) []byte {
 	// Pack the document offsets, least significant bit first.
 	pending, pendingBits := uint64(0), 0
 	for _, p := range block {
-		pending |= uint64(p.doc-from) << pendingBits
+		pending |= uint64(p.doc-baseDoc) << pendingBits
 		for pendingBits += width; pendingBits >= 8; pendingBits -= 8 {
 			buf = append(buf, byte(pending))
 			pending >>= 8
@@ -203,7 +203,7 @@ func (l *postingList) lastDoc(block int) uint32 {
 type block struct {
 	docs     []byte
 	width    uint
-	from     uint32
+	baseDoc  uint32
 	encoding int
 	counts   []byte
 	len      int
@@ -218,7 +218,7 @@ func (l *postingList) openBlock(index int) (b block, positions uint32) {
 	}
 	if index > 0 {
 		previous := l.skipEntry(index - 1)
-		b.from = binary.LittleEndian.Uint32(previous) + 1
+		b.baseDoc = binary.LittleEndian.Uint32(previous) + 1
 		data = data[binary.LittleEndian.Uint32(previous[4:]):]
 		positions = binary.LittleEndian.Uint32(previous[8:])
 	}
@@ -230,7 +230,7 @@ func (l *postingList) openBlock(index int) (b block, positions uint32) {
 // doc returns the document of posting i, by extracting its bit-packed offset.
 func (b *block) doc(i int) uint32 {
 	bit := uint(i) * b.width
-	return b.from + uint32(binary.LittleEndian.Uint64(b.docs[bit>>3:])>>(bit&7)&(1<<b.width-1))
+	return b.baseDoc + uint32(binary.LittleEndian.Uint64(b.docs[bit>>3:])>>(bit&7)&(1<<b.width-1))
 }
 
 // occurrences returns the counts of posting i.

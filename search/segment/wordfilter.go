@@ -94,17 +94,17 @@ func (w *wordFilter) next(from uint32) uint32 {
 // candidates returns the documents in the current window whose title is short enough. subset has
 // the words before index word that the documents are assumed to contain. The function recurses over
 // the presence and absence of each remaining word. It may store the result in out.
-func (w *wordFilter) candidates(subset, word int, out *window) *window {
-	if word == len(w.sets) {
+func (w *wordFilter) candidates(subset, nextWord int, out *window) *window {
+	if nextWord == len(w.sets) {
 		return w.shortTitles[w.limits[subset]].window(w.windowStart)
 	}
-	withWord := subset | 1<<word
-	if withAllRemaining := subset | (1<<len(w.sets) - 1<<word); w.limits[withAllRemaining] == 0 {
+	withWord := subset | 1<<nextWord
+	if withAllRemaining := subset | (1<<len(w.sets) - 1<<nextWord); w.limits[withAllRemaining] == 0 {
 		return w.shortTitles[0].window(w.windowStart) // the empty set
 	}
-	hasWord := w.sets[word].window(w.windowStart)
-	ifPresent := w.candidates(withWord, word+1, out)
-	ifAbsent := w.candidates(subset, word+1, &w.scratch[word])
+	hasWord := w.sets[nextWord].window(w.windowStart)
+	ifPresent := w.candidates(withWord, nextWord+1, out)
+	ifAbsent := w.candidates(subset, nextWord+1, &w.scratch[nextWord])
 	for i := range out {
 		out[i] = hasWord[i]&ifPresent[i] | ifAbsent[i]
 	}
