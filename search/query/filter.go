@@ -192,7 +192,8 @@ func (r *filterReader) readRange(c *Condition) error {
 	return nil
 }
 
-// priceBounds parses one bound of a price range. It returns the full range for an empty string.
+// priceBounds parses one bound of a price range, and returns the price as both low and high. For an
+// empty string, it returns the lowest and the highest possible price.
 func priceBounds(s string) (low, high int64, ok bool) {
 	if s == "" {
 		return 0, math.MaxInt64, true

@@ -64,8 +64,8 @@ func parse(input string, mode text.Mode, maxBytes, maxPatterns int) (*Query, err
 	return &Query{root, p.patterns}, nil
 }
 
-// checkText rejects a string that is too long or is not valid UTF-8. what names the string in the
-// error.
+// checkText rejects a string that is too long or is not valid UTF-8. The error calls the string by
+// the given kind, which is "query" or "filter".
 func checkText(s string, maxBytes int, kind string) error {
 	if len(s) > maxBytes {
 		return &Error{
@@ -199,16 +199,16 @@ func (p *parser) parseOperator() Op {
 	return op
 }
 
-// negatable reports whether a - before s is the NOT operator, which requires s to start with a
-// word, a group or a phrase.
+// negatable reports whether a minus sign that is followed by s is the NOT operator. That requires s
+// to start with a word, a group or a phrase.
 func negatable(s string) bool {
 	r, n := utf8.DecodeRuneInString(s)
 	wordStart, _ := text.Next(s[:n], 0)
 	return r == '(' || r == '"' && strings.Contains(s[n:], `"`) || wordStart < n
 }
 
-// parseOperand parses a word, a phrase or a group in parentheses. It returns nil if that has no
-// words.
+// parseOperand parses a word, a phrase or a group in parentheses. It returns nil if the operand has
+// no words.
 func (p *parser) parseOperand() (*Node, error) {
 	start, rest := p.pos, p.text[p.pos:]
 	switch rest[0] {
@@ -228,7 +228,7 @@ func (p *parser) parseOperand() (*Node, error) {
 			return p.leaf(start, inside, text.Whole)
 		}
 		fallthrough
-	case ')': // an unmatched character is ignored
+	case ')': // an unmatched quote or parenthesis is ignored
 		p.pos++
 		return nil, nil
 	}

@@ -100,7 +100,7 @@ func (n *Node) appendWanted(indexes []int) []int {
 	return indexes
 }
 
-// Plain reports whether the query is a list of words, without quotes, OR or -.
+// Plain reports whether the query is only a list of words, without quotes, OR or negation.
 func (q *Query) Plain() bool {
 	hasOperator := func(n *Node) bool {
 		isQuoted := n.Op == Match && n.Leaf.Patterns[0].Mode == text.Whole && n.Leaf.Joined == ""

@@ -3,13 +3,13 @@ package rank
 // Age and price adjust a score by a percentage of its text score, so they decide only between
 // listings that match about equally well.
 const (
-	newBonusPercent           = 4 // in the first week; it falls by one in each following week
+	newBonusPercent           = 4 // for the first week; one point less in each later week
 	placeholderPenaltyPercent = 20
 	weekMillis                = 7 * 24 * 60 * 60 * 1000
 )
 
-// Total returns a listing's score in units, given its text score, its creation time in Unix
-// milliseconds, and its price.
+// Total returns a listing's fixed-point score (see Unit), given its text score, its creation time
+// in Unix milliseconds, and its price.
 func (r *Scorer) Total(textScore, created, price int64) int64 {
 	if r.now == 0 {
 		return textScore
@@ -37,9 +37,9 @@ func (r *Scorer) pricePenalty(textScore, price int64) int64 {
 	return textScore * placeholderPenaltyPercent / 100
 }
 
-// isPlaceholder reports whether a price in won was probably entered only because one is required.
-// That is true for 1 and 11, and for three or more digits that are all the same, as in 999999, or
-// count up from 1, as in 1234. A free item costs 0, which is not a placeholder.
+// isPlaceholder reports whether a price in won was probably entered only because the form requires
+// a price. That is true for 1 and 11, and for three or more digits that are all the same, as in
+// 999999, or count up from 1, as in 1234. A free item costs 0, which is not a placeholder.
 func isPlaceholder(price int64) bool {
 	last := price % 10
 	if price <= 0 || last == 0 { // most prices are round

@@ -11,9 +11,10 @@ import (
 type Part struct {
 	Word      string `json:"word"`
 	Frequency int64  `json:"frequency"` // the number of matching listings in the entire collection
-	// 1 for the word itself, less for a word that contains or resembles it.
+	// Title is the weight of the best match in the title. It is 1 for the word itself, and less for
+	// a word that contains or resembles it.
 	Title      float64 `json:"title"`
-	Body       float64 `json:"body"` // the sum of these weights for all occurrences
+	Body       float64 `json:"body"` // the sum of the weights of all matches in the body
 	Score      float64 `json:"score"`
 	Adjustment string  `json:"besides,omitempty"` // "age" or "price" if this part is not for a word
 }
@@ -25,7 +26,7 @@ type Document struct {
 }
 
 // Explain scores a listing without an index. It returns whether the listing matches the query, its
-// score in units, and the parts of that score.
+// fixed-point score (see Unit), and the parts of that score.
 func (r *Scorer) Explain(q *query.Query, d Document) (matches bool, score int64, parts []Part) {
 	e := explainer{Scorer: r, words: [Fields][][]byte{splitWords(d.Title), splitWords(d.Body)}}
 	if q.Root == nil {

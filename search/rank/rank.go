@@ -21,7 +21,7 @@
 // If Scoring.Now is set, age and price adjust the sum. In its first four weeks, a listing gains 4%,
 // 3%, 2% and 1%. A listing with a placeholder price, such as 1, 1234 or 99999999, loses 20%.
 //
-// Each term is rounded to an integer number of units before it is added. The sum therefore does not
+// Each term is rounded to a fixed-point number before it is added. The sum therefore does not
 // depend on the order of addition, and bounds, ties and cursors are exactly the same on every node.
 package rank
 
@@ -65,7 +65,8 @@ type Scoring struct {
 	Frequencies []int64       `json:"frequencies"`   // matching listings for each pattern
 	Now         int64         `json:"now,omitempty"` // Unix ms; 0 ignores age and price
 
-	// IgnorePrice turns off the penalty for placeholder prices, which suits only prices in won.
+	// IgnorePrice turns off the penalty for placeholder prices. Set it for currencies other than
+	// the won, in which prices such as 1 or 999 are real.
 	IgnorePrice bool `json:"ignore_price,omitempty"`
 }
 
@@ -92,9 +93,9 @@ func New(s Scoring) *Scorer {
 	return r
 }
 
-// PatternScore returns the contribution of pattern i to a listing's score, in units. For each field, eighths
-// has the weight of the matching words (see text.Class.Eighths), and lengths has the number of
-// words. The result never decreases when eighths increase or lengths decrease.
+// PatternScore returns the contribution of pattern i to a listing's fixed-point score. For each
+// field, eighths has the weight of the matching words (see text.Class.Eighths), and lengths has the
+// number of words. The result never decreases when a weight increases or a length decreases.
 func (r *Scorer) PatternScore(i int, eighths, lengths [Fields]int) int64 {
 	tf := 0.0
 	for f := range Fields {
@@ -107,6 +108,7 @@ func (r *Scorer) PatternScore(i int, eighths, lengths [Fields]int) int64 {
 		}
 		tf += float64(eighths[f]) / 8 * (weights[f] / norm)
 	}
-	// In this form each step is monotonic, even after rounding.
+	// This is the formula of the package comment, rearranged so that tf appears only once. The
+	// result then never decreases as tf grows, despite floating-point rounding.
 	return int64(math.Round(r.idf[i] * (K1 + 1) / (K1/tf + 1) * Unit))
 }

@@ -24,7 +24,7 @@ func (s bitset) window(start int) *window { return (*window)(s[start:]) }
 func (s bitset) add(doc uint32)      { s[doc/64] |= 1 << (doc % 64) }
 func (s bitset) has(doc uint32) bool { return s[doc/64]>>(doc%64)&1 != 0 }
 
-// next returns the first document at or after from, or noDoc.
+// next returns the lowest document in the set that is >= from, or noDoc.
 func (s bitset) next(from uint32) uint32 {
 	i := int(from / 64)
 	if i >= len(s) {
@@ -42,8 +42,9 @@ func (s bitset) next(from uint32) uint32 {
 	return uint32(i*64 + bits.TrailingZeros64(word))
 }
 
-// firstInAll returns the first document at or after from that is in all sets, or noDoc. Without
-// sets, it returns from. It is fastest if the first set is the smallest.
+// firstInAll returns the lowest document that is >= from and is in all sets, or noDoc. If there are
+// no sets, every document qualifies, so it returns from itself. It is fastest if the first set is
+// the smallest.
 func firstInAll(sets []bitset, from uint32) uint32 {
 	if len(sets) == 0 {
 		return from
@@ -73,13 +74,14 @@ type bitmap struct {
 }
 
 const (
-	// A list gets a bitmap if it has at least minBitmapDocs documents, and at least one in
-	// maxBitmapSparsity of the segment's documents.
+	// A posting list gets a bitmap if it has at least minBitmapDocs documents, and if it contains
+	// at least 1/maxBitmapSparsity of the segment's documents.
 	minBitmapDocs     = 2 * blockLen
 	maxBitmapSparsity = 512
-	// bitmapBytesPerDoc is the size limit of the bitmap cache for each document of the segment.
+	// The bitmap cache may use bitmapBytesPerDoc bytes for each document of the segment.
 	bitmapBytesPerDoc = 32
-	// A bitmap lists at most one exception for every docsPerException documents.
+	// A bitmap stops listing exceptions when more than 1/docsPerException of its documents are
+	// exceptions.
 	docsPerException = 16
 )
 
@@ -100,7 +102,7 @@ func newBitmap(l *postingList, n int) *bitmap {
 }
 
 // onlyInTitle reports whether doc, which must be in the bitmap, is known to have the term only in
-// its title. Its counts then need not be read.
+// its title. If so, the caller does not need to read the document's counts from the posting list.
 func (b *bitmap) onlyInTitle(doc uint32) bool {
 	if b.tooManyExceptions {
 		return false

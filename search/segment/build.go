@@ -31,8 +31,8 @@ type termCollector struct {
 	occurrences []occurrence
 }
 
-// An occurrence is one use of a term in a document. word is its position in the title or, with
-// inBody set, in the body.
+// An occurrence is one use of a term in a document. Its position counts the words before it in the
+// title or, if the inBody bit is set, in the body.
 type occurrence struct{ term, doc, position uint32 }
 
 // A docPosition has the document number of an occurrence in its upper 32 bits, and the word
@@ -63,11 +63,11 @@ func Build(versions []Version) []byte {
 	return data.Bytes()
 }
 
-// DerivedField has the value "region" in listings that are Derived. The conditions of a Request can
-// use it, but a typed filter cannot.
+// DerivedField is a keyword field that has the value "region" if Document.Derived is set. Code can
+// use it in a Request's filter, but query.ParseFilter does not accept it from clients.
 const DerivedField = "derived"
 
-// add adds a version, which must be older than all earlier ones.
+// add adds a version, which must be older than all versions that were added before.
 func (b *builder) add(v *Version) {
 	n, d := uint32(len(b.lengths)), &v.Document
 	start := b.out.length()
@@ -86,7 +86,8 @@ func (b *builder) add(v *Version) {
 	b.rowWriter.add(row{size, v.Seq, lengths, d.Price, d.Created, hashID(d.ID), pointOf(d)})
 }
 
-// addText records the words of a field, and returns their number.
+// addText records the words of s as occurrences in document n, and returns the number of words.
+// fieldBit is 0 for the title, and inBody for the body.
 func (b *builder) addText(n uint32, s string, fieldBit uint32) uint16 {
 	if s == "" {
 		return 0
@@ -113,7 +114,7 @@ func (b *builder) addKeyword(n uint32, prefix, field, value string) {
 	}
 }
 
-// writeTerms writes the dictionaries, then the lists.
+// writeTerms writes the dictionaries, then the posting lists.
 func (b *builder) writeTerms() {
 	writeDictionaries(&b.out, &b.words.dictionary, &b.keywords.dictionary)
 	var w postingsWriter
@@ -153,7 +154,8 @@ type postingsWriter struct {
 	start int       // where the current term's positions start
 }
 
-// add adds the next posting of the current term. Its positions must already be appended.
+// add adds the next posting of the current term. The caller must first append the posting's word
+// positions to w.positions.
 func (w *postingsWriter) add(p posting) {
 	w.list = append(w.list, p)
 	w.ends = append(w.ends, uint32(len(w.positions)-w.start))
@@ -177,9 +179,10 @@ func (w *postingsWriter) write(out *writer) {
 	}
 }
 
-// nextPosting removes the first document's entries from occurrences, and returns its posting. If
-// withPositions is set, it appends the gaps between the word positions to positions, first for the
-// title and then for the body.
+// nextPosting builds the posting of the first document in occurrences. If withPositions is set, it
+// appends the gaps between the word positions to positions, first for the title and then for the
+// body. It returns the posting, the extended positions, and the occurrences of the remaining
+// documents.
 func nextPosting(
 	occurrences []docPosition, positions []byte, withPositions bool,
 ) (posting, []byte, []docPosition) {

@@ -11,7 +11,8 @@ import (
 // seller whose titles have the same words in the same order. Its collapse key is a number that is
 // the same in every segment. The key is 0 for a document without a seller.
 //
-// The key is a sum of hashes of indexed terms, so computing it reads no documents.
+// The key is a sum of hashes of the seller and the title's words. These are all in the index, so
+// computing the key does not require reading any document.
 
 // SellerField is the attribute that identifies the seller.
 const SellerField = "seller"
@@ -103,8 +104,9 @@ func (r *search) collapseKeyOf(doc uint32) uint64 {
 	return 0
 }
 
-// countGroupMatches counts the other matches in each of the request's Groups. Most groups have no
-// other documents, and then the query is not evaluated at all.
+// countGroupMatches counts the matches in each of the request's Groups, apart from the hit that
+// represents the group. Usually the groups have no other documents in this segment, and then the
+// query is not evaluated at all.
 func (r *search) countGroupMatches() {
 	keys, others := r.collapseKeys(), mergedPostings{}
 	for _, group := range r.request.Groups {

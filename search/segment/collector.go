@@ -63,8 +63,9 @@ func (c *Collector) At() uint64 { return c.request.At }
 func (c *Collector) isFull() bool { return len(c.hits) >= c.request.Limit }
 
 // minCompetitiveScore returns the lowest score with which a document written at seq would enter the
-// full heap. Ties go to the newer write, so mayRise reports that older documents may need a higher
-// score.
+// full heap. A tie goes to the newer write, so a document that is older than the worst hit needs
+// one more point. mayRise reports that the search has not reached such documents yet, so the caller
+// must call again for later ones.
 func (c *Collector) minCompetitiveScore(seq uint64) (score int64, mayRise bool) {
 	if len(c.hits) == 0 {
 		return math.MaxInt64, false
@@ -116,7 +117,7 @@ func (r *search) collect(value int64, doc uint32) bool {
 }
 
 // replace overwrites hit i with the better hit h, and sifts h down the heap. It always returns
-// true.
+// true, so that collect can return its result directly.
 func (c *Collector) replace(i int, h hit) bool {
 	c.hits[i] = h
 	for {

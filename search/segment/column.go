@@ -113,14 +113,14 @@ type column struct {
 
 func newColumn(count int) column { return column{data: make([]byte, readAhead), count: count} }
 
-// get returns the number of version n. It loads 8 bytes, and masks off those of the following
-// numbers.
+// get returns the value for version n. It loads 8 bytes, and masks off the bytes that belong to
+// later versions.
 func (c *column) get(n uint32) uint64 {
 	return binary.LittleEndian.Uint64(c.data[int(n)*c.width:]) & c.mask
 }
 
-// set stores the number of version n. It must be called in ascending order of n, because it
-// overwrites the following bytes.
+// set stores the value for version n. It must be called in ascending order of n, because it writes
+// 8 bytes, and so overwrites the values of later versions.
 func (c *column) set(n int, v uint64) {
 	if v > c.mask {
 		c.widen(n, (bits.Len64(v)+7)/8)

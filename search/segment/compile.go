@@ -32,8 +32,9 @@ func (r *search) buildIterator() iterator {
 		return &allIterator{0, uint32(r.Len())}
 	}
 	if w, ok := parts[0].(*wordIterator); ok && len(parts) == 1 && w.second != nil && w.bits != nil {
-		// This is a single common word with several forms. The wordFilter of an orIterator skips
-		// the titles that are too long to be competitive.
+		// The query is a single common word that matches several words of the dictionary. Wrap it
+		// in an orIterator, only to use that iterator's wordFilter, which skips the titles that are
+		// too long to score well enough.
 		return newOr(r.Segment, parts)
 	}
 	return newAnd(parts)
@@ -83,7 +84,7 @@ func (r *search) patternIterator(p *text.Pattern, pattern int) *wordIterator {
 		return w
 	}
 	e := r.expansions.get(r.Segment, patternKey{p.Word, p.Mode}, func() *expansion { return r.expand(p) })
-	// No word matches, so e.rest is empty.
+	// A weight of 0 means that no word matches. e.rest is then empty, and so is the iterator.
 	if e.weight == 0 {
 		w.first.openMerged(r, &e.rest, pattern)
 		return w

@@ -28,7 +28,7 @@ type cursor struct {
 	blockMaxUpTo uint32 // the last document of boundBlock
 
 	positionsStart                uint32 // offset of the loaded block's word positions
-	skippedPostings, skippedBytes int    // how far the positions method has advanced in the loaded block
+	skippedPostings, skippedBytes int    // the postings of the loaded block that positions has skipped
 }
 
 // open positions the cursor at the first posting of l.
@@ -99,7 +99,7 @@ func (c *cursor) next(target uint32) uint32 {
 }
 
 // gallop returns the index of the first document that is at least target, or len(docs). It searches
-// from index at, first with doubling steps and then by bisection.
+// from the index start, first with doubling steps and then by bisection.
 func gallop(docs []uint32, start int, target uint32) int {
 	low, step := start, 1
 	for start < len(docs) && docs[start] < target {
@@ -176,8 +176,8 @@ func (c *cursor) termFreq() termFreq {
 	return c.block.occurrences(c.index).termFreq(c.weight)
 }
 
-// blockMaxScore returns an upper bound for the scores of the documents starting at from, and the
-// last document for which the bound holds.
+// blockMaxScore returns an upper bound for the scores in a range of documents, and the last
+// document of that range. The range starts at the given document.
 func (c *cursor) blockMaxScore(from uint32) (int64, uint32) {
 	if c.mergedPostings != nil || c.count <= blockLen {
 		return c.maxScore(), noDoc

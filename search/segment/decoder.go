@@ -69,7 +69,8 @@ func (r *decoder) count() int {
 	return int(n)
 }
 
-// readBytes returns the next n bytes, which are valid until the next read.
+// readBytes returns the next n bytes, which are valid until the next read. If the read fails, it
+// returns zeros, so that callers can index a short result without checking for an error.
 func (r *decoder) readBytes(n int) []byte {
 	r.fill(n)
 	if n < 0 || n > len(r.data) {

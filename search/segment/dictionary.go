@@ -94,8 +94,8 @@ type wordMatch struct {
 	class text.Class
 }
 
-// appendMatches appends the words that match p to found, in ascending order of their numbers. words
-// is the number of terms that are words. The remaining terms are keywords, which never match.
+// appendMatches appends the words that match p to found, in ascending order of their term numbers.
+// The first wordCount terms are words. The remaining terms are keywords, which never match.
 func (d *dictionary) appendMatches(found []wordMatch, p *text.Pattern, wordCount int) []wordMatch {
 	if p.Mode == text.Whole {
 		if n, ok := d.find([]byte(p.Word)); ok && int(n) < wordCount {
@@ -108,8 +108,9 @@ func (d *dictionary) appendMatches(found []wordMatch, p *text.Pattern, wordCount
 			found = append(found, wordMatch{n, class})
 		}
 	}
-	// A matching word has all keys of at least one alternative. Without keys, every word is a
-	// candidate.
+	// Keys are hashes of small pieces of a word; see text.AppendKeys. The pattern has alternative
+	// sets of keys, and a matching word has all keys of at least one set. If the pattern has no
+	// keys, every word must be checked.
 	alternatives := p.Keys()
 	if alternatives == nil {
 		for n := range wordCount {
@@ -130,15 +131,15 @@ func (d *dictionary) appendMatches(found []wordMatch, p *text.Pattern, wordCount
 	return found
 }
 
-// prepare builds the index for partial matches once. For a large dictionary this takes longer than
-// a search is allowed to, so callers do it before the first search.
+// prepare builds the index for partial matches, unless it exists. For a large dictionary this takes
+// longer than a search's timeout, so callers do it before the first search.
 func (d *dictionary) prepare(wordCount int) { d.indexOnce.Do(func() { d.buildIndex(wordCount) }) }
 
 // smallestBucket returns the words in the smallest of the keys' buckets.
 func (d *dictionary) smallestBucket(keys []uint32) []uint32 {
 	var best []uint32
 	for i, key := range keys {
-		// The number of buckets is len(d.start)-1, which is a power of two.
+		// The number of buckets is a power of two, and bucketStarts has one more entry than that.
 		bucket := key & uint32(len(d.bucketStarts)-2)
 		if list := d.bucketTerms[d.bucketStarts[bucket]:d.bucketStarts[bucket+1]]; i == 0 || len(list) < len(best) {
 			best = list
@@ -180,5 +181,6 @@ func (d *dictionary) buildIndex(wordCount int) {
 	}
 }
 
-// Prepared reports whether the index for parts of words exists. It must not be called during a search.
+// Prepared reports whether the index for partial matches exists. It must not be called concurrently
+// with a search.
 func (d *dictionary) Prepared() bool { return d.bucketStarts != nil }

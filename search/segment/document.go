@@ -50,7 +50,8 @@ var ErrDocument = errors.New("invalid document encoding")
 //
 //   - the ID, title, body, category and region
 //   - the price plus 1, as a uvarint
-//   - a byte that is 0, placed or derived; unless it is 0, two little-endian float64 values follow
+//   - a byte that is 0 (no location), 1 (placed) or 2 (placed, with a derived region); unless it is
+//     0, the longitude and the latitude follow as little-endian float64 values
 //   - the creation time, as a varint
 //   - the number of fields, and the name and value of each
 func (d *Document) Append(buf []byte) []byte {

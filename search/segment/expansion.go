@@ -39,7 +39,7 @@ type patternKey struct {
 
 const (
 	expansionOverheadBytes = 512 // the assumed size of an expansion without its documents
-	expansionBytesPerDoc   = 64  // the cache's size limit for each document of the segment
+	expansionBytesPerDoc   = 64  // the cache may use this much for each document of the segment
 )
 
 // get returns the cached expansion for key. On a miss, it calls build and caches the result. A full
@@ -90,7 +90,8 @@ func (s *Segment) expand(p *text.Pattern) *expansion {
 			e.bits.add(doc)
 		}
 	}
-	// Add the frequencies in the longest list to the documents that are also in rest.
+	// For each document that is in both the longest list and rest, store the combined frequency in
+	// rest.
 	at := 0
 	for doc, counts := range e.longest.all() {
 		at = gallop(e.rest.docs, at, doc)

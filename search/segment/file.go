@@ -115,8 +115,9 @@ func openPages(from io.ReaderAt, size int64) (*pageReader, error) {
 	return p, nil
 }
 
-// read returns the bytes [from, to) of the content in data. It reads them into buffer, or into a
-// new buffer if that is too small, and returns the buffer that it used in grown.
+// read returns the range [start, end) of the content. It reads entire pages into buffer, or into a
+// new buffer if the given one is too small. It also returns the buffer that it used, so that the
+// caller can reuse it.
 func (p *pageReader) read(buffer []byte, start, end int64) (usedBuffer, data []byte, err error) {
 	pagesStart := start / pageBytes * pageBytes
 	pagesEnd := min((end+pageBytes-1)/pageBytes*pageBytes, p.length)

@@ -12,8 +12,8 @@ type iterator interface {
 	doc() uint32
 	// seek advances to the first match at or after target, and returns it.
 	seek(target uint32) uint32
-	// score returns the current document's score. The result may be too low if the document cannot
-	// reach the minimum score.
+	// score returns the current document's score. If the document cannot reach the score that was
+	// passed to setMinScore, the result might be lower than the true score.
 	score() int64
 	// blockMaxScore returns an upper bound for the scores of the matches in the range [from, upTo].
 	blockMaxScore(from uint32) (maxScore int64, upTo uint32)
@@ -67,8 +67,9 @@ func (w *wordIterator) score() int64 {
 	return c.search.scoreDoc(c.pattern, c.termFreq(), c.doc)
 }
 
-// blockMaxScore uses the first cursor's bound up to the next document of the second cursor, which
-// usually has few documents.
+// blockMaxScore uses the first cursor's bound, but ends the range before the second cursor's next
+// document. Such a document gets a range of its own, with its exact score. The second cursor
+// usually has few documents, so the ranges stay long.
 func (w *wordIterator) blockMaxScore(from uint32) (int64, uint32) {
 	maxScore, upTo := w.first.blockMaxScore(from)
 	if w.second == nil {
@@ -275,8 +276,8 @@ func (p *phraseIterator) wordsAreAdjacent() bool {
 	return len(starts[0])+len(starts[1]) > 0
 }
 
-// keepFollowed filters starts in place, and keeps each start for which start+distance is in
-// positions. Both slices must be sorted.
+// keepFollowed filters starts in place. It keeps a start only if positions contains start+distance.
+// Both slices must be sorted.
 func keepFollowed(starts, positions []uint32, distance uint32) []uint32 {
 	kept := starts[:0]
 	for _, s := range starts {

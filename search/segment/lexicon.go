@@ -16,7 +16,7 @@ import (
 // A Lexicon holds the words of a collection and the number of documents that contain each. It is
 // immutable.
 type Lexicon struct {
-	*dictionary         // may be shared with a segment, and then has keywords after the words
+	*dictionary         // if shared with a segment, it also has keywords, after the words
 	counts      []int64 // indexed by word; 0 if all documents with the word were deleted
 	documents   int64
 	words       [rank.Fields]int64
@@ -78,7 +78,8 @@ func (l *Lexicon) Scoring(q *query.Query) rank.Scoring {
 	return s
 }
 
-// Frequency returns how many documents match a pattern. One with two matching words counts twice.
+// Frequency returns how many documents match a pattern. A document with two different matching
+// words counts twice.
 func (l *Lexicon) Frequency(p *text.Pattern) (sum int64) {
 	key := patternKey{p.Word, p.Mode}
 	l.mu.Lock()

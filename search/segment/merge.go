@@ -7,7 +7,7 @@ import (
 	"dongne/search/rank"
 )
 
-// Dropped is the new number of a version that a merge omits.
+// Dropped takes the place of a version's new number if the merge omits that version.
 const Dropped = noDoc
 
 // Merge combines parts, which must be ordered newest first, and writes the segment that Build would
@@ -95,7 +95,7 @@ type termUnion struct {
 type termSource struct{ part, term uint32 }
 
 // mergeTerms collects the terms that occur in at least one kept document. It collects the words if
-// words is true, and otherwise the keywords.
+// wantWords is true, and otherwise the keywords.
 func mergeTerms(parts []*Segment, docMap [][]uint32, wantWords bool) *termUnion {
 	u, maxTerms := &termUnion{}, 0
 	for _, p := range parts {
@@ -117,7 +117,8 @@ func mergeTerms(parts []*Segment, docMap [][]uint32, wantWords bool) *termUnion 
 	return u
 }
 
-// termRange returns the range of term numbers of the words, or of the keywords if words is false.
+// termRange returns the range of term numbers of the words, or of the keywords if wantWords is
+// false.
 func (s *Segment) termRange(wantWords bool) (first, end uint32) {
 	if wantWords {
 		return 0, uint32(s.words)

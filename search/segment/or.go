@@ -20,7 +20,7 @@ type orIterator struct {
 	minScore       int64
 	current        uint32
 
-	filter *wordFilter // nil unless all children are words, and only a few are frequent
+	filter *wordFilter // nil unless all children are words, and 1 to maxFilterWords have a bitset
 	rare   []iterator  // the words without a bitset, which the filter does not cover
 }
 
@@ -95,8 +95,9 @@ func (o *orIterator) score() (sum int64) {
 	return sum
 }
 
-// blockMaxScore uses the overall maximum of the non-essential children, because their block bounds
-// would gain little.
+// blockMaxScore adds up the block bounds of the essential children. For the non-essential children
+// it uses their overall maximum, because their scores are so low that tighter bounds would skip
+// little more.
 func (o *orIterator) blockMaxScore(from uint32) (sum int64, upTo uint32) {
 	if o.filter != nil {
 		return o.maxScore(), noDoc

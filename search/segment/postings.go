@@ -120,9 +120,14 @@ func impactOf(list []posting, lengths [][rank.Fields]uint16) (im impact) {
 	return im
 }
 
-// appendBlock appends a block, which consists of the encoding of its counts (1 byte), the number of
-// bits per document (1 byte), each document minus from in that many bits, and the counts. All
-// widths are fixed, so any posting can be read without decoding the preceding ones.
+// appendBlock appends a block of postings, which consists of:
+//
+//   - the encoding of the counts (1 byte)
+//   - the number of bits per document (1 byte)
+//   - each document's number minus baseDoc, in that many bits
+//   - the counts
+//
+// All widths are fixed, so any posting can be read without decoding the preceding ones.
 func appendBlock(buf []byte, baseDoc uint32, block []posting) []byte {
 	encoding, width := countsOmitted, bits.Len32(block[len(block)-1].doc-baseDoc)
 	for _, p := range block {

@@ -54,7 +54,7 @@ type Key struct {
 type Hit struct {
 	Key
 	Document    Document
-	CollapseKey uint64 `json:"Offer,omitempty"` // set only if Request.Collapse is
+	CollapseKey uint64 `json:"Offer,omitempty"` // set only if Request.Collapse is true
 }
 
 // Facet is a value of a field, and how many of the matches have it.

@@ -50,7 +50,7 @@ func (s *Segment) Search(ctx context.Context, c *Collector, tombstones *Tombston
 	}
 	r.hasRanges = c.request.Near != nil ||
 		slices.ContainsFunc(c.request.Filter, func(c query.Condition) bool { return c.Values == nil })
-	// This forces an initial check of the context.
+	// Counting this many steps makes countSteps check the context before any work is done.
 	r.countSteps(checkEvery)
 	if c.request.Groups != nil {
 		r.countGroupMatches()
@@ -80,7 +80,8 @@ func (r *search) countSteps(steps int) {
 	r.steps += steps
 }
 
-// scoreDoc returns a pattern's contribution to the score of doc, in which it has the frequency t.
+// scoreDoc returns a pattern's contribution to the score of doc, given the pattern's term frequency
+// in that document.
 func (r *search) scoreDoc(pattern int, t termFreq, doc uint32) int64 {
 	lengths := r.lengths[doc]
 	if t == exactTitleMatch && lengths[rank.Title] < maxCachedTitleWords {
@@ -140,7 +141,8 @@ func (r *search) collectTop(it iterator) {
 	}
 }
 
-// A scoreBound states that no match through the document upTo scores more than maxScore.
+// A scoreBound states that the matches from the current document up to and including the document
+// numbered upTo score at most maxScore.
 type scoreBound struct {
 	maxScore int64
 	upTo     uint32
@@ -227,7 +229,7 @@ func (r *search) matchesRanges(doc uint32) bool {
 }
 
 // distance returns the distance in km from doc to the center of Request.Near. It returns +Inf if
-// either is missing.
+// the document has no location or the request has no circle.
 func (r *search) distance(doc uint32) float64 {
 	p := point(r.locations.get(doc))
 	if p == noPoint || r.request.Near == nil {

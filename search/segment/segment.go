@@ -170,11 +170,12 @@ func (s *Segment) Version(n uint32) (Version, error) {
 }
 
 // A versionCache holds recently read versions, because popular queries often have the same top
-// hits. It has two generations.
+// hits. New entries go into the young generation. When that is full, it becomes the old generation,
+// and the previous old one is discarded.
 type versionCache struct {
 	sync.Mutex
-	maxYoung   int                // the capacity of young
-	young, old map[uint32]Version // when young is full, it replaces old
+	maxYoung   int // the capacity of young
+	young, old map[uint32]Version
 }
 
 const (

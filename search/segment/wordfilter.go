@@ -7,19 +7,20 @@ import (
 )
 
 // A wordFilter skips the documents that contain too few of the query's frequent words to reach the
-// minimum score. Longer titles score less, so each subset of the words has a limit on the title
-// length. The filter applies these limits to 64 documents at a time. A subset is a bit mask with
-// one bit per word.
+// minimum score. Longer titles score less. For each subset of the words, there is therefore a title
+// length from which a document with only those words scores too low. The filter applies these
+// length limits to 64 documents at a time. A subset is a bit mask with one bit per word.
 type wordFilter struct {
 	sets []bitset // the documents of each word
 	// maxScores[word][n] is the word's highest score in a title of at least n words.
 	maxScores   [][titleLengthCap]int64
 	shortTitles *[titleLengthCap + 1]bitset // see shortTitleSets
-	// A title that has a subset of the words must be shorter than limits[subset]. A superset never
-	// has a lower limit.
+	// A title that has exactly a given subset of the words must have fewer than limits[subset]
+	// words. A superset never has a lower limit.
 	limits [1 << maxFilterWords]int8
 	doc    uint32 // the current document
-	// The index in the bitsets at which window starts; -1 if window is stale.
+	// windowStart is the index in the bitsets at which the window starts, or -1 if the window must
+	// be recomputed.
 	windowStart int
 	window      window                 // the candidates at the time when the window was computed
 	scratch     [maxFilterWords]window // buffers for the recursion of candidates
@@ -91,9 +92,10 @@ func (w *wordFilter) next(from uint32) uint32 {
 	return noDoc
 }
 
-// candidates returns the documents in the current window whose title is short enough. subset has
-// the words before index word that the documents are assumed to contain. The function recurses over
-// the presence and absence of each remaining word. It may store the result in out.
+// candidates returns the documents in the current window whose title is short enough for the words
+// that it contains. It decides on one word per level of recursion. The words before nextWord are
+// already decided, and subset has those that are assumed to be present. It combines the results for
+// the presence and the absence of nextWord. The result might be stored in out.
 func (w *wordFilter) candidates(subset, nextWord int, out *window) *window {
 	if nextWord == len(w.sets) {
 		return w.shortTitles[w.limits[subset]].window(w.windowStart)
