@@ -101,8 +101,8 @@ func (r *filterReader) readCondition() (c Condition, err error) {
 	} else if c.Field, err = r.readValue(":"); err != nil {
 		return c, err
 	}
-	if !slices.Contains([]string{"category", "region", "price", "created_at"}, c.Field) &&
-		!strings.HasPrefix(c.Field, "fields.") {
+	builtIn := slices.Contains([]string{"category", "region", "price", "created_at"}, c.Field)
+	if !builtIn && !strings.HasPrefix(c.Field, "fields.") {
 		return c, r.fail(start,
 			"unknown attribute %.100q; use category, region, price, created_at or fields.<name>", c.Field)
 	}
@@ -181,11 +181,12 @@ func (r *filterReader) readRange(c *Condition) error {
 	_, c.Max, highOK = parseBound(high)
 	switch {
 	case !lowOK || !highOK || typed == "":
-		return r.fail(start, "%.100q is not a valid %s value or range, such as %s", typed, c.Field,
-			map[string]string{
-				"price":      "10000..200000",
-				"created_at": "2026-01-01..2026-02-01 or 2026-01-01T09:00:00Z",
-			}[c.Field])
+		example := "10000..200000"
+		if c.Field == "created_at" {
+			example = "2026-01-01..2026-02-01 or 2026-01-01T09:00:00Z"
+		}
+		return r.fail(start, "%.100q is not a valid %s value or range, such as %s",
+			typed, c.Field, example)
 	case c.Min > c.Max:
 		return r.fail(start, "the range %.100q ends before it starts", typed)
 	}

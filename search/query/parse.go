@@ -56,7 +56,7 @@ func parse(input string, mode text.Mode, maxBytes, maxPatterns int) (*Query, err
 		root, err = p.parseGroup()
 	}
 	if err == nil && root == nil && strings.TrimSpace(input) != "" {
-		err = &Error{1, "the query has no words, only punctuation or symbols"}
+		err = &Error{Column: 1, Text: "the query has no words, only punctuation or symbols"}
 	}
 	if err != nil {
 		return nil, err
@@ -68,9 +68,7 @@ func parse(input string, mode text.Mode, maxBytes, maxPatterns int) (*Query, err
 // the given kind, which is "query" or "filter".
 func checkText(s string, maxBytes int, kind string) error {
 	if len(s) > maxBytes {
-		return &Error{
-			1, fmt.Sprintf("the %s is %d bytes long, which exceeds the limit of %d", kind, len(s), maxBytes),
-		}
+		return errorAt(s, 0, "the %s is %d bytes long, which exceeds the limit of %d", kind, len(s), maxBytes)
 	}
 	for i, r := range s {
 		if _, n := utf8.DecodeRuneInString(s[i:]); r == utf8.RuneError && n == 1 {
@@ -204,7 +202,9 @@ func (p *parser) parseOperator() Op {
 func negatable(s string) bool {
 	r, n := utf8.DecodeRuneInString(s)
 	wordStart, _ := text.Next(s[:n], 0)
-	return r == '(' || r == '"' && strings.Contains(s[n:], `"`) || wordStart < n
+	startsWord := wordStart < n
+	startsPhrase := r == '"' && strings.Contains(s[n:], `"`)
+	return startsWord || startsPhrase || r == '('
 }
 
 // parseOperand parses a word, a phrase or a group in parentheses. It returns nil if the operand has
@@ -249,8 +249,8 @@ func nextToken(s string) string {
 	for i, r := range s {
 		switch {
 		case r == '"' && isDigitAt(i-1): // an inch mark
-		// Part of a number.
 		case strings.ContainsRune(listSeparators, r) && isDigitAt(i-1) && isDigitAt(i+utf8.RuneLen(r)):
+			// The separator is part of a number, such as 10,000.
 		case strings.ContainsRune(`()|"`, r), isSeparator(r):
 			return s[:i]
 		}
@@ -285,5 +285,5 @@ func (p *parser) leaf(at int, typed string, mode text.Mode) (*Node, error) {
 	for _, word := range words {
 		p.patterns = append(p.patterns, text.Compile(word, mode))
 	}
-	return &Node{Op: Match, Leaf: &Leaf{p.patterns[first:], first, joined}}, nil
+	return &Node{Op: Match, Leaf: &Leaf{Patterns: p.patterns[first:], First: first, Joined: joined}}, nil
 }

@@ -51,5 +51,7 @@ func isPlaceholder(price int64) bool {
 		rising = rising && rest%10 == last-digits
 		digits++
 	}
-	return same && (last == 1 || digits > 2) || rising && last == digits && digits > 2
+	repeatsDigit := same && (last == 1 || digits > 2)
+	countsUpFromOne := rising && last == digits && digits > 2
+	return repeatsDigit || countsUpFromOne
 }

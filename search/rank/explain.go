@@ -37,9 +37,11 @@ func (r *Scorer) Explain(q *query.Query, d Document) (matches bool, score int64,
 		return matches, score, e.parts
 	}
 	age, price := r.ageBonus(score, d.Created), -r.pricePenalty(score, d.Price)
-	for _, p := range []Part{
-		{Adjustment: "age", Score: float64(age) / Unit}, {Adjustment: "price", Score: float64(price) / Unit},
-	} {
+	adjustments := []Part{
+		{Adjustment: "age", Score: float64(age) / Unit},
+		{Adjustment: "price", Score: float64(price) / Unit},
+	}
+	for _, p := range adjustments {
 		if p.Score != 0 {
 			e.parts = append(e.parts, p)
 		}

@@ -103,7 +103,7 @@ func (r *Scorer) PatternScore(i int, eighths, lengths [Fields]int) int64 {
 			continue
 		}
 		norm := 1 - B + B*float64(lengths[f])/r.average[f]
-		if eighths[f] <= text.MaxWeakEighths {
+		if eighths[f] <= text.MaxWeakEighths { // a weak match gains only a tenth from a short field
 			norm = max(norm, 0.9+norm/10)
 		}
 		tf += float64(eighths[f]) / 8 * (weights[f] / norm)

@@ -132,7 +132,8 @@ func (c *bitmapCache) get(s *Segment, term uint32, l *postingList) *bitmap {
 	built := newBitmap(l, s.Len())
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.entries == nil || len(c.entries) >= 8*bitmapBytesPerDoc { // a bitmap has one bit per document
+	const maxEntries = 8 * bitmapBytesPerDoc // each bitmap takes one bit per document
+	if c.entries == nil || len(c.entries) >= maxEntries {
 		c.entries = map[uint32]*bitmap{} // a full cache is emptied completely
 	}
 	c.entries[term] = built

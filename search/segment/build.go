@@ -83,7 +83,10 @@ func (b *builder) add(v *Version) {
 	for _, f := range d.Fields {
 		b.addKeyword(n, "fields.", f.Name, f.Term())
 	}
-	b.rowWriter.add(row{size, v.Seq, lengths, d.Price, d.Created, hashID(d.ID), pointOf(d)})
+	b.rowWriter.add(row{
+		size: size, seq: v.Seq, lengths: lengths, price: d.Price, created: d.Created,
+		idHash: hashID(d.ID), location: pointOf(d),
+	})
 }
 
 // addText records the words of s as occurrences in document n, and returns the number of words.
@@ -94,11 +97,12 @@ func (b *builder) addText(n uint32, s string, fieldBit uint32) uint16 {
 	}
 	b.folded = text.Fold(b.folded[:0], s)
 	count := uint32(0)
-	for start, end := text.Next(b.folded, 0); start < len(b.folded) &&
-		count < rank.MaxLength; start, end = text.Next(b.folded, end) {
+	start, end := text.Next(b.folded, 0)
+	for start < len(b.folded) && count < rank.MaxLength {
 		term := b.words.add(b.folded[start:end])
 		b.words.occurrences = append(b.words.occurrences, occurrence{term, n, fieldBit | count})
 		count++
+		start, end = text.Next(b.folded, end)
 	}
 	return uint16(count)
 }
@@ -110,7 +114,8 @@ func (b *builder) addKeyword(n uint32, prefix, field, value string) {
 		// The term has the same form as the result of keywordTerm.
 		b.keyword = append(append(b.keyword[:0], 1), prefix...)
 		b.keyword = append(append(append(b.keyword, field...), 1), value...)
-		b.keywords.occurrences = append(b.keywords.occurrences, occurrence{b.keywords.add(b.keyword), n, 0})
+		term := b.keywords.add(b.keyword)
+		b.keywords.occurrences = append(b.keywords.occurrences, occurrence{term: term, doc: n})
 	}
 }
 

@@ -51,9 +51,11 @@ func NewCollector(r *Request) (*Collector, error) {
 			len(r.Scoring.Frequencies), len(r.Query.Patterns))
 	}
 	return &Collector{
-		request: r, scorer: rank.New(r.Scoring),
-		titleScores: make([][maxCachedTitleWords]int64, len(r.Query.Patterns)),
-		facets:      map[string]map[string]int64{}, groupMatches: map[uint64]GroupMatches{},
+		request:      r,
+		scorer:       rank.New(r.Scoring),
+		titleScores:  make([][maxCachedTitleWords]int64, len(r.Query.Patterns)),
+		facets:       map[string]map[string]int64{},
+		groupMatches: map[uint64]GroupMatches{},
 	}, nil
 }
 
@@ -87,7 +89,7 @@ func (r *search) collect(value int64, doc uint32) bool {
 	if c.isFull() && (len(c.hits) == 0 || !key.before(c.hits[0].Key)) {
 		return false
 	}
-	h := hit{key, r.Segment, doc, r.collapseKeyOf(doc)}
+	h := hit{Key: key, segment: r.Segment, doc: doc, collapseKey: r.collapseKeyOf(doc)}
 	if h.collapseKey != 0 {
 		if slices.Contains(c.request.SkipGroups, h.collapseKey) {
 			return false

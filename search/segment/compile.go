@@ -29,9 +29,10 @@ func (r *search) buildIterator() iterator {
 		}
 	}
 	if len(parts) == 0 {
-		return &allIterator{0, uint32(r.Len())}
+		return &allIterator{end: uint32(r.Len())}
 	}
-	if w, ok := parts[0].(*wordIterator); ok && len(parts) == 1 && w.second != nil && w.bits != nil {
+	w, isWord := parts[0].(*wordIterator)
+	if len(parts) == 1 && isWord && w.second != nil && w.bits != nil {
 		// The query is a single common word that matches several words of the dictionary. Wrap it
 		// in an orIterator, only to use that iterator's wordFilter, which skips the titles that are
 		// too long to score well enough.

@@ -17,9 +17,10 @@ type dictionary struct {
 	// half full.
 	table []entry
 
-	indexOnce    sync.Once // guards building the index for partial matches, which is start and terms
-	bucketStarts []uint32  // the offset in terms at which each bucket starts
-	bucketTerms  []uint32
+	// The index for partial matches groups the words into buckets; see buildIndex.
+	indexOnce    sync.Once
+	bucketStarts []uint32 // the offset in bucketTerms at which each bucket starts
+	bucketTerms  []uint32 // the term numbers of all buckets, concatenated
 }
 
 type entry struct {

@@ -105,7 +105,7 @@ func Decode(data []byte) (Document, error) {
 		d.Lon, d.Lat = math.Float64frombits(r.Uint64()), math.Float64frombits(r.Uint64())
 	}
 	d.Created = r.Varint()
-	for range r.Count(2) {
+	for range r.Count(2) { // a field takes at least 2 bytes
 		d.Fields = append(d.Fields, Field{readString(), readString()})
 	}
 	if r.Close() != nil {

@@ -82,8 +82,9 @@ func (s *Segment) expand(p *text.Pattern) *expansion {
 	if len(matches) == 1 {
 		return e
 	}
-	e.rest = mergePostings(slices.Delete(lists, longest, longest+1),
-		slices.Delete(weights, longest, longest+1))
+	otherLists := slices.Delete(lists, longest, longest+1)
+	otherWeights := slices.Delete(weights, longest, longest+1)
+	e.rest = mergePostings(otherLists, otherWeights)
 	if s.worthBitmap(e.longest.count + len(e.rest.docs)) {
 		e.bits = newBitset(s.Len())
 		for _, doc := range e.rest.docs {

@@ -15,7 +15,7 @@ const (
 	magic       = "dongneSI"
 	version     = 1
 	pageBytes   = 1024
-	footerBytes = 8 + 4 + 8 + 8 + 4
+	footerBytes = 8 + 4 + 8 + 8 + 4 // magic, version, two lengths and a checksum
 )
 
 // ErrDamaged means that a segment or lexicon is corrupt.

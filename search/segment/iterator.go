@@ -134,7 +134,7 @@ type notIterator struct {
 }
 
 func newNot(child iterator, end uint32) *notIterator {
-	n := &notIterator{allIterator{0, end}, child}
+	n := &notIterator{allIterator: allIterator{end: end}, child: child}
 	n.seek(0)
 	return n
 }

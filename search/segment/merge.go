@@ -33,7 +33,8 @@ func Merge(to io.Writer, parts []*Segment, docMap [][]uint32) (badPart int, err 
 	for i, p := range parts {
 		p.writeRows(out, &rows, docMap[i])
 	}
-	words, keywords := mergeTerms(parts, docMap, true), mergeTerms(parts, docMap, false)
+	const wantWords, wantKeywords = true, false
+	words, keywords := mergeTerms(parts, docMap, wantWords), mergeTerms(parts, docMap, wantKeywords)
 	writeDictionaries(out, &words.dictionary, &keywords.dictionary)
 	w := postingsWriter{postings: make([]byte, 0, postings+postings/8), positions: make([]byte, 0, positions)}
 	for _, u := range []*termUnion{words, keywords} {
@@ -69,12 +70,14 @@ func (s *Segment) writeDocuments(out *writer, docMap []uint32) (kept int, err er
 
 // writeRows writes the rows of the versions that docMap keeps.
 func (s *Segment) writeRows(out *writer, rows *rowWriter, docMap []uint32) {
-	for n, to := range docMap {
-		if n := uint32(n); to != noDoc {
+	for i, newNumber := range docMap {
+		if newNumber != noDoc {
+			n := uint32(i)
 			start, end := s.documentRange(n)
 			rows.add(row{
-				int(end - start), s.Seq(n), s.lengths[n], s.price(n), s.createdAt(n), s.ids.hashes[n],
-				point(s.locations.get(n)),
+				size: int(end - start), seq: s.Seq(n), lengths: s.lengths[n],
+				price: s.price(n), created: s.createdAt(n),
+				idHash: s.ids.hashes[n], location: point(s.locations.get(n)),
 			})
 			out.write(rows.rows)
 			rows.rows = rows.rows[:0]
@@ -143,8 +146,8 @@ func (w *postingsWriter) addKept(from postingList, docMap []uint32) {
 		// Measure the posting's positions. Each is a uvarint, whose last byte is below 0x80.
 		// Keywords have no positions.
 		size := 0
-		for remaining := int(counts[rank.Title]) + int(counts[rank.Body]); remaining > 0 &&
-			size < len(positions); size++ {
+		remaining := int(counts[rank.Title]) + int(counts[rank.Body])
+		for ; remaining > 0 && size < len(positions); size++ {
 			if positions[size] < 0x80 {
 				remaining--
 			}

@@ -45,7 +45,8 @@ func newOr(s *Segment, children []iterator) iterator {
 			o.rare = append(o.rare, child)
 		}
 	}
-	if len(frequent) > 0 && len(frequent) <= maxFilterWords && len(frequent)+len(o.rare) == len(children) {
+	allWords := len(frequent)+len(o.rare) == len(children)
+	if allWords && len(frequent) > 0 && len(frequent) <= maxFilterWords {
 		o.filter = newWordFilter(s, frequent)
 	}
 	o.current = o.next(0)

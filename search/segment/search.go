@@ -199,9 +199,10 @@ func (r *search) sortValue(it iterator, doc uint32) int64 {
 	case MostExpensive:
 		return -r.price(doc)
 	case Nearest:
-		return int64(r.distance(doc) * 1000)
+		return int64(r.distance(doc) * 1000) // meters
 	}
 	textScore := it.score()
+	// Skip the adjustment for age and price if it is off, or if it cannot make the document a hit.
 	if r.request.Scoring.Now == 0 || textScore < r.minTextScore {
 		return -textScore
 	}

@@ -86,7 +86,9 @@ func Open(from io.ReaderAt, size int64) (*Segment, error) {
 	if r.err != nil {
 		return nil, r.err
 	}
-	if r.invalid || s.Len() > 0 && int64(s.docValues.ends.get(uint32(s.Len()-1))) != p.documentBytes {
+	// The last document must end exactly where the documents section does.
+	last := s.Len() - 1
+	if r.invalid || last >= 0 && int64(s.docValues.ends.get(uint32(last))) != p.documentBytes {
 		return nil, fmt.Errorf("%w: invalid index at byte %d", ErrDamaged, p.documentBytes)
 	}
 	return s, nil
@@ -138,8 +140,10 @@ func (s *Segment) readTerms(r *decoder) {
 func (s *Segment) postingList(term uint32) postingList {
 	info, next := s.termInfos[term], s.termInfos[term+1]
 	return postingList{
-		s.postings[info.postings : next.postings+readAhead],
-		s.positions[info.positions:next.positions], int(info.count), term,
+		data:      s.postings[info.postings : next.postings+readAhead],
+		positions: s.positions[info.positions:next.positions],
+		count:     int(info.count),
+		term:      term,
 	}
 }
 

@@ -101,7 +101,8 @@ func (w *wordFilter) candidates(subset, nextWord int, out *window) *window {
 		return w.shortTitles[w.limits[subset]].window(w.windowStart)
 	}
 	withWord := subset | 1<<nextWord
-	if withAllRemaining := subset | (1<<len(w.sets) - 1<<nextWord); w.limits[withAllRemaining] == 0 {
+	withAllRemaining := subset | (1<<len(w.sets) - 1<<nextWord)
+	if w.limits[withAllRemaining] == 0 {
 		return w.shortTitles[0].window(w.windowStart) // the empty set
 	}
 	hasWord := w.sets[nextWord].window(w.windowStart)
