@@ -49,11 +49,11 @@ func (h *handlers) demo(w http.ResponseWriter, r *http.Request) error {
 	}
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	w.Header().Set("Cache-Control", "no-store")
-	lines, listing := json.NewEncoder(w), demo.Listings(samplecountry.DemoSeed, regions)
+	lines, nextListing := json.NewEncoder(w), demo.Listings(samplecountry.DemoSeed, regions)
 	for loaded := 0; loaded < demoListings; {
 		batch := make([]node.Write, demoBatch)
 		for i := range batch {
-			d := listing()
+			d := nextListing()
 			batch[i] = node.Write{ID: d.ID, Document: &d}
 		}
 		if _, err := h.engine.Write(r.Context(), "", batch); err != nil {

@@ -137,10 +137,10 @@ func (c *cluster) describeIndex(ctx context.Context, name string) (*indexInfo, e
 }
 
 func (c *cluster) createIndex(ctx context.Context, name string, shards int, meta indexMeta) error {
-	patient := *c
-	patient.timeout *= 5 // the cluster waits up to 30 seconds for the shards to start
+	slowClient := *c
+	slowClient.timeout *= 5 // the cluster waits up to 30 seconds for the shards to start
 	body := indexDefinition(name, shards, meta)
-	return patient.call(ctx, request{method: http.MethodPut, path: name, body: body}, nil)
+	return slowClient.call(ctx, request{method: http.MethodPut, path: name, body: body}, nil)
 }
 
 // prepareIndex creates the index if it does not exist, and fails if it is not usable.

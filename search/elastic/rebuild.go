@@ -130,13 +130,13 @@ func (c *cluster) copyListings(
 }
 
 // copySettings copies the regions and synonyms. name is the old index's name in ENGINE.
-func (c *cluster) copySettings(ctx context.Context, old *indexInfo, name, to string) error {
+func (c *cluster) copySettings(ctx context.Context, old *indexInfo, configuredName, target string) error {
 	if old.Mappings.Meta.Mapping == 1 {
-		regions, err := c.readVersion1Regions(ctx, name)
+		regions, err := c.readVersion1Regions(ctx, configuredName)
 		if err != nil || len(regions) == 0 {
 			return err
 		}
-		_, err = c.bulk(ctx, to, []action{storeSetting(regionsID, regions)})
+		_, err = c.bulk(ctx, target, []action{storeSetting(regionsID, regions)})
 		return err
 	}
 	var actions []action
@@ -149,7 +149,7 @@ func (c *cluster) copySettings(ctx context.Context, old *indexInfo, name, to str
 			actions = append(actions, action{Index: &documentRef{ID: id}, source: stored.Source})
 		}
 	}
-	_, err := c.bulk(ctx, to, actions)
+	_, err := c.bulk(ctx, target, actions)
 	return err
 }
 

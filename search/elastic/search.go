@@ -121,9 +121,9 @@ func (p *pager) run(ctx context.Context, q interpret.Query) (result, error) {
 	if err != nil {
 		return result{}, err
 	}
-	must, mustNot := translateFilter(p.filter, q.Regions, s.Near)
+	required, excluded := translateFilter(p.filter, q.Regions, s.Near)
 	body := object{
-		"query":            object{"bool": object{"must": clause, "filter": must, "must_not": mustNot}},
+		"query":            object{"bool": object{"must": clause, "filter": required, "must_not": excluded}},
 		"sort":             translateSort(s.Sort, s.Near),
 		"size":             q.Limit,
 		"track_total_hits": q.Count,

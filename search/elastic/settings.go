@@ -40,14 +40,14 @@ func storeSetting[T any](id string, value T) action {
 
 // loadSetting returns the stored setting. It does not download the value if known is current.
 func loadSetting[T any](
-	ctx context.Context, c *cluster, index, id string, known setting[T],
+	ctx context.Context, c *cluster, index, id string, cached setting[T],
 ) (setting[T], error) {
 	stored, err := c.get(ctx, index, id, false)
 	if err != nil || !stored.Found {
 		return setting[T]{}, err
 	}
-	if stored.SeqNo+1 == known.version {
-		return known, nil
+	if stored.SeqNo+1 == cached.version {
+		return cached, nil
 	}
 	stored, err = c.get(ctx, index, id, true)
 	if err != nil {

@@ -196,25 +196,25 @@ func weighAgeAndPrice(clause object, scoring rank.Scoring) object {
 }
 
 // translateFilter returns the clauses that a listing must match, and those that it must not match.
-func translateFilter(f query.Filter, regions []string, near *segment.Near) (must, mustNot []object) {
-	must, mustNot = []object{isListing()}, []object{}
+func translateFilter(f query.Filter, regions []string, near *segment.Near) (required, excluded []object) {
+	required, excluded = []object{isListing()}, []object{}
 	for _, condition := range f {
 		if condition.Not {
-			mustNot = append(mustNot, translateCondition(condition))
+			excluded = append(excluded, translateCondition(condition))
 		} else {
-			must = append(must, translateCondition(condition))
+			required = append(required, translateCondition(condition))
 		}
 	}
 	if regions != nil {
-		must = append(must, object{"terms": object{"region": regions}})
+		required = append(required, object{"terms": object{"region": regions}})
 	}
 	if near != nil {
-		must = append(must, object{"geo_distance": object{
+		required = append(required, object{"geo_distance": object{
 			"distance": strconv.FormatFloat(near.Km, 'f', -1, 64) + "km",
 			"place":    place{Lat: near.Lat, Lon: near.Lon},
 		}})
 	}
-	return must, mustNot
+	return required, excluded
 }
 
 func translateCondition(c query.Condition) object {

@@ -64,9 +64,9 @@ func (v vocabulary) Scoring(q *query.Query) rank.Scoring {
 
 // wordCounts counts the listings that contain each word, in bounded memory.
 type wordCounts struct {
-	listings int64
-	counts   map[string]int64
-	dropped  int64 // words with at most this count may be missing
+	listings        int64
+	counts          map[string]int64
+	maxDroppedCount int64 // words with at most this count may be missing
 }
 
 // trim removes the rarest words until at most limit remain.
@@ -76,7 +76,7 @@ func (w *wordCounts) trim(limit int) {
 	}
 	for rarest := int64(1); len(w.counts) > limit; rarest++ {
 		maps.DeleteFunc(w.counts, func(_ string, count int64) bool { return count <= rarest })
-		w.dropped = max(w.dropped, rarest)
+		w.maxDroppedCount = max(w.maxDroppedCount, rarest)
 	}
 }
 
@@ -117,9 +117,9 @@ func (e *Engine) countAllWords(ctx context.Context) (*segment.Lexicon, error) {
 	if err != nil {
 		return nil, err
 	}
-	if all.dropped > 0 {
+	if all.maxDroppedCount > 0 {
 		e.logger.Warn("the vocabulary is too large, so rare words match only when typed exactly",
-			"limit", maxCountedWords, "rare_up_to_listings", all.dropped)
+			"limit", maxCountedWords, "rare_up_to_listings", all.maxDroppedCount)
 	}
 	return all.lexicon(), nil
 }
@@ -146,7 +146,7 @@ func (e *Engine) aggregateWords(ctx context.Context, w *wordCounts) error {
 			if err := json.Unmarshal(bucket.Key, &key); err != nil {
 				return fmt.Errorf("decode a word: %w", err)
 			}
-			if bucket.Count > w.dropped {
+			if bucket.Count > w.maxDroppedCount {
 				w.counts[key.Word] = bucket.Count
 			}
 		}

@@ -126,8 +126,8 @@ func (f *follower) syncRegions(ctx context.Context) error {
 		}
 		items, next = append(items, p.Items...), p.Next
 	}
-	before := f.engine.Regions()
-	if regions := mergeRegions(before, items); !reflect.DeepEqual(before, regions) {
+	current := f.engine.Regions()
+	if regions := mergeRegions(current, items); !reflect.DeepEqual(current, regions) {
 		if err := f.engine.SetRegions(ctx, regions); err != nil {
 			return err
 		}
@@ -178,9 +178,9 @@ func (f *follower) fetchPage(ctx context.Context, cursor string) (p regionPage, 
 
 // mergeRegions converts geo's regions, and copies their weights from before. A new region gets its
 // population as all three weights.
-func mergeRegions(before []shard.Region, items []regionItem) []shard.Region {
-	known := make(map[string]shard.Region, len(before))
-	for _, r := range before {
+func mergeRegions(current []shard.Region, items []regionItem) []shard.Region {
+	known := make(map[string]shard.Region, len(current))
+	for _, r := range current {
 		known[r.ID] = r
 	}
 	regions := make([]shard.Region, len(items))

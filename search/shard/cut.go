@@ -48,16 +48,16 @@ func (g *regionGraph) partition(k int) []int32 {
 		levels, parents = append(levels, l), append(parents, parent)
 	}
 	rng := rand.New(rand.NewPCG(1, 1)) // a fixed seed makes plans reproducible
-	shard := sequence(k)
+	shardOf := sequence(k)
 	for i, parent := range slices.Backward(parents) {
 		finer := make([]int32, len(parent))
 		for piece, group := range parent {
-			finer[piece] = shard[group]
+			finer[piece] = shardOf[group]
 		}
-		shard = finer
-		newAnnealer(g, levels[i], shard, k).anneal(rng, startTemperature)
+		shardOf = finer
+		newAnnealer(g, levels[i], shardOf, k).anneal(rng, startTemperature)
 	}
-	return shard
+	return shardOf
 }
 
 // refine improves an existing partition. It moves a region only if the gain outweighs the cost of
@@ -93,15 +93,15 @@ func (l *level) matchPieces(k int) ([]int32, int) {
 	}
 	var pairs []pair
 	// For each region, last has a+1 if the region's queries need piece a.
-	last := make([]int32, len(l.queryShares))
+	marks := make([]int32, len(l.queryShares))
 	for a := range l.edges {
 		for _, region := range l.neededBy[a] {
-			last[region] = int32(a) + 1
+			marks[region] = int32(a) + 1
 		}
 		for _, b := range l.edges[a] {
 			sharedQueries := 1e-9
 			for _, region := range l.neededBy[b] {
-				if last[region] == int32(a)+1 {
+				if marks[region] == int32(a)+1 {
 					sharedQueries += l.queryShares[region]
 				}
 			}
@@ -115,16 +115,16 @@ func (l *level) matchPieces(k int) ([]int32, int) {
 	slices.SortFunc(pairs, func(x, y pair) int {
 		return cmp.Or(cmp.Compare(y.affinity, x.affinity), cmp.Compare(x.a, y.a), cmp.Compare(x.b, y.b))
 	})
-	s, paired := newUnionFind(len(l.edges)), make([]bool, len(l.edges))
+	groups, paired := newUnionFind(len(l.edges)), make([]bool, len(l.edges))
 	for _, attachSingles := range []bool{false, true} {
 		for _, x := range pairs {
-			if s.count > k && (!paired[x.a] && !paired[x.b] || attachSingles && paired[x.a] != paired[x.b]) {
-				s.union(x.a, x.b)
+			if groups.count > k && (!paired[x.a] && !paired[x.b] || attachSingles && paired[x.a] != paired[x.b]) {
+				groups.union(x.a, x.b)
 				paired[x.a], paired[x.b] = true, true
 			}
 		}
 	}
-	return s.setNumbers(), s.count
+	return groups.setNumbers(), groups.count
 }
 
 // coarsen returns the next level, which has n pieces. parent maps each piece of l to one of them.

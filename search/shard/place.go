@@ -18,16 +18,16 @@ type placement struct {
 
 // placeShards assigns shards with the given loads to nodes. The results have no regions yet. Shards
 // stay on their nodes in the table before, unless that leaves the nodes unbalanced.
-func placeShards(loads []float64, nodes []string, replicas int, before *Table) []Placed {
+func placeShards(loads []float64, nodes []string, replicas int, previous *Table) []Placed {
 	p := &placement{loads, make([][]int, len(loads)), make([]float64, len(nodes))}
 	replicas = min(replicas, len(nodes))
 	byLoad := make([]int, len(loads)) // heaviest first
 	for i := range byLoad {
 		byLoad[i] = i
-		if before == nil || i >= len(before.Shards) {
+		if previous == nil || i >= len(previous.Shards) {
 			continue
 		}
-		for _, name := range before.Shards[i].Nodes {
+		for _, name := range previous.Shards[i].Nodes {
 			if n := slices.Index(nodes, name); n >= 0 && len(p.replicas[i]) < replicas {
 				p.addReplica(i, n)
 			}
@@ -73,7 +73,7 @@ func indexOfMin(values []float64, allowed func(int) bool) int {
 // rebalanceOnce moves the replica that improves the balance the most. It returns false if no move
 // is worthwhile.
 func (p *placement) rebalanceOnce() bool {
-	bestGain, shard, from, to := 0.0, 0, 0, 0
+	bestGain, shard, replicaIndex, targetNode := 0.0, 0, 0, 0
 	for i, holders := range p.replicas {
 		for at, a := range holders {
 			for b := range p.nodeLoads {
@@ -82,7 +82,7 @@ func (p *placement) rebalanceOnce() bool {
 				gain := p.nodeLoads[a] - p.nodeLoads[b] - p.loads[i]
 				if gain > maxImbalance && gain*p.loads[i] > bestGain && !slices.Contains(holders, b) {
 					bestGain = gain * p.loads[i]
-					shard, from, to = i, at, b
+					shard, replicaIndex, targetNode = i, at, b
 				}
 			}
 		}
@@ -90,9 +90,9 @@ func (p *placement) rebalanceOnce() bool {
 	if bestGain == 0 {
 		return false
 	}
-	p.nodeLoads[p.replicas[shard][from]] -= p.loads[shard]
-	p.replicas[shard] = slices.Delete(p.replicas[shard], from, from+1)
-	p.addReplica(shard, to)
+	p.nodeLoads[p.replicas[shard][replicaIndex]] -= p.loads[shard]
+	p.replicas[shard] = slices.Delete(p.replicas[shard], replicaIndex, replicaIndex+1)
+	p.addReplica(shard, targetNode)
 	return true
 }
 

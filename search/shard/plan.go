@@ -103,7 +103,7 @@ func validWeights(weights ...float64) bool {
 // moves documents away from their shards in the table before, which may be nil, only if that is
 // worthwhile. The result does not depend on the order of the regions. Compute fails if an argument
 // is invalid.
-func Compute(regions []Region, k int, w Weights, before *Table) (*Plan, error) {
+func Compute(regions []Region, k int, w Weights, previous *Table) (*Plan, error) {
 	if err := Check(regions); err != nil {
 		return nil, err
 	}
@@ -115,9 +115,9 @@ func Compute(regions []Region, k int, w Weights, before *Table) (*Plan, error) {
 		return nil, errors.New("a weight is negative or too large")
 	}
 	g := newRegionGraph(regions, w)
-	best := g.buildPlan(g.renumber(g.partition(k), k, before), k, before)
-	if start := g.partitionFrom(before, k); start != nil {
-		refined := g.buildPlan(g.refine(start, k), k, before)
+	best := g.buildPlan(g.renumber(g.partition(k), k, previous), k, previous)
+	if start := g.partitionFrom(previous, k); start != nil {
+		refined := g.buildPlan(g.refine(start, k), k, previous)
 		if refined.Measures.Islands <= best.Measures.Islands && refined.cost() <= best.cost() {
 			best = refined
 		}
@@ -143,7 +143,7 @@ func (t *Table) Plan(regions []Region, w Weights) *Plan {
 
 // buildPlan converts the shard of each region to a Plan. It computes the measures from their
 // definitions, independently of the annealer's estimates.
-func (g *regionGraph) buildPlan(shard []int32, k int, before *Table) *Plan {
+func (g *regionGraph) buildPlan(shard []int32, k int, previous *Table) *Plan {
 	p := &Plan{
 		K:       k,
 		Weights: g.weights,
@@ -169,7 +169,7 @@ func (g *regionGraph) buildPlan(shard []int32, k int, before *Table) *Plan {
 				components.union(int32(i), other)
 			}
 		}
-		if before != nil && before.Shard(g.regions[i].ID) != int(s) {
+		if previous != nil && previous.Shard(g.regions[i].ID) != int(s) {
 			p.Measures.DocumentsMoved += g.documents[i]
 		}
 	}

@@ -47,16 +47,16 @@ func (g *regionGraph) partitionFrom(t *Table, k int) []int32 {
 
 // renumber numbers the shards of a partition so that as few documents as possible leave their shard
 // in the table before. If before is nil, it numbers the shards in the order of their first regions.
-func (g *regionGraph) renumber(shard []int32, k int, before *Table) []int32 {
+func (g *regionGraph) renumber(shard []int32, k int, previous *Table) []int32 {
 	shard = compactLabels(shard)
-	if before == nil {
+	if previous == nil {
 		return shard
 	}
 	overlap := make([][]float64, k) // [new][old] is the share of the documents that both shards have
 	for s := range overlap {
 		overlap[s] = make([]float64, k)
 	}
-	for i, old := range g.shardsIn(before) {
+	for i, old := range g.shardsIn(previous) {
 		if int(old) < k {
 			overlap[shard[i]][old] += g.documents[i]
 		}

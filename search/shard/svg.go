@@ -26,10 +26,10 @@ const style = `<style>.shards{color:#222;font:14px system-ui,sans-serif}@media(p
 func SVG(regions []Region, p *Plan) []byte {
 	m := newPlanMap(regions, p)
 	west, north, perKm, height := m.frame()
-	lines := height/legendLineHeight - 1 // in each column of the legend
+	linesPerColumn := height/legendLineHeight - 1 // in each column of the legend
 	var svg strings.Builder
 	fmt.Fprintf(&svg, `<svg xmlns="http://www.w3.org/2000/svg" class="shards" viewBox="0 0 %d %d">%s`+"\n",
-		mapWidth+20+legendWidth*((p.K+lines-1)/lines), height, style)
+		mapWidth+20+legendWidth*((p.K+linesPerColumn-1)/linesPerColumn), height, style)
 	toPixels := func(s planePoint) (x, y int) {
 		return int(math.Round(10 * perKm * (s.x - west))), int(math.Round(10 * perKm * (north - s.y)))
 	}
@@ -48,15 +48,15 @@ func SVG(regions []Region, p *Plan) []byte {
 		}
 		svg.WriteString("</g>\n")
 	}
-	for s, middle := range m.labelRegions(p.K) {
-		x, y := mapWidth+20+legendWidth*(s/lines), legendLineHeight*(s%lines+1)
+	for s, labelRegion := range m.labelRegions(p.K) {
+		x, y := mapWidth+20+legendWidth*(s/linesPerColumn), legendLineHeight*(s%linesPerColumn+1)
 		fmt.Fprintf(&svg, `<rect x="%d" y="%d" width="14" height="14" fill="%s"/>`, x, y-12, fills[s])
 		fmt.Fprintf(&svg,
 			`<text x="%d" y="%d" fill="currentColor">%d: load %.2f, regions %d, fan-out %.2f</text>`,
 			x+20, y, s, p.Loads[s],
 			len(p.Shards[s]), p.FanOut[s])
-		if middle >= 0 {
-			x, y := toPixels(m.centers[middle])
+		if labelRegion >= 0 {
+			x, y := toPixels(m.centers[labelRegion])
 			fmt.Fprintf(&svg, `<text class="number" x="%d" y="%d">%d</text>`, x/10, y/10+5, s)
 		}
 		svg.WriteString("\n")

@@ -34,10 +34,10 @@ type Placed struct {
 // NewTable returns the table for a plan. It assigns each shard to the given number of replicas, or
 // to all nodes if there are fewer. It moves as few shards as possible from the table before, which
 // may be nil. If the plan has no regions, all regions are routed by their hash.
-func NewTable(version uint64, p *Plan, nodes []string, replicas int, before *Table) *Table {
+func NewTable(version uint64, p *Plan, nodes []string, replicas int, previous *Table) *Table {
 	loads := slices.Repeat([]float64{1}, p.K)
 	copy(loads, p.Loads)
-	t := &Table{Version: version, Shards: placeShards(loads, nodes, replicas, before)}
+	t := &Table{Version: version, Shards: placeShards(loads, nodes, replicas, previous)}
 	for i, regions := range p.Shards {
 		t.Shards[i].Regions = append(t.Shards[i].Regions, regions...)
 	}
