@@ -63,13 +63,14 @@ var ErrorMappings = []serve.ErrorMapping{
 	serve.MapError(errors.ErrUnsupported, http.StatusNotImplemented, "not-supported"),
 }
 
-// tooSlow is search's addition to the common table of log errors.
+// tooSlow is the response to a write that times out. It extends the shared table of log failures
+// that live.Problem uses.
 var tooSlow = live.Failure{Err: context.DeadlineExceeded, Status: http.StatusServiceUnavailable,
 	Code: "too-slow", Detail: "the write timed out while waiting for the log"}
 
-// Routes returns all handlers except the page and the routes between nodes. places looks up the
-// region of a listing that has only coordinates; if it is nil, such a listing is rejected. code is
-// the currency of all prices, and may be empty.
+// Routes returns all handlers except the page and the routes between nodes. The function places
+// looks up the region of a listing that has only coordinates. If it is nil, such a listing is
+// rejected. The currency code applies to all prices, and may be empty.
 func Routes(engine Engine, places node.Places, code currency.Code) map[string]serve.Handler {
 	h := &handlers{engine: engine, places: places, currency: code, now: time.Now}
 	routes := map[string]serve.Handler{
@@ -113,7 +114,8 @@ type handlers struct {
 	demoMu   sync.Mutex // held while the demo set is loaded
 }
 
-// writeRoute returns a handler that requires the scope Write. Its errors report the write's outcome.
+// writeRoute returns a handler that requires the scope Write. If the log fails, the error response
+// says whether the write might have taken effect.
 func writeRoute(handle serve.Handler) serve.Handler {
 	return serve.Scoped(Write, func(w http.ResponseWriter, r *http.Request) error {
 		err := handle(w, r)

@@ -19,9 +19,9 @@ import (
 
 const (
 	maxBulkBytes  = 8 << 20
-	maxRowsBytes  = 2 * maxBulkBytes // of CSV rows as JSON, which repeats the column names
+	maxRowsBytes  = 2 * maxBulkBytes // the size of CSV rows after conversion to JSON
 	maxBulkLines  = 10_000           // not counting empty lines
-	maxRejections = 100              // listed in a response; all of them are counted
+	maxRejections = 100              // the most that a response lists, although it counts all
 )
 
 // rejection describes a line that was not stored.
@@ -102,8 +102,8 @@ func (e *errorRecorder) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// readBulk parses a request. An invalid line becomes a rejection, so an error concerns the entire
-// request.
+// readBulk parses a request. An invalid line only becomes a rejection. An error means that the
+// entire request is invalid.
 func (h *handlers) readBulk(r *http.Request) (*bulkRequest, error) {
 	now := h.now()
 	_, media, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
@@ -126,8 +126,10 @@ func (h *handlers) readBulk(r *http.Request) (*bulkRequest, error) {
 
 	body := &errorRecorder{Reader: r.Body}
 	lines, err := convert.Open(body, &b.options)
-	// Released clients may send JSON with any parameter, such as ?pretty. Next to one of our
-	// options, an invalid parameter is a mistake that would change how values are read.
+	// Existing clients send JSON with unknown parameters, such as ?pretty, so those are normally
+	// ignored. They are rejected for CSV, and if the request also has an import option. An unknown
+	// parameter is then probably a misspelled option, and ignoring it would change how values are
+	// read.
 	hasOption := slices.ContainsFunc(names[1:], r.URL.Query().Has)
 	if parameterErr != nil && (err != nil || lines.Table || hasOption) {
 		err = parameterErr

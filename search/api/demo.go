@@ -13,7 +13,7 @@ import (
 // The size of the sample data.
 const (
 	demoListings = 20_000
-	demoBatch    = 500 // divides demoListings
+	demoBatch    = 500 // must divide demoListings evenly
 )
 
 type demoProgress struct {

@@ -30,7 +30,8 @@ const (
 	maxPrice         = 1<<53 - 1 // the largest integer that every JSON parser preserves
 )
 
-// A tooLargeError reports an attribute that exceeds a limit, and that an import can omit.
+// A tooLargeError reports an attribute that exceeds a limit. It is used only for attributes that an
+// import can omit, so that the error message can suggest that.
 type tooLargeError struct{ error }
 
 // Document is a listing in JSON. An empty property is the same as a missing one.
@@ -115,7 +116,8 @@ func checkFields(fields map[string]string) error {
 	total, longest := 0, ""
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		value, limit := fields[name], maxFieldsBytes
-		if name == segment.SellerField { // duplicates are found through the index
+		// Collapsing duplicates requires a value that is short enough to index.
+		if name == segment.SellerField {
 			limit = segment.MaxTermBytes
 		}
 		if err := checkText("field name", name, 1, convert.MaxFieldNameBytes); err != nil {
@@ -147,7 +149,7 @@ func checkText(name, text string, minBytes, maxBytes int) error {
 			return tooLargeError{err}
 		}
 		return err
-	case !utf8.ValidString(text): // possible only in a URL
+	case !utf8.ValidString(text): // JSON decoding rules this out, but an ID can come from the URL
 		return fmt.Errorf("%s: %q is not valid UTF-8", name, text)
 	}
 	for i, r := range text {

@@ -15,9 +15,9 @@ import (
 var errRegion = errors.New(
 	"region: is required, unless the listing has lon and lat and search runs with GEO_URL")
 
-// deriveRegions looks up the region of each listing that is marked as Derived, and sets it. It
-// returns one error or nil for each write. If geo is unavailable, it returns err, and the caller
-// must write nothing.
+// deriveRegions looks up the region of each listing that is marked as Derived, and sets it.
+// writeErrs has an entry for each write, which is nil unless that listing is left without a region.
+// If geo is unavailable, err is set instead, and the caller must write nothing.
 func (h *handlers) deriveRegions(ctx context.Context, writes []node.Write) (writeErrs []error, err error) {
 	var indexes []int
 	var points [][2]float64
@@ -37,7 +37,8 @@ func (h *handlers) deriveRegions(ctx context.Context, writes []node.Write) (writ
 	}
 	regions, err := h.places(ctx, points)
 	if err != nil {
-		// Copy only the text of err. A wrapped timeout would be reported as a failure of the log.
+		// Keep only the text of err. writeRoute would report a wrapped timeout as a failure of the
+		// log.
 		return nil, serve.Problem(http.StatusServiceUnavailable, "geo-away",
 			"cannot look up regions because geo is unavailable; try again, or set region in each listing").
 			Outcome(sharedlog.NotApplied.String()).RetryAfter(time.Second).Because(errors.New(err.Error()))

@@ -227,8 +227,9 @@ type Currency struct {
 	Decimals int           `json:"decimals"`
 }
 
-// checkFilterValues rejects a filter for a field value that is too long to be indexed, because it
-// would not match a listing that has that value. The engine reports syntax errors.
+// checkFilterValues rejects a filter with a field value that is too long to be indexed. Such a
+// filter would not match even the listings that have that value. It ignores syntax errors, which
+// the engine reports.
 func checkFilterValues(filter string) error {
 	conditions, _ := query.ParseFilter(filter, time.UTC)
 	for _, c := range conditions {
@@ -257,7 +258,8 @@ func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
 	q.IgnorePrice = h.currency != "" && h.currency != "KRW"
 	result, err := h.engine.Search(r.Context(), q)
 	if syntaxErr, ok := errors.AsType[*query.Error](err); ok {
-		// The error does not say whether it is in the filter or in the query.
+		// The error does not identify its source, so parse the filter again to find out whether the
+		// filter or the query is invalid.
 		if _, err := query.ParseFilter(q.Filter, time.Local); err != nil {
 			return serve.Invalid("filter", "%v", syntaxErr)
 		}
@@ -325,8 +327,8 @@ func newItem(i *node.Item) item {
 	return response
 }
 
-// splitHighlights splits whole[from:to] into fragments that alternate between unmatched and matched text.
-// It moves the bounds to character boundaries, and marks omitted text with an ellipsis.
+// splitHighlights splits text[from:to] into fragments that alternate between unmatched and matched
+// text. It moves the bounds to character boundaries, and marks omitted text with an ellipsis.
 func splitHighlights(text string, spans []query.Span, from, to int) (pieces []string) {
 	if from > 0 {
 		from += strings.IndexByte(text[from:spans[0].Start], ' ') + 1 // start at a word, if possible
@@ -363,7 +365,8 @@ func (h *handlers) suggest(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	words, err := h.engine.Suggest(r.Context(), values.Get("q"), 2*limit) // distinct removes some
+	// Request twice as many words, because removeInflected drops some.
+	words, err := h.engine.Suggest(r.Context(), values.Get("q"), 2*limit)
 	if syntaxErr, ok := errors.AsType[*query.Error](err); ok {
 		return serve.Invalid("q", "%v", syntaxErr)
 	}

@@ -146,7 +146,7 @@ func (h *handlers) planMap(w http.ResponseWriter, r *http.Request) error {
 	}
 	w.Header().Set("Content-Type", contentType)
 	w.Header().Set("Vary", "Accept")
-	// Region names are untrusted.
+	// The SVG contains region names, which are untrusted, so forbid scripts in it.
 	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'")
 	_, err = w.Write(draw(h.engine.Regions(), plan))
 	return err
@@ -166,8 +166,9 @@ func (h *handlers) rollback(w http.ResponseWriter, r *http.Request) error {
 	return h.shards(w, r)
 }
 
-// routing returns the routing value for a region, with which an Elasticsearch or OpenSearch cluster
-// groups regions into the same shards as this service.
+// routing returns a routing value for a region. If a client indexes its listings in Elasticsearch
+// or OpenSearch with these values, that cluster groups the regions into the same shards as this
+// service does.
 func (h *handlers) routing(w http.ResponseWriter, r *http.Request) error {
 	values, err := serve.Parameters(r, []string{"region"})
 	if err != nil {

@@ -1,7 +1,7 @@
 // Package base reads and writes a base: a file that holds a compacted prefix of the log. A base
-// covers the log up to some slot, and contains only the writes that had not been replaced by then,
-// so those slots can be trimmed from the log. Create writes a base, and Open returns a File for
-// reading it.
+// covers the log up to some slot, and contains only the writes that had not been replaced by then.
+// The slots that it covers can be trimmed from the log. Create writes a base, and Open returns a
+// File for reading it.
 //
 // # File format
 //
@@ -39,7 +39,7 @@ import (
 const (
 	magic            = "dongneB1"
 	headerBytes      = 16
-	targetBlockBytes = 1 << 20 // a block is larger only if a single slot is
+	targetBlockBytes = 1 << 20 // exceeded only if a single read returns more than this
 	maxBlockBytes    = 16 << 20
 )
 
@@ -52,8 +52,8 @@ type Write struct {
 	Data []byte
 }
 
-// A Reader returns the log's writes from the given slot through slot upTo, in order. The Reader
-// chooses upTo.
+// A Reader returns the log's writes in order, starting at the given slot. It chooses how many slots
+// to read, and returns the number of the last one as upTo.
 type Reader func(slot uint64) (upTo uint64, writes []Write, err error)
 
 // A File is an open, immutable base. The zero value is the empty base of a log that has never been
@@ -176,8 +176,8 @@ func (f *File) Read(slot uint64) (upTo uint64, writes []Write, err error) {
 	return b.slot, writes, nil
 }
 
-// Create writes a base with the writes that read returns for slots 1 through slot. It replaces the
-// previous file atomically and durably.
+// Create writes a base that covers the log from its start up to and including the given slot. It
+// gets the writes by calling read. It replaces the previous file atomically and durably.
 func Create(path string, slot uint64, read Reader) (*File, error) {
 	f := &File{}
 	err := disk.Write(path, disk.Options{}, func(temporary *os.File) error {
@@ -223,7 +223,9 @@ func writeFile(to *os.File, slot uint64, read Reader) error {
 		for _, w := range writes {
 			size += len(w.Data)
 		}
-		// Otherwise blocks would grow with every compaction.
+		// Start a new block before adding writes that would not fit. If it were started afterwards,
+		// the blocks would grow with every compaction, because read returns entire blocks of the
+		// old base.
 		if len(data) > headerBytes && len(data)+size > targetBlockBytes {
 			if err := flushBlock(upTo); err != nil {
 				return err

@@ -25,7 +25,8 @@ const (
 // indexName matches the subset of the cluster's index names that this package accepts.
 var indexName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,99}$`)
 
-// errInvalidAddress omits the address, because URL.Redacted misses the password in a malformed one.
+// errInvalidAddress does not show the address, because the address can contain a password, which
+// URL.Redacted does not hide if the URL is malformed.
 var errInvalidAddress = errors.New("invalid address; " +
 	"use elasticsearch://[user:password@]host:9200/index[?tls=true], " +
 	"with a lowercase index name and a percent-encoded password")
@@ -188,7 +189,8 @@ func (c *cluster) countListings(ctx context.Context, index string) (int64, error
 	return response.Hits.Total.Value, nil
 }
 
-// scan calls visit for each page of a search. It may skip hits with equal sort values.
+// scan calls visit for each page of a search. The search must have a sort order without ties, or
+// scan might skip hits at the end of a page.
 func (c *cluster) scan(
 	ctx context.Context, index string, query url.Values, body object, visit func([]hit) error,
 ) error {
@@ -234,8 +236,9 @@ type storedDocument struct {
 	Error  json.RawMessage
 }
 
-// get returns a document, even if it is not searchable yet. It uses _mget, so that the ID is not
-// part of a URL. sourceFilter is the value for _source.
+// get returns a document, even if it is not searchable yet. It uses _mget, so that the ID does not
+// have to be escaped for a URL path. sourceFilter is the request's _source parameter: true for the
+// entire document, false for only its metadata, or an object that selects fields.
 func (c *cluster) get(
 	ctx context.Context, index, id string, sourceFilter any,
 ) (storedDocument, error) {

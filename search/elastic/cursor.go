@@ -21,8 +21,8 @@ type cursor struct {
 
 const signatureBytes = 16
 
-// signCursor ties a cursor to its search. The key is the index's UUID, which all processes know
-// and clients do not.
+// signCursor returns a signature that ties a cursor to its search parameters. The signing key is
+// the index's UUID, which all search processes know and clients do not.
 func (p *pager) signCursor(data []byte) ([]byte, error) {
 	s := p.search
 	mac := hmac.New(sha256.New, []byte(p.snapshot.uuid))
@@ -39,7 +39,8 @@ func (p *pager) encodeCursor(c cursor) (string, error) {
 	return base64.RawURLEncoding.EncodeToString(append(signature, data...)), err
 }
 
-// decodeCursor fails with node.ErrCursor unless encodeCursor returned encoded for the same search.
+// decodeCursor fails with node.ErrCursor unless the string is a result of encodeCursor for the same
+// search.
 func (p *pager) decodeCursor(encoded string) (cursor, error) {
 	signed, err := base64.RawURLEncoding.Strict().DecodeString(encoded)
 	if err != nil || len(signed) < signatureBytes {

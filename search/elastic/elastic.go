@@ -17,8 +17,9 @@
 // mapping's _meta records the versions of the mapping and of package text. Open rejects an index
 // with other versions, and Rebuild copies such an index into a new one.
 //
-// Writes go to the alias NAME-write with require_alias. The alias is deleted with the index, so a
-// write cannot make the cluster create an index without our mapping.
+// Writes go to the alias NAME-write, with the option require_alias. Deleting the index also deletes
+// the alias, so writes then fail. Without the alias, the cluster would create a new index
+// automatically, which would lack this package's mapping.
 package elastic
 
 import (
@@ -111,7 +112,8 @@ func (e *Engine) Close() {
 	e.background.Wait()
 }
 
-// Ready queries the cluster, and returns a 503 problem if the index cannot be searched.
+// Ready queries the cluster, and returns a serve.Problem with status 503 if the index cannot be
+// searched.
 func (e *Engine) Ready(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, e.timeout/2)
 	defer cancel()

@@ -27,7 +27,8 @@ func currentMeta() indexMeta { return indexMeta{Mapping: mappingVersion, Analysi
 
 func writeAlias(index string) string { return index + "-write" }
 
-// indexDefinition returns the request body that creates an index. Type source describes the fields.
+// indexDefinition returns the request body that creates an index. The struct called source
+// documents the fields.
 func indexDefinition(name string, shards int, meta indexMeta) object {
 	keyword := object{"type": "keyword"}
 	long := object{"type": "long"}
@@ -174,7 +175,8 @@ type shardStats struct {
 	Store   struct {
 		Bytes int64 `json:"size_in_bytes"`
 	}
-	// A shard numbers its writes. All copies have applied the writes up to the global checkpoint.
+	// SeqNo has the sequence numbers that a shard assigns to its writes. All copies of the shard
+	// have applied the writes up to the global checkpoint.
 	SeqNo struct {
 		Max        int64 `json:"max_seq_no"`
 		Checkpoint int64 `json:"global_checkpoint"`

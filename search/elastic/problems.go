@@ -46,12 +46,14 @@ func transportProblem(err error) error {
 		detail = "cannot verify the search cluster's TLS certificate; " +
 			"for a private CA, start search with SSL_CERT_FILE set to the CA's certificate"
 	}
-	// The cause is flattened, or package api would report a timeout as a failure of the log.
+	// Keep only the text of the cause. Package api would report a wrapped context.DeadlineExceeded
+	// as a timeout of the built-in engine's log.
 	return serve.Problem(http.StatusServiceUnavailable, "cluster-unavailable", "%s", detail).
 		RetryAfter(time.Second).Because(errors.New(err.Error()))
 }
 
-// responseProblem returns the error for an error response. Proxies send bodies that are not JSON.
+// responseProblem returns the error for an error response. The body might not be JSON, because it
+// can come from a proxy in front of the cluster.
 func responseProblem(status int, body []byte) error {
 	var response struct{ Error json.RawMessage }
 	if json.Unmarshal(body, &response) != nil || response.Error == nil {
@@ -66,7 +68,8 @@ func itemProblem(status int, errorObject []byte) error {
 	if json.Unmarshal(errorObject, cause) != nil || cause.Type == "" {
 		cause.Reason = fmt.Sprintf("%.200q", errorObject)
 	}
-	// These types are nested at different depths, depending on the phase that failed.
+	// Search the raw JSON for these error types, because their nesting depth depends on the phase
+	// of the search that failed.
 	for _, limit := range []string{"too_many_buckets", "too_many_clauses", "too_many_nested_clauses"} {
 		if bytes.Contains(errorObject, []byte(`"type":"`+limit)) {
 			return segment.ErrTooExpensive

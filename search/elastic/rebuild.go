@@ -70,8 +70,9 @@ func Rebuild(
 	return result, c.call(ctx, finish, nil)
 }
 
-// clearTarget deletes an incomplete copy of the same index, which no service can have used. It
-// reports whether target is a finished copy, and fails if it is any other index.
+// clearTarget prepares the target name for a rebuild. If it names an incomplete copy of the old
+// index, clearTarget deletes that copy, which no service can have used. If it names a finished
+// copy, done is true. If it names any other index, clearTarget fails.
 func (c *cluster) clearTarget(
 	ctx context.Context, target string, finished indexMeta, old *indexInfo,
 ) (done bool, _ error) {
@@ -86,7 +87,7 @@ func (c *cluster) clearTarget(
 	if meta.Incomplete && meta.RebuiltFrom == finished.RebuiltFrom {
 		return false, c.call(ctx, request{method: http.MethodDelete, path: existing.name}, nil)
 	}
-	// Without the block, the old index may have received writes that the copy lacks.
+	// If writes to the old index are no longer blocked, it may have listings that the copy lacks.
 	if meta == finished && old.writeBlocked() {
 		return true, nil
 	}
@@ -102,7 +103,8 @@ func (c *cluster) blockWrites(ctx context.Context, index string) error {
 	return c.refresh(ctx, index)
 }
 
-// copyListings copies the newest copy of each listing. Mapping version 1 could have several.
+// copyListings copies the newest version of each listing. An index with mapping version 1 could
+// store a listing several times, on different shards.
 func (c *cluster) copyListings(
 	ctx context.Context, from, to string, progress func(int64),
 ) (RebuildResult, error) {
@@ -129,7 +131,8 @@ func (c *cluster) copyListings(
 	return result, err
 }
 
-// copySettings copies the regions and synonyms. name is the old index's name in ENGINE.
+// copySettings copies the regions and synonyms to the target index. configuredName is the old
+// index's name in ENGINE, which can be an alias.
 func (c *cluster) copySettings(ctx context.Context, old *indexInfo, configuredName, target string) error {
 	if old.Mappings.Meta.Mapping == 1 {
 		regions, err := c.readVersion1Regions(ctx, configuredName)

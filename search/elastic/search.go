@@ -16,7 +16,7 @@ import (
 	"dongne/search/segment"
 )
 
-// positionBase is the number base of positions.
+// positionBase is the base in which a write's position is formatted for clients.
 const positionBase = 36
 
 // Search returns a page of listings. It fails with node.ErrIncomplete if shards are missing and
@@ -25,7 +25,7 @@ func (e *Engine) Search(ctx context.Context, s node.Search) (node.Found, error) 
 	if s.Explain {
 		return node.Found{}, fmt.Errorf("%w: explain is not available with ENGINE", errors.ErrUnsupported)
 	}
-	parsed, err := query.Parse(s.Q, text.Whole) // the fastest mode, which has the same errors
+	parsed, err := query.Parse(s.Q, text.Whole) // every mode finds the same errors; this one is the fastest
 	if err != nil {
 		return node.Found{}, err
 	}
@@ -85,7 +85,8 @@ func (e *Engine) Suggest(ctx context.Context, q string, limit int) ([]segment.Fa
 	return current.words.Suggest(parsed.Patterns[len(parsed.Patterns)-1], limit), nil
 }
 
-// snapshotAt returns a snapshot that includes the write that returned position, unless that is "".
+// snapshotAt returns the snapshot for a search. If position is not empty, the snapshot includes the
+// write that returned that position.
 func (e *Engine) snapshotAt(ctx context.Context, position string) (*snapshot, error) {
 	if position != "" {
 		if _, err := strconv.ParseUint(position, positionBase, 64); err != nil {
@@ -95,8 +96,8 @@ func (e *Engine) snapshotAt(ctx context.Context, position string) (*snapshot, er
 			return nil, err
 		}
 	} else if e.syncedWrites.Load() < e.writes.Load() && e.snapshot.Load().isSmall() {
-		// It is cheap to show this process's own writes immediately. If the sync fails, the search
-		// reports the cause or returns partial results.
+		// Syncing a small index is cheap, so show this process's own writes immediately. Ignore an
+		// error: the search itself then reports the cause or returns partial results.
 		_ = e.sync(ctx)
 	}
 	return e.snapshot.Load(), nil
@@ -202,7 +203,7 @@ func (p *pager) buildPage(r result) (node.Found, error) {
 	if len(hits) > s.Limit || !coverage.Complete { // the missing shards may have more
 		hits = hits[:min(len(hits), s.Limit)]
 		c := cursor{Text: q.Text, Scoring: q.Scoring, Reading: q.Reading}
-		if len(hits) > 0 { // otherwise the next page starts with the first guess
+		if len(hits) > 0 { // otherwise the matches filled the page, and the guesses come next
 			c.After = hits[len(hits)-1].Sort
 		}
 		next, err := p.encodeCursor(c)
@@ -234,6 +235,6 @@ func readCoverage(r *searchResponse, regions int) node.Coverage {
 		c.TimedOut = 1
 	}
 	c.Answered = c.ShardsTotal - c.Failed - c.TimedOut
-	c.DocShare = float64(c.Answered) / float64(max(c.ShardsTotal, 1)) // IDs spread evenly
+	c.DocShare = float64(c.Answered) / float64(max(c.ShardsTotal, 1)) // shards have about equal sizes
 	return c
 }

@@ -10,17 +10,17 @@ import (
 	"dongne/search/shard"
 )
 
-// These are the IDs of the documents that are not listings. A listing's ID cannot contain a control
-// character.
+// These are the IDs of the documents that store settings instead of listings. They cannot collide
+// with a listing's ID, which never contains a control character.
 const (
 	regionsID  = "\x1fregions"
 	synonymsID = "\x1fsynonyms"
 )
 
-// isListing is a query that excludes those documents.
+// isListing returns a query that matches all listings, but not the documents that store settings.
 func isListing() object { return object{"exists": object{"field": "id"}} }
 
-// setting is the content of one of those documents.
+// setting is a stored setting: the regions or the synonyms.
 type setting[T any] struct {
 	value   T
 	version int64 // the document's _seq_no plus 1, or 0 if it does not exist
@@ -38,7 +38,8 @@ func storeSetting[T any](id string, value T) action {
 	return action{Index: &documentRef{ID: id}, source: s}
 }
 
-// loadSetting returns the stored setting. It does not download the value if known is current.
+// loadSetting returns the stored setting. If the cached setting is still current, it returns that
+// without downloading the value again.
 func loadSetting[T any](
 	ctx context.Context, c *cluster, index, id string, cached setting[T],
 ) (setting[T], error) {

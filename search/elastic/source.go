@@ -20,7 +20,7 @@ type source struct {
 	Price    *int64   `json:"price,omitempty"`
 	Place    *place   `json:"place,omitempty"`
 	Created  int64    `json:"created_at"`       // Unix ms
-	Fields   []string `json:"fields,omitempty"` // name, fieldSeparator and value
+	Fields   []string `json:"fields,omitempty"` // each is a name, fieldSeparator and a value
 	Written  int64    `json:"written"`          // Unix µs; orders hits that are otherwise equal
 
 	Search *searchFields `json:"search,omitempty"`
@@ -33,10 +33,11 @@ type place struct {
 
 // searchFields are computed from the rest of a source, and are never read back.
 type searchFields struct {
-	Title  string   `json:"title"`          // folded words, separated by spaces
-	Body   string   `json:"body,omitempty"` // like Title
-	Words  []string `json:"words"`          // the distinct words of Title and Body
-	Fields []string `json:"fields"`         // like source.Fields, but with segment.Field.Term
+	Title string   `json:"title"`          // folded words, separated by spaces
+	Body  string   `json:"body,omitempty"` // like Title
+	Words []string `json:"words"`          // the distinct words of Title and Body
+	// Like source.Fields, but long values are replaced; see segment.Field.Term.
+	Fields []string `json:"fields"`
 
 	// These are factors of the score.
 	TitleWeight float64 `json:"title_weight"`
@@ -44,14 +45,15 @@ type searchFields struct {
 	PriceWeight float64 `json:"price_weight"`
 }
 
-// derivedFields are excluded when a source is read. Mapping version 1 called them "words".
+// derivedFields are excluded when a source is read. "words" is what mapping version 1 called the
+// field "search".
 var derivedFields = []string{"search", "words"}
 
 // fieldSeparator is a control character, so it cannot occur in a field's name.
 const fieldSeparator = "\x1f"
 
-// The weights are fixed when a listing is written, so they use typical lengths instead of the
-// index's averages.
+// A field's length weight is computed once, when the listing is written. It therefore compares the
+// length with these typical lengths, instead of the index's changing averages.
 const (
 	typicalTitleWords = 6
 	typicalBodyWords  = 40
@@ -140,7 +142,8 @@ func lengthWeight(words, typical int) float64 {
 	return (rank.K1 + 1) / (rank.K1*(1-rank.B+rank.B*float64(words)/float64(typical)) + 1)
 }
 
-// minTitleWeight is above the score of a weak match, such as a plural, relative to an exact one.
+// minTitleWeight is the lowest weight of a title. It is higher than the ratio of a weak match's
+// score, such as that of a plural, to an exact match's score.
 const minTitleWeight = 0.7
 
 // titleWeight is like lengthWeight, but stays above minTitleWeight. An exact match therefore ranks

@@ -13,10 +13,10 @@ import (
 
 const (
 	syncInterval = time.Second
-	// smallIndex is the number of listings up to which every sync counts all words.
+	// smallIndex is the largest number of listings for which every sync recounts all words.
 	smallIndex = 2000
-	// recountPause is the time between two full counts of a larger index, as a multiple of the time
-	// that the first one took.
+	// After a full count of a larger index, the next one waits recountPause times as long as that
+	// count took.
 	recountPause = 20
 )
 
@@ -101,8 +101,9 @@ func (e *Engine) pendingSyncRequests() (pending []chan<- error) {
 	}
 }
 
-// recount sends a copy of the snapshot with exact counts whenever the snapshot is inexact, but
-// pauses in between to limit the load on the cluster.
+// recount runs until ctx is done. Whenever the snapshot's word counts are inexact, it sends a copy
+// of the snapshot with exact counts to results. It pauses between counts, to limit the load on the
+// cluster.
 func (e *Engine) recount(ctx context.Context, results chan<- *snapshot) {
 	pause := syncInterval
 	for wait.Sleep(ctx, pause) == nil {
@@ -127,7 +128,8 @@ func (e *Engine) recount(ctx context.Context, results chan<- *snapshot) {
 	}
 }
 
-// countFully replaces the words of s. All writes up to its checkpoints must be searchable.
+// countFully counts all words in the index, and stores them in s. All writes up to s.checkpoints
+// must already be searchable.
 func (e *Engine) countFully(ctx context.Context, s *snapshot) error {
 	counted, err := e.countAllWords(ctx)
 	if err != nil {
@@ -218,7 +220,8 @@ func (e *Engine) emptySnapshot(ctx context.Context) (snapshot, error) {
 	}, info.checkUsable()
 }
 
-// countRecent adds to s the words that each given shard stored after the given sequence number.
+// countRecent adds the words of new listings to s. since maps the number of each changed shard to
+// the last sequence number that s already includes.
 func (e *Engine) countRecent(ctx context.Context, s *snapshot, since map[int]int64) error {
 	s.recent.counts = maps.Clone(s.recent.counts)
 	for number, seqNo := range since {

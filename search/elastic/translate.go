@@ -19,13 +19,15 @@ const (
 	maxWordsPerClause = 65_536
 	// maxWordsPerQuery limits the size of a request to several megabytes.
 	maxWordsPerQuery = 500_000
-	// maxClauses is the default of indices.query.bool.max_clause_count, less room for filters.
+	// maxClauses is the default of indices.query.bool.max_clause_count, minus the clauses that a
+	// filter can need.
 	maxClauses = 1024 - 2*query.MaxConditions
 
-	// bodyShare is the part of a body's score that counts if the title matches, too.
+	// bodyShare is the fraction of the body's score that is added if the title matches too.
 	bodyShare = 0.3
 
-	// Package rank lowers its bonus for new listings once a week, ageSteps times.
+	// Package rank lowers its bonus for new listings once a week. The bonus is gone after ageSteps
+	// weeks.
 	ageSteps = 4
 	week     = 7 * 24 * 60 * 60 * 1000 // in ms
 )
@@ -48,7 +50,9 @@ func translateQuery(q interpret.Query, words vocabulary, ranked bool) (object, e
 	if root == nil {
 		return object{"bool": object{"filter": isListing()}}, nil
 	}
-	// An average length of 1 cancels the length normalization, which the stored weights replace.
+	// Make the average field length 1, which is also the length that translator.score passes. The
+	// scorer then does not adjust for length. The cluster does that, with the weights that are
+	// stored in each listing.
 	scoring := q.Scoring
 	scoring.Words = [rank.Fields]int64{scoring.Documents, scoring.Documents}
 	t := translator{scorer: rank.New(scoring)}
@@ -85,8 +89,9 @@ func expandPattern(p *text.Pattern, words vocabulary) (matches map[int][]string,
 	return matches, len(found)
 }
 
-// translateNode translates n. If detailed is false, it needs only one clause per word, because the
-// score does not depend on where and how well the word matches.
+// translateNode translates a subtree of the query. If detailed is set, a word's score depends on
+// the field that it is in and on how well it matches. Otherwise the score is constant, and a word
+// needs only one clause.
 func (t *translator) translateNode(n *query.Node, detailed bool) object {
 	var children []object
 	for _, child := range n.Children {
@@ -168,7 +173,8 @@ func constantScore(filter object, score float64) object {
 
 func storedWeight(field string) object { return object{"field": field, "missing": 1} }
 
-// weighLength favors short fields. As in package rank, a weak match gains little from them.
+// weighLength multiplies a clause's score by the stored weight of the field, which favors short
+// fields. As in package rank, a weak match does not get that advantage.
 func weighLength(clause object, field string, eighths int) object {
 	weighted := object{"query": clause, "field_value_factor": storedWeight(field + "_weight")}
 	if eighths <= text.MaxWeakEighths {

@@ -22,8 +22,8 @@ const (
 	wordsPerPage    = 2000
 )
 
-// vocabulary contains the words of an index. It has two parts, so that a write does not require
-// rebuilding the large one. It is immutable.
+// vocabulary contains the words of an index. It has a large part and a small part, so that a write
+// requires rebuilding only the small one. It is immutable.
 type vocabulary struct {
 	counted *segment.Lexicon // the words at the last full count
 	recent  *segment.Lexicon // the words of the listings that were written since
@@ -80,7 +80,8 @@ func (w *wordCounts) trim(limit int) {
 	}
 }
 
-// pageCounter returns a function for scan that counts the words of each hit, up to limit words.
+// pageCounter returns a function for scan that counts the words of each hit. After each page, it
+// drops the rarest words if there are more than limit.
 func (w *wordCounts) pageCounter(limit int) func([]hit) error {
 	return func(hits []hit) error {
 		for _, h := range hits {

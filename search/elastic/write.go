@@ -39,7 +39,8 @@ func (e *Engine) Document(ctx context.Context, id string) (segment.Document, err
 // Write stores and deletes listings in order. A listing without coordinates gets the center of its
 // region. Write is not atomic, but it is safe to repeat. The idempotency key is ignored.
 func (e *Engine) Write(ctx context.Context, _ string, writes []node.Write) (node.Written, error) {
-	// Listings in one request get increasing times, which end at the current time.
+	// The listings of one request get increasing write times, so that they sort in the order of the
+	// request. The last one gets the current time.
 	written := time.Now().UnixMicro() - int64(len(writes))
 	centers := e.snapshot.Load().centers
 	actions := make([]action, len(writes))
@@ -58,7 +59,8 @@ func (e *Engine) Write(ctx context.Context, _ string, writes []node.Write) (node
 	if _, err := e.write(ctx, actions); err != nil {
 		return node.Written{}, err
 	}
-	// A search with any position waits for a sync, so the value only has to be well-formed.
+	// A search with min_position always waits for a sync, whatever the value. The position
+	// therefore only has to be well-formed.
 	return node.Written{Position: strconv.FormatInt(written, positionBase)}, nil
 }
 
@@ -135,7 +137,8 @@ func (c *cluster) sendBatch(ctx context.Context, index string, actions []action)
 	return applied, failure
 }
 
-// withOutcome adds to a problem whether the write may have taken effect.
+// withOutcome adds the write's outcome to err if err is a *serve.Error. The outcome tells the
+// client whether any part of the write might have taken effect.
 func withOutcome(err error, applied int) error {
 	problem, ok := errors.AsType[*serve.Error](err)
 	if !ok {

@@ -176,8 +176,8 @@ func (f *follower) fetchPage(ctx context.Context, cursor string) (p regionPage, 
 	return p, err
 }
 
-// mergeRegions converts geo's regions, and copies their weights from before. A new region gets its
-// population as all three weights.
+// mergeRegions converts geo's regions. A region that is among the current ones keeps its numbers of
+// documents, queries and users. A new region gets its population for all three numbers.
 func mergeRegions(current []shard.Region, items []regionItem) []shard.Region {
 	known := make(map[string]shard.Region, len(current))
 	for _, r := range current {

@@ -32,7 +32,7 @@ type Service struct {
 func New(endpoint *url.URL, client *http.Client) *Service { return &Service{endpoint, client} }
 
 // Regions returns the region that contains each point, or "" for a point outside all regions. A
-// point is a longitude and a latitude. Regions is a node.Places.
+// point is a longitude and a latitude. The method can be used as a node.Places function.
 func (s *Service) Regions(ctx context.Context, points [][2]float64) (regions []string, err error) {
 	for batch := range slices.Chunk(points, maxLookupPoints) {
 		more, err := s.lookup(ctx, batch)

@@ -20,12 +20,13 @@ import (
 
 const (
 	movesPerPiece = 200 // the number of attempted moves per piece on each level
-	// At first, a move that costs this much divided by the number of pieces has probability 1/e.
+	// The temperatures apply at the start and at the end of a level. A move whose cost equals the
+	// temperature divided by the number of pieces is accepted with probability 1/e.
 	startTemperature = 3.0
-	endTemperature   = 0.1 // the same at the end of a level
+	endTemperature   = 0.1
 	moveCost         = 0.1 // the cost of moving all documents, in shards per query
-	// This share of queries is spread evenly, so that borders do not drift in areas without
-	// queries.
+	// The planner spreads this share of the queries evenly over all regions. Otherwise moves would
+	// be free in areas without queries, and the borders there would be random.
 	uniformQueryShare = 0.1
 )
 
@@ -69,8 +70,8 @@ func (g *regionGraph) refine(start []int32, k int) []int32 {
 	return a.shard
 }
 
-// finestLevel returns the level on which each piece is one region. It assumes that a query also
-// needs the region's neighbors, even beyond queryKm.
+// finestLevel returns the level on which each piece is one region. It assumes that a query around a
+// region also needs that region's neighbors, even if they are more than queryKm away.
 func (g *regionGraph) finestLevel(k int) *level {
 	n := len(g.regions)
 	l := &level{make([]float64, n), g.edges, make([][]int32, n), make([]float64, n)}
@@ -92,7 +93,8 @@ func (l *level) matchPieces(k int) ([]int32, int) {
 		a, b     int32
 	}
 	var pairs []pair
-	// For each region, last has a+1 if the region's queries need piece a.
+	// marks[region] is set to a+1 if the region's queries need piece a. The value changes with a,
+	// so the slice never has to be cleared.
 	marks := make([]int32, len(l.queryShares))
 	for a := range l.edges {
 		for _, region := range l.neededBy[a] {
@@ -150,13 +152,13 @@ type annealer struct {
 	graph    *regionGraph
 	k        int
 	shard    []int32   // the current shard of each piece
-	previous []int32   // the shard that has each piece's documents now; nil if there is none
+	previous []int32   // the shard that stores each piece today; nil for a new partition
 	loads    []float64 // the load of each shard
 	// needs[region*k+shard] is the number of the shard's pieces that a query around the region
 	// needs.
 	needs []uint16
 
-	visit int32 // identifies the current call of staysConnected in seen
+	visit int32 // numbers the calls of staysConnected, which marks pieces in seen with it
 	seen  []int32
 	queue []int32
 }
@@ -199,7 +201,7 @@ func (a *annealer) anneal(rng *rand.Rand, temperature float64) {
 	}
 }
 
-// moveDelta returns the change in cost if piece moves to the shard to.
+// moveDelta returns the change in cost if the piece moves to the given shard.
 func (a *annealer) moveDelta(piece, to int32) float64 {
 	from, load := a.shard[piece], a.level.loads[piece]
 	cost := 2 * load * (a.loads[to] + load - a.loads[from]) // the change in the sum of the squared loads
@@ -232,9 +234,9 @@ func (a *annealer) move(piece, to int32) {
 	a.shard[piece] = to
 }
 
-// staysConnected reports whether the piece's shard stays connected and non-empty without it. It
-// searches breadth-first from one of the piece's neighbors in that shard, until it has reached all
-// of them.
+// staysConnected reports whether the piece's shard would stay connected and non-empty if the piece
+// were removed. It searches the shard breadth-first from one of the piece's neighbors, until it has
+// reached all of the piece's neighbors in that shard.
 func (a *annealer) staysConnected(piece int32) bool {
 	from, unreached := a.shard[piece], 0
 	for _, other := range a.edges[piece] {

@@ -9,8 +9,9 @@ import (
 const (
 	queryKm            = 6  // the planner assumes that a query covers a circle of this radius
 	neighborCandidates = 24 // derived neighbors are chosen from this many nearest regions
-	// Regions are not neighbors if they are farther apart than this, and more than seaFactor times
-	// as far apart as from their nearest regions.
+	// Two regions are assumed to have sea between them, and so are not neighbors, if their distance
+	// exceeds both seaKm and seaFactor times the shortest distance from either of them to any
+	// region.
 	seaKm     = 25
 	seaFactor = 4
 )
@@ -159,8 +160,8 @@ func (g *regionGraph) connectComponents() [][]int32 {
 func (g *regionGraph) shortestBridge(regions, componentOf []int32) (from, to int32) {
 	shortest := math.Inf(1)
 	for _, i := range regions {
-		// Double the radius until the previous, smaller circle would have contained the best bridge
-		// so far.
+		// Double the search radius until it has covered the length of the shortest bridge so far.
+		// The distances are squared, and km/2 is the previous radius.
 		for km := 1.0; km*km/4 < shortest; km *= 2 {
 			for j, km2 := range g.within(int(i), km) {
 				if km2 < shortest && componentOf[j] != componentOf[i] {

@@ -20,7 +20,7 @@ type planMap struct {
 	kmPerLon float64
 	centers  []planePoint
 	cells    [][]planePoint // each region's polygon, counterclockwise
-	shard    []int32        // each region's shard, or K if the plan does not include the region
+	shard    []int32        // each region's shard, or Plan.K if the plan does not include the region
 }
 
 func newPlanMap(regions []Region, p *Plan) *planMap {
@@ -55,7 +55,8 @@ func (m *planMap) voronoiCell(i int) []planePoint {
 		sin, cos := math.Sincos(2 * math.Pi * float64(c) / cellCorners)
 		polygon[c] = planePoint{center.x + maxCellKm*cos, center.y + maxCellKm*sin}
 	}
-	// The factor is slightly more than 2, because the projection distorts distances.
+	// Only a region within twice the cell's radius can cut the cell. Search slightly farther,
+	// because the projection distorts distances.
 	for j := range m.within(i, 2.1*maxCellKm) {
 		o := m.centers[j]
 		polygon = clip(polygon, planePoint{(center.x + o.x) / 2, (center.y + o.y) / 2},

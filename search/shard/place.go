@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// maxImbalance is the load difference between two nodes that is tolerated, beyond the load of the
-// shard that would move. It is half of an average shard.
+// A shard moves to another node only if the loads of the two nodes differ by more than the shard's
+// own load plus maxImbalance. The value is half the load of an average shard.
 const maxImbalance = 0.5
 
 // A placement assigns shards to nodes, both of which it refers to by index.
@@ -16,8 +16,9 @@ type placement struct {
 	nodeLoads []float64 // the total load of each node's shards
 }
 
-// placeShards assigns shards with the given loads to nodes. The results have no regions yet. Shards
-// stay on their nodes in the table before, unless that leaves the nodes unbalanced.
+// placeShards assigns shards with the given loads to nodes. The results have no regions yet. A
+// shard stays on the nodes that hold it in the previous table, unless that leaves the nodes
+// unbalanced.
 func placeShards(loads []float64, nodes []string, replicas int, previous *Table) []Placed {
 	p := &placement{loads, make([][]int, len(loads)), make([]float64, len(nodes))}
 	replicas = min(replicas, len(nodes))
@@ -96,8 +97,8 @@ func (p *placement) rebalanceOnce() bool {
 	return true
 }
 
-// balanceFirstReplicas reorders each shard's nodes so that the load of being the first replica,
-// which is queried first, is also balanced.
+// balanceFirstReplicas reorders each shard's nodes. Searches go to a shard's first replica, so each
+// node should be the first replica for about the same load.
 func (p *placement) balanceFirstReplicas() {
 	firstLoads := make([]float64, len(p.nodeLoads))
 	for i, holders := range p.replicas {

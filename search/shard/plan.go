@@ -29,7 +29,8 @@ type Region struct {
 	Parent string  `json:"parent,omitempty"`
 	Lon    float64 `json:"lon"` // of the center, in degrees
 	Lat    float64 `json:"lat"`
-	// If no region has Neighbors, they are derived from the centers.
+	// Neighbors has the IDs of the adjacent regions. If no region has any, the planner derives them
+	// from the regions' centers.
 	Neighbors []string `json:"neighbors,omitempty"`
 	Documents float64  `json:"documents"`
 	Queries   float64  `json:"queries"`
@@ -50,7 +51,7 @@ type Plan struct {
 	K       int        `json:"k"`
 	Weights Weights    `json:"weights"`
 	Shards  [][]string `json:"shards"` // the sorted region IDs of each shard
-	Loads   []float64  `json:"loads"`  // their mean is 1
+	Loads   []float64  `json:"loads"`  // the load of each shard, scaled so that the mean is 1
 	// FanOut has, for each shard, the average number of shards that a query around one of its
 	// regions needs.
 	FanOut   []float64 `json:"fan_out"`
@@ -66,7 +67,8 @@ type Measures struct {
 	// weighted by queries.
 	ShardsPerQuery float64 `json:"shards_per_query"`
 	DocumentsMoved float64 `json:"documents_moved"` // the share of documents that change their shard
-	// The number of connected parts of shards, beyond one per shard.
+	// Islands counts the extra pieces of shards that are not connected. It is 0 if every shard is
+	// one connected area.
 	Islands int `json:"islands"`
 }
 
@@ -99,10 +101,10 @@ func validWeights(weights ...float64) bool {
 	return !slices.ContainsFunc(weights, func(w float64) bool { return !(w >= 0 && w < 1e18) })
 }
 
-// Compute divides the regions into k shards with balanced loads and few borders through cities. It
-// moves documents away from their shards in the table before, which may be nil, only if that is
-// worthwhile. The result does not depend on the order of the regions. Compute fails if an argument
-// is invalid.
+// Compute divides the regions into k shards with balanced loads and few borders through cities. If
+// there is a previous table, it moves documents out of their current shards only where the gain
+// outweighs the cost. The result does not depend on the order of the regions. Compute fails if an
+// argument is invalid.
 func Compute(regions []Region, k int, w Weights, previous *Table) (*Plan, error) {
 	if err := Check(regions); err != nil {
 		return nil, err
@@ -153,7 +155,7 @@ func (g *regionGraph) buildPlan(shard []int32, k int, previous *Table) *Plan {
 	}
 	queries := make([]float64, k)
 	components := newUnionFind(len(shard))
-	seen := make([]int, k) // for each shard, 1 plus the last region whose query needed it
+	seen := make([]int, k) // seen[s] is set to i+1 once shard s was counted for region i
 	for i, s := range shard {
 		p.Shards[s] = append(p.Shards[s], g.regions[i].ID)
 		p.Loads[s] += g.loads[i] * float64(k)

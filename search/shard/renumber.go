@@ -45,8 +45,9 @@ func (g *regionGraph) partitionFrom(t *Table, k int) []int32 {
 	return shard
 }
 
-// renumber numbers the shards of a partition so that as few documents as possible leave their shard
-// in the table before. If before is nil, it numbers the shards in the order of their first regions.
+// renumber numbers the shards of a partition so that as many documents as possible keep the shard
+// number that they have in the previous table. If previous is nil, it numbers the shards in the
+// order of their first regions.
 func (g *regionGraph) renumber(shard []int32, k int, previous *Table) []int32 {
 	shard = compactLabels(shard)
 	if previous == nil {

@@ -26,7 +26,7 @@ const style = `<style>.shards{color:#222;font:14px system-ui,sans-serif}@media(p
 func SVG(regions []Region, p *Plan) []byte {
 	m := newPlanMap(regions, p)
 	west, north, perKm, height := m.frame()
-	linesPerColumn := height/legendLineHeight - 1 // in each column of the legend
+	linesPerColumn := height/legendLineHeight - 1
 	var svg strings.Builder
 	fmt.Fprintf(&svg, `<svg xmlns="http://www.w3.org/2000/svg" class="shards" viewBox="0 0 %d %d">%s`+"\n",
 		mapWidth+20+legendWidth*((p.K+linesPerColumn-1)/linesPerColumn), height, style)

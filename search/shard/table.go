@@ -32,8 +32,9 @@ type Placed struct {
 }
 
 // NewTable returns the table for a plan. It assigns each shard to the given number of replicas, or
-// to all nodes if there are fewer. It moves as few shards as possible from the table before, which
-// may be nil. If the plan has no regions, all regions are routed by their hash.
+// to all nodes if there are fewer. It moves as few shards as possible away from their nodes in the
+// previous table, which may be nil. If the plan has no regions, all regions are routed by their
+// hash.
 func NewTable(version uint64, p *Plan, nodes []string, replicas int, previous *Table) *Table {
 	loads := slices.Repeat([]float64{1}, p.K)
 	copy(loads, p.Loads)
@@ -80,8 +81,8 @@ func (t *Table) byHash(region string) int {
 	return int(h.Sum64() % uint64(len(t.Shards)))
 }
 
-// Keys returns a key for each shard that identifies its set of regions, including the unlisted
-// ones. Shards of two tables have the same key if and only if they have the same regions.
+// Keys returns a key for each shard that identifies its set of regions, including those that are
+// routed by hash. Shards of two tables have the same key if and only if they have the same regions.
 //
 // A key describes the shard as a difference from pure hash routing. It is a hash of the number of
 // shards, the shard's index, the regions that the table adds to the shard, and the regions that it
