@@ -65,8 +65,12 @@ var ErrorMappings = []serve.ErrorMapping{
 
 // tooSlow is the response to a write that times out. It extends the shared table of log failures
 // that live.Problem uses.
-var tooSlow = live.Failure{Err: context.DeadlineExceeded, Status: http.StatusServiceUnavailable,
-	Code: "too-slow", Detail: "the write timed out while waiting for the log"}
+var tooSlow = live.Failure{
+	Err:    context.DeadlineExceeded,
+	Status: http.StatusServiceUnavailable,
+	Code:   "too-slow",
+	Detail: "the write timed out while waiting for the log",
+}
 
 // Routes returns all handlers except the page and the routes between nodes. The function places
 // looks up the region of a listing that has only coordinates. If it is nil, such a listing is

@@ -153,7 +153,8 @@ func checkText(name, text string, minBytes, maxBytes int) error {
 		return fmt.Errorf("%s: %q is not valid UTF-8", name, text)
 	}
 	for i, r := range text {
-		if unicode.IsControl(r) && !(name == "body" && strings.ContainsRune("\n\r\t", r)) {
+		allowed := name == "body" && strings.ContainsRune("\n\r\t", r)
+		if unicode.IsControl(r) && !allowed {
 			return fmt.Errorf("%s: contains a control character (%U) at byte %d", name, r, i)
 		}
 	}

@@ -30,9 +30,14 @@ const (
 )
 
 var (
-	sorts = map[string]segment.Sort{"": segment.Relevance, "relevance": segment.Relevance,
-		"newest":   segment.Newest,
-		"cheapest": segment.Cheapest, "dearest": segment.MostExpensive, "nearest": segment.Nearest}
+	sorts = map[string]segment.Sort{
+		"":          segment.Relevance,
+		"relevance": segment.Relevance,
+		"newest":    segment.Newest,
+		"cheapest":  segment.Cheapest,
+		"dearest":   segment.MostExpensive,
+		"nearest":   segment.Nearest,
+	}
 	modes = map[string]text.Mode{"": text.Parts, "parts": text.Parts, "words": text.Whole}
 )
 
@@ -168,10 +173,12 @@ func (s *searchParams) toQuery() (q node.Search, err error) {
 		s.Limit = defaultItems
 	}
 	facets := slices.Compact(slices.Sorted(slices.Values(s.Facet))) // a duplicate would be counted twice
-	return node.Search{Q: s.Q, Match: mode, Filter: s.Filter, Regions: s.Region, Near: near,
-		Facets: facets, Sort: order, Limit: s.Limit,
-		Cursor: s.Cursor, Count: s.Count, Highlight: s.Highlight, Explain: s.Explain,
-		RequireComplete: s.RequireComplete, MinPosition: s.MinPosition}, nil
+	return node.Search{
+		Q: s.Q, Match: mode, Filter: s.Filter, Regions: s.Region, Near: near,
+		Facets: facets, Sort: order, Limit: s.Limit, Cursor: s.Cursor,
+		Count: s.Count, Highlight: s.Highlight, Explain: s.Explain,
+		RequireComplete: s.RequireComplete, MinPosition: s.MinPosition,
+	}, nil
 }
 
 // isInvalidFacet reports whether an attribute cannot be used as a facet.
@@ -255,7 +262,7 @@ func (h *handlers) search(w http.ResponseWriter, r *http.Request) error {
 	if err := checkFilterValues(q.Filter); err != nil {
 		return err
 	}
-	q.IgnorePrice = h.currency != "" && h.currency != "KRW"
+	q.IgnorePrice = h.currency != "" && h.currency != "KRW" // the placeholder prices are in won
 	result, err := h.engine.Search(r.Context(), q)
 	if syntaxErr, ok := errors.AsType[*query.Error](err); ok {
 		// The error does not identify its source, so parse the filter again to find out whether the
@@ -321,8 +328,8 @@ func newItem(i *node.Item) item {
 	}
 	if len(body) > 0 {
 		from := max(body[0].Start-excerptBefore, 0)
-		response.Highlights["body"] = splitHighlights(i.Document.Body, body, from,
-			min(from+excerptBytes, len(i.Document.Body)))
+		to := min(from+excerptBytes, len(i.Document.Body))
+		response.Highlights["body"] = splitHighlights(i.Document.Body, body, from, to)
 	}
 	return response
 }
@@ -381,10 +388,11 @@ func (h *handlers) suggest(w http.ResponseWriter, r *http.Request) error {
 func removeInflected(words []segment.Facet) (kept []segment.Facet) {
 	for _, w := range words {
 		inflected := text.Compile(w.Value, text.Parts)
-		if !slices.ContainsFunc(kept, func(earlier segment.Facet) bool {
+		isStem := func(earlier segment.Facet) bool {
 			return strings.HasPrefix(w.Value, earlier.Value) &&
 				inflected.Match([]byte(earlier.Value)) == text.Inflected
-		}) {
+		}
+		if !slices.ContainsFunc(kept, isStem) {
 			kept = append(kept, w)
 		}
 	}

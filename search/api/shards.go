@@ -82,11 +82,8 @@ func parseWeights(r *http.Request, extraParams ...string) (w shard.Weights, err 
 	if err != nil {
 		return w, err
 	}
-	for name, field := range map[string]*float64{
-		"documents": &w.Documents,
-		"queries":   &w.Queries,
-		"users":     &w.Users,
-	} {
+	fields := map[string]*float64{"documents": &w.Documents, "queries": &w.Queries, "users": &w.Users}
+	for name, field := range fields {
 		if text := values.Get(name); text != "" {
 			*field, err = strconv.ParseFloat(text, 64)
 			if err != nil || !(*field >= 0 && *field <= 1e9) {

@@ -109,12 +109,14 @@ func (f *File) load() error {
 			return fmt.Errorf("%w: cannot read the block at byte %d: %w", ErrDamaged, offset, err)
 		}
 		b := block{
-			binary.LittleEndian.Uint64(header[8:]), offset + headerBytes, binary.LittleEndian.Uint32(header),
+			slot:   binary.LittleEndian.Uint64(header[8:]),
+			offset: offset + headerBytes,
+			length: binary.LittleEndian.Uint32(header),
 		}
 		size := min(int64(b.length), f.bytes-b.offset) // a truncated block then fails the checksum
 		payload = slices.Grow(payload[:0], int(size))[:size]
-		if _, err := io.ReadFull(from, payload); err != nil ||
-			blockChecksum(header, payload) != binary.LittleEndian.Uint32(header[4:]) {
+		_, err := io.ReadFull(from, payload)
+		if err != nil || blockChecksum(header, payload) != binary.LittleEndian.Uint32(header[4:]) {
 			return fmt.Errorf("%w: invalid block at byte %d", ErrDamaged, offset)
 		}
 		f.blocks = append(f.blocks, b)
@@ -242,5 +244,5 @@ func writeFile(to *os.File, slot uint64, read Reader) error {
 			return err
 		}
 	}
-	return flushBlock(slot)
+	return flushBlock(slot) // the empty block that marks the end
 }

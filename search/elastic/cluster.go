@@ -49,7 +49,8 @@ func connect(config Config) (*cluster, string, error) {
 		return nil, "", errInvalidAddress
 	}
 	index := strings.TrimPrefix(u.Path, "/")
-	scheme := map[string]string{"": "http", "tls=false": "http", "tls=true": "https"}[u.RawQuery]
+	schemeByQuery := map[string]string{"": "http", "tls=false": "http", "tls=true": "https"}
+	scheme := schemeByQuery[u.RawQuery]
 	if u.Scheme != "elasticsearch" || u.Host == "" || scheme == "" || !indexName.MatchString(index) {
 		return nil, "", errInvalidAddress
 	}

@@ -144,7 +144,7 @@ func (c *cluster) copySettings(ctx context.Context, old *indexInfo, configuredNa
 	}
 	var actions []action
 	for _, id := range []string{regionsID, synonymsID} {
-		stored, err := c.get(ctx, old.name, id, true)
+		stored, err := c.get(ctx, old.name, id, withSource)
 		if err != nil {
 			return err
 		}
@@ -158,7 +158,7 @@ func (c *cluster) copySettings(ctx context.Context, old *indexInfo, configuredNa
 
 // readVersion1Regions reads the regions from the second index that mapping version 1 used.
 func (c *cluster) readVersion1Regions(ctx context.Context, name string) ([]shard.Region, error) {
-	stored, err := c.get(ctx, name+"-regions", "table", true)
+	stored, err := c.get(ctx, name+"-regions", "table", withSource)
 	if isIndexMissing(err) {
 		return nil, nil
 	}

@@ -17,6 +17,12 @@ const (
 	synonymsID = "\x1fsynonyms"
 )
 
+// These are values for the sourceFilter of cluster.get.
+const (
+	withSource    = true
+	withoutSource = false
+)
+
 // isListing returns a query that matches all listings, but not the documents that store settings.
 func isListing() object { return object{"exists": object{"field": "id"}} }
 
@@ -43,14 +49,14 @@ func storeSetting[T any](id string, value T) action {
 func loadSetting[T any](
 	ctx context.Context, c *cluster, index, id string, cached setting[T],
 ) (setting[T], error) {
-	stored, err := c.get(ctx, index, id, false)
+	stored, err := c.get(ctx, index, id, withoutSource)
 	if err != nil || !stored.Found {
 		return setting[T]{}, err
 	}
 	if stored.SeqNo+1 == cached.version {
 		return cached, nil
 	}
-	stored, err = c.get(ctx, index, id, true)
+	stored, err = c.get(ctx, index, id, withSource)
 	if err != nil {
 		return setting[T]{}, err
 	}
@@ -58,7 +64,7 @@ func loadSetting[T any](
 	if err := json.Unmarshal(stored.Source, &s); err != nil {
 		return setting[T]{}, fmt.Errorf("decode the document %q: %w", id, err)
 	}
-	return setting[T]{s.Setting.Value, stored.SeqNo + 1}, nil
+	return setting[T]{value: s.Setting.Value, version: stored.SeqNo + 1}, nil
 }
 
 // Regions returns the regions as of the last sync.

@@ -66,7 +66,7 @@ func translateQuery(q interpret.Query, words vocabulary, ranked bool) (object, e
 		return nil, segment.ErrTooExpensive
 	}
 	clause := t.translateNode(root, ranked)
-	if t.clauses > maxClauses {
+	if t.clauses > maxClauses { // fall back to a less exact score, which needs fewer clauses
 		clause = t.translateNode(root, false)
 	}
 	if q.Scoring.Now != 0 {

@@ -53,8 +53,8 @@ func (s *Service) Follow(ctx context.Context, engine Engine, log *slog.Logger) {
 			moved, err = f.relocate(ctx)
 		}
 		if moved > 0 {
-			log.Info("listings reassigned to regions after a border change", "documents", moved,
-				"version", f.version)
+			log.Info("listings reassigned to regions after a border change",
+				"documents", moved, "version", f.version)
 		}
 		if err == nil {
 			failures = 0
@@ -63,8 +63,8 @@ func (s *Service) Follow(ctx context.Context, engine Engine, log *slog.Logger) {
 		}
 		delay := wait.Backoff{Min: firstRetryDelay, Max: pollEvery}.Delay(failures)
 		failures++
-		log.Log(ctx, logLevel(err), "cannot update the regions from geo", "error", err, "again_in",
-			delay.String())
+		log.Log(ctx, logLevel(err), "cannot update the regions from geo",
+			"error", err, "again_in", delay.String())
 		wait.Sleep(ctx, delay)
 	}
 }
@@ -98,7 +98,8 @@ func (f *follower) relocate(ctx context.Context) (moved int, err error) {
 	if f.passesLeft == 0 {
 		return 0, nil
 	}
-	if moved, err = f.engine.Relocate(ctx, f.Regions, f.passesLeft < relocatePasses); err == nil {
+	allLocalShards := f.passesLeft < relocatePasses // only after the first pass
+	if moved, err = f.engine.Relocate(ctx, f.Regions, allLocalShards); err == nil {
 		f.passesLeft--
 	}
 	return moved, err

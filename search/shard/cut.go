@@ -74,7 +74,12 @@ func (g *regionGraph) refine(start []int32, k int) []int32 {
 // region also needs that region's neighbors, even if they are more than queryKm away.
 func (g *regionGraph) finestLevel(k int) *level {
 	n := len(g.regions)
-	l := &level{make([]float64, n), g.edges, make([][]int32, n), make([]float64, n)}
+	l := &level{
+		loads:       make([]float64, n),
+		edges:       g.edges,
+		neededBy:    make([][]int32, n),
+		queryShares: make([]float64, n),
+	}
 	for i := range n {
 		l.loads[i] = g.loads[i] * float64(k)
 		l.neededBy[i] = slices.Concat(g.near[i], g.edges[i])
@@ -108,9 +113,9 @@ func (l *level) matchPieces(k int) ([]int32, int) {
 				}
 			}
 			if a < int(b) {
-				pairs = append(pairs, pair{
-					sharedQueries / ((l.loads[a] + 1e-3) * (l.loads[b] + 1e-3)), int32(a), b,
-				})
+				// The small constant avoids a division by zero for pieces without load.
+				affinity := sharedQueries / ((l.loads[a] + 1e-3) * (l.loads[b] + 1e-3))
+				pairs = append(pairs, pair{affinity: affinity, a: int32(a), b: b})
 			}
 		}
 	}
@@ -120,7 +125,9 @@ func (l *level) matchPieces(k int) ([]int32, int) {
 	groups, paired := newUnionFind(len(l.edges)), make([]bool, len(l.edges))
 	for _, attachSingles := range []bool{false, true} {
 		for _, x := range pairs {
-			if groups.count > k && (!paired[x.a] && !paired[x.b] || attachSingles && paired[x.a] != paired[x.b]) {
+			bothSingle := !paired[x.a] && !paired[x.b]
+			oneSingle := paired[x.a] != paired[x.b]
+			if groups.count > k && (bothSingle || attachSingles && oneSingle) {
 				groups.union(x.a, x.b)
 				paired[x.a], paired[x.b] = true, true
 			}
@@ -131,7 +138,12 @@ func (l *level) matchPieces(k int) ([]int32, int) {
 
 // coarsen returns the next level, which has n pieces. parent maps each piece of l to one of them.
 func (l *level) coarsen(parent []int32, n int) *level {
-	coarse := &level{make([]float64, n), make([][]int32, n), make([][]int32, n), l.queryShares}
+	coarse := &level{
+		loads:       make([]float64, n),
+		edges:       make([][]int32, n),
+		neededBy:    make([][]int32, n),
+		queryShares: l.queryShares,
+	}
 	for i, group := range parent {
 		coarse.loads[group] += l.loads[i]
 		coarse.neededBy[group] = append(coarse.neededBy[group], l.neededBy[i]...)
@@ -164,9 +176,12 @@ type annealer struct {
 }
 
 func newAnnealer(g *regionGraph, l *level, shard []int32, k int) *annealer {
-	a := &annealer{level: l, graph: g, k: k, shard: shard, loads: make([]float64, k),
+	a := &annealer{
+		level: l, graph: g, k: k, shard: shard,
+		loads: make([]float64, k),
 		needs: make([]uint16, len(g.regions)*k),
-		seen:  make([]int32, len(shard))}
+		seen:  make([]int32, len(shard)),
+	}
 	for piece, s := range shard {
 		a.loads[s] += l.loads[piece]
 		for _, region := range l.neededBy[piece] {

@@ -118,8 +118,8 @@ func (g *regionGraph) gabrielNeighbors() [][]int32 {
 		for at, e := range candidates {
 			nearestKm2 := min(candidates[0].km2, nearest[e.to][0].km2)
 			between := func(o edge) bool { return o.km2+g.points[o.to].km2(&g.points[e.to]) < e.km2 }
-			if e.km2 <= max(seaKm*seaKm, seaFactor*seaFactor*nearestKm2) &&
-				!slices.ContainsFunc(candidates[:at], between) {
+			acrossSea := e.km2 > max(seaKm*seaKm, seaFactor*seaFactor*nearestKm2)
+			if !acrossSea && !slices.ContainsFunc(candidates[:at], between) {
 				neighbors[i], neighbors[e.to] = append(neighbors[i], e.to), append(neighbors[e.to], int32(i))
 			}
 		}

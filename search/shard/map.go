@@ -59,8 +59,9 @@ func (m *planMap) voronoiCell(i int) []planePoint {
 	// because the projection distorts distances.
 	for j := range m.within(i, 2.1*maxCellKm) {
 		o := m.centers[j]
-		polygon = clip(polygon, planePoint{(center.x + o.x) / 2, (center.y + o.y) / 2},
-			planePoint{o.x - center.x, o.y - center.y})
+		midpoint := planePoint{(center.x + o.x) / 2, (center.y + o.y) / 2}
+		towardOther := planePoint{o.x - center.x, o.y - center.y}
+		polygon = clip(polygon, midpoint, towardOther)
 	}
 	return polygon
 }
@@ -109,7 +110,10 @@ func GeoJSON(regions []Region, p *Plan) []byte {
 			properties["shard"] = m.shard[i]
 		}
 		features = append(features, feature{
-			"Feature", r.ID, geometry{"Polygon", [][][2]float64{ring}}, properties,
+			Type:       "Feature",
+			ID:         r.ID,
+			Geometry:   geometry{Type: "Polygon", Coordinates: [][][2]float64{ring}},
+			Properties: properties,
 		})
 	}
 	return mustMarshal(map[string]any{"type": "FeatureCollection", "features": features})

@@ -20,7 +20,11 @@ type placement struct {
 // shard stays on the nodes that hold it in the previous table, unless that leaves the nodes
 // unbalanced.
 func placeShards(loads []float64, nodes []string, replicas int, previous *Table) []Placed {
-	p := &placement{loads, make([][]int, len(loads)), make([]float64, len(nodes))}
+	p := &placement{
+		loads:     loads,
+		replicas:  make([][]int, len(loads)),
+		nodeLoads: make([]float64, len(nodes)),
+	}
 	replicas = min(replicas, len(nodes))
 	byLoad := make([]int, len(loads)) // heaviest first
 	for i := range byLoad {

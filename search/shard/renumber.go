@@ -90,8 +90,8 @@ func maxAssignment(values [][]float64) []int32 {
 				if done[col] {
 					continue
 				}
-				if reduced := -values[row[at]][col] - rowPrice[row[at]] -
-					colPrice[col]; reduced < slack[col] {
+				reduced := -values[row[at]][col] - rowPrice[row[at]] - colPrice[col]
+				if reduced < slack[col] {
 					slack[col], previous[col] = reduced, at
 				}
 				if nearest < 0 || slack[col] < slack[nearest] {

@@ -41,7 +41,11 @@ type spatialIndex struct {
 }
 
 func newSpatialIndex(regions []Region) *spatialIndex {
-	p := &spatialIndex{make([]point, len(regions)), make([]int32, len(regions)), make([]int, len(regions))}
+	p := &spatialIndex{
+		points:       make([]point, len(regions)),
+		southToNorth: make([]int32, len(regions)),
+		rank:         make([]int, len(regions)),
+	}
 	for i := range regions {
 		p.points[i], p.southToNorth[i] = regions[i].point(), int32(i)
 	}

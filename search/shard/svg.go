@@ -53,8 +53,7 @@ func SVG(regions []Region, p *Plan) []byte {
 		fmt.Fprintf(&svg, `<rect x="%d" y="%d" width="14" height="14" fill="%s"/>`, x, y-12, fills[s])
 		fmt.Fprintf(&svg,
 			`<text x="%d" y="%d" fill="currentColor">%d: load %.2f, regions %d, fan-out %.2f</text>`,
-			x+20, y, s, p.Loads[s],
-			len(p.Shards[s]), p.FanOut[s])
+			x+20, y, s, p.Loads[s], len(p.Shards[s]), p.FanOut[s])
 		if labelRegion >= 0 {
 			x, y := toPixels(m.centers[labelRegion])
 			fmt.Fprintf(&svg, `<text class="number" x="%d" y="%d">%d</text>`, x/10, y/10+5, s)
@@ -108,6 +107,7 @@ func (m *planMap) shardColors(k int) []string {
 					distance = min(distance, d, hueCount-d)
 				}
 			}
+			// Distance decides first, because no hue is used as often as MaxShards times.
 			if score := distance*MaxShards - used[hue]; score > bestScore {
 				best, bestScore = hue, score
 			}
