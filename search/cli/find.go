@@ -138,9 +138,9 @@ func resolveRegions(places string, regions []shard.Region) (ids []string, err er
 // printResults prints up to limit results, and requests as many pages as that needs.
 func printResults(ctx context.Context, c *terminal.Command, q *searchRequest, limit int,
 	asJSON bool, regions []shard.Region) (int, error) {
-	names := map[string]string{}
+	regionNames := map[string]string{}
 	for _, r := range regions {
-		names[r.ID] = r.Parent + " " + r.Name
+		regionNames[r.ID] = r.Parent + " " + r.Name
 	}
 	code, shown := terminal.ExitOK, 0
 	for first := true; shown < limit && (first || q.Cursor != ""); first = false {
@@ -161,7 +161,7 @@ func printResults(ctx context.Context, c *terminal.Command, q *searchRequest, li
 			fmt.Fprintln(c.Stderr, "search: no exact matches; showing results for similar words")
 		}
 		for _, result := range response.Items {
-			if err := printResult(c, result, asJSON, names, response.Currency); err != nil {
+			if err := printResult(c, result, asJSON, regionNames, response.Currency); err != nil {
 				return terminal.ExitFailed, err
 			}
 		}
@@ -202,47 +202,47 @@ func formatPrice(price int64, currency *api.Currency) string {
 }
 
 // printResult prints a result as JSON, or as a line with its score, price, title and region.
-func printResult(c *terminal.Command, raw json.RawMessage, asJSON bool, names map[string]string,
+func printResult(c *terminal.Command, raw json.RawMessage, asJSON bool, regionNames map[string]string,
 	currency *api.Currency) error {
 	if asJSON {
 		_, err := fmt.Fprintf(c.Stdout, "%s\n", raw)
 		return err
 	}
-	var i item
-	if err := json.Unmarshal(raw, &i); err != nil {
+	var result item
+	if err := json.Unmarshal(raw, &result); err != nil {
 		return fmt.Errorf("cannot decode the response: %w", err)
 	}
 	score, price, title := "", "-", ""
-	details := cmp.Or(names[i.Document.Region], i.Document.Region)
-	if i.Score > 0 { // other sort orders have no score
-		score = fmt.Sprintf("%6.2f ", i.Score)
+	details := cmp.Or(regionNames[result.Document.Region], result.Document.Region)
+	if result.Score > 0 { // other sort orders have no score
+		score = fmt.Sprintf("%6.2f ", result.Score)
 	}
-	if i.Document.Price != nil {
-		price = formatPrice(*i.Document.Price, currency)
+	if result.Document.Price != nil {
+		price = formatPrice(*result.Document.Price, currency)
 	}
 	if currency != nil {
 		price = fmt.Sprintf("%16s", price)
 	}
-	for n, piece := range i.Highlights.Title {
+	for n, piece := range result.Highlights.Title {
 		piece = terminal.EscapeControls(piece, "")
 		if n%2 == 1 {
 			piece = c.Paint(terminal.Bold, piece)
 		}
 		title += piece
 	}
-	if i.Km != nil {
-		details += fmt.Sprintf(", %.1f km", *i.Km)
+	if result.Km != nil {
+		details += fmt.Sprintf(", %.1f km", *result.Km)
 	}
-	if len(i.Lacks) > 0 {
-		details += ", without " + strings.Join(i.Lacks, " ")
-	} else if i.Guess {
+	if len(result.Lacks) > 0 {
+		details += ", without " + strings.Join(result.Lacks, " ")
+	} else if result.Guess {
 		details += ", similar result"
 	}
-	if i.MoreBySeller > 0 {
-		details += fmt.Sprintf(", %s more by this seller", units.Grouped(i.MoreBySeller))
+	if result.MoreBySeller > 0 {
+		details += fmt.Sprintf(", %s more by this seller", units.Grouped(result.MoreBySeller))
 	}
 	_, err := fmt.Fprintf(c.Stdout, "%s%12s  %s  %s\n", score, price,
-		cmp.Or(title, terminal.EscapeControls(i.Document.Title, "")),
+		cmp.Or(title, terminal.EscapeControls(result.Document.Title, "")),
 		c.Paint(terminal.Faint, terminal.EscapeControls(details, "")))
 	return err
 }

@@ -22,9 +22,9 @@ const maxRegions = 20_000 // the server's limit
 // pipe.
 func generate(ctx context.Context, c *terminal.Command, args []string) (int, error) {
 	flags := flag.NewFlagSet("generate", flag.ContinueOnError)
-	n := flags.Int("n", 200_000, "`number` of listings to generate; 0 means no limit")
+	listingCount := flags.Int("n", 200_000, "`number` of listings to generate; 0 means no limit")
 	seed := flags.Uint64("seed", 1, "random `seed`; the same seed generates the same data")
-	count := flags.Int("regions", demo.RegionsUsual, "`number` of regions in the sample country")
+	regionCount := flags.Int("regions", demo.RegionsUsual, "`number` of regions in the sample country")
 	kind := flags.String("what", "listings", "`kind` of data to generate: listings or regions")
 	rest, err := c.Parse(flags, args)
 	switch {
@@ -32,23 +32,23 @@ func generate(ctx context.Context, c *terminal.Command, args []string) (int, err
 		return terminal.ExitFailed, err
 	case len(rest) > 0:
 		return terminal.ExitFailed, fmt.Errorf("unexpected argument %q: generate accepts only flags", rest[0])
-	case *n < 0:
-		return terminal.ExitFailed, fmt.Errorf("-n must not be negative, got %d", *n)
-	case *count < 1 || *count > maxRegions:
+	case *listingCount < 0:
+		return terminal.ExitFailed, fmt.Errorf("-n must not be negative, got %d", *listingCount)
+	case *regionCount < 1 || *regionCount > maxRegions:
 		return terminal.ExitFailed, fmt.Errorf("-regions must be between 1 and %d, got %d",
-			maxRegions, *count)
+			maxRegions, *regionCount)
 	case *kind != "listings" && *kind != "regions":
 		return terminal.ExitFailed, fmt.Errorf("-what must be listings or regions, got %q", *kind)
 	}
 	signal.Ignore(syscall.SIGPIPE) // a closed pipe then makes the write fail with EPIPE
 	out := bufio.NewWriterSize(c.Stdout, 1<<16)
-	regions, lines := demo.Regions(*seed, *count), json.NewEncoder(out)
+	regions, lines := demo.Regions(*seed, *regionCount), json.NewEncoder(out)
 	lines.SetEscapeHTML(false)
 	if *kind == "regions" {
 		err = lines.Encode(map[string][]shard.Region{"items": regions})
 	} else {
 		next := demo.Listings(*seed, regions)
-		for i := 0; (i < *n || *n == 0) && err == nil && ctx.Err() == nil; i++ {
+		for i := 0; (i < *listingCount || *listingCount == 0) && err == nil && ctx.Err() == nil; i++ {
 			d := next()
 			err = lines.Encode(api.DocumentOf(&d))
 		}

@@ -42,8 +42,8 @@ type loader struct {
 
 // batch is the body of one bulk request.
 type batch struct {
-	text    []byte
-	numbers []int64 // the line number of each listing in its file
+	text        []byte
+	lineNumbers []int64 // the line number of each listing in its file
 }
 
 // addFlags defines a flag for each import option.
@@ -217,9 +217,9 @@ func (l *loader) sendListings(ctx context.Context, name string, text *bufio.Read
 			causes.Add(convert.Cause{Reason: serve.Detail(line.Err), Count: 1, Lines: []int64{line.Number}})
 		default:
 			b.text = append(append(b.text, l.options.ResolveDate(line.JSON)...), '\n')
-			b.numbers = append(b.numbers, line.Number)
+			b.lineNumbers = append(b.lineNumbers, line.Number)
 		}
-		if len(b.numbers) > 0 && (ended || len(b.numbers) == batchLines || len(b.text) >= batchBytes) {
+		if len(b.lineNumbers) > 0 && (ended || len(b.lineNumbers) == batchLines || len(b.text) >= batchBytes) {
 			if err := lines.CheckEncoding(); err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
@@ -294,7 +294,7 @@ func (l *loader) sendBatch(ctx context.Context, b *batch, causes *convert.Causes
 	for _, c := range response.Causes {
 		for i, line := range c.Lines {
 			// Convert the line number in the batch to the line number in the file.
-			c.Lines[i] = b.numbers[min(max(line, 1), int64(len(b.numbers)))-1]
+			c.Lines[i] = b.lineNumbers[min(max(line, 1), int64(len(b.lineNumbers)))-1]
 		}
 		causes.Add(c)
 	}

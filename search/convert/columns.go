@@ -20,7 +20,7 @@ const (
 // normalizeName returns. The names in shop apply only to a table in which the common names leave
 // the title or region unassigned. Other tables loaded before those names were added, and must keep
 // their IDs and fields.
-var attributes = []struct{ name, common, shop string }{
+var attributes = []struct{ name, commonNames, shopNames string }{
 	{"id", "id 번호 상품번호 상품코드 no code", "productid itemid itemnumber listingid"},
 	{"title", "title 제목 상품명 품명 name 이름", "productname producttitle itemname itemtitle titel"},
 	{"body", "body 내용 설명 상품설명 description", "productdescription beschreibung 본문"},
@@ -73,10 +73,10 @@ func parseColumns(text string) (map[string]string, error) {
 
 // layout assigns the columns of a table to attributes.
 type layout struct {
-	header     []string
-	attributes []string // of each column, or "" if it is unassigned
-	shop       bool     // the names that shops use were recognized too
-	fields     []string // the names of the columns that became fields by default
+	header        []string
+	attributes    []string // of each column, or "" if it is unassigned
+	usesShopNames bool     // the names that shops use were recognized too
+	fields        []string // the names of the columns that became fields by default
 }
 
 // newLayout assigns every named column to an attribute or a field. It fails if the title or the
@@ -92,13 +92,13 @@ func newLayout(header []string, o *Options) (*layout, error) {
 		l.attributes[i] = o.columns[name]
 	}
 	for _, a := range attributes {
-		l.assign(a.name, a.common)
+		l.assign(a.name, a.commonNames)
 	}
 	hasRegion := l.has("region") || l.has("lon") && l.has("lat")
-	l.shop = !l.has("title") || !hasRegion
-	if l.shop {
+	l.usesShopNames = !l.has("title") || !hasRegion
+	if l.usesShopNames {
 		for _, a := range attributes {
-			l.assign(a.name, a.shop)
+			l.assign(a.name, a.shopNames)
 		}
 		if isShopify(header) {
 			l.assign("category", "type")

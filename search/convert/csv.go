@@ -69,7 +69,7 @@ func readTable(rows *csvtable.Reader, o *Options) (*Reader, error) {
 
 // convert returns line with the record for a row. The values in typed replace the text of their
 // attributes.
-func (r *rowConverter) convert(line Line, cells []string, typed map[string]any) (Line, error) {
+func (r *rowConverter) convert(line Line, cells []string, jsonValues map[string]any) (Line, error) {
 	record := map[string]any{}
 	if !r.layout.has("id") {
 		record["id"] = hashID(cells...)
@@ -82,7 +82,7 @@ func (r *rowConverter) convert(line Line, cells []string, typed map[string]any) 
 		r.shopify.completeRow(cells, record)
 	}
 	line.Err = cmp.Or(line.Err, r.addCells(record, cells))
-	maps.Copy(record, typed)
+	maps.Copy(record, jsonValues)
 	r.summary.hasPrice = r.summary.hasPrice || record["price"] != nil
 
 	r.json.Reset()
@@ -118,7 +118,7 @@ var (
 // addCells adds a row's cells to record, and undoes what spreadsheets do to them. It returns an
 // error for the first cell that a spreadsheet has damaged, and still adds the other cells.
 func (r *rowConverter) addCells(record map[string]any, cells []string) error {
-	var first error
+	var firstErr error
 	fields := map[string]string{}
 	for i, attribute := range r.layout.attributes {
 		cell := strings.TrimSpace(cells[i])
@@ -128,10 +128,10 @@ func (r *rowConverter) addCells(record map[string]any, cells []string) error {
 		switch {
 		case cell == "" || attribute == "" || attribute == ignored:
 		case slices.Contains(formulaErrors, cell):
-			first = cmp.Or(first, fmt.Errorf("%s: %q is a spreadsheet formula error; correct it, "+
+			firstErr = cmp.Or(firstErr, fmt.Errorf("%s: %q is a spreadsheet formula error; correct it, "+
 				"or skip the column with %signore=%s", attribute, cell, r.prefix, r.layout.header[i]))
 		case attribute == "id" && roundedPattern.MatchString(cell):
-			first = cmp.Or(first, fmt.Errorf("id: %.100q was rounded by a spreadsheet; "+
+			firstErr = cmp.Or(firstErr, fmt.Errorf("id: %.100q was rounded by a spreadsheet; "+
 				"format the column as text and export it again", cell))
 		case attribute == "id" && pointZeroPattern.MatchString(cell):
 			record["id"] = strings.TrimSuffix(cell, ".0")
@@ -146,7 +146,7 @@ func (r *rowConverter) addCells(record map[string]any, cells []string) error {
 	if len(fields) > 0 {
 		record["fields"] = fields
 	}
-	return first
+	return firstErr
 }
 
 var (

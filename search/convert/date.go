@@ -74,9 +74,9 @@ func (o *Options) parseTime(text string) (time.Time, error) {
 	}
 
 	hour, minute, second := atoi(parts[5]), atoi(parts[6]), atoi(parts[7])
-	if half := parts[4] + parts[8]; half != "" && hour >= 1 && hour <= 12 {
+	if amOrPM := parts[4] + parts[8]; amOrPM != "" && hour >= 1 && hour <= 12 {
 		hour %= 12
-		if half == "PM" {
+		if amOrPM == "PM" {
 			hour += 12
 		}
 	}

@@ -96,13 +96,13 @@ func (a *arrayReader) next() (Line, error) {
 		return Line{}, a.checkEnd()
 	}
 	a.json = a.json[:0]
-	start, open := int64(0), nesting{}
+	startLine, open := int64(0), nesting{}
 	for {
 		c, err := a.text.ReadByte()
 		if err == io.EOF {
 			return Line{}, fmt.Errorf(
 				"line %d: the JSON that starts here is not closed; the file may be truncated",
-				cmp.Or(start, a.line))
+				cmp.Or(startLine, a.line))
 		} else if err != nil {
 			return Line{}, err
 		}
@@ -111,7 +111,7 @@ func (a *arrayReader) next() (Line, error) {
 		}
 		// Collapse white space outside of strings to single spaces.
 		if space := c == ' ' || c == '\t' || c == '\r' || c == '\n'; !space {
-			start = cmp.Or(start, a.line)
+			startLine = cmp.Or(startLine, a.line)
 		} else if !open.inString {
 			c = ' '
 			if len(a.json) == 0 || a.json[len(a.json)-1] == c {
@@ -122,7 +122,7 @@ func (a *arrayReader) next() (Line, error) {
 		}
 		if open == (nesting{}) && (c == ',' || c == ']') {
 			a.ended = c == ']'
-			return a.element(start)
+			return a.element(startLine)
 		}
 		open.step(c)
 		if len(a.json) <= MaxLineBytes+1 { // allows for a trailing space
@@ -154,7 +154,7 @@ func (n *nesting) step(c byte) {
 }
 
 // element returns the element that has been read, which starts on the given line.
-func (a *arrayReader) element(start int64) (Line, error) {
+func (a *arrayReader) element(startLine int64) (Line, error) {
 	text := bytes.TrimSpace(a.json)
 	if len(text) == 0 && a.ended && !a.hasElement {
 		return Line{}, a.checkEnd()
@@ -162,11 +162,11 @@ func (a *arrayReader) element(start int64) (Line, error) {
 	a.hasElement = true
 	switch {
 	case len(text) == 0:
-		return Line{Number: start, Err: errors.New("the array has an extra comma")}, nil
+		return Line{Number: startLine, Err: errors.New("the array has an extra comma")}, nil
 	case len(text) > MaxLineBytes:
-		return Line{Number: start, Err: errLineTooLong}, nil
+		return Line{Number: startLine, Err: errLineTooLong}, nil
 	}
-	return Line{Number: start, JSON: text}, nil
+	return Line{Number: startLine, JSON: text}, nil
 }
 
 // checkEnd returns io.EOF if only white space follows the array, and an error otherwise.

@@ -44,16 +44,16 @@ func (r *objectReader) next() (Line, error) {
 		return line, nil
 	}
 
-	cells, typed := make([]string, len(header)), map[string]any{}
+	cells, jsonValues := make([]string, len(header)), map[string]any{}
 	for i, attribute := range r.rows.layout.attributes {
 		value := values[header[i]]
 		json.Unmarshal(value, (*Field)(&cells[i])) // a missing value leaves the cell empty
 		if cells[i] != "" && value[0] != '"' && slices.Contains(attributeKeys, attribute) {
-			typed[attribute] = value
+			jsonValues[attribute] = value
 		}
 	}
-	r.summary.hasNumericPrice = r.summary.hasNumericPrice || typed["price"] != nil
-	return r.rows.convert(line, cells, typed)
+	r.summary.hasNumericPrice = r.summary.hasNumericPrice || jsonValues["price"] != nil
+	return r.rows.convert(line, cells, jsonValues)
 }
 
 // needsMapping reports whether an object has a key that the API does not have or that the option
@@ -63,11 +63,11 @@ func (r *objectReader) needsMapping(keys []string) bool {
 	needsID := !slices.Contains(keys, "id") && r.options.region != ""
 	needed := false
 	for _, key := range keys {
-		isNamed := r.options.columns[key] != ""
-		if !isNamed && slices.Contains(apiKeys, key) {
+		isMapped := r.options.columns[key] != ""
+		if !isMapped && slices.Contains(apiKeys, key) {
 			return false
 		}
-		needed = needed || needsID || isNamed || !slices.Contains(attributeKeys, key)
+		needed = needed || needsID || isMapped || !slices.Contains(attributeKeys, key)
 	}
 	return needed
 }

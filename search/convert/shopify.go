@@ -88,7 +88,7 @@ func (s *shopify) completeRow(cells []string, record map[string]any) {
 		s.product = slices.Clone(cells)
 	}
 	handle := strings.TrimSpace(cells[s.handle])
-	if !s.layout.shop || handle == "" || cells[s.title] == "" {
+	if !s.layout.usesShopNames || handle == "" || cells[s.title] == "" {
 		return
 	}
 

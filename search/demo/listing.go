@@ -40,7 +40,7 @@ type generator struct {
 	commonWords
 	conditionWords [][]string // the words for each element of conditions
 	text           []byte
-	words          int
+	wordCount      int
 }
 
 func newGenerator(rng *rand.Rand) *generator {
@@ -67,8 +67,8 @@ func (g *generator) chance(p int) bool { return g.rng.IntN(100) < p }
 func (g *generator) zipf(n int) int {
 	for doublings := bits.Len(uint(n)); ; {
 		// Choose a power of two uniformly, and then a number between it and the next.
-		half := 1 << g.rng.IntN(doublings)
-		if i := half + g.rng.IntN(half) - 1; i < n {
+		powerOfTwo := 1 << g.rng.IntN(doublings)
+		if i := powerOfTwo + g.rng.IntN(powerOfTwo) - 1; i < n {
 			return i
 		}
 	}
@@ -79,11 +79,11 @@ func (g *generator) pick(words []string) string { return words[g.zipf(len(words)
 
 // addWord appends a word to the text, unless that already has maxTitleWords.
 func (g *generator) addWord(word string) {
-	if g.words == maxTitleWords {
+	if g.wordCount == maxTitleWords {
 		return
 	}
-	g.words++
-	if g.words > 1 {
+	g.wordCount++
+	if g.wordCount > 1 {
 		g.text = append(g.text, ' ')
 	}
 	g.text = append(g.text, word...)
@@ -116,7 +116,7 @@ func (g *generator) randomItem(cat *categoryWords) (it item) {
 
 // title returns a title of three to nine words.
 func (g *generator) title(cat *categoryWords, it *item) string {
-	g.text, g.words = g.text[:0], 0
+	g.text, g.wordCount = g.text[:0], 0
 	if g.chance(10) {
 		g.addWord(g.pick(g.openings))
 	}
@@ -143,7 +143,7 @@ func (g *generator) title(cat *categoryWords, it *item) string {
 	if g.chance(2) {
 		g.addWord(g.pick(g.emojis))
 	}
-	for g.words < minTitleWords {
+	for g.wordCount < minTitleWords {
 		g.addWord(g.pick(g.extras))
 	}
 	return string(g.text)

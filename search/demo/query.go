@@ -56,7 +56,7 @@ func Queries(seed uint64, regions []shard.Region) func() Query {
 
 func (g *generator) queryText(style InputStyle) string {
 	cat := &g.categories[drawIndex(g.rng, g.shares)]
-	g.text, g.words = g.text[:0], 0
+	g.text, g.wordCount = g.text[:0], 0
 	product, brand, _ := strings.Cut(g.pick(cat.products), "/")
 	if g.chance(25) {
 		g.addWord(cmp.Or(brand, g.pick(cat.brands)))
@@ -81,7 +81,7 @@ func (g *generator) queryText(style InputStyle) string {
 		product = g.typo(product)
 	}
 	g.addWord(product)
-	if g.words < 3 && g.chance(10) {
+	if g.wordCount < 3 && g.chance(10) {
 		g.addWord(g.pick(g.colors))
 	}
 	return string(g.text)

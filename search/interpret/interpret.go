@@ -149,14 +149,14 @@ func NextPage[P any](
 	}
 
 	// The cursor is in the guesses, but totals and facets must describe the matches.
-	all := q
-	all.Text, all.Limit = q.All, 1
-	all.FromStart, all.CountOnly = true, true
-	if err := all.parse(); err != nil {
+	matches := q
+	matches.Text, matches.Limit = q.All, 1
+	matches.FromStart, matches.CountOnly = true, true
+	if err := matches.parse(); err != nil {
 		return nil, err
 	}
-	all.Scoring = index.Words.Scoring(all.Parsed)
-	counted, err := run(all)
+	matches.Scoring = index.Words.Scoring(matches.Parsed)
+	counted, err := run(matches)
 	result.Total, result.Facets = counted.Total, counted.Facets
 	return []Result[P]{result}, err
 }
@@ -190,11 +190,11 @@ func (q Query) forGuesses(g Guesses) Query {
 func widen[P any](
 	index Index, typed Query, run func(Query) (Result[P], error),
 ) ([]Result[P], error) {
-	wanted := 1
+	wantedHits := 1
 	if typed.Parsed.Plain() {
-		wanted = enoughHits
+		wantedHits = enoughHits
 	}
-	typed.Limit = max(typed.Limit, wanted)
+	typed.Limit = max(typed.Limit, wantedHits)
 
 	r := newRewriter(index, typed)
 	r.addEquivalents()
@@ -211,7 +211,7 @@ func widen[P any](
 
 	steps := []func(found bool) bool{r.addOtherLayout, r.addSplits, r.addSimilar, r.allowMissing}
 	for _, step := range steps {
-		if err != nil || matches.Partial || matches.Hits+guesses.Hits >= wanted {
+		if err != nil || matches.Partial || matches.Hits+guesses.Hits >= wantedHits {
 			break
 		}
 		found := matches.Hits > 0

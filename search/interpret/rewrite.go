@@ -177,9 +177,9 @@ func (r *rewriter) scoring(rewritten *query.Query) rank.Scoring {
 
 // alternativeFrequency returns the frequency at which the given number of words together weigh
 // half as much as a typed word. It solves package rank's formula for idf for the frequency.
-func alternativeFrequency(typed, documents int64, words int) int64 {
-	odds := (float64(max(documents-typed, 0)) + 0.5) / (float64(typed) + 0.5)
-	odds = math.Pow(odds, 1/float64(2*words))
+func alternativeFrequency(typedFrequency, documents int64, wordCount int) int64 {
+	odds := (float64(max(documents-typedFrequency, 0)) + 0.5) / (float64(typedFrequency) + 0.5)
+	odds = math.Pow(odds, 1/float64(2*wordCount))
 	return int64(math.Ceil(float64(documents+1)/(odds+1) - 0.5))
 }
 

@@ -51,10 +51,10 @@ type Load struct {
 
 // A writer owns a set of listings that no other writer changes.
 type writer struct {
-	name      string
-	rng       *rand.Rand
-	listing   func() segment.Document
-	documents int
+	name        string
+	rng         *rand.Rand
+	nextListing func() segment.Document
+	documents   int
 
 	batch int
 	body  string                      // the current batch, which is resent until it is acknowledged
@@ -68,7 +68,7 @@ func NewLoad(t testing.TB, seed uint64, documents int, regions []shard.Region, n
 	for i := range writers {
 		l.writers = append(l.writers,
 			&writer{name: string(rune('a' + i)), rng: rand.New(rand.NewPCG(seed, uint64(i))),
-				listing: demo.Listings(seed+uint64(i), regions), documents: documents / writers})
+				nextListing: demo.Listings(seed+uint64(i), regions), documents: documents / writers})
 	}
 	return l
 }
@@ -114,9 +114,9 @@ func (w *writer) composeBatch(m *Model, count int) {
 			fmt.Fprintf(&lines, `{"delete":%q}`+"\n", id)
 			continue
 		}
-		d := w.listing()
+		d := w.nextListing()
 		for !d.Placed {
-			d = w.listing()
+			d = w.nextListing()
 		}
 		listing := &Listing{id, d.Title + " " + markerWords[w.rng.IntN(len(markerWords))], d.Body,
 			d.Category, max(d.Price, 0), d.Region, d.Lon, d.Lat,

@@ -53,7 +53,7 @@ func (p *Process) relay(from net.Listener) {
 
 // Damage flips bits in the documents of the largest segment of a stopped process, and also in its
 // index if index is set. It returns the file, which the process removes when it notices the damage.
-func (p *Process) Damage(t testing.TB, index bool) (file string) {
+func (p *Process) Damage(t testing.TB, alsoIndex bool) (file string) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(p.Dir, "shards", "*", "*.segment"))
 	if err != nil || len(files) == 0 {
@@ -68,7 +68,7 @@ func (p *Process) Damage(t testing.TB, index bool) (file string) {
 		}
 	}
 	end := len(largest)
-	if !index {
+	if !alsoIndex {
 		// Read the length of the documents from the segment's footer.
 		end = int(binary.LittleEndian.Uint64(largest[end-12:]))
 	}
