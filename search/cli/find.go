@@ -44,7 +44,7 @@ type item struct {
 	Lacks        []string
 	Guess        bool
 	MoreBySeller int64                    `json:"more_by_seller"`
-	Highlights   struct{ Title []string } // every second fragment is a match
+	Highlights   struct{ Title []string } // the fragments at odd indexes are matches
 }
 
 // searchRequest is the body of POST /search.

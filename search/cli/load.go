@@ -23,7 +23,7 @@ import (
 )
 
 const (
-	batchBytes     = 512 << 10 // plus at most one line, which stays under the gateway's limit of 1 MiB
+	batchBytes     = 512 << 10 // a batch can have one more line, and still fits the gateway's 1 MiB
 	batchLines     = 5000
 	maxCausesShown = 20 // for each file
 )
@@ -51,7 +51,7 @@ func (l *loader) addFlags(flags *flag.FlagSet) {
 	flags.Var(&l.options.Encoding, "encoding", charset.FlagUsage)
 	for _, option := range convert.AllOptions {
 		flags.Func(option.Name, option.Help, func(value string) error {
-			if option.Name != "columns" { // the server receives JSON
+			if option.Name != "columns" { // columns are mapped here; the server receives only JSON
 				l.parameters.Set(option.Name, value)
 			}
 			return l.options.Set(option.Name, value)
@@ -144,7 +144,7 @@ func (l *loader) printSummary() int {
 func (l *loader) describeFailure(err error) error {
 	separator := "; "
 	if _, ok := errors.AsType[*charset.Error](err); ok {
-		separator = "\n" // it ends with a command
+		separator = "\n" // the message ends with a command for the user to copy
 	}
 	return fmt.Errorf("%w%s%s stored so far. It is safe to load the same files again",
 		err, separator, units.Count(l.documents, "listing"))
@@ -192,8 +192,8 @@ func (l *loader) sendRegions(ctx context.Context, name string, text *bufio.Reade
 	return l.send(ctx, http.MethodPut, "/regions", body, header, nil)
 }
 
-// sendListings sends a file in batches. It waits for each response, so that the last line for a
-// listing wins.
+// sendListings sends a file in batches. It waits for each response before it sends the next batch,
+// so that the last line wins if a listing appears several times.
 func (l *loader) sendListings(ctx context.Context, name string, text *bufio.Reader) error {
 	lines, err := convert.Open(text, &l.options)
 	if err != nil {

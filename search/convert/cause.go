@@ -13,7 +13,8 @@ const (
 
 // A Cause is a reason for which one or more lines were rejected.
 type Cause struct {
-	// Reason is the first line's reason. The reasons for the other lines may have different values.
+	// Reason is the reason for the first of these lines. The other lines have the same reason, but
+	// it may quote different values.
 	Reason string  `json:"reason"`
 	Count  int64   `json:"count"` // the number of lines
 	Lines  []int64 `json:"lines"` // the first few line numbers
@@ -27,7 +28,8 @@ type Causes struct {
 }
 
 // valuePattern matches the numbers and quoted values in a reason, which differ from line to line.
-// It does not match a quoted name at the start.
+// It does not match a quoted string at the very start of a reason, because that is the name of a
+// key.
 var valuePattern = regexp.MustCompile(` "(\\.|[^"\\])*"| '[^']+'|-?\d+(\.\d+)?`)
 
 // Add records c, and merges it with a cause whose reason differs only in its values. c.Lines may

@@ -17,9 +17,9 @@ const (
 )
 
 // attributes lists the column names that are recognized for each attribute, in the form that
-// normalizeName returns. The names in shop apply only to a table in which the common names leave
-// the title or region unassigned. Other tables loaded before those names were added, and must keep
-// their IDs and fields.
+// normalizeName returns. The shopNames come from the exports of online shops, and were added in a
+// later release. They apply only if the commonNames leave a table without a title or a region. Any
+// other table could already be loaded before that release, so it must keep the same IDs and fields.
 var attributes = []struct{ name, commonNames, shopNames string }{
 	{"id", "id 번호 상품번호 상품코드 no code", "productid itemid itemnumber listingid"},
 	{"title", "title 제목 상품명 품명 name 이름", "productname producttitle itemname itemtitle titel"},
@@ -75,7 +75,7 @@ func parseColumns(text string) (map[string]string, error) {
 type layout struct {
 	header        []string
 	attributes    []string // of each column, or "" if it is unassigned
-	usesShopNames bool     // the names that shops use were recognized too
+	usesShopNames bool     // the shopNames in attributes were also recognized
 	fields        []string // the names of the columns that became fields by default
 }
 
@@ -125,7 +125,8 @@ func (l *layout) has(attribute string) bool {
 	return slices.Contains(l.attributes, attribute)
 }
 
-// assign gives an attribute that has no column yet to the first unassigned column among names.
+// assign finds a column for an attribute, unless it already has one. It tries the given
+// space-separated column names in order, and takes the first such column that is unassigned.
 func (l *layout) assign(attribute, names string) {
 	for name := range strings.FieldsSeq(names) {
 		i := findColumn(l.header, name)
@@ -142,7 +143,9 @@ func findColumn(header []string, names ...string) int {
 	})
 }
 
-// assignFields makes a field of each remaining column that has a name. Duplicates are numbered.
+// assignFields stores each remaining named column in a field of the same name. If that field
+// already exists, it appends a number to the name. The prefix is Options.Prefix, for error
+// messages.
 func (l *layout) assignFields(prefix string) error {
 	uses := map[string]int{}
 	for _, attribute := range l.attributes {

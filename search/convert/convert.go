@@ -33,7 +33,7 @@ var errLineTooLong = fmt.Errorf("the line exceeds the limit of %d bytes", MaxLin
 
 // Reader reads listings one at a time.
 type Reader struct {
-	Summary       // of the lines so far
+	Summary       // describes the lines that were read so far
 	Table    bool // the text is CSV
 	HasDates bool // the CSV has a column for created_at
 
@@ -43,17 +43,18 @@ type Reader struct {
 
 // Line is one listing or deletion.
 type Line struct {
-	Number  int64  // of the line on which it starts, from 1
+	Number  int64  // the line of the input on which it starts, counting from 1
 	JSON    []byte // without a line break; valid until the next call of Next
 	Err     error  // why the line is invalid; JSON then has the readable part, if any
 	Skipped bool   // the row only adds an image to a Shopify product, and JSON is empty
 }
 
-// Next returns the next line, or io.EOF at the end. Any other error concerns the entire text.
+// Next returns the next line, or io.EOF at the end. Any other error means that the rest of the
+// input cannot be read. The error for a single invalid line is in Line.Err.
 func (r *Reader) Next() (Line, error) { return r.next() }
 
-// CheckEncoding fails if the encoding of the listings so far is uncertain. Call it before you store
-// listings, unless Next has returned io.EOF.
+// CheckEncoding fails if the character encoding of the input so far is uncertain. Call it before
+// you store listings, unless Next has already returned io.EOF.
 func (r *Reader) CheckEncoding() error { return r.decoder.Check() }
 
 // unsupportedFormats lists the first bytes of files that are often mistaken for CSV.
@@ -87,7 +88,7 @@ func Open(text io.Reader, o *Options) (*Reader, error) {
 	decoder := charset.NewDecoder(buffered, o.Encoding)
 	r, err := openDecoded(bufio.NewReaderSize(decoder, bufferBytes), o)
 	if err != nil {
-		return nil, cmp.Or(decoder.Check(), err) // a misread header has no known columns
+		return nil, cmp.Or(decoder.Check(), err) // a wrong encoding would explain an unknown header
 	}
 	r.decoder = decoder
 	return r, nil
@@ -106,7 +107,8 @@ func openDecoded(text *bufio.Reader, o *Options) (*Reader, error) {
 		return nil, err
 	}
 	_, err = csvtable.New(bytes.NewReader(sample))
-	if err != nil || jsonLinePattern.Match(sample) { // JSON lines whose first line is damaged
+	// The text is not a table, or it consists of JSON lines of which only the first is damaged.
+	if err != nil || jsonLinePattern.Match(sample) {
 		return readObjects(newLineReader(text).next, o), nil
 	}
 	rows, err := csvtable.New(text)
@@ -124,7 +126,8 @@ func readObjects(read func() (Line, error), o *Options) *Reader {
 }
 
 // peekFirstByte returns the first byte that is not white space, or 0 if there is none near the
-// start. It skips a bracket that does not start an array of objects, as in the title row [재고].
+// start. If that byte is a bracket that does not start an array of objects, it returns the next
+// byte instead. A CSV file can start with a title such as [재고].
 func peekFirstByte(text *bufio.Reader) byte {
 	const spaces = " \t\r\n"
 	ahead, _ := text.Peek(512)

@@ -67,8 +67,9 @@ func readTable(rows *csvtable.Reader, o *Options) (*Reader, error) {
 	return r, nil
 }
 
-// convert returns line with the record for a row. The values in typed replace the text of their
-// attributes.
+// convert builds the JSON record for a row's cells, and returns the given line with that record.
+// jsonValues has the attributes that were not strings in a JSON object. They replace the text of
+// their cells, so that a number stays a number.
 func (r *rowConverter) convert(line Line, cells []string, jsonValues map[string]any) (Line, error) {
 	record := map[string]any{}
 	if !r.layout.has("id") {
@@ -115,8 +116,9 @@ var (
 	pointZeroPattern = regexp.MustCompile(`^\d+\.0$`)
 )
 
-// addCells adds a row's cells to record, and undoes what spreadsheets do to them. It returns an
-// error for the first cell that a spreadsheet has damaged, and still adds the other cells.
+// addCells adds a row's cells to record, and removes the ".0" that some tools append to IDs. It
+// returns an error for the first cell that a spreadsheet has damaged, and still adds the other
+// cells.
 func (r *rowConverter) addCells(record map[string]any, cells []string) error {
 	var firstErr error
 	fields := map[string]string{}

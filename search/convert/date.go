@@ -18,7 +18,14 @@ var (
 	unixPattern    = regexp.MustCompile(`^\d{10}(\d{3})?$`)
 	compactPattern = regexp.MustCompile(`^(\d{4})(\d\d)(\d\d)$`)
 
-	// datePattern matches upper-case text. The date is three numbers, or two and a month's name.
+	// datePattern matches an upper-case date with an optional time. The date is three numbers, or
+	// two numbers and a month's name. The groups are:
+	//
+	//   - 1 to 3: the parts of the date
+	//   - 4: AM or PM before the time, as in Korean
+	//   - 5 to 7: the hour, minute and second
+	//   - 8: AM or PM after the time
+	//   - 9 and 10: the zone's abbreviation and its offset
 	datePattern = regexp.MustCompile(`^(?:(?:MON|TUE|WED|THU|FRI|SAT|SUN)[A-Z]*,? +)?` +
 		`(\d{1,4}|[A-Z]{3,9})(?:ST|ND|RD|TH)?[-./ ]+(\d\d?|[A-Z]{3,9})(?:ST|ND|RD|TH)?[-./, ]+` +
 		`(\d{4}|\d\d?)[-./, ]*(?:T|AT )?(AM|PM)?` +
@@ -47,11 +54,13 @@ func (o *Options) parseDate(text string) (string, error) {
 	return t.Format(time.RFC3339Nano), nil
 }
 
-// parseTime parses the formats other than RFC 3339. Its errors continue a sentence about the text.
+// parseTime parses the formats other than RFC 3339. Its error messages have no subject, because the
+// caller puts the quoted text in front of them.
 func (o *Options) parseTime(text string) (time.Time, error) {
 	if unixPattern.MatchString(text) {
 		if _, err := time.Parse("2006010215", text); err == nil && strings.HasPrefix(text, "20") {
-			return time.Time{}, errNotDate // 2026013109 is more likely a date and hour than 2034
+			// 2026013109 is probably a date and an hour, not a Unix time in 2034.
+			return time.Time{}, errNotDate
 		}
 		n, _ := strconv.ParseInt(text, 10, 64)
 		if len(text) == 10 {
@@ -87,8 +96,8 @@ func (o *Options) parseTime(text string) (time.Time, error) {
 	return t, nil
 }
 
-// orderDate assigns the three parts of a date to the year, month and day. It fails if they allow
-// more than one order and the option dates is not set.
+// orderDate assigns the three parts of a date to the year, month and day. It fails if more than one
+// order is possible and the "dates" option is not set.
 func (o *Options) orderDate(a, b, c string) (year, month, day int, err error) {
 	var order string
 	switch {
@@ -163,7 +172,8 @@ func atoi(digits string) int {
 }
 
 // ResolveDate returns a listing's JSON with its created_at in RFC 3339 format. A client calls it so
-// that dates are read in its own time zone. Anything that is invalid is left for the server to report.
+// that dates are read in the client's time zone. It returns an invalid line or date unchanged, so
+// that the server reports the error.
 func (o *Options) ResolveDate(line []byte) []byte {
 	if !bytes.Contains(line, []byte(`"created_at"`)) {
 		return line

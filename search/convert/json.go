@@ -11,8 +11,8 @@ import (
 )
 
 var (
-	// jsonLinePattern matches a line that is a JSON object. A line of a CSV cell that starts with a
-	// brace does not match, because its quotes are doubled.
+	// jsonLinePattern matches the start of a line that is a JSON object. It does not match JSON
+	// inside a multiline CSV cell, because CSV doubles the quotes there.
 	jsonLinePattern = regexp.MustCompile(`\n\{ *("[^",\r\n]|\}\r?\n)`)
 
 	// returnsPattern matches two objects with only a carriage return between them.
@@ -57,7 +57,8 @@ func (l *lineReader) next() (Line, error) {
 	return Line{}, io.EOF
 }
 
-// read returns the next line, and reports whether it exceeds the limit. The text is then incomplete.
+// read returns the next line, and reports whether it exceeds MaxLineBytes. If it does, the returned
+// text is incomplete.
 func (l *lineReader) read() (text []byte, tooLong bool, err error) {
 	text, err = l.text.ReadSlice(l.delimiter)
 	if err == bufio.ErrBufferFull {
@@ -118,7 +119,7 @@ func (a *arrayReader) next() (Line, error) {
 				continue
 			}
 		} else if c == '\n' || c == '\r' {
-			c = '\t' // keeps the element on one line, and is also invalid in a string
+			c = '\t' // a tab is just as invalid in a string, but keeps the element on one line
 		}
 		if open == (nesting{}) && (c == ',' || c == ']') {
 			a.ended = c == ']'

@@ -12,10 +12,12 @@ import (
 // attributeKeys are the keys of a Record that can be filled from a column.
 var attributeKeys = strings.Fields("id title body category price region lon lat created_at")
 
-// apiKeys are the other keys of a Record. They show that an object was written for the API.
+// apiKeys are the remaining keys of a Record. An object with one of them was written for the API,
+// and not exported from another system.
 var apiKeys = strings.Fields("delete fields region_derived")
 
-// objectReader converts JSON objects like the rows of a table, with their keys as the columns.
+// objectReader converts JSON objects in the same way as the rows of a table. An object's keys are
+// its column names.
 type objectReader struct {
 	read    func() (Line, error)
 	options *Options
@@ -33,7 +35,8 @@ func (r *objectReader) next() (Line, error) {
 	}
 	var values map[string]json.RawMessage
 	line.Err = serve.Unmarshal(line.JSON, &values)
-	// A key that the option columns names is an empty cell in an object that omits it.
+	// The header also includes the keys that the "columns" option maps. If the object lacks one,
+	// the cell is empty.
 	header := slices.AppendSeq(slices.Collect(maps.Keys(values)), maps.Keys(r.options.columns))
 	slices.Sort(header)
 	header = slices.Compact(header)
@@ -56,9 +59,13 @@ func (r *objectReader) next() (Line, error) {
 	return r.rows.convert(line, cells, jsonValues)
 }
 
-// needsMapping reports whether an object has a key that the API does not have or that the option
-// columns names, or needs a derived ID in an import with the option region. It returns false for an
-// object with one of apiKeys, unless columns names that key.
+// needsMapping reports whether an object with the given keys must be converted like a table row.
+// That is the case if:
+//
+//   - it has a key that is not an attribute, or that the "columns" option maps, or
+//   - it has no ID and the "region" option is set, so that an ID must be derived.
+//
+// An object with one of the apiKeys is never converted, unless the "columns" option maps that key.
 func (r *objectReader) needsMapping(keys []string) bool {
 	needsID := !slices.Contains(keys, "id") && r.options.region != ""
 	needed := false

@@ -12,11 +12,12 @@ import (
 
 // Options control how a file is read. The zero value of each field is its default.
 type Options struct {
-	Zone     *time.Location   // of dates without a UTC offset; it is required
+	Zone     *time.Location   // required; the zone of dates without a UTC offset
 	Encoding charset.Encoding // detected by default
-	Currency currency.Code    // the server's; a client does not need it
+	Currency currency.Code    // the server's currency; a client leaves it empty
 
-	// Prefix precedes a column mapping in error messages, such as "-columns " or "?columns=".
+	// Prefix is how the user starts a column mapping, such as "-columns " or "?columns=". Error
+	// messages use it in their suggestions.
 	Prefix string
 
 	// The other fields are filled in by Set.

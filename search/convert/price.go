@@ -34,7 +34,8 @@ var symbols = map[string]string{
 const decimalCommaCurrencies = "ARS BGN BRL BYN COP CZK DKK EUR HUF IDR KZT NOK PLN RON RSD RUB " +
 	"SEK TRY UAH"
 
-// pointGroupCurrencies have no decimals and are written with points, so 150.000 is not ambiguous.
+// pointGroupCurrencies have no decimals, and separate thousands with points. In them, 150.000 is
+// not ambiguous.
 var pointGroupCurrencies = []currency.Code{"CLP", "ISK", "PYG", "VND"}
 
 // numerals are the Korean, Chinese and Japanese multipliers in prices such as 1만5천원.
@@ -58,8 +59,9 @@ var (
 	// oneMarkPattern matches a number whose only mark could separate thousands or decimals.
 	oneMarkPattern = regexp.MustCompile(`^[-+]?\d{1,3}[.,]\d{3}$`)
 
-	// A comma before many digits, or before zeros in a currency without decimals, may be a
-	// misplaced thousands separator, as in 10,0000 and 12,00.
+	// These patterns match a comma that could be either a decimal mark or a misplaced thousands
+	// separator. The first matches a comma before three or more digits, as in 10,0000. The second
+	// matches one before zeros, as in 12,00, which is suspicious in a currency without decimals.
 	longCommaPattern = regexp.MustCompile(`^[-+]?\d+,\d{3,}$`)
 	zeroCommaPattern = regexp.MustCompile(`^[-+]?\d+,0+$`)
 
@@ -74,7 +76,8 @@ const (
 	floatDigits = 15
 )
 
-// Without a currency, these characters may appear anywhere in a price, as in earlier releases.
+// ignoredSymbols removes the characters that may appear anywhere in a price if CURRENCY is not set.
+// Earlier releases ignored them, so existing files depend on that.
 var ignoredSymbols = strings.NewReplacer("₩", "", "$", "", "원", "",
 	" ", "", "\u00a0", "", "\u202f", "", "_", "")
 
@@ -84,13 +87,14 @@ var (
 		"decimals; use the option decimal=point or decimal=comma")
 )
 
-// ErrPriceUnit is wrapped by the error for a JSON number such as 12.99, if the option prices is not
-// set. The caller must reject all listings, because a 13 among them would be read as 0.13.
+// ErrPriceUnit is wrapped by the error for a price that is a JSON number with a fraction, such as
+// 12.99, if the "prices" option is not set. The file then evidently uses major units. The caller
+// must reject all of its listings, because a price of 13 in the same file would be read as 0.13.
 var ErrPriceUnit = errors.New("has a fraction, but JSON numbers are minor units by default; " +
 	"if 13 means 13.00, load all listings with the option prices=major, or else use prices=minor")
 
-// readPrice returns a listing's price in minor units, or nil if it has none. Text is in major
-// units, and a JSON number is in minor units, unless the option prices is set.
+// readPrice returns a listing's price in minor units, or nil if it has none. Unless the "prices"
+// option is set, it reads a string as major units and a JSON number as minor units.
 func (o *Options) readPrice(v Value, fields map[string]string) (*int64, error) {
 	if v.Text == "" {
 		return nil, nil
@@ -123,7 +127,8 @@ func (o *Options) checkCurrencyField(fields map[string]string) error {
 	return nil
 }
 
-// parsePrice returns a price in minor units. Its errors continue a sentence about the price.
+// parsePrice returns a price in minor units. Its error messages have no subject, because the caller
+// puts the quoted price in front of them.
 func (o *Options) parsePrice(v Value, major bool) (int64, error) {
 	var amount *big.Rat
 	var err error
@@ -194,8 +199,8 @@ func (o *Options) parseAmount(text string) (*big.Rat, error) {
 	return o.parseNumerals(sign + digits)
 }
 
-// checkSymbol fails unless symbol is empty or stands for the server's currency. Without a currency,
-// the dollar sign and the signs of the won are allowed.
+// checkSymbol fails unless the symbol is empty or stands for the server's currency. If the server
+// has no currency, it accepts the dollar sign and the symbols for the won.
 func (o *Options) checkSymbol(symbol string) error {
 	symbol = strings.ToUpper(strings.TrimSuffix(symbol, "."))
 	if symbol == "" {
@@ -247,7 +252,8 @@ func (o *Options) parseNumerals(text string) (*big.Rat, error) {
 	if low.Cmp(multiplier) >= 0 {
 		return nil, errNotPrice
 	}
-	// People omit the last numeral, so 3만5 usually means 35,000 and 1억2천 means 120,000,000.
+	// People often omit the last numeral, so 3만5 usually means 35,000 and not 30,005. Reject a
+	// remainder that is so small that this is likely. A larger one, as in 1억2천만, is accepted.
 	if low.Sign() != 0 && low.Cmp(big.NewRat(numerals[largest], 100)) < 0 {
 		return nil, errors.New("is ambiguous, because its last numeral may be omitted; " +
 			"write it in digits, or " + keepHint)

@@ -89,8 +89,8 @@ type Listing struct {
 }
 
 // Interpret converts a record to a listing. It fails if a value cannot be read or is ambiguous, and
-// leaves lengths and ranges for the caller to validate. A listing that the API has returned is not
-// changed, unless the option prices is major.
+// leaves lengths and ranges for the caller to validate. A listing that was read from the API comes
+// out unchanged, unless the "prices" option is major.
 func (o *Options) Interpret(r *Record) (Listing, error) {
 	l := Listing{
 		Title:    joinLines(r.Title.Text),
@@ -135,11 +135,12 @@ func wrap(attribute string, err error) error {
 	return fmt.Errorf("%s: %w", attribute, err)
 }
 
-// keepHint ends the errors for which no other option exists.
+// keepHint is the suggestion at the end of an error message if no other option would help.
 const keepHint = "use the option invalid=keep to store it in fields instead"
 
-// keepInvalid returns the error for an attribute's text, unless the option invalid is keep. Then it
-// stores the text in fields.
+// keepInvalid handles the result of parsing an attribute's text. If parsing failed and the
+// "invalid" option is keep, it stores the text in fields and returns nil. Otherwise it returns err
+// with the attribute's name.
 func (o *Options) keepInvalid(fields map[string]string, attribute, text string, err error) error {
 	if err == nil || o.invalid != "keep" {
 		return wrap(attribute, err)

@@ -8,14 +8,14 @@ import (
 // MaxIDBytes is the length limit of a listing's ID.
 const MaxIDBytes = 128
 
-// productColumns are the columns that Shopify fills only in a product's first row, apart from those
-// that are a listing's attributes.
+// productColumns are columns that Shopify fills only in a product's first row. The same is true of
+// the columns for a listing's attributes, which newShopify adds.
 var productColumns = strings.Fields("vendor type productcategory tags published status " +
 	"option1name option2name option3name")
 
-// shopify completes the rows of Shopify's product export. Consecutive rows with the same handle
-// belong to one product. The first has the title, and each further row is another variant or has
-// only another image.
+// shopify completes the rows of Shopify's product export. Consecutive rows with the same handle,
+// which is Shopify's key for a product, belong to one product. The first row has the title. Each
+// further row is another variant, or only adds an image.
 type shopify struct {
 	layout        *layout
 	handle, title int   // column indexes
@@ -65,15 +65,16 @@ func (s *shopify) optionValues(cells []string) []string {
 	var values []string
 	for _, i := range s.options {
 		value := strings.TrimSpace(cells[i])
-		if value != "" && value != "Default Title" { // of a product without variants
+		if value != "" && value != "Default Title" { // Shopify's value for a product without variants
 			values = append(values, value)
 		}
 	}
 	return values
 }
 
-// completeRow copies the product's cells to a variant's row. In a shop's layout, it also adds the
-// option values to the title, and sets a default ID in record that survives a change of price.
+// completeRow copies the product's cells to a variant's row. If the layout uses the shop column
+// names, it also adds the option values to the title, and sets a default ID in record. That ID
+// consists of the handle and the option values, so it stays the same when the price changes.
 func (s *shopify) completeRow(cells []string, record map[string]any) {
 	if s.continuesProduct(cells) {
 		for _, i := range s.inherited {

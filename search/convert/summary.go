@@ -2,7 +2,7 @@ package convert
 
 import "slices"
 
-// maxSummaryNames limits each list in a Summary, because every JSON object may have other keys.
+// maxSummaryNames limits each list in a Summary, because every JSON object could add new keys.
 const maxSummaryNames = 512
 
 // Summary describes how the columns of a file were used. It is empty for JSON in the API's own form.
@@ -20,7 +20,8 @@ func appendNew(names []string, name string) []string {
 	return append(names, name)
 }
 
-// Warning returns what may be wrong with the prices so far, or "".
+// Warning returns a message if the prices so far might have been read incorrectly or not at all.
+// Otherwise it returns "".
 func (s *Summary) Warning(o *Options) string {
 	switch {
 	case len(s.Columns) > 0 && !s.hasPrice:

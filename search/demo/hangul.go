@@ -22,8 +22,8 @@ func initialConsonant(r rune) rune {
 	return initials[(r-firstSyllable)/(vowels*finals)]
 }
 
-// objectParticle returns the object particle that follows text, which depends on its final
-// consonant.
+// objectParticle returns the Korean object particle to append to the text. The particle depends on
+// whether the text ends in a consonant.
 func objectParticle(text []byte) string {
 	if r, _ := utf8.DecodeLastRune(text); isSyllable(r) && (r-firstSyllable)%finals != 0 {
 		return "을"

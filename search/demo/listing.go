@@ -77,7 +77,7 @@ func (g *generator) zipf(n int) int {
 // pick returns a random word, favoring the start of the list.
 func (g *generator) pick(words []string) string { return words[g.zipf(len(words))] }
 
-// addWord appends a word to the text, unless that already has maxTitleWords.
+// addWord appends a word to the text, unless the text already has maxTitleWords words.
 func (g *generator) addWord(word string) {
 	if g.wordCount == maxTitleWords {
 		return
@@ -197,8 +197,9 @@ func (g *generator) addDetails(cat *categoryWords, it *item) {
 	}
 }
 
-// rareWord returns a generated word, which stands for a name such as a shop or a character in a
-// book. The more frequent ones are shorter.
+// rareWord returns a generated word, which imitates a name such as that of a shop or a character in
+// a book. The syllables are chosen by a hash of the word's rank, and more frequent words are
+// shorter.
 func (g *generator) rareWord() string {
 	n := g.zipf(rareWordCount)
 	mixed, word := uint64(n+1)*0x9e3779b97f4a7c15, make([]byte, 0, 16)

@@ -14,8 +14,8 @@ import (
 // RegionsUsual is the default number of neighborhoods.
 const RegionsUsual = samplecountry.DefaultRegions
 
-// Each generator has its own random stream, so that they do not affect each other. Package country
-// uses stream 1.
+// Each generator has its own random stream, so that they do not affect each other. Package
+// samplecountry uses stream 1.
 const (
 	listingStream = iota + 2
 	queryStream

@@ -68,15 +68,16 @@ type Query struct {
 type Reading struct {
 	// Corrected is set if the typed words matched nothing, and other words were used instead.
 	Corrected bool `json:",omitempty"`
-	// Parts are the words of the query if a listing may lack one of them.
+	// Parts is set if a listing is allowed to lack one of the query's words. It lists those words.
 	Parts []Operand `json:",omitempty"`
 	// Places are the words that were removed from the text and used to select regions.
 	Places []string `json:",omitempty"`
 	// Guess is set if the query finds guesses.
 	Guess bool `json:",omitempty"`
-	// All is then the query for the matches, which are the only listings that are counted.
+	// All is set together with Guess. It is the query for the matches, which totals and facets
+	// count instead of the guesses.
 	All string `json:",omitempty"`
-	// Guesses is the query that continues after this query's last hit.
+	// Guesses, if set, is the query for the guesses, which follow the last hit of this query.
 	Guesses *Guesses `json:",omitempty"`
 }
 
@@ -87,7 +88,7 @@ type Guesses struct {
 	Parts   []Operand `json:",omitempty"`
 }
 
-// Operand is a word that a listing may lack.
+// Operand is a query word that a listing is allowed to lack.
 type Operand struct {
 	Typed string
 	Any   string // a query for the word and its alternatives
@@ -185,8 +186,8 @@ func (q Query) forGuesses(g Guesses) Query {
 	return q
 }
 
-// widen runs a query, and then wider versions of it until there are enough hits. Its results are
-// as described at FirstPage.
+// widen runs a query, and then wider versions of it until there are enough hits. It returns the
+// result for the matches, followed by the result for the guesses if there are any.
 func widen[P any](
 	index Index, typed Query, run func(Query) (Result[P], error),
 ) ([]Result[P], error) {
@@ -258,7 +259,7 @@ func (q *Query) parse() (err error) {
 }
 
 // CompileLacks returns a function that lists the typed words that a listing does not contain in any
-// of their accepted forms. Call it once for a page, because it parses the query's parts.
+// of their accepted forms. It is slow, because it parses q.Parts, so call it only once for a page.
 func (q Query) CompileLacks() func(*segment.Document) []string {
 	type compiledPart struct {
 		typed  string

@@ -10,13 +10,15 @@ import (
 // ways. This file generates the spellings that a word could have. Most of them do not exist, so
 // the caller checks them against the vocabulary.
 
-// Only words of this length are respelled. Words of one syllable differ too little: 개 and 게.
+// Only words within these lengths are respelled. Respelling a single syllable would produce an
+// unrelated word, such as 게 (crab) for 개 (dog).
 const (
 	minLoanwordSyllables = 2
 	maxLoanwordSyllables = 8
 )
 
-// The letters of a syllable in Unicode's order. An open syllable has the final consonant noFinal.
+// These are the initial and final consonants of a syllable, in Unicode's order. An open syllable is
+// one without a final consonant, which noFinal represents.
 var (
 	initials = []rune("ㄱㄲㄴㄷㄸㄹㅁㅂㅃㅅㅆㅇㅈㅉㅊㅋㅌㅍㅎ")
 	finals   = []rune("_ㄱㄲㄳㄴㄵㄶㄷㄹㄺㄻㄼㄽㄾㄿㅀㅁㅂㅄㅅㅆㅇㅈㅊㅋㅌㅍㅎ")
@@ -32,7 +34,8 @@ type syllable struct{ initial, vowel, final rune }
 // spelling is a word of Hangul syllables.
 type spelling []syllable
 
-// decompose returns nil if a word has a character that is not a Hangul syllable.
+// decompose splits a word into its syllables' letters. It returns nil if the word has a character
+// that is not a Hangul syllable.
 func decompose(word string) spelling {
 	var s spelling
 	for _, r := range word {
@@ -68,7 +71,7 @@ func (s spelling) letters() int {
 	return n
 }
 
-// replace returns a copy of s in which n syllables from index i on are replaced.
+// replace returns a copy of s in which s[i:i+n] is replaced with the given syllables.
 func (s spelling) replace(i, n int, with ...syllable) spelling {
 	return slices.Concat(s[:i], with, s[i+n:])
 }
@@ -98,7 +101,8 @@ func (s spelling) looksForeign() bool {
 	})
 }
 
-// vowelRule lets two vowels replace each other. Empty conditions always hold.
+// A vowelRule lets the vowels a and b replace each other, in a syllable that has one of the listed
+// initials and one of the listed finals. An empty list allows any consonant.
 type vowelRule struct {
 	a, b       rune
 	initials   string
@@ -176,8 +180,8 @@ func changeFirstConsonant(all []spelling, s spelling) []spelling {
 	return append(all, s.replace(0, 1, changed))
 }
 
-// stops lists the final consonants that a word's last sound can have, each with the initial
-// consonant that writes this sound as a syllable of its own.
+// stops lists the two ways to write the last consonant of a loanword: as the final consonant of the
+// last syllable, or as the initial consonant of an extra syllable.
 var stops = []struct{ final, initial rune }{
 	{'ㄱ', 'ㅋ'}, {'ㅅ', 'ㅌ'}, {'ㅅ', 'ㅊ'}, {'ㅂ', 'ㅍ'}, {'ㅍ', 'ㅍ'},
 }
@@ -200,8 +204,8 @@ func changeEnding(all []spelling, s spelling) []spelling {
 	return all
 }
 
-// changeDoubling appends the spelling in which syllable i does or does not anticipate the next
-// consonant: 세트 and 셋트, 러닝 and 런닝, or 초코렛 and 초콜렛.
+// changeDoubling appends the spelling that adds or removes a final consonant in syllable i, where
+// that consonant only doubles the start of the next syllable: 세트 and 셋트, 러닝 and 런닝, or 초코렛 and 초콜렛.
 func changeDoubling(all []spelling, s spelling, i int) []spelling {
 	open := syllable{s[i].initial, s[i].vowel, noFinal}
 	doubled := open

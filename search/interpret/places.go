@@ -13,7 +13,8 @@ import (
 // maxPlaces is the number of place names in a query that are tried, as in 강남구 역삼동 자전거.
 const maxPlaces = 2
 
-// article matches the start of a name that people usually omit, as in la Sagrada Família.
+// article matches an article at the start of a name, which people usually omit, as in la Sagrada
+// Família.
 var article = regexp.MustCompile(`(?i)^((el|els|la|las|le|les|los|the) |l['’])`)
 
 // subdivision matches a numbered part of a neighborhood. People write 역삼동 for 역삼1동 and 역삼2동.
@@ -57,7 +58,8 @@ func NewPlaces(regions []shard.Region) Places {
 	return places
 }
 
-// narrow returns the regions that are in all of the named places. A nil slice means all regions.
+// narrow returns those of the given regions that are inside all of the named places. A nil slice of
+// regions means all regions.
 func (p Places) narrow(regions, names []string) []string {
 	for _, name := range names {
 		inside := []string{}

@@ -17,7 +17,7 @@ type rewriter struct {
 	Index
 	typed Query
 
-	alternatives map[int][]string // queries that may replace a word, by the index of its pattern
+	alternatives map[int][]string // queries that are ORed with a word, by the index of its pattern
 	pieces       map[int][]string // the words that a joined word was split into, by the same index
 	joined       map[int]string   // queries that replace phrases such as t-shirts, by the same index
 	excluded     string           // if not empty, a query whose matches are omitted
@@ -45,8 +45,8 @@ func newRewriter(index Index, typed Query) *rewriter {
 	}
 }
 
-// words iterates over the words that may get alternatives, with the indexes of their patterns. It
-// skips single letters, because too many words start with them.
+// words iterates over the query words that can get alternatives, with the indexes of their
+// patterns. It skips single letters, because too many words start with them.
 func (r *rewriter) words(yield func(i int, word string) bool) {
 	for _, i := range r.typed.Parsed.Wanted() {
 		p := r.typed.Parsed.Patterns[i]
@@ -175,8 +175,9 @@ func (r *rewriter) scoring(rewritten *query.Query) rank.Scoring {
 	return scoring
 }
 
-// alternativeFrequency returns the frequency at which the given number of words together weigh
-// half as much as a typed word. It solves package rank's formula for idf for the frequency.
+// alternativeFrequency returns the frequency to assume for each word of an alternative, so that its
+// words together weigh half as much as the typed word. It inverts the formula for idf in package
+// rank.
 func alternativeFrequency(typedFrequency, documents int64, wordCount int) int64 {
 	odds := (float64(max(documents-typedFrequency, 0)) + 0.5) / (float64(typedFrequency) + 0.5)
 	odds = math.Pow(odds, 1/float64(2*wordCount))

@@ -31,9 +31,10 @@ func (r *rewriter) equivalents(word string) []string {
 // adjacentNumbers matches a phrase that means something else as one word: 2-3 is not 23.
 var adjacentNumbers = regexp.MustCompile(`\d\pP\d`)
 
-// respellJoined adds alternatives for the phrases under n that are joined by hyphens or apostrophes,
-// including excluded ones. They are the phrase as one word (tshirts), and the phrase with another
-// spelling or number of its last word ("t shirt").
+// respellJoined adds alternatives for each phrase in the subtree n whose words are joined by
+// hyphens or apostrophes, such as t-shirts. It includes negated phrases. The alternatives are the
+// phrase as one word (tshirts), and the phrase with its last word in another spelling, the singular
+// or the plural ("t shirt").
 func (r *rewriter) respellJoined(n *query.Node) {
 	if n == nil {
 		return
@@ -74,9 +75,10 @@ func (r *rewriter) spellings(word string) []string {
 	return queries
 }
 
-// shortSpelling returns queries for a spelling of two syllables. These often occur by chance in
-// unrelated words, such as 베트 (for 배트, a bat) in 베트남 (Vietnam). If the most frequent words that
-// contain the spelling include such a word, the queries name only the others.
+// shortSpelling returns queries for a spelling of two syllables. Such a spelling often occurs by
+// chance in an unrelated word, as 베트 (for 배트, a bat) does in 베트남 (Vietnam). shortSpelling examines
+// the most frequent words that contain the spelling. If all are related, it returns the spelling
+// itself. Otherwise it returns an exact query for each related word.
 func (r *rewriter) shortSpelling(spelling string) []string {
 	words := r.Words.Suggest(text.Compile(spelling, text.Parts), maxCompounds)
 	var queries []string
@@ -91,8 +93,9 @@ func (r *rewriter) shortSpelling(spelling string) []string {
 	return queries
 }
 
-// isComponent reports whether a word ends in a part, apart from a particle, or continues after it
-// with another known word. 케익 is a component of 생일케익, 케익을 and 케익상자.
+// isComponent reports whether the given part is a meaningful component of the word. That is the
+// case if nothing but a particle follows the part, or if another known word follows it. 케익 is a
+// component of 생일케익, 케익을 and 케익상자.
 func (r *rewriter) isComponent(part, word string) bool {
 	_, rest, _ := strings.Cut(word, part)
 	if text.Compile(part, text.Parts).Match([]byte(part+rest)) >= text.Inflected {

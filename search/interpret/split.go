@@ -51,8 +51,8 @@ func (r *rewriter) phrases(word string) []string {
 	return phrases
 }
 
-// wordFrequency returns the number of listings that have a word as a whole word, or the number for
-// one of its synonyms if that is higher.
+// wordFrequency returns the number of listings that contain exactly the given word. If one of its
+// synonyms is in more listings, it returns that number instead.
 func (r *rewriter) wordFrequency(word string) int64 {
 	highest := r.frequency(word, text.Whole)
 	for _, synonym := range r.Synonyms[word] {

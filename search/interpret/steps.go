@@ -10,16 +10,17 @@ import (
 	"dongne/search/query"
 )
 
-// This file has the steps that the package comment lists. Each step after the first takes whether
-// the previous query had hits, and reports whether it changed the query.
+// This file has the steps that the package comment lists. Each step after the first has a parameter
+// found, which is true if the previous query had hits, and reports whether it changed the query.
 
 const (
 	maxCorrections = 2 // the number of words that are tried for a misspelled word
-	maxParts       = 5 // the number of words in a query of which a listing may lack one
+	maxParts       = 5 // a longer query does not allow missing words
 )
 
-// addEquivalents adds the noun for a word that ends in a particle. In a plain query it also adds
-// synonyms, other spellings, and the phrases that a joined word consists of.
+// addEquivalents adds the bare noun as an alternative for a word that ends in a particle. In a
+// plain query, it also adds synonyms, other spellings, and the phrases that a joined word consists
+// of.
 func (r *rewriter) addEquivalents() {
 	r.respellJoined(r.typed.Parsed.Root)
 	for i, word := range r.words {
@@ -46,9 +47,9 @@ func (r *rewriter) addEquivalents() {
 	}
 }
 
-// hasParticle reports whether a word is a noun followed by a particle. That is the case if the
-// noun mostly occurs in other forms, and the word never takes a particle itself. For example,
-// 고양이 (cat) is not a form of 고양 (a city).
+// hasParticle reports whether a word is a noun followed by a particle. It assumes so if listings
+// mostly have the noun in other forms than this word, and never have a particle after the word
+// itself. For example, 고양이 (cat) occurs as 고양이를, so it is not 고양 (a city) with the particle 이.
 func (r *rewriter) hasParticle(word string) bool {
 	noun := text.Bare(word)
 	if noun == word {
@@ -58,7 +59,7 @@ func (r *rewriter) hasParticle(word string) bool {
 	return r.nounFrequency(word) == exact && r.nounFrequency(noun) > 2*exact
 }
 
-// nounFrequency counts the listings that have a word by itself or with a common particle.
+// nounFrequency counts the listings that have a word without a particle, or with a common one.
 func (r *rewriter) nounFrequency(noun string) int64 {
 	var sum int64
 	for _, particle := range []string{"", "이", "가", "은", "는", "을", "를"} {
@@ -67,15 +68,17 @@ func (r *rewriter) nounFrequency(noun string) int64 {
 	return sum
 }
 
-// addOtherLayout handles words that no listing has. It adds what the same keys produce in the
-// other keyboard layout, Korean or English, if listings have that.
+// addOtherLayout handles words that no listing contains, which may have been typed in the wrong
+// keyboard layout. It adds the word that the same keys produce in the other layout, Korean or
+// English, if listings contain that word.
 func (r *rewriter) addOtherLayout(found bool) bool {
 	added := false
 	for i, word := range r.words {
 		if r.frequency(word, text.Parts) > 0 {
 			continue
 		}
-		// Shift selects a different Korean letter, but phones also capitalize automatically.
+		// Shift selects a different Korean letter, so try the typed case first. Then try lower
+		// case, because phones capitalize the first letter automatically.
 		candidates := []string{
 			text.InHangul(r.originalCase(word)),
 			text.InHangul(word),
@@ -108,7 +111,7 @@ func (r *rewriter) originalCase(word string) string {
 }
 
 // formsInUse returns the ways to write a word that occur in listings. A Latin word or a single
-// syllable must occur as a whole word, because it is part of too many others.
+// syllable must occur as a whole word, because it is a substring of too many unrelated words.
 func (r *rewriter) formsInUse(word string) []string {
 	var forms []string
 	for _, form := range r.Synonyms.including(word) {
@@ -150,7 +153,8 @@ func (r *rewriter) addSplits(found bool) bool {
 	return added
 }
 
-// addPieces lets a listing have the pieces of a joined word anywhere, instead of the word.
+// addPieces adds an alternative for the joined word of pattern i, which matches a listing that has
+// all of the pieces in any order.
 func (r *rewriter) addPieces(i int, pieces []string) {
 	if pieces == nil {
 		return
@@ -174,7 +178,8 @@ func (r *rewriter) addSimilar(found bool) bool {
 			continue
 		}
 		r.add(i, word+query.SimilarSign)
-		// Naming the likeliest corrections also finds their synonyms and their compounds.
+		// Also add the likeliest corrections as words of their own, so that their synonyms and
+		// compounds match too.
 		for _, similar := range r.Words.Suggest(text.Compile(word, text.Similar), maxCorrections) {
 			if similar.Value != word && similar.Count > frequency {
 				r.add(i, r.Synonyms.including(similar.Value)...)
@@ -240,9 +245,10 @@ func (r *rewriter) operands(splitJoined bool) []Operand {
 	return operands
 }
 
-// isIndivisible reports whether a word is known to have its own meaning, which one of its pieces
-// does not share: a carpet is not a pet. That is the case if it has synonyms, or if listings have it
-// and it is not Korean. Korean sellers often leave out spaces, so their joined words prove nothing.
+// isIndivisible reports whether a word is known to have a meaning of its own, which its pieces do
+// not share: a carpet is not a pet. That is the case if the word has synonyms, or if it is not
+// Korean and listings contain it. Korean sellers often leave out spaces, so a joined Korean word in
+// a listing is no evidence of such a meaning.
 func (r *rewriter) isIndivisible(word string) bool {
 	return r.Synonyms[word] != nil || !isHangul(word) && r.frequency(word, text.Parts) > 0
 }

@@ -25,7 +25,8 @@ import (
 const (
 	writers, searchers = 2, 3
 	maxBatchWrites     = 20
-	// Clients pause this long after a failed request, and between all requests in short runs.
+	// Clients pause this long after a failed request. They also pause after each successful one,
+	// except in long runs; see Load.Start.
 	pause    = 10 * time.Millisecond
 	pageSize = 100 // listings on a page
 )
@@ -39,7 +40,7 @@ type Load struct {
 	Model
 	Client            servetest.Client // takes complete URLs
 	Steady            bool             // no faults: every request must succeed, with complete results
-	Complete, Partial atomic.Int64     // results; a paginated one counts once
+	Complete, Partial atomic.Int64     // the number of results; all pages of a search count as one
 
 	t                testing.TB
 	seed             uint64
@@ -89,8 +90,8 @@ func (l *Load) SetRegions(regions []shard.Region) {
 	l.Client.Put(l.nodes[0].URL+"/regions", map[string]any{"items": regions}).Want(http.StatusNoContent)
 }
 
-// send makes a request that is canceled with ctx. It reports whether there is a response to check:
-// while nodes are killed, a request may fail or be rejected.
+// send makes a request that is canceled with ctx. It reports whether there is a response to check.
+// Unless Steady is set, nodes may be down, so a failed or rejected request is not checked.
 func (l *Load) send(
 	ctx context.Context, method, url, body string, headers ...string,
 ) (*servetest.Reply, bool) {

@@ -40,7 +40,8 @@ type Model struct {
 	position uint64              // includes all acknowledged writes; guarded by mu
 }
 
-// A state is a version of a listing. It takes effect at some moment between sent and acknowledged.
+// A state is a version of a listing. It takes effect at some moment between the time when its write
+// was sent and the time when it was acknowledged.
 type state struct {
 	listing            *Listing // nil: deleted
 	sent, acknowledged time.Time
@@ -92,8 +93,8 @@ func (m *Model) Documents() (n int) {
 	return n
 }
 
-// possibleStates returns the versions that a listing may have had between since and until, newest
-// first. A nil element means that it did not exist.
+// possibleStates returns the versions that a listing might have had in the given time range, newest
+// first. A nil element means that the listing did not exist.
 func (m *Model) possibleStates(id string, since, until time.Time) (all []*Listing) {
 	states := m.states[id]
 	for _, s := range slices.Backward(states) {
@@ -108,7 +109,7 @@ func (m *Model) possibleStates(id string, since, until time.Time) (all []*Listin
 	return append(all, nil)
 }
 
-// Check verifies the results of a search that ran between since and until. It returns an error for
+// Check verifies the results of a search that ran in the given time range. It returns an error for
 // a duplicate, for a version that the listing cannot have had then, and for a listing that does not
 // match. If complete is set, it also returns an error for a missing listing.
 func (m *Model) Check(q *Query, since, until time.Time, got []Listing, complete bool) error {

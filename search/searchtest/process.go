@@ -51,8 +51,9 @@ func (p *Process) relay(from net.Listener) {
 	}
 }
 
-// Damage flips bits in the documents of the largest segment of a stopped process, and also in its
-// index if index is set. It returns the file, which the process removes when it notices the damage.
+// Damage flips bits in the documents section of the largest segment of a stopped process. If
+// alsoIndex is set, it damages the rest of the file too. It returns the file's path. The process
+// removes that file when it notices the damage.
 func (p *Process) Damage(t testing.TB, alsoIndex bool) (file string) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(p.Dir, "shards", "*", "*.segment"))

@@ -132,7 +132,8 @@ func (l *Load) randomSearch(ctx context.Context, rng *rand.Rand, server *Process
 // the node apply all acknowledged writes.
 func (l *Load) lookUp(ctx context.Context, id string, server *Process) {
 	since, position := l.snapshot()
-	// This search queries only one shard, so the other nodes may still lag.
+	// This search queries only one shard, so other nodes can still lag, and the lookup must cope
+	// with that.
 	if l.Search(ctx, server, url.Values{"min_position": {position}, "region": {"none"}}) == nil {
 		return
 	}
