@@ -123,8 +123,8 @@ func resolveRegions(places string, regions []shard.Region) (ids []string, err er
 	for place := range strings.SplitSeq(places, ",") {
 		before := len(ids)
 		for _, r := range regions {
-			if names := " " + r.Parent + " " + r.Name + " "; r.ID == place ||
-				strings.Contains(names, " "+place+" ") {
+			names := " " + r.Parent + " " + r.Name + " " // the spaces make only whole names match
+			if r.ID == place || strings.Contains(names, " "+place+" ") {
 				ids = append(ids, r.ID)
 			}
 		}
@@ -150,8 +150,8 @@ func printResults(ctx context.Context, c *terminal.Command, q *searchRequest, li
 			return terminal.ExitFailed, err
 		}
 		var response searchResponse
-		if err := c.Call(ctx, http.MethodPost, "/search", body,
-			http.Header{"Content-Type": {"application/json"}}, &response); err != nil {
+		header := http.Header{"Content-Type": {"application/json"}}
+		if err := c.Call(ctx, http.MethodPost, "/search", body, header, &response); err != nil {
 			return terminal.ExitFailed, err
 		}
 		if len(response.Places) > 0 && first {

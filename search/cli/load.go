@@ -117,9 +117,9 @@ func (l *loader) checkFiles(files []string) error {
 			}
 		}
 	}
-	l.read = 0
+	l.read = 0 // do not count the bytes that were read for this check
 	if slices.Contains(files, "-") {
-		l.size = 0
+		l.size = 0 // the size of standard input is unknown
 	}
 	return nil
 }
@@ -219,7 +219,8 @@ func (l *loader) sendListings(ctx context.Context, name string, text *bufio.Read
 			b.text = append(append(b.text, l.options.ResolveDate(line.JSON)...), '\n')
 			b.lineNumbers = append(b.lineNumbers, line.Number)
 		}
-		if len(b.lineNumbers) > 0 && (ended || len(b.lineNumbers) == batchLines || len(b.text) >= batchBytes) {
+		batchEnds := ended || len(b.lineNumbers) == batchLines || len(b.text) >= batchBytes
+		if batchEnds && len(b.lineNumbers) > 0 {
 			if err := lines.CheckEncoding(); err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}

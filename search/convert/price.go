@@ -272,8 +272,9 @@ func (o *Options) normalizeMarks(number string) (string, error) {
 	case oneMarkPattern.MatchString(number) && slices.Contains(pointGroupCurrencies, o.Currency):
 		decimalComma = points == 1
 	case oneMarkPattern.MatchString(number):
-		if points == 1 || o.Currency.Decimals() == 3 ||
-			o.Currency != "" && strings.Contains(decimalCommaCurrencies, string(o.Currency)) {
+		usesDecimalComma := o.Currency != "" &&
+			strings.Contains(decimalCommaCurrencies, string(o.Currency))
+		if points == 1 || o.Currency.Decimals() == 3 || usesDecimalComma {
 			return "", errAmbiguous
 		}
 	case longCommaPattern.MatchString(number),

@@ -46,14 +46,20 @@ type generator struct {
 func newGenerator(rng *rand.Rand) *generator {
 	g := &generator{rng: rng}
 	for _, k := range categories {
-		g.categories = append(g.categories, categoryWords{k, strings.Fields(k.products),
-			strings.Fields(k.brands), strings.Fields(k.modifiers),
-			strings.Fields(k.sizes), strings.Fields(k.models)})
+		g.categories = append(g.categories, categoryWords{
+			category:  k,
+			products:  strings.Fields(k.products),
+			brands:    strings.Fields(k.brands),
+			modifiers: strings.Fields(k.modifiers),
+			sizes:     strings.Fields(k.sizes),
+			models:    strings.Fields(k.models),
+		})
 	}
 	g.shares = cumulativeSums(categories, func(k category) float64 { return float64(k.share) })
-	g.commonWords = commonWords{strings.Fields(colors), strings.Fields(openings),
-		strings.Fields(extras), strings.Fields(endings),
-		strings.Fields(emojis), strings.Fields(syllables)}
+	g.commonWords = commonWords{
+		strings.Fields(colors), strings.Fields(openings), strings.Fields(extras),
+		strings.Fields(endings), strings.Fields(emojis), strings.Fields(syllables),
+	}
 	for _, c := range conditions {
 		g.conditionWords = append(g.conditionWords, strings.Fields(c.words))
 	}
@@ -127,7 +133,8 @@ func (g *generator) title(cat *categoryWords, it *item) string {
 	if detailsFirst {
 		g.addDetails(cat, it)
 	}
-	g.addProduct(cat, it, it.brand != "" && !detailsFirst && g.chance(12))
+	joinedToBrand := it.brand != "" && !detailsFirst && g.chance(12)
+	g.addProduct(cat, it, joinedToBrand)
 	if !detailsFirst {
 		g.addDetails(cat, it)
 	}

@@ -27,9 +27,11 @@ func Regions(seed uint64, n int) []shard.Region {
 	regions := make([]shard.Region, len(places))
 	for i, p := range places {
 		lon, lat := p.LonLat()
-		regions[i] = shard.Region{ID: p.ID, Name: p.Name, Parent: p.Province + " " + p.District,
+		regions[i] = shard.Region{
+			ID: p.ID, Name: p.Name, Parent: p.Province + " " + p.District,
 			Lon: round5(lon), Lat: round5(lat),
-			Documents: p.Listings, Queries: p.Searches, Users: p.People}
+			Documents: p.Listings, Queries: p.Searches, Users: p.People,
+		}
 		for _, other := range p.Neighbors {
 			regions[i].Neighbors = append(regions[i].Neighbors, places[other].ID)
 		}

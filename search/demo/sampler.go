@@ -33,8 +33,10 @@ func newRegionSampler(regions []shard.Region, weight func(shard.Region) float64)
 		s.radius[i] = isolatedRadiusKm
 		for n, id := range r.Neighbors {
 			other := regions[index[id]]
-			if half := math.Hypot((r.Lon-other.Lon)*samplecountry.KmPerLon,
-				(r.Lat-other.Lat)*samplecountry.KmPerLat) / 2; n == 0 || half < s.radius[i] {
+			eastKm := (r.Lon - other.Lon) * samplecountry.KmPerLon
+			northKm := (r.Lat - other.Lat) * samplecountry.KmPerLat
+			half := math.Hypot(eastKm, northKm) / 2
+			if n == 0 || half < s.radius[i] {
 				s.radius[i] = half
 			}
 		}

@@ -199,10 +199,12 @@ func (r *rewriter) allowMissing(found bool) bool {
 	if !r.typed.Parsed.Plain() {
 		return false
 	}
-	// If a correction has hits, the word was misspelled and only happens to contain other words.
-	parts := r.operands(!found || !r.corrected)
+	// Split joined words, unless a correction has hits. The word was then misspelled, and only
+	// happens to contain other words.
+	splitJoined := !found || !r.corrected
+	parts := r.operands(splitJoined)
 	if len(parts) > maxParts {
-		parts = r.operands(false)
+		parts = r.operands(false) // without splitting
 	}
 	if len(parts) < 2 || len(parts) > maxParts {
 		return false

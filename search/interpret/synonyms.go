@@ -47,7 +47,8 @@ func CheckSynonyms(groups [][]string) error {
 		for _, word := range group {
 			folded := string(text.Fold(nil, word))
 			start, end := text.Next(folded, 0)
-			if start != 0 || end != len(folded) || end == 0 || len(word) > maxWordBytes {
+			isOneWord := start == 0 && end == len(folded) && end > 0
+			if !isOneWord || len(word) > maxWordBytes {
 				return fmt.Errorf("groups[%d]: %.100q is not a single word of at most %d bytes",
 					i, word, maxWordBytes)
 			}

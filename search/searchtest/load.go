@@ -67,9 +67,12 @@ type writer struct {
 func NewLoad(t testing.TB, seed uint64, documents int, regions []shard.Region, nodes ...*Process) *Load {
 	l := &Load{t: t, seed: seed, regions: regions, nodes: nodes, Client: servetest.NewClient(t, "")}
 	for i := range writers {
-		l.writers = append(l.writers,
-			&writer{name: string(rune('a' + i)), rng: rand.New(rand.NewPCG(seed, uint64(i))),
-				nextListing: demo.Listings(seed+uint64(i), regions), documents: documents / writers})
+		l.writers = append(l.writers, &writer{
+			name:        string(rune('a' + i)),
+			rng:         rand.New(rand.NewPCG(seed, uint64(i))),
+			nextListing: demo.Listings(seed+uint64(i), regions),
+			documents:   documents / writers,
+		})
 	}
 	return l
 }
@@ -119,9 +122,13 @@ func (w *writer) composeBatch(m *Model, count int) {
 		for !d.Placed {
 			d = w.nextListing()
 		}
-		listing := &Listing{id, d.Title + " " + markerWords[w.rng.IntN(len(markerWords))], d.Body,
-			d.Category, max(d.Price, 0), d.Region, d.Lon, d.Lat,
-			time.UnixMilli(d.Created).UTC().Format(time.RFC3339Nano)}
+		listing := &Listing{
+			ID:    id,
+			Title: d.Title + " " + markerWords[w.rng.IntN(len(markerWords))],
+			Body:  d.Body, Category: d.Category, Price: max(d.Price, 0),
+			Region: d.Region, Lon: d.Lon, Lat: d.Lat,
+			Created: time.UnixMilli(d.Created).UTC().Format(time.RFC3339Nano),
+		}
 		writes[id] = listing
 		json.NewEncoder(&lines).Encode(listing)
 	}

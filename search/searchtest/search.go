@@ -105,13 +105,15 @@ func (l *Load) randomSearch(ctx context.Context, rng *rand.Rand, server *Process
 		}}
 	case kind < 14:
 		km := 1 + 20*rng.Float64()
-		q = &Query{url.Values{
-			"lon":  {fmt.Sprint(r.Lon)},
-			"lat":  {fmt.Sprint(r.Lat)},
-			"km":   {fmt.Sprint(km)},
-			"sort": {"nearest"},
-		},
-			func(l *Listing) bool { return segment.Distance(r.Lon, r.Lat, l.Lon, l.Lat) <= km }}
+		q = &Query{
+			Parameters: url.Values{
+				"lon":  {fmt.Sprint(r.Lon)},
+				"lat":  {fmt.Sprint(r.Lat)},
+				"km":   {fmt.Sprint(km)},
+				"sort": {"nearest"},
+			},
+			Matches: func(l *Listing) bool { return segment.Distance(r.Lon, r.Lat, l.Lon, l.Lat) <= km },
+		}
 	case kind < 16:
 		q = &Query{url.Values{"q": {word}, "match": {"words"}}, func(l *Listing) bool {
 			return strings.HasSuffix(l.Title, " "+word)
@@ -144,8 +146,9 @@ func (l *Load) lookUp(ctx context.Context, id string, server *Process) {
 	} else if !ok || !l.decode(reply, &got[0]) {
 		return
 	}
-	if err := l.Check(&Query{nil, func(l *Listing) bool { return l.ID == id }}, since, time.Now(), got,
-		true); err != nil {
+	const complete = true
+	q := &Query{Matches: func(l *Listing) bool { return l.ID == id }}
+	if err := l.Check(q, since, time.Now(), got, complete); err != nil {
 		l.failf("listing %s: %v", id, err)
 	}
 }
