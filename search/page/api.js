@@ -1,7 +1,7 @@
 // Calls the search API, and shows the errors of requests.
 'use strict';
 
-// request returns a successful response, and throws the problem of any other.
+// request returns the response if it is successful. Otherwise it throws the server's error.
 async function request(method, path, options) {
   const response = await sendRequest(method, path, options);
   return requireOK(response, t('needToken'));

@@ -37,7 +37,7 @@ async function startPage() {
   adaptFilters();
   showWeights();
   readCriteria();
-  await getJSON('whoami'); // first, because it redirects a user who must log in
+  await getJSON('whoami'); // must come first, because it redirects to the login if necessary
   await loadRegions();
   showTab();
   search();

@@ -4,7 +4,8 @@
 
 let currency; // { code, decimals }, undefined until the first search response
 
-// setCurrency reads the currency from a search response. Without the setting CURRENCY, it is won.
+// setCurrency reads the currency from a search response. If the server has no CURRENCY setting,
+// prices are shown in Korean won.
 function setCurrency(response) {
   currency = response.currency ?? { code: 'KRW', decimals: 0 };
 }
@@ -23,8 +24,8 @@ function formatMoney(amount, decimals) {
 // dividing, to avoid rounding errors.
 const formatPrice = (price) => formatMoney(`${price}e-${currency.decimals}`, currency.decimals);
 
-// toMinorUnits converts a price range from the URL, such as 9.99..50, to the units of the API. It
-// leaves a number with too many decimals for the server to reject.
+// toMinorUnits converts a price range from the URL, such as 9.99..50, to the units of the API. A
+// number with too many decimals stays unchanged, so that the server rejects it.
 function toMinorUnits(range) {
   return range.replace(/(\d+)(?:\.(\d+))?/g, (number, integer, fraction = '') => {
     if (fraction.length > currency.decimals) return number;

@@ -34,8 +34,8 @@ $('plan-form').onsubmit = async (event) => {
 };
 
 // showShards shows the active plan next to the newest other plans. It measures the active plan with
-// the weights of the newest plan, so that the two are comparable. knownStatus is optional, and
-// saves a request for GET /shards.
+// the weights of the newest plan, so that the two are comparable. If the caller already has the
+// response of GET /shards, it can pass that as knownStatus.
 async function showShards(knownStatus) {
   $('compute').disabled = regions.size === 0;
   if (regions.size === 0) {

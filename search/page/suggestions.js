@@ -1,7 +1,7 @@
 // The query field, which searches and suggests words while the user types.
 //
 // While an input method composes a Korean syllable, the field already contains the unfinished
-// syllable, and the page searches for it as it is. During composition, the page must not change the
+// syllable, and the page searches for that text. During composition, the page must not change the
 // field or handle keys, because letters would be lost or duplicated.
 'use strict';
 
