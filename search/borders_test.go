@@ -99,13 +99,13 @@ func testBorders(
 	c.Get("/search?region=a&facet=region").Want(200).WantText(`[{"value":"a","count":2}]`)
 	c.Get("/search?region=mine&facet=region").Want(200).WantText(`[{"value":"mine","count":1}]`)
 
-	follow := func(id string) { // syncs with geo until listing 2 is in the region id
+	follow := func(regionID string) { // syncs with geo until listing 2 is in the region id
 		t.Helper()
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan bool)
 		go func() { geoClient.Follow(ctx, n, slog.New(slog.DiscardHandler)); close(done) }()
 		testwait.Eventually(t, "the listing has moved", func() bool {
-			return strings.Contains(c.Get("/documents/2").Body, `"region":"`+id+`"`)
+			return strings.Contains(c.Get("/documents/2").Body, `"region":"`+regionID+`"`)
 		})
 		stop()
 		<-done

@@ -34,24 +34,24 @@ func testAttributes(s *subject) {
 func checkFilters(s *subject) {
 	s.check([]searchCase{
 		{want: "a b c d e"},
-		{with: "filter=category:자전거", want: "a b"},
-		{with: "filter=category:자전거,킥보드", want: "a b c"},
-		{with: "filter=-category:자전거", want: "c d e"},
-		{with: "filter=region:north,east", want: "c e"},
-		{with: "filter=fields.brand:삼천리", want: "a d"},
-		{with: `filter=fields.brand:"삼천리 자전거"`, want: "b"},
-		{with: `filter=-fields.brand:"삼천리 자전거"`, want: "a c d e"},
-		{with: "filter=fields.brand:M", want: ""},
-		{with: "filter=fields.color:red", want: ""},
-		{with: "filter=price:10000..", want: "b c"},
-		{with: "filter=price:..9999", want: "a d"},
-		{with: "filter=price:0..0", want: "a"},
-		{with: "filter=price:9999..10000", want: "b d"},
-		{with: "filter=price:9007199254740991..", want: "c"},
-		{with: "filter=-price:1..", want: "a e"},
-		{with: "filter=created_at:2026-01-01..2026-02-01", want: "a b"},
-		{with: "filter=created_at:2026-02-01..", want: "c e"},
-		{q: "자전거", with: "filter=price:1.. -category:유아동", want: "b"},
+		{params: "filter=category:자전거", want: "a b"},
+		{params: "filter=category:자전거,킥보드", want: "a b c"},
+		{params: "filter=-category:자전거", want: "c d e"},
+		{params: "filter=region:north,east", want: "c e"},
+		{params: "filter=fields.brand:삼천리", want: "a d"},
+		{params: `filter=fields.brand:"삼천리 자전거"`, want: "b"},
+		{params: `filter=-fields.brand:"삼천리 자전거"`, want: "a c d e"},
+		{params: "filter=fields.brand:M", want: ""},
+		{params: "filter=fields.color:red", want: ""},
+		{params: "filter=price:10000..", want: "b c"},
+		{params: "filter=price:..9999", want: "a d"},
+		{params: "filter=price:0..0", want: "a"},
+		{params: "filter=price:9999..10000", want: "b d"},
+		{params: "filter=price:9007199254740991..", want: "c"},
+		{params: "filter=-price:1..", want: "a e"},
+		{params: "filter=created_at:2026-01-01..2026-02-01", want: "a b"},
+		{params: "filter=created_at:2026-02-01..", want: "c e"},
+		{q: "자전거", params: "filter=price:1.. -category:유아동", want: "b"},
 	}...)
 	s.search("", "filter=color:red").Want(400).WantText(`"detail":"filter: column`)
 }
@@ -59,14 +59,14 @@ func checkFilters(s *subject) {
 // checkAreas relies on 0.01 degrees of latitude being 1.112 km.
 func checkAreas(s *subject) {
 	s.check([]searchCase{
-		{with: "region=south", want: "a b"},
-		{q: "자전거", with: "region=north,undefined", want: "d"},
-		{with: "lon=127&lat=37&km=1.11", want: "a"},
-		{with: "lon=127&lat=37&km=1.12", want: "a b"},
-		{with: "lon=127&lat=37.1&km=0.01", want: "c"}, // at its region's center
-		{with: "lon=127&lat=37&km=20&region=north", want: "c"},
-		{with: "lon=-179.99&lat=0&km=3", want: "e"},
-		{with: "lon=0&lat=0&km=20100", want: "a b c e"}, // d has no location
+		{params: "region=south", want: "a b"},
+		{q: "자전거", params: "region=north,undefined", want: "d"},
+		{params: "lon=127&lat=37&km=1.11", want: "a"},
+		{params: "lon=127&lat=37&km=1.12", want: "a b"},
+		{params: "lon=127&lat=37.1&km=0.01", want: "c"}, // at its region's center
+		{params: "lon=127&lat=37&km=20&region=north", want: "c"},
+		{params: "lon=-179.99&lat=0&km=3", want: "e"},
+		{params: "lon=0&lat=0&km=20100", want: "a b c e"}, // d has no location
 	}...)
 	items := s.page("헬멧", "lon=127&lat=37&km=5").Items
 	if len(items) != 1 || math.Abs(items[0].Km-1.112) > 0.001 {
@@ -76,11 +76,11 @@ func checkAreas(s *subject) {
 
 func checkSorts(s *subject) {
 	s.check([]searchCase{
-		{with: "sort=newest", want: "e > c > b > a > d"},
-		{with: "sort=cheapest", want: "a > d > b > c > e"}, // a listing without a price is last
-		{with: "sort=dearest", want: "c > b > d > a > e"},
-		{with: "sort=nearest&lon=127&lat=37.02&km=20", want: "b > a > c"},
-		{q: "자전거", with: "sort=dearest", want: "b > d > a"},
+		{params: "sort=newest", want: "e > c > b > a > d"},
+		{params: "sort=cheapest", want: "a > d > b > c > e"}, // a listing without a price is last
+		{params: "sort=dearest", want: "c > b > d > a > e"},
+		{params: "sort=nearest&lon=127&lat=37.02&km=20", want: "b > a > c"},
+		{q: "자전거", params: "sort=dearest", want: "b > d > a"},
 	}...)
 }
 

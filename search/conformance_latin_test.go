@@ -22,7 +22,7 @@ func testSpellings(s *subject) {
 		{q: "ﾘﾝｺﾞ", want: "juice"},
 		{q: "kuhls*", want: "umlaut digraph"},
 		{q: `"schön"`, want: "pretty"},
-		{q: "schon", with: "match=words", want: "already"},
+		{q: "schon", params: "match=words", want: "already"},
 		{q: "kuhlschrank -weiss", want: "digraph"},
 		{q: `schön -"schon"`, want: "pretty"},
 		{q: "schoneberg sofa", want: "near", places: []string{"schoneberg"}},
@@ -67,7 +67,7 @@ func testAccents(s *subject) {
 	s.load(append(shoes, titled("paper", "túi giấy"), titled("plain", "tui giay"))...)
 	s.check([]searchCase{
 		{q: "giấy", want: "paper > plain"},
-		{q: "giấy", with: "sort=cheapest", want: "paper plain"},
+		{q: "giấy", params: "sort=cheapest", want: "paper plain"},
 		{q: "giấ*", want: "paper plain"},
 		{q: "giay", want: "plain > paper" + shoeIDs},
 		{q: "túi -giấy", want: shoeIDs},
@@ -87,7 +87,7 @@ func testHyphensAndApostrophes(s *subject) {
 		{q: "women’s", want: "apostrophe > bare"},
 		{q: "coat -women's", want: "men"},
 		{q: `"women's"`, want: "apostrophe"},
-		{q: "women's", with: "match=words", want: "apostrophe"},
+		{q: "women's", params: "match=words", want: "apostrophe"},
 		{q: "kid's bike", want: "bike"},
 		{q: "kid's biek", want: "bike", corrected: true},
 		{q: "t-shirts", want: "one two word"},

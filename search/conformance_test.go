@@ -198,7 +198,7 @@ func (s *subject) readAll(q, parameters string, pageSize int) outcome {
 
 // A searchCase is a search with its expected outcome.
 type searchCase struct {
-	q, with string // with holds the other parameters
+	q, params string // with holds the other parameters
 
 	// want lists the hits, as in outcome. A ">" separates ranks, and the order within a rank is
 	// unspecified. The expected total is the number of hits that are not guesses.
@@ -225,10 +225,10 @@ func (s *subject) check(cases ...searchCase) {
 		}
 		sortWithinRanks(want.Hits, rankSizes)
 		for _, pageSize := range []int{100, len(want.Hits)/3 + 1} {
-			got := s.readAll(c.q, c.with, pageSize)
+			got := s.readAll(c.q, c.params, pageSize)
 			sortWithinRanks(got.Hits, rankSizes)
 			if !cmp.Equal(want, got) {
-				s.t.Errorf("q=%s&%s&limit=%d\n got %+v\nwant %+v", c.q, c.with, pageSize, got, want)
+				s.t.Errorf("q=%s&%s&limit=%d\n got %+v\nwant %+v", c.q, c.params, pageSize, got, want)
 				break
 			}
 		}

@@ -46,7 +46,7 @@ func testSyntax(s *subject) {
 		{q: "자전*", want: "plain object subject helmet parts folding reversed dictionary"},
 		{q: "(자전거 OR 킥보드) 헬멧", want: "helmet scooter"},
 		{q: "헬멧 -(자전거 OR 부품)", want: "scooter"},
-		{q: "자전거", with: "match=words", want: "plain helmet parts folding reversed"},
+		{q: "자전거", params: "match=words", want: "plain helmet parts folding reversed"},
 
 		{q: "서랍장", want: "body"},
 		{q: "선반 서랍장", want: "body"},
@@ -61,7 +61,7 @@ func testSyntax(s *subject) {
 		{q: "OR", want: "operator"},
 		{q: "ㅈ", want: ""},
 		{q: "냉장고", want: ""},
-		{q: "자전거", with: "region=empty", want: ""},
+		{q: "자전거", params: "region=empty", want: ""},
 	}...)
 
 	for _, q := range []string{"!!!", strings.Repeat("가 ", 33), strings.Repeat("a", 2001)} {
@@ -145,7 +145,7 @@ func testCorrections(s *subject) {
 		{q: "자젼거", want: "joined spaced apart", corrected: true},
 		{q: "사무옹", want: "rare >" + guessed(chairIDs)},
 		{q: "사무용", want: chairIDs},
-		{q: "사무옹", with: "region=r0&sort=newest", want: "rare >" + guessed(chairIDs)},
+		{q: "사무옹", params: "region=r0&sort=newest", want: "rare >" + guessed(chairIDs)},
 		{q: "아이폰 캐이스", want: "phone", corrected: true},
 		{q: "아이폰", want: "phone > charger"},
 		{q: "s24", want: "s24"},
@@ -163,7 +163,7 @@ func testCorrections(s *subject) {
 		{q: "사무옹 OR 골프", want: "rare golf"},
 		{q: `"캠핑 텐트" 대형`, want: "tent4"},
 		{q: "자젼거 -가벼운", want: "joined spaced", corrected: true},
-		{q: "사무옹", with: "match=words", want: "rare"},
+		{q: "사무옹", params: "match=words", want: "rare"},
 	}...)
 }
 
@@ -198,14 +198,14 @@ func testGuesses(s *subject) {
 	}
 	s.check([]searchCase{
 		{q: "table", want: "t1 t2 > c1? c2? c3? c4? c5?"},
-		{q: "table", with: "sort=newest", want: "t1 t2 > c1? c2? c3? c4? c5?"},
-		{q: "table", with: "region=r1", want: "c1 c2 c3 c5", corrected: true},
-		{q: "oak pine table", with: "sort=dearest", want: "t2-oak > t1-pine"},
+		{q: "table", params: "sort=newest", want: "t1 t2 > c1? c2? c3? c4? c5?"},
+		{q: "table", params: "region=r1", want: "c1 c2 c3 c5", corrected: true},
+		{q: "oak pine table", params: "sort=dearest", want: "t2-oak > t1-pine"},
 		{q: "케이크", want: "cake > case?", corrected: true},
 	}...)
 
 	s.load(priced("all", "r0", "oak pine table", 1))
-	s.check(searchCase{q: "oak pine table", with: "sort=dearest", want: "all > t2-oak > t1-pine"})
+	s.check(searchCase{q: "oak pine table", params: "sort=dearest", want: "all > t2-oak > t1-pine"})
 }
 
 // testVariants covers accents, plurals, compounds and kana. An exact match ranks first, and none of
@@ -227,7 +227,7 @@ func testVariants(s *subject) {
 		{q: "kuehlschrank", want: "digraph > umlaut bare"},
 		{q: "kuhlschrank", want: "bare > umlaut digraph"},
 		{q: "kühl*", want: "umlaut digraph bare"},
-		{q: "kühlschrank", with: "match=words", want: "umlaut"},
+		{q: "kühlschrank", params: "match=words", want: "umlaut"},
 		{q: "fussball", want: "ball"},
 		{q: "ao thun", want: "shirt"},
 		{q: "lodz", want: "city"},
@@ -313,7 +313,7 @@ func testPlaceNames(s *subject) {
 		{q: "역삼동 자전거", want: "a b", places: []string{"역삼동"}},
 		{q: "자전거 역삼2동", want: "b", places: []string{"역삼2동"}},
 		{q: "역삼동 자젼거", want: "a b", places: []string{"역삼동"}, corrected: true},
-		{q: "역삼동 자전거", with: "region=r1,r3", want: "b", places: []string{"역삼동"}},
+		{q: "역삼동 자전거", params: "region=r1,r3", want: "b", places: []string{"역삼동"}},
 		{q: "삼성동 자전거", want: "c d", places: []string{"삼성동"}},
 		{q: "강남구 삼성동 자전거", want: "c", places: []string{"강남구", "삼성동"}},
 		{q: "전동 킥보드 역삼동", want: "f", places: []string{"역삼동"}},

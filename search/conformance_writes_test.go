@@ -24,16 +24,16 @@ func testWrites(s *subject) {
 		{q: "의자", want: "a b"},
 		{q: "책상", want: ""}, // the last line with an ID wins
 		{q: "선반", want: "c"},
-		{with: "filter=fields.a.b:1", want: "a"},
+		{params: "filter=fields.a.b:1", want: "a"},
 	}...)
 
 	// A write replaces the entire listing, even one in another region.
 	s.load(located("a", "r9", "철제 서랍"))
 	s.check([]searchCase{
 		{q: "의자", want: "b"},
-		{q: "서랍", with: "region=r9", want: "a"},
-		{with: "region=r0", want: "b c"},
-		{with: "filter=fields.brand:한샘", want: ""},
+		{q: "서랍", params: "region=r9", want: "a"},
+		{params: "region=r0", want: "b c"},
+		{params: "filter=fields.brand:한샘", want: ""},
 	}...)
 
 	s.Delete("/documents/b").Want(204)
@@ -70,7 +70,7 @@ func testLateRegions(s *subject) {
 	s.load(located("c", "r0", "자전거"))
 	s.check([]searchCase{
 		{q: "역삼동 자전거", want: "a c", places: []string{"역삼동"}},
-		{with: "region=r0", want: "a c"},
+		{params: "region=r0", want: "a c"},
 	}...)
 	s.Get("/documents/c").Want(200).WantText(`"lon":127,"lat":37`)
 

@@ -19,8 +19,8 @@ import (
 // startVirtual starts a process that has all shards, in a synctest bubble.
 func startVirtual(t *testing.T, etcd *etcdtest.Virtual) servetest.Client {
 	t.Helper()
-	set := map[string]string{"DATA_DIR": t.TempDir(), "STORE": etcd.Store}
-	getenv := serve.Env(vars, func(name string) string { return set[name] })
+	settings := map[string]string{"DATA_DIR": t.TempDir(), "STORE": etcd.Store}
+	getenv := serve.Env(vars, func(name string) string { return settings[name] })
 	config, _, err := readSettings(getenv, io.Discard)
 	testcheck.NoError(t, err)
 	n, err := node.Open(t.Context(), config)

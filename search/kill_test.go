@@ -124,7 +124,7 @@ func TestKilled(t *testing.T) {
 	p.Start(t)
 	load := searchtest.NewLoad(t, seed, 600, demo.Regions(seed, 40), p)
 	load.Fill()
-	for kill := range kills {
+	for round := range kills {
 		stop := load.Start()
 		var planning sync.WaitGroup
 		if rng.IntN(3) == 0 {
@@ -132,7 +132,7 @@ func TestKilled(t *testing.T) {
 			planning.Go(func() { reshard(t, load, p, shards) })
 		}
 		<-time.After(time.Duration(rng.IntN(300)) * time.Millisecond)
-		if kill%5 == 1 {
+		if round%5 == 1 {
 			p.End(t)
 			p.Damage(t, rng.IntN(2) == 0)
 		} else {

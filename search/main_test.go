@@ -23,8 +23,8 @@ func TestContract(t *testing.T) { servetest.Routes(t, openapi, service(&node.Nod
 // start runs search in this process until the test ends.
 func start(t *testing.T, dir string, geoClient *geo.Service) (*node.Node, servetest.Client) {
 	t.Helper()
-	set := map[string]string{"DATA_DIR": dir, "PATIENCE": "10"}
-	getenv := serve.Env(vars, func(name string) string { return set[name] })
+	settings := map[string]string{"DATA_DIR": dir, "PATIENCE": "10"}
+	getenv := serve.Env(vars, func(name string) string { return settings[name] })
 	config, _, err := readSettings(getenv, io.Discard)
 	testcheck.NoError(t, err)
 	n, err := node.Open(t.Context(), config)

@@ -47,7 +47,7 @@ func TestDuplicateListingsAreCollapsed(t *testing.T) {
 		for _, s.Limit = range []int{100, 30, 7, 1} {
 			s.Match, s.Count = text.Parts, true
 			seen, ids := map[string]bool{}, []string{}
-			accounted, total := int64(0), int64(-1)
+			hitsAndDuplicates, total := int64(0), int64(-1)
 			for f := range pages(t, n, s) {
 				if len(f.Items) < s.Limit && f.Next != "" {
 					t.Errorf("Search(%+v) returned %d hits on a page before the last, want a full page", s, len(f.Items))
@@ -58,14 +58,14 @@ func TestDuplicateListingsAreCollapsed(t *testing.T) {
 					}
 					seen[groupOf(&item.Document)] = true
 					if len(item.Lacks) == 0 {
-						accounted += 1 + item.MoreBySeller
+						hitsAndDuplicates += 1 + item.MoreBySeller
 					}
 					ids = append(ids, item.Document.ID)
 				}
 				total = f.Total
 			}
-			if accounted != total {
-				t.Errorf("Search(%+v): hits plus MoreBySeller = %d, want the total %d", s, accounted, total)
+			if hitsAndDuplicates != total {
+				t.Errorf("Search(%+v): hits plus MoreBySeller = %d, want the total %d", s, hitsAndDuplicates, total)
 			}
 			if firstRun == nil {
 				firstRun = ids
@@ -126,14 +126,14 @@ func TestAgeAndPriceAdjustRanking(t *testing.T) {
 	var documents []segment.Document
 	for _, d := range []struct {
 		id, title string
-		days      int
+		ageDays   int
 		price     int64
 	}{
 		{"new", "자전거 팝니다", 1, 50_000}, {"worse", "아주 좋은 새 전기자전거 팝니다", 0, 50_000}, {"bait", "자전거 팝니다",
 			2, 99_999_999}, {"old", "자전거 팝니다", 60, 50_000}, {"free", "자전거 팝니다", 9, 0},
 	} {
 		document := listing(d.id, "r1", d.title)
-		document.Created, document.Price = now.AddDate(0, 0, -d.days).UnixMilli(), d.price
+		document.Created, document.Price = now.AddDate(0, 0, -d.ageDays).UnixMilli(), d.price
 		documents = append(documents, document)
 	}
 	for i := range 20 {

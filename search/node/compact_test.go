@@ -28,7 +28,7 @@ func TestCompactionLosesNoListings(t *testing.T) {
 		n := open(t, config)
 		defer n.Close()
 		testcheck.NoError(t, n.SetRegions(t.Context(), m.regions))
-		compacted := ""
+		compactedDir := ""
 		for round := range 2 {
 			m.writeTimes(t, n, 100)
 			written := len(m.regionByID)
@@ -39,20 +39,20 @@ func TestCompactionLosesNoListings(t *testing.T) {
 			m.writeTimes(t, n, 100)
 			time.Sleep(2 * time.Minute)
 			synctest.Wait()
-			torn, untrimmed := copyDir(t, dir), copyDir(t, dir)
+			tornDir, untrimmedDir := copyDir(t, dir), copyDir(t, dir)
 			time.Sleep(150 * time.Second)
 			synctest.Wait()
-			stale := copyDir(t, dir) // gets the indexes of the previous round
-			if compacted != "" {
-				copyShards(t, compacted, stale)
+			staleIndexDir := copyDir(t, dir) // gets the indexes of the previous round
+			if compactedDir != "" {
+				copyShards(t, compactedDir, staleIndexDir)
 			}
-			compacted = copyDir(t, dir)
-			if slots, documents := trimmedCounts(t, compacted); slots < 100*(round+1) || documents != written {
+			compactedDir = copyDir(t, dir)
+			if slots, documents := trimmedCounts(t, compactedDir); slots < 100*(round+1) || documents != written {
 				t.Errorf("round %d: %d slots were trimmed and the base has %d documents, want at least 100 slots per round and %d documents", round, slots, documents, written)
 			}
-			copyFile(t, compacted, torn, "log/base", "log/base.tmp")
-			copyFile(t, compacted, untrimmed, "log/base", "log/base")
-			for _, crashDir := range []string{torn, untrimmed, compacted, stale} {
+			copyFile(t, compactedDir, tornDir, "log/base", "log/base.tmp")
+			copyFile(t, compactedDir, untrimmedDir, "log/base", "log/base")
+			for _, crashDir := range []string{tornDir, untrimmedDir, compactedDir, staleIndexDir} {
 				config := config
 				for _, config.Dir = range []string{crashDir, withoutShards(t, crashDir)} {
 					restarted := open(t, config)
@@ -68,8 +68,8 @@ func TestCompactionLosesNoListings(t *testing.T) {
 		testcheck.NoError(t, reshard(t, n, n, 8))
 		m.check(t, n)
 
-		testcheck.NoError(t, os.Remove(filepath.Join(compacted, "log/base")))
-		config.Dir = compacted
+		testcheck.NoError(t, os.Remove(filepath.Join(compactedDir, "log/base")))
+		config.Dir = compactedDir
 		if _, err := node.Open(t.Context(), config); err == nil || !strings.Contains(err.Error(), "missing") {
 			t.Errorf("Open of a trimmed log without its base = %v, want an error that says \"missing\"", err)
 		}
@@ -104,11 +104,11 @@ func trimmedCounts(t *testing.T, dir string) (slots, documents int) {
 	return int(report.First - 1), documents
 }
 
-func copyFile(t *testing.T, from, to, name, as string) {
+func copyFile(t *testing.T, fromDir, toDir, name, newName string) {
 	t.Helper()
-	data, err := os.ReadFile(filepath.Join(from, name))
+	data, err := os.ReadFile(filepath.Join(fromDir, name))
 	if err == nil {
-		err = os.WriteFile(filepath.Join(to, as), data, 0o600)
+		err = os.WriteFile(filepath.Join(toDir, newName), data, 0o600)
 	}
 	testcheck.NoError(t, err)
 }

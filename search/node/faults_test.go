@@ -63,7 +63,7 @@ func TestClusterToleratesPartitions(t *testing.T) {
 		t.Errorf("with two of three nodes partitioned: found %d of %d, coverage %+v, error %v; want 4 of 6 shards and a matching DocShare",
 			f.Total, len(m.regionByID), f.Coverage, err)
 	}
-	var partial []node.Search // second pages of a search with all available hits, and of one with no hits
+	var secondPages []node.Search // second pages of a search with all available hits, and of one with no hits
 	for _, s := range []node.Search{{Q: "자전거", Limit: len(m.regionByID)}, {Q: "없는말"}} {
 		f, err := c.nodes[0].Search(t.Context(), s)
 		s.Cursor = f.Next
@@ -73,7 +73,7 @@ func TestClusterToleratesPartitions(t *testing.T) {
 		if f, err := c.nodes[0].Search(t.Context(), s); !errors.Is(err, node.ErrIncomplete) {
 			t.Errorf("Search(%q) for the next page = %+v, %v; want %v", s.Q, f, err, node.ErrIncomplete)
 		}
-		partial = append(partial, s)
+		secondPages = append(secondPages, s)
 	}
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -82,7 +82,7 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	}
 	c.partitioned[1].Store(false)
 	c.partitioned[2].Store(false)
-	for _, s := range partial {
+	for _, s := range secondPages {
 		f, err := c.nodes[0].Search(t.Context(), s)
 		// A node that failed recently gets a short timeout.
 		for errors.Is(err, node.ErrIncomplete) || err == nil && !f.Coverage.Complete {
@@ -230,7 +230,7 @@ func TestFrequentRestartsStillCompact(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m, config := newModel(1, regions(10)), node.Config{Dir: t.TempDir(), Shards: 3}.WithMinCompactBytes(1)
-		var bytes []int64 // the size of the indexes after each round
+		var indexBytes []int64 // the size of the indexes after each round
 		for range 12 {
 			n := open(t, config)
 			m.writeTimes(t, n, 20)
@@ -239,14 +239,14 @@ func TestFrequentRestartsStillCompact(t *testing.T) {
 			s, err := n.Shards(t.Context())
 			testcheck.NoError(t, err)
 			sum := int64(0)
-			for _, one := range s.Shards {
-				sum += one.Bytes
+			for _, shardStatus := range s.Shards {
+				sum += shardStatus.Bytes
 			}
-			bytes = append(bytes, sum)
+			indexBytes = append(indexBytes, sum)
 			testcheck.NoError(t, n.Close())
 		}
-		if bytes[11] > 2*bytes[3] {
-			t.Errorf("index sizes per round = %d, want the last at most twice the fourth", bytes)
+		if indexBytes[11] > 2*indexBytes[3] {
+			t.Errorf("index sizes per round = %d, want the last at most twice the fourth", indexBytes)
 		}
 		if slots, _ := trimmedCounts(t, config.Dir); slots < 100 {
 			t.Errorf("%d slots were trimmed, want at least 100", slots)

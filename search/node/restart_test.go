@@ -41,13 +41,13 @@ type logWatcher struct {
 
 // watchLog returns a logWatcher for text, and the logger that it watches.
 func watchLog(text string) (*logWatcher, *slog.Logger) {
-	o := &logWatcher{text, make(chan struct{}, 1)}
-	return o, slog.New(slog.NewTextHandler(o, nil))
+	watcher := &logWatcher{text, make(chan struct{}, 1)}
+	return watcher, slog.New(slog.NewTextHandler(watcher, nil))
 }
 
-func (o *logWatcher) Write(p []byte) (int, error) {
-	if strings.Contains(string(p), o.text) {
-		wait.Wake(o.seen)
+func (w *logWatcher) Write(p []byte) (int, error) {
+	if strings.Contains(string(p), w.text) {
+		wait.Wake(w.seen)
 	}
 	return len(p), nil
 }

@@ -20,9 +20,9 @@ func (c *clock) advance(more time.Duration) { c.offset.Add(int64(more)) }
 
 // pollOrAdvance reports whether o sees its log line within 10 ms. If not, it advances the clock by
 // a minute.
-func (c *clock) pollOrAdvance(o *logWatcher) bool {
+func (c *clock) pollOrAdvance(watcher *logWatcher) bool {
 	select {
-	case <-o.seen:
+	case <-watcher.seen:
 		return true
 	case <-time.After(10 * time.Millisecond):
 		c.advance(time.Minute)
@@ -30,8 +30,8 @@ func (c *clock) pollOrAdvance(o *logWatcher) bool {
 	}
 }
 
-func (c *clock) await(o *logWatcher) {
-	for !c.pollOrAdvance(o) {
+func (c *clock) await(watcher *logWatcher) {
+	for !c.pollOrAdvance(watcher) {
 	}
 }
 
@@ -87,9 +87,9 @@ func TestBaseMovedFromFiles(t *testing.T) {
 
 	config.Store = startEtcd(t)
 	moveToStore(t, config.Dir, config.Store)
-	moved := firstSlot(t, config.Store)
-	if moved < 20 {
-		t.Fatalf("the moved log starts at slot %d, want at least 20", moved)
+	firstMovedSlot := firstSlot(t, config.Store)
+	if firstMovedSlot < 20 {
+		t.Fatalf("the moved log starts at slot %d, want at least 20", firstMovedSlot)
 	}
 	checkEmptyDisk := func() {
 		other := open(t, node.Config{Dir: t.TempDir(), Store: config.Store, Now: now.now})
