@@ -99,7 +99,7 @@ func testBorders(
 	c.Get("/search?region=a&facet=region").Want(200).WantText(`[{"value":"a","count":2}]`)
 	c.Get("/search?region=mine&facet=region").Want(200).WantText(`[{"value":"mine","count":1}]`)
 
-	follow := func(regionID string) { // syncs with geo until listing 2 is in the region id
+	follow := func(regionID string) { // syncs with geo until listing 2 is in that region
 		t.Helper()
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan bool)
@@ -115,7 +115,8 @@ func testBorders(
 	c.Get("/search?region=b&count=true").Want(200).WantText(`"total":0`)
 	c.Get("/search?region=b2&count=true").Want(200).WantText(`"total":2`)
 	c.Get("/search?region=mine&count=true").Want(200).WantText(`"total":1`)
-	// This is the same request, although the regions have changed.
+	// A retry with the same key still counts as the same request, although the regions have
+	// changed.
 	c.Post("/documents:bulk", table, "Idempotency-Key", "k").Want(200).WantText(`"accepted":4`)
 	listingJSON = c.Get("/documents/2").Body
 	c.Put("/documents/2", listingJSON).Want(200).WantText(`"position"`) // the region stays derived

@@ -136,7 +136,8 @@ func checkSoleSurvivor(t *testing.T, load *searchtest.Load, n *searchtest.Proces
 		return p != nil
 	})
 	total := float64(load.Documents())
-	// The sizes of the unavailable shards are stale, which matters more with few listings.
+	// The node knows only outdated sizes of the unavailable shards. The error from that is
+	// relatively larger if there are few listings.
 	tolerance := .03 + 40/total
 	if share := float64(p.Total) / total; math.Abs(share-p.Coverage.DocShare) > tolerance {
 		t.Errorf("the search found %.2f of the listings, but its coverage is %+v; want a matching DocShare", share, p.Coverage)

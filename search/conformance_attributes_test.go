@@ -10,8 +10,8 @@ import (
 	"dongne/search/segment"
 )
 
-// testAttributes covers filters, areas, sort orders and facets. The times are at least two days
-// away from the dates in the filters, so the machine's time zone does not matter.
+// testAttributes covers filters, areas, sort orders and facets. The listings' creation times are at
+// least two days away from the dates in the filters, so the machine's time zone does not matter.
 func testAttributes(s *subject) {
 	s.Put("/regions", `{"items":[{"id":"north","lon":127,"lat":37.1}]}`).Want(204)
 	s.load(
@@ -100,8 +100,9 @@ func checkFacets(s *subject) {
 	s.search("자전거 헬멧 유아", "facet=category").Want(200).WantText(`"category":[]`)
 }
 
-// testLargeFacet has thousands of values whose listings are spread across the shards. It also has
-// more listings than a cluster counts by default, which is 10,000.
+// testLargeFacet checks a facet with thousands of values, whose listings are spread across the
+// shards. It also uses more than 10,000 listings, which is where a cluster stops counting by
+// default.
 func testLargeFacet(s *subject) {
 	const postcodes = 3400
 	var lines []string
@@ -132,7 +133,7 @@ func testLargeFacet(s *subject) {
 	s.search("golf", "facet=fields.serial").WantProblem(400, "too-much")
 }
 
-// testPagination has listings that tie in every sort order.
+// testPagination pages through listings that tie in every sort order.
 func testPagination(s *subject) {
 	var lines, want []string
 	for i := range 45 {

@@ -61,7 +61,8 @@ func testLongTitles(s *subject) {
 	s.check(searchCase{q: "wallet", want: "exact > plural"})
 }
 
-// testAccents checks that typed accents exclude other accents, even from the guesses.
+// testAccents checks that a word typed with accents does not match the same letters with other
+// accents, not even as a guess.
 func testAccents(s *subject) {
 	shoes, shoeIDs := copies(10, "shoes", "túi giày")
 	s.load(append(shoes, titled("paper", "túi giấy"), titled("plain", "tui giay"))...)

@@ -59,7 +59,7 @@ func runConformance(t *testing.T, startEmpty func(*testing.T) *subject) {
 type subject struct {
 	servetest.Client
 	t          *testing.T
-	position   string // of the latest load
+	position   string // the log position of the last call to load
 	countWords func() // if set, updates the engine's vocabulary after a write
 }
 
@@ -105,7 +105,7 @@ func copies(n int, idPrefix, title string) (lines []string, ids string) {
 	return lines, ids
 }
 
-// guessed marks each of the IDs as a guess, as in outcome.
+// guessed appends "?" to each of the IDs, which marks it as a guess in searchCase.want.
 func guessed(ids string) string { return " " + strings.Join(strings.Fields(ids), "? ") + "?" }
 
 // A resultPage is the body of a response from /search.
@@ -150,7 +150,9 @@ func (s *subject) page(q, parameters string) resultPage {
 
 // An outcome is the result of a search, across all of its pages.
 type outcome struct {
-	Hits      []string // IDs, with "-word" for each missing word, or else "?" for a guess
+	// Hits has the IDs in order. A guess is written as "id-word" if the listing lacks that query
+	// word, and otherwise as "id?".
+	Hits      []string
 	Total     int
 	Facets    map[string][]segment.Facet
 	Corrected bool
@@ -198,16 +200,23 @@ func (s *subject) readAll(q, parameters string, pageSize int) outcome {
 
 // A searchCase is a search with its expected outcome.
 type searchCase struct {
-	q, params string // with holds the other parameters
+	q, params string // params has the other URL parameters, as in "a=1&b=2"
 
-	// want lists the hits, as in outcome. A ">" separates ranks, and the order within a rank is
-	// unspecified. The expected total is the number of hits that are not guesses.
+	// want lists the IDs of the hits, with this notation:
+	//
+	//	a b     a and b, in any order
+	//	a > b   a ranks before b
+	//	a?      a is a guess
+	//	a-word  a is a guess that lacks that query word
+	//
+	// The expected total is the number of hits that are not guesses.
 	want      string
 	corrected bool
 	places    []string
 }
 
-// check runs each search twice, with all results on one page and on several.
+// check runs each search twice: with all results on one page, and with them spread over several
+// pages.
 func (s *subject) check(cases ...searchCase) {
 	s.t.Helper()
 	for _, c := range cases {

@@ -69,7 +69,8 @@ func testSyntax(s *subject) {
 	}
 }
 
-// testParticles checks that a word loses its last syllable only if the listings use that as a particle.
+// testParticles checks that a query word's last syllable is removed only if the listings show that
+// it is a particle.
 func testParticles(s *subject) {
 	s.load(
 		titled("a", "자전거가 남아요"), titled("b", "자전거 팝니다"), titled("c", "자전거를 팝니다"),
@@ -122,7 +123,7 @@ func testCorrections(s *subject) {
 		titled("book", "책 열 권"), titled("model", "모델 rk 키보드"), titled("go", "가 보세요"),
 	})...)
 	s.check([]searchCase{
-		// Step 1 tries the other keyboard layout.
+		// The other keyboard layout is tried first.
 		{q: "dkdlvhs", want: "phone charger", corrected: true},
 		{q: "ㅑㅔㅙㅜㄷ", want: "phone charger", corrected: true},
 		{q: "whRl", want: "vest", corrected: true},
@@ -137,11 +138,12 @@ func testCorrections(s *subject) {
 		{q: "sodwkdrh", want: ""},
 		{q: `"dkdlvhs"`, want: ""},
 
-		// Step 2 splits words, and completes the last syllable.
+		// Next, words are split and the last syllable is completed.
 		{q: "접이식자전거", want: "joined spaced > apart?"},
 		{q: "자저", want: "spaced apart"},
 
-		// Step 3 tries words that differ by one letter. A different syllable or digit is not a typo.
+		// Next, words that differ by one letter are tried. A different syllable or digit is not a
+		// typo.
 		{q: "자젼거", want: "joined spaced apart", corrected: true},
 		{q: "사무옹", want: "rare >" + guessed(chairIDs)},
 		{q: "사무용", want: chairIDs},
@@ -152,7 +154,7 @@ func testCorrections(s *subject) {
 		{q: "유모챠", want: fewIDs + " >" + strollerIDs},
 		{q: "유머차", want: enoughIDs},
 
-		// Step 4 includes listings that lack a word.
+		// Finally, listings that lack a word are included.
 		{q: "캠핑 텐트 대형", want: "tent4 > tent2-대형 house-캠핑"},
 		{q: "캠핑 소형 급처", want: "tent2-급처"},
 		{q: "갤럭시 s24", want: "s24"},

@@ -43,7 +43,8 @@ func testWrites(s *subject) {
 		titled("d", "거울"), `{"delete":"d"}`, `{"delete":"a"}`, titled("a", "액자"))
 	s.check(searchCase{want: "a"}, searchCase{q: "액자", want: "a"}, searchCase{q: "선반", want: ""})
 
-	// An ID is never part of the cluster's syntax.
+	// These IDs have a special meaning in a cluster's URLs or storage, but must work like any
+	// other.
 	for _, id := range []string{"_search", "a?b=c#d", "100% 한글+", "*", "regions", "synonyms"} {
 		path := "/documents/" + url.PathEscape(id)
 		s.Put(path, `{"title":"거울","region":"r0"}`).Want(200)
@@ -59,8 +60,8 @@ func testWrites(s *subject) {
 	s.Get("/documents/e").Want(200).WantText(`"title":"소파"`)
 }
 
-// testLateRegions defines the regions after the first write, as geo does at the first start, and
-// then replaces them.
+// testLateRegions sets the regions only after the first write, which happens when search gets them
+// from geo on its first start. It then replaces them.
 func testLateRegions(s *subject) {
 	s.load(located("a", "r0", "자전거"), located("b", "r1", "자전거"))
 	s.Get("/regions").Want(200).WantText(`"items":[]`)

@@ -16,7 +16,7 @@ import (
 	"dongne/search/node"
 )
 
-// startVirtual starts a process that has all shards, in a synctest bubble.
+// startVirtual starts a search node that holds all shards, inside a synctest bubble.
 func startVirtual(t *testing.T, etcd *etcdtest.Virtual) servetest.Client {
 	t.Helper()
 	settings := map[string]string{"DATA_DIR": t.TempDir(), "STORE": etcd.Store}

@@ -121,9 +121,10 @@ func TestStory(t *testing.T) {
 	}
 }
 
-// TestOpensDataAndCursorsOfAa7bca6 opens the directory of a killed aa7bca6 process, and uses the
-// cursors that it returned before listing d0 became a chair. One cursor is for a split word, and
-// one is for similar words.
+// TestOpensDataAndCursorsOfAa7bca6 opens the data directory that release aa7bca6 left after it was
+// killed. It continues searches with cursors from that release, which were issued before listing d0
+// was changed from a bicycle to a chair. One cursor is for a split word, and one is for similar
+// words.
 func TestOpensDataAndCursorsOfAa7bca6(t *testing.T) {
 	_, client := start(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz"), nil)
 	const (
@@ -152,7 +153,8 @@ func TestOpensDataAndCursorsOfAa7bca6(t *testing.T) {
 	}
 }
 
-// TestOpensDataAndCursorsOf69627d4 opens a directory with a snapshot, segments and one later write in the log.
+// TestOpensDataAndCursorsOf69627d4 opens a data directory of release 69627d4, which has a snapshot,
+// segments, and one later write in the log.
 func TestOpensDataAndCursorsOf69627d4(t *testing.T) {
 	dir := servetest.Stored(t, "testdata/69627d4.tar.gz")
 	_, c := start(t, dir, nil)
@@ -162,7 +164,8 @@ func TestOpensDataAndCursorsOf69627d4(t *testing.T) {
 	c.Post("/documents:bulk", `{"delete":"1"}`, "Idempotency-Key", "k").WantProblem(422, "idempotency-key-reused")
 	const cursor = "v8wSmKlOb5OvZhvr7VTq3nsiQXQiOjcyMDg5NSwiQWZ0ZXIiOnsiVmFsdWUiOi0xNzcwMDc2ODAwMDAwLCJTZXEiOjY1NTM2MH0sIlNjb3JpbmciOnsiZG9jdW1lbnRzIjozLCJ3b3JkcyI6WzYsMF0sImZyZXF1ZW5jaWVzIjpbXX0sIlNlYXJjaCI6WzgzLDE2Miw4LDE0NCwyMTYsMjQ3LDE0NSwxMTYsMTQ2LDE3NSwxNTAsMjUwLDY1LDEzMCwxMTEsNTVdfQ"
 	c.Get("/search?sort=newest&limit=1&cursor=" + cursor).WantText(`"id":"2"`)
-	// A shard that cannot be read is rebuilt from the log, which would hide a change of its format.
+	// Check that the stored segments are still in use. A shard that cannot be read is silently
+	// rebuilt from the log, which would hide a change of the segment format.
 	segments, _ := filepath.Glob(filepath.Join(dir, "shards", "*", "*.segment"))
 	if len(segments) != 2 {
 		t.Errorf("found the segments %q, want the two stored ones", segments)
@@ -208,7 +211,8 @@ func TestInvalidSettingsStopTheStart(t *testing.T) {
 	}
 }
 
-// Under the gateway, ENGINE may hold a value that is meant for photos.
+// The gateway gives search and photos the same environment, so ENGINE can have a value that is
+// meant for photos.
 func TestIgnoresEngineOfPhotos(t *testing.T) {
 	const cluster = "elasticsearch://127.0.0.1:9200/listings"
 	for value, want := range map[string]string{

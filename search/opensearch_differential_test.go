@@ -37,7 +37,7 @@ func testDifferential(t *testing.T, index *testIndex) {
 		s.load(lines...)
 		s.page("", "")
 	}
-	// This process reads its vocabulary from the cluster, while the writer has seen the listings.
+	// This engine starts after the load, so it must read its vocabulary from the cluster.
 	reader := index.start()
 
 	generator := searchGenerator{rand.New(rand.NewPCG(seed, 0)), demo.Queries(seed, regions), regions}
@@ -65,7 +65,7 @@ func testDifferential(t *testing.T, index *testIndex) {
 	}
 }
 
-// features reports which of the cases that the generated searches must cover an outcome belongs to.
+// features reports which features an outcome has. The generated searches must cover each of them.
 func features(o outcome) map[string]bool {
 	return map[string]bool{
 		"hits":          o.Total > 0,

@@ -14,8 +14,9 @@ import (
 	"dongne/search/elastic"
 )
 
-// These tests measure no durations. A request that waited for a timeout has a different problem code
-// than one that failed immediately.
+// These tests do not measure how quickly a request fails. The problem code already shows that,
+// because a request that waited for a timeout gets a different code than one that failed
+// immediately.
 
 type request struct{ method, path, body string }
 
@@ -38,7 +39,8 @@ type failure struct {
 	Retryable bool
 }
 
-// wantFailure sends the requests concurrently. Each must fail with the problem, and explain it.
+// wantFailure sends the requests concurrently. Each must fail as described by want, and have a
+// detail text.
 func (s *subject) wantFailure(want failure, requests ...request) {
 	s.t.Helper()
 	replies := make([]*servetest.Reply, len(requests))
@@ -94,7 +96,8 @@ func (index *testIndex) startWithChair() *subject {
 func testPaused(t *testing.T, server *opensearch.Server) {
 	index := newIndex(t, server.Addr())
 	index.startWithChair()
-	// The test waits for the default timeouts. A busy machine can also exceed them, so Open is retried.
+	// Use the default timeouts, because the test has to wait for them. On a busy machine, Open can
+	// exceed them too, so it is retried.
 	index.config.Patience = 1
 	var engine *elastic.Engine
 	testwait.Eventually(t, "the engine opens", func() bool {
@@ -123,8 +126,9 @@ func testClosed(index *testIndex) {
 	s.awaitRecovery()
 }
 
-// testWriteBlocked sets the block that an operator would set. A cluster with a full disk sets
-// another one, which a node with free space removes at an unpredictable time.
+// testWriteBlocked sets the write block that an operator would set. It does not use the block that
+// a cluster sets when its disk is full, because the cluster would remove that one at an
+// unpredictable time.
 func testWriteBlocked(index *testIndex) {
 	s := index.startWithChair()
 	index.cluster.Put(index.path+"/_settings", `{"index.blocks.write":true}`).Want(200)

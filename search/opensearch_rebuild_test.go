@@ -16,8 +16,8 @@ import (
 
 func (index *testIndex) name() string { return strings.TrimPrefix(index.path, "/") }
 
-// createReleased creates the index as 69627d4 left it in testdata. Concurrent writes gave the
-// listing c two copies, and the copy in the region r2 is the newer one.
+// createReleased creates the index from the files in testdata, which release 69627d4 produced.
+// Concurrent writes gave the listing c two copies, and the copy in the region r2 is the newer one.
 func (index *testIndex) createReleased() {
 	read := func(name string) string {
 		data, err := os.ReadFile("testdata/opensearch-69627d4/" + name)

@@ -15,7 +15,7 @@ import (
 	"dongne/search/segment"
 )
 
-// testManyWords searches for a prefix of more words than one terms query accepts.
+// testManyWords searches for a prefix that matches more words than one terms query accepts.
 func testManyWords(index *testIndex) {
 	const listings, wordsPerListing = 66, 1000
 	var lines []string

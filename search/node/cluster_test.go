@@ -24,6 +24,7 @@ type cluster struct {
 	partitioned []atomic.Bool
 }
 
+// startCluster starts count nodes, with the given numbers of shards and of replicas per shard.
 func startCluster(t *testing.T, count, shards, replicas int) *cluster {
 	c := &cluster{nodes: make([]*node.Node, count), serving: make([]atomic.Pointer[node.Node], count),
 		configs:     make([]node.Config, count),

@@ -32,7 +32,8 @@ func TestCompactionLosesNoListings(t *testing.T) {
 		for round := range 2 {
 			m.writeTimes(t, n, 100)
 			written := len(m.regionByID)
-			// Stop between two ticks, when no file is changing.
+			// The extra 50 ms avoid the node's periodic tasks, so that no file is changing when the
+			// directory is copied.
 			time.Sleep(2*time.Minute + 50*time.Millisecond)
 			_, cursor := page(t, n, "", 10)
 			want, _ := page(t, n, cursor, 1000)
@@ -50,6 +51,7 @@ func TestCompactionLosesNoListings(t *testing.T) {
 			if slots, documents := trimmedCounts(t, compactedDir); slots < 100*(round+1) || documents != written {
 				t.Errorf("round %d: %d slots were trimmed and the base has %d documents, want at least 100 slots per round and %d documents", round, slots, documents, written)
 			}
+			// Simulate a crash before the new base is renamed, and one before the log is trimmed.
 			copyFile(t, compactedDir, tornDir, "log/base", "log/base.tmp")
 			copyFile(t, compactedDir, untrimmedDir, "log/base", "log/base")
 			for _, crashDir := range []string{tornDir, untrimmedDir, compactedDir, staleIndexDir} {

@@ -15,5 +15,5 @@ func (c Config) WithMinCompactBytes(bytes int64) Config {
 	return c
 }
 
-// WordsPrepared reports whether the collection's lexicon has its index for parts of words.
+// WordsPrepared reports whether the collection's lexicon has built its index for partial matches.
 func (n *Node) WordsPrepared() bool { return n.words.merged.Load().Prepared() }

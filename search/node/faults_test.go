@@ -42,6 +42,7 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	c := startCluster(t, 3, 6, 2)
 	m := newModel(1, regions(30))
 	testcheck.NoError(t, c.nodes[1].SetRegions(t.Context(), m.regions))
+	// round writes on each of the given nodes, and checks the result there and on the last node.
 	round := func(nodes ...int) {
 		t.Helper()
 		for _, i := range nodes {
@@ -53,7 +54,7 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	round(0, 1, 2)
 	c.partitioned[1].Store(true)
 	round(0, 2)
-	for c.nodes[0].Count(t.Context()) != nil { // it may have called the partitioned node
+	for c.nodes[0].Count(t.Context()) != nil { // retry, because it may have called the partitioned node
 	}
 	c.partitioned[2].Store(true)
 	f, err := c.nodes[0].Search(t.Context(), node.Search{Q: "자전거", Count: true, MinPosition: m.position})
@@ -63,7 +64,9 @@ func TestClusterToleratesPartitions(t *testing.T) {
 		t.Errorf("with two of three nodes partitioned: found %d of %d, coverage %+v, error %v; want 4 of 6 shards and a matching DocShare",
 			f.Total, len(m.regionByID), f.Coverage, err)
 	}
-	var secondPages []node.Search // second pages of a search with all available hits, and of one with no hits
+	// Prepare the second page of two searches. One has already returned all available hits, and the
+	// other has no hits.
+	var secondPages []node.Search
 	for _, s := range []node.Search{{Q: "자전거", Limit: len(m.regionByID)}, {Q: "없는말"}} {
 		f, err := c.nodes[0].Search(t.Context(), s)
 		s.Cursor = f.Next
@@ -84,7 +87,7 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	c.partitioned[2].Store(false)
 	for _, s := range secondPages {
 		f, err := c.nodes[0].Search(t.Context(), s)
-		// A node that failed recently gets a short timeout.
+		// Retry, because a node that failed recently gets a short timeout.
 		for errors.Is(err, node.ErrIncomplete) || err == nil && !f.Coverage.Complete {
 			f, err = c.nodes[0].Search(t.Context(), s)
 		}
@@ -103,7 +106,7 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	}
 	scores := make([][]float64, len(c.nodes))
 	for i, n := range c.nodes {
-		for n.Count(t.Context()) != nil { // a node that failed recently gets a short timeout
+		for n.Count(t.Context()) != nil { // retry, because a node that failed recently gets a short timeout
 		}
 		f := search(t, n, node.Search{Q: "자전거 OR r1 OR r2", Limit: 50, MinPosition: m.position})
 		for _, item := range f.Items {
@@ -201,7 +204,7 @@ func TestPlanDoesNotWaitForCompaction(t *testing.T) {
 		m, dir := newModel(1, regions(10)), t.TempDir()
 		isCompacting := func() bool { _, err := os.Stat(filepath.Join(dir, "log/base.tmp")); return err == nil }
 		n := open(t, node.Config{Dir: dir, Shards: 3, Now: func() time.Time {
-			if isCompacting() { // each slot takes a second
+			if isCompacting() { // compaction reads the clock for every slot, so this slows it down
 				time.Sleep(time.Second)
 			}
 			return time.Now()

@@ -10,7 +10,7 @@ import (
 )
 
 // TestSlowSearchesDoNotBlockFastOnes also checks that endless searches are rejected or time out,
-// and release their slots.
+// and then release their places in the pools.
 func TestSlowSearchesDoNotBlockFastOnes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), searchTimeout)

@@ -170,7 +170,8 @@ func TestSingleNodeSearchFeatures(t *testing.T) {
 	testcheck.NoError(t, n.Count(t.Context()))
 	plain := search(t, n, node.Search{Q: "빨간 OR 자전거", Limit: 9})
 	explained := search(t, n, node.Search{Q: "빨간 OR 자전거", Limit: 9, Explain: true})
-	// The first score comes from the indexes, and the second from the listing's text.
+	// Without Explain, a score comes from the indexes. With it, the score is recomputed from the
+	// listing's text.
 	for i := range plain.Items {
 		if a, b := plain.Items[i], explained.Items[i]; a.Document.ID != b.Document.ID || a.Score != b.Score {
 			t.Errorf("hit %s has score %v, but with Explain the score is %v for hit %s; want the same",
@@ -313,8 +314,8 @@ func TestRenamedNodeNeedsNewPlan(t *testing.T) {
 	}
 }
 
-// TestOpenPreparesLexicon checks that a node builds its index for parts of words while it opens. For a large
-// collection, the first search would not have the time to do that.
+// TestOpenPreparesLexicon checks that a node builds its index for partial matches during Open. For
+// a large collection, the first search would time out if it had to build that index.
 func TestOpenPreparesLexicon(t *testing.T) {
 	t.Parallel()
 	config := node.Config{Dir: t.TempDir(), Shards: 2}

@@ -9,8 +9,8 @@ import (
 	"dongne/search/segment"
 )
 
-// TestPlaceholderSeller checks that a seller value folds listings with the same title into one hit
-// only as long as it is not the value of nearly all listings.
+// TestPlaceholderSeller checks that a seller's listings with the same title are collapsed into one
+// hit, unless nearly all listings have that seller.
 func TestPlaceholderSeller(t *testing.T) {
 	t.Parallel()
 	n := startNode(t, node.Config{Shards: 4})
@@ -34,7 +34,7 @@ func TestPlaceholderSeller(t *testing.T) {
 		}
 	}
 	add(26, "golf", "privat")
-	wantHits(1) // too few listings to tell
+	wantHits(1) // too few listings to treat the seller as a placeholder
 	add(40, "polo", "privat")
 	add(3, "passat", "gewerblich")
 	wantHits(26)

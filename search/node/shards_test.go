@@ -74,7 +74,8 @@ func (m *model) check(t testing.TB, n *node.Node) {
 	wantFound(t, n, node.Search{Regions: []string{region}, Limit: 10, MinPosition: m.position}, want)
 }
 
-// during calls work repeatedly until change, which runs concurrently, has succeeded.
+// during runs change in the background, and calls work repeatedly until change returns. It fails
+// the test if change fails.
 func during(t testing.TB, change func() error, work func()) {
 	t.Helper()
 	done := make(chan error, 1)

@@ -18,8 +18,8 @@ type clock struct{ offset atomic.Int64 }
 func (c *clock) now() time.Time             { return time.Now().Add(time.Duration(c.offset.Load())) }
 func (c *clock) advance(more time.Duration) { c.offset.Add(int64(more)) }
 
-// pollOrAdvance reports whether o sees its log line within 10 ms. If not, it advances the clock by
-// a minute.
+// pollOrAdvance reports whether the watcher sees its log line within 10 ms. If not, it advances the
+// clock by a minute.
 func (c *clock) pollOrAdvance(watcher *logWatcher) bool {
 	select {
 	case <-watcher.seen:
@@ -68,7 +68,8 @@ func TestSharedCompactionLosesNoListings(t *testing.T) {
 	}
 }
 
-// A compacted log that was moved from files has all documents, and is compacted again.
+// A compacted log is moved from files to a shared store. It must still have all documents, and be
+// compacted again there.
 func TestBaseMovedFromFiles(t *testing.T) {
 	t.Parallel()
 	var now clock
@@ -138,7 +139,8 @@ func firstSlot(t *testing.T, storeURL string) uint64 {
 	}
 }
 
-// A log from a release that did not count its bytes gets an estimate, so that it is compacted soon.
+// A snapshot from a release that did not count the log's bytes gets an estimated count, so that the
+// log is compacted soon.
 func TestOldSnapshotGetsEstimatedLogSize(t *testing.T) {
 	for snapshot, want := range map[string]int64{
 		`{"Slot":1000000,"Keys":""}`: 256_000_000,
