@@ -29,10 +29,13 @@ func startGeo(t *testing.T) *httptest.Server {
 		Dir: t.TempDir(), MaxChanged: 1, Build: workers.Build, Compare: workers.Compare,
 	})
 	testcheck.NoError(t, err)
-	handler, err := serve.New(t.Context(),
-		serve.Env(serve.Common("geo", 8083), func(string) string { return "" }), io.Discard,
-		serve.Service{Name: "geo", Routes: geoapi.Routes(a, serve.Page(nil)),
-			Streams: geoapi.Streams, ErrorMappings: geoapi.ErrorMappings})
+	getenv := serve.Env(serve.Common("geo", 8083), func(string) string { return "" })
+	handler, err := serve.New(t.Context(), getenv, io.Discard, serve.Service{
+		Name:          "geo",
+		Routes:        geoapi.Routes(a, serve.Page(nil)),
+		Streams:       geoapi.Streams,
+		ErrorMappings: geoapi.ErrorMappings,
+	})
 	testcheck.NoError(t, err)
 	server := httptest.NewServer(handler)
 	t.Cleanup(func() {
@@ -53,8 +56,9 @@ func activateSquares(t *testing.T, geoURL string, ids ...string) {
 			`{"type":"Feature","properties":{"id":%q,"name":%[1]q},"geometry":{"type":"Polygon","coordinates":[[[%.1f,37],[%.1f,37],[%[3]v,37.1],[%[2]v,37.1],[%[2]v,37]]]}}`+"\n", id, west, west+0.1)
 	}
 	c := servetest.NewClient(t, geoURL)
-	run := servetest.Decode[archive.Run](c.Post("/datasets?activate=true&valid_from=2026-01-01", file.String(),
-		"Content-Type", "application/geo+json").Want(http.StatusAccepted))
+	const path = "/datasets?activate=true&valid_from=2026-01-01"
+	reply := c.Post(path, file.String(), "Content-Type", "application/geo+json")
+	run := servetest.Decode[archive.Run](reply.Want(http.StatusAccepted))
 	testwait.Eventually(t, "the run has ended", func() bool {
 		run = servetest.Decode[archive.Run](c.Get("/runs/" + run.ID))
 		return run.State != archive.Running
@@ -86,13 +90,19 @@ func testBorders(
 	t *testing.T, geoServer *httptest.Server, geoClient *geo.Service, dir string,
 ) (listingJSON string) {
 	n, c := start(t, dir, geoClient)
-	const table = "id,title,lon,lat,region\n1,의자,127.05,37.05,\n2,책상,127.15,37.05,\n3,배,127.0,36.998,\n4,섬,120,30,\n5,문,127.05,37.05,mine\n"
+	const table = "id,title,lon,lat,region\n" +
+		"1,의자,127.05,37.05,\n" + // in the first square
+		"2,책상,127.15,37.05,\n" + // in the second square
+		"3,배,127.0,36.998,\n" + // just outside the first square
+		"4,섬,120,30,\n" + // far from all squares
+		"5,문,127.05,37.05,mine\n" // has an explicit region
+	// The write fails while geo has no dataset.
 	c.Post("/documents:bulk", table).Want(503).WantText(`"outcome":"not_applied"`)
 	activateSquares(t, geoServer.URL, "a", "b")
 	c.Post("/documents:bulk", table, "Idempotency-Key", "k").Want(200).
 		WantText(`{"accepted":4,"rejected":[{"line":5,"id":"4","reason":"region: no region found at lon 120, lat 30; set region explicitly"}]`)
-	c.Put("/documents/4",
-		`{"title":"섬","lon":120,"lat":30}`).Want(400).WantText(`region: no region found at lon 120, lat 30`)
+	c.Put("/documents/4", `{"title":"섬","lon":120,"lat":30}`).Want(400).
+		WantText(`region: no region found at lon 120, lat 30`)
 	c.Put("/documents/6", `{"title":"문","lon":127.15,"lat":37.05}`).Want(200).WantText(`"position"`)
 	c.Get("/documents/2").Want(200).WantText(`"region":"b","region_derived":true,"lon":127.15`)
 	// The count includes a listing just off the coast.

@@ -75,7 +75,8 @@ func TestClusterSurvivesKillsDamageAndResharding(t *testing.T) {
 	awaitResults()
 
 	nodes[2].End(t) // a clean shutdown writes its segments to disk
-	damaged := nodes[2].Damage(t, false)
+	const alsoIndex = false
+	damaged := nodes[2].Damage(t, alsoIndex)
 	awaitResults()
 	nodes[2].Start(t)
 	testwait.Eventually(t, "the damaged segment is detected and removed", func() bool {

@@ -1,5 +1,7 @@
 package main
 
+// See searchCase in conformance_test.go for the notation of the want fields.
+
 // testSpellings covers the spellings in "Latin script and Japanese" in docs/search.md.
 func testSpellings(s *subject) {
 	s.Put("/regions", `{"items":[

@@ -168,7 +168,9 @@ func (s *subject) readAll(q, parameters string, pageSize int) outcome {
 	var hits []string
 	for cursor := ""; len(hits) < maxHits; {
 		page := s.page(q, fmt.Sprintf("%s&count=true&limit=%d&cursor=%s", parameters, pageSize, cursor))
-		summary := outcome{nil, page.Total, page.Facets, page.Corrected, page.Places}
+		summary := outcome{
+			Total: page.Total, Facets: page.Facets, Corrected: page.Corrected, Places: page.Places,
+		}
 		if cursor == "" {
 			first = summary
 		}

@@ -11,6 +11,8 @@ import (
 	"dongne/search/segment"
 )
 
+// See searchCase in conformance_test.go for the notation of the want fields.
+
 // testSyntax covers "Query syntax" in docs/search.md, and the edge cases of searches.
 func testSyntax(s *subject) {
 	s.load(

@@ -18,13 +18,20 @@ import (
 
 func TestCurrencyCannotChangeSilently(t *testing.T) {
 	dir := t.TempDir()
+	// The steps share the directory, so each one starts with the currency of the earlier ones.
 	for _, step := range []struct {
 		code currency.Code
 		ok   bool
-	}{{"", true}, {"EUR", true}, {"EUR", true}, {"JPY", false}, {"", false}} {
+	}{
+		{code: "", ok: true},
+		{code: "EUR", ok: true},
+		{code: "EUR", ok: true},
+		{code: "JPY", ok: false},
+		{code: "", ok: false},
+	} {
 		err := node.RecordCurrency(dir, step.code, slog.New(slog.DiscardHandler))
 		if (err == nil) != step.ok {
-			t.Errorf("CURRENCY=%s: got %v, want success %v", step.code, err, step.ok)
+			t.Errorf("RecordCurrency(%q) = %v, want success: %v", step.code, err, step.ok)
 		}
 	}
 }

@@ -59,8 +59,8 @@ func TestHostileRequestsCauseNoServerError(t *testing.T) {
 	for region, from := range map[string]int{"near": 0, "far": 6000} {
 		var lines strings.Builder
 		for i := from; i < from+6000; i++ {
-			fmt.Fprintf(&lines, `{"id":"h%d","title":"zz%d","region":%q,"fields":{"serial":"%d"}}`+
-				"\n", i, i, region, i)
+			const line = `{"id":"h%d","title":"zz%d","region":%q,"fields":{"serial":"%d"}}` + "\n"
+			fmt.Fprintf(&lines, line, i, i, region, i)
 		}
 		c.Post("/documents:bulk", lines.String()).Want(200)
 	}

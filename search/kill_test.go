@@ -72,7 +72,7 @@ func TestReshardingUnderLoadKeepsResultsComplete(t *testing.T) {
 			t.Fatal("resharding failed, want status 200")
 		}
 		if table := tableOf(t, p); len(table.Shards) != k {
-			t.Fatalf("%d shards, want %d", len(table.Shards), k)
+			t.Fatalf("the table has %d shards after resharding, want %d", len(table.Shards), k)
 		}
 		load.AwaitResults(testsize.Fewer(160))
 	}
@@ -134,7 +134,8 @@ func TestKilled(t *testing.T) {
 		<-time.After(time.Duration(rng.IntN(300)) * time.Millisecond)
 		if round%5 == 1 {
 			p.End(t)
-			p.Damage(t, rng.IntN(2) == 0)
+			alsoIndex := rng.IntN(2) == 0
+			p.Damage(t, alsoIndex)
 		} else {
 			p.Kill()
 		}

@@ -88,7 +88,7 @@ type searchGenerator struct {
 func (g searchGenerator) next() (q, parameters string) {
 	sample, other := g.sample(), g.sample().Text
 	q = sample.Text
-	q = g.pick(q, q, q, q,
+	q = g.pick(q, q, q, q, // repeated so that the plain query is more likely
 		q+" "+other,
 		"("+q+") OR ("+other+")",
 		q+" -"+g.pick("팝니다", "삼성", `"상태 좋은"`),

@@ -109,7 +109,7 @@ func testPaused(t *testing.T, server *opensearch.Server) {
 
 	testcheck.NoError(t, server.Pause())
 	defer server.Resume() // also after a failure, so that the index can be deleted
-	s.wantFailure(failure{503, "cluster-unavailable", true}, allRequests...)
+	s.wantFailure(failure{Status: 503, Code: "cluster-unavailable", Retryable: true}, allRequests...)
 	s.Get("/ready").Want(503)
 
 	testcheck.NoError(t, server.Resume())
@@ -119,7 +119,7 @@ func testPaused(t *testing.T, server *opensearch.Server) {
 func testClosed(index *testIndex) {
 	s := index.startWithChair()
 	index.cluster.Post(index.path+"/_close", nil).Want(200)
-	s.wantFailure(failure{503, "index-closed", true}, allRequests...)
+	s.wantFailure(failure{Status: 503, Code: "index-closed", Retryable: true}, allRequests...)
 	s.awaitNotReady()
 
 	index.cluster.Post(index.path+"/_open", nil).Want(200)
@@ -132,7 +132,7 @@ func testClosed(index *testIndex) {
 func testWriteBlocked(index *testIndex) {
 	s := index.startWithChair()
 	index.cluster.Put(index.path+"/_settings", `{"index.blocks.write":true}`).Want(200)
-	s.wantFailure(failure{503, "index-read-only", true}, writeRequests...)
+	s.wantFailure(failure{Status: 503, Code: "index-read-only", Retryable: true}, writeRequests...)
 	s.check(searchCase{q: "의자", want: "chair"})
 	s.Get("/ready").Want(200) // a load balancer must still send it searches
 
@@ -143,7 +143,7 @@ func testWriteBlocked(index *testIndex) {
 func testDeleted(index *testIndex) {
 	s := index.startWithChair()
 	index.cluster.Delete(index.path).Want(200)
-	s.wantFailure(failure{500, "index-missing", false}, allRequests...)
+	s.wantFailure(failure{Status: 500, Code: "index-missing", Retryable: false}, allRequests...)
 	s.awaitNotReady()
 	// The writes did not make the cluster create an index with guessed mappings.
 	index.cluster.Get(index.path + "*").Want(200).WantBody("{}")

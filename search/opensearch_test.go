@@ -65,13 +65,18 @@ func newIndex(t *testing.T, addr string) *testIndex {
 		testcheck.NoError(t, err)
 		response.Body.Close()
 	})
-	return &testIndex{t, servetest.NewClient(t, "http://"+addr), path, elastic.Config{
-		Address:  "elasticsearch://" + addr + path,
-		Shards:   3,
-		Patience: elastic.MaxPatience,
-		Client:   http.DefaultClient,
-		Logger:   slog.New(slog.DiscardHandler),
-	}}
+	return &testIndex{
+		t:       t,
+		cluster: servetest.NewClient(t, "http://"+addr),
+		path:    path,
+		config: elastic.Config{
+			Address:  "elasticsearch://" + addr + path,
+			Shards:   3,
+			Patience: elastic.MaxPatience,
+			Client:   http.DefaultClient,
+			Logger:   slog.New(slog.DiscardHandler),
+		},
+	}
 }
 
 // start runs search on the index, in this process, until the test ends.
@@ -106,6 +111,6 @@ func testTwoProcesses(index *testIndex) {
 	}...)
 
 	writer.load(titled("c", "킥보드"))
-	reader.position = ""
+	reader.position = "" // even without min_position, the reader eventually learns the new word
 	reader.await("/search?q=ㅋㅂㄷ", `"id":"c"`)
 }

@@ -68,12 +68,13 @@ func testRelocate(index *testIndex) {
 		_, err := engine.Write(t.Context(), "", []node.Write{{ID: id, Document: &d}})
 		testcheck.NoError(t, err)
 	}
-	write("derived", "before", true)
-	write("explicit", "before", false)
-	write("rewritten", "before", true)
+	const derived, explicit = true, false
+	write("derived", "before", derived)
+	write("explicit", "before", explicit)
+	write("rewritten", "before", derived)
 
 	lookUp := func(_ context.Context, points [][2]float64) (regions []string, _ error) {
-		write("rewritten", "chosen", false)
+		write("rewritten", "chosen", explicit)
 		for range points {
 			regions = append(regions, "after")
 		}

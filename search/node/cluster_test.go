@@ -26,9 +26,12 @@ type cluster struct {
 
 // startCluster starts count nodes, with the given numbers of shards and of replicas per shard.
 func startCluster(t *testing.T, count, shards, replicas int) *cluster {
-	c := &cluster{nodes: make([]*node.Node, count), serving: make([]atomic.Pointer[node.Node], count),
+	c := &cluster{
+		nodes:       make([]*node.Node, count),
+		serving:     make([]atomic.Pointer[node.Node], count),
 		configs:     make([]node.Config, count),
-		partitioned: make([]atomic.Bool, count)}
+		partitioned: make([]atomic.Bool, count),
+	}
 	store := startEtcd(t)
 	urls := map[string]string{}
 	for i := range count {
@@ -50,11 +53,12 @@ func startCluster(t *testing.T, count, shards, replicas int) *cluster {
 	for i := range c.nodes {
 		peers := maps.Clone(urls)
 		delete(peers, fmt.Sprint("n", i+1))
-		c.configs[i] = node.Config{Name: fmt.Sprint("n", i+1), Dir: t.TempDir(), Store: store,
+		c.configs[i] = node.Config{
+			Name: fmt.Sprint("n", i+1), Dir: t.TempDir(), Store: store,
 			Peers: peers, Secret: []byte("0123456789abcdef"),
-			Shards: shards, Replicas: replicas, Client: &http.Client{
-				Transport: partitionTransport{&c.partitioned[i]},
-			}}
+			Shards: shards, Replicas: replicas,
+			Client: &http.Client{Transport: partitionTransport{&c.partitioned[i]}},
+		}
 		c.open(t, i)
 		t.Cleanup(func() { c.nodes[i].Close() })
 	}

@@ -100,9 +100,8 @@ func TestDuplicatesAreCollapsedAcrossNodes(t *testing.T) {
 	var first []string
 	for i, n := range c.nodes {
 		var found []string
-		for f := range pages(t, n, node.Search{
-			Q: "자전거", Match: text.Parts, Limit: 3, MinPosition: written.Position,
-		}) {
+		s := node.Search{Q: "자전거", Match: text.Parts, Limit: 3, MinPosition: written.Position}
+		for f := range pages(t, n, s) {
 			for _, item := range f.Items {
 				found = append(found, fmt.Sprint(item.Document.ID, "+", item.MoreBySeller))
 			}
@@ -112,7 +111,7 @@ func TestDuplicatesAreCollapsedAcrossNodes(t *testing.T) {
 			first = found
 		}
 		if len(found) != 14 || !slices.Equal(found, first) {
-			t.Errorf("node %d shows %q, the first %q; want each of 7 sellers' 2 titles once", i+1, found, first)
+			t.Errorf("node %d found %q and node 1 found %q; want the same 14 hits, for 7 sellers with 2 titles each", i+1, found, first)
 		}
 	}
 }
@@ -129,8 +128,11 @@ func TestAgeAndPriceAdjustRanking(t *testing.T) {
 		ageDays   int
 		price     int64
 	}{
-		{"new", "자전거 팝니다", 1, 50_000}, {"worse", "아주 좋은 새 전기자전거 팝니다", 0, 50_000}, {"bait", "자전거 팝니다",
-			2, 99_999_999}, {"old", "자전거 팝니다", 60, 50_000}, {"free", "자전거 팝니다", 9, 0},
+		{"new", "자전거 팝니다", 1, 50_000},
+		{"worse", "아주 좋은 새 전기자전거 팝니다", 0, 50_000},
+		{"bait", "자전거 팝니다", 2, 99_999_999},
+		{"old", "자전거 팝니다", 60, 50_000},
+		{"free", "자전거 팝니다", 9, 0},
 	} {
 		document := listing(d.id, "r1", d.title)
 		document.Created, document.Price = now.AddDate(0, 0, -d.ageDays).UnixMilli(), d.price
@@ -141,9 +143,9 @@ func TestAgeAndPriceAdjustRanking(t *testing.T) {
 	}
 	writeCounted(t, n, documents...)
 	s := node.Search{Q: "자전거", Match: text.Parts, Limit: 2}
-	if found, want := allMatchIDs(t, n, s), []string{"new", "free", "old", "bait",
-		"worse"}; !slices.Equal(found, want) {
-		t.Errorf("found %q, want %q", found, want)
+	wantIDs := []string{"new", "free", "old", "bait", "worse"}
+	if found := allMatchIDs(t, n, s); !slices.Equal(found, wantIDs) {
+		t.Errorf("Search(%+v) found %q, want %q", s, found, wantIDs)
 	}
 	s.Limit, s.Explain = 9, true
 	f := search(t, n, s)
@@ -157,7 +159,9 @@ func TestAgeAndPriceAdjustRanking(t *testing.T) {
 			}
 		}
 		if item := f.Items[i]; got != want || sum < item.Score-1e-6 || sum > item.Score+1e-6 {
-			t.Errorf("%s has explanation %+v and score %v, want parts that sum to the score, with the adjustments %q", item.Document.ID, item.Explanation, item.Score, want)
+			t.Errorf("%s has explanation %+v and score %v, "+
+				"want parts that sum to the score, with the adjustments %q",
+				item.Document.ID, item.Explanation, item.Score, want)
 		}
 	}
 }

@@ -48,8 +48,11 @@ func TestCompactionLosesNoListings(t *testing.T) {
 				copyShards(t, compactedDir, staleIndexDir)
 			}
 			compactedDir = copyDir(t, dir)
-			if slots, documents := trimmedCounts(t, compactedDir); slots < 100*(round+1) || documents != written {
-				t.Errorf("round %d: %d slots were trimmed and the base has %d documents, want at least 100 slots per round and %d documents", round, slots, documents, written)
+			slots, documents := trimmedCounts(t, compactedDir)
+			if slots < 100*(round+1) || documents != written {
+				t.Errorf("round %d: %d slots were trimmed and the base has %d documents, "+
+					"want at least 100 slots per round and %d documents",
+					round, slots, documents, written)
 			}
 			// Simulate a crash before the new base is renamed, and one before the log is trimmed.
 			copyFile(t, compactedDir, tornDir, "log/base", "log/base.tmp")

@@ -58,10 +58,13 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	}
 	c.partitioned[2].Store(true)
 	f, err := c.nodes[0].Search(t.Context(), node.Search{Q: "자전거", Count: true, MinPosition: m.position})
-	if v := f.Coverage; err != nil || v.Complete || v.ShardsTotal != 6 || v.Answered != 4 ||
-		v.TimedOut+v.Failed != 2 ||
-		f.Total >= int64(len(m.regionByID)) || int64(v.DocShare*float64(len(m.regionByID))+.5) != f.Total {
-		t.Errorf("with two of three nodes partitioned: found %d of %d, coverage %+v, error %v; want 4 of 6 shards and a matching DocShare",
+	coverage, listings := f.Coverage, len(m.regionByID)
+	twoOfSixMissing := coverage.ShardsTotal == 6 && coverage.Answered == 4 &&
+		coverage.TimedOut+coverage.Failed == 2
+	shareMatches := f.Total < int64(listings) && int64(coverage.DocShare*float64(listings)+.5) == f.Total
+	if err != nil || coverage.Complete || !twoOfSixMissing || !shareMatches {
+		t.Errorf("Search with two of three nodes partitioned found %d of %d, coverage %+v, error %v; "+
+			"want 4 of 6 shards and a matching DocShare",
 			f.Total, len(m.regionByID), f.Coverage, err)
 	}
 	// Prepare the second page of two searches. One has already returned all available hits, and the
@@ -134,8 +137,8 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	}
 	c.partitioned[1].Store(false)
 	c.partitioned[2].Store(false)
-	if d, err := c.nodes[0].Document(t.Context(),
-		slices.Collect(maps.Keys(m.regionByID))[0]); err != nil || d.Title == "" {
+	anyID := slices.Collect(maps.Keys(m.regionByID))[0]
+	if d, err := c.nodes[0].Document(t.Context(), anyID); err != nil || d.Title == "" {
 		t.Errorf("Document() = %+v, %v, want a listing", d, err)
 	}
 }
@@ -175,17 +178,17 @@ func TestConcurrentRelocateMovesEachListingOnce(t *testing.T) {
 	write(t, c.nodes[0], derivedListings(count, "old")...)
 	var moved atomic.Int64
 	var wg sync.WaitGroup
+	lookUp := func(_ context.Context, places [][2]float64) ([]string, error) {
+		regions := make([]string, len(places))
+		for i, p := range places {
+			regions[i] = fmt.Sprint("new", int(p[0]*10_000)%7)
+		}
+		return regions, nil
+	}
 	for _, n := range c.nodes {
 		wg.Go(func() {
 			for failed := true; failed && t.Context().Err() == nil; { // a shard may not be ready yet
-				more, err := n.Relocate(t.Context(),
-					func(_ context.Context, places [][2]float64) ([]string, error) {
-						regions := make([]string, len(places))
-						for i, p := range places {
-							regions[i] = fmt.Sprint("new", int(p[0]*10_000)%7)
-						}
-						return regions, nil
-					}, true)
+				more, err := n.Relocate(t.Context(), lookUp, allLocalShards)
 				moved.Add(int64(more))
 				failed = err != nil
 			}

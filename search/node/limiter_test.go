@@ -28,8 +28,8 @@ func TestSlowSearchesDoNotBlockFastOnes(t *testing.T) {
 		synctest.Wait()
 		for range 20 {
 			start := time.Now()
-			if err := l.run(ctx, func(context.Context) error { return nil }); err != nil ||
-				time.Since(start) > 2*maxLightDuration {
+			err := l.run(ctx, func(context.Context) error { return nil })
+			if err != nil || time.Since(start) > 2*maxLightDuration {
 				t.Errorf("run of an instant search = %v after %v, want nil within 2*maxLightDuration",
 					err, time.Since(start))
 			}
@@ -42,8 +42,12 @@ func TestSlowSearchesDoNotBlockFastOnes(t *testing.T) {
 				t.Errorf("run of an endless search = %v, want ErrBusy or DeadlineExceeded", err)
 			}
 		}
-		if want := endless - cap(l.heavy); busy != want || len(l.light)+len(l.heavy) > 0 || l.waiting.Load() != 0 {
-			t.Errorf("%d endless searches were rejected, want %d; %d light, %d heavy and %d waiting remain, want none", busy, want, len(l.light), len(l.heavy), l.waiting.Load())
+		if want := endless - cap(l.heavy); busy != want {
+			t.Errorf("%d endless searches were rejected, want %d", busy, want)
+		}
+		if len(l.light)+len(l.heavy) > 0 || l.waiting.Load() != 0 {
+			t.Errorf("%d light, %d heavy and %d waiting searches remain, want none",
+				len(l.light), len(l.heavy), l.waiting.Load())
 		}
 	})
 }

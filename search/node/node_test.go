@@ -161,11 +161,17 @@ func TestSingleNodeSearchFeatures(t *testing.T) {
 	f, err := n.Search(t.Context(), node.Search{
 		Q: "자전거", Regions: []string{"r0"}, Limit: 9, Highlight: true, Explain: true, Facets: []string{"region"},
 	})
-	if err != nil || len(f.Items) != 1 || len(f.Items[0].Highlights["title"]) != 1 ||
-		len(f.Items[0].Explanation) != 1 || f.Items[0].Score <= 0 ||
-		f.Coverage.ShardsTotal != 1 || f.Coverage.DocShare != 1 || f.Total != -1 ||
-		cmp.Diff([]segment.Facet{{Value: "r0", Count: 1}}, f.Facets["region"]) != "" {
-		t.Errorf("Search() = %+v, %v; want one uncounted hit from one shard, with a highlight, an explanation, a score and a facet", f, err)
+	if err != nil || len(f.Items) != 1 {
+		t.Fatalf("Search() = %+v, %v; want one hit", f, err)
+	}
+	if hit := f.Items[0]; len(hit.Highlights["title"]) != 1 || len(hit.Explanation) != 1 || hit.Score <= 0 {
+		t.Errorf("Search() found %+v, want a highlight, an explanation and a score", hit)
+	}
+	if f.Coverage.ShardsTotal != 1 || f.Coverage.DocShare != 1 || f.Total != -1 {
+		t.Errorf("Search() = %+v, want an uncounted result from one shard", f)
+	}
+	if diff := cmp.Diff([]segment.Facet{{Value: "r0", Count: 1}}, f.Facets["region"]); diff != "" {
+		t.Errorf("Search() facets (-want +got)\n%s", diff)
 	}
 	testcheck.NoError(t, n.Count(t.Context()))
 	plain := search(t, n, node.Search{Q: "빨간 OR 자전거", Limit: 9})
@@ -179,10 +185,10 @@ func TestSingleNodeSearchFeatures(t *testing.T) {
 		}
 	}
 	if len(plain.Items) != 4 {
-		t.Errorf("%d found, want 4", len(plain.Items))
+		t.Errorf("Search() found %d listings, want 4", len(plain.Items))
 	}
-	if words, err := n.Suggest(t.Context(), "빨간 자", 5); err != nil ||
-		cmp.Diff([]segment.Facet{{Value: "자전거", Count: 3}}, words) != "" {
+	words, err := n.Suggest(t.Context(), "빨간 자", 5)
+	if err != nil || !cmp.Equal(words, []segment.Facet{{Value: "자전거", Count: 3}}) {
 		t.Errorf("Suggest() = %v, %v, want 자전거 with count 3", words, err)
 	}
 	if d, err := n.Document(t.Context(), "c"); err != nil || d.Title != "빨간 의자" || !d.Placed {
@@ -197,8 +203,8 @@ func TestSuggestOrdersByFrequency(t *testing.T) {
 	n := startNode(t, node.Config{})
 	writeCounted(t, n, listing("a", "r0", "작은 의자"), listing("b", "r0", "작동 잘 됩니다"), listing("c", "r1", "작동 안 됩니다"))
 	words, err := n.Suggest(t.Context(), "의자 자", 2)
-	if diff := cmp.Diff([]segment.Facet{{Value: "작동", Count: 2}, {Value: "작은", Count: 1}},
-		words); diff != "" || err != nil {
+	want := []segment.Facet{{Value: "작동", Count: 2}, {Value: "작은", Count: 1}}
+	if diff := cmp.Diff(want, words); diff != "" || err != nil {
 		t.Errorf("Suggest: %v (-want +got)\n%s", err, diff)
 	}
 }
@@ -232,8 +238,17 @@ func TestMissingSpacesAndPartialSyllablesMatch(t *testing.T) {
 		listing("c", "r1", "새 의자"), listing("d", "r1", "의자 팝니다"),
 		listing("e", "r2", "아이폰14 케이스"), listing("f", "r3", "아이폰 14"))
 	for q, want := range map[string][]string{
-		"접이식자전거": {"a", "b"}, "미니접이식자전거": {"b"}, "접이식자전거팝니다 OR 새의": {"b"}, "접이식자전거 -미니": {"a"},
-		"자저": {"a", "b"}, "의자 파": {"d"}, "접이식의자": nil, "없는자전거": nil, "아이폰14": {"f"}, "아이폰14 케이스": nil, "ㅈ": nil,
+		"접이식자전거":          {"a", "b"},
+		"미니접이식자전거":        {"b"},
+		"접이식자전거팝니다 OR 새의": {"b"},
+		"접이식자전거 -미니":      {"a"},
+		"자저":              {"a", "b"},
+		"의자 파":            {"d"},
+		"접이식의자":           nil,
+		"없는자전거":           nil,
+		"아이폰14":           {"f"},
+		"아이폰14 케이스":       nil, // listing e is outside the searched regions
+		"ㅈ":               nil,
 	} {
 		s := node.Search{
 			Q: q, Match: text.Parts, Sort: segment.Newest, Limit: 1, Regions: []string{"r0", "r1", "r3"},
@@ -347,8 +362,8 @@ func TestIdempotencyKeysSurviveRestart(t *testing.T) {
 	write(t, n, listing("d7", "r0", "의자"))
 	for range 2 {
 		writes[0].Document.Created++ // a default creation time differs in a retry
-		if retry, err := n.Write(t.Context(), "k", writes); err != nil || !retry.Replayed ||
-			retry.Position != first.Position {
+		retry, err := n.Write(t.Context(), "k", writes)
+		if err != nil || !retry.Replayed || retry.Position != first.Position {
 			t.Errorf("retried Write() = %+v, %v; want a replay with position %q", retry, err, first.Position)
 		}
 		if _, err := n.Write(t.Context(), "k", writes[:9]); !errors.Is(err, node.ErrKeyReused) {
@@ -358,16 +373,16 @@ func TestIdempotencyKeysSurviveRestart(t *testing.T) {
 		n = open(t, node.Config{Dir: dir})
 	}
 	defer n.Close()
-	if f, err := n.Search(t.Context(), node.Search{Q: "자전거", Count: true}); err != nil ||
-		f.Total != int64(len(writes)-1) {
+	f, err := n.Search(t.Context(), node.Search{Q: "자전거", Count: true})
+	if err != nil || f.Total != int64(len(writes)-1) {
 		t.Errorf("Search found %d documents (error %v), want all but the overwritten one", f.Total, err)
 	}
 	if _, err := n.Document(t.Context(), "none"); !errors.Is(err, node.ErrUnknown) {
 		t.Errorf("Document(none) = %v, want %v", err, node.ErrUnknown)
 	}
 	for _, position := range []string{"?", "zzzzzzzzz"} {
-		if _, err := n.Search(context.Background(),
-			node.Search{MinPosition: position}); !errors.Is(err, node.ErrPosition) {
+		_, err := n.Search(context.Background(), node.Search{MinPosition: position})
+		if !errors.Is(err, node.ErrPosition) {
 			t.Errorf("Search with MinPosition %q = %v, want %v", position, err, node.ErrPosition)
 		}
 	}

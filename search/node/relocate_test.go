@@ -12,6 +12,9 @@ import (
 	"dongne/search/segment"
 )
 
+// These are values for the last argument of Relocate.
+const allLocalShards, firstReplicasOnly = true, false
+
 // derivedListings returns listings with a derived region, at evenly spaced longitudes.
 func derivedListings(count int, region string) []segment.Document {
 	all := make([]segment.Document, count)
@@ -35,13 +38,19 @@ func TestRelocateUpdatesOnlyDerivedRegions(t *testing.T) {
 	config := node.Config{Dir: t.TempDir(), Shards: 4}
 	n := open(t, config)
 	const count = 1300 // more than one batch
+	// Under the new borders, 50 listings are outside all regions, the next 950 are in the west, and
+	// the remaining 300 are in the east. Two of the eastern ones are written concurrently.
+	const outside, concurrent = 50, 2
 	write(t, n, derivedListings(count, "old")...)
 	write(t, n, listing("named", "old", "의자"))
 	writeConcurrently := sync.OnceFunc(func() { // writes two listings that Relocate has just read
 		d := derivedListings(count, "old")
 		d[count-1].Derived, d[count-1].Title = false, "팔렸어요"
-		if _, err := n.Write(t.Context(), "", []node.Write{{ID: d[count-1].ID, Document: &d[count-1]},
-			{ID: d[count-2].ID}}); err != nil {
+		writes := []node.Write{
+			{ID: d[count-1].ID, Document: &d[count-1]},
+			{ID: d[count-2].ID}, // a deletion
+		}
+		if _, err := n.Write(t.Context(), "", writes); err != nil {
 			t.Error(err)
 		}
 	})
@@ -66,25 +75,30 @@ func TestRelocateUpdatesOnlyDerivedRegions(t *testing.T) {
 			return nil, errors.New("away")
 		}
 		return newBorders(ctx, places)
-	}, false)
-	if err == nil || first != 500-2 {
+	}, firstReplicasOnly)
+	if err == nil || first != 500-concurrent { // one batch
 		t.Errorf("interrupted Relocate() = %d, %v, want 498 and an error", first, err)
 	}
-	if moved, err := n.Relocate(t.Context(), newBorders, false); first+moved != count-50-2 || err != nil {
+	moved, err := n.Relocate(t.Context(), newBorders, firstReplicasOnly)
+	if want := count - outside - concurrent; first+moved != want || err != nil {
 		t.Errorf("Relocate moved %d and then %d listings, want %d in total; error %v",
-			first, moved, count-50-2, err)
+			first, moved, want, err)
 	}
-	if moved, err := n.Relocate(t.Context(), newBorders, true); moved != 0 || err != nil {
+	if moved, err := n.Relocate(t.Context(), newBorders, allLocalShards); moved != 0 || err != nil {
 		t.Errorf("third Relocate() = %d, %v, want 0", moved, err)
 	}
 	for range 2 {
-		if east, west, old := countInRegions(t, n, "east"), countInRegions(t, n, "west"),
-			countInRegions(t, n, "old"); east != count-1000-2 || west != 950 || old != 50+2 {
-			t.Errorf("east %d, west %d, old %d; want 298, 950, 52", east, west, old)
+		east, west := countInRegions(t, n, "east"), countInRegions(t, n, "west")
+		// The listing "named" and the rewritten listing also stay in the old region.
+		old := countInRegions(t, n, "old")
+		if east != 300-concurrent || west != 950 || old != outside+2 {
+			t.Errorf("the regions east, west and old have %d, %d and %d listings; want 298, 950 and 52",
+				east, west, old)
 		}
-		if d, err := n.Document(t.Context(), fmt.Sprint("d", count-1)); err != nil ||
-			d.Title != "팔렸어요" || d.Region != "old" {
-			t.Errorf("Document of the concurrently written listing = %+v, %v, want its new title and its old region", d, err)
+		d, err := n.Document(t.Context(), fmt.Sprint("d", count-1))
+		if err != nil || d.Title != "팔렸어요" || d.Region != "old" {
+			t.Errorf("Document of the concurrently written listing = %+v, %v, "+
+				"want its new title and its old region", d, err)
 		}
 		testcheck.NoError(t, n.Close())
 		n = open(t, config)

@@ -37,7 +37,7 @@ func TestPlaceholderSeller(t *testing.T) {
 	wantHits(1) // too few listings to treat the seller as a placeholder
 	add(40, "polo", "privat")
 	add(3, "passat", "gewerblich")
-	wantHits(26)
+	wantHits(26) // 66 of 69 listings have the seller "privat"
 	add(30, "astra", "dealer")
-	wantHits(1)
+	wantHits(1) // now only 66 of 99 do
 }

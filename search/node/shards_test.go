@@ -95,20 +95,22 @@ func TestReshardingLosesAndDuplicatesNothing(t *testing.T) {
 		m := newModel(seed, regions(40))
 		n := open(t, node.Config{Dir: t.TempDir(), Shards: 4})
 		testcheck.NoError(t, n.SetRegions(t.Context(), m.regions))
-		for _, k := range []int{8, 16, 0} {
+		for _, step := range []struct {
+			shards   int
+			rollback bool
+		}{{shards: 8}, {shards: 16}, {shards: 8, rollback: true}} {
 			during(t, func() error {
-				if k == 0 {
+				if step.rollback {
 					return n.Rollback(t.Context())
 				}
-				return reshard(t, n, n, k)
+				return reshard(t, n, n, step.shards)
 			}, func() {
 				m.write(t, n)
 				m.check(t, n)
 			})
 			m.check(t, n)
-			if s, err := n.Shards(t.Context()); err != nil || k > 0 && len(s.Shards) != k ||
-				k == 0 && len(s.Shards) != 8 {
-				t.Errorf("seed %d: %d shards, want %d, %v", seed, len(s.Shards), k, err)
+			if s, err := n.Shards(t.Context()); err != nil || len(s.Shards) != step.shards {
+				t.Errorf("seed %d: Shards() = %d shards, %v; want %d", seed, len(s.Shards), err, step.shards)
 			}
 		}
 		testcheck.NoError(t, n.Close())
@@ -211,9 +213,12 @@ func TestDamagedShardIsReportedAndRebuilt(t *testing.T) {
 	defer n.Close()
 	s := node.Search{Q: "자전거", Count: true, Limit: 200}
 	f, err := n.Search(t.Context(), s)
-	if c := f.Coverage; err != nil || c.Complete || c.Failed != 1 || c.Answered != 1 || f.Total == 0 ||
-		f.Total != int64(c.DocShare*200+.5) {
-		t.Errorf("Search with a damaged shard: total %d, coverage %+v, error %v; want one of two shards and a matching DocShare", f.Total, c, err)
+	c := f.Coverage
+	oneOfTwoFailed := !c.Complete && c.Failed == 1 && c.Answered == 1
+	shareMatches := f.Total != 0 && f.Total == int64(c.DocShare*200+.5)
+	if err != nil || !oneOfTwoFailed || !shareMatches {
+		t.Errorf("Search with a damaged shard: total %d, coverage %+v, error %v; "+
+			"want one of two shards and a matching DocShare", f.Total, c, err)
 	}
 	awaitAllShards(t, n)
 	if f, err = n.Search(t.Context(), s); f.Total != 200 || err != nil {

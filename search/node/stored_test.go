@@ -11,13 +11,17 @@ import (
 // after an upgrade.
 func TestIdempotencyDigestsAreStable(t *testing.T) {
 	writes := []Write{
-		{ID: "a", Document: &segment.Document{Title: "자전거", Body: "거의 새 것", Region: "1", Price: 5000,
-			Created: 7, Placed: true, Lon: 1, Lat: 2}}, {ID: "b"},
+		{ID: "a", Document: &segment.Document{
+			Title: "자전거", Body: "거의 새 것", Region: "1", Price: 5000,
+			Created: 7, Placed: true, Lon: 1, Lat: 2,
+		}},
+		{ID: "b"},
 	}
 	n := &Node{}
 	prop := n.splitIntoProposals("k", writes)[0]
-	if got, want := hex.EncodeToString(prop.key[:])+" "+hex.EncodeToString(prop.fingerprint[:]),
-		"27def429a31da03f1609321db90512ee d1f579ee35652a505fbd4e97af4999d2"; got != want {
+	got := hex.EncodeToString(prop.key[:]) + " " + hex.EncodeToString(prop.fingerprint[:])
+	want := "27def429a31da03f1609321db90512ee d1f579ee35652a505fbd4e97af4999d2"
+	if got != want {
 		t.Errorf("key and fingerprint = %s, want %s", got, want)
 	}
 	derived := func(region string) *segment.Document {
@@ -25,10 +29,13 @@ func TestIdempotencyDigestsAreStable(t *testing.T) {
 			Title: "자전거", Region: region, Price: -1, Placed: true, Lon: 1, Lat: 2, Derived: true,
 		}
 	}
-	before, after := fingerprintOf([]Write{{ID: "a", Document: derived("1")}}),
-		fingerprintOf([]Write{{ID: "a", Document: derived("2")}})
-	if got, want := hex.EncodeToString(before[:]), "7004e1555d6261eea31c9a4f14d1af6d"; got != want ||
-		before != after {
-		t.Errorf("fingerprint = %s, want %s; with another derived region it is %x, want the same", got, want, after)
+	before := fingerprintOf([]Write{{ID: "a", Document: derived("1")}})
+	after := fingerprintOf([]Write{{ID: "a", Document: derived("2")}})
+	got, want = hex.EncodeToString(before[:]), "7004e1555d6261eea31c9a4f14d1af6d"
+	if got != want {
+		t.Errorf("fingerprint = %s, want %s", got, want)
+	}
+	if before != after {
+		t.Errorf("fingerprint with another derived region = %x, want %x", after, before)
 	}
 }
