@@ -30,7 +30,7 @@ type fakeEngine struct {
 	lastSearch node.Search
 	found      node.Found
 	words      []segment.Facet
-	key        string
+	lastKey    string
 	err        error
 }
 
@@ -42,8 +42,8 @@ func (f *fakeEngine) Write(_ context.Context, key string, writes []node.Write) (
 			f.documents[w.ID] = *w.Document
 		}
 	}
-	replayed := key != "" && key == f.key
-	f.key = key
+	replayed := key != "" && key == f.lastKey
+	f.lastKey = key
 	return node.Written{Position: "p1", Replayed: replayed}, f.err
 }
 
@@ -71,8 +71,8 @@ func newFakeEngine() *fakeEngine { return &fakeEngine{documents: map[string]segm
 // startServer serves the API for an engine. It verifies tokens if authURL is given.
 func startServer(t *testing.T, engine Engine, authURL ...string) servetest.Client {
 	t.Helper()
-	set := map[string]string{"AUTH_URL": strings.Join(authURL, "")}
-	getenv := serve.Env(serve.Common("search", 8084), func(name string) string { return set[name] })
+	settings := map[string]string{"AUTH_URL": strings.Join(authURL, "")}
+	getenv := serve.Env(serve.Common("search", 8084), func(name string) string { return settings[name] })
 	handler, err := serve.New(t.Context(), getenv, io.Discard,
 		serve.Service{Name: "search", Routes: Routes(engine, nil, ""), ErrorMappings: ErrorMappings})
 	testcheck.NoError(t, err)
@@ -113,30 +113,30 @@ func TestInvalidIDsAreRejected(t *testing.T) {
 // TestBulkRejectsOnlyInvalidLines checks that each invalid line is reported with its reason, and
 // that the other lines are stored.
 func TestBulkRejectsOnlyInvalidLines(t *testing.T) {
-	with := func(more string) string { return `{"id":"x","title":"t","region":"1",` + more + `}` }
+	listingWith := func(more string) string { return `{"id":"x","title":"t","region":"1",` + more + `}` }
 	lines := []struct{ line, reason string }{
-		{with(`"price":1`), ""},
+		{listingWith(`"price":1`), ""},
 		{"", ""},
 		{`{"delete":"gone"}`, ""},
 		{`not JSON`, "invalid character 'o' in literal null (expecting 'u'), at byte 1"},
 		{`{"title":"t","region":"1"}`, "id: must not be missing or empty"},
 		{`{"id":"x","title":"t"}`, errRegion.Error() + "; use the option region=ID to give a default"},
 		{`{"id":"x","title":" \u3000\u3164\u200b","region":"1"}`, "title: must contain a visible character"},
-		{with(`"price":true`), `"price": want a string or a number; ` +
+		{listingWith(`"price":true`), `"price": want a string or a number; ` +
 			"use the option columns=fields.NAME=KEY to store it in fields instead"},
-		{with(`"price":-1`), "price: -1 is not between 0 and 9007199254740991"},
+		{listingWith(`"price":-1`), "price: -1 is not between 0 and 9007199254740991"},
 		{`{"id":"x","title":"t","lon":127,"lat":37.5}`, errRegion.Error()},
-		{with(`"lon":1`), "lon and lat: set both or neither"},
-		{with(`"lon":181,"lat":1`), "lon: 181 is not between -180 and 180"},
-		{with(`"created_at":"yesterday"`),
+		{listingWith(`"lon":1`), "lon and lat: set both or neither"},
+		{listingWith(`"lon":181,"lat":1`), "lon: 181 is not between -180 and 180"},
+		{listingWith(`"created_at":"yesterday"`),
 			`created_at: "yesterday" is not a date such as 2026-01-31 or 2026-01-31 09:30; ` + keepHint},
-		{with(`"fields":{},"colour":"red"`), `"colour" is not a known field`},
-		{with(`"colour":"red","colour":"blue"`), `"colour" appears more than once`},
-		{with(`"body":"\ud800"`), "unpaired surrogate at byte 43"},
-		{with(`"body":"a\u0007"`), "body: contains a control character (U+0007) at byte 1"},
-		{with(`"body":"` + strings.Repeat("x", maxBodyBytes+1) + `"`),
+		{listingWith(`"fields":{},"colour":"red"`), `"colour" is not a known field`},
+		{listingWith(`"colour":"red","colour":"blue"`), `"colour" appears more than once`},
+		{listingWith(`"body":"\ud800"`), "unpaired surrogate at byte 43"},
+		{listingWith(`"body":"a\u0007"`), "body: contains a control character (U+0007) at byte 1"},
+		{listingWith(`"body":"` + strings.Repeat("x", maxBodyBytes+1) + `"`),
 			"body: must be 0 to 20000 bytes long, got 20001" + ignoreHint},
-		{with(`"body":"` + strings.Repeat("x", 3*convert.MaxLineBytes) + `"`),
+		{listingWith(`"body":"` + strings.Repeat("x", 3*convert.MaxLineBytes) + `"`),
 			"the line exceeds the limit of 131072 bytes"},
 		{`{"delete":"a","id":"x","title":"t","region":"1"}`,
 			"delete: cannot be combined with id or title; use a separate line"},

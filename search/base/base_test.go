@@ -108,18 +108,18 @@ func TestOpenRejectsDamagedFile(t *testing.T) {
 
 // TestFailedCreateKeepsPreviousFile also checks that no temporary file remains.
 func TestFailedCreateKeepsPreviousFile(t *testing.T) {
-	path, broken := filepath.Join(t.TempDir(), "base"), errors.New("broken")
+	path, errBroken := filepath.Join(t.TempDir(), "base"), errors.New("broken")
 	_, read := randomLog(rand.New(rand.NewPCG(1, 0)), 20, 20)
 	f, err := Create(path, 20, read)
 	testcheck.NoError(t, err)
 	defer f.Close()
 	if _, err := Create(path, 30, func(slot uint64) (uint64, []Write, error) {
 		if slot > 10 {
-			return 0, nil, broken
+			return 0, nil, errBroken
 		}
 		return read(slot)
-	}); !errors.Is(err, broken) {
-		t.Errorf("Create: %v, want %v", err, broken)
+	}); !errors.Is(err, errBroken) {
+		t.Errorf("Create: %v, want %v", err, errBroken)
 	}
 	previous, err := Open(path)
 	if err != nil || previous.Slot() != 20 {

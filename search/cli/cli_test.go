@@ -216,8 +216,8 @@ func TestLoadGroupsRejectionsByCause(t *testing.T) {
 	for i := range batchLines {
 		fmt.Fprintf(&lines, "{}\n\nbad %d\n", i)
 	}
-	const bad = ":3: no \\u001b[2J (5,000 lines like this: 3, 6, 9, 12, 15, …)\n5,000 listings stored in "
-	if _, _, stderr := run(t, s, lines.String(), "load", "-"); !strings.HasPrefix(stderr, "standard input"+bad) {
+	const wantReport = ":3: no \\u001b[2J (5,000 lines like this: 3, 6, 9, 12, 15, …)\n5,000 listings stored in "
+	if _, _, stderr := run(t, s, lines.String(), "load", "-"); !strings.HasPrefix(stderr, "standard input"+wantReport) {
 		t.Errorf("load printed %s, want one line for all 5,000 rejections", stderr)
 	}
 	_, _, stderr := run(t, s, "재고\n\n품명,동네,가격,색\n의자,a,#N/A,빨강\n책상,b,1,\n침대,b,1,#N/A\n장,b,#REF!,\n", "load", "-")
@@ -231,13 +231,13 @@ standard input:6: fields.색: "#N/A" is a spreadsheet formula error; correct it,
 	}
 }
 
-const complete = `"coverage":{"complete":true}`
+const completeCoverage = `"coverage":{"complete":true}`
 
 func TestFind(t *testing.T) {
 	s := &fakeServer{respond: func(request string) string {
 		if !strings.Contains(request, "cursor") {
 			return `{"items":[{"document":{"id":"a","title":"전기자전거\u001b","region":"r1","price":150000,"created_at":"2026-03-01T12:00:00Z"},"score":12.345,` +
-				`"highlights":{"title":["전기","자전거","\u001b"]}}],"next":"c","total":2,"corrected":true,` + complete + `}`
+				`"highlights":{"title":["전기","자전거","\u001b"]}}],"next":"c","total":2,"corrected":true,` + completeCoverage + `}`
 		}
 		return `{"items":[{"document":{"id":"b","title":"자전거","region":"x"},"score":1,"km":2.25}],"total":2,"coverage":{"complete":false,"shards_total":4,"answered":3,"doc_share":0.75}}`
 	}}
@@ -268,7 +268,7 @@ func TestFind(t *testing.T) {
 	if diff := cmp.Diff(want, terminalOut.String()); diff != "" {
 		t.Errorf("output on a terminal (-want +got):\n%s", diff)
 	}
-	s.respond = func(string) string { return `{"items":[],` + complete + `}` }
+	s.respond = func(string) string { return `{"items":[],` + completeCoverage + `}` }
 	s.searches = nil
 	for _, args := range [][]string{
 		{"-부품"}, {"-n", "5", "-부품"}, {"--", "-x"}, {"a", "-부품", "-n=5", "b"}, {"-n=5", "--", "-부품", "-n"},

@@ -12,27 +12,27 @@ import (
 func TestLoadEncodings(t *testing.T) {
 	t.Chdir(t.TempDir())
 	ascii := strings.Repeat(`{"title":"Chair"}`+"\n", 2*batchLines)
-	late := ascii + "{\"title\":\"K\xfchlschrank\"}\n"
-	for name, text := range map[string]string{"ascii": ascii, "late": late} {
+	lateNonASCII := ascii + "{\"title\":\"K\xfchlschrank\"}\n"
+	for name, text := range map[string]string{"ascii": ascii, "late": lateNonASCII} {
 		testcheck.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	}
 	for _, test := range []struct {
-		args, stdin string
-		requests    int
-		message     []string
+		args, stdin  string
+		wantRequests int
+		wantMessages []string
 	}{
 		{"load ascii late", "", 0, []string{"late: line 10001: unknown encoding", "Nothing was stored"}},
-		{"load -", late, 2, []string{"line 10001: unknown encoding", "10,000 listings stored so far"}},
+		{"load -", lateNonASCII, 2, []string{"line 10001: unknown encoding", "10,000 listings stored so far"}},
 		{"load -", "{\"title\":\"\xb1\xb1\xbe\xa9\"}\n" + ascii, 0, []string{"line 1: unknown encoding"}}, // GBK
 		{"load -regions -", "{\"name\":\"K\xf6ln\"}", 0, []string{"line 1: unknown encoding"}},
 		{"load -encoding gbk late", "", 0, []string{"iconv -f GBK -t UTF-8"}},
 	} {
 		s := &fakeServer{}
 		code, _, stderr := run(t, s, test.stdin, strings.Fields(test.args)...)
-		for _, want := range test.message {
-			if code != terminal.ExitFailed || len(s.bodies) != test.requests || !strings.Contains(stderr, want) {
+		for _, want := range test.wantMessages {
+			if code != terminal.ExitFailed || len(s.bodies) != test.wantRequests || !strings.Contains(stderr, want) {
 				t.Errorf("%s: code %d after %d requests: %s; want %d requests and %s",
-					test.args, code, len(s.bodies), stderr, test.requests, want)
+					test.args, code, len(s.bodies), stderr, test.wantRequests, want)
 			}
 		}
 	}

@@ -74,8 +74,8 @@ func TestPrices(t *testing.T) {
 			if err == nil && fmt.Sprint(*listing.Price) != test.want {
 				t.Errorf("%s %s %s: got %d, want %s", test.code, test.option, value, *listing.Price, test.want)
 			}
-			isNumber := test.want[0] <= '9'
-			if err != nil && (isNumber || !strings.Contains(err.Error(), test.want)) {
+			wantsPrice := test.want[0] <= '9'
+			if err != nil && (wantsPrice || !strings.Contains(err.Error(), test.want)) {
 				t.Errorf("%s %s %s: got %v, want %s", test.code, test.option, value, err, test.want)
 			}
 		}

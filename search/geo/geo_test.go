@@ -43,11 +43,11 @@ func (s *fakeGeo) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 type fakeEngine struct {
-	*fakeGeo // its lock also guards the engine
-	regions  []shard.Region
-	sets     int
-	passes   string // "first " or "all " for each call of Relocate
-	err      error
+	*fakeGeo        // its lock also guards the engine
+	regions         []shard.Region
+	setRegionsCalls int
+	passes          string // "first " or "all " for each call of Relocate
+	err             error
 }
 
 func (e *fakeEngine) Relocate(_ context.Context, _ node.Places, all bool) (int, error) {
@@ -67,7 +67,7 @@ func (e *fakeEngine) SetRegions(_ context.Context, regions []shard.Region) error
 	e.Lock()
 	defer e.Unlock()
 	if e.err == nil {
-		e.regions, e.sets = regions, e.sets+1
+		e.regions, e.setRegionsCalls = regions, e.setRegionsCalls+1
 	}
 	return e.err
 }
@@ -88,15 +88,15 @@ func TestFollow(t *testing.T) {
 				Follow(ctx, search, slog.New(slog.DiscardHandler))
 			close(done)
 		}()
-		wantAfter := func(pause time.Duration, step string, requests, sets int) {
+		wantAfter := func(pause time.Duration, step string, wantRequests, wantSets int) {
 			t.Helper()
 			geo.Unlock()
 			time.Sleep(pause)
 			synctest.Wait()
 			geo.Lock()
-			if geo.requests != requests || search.sets != sets {
+			if geo.requests != wantRequests || search.setRegionsCalls != wantSets {
 				t.Errorf("%s: got %d requests and %d calls of SetRegions, want %d and %d",
-					step, geo.requests, search.sets, requests, sets)
+					step, geo.requests, search.setRegionsCalls, wantRequests, wantSets)
 			}
 		}
 		wantAfter(0, "without a data set", 1, 0)

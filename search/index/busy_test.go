@@ -52,8 +52,8 @@ func TestConcurrentUseSeesConsistentSnapshots(t *testing.T) {
 						return
 					}
 				}
-				if v, left, err := x.Document("7"); v == nil || err != nil {
-					t.Errorf("Document(7) = %v, %v, %v, want a version", v, left, err)
+				if v, leftAt, err := x.Document("7"); v == nil || err != nil {
+					t.Errorf("Document(7) = %v, %v, %v, want a version", v, leftAt, err)
 				}
 			}
 		})

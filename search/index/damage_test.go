@@ -156,8 +156,8 @@ func TestLargeMergesGoToDiskOrFallBackToMemory(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "index")
 	x := open(t, dir, Options{manual: true, smallBytes: 1})
 	want := map[string]string{}
-	grow := func(by uint64) {
-		for from := x.Position(); x.Position() < from+by; {
+	grow := func(count uint64) {
+		for from := x.Position(); x.Position() < from+count; {
 			seq := x.Position() + 1
 			id := fmt.Sprint(seq)
 			want[id] = "title " + id

@@ -137,9 +137,9 @@ func (sim *simulation) check(position uint64) {
 func (sim *simulation) checkCurrent() {
 	titles := sim.wantTitles(sim.position)
 	id := fmt.Sprint("d", sim.IntN(60))
-	v, left, err := sim.index.Document(id)
+	v, leftAt, err := sim.index.Document(id)
 	if title, exists := titles[id]; err != nil || (v != nil) != exists || exists && v.Document.Title != title {
-		sim.Fatalf("Document(%s) = %v, %v, %v; want %q", id, v, left, err, title)
+		sim.Fatalf("Document(%s) = %v, %v, %v; want %q", id, v, leftAt, err, title)
 	}
 	l, err := sim.index.Lexicon()
 	if err != nil || l.Documents() != int64(len(titles)) || sim.index.Stats().Documents != len(titles) {
@@ -150,17 +150,17 @@ func (sim *simulation) checkCurrent() {
 
 func (sim *simulation) randomStep() {
 	x := sim.index
-	switch k := sim.IntN(100); {
-	case k < 40:
+	switch percentile := sim.IntN(100); {
+	case percentile < 40:
 		sim.writeRandom()
-	case k < 70:
+	case percentile < 70:
 		sim.check(sim.Uint64N(sim.position + 1))
 		sim.check(sim.earliest)
-	case k < 75:
+	case percentile < 75:
 		sim.checkCurrent()
-	case k < 82 && len(sim.merging) == 0: // start a merge that a later step finishes
+	case percentile < 82 && len(sim.merging) == 0: // start a merge that a later step finishes
 		sim.merging = x.reserveMerge()
-	case k < 90 && len(sim.merging) > 0:
+	case percentile < 90 && len(sim.merging) > 0:
 		m := x.mergeParts(sim.merging)
 		if sim.IntN(2) == 0 {
 			sim.writeRandom()
@@ -170,16 +170,16 @@ func (sim *simulation) randomStep() {
 		x.commitMerge(m)
 		x.partsMu.Unlock()
 		sim.merging = nil
-	case k < 92:
+	case percentile < 92:
 		sim.earliest += sim.Uint64N(sim.position - sim.earliest + 1)
 		x.Forget(sim.earliest)
-	case k < 94 && len(sim.merging) == 0:
+	case percentile < 94 && len(sim.merging) == 0:
 		x.maintain()
-	case k < 98:
+	case percentile < 98:
 		if position, err := x.Checkpoint(); position != sim.position || err != nil {
 			sim.Fatalf("Checkpoint: %d, %v; want %d", position, err, sim.position)
 		}
-	case k < 99:
+	case percentile < 99:
 		testcheck.NoError(sim, x.Close())
 		sim.open()
 	default: // simulate a crash
@@ -283,12 +283,12 @@ func TestLargeSegmentsArePrepared(t *testing.T) {
 // with both small and large segments.
 func TestMergePolicyLimitsWriteAmplification(t *testing.T) {
 	for _, c := range []struct {
-		writes int
-		bytes  int64
-		cost   float64 // the maximum average number of copies of a document
+		writes    int
+		bytes     int64
+		maxCopies float64 // the maximum average number of copies of a document
 	}{{25, 1 << 20, 2}, {5000, 100, 9}} {
 		var parts []*part
-		moved := int64(0)
+		copiedBytes := int64(0)
 		empty := newPart(segment.Build(nil))
 		for range c.writes {
 			parts = slices.Insert(parts, 0, &part{Segment: empty.Segment, bytes: c.bytes})
@@ -297,15 +297,15 @@ func TestMergePolicyLimitsWriteAmplification(t *testing.T) {
 				if from == to {
 					break
 				}
-				made := &part{Segment: empty.Segment}
+				merged := &part{Segment: empty.Segment}
 				for _, p := range parts[from:to] {
-					made.bytes += p.bytes
+					merged.bytes += p.bytes
 				}
-				moved += made.bytes
-				parts = slices.Replace(parts, from, to, made)
+				copiedBytes += merged.bytes
+				parts = slices.Replace(parts, from, to, merged)
 			}
 		}
-		if cost := float64(moved) / float64(c.bytes) / float64(c.writes); cost > c.cost ||
+		if cost := float64(copiedBytes) / float64(c.bytes) / float64(c.writes); cost > c.maxCopies ||
 			len(parts) > maxSegments {
 			t.Errorf("%d writes of %d bytes: each was copied %.1f times and %d parts remain, which exceeds the limits", c.writes, c.bytes, cost, len(parts))
 		}

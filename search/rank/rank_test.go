@@ -7,9 +7,9 @@ func TestPatternScoreIsMonotonic(t *testing.T) {
 	r := New(Scoring{Documents: 1000, Words: [Fields]int64{5000, 8000}, Frequencies: []int64{7}})
 	for field := range Fields {
 		scoreOf := func(eighths, length int) int64 {
-			e, l := [Fields]int{3, 3}, [Fields]int{4, 4}
-			e[field], l[field] = eighths, length
-			return r.PatternScore(0, e, l)
+			fieldEighths, fieldLengths := [Fields]int{3, 3}, [Fields]int{4, 4}
+			fieldEighths[field], fieldLengths[field] = eighths, length
+			return r.PatternScore(0, fieldEighths, fieldLengths)
 		}
 		for eighths := range 17 {
 			for length := 1; length <= 30; length++ {

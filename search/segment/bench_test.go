@@ -24,8 +24,8 @@ func measureCPU(b *testing.B, unit string, itemsPerOp int) func() {
 	return func() { b.ReportMetric(float64(testsize.CPUTime(b)-start)/float64(b.N*itemsPerOp), unit) }
 }
 
-// market returns a segment of sample listings without bodies, and its lexicon.
-var market = sync.OnceValue(func() (m struct {
+// sampleSegment returns a segment of sample listings without bodies, and its lexicon.
+var sampleSegment = sync.OnceValue(func() (m struct {
 	versions []segment.Version
 	data     []byte
 	*segment.Segment
@@ -44,7 +44,7 @@ var market = sync.OnceValue(func() (m struct {
 })
 
 func BenchmarkBuild(b *testing.B) {
-	versions := market().versions[:20_000]
+	versions := sampleSegment().versions[:20_000]
 	titleBytes := 0
 	for _, v := range versions {
 		titleBytes += len(v.Document.Title)
@@ -60,7 +60,7 @@ func BenchmarkBuild(b *testing.B) {
 }
 
 func BenchmarkOpen(b *testing.B) {
-	m := market()
+	m := sampleSegment()
 	defer measureCPU(b, "cpu-ns/document", benchDocuments)()
 	for b.Loop() {
 		if _, err := segment.Open(bytes.NewReader(m.data), int64(len(m.data))); err != nil {
@@ -80,7 +80,7 @@ func BenchmarkSearch(b *testing.B) {
 		{"parts-and", query.And, text.Parts}, {"parts-or", query.Or, text.Parts},
 	} {
 		b.Run(c.name, func(b *testing.B) {
-			m, rng := market(), rand.New(rand.NewPCG(1, 2))
+			m, rng := sampleSegment(), rand.New(rand.NewPCG(1, 2))
 			tombstones := segment.NewTombstones(m.Segment)
 			requests := make([]*segment.Request, 1000)
 			for i := range requests {

@@ -33,9 +33,9 @@ func TestCollapseGroupsMatchBruteForce(t *testing.T) {
 		request := randomRequest(rng, len(versions))
 		request.Collapse, request.Limit = true, 5
 		hits, _ := search(request).Hits()
-		all := *request
-		all.Collapse, all.Limit = false, len(versions)
-		matches, _, _ := bruteForceSearch(&all, versions, nil)
+		everyMatch := *request
+		everyMatch.Collapse, everyMatch.Limit = false, len(versions)
+		matches, _, _ := bruteForceSearch(&everyMatch, versions, nil)
 		request.Groups = []segment.CollapseGroup{}
 		want, keyByGroup, isHit := map[uint64]segment.GroupMatches{}, map[string]uint64{}, map[uint64]bool{}
 		for _, h := range hits {
@@ -43,33 +43,33 @@ func TestCollapseGroupsMatchBruteForce(t *testing.T) {
 				request.Groups = append(request.Groups, segment.CollapseGroup{
 					Number: h.CollapseKey, Seller: attribute(&h.Document, segment.SellerField), Seq: h.Seq,
 				})
-				all.SkipGroups = append(all.SkipGroups, h.CollapseKey)
+				everyMatch.SkipGroups = append(everyMatch.SkipGroups, h.CollapseKey)
 				keyByGroup[group], isHit[h.Seq] = h.CollapseKey, true
 			} else if h.CollapseKey != 0 {
 				t.Errorf("seed %d: %s has no seller but the collapse key %x, want 0",
 					seed, h.Document.ID, h.CollapseKey)
 			}
 		}
-		rest := []uint64{}
+		unskippedSeqs := []uint64{}
 		for _, m := range matches {
 			if key, requested := keyByGroup[collapseGroupOf(&m.Document)]; requested && !isHit[m.Seq] {
 				want[key] = want[key].Merge(segment.GroupMatches{Count: 1, First: m.Key})
 			} else if !requested {
-				rest = append(rest, m.Seq)
+				unskippedSeqs = append(unskippedSeqs, m.Seq)
 			}
 		}
 		if diff := cmp.Diff(want, search(request).GroupMatches()); diff != "" {
 			t.Errorf("seed %d: GroupMatches() (-want +got):\n%s", seed, diff)
 		}
-		all.Collapse = true
-		without, _ := search(&all).Hits()
-		for _, h := range without {
+		everyMatch.Collapse = true
+		hitsAfterSkipping, _ := search(&everyMatch).Hits()
+		for _, h := range hitsAfterSkipping {
 			if _, skipped := keyByGroup[collapseGroupOf(&h.Document)]; skipped {
 				t.Errorf("seed %d: got the hit %s, which belongs to one of SkipGroups", seed, h.Document.ID)
 			}
 		}
-		if len(rest) > 0 && (len(without) == 0 || without[0].Seq != rest[0]) {
-			t.Errorf("seed %d: with SkipGroups, the first hit is missing or wrong, want the version at position %d", seed, rest[0])
+		if len(unskippedSeqs) > 0 && (len(hitsAfterSkipping) == 0 || hitsAfterSkipping[0].Seq != unskippedSeqs[0]) {
+			t.Errorf("seed %d: with SkipGroups, the first hit is missing or wrong, want the version at position %d", seed, unskippedSeqs[0])
 		}
 	}
 }

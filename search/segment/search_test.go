@@ -147,15 +147,15 @@ func TestSearchMatchesBruteForce(t *testing.T) {
 		deletedAt := map[uint64]uint64{} // by Seq
 		for i := range 2 {
 			s := buildByMerging(t, rng, versions[cuts[i]:cuts[i+1]])
-			stones := segment.NewTombstones(s)
+			segmentTombstones := segment.NewTombstones(s)
 			for n := range s.Len() {
 				if rng.IntN(5) == 0 {
 					at := s.Seq(uint32(n)) + 1 + uint64(rng.IntN(500))
-					stones.MarkDeleted(uint32(n), at)
+					segmentTombstones.MarkDeleted(uint32(n), at)
 					deletedAt[s.Seq(uint32(n))] = at
 				}
 			}
-			segments, tombstones = append(segments, s), append(tombstones, stones)
+			segments, tombstones = append(segments, s), append(tombstones, segmentTombstones)
 		}
 		for i := range 10 {
 			request := randomRequest(rng, len(versions))
@@ -209,8 +209,8 @@ func formatQuery(n *query.Node) string {
 		return words
 	}
 	children := ""
-	for _, k := range n.Children {
-		children += formatQuery(k)
+	for _, child := range n.Children {
+		children += formatQuery(child)
 	}
 	return fmt.Sprint([]string{"", "AND", "OR", "NOT"}[n.Op], "(", children, ") ")
 }

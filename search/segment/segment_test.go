@@ -133,22 +133,22 @@ func TestMergedLexiconExcludesDeletedVersions(t *testing.T) {
 	var live []segment.Version
 	for _, part := range [][]segment.Version{versions[:100], versions[100:]} {
 		s := buildSegment(t, part)
-		stones := segment.NewTombstones(s)
+		tombstones := segment.NewTombstones(s)
 		for range 2 { // the second round counts only the new deletions
 			for range 50 {
-				stones.MarkDeleted(uint32(rng.IntN(s.Len())), 5000)
+				tombstones.MarkDeleted(uint32(rng.IntN(s.Len())), 5000)
 			}
-			if _, err := s.Lexicon(stones); err != nil {
+			if _, err := s.Lexicon(tombstones); err != nil {
 				t.Fatal(err)
 			}
 		}
 		for n := range s.Len() {
-			if stones.DeletedAt(uint32(n)) == 0 {
+			if tombstones.DeletedAt(uint32(n)) == 0 {
 				v, _ := s.Version(uint32(n))
 				live = append(live, v)
 			}
 		}
-		l, err := s.Lexicon(stones)
+		l, err := s.Lexicon(tombstones)
 		testcheck.NoError(t, err)
 		l, err = segment.DecodeLexicon(l.Encode())
 		testcheck.NoError(t, err)

@@ -16,7 +16,7 @@ import (
 // compares three methods.
 func TestPlansMeetBalanceAndFanOutGoals(t *testing.T) {
 	t.Parallel()
-	const k, maxOverMean, perQuery = 16, 1.15, 1.35
+	const k, maxOverMean, maxShardsPerQuery = 16, 1.15, 1.35
 	countries := map[string][]shard.Region{"demo": demo.Regions(1, demo.RegionsUsual)}
 	for _, seed := range testsize.Seeds(t, 1, 20) {
 		countries[fmt.Sprint("made up ", seed)] = syntheticRegions(seed, 2000)
@@ -32,8 +32,8 @@ func TestPlansMeetBalanceAndFanOutGoals(t *testing.T) {
 			m := table.Plan(regions, shard.Weights{}).Measures
 			t.Logf("%20s %14.2f %17.2f", other.method, m.MaxOverMean, m.ShardsPerQuery)
 		}
-		if m := p.Measures; m.MaxOverMean > maxOverMean || m.ShardsPerQuery > perQuery {
-			t.Errorf("%s: Compute(%d shards): %+v; want at most %v and %v", name, k, m, maxOverMean, perQuery)
+		if m := p.Measures; m.MaxOverMean > maxOverMean || m.ShardsPerQuery > maxShardsPerQuery {
+			t.Errorf("%s: Compute(%d shards): %+v; want at most %v and %v", name, k, m, maxOverMean, maxShardsPerQuery)
 		}
 	}
 }

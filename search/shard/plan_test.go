@@ -17,9 +17,9 @@ import (
 	"dongne/search/shard"
 )
 
-func compute(t rapid.TB, regions []shard.Region, k int, w shard.Weights, before *shard.Table) *shard.Plan {
+func compute(t rapid.TB, regions []shard.Region, k int, w shard.Weights, previous *shard.Table) *shard.Plan {
 	t.Helper()
-	p, err := shard.Compute(regions, k, w, before)
+	p, err := shard.Compute(regions, k, w, previous)
 	testcheck.NoError(t, err)
 	return p
 }
@@ -55,12 +55,12 @@ func TestCompute(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		regions, w := genGrid.Draw(t, "regions"), genWeights.Draw(t, "weights")
 		k := rapid.IntRange(1, min(6, len(regions))).Draw(t, "k")
-		var before *shard.Table
-		if old := rapid.IntRange(0, min(6, len(regions))).Draw(t, "k before"); old > 0 {
-			before = shard.NewTable(1, compute(t, regions, old, shard.Weights{}, nil), nil, 0, nil)
+		var previous *shard.Table
+		if previousK := rapid.IntRange(0, min(6, len(regions))).Draw(t, "k before"); previousK > 0 {
+			previous = shard.NewTable(1, compute(t, regions, previousK, shard.Weights{}, nil), nil, 0, nil)
 		}
-		p := compute(t, regions, k, w, before)
-		if diff := cmp.Diff(remeasure(regions, p, before), p, cmpopts.EquateApprox(0, 1e-9)); diff != "" {
+		p := compute(t, regions, k, w, previous)
+		if diff := cmp.Diff(remeasure(regions, p, previous), p, cmpopts.EquateApprox(0, 1e-9)); diff != "" {
 			t.Errorf("Compute's measures differ from their definitions (-want +got):\n%s", diff)
 		}
 		if p.Measures.Islands > countComponents(regions, nil)-1 {
@@ -68,7 +68,7 @@ func TestCompute(t *testing.T) {
 				p.Measures.Islands, countComponents(regions, nil))
 		}
 		shuffled := rapid.Permutation(regions).Draw(t, "shuffled")
-		if diff := cmp.Diff(p, compute(t, shuffled, k, w, before)); diff != "" {
+		if diff := cmp.Diff(p, compute(t, shuffled, k, w, previous)); diff != "" {
 			t.Errorf("Compute of shuffled regions (-want +got):\n%s", diff)
 		}
 	})
@@ -76,7 +76,7 @@ func TestCompute(t *testing.T) {
 
 // remeasure returns a copy of p whose loads and measures are computed directly from their
 // definitions.
-func remeasure(regions []shard.Region, p *shard.Plan, before *shard.Table) *shard.Plan {
+func remeasure(regions []shard.Region, p *shard.Plan, previous *shard.Table) *shard.Plan {
 	q := &shard.Plan{
 		ID: p.ID, K: p.K, Weights: p.Weights, Shards: make([][]string, p.K),
 		Loads: make([]float64, p.K), FanOut: make([]float64, p.K),
@@ -116,7 +116,7 @@ func remeasure(regions []shard.Region, p *shard.Plan, before *shard.Table) *shar
 		}
 		queries[s] += share(r.Queries, total.Queries)
 		q.FanOut[s] += share(r.Queries, total.Queries) * float64(len(needs))
-		if before != nil && before.Shard(r.ID) != s {
+		if previous != nil && previous.Shard(r.ID) != s {
 			q.Measures.DocumentsMoved += share(r.Documents, total.Documents)
 		}
 	}

@@ -14,8 +14,8 @@ import (
 	"dongne/search/shard"
 )
 
-// universe has the IDs of all test regions. A generated table lists some of them.
-var universe = func() (ids []string) {
+// allRegionIDs has the IDs of all test regions. A generated table lists some of them.
+var allRegionIDs = func() (ids []string) {
 	for i := range 12 {
 		ids = append(ids, fmt.Sprint("region ", i))
 	}
@@ -25,7 +25,7 @@ var universe = func() (ids []string) {
 var genTable = rapid.Custom(func(t *rapid.T) *shard.Table {
 	p := &shard.Plan{K: rapid.IntRange(1, 4).Draw(t, "k")}
 	p.Shards = make([][]string, p.K)
-	for _, id := range universe {
+	for _, id := range allRegionIDs {
 		if s := rapid.IntRange(-1, p.K-1).Draw(t, id); s >= 0 {
 			p.Shards[s] = append(p.Shards[s], id)
 		}
@@ -50,7 +50,7 @@ func TestTableSurvivesJSONRoundTrip(t *testing.T) {
 			t.Errorf("JSON of the decoded table (-want +got):\n%s", diff)
 		}
 		literal := shard.Table{Shards: table.Shards}
-		for _, id := range universe {
+		for _, id := range allRegionIDs {
 			got := table.Shard(id)
 			if s := slices.IndexFunc(table.Shards,
 				func(p shard.Placed) bool { return slices.Contains(p.Regions, id) }); s >= 0 && s != got {
@@ -65,15 +65,15 @@ func TestTableSurvivesJSONRoundTrip(t *testing.T) {
 
 // Two shards have the same key if and only if they have the same regions, including unlisted ones.
 func TestKeysAreEqualExactlyForEqualShards(t *testing.T) {
-	equal := 0
+	equalPairs := 0
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := genTable.Draw(t, "a"), genTable.Draw(t, "b")
 		if rapid.Bool().Draw(t, "one region moves") { // otherwise equal shards would be rare
 			b = shard.NewTable(2,
 				&shard.Plan{K: len(a.Shards), Shards: withRegionMoved(a,
-					rapid.SampledFrom(universe).Draw(t, "region"))}, nil, 0, nil)
+					rapid.SampledFrom(allRegionIDs).Draw(t, "region"))}, nil, 0, nil)
 		}
-		all := slices.Clone(universe)
+		all := slices.Clone(allRegionIDs)
 		for i := range 100 { // regions that no table lists
 			all = append(all, fmt.Sprint("later ", i))
 		}
@@ -87,12 +87,12 @@ func TestKeysAreEqualExactlyForEqualShards(t *testing.T) {
 						i, a.Shards, j, b.Shards, same, key == other)
 				}
 				if same {
-					equal++
+					equalPairs++
 				}
 			}
 		}
 	})
-	if equal == 0 {
+	if equalPairs == 0 {
 		t.Error("no generated pair of shards was equal, so the test missed that case")
 	}
 }
@@ -162,7 +162,7 @@ func TestPlacementIsBalancedAndStable(t *testing.T) {
 			for range p.K {
 				p.Loads = append(p.Loads, rapid.Float64Range(0.8, 1.2).Draw(t, "load"))
 			}
-			nodes := universe[:rapid.IntRange(1, 6).Draw(t, "nodes")]
+			nodes := allRegionIDs[:rapid.IntRange(1, 6).Draw(t, "nodes")]
 			replicas := rapid.IntRange(1, 3).Draw(t, "replicas")
 			table = shard.NewTable(version, p, nodes, replicas, table)
 			nodeLoads := map[string]float64{}
@@ -194,10 +194,10 @@ func TestPlacementIsBalancedAndStable(t *testing.T) {
 func TestFirstReplicasAreBalanced(t *testing.T) {
 	for nodes := 1; nodes <= 6; nodes++ {
 		first := map[string]int{}
-		for _, s := range shard.NewTable(1, &shard.Plan{K: 6 * nodes}, universe[:nodes], 2, nil).Shards {
+		for _, s := range shard.NewTable(1, &shard.Plan{K: 6 * nodes}, allRegionIDs[:nodes], 2, nil).Shards {
 			first[s.Nodes[0]]++
 		}
-		for _, node := range universe[:nodes] {
+		for _, node := range allRegionIDs[:nodes] {
 			if n := first[node]; n < 5 || n > 7 {
 				t.Errorf("with %d shards on %d nodes, %s is the first replica of %d, want 5 to 7",
 					6*nodes, nodes, node, n)
