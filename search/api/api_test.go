@@ -114,6 +114,7 @@ func TestInvalidIDsAreRejected(t *testing.T) {
 // that the other lines are stored.
 func TestBulkRejectsOnlyInvalidLines(t *testing.T) {
 	listingWith := func(more string) string { return `{"id":"x","title":"t","region":"1",` + more + `}` }
+	// A line with an empty reason is valid.
 	lines := []struct{ line, reason string }{
 		{listingWith(`"price":1`), ""},
 		{"", ""},

@@ -54,7 +54,8 @@ func TestFieldLimits(t *testing.T) {
 	}
 }
 
-// TestLargestListingLoadsAgain checks that the line limit leaves room for JSON's escapes.
+// TestLargestListingLoadsAgain checks that the largest valid listing fits in a bulk line, even if
+// JSON has to escape every character.
 func TestLargestListingLoadsAgain(t *testing.T) {
 	c := startServer(t, newFakeEngine())
 	d := Document{
@@ -104,6 +105,7 @@ func TestShopJSONLoadsLikeCSV(t *testing.T) {
 func TestPriceWarnings(t *testing.T) {
 	c := startServer(t, newFakeEngine())
 	const noPrice = "no listing has a price; select its column with ?columns=price=NAME"
+	// want is a part of the warning, or empty if there must be no warning.
 	for _, test := range []struct{ options, body, want string }{
 		{"", "Name,Regular price\nHat,18\n", noPrice},
 		{"", "Name,Price\nHat,\n", noPrice},

@@ -6,6 +6,7 @@ import (
 )
 
 func TestBulkEncodings(t *testing.T) {
+	// Each case has either the title to store (want) or a part of the error response (problem).
 	for _, test := range []struct{ charset, title, want, problem string }{
 		{"", "K\xfchlschrank", "", "line 3: unknown encoding"},
 		{"", "\xb1\xb1\xbe\xa9", "", "line 3: unknown encoding"}, // 北京 in GBK

@@ -30,7 +30,7 @@ type fakeServer struct {
 	sync.Mutex
 	bodies   [][]byte       // the bodies of the applied writes, in order
 	keys     map[string]int // the body size for each Idempotency-Key
-	faults   []int          // the statuses for the next writes; 0 applies the write and then aborts the connection
+	faults   []int          // the statuses for the next writes, or abortAfterWrite
 	searches []string       // the bodies of the search requests
 	respond  func(request string) string
 }
@@ -167,7 +167,8 @@ func TestLoadSendsEachLineOnceDespiteFailures(t *testing.T) {
 	if got := string(bytes.Join(s.bodies, nil)); got != text.String() || len(s.bodies) != 4 {
 		t.Errorf("the server received %d bytes in %d requests, want %d in 4", len(got), len(s.bodies), text.Len())
 	}
-	// net/http retries some aborted requests itself, without this pause.
+	// Ignore the 200 ms pauses after aborted requests. Their number varies, because net/http
+	// retries some of those requests itself.
 	slept = slices.DeleteFunc(slept, func(d time.Duration) bool { return d == 200*time.Millisecond })
 	if want := []time.Duration{3 * time.Second, 3 * time.Second}; !slices.Equal(slept, want) {
 		t.Errorf("slept %v, want %v", slept, want)

@@ -28,7 +28,8 @@ func newOptions(t *testing.T, settings ...string) *convert.Options {
 	return o
 }
 
-// readAll returns the number, JSON and error of each line, and the error that ended the text.
+// readAll describes each line as "NUMBER JSON", followed by " ! ERROR" if the line is invalid, or
+// by "skipped". It also returns the error that stopped the reading, if any.
 func readAll(text string, o *convert.Options) ([]string, error) {
 	r, err := convert.Open(strings.NewReader(text), o)
 	if err != nil {
@@ -66,6 +67,7 @@ jug,,,,,Large,7
 func TestOpen(t *testing.T) {
 	const tooLong = " ! the line exceeds the limit of 131072 bytes"
 	long := strings.Repeat("x", convert.MaxLineBytes)
+	// Each case has the input, an option as NAME=VALUE, and the lines in the notation of readAll.
 	for name, test := range map[string]struct {
 		text, option string
 		want         []string

@@ -19,7 +19,8 @@ func interpret(t *testing.T, o *convert.Options, line string) (convert.Listing, 
 }
 
 func TestPrices(t *testing.T) {
-	// want is the price in minor units, or a part of the error. The values are JSON.
+	// Each case has the server's currency, an option, the expected result, and JSON values that
+	// must all give that result. The result is the price in minor units, or a part of the error.
 	for _, test := range []struct {
 		code         currency.Code
 		option, want string
@@ -83,7 +84,8 @@ func TestPrices(t *testing.T) {
 }
 
 func TestDates(t *testing.T) {
-	// want is the time in RFC 3339 format, or a part of the error.
+	// Each case has an option, the expected result, and dates that must all give that result. The
+	// result is the time in RFC 3339 format, or a part of the error.
 	for _, test := range []struct {
 		option, want string
 		values       []string

@@ -1,7 +1,7 @@
 package elastic
 
-// The tests against a real cluster are in package main. These cover the failures that a single
-// healthy node cannot produce.
+// The tests against a real cluster are in package main. The tests in this file cover the failures
+// that a single healthy node cannot produce.
 
 import (
 	"errors"

@@ -23,7 +23,7 @@ import (
 type fakeGeo struct {
 	sync.Mutex
 	version  string
-	pages    map[string]string // cursor → items and the next cursor
+	pages    map[string]string // the JSON fields "items" and "next" of each page, by cursor
 	status   int
 	requests int
 }
@@ -88,6 +88,8 @@ func TestFollow(t *testing.T) {
 				Follow(ctx, search, slog.New(slog.DiscardHandler))
 			close(done)
 		}()
+		// wantAfter lets time pass, and then checks the total numbers of requests to geo and of
+		// calls to SetRegions.
 		wantAfter := func(pause time.Duration, step string, wantRequests, wantSets int) {
 			t.Helper()
 			geo.Unlock()

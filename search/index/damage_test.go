@@ -51,6 +51,8 @@ func smallIndexFiles(t *testing.T) (files map[string][]byte, want map[string]str
 func TestDamage(t *testing.T) {
 	files, want := smallIndexFiles(t)
 	dir := t.TempDir()
+	// checkDetected opens a copy of the index in which the named file has the given data, or is
+	// missing if data is nil.
 	checkDetected := func(name, damage string, data []byte) {
 		testcheck.NoError(t, os.RemoveAll(dir))
 		os.Mkdir(dir, 0o700)
@@ -141,6 +143,7 @@ func TestHitsOutliveMergedSegment(t *testing.T) {
 	testcheck.NoError(t, x.Search(t.Context(), collector))
 	x.Apply(2, []Write{newWrite(2, "b", "two")})
 	x.Checkpoint()
+	// The garbage collector would close the merged segment's file if the hits did not refer to it.
 	runtime.GC()
 	runtime.GC()
 	files, _ := filepath.Glob(filepath.Join(x.dir, "*"+segmentSuffix))

@@ -121,7 +121,7 @@ func (sim *simulation) wantTitles(position uint64) map[string]string {
 	return titles
 }
 
-// check compares a search at a position with the log. A forgotten position may fail with
+// check compares a search at a position with the log. For a forgotten position, it also accepts
 // ErrForgotten.
 func (sim *simulation) check(position uint64) {
 	got, err := titlesAt(sim, sim.index, position)
@@ -220,6 +220,7 @@ func TestSearchRejectsForgottenAndFuturePositions(t *testing.T) {
 	x := open(t, t.TempDir(), Options{manual: true})
 	x.Apply(10, []Write{newWrite(1, "a", "one"), newWrite(7, "a", "two")})
 	x.Forget(5)
+	// An empty title means that the search must fail.
 	for position, want := range map[uint64]string{4: "", 5: "one", 7: "two", 10: "two", 11: ""} {
 		titles, err := titlesAt(t, x, position)
 		if titles["a"] != want || (err == nil) != (want != "") || errors.Is(err, ErrForgotten) != (position < 5) {
@@ -258,8 +259,8 @@ func TestManyWritesKeepBufferAndSegmentsBounded(t *testing.T) {
 	}
 }
 
-// TestLargeSegmentsArePrepared checks that the index for parts of words is built when a large segment is merged
-// or opened. Otherwise the first search would have to build it.
+// TestLargeSegmentsArePrepared checks that the index for partial matches is built when a large
+// segment is merged or opened. Otherwise the first search would have to build it.
 func TestLargeSegmentsArePrepared(t *testing.T) {
 	dir, options := t.TempDir(), Options{manual: true, smallBytes: 1} // then all segments are large
 	x := open(t, dir, options)

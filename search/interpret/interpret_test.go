@@ -88,7 +88,7 @@ func search(t *testing.T, titles []string, typed string) []string {
 	return hits
 }
 
-// withUnrelated returns some titles together with 80 unrelated ones.
+// withUnrelated returns the given titles together with 80 unrelated ones.
 func withUnrelated(titles ...string) []string {
 	return append(slices.Repeat([]string{"원목 식탁"}, 80), titles...)
 }
@@ -96,6 +96,7 @@ func withUnrelated(titles ...string) []string {
 // repeated repeats a title so that a search for it has enough hits and is not widened.
 func repeated(title string) []string { return slices.Repeat([]string{title}, 20) }
 
+// wantHits checks that a search of the titles for the typed query finds the wanted hits, in order.
 func wantHits(t *testing.T, titles []string, typed string, want ...string) {
 	t.Helper()
 	got := search(t, titles, typed)

@@ -74,6 +74,7 @@ func TestParseFilter(t *testing.T) {
 }
 
 func TestParseFilterErrors(t *testing.T) {
+	// Each Error has the expected column and message.
 	for _, c := range []struct {
 		filter string
 		want   Error

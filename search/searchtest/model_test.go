@@ -16,6 +16,7 @@ func TestCheck(t *testing.T) {
 	other := Listing{ID: "b", Region: "1"}
 	unacknowledged := Listing{ID: "c", Region: "1"}
 	deleted := Listing{ID: "d", Region: "1"}
+	// Each line begins a write, and acknowledges it with a position in base 36.
 	write("a", &old)("1")
 	write("b", &other)("2")
 	write("d", &deleted)("3")

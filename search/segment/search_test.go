@@ -82,7 +82,7 @@ func buildByMerging(t testing.TB, rng *rand.Rand, versions []segment.Version) *s
 		newNumbers := make([]uint32, s.Len())
 		for n := range newNumbers {
 			newNumbers[n] = kept
-			if s.Seq(uint32(n))%3 == 2 { // only the extra versions have such a Seq
+			if s.Seq(uint32(n))%3 == 2 { // randomVersions uses 1, 4, 7 …, so this is an extra version
 				newNumbers[n] = segment.Dropped
 				continue
 			}
@@ -229,7 +229,8 @@ func randomRequest(rng *rand.Rand, writes int) *segment.Request {
 		request.Scoring.Frequencies = append(request.Scoring.Frequencies, rng.Int64N(int64(writes)+2))
 	}
 	if rng.IntN(2) == 0 {
-		// So that some listings are a week older than others.
+		// The listings were created within one second. Now is a whole number of weeks later than a
+		// moment in that second, so the listings get different age bonuses.
 		request.Scoring.Now = rng.Int64N(6)*7*24*3600_000 + rng.Int64N(1000)
 	}
 	request.Collapse = rng.IntN(2) == 0

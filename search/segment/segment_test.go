@@ -57,6 +57,8 @@ func TestDocumentEncodingIsStable(t *testing.T) {
 		Fields: []segment.Field{{Name: "d", Value: "e"}},
 	}
 	for _, locationKind := range []string{"01", "02"} {
+		// The pieces are the ID, title, body, category, region, price, kind of location, longitude,
+		// latitude, creation time, number of fields, and the field's name and value.
 		stored := "0161" + "0162" + "00" + "00" + "0163" + "05" + locationKind + "0000000000c05f40" +
 			"0000000000c04240" + "0a" + "01" + "0164" + "0165"
 		data, err := hex.DecodeString(stored)

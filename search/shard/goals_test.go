@@ -12,8 +12,8 @@ import (
 	"dongne/search/shard"
 )
 
-// TestPlansMeetBalanceAndFanOutGoals checks the balance and fan-out of full-size plans. With -v it
-// compares three methods.
+// TestPlansMeetBalanceAndFanOutGoals checks the balance and fan-out of full-size plans. With -v, it
+// also prints these measures for two simpler planning methods.
 func TestPlansMeetBalanceAndFanOutGoals(t *testing.T) {
 	t.Parallel()
 	const k, maxOverMean, maxShardsPerQuery = 16, 1.15, 1.35

@@ -94,7 +94,7 @@ func TestGeoJSON(t *testing.T) {
 		for _, corner := range ring { // no other region may be closer to a corner
 			at := shard.Region{Lon: corner[0], Lat: corner[1]}
 			for _, other := range regions {
-				// Allows for the projection's distortion.
+				// The tolerance of 0.25 km allows for the projection's distortion.
 				if own := haversine(at, regions[i]); haversine(at, other) < own-0.25 {
 					t.Errorf("a corner of %s is %.2f km from its center, but only %.2f km from %s",
 						f.ID, own, haversine(at, other), other.ID)
