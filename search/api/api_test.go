@@ -166,9 +166,12 @@ func TestBulkRejectsOnlyInvalidLines(t *testing.T) {
 	}
 	engine := &fakeEngine{documents: map[string]segment.Document{"gone": {}}}
 	got := servetest.Decode[bulkResponse](startServer(t, engine).Post("/documents:bulk", body.String()).Want(200))
-	if diff := cmp.Diff(want, got.Rejected); diff != "" || got.Accepted != 3 ||
-		got.Total != len(want) || len(engine.documents) != 2 {
-		t.Errorf("accepted %d, rejected %d and stored %d listings, want 3 accepted and 2 stored; rejections (-want +got):\n%s", got.Accepted, got.Total, len(engine.documents), diff)
+	if diff := cmp.Diff(want, got.Rejected); diff != "" || got.Total != len(want) {
+		t.Errorf("rejected %d lines, want %d; rejections (-want +got):\n%s", got.Total, len(want), diff)
+	}
+	if got.Accepted != 3 || len(engine.documents) != 2 {
+		t.Errorf("accepted %d lines and stored %d listings, want 3 and 2",
+			got.Accepted, len(engine.documents))
 	}
 }
 
@@ -219,9 +222,10 @@ func TestBulkAcceptsCSVAndArrays(t *testing.T) {
 		t.Errorf("document mismatch (-want +got):\n%s", diff)
 	}
 	want = `{"accepted":1,"rejected":[{"line":3,"id":"2","reason":"\"colour\" is not a known field"}],"rejected_total":1,"position":"p1","causes":[{"reason":"\"colour\" is not a known field","count":1,"lines":[3]}]}`
-	c.Post(url,
-		"[{\"id\":\"1\",\"title\":\"t\",\"region\":\"a\"},\n\n{\"id\":\"2\",\"title\":\"t\",\"region\":\"a\",\"fields\":{},\"colour\":\"red\"}]").WantBody(want)
-	const columns = "?columns=title=%ED%92%88%EB%AA%A9,region=b"
+	const array = `[{"id":"1","title":"t","region":"a"},` + "\n\n" +
+		`{"id":"2","title":"t","region":"a","fields":{},"colour":"red"}]`
+	c.Post(url, array).WantBody(want)
+	const columns = "?columns=title=%ED%92%88%EB%AA%A9,region=b" // title=품목
 	c.Post(url+columns, "품목,b\n의자,a\n").WantText(`{"accepted":1,"rejected":[],"rejected_total":0,"position"`)
 	invalidRows := "title,region,price\n" + strings.Repeat("의자,a,문의\n", 901)
 	response := c.Post(url, invalidRows).WantText(`,"count":901,"lines":[2,3,4,5,6]}],`).Body
@@ -267,13 +271,15 @@ func TestGetAndPostSearchAreEquivalent(t *testing.T) {
 				Sort: segment.Nearest, Limit: 20,
 			}},
 	} {
-		for form, request := range map[string][3]string{
-			"GET": {"GET", "?" + test.parameters, ""}, "POST": {"POST", "", test.body},
+		for _, request := range []struct{ method, query, body string }{
+			{method: "GET", query: "?" + test.parameters},
+			{method: "POST", body: test.body},
 		} {
 			engine.lastSearch = node.Search{}
-			c.Do(request[0], url+request[1], request[2]).Want(200)
+			c.Do(request.method, url+request.query, request.body).Want(200)
 			if diff := cmp.Diff(test.want, engine.lastSearch); diff != "" {
-				t.Errorf("%s %s: search passed to the engine (-want +got):\n%s", form, test.parameters, diff)
+				t.Errorf("%s %s: search passed to the engine (-want +got):\n%s",
+					request.method, test.parameters, diff)
 			}
 		}
 	}
@@ -385,11 +391,16 @@ func TestWritesRequireScope(t *testing.T) {
 		method, path, token string
 		status              int
 	}{
-		{"GET", "/search", "", 401}, {"GET", "/search", reader, 200}, {"GET", "/search", writer, 200},
-		{"DELETE", "/documents/a", reader, 403}, {"DELETE", "/documents/a", writer, 204},
-		{"POST", "/documents:bulk", reader, 403}, {"PUT", "/regions", reader, 403},
+		{"GET", "/search", "", 401},
+		{"GET", "/search", reader, 200},
+		{"GET", "/search", writer, 200},
+		{"DELETE", "/documents/a", reader, 403},
+		{"DELETE", "/documents/a", writer, 204},
+		{"POST", "/documents:bulk", reader, 403},
+		{"PUT", "/regions", reader, 403},
 		{"POST", "/shards/plan", reader, 403},
-		{"POST", "/shards/plans/p/activate", reader, 403}, {"POST", "/shards/rollback", reader, 403},
+		{"POST", "/shards/plans/p/activate", reader, 403},
+		{"POST", "/shards/rollback", reader, 403},
 		{"POST", "/demo", reader, 403},
 		{"GET", "/regions", reader, 200},
 		{"GET", "/search", authority.LimitedKey("minji", Write), 200},

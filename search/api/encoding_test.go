@@ -23,9 +23,8 @@ func TestBulkEncodings(t *testing.T) {
 		} {
 			engine := newFakeEngine()
 			body = strings.Replace(body, "TITLE", test.title, 1)
-			reply := startServer(t, engine).Post("/documents:bulk", body, "Content-Type",
-				"text/plain"+test.charset).
-				WantText(test.problem)
+			c := startServer(t, engine).With("Content-Type", "text/plain"+test.charset)
+			reply := c.Post("/documents:bulk", body).WantText(test.problem)
 			if got := engine.documents["a"].Title; got != test.want {
 				t.Errorf("%q%s: stored %q, want %q", body, test.charset, got, test.want)
 			}

@@ -74,8 +74,8 @@ func TestRepeatedCompactionKeepsAllWrites(t *testing.T) {
 	defer opened.Close()
 	for _, f := range []*File{f, opened} {
 		got := readAll(t, f)
-		if !slices.EqualFunc(all, got,
-			func(a, b Write) bool { return a.Seq == b.Seq && bytes.Equal(a.Data, b.Data) }) || f.Slot() != 100 {
+		sameWrite := func(a, b Write) bool { return a.Seq == b.Seq && bytes.Equal(a.Data, b.Data) }
+		if !slices.EqualFunc(all, got, sameWrite) || f.Slot() != 100 {
 			t.Errorf("the base ends at slot %d and has %d writes, want slot 100 and the log's %d writes unchanged", f.Slot(), len(got), len(all))
 		}
 	}
@@ -113,12 +113,13 @@ func TestFailedCreateKeepsPreviousFile(t *testing.T) {
 	f, err := Create(path, 20, read)
 	testcheck.NoError(t, err)
 	defer f.Close()
-	if _, err := Create(path, 30, func(slot uint64) (uint64, []Write, error) {
+	failingRead := func(slot uint64) (uint64, []Write, error) {
 		if slot > 10 {
 			return 0, nil, errBroken
 		}
 		return read(slot)
-	}); !errors.Is(err, errBroken) {
+	}
+	if _, err := Create(path, 30, failingRead); !errors.Is(err, errBroken) {
 		t.Errorf("Create: %v, want %v", err, errBroken)
 	}
 	previous, err := Open(path)

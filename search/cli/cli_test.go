@@ -35,7 +35,13 @@ type fakeServer struct {
 	respond  func(request string) string
 }
 
-const regionsJSON = `{"items":[{"id":"r1","name":"새빛동","parent":"한빛시 솔내구"},{"id":"r2","name":"솔내동","parent":"한빛시 솔내구"},{"id":"r3","name":"새빛동","parent":"가온도 참들군"}]}`
+// abortAfterWrite is a fault that applies the write, and then aborts the connection.
+const abortAfterWrite = 0
+
+const regionsJSON = `{"items":[` +
+	`{"id":"r1","name":"새빛동","parent":"한빛시 솔내구"},` +
+	`{"id":"r2","name":"솔내동","parent":"한빛시 솔내구"},` +
+	`{"id":"r3","name":"새빛동","parent":"가온도 참들군"}]}`
 
 func (s *fakeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
@@ -68,7 +74,7 @@ func (s *fakeServer) write(w http.ResponseWriter, r *http.Request, body []byte) 
 		s.bodies = append(s.bodies, body)
 	}
 	s.keys[key] = len(body)
-	if fault == 0 {
+	if fault == abortAfterWrite {
 		panic(http.ErrAbortHandler)
 	}
 	if r.URL.Path == "/regions" {
@@ -105,9 +111,12 @@ func run(t *testing.T, s *fakeServer, stdin string, args ...string) (code int, s
 
 func TestGenerate(t *testing.T) {
 	code, out, stderr := run(t, &fakeServer{}, "", "generate", "-n", "500", "-regions", "50")
-	if _, again, _ := run(t, &fakeServer{}, "", "generate", "-n", "500", "-regions", "50",
-		"-seed=1"); code != terminal.ExitOK || stderr != "" || again != out {
-		t.Errorf("generate exited with %d and printed %q, want success and no message; same output for the same seed: %v", code, stderr, again == out)
+	if code != terminal.ExitOK || stderr != "" {
+		t.Errorf("generate exited with %d and printed %q, want success and no message", code, stderr)
+	}
+	_, again, _ := run(t, &fakeServer{}, "", "generate", "-n", "500", "-regions", "50", "-seed=1")
+	if again != out {
+		t.Error("generate printed different listings for the same seed, want the same")
 	}
 	lines := strings.Split(strings.TrimSpace(out), "\n")
 	for _, line := range lines {
@@ -126,8 +135,9 @@ func TestGenerate(t *testing.T) {
 	reader.Close()
 	defer writer.Close()
 	var errOut bytes.Buffer
-	if _, code := Commands.Run(t.Context(), []string{"generate", "-n=0", "-regions=50"},
-		func(string) string { return "" }, nil, writer, &errOut); code != terminal.ExitOK || errOut.Len() > 0 {
+	endless, noEnv := []string{"generate", "-n=0", "-regions=50"}, func(string) string { return "" }
+	_, code = Commands.Run(t.Context(), endless, noEnv, nil, writer, &errOut)
+	if code != terminal.ExitOK || errOut.Len() > 0 {
 		t.Errorf("generate into a closed pipe exited with %d and printed %q, want success and no message", code, &errOut)
 	}
 }
@@ -146,7 +156,7 @@ func TestLoadSendsEachLineOnceDespiteFailures(t *testing.T) {
 	z.Close()
 	file := filepath.Join(t.TempDir(), "a.ndjson.gz")
 	testcheck.NoError(t, os.WriteFile(file, compressed.Bytes(), 0o600))
-	s := &fakeServer{keys: map[string]int{}, faults: []int{0, 503, 200, 0, 429}}
+	s := &fakeServer{keys: map[string]int{}, faults: []int{abortAfterWrite, 503, 200, abortAfterWrite, 429}}
 	server := httptest.NewServer(s)
 	defer server.Close()
 	var stderr bytes.Buffer
@@ -155,8 +165,8 @@ func TestLoadSendsEachLineOnceDespiteFailures(t *testing.T) {
 		Service: "search", Stderr: &stderr, Base: server.URL, Now: time.Now,
 		Sleep: func(_ context.Context, d time.Duration) error { slept = append(slept, d); return nil },
 	}
-	if code, err := load(t.Context(), c, []string{file}); err != nil || code != terminal.ExitOK ||
-		!strings.Contains(stderr.String(), " listings stored in ") {
+	code, err := load(t.Context(), c, []string{file})
+	if err != nil || code != terminal.ExitOK || !strings.Contains(stderr.String(), " listings stored in ") {
 		t.Errorf("load() = %d, %v and printed %q, want success and a summary", code, err, &stderr)
 	}
 	const maxGatewayBytes = 1 << 20
@@ -181,7 +191,7 @@ func TestLoadMessagesAndExitCodes(t *testing.T) {
 	if code != terminal.ExitIncomplete ||
 		!strings.HasPrefix(stderr, `standard input:3: no \u001b[2J`+"\n2 listings stored in ") ||
 		!strings.HasSuffix(stderr, "; 1 line rejected\n") {
-		t.Errorf("load with an invalid line exited with %d and printed %q, want Poor with the rejection and a summary", code, stderr)
+		t.Errorf("load with an invalid line exited with %d and printed %q, want ExitIncomplete with the rejection and a summary", code, stderr)
 	}
 	code, _, stderr = run(t, s, regionsJSON, "load", "-regions", "-")
 	if code != terminal.ExitOK || stderr != "" || string(s.bodies[1]) != regionsJSON {
@@ -194,14 +204,15 @@ func TestLoadMessagesAndExitCodes(t *testing.T) {
 	s.faults = []int{507}
 	code, _, stderr = run(t, s, "{}", "load", "-")
 	if code != terminal.ExitFailed || !strings.Contains(stderr, "fault 507; 0 listings stored so far") {
-		t.Errorf("load with a full disk exited with %d and printed %q, want Failed with the server's error", code, stderr)
+		t.Errorf("load with a full disk exited with %d and printed %q, want ExitFailed with the server's error", code, stderr)
 	}
 	for _, args := range [][]string{
-		{"load"}, {"load", "none.ndjson"}, {"load", "-x"}, {"find", "-n", "0"}, {"find", "-near",
-			"1,2"}, {"find", "-region", "솔"}, {"generate", "-what", "x"}, {"generate", "x"},
+		{"load"}, {"load", "none.ndjson"}, {"load", "-x"},
+		{"find", "-n", "0"}, {"find", "-near", "1,2"}, {"find", "-region", "솔"},
+		{"generate", "-what", "x"}, {"generate", "x"},
 	} {
 		if code, _, stderr := run(t, s, "", args...); code != terminal.ExitFailed || stderr == "" {
-			t.Errorf("%q exited with %d and printed %q, want Failed with a message", args, code, stderr)
+			t.Errorf("%q exited with %d and printed %q, want ExitFailed with a message", args, code, stderr)
 		}
 	}
 	if handled, _ := Commands.Run(t.Context(), []string{"-h"}, os.Getenv, nil, nil, nil); handled {
@@ -246,10 +257,12 @@ func TestFind(t *testing.T) {
 		"-sort=newest", "-near", "127,37.5,6")
 	if code != terminal.ExitFailed || strings.Count(out, "\n") != 2 ||
 		!strings.HasPrefix(out, `{"document":{"id":"a"`) {
-		t.Errorf("find exited with %d and printed %s, want Failed and two lines of JSON", code, out)
+		t.Errorf("find exited with %d and printed %s, want ExitFailed and two lines of JSON", code, out)
 	}
-	if want := "search: no exact matches; showing results for similar words\nsearch: results may be incomplete: 3 of 4 shards responded, covering 75% of the listings\n"; stderr != want {
-		t.Errorf("find printed %q on stderr, want the notes about the correction and the incomplete results", stderr)
+	const wantNotes = "search: no exact matches; showing results for similar words\n" +
+		"search: results may be incomplete: 3 of 4 shards responded, covering 75% of the listings\n"
+	if stderr != wantNotes {
+		t.Errorf("find printed %q on stderr, want %q", stderr, wantNotes)
 	}
 	wantSearches := []string{`{"q":"전기 자전거","sort":"newest","region":["r1","r2","r3"],"lon":127,"lat":37.5,"km":6,"limit":100}`,
 		`{"q":"전기 자전거","sort":"newest","region":["r1","r2","r3"],"lon":127,"lat":37.5,"km":6,"limit":100,"cursor":"c"}`}
@@ -284,7 +297,7 @@ func TestFind(t *testing.T) {
 		t.Errorf("search requests for words that look like flags (-want +got):\n%s", diff)
 	}
 	if code, out, stderr := run(t, s, "", "find", "x"); code != terminal.ExitIncomplete || out+stderr != "" {
-		t.Errorf("find without results exited with %d and printed %s%s, want Poor and no output", code, out, stderr)
+		t.Errorf("find without results exited with %d and printed %s%s, want ExitIncomplete and no output", code, out, stderr)
 	}
 }
 

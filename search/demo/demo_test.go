@@ -43,11 +43,11 @@ func TestListingsAreValidAndVaried(t *testing.T) {
 	for range listingCount {
 		d := next()
 		count := len(strings.Fields(d.Title))
-		switch {
-		case seen[d.ID] > 0, len(d.ID) > 128, count < minTitleWords, count > maxTitleWords,
-			len(d.Title) > 500, !utf8.ValidString(d.Title + d.Body),
-			len(d.Body) > 20_000, d.Price < -1, d.Created >= Now.UnixMilli(),
-			d.Created < Now.Add(-maxAge-time.Second).UnixMilli(), len(d.Fields) > 3:
+		tooLong := len(d.ID) > 128 || len(d.Title) > 500 || len(d.Body) > 20_000 || len(d.Fields) > 3
+		badTitle := count < minTitleWords || count > maxTitleWords
+		badAge := d.Created >= Now.UnixMilli() || d.Created < Now.Add(-maxAge-time.Second).UnixMilli()
+		badValue := d.Price < -1 || !utf8.ValidString(d.Title+d.Body)
+		if seen[d.ID] > 0 || tooLong || badTitle || badAge || badValue {
 			t.Fatalf("generated a duplicate listing or one that exceeds a limit: %+v", d)
 		}
 		for i, f := range d.Fields {
@@ -65,9 +65,15 @@ func TestListingsAreValidAndVaried(t *testing.T) {
 	for _, n := range words {
 		maxFrequency = max(maxFrequency, n)
 	}
-	if len(words) < 6_000 || len(words) > 15_000 || maxFrequency > listingCount/4 ||
-		words["자전거"] < listingCount/200 || words["자전거를"] == 0 || words["전기자전거"] == 0 {
-		t.Errorf("got %d distinct words in %d tokens, the most frequent %d times; want 6,000 to 15,000 words, none in over a quarter of the titles, and several forms of 자전거", len(words), tokens, maxFrequency)
+	if len(words) < 6_000 || len(words) > 15_000 {
+		t.Errorf("got %d distinct words in %d tokens, want 6,000 to 15,000", len(words), tokens)
+	}
+	if maxFrequency > listingCount/4 {
+		t.Errorf("the most frequent word occurs %d times, want at most %d", maxFrequency, listingCount/4)
+	}
+	if words["자전거"] < listingCount/200 || words["자전거를"] == 0 || words["전기자전거"] == 0 {
+		t.Errorf("자전거, 자전거를 and 전기자전거 occur %d, %d and %d times; want at least %d, 1 and 1",
+			words["자전거"], words["자전거를"], words["전기자전거"], listingCount/200)
 	}
 }
 

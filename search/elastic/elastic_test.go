@@ -79,7 +79,7 @@ func TestInexactFacetIsRejected(t *testing.T) {
 		e := stubEngine(t, 200, `{"aggregations":{"0":{"`+field+`":1}}}`)
 		_, err := e.Search(t.Context(), node.Search{Facets: []string{"category"}})
 		if !errors.Is(err, segment.ErrTooExpensive) {
-			t.Errorf("%s: got %v, want %v", field, err, segment.ErrTooExpensive)
+			t.Errorf("Search with a nonzero %s = %v, want %v", field, err, segment.ErrTooExpensive)
 		}
 	}
 }
@@ -102,7 +102,7 @@ func TestWriteFailures(t *testing.T) {
 		e := stubEngine(t, c.status, c.body)
 		_, err := e.Write(t.Context(), "", []node.Write{{ID: "a"}})
 		if _, ok := errors.AsType[*serve.Error](err); !ok || !strings.HasPrefix(err.Error(), c.want) {
-			t.Errorf("%d %s: got %v, want %s", c.status, c.body, err, c.want)
+			t.Errorf("Write with the cluster response %d %s = %v, want %s", c.status, c.body, err, c.want)
 		}
 	}
 }
@@ -120,7 +120,7 @@ func TestInvalidAddresses(t *testing.T) {
 	} {
 		_, _, err := connect(Config{Address: address})
 		if err == nil || strings.Contains(err.Error(), "secret") {
-			t.Errorf("%s: got %v, want an error without the password", address, err)
+			t.Errorf("connect(%s) = %v, want an error without the password", address, err)
 		}
 	}
 }
@@ -135,7 +135,7 @@ func TestUnusableIndexes(t *testing.T) {
 		info := indexInfo{name: "old"}
 		info.Mappings.Meta = meta
 		if err := info.checkUsable(); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%+v: got %v, want %q", meta, err, want)
+			t.Errorf("checkUsable with the _meta %+v = %v, want an error with %q", meta, err, want)
 		}
 	}
 }
@@ -144,7 +144,7 @@ func TestTrimKeepsFrequentWords(t *testing.T) {
 	w := wordCounts{counts: map[string]int64{"a": 1, "b": 2, "c": 3, "d": 9}}
 	w.trim(2)
 	if got := slices.Sorted(maps.Keys(w.counts)); !slices.Equal(got, []string{"c", "d"}) {
-		t.Errorf("got %v, want c and d", got)
+		t.Errorf("trim(2) kept %v, want c and d", got)
 	}
 }
 
@@ -157,7 +157,7 @@ func TestTooManyMatchingWords(t *testing.T) {
 	testcheck.NoError(t, err)
 	_, err = translateQuery(interpret.Query{Parsed: parsed}, vocabularyOf(counts), true)
 	if !errors.Is(err, segment.ErrTooExpensive) {
-		t.Errorf("got %v, want %v", err, segment.ErrTooExpensive)
+		t.Errorf("translateQuery() = %v, want %v", err, segment.ErrTooExpensive)
 	}
 }
 

@@ -83,9 +83,10 @@ func BenchmarkApply(b *testing.B) {
 	for i := range writes {
 		seq := uint64(i + 1)
 		id := fmt.Sprint("listing-", seq)
-		writes[i] = Write{seq, id,
-			&segment.Document{ID: id, Title: randomTitle(seq), Region: fmt.Sprint("r", i%500),
-				Category: fmt.Sprint("c", i%20), Price: int64(i % 1000), Created: int64(i)}}
+		writes[i] = Write{Seq: seq, ID: id, Document: &segment.Document{
+			ID: id, Title: randomTitle(seq), Region: fmt.Sprint("r", i%500),
+			Category: fmt.Sprint("c", i%20), Price: int64(i % 1000), Created: int64(i),
+		}}
 	}
 	start, stats := testsize.CPUTime(b), Stats{}
 	for b.Loop() {

@@ -75,7 +75,8 @@ func TestDamage(t *testing.T) {
 		} else if err != nil {
 			t.Fatalf("%s %s: Search: %v", name, damage, err)
 		}
-		if !detected && (data != nil || name != manifestName) {
+		looksNew := data == nil && name == manifestName // a missing manifest means an empty index
+		if !detected && !looksNew {
 			t.Fatalf("%s %s: the damage was not detected", name, damage)
 		}
 		for id, title := range got {
@@ -83,13 +84,15 @@ func TestDamage(t *testing.T) {
 				t.Fatalf("%s %s: %s is %q, want %q", name, damage, id, title, want[id])
 			}
 		}
-		if _, err := os.Stat(filepath.Join(dir, name)); len(x.Damaged()) > 0 && err != nil && data != nil {
+		_, statErr := os.Stat(filepath.Join(dir, name))
+		removedByIndex := statErr != nil && data != nil
+		if len(x.Damaged()) > 0 && removedByIndex {
 			if _, err := os.Stat(filepath.Join(dir, name+damagedSuffix)); err != nil {
 				t.Fatalf("%s %s: the damaged file was not renamed: %v", name, damage, err)
 			}
 		}
 	}
-	step := 13 * 8 / testsize.Fewer(8)
+	step := 13 * 8 / testsize.Fewer(8) // 13 bytes in long runs, and more otherwise
 	for name, intact := range files {
 		checkDetected(name, "missing", nil)
 		for at := 0; at < len(intact); at += step {
@@ -121,8 +124,8 @@ func TestDamageAfterOpenFailsSearchesAndIsRemembered(t *testing.T) {
 		t.Fatalf("Version(0) of a corrupted segment = %v, %v, want ErrDamaged", v, err)
 	}
 	x.Apply(100, []Write{newWrite(100, "d1", "new")})
-	if err := x.Search(t.Context(), collectorAt(t, 100)); !errors.Is(err, segment.ErrDamaged) ||
-		len(x.Damaged()) != 1 {
+	err = x.Search(t.Context(), collectorAt(t, 100))
+	if !errors.Is(err, segment.ErrDamaged) || len(x.Damaged()) != 1 {
 		t.Errorf("Search() = %v and Damaged() = %v, want ErrDamaged and one damaged file", err, x.Damaged())
 	}
 	x.maintain()
@@ -168,8 +171,8 @@ func TestLargeMergesGoToDiskOrFallBackToMemory(t *testing.T) {
 			x.flushUpTo(seq)
 			x.maintain()
 		}
-		if titles, err := titlesAt(t, x, x.Position()); err != nil || !maps.Equal(titles, want) ||
-			x.Stats().Segments > maxSegments {
+		titles, err := titlesAt(t, x, x.Position())
+		if err != nil || !maps.Equal(titles, want) || x.Stats().Segments > maxSegments {
 			t.Errorf("at position %d, got titles %v, error %v and stats %+v; want all titles in at most maxSegments segments", x.Position(), titles, err, x.Stats())
 		}
 	}
@@ -215,8 +218,8 @@ func TestMergeSkipsDamagedSegment(t *testing.T) {
 	x.maintain()
 	checkpoint(t, x)
 	files, _ := filepath.Glob(filepath.Join(x.dir, "*"+segmentSuffix))
-	if damaged := x.Damaged(); len(damaged) != 1 || damaged[0].File != filepath.Base(path) ||
-		len(files) != x.Stats().Segments {
+	damaged := x.Damaged()
+	if len(damaged) != 1 || damaged[0].File != filepath.Base(path) || len(files) != x.Stats().Segments {
 		t.Errorf("got damage %v, files %v and stats %+v; want only the corrupted file reported, and one file per segment", damaged, files, x.Stats())
 	}
 }
@@ -228,8 +231,8 @@ func TestIndexWorksWhileDiskIsUnavailable(t *testing.T) {
 	x := open(t, dir, Options{manual: true})
 	x.Apply(1, []Write{newWrite(1, "a", "one")})
 	testcheck.NoError(t, os.Rename(dir, dir+".away"))
-	if position, err := x.Checkpoint(); position != 0 || err == nil ||
-		!strings.HasPrefix(err.Error(), "index: checkpoint: ") {
+	position, err := x.Checkpoint()
+	if position != 0 || err == nil || !strings.HasPrefix(err.Error(), "index: checkpoint: ") {
 		t.Errorf("Checkpoint() without a directory = %d, %v, want 0 and a checkpoint error", position, err)
 	}
 	x.Apply(2, []Write{newWrite(2, "b", "two")})

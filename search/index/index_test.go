@@ -287,7 +287,10 @@ func TestMergePolicyLimitsWriteAmplification(t *testing.T) {
 		writes    int
 		bytes     int64
 		maxCopies float64 // the maximum average number of copies of a document
-	}{{25, 1 << 20, 2}, {5000, 100, 9}} {
+	}{
+		{writes: 25, bytes: 1 << 20, maxCopies: 2},
+		{writes: 5000, bytes: 100, maxCopies: 9},
+	} {
 		var parts []*part
 		copiedBytes := int64(0)
 		empty := newPart(segment.Build(nil))
@@ -306,9 +309,10 @@ func TestMergePolicyLimitsWriteAmplification(t *testing.T) {
 				parts = slices.Replace(parts, from, to, merged)
 			}
 		}
-		if cost := float64(copiedBytes) / float64(c.bytes) / float64(c.writes); cost > c.maxCopies ||
-			len(parts) > maxSegments {
-			t.Errorf("%d writes of %d bytes: each was copied %.1f times and %d parts remain, which exceeds the limits", c.writes, c.bytes, cost, len(parts))
+		copies := float64(copiedBytes) / float64(c.bytes) / float64(c.writes)
+		if copies > c.maxCopies || len(parts) > maxSegments {
+			t.Errorf("%d writes of %d bytes were copied %.1f times into %d parts, want at most %v and %d",
+				c.writes, c.bytes, copies, len(parts), c.maxCopies, maxSegments)
 		}
 	}
 }

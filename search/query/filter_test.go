@@ -45,19 +45,17 @@ func TestParseFilter(t *testing.T) {
 		{"-price:..", "-price:..", Filter{{Field: "price", Not: true, Max: math.MaxInt64}}},
 		{"price:0", "price:0", Filter{{Field: "price"}}},
 		{"created_at:2026-01-01..2026-02-01", "created_at:2026-01-01T00:00:00Z..2026-02-01T23:59:59.999Z",
-			Filter{
-				{
-					Field: "created_at", Min: dayStartMillis(t, "2026-01-01"),
-					Max: dayStartMillis(t, "2026-02-02") - 1,
-				},
-			}},
+			Filter{{
+				Field: "created_at",
+				Min:   dayStartMillis(t, "2026-01-01"),
+				Max:   dayStartMillis(t, "2026-02-02") - 1,
+			}}},
 		{"created_at:2026-01-01", "created_at:2026-01-01T00:00:00Z..2026-01-01T23:59:59.999Z",
-			Filter{
-				{
-					Field: "created_at", Min: dayStartMillis(t, "2026-01-01"),
-					Max: dayStartMillis(t, "2026-01-02") - 1,
-				},
-			}},
+			Filter{{
+				Field: "created_at",
+				Min:   dayStartMillis(t, "2026-01-01"),
+				Max:   dayStartMillis(t, "2026-01-02") - 1,
+			}}},
 		{"created_at:2026-01-01T09:00:00+09:00..", "created_at:2026-01-01T00:00:00Z..",
 			Filter{{Field: "created_at", Min: dayStartMillis(t, "2026-01-01"), Max: math.MaxInt64}}},
 		{"created_at:..1969-12-30", "created_at:..1969-12-30T23:59:59.999Z",
@@ -124,15 +122,17 @@ func checkFilter(t rapid.TB, filter string) {
 	t.Helper()
 	f, err := ParseFilter(filter, time.UTC)
 	if err != nil {
-		if syntaxErr := (*Error)(nil); !errors.As(err, &syntaxErr) || syntaxErr.Column < 1 ||
-			syntaxErr.Column > utf8.RuneCountInString(filter)+1 {
+		syntaxErr, ok := errors.AsType[*Error](err)
+		if !ok || syntaxErr.Column < 1 || syntaxErr.Column > utf8.RuneCountInString(filter)+1 {
 			t.Fatalf("ParseFilter(%q) = %v, want an *Error with a column in the text", filter, err)
 		}
 		return
 	}
 	formatted := f.String()
-	if again, err := ParseFilter(formatted, time.UTC); len(formatted) <= MaxFilterBytes &&
-		(err != nil || !cmp.Equal(f, again)) {
+	if len(formatted) > MaxFilterBytes {
+		return
+	}
+	if again, err := ParseFilter(formatted, time.UTC); err != nil || !cmp.Equal(f, again) {
 		t.Fatalf("%q formats as %q, which parses as %v, %v; want an equal filter", filter, formatted, again, err)
 	}
 }
@@ -144,9 +144,11 @@ func TestFilterStringRoundTrips(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var f Filter
 		for range rapid.IntRange(1, 4).Draw(t, "conditions") {
-			c := Condition{Not: rapid.Bool().Draw(t, "not"),
-				Field: rapid.SampledFrom([]string{"category", "region", "price", "created_at",
-					"fields."}).Draw(t, "field")}
+			fields := []string{"category", "region", "price", "created_at", "fields."}
+			c := Condition{
+				Not:   rapid.Bool().Draw(t, "not"),
+				Field: rapid.SampledFrom(fields).Draw(t, "field"),
+			}
 			switch c.Field {
 			case "price", "created_at":
 				bounds := []int64{

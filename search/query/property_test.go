@@ -30,8 +30,10 @@ func checkTreeInvariants(t rapid.TB, q *Query) {
 	next := 0
 	var walk func(n *Node, parent Op)
 	walk = func(n *Node, parent Op) {
-		if n.Op == parent || (n.Op == And || n.Op == Or) && len(n.Children) < 2 ||
-			n.Op == Not && len(n.Children) != 1 || (n.Op == Match) != (n.Leaf != nil) {
+		tooFewChildren := (n.Op == And || n.Op == Or) && len(n.Children) < 2
+		invalidNot := n.Op == Not && len(n.Children) != 1
+		invalidLeaf := (n.Op == Match) != (n.Leaf != nil)
+		if n.Op == parent || tooFewChildren || invalidNot || invalidLeaf {
 			t.Fatalf("%v has a node that violates the invariants of Node", q)
 		}
 		for _, child := range n.Children {
@@ -59,8 +61,8 @@ func checkQuery(t rapid.TB, input string, mode text.Mode) *Query {
 	t.Helper()
 	q, err := Parse(input, mode)
 	if err != nil {
-		if syntaxErr := (*Error)(nil); !errors.As(err, &syntaxErr) || syntaxErr.Column < 1 ||
-			syntaxErr.Column > utf8.RuneCountInString(input)+1 {
+		syntaxErr, ok := errors.AsType[*Error](err)
+		if !ok || syntaxErr.Column < 1 || syntaxErr.Column > utf8.RuneCountInString(input)+1 {
 			t.Fatalf("Parse(%q) = %v, want an *Error with a column in the text", input, err)
 		}
 		return nil
@@ -90,7 +92,7 @@ func checkSpans(t rapid.TB, q *Query, s string, spans []Span) {
 func TestRandomQueriesRoundTripAndHighlight(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		mode := rapid.SampledFrom([]text.Mode{text.Whole, text.Parts, text.Prefix, text.Similar}).Draw(t, "mode")
-		if q := checkQuery(t, drawText(t, "question", 20), mode); q != nil {
+		if q := checkQuery(t, drawText(t, "query", 20), mode); q != nil {
 			body := drawText(t, "body", 100)
 			checkSpans(t, q, body, q.Highlight(body))
 		}

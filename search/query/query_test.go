@@ -116,9 +116,10 @@ func TestPatternModesWantedAndReworded(t *testing.T) {
 	for _, p := range q.Patterns {
 		got[p.Word] = p.Mode
 	}
-	want := map[string]text.Mode{"한": text.Parts, "두": text.Prefix, "세": text.Whole, "네": text.Whole,
-		"다": text.Whole, "여섯": text.Whole,
-		"일곱": text.Whole, "여덟": text.Parts}
+	want := map[string]text.Mode{
+		"한": text.Parts, "두": text.Prefix, "세": text.Whole, "네": text.Whole,
+		"다": text.Whole, "여섯": text.Whole, "일곱": text.Whole, "여덟": text.Parts,
+	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("modes (-want +got):\n%s", diff)
 	}

@@ -9,7 +9,7 @@ import (
 
 func TestColumnStoresNumbersInMinimalWidth(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		largest := rapid.Uint64().Draw(t, "most") >> rapid.IntRange(0, 64).Draw(t, "shift")
+		largest := rapid.Uint64().Draw(t, "largest") >> rapid.IntRange(0, 64).Draw(t, "shift")
 		want := rapid.SliceOf(rapid.Uint64Max(largest)).Draw(t, "numbers")
 		c := newColumn(len(want))
 		for i, v := range want {
@@ -19,7 +19,8 @@ func TestColumnStoresNumbersInMinimalWidth(t *testing.T) {
 		for i := range got {
 			got[i] = c.get(uint32(i))
 		}
-		if !slices.Equal(got, want) || c.width > 0 && slices.Max(want)>>(8*(c.width-1)) == 0 {
+		tooWide := c.width > 0 && slices.Max(want)>>(8*(c.width-1)) == 0 // the top byte is unused
+		if !slices.Equal(got, want) || tooWide {
 			t.Fatalf("column has %d with a width of %d bytes, want %d with the smallest possible width", got, c.width, want)
 		}
 	})

@@ -27,10 +27,14 @@ var vocabulary = strings.Fields(
 func randomVersions(rng *rand.Rand, n int) []segment.Version {
 	versions := make([]segment.Version, n)
 	for i := range versions {
-		d := segment.Document{ID: fmt.Sprint("d", rng.IntN(2*n)),
-			Title: randomText(rng, 1+rng.IntN(6)*rng.IntN(5)), Category: fmt.Sprint("c", rng.IntN(4)),
-			Region: fmt.Sprint("r", rng.IntN(8)),
-			Price:  int64(rng.IntN(20)) - 1, Created: int64(rng.IntN(1000))}
+		d := segment.Document{
+			ID:       fmt.Sprint("d", rng.IntN(2*n)),
+			Title:    randomText(rng, 1+rng.IntN(6)*rng.IntN(5)),
+			Category: fmt.Sprint("c", rng.IntN(4)),
+			Region:   fmt.Sprint("r", rng.IntN(8)),
+			Price:    int64(rng.IntN(20)) - 1,
+			Created:  int64(rng.IntN(1000)),
+		}
 		if rng.IntN(3) == 0 {
 			d.Body = randomText(rng, rng.IntN(40))
 		}
@@ -164,9 +168,8 @@ func TestSearchMatchesBruteForce(t *testing.T) {
 				request.Query = &query.Query{
 					Root: &query.Node{Op: query.Match, Leaf: &query.Leaf{Patterns: p}}, Patterns: p,
 				}
-				request.Scoring.Frequencies, request.Regions, request.Filter = []int64{
-					int64(len(versions) / 4),
-				}, nil, nil
+				request.Scoring.Frequencies = []int64{int64(len(versions) / 4)}
+				request.Regions, request.Filter = nil, nil
 			}
 			want, wantTotal, wantFacets := bruteForceSearch(request, versions, deletedAt)
 			collector, err := segment.NewCollector(request)
@@ -188,8 +191,8 @@ func TestSearchMatchesBruteForce(t *testing.T) {
 			if !request.Count {
 				continue
 			}
-			if diff := cmp.Diff(wantFacets,
-				collector.Facets()["category"]); collector.Total() != wantTotal || diff != "" {
+			diff := cmp.Diff(wantFacets, collector.Facets()["category"])
+			if collector.Total() != wantTotal || diff != "" {
 				t.Fatalf("seed %d: total %d, want %d; facets (-want +got):\n%s",
 					seed, collector.Total(), wantTotal, diff)
 			}
@@ -269,8 +272,9 @@ func bruteForceSearch(
 		d := v.Document
 		matches, score, _ := scorer.Explain(request.Query,
 			rank.Document{Title: d.Title, Body: d.Body, Created: d.Created, Price: d.Price})
-		if at := deletedAt[v.Seq]; !matches || v.Seq > request.At || at != 0 && at <= request.At ||
-			!passesFilters(request, d) {
+		deleted := deletedAt[v.Seq] != 0 && deletedAt[v.Seq] <= request.At
+		visible := v.Seq <= request.At && !deleted
+		if !matches || !visible || !passesFilters(request, d) {
 			continue
 		}
 		total++

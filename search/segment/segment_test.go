@@ -23,10 +23,15 @@ import (
 
 func TestDocumentRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		d := segment.Document{ID: rapid.String().Draw(t, "id"), Title: rapid.String().Draw(t, "title"),
+		d := segment.Document{
+			ID:       rapid.String().Draw(t, "id"),
+			Title:    rapid.String().Draw(t, "title"),
 			Body:     rapid.String().Draw(t, "body"),
-			Category: rapid.String().Draw(t, "category"), Region: rapid.String().Draw(t, "region"),
-			Price: rapid.Int64Min(-1).Draw(t, "price"), Created: rapid.Int64().Draw(t, "created")}
+			Category: rapid.String().Draw(t, "category"),
+			Region:   rapid.String().Draw(t, "region"),
+			Price:    rapid.Int64Min(-1).Draw(t, "price"),
+			Created:  rapid.Int64().Draw(t, "created"),
+		}
 		d.Placed = rapid.Bool().Draw(t, "placed")
 		if d.Placed {
 			d.Lon, d.Lat = rapid.Float64().Draw(t, "lon"), rapid.Float64().Draw(t, "lat")
@@ -42,8 +47,8 @@ func TestDocumentRoundTrip(t *testing.T) {
 		if diff := cmp.Diff(d, got); err != nil || diff != "" {
 			t.Fatalf("Decode(Append): %v (-want +got):\n%s", err, diff)
 		}
-		if _, err := segment.Decode(data[:rapid.IntRange(0, len(data)-1).Draw(t, "cut")]); !errors.Is(
-			err, segment.ErrDocument) {
+		truncated := data[:rapid.IntRange(0, len(data)-1).Draw(t, "cut")]
+		if _, err := segment.Decode(truncated); !errors.Is(err, segment.ErrDocument) {
 			t.Fatalf("Decode of a truncated document = %v, want ErrDocument", err)
 		}
 	})

@@ -19,7 +19,7 @@ func TestPlansMeetBalanceAndFanOutGoals(t *testing.T) {
 	const k, maxOverMean, maxShardsPerQuery = 16, 1.15, 1.35
 	countries := map[string][]shard.Region{"demo": demo.Regions(1, demo.RegionsUsual)}
 	for _, seed := range testsize.Seeds(t, 1, 20) {
-		countries[fmt.Sprint("made up ", seed)] = syntheticRegions(seed, 2000)
+		countries[fmt.Sprint("synthetic ", seed)] = syntheticRegions(seed, 2000)
 	}
 	for name, regions := range countries {
 		p := compute(t, regions, k, shard.Weights{}, nil)
@@ -33,7 +33,7 @@ func TestPlansMeetBalanceAndFanOutGoals(t *testing.T) {
 			t.Logf("%20s %14.2f %17.2f", other.method, m.MaxOverMean, m.ShardsPerQuery)
 		}
 		if m := p.Measures; m.MaxOverMean > maxOverMean || m.ShardsPerQuery > maxShardsPerQuery {
-			t.Errorf("%s: Compute(%d shards): %+v; want at most %v and %v", name, k, m, maxOverMean, maxShardsPerQuery)
+			t.Errorf("%s: Compute(%d shards) has the measures %+v; want MaxOverMean <= %v and ShardsPerQuery <= %v", name, k, m, maxOverMean, maxShardsPerQuery)
 		}
 	}
 }
@@ -45,7 +45,7 @@ func kMeans(regions []shard.Region, k int) [][]string {
 	for c := range centers {
 		for {
 			if r := regions[rng.IntN(len(regions))]; r.Documents > 1500*rng.Float64() {
-				centers[c] = [2]float64{r.Lon * 0.81, r.Lat}
+				centers[c] = [2]float64{r.Lon * lonScale, r.Lat}
 				break
 			}
 		}
@@ -53,9 +53,9 @@ func kMeans(regions []shard.Region, k int) [][]string {
 	squaredLength, shards := func(x, y float64) float64 { return x*x + y*y }, make([][]string, k)
 	for range 50 {
 		clear(shards)
-		sums := make([][3]float64, k)
+		sums := make([][3]float64, k) // for each center: the weighted x, the weighted y, and the weight
 		for _, r := range regions {
-			x, y, best := r.Lon*0.81, r.Lat, 0
+			x, y, best := r.Lon*lonScale, r.Lat, 0
 			for c, at := range centers {
 				if squaredLength(x-at[0], y-at[1]) < squaredLength(x-centers[best][0], y-centers[best][1]) {
 					best = c

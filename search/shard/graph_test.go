@@ -10,6 +10,9 @@ import (
 	"dongne/search/shard"
 )
 
+// lonScale is the length of a degree of longitude in Korea, relative to a degree of latitude.
+const lonScale = 0.81
+
 // syntheticRegions returns n regions without neighbor lists. They form cities, a sparse countryside
 // and three islands. City sizes and region weights follow Zipf's law, and weights are higher in
 // cities.
@@ -25,12 +28,14 @@ func syntheticRegions(seed uint64, n int) []shard.Region {
 	for i := range regions {
 		x, y := width*rng.Float64(), height*rng.Float64()
 		switch {
-		case i%100 == 0:
+		case i%100 == 0: // on an island
 			x, y = islandsKm*float64(i/100%3)+10*rng.Float64(), -islandsKm+10*rng.Float64()
-		case i%10 < 7:
+		case i%10 < 7: // in a city
 			c := city.Uint64()
 			radius := 17 / math.Sqrt(float64(c+2))
-			x, y, popularity[i] = centers[c][0]+radius*rng.NormFloat64(), centers[c][1]+radius*rng.NormFloat64(), 2
+			x = centers[c][0] + radius*rng.NormFloat64()
+			y = centers[c][1] + radius*rng.NormFloat64()
+			popularity[i] = 2
 		}
 		popularity[i] += rng.NormFloat64()
 		regions[i] = shard.Region{ID: fmt.Sprintf("r%04d", i), Lat: 34 + y/kmPerLat, Lon: 126 + x/kmPerLon}
@@ -57,7 +62,7 @@ func bisected(regions []shard.Region, k int) [][]string {
 		slices.Sort(ids)
 		return [][]string{ids}
 	}
-	lon := func(r shard.Region) float64 { return r.Lon * 0.81 }
+	lon := func(r shard.Region) float64 { return r.Lon * lonScale }
 	lat := func(r shard.Region) float64 { return r.Lat }
 	extent := func(coordinate func(shard.Region) float64) float64 {
 		by := func(a, b shard.Region) int { return cmp.Compare(coordinate(a), coordinate(b)) }

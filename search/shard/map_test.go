@@ -77,8 +77,8 @@ func TestGeoJSON(t *testing.T) {
 			}
 		}
 	}
-	if err := json.Unmarshal(shard.GeoJSON(regions, p), &collection); err != nil ||
-		len(collection.Features) != len(regions) {
+	err := json.Unmarshal(shard.GeoJSON(regions, p), &collection)
+	if err != nil || len(collection.Features) != len(regions) {
 		t.Fatalf("GeoJSON has %d features, want %d; error %v", len(collection.Features), len(regions), err)
 	}
 	table, loads := shard.NewTable(1, p, nil, 0, nil), make([]float64, p.K)

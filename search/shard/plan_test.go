@@ -35,10 +35,15 @@ var genGrid = rapid.Custom(func(t *rapid.T) []shard.Region {
 		if rapid.IntRange(0, 3).Draw(t, "sea") == 0 && square > 0 {
 			continue
 		}
-		regions = append(regions, shard.Region{ID: id(x, y), Lon: 127 + 0.04*float64(x), Lat: 37 + 0.03*float64(y),
+		regions = append(regions, shard.Region{
+			ID:        id(x, y),
+			Lon:       127 + 0.04*float64(x),
+			Lat:       37 + 0.03*float64(y),
 			Neighbors: []string{id(x+1, y), id(x, y+1)}, // the reverse direction is implied
-			Documents: weight.Draw(t, "documents"), Queries: weight.Draw(t, "queries"),
-			Users: weight.Draw(t, "users")})
+			Documents: weight.Draw(t, "documents"),
+			Queries:   weight.Draw(t, "queries"),
+			Users:     weight.Draw(t, "users"),
+		})
 	}
 	return regions
 })
@@ -214,8 +219,8 @@ func TestComputeRejectsInvalidInput(t *testing.T) {
 			`"c" has a negative or too large value`},
 		{make([]shard.Region, shard.MaxRegions+1), 1, shard.Weights{}, "exceed the limit of 20000"},
 	} {
-		if _, err := shard.Compute(test.regions, test.k, test.w, nil); err == nil ||
-			!strings.Contains(err.Error(), test.want) {
+		_, err := shard.Compute(test.regions, test.k, test.w, nil)
+		if err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("Compute(%d regions, %d) = %v, want %q", len(test.regions), test.k, err, test.want)
 		}
 	}

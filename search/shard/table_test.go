@@ -52,8 +52,8 @@ func TestTableSurvivesJSONRoundTrip(t *testing.T) {
 		literal := shard.Table{Shards: table.Shards}
 		for _, id := range allRegionIDs {
 			got := table.Shard(id)
-			if s := slices.IndexFunc(table.Shards,
-				func(p shard.Placed) bool { return slices.Contains(p.Regions, id) }); s >= 0 && s != got {
+			listsRegion := func(p shard.Placed) bool { return slices.Contains(p.Regions, id) }
+			if s := slices.IndexFunc(table.Shards, listsRegion); s >= 0 && s != got {
 				t.Errorf("Shard(%q) = %d, want %d", id, got, s)
 			}
 			if got != decoded.Shard(id) || got != literal.Shard(id) || got >= len(table.Shards) {
@@ -69,9 +69,8 @@ func TestKeysAreEqualExactlyForEqualShards(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := genTable.Draw(t, "a"), genTable.Draw(t, "b")
 		if rapid.Bool().Draw(t, "one region moves") { // otherwise equal shards would be rare
-			b = shard.NewTable(2,
-				&shard.Plan{K: len(a.Shards), Shards: withRegionMoved(a,
-					rapid.SampledFrom(allRegionIDs).Draw(t, "region"))}, nil, 0, nil)
+			shards := withRegionMoved(a, rapid.SampledFrom(allRegionIDs).Draw(t, "region"))
+			b = shard.NewTable(2, &shard.Plan{K: len(a.Shards), Shards: shards}, nil, 0, nil)
 		}
 		all := slices.Clone(allRegionIDs)
 		for i := range 100 { // regions that no table lists
@@ -167,8 +166,8 @@ func TestPlacementIsBalancedAndStable(t *testing.T) {
 			table = shard.NewTable(version, p, nodes, replicas, table)
 			nodeLoads := map[string]float64{}
 			for i, s := range table.Shards {
-				if got := len(slices.Compact(slices.Sorted(slices.Values(s.Nodes)))); got !=
-					min(replicas, len(nodes)) || got != len(s.Nodes) {
+				distinct := len(slices.Compact(slices.Sorted(slices.Values(s.Nodes))))
+				if distinct != min(replicas, len(nodes)) || distinct != len(s.Nodes) {
 					t.Fatalf("shard %d should have %d distinct replicas if possible, but is on %q of the nodes %q", i, replicas, s.Nodes, nodes)
 				}
 				for _, node := range s.Nodes {
@@ -179,7 +178,7 @@ func TestPlacementIsBalancedAndStable(t *testing.T) {
 			for _, node := range nodes {
 				least, most = min(least, nodeLoads[node]), max(most, nodeLoads[node])
 			}
-			if most-least > 1.2+0.5+1e-9 {
+			if most-least > 1.2+0.5+1e-9 { // the heaviest possible shard plus the tolerated imbalance
 				t.Errorf("node loads = %v, want a spread of at most 1.7", nodeLoads)
 			}
 			if again := shard.NewTable(version, p, nodes, replicas, table); !cmp.Equal(again.Shards, table.Shards) {
