@@ -182,9 +182,7 @@ func (b *bulkRequest) readLines(lines *convert.Reader) error {
 			return fmt.Errorf("listing %q: %w", readID(line.JSON), err)
 		}
 		if err != nil {
-			b.rejections = append(b.rejections, rejection{
-				Line: line.Number, ID: readID(line.JSON), Reason: serve.Detail(err),
-			})
+			b.rejections = append(b.rejections, rejection{line.Number, readID(line.JSON), serve.Detail(err)})
 			continue
 		}
 		b.writes = append(b.writes, write)

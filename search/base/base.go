@@ -109,9 +109,9 @@ func (f *File) load() error {
 			return fmt.Errorf("%w: cannot read the block at byte %d: %w", ErrDamaged, offset, err)
 		}
 		b := block{
-			slot:   binary.LittleEndian.Uint64(header[8:]),
-			offset: offset + headerBytes,
-			length: binary.LittleEndian.Uint32(header),
+			binary.LittleEndian.Uint64(header[8:]), // slot
+			offset + headerBytes,                   // payload offset
+			binary.LittleEndian.Uint32(header),     // payload length
 		}
 		size := min(int64(b.length), f.bytes-b.offset) // a truncated block then fails the checksum
 		payload = slices.Grow(payload[:0], int(size))[:size]

@@ -62,14 +62,12 @@ func (l *lineReader) next() (Line, error) {
 func (l *lineReader) read() (text []byte, tooLong bool, err error) {
 	text, err = l.text.ReadSlice(l.delimiter)
 	if err == bufio.ErrBufferFull {
-		l.overflow = l.overflow[:0]
-		for ; err == bufio.ErrBufferFull; text, err = l.text.ReadSlice(l.delimiter) {
-			if len(l.overflow) <= MaxLineBytes {
+		l.overflow = append(l.overflow[:0], text...)
+		for err == bufio.ErrBufferFull {
+			text, err = l.text.ReadSlice(l.delimiter)
+			if len(l.overflow) <= MaxLineBytes { // the rest of a line that is too long is discarded
 				l.overflow = append(l.overflow, text...)
 			}
-		}
-		if len(l.overflow) <= MaxLineBytes {
-			l.overflow = append(l.overflow, text...)
 		}
 		text = l.overflow
 	}

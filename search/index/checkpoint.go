@@ -214,8 +214,8 @@ func (x *Index) save(m *manifest, parts []*part) (written int64, err error) {
 		entry := manifestEntry{File: p.storage.Load().file, Bytes: p.bytes}
 		for n, deletedAt := range p.tombstones.All {
 			if deletedAt <= m.Position { // later deletions will be replayed from the log
-				entry.Tombstones = binary.AppendUvarint(entry.Tombstones, uint64(n))
-				entry.Tombstones = binary.AppendUvarint(entry.Tombstones, m.Position-deletedAt)
+				withNumber := binary.AppendUvarint(entry.Tombstones, uint64(n))
+				entry.Tombstones = binary.AppendUvarint(withNumber, m.Position-deletedAt)
 			}
 		}
 		m.Segments = append(m.Segments, entry)

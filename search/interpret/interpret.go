@@ -235,7 +235,7 @@ func widen[P any](
 
 		// The wider query finds guesses, because there already are matches or because it allows
 		// missing words.
-		next := Guesses{Text: wider.Text, Scoring: wider.Scoring, Parts: wider.Parts}
+		next := Guesses{wider.Text, wider.Scoring, wider.Parts}
 		q = matches.Query.forGuesses(next)
 		q.Parsed, q.Corrected = wider.Parsed, wider.Corrected
 		result, runErr := runQuery(q, run)

@@ -19,7 +19,7 @@ import (
 const (
 	maintainEvery = 100 * time.Millisecond
 	pollEvery     = 50 * time.Millisecond // how often a shared log is read for other nodes' writes
-	countEvery    = time.Second           // how often the collection's words are recounted, if they have changed
+	countEvery    = time.Second           // how often changed words are recounted
 	snapshotEvery = time.Minute
 	markEvery     = 10 * time.Second // how often expireHistory records the log's position
 

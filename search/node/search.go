@@ -383,10 +383,7 @@ func (n *Node) Shards(context.Context) (Shards, error) {
 		t = n.state.active()
 		for _, live := range n.state.Tables {
 			states = append(states, TableState{
-				Version: live.Table.Version,
-				State:   live.State,
-				Shards:  len(live.keys),
-				Ready:   append([]string{}, live.Ready...),
+				live.Table.Version, live.State, len(live.keys), append([]string{}, live.Ready...),
 			})
 		}
 	})

@@ -285,5 +285,5 @@ func (p *parser) leaf(at int, typed string, mode text.Mode) (*Node, error) {
 	for _, word := range words {
 		p.patterns = append(p.patterns, text.Compile(word, mode))
 	}
-	return &Node{Op: Match, Leaf: &Leaf{Patterns: p.patterns[first:], First: first, Joined: joined}}, nil
+	return &Node{Op: Match, Leaf: &Leaf{p.patterns[first:], first, joined}}, nil
 }

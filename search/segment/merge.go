@@ -33,8 +33,8 @@ func Merge(to io.Writer, parts []*Segment, docMap [][]uint32) (badPart int, err 
 	for i, p := range parts {
 		p.writeRows(out, &rows, docMap[i])
 	}
-	const wantWords, wantKeywords = true, false
-	words, keywords := mergeTerms(parts, docMap, wantWords), mergeTerms(parts, docMap, wantKeywords)
+	words := mergeTerms(parts, docMap, true)
+	keywords := mergeTerms(parts, docMap, false)
 	writeDictionaries(out, &words.dictionary, &keywords.dictionary)
 	w := postingsWriter{postings: make([]byte, 0, postings+postings/8), positions: make([]byte, 0, positions)}
 	for _, u := range []*termUnion{words, keywords} {
