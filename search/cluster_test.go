@@ -141,6 +141,7 @@ func checkSoleSurvivor(t *testing.T, load *searchtest.Load, n *searchtest.Proces
 	// relatively larger if there are few listings.
 	tolerance := .03 + 40/total
 	if share := float64(p.Total) / total; math.Abs(share-p.Coverage.DocShare) > tolerance {
-		t.Errorf("the search found %.2f of the listings, but its coverage is %+v; want a matching DocShare", share, p.Coverage)
+		t.Errorf("the search found %.2f of the listings, but its coverage is %+v; want a matching DocShare",
+			share, p.Coverage)
 	}
 }

@@ -62,7 +62,8 @@ func testRebuild(t *testing.T, addr string) {
 
 	out, err := old.rebuildInto(rebuilt)
 	if err != nil || !strings.Contains(out, "copied: 3\noutdated duplicates skipped: 1\n") {
-		t.Fatalf("rebuild printed %q and returned %v, want 3 listings copied and 1 duplicate skipped", out, err)
+		t.Fatalf("rebuild printed %q and returned %v, want 3 listings copied and 1 duplicate skipped",
+			out, err)
 	}
 	old.cluster.Get(old.path + "/_count").WantText(`"count":4`)
 	old.cluster.Delete(old.path + "/_doc/a?routing=1").Want(403)

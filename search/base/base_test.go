@@ -35,13 +35,16 @@ func readAll(t *testing.T, f *File) (all []Write) {
 	for slot := uint64(0); slot < f.Slot(); {
 		upTo, writes, err := f.Read(slot + 1)
 		if err != nil || upTo <= slot || upTo > f.Slot() {
-			t.Fatalf("Read(%d) returned upTo %d in a file that ends at slot %d, error %v; want a slot in between", slot+1, upTo, f.Slot(), err)
+			t.Fatalf("Read(%d) returned upTo %d in a file that ends at slot %d, error %v; "+
+				"want a slot in between",
+				slot+1, upTo, f.Slot(), err)
 		}
 		size := 0
 		for _, w := range writes {
 			size += len(w.Data)
 			if at := w.Seq >> 16; at <= slot || at > upTo {
-				t.Fatalf("Read(%d) returned upTo %d and a write of slot %d, which is outside that range", slot+1, upTo, at)
+				t.Fatalf("Read(%d) returned upTo %d and a write of slot %d, which is outside that range",
+					slot+1, upTo, at)
 			}
 		}
 		if size > targetBlockBytes {
@@ -76,7 +79,9 @@ func TestRepeatedCompactionKeepsAllWrites(t *testing.T) {
 		got := readAll(t, f)
 		sameWrite := func(a, b Write) bool { return a.Seq == b.Seq && bytes.Equal(a.Data, b.Data) }
 		if !slices.EqualFunc(all, got, sameWrite) || f.Slot() != 100 {
-			t.Errorf("the base ends at slot %d and has %d writes, want slot 100 and the log's %d writes unchanged", f.Slot(), len(got), len(all))
+			t.Errorf("the base ends at slot %d and has %d writes, "+
+				"want slot 100 and the log's %d writes unchanged",
+				f.Slot(), len(got), len(all))
 		}
 	}
 }

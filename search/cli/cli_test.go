@@ -128,7 +128,8 @@ func TestGenerate(t *testing.T) {
 	}
 	_, out, _ = run(t, &fakeServer{}, "", "generate", "-what=regions", "-regions", "50")
 	if len(lines) != 500 || strings.Count(out, `"id"`) != 50 || !strings.HasPrefix(out, `{"items":[`) {
-		t.Errorf("generated %d listings and the regions %.200s, want 500 listings and 50 regions", len(lines), out)
+		t.Errorf("generated %d listings and the regions %.200s, want 500 listings and 50 regions",
+			len(lines), out)
 	}
 	reader, writer, err := os.Pipe()
 	testcheck.NoError(t, err)
@@ -138,7 +139,8 @@ func TestGenerate(t *testing.T) {
 	endless, noEnv := []string{"generate", "-n=0", "-regions=50"}, func(string) string { return "" }
 	_, code = Commands.Run(t.Context(), endless, noEnv, nil, writer, &errOut)
 	if code != terminal.ExitOK || errOut.Len() > 0 {
-		t.Errorf("generate into a closed pipe exited with %d and printed %q, want success and no message", code, &errOut)
+		t.Errorf("generate into a closed pipe exited with %d and printed %q, want success and no message",
+			code, &errOut)
 	}
 }
 
@@ -175,7 +177,8 @@ func TestLoadSendsEachLineOnceDespiteFailures(t *testing.T) {
 	}
 	text.WriteByte('\n')
 	if got := string(bytes.Join(s.bodies, nil)); got != text.String() || len(s.bodies) != 4 {
-		t.Errorf("the server received %d bytes in %d requests, want %d in 4", len(got), len(s.bodies), text.Len())
+		t.Errorf("the server received %d bytes in %d requests, want %d in 4",
+			len(got), len(s.bodies), text.Len())
 	}
 	// Ignore the 200 ms pauses after aborted requests. Their number varies, because net/http
 	// retries some of those requests itself.
@@ -191,11 +194,15 @@ func TestLoadMessagesAndExitCodes(t *testing.T) {
 	if code != terminal.ExitIncomplete ||
 		!strings.HasPrefix(stderr, `standard input:3: no \u001b[2J`+"\n2 listings stored in ") ||
 		!strings.HasSuffix(stderr, "; 1 line rejected\n") {
-		t.Errorf("load with an invalid line exited with %d and printed %q, want ExitIncomplete with the rejection and a summary", code, stderr)
+		t.Errorf("load with an invalid line exited with %d and printed %q, "+
+			"want ExitIncomplete with the rejection and a summary",
+			code, stderr)
 	}
 	code, _, stderr = run(t, s, regionsJSON, "load", "-regions", "-")
 	if code != terminal.ExitOK || stderr != "" || string(s.bodies[1]) != regionsJSON {
-		t.Errorf("load -regions exited with %d and printed %q, want success, no message and the file sent unchanged", code, stderr)
+		t.Errorf("load -regions exited with %d and printed %q, "+
+			"want success, no message and the file sent unchanged",
+			code, stderr)
 	}
 	run(t, s, "{\"title\":\"\xc0\xda\xc0\xfc\xb0\xc5\"}\n", "load", "-")
 	if string(s.bodies[2]) != `{"title":"자전거"}`+"\n" {
@@ -204,7 +211,9 @@ func TestLoadMessagesAndExitCodes(t *testing.T) {
 	s.faults = []int{507}
 	code, _, stderr = run(t, s, "{}", "load", "-")
 	if code != terminal.ExitFailed || !strings.Contains(stderr, "fault 507; 0 listings stored so far") {
-		t.Errorf("load with a full disk exited with %d and printed %q, want ExitFailed with the server's error", code, stderr)
+		t.Errorf("load with a full disk exited with %d and printed %q, "+
+			"want ExitFailed with the server's error",
+			code, stderr)
 	}
 	for _, args := range [][]string{
 		{"load"}, {"load", "none.ndjson"}, {"load", "-x"},
@@ -297,7 +306,8 @@ func TestFind(t *testing.T) {
 		t.Errorf("search requests for words that look like flags (-want +got):\n%s", diff)
 	}
 	if code, out, stderr := run(t, s, "", "find", "x"); code != terminal.ExitIncomplete || out+stderr != "" {
-		t.Errorf("find without results exited with %d and printed %s%s, want ExitIncomplete and no output", code, out, stderr)
+		t.Errorf("find without results exited with %d and printed %s%s, want ExitIncomplete and no output",
+			code, out, stderr)
 	}
 }
 

@@ -39,6 +39,7 @@ func TestLoadEncodings(t *testing.T) {
 	s := &fakeServer{}
 	code, _, stderr := run(t, s, "", "load", "-encoding", "CP1252", "late")
 	if code != terminal.ExitOK || string(s.bodies[2]) != `{"title":"Kühlschrank"}`+"\n" {
-		t.Errorf("load -encoding CP1252 exited with %d and printed %q, want success and the title in UTF-8", code, stderr)
+		t.Errorf("load -encoding CP1252 exited with %d and printed %q, want success and the title in UTF-8",
+			code, stderr)
 	}
 }

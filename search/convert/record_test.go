@@ -73,7 +73,8 @@ func TestPrices(t *testing.T) {
 		for _, value := range test.values {
 			listing, err := interpret(t, o, `{"price":`+value+`}`)
 			if err == nil && fmt.Sprint(*listing.Price) != test.want {
-				t.Errorf("%s %s %s: got %d, want %s", test.code, test.option, value, *listing.Price, test.want)
+				t.Errorf("%s %s %s: got %d, want %s",
+					test.code, test.option, value, *listing.Price, test.want)
 			}
 			wantsPrice := test.want[0] <= '9'
 			if err != nil && (wantsPrice || !strings.Contains(err.Error(), test.want)) {

@@ -133,7 +133,9 @@ func TestDamageAfterOpenFailsSearchesAndIsRemembered(t *testing.T) {
 	x = open(t, dir, Options{manual: true})
 	titles, err := titlesAt(t, x, 100)
 	if err != nil || titles["d1"] != "new" || len(x.Damaged()) != 1 {
-		t.Errorf("after a restart, got titles %v, error %v and damage %v; want the new d1 and one damaged file", titles, err, x.Damaged())
+		t.Errorf("after a restart, got titles %v, error %v and damage %v; "+
+			"want the new d1 and one damaged file",
+			titles, err, x.Damaged())
 	}
 }
 
@@ -173,7 +175,9 @@ func TestLargeMergesGoToDiskOrFallBackToMemory(t *testing.T) {
 		}
 		titles, err := titlesAt(t, x, x.Position())
 		if err != nil || !maps.Equal(titles, want) || x.Stats().Segments > maxSegments {
-			t.Errorf("at position %d, got titles %v, error %v and stats %+v; want all titles in at most maxSegments segments", x.Position(), titles, err, x.Stats())
+			t.Errorf("at position %d, got titles %v, error %v and stats %+v; "+
+				"want all titles in at most maxSegments segments",
+				x.Position(), titles, err, x.Stats())
 		}
 	}
 	countFileSegments := func() (files int) {
@@ -187,7 +191,8 @@ func TestLargeMergesGoToDiskOrFallBackToMemory(t *testing.T) {
 	grow(40)
 	files, _ := filepath.Glob(filepath.Join(dir, "*"+segmentSuffix))
 	if inFiles := countFileSegments(); inFiles == 0 || len(files) != inFiles {
-		t.Errorf("%d segments are in files, and the directory has %v; want the same nonzero number", inFiles, files)
+		t.Errorf("%d segments are in files, and the directory has %v; want the same nonzero number",
+			inFiles, files)
 	}
 	testcheck.NoError(t, os.Rename(dir, dir+".away"))
 	grow(40)
@@ -220,7 +225,9 @@ func TestMergeSkipsDamagedSegment(t *testing.T) {
 	files, _ := filepath.Glob(filepath.Join(x.dir, "*"+segmentSuffix))
 	damaged := x.Damaged()
 	if len(damaged) != 1 || damaged[0].File != filepath.Base(path) || len(files) != x.Stats().Segments {
-		t.Errorf("got damage %v, files %v and stats %+v; want only the corrupted file reported, and one file per segment", damaged, files, x.Stats())
+		t.Errorf("got damage %v, files %v and stats %+v; "+
+			"want only the corrupted file reported, and one file per segment",
+			damaged, files, x.Stats())
 	}
 }
 
@@ -249,6 +256,7 @@ func TestIndexWorksWhileDiskIsUnavailable(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if err := x.Search(ctx, collectorAt(t, 2)); !errors.Is(err, context.Canceled) || len(x.Damaged()) > 0 {
-		t.Errorf("Search with a canceled context = %v with damage %v, want context.Canceled and no damage", err, x.Damaged())
+		t.Errorf("Search with a canceled context = %v with damage %v, want context.Canceled and no damage",
+			err, x.Damaged())
 	}
 }

@@ -51,7 +51,9 @@ func titlesAt(t testing.TB, x *Index, position uint64) (map[string]string, error
 		titles[h.Document.ID] = h.Document.Title
 	}
 	if err == nil && (len(titles) != len(hits) || collector.Total() != int64(len(hits))) {
-		t.Fatalf("search at position %d returned %d distinct documents in %d hits with total %d, want all three equal", position, len(titles), len(hits), collector.Total())
+		t.Fatalf("search at position %d returned %d distinct documents in %d hits with total %d, "+
+			"want all three equal",
+			position, len(titles), len(hits), collector.Total())
 	}
 	return titles, err
 }
@@ -224,7 +226,9 @@ func TestSearchRejectsForgottenAndFuturePositions(t *testing.T) {
 	for position, want := range map[uint64]string{4: "", 5: "one", 7: "two", 10: "two", 11: ""} {
 		titles, err := titlesAt(t, x, position)
 		if titles["a"] != want || (err == nil) != (want != "") || errors.Is(err, ErrForgotten) != (position < 5) {
-			t.Errorf("search at position %d = %v, %v; want ErrForgotten before 5, an error after 10, and otherwise the title at that position", position, titles, err)
+			t.Errorf("search at position %d = %v, %v; "+
+				"want ErrForgotten before 5, an error after 10, and otherwise the title at that position",
+				position, titles, err)
 		}
 	}
 }

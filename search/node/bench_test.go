@@ -48,7 +48,8 @@ func BenchmarkSearch(b *testing.B) {
 					s.Near = &places[i*37%len(places)]
 				}
 				if f, err := n.Search(b.Context(), s); err != nil || !f.Coverage.Complete {
-					b.Fatalf("Search returned coverage %+v and error %v, want a complete result", f.Coverage, err)
+					b.Fatalf("Search returned coverage %+v and error %v, want a complete result",
+						f.Coverage, err)
 				}
 			}
 		})

@@ -50,11 +50,13 @@ func TestDuplicateListingsAreCollapsed(t *testing.T) {
 			hitsAndDuplicates, total := int64(0), int64(-1)
 			for f := range pages(t, n, s) {
 				if len(f.Items) < s.Limit && f.Next != "" {
-					t.Errorf("Search(%+v) returned %d hits on a page before the last, want a full page", s, len(f.Items))
+					t.Errorf("Search(%+v) returned %d hits on a page before the last, want a full page",
+						s, len(f.Items))
 				}
 				for _, item := range f.Items {
 					if seen[groupOf(&item.Document)] {
-						t.Errorf("Search(%+v): %q of one seller was returned twice", s, groupOf(&item.Document))
+						t.Errorf("Search(%+v): %q of one seller was returned twice",
+							s, groupOf(&item.Document))
 					}
 					seen[groupOf(&item.Document)] = true
 					if len(item.Lacks) == 0 {
@@ -65,7 +67,8 @@ func TestDuplicateListingsAreCollapsed(t *testing.T) {
 				total = f.Total
 			}
 			if hitsAndDuplicates != total {
-				t.Errorf("Search(%+v): hits plus MoreBySeller = %d, want the total %d", s, hitsAndDuplicates, total)
+				t.Errorf("Search(%+v): hits plus MoreBySeller = %d, want the total %d",
+					s, hitsAndDuplicates, total)
 			}
 			if firstRun == nil {
 				firstRun = ids
@@ -111,7 +114,9 @@ func TestDuplicatesAreCollapsedAcrossNodes(t *testing.T) {
 			first = found
 		}
 		if len(found) != 14 || !slices.Equal(found, first) {
-			t.Errorf("node %d found %q and node 1 found %q; want the same 14 hits, for 7 sellers with 2 titles each", i+1, found, first)
+			t.Errorf("node %d found %q and node 1 found %q; "+
+				"want the same 14 hits, for 7 sellers with 2 titles each",
+				i+1, found, first)
 		}
 	}
 }

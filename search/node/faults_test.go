@@ -95,7 +95,9 @@ func TestClusterToleratesPartitions(t *testing.T) {
 			f, err = c.nodes[0].Search(t.Context(), s)
 		}
 		if err != nil || f.Next != "" {
-			t.Errorf("Search(%q) with all shards back returned a cursor or the error %v, want the last page", s.Q, err)
+			t.Errorf("Search(%q) with all shards back returned a cursor or the error %v, "+
+				"want the last page",
+				s.Q, err)
 		}
 	}
 	during(t, func() error { return reshard(t, c.nodes[2], c.nodes[0], 12) }, func() { round(0, 1, 2) })
@@ -133,7 +135,9 @@ func TestClusterToleratesPartitions(t *testing.T) {
 	f, err = c.nodes[0].Search(t.Context(), node.Search{})
 	v := f.Coverage
 	if err != nil || v.Complete || math.Abs(v.DocShare-float64(v.Answered)/float64(v.ShardsTotal)) > 1e-9 {
-		t.Errorf("Search with unknown shard sizes: coverage %+v, error %v; want a DocShare equal to the share of shards", v, err)
+		t.Errorf("Search with unknown shard sizes: coverage %+v, error %v; "+
+			"want a DocShare equal to the share of shards",
+			v, err)
 	}
 	c.partitioned[1].Store(false)
 	c.partitioned[2].Store(false)

@@ -133,7 +133,8 @@ func checkFilter(t rapid.TB, filter string) {
 		return
 	}
 	if again, err := ParseFilter(formatted, time.UTC); err != nil || !cmp.Equal(f, again) {
-		t.Fatalf("%q formats as %q, which parses as %v, %v; want an equal filter", filter, formatted, again, err)
+		t.Fatalf("%q formats as %q, which parses as %v, %v; want an equal filter",
+			filter, formatted, again, err)
 	}
 }
 
@@ -164,7 +165,8 @@ func TestFilterStringRoundTrips(t *testing.T) {
 			f = append(f, c)
 		}
 		if got, err := ParseFilter(f.String(), time.UTC); err != nil || !cmp.Equal(got, f) {
-			t.Fatalf("%v formats as %s, which parses as %v, %v; want an equal filter", []Condition(f), f, got, err)
+			t.Fatalf("%v formats as %s, which parses as %v, %v; want an equal filter",
+				[]Condition(f), f, got, err)
 		}
 	})
 }

@@ -70,7 +70,8 @@ func checkQuery(t rapid.TB, input string, mode text.Mode) *Query {
 	checkTreeInvariants(t, q)
 	if formatted := q.String(); len(formatted) <= MaxQueryBytes {
 		if again, err := Parse(formatted, mode); err != nil || !reflect.DeepEqual(again, q) {
-			t.Fatalf("%q formats as %q, which parses as %v, %v; want an equal query", input, formatted, again, err)
+			t.Fatalf("%q formats as %q, which parses as %v, %v; want an equal query",
+				input, formatted, again, err)
 		}
 	}
 	return q
@@ -83,7 +84,8 @@ func checkSpans(t rapid.TB, q *Query, s string, spans []Span) {
 	for _, span := range spans {
 		if span.Start <= end || span.End <= span.Start || span.End > len(s) ||
 			!utf8.ValidString(s[span.Start:span.End]) {
-			t.Fatalf("Highlight of %v in %q = %v, want ordered, separate spans of complete characters", q, s, spans)
+			t.Fatalf("Highlight of %v in %q = %v, want ordered, separate spans of complete characters",
+				q, s, spans)
 		}
 		end = span.End
 	}

@@ -23,7 +23,8 @@ func TestMinTextScoreIsTightLowerBound(t *testing.T) {
 	for total := int64(1); total < 1<<45; total = total*3/2 + 1 {
 		bound := r.MinTextScore(total)
 		if got := r.Total(bound-1, now, 0); got >= total {
-			t.Errorf("MinTextScore(%d) = %d, but a text score of %d already gives %d", total, bound, bound-1, got)
+			t.Errorf("MinTextScore(%d) = %d, but a text score of %d already gives %d",
+				total, bound, bound-1, got)
 		}
 		if got := r.Total(bound+200, now+1, 0); got < total {
 			t.Errorf("MinTextScore(%d) = %d is far too low: 200 more give only %d", total, bound, got)

@@ -69,7 +69,9 @@ func TestCollapseGroupsMatchBruteForce(t *testing.T) {
 			}
 		}
 		if len(unskippedSeqs) > 0 && (len(hitsAfterSkipping) == 0 || hitsAfterSkipping[0].Seq != unskippedSeqs[0]) {
-			t.Errorf("seed %d: with SkipGroups, the first hit is missing or wrong, want the version at position %d", seed, unskippedSeqs[0])
+			t.Errorf("seed %d: with SkipGroups, the first hit is missing or wrong, "+
+				"want the version at position %d",
+				seed, unskippedSeqs[0])
 		}
 	}
 }

@@ -21,7 +21,8 @@ func TestColumnStoresNumbersInMinimalWidth(t *testing.T) {
 		}
 		tooWide := c.width > 0 && slices.Max(want)>>(8*(c.width-1)) == 0 // the top byte is unused
 		if !slices.Equal(got, want) || tooWide {
-			t.Fatalf("column has %d with a width of %d bytes, want %d with the smallest possible width", got, c.width, want)
+			t.Fatalf("column has %d with a width of %d bytes, want %d with the smallest possible width",
+				got, c.width, want)
 		}
 	})
 }

@@ -33,7 +33,9 @@ func TestPlansMeetBalanceAndFanOutGoals(t *testing.T) {
 			t.Logf("%20s %14.2f %17.2f", other.method, m.MaxOverMean, m.ShardsPerQuery)
 		}
 		if m := p.Measures; m.MaxOverMean > maxOverMean || m.ShardsPerQuery > maxShardsPerQuery {
-			t.Errorf("%s: Compute(%d shards) has the measures %+v; want MaxOverMean <= %v and ShardsPerQuery <= %v", name, k, m, maxOverMean, maxShardsPerQuery)
+			t.Errorf("%s: Compute(%d shards) has the measures %+v; "+
+				"want MaxOverMean <= %v and ShardsPerQuery <= %v",
+				name, k, m, maxOverMean, maxShardsPerQuery)
 		}
 	}
 }

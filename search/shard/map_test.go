@@ -49,7 +49,8 @@ func TestSVG(t *testing.T) {
 	names := elementTexts(t, svg, "title") // regions without a shard come last
 	want := []string{"<script>&\ufffd\ufffd\"\ufffd\ufffd: no shard", "새 동네: no shard"}
 	if got := names[len(names)-2:]; len(names) != len(regions) || !slices.Equal(got, want) {
-		t.Errorf("the SVG has %d of %d regions, the last are %q, want %q", len(names), len(regions), got, want)
+		t.Errorf("the SVG has %d of %d regions, the last are %q, want %q",
+			len(names), len(regions), got, want)
 	}
 	if got := len(elementTexts(t, svg, "text")); got != 2*p.K {
 		t.Errorf("the SVG has %d text elements, want 2 for each of %d shards", got, p.K)
@@ -85,7 +86,8 @@ func TestGeoJSON(t *testing.T) {
 	for i, f := range collection.Features {
 		loads[f.Properties.Shard] += f.Properties.Load
 		if f.ID != regions[i].ID || f.Properties.Shard != table.Shard(f.ID) {
-			t.Errorf("feature %d has ID %q and shard %d, which differ from the plan", i, f.ID, f.Properties.Shard)
+			t.Errorf("feature %d has ID %q and shard %d, which differ from the plan",
+				i, f.ID, f.Properties.Shard)
 		}
 		ring := f.Geometry.Coordinates[0]
 		if len(ring) < 4 || ring[0] != ring[len(ring)-1] {

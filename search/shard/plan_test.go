@@ -180,7 +180,8 @@ func TestReplanningMovesFewDocuments(t *testing.T) {
 	regions := syntheticRegions(3, 1000)
 	table := shard.NewTable(1, compute(t, regions, 8, shard.Weights{}, nil), nil, 0, nil)
 	if again := compute(t, regions, 8, shard.Weights{}, table); again.Measures.DocumentsMoved > 0.02 {
-		t.Errorf("replanning with the same loads gave %+v, want at most 2%% of the documents moved", again.Measures)
+		t.Errorf("replanning with the same loads gave %+v, want at most 2%% of the documents moved",
+			again.Measures)
 	}
 	rng := rand.New(rand.NewPCG(1, 2))
 	for i := range regions {
@@ -189,7 +190,9 @@ func TestReplanningMovesFewDocuments(t *testing.T) {
 	regions = regions[5:]
 	later := compute(t, regions, 8, shard.Weights{}, table)
 	if later.Measures.DocumentsMoved > 0.1 || later.Measures.MaxOverMean > 1.1 {
-		t.Errorf("replanning with changed loads gave %+v, want at most 10%% moved and MaxOverMean at most 1.1", later.Measures)
+		t.Errorf("replanning with changed loads gave %+v, "+
+			"want at most 10%% moved and MaxOverMean at most 1.1",
+			later.Measures)
 	}
 	more := compute(t, regions, 16, shard.Weights{}, table)
 	if more.Measures.DocumentsMoved > 0.75 { // half of them must move

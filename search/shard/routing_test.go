@@ -44,7 +44,9 @@ func TestRoutingValue(t *testing.T) {
 	for _, shards := range []int{1, 5, 16, 32, MaxShards} {
 		for shard := range shards {
 			if value := RoutingValue(shard, shards); shardForRouting(value, shards) != shard || len(value) > 4 {
-				t.Errorf("RoutingValue(%d, %d) = %q, which routes to shard %d; want the requested shard and at most 4 digits", shard, shards, value, shardForRouting(value, shards))
+				t.Errorf("RoutingValue(%d, %d) = %q, which routes to shard %d; "+
+					"want the requested shard and at most 4 digits",
+					shard, shards, value, shardForRouting(value, shards))
 			}
 		}
 	}

@@ -57,7 +57,9 @@ func TestTableSurvivesJSONRoundTrip(t *testing.T) {
 				t.Errorf("Shard(%q) = %d, want %d", id, got, s)
 			}
 			if got != decoded.Shard(id) || got != literal.Shard(id) || got >= len(table.Shards) {
-				t.Errorf("Shard(%q) = %d, but %d in the decoded table and %d in a struct literal; want the same valid shard", id, got, decoded.Shard(id), literal.Shard(id))
+				t.Errorf("Shard(%q) = %d, but %d in the decoded table and %d in a struct literal; "+
+					"want the same valid shard",
+					id, got, decoded.Shard(id), literal.Shard(id))
 			}
 		}
 	})
@@ -168,7 +170,8 @@ func TestPlacementIsBalancedAndStable(t *testing.T) {
 			for i, s := range table.Shards {
 				distinct := len(slices.Compact(slices.Sorted(slices.Values(s.Nodes))))
 				if distinct != min(replicas, len(nodes)) || distinct != len(s.Nodes) {
-					t.Fatalf("shard %d should have %d distinct replicas if possible, but is on %q of the nodes %q", i, replicas, s.Nodes, nodes)
+					t.Fatalf("shard %d should have %d distinct replicas if possible, but is on %q of the nodes %q",
+						i, replicas, s.Nodes, nodes)
 				}
 				for _, node := range s.Nodes {
 					nodeLoads[node] += p.Loads[i]
