@@ -17,7 +17,7 @@ func Address(r *http.Request) netip.Addr {
 	if x == nil || err != nil {
 		return netip.Addr{}
 	}
-	return edge.Client(peer, r.Header["X-Forwarded-For"], x.server.config.trusted)
+	return edge.Client(peer, r.Header["X-Forwarded-For"], x.server.config.trustedProxies)
 }
 
 // Proxied reports whether the request's connection is from one of TRUSTED_PROXIES.
@@ -29,5 +29,5 @@ func Proxied(r *http.Request) bool {
 	}
 	addr := peer.Addr().Unmap()
 	containsPeer := func(p netip.Prefix) bool { return p.Contains(addr) }
-	return slices.ContainsFunc(x.server.config.trusted, containsPeer)
+	return slices.ContainsFunc(x.server.config.trustedProxies, containsPeer)
 }

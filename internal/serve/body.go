@@ -10,7 +10,7 @@ import (
 // so that toProblem can distinguish a failed upload from a handler's other errors.
 type requestBody struct {
 	io.ReadCloser       // an http.MaxBytesReader
-	declared      int64 // the Content-Length, or -1 if it is unknown
+	contentLength int64 // the Content-Length, or -1 if it is unknown
 	maxBytes      int64
 	deadlines     *deadlines
 	done          bool        // a read has returned an error or io.EOF
@@ -20,7 +20,7 @@ type requestBody struct {
 
 // Read implements io.Reader. If the Content-Length exceeds the limit, it fails without reading.
 func (b *requestBody) Read(p []byte) (int, error) {
-	if b.err == nil && b.declared > b.maxBytes {
+	if b.err == nil && b.contentLength > b.maxBytes {
 		b.err = &http.MaxBytesError{Limit: b.maxBytes}
 	}
 	if b.err != nil {

@@ -92,8 +92,8 @@ func (s *Server) handleReady(w http.ResponseWriter, r *http.Request) error {
 // handleWhoami responds with the caller's identity, which pages use to show the current user. In open
 // development mode, a request without X-User gets an empty user instead of a 401.
 func (s *Server) handleWhoami(w http.ResponseWriter, r *http.Request) error {
-	open := s.verifier == nil
-	anonymous := open && len(r.Header["X-User"]) == 0
+	isDevelopment := s.verifier == nil
+	anonymous := isDevelopment && len(r.Header["X-User"]) == 0
 	caller, err := Caller(r)
 	if err != nil && !anonymous {
 		return err
@@ -103,7 +103,7 @@ func (s *Server) handleWhoami(w http.ResponseWriter, r *http.Request) error {
 		Scope  []string `json:"scope"`
 		Open   bool     `json:"open"`
 		Expiry string   `json:"expires_at,omitempty"`
-	}{User: caller.User, Scope: []string{}, Open: open}
+	}{User: caller.User, Scope: []string{}, Open: isDevelopment}
 	if caller.Claims != nil {
 		response.Scope = append(response.Scope, caller.Claims.Scope...)
 		response.Expiry = caller.Claims.Expires.UTC().Format(time.RFC3339)

@@ -87,20 +87,20 @@ const memoryHeadroom = 0.1
 // setMemoryLimit sets the Go runtime's soft memory limit from the container's limit, and returns it
 // in bytes. It does nothing and returns 0 if the container has no limit or gomemlimit, the value of
 // GOMEMLIMIT, is set.
-func setMemoryLimit(container int64, gomemlimit string) int64 {
-	if container == 0 || gomemlimit != "" {
+func setMemoryLimit(containerBytes int64, gomemlimit string) int64 {
+	if containerBytes == 0 || gomemlimit != "" {
 		return 0
 	}
-	limit := int64(float64(container) * (1 - memoryHeadroom))
+	limit := int64(float64(containerBytes) * (1 - memoryHeadroom))
 	debug.SetMemoryLimit(limit)
 	return limit
 }
 
 // memoryLimit returns the limit in bytes that the profiler compares memory use with. That is the
 // container's limit, or else the Go runtime's, or 0 if there is neither.
-func memoryLimit(container int64) int64 {
-	if container > 0 {
-		return container
+func memoryLimit(containerBytes int64) int64 {
+	if containerBytes > 0 {
+		return containerBytes
 	}
 	limit := debug.SetMemoryLimit(-1) // a negative value only reads the limit
 	if limit < math.MaxInt64 {

@@ -196,26 +196,26 @@ func isLocalName(hostport string) bool {
 
 // config holds the parsed values of the common variables.
 type config struct {
-	addr      string         // the host:port to listen on
-	auth      *url.URL       // the token issuer, or nil in development mode
-	audience  string         // set if the issuer is an external identity provider
-	groups    []string       // the claims in which that provider lists a user's permissions
-	trusted   []netip.Prefix // the trusted proxies
-	debugAddr string         // "" if pprof and expvar are disabled
-	otlp      *url.URL       // nil if spans are not exported
-	notify    string         // the service manager's socket, or ""
+	addr           string         // the host:port to listen on
+	authURL        *url.URL       // the token issuer, or nil in development mode
+	audience       string         // set if the issuer is an external identity provider
+	groupClaims    []string       // the claims in which that provider lists a user's permissions
+	trustedProxies []netip.Prefix // the trusted proxies
+	debugAddr      string         // "" if pprof and expvar are disabled
+	otlpURL        *url.URL       // nil if spans are not exported
+	notifySocket   string         // the service manager's socket, or ""
 }
 
 // readCommon reads the common variables, and records an error for each invalid one.
 func (s *Settings) readCommon() config {
 	host := s.String("HOST")
 	c := config{
-		addr:      net.JoinHostPort(host, strconv.Itoa(s.Int("PORT", 0, 65535))),
-		auth:      s.URL("AUTH_URL"),
-		audience:  s.String("AUDIENCE"),
-		debugAddr: s.String("DEBUG_ADDR"),
-		otlp:      s.URL("OTEL_EXPORTER_OTLP_ENDPOINT"),
-		notify:    s.String(notifySocket),
+		addr:         net.JoinHostPort(host, strconv.Itoa(s.Int("PORT", 0, 65535))),
+		authURL:      s.URL("AUTH_URL"),
+		audience:     s.String("AUDIENCE"),
+		debugAddr:    s.String("DEBUG_ADDR"),
+		otlpURL:      s.URL("OTEL_EXPORTER_OTLP_ENDPOINT"),
+		notifySocket: s.String(notifySocket),
 	}
 	// These are used elsewhere, and are read here only to validate them.
 	s.URL("GATEWAY_URL")
@@ -233,11 +233,11 @@ func (s *Settings) readCommon() config {
 	for name := range strings.SplitSeq(s.String("GROUPS_CLAIM"), ",") {
 		name = strings.TrimSpace(name)
 		if name != "" {
-			c.groups = append(c.groups, name)
+			c.groupClaims = append(c.groupClaims, name)
 		}
 	}
 	var err error
-	c.trusted, err = edge.ParsePrefixes(s.String("TRUSTED_PROXIES"))
+	c.trustedProxies, err = edge.ParsePrefixes(s.String("TRUSTED_PROXIES"))
 	if err != nil {
 		s.Reject("TRUSTED_PROXIES", "%w", err)
 	}

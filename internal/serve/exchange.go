@@ -57,7 +57,7 @@ func exchangeFrom(ctx context.Context) *exchange {
 // ServeHTTP checks a request against the server's limits, calls Service.Guard and the matching
 // route, and logs the result.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	x := &exchange{ResponseWriter: w, server: s, request: r, route: s.unmatched, start: time.Now()}
+	x := &exchange{ResponseWriter: w, server: s, request: r, route: s.unmatchedRoute, start: time.Now()}
 	x.trace = newTrace(r.Header, rand.Uint64)
 	x.traceID = hex.EncodeToString(x.trace.id[:])
 	x.deadlines = deadlines{
@@ -68,7 +68,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	inner := r.WithContext(context.WithValue(r.Context(), exchangeKey{}, x))
 	if r.Body != nil && r.Body != http.NoBody {
-		x.body.declared = r.ContentLength
+		x.body.contentLength = r.ContentLength
 		x.body.deadlines = &x.deadlines
 		x.limitBody(maxBodyBytes)
 		inner.Body = &x.body
@@ -84,7 +84,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		x.fail(inner, markNotApplied(r, err))
 		return
 	}
-	if route := s.dynamic[inner.Pattern]; route != nil {
+	if route := s.dynamicRoutes[inner.Pattern]; route != nil {
 		x.serveRoute(route, inner)
 	} else {
 		s.mux.ServeHTTP(x, inner)
@@ -273,8 +273,8 @@ func (x *exchange) record(r *http.Request) {
 	}
 	s := x.server
 	end := time.Now()
-	timed := x.slots != s.streams && x.conn == nil
-	x.route.metrics.add(x.status, end.Sub(x.start), timed)
+	recordDuration := x.slots != s.streamSlots && x.conn == nil
+	x.route.metrics.add(x.status, end.Sub(x.start), recordDuration)
 	if s.spans != nil && x.trace.sampled {
 		s.spans.add(span{
 			trace: x.trace.id, id: x.trace.span, parent: x.trace.parent, kind: spanServer,
@@ -292,7 +292,7 @@ func (x *exchange) record(r *http.Request) {
 // logLevel returns the level of the request's line in the access log.
 func (x *exchange) logLevel(r *http.Request) slog.Level {
 	switch {
-	case x.status == http.StatusServiceUnavailable && x.route.slots == x.server.builtins:
+	case x.status == http.StatusServiceUnavailable && x.route.slots == x.server.builtinSlots:
 		return slog.LevelInfo // 503 is a normal response of /ready
 	case x.status >= 500 || x.stack != nil:
 		return slog.LevelError

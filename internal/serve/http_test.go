@@ -268,7 +268,7 @@ func TestConcurrencyLimits(t *testing.T) {
 			"GET /hold": slowHandler, "GET /stream": slowHandler, "GET /late": streaming(slowHandler),
 			"/a": okHandler,
 		}})
-		for _, slots := range []semaphore{c.server.requests, c.server.streams} {
+		for _, slots := range []semaphore{c.server.requestSlots, c.server.streamSlots} {
 			for len(slots) < cap(slots)-1 { // leave room for one
 				slots.tryAcquire()
 			}

@@ -39,7 +39,7 @@ func (x *exchange) prepareEarlyResponse() {
 	// A response without a length is complete only after the handler returns, so lingering would
 	// delay its end. net/http then waits for half a second before it closes the connection.
 	x.lingers = x.Header().Get("Content-Length") != ""
-	isSmall := 0 <= x.body.declared && x.body.declared <= maxKeepAliveBodyBytes
+	isSmall := 0 <= x.body.contentLength && x.body.contentLength <= maxKeepAliveBodyBytes
 
 	// After a failed read, net/http cancels the context of every request on the connection.
 	isBroken := x.request.Context().Err() != nil

@@ -29,21 +29,21 @@ const statusCount = 1000
 // routeMetrics counts the requests of one route. The zero value is ready to use, and it is safe for
 // concurrent use.
 type routeMetrics struct {
-	byStatus [statusCount]atomic.Uint64 // status 0 means hijacked, or aborted before the header
-	buckets  [len(durationBuckets) + 1]atomic.Uint64
-	nanos    atomic.Uint64
+	byStatus   [statusCount]atomic.Uint64 // status 0 means hijacked, or aborted before the header
+	buckets    [len(durationBuckets) + 1]atomic.Uint64
+	totalNanos atomic.Uint64
 }
 
 // add counts a finished request. It adds the duration to the histogram only if timed is set, which
 // it is not for streams.
-func (m *routeMetrics) add(status int, d time.Duration, timed bool) {
+func (m *routeMetrics) add(status int, d time.Duration, recordDuration bool) {
 	m.byStatus[status].Add(1)
-	if !timed {
+	if !recordDuration {
 		return
 	}
 	i, _ := slices.BinarySearch(durationBuckets[:], d)
 	m.buckets[i].Add(1)
-	m.nanos.Add(uint64(max(d, 0)))
+	m.totalNanos.Add(uint64(max(d, 0)))
 }
 
 // handleMetrics responds in the Prometheus text format.
@@ -76,7 +76,7 @@ func (s *Server) writeRequestMetrics(w io.Writer) {
 	bucket, sum, count := metrics.Histogram(w, "http_request_duration_seconds",
 		"Duration of completed requests, excluding streams.")
 	for _, r := range s.routes {
-		seconds := time.Duration(r.metrics.nanos.Load()).Seconds()
+		seconds := time.Duration(r.metrics.totalNanos.Load()).Seconds()
 		if seconds == 0 && r.metrics.buckets[0].Load() == 0 {
 			continue // no request yet
 		}
@@ -95,9 +95,9 @@ func (s *Server) writeRequestMetrics(w io.Writer) {
 
 	inFlight := metrics.Gauge(w, "http_requests_in_flight",
 		"Requests in progress by kind: request, stream, or shell for built-in routes such as /health.")
-	inFlight.Sample(len(s.requests), "kind", "request")
-	inFlight.Sample(len(s.streams), "kind", "stream")
-	inFlight.Sample(len(s.builtins), "kind", "shell")
+	inFlight.Sample(len(s.requestSlots), "kind", "request")
+	inFlight.Sample(len(s.streamSlots), "kind", "stream")
+	inFlight.Sample(len(s.builtinSlots), "kind", "shell")
 }
 
 // runtimeMetrics are the values from runtime/metrics that /metrics exposes. A name that ends in

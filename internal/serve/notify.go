@@ -12,10 +12,10 @@ const notifySocket = "NOTIFY_SOCKET"
 // notify sends state to the service manager, if there is one. As sd_notify(3) specifies, it sends
 // one datagram to a Unix socket, which is abstract if its name starts with "@".
 func (s *Server) notify(state string) {
-	if s.config.notify == "" {
+	if s.config.notifySocket == "" {
 		return
 	}
-	conn, err := net.Dial("unixgram", s.config.notify)
+	conn, err := net.Dial("unixgram", s.config.notifySocket)
 	if err == nil {
 		defer conn.Close()
 		_, err = conn.Write([]byte(state))

@@ -40,9 +40,9 @@ func newExporter(endpoint *url.URL, service string) *exporter {
 func (e *exporter) add(s span) {
 	select {
 	case e.queue <- s:
-		wait.Wake(e.queued)
+		wait.Wake(e.wakeQueued)
 		if len(e.queue) >= maxBatchSpans {
-			wait.Wake(e.full)
+			wait.Wake(e.wakeFull)
 		}
 	default:
 		e.dropped.Add(1)

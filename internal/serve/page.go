@@ -12,8 +12,8 @@ import (
 // inlineParts matches a page's inline scripts and styles.
 var inlineParts = regexp.MustCompile(`(?s)<(script|style)>(.*?)</(?:script|style)>`)
 
-// preload appears in a page that imports JavaScript modules from its service.
-var preload = []byte(`<link rel="modulepreload"`)
+// modulePreloadTag appears in a page that imports JavaScript modules from its service.
+var modulePreloadTag = []byte(`<link rel="modulepreload"`)
 
 // Page returns a handler that serves an embedded HTML page with a strict Content-Security-Policy.
 // The policy allows the page's inline scripts and styles by their hashes, so an injected script does
@@ -24,25 +24,25 @@ func Page(html []byte) Handler { return PageWith(html, "form-action 'none'") }
 // PageWith is like Page, with custom policy directives for forms and, optionally, images. For
 // example, "form-action 'self'" lets forms post to the service, and
 // "form-action 'none'; img-src 'self' data: https:" allows images from a CDN.
-func PageWith(html []byte, rules string) Handler {
-	write := PageWriter(html, rules)
+func PageWith(html []byte, directives string) Handler {
+	write := PageWriter(html, directives)
 	return func(w http.ResponseWriter, r *http.Request) error { return write(w, html) }
 }
 
 // PageWriter is like PageWith for a page whose markup differs between requests. It returns a
 // function that writes one variant of the page, with the policy for html's scripts and styles.
-func PageWriter(html []byte, rules string) func(w http.ResponseWriter, variant []byte) error {
+func PageWriter(html []byte, directives string) func(w http.ResponseWriter, variant []byte) error {
 	sources := map[string][]string{
 		"script": inlineHashes(html, "script"),
 		"style":  inlineHashes(html, "style"),
 	}
-	if bytes.Contains(html, preload) {
+	if bytes.Contains(html, modulePreloadTag) {
 		sources["script"] = append(sources["script"], "'self'")
 	}
-	if !strings.Contains(rules, "img-src ") {
-		rules += "; img-src 'self' data:"
+	if !strings.Contains(directives, "img-src ") {
+		directives += "; img-src 'self' data:"
 	}
-	policy := "default-src 'none'; connect-src 'self'; base-uri 'none'; frame-ancestors 'none'; " + rules
+	policy := "default-src 'none'; connect-src 'self'; base-uri 'none'; frame-ancestors 'none'; " + directives
 	for _, kind := range []string{"script", "style"} {
 		if len(sources[kind]) > 0 {
 			policy += "; " + kind + "-src " + strings.Join(sources[kind], " ")

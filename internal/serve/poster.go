@@ -17,29 +17,29 @@ const (
 // A poster sends batches to one URL in the background. The log shipper and the span exporter each
 // have one, and build the batches themselves.
 type poster struct {
-	url    string
-	client *http.Client
-	queued chan struct{} // wakes loop when there is something to send
-	full   chan struct{} // wakes loop when a batch is full
+	url        string
+	client     *http.Client
+	wakeQueued chan struct{} // wakes loop when there is something to send
+	wakeFull   chan struct{} // wakes loop when a batch is full
 
-	closing      context.Context // canceled when close is called
-	startClosing context.CancelFunc
-	requests     context.Context // the context of all requests; canceled flushTimeout after closing
-	abort        context.CancelFunc
-	closed       chan struct{} // closed when loop returns
+	closing        context.Context // canceled when close is called
+	startClosing   context.CancelFunc
+	requestCtx     context.Context // the context of all requests; canceled flushTimeout after closing
+	cancelRequests context.CancelFunc
+	closed         chan struct{} // closed when loop returns
 }
 
 func newPoster(target *url.URL, timeout time.Duration) *poster {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	p := &poster{
-		url:    target.String(),
-		client: &http.Client{Timeout: timeout, Transport: transport},
-		queued: make(chan struct{}, 1),
-		full:   make(chan struct{}, 1),
-		closed: make(chan struct{}),
+		url:        target.String(),
+		client:     &http.Client{Timeout: timeout, Transport: transport},
+		wakeQueued: make(chan struct{}, 1),
+		wakeFull:   make(chan struct{}, 1),
+		closed:     make(chan struct{}),
 	}
 	p.closing, p.startClosing = context.WithCancel(context.Background())
-	p.requests, p.abort = context.WithCancel(context.Background())
+	p.requestCtx, p.cancelRequests = context.WithCancel(context.Background())
 	return p
 }
 
@@ -51,14 +51,14 @@ func (p *poster) loop(interval time.Duration, flush func(onlyFull bool)) {
 	var due <-chan time.Time // nil while nothing is queued
 	for {
 		select {
-		case <-p.queued:
+		case <-p.wakeQueued:
 			if due == nil {
 				due = time.After(interval)
 			}
 		case <-due:
 			due = nil
 			flush(false)
-		case <-p.full:
+		case <-p.wakeFull:
 			flush(true)
 		case <-p.closing.Done():
 			flush(false)
@@ -70,14 +70,14 @@ func (p *poster) loop(interval time.Duration, flush func(onlyFull bool)) {
 // close waits for the last flush, whose requests are canceled after flushTimeout.
 func (p *poster) close() {
 	p.startClosing()
-	timer := time.AfterFunc(flushTimeout, p.abort)
+	timer := time.AfterFunc(flushTimeout, p.cancelRequests)
 	<-p.closed
 	timer.Stop()
 }
 
 // post sends one request, and returns the status and the start of the response body.
 func (p *poster) post(header http.Header, body []byte) (status int, response []byte, err error) {
-	request, err := http.NewRequestWithContext(p.requests, http.MethodPost, p.url, bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(p.requestCtx, http.MethodPost, p.url, bytes.NewReader(body))
 	if err != nil {
 		return 0, nil, err
 	}

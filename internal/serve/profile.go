@@ -34,9 +34,9 @@ const (
 	minTraceAge      = 5 * time.Second  // the duration of the flight recorder's window
 )
 
-// A reading is the CPU and memory use at one check, as fractions of their limits. A resource without
+// A loadSample is the CPU and memory use at one check, as fractions of their limits. A resource without
 // a limit reads 0.
-type reading struct{ cpu, memory float64 }
+type loadSample struct{ cpu, memory float64 }
 
 // A loadTrigger decides from a series of readings when to write profiles. The zero value is ready to
 // use.
@@ -48,7 +48,7 @@ type loadTrigger struct {
 // check processes the reading at time now. It sets overThreshold if a resource is over the
 // threshold, in which case the flight recorder should run. If the load has stayed high for long
 // enough to write profiles, reason is "cpu" or "memory". Otherwise it is empty.
-func (t *loadTrigger) check(now time.Time, r reading) (overThreshold bool, reason string) {
+func (t *loadTrigger) check(now time.Time, r loadSample) (overThreshold bool, reason string) {
 	if now.Before(t.cooldownUntil) {
 		return false, ""
 	}
@@ -72,27 +72,27 @@ func (t *loadTrigger) check(now time.Time, r reading) (overThreshold bool, reaso
 	return true, reason
 }
 
-// usage measures the process's CPU and memory use against its limits.
-type usage struct {
-	cpus    float64
-	memory  int64 // in bytes; 0 means no limit
-	lastCPU time.Duration
-	lastAt  time.Time
+// loadMeter measures the process's CPU and memory use against its limits.
+type loadMeter struct {
+	cpuLimit    float64
+	memoryLimit int64 // in bytes; 0 means no limit
+	lastCPU     time.Duration
+	lastAt      time.Time
 }
 
 // read returns the CPU use since the previous read, and the current memory use.
-func (u *usage) read(now time.Time) reading {
-	var r reading
+func (u *loadMeter) read(now time.Time) loadSample {
+	var r loadSample
 	cpu := processCPU()
 	elapsed := now.Sub(u.lastAt)
 	if !u.lastAt.IsZero() && elapsed > 0 {
-		r.cpu = float64(cpu-u.lastCPU) / float64(elapsed) / u.cpus
+		r.cpu = float64(cpu-u.lastCPU) / float64(elapsed) / u.cpuLimit
 	}
 	u.lastCPU, u.lastAt = cpu, now
-	if u.memory > 0 {
+	if u.memoryLimit > 0 {
 		mapped := readRuntimeMetric("/memory/classes/total:bytes").Uint64()
 		released := readRuntimeMetric("/memory/classes/heap/released:bytes").Uint64()
-		r.memory = (float64(mapped) - float64(released)) / float64(u.memory)
+		r.memory = (float64(mapped) - float64(released)) / float64(u.memoryLimit)
 	}
 	return r
 }
@@ -101,7 +101,7 @@ func (u *usage) read(now time.Time) reading {
 type profiler struct {
 	dir      string
 	log      *slog.Logger
-	read     func(now time.Time) reading
+	read     func(now time.Time) loadSample
 	trigger  loadTrigger
 	recorder *trace.FlightRecorder // nil under normal load, so that it costs nothing
 }
@@ -109,9 +109,9 @@ type profiler struct {
 // startProfiler monitors the process's load in the background. The returned function stops the
 // profiler and waits for it.
 func startProfiler(dir string, limit cgroup, log *slog.Logger) (stop func()) {
-	u := usage{
-		cpus:   cmp.Or(limit.cpus, float64(runtime.GOMAXPROCS(0))),
-		memory: memoryLimit(limit.memory),
+	u := loadMeter{
+		cpuLimit:    cmp.Or(limit.cpus, float64(runtime.GOMAXPROCS(0))),
+		memoryLimit: memoryLimit(limit.memory),
 	}
 	p := &profiler{dir: dir, log: log, read: u.read}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -155,7 +155,7 @@ func (p *profiler) setRecording(on bool) {
 
 // writeProfiles writes an execution trace of the last few seconds, a heap profile, and a CPU profile
 // of the next profileCPUTime. It then deletes old files, and logs the result.
-func (p *profiler) writeProfiles(ctx context.Context, now time.Time, reason string, r reading) {
+func (p *profiler) writeProfiles(ctx context.Context, now time.Time, reason string, r loadSample) {
 	prefix := filepath.Join(p.dir, now.UTC().Format("20060102T150405Z")+"-"+reason)
 	errs := []error{os.MkdirAll(p.dir, 0o700)}
 	write := func(suffix string, fill func(*os.File) error) {

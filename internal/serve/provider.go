@@ -35,14 +35,14 @@ func (s *Settings) Sessions() *verify.Sessions {
 // provider. For an external provider, it logs a warning about the features that are unavailable.
 func (c *config) startVerifier(log *slog.Logger) *verify.Verifier {
 	if c.audience == "" {
-		source := verify.HTTP(c.auth, Transport(&http.Transport{}))
+		source := verify.HTTP(c.authURL, Transport(&http.Transport{}))
 		options := verify.Options{Audience: Audience, Limited: true}
 		return verify.Start(context.Background(), source, options)
 	}
 	log.Warn("using an external identity provider: revoked tokens stay valid on all routes until "+
 		"they expire, API keys are not accepted, and pages have no login",
-		"issuer", c.auth.Redacted(), "audience", c.audience, "rights", c.groups)
-	source := verify.Provider(c.auth, Transport(&http.Transport{Proxy: http.ProxyFromEnvironment}))
-	options := verify.Options{Audience: c.audience, Foreign: &token.Foreign{Groups: c.groups}}
+		"issuer", c.authURL.Redacted(), "audience", c.audience, "rights", c.groupClaims)
+	source := verify.Provider(c.authURL, Transport(&http.Transport{Proxy: http.ProxyFromEnvironment}))
+	options := verify.Options{Audience: c.audience, Foreign: &token.Foreign{Groups: c.groupClaims}}
 	return verify.Start(context.Background(), source, options)
 }

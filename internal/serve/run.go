@@ -58,12 +58,12 @@ func (s *Server) run(ctx context.Context) error {
 	defer closeDebug()
 
 	srv := s.newHTTPServer()
-	failed := make(chan error, 1)
-	go func() { failed <- srv.Serve(listener) }()
+	serveErr := make(chan error, 1)
+	go func() { serveErr <- srv.Serve(listener) }()
 	s.logListening(ctx, addr)
 	s.notify("READY=1")
 	select {
-	case err = <-failed:
+	case err = <-serveErr:
 		err = fmt.Errorf("serve: accept: %w", err)
 	case <-ctx.Done():
 	}
@@ -128,7 +128,7 @@ func (s *Server) newHTTPServer() *http.Server {
 func (s *Server) shutdown(srv *http.Server) error {
 	s.stopping.Store(true)
 	s.notify("STOPPING=1")
-	s.log.Info("draining", "requests", len(s.requests), "streams", len(s.streams))
+	s.log.Info("draining", "requests", len(s.requestSlots), "streams", len(s.streamSlots))
 	drained := s.waitIdle(srv, drainTimeout)
 	if drained {
 		s.log.Info("stopped")
@@ -162,7 +162,9 @@ func (s *Server) waitIdle(srv *http.Server, timeout time.Duration) bool {
 }
 
 // countRunning returns the number of handlers that are running.
-func (s *Server) countRunning() int { return len(s.requests) + len(s.streams) + len(s.builtins) }
+func (s *Server) countRunning() int {
+	return len(s.requestSlots) + len(s.streamSlots) + len(s.builtinSlots)
+}
 
 // listenDebug serves pprof and expvar on a separate listener if DEBUG_ADDR is set. The returned
 // function closes that listener.

@@ -86,7 +86,7 @@ func TestSetMemoryLimit(t *testing.T) {
 
 // feedReadings passes one reading per interval to the trigger, and returns the numbers of the
 // checks at which it fired.
-func feedReadings(trigger *loadTrigger, at *time.Time, readings ...reading) (fired []int) {
+func feedReadings(trigger *loadTrigger, at *time.Time, readings ...loadSample) (fired []int) {
 	for i, r := range readings {
 		*at = at.Add(profileInterval)
 		if _, reason := trigger.check(*at, r); reason != "" {
@@ -96,14 +96,14 @@ func feedReadings(trigger *loadTrigger, at *time.Time, readings ...reading) (fir
 	return fired
 }
 
-func repeatReading(n int, r reading) []reading { return slices.Repeat([]reading{r}, n) }
+func repeatReading(n int, r loadSample) []loadSample { return slices.Repeat([]loadSample{r}, n) }
 
 func TestLoadTriggerFiresOnlyForSustainedLoad(t *testing.T) {
-	high, low := reading{cpu: profileThreshold}, reading{cpu: profileThreshold - 0.01}
-	memory := reading{memory: 0.9}
+	high, low := loadSample{cpu: profileThreshold}, loadSample{cpu: profileThreshold - 0.01}
+	memory := loadSample{memory: 0.9}
 	cooldown := int(profileCooldown / profileInterval)
 	for name, tt := range map[string]struct {
-		readings []reading
+		readings []loadSample
 		want     []int
 	}{
 		"stays high": {repeatReading(minProfileChecks, high), []int{minProfileChecks}},
@@ -135,9 +135,9 @@ func TestProfilerWritesFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "profiles")
 	var overThreshold []bool
 	p := &profiler{dir: dir, log: slog.New(slog.DiscardHandler)}
-	p.read = func(time.Time) reading {
+	p.read = func(time.Time) loadSample {
 		overThreshold = append(overThreshold, p.recorder != nil)
-		return reading{cpu: 1}
+		return loadSample{cpu: 1}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel() // ends the CPU profile early
@@ -184,7 +184,7 @@ func TestPruneKeepsTheNewest(t *testing.T) {
 }
 
 func TestUsage(t *testing.T) {
-	u := usage{cpus: 2, memory: 1 << 40}
+	u := loadMeter{cpuLimit: 2, memoryLimit: 1 << 40}
 	at := time.Unix(100, 0)
 	if r := u.read(at); r.cpu != 0 || r.memory <= 0 || r.memory >= 1 {
 		t.Errorf("first reading = %+v, want no CPU yet, some memory", r)
@@ -195,7 +195,7 @@ func TestUsage(t *testing.T) {
 		(3*time.Second+processCPU()-last).Seconds()/4; r.cpu < 0.75 || r.cpu > maxCPU {
 		t.Errorf("second reading = %+v, want cpu at 0.75 to %v", r, maxCPU)
 	}
-	if r := (&usage{cpus: 1}).read(at); r.memory != 0 {
+	if r := (&loadMeter{cpuLimit: 1}).read(at); r.memory != 0 {
 		t.Errorf("the reading without a memory limit is %+v, want memory 0", r)
 	}
 }

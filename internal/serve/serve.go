@@ -179,22 +179,22 @@ const (
 
 // A Server is the http.Handler of a service, including the built-in routes and all middleware.
 type Server struct {
-	service      Service
-	config       config
-	log          *slog.Logger
-	mux          http.ServeMux
-	routes       []*route          // all routes sorted by pattern, followed by unmatched
-	dynamic      map[string]*route // Service.DynamicRoutes
-	unmatched    *route            // counts the requests that reach no route
-	verifier     Verifier          // nil in development mode
-	stopVerifier func()            // does nothing unless the server started the verifier
-	spans        *exporter         // nil if spans are not exported
-	shipper      *Shipper          // nil if logs are not shipped
-	started      time.Time
-	processInfo  Process
-	spec         func() (renderedSpec, error) // caches the result of renderSpec
+	service        Service
+	config         config
+	log            *slog.Logger
+	mux            http.ServeMux
+	routes         []*route          // all routes sorted by pattern, followed by unmatched
+	dynamicRoutes  map[string]*route // Service.DynamicRoutes
+	unmatchedRoute *route            // counts the requests that reach no route
+	verifier       Verifier          // nil in development mode
+	stopVerifier   func()            // does nothing unless the server started the verifier
+	spans          *exporter         // nil if spans are not exported
+	shipper        *Shipper          // nil if logs are not shipped
+	started        time.Time
+	processInfo    Process
+	spec           func() (renderedSpec, error) // caches the result of renderSpec
 
-	requests, streams, builtins semaphore
+	requestSlots, streamSlots, builtinSlots semaphore
 
 	stopping       atomic.Bool     // makes /ready return 503
 	draining       context.Context // canceled when streams must close
@@ -245,16 +245,16 @@ func newServer(getenv func(string) string, stdout io.Writer, service Service) (*
 		return nil, err
 	}
 	s := &Server{
-		service:      service.mergeDeprecatedFields(),
-		config:       config,
-		log:          log,
-		dynamic:      map[string]*route{},
-		verifier:     service.Verifier,
-		stopVerifier: func() {},
-		started:      time.Now(),
-		requests:     make(semaphore, maxRequests),
-		streams:      make(semaphore, maxStreams),
-		builtins:     make(semaphore, maxBuiltinRequests),
+		service:       service.mergeDeprecatedFields(),
+		config:        config,
+		log:           log,
+		dynamicRoutes: map[string]*route{},
+		verifier:      service.Verifier,
+		stopVerifier:  func() {},
+		started:       time.Now(),
+		requestSlots:  make(semaphore, maxRequests),
+		streamSlots:   make(semaphore, maxStreams),
+		builtinSlots:  make(semaphore, maxBuiltinRequests),
 	}
 	s.spec = sync.OnceValues(s.renderSpec)
 	s.shipper, _ = stdout.(*Shipper)
@@ -264,13 +264,13 @@ func newServer(getenv func(string) string, stdout io.Writer, service Service) (*
 	if err := s.addRoutes(); err != nil {
 		return nil, err
 	}
-	if config.otlp != nil {
-		s.spans = newExporter(config.otlp, service.Name)
+	if config.otlpURL != nil {
+		s.spans = newExporter(config.otlpURL, service.Name)
 		go s.spans.run()
 	}
 	switch {
 	case s.verifier != nil: // the service supplied one
-	case config.auth != nil:
+	case config.authURL != nil:
 		verifier := config.startVerifier(log)
 		s.verifier, s.stopVerifier = verifier, verifier.Close
 	default:
@@ -298,13 +298,13 @@ func (s *Server) addRoutes() (err error) {
 	}()
 	s.addBuiltinRoutes()
 	for pattern, handler := range service.DynamicRoutes {
-		s.dynamic[pattern] = &route{
+		s.dynamicRoutes[pattern] = &route{
 			pattern:       pattern,
 			handler:       handler,
 			errorMappings: service.ErrorMappings,
-			slots:         s.requests,
+			slots:         s.requestSlots,
 		}
-		s.routes = append(s.routes, s.dynamic[pattern])
+		s.routes = append(s.routes, s.dynamicRoutes[pattern])
 	}
 	for pattern, handler := range service.Routes {
 		s.addRoute(&route{
@@ -314,7 +314,7 @@ func (s *Server) addRoutes() (err error) {
 			stream:           slices.Contains(service.Streams, pattern),
 			debugLog:         slices.Contains(service.DebugLogRoutes, pattern),
 			checkRevocations: slices.Contains(service.RevocationCheckedRoutes, pattern),
-			slots:            s.requests,
+			slots:            s.requestSlots,
 		})
 	}
 	listed := slices.Concat(service.Streams, service.DebugLogRoutes, service.RevocationCheckedRoutes)
@@ -325,8 +325,8 @@ func (s *Server) addRoutes() (err error) {
 		}
 	}
 	slices.SortFunc(s.routes, func(a, b *route) int { return strings.Compare(a.pattern, b.pattern) })
-	s.unmatched = &route{pattern: "unmatched"}
-	s.routes = append(s.routes, s.unmatched)
+	s.unmatchedRoute = &route{pattern: "unmatched"}
+	s.routes = append(s.routes, s.unmatchedRoute)
 	return nil
 }
 
@@ -354,7 +354,7 @@ func (s *Server) addBuiltinRoutes() {
 			pattern:  pattern,
 			handler:  handler,
 			debugLog: slices.Contains(probeRoutes, pattern),
-			slots:    s.builtins,
+			slots:    s.builtinSlots,
 		})
 	}
 }
@@ -364,12 +364,12 @@ var patternSuffix = regexp.MustCompile(`/(\{\$\}|\{\w+\.\.\.\})?$`)
 
 // replaces reports whether the service has a GET route on the same path as optional, which is one
 // of the OptionalRoutes. A trailing slash is ignored.
-func (s Service) replaces(optional string) bool {
+func (s Service) replaces(optionalRoute string) bool {
 	pathOf := func(pattern string) string {
 		return patternSuffix.ReplaceAllString(strings.TrimPrefix(pattern, "GET "), "")
 	}
 	for pattern := range s.Routes {
-		if pathOf(pattern) == pathOf(optional) {
+		if pathOf(pattern) == pathOf(optionalRoute) {
 			return true
 		}
 	}

@@ -128,9 +128,9 @@ func (s *Shipper) enqueue(line []byte) {
 		}
 		s.queue = append(s.queue, s.spare)
 		s.spare = nil
-		wait.Wake(s.poster.queued)
+		wait.Wake(s.poster.wakeQueued)
 		if n > 0 {
-			wait.Wake(s.poster.full)
+			wait.Wake(s.poster.wakeFull)
 		}
 	}
 	b := s.queue[len(s.queue)-1]

@@ -14,7 +14,7 @@ import (
 // their response is a stream, such as a proxy.
 func Stream(r *http.Request) error {
 	x := exchangeFrom(r.Context())
-	if x == nil || x.slots == x.server.streams {
+	if x == nil || x.slots == x.server.streamSlots {
 		return nil
 	}
 	return x.acquireStreamSlot()
@@ -23,7 +23,7 @@ func Stream(r *http.Request) error {
 // acquireStreamSlot acquires a slot for a stream, releases the request's previous slot, and removes
 // its timeouts. It returns a 503 problem if no slot is free.
 func (x *exchange) acquireStreamSlot() error {
-	streams := x.server.streams
+	streams := x.server.streamSlots
 	if !streams.tryAcquire() {
 		return unavailable("too-many-streams",
 			"the limit of %d open streams has been reached; try again later", cap(streams))
