@@ -10,9 +10,9 @@ type abortKey struct{}
 // abortError marks the cause of a context that Abort canceled.
 type abortError struct{ error }
 
-// Abortable calls run with a context that [Abort] can cancel. It returns the error of the first
-// Abort, or else the error of run. Program.Main calls every service this way. Call it yourself only
-// to handle the error instead of exiting.
+// Abortable calls run with a context that [Abort] can cancel. It returns the error that was passed
+// to the first Abort call or, if there was none, the error that run returned. Program.Main calls
+// every service this way. Call Abortable yourself only to handle the error instead of exiting.
 func Abortable(ctx context.Context, run func(ctx context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -10,7 +10,7 @@ import (
 // so that toProblem can distinguish a failed upload from a handler's other errors.
 type requestBody struct {
 	io.ReadCloser       // an http.MaxBytesReader
-	contentLength int64 // the Content-Length, or -1 if it is unknown
+	contentLength int64 // -1 if it is unknown
 	maxBytes      int64
 	deadlines     *deadlines
 	done          bool        // a read has returned an error or io.EOF
@@ -26,8 +26,8 @@ func (b *requestBody) Read(p []byte) (int, error) {
 	if b.err != nil {
 		return 0, b.err
 	}
-	// After the body, net/http reads in the background to detect a disconnect. That read must not
-	// get a deadline.
+	// Once the body has been read, net/http keeps reading from the connection in the background to
+	// detect a disconnect. That read must not get a deadline.
 	if !b.done {
 		b.deadlines.beforeRead()
 	}
@@ -41,8 +41,8 @@ func (b *requestBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Close does nothing. Closing net/http's body would wait for its unread rest and delay the response.
-// net/http closes it after the handler has returned.
+// Close does nothing. Closing net/http's body would wait for the rest of the upload, and so delay
+// the response. net/http closes the body after the handler has returned.
 func (b *requestBody) Close() error { return nil }
 
 // LimitBody sets the maximum size of the body of r. The default is 1 MiB. Call it before the first

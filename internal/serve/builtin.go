@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// build is the binary's version information, as GET /health shows it.
+// build is the binary's version information, as GET /health reports it.
 type build struct {
 	Version    string `json:"version"`
 	Commit     string `json:"commit"`
@@ -60,8 +60,9 @@ func (s *Server) handleHealth(w http.ResponseWriter, r *http.Request) error {
 	}{s.service.Name, b.Version, uptime.Seconds(), b})
 }
 
-// handleReady responds to readiness checks. It returns 503 if the service is shutting down or cannot
-// serve reads. A service whose writes fail is still useful, so it returns 200 with the reason.
+// handleReady responds to readiness checks. It returns 503 if the service is shutting down or
+// cannot serve reads. A service that cannot write is still useful, so in that case the response is
+// a 200 that says why writes fail.
 func (s *Server) handleReady(w http.ResponseWriter, r *http.Request) error {
 	if s.stopping.Load() {
 		return unavailable("draining", "the service is shutting down")
@@ -89,8 +90,9 @@ func (s *Server) handleReady(w http.ResponseWriter, r *http.Request) error {
 	return JSON(w, http.StatusOK, response)
 }
 
-// handleWhoami responds with the caller's identity, which pages use to show the current user. In open
-// development mode, a request without X-User gets an empty user instead of a 401.
+// handleWhoami responds with the caller's identity, which pages use to show the current user. In
+// development mode (the field "open"), a request without X-User gets an empty user instead of a
+// 401.
 func (s *Server) handleWhoami(w http.ResponseWriter, r *http.Request) error {
 	isDevelopment := s.verifier == nil
 	anonymous := isDevelopment && len(r.Header["X-User"]) == 0

@@ -16,13 +16,13 @@ type cgroup struct {
 	cpus   float64 // CPU seconds per second
 }
 
-// unlimitedBytes is the size from which a memory limit is ignored. Version 1 of cgroups represents
-// "no limit" as the largest multiple of the page size.
+// unlimitedBytes is the threshold at which a memory limit counts as no limit. Version 1 of cgroups
+// represents "no limit" as the largest multiple of the page size that fits in an int64.
 const unlimitedBytes = 1 << 62
 
-// readCgroup reads the limits of the process's control groups, in version 1 or 2. The root is "/"
-// except in tests. The limits of parent groups also apply, so it returns the smallest. A limit that
-// cannot be read is ignored.
+// readCgroup reads the limits of the process's control groups (version 1 or 2) from root, which is
+// "/" except in tests. The limits of parent groups also apply, so it returns the smallest limit for
+// each resource. It ignores a limit that it cannot read.
 func readCgroup(root fs.FS) cgroup {
 	var c cgroup
 	self, err := fs.ReadFile(root, "proc/self/cgroup")
@@ -34,8 +34,9 @@ func readCgroup(root fs.FS) cgroup {
 		if len(parts) != 3 {
 			continue
 		}
-		// Version 2 has one hierarchy, and version 1 has a directory for each controller. Inside a
-		// container the path may be the host's, which does not exist here, but its ancestors may.
+		// Version 2 has one hierarchy, whose controller name is empty. Version 1 has a directory
+		// for each controller. Inside a container, the group's path may be a path on the host that
+		// does not exist here, but one of its ancestors may exist.
 		for controller := range strings.SplitSeq(parts[1], ",") {
 			for group := path.Clean("/" + parts[2]); ; group = path.Dir(group) {
 				c.readGroup(root, path.Join("sys/fs/cgroup", controller, group))
@@ -84,9 +85,9 @@ func (c *cgroup) limitCPU(text string) {
 // runtime does not count, such as the executable, the page cache and other processes.
 const memoryHeadroom = 0.1
 
-// setMemoryLimit sets the Go runtime's soft memory limit from the container's limit, and returns it
-// in bytes. It does nothing and returns 0 if the container has no limit or gomemlimit, the value of
-// GOMEMLIMIT, is set.
+// setMemoryLimit sets the Go runtime's soft memory limit to the container's limit minus
+// memoryHeadroom, and returns the new limit in bytes. It does nothing and returns 0 if the
+// container has no limit, or if gomemlimit (the value of GOMEMLIMIT) is not empty.
 func setMemoryLimit(containerBytes int64, gomemlimit string) int64 {
 	if containerBytes == 0 || gomemlimit != "" {
 		return 0

@@ -81,11 +81,13 @@ func VariablePrefix(service string) string {
 	return strings.ToUpper(strings.ReplaceAll(service, "-", "_")) + "_"
 }
 
-// OldVariablePrefix is VariablePrefix as earlier releases spelled it, with hyphens: USER-PROFILE_.
+// OldVariablePrefix is like VariablePrefix, but keeps hyphens, as earlier releases did:
+// USER-PROFILE_.
 func OldVariablePrefix(service string) string { return strings.ToUpper(service) + "_" }
 
 // ServiceVariable returns the name of a service's variable, such as USER_PROFILE_URL for the suffix
-// URL. It returns the old spelling if only that is set.
+// URL. If the variable is set only under its old name (see OldVariablePrefix), it returns the old
+// name.
 func ServiceVariable(getenv func(string) string, service, suffix string) string {
 	name, old := VariablePrefix(service)+suffix, OldVariablePrefix(service)+suffix
 	if getenv(name) == "" && getenv(old) != "" {
@@ -118,8 +120,9 @@ func withCommon(vars []Var) []Var {
 // from lookup (os.Getenv in Main, a map in a test), or else its default from vars or the common
 // variables. It panics for an undeclared name, so the list that -h prints is always complete.
 //
-// The function also returns the list of changed settings to Describe, under a special name. A
-// wrapper must therefore forward the names that it does not handle.
+// Describe calls the returned function with the special name changedSettingsKey to get the list of
+// changed settings. Code that wraps the function must therefore forward all names that it does not
+// handle.
 func Env(vars []Var, lookup func(string) string) func(string) string {
 	all := withCommon(vars)
 	return func(name string) string {
@@ -167,8 +170,8 @@ func ParseURL(value string) (*url.URL, error) {
 	return u, nil
 }
 
-// IsLoopback reports whether host is localhost or a loopback address. It must not have a port or
-// brackets.
+// IsLoopback reports whether host is localhost or a loopback address. The host must not have a port
+// or brackets.
 func IsLoopback(host string) bool {
 	if strings.EqualFold(host, "localhost") {
 		return true
@@ -196,14 +199,14 @@ func isLocalName(hostport string) bool {
 
 // config holds the parsed values of the common variables.
 type config struct {
-	addr           string         // the host:port to listen on
-	authURL        *url.URL       // the token issuer, or nil in development mode
-	audience       string         // set if the issuer is an external identity provider
-	groupClaims    []string       // the claims in which that provider lists a user's permissions
-	trustedProxies []netip.Prefix // the trusted proxies
-	debugAddr      string         // "" if pprof and expvar are disabled
-	otlpURL        *url.URL       // nil if spans are not exported
-	notifySocket   string         // the service manager's socket, or ""
+	addr           string   // the host:port to listen on
+	authURL        *url.URL // the token issuer, or nil in development mode
+	audience       string   // set if the issuer is an external identity provider
+	groupClaims    []string // the claims in which that provider lists a user's permissions
+	trustedProxies []netip.Prefix
+	debugAddr      string   // "" if pprof and expvar are disabled
+	otlpURL        *url.URL // nil if spans are not exported
+	notifySocket   string   // the service manager's socket, or ""
 }
 
 // readCommon reads the common variables, and records an error for each invalid one.

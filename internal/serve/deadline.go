@@ -21,8 +21,9 @@ type deadlines struct {
 	wroteAt  time.Time  // when the write deadline was last set
 }
 
-// beforeRead extends the deadlines before a read of the request body. The write timeout starts
-// after the read timeout. Any goroutine may call it.
+// beforeRead extends the deadlines before a read of the request body. It sets the write deadline
+// one write timeout after the read deadline, so that there is time to respond if the read times
+// out. Any goroutine may call beforeRead.
 func (d *deadlines) beforeRead() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -45,8 +46,8 @@ func (d *deadlines) beforeWrite() {
 	}
 }
 
-// shouldExtend reports whether enough of a timeout has passed to justify the cost of setting the
-// deadline again.
+// shouldExtend reports whether a deadline that was set at the time last should be set again.
+// Setting a deadline has a cost, so it is skipped until 1/32 of the timeout has passed.
 func shouldExtend(last, now time.Time, timeout time.Duration) bool {
 	return now.Sub(last) > timeout/32
 }

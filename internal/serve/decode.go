@@ -43,9 +43,9 @@ func JSON(w http.ResponseWriter, status int, v any) error {
 //   - nesting deeper than 64 levels
 //   - a top-level null, and data after the value
 //
-// Every error is a problem. Invalid JSON is a 400 that names the field or the byte offset. A body
-// that times out is a 408, one that is too large a 413, and one that is not uncompressed
-// application/json a 415.
+// Decode's errors are of type *Error, so a handler can return them unchanged. The status is 400 for
+// invalid JSON, with the field or the byte offset in the detail. It is 408 if the body times out,
+// 413 if the body is too large, and 415 if the body is compressed or is not application/json.
 func Decode(r *http.Request, v any) error {
 	if err := checkJSONType(r.Header); err != nil {
 		return err
@@ -77,7 +77,7 @@ func checkJSONType(h http.Header) error {
 }
 
 // Unmarshal is like Decode, for JSON that is not a request body, such as a settings file. If the
-// error concerns one field, its detail starts with the field's path in quotes.
+// error concerns one field, the error's detail starts with the field's path in quotes.
 func Unmarshal(data []byte, v any) error {
 	trimmed := bytes.TrimSpace(data)
 	if len(trimmed) == 0 {
@@ -98,7 +98,7 @@ func Unmarshal(data []byte, v any) error {
 		return err
 	}
 	dec := json.NewDecoder(bytes.NewReader(data))
-	dec.DisallowUnknownFields() // the walker misses some in rare cases of embedded structs
+	dec.DisallowUnknownFields() // with embedded structs, the walker can miss an unknown field
 	err := dec.Decode(v)
 	if err == nil {
 		return nil

@@ -97,8 +97,8 @@ func NewLogger(getenv func(string) string, stdout io.Writer) (*slog.Logger, erro
 	return logger, s.readErr()
 }
 
-// Check validates the variables that all services have. If open is set, HOST must be a loopback
-// address unless AUTH_URL is set.
+// Check validates the variables that all services have. If the argument open is true and AUTH_URL
+// is unset, HOST must be a loopback address.
 //
 // Deprecated: Use Settings.Err.
 func Check(getenv func(string) string, open bool) error {

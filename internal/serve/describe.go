@@ -56,9 +56,10 @@ func (s *Server) handleProcess(w http.ResponseWriter, _ *http.Request) error {
 	return JSON(w, http.StatusOK, s.processInfo)
 }
 
-// changedSettingsKey is a special name for the getenv from Env. Its value is a JSON []Setting of the
-// variables that differ from their defaults. Describe, New and Run receive only getenv, so this is
-// their only access to the service's list of variables. The "=" rules out a real variable.
+// changedSettingsKey is a special variable name that the getenv function from Env understands. Its
+// value is a JSON []Setting of the variables that differ from their defaults. Describe, New and Run
+// receive only getenv, so this is their only access to the service's list of variables. The name
+// contains "=", which the name of a real variable cannot.
 const changedSettingsKey = "=changed settings"
 
 // maxSettingBytes is the length at which a value in Process.Settings is truncated.

@@ -14,7 +14,8 @@ import (
 	"dongne/internal/web"
 )
 
-// javaAccept starts the Accept header that Java's HttpURLConnection sends by default.
+// javaAccept starts the Accept header that Java's HttpURLConnection sends by default. That header
+// lists text/html first, although the client is not a browser.
 const javaAccept = "text/html, image/gif, image/jpeg,"
 
 // Navigates reports whether a request with the header h comes from a browser that will display the
@@ -35,9 +36,13 @@ func Navigates(h http.Header) bool {
 //go:embed errorpage.html errorpage.css
 var errorPageFiles embed.FS
 
-// errorPage returns the template of the error page and its Content-Security-Policy. The page may
-// be shown in a frame, because a frame on another site has no session to log out of. There is no
-// form-action, because browsers also apply it to the redirects after a logout, which can leave the host.
+// errorPage returns the template of the error page and its Content-Security-Policy. The page can
+// have a logout button, yet the policy leaves out two directives that usually protect a form:
+//
+//   - frame-ancestors, which prevents clickjacking. A frame on another site gets no session cookie,
+//     so a click on the button there logs nobody out.
+//   - form-action. Browsers also apply it to the redirects that follow a logout, and those can lead
+//     to another host.
 var errorPage = sync.OnceValues(func() (template, policy string) {
 	page := web.Assemble(errorPageFiles, "errorpage.html")
 	policy = "default-src 'none'; base-uri 'none'; style-src " +

@@ -27,9 +27,10 @@ func isEventSource(r *http.Request) bool {
 }
 
 // writeRetryEvent responds to an EventSource with an empty stream that sets its reconnection time.
-// The time is random, from delay to twice that, so that clients do not all reconnect together.
+// The time is random, between delay and 2*delay, so that clients do not all reconnect together.
 //
-// This replaces a response such as 503, after which an EventSource never reconnects
+// The server sends this stream instead of an error status such as 503, because an EventSource never
+// reconnects after an error status
 // (https://html.spec.whatwg.org/multipage/server-sent-events.html#sse-processing-model).
 func (x *exchange) writeRetryEvent(delay time.Duration) {
 	SetEventStream(x.Header())

@@ -41,7 +41,7 @@ type exchange struct {
 	conn       net.Conn  // set by Hijack
 	lingers    bool      // finish must discard the rest of the request body; see linger.go
 
-	problem *Error // why the request failed, even if it was too late to send it
+	problem *Error // why the request failed, even if it was too late to tell the client
 	stack   []byte // the stack trace, if the handler panicked
 	aborted bool   // finish must abort the connection, because the response is incomplete
 }
@@ -199,8 +199,9 @@ func (s *Server) checkRevocationsAge() error {
 			"service was %v ago; try again later", age.Round(time.Second))
 }
 
-// markNotApplied sets the outcome "not_applied" on the problem of a request that reached no handler.
-// It returns err unchanged if the method is read-only or err is not a problem.
+// markNotApplied is for the error of a request that reached no handler. It returns a copy of the
+// problem with the outcome "not_applied", which tells the client that nothing was changed. It
+// returns err unchanged if the method is read-only or err is not an *Error.
 func markNotApplied(r *http.Request, err error) error {
 	switch r.Method {
 	case http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
@@ -232,7 +233,8 @@ func (x *exchange) fail(r *http.Request, err error) {
 }
 
 // finish is deferred for every request. It recovers from a panic, records the request, and releases
-// its resources. It then lingers after an early response, or aborts an incomplete one.
+// its resources. If the response was sent before the request body was read, it then discards the
+// rest of the body (see linger.go). If the response is incomplete, it aborts the connection.
 func (x *exchange) finish(r *http.Request) {
 	if p := recover(); p != nil {
 		x.handlePanic(r, p)
@@ -273,6 +275,7 @@ func (x *exchange) record(r *http.Request) {
 	}
 	s := x.server
 	end := time.Now()
+	// Streams and hijacked connections stay open for long, and would distort the histogram.
 	recordDuration := x.slots != s.streamSlots && x.conn == nil
 	x.route.metrics.add(x.status, end.Sub(x.start), recordDuration)
 	if s.spans != nil && x.trace.sampled {
@@ -284,7 +287,8 @@ func (x *exchange) record(r *http.Request) {
 	}
 	level := x.logLevel(r)
 	if s.log.Enabled(r.Context(), level) {
-		// Unlike the Logger's methods, this does not walk the stack for the source line.
+		// Calling the Handler directly avoids the stack walk with which the Logger's methods find
+		// the source line.
 		s.log.Handler().Handle(r.Context(), x.logRecord(r, level, end))
 	}
 }

@@ -37,6 +37,7 @@ func (x *exchange) writeGRPCStatus() {
 		h.Set("Content-Type", "application/grpc")
 		x.status = x.problem.status // only for the log and the metrics
 	}
+	// Code 13 is INTERNAL.
 	h.Set(prefix+"Grpc-Status", cmp.Or(grpcCodes[x.problem.status], "13"))
 	h.Set(prefix+"Grpc-Message", url.PathEscape(x.problem.code+": "+x.problem.detail))
 }

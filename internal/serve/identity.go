@@ -50,7 +50,8 @@ type Identity struct {
 	Claims *token.Claims
 }
 
-// May reports whether the caller has a scope. In development mode, every caller has all scopes.
+// May reports whether the caller has the given scope. In development mode, every caller has all
+// scopes.
 func (i Identity) May(scope string) bool { return i.Claims == nil || i.Claims.Has(scope) }
 
 // Caller authenticates a request, returns its caller, and adds the user to the access log. If that
@@ -93,8 +94,8 @@ func Authenticate(r *http.Request) (Identity, error) {
 }
 
 // SetCaller sets the Caller of a request that the handler has authenticated without a bearer token,
-// for example with a ticket that was issued to caller earlier. It returns a 401 problem if the
-// token of caller has expired or been revoked since then.
+// for example with a ticket that was issued earlier. It returns a 401 problem if the token that the
+// given identity came from has since expired or been revoked.
 func SetCaller(r *http.Request, caller Identity) error {
 	x := exchangeFrom(r.Context())
 	if x == nil {
@@ -111,8 +112,8 @@ func SetCaller(r *http.Request, caller Identity) error {
 	return nil
 }
 
-// Scope is like Caller, but it returns a 403 problem if the caller lacks a scope. It accepts a
-// limited API key that has the scope.
+// Scope is like Caller, but it returns a 403 problem if the caller lacks the given scope. It
+// accepts a limited API key that has the scope.
 func Scope(r *http.Request, scope string) (Identity, error) {
 	caller, err := Authenticate(r)
 	if err != nil {
@@ -134,8 +135,9 @@ func ScopeMissing(scope string) error {
 		withHeader("WWW-Authenticate", `Bearer error="insufficient_scope", scope="`+scope+`"`)
 }
 
-// Scoped returns a Handler that calls handle only if the caller has a scope. Use it for routes that
-// do not depend on the caller's identity. In development mode, it makes X-User optional.
+// Scoped returns a Handler that calls handle only if the caller has the given scope. Use it for
+// routes that do not depend on the caller's identity. In development mode, it makes X-User
+// optional.
 func Scoped(scope string, handle Handler) Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if len(r.Header["X-User"]) == 0 {
@@ -152,11 +154,14 @@ var errUnauthenticated = Problem(http.StatusUnauthorized, "unauthenticated",
 	"authentication is required; send an access token in the header Authorization: Bearer TOKEN").
 	withHeader("WWW-Authenticate", "Bearer")
 
-// OfferBasic returns the WWW-Authenticate value for a request that has no credentials. It adds Basic
-// to challenge, because git and wget send a password, such as an API key, only after that offer. It
-// does not if the client may be a browser, which would show a password dialog, even for a script's
-// request. Over plain HTTP, such a request has no Sec-Fetch-Mode, but every browser's User-Agent
-// starts with "Mozilla/". A request without User-Agent may be a browser's that a proxy has filtered.
+// OfferBasic returns the WWW-Authenticate value for a request that has no credentials. It appends a
+// Basic challenge to the given one, because git and wget send a password, such as an API key, only
+// after the server has offered Basic.
+//
+// It does not offer Basic to a client that might be a browser, because a browser would show a
+// password dialog, even for a request from a script. Browsers omit Sec-Fetch-Mode over plain HTTP,
+// so OfferBasic also looks for a User-Agent that starts with "Mozilla/". A request without
+// User-Agent counts as a browser's too, because a proxy might have removed the header.
 //
 // Both challenges are in one header (RFC 9110, section 11.6.1), so that a proxy passes on both.
 func OfferBasic(h http.Header, challenge string) string {

@@ -17,9 +17,9 @@ import (
 // maxJSONDepth limits the nesting of arrays and objects in a request.
 const maxJSONDepth = 64
 
-// A jsonWalker walks a JSON text together with its target Go type, to find the errors that
-// encoding/json accepts (see Decode). The text must have passed json.Valid, because the walker does
-// not check syntax or bounds.
+// A jsonWalker walks a JSON text together with its target Go type, to find the mistakes that
+// encoding/json lets through, such as duplicate keys (see Decode). The text must have passed
+// json.Valid, because the walker does not check syntax or bounds.
 type jsonWalker struct {
 	data []byte
 	pos  int
@@ -62,7 +62,8 @@ func (j *jsonWalker) checkValue(t reflect.Type, path *jsonPath, depth int) error
 	return nil
 }
 
-// scanValue consumes the value at pos, whose first byte is first, and checks its contents.
+// scanValue consumes the value at j.pos and checks its contents. The argument first is the value's
+// first byte.
 func (j *jsonWalker) scanValue(first byte, t *jsonType, path *jsonPath, depth int) error {
 	switch first {
 	case '{':
@@ -247,7 +248,8 @@ var (
 	textUnmarshaler = reflect.TypeFor[encoding.TextUnmarshaler]()
 	anyJSON         = &jsonType{}
 
-	// jsonTypes caches a *jsonType for each reflect.Type. The program's types bound its size.
+	// jsonTypes caches a *jsonType for each reflect.Type. It needs no size limit, because a program
+	// has a fixed number of types.
 	jsonTypes sync.Map
 )
 
@@ -294,7 +296,8 @@ func jsonFields(t reflect.Type) map[string]*jsonField {
 		tag := f.Tag.Get("json")
 		name, _, _ := strings.Cut(tag, ",")
 		inner := inspectableType(f.Type)
-		// VisibleFields also lists the promoted fields of an embedded struct.
+		// Skip an embedded struct itself, because VisibleFields lists its promoted fields
+		// separately.
 		isEmbeddedStruct := f.Anonymous && name == "" && inner != nil && inner.Kind() == reflect.Struct
 		if isEmbeddedStruct || !f.IsExported() || tag == "-" {
 			continue

@@ -9,9 +9,9 @@ import (
 // scopes, but cannot act as its owner on ordinary routes.
 func (i Identity) Limited() bool { return i.Claims != nil && i.Claims.Limited() }
 
-// AllowScopes makes Caller and User accept a limited API key that has one of these scopes. Call it
-// before them on a route that serves all users and gives extra permissions to callers with a scope.
-// A route that requires a scope needs only Scope or Scoped.
+// AllowScopes makes Caller and User accept a limited API key that has one of the given scopes. Use
+// it on a route that serves all users but gives extra permissions to callers with a scope, and call
+// it before Caller or User. A route that requires a scope needs only Scope or Scoped.
 func AllowScopes(r *http.Request, scopes ...string) {
 	if x := exchangeFrom(r.Context()); x != nil {
 		x.allowedScopes = append(x.allowedScopes, scopes...)

@@ -36,8 +36,9 @@ func (x *exchange) isEarly(status int) bool {
 func (x *exchange) prepareEarlyResponse() {
 	x.deadlines.conn.EnableFullDuplex() // otherwise net/http waits for the body before it responds
 
-	// A response without a length is complete only after the handler returns, so lingering would
-	// delay its end. net/http then waits for half a second before it closes the connection.
+	// Linger only if the response has a Content-Length. Any other response is complete only after
+	// the handler returns, so lingering would delay its end. Without lingering, net/http itself
+	// waits for half a second before it closes the connection.
 	x.lingers = x.Header().Get("Content-Length") != ""
 	isSmall := 0 <= x.body.contentLength && x.body.contentLength <= maxKeepAliveBodyBytes
 
@@ -49,7 +50,8 @@ func (x *exchange) prepareEarlyResponse() {
 }
 
 // linger flushes an early response and discards the rest of the request body. It returns false if
-// the caller must abort the connection, so that the rest is not parsed as the next request.
+// the caller must abort the connection, because unread bytes of the body would otherwise be parsed
+// as the next request.
 func (x *exchange) linger() bool {
 	x.deadlines.conn.Flush()
 	if x.body.atEOF.Load() {

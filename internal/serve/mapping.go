@@ -5,8 +5,8 @@ import (
 	"net/http"
 )
 
-// An ErrorMapping converts a service's own error to a problem response. It lets the code behind the
-// handlers return plain errors without depending on HTTP. See Service.ErrorMappings.
+// An ErrorMapping converts a service's own error to a problem response. It lets the code that
+// handlers call return plain errors without depending on HTTP. See Service.ErrorMappings.
 type ErrorMapping struct {
 	err    error
 	status int

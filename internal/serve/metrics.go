@@ -34,8 +34,8 @@ type routeMetrics struct {
 	totalNanos atomic.Uint64
 }
 
-// add counts a finished request. It adds the duration to the histogram only if timed is set, which
-// it is not for streams.
+// add counts a finished request. If recordDuration is true, it also adds d to the duration
+// histogram.
 func (m *routeMetrics) add(status int, d time.Duration, recordDuration bool) {
 	m.byStatus[status].Add(1)
 	if !recordDuration {

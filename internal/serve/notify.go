@@ -9,8 +9,9 @@ import (
 // status notifications.
 const notifySocket = "NOTIFY_SOCKET"
 
-// notify sends state to the service manager, if there is one. As sd_notify(3) specifies, it sends
-// one datagram to a Unix socket, which is abstract if its name starts with "@".
+// notify sends a state such as "READY=1" to the service manager, if there is one. As sd_notify(3)
+// specifies, it sends one datagram to a Unix socket. A socket name that starts with "@" is in
+// Linux's abstract namespace.
 func (s *Server) notify(state string) {
 	if s.config.notifySocket == "" {
 		return

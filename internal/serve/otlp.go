@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	maxQueuedSpans  = 4096            // further spans are dropped and counted
+	maxQueuedSpans  = 4096            // spans beyond this number are dropped and counted
 	maxBatchSpans   = 512             // the number of spans in one request
 	spanInterval    = 5 * time.Second // how often a partial batch is sent
 	spanSendTimeout = 5 * time.Second // the timeout of one request

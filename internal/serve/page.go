@@ -29,8 +29,9 @@ func PageWith(html []byte, directives string) Handler {
 	return func(w http.ResponseWriter, r *http.Request) error { return write(w, html) }
 }
 
-// PageWriter is like PageWith for a page whose markup differs between requests. It returns a
-// function that writes one variant of the page, with the policy for html's scripts and styles.
+// PageWriter is like PageWith, for a page whose markup differs between requests. It returns a
+// function that writes one variant of the page. The policy is computed once from html, so every
+// variant must have the same inline scripts and styles as html.
 func PageWriter(html []byte, directives string) func(w http.ResponseWriter, variant []byte) error {
 	sources := map[string][]string{
 		"script": inlineHashes(html, "script"),

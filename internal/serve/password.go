@@ -11,9 +11,11 @@ var ErrInvalidURL = errors.New("not a URL; percent-encode special characters in 
 	"and any @ in the path, such as %40 for @, %2F for /, %3F for ? and %23 for #")
 
 var (
-	// strayAt matches a URL whose authority has a colon and ends before an @. An authority ends at
-	// the first /, ? or # (RFC 3986, section 3.2), so its host or port may be a part of a password.
-	// An @ in the value of a query parameter is allowed, as in ?from=name@example.com.
+	// strayAt matches a URL in which an unescaped /, ? or # may have cut a password short, as in
+	// http://user:pass/word@host. The authority ends at the first of those characters (RFC 3986,
+	// section 3.2), so url.Parse would take "user:pass" for the host and port. The pattern
+	// therefore looks for an authority with a colon, followed later by an @. It allows an @ in the
+	// value of a query parameter, as in ?from=name@example.com.
 	strayAt = regexp.MustCompile(`^[^/]*//[^/?#]*:[^/?#]*([/#][^?]*|[^?]*\?\w*([^\w=].*)?)@`)
 
 	// credentialsPattern matches the user and password of a URL, even if the scheme is missing. It

@@ -24,7 +24,7 @@ type poster struct {
 
 	closing        context.Context // canceled when close is called
 	startClosing   context.CancelFunc
-	requestCtx     context.Context // the context of all requests; canceled flushTimeout after closing
+	requestCtx     context.Context // canceled flushTimeout after close is called
 	cancelRequests context.CancelFunc
 	closed         chan struct{} // closed when loop returns
 }
@@ -43,8 +43,9 @@ func newPoster(target *url.URL, timeout time.Duration) *poster {
 	return p
 }
 
-// loop calls flush one interval after something was queued, when a batch is full, and a last time
-// when close is called.
+// loop calls flush until the poster is closed. When a batch is full, it calls flush with onlyFull
+// set, which sends just the full batches. It calls flush to send everything when the given interval
+// has passed since something was queued, and once more when close is called.
 func (p *poster) loop(interval time.Duration, flush func(onlyFull bool)) {
 	defer close(p.closed)
 	defer p.client.CloseIdleConnections()

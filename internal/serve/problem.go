@@ -14,9 +14,9 @@ import (
 	"time"
 )
 
-// An Error is an error that is sent to the client, in the problem format of RFC 9457. This package
-// calls it a problem. Create one with Problem. A browser that navigates gets it as an HTML page
-// instead (see Navigates).
+// An Error is an error that is sent to the client in the "problem details" format of RFC 9457. The
+// comments in this package call an *Error a problem. Create one with Problem. A browser that is
+// loading a page gets the error as HTML instead (see Navigates).
 //
 // An Error is immutable. Methods such as RetryAfter return a modified copy, so an Error in a package
 // variable can be shared between requests.
@@ -93,7 +93,8 @@ func (e *Error) WithLogout(url string) *Error {
 	return &c
 }
 
-// withHeader returns a copy of e that sets a response header. It replaces an earlier such header.
+// withHeader returns a copy of e that sets a response header. An Error holds only one such header,
+// so a second call replaces the first.
 func (e *Error) withHeader(name, value string) *Error {
 	c := *e
 	c.header = [2]string{name, value}
@@ -149,8 +150,8 @@ type problemJSON struct {
 // only in logs and metrics.
 const statusClientGone = 499
 
-// write sends e as the response to r: as a page if a browser navigates, and otherwise as JSON. The
-// caller must check that no other response has started.
+// write sends e as the response to r: as HTML if a browser is loading a page, and otherwise as
+// JSON. The caller must check that no other response has started.
 func (e *Error) write(w http.ResponseWriter, r *http.Request, traceID string) {
 	problem := problemJSON{
 		Type:      problemType(e.code),
@@ -187,7 +188,7 @@ func (e *Error) write(w http.ResponseWriter, r *http.Request, traceID string) {
 		h.Set(e.header[0], e.header[1])
 	}
 	w.WriteHeader(e.status)
-	w.Write(body) // if the client has disconnected, the request is still logged
+	w.Write(body) // fails only if the client has disconnected
 }
 
 // errInternal is the response to an unexpected error. It has no detail, so that it leaks nothing.

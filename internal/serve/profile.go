@@ -19,10 +19,10 @@ import (
 	"dongne/internal/wait"
 )
 
-// The profiler follows github.com/daangn/autopprof in using a threshold and consecutive checks.
-// That package profiles at the first check over the threshold, whereas this one waits until the load
-// has stayed high, so that it ignores short peaks. A cooldown and a limit on disk use bound the cost
-// of a long overload.
+// Like github.com/daangn/autopprof, the profiler checks CPU and memory use against a threshold at
+// regular intervals. That package writes a profile at the first check over the threshold, whereas
+// this one waits until the load has stayed high, so that it ignores short peaks. A cooldown and a
+// limit on disk use bound the cost of a long overload.
 const (
 	profileThreshold = 0.75             // as a fraction of the CPU or memory limit
 	minProfileChecks = 12               // consecutive checks over the threshold
@@ -34,20 +34,21 @@ const (
 	minTraceAge      = 5 * time.Second  // the duration of the flight recorder's window
 )
 
-// A loadSample is the CPU and memory use at one check, as fractions of their limits. A resource without
-// a limit reads 0.
+// A loadSample is the CPU and memory use at one check, as fractions of their limits. The fraction
+// is 0 for a resource without a limit.
 type loadSample struct{ cpu, memory float64 }
 
-// A loadTrigger decides from a series of readings when to write profiles. The zero value is ready to
+// A loadTrigger decides from a series of samples when to write profiles. The zero value is ready to
 // use.
 type loadTrigger struct {
 	cpuOver, memoryOver int // consecutive checks over the threshold
 	cooldownUntil       time.Time
 }
 
-// check processes the reading at time now. It sets overThreshold if a resource is over the
-// threshold, in which case the flight recorder should run. If the load has stayed high for long
-// enough to write profiles, reason is "cpu" or "memory". Otherwise it is empty.
+// check processes a sample that was taken at the given time. The result overThreshold is true if a
+// resource is over the threshold, in which case the flight recorder should run. If the load has
+// stayed high for long enough to write profiles, reason is "cpu" or "memory". Otherwise it is
+// empty.
 func (t *loadTrigger) check(now time.Time, r loadSample) (overThreshold bool, reason string) {
 	if now.Before(t.cooldownUntil) {
 		return false, ""
@@ -137,8 +138,9 @@ func (p *profiler) check(ctx context.Context, now time.Time) {
 	}
 }
 
-// setRecording starts or stops the flight recorder. A process can have only one, so this one stays
-// off if other code has started its own.
+// setRecording starts or stops the flight recorder of runtime/trace, which keeps the last few
+// seconds of an execution trace in memory. A process can have only one recorder, so the profiler's
+// stays off if other code has started one.
 func (p *profiler) setRecording(on bool) {
 	switch {
 	case on && p.recorder == nil:

@@ -17,13 +17,14 @@ import (
 // writes its log to stdout. These are arguments so that a test can call it.
 type RunFunc = func(ctx context.Context, getenv func(string) string, stdout io.Writer) error
 
-// repeatedSignalWindow is how long after the first signal further signals count as duplicates. One
-// request to stop can arrive twice. Ctrl-C signals every foreground process, and the parent may then
-// signal its child too. Similarly, timeout(1) signals its child and then the whole process group.
+// repeatedSignalWindow is the period after the first signal in which more signals are ignored as
+// duplicates. One request to stop can arrive twice: Ctrl-C signals every foreground process, and
+// the parent may then signal its child too. Similarly, timeout(1) signals its child and then the
+// whole process group.
 const repeatedSignalWindow = 500 * time.Millisecond
 
-// A Command is a subcommand of a Program. If args[0] is one of its names, it runs and returns its
-// exit code. Otherwise it does nothing and sets handled to false.
+// A Command is a subcommand of a Program. If args[0] is one of the command's names, the command
+// runs and returns its exit code and true. Otherwise it does nothing and returns false.
 type Command = func(args []string) (exitCode int, handled bool)
 
 // A Program describes the executable of a service.
@@ -60,8 +61,9 @@ func (p Program) Main() {
 	os.Exit(p.execute(os.Args[1:], os.Stdout, os.Stderr))
 }
 
-// Main is a shorthand for Program.Main, for a service without commands. Since run might not call
-// Settings.Err, Main exits without calling it if LOGS_URL or LOG_LEVEL is invalid.
+// Main is a shorthand for Program.Main, for a service without commands. If LOGS_URL or LOG_LEVEL is
+// invalid, Main exits before it calls run, because run might never call Settings.Err to report
+// that.
 func Main(about string, vars []Var, run RunFunc) {
 	Program{About: about, Vars: vars, Run: withLogCheck(run)}.Main()
 }
@@ -155,7 +157,7 @@ func awaitSignals(signals <-chan os.Signal, cancel func()) {
 // runProcess sets up the process-wide features that Main describes, and calls Run.
 func (p Program) runProcess(ctx context.Context, stdout io.Writer) error {
 	getenv := claimNotifySocket(Env(p.Vars, os.Getenv))
-	env := NewSettings(getenv) // Run reports invalid values, together with its own
+	env := NewSettings(getenv) // errors are left to Run, which reports all invalid settings together
 	if logs := env.URL("LOGS_URL"); logs != nil {
 		shipper := Ship(logs, getenv("LOGS_KEY"), p.name(), stdout)
 		defer shipper.Close()

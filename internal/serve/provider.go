@@ -9,8 +9,9 @@ import (
 	"dongne/internal/verify"
 )
 
-// StartProvider starts a verifier for the tokens of an external identity provider, for a program that
-// needs it before calling New. It returns nil if AUDIENCE is unset or a common variable is invalid.
+// StartProvider starts a verifier for the tokens of an external identity provider. It is for a
+// program that needs the verifier before it calls New. It returns nil if AUDIENCE is unset or a
+// common variable is invalid.
 func StartProvider(getenv func(string) string, log *slog.Logger) *verify.Verifier {
 	env := Settings{getenv: getenv, AnyHost: true}
 	c := env.readCommon()

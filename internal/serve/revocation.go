@@ -9,9 +9,10 @@ import (
 )
 
 const (
-	// maxFeedOutage is how long the revocation feed may be down, and sessionCheckInterval is how
-	// often that is checked. Auth retains a revocation for 6 minutes. The sum of the two must not
-	// exceed that, or a revocation could be missed.
+	// maxFeedOutage is how long auth's feed of revocations may be unreachable before a session
+	// counts as possibly revoked. sessionCheckInterval is how often AwaitRevocation checks for such
+	// an outage. Auth retains a revocation for 6 minutes, so the sum of the two constants must not
+	// exceed 6 minutes, or a revocation could be missed.
 	maxFeedOutage        = 5 * time.Minute
 	sessionCheckInterval = time.Minute
 
@@ -19,8 +20,9 @@ const (
 	// for that long expires, and auth publishes no revocation for it.
 	maxSessionIdle = 30 * 24 * time.Hour
 
-	// longResponse is how long after its first byte a response starts to be checked for revocation.
-	// A shorter response always finishes, so a request that revokes its own session still gets one.
+	// longResponse is the time after a response's first byte at which revocation checks begin. A
+	// shorter response always finishes, so a request that revokes its own session still gets its
+	// response.
 	longResponse = time.Second
 )
 
@@ -46,9 +48,12 @@ func (x *exchange) abortIfRevoked() error {
 	return errRevokedMidResponse
 }
 
-// AwaitRevocation blocks until the token with these claims or its session is revoked, and returns
-// true. It also returns true if the token has expired and its session may have been revoked or have
-// expired unnoticed. It returns false if ctx is done first.
+// AwaitRevocation blocks until the token with the given claims or its session is revoked, and
+// returns true. It returns false if ctx is done first.
+//
+// After the token has expired, it also returns true if the session could have ended unnoticed: when
+// the feed of revocations has been down for more than five minutes, or when the token has been
+// expired for more than 30 days.
 func AwaitRevocation(ctx context.Context, v Verifier, claims *token.Claims) bool {
 	revoked := make(chan struct{})
 	stop := v.AfterRevoked(claims, func() { close(revoked) })

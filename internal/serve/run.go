@@ -97,15 +97,16 @@ func (s *Server) newHTTPServer() *http.Server {
 		MaxHeaderBytes:    2 * maxHeaderBytes, // below this, checkRequest sends the 431 as a problem
 		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelWarn),
 		BaseContext:       func(net.Listener) context.Context { return s.requestCtx },
-		// WriteTimeout only resets an HTTP/2 stream, which a client that does not read never sees.
+		// In HTTP/2, WriteTimeout only resets the stream, and a client that has stopped reading
+		// never sees the reset. WriteByteTimeout closes that client's connection.
 		HTTP2:     &http.HTTP2Config{WriteByteTimeout: writeTimeout},
 		Protocols: new(http.Protocols),
 	}
 	srv.Protocols.SetHTTP1(true)
 	srv.Protocols.SetHTTP2(true)
 	srv.Protocols.SetUnencryptedHTTP2(s.service.PlainHTTP2)
-	// Browsers open connections before they need them. Shutdown would wait 5 seconds for those, so
-	// track and close them.
+	// Browsers open connections before they need them. Shutdown would wait 5 seconds for such an
+	// unused connection, so track these connections and close them at shutdown.
 	var unused sync.Map
 	srv.ConnState = func(c net.Conn, state http.ConnState) {
 		if state == http.StateNew {
@@ -114,7 +115,8 @@ func (s *Server) newHTTPServer() *http.Server {
 			unused.Delete(c)
 		}
 	}
-	// This runs after the listener is closed, so streams reconnect to another node.
+	// This function runs after the listener is closed, so the clients of the closed streams
+	// reconnect to another node and not to this one.
 	srv.RegisterOnShutdown(func() {
 		s.startDraining()
 		for c := range unused.Range {

@@ -114,7 +114,7 @@ type Service struct {
 	Listener func(net.Listener) (net.Listener, error)
 	// Secure indicates that Listener uses TLS, so that the logged URL starts with https.
 	Secure bool
-	// PlainHTTP2 also accepts HTTP/2 without TLS, from clients that start with its preface.
+	// PlainHTTP2 makes the server also accept HTTP/2 without TLS (h2c with prior knowledge).
 	PlainHTTP2 bool
 	// Verifier verifies bearer tokens. If it is nil, the server creates one from AUTH_URL.
 	Verifier Verifier
@@ -151,7 +151,8 @@ const (
 	maxURIBytes    = 8 << 10
 )
 
-// Concurrency limits. The built-in routes have their own, so that they respond under overload.
+// Concurrency limits. The built-in routes have a separate limit, so that health checks still get a
+// response when the service is overloaded.
 const (
 	maxRequests        = 4096   // excludes streams
 	maxStreams         = 10_000 // includes a hijacked stream until its handler returns
@@ -183,7 +184,7 @@ type Server struct {
 	config         config
 	log            *slog.Logger
 	mux            http.ServeMux
-	routes         []*route          // all routes sorted by pattern, followed by unmatched
+	routes         []*route          // sorted by pattern, followed by unmatchedRoute
 	dynamicRoutes  map[string]*route // Service.DynamicRoutes
 	unmatchedRoute *route            // counts the requests that reach no route
 	verifier       Verifier          // nil in development mode
@@ -194,6 +195,7 @@ type Server struct {
 	processInfo    Process
 	spec           func() (renderedSpec, error) // caches the result of renderSpec
 
+	// These semaphores enforce maxRequests, maxStreams and maxBuiltinRequests.
 	requestSlots, streamSlots, builtinSlots semaphore
 
 	stopping       atomic.Bool     // makes /ready return 503
@@ -362,8 +364,8 @@ func (s *Server) addBuiltinRoutes() {
 // patternSuffix matches a pattern's trailing slash, with the wildcard that may follow it.
 var patternSuffix = regexp.MustCompile(`/(\{\$\}|\{\w+\.\.\.\})?$`)
 
-// replaces reports whether the service has a GET route on the same path as optional, which is one
-// of the OptionalRoutes. A trailing slash is ignored.
+// replaces reports whether the service has its own GET route on the path of optionalRoute, which is
+// one of the OptionalRoutes. A trailing slash is ignored.
 func (s Service) replaces(optionalRoute string) bool {
 	pathOf := func(pattern string) string {
 		return patternSuffix.ReplaceAllString(strings.TrimPrefix(pattern, "GET "), "")

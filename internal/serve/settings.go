@@ -54,8 +54,9 @@ func (s *Settings) Err() error {
 // readErr is like Err, but covers only the variables that have been read.
 func (s *Settings) readErr() error { return errors.Join(s.errs...) }
 
-// Check records that a variable is invalid, unless err is nil. It prefixes the message with the
-// name, unless it already starts with it. It does not add the value, which may be a secret.
+// Check records err as the reason why the named variable is invalid, unless err is nil. It prefixes
+// the message with the variable's name if the message does not already start with it. It does not
+// add the variable's value, which may be a secret.
 func (s *Settings) Check(name string, err error) {
 	if err == nil || slices.Contains(s.invalid, name) {
 		return
@@ -67,21 +68,23 @@ func (s *Settings) Check(name string, err error) {
 	s.errs = append(s.errs, err)
 }
 
-// Reject records that a variable is invalid, as NAME="value": reason. It hides the credentials of
-// a URL. Use Check for any other secret.
+// Reject records that a variable is invalid, with a message of the form NAME="value": reason. If
+// the value is a URL, its credentials are hidden. For a variable that holds any other secret, use
+// Check instead.
 func (s *Settings) Reject(name, format string, args ...any) {
 	s.Check(name, fmt.Errorf("%s=%q: %w", name, Redact(s.getenv(name)), fmt.Errorf(format, args...)))
 }
 
-// Parse returns the result of parse for a variable, and passes its error to Check. It also calls
-// parse for an empty value.
+// Parse calls parse with the value of the named variable, even if that value is empty. It returns
+// the parsed value, and passes any error to Check.
 func Parse[T any](s *Settings, name string, parse func(value string) (T, error)) T {
 	value, err := parse(s.getenv(name))
 	s.Check(name, err)
 	return value
 }
 
-// String returns the value of a variable, or its default. It can be passed as a getenv.
+// String returns the value of a variable, or its default. The method value s.String can be used as
+// a getenv function.
 func (s *Settings) String(name string) string { return s.getenv(name) }
 
 // OneOf returns the value of a variable, which must be one of two or more choices.
@@ -125,7 +128,7 @@ func (s *Settings) Duration(name string, min, max time.Duration) time.Duration {
 	return d
 }
 
-// URL returns the value of a variable, which ParseURL must accept. It returns nil if it is unset.
+// URL parses the value of a variable with ParseURL. It returns nil if the variable is unset.
 func (s *Settings) URL(name string) *url.URL {
 	if s.getenv(name) == "" {
 		return nil

@@ -33,8 +33,9 @@ const (
 
 var (
 	// ingestRoute appears in the access log line of every request that delivers lines to the logs
-	// service. Those lines are not shipped, because each would cause another request, forever. The
-	// search for it is cheap because its first letter is rare in log lines.
+	// service. Such an access log line is not shipped, because shipping it would cause another
+	// request and another line, forever. Searching a line for ingestRoute is cheap, because
+	// bytes.Contains scans for the first byte, and a capital P is rare in log lines.
 	ingestRoute = []byte("POST " + shipPath + `"`)
 
 	labeledPrefix = []byte(`{"service":`) // starts a line that already names its service
@@ -50,7 +51,7 @@ var (
 // stdout of Run or New, its counters appear in /metrics.
 type Shipper struct {
 	out              io.Writer
-	label            []byte // replaces the opening brace of a line without labeledPrefix
+	label            []byte // `{"service":…,"process":…,`, to insert at the start of a line
 	key              string
 	poster           *poster
 	log              *slog.Logger // writes only to out
@@ -62,7 +63,7 @@ type Shipper struct {
 	closed bool     // guarded by mu
 
 	// Only the background goroutine uses these.
-	zip      *gzip.Writer // nil if the logs service is on this machine
+	zip      *gzip.Writer // nil if the logs service is on this machine, where compression does not pay
 	warnedAt time.Time
 }
 
@@ -72,9 +73,9 @@ type batch struct {
 	lines uint64
 }
 
-// Ship starts a Shipper that writes to out and to the logs service at base. It labels the lines with
-// the name in service. The key is one of that service's ingest keys, or "" to send none. Call Close
-// to send the remaining lines.
+// Ship starts a Shipper that writes to out and to the logs service at the URL base. It labels the
+// lines with the given service name. The key is one of the logs service's ingest keys, or "" to
+// send no key. Call Close to send the remaining lines.
 func Ship(base *url.URL, key, service string, out io.Writer) *Shipper {
 	s := newShipper(base, key, service, out)
 	go s.poster.loop(shipInterval, s.flush)
@@ -98,8 +99,8 @@ func newShipper(base *url.URL, key, service string, out io.Writer) *Shipper {
 	return s
 }
 
-// Write queues a line and writes it to the output, whose result it returns. Each call must contain
-// exactly one line, as slog writes them. Only JSON objects are shipped.
+// Write queues a line for shipping, writes it to the output, and returns the result of that write.
+// Each call must contain exactly one line, as slog writes them. Only JSON objects are shipped.
 func (s *Shipper) Write(line []byte) (int, error) {
 	if bytes.HasPrefix(line, objectPrefix) && !bytes.Contains(line, ingestRoute) {
 		s.enqueue(line)
@@ -107,8 +108,9 @@ func (s *Shipper) Write(line []byte) (int, error) {
 	return s.out.Write(line)
 }
 
-// enqueue appends a line to the last batch, or to a new one. It drops the line if a new batch is
-// needed and the queue is full, the line is too long, or the Shipper is closed.
+// enqueue appends a line to the last batch, or starts a new batch if the line does not fit. It
+// drops the line if it cannot start a batch: the queue is full, the line is larger than a batch, or
+// the Shipper is closed.
 func (s *Shipper) enqueue(line []byte) {
 	var label []byte
 	if !bytes.HasPrefix(line, labeledPrefix) {
@@ -139,7 +141,8 @@ func (s *Shipper) enqueue(line []byte) {
 	b.lines++
 }
 
-// flush sends the batches that are currently queued. If onlyFull is set, it skips the last one.
+// flush sends the batches that are currently queued. If onlyFull is set, it skips the last batch,
+// which is still being filled.
 func (s *Shipper) flush(onlyFull bool) {
 	s.mu.Lock()
 	n := len(s.queue)

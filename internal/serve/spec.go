@@ -12,10 +12,12 @@ import (
 	"dongne/internal/yaml"
 )
 
-// A renderedSpec is the spec in both formats. It is cached, because any client may request it.
+// A renderedSpec is the OpenAPI spec in YAML and in JSON. The server caches it, because rendering
+// is expensive and even an unauthenticated client can request the spec.
 type renderedSpec struct{ yaml, json specText }
 
-// A specText is the text before and after the spec's servers, which depend on the request.
+// A specText is the text of the spec, split where the list "servers" goes. That list depends on the
+// request, so it is inserted for each response.
 type specText struct{ before, after []byte }
 
 // renderSpec renders Service.OpenAPI, and fails if that is not a YAML mapping. It runs on the first
@@ -81,13 +83,15 @@ var (
 	validHost   = regexp.MustCompile(`^([\w.-]+|\[[[:xdigit:]:.]+\])(:[0-9]+)?$`)
 )
 
-// listServers returns the spec's servers: the address that r was sent to.
+// listServers returns the value of "servers" in the OpenAPI spec, which tells tools where to send
+// requests. It is built from the address that r was sent to.
 //
-// The first server is a path. Tools resolve it against the URL of the spec, so it is correct even if
-// a proxy does not report its scheme and host. The second is absolute, for a downloaded file.
+// The first entry is only a path. Tools resolve it against the URL of the spec, so it is correct
+// even if a proxy does not report its scheme and host. The second entry is an absolute URL, for a
+// downloaded copy of the spec.
 //
-// The X-Forwarded headers need no trusted proxy here: they are validated, and the response is not
-// cached, so a client that forges them misleads only itself.
+// The X-Forwarded headers are used even if they do not come from a trusted proxy. Their syntax is
+// validated and the response is not cached, so a client that forges them misleads only itself.
 func listServers(r *http.Request) *yaml.Node {
 	prefix := validPrefix.FindString(strings.TrimSuffix(r.Header.Get("X-Forwarded-Prefix"), "/"))
 	host := validHost.FindString(cmp.Or(r.Header.Get("X-Forwarded-Host"), r.Host))

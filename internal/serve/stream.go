@@ -75,8 +75,9 @@ func ShuttingDown(ctx context.Context) <-chan struct{} {
 }
 
 // SessionOver is like Draining, for a stream that may outlive the access token that opened it. The
-// channel is closed at shutdown and when AwaitRevocation returns. If the token has no session,
-// SessionOver is the same as Draining. A request may call only one of the two functions.
+// channel is closed at shutdown and when the caller's session ends (see AwaitRevocation). If the
+// token has no session, SessionOver is the same as Draining. A request must not call both
+// functions.
 func SessionOver(ctx context.Context) <-chan struct{} {
 	x := exchangeFrom(ctx)
 	if x == nil || x.caller.Claims == nil || x.caller.Claims.Session == "" {

@@ -39,8 +39,9 @@ func newTrace(h http.Header, random func() uint64) traceContext {
 	if valid {
 		t.state = cleanTracestate(h["Tracestate"])
 	} else {
-		// flagRandom is optional and stays unset. Older versions of OpenTelemetry for Go discard a
-		// traceparent with the flags 03.
+		// A new trace leaves the optional flagRandom unset, although its ID is random. With
+		// flagSampled, the flags would be 03, and older versions of OpenTelemetry for Go discard
+		// such a traceparent.
 		t = traceContext{id: newTraceID(random), sampled: true}
 	}
 	t.span = newSpanID(random)
@@ -68,7 +69,7 @@ func newSpanID(random func() uint64) (id [8]byte) {
 // version-traceid-parentid-flags in lowercase hex. A version above 00 may add more fields after a
 // dash. Version ff and all-zero IDs are invalid.
 func (t *traceContext) parse(s string) bool {
-	const length = 55 // 2 + 1 + 32 + 1 + 16 + 1 + 2
+	const length = 55 // 2, 32, 16 and 2 hex digits, with three dashes between them
 	if len(s) < length || s[2] != '-' || s[35] != '-' || s[52] != '-' {
 		return false
 	}
@@ -145,8 +146,8 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return SendTraced(t.next, &clone)
 }
 
-// SendTraced sends r through next like Transport, but it modifies the headers of r instead of copying
-// them. The span ends when the response header arrives, so it excludes reading the body.
+// SendTraced is like Transport(next).RoundTrip(r), but it modifies the headers of r instead of
+// copying them. The span ends when the response header arrives, so it excludes reading the body.
 func SendTraced(next http.RoundTripper, r *http.Request) (*http.Response, error) {
 	x := exchangeFrom(r.Context())
 	if x == nil {

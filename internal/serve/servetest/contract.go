@@ -19,16 +19,18 @@ import (
 	"dongne/internal/yaml"
 )
 
-// Contract wraps a handler so that the test fails unless each response matches the service's OpenAPI
-// spec in its status, declared headers, content type and body. It also does what Record does.
+// Contract wraps a handler so that the test fails unless each response matches the service's
+// OpenAPI spec in its status, declared headers, content type and body. Like Record, it also saves
+// the exchanges if DONGNE_EXCHANGES is set.
 //
 //	server := httptest.NewServer(servetest.Contract(t, "reviews", openapi, handler))
 //
 // A JSON body must not have a field that its schema does not declare, even if the schema lacks
 // "additionalProperties: false". To allow any other fields, write "additionalProperties: true".
 //
-// The responses are checked when the test ends. A constraint that cannot be checked, such as an
-// unknown keyword, fails the test. So does a spec that the gateway could not merge.
+// The responses are checked when the test ends. The test also fails if the spec has a constraint
+// that cannot be checked, such as an unknown keyword, or if the gateway would be unable to merge
+// the spec with those of other services.
 func Contract(t testing.TB, service string, spec []byte, handler http.Handler) http.Handler {
 	t.Helper()
 	document, err := ReadDocument(spec)
@@ -159,7 +161,8 @@ func (d *Document) checkHeader(header *yaml.Node, values []string) error {
 	if len(values) == 0 || schema == nil {
 		return nil
 	}
-	// A header is text, which may stand for a number, a boolean, JSON or a comma-separated list.
+	// A header is text, but its schema may describe a number, a boolean, JSON or a comma-separated
+	// list. The header is valid if any of these interpretations matches the schema.
 	err = d.validate(schema, values[0], newLocation(name))
 	if err == nil {
 		return nil
@@ -238,8 +241,9 @@ func findMediaType(content *yaml.Node, contentType string) *yaml.Node {
 	return nil
 }
 
-// readObject follows references to an object. It fails if the object has a field that is neither
-// known nor an extension, because a misspelled field would turn off a check.
+// readObject returns the object, after following any $ref. It fails if the object has a field that
+// is not listed in known and is not an extension (x-…), because a misspelled field would silently
+// turn off a check.
 func (d *Document) readObject(object *yaml.Node, known ...string) (*yaml.Node, error) {
 	object, err := d.spec.Deref(object)
 	if err != nil {

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// Nobody returns a loopback address that refuses connections. The port belongs to an open client
-// socket, so nothing else is assigned it before the test ends.
+// Nobody returns a loopback address that refuses connections. Its port is the local port of an open
+// client socket, so the system cannot assign the port to a listener before the test ends.
 func Nobody(t testing.TB) (addr string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	maxOutputBytes = 64 << 20 // captured of each output stream
-	maxLoggedBytes = 8 << 10  // of each output stream, in the log of a failed test
+	maxOutputBytes = 64 << 20 // how much of stdout, and of stderr, is captured
+	maxLoggedBytes = 8 << 10  // how much of each appears in the log of a failed test
 )
 
 // A Process is a program that a test starts, stops and starts again. It runs in its own process
@@ -44,7 +44,7 @@ type run struct {
 	cmd            *exec.Cmd
 	group          subprocess.Group
 	stdout, stderr limitedBuffer
-	exited         chan struct{}  // closed when the output is complete, too
+	exited         chan struct{}  // closed once the process has exited and its output is captured
 	awaited        map[string]int // how many lines awaitLine has returned for each description
 }
 
@@ -107,7 +107,8 @@ func (p *Process) Start(t testing.TB) {
 	var line LogLine
 	p.awaitLine(t, "the address", func(text string) bool {
 		line = parseLogLine(text)
-		// A gateway also relays the lines of its children, with their names.
+		// A gateway also relays its children's log lines, which have the child's name in Service.
+		// Skip those.
 		return line.Msg == "listening" && (line.Service == "" || line.Service == "gateway")
 	})
 	p.addrMu.Lock()
@@ -242,8 +243,9 @@ type Result struct {
 	Stdout, Stderr string
 }
 
-// Run runs the program to completion with args instead of Args. It uses a separate process, so p
-// may be running. Only the timeout of go test limits it, because it may be a build.
+// Run runs the program to completion with args instead of p.Args. It starts a separate process, so
+// p may be running at the same time. Run has no timeout other than that of go test, because the
+// command may be a slow one, such as a build.
 func (p *Process) Run(t testing.TB, args ...string) Result {
 	t.Helper()
 	command := &Process{Binary: p.Binary, Args: args, Env: p.Env, Dir: p.Dir, Stdin: p.Stdin}

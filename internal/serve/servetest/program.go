@@ -15,7 +15,8 @@ import (
 	"dongne/internal/testsize"
 )
 
-// servingVariable is set for the children of a test binary that is also the service.
+// servingVariable is an environment variable that Main sets. When a test starts the test binary as
+// a child process, the variable tells the child to run the service instead of the tests.
 const servingVariable = "DONGNE_TEST_SERVES"
 
 // buildTags makes password hashing cheap in the programs that tests build.
@@ -33,8 +34,9 @@ func Main(m *testing.M, main func()) {
 	os.Exit(m.Run())
 }
 
-// Build returns the path of the program that is being tested. With Main, that is the test binary
-// itself, except under the race detector, where a service would be too slow.
+// Build returns the path of the program that is being tested. If the package's TestMain calls Main,
+// that program is the test binary itself. Otherwise Build builds the package. It also does so under
+// the race detector, which would make the service too slow.
 func Build(t testing.TB) (binary string) {
 	t.Helper()
 	if os.Getenv(servingVariable) == "" || testsize.Racing {
@@ -80,8 +82,10 @@ func Programs(t testing.TB, paths ...string) (dir string) {
 	return dir
 }
 
-// buildProgram uses go run because it caches executables, unlike go build. A run that has to link
-// prints a temporary path, and the next run prints the path in the cache.
+// buildProgram builds a main package and returns the path of the executable in Go's build cache. It
+// uses go run, which caches executables, unlike go build. With "-exec echo", go run prints the
+// executable's path instead of running it. If go run has to link, it prints a temporary path that
+// is deleted afterward, so a second run is needed to get the path in the cache.
 func buildProgram(path string) (string, error) {
 	if err := statSources(path); err != nil {
 		return "", err
@@ -109,8 +113,9 @@ func DependOn(t testing.TB, paths ...string) {
 	}
 }
 
-// statSources calls os.Stat on the inputs of a build. The test cache tracks the files that the test
-// process looks at, but not those that its children read.
+// statSources calls os.Stat on the source files of the given packages and their dependencies, so
+// that go test reruns the test when one of them changes. The test cache tracks the files that the
+// test process accesses, but not those that its children read.
 func statSources(paths ...string) error {
 	const fields = "-json=Dir,Module,GoFiles,SFiles,IgnoredGoFiles,EmbedFiles"
 	out, err := runGo(append([]string{"list", buildTags, "-deps", fields}, paths...)...)
@@ -131,8 +136,9 @@ func statSources(paths ...string) error {
 			if err != nil {
 				return err
 			}
-			// The cache ignores paths that do not start with the test's module directory. An
-			// uncleaned path lets a nested module depend on the module around it.
+			// The test cache ignores paths that do not start with the directory of the test's
+			// module. A path such as wd/../x.go does start with it, so it is deliberately not
+			// cleaned. This lets a test in a nested module depend on files of the enclosing module.
 			os.Stat(wd + string(filepath.Separator) + relative)
 		}
 	}

@@ -20,8 +20,8 @@ import (
 const exchangesVariable = "DONGNE_EXCHANGES"
 
 const (
-	maxBodyBytes   = 1 << 20  // recorded of each body
-	maxStreamBytes = 64 << 10 // recorded of each hijacked connection
+	maxBodyBytes   = 1 << 20  // how much of each body is recorded
+	maxStreamBytes = 64 << 10 // how much of each hijacked connection is recorded
 )
 
 // An Exchange is a recorded request with its response. See the package comment for the fields.
@@ -53,8 +53,9 @@ type Response struct {
 // Record wraps a handler so that its exchanges are written to a file when the test ends (see the
 // package comment). It returns the handler itself if DONGNE_EXCHANGES is unset.
 //
-// A handler that hijacks its connection gets a second TCP connection, which is relayed to the client.
-// This lets the handler use the file descriptor directly.
+// A handler that hijacks its connection gets a second TCP connection, whose traffic is recorded and
+// relayed to the client. A wrapper around the original connection would be simpler, but the handler
+// could not use its file descriptor directly.
 func Record(t testing.TB, service string, handler http.Handler) http.Handler {
 	t.Helper()
 	dir := os.Getenv(exchangesVariable)
@@ -78,13 +79,14 @@ func recordExchanges(t testing.TB, handler http.Handler, report func([]Exchange)
 type recorder struct {
 	test    string
 	handler http.Handler
-	// Counts handlers, because net/http does not wait for one that has hijacked its connection.
+	// running counts the handlers in progress, because net/http does not wait for one that has
+	// hijacked its connection.
 	running sync.WaitGroup
 	mu      sync.Mutex
 	done    []*recordingWriter // guarded by mu
 	relays  []*relay           // guarded by mu
-	// ended is guarded by mu. Requests can still arrive after recording has ended, because a server
-	// that was restarted during the test stops later.
+	// ended is set by stop, and is guarded by mu. Requests can still arrive after that, because a
+	// server that was restarted during the test is cleaned up after the recorder.
 	ended bool
 }
 
