@@ -57,7 +57,7 @@ func (s *Server) handleHealth(w http.ResponseWriter, r *http.Request) error {
 		Version string  `json:"version"` // shadows build.Version, to appear before the uptime
 		Uptime  float64 `json:"uptime_seconds"`
 		build
-	}{s.service.Name, b.Version, uptime.Seconds(), b})
+	}{Service: s.service.Name, Version: b.Version, Uptime: uptime.Seconds(), build: b})
 }
 
 // handleReady responds to readiness checks. It returns 503 if the service is shutting down or

@@ -33,8 +33,13 @@ type exchange struct {
 	allowedScopes []string        // Caller accepts a limited API key that has one of these
 	lifetime      *streamLifetime // set by Draining and SessionOver if the caller has a token
 
-	pastMux    bool      // a route or fail is writing the response, and not the mux
-	muxStatus  int       // the status of the mux's suppressed plain-text error, or 0
+	// pastMux is set once a route's handler or the method fail has taken over the response. Until
+	// then, anything that is written comes from the http.ServeMux itself.
+	pastMux bool
+	// muxStatus is the status of a plain-text error that the mux tried to send, such as 404, or 0.
+	// The server suppresses that error and sends a problem instead.
+	muxStatus int
+
 	status     int       // 0 until the header is written
 	bytes      int64     // the size of the response body so far
 	firstWrite time.Time // when the body started; set only if the caller has a token

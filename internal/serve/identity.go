@@ -64,7 +64,10 @@ func (i Identity) May(scope string) bool { return i.Claims == nil || i.Claims.Ha
 //   - 503 if tokens cannot be verified at the moment.
 func Caller(r *http.Request) (Identity, error) {
 	caller, err := Authenticate(r)
-	if caller.Limited() && !slices.ContainsFunc(exchangeFrom(r.Context()).allowedScopes, caller.May) {
+	if !caller.Limited() {
+		return caller, err
+	}
+	if !slices.ContainsFunc(exchangeFrom(r.Context()).allowedScopes, caller.May) {
 		return Identity{}, KeyLimited(caller)
 	}
 	return caller, err
@@ -102,7 +105,8 @@ func SetCaller(r *http.Request, caller Identity) error {
 		return errors.New("serve: SetCaller: not a request from serve.New or serve.Run")
 	}
 	verifier, claims := x.server.verifier, caller.Claims
-	if (verifier == nil) != (claims == nil) { // only development mode has no claims
+	// A caller must have claims if and only if the server verifies tokens.
+	if (verifier == nil) != (claims == nil) {
 		return errUnauthenticated
 	}
 	if claims != nil && (!time.Now().Before(claims.Expires) || verifier.Revoked(claims)) {

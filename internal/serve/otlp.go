@@ -70,10 +70,12 @@ func (e *exporter) send(n int) {
 		spans[i] = (<-e.queue).otlp()
 	}
 	type object = map[string]any
-	body, _ := json.Marshal(object{"resourceSpans": []object{{ // strings and numbers always encode
+	resourceSpans := object{
 		"resource":   object{"attributes": []otlpAttribute{otlpString("service.name", e.service)}},
 		"scopeSpans": []object{{"scope": object{"name": "dongne/serve"}, "spans": spans}},
-	}}})
+	}
+	// Marshal cannot fail for strings and numbers.
+	body, _ := json.Marshal(object{"resourceSpans": []object{resourceSpans}})
 	status, _, _ := e.post(http.Header{"Content-Type": {"application/json"}}, body)
 	if status/100 == 2 {
 		e.exported.Add(uint64(n))
@@ -137,7 +139,7 @@ func (s span) otlp() otlpSpan {
 		o.Attributes = append(o.Attributes, otlpInt("http.response.status_code", s.status))
 	}
 	if s.failed {
-		o.Status.Code = 2
+		o.Status.Code = 2 // STATUS_CODE_ERROR
 	}
 	return o
 }

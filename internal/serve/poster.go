@@ -58,9 +58,9 @@ func (p *poster) loop(interval time.Duration, flush func(onlyFull bool)) {
 			}
 		case <-due:
 			due = nil
-			flush(false)
+			flush(false) // send everything
 		case <-p.wakeFull:
-			flush(true)
+			flush(true) // send only full batches
 		case <-p.closing.Done():
 			flush(false)
 			return

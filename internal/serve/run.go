@@ -94,9 +94,11 @@ func (s *Server) newHTTPServer() *http.Server {
 		ReadTimeout:       readTimeout,
 		WriteTimeout:      writeTimeout,
 		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    2 * maxHeaderBytes, // below this, checkRequest sends the 431 as a problem
-		ErrorLog:          slog.NewLogLogger(s.log.Handler(), slog.LevelWarn),
-		BaseContext:       func(net.Listener) context.Context { return s.requestCtx },
+		// net/http rejects a larger header in plain text. Its limit is above ours, so that a header
+		// that is only somewhat too large reaches checkRequest, which sends the 431 as a problem.
+		MaxHeaderBytes: 2 * maxHeaderBytes,
+		ErrorLog:       slog.NewLogLogger(s.log.Handler(), slog.LevelWarn),
+		BaseContext:    func(net.Listener) context.Context { return s.requestCtx },
 		// In HTTP/2, WriteTimeout only resets the stream, and a client that has stopped reading
 		// never sees the reset. WriteByteTimeout closes that client's connection.
 		HTTP2:     &http.HTTP2Config{WriteByteTimeout: writeTimeout},

@@ -114,7 +114,7 @@ func (s *Shipper) Write(line []byte) (int, error) {
 func (s *Shipper) enqueue(line []byte) {
 	var label []byte
 	if !bytes.HasPrefix(line, labeledPrefix) {
-		label, line = s.label, line[1:]
+		label, line = s.label, line[1:] // the label has its own opening brace
 	}
 	size := len(label) + len(line)
 	s.mu.Lock()
@@ -223,7 +223,8 @@ func (s *Shipper) send(body []byte, lines uint64) {
 		if !retryable {
 			return
 		}
-		wait.Sleep(s.poster.closing, backoff.Jitter(retry, rand.Int64N)) // Close causes one last try
+		// Close interrupts the sleep, and the batch then gets one last attempt.
+		wait.Sleep(s.poster.closing, backoff.Jitter(retry, rand.Int64N))
 	}
 }
 

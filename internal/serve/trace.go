@@ -110,7 +110,7 @@ func (t *traceContext) traceparent(span [8]byte) string {
 	b = hex.AppendEncode(b, t.id[:])
 	b = append(b, '-')
 	b = hex.AppendEncode(b, span[:])
-	return string(append(b, '-', '0', '0'+flags))
+	return string(append(b, '-', '0', '0'+flags)) // flags is at most 3, so it is one hex digit
 }
 
 // TraceID returns the request's trace ID as 32 hex digits, or "" if ctx does not belong to a request.

@@ -79,13 +79,16 @@ func (d *Document) Check(e Exchange) error {
 	if e.Route == "" {
 		return d.checkUnrouted(e)
 	}
-	path := specPath(e.Route[max(0, strings.Index(e.Route, "/")):]) // a pattern may have no method
+	// Remove the method from the route's pattern, if it has one.
+	pathStart := max(0, strings.Index(e.Route, "/"))
+	path := specPath(e.Route[pathStart:])
 	name := e.Method + " " + path
 	if e.Method == http.MethodHead && d.operations[name] == nil {
 		name = "GET " + path
 	}
 	operation := d.operations[name]
-	builtIn := slices.Contains(serve.BuiltinRoutes, name) || slices.Contains(serve.BuiltinRoutes, name+"{$}")
+	builtIn := slices.Contains(serve.BuiltinRoutes, name) ||
+		slices.Contains(serve.BuiltinRoutes, name+"{$}")
 	if operation == nil && builtIn {
 		return nil
 	}
@@ -221,7 +224,8 @@ func (d *Document) checkContent(content *yaml.Node, e Exchange) error {
 	if err != nil {
 		return fmt.Errorf("the body is not valid JSON: %w", err)
 	}
-	if contentType == "application/problem+json" { // its fields come from serve, not from the service
+	// A problem's fields come from package serve, so the service does not have to declare them all.
+	if contentType == "application/problem+json" {
 		return d.validate(schema, value, newLocation("body"))
 	}
 	return d.validateDeclared(schema, value, newLocation("body"))

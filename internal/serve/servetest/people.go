@@ -55,14 +55,15 @@ func (a *Auth) listPeople(w http.ResponseWriter, r *http.Request) {
 
 func (a *Auth) streamPeople(w http.ResponseWriter, r *http.Request) {
 	serve.SetEventStream(w.Header())
-	sent, parseErr := strconv.Atoi(r.Header.Get("Last-Event-ID"))
+	sent, err := strconv.Atoi(r.Header.Get("Last-Event-ID"))
+	startAtEnd := err != nil
 	for {
 		a.mu.Lock()
 		changes, changed := a.statuses, a.changed
 		a.mu.Unlock()
 		// Without Last-Event-ID, the stream starts at the current end of the feed.
-		if parseErr != nil {
-			sent, parseErr = len(changes), nil
+		if startAtEnd {
+			sent, startAtEnd = len(changes), false
 			w.Write(sse.AppendID(nil, strconv.Itoa(sent)))
 		}
 		for ; sent < len(changes); sent++ {

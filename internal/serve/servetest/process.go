@@ -67,7 +67,11 @@ func (r *run) kill() {
 // Launch starts the program and returns immediately.
 func (p *Process) Launch(t testing.TB) {
 	t.Helper()
-	r := &run{cmd: exec.Command(p.Binary, p.Args...), exited: make(chan struct{}), awaited: map[string]int{}}
+	r := &run{
+		cmd:     exec.Command(p.Binary, p.Args...),
+		exited:  make(chan struct{}),
+		awaited: map[string]int{},
+	}
 	r.stdout.max, r.stderr.max = maxOutputBytes, maxOutputBytes
 	r.cmd.Dir = p.Dir
 	r.cmd.Env = slices.Concat(r.cmd.Environ(), []string{"PORT=0"}, p.Env)
@@ -251,7 +255,7 @@ func (p *Process) Run(t testing.TB, args ...string) Result {
 	command := &Process{Binary: p.Binary, Args: args, Env: p.Env, Dir: p.Dir, Stdin: p.Stdin}
 	command.Launch(t)
 	<-command.run.exited
-	return Result{command.Wait(t), command.Stdout(), command.Stderr()}
+	return Result{Code: command.Wait(t), Stdout: command.Stdout(), Stderr: command.Stderr()}
 }
 
 // MustRun is like Run, but stops the test unless the exit code is 0. It returns the standard output.
