@@ -25,7 +25,7 @@ const (
 	idBytes           = 8
 	chunkBytes        = 64 << 10 // of plaintext in one chunk
 	chunkHeaderBytes  = 20
-	lastChunk         = 1 << 31 // a flag in the length field
+	lastChunkFlag     = 1 << 31 // a flag in the length field
 	hpkeInfo          = "dongne backup"
 )
 
@@ -40,11 +40,11 @@ var errDamaged = errors.New("the backup is damaged")
 
 // An archiveWriter encrypts a stream into an archive. An archiveReader decrypts it.
 type archiveWriter struct {
-	out    io.Writer
-	sum    hash.Hash // of the archive
-	bytes  int64     // written to out so far
-	chunks chunkCipher
-	buffer []byte // up to one chunk; a full chunk waits here until it is known whether it is the last
+	out         io.Writer
+	archiveHash hash.Hash // of the archive
+	bytes       int64     // written to out so far
+	chunks      chunkCipher
+	buffer      []byte // up to one chunk; a full chunk waits here until it is known whether it is the last
 }
 
 // A chunkCipher encrypts or decrypts the chunks of one archive, in order.
@@ -52,7 +52,7 @@ type chunkCipher struct {
 	aead       cipher.AEAD
 	headerHash [sha256.Size]byte
 	id         [idBytes]byte
-	next       uint64
+	nextChunk  uint64
 }
 
 func newChunkCipher(header, key []byte) (c chunkCipher, err error) {
@@ -68,12 +68,12 @@ func newChunkCipher(header, key []byte) (c chunkCipher, err error) {
 // nonce returns the nonce of the next chunk. Each key is used for only one archive, so no nonce
 // repeats.
 func (c *chunkCipher) nonce() []byte {
-	return binary.LittleEndian.AppendUint64(make([]byte, 4, 12), c.next)
+	return binary.LittleEndian.AppendUint64(make([]byte, 4, 12), c.nextChunk)
 }
 
 // appendHeader appends the header of the next chunk to b.
 func (c *chunkCipher) appendHeader(b []byte, length uint32) []byte {
-	b = binary.LittleEndian.AppendUint64(append(b, c.id[:]...), c.next)
+	b = binary.LittleEndian.AppendUint64(append(b, c.id[:]...), c.nextChunk)
 	return binary.LittleEndian.AppendUint32(b, length)
 }
 
@@ -99,8 +99,8 @@ func newArchiveWriter(w io.Writer, public hpke.PublicKey) (*archiveWriter, error
 	if err != nil {
 		return nil, err
 	}
-	s := &archiveWriter{sum: sha256.New(), bytes: int64(len(header)), chunks: chunks}
-	s.out = io.MultiWriter(w, s.sum)
+	s := &archiveWriter{archiveHash: sha256.New(), bytes: int64(len(header)), chunks: chunks}
+	s.out = io.MultiWriter(w, s.archiveHash)
 	_, err = s.out.Write(header)
 	return s, err
 }
@@ -119,11 +119,11 @@ func (s *archiveWriter) Write(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// writeChunk encrypts and writes the buffer. flags is lastChunk or 0.
+// writeChunk encrypts and writes the buffer. flags is lastChunkFlag or 0.
 func (s *archiveWriter) writeChunk(flags uint32) error {
 	head := s.chunks.appendHeader(nil, uint32(len(s.buffer)+s.chunks.aead.Overhead())|flags)
 	chunk := s.chunks.aead.Seal(head, s.chunks.nonce(), s.buffer, append(s.chunks.headerHash[:], head...))
-	s.chunks.next++
+	s.chunks.nextChunk++
 	s.bytes += int64(len(chunk))
 	s.buffer = s.buffer[:0]
 	_, err := s.out.Write(chunk)
@@ -131,26 +131,26 @@ func (s *archiveWriter) writeChunk(flags uint32) error {
 }
 
 // Close writes the last chunk. It does not close the underlying writer.
-func (s *archiveWriter) Close() error { return s.writeChunk(lastChunk) }
+func (s *archiveWriter) Close() error { return s.writeChunk(lastChunkFlag) }
 
 // Hash returns the archive's SHA-256 in hex. Call it after Close.
-func (s *archiveWriter) Hash() string { return fmt.Sprintf("%x", s.sum.Sum(nil)) }
+func (s *archiveWriter) Hash() string { return fmt.Sprintf("%x", s.archiveHash.Sum(nil)) }
 
 // An archiveReader decrypts an archive. It returns only authenticated data, and io.EOF only after
 // the last chunk.
 type archiveReader struct {
-	in     *bufio.Reader
-	sum    hash.Hash
-	chunks chunkCipher
-	unread []byte // plaintext of the current chunk
-	ended  bool
-	buffer []byte
+	in            *bufio.Reader
+	archiveHash   hash.Hash
+	chunks        chunkCipher
+	unread        []byte // plaintext of the current chunk
+	lastChunkRead bool
+	buffer        []byte
 }
 
 // newArchiveReader reads the header of an archive. It calls loadPrivateKey only if the data key is
 // encrypted.
 func newArchiveReader(r io.Reader, loadPrivateKey func() (hpke.PrivateKey, error)) (*archiveReader, error) {
-	o := &archiveReader{in: bufio.NewReaderSize(r, 2*chunkBytes), sum: sha256.New()}
+	o := &archiveReader{in: bufio.NewReaderSize(r, 2*chunkBytes), archiveHash: sha256.New()}
 	header := make([]byte, fixedHeaderBytes, fixedHeaderBytes+encryptedKeyBytes)
 	if err := o.readFull(header, "in its header"); err != nil {
 		return nil, err
@@ -190,7 +190,7 @@ func newArchiveReader(r io.Reader, loadPrivateKey func() (hpke.PrivateKey, error
 // readFull fills p. If the archive is truncated, the error mentions position.
 func (o *archiveReader) readFull(p []byte, position string) error {
 	n, err := io.ReadFull(o.in, p)
-	o.sum.Write(p[:n])
+	o.archiveHash.Write(p[:n])
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		err = fmt.Errorf("%w: it is truncated %s", errDamaged, position)
 	}
@@ -199,7 +199,7 @@ func (o *archiveReader) readFull(p []byte, position string) error {
 
 func (o *archiveReader) Read(p []byte) (int, error) {
 	for len(o.unread) == 0 {
-		if o.ended {
+		if o.lastChunkRead {
 			return 0, io.EOF
 		}
 		if err := o.readChunk(); err != nil {
@@ -214,34 +214,34 @@ func (o *archiveReader) Read(p []byte) (int, error) {
 // readChunk reads, verifies and decrypts the next chunk.
 func (o *archiveReader) readChunk() error {
 	c, head := &o.chunks, make([]byte, chunkHeaderBytes)
-	if err := o.readFull(head, fmt.Sprintf("before chunk %d", c.next)); err != nil {
+	if err := o.readFull(head, fmt.Sprintf("before chunk %d", c.nextChunk)); err != nil {
 		return err
 	}
 	number, length := binary.LittleEndian.Uint64(head[8:]), binary.LittleEndian.Uint32(head[16:])
-	size := int(length &^ lastChunk)
+	size := int(length &^ lastChunkFlag)
 	switch {
 	case [idBytes]byte(head) != c.id:
-		return fmt.Errorf("%w: chunk %d is corrupt or belongs to another backup", errDamaged, c.next)
-	case number != c.next:
-		return fmt.Errorf("%w: expected chunk %d, but found chunk %d", errDamaged, c.next, number)
+		return fmt.Errorf("%w: chunk %d is corrupt or belongs to another backup", errDamaged, c.nextChunk)
+	case number != c.nextChunk:
+		return fmt.Errorf("%w: expected chunk %d, but found chunk %d", errDamaged, c.nextChunk, number)
 	case size < c.aead.Overhead() || size > chunkBytes+c.aead.Overhead():
-		return fmt.Errorf("%w: chunk %d has an invalid length", errDamaged, c.next)
+		return fmt.Errorf("%w: chunk %d has an invalid length", errDamaged, c.nextChunk)
 	}
 	if cap(o.buffer) < size {
 		o.buffer = make([]byte, chunkBytes+c.aead.Overhead())
 	}
 	ciphertext := o.buffer[:size]
-	if err := o.readFull(ciphertext, fmt.Sprintf("in chunk %d", c.next)); err != nil {
+	if err := o.readFull(ciphertext, fmt.Sprintf("in chunk %d", c.nextChunk)); err != nil {
 		return err
 	}
 	var err error
 	if o.unread, err = c.aead.Open(ciphertext[:0], c.nonce(), ciphertext,
 		append(c.headerHash[:], head...)); err != nil {
-		return fmt.Errorf("%w: chunk %d or the header is corrupt", errDamaged, c.next)
+		return fmt.Errorf("%w: chunk %d or the header is corrupt", errDamaged, c.nextChunk)
 	}
-	c.next++
-	o.ended = length&lastChunk != 0
-	if !o.ended {
+	c.nextChunk++
+	o.lastChunkRead = length&lastChunkFlag != 0
+	if !o.lastChunkRead {
 		return nil
 	}
 	if _, err := o.in.ReadByte(); err == nil {
@@ -253,7 +253,7 @@ func (o *archiveReader) readChunk() error {
 }
 
 // Hash returns the archive's SHA-256 in hex. Call it after reading to the end.
-func (o *archiveReader) Hash() string { return fmt.Sprintf("%x", o.sum.Sum(nil)) }
+func (o *archiveReader) Hash() string { return fmt.Sprintf("%x", o.archiveHash.Sum(nil)) }
 
 // kem returns the key encapsulation mechanism of backup keys.
 func kem() hpke.KEM { return hpke.DHKEM(ecdh.X25519()) }

@@ -15,14 +15,14 @@ import (
 //
 // Versions without markers saved all keys under a prefix for every service that was given that
 // prefix. In such an archive, the service that a log is listed under need not be its owner.
-func (p dataLocation) assignLogs(u *unpacked, s *stage) (map[string][]*stagedLog, error) {
-	shared := u.sharedPrefix()
+func (p dataLocation) assignLogs(u *unpackedArchive, s *stage) (map[string][]*stagedLog, error) {
+	hasSharedPrefix := u.hasSharedPrefix()
 	assigned := map[string][]*stagedLog{}
 	for service := range u.ids {
 		assigned[service] = nil
 	}
 	for _, log := range u.logs {
-		owner, err := p.ownerOf(log, u, shared, s)
+		owner, err := p.ownerOf(log, u, hasSharedPrefix, s)
 		if err != nil {
 			return nil, err
 		}
@@ -41,7 +41,7 @@ func (p dataLocation) assignLogs(u *unpacked, s *stage) (map[string][]*stagedLog
 	return assigned, nil
 }
 
-func (u *unpacked) servicesListing(name string) (services []string) {
+func (u *unpackedArchive) servicesListing(name string) (services []string) {
 	for _, log := range u.logs {
 		if log.name == name {
 			services = append(services, log.service)
@@ -51,15 +51,15 @@ func (u *unpacked) servicesListing(name string) (services []string) {
 }
 
 // ownerOf returns the service that wrote a log, or "" if it is not the one that is being restored.
-func (p dataLocation) ownerOf(log *stagedLog, u *unpacked, shared bool, s *stage) (string, error) {
-	_, marked := u.ids[log.service]
-	if !shared && (marked || !store.IsBuiltIn(log.service)) {
+func (p dataLocation) ownerOf(log *stagedLog, u *unpackedArchive, hasSharedPrefix bool, s *stage) (string, error) {
+	_, hasMarker := u.ids[log.service]
+	if !hasSharedPrefix && (hasMarker || !store.IsBuiltIn(log.service)) {
 		return log.service, nil
 	}
 	if owner := store.LegacyOwner(log.name, u.shards[log.service]); owner != "" {
 		return owner, nil
 	}
-	if !shared {
+	if !hasSharedPrefix {
 		return log.service, nil
 	}
 	// A service with custom logs has a subdirectory for each of them.
@@ -78,15 +78,15 @@ func (p dataLocation) ownerOf(log *stagedLog, u *unpacked, shared bool, s *stage
 		"service with its own restore command", log.name)
 }
 
-// sharedPrefix reports whether the gateway made the archive with one prefix for all services. They
+// hasSharedPrefix reports whether the gateway made the archive with one prefix for all services. They
 // then all list the same logs with the same content.
-func (u *unpacked) sharedPrefix() bool {
+func (u *unpackedArchive) hasSharedPrefix() bool {
 	listed := map[string]map[string]sharedlog.Hash{}
 	for _, log := range u.logs {
 		if listed[log.service] == nil {
 			listed[log.service] = map[string]sharedlog.Hash{}
 		}
-		listed[log.service][log.name] = log.firstValue
+		listed[log.service][log.name] = log.firstValueHash
 	}
 	for _, logs := range listed {
 		if !maps.Equal(logs, listed[u.logs[0].service]) {

@@ -125,13 +125,13 @@ const Help = "Use backup FILE to back up the data without downtime, restore FILE
 
 // dataLocation describes where a program stores its data.
 type dataLocation struct {
-	service  string   // "" for the gateway, whose directory has a subdirectory for each service
-	services []string // the services that this executable contains
-	dir      string
-	store    string // the argument for store.Open
-	hasStore bool   // the program has the variable STORE
-	isShared bool   // STORE selects a shared store instead of files
-	layouts  []Layout
+	service     string   // "" for the gateway, whose directory has a subdirectory for each service
+	services    []string // the services that this executable contains
+	dir         string
+	storeURL    string // the argument for store.Open
+	hasStoreVar bool   // the program has the variable STORE
+	isShared    bool   // STORE selects a shared store instead of files
+	layouts     []Layout
 
 	// newCounter returns nil if the service has no Counter.
 	newCounter func(ctx context.Context, service string) (Counter, error)
@@ -231,7 +231,7 @@ func (p dataLocation) withStore(storeURL string) (dataLocation, error) {
 	if err != nil {
 		return p, fmt.Errorf("STORE: %w", err)
 	}
-	p.store, p.hasStore, p.isShared = storeURL, true, s.Shared()
+	p.storeURL, p.hasStoreVar, p.isShared = storeURL, true, s.Shared()
 	return p, nil
 }
 

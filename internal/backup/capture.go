@@ -107,11 +107,11 @@ func (c *capture) findConsistentView(ctx context.Context) error {
 // collectLogEnds reads the end positions of all logs until two consecutive passes agree. Between
 // those two passes, all logs ended at these positions at the same time.
 func (c *capture) collectLogEnds(ctx context.Context) error {
-	for moved := true; moved; {
+	for grew := true; grew; {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		moved = false
+		grew = false
 		for _, captured := range c.files {
 			if captured.tail == nil {
 				continue
@@ -120,7 +120,7 @@ func (c *capture) collectLogEnds(ctx context.Context) error {
 			if err != nil {
 				return fmt.Errorf("%s: %w", captured.file.Name(), err)
 			}
-			moved = moved || end != captured.size
+			grew = grew || end != captured.size
 			captured.size, captured.partialRecord = end, !settled
 		}
 	}

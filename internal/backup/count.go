@@ -102,8 +102,8 @@ type serviceCount struct {
 	failure error   // the counter's first error
 
 	records, files int
-	log            string // the log of the last slot that was added
-	slot           uint64
+	lastLog        string // the log of the last slot that was added
+	lastSlot       uint64
 }
 
 func (t *serviceCount) add(item Item) {
@@ -116,10 +116,10 @@ func (t *serviceCount) add(item Item) {
 }
 
 func (t *serviceCount) addSlot(log string, slot uint64, data []byte) error {
-	if log == t.log && slot != t.slot+1 {
-		return errMissingSlot(log, t.slot+1)
+	if log == t.lastLog && slot != t.lastSlot+1 {
+		return errMissingSlot(log, t.lastSlot+1)
 	}
-	t.log, t.slot = log, slot
+	t.lastLog, t.lastSlot = log, slot
 	if batch, err := sharedlog.DecodeBatch(data); err == nil {
 		t.records += len(batch.Commands)
 	} else {

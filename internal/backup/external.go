@@ -16,8 +16,8 @@ var externalStores = map[string]struct{ variable, noun string }{
 	"search": {"ENGINE", "Elasticsearch index"},
 }
 
-// externalData describes the data of a service that a backup cannot reach, or returns "".
-func (p dataLocation) externalData(service string, shared sources) string {
+// externalDataWarning describes the data of a service that a backup cannot reach, or returns "".
+func (p dataLocation) externalDataWarning(service string, shared sources) string {
 	isGateway := p.service == ""
 	prefix := serve.VariablePrefix(service)
 	urlVariable := serve.ServiceVariable(os.Getenv, service, "URL")

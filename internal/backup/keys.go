@@ -19,39 +19,39 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// maxKeyBytes bounds the value of a key in an archive. No store accepts a larger one.
-const maxKeyBytes = 4 << 20
+// maxValueBytes bounds the value of a key in an archive. No store accepts a larger one.
+const maxValueBytes = 4 << 20
 
 // splitKey splits a key into its log, the part of that log and the rest. log is "" if the key belongs
 // to none. A setting is a log with the name settings/<setting>.
 func splitKey(key string) (log, part, rest string) {
 	elements := strings.Split(key, "/")
-	length := 1
+	nameElements := 1
 	if elements[0] == "settings" {
-		length = 2
+		nameElements = 2
 	}
 	parts := []string{basePart, floorPart, ownerPart, slotPart, snapshotsPart}
-	if len(elements) < length+2 || !slices.Contains(parts, elements[length]) {
+	if len(elements) < nameElements+2 || !slices.Contains(parts, elements[nameElements]) {
 		return "", "", ""
 	}
-	return strings.Join(elements[:length], "/"), elements[length], strings.Join(elements[length+1:], "/")
+	return strings.Join(elements[:nameElements], "/"), elements[nameElements], strings.Join(elements[nameElements+1:], "/")
 }
 
 // stagedLog is one log that the archive lists under one service. Its directory has a file for each
 // object of its snapshots and bases, and the file slotPart with each slot's length (4 bytes) and data.
 type stagedLog struct {
-	service, name string
-	dir           string
-	bounds        sharedlog.Bounds
-	objects       []string       // the keys of the objects, without the log's name
-	damageErr     error          // matters only if the log is restored
-	firstValue    sharedlog.Hash // the hash of the value of the log's first key
+	service, name  string
+	dir            string
+	bounds         sharedlog.Bounds
+	objects        []string       // the keys of the objects, without the log's name
+	damageErr      error          // matters only if the log is restored
+	firstValueHash sharedlog.Hash // the hash of the value of the log's first key
 }
 
 // keyStager stages keys. In an archive, the keys of a log follow each other in sorted order.
 type keyStager struct {
 	dir      string
-	unpacked *unpacked
+	unpacked *unpackedArchive
 	log      *stagedLog // the log that is being staged
 	file     *os.File   // receives that log's slots
 	buffer   *bufio.Writer
@@ -60,14 +60,14 @@ type keyStager struct {
 func (w *keyStager) add(service, key string, body io.Reader) error {
 	log, part, rest := splitKey(key)
 	if log == "" {
-		w.unpacked.foreign++
+		w.unpacked.foreignKeys++
 		return nil
 	}
-	value, err := io.ReadAll(io.LimitReader(body, maxKeyBytes+1))
+	value, err := io.ReadAll(io.LimitReader(body, maxValueBytes+1))
 	switch {
 	case err != nil:
 		return err
-	case len(value) > maxKeyBytes || !fs.ValidPath(key):
+	case len(value) > maxValueBytes || !fs.ValidPath(key):
 		return fmt.Errorf("the backup has an invalid key %q", key)
 	case log == store.MarkerLog(service):
 		w.unpacked.ids[service], err = store.MarkerID(value)
@@ -81,7 +81,7 @@ func (w *keyStager) add(service, key string, body io.Reader) error {
 		if err := w.open(service, log); err != nil {
 			return err
 		}
-		w.log.firstValue = sharedlog.Sum(value)
+		w.log.firstValueHash = sharedlog.Sum(value)
 	}
 	if part == basePart || part == snapshotsPart {
 		return w.log.addObject(part+"/"+rest, value)
@@ -95,7 +95,7 @@ func (w *keyStager) addNumbered(part, digits string, value []byte) error {
 	number, err := strconv.ParseUint(digits, 10, 64)
 	switch {
 	case err != nil:
-		w.unpacked.foreign++
+		w.unpacked.foreignKeys++
 	case number < log.bounds.First: // a trim had not deleted it yet
 	case part == floorPart && log.bounds.Empty():
 		log.bounds = sharedlog.Bounds{First: number, Last: number - 1}

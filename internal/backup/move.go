@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	// newPrefix starts the names of the variables that describe the target of a move.
-	newPrefix = "NEW_"
-	fileStore = "file"
+	// targetVarPrefix starts the names of the variables that describe the target of a move.
+	targetVarPrefix = "NEW_"
+	fileStore       = "file"
 
 	progressInterval = 5 * time.Second
 	unfenceTimeout   = 10 * time.Second
@@ -39,7 +39,7 @@ func move(ctx context.Context, p dataLocation, c *terminal.Command, args []strin
 	if err != nil {
 		return err
 	}
-	if !p.hasStore {
+	if !p.hasStoreVar {
 		return fmt.Errorf("%s always stores its data in files, so there is nothing to move", p.service)
 	}
 	target, err := p.readTarget(args)
@@ -67,7 +67,7 @@ func move(ctx context.Context, p dataLocation, c *terminal.Command, args []strin
 
 // readTarget returns the target of a move in the form that store.Open accepts.
 func (p dataLocation) readTarget(args []string) (string, error) {
-	if url := os.Getenv(newPrefix + "STORE"); url != "" {
+	if url := os.Getenv(targetVarPrefix + "STORE"); url != "" {
 		args = append(args, url)
 	}
 	if len(args) != 1 || args[0] == "" {
@@ -78,7 +78,7 @@ func (p dataLocation) readTarget(args []string) (string, error) {
 		if name == "STORE" {
 			return args[0]
 		}
-		if value, ok := os.LookupEnv(newPrefix + name); ok {
+		if value, ok := os.LookupEnv(targetVarPrefix + name); ok {
 			return value
 		}
 		return os.Getenv(name)
@@ -90,7 +90,7 @@ func (p dataLocation) readTarget(args []string) (string, error) {
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("invalid new store: %w", err)
-	case target == p.store || target == fileStore && !p.isShared:
+	case target == p.storeURL || target == fileStore && !p.isShared:
 		return "", errors.New("STORE already selects the new store; set STORE to the store that has the data")
 	}
 	return target, nil
@@ -109,7 +109,7 @@ func (p dataLocation) planMoves(
 		}
 	}
 	for _, service := range services {
-		m, err := store.PlanMove(ctx, p.store, target, p.dirOf(service), service, p.converter(service))
+		m, err := store.PlanMove(ctx, p.storeURL, target, p.dirOf(service), service, p.converter(service))
 		if errors.Is(err, store.ErrNoData) {
 			continue
 		}
@@ -149,7 +149,7 @@ func (p dataLocation) servicesToMove(target string, notes io.Writer) (services [
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		movable, err := p.mayMove(name, target, notes)
+		movable, err := p.shouldMove(name, target, notes)
 		if err != nil {
 			return nil, err
 		}
@@ -160,9 +160,9 @@ func (p dataLocation) servicesToMove(target string, notes io.Writer) (services [
 	return services, nil
 }
 
-// mayMove reports whether a subdirectory of the gateway's DATA_DIR belongs to a service of the same
+// shouldMove reports whether a subdirectory of the gateway's DATA_DIR belongs to a service of the same
 // name that uses STORE. The subdirectory need not exist.
-func (p dataLocation) mayMove(name, target string, notes io.Writer) (bool, error) {
+func (p dataLocation) shouldMove(name, target string, notes io.Writer) (bool, error) {
 	path := p.dirOf(name)
 	if store.IsMoving(path) {
 		return true, nil

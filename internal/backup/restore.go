@@ -67,7 +67,7 @@ func restore(ctx context.Context, p dataLocation, c *terminal.Command, args []st
 
 // restorePlan is a restore that has passed all checks.
 type restorePlan struct {
-	*unpacked
+	*unpackedArchive
 	root      string // the staged directory whose entries go into DATA_DIR
 	copies    []*serviceCopy
 	installed int // the number of files and directories in DATA_DIR after apply
@@ -137,7 +137,7 @@ func (p dataLocation) planRestore(
 	if u.files == 0 && len(logs) == 0 {
 		return fmt.Errorf("the backup contains no data for %s", cmp.Or(p.service, "any service"))
 	}
-	plan.unpacked, plan.root = u, filepath.Join(s.files(), p.service)
+	plan.unpackedArchive, plan.root = u, filepath.Join(s.files(), p.service)
 	if len(logs) == 0 && p.isShared {
 		if err := p.openFileSources(ctx, plan, s); err != nil {
 			return err
@@ -152,7 +152,7 @@ func (p dataLocation) planRestore(
 		plan.copies = append(plan.copies, &serviceCopy{service: service, dir: dir, source: source})
 	}
 	for _, c := range plan.copies {
-		target, err := store.Open(p.store, c.dir, c.service)
+		target, err := store.Open(p.storeURL, c.dir, c.service)
 		if err != nil {
 			return fmt.Errorf("STORE: %w", err)
 		}
@@ -177,11 +177,11 @@ func (p dataLocation) openFileSources(ctx context.Context, plan *restorePlan, s 
 		}
 		service := entry.Name()
 		dir := filepath.Join(s.files(), service)
-		follows, err := p.followsStore(service, dir)
+		belongInStore, err := p.logsBelongInStore(service, dir)
 		if err != nil {
 			return err
 		}
-		if !follows {
+		if !belongInStore {
 			continue
 		}
 		source, err := store.OpenFiles(ctx, dir, service)
@@ -197,8 +197,8 @@ func (p dataLocation) openFileSources(ctx context.Context, plan *restorePlan, s 
 	return nil
 }
 
-// followsStore reports whether a directory has logs in files that the service will look for in STORE.
-func (p dataLocation) followsStore(service, path string) (bool, error) {
+// logsBelongInStore reports whether a directory has logs in files that the service will look for in STORE.
+func (p dataLocation) logsBelongInStore(service, path string) (bool, error) {
 	if !slices.Contains(p.services, service) {
 		// It may belong to a service that was removed, or be a copy such as pay.old.
 		owner, err := store.OwnerOf(path)
@@ -276,8 +276,8 @@ func (plan *restorePlan) report(w io.Writer, dir string) {
 		printWarnings(w, c.Warnings)
 		fmt.Fprintf(w, "%s: %s in %s\n", c.service, describeTotals(c.Totals), c.Place())
 	}
-	if plan.foreign > 0 {
-		fmt.Fprintf(w, "warning: skipped %s that no service owns\n", Count(plan.foreign, "key"))
+	if plan.foreignKeys > 0 {
+		fmt.Fprintf(w, "warning: skipped %s that no service owns\n", Count(plan.foreignKeys, "key"))
 	}
 	fmt.Fprintf(w, "%s: %s\n", dir, Count(plan.installed, "file"))
 }

@@ -136,7 +136,7 @@ func (s *scan) scanFileLog(ctx context.Context, log *fileLog) error {
 		return err
 	}
 	if log.floor == nil {
-		s.log, s.slot = log.name, 0 // so that addSlot requires slot 1
+		s.lastLog, s.lastSlot = log.name, 0 // so that addSlot requires slot 1
 	}
 	for _, captured := range log.segments {
 		err := filelog.ReadSegment(captured.file, captured.size, func(slot uint64, data []byte) error {

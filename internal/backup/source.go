@@ -94,7 +94,7 @@ func (p dataLocation) serviceIn(ctx context.Context, name string) (string, error
 	if err != nil || !dir.InSharedStore() {
 		return owner, err
 	}
-	s, err := store.Open(p.store, path, owner)
+	s, err := store.Open(p.storeURL, path, owner)
 	if err == nil {
 		_, err = s.Exists(ctx)
 	}
@@ -135,7 +135,7 @@ func (p dataLocation) sharedSource(ctx context.Context, service string) (*store.
 	if ignoresStore {
 		path = ""
 	}
-	s, err := store.Open(p.store, path, service)
+	s, err := store.Open(p.storeURL, path, service)
 	if err != nil {
 		return nil, fmt.Errorf("STORE: %w", err)
 	}
@@ -146,7 +146,7 @@ func (p dataLocation) sharedSource(ctx context.Context, service string) (*store.
 	case ignoresStore && exists:
 		return nil, fmt.Errorf("STORE: %s has data both in the store and in files in %s; move the directory "+
 			"away if the data in the store is in use, or else unset STORE", service, p.dirOf(service))
-	case !exists && p.service != "" && p.hasStore:
+	case !exists && p.service != "" && p.hasStoreVar:
 		return nil, fmt.Errorf("found no data for %s with DATA_DIR=%s and this STORE; set both to the "+
 			"values that it runs with", service, p.dir)
 	case exists && s.Shared():

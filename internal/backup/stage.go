@@ -87,8 +87,8 @@ func (s *stage) reset() error {
 	return os.WriteFile(filepath.Join(s.dir, idName), []byte(s.id), 0o600)
 }
 
-// moved returns the entries of the target that an interrupted restore has put there.
-func (s *stage) moved() []string {
+// movedNames returns the entries of the target that an interrupted restore has put there.
+func (s *stage) movedNames() []string {
 	list, _ := os.ReadFile(filepath.Join(s.dir, movedName)) // absent until the first move
 	return strings.FieldsFunc(string(list), func(r rune) bool { return r == 0 })
 }
@@ -98,7 +98,7 @@ func (s *stage) checkEmpty() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("DATA_DIR: %w", err)
 	}
-	allowed := append(s.moved(), store.RestoringName, lostFound)
+	allowed := append(s.movedNames(), store.RestoringName, lostFound)
 	for _, entry := range entries {
 		_, err := os.Stat(filepath.Join(s.target, entry.Name(), cacheTag))
 		if err != nil && !slices.Contains(allowed, entry.Name()) {
@@ -115,7 +115,7 @@ func (s *stage) moveIn(from string) error {
 	if err := s.checkEmpty(); err != nil {
 		return err
 	}
-	for _, name := range s.moved() {
+	for _, name := range s.movedNames() {
 		if err := os.RemoveAll(filepath.Join(s.target, name)); err != nil {
 			return err
 		}

@@ -11,19 +11,19 @@ import (
 	"strings"
 )
 
-// unpacked describes an archive whose content is in the staging directory.
-type unpacked struct {
+// unpackedArchive describes an archive whose content is in the staging directory.
+type unpackedArchive struct {
 	files int
 	logs  []*stagedLog
 	// The ID of each service's data; backups of versions without markers have none.
-	ids     map[string]string
-	shards  map[string]string // by service: the value of store.ShardsLog among its keys
-	foreign int               // keys that are not part of any log
+	ids         map[string]string
+	shards      map[string]string // by service: the value of store.ShardsLog among its keys
+	foreignKeys int               // keys that are not part of any log
 }
 
 // unpack reads an archive to its end, so that it is verified, and stages what this restore needs.
-func (p dataLocation) unpack(ctx context.Context, archive io.Reader, s *stage) (u *unpacked, err error) {
-	u = &unpacked{ids: map[string]string{}, shards: map[string]string{}}
+func (p dataLocation) unpack(ctx context.Context, archive io.Reader, s *stage) (u *unpackedArchive, err error) {
+	u = &unpackedArchive{ids: map[string]string{}, shards: map[string]string{}}
 	keys := &keyStager{dir: s.keys(), unpacked: u}
 	defer func() { err = errors.Join(err, keys.close()) }()
 	for content := tar.NewReader(archive); ; {

@@ -52,7 +52,7 @@ func confirmUpgrade(ctx context.Context, p dataLocation, c *terminal.Command, ar
 }
 
 func (p dataLocation) confirmFormat(ctx context.Context, service string) (changed bool, err error) {
-	s, err := store.Open(p.store, p.dirOf(service), service)
+	s, err := store.Open(p.storeURL, p.dirOf(service), service)
 	if err != nil {
 		return false, err
 	}

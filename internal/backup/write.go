@@ -101,7 +101,7 @@ func (p dataLocation) write(
 		return "", err
 	}
 	for _, service := range p.services {
-		if warning := p.externalData(service, shared); warning != "" {
+		if warning := p.externalDataWarning(service, shared); warning != "" {
 			fmt.Fprintln(report, "warning:", warning)
 		}
 	}
@@ -118,16 +118,16 @@ func (p dataLocation) write(
 // openFiles opens the files to save. It leaves out the directory of a built-in service in a shared
 // store, which holds only derived data that may be newer than the logs in the backup.
 func (p dataLocation) openFiles(ctx context.Context, shared sources) (*capture, error) {
-	derived := func(service string) bool { return shared[service] != nil && store.IsBuiltIn(service) }
-	if derived(p.service) {
+	hasOnlyDerivedFiles := func(service string) bool { return shared[service] != nil && store.IsBuiltIn(service) }
+	if hasOnlyDerivedFiles(p.service) {
 		return &capture{}, nil
 	}
 	files, err := captureFiles(ctx, p.dir, func(name string) bool {
 		if p.service != "" {
 			return store.IsMoveDirectory(name)
 		}
-		_, inService, _ := strings.Cut(name, "/")
-		return derived(name) || store.IsMoveDirectory(inService)
+		_, pathInService, _ := strings.Cut(name, "/")
+		return hasOnlyDerivedFiles(name) || store.IsMoveDirectory(pathInService)
 	})
 	if err == nil && len(files.files) == 0 && len(shared) == 0 {
 		return nil, fmt.Errorf("DATA_DIR: %s has no data to back up", p.dir)

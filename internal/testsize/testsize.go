@@ -75,15 +75,15 @@ func Seed(t testing.TB) uint64 {
 }
 
 // Seeds returns consecutive seeds, starting at Seed. It returns as many as DONGNE_SEEDS specifies,
-// up to limit. Without that variable it returns defaultValue seeds, or one if DONGNE_SEED is a
+// up to limit. Without that variable it returns defaultCount seeds, or one if DONGNE_SEED is a
 // number.
-func Seeds(t testing.TB, defaultValue, limit int) []uint64 {
+func Seeds(t testing.TB, defaultCount, limit int) []uint64 {
 	t.Helper()
 	if text := os.Getenv(seedVariable); text != "" && text != "random" {
-		defaultValue = 1
+		defaultCount = 1
 	}
 	first := Seed(t)
-	seeds := make([]uint64, min(Number(t, "DONGNE_SEEDS", defaultValue), limit))
+	seeds := make([]uint64, min(Number(t, "DONGNE_SEEDS", defaultCount), limit))
 	for i := range seeds {
 		seeds[i] = first + uint64(i)
 	}
@@ -96,7 +96,7 @@ func Kills(t testing.TB) int {
 	return Number(t, "DONGNE_KILLS", 1)
 }
 
-// Number returns the value of an environment variable, or defaultValue if it is not set. It stops
+// Number returns the value of an environment variable, or defaultCount if it is not set. It stops
 // the test if the value is not an integer.
 func Number(t testing.TB, name string, defaultValue int) int {
 	t.Helper()

@@ -251,7 +251,7 @@ func findMediaType(content *yaml.Node, contentType string) *yaml.Node {
 func (d *Document) readObject(object *yaml.Node, known ...string) (*yaml.Node, error) {
 	object, err := d.spec.Deref(object)
 	if err != nil {
-		return nil, &uncheckable{err.Error()}
+		return nil, &uncheckableError{err.Error()}
 	}
 	for _, field := range object.Children() {
 		if !slices.Contains(known, field.Key) && !strings.HasPrefix(field.Key, "x-") {

@@ -272,17 +272,17 @@ func (w *recordingWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	inner, outer, err := connPair()
+	handlerEnd, relayEnd, err := connPair()
 	if err != nil {
 		client.Close()
 		return nil, nil, err
 	}
-	w.relay = startRelay(client, buffered.Reader, outer)
+	w.relay = startRelay(client, buffered.Reader, relayEnd)
 	w.recorder.mu.Lock()
 	defer w.recorder.mu.Unlock()
 	w.recorder.relays = append(w.recorder.relays, w.relay)
 	w.exchange.Stream = true
-	return inner, bufio.NewReadWriter(bufio.NewReader(inner), bufio.NewWriter(inner)), nil
+	return handlerEnd, bufio.NewReadWriter(bufio.NewReader(handlerEnd), bufio.NewWriter(handlerEnd)), nil
 }
 
 // finish returns the complete exchange. Call it after the handler and the relay have ended.
@@ -302,47 +302,47 @@ func (w *recordingWriter) finish() Exchange {
 
 // relay copies bytes between the client and a hijacking handler, and stores the start of the response.
 type relay struct {
-	client, outer net.Conn
-	copies        sync.WaitGroup
-	sent          limitedBuffer
+	client, relayEnd net.Conn
+	copies           sync.WaitGroup
+	sent             limitedBuffer
 }
 
 // connPair returns the two ends of a TCP connection through loopback.
-func connPair() (inner, outer net.Conn, err error) {
+func connPair() (handlerEnd, relayEnd net.Conn, err error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, nil, err
 	}
 	defer l.Close()
-	if outer, err = net.Dial("tcp", l.Addr().String()); err != nil {
+	if relayEnd, err = net.Dial("tcp", l.Addr().String()); err != nil {
 		return nil, nil, err
 	}
-	if inner, err = l.Accept(); err != nil {
-		outer.Close()
+	if handlerEnd, err = l.Accept(); err != nil {
+		relayEnd.Close()
 		return nil, nil, err
 	}
-	return inner, outer, nil
+	return handlerEnd, relayEnd, nil
 }
 
 // startRelay copies in both directions until the handler closes its side. It also forwards the
 // client's EOF.
-func startRelay(client net.Conn, fromClient io.Reader, outer net.Conn) *relay {
-	r := &relay{client: client, outer: outer, sent: limitedBuffer{max: maxStreamBytes}}
+func startRelay(client net.Conn, fromClient io.Reader, relayEnd net.Conn) *relay {
+	r := &relay{client: client, relayEnd: relayEnd, sent: limitedBuffer{max: maxStreamBytes}}
 	r.copies.Go(func() {
-		io.Copy(outer, fromClient)
-		outer.(*net.TCPConn).CloseWrite()
+		io.Copy(relayEnd, fromClient)
+		relayEnd.(*net.TCPConn).CloseWrite()
 	})
 	r.copies.Go(func() {
-		io.Copy(io.MultiWriter(&r.sent, client), outer)
+		io.Copy(io.MultiWriter(&r.sent, client), relayEnd)
 		client.Close() // ends the other copy too
-		outer.Close()
+		relayEnd.Close()
 	})
 	return r
 }
 
 func (r *relay) close() {
 	r.client.Close()
-	r.outer.Close()
+	r.relayEnd.Close()
 	r.copies.Wait()
 }
 

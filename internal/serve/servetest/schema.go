@@ -32,14 +32,14 @@ func (p location) item(i int) location {
 	return location{fmt.Sprintf("%s[%d]", p.path, i), p.depth, p.notes}
 }
 
-// An uncheckable error means that it is unknown whether a value is valid. Unlike a mismatch, it also
+// An uncheckableError error means that it is unknown whether a value is valid. Unlike a mismatch, it also
 // fails inside "not" or "anyOf".
-type uncheckable struct{ reason string }
+type uncheckableError struct{ reason string }
 
-func (e *uncheckable) Error() string { return "cannot check it: " + e.reason }
+func (e *uncheckableError) Error() string { return "cannot check it: " + e.reason }
 
 func cannotCheck(keyword *yaml.Node, reason string) error {
-	return &uncheckable{fmt.Sprintf("line %d: %q %s", keyword.Line, keyword.Key, reason)}
+	return &uncheckableError{fmt.Sprintf("line %d: %q %s", keyword.Line, keyword.Key, reason)}
 }
 
 // require returns an error that shows the value and the keyword, unless ok is true.
@@ -153,7 +153,7 @@ func (d *Document) matches(schema *yaml.Node, value any, at location) (bool, err
 }
 
 func isUncheckable(err error) bool {
-	_, ok := errors.AsType[*uncheckable](err)
+	_, ok := errors.AsType[*uncheckableError](err)
 	return ok
 }
 
@@ -163,7 +163,7 @@ func (d *Document) checkCombination(schema, keyword *yaml.Node, value any, at lo
 	case "$ref":
 		target, err := d.spec.Resolve(keyword)
 		if err != nil {
-			return &uncheckable{err.Error()}
+			return &uncheckableError{err.Error()}
 		}
 		return d.validate(target, value, at)
 	case "allOf":

@@ -69,7 +69,7 @@ func (d *Document) checkProperty(schema, keyword *yaml.Node, object map[string]a
 		}
 		schemas = []*yaml.Node{keyword}
 	case "unevaluatedProperties":
-		evaluated, err := d.evaluates(schema, object, name, at)
+		evaluated, err := d.isEvaluated(schema, object, name, at)
 		if evaluated || err != nil {
 			return err
 		}
@@ -98,9 +98,9 @@ func matchPatternProperties(schema *yaml.Node, name string) (schemas []*yaml.Nod
 	return schemas, nil
 }
 
-// evaluates reports whether a schema, or a schema that it combines and the object matches, covers
+// isEvaluated reports whether a schema, or a schema that it combines and the object matches, covers
 // a property: JSON Schema Core 2020-12, section 11.3. It fails only if that is unknown.
-func (d *Document) evaluates(schema *yaml.Node, object map[string]any, name string,
+func (d *Document) isEvaluated(schema *yaml.Node, object map[string]any, name string,
 	at location) (bool, error) {
 	patterns, err := matchPatternProperties(schema, name)
 	if err != nil {
@@ -118,7 +118,7 @@ func (d *Document) evaluates(schema *yaml.Node, object map[string]any, name stri
 	for _, part := range parts {
 		ok, err := d.matches(part, object, at)
 		if ok && part.Get("unevaluatedProperties") == nil {
-			ok, err = d.evaluates(part, object, name, at)
+			ok, err = d.isEvaluated(part, object, name, at)
 		}
 		if ok || err != nil {
 			return ok, err
@@ -135,7 +135,7 @@ func (d *Document) combinedSchemas(schema *yaml.Node, object map[string]any,
 	if uri := schema.Get("$ref"); uri != nil {
 		target, err := d.spec.Resolve(uri)
 		if err != nil {
-			return nil, &uncheckable{err.Error()}
+			return nil, &uncheckableError{err.Error()}
 		}
 		parts = append(parts, target)
 	}

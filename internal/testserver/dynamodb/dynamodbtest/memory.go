@@ -39,7 +39,7 @@ type Item map[string]Value
 // whose partition key and sort key are strings. It encodes responses as DynamoDB does, and is safe
 // for concurrent use.
 type Memory struct {
-	keys [2]string // the names of the partition and the sort key
+	keyNames [2]string // the names of the partition and the sort key
 
 	mu    sync.Mutex
 	items map[[2]string]Item // by partition key and sort key; guarded by mu
@@ -48,8 +48,8 @@ type Memory struct {
 // NewMemory returns an empty table. keys names its partition key and sort key, which default to
 // "log" and "item".
 func NewMemory(keys ...string) *Memory {
-	m := &Memory{keys: [2]string{"log", "item"}, items: map[[2]string]Item{}}
-	copy(m.keys[:], keys)
+	m := &Memory{keyNames: [2]string{"log", "item"}, items: map[[2]string]Item{}}
+	copy(m.keyNames[:], keys)
 	return m
 }
 
@@ -175,7 +175,7 @@ func (m *Memory) execute(operation string, r request) (any, error) {
 // primaryKey returns the values of an item's partition key and sort key. If keysOnly is set, it
 // fails if the item has other attributes.
 func (m *Memory) primaryKey(item Item, keysOnly bool) (key [2]string, err error) {
-	key = [2]string{item[m.keys[0]].S, item[m.keys[1]].S}
+	key = [2]string{item[m.keyNames[0]].S, item[m.keyNames[1]].S}
 	if key[0] == "" || key[1] == "" || keysOnly && len(item) != 2 {
 		return key, validationError("The provided key element does not match the schema")
 	}
@@ -282,7 +282,7 @@ func (r request) applyUpdate(old Item) (Item, error) {
 }
 
 func (m *Memory) query(r request) (any, error) {
-	want := fmt.Sprintf("#%s = :log AND #%s BETWEEN :from AND :to", m.keys[0], m.keys[1])
+	want := fmt.Sprintf("#%s = :log AND #%s BETWEEN :from AND :to", m.keyNames[0], m.keyNames[1])
 	if r.KeyConditionExpression != want {
 		return nil, validationError("the fake does not support the query %q", r.KeyConditionExpression)
 	}
@@ -292,7 +292,7 @@ func (m *Memory) query(r request) (any, error) {
 		direction = -1
 	}
 	isAfterStartKey := func(name string) bool {
-		start := r.ExclusiveStartKey[m.keys[1]].S
+		start := r.ExclusiveStartKey[m.keyNames[1]].S
 		return start == "" || cmp.Compare(name, start) == direction
 	}
 	var keys [][2]string
@@ -317,7 +317,7 @@ func (m *Memory) query(r request) (any, error) {
 		}
 		bytes += itemBytes(item)
 		if bytes >= maxPageBytes { // the last item may exceed the limit
-			page.LastEvaluatedKey = Item{m.keys[0]: item[m.keys[0]], m.keys[1]: item[m.keys[1]]}
+			page.LastEvaluatedKey = Item{m.keyNames[0]: item[m.keyNames[0]], m.keyNames[1]: item[m.keyNames[1]]}
 			break
 		}
 	}

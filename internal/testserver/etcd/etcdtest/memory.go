@@ -115,7 +115,7 @@ func (m *Memory) Do(path string, body []byte) (int, string) {
 
 // transact executes a transaction, whose writes get the revision next, and returns the response
 // body.
-func (m *Memory) transact(t txn, next int64) (string, error) {
+func (m *Memory) transact(t txn, revision int64) (string, error) {
 	ops, succeeded := t.Success, `"succeeded":true,`
 	for _, c := range t.Compare {
 		holds, err := m.evalComparison(c)
@@ -130,16 +130,16 @@ func (m *Memory) transact(t txn, next int64) (string, error) {
 	for _, op := range ops {
 		switch {
 		case op.Put != nil:
-			m.Keys[string(op.Put.Key)] = Value{op.Put.Value, next}
-			m.Revision = next
+			m.Keys[string(op.Put.Key)] = Value{op.Put.Value, revision}
+			m.Revision = revision
 			responses = append(responses, fmt.Sprintf(`{"response_put":%s}`, m.header()))
 		case op.Range != nil:
 			responses = append(responses, fmt.Sprintf(`{"response_range":%s}`, m.readRange(*op.Range)))
 		case op.Delete != nil:
 			responses = append(responses,
-				fmt.Sprintf(`{"response_delete_range":%s}`, m.deleteRange(*op.Delete, next)))
+				fmt.Sprintf(`{"response_delete_range":%s}`, m.deleteRange(*op.Delete, revision)))
 		case op.Txn != nil:
-			response, err := m.transact(*op.Txn, next)
+			response, err := m.transact(*op.Txn, revision)
 			if err != nil {
 				return "", err
 			}
