@@ -23,9 +23,9 @@ const (
 	// HPKE adds an encapsulated key and an authentication tag.
 	encryptedKeyBytes = 32 + keyBytes + 16
 	idBytes           = 8
-	chunkBytes        = 64 << 10 // of plaintext in one chunk
+	chunkBytes        = 64 << 10 // the amount of plaintext in one chunk
 	chunkHeaderBytes  = 20
-	lastChunkFlag     = 1 << 31 // a flag in the length field
+	lastChunkFlag     = 1 << 31 // the highest bit of a chunk's length field
 	hpkeInfo          = "dongne backup"
 )
 
@@ -41,7 +41,7 @@ var errDamaged = errors.New("the backup is damaged")
 // An archiveWriter encrypts a stream into an archive. An archiveReader decrypts it.
 type archiveWriter struct {
 	out         io.Writer
-	archiveHash hash.Hash // of the archive
+	archiveHash hash.Hash // the SHA-256 of everything written to out
 	bytes       int64     // written to out so far
 	chunks      chunkCipher
 	buffer      []byte // up to one chunk; a full chunk waits here until it is known whether it is the last
@@ -187,7 +187,8 @@ func newArchiveReader(r io.Reader, loadPrivateKey func() (hpke.PrivateKey, error
 	return o, err
 }
 
-// readFull fills p. If the archive is truncated, the error mentions position.
+// readFull fills p. If the archive is truncated, the error says where, using the given position,
+// such as "in its header".
 func (o *archiveReader) readFull(p []byte, position string) error {
 	n, err := io.ReadFull(o.in, p)
 	o.archiveHash.Write(p[:n])

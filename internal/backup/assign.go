@@ -13,8 +13,10 @@ import (
 
 // assignLogs returns the logs to restore, by service.
 //
-// Versions without markers saved all keys under a prefix for every service that was given that
-// prefix. In such an archive, the service that a log is listed under need not be its owner.
+// Current versions write a marker that records which service owns the keys under a prefix (see
+// package store). Earlier versions could give several services the same prefix, and their backups
+// list all keys of that prefix under each of those services. In such an archive, a log may be
+// listed under a service that does not own it.
 func (p dataLocation) assignLogs(u *unpackedArchive, s *stage) (map[string][]*stagedLog, error) {
 	hasSharedPrefix := u.hasSharedPrefix()
 	assigned := map[string][]*stagedLog{}
@@ -41,6 +43,7 @@ func (p dataLocation) assignLogs(u *unpackedArchive, s *stage) (map[string][]*st
 	return assigned, nil
 }
 
+// servicesListing returns the services under which the archive lists the named log.
 func (u *unpackedArchive) servicesListing(name string) (services []string) {
 	for _, log := range u.logs {
 		if log.name == name {
@@ -50,7 +53,8 @@ func (u *unpackedArchive) servicesListing(name string) (services []string) {
 	return services
 }
 
-// ownerOf returns the service that wrote a log, or "" if it is not the one that is being restored.
+// ownerOf returns the service that wrote a log. It returns "" if it can tell only that the log does
+// not belong to the service that is being restored.
 func (p dataLocation) ownerOf(log *stagedLog, u *unpackedArchive, hasSharedPrefix bool, s *stage) (string, error) {
 	_, hasMarker := u.ids[log.service]
 	if !hasSharedPrefix && (hasMarker || !store.IsBuiltIn(log.service)) {
@@ -78,8 +82,8 @@ func (p dataLocation) ownerOf(log *stagedLog, u *unpackedArchive, hasSharedPrefi
 		"service with its own restore command", log.name)
 }
 
-// hasSharedPrefix reports whether the gateway made the archive with one prefix for all services. They
-// then all list the same logs with the same content.
+// hasSharedPrefix reports whether the archive comes from a gateway whose services all used the same
+// prefix in the store. In such an archive, every service lists the same logs with the same content.
 func (u *unpackedArchive) hasSharedPrefix() bool {
 	listed := map[string]map[string]sharedlog.Hash{}
 	for _, log := range u.logs {

@@ -1,6 +1,6 @@
 // Package backup implements the commands backup, restore, backup-key and move. A backup is a
-// point-in-time copy of the data of running services, and a move takes stopped services to another
-// store. A service adds the commands with [Command] or [Main], and the gateway with
+// point-in-time copy of the data of running services. A move transfers the data of stopped services
+// to another store. A service adds the commands with [Command] or [Main], and the gateway with
 // [GatewayCommand]. An optional [Counter] summarizes a service's data for the report of a backup.
 //
 // # Where to start
@@ -10,8 +10,9 @@
 // runs all checks, and only then writes to the store and the data directory (restore.go). A move
 // copies directly from one store to another (move.go).
 //
-// Logs leave and enter a store only as a [store.Source], so all three work with every kind of store.
-// Other files are copied as they are, and so are logs that stay in files.
+// Logs are read from a store and written to one only through a [store.Source], so backup, restore
+// and move work with every kind of store. All other files are copied unchanged, as are logs that
+// are in files both before and after.
 //
 // # Consistency
 //
@@ -36,8 +37,9 @@
 // are meaningless in another container, and a container's first process cannot be stopped from
 // inside the container. The writers would also stay paused if the backup crashed.
 //
-// In a shared store, slots never change. The backup therefore needs only the ends of all logs at one
-// instant, which each engine provides. It takes those first, and the files afterwards.
+// In a shared store, slots never change. The backup therefore needs only the last slot of every log
+// at one instant, which every store engine can provide. It reads those positions first, and
+// captures the files afterward.
 //
 // # Archive format
 //
@@ -150,7 +152,8 @@ type Layout struct {
 	Convert store.Converter
 }
 
-// converter returns nil if a service has the same layout in all stores.
+// converter returns the function that converts a service's data between its layouts, or nil if the
+// service has the same layout in all stores.
 func (p dataLocation) converter(service string) store.Converter {
 	for _, layout := range p.layouts {
 		if layout.Service == service {
@@ -160,21 +163,21 @@ func (p dataLocation) converter(service string) store.Converter {
 	return nil
 }
 
-// Command returns the commands backup, restore, backup-key and move of a service, for serve.Program.
-// vars are the service's variables. If counter is nil, a backup reports the number of records.
+// The argument vars lists the service's variables. If counter is nil, a backup reports only the
+// number of records.
 func Command(service string, vars []serve.Var, counter Counter, layouts ...Layout) serve.Command {
 	return serviceCommands(service, vars, counter, layouts...).Dispatch
 }
 
-// Main runs the command that os.Args names and exits, if it is one of the commands that Command
-// provides. Otherwise it returns. It is for services that call serve.Main.
+// Main checks whether os.Args names one of the commands that Command provides. If so, it runs the
+// command and exits, and otherwise it returns. It is for services that call serve.Main.
 func Main(service string, vars []serve.Var) { serviceCommands(service, vars, nil).Main() }
 
 // FindExecutable returns the path of a service's executable, and a function to call after its use.
 type FindExecutable func(ctx context.Context, service string) (path string, release func(), err error)
 
-// GatewayCommand is Command for the gateway, whose DATA_DIR has a subdirectory for each service. It
-// runs the executables of the services to count their data.
+// GatewayCommand is like Command, for the gateway, whose DATA_DIR has a subdirectory for each
+// service. To count a service's data, it runs that service's executable.
 func GatewayCommand(
 	vars []serve.Var, services []string, find FindExecutable, layouts ...Layout,
 ) serve.Command {
@@ -227,6 +230,7 @@ func gatewayCommands(
 
 // withStore validates STORE and returns a copy of p that uses it.
 func (p dataLocation) withStore(storeURL string) (dataLocation, error) {
+	// The store is opened only to validate the URL, so the directory and the service do not matter.
 	s, err := store.Open(storeURL, "", "any")
 	if err != nil {
 		return p, fmt.Errorf("STORE: %w", err)

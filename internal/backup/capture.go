@@ -68,13 +68,13 @@ type capture struct {
 // Close closes all files.
 func (c *capture) Close() {
 	for _, captured := range c.files {
-		captured.close() // nothing was written
+		captured.close() // the files were only read, so an error does not matter
 	}
 	c.files = nil
 }
 
-// captureFiles opens the files under root as they were at one instant. At that instant no log was
-// growing, and the listings before and after it found the same files.
+// captureFiles opens the files under root as they were at one instant. It finds an instant at which
+// no log was growing, and for which the listings before and after it show the same files.
 func captureFiles(ctx context.Context, root string, skip func(name string) bool) (*capture, error) {
 	c := &capture{root: root, skip: skip}
 	err := c.findConsistentView(ctx)
@@ -127,9 +127,10 @@ func (c *capture) collectLogEnds(ctx context.Context) error {
 	return nil
 }
 
-// checkPartialRecords checks the bytes that followed the last complete record of each log. They may
-// be a record that was still being written, or a torn record from a crash. It fails if they are
-// corruption that would hide later records.
+// checkPartialRecords examines each log in which some bytes followed the last complete record.
+// Those bytes are harmless if they are a record that was still being written, or a torn record from
+// a crash. If they do not become a complete record in time, it checks the rest of the segment, and
+// fails if the bytes are corruption that hides later records.
 func (c *capture) checkPartialRecords(ctx context.Context) error {
 	for _, captured := range c.files {
 		for start := time.Now(); captured.partialRecord; {

@@ -17,23 +17,24 @@ import (
 // Kind is the type of an Item.
 type Kind string
 
-// The kinds of items. A Counter receives all files first. Then, for one log after another, it
-// receives a snapshot if the log was trimmed, and the slots in order, including any that the
-// snapshot covers.
+// The kinds of items. A Counter receives all files first, and then one log after another. For each
+// log it receives a snapshot, if the log was trimmed, and then the slots in order. The slots may
+// include some that the snapshot already covers.
 const (
 	File     Kind = "file"
 	Snapshot Kind = "snapshot"
 	Slot     Kind = "slot"
 )
 
-// Item is a piece of a service's data in a backup. It is the same for all stores: the setting
-// "shards" in a shared store is the file settings/shards, and the base of a log is the file <log>/base.
+// Item is a piece of a service's data in a backup. Items look the same whichever store the data is
+// in. For example, the setting "shards" in a shared store appears as the file settings/shards, and
+// the base of a log as the file <log>/base.
 type Item struct {
 	Kind Kind
 	Name string // a file's path relative to the data directory, or a log's name
 	Slot uint64
 	Size int64
-	Body io.Reader // valid during Add
+	Body io.Reader // valid only until Counter.Add returns
 }
 
 // Bytes reads the body of an item.
@@ -47,7 +48,8 @@ func itemOf(kind Kind, name string, slot uint64, data []byte) Item {
 	return Item{Kind: kind, Name: name, Slot: slot, Size: int64(len(data)), Body: bytes.NewReader(data)}
 }
 
-// Counter describes a service's data in a backup in the service's own terms.
+// Counter summarizes a service's data for the report of a backup, in units that mean something to
+// the service, such as accounts.
 type Counter interface {
 	// Add receives the next item. After an error, the backup reports generic counts instead.
 	Add(Item) error
@@ -58,7 +60,8 @@ type Counter interface {
 // Count formats a number and a noun: "1 account", "1,200 accounts".
 func Count(n int, noun string) string { return units.Count(n, noun) }
 
-// Replay returns a function that applies the snapshot and the slots of one log to a machine.
+// Replay returns a function that applies the snapshot and the slots of one log to a state machine.
+// It skips slots that the snapshot already covers.
 func Replay[Q, R any](machine sharedlog.StateMachine[Q, R]) func(Item) error {
 	replica := sharedlog.NewReplica(machine, sharedlog.Config{BatchBytesMax: 1 << 20, BatchRequestsMax: 1})
 	return func(item Item) error {
@@ -70,6 +73,7 @@ func Replay[Q, R any](machine sharedlog.StateMachine[Q, R]) func(Item) error {
 			return err
 		}
 		if item.Kind == Slot {
+			// Next starts the replica's read of the next slot, and Got completes it.
 			replica.Next(0)
 			return replica.Got(data)
 		}
@@ -133,7 +137,8 @@ func errMissingSlot(log string, slot uint64) error {
 	return fmt.Errorf("%w: slot %d of the log %s is missing", sharedlog.ErrDamaged, slot, log)
 }
 
-// summary ends the count. It must be called, because a Counter may have a process to wait for.
+// summary ends the count and returns its text. It must always be called, because a Counter may have
+// started a process that has to be waited for.
 func (t *serviceCount) summary() string {
 	generic := []string{Count(t.records, "record")}
 	if t.files > 0 {

@@ -8,15 +8,17 @@ import (
 	"dongne/internal/serve"
 )
 
-// externalStores lists, by service, the variable that moves data to an external system when it is
-// set to a URL.
+// externalStores lists the services that can keep data in an external system. Each entry has the
+// variable that selects such a system when it is set to a URL, and the word for that data in a
+// warning.
 var externalStores = map[string]struct{ variable, noun string }{
 	"logs":   {"STORAGE", "bucket"},
 	"photos": {"STORAGE", "bucket"},
 	"search": {"ENGINE", "Elasticsearch index"},
 }
 
-// externalDataWarning describes the data of a service that a backup cannot reach, or returns "".
+// externalDataWarning returns a warning if a service has data that the backup cannot reach, and ""
+// otherwise.
 func (p dataLocation) externalDataWarning(service string, shared sources) string {
 	isGateway := p.service == ""
 	prefix := serve.VariablePrefix(service)

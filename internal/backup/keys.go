@@ -19,11 +19,13 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// maxValueBytes bounds the value of a key in an archive. No store accepts a larger one.
+// maxKeyBytes limits the size of the value that a key in an archive can have. No store accepts a
+// larger value.
 const maxValueBytes = 4 << 20
 
-// splitKey splits a key into its log, the part of that log and the rest. log is "" if the key belongs
-// to none. A setting is a log with the name settings/<setting>.
+// splitKey splits a key such as shard-0/slot/00000000000000000007 into the name of a log, a part
+// (such as slotPart) and the rest. The log's name is "" if the key does not belong to a log. A
+// setting is stored as a log whose name has two elements, settings/<setting>.
 func splitKey(key string) (log, part, rest string) {
 	elements := strings.Split(key, "/")
 	nameElements := 1
@@ -37,18 +39,20 @@ func splitKey(key string) (log, part, rest string) {
 	return strings.Join(elements[:nameElements], "/"), elements[nameElements], strings.Join(elements[nameElements+1:], "/")
 }
 
-// stagedLog is one log that the archive lists under one service. Its directory has a file for each
-// object of its snapshots and bases, and the file slotPart with each slot's length (4 bytes) and data.
+// stagedLog is one log that the archive lists under one service, unpacked into its own directory.
+// That directory has a file for each object of the log's snapshots and bases. It also has a file
+// named "slot" that holds all slots, each as a 4-byte length followed by the data.
 type stagedLog struct {
 	service, name  string
 	dir            string
 	bounds         sharedlog.Bounds
 	objects        []string       // the keys of the objects, without the log's name
-	damageErr      error          // matters only if the log is restored
-	firstValueHash sharedlog.Hash // the hash of the value of the log's first key
+	damageErr      error          // reported only if this log is restored
+	firstValueHash sharedlog.Hash // tells logs with the same name apart
 }
 
-// keyStager stages keys. In an archive, the keys of a log follow each other in sorted order.
+// keyStager writes the keys of an archive to the staging directory. It handles one log at a time,
+// because the keys of a log are consecutive and sorted in an archive.
 type keyStager struct {
 	dir      string
 	unpacked *unpackedArchive
@@ -73,7 +77,7 @@ func (w *keyStager) add(service, key string, body io.Reader) error {
 		w.unpacked.ids[service], err = store.MarkerID(value)
 		return err
 	case strings.HasPrefix(log, store.MarkerLog("")), part == ownerPart:
-		return nil // an earlier version copied these along with the data
+		return nil // earlier versions backed up these bookkeeping keys, which are not data
 	case log == store.ShardsLog:
 		w.unpacked.shards[service] = string(value)
 	}
@@ -89,19 +93,20 @@ func (w *keyStager) add(service, key string, body io.Reader) error {
 	return w.addNumbered(part, rest, value)
 }
 
-// addNumbered stages a floor or a slot.
+// addNumbered stages a key that ends in a slot number. That is either a slot, or a floor, which
+// records the first slot that remains after a trim.
 func (w *keyStager) addNumbered(part, digits string, value []byte) error {
 	log := w.log
 	number, err := strconv.ParseUint(digits, 10, 64)
 	switch {
 	case err != nil:
 		w.unpacked.foreignKeys++
-	case number < log.bounds.First: // a trim had not deleted it yet
+	case number < log.bounds.First: // a trimmed slot that had not been deleted yet
 	case part == floorPart && log.bounds.Empty():
 		log.bounds = sharedlog.Bounds{First: number, Last: number - 1}
 	case part == slotPart && number == log.bounds.Last+1:
 		log.bounds.Last = number
-		// The next Write repeats an error.
+		// bufio.Writer remembers an error, so checking the second Write is enough.
 		w.buffer.Write(binary.LittleEndian.AppendUint32(nil, uint32(len(value))))
 		_, err := w.buffer.Write(value)
 		return err
@@ -191,7 +196,8 @@ func (l *stagedLog) read(ctx context.Context, each func(slot uint64, data []byte
 	return nil
 }
 
-// Get implements snapshots.Log. It reads the whole log, because it is called once for each snapshot.
+// Get implements snapshots.Log. It scans the whole log to find one slot, which is acceptable
+// because it is called only once for each snapshot.
 func (l *stagedLog) Get(ctx context.Context, wanted uint64) (found []byte, err error) {
 	err = l.read(ctx, func(slot uint64, data []byte) error {
 		if slot == wanted {

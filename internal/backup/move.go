@@ -74,6 +74,7 @@ func (p dataLocation) readTarget(args []string) (string, error) {
 		return "", errors.New("move needs the new store, either as its only argument or in NEW_STORE; " +
 			"use a value of STORE, such as postgres://HOST/DATABASE or file")
 	}
+	// Each setting of the target comes from its NEW_ variable, or else from the current store's.
 	target := store.Where(serve.Env(store.Vars, func(name string) string {
 		if name == "STORE" {
 			return args[0]
@@ -125,8 +126,9 @@ func (p dataLocation) planMoves(
 	return moves, nil
 }
 
-// servicesToMove returns the services of a gateway that may have data in STORE. Its directory may
-// hold services that this executable does not have.
+// servicesToMove returns the services of a gateway that might have data in STORE. It also looks at
+// the subdirectories of DATA_DIR, which can belong to services that this executable does not
+// contain.
 func (p dataLocation) servicesToMove(target string, notes io.Writer) (services []string, err error) {
 	owner, err := store.OwnerOf(p.dir)
 	if err != nil {
@@ -160,8 +162,9 @@ func (p dataLocation) servicesToMove(target string, notes io.Writer) (services [
 	return services, nil
 }
 
-// shouldMove reports whether a subdirectory of the gateway's DATA_DIR belongs to a service of the same
-// name that uses STORE. The subdirectory need not exist.
+// shouldMove reports whether the named subdirectory of the gateway's DATA_DIR belongs to a service
+// of the same name that uses STORE. The subdirectory need not exist. It writes a warning to notes
+// if the user has to move some data separately.
 func (p dataLocation) shouldMove(name, target string, notes io.Writer) (bool, error) {
 	path := p.dirOf(name)
 	if store.IsMoving(path) {
@@ -197,7 +200,8 @@ func (p dataLocation) shouldMove(name, target string, notes io.Writer) (bool, er
 	return true, nil
 }
 
-// copyAll copies all services, and only then marks their sources as moved.
+// copyAll copies the data of all services. Only then does it fence their sources, which marks them
+// as moved so that the services do not start on them.
 func copyAll(ctx context.Context, moves []serviceMove, c *terminal.Command) error {
 	for _, m := range moves {
 		if err := m.Begin(ctx); err != nil {
@@ -230,7 +234,8 @@ func progressPrinter(c *terminal.Command, service string) func(step, log string,
 	}
 }
 
-// unfenceAll lets the services start on their sources again, even if ctx has ended.
+// unfenceAll undoes the fences of copyAll, so that the services can start on the old store again.
+// It runs even if ctx is canceled.
 func unfenceAll(ctx context.Context, moves []serviceMove) (err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unfenceTimeout)
 	defer cancel()

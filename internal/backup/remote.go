@@ -16,13 +16,14 @@ import (
 	"dongne/internal/terminal"
 )
 
-// The gateway does not link the services, so it runs each service's executable to count. That
-// process reads the items from standard input, as a tar with the names <kind>/<slot>/<name>, and
-// writes the summary to standard output.
+// countCommand is an internal command of the services. The gateway does not contain their code, so
+// it counts a service's data by running that service's executable with this command. The child
+// process reads the items from standard input, as a tar stream with the names <kind>/<slot>/<name>,
+// and writes the summary to standard output.
 const countCommand = "backup-count"
 
-// countedServices are the services that support countCommand. The gateway runs no other executable,
-// because that might ignore its arguments and start serving.
+// countedServices are the services that support countCommand. The gateway does not try any other
+// executable, because one that ignores its arguments would start serving.
 var countedServices = []string{"auth", "chat", "geo", "logs", "pay", "search"}
 
 // remoteCounter is a Counter in another process.
@@ -39,7 +40,7 @@ func startCounter(ctx context.Context, find FindExecutable, service string) (Cou
 	if err != nil {
 		return nil, err
 	}
-	defer release() // a running process does not need its file
+	defer release() // once the process has started, its executable can be deleted
 	r := &remoteCounter{process: exec.CommandContext(ctx, executable, countCommand)}
 	r.process.Stdout, r.process.Stderr = &r.stdout, &r.stderr
 	r.input, err = r.process.StdinPipe()

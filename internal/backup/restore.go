@@ -73,8 +73,8 @@ type restorePlan struct {
 	installed int // the number of files and directories in DATA_DIR after apply
 }
 
-// serviceCopy is the part of a restore that writes the settings and logs of one service. There is
-// none for a service whose logs are files both in the backup and afterwards.
+// serviceCopy is the part of a restore that writes the settings and logs of one service to its
+// store. A service needs no serviceCopy if its logs are files in the backup and remain files.
 type serviceCopy struct {
 	*store.Restore
 	service string
@@ -88,7 +88,9 @@ func (plan *restorePlan) close() {
 	}
 }
 
-// write copies the settings and logs, and leaves only what the new store needs in the staged directory.
+// write copies the settings and logs to the new store, and removes the old store's files from the
+// staged directory. It removes them first if the source is a shared store, and last if the source
+// is files, because those files are then what it copies from.
 func (c *serviceCopy) write(ctx context.Context) error {
 	if c.source.Shared {
 		if err := c.removeStoreFiles(); err != nil {
@@ -164,8 +166,8 @@ func (p dataLocation) planRestore(
 	return nil
 }
 
-// openFileSources prepares the restore of a backup of files into a shared store. The settings and
-// logs of each service that follows STORE go to the store, and all other files go to DATA_DIR.
+// openFileSources prepares to restore a backup of files into a shared store. For each service that
+// uses STORE, the settings and logs go to the store. All other files go to DATA_DIR.
 func (p dataLocation) openFileSources(ctx context.Context, plan *restorePlan, s *stage) error {
 	entries, err := os.ReadDir(s.files())
 	if err != nil {
@@ -197,10 +199,11 @@ func (p dataLocation) openFileSources(ctx context.Context, plan *restorePlan, s 
 	return nil
 }
 
-// logsBelongInStore reports whether a directory has logs in files that the service will look for in STORE.
+// logsBelongInStore reports whether the directory at path has logs in files that the service will
+// look for in STORE.
 func (p dataLocation) logsBelongInStore(service, path string) (bool, error) {
 	if !slices.Contains(p.services, service) {
-		// It may belong to a service that was removed, or be a copy such as pay.old.
+		// The directory might belong to a service that was removed, or be a copy such as pay.old.
 		owner, err := store.OwnerOf(path)
 		if err != nil || owner != "" && owner != service || !serviceName.MatchString(service) {
 			return false, err
@@ -217,7 +220,8 @@ func (p dataLocation) logsBelongInStore(service, path string) (bool, error) {
 	return dir.InFiles() && (p.service != "" || store.UsesStore(dir, service)), nil
 }
 
-// checkLogsIncluded rejects a backup that an earlier version made without the STORE of a service.
+// checkLogsIncluded rejects a backup that has a service's directory but not its logs. Earlier
+// versions made such a backup if the logs were in a shared store and the command ran without STORE.
 func checkLogsIncluded(logs map[string][]*stagedLog, s *stage) error {
 	entries, err := os.ReadDir(s.files())
 	if err != nil {

@@ -18,8 +18,9 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// scan reads the data of one service before its files are written to the archive. It verifies the logs
-// and snapshots, decides which damaged snapshots to leave out, and counts.
+// A scan reads the data of one service before its files are written to the archive. It verifies the
+// logs and snapshots, decides which damaged snapshots to leave out, and counts the data for the
+// report.
 type scan struct {
 	serviceCount
 	service  string
@@ -37,7 +38,8 @@ type fileLog struct {
 	floor               *capturedFile   // nil unless the log was trimmed
 }
 
-// run scans the files. It then writes the data from a shared store, if any, so that it is read once.
+// run scans the files. If the service has data in a shared store, run also writes that data to the
+// archive while scanning it, so that it is fetched only once.
 func (s *scan) run(ctx context.Context, shared *store.Source, archive *tar.Writer) error {
 	logs := s.fileLogs()
 	for _, captured := range s.files {
@@ -84,7 +86,8 @@ func (l *fileLog) has(captured *capturedFile) bool {
 		slices.Contains(l.snapshots, captured)
 }
 
-// scanFile handles a file that is not part of a log.
+// scanFile counts a file, or marks it to be left out of the archive. It skips directories, and the
+// files of logs, which scanFileLog handles.
 func (s *scan) scanFile(captured *capturedFile, logs []*fileLog, shared *store.Source) error {
 	name := strings.TrimPrefix(captured.name, s.root)
 	switch {
@@ -92,9 +95,9 @@ func (s *scan) scanFile(captured *capturedFile, logs []*fileLog, shared *store.S
 		return log.has(captured)
 	}):
 	case name == store.MarkerName:
-		captured.omit = shared != nil // a restore writes it, with the new prefix
+		captured.omit = shared != nil // a restore writes a new marker for the new store
 	case shared != nil && path.Base(name) == "snapshot" && isSnapshotFile(captured):
-		captured.omit = true // it may be newer than the log in the backup
+		captured.omit = true // the snapshot might be newer than the log in the backup
 	case s.service == "chat" && name == "snapshot":
 		intact, err := endsWithOwnHash(captured)
 		if err != nil {
@@ -149,8 +152,9 @@ func (s *scan) scanFileLog(ctx context.Context, log *fileLog) error {
 	return nil
 }
 
-// scanSnapshotFile verifies the snapshot of a log in files. If it is damaged and all slots are still
-// on disk, the backup gets the log as if it had never had a snapshot.
+// scanSnapshotFile verifies the newest snapshot of a log in files. If that snapshot is damaged but
+// all slots are still on disk, it leaves the snapshots and the floor out of the backup, as if the
+// log had never had a snapshot.
 func (s *scan) scanSnapshotFile(log *fileLog) error {
 	if len(log.snapshots) == 0 {
 		return nil
@@ -161,6 +165,7 @@ func (s *scan) scanSnapshotFile(log *fileLog) error {
 		err = head.Verify(newest.file, newest.size)
 	}
 	if err == nil && log.floor != nil {
+		// The segments must go back to the first slot after the snapshot.
 		if path.Base(log.segments[0].name) > fmt.Sprintf("%020d.log", head.Slot+1) {
 			return errMissingSlot(log.name, head.Slot+1)
 		}

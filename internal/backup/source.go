@@ -12,11 +12,11 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// sources are the data in a shared store, by service.
+// sources maps the name of a service to its data in a shared store.
 type sources map[string]*store.Source
 
-// findSources finds where every service has its data. It fails unless all of it can be read with
-// this STORE.
+// findSources returns the data of the services that use a shared store. It fails if any service has
+// data that cannot be read with the current value of STORE.
 func (p dataLocation) findSources(ctx context.Context) (sources, error) {
 	services, err := p.servicesWithData(ctx)
 	if err != nil {
@@ -48,11 +48,13 @@ func (p dataLocation) findSources(ctx context.Context) (sources, error) {
 	return found, nil
 }
 
-// serviceName matches the names that can be part of a prefix. Other directories are saved as files.
+// serviceName matches the directory names that can be a service's name in a store's key prefix. A
+// directory with any other name is backed up as plain files.
 var serviceName = regexp.MustCompile(`^[\w.-]+$`)
 
-// servicesWithData returns the services to look for. The gateway's directory may hold services that
-// this executable does not have.
+// servicesWithData returns the services whose data the backup looks for. For the gateway, it
+// includes the subdirectories of DATA_DIR, which can belong to services that this executable does
+// not contain.
 func (p dataLocation) servicesWithData(ctx context.Context) ([]string, error) {
 	if p.service != "" {
 		return []string{p.service}, nil
@@ -82,8 +84,10 @@ func (p dataLocation) servicesWithData(ctx context.Context) ([]string, error) {
 	return services, nil
 }
 
-// serviceIn returns the service whose data is in a subdirectory of the gateway's. That is usually
-// its name, but a second process of pay may use data/p2. Such a directory must match STORE too.
+// serviceIn returns the service whose data is in the named subdirectory of the gateway's DATA_DIR.
+// The service usually has the same name as the subdirectory, but a second process of pay might use
+// data/p2. If such a directory was used with a shared store, serviceIn fails unless STORE selects
+// that store.
 func (p dataLocation) serviceIn(ctx context.Context, name string) (string, error) {
 	path := filepath.Join(p.dir, name)
 	owner, err := store.OwnerOf(path)
@@ -101,7 +105,9 @@ func (p dataLocation) serviceIn(ctx context.Context, name string) (string, error
 	return owner, err
 }
 
-// checkGatewayDirectory rejects the directory of a single service whose data is not in it.
+// checkGatewayDirectory fails if DATA_DIR is in the middle of a restore. It also fails if DATA_DIR
+// is really the directory of a single service that uses a shared store, because the gateway's
+// backup would miss that service's data.
 func (p dataLocation) checkGatewayDirectory() error {
 	if err := store.CheckRestored(p.dir); err != nil {
 		return err
@@ -130,7 +136,7 @@ func (p dataLocation) sharedSource(ctx context.Context, service string) (*store.
 		return nil, fmt.Errorf("DATA_DIR: %s was used both with files and with a shared store; start "+
 			"%s once with this version, so that it records which of them it uses", path, service)
 	}
-	// Some of the gateway's services, such as geo, use files whatever STORE is.
+	// Some of the gateway's services, such as geo, always use files, regardless of STORE.
 	ignoresStore := p.service == "" && p.isShared && dir.InFiles()
 	if ignoresStore {
 		path = ""

@@ -15,7 +15,8 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// The staging directory is store.RestoringName in the target. No service starts while it exists.
+// The staging directory is a subdirectory of the target, with the name store.RestoringName. No
+// service starts while it exists. It contains:
 //
 //	LOCK     held with flock by the running restore
 //	id       random; stays the same when an interrupted restore is run again
@@ -36,8 +37,8 @@ type stage struct {
 	resumed       bool // an earlier attempt was interrupted
 }
 
-// openStage creates the staging directory, or reuses the one of an interrupted restore. It fails
-// if the target has any data that such a restore did not put there.
+// openStage creates the staging directory, or reuses the one that an interrupted restore left
+// behind. It fails if the target has any data that did not come from that interrupted restore.
 func openStage(target string) (*stage, error) {
 	s := &stage{target: target, dir: filepath.Join(target, store.RestoringName)}
 	if err := s.checkEmpty(); err != nil {
@@ -142,8 +143,9 @@ func (s *stage) moveIn(from string) error {
 	return nil
 }
 
-// finish removes the staging directory, which lets the services start. The rename does that in one
-// step, so that the directory never exists without its ID and its list of moved names.
+// finish removes the staging directory, which lets the services start. It renames the directory
+// before deleting it, so that a crash cannot leave a staging directory that has lost its ID or its
+// list of moved names.
 func (s *stage) finish() error {
 	done := s.dir + ".done" // the archive has one if an earlier restore was killed in this function
 	if err := errors.Join(s.reset(), os.RemoveAll(done)); err != nil {

@@ -41,7 +41,7 @@ func (p dataLocation) unpack(ctx context.Context, archive io.Reader, s *stage) (
 			err = fmt.Errorf("the backup has an unexpected entry %q", header.Name)
 		case kind == keysDir:
 			err = keys.add(service, key, content) // other services' keys are needed too; see assignLogs
-		case slices.Contains(strings.Split(name, "/"), lostFound): // earlier versions saved it
+		case slices.Contains(strings.Split(name, "/"), lostFound): // earlier versions backed it up; skip it
 		case p.service == "" || p.service == service:
 			u.files++
 			err = extract(s.files(), name, header, content)
@@ -50,6 +50,6 @@ func (p dataLocation) unpack(ctx context.Context, archive io.Reader, s *stage) (
 			return nil, err
 		}
 	}
-	_, err = io.Copy(io.Discard, archive) // damage may follow the end of the tar
+	_, err = io.Copy(io.Discard, archive) // also verify the chunks after the end of the tar data
 	return u, err
 }

@@ -10,8 +10,9 @@ import (
 	"dongne/internal/terminal"
 )
 
-// confirmUpgrade allows the newest format for each of the program's services that has data. It is in
-// this package because it finds the data in the same way as a backup.
+// confirmUpgrade implements confirm-upgrade, which lets the program's services use their newest
+// storage format. The command is in this package because it finds the data in the same way as a
+// backup.
 func confirmUpgrade(ctx context.Context, p dataLocation, c *terminal.Command, args []string) error {
 	args, err := c.Parse(flag.NewFlagSet(store.ConfirmCommand, flag.ContinueOnError), args)
 	if err != nil {

@@ -66,7 +66,8 @@ func backup(ctx context.Context, p dataLocation, c *terminal.Command, args []str
 	return err
 }
 
-// write writes an archive, describes its content on report, and returns its hash.
+// write writes an archive to out and a summary of its content to report. It returns the archive's
+// hash.
 func (p dataLocation) write(
 	ctx context.Context, out io.Writer, public hpke.PublicKey, report io.Writer,
 ) (hash string, err error) {
@@ -115,8 +116,9 @@ func (p dataLocation) write(
 	return archive.Hash(), nil
 }
 
-// openFiles opens the files to save. It leaves out the directory of a built-in service in a shared
-// store, which holds only derived data that may be newer than the logs in the backup.
+// openFiles opens the files to back up. If a built-in service uses a shared store, its directory is
+// left out. That directory holds only derived data, which might be newer than the logs in the
+// backup.
 func (p dataLocation) openFiles(ctx context.Context, shared sources) (*capture, error) {
 	hasOnlyDerivedFiles := func(service string) bool { return shared[service] != nil && store.IsBuiltIn(service) }
 	if hasOnlyDerivedFiles(p.service) {

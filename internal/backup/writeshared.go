@@ -22,7 +22,7 @@ func numberedKey(log, part string, number uint64) string {
 	return fmt.Sprintf("%s/%s/%020d", log, part, number)
 }
 
-// writeShared writes and counts what a service has in a shared store.
+// writeShared writes a service's data from a shared store to the archive, and counts it.
 func (s *scan) writeShared(ctx context.Context, source *store.Source, archive *tar.Writer) error {
 	printWarnings(s.warnings, source.Warnings)
 	put := func(key string, value []byte) error {
@@ -47,7 +47,8 @@ func (s *scan) writeShared(ctx context.Context, source *store.Source, archive *t
 			return err
 		}
 	}
-	// Logs with a snapshot come first, because a running service may trim them.
+	// Write the logs that have a snapshot first, before a running service can trim the slots that
+	// the backup still needs.
 	for _, withSnapshot := range []bool{true, false} {
 		for _, log := range source.Logs {
 			if withSnapshot != (log.Snapshot != nil) {

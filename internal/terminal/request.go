@@ -60,7 +60,7 @@ func (c *Command) Send(
 	}
 	defer response.Body.Close()
 	var problem struct{ Code, Title, Detail string }
-	// Other bodies leave problem empty.
+	// A body that is not a JSON problem leaves these fields empty.
 	json.NewDecoder(io.LimitReader(response.Body, 1<<16)).Decode(&problem)
 	seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
 	detail := cmp.Or(problem.Detail, problem.Title, serve.Redact(c.Base)+" returned "+response.Status)

@@ -23,7 +23,8 @@ import (
 	"dongne/internal/wait"
 )
 
-// These are the exit codes. As with grep, 1 describes a result and not a failure.
+// These are the exit codes. As with grep, code 1 means that the command ran but its result is
+// negative, and code 2 means that it failed.
 const (
 	ExitOK         = 0
 	ExitIncomplete = 1 // some input was rejected, or nothing was found
@@ -69,7 +70,9 @@ func (s *Set) Main() {
 // serve.Command. SIGINT and SIGTERM cancel the command's context.
 func (s *Set) Dispatch(args []string) (exitCode int, handled bool) {
 	if !s.hasCommand(args) {
-		return ExitOK, false // return before catching signals, or the service could miss one
+		// Return before catching signals. The service is about to start, and a signal that was
+		// caught here would never reach it.
+		return ExitOK, false
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -122,7 +125,7 @@ func IsTerminal(w io.Writer) bool {
 	if err != nil || info.Mode()&os.ModeCharDevice == 0 {
 		return false
 	}
-	devNull, err := os.Stat(os.DevNull) // a character device, too
+	devNull, err := os.Stat(os.DevNull) // /dev/null is a character device too, but not a terminal
 	return err != nil || !os.SameFile(info, devNull)
 }
 
@@ -135,8 +138,8 @@ func (c *Command) Parse(flags *flag.FlagSet, args []string) (rest []string, err 
 		flags.PrintDefaults()
 	}
 	for len(args) > 0 {
-		// Hide the next argument that only looks like a flag from the flag package, unless it is a
-		// flag's value.
+		// The flag package would reject an argument such as -5 as an unknown flag. Give it only the
+		// arguments before the next such word, unless that word is the value of a flag.
 		end := 0
 		for end < len(args) && (!isDashedWord(args[end]) || end > 0 && takesValue(flags, args[end-1])) {
 			end++

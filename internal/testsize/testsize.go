@@ -6,8 +6,9 @@
 //	DONGNE_SEED=random  start from a fresh seed, which a failing test prints
 //	DONGNE_KILLS=5      kill and restart each service this often
 //
-// Importing the package also fixes the seed of pgregory.net/rapid and turns off its failure files.
-// A test package that uses rapid and nothing from here imports it with a blank name.
+// Importing the package also sets a fixed seed for pgregory.net/rapid, and turns off rapid's
+// failure files. A test package that uses rapid but needs nothing else from this package imports it
+// with a blank name.
 //
 // Use -count=1 with DONGNE_SEED. Rapid's seed is read before the tests start, so the test cache does
 // not see the variable, and would report the result of an earlier seed.
@@ -29,7 +30,8 @@ const seedVariable = "DONGNE_SEED"
 // freshSeed is the seed that this process uses for DONGNE_SEED=random.
 var freshSeed = 1 + rand.IntN(1<<30)
 
-// Tests have small heaps, which the default setting would collect hundreds of times.
+// Collect garbage less often. Tests have small heaps, which the default setting would collect
+// hundreds of times.
 var _ = debug.SetGCPercent(400)
 
 var _ = configureRapid()
@@ -37,14 +39,15 @@ var _ = configureRapid()
 func configureRapid() bool {
 	setRapidDefault("nofailfile", "true")
 	seed := cmp.Or(os.Getenv(seedVariable), "1")
-	if seed != "random" { // rapid then draws a seed and prints it on failure
+	if seed != "random" { // without a seed, rapid picks one and prints it on failure
 		setRapidDefault("seed", seed)
 	}
 	return true
 }
 
-// setRapidDefault sets an option without linking rapid: in its flag if rapid is initialized
-// already, and in its variable otherwise. The user's own flag or variable takes precedence.
+// setRapidDefault sets an option of rapid without importing that package. It sets the option's flag
+// if rapid has registered its flags already, and otherwise the option's environment variable. A
+// flag or variable that the user sets takes precedence.
 func setRapidDefault(option, value string) {
 	variable := "RAPID_" + strings.ToUpper(option)
 	if os.Getenv(variable) != "" {
@@ -74,9 +77,9 @@ func Seed(t testing.TB) uint64 {
 	return uint64(seed)
 }
 
-// Seeds returns consecutive seeds, starting at Seed. It returns as many as DONGNE_SEEDS specifies,
-// up to limit. Without that variable it returns defaultCount seeds, or one if DONGNE_SEED is a
-// number.
+// Seeds returns consecutive seeds, starting at the result of Seed. Their number is DONGNE_SEEDS. If
+// that variable is unset, it is defaultCount, or 1 if DONGNE_SEED selects one seed to replay. The
+// number never exceeds limit.
 func Seeds(t testing.TB, defaultCount, limit int) []uint64 {
 	t.Helper()
 	if text := os.Getenv(seedVariable); text != "" && text != "random" {

@@ -293,7 +293,7 @@ func (w *recordingWriter) finish() Exchange {
 		w.relay.parseResponse(e.Method, &e.Response)
 		return *e
 	}
-	if e.Response.Status == 0 { // net/http sends this for a handler that wrote nothing
+	if e.Response.Status == 0 { // net/http sends 200 if the handler wrote nothing
 		e.Response.Status, e.Response.Header = http.StatusOK, w.Header().Clone()
 	}
 	w.response.copyTo(&e.Response.Message)
@@ -307,7 +307,8 @@ type relay struct {
 	sent             limitedBuffer
 }
 
-// connPair returns the two ends of a TCP connection through loopback.
+// connPair returns the two ends of a TCP connection through loopback. The handler gets one, and the
+// relay uses the other.
 func connPair() (handlerEnd, relayEnd net.Conn, err error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -346,8 +347,8 @@ func (r *relay) close() {
 	r.copies.Wait()
 }
 
-// parseResponse parses the relayed bytes as an HTTP/1.1 response. If they are not one, the status is 0
-// and the body holds all of them.
+// parseResponse parses the relayed bytes as an HTTP/1.1 response. If they are not a valid response,
+// the status stays 0 and the body holds all of the bytes.
 func (r *relay) parseResponse(method string, response *Response) {
 	raw := bufio.NewReader(bytes.NewReader(r.sent.bytes))
 	resp, err := http.ReadResponse(raw, &http.Request{Method: method})

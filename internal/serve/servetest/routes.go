@@ -14,8 +14,8 @@ import (
 // with the same names for path parameters. It also fails if the gateway could not merge the spec.
 //
 // In a pattern, a final "{$}" is ignored and "{rest...}" means "{rest}". The spec may omit
-// serve.BuiltinRoutes. A pattern that has no method and ends in a slash is ignored, because it mounts
-// routes that another spec describes.
+// serve.BuiltinRoutes. A pattern that has no method and ends in a slash is ignored, because it
+// mounts a group of routes that has its own spec.
 func Routes(t testing.TB, spec []byte, routes map[string]serve.Handler) {
 	t.Helper()
 	for _, problem := range compare(spec, slices.Sorted(maps.Keys(routes))) {

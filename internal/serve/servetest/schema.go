@@ -12,14 +12,15 @@ import (
 // This file and the files schema_*.go validate values against JSON Schema 2020-12. Package openapi
 // has already converted the keywords of OpenAPI 3.0.
 
-// maxSchemaDepth limits the schemas that apply inside each other, so that a cycle is an error.
+// maxSchemaDepth limits the nesting of schemas, so that a cycle of references causes an error
+// instead of endless recursion.
 const maxSchemaDepth = 1000
 
 // A location is the position of a value in a response.
 type location struct {
 	path  string       // "body.items[0]"
 	depth int          // the nesting depth of schemas
-	notes *[]fieldNote // collected for the whole body, from the schemas that have matched so far
+	notes *[]fieldNote // shared by all locations in a body; see validateDeclared
 }
 
 func newLocation(path string) location { return location{path: path, notes: new([]fieldNote)} }
@@ -32,8 +33,9 @@ func (p location) item(i int) location {
 	return location{fmt.Sprintf("%s[%d]", p.path, i), p.depth, p.notes}
 }
 
-// An uncheckableError error means that it is unknown whether a value is valid. Unlike a mismatch, it also
-// fails inside "not" or "anyOf".
+// An uncheckableError means that the schema cannot be evaluated, so it is unknown whether the value
+// is valid. An ordinary mismatch can be harmless inside "not" or "anyOf", but this error always
+// fails the validation.
 type uncheckableError struct{ reason string }
 
 func (e *uncheckableError) Error() string { return "cannot check it: " + e.reason }
@@ -77,7 +79,7 @@ func (d *Document) validate(schema *yaml.Node, value any, at location) error {
 			return err
 		}
 		if err := d.checkKeyword(schema, keyword, value, at); err != nil {
-			*at.notes = earlierNotes // a schema that does not match declares nothing
+			*at.notes = earlierNotes // discard the fields that the failed schema declared
 			return err
 		}
 	}
@@ -143,7 +145,8 @@ func (d *Document) checkKeyword(schema, keyword *yaml.Node, value any, at locati
 	return cannotCheck(keyword, `is not a supported keyword; check its spelling, or prefix it with "x-"`)
 }
 
-// matches reports whether a value is valid. It fails only if that is unknown.
+// matches reports whether a value matches a schema. It returns an error only if the schema cannot
+// be evaluated.
 func (d *Document) matches(schema *yaml.Node, value any, at location) (bool, error) {
 	err := d.validate(schema, value, at)
 	if isUncheckable(err) {
@@ -176,6 +179,7 @@ func (d *Document) checkCombination(schema, keyword *yaml.Node, value any, at lo
 	case "anyOf", "oneOf":
 		return d.checkAlternatives(keyword, value, at)
 	}
+	// The keyword is "not" or "if".
 	ok, err := d.matches(keyword, value, at)
 	switch {
 	case err != nil:
@@ -188,7 +192,8 @@ func (d *Document) checkCombination(schema, keyword *yaml.Node, value any, at lo
 	return d.validate(schema.Get("else"), value, at)
 }
 
-// checkAlternatives tries every alternative, because each one that matches may declare fields.
+// checkAlternatives checks "anyOf" and "oneOf". It does not stop at the first alternative that
+// matches, because each matching alternative may declare more fields (see validateDeclared).
 func (d *Document) checkAlternatives(keyword *yaml.Node, value any, at location) error {
 	var mismatches []string
 	for _, alternative := range keyword.Children() {

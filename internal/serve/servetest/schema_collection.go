@@ -39,7 +39,8 @@ func (d *Document) checkObject(schema, keyword *yaml.Node, value any, at locatio
 	return nil
 }
 
-// checkRequired skips write-only properties, which are required only in requests.
+// checkRequired returns an error if the object lacks a property that is listed in names. It skips
+// write-only properties, which are required only in requests.
 func (d *Document) checkRequired(schema, names *yaml.Node, object map[string]any, at location) error {
 	for _, name := range names.Children() {
 		property := schema.Get("properties", name.Text())
@@ -98,8 +99,10 @@ func matchPatternProperties(schema *yaml.Node, name string) (schemas []*yaml.Nod
 	return schemas, nil
 }
 
-// isEvaluated reports whether a schema, or a schema that it combines and the object matches, covers
-// a property: JSON Schema Core 2020-12, section 11.3. It fails only if that is unknown.
+// isEvaluated reports whether the named property counts as evaluated for "unevaluatedProperties"
+// (JSON Schema Core 2020-12, section 11.3). That is the case if the schema covers the property, or
+// if one of its combinedSchemas matches the object and covers the property. It returns an error
+// only if a schema cannot be checked.
 func (d *Document) isEvaluated(schema *yaml.Node, object map[string]any, name string,
 	at location) (bool, error) {
 	patterns, err := matchPatternProperties(schema, name)

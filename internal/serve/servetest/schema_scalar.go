@@ -35,7 +35,8 @@ func encodeJSON(value any) []byte {
 	return text
 }
 
-// toNumber returns nil if value is not a number, or if its exponent is too large to compute with.
+// toNumber converts a json.Number to an exact fraction. It returns nil for any other value, and for
+// a number whose exponent is too large to compute with.
 func toNumber(value any) *big.Rat {
 	text, _ := value.(json.Number)
 	number, _ := new(big.Rat).SetString(string(text))
@@ -163,7 +164,8 @@ func checkPattern(keyword *yaml.Node, value any, at location) error {
 
 var patternEscape = regexp.MustCompile(`\\(u[[:xdigit:]]{4}|.)`)
 
-// compilePattern compiles a regular expression of JavaScript, if Go has its features.
+// compilePattern compiles a JavaScript regular expression, after translating its \uXXXX escapes. It
+// fails if the expression uses a feature that Go lacks. The error names the keyword in owner.
 func compilePattern(owner *yaml.Node, source string) (*regexp.Regexp, error) {
 	source = patternEscape.ReplaceAllStringFunc(source, func(escape string) string {
 		if len(escape) == len(`\u0000`) {
@@ -185,8 +187,9 @@ var uuid = regexp.MustCompile(`^[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]
 var fullTime = regexp.MustCompile(
 	`^([01]\d|2[0-3]):[0-5]\d:[0-5]\d(\.\d+)?([Zz]|[+-]([01]\d|2[0-3]):[0-5]\d)$`)
 
-// hasFormat checks the formats from which generated clients parse a typed value. JSON Schema makes
-// formats annotations by default, so all others pass, including email.
+// hasFormat reports whether a value has the given format. It checks only the formats that generated
+// clients parse into a typed value, such as date-time. All others pass, including email, because
+// JSON Schema treats formats as mere annotations by default.
 func hasFormat(value any, format string) bool {
 	if number := toNumber(value); number != nil {
 		isInt64 := number.IsInt() && number.Num().IsInt64()

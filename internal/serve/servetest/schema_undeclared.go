@@ -6,7 +6,8 @@ import (
 	"dongne/internal/yaml"
 )
 
-// A fieldNote records whether a schema that describes an object's fields declares one of them.
+// A fieldNote records that a field of the body was checked against one schema, and whether that
+// schema declares the field.
 type fieldNote struct {
 	path     string
 	line     int // of the schema

@@ -26,7 +26,7 @@ import (
 
 const (
 	pollInterval = 20 * time.Millisecond
-	outputWait   = time.Second // for the remaining output of a process that has exited
+	outputWait   = time.Second // how long to wait for the remaining output after a process exits
 	maxTailBytes = 4 << 10
 )
 
@@ -64,8 +64,9 @@ func (r *run) Write(p []byte) (int, error) {
 	return r.output.Write(p)
 }
 
-// Launch starts the program and does not wait until it serves. If it is running, it is killed
-// first. It inherits only PATH, so that no setting of the machine interferes.
+// Launch starts the program and returns without waiting for it to be ready. If the program is
+// already running, it is killed first. The program inherits only PATH, so that the machine's other
+// environment variables cannot affect it.
 func (p *Process) Launch() error {
 	if err := p.Kill(); err != nil {
 		return err
@@ -112,7 +113,8 @@ func (p *Process) running() (*run, error) {
 	return nil, fmt.Errorf("%s exited (%v): %s", name, p.run.cmd.ProcessState, bytes.TrimSpace(p.run.tail))
 }
 
-// Err returns nil while the program is running. If it has exited, the error has its last output.
+// Err returns nil while the program is running. If the program has exited, the error contains its
+// last output.
 func (p *Process) Err() error {
 	_, err := p.running()
 	return err
@@ -171,8 +173,8 @@ func (r *run) stopped() bool {
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", r.cmd.Process.Pid)) // a valid pattern
 	for _, path := range threads {
 		stat, err := os.ReadFile(path)
-		// The state follows the command name, which is in parentheses and may itself contain
-		// parentheses.
+		// The thread's state follows the command name, which is in parentheses and may itself
+		// contain parentheses. The state T means stopped.
 		state := stat[bytes.LastIndexByte(stat, ')')+1:]
 		if err == nil && !bytes.HasPrefix(state, []byte(" T")) {
 			return false

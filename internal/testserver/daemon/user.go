@@ -10,8 +10,8 @@ import (
 	"dongne/internal/subprocess"
 )
 
-// UnprivilegedUser returns the Process.User for a program that does not run as root. That is the
-// user nobody if this process is root, and nil otherwise.
+// UnprivilegedUser returns the Process.User for a program that refuses to run as root. That is the
+// user "nobody" if this process runs as root, and nil otherwise.
 func UnprivilegedUser() (*subprocess.User, error) {
 	if os.Geteuid() != 0 {
 		return nil, nil

@@ -40,7 +40,8 @@ type Config struct {
 	Output io.Writer // receives the server's log; nil discards it
 }
 
-// Server is a running dynalite. Launch starts it again on the same data and port.
+// Server is a running dynalite. After a Kill, call Launch to start it again with the same data and
+// port.
 type Server struct {
 	daemon.Process
 	addr   string
@@ -75,7 +76,7 @@ func Start(ctx context.Context, config Config) (*Server, error) {
 }
 
 func (s *Server) startOnFreePort(ctx context.Context, dir string) error {
-	addrs, err := subprocess.FreeAddrs(1) // dynalite treats port 0 as unset
+	addrs, err := subprocess.FreeAddrs(1) // dynalite cannot pick a port: it treats 0 as unset
 	if err != nil {
 		return err
 	}

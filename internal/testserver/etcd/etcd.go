@@ -99,7 +99,7 @@ func Start(ctx context.Context, config Config) (*Cluster, error) {
 			return c, nil
 		}
 		failures = append(failures, err)
-		// Advertise must be called only once per link.
+		// Another attempt would call Advertise again, but Config promises only one call per link.
 		if !errors.Is(err, daemon.ErrPortTaken) || config.Advertise != nil {
 			break
 		}
@@ -140,8 +140,8 @@ func startOnFreePorts(ctx context.Context, config Config, attempt int, output io
 	return c, nil
 }
 
-// newNode configures a server that listens on the first two addresses. It does not start the
-// server.
+// newNode configures server number i, which listens for clients on addrs[0] and for peers on
+// addrs[1]. It does not start the server.
 func newNode(config Config, i int, addrs []string, output io.Writer) (*node, error) {
 	n := &node{
 		name:       "n" + strconv.Itoa(i),
@@ -198,7 +198,8 @@ func (c *Cluster) Restart(ctx context.Context, node int) error {
 	}
 }
 
-// Launch is Restart without waiting. Use it to start several servers when there is no majority.
+// Launch is like Restart, but does not wait for the server. Use it to start several servers when
+// too few are running for a majority.
 func (c *Cluster) Launch(node int) error { return c.nodes[node].Launch() }
 
 // Await waits until a server responds and knows the leader.

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	fillPrefix = "etcd-fill/" // of the keys that Fill writes
+	fillPrefix = "etcd-fill/" // starts the keys that Fill writes
 	fillBytes  = 1 << 20
 )
 
@@ -33,6 +33,7 @@ func (c *Cluster) Fill(ctx context.Context) error {
 // defragments each server and clears the alarm. All servers must be running.
 func (c *Cluster) Drain(ctx context.Context) error {
 	first := c.nodes[0]
+	// The range of all keys with the prefix ends at "etcd-fill0", because "0" follows "/" in ASCII.
 	filled := map[string][]byte{"key": []byte(fillPrefix), "range_end": []byte("etcd-fill0")}
 	var deleted struct{ Header struct{ Revision string } }
 	if err := first.call(ctx, "/v3/kv/deleterange", filled, &deleted); err != nil {

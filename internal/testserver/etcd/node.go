@@ -55,7 +55,8 @@ type status struct {
 
 func (s status) isLeader() bool { return s.Leader != 0 && s.Leader == s.Header.Member }
 
-// status returns the zero status if the server does not respond in time.
+// status requests the server's status. It returns the zero value if the server does not respond in
+// time.
 func (n *node) status(ctx context.Context) (s status) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()

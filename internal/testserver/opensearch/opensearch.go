@@ -3,8 +3,8 @@
 //
 //	micromamba create -y -p DIR -c conda-forge opensearch
 //
-// A start takes about 15 seconds of CPU time, so tests should share a node and use separate indexes.
-// OpenSearch does not run as root, so root starts it as the user nobody.
+// A start takes about 15 seconds of CPU time, so tests should share a node and use separate
+// indexes. OpenSearch refuses to run as root, so a root process starts it as the user "nobody".
 package opensearch
 
 import (
@@ -140,7 +140,8 @@ func (s *Server) chownDir() error {
 
 func (s *Server) logDir() string { return filepath.Join(s.dir, "logs") }
 
-// ready reports whether the node listens and has formed its cluster. It sets the address.
+// ready reports whether the node is listening and has formed its cluster. It also sets s.addr, from
+// the file in which the node reports its address.
 func (s *Server) ready(ctx context.Context) bool {
 	addrs, err := os.ReadFile(filepath.Join(s.logDir(), "http.ports"))
 	if err != nil {

@@ -2,7 +2,8 @@
 // and the benchmarks. [Start] creates and starts a server, which can be stopped, crashed and
 // restarted. [Server.StartReplica] adds a streaming replica, and [Server.StartPooler] adds PgBouncer.
 //
-// PostgreSQL and PgBouncer do not run as root, so root starts them as the user nobody.
+// PostgreSQL and PgBouncer refuse to run as root, so a root process starts them as the user
+// "nobody".
 package postgres
 
 import (
@@ -169,10 +170,11 @@ func (s *Server) DataDir() string { return filepath.Join(s.dir, "data") }
 // URL returns the URL with which User connects to Database. It has no query.
 func (s *Server) URL() string { return s.URLAt(s.addr) }
 
-// URLAt is URL for another address, such as a relay in front of the server.
+// URLAt is like URL, but with another address, such as that of a relay in front of the server.
 func (s *Server) URLAt(addr string) string { return s.buildURL(User, addr, Database) }
 
-// AdminURL returns the URL with which Superuser connects to a database. The default is Database.
+// AdminURL returns the URL with which Superuser connects to a database. An empty name means
+// Database.
 func (s *Server) AdminURL(database string) string {
 	return s.buildURL(Superuser, s.addr, cmp.Or(database, Database))
 }
@@ -193,8 +195,9 @@ func (s *Server) CreateDatabase(ctx context.Context, name string) (string, error
 // Like Kill, it does nothing if the server is not running.
 func (s *Server) Stop() error { return s.process.Stop(syscall.SIGINT) }
 
-// Pause stops the server's main process with SIGSTOP, so that new connections hang. Open connections
-// continue to work. Their processes are not paused, because they would then outlive a killed parent.
+// Pause stops the server's main process with SIGSTOP, so that new connections hang. Open
+// connections continue to work, because each has its own process. Those processes are not paused,
+// because a paused one would be left behind if the main process were killed.
 func (s *Server) Pause() error { return s.process.Pause() }
 
 // Resume continues a paused server.

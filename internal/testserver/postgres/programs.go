@@ -62,13 +62,13 @@ func (s *Server) Run(ctx context.Context, program string, args ...string) (strin
 }
 
 // SQL runs statements in a database as Superuser, each in its own transaction, and stops at the
-// first error. The default database is Database. It returns the rows, one per line, with "|" between
-// the columns.
+// first error. An empty database name means Database. It returns the rows, one per line, with "|"
+// between the columns.
 func (s *Server) SQL(ctx context.Context, database string, statements ...string) (string, error) {
 	return s.SQLAt(ctx, s.AdminURL(database), statements...)
 }
 
-// SQLAt is SQL for any connection URL.
+// SQLAt is like SQL, but connects to the given URL.
 func (s *Server) SQLAt(ctx context.Context, url string, statements ...string) (string, error) {
 	args := []string{"--no-psqlrc", "--no-password", "--quiet", "--no-align", "--tuples-only",
 		"--set=ON_ERROR_STOP=1", "--dbname", url}

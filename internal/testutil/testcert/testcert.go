@@ -64,7 +64,8 @@ func New(t testing.TB) Certificates {
 	caKey, der := sign(ca, ca, nil)
 	c := Certificates{CA: writePEM("ca.pem", "CERTIFICATE", der)}
 	writeKeyPair := func(name string, subject pkix.Name) (string, string) {
-		// etcd's gateway is a client of its own server, with the server's certificate.
+		// Every certificate is valid for both servers and clients, because etcd's JSON gateway
+		// connects to its own server and presents the server's certificate.
 		template := &x509.Certificate{
 			Subject:     subject,
 			IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},

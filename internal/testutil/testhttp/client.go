@@ -32,7 +32,8 @@ import (
 // defaults to application/json unless the body is nil or "". Headers are pairs of name and value;
 // a later pair replaces an earlier one, and an empty value removes the header.
 //
-// Methods stop the test if a request fails. Try does not, so other goroutines can call it.
+// The methods stop the test if a request fails, so only the test's goroutine may call them. Try and
+// Send return an error instead, and other goroutines can use them.
 type Client struct {
 	T    testing.TB
 	URL  string
@@ -63,7 +64,7 @@ func Serve(t testing.TB, handler http.Handler) Client {
 	return ServeOn(t, new(testnet.Network), handler)
 }
 
-// ServeOn is Serve on a given network, on which several servers can reach each other.
+// ServeOn is like Serve, but uses the given network, on which several servers can reach each other.
 func ServeOn(t testing.TB, network *testnet.Network, handler http.Handler) Client {
 	listener := network.Listen()
 	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: handler}}
@@ -136,12 +137,13 @@ func (c Client) Do(method, path string, body any, headers ...string) *Reply {
 	return reply
 }
 
-// Try is Do, but returns an error if no complete response arrives. The reply then has status 0.
+// Try is like Do, but returns an error if no complete response arrives. The reply then has status
+// 0.
 func (c Client) Try(method, path string, body any, headers ...string) (*Reply, error) {
 	return c.Send(c.Request(method, path, body, headers...))
 }
 
-// Send is Try for a request that the test has adjusted, for example with a context.
+// Send is like Try, for a request that the test has adjusted, for example by adding a context.
 func (c Client) Send(request *http.Request) (*Reply, error) {
 	ctx, cancel := context.WithTimeout(request.Context(), testwait.Timeout)
 	defer cancel()
@@ -224,8 +226,8 @@ func encodeBody(body any) (content io.Reader, contentType string) {
 	return bytes.NewReader(encoded), jsonType
 }
 
-// AwaitReady waits until the service responds to GET /ready with 200. It stops the test at any
-// other status than 503.
+// AwaitReady waits until the service responds to GET /ready with 200. It keeps waiting after a 503
+// or a connection error, and stops the test at any other status.
 func (c Client) AwaitReady() {
 	c.T.Helper()
 	testwait.Eventually(c.T, c.URL+" is ready", func() bool {

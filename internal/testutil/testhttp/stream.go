@@ -11,7 +11,7 @@ import (
 
 const (
 	maxEventBytes  = 16 << 20
-	maxEventsAhead = 10_000 // read before the test asks for them
+	maxEventsAhead = 10_000 // how many events are buffered until the test asks for them
 )
 
 // A Stream is an open stream of Server-Sent Events. It is closed when the test ends.

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Timeout is the watchdog for anything that a test waits for. A test that passes never reaches it.
+// Timeout is the longest time that a test waits for anything. A test that passes never reaches it.
 const Timeout = 3 * time.Minute
 
 const maxPause = 20 * time.Millisecond

@@ -39,7 +39,7 @@ type Item map[string]Value
 // whose partition key and sort key are strings. It encodes responses as DynamoDB does, and is safe
 // for concurrent use.
 type Memory struct {
-	keyNames [2]string // the names of the partition and the sort key
+	keyNames [2]string // the attribute names of the partition key and the sort key
 
 	mu    sync.Mutex
 	items map[[2]string]Item // by partition key and sort key; guarded by mu
@@ -65,7 +65,8 @@ func (m *Memory) Items() map[string]Item {
 	return all
 }
 
-// Replace replaces all items of the table, as restoring a backup would. log is their partition key.
+// Replace replaces all items of the table, as restoring a backup would. The items get the partition
+// key log, and the map's keys are their sort keys.
 func (m *Memory) Replace(log string, items map[string]Item) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

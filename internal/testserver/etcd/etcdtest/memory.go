@@ -48,7 +48,8 @@ type rangeRequest struct {
 	Result   string
 	Revision string `json:"create_revision"`
 	Value    []byte
-	// Hides keys created after this revision; deleted keys do not reappear.
+	// AsOf is the revision to read at, or to compact to. A read hides the keys that were created
+	// after it, but unlike etcd, the fake does not bring back deleted keys.
 	AsOf int64 `json:"revision,string"`
 }
 
@@ -113,8 +114,7 @@ func (m *Memory) Do(path string, body []byte) (int, string) {
 	return http.StatusOK, response
 }
 
-// transact executes a transaction, whose writes get the revision next, and returns the response
-// body.
+// transact executes a transaction and returns the response body. Its writes get the given revision.
 func (m *Memory) transact(t txn, revision int64) (string, error) {
 	ops, succeeded := t.Success, `"succeeded":true,`
 	for _, c := range t.Compare {

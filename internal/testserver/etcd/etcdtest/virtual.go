@@ -10,9 +10,10 @@ import (
 	"time"
 )
 
-// A Virtual is an etcd for clients that run in a testing/synctest bubble. It closes the connection
-// after each response, because virtual time stands still while a goroutine reads from a socket.
-// Requests therefore take no virtual time.
+// A Virtual is an etcd server for clients that run in a testing/synctest bubble. The bubble's clock
+// cannot advance while a goroutine reads from a real socket, which net/http does for every idle
+// connection. The server therefore closes the connection after each response. Requests take no
+// virtual time.
 type Virtual struct {
 	Store    string // the value for STORE
 	requests atomic.Int64
@@ -35,8 +36,9 @@ func StartVirtual(t testing.TB) *Virtual {
 	return v
 }
 
-// WantIdleRate waits until the logs are quiet, and fails the test if the clients then send more
-// than perSecond requests per second in one minute. Call it inside the bubble.
+// WantIdleRate gives the clients five seconds to become idle, and then counts their requests for
+// one minute. It fails the test if they send more than perSecond requests per second. Call it
+// inside the bubble.
 func (v *Virtual) WantIdleRate(t testing.TB, perSecond float64) {
 	t.Helper()
 	time.Sleep(5 * time.Second)

@@ -12,7 +12,7 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// startTimeout is longer than the usual watchdog, because a JVM that shares the CPUs with many other
+// startTimeout is longer than testwait.Timeout, because a JVM that shares the CPUs with many other
 // tests can take minutes to start.
 const startTimeout = 3 * testwait.Timeout
 
