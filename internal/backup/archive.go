@@ -61,7 +61,8 @@ func newChunkCipher(header, key []byte) (c chunkCipher, err error) {
 		return c, err
 	}
 	c.aead, err = cipher.NewGCM(block)
-	c.headerHash, c.id = sha256.Sum256(header), [idBytes]byte(header[10:])
+	c.headerHash = sha256.Sum256(header)
+	c.id = [idBytes]byte(header[10:]) // see the archive format in the package comment
 	return c, err
 }
 
@@ -121,8 +122,10 @@ func (s *archiveWriter) Write(p []byte) (n int, err error) {
 
 // writeChunk encrypts and writes the buffer. flags is lastChunkFlag or 0.
 func (s *archiveWriter) writeChunk(flags uint32) error {
-	head := s.chunks.appendHeader(nil, uint32(len(s.buffer)+s.chunks.aead.Overhead())|flags)
-	chunk := s.chunks.aead.Seal(head, s.chunks.nonce(), s.buffer, append(s.chunks.headerHash[:], head...))
+	length := uint32(len(s.buffer) + s.chunks.aead.Overhead())
+	head := s.chunks.appendHeader(nil, length|flags)
+	additionalData := append(s.chunks.headerHash[:], head...)
+	chunk := s.chunks.aead.Seal(head, s.chunks.nonce(), s.buffer, additionalData)
 	s.chunks.nextChunk++
 	s.bytes += int64(len(chunk))
 	s.buffer = s.buffer[:0]
@@ -177,8 +180,8 @@ func newArchiveReader(r io.Reader, loadPrivateKey func() (hpke.PrivateKey, error
 		if err != nil {
 			return nil, err
 		}
-		if key, err = hpke.Open(privateKey, hpke.HKDFSHA256(), hpke.AES256GCM(), []byte(hpkeInfo),
-			key); err != nil {
+		key, err = hpke.Open(privateKey, hpke.HKDFSHA256(), hpke.AES256GCM(), []byte(hpkeInfo), key)
+		if err != nil {
 			return nil, errors.New("cannot decrypt the backup: the key is wrong, or the header is damaged")
 		}
 	}
@@ -235,9 +238,10 @@ func (o *archiveReader) readChunk() error {
 	if err := o.readFull(ciphertext, fmt.Sprintf("in chunk %d", c.nextChunk)); err != nil {
 		return err
 	}
+	additionalData := append(c.headerHash[:], head...)
 	var err error
-	if o.unread, err = c.aead.Open(ciphertext[:0], c.nonce(), ciphertext,
-		append(c.headerHash[:], head...)); err != nil {
+	o.unread, err = c.aead.Open(ciphertext[:0], c.nonce(), ciphertext, additionalData)
+	if err != nil {
 		return fmt.Errorf("%w: chunk %d or the header is corrupt", errDamaged, c.nextChunk)
 	}
 	c.nextChunk++

@@ -29,9 +29,10 @@ func (p dataLocation) assignLogs(u *unpackedArchive, s *stage) (map[string][]*st
 			return nil, err
 		}
 		listed := u.servicesListing(log.name)
-		// Take one copy, preferably the one that is listed under the owner.
-		if owner == log.service ||
-			owner != "" && !slices.Contains(listed, owner) && listed[0] == log.service {
+		// Take one copy of the log: the copy that is listed under its owner or, if the owner has
+		// none, the first copy.
+		ownerHasNoCopy := owner != "" && !slices.Contains(listed, owner)
+		if owner == log.service || (ownerHasNoCopy && listed[0] == log.service) {
 			assigned[owner] = append(assigned[owner], log)
 		}
 	}

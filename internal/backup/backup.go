@@ -242,8 +242,8 @@ func (p dataLocation) withStore(storeURL string) (dataLocation, error) {
 // newCommandSet returns the commands of a program. Each command calls locate to find the program's
 // data.
 func newCommandSet(name string, locate func() (dataLocation, error)) *terminal.Set {
-	withLocation := func(f func(context.Context, dataLocation, *terminal.Command,
-		[]string) error) terminal.Func {
+	type locatedFunc = func(context.Context, dataLocation, *terminal.Command, []string) error
+	withLocation := func(f locatedFunc) terminal.Func {
 		return withExitCode(func(ctx context.Context, c *terminal.Command, args []string) error {
 			p, err := locate()
 			if err != nil {
@@ -252,14 +252,18 @@ func newCommandSet(name string, locate func() (dataLocation, error)) *terminal.S
 			return f(ctx, p, c, args)
 		})
 	}
-	return &terminal.Set{Service: name, Port: 1, Usage: strings.ReplaceAll(usage, "NAME", name),
+	return &terminal.Set{
+		Service: name,
+		Port:    1, // must be valid, although these commands send no requests
+		Usage:   strings.ReplaceAll(usage, "NAME", name),
 		Funcs: map[string]terminal.Func{
 			"backup":             withLocation(backup),
 			"restore":            withLocation(restore),
 			"move":               withLocation(move),
 			store.ConfirmCommand: withLocation(confirmUpgrade),
 			"backup-key":         withExitCode(generateKey),
-		}}
+		},
+	}
 }
 
 // withExitCode turns a function that can only succeed or fail into a terminal.Func.

@@ -17,13 +17,15 @@ import (
 )
 
 const (
-	lockName = "LOCK" // a directory's lock file, which is not backed up
-	// Marks a directory that backups leave out: https://bford.info/cachedir/.
+	// lockName is the name of a directory's lock file, which is not backed up.
+	lockName = "LOCK"
+	// cacheTag marks a directory that backups leave out: https://bford.info/cachedir/.
 	cacheTag = "CACHEDIR.TAG"
-	// Belongs to the file system at a mount point; only root can read it.
-	lostFound                 = "lost+found"
-	maxDepth                  = 32          // of nested directories, in case symbolic links form a loop
-	maxListings               = 10_000      // attempts to find a consistent view
+	// lostFound is a directory that the file system keeps at a mount point. Only root can read it.
+	lostFound = "lost+found"
+
+	maxDepth                  = 32          // limits nested directories, in case symbolic links form a loop
+	maxListings               = 10_000      // limits the attempts to find a consistent view
 	partialRecordTimeout      = time.Second // how long writing a record may take
 	partialRecordPollInterval = time.Millisecond
 )
@@ -206,7 +208,7 @@ func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) err
 		// Follow links, because a directory may be on another disk.
 		info, err := os.Stat(filepath.Join(dir, e.Name()))
 		switch {
-		case err != nil:
+		case err != nil: // handled below
 		case info.IsDir() && e.Name() != lostFound && !l.skip(name):
 			err = l.addDir(name, info, depth+1)
 		case info.Mode().IsRegular() && e.Name() != lockName:
@@ -230,9 +232,10 @@ func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) err
 // the last segment of a log may have changed its size.
 func (l *listing) reuse(name string, info fs.FileInfo, isLastSegment bool) bool {
 	captured := l.previous[name]
-	unchanged := captured != nil && os.SameFile(captured.info, info) &&
-		isLastSegment == (captured.tail != nil) &&
-		(captured.file == nil || isLastSegment || captured.size == info.Size())
+	isSameFile := captured != nil && os.SameFile(captured.info, info)
+	wasLastSegment := isSameFile && captured.tail != nil
+	sizeMatches := isSameFile && (captured.file == nil || isLastSegment || captured.size == info.Size())
+	unchanged := sizeMatches && isLastSegment == wasLastSegment
 	if !unchanged {
 		l.unchanged = false
 		return false

@@ -215,9 +215,10 @@ func (l *stagedLog) Get(ctx context.Context, wanted uint64) (found []byte, err e
 func (l *stagedLog) Trim(context.Context, uint64) error { return errors.ErrUnsupported }
 
 func (l *stagedLog) snapshotSet(part string) snapshots.Set {
-	return snapshots.Set{Objects: stagedObjects{log: l, prefix: part + "/"}, Log: func() snapshots.Log {
-		return l
-	}}
+	return snapshots.Set{
+		Objects: stagedObjects{log: l, prefix: part + "/"},
+		Log:     func() snapshots.Log { return l },
+	}
 }
 
 // stagedObjects is a snapshots.Objects that can only be read.

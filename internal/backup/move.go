@@ -54,8 +54,9 @@ func move(ctx context.Context, p dataLocation, c *terminal.Command, args []strin
 		return fmt.Errorf("nothing was moved: %w", err)
 	}
 	if err := copyAll(ctx, moves, c); err != nil {
+		err = errors.Join(err, unfenceAll(ctx, moves))
 		return fmt.Errorf("%w\nThe move is not complete, and the old data is unchanged. Run the same "+
-			"command again to continue", errors.Join(err, unfenceAll(ctx, moves)))
+			"command again to continue", err)
 	}
 	if err := switchAll(ctx, moves); err != nil {
 		return fmt.Errorf("%w\nThe move is not complete, and services will not start until it is. Run "+
@@ -87,7 +88,7 @@ func (p dataLocation) readTarget(args []string) (string, error) {
 	if p.service == "" {
 		target = store.ForInstallation(target)
 	}
-	_, err := store.Open(target, "", "any")
+	_, err := store.Open(target, "", "any") // only validates the URL
 	switch {
 	case err != nil:
 		return "", fmt.Errorf("invalid new store: %w", err)
@@ -117,7 +118,7 @@ func (p dataLocation) planMoves(
 		if err != nil {
 			return moves, err
 		}
-		moves = append(moves, serviceMove{m, service})
+		moves = append(moves, serviceMove{Move: m, service: service})
 	}
 	if len(moves) == 0 {
 		return nil, fmt.Errorf("found no data to move with DATA_DIR=%s and this STORE; set both to the "+
@@ -184,13 +185,16 @@ func (p dataLocation) shouldMove(name, target string, notes io.Writer) (bool, er
 		return false, err
 	}
 	variable := serve.ServiceVariable(os.Getenv, name, "URL")
-	if os.Getenv(variable) != "" && slices.Contains(p.services, name) && name != "geo" && name != "logs" {
+	runsElsewhere := os.Getenv(variable) != "" && slices.Contains(p.services, name)
+	if runsElsewhere && name != "geo" && name != "logs" { // move does not cover these two
 		fmt.Fprintf(notes, "warning: %s runs elsewhere (%s); stop it, and run `%[1]s move` there too\n",
 			name, variable)
 	}
 	switch {
-	case !dir.InFiles() || dir.InSharedStore():
-		return dir.InSharedStore() || p.isShared && slices.Contains(p.services, name), nil
+	case dir.InSharedStore():
+		return true, nil
+	case !dir.InFiles(): // there is no local trace, but the shared store might have data
+		return p.isShared && slices.Contains(p.services, name), nil
 	case !store.UsesStore(dir, name):
 		return false, nil
 	case p.isShared && target != fileStore:

@@ -205,7 +205,8 @@ func (p dataLocation) logsBelongInStore(service, path string) (bool, error) {
 	if !slices.Contains(p.services, service) {
 		// The directory might belong to a service that was removed, or be a copy such as pay.old.
 		owner, err := store.OwnerOf(path)
-		if err != nil || owner != "" && owner != service || !serviceName.MatchString(service) {
+		isCopy := owner != "" && owner != service
+		if err != nil || isCopy || !serviceName.MatchString(service) {
 			return false, err
 		}
 	}

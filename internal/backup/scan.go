@@ -90,10 +90,9 @@ func (l *fileLog) has(captured *capturedFile) bool {
 // files of logs, which scanFileLog handles.
 func (s *scan) scanFile(captured *capturedFile, logs []*fileLog, shared *store.Source) error {
 	name := strings.TrimPrefix(captured.name, s.root)
+	inLog := slices.ContainsFunc(logs, func(log *fileLog) bool { return log.has(captured) })
 	switch {
-	case captured.file == nil || slices.ContainsFunc(logs, func(log *fileLog) bool {
-		return log.has(captured)
-	}):
+	case captured.file == nil || inLog:
 	case name == store.MarkerName:
 		captured.omit = shared != nil // a restore writes a new marker for the new store
 	case shared != nil && path.Base(name) == "snapshot" && isSnapshotFile(captured):

@@ -69,8 +69,8 @@ func (p dataLocation) servicesWithData(ctx context.Context) ([]string, error) {
 	}
 	for _, entry := range entries {
 		info, err := os.Stat(filepath.Join(p.dir, entry.Name()))
-		if err != nil || !info.IsDir() || entry.Name() == lostFound ||
-			slices.Contains(services, entry.Name()) {
+		isDataDir := err == nil && info.IsDir() && entry.Name() != lostFound
+		if !isDataDir || slices.Contains(services, entry.Name()) {
 			continue
 		}
 		service, err := p.serviceIn(ctx, entry.Name())
@@ -139,7 +139,7 @@ func (p dataLocation) sharedSource(ctx context.Context, service string) (*store.
 	// Some of the gateway's services, such as geo, always use files, regardless of STORE.
 	ignoresStore := p.service == "" && p.isShared && dir.InFiles()
 	if ignoresStore {
-		path = ""
+		path = "" // check the store without comparing it with the directory
 	}
 	s, err := store.Open(p.storeURL, path, service)
 	if err != nil {

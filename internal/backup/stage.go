@@ -147,7 +147,9 @@ func (s *stage) moveIn(from string) error {
 // before deleting it, so that a crash cannot leave a staging directory that has lost its ID or its
 // list of moved names.
 func (s *stage) finish() error {
-	done := s.dir + ".done" // the archive has one if an earlier restore was killed in this function
+	// This directory can exist already. If an earlier restore was killed in this function, a later
+	// backup has included the leftover directory.
+	done := s.dir + ".done"
 	if err := errors.Join(s.reset(), os.RemoveAll(done)); err != nil {
 		return err
 	}

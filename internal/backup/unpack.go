@@ -15,10 +15,14 @@ import (
 type unpackedArchive struct {
 	files int
 	logs  []*stagedLog
-	// The ID of each service's data; backups of versions without markers have none.
-	ids         map[string]string
-	shards      map[string]string // by service: the value of store.ShardsLog among its keys
-	foreignKeys int               // keys that are not part of any log
+
+	// ids maps each service to the ID of its data, from the service's marker. Backups of earlier
+	// versions have no markers.
+	ids map[string]string
+	// shards maps each service to its stored setting "shards" (the log store.ShardsLog).
+	shards map[string]string
+	// foreignKeys counts the keys that are not part of any log.
+	foreignKeys int
 }
 
 // unpack reads an archive to its end, so that it is verified, and stages what this restore needs.

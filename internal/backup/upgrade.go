@@ -25,7 +25,7 @@ func confirmUpgrade(ctx context.Context, p dataLocation, c *terminal.Command, ar
 	candidates, found := 0, 0
 	for _, service := range p.services {
 		format := store.NewestFormat(service)
-		if format == 1 {
+		if format == 1 { // the service has only ever had one format
 			continue
 		}
 		candidates++

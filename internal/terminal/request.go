@@ -65,7 +65,10 @@ func (c *Command) Send(
 	seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
 	detail := cmp.Or(problem.Detail, problem.Title, serve.Redact(c.Base)+" returned "+response.Status)
 	return nil, &ResponseError{
-		response.StatusCode, problem.Code, detail, time.Duration(seconds) * time.Second,
+		Status:     response.StatusCode,
+		Code:       problem.Code,
+		Detail:     detail,
+		RetryAfter: time.Duration(seconds) * time.Second,
 	}
 }
 
@@ -118,6 +121,7 @@ func (c *Command) Retry(ctx context.Context, try func() error) error {
 		if c.Sleep(ctx, delay) != nil {
 			return context.Cause(ctx)
 		}
-		delay = min(2*delay, maxRetryDelay) // unlike wait.Backoff, this continues from a Retry-After
+		// This does not use wait.Backoff, because a delay that Retry-After raised must carry over.
+		delay = min(2*delay, maxRetryDelay)
 	}
 }

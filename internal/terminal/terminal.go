@@ -93,10 +93,17 @@ func (s *Set) Run(
 	urlVariable := serve.ServiceVariable(getenv, s.Service, "URL")
 	token := getenv(serve.ServiceVariable(getenv, s.Service, "TOKEN"))
 	c := &Command{
-		Service: s.Service, Usage: s.Usage, Token: token, Stdin: in, Stdout: stdout, Stderr: stderr,
+		Service:      s.Service,
+		Usage:        s.Usage,
+		Token:        token,
+		Stdin:        in,
+		Stdout:       stdout,
+		Stderr:       stderr,
 		Interactive:  IsTerminal(stdout),
 		Colors:       IsTerminal(stdout) && getenv("NO_COLOR") == "" && getenv("TERM") != "dumb",
-		ShowProgress: IsTerminal(stderr) && getenv("TERM") != "dumb", Now: time.Now, Sleep: wait.Sleep,
+		ShowProgress: IsTerminal(stderr) && getenv("TERM") != "dumb",
+		Now:          time.Now,
+		Sleep:        wait.Sleep,
 	}
 	base, err := serve.ParseURL(cmp.Or(getenv(urlVariable), fmt.Sprintf("http://127.0.0.1:%d", s.Port)))
 	if err != nil {
@@ -162,7 +169,11 @@ func (c *Command) Parse(flags *flag.FlagSet, args []string) (rest []string, err 
 // isDashedWord reports whether an argument starts with a dash but is not a flag. It is then a
 // negative number or an excluded search term, such as -부품.
 func isDashedWord(arg string) bool {
-	return len(arg) > 1 && arg[0] == '-' && (arg[1] >= utf8.RuneSelf || arg[1] >= '0' && arg[1] <= '9')
+	if len(arg) < 2 || arg[0] != '-' {
+		return false
+	}
+	isDigit := '0' <= arg[1] && arg[1] <= '9'
+	return isDigit || arg[1] >= utf8.RuneSelf
 }
 
 // takesValue reports whether arg is a flag whose value is the next argument.

@@ -239,7 +239,8 @@ func (w *recordingWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter
 // WriteHeader records the status and the headers.
 func (w *recordingWriter) WriteHeader(status int) {
 	w.ResponseWriter.WriteHeader(status)
-	if w.exchange.Response.Status == 0 && (status >= 200 || status == http.StatusSwitchingProtocols) {
+	isFinal := status >= 200 || status == http.StatusSwitchingProtocols
+	if w.exchange.Response.Status == 0 && isFinal {
 		w.exchange.Response.Status = status
 		w.exchange.Response.Header = maps.Clone(w.Header())
 	}

@@ -24,7 +24,8 @@ func (d *Document) checkObject(schema, keyword *yaml.Node, value any, at locatio
 		var err error
 		switch keyword.Key {
 		case "propertyNames":
-			err = d.validate(keyword, name, location{"a property name of " + at.path, at.depth, at.notes})
+			nameAt := location{path: "a property name of " + at.path, depth: at.depth, notes: at.notes}
+			err = d.validate(keyword, name, nameAt)
 		case "dependentRequired":
 			err = d.checkRequired(schema, keyword.Get(name), object, at)
 		case "dependentSchemas":
@@ -77,7 +78,8 @@ func (d *Document) checkProperty(schema, keyword *yaml.Node, object map[string]a
 		schemas = []*yaml.Node{keyword}
 	}
 	at = at.property(name)
-	*at.notes = append(*at.notes, fieldNote{at.path, schema.Line, cmp.Or(schemas...) != nil})
+	declared := cmp.Or(schemas...) != nil
+	*at.notes = append(*at.notes, fieldNote{path: at.path, line: schema.Line, declared: declared})
 	for _, s := range schemas {
 		if err := d.validate(s, object[name], at); err != nil {
 			return err

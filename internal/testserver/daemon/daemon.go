@@ -170,7 +170,8 @@ func (p *Process) Resume() error {
 
 // stopped reports whether all threads have stopped. It returns true where there is no /proc.
 func (r *run) stopped() bool {
-	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", r.cmd.Process.Pid)) // a valid pattern
+	// Glob fails only for an invalid pattern.
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", r.cmd.Process.Pid))
 	for _, path := range threads {
 		stat, err := os.ReadFile(path)
 		// The thread's state follows the command name, which is in parentheses and may itself

@@ -251,7 +251,8 @@ func (c *Cluster) await(ctx context.Context, nodes []*node) error {
 				return false, err
 			}
 		}
-		return !slices.ContainsFunc(c.statuses(ctx, nodes), func(s status) bool { return s.Leader == 0 }), nil
+		hasNoLeader := func(s status) bool { return s.Leader == 0 }
+		return !slices.ContainsFunc(c.statuses(ctx, nodes), hasNoLeader), nil
 	})
 	if err != nil {
 		return fmt.Errorf("etcd: %d servers are not ready: %w", len(nodes), err)

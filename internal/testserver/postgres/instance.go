@@ -58,7 +58,8 @@ func (in *instance) chown(path string) error {
 
 // writeFile writes a file that only the process's user can read, and returns its path.
 func (in *instance) writeFile(name string, data []byte) (string, error) {
-	root, err := os.OpenRoot(in.dir) // follows no link out of a directory that another user owns
+	// Another user may own the directory, so use an os.Root, which follows no link out of it.
+	root, err := os.OpenRoot(in.dir)
 	if err != nil {
 		return "", err
 	}
@@ -143,7 +144,8 @@ func (in *instance) Restart(ctx context.Context) error {
 	}
 	return daemon.Poll(ctx, func() (bool, error) {
 		err := in.launch(ctx)
-		if errors.Is(err, daemon.ErrPortTaken) { // an outgoing connection may hold it for a while
+		// An outgoing connection may hold the port for a while, so try again.
+		if errors.Is(err, daemon.ErrPortTaken) {
 			return false, nil
 		}
 		return true, err

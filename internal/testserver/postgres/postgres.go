@@ -65,7 +65,9 @@ type TLS struct{ Cert, Key string }
 // Server is a PostgreSQL server. All connections authenticate with SCRAM-SHA-256.
 type Server struct {
 	instance
-	Password string // of User and Superuser; random, because other local users can connect
+	// Password is the password of both User and Superuser. It is random, because other users of
+	// this machine can connect to the server.
+	Password string
 
 	config Config
 }

@@ -34,8 +34,8 @@ func New(t testing.TB) Certificates {
 	dir := t.TempDir()
 	writePEM := func(name, kind string, der []byte) string {
 		path := filepath.Join(dir, name)
-		testcheck.NoError(t,
-			os.WriteFile(path, pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600))
+		data := pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
+		testcheck.NoError(t, os.WriteFile(path, data, 0o600))
 		return path
 	}
 	serial := int64(0)
@@ -78,7 +78,8 @@ func New(t testing.TB) Certificates {
 		return writePEM(name+".pem", "CERTIFICATE", der), writePEM(name+"-key.pem", "EC PRIVATE KEY", private)
 	}
 	c.ServerCert, c.ServerKey = writeKeyPair("server", pkix.Name{CommonName: "server"})
-	c.ClientCert, c.ClientKey = writeKeyPair("client", pkix.Name{}) // etcd with users rejects a common name
+	// With authentication on, etcd's JSON gateway rejects a client certificate with a common name.
+	c.ClientCert, c.ClientKey = writeKeyPair("client", pkix.Name{})
 	return c
 }
 

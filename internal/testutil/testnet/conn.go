@@ -122,7 +122,8 @@ func (c *conn) setDeadline(d *deadline, at time.Time) error {
 		}
 		d.at = at
 		if time.Until(at) > 0 {
-			d.timer = time.AfterFunc(time.Until(at), func() { c.update(func() {}) })
+			wake := func() { c.update(func() {}) }
+			d.timer = time.AfterFunc(time.Until(at), wake)
 		}
 	})
 }

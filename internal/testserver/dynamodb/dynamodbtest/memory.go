@@ -101,7 +101,10 @@ type apiError struct{ name, message string }
 func (r apiError) Error() string { return r.name + ": " + r.message }
 
 func validationError(format string, args ...any) error {
-	return apiError{"com.amazon.coral.validate#ValidationException", fmt.Sprintf(format, args...)}
+	return apiError{
+		name:    "com.amazon.coral.validate#ValidationException",
+		message: fmt.Sprintf(format, args...),
+	}
 }
 
 // ServeHTTP handles a request of DynamoDB's API.
@@ -156,7 +159,8 @@ func (m *Memory) execute(operation string, r request) (any, error) {
 	}
 	switch operation {
 	case "GetItem":
-		key, err := m.primaryKey(r.Key, true)
+		const keysOnly = true
+		key, err := m.primaryKey(r.Key, keysOnly)
 		if found := m.items[key]; found != nil && err == nil {
 			return map[string]Item{"Item": found}, nil
 		}
@@ -185,7 +189,8 @@ func (m *Memory) primaryKey(item Item, keysOnly bool) (key [2]string, err error)
 
 // replaceItem replaces an item with the result of transform, if the request's condition holds.
 func (m *Memory) replaceItem(r request, keys Item, transform func(old Item) (Item, error)) error {
-	key, err := m.primaryKey(keys, r.Item == nil)
+	isUpdate := r.Item == nil // an update names its item by the key attributes alone
+	key, err := m.primaryKey(keys, isUpdate)
 	if err != nil {
 		return err
 	}
@@ -212,7 +217,7 @@ func (m *Memory) replaceItem(r request, keys Item, transform func(old Item) (Ite
 
 func itemBytes(item Item) (bytes int) {
 	for name, v := range item {
-		bytes += len(name) + len(v.S) + len(v.N)/2 + len(v.B)
+		bytes += len(name) + len(v.S) + len(v.N)/2 + len(v.B) // a number takes a byte per two digits
 	}
 	return bytes
 }
@@ -298,8 +303,8 @@ func (m *Memory) query(r request) (any, error) {
 	}
 	var keys [][2]string
 	for key := range m.items {
-		if key[0] == v[":log"].S && key[1] >= v[":from"].S && key[1] <= v[":to"].S &&
-			isAfterStartKey(key[1]) {
+		inRange := v[":from"].S <= key[1] && key[1] <= v[":to"].S
+		if key[0] == v[":log"].S && inRange && isAfterStartKey(key[1]) {
 			keys = append(keys, key)
 		}
 	}
@@ -340,8 +345,8 @@ func (m *Memory) batchWrite(r request) (any, error) {
 				continue
 			}
 			put := w.PutRequest.Item
-			if err := m.replaceItem(request{Item: put}, put,
-				func(Item) (Item, error) { return put, nil }); err != nil {
+			replace := func(Item) (Item, error) { return put, nil }
+			if err := m.replaceItem(request{Item: put}, put, replace); err != nil {
 				return nil, err
 			}
 		}

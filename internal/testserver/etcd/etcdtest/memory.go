@@ -100,7 +100,7 @@ func (m *Memory) Do(path string, body []byte) (int, string) {
 		}
 		m.Compacted = r.AsOf
 		return http.StatusOK, m.header()
-	case "/v3/kv/txn":
+	case "/v3/kv/txn": // handled below
 	default:
 		return http.StatusNotFound, "Not Found"
 	}
@@ -130,7 +130,7 @@ func (m *Memory) transact(t txn, revision int64) (string, error) {
 	for _, op := range ops {
 		switch {
 		case op.Put != nil:
-			m.Keys[string(op.Put.Key)] = Value{op.Put.Value, revision}
+			m.Keys[string(op.Put.Key)] = Value{Data: op.Put.Value, Created: revision}
 			m.Revision = revision
 			responses = append(responses, fmt.Sprintf(`{"response_put":%s}`, m.header()))
 		case op.Range != nil:
@@ -204,7 +204,7 @@ func (m *Memory) readRange(r rangeRequest) string {
 	}
 	var all []keyValue
 	for _, key := range keys {
-		kv := keyValue{[]byte(key), m.Keys[key].Created, m.Keys[key].Data}
+		kv := keyValue{Key: []byte(key), Created: m.Keys[key].Created, Value: m.Keys[key].Data}
 		if r.KeysOnly {
 			kv.Value = nil
 		}
