@@ -28,16 +28,16 @@ func TestServiceVerifiesTokensWithAuthURL(t *testing.T) {
 	ana, bo := c.Bearer(auth.Token("ana")), c.Bearer(auth.Token("bo"))
 	c.Bearer(auth.Token("ana") + "x").Get("/whoami").Want(401)
 	c.Bearer(auth.LimitedKey("ana")).Get("/whoami").WantProblem(403, "scope-missing")
-	revoked, other := ana.Stream("/stream"), bo.Stream("/stream")
+	anaStream, boStream := ana.Stream("/stream"), bo.Stream("/stream")
 	auth.Revoke(servetest.SessionOf("ana"))
-	revoked.Next()
+	anaStream.Next()
 	ana.Get("/whoami").Want(401)
 	bo.Get("/whoami").Want(200)
-	if len(other.Events) > 0 {
+	if len(boStream.Events) > 0 {
 		t.Error("another session's stream has ended")
 	}
 	shutDown()
-	other.Next()
+	boStream.Next()
 }
 
 // streamUntilDraining keeps a stream open until it has to close, and then sends one event.

@@ -129,30 +129,30 @@ PORT="x": want an integer from 0 to 65535`
 }
 
 func TestIntDurationAndURLValidateValues(t *testing.T) {
-	get := func(value string) func(string) string { return func(string) string { return value } }
+	alwaysReturn := func(value string) func(string) string { return func(string) string { return value } }
 	for _, value := range []string{"", "x", "1.5", "0", "11", "99999999999999999999"} {
-		_, err := Int(get(value), "N", 1, 10)
+		_, err := Int(alwaysReturn(value), "N", 1, 10)
 		wantError(t, err, `N="`+value+`"`)
-		_, err = Duration(get(value), "D", time.Second, time.Minute)
+		_, err = Duration(alwaysReturn(value), "D", time.Second, time.Minute)
 		wantError(t, err, `D="`+value+`"`)
 	}
-	if n, err := Int(get("10"), "N", 1, 10); n != 10 || err != nil {
+	if n, err := Int(alwaysReturn("10"), "N", 1, 10); n != 10 || err != nil {
 		t.Errorf("Int(10) = %d, %v; want 10", n, err)
 	}
-	if d, err := Duration(get("1.5s"), "D", time.Second, time.Minute); d != 1500*time.Millisecond || err != nil {
+	if d, err := Duration(alwaysReturn("1.5s"), "D", time.Second, time.Minute); d != 1500*time.Millisecond || err != nil {
 		t.Errorf("Duration(1.5s) = %v, %v; want 1.5s", d, err)
 	}
-	if u, err := URL(get(""), "U"); u != nil || err != nil {
+	if u, err := URL(alwaysReturn(""), "U"); u != nil || err != nil {
 		t.Errorf("URL() = %v, %v; want nil, nil", u, err)
 	}
-	if u, err := URL(get("http://h:80/x/"), "U"); err != nil || u.String() != "http://h:80/x" {
+	if u, err := URL(alwaysReturn("http://h:80/x/"), "U"); err != nil || u.String() != "http://h:80/x" {
 		t.Errorf("URL() = %v, %v; want the URL without its trailing slash", u, err)
 	}
 	for _, value := range []string{
 		"h:80", "ftp://h", "http://", "http://h:0", "http://h:99999", "http://h?a=b", "http://h#f",
 		"http://%zz", "http://u:secret@h?x=1",
 	} {
-		if u, err := URL(get(value), "U"); err == nil || !strings.Contains(err.Error(), "U") ||
+		if u, err := URL(alwaysReturn(value), "U"); err == nil || !strings.Contains(err.Error(), "U") ||
 			strings.Contains(err.Error(), "secret") {
 			t.Errorf("URL(%q) = %v, %v; want an error that names U and hides the password", value, u, err)
 		}

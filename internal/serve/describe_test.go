@@ -30,9 +30,9 @@ func TestProcessRouteRequiresAdmin(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" || got.Version == "" || got.Commit == "" || got.Started.IsZero() {
 		t.Errorf("the process must have a version, commit and start time, and match (-want +got):\n%s", diff)
 	}
-	open := serveHandler(t, Service{})
-	open.Get(ProcessPath).Want(200)
-	open.Get(ProcessPath, "Host", "evil.example").Want(421)
+	development := serveHandler(t, Service{})
+	development.Get(ProcessPath).Want(200)
+	development.Get(ProcessPath, "Host", "evil.example").Want(421)
 }
 
 // Describe hides variables that are declared or named as secrets, and the credentials in URLs.

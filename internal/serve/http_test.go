@@ -204,15 +204,15 @@ func TestHeaderAndURILimits(t *testing.T) {
 }
 
 func TestStalledRequestTimesOut(t *testing.T) {
-	const rest = " HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 9\r\n\r\n{"
+	const stalledPost = " HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: 9\r\n\r\n{"
 	const timedOut = `(?s)^HTTP/1.1 408 .*Connection: close.*"body-timeout".*"retryable":true}$`
 	for _, tt := range []struct {
 		request, want string
 		after         time.Duration
 	}{
 		{"GET / HTTP/1.1\r\nHost: local", "^$", headerTimeout},
-		{"POST /json" + rest, timedOut, readTimeout},
-		{"POST /raw" + rest, timedOut, readTimeout},
+		{"POST /json" + stalledPost, timedOut, readTimeout},
+		{"POST /raw" + stalledPost, timedOut, readTimeout},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			startTime := time.Now()
@@ -344,9 +344,9 @@ func TestIdempotencyKey(t *testing.T) {
 		c.Get("/", name, key).Want(200).WantHeader("Key", key)
 	}
 	for _, key := range []string{"", "a b", "é", strings.Repeat("k", 256)} {
-		c.getWith("/", name, key).WantProblem(400, "idempotency-key-invalid")
+		c.getWithRawHeaders("/", name, key).WantProblem(400, "idempotency-key-invalid")
 	}
-	c.getWith("/", name, "k", name, "k").WantProblem(400, "idempotency-key-invalid")
+	c.getWithRawHeaders("/", name, "k", name, "k").WantProblem(400, "idempotency-key-invalid")
 }
 
 // An EventSource stops reconnecting after a status such as 503, so it gets a retry field instead if

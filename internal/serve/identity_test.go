@@ -20,13 +20,13 @@ import (
 
 // fakeVerifier is a Verifier with a fixed set of valid tokens.
 type fakeVerifier struct {
-	mu      sync.Mutex
-	tokens  map[string]*token.Claims
-	err     error // returned for all other tokens
-	age     time.Duration
-	ready   error
-	watches map[*func()]string // the session of each AfterRevoked callback; guarded by mu
-	revoked []string           // session IDs; guarded by mu
+	mu       sync.Mutex
+	tokens   map[string]*token.Claims
+	err      error // returned for all other tokens
+	age      time.Duration
+	readyErr error
+	watches  map[*func()]string // the session of each AfterRevoked callback; guarded by mu
+	revoked  []string           // session IDs; guarded by mu
 }
 
 func newFakeVerifier(tokens map[string]*token.Claims) *fakeVerifier {
@@ -87,7 +87,7 @@ func (f *fakeVerifier) setAge(age time.Duration) {
 	f.age = age
 }
 
-func (f *fakeVerifier) Ready() error        { return f.ready }
+func (f *fakeVerifier) Ready() error        { return f.readyErr }
 func (f *fakeVerifier) Metrics(w io.Writer) { fmt.Fprintln(w, "fake_metric 1") }
 
 func newClaims(user string, scopes ...string) *token.Claims {
@@ -123,7 +123,7 @@ func TestCallerComesFromBearerToken(t *testing.T) {
 	for _, header := range [][]string{
 		{auth, "Bearer ana", auth, "Bearer ana"}, {auth, "Bearer "}, {auth, "Basic ana"}, {auth, "ana"},
 	} {
-		c.getWith("/me", header...).WantProblem(400, "authorization-invalid").
+		c.getWithRawHeaders("/me", header...).WantProblem(400, "authorization-invalid").
 			WantHeader(challenge, `Bearer error="invalid_request"`)
 	}
 	c.Bearer("admin").Get("/admin").WantBody("svc")
@@ -142,9 +142,9 @@ func TestDevelopmentModeTrustsUserHeader(t *testing.T) {
 		c.Bearer("ana").As(user).Get("/scoped").WantBody(user)
 	}
 	for _, user := range []string{"", "a b", "이웃", strings.Repeat("a", 65)} {
-		c.getWith("/me", "X-User", user).WantProblem(400, "user-invalid").WantHeader("WWW-Authenticate", "")
+		c.getWithRawHeaders("/me", "X-User", user).WantProblem(400, "user-invalid").WantHeader("WWW-Authenticate", "")
 	}
-	c.getWith("/me", "X-User", "a", "X-User", "b").WantProblem(400, "user-invalid")
+	c.getWithRawHeaders("/me", "X-User", "a", "X-User", "b").WantProblem(400, "user-invalid")
 	c.Bearer("ana").Get("/me").WantProblem(401, "unauthenticated").WantHeader("WWW-Authenticate", "Bearer")
 }
 
@@ -194,9 +194,9 @@ func TestSetCaller(t *testing.T) {
 		}
 		return echoUser(w, r)
 	}}}
-	open := serveHandler(t, service)
-	open.Get("/none").WantBody("ana")
-	open.Get("/valid").Want(401)
+	development := serveHandler(t, service)
+	development.Get("/none").WantBody("ana")
+	development.Get("/valid").Want(401)
 	service.Verifier = f
 	c := serveHandler(t, service)
 	c.Get("/valid").WantBody("ana")
@@ -213,10 +213,10 @@ func TestWhoami(t *testing.T) {
 		WantBody(`{"user":"ana","scope":["pay:read","x"],"open":false,"expires_at":"2100-01-02T03:04:05Z"}`)
 	c.Get("/whoami").WantProblem(401, "unauthenticated")
 	c.Bearer("bo").Get("/whoami").WantProblem(401, "token-invalid")
-	open := serveHandler(t, Service{})
-	open.Get("/whoami").WantBody(`{"user":"","scope":[],"open":true}`)
-	open.As("bo").Get("/whoami").WantBody(`{"user":"bo","scope":[],"open":true}`)
-	open.As("a b").Get("/whoami").WantProblem(400, "user-invalid")
+	development := serveHandler(t, Service{})
+	development.Get("/whoami").WantBody(`{"user":"","scope":[],"open":true}`)
+	development.As("bo").Get("/whoami").WantBody(`{"user":"bo","scope":[],"open":true}`)
+	development.As("a b").Get("/whoami").WantProblem(400, "user-invalid")
 }
 
 // Only RevocationCheckedRoutes fail while the list of revoked tokens is out of date.
@@ -237,10 +237,10 @@ func TestRevocationCheckedRoutes(t *testing.T) {
 // A service is not ready until it can verify tokens, and its metrics include the verifier's.
 func TestReadyWaitsForKeys(t *testing.T) {
 	f := newFakeVerifier(nil)
-	f.ready = errors.New("no keys yet")
+	f.readyErr = errors.New("no keys yet")
 	c := serveHandler(t, Service{Verifier: f})
 	c.Get("/ready").WantProblem(503, "starting").WantText(`"detail":"no keys yet"`)
-	f.ready = nil
+	f.readyErr = nil
 	c.Get("/ready").Want(200)
 	c.Get("/metrics").WantText("\nfake_metric 1\n")
 	c.Get("/health", "Host", "pay.example").Want(200) // with a verifier, any Host is accepted
@@ -262,7 +262,7 @@ func TestAddress(t *testing.T) {
 	} {
 		serveHandler(t, service, "TRUSTED_PROXIES", tt.trusted).Get("/", name, tt.forwarded).WantBody(tt.want)
 	}
-	serveHandler(t, service, "TRUSTED_PROXIES", "127.0.0.0/8").getWith("/", name, "192.0.2.9", name, "junk").
+	serveHandler(t, service, "TRUSTED_PROXIES", "127.0.0.0/8").getWithRawHeaders("/", name, "192.0.2.9", name, "junk").
 		WantBody("127.0.0.1 true")
 }
 

@@ -45,7 +45,7 @@ type loadTrigger struct {
 	cooldownUntil       time.Time
 }
 
-// check processes a sample that was taken at the given time. The result overThreshold is true if a
+// check processes a sample that was taken at the given time. The result wasRecording is true if a
 // resource is over the threshold, in which case the flight recorder should run. If the load has
 // stayed high for long enough to write profiles, reason is "cpu" or "memory". Otherwise it is
 // empty.

@@ -17,9 +17,9 @@ func TestSessionOver(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		// Runs before the stream opens; its token expires after 5 minutes.
-		setUp func(f *fakeVerifier, c *token.Claims)
-		later func(f *fakeVerifier, s *Server) // runs after openFor
-		want  time.Duration
+		setUp           func(f *fakeVerifier, c *token.Claims)
+		later           func(f *fakeVerifier, s *Server) // runs after openFor
+		wantClosedAfter time.Duration
 	}{
 		{"nothing happens", nil, func(*fakeVerifier, *Server) {}, maxSessionIdle + 6*time.Minute},
 		{"revoked", nil, func(f *fakeVerifier, _ *Server) { f.revoke("s_ana") }, openFor},
@@ -52,9 +52,9 @@ func TestSessionOver(t *testing.T) {
 				}
 				time.Sleep(2 * maxSessionIdle)
 				synctest.Wait()
-				if took != tt.want || f.watchCount() != 0 {
+				if took != tt.wantClosedAfter || f.watchCount() != 0 {
 					t.Errorf("the stream closed after %v, want %v; %d watches are left, want 0",
-						took, tt.want, f.watchCount())
+						took, tt.wantClosedAfter, f.watchCount())
 				}
 			})
 		})

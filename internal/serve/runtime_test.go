@@ -84,10 +84,10 @@ func TestSetMemoryLimit(t *testing.T) {
 	}
 }
 
-// feedReadings passes one reading per interval to the trigger, and returns the numbers of the
+// feedSamples passes one reading per interval to the trigger, and returns the numbers of the
 // checks at which it fired.
-func feedReadings(trigger *loadTrigger, at *time.Time, readings ...loadSample) (fired []int) {
-	for i, r := range readings {
+func feedSamples(trigger *loadTrigger, at *time.Time, samples ...loadSample) (fired []int) {
+	for i, r := range samples {
 		*at = at.Add(profileInterval)
 		if _, reason := trigger.check(*at, r); reason != "" {
 			fired = append(fired, i+1)
@@ -96,29 +96,29 @@ func feedReadings(trigger *loadTrigger, at *time.Time, readings ...loadSample) (
 	return fired
 }
 
-func repeatReading(n int, r loadSample) []loadSample { return slices.Repeat([]loadSample{r}, n) }
+func repeatSample(n int, r loadSample) []loadSample { return slices.Repeat([]loadSample{r}, n) }
 
 func TestLoadTriggerFiresOnlyForSustainedLoad(t *testing.T) {
 	high, low := loadSample{cpu: profileThreshold}, loadSample{cpu: profileThreshold - 0.01}
 	memory := loadSample{memory: 0.9}
 	cooldown := int(profileCooldown / profileInterval)
 	for name, tt := range map[string]struct {
-		readings []loadSample
-		want     []int
+		samples []loadSample
+		want    []int
 	}{
-		"stays high": {repeatReading(minProfileChecks, high), []int{minProfileChecks}},
-		"memory":     {repeatReading(minProfileChecks, memory), []int{minProfileChecks}},
-		"short peak": {append(repeatReading(minProfileChecks-1, high), low), nil},
-		"two short peaks": {append(append(repeatReading(minProfileChecks-1, high), low),
-			repeatReading(minProfileChecks-1, high)...), nil},
-		"a CPU peak, then a memory peak": {append(repeatReading(minProfileChecks-1, high),
-			repeatReading(minProfileChecks-1, memory)...), nil},
-		"cool-down": {repeatReading(minProfileChecks+cooldown+minProfileChecks, high),
+		"stays high": {repeatSample(minProfileChecks, high), []int{minProfileChecks}},
+		"memory":     {repeatSample(minProfileChecks, memory), []int{minProfileChecks}},
+		"short peak": {append(repeatSample(minProfileChecks-1, high), low), nil},
+		"two short peaks": {append(append(repeatSample(minProfileChecks-1, high), low),
+			repeatSample(minProfileChecks-1, high)...), nil},
+		"a CPU peak, then a memory peak": {append(repeatSample(minProfileChecks-1, high),
+			repeatSample(minProfileChecks-1, memory)...), nil},
+		"cool-down": {repeatSample(minProfileChecks+cooldown+minProfileChecks, high),
 			[]int{minProfileChecks, minProfileChecks + cooldown + minProfileChecks - 1}},
 	} {
 		var trigger loadTrigger
 		at := time.Unix(0, 0)
-		if diff := cmp.Diff(tt.want, feedReadings(&trigger, &at, tt.readings...)); diff != "" {
+		if diff := cmp.Diff(tt.want, feedSamples(&trigger, &at, tt.samples...)); diff != "" {
 			t.Errorf("%s: profiled at checks (-want +got):\n%s", name, diff)
 		}
 	}
@@ -133,10 +133,10 @@ func TestLoadTriggerFiresOnlyForSustainedLoad(t *testing.T) {
 
 func TestProfilerWritesFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "profiles")
-	var overThreshold []bool
+	var wasRecording []bool
 	p := &profiler{dir: dir, log: slog.New(slog.DiscardHandler)}
 	p.read = func(time.Time) loadSample {
-		overThreshold = append(overThreshold, p.recorder != nil)
+		wasRecording = append(wasRecording, p.recorder != nil)
 		return loadSample{cpu: 1}
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -159,8 +159,8 @@ func TestProfilerWritesFiles(t *testing.T) {
 			t.Errorf("%s begins with %q (%v), want %q", name, b[:min(8, len(b))], err, magic)
 		}
 	}
-	if overThreshold[0] || !overThreshold[1] || overThreshold[minProfileChecks] || p.recorder != nil {
-		t.Errorf("the flight recorder's state at each check is %v, and %v at the end; want it on only from the first high reading until the profiles are written", overThreshold, p.recorder)
+	if wasRecording[0] || !wasRecording[1] || wasRecording[minProfileChecks] || p.recorder != nil {
+		t.Errorf("the flight recorder's state at each check is %v, and %v at the end; want it on only from the first high reading until the profiles are written", wasRecording, p.recorder)
 	}
 }
 
@@ -183,7 +183,7 @@ func TestPruneKeepsTheNewest(t *testing.T) {
 	}
 }
 
-func TestUsage(t *testing.T) {
+func TestLoadMeter(t *testing.T) {
 	u := loadMeter{cpuLimit: 2, memoryLimit: 1 << 40}
 	at := time.Unix(100, 0)
 	if r := u.read(at); r.cpu != 0 || r.memory <= 0 || r.memory >= 1 {

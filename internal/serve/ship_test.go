@@ -25,17 +25,17 @@ type fakeLogs struct {
 	// error, and whether the lines were stored. If it is nil, every request gets a 200.
 	respond func(nth int, r *http.Request) (status int, stored bool, err error)
 
-	mu       sync.Mutex
-	lines    []string        // the stored lines; guarded by mu
-	keys     map[string]bool // the idempotency keys of the stored batches; guarded by mu
-	requests []time.Time     // guarded by mu
+	mu           sync.Mutex
+	lines        []string        // the stored lines; guarded by mu
+	keys         map[string]bool // the idempotency keys of the stored batches; guarded by mu
+	requestTimes []time.Time     // guarded by mu
 }
 
 // RoundTrip implements http.RoundTripper.
 func (f *fakeLogs) RoundTrip(r *http.Request) (*http.Response, error) {
 	f.mu.Lock()
-	nth := len(f.requests)
-	f.requests = append(f.requests, time.Now())
+	nth := len(f.requestTimes)
+	f.requestTimes = append(f.requestTimes, time.Now())
 	f.mu.Unlock()
 	status, stored, err := 200, true, error(nil)
 	if f.respond != nil {
@@ -81,7 +81,7 @@ func (f *fakeLogs) store(r *http.Request) {
 func (f *fakeLogs) counts() (requests, lines int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return len(f.requests), len(f.lines)
+	return len(f.requestTimes), len(f.lines)
 }
 
 // withShipper runs test in virtual time, with a Shipper that sends to f. host is the address of the
@@ -187,8 +187,8 @@ func TestShipperRetriesWithoutDuplicates(t *testing.T) {
 			t.Errorf("%d requests with %d idempotency keys delivered %d lines, want 6, 1 and 1",
 				requests, len(f.keys), lines)
 		}
-		for i, ceiling := 1, minShipBackoff; i < len(f.requests); i, ceiling = i+1, min(2*ceiling, maxShipBackoff) {
-			if pause := f.requests[i].Sub(f.requests[i-1]); pause < ceiling/2 || pause > ceiling {
+		for i, ceiling := 1, minShipBackoff; i < len(f.requestTimes); i, ceiling = i+1, min(2*ceiling, maxShipBackoff) {
+			if pause := f.requestTimes[i].Sub(f.requestTimes[i-1]); pause < ceiling/2 || pause > ceiling {
 				t.Errorf("pause %d is %v, want between %v and %v", i, pause, ceiling/2, ceiling)
 			}
 		}
@@ -228,12 +228,12 @@ func TestShipperDropsNewestLinesWhenQueueIsFull(t *testing.T) {
 		return 200, true, nil
 	}}
 	withShipper(t, f, "localhost", func(t *testing.T, s *Shipper, out *logBuffer) {
-		const size, first = 64 << 10, 10
+		const size, initialLines = 64 << 10, 10
 		line := func(i int) string {
 			return fmt.Sprintf(`{"n":%d,"text":"%s"}`, i, strings.Repeat("x", size)) + "\n"
 		}
 		n := 0
-		for ; n < first; n++ { // fill one batch and start another
+		for ; n < initialLines; n++ { // fill one batch and start another
 			s.Write([]byte(line(n)))
 		}
 		synctest.Wait() // the first batch is now being sent
@@ -253,7 +253,7 @@ func TestShipperDropsNewestLinesWhenQueueIsFull(t *testing.T) {
 		synctest.Wait()
 		_, delivered := f.counts()
 		if minLines := maxShipBatches * (maxShipBatchBytes/size - 1); delivered < minLines ||
-			delivered > minLines+2*first {
+			delivered > minLines+2*initialLines {
 			t.Errorf("%d lines arrived, want about %d", delivered, minLines)
 		}
 		for i, got := range f.lines {

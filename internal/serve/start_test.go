@@ -132,8 +132,8 @@ func (f *fixture) wantLogged(nth int, pairs ...any) {
 	}
 }
 
-// getWith is Get for headers that may be repeated or empty.
-func (f *fixture) getWith(path string, headers ...string) *testhttp.Reply {
+// getWithRawHeaders is Get for headers that may be repeated or empty.
+func (f *fixture) getWithRawHeaders(path string, headers ...string) *testhttp.Reply {
 	f.T.Helper()
 	request := f.Request("GET", path, nil)
 	for pair := range slices.Chunk(headers, 2) {

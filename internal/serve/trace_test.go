@@ -71,7 +71,7 @@ func TestRequestContinuesOrStartsTrace(t *testing.T) {
 	c.Get("/", name, sampleParent).WantBody(sampleTrace)
 	c.Get("/nowhere", name, sampleParent).WantText(`"trace_id":"` + sampleTrace)
 	for _, header := range [][]string{nil, {name, "00-xyz"}, {name, sampleParent, name, sampleParent}} {
-		first, second := c.getWith("/", header...).Body, c.getWith("/", header...).Body
+		first, second := c.getWithRawHeaders("/", header...).Body, c.getWithRawHeaders("/", header...).Body
 		if len(first) != 32 || first == second {
 			t.Errorf("%q: the traces are %s and %s, want two new ones", header, first, second)
 		}
@@ -131,28 +131,28 @@ func TestServerAndClientSpansAreExported(t *testing.T) {
 		e, batches := startCollector(t, 200)
 		c.server.spans = e
 		go e.run()
-		c.getWith("/call/7", "Traceparent", sampleParent, "Tracestate", "a=1", "Tracestate", "b=2")
+		c.getWithRawHeaders("/call/7", "Traceparent", sampleParent, "Tracestate", "a=1", "Tracestate", "b=2")
 		unsampled := strings.TrimSuffix(sampleParent, "1") + "0"
 		c.Get("/metrics", "Traceparent", unsampled).
 			WantText(`trace_spans_total{outcome="exported"} 0`, `trace_spans_total{outcome="dropped"} 0`)
 		c.shutDown()
 
 		spans := <-batches
-		call, own := spans[0].SpanID, spans[1].SpanID
+		clientSpanID, serverSpanID := spans[0].SpanID, spans[1].SpanID
 		status := otlpAttribute{"http.response.status_code", map[string]string{"intValue": "200"}}
 		method := otlpString("http.request.method", "GET")
 		peer := otlpString("server.address", strings.TrimPrefix(upstream.URL, "http://"))
 		const from, to = "946684800000000000", "946684801000000000"
 		want := []otlpSpan{
-			{sampleTrace, call, own, "GET", spanClient, from, to,
+			{sampleTrace, clientSpanID, serverSpanID, "GET", spanClient, from, to,
 				[]otlpAttribute{method, peer, status}, otlpStatus{}},
-			{sampleTrace, own, sampleSpan, "GET /call/{id}", spanServer, from, to,
+			{sampleTrace, serverSpanID, sampleSpan, "GET /call/{id}", spanServer, from, to,
 				[]otlpAttribute{method, otlpString("http.route", "GET /call/{id}"), status}, otlpStatus{}},
 		}
 		if diff := cmp.Diff(want, spans); diff != "" {
 			t.Errorf("spans mismatch (-want +got):\n%s", diff)
 		}
-		if sent.Get("Traceparent") != "00-"+sampleTrace+"-"+call+"-01" || sent.Get("Tracestate") != "a=1,b=2" {
+		if sent.Get("Traceparent") != "00-"+sampleTrace+"-"+clientSpanID+"-01" || sent.Get("Tracestate") != "a=1,b=2" {
 			t.Errorf("the upstream got the headers %v, want the client span's traceparent and the combined tracestate", sent)
 		}
 		upstream.Get("/")

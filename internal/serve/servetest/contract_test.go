@@ -161,19 +161,19 @@ func (f *recordingTest) Errorf(format string, args ...any) {
 
 func TestContract(t *testing.T) {
 	for body, wantErrors := range map[string]int{`{"id":"abc"}`: 0, `{"id":7}`: 1} {
-		handlerEnd := &recordingTest{TB: t}
+		recorder := &recordingTest{TB: t}
 		mux := http.NewServeMux()
 		mux.HandleFunc("GET /items/{id}", func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
 			w.Header().Set("Retry-After", "1")
 			io.WriteString(w, body)
 		})
-		Serve(t, Contract(handlerEnd, "test", []byte(document), mux)).Get("/items/1").WantBody(body)
-		for _, cleanup := range handlerEnd.cleanups {
+		Serve(t, Contract(recorder, "test", []byte(document), mux)).Get("/items/1").WantBody(body)
+		for _, cleanup := range recorder.cleanups {
 			cleanup()
 		}
-		if len(handlerEnd.errors) != wantErrors {
-			t.Errorf("%s: errors are %q, want %d", body, handlerEnd.errors, wantErrors)
+		if len(recorder.errors) != wantErrors {
+			t.Errorf("%s: errors are %q, want %d", body, recorder.errors, wantErrors)
 		}
 	}
 }

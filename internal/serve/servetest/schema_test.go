@@ -136,8 +136,8 @@ func TestUncheckable(t *testing.T) {
 		`1e99999999`: {`{maximum: 1}`},
 	} {
 		for _, schema := range schemas {
-			for _, relayEnd := range []string{`{not: %}`, `{anyOf: [%, {}]}`} {
-				schema := strings.Replace(relayEnd, "%", schema, 1)
+			for _, wrapper := range []string{`{not: %}`, `{anyOf: [%, {}]}`} {
+				schema := strings.Replace(wrapper, "%", schema, 1)
 				err := checkBody(t, "3.1.0", schema, body)
 				if !isUncheckable(err) || !strings.Contains(err.Error(), "line 10") {
 					t.Errorf("%s: Check() = %v, want an uncheckable error on line 10", schema, err)
