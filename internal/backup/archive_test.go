@@ -104,6 +104,8 @@ func TestErrorDescribesMisplacedChunks(t *testing.T) {
 		return parts
 	}
 	a, b := splitChunks(writeArchive(t, nil, content)), splitChunks(writeArchive(t, nil, content))
+	// Each key is a part of the expected error, or "" for an intact archive. Element 0 of a and b
+	// is the header, and the others are chunks 0 to 3.
 	for want, parts := range map[string][][]byte{
 		"": a,
 		"chunk 1 is corrupt or belongs to another backup": {a[0], a[1], b[2], a[3], a[4]},

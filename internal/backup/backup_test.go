@@ -127,6 +127,7 @@ func TestBackupAndRestoreCommands(t *testing.T) {
 	t.Setenv("DATA_DIR", filepath.Join(outDir, "nowhere"))
 	runCommand(t, geo, nil, "backup", filepath.Join(outDir, "other")).wantFailure(t, "no such file")
 	runCommand(t, withoutStore("chat"), nil, "restore", file).wantFailure(t, "no data for chat")
+	// Only the backup, the key file and the restored files may remain.
 	if left := readTree(t, outDir); len(left) != 2+len(files) {
 		t.Errorf("%d files are left at the end, want %d", len(left), 2+len(files))
 	}

@@ -66,6 +66,7 @@ func TestHelpListsEveryVariable(t *testing.T) {
 }
 
 func TestProgramArguments(t *testing.T) {
+	// This command has the name "seven" and exits with code 7.
 	seven := func(args []string) (int, bool) { return 7, args[0] == "seven" }
 	for _, tt := range []struct {
 		args        string
@@ -93,6 +94,8 @@ func TestLogCheckPrecedesRun(t *testing.T) {
 	run := withLogCheck(func(context.Context, func(string) string, io.Writer) error {
 		return errors.New("ran")
 	})
+	// An invalid log setting must prevent the call of run, but an invalid PORT is left to run
+	// itself.
 	for invalid, want := range map[string]string{
 		"LOGS_URL": "LOGS_URL=", "LOG_LEVEL": "LOG_LEVEL=", "PORT": "ran",
 	} {
@@ -180,6 +183,7 @@ func TestBadVariableStopsTheStart(t *testing.T) {
 }
 
 func TestBadServiceStopsTheStart(t *testing.T) {
+	// Each key is a part of the expected error.
 	for want, service := range map[string]Service{
 		"GET rooms":      {Routes: routes{"GET rooms": okHandler}},
 		"GET /a/{x}/b":   {Routes: routes{"GET /a/{x}/b": okHandler, "GET /a/b/{y}": okHandler}},

@@ -43,7 +43,7 @@ func TestTimeoutsApplyBetweenReadsAndWrites(t *testing.T) {
 	}
 	for _, c := range []struct {
 		path  string
-		pause time.Duration // after each of ten bytes that the client sends
+		pause time.Duration // before each of the ten bytes that the client sends
 		want  string
 	}{
 		{"/body", readTimeout - 2*time.Second, "200 10"},

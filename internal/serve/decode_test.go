@@ -60,6 +60,8 @@ func (l *level) UnmarshalJSON(text []byte) error {
 
 func TestDecode(t *testing.T) {
 	deep := strings.Repeat("[", maxJSONDepth+1) + strings.Repeat("]", maxJSONDepth+1)
+	// Each row has a body, the expected problem code ("" if the body is valid), and a part of the
+	// problem's detail.
 	for _, tt := range []struct{ body, code, detail string }{
 		{`{"text":"a"}`, "", ""},
 		{" \n{ \"text\" : \"a\" , \"kind\" : \"k\" }\t", "", ""},
@@ -183,6 +185,8 @@ func (n *node) render(b *bytes.Buffer) {
 	b.WriteString(end)
 }
 
+// drawNode generates a value with at most the given depth, and adds its non-empty objects to
+// objects. Kinds 0 and 1 are scalars, kind 2 is an array, and the others are objects.
 func drawNode(t *rapid.T, depth int, objects *[]*node) *node {
 	kind := rapid.IntRange(0, 4).Draw(t, "kind")
 	if depth == 0 || kind <= 1 {

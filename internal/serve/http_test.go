@@ -242,7 +242,8 @@ func TestOnlyStreamsOutliveTheTimeouts(t *testing.T) {
 	})
 }
 
-// slowHandler sends the header immediately, and the body after more than the timeouts.
+// slowHandler sends the header immediately, and the body only after both the read and the write
+// timeout have passed.
 func slowHandler(w http.ResponseWriter, r *http.Request) error {
 	flush(w)
 	if err := wait.Sleep(r.Context(), readTimeout+writeTimeout+time.Second); err != nil {
@@ -308,8 +309,8 @@ func TestDevelopmentModeRejectsForeignHostsAndOrigins(t *testing.T) {
 	c.Get("/a", "Origin", "https://evil.example").Want(200)
 }
 
-// The guard sees every request before any route. It may change it, reject it, or send it to a route
-// that the mux does not know.
+// Service.Guard sees every request before any route does. It can change the request, reject it, or
+// send it to a route that the mux does not know.
 func TestGuard(t *testing.T) {
 	c := serveHandler(t, Service{
 		AnyOrigin:     true,

@@ -170,6 +170,7 @@ func TestLimitedKey(t *testing.T) {
 			return echoUser(w, r)
 		},
 	}})
+	// For each token, the statuses belong to the four paths below, in the same order.
 	for raw, statuses := range map[string][]int{
 		"login": {200, 403, 200, 200},
 		"notes": {403, 200, 200, 200},

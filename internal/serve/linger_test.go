@@ -32,7 +32,8 @@ func TestServerLingersAfterEarlyResponse(t *testing.T) {
 	})
 }
 
-// The rest of a body that has timed out is not parsed as a request, whatever the handler did.
+// After a body has timed out, the bytes that arrive later must not be parsed as a new request,
+// whether the handler closed the body or read it.
 func TestStalledBodyClosesConnection(t *testing.T) {
 	const next = "GET /health HTTP/1.1\r\nHost: localhost\r\n\r\n"
 	reject := Problem(http.StatusBadRequest, "invalid", "the request is invalid")

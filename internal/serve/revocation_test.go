@@ -16,9 +16,9 @@ func TestSessionOver(t *testing.T) {
 	const openFor = time.Hour + time.Minute/2
 	for _, tt := range []struct {
 		name string
-		// Runs before the stream opens; its token expires after 5 minutes.
+		// setUp runs before the stream opens. The stream's token expires after 5 minutes.
 		setUp           func(f *fakeVerifier, c *token.Claims)
-		later           func(f *fakeVerifier, s *Server) // runs after openFor
+		later           func(f *fakeVerifier, s *Server) // runs once the stream has been open for openFor
 		wantClosedAfter time.Duration
 	}{
 		{"nothing happens", nil, func(*fakeVerifier, *Server) {}, maxSessionIdle + 6*time.Minute},
@@ -61,7 +61,8 @@ func TestSessionOver(t *testing.T) {
 	}
 }
 
-// An export that is not a stream stops when its caller's session ends, and does not look complete.
+// A long response that is not a stream, such as an export, is aborted when its caller's session
+// ends, so that it does not look complete.
 func TestLongResponseIsAborted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFakeVerifier(map[string]*token.Claims{"ana": newClaims("ana"), "bo": newClaims("bo")})

@@ -18,7 +18,7 @@ import (
 	"dongne/internal/testutil/testhttp"
 )
 
-// wantRunning checks that Run has not returned, after all goroutines are blocked.
+// wantRunning lets a second of virtual time pass, and then checks that Run has not returned.
 func (f *fixture) wantRunning() {
 	f.T.Helper()
 	time.Sleep(time.Second)
@@ -60,7 +60,8 @@ func TestShutdownClosesStreamsAndWaitsForRequests(t *testing.T) {
 	})
 }
 
-// After drainTimeout, a handler that respects its context gets to respond. Others are abandoned.
+// After drainTimeout, the requests are canceled. A handler that respects its context can still
+// respond, and the connections of the other handlers are closed.
 func TestShutdownCancelsRequestsAfterTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		release := make(chan struct{})

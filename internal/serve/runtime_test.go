@@ -84,8 +84,8 @@ func TestSetMemoryLimit(t *testing.T) {
 	}
 }
 
-// feedSamples passes one reading per interval to the trigger, and returns the numbers of the
-// checks at which it fired.
+// feedSamples passes one sample per interval to the trigger, and returns the numbers of the checks
+// at which it fired, counting from 1.
 func feedSamples(trigger *loadTrigger, at *time.Time, samples ...loadSample) (fired []int) {
 	for i, r := range samples {
 		*at = at.Add(profileInterval)

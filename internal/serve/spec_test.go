@@ -18,6 +18,7 @@ func TestSpecFormats(t *testing.T) {
 
 func TestSpecServers(t *testing.T) {
 	c := serveHandler(t, Service{OpenAPI: []byte(smallSpec)})
+	// These are the pieces of JSON that follow the first server's URL and precede the second's.
 	const relative, absolute = `","description":"Relative to this document"}`, `,{"url":"`
 	for _, tt := range []struct{ proto, host, prefix, want string }{
 		{"", "", "", "/" + relative + absolute + `http://localhost:7"`},

@@ -121,7 +121,8 @@ func (f *fixture) logLine(msg string, nth int) map[string]any {
 	return found[nth]
 }
 
-// wantLogged checks the given pairs of attribute and value in the access log's nth line.
+// wantLogged checks the nth line (from 0) of the access log. The remaining arguments are pairs of
+// an attribute's name and its expected value.
 func (f *fixture) wantLogged(nth int, pairs ...any) {
 	f.T.Helper()
 	line := f.logLine("request", nth)
@@ -132,7 +133,7 @@ func (f *fixture) wantLogged(nth int, pairs ...any) {
 	}
 }
 
-// getWithRawHeaders is Get for headers that may be repeated or empty.
+// getWith is like Get, but can send a repeated or empty header.
 func (f *fixture) getWithRawHeaders(path string, headers ...string) *testhttp.Reply {
 	f.T.Helper()
 	request := f.Request("GET", path, nil)
@@ -157,7 +158,7 @@ func (f *fixture) dial(text string) net.Conn {
 // wantAborted checks that a GET fails without a complete response.
 func (f *fixture) wantAborted(path string) {
 	f.T.Helper()
-	f.HTTP.CloseIdleConnections() // a GET would be retried if a reused connection is cut
+	f.HTTP.CloseIdleConnections() // net/http would retry a GET that fails on a reused connection
 	if reply, err := f.Try("GET", path, nil); err == nil {
 		f.T.Errorf("%v, want an aborted connection", reply)
 	}

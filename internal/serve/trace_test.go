@@ -78,8 +78,9 @@ func TestRequestContinuesOrStartsTrace(t *testing.T) {
 	}
 }
 
-// startCollector starts an OpenTelemetry collector that responds with status, or hangs if that is 0. It
-// returns an exporter for it that does not run yet, and the batches that arrive.
+// startCollector starts a fake OpenTelemetry collector that responds with the given status, or
+// hangs if the status is 0. It returns an exporter that sends to the collector but has not been
+// started, and a channel with the batches that arrive.
 func startCollector(t *testing.T, status int) (*exporter, <-chan []otlpSpan) {
 	batches := make(chan []otlpSpan, 100)
 	c := testhttp.Serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -195,6 +196,7 @@ func TestExporterBatches(t *testing.T) {
 
 // Spans are dropped and counted if the queue is full, or the collector fails or hangs.
 func TestExporterDrops(t *testing.T) {
+	// The collector either responds with 503 or hangs (status 0).
 	for status, closeTakes := range map[int]time.Duration{503: 0, 0: flushTimeout} {
 		synctest.Test(t, func(t *testing.T) {
 			e, _ := startCollector(t, status)
@@ -214,7 +216,7 @@ func TestExporterDrops(t *testing.T) {
 
 func TestSpanIDsAreNeverZero(t *testing.T) {
 	n := uint64(0)
-	random := func() uint64 { n++; return n / 4 } // three zeros first
+	random := func() uint64 { n++; return n / 4 } // returns 0 three times at first
 	tc := newTrace(http.Header{}, random)
 	if tc.id == [16]byte{} || tc.span == [8]byte{} {
 		t.Errorf("newTrace returned the trace ID %s and span ID %s, want neither to be zero",

@@ -83,7 +83,8 @@ func TestKeywords(t *testing.T) {
 	}
 }
 
-// A field must be declared by one of the schemas that its object matches, although none is closed.
+// A field must be declared by one of the schemas that its object matches, even if none of them has
+// "additionalProperties: false".
 func TestUndeclaredFields(t *testing.T) {
 	const b = `{properties: {b: {}}}`
 	for _, tt := range []struct{ schema, valid, invalid, field string }{
@@ -120,6 +121,7 @@ func TestVersion30IgnoresSiblingsOfRef(t *testing.T) {
 // A constraint that cannot be checked is an error, even where a mismatch would be fine.
 func TestUncheckable(t *testing.T) {
 	const self = `$ref: "#/components/schemas/S"`
+	// Each body is listed with the schemas that cannot be checked against it.
 	for body, schemas := range map[string][]string{
 		`1`: {
 			`{maxLenght: 1}`, `{maximum: five}`, `{multipleOf: 0}`, `{pattern: "^(?=a)"}`,
@@ -136,6 +138,7 @@ func TestUncheckable(t *testing.T) {
 		`1e99999999`: {`{maximum: 1}`},
 	} {
 		for _, schema := range schemas {
+			// Each wrapper hides an ordinary mismatch of the schema, which goes in place of the %.
 			for _, wrapper := range []string{`{not: %}`, `{anyOf: [%, {}]}`} {
 				schema := strings.Replace(wrapper, "%", schema, 1)
 				err := checkBody(t, "3.1.0", schema, body)
