@@ -98,7 +98,7 @@ func TestErrorDescribesMisplacedChunks(t *testing.T) {
 		header := fixedHeaderBytes + keyBytes
 		parts = append(parts, archive[:header])
 		for rest := archive[header:]; len(rest) > 0; {
-			n := min(len(rest), chunkHeaderBytes+chunkBytes+16)
+			n := min(len(rest), chunkHeaderBytes+chunkBytes+16) // GCM adds a tag of 16 bytes
 			parts, rest = append(parts, rest[:n]), rest[n:]
 		}
 		return parts

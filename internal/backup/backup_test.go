@@ -31,7 +31,7 @@ func runCommand(t *testing.T, set *terminal.Set, in io.Reader, args ...string) r
 	if !handled {
 		t.Fatalf("Run(%q) did not find the command", args)
 	}
-	return result{code, stdout.String(), stderr.String()}
+	return result{exitCode: code, stdout: stdout.String(), stderr: stderr.String()}
 }
 
 func (s result) wantSuccess(t *testing.T) result {
@@ -119,8 +119,8 @@ func TestBackupAndRestoreCommands(t *testing.T) {
 	stream := runCommand(t, dongne, nil, "backup", "-to", public, "-").wantSuccess(t)
 	t.Setenv("DATA_DIR", t.TempDir())
 	restoreFrom(t, geo, stream.stdout).wantFailure(t, "-key")
-	runCommand(t, geo, strings.NewReader(stream.stdout[:len(stream.stdout)-9]), "restore", "-key", keyFile,
-		"-").wantFailure(t, "it is truncated")
+	truncated := strings.NewReader(stream.stdout[:len(stream.stdout)-9])
+	runCommand(t, geo, truncated, "restore", "-key", keyFile, "-").wantFailure(t, "it is truncated")
 	runCommand(t, geo, strings.NewReader(stream.stdout), "restore", "-key", keyFile, "-").wantSuccess(t)
 	want := map[string]string{"today": "land", "deep/er/file": files["geo/deep/er/file"]}
 	wantTree(t, os.Getenv("DATA_DIR"), want)

@@ -74,13 +74,11 @@ func testBackupRejectsDamagedLog(t *testing.T) {
 	for _, segment := range segments {
 		content, err := os.ReadFile(segment)
 		must(t, err)
-		for _, change := range []byte{1, 1} { // flip a bit, then flip it back
-			content[500] ^= change
-			must(t, os.WriteFile(segment, content, 0o600))
-			if content[500] != 0 {
-				runCommand(t, geo, nil, "backup", "-").wantFailure(t, filepath.Base(segment)+" at byte ")
-			}
-		}
+		content[500] ^= 1 // flip a bit
+		must(t, os.WriteFile(segment, content, 0o600))
+		runCommand(t, geo, nil, "backup", "-").wantFailure(t, filepath.Base(segment)+" at byte ")
+		content[500] ^= 1 // flip it back
+		must(t, os.WriteFile(segment, content, 0o600))
 	}
 	mustBackUp(t, geo)
 }

@@ -16,10 +16,11 @@ func TestServiceVerifiesTokensWithAuthURL(t *testing.T) {
 	values := map[string]string{"AUTH_URL": auth.URL, "HOST": "0.0.0.0"} // New does not listen
 	ctx, shutDown := context.WithCancel(t.Context())
 	defer shutDown()
-	handler, err := serve.New(ctx, serve.Env(nil, func(name string) string { return values[name] }), io.Discard,
-		serve.Service{
-			Streams: []string{"GET /stream"}, Routes: map[string]serve.Handler{"GET /stream": streamUntilDraining},
-		})
+	getenv := serve.Env(nil, func(name string) string { return values[name] })
+	handler, err := serve.New(ctx, getenv, io.Discard, serve.Service{
+		Streams: []string{"GET /stream"},
+		Routes:  map[string]serve.Handler{"GET /stream": streamUntilDraining},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,11 +31,11 @@ func TestServiceVerifiesTokensWithAuthURL(t *testing.T) {
 	c.Bearer(auth.LimitedKey("ana")).Get("/whoami").WantProblem(403, "scope-missing")
 	anaStream, boStream := ana.Stream("/stream"), bo.Stream("/stream")
 	auth.Revoke(servetest.SessionOf("ana"))
-	anaStream.Next()
+	anaStream.Next() // the final event
 	ana.Get("/whoami").Want(401)
 	bo.Get("/whoami").Want(200)
 	if len(boStream.Events) > 0 {
-		t.Error("another session's stream has ended")
+		t.Error("revoking ana's session also closed bo's stream, want it to stay open")
 	}
 	shutDown()
 	boStream.Next()

@@ -32,9 +32,9 @@ func TestParseBuild(t *testing.T) {
 		{Key: "vcs.revision", Value: "abc"}, {Key: "vcs.time", Value: "noon"}, {Key: "vcs.modified", Value: "true"},
 	}}
 	want := []build{
-		{unknown, unknown, unknown, nil},
-		{unknown, unknown, unknown, nil},
-		{"v1.0.0", "abc", "noon", new(true)},
+		{Version: unknown, Commit: unknown, CommitTime: unknown},
+		{Version: unknown, Commit: unknown, CommitTime: unknown},
+		{Version: "v1.0.0", Commit: "abc", CommitTime: "noon", Dirty: new(true)},
 	}
 	got := []build{parseBuild(nil, false), parseBuild(&debug.BuildInfo{}, true), parseBuild(dirty, true)}
 	if diff := cmp.Diff(want, got); diff != "" {
@@ -45,7 +45,8 @@ func TestParseBuild(t *testing.T) {
 func TestReady(t *testing.T) {
 	readyErr, writeFailure := errors.New("replaying the log"), ""
 	c := serveHandler(t, Service{
-		Ready: func(context.Context) error { return readyErr }, WriteFailure: func() string { return writeFailure },
+		Ready:        func(context.Context) error { return readyErr },
+		WriteFailure: func() string { return writeFailure },
 	})
 	c.Get("/ready").WantProblem(503, "starting").WantText(`"detail":"replaying the log"`).
 		WantHeader("Retry-After", "1")
@@ -76,7 +77,10 @@ func TestHelpersDoNothingOutsideOfARequest(t *testing.T) {
 		t.Error("Draining, TraceID or Address returned a value outside of a request, want zero values")
 	}
 	Logger(r.Context()).Info("goes nowhere")
-	AfterTokenInvalid(r, func() { t.Error("AfterTokenInvalid called its function outside of a request") })()
+	stop := AfterTokenInvalid(r, func() {
+		t.Error("AfterTokenInvalid called its function outside of a request")
+	})
+	stop()
 	wantError(t, echoUser(nil, r), "not a request")
 }
 
@@ -85,12 +89,15 @@ func TestMetrics(t *testing.T) {
 		c := serveHandler(t, Service{
 			Streams: []string{"GET /stream"},
 			Metrics: func(w io.Writer) { fmt.Fprintln(w, "chat_rooms 7") },
-			Routes: routes{"GET /stream": okHandler,
+			Routes: routes{
+				"GET /stream": okHandler,
+				// This route takes as long as its path specifies.
 				"GET /{d}": func(w http.ResponseWriter, r *http.Request) error {
 					d, _ := time.ParseDuration(r.PathValue("d"))
 					time.Sleep(d)
 					return nil
-				}},
+				},
+			},
 		})
 		for _, path := range []string{"/0s", "/500us", "/501us", "/10s", "/11s", "/a/secret", "/stream"} {
 			c.Get(path)

@@ -14,7 +14,8 @@ import (
 
 func TestEnv(t *testing.T) {
 	vars := append(Common("chat", 8082), Var{Name: "NODE_ID", Default: "n1", Help: "name of this node"})
-	getenv := Env(vars, func(name string) string { return map[string]string{"HOST": "::1", "LOG_LEVEL": ""}[name] })
+	values := map[string]string{"HOST": "::1", "LOG_LEVEL": ""}
+	getenv := Env(vars, func(name string) string { return values[name] })
 	for name, want := range map[string]string{
 		"HOST": "::1", "LOG_LEVEL": "info", "PORT": "8082", "DATA_DIR": "data/chat", "NODE_ID": "n1",
 		"AUTH_URL": "",
@@ -41,8 +42,11 @@ func TestEnvPanicsAtUndeclaredName(t *testing.T) {
 
 // A service may redeclare a variable from a shared list.
 func TestLastDeclarationOfVariableWins(t *testing.T) {
-	getenv := Env([]Var{{Name: "AWS_REGION", Default: "a", Secret: true},
-		{Name: "AWS_REGION", Default: "b"}}, func(string) string { return "" })
+	vars := []Var{
+		{Name: "AWS_REGION", Default: "a", Secret: true},
+		{Name: "AWS_REGION", Default: "b"},
+	}
+	getenv := Env(vars, func(string) string { return "" })
 	if got := getenv("AWS_REGION"); got != "b" {
 		t.Errorf("getenv(AWS_REGION) = %q, want the last default, b", got)
 	}
@@ -101,7 +105,7 @@ func TestLogCheckPrecedesRun(t *testing.T) {
 	} {
 		getenv := Env(nil, func(name string) string { return map[string]string{invalid: "x"}[name] })
 		if err := run(t.Context(), getenv, io.Discard); !strings.HasPrefix(fmt.Sprint(err), want) {
-			t.Errorf("%s=x: %v, want %s", invalid, err, want)
+			t.Errorf("with %s=x, run returned %v, want an error that starts with %s", invalid, err, want)
 		}
 	}
 }
@@ -155,8 +159,8 @@ func TestIntDurationAndURLValidateValues(t *testing.T) {
 		"h:80", "ftp://h", "http://", "http://h:0", "http://h:99999", "http://h?a=b", "http://h#f",
 		"http://%zz", "http://u:secret@h?x=1",
 	} {
-		if u, err := URL(alwaysReturn(value), "U"); err == nil || !strings.Contains(err.Error(), "U") ||
-			strings.Contains(err.Error(), "secret") {
+		u, err := URL(alwaysReturn(value), "U")
+		if err == nil || !strings.Contains(err.Error(), "U") || strings.Contains(err.Error(), "secret") {
 			t.Errorf("URL(%q) = %v, %v; want an error that names U and hides the password", value, u, err)
 		}
 	}
@@ -203,7 +207,7 @@ func TestVersionFlag(t *testing.T) {
 	process := Describe("chat", time.Time{}, func(string) string { return "" })
 	want := "chat " + process.Version + ", commit " + process.Commit
 	if code != 0 || !strings.HasPrefix(out.String(), want) {
-		t.Errorf("exit code %d and %q, want 0 and %q", code, &out, want)
+		t.Errorf("-version exited with code %d and printed %q, want 0 and %q", code, &out, want)
 	}
 }
 

@@ -75,8 +75,8 @@ func TestTimeoutsApplyBetweenReadsAndWrites(t *testing.T) {
 				t.Fatalf("POST %s with pauses of %v: %v", c.path, c.pause, err)
 			}
 			text, err := io.ReadAll(response.Body)
-			if got := fmt.Sprintf("%d %s", response.StatusCode, text); err != nil ||
-				!strings.HasPrefix(got, c.want) {
+			got := fmt.Sprintf("%d %s", response.StatusCode, text)
+			if err != nil || !strings.HasPrefix(got, c.want) {
 				t.Errorf("POST %s with pauses of %v = %s, %v; want %s", c.path, c.pause, got, err, c.want)
 			}
 		})

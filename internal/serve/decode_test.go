@@ -200,8 +200,8 @@ func drawNode(t *rapid.T, depth int, objects *[]*node) *node {
 		n.values = append(n.values, drawNode(t, depth-1, objects))
 	}
 	if !n.array {
-		keys := rapid.SliceOfNDistinct(rapid.StringMatching(`[a-c"\\{:é]{1,2}`), len(n.values),
-			len(n.values), rapid.ID)
+		key := rapid.StringMatching(`[a-c"\\{:é]{1,2}`)
+		keys := rapid.SliceOfNDistinct(key, len(n.values), len(n.values), rapid.ID)
 		n.keys = keys.Draw(t, "keys")
 		if len(n.keys) > 0 {
 			*objects = append(*objects, n)

@@ -60,8 +60,8 @@ func TestUnmatchedRequestsGetProblems(t *testing.T) {
 		t.Errorf("the response to a GET has an outcome, want none: %v", r)
 	}
 	c.wantLogged(0, "route", "unmatched")
-	c.Delete("/a").WantProblem(405, "method-not-allowed").WantText(notApplied).WantHeader("Allow",
-		"GET, HEAD, POST")
+	c.Delete("/a").WantProblem(405, "method-not-allowed").WantText(notApplied).
+		WantHeader("Allow", "GET, HEAD, POST")
 	c.Do("HEAD", "/a", nil).Want(200).WantBody("").WantHeader("Content-Length", "3")
 	c.Get("/tree").WantHeader("Location", "/tree/")
 	c.Get("/own404").Want(404).WantBody("")
@@ -126,7 +126,9 @@ func TestPanics(t *testing.T) {
 		c.wantAborted(path)
 		line := c.logLine("request", i+1)
 		hasStack := strings.Contains(fmt.Sprint(line["stack"]), "TestPanics")
-		if line["aborted"] != true && line["hijacked"] != true || hasStack == (path == "/abort") {
+		wasCutOff := line["aborted"] == true || line["hijacked"] == true
+		wantStack := path != "/abort"
+		if !wasCutOff || hasStack != wantStack {
 			t.Errorf("the log line of %s is %v, want aborted or hijacked, and a stack trace except for /abort", path, line)
 		}
 	}
@@ -199,7 +201,8 @@ func TestHeaderAndURILimits(t *testing.T) {
 		c.Get("/"+strings.Repeat("x", maxURIBytes)).WantProblem(414, "uri-too-long")
 		c.Get("/", "X-Long", strings.Repeat("x", maxHeaderBytes/2)).Want(200)
 		c.Get("/", "X-Long", strings.Repeat("x", maxHeaderBytes)).WantProblem(431, "header-too-large")
-		c.Get("/", "X-Long", strings.Repeat("x", 3*maxHeaderBytes)).WantProblem(431, "") // from net/http
+		// net/http rejects a much larger header itself, so the response has no problem code.
+		c.Get("/", "X-Long", strings.Repeat("x", 3*maxHeaderBytes)).WantProblem(431, "")
 	})
 }
 
@@ -217,9 +220,10 @@ func TestStalledRequestTimesOut(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			startTime := time.Now()
 			got, err := io.ReadAll(runServer(t, Service{Routes: bodyRoutes}).dial(tt.request))
-			if took := time.Since(startTime); err != nil || took != tt.after ||
-				!regexp.MustCompile(tt.want).Match(got) {
-				t.Errorf("%q: after %v: %q, %v; want %q after %v", tt.request, took, got, err, tt.want, tt.after)
+			took := time.Since(startTime)
+			if err != nil || took != tt.after || !regexp.MustCompile(tt.want).Match(got) {
+				t.Errorf("the request %q got %q, %v after %v; want a match for %q after %v",
+					tt.request, got, err, took, tt.want, tt.after)
 			}
 		})
 	}

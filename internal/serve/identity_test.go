@@ -117,8 +117,8 @@ func TestCallerComesFromBearerToken(t *testing.T) {
 		t.Errorf("OfferBasic without User-Agent = %q, want Bearer", got)
 	}
 	for _, raw := range []string{"nobody", "odd", "long"} {
-		c.Bearer(raw).Get("/me").WantProblem(401, "token-invalid").WantHeader(challenge,
-			`Bearer error="invalid_token"`)
+		c.Bearer(raw).Get("/me").WantProblem(401, "token-invalid").
+			WantHeader(challenge, `Bearer error="invalid_token"`)
 	}
 	for _, header := range [][]string{
 		{auth, "Bearer ana", auth, "Bearer ana"}, {auth, "Bearer "}, {auth, "Basic ana"}, {auth, "ana"},
@@ -307,9 +307,11 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 			_, user, _ := strings.Cut(path, "=")
 			c.Bearer(user).Open("GET", path, nil)
 		}
+		// Leave the callbacks of the first two /outlived requests active, and cancel the third.
 		<-stops
 		<-stops
-		(<-stops)() // cancel the last callback
+		stopLast := <-stops
+		stopLast()
 		<-time.After(30 * time.Second)
 		f.revoke("s_ana")
 		synctest.Wait()
@@ -337,9 +339,11 @@ func TestStreamEndsWithItsToken(t *testing.T) {
 }
 
 func TestAfterTokenInvalidNeverFiresWithoutToken(t *testing.T) {
-	serveHandler(t, Service{Routes: routes{"GET /": afterUser(func(w http.ResponseWriter, r *http.Request) {
-		AfterTokenInvalid(r, func() {
+	handler := afterUser(func(w http.ResponseWriter, r *http.Request) {
+		stop := AfterTokenInvalid(r, func() {
 			t.Error("AfterTokenInvalid called its function for a caller without a token")
-		})()
-	})}}).As("ana").Get("/").Want(200)
+		})
+		stop()
+	})
+	serveHandler(t, Service{Routes: routes{"GET /": handler}}).As("ana").Get("/").Want(200)
 }

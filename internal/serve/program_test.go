@@ -65,8 +65,8 @@ func TestProcessExitsImmediatelyAtSecondSignal(t *testing.T) {
 
 func TestProcessReportsInvalidVariables(t *testing.T) {
 	result := child(t, "PORT=http", "LOGS_URL=localhost:8086").Run(t)
-	if result.Code != 1 ||
-		!regexp.MustCompile(`^PORT="http".*; LOGS_URL="localhost:8086".*\n$`).MatchString(result.Stderr) {
+	wantStderr := regexp.MustCompile(`^PORT="http".*; LOGS_URL="localhost:8086".*\n$`)
+	if result.Code != 1 || !wantStderr.MatchString(result.Stderr) {
 		t.Errorf("%+v, want exit code 1 and one line with both variables", result)
 	}
 }
@@ -91,7 +91,8 @@ func TestProcessShipsItsLog(t *testing.T) {
 	}
 	startTime := time.Now()
 	p.End(t)
-	mayHaveGivenUp := time.Since(startTime) >= 2*time.Second // on a busy machine
+	// On a busy machine, the shipper's final flush can time out, which loses the last lines.
+	mayHaveGivenUp := time.Since(startTime) >= 2*time.Second
 	var rest string
 	for len(batches) > 0 {
 		rest += <-batches

@@ -34,7 +34,8 @@ func TestShutdownClosesStreamsAndWaitsForRequests(t *testing.T) {
 			"GET /stream": func(w http.ResponseWriter, r *http.Request) error {
 				flush(w)
 				<-Draining(r.Context())
-				c.wantAborted("/ready") // a client that reconnects immediately must reach another node
+				// The listener must be closed by now, so that a client reconnects to another node.
+				c.wantAborted("/ready")
 				_, err := io.WriteString(w, "bye")
 				return err
 			},

@@ -148,8 +148,8 @@ func TestProfilerWritesFiles(t *testing.T) {
 	}
 	names, _ := filepath.Glob(filepath.Join(dir, "*"))
 	prefix := filepath.Join(dir, "20260102T030500Z-cpu-")
-	if diff := cmp.Diff([]string{prefix + "cpu.pprof", prefix + "heap.pprof", prefix + "trace.out"},
-		names); diff != "" {
+	want := []string{prefix + "cpu.pprof", prefix + "heap.pprof", prefix + "trace.out"}
+	if diff := cmp.Diff(want, names); diff != "" {
 		t.Fatalf("files mismatch (-want +got):\n%s", diff)
 	}
 	for name, magic := range map[string]string{
@@ -160,7 +160,9 @@ func TestProfilerWritesFiles(t *testing.T) {
 		}
 	}
 	if wasRecording[0] || !wasRecording[1] || wasRecording[minProfileChecks] || p.recorder != nil {
-		t.Errorf("the flight recorder's state at each check is %v, and %v at the end; want it on only from the first high reading until the profiles are written", wasRecording, p.recorder)
+		t.Errorf("the flight recorder's state at each check is %v, and %v at the end; "+
+			"want it on only from the first high sample until the profiles are written",
+			wasRecording, p.recorder)
 	}
 }
 
@@ -171,7 +173,8 @@ func TestPruneKeepsTheNewest(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := pruneProfiles(dir, 30); err != nil { // 3-b.part is removed but counts; 3-a and 2-b fit
+	// The limit is enough for three files. The partial file counts as one of them, but is deleted.
+	if err := pruneProfiles(dir, 30); err != nil {
 		t.Fatal(err)
 	}
 	left, _ := filepath.Glob(filepath.Join(dir, "*"))
@@ -190,9 +193,11 @@ func TestLoadMeter(t *testing.T) {
 		t.Errorf("first reading = %+v, want no CPU yet, some memory", r)
 	}
 	last := u.lastCPU
-	u.lastCPU -= 3 * time.Second // simulate 3 s of CPU time in 2 s on 2 CPUs; the test adds a little more
-	if r, maxCPU := u.read(at.Add(2*time.Second)),
-		(3*time.Second+processCPU()-last).Seconds()/4; r.cpu < 0.75 || r.cpu > maxCPU {
+	// Simulate 3 s of CPU time in 2 s on 2 CPUs, which is 75%. The test itself adds a little more.
+	u.lastCPU -= 3 * time.Second
+	r := u.read(at.Add(2 * time.Second))
+	maxCPU := (3*time.Second + processCPU() - last).Seconds() / 4
+	if r.cpu < 0.75 || r.cpu > maxCPU {
 		t.Errorf("second reading = %+v, want cpu at 0.75 to %v", r, maxCPU)
 	}
 	if r := (&loadMeter{cpuLimit: 1}).read(at); r.memory != 0 {

@@ -152,7 +152,8 @@ func TestShipperBatchesLines(t *testing.T) {
 			time.Sleep(9 * time.Millisecond)
 		}
 		if requests, lines := f.counts(); requests != 3 || lines != 84 {
-			t.Errorf("after 990 ms, %d requests delivered %d lines; want 3 requests with the 84 lines of the first 750 ms", requests, lines)
+			t.Errorf("after 990 ms, %d requests delivered %d lines; "+
+				"want 3 requests with the 84 lines of the first 750 ms", requests, lines)
 		}
 		for range 20 { // more than fit into one batch
 			s.Write([]byte(`{"text":"` + strings.Repeat("x", maxShipBatchBytes/16) + `"}` + "\n"))
@@ -252,8 +253,8 @@ func TestShipperDropsNewestLinesWhenQueueIsFull(t *testing.T) {
 		time.Sleep(maxShipBackoff)
 		synctest.Wait()
 		_, delivered := f.counts()
-		if minLines := maxShipBatches * (maxShipBatchBytes/size - 1); delivered < minLines ||
-			delivered > minLines+2*initialLines {
+		minLines := maxShipBatches * (maxShipBatchBytes/size - 1)
+		if delivered < minLines || delivered > minLines+2*initialLines {
 			t.Errorf("%d lines arrived, want about %d", delivered, minLines)
 		}
 		for i, got := range f.lines {
@@ -274,32 +275,41 @@ func TestShipClose(t *testing.T) {
 		wantDuration     time.Duration
 		shipped, dropped uint64
 	}{
-		{"available", nil, 0, 2, 0},
-		{"down", func(int, *http.Request) (int, bool, error) { return 0, false, errors.New("refused") }, 0, 0, 2},
-		{"hanging", func(_ int, r *http.Request) (int, bool, error) {
-			<-r.Context().Done()
-			return 0, false, r.Context().Err()
-		}, flushTimeout, 0, 2},
+		{name: "available", shipped: 2},
+		{
+			name:    "down",
+			respond: func(int, *http.Request) (int, bool, error) { return 0, false, errors.New("refused") },
+			dropped: 2,
+		},
+		{
+			name: "hanging",
+			respond: func(_ int, r *http.Request) (int, bool, error) {
+				<-r.Context().Done()
+				return 0, false, r.Context().Err()
+			},
+			wantDuration: flushTimeout,
+			dropped:      2,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			withShipper(t, &fakeLogs{respond: c.respond},
-				"localhost", func(t *testing.T, s *Shipper, out *logBuffer) {
-					s.Write([]byte(`{"msg":"a"}` + "\n"))
-					if c.name == "down" {
-						time.Sleep(time.Minute) // so that Close interrupts a retry delay
-					}
-					s.Write([]byte(`{"msg":"b"}` + "\n"))
-					startTime := time.Now()
-					s.Close()
-					if took := time.Since(startTime); took != c.wantDuration {
-						t.Errorf("Close took %v, want %v", took, c.wantDuration)
-					}
-					wantCounts(t, s, c.shipped, c.dropped)
-					s.Write([]byte(`{"msg":"late"}` + "\n"))
-					if !strings.HasSuffix(out.String(), `{"msg":"late"}`+"\n") {
-						t.Errorf("the output is %q, want it to end with the line written after Close", out.String())
-					}
-				})
+			logs := &fakeLogs{respond: c.respond}
+			withShipper(t, logs, "localhost", func(t *testing.T, s *Shipper, out *logBuffer) {
+				s.Write([]byte(`{"msg":"a"}` + "\n"))
+				if c.name == "down" {
+					time.Sleep(time.Minute) // so that Close interrupts a retry delay
+				}
+				s.Write([]byte(`{"msg":"b"}` + "\n"))
+				startTime := time.Now()
+				s.Close()
+				if took := time.Since(startTime); took != c.wantDuration {
+					t.Errorf("Close took %v, want %v", took, c.wantDuration)
+				}
+				wantCounts(t, s, c.shipped, c.dropped)
+				s.Write([]byte(`{"msg":"late"}` + "\n"))
+				if !strings.HasSuffix(out.String(), `{"msg":"late"}`+"\n") {
+					t.Errorf("the output is %q, want it to end with the line written after Close", out.String())
+				}
+			})
 		})
 	}
 }

@@ -80,7 +80,10 @@ func serveHandler(t *testing.T, service Service, pairs ...string) *fixture {
 func runServer(t *testing.T, service Service, pairs ...string) *fixture {
 	f := newFixture(t, service, pairs...)
 	listener := f.network.Listen()
-	f.server.service.Listener = func(socket net.Listener) (net.Listener, error) { return listener, socket.Close() }
+	// Replace the real socket that run opens with the in-memory listener.
+	f.server.service.Listener = func(socket net.Listener) (net.Listener, error) {
+		return listener, socket.Close()
+	}
 	f.Client = testhttp.NewClient(t, "http://"+listener.Addr().String())
 	f.HTTP.Transport, f.Check = &http.Transport{DialContext: f.network.Dial}, checkProblem
 	f.launch()

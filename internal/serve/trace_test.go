@@ -145,10 +145,16 @@ func TestServerAndClientSpansAreExported(t *testing.T) {
 		peer := otlpString("server.address", strings.TrimPrefix(upstream.URL, "http://"))
 		const from, to = "946684800000000000", "946684801000000000"
 		want := []otlpSpan{
-			{sampleTrace, clientSpanID, serverSpanID, "GET", spanClient, from, to,
-				[]otlpAttribute{method, peer, status}, otlpStatus{}},
-			{sampleTrace, serverSpanID, sampleSpan, "GET /call/{id}", spanServer, from, to,
-				[]otlpAttribute{method, otlpString("http.route", "GET /call/{id}"), status}, otlpStatus{}},
+			{
+				TraceID: sampleTrace, SpanID: clientSpanID, ParentID: serverSpanID,
+				Name: "GET", Kind: spanClient, Start: from, End: to,
+				Attributes: []otlpAttribute{method, peer, status},
+			},
+			{
+				TraceID: sampleTrace, SpanID: serverSpanID, ParentID: sampleSpan,
+				Name: "GET /call/{id}", Kind: spanServer, Start: from, End: to,
+				Attributes: []otlpAttribute{method, otlpString("http.route", "GET /call/{id}"), status},
+			},
 		}
 		if diff := cmp.Diff(want, spans); diff != "" {
 			t.Errorf("spans mismatch (-want +got):\n%s", diff)

@@ -24,7 +24,8 @@ while :; do sleep 0.01; done`
 	if want := "http://own:0 7 1 2\n"; got != want {
 		t.Errorf("URL, logged PID and the two matched lines = %q, want %q", got, want)
 	}
-	if got := p.Run(t, "-c", "pwd; echo $N >&2; exit 3"); got != (Result{3, "/\n", "2\n"}) {
+	want := Result{Code: 3, Stdout: "/\n", Stderr: "2\n"}
+	if got := p.Run(t, "-c", "pwd; echo $N >&2; exit 3"); got != want {
 		t.Errorf("Run() = %+v, want exit code 3, the directory on stdout and $N on stderr", got)
 	}
 	p.End(t)

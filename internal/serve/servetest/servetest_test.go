@@ -91,8 +91,8 @@ func TestRoutesCatchesMutants(t *testing.T) {
 		"not a method":      {strings.Replace(spec, "post:", "fetch:", 1), all, "not a method"},
 		"no paths":          {"openapi: 3.1.0\n", all, "is served, but not"},
 		"cannot be merged":  {spec + "    a: {$ref: '#/b'}", all, `line 28: "#/b" does not exist`},
-		"POST on a built-in path": {strings.Replace(spec, "/health:\n    get", "/health:\n    post",
-			1), all, `"POST /health"`},
+		"POST on a built-in path": {
+			strings.Replace(spec, "/health:\n    get", "/health:\n    post", 1), all, `"POST /health"`},
 		"path not in the table": {strings.Replace(spec, "  /:\n", "  /page:\n", 1), all, `"GET /page"`},
 	} {
 		problems := strings.Join(compare([]byte(tt.spec), tt.patterns), "\n")
@@ -211,13 +211,14 @@ func TestRecord(t *testing.T) {
 	if diff := cmp.Diff(want, e); diff != "" {
 		t.Errorf("exchange mismatch (-want +got):\n%s", diff)
 	}
-	if e := got["/binary"]; !e.Response.Base64 ||
-		e.Response.Body != base64.StdEncoding.EncodeToString([]byte{0xff, 0}) {
+	wantBase64 := base64.StdEncoding.EncodeToString([]byte{0xff, 0})
+	if e := got["/binary"]; !e.Response.Base64 || e.Response.Body != wantBase64 {
 		t.Errorf("/binary was recorded as %+v, want a body in base64", e.Response)
 	}
-	if e := got["/large"]; !e.Response.Truncated || len(e.Response.Body) != maxBodyBytes ||
-		e.Response.Status != 200 {
-		t.Errorf("/large was recorded with %d bytes and Truncated %v, want a 200 that is truncated at maxBodyBytes", len(e.Response.Body), e.Response.Truncated)
+	large := got["/large"].Response
+	if large.Status != 200 || !large.Truncated || len(large.Body) != maxBodyBytes {
+		t.Errorf("/large was recorded with %d bytes and Truncated %v, "+
+			"want a 200 that is truncated at maxBodyBytes", len(large.Body), large.Truncated)
 	}
 	if e := got["/nothing"]; e.Response.Status != 200 || e.Response.Body != "" || e.Stream {
 		t.Errorf("/nothing was recorded as %+v, want an empty 200", e)
