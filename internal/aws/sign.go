@@ -37,19 +37,19 @@ func Sign(request *http.Request, k Keys, region, service, bodySum string, now ti
 		headers[strings.ToLower(name)] = strings.TrimSpace(values[0])
 	}
 	names := slices.Sorted(maps.Keys(headers))
-	canonical := request.Method + "\n" + request.URL.EscapedPath() + "\n" + request.URL.RawQuery + "\n"
+	canonicalRequest := request.Method + "\n" + request.URL.EscapedPath() + "\n" + request.URL.RawQuery + "\n"
 	for _, name := range names {
-		canonical += name + ":" + headers[name] + "\n"
+		canonicalRequest += name + ":" + headers[name] + "\n"
 	}
 	signedHeaders := strings.Join(names, ";")
-	canonical += "\n" + signedHeaders + "\n" + bodySum
+	canonicalRequest += "\n" + signedHeaders + "\n" + bodySum
 
 	key := []byte("AWS4" + k.Secret)
 	for _, part := range strings.Split(scope, "/") {
 		key = hmacSHA256(key, part)
 	}
 	signature := hex.EncodeToString(hmacSHA256(key,
-		"AWS4-HMAC-SHA256\n"+timestamp+"\n"+scope+"\n"+Sum([]byte(canonical))))
+		"AWS4-HMAC-SHA256\n"+timestamp+"\n"+scope+"\n"+Sum([]byte(canonicalRequest))))
 	request.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential="+k.ID+"/"+scope+",SignedHeaders="+
 		signedHeaders+",Signature="+signature)
 }

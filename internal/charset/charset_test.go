@@ -18,7 +18,7 @@ import (
 // Standard (2024-09-18).
 func TestCP949TableMatchesEncodingStandard(t *testing.T) {
 	sum, known := sha256.New(), 0
-	for code, c := range codes {
+	for code, c := range cp949Table {
 		if c != 0 {
 			known++
 			fmt.Fprintln(sum, code, c)
@@ -76,13 +76,13 @@ func TestRoundTrip(t *testing.T) {
 	for range 100 {
 		text, cp949Bytes := []rune(korean), []byte(koreanCP949)
 		for range random.IntN(400) {
-			code := random.IntN(len(codes))
-			if code%3 == 0 || codes[code] == 0 {
+			code := random.IntN(len(cp949Table))
+			if code%3 == 0 || cp949Table[code] == 0 {
 				c := 1 + random.IntN(127)
 				text, cp949Bytes = append(text, rune(c)), append(cp949Bytes, byte(c))
 				continue
 			}
-			text = append(text, rune(codes[code]))
+			text = append(text, rune(cp949Table[code]))
 			cp949Bytes = append(cp949Bytes, byte(code/trailCount+minLead), byte(code%trailCount+minTrail))
 		}
 		want := string(text)

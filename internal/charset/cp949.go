@@ -8,18 +8,18 @@ import "unicode/utf8"
 const (
 	minLead, minTrail = 0x81, 0x41 // the lowest first and second byte of a two-byte code
 	trailCount        = 0xff - minTrail
-	firstRow          = 0xa1 // in KS X 1001, both bytes are at least this
+	minKSX1001Byte    = 0xa1 // in KS X 1001, both bytes are at least this
 	hangul, hangulEnd = '가', '힣' + 1
 )
 
-// codes maps each two-byte code to its character, or to 0 if it has none. It is indexed like the
+// cp949Table maps each two-byte code to its character, or to 0 if it has none. It is indexed like the
 // Encoding Standard's index.
-var codes = func() (table [(0xff - minLead) * trailCount]uint16) {
+var cp949Table = func() (table [(0xff - minLead) * trailCount]uint16) {
 	inKSX1001 := [hangulEnd - hangul]bool{}
-	lead, trail := firstRow, firstRow
+	lead, trail := minKSX1001Byte, minKSX1001Byte
 	for _, c := range ksx1001 {
 		if c == '\n' {
-			lead, trail = lead+1, firstRow
+			lead, trail = lead+1, minKSX1001Byte
 			continue
 		}
 		if c != ' ' {
@@ -35,7 +35,7 @@ var codes = func() (table [(0xff - minLead) * trailCount]uint16) {
 	next := 0
 	for code := range table {
 		lead, trail := code/trailCount+minLead, code%trailCount+minTrail
-		if lead >= firstRow && trail >= firstRow || trail > 'Z' && trail < 'a' ||
+		if lead >= minKSX1001Byte && trail >= minKSX1001Byte || trail > 'Z' && trail < 'a' ||
 			trail > 'z' && trail < minLead {
 			continue
 		}
@@ -51,9 +51,9 @@ var codes = func() (table [(0xff - minLead) * trailCount]uint16) {
 	return table
 }()
 
-// codeOf is the inverse of codes. It maps a character to its index in codes plus 1, or to 0.
-var codeOf = func() (table [1 << 16]uint16) {
-	for code, c := range codes {
+// cp949Index is the inverse of codes. It maps a character to its index in codes plus 1, or to 0.
+var cp949Index = func() (table [1 << 16]uint16) {
+	for code, c := range cp949Table {
 		if c != 0 {
 			table[c] = uint16(code + 1)
 		}
@@ -64,10 +64,10 @@ var codeOf = func() (table [1 << 16]uint16) {
 // encodeCP949 returns the two bytes of a non-ASCII character. ok is false if CP949 does not have
 // it.
 func encodeCP949(r rune) (lead, trail int, ok bool) {
-	if r >= rune(len(codeOf)) || codeOf[r] == 0 {
+	if r >= rune(len(cp949Index)) || cp949Index[r] == 0 {
 		return 0, 0, false
 	}
-	code := int(codeOf[r]) - 1
+	code := int(cp949Index[r]) - 1
 	return code/trailCount + minLead, code%trailCount + minTrail, true
 }
 
@@ -79,7 +79,7 @@ func decodeCP949(text []byte) (r rune, n int) {
 	if len(text) < 2 || text[0] < minLead || text[0] == 0xff || text[1] < minTrail || text[1] == 0xff {
 		return 0, 0
 	}
-	r = rune(codes[int(text[0]-minLead)*trailCount+int(text[1]-minTrail)])
+	r = rune(cp949Table[int(text[0]-minLead)*trailCount+int(text[1]-minTrail)])
 	if r == 0 {
 		return 0, 0
 	}

@@ -18,12 +18,12 @@ const (
 )
 
 // scores holds the score of each two-byte code, in the order of codes.
-var scores = func() (table [len(codes)]int8) {
+var scores = func() (table [len(cp949Table)]int8) {
 	const lastPunctuationRow, lastSymbolRow = 0xa3, 0xa9
-	for code, c := range codes {
+	for code, c := range cp949Table {
 		lead, trail := code/trailCount+minLead, code%trailCount+minTrail
 		switch {
-		case lead < firstRow || trail < firstRow:
+		case lead < minKSX1001Byte || trail < minKSX1001Byte:
 			table[code] = foreignScore
 		case lead <= lastPunctuationRow: // the same in GBK and EUC-JP, so it scores 0
 		case lead <= lastSymbolRow || c >= hangul && c < hangulEnd:
@@ -34,7 +34,7 @@ var scores = func() (table [len(codes)]int8) {
 	}
 	for score, syllables := range syllablesByScore {
 		for _, c := range syllables {
-			table[codeOf[c]-1] = int8(score)
+			table[cp949Index[c]-1] = int8(score)
 		}
 	}
 	return table
@@ -43,8 +43,8 @@ var scores = func() (table [len(codes)]int8) {
 // koreanEvidence collects the evidence that bytes are Korean text in CP949.
 type koreanEvidence struct {
 	score   int
-	invalid bool                      // some bytes are not CP949
-	seen    [len(codes)/64 + 1]uint64 // a bit for each code that was counted
+	invalid bool                           // some bytes are not CP949
+	seen    [len(cp949Table)/64 + 1]uint64 // a bit for each code that was counted
 }
 
 // add counts the characters of a text, which may end within a character.
@@ -58,7 +58,7 @@ func (k *koreanEvidence) add(text []byte) {
 			k.invalid = true
 			k.score += foreignScore
 		case r >= utf8.RuneSelf:
-			k.count(int(codeOf[r]) - 1)
+			k.count(int(cp949Index[r]) - 1)
 		}
 		text = text[max(n, 1):]
 	}

@@ -57,7 +57,7 @@ func IsReadAsCP949(text string) bool {
 		if !known || !occursInKoreanUTF8(lead) || trail >= utf8.RuneSelf && !occursInKoreanUTF8(trail) {
 			return false
 		}
-		rare = rare || lead < firstRow || trail < firstRow
+		rare = rare || lead < minKSX1001Byte || trail < minKSX1001Byte
 	}
 	return rare
 }

@@ -23,8 +23,8 @@ type Reader struct {
 
 	// If the encoding is tentatively CP949, korean is the evidence so far, and uncertain is the
 	// error to return if it stays too weak.
-	korean    *koreanEvidence
-	uncertain *Error
+	korean       *koreanEvidence
+	uncertainErr *Error
 
 	buffer, unread []byte // decoded text
 	lines          lineCounter
@@ -53,7 +53,7 @@ func (r *Reader) Read(p []byte) (int, error) {
 // Check returns an *Error if the encoding of the text that was read so far is uncertain.
 func (r *Reader) Check() error {
 	if r.korean != nil && !r.korean.isKorean() {
-		return r.uncertain
+		return r.uncertainErr
 	}
 	return nil
 }
@@ -68,7 +68,7 @@ func (r *Reader) fill() error {
 	text, err := r.peek(1)
 	if len(text) == 0 {
 		if err == io.EOF && r.Check() != nil {
-			return r.uncertain
+			return r.uncertainErr
 		}
 		return err
 	}
@@ -79,7 +79,7 @@ func (r *Reader) fill() error {
 	if len(rest) < len(text) {
 		if r.korean != nil && r.korean.isSurelyOther() {
 			r.unread = nil
-			return r.uncertain
+			return r.uncertainErr
 		}
 		return nil
 	}
@@ -138,9 +138,9 @@ func (r *Reader) chooseEncoding() error {
 	valid := ValidPrefix(window)
 	lines := r.lines
 	lines.add(window[:valid])
-	r.uncertain = &Error{lines.current(), NewProblem(Encoding{}, window[valid:])}
+	r.uncertainErr = &Error{lines.current(), NewProblem(Encoding{}, window[valid:])}
 	if sample.korean.invalid && !sample.korean.isKorean() {
-		return r.uncertain
+		return r.uncertainErr
 	}
 	r.encoding, r.korean = cp949, new(koreanEvidence)
 	return nil

@@ -20,13 +20,13 @@ const (
 type Sample struct {
 	Declared Encoding
 
-	notUTF8     bool
-	utf8Runes   []rune // distinct and not ASCII, from before the first invalid byte
-	notDeclared bool   // some bytes are invalid in the declared encoding
-	korean      koreanEvidence
-	nonASCII    int // the number of non-ASCII bytes
-	inLongRuns  int // how many of them are in long runs
-	scratch     []byte
+	notUTF8           bool
+	utf8Runes         []rune // distinct and not ASCII, from before the first invalid byte
+	invalidAsDeclared bool   // some bytes are invalid in the declared encoding
+	korean            koreanEvidence
+	nonASCII          int // the number of non-ASCII bytes
+	longRunTotal      int // how many of them are in long runs
+	scratch           []byte
 }
 
 // Add adds a text, which may end within a character.
@@ -38,10 +38,10 @@ func (s *Sample) Add(text []byte) {
 	s.addUTF8(text)
 	s.addRuns(text)
 	s.korean.add(text)
-	if s.Declared.IsDeclared() && s.Declared.isSupported() && !s.notDeclared {
+	if s.Declared.IsDeclared() && s.Declared.isSupported() && !s.invalidAsDeclared {
 		var rest []byte
 		s.scratch, rest = s.Declared.Decode(s.scratch[:0], text)
-		s.notDeclared = len(rest) > 0 && !s.Declared.IsIncomplete(rest)
+		s.invalidAsDeclared = len(rest) > 0 && !s.Declared.IsIncomplete(rest)
 	}
 }
 
@@ -69,7 +69,7 @@ func (s *Sample) addRuns(text []byte) {
 		}
 		s.nonASCII += run
 		if run >= longRunBytes {
-			s.inLongRuns += run
+			s.longRunTotal += run
 		}
 		text = text[run:]
 		text = text[asciiPrefix(text):]
@@ -83,13 +83,13 @@ func (s *Sample) Encoding() Encoding {
 	switch {
 	case s.nonASCII == 0, len(s.utf8Runes) == utf8ProofRunes:
 		return utf8Encoding
-	case validUTF8 && (s.notDeclared || !s.Declared.IsDeclared()):
+	case validUTF8 && (s.invalidAsDeclared || !s.Declared.IsDeclared()):
 		return utf8Encoding
 	case s.Declared.IsDeclared():
 		return s.Declared
 	case s.korean.isKorean():
 		return cp949
-	case s.Declared.isDefault && len(s.utf8Runes) == 0 && 2*s.inLongRuns <= s.nonASCII:
+	case s.Declared.isDefault && len(s.utf8Runes) == 0 && 2*s.longRunTotal <= s.nonASCII:
 		return windows1252
 	}
 	return Encoding{}

@@ -53,18 +53,18 @@ func New(text io.Reader) (*Reader, error) {
 		input = bufio.NewReaderSize(crToLFReader{input}, sampleBytes)
 		sample, _ = input.Peek(sampleBytes)
 	}
-	first := 1
+	firstLine := 1
 	if sep, rest, found := bytes.Cut(sample, []byte("\n")); found && len(sep) > 4 &&
 		strings.EqualFold(string(sep[:4]), "sep=") {
 		input.Discard(len(sep) + 1)
-		sample, first = rest, 2
+		sample, firstLine = rest, 2
 	}
-	separator, titles := detectLayout(sample)
+	separator, titleRows := detectLayout(sample)
 	if separator == 0 {
 		return nil, ErrNotCSV
 	}
-	r := &Reader{rows: newRowReader(input, separator), firstLine: first}
-	for range titles + 1 {
+	r := &Reader{rows: newRowReader(input, separator), firstLine: firstLine}
+	for range titleRows + 1 {
 		if r.Header, _, err = r.rows.read(); err != nil {
 			return nil, fmt.Errorf("read the header row: %w", err)
 		}
@@ -117,7 +117,7 @@ type rowShape struct {
 
 // detectLayout returns the separator that gives the most rows the same width, or 0 if there is none. It
 // also returns the number of rows above the header.
-func detectLayout(sample []byte) (separator byte, titles int) {
+func detectLayout(sample []byte) (separator byte, titleRows int) {
 	best := 0
 	for _, s := range []byte(separators) {
 		rows, widths := newRowReader(bytes.NewReader(sample), s), map[int]int{}
@@ -143,10 +143,10 @@ func detectLayout(sample []byte) (separator byte, titles int) {
 			}
 		}
 		if header := findHeader(all, width); rowsWithWidth > best && header >= 0 {
-			separator, titles, best = s, header, rowsWithWidth
+			separator, titleRows, best = s, header, rowsWithWidth
 		}
 	}
-	return separator, titles
+	return separator, titleRows
 }
 
 // findHeader returns the index of the header among rows that mostly have the given width, or -1.

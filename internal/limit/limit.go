@@ -25,34 +25,34 @@ type Rate struct {
 }
 
 // Charge returns the bucket's full time after one more event, whether or not it is allowed.
-func (r Rate) Charge(full, now int64) int64 {
-	return max(full, now) + int64(r.Interval)
+func (r Rate) Charge(fullAt, now int64) int64 {
+	return max(fullAt, now) + int64(r.Interval)
 }
 
 // Wait returns the time until the next event is allowed, or zero if it is allowed now.
-func (r Rate) Wait(full, now int64) time.Duration {
-	ahead := time.Duration(r.Charge(full, now) - now)
+func (r Rate) Wait(fullAt, now int64) time.Duration {
+	ahead := time.Duration(r.Charge(fullAt, now) - now)
 	return max(0, ahead-time.Duration(r.Burst)*r.Interval)
 }
 
 // Used returns how many events still count against the bucket, rounded up.
-func (r Rate) Used(full, now int64) int {
+func (r Rate) Used(fullAt, now int64) int {
 	interval := int64(r.Interval)
-	return int((max(full-now, 0) + interval - 1) / interval)
+	return int((max(fullAt-now, 0) + interval - 1) / interval)
 }
 
 // A Bucket is the state of one limit. The zero value is a full bucket.
 type Bucket struct {
-	full time.Time
+	fullAt time.Time
 }
 
 // Take reports whether rate allows an event at now, and counts the event if it does.
 func (b *Bucket) Take(rate Rate, now time.Time) bool {
-	full := int64(max(b.full.Sub(now), 0)) // the epoch is now
-	if rate.Wait(full, 0) > 0 {
+	fullAt := int64(max(b.fullAt.Sub(now), 0)) // the epoch is now
+	if rate.Wait(fullAt, 0) > 0 {
 		return false
 	}
-	b.full = now.Add(time.Duration(rate.Charge(full, 0)))
+	b.fullAt = now.Add(time.Duration(rate.Charge(fullAt, 0)))
 	return true
 }
 
@@ -81,7 +81,7 @@ func (k *Keyed) Take(key string, now time.Time) bool {
 	}
 	k.buckets[key] = bucket
 	if len(k.buckets) >= k.sweepAt {
-		maps.DeleteFunc(k.buckets, func(_ string, b Bucket) bool { return b.full.Before(now) })
+		maps.DeleteFunc(k.buckets, func(_ string, b Bucket) bool { return b.fullAt.Before(now) })
 		k.sweepAt = max(minSweepKeys, 2*len(k.buckets))
 	}
 	return true
@@ -91,12 +91,12 @@ func (k *Keyed) Take(key string, now time.Time) bool {
 // the cost of a request is known only afterwards.
 func (k *Keyed) Charge(key string, events int) {
 	if bucket, ok := k.buckets[key]; ok {
-		bucket.full = bucket.full.Add(time.Duration(events) * k.Rate.Interval)
+		bucket.fullAt = bucket.fullAt.Add(time.Duration(events) * k.Rate.Interval)
 		k.buckets[key] = bucket
 	}
 }
 
 // Wait returns the time until Take allows an event for key, or zero if it allows one now.
 func (k *Keyed) Wait(key string, now time.Time) time.Duration {
-	return k.Rate.Wait(int64(k.buckets[key].full.Sub(now)), 0)
+	return k.Rate.Wait(int64(k.buckets[key].fullAt.Sub(now)), 0)
 }

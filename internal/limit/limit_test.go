@@ -15,17 +15,17 @@ func TestMatchesTokenBucket(t *testing.T) {
 	const capacity = 30
 	random := rand.New(rand.NewPCG(1, 2))
 	var bucket Bucket
-	var full, now int64
+	var fullAt, now int64
 	level := int64(capacity)
 	for range 10_000 {
 		elapsed := random.Int64N(5) * random.Int64N(9)
 		now += elapsed
 		level = min(capacity, level+elapsed)
-		if got, want := rate.Wait(full, now), time.Duration(max(0, 10-level)); got != want {
-			t.Fatalf("Wait(%d, %d) = %d, want %d", full, now, got, want)
+		if got, want := rate.Wait(fullAt, now), time.Duration(max(0, 10-level)); got != want {
+			t.Fatalf("Wait(%d, %d) = %d, want %d", fullAt, now, got, want)
 		}
-		if got, want := rate.Used(full, now), 3-int(level/10); got != want {
-			t.Fatalf("Used(%d, %d) = %d, want %d", full, now, got, want)
+		if got, want := rate.Used(fullAt, now), 3-int(level/10); got != want {
+			t.Fatalf("Used(%d, %d) = %d, want %d", fullAt, now, got, want)
 		}
 		allowed := level >= 10
 		if got := bucket.Take(rate, epoch.Add(time.Duration(now))); got != allowed {
@@ -33,7 +33,7 @@ func TestMatchesTokenBucket(t *testing.T) {
 		}
 		if allowed {
 			level -= 10
-			full = rate.Charge(full, now)
+			fullAt = rate.Charge(fullAt, now)
 		}
 	}
 }

@@ -26,9 +26,9 @@ const (
 
 // tables is the parsed form of the data in table.go.
 type tables struct {
-	composed   map[[2]rune]rune // the composition of each pair
-	decomposed map[rune][3]rune // the parts of each character, padded with zeros
-	marks      []classRange     // sorted
+	composed    map[[2]rune]rune // the composition of each pair
+	decomposed  map[rune][3]rune // the parts of each character, padded with zeros
+	classRanges []classRange     // sorted
 }
 
 // A classRange is a range of characters with the same combining class.
@@ -65,16 +65,16 @@ func parseTables() *tables {
 			}
 			from, _ := strconv.ParseInt(first, 16, 32)
 			to, _ := strconv.ParseInt(last, 16, 32)
-			t.marks = append(t.marks, classRange{first: rune(from), last: rune(to), class: uint8(n)})
+			t.classRanges = append(t.classRanges, classRange{first: rune(from), last: rune(to), class: uint8(n)})
 		}
 	}
-	slices.SortFunc(t.marks, func(a, b classRange) int { return int(a.first - b.first) })
+	slices.SortFunc(t.classRanges, func(a, b classRange) int { return int(a.first - b.first) })
 	return t
 }
 
 // findClassRange returns the range that contains r, or nil.
 func findClassRange(r rune) *classRange {
-	spans := unicodeData.marks
+	spans := unicodeData.classRanges
 	low, high := 0, len(spans)
 	for low < high {
 		if middle := (low + high) / 2; r > spans[middle].last {

@@ -30,18 +30,18 @@ func (m *Merger) shareProblem(d *Document, name string) {
 
 // refines reports whether the schema own requires every field that shared requires, and has no field
 // that shared lacks or gives another type.
-func refines(own, shared *yaml.Node) bool {
-	required := own.Get("required")
-	if required == nil || shared == nil {
+func refines(serviceSchema, gatewaySchema *yaml.Node) bool {
+	required := serviceSchema.Get("required")
+	if required == nil || gatewaySchema == nil {
 		return false
 	}
-	for _, name := range shared.Get("required").Children() {
+	for _, name := range gatewaySchema.Get("required").Children() {
 		if !bytes.Contains(required.JSON(), name.JSON()) { // with its quotes
 			return false
 		}
 	}
-	for _, field := range own.Get("properties").Children() {
-		want := shared.Get("properties", field.Key, "type")
+	for _, field := range serviceSchema.Get("properties").Children() {
+		want := gatewaySchema.Get("properties", field.Key, "type")
 		if want == nil || cmp.Or(field.Get("type"), want).Text() != want.Text() {
 			return false
 		}

@@ -107,9 +107,9 @@ func voronoiCell(sites []Site, byY []int, at int) []Corner {
 }
 
 // clip removes the part of the polygon that is nearer to other than to site.
-func clip(polygon []Corner, site, other Point, otherIndex int) []Corner {
+func clip(polygon []Corner, site, otherSite Point, otherIndex int) []Corner {
 	pastBisector := func(p Point) float64 { // positive on other's side; the scale is arbitrary
-		return (p.X-(site.X+other.X)/2)*(other.X-site.X) + (p.Y-(site.Y+other.Y)/2)*(other.Y-site.Y)
+		return (p.X-(site.X+otherSite.X)/2)*(otherSite.X-site.X) + (p.Y-(site.Y+otherSite.Y)/2)*(otherSite.Y-site.Y)
 	}
 	if !slices.ContainsFunc(polygon, func(c Corner) bool { return pastBisector(c.Point) > 0 }) {
 		return polygon

@@ -222,14 +222,14 @@ func (g *generator) buildPlaces() []Place {
 
 // nameSuffix returns city for an urban place. For a rural place, it returns first if n is 0, and
 // other if not.
-func nameSuffix(urban bool, n int, city, first, other string) string {
+func nameSuffix(urban bool, index int, urbanSuffix, townSuffix, ruralSuffix string) string {
 	switch {
 	case urban:
-		return city
-	case n == 0:
-		return first
+		return urbanSuffix
+	case index == 0:
+		return townSuffix
 	}
-	return other
+	return ruralSuffix
 }
 
 // baseName returns the nth name. Different numbers give different names, so no two districts and no

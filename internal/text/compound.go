@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// A position is a set of positions in a compound word.
-type position uint8
+// A positionSet is a set of positions in a compound word.
+type positionSet uint8
 
 const (
-	atStart  position = 1 << iota // Fahrrad in Fahrradhelm
-	inMiddle                      // Fahrrad in Kinderfahrradhelm
-	atEnd                         // Fahrrad in Kinderfahrrad
+	atStart  positionSet = 1 << iota // Fahrrad in Fahrradhelm
+	inMiddle                         // Fahrrad in Kinderfahrradhelm
+	atEnd                            // Fahrrad in Kinderfahrrad
 )
 
 // A Pattern has no vocabulary, so lengths decide whether a word is part of a compound. Shorter
@@ -33,7 +33,7 @@ var suffixes = strings.Fields(`able ably ables ability age ages ally ance ant an
 	bar bare chen ern haft heit ige iger iges isch ische keit lich liche ung ungen`)
 
 // partPositions returns the places at which a word may be part of a compound.
-func partPositions(word string) position {
+func partPositions(word string) positionSet {
 	letters := []rune(word)
 	switch {
 	case len(letters) < minPartLetters && slices.Contains(shortHeads, word):
@@ -60,7 +60,7 @@ func endsLikeSuffix(word string) bool {
 
 // isCompound reports whether left, part and right plausibly form a compound word in which the part
 // is at one of the allowed positions. Either left or right may be empty.
-func isCompound(left, part, right []rune, allowed position) bool {
+func isCompound(left, part, right []rune, allowed positionSet) bool {
 	switch {
 	case len(left) == 0:
 		return allowed&atStart != 0 && canFollow(part, right)
@@ -75,9 +75,9 @@ func canPrecede(left, part []rune) bool {
 	if len(left) < minRemainderLetters || !slices.ContainsFunc(left, isVowel) {
 		return false
 	}
-	if hasLetters(part[:min(len(part), len("ring"))], "ring") { // Goldring, but not steering or drawstring
+	if spells(part[:min(len(part), len("ring"))], "ring") { // Goldring, but not steering or drawstring
 		last := left[len(left)-2:]
-		return !strings.ContainsRune("aeiou", last[1]) && !hasLetters(last, "st") && !hasLetters(last, "sp")
+		return !strings.ContainsRune("aeiou", last[1]) && !spells(last, "st") && !spells(last, "sp")
 	}
 	return true
 }
@@ -91,13 +91,13 @@ func canFollow(part, right []rune) bool {
 	if len(right) < shortest || !slices.ContainsFunc(right, isVowel) {
 		return false
 	}
-	return !slices.ContainsFunc(suffixes, func(suffix string) bool { return hasLetters(right, suffix) })
+	return !slices.ContainsFunc(suffixes, func(suffix string) bool { return spells(right, suffix) })
 }
 
 func isVowel(r rune) bool { return strings.ContainsRune("aeiouyäöü", r) }
 
-// hasLetters reports whether letters spell an ASCII word.
-func hasLetters(letters []rune, word string) bool {
+// spells reports whether letters spell an ASCII word.
+func spells(letters []rune, word string) bool {
 	if len(letters) != len(word) {
 		return false
 	}

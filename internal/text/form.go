@@ -9,10 +9,10 @@ import (
 type form []element
 
 // An element matches any character from first to last. It also matches the character other.
-type element struct{ first, last, other rune }
+type element struct{ first, last, extra rune }
 
-func (e element) exact() bool         { return e.first == e.last && e.other == e.first }
-func (e element) matches(r rune) bool { return r >= e.first && r <= e.last || r == e.other }
+func (e element) exact() bool         { return e.first == e.last && e.extra == e.first }
+func (e element) matches(r rune) bool { return r >= e.first && r <= e.last || r == e.extra }
 
 // exact reports whether the form matches only one sequence of characters.
 func (f form) exact() bool {

@@ -7,12 +7,12 @@ import (
 
 // The kinds of dictionary keys. Keys exist only in memory, so they can change between releases.
 const (
-	pairKey      uint32 = iota // two adjacent characters; the first is 0 at the start of a word
-	initialsKey                // the initial consonants of two adjacent syllables
-	openingKey                 // the first syllable of a word, without its final consonant
-	characterKey               // one character
-	frontKey                   // the first half of a word's letters, and the number of letters
-	backKey                    // the second half, and the number of letters
+	pairKey          uint32 = iota // two adjacent characters; the first is 0 at the start of a word
+	initialsKey                    // the initial consonants of two adjacent syllables
+	firstSyllableKey               // the first syllable of a word, without its final consonant
+	characterKey                   // one character
+	firstHalfKey                   // the first half of a word's letters, and the number of letters
+	secondHalfKey                  // the second half, and the number of letters
 )
 
 func hash(kind, a, b uint32) uint32 {
@@ -27,7 +27,7 @@ func hashCharacter(r rune) uint32 { return hash(characterKey, 0, uint32(r)) }
 // AppendKeys appends the keys under which a dictionary lists a folded word. Keys may repeat.
 func AppendKeys(keys []uint32, word []byte) []uint32 {
 	previous := rune(0)
-	respelled := false // whether the skeleton may differ from the word
+	needsSkeleton := false // whether the skeleton may differ from the word
 	for at := 0; at < len(word); {
 		r, n := utf8.DecodeRune(word[at:])
 		at += n
@@ -35,19 +35,19 @@ func AppendKeys(keys []uint32, word []byte) []uint32 {
 		if a, b := initialConsonant(previous), initialConsonant(r); a != 0 && b != 0 {
 			keys = append(keys, hash(initialsKey, uint32(a), uint32(b)))
 		} else if previous == 0 && isSyllable(r) {
-			keys = append(keys, hash(openingKey, 0, uint32(r-(r-firstSyllable)%finals)))
+			keys = append(keys, hash(firstSyllableKey, 0, uint32(r-(r-firstSyllable)%finals)))
 		}
 		if n > 1 && !isSyllable(r) || r == 'e' && takesUmlaut(previous) {
-			respelled = true
+			needsSkeleton = true
 		}
 		previous = r
 	}
-	if respelled {
+	if needsSkeleton {
 		keys = appendSkeletonKeys(keys, word)
 	}
 	var buf [3 * WordRunesMax]rune
-	if all := appendTypoLetters(buf[:0], stem(word)); len(all) >= minTypoLetters {
-		keys = append(keys, hashFront(all, len(all)), hashBack(all, len(all)))
+	if letters := appendTypoLetters(buf[:0], stem(word)); len(letters) >= minTypoLetters {
+		keys = append(keys, hashFirstHalf(letters, len(letters)), hashSecondHalf(letters, len(letters)))
 	}
 	return keys
 }
@@ -102,7 +102,7 @@ func variantKeys(variants []variant, prefix bool) []uint32 {
 // keys returns alternative sets of keys for the form, as described at Pattern.Keys.
 func (f form) keys(prefix bool) [][]uint32 {
 	if prefix && len(f) == 1 && !f.exact() {
-		return f[0].openingKeys()
+		return f[0].firstSyllableKeys()
 	}
 	var keys []uint32
 	previous := element{}
@@ -124,22 +124,24 @@ func (f form) keys(prefix bool) [][]uint32 {
 	return [][]uint32{keys}
 }
 
-// openingKeys returns the keys of the words that start with a character that the element matches.
-func (e element) openingKeys() [][]uint32 {
-	keys := [][]uint32{{hashPair(0, e.other)}}
+// firstSyllableKeys returns the keys of the words that start with a character that the element matches.
+func (e element) firstSyllableKeys() [][]uint32 {
+	keys := [][]uint32{{hashPair(0, e.extra)}}
 	for r := e.first - (e.first-firstSyllable)%finals; r <= e.last; r += finals {
-		keys = append(keys, []uint32{hash(openingKey, 0, uint32(r))})
+		keys = append(keys, []uint32{hash(firstSyllableKey, 0, uint32(r))})
 	}
 	return keys
 }
 
-// hashFront returns the key for the first half of a word that has n letters and starts with the
+// hashFirstHalf returns the key for the first half of a word that has n letters and starts with the
 // same letters as all.
-func hashFront(all []rune, n int) uint32 { return hashHalf(frontKey, n, all[:n/2]) }
+func hashFirstHalf(letters []rune, n int) uint32 { return hashHalf(firstHalfKey, n, letters[:n/2]) }
 
-// hashBack returns the key for the second half of a word that has n letters and ends with the same
+// hashSecondHalf returns the key for the second half of a word that has n letters and ends with the same
 // letters as all.
-func hashBack(all []rune, n int) uint32 { return hashHalf(backKey, n, all[len(all)-(n-n/2):]) }
+func hashSecondHalf(letters []rune, n int) uint32 {
+	return hashHalf(secondHalfKey, n, letters[len(letters)-(n-n/2):])
+}
 
 func hashHalf(kind uint32, n int, letters []rune) uint32 {
 	h := uint32(n)
@@ -151,13 +153,13 @@ func hashHalf(kind uint32, n int, letters []rune) uint32 {
 
 // typoKeys returns the keys of the words that are within one edit of the letters in all. An edit
 // leaves one half unchanged, unless it swaps the two letters in the middle.
-func typoKeys(all []rune) [][]uint32 {
+func typoKeys(letters []rune) [][]uint32 {
 	var keys [][]uint32
-	for n := max(len(all)-1, minTypoLetters); n <= len(all)+1; n++ {
-		keys = append(keys, []uint32{hashFront(all, n)}, []uint32{hashBack(all, n)})
+	for n := max(len(letters)-1, minTypoLetters); n <= len(letters)+1; n++ {
+		keys = append(keys, []uint32{hashFirstHalf(letters, n)}, []uint32{hashSecondHalf(letters, n)})
 	}
-	i := len(all) / 2
-	swapped := slices.Clone(all)
+	i := len(letters) / 2
+	swapped := slices.Clone(letters)
 	swapped[i-1], swapped[i] = swapped[i], swapped[i-1]
-	return append(keys, []uint32{hashFront(swapped, len(all)), hashBack(swapped, len(all))})
+	return append(keys, []uint32{hashFirstHalf(swapped, len(letters)), hashSecondHalf(swapped, len(letters))})
 }

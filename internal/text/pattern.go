@@ -47,12 +47,12 @@ type Pattern struct {
 	Word string // folded
 	Mode Mode
 
-	query    []byte    // Word without its Korean particle
-	accents  accents   // of sought
-	variants []variant // for a word with Latin letters or kana, and no Hangul
-	forms    []form    // for any other word
-	letters  []rune    // for Similar, if the word is long enough
-	keys     [][]uint32
+	query       []byte    // Word without its Korean particle
+	accents     accents   // of sought
+	variants    []variant // for a word with Latin letters or kana, and no Hangul
+	forms       []form    // for any other word
+	typoLetters []rune    // for Similar, if the word is long enough
+	keys        [][]uint32
 }
 
 // Compile returns the pattern for a folded word.
@@ -81,7 +81,7 @@ func Compile(word string, mode Mode) *Pattern {
 	}
 	if mode == Similar && (p.variants != nil || len(p.forms) == 1 && p.forms[0].exact()) {
 		if all := appendTypoLetters(nil, query); len(all) >= minTypoLetters {
-			p.letters = all
+			p.typoLetters = all
 			p.keys = append(p.keys, typoKeys(all)...)
 		}
 	}
@@ -117,9 +117,9 @@ func (p *Pattern) find(word []byte) (class Class, start, end int) {
 			class, start, end = c, from, to
 		}
 	}
-	if class == None && p.letters != nil && p.accents.accept(word) {
+	if class == None && p.typoLetters != nil && p.accents.accept(word) {
 		var buf [3 * WordRunesMax]rune
-		if noun := stem(word); withinOneEdit(p.letters, appendTypoLetters(buf[:0], noun)) {
+		if noun := stem(word); withinOneEdit(p.typoLetters, appendTypoLetters(buf[:0], noun)) {
 			return Alike, 0, len(noun)
 		}
 	}
@@ -129,9 +129,9 @@ func (p *Pattern) find(word []byte) (class Class, start, end int) {
 // endsWithParticle reports whether rest is a Korean particle that can follow a match of n
 // characters, the last of which is last. A single syllable is often the start of another noun
 // (사과, 지도), so it accepts only unambiguous particles.
-func endsWithParticle(n int, last rune, rest []byte) bool {
+func endsWithParticle(matchLength int, last rune, rest []byte) bool {
 	flags := lookupParticle(rest)
-	return flags&flagsAfter(last) != 0 && (n > 1 || flags&unambiguous != 0)
+	return flags&flagsAfter(last) != 0 && (matchLength > 1 || flags&unambiguous != 0)
 }
 
 // continuesWord reports whether b continues the number or alphabetic word that contains a. A match

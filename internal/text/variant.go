@@ -10,9 +10,9 @@ import (
 // word, or a singular or plural of it.
 type variant struct {
 	letters     []rune
-	class       Class    // the class of a word that consists of the variant
-	positions   position // where it may be part of a compound
-	needsUmlaut bool     // its last umlaut marks a plural, so a plain vowel does not match it
+	class       Class       // the class of a word that consists of the variant
+	positions   positionSet // where it may be part of a compound
+	needsUmlaut bool        // its last umlaut marks a plural, so a plain vowel does not match it
 }
 
 // minLooseLetters is the length from which a plain vowel matches ae, oe or ue, so that kuhlschrank
@@ -58,12 +58,12 @@ func compileVariants(word []byte, mode Mode) []variant {
 func (p *Pattern) findVariant(word []byte) (class Class, first, limit int) {
 	var buf [maxPlainRunes]rune
 	plain := appendPlain(buf[:0], word)
-	opening := withoutUmlaut(p.variants[0].letters[0]) // all variants start with the same letter
+	firstLetter := withoutUmlaut(p.variants[0].letters[0]) // all variants start with the same letter
 	for start, r := range plain {
 		if start > 0 && p.Mode == Prefix {
 			break
 		}
-		if withoutUmlaut(r) != opening {
+		if withoutUmlaut(r) != firstLetter {
 			continue
 		}
 		for i := range p.variants {
@@ -143,7 +143,7 @@ func latinAround(plain []rune, start, end int) (left, right []rune) {
 // 0 if it does not start with the variant. lostUmlaut reports that an umlaut of the variant matched
 // a plain vowel.
 func (v *variant) matchLetters(plain []rune, typedLetters int) (n int, lostUmlaut bool) {
-	lastLost := false
+	lostLastUmlaut := false
 	for i := 0; i < len(v.letters); i++ {
 		want := v.letters[i]
 		if n == len(plain) || withoutUmlaut(want) != withoutUmlaut(plain[n]) {
@@ -153,8 +153,8 @@ func (v *variant) matchLetters(plain []rune, typedLetters int) (n int, lostUmlau
 		if takesUmlaut(withoutUmlaut(want)) {
 			wantE, gotE := precedesE(v.letters, i), precedesE(plain, n)
 			if isUmlaut(want) {
-				lastLost = !isUmlaut(got) && !gotE
-				lostUmlaut = lostUmlaut || lastLost
+				lostLastUmlaut = !isUmlaut(got) && !gotE
+				lostUmlaut = lostUmlaut || lostLastUmlaut
 			}
 			// Skip the e of ae, oe or ue on one side if the other side spells the umlaut with one
 			// letter.
@@ -167,7 +167,7 @@ func (v *variant) matchLetters(plain []rune, typedLetters int) (n int, lostUmlau
 		}
 		n++
 	}
-	if v.needsUmlaut && lastLost {
+	if v.needsUmlaut && lostLastUmlaut {
 		return 0, false
 	}
 	return n, lostUmlaut

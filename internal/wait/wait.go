@@ -37,10 +37,10 @@ func Every(ctx context.Context, interval time.Duration, f func(context.Context))
 // Lazily is like Every, but skips the ticks at which there is no work, so that an idle process can
 // sleep. It calls f at the next tick after a signal on wake. If f leaves work for later, it must
 // signal wake itself. Unless idle is 0, f is also called once per idle without a signal.
-func Lazily(ctx context.Context, interval, idle time.Duration, wake <-chan struct{},
+func Lazily(ctx context.Context, interval, idleInterval time.Duration, wake <-chan struct{},
 	f func(context.Context)) {
 	start := time.Now()
-	idleTicks := time.Tick(idle) // nil if idle is 0
+	idleTicks := time.Tick(idleInterval) // nil if idle is 0
 	for {
 		select {
 		case <-wake:

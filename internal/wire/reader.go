@@ -87,10 +87,10 @@ func (r *Reader) Varint() int64 {
 }
 
 // Below reads a uvarint, such as an index, and fails unless it is less than end.
-func (r *Reader) Below(end int) int {
+func (r *Reader) Below(limit int) int {
 	x := r.Uvarint()
-	if x >= uint64(max(end, 0)) {
-		r.Failf("%d is not less than %d", x, end)
+	if x >= uint64(max(limit, 0)) {
+		r.Failf("%d is not less than %d", x, limit)
 		return 0
 	}
 	return int(x)

@@ -56,21 +56,21 @@ func (l line) cutKey() (key string, rest line, ok bool) {
 }
 
 // parseBlock parses the value that lines contain. parent is the indentation of its key or dash.
-func parseBlock(lines []line, parent, depth int) *Node {
+func parseBlock(lines []line, parentIndent, depth int) *Node {
 	lines = skipBlank(lines)
 	switch {
 	case len(lines) == 0:
 		return NewNull()
 	case depth > maxDepth:
 		return newFailure(lines[0], "this is nested too deeply")
-	case lines[0].text[0] == '\t' && (lines[0].indent <= parent || lines[0].skip(0).isEntry()):
+	case lines[0].text[0] == '\t' && (lines[0].indent <= parentIndent || lines[0].skip(0).isEntry()):
 		return newFailure(lines[0], "indent with spaces, not tabs")
 	case lines[0].isItem():
 		return parseCollection(lines, Sequence, depth)
 	case lines[0].isEntry():
 		return parseCollection(lines, Mapping, depth)
 	}
-	return parseValue(lines, parent, depth)
+	return parseValue(lines, parentIndent, depth)
 }
 
 func newFailure(l line, message string) *Node {
@@ -145,20 +145,20 @@ func parseExplicitEntry(lines []line, depth int) *Node {
 }
 
 // parseValue is parseBlock for a value whose first line cannot start a block collection.
-func parseValue(lines []line, parent, depth int) *Node {
+func parseValue(lines []line, parentIndent, depth int) *Node {
 	r := flowReader{text: lines[0].text}
 	anchor, tag := r.readProperties()
 	head, body := lines[0].skip(r.at), lines[1:]
 	var n *Node
 	switch {
 	case head.isBlank() && r.at > 0:
-		n = parseBlock(body, parent, depth+1) // limits a chain of lines that have only an anchor
+		n = parseBlock(body, parentIndent, depth+1) // limits a chain of lines that have only an anchor
 	case head.isBlank():
-		n = parseBlock(body, parent, depth)
+		n = parseBlock(body, parentIndent, depth)
 	case head.text[0] == '|' || head.text[0] == '>':
-		n = parseBlockScalar(head, body, parent)
+		n = parseBlockScalar(head, body, parentIndent)
 	default:
-		n = parseFlow(head, body, parent, depth)
+		n = parseFlow(head, body, parentIndent, depth)
 	}
 	n.applyProperties(anchor, tag, head.number)
 	return n
@@ -168,7 +168,7 @@ func parseValue(lines []line, parent, depth int) *Node {
 var blockHeader = regexp.MustCompile(`^([|>])([-+]?[1-9]?|[1-9][-+])(\s+#.*|\s*)$`)
 
 // parseBlockScalar parses a literal ("|") or folded (">") scalar: YAML 1.2.2, section 8.1.
-func parseBlockScalar(head line, body []line, parent int) *Node {
+func parseBlockScalar(head line, body []line, parentIndent int) *Node {
 	n := &Node{Line: head.number}
 	header := blockHeader.FindStringSubmatch(head.text)
 	if header == nil {
@@ -176,9 +176,9 @@ func parseBlockScalar(head line, body []line, parent int) *Node {
 		return n
 	}
 	folded, options := header[1] == ">", header[2]
-	indent := parent + 1
+	indent := parentIndent + 1
 	if digit := strings.Trim(options, "-+"); digit != "" {
-		indent = max(parent, 0) + int(digit[0]-'0')
+		indent = max(parentIndent, 0) + int(digit[0]-'0')
 	} else if first := slices.IndexFunc(body, func(l line) bool { return l.text != "" }); first >= 0 {
 		indent = max(indent, body[first].indent)
 	}

@@ -3,7 +3,7 @@ package yaml
 import "strings"
 
 // parseFlow parses an alias, a plain or quoted scalar, or a collection in brackets or braces.
-func parseFlow(head line, body []line, parent, depth int) *Node {
+func parseFlow(head line, body []line, parentIndent, depth int) *Node {
 	texts := []string{head.text}
 	for _, l := range body {
 		texts = append(texts, l.text)
@@ -22,7 +22,7 @@ func parseFlow(head line, body []line, parent, depth int) *Node {
 	}
 	isQuoted := head.text[0] == '"' || head.text[0] == '\''
 	for _, l := range append([]line{head}, body...) {
-		if !isQuoted && !l.isBlank() && l.indent <= parent {
+		if !isQuoted && !l.isBlank() && l.indent <= parentIndent {
 			n.Err = nil // this is the cause of any other error
 			n.fail(l.number, `expected "key: value", indented with spaces, not tabs; found %.80q`, l.text)
 			break
@@ -41,14 +41,14 @@ type flowReader struct {
 	at   int
 
 	lineNumber int // the line number at the offset counted
-	counted    int
+	countedTo  int
 }
 
 func (r *flowReader) rest() string { return r.text[r.at:] }
 
 func (r *flowReader) line() int {
-	r.lineNumber += strings.Count(r.text[r.counted:r.at], "\n")
-	r.counted = r.at
+	r.lineNumber += strings.Count(r.text[r.countedTo:r.at], "\n")
+	r.countedTo = r.at
 	return r.lineNumber
 }
 
@@ -141,7 +141,7 @@ func (n *Node) applyProperties(anchor, tag string, line int) {
 }
 
 // readValue reads any value. ends are the characters that end a plain scalar.
-func (r *flowReader) readValue(ends string, depth int) *Node {
+func (r *flowReader) readValue(terminators string, depth int) *Node {
 	n := &Node{Line: r.line()}
 	anchor, tag := r.readProperties()
 	switch {
@@ -157,17 +157,17 @@ func (r *flowReader) readValue(ends string, depth int) *Node {
 		n.isAlias = true
 		n.text = r.readUntil(nameEnds)
 	default:
-		r.readScalar(n, ends)
+		r.readScalar(n, terminators)
 	}
 	n.applyProperties(anchor, tag, n.Line)
 	return n
 }
 
 func (r *flowReader) readCollection(n *Node, closer string, depth int) {
-	ends := "," + closer
+	terminators := "," + closer
 	for r.skipSpace(); !r.accept(closer); r.skipSpace() {
 		start := *r
-		entry := r.readEntry(ends, depth+1)
+		entry := r.readEntry(terminators, depth+1)
 		switch {
 		case n.Kind == Mapping && entry == nil:
 			*r = start
@@ -179,7 +179,7 @@ func (r *flowReader) readCollection(n *Node, closer string, depth int) {
 			n.Append(&Node{Kind: Mapping, Line: entry.Line, children: []*Node{entry}})
 		default:
 			*r = start
-			n.Append(r.readValue(ends, depth+1))
+			n.Append(r.readValue(terminators, depth+1))
 		}
 		r.skipSpace()
 		if !r.accept(",") && !r.nextIs(closer) {
@@ -190,30 +190,30 @@ func (r *flowReader) readCollection(n *Node, closer string, depth int) {
 }
 
 // readEntry reads "key: value". If there is no key, it returns nil and the position is undefined.
-func (r *flowReader) readEntry(ends string, depth int) *Node {
-	line, isPlain := r.line(), r.nextIs("<")
-	key, ok := r.readKey(ends)
+func (r *flowReader) readEntry(terminators string, depth int) *Node {
+	line, isUnquotedMerge := r.line(), r.nextIs("<")
+	key, ok := r.readKey(terminators)
 	if !ok {
 		return nil
 	}
 	r.skipSpace()
 	n := NewNull()
-	if !r.nextIs(ends) {
-		n = r.readValue(ends, depth)
+	if !r.nextIs(terminators) {
+		n = r.readValue(terminators, depth)
 	}
-	n.Key, n.Line, n.isMerge = key, line, isPlain && key == "<<"
+	n.Key, n.Line, n.isMerge = key, line, isUnquotedMerge && key == "<<"
 	return n
 }
 
 // readKey reads a scalar and the colon after it.
-func (r *flowReader) readKey(ends string) (key string, ok bool) {
+func (r *flowReader) readKey(terminators string) (key string, ok bool) {
 	var n Node
 	switch {
 	case r.nextIs(`"'`):
 		r.readQuoted(&n)
 		r.readWhile(space)
 	case r.startsPlain():
-		n.text = r.readPlain(ends)
+		n.text = r.readPlain(terminators)
 	default:
 		return "", false
 	}

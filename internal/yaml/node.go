@@ -116,11 +116,11 @@ func (n *Node) SetText(text string) { n.text, n.literal = text, "" }
 func (n *Node) Set(key string, value *Node) { n.SetAfter("", key, value) }
 
 // SetAfter is like Set, but adds a new key after the key previous if the mapping has that.
-func (n *Node) SetAfter(previous, key string, value *Node) {
+func (n *Node) SetAfter(afterKey, key string, value *Node) {
 	entry := Entry(key, value)
 	if i := n.index(key); i >= 0 {
 		n.children[i] = entry
-	} else if i := n.index(previous); i >= 0 {
+	} else if i := n.index(afterKey); i >= 0 {
 		n.children = slices.Insert(n.children, i+1, entry)
 	} else {
 		n.Append(entry)

@@ -13,14 +13,14 @@ import (
 // indicators are the characters that cannot start a plain scalar.
 const indicators = "\"'#&*!|>%@`{}[],\t"
 
-func (r *flowReader) readScalar(n *Node, ends string) {
+func (r *flowReader) readScalar(n *Node, terminators string) {
 	switch {
 	case r.rest() == "":
 		r.fail(n, "missing value")
 	case r.nextIs(`"'`):
 		r.readQuoted(n)
 	case r.startsPlain():
-		n.setPlain(r.readPlain(ends), n.Line)
+		n.setPlain(r.readPlain(terminators), n.Line)
 	default:
 		r.fail(n, "a value cannot start with this character; quote it if it is text")
 	}
@@ -34,9 +34,9 @@ func (r *flowReader) startsPlain() bool {
 }
 
 // readPlain reads an unquoted scalar, up to ": ", a comment, or one of the characters in ends.
-func (r *flowReader) readPlain(ends string) string {
+func (r *flowReader) readPlain(terminators string) string {
 	start := r.at
-	for ; r.at < len(r.text) && !r.nextIs(ends); r.at++ {
+	for ; r.at < len(r.text) && !r.nextIs(terminators); r.at++ {
 		c, isLast := r.text[r.at], r.at+1 == len(r.text)
 		if c == ':' && (isLast || isSpace(r.text[r.at+1])) || c == '#' && isSpace(r.text[r.at-1]) {
 			break
