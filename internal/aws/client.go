@@ -28,7 +28,7 @@ var client = &http.Client{
 }
 
 // send sends a request for credentials and reads the response. Its errors omit the URL's path,
-// because the path that ECS provides is enough to get a task's credentials.
+// which is a secret on ECS: anyone who knows it can get the task's credentials.
 func send(r *http.Request) (status int, body []byte, err error) {
 	response, err := client.Do(r)
 	if err != nil {

@@ -41,8 +41,9 @@ func newContainer(getenv func(string) string, ecsBase string) (*Credentials, err
 	return temporary(c.fetch), nil
 }
 
-// containerURL returns the full URI if it is set, and otherwise ecsBase followed by the relative URI.
-// The full URI takes precedence because ECS sets the relative one without being asked.
+// containerURL returns AWS_CONTAINER_CREDENTIALS_FULL_URI if it is set, and otherwise ecsBase
+// followed by AWS_CONTAINER_CREDENTIALS_RELATIVE_URI. The full URI takes precedence because a user
+// sets it deliberately, whereas ECS sets the relative one automatically.
 func containerURL(getenv func(string) string, ecsBase string) (string, error) {
 	if full := getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI"); full != "" {
 		u, err := serve.ParseAnyURL(full)
@@ -54,7 +55,8 @@ func containerURL(getenv func(string) string, ecsBase string) (string, error) {
 	}
 	path := getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")
 	_, err := url.Parse(ecsBase + path)
-	if err != nil || !strings.HasPrefix(path, "/") { // anything else could change the host
+	// Without the slash, the path would extend the host name.
+	if err != nil || !strings.HasPrefix(path, "/") {
 		return "", errors.New("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI: want a path that starts with /")
 	}
 	return ecsBase + path, nil

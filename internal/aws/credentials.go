@@ -44,7 +44,8 @@ func Environment(getenv func(string) string) (*Credentials, error) {
 	return environment(getenv, ecsEndpoint)
 }
 
-// environment is Environment with the base URL of ECS's endpoint, which tests replace.
+// environment is like Environment, but takes the base URL of the ECS credentials endpoint, so that
+// tests can replace it.
 func environment(getenv func(string) string, ecsBase string) (*Credentials, error) {
 	k := Keys{getenv("AWS_ACCESS_KEY_ID"), getenv("AWS_SECRET_ACCESS_KEY"), getenv("AWS_SESSION_TOKEN")}
 	switch {
@@ -68,6 +69,7 @@ func (c *Credentials) Keys(ctx context.Context) (Keys, error) {
 	if k, fresh, _ := c.cached(); fresh {
 		return k, nil
 	}
+	// Only one goroutine fetches. The others wait for it only if the old keys have expired.
 	if k, _, valid := c.cached(); valid {
 		select {
 		case c.fetching <- struct{}{}:

@@ -82,8 +82,9 @@ func (w webIdentity) fetch(ctx context.Context) (keys Keys, expires time.Time, e
 
 // responseError converts an error response. It omits the message, which may repeat the token.
 //
-// Only AccessDenied is permanent. An expired token gets replaced, and the AWS SDK for Go also
-// retries InvalidIdentityToken (credentials/stscreds/web_identity_provider.go).
+// Only AccessDenied is permanent. Other errors are worth a retry: Kubernetes replaces an expired
+// token, and the AWS SDK for Go retries even InvalidIdentityToken
+// (credentials/stscreds/web_identity_provider.go).
 func (w webIdentity) responseError(status int, body []byte) error {
 	var response struct {
 		Code string `xml:"Error>Code"`

@@ -22,8 +22,8 @@ import (
 type Encoding struct {
 	name string // as iconv spells it; empty if undeclared
 
-	// isDefault marks a label that software writes without looking at the text. It applies only
-	// if detection finds nothing.
+	// isDefault marks a label that software writes by default, without looking at the text. Such a
+	// label is used only if detection finds no encoding.
 	isDefault bool
 }
 
@@ -37,12 +37,13 @@ var (
 )
 
 // Label returns the encoding that metadata declares, such as the charset parameter of a
-// Content-Type or the .cpg of a shapefile. An unknown name declares nothing. An encoding that is
-// known but not supported fails only when it is needed to decode something.
+// Content-Type or the .cpg file of a shapefile. For an unknown name, it returns the zero value. An
+// encoding that is known but not supported causes an error only when there is text to decode with
+// it.
 //
-// Libraries write utf-8, us-ascii and iso-8859-1 by default, whatever the text is, so these three
-// do not turn off detection. For example, ContentType.TEXT_PLAIN of Apache HttpCore 4 and the
-// language driver in GDAL's .dbf files both mean ISO-8859-1.
+// Libraries write utf-8, us-ascii and iso-8859-1 by default, regardless of the text, so these three
+// labels do not turn off detection. For example, Apache HttpCore 4 declares ISO-8859-1 in
+// ContentType.TEXT_PLAIN, and GDAL does so in the language driver field of its .dbf files.
 func Label(name string) Encoding {
 	switch normalize(name) {
 	case "utf8", "ascii", "usascii":
@@ -85,8 +86,9 @@ func (e Encoding) isUTF32() bool { return strings.HasPrefix(e.name, "utf-32") }
 
 func (e Encoding) isSupported() bool { return e.decoder() != nil }
 
-// decoder returns the function that reads the first character of a text and its length, which is
-// 0 if the character is invalid or incomplete. It returns nil if the encoding is not supported.
+// decoder returns a function that decodes the first character of a text, and returns the character
+// and its length in bytes. The length is 0 if the character is invalid or incomplete. If the
+// encoding is not supported, decoder returns nil.
 func (e Encoding) decoder() func(text []byte) (r rune, n int) {
 	switch e {
 	case utf8Encoding:
@@ -160,7 +162,9 @@ func (e Encoding) IsIncomplete(rest []byte) bool {
 
 // ValidPrefix returns the number of bytes before the first one that is not valid UTF-8.
 func ValidPrefix(text []byte) int {
-	n := max(0, len(text)-utf8.UTFMax) // a buffer often ends within a character
+	// Validate all but the last few bytes with one fast call, because a buffer often ends in the
+	// middle of a character. The loop below checks the rest, or everything if that call fails.
+	n := max(0, len(text)-utf8.UTFMax)
 	for n > 0 && !utf8.RuneStart(text[n]) {
 		n--
 	}

@@ -1,8 +1,9 @@
 package charset
 
-// codePages holds the characters of the bytes 0x80 to 0xff for each single-byte encoding. The
-// lower half is ASCII. A question mark is a byte that has no character. That includes the C1
-// controls of ISO 8859, which in a file mean that it has another encoding.
+// codePages holds the characters of the bytes 0x80 to 0xff for each single-byte encoding. The bytes
+// below 0x80 are always ASCII. A question mark stands for a byte that has no character. The C1
+// control codes of ISO 8859 count as such bytes, because a file that contains them almost certainly
+// has another encoding.
 //
 // The tables come from Python's codecs, which are built on the vendor mappings at unicode.org.
 // TestCodePagesMatchIconv compares them with iconv. ISO 8859-1 is read as windows-1252, its

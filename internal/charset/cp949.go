@@ -8,12 +8,12 @@ import "unicode/utf8"
 const (
 	minLead, minTrail = 0x81, 0x41 // the lowest first and second byte of a two-byte code
 	trailCount        = 0xff - minTrail
-	minKSX1001Byte    = 0xa1 // in KS X 1001, both bytes are at least this
+	minKSX1001Byte    = 0xa1 // the lowest first and second byte of a code in KS X 1001
 	hangul, hangulEnd = '가', '힣' + 1
 )
 
-// cp949Table maps each two-byte code to its character, or to 0 if it has none. It is indexed like the
-// Encoding Standard's index.
+// cp949Table maps each two-byte code to its character, or to 0 if it has none. A code's index is
+// (lead-minLead)*trailCount + trail-minTrail, as in the WHATWG Encoding Standard.
 var cp949Table = func() (table [(0xff - minLead) * trailCount]uint16) {
 	inKSX1001 := [hangulEnd - hangul]bool{}
 	lead, trail := minKSX1001Byte, minKSX1001Byte
@@ -51,7 +51,8 @@ var cp949Table = func() (table [(0xff - minLead) * trailCount]uint16) {
 	return table
 }()
 
-// cp949Index is the inverse of codes. It maps a character to its index in codes plus 1, or to 0.
+// cp949Index is the inverse of cp949Table. It maps a character to its index in that table plus 1,
+// or to 0 if CP949 lacks the character.
 var cp949Index = func() (table [1 << 16]uint16) {
 	for code, c := range cp949Table {
 		if c != 0 {

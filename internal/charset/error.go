@@ -14,7 +14,7 @@ type Error struct {
 	Problem
 }
 
-// Error implements error. The advice fits the commands and the HTTP uploads.
+// Error implements error. Its advice covers both the command-line tools and uploads over HTTP.
 func (e *Error) Error() string {
 	if e.IsUnsupported() {
 		return fmt.Sprintf("line %d: %v. Convert the file: %s", e.Line, e.Problem, e.Iconv())
@@ -42,8 +42,9 @@ func NewProblem(e Encoding, rest []byte) Problem {
 // IsUnsupported reports whether the encoding is known but cannot be decoded by this package.
 func (p Problem) IsUnsupported() bool { return p.Encoding.IsDeclared() && !p.Encoding.isSupported() }
 
-// Iconv returns the command that converts the file. Unless the encoding is known and unsupported,
-// the user has to fill it in.
+// Iconv returns an iconv command that converts the file to UTF-8. The command names the source
+// encoding only if that is known but unsupported. Otherwise it has a placeholder for the user to
+// fill in.
 func (p Problem) Iconv() string {
 	if p.IsUnsupported() {
 		return iconvCommand(p.Encoding.name)

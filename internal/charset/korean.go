@@ -4,12 +4,13 @@ import "unicode/utf8"
 
 // Most Chinese, Japanese, Thai and Cyrillic text is also valid CP949, so validity proves little.
 // Instead, each distinct character scores points for or against Korean. Repetitions do not count,
-// because a column that repeats one name says no more than the name.
+// because a column that repeats one name is no better evidence than that name once.
 const (
 	minKoreanScore = 3 // the text is Korean if it ends with at least this score
 
-	// Counting stops at these scores, as in a sequential probability ratio test. Otherwise the
-	// rare syllables of a long Korean text would outweigh its few hundred common ones.
+	// Counting stops when the score reaches one of these values, as in a sequential probability
+	// ratio test. Each character counts only once, so in a long Korean text the many rare syllables
+	// would otherwise outweigh the few hundred common ones.
 	surelyKoreanScore = 24
 	surelyOtherScore  = -48
 
@@ -17,7 +18,7 @@ const (
 	foreignScore  = -3 // hanja, kana, Cyrillic, a syllable outside KS X 1001, or an invalid byte
 )
 
-// scores holds the score of each two-byte code, in the order of codes.
+// scores holds the score of each two-byte code, with the same indexes as cp949Table.
 var scores = func() (table [len(cp949Table)]int8) {
 	const lastPunctuationRow, lastSymbolRow = 0xa3, 0xa9
 	for code, c := range cp949Table {
@@ -25,7 +26,7 @@ var scores = func() (table [len(cp949Table)]int8) {
 		switch {
 		case lead < minKSX1001Byte || trail < minKSX1001Byte:
 			table[code] = foreignScore
-		case lead <= lastPunctuationRow: // the same in GBK and EUC-JP, so it scores 0
+		case lead <= lastPunctuationRow: // punctuation has the same codes in GBK and EUC-JP, so it scores 0
 		case lead <= lastSymbolRow || c >= hangul && c < hangulEnd:
 			table[code] = uncommonScore
 		default:

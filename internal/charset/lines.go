@@ -9,9 +9,9 @@ import (
 // accentedWord matches a non-ASCII character next to an ASCII letter, as in Zürich.
 var accentedWord = regexp.MustCompile(`[A-Za-z][^[:ascii:]]|[^[:ascii:]][A-Za-z]`)
 
-// DecodeLines converts text to UTF-8 line by line, where separator ends a line. It is for logs,
-// whose lines may come from several programs. A line stays unchanged if it is invalid in the
-// encoding or its encoding is uncertain, so the result may contain invalid UTF-8.
+// DecodeLines converts text to UTF-8 line by line. Each line ends with the given separator. It is
+// for logs, whose lines may come from several programs. A line stays unchanged if it is invalid in
+// the encoding or its encoding is uncertain, so the result may contain invalid UTF-8.
 //
 // If no line changes, the result is text itself. firstKorean is the number of the first line that
 // was detected as CP949 without a declaration, or 0. Convert UTF-16 first, with ConvertUTF16.
@@ -69,8 +69,8 @@ func lineEncoding(line []byte, valid, invalid *Sample) Encoding {
 	if sample.Declared.IsDeclared() {
 		return sample.Encoding()
 	}
-	// A line needs less evidence of its own if the other lines are Korean. Their invalid bytes
-	// lower the score, but do not rule that out.
+	// A line needs less evidence of its own if the lines that are not UTF-8 look Korean as a whole.
+	// This test uses only their score, so a few invalid bytes among them do not rule out Korean.
 	score := koreanScore(line)
 	isKorean := score >= surelyKoreanScore || invalid.korean.score >= minKoreanScore && score >= 0
 	if isKorean && (sample == invalid || !accentedWord.Match(line)) { // it may be UTF-8 by chance

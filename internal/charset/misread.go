@@ -33,8 +33,9 @@ func Reread(text string) (original string, ok bool) {
 	if utf8.Valid(bytes) {
 		return string(bytes), true
 	}
-	// Western words do not have four non-ASCII letters in a row, although they can have two, as in
-	// Öö. A text with such a run is already known to be wrong, so a neutral Korean score is enough.
+	// Western words can have two non-ASCII letters in a row, as in Öö, but not four. A text with
+	// four in a row is therefore certainly misdecoded, and a neutral score is enough evidence of
+	// Korean.
 	korean, rest := cp949.Decode(nil, bytes)
 	if longest >= 4 && len(rest) == 0 && koreanScore(bytes) >= 0 {
 		return string(korean), true
@@ -45,8 +46,10 @@ func Reread(text string) (original string, ok bool) {
 // IsReadAsCP949 reports whether a text is Korean UTF-8 that was wrongly decoded as CP949. For
 // example, 꽦궡3룞 was 성내3동. Such a text cannot be repaired, because some of its bytes are lost.
 //
-// In UTF-8, a Korean syllable is a byte from E0 to EF and two bytes from 80 to BF. When these bytes
-// are decoded in pairs, some pairs are very rare syllables.
+// In UTF-8, a Korean syllable is a byte from E0 to EF and two bytes from 80 to BF. Decoding these
+// bytes in pairs gives some syllables that are very rare in real text. The function therefore
+// requires that every character has a CP949 code made of such bytes, and that at least one is
+// outside KS X 1001.
 func IsReadAsCP949(text string) bool {
 	rare := false
 	for _, c := range text {

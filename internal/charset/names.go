@@ -5,8 +5,9 @@ import (
 	"strings"
 )
 
-// aliases lists other names of encodings, including the identifiers of Windows code pages. The
-// last group is not supported: its names are known so that an error can show the iconv command.
+// aliases lists other names of encodings, including the numbers of Windows code pages. The
+// encodings after the blank line are not supported. They are listed so that an error message can
+// show the right iconv command.
 var aliases = map[string]string{
 	"utf-8":             "65001 utf-8-sig ascii us-ascii",
 	"utf-16":            "ucs-2",

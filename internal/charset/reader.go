@@ -6,7 +6,8 @@ import (
 	"io"
 )
 
-// windowBytes are sampled to choose the encoding, starting at the first non-ASCII byte.
+// windowBytes is the size of the sample from which the encoding is chosen. The sample starts at the
+// first non-ASCII byte.
 const windowBytes = 64 << 10
 
 // Reader converts a text to UTF-8 and removes its byte order mark. It fails with an *Error if the
@@ -21,8 +22,8 @@ type Reader struct {
 	started  bool     // the first bytes were examined
 	lenient  bool     // see ConvertUTF16
 
-	// If the encoding is tentatively CP949, korean is the evidence so far, and uncertain is the
-	// error to return if it stays too weak.
+	// While the text is being read as CP949 without a declaration, korean holds the evidence so
+	// far. uncertainErr is the error to return if that evidence stays too weak.
 	korean       *koreanEvidence
 	uncertainErr *Error
 
@@ -31,8 +32,7 @@ type Reader struct {
 	err            error // returned after unread, and then forever
 }
 
-// NewDecoder returns a Reader of source, which has the declared encoding unless that is the zero
-// value.
+// NewDecoder returns a Reader that decodes source. Pass the zero Encoding if none was declared.
 func NewDecoder(source io.Reader, declared Encoding) *Reader {
 	return &Reader{source: bufio.NewReaderSize(source, windowBytes), declared: declared}
 }
@@ -123,7 +123,9 @@ func (r *Reader) start() error {
 	return nil
 }
 
-// chooseEncoding samples the source, which continues with its first non-ASCII byte.
+// chooseEncoding chooses the encoding from a sample of the source, which must be positioned at its
+// first non-ASCII byte. If the sample is not conclusive, it continues tentatively with CP949, or
+// fails if that is already ruled out.
 func (r *Reader) chooseEncoding() error {
 	window, err := r.peek(windowBytes)
 	if err != nil && err != io.EOF {
@@ -146,7 +148,8 @@ func (r *Reader) chooseEncoding() error {
 	return nil
 }
 
-// decode consumes the valid start of text, which are the buffered bytes, and returns the rest.
+// decode decodes the longest valid prefix of text, which holds the source's buffered bytes. It
+// removes that prefix from the source, and returns the rest of text.
 func (r *Reader) decode(text []byte) (rest []byte) {
 	r.buffer, rest = r.encoding.Decode(r.buffer[:0], text)
 	consumed := text[:len(text)-len(rest)]

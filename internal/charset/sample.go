@@ -6,12 +6,13 @@ import (
 )
 
 const (
-	// utf8ProofRunes distinct non-ASCII characters prove that a text is UTF-8. One or two are
-	// valid by chance in other encodings: 치킨 in CP949 is ġŲ in UTF-8.
+	// utf8ProofRunes is the number of distinct non-ASCII characters that prove that a text is
+	// UTF-8. A text in another encoding can have one or two by chance: the CP949 bytes of 치킨 are ġŲ
+	// in UTF-8.
 	utf8ProofRunes = 8
 
-	// Western European words rarely have longRunBytes non-ASCII bytes in a row. Most words in
-	// other scripts do.
+	// longRunBytes is the minimum length of a long run of non-ASCII bytes. Western European words
+	// rarely have such a run, but most words in other scripts do.
 	longRunBytes = 3
 )
 
@@ -25,7 +26,7 @@ type Sample struct {
 	invalidAsDeclared bool   // some bytes are invalid in the declared encoding
 	korean            koreanEvidence
 	nonASCII          int // the number of non-ASCII bytes
-	longRunTotal      int // how many of them are in long runs
+	longRunTotal      int // the number of non-ASCII bytes that are in long runs
 	scratch           []byte
 }
 

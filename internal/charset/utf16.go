@@ -15,11 +15,11 @@ const (
 )
 
 // detectUnicode returns the encoding that the first bytes of a text reveal, or else the declared
-// one. Without a byte order mark, UTF-16 and UTF-32 show in the zero bytes of a first ASCII
-// character (RFC 4627, section 3), or of spaces and line breaks.
+// one. Without a byte order mark, it recognizes UTF-16 and UTF-32 by their zero bytes: those of the
+// first character if that is ASCII (RFC 4627, section 3), or else those of spaces and line breaks.
 func detectUnicode(text *bufio.Reader, declared Encoding) Encoding {
 	text.Peek(4)
-	head, _ := text.Peek(min(headBytes, text.Buffered())) // a live stream may not send more soon
+	head, _ := text.Peek(min(headBytes, text.Buffered())) // do not wait for more of a live stream
 	starts := func(prefix string) bool { return bytes.HasPrefix(head, []byte(prefix)) }
 	switch {
 	case starts(byteOrderMark):
@@ -31,7 +31,7 @@ func detectUnicode(text *bufio.Reader, declared Encoding) Encoding {
 	case starts("\xfe\xff"):
 		return utf16BE
 	case declared.isUTF16() && !bytes.Contains(head, []byte{0}) && bytes.Contains(head, []byte("\n")):
-		return Encoding{} // a line break in UTF-16 has a zero byte
+		return Encoding{} // not UTF-16, where a line break would have a zero byte
 	case declared == utf16LE, declared == utf16BE, len(head) < 2:
 		return declared
 	}
@@ -61,7 +61,8 @@ func detectByZeros(head []byte) Encoding {
 			zeros[i%2]++
 		}
 	}
-	// The other side has zeros only in characters such as 가 (U+AC00).
+	// In UTF-16, most zeros are the high bytes of ASCII characters. A low byte is zero only in a
+	// few characters, such as 가 (U+AC00).
 	switch enough := len(head) / 32; {
 	case zeros[1] > enough && zeros[1] > 4*zeros[0]:
 		return utf16LE

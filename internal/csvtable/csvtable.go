@@ -34,8 +34,8 @@ type Reader struct {
 var ErrNotCSV = errors.New(
 	"the text is not valid CSV: expected a header and rows, with values separated by commas, semicolons or tabs")
 
-// ErrExtraCells is wrapped by the error for a row with a value after the last named column. Any of
-// its cells may be in the wrong column.
+// ErrExtraCells is wrapped by the error for a row that has a value after the last named column. The
+// usual cause is an unquoted separator, so any cell of that row might be in the wrong column.
 var ErrExtraCells = errors.New("the row has more cells than the header; " +
 	"put quotes around a value that contains the separator, or give the extra column a name")
 
@@ -149,9 +149,13 @@ func detectLayout(sample []byte) (separator byte, titleRows int) {
 	return separator, titleRows
 }
 
-// findHeader returns the index of the header among rows that mostly have the given width, or -1.
-// Unlike a title, the header has more than half as many values as the fullest row. It may have
-// another width if the rows' extra cells are empty, or if the next row is data.
+// findHeader returns the index of the header row, or -1 if there is none. The argument width is the
+// most common number of cells in a row.
+//
+// The header is the first row that has more than half as many values as the fullest row, which a
+// title does not. It must also have the common width, with two exceptions. It can be narrower if
+// the extra cells of the other rows are empty. It can have any width if the next row has the common
+// width and contains a number, and so looks like data.
 func findHeader(all []rowShape, width int) int {
 	fullest := 0
 	for _, row := range all {
@@ -175,8 +179,8 @@ func isFilled(cell string) bool { return strings.TrimSpace(cell) != "" }
 func isNumber(cell string) bool { return isFilled(cell) && strings.Trim(cell, "0123456789. ") == "" }
 
 // Next returns the next row that is not empty, with one value for each column, and its line number.
-// The values are valid until the next call. It returns io.EOF at the end. With ErrExtraCells it also
-// returns the row, and you can continue to read.
+// The values are valid until the next call. It returns io.EOF at the end. If the error wraps
+// ErrExtraCells, Next also returns the row, and you can continue to read.
 func (r *Reader) Next() (values []string, line int, err error) {
 	for !slices.ContainsFunc(values, isFilled) {
 		values, line, err = r.rows.read()

@@ -11,9 +11,9 @@ import (
 const maxCellBytes = 16 << 20
 
 // A rowReader reads rows in the format of RFC 4180, and tolerates common mistakes with quotes. For
-// example, the cell `"new" bike` starts with a quote but is not quoted. encoding/csv would search
-// the following rows for the end of that cell, and with LazyQuotes it would include them in its
-// value.
+// example, the cell `"new" bike` starts with a quote but is not a quoted cell. Package encoding/csv
+// would search the following rows for the closing quote, and with LazyQuotes it would make those
+// rows part of the cell's value.
 type rowReader struct {
 	text      *bufio.Reader
 	separator byte
@@ -79,8 +79,9 @@ func (r *rowReader) read() (values []string, line int, err error) {
 	return r.values, line, nil
 }
 
-// lineEnd returns the end of the line that contains from, without the line break. That may be
-// CR CR LF, which a program writes on Windows if it sends CRLF to a file in text mode.
+// lineEnd returns the offset at which the line that contains the given offset ends, excluding its
+// line break. A line break can even be CR CR LF, which results when a program on Windows writes
+// CRLF to a file in text mode.
 func (r *rowReader) lineEnd(from int) int {
 	line := r.buffer[from:]
 	if end := bytes.IndexByte(line, '\n'); end >= 0 {
@@ -89,7 +90,7 @@ func (r *rowReader) lineEnd(from int) int {
 	return from + len(bytes.TrimRight(line, "\r"))
 }
 
-// skipLine moves to the start of the line after the one that contains from.
+// skipLine moves to the start of the next line after the given offset.
 func (r *rowReader) skipLine(from int) {
 	if end := bytes.IndexByte(r.buffer[from:], '\n'); end >= 0 {
 		r.pos = from + end + 1
@@ -116,7 +117,7 @@ func (r *rowReader) readCell() (more bool, err error) {
 	return r.skipDelimiter(end), nil
 }
 
-// skipDelimiter moves past the separator or line break that follows the cell ending at end. It
+// skipDelimiter moves past the separator or line break at the given offset, where a cell ends. It
 // reports whether the row has more cells.
 func (r *rowReader) skipDelimiter(end int) (more bool) {
 	if end < len(r.buffer) && r.buffer[end] == r.separator {
@@ -128,7 +129,8 @@ func (r *rowReader) skipDelimiter(end int) (more bool) {
 }
 
 // readQuotedCell appends the value of a quoted cell to the row, and returns the offset of the
-// cell's end. It returns 0 and appends nothing if the cell only starts with a quote.
+// cell's end. If the cell starts with a quote but turns out not to be a quoted cell, it appends
+// nothing and returns 0.
 //
 // A quote inside the value is normally doubled. In a cell on one line, a single (stray) quote is
 // accepted too, unless it is directly after a separator, where it probably opens another cell.
@@ -177,7 +179,8 @@ func (r *rowReader) readQuotedCell() (end int, err error) {
 	return 0, nil
 }
 
-// cellEnd skips the spaces at from, and reports whether a separator or the end of the line follows.
+// cellEnd skips the spaces at the given offset, and returns the offset after them. It reports
+// whether a separator or the end of the line follows.
 func (r *rowReader) cellEnd(from int) (end int, ok bool) {
 	for from < len(r.buffer) && r.buffer[from] == ' ' {
 		from++

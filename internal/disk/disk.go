@@ -35,7 +35,8 @@ type Options struct {
 	Unique bool
 	// Perm is the mode of the file, before the umask.
 	Perm fs.FileMode
-	// Rename replaces os.Rename. For example, os.Link fails with fs.ErrExist if the target exists.
+	// Rename is called instead of os.Rename, if it is set. For example, pass os.Link to make the
+	// write fail with fs.ErrExist if the target exists.
 	Rename func(temporary, path string) error
 }
 
@@ -47,9 +48,10 @@ func WriteFile(path string, data []byte, o Options) error {
 	})
 }
 
-// Write atomically replaces the file at path with what write puts into f, which is open for
-// reading and writing. If it fails, the old file is unchanged, except that the last step, syncing
-// the directory, can fail with the new file in place. The temporary file is always removed.
+// Write atomically replaces the file at path. It calls the given function to write the new content
+// to a temporary file, which is open for reading and writing. If Write fails, the old file is
+// unchanged, unless only the last step failed, which is to sync the directory. The temporary file
+// is always removed.
 func Write(path string, o Options, write func(f *os.File) error) error {
 	temporary := path
 	if o.Unique {

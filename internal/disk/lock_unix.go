@@ -22,13 +22,14 @@ func Lock(path string, perm fs.FileMode) (*os.File, error) {
 	return f, nil
 }
 
-// TryLockFile locks an open file until it is closed, or returns ErrLocked. Windows lacks it.
+// TryLockFile locks an open file until it is closed, or returns ErrLocked. This function is not
+// available on Windows.
 func TryLockFile(f *os.File) error { return flock(f, syscall.LOCK_EX|syscall.LOCK_NB) }
 
 // TryLockShared is like TryLockFile, but any number of shared locks can be held at the same time.
 func TryLockShared(f *os.File) error { return flock(f, syscall.LOCK_SH|syscall.LOCK_NB) }
 
-// LockFile is like TryLockFile, but waits for the lock. Windows lacks it.
+// LockFile is like TryLockFile, but waits for the lock. It is not available on Windows.
 func LockFile(f *os.File) error { return flock(f, syscall.LOCK_EX) }
 
 func flock(f *os.File, how int) error {

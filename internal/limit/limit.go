@@ -1,9 +1,9 @@
 // Package limit implements rate limits with the generic cell rate algorithm (GCRA, ITU-T I.371,
 // "virtual scheduling"). It is pure: time is an argument, and callers do their own locking.
 //
-// GCRA behaves like a token bucket, but its whole state is one time, here called full: the time at
-// which the bucket will be full again. Each event moves that time forward by one interval, and an
-// event is allowed if the result is at most Burst intervals ahead. Any period d therefore has at
+// GCRA behaves like a token bucket, but its whole state is one time, here called fullAt: the time
+// at which the bucket will be full again. Each event moves that time forward by one interval, and
+// an event is allowed if the result is at most Burst intervals ahead. Any period d therefore has at
 // most Burst + d/Interval events.
 //
 // Use Bucket for one limit and Keyed for one limit per user. A caller with its own table stores the
@@ -17,14 +17,15 @@ import (
 
 // A Rate allows one event per Interval on average, and up to Burst events at the same time.
 //
-// Its methods take times as nanoseconds since an epoch that the caller chooses. A bucket whose full
-// time is not after now is full, so zero is a new bucket as long as now is not negative.
+// Its methods take times as nanoseconds since an epoch that the caller chooses. A bucket is full if
+// fullAt <= now. A fullAt of zero therefore represents a new bucket, as long as now is not
+// negative.
 type Rate struct {
 	Interval time.Duration
 	Burst    int
 }
 
-// Charge returns the bucket's full time after one more event, whether or not it is allowed.
+// Charge returns the new value of fullAt after one more event, whether or not the event is allowed.
 func (r Rate) Charge(fullAt, now int64) int64 {
 	return max(fullAt, now) + int64(r.Interval)
 }
@@ -46,9 +47,9 @@ type Bucket struct {
 	fullAt time.Time
 }
 
-// Take reports whether rate allows an event at now, and counts the event if it does.
+// Take reports whether the rate allows an event at the given time, and counts the event if it does.
 func (b *Bucket) Take(rate Rate, now time.Time) bool {
-	fullAt := int64(max(b.fullAt.Sub(now), 0)) // the epoch is now
+	fullAt := int64(max(b.fullAt.Sub(now), 0)) // relative to now, which is therefore 0 below
 	if rate.Wait(fullAt, 0) > 0 {
 		return false
 	}

@@ -17,8 +17,9 @@ import (
 // Unlimited is returned if there is no limit, or if the limit is unknown.
 const Unlimited int64 = math.MaxInt64
 
-// Available returns the number of bytes that are left on the machine and in every cgroup of this
-// process. Other processes compete for them. The page cache counts as available, and swap does not.
+// Available returns the number of bytes that this process can still use: the smallest amount that
+// is left on the machine or in any of the process's cgroups. Other processes compete for the same
+// memory. The page cache counts as available, and swap does not.
 func Available(root fs.FS) int64 {
 	available := Unlimited
 	if kiB := findNumber(readFile(root, "proc/meminfo"), "MemAvailable:"); kiB > 0 {
@@ -44,6 +45,8 @@ func Available(root fs.FS) int64 {
 
 // availableInGroup returns the number of bytes that are left in one cgroup of either version.
 func availableInGroup(root fs.FS, dir string) int64 {
+	// Each version of cgroups has its own name for the file with the limit, and for the lines of
+	// memory.stat that count anonymous and shared memory.
 	for _, version := range []struct{ limit, anonymous, shared string }{
 		{"memory.max", "anon ", "shmem "},
 		{"memory.limit_in_bytes", "total_rss ", "total_shmem "},
@@ -59,7 +62,7 @@ func availableInGroup(root fs.FS, dir string) int64 {
 }
 
 // DataLimit returns this process's RLIMIT_DATA in bytes, as set by ulimit -d or prlimit --data. A
-// child process inherits the limit, but does not share it.
+// child process inherits the limit, but its memory is counted separately.
 func DataLimit(root fs.FS) int64 {
 	if limit := findNumber(readFile(root, "proc/self/limits"), "Max data size"); limit > 0 {
 		return limit

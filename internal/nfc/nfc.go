@@ -185,8 +185,9 @@ func composePair(a, b rune) rune {
 	return composite
 }
 
-// String returns s in composed form. Unlike full NFC, it does not replace singletons, such as the
-// compatibility code of a hanja.
+// String returns s in composed form. Unlike full NFC, it does not replace a character whose
+// canonical equivalent is another single character (a singleton), such as a CJK compatibility
+// ideograph.
 func String(s string) string {
 	if !strings.ContainsFunc(s, Combines) {
 		return s

@@ -62,7 +62,7 @@ func (d *Document) checkReferences() error {
 			if err != nil {
 				return err
 			}
-			if target == d.Root.Get("components") { // merging would put it inside itself
+			if target == d.Root.Get("components") { // merging would nest the components inside themselves
 				return errorAt(uri, "%q is not a component; add a section and a name", uri.Text())
 			}
 			if steps == maxReferenceChain {

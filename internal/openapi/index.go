@@ -53,8 +53,9 @@ func mapOf(k kind) field  { return field{k, yaml.Mapping} }
 // anyKey stands for all keys of an object, except extensions.
 const anyKey = "*"
 
-// fields lists where objects contain other objects (OpenAPI 3.1.1, section 4.8, and JSON Schema
-// 2020-12). All other values are data, so a "$ref" in an example or an extension is left alone.
+// fields maps each kind of object to those of its fields that contain other objects (OpenAPI 3.1.1,
+// section 4.8, and JSON Schema 2020-12). All other values are plain data, so a "$ref" in an example
+// or an extension is not treated as a reference.
 var fields = map[kind]map[string]field{
 	document: {
 		"paths": one(paths), "webhooks": mapOf(pathItem), "components": one(components),
@@ -106,7 +107,7 @@ func (d *Document) index() error {
 	for i := 0; i < len(d.references); i++ { // visit adds more
 		target, err := d.Resolve(d.references[i].uri)
 		if err != nil {
-			continue // check reports it
+			continue // checkReferences reports the error
 		}
 		d.references[i].target = target
 		if err := d.visit(target, d.references[i].kind, visited); err != nil {

@@ -7,14 +7,15 @@ import (
 )
 
 // A Merger adds the specs of services to the spec of a gateway. It modifies the documents that it
-// gets, and they must have been parsed without an error.
+// is given. Each document must have been parsed without an error.
 type Merger struct {
 	root         *yaml.Node
 	operationIDs map[string]bool
 	tags, groups *yaml.Node
 }
 
-// NewMerger starts with the gateway's own spec, whose tags get the given name.
+// NewMerger starts with the gateway's own spec. The given name becomes the prefix of that spec's
+// tags, as a service's name does in Add.
 func NewMerger(name string, own *Document) *Merger {
 	m := &Merger{
 		root:         own.Root,
@@ -86,9 +87,9 @@ func (m *Merger) YAML() []byte {
 	return m.root.YAML()
 }
 
-// renameTags turns each tag into "service: tag", and gives operations without a tag the service's
-// name. It returns the declarations of the tags that are in use outside ignoredPath, in the
-// document's order.
+// renameTags turns each tag into "service: tag", and tags the operations that have none with the
+// service's name. It returns the declarations of the tags that are in use, in the document's order.
+// A tag that only the operations of ignoredPath use does not count as in use.
 func (d *Document) renameTags(service, ignoredPath string) []*yaml.Node {
 	prefix := service + ": "
 	for _, op := range d.objects[operation] {

@@ -11,8 +11,9 @@ import (
 // and its merged path would end in a slash, which linters report as a mistake.
 const pagePath = "/"
 
-// addPrefixes renames everything that must be unique in a merged spec, and updates the references
-// except for security requirements. It removes the paths that are not merged.
+// addPrefixes adds the service's name to everything that must be unique in a merged spec, and
+// updates the references to it. Security requirements are the exception, because
+// shareSecuritySchemes has renamed them already. It also removes the paths that are not merged.
 func (d *Document) addPrefixes(service string) {
 	prefix := service + "_"
 	for _, op := range d.Operations() { // a service is reached only through the gateway
@@ -57,7 +58,8 @@ func (d *Document) prefixOperationIDs(prefix string) {
 	}
 }
 
-// isMerged reports whether the value at keys is in a part of a document that Merger.Add includes.
+// isMerged reports whether Merger.Add includes the value at a path of keys, such as ["components",
+// "schemas", "Room"].
 func isMerged(keys []string) bool {
 	switch keys[0] {
 	case "paths":
@@ -70,11 +72,12 @@ func isMerged(keys []string) bool {
 	return false
 }
 
-// prefixReferences points the references to where their targets will be in the merged spec. A target
-// in a part that is not merged, such as an extension, becomes a component.
+// prefixReferences updates each reference to the place that its target will have in the merged
+// spec. If the target is in a part that is not merged, such as an extension, it is first added to
+// the components.
 func (d *Document) prefixReferences(service string) {
 	prefix := service + "_"
-	moved := map[string][]string{} // the new keys by the old reference
+	moved := map[string][]string{} // maps an old reference to its target's path of keys
 	for _, ref := range d.references {
 		fragment, isLocal := strings.CutPrefix(ref.uri.Text(), "#")
 		if !isLocal {

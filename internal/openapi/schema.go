@@ -7,8 +7,9 @@ import (
 	"dongne/internal/yaml"
 )
 
-// upgradeSchemas rewrites the keywords of OpenAPI 3.0 as 3.1 writes them. People also use nullable
-// and boolean bounds in 3.1, where they have no other meaning, so these are converted in any version.
+// upgradeSchemas converts the schema keywords of OpenAPI 3.0 to their form in 3.1. It converts
+// "nullable" and boolean exclusive bounds even in a 3.1 spec, because authors use them there too,
+// and 3.1 gives them no other meaning.
 func (d *Document) upgradeSchemas(isVersion30 bool) {
 	for _, s := range d.objects[schema] {
 		if isVersion30 && s.Get("$ref") != nil {
@@ -45,8 +46,9 @@ func upgradeBound(s *yaml.Node, exclusive, inclusive string) {
 	}
 }
 
-// allowNull changes a schema so that it also accepts null. OpenAPI 3.0.3 lets nullable extend only
-// the keyword type, but authors expect it to work with enum and allOf too, as it does in kin-openapi.
+// allowNull changes a schema so that it also accepts null. In OpenAPI 3.0.3, "nullable" affects
+// only the keyword "type". Authors expect it to work with "enum" and "allOf" too, as it does in the
+// library kin-openapi, so allowNull handles those as well.
 func allowNull(s *yaml.Node) {
 	if types := s.Get("type"); types != nil && types.Kind == yaml.Scalar {
 		s.Set("type", yaml.NewSequence(yaml.NewString(types.Text())))
@@ -82,8 +84,9 @@ func appendMissing(list, item *yaml.Node) {
 
 const schemasPointer = "#/components/schemas/"
 
-// completeDiscriminators makes every discriminator map its values to references. Without a mapping
-// the value is the name of a schema, and merging changes these names.
+// completeDiscriminators gives every discriminator an explicit mapping from values to references.
+// Without a mapping, a value is implicitly the name of a schema, which would break when merging
+// renames the schemas.
 func (d *Document) completeDiscriminators() {
 	for _, s := range d.objects[schema] {
 		if s.Get("discriminator") == nil {
@@ -105,8 +108,9 @@ func (d *Document) completeDiscriminators() {
 	}
 }
 
-// variantNames returns the schema components among which the discriminator of s chooses: its
-// alternatives, or else the schemas that extend it with allOf, directly or indirectly.
+// variantNames returns the names of the schemas that the discriminator of s chooses from. These are
+// the alternatives of its oneOf and anyOf. If it has none, they are s itself and the schemas that
+// extend s with allOf, directly or indirectly.
 func (d *Document) variantNames(s *yaml.Node) (names []string) {
 	alternatives := slices.Concat(s.Get("oneOf").Children(), s.Get("anyOf").Children())
 	for _, alternative := range alternatives {

@@ -12,8 +12,9 @@ import (
 // This file removes the components that every service repeats, so that a generated client has one
 // error type and one way to send a token.
 
-// shareProblem replaces a service's Problem with the gateway's, unless it describes another error
-// format, or a reference points inside it. The document must already have its prefixes.
+// shareProblem replaces a service's schema Problem with the gateway's. It keeps the service's
+// schema if that describes another error format, or if a reference points to a part of it. Call
+// addPrefixes first, and pass the schema's prefixed name.
 func (m *Merger) shareProblem(d *Document, name string) {
 	schemas := d.Root.Get("components", "schemas")
 	own := schemas.Get(name)
@@ -28,15 +29,16 @@ func (m *Merger) shareProblem(d *Document, name string) {
 	schemas.Delete(name)
 }
 
-// refines reports whether the schema own requires every field that shared requires, and has no field
-// that shared lacks or gives another type.
+// refines reports whether gatewaySchema can stand in for serviceSchema. That is the case if
+// serviceSchema requires every field that gatewaySchema requires, and each of its fields is also in
+// gatewaySchema, with the same type.
 func refines(serviceSchema, gatewaySchema *yaml.Node) bool {
 	required := serviceSchema.Get("required")
 	if required == nil || gatewaySchema == nil {
 		return false
 	}
 	for _, name := range gatewaySchema.Get("required").Children() {
-		if !bytes.Contains(required.JSON(), name.JSON()) { // with its quotes
+		if !bytes.Contains(required.JSON(), name.JSON()) { // the quotes make this match a whole name
 			return false
 		}
 	}
@@ -59,9 +61,9 @@ func (d *Document) refersInside(n *yaml.Node) bool {
 	return slices.ContainsFunc(n.Children(), d.refersInside)
 }
 
-// shareSecuritySchemes removes the schemes for the kinds of credentials that the merged spec already
-// has, and gives the schemes in the operations' requirements their names in the merged spec. The
-// document must not have its prefixes yet.
+// shareSecuritySchemes removes a service's security scheme if the merged spec already has one for
+// the same kind of credentials. It then updates the security requirements of the operations to use
+// the names that the schemes will have in the merged spec. Call it before addPrefixes.
 func (m *Merger) shareSecuritySchemes(d *Document, prefix string) {
 	schemes := d.Root.Get("components", "securitySchemes")
 	names := map[string]string{}

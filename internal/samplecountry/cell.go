@@ -47,7 +47,8 @@ func adjacentSites(sites []Site) [][]int {
 	neighbors := make([][]int, len(sites))
 	for i, polygon := range Cells(sites) {
 		for n, c := range polygon {
-			// Examine each edge from one side only, so that rounding cannot make the result asymmetric.
+			// Examine each edge only from the cell with the lower index. Otherwise rounding could
+			// make one cell a neighbor of the other, but not the reverse.
 			if c.Neighbor > i && c.Km(polygon[(n+1)%len(polygon)].Point) > minBorderKm {
 				neighbors[i] = append(neighbors[i], c.Neighbor)
 				neighbors[c.Neighbor] = append(neighbors[c.Neighbor], i)
@@ -106,9 +107,9 @@ func voronoiCell(sites []Site, byY []int, at int) []Corner {
 	return polygon
 }
 
-// clip removes the part of the polygon that is nearer to other than to site.
+// clip removes the part of the polygon that is nearer to otherSite than to site.
 func clip(polygon []Corner, site, otherSite Point, otherIndex int) []Corner {
-	pastBisector := func(p Point) float64 { // positive on other's side; the scale is arbitrary
+	pastBisector := func(p Point) float64 { // positive if p is nearer to otherSite
 		return (p.X-(site.X+otherSite.X)/2)*(otherSite.X-site.X) + (p.Y-(site.Y+otherSite.Y)/2)*(otherSite.Y-site.Y)
 	}
 	if !slices.ContainsFunc(polygon, func(c Corner) bool { return pastBisector(c.Point) > 0 }) {
@@ -124,7 +125,7 @@ func clip(polygon []Corner, site, otherSite Point, otherIndex int) []Corner {
 		if (from <= 0) != (to <= 0) { // the edge crosses the bisector
 			fraction := from / (from - to)
 			c := Corner{Point{a.X + fraction*(b.X-a.X), a.Y + fraction*(b.Y-a.Y)}, a.Neighbor}
-			if from <= 0 { // the edge shared with other starts here
+			if from <= 0 { // the edge shared with otherSite starts here
 				c.Neighbor = otherIndex
 			}
 			clipped = append(clipped, c)

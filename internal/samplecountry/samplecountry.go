@@ -13,8 +13,8 @@ import (
 	"strings"
 )
 
-// DefaultRegions is the number of neighborhoods of the full-size country. Another number scales its
-// area, so that the density stays the same.
+// DefaultRegions is the number of neighborhoods of the full-size country. For any other number, New
+// scales the country's area so that the density stays the same.
 const DefaultRegions = 3500
 
 // DemoSeed and DemoRegions define the country that geo and search both use in development.
@@ -24,7 +24,7 @@ const (
 )
 
 const (
-	rngStream = 1   // other generators use other streams of the same seed
+	rngStream = 1   // the PCG stream; other generators use the same seed with other streams
 	townKm    = 1.5 // the distance between neighborhoods in a rural town
 )
 
@@ -52,6 +52,8 @@ type area struct {
 	towns         float64 // the fraction of its neighborhoods that are in towns
 }
 
+// Each row has the fields of an area in order: province, city, island, lon, lat, width, height,
+// districts, regions and towns.
 var areas = []area{
 	{"한빛특별시", true, 0, 126.99, 37.55, 17, 11, 25, 425, 0},
 	{"너른바다광역시", true, 0, 129.06, 35.2, 15, 15, 16, 205, 0},
@@ -88,7 +90,7 @@ type generator struct {
 	scale     float64
 	names     [2][]string // first and second halves of place names
 	locations []location
-	taken     []Point // points that the next one should be far from
+	taken     []Point // earlier points, from which bestCandidate keeps its distance
 }
 
 // New returns n neighborhoods, sorted by district.
@@ -220,8 +222,9 @@ func (g *generator) buildPlaces() []Place {
 	return places
 }
 
-// nameSuffix returns city for an urban place. For a rural place, it returns first if n is 0, and
-// other if not.
+// nameSuffix chooses the last syllable of a place name, which shows the kind of place. An urban
+// place gets urbanSuffix. In the countryside, the place with index 0 is a town and gets townSuffix,
+// and all others get ruralSuffix.
 func nameSuffix(urban bool, index int, urbanSuffix, townSuffix, ruralSuffix string) string {
 	switch {
 	case urban:

@@ -16,7 +16,8 @@ const (
 // A Group is a process and all of its descendants.
 type Group struct{ id int }
 
-// StartAs is Start as another user, which only root can do. A nil user is the current one.
+// StartAs is like Start, but runs the command as the given user, which only root can do. A nil user
+// means the current one.
 func StartAs(cmd *exec.Cmd, user *User) (Group, error) {
 	cmd.SysProcAttr = OwnGroup()
 	if user != nil {

@@ -25,8 +25,8 @@ type Process struct {
 // Ctrl-C in a terminal reaches only the parent.
 //
 // On Linux, the kernel kills the child when the thread that called Exec exits, so even a killed
-// parent leaves no orphan. The caller must therefore keep that thread locked while the process
-// runs.
+// parent leaves no orphan. The caller must therefore keep that thread alive with
+// runtime.LockOSThread while the process runs.
 func Exec(path string, env []string, stdout, stderr io.WriteCloser) (*Process, error) {
 	cmd := exec.Command(path)
 	cmd.Env = env

@@ -18,7 +18,8 @@ type cluster struct {
 	n     int
 }
 
-// A replacementRange maps the consecutive characters from first to last to the characters in to.
+// A replacementRange has the replacements for a range of consecutive characters: the character
+// first+i is replaced by to[i].
 type replacementRange struct {
 	first, last rune
 	to          []rune
@@ -45,8 +46,8 @@ func replaceRune(r rune) rune {
 	return r
 }
 
-// needsOnlyLowercasing reports whether r is in a range where folding a character without marks
-// changes only its case. These ranges cover Latin, Korean and emoji.
+// needsOnlyLowercasing reports whether folding r is the same as lowercasing it, provided that no
+// combining mark follows. That is true for three ranges, which cover Latin, Korean and emoji.
 func needsOnlyLowercasing(r rune) bool {
 	return r < 0x340 || r >= 0x3040 && r < 0xf900 || r >= 0x1f000 && r < 0x2f800
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// A positionSet is a set of positions in a compound word.
+// A positionSet is a set of the positions that a part can have in a compound word.
 type positionSet uint8
 
 const (
@@ -14,8 +14,10 @@ const (
 	atEnd                            // Fahrrad in Kinderfahrrad
 )
 
-// A Pattern has no vocabulary, so lengths decide whether a word is part of a compound. Shorter
-// parts and remainders are mostly accidents, such as art in smart and ring in spring.
+// A Pattern has no dictionary of real words, so it uses lengths to decide whether a word is part of
+// a compound. The part is the word that was searched for, and a remainder is the text before or
+// after it. If either is too short, the match is usually an accident, such as "art" in "smart" or
+// "ring" in "spring".
 const (
 	minPartLetters      = 4
 	longPartLetters     = 5 // a part of this length is rarely an accident
@@ -23,10 +25,11 @@ const (
 )
 
 // shortHeads are nouns that often end a compound, although they are too short for the general rule.
+// (The last part of a compound is called its head.)
 var shortHeads = strings.Fields("bag bed box cup hut öl oel pad pot rad ring set tür tuer uhr")
 
-// suffixes derive one word from another, so they are not parts of compounds: portable is not a
-// kind of port.
+// suffixes lists endings that derive one word from another. They are not parts of compounds:
+// "portable" is not a kind of "port".
 var suffixes = strings.Fields(`able ably ables ability age ages ally ance ant ants ard ary ate
 	ated ation ations ative ator ent ers ery ful ial ian ible ical ier ies ine ing ings ion ions ique
 	ise ish ism ist ity ive ize less ment ments ness ning ory ous ship tion tions ure
@@ -48,8 +51,9 @@ func partPositions(word string) positionSet {
 	return atStart | inMiddle | atEnd
 }
 
-// endsLikeSuffix reports whether a word at the end of another is usually just a suffix, as with
-// table in portable and king in cooking. isCompound handles ring.
+// endsLikeSuffix reports whether the word, when it appears at the end of a longer word, is usually
+// there because of a suffix. Examples are "table" in "portable" and "king" in "cooking". The word
+// "ring" is an exception, which canPrecede handles.
 func endsLikeSuffix(word string) bool {
 	singular := strings.TrimSuffix(word, "s")
 	if slices.Contains(shortHeads, singular) {
@@ -70,7 +74,7 @@ func isCompound(left, part, right []rune, allowed positionSet) bool {
 	return allowed&inMiddle != 0 && canPrecede(left, part) && canFollow(part, right)
 }
 
-// canPrecede reports whether left may be a word that precedes part in a compound.
+// canPrecede reports whether the letters in left could be a word that precedes part in a compound.
 func canPrecede(left, part []rune) bool {
 	if len(left) < minRemainderLetters || !slices.ContainsFunc(left, isVowel) {
 		return false
@@ -82,7 +86,8 @@ func canPrecede(left, part []rune) bool {
 	return true
 }
 
-// canFollow reports whether right may be a word that follows part in a compound.
+// canFollow reports whether the letters in right could be a word that follows part in a compound.
+// After a short part, they must be one letter longer than usual.
 func canFollow(part, right []rune) bool {
 	shortest := minRemainderLetters
 	if len(part) < longPartLetters {
@@ -96,7 +101,7 @@ func canFollow(part, right []rune) bool {
 
 func isVowel(r rune) bool { return strings.ContainsRune("aeiouyäöü", r) }
 
-// spells reports whether letters spell an ASCII word.
+// spells reports whether letters are exactly the given ASCII word.
 func spells(letters []rune, word string) bool {
 	if len(letters) != len(word) {
 		return false

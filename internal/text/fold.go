@@ -32,9 +32,9 @@ func Fold(buf []byte, s string) []byte {
 	return buf
 }
 
-// simplePrefix returns the length of the prefix of s that needs no folding except for ASCII case,
-// and whether it has uppercase letters. If a character follows that needs full folding, the prefix
-// excludes the character before it, because the two may combine.
+// simplePrefix returns the length of the longest prefix of s that needs no folding except for ASCII
+// case, and whether that prefix has uppercase letters. If the prefix ends at a character that needs
+// full folding, it also excludes the preceding character, because the two might combine.
 func simplePrefix(s string) (n int, hasUpper bool) {
 	lastStart := 0
 	for n < len(s) {

@@ -5,10 +5,12 @@ import (
 	"unicode/utf8"
 )
 
-// A form is a sequence of characters that a matching word contains.
+// A form is a sequence of characters that a matching word contains. Each of its elements matches
+// one character of the word.
 type form []element
 
-// An element matches any character from first to last. It also matches the character other.
+// An element matches any character in the range from first to last, and also the character extra.
+// For example, the element for ㄱ matches the syllables 가 to 깋, and ㄱ itself.
 type element struct{ first, last, extra rune }
 
 func (e element) exact() bool         { return e.first == e.last && e.extra == e.first }
@@ -19,8 +21,9 @@ func (f form) exact() bool {
 	return !slices.ContainsFunc(f, func(e element) bool { return !e.exact() })
 }
 
-// partForms returns the forms that match the characters anywhere in a word. A single consonant
-// matches only itself, because too many syllables start with it.
+// partForms returns the forms that find the given characters anywhere in a word. A consonant
+// normally also matches the syllables that start with it. A query of a single consonant does not,
+// because it would match too many words.
 func partForms(runes []rune) []form {
 	typed := splitConsonantPairs(runes)
 	switch {
@@ -33,9 +36,11 @@ func partForms(runes []rune) []form {
 }
 
 // prefixForms returns the forms that match a word that the user is still typing. On a Korean
-// keyboard, the last syllable may still get another vowel (고, 과) or more consonants (다, 달, 닭).
-// These syllables are adjacent in Unicode. Its last consonant may also become the first consonant
-// of the next syllable (갑, 가방).
+// keyboard, the next keystroke can still change the last syllable in two ways:
+//
+//   - It can add a vowel (고 becomes 과) or a consonant (다 becomes 달, and then 닭). All such syllables
+//     follow the typed one in Unicode, so one range covers them.
+//   - It can move the syllable's last consonant to a new syllable (갑 becomes 가방).
 func prefixForms(runes []rune) []form {
 	typed := splitConsonantPairs(runes)
 	all := []form{initialsForm(typed)}
@@ -79,7 +84,8 @@ func initialsForm(runes []rune) form {
 	return f
 }
 
-// splitConsonantPairs splits consonant pairs into two characters, because a keyboard joins ㄱ and ㅅ into ㄳ.
+// splitConsonantPairs replaces each compound consonant with its two keys. A user who types the
+// initials ㄱ and ㅅ gets ㄳ, because the keyboard joins them.
 func splitConsonantPairs(runes []rune) []rune {
 	typed := make([]rune, 0, len(runes))
 	for _, r := range runes {

@@ -24,9 +24,9 @@ var consonantPairs = map[rune][2]rune{'ㄳ': {'ㄱ', 'ㅅ'}, 'ㄵ': {'ㄴ', 'ㅈ
 	'ㄺ': {'ㄹ', 'ㄱ'}, 'ㄻ': {'ㄹ', 'ㅁ'}, 'ㄼ': {'ㄹ', 'ㅂ'},
 	'ㄽ': {'ㄹ', 'ㅅ'}, 'ㄾ': {'ㄹ', 'ㅌ'}, 'ㄿ': {'ㄹ', 'ㅍ'}, 'ㅀ': {'ㄹ', 'ㅎ'}, 'ㅄ': {'ㅂ', 'ㅅ'}}
 
-// vowelExtensions and finalExtensions count, for each vowel or final consonant, the letters that
-// another keystroke can turn it into. These letters follow it in Unicode order. For example, ㅗ has
-// three: ㅘ, ㅙ and ㅚ.
+// vowelExtensions and finalExtensions are indexed by vowel and by final consonant. They hold the
+// number of letters that one more keystroke can turn that letter into. Those letters directly
+// follow it in Unicode order. For example, the vowel ㅗ (index 8) has three: ㅘ, ㅙ and ㅚ.
 var (
 	vowelExtensions = [vowels]rune{8: 3, 13: 3, 18: 1}
 	finalExtensions = [finals]rune{1: 2, 4: 2, 8: 7, 17: 1}
@@ -34,8 +34,8 @@ var (
 
 func isSyllable(r rune) bool { return r >= firstSyllable && r <= lastSyllable }
 
-// initialConsonant returns the first consonant of a syllable. It returns r if that is a consonant,
-// and 0 for any other character.
+// initialConsonant returns the first consonant of a syllable. If r is a standalone consonant, it
+// returns r, and for any other character it returns 0.
 func initialConsonant(r rune) rune {
 	switch {
 	case isSyllable(r):

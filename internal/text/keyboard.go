@@ -24,8 +24,9 @@ var diphthongs = map[rune][2]rune{
 	'ㅢ': {'ㅡ', 'ㅣ'},
 }
 
-// InLatin returns the text that the keystrokes of a folded word produce in the English layout, such
-// as iphone for ㅑㅔㅙㅜㄷ. Characters other than Hangul are unchanged.
+// InLatin returns the text that a user who typed a folded word in the Korean layout would have
+// produced in the English layout, such as iphone for ㅑㅔㅙㅜㄷ. Characters other than Hangul are
+// unchanged.
 func InLatin(word string) string {
 	var keys strings.Builder
 	for _, letter := range appendLetters(nil, []byte(word)) {
@@ -45,14 +46,14 @@ func InLatin(word string) string {
 	return keys.String()
 }
 
-// InHangul returns the text that the keystrokes of a word produce in the Korean layout, such as 아이폰
-// for dkdlvhs. Characters other than Latin letters are unchanged.
+// InHangul returns the text that a user who typed a word in the English layout would have produced
+// in the Korean layout, such as 아이폰 for dkdlvhs. Characters other than Latin letters are unchanged.
 func InHangul(word string) string {
 	var jamo, written []rune
 	for _, r := range word {
 		i := strings.IndexRune(keyboardKeys, r)
 		if i < 0 && r <= unicode.MaxASCII {
-			i = strings.IndexRune(keyboardKeys, unicode.ToLower(r)) // Shift does nothing to this key
+			i = strings.IndexRune(keyboardKeys, unicode.ToLower(r)) // in Korean, this key ignores Shift
 		}
 		if i >= 0 {
 			r = keyboardJamo[i]

@@ -5,7 +5,9 @@ import (
 	"unicode/utf8"
 )
 
-// The kinds of dictionary keys. Keys exist only in memory, so they can change between releases.
+// A dictionary lists each word under several keys, which are hashes of small parts of the word. It
+// uses them to find the candidates for a Pattern without testing every word. These are the kinds of
+// keys. Keys exist only in memory, so they can change between releases.
 const (
 	pairKey          uint32 = iota // two adjacent characters; the first is 0 at the start of a word
 	initialsKey                    // the initial consonants of two adjacent syllables
@@ -27,7 +29,7 @@ func hashCharacter(r rune) uint32 { return hash(characterKey, 0, uint32(r)) }
 // AppendKeys appends the keys under which a dictionary lists a folded word. Keys may repeat.
 func AppendKeys(keys []uint32, word []byte) []uint32 {
 	previous := rune(0)
-	needsSkeleton := false // whether the skeleton may differ from the word
+	needsSkeleton := false // the word's skeleton might differ from the word
 	for at := 0; at < len(word); {
 		r, n := utf8.DecodeRune(word[at:])
 		at += n
@@ -52,11 +54,13 @@ func AppendKeys(keys []uint32, word []byte) []uint32 {
 	return keys
 }
 
-// appendSkeletonKeys appends the keys with which variants find a word in any spelling.
+// appendSkeletonKeys appends the keys of the word's skeleton, which is the same for all spellings
+// of the word. They let a pattern find the word in any spelling.
 func appendSkeletonKeys(keys []uint32, word []byte) []uint32 {
 	var buf [maxPlainRunes]rune
 	plain := appendPlain(buf[:0], word)
-	if slices.Contains(plain, 'e') { // the skeleton may lose it
+	// The skeleton might drop every e, but a search for e must find the word.
+	if slices.Contains(plain, 'e') {
 		keys = append(keys, hashCharacter('e'))
 	}
 	previous := rune(0)
@@ -133,12 +137,12 @@ func (e element) firstSyllableKeys() [][]uint32 {
 	return keys
 }
 
-// hashFirstHalf returns the key for the first half of a word that has n letters and starts with the
-// same letters as all.
+// hashFirstHalf returns the key for the first half of a word that has n letters and starts like the
+// given letters.
 func hashFirstHalf(letters []rune, n int) uint32 { return hashHalf(firstHalfKey, n, letters[:n/2]) }
 
-// hashSecondHalf returns the key for the second half of a word that has n letters and ends with the same
-// letters as all.
+// hashSecondHalf returns the key for the second half of a word that has n letters and ends like the
+// given letters.
 func hashSecondHalf(letters []rune, n int) uint32 {
 	return hashHalf(secondHalfKey, n, letters[len(letters)-(n-n/2):])
 }
@@ -151,8 +155,9 @@ func hashHalf(kind uint32, n int, letters []rune) uint32 {
 	return h
 }
 
-// typoKeys returns the keys of the words that are within one edit of the letters in all. An edit
-// leaves one half unchanged, unless it swaps the two letters in the middle.
+// typoKeys returns sets of keys that find all words within one edit of the given letters. One edit
+// leaves either the first or the second half of a word unchanged, and changes its length by at most
+// one. The exception is a swap of the two letters in the middle, which gets its own set.
 func typoKeys(letters []rune) [][]uint32 {
 	var keys [][]uint32
 	for n := max(len(letters)-1, minTypoLetters); n <= len(letters)+1; n++ {

@@ -18,7 +18,7 @@ const (
 )
 
 // lookupParticle returns the flags of s if it is a particle, a sequence of particles or a sentence
-// ending. All of these follow a noun without a space. Otherwise it returns 0.
+// ending, and 0 otherwise. Korean attaches all of these to a noun without a space.
 func lookupParticle(s []byte) particleFlags {
 	switch string(s) {
 	case "를", "에서", "에서는", "에서도", "에게", "에게는", "에게서", "한테", "께서", "까지", "부터", "처럼", "에는":
@@ -60,9 +60,12 @@ func flagsAfter(r rune) particleFlags {
 func stem(word []byte) []byte { return trimParticle(word, unambiguous) }
 
 // Bare removes an ambiguous particle from a folded word, if at least two characters remain. The
-// result is only a guess, because nouns can have the same endings: 고양이 means cat, and is not the
-// town 고양 with a particle. Bare does not remove sentence endings, which are rare in queries. For
-// example, 전기요 is an electric blanket. It also returns the word unchanged if Stem would shorten it.
+// result is only a guess, because a noun can have the same ending: 고양이 means "cat", and is not the
+// town 고양 with the particle 이.
+//
+// Bare does not remove the sentence endings 요 and 다. They are rare in queries, whereas nouns such
+// as 전기요 (electric blanket) end with them. It also returns the word unchanged if Stem would shorten
+// it.
 func Bare(word string) string {
 	whole := []byte(word)
 	if len(stem(whole)) < len(whole) || strings.HasSuffix(word, "요") || strings.HasSuffix(word, "다") {

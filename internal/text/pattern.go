@@ -25,7 +25,7 @@ type Class uint8
 const (
 	None      Class = iota // no match
 	Alike                  // one letter differs
-	Compound               // the pattern is part of a Latin compound, or a part in another spelling
+	Compound               // the pattern is part of a Latin compound, or is inside the word in another spelling
 	Part                   // the pattern is part of the word
 	Plural                 // one is the plural of the other
 	Respelled              // they differ only in accents, ae/oe/ue spellings or the kind of kana
@@ -48,10 +48,10 @@ type Pattern struct {
 	Mode Mode
 
 	query       []byte    // Word without its Korean particle
-	accents     accents   // of sought
+	accents     accents   // the accents in query
 	variants    []variant // for a word with Latin letters or kana, and no Hangul
 	forms       []form    // for any other word
-	typoLetters []rune    // for Similar, if the word is long enough
+	typoLetters []rune    // set only in the mode Similar, if the word is long enough
 	keys        [][]uint32
 }
 
@@ -104,7 +104,8 @@ func (p *Pattern) Find(word []byte) (class Class, start, end int) {
 	return class, start, end
 }
 
-// find is like Find, but the range of a variant refers to the word's plain spelling.
+// find is like Find, but if a variant matches, the range counts characters of the word's plain
+// spelling instead of bytes.
 func (p *Pattern) find(word []byte) (class Class, start, end int) {
 	if string(word) == p.Word {
 		return Exact, 0, len(word)
@@ -126,17 +127,17 @@ func (p *Pattern) find(word []byte) (class Class, start, end int) {
 	return class, start, end
 }
 
-// endsWithParticle reports whether rest is a Korean particle that can follow a match of n
-// characters, the last of which is last. A single syllable is often the start of another noun
-// (사과, 지도), so it accepts only unambiguous particles.
+// endsWithParticle reports whether rest is a Korean particle that can follow a match. The match has
+// matchLength characters and ends with the character last. After a match of one syllable, only an
+// unambiguous particle counts, because otherwise 사과 (apple) would be 사 with the particle 과.
 func endsWithParticle(matchLength int, last rune, rest []byte) bool {
 	flags := lookupParticle(rest)
 	return flags&flagsAfter(last) != 0 && (matchLength > 1 || flags&unambiguous != 0)
 }
 
-// continuesWord reports whether b continues the number or alphabetic word that contains a. A match
-// normally cannot start or end there: 14 is not part of 2014. East Asian scripts do not separate
-// words, so a match can start or end at any of their characters.
+// continuesWord reports whether the adjacent characters a and b belong to the same number or
+// alphabetic word. A match normally cannot start or end between them: 14 is not part of 2014. East
+// Asian scripts do not separate words, so a match can start or end at any of their characters.
 func continuesWord(a, b rune) bool {
 	const firstEastAsian = 0x2e80
 	return a != 0 && b != 0 && a < firstEastAsian && b < firstEastAsian && isDigit(a) == isDigit(b)

@@ -12,7 +12,8 @@ import (
 // also be written as ae, oe and ue. Other scripts do not change, because their marks distinguish
 // letters: й is not и, and が is not か.
 
-// maxPlainRunes is the buffer size for a plain spelling. A longer spelling is allocated.
+// maxPlainRunes is the size of the stack buffer for a plain spelling. A longer spelling causes an
+// allocation.
 const maxPlainRunes = WordRunesMax + 1
 
 // specialLetters has the plain spellings that do not result from removing an accent.
@@ -96,8 +97,8 @@ func appendPlainRune(plain []rune, r rune) []rune {
 	return plain
 }
 
-// byteRange returns the bytes of a folded word that correspond to the characters from first up to
-// limit of its plain spelling.
+// byteRange converts a range of characters in a folded word's plain spelling, from first up to but
+// excluding limit, to the corresponding range of bytes in the word.
 func byteRange(word []byte, first, limit int) (start, end int) {
 	var buf [maxPlainRunes]rune
 	plain := buf[:0]
@@ -146,8 +147,8 @@ func runeAccents(r rune) accents {
 	return 0
 }
 
-// accept reports whether a typed word with these accents may match a folded word. It may if one
-// of them has no accents, or if both have the same ones.
+// accept reports whether a typed word with these accents is allowed to match a folded word. That is
+// the case if one of the two words has no accents, or if both have the same ones.
 func (typed accents) accept(word []byte) bool {
 	return typed == 0 || accentsOf(word) == 0 || accentsOf(word) == typed
 }

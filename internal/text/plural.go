@@ -21,6 +21,7 @@ const (
 // The language of a word is unknown, so every rule applies to every word. Each rule is therefore
 // limited to singulars for which it rarely produces an unrelated word in another language.
 var pluralRules = []pluralRule{
+	// The comment on each rule shows singulars that it covers.
 	// bag, sabana, tv
 	{"", "s", regexp.MustCompile(`(..[^s]|^` + anyConsonant + `[^aeiouys])$`)},
 	// box, watch, tomato; pantalon, but not plan (planes)
@@ -40,7 +41,7 @@ var pluralRules = []pluralRule{
 	{"", "er", regexp.MustCompile(`(^ei|bild|brett|feld|kind|kleid|licht|lied|schild)$`)},
 }
 
-// falsePlurals are common words that look like the plural of another common word.
+// falsePlurals maps common words that look like a plural to the word that would be their singular.
 var falsePlurals = map[string]string{"news": "new", "linen": "line", "suite": "suit"}
 
 var umlauts = map[string]string{"a": "ä", "o": "ö", "u": "ü"}

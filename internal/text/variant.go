@@ -10,13 +10,13 @@ import (
 // word, or a singular or plural of it.
 type variant struct {
 	letters     []rune
-	class       Class       // the class of a word that consists of the variant
+	class       Class       // the class of a match in which the variant is the whole word
 	positions   positionSet // where it may be part of a compound
 	needsUmlaut bool        // its last umlaut marks a plural, so a plain vowel does not match it
 }
 
-// minLooseLetters is the length from which a plain vowel matches ae, oe or ue, so that kuhlschrank
-// matches kuehlschrank, but pot does not match poet.
+// minLooseLetters is the minimum word length at which a plain vowel matches ae, oe or ue. As a
+// result, "kuhlschrank" matches "kuehlschrank", but "pot" does not match "poet".
 const minLooseLetters = 5
 
 // compileVariants returns the variants of a folded word, with the word itself first. It returns nil
@@ -42,8 +42,9 @@ func compileVariants(word []byte, mode Mode) []variant {
 	}
 	for _, singular := range singulars(typed) {
 		v := variant{letters: []rune(singular), class: Plural}
-		// Many singulars also end in e, en or er. Without such an ending, a short word is only a
-		// guess, which must not match in compounds: Kette is not in Parkett.
+		// If the singular comes from removing -e, -en or -er, it is only a guess, because many
+		// singulars have those endings too. A short guess must not match inside compounds.
+		// Otherwise "Kette" would become "Kett" and match "Parkett".
 		isGuess := strings.HasPrefix(typed, singular) && !strings.HasSuffix(typed, "s")
 		if !isGuess || len(v.letters) >= longPartLetters || slices.Contains(shortHeads, singular) {
 			v.positions = partPositions(singular) & atEnd
@@ -76,7 +77,8 @@ func (p *Pattern) findVariant(word []byte) (class Class, first, limit int) {
 	return class, first, limit
 }
 
-// matchVariant returns the class and the end of a variant that starts at plain[start].
+// matchVariant matches a variant at plain[start]. It returns the class of the match and its end in
+// plain, or None if the variant does not match there.
 func (p *Pattern) matchVariant(v *variant, word []byte, plain []rune, start int) (Class, int) {
 	typedLetters := len(p.variants[0].letters)
 	n, lostUmlaut := v.matchLetters(plain[start:], typedLetters)
@@ -139,9 +141,9 @@ func latinAround(plain []rune, start, end int) (left, right []rune) {
 	return plain[from:start], plain[end:to]
 }
 
-// matchLetters returns how many characters at the start of a plain spelling match the variant, or
-// 0 if it does not start with the variant. lostUmlaut reports that an umlaut of the variant matched
-// a plain vowel.
+// matchLetters returns how many characters at the start of a plain spelling match the variant, or 0
+// if the spelling does not start with the variant. The result lostUmlaut is true if an umlaut of
+// the variant matched a vowel without an umlaut.
 func (v *variant) matchLetters(plain []rune, typedLetters int) (n int, lostUmlaut bool) {
 	lostLastUmlaut := false
 	for i := 0; i < len(v.letters); i++ {
@@ -176,8 +178,8 @@ func (v *variant) matchLetters(plain []rune, typedLetters int) (n int, lostUmlau
 func precedesE(letters []rune, i int) bool { return i+1 < len(letters) && letters[i+1] == 'e' }
 
 // mayBeUmlaut reports whether the ae, oe or ue at letters[i] probably stands for an umlaut, in a
-// word of the given length. It does not in short words, near the end (statues), or after q or a
-// vowel (Bauer).
+// word of the given length. It returns false for a short word, near the end of the word
+// ("statues"), and after q or a vowel ("Bauer").
 func mayBeUmlaut(letters []rune, i, length int) bool {
 	if length < minLooseLetters || i+4 > len(letters) {
 		return false

@@ -18,9 +18,10 @@ import (
 // WordRunesMax is the maximum number of characters in a word. A longer word is split.
 const WordRunesMax = 63
 
-// Next returns the next word at or after at, which must be 0 or the end of a word. If there is
-// none, start is len(text). A word is a sequence of letters, digits and marks, or one emoji.
-// Folding does not change the number or the order of the words.
+// Next returns the byte range of the first word that starts at or after the offset at. That offset
+// must be 0 or the end of a word. If there are no more words, start is len(text). A word is a
+// sequence of letters, digits and marks, or one emoji. Folding does not change the number or the
+// order of the words.
 func Next[T string | []byte](text T, at int) (start, end int) {
 	from := at
 	for at < len(text) && text[at] < 0x80 && !isAlphanumeric(text[at]) {
@@ -47,6 +48,8 @@ func Next[T string | []byte](text T, at int) (start, end int) {
 	return at, i
 }
 
+// isAlphanumeric reports whether b is an ASCII letter or digit. Setting the bit 0x20 lowercases a
+// letter, and a byte below a range wraps around to a large value.
 func isAlphanumeric(b byte) bool { return b|0x20-'a' < 26 || b-'0' < 10 }
 
 // nextUnicode is the slow path of Next, which handles all characters.
@@ -72,8 +75,9 @@ func nextUnicode[T string | []byte](text T, at int) (start, end int) {
 	return start, start
 }
 
-// emojiEnd returns the end of an emoji whose first cluster is c and ends at end. The emoji includes
-// a skin tone, the second half of a flag, the letters of a regional flag, and any joined emoji.
+// emojiEnd returns the end offset of an emoji. Its first cluster is c, which ends at the offset
+// end. The emoji also includes a skin tone, the second half of a flag, the letters of a regional
+// flag, and any emoji that are attached with a zero-width joiner.
 func emojiEnd[T string | []byte](text T, end int, c *cluster) int {
 	n := c.n
 	flag := isRegionalIndicator(c.runes[0])

@@ -36,11 +36,12 @@ func Every(ctx context.Context, interval time.Duration, f func(context.Context))
 
 // Lazily is like Every, but skips the ticks at which there is no work, so that an idle process can
 // sleep. It calls f at the next tick after a signal on wake. If f leaves work for later, it must
-// signal wake itself. Unless idle is 0, f is also called once per idle without a signal.
+// signal wake itself. Unless idleInterval is 0, f is also called once per idleInterval, even
+// without a signal.
 func Lazily(ctx context.Context, interval, idleInterval time.Duration, wake <-chan struct{},
 	f func(context.Context)) {
 	start := time.Now()
-	idleTicks := time.Tick(idleInterval) // nil if idle is 0
+	idleTicks := time.Tick(idleInterval) // nil if idleInterval is 0
 	for {
 		select {
 		case <-wake:
@@ -70,16 +71,15 @@ type Backoff struct{ Min, Max time.Duration }
 // Delay returns the delay before a retry. The first retry is number 0.
 func (b Backoff) Delay(retry int) time.Duration {
 	retry = max(retry, 0)
-	if b.Min > b.Max>>retry { // compared this way round, the shift cannot overflow
+	if b.Min > b.Max>>retry { // unlike b.Min<<retry, this shift cannot overflow
 		return b.Max
 	}
 	return b.Min << retry
 }
 
-// Jitter returns a random duration from half of Delay(retry) to all of it, so that clients that
+// Jitter returns a random duration between Delay(retry)/2 and Delay(retry), so that clients that
 // failed together do not retry together. This is "equal jitter" in Marc Brooker's "Exponential
-// Backoff and Jitter" (2015). The source of randomness is rand.Int64N, or that method of a
-// seeded generator.
+// Backoff and Jitter" (2015). As int64N, pass rand.Int64N or the same method of a seeded generator.
 func (b Backoff) Jitter(retry int, int64N func(int64) int64) time.Duration {
 	half := b.Delay(retry) / 2
 	return half + time.Duration(int64N(int64(half)+1))

@@ -40,8 +40,8 @@ func Page(files fs.FS) []byte {
 	return Assemble(files, "page.html")
 }
 
-// Assemble returns the named HTML file with each style sheet and script that it links to in place
-// of the link. It panics if a file is missing, which is a programming error in embedded files.
+// Assemble returns the named HTML file with its linked style sheets and scripts inlined. It panics
+// if a file is missing, because the files are embedded and that is a programming error.
 func Assemble(files fs.FS, name string) []byte {
 	html := read(files, name)
 	html = inline(html, files, styleTag, "style")

@@ -86,7 +86,7 @@ func (r *Reader) Varint() int64 {
 	return int64(x>>1) ^ -int64(x&1)
 }
 
-// Below reads a uvarint, such as an index, and fails unless it is less than end.
+// Below reads a uvarint, such as an index, and fails unless it is less than limit.
 func (r *Reader) Below(limit int) int {
 	x := r.Uvarint()
 	if x >= uint64(max(limit, 0)) {

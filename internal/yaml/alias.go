@@ -1,10 +1,11 @@
 package yaml
 
 const (
-	// maxAliasBytes limits what all aliases of a document expand to. Without it, a few lines of
-	// aliases to aliases could fill the memory.
+	// maxAliasBytes limits the total size of the copies that the aliases of a document expand to.
+	// Without a limit, a few lines of aliases to aliases could fill the memory.
 	maxAliasBytes = 16 << 20
-	// nodeBytes is what a node counts toward that limit, in addition to its key and text.
+	// nodeBytes is the fixed cost of a copied node, which counts toward maxAliasBytes in addition
+	// to its key and text.
 	nodeBytes = 128
 )
 
@@ -67,8 +68,9 @@ func (r *resolver) reserve(n *Node, depth int) bool {
 	return true
 }
 
-// mergeEntries removes duplicate keys, which are errors, and replaces a merge key by the entries
-// that it refers to. The mapping's own keys win, then the earlier source: see
+// mergeEntries reports and removes the duplicate keys of a mapping. It also replaces a merge key
+// ("<<") with the entries of the mappings that it refers to. If several of them have the same key,
+// the mapping's own entry wins, and otherwise the first merged one. See
 // https://yaml.org/type/merge.html.
 func mergeEntries(n *Node) {
 	seen := map[string]bool{}

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// A line is a line of the document, or the part of it that is still unread. The parser consumes the
-// start of a line by replacing it in its slice.
+// A line is a line of the document, or the part of it that is still unread. To consume the start of
+// a line, the parser replaces that element of its []line with the remainder.
 type line struct {
 	number int
 	indent int // the column of text
@@ -55,7 +55,8 @@ func (l line) cutKey() (key string, rest line, ok bool) {
 	return key, l.skip(r.at), ok
 }
 
-// parseBlock parses the value that lines contain. parent is the indentation of its key or dash.
+// parseBlock parses the value in lines. The argument parentIndent is the indentation of the key or
+// dash that the value belongs to.
 func parseBlock(lines []line, parentIndent, depth int) *Node {
 	lines = skipBlank(lines)
 	switch {
@@ -82,7 +83,8 @@ func newFailure(l line, message string) *Node {
 func parseCollection(lines []line, kind Kind, depth int) *Node {
 	n := &Node{Kind: kind, Line: lines[0].number}
 	indent := lines[0].indent
-	// A mapping's value may be a sequence with the same indentation as the key.
+	// A line that starts with a dash does not end a mapping's entry, because the entry's value may
+	// be a sequence with the same indentation as its key.
 	startsChild := func(l line) bool {
 		return l.indent <= indent && (l.isEntry() || kind == Sequence && l.isItem())
 	}
@@ -144,7 +146,8 @@ func parseExplicitEntry(lines []line, depth int) *Node {
 	return n
 }
 
-// parseValue is parseBlock for a value whose first line cannot start a block collection.
+// parseValue is like parseBlock, for a value whose first line cannot start a block collection, such
+// as the text after "key:".
 func parseValue(lines []line, parentIndent, depth int) *Node {
 	r := flowReader{text: lines[0].text}
 	anchor, tag := r.readProperties()
@@ -164,7 +167,8 @@ func parseValue(lines []line, parentIndent, depth int) *Node {
 	return n
 }
 
-// blockHeader matches the style, and the chomping and indentation indicators in either order.
+// blockHeader matches the first line of a block scalar: its style (| or >), and then the optional
+// indicators for final line breaks (+ or -) and for indentation (a digit), in either order.
 var blockHeader = regexp.MustCompile(`^([|>])([-+]?[1-9]?|[1-9][-+])(\s+#.*|\s*)$`)
 
 // parseBlockScalar parses a literal ("|") or folded (">") scalar: YAML 1.2.2, section 8.1.

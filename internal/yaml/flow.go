@@ -23,7 +23,7 @@ func parseFlow(head line, body []line, parentIndent, depth int) *Node {
 	isQuoted := head.text[0] == '"' || head.text[0] == '\''
 	for _, l := range append([]line{head}, body...) {
 		if !isQuoted && !l.isBlank() && l.indent <= parentIndent {
-			n.Err = nil // this is the cause of any other error
+			n.Err = nil // bad indentation explains any other error, so report it instead
 			n.fail(l.number, `expected "key: value", indented with spaces, not tabs; found %.80q`, l.text)
 			break
 		}
@@ -140,7 +140,7 @@ func (n *Node) applyProperties(anchor, tag string, line int) {
 	}
 }
 
-// readValue reads any value. ends are the characters that end a plain scalar.
+// readValue reads any value. A plain scalar ends at any of the characters in terminators.
 func (r *flowReader) readValue(terminators string, depth int) *Node {
 	n := &Node{Line: r.line()}
 	anchor, tag := r.readProperties()

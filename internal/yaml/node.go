@@ -18,8 +18,8 @@ const (
 // A Node is a value in a document. The methods that only read accept a nil Node.
 type Node struct {
 	Kind Kind
-	Key  string // of an entry in a mapping
-	Line int    // of the key, or else of the start of the value; the first line is 1
+	Key  string // the key, if the node is an entry of a mapping
+	Line int    // the line of the key, or else of the start of the value; the first line is 1
 	Err  error  // the first error in this node, not counting its children
 
 	errLine  int
@@ -115,7 +115,7 @@ func (n *Node) SetText(text string) { n.text, n.literal = text, "" }
 // Set replaces the value of a key in a mapping, or adds the key at the end.
 func (n *Node) Set(key string, value *Node) { n.SetAfter("", key, value) }
 
-// SetAfter is like Set, but adds a new key after the key previous if the mapping has that.
+// SetAfter is like Set, but inserts a new key directly after afterKey, if the mapping has afterKey.
 func (n *Node) SetAfter(afterKey, key string, value *Node) {
 	entry := Entry(key, value)
 	if i := n.index(key); i >= 0 {
@@ -133,7 +133,8 @@ func (n *Node) Append(children ...*Node) { n.children = append(n.children, child
 // Delete removes a key from a mapping, if it is there.
 func (n *Node) Delete(key string) {
 	if i := n.index(key); i >= 0 {
-		n.children = slices.Concat(n.children[:i], n.children[i+1:]) // a copy: callers may be iterating
+		// Copy, because a caller may be iterating.
+		n.children = slices.Concat(n.children[:i], n.children[i+1:])
 	}
 }
 

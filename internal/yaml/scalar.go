@@ -33,7 +33,8 @@ func (r *flowReader) startsPlain() bool {
 	return r.rest() != "" && !r.nextIs(indicators)
 }
 
-// readPlain reads an unquoted scalar, up to ": ", a comment, or one of the characters in ends.
+// readPlain reads an unquoted scalar, up to ": ", a comment, or one of the characters in
+// terminators.
 func (r *flowReader) readPlain(terminators string) string {
 	start := r.at
 	for ; r.at < len(r.text) && !r.nextIs(terminators); r.at++ {

@@ -129,7 +129,7 @@ func writeLiteralBlock(out *bytes.Buffer, text, indent string) {
 	}
 }
 
-// reservedWords are not strings in YAML 1.1 unless they are quoted.
+// reservedWords are the words that YAML 1.1 reads as null or a boolean unless they are quoted.
 var reservedWords = []string{"null", "true", "false", "y", "n", "yes", "no", "on", "off"}
 
 // formatString returns text as a scalar on one line.
