@@ -47,7 +47,11 @@ func Environment(getenv func(string) string) (*Credentials, error) {
 // environment is like Environment, but takes the base URL of the ECS credentials endpoint, so that
 // tests can replace it.
 func environment(getenv func(string) string, ecsBase string) (*Credentials, error) {
-	k := Keys{getenv("AWS_ACCESS_KEY_ID"), getenv("AWS_SECRET_ACCESS_KEY"), getenv("AWS_SESSION_TOKEN")}
+	k := Keys{
+		ID:      getenv("AWS_ACCESS_KEY_ID"),
+		Secret:  getenv("AWS_SECRET_ACCESS_KEY"),
+		Session: getenv("AWS_SESSION_TOKEN"),
+	}
 	switch {
 	case k.ID != "" && k.Secret != "":
 		return Static(k), nil

@@ -48,10 +48,10 @@ func Sign(request *http.Request, k Keys, region, service, bodySum string, now ti
 	for _, part := range strings.Split(scope, "/") {
 		key = hmacSHA256(key, part)
 	}
-	signature := hex.EncodeToString(hmacSHA256(key,
-		"AWS4-HMAC-SHA256\n"+timestamp+"\n"+scope+"\n"+Sum([]byte(canonicalRequest))))
-	request.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential="+k.ID+"/"+scope+",SignedHeaders="+
-		signedHeaders+",Signature="+signature)
+	stringToSign := "AWS4-HMAC-SHA256\n" + timestamp + "\n" + scope + "\n" + Sum([]byte(canonicalRequest))
+	signature := hex.EncodeToString(hmacSHA256(key, stringToSign))
+	request.Header.Set("Authorization", "AWS4-HMAC-SHA256 Credential="+k.ID+"/"+scope+
+		",SignedHeaders="+signedHeaders+",Signature="+signature)
 }
 
 func hmacSHA256(key []byte, text string) []byte {

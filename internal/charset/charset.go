@@ -109,7 +109,7 @@ func (e Encoding) decoder() func(text []byte) (r rune, n int) {
 			return rune(text[0]), 1
 		}
 		r := page[text[0]-utf8.RuneSelf]
-		if r == '?' {
+		if r == '?' { // the code page has no character for this byte
 			return 0, 0
 		}
 		return r, 1

@@ -35,8 +35,9 @@ var cp949Table = func() (table [(0xff - minLead) * trailCount]uint16) {
 	next := 0
 	for code := range table {
 		lead, trail := code/trailCount+minLead, code%trailCount+minTrail
-		if lead >= minKSX1001Byte && trail >= minKSX1001Byte || trail > 'Z' && trail < 'a' ||
-			trail > 'z' && trail < minLead {
+		isKSX1001Code := lead >= minKSX1001Byte && trail >= minKSX1001Byte
+		isUnusedTrail := ('Z' < trail && trail < 'a') || ('z' < trail && trail < minLead)
+		if isKSX1001Code || isUnusedTrail {
 			continue
 		}
 		for next < len(inKSX1001) && inKSX1001[next] {

@@ -36,7 +36,7 @@ func NewProblem(e Encoding, rest []byte) Problem {
 	if end := bytes.IndexAny(rest, "\r\n"); end > 0 {
 		rest = rest[:end]
 	}
-	return Problem{e, string(rest)}
+	return Problem{Encoding: e, Excerpt: string(rest)}
 }
 
 // IsUnsupported reports whether the encoding is known but cannot be decoded by this package.

@@ -73,7 +73,8 @@ func lineEncoding(line []byte, valid, invalid *Sample) Encoding {
 	// This test uses only their score, so a few invalid bytes among them do not rule out Korean.
 	score := koreanScore(line)
 	isKorean := score >= surelyKoreanScore || invalid.korean.score >= minKoreanScore && score >= 0
-	if isKorean && (sample == invalid || !accentedWord.Match(line)) { // it may be UTF-8 by chance
+	// A Korean line can be valid UTF-8 by chance. A valid line with a word like Zürich is real UTF-8.
+	if isKorean && (sample == invalid || !accentedWord.Match(line)) {
 		return cp949
 	}
 	if e := sample.Encoding(); e != cp949 {

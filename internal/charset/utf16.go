@@ -52,7 +52,8 @@ func detectByZeros(head []byte) Encoding {
 		return utf16LE
 	case head[0] == 0 && ascii(head[1]):
 		return utf16BE
-	case utf8.Valid(head) && head[0] >= '\t' && head[1] >= '\t': // 0x04, for one, marks Cyrillic
+	// UTF-16 can be valid UTF-8 too, but then often has a control byte, such as 0x04 in Cyrillic.
+	case utf8.Valid(head) && head[0] >= '\t' && head[1] >= '\t':
 		return Encoding{}
 	}
 	var zeros [2]int // at even and odd offsets

@@ -54,9 +54,10 @@ func New(text io.Reader) (*Reader, error) {
 		sample, _ = input.Peek(sampleBytes)
 	}
 	firstLine := 1
-	if sep, rest, found := bytes.Cut(sample, []byte("\n")); found && len(sep) > 4 &&
-		strings.EqualFold(string(sep[:4]), "sep=") {
-		input.Discard(len(sep) + 1)
+	// Skip Excel's "sep=;" line. The separator is detected from the rows anyway.
+	line, rest, found := bytes.Cut(sample, []byte("\n"))
+	if found && len(line) > 4 && strings.EqualFold(string(line[:4]), "sep=") {
+		input.Discard(len(line) + 1)
 		sample, firstLine = rest, 2
 	}
 	separator, titleRows := detectLayout(sample)
@@ -111,8 +112,9 @@ func (c crToLFReader) Read(p []byte) (int, error) {
 
 // rowShape describes a row in the sample.
 type rowShape struct {
-	width, filled int // the number of cells, and of those that are not empty
-	hasNumber     bool
+	width     int // the number of cells
+	filled    int // the number of cells that are not empty
+	hasNumber bool
 }
 
 // detectLayout returns the separator that gives the most rows the same width, or 0 if there is none. It
@@ -134,7 +136,7 @@ func detectLayout(sample []byte) (separator byte, titleRows int) {
 					filled++
 				}
 			}
-			all = append(all, rowShape{len(row), filled, slices.ContainsFunc(row, isNumber)})
+			all = append(all, rowShape{width: len(row), filled: filled, hasNumber: slices.ContainsFunc(row, isNumber)})
 		}
 		width, rowsWithWidth := 0, 0
 		for w, n := range widths {

@@ -138,8 +138,11 @@ func lowercaseOf(r rune) rune {
 func Compose(cluster []rune) []rune {
 	// Sort the marks by combining class, with a stable insertion sort.
 	for i := 1; i < len(cluster); i++ {
-		for k := i; k > 0 && combiningClass(cluster[k]) > 0 &&
-			combiningClass(cluster[k-1]) > combiningClass(cluster[k]); k-- {
+		isOutOfOrder := func(k int) bool {
+			class := combiningClass(cluster[k])
+			return class > 0 && combiningClass(cluster[k-1]) > class
+		}
+		for k := i; k > 0 && isOutOfOrder(k); k-- {
 			cluster[k], cluster[k-1] = cluster[k-1], cluster[k]
 		}
 	}

@@ -81,9 +81,8 @@ func voronoiCell(sites []Site, byY []int, at int) []Corner {
 	site := sites[byY[at]]
 	polygon := []Corner{}
 	for _, c := range [][2]float64{{-1, -1}, {1, -1}, {1, 1}, {-1, 1}} {
-		polygon = append(polygon, Corner{
-			Point{site.X + maxCellRadiusKm*c[0], site.Y + maxCellRadiusKm*c[1]}, -1,
-		})
+		corner := Point{X: site.X + maxCellRadiusKm*c[0], Y: site.Y + maxCellRadiusKm*c[1]}
+		polygon = append(polygon, Corner{Point: corner, Neighbor: -1})
 	}
 	// radius is the distance to the farthest corner. Only a site within twice that can clip the
 	// cell.

@@ -95,9 +95,11 @@ type generator struct {
 
 // New returns n neighborhoods, sorted by district.
 func New(seed uint64, n int) []Place {
-	g := &generator{rng: rand.New(rand.NewPCG(seed, rngStream)),
+	g := &generator{
+		rng:   rand.New(rand.NewPCG(seed, rngStream)),
 		scale: math.Sqrt(float64(n) / DefaultRegions),
-		names: [2][]string{strings.Fields(nameFirst), strings.Fields(nameSecond)}}
+		names: [2][]string{strings.Fields(nameFirst), strings.Fields(nameSecond)},
+	}
 	totalRegions := 0
 	for _, a := range areas {
 		totalRegions += a.regions
@@ -141,7 +143,10 @@ func (g *generator) populateArea(i, n, firstDistrict int) int {
 			}
 		}
 		g.locations = append(g.locations, location{
-			Site{at, a.island}, i, firstDistrict + nearest, urban || a.city,
+			Site:      Site{Point: at, Island: a.island},
+			areaIndex: i,
+			district:  firstDistrict + nearest,
+			urban:     urban || a.city,
 		})
 	}
 	return districtCount
@@ -178,10 +183,11 @@ func (g *generator) randomInArea(i int) Point {
 	}
 	for {
 		at := g.randomInEllipse(center(areas[i]), areas[i].width*g.scale, areas[i].height*g.scale)
-		if !slices.ContainsFunc(areas[:i], func(a area) bool {
+		containsPoint := func(a area) bool {
 			m := center(a)
 			return math.Hypot((at.X-m.X)/a.width, (at.Y-m.Y)/a.height) < g.scale
-		}) {
+		}
+		if !slices.ContainsFunc(areas[:i], containsPoint) {
 			return at
 		}
 	}

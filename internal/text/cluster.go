@@ -84,7 +84,8 @@ func isVariationSelector(r rune) bool {
 // so that İ folds to i.
 func (c *cluster) compose() {
 	c.n = len(nfc.Compose(c.runes[:c.n]))
-	if c.n > 1 && c.runes[0] == 'i' && c.runes[1] == 0x307 {
+	const combiningDotAbove = 0x307
+	if c.n > 1 && c.runes[0] == 'i' && c.runes[1] == combiningDotAbove {
 		c.n = 1 + copy(c.runes[1:], c.runes[2:c.n])
 	}
 }

@@ -79,7 +79,8 @@ func canPrecede(left, part []rune) bool {
 	if len(left) < minRemainderLetters || !slices.ContainsFunc(left, isVowel) {
 		return false
 	}
-	if spells(part[:min(len(part), len("ring"))], "ring") { // Goldring, but not steering or drawstring
+	// "ring" is a real part in "Goldring", but not in "steering" or "drawstring".
+	if spells(part[:min(len(part), len("ring"))], "ring") {
 		last := left[len(left)-2:]
 		return !strings.ContainsRune("aeiou", last[1]) && !spells(last, "st") && !spells(last, "sp")
 	}

@@ -58,9 +58,9 @@ func isASCIIUpper(b byte) bool { return b-'A' < 26 }
 func isCommonCJK(a, b, c byte) bool {
 	// Decode the three bytes. The subtraction removes the marker bits of the lead byte.
 	r := (uint32(a)<<12 | uint32(b&0x3f)<<6 | uint32(c&0x3f)) - 0xe0000
-	// The first test checks that b and c are continuation bytes. The range tests rely on unsigned
-	// wraparound.
-	return (b^0x80|c^0x80) < 0x40 &&
+	areContinuationBytes := ((b ^ 0x80) | (c ^ 0x80)) < 0x40
+	// Each test checks a range with one comparison, because a value below the range wraps around.
+	return areContinuationBytes &&
 		(r-firstSyllable <= lastSyllable-firstSyllable || r-0x4e00 <= 0x9fff-0x4e00 || r-'ㄱ' <= 'ㅣ'-'ㄱ')
 }
 

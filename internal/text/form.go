@@ -54,7 +54,7 @@ func prefixForms(runes []rune) []form {
 	// Extend the range of the last element to all syllables that more keystrokes can produce.
 	last := &all[0][len(typed)-1].last
 	index := *last - firstSyllable
-	if index%finals == 0 {
+	if index%finals == 0 { // the syllable has no final consonant yet
 		*last += (vowelExtensions[index/finals%vowels]+1)*finals - 1
 		return all
 	}
@@ -67,7 +67,7 @@ func prefixForms(runes []rune) []form {
 func literalForm(runes []rune) form {
 	f := make(form, len(runes))
 	for i, r := range runes {
-		f[i] = element{r, r, r}
+		f[i] = element{first: r, last: r, extra: r}
 	}
 	return f
 }
@@ -78,7 +78,7 @@ func initialsForm(runes []rune) form {
 	for i, r := range runes {
 		if lead := slices.Index(leadJamo[:], r); lead >= 0 {
 			first := firstSyllable + rune(lead)*vowels*finals
-			f[i] = element{first, first + vowels*finals - 1, r}
+			f[i] = element{first: first, last: first + vowels*finals - 1, extra: r}
 		}
 	}
 	return f

@@ -88,9 +88,10 @@ func variantKeys(variants []variant, prefix bool) []uint32 {
 		shared = shared[:n]
 	}
 	if prefix {
-		shared = slices.Insert(shared, 0, 0)
+		shared = slices.Insert(shared, 0, 0) // the character 0 marks the start of a word
 	}
-	for len(shared) > 1 && shared[0] == 'e' { // the skeleton of Baueimer lacks the e of Eimer
+	// In a compound, the skeleton can lose a part's leading e: Baueimer becomes "bauimer".
+	for len(shared) > 1 && shared[0] == 'e' {
 		shared = shared[1:]
 	}
 	if len(shared) == 1 {

@@ -79,10 +79,14 @@ func Bare(word string) string {
 func trimParticle(word []byte, allowed particleFlags) []byte {
 	end := len(word)
 	for at := len(word) - syllableBytes; at > 0 && len(word)-at <= maxParticleBytes; at -= syllableBytes {
-		if flags := lookupParticle(word[at:]); flags&allowed != 0 {
-			if previous, n := utf8.DecodeLastRune(word[:at]); flags&flagsAfter(previous) != 0 && n < at {
-				end = at
-			}
+		flags := lookupParticle(word[at:])
+		if flags&allowed == 0 {
+			continue
+		}
+		previous, n := utf8.DecodeLastRune(word[:at])
+		leavesTwoCharacters := n < at
+		if flags&flagsAfter(previous) != 0 && leavesTwoCharacters {
+			end = at
 		}
 	}
 	return word[:end]

@@ -27,7 +27,9 @@ func Next[T string | []byte](text T, at int) (start, end int) {
 	for at < len(text) && text[at] < 0x80 && !isAlphanumeric(text[at]) {
 		at++
 	}
-	from = max(from, at-1) // the next character may combine with this one
+	// If the slow path is needed, it starts at the last separator, because the next character might
+	// combine with that separator.
+	from = max(from, at-1)
 	// The fast path handles words of ASCII and common CJK characters.
 	i, n := at, 0
 	for ; i < len(text) && n < WordRunesMax; n++ {

@@ -83,7 +83,7 @@ func (r *Reader) Uvarint() uint64 {
 // Varint reads a signed varint.
 func (r *Reader) Varint() int64 {
 	x := r.Uvarint()
-	return int64(x>>1) ^ -int64(x&1)
+	return int64(x>>1) ^ -int64(x&1) // undo the zigzag encoding
 }
 
 // Below reads a uvarint, such as an index, and fails unless it is less than limit.

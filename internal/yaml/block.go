@@ -155,7 +155,8 @@ func parseValue(lines []line, parentIndent, depth int) *Node {
 	var n *Node
 	switch {
 	case head.isBlank() && r.at > 0:
-		n = parseBlock(body, parentIndent, depth+1) // limits a chain of lines that have only an anchor
+		// The line has only an anchor or a tag. Count a level, so that a chain of such lines ends.
+		n = parseBlock(body, parentIndent, depth+1)
 	case head.isBlank():
 		n = parseBlock(body, parentIndent, depth)
 	case head.text[0] == '|' || head.text[0] == '>':

@@ -40,7 +40,9 @@ type flowReader struct {
 	text string
 	at   int
 
-	lineNumber int // the line number at the offset counted
+	// The method line counts line breaks incrementally. It has counted them up to the offset
+	// countedTo, which is on the line lineNumber.
+	lineNumber int
 	countedTo  int
 }
 

@@ -39,7 +39,9 @@ func (r *flowReader) readPlain(terminators string) string {
 	start := r.at
 	for ; r.at < len(r.text) && !r.nextIs(terminators); r.at++ {
 		c, isLast := r.text[r.at], r.at+1 == len(r.text)
-		if c == ':' && (isLast || isSpace(r.text[r.at+1])) || c == '#' && isSpace(r.text[r.at-1]) {
+		isKeyEnd := c == ':' && (isLast || isSpace(r.text[r.at+1]))
+		startsComment := c == '#' && isSpace(r.text[r.at-1])
+		if isKeyEnd || startsComment {
 			break
 		}
 	}
@@ -154,7 +156,7 @@ func (n *Node) setPlain(text string, line int) {
 		return
 	}
 	switch {
-	case !strings.Contains("+-.0123456789", text[:1]):
+	case !strings.Contains("+-.0123456789", text[:1]): // not a number, so a string
 	case notFinite.MatchString(text):
 		n.fail(line, "%s is not a number in JSON; quote it if it is text", text)
 	case octalOrHex.MatchString(text):

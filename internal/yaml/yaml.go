@@ -25,7 +25,8 @@ func Parse(text []byte) (*Node, error) {
 	lines := splitLines(string(text))
 	var file Node // collects the errors that belong to no value
 	checkEncoding(&file, lines)
-	root := parseBlock(cutDocument(&file, lines), -1, 0)
+	const noParentIndent = -1
+	root := parseBlock(cutDocument(&file, lines), noParentIndent, 0)
 	resolveAliases(root)
 	first := root.firstFailure()
 	if file.Err != nil && (first.Err == nil || file.errLine <= first.errLine) {
@@ -43,7 +44,7 @@ func splitLines(text string) []line {
 	for raw := range strings.Lines(text) {
 		raw = strings.TrimSuffix(raw, "\n")
 		content := strings.TrimLeft(raw, " ")
-		lines = append(lines, line{len(lines) + 1, len(raw) - len(content), content})
+		lines = append(lines, line{number: len(lines) + 1, indent: len(raw) - len(content), text: content})
 	}
 	return lines
 }
