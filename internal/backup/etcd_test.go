@@ -126,12 +126,12 @@ func TestRejectedRestoreWritesNothing(t *testing.T) {
 
 // interruptingProxy returns the URL of a proxy for an etcd. When the write with the given number
 // arrives, the proxy calls interrupt and drops the request.
-func interruptingProxy(t *testing.T, etcd string, write int64, interrupt func()) string {
+func interruptingProxy(t *testing.T, etcd string, interruptAt int64, interrupt func()) string {
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: strings.TrimPrefix(etcd, "etcd://")})
 	var writes atomic.Int64
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
-		if bytes.Contains(body, []byte("request_put")) && writes.Add(1) == write {
+		if bytes.Contains(body, []byte("request_put")) && writes.Add(1) == interruptAt {
 			interrupt()
 			panic(http.ErrAbortHandler)
 		}
@@ -256,7 +256,7 @@ func TestBackupOfEtcdIsConsistentUnderWrites(t *testing.T) {
 	runCommand(t, pay, nil, "backup", "-").wantFailure(t, "no data for pay")
 	open := func() []store.Log { return []store.Log{openLog(t, "pay", "log-0"), openLog(t, "pay", "log-1")} }
 	value := func(slot uint64) []byte { return bytes.Repeat([]byte{byte(slot)}, int(slot%7)*1000+1) }
-	logs, enough, stop := open(), make(chan struct{}), make(chan struct{})
+	logs, startBackup, stop := open(), make(chan struct{}), make(chan struct{})
 	var group sync.WaitGroup
 	group.Go(func() {
 		for slot := uint64(1); ; slot++ {
@@ -264,12 +264,12 @@ func TestBackupOfEtcdIsConsistentUnderWrites(t *testing.T) {
 				if outcome, err := log.Create(context.Background(), slot,
 					value(slot)); outcome != sharedlog.Created {
 					t.Errorf("Create(slot %d) = %v, %v; want Created", slot, outcome, err)
-					close(enough)
+					close(startBackup)
 					return
 				}
 			}
 			if slot == 200 {
-				close(enough)
+				close(startBackup)
 			} else if slot == 1000 { // the backup is slower than usual
 				return
 			}
@@ -280,7 +280,7 @@ func TestBackupOfEtcdIsConsistentUnderWrites(t *testing.T) {
 			}
 		}
 	})
-	<-enough
+	<-startBackup
 	stream := runCommand(t, pay, nil, "backup", "-")
 	close(stop)
 	group.Wait()
@@ -333,8 +333,8 @@ func TestBackupNeedsTheRightStore(t *testing.T) {
 	pay := filepath.Join(dir, "pay")
 	mustRun(t, etcd+"/town", pay, "pay", "money")
 	mustRun(t, etcd+"/city", t.TempDir(), "chat", "hello")
-	for _, marked := range []bool{true, false} {
-		if !marked {
+	for _, hasMarker := range []bool{true, false} {
+		if !hasMarker {
 			err := errors.Join(os.Remove(filepath.Join(pay, store.MarkerName)),
 				os.Mkdir(filepath.Join(pay, "webhooks"), 0o700)) // as the real pay has it
 			must(t, err)

@@ -15,7 +15,7 @@ import (
 )
 
 func TestBackupOfDamagedSnapshot(t *testing.T) {
-	damage := func(t *testing.T, shorten func(*filelog.Log) error) {
+	writeWithDamagedSnapshot := func(t *testing.T, shorten func(*filelog.Log) error) {
 		dir := t.TempDir()
 		useEnvironment(t, "file", dir)
 		mustRun(t, "file", dir, "pay", "a", "b")
@@ -24,7 +24,7 @@ func TestBackupOfDamagedSnapshot(t *testing.T) {
 		err = errors.Join(shorten(log), os.Truncate(log.SnapshotFile(), 123), log.Close())
 		must(t, err)
 	}
-	damage(t, func(log *filelog.Log) error { return log.Trim(2) })
+	writeWithDamagedSnapshot(t, func(log *filelog.Log) error { return log.Trim(2) })
 	backup := mustBackUp(t, standalone("pay"))
 	if !strings.Contains(backup.stderr, "00000000000000000002.snapshot is damaged") {
 		t.Errorf("the backup reports %q, want a warning about the damaged snapshot", backup.stderr)
@@ -39,7 +39,7 @@ func TestBackupOfDamagedSnapshot(t *testing.T) {
 		t.Errorf("pay has the items %q, want \"a b\"", got)
 	}
 
-	damage(t, func(log *filelog.Log) error { return errors.Join(log.Trim(3), log.Purge()) })
+	writeWithDamagedSnapshot(t, func(log *filelog.Log) error { return errors.Join(log.Trim(3), log.Purge()) })
 	runCommand(t, standalone("pay"), nil, "backup", "-").wantFailure(t, "its log was trimmed")
 }
 

@@ -12,11 +12,11 @@ func TestWrite(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "state")
 	errFailed := errors.New("failed")
 	for _, c := range []struct {
-		options   Options
-		temporary string // a pattern
-		data      string
-		fail, err error
-		want      string
+		options           Options
+		tempPattern       string // a pattern
+		data              string
+		writeErr, wantErr error
+		wantContent       string
 	}{
 		{Options{Rename: os.Link}, "state.tmp", "first", nil, nil, "first"},
 		{Options{Rename: os.Link}, "state.tmp", "second", nil, fs.ErrExist, "first"},
@@ -24,16 +24,16 @@ func TestWrite(t *testing.T) {
 		{Options{Unique: true}, "state-?*.tmp", "4", nil, nil, "4"},
 	} {
 		err := Write(path, c.options, func(f *os.File) error {
-			if ok, _ := filepath.Match(c.temporary, filepath.Base(f.Name())); !ok {
-				t.Errorf("the temporary file is %s, want %s", f.Name(), c.temporary)
+			if ok, _ := filepath.Match(c.tempPattern, filepath.Base(f.Name())); !ok {
+				t.Errorf("the temporary file is %s, want %s", f.Name(), c.tempPattern)
 			}
 			f.WriteString(c.data)
-			return c.fail
+			return c.writeErr
 		})
 		got, _ := os.ReadFile(path)
 		files, _ := filepath.Glob(path + "*")
-		if !errors.Is(err, c.err) || string(got) != c.want || len(files) != 1 {
-			t.Errorf("writing %q: %v, content %q, files %v; want %v, %q", c.data, err, got, files, c.err, c.want)
+		if !errors.Is(err, c.wantErr) || string(got) != c.wantContent || len(files) != 1 {
+			t.Errorf("writing %q: %v, content %q, files %v; want %v, %q", c.data, err, got, files, c.wantErr, c.wantContent)
 		}
 	}
 }

@@ -37,7 +37,7 @@ func TestFind(t *testing.T) {
 
 func TestMatch(t *testing.T) {
 	for _, c := range []struct {
-		word  string
+		query string
 		mode  Mode
 		wants map[string]Class
 	}{
@@ -99,14 +99,14 @@ func TestMatch(t *testing.T) {
 	} {
 		got := map[string]Class{}
 		for word := range c.wants {
-			p := Compile(c.word, c.mode)
+			p := Compile(c.query, c.mode)
 			got[word] = p.Match([]byte(word))
 			if got[word] != None && !keysLeadTo(p, AppendKeys(nil, []byte(word))) {
-				t.Errorf("the keys of Compile(%q, %d) do not lead to %q", c.word, c.mode, word)
+				t.Errorf("the keys of Compile(%q, %d) do not lead to %q", c.query, c.mode, word)
 			}
 		}
 		if diff := cmp.Diff(c.wants, got); diff != "" {
-			t.Errorf("Compile(%q, %d).Match mismatch (-want +got):\n%s", c.word, c.mode, diff)
+			t.Errorf("Compile(%q, %d).Match mismatch (-want +got):\n%s", c.query, c.mode, diff)
 		}
 	}
 }
