@@ -69,7 +69,8 @@ func TestTemporaryKeysAreRefreshed(t *testing.T) {
 		*provider = fakeProvider{token: "hush1", lifetime: time.Hour}
 		c, err := Environment(func(name string) string { return env[name] })
 		testcheck.NoError(t, err)
-		// wantKeys expects the keys with this ID, or an error without the token if id is empty.
+		// wantKeys expects keys with the given ID. If id is empty, it expects an error that does
+		// not reveal the token.
 		wantKeys := func(step, id string) {
 			t.Helper()
 			k, err := c.Keys(t.Context())

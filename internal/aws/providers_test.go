@@ -21,7 +21,8 @@ type variables map[string]string
 func (v variables) get(name string) string { return v[name] }
 
 func TestMain(m *testing.M) {
-	// net/http reads these only once. It never proxies requests to the tests' loopback servers.
+	// net/http reads these variables only once, so they must be set before any test runs. It never
+	// uses a proxy for loopback addresses, so the tests' own servers are not affected.
 	os.Setenv("HTTPS_PROXY", "http://127.0.0.1:3128")
 	os.Setenv("HTTP_PROXY", "http://127.0.0.1:3128")
 	os.Setenv("NO_PROXY", "direct.test")
@@ -91,6 +92,7 @@ func TestECSCredentialsAndErrors(t *testing.T) {
 func TestOnlyAccessDeniedIsPermanent(t *testing.T) {
 	sts := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusForbidden)
+		// The test passes the error code that it wants as the role's name.
 		fmt.Fprintf(w, "<ErrorResponse><Error><Code>%s</Code></Error></ErrorResponse>", r.FormValue("RoleArn"))
 	}))
 	defer sts.Close()

@@ -124,8 +124,8 @@ func TestRejectedRestoreWritesNothing(t *testing.T) {
 	}
 }
 
-// interruptingProxy returns the URL of a proxy for an etcd. When the write with the given number
-// arrives, the proxy calls interrupt and drops the request.
+// interruptingProxy returns the URL of a proxy in front of an etcd server. When write request
+// number interruptAt arrives, counting from 1, the proxy calls interrupt and drops the request.
 func interruptingProxy(t *testing.T, etcd string, interruptAt int64, interrupt func()) string {
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: strings.TrimPrefix(etcd, "etcd://")})
 	var writes atomic.Int64
@@ -184,7 +184,8 @@ func TestInterruptedRestoreIntoEtcd(t *testing.T) {
 	}
 }
 
-// A second restore removes the logs of an incomplete restore, which then cannot write any more.
+// A second restore removes the logs that an incomplete restore has written. The first restore then
+// cannot write any more.
 func TestRestoreTakesOver(t *testing.T) {
 	etcd, other := newEtcd(t), t.TempDir()
 	archive := backUpChatAndPay(t, etcd)
@@ -247,8 +248,8 @@ func TestRestoreReleasedBackups(t *testing.T) {
 		"lacks the data of pay")
 }
 
-// A backup reads two logs at the same revision while they are being written in turn. It is restored
-// under another, empty prefix.
+// Two logs are written in turn while a backup runs. The backup must read both at the same revision
+// of etcd, so after a restore under an empty prefix their ends are at most one slot apart.
 func TestBackupOfEtcdIsConsistentUnderWrites(t *testing.T) {
 	etcd, pay := newEtcd(t), standalone("pay")
 	t.Setenv("DATA_DIR", filepath.Join(t.TempDir(), "data"))
@@ -270,7 +271,7 @@ func TestBackupOfEtcdIsConsistentUnderWrites(t *testing.T) {
 			}
 			if slot == 200 {
 				close(startBackup)
-			} else if slot == 1000 { // the backup is slower than usual
+			} else if slot == 1000 { // stop early if the backup is unusually slow
 				return
 			}
 			select {
@@ -336,7 +337,7 @@ func TestBackupNeedsTheRightStore(t *testing.T) {
 	for _, hasMarker := range []bool{true, false} {
 		if !hasMarker {
 			err := errors.Join(os.Remove(filepath.Join(pay, store.MarkerName)),
-				os.Mkdir(filepath.Join(pay, "webhooks"), 0o700)) // as the real pay has it
+				os.Mkdir(filepath.Join(pay, "webhooks"), 0o700)) // the real pay service has this directory
 			must(t, err)
 		}
 		for _, storeURL := range []string{"", etcd, etcd + "/city", empty + "/town"} {
@@ -385,7 +386,7 @@ func TestBackupOfDamagedSharedSnapshot(t *testing.T) {
 	runCommand(t, standalone("notes"), nil, "backup", "-").wantFailure(t, "its log was trimmed")
 }
 
-// A log that lacks a slot is not backed up as if it ended there.
+// A backup must fail if a log lacks a slot, instead of treating the gap as the end of the log.
 func TestBackupOfLogWithGap(t *testing.T) {
 	etcd, dir := newEtcd(t), t.TempDir()
 	useEnvironment(t, etcd, dir)

@@ -42,7 +42,8 @@ func TestMoveArguments(t *testing.T) {
 	}
 }
 
-// The gateway moves every service that follows STORE, even one that it does not have, and nothing else.
+// The gateway moves every service that uses STORE, even one that its executable does not contain.
+// It leaves all other files alone.
 func TestMoveInstallation(t *testing.T) {
 	etcd := newEtcd(t) + "/town"
 	dir := tempDirWith(t, map[string]string{
@@ -63,6 +64,7 @@ func TestMoveInstallation(t *testing.T) {
 	before, dongne := otherFiles(), testGateway("auth", "geo", "logs", "pay")
 	for _, pair := range [][2]string{{"file", etcd}, {etcd, "file"}} {
 		useEnvironment(t, pair[0], dir)
+		// The second run of the same command finds that the data has been copied already.
 		for _, want := range []string{" verified in ", " already copied to "} {
 			moved := runCommand(t, dongne, nil, "move", pair[1]).wantSuccess(t)
 			if strings.Count(moved.stdout, want) != 2 ||

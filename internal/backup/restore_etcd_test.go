@@ -21,8 +21,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// writeTrimmed writes the log shard-0 with a segment for each item, and a snapshot of slot 3. It
-// then trims the slots below floor.
+// writeTrimmed writes the items a to d to the log shard-0, each in its own segment, and takes a
+// snapshot after slot 3. It then trims the slots below floor.
 func writeTrimmed(t *testing.T, dir string, floor uint64) {
 	t.Helper()
 	engine, _, err := filelog.Open(filepath.Join(dir, "shard-0"), filelog.Options{SegmentBytes: 1})

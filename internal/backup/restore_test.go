@@ -17,7 +17,7 @@ import (
 	"dongne/internal/terminal"
 )
 
-// standalone returns the commands of a service that has STORE.
+// standalone returns the commands of a single service that supports the variable STORE.
 func standalone(service string) *terminal.Set {
 	return serviceCommands(service, append(serve.Common(service, 1), store.Vars...), nil)
 }
@@ -98,7 +98,8 @@ func TestLostAndFoundIsIgnored(t *testing.T) {
 	}
 }
 
-// A restore that is killed while it cleans up leaves a directory, which later backups include.
+// A restore that is killed while it cleans up leaves the directory .restoring.done behind. A later
+// backup includes that directory, and restoring that backup must still work.
 func TestLeftoverOfCompletedRestore(t *testing.T) {
 	useEnvironment(t, "file", tempDirWith(t, map[string]string{"geo/a": "b", ".restoring.done/id": "x"}))
 	archive := mustBackUp(t, testGateway("geo")).stdout

@@ -61,6 +61,7 @@ func toUTF16(text string, order binary.AppendByteOrder) string {
 func readAll(t *testing.T, text string, declared Encoding) (string, error) {
 	t.Helper()
 	got, err := io.ReadAll(NewDecoder(strings.NewReader(text), declared))
+	// Skip texts with zero bytes, because detecting UTF-16 needs more than one byte at a time.
 	if err == nil && strings.IndexByte(text[min(len(text), 2):], 0) < 0 {
 		slow, err := io.ReadAll(NewDecoder(iotest.OneByteReader(strings.NewReader(text)), declared))
 		if string(slow) != string(got) || err != nil {
@@ -70,7 +71,8 @@ func readAll(t *testing.T, text string, declared Encoding) (string, error) {
 	return string(got), err
 }
 
-// TestRoundTrip checks that every text is decoded, also where a stream cuts its characters.
+// TestRoundTrip checks that random texts are decoded correctly, even if each read returns only one
+// byte and so splits characters.
 func TestRoundTrip(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 100 {

@@ -11,7 +11,8 @@ import (
 
 // TestCodePagesMatchIconv compares each byte of each table with glibc's iconv.
 func TestCodePagesMatchIconv(t *testing.T) {
-	// Here glibc has older versions of Apple's tables, or another character for Apple's logo.
+	// For these bytes, glibc is expected to differ. It has older versions of Apple's tables, and
+	// another character for Apple's logo.
 	differences := map[string]string{"macintosh": "\xc6\xf0", "mac-cyrillic": "\xff"}
 	var input []byte
 	for c := 0x80; c <= 0xff; c++ {

@@ -12,6 +12,7 @@ import (
 )
 
 func TestNew(t *testing.T) {
+	// Every text has the same table: the header, and then each row with its number.
 	const want = "[이름 가격 메모] 1 [의자 1,000 한 개] 2 [책상  ] "
 	for name, text := range map[string]string{
 		"plain":      "이름,가격,메모\n의자,\"1,000\",한 개\n책상,,\n",

@@ -62,6 +62,7 @@ func TestValidCSVMatchesEncodingCSV(t *testing.T) {
 
 // A missing or extra quote does not swallow the following rows.
 func TestUnbalancedQuotesAffectOnlyTheirRow(t *testing.T) {
+	// Each expected row is written as its line number, followed by its cells.
 	for text, want := range map[string]string{
 		"\"new\" bike,1\nb,2\nc,\"3\"\n":          `1["\"new\" bike" "1"] 2["b" "2"] 3["c" "3"] `,
 		"a,\"new\" bike\nb,2\n":                   `1["a" "\"new\" bike"] 2["b" "2"] `,

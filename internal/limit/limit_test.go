@@ -9,7 +9,8 @@ import (
 
 var epoch = time.Date(2026, 3, 1, 0, 0, 0, 0, time.UTC)
 
-// The model is a token bucket that gains one unit per nanosecond and pays one interval per event.
+// The test compares GCRA with a plain token bucket. That bucket gains one token per nanosecond,
+// holds up to 30, and pays 10 (one interval) for each event.
 func TestMatchesTokenBucket(t *testing.T) {
 	rate := Rate{Interval: 10, Burst: 3}
 	const capacity = 30

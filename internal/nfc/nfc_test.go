@@ -44,6 +44,7 @@ func TestEveryDecompositionRecomposes(t *testing.T) {
 				r, r, parts, recomposed)
 		}
 	}
+	// All Hangul syllables and at least 938 other characters must survive the round trip.
 	if want := syllables + 938; composed < want {
 		t.Errorf("%d characters are composed, want %d", composed, want)
 	}

@@ -37,7 +37,8 @@ func merge(t *testing.T, d *Document) string {
 	return string(m.YAML())
 }
 
-// test/e2e validates merged.yaml with kin-openapi.
+// The expected result is testdata/merged.yaml, which test/e2e also validates with the library
+// kin-openapi.
 func TestMerge(t *testing.T) {
 	shop := readFile(t, "shop.yaml")
 	for name, text := range map[string]string{

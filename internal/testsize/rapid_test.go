@@ -10,7 +10,8 @@ import (
 	_ "dongne/internal/testsize"
 )
 
-// This is an external test, so that testsize may be initialized before rapid, as in other packages.
+// This test is in an external package, so that the initialization order of testsize and rapid is
+// the same as in the packages that use them.
 func TestRapidDefaults(t *testing.T) {
 	seed := flag.Lookup("rapid.seed").Value.String()
 	if (seed == "0") != (os.Getenv("DONGNE_SEED") == "random") {

@@ -25,6 +25,8 @@ func TestKeysFindEveryMatchingWord(t *testing.T) {
 	check(t, func(t *rapid.T) {
 		word := rapid.OneOf(mixed, syllables(1, 6)).Draw(t, "word")
 		query := rapid.OneOf(mixed, syllables(1, 6), rapid.Just(word)).Draw(t, "sought")
+		// Often use a part of the word as the query, with one character replaced or reduced to its
+		// initial consonant, so that many queries match.
 		if rapid.Bool().Draw(t, "part") {
 			runes := []rune(word)
 			from := rapid.IntRange(0, len(runes)-1).Draw(t, "from")
@@ -166,6 +168,8 @@ func TestWithinOneEdit(t *testing.T) {
 	check(t, func(t *rapid.T) {
 		a, b := letters.Draw(t, "a"), letters.Draw(t, "b")
 		want := slices.Equal(a, b)
+		// try records whether one edit of a produces b. An edit that touches a digit does not
+		// count.
 		try := func(changed []rune, touched ...rune) {
 			want = want || slices.Equal(changed, b) && !slices.ContainsFunc(touched, isDigit)
 		}

@@ -139,7 +139,8 @@ func TestFoldPreservesWordBoundaries(t *testing.T) {
 	})
 }
 
-// A megabyte of worst-case input takes linear time, and has the same number of words after folding.
+// Folding and splitting a long text of worst-case input finishes in reasonable time, and folding
+// does not change its number of words.
 func TestWorstCaseTextKeepsItsWords(t *testing.T) {
 	var s string
 	pieces := []string{"가", "*", "\u0301", "a\u0301", "\u1161", "👨\u200d", "🇰", "🏽", "\xed\xa0\x80", "\u202e", "ㄳ"}

@@ -41,6 +41,9 @@ func TestEvery(t *testing.T) {
 }
 
 func TestLazily(t *testing.T) {
+	// All times are in nanoseconds, and the interval is 10. The signal at 23 causes the call at 30,
+	// whose own signal causes the call at 40. The context ends before the signal at 243 has an
+	// effect.
 	for idle, want := range map[time.Duration][]time.Duration{0: {30, 40}, 100: {30, 40, 100, 200}} {
 		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 245)

@@ -92,6 +92,8 @@ func TestSecondDocumentIsRejected(t *testing.T) {
 }
 
 func TestAliasLimits(t *testing.T) {
+	// Each list item refers to the previous one, so either the size or the depth grows with every
+	// line. The anchors are named a, aa, aaa and so on.
 	for name, value := range map[string]string{"size": "[*a, *a, *a]", "depth": "[[[[[*a]]]]]"} {
 		text := "- &a [x]\n"
 		for i := range 50 {
@@ -127,7 +129,8 @@ g: "h: i"
 	}
 }
 
-// Whatever can be read is written as valid JSON, and as YAML that has the same value.
+// Any document that Parse accepts must be written as valid JSON, and as YAML that has the same
+// value.
 func FuzzRoundTrip(f *testing.F) {
 	for _, tt := range validDocuments {
 		f.Add([]byte(tt.text))
