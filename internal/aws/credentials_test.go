@@ -23,7 +23,8 @@ type fakeProvider struct {
 }
 
 func (p *fakeProvider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if p.fails || r.Header.Get("Authorization") != p.token && r.FormValue("WebIdentityToken") != p.token {
+	hasToken := r.Header.Get("Authorization") == p.token || r.FormValue("WebIdentityToken") == p.token
+	if p.fails || !hasToken {
 		w.WriteHeader(403)
 		fmt.Fprintf(w,
 			"<ErrorResponse><Error><Code>AccessDenied</Code><Message>%s</Message></Error></ErrorResponse>", p.token)
@@ -122,8 +123,12 @@ func TestEnvironmentValidatesVariables(t *testing.T) {
 			env[name] = value
 		}
 		_, err := Environment(func(name string) string { return env[name] })
-		if err == nil != (want == "") ||
-			err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush")) {
+		isExpected := err == nil
+		if want != "" {
+			isExpected = err != nil && strings.Contains(err.Error(), want) &&
+				!strings.Contains(err.Error(), "hush")
+		}
+		if !isExpected {
 			t.Errorf("Environment with %s returned %v, want %q and no secret", text, err, want)
 		}
 	}

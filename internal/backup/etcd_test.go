@@ -162,7 +162,8 @@ func TestInterruptedRestoreIntoEtcd(t *testing.T) {
 		for _, service := range []string{"chat", "pay"} {
 			_, err := runService(t, etcd+prefix, filepath.Join(dir, service), service)
 			if err == nil || !strings.Contains(err.Error(), "is not complete") {
-				t.Errorf("write %d: starting %s in the target directory returned %v, want an incomplete restore", write, service, err)
+				t.Errorf("write %d: starting %s in the target directory returned %v, "+
+					"want an incomplete restore", write, service, err)
 			}
 			if len(keysUnder(t, etcd, prefix[1:]+"/"+service)) == 0 {
 				continue
@@ -171,7 +172,8 @@ func TestInterruptedRestoreIntoEtcd(t *testing.T) {
 			restored := err == nil && got == service+" second"
 			rejected := err != nil && strings.Contains(err.Error(), "is not complete")
 			if !restored && !rejected {
-				t.Errorf("write %d: %s on another machine has %q, %v; want all items or an incomplete restore", write, service, got, err)
+				t.Errorf("write %d: %s on another machine has %q, %v; "+
+					"want all items or an incomplete restore", write, service, got, err)
 			}
 		}
 		runCommand(t, testGateway("chat", "pay"), nil, "backup", "-").wantFailure(t, "is not complete")
@@ -232,7 +234,8 @@ func TestRestoreReleasedBackups(t *testing.T) {
 		useEnvironment(t, c.storeURL, t.TempDir())
 		runCommand(t, c.commands, nil, "restore", "testdata/69627d4-"+c.backup+".backup").wantSuccess(t)
 		lines := strings.Split(runCommand(t, c.commands, nil, "backup", "-").wantSuccess(t).stderr, "\n")
-		lines = lines[:len(lines)-3] // the total, the hash, and what follows the last newline
+		// Drop the lines with the total and the hash, and the empty string after the last newline.
+		lines = lines[:len(lines)-3]
 		for i := range lines {
 			lines[i], _, _ = strings.Cut(lines[i], " (")
 		}
@@ -244,8 +247,8 @@ func TestRestoreReleasedBackups(t *testing.T) {
 	runCommand(t, standalone("chat"), nil, "restore", "testdata/69627d4-prefix.backup").
 		wantFailure(t, "no data for chat")
 	useEnvironment(t, "file", t.TempDir())
-	runCommand(t, dongne, nil, "restore", "testdata/69627d4-without-store.backup").wantFailure(t,
-		"lacks the data of pay")
+	runCommand(t, dongne, nil, "restore", "testdata/69627d4-without-store.backup").
+		wantFailure(t, "lacks the data of pay")
 }
 
 // Two logs are written in turn while a backup runs. The backup must read both at the same revision
@@ -262,8 +265,8 @@ func TestBackupOfEtcdIsConsistentUnderWrites(t *testing.T) {
 	group.Go(func() {
 		for slot := uint64(1); ; slot++ {
 			for _, log := range logs {
-				if outcome, err := log.Create(context.Background(), slot,
-					value(slot)); outcome != sharedlog.Created {
+				outcome, err := log.Create(context.Background(), slot, value(slot))
+				if outcome != sharedlog.Created {
 					t.Errorf("Create(slot %d) = %v, %v; want Created", slot, outcome, err)
 					close(startBackup)
 					return

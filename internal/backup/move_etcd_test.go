@@ -36,8 +36,8 @@ func TestMoveArguments(t *testing.T) {
 	runCommand(t, testGateway("pay"), nil, "move", etcd).wantFailure(t, "run `pay move`")
 	t.Setenv("NEW_STORE", etcd)
 	runCommand(t, pay, nil, "move", etcd).wantFailure(t, "needs the new store")
-	if report := runCommand(t, pay, nil, "move").wantSuccess(t).stdout; !strings.HasPrefix(report,
-		"pay: 1 record (1 slot, ") {
+	report := runCommand(t, pay, nil, "move").wantSuccess(t).stdout
+	if !strings.HasPrefix(report, "pay: 1 record (1 slot, ") {
 		t.Errorf("the move reports\n%s\nwant one record of pay", report)
 	}
 }
@@ -115,7 +115,8 @@ func TestInterruptedMoveCommand(t *testing.T) {
 			_, oldErr := runService(t, etcd+from, filepath.Join(dir, service), service)
 			got, newErr := runService(t, etcd+to, filepath.Join(dir, service), service)
 			if newErr == nil && (oldErr == nil || got != service) {
-				t.Errorf("write %d: %s starts on the new store with %q, and on the old with error %v; want complete data in only one store", write, service, got, oldErr)
+				t.Errorf("write %d: %s starts on the new store with %q, and on the old with error %v; "+
+					"want complete data in only one store", write, service, got, oldErr)
 			}
 		}
 		runCommand(t, testGateway(services...), nil, "move", proxy+to).wantSuccess(t)

@@ -145,8 +145,10 @@ func TestInterruptedRestoreOfFiles(t *testing.T) {
 			}
 			return
 		}
+		// Start pay in the restore's directory and, as on another machine, in an empty one. The second
+		// start can notice the restore only after the restore's first write has reached etcd.
 		dirs := []string{dir, t.TempDir()}
-		for _, dir := range dirs[:min(write, 2)] { // etcd is unchanged before the first write
+		for _, dir := range dirs[:min(write, 2)] {
 			_, err := runService(t, etcd+prefix, dir, "pay")
 			if err == nil || !strings.Contains(err.Error(), "is not complete") {
 				t.Errorf("write %d: starting pay returned %v, want an incomplete restore", write, err)

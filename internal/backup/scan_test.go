@@ -81,8 +81,8 @@ func TestFailingCounterKeepsTheBackup(t *testing.T) {
 		t.Errorf("the backup reports %q, want the generic counts", got)
 	}
 	limited := &guardedCounter{counter: panickingCounter{}, maxMemoryBytes: 1}
-	if err := limited.Add(Item{Size: checkMemoryEveryBytes}); err == nil ||
-		!strings.Contains(err.Error(), "memory") {
+	err := limited.Add(Item{Size: checkMemoryEveryBytes})
+	if err == nil || !strings.Contains(err.Error(), "memory") {
 		t.Errorf("Add above the memory limit returned %v, want an error about memory", err)
 	}
 }

@@ -24,8 +24,8 @@ func TestCP949TableMatchesEncodingStandard(t *testing.T) {
 			fmt.Fprintln(sum, code, c)
 		}
 	}
-	if got := fmt.Sprintf("%x", sum.Sum(nil)); known != 17048 ||
-		got != "a626ac20b444175a1ade7bec5dc0ed3b402b86c2023c07bc60baf4ffa103f2de" {
+	const wantHash = "a626ac20b444175a1ade7bec5dc0ed3b402b86c2023c07bc60baf4ffa103f2de"
+	if got := fmt.Sprintf("%x", sum.Sum(nil)); known != 17048 || got != wantHash {
 		t.Errorf("the table has %d codes and the hash %s, want 17048 and a626ac20…", known, got)
 	}
 }

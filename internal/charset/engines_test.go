@@ -32,7 +32,8 @@ func TestCodePagesMatchIconv(t *testing.T) {
 			}
 			c := byte(0x80 + i)
 			got, _ := Encoding{name: name}.Decode(nil, []byte{c})
-			if (string(got) != want) != (strings.IndexByte(differences[name], c) >= 0) {
+			wantDifferent := strings.IndexByte(differences[name], c) >= 0
+			if isDifferent := string(got) != want; isDifferent != wantDifferent {
 				t.Errorf("%s: byte %#x is %q; iconv has %q", name, c, got, want)
 			}
 		}
@@ -45,8 +46,8 @@ func TestIconvKnowsUnsupportedNames(t *testing.T) {
 		if (Encoding{name: name}).isSupported() {
 			continue
 		}
-		if output, err := exec.Command("iconv", "-f", strings.ToUpper(name), "-t", "UTF-8").
-			CombinedOutput(); err != nil {
+		iconv := exec.Command("iconv", "-f", strings.ToUpper(name), "-t", "UTF-8")
+		if output, err := iconv.CombinedOutput(); err != nil {
 			t.Errorf("iconv -f %s: %v: %s", name, err, output)
 		}
 	}

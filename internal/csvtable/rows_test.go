@@ -91,8 +91,8 @@ func TestUnbalancedQuotesAffectOnlyTheirRow(t *testing.T) {
 func TestLongLineTakesLinearTime(t *testing.T) {
 	times := testsize.Fewer(200_000)
 	for part, cells := range map[string]int{`x,`: times + 1, `"x"y,`: times + 1, `""y,`: times + 1, `"x`: 1} {
-		if rows, _ := readAllRows(t, strings.NewReader(strings.Repeat(part, times)+"\n"),
-			','); len(rows) != 1 || len(rows[0]) != cells {
+		rows, _ := readAllRows(t, strings.NewReader(strings.Repeat(part, times)+"\n"), ',')
+		if len(rows) != 1 || len(rows[0]) != cells {
 			t.Errorf("%s, %d times: %d rows, want one of %d cells", part, times, len(rows), cells)
 		}
 	}

@@ -12,12 +12,14 @@ func TestWrite(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "state")
 	errFailed := errors.New("failed")
 	for _, c := range []struct {
-		options           Options
-		tempPattern       string // a pattern
-		data              string
-		writeErr, wantErr error
-		wantContent       string
+		options     Options
+		tempPattern string // matches the name of the temporary file
+		data        string
+		writeErr    error // returned by the function that writes the data
+		wantErr     error
+		wantContent string
 	}{
+		// The cases run in order on the same file.
 		{Options{Rename: os.Link}, "state.tmp", "first", nil, nil, "first"},
 		{Options{Rename: os.Link}, "state.tmp", "second", nil, fs.ErrExist, "first"},
 		{Options{Suffix: ".new"}, "state.new", "third", errFailed, errFailed, "first"},

@@ -38,14 +38,17 @@ func TestEveryDecompositionRecomposes(t *testing.T) {
 		recomposed := String(parts)
 		if recomposed == string(r) {
 			composed++
-		} else if first, size := utf8.DecodeRuneInString(recomposed); recomposed != parts &&
-			(size < len(recomposed) || string(appendDecomposed(nil, first)) != parts) {
+			continue
+		}
+		first, size := utf8.DecodeRuneInString(recomposed)
+		isEquivalent := size == len(recomposed) && string(appendDecomposed(nil, first)) == parts
+		if recomposed != parts && !isEquivalent {
 			t.Errorf("%U %c decomposes to %+q, which composes to %+q; want an equivalent character",
 				r, r, parts, recomposed)
 		}
 	}
 	// All Hangul syllables and at least 938 other characters must survive the round trip.
 	if want := syllables + 938; composed < want {
-		t.Errorf("%d characters are composed, want %d", composed, want)
+		t.Errorf("%d characters recompose to themselves, want at least %d", composed, want)
 	}
 }

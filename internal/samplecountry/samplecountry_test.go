@@ -38,8 +38,8 @@ func TestNew(t *testing.T) {
 		if n < DefaultRegions {
 			continue
 		}
-		if mean := float64(borders) / float64(n); mean < 5 || mean > 6 || len(districts) < 220 ||
-			len(districts) > 260 {
+		mean := float64(borders) / float64(n)
+		if mean < 5 || mean > 6 || len(districts) < 220 || len(districts) > 260 {
 			t.Errorf("%d districts and %.1f neighbors per place, want 220 to 260 and 5 to 6", len(districts), mean)
 		}
 		if components := countComponents(places); components != 6 {
@@ -51,7 +51,8 @@ func TestNew(t *testing.T) {
 		}
 		slices.Sort(near)
 		if near[n/10] < 0.5 || near[n/2] > 2 || near[n*9/10] < 5 || near[n*9/10] > 15 {
-			t.Errorf("km to the nearest neighbor at the 10th, 50th and 90th percentile: %.1f, %.1f, %.1f; want at least 0.5, at most 2, and 5 to 15", near[n/10], near[n/2], near[n*9/10])
+			t.Errorf("km to the nearest neighbor at the 10th, 50th and 90th percentile: %.1f, %.1f, %.1f; "+
+				"want at least 0.5, at most 2, and 5 to 15", near[n/10], near[n/2], near[n*9/10])
 		}
 	}
 	if !reflect.DeepEqual(New(7, 50), New(7, 50)) || reflect.DeepEqual(New(7, 50), New(8, 50)) {

@@ -38,7 +38,8 @@ func TestReader(t *testing.T) {
 		want     []Event
 		tooLarge bool
 	}{
-		{"id: 1\r\nevent:e\r\ndata:  a\r\ndata\r\ndata: b:\r\n\r\n", []Event{{"1", "e", " a\n\nb:"}}, false},
+		{"id: 1\r\nevent:e\r\ndata:  a\r\ndata\r\ndata: b:\r\n\r\n",
+			[]Event{{ID: "1", Name: "e", Data: " a\n\nb:"}}, false},
 		{": hi\n\nretry: 1\n\ndata:\n\nid: 2\n\ndata: x\n\n", []Event{{ID: "2"}, {Data: "x"}}, false},
 		{"data: a\n\ndata: cut off\n", []Event{{Data: "a"}}, false},
 		{strings.Repeat("data: 1234\n", 4) + "\n", nil, true},

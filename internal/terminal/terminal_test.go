@@ -21,10 +21,10 @@ func TestParseAcceptsFlagsAnywhere(t *testing.T) {
 	}
 	for line, want := range map[string]parsed{
 		"":                    {},
-		"a -v 1 b -yes":       {[]string{"a", "b"}, "1", true},
-		"-v -127.1,3 -73.9,4": {[]string{"-73.9,4"}, "-127.1,3", false},
-		"-yes -부품 -v=x":       {[]string{"-부품"}, "x", true},
-		"-v -15m -- -yes -v":  {[]string{"-yes", "-v"}, "-15m", false},
+		"a -v 1 b -yes":       {Rest: []string{"a", "b"}, Value: "1", Yes: true},
+		"-v -127.1,3 -73.9,4": {Rest: []string{"-73.9,4"}, Value: "-127.1,3"},
+		"-yes -부품 -v=x":       {Rest: []string{"-부품"}, Value: "x", Yes: true},
+		"-v -15m -- -yes -v":  {Rest: []string{"-yes", "-v"}, Value: "-15m"},
 	} {
 		var got parsed
 		flags := flag.NewFlagSet("test", flag.ContinueOnError)
@@ -85,8 +85,8 @@ func TestRetryBacksOffFromRetryAfter(t *testing.T) {
 }
 
 func TestFormatting(t *testing.T) {
-	if got, want := FormatProgress(0.5, 2*time.Second, "all", true), strings.Repeat("█", 15)+
-		strings.Repeat("░", 15)+"  50 %  all, 2s left"; got != want {
+	want := strings.Repeat("█", 15) + strings.Repeat("░", 15) + "  50 %  all, 2s left"
+	if got := FormatProgress(0.5, 2*time.Second, "all", true); got != want {
 		t.Errorf("FormatProgress() = %s, want %s", got, want)
 	}
 	if got, want := EscapeControls("가\x1b[2J\t\n", "\t"), "가\\u001b[2J\t\\u000a"; got != want {

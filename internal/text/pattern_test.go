@@ -10,11 +10,9 @@ import (
 // keysLeadTo reports whether a dictionary lookup with the pattern's keys finds a word that has the
 // given keys.
 func keysLeadTo(p *Pattern, keys []uint32) bool {
-	return p.Mode == Whole || slices.ContainsFunc(p.Keys(), func(all []uint32) bool {
-		return len(all) > 0 && !slices.ContainsFunc(all, func(key uint32) bool {
-			return !slices.Contains(keys, key)
-		})
-	})
+	isMissing := func(key uint32) bool { return !slices.Contains(keys, key) }
+	wordHasAll := func(set []uint32) bool { return len(set) > 0 && !slices.ContainsFunc(set, isMissing) }
+	return p.Mode == Whole || slices.ContainsFunc(p.Keys(), wordHasAll)
 }
 
 func TestFind(t *testing.T) {

@@ -12,10 +12,9 @@ import (
 
 // syllables generates words from a small set of syllables, so that they often overlap.
 func syllables(minLength, maxLength int) *rapid.Generator[string] {
-	return rapid.Map(rapid.SliceOfN(rapid.SampledFrom([]rune("가각갃고과구귀기나날낡다달닭라를마만바방밖밥사상아에서은을이자전값")),
-		minLength, maxLength), func(r []rune) string {
-		return string(r)
-	})
+	syllable := rapid.SampledFrom([]rune("가각갃고과구귀기나날낡다달닭라를마만바방밖밥사상아에서은을이자전값"))
+	runes := rapid.SliceOfN(syllable, minLength, maxLength)
+	return rapid.Map(runes, func(r []rune) string { return string(r) })
 }
 
 // A dictionary lookup by keys finds every word that matches the pattern.
@@ -32,7 +31,8 @@ func TestKeysFindEveryMatchingWord(t *testing.T) {
 			from := rapid.IntRange(0, len(runes)-1).Draw(t, "from")
 			runes = slices.Clone(runes[from:rapid.IntRange(from+1, len(runes)).Draw(t, "to")])
 			at := rapid.IntRange(0, len(runes)-1).Draw(t, "at")
-			if replacement := rapid.SampledFrom([]rune("가간강ㄱㅈab1")).Draw(t, "by"); rapid.Bool().Draw(t, "other") {
+			replacement := rapid.SampledFrom([]rune("가간강ㄱㅈab1")).Draw(t, "by")
+			if rapid.Bool().Draw(t, "other") {
 				runes[at] = replacement
 			} else if i := initialConsonant(runes[at]); i != 0 {
 				runes[at] = i
@@ -101,8 +101,8 @@ func simulateKeyboard(keys []rune) string {
 		case !vowel && isSyllable(last) && i%finals == 0 && slices.Contains(finalJamo[:], key):
 			out[len(out)-1] += rune(slices.Index(finalJamo[:], key))
 		case !vowel && isSyllable(last) && compoundConsonant(finalJamo[i%finals], key) != 0:
-			out[len(out)-1] += rune(slices.Index(finalJamo[:],
-				compoundConsonant(finalJamo[i%finals], key))) - i%finals
+			final := slices.Index(finalJamo[:], compoundConsonant(finalJamo[i%finals], key))
+			out[len(out)-1] += rune(final) - i%finals
 		default:
 			out = append(out, key)
 		}
@@ -149,8 +149,8 @@ func TestPrefixMatchesAfterEveryKeystroke(t *testing.T) {
 	if got := simulateKeyboard(keystrokes("닭갈비과자값이")); got != "닭갈비과자값이" {
 		t.Fatalf("simulateKeyboard(keystrokes(word)) = %q, want the original word", got)
 	}
-	anySyllables := rapid.StringOfN(rapid.RuneFrom(nil,
-		&unicode.RangeTable{R16: []unicode.Range16{{Lo: firstSyllable, Hi: lastSyllable, Stride: 1}}}), 1, 4, -1)
+	hangul := &unicode.RangeTable{R16: []unicode.Range16{{Lo: firstSyllable, Hi: lastSyllable, Stride: 1}}}
+	anySyllables := rapid.StringOfN(rapid.RuneFrom(nil, hangul), 1, 4, -1)
 	check(t, func(t *rapid.T) {
 		word := rapid.OneOf(syllables(1, 5), anySyllables).Draw(t, "word")
 		keys := keystrokes(word)

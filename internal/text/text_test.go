@@ -108,10 +108,8 @@ func check(t *testing.T, f func(*rapid.T)) {
 func randomTexts() *rapid.Generator[string] {
 	special := []rune(
 		"가각힣ㄱㅏㄳㅤ一 -<aZİéĆ0９Ａﾡｶﾞ★❤☕🚲👍🏽🇰🇷\u1100\u1161\u11a8\u0300\u0301\u0323\u0338\u0344\u0345\u3099\u093c\u0958\u0f73\u0e31\u200d\ufe0f\u20e3\U000e0067\U0001d15e\ufffd")
-	return rapid.Map(rapid.SliceOfN(rapid.OneOf(rapid.SampledFrom(special), rapid.SampledFrom(special),
-		rapid.Rune()), 0, 100), func(r []rune) string {
-		return string(r)
-	})
+	character := rapid.OneOf(rapid.SampledFrom(special), rapid.SampledFrom(special), rapid.Rune())
+	return rapid.Map(rapid.SliceOfN(character, 0, 100), func(r []rune) string { return string(r) })
 }
 
 // Fold is idempotent, and folding a text does not change its word boundaries. Searching and

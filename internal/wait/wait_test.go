@@ -18,7 +18,11 @@ func TestSleep(t *testing.T) {
 		for _, c := range []struct {
 			sleep, elapsed time.Duration
 			err            error
-		}{{time.Second, time.Second, nil}, {time.Hour, 3 * time.Second, late}, {0, 3 * time.Second, late}} {
+		}{
+			{sleep: time.Second, elapsed: time.Second},
+			{sleep: time.Hour, elapsed: 3 * time.Second, err: late},
+			{sleep: 0, elapsed: 3 * time.Second, err: late},
+		} {
 			err := Sleep(ctx, c.sleep)
 			if err != c.err || time.Since(start) != c.elapsed {
 				t.Errorf("Sleep(%v) = %v at %v, want %v at %v", c.sleep, err, time.Since(start), c.err, c.elapsed)

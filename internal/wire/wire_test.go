@@ -24,7 +24,8 @@ func TestRoundTrip(t *testing.T) {
 		got := []any{r.Byte(), r.Below(1), r.Uvarint(), r.Varint(), r.Text(), r.Uint16(), r.Uint32(), r.Uint64()}
 		whole := size == len(b)
 		if err := r.Close(); (err == nil) != whole || slices.Equal(got, want) != whole {
-			t.Errorf("reading %d of %d bytes returned %v, %v; want the values only from complete data, and otherwise an error", size, len(b), got, err)
+			t.Errorf("reading %d of %d bytes returned %v, %v; "+
+				"want the values only from complete data, and otherwise an error", size, len(b), got, err)
 		}
 	}
 }

@@ -155,7 +155,7 @@ func TestStartExplainsFailures(t *testing.T) {
 		c, err := etcd.Start(contextWithTimeout(t), config)
 		if err == nil {
 			c.Close()
-			t.Fatalf("Start(%+v) succeeds", config)
+			t.Fatalf("Start(%+v) succeeded, want an error", config)
 		}
 		return err.Error()
 	}
@@ -165,8 +165,8 @@ func TestStartExplainsFailures(t *testing.T) {
 	// The test binary stands in for a broken etcd. It rejects the flags and exits.
 	program, err := os.Executable()
 	must(t, err)
-	if got, want := start(etcd.Config{Program: program}),
-		"flag provided but not defined"; !strings.Contains(got, want) {
+	got, want := start(etcd.Config{Program: program}), "flag provided but not defined"
+	if !strings.Contains(got, want) {
 		t.Errorf("Start failed with %q, want the program's last output %q", got, want)
 	}
 	t.Setenv("PATH", "")

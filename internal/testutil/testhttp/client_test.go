@@ -44,7 +44,7 @@ func TestReplyReportsUnmetExpectations(t *testing.T) {
 	r.Want(200).WantProblem(400, "gone").WantProblem(404, "").WantBody("{}").WantText("x").WantHeader("A", "b")
 	Decode[int](r)
 	if counter.failures != 7 {
-		t.Errorf("%d of 7 wrong expectations failed", counter.failures)
+		t.Errorf("%d of the 7 wrong expectations were reported, want all of them", counter.failures)
 	}
 }
 

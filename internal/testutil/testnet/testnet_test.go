@@ -41,7 +41,8 @@ func TestConnectionBehavesLikeTCP(t *testing.T) {
 		}()
 		got, err := io.ReadAll(server)
 		if err != nil || n != bufferBytes || !bytes.Equal(got, sent) {
-			t.Errorf("Write buffered %d bytes, want %d; ReadAll returned %d bytes and %v, want the %d that were sent", n, bufferBytes, len(got), err, len(sent))
+			t.Errorf("Write buffered %d bytes, want %d; ReadAll returned %d bytes and %v, "+
+				"want the %d that were sent", n, bufferBytes, len(got), err, len(sent))
 		}
 
 		client.Close()
