@@ -25,9 +25,10 @@ function findExample({ example, examples = [] }) {
   );
 }
 
-// generateExample returns a value that matches a schema. A request gets only the fields that it
-// needs, because a generated value for an optional one is often rejected or has an unwanted effect.
-// A response gets all fields, until a schema contains itself.
+// generateExample returns a value that matches a schema. An example of a request has only the
+// required fields, because a generated value for an optional field is often rejected or has an
+// unwanted effect. An example of a response has all fields, except in a schema that appears inside
+// itself. The argument parents lists the enclosing schemas, and budget limits the total size.
 function generateExample(node, inRequest, parents = [], budget = { values: maxExampleValues }) {
   let schema = resolve(node);
   const variants = schema.oneOf ?? schema.anyOf;
@@ -76,17 +77,21 @@ function generateNumber(schema) {
   // OpenAPI 3.0 marks a limit as exclusive with true, and 3.1 gives the limit itself.
   const above = schema.exclusiveMinimum === true ? minimum : schema.exclusiveMinimum;
   const below = schema.exclusiveMaximum === true ? maximum : schema.exclusiveMaximum;
+  // A number that need not be an integer steps by 1/16, which binary floating point holds exactly.
   const step = schema.multipleOf ?? (listTypes(schema).includes('integer') ? 1 : 1 / 16);
   if (above || above === 0) minimum = (Math.floor(above / step) + 1) * step;
   if (below || below === 0) maximum = (Math.ceil(below / step) - 1) * step;
   return Math.min(Math.ceil(Math.max(1, minimum) / step), Math.floor(maximum / step)) * step;
 }
 
-// generateString returns a string of an allowed length. For a pattern it takes the first choice of
-// each group and repeats each part as few times as possible, but at least once.
+// generateString returns a string of an allowed length. If the schema has a pattern, it builds a
+// match: it takes the first alternative of each group, and repeats each part as few times as
+// possible, but at least once.
 function generateString({ pattern = '', minLength = 0, maxLength }) {
   const fit = (text) => text.padEnd(Math.min(minLength, maxExampleLength), text.at(-1));
   const word = fit('string').slice(0, maxLength);
+  // A part of a pattern is a character class, an escape or a character, with an optional
+  // quantifier.
   const part = /(\[(?:\\.|[^\]])+\]|\\.|.)(?:\{(\d+),?\d*\}|[*+?])?/g;
   const characters = [
     ...'a1A0',

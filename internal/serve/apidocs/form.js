@@ -3,7 +3,8 @@
 
 // The credentials are shared by all operations, and are forgotten when the page is closed.
 const credentials = { user: 'minji', token: '', basic: '' };
-let caller = {}; // the response of /whoami, and whether the gateway has a login page for it
+// caller is the response of /whoami. Its extra field canLogIn is true if there is a login page.
+let caller = {};
 let running = new AbortController(); // aborts the latest request
 
 function generateKey() {
@@ -11,7 +12,8 @@ function generateKey() {
   return [...bytes].map((byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
-// addControl returns a field with a labelled control, from which the field's value is read.
+// addControl returns a copy of a field with two more properties: control, the element that holds
+// the field's value, and label, which wraps the control.
 function addControl(field, tag, properties, ...children) {
   const common = { 'data-name': field.name, autocomplete: 'off', spellcheck: false };
   const control = make(tag, { ...common, required: field.required, ...properties }, ...children);
@@ -23,9 +25,10 @@ function addSelect(field, choices) {
   return addControl(field, 'select', {}, options);
 }
 
-// addInput adds the control that suits a parameter's or form field's schema. A required field
-// starts with an example. An ID in the path needs one of its own, because a generated value, or the
-// example of a shared schema, would name something that does not exist.
+// addInput adds the control that suits the schema of a parameter or form field. A required field is
+// prefilled with an example. An ID in the path is prefilled only if the parameter has its own
+// example, because a generated value or the example of a shared schema would name a resource that
+// does not exist.
 function addInput(field) {
   const schema = resolve(field.schema);
   const choices = schema.enum ?? (schema.type === 'boolean' ? [true, false] : null);
@@ -65,8 +68,8 @@ function listBodyFields(type, media, required) {
   return type === 'application/json' ? [text] : [text, file];
 }
 
-// chooseAuthentication returns the controls for the credentials that an operation can use, the
-// header that they produce, and the option that curl needs for them.
+// chooseAuthentication returns the form controls for the credentials that an operation can use. It
+// also returns two functions that turn their current values into a header and into a curl option.
 function chooseAuthentication(operation) {
   const input = (key, name, properties) => {
     const oninput = (event) => (credentials[key] = event.target.value.trim());
@@ -137,7 +140,9 @@ function renderForm(operation) {
     return buildRequest(operation, [...fields, ...bodyFields].map(read));
   }
 
-  // update renews the key, unless the user typed one, so that the next request is not a replay.
+  // update refreshes the body's fields and the curl command. It also generates a new
+  // Idempotency-Key, unless the user typed one, so that the server does not treat the next request
+  // as a retry.
   function update(event) {
     keyTyped ||= Boolean(key) && event?.target === key;
     if (key && !keyTyped) key.value = generateKey();

@@ -33,8 +33,8 @@ function renderTree() {
   });
 }
 
-// searchOperations returns the operations that contain all words. Those that match only with their
-// description come last.
+// searchOperations returns the operations that contain all of the words. Operations that match only
+// through their description come last.
 function searchOperations(words) {
   const matches = (...texts) => words.every((word) => texts.join(' ').toLowerCase().includes(word));
   const names = ({ method, path, summary, id, tag }) => [method, path, summary, id, tag];

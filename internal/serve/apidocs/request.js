@@ -1,14 +1,15 @@
 // Builds a request from the form's values, for fetch and as a curl command.
 'use strict';
 
-// The page is at /docs, /chat/docs or /gateway/docs, with or without a trailing slash. Every URL
-// starts with the page's origin, so the spec's servers cannot send credentials elsewhere.
+// The page is at /docs, /chat/docs or /gateway/docs, with or without a trailing slash. Every
+// request goes to the page's own origin. The "servers" list of the spec is ignored, so that a spec
+// cannot make the page send credentials to another host.
 const pagePrefix = location.pathname.replace(/\/[^/]+\/?$/, '');
 const pageRoot = location.origin + pagePrefix;
 const apiRoot = pagePrefix === '/gateway' ? location.origin : pageRoot;
 
-// splitValue returns the values to send for a field. An array is typed with commas, and is sent as
-// a repeated field unless the spec turns explode off.
+// splitValue returns the values to send for a field. The user types an array as a comma-separated
+// list. It is sent as a repeated field, unless the spec sets "explode" to false.
 function splitValue({ value, schema, explode, style = 'form' }) {
   if (!listTypes(resolve(schema)).includes('array') || value instanceof File) return [value];
   const items = value.split(',').map((item) => item.trim());
@@ -17,7 +18,7 @@ function splitValue({ value, schema, explode, style = 'form' }) {
 }
 
 // buildRequest returns the method, URL, headers and body for a list of fields with values. Empty
-// fields are left out, except that a path shows the name of a missing parameter in capitals.
+// fields are left out. An empty path parameter is replaced by its name in capitals.
 function buildRequest(operation, fields) {
   const filled = (place) => fields.filter((field) => field.in === place && field.value);
   const listPairs = (place) =>

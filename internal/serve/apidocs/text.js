@@ -7,6 +7,7 @@ function renderInline(text) {
   return String(text)
     .split(spans)
     .map((part, i) => {
+      // split puts the plain text at even indexes and the matched spans at odd ones.
       if (i % 2 === 0) return part;
       if (part.startsWith('`')) return make('code', {}, part.slice(1, -1));
       if (part.startsWith('**')) return make('strong', {}, renderInline(part.slice(2, -2)));
@@ -64,8 +65,8 @@ function highlightJSON(text) {
   });
 }
 
-// copyText copies an element's text and reports whether that worked. Pages on plain http have no
-// navigator.clipboard, so there it copies a selection.
+// copyText copies an element's text and reports whether that worked. A page on plain HTTP has no
+// navigator.clipboard, so the function then selects the text and uses the older copy command.
 async function copyText(element) {
   try {
     await navigator.clipboard.writeText(element.textContent);

@@ -92,7 +92,8 @@ const problemTexts = {
     '비밀번호에 아이디를 넣을 수 없어요.',
   ],
 };
-// For these problems, auth's English text has more details, such as the minimum length.
+// These problems have only a Korean text. In English, the page shows auth's own message, which has
+// more details, such as the minimum length.
 const koreanProblemTexts = {
   'password-short': '비밀번호가 너무 짧아요. 더 긴 비밀번호를 사용해 주세요.',
   'password-long': '비밀번호가 너무 길어요.',
@@ -140,8 +141,9 @@ function showField(id, shown) {
   $(id).disabled = !shown;
 }
 
-// runAction disables a control while an action runs. It shows the action's error in the element
-// SECTION-error, or the text that the action returns in SECTION-status.
+// runAction disables a control while an action runs. If the action throws, the error appears in the
+// element with the ID `${section}-error`. If it returns a string, that appears in
+// `${section}-status`.
 async function runAction(section, control, action) {
   const status = $(section + '-status');
   status?.replaceChildren();
@@ -174,8 +176,9 @@ function actionButton(text, section, action) {
 
 // ---- Codes and providers ----
 
-// showMethods fills in the form send-code and the list of providers from the response to
-// GET login/ways. A provider's button calls startLogin with the provider's ID.
+// showMethods shows the available login methods, given the response to GET login/ways. It sets up
+// the form #send-code and adds a button for each provider, which calls startLogin with the
+// provider's ID.
 function showMethods({ phone, email, providers }, section, startLogin) {
   let label = phone ? 'Phone number' : 'E-mail address';
   if (phone && email) label = 'Phone number or e-mail address';
@@ -233,5 +236,6 @@ function takeProviderResult() {
   return { state: started?.state, error: authText(error) };
 }
 
-// A link with a reset code or an invitation may be opened in a tab that already shows the page.
+// If a link with a reset code or an invitation is opened in a tab that already shows this page,
+// only the URL's fragment changes. Reload, so that the page reads the new fragment.
 window.onhashchange = () => location.reload();

@@ -27,7 +27,8 @@ function make(tag, properties = {}, ...children) {
 const button = (text, onclick, className = '') =>
   make('button', { type: 'button', className, onclick }, text);
 
-// confirmWith shows a dialog and resolves to whether the user chose the button yes.
+// confirmWith shows a dialog that has the two given buttons. It resolves to true if the user clicks
+// the first one, and to false if they click the second or cancel the dialog.
 function confirmWith(dialog, yes, no) {
   dialog.showModal();
   // The close event is not used because it can arrive after the dialog was opened again.
@@ -122,8 +123,8 @@ function sendRequest(method, path, { json, timeout = 30_000, headers = {}, ...op
   return fetch(path, { cache: 'no-store', ...options, method, headers, signal });
 }
 
-// problemOf returns the Error for a failed response, with the problem's status, code and retryable.
-// Its property problem has all the fields.
+// problemOf returns an Error for a failed response. The Error has the properties status, code and
+// retryable, and its property named problem holds the entire JSON body.
 async function problemOf(response) {
   const problem = await response.json().catch(() => ({}));
   const detail = problem.detail || problem.error_description || problem.title;
@@ -135,9 +136,9 @@ async function problemOf(response) {
   });
 }
 
-// errorText returns a message in the user's language for an error of problemOf or fetch. The table
-// has the page's own texts, as 'problem-code': [English, Korean]. An Error that the page created
-// without a status or code keeps its message.
+// errorText returns a message in the user's language for an error from problemOf or fetch. The
+// table has the page's own texts, as 'problem-code': [English, Korean]. For an Error that the page
+// created itself, without a status or code, it returns that error's message.
 function errorText(error, table = {}) {
   const { name, status, code, message } = error;
   if (Object.hasOwn(table, code)) return translator(table)(code);
@@ -155,8 +156,9 @@ function errorText(error, table = {}) {
   return commonText('rejected', code || status);
 }
 
-// requireOK returns a successful response and throws the problem of any other. On status 401 the
-// error has the message needLogin, and behind the gateway the browser goes to the login page.
+// requireOK returns the response if it is successful, and otherwise throws its problem. For status
+// 401, the error's message is the text in needLogin, and if the page is behind the gateway, the
+// browser also goes to the login page.
 async function requireOK(response, needLogin) {
   if (response.ok) return response;
   const error = await problemOf(response);

@@ -3,7 +3,8 @@
 //
 //   <header id="site" data-service="pay"></header>
 //
-// Behind the gateway it links to the other services. A service that runs alone gets its name.
+// Behind the gateway, the header links to the other services. If the service runs without a
+// gateway, the header shows the service's name instead.
 'use strict';
 
 const siteHeader = (() => {
@@ -101,7 +102,8 @@ const siteHeader = (() => {
     } else if (!caller.open) {
       menu.append(make('button', { id: 'site-logout', onclick: logOut }, t('logOut')));
       menu.append(make('p', { id: 'site-error', role: 'alert' }));
-      // The name loads while the menu is open. Without a placeholder, it would move the buttons.
+      // The user's name is loaded only when the menu opens. Show a placeholder until then, so that
+      // the buttons do not move when the name arrives.
       userName.textContent = caller.user.startsWith('u_') ? t('auth') : caller.user;
       menuButton.onclick = () => showUserName(services, caller.user);
     }
@@ -116,7 +118,7 @@ const siteHeader = (() => {
 
   async function logOut() {
     try {
-      // The pages' Content-Security-Policy does not let a form post.
+      // Use fetch, because the pages' Content-Security-Policy does not allow submitting a form.
       const response = await sendRequest('POST', '/logout', { redirect: 'manual' });
       if (response.type !== 'opaqueredirect') throw await problemOf(response);
       location.assign('/');
@@ -135,8 +137,8 @@ const siteHeader = (() => {
     document.title = count > 0 ? `(${count}) ${title}` : title;
   }
 
-  // pollUnread keeps the badge current. It does not use chat's event stream, which would hold one
-  // of the browser's six connections and make the user appear online.
+  // pollUnread keeps the badge current by polling. Chat's event stream would hold one of the six
+  // connections that a browser allows per host, and would make the user appear online.
   function pollUnread(url, caller) {
     let timer;
     let polling = false; // a return to the tab fires both of the events below
@@ -198,7 +200,8 @@ const siteHeader = (() => {
       showUnread(unread);
     },
 
-    // setUnread sets the badge. After the first call, the header no longer asks chat itself.
+    // setUnread sets the badge, for a page that counts unread messages itself. After the first
+    // call, the header stops polling chat.
     setUnread(count) {
       pageCountsUnread = true;
       showUnread(count);
