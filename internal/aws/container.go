@@ -106,6 +106,5 @@ func (c container) fetch(ctx context.Context) (keys Keys, expires time.Time, err
 	if err := json.Unmarshal(body, &response); err != nil {
 		return keys, expires, fmt.Errorf("%s: decode the response: %w", r.URL.Host, err)
 	}
-	keys = Keys{ID: response.AccessKeyId, Secret: response.SecretAccessKey, Session: response.Token}
-	return keys, response.Expiration, nil
+	return Keys{response.AccessKeyId, response.SecretAccessKey, response.Token}, response.Expiration, nil
 }

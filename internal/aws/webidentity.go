@@ -77,7 +77,7 @@ func (w webIdentity) fetch(ctx context.Context) (keys Keys, expires time.Time, e
 		return keys, expires, fmt.Errorf("%s: decode the response: %w", w.endpoint, err)
 	}
 	c := response.Credentials
-	return Keys{ID: c.AccessKeyId, Secret: c.SecretAccessKey, Session: c.SessionToken}, c.Expiration, nil
+	return Keys{c.AccessKeyId, c.SecretAccessKey, c.SessionToken}, c.Expiration, nil
 }
 
 // responseError converts an error response. It omits the message, which may repeat the token.

@@ -232,10 +232,9 @@ func (l *listing) addDir(relativeDir string, dirInfo fs.FileInfo, depth int) err
 // the last segment of a log may have changed its size.
 func (l *listing) reuse(name string, info fs.FileInfo, isLastSegment bool) bool {
 	captured := l.previous[name]
-	isSameFile := captured != nil && os.SameFile(captured.info, info)
-	wasLastSegment := isSameFile && captured.tail != nil
-	sizeMatches := isSameFile && (captured.file == nil || isLastSegment || captured.size == info.Size())
-	unchanged := sizeMatches && isLastSegment == wasLastSegment
+	unchanged := captured != nil && os.SameFile(captured.info, info) &&
+		isLastSegment == (captured.tail != nil) && // it has not become or stopped being the last segment
+		(captured.file == nil || isLastSegment || captured.size == info.Size())
 	if !unchanged {
 		l.unchanged = false
 		return false

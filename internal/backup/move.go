@@ -118,7 +118,7 @@ func (p dataLocation) planMoves(
 		if err != nil {
 			return moves, err
 		}
-		moves = append(moves, serviceMove{Move: m, service: service})
+		moves = append(moves, serviceMove{m, service})
 	}
 	if len(moves) == 0 {
 		return nil, fmt.Errorf("found no data to move with DATA_DIR=%s and this STORE; set both to the "+

@@ -140,7 +140,7 @@ func (r *Reader) chooseEncoding() error {
 	valid := ValidPrefix(window)
 	lines := r.lines
 	lines.add(window[:valid])
-	r.uncertainErr = &Error{Line: lines.current(), Problem: NewProblem(Encoding{}, window[valid:])}
+	r.uncertainErr = &Error{lines.current(), NewProblem(Encoding{}, window[valid:])}
 	if sample.korean.invalid && !sample.korean.isKorean() {
 		return r.uncertainErr
 	}
@@ -173,7 +173,7 @@ func (r *Reader) handleInvalid(text []byte) error {
 	if err := r.Check(); err != nil {
 		return err
 	}
-	return &Error{Line: r.lines.current(), Problem: NewProblem(r.encoding, text)}
+	return &Error{r.lines.current(), NewProblem(r.encoding, text)}
 }
 
 // lineCounter counts lines that end with LF, CRLF or, as on old Macs, CR.

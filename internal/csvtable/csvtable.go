@@ -136,7 +136,7 @@ func detectLayout(sample []byte) (separator byte, titleRows int) {
 					filled++
 				}
 			}
-			all = append(all, rowShape{width: len(row), filled: filled, hasNumber: slices.ContainsFunc(row, isNumber)})
+			all = append(all, rowShape{len(row), filled, slices.ContainsFunc(row, isNumber)})
 		}
 		width, rowsWithWidth := 0, 0
 		for w, n := range widths {

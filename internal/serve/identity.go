@@ -64,10 +64,8 @@ func (i Identity) May(scope string) bool { return i.Claims == nil || i.Claims.Ha
 //   - 503 if tokens cannot be verified at the moment.
 func Caller(r *http.Request) (Identity, error) {
 	caller, err := Authenticate(r)
-	if !caller.Limited() {
-		return caller, err
-	}
-	if !slices.ContainsFunc(exchangeFrom(r.Context()).allowedScopes, caller.May) {
+	// A limited API key must have one of the scopes that the handler has allowed.
+	if caller.Limited() && !slices.ContainsFunc(exchangeFrom(r.Context()).allowedScopes, caller.May) {
 		return Identity{}, KeyLimited(caller)
 	}
 	return caller, err
