@@ -56,7 +56,9 @@ func (u *unpackedArchive) servicesListing(name string) (services []string) {
 
 // ownerOf returns the service that wrote a log. It returns "" if it can tell only that the log does
 // not belong to the service that is being restored.
-func (p dataLocation) ownerOf(log *stagedLog, u *unpackedArchive, hasSharedPrefix bool, s *stage) (string, error) {
+func (p dataLocation) ownerOf(
+	log *stagedLog, u *unpackedArchive, hasSharedPrefix bool, s *stage,
+) (string, error) {
 	_, hasMarker := u.ids[log.service]
 	if !hasSharedPrefix && (hasMarker || !store.IsBuiltIn(log.service)) {
 		return log.service, nil

@@ -36,7 +36,9 @@ func splitKey(key string) (log, part, rest string) {
 	if len(elements) < nameElements+2 || !slices.Contains(parts, elements[nameElements]) {
 		return "", "", ""
 	}
-	return strings.Join(elements[:nameElements], "/"), elements[nameElements], strings.Join(elements[nameElements+1:], "/")
+	log = strings.Join(elements[:nameElements], "/")
+	rest = strings.Join(elements[nameElements+1:], "/")
+	return log, elements[nameElements], rest
 }
 
 // stagedLog is one log that the archive lists under one service, unpacked into its own directory.

@@ -26,7 +26,9 @@ type unpackedArchive struct {
 }
 
 // unpack reads an archive to its end, so that it is verified, and stages what this restore needs.
-func (p dataLocation) unpack(ctx context.Context, archive io.Reader, s *stage) (u *unpackedArchive, err error) {
+func (p dataLocation) unpack(
+	ctx context.Context, archive io.Reader, s *stage,
+) (u *unpackedArchive, err error) {
 	u = &unpackedArchive{ids: map[string]string{}, shards: map[string]string{}}
 	keys := &keyStager{dir: s.keys(), unpacked: u}
 	defer func() { err = errors.Join(err, keys.close()) }()

@@ -120,7 +120,9 @@ func (p dataLocation) write(
 // left out. That directory holds only derived data, which might be newer than the logs in the
 // backup.
 func (p dataLocation) openFiles(ctx context.Context, shared sources) (*capture, error) {
-	hasOnlyDerivedFiles := func(service string) bool { return shared[service] != nil && store.IsBuiltIn(service) }
+	hasOnlyDerivedFiles := func(service string) bool {
+		return shared[service] != nil && store.IsBuiltIn(service)
+	}
 	if hasOnlyDerivedFiles(p.service) {
 		return &capture{}, nil
 	}

@@ -35,7 +35,8 @@ func TestWrite(t *testing.T) {
 		got, _ := os.ReadFile(path)
 		files, _ := filepath.Glob(path + "*")
 		if !errors.Is(err, c.wantErr) || string(got) != c.wantContent || len(files) != 1 {
-			t.Errorf("writing %q: %v, content %q, files %v; want %v, %q", c.data, err, got, files, c.wantErr, c.wantContent)
+			t.Errorf("writing %q: %v, content %q, files %v; want %v, %q",
+				c.data, err, got, files, c.wantErr, c.wantContent)
 		}
 	}
 }

@@ -65,7 +65,8 @@ func parseTables() *tables {
 			}
 			from, _ := strconv.ParseInt(first, 16, 32)
 			to, _ := strconv.ParseInt(last, 16, 32)
-			t.classRanges = append(t.classRanges, classRange{first: rune(from), last: rune(to), class: uint8(n)})
+			t.classRanges = append(t.classRanges,
+				classRange{first: rune(from), last: rune(to), class: uint8(n)})
 		}
 	}
 	slices.SortFunc(t.classRanges, func(a, b classRange) int { return int(a.first - b.first) })

@@ -109,7 +109,8 @@ func voronoiCell(sites []Site, byY []int, at int) []Corner {
 // clip removes the part of the polygon that is nearer to otherSite than to site.
 func clip(polygon []Corner, site, otherSite Point, otherIndex int) []Corner {
 	pastBisector := func(p Point) float64 { // positive if p is nearer to otherSite
-		return (p.X-(site.X+otherSite.X)/2)*(otherSite.X-site.X) + (p.Y-(site.Y+otherSite.Y)/2)*(otherSite.Y-site.Y)
+		return (p.X-(site.X+otherSite.X)/2)*(otherSite.X-site.X) +
+			(p.Y-(site.Y+otherSite.Y)/2)*(otherSite.Y-site.Y)
 	}
 	if !slices.ContainsFunc(polygon, func(c Corner) bool { return pastBisector(c.Point) > 0 }) {
 		return polygon

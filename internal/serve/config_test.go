@@ -146,7 +146,8 @@ func TestIntDurationAndURLValidateValues(t *testing.T) {
 	if n, err := Int(alwaysReturn("10"), "N", 1, 10); n != 10 || err != nil {
 		t.Errorf("Int(10) = %d, %v; want 10", n, err)
 	}
-	if d, err := Duration(alwaysReturn("1.5s"), "D", time.Second, time.Minute); d != 1500*time.Millisecond || err != nil {
+	d, err := Duration(alwaysReturn("1.5s"), "D", time.Second, time.Minute)
+	if d != 1500*time.Millisecond || err != nil {
 		t.Errorf("Duration(1.5s) = %v, %v; want 1.5s", d, err)
 	}
 	if u, err := URL(alwaysReturn(""), "U"); u != nil || err != nil {

@@ -142,7 +142,8 @@ func TestDevelopmentModeTrustsUserHeader(t *testing.T) {
 		c.Bearer("ana").As(user).Get("/scoped").WantBody(user)
 	}
 	for _, user := range []string{"", "a b", "이웃", strings.Repeat("a", 65)} {
-		c.getWithRawHeaders("/me", "X-User", user).WantProblem(400, "user-invalid").WantHeader("WWW-Authenticate", "")
+		c.getWithRawHeaders("/me", "X-User", user).WantProblem(400, "user-invalid").
+			WantHeader("WWW-Authenticate", "")
 	}
 	c.getWithRawHeaders("/me", "X-User", "a", "X-User", "b").WantProblem(400, "user-invalid")
 	c.Bearer("ana").Get("/me").WantProblem(401, "unauthenticated").WantHeader("WWW-Authenticate", "Bearer")
@@ -263,7 +264,8 @@ func TestAddress(t *testing.T) {
 	} {
 		serveHandler(t, service, "TRUSTED_PROXIES", tt.trusted).Get("/", name, tt.forwarded).WantBody(tt.want)
 	}
-	serveHandler(t, service, "TRUSTED_PROXIES", "127.0.0.0/8").getWithRawHeaders("/", name, "192.0.2.9", name, "junk").
+	serveHandler(t, service, "TRUSTED_PROXIES", "127.0.0.0/8").
+		getWithRawHeaders("/", name, "192.0.2.9", name, "junk").
 		WantBody("127.0.0.1 true")
 }
 

@@ -188,7 +188,8 @@ func TestShipperRetriesWithoutDuplicates(t *testing.T) {
 			t.Errorf("%d requests with %d idempotency keys delivered %d lines, want 6, 1 and 1",
 				requests, len(f.keys), lines)
 		}
-		for i, ceiling := 1, minShipBackoff; i < len(f.requestTimes); i, ceiling = i+1, min(2*ceiling, maxShipBackoff) {
+		for i := 1; i < len(f.requestTimes); i++ {
+			ceiling := min(minShipBackoff<<(i-1), maxShipBackoff)
 			if pause := f.requestTimes[i].Sub(f.requestTimes[i-1]); pause < ceiling/2 || pause > ceiling {
 				t.Errorf("pause %d is %v, want between %v and %v", i, pause, ceiling/2, ceiling)
 			}

@@ -136,7 +136,7 @@ func (f *fixture) wantLogged(nth int, pairs ...any) {
 	}
 }
 
-// getWith is like Get, but can send a repeated or empty header.
+// getWithRawHeaders is like Get, but can send a repeated or empty header.
 func (f *fixture) getWithRawHeaders(path string, headers ...string) *testhttp.Reply {
 	f.T.Helper()
 	request := f.Request("GET", path, nil)

@@ -159,7 +159,8 @@ func TestServerAndClientSpansAreExported(t *testing.T) {
 		if diff := cmp.Diff(want, spans); diff != "" {
 			t.Errorf("spans mismatch (-want +got):\n%s", diff)
 		}
-		if sent.Get("Traceparent") != "00-"+sampleTrace+"-"+clientSpanID+"-01" || sent.Get("Tracestate") != "a=1,b=2" {
+		wantParent := "00-" + sampleTrace + "-" + clientSpanID + "-01"
+		if sent.Get("Traceparent") != wantParent || sent.Get("Tracestate") != "a=1,b=2" {
 			t.Errorf("the upstream got the headers %v, want the client span's traceparent and the combined tracestate", sent)
 		}
 		upstream.Get("/")

@@ -15,7 +15,8 @@ import (
 func TestRapidDefaults(t *testing.T) {
 	seed := flag.Lookup("rapid.seed").Value.String()
 	if (seed == "0") != (os.Getenv("DONGNE_SEED") == "random") {
-		t.Errorf("rapid's seed is %s with DONGNE_SEED=%s, want 0 (no fixed seed) only for random", seed, os.Getenv("DONGNE_SEED"))
+		t.Errorf("rapid's seed is %s with DONGNE_SEED=%s, want 0 (no fixed seed) only for random",
+			seed, os.Getenv("DONGNE_SEED"))
 	}
 	if flag.Lookup("rapid.nofailfile").Value.String() != "true" {
 		t.Error("rapid.nofailfile is not true, so rapid would write failure files")

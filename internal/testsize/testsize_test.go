@@ -19,7 +19,8 @@ func TestSeeds(t *testing.T) {
 		t.Setenv("DONGNE_SEED", c.seed)
 		t.Setenv("DONGNE_SEEDS", c.seeds)
 		if got := Seeds(t, 2, 3); !slices.Equal(got, c.want) {
-			t.Errorf("with DONGNE_SEED=%s DONGNE_SEEDS=%s, Seeds(t, 2, 3) = %v, want %v", c.seed, c.seeds, got, c.want)
+			t.Errorf("with DONGNE_SEED=%s DONGNE_SEEDS=%s, Seeds(t, 2, 3) = %v, want %v",
+				c.seed, c.seeds, got, c.want)
 		}
 	}
 }
