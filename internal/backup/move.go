@@ -186,7 +186,7 @@ func (p dataLocation) shouldMove(name, target string, notes io.Writer) (bool, er
 	}
 	variable := serve.ServiceVariable(os.Getenv, name, "URL")
 	runsElsewhere := os.Getenv(variable) != "" && slices.Contains(p.services, name)
-	if runsElsewhere && name != "geo" && name != "logs" { // move does not cover these two
+	if runsElsewhere && name != "geo" && name != "logs" { // these two never use STORE
 		fmt.Fprintf(notes, "warning: %s runs elsewhere (%s); stop it, and run `%[1]s move` there too\n",
 			name, variable)
 	}
