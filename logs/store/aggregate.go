@@ -19,8 +19,8 @@ const maxTimeBuckets = 10_000
 // groups or time buckets.
 func (s *Store) Aggregate(ctx context.Context, q Aggregation) (AggregationResult, error) {
 	// An open-ended time range is bounded by the limit on groups instead.
-	closed := q.From > math.MinInt64 && q.To < math.MaxInt64
-	if q.Interval > 0 && closed && uint64(q.To-q.From)/uint64(q.Interval) > maxTimeBuckets {
+	isBounded := q.From > math.MinInt64 && q.To < math.MaxInt64
+	if q.Interval > 0 && isBounded && uint64(q.To-q.From)/uint64(q.Interval) > maxTimeBuckets {
 		return AggregationResult{}, fmt.Errorf(
 			"%w: more than %d time buckets; use a longer interval or a shorter time range",
 			ErrLimitExceeded, maxTimeBuckets)

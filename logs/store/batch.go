@@ -20,11 +20,11 @@ import (
 const slotHeadBytes = 20
 
 type slot struct {
-	first   uint64
-	arrival int64
-	count   int // the number of lines
-	lines   []byte
-	ids     []byte
+	firstLine uint64
+	arrival   int64
+	lineCount int // the number of lines
+	lines     []byte
+	ids       []byte
 }
 
 // dedupEntry is an ID or an idempotency key, with the checksum of its lines.
@@ -72,13 +72,13 @@ func endSlot(data []byte, ids []dedupEntry) []byte {
 // readSlot fails if the slot or one of its lines is truncated.
 func readSlot(data []byte) (*slot, error) {
 	r := wire.NewReader(data)
-	s := &slot{first: r.Uint64(), arrival: int64(r.Uint64()), lines: r.Next(int(r.Uint32()))}
+	s := &slot{firstLine: r.Uint64(), arrival: int64(r.Uint64()), lines: r.Next(int(r.Uint32()))}
 	if r.Len()%dedupEntryBytes != 0 {
 		r.Failf("invalid length of the ID list: %d bytes", r.Len())
 	}
 	s.ids = r.Next(r.Len())
 	lines := wire.NewReader(s.lines)
-	for ; lines.Len() > 0; s.count++ {
+	for ; lines.Len() > 0; s.lineCount++ {
 		lines.Bytes()
 	}
 	return s, errors.Join(r.Err(), lines.Err())

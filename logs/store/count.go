@@ -40,7 +40,7 @@ func (c *Counter) Add(item backup.Item) error {
 		return err
 	}
 	slot, err := readSlot(data)
-	c.journalLines += slot.count
+	c.journalLines += slot.lineCount
 	return err
 }
 

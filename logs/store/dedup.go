@@ -67,9 +67,9 @@ func (s *dedupSet) add(r dedupEntry, now int64) {
 //	24  …   each ID (16) and its checksum (4), the old generation first
 const stateHeadBytes = 24
 
-func (s *dedupSet) encodeState(next uint64) []byte {
+func (s *dedupSet) encodeState(nextLine uint64) []byte {
 	out := make([]byte, 0, stateHeadBytes+dedupEntryBytes*(len(s.old)+len(s.young)))
-	out = binary.LittleEndian.AppendUint64(out, next)
+	out = binary.LittleEndian.AppendUint64(out, nextLine)
 	out = binary.LittleEndian.AppendUint64(out, uint64(s.startTime))
 	out = binary.LittleEndian.AppendUint64(out, uint64(len(s.old)))
 	for _, generation := range []map[dedupID]uint32{s.old, s.young} {
@@ -81,10 +81,10 @@ func (s *dedupSet) encodeState(next uint64) []byte {
 }
 
 // decodeState decodes the output of encodeState.
-func decodeState(data []byte) (s *dedupSet, next uint64, err error) {
+func decodeState(data []byte) (s *dedupSet, nextLine uint64, err error) {
 	s = newDedupSet()
 	r := wire.NewReader(data)
-	next, s.startTime = r.Uint64(), int64(r.Uint64())
+	nextLine, s.startTime = r.Uint64(), int64(r.Uint64())
 	oldCount := r.Uint64()
 	if r.Err() != nil || r.Len()%dedupEntryBytes != 0 {
 		return nil, 0, fmt.Errorf("invalid snapshot of %d bytes", len(data))
@@ -97,5 +97,5 @@ func decodeState(data []byte) (s *dedupSet, next uint64, err error) {
 		entry := readDedupEntry(r.Next(dedupEntryBytes))
 		generation[entry.id] = entry.sum
 	}
-	return s, next, nil
+	return s, nextLine, nil
 }

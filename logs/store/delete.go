@@ -132,9 +132,9 @@ func deletionText(q *query.Query) (string, error) {
 
 // deletionFilters returns the filters of the deletions with numbers greater than after that overlap
 // the inclusive time range [from, to].
-func deletionFilters(m *catalog.Manifest, after uint64, from, to int64) (all []split.Filter, err error) {
+func deletionFilters(m *catalog.Manifest, lastApplied uint64, from, to int64) (all []split.Filter, err error) {
 	for _, d := range m.Deletions {
-		if d.Number <= after || to < d.From || from >= d.To {
+		if d.Number <= lastApplied || to < d.From || from >= d.To {
 			continue
 		}
 		q, err := query.Parse(d.Query)

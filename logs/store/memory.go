@@ -53,7 +53,7 @@ func (s *Store) applySlot(decoded *slot, unpublished bool) {
 	if g.lines == 0 {
 		g.startTime = decoded.arrival
 	}
-	s.nextLine = decoded.first
+	s.nextLine = decoded.firstLine
 	s.untimed = s.untimed[:0]
 	for lines := wire.NewReader(decoded.lines); lines.Len() > 0; {
 		raw := lines.Bytes()
@@ -135,14 +135,14 @@ func (s *Store) isOverdue(g *generation, now int64) bool {
 // enough, or if a request in group asks for it. If no other generation is waiting, it also does so
 // when the generation is overdue, or when the journal is full, because publishing frees space. Only
 // the writer calls it, between slots.
-func (s *Store) publishWhenDue(group []*request, now int64, full bool) {
+func (s *Store) publishWhenDue(group []*request, now int64, diskFull bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if full {
+	if diskFull {
 		wait.Wake(s.publishDue)
 	}
 	g := s.currentGeneration()
-	due := g.bytes >= s.options.PublishBytes || len(s.generations) == 1 && (full || s.isOverdue(g, now))
+	due := g.bytes >= s.options.PublishBytes || len(s.generations) == 1 && (diskFull || s.isOverdue(g, now))
 	for _, r := range group {
 		due = due || len(r.entries) == 0
 	}

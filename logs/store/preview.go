@@ -78,5 +78,5 @@ func matchesValue(n *query.Node, cell query.Cell) bool {
 		return n.Leaf.AppliesTo(cell.Path) && n.Leaf.Match(cell.Kind, cell.Plain)
 	}
 	return n.Op != query.Not &&
-		slices.ContainsFunc(n.Children, func(kid *query.Node) bool { return matchesValue(kid, cell) })
+		slices.ContainsFunc(n.Children, func(child *query.Node) bool { return matchesValue(child, cell) })
 }

@@ -85,12 +85,12 @@ func (s *Store) publishOldest(ctx context.Context) (bool, error) {
 		splits = []catalog.New{newSplit(data, footer, blocks)}
 		splits[0].Deletions = m.LastDeletion
 	}
-	err = s.catalog.Publish(ctx, s.name, g.after, g.upto, splits)
+	err = s.catalog.Publish(ctx, s.writerName, g.after, g.upto, splits)
 	latest := s.catalog.Manifest()
-	if errors.Is(err, catalog.ErrNotNext) && latest.Published[s.name] == 0 &&
-		latest.Numbers[s.name] < g.first {
+	if errors.Is(err, catalog.ErrNotNext) && latest.Published[s.writerName] == 0 &&
+		latest.Numbers[s.writerName] < g.first {
 		// The manifest was rebuilt, so it lacks this journal's last published slot.
-		return true, s.catalog.Adopt(ctx, s.name, g.after)
+		return true, s.catalog.Adopt(ctx, s.writerName, g.after)
 	}
 	if err != nil {
 		return false, err
@@ -101,7 +101,7 @@ func (s *Store) publishOldest(ctx context.Context) (bool, error) {
 		s.recent = nil
 		s.mu.Unlock()
 	}
-	s.published.Add(int64(len(splits)))
+	s.splitsPublished.Add(int64(len(splits)))
 	return true, nil
 }
 
@@ -145,7 +145,7 @@ func (s *Store) installManifest() {
 	if !slices.Equal(m.Deletions, s.active.Load().deletions) {
 		s.activateDeletions()
 	}
-	for s.generations[0].closed && s.generations[0].upto <= m.Published[s.name] {
+	for s.generations[0].closed && s.generations[0].upto <= m.Published[s.writerName] {
 		s.recent, s.generations = s.generations[0], s.generations[1:]
 	}
 	s.notifyChanged()
@@ -353,7 +353,7 @@ func (s *Store) rewrite(
 		return true, nil
 	}
 	if err == nil && len(old) > 1 {
-		s.merged.Add(int64(len(old)))
+		s.splitsMerged.Add(int64(len(old)))
 	}
 	return true, err
 }
@@ -368,7 +368,7 @@ func (s *Store) rewrite(
 func chooseMerge(
 	splits []catalog.Split, targetBytes int64, retention Retention, now time.Time, minSplits int,
 ) []catalog.Split {
-	type tier struct{ size, windowLength, window int64 }
+	type tier struct{ sizeClass, windowLength, window int64 }
 	tiers := map[tier][]catalog.Split{}
 	for _, split := range splits {
 		if split.RawBytes >= targetBytes/2 {
@@ -376,7 +376,7 @@ func chooseMerge(
 		}
 		var t tier
 		if minSplits > 2 {
-			t.size = int64(bits.Len64(uint64(split.RawBytes)) / 3)
+			t.sizeClass = int64(bits.Len64(uint64(split.RawBytes)) / 3)
 		}
 		t.windowLength = int64(retention.nextAge(split.Max, now.UnixNano()) / retentionWindows)
 		if t.windowLength > 0 {
@@ -385,7 +385,7 @@ func chooseMerge(
 		tiers[t] = append(tiers[t], split)
 	}
 	order := func(a, b tier) int {
-		return cmp.Or(cmp.Compare(a.size, b.size), cmp.Compare(a.windowLength, b.windowLength),
+		return cmp.Or(cmp.Compare(a.sizeClass, b.sizeClass), cmp.Compare(a.windowLength, b.windowLength),
 			cmp.Compare(a.window, b.window))
 	}
 	for _, t := range slices.SortedFunc(maps.Keys(tiers), order) {
@@ -457,7 +457,7 @@ func (s *Store) removeSplit(ctx context.Context, info *catalog.Split, setting st
 		return nil // another process has merged or removed it
 	}
 	if err == nil {
-		s.retained.Add(1)
+		s.splitsRemoved.Add(1)
 		s.options.Logger.Info("retention deleted a split", "setting", setting, "split", info.ID,
 			"lines", info.Rows, "from", time.Unix(0, info.Min), "to", time.Unix(0, info.Max))
 	}

@@ -41,7 +41,7 @@ func rebuildManifest(ctx context.Context, o *Options) error {
 	}
 	var splits []catalog.Split
 	var added []catalog.New
-	var redundant []string
+	var redundantIDs []string
 	known := lineSet{}
 	for _, f := range files {
 		info := catalog.Split{ID: f.ID, Bytes: f.Bytes, Min: math.MinInt64, Max: f.Modified.UnixNano()}
@@ -60,7 +60,7 @@ func rebuildManifest(ctx context.Context, o *Options) error {
 		case 0:
 			splits = append(splits, info)
 		case info.Rows:
-			redundant = append(redundant, f.ID)
+			redundantIDs = append(redundantIDs, f.ID)
 		default:
 			rest, err := copyUnknownLines(ctx, o.Bucket, &info, known)
 			if errors.Is(err, split.ErrDamaged) { // duplicates are better than lost lines
@@ -70,7 +70,7 @@ func rebuildManifest(ctx context.Context, o *Options) error {
 				return fmt.Errorf("%s: %w", f.ID, err)
 			}
 			added = append(added, rest)
-			redundant = append(redundant, f.ID)
+			redundantIDs = append(redundantIDs, f.ID)
 		}
 		known.add(runs)
 	}
@@ -78,7 +78,7 @@ func rebuildManifest(ctx context.Context, o *Options) error {
 	for writer, runs := range known {
 		lastLines[writerName(writer)] = runs[len(runs)-1].end - 1
 	}
-	return catalog.Rebuild(ctx, o.Bucket, o.Catalog, splits, added, redundant, lastLines)
+	return catalog.Rebuild(ctx, o.Bucket, o.Catalog, splits, added, redundantIDs, lastLines)
 }
 
 // readFooter reads a split's footer, and fills in info from it. The footer's size is unknown, so it

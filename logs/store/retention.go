@@ -77,21 +77,21 @@ func (r Retention) expiredFilter(t, now int64) (n int, expired split.Filter) {
 	if !slices.ContainsFunc(r, func(rule Rule) bool { return rule.hasExpired(t, now) }) {
 		return 0, split.Filter{}
 	}
-	var found []*query.Node
+	var expiredQueries []*query.Node
 	var notKept []*query.Node // the negations of the rules so far that keep their lines
 	for _, rule := range r {
 		if rule.hasExpired(t, now) {
-			found = append(found,
+			expiredQueries = append(expiredQueries,
 				query.Join(query.And, append([]*query.Node{rule.Query.Root}, notKept...)...))
 		} else {
 			notKept = append(notKept, query.Negate(rule.Query.Root))
 		}
 	}
-	root := query.Join(query.Or, found...)
-	if last := found[len(found)-1]; last.Op == query.All {
+	root := query.Join(query.Or, expiredQueries...)
+	if last := expiredQueries[len(expiredQueries)-1]; last.Op == query.All {
 		root = last // it includes the others
 	}
-	return len(found), split.Filter{Root: root, From: math.MinInt64, To: t + 1}
+	return len(expiredQueries), split.Filter{Root: root, From: math.MinInt64, To: t + 1}
 }
 
 // hasExpired reports whether lines of the time t are older than the rule allows.

@@ -44,8 +44,8 @@ func openJournal(ctx context.Context, o *Options) (*filelog.Log, filelog.Report,
 		return journal, report, err
 	}
 	o.Logger.Error("the journal is damaged; recovering its intact records into a new journal", "error", err)
-	if failure := salvage(ctx, o, dir); failure != nil {
-		return nil, report, fmt.Errorf("%w; recovering the intact records also failed: %w", err, failure)
+	if salvageErr := salvage(ctx, o, dir); salvageErr != nil {
+		return nil, report, fmt.Errorf("%w; recovering the intact records also failed: %w", err, salvageErr)
 	}
 	return filelog.Open(dir, options)
 }
@@ -169,15 +169,15 @@ func snapshotToSlot(snapshot []byte) (upto uint64, data []byte) {
 // copySlot returns a copy of a slot that has only the wanted lines, renumbered from first, and the
 // number of these lines.
 func copySlot(
-	data []byte, first uint64, wanted func(number uint64) bool,
+	data []byte, firstLine uint64, wanted func(number uint64) bool,
 ) (out []byte, lines uint64, err error) {
 	decoded, err := readSlot(data)
 	if err != nil {
 		return nil, 0, err
 	}
-	out = beginSlot(nil, first, decoded.arrival)
+	out = beginSlot(nil, firstLine, decoded.arrival)
 	r := wire.NewReader(decoded.lines)
-	for number := decoded.first; r.Len() > 0; number++ {
+	for number := decoded.firstLine; r.Len() > 0; number++ {
 		raw := r.Bytes()
 		if wanted(number) {
 			out = wire.AppendString(out, raw)

@@ -89,14 +89,14 @@ func (run *queryRun) eachBlock(ctx context.Context, newReader func() blockReader
 		return cmp.Or(cancelCause(ctx), err)
 	}
 	readers := make([]blockReader, run.concurrency)
-	var creating sync.Mutex
+	var newReaderMu sync.Mutex
 	var failure atomic.Pointer[error]
 	stopped := func() bool { return failure.Load() != nil || ctx.Err() != nil }
 	read := func(worker int, block target) {
 		if readers[worker] == nil {
-			creating.Lock()
+			newReaderMu.Lock()
 			readers[worker] = newReader()
-			creating.Unlock()
+			newReaderMu.Unlock()
 		}
 		if err := readers[worker](block); err != nil {
 			failure.CompareAndSwap(nil, &err)

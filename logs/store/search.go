@@ -213,11 +213,11 @@ func (s *Store) Search(ctx context.Context, q Search) (SearchResult, error) {
 		return SearchResult{}, err
 	}
 	var found SearchResult
-	source := "" // stays empty if the entire page is in memory
+	splitID := "" // stays empty if the entire page is in memory
 	for i := range f.rows {
-		source = cmp.Or(source, f.rows[i].Source())
+		splitID = cmp.Or(splitID, f.rows[i].Source())
 	}
-	err = run.runStep(context.WithoutCancel(ctx), source, func() { found = f.readPage(ctx) })
+	err = run.runStep(context.WithoutCancel(ctx), splitID, func() { found = f.readPage(ctx) })
 	if err = cmp.Or(err, cancelCause(ctx)); err != nil {
 		return SearchResult{}, err
 	}
@@ -274,10 +274,10 @@ func (f *finder) readRound(ctx context.Context) bool {
 	batch := f.targets[:n]
 	f.targets = f.targets[n:]
 	found := make([][]split.Row, n)
-	inner := make([][]target, n)
+	splitBlocks := make([][]target, n)
 	readTarget := func(i int) {
 		if batch[i].view == nil {
-			inner[i] = f.expandSplit(ctx, batch[i])
+			splitBlocks[i] = f.expandSplit(ctx, batch[i])
 			return
 		}
 		rows, err := batch[i].view.Find(ctx, &f.filter, batch[i].granules, true)
@@ -293,8 +293,8 @@ func (f *finder) readRound(ctx context.Context) bool {
 		f.runStep(ctx, batch[i].split.ID, func() { readTarget(i) })
 	})
 	for i := range batch {
-		if len(inner[i]) > 0 {
-			f.targets, f.sorted = append(f.targets, inner[i]...), false
+		if len(splitBlocks[i]) > 0 {
+			f.targets, f.sorted = append(f.targets, splitBlocks[i]...), false
 		}
 	}
 	f.add(slices.Concat(found...))

@@ -17,9 +17,9 @@ func (s *Store) Stats() Stats {
 	defer s.mu.RUnlock()
 	out := Stats{
 		Splits:    len(s.manifest.Splits),
-		Published: s.published.Load(),
-		Merged:    s.merged.Load(),
-		Retained:  s.retained.Load(),
+		Published: s.splitsPublished.Load(),
+		Merged:    s.splitsMerged.Load(),
+		Retained:  s.splitsRemoved.Load(),
 	}
 	for _, split := range s.manifest.Splits {
 		out.Lines += split.Rows

@@ -72,7 +72,7 @@ type Store struct {
 	blockCache      *split.Cache // decoded data of single blocks
 	splitCache      *split.Cache // data that all blocks of a split share
 	writerID        uint64       // identifies this journal
-	name            string       // writerID as it appears in the manifest
+	writerName      string       // writerID as it appears in the manifest
 	seed            maphash.Seed
 	memoryScheduler *queryScheduler // schedules queries on lines in memory
 	splitScheduler  *queryScheduler // schedules queries on splits
@@ -119,9 +119,9 @@ type Store struct {
 	// By split ID, the number of expired retention rules already applied; guarded by cleaning.
 	appliedRules map[string]int
 
-	published atomic.Int64
-	merged    atomic.Int64
-	retained  atomic.Int64
+	splitsPublished atomic.Int64
+	splitsMerged    atomic.Int64
+	splitsRemoved   atomic.Int64
 }
 
 func (o *Options) setDefaults() {
@@ -187,14 +187,14 @@ func (s *Store) start(ctx context.Context, report filelog.Report) (err error) {
 	if s.writerID, err = s.loadWriterID(report.Tail == 0); err != nil {
 		return err
 	}
-	s.name = writerName(s.writerID)
+	s.writerName = writerName(s.writerID)
 	if s.catalog, err = openCatalog(ctx, &s.options); err != nil {
 		return err
 	}
 	// Invalidate any manifest write that an earlier process still has in flight. Writes to a local
 	// directory cannot outlive their process.
 	if s.options.Remote {
-		if _, err := s.catalog.Resume(ctx, s.name); err != nil {
+		if _, err := s.catalog.Resume(ctx, s.writerName); err != nil {
 			return err
 		}
 	}
@@ -249,7 +249,7 @@ func WriteFile(path string, data []byte) error {
 
 // replay restores the deduplication state and loads the unpublished slots into memory.
 func (s *Store) replay(ctx context.Context, tail uint64) error {
-	published := s.manifest.Published[s.name]
+	published := s.manifest.Published[s.writerName]
 	if published > tail {
 		return fmt.Errorf(
 			"the last slot is %d, but slot %d is already published; "+
@@ -266,7 +266,7 @@ func (s *Store) replay(ctx context.Context, tail uint64) error {
 	} else if !errors.Is(err, sharedlog.ErrAbsent) {
 		return err
 	}
-	s.lastPublishedLine = s.manifest.Numbers[s.name]
+	s.lastPublishedLine = s.manifest.Numbers[s.writerName]
 	s.generations = []*generation{{after: published, first: s.nextLine, next: s.nextLine}}
 	for slotNumber := max(1, s.journal.First()); slotNumber <= tail && ctx.Err() == nil; slotNumber++ {
 		data, err := s.journal.Get(ctx, slotNumber)

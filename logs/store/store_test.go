@@ -206,7 +206,7 @@ func TestTail(t *testing.T) {
 		return events, stop
 	}
 	appendLines(t, s, `{"level":"error","n":0}`)
-	start := fmt.Sprintf("%s-%d", s.name, 1)
+	start := fmt.Sprintf("%s-%d", s.writerName, 1)
 	events, stop := follow(start)
 	if e := <-events; len(e.lines) != 1 || e.reset {
 		t.Errorf("Tail() from the start emitted %+v, want one line and no reset", e)
@@ -230,7 +230,7 @@ func TestTail(t *testing.T) {
 	}
 	stop()
 	events, stop = follow("")
-	if e = <-events; len(e.lines) != 0 || e.reset || e.position != fmt.Sprintf("%s-%d", s.name, 5) {
+	if e = <-events; len(e.lines) != 0 || e.reset || e.position != fmt.Sprintf("%s-%d", s.writerName, 5) {
 		t.Errorf("Tail() without a position emitted %+v, want only the position of line 5", e)
 	}
 	stop()

@@ -27,11 +27,11 @@ const (
 // emit receives the position after the hits, which also advances when no line matches. reset is
 // true if lines were skipped, because last is too old or belongs to another store.
 func (s *Store) Tail(
-	ctx context.Context, q *query.Query, last string, emit func(hits []Hit, position string,
+	ctx context.Context, q *query.Query, lastPosition string, emit func(hits []Hit, position string,
 		reset bool) error,
 ) error {
-	next, reset := s.resumeFrom(last)
-	if last == "" { // so that a client can resume even if it disconnects before the first line
+	next, reset := s.resumeFrom(lastPosition)
+	if lastPosition == "" { // so that a client can resume even if it disconnects before the first line
 		if err := emit(nil, s.formatPosition(next), false); err != nil {
 			return err
 		}
@@ -69,20 +69,22 @@ func (s *Store) Tail(
 }
 
 // formatPosition returns the position just before the line with the given number.
-func (s *Store) formatPosition(number uint64) string { return fmt.Sprintf("%s-%d", s.name, number) }
+func (s *Store) formatPosition(number uint64) string {
+	return fmt.Sprintf("%s-%d", s.writerName, number)
+}
 
 // resumeFrom returns the number of the first line after the position last. If last is invalid or
 // too old, it returns the number of the next new line, and reset is true.
-func (s *Store) resumeFrom(last string) (next uint64, reset bool) {
+func (s *Store) resumeFrom(position string) (next uint64, reset bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	end := s.currentGeneration().next
-	if last == "" {
+	if position == "" {
 		return end, false
 	}
-	writer, number, _ := strings.Cut(last, "-")
+	writer, number, _ := strings.Cut(position, "-")
 	next, err := strconv.ParseUint(number, 10, 64)
-	if err != nil || writer != s.name || next > end || next < s.oldestTailLine() {
+	if err != nil || writer != s.writerName || next > end || next < s.oldestTailLine() {
 		return end, true
 	}
 	return next, false

@@ -28,12 +28,12 @@ const (
 // request is a queued Append. A request without entries makes the writer publish the lines in
 // memory.
 type request struct {
-	key     string
-	sum     uint32
-	entries []Entry
-	bytes   int64
-	first   uint64 // the number of its first new line
-	lines   int    // how many of its lines are new
+	key       string
+	checksum  uint32
+	entries   []Entry
+	bytes     int64
+	firstLine uint64 // the number of its first new line
+	newLines  int    // how many of its lines are new
 
 	result AppendResult
 	err    error
@@ -54,7 +54,7 @@ func (s *Store) Append(ctx context.Context, key string, entries []Entry) (Append
 		return AppendResult{}, fmt.Errorf("%w: %d bytes", ErrTooLarge, r.bytes)
 	}
 	if key != "" {
-		r.sum = batchChecksum(entries)
+		r.checksum = batchChecksum(entries)
 	}
 	return s.submit(r)
 }
@@ -135,9 +135,9 @@ func (s *Store) writeGroup(group []*request, data []byte) []byte {
 	lines := 0
 	for _, r := range group {
 		if r.key != "" {
-			key := dedupEntry{hashID('k', r.key), r.sum}
+			key := dedupEntry{hashID('k', r.key), r.checksum}
 			if sum, ok := s.lookUpID(pending, key.id); ok {
-				r.result.Replayed = sum == r.sum
+				r.result.Replayed = sum == r.checksum
 				if !r.result.Replayed {
 					r.err = ErrKeyReused
 				}
@@ -149,26 +149,26 @@ func (s *Store) writeGroup(group []*request, data []byte) []byte {
 			ids = append(ids, key)
 			pending[key.id] = key.sum
 		}
-		r.first = s.nextLine + uint64(lines)
+		r.firstLine = s.nextLine + uint64(lines)
 		for i, e := range r.entries {
 			if e.Rejected {
 				continue
 			}
 			if e.ID != "" {
-				line := dedupEntry{id: hashID('i', e.ID)}
-				if _, ok := s.lookUpID(pending, line.id); ok {
+				lineID := dedupEntry{id: hashID('i', e.ID)}
+				if _, ok := s.lookUpID(pending, lineID.id); ok {
 					if r.result.IsDuplicate == nil {
 						r.result.IsDuplicate = make([]bool, len(r.entries))
 					}
 					r.result.IsDuplicate[i] = true
 					continue
 				}
-				ids = append(ids, line)
-				pending[line.id] = 0
+				ids = append(ids, lineID)
+				pending[lineID.id] = 0
 			}
 			data = wire.AppendString(data, e.Line)
 			lines++
-			r.lines++
+			r.newLines++
 		}
 	}
 	data = endSlot(data, ids)
@@ -179,9 +179,9 @@ func (s *Store) writeGroup(group []*request, data []byte) []byte {
 	for _, r := range group {
 		if err != nil && len(r.entries) > 0 {
 			r.result, r.err = AppendResult{}, err
-		} else if r.lines > 0 {
-			from, _ := slices.BinarySearch(s.untimed, r.first)
-			to, _ := slices.BinarySearch(s.untimed, r.first+uint64(r.lines))
+		} else if r.newLines > 0 {
+			from, _ := slices.BinarySearch(s.untimed, r.firstLine)
+			to, _ := slices.BinarySearch(s.untimed, r.firstLine+uint64(r.newLines))
 			r.result.Untimed = to - from
 		}
 	}
