@@ -18,7 +18,8 @@ const maxTimeBuckets = 10_000
 // Aggregate counts the matching lines by group. It returns [ErrLimitExceeded] if there are too many
 // groups or time buckets.
 func (s *Store) Aggregate(ctx context.Context, q Aggregation) (AggregationResult, error) {
-	// An open-ended time range is bounded by the limit on groups instead.
+	// The time buckets of an open-ended range cannot be counted in advance. For such a range, only
+	// the limit on the number of groups applies.
 	isBounded := q.From > math.MinInt64 && q.To < math.MaxInt64
 	if q.Interval > 0 && isBounded && uint64(q.To-q.From)/uint64(q.Interval) > maxTimeBuckets {
 		return AggregationResult{}, fmt.Errorf(
@@ -45,8 +46,8 @@ func (s *Store) Aggregate(ctx context.Context, q Aggregation) (AggregationResult
 // blockCounter adds the lines of a block to a tally.
 type blockCounter func(block target, t *split.Tally) error
 
-// countBlocks adds up all blocks that may contain matches. It fails if there are too many groups, and
-// records unreadable blocks in the coverage.
+// countBlocks calls countBlock for every block that may contain matches, and returns the combined
+// tally. It fails if there are too many groups. It records unreadable blocks in the coverage.
 func (run *queryRun) countBlocks(ctx context.Context, countBlock blockCounter) (*split.Tally, error) {
 	var tallies []*split.Tally
 	err := run.eachBlock(ctx, func() blockReader {
@@ -80,8 +81,8 @@ func sortGroups(t *split.Tally, q *Aggregation) AggregationResult {
 	out := AggregationResult{Total: t.Total, Groups: make([]Group, 0, len(t.Groups))}
 	for key, g := range t.Groups {
 		by := slices.Clone(key.By[:min(len(q.By), len(key.By))])
-		// A tally's key has room for two values. With more fields, the second value holds the rest,
-		// separated by newlines.
+		// A tally's key has room for two values. If the query groups by more than two fields, the
+		// key's second value holds the values of all fields but the first, separated by newlines.
 		if len(q.By) > len(key.By) {
 			by = append(by[:1], strings.Split(key.By[1], "\n")...)
 		}

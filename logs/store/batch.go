@@ -19,15 +19,17 @@ import (
 //	…   …   each ID: 16 bytes, and a checksum of 4 bytes
 const slotHeadBytes = 20
 
+// slot is a decoded slot of the journal. lines and ids are still in the format described above.
 type slot struct {
 	firstLine uint64
 	arrival   int64
-	lineCount int // the number of lines
+	lineCount int
 	lines     []byte
 	ids       []byte
 }
 
-// dedupEntry is an ID or an idempotency key, with the checksum of its lines.
+// dedupEntry records a line's ID or a batch's idempotency key. For a key, sum is the checksum of
+// the batch. For an ID, sum is 0.
 type dedupEntry struct {
 	id  dedupID
 	sum uint32
@@ -43,8 +45,9 @@ func readDedupEntry(data []byte) dedupEntry {
 	return dedupEntry{dedupID(data[:16]), binary.LittleEndian.Uint32(data[16:])}
 }
 
-// batchChecksum returns the checksum that distinguishes a retry from another batch with the same key. It
-// ignores the records' markers, so that it also recognizes a batch that an earlier version stored.
+// batchChecksum returns the checksum that distinguishes a retry from another batch with the same
+// key. It ignores the tabs that mark the parts of a record. Earlier versions did not write those
+// tabs, and the retry of a batch that they stored must have the same checksum.
 func batchChecksum(entries []Entry) uint32 {
 	sum := uint32(len(entries))
 	for _, e := range entries {
@@ -61,6 +64,8 @@ func beginSlot(dst []byte, first uint64, arrival int64) []byte {
 	return append(dst, 0, 0, 0, 0)
 }
 
+// endSlot completes a slot that beginSlot started. It fills in the length of the lines, and appends
+// the IDs.
 func endSlot(data []byte, ids []dedupEntry) []byte {
 	binary.LittleEndian.PutUint32(data[16:], uint32(len(data)-slotHeadBytes))
 	for _, r := range ids {
@@ -69,7 +74,7 @@ func endSlot(data []byte, ids []dedupEntry) []byte {
 	return data
 }
 
-// readSlot fails if the slot or one of its lines is truncated.
+// readSlot decodes a slot. It fails if the slot or one of its lines is truncated.
 func readSlot(data []byte) (*slot, error) {
 	r := wire.NewReader(data)
 	s := &slot{firstLine: r.Uint64(), arrival: int64(r.Uint64()), lines: r.Next(int(r.Uint32()))}

@@ -9,8 +9,8 @@ import (
 	"dongne/logs/catalog"
 )
 
-// Counter is the backup.Counter of logs. It counts the lines in the splits and those in the journal
-// that are in no split yet.
+// Counter implements backup.Counter for the logs service. It counts the lines in the splits, and
+// the lines in the journal that are not in a split yet.
 type Counter struct {
 	manifest     *catalog.Manifest // nil if the splits are in a bucket
 	writer       string

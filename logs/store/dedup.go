@@ -10,10 +10,11 @@ import (
 )
 
 const (
-	// dedupGenerationSize is the minimum number of recent IDs and keys that are remembered when
-	// they arrive quickly.
+	// dedupGenerationSize is the number of IDs and keys at which a generation is full. At least
+	// this many are remembered when they arrive quickly.
 	dedupGenerationSize = 1_000_000
-	// dedupGenerationAge is the minimum time for which they are remembered when they arrive slowly.
+	// dedupGenerationAge is the age at which a generation is too old. IDs and keys that arrive
+	// slowly are remembered for at least this long.
 	dedupGenerationAge = 12 * time.Hour
 )
 
@@ -26,8 +27,9 @@ func hashID(kind byte, text string) dedupID {
 	return dedupID(sum[:16])
 }
 
-// dedupSet maps recent IDs and keys to the checksums of their batches. It has two generations. When
-// the young one is full or too old, it replaces the old one.
+// dedupSet maps recent IDs and keys to the checksums of their batches. It has two generations, and
+// new entries go to the young one. When the young generation is full or too old, it becomes the old
+// generation, and the previous old generation is forgotten.
 type dedupSet struct {
 	young, old map[dedupID]uint32
 	startTime  int64 // when the young generation was started, in Unix ns
@@ -67,6 +69,7 @@ func (s *dedupSet) add(r dedupEntry, now int64) {
 //	24  …   each ID (16) and its checksum (4), the old generation first
 const stateHeadBytes = 24
 
+// encodeState encodes the set and the number of the next line in the format described above.
 func (s *dedupSet) encodeState(nextLine uint64) []byte {
 	out := make([]byte, 0, stateHeadBytes+dedupEntryBytes*(len(s.old)+len(s.young)))
 	out = binary.LittleEndian.AppendUint64(out, nextLine)

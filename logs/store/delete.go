@@ -16,8 +16,9 @@ import (
 const (
 	maxDeletionQueryBytes = 4 << 10
 
-	// deletionPropagationTime is how long a new deletion takes to reach the other processes, and the batches
-	// that had already passed Check.
+	// deletionPropagationTime is how long it can take until a new deletion is enforced everywhere.
+	// In that time, other processes load the new manifest, and batches that had already passed
+	// Check reach the journal.
 	deletionPropagationTime = 5 * pollInterval
 )
 
@@ -27,7 +28,7 @@ type Deletion struct {
 	Query    string
 	From, To int64 // the time range of the lines in Unix ns, To exclusive
 	At       int64 // when it was requested, in Unix ns
-	Splits   int   // the number of splits that it has not been applied to yet
+	Splits   int   // the number of splits that the deletion has not been applied to yet
 }
 
 // Deletions returns the active deletions.
@@ -56,9 +57,10 @@ type activeDeletions struct {
 	filters   []split.Filter
 }
 
-// activateDeletions makes Check reject the lines that the manifest's deletions cover, and makes
-// poll publish the lines that were accepted before. If a deletion is unreadable, new lines are
-// accepted and wait in the journal, and the publisher reports the error. The caller must hold mu.
+// activateDeletions makes Check reject new lines that match the manifest's deletions. It also makes
+// poll publish the lines that are already in memory, because publishing removes the lines that
+// match. If a deletion's query cannot be parsed, new lines are accepted and wait in the journal,
+// and the publisher reports the error. The caller must hold mu.
 func (s *Store) activateDeletions() {
 	filters, _ := deletionFilters(s.manifest, 0, math.MinInt64, math.MaxInt64)
 	s.active.Store(&activeDeletions{s.manifest.Deletions, filters})
@@ -67,10 +69,10 @@ func (s *Store) activateDeletions() {
 	}
 }
 
-// Delete stores a deletion of the matching lines in a time range (Unix ns, to exclusive). When it
-// returns, they are gone from the splits and from this process's memory, and Check rejects new ones.
-// Other processes do the same when they see the manifest. If ctx is canceled after the deletion is
-// stored, the work continues in the background.
+// Delete stores a deletion of the lines that match q in the time range [from, to), in Unix ns. When
+// Delete returns, those lines are gone from the splits and from this process's memory, and Check
+// rejects new ones. Other processes apply the deletion when they load the new manifest. If ctx is
+// canceled after the deletion is stored, the work continues in the background.
 func (s *Store) Delete(ctx context.Context, q *query.Query, from, to int64) (Deletion, error) {
 	text, err := deletionText(q)
 	if err != nil {
@@ -89,7 +91,7 @@ func (s *Store) Delete(ctx context.Context, q *query.Query, from, to int64) (Del
 		return Deletion{}, err
 	}
 	s.installManifest()
-	err = s.publishAll(ctx) // which applies the deletion to the lines in memory
+	err = s.publishAll(ctx) // publishing applies the deletion to the lines in memory
 	if err == nil {
 		err = s.cleanSplits(ctx)
 	}
@@ -103,13 +105,13 @@ func (s *Store) Withdraw(ctx context.Context, number uint64) error {
 		// The other processes need time to apply a recent deletion to their unpublished lines.
 		wait.Sleep(ctx, deletionPropagationTime)
 	}
-	if err := s.publishAll(ctx); err != nil { // in case Delete did not finish this
+	if err := s.publishAll(ctx); err != nil { // in case Delete was interrupted before it published
 		return err
 	}
 	err := s.catalog.Withdraw(ctx, number)
 	s.installManifest()
 	if err == nil && s.options.Remote {
-		wait.Sleep(ctx, 2*pollInterval) // until the other processes accept the lines too
+		wait.Sleep(ctx, 2*pollInterval) // give the other processes time to see the withdrawal
 	}
 	return err
 }
@@ -130,8 +132,8 @@ func deletionText(q *query.Query) (string, error) {
 	return text, nil
 }
 
-// deletionFilters returns the filters of the deletions with numbers greater than after that overlap
-// the inclusive time range [from, to].
+// deletionFilters returns a filter for each deletion that has a number greater than lastApplied and
+// overlaps the inclusive time range [from, to].
 func deletionFilters(m *catalog.Manifest, lastApplied uint64, from, to int64) (all []split.Filter, err error) {
 	for _, d := range m.Deletions {
 		if d.Number <= lastApplied || to < d.From || from >= d.To {
@@ -189,8 +191,9 @@ func (s *Store) cleanSplits(ctx context.Context) error {
 	return nil
 }
 
-// discardFilters returns the filters for the lines to remove from a split, and the number of
-// retention rules that have expired for it. The caller must hold s.cleaning.
+// discardFilters returns the filters for the lines to remove from a split. It also returns the
+// number of retention rules whose age the split's newest line has exceeded. The caller must hold
+// s.cleaning.
 func (s *Store) discardFilters(
 	m *catalog.Manifest, info *catalog.Split,
 ) (all []split.Filter, expiredRules int, err error) {
@@ -230,7 +233,7 @@ func (s *Store) rewriteWithout(ctx context.Context, id string, filters []split.F
 			return false, err
 		}
 		s.installManifest()
-		// Another process has replaced it.
+		// If the split is no longer listed, another process has replaced it.
 		if !slices.ContainsFunc(m.Splits, func(o catalog.Split) bool { return o.ID == id }) {
 			return true, nil
 		}

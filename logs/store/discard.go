@@ -12,12 +12,14 @@ import (
 )
 
 // Deletions and retention describe the lines to discard as filters. The optimized search only finds
-// candidates, and mustDiscard decides. If the search is wrong, a line may stay too long, but no
-// other line is lost. For this reason a retention rule that keeps lines is part of the filter, as a
-// negation, and is never searched for separately.
+// candidates, and mustDiscard decides. A bug in the search can therefore keep a line too long, but
+// cannot delete a line that should stay. For the same reason, a retention rule that keeps lines is
+// part of the filter, as a negation. If the lines to keep were searched for separately, any that
+// the search missed would be lost.
 
-// mustDiscard reports whether a line with the time t (Unix ns) matches one of the filters. It uses
-// only the full line and the plain matcher. It fails if the line is not a JSON object.
+// mustDiscard reports whether a line with the time t (Unix ns) matches one of the filters. It tests
+// the full line with query.MatchRow, and uses no index or other optimization. It fails if the line
+// is not a JSON object.
 func mustDiscard(filters []split.Filter, raw []byte, t int64) (bool, error) {
 	i, err := firstMatch(filters, raw, t)
 	return i >= 0, err
@@ -30,7 +32,7 @@ func firstMatch(filters []split.Filter, raw []byte, t int64) (int, error) {
 		if t < q.From || t >= q.To {
 			continue
 		}
-		if values == nil && q.Root.Op != query.All { // * needs no values
+		if values == nil && q.Root.Op != query.All { // the query * matches without looking at any value
 			var err error
 			values, named, err = valuesOf(raw)
 			if err != nil {
@@ -44,7 +46,8 @@ func firstMatch(filters []split.Filter, raw []byte, t int64) (int, error) {
 	return -1, nil
 }
 
-// valuesOf returns the arguments of MatchRow for a line: its values, and its level if it has one.
+// valuesOf returns the arguments of MatchRow for a line. values are the line's own values. named
+// holds the line's detected level as the field "level", and is empty if the line has no level.
 func valuesOf(raw []byte) (values, named []query.Cell, err error) {
 	cells, err := line.Scan(raw, nil)
 	if err != nil {
@@ -95,8 +98,8 @@ func (s *Store) discardedLines(ctx context.Context, view *split.BlockView, filte
 	return discarded, nil
 }
 
-// eachBlock calls visit with each block of a set and its lines that must be discarded, until visit
-// returns false or an error.
+// eachBlock calls visit for each block of a set, and passes the block's lines that must be
+// discarded. It stops when visit returns false or an error.
 func (s *Store) eachBlock(ctx context.Context, set split.Set, filters []split.Filter,
 	visit func(*split.BlockView, linesByID) (bool, error)) error {
 	granules := make([][]uint8, set.Len()) // by block, then by filter

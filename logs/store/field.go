@@ -9,9 +9,9 @@ import (
 	"dongne/logs/query"
 )
 
-// HasField reports whether any line in a time range has a field. If from and to are both 0, it
-// checks all lines. It skips unreadable splits. Usually the metadata of the newest block is enough,
-// and no lines are read.
+// HasField reports whether any line in a time range has the field with the given path. If from and
+// to are both 0, it checks all lines. It skips unreadable splits. Usually the metadata of the
+// newest block is enough, and no lines are read.
 func (s *Store) HasField(ctx context.Context, path string, from, to int64) (bool, error) {
 	run, ctx, finish := s.startQuery(ctx, query.Has(path), from, to)
 	defer finish()
@@ -21,7 +21,8 @@ func (s *Store) HasField(ctx context.Context, path string, from, to int64) (bool
 	}
 	slices.SortStableFunc(targets, func(a, b target) int { return cmp.Compare(b.max, a.max) })
 	var found atomic.Bool
-	// Check the newest target alone, and then the others in concurrent batches.
+	// Check the newest target first, because it usually has the field. Then check the other targets
+	// in concurrent batches.
 	for n := 1; len(targets) > 0 && !found.Load() && ctx.Err() == nil; n = maxTargetsPerRound {
 		batch := targets[:min(n, len(targets))]
 		targets = targets[len(batch):]

@@ -14,9 +14,10 @@ const maxUnsealedBlocks = 16
 
 // generation holds the lines that will be published as one split.
 type generation struct {
-	// It covers the journal slots in (after, upto].
+	// The generation covers the journal slots in (after, upto], and the line numbers in [first,
+	// next).
 	after, upto uint64
-	first, next uint64 // it covers the line numbers in [first, next)
+	first, next uint64
 	blocks      []*memoryBlock
 	lines       int64
 	bytes       int64
@@ -24,8 +25,8 @@ type generation struct {
 	closed      bool  // it accepts no more lines
 }
 
-// memoryBlock is a block that accepts no more lines. open is set until it has been compressed, and
-// sealed afterwards.
+// memoryBlock is a block that accepts no more lines. Its data is in the field open until the block
+// has been compressed, and in the field sealed afterwards.
 type memoryBlock struct {
 	generation *generation
 	open       *split.Open
@@ -35,6 +36,7 @@ type memoryBlock struct {
 // currentGeneration returns the generation that receives new lines. The caller must hold mu.
 func (s *Store) currentGeneration() *generation { return s.generations[len(s.generations)-1] }
 
+// closedGenerations returns the number of generations that are waiting to be published.
 func (s *Store) closedGenerations() int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -81,8 +83,8 @@ func (s *Store) notifyChanged() {
 }
 
 // addLine adds a line to the open block. The line was validated before it was written to the
-// journal. If this version is stricter than the one that wrote it, the line is stored as the text
-// of a new line.
+// journal, but possibly by a less strict version of the service. If this version rejects the line,
+// addLine stores a substitute that has the original line in "msg" and the reason in "error".
 func (s *Store) addLine(raw []byte, arrival int64) {
 	timed, err := s.builder.Add(s.writerID, s.nextLine, raw, arrival)
 	if !timed {
@@ -131,10 +133,13 @@ func (s *Store) isOverdue(g *generation, now int64) bool {
 	return g.lines > 0 && (now-g.startTime >= int64(s.options.PublishAfter) || now < g.startTime)
 }
 
-// publishWhenDue closes the current generation and wakes the publisher if the generation is large
-// enough, or if a request in group asks for it. If no other generation is waiting, it also does so
-// when the generation is overdue, or when the journal is full, because publishing frees space. Only
-// the writer calls it, between slots.
+// publishWhenDue closes the current generation and wakes the publisher in these cases:
+//   - The generation is large enough.
+//   - The group contains a request without entries, which is a request to publish.
+//   - No other generation is waiting to be published, and either the current one is overdue or the
+//     disk is full. Publishing frees space in the journal.
+//
+// Only the writer goroutine calls it, between slots.
 func (s *Store) publishWhenDue(group []*request, now int64, diskFull bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

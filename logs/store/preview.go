@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// MaxPreviewValues is the number of values that a Preview lists. It omits any others.
+	// MaxPreviewValues is the maximum number of entries in Preview.Values. Further values are
+	// omitted.
 	MaxPreviewValues = 50
 
 	maxPreviewSamples = 3
@@ -23,12 +24,14 @@ type Preview struct {
 	Lines    int64 `json:"lines"`
 	Complete bool  `json:"complete"` // if false, the counts are lower bounds
 
-	// Values has the number of lines for each value that a term matches, such as user:="kim.lee".
+	// Values counts the lines for each distinct value that the query matched. A key has the form of
+	// a query term, such as user:="kim.lee".
 	Values  map[string]int64  `json:"values,omitempty"`
 	Samples []json.RawMessage `json:"samples,omitempty"`
 }
 
-// PreviewDelete describes the lines that Delete would delete now. It checks each line in the same way.
+// PreviewDelete describes the lines that Delete would delete now. It tests each line in the same
+// way as Delete.
 func (s *Store) PreviewDelete(ctx context.Context, q *query.Query, from, to int64) (*Preview, error) {
 	if _, err := deletionText(q); err != nil {
 		return nil, err

@@ -105,6 +105,7 @@ func (s *Store) publishOldest(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
+// newSplit describes a new split for the catalog. blocks must not be empty.
 func newSplit(data []byte, footer int64, blocks []*split.Sealed) catalog.New {
 	n := catalog.New{Data: data, Split: catalog.Split{Footer: footer, Min: blocks[0].Min, Max: blocks[0].Max}}
 	for _, b := range blocks {
@@ -158,7 +159,7 @@ func (s *Store) trimJournal() error {
 	g := s.generations[0]
 	upto := g.after
 	if g.lines == 0 {
-		upto = max(upto, g.upto) // slots without new lines
+		upto = max(upto, g.upto) // the generation's slots have no new lines, so they can be trimmed too
 	}
 	if upto < s.journal.First() {
 		s.mu.RUnlock()
@@ -228,7 +229,7 @@ func (s *Store) poll(ctx context.Context) (err error) {
 		(s.isOverdue(g, s.options.Now().UnixNano()) || g.startTime < s.recheckUntil)
 	s.mu.RUnlock()
 	if due {
-		s.submit(&request{}) // if the store is busy, the next call tries again
+		s.submit(&request{}) // a request to publish; if the store is busy, the next poll tries again
 	}
 	return err
 }
@@ -278,11 +279,11 @@ func (s *Store) mergeOnce(ctx context.Context, minSplits int) (bool, error) {
 	})
 }
 
-// fixFutureTimes rewrites the splits that contain lines dated in the future, which earlier versions
-// published. Those lines would otherwise remain the newest forever.
+// fixFutureTimes rewrites the splits that contain lines dated in the future. Earlier versions of
+// the service published such lines, which would otherwise sort as the newest lines forever.
 func (s *Store) fixFutureTimes(ctx context.Context) error {
 	for {
-		// In case this process's clock is behind.
+		// This process's clock may be behind, so use the time in the manifest if that is later.
 		now := max(s.options.Now().UnixNano(), s.currentManifest().Mark.At)
 		again, err := s.rewrite(ctx, func(ctx context.Context, files [][]byte) ([]byte, int64,
 			[]*split.Sealed, error) {
@@ -343,7 +344,8 @@ func (s *Store) rewrite(
 	var written []catalog.New
 	if len(blocks) > 0 {
 		written = []catalog.New{newSplit(data, footer, blocks)}
-		// The new split has had only the deletions that were applied to all of its sources.
+		// A deletion counts as applied to the new split only if it was applied to all of the old
+		// splits.
 		written[0].Deletions = slices.MinFunc(old,
 			func(a, b catalog.Split) int { return cmp.Compare(a.Deletions, b.Deletions) }).Deletions
 	}
@@ -362,12 +364,14 @@ func (s *Store) rewrite(
 // factor of 8, and their total is not much more than targetBytes. If minSplits is 2, small splits
 // of any sizes can be merged.
 //
-// With retention, their newest lines must also be in the same time window, whose length is the next
-// retention age divided by retentionWindows. A line is kept as long as the newest line of its
-// split, so it would never expire if it were always merged with new lines.
+// With retention, the newest lines of the splits must also be in the same time window. The window's
+// length is the next retention age that the lines will reach, divided by retentionWindows. This is
+// needed because a line is kept as long as the newest line of its split, so an old line would never
+// expire if it were merged with new lines again and again.
 func chooseMerge(
 	splits []catalog.Split, targetBytes int64, retention Retention, now time.Time, minSplits int,
 ) []catalog.Split {
+	// Only splits in the same tier are merged. A tier is a size class and a time window.
 	type tier struct{ sizeClass, windowLength, window int64 }
 	tiers := map[tier][]catalog.Split{}
 	for _, split := range splits {
@@ -376,6 +380,7 @@ func chooseMerge(
 		}
 		var t tier
 		if minSplits > 2 {
+			// Three bits are a factor of 8.
 			t.sizeClass = int64(bits.Len64(uint64(split.RawBytes)) / 3)
 		}
 		t.windowLength = int64(retention.nextAge(split.Max, now.UnixNano()) / retentionWindows)
@@ -391,6 +396,7 @@ func chooseMerge(
 	for _, t := range slices.SortedFunc(maps.Keys(tiers), order) {
 		candidates := tiers[t]
 		slices.SortFunc(candidates, func(a, b catalog.Split) int { return cmp.Compare(a.Min, b.Min) })
+		// Take at least two splits, and then as many more as fit in targetBytes.
 		n, bytes := 0, int64(0)
 		for n < min(len(candidates), maxMergeSplits) &&
 			(n < 2 || bytes+candidates[n].RawBytes <= targetBytes) {
@@ -414,10 +420,10 @@ func (s *Store) Retain(ctx context.Context) error {
 	return errors.Join(s.dropSplits(ctx), s.cleanSplits(ctx))
 }
 
-// dropSplits removes entire splits: those in which all lines have expired, and those that are
-// entirely outside the newest RetentionBytes. The split that crosses that limit stays, because it
-// may hold nearly all of the newest lines. dropSplits runs before any rewrite, because it needs no
-// free space.
+// dropSplits removes entire splits. It removes a split if all of its lines have expired, or if
+// newer splits already fill RetentionBytes. The split that crosses that limit stays, because it may
+// hold nearly all of the newest lines. dropSplits runs before cleanSplits rewrites any split,
+// because removing a split works even if the disk is full.
 func (s *Store) dropSplits(ctx context.Context) error {
 	var errs []error
 	limit, newerBytes := s.options.RetentionBytes, int64(0)
@@ -433,8 +439,9 @@ func (s *Store) dropSplits(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// dropExpired removes a split if every line in it has expired; otherwise cleanSplits rewrites it.
-// The lines of a damaged split cannot be checked, so its time in the manifest decides.
+// dropExpired removes a split if every line in it has expired. If some have not, the split is left
+// for cleanSplits to rewrite. The lines of a damaged split cannot be checked, so such a split is
+// removed because its time range in the manifest has expired.
 func (s *Store) dropExpired(ctx context.Context, info *catalog.Split, expired split.Filter) error {
 	all, err := s.hasOnlyDiscarded(ctx, info, []split.Filter{expired})
 	if all || isDamage(err) {

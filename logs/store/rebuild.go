@@ -14,7 +14,7 @@ import (
 	"dongne/logs/split"
 )
 
-const initialFooterBytes = 64 << 10 // usually enough to contain a split's footer
+const initialFooterBytes = 64 << 10 // the first guess at a footer's size; usually large enough
 
 // openCatalog opens the catalog, and rebuilds its manifest if that is missing or damaged.
 func openCatalog(ctx context.Context, o *Options) (*catalog.Catalog, error) {
@@ -62,6 +62,7 @@ func rebuildManifest(ctx context.Context, o *Options) error {
 		case info.Rows:
 			redundantIDs = append(redundantIDs, f.ID)
 		default:
+			// Some of the split's lines are already in a newer file.
 			rest, err := copyUnknownLines(ctx, o.Bucket, &info, known)
 			if errors.Is(err, split.ErrDamaged) { // duplicates are better than lost lines
 				splits = append(splits, info)
@@ -104,7 +105,8 @@ func readFooter(
 	return footer, nil
 }
 
-// copyUnknownLines returns a new split with those lines of a split that are not in known.
+// copyUnknownLines returns a new split that has the lines of the given split that are not in the
+// set known.
 func copyUnknownLines(
 	ctx context.Context, from bucket.Bucket, info *catalog.Split, known lineSet,
 ) (catalog.New, error) {

@@ -40,7 +40,8 @@ func ParseRetention(text string) (Retention, error) {
 		unread = unread[min(len(part)+1, len(unread)):]
 		equals := strings.LastIndexByte(ruleText, '=')
 		age, err := units.ParseDuration(strings.TrimSpace(ruleText[equals+1:]))
-		// The comma is part of the query.
+		// If the text so far does not end in a duration, or the comma is inside quotes, the comma
+		// belongs to the query and the rule continues.
 		if err != nil || countQuotes(ruleText)%2 == 1 && countQuotes(unread) > 0 {
 			ruleText += ","
 			continue
@@ -71,14 +72,15 @@ func countQuotes(text string) int {
 	return strings.Count(text, `"`) - strings.Count(text, `\"`)
 }
 
-// expiredFilter returns the number of rules that have expired for lines with the time t, and a
-// filter for the lines of these rules up to that time. If n is len(r), all rules have expired.
+// expiredFilter looks at the rules whose age a line with the time t has exceeded. It returns the
+// number of those rules, and a filter that matches the lines to which one of them applies, up to
+// and including the time t. If n is len(r), every line up to that time has expired.
 func (r Retention) expiredFilter(t, now int64) (n int, expired split.Filter) {
 	if !slices.ContainsFunc(r, func(rule Rule) bool { return rule.hasExpired(t, now) }) {
 		return 0, split.Filter{}
 	}
 	var expiredQueries []*query.Node
-	var notKept []*query.Node // the negations of the rules so far that keep their lines
+	var notKept []*query.Node // the negated queries of the earlier rules that have not expired
 	for _, rule := range r {
 		if rule.hasExpired(t, now) {
 			expiredQueries = append(expiredQueries,
@@ -89,16 +91,16 @@ func (r Retention) expiredFilter(t, now int64) (n int, expired split.Filter) {
 	}
 	root := query.Join(query.Or, expiredQueries...)
 	if last := expiredQueries[len(expiredQueries)-1]; last.Op == query.All {
-		root = last // it includes the others
+		root = last // it matches every line, so the other queries add nothing
 	}
 	return len(expiredQueries), split.Filter{Root: root, From: math.MinInt64, To: t + 1}
 }
 
-// hasExpired reports whether lines of the time t are older than the rule allows.
+// hasExpired reports whether a line with the time t is older than the rule allows.
 func (r Rule) hasExpired(t, now int64) bool { return r.Age > 0 && t < now-int64(r.Age) }
 
-// nextAge returns the shortest age of a rule that lines with the time t have not exceeded, or 0 if
-// there is none.
+// nextAge returns the shortest Age among the rules that a line with the time t has not exceeded
+// yet, or 0 if there is no such rule.
 func (r Retention) nextAge(t, now int64) (shortest time.Duration) {
 	for _, rule := range r {
 		if rule.Age > 0 && t >= now-int64(rule.Age) && (shortest == 0 || rule.Age < shortest) {
@@ -108,17 +110,19 @@ func (r Retention) nextAge(t, now int64) (shortest time.Duration) {
 	return shortest
 }
 
-// stampCache caches which values may hold the timestamp for each shape of line. Finding these
-// values takes longer than parsing the timestamp.
+// stampCache remembers, for each shape of line, which of the line's values may hold its timestamp.
+// A shape is the text around the values. Finding the possible timestamps takes longer than parsing
+// them.
 type stampCache struct {
 	seed    maphash.Seed
 	mu      sync.RWMutex
-	byShape map[uint64][]line.TimeCell // by a hash of the text around the scalars; guarded by mu
+	byShape map[uint64][]line.TimeCell // the key is a hash of the shape; guarded by mu
 }
 
 const maxCachedShapes = 4096
 
-// get returns the possible timestamps of a line. cells are its scalars.
+// get returns the values of a line that may hold its timestamp. cells are the line's values from
+// line.Scan.
 func (s *stampCache) get(raw []byte, cells []line.Cell) []line.TimeCell {
 	hash, start := uint64(len(cells)), uint32(0)
 	for _, cell := range cells {
@@ -151,7 +155,8 @@ func (s *Store) Check(raw []byte, cells []line.Cell) error {
 	t, _ := split.TimeOf(raw, cells, s.stampCache.get(raw, cells), now)
 	i, _ := firstMatch(active.filters, raw, t) // it cannot fail, because the line was scanned
 	if i >= 0 {
-		// The query is left out, because it may name a person, and senders log this error.
+		// The error omits the deletion's query, because the query may name a person, and log
+		// shippers write this error to their own logs.
 		return fmt.Errorf("%w %d; to accept such lines again, run logs delete -withdraw %[2]d",
 			ErrDeleted, active.deletions[i].Number)
 	}

@@ -69,7 +69,8 @@ func openVerified(
 }
 
 // salvage replaces a damaged journal with a copy of its intact slots. The copy has a new writer ID,
-// so it must omit the lines that are already published.
+// for which the manifest lists nothing as published. The copy must therefore omit the lines that
+// are already published, or they would be published twice.
 func salvage(ctx context.Context, o *Options, dir string) error {
 	c, err := openCatalog(ctx, o)
 	if err != nil {
@@ -118,7 +119,8 @@ func salvage(ctx context.Context, o *Options, dir string) error {
 	}
 	var lost []string
 	for _, d := range damage {
-		// Damage matters only if it may include unpublished slots.
+		// Damage matters only if it may include unpublished slots. d.Before is the first intact
+		// slot after the damage, or 0 if there is none.
 		if d.Before == 0 || d.Before-1 > published {
 			lost = append(lost, d.String())
 		}
@@ -141,7 +143,7 @@ func salvage(ctx context.Context, o *Options, dir string) error {
 	}
 	files, err := filepath.Glob(filepath.Join(damagedDir, "*.log"))
 	for _, file := range files {
-		// Otherwise a backup would reject it as a damaged log.
+		// A backup checks every *.log file and would fail on the damage, so change the extension.
 		err = errors.Join(err, os.Rename(file, file+".damaged"))
 	}
 	return err
@@ -166,8 +168,8 @@ func snapshotToSlot(snapshot []byte) (upto uint64, data []byte) {
 	return upto, endSlot(beginSlot(nil, 1, startTime), ids)
 }
 
-// copySlot returns a copy of a slot that has only the wanted lines, renumbered from first, and the
-// number of these lines.
+// copySlot returns a copy of a slot that has only the lines for which wanted returns true. The
+// lines of the copy are numbered from firstLine. It also returns the number of copied lines.
 func copySlot(
 	data []byte, firstLine uint64, wanted func(number uint64) bool,
 ) (out []byte, lines uint64, err error) {

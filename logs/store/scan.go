@@ -20,7 +20,8 @@ type Scan struct {
 	// concurrently.
 	Needed split.Needed
 
-	// OneIn, if it is greater than 1, makes the scan a sample of about one in that many blocks.
+	// If OneIn is greater than 1, the scan reads only a sample of the blocks, about one in every
+	// OneIn.
 	OneIn int
 }
 
@@ -29,7 +30,7 @@ type Scan struct {
 //
 // Scan calls newVisitor at most once for each of its workers, and never concurrently. Different
 // visitors run concurrently, but none runs after Scan returns. A visitor must not modify or retain
-// raw, block, or call the store.
+// raw. It also must not block or call the store's methods.
 //
 // Scan stops at the first error of a visitor and returns it. It also fails if ctx is canceled, and
 // with [ErrTooManyQueries] if too many queries are running. If a split is unreadable or the
@@ -50,8 +51,9 @@ func (s *Store) Scan(
 	})
 }
 
-// ScanValues is like [Store.Scan], but may pass identical lines in one call, with the time of each.
-// Many lines are identical if q.Needed leaves most of their values blank.
+// ScanValues is like [Store.Scan], but it may pass identical lines to a visitor in a single call,
+// along with the time of each line. Many lines are identical if q.Needed leaves most of their
+// values blank.
 func (s *Store) ScanValues(
 	ctx context.Context, q Scan, newVisitor func() func(times []int64, raw []byte) error,
 ) (Coverage, error) {

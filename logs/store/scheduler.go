@@ -35,8 +35,8 @@ func (s semaphore) acquire(ctx context.Context) error {
 func (s semaphore) release() { <-s }
 
 // queryScheduler runs queries in small steps, with as many concurrent steps as there are
-// processors. A long query may use a lot of memory, so it also needs one of a few slots, which it
-// holds until it finishes.
+// processors. A long query may use a lot of memory, so the number of long queries is limited too:
+// each must hold one of the few longSlots until it finishes.
 type queryScheduler struct {
 	steps, longSlots semaphore
 	slotTimeout      time.Duration
@@ -51,8 +51,9 @@ type queryUsage struct {
 	hasLongSlot atomic.Bool
 }
 
-// newSchedulers returns the schedulers for blocks in memory and for splits. Remote splits have their
-// own, so that an unresponsive bucket does not block queries on lines in memory.
+// newSchedulers returns the scheduler for blocks in memory and the scheduler for splits. They are
+// the same unless the bucket is remote. A remote bucket gets its own scheduler, so that queries on
+// lines in memory still run when the bucket is unresponsive.
 func newSchedulers(remote bool) (memory, splits *queryScheduler) {
 	processors := runtime.GOMAXPROCS(0)
 	memory = &queryScheduler{
@@ -106,7 +107,7 @@ func (qs *queryScheduler) runStep(ctx context.Context, usage *queryUsage, step f
 	return nil
 }
 
-// acquireLongSlot acquires a slot for a long query, unless it has one.
+// acquireLongSlot acquires a slot for a long query, unless the query already has one.
 func (qs *queryScheduler) acquireLongSlot(ctx context.Context, usage *queryUsage) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, qs.slotTimeout, ErrTooManyQueries)
 	defer cancel()

@@ -24,7 +24,8 @@ const (
 	maxTargetsPerRound = 64      // splits or blocks that a search reads in one round
 	remoteGapBytes     = 1 << 20 // unneeded bytes that may be read to save a network request
 	remoteConcurrency  = 32      // concurrent network requests for one query
-	localGapBytes      = 16 << 10
+	// localGapBytes is like remoteGapBytes, but for a bucket on the local disk.
+	localGapBytes = 16 << 10
 )
 
 // queryRun is a running query. It holds a snapshot of the store, and records what has been read.
@@ -82,8 +83,8 @@ func (s *Store) inMemory(generations []*generation) *split.Memory {
 	return m
 }
 
-// openSplit opens a published split. Its cache ID has the top bit set, so that it differs from the
-// IDs of blocks in memory.
+// openSplit opens a published split. The split's ID in the caches has the top bit set, so that it
+// differs from the IDs of blocks in memory.
 func (s *Store) openSplit(ctx context.Context, info *catalog.Split) (*split.File, error) {
 	source := split.Source{Name: info.ID, ID: 1<<63 | maphash.String(s.seed, info.ID),
 		Cache: s.blockCache, Shared: s.splitCache, Gap: localGapBytes,
@@ -96,7 +97,7 @@ func (s *Store) openSplit(ctx context.Context, info *catalog.Split) (*split.File
 	return split.OpenFile(ctx, source, info.Bytes, info.Footer)
 }
 
-// recordFailure records that a split is missing from the result.
+// recordFailure records that a split is missing from the result. id is "" for a block in memory.
 func (run *queryRun) recordFailure(id string, err error) {
 	id = cmp.Or(id, "memory")
 	run.mu.Lock()
@@ -106,6 +107,8 @@ func (run *queryRun) recordFailure(id string, err error) {
 	}
 }
 
+// countSplit adds a split to the coverage, as pruned (ruled out without reading its lines) or as
+// searched.
 func (run *queryRun) countSplit(pruned bool) {
 	run.mu.Lock()
 	defer run.mu.Unlock()
@@ -207,6 +210,7 @@ func (s *Store) Search(ctx context.Context, q Search) (SearchResult, error) {
 	if f.targets, err = run.targets(ctx); err != nil {
 		return SearchResult{}, cmp.Or(cancelCause(ctx), err)
 	}
+	// Each round adds to f.rows.
 	for f.readRound(ctx) {
 	}
 	if err := cancelCause(ctx); err != nil {
@@ -225,7 +229,7 @@ func (s *Store) Search(ctx context.Context, q Search) (SearchResult, error) {
 	return found, nil
 }
 
-// finder finds the first lines in the requested order.
+// finder collects the rows for one page of a search, in the requested order.
 type finder struct {
 	*queryRun
 	limit     int
@@ -302,8 +306,9 @@ func (f *finder) readRound(ctx context.Context) bool {
 	return true
 }
 
-// roundSize returns how many targets to read in this round. It starts small, because the page may
-// fill soon. Remote splits are opened together, because each round costs a round trip.
+// roundSize returns how many targets to read in this round. The size starts small and doubles with
+// each round, because the first few targets may fill the page. Remote splits are opened in large
+// batches from the start, because each round costs a network round trip.
 func (f *finder) roundSize(tgt *target) int {
 	if tgt.view == nil && f.store.options.Remote {
 		return maxTargetsPerRound
@@ -351,8 +356,8 @@ func (f *finder) add(rows []split.Row) {
 	f.rows = f.rows[:min(len(f.rows), f.limit+1)]
 }
 
-// readPage reconstructs the lines of the rows that were found, and sets the cursor if there are
-// more.
+// readPage reconstructs the lines of the rows that were found. If more rows follow the page, it
+// sets the cursor for the next page.
 func (f *finder) readPage(ctx context.Context) (found SearchResult) {
 	bytes := 0
 	for i := range f.rows {

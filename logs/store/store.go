@@ -50,7 +50,8 @@ type Options struct {
 	PublishAfter time.Duration // the longest time that a line stays unpublished; default 5 minutes
 	PublishBytes int64         // the size of the lines that are published as one split; default 128 MiB
 	Retention    Retention     // the maximum ages of lines; nil for no limit
-	// The total size of splits above which the oldest are deleted; 0 for no limit.
+	// RetentionBytes limits the total size of the splits. Beyond it, the oldest splits are deleted.
+	// 0 means no limit.
 	RetentionBytes int64
 	CacheBytes     int // the size of the caches of decoded data; default 96 MiB
 	Catalog        catalog.Options
@@ -81,7 +82,7 @@ type Store struct {
 	queuedBytes atomic.Int64 // total size of the requests in queue
 	sealQueue   chan *memoryBlock
 	publishDue  chan struct{} // wakes the publisher
-	pollDue     chan struct{} // makes maintain run within pollInterval
+	pollDue     chan struct{} // makes maintain run within pollInterval instead of idlePollInterval
 	closeCtx    context.Context
 	cancel      context.CancelFunc
 	writing     sync.WaitGroup // the writeLoop goroutine
@@ -93,7 +94,10 @@ type Store struct {
 	nextLine uint64    // number of the next line; used by the writer
 	lastSlot uint64    // the journal's last slot; used by the writer
 
-	lastPublishedLine uint64 // the last line number in a split, if the manifest was rebuilt; otherwise 0
+	// lastPublishedLine is the number of this journal's last line that is in a split. It is set
+	// only if the manifest was rebuilt, because a rebuilt manifest has line numbers but no slot
+	// numbers. Otherwise it is 0.
+	lastPublishedLine uint64
 
 	untimed []uint64 // numbers of the last slot's lines that have no timestamp; used by the writer
 
@@ -112,13 +116,16 @@ type Store struct {
 	lost       []Failure  // data lost from damaged journals; every result reports it
 
 	active atomic.Pointer[activeDeletions] // the manifest's deletions; Check reads them without locking mu
-	// Lines that arrive before this time (Unix ns) may match a new deletion. Guarded by mu.
+	// recheckUntil is a time in Unix ns. Lines that arrive before it may have passed Check without
+	// being tested against the newest deletion, so poll publishes them early. It is guarded by mu.
 	recheckUntil int64
 
 	cleaning sync.Mutex
-	// By split ID, the number of expired retention rules already applied; guarded by cleaning.
+	// appliedRules maps a split's ID to the number of expired retention rules that have already
+	// been applied to that split. It is guarded by cleaning.
 	appliedRules map[string]int
 
+	// These count splits for Stats.
 	splitsPublished atomic.Int64
 	splitsMerged    atomic.Int64
 	splitsRemoved   atomic.Int64

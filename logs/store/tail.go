@@ -21,11 +21,12 @@ const (
 )
 
 // Tail calls emit with the matching lines that this process receives, in arrival order, until ctx
-// is canceled, the store is closed or emit fails. It starts after the position last. If last is "",
-// it starts with new lines, and first calls emit with only the current position.
+// is canceled, the store is closed or emit fails. It starts after lastPosition, which is a position
+// that emit received earlier. If lastPosition is "", Tail starts with new lines, and first calls
+// emit with only the current position.
 //
-// emit receives the position after the hits, which also advances when no line matches. reset is
-// true if lines were skipped, because last is too old or belongs to another store.
+// emit receives the position after the hits. The position also advances when no line matches. reset
+// is true if lines were skipped, because lastPosition is too old or belongs to another store.
 func (s *Store) Tail(
 	ctx context.Context, q *query.Query, lastPosition string, emit func(hits []Hit, position string,
 		reset bool) error,
@@ -43,8 +44,8 @@ func (s *Store) Tail(
 		if next < end || reset {
 			var hits []Hit
 			var err error
-			// If the scheduler gives the read no turn, these values stay, and the next iteration
-			// tries again.
+			// If the scheduler does not run the step, after and skipped keep these initial values,
+			// and the next iteration tries again.
 			after, skipped := next, false
 			s.memoryScheduler.runStep(ctx, new(queryUsage), func() {
 				hits, after, skipped, err = s.readTail(ctx, q, next, end)
@@ -73,7 +74,7 @@ func (s *Store) formatPosition(number uint64) string {
 	return fmt.Sprintf("%s-%d", s.writerName, number)
 }
 
-// resumeFrom returns the number of the first line after the position last. If last is invalid or
+// resumeFrom returns the number of the first line after a position. If the position is invalid or
 // too old, it returns the number of the next new line, and reset is true.
 func (s *Store) resumeFrom(position string) (next uint64, reset bool) {
 	s.mu.RLock()
@@ -99,9 +100,9 @@ func (s *Store) oldestTailLine() uint64 {
 	return s.generations[0].first
 }
 
-// readTail returns up to maxTailHits matching lines with numbers in [next, end), and the number at
-// which to continue. It reads only from memory, which includes the last published generation. reset
-// is true if some of the lines are no longer there.
+// readTail returns up to maxTailHits matching lines with numbers in [next, end), and the line
+// number at which to continue. It reads only the generations in memory, including the last
+// published one. reset is true if some of the requested lines are no longer in memory.
 func (s *Store) readTail(
 	ctx context.Context, q *query.Query, next, end uint64,
 ) (hits []Hit, after uint64, reset bool, err error) {

@@ -25,7 +25,8 @@ var (
 	ErrLimitExceeded = errors.New("a limit is exceeded")
 	// ErrTooOld means that a line is older than RETENTION allows.
 	ErrTooOld = errors.New("the line is older than RETENTION allows")
-	// ErrDeleted means that an active deletion covers a line.
+	// ErrDeleted means that a line matches an active deletion. Check appends the deletion's number
+	// to the message.
 	ErrDeleted = errors.New("the line matches deletion")
 	// ErrInvalidCursor means that a cursor is malformed.
 	ErrInvalidCursor = errors.New("invalid cursor")
@@ -41,8 +42,8 @@ type Entry struct {
 // AppendResult is the result of storing a batch.
 type AppendResult struct {
 	Replayed    bool   // the batch is a retry, so nothing was added
-	IsDuplicate []bool // whether each entry's ID is a duplicate; nil if none is
-	Untimed     int    // the number of added lines that contain no time
+	IsDuplicate []bool // for each entry, whether its ID is a duplicate; nil if there are no duplicates
+	Untimed     int    // the number of added lines that have no timestamp
 }
 
 // Search describes a page of matching lines.
@@ -53,9 +54,9 @@ type Search struct {
 	Ascending bool   // oldest first instead of newest first
 	Cursor    string // SearchResult.Next of the previous page, or "" for the first page
 
-	// Accept, if it is not nil, decides which of the query's matches are returned and count
-	// towards Limit. It is called concurrently, also for lines beyond the page, and must follow
-	// the rules for a visitor of [Store.Scan].
+	// Accept, if it is not nil, is a further test for the lines that match Query. Only the lines
+	// that it accepts are returned and count toward Limit. It is called concurrently, and may be
+	// called for lines beyond the page. It must follow the rules for a visitor of [Store.Scan].
 	Accept func(time int64, raw []byte) bool
 }
 
@@ -113,7 +114,7 @@ type Aggregation struct {
 	Query       *query.Query
 	From, To    int64     // as in Search
 	Interval    int64     // the length of a time bucket in ns, or 0 for none
-	Origin      int64     // the start of any one bucket, in Unix ns
+	Origin      int64     // the start of any time bucket, in Unix ns; it aligns all of them
 	By          []string  // fields to group by
 	Of          string    // a field whose numbers are summarized, or ""
 	Percentiles []float64 // the percentiles of the field Of to compute, from 0 to 100
@@ -125,8 +126,8 @@ type Group struct {
 	Time          int64    // start of the bucket, Unix ns
 	By            []string // the values as JSON, or "" for a missing value
 	Count         int64
-	Numbers       int64   // lines with a number in Of
-	Min, Max, Sum float64 // of the field Of; NaN if Numbers is 0
+	Numbers       int64   // the number of lines in which the field Aggregation.Of is a number
+	Min, Max, Sum float64 // of those numbers; NaN if there are none
 	Percentiles   []float64
 }
 
@@ -142,7 +143,7 @@ type AggregationResult struct {
 type Field struct {
 	Path  string   `json:"path"`
 	Rows  int64    `json:"rows"`  // the approximate number of values
-	Kinds []string `json:"kinds"` // "string", "number", "literal": true, false, null, [] or {}
+	Kinds []string `json:"kinds"` // "string", "number" or "literal" (true, false, null, [] or {})
 }
 
 // SplitInfo describes one published split.
@@ -151,7 +152,7 @@ type SplitInfo struct {
 	Rows     int64  `json:"rows"`
 	Bytes    int64  `json:"bytes"`
 	RawBytes int64  `json:"raw_bytes"` // the original size of the lines
-	Min      int64  `json:"min"`       // Unix ns, as is Max
+	Min      int64  `json:"min"`       // the time of the oldest line, in Unix ns
 	Max      int64  `json:"max"`
 	Blocks   int    `json:"blocks"`
 }

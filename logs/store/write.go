@@ -16,13 +16,13 @@ const (
 	// of its line plus entryOverheadBytes.
 	MaxBatchBytes = 48 << 20
 
-	// The most that a line's length and ID add to a slot.
+	// entryOverheadBytes is the most that a line's length and ID add to a slot.
 	entryOverheadBytes = binary.MaxVarintLen32 + dedupEntryBytes
 
 	maxQueuedRequests = 1024     // Appends that wait for the writer
 	maxQueuedBytes    = 64 << 20 // their total size
 	maxSlotBytes      = 8 << 20  // a slot of this size accepts no further Appends
-	maxUnpublished    = 4        // with more closed, unpublished generations, Append returns ErrBusy
+	maxUnpublished    = 4        // Append returns ErrBusy if more generations wait to be published
 )
 
 // request is a queued Append. A request without entries makes the writer publish the lines in
@@ -59,8 +59,8 @@ func (s *Store) Append(ctx context.Context, key string, entries []Entry) (Append
 	return s.submit(r)
 }
 
-// submit queues a request and waits for its result. It cannot be canceled, because the writer reads
-// the caller's entries.
+// submit queues a request and waits for its result. The wait cannot be canceled, because the caller
+// must not reuse the entries while the writer may still read them.
 func (s *Store) submit(r *request) (AppendResult, error) {
 	r.done = make(chan struct{})
 	if err := s.enqueue(r); err != nil {
@@ -107,7 +107,8 @@ func (s *Store) writeLoop() {
 	}
 }
 
-// gatherRequests returns first and the requests that are queued after it, up to about maxSlotBytes.
+// gatherRequests returns the given request followed by those that are queued after it, up to a
+// total of about maxSlotBytes.
 func (s *Store) gatherRequests(first *request) []*request {
 	group, bytes := []*request{first}, first.bytes
 	for bytes < maxSlotBytes {
@@ -131,7 +132,7 @@ func (s *Store) writeGroup(group []*request, data []byte) []byte {
 	now := s.options.Now().UnixNano()
 	data = beginSlot(data, s.nextLine, now)
 	var ids []dedupEntry
-	pending := map[dedupID]uint32{} // the entries of ids, for lookups
+	pending := map[dedupID]uint32{} // the same entries as in ids, indexed for lookups
 	lines := 0
 	for _, r := range group {
 		if r.key != "" {
@@ -180,6 +181,7 @@ func (s *Store) writeGroup(group []*request, data []byte) []byte {
 		if err != nil && len(r.entries) > 0 {
 			r.result, r.err = AppendResult{}, err
 		} else if r.newLines > 0 {
+			// Count the untimed lines whose numbers belong to this request.
 			from, _ := slices.BinarySearch(s.untimed, r.firstLine)
 			to, _ := slices.BinarySearch(s.untimed, r.firstLine+uint64(r.newLines))
 			r.result.Untimed = to - from
@@ -189,7 +191,8 @@ func (s *Store) writeGroup(group []*request, data []byte) []byte {
 	return data
 }
 
-// lookUpID returns the checksum of an ID or key that is in pending or was stored earlier.
+// lookUpID returns the checksum of an ID or key. It looks in the map of pending entries, and then
+// among those that were stored earlier.
 func (s *Store) lookUpID(pending map[dedupID]uint32, key dedupID) (sum uint32, ok bool) {
 	if sum, ok := pending[key]; ok {
 		return sum, true
