@@ -33,7 +33,7 @@ func (c *Counter) Add(item backup.Item) error {
 	case item.Kind != backup.Slot || item.Name != "journal":
 		return nil
 	case c.manifest != nil && item.Slot <= c.manifest.Published[c.writer]:
-		return nil
+		return nil // the slot's lines are counted with the splits
 	}
 	data, err := item.Bytes()
 	if err != nil {

@@ -48,7 +48,14 @@ func deletionOf(m *catalog.Manifest, d catalog.Deletion) Deletion {
 			pending++
 		}
 	}
-	return Deletion{d.Number, d.Query, d.From, d.To, d.At, pending}
+	return Deletion{
+		Number: d.Number,
+		Query:  d.Query,
+		From:   d.From,
+		To:     d.To,
+		At:     d.At,
+		Splits: pending,
+	}
 }
 
 // activeDeletions holds a manifest's deletions, and the filter for each of them.
@@ -134,7 +141,9 @@ func deletionText(q *query.Query) (string, error) {
 
 // deletionFilters returns a filter for each deletion that has a number greater than lastApplied and
 // overlaps the inclusive time range [from, to].
-func deletionFilters(m *catalog.Manifest, lastApplied uint64, from, to int64) (all []split.Filter, err error) {
+func deletionFilters(
+	m *catalog.Manifest, lastApplied uint64, from, to int64,
+) (all []split.Filter, err error) {
 	for _, d := range m.Deletions {
 		if d.Number <= lastApplied || to < d.From || from >= d.To {
 			continue
@@ -238,8 +247,7 @@ func (s *Store) rewriteWithout(ctx context.Context, id string, filters []split.F
 			return true, nil
 		}
 	}
-	changed, err := s.rewrite(ctx, func(ctx context.Context, files [][]byte) (data []byte,
-		footer int64, blocks []*split.Sealed, err error) {
+	withoutMatches := func(ctx context.Context, files [][]byte) ([]byte, int64, []*split.Sealed, error) {
 		file, err := split.OpenBytes(files[0])
 		if err != nil {
 			return nil, 0, nil, err
@@ -251,11 +259,13 @@ func (s *Store) rewriteWithout(ctx context.Context, id string, filters []split.F
 		if err != nil || len(blocks) == 0 {
 			return nil, 0, nil, err
 		}
-		data, footer = split.Write(blocks)
+		data, footer := split.Write(blocks)
 		return data, footer, blocks, nil
-	}, func(intact []catalog.Split) []catalog.Split {
+	}
+	chooseByID := func(intact []catalog.Split) []catalog.Split {
 		return slices.DeleteFunc(intact, func(o catalog.Split) bool { return o.ID != id })
-	})
+	}
+	changed, err := s.rewrite(ctx, withoutMatches, chooseByID)
 	if errors.Is(err, errNothingToDelete) {
 		return false, nil
 	}
@@ -267,7 +277,7 @@ func (s *Store) rewriteWithout(ctx context.Context, id string, filters []split.F
 func (s *Store) applyDeletions(
 	ctx context.Context, m *catalog.Manifest, blocks []*split.Sealed,
 ) (rest []*split.Sealed, removed int, err error) {
-	info := newSplit(nil, 0, blocks)
+	info := newSplit(nil, 0, blocks) // only for the time range of the blocks
 	filters, err := deletionFilters(m, 0, info.Min, info.Max)
 	if err != nil {
 		return nil, 0, err

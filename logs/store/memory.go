@@ -147,7 +147,8 @@ func (s *Store) publishWhenDue(group []*request, now int64, diskFull bool) {
 		wait.Wake(s.publishDue)
 	}
 	g := s.currentGeneration()
-	due := g.bytes >= s.options.PublishBytes || len(s.generations) == 1 && (diskFull || s.isOverdue(g, now))
+	noneWaiting := len(s.generations) == 1
+	due := g.bytes >= s.options.PublishBytes || noneWaiting && (diskFull || s.isOverdue(g, now))
 	for _, r := range group {
 		due = due || len(r.entries) == 0
 	}

@@ -18,18 +18,23 @@ import (
 )
 
 const (
-	// Between checks of a shared manifest and of the age of the lines in memory.
-	pollInterval     = time.Second
-	idlePollInterval = 5 * time.Second  // replaces pollInterval while needsFrequentPolls is false
-	mergeInterval    = 10 * time.Second // between runs of merging and retention
-	collectInterval  = 5 * time.Minute  // between deletions of unused files
-	purgeInterval    = time.Hour        // between purges of published lines from the journal's files
-	retryPause       = time.Second      // after a failure to publish
+	// pollInterval is the time between two calls of poll, which reloads a shared manifest and
+	// checks the age of the lines in memory.
+	pollInterval = time.Second
+	// idlePollInterval replaces pollInterval while needsFrequentPolls is false.
+	idlePollInterval = 5 * time.Second
+
+	mergeInterval   = 10 * time.Second // how often merging and retention run
+	collectInterval = 5 * time.Minute  // how often unused files are deleted
+	purgeInterval   = time.Hour        // how often published lines are purged from the journal's files
+	retryPause      = time.Second      // the pause after a failure to publish
 
 	minMergeSplits = 8  // a merge needs this many splits of similar size
 	maxMergeSplits = 64 // the most splits in one merge
 
-	retentionWindows = 8 // a retention period has this many windows, and merges stay within one
+	// retentionWindows is the number of time windows that a retention period is divided into.
+	// Only splits in the same window are merged; see chooseMerge.
+	retentionWindows = 8
 )
 
 // publishLoop publishes generations, oldest first, until the store is closed.
@@ -87,8 +92,8 @@ func (s *Store) publishOldest(ctx context.Context) (bool, error) {
 	}
 	err = s.catalog.Publish(ctx, s.writerName, g.after, g.upto, splits)
 	latest := s.catalog.Manifest()
-	if errors.Is(err, catalog.ErrNotNext) && latest.Published[s.writerName] == 0 &&
-		latest.Numbers[s.writerName] < g.first {
+	slotsForgotten := latest.Published[s.writerName] == 0 && latest.Numbers[s.writerName] < g.first
+	if errors.Is(err, catalog.ErrNotNext) && slotsForgotten {
 		// The manifest was rebuilt, so it lacks this journal's last published slot.
 		return true, s.catalog.Adopt(ctx, s.writerName, g.after)
 	}
@@ -98,7 +103,7 @@ func (s *Store) publishOldest(ctx context.Context) (bool, error) {
 	s.installManifest()
 	if removed > 0 {
 		s.mu.Lock()
-		s.recent = nil
+		s.recent = nil // Tail must not return the lines that were removed
 		s.mu.Unlock()
 	}
 	s.splitsPublished.Add(int64(len(splits)))
@@ -285,10 +290,10 @@ func (s *Store) fixFutureTimes(ctx context.Context) error {
 	for {
 		// This process's clock may be behind, so use the time in the manifest if that is later.
 		now := max(s.options.Now().UnixNano(), s.currentManifest().Mark.At)
-		again, err := s.rewrite(ctx, func(ctx context.Context, files [][]byte) ([]byte, int64,
-			[]*split.Sealed, error) {
+		redate := func(ctx context.Context, files [][]byte) ([]byte, int64, []*split.Sealed, error) {
 			return split.Redate(ctx, files[0], now)
-		}, func(intact []catalog.Split) []catalog.Split {
+		}
+		again, err := s.rewrite(ctx, redate, func(intact []catalog.Split) []catalog.Split {
 			ahead := slices.DeleteFunc(intact, func(o catalog.Split) bool {
 				return !line.IsTooFarAhead(o.Max, now)
 			})
@@ -302,8 +307,9 @@ func (s *Store) fixFutureTimes(ctx context.Context) error {
 
 // rewriteFunc builds one split from the contents of one or more splits. [split.Merge] is an
 // example.
-type rewriteFunc func(context.Context, [][]byte) (data []byte, footer int64,
-	blocks []*split.Sealed, err error)
+type rewriteFunc func(
+	ctx context.Context, files [][]byte,
+) (data []byte, footer int64, blocks []*split.Sealed, err error)
 
 // rewrite passes all undamaged splits to choose, and replaces the chosen ones with the output of
 // write. It returns true if the caller should look for more work, because the splits have changed
@@ -346,8 +352,10 @@ func (s *Store) rewrite(
 		written = []catalog.New{newSplit(data, footer, blocks)}
 		// A deletion counts as applied to the new split only if it was applied to all of the old
 		// splits.
-		written[0].Deletions = slices.MinFunc(old,
-			func(a, b catalog.Split) int { return cmp.Compare(a.Deletions, b.Deletions) }).Deletions
+		leastClean := slices.MinFunc(old, func(a, b catalog.Split) int {
+			return cmp.Compare(a.Deletions, b.Deletions)
+		})
+		written[0].Deletions = leastClean.Deletions
 	}
 	err = s.catalog.Replace(ctx, ids, written)
 	s.installManifest()

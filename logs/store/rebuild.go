@@ -119,9 +119,9 @@ func copyUnknownLines(
 		return catalog.New{}, err
 	}
 	unknown := split.NewCopier()
+	isUnknown := func(id split.LineID) bool { return !known.has(id) }
 	for i := range file.Len() {
-		if err := unknown.Copy(ctx, file.View(i),
-			func(id split.LineID) bool { return !known.has(id) }); err != nil {
+		if err := unknown.Copy(ctx, file.View(i), isUnknown); err != nil {
 			return catalog.New{}, err
 		}
 	}

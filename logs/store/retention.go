@@ -42,11 +42,13 @@ func ParseRetention(text string) (Retention, error) {
 		age, err := units.ParseDuration(strings.TrimSpace(ruleText[equals+1:]))
 		// If the text so far does not end in a duration, or the comma is inside quotes, the comma
 		// belongs to the query and the rule continues.
-		if err != nil || countQuotes(ruleText)%2 == 1 && countQuotes(unread) > 0 {
+		insideQuotes := countQuotes(ruleText)%2 == 1 && countQuotes(unread) > 0
+		if err != nil || insideQuotes {
 			ruleText += ","
 			continue
 		}
-		if age < 0 || equals < 0 && hasDefault {
+		isSecondDefault := equals < 0 && hasDefault
+		if age < 0 || isSecondDefault {
 			return nil, errRetention
 		}
 		if equals < 0 {
@@ -83,8 +85,8 @@ func (r Retention) expiredFilter(t, now int64) (n int, expired split.Filter) {
 	var notKept []*query.Node // the negated queries of the earlier rules that have not expired
 	for _, rule := range r {
 		if rule.hasExpired(t, now) {
-			expiredQueries = append(expiredQueries,
-				query.Join(query.And, append([]*query.Node{rule.Query.Root}, notKept...)...))
+			conditions := append([]*query.Node{rule.Query.Root}, notKept...)
+			expiredQueries = append(expiredQueries, query.Join(query.And, conditions...))
 		} else {
 			notKept = append(notKept, query.Negate(rule.Query.Root))
 		}

@@ -130,8 +130,8 @@ func salvage(ctx context.Context, o *Options, dir string) error {
 			return err
 		}
 	}
-	if err := WriteFile(filepath.Join(newDir, "writer"),
-		binary.BigEndian.AppendUint64(nil, o.Random())); err != nil {
+	newWriterID := binary.BigEndian.AppendUint64(nil, o.Random())
+	if err := WriteFile(filepath.Join(newDir, "writer"), newWriterID); err != nil {
 		return err
 	}
 	damagedDir := filepath.Join(o.Dir, damagedJournal+o.Now().UTC().Format("20060102T150405"))

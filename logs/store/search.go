@@ -86,11 +86,16 @@ func (s *Store) inMemory(generations []*generation) *split.Memory {
 // openSplit opens a published split. The split's ID in the caches has the top bit set, so that it
 // differs from the IDs of blocks in memory.
 func (s *Store) openSplit(ctx context.Context, info *catalog.Split) (*split.File, error) {
-	source := split.Source{Name: info.ID, ID: 1<<63 | maphash.String(s.seed, info.ID),
-		Cache: s.blockCache, Shared: s.splitCache, Gap: localGapBytes,
+	source := split.Source{
+		Name:   info.ID,
+		ID:     1<<63 | maphash.String(s.seed, info.ID),
+		Cache:  s.blockCache,
+		Shared: s.splitCache,
+		Gap:    localGapBytes,
 		Get: func(ctx context.Context, offset, length int64) ([]byte, error) {
 			return s.catalog.Read(ctx, info.ID, offset, length)
-		}}
+		},
+	}
 	if s.options.Remote {
 		source.Gap = remoteGapBytes
 	}
@@ -130,10 +135,10 @@ func (run *queryRun) finalCoverage(ctx context.Context) Coverage {
 
 // target is an unopened split or a block that may contain matches.
 type target struct {
-	min, max int64
+	min, max int64            // the times of the oldest and the newest line, in Unix ns
 	split    *catalog.Split   // has no ID for a block in memory
 	view     *split.BlockView // nil for an unopened split
-	granules uint8
+	granules uint8            // a bit mask of the block's granules that may contain matches
 }
 
 // targets returns the blocks in memory and the splits that may contain matches.
@@ -166,7 +171,9 @@ func (run *queryRun) candidateBlocks(
 			continue
 		}
 		if view := set.View(i); view.Max >= run.filter.From && view.Min < run.filter.To {
-			targets = append(targets, target{view.Min, view.Max, info, view, granules})
+			targets = append(targets, target{
+				min: view.Min, max: view.Max, split: info, view: view, granules: granules,
+			})
 		}
 	}
 	return targets, nil
@@ -378,7 +385,7 @@ func (f *finder) readPage(ctx context.Context) (found SearchResult) {
 }
 
 func hitOf(row *split.Row, raw []byte) Hit {
-	return Hit{row.Time, fmt.Sprintf("%016x-%d", row.Writer, row.Number), raw}
+	return Hit{Time: row.Time, ID: fmt.Sprintf("%016x-%d", row.Writer, row.Number), Line: raw}
 }
 
 // cursorOf returns the cursor of the page that starts after a row.

@@ -28,8 +28,8 @@ const (
 // emit receives the position after the hits. The position also advances when no line matches. reset
 // is true if lines were skipped, because lastPosition is too old or belongs to another store.
 func (s *Store) Tail(
-	ctx context.Context, q *query.Query, lastPosition string, emit func(hits []Hit, position string,
-		reset bool) error,
+	ctx context.Context, q *query.Query, lastPosition string,
+	emit func(hits []Hit, position string, reset bool) error,
 ) error {
 	next, reset := s.resumeFrom(lastPosition)
 	if lastPosition == "" { // so that a client can resume even if it disconnects before the first line

@@ -34,9 +34,12 @@ var (
 
 // Entry is a line to store.
 type Entry struct {
-	Line     []byte // a JSON object that line.Scan accepts; the store copies it
-	ID       string // optional; a line with a duplicate ID is not stored again
-	Rejected bool   // Check rejected it; it is not stored, but helps to identify a retried batch
+	Line []byte // a JSON object that line.Scan accepts; the store copies it
+	ID   string // optional; a line with a duplicate ID is not stored again
+
+	// Rejected is set if Check rejected the line. The line is not stored, but it is part of the
+	// batch's checksum, which identifies a retry.
+	Rejected bool
 }
 
 // AppendResult is the result of storing a batch.
@@ -118,7 +121,10 @@ type Aggregation struct {
 	By          []string  // fields to group by
 	Of          string    // a field whose numbers are summarized, or ""
 	Percentiles []float64 // the percentiles of the field Of to compute, from 0 to 100
-	Limit       int       // the maximum number of groups: the largest, or with Interval the earliest
+
+	// Limit is the maximum number of groups. The largest groups are kept, or the earliest ones if
+	// Interval is set.
+	Limit int
 }
 
 // Group is one row of an AggregationResult.
@@ -153,7 +159,7 @@ type SplitInfo struct {
 	Bytes    int64  `json:"bytes"`
 	RawBytes int64  `json:"raw_bytes"` // the original size of the lines
 	Min      int64  `json:"min"`       // the time of the oldest line, in Unix ns
-	Max      int64  `json:"max"`
+	Max      int64  `json:"max"`       // the time of the newest line, in Unix ns
 	Blocks   int    `json:"blocks"`
 }
 

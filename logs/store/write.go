@@ -79,7 +79,8 @@ func (s *Store) enqueue(r *request) error {
 		return ErrStopped
 	}
 	waiting := s.queuedBytes.Add(r.bytes)
-	if len(r.entries) == 0 || waiting <= maxQueuedBytes && s.closedGenerations() <= maxUnpublished {
+	isPublishRequest := len(r.entries) == 0
+	if isPublishRequest || waiting <= maxQueuedBytes && s.closedGenerations() <= maxUnpublished {
 		select {
 		case s.queue <- r:
 			return nil
