@@ -144,9 +144,9 @@ type Run struct {
 // read the blocks that it has returned.
 type Builder struct {
 	shapes         map[uint64]*knownShape
-	last           *knownShape
+	lastShape      *knownShape
 	wholeLineShape knownShape    // the shape of lines that are stored verbatim
-	fields         map[field]int // the columns of the open block
+	columnByField  map[field]int // the columns of the open block
 	block          *content
 	previous       *content // the previous block
 	runs           []Run
@@ -167,7 +167,7 @@ func NewBuilder() *Builder {
 
 func (b *Builder) startBlock() {
 	b.previous = b.block
-	b.fields = map[field]int{}
+	b.columnByField = map[field]int{}
 	b.runs = nil
 	b.rawBytes = 0
 	b.block = &content{times: make([]int64, 0, BlockRows), shapeOf: make([]uint16, 0, BlockRows)}
@@ -280,8 +280,8 @@ func (b *Builder) shapeOf(raw []byte, cells []line.Cell) *knownShape {
 	if len(cells) > maxCellsPerLine {
 		return nil
 	}
-	if b.last != nil && b.last.fits(raw, cells) {
-		return b.last
+	if b.lastShape != nil && b.lastShape.fits(raw, cells) {
+		return b.lastShape
 	}
 	hash := hashShape(raw, cells)
 	k := b.shapes[hash]
@@ -295,7 +295,7 @@ func (b *Builder) shapeOf(raw []byte, cells []line.Cell) *knownShape {
 		k = newShape(raw, cells)
 		b.shapes[hash] = k
 	}
-	b.last = k
+	b.lastShape = k
 	return k
 }
 
@@ -370,10 +370,10 @@ func (b *Builder) addShape(k *knownShape) bool {
 	}
 	k.columns = make([]int, len(k.fields)) // readers may still use the old slice
 	for i, f := range k.fields {
-		index, ok := b.fields[f]
+		index, ok := b.columnByField[f]
 		if !ok {
 			index = b.addColumn(f)
-			b.fields[f] = index
+			b.columnByField[f] = index
 		}
 		k.columns[i] = index
 	}

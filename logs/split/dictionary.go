@@ -10,17 +10,17 @@ import (
 
 // dictIndexes holds the position of each cell's value in a dictionary.
 type dictIndexes struct {
-	data   []byte // padded, so that at can always read four bytes
-	width  int    // bits per position
-	n      int    // the number of cells
-	values int    // the size of the dictionary
+	data     []byte // padded, so that at can always read four bytes
+	width    int    // bits per position
+	n        int    // the number of cells
+	distinct int    // the size of the dictionary
 }
 
 // at returns the position of a cell's value. Scans call it for every line, so keep it inlinable.
 func (l *dictIndexes) at(cell int) int {
 	bit := uint(cell * l.width)
 	word := binary.LittleEndian.Uint32(l.data[bit/8:]) >> (bit % 8)
-	return min(int(word&(1<<(l.width&31)-1)), l.values-1)
+	return min(int(word&(1<<(l.width&31)-1)), l.distinct-1)
 }
 
 // minLinesPerValue is the number of lines per distinct value above which it is faster to test all
@@ -55,9 +55,9 @@ func (c *column) matchDictionary(leaf *query.Leaf, candidates, matched *lineSet,
 
 // appendIDs appends the size of a dictionary and the position of each cell's value. The caller
 // appends the values next.
-func appendIDs(dst []byte, values int, ids []uint16) []byte {
-	width := bits.Len(uint(values - 1))
-	w := bitWriter{dst: binary.AppendUvarint(dst, uint64(values))}
+func appendIDs(dst []byte, distinct int, ids []uint16) []byte {
+	width := bits.Len(uint(distinct - 1))
+	w := bitWriter{dst: binary.AppendUvarint(dst, uint64(distinct))}
 	for _, id := range ids {
 		w.write(uint64(id), width)
 	}

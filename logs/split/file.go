@@ -161,11 +161,11 @@ func (s *Split) appendFooter(dst []byte, e *encoder) []byte {
 	put(uint64(len(s.pages)))
 	previousHash := uint32(0)
 	for _, p := range s.pages {
-		put(uint64(p.first - previousHash))
+		put(uint64(p.firstHash - previousHash))
 		put(uint64(p.bytes))
-		previousHash = p.first
+		previousHash = p.firstHash
 	}
-	put(b2u(s.withPrefixes))
+	put(boolToBit(s.withPrefixes))
 	head := binary.AppendUvarint(nil, uint64(len(names.list)))
 	for _, name := range names.list {
 		head = wire.AppendString(head, name)
@@ -177,7 +177,7 @@ func (s *Split) appendFooter(dst []byte, e *encoder) []byte {
 // append appends a column's footer entry: its name, flags, size and letters. A full column then has
 // its value counts, and any other column has its number of cells.
 func (c *Column) append(dst []byte, names *nameTable) []byte {
-	dst = binary.AppendUvarint(dst, names.id(c.path)<<4|b2u(c.usesTemplates)<<3|uint64(c.form)<<1|b2u(c.full))
+	dst = binary.AppendUvarint(dst, names.id(c.path)<<4|boolToBit(c.usesTemplates)<<3|uint64(c.form)<<1|boolToBit(c.full))
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(c.bytes)), uint64(c.letters))
 	if !c.full {
 		return binary.AppendUvarint(dst, uint64(c.cells))
@@ -189,7 +189,7 @@ func (c *Column) append(dst []byte, names *nameTable) []byte {
 	return dst
 }
 
-func b2u(b bool) uint64 {
+func boolToBit(b bool) uint64 {
 	if b {
 		return 1
 	}
@@ -251,10 +251,10 @@ func (r *reader) footer() *Split {
 	s.indexOffset = offset
 	s.droppedBits = r.upTo(32)
 	s.pages = make([]page, r.Count(1))
-	first := uint32(0)
+	firstHash := uint32(0)
 	for i := range s.pages {
-		first += uint32(r.Uvarint())
-		s.pages[i] = page{first, r.upTo(math.MaxInt32)}
+		firstHash += uint32(r.Uvarint())
+		s.pages[i] = page{firstHash, r.upTo(math.MaxInt32)}
 	}
 	s.withPrefixes = r.Len() > 0 && r.Uvarint() == 1 // older files end before this flag
 	return s

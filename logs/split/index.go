@@ -23,8 +23,8 @@ const pageEntries = 1024
 
 // page describes an index page. Pages are stored consecutively.
 type page struct {
-	first uint32 // its first hash
-	bytes int    // its size, including the checksum
+	firstHash uint32 // its first hash
+	bytes     int    // its size, including the checksum
 }
 
 // posting records that some granules of a block may contain a word.
@@ -162,7 +162,7 @@ func (r *bitReader) granules() uint8 {
 // first page. It returns -1 if the hash precedes all pages.
 func findPage(pages []page, hash uint32) (i int, offset int64) {
 	i, found := slices.BinarySearchFunc(pages, hash, func(p page, hash uint32) int {
-		return cmp.Compare(p.first, hash)
+		return cmp.Compare(p.firstHash, hash)
 	})
 	if !found {
 		i--
@@ -175,7 +175,7 @@ func findPage(pages []page, hash uint32) (i int, offset int64) {
 
 // walkPage calls visit with each hash of a page and its postings, until visit returns false. The
 // postings are valid only during the call.
-func walkPage(data []byte, first uint32, blocks int, visit func(hash uint32, postings []posting) bool) error {
+func walkPage(data []byte, firstHash uint32, blocks int, visit func(hash uint32, postings []posting) bool) error {
 	data, err := verifyChecksum(data)
 	if err != nil {
 		return err
@@ -183,7 +183,7 @@ func walkPage(data []byte, first uint32, blocks int, visit func(hash uint32, pos
 	r := newReader(data)
 	hashes, k := r.upTo(math.MaxUint32), int(r.Byte())
 	b := bitReader{data: r.Next(r.Len())}
-	hash := uint64(first)
+	hash := uint64(firstHash)
 	var postings []posting
 	for i := 0; i < hashes && r.Err() == nil; i++ {
 		hash += b.rice(k)
@@ -213,8 +213,8 @@ func walkPage(data []byte, first uint32, blocks int, visit func(hash uint32, pos
 }
 
 // lookup returns the postings of a hash from a page whose first hash is first.
-func lookup(data []byte, first, hash uint32, blocks int) (found []posting, err error) {
-	err = walkPage(data, first, blocks, func(h uint32, postings []posting) bool {
+func lookup(data []byte, firstHash, hash uint32, blocks int) (found []posting, err error) {
+	err = walkPage(data, firstHash, blocks, func(h uint32, postings []posting) bool {
 		if h == hash {
 			found = slices.Clone(postings)
 		}

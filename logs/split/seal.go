@@ -270,18 +270,18 @@ const anyLetter = 1<<26 - 1
 // appendStrings appends the strings of a field, by templates unless they are short, and reports
 // whether it used templates. If cells is not nil, it also indexes their words.
 func (s *Sealer) appendStrings(
-	dst []byte, path string, v *values, cells *column,
+	dst []byte, path string, v *values, indexed *column,
 ) (out []byte, usesTemplates bool) {
 	if len(v.data) < minTemplatedBytes || bytes.IndexByte(v.data, variableEnd) >= 0 {
-		if cells != nil {
-			s.e.addWords(cells, v, nil)
+		if indexed != nil {
+			s.e.addWords(indexed, v, nil)
 		}
 		return s.e.appendText(dst, v), false
 	}
 	if s.templates[path] == nil {
 		s.templates[path] = newTemplates()
 	}
-	return s.e.appendTemplated(dst, s.templates[path], v, cells), true
+	return s.e.appendTemplated(dst, s.templates[path], v, indexed), true
 }
 
 // column reads the cells of a column.

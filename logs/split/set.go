@@ -124,7 +124,7 @@ func (f *File) postings(ctx context.Context, hash uint32) ([]posting, error) {
 		}
 		f.Shared.add(key, data, len(data))
 	}
-	return lookup(data, f.pages[i].first, hash, len(f.Blocks))
+	return lookup(data, f.pages[i].firstHash, hash, len(f.Blocks))
 }
 
 // Memory is a Set of unpublished blocks.

@@ -13,10 +13,10 @@ import (
 // evaluateSubstring returns the verdict for the strings of a template that has holes.
 func (m *templateVerdicts) evaluateSubstring(template []byte, buf *scratch) uint32 {
 	if strings.IndexByte(m.leaf.Substring(), hole) >= 0 {
-		return maybe
+		return verdictMaybe
 	}
 	if valueMatches(m.leaf, quoted, template, buf) {
-		return yes
+		return verdictYes
 	}
 	return ifOverlaps
 }
@@ -27,8 +27,8 @@ func (v *variables) mayOverlap(substring string) uint32 {
 	isDelimiter := func(c rune) bool { return c >= 0x80 || !inVariable[c] }
 	for word := range strings.FieldsFuncSeq(substring, isDelimiter) {
 		if bytes.Contains(v.all(), []byte(word)) {
-			return maybe
+			return verdictMaybe
 		}
 	}
-	return no
+	return verdictNo
 }

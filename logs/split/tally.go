@@ -303,7 +303,7 @@ func (view *BlockView) numbers(ctx context.Context, path string) ([]float64, err
 	}
 	for _, i := range columns {
 		c := view.content.columns[i]
-		plain, _ := c.texts.(*numbers)
+		numeric, _ := c.texts.(*numbers)
 		for cell := range c.cells() {
 			row := c.row(cell)
 			if c.form == wholeLine {
@@ -314,8 +314,8 @@ func (view *BlockView) numbers(ctx context.Context, path string) ([]float64, err
 				})
 				continue
 			}
-			if plain != nil && c.ids == nil && math.IsNaN(found[row]) {
-				if n, ok := plain.float(cell); ok {
+			if numeric != nil && c.ids == nil && math.IsNaN(found[row]) {
+				if n, ok := numeric.float(cell); ok {
 					found[row] = n
 					continue
 				}

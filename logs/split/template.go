@@ -47,8 +47,8 @@ type template struct {
 	words       []uint32 // the hashes of its constant words
 	hasNonASCII bool     // a variable may then be only part of a word
 
-	block int   // the last block in which it occurred
-	texts []int // the strings of that block that have it
+	block         int   // the last block in which it occurred
+	stringIndexes []int // the strings of that block that have it
 }
 
 func newTemplates() *templates {
@@ -77,7 +77,7 @@ func (t *templates) get(text []byte) *template {
 		t.rare--
 	}
 	if found.block != t.block {
-		found.block, found.texts = t.block, found.texts[:0]
+		found.block, found.stringIndexes = t.block, found.stringIndexes[:0]
 	}
 	return found
 }
@@ -184,7 +184,7 @@ func (e *encoder) appendTemplated(dst []byte, t *templates, v *values, c *column
 	for i, t := range used {
 		dst = binary.AppendUvarint(dst, uint64(t.number-last))
 		last = t.number
-		for _, text := range t.texts {
+		for _, text := range t.stringIndexes {
 			slots[text] = i + 1
 		}
 	}
@@ -246,15 +246,15 @@ func (e *encoder) assignTemplates(t *templates, v *values) (used []*template, ve
 			continue
 		}
 		found := t.get(templateText)
-		found.texts = append(found.texts, i)
-		if len(found.texts) == 1 {
+		found.stringIndexes = append(found.stringIndexes, i)
+		if len(found.stringIndexes) == 1 {
 			used = append(used, found)
 		}
 	}
 	firstSpans[v.len()] = len(e.spans)
 	used = slices.DeleteFunc(used, func(t *template) bool {
 		if t.number == 0 {
-			verbatims = append(verbatims, t.texts...)
+			verbatims = append(verbatims, t.stringIndexes...)
 		}
 		return t.number == 0
 	})
@@ -266,7 +266,7 @@ func (e *encoder) assignTemplates(t *templates, v *values) (used []*template, ve
 // indexTemplate adds a template's constant words to the index, for the granules of its strings.
 func (e *encoder) indexTemplate(t *template, v *values, c *column) {
 	granules := uint8(0)
-	for _, i := range t.texts {
+	for _, i := range t.stringIndexes {
 		granules |= c.granule(i)
 		if t.hasNonASCII {
 			e.words.addText(line.Unescape(v.at(i), nil), c.granule(i))
@@ -280,19 +280,19 @@ func (e *encoder) indexTemplate(t *template, v *values, c *column) {
 // appendVariables appends the variables of a template's strings, hole by hole. If c is not nil, it
 // also adds them to the index.
 func (e *encoder) appendVariables(dst []byte, t *template, v *values, firstSpans []int, c *column) []byte {
-	first := t.texts[0]
+	first := t.stringIndexes[0]
 	for hole := range firstSpans[first+1] - firstSpans[first] {
-		var last []byte
+		var previous []byte
 		indexed := uint8(0) // the granules for which last is already in the index
-		for _, i := range t.texts {
+		for _, i := range t.stringIndexes {
 			span := e.spans[firstSpans[i]+hole]
 			variable := v.data[span.start:span.end]
 			dst = append(append(dst, variable...), variableEnd)
 			if c == nil {
 				continue
 			}
-			if !bytes.Equal(variable, last) {
-				last, indexed = variable, 0
+			if !bytes.Equal(variable, previous) {
+				previous, indexed = variable, 0
 			}
 			if granule := c.granule(i); indexed&granule == 0 {
 				indexed |= granule

@@ -40,9 +40,9 @@ type templateVerdicts struct {
 const (
 	// A verdict states whether the strings of a template match a leaf.
 	notEvaluated = iota
-	no
-	yes
-	maybe         // the result depends on the variables
+	verdictNo
+	verdictYes
+	verdictMaybe  // the result depends on the variables
 	ifWordPresent // one of the variables must be the leaf's Word
 	ifOverlaps    // a variable must overlap the leaf's substring
 )
@@ -80,29 +80,29 @@ func (m *templateVerdicts) evaluate(template []byte, buf *scratch) uint32 {
 			return m.evaluateSubstring(template, buf)
 		}
 		if m.matcher == nil || !m.matcher.Exact && !isASCII(template) {
-			return maybe
+			return verdictMaybe
 		}
 		leaf, template = m.matcher.Leaf, bytes.ReplaceAll(template, []byte{hole}, []byte{placeholder})
 	}
 	switch {
 	case !valueMatches(leaf, quoted, template, buf):
-		return no
+		return verdictNo
 	case leaf == m.leaf || m.matcher.Exact:
-		return yes
+		return verdictYes
 	case m.matcher.Word != "":
 		return ifWordPresent
 	}
-	return maybe
+	return verdictMaybe
 }
 
 // templated is a list of strings that are encoded by templates. Their variables are decompressed on
 // demand.
 type templated struct {
-	lexicon *lexicon
-	slots   []uint16     // for each string, its template's position in numbers, or verbatim
-	numbers []int        // the lexicon's numbers of the templates that these strings use
-	filter  packed       // the words of the verbatim strings; empty if they are unknown
-	parts   []*variables // the first part holds the verbatim strings
+	lexicon         *lexicon
+	slots           []uint16     // for each string, its template's position in numbers, or verbatim
+	templateNumbers []int        // the lexicon's numbers of the templates that these strings use
+	filter          packed       // the words of the verbatim strings; empty if they are unknown
+	parts           []*variables // the first part holds the verbatim strings
 
 	once       sync.Once
 	byTemplate []uint32 // the strings, sorted by template
@@ -128,14 +128,14 @@ type variables struct {
 
 // templated decodes the output of appendTemplated.
 func (r *reader) templated(l *lexicon, n int) texts {
-	t := &templated{lexicon: l, numbers: make([]int, r.upTo(math.MaxUint16)+1), slots: make([]uint16, n)}
-	for i := range t.numbers[1:] {
-		t.numbers[i+1] = t.numbers[i] + r.upTo(l.texts.len()-1-t.numbers[i])
+	t := &templated{lexicon: l, templateNumbers: make([]int, r.upTo(math.MaxUint16)+1), slots: make([]uint16, n)}
+	for i := range t.templateNumbers[1:] {
+		t.templateNumbers[i+1] = t.templateNumbers[i] + r.upTo(l.texts.len()-1-t.templateNumbers[i])
 	}
 	packedSlots := r.packed()
 	slotBytes, err := packedSlots.open()
 	width := 1
-	if len(t.numbers) > 1<<8 {
+	if len(t.templateNumbers) > 1<<8 {
 		width = 2
 	}
 	if r.Err() == nil && (err != nil || len(slotBytes) != n*width) {
@@ -149,15 +149,15 @@ func (r *reader) templated(l *lexicon, n int) texts {
 		if width > 1 {
 			slot |= int(slotBytes[i*width+1]) << 8
 		}
-		if slot >= len(t.numbers) {
-			r.Failf("template %d is out of range (%d templates)", slot, len(t.numbers))
+		if slot >= len(t.templateNumbers) {
+			r.Failf("template %d is out of range (%d templates)", slot, len(t.templateNumbers))
 		}
 		t.slots[i] = uint16(slot)
 	}
 	t.filter = r.packed()
 	t.parts = []*variables{{end: 1, packed: r.packed()}}
-	for slot := 1; slot < len(t.numbers) && r.Err() == nil; {
-		v := &variables{first: slot, end: slot + r.upTo(len(t.numbers)-slot), packed: r.packed()}
+	for slot := 1; slot < len(t.templateNumbers) && r.Err() == nil; {
+		v := &variables{first: slot, end: slot + r.upTo(len(t.templateNumbers)-slot), packed: r.packed()}
 		t.parts = append(t.parts, v)
 		if v.end == slot {
 			r.Failf("a group of variables belongs to no template")
@@ -179,13 +179,13 @@ func (t *templated) bytes() int {
 }
 
 // template returns a template by its position in numbers.
-func (t *templated) template(slot uint16) []byte { return t.lexicon.texts.at(t.numbers[slot]) }
+func (t *templated) template(slot uint16) []byte { return t.lexicon.texts.at(t.templateNumbers[slot]) }
 
 // locateVariables computes the position of each string's variables.
 func (t *templated) locateVariables() {
 	t.byTemplate = make([]uint32, len(t.slots))
 	t.nth = make([]uint32, len(t.slots))
-	t.groups = make([]group, len(t.numbers))
+	t.groups = make([]group, len(t.templateNumbers))
 	for i, slot := range t.slots {
 		t.nth[i] = uint32(t.groups[slot].count)
 		t.groups[slot].count++
@@ -276,7 +276,7 @@ func (t *templated) text(i int, buf []byte) []byte {
 func (t *templated) verbatimVerdict(leaf *query.Leaf) uint32 {
 	alternatives := leaf.Words(true)
 	if t.filter.size != filterBytes || alternatives == nil {
-		return maybe
+		return verdictMaybe
 	}
 	filter, err := t.filter.open()
 	isAbsent := func(hash uint32) bool {
@@ -285,10 +285,10 @@ func (t *templated) verbatimVerdict(leaf *query.Leaf) uint32 {
 	}
 	for _, words := range alternatives {
 		if err != nil || !slices.ContainsFunc(words, isAbsent) {
-			return maybe
+			return verdictMaybe
 		}
 	}
-	return no
+	return verdictNo
 }
 
 // markStringsWithWord adds to the bit set found the strings that have word among the variables in v.

@@ -73,7 +73,7 @@ func (e *encoder) appendPatterned(dst []byte, v *values) ([]byte, bool) {
 // values reads a list of n strings in any encoding. l is the field's lexicon, or nil if it has
 // none.
 func (r *reader) values(n int, l *lexicon) texts {
-	switch form := r.Byte(); form {
+	switch encoding := r.Byte(); encoding {
 	case asText:
 		return r.texts(n)
 	case asNumbers:
@@ -81,16 +81,16 @@ func (r *reader) values(n int, l *lexicon) texts {
 	case asHex:
 		return r.hexes(n)
 	case asWords, asTemplates:
-		if l == nil || (l.code != nil) != (form == asWords) {
-			r.Failf("string encoding %d does not match the field's templates or words", form)
+		if l == nil || (l.code != nil) != (encoding == asWords) {
+			r.Failf("string encoding %d does not match the field's templates or words", encoding)
 			return &values{ends: make([]uint32, n)}
 		}
-		if form == asWords {
+		if encoding == asWords {
 			return r.oldWords(l, n)
 		}
 		return r.templated(l, n)
 	default:
-		r.Failf("unknown string encoding %d", form)
+		r.Failf("unknown string encoding %d", encoding)
 		return &values{ends: make([]uint32, n)}
 	}
 }

@@ -430,7 +430,7 @@ func (c *column) match(leaf *query.Leaf, candidates, matched *lineSet) {
 // matchTemplates is match for strings that are encoded by templates. The template usually decides
 // the result, so that the variables need not be decompressed.
 func (c *column) matchTemplates(t *templated, leaf *query.Leaf, candidates, matched *lineSet) {
-	buf, templates := new(scratch), t.lexicon.verdictsFor(leaf)
+	buf, verdicts := new(scratch), t.lexicon.verdictsFor(leaf)
 	verbatimVerdict := uint32(notEvaluated) // the verdict for strings that are stored verbatim
 	var withWord []uint64                   // the strings that contain the leaf's word
 	var searched []*variables               // the groups of variables that withWord covers
@@ -442,7 +442,7 @@ func (c *column) matchTemplates(t *templated, leaf *query.Leaf, candidates, matc
 		}
 		verdict := verbatimVerdict
 		if slot != verbatim {
-			verdict = templates.verdict(t.numbers[slot], t.template(slot), buf)
+			verdict = verdicts.verdict(t.templateNumbers[slot], t.template(slot), buf)
 		} else if verbatimVerdict == notEvaluated {
 			verbatimVerdict = t.verbatimVerdict(leaf)
 			verdict = verbatimVerdict
@@ -460,16 +460,16 @@ func (c *column) matchTemplates(t *templated, leaf *query.Leaf, candidates, matc
 			group := t.groups[slot].variables
 			if !slices.Contains(searched, group) {
 				searched = append(searched, group)
-				withWord = t.markStringsWithWord(templates.matcher.Word, group, withWord)
+				withWord = t.markStringsWithWord(verdicts.matcher.Word, group, withWord)
 			}
 			switch {
 			case withWord[i/64]>>(i%64)&1 == 0:
-				verdict = no
-			case templates.matcher.WordSuffices:
-				verdict = yes
+				verdict = verdictNo
+			case verdicts.matcher.WordSuffices:
+				verdict = verdictYes
 			}
 		}
-		if verdict == yes || verdict != no && c.valueMatches(leaf, i, buf) {
+		if verdict == verdictYes || verdict != verdictNo && c.valueMatches(leaf, i, buf) {
 			matched.add(row)
 		}
 	}
