@@ -34,13 +34,16 @@ func (view *BlockView) blankLine(s *shape) []byte {
 	return append(blank, s.segments.text(s.first+len(s.columns), nil)...)
 }
 
-// matchShapes returns the candidates that match a term from query.Shape.
+// matchShapes returns the candidate lines that match a leaf that query.Shape created. Such a leaf
+// tests only a line's shape.
 func (view *BlockView) matchShapes(
 	ctx context.Context, leaf *query.Leaf, candidates lineSet,
 ) (matched lineSet, err error) {
 	if err := view.load(ctx, []int{partShapes}); err != nil {
 		return matched, err
 	}
+	// A verdict is 1 for a shape that matches and 0 otherwise, so it can be shifted into the bit
+	// set.
 	verdicts := make([]uint64, len(view.content.shapes))
 	for i, blank := range view.blankLines() {
 		if blank == nil || leaf.AcceptShape(blank) {

@@ -15,7 +15,7 @@ const (
 	BlockRows   = 1024
 	GranuleRows = 128
 
-	maxBlockBytes      = 4 << 20 // the size of a block's lines, not counting the last line
+	maxBlockBytes      = 4 << 20 // a block is full when its lines reach this size
 	maxCellsPerLine    = 256     // a line with more scalars is stored verbatim
 	maxShapesPerBlock  = 128
 	maxColumnsPerBlock = 1024
@@ -43,6 +43,8 @@ func formOf(kind line.Kind) form {
 	return literal
 }
 
+// field identifies a column. Values with the same path but different forms are in different
+// columns.
 type field struct {
 	path string
 	form form
@@ -67,12 +69,13 @@ func (f form) kind(text []byte) line.Kind {
 	return line.Empty
 }
 
-// column is one field of a block's lines.
+// column holds the values of one field for the lines of a block. A cell is one occurrence of the
+// field in a line, and a row is a line's position in the block.
 type column struct {
 	field
 	texts              // its values
-	ids   *dictIndexes // the value of each cell; if nil, cell i has value i
-	rows  []uint16     // the line of each cell; if nil, cell i belongs to line i
+	ids   *dictIndexes // for each cell, the position of its value in texts; if nil, cell i has value i
+	rows  []uint16     // for each cell, its row; if nil, cell i belongs to row i
 }
 
 // values returns the values of a column that a Builder created.
@@ -99,7 +102,7 @@ func (c *column) row(cell int) int {
 	return cell
 }
 
-// cellOf returns the first cell of a line, which must have one.
+// cellOf returns the index of the first cell in a row. The row must have a cell in this column.
 func (c *column) cellOf(row int) int {
 	if c.rows == nil {
 		return row
@@ -115,7 +118,7 @@ type shape struct {
 	columns  []int // the block's column for each scalar
 }
 
-// knownShape is a shape that a Builder has seen, with its position in the open block.
+// knownShape is a shape that a Builder has seen before.
 type knownShape struct {
 	shape
 	fields []field
@@ -129,7 +132,7 @@ type knownShape struct {
 type content struct {
 	times   []int64
 	shapes  []shape
-	shapeOf []uint16 // by line
+	shapeOf []uint16 // for each line, the index of its shape
 	columns []*column
 }
 
@@ -146,7 +149,7 @@ type Builder struct {
 	shapes         map[uint64]*knownShape
 	lastShape      *knownShape
 	wholeLineShape knownShape    // the shape of lines that are stored verbatim
-	columnByField  map[field]int // the columns of the open block
+	columnByField  map[field]int // the index of each column of the open block
 	block          *content
 	previous       *content // the previous block
 	runs           []Run
@@ -194,9 +197,9 @@ func (b *Builder) Lines() int { return len(b.block.times) }
 // Full reports whether the open block has no space for another line.
 func (b *Builder) Full() bool { return b.Lines() == BlockRows || b.rawBytes >= maxBlockBytes }
 
-// Add appends a writer's line with the given number to the open block. If the line has no usable
-// time, it gets the time arrival (Unix ns). timed reports whether the line contains a time. Add
-// fails if line.Scan rejects the line.
+// Add appends a line to the open block. writer and number identify the line. If the line has no
+// usable timestamp, its arrival time (Unix ns) is used instead. timed reports whether the line
+// contains a timestamp. Add fails if line.Scan rejects the line.
 func (b *Builder) Add(writer, number uint64, raw []byte, arrival int64) (timed bool, err error) {
 	err = b.add(writer, number, raw, func(cells []line.Cell, stamps []line.TimeCell) (lineTime int64) {
 		lineTime, timed = TimeOf(raw, cells, stamps, arrival)
@@ -264,7 +267,9 @@ func (b *Builder) add(
 	return nil
 }
 
-// TimeOf returns the time in a line, or arrival if there is none or it is too far in the future.
+// TimeOf returns the time of a line's timestamp. It returns the arrival time instead if the line
+// has no timestamp, or if the timestamp is too far in the future. timed reports whether the line
+// has a timestamp, even one that was not used.
 func TimeOf(
 	raw []byte, cells []line.Cell, stamps []line.TimeCell, arrival int64,
 ) (lineTime int64, timed bool) {
@@ -383,7 +388,7 @@ func (b *Builder) addShape(k *knownShape) bool {
 }
 
 // addWholeLineShape returns the shape of lines that are stored verbatim, and adds it to the open
-// block if necessary. The limits of a block do not apply to it.
+// block if necessary. maxShapesPerBlock and maxColumnsPerBlock do not apply to this shape.
 func (b *Builder) addWholeLineShape() *knownShape {
 	k := &b.wholeLineShape
 	if k.block != b.block {

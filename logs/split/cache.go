@@ -2,9 +2,10 @@ package split
 
 import "sync"
 
-// Cache holds decoded data up to a size limit. It has two generations, and evicts the entries that
-// were not used while half of its capacity was filled. It is safe for concurrent use. A nil Cache
-// stores nothing.
+// Cache holds decoded data up to a size limit. It has two generations, and entries that are added
+// or used go to the young one. When the young generation fills half of the capacity, it becomes the
+// old generation, and the previous old generation is evicted. A Cache is safe for concurrent use. A
+// nil Cache stores nothing.
 type Cache struct {
 	mu         sync.Mutex
 	young, old map[cacheKey]cacheEntry // guarded by mu
@@ -13,8 +14,8 @@ type Cache struct {
 }
 
 // cacheKey identifies a part of a file, or of a sealed block in memory. Within a block, part is a
-// column number, partTimes or partShapes. Negative block numbers stand for data of the entire file:
-// -1 for index pages, -2 for the footer, and -3 for lexicons.
+// column number, partTimes or partShapes. For data that belongs to the entire file, block is one of
+// the negative constants below.
 type cacheKey struct {
 	sourceID    uint64
 	block, part int

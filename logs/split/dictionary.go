@@ -10,10 +10,10 @@ import (
 
 // dictIndexes holds the position of each cell's value in a dictionary.
 type dictIndexes struct {
-	data     []byte // padded, so that at can always read four bytes
+	data     []byte // padded, so that the method at can always read four bytes
 	width    int    // bits per position
 	n        int    // the number of cells
-	distinct int    // the size of the dictionary
+	distinct int    // the number of values in the dictionary
 }
 
 // at returns the position of a cell's value. Scans call it for every line, so keep it inlinable.
@@ -23,11 +23,13 @@ func (l *dictIndexes) at(cell int) int {
 	return min(int(word&(1<<(l.width&31)-1)), l.distinct-1)
 }
 
-// minLinesPerValue is the number of lines per distinct value above which it is faster to test all
-// values of a dictionary than to find out which ones the lines have.
+// minLinesPerValue selects how a column with a dictionary is searched. If there are at least this
+// many candidate lines per distinct value, testing every value of the dictionary is faster than
+// finding out which values the candidates have.
 const minLinesPerValue = 8
 
-// matchDictionary is match for a column with few distinct values.
+// matchDictionary is like [column.match], but for a column with few distinct values. It tests each
+// value once.
 func (c *column) matchDictionary(leaf *query.Leaf, candidates, matched *lineSet, buf *scratch) {
 	verdicts := make([]uint64, c.len())
 	for value := range verdicts {
@@ -35,7 +37,8 @@ func (c *column) matchDictionary(leaf *query.Leaf, candidates, matched *lineSet,
 			verdicts[value] = 1
 		}
 	}
-	// The loop has no branch that depends on a value, and collects 64 lines in a register.
+	// For speed, the loop has no branch that depends on a cell's value, and it collects the results
+	// for 64 lines in a local variable before it stores them.
 	ids, rows := *c.ids, c.rows
 	var word uint
 	var wordMatches uint64

@@ -18,9 +18,9 @@
 //
 //	dongneS2 | templates by field | blocks | index pages | footer | footer length (4 bytes) | dongneS2
 //
-// The footer locates all other parts. The following are chunks: the footer, each field's templates,
-// each index page, and a block's times, shapes and individual columns. A chunk ends with its
-// CRC-32C, which is included in its length.
+// The footer locates all other parts. A chunk is a part that ends with its own CRC-32C, which is
+// included in its length. The footer, each field's templates and each index page are chunks, and so
+// are a block's times, its shapes and each of its columns.
 //
 // Below, u is an unsigned varint and z is a signed varint, as in encoding/binary. Other integers
 // are little-endian, and bits fill a byte from the least significant bit.
@@ -50,10 +50,11 @@
 //	            without trailing zeros if d is 10
 //
 // The column named "\xfe" belongs to no shape. It holds each line's level (line.Level), or "" if
-// the line has none. Bit 27 of its set of letters shows that it was filled by the current rules.
+// the line has none. The footer has a bit set of letters for each column. For this column, bit 27
+// of that set shows that the levels were detected by the current rules.
 //
-// In a full column, cell i belongs to line i. In other columns, the cells belong to the lines whose
-// shapes include the column, in order.
+// A column is full if every line has exactly one cell in it, and then cell i belongs to line i. In
+// other columns, the cells belong to the lines whose shapes include the column, in order.
 //
 // # Templates
 //

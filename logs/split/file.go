@@ -23,7 +23,7 @@ const trailerBytes = 4 + len(magic)
 // A Split is the decoded footer of a split file.
 type Split struct {
 	Blocks          []Block
-	lexiconSections map[string]section // the location of each field's lexicon
+	lexiconSections map[string]section // by field, the location of its lexicon (its templates)
 	pages           []page
 	indexOffset     int64 // the file offset of the first index page
 	droppedBits     int   // the number of low bits that the index drops from hashes
@@ -39,7 +39,7 @@ type section struct {
 }
 
 // Write encodes blocks as a split file. One Sealer must have sealed all of them, with no call of
-// Next in between. footer is the number of bytes at the end of data that [Read] needs.
+// [Sealer.Next] in between. footer is the number of bytes at the end of data that [Read] needs.
 func Write(blocks []*Sealed) (data []byte, footer int64) {
 	e := newEncoder()
 	size := len(magic)
@@ -76,8 +76,8 @@ func Write(blocks []*Sealed) (data []byte, footer int64) {
 	return data, int64(len(data) - start)
 }
 
-// Read decodes a split's footer from the end of its file. tail must have at least the footer size
-// that [Write] returned. Errors wrap [ErrDamaged].
+// Read decodes a split's footer from tail, which is the end of its file. tail must be at least as
+// long as the footer size that [Write] returned. Errors wrap [ErrDamaged].
 func Read(tail []byte) (*Split, error) {
 	version := string(tail[max(0, len(tail)-len(magic)):])
 	if len(tail) < trailerBytes || version != magic && version != oldMagic {

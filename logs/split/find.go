@@ -29,8 +29,9 @@ func (r *Row) Compare(o *Row) int {
 		cmp.Compare(r.Number, o.Number))
 }
 
-// Find returns the matching lines of the granules in a bit mask, in block order. Set prefetch if
-// you will read the lines, so that a remote block is fetched with one request.
+// Find returns the block's lines that match q, in the order in which they are stored. It searches
+// only the granules whose bits are set in the mask. Set prefetch if you will read the text of the
+// lines, so that a remote block is fetched with one request.
 func (view *BlockView) Find(ctx context.Context, q *Filter, granules uint8, prefetch bool) ([]Row, error) {
 	found, err := view.matchingLines(ctx, q, granules, prefetch)
 	if err != nil || found == (lineSet{}) {
@@ -96,8 +97,8 @@ func (r *Row) Line(ctx context.Context) ([]byte, error) {
 	return r.view.appendLine(nil, r.row), nil
 }
 
-// HasField reports whether a line in the time range of q has a field. q.Root must be the query for
-// that field's existence.
+// HasField reports whether a line in the time range of q has the field with the given path. q.Root
+// must be query.Has(path).
 func (view *BlockView) HasField(ctx context.Context, q *Filter, path string) (bool, error) {
 	hasColumn := false
 	mayHave := path == levelPath // a line may have a level without a field of that name
@@ -107,6 +108,7 @@ func (view *BlockView) HasField(ctx context.Context, q *Filter, path string) (bo
 		mayHave = mayHave || c.form == wholeLine
 	}
 	allInRange := q.From <= view.Min && view.Max < q.To
+	// In these two cases, the block's list of columns is enough to decide.
 	if hasColumn && allInRange || !hasColumn && !mayHave {
 		return hasColumn, nil
 	}

@@ -10,10 +10,11 @@ const maxCodeBits = 48
 // of their symbols.
 type huffmanCode struct {
 	lengths []uint8
-	order   []uint32                // symbols by length, then by number
-	first   [maxCodeBits + 2]uint64 // by length, the code of the first symbol
-	index   [maxCodeBits + 2]int    // by length, the position of that symbol in order
-	// Maps the next tableBits bits to symbol<<6 | length, or to 0 for a longer code.
+	order   []uint32                // the symbols, sorted by code length and then by number
+	first   [maxCodeBits + 2]uint64 // for each length, the code of its first symbol
+	index   [maxCodeBits + 2]int    // for each length, its first symbol's position in order
+	// table is indexed by the next tableBits bits of the input. An entry is symbol<<6 | length, or
+	// 0 if the code is longer than tableBits.
 	table []uint32
 }
 
@@ -23,7 +24,7 @@ const tableBits = 13
 // such code exists.
 func newHuffmanCode(lengths []uint8) (*huffmanCode, bool) {
 	c := &huffmanCode{lengths: lengths}
-	var symbols [maxCodeBits + 2]int // by length
+	var symbols [maxCodeBits + 2]int // the number of symbols with each length
 	for _, length := range lengths {
 		if length > maxCodeBits {
 			return nil, false
@@ -51,8 +52,8 @@ func newHuffmanCode(lengths []uint8) (*huffmanCode, bool) {
 	return c, total > 0
 }
 
-// buildTable builds the lookup table that read needs. Codes are bit-reversed in the table, because
-// their first bit is the lowest bit of a byte.
+// buildTable builds the lookup table that [huffmanCode.read] needs. Codes are bit-reversed in the
+// table, because their first bit is the lowest bit of a byte.
 func (c *huffmanCode) buildTable() {
 	c.table = make([]uint32, 1<<tableBits)
 	for i, symbol := range c.order {

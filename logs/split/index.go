@@ -18,13 +18,14 @@ import (
 // the difference from the previous hash, the number of blocks, and each block with its granules.
 // The package comment describes the codes.
 
-// pageEntries is the number of postings after which a page ends at the next new hash.
+// pageEntries is the target number of postings on a page. A page can have more, because the
+// postings of one hash are never divided between pages.
 const pageEntries = 1024
 
 // page describes an index page. Pages are stored consecutively.
 type page struct {
-	firstHash uint32 // its first hash
-	bytes     int    // its size, including the checksum
+	firstHash uint32
+	bytes     int // its size, including the checksum
 }
 
 // posting records that some granules of a block may contain a word.
@@ -138,8 +139,9 @@ func appendPage(dst []byte, entries []uint64, blocks int) []byte {
 	return w.close()
 }
 
-// granules writes the granule of a word that is in only one. Otherwise it writes the code for all
-// granules, because an exact mask would cost more space than it saves time.
+// granules writes the set of granules that contain a word. If there is only one, it writes a 0 bit
+// and the granule's number in 3 bits. Otherwise it writes the code for "all granules", because an
+// exact mask would take more space than the faster searches are worth.
 func (w *bitWriter) granules(granules uint8) {
 	if bits.OnesCount8(granules) == 1 {
 		w.write(uint64(bits.TrailingZeros8(granules))<<1, 4)
@@ -148,6 +150,7 @@ func (w *bitWriter) granules(granules uint8) {
 	}
 }
 
+// granules reads a set of granules as a bit mask. The package comment lists the three codes.
 func (r *bitReader) granules() uint8 {
 	switch {
 	case r.read(1) == 0:
@@ -212,7 +215,8 @@ func walkPage(data []byte, firstHash uint32, blocks int, visit func(hash uint32,
 	return r.damageError()
 }
 
-// lookup returns the postings of a hash from a page whose first hash is first.
+// lookup returns the postings of a hash from an encoded page. blocks is the number of blocks in the
+// split.
 func lookup(data []byte, firstHash, hash uint32, blocks int) (found []posting, err error) {
 	err = walkPage(data, firstHash, blocks, func(h uint32, postings []posting) bool {
 		if h == hash {

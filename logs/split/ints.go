@@ -14,7 +14,7 @@ const intsPerGroup = 128
 const (
 	asGroups      = iota // groups of integers; see packGroups
 	asDifferences        // groups of the differences between consecutive integers
-	asVarints            // those differences as packed zigzag varints, for bursts of times
+	asVarints            // the differences as deflated varints, which suits times that come in bursts
 )
 
 // minVarintsBytes is the smallest encoded size for which asVarints is tried.
@@ -93,7 +93,7 @@ func packGroups(dst []byte, values []int64) []byte {
 type ints struct {
 	n             int
 	groups        []intGroup
-	decoded       atomic.Pointer[[]int64] // caches the result of all
+	decoded       atomic.Pointer[[]int64] // caches the result of the method all
 	isDifferences bool
 }
 
@@ -120,7 +120,7 @@ func (r *reader) ints(n int) *ints {
 			r.Failf("invalid integer width of %d bits", width)
 		}
 		data := r.Next((width*min(intsPerGroup, n-start) + 7) / 8)
-		if r.Err() != nil { // the caller needs only their number
+		if r.Err() != nil { // return n zeros, so that the caller can continue
 			return &ints{n: n, groups: make([]intGroup, (n+intsPerGroup-1)/intsPerGroup)}
 		}
 		l.groups = append(l.groups, intGroup{base, width, data})
@@ -180,7 +180,8 @@ func (l *ints) all() []int64 {
 	return values
 }
 
-// bitsAt returns width bits from a bit offset. Bits beyond the end of data are zero.
+// bitsAt returns the bits of data at the given offset and width, which are both in bits. Bits
+// beyond the end of data are zero.
 func bitsAt(data []byte, offset, width int) uint64 {
 	r := bitReader{data, offset}
 	return r.read(width)
@@ -190,7 +191,7 @@ func bitsAt(data []byte, offset, width int) uint64 {
 type bitWriter struct {
 	dst  []byte
 	word uint64
-	n    int // bits in word; below 64
+	n    int // the number of bits in word, which is less than 64
 }
 
 // write appends the low width bits of v. Its other bits must be zero.

@@ -9,16 +9,18 @@ import (
 )
 
 // levelField is the column with each line's level (line.Level), or "" if the line has none. It
-// belongs to no shape, and its name is not valid in JSON. A query for the field level also reads
-// it. Splits of the first version lack it; see addLevelColumn.
+// belongs to no shape. Its name is not valid in JSON, so no real field can have the same name. A
+// query for the field "level" also reads this column. Splits of version 1 lack it; see
+// addLevelColumn.
 var levelField = field{"\xfe", quoted}
 
 const (
 	levelColumn = 0       // the level column's number, unless it is derived
 	levelPath   = "level" // the field name under which queries see it
 
-	// currentLevels is set in the letters of a level column that was filled by the current rules of
-	// line.Level. Earlier versions ignore the bit. If the rules change, use the next higher bit.
+	// currentLevels is a flag in Column.letters, above the bits for the 26 letters. It marks a
+	// level column that was filled by the current rules of line.Level. Earlier versions ignore the
+	// bit. If the rules change, use the next higher bit.
 	currentLevels = 1 << 27
 )
 
@@ -28,7 +30,9 @@ func (view *BlockView) hasCurrentLevels() bool {
 	return view.source == nil || len(columns) > 0 && columns[levelColumn].letters&currentLevels != 0
 }
 
-// matchLevels returns the candidates that match a term from query.Level.
+// matchLevels returns the candidate lines that match a leaf that query.Level created. If the
+// block's levels were detected by older rules, it cannot rule out any line and returns all
+// candidates.
 func (view *BlockView) matchLevels(
 	ctx context.Context, leaf *query.Leaf, candidates lineSet,
 ) (matched lineSet, err error) {
@@ -42,8 +46,9 @@ func (view *BlockView) matchLevels(
 	return matched, nil
 }
 
-// levelName normalizes a value of the field level, like the level column. The value and the result
-// are JSON, except that the result for an empty string is "".
+// levelName normalizes a value of the field "level" to the name that the level column would have
+// for it. The value and the result are JSON. The exception is an empty JSON string, for which the
+// result is "", as for a missing value.
 func levelName(text string) string {
 	if level := line.ParseLevel(strings.Trim(text, `"`)); level != "" {
 		return `"` + level + `"`
@@ -54,7 +59,8 @@ func levelName(text string) string {
 	return text
 }
 
-// levelCounts returns the number of lines with each level, or nil if the footer lacks any of them.
+// levelCounts returns the number of lines with each level, from the footer. The result is empty if
+// the lines must be read to count them.
 func (view *BlockView) levelCounts() []valueCount {
 	columns := view.columnsOf(levelPath)
 	c := &view.Block.columns[columns[0]]
@@ -62,7 +68,7 @@ func (view *BlockView) levelCounts() []valueCount {
 	for _, value := range c.counts {
 		value.text = levelName(value.text)
 		if value.text == "" && len(columns) > 1 {
-			return nil // a field may hold a value that is not a known level
+			return nil // the lines without a known level may have another value in their level field
 		}
 		counts = append(counts, value)
 	}

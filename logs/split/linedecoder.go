@@ -13,14 +13,14 @@ type step struct {
 	prefix []byte
 	column *column
 	repeat int // how many earlier scalars of the line are in the same column
-	cursor int // the first cell of the previous line
+	cursor int // the first cell of the line that was decoded last
 }
 
-// noColumn is the source of a scalar that is left blank.
+// noColumn takes the place of a column number for a scalar that is left blank.
 const noColumn = -1
 
-// newLineDecoder returns the decoder for a shape. sources has the column to read for each scalar,
-// which must be loaded, or noColumn.
+// newLineDecoder returns the decoder for a shape. For each scalar, sources has the number of the
+// column to read, or noColumn. Those columns must be loaded.
 func newLineDecoder(view *BlockView, s *shape, sources []int) *lineDecoder {
 	d := &lineDecoder{hasKeys: true, suffix: make([]byte, 0, 512)}
 	for i, source := range sources {
@@ -45,7 +45,8 @@ func newLineDecoder(view *BlockView, s *shape, sources []int) *lineDecoder {
 	return d
 }
 
-// addColumn adds a step, unless the column has only one value.
+// addColumn adds a step that reads a column. If the column has only one value, that value becomes
+// part of the constant text instead.
 func (d *lineDecoder) addColumn(c *column, repeat int) {
 	if c.len() == 1 {
 		d.suffix = append(d.suffix, c.text(0, nil)...)
@@ -59,7 +60,7 @@ func (d *lineDecoder) addColumn(c *column, repeat int) {
 	d.hasKeys = d.hasKeys && c.ids != nil && d.keyBits+shapeBits <= 64
 }
 
-// appendLine appends the line in a row.
+// appendLine appends the text of the line in the given row to dst.
 func (d *lineDecoder) appendLine(dst []byte, row int) []byte {
 	for i := range d.steps {
 		s := &d.steps[i]
@@ -69,7 +70,8 @@ func (d *lineDecoder) appendLine(dst []byte, row int) []byte {
 	return append(dst, d.suffix...)
 }
 
-// key returns a number that is the same for two rows only if their lines are. It requires hasKeys.
+// key packs a row's dictionary indexes into one number. Two rows with the same key have identical
+// lines. hasKeys must be true.
 func (d *lineDecoder) key(row int) (key uint64) {
 	for i := range d.steps {
 		s := &d.steps[i]

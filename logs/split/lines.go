@@ -13,9 +13,11 @@ const (
 	slotBits        = 12  // bits of a hash table position; the table must have more slots than BlockRows
 )
 
-// Needed lets a reader skip columns. Given a blank line (see query.Shape), it returns whether each
-// scalar of such lines is needed, and whether their level is. Other scalars may be left blank. If
-// only the level is needed, the message may be replaced by another text with the same level.
+// Needed tells a reader which columns it can skip. It receives a blank line, in which all values
+// are placeholders (see query.Shape). It returns whether each scalar of lines with that shape is
+// needed, and whether their level is needed. The reader may leave the other scalars blank. If a
+// message is needed only for its level, the reader may replace it with another text that has the
+// same level.
 type Needed func(blank []byte) (scalars []bool, level bool)
 
 // LineReader reconstructs the matching lines of one block after another. It is not safe for
@@ -23,7 +25,7 @@ type Needed func(blank []byte) (scalars []bool, level bool)
 type LineReader struct {
 	Needed Needed // if nil, all scalars are needed
 
-	uses     map[string][]scalarUse // by blank line
+	uses     map[string][]scalarUse // the cached results of usesOf, by blank line
 	block    *content
 	matches  lineSet
 	decoders []*lineDecoder // by shape; nil if no match has the shape
@@ -41,7 +43,7 @@ const (
 	usedAsLevel // the scalar is a message, of which only the level matters
 )
 
-// lineGroup is a line that several rows of a block may have in common.
+// lineGroup collects the rows of a block that have identical lines.
 type lineGroup struct {
 	key     uint64
 	decoder *lineDecoder
@@ -121,6 +123,7 @@ func (r *LineReader) usesOf(view *BlockView, shape int) []scalarUse {
 		cells, levelFields := line.LevelCells(paths)
 		for i, cell := range cells {
 			uses[cell.Index] = usedAsValue
+			// The cells after the level fields are messages.
 			if i >= levelFields && view.Block.columns[columns[cell.Index]].form == quoted {
 				uses[cell.Index] = usedAsLevel
 			}
@@ -139,7 +142,8 @@ func (r *LineReader) usesOf(view *BlockView, shape int) []scalarUse {
 }
 
 // Each calls visit with the lines that Open found, and stops at the first error. It may pass
-// identical lines in one call, with the time of each. The arguments are valid until visit returns.
+// identical lines in a single call, along with the time of each line. The arguments are valid only
+// until visit returns.
 func (r *LineReader) Each(visit func(times []int64, raw []byte) error) (err error) {
 	r.groups = r.groups[:0]
 	clear(r.table[:])
@@ -161,8 +165,9 @@ func (r *LineReader) Each(visit func(times []int64, raw []byte) error) (err erro
 	return err
 }
 
-// addToGroup adds a row to the group with a key. It runs for every line, and a map would take about
-// as long as all other work on the line.
+// addToGroup adds a row to the group with the given key, and creates the group if necessary. It
+// runs for every line, so it uses its own hash table. A Go map would take about as long as all
+// other work on the line.
 func (r *LineReader) addToGroup(key uint64, decoder *lineDecoder, row int) {
 	slot := fibonacciHash(key) >> (64 - slotBits)
 	for r.table[slot] != 0 && r.groups[r.table[slot]-1].key != key {

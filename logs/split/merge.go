@@ -16,16 +16,17 @@ func Merge(ctx context.Context, files [][]byte) (data []byte, footer int64, bloc
 	return merge(ctx, files, math.MaxInt64)
 }
 
-// Redate rewrites a split whose lines have times too far after now, which earlier versions
-// accepted. Each such line gets the latest time of the lines before it, because it cannot have
-// arrived earlier.
+// Redate rewrites a split that has lines dated too far in the future, which earlier versions
+// accepted. now is the current time in Unix ns. Each such line gets the latest time of the lines
+// before it, because it cannot have arrived earlier than they did.
 func Redate(
 	ctx context.Context, file []byte, now int64,
 ) (data []byte, footer int64, blocks []*Sealed, err error) {
 	return merge(ctx, [][]byte{file}, now)
 }
 
-// merge implements Merge and Redate. It redates the lines that are too far after now.
+// merge implements Merge and Redate. It redates the lines whose times are too far ahead of the
+// given current time.
 func merge(
 	ctx context.Context, files [][]byte, now int64,
 ) (data []byte, footer int64, blocks []*Sealed, err error) {

@@ -19,8 +19,9 @@ const gamma = 1.02 // (1+a)/(1-a) for a relative error a of 1 %
 
 var logGamma = math.Log(gamma)
 
-// Bin 0 holds zero, bin k holds gamma^(k-1-binZero) to gamma^(k-binZero), and bin -k holds the same
-// negative values. binZero keeps k positive for every nonzero float64.
+// binZero is added to a bin's exponent, so that the bin number k is positive for every positive
+// float64. Bin k holds the values from gamma^(k-1-binZero) to gamma^(k-binZero). Bin -k holds the
+// corresponding negative values, and bin 0 holds zero.
 const binZero = 40_000
 
 // binOf returns the number of the bin that contains v.
@@ -35,7 +36,8 @@ func binOf(v float64) int32 {
 	return k
 }
 
-// valueOf returns the value that has the same relative error for both bounds of a bin.
+// valueOf returns the value that represents a bin. It has the same relative error for both of the
+// bin's bounds.
 func valueOf(bin int32) float64 {
 	switch {
 	case bin == 0:

@@ -14,7 +14,8 @@ import (
 // so it is derived from the lines. Their index treats the end of a color code as part of the next
 // word ("31mfatal" instead of "fatal"), so it cannot rule out a block that has color codes.
 
-// addLevelColumn lists a derived column of levels in a block that was written without one.
+// addLevelColumn adds an entry for the level column to a block that was written without one. The
+// entry is marked as derived, and deriveLevels computes its values on demand.
 func (b *Block) addLevelColumn() {
 	if !slices.ContainsFunc(b.columns, func(c Column) bool { return c.field == levelField }) {
 		level := Column{field: levelField, cells: b.Lines, full: true, letters: anyLetter, derived: true}
@@ -93,12 +94,14 @@ func (view *BlockView) levelOf(
 	return "", nil
 }
 
-// distrustIndex marks the columns of an old split that may have color codes.
+// distrustIndex marks the columns of a version 1 split that may have color codes, because the index
+// may lack some of their words.
 func (s *Split) distrustIndex() {
 	for _, b := range s.Blocks {
 		for i := range b.columns {
 			c := &b.columns[i]
-			if c.letters == anyLetter && c.indexed() { // a column with an escape has all letters
+			// A color code is a JSON escape, which sets all letters.
+			if c.letters == anyLetter && c.indexed() {
 				c.unindexed = new(atomic.Bool)
 				c.unindexed.Store(true)
 			}
@@ -106,8 +109,9 @@ func (s *Split) distrustIndex() {
 	}
 }
 
-// trustIndexUnlessColored clears the mark of distrustIndex if the column, which has just been
-// decoded, has no color code. Only the first search of an old split has to read all of it.
+// trustIndexUnlessColored clears the mark that distrustIndex set if the column's decoded values
+// have no color code. As a result, only the first search of a version 1 split has to read all of
+// it.
 func (c *Column) trustIndexUnlessColored(decoded texts) {
 	if c.unindexed == nil || !c.unindexed.Load() {
 		return
@@ -122,7 +126,8 @@ func (c *Column) trustIndexUnlessColored(decoded texts) {
 	c.unindexed.Store(false)
 }
 
-// addUnindexed adds to the candidates all blocks in which the index may lack words for a leaf.
+// addUnindexed selects all granules of each block in which the index may lack words for a leaf.
+// granules has one bit mask for each block.
 func (f *File) addUnindexed(leaf *query.Leaf, granules []uint8) {
 	if !f.isV1 {
 		return

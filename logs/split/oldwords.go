@@ -7,7 +7,8 @@ import "math/bits"
 const (
 	tokenEnd  = 0 // ends a string
 	tokenJoin = 1 // omits the space between two words
-	// The first of the tokens for numbers of minDigits to maxDigits digits; the value follows.
+	// tokenDigits is the first of the tokens for numbers. There is one token for each length from
+	// minDigits to maxDigits digits, and the number's value follows the token.
 	tokenDigits = 2
 	tokenWords  = tokenDigits + maxDigits - minDigits + 1
 	minDigits   = 4
@@ -18,7 +19,7 @@ const (
 // oldLexicon reads a field's word list and its Huffman code from a version 1 split.
 func (r *reader) oldLexicon() *lexicon {
 	n := r.upTo(maxV1Words)
-	r.Byte() // asText
+	r.Byte() // skip the encoding byte, which is always asText
 	words := r.texts(n)
 	r.Byte()
 	lengths := r.texts(1)

@@ -19,7 +19,8 @@ func verifyChecksum(data []byte) ([]byte, error) {
 	return body, nil
 }
 
-// reader decodes the parts of a split. Its methods are next to the functions that encode them.
+// reader decodes the parts of a split. Each of its methods is declared next to the function that
+// encodes the same part.
 type reader struct{ wire.Reader }
 
 func newReader(data []byte) *reader { return &reader{*wire.NewReader(data)} }

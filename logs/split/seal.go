@@ -19,7 +19,7 @@ type Sealed struct {
 	Block
 	ID        uint64                // identifies the block in the cache
 	data      []byte                // chunks: the times, the shapes, each column
-	tokens    []uint64              // sorted; a word's hash << 8 | the set of granules that contain it
+	tokens    []uint64              // for each word, hash<<8 | the mask of its granules; sorted
 	lexicons  map[string]*lexicon   // by field: the templates that existed when the block was sealed
 	templates map[string]*templates // by field, shared by all blocks of the split
 }
@@ -31,7 +31,7 @@ type encoder struct {
 	deflate        *flate.Writer
 	deflated       bytes.Buffer
 	seed           maphash.Seed
-	table          []uint16 // for distinct: 1 + a value's number, by hash; 0 if free
+	table          []uint16 // the hash table of distinct: a value's index plus 1, or 0 if free
 	distinctValues values
 	ids            []uint16
 	words          wordTable
@@ -150,7 +150,7 @@ func (r *reader) times(n int) []int64 {
 }
 
 // shapesField is the field whose templates encode the text around scalars. Its name is not valid in
-// JSON.
+// JSON, so no real field can have the same name.
 const shapesField = "\xff"
 
 // appendShapes writes the columns of each shape's scalars, the shape of each line, and the text
@@ -212,7 +212,7 @@ func (r *reader) shapes(lines, columns int, l *lexicon) ([]shape, []uint16) {
 const (
 	asValues     = iota // the values
 	asDictionary        // the distinct values, and each cell's position among them
-	asTime              // the lines' times in RFC 3339 and UTC, with a number of fractional digits
+	asTime              // the cells repeat the lines' times, so only their format is stored
 )
 
 // appendColumn appends a column in the most suitable encoding, adds its words to the index, and
@@ -267,8 +267,9 @@ const minTemplatedBytes = 256
 // anyLetter is the set of all letters.
 const anyLetter = 1<<26 - 1
 
-// appendStrings appends the strings of a field, by templates unless they are short, and reports
-// whether it used templates. If cells is not nil, it also indexes their words.
+// appendStrings appends the strings of a field, and reports whether it encoded them by templates.
+// It does not use templates if the strings are short or contain a newline. If indexed is not nil,
+// the strings are that column's cells, and their words are added to the index.
 func (s *Sealer) appendStrings(
 	dst []byte, path string, v *values, indexed *column,
 ) (out []byte, usesTemplates bool) {
@@ -360,6 +361,7 @@ func timeDigits(c *column, times []int64) (digits byte, ok bool) {
 		}
 		return true
 	}
+	// Guess the number of fractional digits from the length of the first cell.
 	digits = byte(max(0, min(9, len(c.cell(0, nil))-len("2006-01-02T15:04:05.Z"))))
 	if allMatch(digits) {
 		return digits, true
@@ -424,11 +426,11 @@ type Column struct {
 	bytes         int          // the size of its chunk
 	full          bool         // each line has exactly one cell
 	usesTemplates bool         // it uses the split's templates; see lexicon
-	letters       uint32       // the letters that its strings may contain; see query.LettersOf
-	counts        []valueCount // the lines with each value, if there are few distinct values
+	letters       uint32       // a bit set of the letters in its strings; see query.LettersOf
+	counts        []valueCount // the number of lines with each value, if there are few values
 
 	derived   bool         // it is not in the file, but computed by deriveLevels
-	unindexed *atomic.Bool // the index of an old split may lack some of its words; nil means false
+	unindexed *atomic.Bool // true if a version 1 index may lack its words; nil means false
 }
 
 type valueCount struct {
@@ -437,8 +439,8 @@ type valueCount struct {
 }
 
 const (
-	maxCountedValues = 12  // distinct values that are counted in the footer
-	maxCountedBytes  = 128 // their total length
+	maxCountedValues = 12  // the footer has a column's counts only up to this many distinct values
+	maxCountedBytes  = 128 // and only up to this total length of those values
 )
 
 func (b *Block) size() int64 {

@@ -17,11 +17,12 @@ type Source struct {
 	Get func(ctx context.Context, offset, length int64) ([]byte, error)
 	// Gap is the number of unneeded bytes that may be read to avoid another Get.
 	Gap int64
-	// Name identifies the file in messages. ID identifies it in the caches, and must be unique.
-	Name   string
+	// Name identifies the file in error messages.
+	Name string
+	// ID identifies the file in the caches, and must be unique.
 	ID     uint64
-	Cache  *Cache // decoded parts of blocks
-	Shared *Cache // the footer, lexicons and index pages
+	Cache  *Cache // caches the decoded parts of blocks
+	Shared *Cache // caches what all blocks share: the footer, lexicons and index pages
 }
 
 // getFrom returns a Get for a file that is in memory.
@@ -55,7 +56,7 @@ type Set interface {
 	// View returns block i, for i from 0 to Len()-1.
 	View(i int) *BlockView
 	Len() int
-	// postings returns the blocks that may contain the word with a hash.
+	// postings returns the blocks that may contain the word with the given hash.
 	postings(ctx context.Context, hash uint32) ([]posting, error)
 	// indexesPrefixes reports whether the index also contains word prefixes (query.Prefixes).
 	indexesPrefixes() bool
@@ -257,7 +258,8 @@ func candidateGranules(ctx context.Context, s Set, node *query.Node) ([]uint8, e
 	return granules, nil
 }
 
-// indexedWords returns the Words of a term, or nil if the index cannot narrow the search for a node.
+// indexedWords returns the word hashes to look up for a term (see query.Leaf.Words). It returns nil
+// if the index cannot narrow the search for the node.
 func indexedWords(node *query.Node, withPrefixes bool) [][]uint32 {
 	if node.Op != query.Term || isTime(node.Leaf.Path) {
 		return nil
@@ -265,7 +267,8 @@ func indexedWords(node *query.Node, withPrefixes bool) [][]uint32 {
 	return node.Leaf.Words(withPrefixes)
 }
 
-// wordCandidates adds the granules that have all words of one of the alternatives.
+// wordCandidates finds the granules that have all words of at least one of the alternatives, and
+// sets their bits in granules, which has one mask for each block.
 func wordCandidates(ctx context.Context, s Set, alternatives [][]uint32, granules []uint8) error {
 	for _, words := range alternatives {
 		var common []posting

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// These functions decide a term from query.Contains without reconstructing most strings. An
-// occurrence of the substring either lies within the constant text of a template, or overlaps a
+// These functions evaluate a term that query.Contains created, without reconstructing most strings.
+// An occurrence of the substring either lies within the constant text of a template, or overlaps a
 // variable. Variables are complete words, so in the second case a variable contains one of the
 // substring's words.
 
@@ -21,8 +21,8 @@ func (m *templateVerdicts) evaluateSubstring(template []byte, buf *scratch) uint
 	return ifOverlaps
 }
 
-// mayOverlap returns maybe if an occurrence of substring may overlap one of the variables, and no
-// otherwise.
+// mayOverlap returns verdictMaybe if an occurrence of substring may overlap one of the variables.
+// Otherwise it returns verdictNo.
 func (v *variables) mayOverlap(substring string) uint32 {
 	isDelimiter := func(c rune) bool { return c >= 0x80 || !inVariable[c] }
 	for word := range strings.FieldsFuncSeq(substring, isDelimiter) {

@@ -27,14 +27,14 @@ var ErrGroups = fmt.Errorf("more than %d groups, or more than %d MiB of group va
 type Count struct {
 	Filter
 	Interval int64    // the length of a time bucket in ns, or 0 for none
-	Origin   int64    // the start of any one bucket, in Unix ns
-	By       []string // fields
+	Origin   int64    // the start of any time bucket, in Unix ns; it aligns all of them
+	By       []string // the fields to group by
 	Of       string   // a field whose numbers are summarized, or ""
 }
 
-// Key identifies a group by the start of its time bucket and the first value of each field. A value
-// is JSON, or "" if it is missing. By[1] holds the second and all further values, separated by
-// newlines.
+// Key identifies a group by the start of its time bucket and by its values of the fields in
+// Count.By. A value is JSON, or "" if the field is missing. By[0] holds the value of the first
+// field. By[1] holds the values of all other fields, separated by newlines.
 type Key struct {
 	Time int64
 	By   [2]string
@@ -56,7 +56,8 @@ type Group struct {
 // NewTally returns an empty Tally.
 func NewTally() *Tally { return &Tally{Groups: map[Key]*Group{}} }
 
-// group returns the group with a key, and creates it if necessary. It fails with ErrGroups.
+// group returns the group with the given key, and creates it if necessary. It returns ErrGroups if
+// the new group would exceed the limits.
 func (t *Tally) group(key Key) (*Group, error) {
 	g := t.Groups[key]
 	if g == nil {
@@ -71,7 +72,8 @@ func (t *Tally) group(key Key) (*Group, error) {
 	return g, nil
 }
 
-// Merge adds the counts of o, which must not be used afterwards. It fails with ErrGroups.
+// Merge adds the counts of o to t. o must not be used afterwards. Merge returns ErrGroups if the
+// result exceeds the limits.
 func (t *Tally) Merge(o *Tally) error {
 	t.Total += o.Total
 	for key, group := range o.Groups {
@@ -95,8 +97,8 @@ func (c *Count) bucket(t int64) int64 {
 	return t - offset
 }
 
-// Count adds the matching lines of some granules to t. It fails if the block cannot be read, or
-// with ErrGroups.
+// Count searches the given granules of the block, and adds the matching lines to t. It fails if the
+// block cannot be read, and returns ErrGroups if t exceeds its limits.
 func (view *BlockView) Count(ctx context.Context, c *Count, granules uint8, t *Tally) error {
 	if done, err := view.countFromFooter(c, t); done || err != nil {
 		return err
@@ -105,6 +107,7 @@ func (view *BlockView) Count(ctx context.Context, c *Count, granules uint8, t *T
 	if err != nil || matched == (lineSet{}) {
 		return err
 	}
+	// labels[0] is for the first field to group by, and labels[1] is for all others, as in Key.By.
 	var labels [2]labels
 	for i := range labels {
 		labels[i].names = []string{""}
@@ -203,9 +206,9 @@ func (view *BlockView) countFromFooter(c *Count, t *Tally) (done bool, err error
 	return true, nil
 }
 
-// groupName returns the form that a field's JSON value has in a Key.
+// groupName returns the text that represents a field's JSON value in a Key.
 func groupName(path, value string) string {
-	if value[0] == '[' || value[0] == '{' { // an empty array or object, which may contain a newline
+	if value[0] == '[' || value[0] == '{' { // an empty array or object; drop any whitespace inside it
 		return value[:1] + value[len(value)-1:]
 	}
 	if path == levelPath {
@@ -214,7 +217,7 @@ func groupName(path, value string) string {
 	return value
 }
 
-// labels are the values of a field in a block's lines.
+// labels holds each line's value of one field, for grouping the lines of a block.
 type labels struct {
 	names   []string // JSON; the first is "", for lines without a value
 	indexes []uint16 // an index into names for each line; nil if all are 0
@@ -326,8 +329,9 @@ func (view *BlockView) numbers(ctx context.Context, path string) ([]float64, err
 	return found, nil
 }
 
-// groupValue returns a value of the column. For an entire line, it returns the scalar at path that takes
-// precedence (see columnsByPrecedence).
+// groupValue returns the column's value with the given index, for use in a group's key. If the
+// column holds entire lines, it returns that line's scalar at path, or the one that takes
+// precedence if there are several (see columnsByPrecedence). ok is false if there is no value.
 func (c *column) groupValue(path string, value int) (f form, text []byte, ok bool) {
 	if c.form != wholeLine {
 		text = c.text(value, nil)

@@ -19,16 +19,16 @@ import (
 // 2021).
 const (
 	hole = 0 // marks a variable in a template
-	// Replaces each variable when a template is matched; it is itself a valid variable (see
-	// query.TemplateMatcher).
+	// placeholder fills each hole when a template is matched against a query. It is a digit, so it
+	// is itself a valid variable (see query.TemplateMatcher).
 	placeholder = '0'
 	variableEnd = '\n' // terminates each stored variable
-	verbatim    = 0    // the template of strings that share none with others; it is a single hole
+	verbatim    = 0    // the template number of strings that are stored as they are
 
 	maxTemplates          = 1 << 16 // per field and split
 	maxTotalTemplateBytes = 2 << 20 // per field and split
 	maxTemplateBytes      = 4 << 10 // longer strings are stored verbatim
-	minVariableGroupBytes = 8 << 10 // groups are small, because most queries need few templates
+	minVariableGroupBytes = 8 << 10 // small, so that a query decompresses few unneeded variables
 	filterBytes           = 4 << 10 // the size of the filter of the words in verbatim strings
 	minFilteredBytes      = 8 << 10 // verbatim strings of this total size get a filter
 	maxRareTemplates      = 4096    // remembered templates that have occurred only once
@@ -36,7 +36,7 @@ const (
 
 // templates collects the templates of one field.
 type templates struct {
-	texts values // by number
+	texts values // the text of each template, by number
 	known map[string]*template
 	rare  int // the number of known templates that have occurred only once
 	block int // the number of the block that is being encoded
@@ -45,10 +45,10 @@ type templates struct {
 type template struct {
 	number      int      // 0 until the template occurs a second time
 	words       []uint32 // the hashes of its constant words
-	hasNonASCII bool     // a variable may then be only part of a word
+	hasNonASCII bool     // if true, a variable may be only part of an indexed word
 
 	block         int   // the last block in which it occurred
-	stringIndexes []int // the strings of that block that have it
+	stringIndexes []int // the indexes of the strings in that block that use it
 }
 
 func newTemplates() *templates {
@@ -174,11 +174,12 @@ func isASCII(text []byte) bool {
 }
 
 // appendTemplated appends strings in the template encoding that the package comment describes. If c
-// is not nil, the strings are its cells, and their words are added to the index.
+// is not nil, the strings are the cells of that column, and their words are added to the index.
 func (e *encoder) appendTemplated(dst []byte, t *templates, v *values, c *column) []byte {
 	used, verbatims, firstSpans := e.assignTemplates(t, v)
 	dst = binary.AppendUvarint(append(dst, asTemplates), uint64(len(used)))
-	// For each string, 1 + its template's position in used, or 0 if it is verbatim.
+	// For each string, slots has its template's position in the list used, counting from 1. It has
+	// 0 for a string that is stored verbatim.
 	slots := make([]int, v.len())
 	last := 0
 	for i, t := range used {
@@ -191,7 +192,7 @@ func (e *encoder) appendTemplated(dst []byte, t *templates, v *values, c *column
 	out := e.variables[:0]
 	for _, slot := range slots {
 		out = append(out, byte(slot))
-		if len(used) >= 1<<8 { // one byte is enough for up to 255 templates and verbatim
+		if len(used) >= 1<<8 { // one byte is enough only for up to 255 templates
 			out = append(out, byte(slot>>8))
 		}
 	}
@@ -230,9 +231,10 @@ func (e *encoder) appendTemplated(dst []byte, t *templates, v *values, c *column
 	return dst
 }
 
-// assignTemplates finds the template of each string. It returns the templates in use, sorted by
-// number, the strings to store verbatim, and for each string the position of its first variable in
-// e.spans.
+// assignTemplates finds the template of each string in v, and returns three lists:
+//   - used has the templates in use, sorted by number.
+//   - verbatims has the indexes of the strings to store verbatim.
+//   - firstSpans has, for each string, the position of its first variable in e.spans.
 func (e *encoder) assignTemplates(t *templates, v *values) (used []*template, verbatims, firstSpans []int) {
 	t.block++
 	e.spans = e.spans[:0]
@@ -277,13 +279,14 @@ func (e *encoder) indexTemplate(t *template, v *values, c *column) {
 	}
 }
 
-// appendVariables appends the variables of a template's strings, hole by hole. If c is not nil, it
-// also adds them to the index.
+// appendVariables appends the variables of a template's strings: those of the first hole for all
+// strings, then those of the second hole, and so on. If c is not nil, it also adds them to the
+// index.
 func (e *encoder) appendVariables(dst []byte, t *template, v *values, firstSpans []int, c *column) []byte {
 	first := t.stringIndexes[0]
 	for hole := range firstSpans[first+1] - firstSpans[first] {
 		var previous []byte
-		indexed := uint8(0) // the granules for which last is already in the index
+		indexed := uint8(0) // the granules for which the previous variable is already indexed
 		for _, i := range t.stringIndexes {
 			span := e.spans[firstSpans[i]+hole]
 			variable := v.data[span.start:span.end]

@@ -11,8 +11,8 @@ import (
 	"dongne/logs/query"
 )
 
-// lexicon holds the templates that all blocks of a split share for a field. In a split of the first
-// version, it holds words and their code instead.
+// lexicon holds the templates that all blocks of a split share for a field. In a version 1 split,
+// it holds a word list and its Huffman code instead.
 type lexicon struct {
 	texts values
 	code  *huffmanCode // nil for templates
@@ -23,7 +23,7 @@ type lexicon struct {
 
 func (r *reader) lexicon() *lexicon {
 	n := r.upTo(maxTemplates)
-	r.Byte() // asText
+	r.Byte() // skip the encoding byte, which is always asText
 	return &lexicon{texts: *r.texts(n)}
 }
 
@@ -34,7 +34,7 @@ const maxCachedLeaves = 16
 type templateVerdicts struct {
 	leaf       *query.Leaf
 	matcher    *query.TemplateMatcher
-	byTemplate []atomic.Uint32 // the constants below
+	byTemplate []atomic.Uint32 // a verdict for each template; see the constants below
 }
 
 const (
@@ -43,8 +43,8 @@ const (
 	verdictNo
 	verdictYes
 	verdictMaybe  // the result depends on the variables
-	ifWordPresent // one of the variables must be the leaf's Word
-	ifOverlaps    // a variable must overlap the leaf's substring
+	ifWordPresent // a match requires that a variable is TemplateMatcher.Word
+	ifOverlaps    // a match requires that a variable overlaps the leaf's substring
 )
 
 // verdictsFor returns the cached verdicts of a leaf, which are filled in on demand.
@@ -62,7 +62,7 @@ func (l *lexicon) verdictsFor(leaf *query.Leaf) *templateVerdicts {
 	return m
 }
 
-// verdict returns the verdict for the strings that have a template.
+// verdict returns the verdict for the strings that use the template with the given number and text.
 func (m *templateVerdicts) verdict(number int, text []byte, buf *scratch) uint32 {
 	verdict := m.byTemplate[number].Load()
 	if verdict == notEvaluated {
@@ -72,7 +72,7 @@ func (m *templateVerdicts) verdict(number int, text []byte, buf *scratch) uint32
 	return verdict
 }
 
-// evaluate computes the leaf's verdict for the strings that have a template.
+// evaluate computes the leaf's verdict for the strings that use the given template.
 func (m *templateVerdicts) evaluate(template []byte, buf *scratch) uint32 {
 	leaf := m.leaf
 	if bytes.IndexByte(template, hole) >= 0 {
@@ -99,20 +99,21 @@ func (m *templateVerdicts) evaluate(template []byte, buf *scratch) uint32 {
 // demand.
 type templated struct {
 	lexicon         *lexicon
-	slots           []uint16     // for each string, its template's position in numbers, or verbatim
-	templateNumbers []int        // the lexicon's numbers of the templates that these strings use
-	filter          packed       // the words of the verbatim strings; empty if they are unknown
+	slots           []uint16     // for each string, its template's index in templateNumbers
+	templateNumbers []int        // the numbers in the lexicon of the templates in use
+	filter          packed       // a filter of the words in the verbatim strings; may be empty
 	parts           []*variables // the first part holds the verbatim strings
 
+	// locateVariables fills in these fields on first use.
 	once       sync.Once
-	byTemplate []uint32 // the strings, sorted by template
+	byTemplate []uint32 // the indexes of the strings, sorted by template
 	nth        []uint32 // for each string, its position among the strings with its template
-	groups     []group  // by position in numbers
+	groups     []group  // one for each entry of templateNumbers
 }
 
-// group locates the strings that have one template.
+// group locates the strings that use one template.
 type group struct {
-	count, first  int        // their number, and their start in byTemplate
+	count, first  int        // how many strings there are, and where they start in byTemplate
 	variables     *variables // the part that holds their variables
 	firstVariable int        // their first variable in that part
 }
@@ -120,7 +121,7 @@ type group struct {
 // variables is a compressed part with the variables of some templates.
 type variables struct {
 	packed
-	first, end        int // the range of its templates, as positions in numbers
+	first, end        int // its templates are templateNumbers[first:end]
 	n                 int // the number of variables; set by locateVariables
 	inflated, indexed sync.Once
 	values
@@ -178,7 +179,7 @@ func (t *templated) bytes() int {
 	return n
 }
 
-// template returns a template by its position in numbers.
+// template returns a template by its index in templateNumbers.
 func (t *templated) template(slot uint16) []byte { return t.lexicon.texts.at(t.templateNumbers[slot]) }
 
 // locateVariables computes the position of each string's variables.
@@ -244,8 +245,8 @@ func (v *variables) at(i int) []byte {
 	return text[:len(text)-1]
 }
 
-// text reconstructs string i by filling the holes of its template. The variables of one string are
-// g.count apart.
+// text reconstructs string i by filling the holes of its template. Variables are stored hole by
+// hole, so those of one string are as far apart as the template has strings.
 func (t *templated) text(i int, buf []byte) []byte {
 	slot := t.slots[i]
 	template := t.template(slot)
@@ -271,8 +272,8 @@ func (t *templated) text(i int, buf []byte) []byte {
 	return buf
 }
 
-// verbatimVerdict returns no if the filter shows that no verbatim string matches a leaf, and maybe
-// otherwise.
+// verbatimVerdict returns verdictNo if the filter shows that no verbatim string matches a leaf.
+// Otherwise it returns verdictMaybe.
 func (t *templated) verbatimVerdict(leaf *query.Leaf) uint32 {
 	alternatives := leaf.Words(true)
 	if t.filter.size != filterBytes || alternatives == nil {
@@ -291,7 +292,8 @@ func (t *templated) verbatimVerdict(leaf *query.Leaf) uint32 {
 	return verdictNo
 }
 
-// markStringsWithWord adds to the bit set found the strings that have word among the variables in v.
+// markStringsWithWord finds the strings that have the given word as one of their variables in v. It
+// sets their bits in the bit set found, and returns that set. It allocates the set if it is nil.
 func (t *templated) markStringsWithWord(word string, v *variables, found []uint64) []uint64 {
 	if found == nil {
 		found = make([]uint64, (len(t.slots)+63)/64)

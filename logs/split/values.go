@@ -81,6 +81,7 @@ func (r *reader) values(n int, l *lexicon) texts {
 	case asHex:
 		return r.hexes(n)
 	case asWords, asTemplates:
+		// Only a version 1 lexicon has a Huffman code, and only asWords uses one.
 		if l == nil || (l.code != nil) != (encoding == asWords) {
 			r.Failf("string encoding %d does not match the field's templates or words", encoding)
 			return &values{ends: make([]uint32, n)}
@@ -287,7 +288,9 @@ func (n *numbers) text(i int, buf []byte) []byte {
 // scale returns the decimal places of a number.
 func (n *numbers) scale(i int) int { return int(min(uint64(n.scales.at(i)), maxDigits)) }
 
-// float returns the same result as strconv.ParseFloat, if one exact division produces it.
+// float returns number i as a float64. ok is true if the result is the same as that of
+// strconv.ParseFloat. That requires that there is no prefix, and that a float64 holds the digits
+// exactly, so that only the division rounds.
 func (n *numbers) float(i int) (v float64, ok bool) {
 	const exact = 1 << 53
 	d := n.digits.at(i)

@@ -20,7 +20,8 @@ type BlockView struct {
 	loadLexicon func(ctx context.Context, path string) (*lexicon, error)
 
 	content // the parts that have been loaded; complete for an open block
-	// Indexed by part number + 2, because partTimes is -2.
+	// isLoaded is indexed by the part number plus 2, because the lowest part number, partTimes, is
+	// -2.
 	isLoaded []bool
 	blanks   [][]byte // by shape; see blankLines
 }
@@ -51,7 +52,7 @@ func (b *Builder) Peek() *Open {
 	return &Open{b.block.snapshot(), slices.Clone(b.runs), b.rawBytes}
 }
 
-// These are the parts of a block that are not columns.
+// A part of a block is identified by a column number, or by one of these constants.
 const (
 	partTimes  = -2
 	partShapes = -1
@@ -83,6 +84,8 @@ func (view *BlockView) load(ctx context.Context, parts []int) error {
 		view.content.columns = make([]*column, len(view.Block.columns))
 	}
 	var missing []int
+	// A time column may be stored as a reference to the lines' times. A column that is not full
+	// needs the shapes to find the line of each cell.
 	if slices.ContainsFunc(parts, func(i int) bool { return i >= 0 && isTime(view.Block.columns[i].path) }) {
 		missing = view.appendIfMissing(partTimes, missing)
 	}
@@ -272,8 +275,9 @@ func (view *BlockView) rowsOf(column, cells int) []uint16 {
 	return rows
 }
 
-// columnsOf returns the columns of a field, or of any field if path is "". The column of levels
-// comes first, because it takes precedence in groups.
+// columnsOf returns the numbers of the columns that may hold a field, or of all fields if path is
+// "". For the field "level", the level column comes first, because it takes precedence when lines
+// are grouped.
 func (view *BlockView) columnsOf(path string) (found []int) {
 	if path == "" {
 		found = make([]int, 0, len(view.Block.columns))
@@ -328,7 +332,7 @@ func (view *BlockView) match(
 	case query.All:
 		return candidates, nil
 	case query.And:
-		for _, cheap := range []bool{true, false} { // cheap terms leave fewer lines for the others
+		for _, cheap := range []bool{true, false} { // cheap terms go first, and leave fewer lines to test
 			for _, child := range node.Children {
 				if isCheap(child) != cheap {
 					continue
@@ -386,7 +390,8 @@ func isCheap(node *query.Node) bool {
 	return node.Op == query.Term && (node.Leaf.Path != "" || node.Leaf.AcceptShape != nil)
 }
 
-// match adds to matched the candidates that have a cell that matches a leaf.
+// match tests the column's cells against a leaf. If a cell matches and its line is among the
+// candidates, the line is added to the set matched.
 func (c *column) match(leaf *query.Leaf, candidates, matched *lineSet) {
 	if t, ok := c.texts.(*templated); ok && c.ids == nil {
 		c.matchTemplates(t, leaf, candidates, matched)
@@ -427,8 +432,8 @@ func (c *column) match(leaf *query.Leaf, candidates, matched *lineSet) {
 	}
 }
 
-// matchTemplates is match for strings that are encoded by templates. The template usually decides
-// the result, so that the variables need not be decompressed.
+// matchTemplates is like [column.match], but for strings that are encoded by templates. The
+// template usually decides the result, so that the variables need not be decompressed.
 func (c *column) matchTemplates(t *templated, leaf *query.Leaf, candidates, matched *lineSet) {
 	buf, verdicts := new(scratch), t.lexicon.verdictsFor(leaf)
 	verbatimVerdict := uint32(notEvaluated) // the verdict for strings that are stored verbatim
