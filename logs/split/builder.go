@@ -113,9 +113,12 @@ func (c *column) cellOf(row int) int {
 
 // shape is the text around the scalars of a line.
 type shape struct {
-	segments texts // starting at index first: the text before each scalar, and after the last
+	// segments holds the text before each scalar, followed by the text after the last one.
+	// Several shapes can share the list, and this shape's segments start at the index first.
+	segments texts
 	first    int
-	columns  []int // the block's column for each scalar
+
+	columns []int // the block's column for each scalar
 }
 
 // knownShape is a shape that a Builder has seen before.
@@ -124,8 +127,8 @@ type knownShape struct {
 	fields []field
 	times  []line.TimeCell  // the scalars that may hold the line's time
 	levels []line.LevelCell // the scalars that may hold its level
-	block  *content
-	id     uint16
+	block  *content         // the last block that the shape was added to
+	id     uint16           // the shape's index in that block
 }
 
 // content holds the decoded lines of a block, by column.
@@ -259,10 +262,12 @@ func (b *Builder) add(
 	block.shapeOf = append(block.shapeOf, shape.id)
 	b.rawBytes += int64(len(raw))
 	n := len(b.runs)
-	if n > 0 && b.runs[n-1].Writer == writer && b.runs[n-1].First+uint64(b.runs[n-1].Lines) == number {
+	continuesRun := n > 0 && b.runs[n-1].Writer == writer &&
+		b.runs[n-1].First+uint64(b.runs[n-1].Lines) == number
+	if continuesRun {
 		b.runs[n-1].Lines++
 	} else {
-		b.runs = append(b.runs, Run{writer, number, 1})
+		b.runs = append(b.runs, Run{Writer: writer, First: number, Lines: 1})
 	}
 	return nil
 }

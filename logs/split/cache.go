@@ -21,6 +21,12 @@ type cacheKey struct {
 	block, part int
 }
 
+const (
+	indexPageKey = -1
+	footerKey    = -2
+	lexiconKey   = -3
+)
+
 type cacheEntry struct {
 	value any
 	bytes int

@@ -76,5 +76,5 @@ func (r *reader) dictionary(n int, l *lexicon) (texts, *dictIndexes) {
 	}
 	width := bits.Len(uint(distinct - 1))
 	padded := slices.Concat(r.Next((width*n+7)/8), make([]byte, 4))
-	return r.values(distinct, l), &dictIndexes{padded, width, n, distinct}
+	return r.values(distinct, l), &dictIndexes{data: padded, width: width, n: n, distinct: distinct}
 }

@@ -177,7 +177,8 @@ func (s *Split) appendFooter(dst []byte, e *encoder) []byte {
 // append appends a column's footer entry: its name, flags, size and letters. A full column then has
 // its value counts, and any other column has its number of cells.
 func (c *Column) append(dst []byte, names *nameTable) []byte {
-	dst = binary.AppendUvarint(dst, names.id(c.path)<<4|boolToBit(c.usesTemplates)<<3|uint64(c.form)<<1|boolToBit(c.full))
+	flags := boolToBit(c.usesTemplates)<<3 | uint64(c.form)<<1 | boolToBit(c.full)
+	dst = binary.AppendUvarint(dst, names.id(c.path)<<4|flags)
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(c.bytes)), uint64(c.letters))
 	if !c.full {
 		return binary.AppendUvarint(dst, uint64(c.cells))
@@ -220,7 +221,11 @@ func (r *reader) footer() *Split {
 				r.Failf("invalid writer ID of %d bytes", len(writer))
 				return s
 			}
-			b.Runs[k] = Run{binary.LittleEndian.Uint64([]byte(writer)), r.Uvarint(), r.upTo(BlockRows)}
+			b.Runs[k] = Run{
+				Writer: binary.LittleEndian.Uint64([]byte(writer)),
+				First:  r.Uvarint(),
+				Lines:  r.upTo(BlockRows),
+			}
 			b.Lines += b.Runs[k].Lines
 		}
 		if b.Lines > BlockRows {
@@ -254,7 +259,7 @@ func (r *reader) footer() *Split {
 	firstHash := uint32(0)
 	for i := range s.pages {
 		firstHash += uint32(r.Uvarint())
-		s.pages[i] = page{firstHash, r.upTo(math.MaxInt32)}
+		s.pages[i] = page{firstHash: firstHash, bytes: r.upTo(math.MaxInt32)}
 	}
 	s.withPrefixes = r.Len() > 0 && r.Uvarint() == 1 // older files end before this flag
 	return s
@@ -285,7 +290,7 @@ func (r *reader) columnEntry(lines int, name func(uint64) string) Column {
 // OpenFile opens a split by reading its footer, unless that is cached. size is the length of the
 // file, and footer is the footer size that [Write] returned.
 func OpenFile(ctx context.Context, source Source, size, footer int64) (*File, error) {
-	key := cacheKey{sourceID: source.ID, block: -2}
+	key := cacheKey{sourceID: source.ID, block: footerKey}
 	s, _ := source.Shared.get(key).(*Split)
 	if s == nil {
 		tail, err := source.get(ctx, size-footer, footer)
@@ -306,9 +311,8 @@ const lexiconCacheBytes = 8 << 20
 // OpenBytes opens a split that is completely in memory. It fails if the footer is damaged.
 func OpenBytes(data []byte) (*File, error) {
 	s, err := Read(data)
-	return &File{
-		s, Source{Get: getFrom(data), Gap: int64(len(data)), Shared: NewCache(lexiconCacheBytes)},
-	}, err
+	source := Source{Get: getFrom(data), Gap: int64(len(data)), Shared: NewCache(lexiconCacheBytes)}
+	return &File{s, source}, err
 }
 
 // Verify checks all checksums of a complete split file.

@@ -48,7 +48,11 @@ func (view *BlockView) Find(ctx context.Context, q *Filter, granules uint8, pref
 			run++
 		}
 		rows = append(rows, Row{
-			view.content.times[i], view.Runs[run].Writer, view.Runs[run].First + uint64(i-runStart), view, i,
+			Time:   view.content.times[i],
+			Writer: view.Runs[run].Writer,
+			Number: view.Runs[run].First + uint64(i-runStart),
+			view:   view,
+			row:    i,
 		})
 	})
 	return rows, nil

@@ -3,9 +3,9 @@ package split
 // lineDecoder reconstructs the lines of one shape in one block. It is not safe for concurrent use.
 type lineDecoder struct {
 	steps   []step
-	suffix  []byte
-	keyBits int
-	hasKeys bool // every step has a dictionary, and their indexes fit into a key
+	suffix  []byte // the constant text after the last step
+	keyBits int    // the total width of the steps' dictionary indexes
+	hasKeys bool   // every step has a dictionary, and the indexes fit into the result of key
 }
 
 // step appends constant text, and then one cell of a column.
@@ -36,7 +36,9 @@ func newLineDecoder(view *BlockView, s *shape, sources []int) *lineDecoder {
 				}
 			}
 			d.addColumn(view.content.columns[source], repeat)
-		default: // The level column replaces a message. line.LevelInMessage recognizes "error:".
+		default:
+			// The source is the level column, which replaces a message. Add a colon, because
+			// line.LevelInMessage recognizes a level in the form "error:".
 			d.addColumn(view.content.columns[source], 0)
 			d.suffix = append(d.suffix, ':')
 		}

@@ -31,7 +31,10 @@ type LineReader struct {
 	decoders []*lineDecoder // by shape; nil if no match has the shape
 	line     []byte
 	groups   []lineGroup
-	table    [1 << slotBits]uint16 // 1 + a position in groups, by the hash of its key; 0 if free
+
+	// table is a hash table that finds a group by its key. An entry is the group's index in
+	// groups plus 1, or 0 if the slot is free.
+	table [1 << slotBits]uint16
 }
 
 // scalarUse describes how a reader uses a scalar.
@@ -55,7 +58,8 @@ type lineGroup struct {
 // if the block cannot be read.
 func (r *LineReader) Open(ctx context.Context, view *BlockView, q *Filter, granules uint8) error {
 	r.block, r.matches = nil, lineSet{}
-	matches, err := view.matchingLines(ctx, q, granules, r.Needed == nil)
+	prefetch := r.Needed == nil // all columns will be read
+	matches, err := view.matchingLines(ctx, q, granules, prefetch)
 	if err != nil || matches == (lineSet{}) {
 		return err
 	}
@@ -176,7 +180,8 @@ func (r *LineReader) addToGroup(key uint64, decoder *lineDecoder, row int) {
 	if r.table[slot] == 0 {
 		i := len(r.groups)
 		r.groups = slices.Grow(r.groups, 1)[:i+1]
-		r.groups[i] = lineGroup{key, decoder, row, r.groups[i].times[:0]} // reuses an earlier block's memory
+		times := r.groups[i].times[:0] // reuse the memory from an earlier block
+		r.groups[i] = lineGroup{key: key, decoder: decoder, row: row, times: times}
 		r.table[slot] = uint16(i + 1)
 	}
 	group := &r.groups[r.table[slot]-1]

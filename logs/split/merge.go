@@ -13,7 +13,7 @@ import (
 // Merge combines the lines of several complete split files into a new one. It also returns the new
 // file's footer size and blocks.
 func Merge(ctx context.Context, files [][]byte) (data []byte, footer int64, blocks []*Sealed, err error) {
-	return merge(ctx, files, math.MaxInt64)
+	return merge(ctx, files, math.MaxInt64) // no time is after this, so no line is redated
 }
 
 // Redate rewrites a split that has lines dated too far in the future, which earlier versions
@@ -86,7 +86,7 @@ func (c *Copier) Copy(ctx context.Context, view *BlockView, keep func(LineID) bo
 
 func (c *Copier) add(writer, number uint64, raw []byte, t int64) error {
 	if c.builder.Full() {
-		c.Blocks()
+		c.Blocks() // seals the open block
 	}
 	return c.builder.AddAt(writer, number, raw, t)
 }

@@ -10,7 +10,7 @@ const (
 	// tokenDigits is the first of the tokens for numbers. There is one token for each length from
 	// minDigits to maxDigits digits, and the number's value follows the token.
 	tokenDigits = 2
-	tokenWords  = tokenDigits + maxDigits - minDigits + 1
+	tokenWords  = tokenDigits + maxDigits - minDigits + 1 // the first token for a word
 	minDigits   = 4
 
 	maxV1Words = 1 << 18
@@ -21,7 +21,7 @@ func (r *reader) oldLexicon() *lexicon {
 	n := r.upTo(maxV1Words)
 	r.Byte() // skip the encoding byte, which is always asText
 	words := r.texts(n)
-	r.Byte()
+	r.Byte() // the same
 	lengths := r.texts(1)
 	if r.Err() != nil || len(lengths.data) != tokenWords+n {
 		r.Failf("found %d codes for %d words", len(lengths.data), n)

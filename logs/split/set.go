@@ -83,7 +83,7 @@ func (f *File) lexicon(ctx context.Context, path string) (*lexicon, error) {
 	if !ok {
 		return nil, nil
 	}
-	key := cacheKey{f.ID, -3, int(section.offset)}
+	key := cacheKey{sourceID: f.ID, block: lexiconKey, part: int(section.offset)}
 	l, _ := f.Shared.get(key).(*lexicon)
 	if l != nil {
 		return l, nil
@@ -104,7 +104,7 @@ func (f *File) lexicon(ctx context.Context, path string) (*lexicon, error) {
 	if r.Err() != nil {
 		return nil, r.damageError()
 	}
-	f.Shared.add(key, l, len(l.texts.data)+12*l.texts.len())
+	f.Shared.add(key, l, len(l.texts.data)+12*l.texts.len()) // an estimate of the size
 	return l, nil
 }
 
@@ -116,7 +116,7 @@ func (f *File) postings(ctx context.Context, hash uint32) ([]posting, error) {
 	if i < 0 {
 		return nil, nil
 	}
-	key := cacheKey{f.ID, -1, i}
+	key := cacheKey{sourceID: f.ID, block: indexPageKey, part: i}
 	data, _ := f.Shared.get(key).([]byte)
 	if data == nil {
 		var err error

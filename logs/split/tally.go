@@ -128,7 +128,9 @@ func (view *BlockView) Count(ctx context.Context, c *Count, granules uint8, t *T
 	if err != nil {
 		return err
 	}
-	var groups []*Group // caches the current bucket's groups, if clearing it is cheap
+	// groups caches the current time bucket's group for each pair of values. It is cleared
+	// whenever the bucket changes, so it is used only if there are few pairs.
+	var groups []*Group
 	if pairs := len(labels[0].names) * len(labels[1].names); pairs <= maxCachedPairs {
 		groups = make([]*Group, pairs)
 	}

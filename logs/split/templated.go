@@ -56,7 +56,11 @@ func (l *lexicon) verdictsFor(leaf *query.Leaf) *templateVerdicts {
 		if l.matched == nil || len(l.matched) == maxCachedLeaves {
 			l.matched = map[*query.Leaf]*templateVerdicts{}
 		}
-		m = &templateVerdicts{leaf, leaf.TemplateMatcher(maskVariables), make([]atomic.Uint32, l.texts.len())}
+		m = &templateVerdicts{
+			leaf:       leaf,
+			matcher:    leaf.TemplateMatcher(maskVariables),
+			byTemplate: make([]atomic.Uint32, l.texts.len()),
+		}
 		l.matched[leaf] = m
 	}
 	return m
@@ -227,7 +231,9 @@ func (v *variables) findEnds() {
 		return
 	}
 	ends, n := make([]uint32, v.n), 0
-	for i, c := range data { // v.all has checked the count. This form compiles to a loop without branches.
+	// v.all has checked the number of variables, so n stays in range. Written this way, the loop
+	// compiles without branches.
+	for i, c := range data {
 		ends[n] = uint32(i + 1)
 		if c == variableEnd {
 			n++
@@ -275,7 +281,8 @@ func (t *templated) text(i int, buf []byte) []byte {
 // verbatimVerdict returns verdictNo if the filter shows that no verbatim string matches a leaf.
 // Otherwise it returns verdictMaybe.
 func (t *templated) verbatimVerdict(leaf *query.Leaf) uint32 {
-	alternatives := leaf.Words(true)
+	const withPrefixes = true
+	alternatives := leaf.Words(withPrefixes)
 	if t.filter.size != filterBytes || alternatives == nil {
 		return verdictMaybe
 	}
@@ -299,7 +306,8 @@ func (t *templated) markStringsWithWord(word string, v *variables, found []uint6
 		found = make([]uint64, (len(t.slots)+63)/64)
 	}
 	data := v.all()
-	first := strings.IndexAny(word, "0123456789") // search for digits, which have no case
+	// The word matches in any case. Search for its first run of digits, which have no case.
+	first := strings.IndexAny(word, "0123456789")
 	end := first + 1
 	for end < len(word) && word[end] <= '9' {
 		end++

@@ -77,7 +77,7 @@ func (r *reader) values(n int, l *lexicon) texts {
 	case asText:
 		return r.texts(n)
 	case asNumbers:
-		return &numbers{r.Bytes(), r.ints(n), r.ints(n)}
+		return &numbers{prefix: r.Bytes(), scales: r.ints(n), digits: r.ints(n)}
 	case asHex:
 		return r.hexes(n)
 	case asWords, asTemplates:
@@ -347,7 +347,7 @@ type hexes struct {
 func (r *reader) hexes(n int) *hexes {
 	mask := r.Bytes()
 	digits := bytes.Count(mask, []byte{0})
-	return &hexes{mask, digits, r.Next(n * digits / 2), n}
+	return &hexes{mask: mask, digits: digits, packed: r.Next(n * digits / 2), n: n}
 }
 
 func (h *hexes) len() int   { return h.n }

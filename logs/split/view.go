@@ -308,7 +308,7 @@ func (view *BlockView) linesInRange(
 	}
 	if allInRange && granules == allGranules {
 		for i := 0; i < view.Lines; i += 64 {
-			selected[i/64] = 1<<min(64, view.Lines-i) - 1
+			selected[i/64] = 1<<min(64, view.Lines-i) - 1 // select 64 lines at a time
 		}
 		return selected, nil
 	}
@@ -373,8 +373,8 @@ func (view *BlockView) match(
 	letters := node.Leaf.Letters()
 	columns := slices.DeleteFunc(view.columnsOf(node.Leaf.Path), func(i int) bool {
 		c := &view.Block.columns[i]
-		return letters&^c.letters != 0 ||
-			node.Leaf.Path == "" && c.form != wholeLine && !node.Leaf.AppliesTo(c.path)
+		lacksLetter := letters&^c.letters != 0
+		return lacksLetter || node.Leaf.Path == "" && c.form != wholeLine && !node.Leaf.AppliesTo(c.path)
 	})
 	if err := view.load(ctx, columns); err != nil {
 		return matched, err
