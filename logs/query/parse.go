@@ -420,7 +420,7 @@ func (p *parser) countWords(pos, words int) error {
 	return nil
 }
 
-// unwildcard turns encoded wildcards back into the characters * and ?.
-func unwildcard(text string) string { return wildcards.Replace(text) }
+// decodeWildcards turns encoded wildcards back into the characters * and ?.
+func decodeWildcards(text string) string { return wildcardDecoder.Replace(text) }
 
-var wildcards = strings.NewReplacer("\xff", "*", "\xfe", "?")
+var wildcardDecoder = strings.NewReplacer("\xff", "*", "\xfe", "?")

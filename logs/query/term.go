@@ -21,7 +21,7 @@ func (p *parser) parseTerm(l *Leaf) (err error) {
 		p.pos++
 		l.test = testEquals
 		l.low.text, err = p.readValue("")
-		l.low.text = unwildcard(l.low.text)
+		l.low.text = decodeWildcards(l.low.text)
 		return err
 	case c == '<' || c == '>':
 		return p.parseComparison(l, c)
@@ -105,7 +105,7 @@ func trimStars(text string) string {
 		end--
 	}
 	if start == end {
-		return unwildcard(text)
+		return decodeWildcards(text)
 	}
 	if start == 0 || end == len(text) {
 		return text
@@ -210,7 +210,7 @@ func (p *parser) parseBound(l *Leaf, b *bound, stops string) error {
 	if text == star {
 		*b = bound{}
 	} else {
-		b.text, b.set = unwildcard(text), true
+		b.text, b.set = decodeWildcards(text), true
 	}
 	l.test = testRange
 	if !l.low.set && !l.high.set {

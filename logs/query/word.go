@@ -111,8 +111,8 @@ func (w *word) candidate(text []byte, pos int) int {
 		x := (binary.LittleEndian.Uint64(a) | first.fold) ^ first.want
 		x |= (binary.LittleEndian.Uint64(b) | last.fold) ^ last.want
 		// A byte of x is 0 where both probes match. Only the lowest set bit of zero is reliable.
-		if zero := (x - ones) &^ x & highs; zero != 0 {
-			return len(text) - len(a) + bits.TrailingZeros64(zero)/8
+		if zeroBytes := (x - ones) &^ x & highs; zeroBytes != 0 {
+			return len(text) - len(a) + bits.TrailingZeros64(zeroBytes)/8
 		}
 	}
 	for i, c := range b {
