@@ -14,37 +14,42 @@ import (
 // Has returns a term that matches lines that have the field, whatever its value.
 func Has(path string) *Node { return newTerm(Leaf{Path: path, test: testExists}) }
 
-// Equals returns a term that matches a string, number, true, false or null whose text is
-// identical to text. It uses the index.
+// Equals returns a term that matches a string, number, true, false or null that is written exactly
+// as the given text. The term uses the index.
 func Equals(path, text string) *Node {
 	return newTerm(Leaf{Path: path, test: testEquals, low: bound{text: text}})
 }
 
-// Contains returns a term that matches a string, number, true, false or null whose text contains
-// text, case-sensitively and regardless of word boundaries. Escapes in a string are resolved first.
-// The term cannot use the index, but skips columns that lack one of its letters.
+// Contains returns a term that matches a string, number, true, false or null that contains the
+// given text. The match is case-sensitive and ignores word boundaries. Escapes in a string are
+// resolved first. The term cannot use the index, but a search skips the columns that lack one of
+// the text's letters.
 func Contains(path, text string) *Node {
 	return newTerm(Leaf{Path: path, test: testContains, low: bound{text: text}})
 }
 
-// Satisfies returns a term that matches the values for which accept returns true. It has the same
-// arguments as [Leaf.Match], and is not called for [] and {}. It must be deterministic and safe
-// for concurrent use, and must not retain plain.
+// Satisfies returns a term that matches the values for which accept returns true. accept has the
+// same arguments as [Leaf.Match], and is not called for [] and {}. It must be deterministic and
+// safe for concurrent use, and must not retain its argument plain.
 func Satisfies(path string, accept func(kind line.Kind, plain []byte) bool) *Node {
 	return newTerm(Leaf{Path: path, test: testFunc, accept: accept})
 }
 
-// Shape returns a term that selects candidates by their keys and layout, without reading values. It
-// passes accept a blank line, in which every string is empty, every number is 0, and true, false, []
-// and {} are null. Where that is not available, the term matches every line, so never negate it.
-// accept must be deterministic and safe for concurrent use.
+// Shape returns a term that selects candidate lines by their keys and layout, without reading their
+// values. It passes a blank line to accept. In a blank line, every string is empty, every number is
+// 0, and true, false, [] and {} are null. accept must be deterministic and safe for concurrent use.
+//
+// If no blank line is available, as for a line that is stored verbatim, the term matches. Never
+// negate the term, because the negation would lose those lines.
 func Shape(accept func(blank []byte) bool) *Node {
 	return newTerm(Leaf{test: testFunc, AcceptShape: accept})
 }
 
-// Level returns a term that selects candidates by the level of their line (see line.Level). Where
-// that is not available, the term matches every line, so never negate it. accept is not called for
-// lines without a level, and must be deterministic and safe for concurrent use.
+// Level returns a term that selects candidate lines by their level (see line.Level). accept is not
+// called for lines without a level, and must be deterministic and safe for concurrent use.
+//
+// If the stored level is not available, as in an old split, the term matches every line. Never
+// negate the term, because the negation would lose those lines.
 func Level(accept func(level []byte) bool) *Node {
 	term := Satisfies("", func(_ line.Kind, level []byte) bool { return accept(level) })
 	term.Leaf.IsLevel = true

@@ -84,6 +84,7 @@ func (q *Query) Suggest(text string) (all []string) {
 	if q.Root.Op != Term { // an operator may have been meant as text
 		text = Quote(strings.TrimSpace(text))
 		add(text)
+		// The slop ~0 allows any punctuation between the words.
 		add(text + "~0")
 	}
 	var terms, broadened []string
@@ -119,8 +120,8 @@ func (q *Query) Suggest(text string) (all []string) {
 	return all
 }
 
-// broaderTerms returns broader terms than the leaf. They ignore punctuation, match parts of words, or
-// search all fields.
+// broaderTerms returns terms that match more lines than the leaf does. They ignore punctuation,
+// match parts of words, or search all fields.
 func (l *Leaf) broaderTerms() (all []string) {
 	field := ""
 	if l.Path != "" {
@@ -135,6 +136,7 @@ func (l *Leaf) broaderTerms() (all []string) {
 	ph := &l.phrases[0]
 	switch {
 	case hasWildcard(ph.text):
+	// The phrase has several words, or one word with punctuation.
 	case len(ph.words) > 1 || len(ph.words) == 1 && ph.text != ph.words[0].pattern:
 		var words []string
 		for _, w := range ph.words {

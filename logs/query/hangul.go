@@ -41,7 +41,7 @@ func mapRuns(text string, inRun func(rune) bool, convert func(string) string) st
 	return b.String()
 }
 
-// maxPrefixes is the number of prefixes of a word that an index contains.
+// maxPrefixes is the maximum number of prefixes of one word that an index contains.
 const maxPrefixes = 16
 
 // Prefixes calls visit with the first maxPrefixes proper prefixes of a word that end with a Hangul
@@ -66,8 +66,9 @@ func matchesAsPrefix(pattern string) bool {
 	return isHangul(r) && !hasWildcard(pattern)
 }
 
-// indexedPrefix returns the longest prefix of a pattern that an index contains for every word that
-// starts with the pattern.
+// indexedPrefix returns the text to look up in an index to find all words that start with a
+// pattern. That is the pattern itself, unless it is longer than the longest indexed prefix, which
+// is returned instead.
 func indexedPrefix(pattern string) []byte {
 	part, found := []byte(pattern), 0
 	Prefixes(part, func(prefix []byte) {

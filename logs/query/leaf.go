@@ -29,7 +29,7 @@ type Leaf struct {
 	accept  func(line.Kind, []byte) bool // for testFunc
 	include func(path string) bool       // selects the fields instead of Path; see InFields
 
-	low, high bound // for testRange; testEquals and testContains keep their text in low
+	low, high bound // for testRange; other tests keep their text in low.text
 	isNumeric bool  // the bounds are numbers
 }
 
@@ -178,9 +178,9 @@ func (l *Leaf) prepare() {
 	}
 	switch l.test {
 	case testExists:
-		l.phrases = nil // left over from a list that contains *
+		l.phrases = nil // a list that contains * matches any value, so drop its phrases
 	case testEquals:
-		l.phrases = []phrase{newPhrase(l.low.text)} // for its words
+		l.phrases = []phrase{newPhrase(l.low.text)} // only so that its words are looked up in the index
 	}
 	l.words, l.wordsWithoutPrefixes = l.requiredWords(true), l.requiredWords(false)
 	if len(l.phrases) <= maxLinearPhrases {
@@ -197,8 +197,8 @@ func (l *Leaf) prepare() {
 	}
 }
 
-// requiredWords returns the hashes for Words. It omits an alternative spelling that requires all words
-// of the previous one.
+// requiredWords computes the result of [Leaf.Words]. It omits a variant spelling that requires all
+// the words of the previous list, because that list already finds the variant's lines.
 func (l *Leaf) requiredWords(withPrefixes bool) (all [][]uint32) {
 	for i := range l.phrases {
 		words := l.phrases[i].hashes(withPrefixes)
@@ -220,7 +220,7 @@ func (l *Leaf) write(b *strings.Builder) {
 	if l.Path != "" {
 		b.WriteString(bareOrQuoted(l.Path) + ":")
 	} else if l.test == testRange {
-		b.WriteString("*:") // without a field, a comparison such as </ is read as text
+		b.WriteString("*:") // without a field name, < and > would be parsed as text
 	}
 	switch {
 	case l.test == testExists:
@@ -251,7 +251,7 @@ func (l *Leaf) writePhrases(b *strings.Builder) {
 	case len(texts) > 1:
 		b.WriteString("IN [" + strings.Join(texts, " ") + "]")
 	case l.Path != "" && strings.HasPrefix(texts[0], "//"):
-		b.WriteString(" " + texts[0]) // without the space, the colon would be part of the word
+		b.WriteString(" " + texts[0]) // without the space, :// would be parsed as part of a URL
 	default:
 		b.WriteString(texts[0])
 	}

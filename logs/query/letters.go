@@ -32,7 +32,8 @@ func asciiLetters(text string) uint32 {
 }
 
 // LettersOf returns the set of letters that JSON text may contain. It returns all letters if the
-// text has an escape or a character outside ASCII, because either can stand for an ASCII letter.
+// text has an escape or a character outside ASCII. An escape can stand for any letter, and a few
+// other characters, such as the Kelvin sign, are ASCII letters in lower case.
 func LettersOf(text []byte) uint32 {
 	letters := uint32(0)
 	for _, c := range text {

@@ -18,7 +18,8 @@ func parseDecimal(text []byte) (d decimal, ok bool) {
 	if len(text) > 0 && text[0] == '-' {
 		i, sign = 1, -1
 	}
-	// first and last are the positions of the first and last nonzero digit.
+	// first and last are the positions of the first and last nonzero digit, and point is the
+	// position of the decimal point. Each is -1 until it is found.
 	start, first, last, point := i, -1, -1, -1
 	for ; i < len(text); i++ {
 		if c := text[i]; '1' <= c && c <= '9' {
@@ -32,6 +33,7 @@ func parseDecimal(text []byte) (d decimal, ok bool) {
 			break
 		}
 	}
+	// Reject a text without digits, or without digits on both sides of the point.
 	if i == start || point == start || point == i-1 {
 		return d, false
 	}
@@ -52,7 +54,7 @@ func parseDecimal(text []byte) (d decimal, ok bool) {
 	d.sign, d.digits = sign, text[first:last+1]
 	d.magnitude += int64(point - first)
 	if first > point {
-		d.magnitude++ // the point itself
+		d.magnitude++ // the decimal point is not a digit
 	}
 	return d, true
 }

@@ -7,16 +7,18 @@ import (
 	"dongne/logs/line"
 )
 
-// pair describes a quote or parenthesis that has a matching closing one. An unmatched one is an
-// ordinary character, as it may be in a pasted part of a line.
+// pair describes an opening quote or parenthesis that has a matching closing one. A quote or
+// parenthesis without a match is an ordinary character, because a pasted part of a line may contain
+// one.
 type pair struct {
 	end      int  // the offset of the closing character
 	hasSpace bool // it encloses whitespace; f(x) is one word, but a(b OR c) is not
 	nonEmpty bool
 }
 
-// isEscaped reports whether a backslash before rest escapes its first character. Before a letter or
-// digit, as in C:\Users, and at the end of the text, a backslash is literal.
+// isEscaped reports whether a backslash escapes the next character. rest is the text after the
+// backslash. Before a letter or digit, as in C:\Users, and at the end of the text, a backslash is
+// literal.
 func isEscaped(rest string) bool {
 	r, n := utf8.DecodeRuneInString(rest)
 	return n > 0 && !line.IsWordRune(r)

@@ -31,7 +31,8 @@ func Parse(text string) (*Query, error) {
 }
 
 // Read parses a query that a user typed or pasted. A name before a colon is a field if isField
-// returns true, or if an operator follows it. Otherwise it is text. The error is an *Error.
+// returns true for it, or if an operator follows the colon. Otherwise the name and the colon are
+// text to search for. The error is an *Error.
 func Read(text string, isField func(name string) bool) (*Query, error) {
 	return parseWith(text, parser{text: text, isField: isField})
 }
@@ -58,16 +59,18 @@ func parseWith(text string, p parser) (*Query, error) {
 	return &Query{root}, nil
 }
 
-// Follow is like [Read], but for lines that have not arrived yet. An unknown name before a colon
-// matches both as a field and as text.
+// Follow is like [Read], but for a query on lines that have not arrived yet, which may have new
+// fields. If isField does not know a name before a colon, the term matches both as a field and as
+// text.
 func Follow(text string, isField func(name string) bool) (*Query, error) {
 	return parseWith(text, parser{text: text, isField: isField, ambiguousFields: true})
 }
 
-// parser is a recursive descent parser. The field parameter of its methods is the field for terms
-// that do not name one.
+// parser is a recursive descent parser. Several of its methods have a parameter named field. That
+// is the default field for terms that do not name one, as inside status:(500 OR 503). It is "" for
+// any field.
 type parser struct {
-	text            string // inside a group, it ends at the closing parenthesis
+	text            string // inside a group, this is cut off at the closing parenthesis
 	pos             int
 	pairs           map[int]pair
 	isField         func(name string) bool
@@ -171,8 +174,8 @@ func (p *parser) parseNot(field string) (*Node, error) {
 	return Negate(child), nil
 }
 
-// acceptNegation consumes a NOT, or a - that is directly followed by a term, and reports whether it
-// did. -> and -- are text.
+// acceptNegation consumes a NOT, or a minus sign that is directly followed by a term, and reports
+// whether it did. "->" and "--" are text, not negations.
 func (p *parser) acceptNegation() bool {
 	if p.skipSpace() != '-' {
 		return p.acceptKeyword("NOT")
@@ -277,7 +280,7 @@ func (p *parser) parseFieldName() (name string, ok bool) {
 	start := p.pos
 	c := p.skipSpace()
 	switch quote, closed := p.pairs[p.pos]; {
-	// A term, whose colon may be part of a time.
+	// An operator or a group starts here. A colon inside it may be part of a time of day.
 	case strings.IndexByte("=<>[{~", c) >= 0 || c == '(' && closed:
 		return "", false
 	case c == '"' && closed:
@@ -342,7 +345,7 @@ func (p *parser) canParse(parse func() error) bool {
 }
 
 // readWord reads up to whitespace, a quoted phrase, a group or one of the characters in stops. It
-// resolves escapes and encodes wildcards.
+// resolves escapes, and encodes the wildcards * and ? as anyRun and anyOne.
 func (p *parser) readWord(stops string) string {
 	var b strings.Builder
 	start := p.pos

@@ -11,8 +11,8 @@ import (
 	"dongne/logs/line"
 )
 
-// Wildcards are encoded as bytes that never occur in UTF-8, so that they differ from a literal * or
-// ?.
+// Wildcards are encoded as bytes that never occur in UTF-8, so that they differ from the literal
+// characters * and ?.
 const (
 	anyRun = '\xff' // *
 	anyOne = '\xfe' // ?
@@ -28,7 +28,7 @@ type phrase struct {
 	text       string   // in lower case, with encoded wildcards
 	words      []word   // empty if the phrase has only punctuation
 	separators []string // the text before the first word, between the words, and after the last
-	near       bool     // any separators match, and up to slop other words may be in between
+	near       bool     // any punctuation and a few other words may separate the words
 	slop       int
 	rarest     int  // the index of the longest word, which is probably the rarest
 	isVariant  bool // it is another spelling of the phrase before it
@@ -55,19 +55,21 @@ func newPhrase(text string) phrase {
 // words.
 func newNear(text string, slop int) phrase {
 	ph := newPhrase(text)
+	// A single word without punctuation has no separators to relax.
 	if len(ph.words) > 1 || len(ph.words) == 1 && len(ph.separators[0])+len(ph.separators[1]) > 0 {
 		ph.near, ph.slop = true, slop
 	}
 	return ph
 }
 
+// asTyped turns wildcards and control characters back into the text that the user typed.
 var asTyped = strings.NewReplacer("\xff", "*", "\xfe", "?", "\n", `\n`, "\r", `\r`, "\t", `\t`)
 
 // maxSpellings is the maximum number of phrases that spellings returns.
 const maxSpellings = 4
 
-// spellings returns a phrase and its variants. A variant has decomposed Hangul, or has wildcards
-// and escapes as literal text, such as the \n in C:\new.
+// spellings returns a phrase and its variants. One variant treats the wildcards and escapes as
+// literal text, because the \n in a pasted C:\new is not a newline. Others have decomposed Hangul.
 func spellings(ph phrase) []phrase {
 	texts := []string{ph.text}
 	raw := asTyped.Replace(ph.text)
@@ -135,6 +137,7 @@ func (ph *phrase) occursIn(text []byte) bool {
 	if len(ph.words) == 0 {
 		return bytes.Contains(text, []byte(ph.text))
 	}
+	// Give up early if the rarest word cannot occur in the text.
 	if ph.rarest > 0 && ph.words[ph.rarest].candidate(text, 0) == len(text) {
 		return false
 	}
@@ -196,9 +199,9 @@ func (ph *phrase) matchesAt(text []byte, start, end int) bool {
 	return true
 }
 
-// skipSeparators returns the position after separators if they occur in text at pos, and -1
-// otherwise. Any whitespace matches any other. The text may have more whitespace or backslashes
-// than the query, because both often change when a line is displayed.
+// skipSeparators returns the position after the given separators if they occur in text at pos, and
+// -1 otherwise. Any whitespace character matches any other. The text may have more whitespace or
+// backslashes than the query, because both often change when a line is displayed.
 func skipSeparators(text []byte, pos int, separators string) int {
 	if next := pos + len(separators); next < len(text) && string(text[pos:next]) == separators &&
 		!mayRepeat(rune(text[next])) {
@@ -212,7 +215,8 @@ func skipSeparators(text []byte, pos int, separators string) int {
 		}
 		separators = separators[n:]
 		pos += m
-		// After the last of a run in the query, skip the rest of the run in the text.
+		// At the end of a run of spaces or backslashes in the query, skip the rest of that run in
+		// the text.
 		if next, _ := utf8.DecodeRuneInString(separators); mayRepeat(want) && !sameSeparator(want, next) {
 			pos = len(text) - len(bytes.TrimLeftFunc(text[pos:], func(r rune) bool {
 				return sameSeparator(want, r)
@@ -247,9 +251,9 @@ func sameSeparator(want, r rune) bool {
 		r >= utf8.RuneSelf && unicode.ToLower(r) == want
 }
 
-// restFollows reports whether the words after the first occur in text from pos on, within the slop.
-// It is enough to take the nearest occurrence of each word, because that leaves the most slop for
-// the others.
+// restFollows reports whether the phrase's remaining words occur in text after pos, with at most
+// slop other words between them. It is enough to take the nearest occurrence of each word, because
+// that leaves the most slop for the following words.
 func (ph *phrase) restFollows(text []byte, pos int) bool {
 	slop := ph.slop
 	for i := range ph.words[1:] {

@@ -1,6 +1,6 @@
 // Package query implements the query language of the logs service, and matches values against its
 // terms. [Parse] returns a [Query], which is a tree of [Node] values with a [Leaf] for each term.
-// The package is pure.
+// The package does no I/O.
 //
 //	level:error AND "connection refused" service:pay* latency_ms:>=500 NOT path:/health
 //
@@ -107,8 +107,8 @@ type Cell struct {
 	Plain []byte // as from line.Unescape, or the token's text
 }
 
-// MatchRow reports whether a line with the values in row matches. The values in named match only
-// terms that name their field.
+// MatchRow reports whether a line matches the query. row holds the line's values. named holds
+// additional values, such as the detected level, that match only terms that name their field.
 func (q *Query) MatchRow(row []Cell, named ...Cell) bool { return q.Root.match(row, named) }
 
 func (n *Node) match(row, named []Cell) bool {
@@ -118,6 +118,8 @@ func (n *Node) match(row, named []Cell) bool {
 	case Not:
 		return !n.Children[0].match(row, named)
 	case Term:
+		// These terms only narrow down the candidates, so they match wherever they cannot be
+		// evaluated.
 		if n.Leaf.AcceptShape != nil || n.Leaf.IsLevel {
 			return true
 		}

@@ -3,7 +3,7 @@ package query
 import "strings"
 
 // TemplateMatcher tests a leaf on a masked text, in which every variable (an ASCII word that
-// contains a digit) is replaced by the same placeholder. The placeholder is itself such a word, so
+// contains a digit) is replaced by the same placeholder. All variables look alike after masking, so
 // a match on a masked text never proves that a variable has a certain value.
 type TemplateMatcher struct {
 	// Leaf matches the masked form of every ASCII text that the original leaf matches.

@@ -61,8 +61,8 @@ func (p *parser) parseRegexp(l *Leaf) (err error) {
 	return p.countWords(start, 1)
 }
 
-// parsePhrase parses a word or a quoted phrase, and adds it to the leaf. A lone * makes the leaf
-// test whether the field exists.
+// parsePhrase parses a word or a quoted phrase, and adds it to the leaf. An unquoted word also ends
+// at any of the characters in stops. A lone * makes the leaf test whether the field exists.
 func (p *parser) parsePhrase(l *Leaf, stops string) error {
 	c, start := p.skipSpace(), p.pos
 	_, quoted := p.pairs[start]
@@ -93,9 +93,9 @@ func (p *parser) parsePhrase(l *Leaf, stops string) error {
 	return p.countWords(start, max(0, len(ph.words)-1)+ph.slop)
 }
 
-// trimStars removes the stars that are next to punctuation from a text that both starts and ends
-// with *, as in *[err]*. Punctuation matches anywhere without them. A text that has only stars is
-// literal.
+// trimStars simplifies a text that both starts and ends with the wildcard *, as in *[err]*. It
+// removes the stars at either end if they are next to punctuation, because punctuation matches
+// anywhere without them. If the text has only stars, they become literal characters.
 func trimStars(text string) string {
 	start, end := 0, len(text)
 	for start < end && text[start] == anyRun {

@@ -12,8 +12,8 @@ import (
 
 // word is a word to find, which may have wildcards.
 //
-// To scan several bytes per nanosecond, next looks for positions at which two bytes match: the
-// first and the last byte of a literal part of the pattern. It then compares only the words at
+// To scan several bytes per nanosecond, [word.next] looks for positions at which two bytes match:
+// the first and the last byte of a literal part of the pattern. It then compares only the words at
 // these positions. Wojciech Muła describes this search for vector instructions. Here, a vector is
 // the eight bytes of a uint64.
 type word struct {
@@ -23,8 +23,8 @@ type word struct {
 	gap      int // the distance from the first to the last byte of the literal part; -1 if there is none
 }
 
-// byteProbe tests eight bytes at a time. A byte matches if it equals want after the bits of fold
-// are set. Both fields repeat one byte eight times.
+// byteProbe tests eight bytes at a time. A byte b matches if b|fold equals want. For a letter, fold
+// has the bit that converts it to lower case. Both fields repeat one byte eight times.
 type byteProbe struct{ fold, want uint64 }
 
 func newByteProbe(c byte) byteProbe {
@@ -34,6 +34,7 @@ func newByteProbe(c byte) byteProbe {
 	return byteProbe{0, uint64(c) * ones}
 }
 
+// ones has the lowest bit of each byte set, and highs has the highest.
 const (
 	ones  = 0x0101010101010101
 	highs = 0x8080808080808080
@@ -110,7 +111,8 @@ func (w *word) candidate(text []byte, pos int) int {
 	for ; len(a) >= 8 && len(b) >= 8; a, b = a[8:], b[8:] {
 		x := (binary.LittleEndian.Uint64(a) | first.fold) ^ first.want
 		x |= (binary.LittleEndian.Uint64(b) | last.fold) ^ last.want
-		// A byte of x is 0 where both probes match. Only the lowest set bit of zero is reliable.
+		// A byte of x is 0 where both probes match. The expression below marks the first such byte.
+		// It may also mark later bytes wrongly, so only its lowest set bit is used.
 		if zeroBytes := (x - ones) &^ x & highs; zeroBytes != 0 {
 			return len(text) - len(a) + bits.TrailingZeros64(zeroBytes)/8
 		}
