@@ -76,8 +76,8 @@ func (q *Query) Suggest(text string) (all []string) {
 		children = q.Root.Children
 	}
 	add := func(terms ...string) {
-		if suggestion := strings.Join(terms, " "); suggestion != "" && suggestion != q.String() &&
-			!slices.Contains(all, suggestion) {
+		suggestion := strings.Join(terms, " ")
+		if suggestion != "" && suggestion != q.String() && !slices.Contains(all, suggestion) {
 			all = append(all, suggestion)
 		}
 	}
@@ -135,7 +135,7 @@ func (l *Leaf) broaderTerms() (all []string) {
 	}
 	ph := &l.phrases[0]
 	switch {
-	case hasWildcard(ph.text):
+	case hasWildcard(ph.text): // already broad
 	// The phrase has several words, or one word with punctuation.
 	case len(ph.words) > 1 || len(ph.words) == 1 && ph.text != ph.words[0].pattern:
 		var words []string
@@ -146,7 +146,7 @@ func (l *Leaf) broaderTerms() (all []string) {
 			field+Quote(ph.text)+"~0",
 			field+"("+strings.Join(words, " ")+")",
 			field+"("+strings.Join(words, " OR ")+")")
-	case len(ph.words) == 1 && len(ph.text) <= MaxPatternBytes-2:
+	case len(ph.words) == 1 && len(ph.text) <= MaxPatternBytes-len("**"):
 		all = append(all, field+"*"+ph.text+"*")
 	}
 	if field != "" {

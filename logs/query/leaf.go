@@ -19,11 +19,14 @@ type Leaf struct {
 	// IsLevel is set only by [Level]. Such a leaf tests the line's level instead of its values.
 	IsLevel bool
 
-	phrases              []phrase         // for testPhrase; one of them must match
-	byFirstWord          map[uint32][]int // for long lists: the phrases by the hash of their first word
-	otherPhrases         []int            // for long lists: the phrases that are not in byFirstWord
-	words                [][]uint32
-	wordsWithoutPrefixes [][]uint32 // replaces words if the index has no word prefixes
+	phrases []phrase // for testPhrase; one of them must match
+
+	// These are set if there are more than maxLinearPhrases phrases. Both hold indexes into phrases.
+	byFirstWord  map[uint32][]int // by the hash of the phrase's first word
+	otherPhrases []int            // the phrases that cannot be looked up by their first word
+
+	words                [][]uint32 // the result of Words
+	wordsWithoutPrefixes [][]uint32 // the same, for an index that has no word prefixes
 
 	pattern *regexp.Regexp               // for testRegexp
 	accept  func(line.Kind, []byte) bool // for testFunc
@@ -121,7 +124,7 @@ func (l *Leaf) Match(kind line.Kind, plain []byte) bool {
 
 // matchLongList tries each phrase whose first word is in the value, at most once.
 func (l *Leaf) matchLongList(kind line.Kind, plain []byte) bool {
-	var tried [maxSpellings*MaxWords/64 + 1]uint64
+	var tried [maxSpellings*MaxWords/64 + 1]uint64 // a bit set of indexes into l.phrases
 	for start, end := line.NextWord(plain, 0); start < len(plain); start, end = line.NextWord(plain, end) {
 		for _, i := range l.byFirstWord[line.Hash(plain[start:end])] {
 			if tried[i/64]>>(i%64)&1 == 0 && l.phrases[i].matches(kind, plain) {
@@ -258,17 +261,23 @@ func (l *Leaf) writePhrases(b *strings.Builder) {
 }
 
 func (l *Leaf) writeRange(b *strings.Builder) {
-	equal := map[bool]string{true: "="}
 	switch {
 	case !l.high.set:
-		b.WriteString(">" + equal[l.low.inclusive] + bareOrQuoted(l.low.text))
+		b.WriteString(l.low.symbol(">=", ">") + bareOrQuoted(l.low.text))
 	case !l.low.set:
-		b.WriteString("<" + equal[l.high.inclusive] + bareOrQuoted(l.high.text))
+		b.WriteString(l.high.symbol("<=", "<") + bareOrQuoted(l.high.text))
 	default:
-		b.WriteString(map[bool]string{true: "[", false: "{"}[l.low.inclusive] +
-			bareOrQuoted(l.low.text) + " TO ")
-		b.WriteString(bareOrQuoted(l.high.text) + map[bool]string{true: "]", false: "}"}[l.high.inclusive])
+		b.WriteString(l.low.symbol("[", "{") + bareOrQuoted(l.low.text) + " TO ")
+		b.WriteString(bareOrQuoted(l.high.text) + l.high.symbol("]", "}"))
 	}
+}
+
+// symbol chooses between the notations for an inclusive and an exclusive bound.
+func (b *bound) symbol(inclusive, exclusive string) string {
+	if b.inclusive {
+		return inclusive
+	}
+	return exclusive
 }
 
 // bareOrQuoted returns text unchanged if it is a simple word, and in quotes otherwise.
@@ -286,8 +295,8 @@ func bareOrQuoted(text string) string {
 
 // Quote returns text as a quoted phrase for Parse.
 func Quote(text string) string {
-	return `"` +
-		strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`, "\t", `\t`).Replace(text) + `"`
+	escaper := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`, "\t", `\t`)
+	return `"` + escaper.Replace(text) + `"`
 }
 
 // isBareRune reports whether a character can appear unescaped at an offset in a word.

@@ -35,7 +35,7 @@ func findPairs(text string) map[int]pair {
 			i++
 		case r == '"':
 			if end := closingQuote(text, i); end > 0 {
-				pairs[i] = pair{end, true, end > i+1}
+				pairs[i] = pair{end: end, hasSpace: true, nonEmpty: end > i+1}
 				spaces++ // a group that contains quoted text is not one word
 				i = end
 			}
@@ -44,7 +44,7 @@ func findPairs(text string) map[int]pair {
 		case r == ')' && len(open) > 0:
 			last := open[len(open)-1]
 			open = open[:len(open)-1]
-			pairs[last.offset] = pair{i, spaces > last.spaces, i > last.offset+1}
+			pairs[last.offset] = pair{end: i, hasSpace: spaces > last.spaces, nonEmpty: i > last.offset+1}
 		case unicode.IsSpace(r):
 			spaces++
 			i += n - 1

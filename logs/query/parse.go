@@ -231,9 +231,11 @@ func (p *parser) isFieldName(name string) bool {
 	if p.skipSpace() == endOfQuery {
 		return false
 	}
-	return p.isField(name) ||
-		p.text[p.pos] != '=' && p.atOperator() ||
-		strings.HasPrefix(p.text[p.pos:], `="`)
+	if p.isField(name) {
+		return true
+	}
+	// After an unknown name, = is an operator only if a quote follows it.
+	return p.text[p.pos] != '=' && p.atOperator() || strings.HasPrefix(p.text[p.pos:], `="`)
 }
 
 // parseAmbiguous parses name:value with an unknown name. The result matches either the value in
@@ -289,8 +291,9 @@ func (p *parser) parseFieldName() (name string, ok bool) {
 		name = p.readWord(":")
 	}
 	rest := p.text[p.pos:]
-	if !strings.HasPrefix(rest, ":") || strings.HasPrefix(rest, "://") || name == "" ||
-		name != star && hasWildcard(name) {
+	hasColon := strings.HasPrefix(rest, ":") && !strings.HasPrefix(rest, "://")
+	isValidName := name == star || name != "" && !hasWildcard(name)
+	if !hasColon || !isValidName {
 		p.pos = start
 		return "", false
 	}

@@ -16,7 +16,7 @@ import (
 const (
 	anyRun = '\xff' // *
 	anyOne = '\xfe' // ?
-	star   = "\xff"
+	star   = "\xff" // anyRun as a string
 )
 
 func hasWildcard(text string) bool {
@@ -29,9 +29,9 @@ type phrase struct {
 	words      []word   // empty if the phrase has only punctuation
 	separators []string // the text before the first word, between the words, and after the last
 	near       bool     // any punctuation and a few other words may separate the words
-	slop       int
-	rarest     int  // the index of the longest word, which is probably the rarest
-	isVariant  bool // it is another spelling of the phrase before it
+	slop       int      // the number of other words that a near phrase allows
+	rarest     int      // the index of the longest word, which is probably the rarest
+	isVariant  bool     // it is another spelling of the phrase before it
 }
 
 // newPhrase divides a text into words and separators.
@@ -149,7 +149,9 @@ func (ph *phrase) occursIn(text []byte) bool {
 		if ph.near && ph.restFollows(text, end) || !ph.near && ph.matchesAt(text, start, end) {
 			return true
 		}
-		if pos == 0 && !ph.near { // only once, because it reads the entire text
+		// Color codes may interrupt the phrase, so try again without them. Do this only in the
+		// first iteration, because it reads the entire text.
+		if pos == 0 && !ph.near {
 			if plain := withoutColors(text); len(plain) < len(text) {
 				return ph.occursIn(plain)
 			}
@@ -203,8 +205,8 @@ func (ph *phrase) matchesAt(text []byte, start, end int) bool {
 // -1 otherwise. Any whitespace character matches any other. The text may have more whitespace or
 // backslashes than the query, because both often change when a line is displayed.
 func skipSeparators(text []byte, pos int, separators string) int {
-	if next := pos + len(separators); next < len(text) && string(text[pos:next]) == separators &&
-		!mayRepeat(rune(text[next])) {
+	next := pos + len(separators)
+	if next < len(text) && string(text[pos:next]) == separators && !mayRepeat(rune(text[next])) {
 		return next // the common case
 	}
 	for len(separators) > 0 {
@@ -217,10 +219,10 @@ func skipSeparators(text []byte, pos int, separators string) int {
 		pos += m
 		// At the end of a run of spaces or backslashes in the query, skip the rest of that run in
 		// the text.
-		if next, _ := utf8.DecodeRuneInString(separators); mayRepeat(want) && !sameSeparator(want, next) {
-			pos = len(text) - len(bytes.TrimLeftFunc(text[pos:], func(r rune) bool {
-				return sameSeparator(want, r)
-			}))
+		following, _ := utf8.DecodeRuneInString(separators)
+		if mayRepeat(want) && !sameSeparator(want, following) {
+			rest := bytes.TrimLeftFunc(text[pos:], func(r rune) bool { return sameSeparator(want, r) })
+			pos = len(text) - len(rest)
 		}
 	}
 	return pos
@@ -235,7 +237,8 @@ func endsWith(text []byte, separators string) bool {
 			return false
 		}
 		separators, text = separators[:len(separators)-n], text[:len(text)-m]
-		if next, _ := utf8.DecodeLastRuneInString(separators); mayRepeat(want) && !sameSeparator(want, next) {
+		preceding, _ := utf8.DecodeLastRuneInString(separators)
+		if mayRepeat(want) && !sameSeparator(want, preceding) {
 			text = bytes.TrimRightFunc(text, func(r rune) bool { return sameSeparator(want, r) })
 		}
 	}

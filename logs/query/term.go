@@ -77,7 +77,8 @@ func (p *parser) parsePhrase(l *Leaf, stops string) error {
 	}
 	ph := newPhrase(composeHangul(trimStars(strings.TrimSpace(text))))
 	digits, hasTilde := strings.CutPrefix(p.text[p.pos:], "~")
-	if quoted && hasTilde && digits != "" && digits[0]-'0' < 10 {
+	hasSlop := quoted && hasTilde && digits != "" && digits[0]-'0' < 10
+	if hasSlop {
 		p.pos++
 		pos := p.pos
 		slop, err := strconv.Atoi(p.readWord(stops))

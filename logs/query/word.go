@@ -53,8 +53,10 @@ func newWord(pattern string) word {
 		return word{pattern: pattern, isPrefix: matchesAsPrefix(pattern), gap: -1}
 	}
 	return word{
-		pattern, matchesAsPrefix(pattern),
-		[2]byteProbe{newByteProbe(part[0]), newByteProbe(part[len(part)-1])}, len(part) - 1,
+		pattern:  pattern,
+		isPrefix: matchesAsPrefix(pattern),
+		probes:   [2]byteProbe{newByteProbe(part[0]), newByteProbe(part[len(part)-1])},
+		gap:      len(part) - 1,
 	}
 }
 
