@@ -236,9 +236,9 @@ func (s *dateScanner) readTimeOfDay() bool {
 	if !separated || !s.readNumber(1, 2, &s.hour) {
 		return false
 	}
-	certain := s.year != 0 && !s.ambiguous // a less typical time of day needs a complete date
+	hasCompleteDate := s.year != 0 && !s.ambiguous // a less typical time of day needs a complete date
 	if separator := s.peek(0); separator == '.' || separator == '-' {
-		return certain && s.readAfterHour(string(separator), afterSpace)
+		return hasCompleteDate && s.readAfterHour(string(separator), afterSpace)
 	}
 	if !s.skip(":") {
 		return false

@@ -110,15 +110,15 @@ type LevelCell struct {
 
 // LevelCells returns the scalars that may have the level of a line, in order of precedence. The
 // level fields come first, and fields is their number. The message may follow them.
-func LevelCells(paths []string) (cells []LevelCell, fields int) {
+func LevelCells(paths []string) (cells []LevelCell, levelFields int) {
 	for _, i := range findRanked(paths, levelRanks) {
 		cells = append(cells, LevelCell{i, scaleOf(paths[i], paths)})
 	}
-	fields = len(cells)
+	levelFields = len(cells)
 	if i := MessageIndex(paths); i >= 0 {
 		cells = append(cells, LevelCell{i, messageScale})
 	}
-	return cells, fields
+	return cells, levelFields
 }
 
 // IsSyslog reports whether a line has the fields of syslog, GELF or the systemd journal.

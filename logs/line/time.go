@@ -33,7 +33,7 @@ func rankNames(names []string) map[string]int {
 
 // findRanked returns the indexes of the paths that are among names, ignoring case, ordered by rank. If a
 // name occurs twice, only the first path is returned.
-func findRanked(paths []string, names map[string]int) (found []int) {
+func findRanked(paths []string, ranks map[string]int) (found []int) {
 	var buf [32]byte
 	var byRank [32]int // for each rank, the path's index plus one
 	for i, path := range paths {
@@ -46,7 +46,7 @@ func findRanked(paths []string, names map[string]int) (found []int) {
 				buf[k] |= 0x20
 			}
 		}
-		if rank, ok := names[string(buf[:len(path)])]; ok && byRank[rank] == 0 {
+		if rank, ok := ranks[string(buf[:len(path)])]; ok && byRank[rank] == 0 {
 			byRank[rank] = i + 1
 		}
 	}

@@ -271,8 +271,8 @@ func (s *timeScanner) readSuffix(local *time.Location) {
 	start := s.pos
 	s.skipAny(" ", "\u00a0", "\u202f") // some locales have a no-break space before AM
 	// After an hour such as 15, "PM" is the start of the message, as in the kernel's "PM: suspend".
-	isHalfDay := s.meridiem == 0 && s.hour >= 1 && s.hour <= 12
-	if !isHalfDay || s.peek(2) == ':' || s.atLowercaseName() || !s.readMeridiem() {
+	isTwelveHour := s.meridiem == 0 && s.hour >= 1 && s.hour <= 12
+	if !isTwelveHour || s.peek(2) == ':' || s.atLowercaseName() || !s.readMeridiem() {
 		s.pos = start
 	}
 	if s.hasOffset || s.skip("Z") || s.skip("z") {
