@@ -30,7 +30,8 @@ func (clock Clock) LeadingTimestamp(text []byte) (Timestamp, bool) {
 	return Timestamp{End: s.pos, Time: ns}, ok
 }
 
-// nameStarts has a bit for the second letter of each month and weekday, indexed by its first letter.
+// nameStarts describes the first two letters of the names of months and weekdays. It is indexed by
+// the first letter, and each entry is a bit set of the possible second letters.
 var nameStarts = func() (table [26]uint32) {
 	for _, name := range slices.Concat(monthNames, weekdayNames) {
 		table[name[0]-'a'] |= 1 << (name[1] - 'a')
@@ -38,7 +39,8 @@ var nameStarts = func() (table [26]uint32) {
 	return table
 }()
 
-// mayStartDate is a cheap test that is false for most words.
+// mayStartDate reports whether text starts with a digit, or like the name of a month or weekday. It
+// is a cheap test that rules out most words.
 func mayStartDate(text []byte) bool {
 	if len(text) < 2 {
 		return false
@@ -47,12 +49,13 @@ func mayStartDate(text []byte) bool {
 	return isDigit(text[0]) || first < 26 && nameStarts[first]>>second&1 == 1
 }
 
-// dateScanner detects the layout of a timestamp. After a method fails, the scanner is not usable.
+// dateScanner reads a timestamp and detects its layout. After a method fails, the scanner is not
+// usable.
 type dateScanner struct {
 	timeScanner
 	compact      bool // the date has no separators
 	hasMonthName bool
-	ambiguous    bool // the date is a placeholder, because its order is unknown
+	ambiguous    bool // the order of day, month and year is unknown
 }
 
 func (s *dateScanner) readDateAndTime() bool {
@@ -87,7 +90,7 @@ func (s *dateScanner) readDate() bool {
 	case digits == 6:
 		s.pos += digits
 		return s.markAmbiguous()
-	case digits == 8 || digits == 14 || digits == 17: // with the time, and milliseconds
+	case digits == 8 || digits == 14 || digits == 17: // YYYYMMDD, optionally with the time and milliseconds
 		s.compact = true
 		s.readNumber(4, 4, &s.year)
 		s.readNumber(2, 2, &s.month)
@@ -97,9 +100,12 @@ func (s *dateScanner) readDate() bool {
 	return false
 }
 
-// isRecentYear distinguishes years from other numbers, where the layout does not.
+// isRecentYear reports whether a number is a plausible year. It is used where the layout alone does
+// not show that the number is a year.
 func isRecentYear(year int) bool { return year >= 1970 && year < 2100 }
 
+// markAmbiguous records that the order of the date's numbers is unknown. It sets a valid
+// placeholder date, so that the time of day can still be checked. It always returns true.
 func (s *dateScanner) markAmbiguous() bool {
 	s.ambiguous = true
 	s.year, s.month, s.day = 2000, 1, 1
@@ -190,7 +196,8 @@ func (s *dateScanner) readSmallNumberFirst() bool {
 	}
 	switch {
 	case s.peek(0) != separator[0]:
-		// Without a year, only padded numbers are a date: 1.25 is more likely a version.
+		// Without a year, both numbers must have two digits to be a date, because 1.25 is more
+		// likely a version.
 		if s.pos < len("01-02") || !isDigit(s.text[s.pos-len("01-02")]) || !isDigit(s.text[s.pos-2]) {
 			return false
 		}
@@ -199,6 +206,7 @@ func (s *dateScanner) readSmallNumberFirst() bool {
 	case !s.readYear():
 		return false
 	}
+	// Only the smaller number can be the month, unless both are at most 12.
 	s.month, s.day = min(first, second), max(first, second)
 	s.ambiguous = s.day <= 12 && s.day != s.month
 	return true
@@ -236,7 +244,7 @@ func (s *dateScanner) readTimeOfDay() bool {
 	if !separated || !s.readNumber(1, 2, &s.hour) {
 		return false
 	}
-	hasCompleteDate := s.year != 0 && !s.ambiguous // a less typical time of day needs a complete date
+	hasCompleteDate := s.year != 0 && !s.ambiguous // required for a time such as 09.00.01 or 09-00-01
 	if separator := s.peek(0); separator == '.' || separator == '-' {
 		return hasCompleteDate && s.readAfterHour(string(separator), afterSpace)
 	}

@@ -33,8 +33,8 @@ func (clock Clock) Find(text []byte) (Timestamp, bool) {
 	if found, ok := clock.FindLayout(text); ok {
 		return found, true
 	}
-	// Text in brackets does not affect the header around it, so outside saves the state at an
-	// opening bracket.
+	// Text in brackets does not affect the header around it. The variable outside saves the
+	// header's state at an opening bracket, and the closing bracket restores it.
 	var prefix, outside header
 	depth := 0
 	for pos := 0; pos < min(len(text), maxPrefixBytes); {
@@ -83,12 +83,12 @@ func (clock Clock) Find(text []byte) (Timestamp, bool) {
 	return Timestamp{}, false
 }
 
-// header describes the fields at the start of a line.
+// header is the state of [Clock.Find] while it reads the fields at the start of a line.
 type header struct {
 	fields     int
 	labeled    bool // a field ends with a colon and is not a level
 	timeLabel  bool // the last field is a label such as "Time:"
-	wordSeen   bool // a further word would be part of the message
+	wordSeen   bool // there was a word or a label, so the next ordinary word starts the message
 	inSentence bool // no level or separator has followed an ordinary word
 	ended      bool // the message has started
 }

@@ -14,7 +14,7 @@ type Layout struct {
 	hasDate bool
 }
 
-// layoutStep is a directive such as 'Y', or else one literal byte.
+// layoutStep is a directive such as 'Y'. If directive is 0, the step is one literal byte.
 type layoutStep struct{ directive, literal byte }
 
 // directiveParts maps each directive to the part of a timestamp that it sets. %f is Python's name
@@ -27,6 +27,8 @@ var directiveParts = map[byte]string{
 	'z': "offset", 'Z': "zone name", 's': "Unix time",
 }
 
+// shorthands expands the directives that stand for several others. %% maps to itself, so that the
+// second % does not start a directive.
 var shorthands = strings.NewReplacer(
 	"%%", "%%", "%F", "%Y-%m-%d", "%T", "%H:%M:%S", "%R", "%H:%M", "%D", "%m/%d/%y", "%t", "\t")
 
@@ -98,7 +100,7 @@ func MustParseLayout(text string) *Layout {
 	return layout
 }
 
-// FindLayout returns the first timestamp in clock.Layout that starts near the start of text.
+// FindLayout returns the first timestamp near the start of text that has the layout clock.Layout.
 func (clock Clock) FindLayout(text []byte) (Timestamp, bool) {
 	if clock.Layout == nil {
 		return Timestamp{}, false
@@ -120,9 +122,9 @@ func (l *Layout) Parse(text []byte, clock Clock) (ns int64, ok bool) {
 	return ns, n > 0 && n == len(text)
 }
 
-// read returns the time that text starts with and its length, which is 0 if there is none. A
-// fraction, AM or PM and a zone after the time of day are read even if the layout omits them,
-// because ignoring them would give the wrong time.
+// read parses the timestamp at the start of text, and returns its time and its length. The length
+// is 0 if there is no timestamp. After the time of day, it also reads a fraction, AM or PM, and a
+// zone, even if the layout omits them, because ignoring them would give the wrong time.
 func (l *Layout) read(text []byte, clock Clock) (ns int64, length int) {
 	s := timeScanner{text: text}
 	var unix int64

@@ -37,9 +37,9 @@ const (
 	messageScale                // the scalar is a message, which may have a level near its start
 )
 
-// commonLevels has syslog's severities from 3, the levels of pino and bunyan with the custom levels
-// between them, and Monolog's levels. It lacks 0 to 2, which are fatal in syslog but are the least
-// severe levels in most other loggers.
+// commonLevels maps numbers to levels. It has syslog's severities 3 to 7, the levels of pino and
+// bunyan with the custom levels between them, and Monolog's levels. It lacks 0 to 2, which are
+// fatal in syslog but are the least severe levels in most other loggers.
 var commonLevels = map[int]string{
 	3: "error", 4: "warn", 5: "info", 6: "info", 7: "debug",
 	10: "trace", 20: "debug", 30: "info", 40: "warn", 50: "error", 60: "fatal",
@@ -87,7 +87,9 @@ func (s scale) level(text string) string {
 	return ""
 }
 
-// These lists have lowercase field names. The first is in order of precedence.
+// These lists have lowercase field names. levelRanks has the fields that may hold a level, in order
+// of precedence. syslogFields has the fields that identify a line from syslog, GELF or the systemd
+// journal.
 var (
 	levelRanks = rankNames([]string{
 		"level", "severity", "levelname", "level_name", "log.level", "loglevel", "log_level", "lvl",
@@ -98,7 +100,8 @@ var (
 		"facility", "syslog_facility", "syslogfacility", "syslog_identifier", "short_message",
 		"__realtime_timestamp",
 	})
-	// levelNameFields have the name of a level whose number may be in another field.
+	// levelNameFields hold the name of a level. If a line has one of them, a number in another
+	// level field is ignored.
 	levelNameFields = rankNames([]string{"levelname", "level_name"})
 )
 
@@ -109,7 +112,8 @@ type LevelCell struct {
 }
 
 // LevelCells returns the scalars that may have the level of a line, in order of precedence. The
-// level fields come first, and fields is their number. The message may follow them.
+// level fields come first, and levelFields is how many there are. The message field follows them,
+// if the line has one.
 func LevelCells(paths []string) (cells []LevelCell, levelFields int) {
 	for _, i := range findRanked(paths, levelRanks) {
 		cells = append(cells, LevelCell{i, scaleOf(paths[i], paths)})
@@ -167,7 +171,7 @@ func Level(raw []byte, cells []Cell, candidates []LevelCell) string {
 	return ""
 }
 
-// LevelOf is Level for a line that has not been scanned.
+// LevelOf is like [Level], but for a line that has not been scanned.
 func LevelOf(raw []byte) string {
 	cells, err := Scan(raw, nil)
 	if err != nil {

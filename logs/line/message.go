@@ -33,7 +33,8 @@ func CarriesLine(path string) bool {
 // maxLevelPrefixBytes limits the part of a message that is searched for a level.
 const maxLevelPrefixBytes = 200
 
-// crashPatterns match the first line of a crash report, except for Go's panic, which names its level.
+// crashPatterns match the first line of a crash report. They leave out Go's "panic: ", because that
+// word is a level itself, and means fatal rather than error.
 const crashPatterns = `fatal error: ` + // Go
 	`|Traceback \(most| +\+ Exception Group Traceback|Fatal Python error: ` +
 	`|  File "[^"\n]*", line \d+(?:\n|$)` + // a syntax error in Python
@@ -53,12 +54,13 @@ var (
 		`|\b(?:GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS) ` +
 		`|(?:^| )(?:[A-Z][a-z]*|[a-z]+ [a-z]+) [a-z]+ `) // a sentence
 
-	// twoWords may be a sentence, or the names of a logger and a module. The level after it counts
-	// only if it is a failure, because retention would delete a false debug line early.
+	// twoWords matches two lowercase words, which may be a sentence, or the names of a logger and a
+	// module. A level after them counts only if it is warn or higher. If a line were wrongly taken
+	// for a debug line, a retention rule might delete it early.
 	twoWords = regexp.MustCompile(`(?:^| )[a-z]+ [a-z]+ `)
 
-	// accessTime matches the text after the user name in an access log line. The visitor chooses
-	// that name.
+	// accessTime matches the text after the user name in an access log line. The web server's
+	// visitor chooses that name, so it must not be read as a level.
 	accessTime = regexp.MustCompile(`^[^"\n]* \[\d\d/\w{3}/\d{4}:`)
 )
 
@@ -68,9 +70,10 @@ func IsFailure(level string) bool { return level == "warn" || level == "error" |
 // StartsCrash reports whether text starts like a runtime's report of an uncaught exception.
 func StartsCrash(text []byte) bool { return crashStart.Match(text) }
 
-// LevelInMessage returns the first level in the header of a message that is in uppercase, in brackets or
-// followed by a colon. Text after the header does not count, because a visitor may have written it.
-// A crash report or an exception is an error. Otherwise, it returns "".
+// LevelInMessage returns the level that a message states in its header, or "" if there is none. The
+// level is the first level word that is in uppercase, in brackets or followed by a colon. Text
+// after the header does not count, because it may quote a user's input. A crash report or an
+// exception has the level error.
 func LevelInMessage(message []byte) string {
 	message = StripColors(message)
 	text := message[:min(len(message), maxLevelPrefixBytes)]

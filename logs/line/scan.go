@@ -2,9 +2,9 @@
 // object. Its content is its scalar values, each with a dotted path:
 // {"http":{"status":200},"tags":["a","b"]} has one value for http.status and two for tags.
 //
-// Start with [Scan], which only locates the scalars and returns a [Cell] for each. The text around
-// them repeats from line to line, so [Paths] needs to parse it only once. [Clock] finds a line's
-// time, and [Level] finds its level.
+// Start with [Scan], which only locates the scalars and returns a [Cell] for each. [Paths] returns
+// their paths. The text around the scalars repeats from line to line, so a caller can reuse that
+// result for similar lines. [Clock] finds a line's time, and [Level] finds its level.
 //
 // Scan accepts any RFC 8259 object in valid UTF-8. If a key repeats, both values count. Numbers
 // remain text, so they have no limit on size or precision. An escaped lone surrogate is preserved,
@@ -112,7 +112,7 @@ func invalidUTF8Offset(raw []byte) int {
 type scanner struct {
 	raw        []byte
 	cells      []Cell
-	stringBits uint64 // the OR of all string bytes; a high bit means that they may not be ASCII
+	stringBits uint64 // all bytes of all strings, ORed together, to detect non-ASCII text
 }
 
 // These are the states of scanObject. Each names the tokens that may come next in an object or
@@ -238,7 +238,7 @@ func (s *scanner) scanScalar(i int) (int, error) {
 	return i, nil
 }
 
-// scanLiteral returns the end of the literal want at i, or -i if the text differs.
+// scanLiteral returns the end of the given literal at offset i, or -i if the text there differs.
 func (s *scanner) scanLiteral(i int, want string) int {
 	if end := i + len(want); end <= len(s.raw) && string(s.raw[i:end]) == want {
 		return end

@@ -40,8 +40,8 @@ func Unescape(text, buf []byte) []byte {
 	return append(out, text...)
 }
 
-// decodeUnicodeEscape decodes \uXXXX, or a surrogate pair of two such escapes, and returns the
-// length. A lone surrogate is U+FFFD.
+// decodeUnicodeEscape decodes \uXXXX, or a surrogate pair of two such escapes. It returns the
+// character and the number of bytes that it read. A lone surrogate is decoded as U+FFFD.
 func decodeUnicodeEscape(text []byte) (r rune, n int) {
 	r, _ = hex4(text)
 	if !utf16.IsSurrogate(r) {

@@ -31,8 +31,8 @@ func rankNames(names []string) map[string]int {
 	return all
 }
 
-// findRanked returns the indexes of the paths that are among names, ignoring case, ordered by rank. If a
-// name occurs twice, only the first path is returned.
+// findRanked returns the indexes of the paths that are keys of ranks, ignoring case. The result is
+// sorted by rank. If a name occurs twice, only the index of its first path is returned.
 func findRanked(paths []string, ranks map[string]int) (found []int) {
 	var buf [32]byte
 	var byRank [32]int // for each rank, the path's index plus one
@@ -58,8 +58,9 @@ func findRanked(paths []string, ranks map[string]int) (found []int) {
 	return found
 }
 
-// TimeCell is the index of a scalar that may have the time of a line. Nanos is the index of a scalar
-// with its nanoseconds, or -1.
+// TimeCell identifies a scalar that may have the time of a line. Index is the scalar's index. Some
+// formats have the nanoseconds in a separate scalar. Nanos is the index of that scalar, or -1 if
+// there is none.
 type TimeCell struct{ Index, Nanos int }
 
 // TimeCells returns the scalars that may have the time of a line, in order of precedence.
@@ -104,12 +105,13 @@ func (clock Clock) LineTime(raw []byte, cells []Cell, stamps []TimeCell) (ns int
 // differ by less.
 const MaxClockSkew = int64(30 * time.Minute)
 
-// minClockTime is the start of 2026 in Unix ns. If the server's clock is earlier, it is not set.
+// minClockTime is the start of 2026 in Unix ns. If the server's clock shows an earlier time, the
+// clock has not been set, and IsTooFarAhead uses this time instead.
 const minClockTime = 1767225600 * int64(time.Second)
 
-// IsTooFarAhead reports whether the time of a line is too far ahead of its arrival, both in Unix ns. Such a
-// line is indexed by its arrival, because it would otherwise sort before all current lines and
-// outlive the retention period.
+// IsTooFarAhead reports whether the time written in a line is too far ahead of the line's arrival
+// time. Both are in Unix ns. Such a line is indexed by its arrival time, because it would otherwise
+// sort as newer than all current lines and outlive the retention period.
 func IsTooFarAhead(written, arrival int64) bool {
 	return written-MaxClockSkew > max(arrival, minClockTime)
 }
@@ -117,7 +119,8 @@ func IsTooFarAhead(written, arrival int64) bool {
 // minUnixTime is the start of 1990 in Unix ns. A smaller number is probably a duration.
 const minUnixTime = 631152000 * int64(time.Second)
 
-// Time is [Clock.Time] for a timestamp that has its year, in UTC unless it has an offset.
+// Time is like [Clock.Time] with the zero Clock. The timestamp must include its year, and is in UTC
+// unless it has an offset.
 func Time(kind Kind, plain []byte) (ns int64, ok bool) { return Clock{}.Time(kind, plain) }
 
 // Time parses a scalar that consists of a timestamp (see [Clock.LeadingTimestamp]) or a Unix time (see

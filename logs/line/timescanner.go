@@ -10,8 +10,8 @@ import (
 type Clock struct {
 	// Zone is the time zone of timestamps without an offset. Nil means UTC.
 	Zone *time.Location
-	// Now is the time of arrival in Unix ns. A timestamp without a year is the latest one up to a
-	// day after Now. If Now is 0, such a timestamp is not accepted.
+	// Now is the time of arrival in Unix ns. A timestamp without a year gets the latest year that
+	// puts it at most a day after Now. If Now is 0, such a timestamp is not accepted.
 	Now int64
 	// Layout is tried before the layouts that are detected. It may be nil.
 	Layout *Layout
@@ -77,8 +77,8 @@ func (m timeParts) in(zone *time.Location) time.Time {
 	return time.Date(m.year, time.Month(m.month), m.day, m.hour, m.minute, m.second, int(m.nanos), zone)
 }
 
-// inLatestYear is unixNano for a timestamp without a year. It chooses the latest year that puts the
-// time at most a day after clock.Now.
+// inLatestYear is like unixNano, but for a timestamp without a year. It chooses the latest year
+// that puts the time at most a day after clock.Now.
 func (m timeParts) inLatestYear(clock Clock) (int64, bool) {
 	if clock.Now == 0 {
 		return 0, false
@@ -94,7 +94,8 @@ func (m timeParts) inLatestYear(clock Clock) (int64, bool) {
 	return 0, false
 }
 
-// onLatestDay is unixNano for a time of day. It returns the latest such time up to clock.Now.
+// onLatestDay is like unixNano, but for a time of day without a date. It chooses the latest day
+// that does not put the time after clock.Now.
 func (m timeParts) onLatestDay(clock Clock) (int64, bool) {
 	now := time.Unix(0, clock.Now).In(cmp.Or(clock.Zone, time.UTC))
 	for days := 1; days >= -1; days-- { // with an offset, the date may differ from the clock's
@@ -117,9 +118,9 @@ func isDate(year, month, day int) bool {
 	return day <= [...]int{31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31}[month-1]
 }
 
-// daysSinceEpoch returns the number of days since 1970 in the Gregorian calendar. Its years start
-// in March, so that the leap day is last (Howard Hinnant, "chrono-Compatible Low-Level Date
-// Algorithms").
+// daysSinceEpoch returns the number of days since 1970 in the Gregorian calendar. The formula
+// treats March as the first month of the year, so that the leap day comes last (Howard Hinnant,
+// "chrono-Compatible Low-Level Date Algorithms").
 func daysSinceEpoch(year, month, day int) int64 {
 	if month <= 2 {
 		year, month = year-1, month+12
@@ -229,8 +230,8 @@ var (
 	weekdayNames = []string{"monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday"}
 )
 
-// readName reads one of the names, or at least its first three letters, and stores its position
-// counted from 1.
+// readName reads one of the names, which may be abbreviated to three or more letters. It stores the
+// name's position in the list, counting from 1.
 func (s *timeScanner) readName(names []string, into *int) bool {
 	first, second, third := s.peek(0)|0x20, s.peek(1)|0x20, s.peek(2)|0x20
 	if !isLetter(first) {
@@ -270,7 +271,8 @@ func (s *timeScanner) readMeridiem() bool {
 func (s *timeScanner) readSuffix(local *time.Location) {
 	start := s.pos
 	s.skipAny(" ", "\u00a0", "\u202f") // some locales have a no-break space before AM
-	// After an hour such as 15, "PM" is the start of the message, as in the kernel's "PM: suspend".
+	// "PM" may instead be the start of the message, as in the kernel's "PM: suspend". It is read as
+	// part of the time only after an hour from 1 to 12, and if no colon follows.
 	isTwelveHour := s.meridiem == 0 && s.hour >= 1 && s.hour <= 12
 	if !isTwelveHour || s.peek(2) == ':' || s.atLowercaseName() || !s.readMeridiem() {
 		s.pos = start
