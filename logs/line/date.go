@@ -87,7 +87,7 @@ func (s *dateScanner) readDate() bool {
 		return s.readSmallNumberFirst()
 	case digits == 4:
 		return s.readYearFirst()
-	case digits == 6:
+	case digits == 6: // YYMMDD or DDMMYY, for example
 		s.pos += digits
 		return s.markAmbiguous()
 	case digits == 8 || digits == 14 || digits == 17: // YYYYMMDD, optionally with the time and milliseconds

@@ -110,8 +110,9 @@ func (h *header) add(field []byte, inBrackets bool) {
 	isLevel := isWord && ParseLevel(string(name)) != ""
 	isLabel := hasColon && letters > 0 && !isLevel
 	h.fields++
-	h.ended = h.fields > maxPrefixFields || isWord && !isLevel && h.wordSeen ||
-		isLabel && IsExceptionName(name)
+	isSecondWord := isWord && !isLevel && h.wordSeen
+	isException := isLabel && IsExceptionName(name)
+	h.ended = h.fields > maxPrefixFields || isSecondWord || isException
 	h.labeled = h.labeled || isLabel
 	h.timeLabel = isLabel && slices.Contains(TimeFields, strings.ToLower(string(name)))
 	h.wordSeen = h.wordSeen || isWord || h.labeled
@@ -137,7 +138,8 @@ func (h *header) accepts(text []byte, found Timestamp) bool {
 	case len(rest) > 1 && (rest[0] == '.' || rest[0] == '_') && isLetter(rest[1]): // a file name
 		return false
 	}
-	return found.Start <= len("[") || parseDigits(stamp) < 0 // a number within a line may be an ID
+	// A timestamp of only digits may be an ID, unless it is at the start of the line.
+	return found.Start <= len("[") || parseDigits(stamp) < 0
 }
 
 // isAbbreviation reports whether a word has only uppercase ASCII letters.

@@ -68,7 +68,7 @@ func (s scale) level(text string) string {
 	}
 	n := parseDigits([]byte(text))
 	switch {
-	case n < 0:
+	case n < 0: // not a number
 		var lower [maxLevelBytes]byte // unlike strings.ToLower, this does not allocate
 		for i := range len(text) {
 			lower[i] = text[i]
@@ -141,7 +141,7 @@ func scaleOf(path string, paths []string) scale {
 		return noScale
 	case isSyslog:
 		return syslogScale
-	case slices.Contains(paths, "reqId") && slices.Contains(paths, "remoteAddr"):
+	case slices.Contains(paths, "reqId") && slices.Contains(paths, "remoteAddr"): // Nextcloud's fields
 		return nextcloudScale
 	}
 	return commonScale

@@ -298,7 +298,8 @@ func (s *scanner) scanString(i int) (int, error) {
 			// (v-ones)&^v sets the high bit of the first zero byte of v. The last term does the
 			// same for the first byte below a space.
 			quote, slash := x^'"'*ones, x^'\\'*ones
-			if stop := ((quote-ones)&^quote | (slash-ones)&^slash | (x-' '*ones)&^x) & highs; stop != 0 {
+			stop := ((quote-ones)&^quote | (slash-ones)&^slash | (x-' '*ones)&^x) & highs
+			if stop != 0 {
 				i += bits.TrailingZeros64(stop) / 8
 				break
 			}

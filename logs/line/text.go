@@ -102,7 +102,7 @@ func (w *pathWalker) walk(i int, path string) int {
 			if path != "" {
 				childPath = path + "." + childPath
 			}
-			i = w.skipSpace(w.skipSpace(end+1) + 1)
+			i = w.skipSpace(w.skipSpace(end+1) + 1) // skip the closing quote and the colon
 		}
 		if w.raw[i] == '{' || w.raw[i] == '[' {
 			i = w.walk(i, childPath)

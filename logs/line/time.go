@@ -66,7 +66,7 @@ type TimeCell struct{ Index, Nanos int }
 // TimeCells returns the scalars that may have the time of a line, in order of precedence.
 func TimeCells(paths []string) (all []TimeCell) {
 	for _, i := range findRanked(paths, timeRanks) {
-		s := TimeCell{i, -1}
+		s := TimeCell{Index: i, Nanos: -1}
 		if parent, ok := strings.CutSuffix(strings.ToLower(paths[i]), ".seconds"); ok {
 			s.Nanos = indexFold(paths, parent+".nanos")
 		} else if strings.EqualFold(paths[i], "instant.epochSecond") {
@@ -92,7 +92,8 @@ func (clock Clock) LineTime(raw []byte, cells []Cell, stamps []TimeCell) (ns int
 			continue
 		}
 		if s.Nanos >= 0 {
-			if n := parseDigits(raw[cells[s.Nanos].Start:cells[s.Nanos].End]); n > 0 && n < int(time.Second) {
+			n := parseDigits(raw[cells[s.Nanos].Start:cells[s.Nanos].End])
+			if n > 0 && n < int(time.Second) {
 				ns += int64(n)
 			}
 		}
