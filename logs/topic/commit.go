@@ -14,9 +14,9 @@ import (
 // groupOffsets is the body of a commit and of its response. Offsets has the next offset to read in
 // each partition. Back allows a commit to lower an offset.
 type groupOffsets struct {
-	Group   string           `json:"group"`
-	Offsets map[string]int64 `json:"offsets"`
-	Back    bool             `json:"back,omitempty"`
+	Group       string           `json:"group"`
+	Offsets     map[string]int64 `json:"offsets"`
+	AllowRewind bool             `json:"back,omitempty"`
 }
 
 const maxGroupBytes = 100
@@ -37,7 +37,7 @@ func (q *Queue) commit(w http.ResponseWriter, r *http.Request) error {
 	if body.Offsets == nil {
 		return invalid(`offsets: want the offsets from the last read, such as {"0":1200}`)
 	}
-	request := queue.Request{Group: t.groupKey(body.Group), AllowRewind: body.Back}
+	request := queue.Request{Group: t.groupKey(body.Group), AllowRewind: body.AllowRewind}
 	for _, name := range slices.Sorted(maps.Keys(body.Offsets)) {
 		if err := t.checkOffset(name, body.Offsets[name]); err != nil {
 			return err

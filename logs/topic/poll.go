@@ -28,9 +28,9 @@ const (
 
 // partitionCursor is a read position in one partition.
 type partitionCursor struct {
-	name   string
-	offset int64 // the next offset to read, or fromFirst
-	runs   []queue.Run
+	partition string
+	offset    int64 // the next offset to read, or fromFirst
+	runs      []queue.Run
 }
 
 // fromFirst is the offset that selects a partition's oldest retained message.
@@ -62,12 +62,12 @@ func (q *Queue) poll(w http.ResponseWriter, r *http.Request) error {
 		if err != nil {
 			return err
 		}
-		found, err := t.readPage(cursors, limit, &q.responses)
+		found, err := t.readPage(cursors, limit, &q.responseBudget)
 		if err != nil {
 			return err
 		}
 		if wait == 0 || found.messages > 0 {
-			defer q.responses.release(found.bytes)
+			defer q.responseBudget.release(found.bytes)
 			return found.write(w)
 		}
 		if err := serve.Stream(r); err != nil {
@@ -119,14 +119,14 @@ func (q *Queue) startCursors(t *topicLog, query url.Values) ([]partitionCursor, 
 	group := t.groupKey(query.Get("group"))
 	q.commits.read(func(s *queue.State) {
 		for i, name := range names {
-			cursors[i] = partitionCursor{name: name, offset: from}
+			cursors[i] = partitionCursor{partition: name, offset: from}
 			if offset, ok := s.Committed(group, name); ok && !query.Has("offset") {
 				cursors[i].offset = offset
 			}
 		}
 	})
 	for _, p := range cursors {
-		if err := t.checkOffset(p.name, max(0, p.offset)); err != nil {
+		if err := t.checkOffset(p.partition, max(0, p.offset)); err != nil {
 			return nil, err
 		}
 	}
@@ -174,12 +174,12 @@ func (t *topicLog) locateMessages(cursors []partitionCursor, limit int) (found p
 	t.read(func(s *queue.State) {
 		for i := range found.next {
 			p := &found.next[i]
-			first, next := s.Bounds(p.name)
+			first, next := s.Bounds(p.partition)
 			if p.offset != fromFirst {
 				found.skipped += max(0, first-p.offset)
 			}
 			p.offset = max(first, p.offset)
-			p.runs = s.Find(p.name, p.offset, limit, maxPollBytes-int(found.bytes))
+			p.runs = s.Find(p.partition, p.offset, limit, maxPollBytes-int(found.bytes))
 			limit -= int(min(int64(limit), next-p.offset))
 			for _, run := range p.runs {
 				found.bytes += int64(run.Bytes)
@@ -198,7 +198,7 @@ func (t *topicLog) readMessages(found *page, limit int) error {
 			return err
 		}
 		for _, m := range messages {
-			found.items = appendMessage(found.items, p.name, &m)
+			found.items = appendMessage(found.items, p.partition, &m)
 			p.offset = m.Offset + 1
 		}
 		found.messages += len(messages)
@@ -227,7 +227,7 @@ func (p *page) write(w http.ResponseWriter) error {
 	// Skip the comma before the first item.
 	b := append([]byte(`{"items":[`), p.items[min(1, len(p.items)):]...)
 	slices.SortFunc(p.next, func(a, b partitionCursor) int { // in numeric order
-		return cmp.Or(len(a.name)-len(b.name), strings.Compare(a.name, b.name))
+		return cmp.Or(len(a.partition)-len(b.partition), strings.Compare(a.partition, b.partition))
 	})
 	b = append(b, `],"offsets":{`...)
 	for i, partition := range p.next {
@@ -235,7 +235,7 @@ func (p *page) write(w http.ResponseWriter) error {
 			b = append(b, ',')
 		}
 		b = append(b, '"')
-		b = append(b, partition.name...)
+		b = append(b, partition.partition...)
 		b = strconv.AppendInt(append(b, `":`...), partition.offset, 10)
 	}
 	b = strconv.AppendInt(append(b, `},"skipped":`...), p.skipped, 10)

@@ -100,15 +100,15 @@ func TestOpenRemovesInterruptedTopics(t *testing.T) {
 // Request bodies and responses each have a shared memory budget.
 func TestMemoryBudgetsRejectWithBusy(t *testing.T) {
 	srv := startServer(t)
-	srv.queue.sends.reserve(maxPendingSendBytes)
+	srv.queue.sendBudget.reserve(maxPendingSendBytes)
 	srv.Post("/queue/t", "x").WantProblem(429, "busy").WantHeader("Retry-After", "1")
-	srv.queue.sends.release(maxPendingSendBytes)
+	srv.queue.sendBudget.release(maxPendingSendBytes)
 	srv.Post("/queue/t", "x").WantBody(`{"items":[{"partition":0,"offset":0,"messages":1}]}`)
-	srv.queue.responses.reserve(maxPendingResponseBytes)
+	srv.queue.responseBudget.reserve(maxPendingResponseBytes)
 	srv.Get("/queue/t").WantProblem(429, "busy")
-	srv.queue.responses.release(maxPendingResponseBytes)
+	srv.queue.responseBudget.release(maxPendingResponseBytes)
 	srv.poll("/queue/t")
-	if sends, responses := srv.queue.sends.used.Load(), srv.queue.responses.used.Load(); sends != 0 ||
+	if sends, responses := srv.queue.sendBudget.used.Load(), srv.queue.responseBudget.used.Load(); sends != 0 ||
 		responses != 0 {
 		t.Errorf("%d bytes of sends and %d of responses are still reserved, want 0", sends, responses)
 	}

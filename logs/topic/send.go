@@ -42,8 +42,8 @@ func (q *Queue) send(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	serve.LimitBody(r, maxSendBytes)
-	body := budgetedReader{body: r.Body, sends: &q.sends}
-	defer func() { q.sends.release(body.bytes) }()
+	body := budgetedReader{body: r.Body, sends: &q.sendBudget}
+	defer func() { q.sendBudget.release(body.bytes) }()
 	data, err := io.ReadAll(&body)
 	if err != nil {
 		return err

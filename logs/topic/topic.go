@@ -61,13 +61,13 @@ type Options struct {
 
 // Queue is a set of topics and committed offsets. It is safe for concurrent use.
 type Queue struct {
-	dir         string
-	options     Options
-	commits     *topicLog
-	sends       byteBudget // the bodies of unanswered sends
-	responses   byteBudget // unwritten responses to polls
-	stop        context.CancelFunc
-	maintenance sync.WaitGroup
+	dir            string
+	options        Options
+	commits        *topicLog
+	sendBudget     byteBudget // the bodies of unanswered sends
+	responseBudget byteBudget // unwritten responses to polls
+	stop           context.CancelFunc
+	maintenance    sync.WaitGroup
 
 	damaged map[string]error // the problem for each topic that could not be opened; only Open writes it
 
@@ -86,7 +86,7 @@ func Open(ctx context.Context, dir string, options Options) (*Queue, error) {
 	options.retentionInterval = cmp.Or(options.retentionInterval, retentionInterval)
 	q := &Queue{dir: dir, options: options, topics: map[string]*topicLog{},
 		damaged: map[string]error{}, stop: func() {},
-		sends: byteBudget{max: maxPendingSendBytes}, responses: byteBudget{max: maxPendingResponseBytes}}
+		sendBudget: byteBudget{max: maxPendingSendBytes}, responseBudget: byteBudget{max: maxPendingResponseBytes}}
 	if err := q.open(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("topic: %w", err), q.Close())
 	}

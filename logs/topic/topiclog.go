@@ -12,9 +12,9 @@ import (
 
 const (
 	maxSlotBytes = 8 << 20 // the maximum encoded size of a request's messages
-	// maxTurnoverBytes is the number of bytes that may be added and deleted between two snapshots.
+	// snapshotIntervalBytes is the number of bytes that may be added and deleted between two snapshots.
 	// It limits the disk space that a log uses in addition to its retained messages.
-	maxTurnoverBytes = 64 << 20
+	snapshotIntervalBytes = 64 << 20
 )
 
 // topicLog is the log of a topic or of the commits, with the queue.State that is built from it.
@@ -24,8 +24,8 @@ type topicLog struct {
 	log              *live.Log[[]byte, queue.Result]
 	state            *queue.State  // access it only through read
 	nextPartition    atomic.Uint32 // the partition for the next messages without a key
-	snapshotTurnover int64         // the turnover at the last snapshot; owned by applyRetention
-	maxTurnover      int64         // maxTurnoverBytes, or less in tests
+	churnAtSnapshot  int64         // the turnover at the last snapshot; owned by applyRetention
+	snapshotInterval int64         // snapshotIntervalBytes, or less in tests
 
 	closed    context.Context // done after close is called
 	setClosed context.CancelFunc
@@ -42,10 +42,10 @@ func openTopicLog(ctx context.Context, dir string, options Options) (*topicLog, 
 			"dir", dir, "found", report.String())
 	}
 	t := &topicLog{
-		dir:         dir,
-		engine:      engine,
-		state:       queue.NewState(),
-		maxTurnover: cmp.Or(options.segmentBytes, maxTurnoverBytes),
+		dir:              dir,
+		engine:           engine,
+		state:            queue.NewState(),
+		snapshotInterval: cmp.Or(options.segmentBytes, snapshotIntervalBytes),
 	}
 	t.closed, t.setClosed = context.WithCancel(context.Background())
 	t.log, err = live.Start(ctx, engine, queue.Machine{State: t.state},
@@ -90,16 +90,16 @@ func (t *topicLog) applyRetention(ctx context.Context, now int64) error {
 			return err
 		}
 	}
-	var turnover int64
-	t.read(func(s *queue.State) { _, turnover = s.Size() })
-	if turnover-t.snapshotTurnover < t.maxTurnover {
+	var churnBytes int64
+	t.read(func(s *queue.State) { _, churnBytes = s.Size() })
+	if churnBytes-t.churnAtSnapshot < t.snapshotInterval {
 		return nil
 	}
 	slot, err := t.log.Snapshot(ctx)
 	if err != nil {
 		return err
 	}
-	t.snapshotTurnover = turnover
+	t.churnAtSnapshot = churnBytes
 	var floor uint64
 	t.read(func(s *queue.State) { floor = s.Floor() })
 	return t.engine.Trim(min(floor, slot+1))
