@@ -11,8 +11,8 @@ import (
 	"dongne/internal/serve"
 )
 
-// groupOffsets is the body of a commit and of its response. Offsets has the next offset to read in
-// each partition. Back allows a commit to lower an offset.
+// groupOffsets is the body of a commit request and of its response. Offsets maps each partition to
+// the next offset to read. AllowRewind allows the commit to lower an offset.
 type groupOffsets struct {
 	Group       string           `json:"group"`
 	Offsets     map[string]int64 `json:"offsets"`
@@ -55,8 +55,8 @@ func (q *Queue) commit(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, groupOffsets{Group: body.Group, Offsets: body.Offsets})
 }
 
-// checkOffset returns a problem if a partition does not exist, or if an offset is outside its
-// range.
+// checkOffset returns a serve.Problem if the partition does not exist, or if the offset is outside
+// the partition's range.
 func (t *topicLog) checkOffset(partition string, offset int64) (err error) {
 	t.read(func(s *queue.State) {
 		n, parseErr := strconv.Atoi(partition)
@@ -72,11 +72,12 @@ func (t *topicLog) checkOffset(partition string, offset int64) (err error) {
 	return err
 }
 
-// groupKey returns the key of a consumer group's offsets for this topic in the commit log.
+// groupKey returns the key under which the log of commits stores a consumer group's offsets for
+// this topic.
 func (t *topicLog) groupKey(name string) string { return filepath.Base(t.dir) + "/" + name }
 
-// partitionOffsets has the offsets of a partition's first and next message, and the offset that a
-// group has committed.
+// partitionOffsets has the offsets of a partition's oldest retained message and of the next message
+// to be sent. It also has the offset that a consumer group has committed, if any.
 type partitionOffsets struct {
 	Partition int    `json:"partition"`
 	First     int64  `json:"first"`

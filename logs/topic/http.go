@@ -32,15 +32,15 @@ func (q *Queue) Routes() map[string]serve.Handler {
 	}
 }
 
-// withScope wraps a handler so that it requires a scope, and converts its errors to problems.
+// withScope wraps a handler so that it requires a scope, and converts its errors with toProblem.
 func withScope(scope string, handle serve.Handler) serve.Handler {
 	return serve.Scoped(scope, func(w http.ResponseWriter, r *http.Request) error {
 		return toProblem(handle(w, r))
 	})
 }
 
-// failures maps the queue's errors to responses. It extends and overrides the common table of log
-// errors.
+// failures maps the queue's errors to responses. It extends and overrides the default mapping of
+// shared log errors in live.Problem.
 var failures = []live.Failure{
 	{Err: sharedlog.ErrBusy, Status: http.StatusTooManyRequests, Code: "busy",
 		Detail: "too many writes are pending; retry later"},
@@ -52,7 +52,7 @@ var failures = []live.Failure{
 
 const closingDetail = "the topic is being deleted, or the service is shutting down"
 
-// toProblem converts a storage error to a problem, and returns any other error unchanged.
+// toProblem converts a storage error to a serve.Problem, and returns any other error unchanged.
 func toProblem(err error) error {
 	if _, ok := errors.AsType[*serve.Error](err); ok {
 		return err
@@ -72,7 +72,7 @@ func toProblem(err error) error {
 	return err
 }
 
-// rejectionProblem returns the problem for a request that the queue rejected.
+// rejectionProblem returns the serve.Problem for a request that the queue's state machine rejected.
 func rejectionProblem(reason queue.Refused) error {
 	switch reason {
 	case queue.IDReused:

@@ -19,7 +19,8 @@ import (
 
 const (
 	defaultPollMessages, maxPollMessages = 100, 10_000 // in one response
-	// A soft limit, because a response includes entire runs of messages.
+	// maxPollBytes limits the size of a response. It can be exceeded, because messages are read in
+	// entire runs (see targetRunBytes).
 	maxPollBytes            = 4 << 20
 	maxPendingResponseBytes = 128 << 20 // the total for all unwritten responses
 	maxWait                 = 30 * time.Second
@@ -36,8 +37,9 @@ type partitionCursor struct {
 // fromFirst is the offset that selects a partition's oldest retained message.
 const fromFirst = -1
 
-// poll responds with messages from the requested offset, or from the group's committed offsets. If
-// there are none, it waits for up to the requested time.
+// poll responds with the messages that start at the requested offset, or at the group's committed
+// offsets. If there are no such messages yet, it waits for them, for up to the duration in the
+// parameter "wait".
 func (q *Queue) poll(w http.ResponseWriter, r *http.Request) error {
 	query, err := serve.Parameters(r, []string{"offset", "group", "limit", "wait"}, "partition")
 	if err != nil {
@@ -135,15 +137,15 @@ func (q *Queue) startCursors(t *topicLog, query url.Values) ([]partitionCursor, 
 
 // page is the response to a poll.
 type page struct {
-	items    []byte // JSON, with a comma before each
+	items    []byte // the messages as JSON, with a comma before each
 	messages int
 	bytes    int64 // the messages' size in the log
 	skipped  int64 // messages that were deleted before they could be read
 	next     []partitionCursor
 }
 
-// readPage reads messages, and reserves their size in the budget. If retention deletes messages
-// during the read, it retries from the partition's new start.
+// readPage reads messages, and reserves their size in the budget for responses. If retention
+// deletes messages during the read, it retries from the oldest message that remains.
 func (t *topicLog) readPage(cursors []partitionCursor, limit int, responses *byteBudget) (page, error) {
 	for attempt := 1; ; attempt++ {
 		found := t.locateMessages(cursors, limit)
@@ -162,8 +164,9 @@ func (t *topicLog) readPage(cursors []partitionCursor, limit int, responses *byt
 	}
 }
 
-// locateMessages finds a page's messages in the log. The first partition is chosen by a hash of the
-// offsets, so it changes from poll to poll, and a busy partition cannot starve the others.
+// locateMessages finds a page's messages in the log. It starts with a partition that is chosen by a
+// hash of the offsets. That choice changes from poll to poll, so a busy partition cannot fill every
+// page and starve the others.
 func (t *topicLog) locateMessages(cursors []partitionCursor, limit int) (found page) {
 	var sum int64
 	for _, p := range cursors {

@@ -6,9 +6,9 @@ import (
 	"dongne/internal/serve"
 )
 
-// rejectElasticsearch wraps a handler so that it rejects a request such as POST /queue/_bulk. That
-// comes from an Elasticsearch client whose index is named queue, and which would mistake the queue's
-// response for a success.
+// rejectElasticsearch wraps a handler so that it rejects a request such as POST /queue/_bulk. Such
+// a request comes from an Elasticsearch client whose index is named "queue". If the queue accepted
+// it, the client would wrongly conclude that its lines were indexed.
 func rejectElasticsearch(next serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		switch name := r.PathValue("topic"); name {

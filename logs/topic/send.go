@@ -25,7 +25,8 @@ const (
 	maxPendingSendBytes = 32 << 20 // the total for all unanswered requests
 	maxSendMessages     = 10_000
 	maxKeyBytes         = 1000
-	// Messages are stored in runs of about this size, and a poll reads entire runs.
+	// targetRunBytes is the approximate size of a run, which is a group of messages that are stored
+	// together. A poll reads entire runs.
 	targetRunBytes = 64 << 10
 )
 
@@ -100,8 +101,8 @@ type byteBudget struct {
 	max  int64
 }
 
-// reserve adds bytes to the total, and returns ErrBusy if that exceeds the limit. The caller must
-// release them even after an error.
+// reserve adds bytes to the total, and returns sharedlog.ErrBusy if the total then exceeds the
+// limit. The caller must release the bytes even after an error.
 func (b *byteBudget) reserve(bytes int64) error {
 	if b.used.Add(bytes) > b.max {
 		return fmt.Errorf("%w: requests in progress hold more than %d bytes", sharedlog.ErrBusy, b.max)
@@ -158,8 +159,8 @@ func (t *topicLog) assignPartitions(messages []queue.Message, now int64) []queue
 	return sends
 }
 
-// keySource determines the messages' keys. A key is the value of field if the message has it, and
-// fixed otherwise.
+// keySource determines the messages' keys. If a message has the named field, that field's value is
+// its key. Otherwise it gets the fixed key.
 type keySource struct{ fixed, field string }
 
 // fingerprint returns a hash that is the same for requests with the same body and key settings.
@@ -170,7 +171,7 @@ func (k keySource) fingerprint(body []byte) uint64 {
 	return binary.LittleEndian.Uint64(sum.Sum(nil))
 }
 
-// parseMessages parses the body of a send. Its errors are problems.
+// parseMessages parses the body of a send request. If it fails, the error is a serve.Problem.
 func parseMessages(body []byte, keys keySource) ([]queue.Message, error) {
 	body = bytes.TrimSpace(body)
 	if len(body) == 0 {
@@ -178,7 +179,7 @@ func parseMessages(body []byte, keys keySource) ([]queue.Message, error) {
 			"the request body is empty; want one message per line")
 	}
 	lines := [][]byte{body}
-	if !json.Valid(body) { // with several lines, this fails right after the first
+	if !json.Valid(body) { // cheap for a body of many lines, because it fails after the first
 		lines = slices.DeleteFunc(bytes.Split(body, []byte("\n")), func(text []byte) bool {
 			return len(bytes.TrimSpace(text)) == 0
 		})

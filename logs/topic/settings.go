@@ -68,7 +68,8 @@ const (
 	minRetention      = time.Second
 )
 
-// apply validates the settings that are present, and copies them to c. Its errors are problems.
+// apply validates the settings that are present, and copies them to c. If it fails, the error is a
+// serve.Problem.
 func (s *settings) apply(c *queue.Config) error {
 	if s.Partitions != nil {
 		if *s.Partitions < 1 || *s.Partitions > maxPartitions {

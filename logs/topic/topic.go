@@ -2,9 +2,9 @@
 // messages to topics, which retain them in partitions for a limited time. Consumers can read them
 // any number of times, and commit their offsets. Start with [Open] and [Queue].
 //
-// A send is acknowledged only after it is on disk. Each topic has its own log, so one topic's
-// retention never delays freeing another's space. A queue.State records where each message is in
-// that log. The queue's directory contains:
+// A send is acknowledged only after it is on disk. Each topic has its own log, so a topic with a
+// long retention never keeps another topic's disk space from being freed. A queue.State records
+// where each message is in that log. The queue's directory contains:
 //
 //	topics/<topic>@<id>/   a topic's log (see package filelog); the ID distinguishes it from a deleted
 //	                       topic with the same name
@@ -64,12 +64,14 @@ type Queue struct {
 	dir            string
 	options        Options
 	commits        *topicLog
-	sendBudget     byteBudget // the bodies of unanswered sends
-	responseBudget byteBudget // unwritten responses to polls
+	sendBudget     byteBudget // limits the bodies of the send requests in progress
+	responseBudget byteBudget // limits the poll responses that are not written yet
 	stop           context.CancelFunc
 	maintenance    sync.WaitGroup
 
-	damaged map[string]error // the problem for each topic that could not be opened; only Open writes it
+	// damaged has the error response for each topic that could not be opened. Only Open writes to
+	// it.
+	damaged map[string]error
 
 	changing sync.Mutex // held while a topic is created, changed or dropped; lock it before mu
 
@@ -113,7 +115,7 @@ func (q *Queue) open(ctx context.Context) (err error) {
 			continue
 		}
 		t, err := openTopicLog(ctx, q.path(entry.Name()), q.options)
-		// Continue to serve the other topics.
+		// A damaged topic must not keep the other topics from being served.
 		if errors.Is(err, sharedlog.ErrDamaged) || errors.Is(err, sharedlog.ErrAhead) {
 			q.options.Logger.Error("a queue topic is damaged", "topic", name, "error", err)
 			q.damaged[name] = serve.Problem(http.StatusServiceUnavailable, "topic-damaged",
@@ -125,7 +127,7 @@ func (q *Queue) open(ctx context.Context) (err error) {
 		}
 		stale := q.topics[name] // a topic with this name that was being dropped; the newer one sorts later
 		if t.config().Partitions == 0 {
-			stale = t // its creation was never acknowledged
+			stale = t // it has no settings, so its creation was never acknowledged
 		} else {
 			q.topics[name] = t
 		}
@@ -174,7 +176,7 @@ func (q *Queue) applyRetention(ctx context.Context) {
 var errTopicUnknown = serve.Problem(http.StatusNotFound, "topic-unknown",
 	"the topic does not exist; send a message to create it")
 
-// findTopic returns a topic, or a problem if it is unknown or damaged.
+// findTopic returns the topic with the given name, or a serve.Problem if it is unknown or damaged.
 func (q *Queue) findTopic(name string) (*topicLog, error) {
 	q.mu.RLock()
 	defer q.mu.RUnlock()
@@ -184,7 +186,8 @@ func (q *Queue) findTopic(name string) (*topicLog, error) {
 	return nil, cmp.Or(q.damaged[name], error(errTopicUnknown))
 }
 
-// ensureTopic returns a topic, and creates it if necessary. The error may be a problem.
+// ensureTopic returns the topic with the given name, and creates it if necessary. The error may be
+// a serve.Problem.
 func (q *Queue) ensureTopic(ctx context.Context, name string) (*topicLog, error) {
 	if t, err := q.findTopic(name); err == nil {
 		return t, nil
@@ -194,7 +197,7 @@ func (q *Queue) ensureTopic(ctx context.Context, name string) (*topicLog, error)
 }
 
 // configureTopic applies change to a topic's settings, and creates the topic if necessary. The
-// error may be a problem.
+// error may be a serve.Problem.
 func (q *Queue) configureTopic(
 	ctx context.Context, name string, change func(*queue.Config) error,
 ) (t *topicLog, created bool, err error) {
@@ -251,7 +254,7 @@ func (q *Queue) createLog(ctx context.Context, name string) (*topicLog, error) {
 	return t, nil
 }
 
-// deleteTopic removes a topic and all its messages. The error may be a problem.
+// deleteTopic removes a topic and all its messages. The error may be a serve.Problem.
 func (q *Queue) deleteTopic(name string) error {
 	q.changing.Lock()
 	defer q.changing.Unlock()

@@ -12,20 +12,23 @@ import (
 
 const (
 	maxSlotBytes = 8 << 20 // the maximum encoded size of a request's messages
-	// snapshotIntervalBytes is the number of bytes that may be added and deleted between two snapshots.
-	// It limits the disk space that a log uses in addition to its retained messages.
+	// snapshotIntervalBytes is the number of bytes of messages that can be added or deleted before
+	// the next snapshot is taken. A log is trimmed after each snapshot, so this limits the disk
+	// space that it uses in addition to its retained messages.
 	snapshotIntervalBytes = 64 << 20
 )
 
-// topicLog is the log of a topic or of the commits, with the queue.State that is built from it.
+// topicLog is the log of one topic or of the committed offsets, with the queue.State that is built
+// from it.
 type topicLog struct {
-	dir              string
-	engine           *filelog.Log
-	log              *live.Log[[]byte, queue.Result]
-	state            *queue.State  // access it only through read
-	nextPartition    atomic.Uint32 // the partition for the next messages without a key
-	churnAtSnapshot  int64         // the turnover at the last snapshot; owned by applyRetention
-	snapshotInterval int64         // snapshotIntervalBytes, or less in tests
+	dir           string
+	engine        *filelog.Log
+	log           *live.Log[[]byte, queue.Result]
+	state         *queue.State  // access it only through the method read
+	nextPartition atomic.Uint32 // the partition for the next messages without a key
+	// Only applyRetention uses these two fields.
+	churnAtSnapshot  int64 // bytes added or deleted up to the last snapshot
+	snapshotInterval int64 // snapshotIntervalBytes, or less in tests
 
 	closed    context.Context // done after close is called
 	setClosed context.CancelFunc
@@ -61,7 +64,8 @@ func (t *topicLog) close() error {
 	return t.log.Close()
 }
 
-// read calls f with the state, under the log's lock. f must not retain any of it except runs.
+// read calls f with the state, under the log's lock. f must not retain any part of the state,
+// except for the runs that State.Find returns.
 func (t *topicLog) read(f func(s *queue.State)) { t.log.Read(func() { f(t.state) }) }
 
 // config returns the settings of the topic.
@@ -70,7 +74,7 @@ func (t *topicLog) config() (c queue.Config) {
 	return c
 }
 
-// propose applies a request, and returns when it is on disk. The error is a problem or a
+// propose applies a request, and returns when it is on disk. The error is a serve.Problem or a
 // *sharedlog.Error.
 func (t *topicLog) propose(ctx context.Context, request *queue.Request) (queue.Result, error) {
 	result, err := t.log.Propose(ctx, queue.Encode(request))
@@ -80,8 +84,8 @@ func (t *topicLog) propose(ctx context.Context, request *queue.Request) (queue.R
 	return result, err
 }
 
-// applyRetention deletes the messages that have expired at the time now, and frees the disk space
-// of deleted messages.
+// applyRetention deletes the messages that have expired at the given time (Unix ns), and frees the
+// disk space of deleted messages.
 func (t *topicLog) applyRetention(ctx context.Context, now int64) error {
 	var due bool
 	t.read(func(s *queue.State) { due = s.Due(now) })
@@ -100,6 +104,7 @@ func (t *topicLog) applyRetention(ctx context.Context, now int64) error {
 		return err
 	}
 	t.churnAtSnapshot = churnBytes
+	// Keep the slots that still hold messages, and those that the snapshot does not cover.
 	var floor uint64
 	t.read(func(s *queue.State) { floor = s.Floor() })
 	return t.engine.Trim(min(floor, slot+1))
