@@ -79,7 +79,7 @@ func (q *Queue) poll(w http.ResponseWriter, r *http.Request) error {
 		case <-changed:
 		case <-t.closed.Done():
 		case <-timeout:
-			wait = 0
+			wait = 0 // read once more, and respond even if there are no messages
 		case <-serve.Draining(r.Context()):
 			wait = 0
 		case <-r.Context().Done():
@@ -139,9 +139,9 @@ func (q *Queue) startCursors(t *topicLog, query url.Values) ([]partitionCursor, 
 type page struct {
 	items    []byte // the messages as JSON, with a comma before each
 	messages int
-	bytes    int64 // the messages' size in the log
-	skipped  int64 // messages that were deleted before they could be read
-	next     []partitionCursor
+	bytes    int64             // the messages' size in the log
+	skipped  int64             // messages that were deleted before they could be read
+	next     []partitionCursor // the positions after these messages
 }
 
 // readPage reads messages, and reserves their size in the budget for responses. If retention
@@ -157,8 +157,8 @@ func (t *topicLog) readPage(cursors []partitionCursor, limit int, responses *byt
 			return found, nil
 		}
 		responses.release(found.bytes)
-		if attempt == maxReadAttempts ||
-			!errors.Is(err, sharedlog.ErrTrimmed) && !errors.Is(err, os.ErrClosed) {
+		wasDeleted := errors.Is(err, sharedlog.ErrTrimmed) || errors.Is(err, os.ErrClosed)
+		if attempt == maxReadAttempts || !wasDeleted {
 			return page{}, err
 		}
 	}

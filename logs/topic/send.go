@@ -213,7 +213,7 @@ func parseMessage(
 				break
 			}
 		}
-	case err == nil:
+	case err == nil: // a JSON object, with the fixed key
 	case len(text) > line.MaxBytes || !utf8.Valid(text):
 		return m, cells, err
 	case !json.Valid(text):

@@ -86,9 +86,15 @@ func Open(ctx context.Context, dir string, options Options) (*Queue, error) {
 	}
 	options.Logger = cmp.Or(options.Logger, slog.New(slog.DiscardHandler))
 	options.retentionInterval = cmp.Or(options.retentionInterval, retentionInterval)
-	q := &Queue{dir: dir, options: options, topics: map[string]*topicLog{},
-		damaged: map[string]error{}, stop: func() {},
-		sendBudget: byteBudget{max: maxPendingSendBytes}, responseBudget: byteBudget{max: maxPendingResponseBytes}}
+	q := &Queue{
+		dir:            dir,
+		options:        options,
+		topics:         map[string]*topicLog{},
+		damaged:        map[string]error{},
+		stop:           func() {},
+		sendBudget:     byteBudget{max: maxPendingSendBytes},
+		responseBudget: byteBudget{max: maxPendingResponseBytes},
+	}
 	if err := q.open(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("topic: %w", err), q.Close())
 	}
@@ -125,7 +131,9 @@ func (q *Queue) open(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
-		stale := q.topics[name] // a topic with this name that was being dropped; the newer one sorts later
+		// If two directories have the same topic name, the older topic was being deleted. Its
+		// directory sorts first, so it is already in q.topics.
+		stale := q.topics[name]
 		if t.config().Partitions == 0 {
 			stale = t // it has no settings, so its creation was never acknowledged
 		} else {
@@ -166,8 +174,8 @@ func (q *Queue) applyRetention(ctx context.Context) {
 	logs := append(slices.Collect(maps.Values(q.topics)), q.commits)
 	q.mu.RUnlock()
 	for _, log := range logs {
-		if err := log.applyRetention(ctx, q.options.Now().UnixNano()); err != nil &&
-			ctx.Err() == nil && log.closed.Err() == nil {
+		err := log.applyRetention(ctx, q.options.Now().UnixNano())
+		if err != nil && ctx.Err() == nil && log.closed.Err() == nil {
 			q.options.Logger.Error("queue retention failed", "dir", filepath.Base(log.dir), "err", err)
 		}
 	}
