@@ -74,7 +74,7 @@ type handlers struct {
 	engine       Engine
 	now          func() time.Time
 	pendingBytes *atomic.Int64 // the size of the lines in unwritten responses
-	tails        *atomic.Int64
+	openTails    *atomic.Int64
 }
 
 func newHandlers(engine Engine, now func() time.Time) handlers {

@@ -231,12 +231,12 @@ func TestPendingResponsesAndTailsAreLimited(t *testing.T) {
 		}
 		release()
 	}
-	h.tails.Store(maxTails)
+	h.openTails.Store(maxTails)
 	w := httptest.NewRecorder()
 	if err := h.tail(w,
 		httptest.NewRequest("GET", "/tail", nil)); !errors.Is(err, store.ErrTooManyQueries) ||
-		w.Body.Len() > 0 || h.tails.Load() != maxTails {
-		t.Errorf("tail() above the limit = %v with %d tails and the body %q, want ErrTooManyQueries, maxTails and no body", err, h.tails.Load(), w.Body)
+		w.Body.Len() > 0 || h.openTails.Load() != maxTails {
+		t.Errorf("tail() above the limit = %v with %d tails and the body %q, want ErrTooManyQueries, maxTails and no body", err, h.openTails.Load(), w.Body)
 	}
 }
 

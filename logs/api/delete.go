@@ -30,23 +30,23 @@ type deletionRequest struct {
 
 // deletionResponse describes a deletion or its preview.
 type deletionResponse struct {
-	Number uint64 `json:"number,omitempty"` // omitted in a preview
-	Q      string `json:"q"`
-	From   string `json:"from,omitempty"`
-	To     string `json:"to"`
-	At     string `json:"asked_at,omitempty"`
-	Left   int    `json:"splits_left"` // splits that may still have matching lines
+	Number     uint64 `json:"number,omitempty"` // omitted in a preview
+	Q          string `json:"q"`
+	From       string `json:"from,omitempty"`
+	To         string `json:"to"`
+	AskedAt    string `json:"asked_at,omitempty"`
+	SplitsLeft int    `json:"splits_left"` // splits that may still have matching lines
 
 	*store.Preview // the lines that matched before; nil in the list of deletions
 }
 
 func newDeletionResponse(d store.Deletion) deletionResponse {
-	out := deletionResponse{Number: d.Number, Q: d.Query, To: formatTime(d.To), Left: d.Splits}
+	out := deletionResponse{Number: d.Number, Q: d.Query, To: formatTime(d.To), SplitsLeft: d.Splits}
 	if d.From != math.MinInt64 {
 		out.From = formatTime(d.From)
 	}
 	if d.At != 0 {
-		out.At = formatTime(d.At)
+		out.AskedAt = formatTime(d.At)
 	}
 	return out
 }

@@ -19,14 +19,14 @@ const (
 // a field if a line in the time range has that field.
 func (h handlers) parseQuery(
 	ctx context.Context, parse func(string, func(string) bool) (*query.Query, error),
-	text string, s timeRange,
+	text string, span timeRange,
 ) (*query.Query, error) {
 	known := map[string]bool{}
 	var lookupErr error
 	q, err := parse(text, func(name string) bool {
 		isField, cached := known[name]
 		if !cached && lookupErr == nil && len(known) < maxFieldLookups {
-			isField, lookupErr = h.engine.HasField(ctx, name, s.from, s.to)
+			isField, lookupErr = h.engine.HasField(ctx, name, span.from, span.to)
 			known[name] = isField
 		}
 		return isField || !cached && len(known) == maxFieldLookups
@@ -39,8 +39,8 @@ func (h handlers) parseQuery(
 
 // emptyHint helps the user when a search finds no lines.
 type emptyHint struct {
-	Read    string      `json:"read"` // how the query was parsed
-	Nearest *suggestion `json:"nearest,omitempty"`
+	Explanation string      `json:"read"` // how the query was parsed
+	Nearest     *suggestion `json:"nearest,omitempty"`
 }
 
 // suggestion is a query that has matches.
@@ -52,7 +52,7 @@ type suggestion struct {
 // explainEmpty describes a search that found nothing, and looks for the most similar query that has
 // matches. It first tries the same query over all time, and then broader ones.
 func (h handlers) explainEmpty(ctx context.Context, text string, search store.Search) *emptyHint {
-	hint := &emptyHint{Read: search.Query.Explain()}
+	hint := &emptyHint{Explanation: search.Query.Explain()}
 	if search.From != 0 || search.To != 0 {
 		ctx, cancel := context.WithTimeout(ctx, allTimeSearchTimeout)
 		defer cancel()

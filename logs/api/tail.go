@@ -30,22 +30,22 @@ func (h handlers) tail(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	defer h.tails.Add(-1)
-	if h.tails.Add(1) > maxTails {
+	defer h.openTails.Add(-1)
+	if h.openTails.Add(1) > maxTails {
 		return store.ErrTooManyQueries
 	}
 	serve.SetEventStream(w.Header())
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	last := cmp.Or(r.Header.Get("Last-Event-ID"), values.Get("last_event_id"))
-	s := eventStream{w: w, rc: http.NewResponseController(w), position: last}
+	lastPosition := cmp.Or(r.Header.Get("Last-Event-ID"), values.Get("last_event_id"))
+	s := eventStream{w: w, rc: http.NewResponseController(w), position: lastPosition}
 	s.write(sse.AppendRetry(nil, minReconnectDelay+rand.N(reconnectJitter)))
 	var keepAlive sync.WaitGroup
 	keepAlive.Go(func() {
 		KeepAlive(ctx, func() error { return s.write([]byte(":\n\n")) })
 		cancel()
 	})
-	err = h.engine.Tail(ctx, q, last, s.emit)
+	err = h.engine.Tail(ctx, q, lastPosition, s.emit)
 	stoppedLocally := ctx.Err() != nil || s.writeErr != nil // the engine did not cause the stop
 	cancel()
 	keepAlive.Wait()

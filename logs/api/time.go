@@ -75,23 +75,23 @@ func parsePositiveDuration(text string) (time.Duration, error) {
 type timeRange struct{ from, to int64 }
 
 // parseTimeRange parses both ends of a time range. An empty string leaves that end open.
-func parseTimeRange(from, to string, now time.Time) (s timeRange, err error) {
+func parseTimeRange(from, to string, now time.Time) (span timeRange, err error) {
 	if from == "" && to == "" {
-		return s, nil
+		return span, nil
 	}
-	s = timeRange{math.MinInt64, math.MaxInt64}
+	span = timeRange{math.MinInt64, math.MaxInt64}
 	if from != "" {
-		if s.from, err = parseTime(from, now); err != nil {
-			return s, serve.Invalid("from", "%v", err)
+		if span.from, err = parseTime(from, now); err != nil {
+			return span, serve.Invalid("from", "%v", err)
 		}
 	}
 	if to != "" {
-		if s.to, err = parseTime(to, now); err != nil {
-			return s, serve.Invalid("to", "%v", err)
+		if span.to, err = parseTime(to, now); err != nil {
+			return span, serve.Invalid("to", "%v", err)
 		}
 	}
-	if s.from >= s.to {
-		return s, serve.Invalid("from", "%v", errOrder)
+	if span.from >= span.to {
+		return span, serve.Invalid("from", "%v", errOrder)
 	}
-	return s, nil
+	return span, nil
 }
