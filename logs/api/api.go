@@ -81,8 +81,8 @@ func newHandlers(engine Engine, now func() time.Time) handlers {
 	return handlers{engine, now, new(atomic.Int64), new(atomic.Int64)}
 }
 
-// reserveMemory counts the size of hits until release is called. It fails if too much data is
-// waiting for slow clients.
+// reserveMemory adds the size of the hits to pendingBytes until the returned function is called. It
+// fails if too much data is already waiting to be written to slow clients.
 func (h handlers) reserveMemory(hits []store.Hit) (release func(), err error) {
 	bytes := store.LineBytes(hits)
 	release = func() { h.pendingBytes.Add(-bytes) }
@@ -107,7 +107,7 @@ func WithTimeout(handle serve.Handler) serve.Handler {
 	}
 }
 
-// withScope wraps a handler so that it requires a scope, and converts its errors to problems.
+// withScope wraps a handler so that it requires a scope, and converts its errors with [Problem].
 func withScope(scope string, handle serve.Handler) serve.Handler {
 	return serve.Scoped(scope, func(w http.ResponseWriter, r *http.Request) error {
 		return Problem(handle(w, r))
@@ -127,11 +127,11 @@ var errorMappings = []struct {
 	{store.ErrBusy, http.StatusTooManyRequests, "busy"},
 	{store.ErrDiskFull, http.StatusInsufficientStorage, "disk-full"},
 	{store.ErrStopped, http.StatusServiceUnavailable, "stopped"},
-	// If the store has no partial result.
+	// Searches return a partial result after a timeout, so this is for the operations that cannot.
 	{context.DeadlineExceeded, http.StatusServiceUnavailable, "too-slow"},
 }
 
-// Problem maps an error of the store to a response. It returns other errors unchanged.
+// Problem converts an error from the store to a serve.Problem. It returns other errors unchanged.
 func Problem(err error) error {
 	if syntaxErr, ok := errors.AsType[*query.Error](err); ok {
 		return serve.Problem(http.StatusBadRequest, "query-invalid", "q: %v", syntaxErr)

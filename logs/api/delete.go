@@ -23,7 +23,8 @@ const (
 type deletionRequest struct {
 	Q    string    `json:"q"`
 	From timeParam `json:"from"`
-	// Defaults to half an hour from now, to cover fast clocks and senders' retries.
+	// To defaults to half an hour from now, so that the deletion also covers lines from senders
+	// whose clocks are ahead, and lines that senders retry.
 	To      timeParam `json:"to"`
 	Preview bool      `json:"preview"`
 }
@@ -37,7 +38,7 @@ type deletionResponse struct {
 	AskedAt    string `json:"asked_at,omitempty"`
 	SplitsLeft int    `json:"splits_left"` // splits that may still have matching lines
 
-	*store.Preview // the lines that matched before; nil in the list of deletions
+	*store.Preview // the lines that matched before the deletion; nil in the list of deletions
 }
 
 func newDeletionResponse(d store.Deletion) deletionResponse {
@@ -51,8 +52,9 @@ func newDeletionResponse(d store.Deletion) deletionResponse {
 	return out
 }
 
-// delete counts the lines that match a query, and then deletes them unless the request is a preview.
-// A name before a colon is always a field, because lines with that field may still arrive.
+// delete counts the lines that match a query, and then deletes them unless the request is a
+// preview. Unlike in a search, a name before a colon in the query is always a field, even if no
+// stored line has it, because lines with that field may still arrive.
 func (h handlers) delete(w http.ResponseWriter, r *http.Request) error {
 	var request deletionRequest
 	if err := serve.Decode(r, &request); err != nil {

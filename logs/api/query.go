@@ -9,14 +9,15 @@ import (
 )
 
 const (
-	maxFieldLookups      = 32                     // per query; further names count as fields
-	maxSuggestions       = 16                     // broader queries to try when a search finds nothing
-	suggestionsTimeout   = 250 * time.Millisecond // for all of them; it is short because most read many lines
-	allTimeSearchTimeout = time.Second            // for repeating the same query without a time range
+	maxFieldLookups = 32 // per query; further names are assumed to be fields
+	maxSuggestions  = 16 // broader queries to try when a search finds nothing
+	// For all suggestions together; short because most read many lines.
+	suggestionsTimeout   = 250 * time.Millisecond
+	allTimeSearchTimeout = time.Second // for repeating the same query without a time range
 )
 
-// parseQuery parses a query with parse, which is query.Read or query.Follow. A name in the query is
-// a field if a line in the time range has that field.
+// parseQuery parses the text of a query with the given function, which is query.Read or
+// query.Follow. A name before a colon is a field if a line in the time range has that field.
 func (h handlers) parseQuery(
 	ctx context.Context, parse func(string, func(string) bool) (*query.Query, error),
 	text string, span timeRange,
@@ -56,7 +57,7 @@ func (h handlers) explainEmpty(ctx context.Context, text string, search store.Se
 	if search.From != 0 || search.To != 0 {
 		ctx, cancel := context.WithTimeout(ctx, allTimeSearchTimeout)
 		defer cancel()
-		// Its names may be fields at another time.
+		// Parse the query again, because its names may be fields in lines outside the time range.
 		if q, err := h.parseQuery(ctx, query.Read, text, timeRange{}); err == nil {
 			hint.Nearest = h.trySuggestion(ctx, text, store.Search{Query: q, Limit: 1})
 		}

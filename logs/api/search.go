@@ -162,8 +162,9 @@ func AppendJSON(b []byte, v any) []byte {
 	return append(b, text...)
 }
 
-// appendLine appends a line, and replaces its line breaks with spaces. They can only be whitespace
-// between tokens, and would end a field in an event stream.
+// appendLine appends a line, and replaces its line breaks with spaces. A line break would end a
+// field in an event stream. Replacing it is safe, because in JSON it can only be whitespace between
+// tokens.
 func appendLine(b, line []byte) []byte {
 	start := len(b)
 	b = append(b, line...)

@@ -46,7 +46,7 @@ func (h handlers) tail(w http.ResponseWriter, r *http.Request) error {
 		cancel()
 	})
 	err = h.engine.Tail(ctx, q, lastPosition, s.emit)
-	stoppedLocally := ctx.Err() != nil || s.writeErr != nil // the engine did not cause the stop
+	stoppedLocally := ctx.Err() != nil || s.writeErr != nil // the client left or the service is stopping
 	cancel()
 	keepAlive.Wait()
 	if stoppedLocally || err == nil {
@@ -94,7 +94,7 @@ func (s *eventStream) writeLocked(b []byte) error {
 	if s.writeErr != nil || len(b) == 0 {
 		return s.writeErr
 	}
-	// Fails only for test connections, which have no deadlines.
+	// Ignore the error. This fails only for test connections, which have no deadlines.
 	s.rc.SetWriteDeadline(time.Now().Add(writeTimeout))
 	_, s.writeErr = s.w.Write(b)
 	if s.writeErr == nil {
@@ -103,8 +103,8 @@ func (s *eventStream) writeLocked(b []byte) error {
 	return s.writeErr
 }
 
-// emit sends each hit as an event. Only the last one has an ID, which is the position after all
-// hits. A client that disconnects in between therefore receives all of them again.
+// emit sends each hit as an event. Only the last event has an ID, which is the position after all
+// hits. A client that disconnects before that event therefore receives all of the hits again.
 func (s *eventStream) emit(hits []store.Hit, position string, reset bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

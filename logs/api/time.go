@@ -29,7 +29,8 @@ var (
 func parseTime(text string, now time.Time) (int64, error) {
 	zoneStart := len(text) - len("+09:00")
 	if zoneStart >= len("2006-01-02T15:04:05") && text[zoneStart] == ' ' && text[zoneStart+3] == ':' {
-		text = text[:zoneStart] + "+" + text[zoneStart+1:] // an unescaped + in a URL is decoded as a space
+		// Restore the offset's +, which URL decoding turns into a space.
+		text = text[:zoneStart] + "+" + text[zoneStart+1:]
 	}
 	rest, fromNow := strings.CutPrefix(text, "now")
 	if fromNow && rest == "" {
