@@ -48,7 +48,7 @@ func (h handlers) parseAggregation(ctx context.Context, values url.Values) (q st
 	}
 	for _, text := range percentiles {
 		p, err := strconv.ParseFloat(text, 64)
-		if err != nil || !(p >= 0 && p <= 100) {
+		if err != nil || !(p >= 0 && p <= 100) { // also rejects NaN
 			return q, serve.Invalid("p", "want numbers from 0 to 100, such as 50,99.9")
 		}
 		q.Percentiles = append(q.Percentiles, p)

@@ -34,8 +34,10 @@ type Engine interface {
 	Search(context.Context, store.Search) (store.SearchResult, error)
 	Aggregate(context.Context, store.Aggregation) (store.AggregationResult, error)
 	HasField(ctx context.Context, path string, from, to int64) (bool, error)
-	Tail(ctx context.Context, q *query.Query, last string, emit func(hits []store.Hit, at string,
-		reset bool) error) error
+	Tail(
+		ctx context.Context, q *query.Query, lastPosition string,
+		emit func(hits []store.Hit, position string, reset bool) error,
+	) error
 	Fields(context.Context) ([]store.Field, error)
 	Splits(context.Context) ([]store.SplitInfo, error)
 	Stats() store.Stats
@@ -78,7 +80,12 @@ type handlers struct {
 }
 
 func newHandlers(engine Engine, now func() time.Time) handlers {
-	return handlers{engine, now, new(atomic.Int64), new(atomic.Int64)}
+	return handlers{
+		engine:       engine,
+		now:          now,
+		pendingBytes: new(atomic.Int64),
+		openTails:    new(atomic.Int64),
+	}
 }
 
 // reserveMemory adds the size of the hits to pendingBytes until the returned function is called. It

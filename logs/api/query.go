@@ -30,7 +30,8 @@ func (h handlers) parseQuery(
 			isField, lookupErr = h.engine.HasField(ctx, name, span.from, span.to)
 			known[name] = isField
 		}
-		return isField || !cached && len(known) == maxFieldLookups
+		overLimit := !cached && len(known) == maxFieldLookups
+		return isField || overLimit
 	})
 	if lookupErr != nil {
 		return nil, lookupErr
@@ -83,5 +84,5 @@ func (h handlers) trySuggestion(ctx context.Context, text string, q store.Search
 	if err != nil || len(found.Hits) == 0 {
 		return nil
 	}
-	return &suggestion{text, formatTime(found.Hits[0].Time)}
+	return &suggestion{Q: text, Time: formatTime(found.Hits[0].Time)}
 }

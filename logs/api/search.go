@@ -48,7 +48,8 @@ func (t *timeParam) UnmarshalJSON(text []byte) error {
 
 func parseSearchRequest(r *http.Request) (s searchRequest, err error) {
 	if r.Method == http.MethodPost {
-		return s, serve.Decode(r, &s)
+		err = serve.Decode(r, &s)
+		return s, err
 	}
 	values, err := serve.Parameters(r, []string{"q", "from", "to", "limit", "cursor", "order"})
 	if err != nil {

@@ -42,7 +42,7 @@ func (h handlers) tail(w http.ResponseWriter, r *http.Request) error {
 	s.write(sse.AppendRetry(nil, minReconnectDelay+rand.N(reconnectJitter)))
 	var keepAlive sync.WaitGroup
 	keepAlive.Go(func() {
-		KeepAlive(ctx, func() error { return s.write([]byte(":\n\n")) })
+		KeepAlive(ctx, func() error { return s.write([]byte(":\n\n")) }) // an SSE comment
 		cancel()
 	})
 	err = h.engine.Tail(ctx, q, lastPosition, s.emit)

@@ -37,7 +37,8 @@ func parseTime(text string, now time.Time) (int64, error) {
 		return now.UnixNano(), nil
 	}
 	inFuture := strings.HasPrefix(rest, "+")
-	if signed := inFuture || strings.HasPrefix(rest, "-"); signed || !fromNow {
+	signed := inFuture || strings.HasPrefix(rest, "-")
+	if signed || !fromNow {
 		if signed {
 			rest = rest[1:]
 		}
