@@ -217,11 +217,11 @@ func (c *Catalog) Refresh(ctx context.Context) (*Manifest, error) {
 }
 
 // storeIfNewer caches a manifest unless a newer one is cached, and returns the newer of the two.
-func (c *Catalog) storeIfNewer(k taggedManifest) *Manifest {
+func (c *Catalog) storeIfNewer(loaded taggedManifest) *Manifest {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if k.manifest.Version >= c.latest.manifest.Version {
-		c.latest = k
+	if loaded.manifest.Version >= c.latest.manifest.Version {
+		c.latest = loaded
 	}
 	return c.latest.manifest
 }

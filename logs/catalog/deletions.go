@@ -68,7 +68,7 @@ func (c *Catalog) Withdraw(ctx context.Context, number uint64) error {
 
 // MarkClean records that the given splits have no lines that match the deletions up to the number
 // upto. It also removes expired deletions that have been applied to all splits.
-func (c *Catalog) MarkClean(ctx context.Context, ids []string, upto uint64) error {
+func (c *Catalog) MarkClean(ctx context.Context, ids []string, lastDeletion uint64) error {
 	clean := map[string]bool{}
 	for _, id := range ids {
 		clean[id] = true
@@ -77,8 +77,8 @@ func (c *Catalog) MarkClean(ctx context.Context, ids []string, upto uint64) erro
 		changed, appliedToAll := false, m.LastDeletion
 		for i := range m.Splits {
 			s := &m.Splits[i]
-			if s.Deletions < upto && clean[s.ID] {
-				s.Deletions = upto
+			if s.Deletions < lastDeletion && clean[s.ID] {
+				s.Deletions = lastDeletion
 				changed = true
 			}
 			appliedToAll = min(appliedToAll, s.Deletions)
