@@ -19,9 +19,11 @@
 // # Deleting files without trusting clocks
 //
 // A file that is not in the manifest may be an upload in progress or an abandoned upload, and the
-// two look the same. Collect settles this by raising Floor. After that swap, a file with a
-// lower VERSION can never be added. A slow writer notices this in its own swap, and uploads again
-// under a new name. An unlisted file below Floor is therefore garbage forever, even if it was found
+// two look the same. [Catalog.Collect] tells them apart by raising Manifest.Floor. After that swap,
+// a file whose VERSION is below Floor can never be added. A slow writer notices this in its own
+// swap, and uploads again under a new name. An unlisted file below Floor is therefore garbage
+// forever. Deleting it is safe even if it was found with an outdated manifest or listing, or if the
+// delete request is delayed:
 // with an outdated manifest or listing, or the delete request is delayed:
 //
 //	listed                        must not be deleted
@@ -31,9 +33,9 @@
 // The clock decides only when to raise Floor. It is raised to the version that was current one
 // grace period ago.
 //
-// A split that was replaced or has expired moves from Splits to Dropped. It cannot return, but its
-// file is retained for the grace period because running queries may still read it. Only this step
-// relies on clocks, which must differ by less than the grace period.
+// A split that was replaced or has expired moves from Splits to Dropped. It can never be added
+// again, but its file is retained for the grace period because running queries may still read it.
+// Only this step relies on the processes' clocks, which must differ by less than the grace period.
 //
 // # Deletions
 //
@@ -84,8 +86,8 @@ type Options struct {
 	Grace time.Duration
 	// Now returns the current time. The default is time.Now.
 	Now func() time.Time
-	// Random generates file names. The default is rand.Uint64. Two catalogs with the same sequence
-	// would overwrite each other's files.
+	// Random generates file names. The default is rand.Uint64. Two catalogs that use the same
+	// sequence of numbers would overwrite each other's files.
 	Random func() uint64
 }
 
@@ -135,7 +137,7 @@ func Open(ctx context.Context, b bucket.Bucket, o Options) (*Catalog, error) {
 }
 
 // create writes the first manifest. It fails with ErrLost if the bucket has split files but no
-// manifest, and also fails if the storage ignores conditions.
+// manifest. It also fails if the storage does not enforce conditional writes.
 func (c *Catalog) create(ctx context.Context) error {
 	files, err := c.bucket.List(ctx, splitsPrefix)
 	if err != nil {
@@ -152,7 +154,7 @@ func (c *Catalog) create(ctx context.Context) error {
 			return err
 		}
 		_, err = c.bucket.Put(ctx, manifestName, data, bucket.When{Absent: true})
-		// ErrPrecondition means that another process was first.
+		// ErrPrecondition means that another process created the manifest first.
 		if err != nil && !errors.Is(err, bucket.ErrPrecondition) {
 			return err
 		}
@@ -166,8 +168,8 @@ func (c *Catalog) create(ctx context.Context) error {
 			}
 		}
 	}
-	// Split files are written after the manifest. If there are any, the manifest was either just
-	// created by another process or lost.
+	// Split files are always written after the manifest. If the bucket has any, then either another
+	// process has just created the manifest, or the manifest was lost.
 	if _, err = c.Refresh(ctx); errors.Is(err, bucket.ErrAbsent) {
 		return fmt.Errorf(
 			"%w: catalog: found %d split files but no %s; restore it, or empty the bucket",

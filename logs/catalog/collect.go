@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// Collect deletes unused files and returns their number. These are the files of splits that were
-// dropped more than one grace period ago, and abandoned uploads, which take one or two periods.
-// Call it periodically. Any number of processes may do so.
+// Collect deletes unused files, and returns how many it deleted. It deletes the file of a dropped
+// split after one grace period, and an abandoned upload after one or two grace periods. Call it
+// periodically. Any number of processes can call it concurrently.
 func (c *Catalog) Collect(ctx context.Context) (deleted int, err error) {
 	if _, err := c.Refresh(ctx); err != nil {
 		return 0, err
@@ -47,9 +47,9 @@ func (c *Catalog) Collect(ctx context.Context) (deleted int, err error) {
 	return deleted, errors.Join(failures...)
 }
 
-// expireDropped removes the splits whose grace period is over from Dropped, and returns their IDs.
-// They cannot be added again, so their files need not wait for Floor. It also raises Floor when
-// that is due.
+// expireDropped removes the splits whose grace period is over from Manifest.Dropped, and returns
+// their IDs. Such splits cannot be added again, so their files can be deleted even if their version
+// is not below Floor. expireDropped also raises Floor, once per grace period.
 func (c *Catalog) expireDropped(ctx context.Context) (expired map[string]bool, err error) {
 	err = c.swap(ctx, func(m *Manifest) error {
 		now := c.now().UnixNano()

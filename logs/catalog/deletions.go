@@ -10,8 +10,8 @@ import (
 
 const (
 	maxActiveDeletions = 1000
-	// deletionLifetime is how long a deletion stays active, to cover late lines and writers that
-	// were down.
+	// deletionLifetime is how long a deletion stays active. It is long enough to catch lines that
+	// arrive late, and lines in the journal of a writer that was down.
 	deletionLifetime = 30 * 24 * time.Hour
 )
 
@@ -30,8 +30,8 @@ type Deletion struct {
 	At     int64  `json:"at"`   // when it was requested, in Unix ns
 }
 
-// Delete durably adds a deletion, and returns it with its number. It replaces deletions that have
-// the same query and a time range within its own.
+// Delete durably adds a deletion, and returns it with its number. The new deletion replaces earlier
+// ones that have the same query and whose time range it includes.
 func (c *Catalog) Delete(ctx context.Context, d Deletion) (Deletion, error) {
 	err := c.swap(ctx, func(m *Manifest) error {
 		for _, other := range m.Deletions {
@@ -55,7 +55,8 @@ func (c *Catalog) Delete(ctx context.Context, d Deletion) (Deletion, error) {
 	return d, err
 }
 
-// Withdraw removes a deletion, if it exists. It fails with ErrUnfinished if a split still needs it.
+// Withdraw removes a deletion, if it exists. It fails with ErrUnfinished if the deletion has not
+// been applied to every split yet.
 func (c *Catalog) Withdraw(ctx context.Context, number uint64) error {
 	return c.swap(ctx, func(m *Manifest) error {
 		if slices.ContainsFunc(m.Splits, func(s Split) bool { return s.Deletions < number }) {
@@ -66,8 +67,8 @@ func (c *Catalog) Withdraw(ctx context.Context, number uint64) error {
 	})
 }
 
-// MarkClean records that the given splits have no lines that match the deletions up to the number
-// upto. It also removes expired deletions that have been applied to all splits.
+// MarkClean records that the given splits have no lines that match any deletion up to and including
+// the number lastDeletion. It also removes expired deletions that have been applied to all splits.
 func (c *Catalog) MarkClean(ctx context.Context, ids []string, lastDeletion uint64) error {
 	clean := map[string]bool{}
 	for _, id := range ids {

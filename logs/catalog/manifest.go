@@ -15,7 +15,8 @@ import (
 
 const (
 	format = "dongne-logs-1"
-	// Set after a deletion or rebuild, so that older versions stop publishing.
+	// formatDeletions replaces format after a deletion or a rebuild. Older versions of the service
+	// reject it, so they cannot publish lines without applying the deletions.
 	formatDeletions  = "dongne-logs-2"
 	manifestName     = "manifest.json.gz" // readable with zcat
 	splitsPrefix     = "splits/"
@@ -43,18 +44,18 @@ type Manifest struct {
 	Version uint64  `json:"version"` // incremented by every swap
 	Swap    string  `json:"swap"`    // random, so that no two manifests are identical
 	Splits  []Split `json:"splits"`
-	// By writer: the last slot of its journal that is in a split.
+	// Published maps each writer to the last slot of its journal that is in a split.
 	Published map[string]uint64 `json:"published"`
 
 	Dropped []Dropped `json:"dropped"` // splits that running queries may still read
 	Floor   uint64    `json:"floor"`   // an unlisted file with a lower version can never be added
-	Mark    Mark      `json:"mark"`    // the next value of Floor
+	Mark    Mark      `json:"mark"`    // its version is the next value of Floor
 
 	Deletions    []Deletion `json:"deletions,omitempty"` // the active deletions, sorted by number
 	LastDeletion uint64     `json:"last_deletion,omitempty"`
 
-	// Numbers has each writer's last line number that is in a split. Rebuild sets it, and a
-	// writer's entry is removed when it publishes again.
+	// Numbers maps each writer to the number of its last line that is in a split. Only Rebuild sets
+	// it, and a writer's entry is removed when that writer publishes again.
 	Numbers map[string]uint64 `json:"numbers,omitempty"`
 }
 
@@ -103,8 +104,8 @@ func (m *Manifest) encode() ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// decode parses the output of encode. An unknown field is an error, because the next swap would
-// lose it.
+// decode parses the output of encode. An unknown field is an error, because this version would lose
+// that field when it next writes the manifest.
 func decode(data []byte) (*Manifest, error) {
 	r, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {

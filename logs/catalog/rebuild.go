@@ -14,7 +14,8 @@ import (
 
 const (
 	damagedName = "manifest.damaged" // Rebuild saves a damaged manifest under this name
-	// Versions that Rebuild skips, because the lost manifest's version is unknown.
+	// rebuildVersionGap is added to the highest version in any file name. The lost manifest's
+	// version is unknown, and the rebuilt manifest's version should be higher.
 	rebuildVersionGap = 1 << 20
 )
 
@@ -51,9 +52,10 @@ func isSplitID(id string) bool {
 	return ok
 }
 
-// Rebuild replaces a lost manifest. The new one lists the existing splits and the added ones, which
-// Rebuild uploads, and marks the redundant files as dropped. lastLines has each writer's last line
-// number that is in a split. The writer need not publish its journal up to that line.
+// Rebuild replaces a lost manifest. The new manifest lists the given splits, whose files exist, and
+// the added splits, which Rebuild uploads. It marks the files with the redundant IDs as dropped.
+// lastLines maps each writer to the number of its last line that is in a split, so that the writer
+// does not publish those lines again.
 func Rebuild(
 	ctx context.Context, b bucket.Bucket, o Options, splits []Split, added []New, redundant []string,
 	lastLines map[string]uint64,

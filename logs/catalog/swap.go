@@ -11,10 +11,10 @@ import (
 	"dongne/internal/wait"
 )
 
-// swap applies change to a copy of the newest manifest, and writes the copy conditionally. If the
-// outcome is unknown or another process was first, it reads the manifest and calls change again, so
-// change must recognize its own earlier effect. If change returns errUnchanged, swap succeeds
-// without writing.
+// swap calls change with a copy of the newest manifest, and writes the modified copy conditionally.
+// If the write's outcome is unknown, or another process wrote first, swap reads the manifest and
+// calls change again. That function must therefore recognize its own earlier effect. If it returns
+// errUnchanged, swap succeeds without writing.
 func (c *Catalog) swap(ctx context.Context, change func(m *Manifest) error) error {
 	select {
 	case c.swapLock <- struct{}{}:
@@ -81,9 +81,10 @@ func (c *Catalog) Resume(ctx context.Context, writer string) (upto uint64, err e
 // if these slots are already published. splits is empty if the slots have no lines to keep. A
 // writer's name must always refer to the same journal.
 //
-// It fails with [ErrNotNext] if the writer's last publication did not end at after. An earlier call
-// whose response was lost has then succeeded, and its lines must be left out. This cannot happen to
-// a writer that starts with Resume and retries failed calls unchanged.
+// It fails with [ErrNotNext] if the writer's last published slot is before upto but is not equal to
+// after. That means that an earlier call succeeded although its response was lost, and the caller
+// must leave out that call's lines. This cannot happen to a writer that starts with Resume and
+// retries failed calls unchanged.
 func (c *Catalog) Publish(ctx context.Context, writer string, after, upto uint64, splits []New) error {
 	if upto <= after {
 		panic(fmt.Sprintf("catalog: Publish called with an empty slot range: after %d, up to %d",
@@ -129,8 +130,9 @@ func (m *Manifest) lists(id string) bool {
 		slices.ContainsFunc(m.Dropped, func(d Dropped) bool { return d.ID == id })
 }
 
-// addSplits uploads splits, and adds them in one swap together with a change. It first tries the
-// change on the current manifest, because an upload is expensive.
+// addSplits uploads splits, and then makes one swap that both calls change and adds the splits. An
+// upload is expensive, so it first calls change on a copy of the current manifest, and stops if
+// that fails or has nothing to do.
 func (c *Catalog) addSplits(
 	ctx context.Context, splits []New, change func(m *Manifest, added []Split) error,
 ) error {
