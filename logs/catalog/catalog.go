@@ -110,9 +110,14 @@ type taggedManifest struct {
 }
 
 func newCatalog(b bucket.Bucket, o Options) *Catalog {
-	c := &Catalog{bucket: b, grace: cmp.Or(o.Grace, defaultGrace), now: o.Now, random: o.Random,
+	c := &Catalog{
+		bucket:   b,
+		grace:    cmp.Or(o.Grace, defaultGrace),
+		now:      o.Now,
+		random:   o.Random,
 		swapLock: make(chan struct{}, 1),
-		latest:   taggedManifest{manifest: &Manifest{}}}
+		latest:   taggedManifest{manifest: &Manifest{}},
+	}
 	if c.now == nil {
 		c.now = time.Now
 	}
@@ -196,7 +201,7 @@ func (c *Catalog) Refresh(ctx context.Context) (*Manifest, error) {
 		if err == nil && tag != "" && tag == before.tag {
 			return c.Manifest(), nil
 		}
-		if err == nil && len(data) == probeBytes {
+		if err == nil && len(data) == probeBytes { // there may be more, so read the entire file
 			data, tag, err = c.bucket.Get(ctx, manifestName, 0, -1)
 		}
 		if err != nil {
@@ -210,8 +215,7 @@ func (c *Catalog) Refresh(ctx context.Context) (*Manifest, error) {
 		if m.Version < before.manifest.Version {
 			return nil, fmt.Errorf(
 				"catalog: %s went back from version %d to %d; restart all processes that use this bucket",
-				manifestName,
-				before.manifest.Version, m.Version)
+				manifestName, before.manifest.Version, m.Version)
 		}
 		return c.storeIfNewer(taggedManifest{m, tag}), nil
 	}

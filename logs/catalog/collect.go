@@ -35,7 +35,8 @@ func (c *Catalog) Collect(ctx context.Context) (deleted int, err error) {
 	for _, f := range files {
 		id := strings.TrimPrefix(f.Name, splitsPrefix)
 		version, isSplit := parseVersion(id)
-		if !isSplit || listed[id] || version >= m.Floor && !expired[id] {
+		mayBeUploading := version >= m.Floor && !expired[id]
+		if !isSplit || listed[id] || mayBeUploading {
 			continue
 		}
 		if err := c.bucket.Delete(ctx, f.Name); err != nil {

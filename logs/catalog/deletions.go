@@ -35,8 +35,8 @@ type Deletion struct {
 func (c *Catalog) Delete(ctx context.Context, d Deletion) (Deletion, error) {
 	err := c.swap(ctx, func(m *Manifest) error {
 		for _, other := range m.Deletions {
-			d.Number = other.Number
-			if d == other { // an earlier attempt succeeded, but its response was lost
+			d.Number = other.Number // so that the comparison ignores the number
+			if d == other {         // an earlier attempt succeeded, but its response was lost
 				return errUnchanged
 			}
 		}

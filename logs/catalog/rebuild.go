@@ -99,7 +99,8 @@ func Rebuild(
 	if err != nil {
 		return err
 	}
-	if _, err = b.Put(ctx, manifestName, data, when); err != nil && !errors.Is(err, bucket.ErrPrecondition) {
+	_, err = b.Put(ctx, manifestName, data, when)
+	if err != nil && !errors.Is(err, bucket.ErrPrecondition) {
 		return fmt.Errorf("catalog: rebuild the manifest: %w", err)
 	}
 	return nil
