@@ -103,14 +103,14 @@ type Alert struct {
 type storedAlert struct {
 	Name string `json:"name"`
 	Alert
-	Secret   string    `json:"secret"`
-	Firing   bool      `json:"firing"`
-	Since    time.Time `json:"since,omitzero"`      // when Firing last changed
-	Events   []event   `json:"events,omitempty"`    // undelivered events, oldest first
-	Attempts int       `json:"attempts,omitempty"`  // failed attempts to deliver the first event
-	Next     time.Time `json:"next,omitzero"`       // the earliest time of the next attempt
-	GivenUp  string    `json:"given_up,omitempty"`  // why deliveries have stopped; Put clears it
-	Failure  string    `json:"last_error,omitzero"` // the error of the last failed attempt
+	Secret       string    `json:"secret"`
+	Firing       bool      `json:"firing"`
+	Since        time.Time `json:"since,omitzero"`      // when Firing last changed
+	Events       []event   `json:"events,omitempty"`    // undelivered events, oldest first
+	Attempts     int       `json:"attempts,omitempty"`  // failed attempts to deliver the first event
+	NextAttempt  time.Time `json:"next,omitzero"`       // the earliest time of the next attempt
+	GiveUpReason string    `json:"given_up,omitempty"`  // why deliveries have stopped; Put clears it
+	LastError    string    `json:"last_error,omitzero"` // the error of the last failed attempt
 }
 
 // event is an undelivered webhook.
@@ -121,10 +121,10 @@ type event struct {
 
 // checkResult is the outcome of an alert's last check. It is not saved.
 type checkResult struct {
-	count   int64
-	checked time.Time // when count was measured; zero if never
-	due     time.Time // the time of the next check
-	problem string    // why the last check failed, or ""
+	count      int64
+	checkedAt  time.Time // when count was measured; zero if never
+	nextCheck  time.Time // the time of the next check
+	checkError string    // why the last check failed, or ""
 }
 
 func (o *Options) setDefaults() {
@@ -242,13 +242,13 @@ func (a *Alerts) Put(name string, alert Alert) (v View, created bool, err error)
 		}
 		all = slices.Insert(all, i, storedAlert{Name: name, Secret: secret})
 	}
-	if all[i].GivenUp != "" { // the endpoint has missed events, so start from the resolved state
+	if all[i].GiveUpReason != "" { // the endpoint has missed events, so start from the resolved state
 		all[i].Firing, all[i].Since = false, time.Time{}
 	}
 	all[i].Alert = alert
 	all[i].Attempts = 0
-	all[i].Next = time.Time{}
-	all[i].GivenUp = ""
+	all[i].NextAttempt = time.Time{}
+	all[i].GiveUpReason = ""
 	if err := a.replace(all, name); err != nil {
 		return v, false, err
 	}
@@ -300,15 +300,15 @@ type View struct {
 func (a *Alerts) view(stored *storedAlert) View {
 	result := a.results[stored.Name]
 	v := View{Name: stored.Name, Alert: stored.Alert, State: "resolved", Since: stored.Since,
-		CheckedAt: result.checked, Problem: result.problem, Waiting: len(stored.Events),
-		NextAt: stored.Next, LastError: stored.Failure, GivenUp: stored.GivenUp}
+		CheckedAt: result.checkedAt, Problem: result.checkError, Waiting: len(stored.Events),
+		NextAt: stored.NextAttempt, LastError: stored.LastError, GivenUp: stored.GiveUpReason}
 	switch {
 	case stored.Firing:
 		v.State = "firing"
-	case result.checked.IsZero():
+	case result.checkedAt.IsZero():
 		v.State = "unknown"
 	}
-	if !result.checked.IsZero() {
+	if !result.checkedAt.IsZero() {
 		v.Value = &result.count
 	}
 	return v

@@ -55,20 +55,20 @@ func (a *Alerts) runDueWork(ctx context.Context, name string) (next time.Time, o
 	if !ok {
 		return next, false
 	}
-	if !a.options.Now().Before(result.due) {
+	if !a.options.Now().Before(result.nextCheck) {
 		a.check(ctx, &stored)
 	}
 	stored, result, ok = a.currentState(ctx, name)
-	if ok && len(stored.Events) > 0 && stored.GivenUp == "" {
-		if !a.options.Now().Before(stored.Next) {
+	if ok && len(stored.Events) > 0 && stored.GiveUpReason == "" {
+		if !a.options.Now().Before(stored.NextAttempt) {
 			a.deliver(ctx, &stored)
 			return a.options.Now(), ctx.Err() == nil
 		}
-		if stored.Next.Before(result.due) {
-			return stored.Next, true
+		if stored.NextAttempt.Before(result.nextCheck) {
+			return stored.NextAttempt, true
 		}
 	}
-	return result.due, ok
+	return result.nextCheck, ok
 }
 
 // currentState returns an alert and its last result. If the alert was deleted or ctx is done, it
@@ -92,7 +92,7 @@ func (a *Alerts) check(ctx context.Context, stored *storedAlert) {
 	if ctx.Err() != nil {
 		return
 	}
-	result := checkResult{count: count, checked: now, due: now.Add(checkInterval(window))}
+	result := checkResult{count: count, checkedAt: now, nextCheck: now.Add(checkInterval(window))}
 	holds := threshold.holds(count)
 	// The missing lines could change the result.
 	if err == nil && !complete && holds == threshold.isUpperBound() {
@@ -103,7 +103,7 @@ func (a *Alerts) check(ctx context.Context, stored *storedAlert) {
 	if err == nil && holds != stored.Firing {
 		a.update(stored.Name, func(current *storedAlert) {
 			if current.Alert == stored.Alert && current.Firing == stored.Firing {
-				current.setFiring(holds, count, result.checked)
+				current.setFiring(holds, count, result.checkedAt)
 			}
 		})
 	}
@@ -111,8 +111,8 @@ func (a *Alerts) check(ctx context.Context, stored *storedAlert) {
 	defer a.mu.Unlock()
 	if err != nil {
 		previous := a.results[stored.Name]
-		result.count, result.checked = previous.count, previous.checked
-		result.problem = err.Error()
+		result.count, result.checkedAt = previous.count, previous.checkedAt
+		result.checkError = err.Error()
 		a.options.Logger.Warn("cannot check an alert", "alert", stored.Name, "error", err)
 	}
 	// A changed alert is checked again immediately.
@@ -175,7 +175,7 @@ func (s *storedAlert) setFiring(firing bool, value int64, now time.Time) {
 		panic("alert: cannot encode an event: " + err.Error())
 	}
 	s.Firing, s.Since = firing, now
-	if s.GivenUp == "" {
+	if s.GiveUpReason == "" {
 		if len(s.Events) == maxPendingEvents {
 			s.Events = s.Events[2:] // drop a pair, so that firing and resolved still alternate
 		}
@@ -198,20 +198,20 @@ func (a *Alerts) deliver(ctx context.Context, stored *storedAlert) {
 		if outcome.Delivered() {
 			current.Events = current.Events[1:]
 			current.Attempts = 0
-			current.Next = time.Time{}
+			current.NextAttempt = time.Time{}
 			return
 		}
 		current.Attempts++
-		current.Failure = outcome.Explain()
+		current.LastError = outcome.Explain()
 		delay, retry := webhook.RetryDelay(current.Attempts, a.options.Jitter(), outcome.RetryAfter)
-		current.Next = a.options.Now().Add(delay).UTC()
+		current.NextAttempt = a.options.Now().Add(delay).UTC()
 		if outcome.Gone() {
-			current.GivenUp = "responded with status 410 Gone"
+			current.GiveUpReason = "responded with status 410 Gone"
 		} else if !retry {
-			current.GivenUp = fmt.Sprintf("%d attempts in a row failed", current.Attempts)
+			current.GiveUpReason = fmt.Sprintf("%d attempts in a row failed", current.Attempts)
 		}
-		if current.GivenUp != "" {
-			current.Events, current.Next = nil, time.Time{}
+		if current.GiveUpReason != "" {
+			current.Events, current.NextAttempt = nil, time.Time{}
 		}
 	})
 	if outcome.Delivered() {
