@@ -84,7 +84,7 @@ type Alerts struct {
 	watchers  sync.WaitGroup
 
 	mu sync.Mutex
-	// Sorted by name; elements are replaced, never modified; guarded by mu.
+	// stored is sorted by name, and is guarded by mu. Its elements are replaced, never modified.
 	stored            []storedAlert
 	results           map[string]checkResult   // guarded by mu
 	wake              map[string]chan struct{} // wakes each alert's goroutine; guarded by mu
@@ -224,7 +224,8 @@ func (a *Alerts) Put(name string, alert Alert) (v View, created bool, err error)
 		return v, false, err
 	}
 	if _, err := time.ParseDuration(alert.Within); err != nil {
-		// Store the window without days, so that the previous release can read it.
+		// The window uses a unit such as "d", which the previous release cannot parse. Store it in
+		// hours instead, so that a rollback can read the file.
 		window, _ := alert.windowAndThreshold()
 		alert.Within = window.String()
 	}

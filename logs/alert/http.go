@@ -61,7 +61,7 @@ func (a *Alert) windowAndThreshold() (within time.Duration, c comparison) {
 	return within, c
 }
 
-// validate returns a problem if the alert or its name is invalid.
+// validate returns a serve.Problem if the alert or its name is invalid.
 func (a *Alert) validate(name string, allowPrivate bool) error {
 	invalid := func(field, format string, args ...any) error {
 		return serve.Problem(http.StatusBadRequest, "alert-invalid", field+": "+format, args...)
@@ -136,7 +136,7 @@ func (a *Alerts) drop(w http.ResponseWriter, r *http.Request) error {
 	return toProblem(err)
 }
 
-// toProblem converts known errors to problems, and returns any other error unchanged.
+// toProblem converts known errors to a serve.Problem, and returns any other error unchanged.
 func toProblem(err error) error {
 	switch {
 	case errors.Is(err, ErrLimit):

@@ -19,8 +19,8 @@ const (
 	minWindow, maxWindow               = time.Minute, 7 * 24 * time.Hour
 )
 
-// checkInterval returns the time between checks of an alert. It is a tenth of its window, within
-// limits.
+// checkInterval returns the time between checks of an alert. That is a tenth of the alert's window,
+// but at least minCheckInterval and at most maxCheckInterval.
 func checkInterval(window time.Duration) time.Duration {
 	return min(max(window/10, minCheckInterval), maxCheckInterval)
 }
@@ -48,8 +48,8 @@ func (a *Alerts) watch(name string) {
 	})
 }
 
-// runDueWork checks an alert and delivers its next event, if these are due. It returns when to call
-// it again, or false if the alert was deleted or ctx is done.
+// runDueWork checks an alert and delivers its next event, if these are due. It returns the time at
+// which to call it again. ok is false if the alert was deleted or ctx is done.
 func (a *Alerts) runDueWork(ctx context.Context, name string) (next time.Time, ok bool) {
 	stored, result, ok := a.currentState(ctx, name)
 	if !ok {
@@ -94,7 +94,8 @@ func (a *Alerts) check(ctx context.Context, stored *storedAlert) {
 	}
 	result := checkResult{count: count, checkedAt: now, nextCheck: now.Add(checkInterval(window))}
 	holds := threshold.holds(count)
-	// The missing lines could change the result.
+	// An incomplete count is a lower bound. The missing lines could change the result if an upper
+	// bound such as <1 holds so far, or if a lower bound such as >10 does not hold yet.
 	if err == nil && !complete && holds == threshold.isUpperBound() {
 		err = fmt.Errorf(
 			"the count is incomplete: at least %d lines match, but some lines could not be searched",
@@ -115,7 +116,8 @@ func (a *Alerts) check(ctx context.Context, stored *storedAlert) {
 		result.checkError = err.Error()
 		a.options.Logger.Warn("cannot check an alert", "alert", stored.Name, "error", err)
 	}
-	// A changed alert is checked again immediately.
+	// Discard the result if the alert was changed in the meantime, so that it is checked again
+	// immediately.
 	if i, ok := a.find(stored.Name); ok && a.stored[i].Alert == stored.Alert {
 		a.results[stored.Name] = result
 	}
@@ -192,6 +194,7 @@ func (a *Alerts) deliver(ctx context.Context, stored *storedAlert) {
 		return // canceled by Close, so it is not the endpoint's failure
 	}
 	a.update(stored.Name, func(current *storedAlert) {
+		// Ignore the outcome if the alert's events or URL were changed during the attempt.
 		if len(current.Events) == 0 || current.Events[0].ID != e.ID || current.URL != stored.URL {
 			return
 		}
