@@ -146,16 +146,22 @@ func (o *Options) setDefaults() {
 // Open loads the alerts from a data directory, and starts checking them.
 func Open(dir string, engine Engine, options Options) (*Alerts, error) {
 	options.setDefaults()
-	a := &Alerts{options: options, engine: engine, path: filepath.Join(dir, fileName),
+	a := &Alerts{
+		options:   options,
+		engine:    engine,
+		path:      filepath.Join(dir, fileName),
 		client:    webhook.NewClient(options.Transport, options.AllowPrivate),
-		querySlot: make(chan struct{}, 1), results: map[string]checkResult{},
-		wake: map[string]chan struct{}{}}
+		querySlot: make(chan struct{}, 1),
+		results:   map[string]checkResult{},
+		wake:      map[string]chan struct{}{},
+	}
 	data, err := os.ReadFile(a.path)
 	if err == nil {
 		err = json.Unmarshal(data, &a.stored)
 	}
 	for i := 0; i < len(a.stored) && err == nil; i++ {
-		err = a.stored[i].validate(a.stored[i].Name, true) // the URL's address is checked when it is used
+		const allowPrivate = true // the URL's address is checked when a webhook is sent
+		err = a.stored[i].validate(a.stored[i].Name, allowPrivate)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("alerts: %s: %w", a.path, err)
@@ -300,9 +306,18 @@ type View struct {
 // view returns an alert's View without its secret. The caller must hold mu.
 func (a *Alerts) view(stored *storedAlert) View {
 	result := a.results[stored.Name]
-	v := View{Name: stored.Name, Alert: stored.Alert, State: "resolved", Since: stored.Since,
-		CheckedAt: result.checkedAt, Problem: result.checkError, Waiting: len(stored.Events),
-		NextAt: stored.NextAttempt, LastError: stored.LastError, GivenUp: stored.GiveUpReason}
+	v := View{
+		Name:      stored.Name,
+		Alert:     stored.Alert,
+		State:     "resolved",
+		Since:     stored.Since,
+		CheckedAt: result.checkedAt,
+		Problem:   result.checkError,
+		Waiting:   len(stored.Events),
+		NextAt:    stored.NextAttempt,
+		LastError: stored.LastError,
+		GivenUp:   stored.GiveUpReason,
+	}
 	switch {
 	case stored.Firing:
 		v.State = "firing"

@@ -78,7 +78,8 @@ func (a *Alert) validate(name string, allowPrivate bool) error {
 	if _, ok := parseComparison(a.Count); !ok {
 		return invalid("count", "want a comparison such as >10 or <1, not %q", a.Count)
 	}
-	if within, err := units.ParseDuration(a.Within); err != nil || within < minWindow || within > maxWindow {
+	within, err := units.ParseDuration(a.Within)
+	if err != nil || within < minWindow || within > maxWindow {
 		return invalid("within", "want a duration from 1m to 7d, not %q", a.Within)
 	}
 	if err := webhook.CheckURL(a.URL, allowPrivate); err != nil {

@@ -188,8 +188,8 @@ func (s *storedAlert) setFiring(firing bool, value int64, now time.Time) {
 // deliver makes one attempt to send an alert's first event, and records the outcome.
 func (a *Alerts) deliver(ctx context.Context, stored *storedAlert) {
 	e, now := stored.Events[0], a.options.Now()
-	outcome := a.client.Send(ctx, stored.URL, []string{stored.Secret},
-		webhook.Event{ID: e.ID, Body: []byte(e.Body)}, now)
+	webhookEvent := webhook.Event{ID: e.ID, Body: []byte(e.Body)}
+	outcome := a.client.Send(ctx, stored.URL, []string{stored.Secret}, webhookEvent, now)
 	if ctx.Err() != nil {
 		return // canceled by Close, so it is not the endpoint's failure
 	}
