@@ -22,9 +22,9 @@ func TestDeleteCommand(t *testing.T) {
 	client.Post("/ingest", `{"user":"kim","n":1}`+"\n"+`{"user":"kim","n":2}`+"\n"+`{"user":"lee","n":3}`).Want(200)
 	client.Post("/ingest", `{"buyer":"kim"} {"buyer":"kim.lee"} {"buyer":"kim.lee"}`).Want(200)
 	for _, step := range []struct {
-		args string
-		code int
-		want string
+		args       string
+		exitCode   int
+		wantOutput string
 	}{
 		{"delete", 2, "a query is required"},
 		{`delete ~"("`, 2, "^"},
@@ -48,9 +48,9 @@ func TestDeleteCommand(t *testing.T) {
 		_, code := cli.Commands.Run(t.Context(), strings.Fields(step.args), func(name string) string {
 			return map[string]string{"LOGS_URL": client.URL}[name]
 		}, strings.NewReader(`{"user":"kim"}`), &out, &out)
-		if code != step.code || !strings.Contains(out.String(), step.want) {
+		if code != step.exitCode || !strings.Contains(out.String(), step.wantOutput) {
 			t.Errorf("logs %s = exit code %d, output %q, want %d, %q",
-				step.args, code, out.String(), step.code, step.want)
+				step.args, code, out.String(), step.exitCode, step.wantOutput)
 		}
 	}
 	client.Get("/admin/deletions").WantText(`"number":2,"q":"n:9"`, `"splits_left":0`)

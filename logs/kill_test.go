@@ -23,25 +23,25 @@ const maxBatchLines = 20
 // sender sends batches of numbered lines. It retries each batch with the same idempotency key until
 // it is acknowledged.
 type sender struct {
-	name   string
-	client servetest.Client
-	sent   int // the number of acknowledged lines
-	batch  int
-	body   []byte // the unacknowledged batch, or nil
-	lines  int
+	name        string
+	client      servetest.Client
+	sentLines   int // the number of acknowledged lines
+	batchNumber int
+	body        []byte // the unacknowledged batch, or nil
+	batchLines  int
 }
 
 // send sends the pending batch, or else a new one, and reports whether it was acknowledged.
 func (s *sender) send(url string, rng *rand.Rand) bool {
 	if s.body == nil {
-		s.lines = 1 + rng.IntN(maxBatchLines)
-		for i := range s.lines {
+		s.batchLines = 1 + rng.IntN(maxBatchLines)
+		for i := range s.batchLines {
 			s.body = fmt.Appendf(s.body,
 				`{"sender":%q,"n":%d,"time":%d,"msg":"line %d of a batch of %d"}`+"\n", s.name,
-				s.sent+i, 1766000000+rng.IntN(1e6), i, s.lines)
+				s.sentLines+i, 1766000000+rng.IntN(1e6), i, s.batchLines)
 		}
 	}
-	reply, err := s.client.Try("POST", url+"/ingest", s.body, "Idempotency-Key", fmt.Sprint(s.name, "-", s.batch))
+	reply, err := s.client.Try("POST", url+"/ingest", s.body, "Idempotency-Key", fmt.Sprint(s.name, "-", s.batchNumber))
 	if reply.Status != http.StatusOK {
 		if err == nil && reply.Status < 500 && reply.Status != http.StatusTooManyRequests {
 			// A retry would get the same response.
@@ -49,8 +49,8 @@ func (s *sender) send(url string, rng *rand.Rand) bool {
 		}
 		return false
 	}
-	s.batch++
-	s.sent += s.lines
+	s.batchNumber++
+	s.sentLines += s.batchLines
 	s.body = nil
 	return true
 }
@@ -70,9 +70,9 @@ func (s *sender) finish(url string) {
 func (s *sender) checkLines(c servetest.Client) {
 	c.T.Helper()
 	numbers := searchNumbers(c, "q=sender:"+s.name)
-	different := slices.Compact(slices.Sorted(slices.Values(numbers)))
-	if len(numbers) != s.sent || len(different) != s.sent {
-		c.T.Errorf("%s: %d lines, %d different ones, want %d", s.name, len(numbers), len(different), s.sent)
+	distinct := slices.Compact(slices.Sorted(slices.Values(numbers)))
+	if len(numbers) != s.sentLines || len(distinct) != s.sentLines {
+		c.T.Errorf("%s: %d lines, %d different ones, want %d", s.name, len(numbers), len(distinct), s.sentLines)
 	}
 }
 

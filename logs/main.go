@@ -137,11 +137,11 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) (err
 	}
 	logger := s.store.Logger
 
-	lines, err := openStore(ctx, s.store)
+	lineStore, err := openStore(ctx, s.store)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, lines.Close()) }()
+	defer func() { err = errors.Join(err, lineStore.Close()) }()
 
 	queue, err := topic.Open(ctx, filepath.Join(s.store.Dir, "queue"), topic.Options{Logger: logger})
 	if err != nil {
@@ -149,21 +149,21 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) (err
 	}
 	defer func() { err = errors.Join(err, queue.Close()) }()
 
-	alerts, err := alert.Open(s.store.Dir, lines, s.alerts)
+	alerts, err := alert.Open(s.store.Dir, lineStore, s.alerts)
 	if err != nil {
 		return err
 	}
 	defer alerts.Close()
 
 	if s.syslogAddr != "" {
-		receiver, err := ship.ListenSyslog(s.syslogAddr, ship.Syslog(lines, logger), logger)
+		receiver, err := ship.ListenSyslog(s.syslogAddr, ship.Syslog(lineStore, logger), logger)
 		if err != nil {
 			return fmt.Errorf("SYSLOG_ADDR=%q: %w", s.syslogAddr, err)
 		}
 		defer receiver.Close()
 	}
 
-	return serve.Run(ctx, getenv, stdout, service(lines, queue, alerts, s.ingestKeys))
+	return serve.Run(ctx, getenv, stdout, service(lineStore, queue, alerts, s.ingestKeys))
 }
 
 // openStore opens the store of log lines. It fails if the data directory belongs to another
@@ -184,14 +184,14 @@ func openStore(ctx context.Context, options store.Options) (*store.Store, error)
 
 // service returns the routes and metrics of the service for the server framework.
 func service(
-	lines *store.Store, queue *topic.Queue, alerts *alert.Alerts, ingestKeys ship.Keys,
+	lineStore *store.Store, queue *topic.Queue, alerts *alert.Alerts, ingestKeys ship.Keys,
 ) serve.Service {
 	routes := map[string]serve.Handler{"GET /{$}": rootHandler(serve.Page(page))}
-	maps.Copy(routes, api.Routes(lines))
-	elasticRoutes := elastic.Routes(lines)
+	maps.Copy(routes, api.Routes(lineStore))
+	elasticRoutes := elastic.Routes(lineStore)
 	maps.Copy(routes, elasticRoutes)
-	maps.Copy(routes, ship.Routes(lines, ingestKeys, elasticRoutes))
-	maps.Copy(routes, loki.Routes(lines))
+	maps.Copy(routes, ship.Routes(lineStore, ingestKeys, elasticRoutes))
+	maps.Copy(routes, loki.Routes(lineStore))
 	maps.Copy(routes, queue.Routes())
 	maps.Copy(routes, alerts.Routes())
 	return serve.Service{
@@ -204,7 +204,7 @@ func service(
 		// requests at the info level would make each of them cause another.
 		DebugLogRoutes: []string{"POST /ingest"},
 		Metrics: func(w io.Writer) {
-			lines.Metrics(w)
+			lineStore.Metrics(w)
 			queue.Metrics(w)
 			alerts.Metrics(w)
 		},

@@ -19,7 +19,7 @@ import (
 	"dongne/logs/topic"
 )
 
-func TestMain(m *testing.M) { servetest.Main(m, main) }
+func TestMain(process *testing.M) { servetest.Main(process, main) }
 
 func TestContract(t *testing.T) {
 	servetest.Routes(t, openapi, service(nil, nil, nil, ship.Keys{}).Routes)

@@ -62,16 +62,16 @@ func countLinesBySender(c servetest.Client) (found map[string]int64, ok bool) {
 
 // watchCounts polls a process. Its counts must never decrease, and must include all lines that it
 // has acknowledged.
-func watchCounts(ctx context.Context, t *testing.T, m *servetest.Process, clients []*client) {
+func watchCounts(ctx context.Context, t *testing.T, process *servetest.Process, clients []*client) {
 	last := map[string]int64{}
 	wait.Every(ctx, soakPause, func(context.Context) {
 		want := maps.Clone(last)
 		for _, c := range clients {
-			if c.process == m {
+			if c.process == process {
 				want[c.name] = c.acknowledged.Load()
 			}
 		}
-		found, ok := countLinesBySender(m.Client(t))
+		found, ok := countLinesBySender(process.Client(t))
 		if !ok {
 			return
 		}
@@ -114,19 +114,19 @@ func TestSoak(t *testing.T) {
 		group.Go(func() {
 			wait.Every(ctx, soakPause, func(context.Context) {
 				c.send(c.process.URL(), clientRNG)
-				c.acknowledged.Store(int64(c.sent))
+				c.acknowledged.Store(int64(c.sentLines))
 			})
 		})
 		group.Go(func() { watchCounts(ctx, t, processes[i], clients) })
 	}
-	for _, m := range processes[:2] { // compact far more often than they would by themselves
-		group.Go(func() { wait.Every(ctx, 10*soakPause, func(context.Context) { compact(m.Client(t)) }) })
+	for _, process := range processes[:2] { // compact far more often than they would by themselves
+		group.Go(func() { wait.Every(ctx, 10*soakPause, func(context.Context) { compact(process.Client(t)) }) })
 	}
 	for start := time.Now(); time.Since(start) < length && !t.Failed(); {
 		time.Sleep(time.Duration(rng.IntN(1500)) * time.Millisecond) // kill at a random moment
-		m := processes[rng.IntN(2)]
-		m.Kill()
-		m.Start(t)
+		process := processes[rng.IntN(2)]
+		process.Kill()
+		process.Start(t)
 	}
 	stop()
 	group.Wait()
@@ -136,16 +136,16 @@ func TestSoak(t *testing.T) {
 	for _, c := range clients {
 		c.finish(c.process.URL())
 	}
-	for _, m := range processes[:2] {
-		testwait.Eventually(t, "everything is published", func() bool { return compact(m.Client(t)) })
+	for _, process := range processes[:2] {
+		testwait.Eventually(t, "everything is published", func() bool { return compact(process.Client(t)) })
 	}
-	for _, m := range processes[2:] {
+	for _, process := range processes[2:] {
 		testwait.Eventually(t, "a searcher finds everything", func() bool {
-			found, _ := countLinesBySender(m.Client(t))
-			return !slices.ContainsFunc(clients, func(c *client) bool { return found[c.name] != int64(c.sent) })
+			found, _ := countLinesBySender(process.Client(t))
+			return !slices.ContainsFunc(clients, func(c *client) bool { return found[c.name] != int64(c.sentLines) })
 		})
 		for _, c := range clients {
-			c.checkLines(m.Client(t))
+			c.checkLines(process.Client(t))
 		}
 	}
 }
