@@ -56,12 +56,13 @@ func TestDeleteCommand(t *testing.T) {
 	client.Get("/admin/deletions").WantText(`"number":2,"q":"n:9"`, `"splits_left":0`)
 }
 
-// TestDeletedLinesAreRejected sends an erased person's lines again in every protocol.
+// TestDeletedLinesAreRejected deletes a user's lines, and then sends such lines again in every
+// protocol.
 func TestDeletedLinesAreRejected(t *testing.T) {
 	client := start(t)
 	client.Post("/ingest", `{"user":"kim","secret":1}`).Want(200)
 	client.Post("/admin/deletions", map[string]string{"q": "kim"}).Want(200).
-		WantText(`"lines":1,"complete":true}`) // without values and samples
+		WantText(`"lines":1,"complete":true}`) // the response has no values or samples of the deleted lines
 	const reason = "the line matches deletion 1;"
 	now := time.Now().UnixNano()
 	for _, c := range []struct {

@@ -20,7 +20,7 @@ func TestIndexRoutes(t *testing.T) {
 	}
 }
 
-// TestScroll reads lines that have the same time in pages of two.
+// TestScroll uses the scroll API to read lines in pages of two. All lines have the same time.
 func TestScroll(t *testing.T) {
 	c := start(t)
 	c.Post("/ingest", `{"n":1} {"n":2} {"n":3} {"n":4} {"n":5} {"n":6}`).Want(200)

@@ -56,8 +56,9 @@ func TestEmptyBatchChecksKey(t *testing.T) {
 	client.Get("/aggregate?q=*").WantText(`"total":2`)
 }
 
-// TestCommandKeyIsAlwaysReplayed covers a batch that an earlier ingest command repeats after the
-// service was upgraded. The label stands in for the new release's different records.
+// TestCommandKeyIsAlwaysReplayed checks that a batch with a key from the ingest command counts as a
+// retry even if its records differ. That happens when the command repeats a batch after an upgrade
+// of the service changed how records are built. The test adds a label to make the records differ.
 func TestCommandKeyIsAlwaysReplayed(t *testing.T) {
 	client := start(t)
 	key := "cli:" + strings.Repeat("0f", 32)

@@ -46,6 +46,8 @@ var openapi []byte
 //go:embed page.html page.css page
 var pageFiles embed.FS
 
+// page is the search page. It has the placeholder MESSAGE_FIELDS, which is replaced so that the
+// page and the service agree on the fields that hold a line's message.
 var page = bytes.Replace(web.Page(pageFiles),
 	[]byte("MESSAGE_FIELDS"), []byte(strings.Join(line.MessageFields, " ")), 1)
 
@@ -200,8 +202,8 @@ func service(
 		Routes:                  routes,
 		Streams:                 slices.Concat(api.Streams, loki.Streams),
 		RevocationCheckedRoutes: alert.RevocationCheckedRoutes,
-		// All services send their logs to this route, including this service. Logging these
-		// requests at the info level would make each of them cause another.
+		// All services, including this one, send their logs to this route. If these requests were
+		// logged at the info level, each would produce a log line that causes another request.
 		DebugLogRoutes: []string{"POST /ingest"},
 		Metrics: func(w io.Writer) {
 			lineStore.Metrics(w)

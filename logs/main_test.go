@@ -175,7 +175,7 @@ func TestIngestKeysAllowOnlyIngestion(t *testing.T) {
 	}
 }
 
-// TestLokiQueryByPost checks that a form needs only the scope for reading.
+// TestLokiQueryByPost checks that a query that is sent as a POST form needs only the read scope.
 func TestLokiQueryByPost(t *testing.T) {
 	authority := servetest.NewAuth(t)
 	c := start(t, "AUTH_URL", authority.URL).With("Content-Type", "application/x-www-form-urlencoded")
@@ -205,9 +205,9 @@ func TestInvalidSettingsAreNamed(t *testing.T) {
 	}
 }
 
-// TestStored opens a data directory of a released version. The splits, the journal and the queue
-// must be readable and give the same results, except that a line dated 2099 is no longer always the
-// newest.
+// TestStored opens a data directory that a released version wrote. The splits, the journal and the
+// queue must be readable and give the same results as in that version. The exception is a line
+// dated 2099, which the retention pass redates, so that it no longer sorts as the newest.
 func TestStored(t *testing.T) {
 	c := start(t, "DATA_DIR", servetest.Stored(t, "testdata/aa7bca6.tar.gz"))
 	c.Post("/admin/retention", nil).Want(200)
@@ -237,7 +237,8 @@ func TestStored(t *testing.T) {
 	c.Get("/queue/jobs?group=mail").WantText(`"value":{"job":2}}],"offsets":{"0":2}`)
 }
 
-// TestStored69627d4 opens a directory with a split, a journal, a queue and an alert.
+// TestStored69627d4 opens a data directory that the release 69627d4 wrote. It has a split, a
+// journal, a queue and an alert.
 func TestStored69627d4(t *testing.T) {
 	c := start(t, "DATA_DIR", servetest.Stored(t, "testdata/69627d4.tar.gz"))
 	if got := searchNumbers(c, ""); !slices.Equal(got, []int{3, 2, 1}) {

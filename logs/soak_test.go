@@ -60,8 +60,8 @@ func countLinesBySender(c servetest.Client) (found map[string]int64, ok bool) {
 	return found, true
 }
 
-// watchCounts polls a process. Its counts must never decrease, and must include all lines that it
-// has acknowledged.
+// watchCounts polls a process for its number of lines from each client. The counts must never
+// decrease, and must include all lines that this process has acknowledged.
 func watchCounts(ctx context.Context, t *testing.T, process *servetest.Process, clients []*client) {
 	last := map[string]int64{}
 	wait.Every(ctx, soakPause, func(context.Context) {
@@ -119,7 +119,7 @@ func TestSoak(t *testing.T) {
 		})
 		group.Go(func() { watchCounts(ctx, t, processes[i], clients) })
 	}
-	for _, process := range processes[:2] { // compact far more often than they would by themselves
+	for _, process := range processes[:2] { // compact far more often than the writers would on their own
 		group.Go(func() { wait.Every(ctx, 10*soakPause, func(context.Context) { compact(process.Client(t)) }) })
 	}
 	for start := time.Now(); time.Since(start) < length && !t.Failed(); {
