@@ -45,9 +45,9 @@ func TestDeleteCommand(t *testing.T) {
 		{"delete user:kim", 0, "1 line would"},
 	} {
 		var out strings.Builder
-		_, code := cli.Commands.Run(t.Context(), strings.Fields(step.args), func(name string) string {
-			return map[string]string{"LOGS_URL": client.URL}[name]
-		}, strings.NewReader(`{"user":"kim"}`), &out, &out)
+		getenv := func(name string) string { return map[string]string{"LOGS_URL": client.URL}[name] }
+		stdin := strings.NewReader(`{"user":"kim"}`)
+		_, code := cli.Commands.Run(t.Context(), strings.Fields(step.args), getenv, stdin, &out, &out)
 		if code != step.exitCode || !strings.Contains(out.String(), step.wantOutput) {
 			t.Errorf("logs %s = exit code %d, output %q, want %d, %q",
 				step.args, code, out.String(), step.exitCode, step.wantOutput)

@@ -8,7 +8,7 @@ func TestEmbeddedJSONIsSearchable(t *testing.T) {
 	c.Post("/otlp/v1/logs", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[
 		{"body":{"stringValue":"{\"severity\":\"ERROR\",\"n\":1}"}}]}]}]}`).Want(200)
 	c.Post("/ingest", `{"msg":"paid","n":2}`).Want(200)
-	for range 2 {
+	for range 2 { // first in memory, and then in a split
 		c.Get("/search?q=level:error").WantText(`"line":{"severity":"ERROR","n":1}}`)
 		c.Get("/search?q=n:2").WantText(`"line":{"msg":"paid","n":2}}`)
 		c.Post("/admin/compact", nil).Want(200)

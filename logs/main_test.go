@@ -83,8 +83,9 @@ func TestIngestAndSearchWithEveryProtocol(t *testing.T) {
 		{"POST", "/ingest", `{"other":1}`, []string{"Idempotency-Key", "a"}, 422, `"idempotency-key-reused"`},
 		{"POST", "/ingest", `[{"bad":}]`, nil, 400, `"no-lines"`},
 		{"POST", "/ingest", "\xb0\xe1", nil, 200, `"not_utf8":{"line":1`},
-		{"POST", "/_bulk", bulkCreate, []string{"Accept", elasticMediaType, "Content-Type",
-			elasticMediaType}, 200, `"errors":false`},
+		{"POST", "/_bulk", bulkCreate,
+			[]string{"Accept", elasticMediaType, "Content-Type", elasticMediaType},
+			200, `"errors":false`},
 		{"PUT", "/_bulk", bulkCreate, nil, 200, `"status":409`},
 		{"POST", "/shop/_bulk", `{"index":{}}` + "\n" + `{"time":1766000005,"level":"warn"}` + "\n",
 			nil, 200, `"status":201`},
@@ -110,8 +111,9 @@ func TestIngestAndSearchWithEveryProtocol(t *testing.T) {
 		{"GET", "/fields", "", nil, 200, `"path":"ms"`},
 		{"GET", "/stats", "", nil, 200, `"memory_lines":0`},
 		{"GET", "/search?q=error", "", nil, 200, `"splits":1,"searched":1`},
-		{"POST", "/_search", `{"query":{"query_string":{"query":"level:info"}}}`, []string{"Accept",
-			elasticMediaType, "Content-Type", elasticMediaType}, 200, `"level":"info"`},
+		{"POST", "/_search", `{"query":{"query_string":{"query":"level:info"}}}`,
+			[]string{"Accept", elasticMediaType, "Content-Type", elasticMediaType},
+			200, `"level":"info"`},
 		{"POST", "/shop/_search", `{"size":5}`, []string{"Content-Type", elasticMediaType}, 200, `"level":"warn"`},
 		{"GET", "/sh*/_count?q=level:warn", "", nil, 200, `{"count":1,`},
 		{"POST", "/shop/_search", `{"script":1}`, []string{"Content-Type", elasticMediaType}, 400, `"error"`},
@@ -242,7 +244,7 @@ func TestStored(t *testing.T) {
 func TestStored69627d4(t *testing.T) {
 	c := start(t, "DATA_DIR", servetest.Stored(t, "testdata/69627d4.tar.gz"))
 	if got := searchNumbers(c, ""); !slices.Equal(got, []int{3, 2, 1}) {
-		t.Errorf("lines %d, want 3, 2 and 1", got)
+		t.Errorf("GET /search = lines %d, want 3, 2 and 1", got)
 	}
 	c.Post("/ingest", "{}", "Idempotency-Key", "k").WantProblem(422, "idempotency-key-reused")
 	c.Post("/_bulk", `{"create":{"_index":"app","_id":"7"}}`+"\n{}\n").WantText(`"status":409`)

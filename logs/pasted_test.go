@@ -83,7 +83,7 @@ func TestPastedLikeGrep(t *testing.T) {
 		last := min(len(wordRanges)-1, first+r.IntN(6))
 		piece := text[wordRanges[first][0]:wordRanges[last][1]]
 		if got, want := linesWith(c, name, piece), grep(lines, piece); got != want {
-			t.Errorf("%s: %q is in %d lines, want %d", name, piece, got, want)
+			t.Errorf("%s: the search for %q found %d lines, want %d as with grep", name, piece, got, want)
 		}
 	}
 }
