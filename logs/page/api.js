@@ -7,8 +7,8 @@ const clockSkewStepMs = 10_000; // the skew is rounded to this, to ignore small 
 let clockSkewMs = 0; // how far the server's clock is ahead of the browser's
 const serverNow = () => Date.now() + clockSkewMs;
 
-// getText returns the body of a successful response, and throws the problem of any other. It also
-// updates clockSkewMs from the Date header.
+// getText returns the body of a successful response. For any other response, it throws an error
+// with the server's message. It also updates clockSkewMs from the Date header.
 async function getText(path, parameters = {}, signal = new AbortController().signal) {
   const response = await sendRequest('GET', withQuery(path, parameters), {
     signal: AbortSignal.any([signal, AbortSignal.timeout(requestTimeoutMs)]),
@@ -30,7 +30,7 @@ class ExactNumber {
 }
 
 // parseExactJSON is like JSON.parse, but returns an ExactNumber where a number would change. Older
-// browsers pass no context to the reviver, and get ordinary numbers.
+// browsers do not pass the source text to the reviver, so they get ordinary numbers.
 function parseExactJSON(text) {
   return JSON.parse(text, (_, value, context) => {
     const wouldChange = typeof value === 'number' && context && context.source !== String(value);
@@ -44,8 +44,9 @@ async function fetchAggregate(parameters, signal) {
   return parseExactJSON(await getText('aggregate', parameters, signal));
 }
 
-// parseItem parses one search result, which has a line with its ID and time. It adds the line's
-// original JSON as raw. The server always sends "line" as the last field.
+// parseItem parses one search result, which has a line with its ID and time. It adds the property
+// raw, which holds the line's original JSON. This relies on the server sending "line" as the last
+// field.
 function parseItem(text) {
   const lineKey = '"line":';
   const item = parseExactJSON(text);

@@ -78,8 +78,8 @@ async function loadChart(signal) {
   drawChart();
 }
 
-// legendButton returns a button that filters by the levels of a severity, or null if it has no
-// lines.
+// legendButton returns a button that filters by the levels of a severity, or null if no line has
+// that severity.
 function legendButton(severity) {
   const levels = [...chart.levelCounts.keys()].filter((level) => severityOf(level) === severity);
   const count = sum(levels.map((level) => chart.levelCounts.get(level)));
@@ -93,8 +93,8 @@ function legendButton(severity) {
   );
 }
 
-// levelsTerm returns a query term for any of the levels. If one is null, it matches lines without
-// one.
+// levelsTerm returns a query term that matches any of the levels. If the list contains null, the
+// term matches the lines that have no level instead.
 function levelsTerm(levels) {
   if (levels.includes(null)) return 'NOT level:*';
   if (levels.length === 1) return fieldTerm('level', levels[0]);

@@ -46,7 +46,8 @@ function exampleNode([q, english, korean]) {
 
 function fillHelp() {
   $('examples').replaceChildren(...exampleQueries.map(exampleNode));
-  // The text has keys in angle brackets, which end up at the odd indexes.
+  // In the text, the names of keys are in angle brackets. Splitting at the brackets puts those
+  // names at the odd indexes.
   const parts = t('shortcuts').split(/[<>]/);
   $('shortcuts').append(...parts.map((part, i) => (i % 2 ? make('kbd', {}, part) : part)));
 }

@@ -56,7 +56,7 @@ function openStream(afterID) {
     source.onopen = resolve;
     source.onerror = () => {
       resolve();
-      // The browser reconnects by itself, except after an error response.
+      // The browser reconnects automatically, except after an error response.
       const hasGivenUp = source.readyState === EventSource.CLOSED;
       if (hasGivenUp && source === stream) setTimeout(reopen, reconnectDelayMs);
     };
@@ -79,8 +79,8 @@ function isUserReading() {
   return hasOpenRow || $('rows').getBoundingClientRect().top < 0 || !getSelection().isCollapsed;
 }
 
-// flushPendingLines adds the pending lines to the list. While the user is reading, it only shows
-// their number on a button, unless force is set.
+// flushPendingLines adds the pending lines to the list. While the user is reading, it leaves the
+// list unchanged and shows the number of pending lines on a button, unless force is set.
 function flushPendingLines({ force = false } = {}) {
   clearTimeout(flushTimer);
   flushTimer = 0;

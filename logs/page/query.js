@@ -24,7 +24,8 @@ function quoteField(path) {
 }
 
 // fieldTerm returns a term that matches a value of a field. A single word is searched as a word,
-// and other values exactly. A very long value is searched as a phrase of its first words.
+// and any other value must match exactly. A very long value is searched as a phrase of its first
+// words.
 function fieldTerm(path, value) {
   const field = quoteField(path);
   const text = valueText(value);
@@ -35,7 +36,7 @@ function fieldTerm(path, value) {
 }
 
 // addFilter adds a term or its negation to the query, and searches again. If the query already has
-// the term in either form, that is removed first.
+// the term or its negation, the existing one is removed first.
 function addFilter(term, { exclude = false } = {}) {
   const padded = ` ${criteria.q} `;
   const existing = padded.includes(` NOT ${term} `) ? ` NOT ${term} ` : ` ${term} `;

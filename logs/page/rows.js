@@ -44,7 +44,8 @@ function flattenFields(value, path = '') {
   );
 }
 
-// displayFields returns the fields of a line without _text, which repeats the others.
+// displayFields returns the fields of a line, except for _text, which holds the original text that
+// the other fields were parsed from.
 const displayFields = (item) => flattenFields(item.line).filter(([path]) => path !== '_text');
 
 // summarizeLine returns the texts for the columns of a closed row. Each field appears only once.

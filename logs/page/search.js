@@ -23,7 +23,8 @@ function changeSearch(changes) {
   search();
 }
 
-// readCriteria reads the URL. Without from, a query searches all time, and no query the last hour.
+// readCriteria reads the search criteria from the URL. If the URL has no parameter from, a search
+// with a query covers all time, and a search without a query covers the last hour.
 function readCriteria() {
   const parameters = new URLSearchParams(location.search);
   const q = parameters.get('q') ?? '';
@@ -132,8 +133,9 @@ async function loadOlderLines() {
   isLoadingOlder = false;
 }
 
-// showNoResults explains an empty result. The server sends how it interpreted the query, and the
-// nearest search that has results, which differs in its time range or in its query.
+// showNoResults explains an empty result. The server sends its interpretation of the query, and the
+// most similar search that has results. That search differs either in its time range or in its
+// query.
 function showNoResults({ read: interpretation, nearest }) {
   if (!criteria.q && !nearest) {
     const command = `curl ${new URL('ingest', location)} -d '{"level":"info","msg":"hello"}'`;

@@ -3,14 +3,14 @@
 
 const maxSuggestions = 10;
 
-// A promise of the most frequent values, by the field's path. Every search clears this cache.
+// Maps a field's path to a promise of its most frequent values. Every search clears this cache.
 const suggestedValues = new Map();
 let activeSuggestion = -1; // the index of the highlighted suggestion, or -1
 let suggestionGeneration = 0; // increases with every input, so that late responses are ignored
 
-// termAtCursor returns the term that ends at the cursor, and the offset at which it starts. If the
-// term has a colon, path is the field before it and text the partial value after it. Otherwise path
-// is undefined, and text is the entire term.
+// termAtCursor returns the term that ends at the cursor, as { start, path, text }. start is the
+// term's offset. If the term has a colon, path is the field before the colon, and text is the
+// partial value after it. Otherwise path is undefined, and text is the entire term.
 function termAtCursor() {
   const beforeCursor = $('query').value.slice(0, $('query').selectionStart);
   // A term ends at a space or a parenthesis, except within quotes. A leading minus negates it.
@@ -109,7 +109,8 @@ function moveActiveSuggestion(step) {
   $('query').setAttribute('aria-activedescendant', options[activeSuggestion].id);
 }
 
-// acceptSuggestion replaces the term at the cursor. After a field's name, it suggests values.
+// acceptSuggestion replaces the term at the cursor. If the suggestion was a field's name, it then
+// suggests values for that field.
 function acceptSuggestion(term) {
   const { start, path } = termAtCursor();
   const isFieldName = path === undefined;

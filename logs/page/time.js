@@ -8,7 +8,7 @@ const hour = 60 * minute;
 const day = 24 * hour;
 const durationUnits = { ms: 1, s: second, m: minute, h: hour, d: day, w: 7 * day };
 
-// The choices of the range control, by their value for the parameter from.
+// The choices of the range control. Each key is the value of the URL parameter "from".
 const presetRanges = {
   '-15m': t('minutes15'),
   '-1h': t('hour'),
@@ -18,8 +18,8 @@ const presetRanges = {
   '': t('allTime'),
 };
 
-// parseTime returns the time for the URL's parameter from or to. It returns null if the text is
-// empty or has another format, which the server may still accept.
+// parseTime parses the value of the URL parameter "from" or "to". It returns null if the text is
+// empty, or is in a format that the page cannot parse. The server may still accept that format.
 function parseTime(text) {
   return parseRelativeTime(text) ?? parseLocalTime(text) ?? parseISOTime(text);
 }
@@ -87,8 +87,8 @@ function formatDate(date) {
   );
 }
 
-// formatTime formats a time down to days, minutes, seconds or milliseconds, depending on precision,
-// which is a duration. It omits today's date.
+// formatTime formats a time down to days, minutes, seconds or milliseconds. precision is the
+// smallest duration that the text must distinguish. The date is omitted if it is today.
 function formatTime(time, precision) {
   const date = formatDate(new Date(time));
   if (precision >= day) return date || t('today');

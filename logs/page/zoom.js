@@ -27,7 +27,8 @@ function clearSelection() {
   $('caption').textContent = chart.caption;
 }
 
-// zoomToSelection searches the time range of the selected bars, unless a bar is one millisecond.
+// zoomToSelection searches the time range of the selected bars. It does nothing if each bar already
+// covers only one millisecond.
 function zoomToSelection() {
   if (!selectedBars || chart.interval === 1) return;
   const from = toISO(barTime(selectedBars.first));
