@@ -63,6 +63,7 @@ func TestFlippedBitIsDetected(t *testing.T) {
 		if err != nil && !errors.Is(err, ErrDamaged) {
 			t.Fatalf("damage at byte %d: searchFile() = %v, want ErrDamaged", offset, err)
 		}
+		// The magic string at the start of the file has no checksum.
 		if err := Verify(damaged); offset >= len(magic) && !errors.Is(err, ErrDamaged) {
 			t.Fatalf("damage at byte %d: Verify() = %v, want ErrDamaged", offset, err)
 		}
