@@ -58,7 +58,7 @@ func TestFlippedBitIsDetected(t *testing.T) {
 		damaged[offset] ^= 1 << (offset / step % 8)
 		got, err := searchFile(damaged, footer, q.Root)
 		if err == nil && !slices.EqualFunc(want, got, bytes.Equal) {
-			t.Fatalf("byte %d of %d: %d lines instead of %d, and no error", offset, len(data), len(got), len(want))
+			t.Fatalf("damage at byte %d of %d: searchFile() = %d lines and no error, want the %d original lines or ErrDamaged", offset, len(data), len(got), len(want))
 		}
 		if err != nil && !errors.Is(err, ErrDamaged) {
 			t.Fatalf("damage at byte %d: searchFile() = %v, want ErrDamaged", offset, err)
@@ -78,7 +78,7 @@ func TestTruncatedFileIsRejected(t *testing.T) {
 		}
 	}
 	if _, err := Read(data[int64(len(data))-footer:]); err != nil {
-		t.Error(err)
+		t.Errorf("Read() of only the footer = %v, want no error", err)
 	}
 }
 
@@ -104,7 +104,7 @@ func TestMerge(t *testing.T) {
 	data, footer, blocks, err := Merge(t.Context(), files)
 	testcheck.NoError(t, err)
 	if want := (len(lines) + BlockRows - 1) / BlockRows; len(blocks) != want {
-		t.Errorf("%d blocks, want %d", len(blocks), want)
+		t.Errorf("Merge() = %d blocks, want %d", len(blocks), want)
 	}
 	count := map[string]int{}
 	for _, raw := range lines {
@@ -112,7 +112,7 @@ func TestMerge(t *testing.T) {
 	}
 	merged, err := searchFile(data, footer, &query.Node{Op: query.All})
 	if err != nil || len(merged) != len(lines) {
-		t.Fatalf("%d lines, want %d: %v", len(merged), len(lines), err)
+		t.Fatalf("searchFile() of the merged split = %d lines, want %d (error: %v)", len(merged), len(lines), err)
 	}
 	for _, raw := range merged {
 		count[string(raw)]--

@@ -106,7 +106,7 @@ func everyLine(t testing.TB, s Set) [][]byte {
 	for i := range s.Len() {
 		err := s.View(i).Each(t.Context(), func(w, number uint64, raw []byte, at int64) error {
 			if w != writer || number != uint64(len(found)) {
-				t.Errorf("line %d of writer %d, want %d of %d", number, w, len(found), writer)
+				t.Errorf("Each() visited line %d of writer %d, want line %d of writer %d", number, w, len(found), writer)
 			}
 			found = append(found, bytes.Clone(raw))
 			return nil
@@ -160,8 +160,8 @@ func parse(t testing.TB, lines [][]byte) (all []parsedLine) {
 		if level := line.LevelOf(raw); level != "" {
 			p.named = append(p.named, query.Cell{Path: "level", Kind: line.String, Plain: []byte(level)})
 		}
-		if ns, ok := (line.Clock{Now: arrival}).LineTime(raw, cells, line.TimeCells(paths)); ok &&
-			!line.IsTooFarAhead(ns, arrival) {
+		ns, ok := line.Clock{Now: arrival}.LineTime(raw, cells, line.TimeCells(paths))
+		if ok && !line.IsTooFarAhead(ns, arrival) {
 			p.time = ns
 		}
 		all = append(all, p)
@@ -284,6 +284,6 @@ func TestRedate(t *testing.T) {
 		return nil
 	})
 	if diff := cmp.Diff([]int64{-9, -9, -9, 20, 0, -5}, got); diff != "" || err != nil {
-		t.Errorf("minutes from now: %v (-want +got):\n%s", err, diff)
+		t.Errorf("Each() error = %v; times after Redate, in minutes from now (-want +got):\n%s", err, diff)
 	}
 }

@@ -51,7 +51,7 @@ func TestV1FileFindsWordAfterColorCode(t *testing.T) {
 	f := openTestFile(t, data, int64(len(data)), nil)
 	for range 2 { // the second search uses the record of which columns have color codes
 		if got := search(t, f, q, 0, 1<<62); len(got) != 100 {
-			t.Errorf("%d lines, want 100", len(got))
+			t.Errorf("search(fatal) = %d lines, want 100", len(got))
 		}
 	}
 }

@@ -9,14 +9,17 @@ import (
 
 // TestTallyIsBounded checks the limits on the number of groups and on the size of their values.
 func TestTallyIsBounded(t *testing.T) {
-	for _, test := range []struct{ valueBytes, wantGroups int }{{1, MaxGroups}, {1 << 20, maxGroupValueBytes>>20 - 1}} {
+	for _, test := range []struct{ valueBytes, wantGroups int }{
+		{valueBytes: 1, wantGroups: MaxGroups},
+		{valueBytes: 1 << 20, wantGroups: maxGroupValueBytes>>20 - 1},
+	} {
 		tally, long, n := NewTally(), strings.Repeat("x", test.valueBytes), 0
 		var err error
 		for ; err == nil; n++ {
 			_, err = tally.group(Key{By: [2]string{strconv.Itoa(n), long}})
 		}
 		if !errors.Is(err, ErrGroups) || n-1 != test.wantGroups {
-			t.Errorf("names of %d bytes: %d groups, %v; want %d", test.valueBytes, n-1, err, test.wantGroups)
+			t.Errorf("with values of %d bytes, group() created %d groups and then returned %v, want %d groups and ErrGroups", test.valueBytes, n-1, err, test.wantGroups)
 		}
 	}
 }

@@ -61,8 +61,11 @@ func TestTemplatedStringsRoundTripAndMatch(t *testing.T) {
 			continue
 		}
 		quoted := `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`).Replace(part) + `"`
-		queryText := []string{quoted, "msg:" + quoted, quoted + "~1", "msg:=" + quoted,
-			"msg:IN [" + quoted + ` "u1"]`, `msg:~"[a-z]1"`, "*" + "1*"}[r.IntN(7)]
+		queryForms := []string{
+			quoted, "msg:" + quoted, quoted + "~1", "msg:=" + quoted,
+			"msg:IN [" + quoted + ` "u1"]`, `msg:~"[a-z]1"`, "*1*",
+		}
+		queryText := queryForms[r.IntN(len(queryForms))]
 		q, err := query.Parse(queryText)
 		if err != nil {
 			t.Fatalf("Parse(%s) = %v, want no error", queryText, err)
