@@ -171,7 +171,7 @@ func retentionByQuery(t *testing.T) {
 		t.Errorf("Append() of a batch with one old line: %d lines stored, error %v, want 3 lines",
 			s.Stats().Lines, err)
 	}
-	for line, old := range map[string]bool{
+	for line, wantTooOld := range map[string]bool{
 		`{"time":"%s"}`:                                 true,
 		`{"time":"%s","service":"pay"}`:                 false,
 		`{"time":"%s","service":"pay","level":"debug"}`: true,
@@ -180,8 +180,8 @@ func retentionByQuery(t *testing.T) {
 		raw := fmt.Appendf(nil, line, now.Add(-11*time.Hour).Format(time.RFC3339))
 		cells, err := logline.Scan(raw, nil)
 		testcheck.NoError(t, err)
-		if err := s.Check(raw, cells); errors.Is(err, ErrTooOld) != old {
-			t.Errorf("Check(%s) = %v, want ErrTooOld: %v", raw, err, old)
+		if err := s.Check(raw, cells); errors.Is(err, ErrTooOld) != wantTooOld {
+			t.Errorf("Check(%s) = %v, want ErrTooOld: %v", raw, err, wantTooOld)
 		}
 	}
 }
@@ -258,23 +258,23 @@ func withdraw(t *testing.T) {
 	shared := t.TempDir()
 	ownJournal := func(o *Options) { o.Dir, o.Remote = t.TempDir(), true }
 	a, b := open(t, shared, ownJournal), open(t, shared, ownJournal)
-	const wrong, right = `{"file":"a","try":1}`, `{"file":"a","try":2}`
-	appendLines(t, b, wrong)
+	const beforeDeletion, afterWithdrawal = `{"file":"a","try":1}`, `{"file":"a","try":2}`
+	appendLines(t, b, beforeDeletion)
 	d, err := a.Delete(t.Context(), parse(t, "file:=a"), math.MinInt64, math.MaxInt64)
 	testcheck.NoError(t, err)
 	withdrawn := make(chan error)
 	go func() { withdrawn <- a.Withdraw(t.Context(), d.Number) }()
 	time.Sleep(3 * pollInterval)
-	if err := checkLine(t, b, right); !errors.Is(err, ErrDeleted) {
+	if err := checkLine(t, b, afterWithdrawal); !errors.Is(err, ErrDeleted) {
 		t.Errorf("Check on the other process = %v, want %v", err, ErrDeleted)
 	}
 	testcheck.NoError(t, <-withdrawn)
-	testcheck.NoError(t, checkLine(t, a, right))
-	testcheck.NoError(t, checkLine(t, b, right))
-	publish(t, b, right)
+	testcheck.NoError(t, checkLine(t, a, afterWithdrawal))
+	testcheck.NoError(t, checkLine(t, b, afterWithdrawal))
+	publish(t, b, afterWithdrawal)
 	time.Sleep(2 * mergeInterval)
-	wantLines(t, a, "on the process that withdrew", right)
-	wantLines(t, b, "on the other process", right)
+	wantLines(t, a, "on the process that withdrew", afterWithdrawal)
+	wantLines(t, b, "on the other process", afterWithdrawal)
 }
 
 func TestPreviewValues(t *testing.T) {

@@ -21,19 +21,19 @@ import (
 
 // faultySearches each run a different query from the requested one.
 var faultySearches = []struct {
-	name     string
-	root     func(*query.Node) *query.Node
-	findsAll bool // it misses no line that matches
+	name       string
+	wrongQuery func(*query.Node) *query.Node
+	findsAll   bool // it misses no line that matches
 }{
 	{"every line matches", func(*query.Node) *query.Node { return &query.Node{Op: query.All} }, true},
 	{"the other lines match", query.Negate, false},
 }
 
-func withFaultySearch(root func(*query.Node) *query.Node) func(*Options) {
+func withFaultySearch(wrongQuery func(*query.Node) *query.Node) func(*Options) {
 	return func(o *Options) {
 		o.findCandidates = func(view *split.BlockView, ctx context.Context, q *split.Filter, _ uint8,
 			whole bool) ([]split.Row, error) {
-			wrong := split.Filter{Root: root(q.Root), From: math.MinInt64, To: math.MaxInt64}
+			wrong := split.Filter{Root: wrongQuery(q.Root), From: math.MinInt64, To: math.MaxInt64}
 			return view.Find(ctx, &wrong, math.MaxUint8, whole)
 		}
 	}
@@ -59,7 +59,7 @@ func deletionWithLyingIndex(t *testing.T) {
 	from, to := rows[50].time, rows[250].time
 	for _, faulty := range faultySearches {
 		for _, layout := range layouts {
-			s := openWithRows(t, rows, layout, withFaultySearch(faulty.root))
+			s := openWithRows(t, rows, layout, withFaultySearch(faulty.wrongQuery))
 			preview, err := s.PreviewDelete(t.Context(), q, from, to)
 			testcheck.NoError(t, err)
 			_, err = s.Delete(t.Context(), q, from, to)
@@ -85,7 +85,7 @@ func retentionWithLyingIndex(t *testing.T) {
 		for rules, payExpires := range map[string]bool{"service:pay=1h": true, "1h, service:pay=100h": false} {
 			now := time.Unix(0, arrivedAt)
 			s := openWithRows(t, rows, "splits", func(o *Options) {
-				withFaultySearch(faulty.root)(o)
+				withFaultySearch(faulty.wrongQuery)(o)
 				o.Retention, o.Now = mustParseRetention(t, rules), func() time.Time { return now }
 			})
 			now = now.Add(10 * time.Hour)

@@ -210,24 +210,24 @@ func deletionLikeNaive(t *testing.T, gen generator, rows []row) {
 	for _, layout := range slices.Repeat(layouts, testsize.Fewer(8)) {
 		s, remaining := openWithRows(t, rows, layout, nil), rows
 		for range 4 {
-			a := gen.randomCase(remaining, gen.cutTerm)
-			if len(a.want) == len(remaining) {
+			tc := gen.randomCase(remaining, gen.cutTerm)
+			if len(tc.want) == len(remaining) {
 				continue // nothing would be left to compare
 			}
-			from, to := a.Search.From, a.Search.To
+			from, to := tc.Search.From, tc.Search.To
 			if to == 0 {
 				from, to = math.MinInt64, math.MaxInt64
 			}
-			description := fmt.Sprintf("%s: deleting %q from %d to %d", layout, a.text, from, to)
-			preview, err := s.PreviewDelete(t.Context(), a.Search.Query, from, to)
+			description := fmt.Sprintf("%s: deleting %q from %d to %d", layout, tc.text, from, to)
+			preview, err := s.PreviewDelete(t.Context(), tc.Search.Query, from, to)
 			testcheck.NoError(t, err)
-			if preview.Lines != int64(len(a.want)) || !preview.Complete {
-				t.Errorf("%s: the preview is %+v, want %d lines", description, preview, len(a.want))
+			if preview.Lines != int64(len(tc.want)) || !preview.Complete {
+				t.Errorf("%s: the preview is %+v, want %d lines", description, preview, len(tc.want))
 			}
-			_, err = s.Delete(t.Context(), a.Search.Query, from, to)
+			_, err = s.Delete(t.Context(), tc.Search.Query, from, to)
 			testcheck.NoError(t, err)
 			dropped := func(r *row) bool {
-				return from <= r.time && r.time < to && a.Search.Query.MatchRow(r.cells, r.named...)
+				return from <= r.time && r.time < to && tc.Search.Query.MatchRow(r.cells, r.named...)
 			}
 			checkRemaining(t, s, description, remaining, dropped)
 			remaining = slices.DeleteFunc(slices.Clone(remaining), func(r row) bool { return dropped(&r) })
@@ -287,8 +287,8 @@ func TestReleasedSplitsLikeNaive(t *testing.T) {
 		}
 		gen := generator{rand.New(rand.NewPCG(1, 4))}
 		for range testsize.Fewer(800) {
-			a := gen.randomCase(rows, gen.cutTerm)
-			a.check(t, s)
+			tc := gen.randomCase(rows, gen.cutTerm)
+			tc.check(t, s)
 		}
 		if t.Failed() {
 			t.Fatal("the split was written by", release)

@@ -55,8 +55,8 @@ func rowOf(t testing.TB, raw string, arrival int64) row {
 	return r
 }
 
-// first returns the first value of a field as JSON, "" for none.
-func (r *row) first(path string) string {
+// firstValue returns the first value of a field as JSON, "" for none.
+func (r *row) firstValue(path string) string {
 	if path == "level" && len(r.named) > 0 {
 		return `"` + string(r.named[0].Plain) + `"`
 	}
@@ -189,66 +189,66 @@ type queryCase struct {
 }
 
 // randomCase returns a random valid query with its naive result.
-func (gen generator) randomCase(rows []row, term func([]row) string) (a queryCase) {
+func (gen generator) randomCase(rows []row, term func([]row) string) (tc queryCase) {
 	for {
-		a.text = gen.queryText(rows, term, gen.IntN(3))
+		tc.text = gen.queryText(rows, term, gen.IntN(3))
 		if gen.IntN(20) == 0 {
-			a.text = ""
+			tc.text = ""
 		}
 		var err error
 		// A word from a line may be a syntax error.
-		if a.Search.Query, err = query.Parse(a.text); err == nil {
+		if tc.Search.Query, err = query.Parse(tc.text); err == nil {
 			break
 		}
 	}
 	if gen.IntN(2) == 0 {
-		a.Search.From = firstTime + gen.Int64N(1400e9)
-		a.Search.To = a.Search.From + gen.Int64N(1000e9)
+		tc.Search.From = firstTime + gen.Int64N(1400e9)
+		tc.Search.To = tc.Search.From + gen.Int64N(1000e9)
 	}
-	a.Ascending = gen.IntN(2) == 0
-	a.Aggregation = Aggregation{
-		Query: a.Search.Query, From: a.Search.From, To: a.Search.To, Of: gen.pick("", "ms", "n"), Limit: 1 << 20,
+	tc.Ascending = gen.IntN(2) == 0
+	tc.Aggregation = Aggregation{
+		Query: tc.Search.Query, From: tc.Search.From, To: tc.Search.To, Of: gen.pick("", "ms", "n"), Limit: 1 << 20,
 	}
 	for range gen.IntN(5) {
-		a.By = append(a.By, gen.pick("level", "service", "extra.a", "nothing", "msg"))
+		tc.By = append(tc.By, gen.pick("level", "service", "extra.a", "nothing", "msg"))
 	}
 	// Some lines are dated 1970, so all time would have too many buckets.
-	if a.Search.To != 0 && gen.IntN(3) > 0 {
-		a.Interval = []int64{60e9, 7e9, 3600e9}[gen.IntN(3)]
-		a.Origin = []int64{0, a.Search.From, -1}[gen.IntN(3)]
+	if tc.Search.To != 0 && gen.IntN(3) > 0 {
+		tc.Interval = []int64{60e9, 7e9, 3600e9}[gen.IntN(3)]
+		tc.Origin = []int64{0, tc.Search.From, -1}[gen.IntN(3)]
 	}
-	a.Percentiles = []float64{0, 50, 99, 100}
+	tc.Percentiles = []float64{0, 50, 99, 100}
 	for i := range rows {
 		r := &rows[i]
-		if (a.Search.To == 0 || a.Search.From <= r.time && r.time < a.Search.To) &&
-			a.Search.Query.MatchRow(r.cells, r.named...) {
-			a.want = append(a.want, r)
+		if (tc.Search.To == 0 || tc.Search.From <= r.time && r.time < tc.Search.To) &&
+			tc.Search.Query.MatchRow(r.cells, r.named...) {
+			tc.want = append(tc.want, r)
 		}
 	}
-	slices.SortStableFunc(a.want, func(a, b *row) int { return cmp.Compare(a.time, b.time) })
-	a.Search.Limit = 1 + len(a.want)/(1+gen.IntN(3)) // a few pages
-	return a
+	slices.SortStableFunc(tc.want, func(a, b *row) int { return cmp.Compare(a.time, b.time) })
+	tc.Search.Limit = 1 + len(tc.want)/(1+gen.IntN(3)) // a few pages
+	return tc
 }
 
 // check compares the results of the search and of the aggregation with the naive ones.
-func (a *queryCase) check(t testing.TB, s *Store) {
+func (tc *queryCase) check(t testing.TB, s *Store) {
 	t.Helper()
-	a.checkLines(t, s)
-	a.checkScan(t, s)
-	a.checkGroups(t, s)
+	tc.checkLines(t, s)
+	tc.checkScan(t, s)
+	tc.checkGroups(t, s)
 }
 
 // checkLines compares all pages.
-func (a *queryCase) checkLines(t testing.TB, s *Store) {
+func (tc *queryCase) checkLines(t testing.TB, s *Store) {
 	t.Helper()
-	got := pages(t, s, a.Search)
-	if !a.Ascending {
+	got := searchAllPages(t, s, tc.Search)
+	if !tc.Ascending {
 		slices.Reverse(got)
 	}
-	for i := range max(len(got), len(a.want)) {
-		if i >= len(got) || i >= len(a.want) || got[i] != a.want[i].raw {
-			t.Errorf("Search(%q) from %d to %d in pages of %d = %d lines, want %d; the first difference is line %d: %.300s", a.text, a.Search.From, a.Search.To,
-				a.Search.Limit, len(got), len(a.want), i, append(got, "(none)")[i])
+	for i := range max(len(got), len(tc.want)) {
+		if i >= len(got) || i >= len(tc.want) || got[i] != tc.want[i].raw {
+			t.Errorf("Search(%q) from %d to %d in pages of %d = %d lines, want %d; the first difference is line %d: %.300s", tc.text, tc.Search.From, tc.Search.To,
+				tc.Search.Limit, len(got), len(tc.want), i, append(got, "(none)")[i])
 			return
 		}
 	}
@@ -260,26 +260,26 @@ type groupKey struct {
 }
 
 // checkGroups compares all groups; percentiles may be off by 1 %.
-func (a *queryCase) checkGroups(t testing.TB, s *Store) {
+func (tc *queryCase) checkGroups(t testing.TB, s *Store) {
 	t.Helper()
-	got, err := s.Aggregate(t.Context(), a.Aggregation)
+	got, err := s.Aggregate(t.Context(), tc.Aggregation)
 	if err != nil || !got.Coverage.Complete {
-		t.Fatalf("Aggregate(%q) error = %v, coverage = %+v, want a complete result", a.text, err, got.Coverage)
+		t.Fatalf("Aggregate(%q) error = %v, coverage = %+v, want a complete result", tc.text, err, got.Coverage)
 	}
 	want := map[groupKey][]*row{}
-	for _, r := range a.want {
+	for _, r := range tc.want {
 		var key groupKey
-		if a.Interval > 0 {
-			key.time = a.Origin + (r.time-a.Origin)/a.Interval*a.Interval
+		if tc.Interval > 0 {
+			key.time = tc.Origin + (r.time-tc.Origin)/tc.Interval*tc.Interval
 		}
-		for _, path := range a.By {
-			key.by += r.first(path) + "\n"
+		for _, path := range tc.By {
+			key.by += r.firstValue(path) + "\n"
 		}
 		want[key] = append(want[key], r)
 	}
-	if got.Total != int64(len(a.want)) || len(got.Groups) != len(want) {
+	if got.Total != int64(len(tc.want)) || len(got.Groups) != len(want) {
 		t.Errorf("Aggregate(%q) by %q with interval %d = %d lines in %d groups, want %d in %d",
-			a.text, a.By, a.Interval, got.Total, len(got.Groups), len(a.want), len(want))
+			tc.text, tc.By, tc.Interval, got.Total, len(got.Groups), len(tc.want), len(want))
 		return
 	}
 	for _, g := range got.Groups {
@@ -287,23 +287,23 @@ func (a *queryCase) checkGroups(t testing.TB, s *Store) {
 		for _, text := range g.By {
 			key.by += text + "\n"
 		}
-		if problem := a.compareGroup(&g, want[key]); problem != "" {
+		if problem := tc.compareGroup(&g, want[key]); problem != "" {
 			t.Errorf("Aggregate(%q) by %q with interval %d: group %q at %d, field %q: %s",
-				a.text, a.By, a.Interval, g.By, g.Time, a.Of, problem)
+				tc.text, tc.By, tc.Interval, g.By, g.Time, tc.Of, problem)
 			return
 		}
 	}
 }
 
 // compareGroup describes how a group differs from the statistics of its rows, or returns "".
-func (a *queryCase) compareGroup(g *Group, rows []*row) string {
+func (tc *queryCase) compareGroup(g *Group, rows []*row) string {
 	if g.Count != int64(len(rows)) {
 		return fmt.Sprintf("%d lines, want %d", g.Count, len(rows))
 	}
 	var numbers []float64
 	for _, r := range rows {
 		for i, c := range r.cells {
-			if c.Path == a.Of && a.Of != "" && c.Kind == line.Number {
+			if c.Path == tc.Of && tc.Of != "" && c.Kind == line.Number {
 				if n, err := strconv.ParseFloat(r.texts[i], 64); err == nil {
 					numbers = append(numbers, n)
 					break
@@ -330,7 +330,7 @@ func (a *queryCase) compareGroup(g *Group, rows []*row) string {
 		return fmt.Sprintf("%v to %v, sum %v, want %v to %v, sum %v",
 			g.Min, g.Max, g.Sum, numbers[0], numbers[len(numbers)-1], sum)
 	}
-	for i, p := range a.Percentiles {
+	for i, p := range tc.Percentiles {
 		rank := max(1, int(math.Ceil(p/100*float64(len(numbers)))))
 		if !near(g.Percentiles[i], numbers[rank-1], 0.0101) {
 			return fmt.Sprintf("percentile %v is %v, want %v", p, g.Percentiles[i], numbers[rank-1])

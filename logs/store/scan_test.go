@@ -48,16 +48,16 @@ func scanLines(t testing.TB, s *Store, q Scan) ([]string, Coverage) {
 }
 
 // checkScan compares a scan with the naive result.
-func (a *queryCase) checkScan(t testing.TB, s *Store) {
+func (tc *queryCase) checkScan(t testing.TB, s *Store) {
 	t.Helper()
 	var want []string
-	for _, r := range a.want {
+	for _, r := range tc.want {
 		want = append(want, fmt.Sprint(r.time, " ", r.raw))
 	}
 	slices.Sort(want)
-	got, coverage := scanLines(t, s, Scan{Query: a.Search.Query, From: a.Search.From, To: a.Search.To})
+	got, coverage := scanLines(t, s, Scan{Query: tc.Search.Query, From: tc.Search.From, To: tc.Search.To})
 	if !slices.Equal(want, got) || !coverage.Complete {
-		t.Errorf("scan of %q: %+v (-want +got):\n%.2000s", a.text, coverage, cmp.Diff(want, got))
+		t.Errorf("scan of %q: %+v (-want +got):\n%.2000s", tc.text, coverage, cmp.Diff(want, got))
 	}
 }
 
@@ -104,21 +104,21 @@ func TestBuiltTermsMatchNaiveEvaluation(t *testing.T) {
 	publish(t, s, rawLines(rows[:500])...)
 	appendLines(t, s, rawLines(rows[500:])...)
 	for range testsize.Fewer(200) {
-		a := gen.builtCase(rows)
-		a.checkScan(t, s)
+		tc := gen.builtCase(rows)
+		tc.checkScan(t, s)
 	}
 }
 
 // builtCase returns a query from builtTerm, with its naive result.
 func (gen generator) builtCase(rows []row) queryCase {
 	q := &query.Query{Root: gen.builtTerm(rows)}
-	a := queryCase{Search: Search{Query: q}, text: q.String()}
+	tc := queryCase{Search: Search{Query: q}, text: q.String()}
 	for i := range rows {
 		if q.MatchRow(rows[i].cells, rows[i].named...) {
-			a.want = append(a.want, &rows[i])
+			tc.want = append(tc.want, &rows[i])
 		}
 	}
-	return a
+	return tc
 }
 
 // checkScannedLevels checks that a scan that reads nothing but levels finds the lines of each level
@@ -233,7 +233,7 @@ func TestSearchPagesCountAcceptedLines(t *testing.T) {
 	want := slices.DeleteFunc(slices.Concat(published, recent), func(line string) bool {
 		return !accept(0, []byte(line))
 	})
-	got := pages(t, s, Search{Query: parse(t, ""), Limit: 5, Ascending: true, Accept: accept})
+	got := searchAllPages(t, s, Search{Query: parse(t, ""), Limit: 5, Ascending: true, Accept: accept})
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("Search() with Accept (-want +got):\n%s", diff)
 	}

@@ -74,7 +74,7 @@ func linesOf(hits []Hit) (lines []string) {
 // allLines returns the lines of a store, the oldest first.
 func allLines(t testing.TB, s *Store) []string {
 	t.Helper()
-	return pages(t, s, Search{Query: parse(t, ""), Limit: 10_000, Ascending: true})
+	return searchAllPages(t, s, Search{Query: parse(t, ""), Limit: 10_000, Ascending: true})
 }
 
 // wantLines fails the test unless the store has exactly these lines, the oldest first.
@@ -85,8 +85,8 @@ func wantLines(t testing.TB, s *Store, when string, lines ...string) {
 	}
 }
 
-// pages searches page by page, and returns all lines.
-func pages(t testing.TB, s *Store, q Search) (lines []string) {
+// searchAllPages searches page by page, and returns all lines.
+func searchAllPages(t testing.TB, s *Store, q Search) (lines []string) {
 	t.Helper()
 	for {
 		found, err := s.Search(t.Context(), q)
@@ -179,7 +179,7 @@ func TestKilledBetweenPublishingAndTrimming(t *testing.T) {
 	add("", `{"n":2,"time":"2026-12-18 09:00:00"}`, "b", AppendResult{IsDuplicate: []bool{true}})
 	add("c", `{"n":3}`, "d", AppendResult{Untimed: 1})
 	for range 2 { // from a split and memory, and from splits
-		if got := pages(t, s, Search{Query: parse(t, "n:*"), Limit: 10}); len(got) != 3 {
+		if got := searchAllPages(t, s, Search{Query: parse(t, "n:*"), Limit: 10}); len(got) != 3 {
 			t.Errorf("Search() = %q, want three lines", got)
 		}
 		publish(t, s)
