@@ -16,7 +16,7 @@ import (
 // sentLines records the lines that were sent, and whether they were acknowledged.
 type sentLines struct {
 	mu    sync.Mutex
-	lines map[string]bool // guarded by mu; true: acknowledged
+	lines map[string]bool // true if acknowledged; guarded by mu
 }
 
 // record stores the state of lines, and returns the total number of lines sent.
@@ -40,8 +40,8 @@ func (l *sentLines) acknowledged() (lines []string) {
 	return lines
 }
 
-// checkExactlyOnce describes a line of want that got lacks, or a duplicate in got. It returns "" if
-// there is none.
+// checkExactlyOnce returns a description of a wanted line that is missing from got, or of a
+// duplicate in got. It returns "" if every wanted line occurs exactly once.
 func checkExactlyOnce(want, got []string) string {
 	count := map[string]int{}
 	for _, line := range got {
@@ -115,8 +115,8 @@ func sendUntilClosed(t *testing.T, s *Store, sent *sentLines, name string, wantT
 	}
 }
 
-// searchUntil searches repeatedly until enough is closed, and checks that each result has every
-// acknowledged line once.
+// searchUntil searches repeatedly until the channel is closed, and checks that each result has
+// every acknowledged line once.
 func searchUntil(t *testing.T, s *Store, sent *sentLines, enough chan struct{}) {
 	for {
 		want := sent.acknowledged()
@@ -140,7 +140,7 @@ func searchUntil(t *testing.T, s *Store, sent *sentLines, enough chan struct{}) 
 // followUntilClosed tails the store until it is closed, and checks that each sender's lines arrive
 // in order.
 func followUntilClosed(t *testing.T, s *Store) {
-	next := map[string]int{} // by sender
+	next := map[string]int{} // the number of each sender's next line
 	err := s.Tail(t.Context(), parse(t, "by:*"), "", func(hits []Hit, _ string, reset bool) error {
 		if reset { // lines were published before Tail could read them
 			clear(next)

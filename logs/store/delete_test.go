@@ -40,8 +40,8 @@ func deleteRemovesLinesEverywhere(t *testing.T) {
 		return fmt.Sprintf(`{"time":%q,"user":%q,"n":%d}`, now.Add(-time.Minute).Format(time.RFC3339), user, n)
 	}
 	add := func(s *Store, user string, n int) { appendLines(t, s, line(user, n)) }
-	// checkCounts takes the expected line counts of kim and lee for the first process, and then for
-	// the second.
+	// checkCounts takes four expected line counts: kim's and lee's on the first process, and then
+	// kim's and lee's on the second.
 	checkCounts := func(when string, counts ...int64) {
 		t.Helper()
 		for i, s := range stores {
@@ -187,6 +187,7 @@ func retentionByQuery(t *testing.T) {
 }
 
 func TestParseRetention(t *testing.T) {
+	// Each text maps to its parsed rules, or to "" if it is invalid.
 	for text, want := range map[string]string{
 		"0s":                                   "*=0s",
 		"720h":                                 "*=720h0m0s",
@@ -251,7 +252,8 @@ func TestCheckDeletions(t *testing.T) {
 	}
 }
 
-// TestWithdraw deletes and withdraws on one process, while another has the lines in memory.
+// TestWithdraw adds and withdraws a deletion on one process, while another process has a matching
+// line in memory.
 func TestWithdraw(t *testing.T) { synctest.Test(t, withdraw) }
 
 func withdraw(t *testing.T) {

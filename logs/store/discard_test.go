@@ -19,7 +19,8 @@ import (
 	"dongne/logs/split"
 )
 
-// faultySearches each run a different query from the requested one.
+// faultySearches are searches with a deliberate bug. Each runs a different query from the requested
+// one.
 var faultySearches = []struct {
 	name       string
 	wrongQuery func(*query.Node) *query.Node
@@ -50,8 +51,8 @@ func sampleRows(t *testing.T) []row {
 
 func isPay(r *row) bool { return strings.Contains(r.raw, `"service":"pay"`) }
 
-// TestDeletionWithLyingIndex checks that a wrong search can neither delete a line that does not
-// match nor falsify the count.
+// TestDeletionWithLyingIndex checks that a faulty search cannot delete a line that does not match.
+// The preview's count must also equal the number of lines that are deleted.
 func TestDeletionWithLyingIndex(t *testing.T) { synctest.Test(t, deletionWithLyingIndex) }
 
 func deletionWithLyingIndex(t *testing.T) {
@@ -76,7 +77,8 @@ func deletionWithLyingIndex(t *testing.T) {
 	}
 }
 
-// TestRetentionWithLyingIndex checks rules that expire lines early and rules that keep them longer.
+// TestRetentionWithLyingIndex checks that a faulty search cannot remove a line that has not
+// expired. It uses a rule that expires some lines early, and a rule that keeps some lines longer.
 func TestRetentionWithLyingIndex(t *testing.T) { synctest.Test(t, retentionWithLyingIndex) }
 
 func retentionWithLyingIndex(t *testing.T) {
@@ -113,6 +115,7 @@ func retentionWithLyingManifest(t *testing.T) {
 	rows := sampleRows(t)
 	s := openWithRows(t, rows, "merged split", nil)
 	last := rows[100].time
+	// Claim that row 100 is the newest line, and choose an age that this row has just exceeded.
 	s.catalog.Manifest().Splits[0].Max = last
 	s.options.Retention = Retention{{parse(t, "*"), time.Duration(arrivedAt - last - 1)}}
 	testcheck.NoError(t, s.Retain(t.Context()))
@@ -139,7 +142,8 @@ func damagedSplitsExpire(t *testing.T) {
 	}
 }
 
-// TestUnstorableDeletion checks that a query is rejected if the manifest would store another one.
+// TestUnstorableDeletion checks that a query is rejected if its stored text would be parsed as a
+// different query.
 func TestUnstorableDeletion(t *testing.T) {
 	s := open(t, t.TempDir(), nil)
 	_, err := s.Delete(t.Context(), parse(t, `*\ *`), math.MinInt64, math.MaxInt64)

@@ -20,7 +20,7 @@ func TestHasField(t *testing.T) {
 		const start = 1772366400_000_000_000
 		for _, c := range []struct {
 			path     string
-			from, to int64 // seconds
+			from, to int64 // in seconds after start; both 0 for all time
 			want     bool
 		}{
 			{"a", 0, 0, true},
@@ -57,7 +57,8 @@ func TestHasField(t *testing.T) {
 	check("in a split")
 }
 
-// TestHasLevel checks that every line with a level has the field level, whatever the line calls it.
+// TestHasLevel checks that every line with a level has the field "level", even if its level is in a
+// field with another name.
 func TestHasLevel(t *testing.T) {
 	s := open(t, t.TempDir(), nil)
 	for _, step := range []struct {

@@ -17,8 +17,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// smallDisk mounts a tmpfs of the given size, with a filler file that uses part of it. free removes
-// that file.
+// smallDisk mounts a tmpfs of the given size, with a filler file that uses part of it. The returned
+// function removes that file.
 func smallDisk(t *testing.T, bytes, filler int) (dir string, free func()) {
 	t.Helper()
 	dir = t.TempDir()
@@ -64,7 +64,7 @@ func (s *sender) send(store *Store) error {
 	return err
 }
 
-// fill sends batches until one is rejected, and checks that the error is want.
+// fill sends batches until one is rejected, and checks that it was rejected with the given error.
 func (s *sender) fill(store *Store, want error) {
 	s.Helper()
 	for range 1000 {

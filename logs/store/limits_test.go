@@ -34,7 +34,8 @@ func TestFieldsAreBounded(t *testing.T) {
 			fmt.Fprintf(&line, `,"u%d":1`, i+j)
 		}
 		batch = append(batch, entries("{"+line.String()[1:]+"}")...)
-		// Pad the block, which has columns for only five such lines.
+		// A block has enough columns for only five such lines, so fill the rest of it with empty
+		// lines.
 		for i%1000 == 0 && len(batch)%split.BlockRows != split.BlockRows-4 {
 			batch = append(batch, entries("{}")...)
 		}

@@ -141,8 +141,8 @@ func forSeeds(t *testing.T, test func(t *testing.T, l generator, rows []row)) {
 // layouts are the places in which lines can be when they are searched or dropped.
 var layouts = []string{"memory", "splits", "merged split"}
 
-// openWithRows opens a store that has the lines in one of the layouts. Memory consists of
-// compressed blocks and an open one.
+// openWithRows opens a store that has the rows in one of the layouts. In the layout "memory", the
+// rows are in compressed blocks and in one open block.
 func openWithRows(t *testing.T, rows []row, layout string, change func(*Options)) *Store {
 	t.Helper()
 	s := open(t, t.TempDir(), func(o *Options) {
@@ -265,8 +265,8 @@ func retentionLikeNaive(t *testing.T, gen generator, rows []row) {
 	}
 }
 
-// TestReleasedSplitsLikeNaive searches the splits that released versions wrote of 400 lines of
-// programLine, without rewriting them.
+// TestReleasedSplitsLikeNaive searches splits that released versions wrote, without rewriting them.
+// Each has 400 lines from programLine.
 func TestReleasedSplitsLikeNaive(t *testing.T) {
 	for _, release := range []string{"aa7bca6", "69627d4"} {
 		dir := t.TempDir()

@@ -23,7 +23,7 @@ type row struct {
 	time  int64
 	cells []query.Cell
 	texts []string     // the cells as JSON
-	named []query.Cell // the normalized level, which only the field level matches
+	named []query.Cell // the detected level, which only terms for the field "level" match
 }
 
 // rowOf parses a line. It uses arrival as the time if the line has no usable one.
@@ -55,7 +55,7 @@ func rowOf(t testing.TB, raw string, arrival int64) row {
 	return r
 }
 
-// firstValue returns the first value of a field as JSON, "" for none.
+// firstValue returns the first value of a field as JSON, or "" if the row has none.
 func (r *row) firstValue(path string) string {
 	if path == "level" && len(r.named) > 0 {
 		return `"` + string(r.named[0].Plain) + `"`
@@ -196,7 +196,7 @@ func (gen generator) randomCase(rows []row, term func([]row) string) (tc queryCa
 			tc.text = ""
 		}
 		var err error
-		// A word from a line may be a syntax error.
+		// A word from a line may cause a syntax error. In that case, try another query.
 		if tc.Search.Query, err = query.Parse(tc.text); err == nil {
 			break
 		}
@@ -212,7 +212,8 @@ func (gen generator) randomCase(rows []row, term func([]row) string) (tc queryCa
 	for range gen.IntN(5) {
 		tc.By = append(tc.By, gen.pick("level", "service", "extra.a", "nothing", "msg"))
 	}
-	// Some lines are dated 1970, so all time would have too many buckets.
+	// Use an interval only with a time range. Some lines are dated 1970, so a range of all time
+	// would have too many buckets.
 	if tc.Search.To != 0 && gen.IntN(3) > 0 {
 		tc.Interval = []int64{60e9, 7e9, 3600e9}[gen.IntN(3)]
 		tc.Origin = []int64{0, tc.Search.From, -1}[gen.IntN(3)]
@@ -238,7 +239,7 @@ func (tc *queryCase) check(t testing.TB, s *Store) {
 	tc.checkGroups(t, s)
 }
 
-// checkLines compares all pages.
+// checkLines compares the lines on all pages of the search with the naive result.
 func (tc *queryCase) checkLines(t testing.TB, s *Store) {
 	t.Helper()
 	got := searchAllPages(t, s, tc.Search)
@@ -259,7 +260,8 @@ type groupKey struct {
 	by   string
 }
 
-// checkGroups compares all groups; percentiles may be off by 1 %.
+// checkGroups compares the groups of the aggregation with the naive result. Percentiles may be off
+// by 1%.
 func (tc *queryCase) checkGroups(t testing.TB, s *Store) {
 	t.Helper()
 	got, err := s.Aggregate(t.Context(), tc.Aggregation)

@@ -58,7 +58,7 @@ func lostManifest(t *testing.T) {
 		a = start(0)
 		checkAllLines(fmt.Sprint("after restarting a, round ", round), a)
 		add(b, 2)
-		publish(t, b) // b published to the old manifest before
+		publish(t, b) // b's last publication was in the lost manifest
 		testcheck.NoError(t, errors.Join(a.publishAll(t.Context()), a.Compact(t.Context())))
 		checkAllLines("on a, after b published without a restart", a)
 		checkAllLines("on b, after it published without a restart", b)

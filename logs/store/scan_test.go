@@ -26,7 +26,7 @@ import (
 
 type visitor = func(time int64, raw []byte) error
 
-// scanLines returns the scanned lines, each after its time, in sorted order.
+// scanLines returns the scanned lines in sorted order. Each is prefixed with its time.
 func scanLines(t testing.TB, s *Store, q Scan) ([]string, Coverage) {
 	t.Helper()
 	var byWorker []*[]string
@@ -64,7 +64,7 @@ func (tc *queryCase) checkScan(t testing.TB, s *Store) {
 // builtTerm returns a random term that the query language cannot express.
 func (gen generator) builtTerm(rows []row) *query.Node {
 	var cell query.Cell
-	wantsMessage := gen.IntN(2) == 0 // which is stored by templates
+	wantsMessage := gen.IntN(2) == 0 // messages are stored by templates, so test them often
 	for len(cell.Plain) == 0 || wantsMessage && cell.Path != "msg" {
 		cells := rows[gen.IntN(len(rows))].cells
 		if len(cells) > 0 {
@@ -121,8 +121,8 @@ func (gen generator) builtCase(rows []row) queryCase {
 	return tc
 }
 
-// checkScannedLevels checks that a scan that reads nothing but levels finds the lines of each level
-// by today's rules, whichever version stored them.
+// checkScannedLevels runs a scan that reads only levels. It checks that the scan finds the lines of
+// each level by the current rules, whichever version stored them.
 func checkScannedLevels(t *testing.T, s *Store, rows []row) {
 	t.Helper()
 	onlyLevel := func(blank []byte) ([]bool, bool) {

@@ -42,7 +42,7 @@ func TestLongQueriesDoNotBlockShortOnes(t *testing.T) {
 		}
 		time.Sleep(time.Second) // now they all count as long queries
 		for range 20 {
-			// It waits only for the long queries that have a slot.
+			// A short query waits only for the steps of the long queries that have a slot.
 			if elapsed, err := runQuery(3, stepTime/10); err != nil || elapsed > 3*(longSlots/2+1)*stepTime {
 				t.Errorf("a short query returned %v after %v, want a quick success", err, elapsed)
 			}
@@ -86,7 +86,7 @@ func TestLongSearchIsNotStarved(t *testing.T) {
 		const splits, others = 30, 10
 		b := &slowBucket{}
 		s := open(t, t.TempDir(), func(o *Options) { b.Bucket, o.Bucket, o.CacheBytes = o.Bucket, b, 1 })
-		// Independent of the number of CPUs.
+		// Use fixed limits, so that the test does not depend on the number of CPUs.
 		s.memoryScheduler.steps, s.memoryScheduler.longSlots = make(semaphore, 1), make(semaphore, 2)
 		for i := range splits {
 			line := fmt.Sprintf(`{"time":%d,"user":"u%d"}`, 1766000000+i, i)

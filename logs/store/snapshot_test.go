@@ -9,7 +9,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// The snapshot of the journal has no lines, so the store opens without it.
+// The journal's snapshot holds no lines, so none are lost if it is damaged.
 func TestDamagedSnapshotLosesNoLines(t *testing.T) {
 	dir := servetest.Stored(t, "../testdata/aa7bca6.tar.gz")
 	testcheck.NoError(t, os.Truncate(filepath.Join(dir, "journal", "00000000000000000002.snapshot"), 130))

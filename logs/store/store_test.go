@@ -29,7 +29,7 @@ func open(t testing.TB, dir string, change func(*Options)) *Store {
 	}
 	s, err := Open(t.Context(), options)
 	testcheck.NoError(t, err)
-	// Allow for a busy machine.
+	// Use a longer timeout, so that queries are not rejected on a busy machine.
 	s.memoryScheduler.slotTimeout, s.splitScheduler.slotTimeout = time.Minute, time.Minute
 	t.Cleanup(func() {
 		testcheck.NoError(t, s.Close())
@@ -141,6 +141,8 @@ func TestDuplicateKeysAndIDsAreStoredOnce(t *testing.T) {
 	checkRetries()
 }
 
+// A retry must be recognized if it differs only in the whitespace that marks the parts of a record.
+// Earlier versions did not write those markers.
 func TestRetryOfUnmarkedBatch(t *testing.T) {
 	s := open(t, t.TempDir(), nil)
 	_, err := s.Append(t.Context(), "k", entries(`{"msg":"a"}`, `{"msg":"n=1","n":1}`))
