@@ -149,11 +149,13 @@ func followUntilClosed(t *testing.T, s *Store) {
 			fields := strings.FieldsFunc(string(hit.Line), func(r rune) bool {
 				return strings.ContainsRune(`{}":,`, r)
 			})
+			// The fields are "by", the sender's name, "n" and the line's number.
+			sender := fields[1]
 			n, err := strconv.Atoi(fields[3])
-			if want, known := next[fields[1]]; err != nil || known && n != want {
+			if want, known := next[sender]; err != nil || known && n != want {
 				return fmt.Errorf("got %s after line %d, want the next line", hit.Line, want-1)
 			}
-			next[fields[1]] = n + 1
+			next[sender] = n + 1
 		}
 		return nil
 	})

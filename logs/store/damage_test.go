@@ -64,8 +64,10 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 		case !isComplete(found.Coverage) || !slices.Equal(lines, all):
 			t.Errorf("damage at byte %d: Search() = %d lines, %+v, want all lines, or the other splits' lines and one failure", offset, len(lines), found.Coverage)
 		}
-		if c := counted.Coverage; !(reportsDamage(c) && counted.Total == int64(len(others)) ||
-			isComplete(c) && counted.Total == int64(len(all))) {
+		c := counted.Coverage
+		countedOthers := reportsDamage(c) && counted.Total == int64(len(others))
+		countedAll := isComplete(c) && counted.Total == int64(len(all))
+		if !countedOthers && !countedAll {
 			t.Errorf("damage at byte %d: Aggregate() = %d lines, %+v, want all lines, or the other splits' lines and one failure", offset, counted.Total, c)
 		}
 	}
@@ -81,11 +83,11 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 		t.Errorf("searches reported %d of %d corruptions, want all but at most 2", reported, offsets)
 	}
 	testcheck.NoError(t, s.Compact(t.Context()))
-	if splits, _ := s.Splits(t.Context()); len(splits) != 2 ||
-		!slices.ContainsFunc(splits, func(s SplitInfo) bool { return s.ID == id }) {
+	splits, _ = s.Splits(t.Context())
+	if len(splits) != 2 || !slices.ContainsFunc(splits, func(s SplitInfo) bool { return s.ID == id }) {
 		t.Errorf("Splits() after merging = %+v, want %s and one other split", splits, id)
 	}
-	checkQueries(-1)
+	checkQueries(-1)                                          // the offset appears only in failure messages
 	if err := os.WriteFile(path, intact, 0o600); err != nil { // restore the file
 		t.Fatal(err)
 	}

@@ -135,8 +135,8 @@ func deleteRemovesLinesEverywhere(t *testing.T) {
 func retentionByQuery(t *testing.T) {
 	now := time.Date(2026, 12, 18, 12, 0, 0, 0, time.UTC)
 	s := open(t, t.TempDir(), func(o *Options) {
-		o.Now, o.Retention = func() time.Time { return now }, mustParseRetention(t,
-			`10h, level:debug=2h, service:IN [chat, pay]=100h`)
+		o.Now = func() time.Time { return now }
+		o.Retention = mustParseRetention(t, `10h, level:debug=2h, service:IN [chat, pay]=100h`)
 	})
 	lines := []string{
 		`{"n":1}`, `{"n":2,"level":"debug","service":"chat"}`,
@@ -163,7 +163,7 @@ func retentionByQuery(t *testing.T) {
 	batch := entries(`{"n":1}`, `{"n":2}`)
 	for _, replayed := range []bool{false, true} { // the second time one of the lines has become too old
 		if a, err := s.Append(t.Context(), "key", batch); a.Replayed != replayed || err != nil {
-			t.Errorf("Append: %+v, %v, want replayed: %v", a, err, replayed)
+			t.Errorf("Append() = %+v, %v, want Replayed = %v", a, err, replayed)
 		}
 		batch[0].Rejected = true
 	}
@@ -304,7 +304,7 @@ func TestPreviewValues(t *testing.T) {
 	}
 	p := preview("n:*")
 	if p.Lines != 2*MaxPreviewValues || len(p.Values) != MaxPreviewValues || len(p.Samples) != maxPreviewSamples {
-		t.Errorf("%d lines, %d values and %d samples, want all lines, and the limits for the rest",
+		t.Errorf("PreviewDelete(n:*) = %d lines, %d values and %d samples, want all lines, MaxPreviewValues and maxPreviewSamples",
 			p.Lines, len(p.Values), len(p.Samples))
 	}
 }

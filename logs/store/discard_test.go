@@ -32,10 +32,11 @@ var faultySearches = []struct {
 
 func withFaultySearch(wrongQuery func(*query.Node) *query.Node) func(*Options) {
 	return func(o *Options) {
-		o.findCandidates = func(view *split.BlockView, ctx context.Context, q *split.Filter, _ uint8,
-			whole bool) ([]split.Row, error) {
+		o.findCandidates = func(
+			view *split.BlockView, ctx context.Context, q *split.Filter, _ uint8, prefetch bool,
+		) ([]split.Row, error) {
 			wrong := split.Filter{Root: wrongQuery(q.Root), From: math.MinInt64, To: math.MaxInt64}
-			return view.Find(ctx, &wrong, math.MaxUint8, whole)
+			return view.Find(ctx, &wrong, math.MaxUint8, prefetch)
 		}
 	}
 }
@@ -148,6 +149,6 @@ func TestUnstorableDeletion(t *testing.T) {
 	s := open(t, t.TempDir(), nil)
 	_, err := s.Delete(t.Context(), parse(t, `*\ *`), math.MinInt64, math.MaxInt64)
 	if _, ok := errors.AsType[*query.Error](err); !ok || len(s.Deletions()) > 0 {
-		t.Errorf("Delete: %v, and %d deletions are stored; want a query error and none", err, len(s.Deletions()))
+		t.Errorf("Delete() = %v and stored %d deletions, want a *query.Error and none", err, len(s.Deletions()))
 	}
 }

@@ -90,9 +90,10 @@ func TestFullDisk(t *testing.T) {
 		s.fill(logs, ErrDiskFull)
 		wantLines(t, logs, "full", s.lines...)
 		testcheck.NoError(t, logs.Close())
-		if err := os.WriteFile(filepath.Join(dir, "rest"), make([]byte, 16<<20),
-			0o600); !errors.Is(err, syscall.ENOSPC) {
-			t.Fatal(err)
+		// Use up the remaining space.
+		err := os.WriteFile(filepath.Join(dir, "rest"), make([]byte, 16<<20), 0o600)
+		if !errors.Is(err, syscall.ENOSPC) {
+			t.Fatalf("WriteFile() = %v, want ENOSPC", err)
 		}
 		logs = open(t, dir, options)
 		wantLines(t, logs, "restarted", s.lines...)

@@ -19,7 +19,7 @@ func TestAggregateOverOpenEndedRange(t *testing.T) {
 	for _, q := range []Aggregation{{From: middle, To: math.MaxInt64}, {From: math.MinInt64, To: middle + 40e9}} {
 		q.Query, q.Interval, q.Limit = parse(t, ""), 1e9, 10
 		if got, err := s.Aggregate(t.Context(), q); err != nil || got.Total != 2 || len(got.Groups) != 2 {
-			t.Errorf("from %d to %d: %+v, %v; want 2 lines in 2 groups", q.From, q.To, got, err)
+			t.Errorf("Aggregate() from %d to %d = %+v, %v, want 2 lines in 2 groups", q.From, q.To, got, err)
 		}
 	}
 }
@@ -44,7 +44,7 @@ func TestFieldsAreBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	if fields, err := s.Fields(t.Context()); err != nil || len(fields) != maxFields {
-		t.Errorf("%d fields, %v; want %d", len(fields), err, maxFields)
+		t.Errorf("Fields() = %d fields, %v, want %d", len(fields), err, maxFields)
 	}
 }
 

@@ -89,8 +89,8 @@ func (gen generator) cutTerm(rows []row) string {
 	r := &rows[gen.IntN(len(rows))]
 	cells := slices.Concat(r.named, r.cells[:min(len(r.cells), 12)])
 	c := cells[gen.IntN(len(cells))]
-	if i := slices.IndexFunc(cells, func(c query.Cell) bool { return c.Path == "msg" }); i >= 0 &&
-		gen.IntN(2) == 0 {
+	i := slices.IndexFunc(cells, func(c query.Cell) bool { return c.Path == "msg" })
+	if i >= 0 && gen.IntN(2) == 0 {
 		c = cells[i]
 	}
 	field, value := quote(c.Path)+":", string(c.Plain)
@@ -277,11 +277,12 @@ func TestReleasedSplitsLikeNaive(t *testing.T) {
 			rows = append(rows, rowOf(t, raw, arrivedAt))
 		}
 		if len(rows) != 400 {
-			t.Fatalf("%s: %d lines, want 400", release, len(rows))
+			t.Fatalf("the split of release %s has %d lines, want 400", release, len(rows))
 		}
 		checkScannedLevels(t, s, rows)
 		for i := range rows {
-			if release == "69627d4" && strings.Contains(rows[i].raw, `"level":0,`) { // It stored that level.
+			// That release stored the level 0 as fatal.
+			if release == "69627d4" && strings.Contains(rows[i].raw, `"level":0,`) {
 				rows[i].named = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte("fatal")}}
 			}
 		}

@@ -48,8 +48,8 @@ func rowOf(t testing.TB, raw string, arrival int64) row {
 	if level := line.LevelOf([]byte(raw)); level != "" { // it takes precedence over a field named level
 		r.named = []query.Cell{{Path: "level", Kind: line.String, Plain: []byte(level)}}
 	}
-	if ns, ok := (line.Clock{Now: arrival}).LineTime([]byte(raw), cells, line.TimeCells(paths)); ok &&
-		!line.IsTooFarAhead(ns, arrival) {
+	ns, ok := line.Clock{Now: arrival}.LineTime([]byte(raw), cells, line.TimeCells(paths))
+	if ok && !line.IsTooFarAhead(ns, arrival) {
 		r.time = ns
 	}
 	return r
@@ -380,7 +380,7 @@ func TestRandomQueriesMatchFullScan(t *testing.T) {
 	check("published")
 	testcheck.NoError(t, s.Compact(t.Context()))
 	if n := s.Stats().Splits; n != 1 {
-		t.Fatalf("%d splits, want one", n)
+		t.Fatalf("Stats().Splits after Compact = %d, want 1", n)
 	}
 	check("merged")
 	shared := s.options.Bucket

@@ -63,7 +63,7 @@ func retention(t *testing.T) {
 		}
 	}
 	if got := s.Stats().Retained; got != 2 {
-		t.Errorf("%d splits were dropped, want 2", got)
+		t.Errorf("Stats().Retained = %d, want 2", got)
 	}
 	testcheck.NoError(t, s.Close())
 	s = open(t, dir, nil)
@@ -94,7 +94,11 @@ func wrongClock(t *testing.T) {
 		o.Now = func() time.Time { return now }
 		o.Retention = mustParseRetention(t, "1h")
 	})
-	const wrong, next, soon = `{"time":"2099-01-01T00:00:00Z","msg":"wrong clock"}`, `{"msg":"came later"}`, `{"time":"2026-12-18T12:31:00Z","msg":"clocks differ"}`
+	const (
+		wrong = `{"time":"2099-01-01T00:00:00Z","msg":"wrong clock"}`
+		next  = `{"msg":"came later"}`
+		soon  = `{"time":"2026-12-18T12:31:00Z","msg":"clocks differ"}` // ahead, but within the limit
+	)
 	appendLines(t, s, wrong)
 	now = now.Add(time.Minute)
 	appendLines(t, s, next)

@@ -40,9 +40,11 @@ func damagedJournalTest(t *testing.T) {
 		}
 		slices.Sort(got)
 		c := found.Coverage
-		if diff := cmp.Diff(keys, got); diff != "" || len(c.Failed) != wantFailures ||
-			c.Complete != (wantFailures == 0) {
-			t.Errorf("%s: coverage %+v, keys (-want +got):\n%s", when, c, diff)
+		if diff := cmp.Diff(keys, got); diff != "" {
+			t.Errorf("%s: keys (-want +got):\n%s", when, diff)
+		}
+		if len(c.Failed) != wantFailures || c.Complete != (wantFailures == 0) {
+			t.Errorf("%s: Search() coverage = %+v, want %d failures", when, c, wantFailures)
 		}
 	}
 	// restartWithDamage flips one bit at the first occurrence of text in the journal, and reopens

@@ -173,7 +173,7 @@ func TestScanReportsDamagedSplit(t *testing.T) {
 		uncached := open(t, t.TempDir(), func(o *Options) { o.Bucket = s.options.Bucket })
 		lines, c := scanLines(t, uncached, Scan{Query: parse(t, "")})
 		if len(lines) != 100 || c.Complete || len(c.Failed) != 1 || c.Failed[0].Split != id {
-			t.Errorf("byte %d: got %d lines and %+v, want 100 and a failure of %s", offset, len(lines), c, id)
+			t.Errorf("damage at byte %d: Scan() = %d lines, %+v, want 100 lines and a failure of split %s", offset, len(lines), c, id)
 		}
 	}
 }

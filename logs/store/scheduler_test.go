@@ -26,8 +26,8 @@ func TestLongQueriesDoNotBlockShortOnes(t *testing.T) {
 			ctx, usage := scheduler.beginQuery(t.Context())
 			defer scheduler.endQuery(usage)
 			for ; steps > 0 && ctx.Err() == nil; steps-- {
-				if err := scheduler.runStep(ctx, usage,
-					func() { time.Sleep(stepTime) }); errors.Is(err, ErrTooManyQueries) {
+				err := scheduler.runStep(ctx, usage, func() { time.Sleep(stepTime) })
+				if errors.Is(err, ErrTooManyQueries) {
 					return 0, err
 				}
 			}
@@ -85,7 +85,11 @@ func TestLongSearchIsNotStarved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const splits, others = 30, 10
 		b := &slowBucket{}
-		s := open(t, t.TempDir(), func(o *Options) { b.Bucket, o.Bucket, o.CacheBytes = o.Bucket, b, 1 })
+		s := open(t, t.TempDir(), func(o *Options) {
+			b.Bucket = o.Bucket
+			o.Bucket = b
+			o.CacheBytes = 1 // so that every query reads from the bucket
+		})
 		// Use fixed limits, so that the test does not depend on the number of CPUs.
 		s.memoryScheduler.steps, s.memoryScheduler.longSlots = make(semaphore, 1), make(semaphore, 2)
 		for i := range splits {

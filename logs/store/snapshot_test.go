@@ -15,6 +15,6 @@ func TestDamagedSnapshotLosesNoLines(t *testing.T) {
 	testcheck.NoError(t, os.Truncate(filepath.Join(dir, "journal", "00000000000000000002.snapshot"), 130))
 	testcheck.NoError(t, os.Rename(filepath.Join(dir, "lines"), filepath.Join(dir, "splits")))
 	if lines := open(t, dir, nil).Stats().Lines; lines != 7 {
-		t.Errorf("%d lines, want 7", lines)
+		t.Errorf("Stats().Lines = %d, want 7", lines)
 	}
 }

@@ -92,17 +92,17 @@ func searchAllPages(t testing.TB, s *Store, q Search) (lines []string) {
 		found, err := s.Search(t.Context(), q)
 		testcheck.NoError(t, err)
 		if !found.Coverage.Complete {
-			t.Fatalf("incomplete: %+v", found.Coverage)
+			t.Fatalf("Search() coverage = %+v, want a complete result", found.Coverage)
 		}
 		lines = append(lines, linesOf(found.Hits)...)
 		if found.Next == "" {
 			return lines
 		}
 		if len(found.Hits) != q.Limit {
-			t.Fatalf("a page of %d lines, want %d", len(found.Hits), q.Limit)
+			t.Fatalf("Search() = a page of %d lines with a next page, want %d lines", len(found.Hits), q.Limit)
 		}
 		if last := found.Hits[q.Limit-1].Cursor(); last != found.Next {
-			t.Fatalf("the last hit's cursor is %s, the page's %s", last, found.Next)
+			t.Fatalf("the last hit's Cursor() = %s, want the page's cursor %s", last, found.Next)
 		}
 		q.Cursor = found.Next
 	}
@@ -149,7 +149,7 @@ func TestRetryOfUnmarkedBatch(t *testing.T) {
 	testcheck.NoError(t, err)
 	marked := entries(`{"msg":"a"} `, "{\"msg\":\"n=1\"\t\t\t\t,\"n\":1}\t")
 	if got, err := s.Append(t.Context(), "k", marked); !got.Replayed || err != nil {
-		t.Errorf("got %+v, %v; want a replay", got, err)
+		t.Errorf("Append() of the marked batch = %+v, %v, want a replay", got, err)
 	}
 }
 
