@@ -49,31 +49,31 @@ func naiveWords(text, wildcards string) []string {
 }
 
 // naiveMatchWord matches a word recursively. If wild is set, * and ? in pattern are wildcards.
-func naiveMatchWord(pattern, text []rune, wild bool) bool {
+func naiveMatchWord(pattern, text []rune, withWildcards bool) bool {
 	switch {
 	case len(pattern) == 0:
 		return len(text) == 0
 	// Hangul also matches as a prefix.
-	case !wild && unicode.Is(unicode.Hangul, pattern[len(pattern)-1]) && len(text) > len(pattern):
-		return naiveMatchWord(pattern, text[:len(pattern)], wild)
-	case wild && pattern[0] == '*' && naiveMatchWord(pattern[1:], text, wild):
+	case !withWildcards && unicode.Is(unicode.Hangul, pattern[len(pattern)-1]) && len(text) > len(pattern):
+		return naiveMatchWord(pattern, text[:len(pattern)], withWildcards)
+	case withWildcards && pattern[0] == '*' && naiveMatchWord(pattern[1:], text, withWildcards):
 		return true
 	case len(text) == 0:
 		return false
-	case wild && pattern[0] == '*':
-		return naiveMatchWord(pattern, text[1:], wild)
+	case withWildcards && pattern[0] == '*':
+		return naiveMatchWord(pattern, text[1:], withWildcards)
 	}
-	return (pattern[0] == text[0] || wild && pattern[0] == '?') && naiveMatchWord(pattern[1:], text[1:], wild)
+	return (pattern[0] == text[0] || withWildcards && pattern[0] == '?') && naiveMatchWord(pattern[1:], text[1:], withWildcards)
 }
 
 // naivePhrase tries every way to match the words of pattern in order, skipping up to slop words.
-func naivePhrase(pattern, text []string, slop int, wild bool) bool {
+func naivePhrase(pattern, text []string, slop int, withWildcards bool) bool {
 	if len(pattern) == 0 {
 		return true
 	}
 	for skip := 0; skip <= slop && skip < len(text); skip++ {
-		if naiveMatchWord([]rune(pattern[0]), []rune(text[skip]), wild) &&
-			naivePhrase(pattern[1:], text[skip+1:], slop-skip, wild) {
+		if naiveMatchWord([]rune(pattern[0]), []rune(text[skip]), withWildcards) &&
+			naivePhrase(pattern[1:], text[skip+1:], slop-skip, withWildcards) {
 			return true
 		}
 	}
@@ -98,25 +98,25 @@ func naiveTokens(text, wildcards string) (pieces []string) {
 
 // naiveFinds reports whether a value contains pattern exactly (if slop is -1), or contains its
 // words within slop.
-func naiveFinds(pattern string, slop int, wild bool, c Cell) bool {
+func naiveFinds(pattern string, slop int, withWildcards bool, c Cell) bool {
 	switch c.Kind {
 	case line.Empty:
 		return false
 	case line.Number:
 		return naiveMatchWord([]rune(strings.Map(unicode.ToLower, pattern)),
-			[]rune(strings.ToLower(string(c.Plain))), wild)
+			[]rune(strings.ToLower(string(c.Plain))), withWildcards)
 	}
-	if wild && naiveFinds(pattern, slop, false, c) { // * and ? also match themselves
+	if withWildcards && naiveFinds(pattern, slop, false, c) { // * and ? also match themselves
 		return true
 	}
-	wildcards := map[bool]string{true: "*?"}[wild]
+	wildcards := map[bool]string{true: "*?"}[withWildcards]
 	words, text := naiveTokens(pattern, wildcards), naiveTokens(string(c.Plain), "")
 	if slop >= 0 {
 		words, text = naiveWords(pattern, wildcards), naiveWords(string(c.Plain), "")
 	}
 	for i := range text {
-		if naiveMatchWord([]rune(words[0]), []rune(text[i]), wild) &&
-			naivePhrase(words[1:], text[i+1:], max(0, slop), wild) {
+		if naiveMatchWord([]rune(words[0]), []rune(text[i]), withWildcards) &&
+			naivePhrase(words[1:], text[i+1:], max(0, slop), withWildcards) {
 			return true
 		}
 	}
@@ -232,16 +232,16 @@ func drawRow(t *rapid.T, query string) (row []Cell) {
 
 func TestMatchRowAgreesWithNaiveMatcher(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		a := drawQuery(t, 3)
-		q, err := Parse(a.text)
+		tc := drawQuery(t, 3)
+		q, err := Parse(tc.text)
 		if err != nil {
-			t.Fatalf("Parse(%q): %v", a.text, err)
+			t.Fatalf("Parse(%q): %v", tc.text, err)
 		}
 		checkRoundTrip(t, q)
 		for range 5 {
-			row := drawRow(t, a.text)
-			if got, want := q.MatchRow(row), a.matches(row); got != want {
-				t.Fatalf("query %s: MatchRow(%s) = %v, want %v", a.text, row, got, want)
+			row := drawRow(t, tc.text)
+			if got, want := q.MatchRow(row), tc.matches(row); got != want {
+				t.Fatalf("query %s: MatchRow(%s) = %v, want %v", tc.text, row, got, want)
 			}
 			checkWords(t, q.Root, row)
 		}

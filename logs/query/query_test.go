@@ -356,9 +356,9 @@ func TestWords(t *testing.T) {
 // of its phrase can.
 func TestWordsOfHangul(t *testing.T) {
 	hash := func(word string) uint32 { return line.Hash([]byte(word)) }
-	letters := decomposeHangul("결제")
+	decomposed := decomposeHangul("결제")
 	leaf := mustParse(t, `"pay 결제"`).Root.Leaf
-	if diff := cmp.Diff([][]uint32{{hash("pay"), hash("결제")}, {hash("pay"), hash(letters)}},
+	if diff := cmp.Diff([][]uint32{{hash("pay"), hash("결제")}, {hash("pay"), hash(decomposed)}},
 		leaf.Words(true)); diff != "" {
 		t.Errorf("Words(true) (-want +got):\n%s", diff)
 	}
