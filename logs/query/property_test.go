@@ -40,15 +40,16 @@ func drawNumber(t *rapid.T) string {
 		`-?(0|[1-9][0-9]{0,3}|9007199254740993)(\.[05]{1,3})?([eE][+-]?[0-9])?`).Draw(t, "number")
 }
 
-// naiveWords returns the words of a text in lower case. The characters in wildcards count as parts
-// of words.
+// naiveWords returns the words of a text in lower case. The given wildcard characters count as
+// parts of words.
 func naiveWords(text, wildcards string) []string {
 	return strings.FieldsFunc(strings.Map(unicode.ToLower, text), func(r rune) bool {
 		return !unicode.In(r, unicode.L, unicode.N, unicode.M) && r != '_' && !strings.ContainsRune(wildcards, r)
 	})
 }
 
-// naiveMatchWord matches a word recursively. If wild is set, * and ? in pattern are wildcards.
+// naiveMatchWord matches a word recursively. If withWildcards is set, * and ? in the pattern are
+// wildcards.
 func naiveMatchWord(pattern, text []rune, withWildcards bool) bool {
 	switch {
 	case len(pattern) == 0:
@@ -96,8 +97,8 @@ func naiveTokens(text, wildcards string) (pieces []string) {
 	return pieces
 }
 
-// naiveFinds reports whether a value contains pattern exactly (if slop is -1), or contains its
-// words within slop.
+// naiveFinds reports whether a value contains the pattern. If slop is -1, the punctuation must
+// match too. Otherwise only the words count, and up to slop other words may be between them.
 func naiveFinds(pattern string, slop int, withWildcards bool, c Cell) bool {
 	switch c.Kind {
 	case line.Empty:
@@ -138,7 +139,8 @@ func drawFind(t *rapid.T) (text string, matches func(Cell) bool) {
 	}
 	effective := word
 	if word[0] == '*' && strings.ContainsRune("-/.", rune(word[len(word)-2])) {
-		effective = strings.TrimSuffix(word, "*") // it need not be followed by a word
+		// The parser drops a final * after punctuation; see trimStars.
+		effective = strings.TrimSuffix(word, "*")
 	}
 	return word, func(c Cell) bool { return naiveFinds(effective, -1, true, c) }
 }

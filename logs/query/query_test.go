@@ -423,6 +423,7 @@ func TestPastedTextFindsItsLine(t *testing.T) {
 			}
 		}
 	}
+	// Each text maps to its canonical form. Only level and msg are known fields.
 	for text, want := range map[string]string{
 		`level:error`:  `level:error`,
 		`Level:error`:  `"level:error"`,
