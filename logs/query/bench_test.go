@@ -49,9 +49,9 @@ func BenchmarkMatch(b *testing.B) {
 
 func BenchmarkParse(b *testing.B) {
 	b.ReportAllocs()
+	const text = `level:error AND "connection refused" service:pay* latency_ms:>=500 NOT path:/health`
 	for b.Loop() {
-		if _, err := Parse(
-			`level:error AND "connection refused" service:pay* latency_ms:>=500 NOT path:/health`); err != nil {
+		if _, err := Parse(text); err != nil {
 			b.Fatal(err)
 		}
 	}

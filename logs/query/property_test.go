@@ -110,7 +110,10 @@ func naiveFinds(pattern string, slop int, withWildcards bool, c Cell) bool {
 	if withWildcards && naiveFinds(pattern, slop, false, c) { // * and ? also match themselves
 		return true
 	}
-	wildcards := map[bool]string{true: "*?"}[withWildcards]
+	wildcards := ""
+	if withWildcards {
+		wildcards = "*?"
+	}
 	words, text := naiveTokens(pattern, wildcards), naiveTokens(string(c.Plain), "")
 	if slop >= 0 {
 		words, text = naiveWords(pattern, wildcards), naiveWords(string(c.Plain), "")
@@ -129,7 +132,10 @@ func drawFind(t *rapid.T) (text string, matches func(Cell) bool) {
 	if rapid.Bool().Draw(t, "quoted") {
 		slop := rapid.IntRange(-1, 3).Draw(t, "slop")
 		words := "a" + drawText(t, "phrase", 6, letters, separators, []string{"*", `"`})
-		quoted := Quote(words) + map[bool]string{true: fmt.Sprintf("~%d", slop)}[slop >= 0]
+		quoted := Quote(words)
+		if slop >= 0 {
+			quoted += fmt.Sprintf("~%d", slop)
+		}
 		return quoted, func(c Cell) bool { return naiveFinds(words, slop, false, c) }
 	}
 	word := drawText(t, "word", 2, letters) + drawText(t, "rest", 4, letters, []string{"-", "/", "."})
@@ -273,8 +279,8 @@ func checkWords(t rapid.TB, n *Node, row []Cell) {
 	}
 	for _, c := range row {
 		var present []uint32
-		for start, end := line.NextWord(c.Plain,
-			0); start < len(c.Plain); start, end = line.NextWord(c.Plain, end) {
+		text := c.Plain
+		for start, end := line.NextWord(text, 0); start < len(text); start, end = line.NextWord(text, end) {
 			present = append(present, line.Hash(c.Plain[start:end]))
 			Prefixes(c.Plain[start:end], func(prefix []byte) { present = append(present, line.Hash(prefix)) })
 		}

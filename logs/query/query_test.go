@@ -137,8 +137,8 @@ func TestParseErrors(t *testing.T) {
 			t.Errorf("Parse(%.20q…) = %v, %v; want column %d: %s", c.text, q, err, c.column, c.want)
 		}
 	}
-	if _, err := Parse("NOT"); err.Error() !=
-		"column 4: unexpected end of the query; want a word or a quoted phrase" {
+	const wantText = "column 4: unexpected end of the query; want a word or a quoted phrase"
+	if _, err := Parse("NOT"); err.Error() != wantText {
 		t.Errorf("Parse(NOT) = %v, want an unexpected end at column 4", err)
 	}
 }
@@ -358,8 +358,8 @@ func TestWordsOfHangul(t *testing.T) {
 	hash := func(word string) uint32 { return line.Hash([]byte(word)) }
 	decomposed := decomposeHangul("결제")
 	leaf := mustParse(t, `"pay 결제"`).Root.Leaf
-	if diff := cmp.Diff([][]uint32{{hash("pay"), hash("결제")}, {hash("pay"), hash(decomposed)}},
-		leaf.Words(true)); diff != "" {
+	want := [][]uint32{{hash("pay"), hash("결제")}, {hash("pay"), hash(decomposed)}}
+	if diff := cmp.Diff(want, leaf.Words(true)); diff != "" {
 		t.Errorf("Words(true) (-want +got):\n%s", diff)
 	}
 	if diff := cmp.Diff([][]uint32{{hash("pay")}}, leaf.Words(false)); diff != "" {
@@ -400,21 +400,29 @@ func TestMatchIsFastOnLongValues(t *testing.T) {
 func TestPastedTextFindsItsLine(t *testing.T) {
 	isField := func(name string) bool { return name == "level" || name == "msg" }
 	for text, pieces := range map[string][]string{
-		`Error: connect ECONNREFUSED 127.0.0.1:5432 at /api/users/17?page=2`: {"127.0.0.1:5432",
-			"Error: connect ECONNREFUSED", "Error:", ":5432", "/api/users/17?page=2",
-			"users/17?page=2", "?page=2", "5432 at /api/"},
-		`2026-12-21 10:00:07,123 [main] ERROR Foo - it said "no`: {"10:00:07,123",
-			"2026-12-21 10:00:07", "[main]", "[main] ERROR Foo - it", `said "no`, `"no`, " - "},
-		`kernel[0]: IOThunderboltSwitch<0>(0x0)::listenerCallback - route = 0x0 => ok`: {"kernel[0]:",
-			"kernel[0]: IOThunderboltSwitch<0>(0x0)::listenerCallback - route", "<0>",
-			"(0x0)::listenerCallback", "route = 0x0 => ok", "=", "=> ok", "(0x0"},
-		`open C:\Windows\new\temp.dll failed, see \\server\share\*.log`: {`C:\Windows\new\temp.dll`,
-			`"C:\Windows\new\temp.dll failed"`, `\new\`, `\\server\share`, `C:\`, `\share\`},
-		`<tags><id>17</id></tags> -> {"a":[1,2]} sshd(pam_unix)[19939]: x:=5 --verbose ***`: {"<tags>",
-			"<id>17</id>", "</id>", "-> ", `{"a":[1,2]}`, "sshd(pam_unix)[19939]:",
-			"pam_unix)[19939]: x:=5", "***", "--verbose", "[1,2]", "<id>17 <tags>"},
-		`GET http://h.kr/a?b=c&d=*&e=(f) 5" disk level:7 a) b`: {"http://h.kr/a?b=c&d=*&e=(f)",
-			`5" disk`, "//h.kr/a", "a) b", "&e=(f) "},
+		`Error: connect ECONNREFUSED 127.0.0.1:5432 at /api/users/17?page=2`: {
+			"127.0.0.1:5432", "Error: connect ECONNREFUSED", "Error:", ":5432", "/api/users/17?page=2",
+			"users/17?page=2", "?page=2", "5432 at /api/",
+		},
+		`2026-12-21 10:00:07,123 [main] ERROR Foo - it said "no`: {
+			"10:00:07,123", "2026-12-21 10:00:07", "[main]", "[main] ERROR Foo - it",
+			`said "no`, `"no`, " - ",
+		},
+		`kernel[0]: IOThunderboltSwitch<0>(0x0)::listenerCallback - route = 0x0 => ok`: {
+			"kernel[0]:", "kernel[0]: IOThunderboltSwitch<0>(0x0)::listenerCallback - route", "<0>",
+			"(0x0)::listenerCallback", "route = 0x0 => ok", "=", "=> ok", "(0x0",
+		},
+		`open C:\Windows\new\temp.dll failed, see \\server\share\*.log`: {
+			`C:\Windows\new\temp.dll`, `"C:\Windows\new\temp.dll failed"`, `\new\`,
+			`\\server\share`, `C:\`, `\share\`,
+		},
+		`<tags><id>17</id></tags> -> {"a":[1,2]} sshd(pam_unix)[19939]: x:=5 --verbose ***`: {
+			"<tags>", "<id>17</id>", "</id>", "-> ", `{"a":[1,2]}`, "sshd(pam_unix)[19939]:",
+			"pam_unix)[19939]: x:=5", "***", "--verbose", "[1,2]", "<id>17 <tags>",
+		},
+		`GET http://h.kr/a?b=c&d=*&e=(f) 5" disk level:7 a) b`: {
+			"http://h.kr/a?b=c&d=*&e=(f)", `5" disk`, "//h.kr/a", "a) b", "&e=(f) ",
+		},
 	} {
 		for _, piece := range pieces {
 			q, err := Read(piece, isField)
@@ -429,7 +437,7 @@ func TestPastedTextFindsItsLine(t *testing.T) {
 		`Level:error`:  `"level:error"`,
 		`x:*`:          `x:*`,
 		`x:>5`:         `x:>5`,
-		`x:(a OR b)`:   `(x:a OR x:b)`,
+		`x:(a OR b)`:   `x:a OR x:b`,
 		`x:IN [a b]`:   `x:IN [a b]`,
 		`x:[1 TO 5]`:   `x:[1 TO 5]`,
 		`x:="a b"`:     `x:="a b"`,
@@ -440,7 +448,7 @@ func TestPastedTextFindsItsLine(t *testing.T) {
 		`level:`:       `"level:"`,
 	} {
 		q, err := Read(text, isField)
-		if err != nil || "("+want+")" != "("+q.String()+")" && want != "("+q.String()+")" {
+		if err != nil || q.String() != want {
 			t.Errorf("Read(%s) = %v, %v; want %s", text, q, err, want)
 		}
 	}
@@ -474,7 +482,7 @@ func TestColorCodesAreNotPartOfWords(t *testing.T) {
 func TestExplainAndSuggest(t *testing.T) {
 	for _, c := range []struct {
 		text, explained string
-		suggestions     []string
+		suggestions     []string // nil if they are not compared
 	}{
 		{`level:err`, `the text "err" in the field level`, []string{`level:*err*`, `err`, `*err*`}},
 		{`rc -5`, `the text "rc" in any field, and not (the text "5" in any field)`,
@@ -508,6 +516,6 @@ func TestExplainAndSuggest(t *testing.T) {
 func TestLongestList(t *testing.T) {
 	q := mustParse(t, "IN ["+strings.Repeat("한? ", MaxWords-1)+"last]")
 	if !q.Root.Leaf.Match(line.String, []byte("the last")) {
-		t.Error("the last word of the list is not found")
+		t.Error(`Match("the last") = false, want true because "last" is in the list`)
 	}
 }
