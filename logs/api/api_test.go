@@ -199,7 +199,7 @@ func TestErrorsMapToProblems(t *testing.T) {
 		"/aggregate?field=x":      "query-invalid field: there is no such parameter",
 		"/tail?from=-1h":          "query-invalid from: there is no such parameter; want q, last_event_id",
 	} {
-		if got := problem(c.Get(path).Want(400)); !strings.HasPrefix(got, want) {
+		if got := describeProblem(c.Get(path).Want(400)); !strings.HasPrefix(got, want) {
 			t.Errorf("GET %s: %s; want %s", path, got, want)
 		}
 	}
@@ -212,7 +212,7 @@ func TestErrorsMapToProblems(t *testing.T) {
 	} {
 		e.err = err
 		r := c.Post("/search", `{"q":"x"}`)
-		if got := fmt.Sprint(r.Status, " ", problem(r)); got != want {
+		if got := fmt.Sprint(r.Status, " ", describeProblem(r)); got != want {
 			t.Errorf("with the error %v: %s; want %s", err, got, want)
 		}
 	}
@@ -240,8 +240,8 @@ func TestPendingResponsesAndTailsAreLimited(t *testing.T) {
 	}
 }
 
-// problem returns the code and the detail of a problem.
-func problem(r *servetest.Reply) string {
+// describeProblem returns the code and the detail of a problem.
+func describeProblem(r *servetest.Reply) string {
 	p := servetest.Decode[struct{ Code, Detail string }](r)
 	return p.Code + " " + p.Detail
 }
@@ -363,7 +363,7 @@ func TestTail(t *testing.T) {
 func TestEmptyResultSuggestsQuery(t *testing.T) {
 	e := &singleQueryEngine{fakeEngine: fakeEngine{found: store.SearchResult{Coverage: fullCoverage}}}
 	client := open(t, e, nil)
-	for _, c := range []struct{ finds, path, want string }{
+	for _, c := range []struct{ matchingQuery, path, want string }{
 		{"", "?q=x", `{"read":"the text \"x\" in any field"}`},
 		{"*x*", "?q=x",
 			`{"read":"the text \"x\" in any field","nearest":{"q":"*x*","time":"1970-01-01T00:00:00.000000005Z"}}`},
@@ -373,7 +373,7 @@ func TestEmptyResultSuggestsQuery(t *testing.T) {
 			`{"read":"the text \"level:x\" in any field","nearest":{"q":"\"level:x\"~0","time":"1970-01-01T00:00:00.000000005Z"}}`},
 		{"x", "?q=x&cursor=c", ``},
 	} {
-		e.finds = c.finds
+		e.matchingQuery = c.matchingQuery
 		got := servetest.Decode[struct{ Nothing json.RawMessage }](client.Get("/search" + c.path))
 		if string(got.Nothing) != c.want {
 			t.Errorf("GET /search%s: nothing = %s; want %s", c.path, got.Nothing, c.want)
@@ -385,12 +385,12 @@ func TestEmptyResultSuggestsQuery(t *testing.T) {
 // cursor.
 type singleQueryEngine struct {
 	fakeEngine
-	finds string
+	matchingQuery string
 }
 
 func (c *singleQueryEngine) Search(_ context.Context, s store.Search) (store.SearchResult, error) {
 	found := c.found
-	if strings.EqualFold(s.Query.String(), c.finds) && s.From == 0 && s.Cursor == "" {
+	if strings.EqualFold(s.Query.String(), c.matchingQuery) && s.From == 0 && s.Cursor == "" {
 		found.Hits = []store.Hit{{Time: 5, ID: "i", Line: []byte(`{}`)}}
 	}
 	return found, nil
