@@ -137,6 +137,7 @@ func TestGetAndPostBuildTheSameSearch(t *testing.T) {
 }
 
 func TestParseTime(t *testing.T) {
+	// A want of "" means that the text is invalid.
 	for text, want := range map[string]string{
 		"now":                            "2026-03-01T12:00:00Z",
 		"-90s":                           "2026-03-01T11:58:30Z",
@@ -218,8 +219,8 @@ func TestErrorsMapToProblems(t *testing.T) {
 	}
 }
 
-// Unread responses and tails are rejected above their limits, and released memory can be reserved
-// again.
+// Searches are rejected if too many response bytes are waiting to be written, and tails are
+// rejected if too many are open. Released memory can be reserved again.
 func TestPendingResponsesAndTailsAreLimited(t *testing.T) {
 	h := newHandlers(&fakeEngine{}, time.Now)
 	large := []store.Hit{{Line: make([]byte, maxPendingResponseBytes)}}
@@ -240,7 +241,7 @@ func TestPendingResponsesAndTailsAreLimited(t *testing.T) {
 	}
 }
 
-// describeProblem returns the code and the detail of a problem.
+// describeProblem returns the code and the detail of an error response.
 func describeProblem(r *servetest.Reply) string {
 	p := servetest.Decode[struct{ Code, Detail string }](r)
 	return p.Code + " " + p.Detail
@@ -381,8 +382,8 @@ func TestEmptyResultSuggestsQuery(t *testing.T) {
 	}
 }
 
-// singleQueryEngine finds a line only for the query in finds, and only without a start time or
-// cursor.
+// singleQueryEngine finds a line only for matchingQuery, and only if the search has no start time
+// or cursor.
 type singleQueryEngine struct {
 	fakeEngine
 	matchingQuery string
