@@ -90,8 +90,12 @@ func TestLinesAreReturnedUnchanged(t *testing.T) {
 	unusual := `{ "a" : 1.0e+2,"a":12345678901234567890, "s":"<b>\u003c\/\ud800 ` + "\u2028" + `" }`
 	e := &fakeEngine{
 		found: store.SearchResult{
-			Hits: []store.Hit{{Time: 5, ID: `i"1`, Line: []byte(unusual)},
-				{Time: -1, ID: "i2", Line: []byte(`{}`)}}, Next: "n", Coverage: fullCoverage,
+			Hits: []store.Hit{
+				{Time: 5, ID: `i"1`, Line: []byte(unusual)},
+				{Time: -1, ID: "i2", Line: []byte(`{}`)},
+			},
+			Next:     "n",
+			Coverage: fullCoverage,
 		},
 	}
 	c := open(t, e, nil)
@@ -169,8 +173,9 @@ func TestParseTime(t *testing.T) {
 		"-1.5d":                          "",
 	} {
 		ns, err := parseTime(text, now)
-		if got := time.Unix(0, ns).UTC().Format(time.RFC3339Nano); (err == nil) != (want != "") ||
-			err == nil && got != want {
+		got := time.Unix(0, ns).UTC().Format(time.RFC3339Nano)
+		wantValid := want != ""
+		if (err == nil) != wantValid || wantValid && got != want {
 			t.Errorf("parseTime(%q) = %s, %v; want %q", text, got, err, want)
 		}
 	}
@@ -234,9 +239,8 @@ func TestPendingResponsesAndTailsAreLimited(t *testing.T) {
 	}
 	h.openTails.Store(maxTails)
 	w := httptest.NewRecorder()
-	if err := h.tail(w,
-		httptest.NewRequest("GET", "/tail", nil)); !errors.Is(err, store.ErrTooManyQueries) ||
-		w.Body.Len() > 0 || h.openTails.Load() != maxTails {
+	err := h.tail(w, httptest.NewRequest("GET", "/tail", nil))
+	if !errors.Is(err, store.ErrTooManyQueries) || w.Body.Len() > 0 || h.openTails.Load() != maxTails {
 		t.Errorf("tail() above the limit = %v with %d tails and the body %q, want ErrTooManyQueries, maxTails and no body", err, h.openTails.Load(), w.Body)
 	}
 }
@@ -331,8 +335,8 @@ func (e *quietEngine) Tail(
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if err := emit([]store.Hit{{ID: "a", Line: []byte("{\r\n}")}, {ID: "b", Line: []byte("{}")}},
-		"3", last == "0"); err != nil {
+	hits := []store.Hit{{ID: "a", Line: []byte("{\r\n}")}, {ID: "b", Line: []byte("{}")}}
+	if err := emit(hits, "3", last == "0"); err != nil {
 		return err
 	}
 	<-ctx.Done()
