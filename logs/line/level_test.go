@@ -62,7 +62,7 @@ func TestLevel(t *testing.T) {
 	}
 }
 
-func TestLevelIn(t *testing.T) {
+func TestLevelInMessage(t *testing.T) {
 	const date = " [28/Dec/2026:10:00:00 +0000] "
 	for want, texts := range map[string][]string{
 		"": {

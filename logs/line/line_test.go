@@ -236,18 +236,18 @@ func TestTime(t *testing.T) {
 			t.Errorf("Time(%s) = %v %v, want %v", text, time.Unix(0, got).UTC(), ok, want)
 		}
 	}
-	const s = 1734485153
+	const seconds = 1734485153
 	// A want of -1 means that the text is not a time.
 	for text, want := range map[string]int64{
 		"2026-12-18 01:25:53":      1797557153e9,
 		"2026-12-18T01:25:53+0900": 1797557153e9 - 32400e9,
 		"2026-12-18t01:25:53,":     -1,
-		"1734485153":               s * 1e9,
-		"1734485153.25":            s*1e9 + 25e7,
-		"1734485153123":            s*1e9 + 123e6,
-		"1734485153123456":         s*1e9 + 123456e3,
-		"1734485153123456789":      s*1e9 + 123456789,
-		"1734485153123.5":          s*1e9 + 1235e5,
+		"1734485153":               seconds * 1e9,
+		"1734485153.25":            seconds*1e9 + 25e7,
+		"1734485153123":            seconds*1e9 + 123e6,
+		"1734485153123456":         seconds*1e9 + 123456e3,
+		"1734485153123456789":      seconds*1e9 + 123456789,
+		"1734485153123.5":          seconds*1e9 + 1235e5,
 		"2026-12-18T01:25:53 GMT":  1797557153e9,
 		"631152000":                631152000e9,
 		// Small numbers are durations or uptimes.
@@ -257,7 +257,7 @@ func TestTime(t *testing.T) {
 		"0.004":     -1,
 		"350000000": -1,
 
-		"1734485153.":           s * 1e9,
+		"1734485153.":           seconds * 1e9,
 		"":                      -1,
 		"yesterday":             -1,
 		"2023-02-29T00:00:00Z":  -1,
@@ -310,7 +310,7 @@ func BenchmarkWords(b *testing.B) {
 	}
 }
 
-func TestAhead(t *testing.T) {
+func TestIsTooFarAhead(t *testing.T) {
 	parse := func(text string) int64 {
 		ns, ok := Time(String, []byte(text))
 		if !ok {

@@ -51,7 +51,7 @@ var timestampLines = map[string]string{
 	`{"time":true,"when":"2026-12-21T11:00:36Z"}`:                                           "",
 }
 
-func TestWritten(t *testing.T) {
+func TestLineTime(t *testing.T) {
 	now := time.Date(2026, 12, 21, 12, 0, 0, 0, time.UTC).UnixNano()
 	for raw, want := range timestampLines {
 		cells, err := Scan([]byte(raw), nil)
