@@ -10,8 +10,8 @@ import (
 
 var december = Clock{Now: time.Date(2026, 12, 21, 12, 0, 0, 0, time.UTC).UnixNano()}
 
-// describeFound returns the time that Find returns, without the year if that is 2026, or
-// "ambiguous" or "none".
+// describeFound formats the result of Find. It returns the time, without the year if that is 2026.
+// If Find returns no usable time, the result is "ambiguous" or "none".
 func describeFound(clock Clock, text string) string {
 	found, ok := clock.Find([]byte(text))
 	switch {

@@ -93,7 +93,8 @@ func compareWithEncodingJSON(t *testing.T, raw []byte) {
 	}
 	if bytes.Contains(raw, []byte("{}")) || bytes.Contains(raw, []byte("[]")) ||
 		bytes.ContainsAny(raw, "{[") && bytes.ContainsAny(raw, " \t\r\n") {
-		// Only check for panics, because encoding/json has no token for an empty value.
+		// The line may have an empty array or object, which Scan reports as a scalar and
+		// referenceScalars does not. Only check for panics.
 		describeScalars(raw, cells)
 		return
 	}
