@@ -91,8 +91,8 @@ func compareWithEncodingJSON(t *testing.T, raw []byte) {
 		}
 		return
 	}
-	if bytes.Contains(raw, []byte("{}")) || bytes.Contains(raw, []byte("[]")) ||
-		bytes.ContainsAny(raw, "{[") && bytes.ContainsAny(raw, " \t\r\n") {
+	hasWhitespace := bytes.ContainsAny(raw, " \t\r\n") // as in "[ ]"
+	if hasWhitespace || bytes.Contains(raw, []byte("{}")) || bytes.Contains(raw, []byte("[]")) {
 		// The line may have an empty array or object, which Scan reports as a scalar and
 		// referenceScalars does not. Only check for panics.
 		describeScalars(raw, cells)

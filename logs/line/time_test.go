@@ -59,8 +59,8 @@ func TestLineTime(t *testing.T) {
 			t.Fatalf("Scan(%s) = %v, want no error", raw, err)
 		}
 		ns, ok := Clock{Now: now}.LineTime([]byte(raw), cells, TimeCells(Paths([]byte(raw), cells)))
-		if got := time.Unix(0, ns).UTC().Format("2006-01-02T15:04:05.999999999"); ok != (want != "") ||
-			ok && got != "2026-12-21T11:00:"+want {
+		got := time.Unix(0, ns).UTC().Format("2006-01-02T15:04:05.999999999")
+		if ok != (want != "") || ok && got != "2026-12-21T11:00:"+want {
 			t.Errorf("LineTime(%s) = %s, %t, want second %q", raw, got, ok, want)
 		}
 	}
