@@ -51,10 +51,10 @@ func TestPublish(t *testing.T) {
 	b := newDirBucket(t)
 	c, other := mustOpen(t, b, Options{}), mustOpen(t, b, Options{})
 	for _, call := range []struct {
-		after, upto uint64
-		row         string
-		err         error
-		want        string
+		after, upto  uint64
+		content      string
+		wantErr      error
+		wantContents string
 	}{
 		{0, 3, "1-3 ", nil, "1-3 "},
 		{0, 3, "1-3 ", nil, "1-3 "}, // a retry
@@ -64,14 +64,14 @@ func TestPublish(t *testing.T) {
 		{3, 5, "4-5 ", nil, "1-3 4-5 "},
 	} {
 		if err := c.Publish(t.Context(), "w", call.after, call.upto,
-			[]New{splitOf(call.row)}); !errors.Is(err, call.err) {
-			t.Errorf("Publish(%d, %d) = %v, want %v", call.after, call.upto, err, call.err)
+			[]New{splitOf(call.content)}); !errors.Is(err, call.wantErr) {
+			t.Errorf("Publish(%d, %d) = %v, want %v", call.after, call.upto, err, call.wantErr)
 		}
 		if _, err := other.Refresh(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if got := allContents(t, other); got != call.want {
-			t.Errorf("after Publish(%d, %d), the splits contain %q, want %q", call.after, call.upto, got, call.want)
+		if got := allContents(t, other); got != call.wantContents {
+			t.Errorf("after Publish(%d, %d), the splits contain %q, want %q", call.after, call.upto, got, call.wantContents)
 		}
 	}
 	if diff := cmp.Diff(map[string]uint64{"w": 5}, other.Manifest().Published); diff != "" {

@@ -53,11 +53,11 @@ func TestDeletions(t *testing.T) {
 		t.Helper()
 		testcheck.NoError(t, c.Publish(t.Context(), "w", slot-1, slot, []New{splitOf("x ")}))
 	}
-	checkDelete := func(query string, from, to int64, want uint64) {
+	checkDelete := func(query string, from, to int64, wantNumber uint64) {
 		t.Helper()
 		if d, err := c.Delete(t.Context(), Deletion{Query: query, From: from, To: to,
-			At: now.UnixNano()}); d.Number != want || err != nil {
-			t.Errorf("Delete(%s, %d, %d) = %d, %v, want %d", query, from, to, d.Number, err, want)
+			At: now.UnixNano()}); d.Number != wantNumber || err != nil {
+			t.Errorf("Delete(%s, %d, %d) = %d, %v, want %d", query, from, to, d.Number, err, wantNumber)
 		}
 	}
 	// checkState compares the format, the active deletions' numbers and each split's last applied

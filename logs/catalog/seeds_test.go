@@ -18,7 +18,7 @@ import (
 
 const (
 	maxSeeds     = 250 // caps DONGNE_SEEDS, because each seed takes about 0.1 s
-	slots        = 40  // in each writer's journal
+	journalSlots = 40  // in each writer's journal
 	maxQueryTime = 12 * time.Minute
 	maxWriteTime = 48 * time.Hour
 )
@@ -57,7 +57,7 @@ func splitOf(rows ...string) New { return New{Data: []byte(strings.Join(rows, ""
 
 // nextSplits chooses the next slots of a journal to publish, and returns their rows in two splits.
 func (a *actor) nextSplits(name string, after uint64) (upto uint64, splits []New) {
-	upto = min(after+1+a.rng.Uint64N(4), slots)
+	upto = min(after+1+a.rng.Uint64N(4), journalSlots)
 	var rows []string
 	for slot := after + 1; slot <= upto; slot++ {
 		rows = append(rows, fmt.Sprintf("%s:%d ", name, slot))
@@ -82,7 +82,7 @@ func (a *actor) publishOrCrash(name string, after, upto uint64, splits []New) (e
 // ErrNotNext to learn whether the failed call took effect.
 func (a *actor) writeWithoutResume(name string) {
 	start := time.Now()
-	for after := uint64(0); after < slots && !a.hasProblems(); a.sleepUpTo(3 * time.Minute) {
+	for after := uint64(0); after < journalSlots && !a.hasProblems(); a.sleepUpTo(3 * time.Minute) {
 		upto, splits := a.nextSplits(name, after)
 		err, crashed := a.publishOrCrash(name, after, upto, splits)
 		if crashed {
@@ -101,7 +101,7 @@ func (a *actor) writeWithoutResume(name string) {
 
 // writeWithResume publishes a journal in the same way as the store, and must never get ErrNotNext.
 func (a *actor) writeWithResume(name string) {
-	for after := uint64(0); after < slots && !a.hasProblems(); {
+	for after := uint64(0); after < journalSlots && !a.hasProblems(); {
 		upto, splits := a.nextSplits(name, after)
 		err, crashed := a.publishOrCrash(name, after, upto, splits)
 		for err != nil && !crashed {
@@ -150,7 +150,7 @@ func (a *actor) merge(done <-chan struct{}) {
 			old, rows = append(old, m.Splits[i].ID), append(rows, string(data))
 		}
 		// Stop duplicates from doubling forever.
-		if all := strings.Join(rows, ""); len(strings.Fields(all)) > 2*slots {
+		if all := strings.Join(rows, ""); len(strings.Fields(all)) > 2*journalSlots {
 			a.reportProblem("more rows than were written in one split")
 		} else if len(old) > 1 {
 			a.Replace(context.Background(), old, []New{splitOf(all)})
@@ -244,7 +244,7 @@ func (w *world) checkFinalState() {
 	for _, s := range m.Splits {
 		rows = append(rows, strings.Fields(w.objects[splitsPrefix+s.ID].data)...)
 	}
-	for slot := 1; slot <= slots; slot++ {
+	for slot := 1; slot <= journalSlots; slot++ {
 		want = append(want, fmt.Sprint("a:", slot), fmt.Sprint("b:", slot))
 	}
 	slices.Sort(rows)

@@ -46,33 +46,33 @@ type requestPlan struct {
 func (w *world) planRequest(write bool) requestPlan {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	f := requestPlan{
+	plan := requestPlan{
 		requestDelay:  time.Duration(w.rng.ExpFloat64() * float64(20*time.Millisecond)),
 		responseDelay: time.Duration(w.rng.Int64N(1e7)),
 	}
 	if write && w.rng.Float64() < w.failureRate/2 {
-		f.requestDelay = time.Duration(w.rng.Int64N(int64(40 * time.Minute))) // a very slow write
+		plan.requestDelay = time.Duration(w.rng.Int64N(int64(40 * time.Minute))) // a very slow write
 	}
 	if w.rng.Float64() < w.failureRate {
-		f.fault = []string{"unseen", "unanswered", "late"}[w.rng.IntN(3)]
+		plan.fault = []string{"unseen", "unanswered", "late"}[w.rng.IntN(3)]
 	}
-	return f
+	return plan
 }
 
 // request simulates one request. It applies effect on time, late or never.
 func (w *world) request(ctx context.Context, write bool, effect func()) error {
-	f := w.planRequest(write)
-	wait := time.NewTimer(f.requestDelay)
+	plan := w.planRequest(write)
+	wait := time.NewTimer(plan.requestDelay)
 	defer wait.Stop()
 	select {
 	case <-wait.C:
 	case <-ctx.Done():
-		f.fault = "late"
-		if f.requestDelay%4 == 0 {
-			f.fault = "unseen"
+		plan.fault = "late"
+		if plan.requestDelay%4 == 0 {
+			plan.fault = "unseen"
 		}
 	}
-	switch f.fault {
+	switch plan.fault {
 	case "unseen":
 		return errNoResponse
 	case "late":
@@ -80,14 +80,14 @@ func (w *world) request(ctx context.Context, write bool, effect func()) error {
 			return errNoResponse
 		}
 		w.late.Go(func() {
-			time.Sleep(f.requestDelay * time.Duration(1+f.responseDelay%10))
+			time.Sleep(plan.requestDelay * time.Duration(1+plan.responseDelay%10))
 			w.apply(effect)
 		})
 		return errNoResponse
 	}
 	w.apply(effect)
-	time.Sleep(f.responseDelay)
-	if f.fault != "" {
+	time.Sleep(plan.responseDelay)
+	if plan.fault != "" {
 		return errNoResponse
 	}
 	return nil
