@@ -60,8 +60,8 @@ func TestDeletions(t *testing.T) {
 			t.Errorf("Delete(%s, %d, %d) = %d, %v, want %d", query, from, to, d.Number, err, wantNumber)
 		}
 	}
-	// checkState compares the format, the active deletions' numbers and each split's last applied
-	// deletion.
+	// checkState compares the manifest with a JSON array of three items: the format, the numbers of
+	// the active deletions, and the last deletion that was applied to each split.
 	checkState := func(when, want string) {
 		t.Helper()
 		m, active := c.Manifest(), []uint64{}

@@ -73,7 +73,7 @@ func mergeTwo(t *testing.T, c *Catalog, rng *rand.Rand) {
 	var all string
 	for _, s := range m.Splits[from : from+2] {
 		data, err := c.Read(t.Context(), s.ID, 0, -1)
-		// The reader must detect a truncated body that looks complete.
+		// A simulated failure can truncate the body without an error, so check its length.
 		if err != nil || int64(len(data)) != s.Bytes {
 			return
 		}

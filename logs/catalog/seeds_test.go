@@ -31,7 +31,8 @@ type actor struct {
 }
 
 func (w *world) newActor(seed, n uint64) *actor {
-	// Simultaneous actors would use the shared random source in any order.
+	// Start each actor at a different time. Otherwise they would use the world's random source in
+	// an unpredictable order.
 	time.Sleep(time.Duration(n) * time.Millisecond)
 	a := &actor{world: w, rng: rand.New(rand.NewPCG(seed, n))}
 	a.restart()
@@ -149,7 +150,7 @@ func (a *actor) merge(done <-chan struct{}) {
 			}
 			old, rows = append(old, m.Splits[i].ID), append(rows, string(data))
 		}
-		// Stop duplicates from doubling forever.
+		// If a bug duplicates rows, each merge could double them, so stop early.
 		if all := strings.Join(rows, ""); len(strings.Fields(all)) > 2*journalSlots {
 			a.reportProblem("more rows than were written in one split")
 		} else if len(old) > 1 {
