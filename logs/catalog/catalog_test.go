@@ -63,8 +63,8 @@ func TestPublish(t *testing.T) {
 		{4, 5, "5 ", ErrNotNext, "1-3 "},
 		{3, 5, "4-5 ", nil, "1-3 4-5 "},
 	} {
-		if err := c.Publish(t.Context(), "w", call.after, call.upto,
-			[]New{splitOf(call.content)}); !errors.Is(err, call.wantErr) {
+		err := c.Publish(t.Context(), "w", call.after, call.upto, []New{splitOf(call.content)})
+		if !errors.Is(err, call.wantErr) {
 			t.Errorf("Publish(%d, %d) = %v, want %v", call.after, call.upto, err, call.wantErr)
 		}
 		if _, err := other.Refresh(t.Context()); err != nil {
@@ -114,13 +114,20 @@ func TestCollect(t *testing.T) {
 	}
 	for _, step := range []struct {
 		elapsed time.Duration
-		deleted int // the replaced split after one grace period, and the orphan after two
-	}{{0, 0}, {time.Minute - 1, 0}, {1, 1}, {time.Minute, 1}, {time.Hour, 0}} {
+		deleted int
+	}{
+		{elapsed: 0, deleted: 0},
+		{elapsed: time.Minute - 1, deleted: 0},
+		{elapsed: 1, deleted: 1},           // the replaced split, after one grace period
+		{elapsed: time.Minute, deleted: 1}, // the orphan, after two
+		{elapsed: time.Hour, deleted: 0},
+	} {
 		now = now.Add(step.elapsed)
 		if n, err := c.Collect(t.Context()); n != step.deleted || err != nil {
 			t.Errorf("Collect at %v = %d, %v, want %d", now, n, err, step.deleted)
 		}
-		if _, err := c.Read(t.Context(), old, 0, -1); (err == nil) != (now.Sub(time.Unix(1e9, 0)) < time.Minute) {
+		inGracePeriod := now.Sub(time.Unix(1e9, 0)) < time.Minute
+		if _, err := c.Read(t.Context(), old, 0, -1); (err == nil) != inGracePeriod {
 			t.Errorf("Read() of a replaced split at %v = %v, want success only during the grace period", now, err)
 		}
 	}
@@ -168,8 +175,9 @@ func TestOpenRejectsLostManifest(t *testing.T) {
 		if _, err := b.Put(t.Context(), manifestName, []byte(bad), bucket.When{}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Open(t.Context(), b, Options{}); err == nil ||
-			!strings.Contains(err.Error(), "cannot load manifest.json.gz: the manifest is missing or damaged") {
+		const wantText = "cannot load manifest.json.gz: the manifest is missing or damaged"
+		_, err := Open(t.Context(), b, Options{})
+		if err == nil || !strings.Contains(err.Error(), wantText) {
 			t.Errorf("Open() with the manifest %q = %v, want ErrLost", bad, err)
 		}
 	}
@@ -178,7 +186,7 @@ func TestOpenRejectsLostManifest(t *testing.T) {
 		t.Errorf("Open() without the manifest = %v, want advice to restore it", err)
 	}
 	if err := c.Publish(t.Context(), "w", 1, 2, []New{splitOf("2 ")}); err == nil {
-		t.Error("Publish without the manifest succeeded")
+		t.Error("Publish() without the manifest succeeded, want an error")
 	}
 }
 
@@ -192,8 +200,8 @@ func (b unconditionalBucket) Put(ctx context.Context, name string, data []byte, 
 func TestOpenDetectsIgnoredConditions(t *testing.T) {
 	b := unconditionalBucket{newDirBucket(t)}
 	for range 2 { // the first attempt must not leave a manifest that hides the problem
-		if _, err := Open(t.Context(), b, Options{}); err == nil ||
-			!strings.Contains(err.Error(), "ignores the PUT condition") {
+		_, err := Open(t.Context(), b, Options{})
+		if err == nil || !strings.Contains(err.Error(), "ignores the PUT condition") {
 			t.Errorf("Open() = %v, want an error about the ignored PUT condition", err)
 		}
 	}

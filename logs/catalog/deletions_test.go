@@ -30,8 +30,9 @@ func TestStoredManifests(t *testing.T) {
 					Blocks: 1, Deletions: 7,
 				},
 			},
-			Deletions: []Deletion{{8, `user:="kim"`, -6, 7, 8}}, LastDeletion: 8,
-			Numbers: map[string]uint64{"v": 6}},
+			Deletions:    []Deletion{{Number: 8, Query: `user:="kim"`, From: -6, To: 7, At: 8}},
+			LastDeletion: 8,
+			Numbers:      map[string]uint64{"v": 6}},
 	} {
 		data, err := os.ReadFile(filepath.Join("testdata", file))
 		testcheck.NoError(t, err)
@@ -55,8 +56,8 @@ func TestDeletions(t *testing.T) {
 	}
 	checkDelete := func(query string, from, to int64, wantNumber uint64) {
 		t.Helper()
-		if d, err := c.Delete(t.Context(), Deletion{Query: query, From: from, To: to,
-			At: now.UnixNano()}); d.Number != wantNumber || err != nil {
+		d, err := c.Delete(t.Context(), Deletion{Query: query, From: from, To: to, At: now.UnixNano()})
+		if d.Number != wantNumber || err != nil {
 			t.Errorf("Delete(%s, %d, %d) = %d, %v, want %d", query, from, to, d.Number, err, wantNumber)
 		}
 	}

@@ -14,9 +14,9 @@ func TestMutantsAreCaught(t *testing.T) {
 		unconditional, skipResume bool
 		collect                   func(*actor) error
 	}{
-		"a bucket that ignores conditions": {true, false, collect},
-		"a writer that does not resume":    {false, true, collect},
-		"a collector that ignores Floor":   {false, false, collectImmediately},
+		"a bucket that ignores conditions": {unconditional: true, collect: collect},
+		"a writer that does not resume":    {skipResume: true, collect: collect},
+		"a collector that ignores Floor":   {collect: collectImmediately},
 	} {
 		caught := false
 		for seed := uint64(0); seed < 100 && !caught; seed++ {

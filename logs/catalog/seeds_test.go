@@ -95,7 +95,7 @@ func (a *actor) writeWithoutResume(name string) {
 			after = a.Manifest().Published[name]
 		}
 		if time.Since(start) > maxWriteTime {
-			a.reportProblem("writer %s got no further than %d in %v", name, after, maxWriteTime)
+			a.reportProblem("writer %s published only up to slot %d in %v", name, after, maxWriteTime)
 		}
 	}
 }
@@ -253,7 +253,7 @@ func (w *world) checkFinalState() {
 	if !slices.Equal(rows, want) {
 		w.problems = append(w.problems, fmt.Sprintf("%d rows, want %d: %v", len(rows), len(want), rows))
 	}
-	if extra := len(w.objects) - 1 - len(m.Splits); extra != 0 {
+	if extra := len(w.objects) - 1 - len(m.Splits); extra != 0 { // 1 is the manifest
 		w.problems = append(w.problems, fmt.Sprintf("%d unused files were left", extra))
 	}
 }

@@ -28,7 +28,7 @@ type world struct {
 	lists       [][]bucket.Object // earlier results of List
 	problems    []string
 	trace       strings.Builder
-	late        sync.WaitGroup
+	late        sync.WaitGroup // the late requests that have not taken effect yet
 
 	unconditional bool // mutant: Put ignores conditions, but only after Open has checked them
 	skipResume    bool // mutant: a restarted writer does not call Resume
@@ -39,8 +39,18 @@ type object struct{ data, tag string }
 // requestPlan describes the delays and the fault of one request.
 type requestPlan struct {
 	requestDelay, responseDelay time.Duration
-	fault                       string // "", "unseen" (request lost), "unanswered" (response lost) or "late"
+	fault                       fault
 }
+
+// fault is the way in which a request fails. The client gets no response in any of these cases.
+type fault int
+
+const (
+	noFault      fault = iota
+	requestLost        // the request has no effect
+	responseLost       // the request takes effect
+	requestLate        // the request takes effect after the client has given up
+)
 
 // planRequest chooses the delays and the fault of a request at random.
 func (w *world) planRequest(write bool) requestPlan {
@@ -54,7 +64,7 @@ func (w *world) planRequest(write bool) requestPlan {
 		plan.requestDelay = time.Duration(w.rng.Int64N(int64(40 * time.Minute))) // a very slow write
 	}
 	if w.rng.Float64() < w.failureRate {
-		plan.fault = []string{"unseen", "unanswered", "late"}[w.rng.IntN(3)]
+		plan.fault = []fault{requestLost, responseLost, requestLate}[w.rng.IntN(3)]
 	}
 	return plan
 }
@@ -67,15 +77,15 @@ func (w *world) request(ctx context.Context, write bool, effect func()) error {
 	select {
 	case <-wait.C:
 	case <-ctx.Done():
-		plan.fault = "late"
-		if plan.requestDelay%4 == 0 {
-			plan.fault = "unseen"
+		plan.fault = requestLate
+		if plan.requestDelay%4 == 0 { // a random quarter of the canceled requests
+			plan.fault = requestLost
 		}
 	}
 	switch plan.fault {
-	case "unseen":
+	case requestLost:
 		return errNoResponse
-	case "late":
+	case requestLate:
 		if !write {
 			return errNoResponse
 		}
@@ -87,7 +97,7 @@ func (w *world) request(ctx context.Context, write bool, effect func()) error {
 	}
 	w.apply(effect)
 	time.Sleep(plan.responseDelay)
-	if plan.fault != "" {
+	if plan.fault != noFault {
 		return errNoResponse
 	}
 	return nil
