@@ -116,46 +116,46 @@ func advance(d time.Duration) {
 // uncertain count does not change its state.
 func TestAlertFiresAndResolvesOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, p, dir := &fakeEngine{}, &endpoint{status: 204}, t.TempDir()
-		a := open(t, dir, e, Options{Transport: p})
-		e.setResult(10, true, nil)
+		engine, receiver, dir := &fakeEngine{}, &endpoint{status: 204}, t.TempDir()
+		a := open(t, dir, engine, Options{Transport: receiver})
+		engine.setResult(10, true, nil)
 		put(t, a, "bank", ">10", "5m")
 		advance(time.Hour)
-		p.wantEvents(t)
-		if e.calls < 119 || e.calls > 121 || e.last.To-e.last.From != int64(5*time.Minute)+1 ||
-			e.last.To != time.Now().UnixNano()+1 {
-			t.Errorf("in one hour: %d queries, the last from %d to %d, want about 120, each for the last 5 minutes", e.calls, e.last.From, e.last.To)
+		receiver.wantEvents(t)
+		if engine.calls < 119 || engine.calls > 121 || engine.last.To-engine.last.From != int64(5*time.Minute)+1 ||
+			engine.last.To != time.Now().UnixNano()+1 {
+			t.Errorf("in one hour: %d queries, the last from %d to %d, want about 120, each for the last 5 minutes", engine.calls, engine.last.From, engine.last.To)
 		}
-		e.setResult(11, false, nil) // incomplete, but more lines would not change the result
+		engine.setResult(11, false, nil) // incomplete, but more lines would not change the result
 		advance(time.Minute)
-		p.wantEvents(t, "firing bank 11")
-		e.setResult(3, false, nil) // incomplete, and more lines could change the result
+		receiver.wantEvents(t, "firing bank 11")
+		engine.setResult(3, false, nil) // incomplete, and more lines could change the result
 		advance(time.Hour)
-		e.setResult(0, true, errors.New("no disk"))
+		engine.setResult(0, true, errors.New("no disk"))
 		advance(time.Hour)
 		if v := a.List()[0]; v.State != "firing" || *v.Value != 11 || v.Problem != "no disk" {
 			t.Errorf("List() after failed checks = %+v, want still firing with the value 11 and the problem", v)
 		}
 		a.Close()
-		e.setResult(12, true, nil)
-		a = open(t, dir, e, Options{Transport: p})
+		engine.setResult(12, true, nil)
+		a = open(t, dir, engine, Options{Transport: receiver})
 		advance(time.Hour)
-		p.wantEvents(t, "firing bank 11")
-		e.setResult(10, true, nil)
+		receiver.wantEvents(t, "firing bank 11")
+		engine.setResult(10, true, nil)
 		advance(time.Minute)
-		p.wantEvents(t, "firing bank 11", "resolved bank 10")
+		receiver.wantEvents(t, "firing bank 11", "resolved bank 10")
 
 		put(t, a, "bank", "<20", "1m") // the changed alert fires, because 10 < 20
 		advance(time.Second)
-		p.wantEvents(t, "firing bank 11", "resolved bank 10", "firing bank 10")
+		receiver.wantEvents(t, "firing bank 11", "resolved bank 10", "firing bank 10")
 		if found, err := a.Delete("bank"); !found || err != nil {
 			t.Errorf("Delete() = %v, %v, want true, nil", found, err)
 		}
-		e.setResult(50, true, nil)
-		calls := e.calls
+		engine.setResult(50, true, nil)
+		calls := engine.calls
 		advance(time.Hour)
-		p.wantEvents(t, "firing bank 11", "resolved bank 10", "firing bank 10")
-		if e.calls != calls {
+		receiver.wantEvents(t, "firing bank 11", "resolved bank 10", "firing bank 10")
+		if engine.calls != calls {
 			t.Error("a deleted alert is still being checked")
 		}
 	})
@@ -165,43 +165,43 @@ func TestAlertFiresAndResolvesOnce(t *testing.T) {
 // used up. After that, Put makes the alert send its current state again.
 func TestFailedDeliveriesAreRetriedInOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e, p, dir := &fakeEngine{}, &endpoint{status: 503}, t.TempDir()
-		a := open(t, dir, e, Options{Transport: p})
-		e.setResult(1, true, nil)
+		engine, receiver, dir := &fakeEngine{}, &endpoint{status: 503}, t.TempDir()
+		a := open(t, dir, engine, Options{Transport: receiver})
+		engine.setResult(1, true, nil)
 		put(t, a, "bank", ">0", "1m")
 		advance(4 * time.Second)
-		e.setResult(0, true, nil)
+		engine.setResult(0, true, nil)
 		advance(time.Minute)
-		p.wantEvents(t, "firing bank 1", "firing bank 1")
+		receiver.wantEvents(t, "firing bank 1", "firing bank 1")
 		if v := a.List()[0]; v.State != "resolved" || v.Waiting != 2 ||
-			v.LastError != "responded with status 503" || v.NextAt.Sub(p.times[1]) != 5*time.Minute {
+			v.LastError != "responded with status 503" || v.NextAt.Sub(receiver.times[1]) != 5*time.Minute {
 			t.Errorf("List() after two attempts = %+v, want resolved, 2 waiting events, status 503 and a retry in 5 minutes", v)
 		}
 		a.Close()
-		a = open(t, dir, e, Options{Transport: p})
+		a = open(t, dir, engine, Options{Transport: receiver})
 		advance(time.Second)
-		p.wantEvents(t, "firing bank 1", "firing bank 1") // a restart does not retry early
-		p.setStatus(200)
+		receiver.wantEvents(t, "firing bank 1", "firing bank 1") // a restart does not retry early
+		receiver.setStatus(200)
 		advance(5 * time.Minute)
-		p.wantEvents(t, "firing bank 1", "firing bank 1", "firing bank 1", "resolved bank 0")
-		if p.ids[0] != p.ids[2] || p.ids[0] == p.ids[3] {
-			t.Errorf("webhook IDs = %q, want the same ID for retries, and a new one for the next event", p.ids)
+		receiver.wantEvents(t, "firing bank 1", "firing bank 1", "firing bank 1", "resolved bank 0")
+		if receiver.ids[0] != receiver.ids[2] || receiver.ids[0] == receiver.ids[3] {
+			t.Errorf("webhook IDs = %q, want the same ID for retries, and a new one for the next event", receiver.ids)
 		}
 
-		p.setStatus(500)
-		e.setResult(2, true, nil)
+		receiver.setStatus(500)
+		engine.setResult(2, true, nil)
 		advance(5 * 24 * time.Hour)
-		if n := len(p.events) - 4; n != len(webhook.Schedule)+1 {
+		if n := len(receiver.events) - 4; n != len(webhook.Schedule)+1 {
 			t.Errorf("%d attempts in five days, want %d", n, len(webhook.Schedule)+1)
 		}
 		if v := a.List()[0]; v.GivenUp != "10 attempts in a row failed" || v.Waiting != 0 || v.State != "firing" {
 			t.Errorf("List() after five days = %+v, want firing, given up after 10 attempts, and no waiting events", v)
 		}
-		p.setStatus(410)
+		receiver.setStatus(410)
 		put(t, a, "bank", ">0", "1m")
 		advance(time.Hour)
-		if v := a.List()[0]; v.GivenUp != "responded with status 410 Gone" || len(p.events) != 4+10+1 {
-			t.Errorf("List() after status 410 = %+v with the events %q, want given up after one more attempt", v, p.events)
+		if v := a.List()[0]; v.GivenUp != "responded with status 410 Gone" || len(receiver.events) != 4+10+1 {
+			t.Errorf("List() after status 410 = %+v with the events %q, want given up after one more attempt", v, receiver.events)
 		}
 		var text bytes.Buffer
 		a.Metrics(&text)
