@@ -57,7 +57,7 @@ func (e *fakeEngine) setResult(count int64, complete bool, err error) {
 type endpoint struct {
 	mu     sync.Mutex
 	status int      // guarded by mu
-	events []string // type and value; guarded by mu
+	events []string // each as "state name value"; guarded by mu
 	times  []time.Time
 	ids    []string
 }
