@@ -122,8 +122,9 @@ func TestAlertFiresAndResolvesOnce(t *testing.T) {
 		put(t, a, "bank", ">10", "5m")
 		advance(time.Hour)
 		receiver.wantEvents(t)
-		if engine.calls < 119 || engine.calls > 121 || engine.last.To-engine.last.From != int64(5*time.Minute)+1 ||
-			engine.last.To != time.Now().UnixNano()+1 {
+		isLastFiveMinutes := engine.last.To == time.Now().UnixNano()+1 &&
+			engine.last.To-engine.last.From == int64(5*time.Minute)+1
+		if engine.calls < 119 || engine.calls > 121 || !isLastFiveMinutes {
 			t.Errorf("in one hour: %d queries, the last from %d to %d, want about 120, each for the last 5 minutes", engine.calls, engine.last.From, engine.last.To)
 		}
 		engine.setResult(11, false, nil) // incomplete, but more lines would not change the result
@@ -298,9 +299,10 @@ func TestRoutesManageAlerts(t *testing.T) {
 	auth, e := servetest.NewAuth(t), &fakeEngine{}
 	a := open(t, t.TempDir(), e, Options{Transport: &endpoint{status: 200}})
 	e.setResult(0, true, nil)
-	handler, err := serve.New(t.Context(),
-		serve.Env(nil,
-			func(name string) string { return map[string]string{"AUTH_URL": auth.URL}[name] }), io.Discard,
+	getenv := serve.Env(nil, func(name string) string {
+		return map[string]string{"AUTH_URL": auth.URL}[name]
+	})
+	handler, err := serve.New(t.Context(), getenv, io.Discard,
 		serve.Service{Name: "logs", Routes: a.Routes(), RevocationCheckedRoutes: RevocationCheckedRoutes})
 	testcheck.NoError(t, err)
 	c := servetest.Serve(t, servetest.Record(t, "logs", handler))
@@ -337,8 +339,8 @@ func TestRoutesManageAlerts(t *testing.T) {
 	for i := range maxAlerts {
 		put(t, a, fmt.Sprint("a", i), ">1", "1m")
 	}
-	if _, _, err := a.Put("more",
-		Alert{Count: ">1", Within: "1m", URL: "http://hooks.example/"}); !errors.Is(err, ErrLimit) {
+	_, _, err = a.Put("more", Alert{Count: ">1", Within: "1m", URL: "http://hooks.example/"})
+	if !errors.Is(err, ErrLimit) {
 		t.Errorf("Put() above the limit = %v, want ErrLimit", err)
 	}
 	names := []string{}
@@ -346,6 +348,6 @@ func TestRoutesManageAlerts(t *testing.T) {
 		names = append(names, v.Name)
 	}
 	if !slices.IsSorted(names) {
-		t.Errorf("the list is not in order: %q", names)
+		t.Errorf("List() = %q, want the names in sorted order", names)
 	}
 }
