@@ -41,11 +41,11 @@ func BenchmarkSend(b *testing.B) {
 }
 
 func BenchmarkPoll(b *testing.B) {
-	for _, sent := range []int{1, 1000} {
-		b.Run(fmt.Sprintf("sent=%d", sent), func(b *testing.B) {
+	for _, messagesPerSend := range []int{1, 1000} {
+		b.Run(fmt.Sprintf("sent=%d", messagesPerSend), func(b *testing.B) {
 			srv := startServer(b)
-			for range 1000 / sent {
-				srv.Post("/queue/t", strings.Repeat(benchLine+"\n", sent))
+			for range 1000 / messagesPerSend {
+				srv.Post("/queue/t", strings.Repeat(benchLine+"\n", messagesPerSend))
 			}
 			b.SetBytes(int64(len(benchLine) * 1000))
 			for b.Loop() {

@@ -259,7 +259,7 @@ func TestLongPollEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		srv := startServer(t)
 		// during returns the response to a poll that waits when event happens.
-		during := func(event func()) *servetest.Reply {
+		pollDuring := func(event func()) *servetest.Reply {
 			start := time.Now()
 			time.AfterFunc(time.Second, event)
 			reply := srv.Get("/queue/t?wait=30s&offset=0")
@@ -271,10 +271,10 @@ func TestLongPollEnds(t *testing.T) {
 		}
 		srv.Put("/queue/t", nil)
 		srv.wantValues("/queue/t?wait=1ms")
-		during(func() { srv.Try("DELETE", "/queue/t", nil) }).WantProblem(404, "topic-unknown")
+		pollDuring(func() { srv.Try("DELETE", "/queue/t", nil) }).WantProblem(404, "topic-unknown")
 		srv.Put("/queue/t", nil)
-		during(srv.drain).WantBody(`{"items":[],"offsets":{"0":0},"skipped":0}`)
+		pollDuring(srv.drain).WantBody(`{"items":[],"offsets":{"0":0},"skipped":0}`)
 		srv.restart()
-		during(func() { srv.Try("POST", "/queue/t", "7") }).WantText(`"value":7}`)
+		pollDuring(func() { srv.Try("POST", "/queue/t", "7") }).WantText(`"value":7}`)
 	})
 }
