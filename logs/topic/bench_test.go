@@ -11,7 +11,7 @@ import (
 const benchLine = `{"time":"2026-01-02T03:04:05.678Z","level":"info","service":"pay","trace_id":"4bf92f3577b34da6a3ce929d0e0e4736","msg":"request","status":200,"duration_ms":1.25,"path":"/transfers"}`
 
 // BenchmarkSend measures durable sends over HTTP, for different numbers of clients and messages per
-// request. BenchmarkPoll measures reading.
+// request. To run it along with BenchmarkPoll, use:
 //
 //	go test -run '^$' -bench . -benchtime 2s ./logs/topic
 func BenchmarkSend(b *testing.B) {

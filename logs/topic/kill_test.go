@@ -47,8 +47,9 @@ func (s *sender) send(c servetest.Client) bool {
 	return true
 }
 
-// TestKilled kills the process at random moments while eight senders send, and retry what was not
-// acknowledged. In the end every message is there once, in the order of its sender.
+// TestKilled kills the process at random moments while eight senders send messages. They retry what
+// was not acknowledged. In the end, every message must be stored once, in the order in which its
+// sender sent it.
 func TestKilled(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testsize.Seed(t), 0))
 	p := &servetest.Process{Binary: servetest.Build(t), Env: []string{"DATA_DIR=" + t.TempDir()}}

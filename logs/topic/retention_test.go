@@ -79,6 +79,8 @@ func TestRetention(t *testing.T) {
 // Open must remove the files of topics whose creation or deletion was interrupted.
 func TestOpenRemovesInterruptedTopics(t *testing.T) {
 	srv := startServer(t)
+	// The topic "unmade" never gets its settings, as after an interrupted creation. The topic "t"
+	// gets a newer directory below, as after an interrupted deletion.
 	for _, name := range []string{"unmade", "t"} {
 		log, err := srv.queue.createLog(t.Context(), name)
 		if err == nil && name == "t" {

@@ -258,7 +258,8 @@ func TestInvalidRequestsAreRejected(t *testing.T) {
 func TestLongPollEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		srv := startServer(t)
-		// during returns the response to a poll that waits when event happens.
+		// pollDuring starts a waiting poll, calls event after one second, and returns the poll's
+		// response.
 		pollDuring := func(event func()) *servetest.Reply {
 			start := time.Now()
 			time.AfterFunc(time.Second, event)
