@@ -42,7 +42,7 @@ func TestFullDisk(t *testing.T) {
 	}
 	srv.Post("/queue/another", "x").WantProblem(507, "disk-full")
 	if n := len(srv.poll("/queue/t?limit=1000").Items); n != stored {
-		t.Errorf("%d messages on the full disk, want %d", n, stored)
+		t.Errorf("a poll on the full disk returned %d messages, want %d", n, stored)
 	}
 	testcheck.NoError(t, os.Remove(filler))
 	srv.Post("/queue/t", "1").WantBody(fmt.Sprintf(`{"items":[{"partition":0,"offset":%d,"messages":1}]}`, stored))

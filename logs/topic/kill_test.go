@@ -72,7 +72,9 @@ func TestKilled(t *testing.T) {
 	}
 	p.Start(t)
 	srv := testServer{Client: p.Client(t)}
-	for i := range senders { // this resolves the last send, and creates the topic if it does not exist yet
+	// Retry each sender's last send, whose outcome is unknown. This also creates the topic if it
+	// does not exist yet.
+	for i := range senders {
 		if !senders[i].send(srv.Client) {
 			t.Fatalf("sender %d was rejected after a restart, want status 200", i)
 		}
@@ -93,7 +95,7 @@ func TestKilled(t *testing.T) {
 	}
 	for _, s := range senders {
 		if next[s.name] != s.next {
-			t.Errorf("%s: %d messages are there, but %d were acknowledged", s.name, next[s.name], s.next)
+			t.Errorf("sender %s has %d stored messages, want the %d that were acknowledged", s.name, next[s.name], s.next)
 		}
 	}
 }

@@ -67,8 +67,8 @@ func TestRetention(t *testing.T) {
 		srv.clock.Add(int64(later))
 		srv.queue.applyRetention(t.Context())
 	}
-	if p := srv.poll(fmt.Sprintf("/queue/t?offset=%d&partition=0", next-1)); len(p.Items) != 0 ||
-		p.Offsets["0"] != next || p.Skipped != 1 {
+	p = srv.poll(fmt.Sprintf("/queue/t?offset=%d&partition=0", next-1))
+	if len(p.Items) != 0 || p.Offsets["0"] != next || p.Skipped != 1 {
 		t.Errorf("after a day: %d messages, next offset %d, %d skipped, want no messages and 1 skipped", len(p.Items), p.Offsets["0"], p.Skipped)
 	}
 	if len(srv.poll("/queue/idle").Items) != 1 {
@@ -110,8 +110,8 @@ func TestMemoryBudgetsRejectWithBusy(t *testing.T) {
 	srv.Get("/queue/t").WantProblem(429, "busy")
 	srv.queue.responseBudget.release(maxPendingResponseBytes)
 	srv.poll("/queue/t")
-	if sends, responses := srv.queue.sendBudget.used.Load(), srv.queue.responseBudget.used.Load(); sends != 0 ||
-		responses != 0 {
+	sends, responses := srv.queue.sendBudget.used.Load(), srv.queue.responseBudget.used.Load()
+	if sends != 0 || responses != 0 {
 		t.Errorf("%d bytes of sends and %d of responses are still reserved, want 0", sends, responses)
 	}
 }
@@ -127,8 +127,8 @@ func TestLogErrorsMapToProblems(t *testing.T) {
 		{&sharedlog.Error{Outcome: sharedlog.Unknown, Err: sharedlog.ErrStopped}, 503, "outcome-unknown"},
 		{&sharedlog.Error{Outcome: sharedlog.Unknown, Err: context.Canceled}, 503, "outcome-unknown"},
 	} {
-		if got, ok := errors.AsType[*serve.Error](toProblem(c.err)); !ok || got.Status() != c.status ||
-			got.Code() != c.code {
+		got, ok := errors.AsType[*serve.Error](toProblem(c.err))
+		if !ok || got.Status() != c.status || got.Code() != c.code {
 			t.Errorf("toProblem(%v) = %v, want %d %s", c.err, got, c.status, c.code)
 		}
 	}

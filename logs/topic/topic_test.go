@@ -42,9 +42,12 @@ func startServer(t testing.TB) *testServer {
 func (srv *testServer) open() {
 	srv.T.Helper()
 	logger := slog.New(slog.NewTextHandler(srv.T.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	q, err := Open(context.Background(), srv.dir,
-		Options{Now: func() time.Time { return time.Unix(0, srv.clock.Load()) }, Logger: logger,
-			segmentBytes: srv.segmentBytes, retentionInterval: time.Hour})
+	q, err := Open(context.Background(), srv.dir, Options{
+		Now:               func() time.Time { return time.Unix(0, srv.clock.Load()) },
+		Logger:            logger,
+		segmentBytes:      srv.segmentBytes,
+		retentionInterval: time.Hour,
+	})
 	testcheck.NoError(srv.T, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	env := serve.Env(serve.Common("logs", 8086), func(string) string { return "" })
