@@ -44,8 +44,8 @@ function flattenFields(value, path = '') {
   );
 }
 
-// displayFields returns the fields of a line, except for _text, which holds the original text that
-// the other fields were parsed from.
+// displayFields returns the fields of a line, except for _text. That field holds the line's exact
+// original text, so it only repeats the other fields.
 const displayFields = (item) => flattenFields(item.line).filter(([path]) => path !== '_text');
 
 // summarizeLine returns the texts for the columns of a closed row. Each field appears only once.
