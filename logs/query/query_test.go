@@ -166,87 +166,293 @@ func TestMatch(t *testing.T) {
 		query                 string
 		matching, nonMatching []string
 	}{
-		{`refused`, []string{`"refused"`, `"Connection REFUSED."`, `"a/refused"`}, []string{
-			`"refuse"`, `"refuseds"`, `"refused_2"`, `"unrefused"`, `"refusedé"`,
-			`"refusede` + "\u0301" + `"`, `""`, `[]`,
-		}},
-		{`"connection refused"`,
-			[]string{`"connection refused"`, `"x: (Connection ` + "\t" + ` refused) y"`,
-				`"connection connection refused"`}, []string{
-				`"connection-refused"`, `"connection was refused"`, `"refused connection"`, `"connection"`,
-			}},
-		{`"a station"`, []string{`"a station"`}, []string{`"station"`}},
-		{`"connection refused"~0`, []string{`"connection refused"`, `"x: Connection  (refused) y"`,
-			`"connection-refused"`}, []string{`"connection was refused"`}},
-		{`conn-refused`, []string{`"conn-refused!"`}, []string{`"conn refused"`, `"connrefused"`, `"conn"`}},
-		{`"a b c"~2`, []string{`"a b c"`, `"a x b y c"`, `"a x y b c"`, `"a a b x x a b c"`},
-			[]string{`"a x x b x c"`, `"c b a"`, `"a b"`}},
-		{`한국`, []string{`"한국"`, `"(한국)"`, `"한국어"`, `"한국2"`}, []string{`"남한국"`, `"한구"`}},
-		{`결제`, []string{`"결제가 실패했습니다"`, `"결제"`}, []string{`"미결제"`, `"결"`}},
-		{`"결제 실패"`, []string{`"결제가 실패했습니다"`}, []string{`"결제가 또 실패했습니다"`}},
-		{`하`, []string{`"하나"`, "\"\u1112\u1161\u1102\u1161\""}, []string{`"한"`, "\"\u1112\u1161\u11ab\""}},
-		{`한국`, []string{"\"\u1112\u1161\u11ab\u1100\u116e\u11a8.jpg\""},
-			[]string{"\"\u1112\u1161\u11ab\u1100\u116e\""}},
-		{"\u1112\u1161\u11ab\u1100\u116e\u11a8",
-			[]string{`"한국"`, "\"\u1112\u1161\u11ab\u1100\u116e\u11a8\""}, []string{`"한"`}},
-		{"\"가 힣\"~1", []string{`"가 a 힣"`, "\"\u1100\u1161 a \u1112\u1175\u11c2\""},
-			[]string{"\"\u1100\u1161 \u1112\u1175\""}},
-		{`IN [한* b]`, []string{"\"\u1112\u1161\u11ab\u1100\"", `"한국"`, `"b"`}, []string{`"하나"`}},
-		{`ärger`, []string{`"ÄRGER"`, `"viel Ärger"`}, []string{`"arger"`}},
-		{`İstanbul`, []string{`"İSTANBUL"`, `"istanbul"`, `"in İstanbul"`}, []string{`"ıstanbul"`}},
-		{`kiki`, []string{"\"\u212aiKİ\""}, []string{`"kik"`}},
+		{
+			query:    `refused`,
+			matching: []string{`"refused"`, `"Connection REFUSED."`, `"a/refused"`},
+			nonMatching: []string{
+				`"refuse"`, `"refuseds"`, `"refused_2"`, `"unrefused"`, `"refusedé"`,
+				`"refusede` + "\u0301" + `"`, `""`, `[]`,
+			},
+		},
+		{
+			query: `"connection refused"`,
+			matching: []string{
+				`"connection refused"`, `"x: (Connection ` + "\t" + ` refused) y"`,
+				`"connection connection refused"`,
+			},
+			nonMatching: []string{
+				`"connection-refused"`, `"connection was refused"`, `"refused connection"`,
+				`"connection"`,
+			},
+		},
+		{
+			query:       `"a station"`,
+			matching:    []string{`"a station"`},
+			nonMatching: []string{`"station"`},
+		},
+		{
+			query: `"connection refused"~0`,
+			matching: []string{
+				`"connection refused"`, `"x: Connection  (refused) y"`, `"connection-refused"`,
+			},
+			nonMatching: []string{`"connection was refused"`},
+		},
+		{
+			query:       `conn-refused`,
+			matching:    []string{`"conn-refused!"`},
+			nonMatching: []string{`"conn refused"`, `"connrefused"`, `"conn"`},
+		},
+		{
+			query:       `"a b c"~2`,
+			matching:    []string{`"a b c"`, `"a x b y c"`, `"a x y b c"`, `"a a b x x a b c"`},
+			nonMatching: []string{`"a x x b x c"`, `"c b a"`, `"a b"`},
+		},
+		{
+			query:       `한국`,
+			matching:    []string{`"한국"`, `"(한국)"`, `"한국어"`, `"한국2"`},
+			nonMatching: []string{`"남한국"`, `"한구"`},
+		},
+		{
+			query:       `결제`,
+			matching:    []string{`"결제가 실패했습니다"`, `"결제"`},
+			nonMatching: []string{`"미결제"`, `"결"`},
+		},
+		{
+			query:       `"결제 실패"`,
+			matching:    []string{`"결제가 실패했습니다"`},
+			nonMatching: []string{`"결제가 또 실패했습니다"`},
+		},
+		{
+			query:       `하`,
+			matching:    []string{`"하나"`, "\"\u1112\u1161\u1102\u1161\""},
+			nonMatching: []string{`"한"`, "\"\u1112\u1161\u11ab\""},
+		},
+		{
+			query:       `한국`,
+			matching:    []string{"\"\u1112\u1161\u11ab\u1100\u116e\u11a8.jpg\""},
+			nonMatching: []string{"\"\u1112\u1161\u11ab\u1100\u116e\""},
+		},
+		{
+			query:       "\u1112\u1161\u11ab\u1100\u116e\u11a8",
+			matching:    []string{`"한국"`, "\"\u1112\u1161\u11ab\u1100\u116e\u11a8\""},
+			nonMatching: []string{`"한"`},
+		},
+		{
+			query:       "\"가 힣\"~1",
+			matching:    []string{`"가 a 힣"`, "\"\u1100\u1161 a \u1112\u1175\u11c2\""},
+			nonMatching: []string{"\"\u1100\u1161 \u1112\u1175\""},
+		},
+		{
+			query:       `IN [한* b]`,
+			matching:    []string{"\"\u1112\u1161\u11ab\u1100\"", `"한국"`, `"b"`},
+			nonMatching: []string{`"하나"`},
+		},
+		{
+			query:       `ärger`,
+			matching:    []string{`"ÄRGER"`, `"viel Ärger"`},
+			nonMatching: []string{`"arger"`},
+		},
+		{
+			query:       `İstanbul`,
+			matching:    []string{`"İSTANBUL"`, `"istanbul"`, `"in İstanbul"`},
+			nonMatching: []string{`"ıstanbul"`},
+		},
+		{
+			query:       `kiki`,
+			matching:    []string{"\"\u212aiKİ\""},
+			nonMatching: []string{`"kik"`},
+		},
 
-		{`pay*`, []string{`"pay"`, `"to PAYMENT"`, `"repay pay"`}, []string{`"repay"`, `"pa"`}},
-		{`*pay`, []string{`"pay"`, `"repay"`}, []string{`"payment"`}},
-		{`*a*b`, []string{`"ab"`, `"xaxxabab"`}, []string{`"ba"`, `"abc"`, `"a b"`}},
-		{`p?y`, []string{`"pay"`, `"p한y"`}, []string{`"py"`, `"paay"`, `"p-y"`, `"pþyy"`}},
-		{`/api/*/x`, []string{`"/api/v1/x"`}, []string{`"/api/x"`, `"/api/v1/v2/x"`}},
-		{`"pay*"`, []string{`"pay*"`}, []string{`"pay"`, `"payment"`}},
-		{`*a-b*`, []string{`"a-b"`, `"xa-bx"`}, []string{`"a b"`}},
-		{`*[err]*`, []string{`"x[ERR]y"`, `"[err]"`}, []string{`"err"`}},
-		{`~"refus(ed|al)\b.*\d"`, []string{`"xrefusal 5"`, `"refused: 17"`}, []string{`"Refused 5"`, `"refused"`}},
-		{`~"^[45]0\d$"`, []string{`503`, `"404"`}, []string{`5031`, `[]`}},
+		{
+			query:       `pay*`,
+			matching:    []string{`"pay"`, `"to PAYMENT"`, `"repay pay"`},
+			nonMatching: []string{`"repay"`, `"pa"`},
+		},
+		{
+			query:       `*pay`,
+			matching:    []string{`"pay"`, `"repay"`},
+			nonMatching: []string{`"payment"`},
+		},
+		{
+			query:       `*a*b`,
+			matching:    []string{`"ab"`, `"xaxxabab"`},
+			nonMatching: []string{`"ba"`, `"abc"`, `"a b"`},
+		},
+		{
+			query:       `p?y`,
+			matching:    []string{`"pay"`, `"p한y"`},
+			nonMatching: []string{`"py"`, `"paay"`, `"p-y"`, `"pþyy"`},
+		},
+		{
+			query:       `/api/*/x`,
+			matching:    []string{`"/api/v1/x"`},
+			nonMatching: []string{`"/api/x"`, `"/api/v1/v2/x"`},
+		},
+		{
+			query:       `"pay*"`,
+			matching:    []string{`"pay*"`},
+			nonMatching: []string{`"pay"`, `"payment"`},
+		},
+		{
+			query:       `*a-b*`,
+			matching:    []string{`"a-b"`, `"xa-bx"`},
+			nonMatching: []string{`"a b"`},
+		},
+		{
+			query:       `*[err]*`,
+			matching:    []string{`"x[ERR]y"`, `"[err]"`},
+			nonMatching: []string{`"err"`},
+		},
+		{
+			query:       `~"refus(ed|al)\b.*\d"`,
+			matching:    []string{`"xrefusal 5"`, `"refused: 17"`},
+			nonMatching: []string{`"Refused 5"`, `"refused"`},
+		},
+		{
+			query:       `~"^[45]0\d$"`,
+			matching:    []string{`503`, `"404"`},
+			nonMatching: []string{`5031`, `[]`},
+		},
 
-		{`200`, []string{`200`, `"200"`, `"HTTP 200"`}, []string{`-200`, `200.5`, `2000`, `"2000"`, `2e2`}},
-		{`temp:-5 OR x:-5`, []string{`-5`, `"a -5"`}, []string{`5`, `"5"`}},
-		{`5*`, []string{`503`, `5`, `5.1e5`, `"503"`}, []string{`150`, `-5`}},
-		{`1.5`, []string{`1.5`, `"1.5"`}, []string{`1.50`, `"1 5"`, `15`, `11.5`}},
-		{`true`, []string{`true`, `"True"`, `"so true"`}, []string{`false`, `null`}},
-		{`null`, []string{`null`}, []string{`false`, `{}`}},
+		{
+			query:       `200`,
+			matching:    []string{`200`, `"200"`, `"HTTP 200"`},
+			nonMatching: []string{`-200`, `200.5`, `2000`, `"2000"`, `2e2`},
+		},
+		{
+			query:       `temp:-5 OR x:-5`,
+			matching:    []string{`-5`, `"a -5"`},
+			nonMatching: []string{`5`, `"5"`},
+		},
+		{
+			query:       `5*`,
+			matching:    []string{`503`, `5`, `5.1e5`, `"503"`},
+			nonMatching: []string{`150`, `-5`},
+		},
+		{
+			query:       `1.5`,
+			matching:    []string{`1.5`, `"1.5"`},
+			nonMatching: []string{`1.50`, `"1 5"`, `15`, `11.5`},
+		},
+		{
+			query:       `true`,
+			matching:    []string{`true`, `"True"`, `"so true"`},
+			nonMatching: []string{`false`, `null`},
+		},
+		{
+			query:       `null`,
+			matching:    []string{`null`},
+			nonMatching: []string{`false`, `{}`},
+		},
 
-		{`="Kim, J."`, []string{`"Kim, J."`}, []string{`"kim, j."`, `"Kim, J. "`, `"Kim J"`}},
-		{`=""`, []string{`""`}, []string{`" "`, `[]`, `null`}},
-		{`=true`, []string{`true`, `"true"`}, []string{`"TRUE"`}},
-		{`=200`, []string{`200`, `"200"`}, []string{`200.0`}},
-		{`=[]`, []string{`"[]"`}, []string{`[]`}},
+		{
+			query:       `="Kim, J."`,
+			matching:    []string{`"Kim, J."`},
+			nonMatching: []string{`"kim, j."`, `"Kim, J. "`, `"Kim J"`},
+		},
+		{
+			query:       `=""`,
+			matching:    []string{`""`},
+			nonMatching: []string{`" "`, `[]`, `null`},
+		},
+		{
+			query:       `=true`,
+			matching:    []string{`true`, `"true"`},
+			nonMatching: []string{`"TRUE"`},
+		},
+		{
+			query:       `=200`,
+			matching:    []string{`200`, `"200"`},
+			nonMatching: []string{`200.0`},
+		},
+		{
+			query:       `=[]`,
+			matching:    []string{`"[]"`},
+			nonMatching: []string{`[]`},
+		},
 
-		{`>=500`, []string{`500`, `500.0`, `5e2`, `0.05E+4`, `1e400`, `"500"`, `"0500"`,
-			`9007199254740993`}, []string{
-			`499.999999999999999999999`, `-500`, `"500 ms"`, `"x"`, `""`, `true`, `null`, `[]`, `5e-999999999`,
-		}},
-		{`>9007199254740992`,
-			[]string{`9007199254740993`, `9007199254740992.1`, `1e1000000000000000000000`},
-			[]string{`9007199254740992`, `9007199254740992.0`, `9007199254740991`}},
-		{`<1e999999999`, []string{`1`, `9e999999998`, `-1e999999999`, `0e9999999999`},
-			[]string{`10e999999998`, `1.0e999999999`, `1e1000000000`}},
-		{`<=-0.1`, []string{`-0.1`, `-1e-1`, `-0.10001`, `-1`}, []string{`-0.09999`, `0`, `-0`, `0.1`}},
-		{`[0 TO 0]`, []string{`0`, `-0`, `0.000`, `0e5`, `-0.0e-5`, `"0"`, `"-0"`}, []string{
-			`1e-1000`, `"-"`, `"."`, `"0."`, `".0"`, `"0e"`, `"0e+"`, `"0x0"`, `"0.0.0"`, `" 0"`, `"+0"`,
-		}},
-		{`{1 TO 2]`, []string{`1.01`, `2`}, []string{`1`, `2.01`}},
-		{`[1 TO 2}`, []string{`1`, `1.99`}, []string{`0.99`, `2`}},
-		{`[12.34 TO 12.34]`, []string{`12.34`, `1.234e1`, `1234e-2`, `0.001234e4`},
-			[]string{`12.3`, `12.345`, `12.33`}},
+		{
+			query: `>=500`,
+			matching: []string{
+				`500`, `500.0`, `5e2`, `0.05E+4`, `1e400`, `"500"`, `"0500"`, `9007199254740993`,
+			},
+			nonMatching: []string{
+				`499.999999999999999999999`, `-500`, `"500 ms"`, `"x"`, `""`, `true`, `null`,
+				`[]`, `5e-999999999`,
+			},
+		},
+		{
+			query: `>9007199254740992`,
+			matching: []string{
+				`9007199254740993`, `9007199254740992.1`, `1e1000000000000000000000`,
+			},
+			nonMatching: []string{`9007199254740992`, `9007199254740992.0`, `9007199254740991`},
+		},
+		{
+			query:       `<1e999999999`,
+			matching:    []string{`1`, `9e999999998`, `-1e999999999`, `0e9999999999`},
+			nonMatching: []string{`10e999999998`, `1.0e999999999`, `1e1000000000`},
+		},
+		{
+			query:       `<=-0.1`,
+			matching:    []string{`-0.1`, `-1e-1`, `-0.10001`, `-1`},
+			nonMatching: []string{`-0.09999`, `0`, `-0`, `0.1`},
+		},
+		{
+			query:    `[0 TO 0]`,
+			matching: []string{`0`, `-0`, `0.000`, `0e5`, `-0.0e-5`, `"0"`, `"-0"`},
+			nonMatching: []string{
+				`1e-1000`, `"-"`, `"."`, `"0."`, `".0"`, `"0e"`, `"0e+"`, `"0x0"`, `"0.0.0"`,
+				`" 0"`, `"+0"`,
+			},
+		},
+		{
+			query:       `{1 TO 2]`,
+			matching:    []string{`1.01`, `2`},
+			nonMatching: []string{`1`, `2.01`},
+		},
+		{
+			query:       `[1 TO 2}`,
+			matching:    []string{`1`, `1.99`},
+			nonMatching: []string{`0.99`, `2`},
+		},
+		{
+			query:       `[12.34 TO 12.34]`,
+			matching:    []string{`12.34`, `1.234e1`, `1234e-2`, `0.001234e4`},
+			nonMatching: []string{`12.3`, `12.345`, `12.33`},
+		},
 
-		{`>=2026-03-01T00:00:00Z`, []string{`"2026-03-01T00:00:00Z"`, `"2026-04"`, `"x"`},
-			[]string{`"2026-02-28T23:59:59Z"`, `3000`, `true`}},
-		{`[2026 TO 2026-12-18}`, []string{`"2026"`, `"2026-12-17T23"`}, []string{`"2026-12-18"`, `"2025"`, `2026`}},
-		{`[-a TO 5}`, []string{`"0"`}, []string{`"5"`, `3`}},
-		{`{b TO d}`, []string{`"bb"`, `"c"`}, []string{`"b"`, `"d"`, `"a"`, `"C"`}},
+		{
+			query:       `>=2026-03-01T00:00:00Z`,
+			matching:    []string{`"2026-03-01T00:00:00Z"`, `"2026-04"`, `"x"`},
+			nonMatching: []string{`"2026-02-28T23:59:59Z"`, `3000`, `true`},
+		},
+		{
+			query:       `[2026 TO 2026-12-18}`,
+			matching:    []string{`"2026"`, `"2026-12-17T23"`},
+			nonMatching: []string{`"2026-12-18"`, `"2025"`, `2026`},
+		},
+		{
+			query:       `[-a TO 5}`,
+			matching:    []string{`"0"`},
+			nonMatching: []string{`"5"`, `3`},
+		},
+		{
+			query:       `{b TO d}`,
+			matching:    []string{`"bb"`, `"c"`},
+			nonMatching: []string{`"b"`, `"d"`, `"a"`, `"C"`},
+		},
 
-		{`IN [a, "b c" d* 5]`, []string{`"x a"`, `"b c"`, `"dd"`, `5`}, []string{`"b"`, `"c b"`, `"ad"`, `55`}},
-		{`IN [a b c d e f g h i "j k" l m* 5 n?]`, []string{`"x a"`, `"j j k"`, `"j l"`, `"mm"`,
-			`5`, `"no"`}, []string{`"j"`, `"k j"`, `"xm"`, `55`, `""`}},
+		{
+			query:       `IN [a, "b c" d* 5]`,
+			matching:    []string{`"x a"`, `"b c"`, `"dd"`, `5`},
+			nonMatching: []string{`"b"`, `"c b"`, `"ad"`, `55`},
+		},
+		{
+			query:       `IN [a b c d e f g h i "j k" l m* 5 n?]`,
+			matching:    []string{`"x a"`, `"j j k"`, `"j l"`, `"mm"`, `5`, `"no"`},
+			nonMatching: []string{`"j"`, `"k j"`, `"xm"`, `55`, `""`},
+		},
 	} {
 		q := mustParse(t, c.query)
 		for want, values := range map[bool][]string{true: c.matching, false: c.nonMatching} {
