@@ -72,7 +72,8 @@ func (s *sender) checkLines(c servetest.Client) {
 	numbers := searchNumbers(c, "q=sender:"+s.name)
 	distinct := slices.Compact(slices.Sorted(slices.Values(numbers)))
 	if len(numbers) != s.sentLines || len(distinct) != s.sentLines {
-		c.T.Errorf("%s: the search found %d lines, of which %d are distinct, want %d of each", s.name, len(numbers), len(distinct), s.sentLines)
+		c.T.Errorf("%s: the search found %d lines, of which %d are distinct, want %d of each",
+			s.name, len(numbers), len(distinct), s.sentLines)
 	}
 }
 

@@ -42,14 +42,14 @@ func pastedLines(t *testing.T) map[string][]string {
 	}
 	r := rand.New(rand.NewPCG(3, 1))
 	for i := range 300 {
-		n, process := r.IntN(9), r.IntN(40)
+		n, m := r.IntN(9), r.IntN(40)
 		files["made"] = append(files["made"], []string{
 			fmt.Sprintf(
-				"Jul %2d 09:0%d:55 host-10-105-%d kernel[%d]: IOSwitch<%d>(0x%x)::callback - route = 0x%d port=%d", n, n, process, n, n, process, n, process),
+				"Jul %2d 09:0%d:55 host-10-105-%d kernel[%d]: IOSwitch<%d>(0x%x)::callback - route = 0x%d port=%d", n, n, m, n, n, m, n, m),
 			fmt.Sprintf(
-				"[Sun Dec 04 04:%02d:44 2005] [error] mod_jk child workerEnv in error state %d, rc=-%d", process, n, n),
+				"[Sun Dec 04 04:%02d:44 2005] [error] mod_jk child workerEnv in error state %d, rc=-%d", m, n, n),
 			fmt.Sprintf(
-				`10:0%d:00, Info  CBS  Loaded C:\Windows\winsxs\x86_%d\new.dll for "user %d" from /10.0.%d.%d:388%d?a=%d&b`, n, process, n, process, n, n, process),
+				`10:0%d:00, Info  CBS  Loaded C:\Windows\winsxs\x86_%d\new.dll for "user %d" from /10.0.%d.%d:388%d?a=%d&b`, n, m, n, m, n, n, m),
 		}[i%3])
 	}
 	return files

@@ -125,7 +125,8 @@ func TestAlertFiresAndResolvesOnce(t *testing.T) {
 		isLastFiveMinutes := engine.last.To == time.Now().UnixNano()+1 &&
 			engine.last.To-engine.last.From == int64(5*time.Minute)+1
 		if engine.calls < 119 || engine.calls > 121 || !isLastFiveMinutes {
-			t.Errorf("in one hour: %d queries, the last from %d to %d, want about 120, each for the last 5 minutes", engine.calls, engine.last.From, engine.last.To)
+			t.Errorf("in one hour: %d queries, the last from %d to %d, want about 120, each for the last 5 minutes",
+				engine.calls, engine.last.From, engine.last.To)
 		}
 		engine.setResult(11, false, nil) // incomplete, but more lines would not change the result
 		advance(time.Minute)
@@ -135,7 +136,8 @@ func TestAlertFiresAndResolvesOnce(t *testing.T) {
 		engine.setResult(0, true, errors.New("no disk"))
 		advance(time.Hour)
 		if v := a.List()[0]; v.State != "firing" || *v.Value != 11 || v.Problem != "no disk" {
-			t.Errorf("List() after failed checks = %+v, want still firing with the value 11 and the problem", v)
+			t.Errorf("List() after failed checks = %+v, want still firing with the value 11 and the problem",
+				v)
 		}
 		a.Close()
 		engine.setResult(12, true, nil)
@@ -176,7 +178,8 @@ func TestFailedDeliveriesAreRetriedInOrder(t *testing.T) {
 		receiver.wantEvents(t, "firing bank 1", "firing bank 1")
 		if v := a.List()[0]; v.State != "resolved" || v.Waiting != 2 ||
 			v.LastError != "responded with status 503" || v.NextAt.Sub(receiver.times[1]) != 5*time.Minute {
-			t.Errorf("List() after two attempts = %+v, want resolved, 2 waiting events, status 503 and a retry in 5 minutes", v)
+			t.Errorf("List() after two attempts = %+v, want resolved, 2 waiting events, status 503 and a retry in 5 minutes",
+				v)
 		}
 		a.Close()
 		a = open(t, dir, engine, Options{Transport: receiver})
@@ -186,7 +189,8 @@ func TestFailedDeliveriesAreRetriedInOrder(t *testing.T) {
 		advance(5 * time.Minute)
 		receiver.wantEvents(t, "firing bank 1", "firing bank 1", "firing bank 1", "resolved bank 0")
 		if receiver.ids[0] != receiver.ids[2] || receiver.ids[0] == receiver.ids[3] {
-			t.Errorf("webhook IDs = %q, want the same ID for retries, and a new one for the next event", receiver.ids)
+			t.Errorf("webhook IDs = %q, want the same ID for retries, and a new one for the next event",
+				receiver.ids)
 		}
 
 		receiver.setStatus(500)
@@ -196,13 +200,15 @@ func TestFailedDeliveriesAreRetriedInOrder(t *testing.T) {
 			t.Errorf("%d attempts in five days, want %d", n, len(webhook.Schedule)+1)
 		}
 		if v := a.List()[0]; v.GivenUp != "10 attempts in a row failed" || v.Waiting != 0 || v.State != "firing" {
-			t.Errorf("List() after five days = %+v, want firing, given up after 10 attempts, and no waiting events", v)
+			t.Errorf("List() after five days = %+v, want firing, given up after 10 attempts, and no waiting events",
+				v)
 		}
 		receiver.setStatus(410)
 		put(t, a, "bank", ">0", "1m")
 		advance(time.Hour)
 		if v := a.List()[0]; v.GivenUp != "responded with status 410 Gone" || len(receiver.events) != 4+10+1 {
-			t.Errorf("List() after status 410 = %+v with the events %q, want given up after one more attempt", v, receiver.events)
+			t.Errorf("List() after status 410 = %+v with the events %q, want given up after one more attempt",
+				v, receiver.events)
 		}
 		var text bytes.Buffer
 		a.Metrics(&text)
@@ -261,7 +267,8 @@ func TestWebhookIsSigned(t *testing.T) {
 	var event webhook.CloudEvent[eventData]
 	if err := json.Unmarshal(r.body, &event); err != nil || event.Subject != "bank" ||
 		event.ID != r.header.Get("webhook-id") || event.Data.Value != 7 {
-		t.Errorf("decoding the event: %v; body = %s, want the subject bank, the value 7 and the header's ID", err, r.body)
+		t.Errorf("decoding the event: %v; body = %s, want the subject bank, the value 7 and the header's ID",
+			err, r.body)
 	}
 }
 

@@ -241,7 +241,8 @@ func TestPendingResponsesAndTailsAreLimited(t *testing.T) {
 	w := httptest.NewRecorder()
 	err := h.tail(w, httptest.NewRequest("GET", "/tail", nil))
 	if !errors.Is(err, store.ErrTooManyQueries) || w.Body.Len() > 0 || h.openTails.Load() != maxTails {
-		t.Errorf("tail() above the limit = %v with %d tails and the body %q, want ErrTooManyQueries, maxTails and no body", err, h.openTails.Load(), w.Body)
+		t.Errorf("tail() above the limit = %v with %d tails and the body %q, want ErrTooManyQueries, maxTails and no body",
+			err, h.openTails.Load(), w.Body)
 	}
 }
 

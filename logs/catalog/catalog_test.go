@@ -71,7 +71,8 @@ func TestPublish(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got := allContents(t, other); got != call.wantContents {
-			t.Errorf("after Publish(%d, %d), the splits contain %q, want %q", call.after, call.upto, got, call.wantContents)
+			t.Errorf("after Publish(%d, %d), the splits contain %q, want %q",
+				call.after, call.upto, got, call.wantContents)
 		}
 	}
 	if diff := cmp.Diff(map[string]uint64{"w": 5}, other.Manifest().Published); diff != "" {
@@ -128,7 +129,8 @@ func TestCollect(t *testing.T) {
 		}
 		inGracePeriod := now.Sub(time.Unix(1e9, 0)) < time.Minute
 		if _, err := c.Read(t.Context(), old, 0, -1); (err == nil) != inGracePeriod {
-			t.Errorf("Read() of a replaced split at %v = %v, want success only during the grace period", now, err)
+			t.Errorf("Read() of a replaced split at %v = %v, want success only during the grace period",
+				now, err)
 		}
 	}
 	if files, err := b.List(t.Context(), splitsPrefix); len(files) != 2 || err != nil {

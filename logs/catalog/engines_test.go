@@ -57,7 +57,8 @@ func TestS3(t *testing.T) {
 	c := newProcess()
 	got := strings.Fields(allContents(t, c))
 	if seen := unique(got); len(got) != 2*slotsPerWriter || len(seen) != 2*slotsPerWriter {
-		t.Errorf("the splits contain %d rows, of which %d are distinct, want %d of each: %v", len(got), len(seen), 2*slotsPerWriter, got)
+		t.Errorf("the splits contain %d rows, of which %d are distinct, want %d of each: %v",
+			len(got), len(seen), 2*slotsPerWriter, got)
 	}
 	t.Logf("%d swaps, %d splits, %+v", c.Manifest().Version, len(c.Manifest().Splits), server.Counts())
 }

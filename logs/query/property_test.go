@@ -64,7 +64,8 @@ func naiveMatchWord(pattern, text []rune, withWildcards bool) bool {
 	case withWildcards && pattern[0] == '*':
 		return naiveMatchWord(pattern, text[1:], withWildcards)
 	}
-	return (pattern[0] == text[0] || withWildcards && pattern[0] == '?') && naiveMatchWord(pattern[1:], text[1:], withWildcards)
+	firstMatches := pattern[0] == text[0] || withWildcards && pattern[0] == '?'
+	return firstMatches && naiveMatchWord(pattern[1:], text[1:], withWildcards)
 }
 
 // naivePhrase tries every way to match the words of pattern in order, skipping up to slop words.

@@ -58,7 +58,8 @@ func TestFlippedBitIsDetected(t *testing.T) {
 		damaged[offset] ^= 1 << (offset / step % 8)
 		got, err := searchFile(damaged, footer, q.Root)
 		if err == nil && !slices.EqualFunc(want, got, bytes.Equal) {
-			t.Fatalf("damage at byte %d of %d: searchFile() = %d lines and no error, want the %d original lines or ErrDamaged", offset, len(data), len(got), len(want))
+			t.Fatalf("damage at byte %d of %d: searchFile() = %d lines and no error, want the %d original lines or ErrDamaged",
+				offset, len(data), len(got), len(want))
 		}
 		if err != nil && !errors.Is(err, ErrDamaged) {
 			t.Fatalf("damage at byte %d: searchFile() = %v, want ErrDamaged", offset, err)
@@ -112,7 +113,8 @@ func TestMerge(t *testing.T) {
 	}
 	merged, err := searchFile(data, footer, &query.Node{Op: query.All})
 	if err != nil || len(merged) != len(lines) {
-		t.Fatalf("searchFile() of the merged split = %d lines, want %d (error: %v)", len(merged), len(lines), err)
+		t.Fatalf("searchFile() of the merged split = %d lines, want %d (error: %v)",
+			len(merged), len(lines), err)
 	}
 	for _, raw := range merged {
 		count[string(raw)]--

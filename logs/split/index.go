@@ -178,7 +178,9 @@ func findPage(pages []page, hash uint32) (i int, offset int64) {
 
 // walkPage calls visit with each hash of a page and its postings, until visit returns false. The
 // postings are valid only during the call.
-func walkPage(data []byte, firstHash uint32, blocks int, visit func(hash uint32, postings []posting) bool) error {
+func walkPage(
+	data []byte, firstHash uint32, blocks int, visit func(hash uint32, postings []posting) bool,
+) error {
 	data, err := verifyChecksum(data)
 	if err != nil {
 		return err

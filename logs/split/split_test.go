@@ -106,7 +106,8 @@ func everyLine(t testing.TB, s Set) [][]byte {
 	for i := range s.Len() {
 		err := s.View(i).Each(t.Context(), func(w, number uint64, raw []byte, at int64) error {
 			if w != writer || number != uint64(len(found)) {
-				t.Errorf("Each() visited line %d of writer %d, want line %d of writer %d", number, w, len(found), writer)
+				t.Errorf("Each() visited line %d of writer %d, want line %d of writer %d",
+					number, w, len(found), writer)
 			}
 			found = append(found, bytes.Clone(raw))
 			return nil

@@ -24,7 +24,8 @@ func TestFilesOfEachVersionAreReadable(t *testing.T) {
 	for _, version := range []string{oldMagic, magic} {
 		data := read(version)
 		if !bytes.HasPrefix(data, []byte(version)) || Verify(data) != nil {
-			t.Errorf("%s: Verify() = %v, want nil and a file that starts with this magic", version, Verify(data))
+			t.Errorf("%s: Verify() = %v, want nil and a file that starts with this magic",
+				version, Verify(data))
 		}
 		f := openTestFile(t, data, int64(len(data)), nil)
 		if got := everyLine(t, f); !slices.EqualFunc(lines, got, bytes.Equal) {

@@ -19,7 +19,8 @@ func TestTallyIsBounded(t *testing.T) {
 			_, err = tally.group(Key{By: [2]string{strconv.Itoa(n), long}})
 		}
 		if !errors.Is(err, ErrGroups) || n-1 != test.wantGroups {
-			t.Errorf("with values of %d bytes, group() created %d groups and then returned %v, want %d groups and ErrGroups", test.valueBytes, n-1, err, test.wantGroups)
+			t.Errorf("with values of %d bytes, group() created %d groups and then returned %v, want %d groups and ErrGroups",
+				test.valueBytes, n-1, err, test.wantGroups)
 		}
 	}
 }

@@ -133,7 +133,11 @@ type variables struct {
 
 // templated decodes the output of appendTemplated.
 func (r *reader) templated(l *lexicon, n int) texts {
-	t := &templated{lexicon: l, templateNumbers: make([]int, r.upTo(math.MaxUint16)+1), slots: make([]uint16, n)}
+	t := &templated{
+		lexicon:         l,
+		templateNumbers: make([]int, r.upTo(math.MaxUint16)+1),
+		slots:           make([]uint16, n),
+	}
 	for i := range t.templateNumbers[1:] {
 		t.templateNumbers[i+1] = t.templateNumbers[i] + r.upTo(l.texts.len()-1-t.templateNumbers[i])
 	}

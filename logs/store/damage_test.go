@@ -62,13 +62,15 @@ func TestDamagedSplitIsReportedAndSkipped(t *testing.T) {
 		case reportsDamage(found.Coverage) && slices.Equal(lines, others):
 			reported++
 		case !isComplete(found.Coverage) || !slices.Equal(lines, all):
-			t.Errorf("damage at byte %d: Search() = %d lines, %+v, want all lines, or the other splits' lines and one failure", offset, len(lines), found.Coverage)
+			t.Errorf("damage at byte %d: Search() = %d lines, %+v, want all lines, or the other splits' lines and one failure",
+				offset, len(lines), found.Coverage)
 		}
 		c := counted.Coverage
 		countedOthers := reportsDamage(c) && counted.Total == int64(len(others))
 		countedAll := isComplete(c) && counted.Total == int64(len(all))
 		if !countedOthers && !countedAll {
-			t.Errorf("damage at byte %d: Aggregate() = %d lines, %+v, want all lines, or the other splits' lines and one failure", offset, counted.Total, c)
+			t.Errorf("damage at byte %d: Aggregate() = %d lines, %+v, want all lines, or the other splits' lines and one failure",
+				offset, counted.Total, c)
 		}
 	}
 	const offsets = 20

@@ -149,6 +149,7 @@ func TestUnstorableDeletion(t *testing.T) {
 	s := open(t, t.TempDir(), nil)
 	_, err := s.Delete(t.Context(), parse(t, `*\ *`), math.MinInt64, math.MaxInt64)
 	if _, ok := errors.AsType[*query.Error](err); !ok || len(s.Deletions()) > 0 {
-		t.Errorf("Delete() = %v and stored %d deletions, want a *query.Error and none", err, len(s.Deletions()))
+		t.Errorf("Delete() = %v and stored %d deletions, want a *query.Error and none",
+			err, len(s.Deletions()))
 	}
 }

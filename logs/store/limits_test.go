@@ -58,7 +58,8 @@ func TestLinesAreOverdueWhenClockIsSetBack(t *testing.T) {
 		arrival: false, arrival + hour - 1: false, arrival + hour: true, arrival - hour: true,
 	} {
 		if got := s.isOverdue(g, now); got != want {
-			t.Errorf("isOverdue() %v after the first line = %v, want %v", time.Duration(now-arrival), got, want)
+			t.Errorf("isOverdue() %v after the first line = %v, want %v",
+				time.Duration(now-arrival), got, want)
 		}
 	}
 }

@@ -248,7 +248,8 @@ func (tc *queryCase) checkLines(t testing.TB, s *Store) {
 	}
 	for i := range max(len(got), len(tc.want)) {
 		if i >= len(got) || i >= len(tc.want) || got[i] != tc.want[i].raw {
-			t.Errorf("Search(%q) from %d to %d in pages of %d = %d lines, want %d; the first difference is line %d: %.300s", tc.text, tc.Search.From, tc.Search.To,
+			t.Errorf("Search(%q) from %d to %d in pages of %d = %d lines, want %d; the first difference is line %d: %.300s",
+				tc.text, tc.Search.From, tc.Search.To,
 				tc.Search.Limit, len(got), len(tc.want), i, append(got, "(none)")[i])
 			return
 		}
@@ -266,7 +267,8 @@ func (tc *queryCase) checkGroups(t testing.TB, s *Store) {
 	t.Helper()
 	got, err := s.Aggregate(t.Context(), tc.Aggregation)
 	if err != nil || !got.Coverage.Complete {
-		t.Fatalf("Aggregate(%q) error = %v, coverage = %+v, want a complete result", tc.text, err, got.Coverage)
+		t.Fatalf("Aggregate(%q) error = %v, coverage = %+v, want a complete result",
+			tc.text, err, got.Coverage)
 	}
 	want := map[groupKey][]*row{}
 	for _, r := range tc.want {

@@ -173,7 +173,8 @@ func TestScanReportsDamagedSplit(t *testing.T) {
 		uncached := open(t, t.TempDir(), func(o *Options) { o.Bucket = s.options.Bucket })
 		lines, c := scanLines(t, uncached, Scan{Query: parse(t, "")})
 		if len(lines) != 100 || c.Complete || len(c.Failed) != 1 || c.Failed[0].Split != id {
-			t.Errorf("damage at byte %d: Scan() = %d lines, %+v, want 100 lines and a failure of split %s", offset, len(lines), c, id)
+			t.Errorf("damage at byte %d: Scan() = %d lines, %+v, want 100 lines and a failure of split %s",
+				offset, len(lines), c, id)
 		}
 	}
 }
@@ -197,7 +198,8 @@ func TestScanStops(t *testing.T) {
 	errLimit := errors.New("too many series")
 	visited, _, err := scan(t.Context(), func() error { return errLimit })
 	if err != errLimit || visited > blocks {
-		t.Errorf("Scan() with a failing visitor visited %d lines and returned %v, want at most one line per block and the visitor's error", visited, err)
+		t.Errorf("Scan() with a failing visitor visited %d lines and returned %v, want at most one line per block and the visitor's error",
+			visited, err)
 	}
 
 	ctx, cancel := context.WithCancel(t.Context())
@@ -214,13 +216,15 @@ func TestScanStops(t *testing.T) {
 	defer cancel()
 	visited, coverage, err := scan(ctx, func() error { return nil })
 	if err != nil || coverage.Complete || visited > 0 {
-		t.Errorf("Scan() after the deadline visited %d lines and returned %+v, %v, want no lines, incomplete coverage and no error", visited, coverage, err)
+		t.Errorf("Scan() after the deadline visited %d lines and returned %+v, %v, want no lines, incomplete coverage and no error",
+			visited, coverage, err)
 	}
 
 	s.memoryScheduler.running.Add(maxRunningQueries)
 	visited, _, err = scan(t.Context(), func() error { return nil })
 	if !errors.Is(err, ErrTooManyQueries) || visited > 0 {
-		t.Errorf("Scan() with too many queries visited %d lines and returned %v, want none and ErrTooManyQueries", visited, err)
+		t.Errorf("Scan() with too many queries visited %d lines and returned %v, want none and ErrTooManyQueries",
+			visited, err)
 	}
 }
 

@@ -61,7 +61,8 @@ func TestLongQueriesDoNotBlockShortOnes(t *testing.T) {
 			}
 		}
 		if rejected != longQueries-longSlots {
-			t.Errorf("of %d long queries, %d were rejected, want all but %d", longQueries, rejected, longSlots)
+			t.Errorf("of %d long queries, %d were rejected, want all but %d",
+				longQueries, rejected, longSlots)
 		}
 		if left := len(scheduler.steps) + len(scheduler.longSlots) + int(scheduler.running.Load()); left != 0 {
 			t.Errorf("%d slots are still held after all queries ended, want 0", left)
@@ -112,7 +113,8 @@ func TestLongSearchIsNotStarved(t *testing.T) {
 		start := time.Now()
 		found, err := s.Search(t.Context(), Search{Query: parse(t, "u1"), Limit: 10})
 		if elapsed := time.Since(start); err != nil || len(found.Hits) != 1 || elapsed > 30*time.Second {
-			t.Errorf("Search() = %d lines after %v, %v, want 1 line within 30s", len(found.Hits), elapsed, err)
+			t.Errorf("Search() = %d lines after %v, %v, want 1 line within 30s",
+				len(found.Hits), elapsed, err)
 		}
 		cancel()
 		group.Wait()

@@ -99,7 +99,8 @@ func searchAllPages(t testing.TB, s *Store, q Search) (lines []string) {
 			return lines
 		}
 		if len(found.Hits) != q.Limit {
-			t.Fatalf("Search() = a page of %d lines with a next page, want %d lines", len(found.Hits), q.Limit)
+			t.Fatalf("Search() = a page of %d lines with a next page, want %d lines",
+				len(found.Hits), q.Limit)
 		}
 		if last := found.Hits[q.Limit-1].Cursor(); last != found.Next {
 			t.Fatalf("the last hit's Cursor() = %s, want the page's cursor %s", last, found.Next)

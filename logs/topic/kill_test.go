@@ -95,7 +95,8 @@ func TestKilled(t *testing.T) {
 	}
 	for _, s := range senders {
 		if next[s.name] != s.next {
-			t.Errorf("sender %s has %d stored messages, want the %d that were acknowledged", s.name, next[s.name], s.next)
+			t.Errorf("sender %s has %d stored messages, want the %d that were acknowledged",
+				s.name, next[s.name], s.next)
 		}
 	}
 }

@@ -51,11 +51,13 @@ func TestRetention(t *testing.T) {
 		peakBytes = max(peakBytes, diskBytes(t, srv.dir))
 	}
 	if peakBytes > 8<<20 { // three logs with files of 1 MiB
-		t.Errorf("%d messages of 10 kB used %d bytes of disk, want at most 8 MiB with a retention of 1 MiB", next, peakBytes)
+		t.Errorf("%d messages of 10 kB used %d bytes of disk, want at most 8 MiB with a retention of 1 MiB",
+			next, peakBytes)
 	}
 	p := srv.poll("/queue/t?group=g&limit=1")
 	if first := p.Items[0].Offset; first < next-110 || first > next-60 || p.Skipped != first-10 {
-		t.Errorf("poll: first offset %d, skipped %d, want about 1 MiB retained, and all after offset 10 skipped", first, p.Skipped)
+		t.Errorf("poll: first offset %d, skipped %d, want about 1 MiB retained, and all after offset 10 skipped",
+			first, p.Skipped)
 	}
 	srv.restart()
 	if again := srv.poll("/queue/t?limit=1"); again.Items[0].Offset != p.Items[0].Offset || again.Skipped != 0 {
@@ -69,7 +71,8 @@ func TestRetention(t *testing.T) {
 	}
 	p = srv.poll(fmt.Sprintf("/queue/t?offset=%d&partition=0", next-1))
 	if len(p.Items) != 0 || p.Offsets["0"] != next || p.Skipped != 1 {
-		t.Errorf("after a day: %d messages, next offset %d, %d skipped, want no messages and 1 skipped", len(p.Items), p.Offsets["0"], p.Skipped)
+		t.Errorf("after a day: %d messages, next offset %d, %d skipped, want no messages and 1 skipped",
+			len(p.Items), p.Offsets["0"], p.Skipped)
 	}
 	if len(srv.poll("/queue/idle").Items) != 1 {
 		t.Error("the other topic, which keeps its messages for a week, has lost one")
@@ -95,7 +98,8 @@ func TestOpenRemovesInterruptedTopics(t *testing.T) {
 	srv.open()
 	dirs, err := os.ReadDir(srv.queue.path(""))
 	if infos := srv.queue.topicInfos(); len(infos) != 1 || infos[0].Messages != 1 || len(dirs) != 1 || err != nil {
-		t.Errorf("topics = %+v, directories = %v, %v, want one topic with one message in one directory", infos, dirs, err)
+		t.Errorf("topics = %+v, directories = %v, %v, want one topic with one message in one directory",
+			infos, dirs, err)
 	}
 }
 

@@ -145,7 +145,8 @@ func TestPartitions(t *testing.T) {
 		before, seen := partitionOf[m.Key]
 		inOrder := !seen || before == m.Partition && lastN[m.Key] < value.N
 		if m.Key != value.User.ID.String() || !inOrder {
-			t.Errorf("got %+v in partition %d after n=%d in partition %d, want one partition per user, in order", value, m.Partition, lastN[m.Key], before)
+			t.Errorf("got %+v in partition %d after n=%d in partition %d, want one partition per user, in order",
+				value, m.Partition, lastN[m.Key], before)
 		}
 		partitionOf[m.Key] = m.Partition
 		lastN[m.Key] = value.N
