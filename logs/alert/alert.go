@@ -160,8 +160,8 @@ func Open(dir string, engine Engine, options Options) (*Alerts, error) {
 		err = json.Unmarshal(data, &a.stored)
 	}
 	for i := 0; i < len(a.stored) && err == nil; i++ {
-		const allowPrivate = true // the URL's address is checked when a webhook is sent
-		err = a.stored[i].validate(a.stored[i].Name, allowPrivate)
+		// Allow private addresses here, because the address is checked when a webhook is sent.
+		err = a.stored[i].validate(a.stored[i].Name, true)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("alerts: %s: %w", a.path, err)

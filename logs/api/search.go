@@ -48,8 +48,7 @@ func (t *timeParam) UnmarshalJSON(text []byte) error {
 
 func parseSearchRequest(r *http.Request) (s searchRequest, err error) {
 	if r.Method == http.MethodPost {
-		err = serve.Decode(r, &s)
-		return s, err
+		return s, serve.Decode(r, &s)
 	}
 	values, err := serve.Parameters(r, []string{"q", "from", "to", "limit", "cursor", "order"})
 	if err != nil {

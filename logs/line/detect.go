@@ -111,8 +111,7 @@ func (h *header) add(field []byte, inBrackets bool) {
 	isLabel := hasColon && letters > 0 && !isLevel
 	h.fields++
 	isSecondWord := isWord && !isLevel && h.wordSeen
-	isException := isLabel && IsExceptionName(name)
-	h.ended = h.fields > maxPrefixFields || isSecondWord || isException
+	h.ended = h.fields > maxPrefixFields || isSecondWord || isLabel && IsExceptionName(name)
 	h.labeled = h.labeled || isLabel
 	h.timeLabel = isLabel && slices.Contains(TimeFields, strings.ToLower(string(name)))
 	h.wordSeen = h.wordSeen || isWord || h.labeled

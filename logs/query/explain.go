@@ -146,7 +146,7 @@ func (l *Leaf) broaderTerms() (all []string) {
 			field+Quote(ph.text)+"~0",
 			field+"("+strings.Join(words, " ")+")",
 			field+"("+strings.Join(words, " OR ")+")")
-	case len(ph.words) == 1 && len(ph.text) <= MaxPatternBytes-len("**"):
+	case len(ph.words) == 1 && len(ph.text) <= MaxPatternBytes-2: // leave room for two stars
 		all = append(all, field+"*"+ph.text+"*")
 	}
 	if field != "" {

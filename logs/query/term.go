@@ -77,8 +77,7 @@ func (p *parser) parsePhrase(l *Leaf, stops string) error {
 	}
 	ph := newPhrase(composeHangul(trimStars(strings.TrimSpace(text))))
 	digits, hasTilde := strings.CutPrefix(p.text[p.pos:], "~")
-	hasSlop := quoted && hasTilde && digits != "" && digits[0]-'0' < 10
-	if hasSlop {
+	if quoted && hasTilde && digits != "" && digits[0]-'0' < 10 { // a slop, as in "a b"~2
 		p.pos++
 		pos := p.pos
 		slop, err := strconv.Atoi(p.readWord(stops))

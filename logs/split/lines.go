@@ -58,8 +58,8 @@ type lineGroup struct {
 // if the block cannot be read.
 func (r *LineReader) Open(ctx context.Context, view *BlockView, q *Filter, granules uint8) error {
 	r.block, r.matches = nil, lineSet{}
-	prefetch := r.Needed == nil // all columns will be read
-	matches, err := view.matchingLines(ctx, q, granules, prefetch)
+	// Prefetch the block if all of its columns are needed.
+	matches, err := view.matchingLines(ctx, q, granules, r.Needed == nil)
 	if err != nil || matches == (lineSet{}) {
 		return err
 	}

@@ -285,8 +285,7 @@ func (t *templated) text(i int, buf []byte) []byte {
 // verbatimVerdict returns verdictNo if the filter shows that no verbatim string matches a leaf.
 // Otherwise it returns verdictMaybe.
 func (t *templated) verbatimVerdict(leaf *query.Leaf) uint32 {
-	const withPrefixes = true
-	alternatives := leaf.Words(withPrefixes)
+	alternatives := leaf.Words(true) // the filter also has word prefixes
 	if t.filter.size != filterBytes || alternatives == nil {
 		return verdictMaybe
 	}
