@@ -212,7 +212,7 @@ var testQueries = []string{
 	"status:\"400\"", "ok:IN [true false]",
 }
 
-func TestQueriesMatchNaiveSearch(t *testing.T) {
+func TestQueriesLikeNaive(t *testing.T) {
 	lines := sampleLines(rand.New(rand.NewPCG(2, 1)), 2*BlockRows+300)
 	blocks, b, sealer := buildBlocks(t, lines)
 	sets := map[string]Set{"memory": &Memory{Blocks: blocks, Open: []*Open{b.Peek()}, Cache: NewCache(1 << 20)}}
