@@ -26,12 +26,14 @@ func (h handlers) parseQuery(
 	var lookupErr error
 	q, err := parse(text, func(name string) bool {
 		isField, cached := known[name]
-		if !cached && lookupErr == nil && len(known) < maxFieldLookups {
-			isField, lookupErr = h.engine.HasField(ctx, name, span.from, span.to)
-			known[name] = isField
+		if cached || lookupErr != nil {
+			return isField
 		}
-		overLimit := !cached && len(known) == maxFieldLookups
-		return isField || overLimit
+		if len(known) == maxFieldLookups {
+			return true
+		}
+		known[name], lookupErr = h.engine.HasField(ctx, name, span.from, span.to)
+		return known[name]
 	})
 	if lookupErr != nil {
 		return nil, lookupErr
