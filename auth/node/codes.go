@@ -119,7 +119,7 @@ func (n *Node) resetCodeThrottle(key string, from Requester) {
 // codeThrottleKey returns the key under which a code is counted: the address that it is sent to or,
 // for a social login, its ID.
 func codeThrottleKey(identity realm.Identity, id realm.Hash) string {
-	if identity.Address() {
+	if identity.IsAddress() {
 		return string(identity)
 	}
 	return string(id[:])
@@ -217,12 +217,12 @@ func (n *Node) findCodeOwner(proof realm.Proof) codeOwner {
 		owner.user, owner.exists = s.UserByIdentity(owner.identity)
 		owner.profile = openSealed[provider.Profile](n, profileLabel, sealed)
 		address := owner.identity
-		if !address.Address() {
+		if !address.IsAddress() {
 			address = verifiedEmail(owner.profile)
 		}
 		_, isLogin := s.UserByLogin(address.Value())
 		_, isIdentity := s.UserByIdentity(address)
-		owner.addressTaken = !owner.exists && (isLogin || isIdentity || s.Unverified(address))
+		owner.addressTaken = !owner.exists && (isLogin || isIdentity || s.HasUnverified(address))
 	})
 	return owner
 }

@@ -98,7 +98,7 @@ func channelOf(address realm.Identity) mail.Channel {
 
 // canSendTo reports whether an identity is an address for which a sender is configured.
 func (n *Node) canSendTo(identity realm.Identity) bool {
-	return identity.Address() && n.config.Sender.Supports(channelOf(identity))
+	return identity.IsAddress() && n.config.Sender.Supports(channelOf(identity))
 }
 
 // noticeRate limits the notices to one address, because a user can cause any number of them.

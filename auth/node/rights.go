@@ -51,7 +51,7 @@ func (n *Node) Guard(
 		isActive := session == realm.SessionID{} || known && sess.Ended == 0
 		return isActive && (len(scopes) == 0 || len(intersect(scopes, n.rights(s, id))) > 0)
 	}
-	return context.WithValue(ctx, guardKey{}, &realm.Guard{User: id, Holds: holds})
+	return context.WithValue(ctx, guardKey{}, &realm.Guard{User: id, Allows: holds})
 }
 
 // MayReset reports whether a caller with this scope may create a reset code for a user. Only an

@@ -19,13 +19,13 @@ const (
 // ParseAddress converts an e-mail address or a phone number, as a user typed it, to its normalized
 // Identity. A phone number without a country code gets the code country, such as "82", and loses
 // its leading 0, as in Korea. The error is meant for the user.
-func ParseAddress(typed, country string) (Identity, error) {
+func ParseAddress(typed, defaultCountry string) (Identity, error) {
 	text := strings.TrimSpace(normalizeWidth(typed))
 	if strings.Contains(text, "@") {
 		email, err := normalizeEmail(text)
 		return Mail + ":" + Identity(email), err
 	}
-	phone, err := normalizePhone(text, country)
+	phone, err := normalizePhone(text, defaultCountry)
 	return Phone + ":" + Identity(phone), err
 }
 

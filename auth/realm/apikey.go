@@ -82,7 +82,7 @@ func (s *State) addAPIKey(req *AddAPIKey, client string) Result {
 		return resultOf(UserUnknown)
 	}
 	if sess := s.sessions[req.Session]; sess != nil {
-		return s.reopenResult(u, sess, &req.SessionParams)
+		return s.duplicateSessionResult(u, sess, &req.SessionParams)
 	}
 	code := s.checkNewSession(&req.SessionParams)
 	switch {

@@ -46,8 +46,8 @@ func (s *State) addUser(u User) *user {
 	u.Version, u.Created, u.Changed = 1, s.now, s.now
 	added := &user{User: u}
 	s.users[u.ID], s.byLogin[u.Login] = added, added
-	i, _ := slices.BinarySearchFunc(s.order, added, compareUsers)
-	s.order = slices.Insert(s.order, i, added)
+	i, _ := slices.BinarySearchFunc(s.usersByCreation, added, compareUsers)
+	s.usersByCreation = slices.Insert(s.usersByCreation, i, added)
 	return added
 }
 
@@ -278,7 +278,7 @@ func (s *State) addLegacy(token Legacy, hash Hash, expires int64) *legacy {
 	if u := s.users[token.User]; u != nil {
 		token.User = u.ID // share the string to save memory
 	}
-	l := &legacy{Legacy: token, hash: hash, importedBy: s.requests}
+	l := &legacy{Legacy: token, hash: hash, importRequest: s.requestCount}
 	s.extendLegacy(l, expires)
 	s.legacy[hash] = l
 	s.legacyDue.add(l)
@@ -307,7 +307,7 @@ func (s *State) expireLegacy(l *legacy) {
 // its user's tokens.
 func (s *State) isLegacyRevoked(l *legacy) bool {
 	u := s.users[l.User]
-	return l.Revoked || u == nil || l.importedBy < u.legacyCutoff
+	return l.Revoked || u == nil || l.importRequest < u.legacyCutoff
 }
 
 func (req *RevokeLegacy) apply(s *State) Result {

@@ -31,11 +31,11 @@ func (s *State) Check() error {
 }
 
 func (s *State) checkUsers() error {
-	if len(s.byLogin) != len(s.users) || len(s.order) != len(s.users) ||
-		!slices.IsSortedFunc(s.order, compareUsers) {
+	if len(s.byLogin) != len(s.users) || len(s.usersByCreation) != len(s.users) ||
+		!slices.IsSortedFunc(s.usersByCreation, compareUsers) {
 		return fmt.Errorf(
 			"the user indexes are inconsistent or unsorted: %d logins, %d ordered entries, %d users",
-			len(s.byLogin), len(s.order), len(s.users))
+			len(s.byLogin), len(s.usersByCreation), len(s.users))
 	}
 	if len(s.names.reserved) != len(s.names.reservedDue.heap) {
 		return fmt.Errorf("there are %d reserved logins, but %d deadlines for them",
@@ -58,10 +58,10 @@ func (s *State) checkUsers() error {
 				id, len(u.alive), s.limits.perUser)
 		case u.reset.isValid(s.now + ResetLife.Milliseconds()):
 			return fmt.Errorf("user %q has a reset code with the invalid expiry %d", id, u.reset.expires)
-		case u.legacyCutoff > s.requests:
+		case u.legacyCutoff > s.requestCount:
 			return fmt.Errorf(
 				"user %q has a revocation cutoff at request %d, but there were only %d requests",
-				id, u.legacyCutoff, s.requests)
+				id, u.legacyCutoff, s.requestCount)
 		}
 		for i, sess := range u.alive {
 			if sess.User != id || sess.Ended != 0 || s.sessions[sess.ID] != sess ||
@@ -78,9 +78,9 @@ func (s *State) checkUsers() error {
 }
 
 func (s *State) checkSessions() error {
-	alive, sealed := 0, map[*session]bool{}
+	alive, hasGraceEntry := 0, map[*session]bool{}
 	for _, g := range s.grace {
-		sealed[g.session] = sealed[g.session] || g.session.Rotated == g.rotated
+		hasGraceEntry[g.session] = hasGraceEntry[g.session] || g.session.Rotated == g.rotated
 	}
 	for id, sess := range s.sessions {
 		if sess.Ended == 0 {
@@ -94,13 +94,13 @@ func (s *State) checkSessions() error {
 		case (sess.Ended == 0) != s.sessionsDue.has(sess):
 			return fmt.Errorf("session %v has the end time %d, which contradicts has-deadline=%v",
 				id, sess.Ended, s.sessionsDue.has(sess))
-		case sess.Generation == 0 || sess.Expires > sess.End || sess.Rotated < sess.Created ||
+		case sess.Generation == 0 || sess.Expires > sess.MaxExpires || sess.Rotated < sess.Created ||
 			sess.Used < sess.Rotated || sess.Used > s.now:
 			return fmt.Errorf("session %v has inconsistent times", id)
 		case (sess.Generation == 1) != (sess.Previous == Hash{}):
 			return fmt.Errorf("session %v has a previous token that does not match its generation %d",
 				id, sess.Generation)
-		case sess.Sealed != nil && (!sealed[sess] || sess.Ended != 0 || !s.inGrace(sess)):
+		case sess.Sealed != nil && (!hasGraceEntry[sess] || sess.Ended != 0 || !s.inGrace(sess)):
 			return fmt.Errorf("session %v retains its successor too long", id)
 		}
 	}
@@ -112,29 +112,29 @@ func (s *State) checkSessions() error {
 }
 
 func (s *State) checkRevocations() error {
-	if uint64(len(s.revocations)) > s.seq {
+	if uint64(len(s.revocations)) > s.revocationSeq {
 		return fmt.Errorf("there are %d revocations, but the latest sequence number is %d",
-			len(s.revocations), s.seq)
+			len(s.revocations), s.revocationSeq)
 	}
-	ended, tokens := 0, 0
+	revokedSessions, revokedTokens := 0, 0
 	for i, r := range s.revocations {
 		switch {
-		case r.Seq != s.seq-uint64(len(s.revocations)-1-i):
+		case r.Seq != s.revocationSeq-uint64(len(s.revocations)-1-i):
 			return fmt.Errorf("revocation %d of %d has the sequence number %d, but the latest is %d",
-				i, len(s.revocations), r.Seq, s.seq)
+				i, len(s.revocations), r.Seq, s.revocationSeq)
 		case i > 0 && r.Expires < s.revocations[i-1].Expires, r.Expires < s.now:
 			return fmt.Errorf("revocation %d has the invalid expiry %d", r.Seq, r.Expires)
-		case r.Kind == RevokedToken && s.revoked[r.ID]:
-			tokens++
+		case r.Kind == RevokedToken && s.revokedTokens[r.ID]:
+			revokedTokens++
 		case r.Kind == RevokedSession && s.RevokedSession(r.ID):
-			ended++
+			revokedSessions++
 		default:
 			return fmt.Errorf("revocation %d refers to %v, which is not revoked", r.Seq, r.Text())
 		}
 	}
-	if tokens != len(s.revoked) || ended != len(s.sessions)-len(s.sessionsDue.heap) {
-		return fmt.Errorf("%d tokens and %d sessions are revoked, want %d and %d", len(s.revoked),
-			len(s.sessions)-len(s.sessionsDue.heap), tokens, ended)
+	if revokedTokens != len(s.revokedTokens) || revokedSessions != len(s.sessions)-len(s.sessionsDue.heap) {
+		return fmt.Errorf("%d tokens and %d sessions are revoked, want %d and %d", len(s.revokedTokens),
+			len(s.sessions)-len(s.sessionsDue.heap), revokedTokens, revokedSessions)
 	}
 	return nil
 }
@@ -164,7 +164,7 @@ func (s *State) checkLegacy() error {
 		switch {
 		case l.hash != hash || !s.legacyDue.has(l):
 			return fmt.Errorf("legacy token %x is indexed incorrectly or has no deadline", hash[:4])
-		case (l.Exchanged != 0) != (l.Session != SessionID{}) || l.importedBy > s.requests:
+		case (l.Exchanged != 0) != (l.Session != SessionID{}) || l.importRequest > s.requestCount:
 			return fmt.Errorf("legacy token %x has an inconsistent exchange: time %d, session %v",
 				hash[:4], l.Exchanged, l.Session)
 		}
@@ -200,10 +200,10 @@ func (s *State) checkClients() error {
 }
 
 func (s *State) checkIdentities() error {
-	found := 0
+	verifiedCount := 0
 	for id, u := range s.users {
 		verified := u.Methods.Verified()
-		found += len(verified)
+		verifiedCount += len(verified)
 		if len(verified) > MaxIdentities {
 			return fmt.Errorf("user %q has %d identities", id, len(verified))
 		}
@@ -213,10 +213,10 @@ func (s *State) checkIdentities() error {
 			}
 		}
 	}
-	if found != len(s.byIdentity) || len(s.codes) != len(s.codesDue.heap) {
+	if verifiedCount != len(s.byIdentity) || len(s.codes) != len(s.codesDue.heap) {
 		return fmt.Errorf(
 			"users have %d identities, but %d are indexed; or there are %d codes, but %d deadlines",
-			found, len(s.byIdentity), len(s.codes), len(s.codesDue.heap))
+			verifiedCount, len(s.byIdentity), len(s.codes), len(s.codesDue.heap))
 	}
 	for id, pending := range s.codes {
 		isIndexed := pending.id == id && s.codesDue.has(pending)

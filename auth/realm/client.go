@@ -126,7 +126,7 @@ func (req *LeaveClient) apply(s *State) Result {
 	if u == nil {
 		return resultOf(UserUnknown)
 	}
-	_, allowed := s.consents[u.ID][req.Client]
+	_, hadConsent := s.consents[u.ID][req.Client]
 	s.deleteConsent(u.ID, req.Client)
 	result := Result{User: u.ID}
 	for _, sess := range u.sessions() {
@@ -135,7 +135,7 @@ func (req *LeaveClient) apply(s *State) Result {
 			result.Ended++
 		}
 	}
-	if !allowed && result.Ended == 0 {
+	if !hadConsent && result.Ended == 0 {
 		return resultOf(Unknown)
 	}
 	s.addEvent(Event{Kind: EventConsentEnded, User: u.ID, Address: req.Address, Detail: req.Client})

@@ -39,7 +39,7 @@ func (s *State) rewindClock(now int64) {
 	for _, sess := range s.sessions {
 		clamp(0, &sess.Created, &sess.Used, &sess.Rotated, &sess.Ended)
 		clamp(IdleLife, &sess.Expires)
-		clamp(SessionLife, &sess.End)
+		clamp(SessionLife, &sess.MaxExpires)
 	}
 	for i := range s.grace {
 		clamp(0, &s.grace[i].rotated)

@@ -158,14 +158,14 @@ func (s *State) checkProof(p Proof) (*loginCode, Code) {
 
 func (req *LogInByCode) apply(s *State) Result {
 	if sess := s.sessions[req.Session]; sess != nil {
-		return s.reopenResult(s.users[sess.User], sess, &req.SessionParams)
+		return s.duplicateSessionResult(s.users[sess.User], sess, &req.SessionParams)
 	}
-	verified, code := s.checkProof(req.Proof)
+	provenCode, code := s.checkProof(req.Proof)
 	if code != Done {
 		s.addEvent(Event{Kind: EventLogInRefused, Address: req.Address, Detail: code.String()})
 		return resultOf(code)
 	}
-	u := s.byIdentity[verified.identity]
+	u := s.byIdentity[provenCode.identity]
 	switch {
 	case u != nil:
 		code = u.checkLogin(req.Checked, req.Step, req.Recovery)
@@ -182,7 +182,7 @@ func (req *LogInByCode) apply(s *State) Result {
 	if code != Done {
 		return resultOf(code)
 	}
-	s.deleteCode(verified)
+	s.deleteCode(provenCode)
 	if u == nil {
 		u = s.addUser(User{
 			ID:     req.User,
@@ -191,7 +191,7 @@ func (req *LogInByCode) apply(s *State) Result {
 			Groups: s.useInvitation(req.Invite),
 		})
 		s.enterEmail(u, req.Email, false)
-		s.addIdentity(u, verified.identity)
+		s.addIdentity(u, provenCode.identity)
 		if req.ExtraIdentity.valid() && s.byIdentity[req.ExtraIdentity] == nil {
 			s.addIdentity(u, req.ExtraIdentity)
 		}
@@ -199,7 +199,7 @@ func (req *LogInByCode) apply(s *State) Result {
 			Kind:    EventSignUp,
 			User:    u.ID,
 			Address: req.Address,
-			Detail:  verified.identity.Kind(),
+			Detail:  provenCode.identity.Kind(),
 		})
 	} else if u.TOTP.Secret != nil {
 		u.useSecondFactor(req.Step, req.Recovery)
@@ -211,7 +211,7 @@ func (req *LogInByCode) apply(s *State) Result {
 		User:    u.ID,
 		Session: req.Session,
 		Address: req.Address,
-		Detail:  verified.identity.Kind(),
+		Detail:  provenCode.identity.Kind(),
 	})
 	return result
 }

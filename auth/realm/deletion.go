@@ -118,8 +118,8 @@ func (s *State) deleteUser(u *user) {
 	delete(s.byLogin, u.Login)
 	delete(s.consents, u.ID)
 	s.setMethods(u, nil, Method{})
-	i, _ := slices.BinarySearchFunc(s.order, u, compareUsers)
-	s.order = slices.Delete(s.order, i, i+1)
+	i, _ := slices.BinarySearchFunc(s.usersByCreation, u, compareUsers)
+	s.usersByCreation = slices.Delete(s.usersByCreation, i, i+1)
 }
 
 // redactEvents removes a user's personal data, except the ID, from the audit log.
@@ -184,21 +184,21 @@ func (req *ChangeUser) apply(s *State) Result {
 }
 
 // isLoginAvailable reports whether a user may take a login. For a new user, user is "".
-func (s *State) isLoginAvailable(login, user string) bool {
+func (s *State) isLoginAvailable(login, userID string) bool {
 	for _, kind := range []Identity{Mail, Phone} {
-		if owner := s.byIdentity[kind+":"+Identity(login)]; owner != nil && owner.ID != user {
+		if owner := s.byIdentity[kind+":"+Identity(login)]; owner != nil && owner.ID != userID {
 			return false // another user logs in with this address
 		}
 	}
-	r := s.names.reserved[HashOf(login)]
-	return s.byLogin[login] == nil && (r == nil || user != "" && r.user == user)
+	reserved := s.names.reserved[HashOf(login)]
+	return s.byLogin[login] == nil && (reserved == nil || userID != "" && reserved.user == userID)
 }
 
 // reserveLogin reserves a login for a user until the given time. If user is "", no one can take it.
-func (s *State) reserveLogin(login, user string, until int64) {
+func (s *State) reserveLogin(login, userID string, until int64) {
 	s.unreserveLogin(login)
 	if until > s.now {
-		r := &reservation{login: HashOf(login), until: until, user: user}
+		r := &reservation{login: HashOf(login), until: until, user: userID}
 		s.names.reserved[r.login] = r
 		s.names.reservedDue.add(r)
 	}
@@ -239,7 +239,7 @@ func (s *State) rewindNames(clamp func(life time.Duration, times ...*int64)) {
 		clamp(MaxInvitationLife, &i.Expires)
 	}
 	n.reservedDue.rebuild()
-	slices.SortFunc(s.order, compareUsers)
+	slices.SortFunc(s.usersByCreation, compareUsers)
 }
 
 // IsLoginAvailable reports whether a new user may take a login.

@@ -2,14 +2,14 @@ package realm
 
 import "reflect"
 
-// lastKinds has the last kind of request in each format of the store (see store.NewestFormat).
-var lastKinds = [...]kind{1: 37, 2: 43, 3: 45}
+// lastKindByFormat has the last kind of request in each format of the store (see store.NewestFormat).
+var lastKindByFormat = [...]kind{1: 37, 2: 43, 3: 45}
 
 // FormatOf returns the oldest format that has this kind of request.
 func FormatOf(req Request) int {
 	k := kindOf[reflect.TypeOf(req)]
 	format := 1
-	for format < len(lastKinds) && k > lastKinds[format] {
+	for format < len(lastKindByFormat) && k > lastKindByFormat[format] {
 		format++
 	}
 	return format

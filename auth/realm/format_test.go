@@ -10,9 +10,9 @@ import (
 
 func TestEveryRequestHasAFormat(t *testing.T) {
 	newest := store.NewestFormat("auth")
-	if len(lastKinds)-1 != newest || int(lastKinds[newest]) != len(requestTypes)-1 {
+	if len(lastKindByFormat)-1 != newest || int(lastKindByFormat[newest]) != len(requestTypes)-1 {
 		t.Errorf("lastKinds is %v, but there are %d formats and %d kinds of request; "+
-			"a new kind needs a new format", lastKinds, newest, len(requestTypes)-1)
+			"a new kind needs a new format", lastKindByFormat, newest, len(requestTypes)-1)
 	}
 	if old, added := FormatOf(&AcceptInvite{}), FormatOf(&SetEmail{}); old != 1 || added != 2 {
 		t.Errorf("AcceptInvite and SetEmail have formats %d and %d, want 1 and 2", old, added)

@@ -91,9 +91,9 @@ func MakeToken(key FamilyKey, session SessionID, generation uint32, random [16]b
 // Successor returns the refresh token that replaces the token whose text is previous. It is derived
 // from that text and the key, so a client that lost the response gets the same successor on any
 // retry, and the server stores nothing for it.
-func Successor(key FamilyKey, session SessionID, generation uint32, previous string) Token {
+func Successor(key FamilyKey, session SessionID, generation uint32, previousToken string) Token {
 	mac := hmac.New(sha256.New, key[:])
-	mac.Write([]byte("successor" + previous)) // never fails
+	mac.Write([]byte("successor" + previousToken)) // never fails
 	return MakeToken(key, session, generation, [16]byte(mac.Sum(nil)))
 }
 

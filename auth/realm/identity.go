@@ -35,8 +35,8 @@ func (i Identity) Value() string {
 	return value
 }
 
-// Address reports whether the identity can receive messages.
-func (i Identity) Address() bool { return i.Kind() == Mail || i.Kind() == Phone }
+// IsAddress reports whether the identity can receive messages.
+func (i Identity) IsAddress() bool { return i.Kind() == Mail || i.Kind() == Phone }
 
 // Key returns an ID that does not reveal the identity, for use in URLs.
 func (i Identity) Key() string {
@@ -106,18 +106,18 @@ func (req *AddIdentity) apply(s *State) Result {
 	if u == nil {
 		return resultOf(UserUnknown)
 	}
-	verified, code := s.checkProof(req.Proof)
+	provenCode, code := s.checkProof(req.Proof)
 	if code == Done {
-		code = s.checkNewIdentity(u, verified.identity)
+		code = s.checkNewIdentity(u, provenCode.identity)
 	}
 	if !code.OK() {
 		return u.result(code)
 	}
-	s.deleteCode(verified)
+	s.deleteCode(provenCode)
 	if code == Done {
-		s.addIdentity(u, verified.identity)
+		s.addIdentity(u, provenCode.identity)
 		s.addEvent(Event{Kind: EventIdentityAdded, User: u.ID, By: req.By, Address: req.Address,
-			Detail: verified.identity.Kind()})
+			Detail: provenCode.identity.Kind()})
 	}
 	return u.result(code)
 }
@@ -169,7 +169,7 @@ func (req *SetPrimary) apply(s *State) Result {
 	switch {
 	case u == nil:
 		return resultOf(UserUnknown)
-	case s.byIdentity[req.Identity] != u || !req.Identity.Address():
+	case s.byIdentity[req.Identity] != u || !req.Identity.IsAddress():
 		return u.result(Unknown)
 	case u.Methods.Primary(kind).Identity == req.Identity:
 		return u.result(Same)

@@ -4,17 +4,17 @@ import "dongne/internal/sharedlog"
 
 // A Call is a request that waits to be written to the log.
 type Call struct {
-	Command []byte // the encoded request
-	Guard   *Guard // optional
-	revokes string // the user whose groups or sessions the request can remove
+	Command     []byte // the encoded request
+	Guard       *Guard // optional
+	revokedUser string // the user whose groups or sessions the request can remove
 }
 
 // A Guard rejects a call with RightsLost if its sender has lost the right to make it. It is checked
 // against the state right before the call's slot, so a slow request cannot outlast a revocation. It
 // is not stored.
 type Guard struct {
-	User  string
-	Holds func(*State) bool
+	User   string
+	Allows func(*State) bool
 }
 
 // NewCall returns the call of a request. The error names the field that exceeds its limit.
@@ -23,7 +23,7 @@ func NewCall(req Request) (*Call, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Call{Command: command, revokes: revokedUser(req)}, nil
+	return &Call{Command: command, revokedUser: revokedUser(req)}, nil
 }
 
 // revokedUser returns the user whose groups or sessions a request can remove, or "".
@@ -51,16 +51,16 @@ type Machine struct{ State *State }
 // Prepare implements sharedlog.StateMachine. It checks the guards, and leaves all else to Apply.
 func (m Machine) Prepare(_ sharedlog.Position, calls []*Call) []sharedlog.Prepared[Result] {
 	prepared := make([]sharedlog.Prepared[Result], len(calls))
-	revoked := map[string]bool{}
+	revokedInBatch := map[string]bool{}
 	for i, call := range calls {
 		switch guard := call.Guard; {
-		case guard != nil && revoked[guard.User]:
+		case guard != nil && revokedInBatch[guard.User]:
 			prepared[i].Later = true // the state does not show the earlier call's effect yet
-		case guard != nil && !guard.Holds(m.State):
+		case guard != nil && !guard.Allows(m.State):
 			prepared[i].Done, prepared[i].Result = true, resultOf(RightsLost)
 		default:
 			prepared[i].Commands = [][]byte{call.Command}
-			revoked[call.revokes] = true
+			revokedInBatch[call.revokedUser] = true
 		}
 	}
 	return prepared

@@ -18,7 +18,7 @@ type identityRow struct {
 
 func (s *State) identityRows(c *coder) {
 	var rows []identityRow
-	for _, u := range s.order {
+	for _, u := range s.usersByCreation {
 		for _, m := range u.Methods.Verified() {
 			rows = append(rows, identityRow{u.ID, m})
 		}
@@ -45,10 +45,10 @@ func (s *State) rowUser(c *coder, id string) *user {
 	return s.users[id]
 }
 
-// operatorEmails returns the sorted IDs of the users whose e-mail address an operator entered.
-func (s *State) operatorEmails() []string {
+// usersWithOperatorEmail returns the sorted IDs of the users whose e-mail address an operator entered.
+func (s *State) usersWithOperatorEmail() []string {
 	var users []string
-	for _, u := range s.order {
+	for _, u := range s.usersByCreation {
 		if u.Methods.entered().byOperator {
 			users = append(users, u.ID)
 		}
@@ -58,7 +58,7 @@ func (s *State) operatorEmails() []string {
 }
 
 func (s *State) operatorEmailRows(c *coder) {
-	users := s.operatorEmails()
+	users := s.usersWithOperatorEmail()
 	codeList(c, &users, "operators' addresses", math.MaxInt32, 2, func(c *coder, id *string) {
 		c.user(id)
 		if u := s.rowUser(c, *id); u != nil {
@@ -82,9 +82,9 @@ func (s *State) recoverOperatorEmails() {
 		}
 	}
 	oldest := s.events[0]
-	for _, u := range s.order {
-		inRange := oldest.Seq == 1 || u.Created > oldest.At
-		if inRange && !typedByUser[u.ID] {
+	for _, u := range s.usersByCreation {
+		coveredByTrail := oldest.Seq == 1 || u.Created > oldest.At
+		if coveredByTrail && !typedByUser[u.ID] {
 			s.enterEmail(u, u.Methods.EnteredEmail(), true)
 		}
 	}

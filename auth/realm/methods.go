@@ -149,5 +149,5 @@ func (s *State) enterEmail(u *user, text string, byOperator bool) {
 // UserByIdentity returns the user who has verified an identity, or false if there is none.
 func (s *State) UserByIdentity(i Identity) (User, bool) { return s.byIdentity[i].view() }
 
-// Unverified reports whether any user has entered an address and has not verified it.
-func (s *State) Unverified(address Identity) bool { return s.unverified[address] > 0 }
+// HasUnverified reports whether any user has entered an address and has not verified it.
+func (s *State) HasUnverified(address Identity) bool { return s.unverified[address] > 0 }

@@ -81,7 +81,7 @@ func TestUnverifiedAddressBlocksNoOne(t *testing.T) {
 	fx.enterEmail("bo", "minji@example.com")
 	fx.mustApply(fx.logInRequest(fx.sendCode(minji), ""), UserUnknown)
 	fx.verifyIdentities("bo", minji)
-	if !fx.state.Unverified(minji) || !restoreCopy(t, fx.state).Unverified(minji) {
+	if !fx.state.HasUnverified(minji) || !restoreCopy(t, fx.state).HasUnverified(minji) {
 		t.Error("ana's unverified address is not indexed")
 	}
 	fx.mustApply(&RemoveUser{User: "ana"}, Done)
@@ -187,7 +187,7 @@ func TestGuardWaitsForRevocation(t *testing.T) {
 	demote := &SetGroups{User: "ana"}
 	first, _ := NewCall(demote)
 	guarded, _ := NewCall(&SetGroups{User: "ana", Groups: []string{"admin"}})
-	guarded.Guard = &Guard{User: "ana", Holds: func(s *State) bool { return s.users["ana"].Groups != nil }}
+	guarded.Guard = &Guard{User: "ana", Allows: func(s *State) bool { return s.users["ana"].Groups != nil }}
 	machine := Machine{fx.state}
 	if p := machine.Prepare(sharedlog.Position{}, []*Call{guarded, first}); p[0].Commands == nil ||
 		p[1].Commands == nil {

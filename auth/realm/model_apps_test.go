@@ -50,7 +50,7 @@ func (m *model) addLimitedKey(req *AddLimitedKey) Result {
 		return reject(Full)
 	}
 	sess, _ = m.openSession(u, &req.SessionParams, nil)
-	sess.Expires, sess.End = req.Expires, req.Expires
+	sess.Expires, sess.MaxExpires = req.Expires, req.Expires
 	m.addEvent("api-key-made", u.ID, req.By, req.Session, req.Address, req.Agent)
 	return m.sessionResult(Done, sess)
 }

@@ -338,7 +338,7 @@ func (m *model) openSession(u *modelUser, params *SessionParams, sealed []byte) 
 	sess = &modelSession{Session: Session{ID: params.Session, User: u.ID, Client: params.Client,
 		Scope: params.Scope, Agent: params.Agent,
 		Address: params.Address, Key: params.Key, Created: m.now, Used: m.now, Expires: m.now + 30*day,
-		End: m.now + 180*day},
+		MaxExpires: m.now + 180*day},
 		tokens: []modelToken{{params.Token, sealed}}, rotated: []int64{m.now}}
 	m.sessions = append(m.sessions, sess)
 	return sess, ended
@@ -389,7 +389,7 @@ func (m *model) refresh(req *Refresh) Result {
 	case tokenIndex == last && req.Generation == uint32(last+1):
 		sess.tokens, sess.rotated = append(sess.tokens, modelToken{req.Next, req.Sealed}),
 			append(sess.rotated, m.now)
-		sess.Used, sess.Expires = m.now, min(m.now+30*day, sess.End)
+		sess.Used, sess.Expires = m.now, min(m.now+30*day, sess.MaxExpires)
 		if req.Agent != "" {
 			sess.Agent = req.Agent
 		}

@@ -181,7 +181,7 @@ func mutants() map[string]applier {
 		"legacy tokens survive a password change": mutateBefore(func(s *State, req *SetPassword) {
 			for _, l := range s.legacy {
 				if l.User == req.User {
-					l.importedBy = s.requests + 1
+					l.importRequest = s.requestCount + 1
 				}
 			}
 		}),
@@ -204,7 +204,7 @@ func mutants() map[string]applier {
 		"revocation forgotten too early": mutateAfter(func(s *State, _ Request, _ Result) {
 			for len(s.revocations) > 0 && s.revocations[0].Expires-second < s.now {
 				delete(s.sessions, s.revocations[0].ID)
-				delete(s.revoked, s.revocations[0].ID)
+				delete(s.revokedTokens, s.revocations[0].ID)
 				s.revocations = s.revocations[1:]
 			}
 		}),
@@ -213,7 +213,7 @@ func mutants() map[string]applier {
 		}),
 		"a gap in the feed": mutateAfter(func(s *State, req Request, result Result) {
 			if result.Code == Reuse {
-				s.seq++
+				s.revocationSeq++
 			}
 		}),
 		"any user can revoke a session": mutateBefore(func(s *State, req *EndSession) { req.Any = true }),
@@ -222,7 +222,7 @@ func mutants() map[string]applier {
 		}),
 		"a session has no maximum lifetime": mutateAfterSuccess(func(s *State, req *Refresh, _ *Result) {
 			sess := s.sessions[req.Session]
-			sess.End += IdleLife.Milliseconds()
+			sess.MaxExpires += IdleLife.Milliseconds()
 			sess.Expires = s.now + IdleLife.Milliseconds()
 		}),
 		"the newest session is evicted": mutateBefore(func(s *State, req *LogIn) {
@@ -262,9 +262,9 @@ func snapshotMutants() map[string]func(s *State) {
 				u.reset = nil
 			}
 		},
-		"forgets revoked tokens":    func(s *State) { clear(s.revoked) },
+		"forgets revoked tokens":    func(s *State) { clear(s.revokedTokens) },
 		"forgets events":            func(s *State) { s.eventSeq, s.events = 0, nil },
-		"forgets the request count": func(s *State) { s.requests = 0 },
+		"forgets the request count": func(s *State) { s.requestCount = 0 },
 		"forgets legacy deadlines":  func(s *State) { s.legacyDue = deadlines[*legacy]{} },
 		"forgets logins":            func(s *State) { clear(s.byLogin) },
 	}

@@ -276,37 +276,37 @@ type limits struct{ users, sessions, perUser, keys, revocations, legacy, routes,
 
 // A State is the realm after a slot of the log.
 type State struct {
-	position    sharedlog.Position
-	clock       sharedlog.Clock
-	now         int64  // the position's time in milliseconds
-	requests    uint64 // counts requests, to order them within a millisecond
-	users       map[string]*user
-	byLogin     map[string]*user
-	sessions    map[SessionID]*session // revoked ones are retained as long as their revocations
-	sessionsDue deadlines[*session]    // all sessions that are not revoked
-	grace       []graceEntry           // sessions with an encrypted successor, oldest first
-	keys        []Key                  // in the order in which they sign
-	revocations []Revocation           // ordered by Seq, without gaps; entries never change
-	revoked     map[TokenID]bool       // the tokens in revocations
-	seq         uint64                 // the sequence number of the newest revocation
-	legacy      map[Hash]*legacy
-	legacyDue   deadlines[*legacy]
-	byIdentity  map[Identity]*user // only verified identities
-	unverified  map[Identity]int   // how many users have entered an address and not verified it
-	codes       map[Hash]*loginCode
-	codesDue    deadlines[*loginCode]
-	stages      map[string]Stage
-	clients     map[string]Client
-	consents    map[string]consents // by user ID; no value is empty
-	grants      map[SessionID]*Grant
-	grantsDue   []SessionID // the IDs of grants, including used ones, oldest first
-	idKeys      []Key       // like keys, but for ID tokens
-	names       nameRegistry
-	invitations map[Hash]*Invitation // by code; may include expired ones
-	order       []*user              // sorted by compareUsers
-	events      []Event              // ordered by Seq, without gaps; only RemoveUser redacts them
-	eventSeq    uint64
-	limits      limits
+	position        sharedlog.Position
+	clock           sharedlog.Clock
+	now             int64  // the position's time in milliseconds
+	requestCount    uint64 // counts requests, to order them within a millisecond
+	users           map[string]*user
+	byLogin         map[string]*user
+	sessions        map[SessionID]*session // revoked ones are retained as long as their revocations
+	sessionsDue     deadlines[*session]    // all sessions that are not revoked
+	grace           []graceEntry           // sessions with an encrypted successor, oldest first
+	keys            []Key                  // in the order in which they sign
+	revocations     []Revocation           // ordered by Seq, without gaps; entries never change
+	revokedTokens   map[TokenID]bool       // the tokens in revocations
+	revocationSeq   uint64                 // the sequence number of the newest revocation
+	legacy          map[Hash]*legacy
+	legacyDue       deadlines[*legacy]
+	byIdentity      map[Identity]*user // only verified identities
+	unverified      map[Identity]int   // how many users have entered an address and not verified it
+	codes           map[Hash]*loginCode
+	codesDue        deadlines[*loginCode]
+	stages          map[string]Stage
+	clients         map[string]Client
+	consents        map[string]consents // by user ID; no value is empty
+	grants          map[SessionID]*Grant
+	grantsDue       []SessionID // the IDs of grants, including used ones, oldest first
+	idKeys          []Key       // like keys, but for ID tokens
+	names           nameRegistry
+	invitations     map[Hash]*Invitation // by code; may include expired ones
+	usersByCreation []*user              // sorted by compareUsers
+	events          []Event              // ordered by Seq, without gaps; only RemoveUser redacts them
+	eventSeq        uint64
+	limits          limits
 
 	format int // the newest format of any data in the state, or 0; see SnapshotIn
 
@@ -333,9 +333,9 @@ type session struct {
 // legacy is a legacy token with its index in the heap of deadlines.
 type legacy struct {
 	Legacy
-	hash       Hash
-	importedBy uint64 // the number of the request that imported it
-	index      int
+	hash          Hash
+	importRequest uint64 // the number of the request that imported it
+	index         int
 }
 
 // graceEntry is a session with an encrypted successor, and the time of that rotation.
@@ -350,7 +350,7 @@ func New() *State {
 		users:           map[string]*user{},
 		byLogin:         map[string]*user{},
 		sessions:        map[SessionID]*session{},
-		revoked:         map[TokenID]bool{},
+		revokedTokens:   map[TokenID]bool{},
 		legacy:          map[Hash]*legacy{},
 		unverified:      map[Identity]int{},
 		byIdentity:      map[Identity]*user{},
@@ -380,10 +380,10 @@ func New() *State {
 // Apply applies a request at a position in the log. The state's time never decreases.
 func (s *State) Apply(at sharedlog.Position, req Request) Result {
 	s.advance(at)
-	s.requests++
+	s.requestCount++
 	s.format = max(s.format, FormatOf(req))
 	result := req.apply(s)
-	result.At, result.Seq = s.now, s.seq
+	result.At, result.Seq = s.now, s.revocationSeq
 	return result
 }
 

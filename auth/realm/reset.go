@@ -88,21 +88,21 @@ func (req *ResetPassword) fields(c *coder) {
 }
 
 func (req *AddReset) apply(s *State) Result {
-	u, by := s.users[req.User], s.users[req.By]
+	u, creator := s.users[req.User], s.users[req.By]
 	code := Done
 	switch {
 	case u == nil:
 		return resultOf(UserUnknown)
 	case req.Code == Hash{}:
 		return resultOf(Invalid)
-	case by != nil:
-		code = by.checkLogin(req.Checked, req.Step, req.Recovery)
+	case creator != nil:
+		code = creator.checkLogin(req.Checked, req.Step, req.Recovery)
 	}
 	if code != Done {
 		return u.result(code)
 	}
-	if by != nil && by.TOTP.Secret != nil {
-		by.useSecondFactor(req.Step, req.Recovery)
+	if creator != nil && creator.TOTP.Secret != nil {
+		creator.useSecondFactor(req.Step, req.Recovery)
 	}
 	u.reset = &reset{code: req.Code, expires: s.now + ResetLife.Milliseconds(), removeTOTP: req.RemoveTOTP}
 	detail := ""
@@ -162,8 +162,8 @@ func (s *State) removeRecentMethods(u *user, keep Identity, address string) {
 	for _, m := range u.Methods {
 		isOld := m.Verified && m.At <= since
 		isEntered := m.typed != ""
-		isOwn := isEntered && (m.byOperator || !s.mayHaveEnteredEmail(u, since))
-		if isOld || isOwn || m.Identity == keep {
+		isOriginalEmail := isEntered && (m.byOperator || !s.mayHaveChangedEmail(u, since))
+		if isOld || isOriginalEmail || m.Identity == keep {
 			continue
 		}
 		if isEntered {
@@ -175,9 +175,9 @@ func (s *State) removeRecentMethods(u *user, keep Identity, address string) {
 	}
 }
 
-// mayHaveEnteredEmail reports whether a user has changed their e-mail address since a time. It also
+// mayHaveChangedEmail reports whether a user has changed their e-mail address since a time. It also
 // returns true if the audit trail does not reach back that far.
-func (s *State) mayHaveEnteredEmail(u *user, since int64) bool {
+func (s *State) mayHaveChangedEmail(u *user, since int64) bool {
 	for _, e := range slices.Backward(s.events) {
 		if e.At < since {
 			return false
@@ -195,7 +195,7 @@ func (s *State) revokeRecoveries(creator *user) {
 	if len(creator.Groups) == 0 {
 		return // they cannot have created any
 	}
-	for _, u := range s.order {
+	for _, u := range s.usersByCreation {
 		if u.reset != nil && u.reset.recovery != nil && u.reset.recovery.By == creator.ID {
 			u.reset = nil
 		}
@@ -224,7 +224,7 @@ func (r *reset) isValid(now int64) bool { return r != nil && now < r.expires }
 // recoveringUsers returns the IDs of the users who have a valid code from AddRecovery.
 func (s *State) recoveringUsers() []string {
 	var users []string
-	for _, u := range s.order {
+	for _, u := range s.usersByCreation {
 		if u.reset.isValid(s.now) && u.reset.recovery != nil {
 			users = append(users, u.ID)
 		}

@@ -166,7 +166,7 @@ func TestLogFromBeforeResetCodesIsReadable(t *testing.T) {
 	if err := restored.Restore(snapshot); err != nil {
 		t.Fatalf("Restore of the old snapshot: %v", err)
 	}
-	for _, id := range s.operatorEmails() { // its short audit trail no longer shows the seeding
+	for _, id := range s.usersWithOperatorEmail() { // its short audit trail no longer shows the seeding
 		restored.enterEmail(restored.users[id], s.users[id].Methods.EnteredEmail(), true)
 	}
 	if !bytes.Equal(restored.Snapshot(), s.Snapshot()) {

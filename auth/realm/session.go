@@ -28,7 +28,7 @@ func (req *LogIn) apply(s *State) Result {
 		return resultOf(UserUnknown)
 	}
 	if sess := s.sessions[req.Session]; sess != nil {
-		return s.reopenResult(u, sess, &req.SessionParams)
+		return s.duplicateSessionResult(u, sess, &req.SessionParams)
 	}
 	code := u.checkLogin(req.Checked, req.Step, req.Recovery)
 	if code == Done {
@@ -53,11 +53,11 @@ func (req *LogIn) apply(s *State) Result {
 
 // checkLogin returns Done if the user may log in. checked is the Version against which the password was
 // checked, and step or recovery is the second factor.
-func (u *user) checkLogin(checked uint32, step uint64, recovery Hash) Code {
+func (u *user) checkLogin(checkedVersion uint32, step uint64, recovery Hash) Code {
 	switch {
 	case u.Disabled:
 		return UserDisabled
-	case u.Version != checked:
+	case u.Version != checkedVersion:
 		return Stale
 	case u.TOTP.Secret == nil:
 		return Done
@@ -99,9 +99,9 @@ func (s *State) checkNewSession(params *SessionParams) Code {
 	return Done
 }
 
-// reopenResult returns the result of opening a session that already exists. That is Same for a retry, and
+// duplicateSessionResult returns the result of opening a session that already exists. That is Same for a retry, and
 // otherwise Invalid.
-func (s *State) reopenResult(u *user, sess *session, params *SessionParams) Result {
+func (s *State) duplicateSessionResult(u *user, sess *session, params *SessionParams) Result {
 	if sess.User != u.ID || sess.Ended != 0 || sess.Generation != 1 || sess.Current != params.Token {
 		return resultOf(Invalid)
 	}
@@ -148,7 +148,7 @@ func (s *State) addSession(u *user, params *SessionParams, sealed []byte, expire
 		Used:       s.now,
 		Rotated:    s.now,
 		Expires:    expires,
-		End:        end,
+		MaxExpires: end,
 		Generation: 1,
 		Key:        params.Key,
 		Current:    params.Token,
@@ -249,7 +249,7 @@ func (s *State) rotate(sess *session, req *Refresh) Result {
 	sess.Previous, sess.Current = sess.Current, req.Next
 	sess.Generation++
 	sess.Used, sess.Rotated = s.now, s.now
-	sess.Expires = min(s.now+IdleLife.Milliseconds(), sess.End)
+	sess.Expires = min(s.now+IdleLife.Milliseconds(), sess.MaxExpires)
 	if req.Agent != "" {
 		sess.Agent = req.Agent
 	}
@@ -279,7 +279,7 @@ func (s *State) revokeSession(sess *session, reason, by, address string) {
 // revokeAllSessions revokes the user's legacy tokens, and all their sessions except keep, oldest first. It
 // returns the number of revoked sessions.
 func (s *State) revokeAllSessions(u *user, keep SessionID, reason, by, address string) int {
-	u.legacyCutoff = s.requests
+	u.legacyCutoff = s.requestCount
 	ended := 0
 	for _, sess := range u.sessions() {
 		if sess.ID == keep {
@@ -331,12 +331,12 @@ func (req *RevokeToken) apply(s *State) Result {
 	switch {
 	case req.Expires > s.now+MaxRevokedTokenLife.Milliseconds():
 		return resultOf(Invalid)
-	case s.revoked[req.ID]:
+	case s.revokedTokens[req.ID]:
 		return resultOf(Same)
 	case len(s.revocations) >= s.limits.revocations:
 		return resultOf(Full)
 	}
-	s.revoked[req.ID] = true
+	s.revokedTokens[req.ID] = true
 	s.addRevocation(RevokedToken, req.ID, req.Expires)
 	s.addEvent(Event{Kind: EventTokenRevoked, User: req.User, By: req.By,
 		Address: req.Address, Detail: req.ID.String()})
@@ -351,8 +351,8 @@ func (s *State) addRevocation(kind RevocationKind, id [16]byte, tokenExpires int
 	if n := len(s.revocations); n > 0 {
 		expires = max(expires, s.revocations[n-1].Expires)
 	}
-	s.seq++
-	s.revocations = append(s.revocations, Revocation{s.seq, kind, id, expires})
+	s.revocationSeq++
+	s.revocations = append(s.revocations, Revocation{s.revocationSeq, kind, id, expires})
 }
 
 // expireRevocations deletes the expired revocations, and the sessions that they revoked.
@@ -361,7 +361,7 @@ func (s *State) expireRevocations() {
 		if r := s.revocations[0]; r.Kind == RevokedSession {
 			delete(s.sessions, r.ID)
 		} else {
-			delete(s.revoked, r.ID)
+			delete(s.revokedTokens, r.ID)
 		}
 		s.revocations = s.revocations[1:]
 	}

@@ -47,7 +47,7 @@ func (s *State) snapshot(sections []section) []byte {
 		len(s.events)*96 + len(s.legacy)*96 + len(s.revocations)*32
 	c := &coder{out: make([]byte, 0, estimate)}
 	c.out = append(c.out, snapshotMagic...)
-	s.rows(c, sections)
+	s.codeState(c, sections)
 	if c.Err() != nil {
 		panic("realm: cannot encode the state: " + c.Err().Error())
 	}
@@ -68,14 +68,14 @@ func (s *State) Restore(snapshot []byte) error {
 	fresh.limits = s.limits
 	c := newDecoder(body)
 	c.Next(len(snapshotMagic))
-	fresh.rows(c, fresh.sections())
+	fresh.codeState(c, fresh.sections())
 	if err := c.finish(); err != nil {
 		return err
 	}
 	if slices.ContainsFunc(fresh.sections()[format1Sections:], section.hasRows) {
 		fresh.format = 2
 	}
-	if len(fresh.operatorEmails()) == 0 { // an older version may have written the snapshot
+	if len(fresh.usersWithOperatorEmail()) == 0 { // an older version may have written the snapshot
 		fresh.recoverOperatorEmails()
 	}
 	if err := fresh.Check(); err != nil {
@@ -85,18 +85,18 @@ func (s *State) Restore(snapshot []byte) error {
 	return nil
 }
 
-// rows encodes or decodes the entire state.
-func (s *State) rows(c *coder, sections []section) {
+// codeState encodes or decodes the entire state.
+func (s *State) codeState(c *coder, sections []section) {
 	codeNumber(c, &s.position.Slot)
 	codeNumber(c, &s.position.Time)
 	codeNumber(c, &s.now)
-	codeNumber(c, &s.requests)
+	codeNumber(c, &s.requestCount)
 	users := sortedValues(s.users, func(a, b *user) int { return cmp.Compare(a.ID, b.ID) })
 	codePointerList(c, &users, "users", minUserBytes, userRow)
 	sessions := sortedValues(s.sessions, func(a, b *session) int { return slices.Compare(a.ID[:], b.ID[:]) })
 	codePointerList(c, &sessions, "sessions", minSessionBytes, sessionRow)
 	codeList(c, &s.keys, "keys", math.MaxInt32, minKeyBytes, keyRow)
-	codeNumber(c, &s.seq)
+	codeNumber(c, &s.revocationSeq)
 	codeList(c, &s.revocations, "revocations", math.MaxInt32, revocationBytes, revocationRow)
 	legacies := sortedValues(s.legacy, func(a, b *legacy) int { return slices.Compare(a.hash[:], b.hash[:]) })
 	codePointerList(c, &legacies, "tokens", minLegacyBytes, legacyRow)
@@ -108,17 +108,17 @@ func (s *State) rows(c *coder, sections []section) {
 	if c.decoded() {
 		s.buildIndexes(c, users, sessions, legacies, routes)
 	}
-	sectionRows(c, sections)
+	codeSections(c, sections)
 }
 
 // A section is a part of a snapshot that is omitted if it has no rows. Snapshots from before a
 // section was introduced are therefore still valid.
 type section struct {
-	rows int
-	code func(c *coder)
+	rowCount int
+	codeRows func(c *coder)
 }
 
-func (sec section) hasRows() bool { return sec.rows > 0 }
+func (sec section) hasRows() bool { return sec.rowCount > 0 }
 
 // format1Sections is the number of sections that format 1 has.
 const format1Sections = 8
@@ -135,7 +135,7 @@ func (s *State) sections() []section {
 		{len(s.codes), s.codeRows},
 		{len(s.names.reserved) + int(s.names.deletionSeq), s.nameRows},
 		{len(s.invitations), s.invitationRows},
-		{len(s.operatorEmails()), s.operatorEmailRows},
+		{len(s.usersWithOperatorEmail()), s.operatorEmailRows},
 		{len(s.boundTo), s.boundRows},
 		{len(s.logoutEndpoints), s.logoutEndpointRows},
 		{len(s.logoutQueues), s.logoutQueueRows},
@@ -147,7 +147,7 @@ func (s *State) idKeyRows(c *coder) {
 	codeList(c, &s.idKeys, "keys", math.MaxInt32, minKeyBytes, keyRow)
 }
 
-func sectionRows(c *coder, sections []section) {
+func codeSections(c *coder, sections []section) {
 	for i, section := range sections {
 		n := uint8(i + 1)
 		present := section.hasRows()
@@ -157,7 +157,7 @@ func sectionRows(c *coder, sections []section) {
 		}
 		if present {
 			codeNumber(c, &n)
-			section.code(c)
+			section.codeRows(c)
 		}
 	}
 }
@@ -211,7 +211,7 @@ func (s *State) buildIndexes(c *coder, users []*user, sessions []*session, legac
 		s.users[u.ID], s.byLogin[u.Login] = u, u
 		s.indexMethods(u)
 	}
-	s.order = slices.SortedFunc(slices.Values(users), compareUsers)
+	s.usersByCreation = slices.SortedFunc(slices.Values(users), compareUsers)
 	for _, sess := range sessions {
 		u := s.users[sess.User]
 		if u == nil && sess.Ended == 0 {
@@ -234,7 +234,7 @@ func (s *State) buildIndexes(c *coder, users []*user, sessions []*session, legac
 	slices.SortStableFunc(s.grace, func(a, b graceEntry) int { return cmp.Compare(a.rotated, b.rotated) })
 	for _, r := range s.revocations {
 		if r.Kind == RevokedToken {
-			s.revoked[r.ID] = true
+			s.revokedTokens[r.ID] = true
 		}
 	}
 	for _, l := range legacies {
@@ -285,7 +285,7 @@ func sessionRow(c *coder, sess *session) {
 	c.text(&sess.Agent, "agent", MaxAgentBytes)
 	c.address(&sess.Address)
 	for _, time := range []*int64{
-		&sess.Created, &sess.Used, &sess.Rotated, &sess.Expires, &sess.End, &sess.Ended,
+		&sess.Created, &sess.Used, &sess.Rotated, &sess.Expires, &sess.MaxExpires, &sess.Ended,
 	} {
 		codeNumber(c, time)
 	}
@@ -320,7 +320,7 @@ func legacyRow(c *coder, l *legacy) {
 	c.flag(&l.Revoked)
 	codeNumber(c, &l.Exchanged)
 	c.fixed(l.Session[:])
-	codeNumber(c, &l.importedBy)
+	codeNumber(c, &l.importRequest)
 }
 
 func stageRow(c *coder, r *RouteStage) {

@@ -21,31 +21,31 @@ type UserCursor struct {
 func (s *State) Users(
 	after UserCursor, text string, address Identity, limit int,
 ) (found []User, next UserCursor) {
-	end := len(s.order)
+	end := len(s.usersByCreation)
 	if after != (UserCursor{}) {
-		end, _ = slices.BinarySearchFunc(s.order, after, func(u *user, cursor UserCursor) int {
+		end, _ = slices.BinarySearchFunc(s.usersByCreation, after, func(u *user, cursor UserCursor) int {
 			return cmp.Or(cmp.Compare(u.Created, cursor.Created), cmp.Compare(u.ID, cursor.ID))
 		})
 	}
 	text = strings.ToLower(text)
 	hasAddress := func(m Method) bool {
-		return m.Identity == address || m.Address() && strings.Contains(m.Value(), text)
+		return m.Identity == address || m.IsAddress() && strings.Contains(m.Value(), text)
 	}
 	for i := end - 1; i >= 0; i-- {
-		u := s.order[i]
+		u := s.usersByCreation[i]
 		if len(found) == limit || end-i > maxScannedUsers {
-			last := s.order[i+1]
+			last := s.usersByCreation[i+1]
 			return found, UserCursor{last.Created, last.ID}
 		}
-		if u.isNamed(text) || slices.ContainsFunc(u.Methods, hasAddress) {
+		if u.matchesText(text) || slices.ContainsFunc(u.Methods, hasAddress) {
 			found = append(found, u.User)
 		}
 	}
 	return found, UserCursor{}
 }
 
-// isNamed reports whether the user's ID, login or name contains a text in lower case.
-func (u *user) isNamed(text string) bool {
-	return strings.Contains(u.Login, text) || strings.Contains(strings.ToLower(u.Name), text) ||
-		strings.Contains(strings.ToLower(u.ID), text)
+// matchesText reports whether the user's ID, login or name contains a text in lower case.
+func (u *user) matchesText(lowerText string) bool {
+	return strings.Contains(u.Login, lowerText) || strings.Contains(strings.ToLower(u.Name), lowerText) ||
+		strings.Contains(strings.ToLower(u.ID), lowerText)
 }

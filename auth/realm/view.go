@@ -45,7 +45,7 @@ type Session struct {
 	Used       int64 // time of the last login or refresh
 	Rotated    int64 // when the current token was issued
 	Expires    int64 // when the session expires unless it is refreshed
-	End        int64 // the latest possible expiry
+	MaxExpires int64 // the latest possible expiry
 	Ended      int64 // when the session was revoked, or 0
 	Generation uint32
 	Key        FamilyKey
@@ -203,7 +203,7 @@ func signingKey(keys []Key, now int64) (Key, bool) {
 // after is too old or too new, reset is true and items is the complete list, which replaces the
 // caller's list.
 func (s *State) Revocations(after uint64) (items []Revocation, seq uint64, reset bool) {
-	return itemsAfter(s.revocations, s.seq, after)
+	return itemsAfter(s.revocations, s.revocationSeq, after)
 }
 
 // itemsAfter implements Revocations for any list that is numbered without gaps up to newest.
@@ -222,7 +222,7 @@ func (s *State) RevokedSession(id SessionID) bool {
 }
 
 // RevokedToken reports whether an access token was revoked individually.
-func (s *State) RevokedToken(id TokenID) bool { return s.revoked[id] }
+func (s *State) RevokedToken(id TokenID) bool { return s.revokedTokens[id] }
 
 // Legacy returns the legacy token with a hash, or false if it is unknown.
 func (s *State) Legacy(hash Hash) (Legacy, bool) {
