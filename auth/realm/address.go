@@ -7,8 +7,9 @@ import (
 	"unicode"
 )
 
-// The limits for e-mail are from RFC 5321, section 4.5.3.1. Those for phone numbers are from ITU-T
-// E.164; the shortest numbers in use have 7 digits, including the country code.
+// The limits for e-mail addresses are from RFC 5321, section 4.5.3.1. The maximum for phone numbers
+// is from ITU-T E.164, and the minimum is the length of the shortest numbers in use, including the
+// country code.
 const (
 	maxLocalBytes  = 64
 	maxLabelBytes  = 63
@@ -17,8 +18,8 @@ const (
 )
 
 // ParseAddress converts an e-mail address or a phone number, as a user typed it, to its normalized
-// Identity. A phone number without a country code gets the code country, such as "82", and loses
-// its leading 0, as in Korea. The error is meant for the user.
+// Identity. If a phone number has no country code, ParseAddress adds the default one, such as "82",
+// and drops the leading 0 that domestic numbers have in Korea. The error is meant for the user.
 func ParseAddress(typed, defaultCountry string) (Identity, error) {
 	text := strings.TrimSpace(normalizeWidth(typed))
 	if strings.Contains(text, "@") {

@@ -6,8 +6,9 @@ import (
 )
 
 // AddAPIKey opens a session for an API client. The session's first refresh token is the API key,
-// which is valid until Expires and is never rotated. A retry gets Same. Errors: UserUnknown,
-// UserDisabled, Full. Result: User, Session, Scope, Groups.
+// which is valid until Expires and is never rotated. A retry succeeds with the code Same.
+//
+// Errors: UserUnknown, UserDisabled, Full. Result: User, Session, Scope, Groups.
 type AddAPIKey struct {
 	User          string
 	Expires       int64 // Unix milliseconds
@@ -15,8 +16,9 @@ type AddAPIKey struct {
 	SessionParams // Agent is the key's name
 }
 
-// AddLimitedKey is AddAPIKey for a key that is limited to its scope. Its Client is LimitedKeyClient.
-// It is a separate command so that an older process stops at it and does not misread it.
+// AddLimitedKey is AddAPIKey for a key that is limited to its scope. The request's Client field
+// must be LimitedKeyClient. It is a separate command so that a process of an older release fails to
+// decode it, instead of treating the key as unlimited.
 type AddLimitedKey struct{ AddAPIKey }
 
 // MaxAPIKeys is the number of API keys that a user can have.
@@ -31,7 +33,7 @@ const APIKeyClient = "API key"
 // LimitedKeyClient is the Client of a limited API key's session.
 const LimitedKeyClient = "limited API key"
 
-// APIKey reports whether a session is an API key, limited or not.
+// APIKey reports whether the session belongs to an API key, limited or not.
 func (sess *Session) APIKey() bool { return sess.Client == APIKeyClient || sess.LimitedKey() }
 
 // LimitedKey reports whether a session is an API key that is limited to its scope.

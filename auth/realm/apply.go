@@ -72,8 +72,8 @@ func (req *Seed) apply(s *State) Result {
 	return result
 }
 
-// matchesVersion reports whether the user's credentials are unchanged since version was read.
-// Version 0 means that the request did not check them, and always matches.
+// matchesVersion reports whether the user's credentials still have the given version. Version 0
+// means that the request did not check the credentials, and always matches.
 func (u *user) matchesVersion(version uint32) bool { return version == 0 || version == u.Version }
 
 // result returns a result that names the user.
@@ -147,7 +147,7 @@ func (req *SetGroups) apply(s *State) Result {
 		s.revokeRecoveries(u)
 	}
 	u.Groups = req.Groups
-	u.reset = nil // its creator may have no right to reset a user with these groups
+	u.reset = nil // the code's creator may lack the right to reset a user with the new groups
 	// List as many groups in the audit event as fit.
 	detail := ""
 	for _, g := range req.Groups {
@@ -234,7 +234,8 @@ func (req *AddKey) apply(s *State) Result {
 	}
 	k := Key{ID: req.ID, Alg: req.Alg, Public: req.Public, Sealed: req.Sealed, Published: s.now, Signs: s.now}
 	if n := len(*keys); n > 0 {
-		// Start signing once verifiers have the key, but not before the previous key does.
+		// The new key starts to sign once verifiers have it, but not before the previous key has
+		// started.
 		k.Signs = max(s.now+req.Cache, (*keys)[n-1].Signs)
 		(*keys)[n-1].Retires = k.predecessorRetirement()
 	}
@@ -291,9 +292,9 @@ func (s *State) extendLegacy(l *legacy, expires int64) {
 	l.Expires = max(l.Expires, min(expires, s.now+MaxLegacyLife.Milliseconds()))
 }
 
-// expireLegacy deletes a token that has been popped from legacyDue. If the token was revoked only
-// through its user's cutoff, it is marked as revoked and rescheduled instead, because revoked
-// tokens are retained longer.
+// expireLegacy deletes a token that has been popped from legacyDue. The exception is a token that
+// was revoked together with all of its user's tokens (see user.legacyCutoff), and so has no Revoked
+// flag yet. Revoked tokens are retained longer, so that token gets the flag and a new deadline.
 func (s *State) expireLegacy(l *legacy) {
 	if !l.Revoked && s.isLegacyRevoked(l) {
 		l.Revoked = true

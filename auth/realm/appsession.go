@@ -61,6 +61,7 @@ func (s *State) revokeBoundSessions(login *session, by, address string) {
 	}
 }
 
+// boundRows encodes or decodes the snapshot section that links app sessions to login sessions.
 func (s *State) boundRows(c *coder) {
 	type row struct{ app, login SessionID }
 	var rows []row

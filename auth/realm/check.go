@@ -56,6 +56,7 @@ func (s *State) checkUsers() error {
 		case len(u.alive) > s.limits.perUser:
 			return fmt.Errorf("user %q has %d sessions; the maximum is %d",
 				id, len(u.alive), s.limits.perUser)
+		// No reset code may stay valid for longer than ResetLife.
 		case u.reset.isValid(s.now + ResetLife.Milliseconds()):
 			return fmt.Errorf("user %q has a reset code with the invalid expiry %d", id, u.reset.expires)
 		case u.legacyCutoff > s.requestCount:

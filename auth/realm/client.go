@@ -13,7 +13,7 @@ import (
 const (
 	MaxClients     = 10_000
 	MaxURLBytes    = 1024 // per URL
-	MaxURLs        = 32   // per client, in each of its two lists
+	MaxURLs        = 32   // per client, in each of Redirects and PostLogoutRedirects
 	MaxConsents    = 100  // per user
 	minClientBytes = 32 + 7
 )
@@ -25,7 +25,7 @@ type Client struct {
 	Secret              Hash     // zero for a public client, such as a mobile app
 	Redirects           []string // allowed redirect URIs
 	PostLogoutRedirects []string // allowed post-logout redirect URIs
-	FirstParty          bool     // first-party app, whose tokens work for all services and need no consent
+	FirstParty          bool     // if set, its tokens work for all services and need no consent
 	Alg                 string   // signing algorithm of its ID tokens
 	Created             int64    // Unix milliseconds
 }
@@ -44,8 +44,8 @@ type PutClient struct {
 	Address string
 }
 
-// RemoveClient deletes a client, but leaves its sessions. Format 2 uses RevokeClient instead.
-// Errors: Unknown.
+// RemoveClient deletes a client, but does not revoke its sessions. From storage format 2 on, auth
+// writes RevokeClient instead. Errors: Unknown.
 type RemoveClient struct {
 	ID      string
 	By      string
@@ -217,8 +217,8 @@ func (s *State) HasConsent(user, client, scope string) bool {
 	})
 }
 
-// ValidClient returns an error if id is not a valid client ID. The rules are those of [ValidUser],
-// except that ':' is not allowed.
+// ValidClient returns an error if id is not a valid client ID. The rules are the same as for
+// [ValidUser], except that ':' is not allowed.
 func ValidClient(id string) error {
 	if strings.Contains(id, ":") {
 		return errors.New("must not contain ':'")

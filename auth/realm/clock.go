@@ -28,7 +28,7 @@ func (s *State) rewindClock(now int64) {
 	}
 	for _, u := range s.users {
 		clamp(0, &u.Created, &u.Changed, &u.LoggedIn)
-		u.Methods = slices.Clone(u.Methods) // readers may have the old list
+		u.Methods = slices.Clone(u.Methods) // readers may still hold the old list
 		for i := range u.Methods {
 			clamp(0, &u.Methods[i].At)
 		}

@@ -17,9 +17,9 @@ const (
 // holds a secret. The code and the secret together verify the identity, once, within CodeLife.
 // Neither is of any use alone.
 //
-// A social login needs two requests, because the identity is unknown when the user leaves for the
-// provider. The first has no Identity or Code, and stores a placeholder for ProviderLife. The
-// second has the same ID, and fills in both.
+// A social login needs two AddCode requests, because the identity is still unknown when the user is
+// redirected to the provider. The first request has no Identity or Code, and stores a placeholder
+// that expires after ProviderLife. The second request has the same ID, and fills in both fields.
 //
 // A retry gets Same. Errors: Full, Invalid, or CodeUnknown if the code was used or the placeholder
 // was completed with other values.
@@ -45,8 +45,8 @@ type Proof struct {
 // identity and User is set, it creates the user. A retry gets Same until the session is refreshed.
 // A missing or wrong second factor does not use up the code.
 //
-// Errors: CodeUnknown and CodeWrong, both with an audit event; UserUnknown, InviteUnknown, and
-// those of LogIn. Result: the same as for LogIn.
+// Errors: CodeUnknown and CodeWrong, both with an audit event; UserUnknown, InviteUnknown, and the
+// errors of LogIn. Result: the same as for LogIn.
 type LogInByCode struct {
 	Proof
 	User          string // the ID and login of a new user

@@ -53,7 +53,7 @@ func Decode(command []byte) (Request, error) {
 // A coder either encodes or decodes, so one function can describe a format for both directions. "To
 // code" a value means to do whichever applies. After the first error, the results must not be used.
 type coder struct {
-	wire.Reader        // the input; it also holds the error while writing
+	wire.Reader        // the input when decoding; it also holds the first error when encoding
 	out         []byte // the output
 	reading     bool
 }
@@ -150,8 +150,9 @@ func (c *coder) bytes(p *[]byte, field string, maxBytes int) {
 	}
 }
 
-// codeList encodes or decodes a slice, and calls row for each element. Each row takes at least
-// minRowBytes, which keeps a corrupt length from allocating much more memory than the input's size.
+// codeList encodes or decodes a slice, and calls the row function for each element. minRowBytes is
+// the smallest encoded size of an element. With it, the decoder rejects a corrupt length that would
+// allocate much more memory than the input's size.
 func codeList[T any](c *coder, p *[]T, field string, maxRows, minRowBytes int, row func(*coder, *T)) {
 	n := c.length(len(*p), field, maxRows)
 	if c.reading {
@@ -171,8 +172,8 @@ func codeList[T any](c *coder, p *[]T, field string, maxRows, minRowBytes int, r
 	}
 }
 
-// codePointerList is codeList for a slice of pointers. Only the size of the input limits its
-// length.
+// codePointerList is codeList for a slice of pointers. It has no maxRows, so only the size of the
+// input limits the slice's length.
 func codePointerList[T any](c *coder, p *[]*T, field string, minRowBytes int, row func(*coder, *T)) {
 	codeList(c, p, field, math.MaxInt32, minRowBytes, func(c *coder, item **T) {
 		if c.reading {
@@ -194,7 +195,8 @@ func (c *coder) user(p *string)    { c.text(p, "user", MaxUserBytes) }
 func (c *coder) by(p *string)      { c.text(p, "by", MaxUserBytes) }
 func (c *coder) address(p *string) { c.text(p, "address", MaxAddressBytes) }
 
-// byAndAddress encodes or decodes the sender and the IP address, which end most requests.
+// byAndAddress encodes or decodes the sender and the IP address, which are the last two fields of
+// most requests.
 func (c *coder) byAndAddress(by, address *string) {
 	c.by(by)
 	c.address(address)

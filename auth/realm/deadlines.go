@@ -9,8 +9,9 @@ type expiring interface {
 	heapIndex() *int
 }
 
-// deadlines is a min-heap of values, ordered by deadline. Extending a deadline is free, because the
-// heap keeps the old time until that is reached, and only then looks up the new one.
+// deadlines is a min-heap of values, ordered by deadline. A value's deadline can be extended
+// without updating the heap: when the old deadline is reached, hasDue looks up the new one and
+// reorders the heap.
 type deadlines[T expiring] struct{ heap dueHeap[T] }
 
 type dueItem[T expiring] struct {
@@ -20,7 +21,8 @@ type dueItem[T expiring] struct {
 
 func (d *deadlines[T]) add(value T) { heap.Push(&d.heap, dueItem[T]{value.deadline(), value}) }
 
-// hasDue reports whether any deadline has been reached at now. If so, pop returns that value.
+// hasDue reports whether any value's deadline is at or before now. If so, the next call of pop
+// returns that value.
 func (d *deadlines[T]) hasDue(now int64) bool {
 	for len(d.heap) > 0 && d.heap[0].time <= now {
 		if deadline := d.heap[0].value.deadline(); deadline > now {

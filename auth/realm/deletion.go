@@ -17,8 +17,10 @@ const (
 )
 
 // RemoveUser deletes a user and revokes their sessions. Only the ID remains, in the audit log and
-// in [State.Deletions]. It is never reused, because other services identify users by it. The login
-// stays reserved for a while. Errors: UserUnknown, Stale, Invalid. Result: User, Ended.
+// in [State.Deletions]. The ID is never reused, because other services identify users by it. The
+// login stays reserved for the period in Reserved.
+//
+// Errors: UserUnknown, Stale, Invalid. Result: User, Ended.
 type RemoveUser struct {
 	User     string
 	Checked  uint32 // as in AddTOTP
@@ -28,8 +30,10 @@ type RemoveUser struct {
 }
 
 // ChangeUser sets a user's login, name and e-mail address. The old login stays reserved for the
-// user for a while. If it equals their ID, it stays reserved until they are deleted. Errors:
-// UserUnknown, Stale, LoginTaken, Invalid. Result: User.
+// user for the period in Reserved. If the old login equals the user's ID, it stays reserved until
+// the user is deleted.
+//
+// Errors: UserUnknown, Stale, LoginTaken, Invalid. Result: User.
 type ChangeUser struct {
 	User     string
 	Checked  uint32 // as in AddTOTP
@@ -126,7 +130,7 @@ func (s *State) deleteUser(u *user) {
 func (s *State) redactEvents(u *user) {
 	for i := range s.events {
 		e := &s.events[i]
-		// A rejected sign-up has the login in its detail.
+		// The event of a rejected sign-up has no user ID, but its detail starts with the login.
 		if e.User == u.ID || strings.HasPrefix(e.Detail, u.Login+": ") {
 			e.Detail = ""
 		}
@@ -183,7 +187,7 @@ func (req *ChangeUser) apply(s *State) Result {
 	return u.result(Done)
 }
 
-// isLoginAvailable reports whether a user may take a login. For a new user, user is "".
+// isLoginAvailable reports whether a user is allowed to take a login. For a new user, userID is "".
 func (s *State) isLoginAvailable(login, userID string) bool {
 	for _, kind := range []Identity{Mail, Phone} {
 		if owner := s.byIdentity[kind+":"+Identity(login)]; owner != nil && owner.ID != userID {
@@ -194,7 +198,8 @@ func (s *State) isLoginAvailable(login, userID string) bool {
 	return s.byLogin[login] == nil && (reserved == nil || userID != "" && reserved.user == userID)
 }
 
-// reserveLogin reserves a login for a user until the given time. If user is "", no one can take it.
+// reserveLogin reserves a login for a user until the given time. If userID is "", no one can take
+// the login.
 func (s *State) reserveLogin(login, userID string, until int64) {
 	s.unreserveLogin(login)
 	if until > s.now {

@@ -2,10 +2,11 @@ package realm
 
 import "reflect"
 
-// lastKindByFormat has the last kind of request in each format of the store (see store.NewestFormat).
+// lastKindByFormat maps each storage format (see store.NewestFormat) to the highest request kind
+// that the format supports.
 var lastKindByFormat = [...]kind{1: 37, 2: 43, 3: 45}
 
-// FormatOf returns the oldest format that has this kind of request.
+// FormatOf returns the oldest storage format that supports this kind of request.
 func FormatOf(req Request) int {
 	k := kindOf[reflect.TypeOf(req)]
 	format := 1
@@ -15,11 +16,12 @@ func FormatOf(req Request) int {
 	return format
 }
 
-// SnapshotIn returns a snapshot that programs of the given format can read. If the state already has
-// data of a newer format, it is the same as Snapshot.
+// SnapshotIn returns a snapshot that releases with the given storage format can read. If the state
+// already has data that needs a newer format, the result is the same as from Snapshot.
 //
-// Format 1 does not list the addresses that Seed has made trusted. Restore recovers those from the
-// audit trail, and treats an address as untrusted if the trail no longer reaches back that far.
+// A snapshot in format 1 does not record which e-mail addresses are trusted because Seed entered
+// them. Restore infers that from the audit trail, and treats an address as untrusted if the trail
+// no longer reaches back to the user's creation.
 func (s *State) SnapshotIn(format int) []byte {
 	if max(format, s.format) > 1 {
 		return s.Snapshot()

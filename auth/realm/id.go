@@ -72,9 +72,9 @@ func decodeExactly(b []byte, text string) bool {
 //	20      16    random
 //	36      16    tag
 //
-// The tag is the first half of the HMAC-SHA256 of "refresh" and the first 36 bytes, with the
-// family's key. Anyone can make up a token with a wrong tag, so such a token must not affect its
-// session.
+// The tag is the first half of an HMAC-SHA256, which is computed with the session's FamilyKey over
+// the string "refresh" and the token's first 36 bytes. Anyone can forge a token with a wrong tag,
+// so such a token must not affect the session that it names.
 type Token [52]byte
 
 const tagOffset = 36
@@ -88,9 +88,9 @@ func MakeToken(key FamilyKey, session SessionID, generation uint32, random [16]b
 	return t
 }
 
-// Successor returns the refresh token that replaces the token whose text is previous. It is derived
-// from that text and the key, so a client that lost the response gets the same successor on any
-// retry, and the server stores nothing for it.
+// Successor returns the refresh token that replaces previousToken. It is derived from that token
+// and the key, so a client that lost the response gets the same successor on any retry, although
+// the server does not store the successor.
 func Successor(key FamilyKey, session SessionID, generation uint32, previousToken string) Token {
 	mac := hmac.New(sha256.New, key[:])
 	mac.Write([]byte("successor" + previousToken)) // never fails

@@ -35,7 +35,8 @@ func (i Identity) Value() string {
 	return value
 }
 
-// IsAddress reports whether the identity can receive messages.
+// IsAddress reports whether the identity is an e-mail address or a phone number, and so can receive
+// messages.
 func (i Identity) IsAddress() bool { return i.Kind() == Mail || i.Kind() == Phone }
 
 // Key returns an ID that does not reveal the identity, for use in URLs.
@@ -46,9 +47,10 @@ func (i Identity) Key() string {
 
 func (i Identity) valid() bool { return validWord(i.Kind(), MaxClientBytes) && i.Value() != "" }
 
-// AddIdentity adds the identity that a code verifies to a user. The code is Same if they have it
-// already. Errors: UserUnknown, CodeUnknown, CodeWrong, UserDisabled, IdentityTaken, Full. Result:
-// User.
+// AddIdentity gives a user the identity that a login code verifies. It succeeds with Same if the
+// user already has that identity.
+//
+// Errors: UserUnknown, CodeUnknown, CodeWrong, UserDisabled, IdentityTaken, Full. Result: User.
 type AddIdentity struct {
 	User string
 	Proof
@@ -56,8 +58,10 @@ type AddIdentity struct {
 	Address string
 }
 
-// RemoveIdentity removes a verified identity. The e-mail address that was entered last stays in the
-// list as unverified. Errors: UserUnknown, Unknown, IdentityLast. Result: User.
+// RemoveIdentity removes a verified identity from a user. If the identity is the e-mail address
+// that the user entered last, it stays in the user's Methods as unverified.
+//
+// Errors: UserUnknown, Unknown, IdentityLast. Result: User.
 type RemoveIdentity struct {
 	User     string
 	Identity Identity
@@ -65,13 +69,15 @@ type RemoveIdentity struct {
 	Address  string
 }
 
-// SetPrimary makes a verified address the primary one of its kind. The code is Same if it already
-// is. Errors: UserUnknown, Unknown. Result: User.
+// SetPrimary makes a verified address the primary one of its kind. It succeeds with Same if the
+// address is already primary. Errors: UserUnknown, Unknown. Result: User.
 type SetPrimary RemoveIdentity
 
-// SetEmail enters a user's e-mail address on behalf of an operator, which makes it trusted until the
-// user changes it. An empty Email removes the address unless it is verified. Errors: UserUnknown.
-// Result: User.
+// SetEmail sets a user's e-mail address on behalf of an operator. The address counts as trusted
+// (see [Method.Trusted]) until the user changes it. If Email is empty, the current address is
+// removed unless it is verified.
+//
+// Errors: UserUnknown. Result: User.
 type SetEmail struct {
 	User    string
 	Email   string
@@ -176,7 +182,7 @@ func (req *SetPrimary) apply(s *State) Result {
 	}
 	verified, entered := u.Methods.Verified(), u.Methods.entered()
 	if kind == Mail && entered.Verified {
-		entered = Method{} // otherwise it would stay the primary one
+		entered = Method{} // otherwise newMethods would make the entered address primary again
 	}
 	s.setMethods(u, verified.withFirst(verified.index(req.Identity)), entered)
 	s.addEvent(Event{Kind: EventPrimarySet, User: u.ID, By: req.By, Address: req.Address, Detail: kind})

@@ -19,11 +19,11 @@ const EventLogoutDropped = "logout-dropped"
 // A LogoutEndpoint is where an app receives logout tokens. The zero value means that it has none.
 type LogoutEndpoint struct {
 	URI             string
-	Alg             string // signs the app's ID tokens, and therefore its logout tokens
+	Alg             string // the algorithm of the app's ID tokens, and therefore of its logout tokens
 	SessionRequired bool   // as registered; every logout token identifies its session anyway
 }
 
-// A Logout is a session that is over, and whose app has not been notified yet.
+// A Logout is a session that was revoked or has expired, and whose app has not been notified yet.
 type Logout struct {
 	Session SessionID
 	User    string
@@ -31,7 +31,7 @@ type Logout struct {
 }
 
 // logoutQueue holds an app's pending logouts, oldest first, and is never empty. It has its own copy
-// of the endpoint, so that an app that was removed still receives them.
+// of the endpoint, so that an app that was removed still receives its pending logouts.
 type logoutQueue struct {
 	endpoint LogoutEndpoint
 	logouts  []Logout

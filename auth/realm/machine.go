@@ -9,15 +9,16 @@ type Call struct {
 	revokedUser string // the user whose groups or sessions the request can remove
 }
 
-// A Guard rejects a call with RightsLost if its sender has lost the right to make it. It is checked
-// against the state right before the call's slot, so a slow request cannot outlast a revocation. It
-// is not stored.
+// A Guard rejects a call with RightsLost if the call's sender has lost the right to make it. The
+// guard is checked against the state right before the call's slot, so a slow request cannot take
+// effect after its sender's rights were revoked. Guards are not written to the log.
 type Guard struct {
 	User   string
 	Allows func(*State) bool
 }
 
-// NewCall returns the call of a request. The error names the field that exceeds its limit.
+// NewCall encodes a request as a Call. It fails if a field exceeds its limit, and the error names
+// that field.
 func NewCall(req Request) (*Call, error) {
 	command, err := Encode(req)
 	if err != nil {
@@ -48,7 +49,8 @@ func revokedUser(req Request) string {
 // Machine makes a State a sharedlog.StateMachine.
 type Machine struct{ State *State }
 
-// Prepare implements sharedlog.StateMachine. It checks the guards, and leaves all else to Apply.
+// Prepare implements sharedlog.StateMachine. It only checks the guards. Apply does all other
+// validation.
 func (m Machine) Prepare(_ sharedlog.Position, calls []*Call) []sharedlog.Prepared[Result] {
 	prepared := make([]sharedlog.Prepared[Result], len(calls))
 	revokedInBatch := map[string]bool{}

@@ -1,7 +1,8 @@
 package realm
 
-// A snapshot stores a user's Methods in the three places that all releases read: the entered e-mail
-// address in the user's row, the verified methods in one section, and the operator's mark in another.
+// For compatibility with older releases, a snapshot spreads a user's Methods over three places. The
+// entered e-mail address is in the user's row, and the verified methods have their own section.
+// Another section lists the users whose e-mail address an operator entered.
 
 import (
 	"cmp"
@@ -10,7 +11,8 @@ import (
 	"strings"
 )
 
-// identityRow is a verified method in a snapshot. Rows are sorted by user, and then as in the list.
+// identityRow is a verified method in a snapshot. Rows are sorted by user, and each user's rows
+// have the order of their Methods.
 type identityRow struct {
 	user string
 	Method
@@ -67,9 +69,12 @@ func (s *State) operatorEmailRows(c *coder) {
 	})
 }
 
-// recoverOperatorEmails finds the seeded addresses in a snapshot that does not list them. Seed is
-// the only command that creates a user without a sign-up event, so the audit trail decides for
-// every user who was created within its range. The addresses of older users stay untrusted.
+// recoverOperatorEmails marks the e-mail addresses of seeded users as entered by an operator. It is
+// for old snapshots, which do not store that mark.
+//
+// Seed is the only command that creates a user without a sign-up event. A user who was created in
+// the period that the audit trail covers, and who has no such event, was therefore seeded. The
+// addresses of older users stay untrusted.
 func (s *State) recoverOperatorEmails() {
 	if len(s.events) == 0 {
 		return

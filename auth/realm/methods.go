@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// A Method is an address or a linked account. Only a verified one is a way to log in.
+// A Method is a login method: an e-mail address, a phone number or a linked account. It can be used
+// to log in only after it is verified.
 type Method struct {
 	Identity
 	At       int64 // when it was verified, in Unix milliseconds
@@ -19,13 +20,14 @@ type Method struct {
 	typed      string // its original spelling
 }
 
-// Methods is a user's list. The first address of each kind is the primary one. At most one entry is
-// unverified: the e-mail address that was entered last, which is then at the end. A list is never
-// modified, so readers may retain it.
+// Methods lists a user's login methods. The first address of each kind is the primary one. Only the
+// e-mail address that was entered last can be unverified, and it is then the last entry. A list is
+// never modified, so readers may retain it.
 type Methods []Method
 
-// newMethods returns the list with these verified methods and this entered e-mail address, which
-// may be zero. If that address is among the verified ones, it becomes the primary one.
+// newMethods builds a list from the verified methods and the e-mail address that was entered last,
+// which is the zero Method if there is none. If that address is among the verified methods, it
+// becomes the primary one.
 func newMethods(verified Methods, entered Method) Methods {
 	var list Methods
 	for _, m := range verified {
@@ -63,6 +65,7 @@ func (list Methods) first(match func(Method) bool) Method {
 	return Method{}
 }
 
+// entered returns the entry for the e-mail address that was entered last, or the zero Method.
 func (list Methods) entered() Method {
 	return list.first(func(m Method) bool { return m.typed != "" })
 }
@@ -138,7 +141,8 @@ func (s *State) indexMethods(u *user) {
 	}
 }
 
-// enterEmail replaces the e-mail address that was entered last. If text is "", there is none.
+// enterEmail replaces the e-mail address that was entered last with text. An empty text means that
+// the user has no entered address.
 func (s *State) enterEmail(u *user, text string, byOperator bool) {
 	if text != u.Methods.EnteredEmail() {
 		u.reset = nil // the reset code may have been sent to the old address

@@ -8,14 +8,15 @@ import (
 	"unicode"
 )
 
-// GeneratedIDPrefix starts the ID of every user whose login cannot serve as their ID.
+// GeneratedIDPrefix is the prefix of a generated user ID. A user gets such an ID if their login
+// cannot serve as their ID.
 const GeneratedIDPrefix = "u_"
 
 var (
 	// onlyPhone matches a text without letters that has at least minPhoneDigits digits.
 	onlyPhone = regexp.MustCompile(`^[^\pL\d]*(\d[^\pL\d]*){7,}$`)
-	// innerPhone matches a trunk prefix or a plus sign that is followed by at least nine
-	// digits. The prefix tells it from the date in minji19900101, and from a timestamp.
+	// innerPhone matches a trunk prefix (0) or a plus sign that is followed by at least nine
+	// digits. Requiring the prefix avoids matching a timestamp, or the date in minji19900101.
 	innerPhone = regexp.MustCompile(`((^|\D)0|\+)[1-9]([^\pL\d]{0,3}\d){8}`)
 	innerEmail = regexp.MustCompile(`\S@[^\s.]+\.\S`)
 )
@@ -41,8 +42,8 @@ func (u *User) PublicLogin() string {
 	return u.Login
 }
 
-// PublicName returns the name that other users see. If the user's name is blank or contains an
-// address, as some providers send it, PublicName returns PublicLogin.
+// PublicName returns the name that other users see. It falls back to PublicLogin if the name is
+// blank, or contains an e-mail address or a phone number, as names from some providers do.
 func (u *User) PublicName() string {
 	hasAddress := innerEmail.MatchString(normalizeWidth(u.Name)) || HasPhoneNumber(u.Name)
 	if hasAddress || !strings.ContainsFunc(u.Name, isVisible) {
@@ -51,8 +52,9 @@ func (u *User) PublicName() string {
 	return strings.TrimSpace(u.Name)
 }
 
-// isVisible reports whether a character shows something by itself. The Hangul fillers are letters,
-// but are ignorable, and the blank Braille pattern is a symbol.
+// isVisible reports whether a character is visible when it stands alone. The Hangul fillers and the
+// blank Braille pattern need special cases, because they look empty although Unicode classifies
+// them as letters and as a symbol.
 func isVisible(r rune) bool {
 	const blankBraille = '\u2800'
 	isBlank := r == blankBraille || unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r)

@@ -13,9 +13,9 @@
 //
 // The iat claim of an access token must not be later than the Result.At of its request. This
 // ensures that a revocation, which is retained for AccessLife + Skew, outlives every token that it
-// affects. If a clock jumps ahead by more than that and is then corrected, the most recent
-// revocations are dropped early. Verifiers that already received them retain them (see package
-// verify), but verifiers that start later miss them.
+// affects. If a clock jumps ahead by more than that period and is then corrected, the most recent
+// revocations are dropped early. Verifiers that have already received those revocations keep them
+// (see package verify), but verifiers that start later miss them.
 //
 // # Sessions
 //
@@ -34,9 +34,9 @@
 //     reuse and revokes the session.
 //
 // The caller must check that the token's tag was computed with the family's key (see [Token]),
-// which proves that this realm created it. A token of the current or previous generation that was
-// never current lost a race and was never sent to a client. It is rejected as unknown and revokes
-// nothing.
+// which proves that this realm created the token. Two concurrent refreshes can each create a
+// genuine token of the same generation, but only one of them is stored and sent to a client. If the
+// other one has the current or previous generation, it is rejected as unknown and revokes nothing.
 //
 // A session expires IdleLife after its last rotation, or SessionLife after it was created. It is
 // revoked by EndSession, EndSessions, SetPassword, ResetPassword, SetDisabled, RemoveUser and token
@@ -97,7 +97,8 @@ const (
 	// UsedRetention is how long a revoked or exchanged legacy token is retained after it expires, in case
 	// it is imported again with a later expiry.
 	UsedRetention = 180 * 24 * time.Hour
-	// MaxLegacyLife is how far in the future a legacy token can expire. Imports cap it to this.
+	// MaxLegacyLife is how far in the future a legacy token can expire. ImportLegacy shortens a
+	// later expiry to this limit.
 	MaxLegacyLife = 180 * 24 * time.Hour
 	// MaxRevokedTokenLife is how far in the future the token in RevokeToken can expire.
 	MaxRevokedTokenLife = time.Hour
@@ -241,7 +242,7 @@ type Result struct {
 // A Stage determines which tokens are valid on a route during a migration from a legacy system.
 type Stage uint8
 
-// The numStages are listed in the order of a migration, but any stage can follow any other.
+// The stages are listed in the order of a migration, but any stage can follow any other.
 const (
 	StageUnset  Stage = iota // never set
 	StageLegacy              // only the legacy system decides
@@ -283,7 +284,7 @@ type State struct {
 	users           map[string]*user
 	byLogin         map[string]*user
 	sessions        map[SessionID]*session // revoked ones are retained as long as their revocations
-	sessionsDue     deadlines[*session]    // all sessions that are not revoked
+	sessionsDue     deadlines[*session]    // the deadlines of all sessions that are not revoked
 	grace           []graceEntry           // sessions with an encrypted successor, oldest first
 	keys            []Key                  // in the order in which they sign
 	revocations     []Revocation           // ordered by Seq, without gaps; entries never change
@@ -310,7 +311,7 @@ type State struct {
 
 	format int // the newest format of any data in the state, or 0; see SnapshotIn
 
-	boundTo map[SessionID]SessionID // the login session with which an app session ends
+	boundTo map[SessionID]SessionID // maps an app session to the login session with which it ends
 
 	logoutEndpoints map[string]LogoutEndpoint // by client ID
 	logoutQueues    map[string]*logoutQueue   // by client ID

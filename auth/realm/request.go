@@ -52,10 +52,12 @@ type LogIn struct {
 	SessionParams
 }
 
-// Refresh replaces a refresh token whose tag was verified with its successor. The code is Done if
-// the token is the current one, or if it is the previous one and Next is already current. It is
-// Same if the previous token arrives with another Next within Grace. Result.Sealed is then the
-// original successor.
+// Refresh replaces a refresh token with its successor. The caller must have verified the token's
+// tag.
+//
+// The result is Done if the token is the current one, or if it is the previous one and Next is
+// already current. The result is Same if the previous token arrives with a different Next within
+// Grace. Result.Sealed is then the original successor.
 //
 // Errors: Unknown, UserDisabled, SessionEnded, SessionExpired, Reuse. Result: User, Session,
 // Generation, Scope, Groups, and Ended with Reuse.
@@ -169,9 +171,9 @@ type RemoveTOTP struct {
 }
 
 // AddKey publishes a signing key. An RS256 key signs ID tokens, and any other key signs access
-// tokens. The first key signs immediately. A later key signs after Cache, when all verifiers have
-// it, and its predecessor stays published for another AccessLife + Skew. The code is Same if the
-// key exists. Errors: Full.
+// tokens. The first key starts to sign immediately. A later key starts once the Cache period has
+// passed, so that all verifiers have it, and its predecessor stays published for another AccessLife
+// + Skew. The result is Same if the key exists. Errors: Full.
 type AddKey struct {
 	ID     string // kid
 	Alg    string
@@ -192,8 +194,8 @@ type LegacyToken struct {
 // ImportLegacy imports legacy tokens. Importing a token again can only revoke it, or extend its
 // expiry up to MaxLegacyLife from now.
 //
-// Result: Added, Kept for tokens that exist or have expired, and Refused for tokens that have an
-// unknown user or exceed MaxLegacyTokens.
+// Result: Added counts the new tokens. Kept counts the tokens that already exist or have expired.
+// Refused counts the tokens that have an unknown user or exceed MaxLegacyTokens.
 type ImportLegacy struct {
 	Tokens []LegacyToken // at most MaxRows
 	By     string

@@ -10,18 +10,21 @@ import (
 const (
 	// ResetLife is how long a reset code is valid.
 	ResetLife = time.Hour
-	// RecentMethodAge is the age below which a recovery removes a login method.
+	// RecentMethodAge is how long a login method counts as recent. A password reset with a code
+	// from AddRecovery removes the user's recent login methods.
 	RecentMethodAge = 30 * 24 * time.Hour
 )
 
 // AddReset stores the hash of a code with which a user can set a new password, once, within
-// ResetLife. It replaces their earlier code, and becomes invalid if their password, second factor or
-// groups change, or if they are disabled. A user who is already disabled can get a code, so that an
-// intruder cannot change the password first.
+// ResetLife. The code replaces the user's earlier one. It becomes invalid if their password, second
+// factor or groups change, or if they are disabled. A user who is already disabled can get a code,
+// so that an administrator can lock out an intruder until the password has been reset.
 //
-// If By is a user, Checked, Step and Recovery apply to them, as in LogIn. Errors: UserUnknown,
-// Invalid without a code, and for By also UserDisabled, Stale, FactorNeeded, StepUsed and
-// RecoveryUnknown. Result: User.
+// If By names a user, that user must authenticate again: Checked, Step and Recovery are their
+// credentials, as in LogIn.
+//
+// Errors: UserUnknown, or Invalid if Code is zero. Checking By's credentials can fail with
+// UserDisabled, Stale, FactorNeeded, StepUsed or RecoveryUnknown. Result: User.
 type AddReset struct {
 	User       string
 	Code       Hash
@@ -33,15 +36,18 @@ type AddReset struct {
 	Address    string
 }
 
-// AddRecovery is AddReset for a code that also locks out an intruder. The reset removes every login
-// method that is younger than RecentMethodAge, except To and those that created the account.
+// AddRecovery is AddReset for a code that also locks out an intruder. Using the code removes every
+// login method that was added within RecentMethodAge, except To and the methods with which the
+// account was created.
 type AddRecovery struct {
 	AddReset
 	To Identity // the address that receives the code, or ""
 }
 
-// ResetPassword sets the password of a user who has a reset code. The password must be one that needs
-// no second factor. It revokes their sessions and legacy tokens, and deletes a pending TOTP secret.
+// ResetPassword sets the password of a user who has a reset code. The password must be long enough
+// to need no second factor. The request also revokes the user's sessions and legacy tokens, and
+// deletes a pending TOTP secret.
+//
 // Errors, each with an audit event: UserUnknown, ResetUnknown. Result: User, Ended.
 type ResetPassword struct {
 	User     string
@@ -55,7 +61,7 @@ type reset struct {
 	code       Hash
 	expires    int64 // Unix milliseconds
 	removeTOTP bool
-	recovery   *Recovery // nil after AddReset
+	recovery   *Recovery // nil unless the code is from AddRecovery
 }
 
 // A Recovery has the details of a code from AddRecovery.
@@ -156,7 +162,8 @@ func (req *ResetPassword) apply(s *State) Result {
 }
 
 // removeRecentMethods removes the addresses and linked accounts that an intruder may have added,
-// except keep. The e-mail address from the sign-up stays, even if it was verified later.
+// except the identity to keep. The e-mail address from the sign-up stays, even if it was verified
+// later.
 func (s *State) removeRecentMethods(u *user, keep Identity, address string) {
 	since := max(u.Created, s.now-RecentMethodAge.Milliseconds())
 	for _, m := range u.Methods {
@@ -189,11 +196,12 @@ func (s *State) mayHaveChangedEmail(u *user, since int64) bool {
 	return s.eventSeq > uint64(len(s.events))
 }
 
-// revokeRecoveries deletes the reset codes that a user has created, because they have lost a group or
-// were disabled. The codes would otherwise work again once that is undone.
+// revokeRecoveries deletes the reset codes that a user has created. It is called when that user
+// loses a group or is disabled. Otherwise, the codes would work again once the user's rights are
+// restored.
 func (s *State) revokeRecoveries(creator *user) {
 	if len(creator.Groups) == 0 {
-		return // they cannot have created any
+		return // creating codes for other users requires a group
 	}
 	for _, u := range s.usersByCreation {
 		if u.reset != nil && u.reset.recovery != nil && u.reset.recovery.By == creator.ID {

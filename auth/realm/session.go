@@ -51,8 +51,9 @@ func (req *LogIn) apply(s *State) Result {
 	return result
 }
 
-// checkLogin returns Done if the user may log in. checked is the Version against which the password was
-// checked, and step or recovery is the second factor.
+// checkLogin returns Done if the user is allowed to log in, and otherwise the error code.
+// checkedVersion is the user's Version at the time of the password check. The second factor is
+// either a TOTP step or the hash of a recovery code.
 func (u *user) checkLogin(checkedVersion uint32, step uint64, recovery Hash) Code {
 	switch {
 	case u.Disabled:
@@ -162,8 +163,8 @@ func (s *State) addSession(u *user, params *SessionParams, sealed []byte, expire
 	return result
 }
 
-// lastUse returns the time by which sessions are evicted. The uses of an API key are not recorded,
-// so it is evicted last.
+// lastUse returns the time of the session's last use, which decides the order of eviction. The uses
+// of an API key are not recorded, so lastUse returns the maximum, and API keys are evicted last.
 func (sess *session) lastUse() int64 {
 	if sess.APIKey() {
 		return math.MaxInt64
@@ -293,8 +294,8 @@ func (s *State) revokeAllSessions(u *user, keep SessionID, reason, by, address s
 	return ended
 }
 
-// dropExpired deletes an expired session that has been removed from the deadlines. It logs the user
-// out of the session's app, because that would be impossible later.
+// dropExpired deletes an expired session that has been removed from sessionsDue. It also queues a
+// logout for the session's app, because a deleted session can no longer be revoked to trigger one.
 func (s *State) dropExpired(sess *session) {
 	s.users[sess.User].removeSession(sess)
 	delete(s.sessions, sess.ID)

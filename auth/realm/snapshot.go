@@ -123,8 +123,8 @@ func (sec section) hasRows() bool { return sec.rowCount > 0 }
 // format1Sections is the number of sections that format 1 has.
 const format1Sections = 8
 
-// sections returns the sections in the order of their numbers, which start at 1 and are never
-// reused.
+// sections returns the optional sections of a snapshot. A section's number is its position in this
+// list, starting at 1, so sections must never be removed or reordered.
 func (s *State) sections() []section {
 	return []section{
 		{len(s.clients), s.clientRows},
@@ -147,6 +147,7 @@ func (s *State) idKeyRows(c *coder) {
 	codeList(c, &s.idKeys, "keys", math.MaxInt32, minKeyBytes, keyRow)
 }
 
+// codeSections encodes or decodes the sections that have rows. Each is preceded by its number.
 func codeSections(c *coder, sections []section) {
 	for i, section := range sections {
 		n := uint8(i + 1)
@@ -168,6 +169,8 @@ type resetRow struct {
 	reset
 }
 
+// resetRows encodes or decodes the valid reset codes. The list is omitted if it is empty and would
+// be the last part of the snapshot.
 func (s *State) resetRows(c *coder, users []*user, sectionFollows bool) {
 	var rows []resetRow
 	for i, u := range users {

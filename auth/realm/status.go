@@ -1,8 +1,10 @@
 package realm
 
-// An AuditPosition is the place in the audit trail after the event Seq. The zero value is the start.
+// An AuditPosition is the place in the audit trail after the event with the number Seq. The zero
+// value is the start of the trail.
 //
-// After a backup is restored, new events reuse sequence numbers. At tells them from the lost ones.
+// After a backup is restored, new events reuse the sequence numbers of the events that were lost.
+// The time in At distinguishes a new event from a lost one with the same number.
 type AuditPosition struct {
 	Seq uint64
 	At  int64 // the event's time
@@ -19,8 +21,9 @@ func (s *State) AuditPosition() AuditPosition {
 	return s.events[len(s.events)-1].Position()
 }
 
-// StatusEvents returns the events after a position in which a user was disabled, enabled or removed,
-// oldest first. It returns false if the position is too old, or is not a place in this audit trail.
+// StatusEvents returns the events that disabled, enabled or removed a user after the given
+// position, oldest first. It returns false if the position is too old, or is not a place in this
+// audit trail.
 func (s *State) StatusEvents(after AuditPosition) (found []Event, ok bool) {
 	dropped := s.eventSeq - uint64(len(s.events))
 	switch {

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// maxScannedUsers limits the work of one call of Users, which blocks writes.
+// maxScannedUsers limits the work of one call of Users, because writes are blocked during the call.
 const maxScannedUsers = 100_000
 
 // A UserCursor is the position after a page of users. The zero value is the start.
@@ -16,8 +16,11 @@ type UserCursor struct {
 }
 
 // Users returns up to limit users after a cursor, newest first. A user matches if their ID, login,
-// name or one of their addresses contains text in any case, or if they have the normalized address.
-// The result next is zero after the last page. An earlier page may have fewer users than limit.
+// name or one of their addresses contains the given text, ignoring case, or if they have the given
+// normalized address.
+//
+// The returned cursor is zero after the last page. Even a page that is not the last can have fewer
+// than limit users.
 func (s *State) Users(
 	after UserCursor, text string, address Identity, limit int,
 ) (found []User, next UserCursor) {
@@ -44,7 +47,8 @@ func (s *State) Users(
 	return found, UserCursor{}
 }
 
-// matchesText reports whether the user's ID, login or name contains a text in lower case.
+// matchesText reports whether the user's ID, login or name contains lowerText, which must be in
+// lower case.
 func (u *user) matchesText(lowerText string) bool {
 	return strings.Contains(u.Login, lowerText) || strings.Contains(strings.ToLower(u.Name), lowerText) ||
 		strings.Contains(strings.ToLower(u.ID), lowerText)

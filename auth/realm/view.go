@@ -199,14 +199,15 @@ func signingKey(keys []Key, now int64) (Key, bool) {
 	return current, true
 }
 
-// Revocations returns the revocations after a sequence number, and the newest sequence number. If
-// after is too old or too new, reset is true and items is the complete list, which replaces the
-// caller's list.
+// Revocations returns the revocations after the given sequence number, and the newest sequence
+// number. If the given number is too old or too new, reset is true and items is the complete list,
+// which replaces the caller's list.
 func (s *State) Revocations(after uint64) (items []Revocation, seq uint64, reset bool) {
 	return itemsAfter(s.revocations, s.revocationSeq, after)
 }
 
-// itemsAfter implements Revocations for any list that is numbered without gaps up to newest.
+// itemsAfter implements Revocations for any list whose items are numbered without gaps. The last
+// item has the number newest.
 func itemsAfter[T any](all []T, newest, after uint64) (items []T, seq uint64, reset bool) {
 	dropped := newest - uint64(len(all))
 	if after < dropped || after > newest {
@@ -337,8 +338,8 @@ func (f *Filter) matches(e *Event) bool {
 		e.At >= f.Since && (f.Until == 0 || e.At < f.Until)
 }
 
-// EventsBefore returns up to limit events before a sequence number, newest first. With 0 it starts at
-// the newest. Only the newest MaxEvents events are in memory.
+// EventsBefore returns up to limit events before the given sequence number, newest first. If that
+// number is 0, it starts at the newest event. Only the newest MaxEvents events are in memory.
 func (s *State) EventsBefore(before uint64, f Filter, limit int) []Event {
 	end := len(s.events)
 	if before > 0 {
