@@ -83,7 +83,7 @@ func validParts(parts []string, extraChars string) bool {
 
 // normalizePhone returns a phone number in E.164 format, such as "+821012345678".
 func normalizePhone(text, country string) (string, error) {
-	text = strings.Replace(text, "(0)", "", 1) // +82 (0)10 …
+	text = strings.Replace(text, "(0)", "", 1) // as in +82 (0)10 1234 5678
 	digits := strings.Map(func(r rune) rune {
 		if strings.ContainsRune(" -.()/‐‑‒–—−ー·", r) {
 			return -1
@@ -100,9 +100,11 @@ func normalizePhone(text, country string) (string, error) {
 	// Decide whether the number is in the default country, and if so, extract the digits after the
 	// country code or the trunk prefix 0.
 	subscriber, domestic := strings.CutPrefix(digits, country)
-	if national, hasTrunkPrefix := strings.CutPrefix(digits, "0"); !international && hasTrunkPrefix {
+	national, hasTrunkPrefix := strings.CutPrefix(digits, "0")
+	if !international && hasTrunkPrefix {
 		subscriber, domestic = national, true
-	} else if !international && (!domestic || len(subscriber) < minPhoneDigits) { // has neither prefix, as in 10 1234 5678
+	} else if !international && (!domestic || len(subscriber) < minPhoneDigits) {
+		// The number has neither prefix, as in 10 1234 5678.
 		subscriber, domestic = digits, true
 	}
 	if domestic && country != "" {

@@ -88,7 +88,7 @@ func (s *State) addAPIKey(req *AddAPIKey, client string) Result {
 	}
 	code := s.checkNewSession(&req.SessionParams)
 	switch {
-	case code != Done:
+	case code != Done: // checkNewSession has already found an error
 	case u.Disabled:
 		code = UserDisabled
 	case req.Expires <= s.now || req.Client != client:

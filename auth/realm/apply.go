@@ -270,8 +270,10 @@ func (req *ImportLegacy) apply(s *State) Result {
 			result.Added++
 		}
 	}
-	s.addEvent(Event{Kind: EventLegacyImported, By: req.By, Detail: strconv.Itoa(result.Added) + " added, " +
-		strconv.Itoa(result.Kept) + " kept, " + strconv.Itoa(result.Refused) + " refused"})
+	detail := strconv.Itoa(result.Added) + " added, " +
+		strconv.Itoa(result.Kept) + " kept, " +
+		strconv.Itoa(result.Refused) + " refused"
+	s.addEvent(Event{Kind: EventLegacyImported, By: req.By, Detail: detail})
 	return result
 }
 
@@ -339,8 +341,8 @@ func (req *ExchangeLegacy) apply(s *State) Result {
 	}
 	code := s.checkExchange(l)
 	// A repeated exchange succeeds only as a retry, before the session has been refreshed.
-	if sess := s.sessions[l.Session]; code == LegacyExchanged && sess != nil && sess.Ended == 0 &&
-		sess.Generation == 1 {
+	sess := s.sessions[l.Session]
+	if code == LegacyExchanged && sess != nil && sess.Ended == 0 && sess.Generation == 1 {
 		switch {
 		case sess.Current == req.Token:
 			return s.sessionResult(Done, sess) // a retry
@@ -365,7 +367,8 @@ func (req *ExchangeLegacy) apply(s *State) Result {
 		})
 		return Result{Code: code, User: l.User}
 	}
-	l.Session, l.Exchanged = req.Session, max(1, s.now)
+	l.Session = req.Session
+	l.Exchanged = max(1, s.now) // 0 would mean that the token was not exchanged
 	result := s.openSession(s.users[l.User], &req.SessionParams, req.Sealed)
 	s.addEvent(Event{
 		Kind:    EventLegacyExchanged,

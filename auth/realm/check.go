@@ -20,9 +20,11 @@ import (
 //     existing users.
 //   - Each identity belongs to one user. Login codes expire within ProviderLife.
 func (s *State) Check() error {
-	for _, check := range []func() error{s.checkUsers, s.checkSessions, s.checkRevocations,
-		s.checkKeys, s.checkLegacy,
-		s.checkClients, s.checkIdentities, s.checkEvents} {
+	checks := []func() error{
+		s.checkUsers, s.checkSessions, s.checkRevocations, s.checkKeys,
+		s.checkLegacy, s.checkClients, s.checkIdentities, s.checkEvents,
+	}
+	for _, check := range checks {
 		if err := check(); err != nil {
 			return fmt.Errorf("realm: %w", err)
 		}
@@ -147,8 +149,10 @@ func (s *State) checkKeys() error {
 func checkKeys(keys []Key) error {
 	for i, k := range keys {
 		last := i == len(keys)-1
-		if last != (k.Retires == 0) || !last && (k.Signs > keys[i+1].Signs ||
-			k.Retires != keys[i+1].Signs+(AccessLife+Skew).Milliseconds()) {
+		badRetirement := last != (k.Retires == 0) // only the last key has no retirement time
+		badHandover := !last &&
+			(k.Signs > keys[i+1].Signs || k.Retires != keys[i+1].predecessorRetirement())
+		if badRetirement || badHandover {
 			return fmt.Errorf("key %q has an invalid schedule: it signs from %d and retires at %d",
 				k.ID, k.Signs, k.Retires)
 		}
@@ -238,7 +242,9 @@ func (s *State) checkEvents() error {
 			n, s.eventSeq)
 	}
 	for i, e := range s.events {
-		if e.Seq != s.eventSeq-n+1+uint64(i) || i > 0 && e.At < s.events[i-1].At || e.At > s.now {
+		wantSeq := s.eventSeq - n + 1 + uint64(i)
+		goesBackInTime := i > 0 && e.At < s.events[i-1].At
+		if e.Seq != wantSeq || goesBackInTime || e.At > s.now {
 			return fmt.Errorf("event %d of %d is out of order: sequence number %d, time %d",
 				i, n, e.Seq, e.At)
 		}

@@ -12,10 +12,10 @@ import (
 // Limits of clients.
 const (
 	MaxClients     = 10_000
-	MaxURLBytes    = 1024 // per URL
-	MaxURLs        = 32   // per client, in each of Redirects and PostLogoutRedirects
-	MaxConsents    = 100  // per user
-	minClientBytes = 32 + 7
+	MaxURLBytes    = 1024   // per URL
+	MaxURLs        = 32     // per client, in each of Redirects and PostLogoutRedirects
+	MaxConsents    = 100    // per user
+	minClientBytes = 32 + 7 // the smallest snapshot row: the secret's hash and 7 one-byte fields
 )
 
 // A Client is an app whose users log in through auth (RFC 6749, section 2).

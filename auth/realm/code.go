@@ -49,14 +49,18 @@ type Proof struct {
 // errors of LogIn. Result: the same as for LogIn.
 type LogInByCode struct {
 	Proof
-	User          string // the ID and login of a new user
-	Name          string // the name of a new user
+	// These fields are used only if a user is created.
+	User          string // the user's ID and login
+	Name          string
 	Email         string
-	ExtraIdentity Identity // another verified identity for a new user; ignored if it is empty or taken
-	Invite        Hash     // an optional invitation code, which is used up if a user is created
-	Checked       uint32   // as in LogIn, for an existing user
-	Step          uint64
-	Recovery      Hash
+	ExtraIdentity Identity // another verified identity; ignored if it is empty or taken
+	Invite        Hash     // an optional invitation code, which is then used up
+
+	// These fields are used only for an existing user, and mean the same as in LogIn.
+	Checked  uint32
+	Step     uint64
+	Recovery Hash
+
 	SessionParams
 }
 
@@ -101,14 +105,17 @@ func (req *LogInByCode) fields(c *coder) {
 }
 
 func (req *AddCode) apply(s *State) Result {
-	isPlaceholder, life := req.Code == Hash{}, CodeLife
+	isPlaceholder := req.Code == Hash{}
+	life := CodeLife
 	if isPlaceholder {
 		life = ProviderLife
 	}
 	existing := s.codes[req.ID]
 	switch {
-	// A placeholder must not have an identity, and a real code must have one.
-	case req.ID == Hash{} || req.Identity.valid() == isPlaceholder || isPlaceholder && req.MustExist:
+	case req.ID == Hash{}, isPlaceholder && req.MustExist:
+		return resultOf(Invalid)
+	case req.Identity.valid() == isPlaceholder:
+		// A placeholder must not have an identity, and a real code must have one.
 		return resultOf(Invalid)
 	case existing != nil && existing.hash == req.Code && existing.identity == req.Identity:
 		return resultOf(Same)

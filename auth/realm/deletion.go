@@ -102,7 +102,8 @@ func (req *RemoveUser) apply(s *State) Result {
 	}
 	sessions := slices.Clone(u.alive)
 	ended := s.revokeAllSessions(u, SessionID{}, endedByRemoval, req.By, "")
-	for _, sess := range sessions { // revoked sessions stay in the state until their revocations expire
+	// Revoked sessions stay in the state until their revocations expire, so erase their personal data.
+	for _, sess := range sessions {
 		sess.Agent, sess.Address = "", ""
 	}
 	s.redactEvents(u)
@@ -112,7 +113,8 @@ func (req *RemoveUser) apply(s *State) Result {
 	s.reserveLogin(u.Login, "", s.now+req.Reserved)
 	s.reserveLogin(u.ID, "", s.now+req.Reserved) // the ID may have been an earlier login
 	s.names.deletionSeq++
-	s.names.deletions = append(s.names.deletions, Deletion{s.names.deletionSeq, u.ID, s.now})
+	deletion := Deletion{Seq: s.names.deletionSeq, User: u.ID, At: s.now}
+	s.names.deletions = append(s.names.deletions, deletion)
 	return Result{User: u.ID, Ended: ended}
 }
 
@@ -157,7 +159,11 @@ func (req *ChangeUser) apply(s *State) Result {
 	for _, change := range []struct {
 		name     string
 		from, to string
-	}{{"login", u.Login, req.Login}, {"name", u.Name, req.Name}, {"email", email, req.Email}} {
+	}{
+		{"login", u.Login, req.Login},
+		{"name", u.Name, req.Name},
+		{"email", email, req.Email},
+	} {
 		if change.from != change.to {
 			changed = append(changed, change.name)
 		}

@@ -14,7 +14,7 @@ const GrantLife = time.Minute
 const (
 	MaxGrants     = 100_000
 	MaxNonceBytes = 512
-	minGrantBytes = 16 + 16 + 32 + 6
+	minGrantBytes = 16 + 16 + 32 + 6 // the smallest snapshot row: 2 IDs, a hash and 6 one-byte fields
 )
 
 // A Grant holds the details of an unused authorization code (RFC 6749, sections 1.3.1 and 4.1.2).

@@ -18,9 +18,11 @@ const EventLogoutDropped = "logout-dropped"
 
 // A LogoutEndpoint is where an app receives logout tokens. The zero value means that it has none.
 type LogoutEndpoint struct {
-	URI             string
-	Alg             string // the algorithm of the app's ID tokens, and therefore of its logout tokens
-	SessionRequired bool   // as registered; every logout token identifies its session anyway
+	URI string
+	Alg string // the algorithm of the app's ID tokens, and therefore of its logout tokens
+	// SessionRequired is the app's backchannel_logout_session_required setting. It has no effect,
+	// because every logout token identifies its session.
+	SessionRequired bool
 }
 
 // A Logout is a session that was revoked or has expired, and whose app has not been notified yet.

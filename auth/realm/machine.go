@@ -13,8 +13,8 @@ type Call struct {
 // guard is checked against the state right before the call's slot, so a slow request cannot take
 // effect after its sender's rights were revoked. Guards are not written to the log.
 type Guard struct {
-	User   string
-	Allows func(*State) bool
+	User   string            // the sender
+	Allows func(*State) bool // reports whether the sender still has the right
 }
 
 // NewCall encodes a request as a Call. It fails if a field exceeds its limit, and the error names
@@ -57,7 +57,9 @@ func (m Machine) Prepare(_ sharedlog.Position, calls []*Call) []sharedlog.Prepar
 	for i, call := range calls {
 		switch guard := call.Guard; {
 		case guard != nil && revokedInBatch[guard.User]:
-			prepared[i].Later = true // the state does not show the earlier call's effect yet
+			// An earlier call in this batch may revoke the sender's rights, but the state does not
+			// show that yet. Postpone this call to the next slot.
+			prepared[i].Later = true
 		case guard != nil && !guard.Allows(m.State):
 			prepared[i].Done, prepared[i].Result = true, resultOf(RightsLost)
 		default:

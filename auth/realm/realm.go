@@ -135,9 +135,9 @@ const (
 	MaxAlgBytes       = 16
 	MaxKeyBytes       = 2048 // a public key, or an encrypted private key
 	MaxRouteBytes     = 64
-	MaxEventKindBytes = 32  // an event's kind
-	MaxDetailBytes    = 256 // an event's detail
-	MaxRows           = 1000
+	MaxEventKindBytes = 32   // an event's kind
+	MaxDetailBytes    = 256  // an event's detail
+	MaxRows           = 1000 // the rows in one Seed, ImportLegacy or FinishLogouts request
 )
 
 // A Code is the outcome of a request.

@@ -75,7 +75,7 @@ type Refresh struct {
 // SessionEnded. Result: User, Session, Ended.
 type EndSession struct {
 	Session SessionID
-	Any     bool
+	Any     bool // the session may belong to any user
 	By      string
 	Address string
 }

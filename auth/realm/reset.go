@@ -193,7 +193,7 @@ func (s *State) mayHaveChangedEmail(u *user, since int64) bool {
 			return true
 		}
 	}
-	return s.eventSeq > uint64(len(s.events))
+	return s.eventSeq > uint64(len(s.events)) // true if older events have been dropped
 }
 
 // revokeRecoveries deletes the reset codes that a user has created. It is called when that user

@@ -226,16 +226,18 @@ func (req *Refresh) apply(s *State) Result {
 		return resultOf(Invalid)
 	case s.now >= sess.Expires || sess.Generation == math.MaxUint32:
 		return sess.result(SessionExpired)
-	// The current token is rotated. The package documentation explains the other cases.
+	}
+	// The package documentation explains these cases.
+	isPrevious := req.Generation == sess.Generation-1 && req.Token == sess.Previous
+	switch {
 	case req.Generation == sess.Generation && req.Token == sess.Current:
 		return s.rotate(sess, req)
-	case req.Generation == sess.Generation-1 && req.Token == sess.Previous && req.Next == sess.Current:
+	case isPrevious && req.Next == sess.Current:
 		return s.sessionResult(Done, sess) // a retry
-	case req.Generation == sess.Generation-1 && req.Token == sess.Previous && s.inGrace(sess):
+	case isPrevious && s.inGrace(sess):
 		sess.Used = s.now
 		return s.sessionResult(Same, sess) // a retry with another successor gets the stored one
-	case req.Generation == sess.Generation-1 &&
-		req.Token == sess.Previous, req.Generation < sess.Generation-1:
+	case isPrevious || req.Generation < sess.Generation-1:
 		// An old token was reused, so it may have been stolen.
 		s.addEvent(Event{Kind: EventReuse, User: sess.User, Session: sess.ID, Address: req.Address,
 			Detail: "generation " + strconv.FormatUint(uint64(req.Generation), 10)})
@@ -268,7 +270,8 @@ func (s *State) rotate(sess *session, req *Refresh) Result {
 func (s *State) revokeSession(sess *session, reason, by, address string) {
 	s.users[sess.User].removeSession(sess)
 	s.sessionsDue.remove(sess)
-	sess.Ended, sess.Sealed = max(1, s.now), nil
+	sess.Ended = max(1, s.now) // 0 would mean that the session is not revoked
+	sess.Sealed = nil
 	s.addRevocation(RevokedSession, sess.ID, 0)
 	s.addEvent(Event{Kind: EventSessionEnded, User: sess.User, By: by, Session: sess.ID,
 		Address: address, Detail: reason})
@@ -353,7 +356,8 @@ func (s *State) addRevocation(kind RevocationKind, id [16]byte, tokenExpires int
 		expires = max(expires, s.revocations[n-1].Expires)
 	}
 	s.revocationSeq++
-	s.revocations = append(s.revocations, Revocation{s.revocationSeq, kind, id, expires})
+	revocation := Revocation{Seq: s.revocationSeq, Kind: kind, ID: id, Expires: expires}
+	s.revocations = append(s.revocations, revocation)
 }
 
 // expireRevocations deletes the expired revocations, and the sessions that they revoked.

@@ -222,7 +222,7 @@ func (s *State) buildIndexes(c *coder, users []*user, sessions []*session, legac
 			return
 		}
 		if u != nil {
-			sess.User = u.ID
+			sess.User = u.ID // share the string to save memory
 		}
 		sess.index = -1
 		s.sessions[sess.ID] = sess

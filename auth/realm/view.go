@@ -268,9 +268,15 @@ type Counts struct {
 // Counts returns the number of objects of each kind.
 func (s *State) Counts() Counts {
 	alive := len(s.sessionsDue.heap)
-	return Counts{len(s.users), alive, len(s.sessions) - alive, len(s.keys), len(s.revocations),
-		len(s.legacy),
-		len(s.events)}
+	return Counts{
+		Users:       len(s.users),
+		Sessions:    alive,
+		Ended:       len(s.sessions) - alive,
+		Keys:        len(s.keys),
+		Revocations: len(s.revocations),
+		Legacy:      len(s.legacy),
+		Events:      len(s.events),
+	}
 }
 
 // These are the kinds of audit events. A [Note] can add other kinds.
