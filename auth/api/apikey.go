@@ -121,5 +121,5 @@ func (h Handlers) RevokeAPIKey(w http.ResponseWriter, r *http.Request) error {
 		By:      c.user,
 		Address: requesterOf(r).IP(),
 	})
-	return noContent(w, node.IgnoreRefusal(err, realm.SessionEnded))
+	return noContent(w, node.IgnoreRejection(err, realm.SessionEnded))
 }

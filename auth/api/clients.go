@@ -53,7 +53,7 @@ func (h Handlers) SetClient(w http.ResponseWriter, r *http.Request) error {
 	body.ID = r.PathValue("client")
 	admin := callerOf(r).user
 	secret, err := h.Node.Register(r.Context(), body.Registration, body.NewSecret, admin, requesterOf(r))
-	if invalid, ok := errors.AsType[node.ErrRegistration](err); ok {
+	if invalid, ok := errors.AsType[node.RegistrationError](err); ok {
 		return badRequest("client-invalid", "%v", invalid)
 	}
 	if err != nil {
@@ -107,5 +107,5 @@ func (h Handlers) RevokeConsent(w http.ResponseWriter, r *http.Request) error {
 	user := callerOf(r).user
 	_, err := h.Node.Do(r.Context(),
 		&realm.LeaveClient{User: user, Client: r.PathValue("client"), Address: requesterOf(r).IP()})
-	return noContent(w, node.IgnoreRefusal(err, realm.Unknown))
+	return noContent(w, node.IgnoreRejection(err, realm.Unknown))
 }

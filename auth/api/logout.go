@@ -91,7 +91,7 @@ func (h Handlers) revokeSessions(r *http.Request, login realm.Session, hint node
 			continue
 		}
 		err := h.revokeSession(r, session.ID, session.User)
-		if err := node.IgnoreRefusal(err, realm.Unknown); err != nil {
+		if err := node.IgnoreRejection(err, realm.Unknown); err != nil {
 			return err
 		}
 	}

@@ -84,7 +84,7 @@ func (h Handlers) EndSession(w http.ResponseWriter, r *http.Request) error {
 // revokeSession revokes one of a user's sessions. It succeeds if the session is already revoked.
 func (h Handlers) revokeSession(r *http.Request, id realm.SessionID, user string) error {
 	_, err := h.Node.Do(r.Context(), &realm.EndSession{Session: id, By: user, Address: requesterOf(r).IP()})
-	return node.IgnoreRefusal(err, realm.SessionEnded)
+	return node.IgnoreRejection(err, realm.SessionEnded)
 }
 
 // EndSessions is DELETE /sessions.

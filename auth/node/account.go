@@ -133,7 +133,7 @@ func (n *Node) AcceptInvitation(
 	}
 	accept := &realm.AcceptInvite{Code: password.HashCode(code), SignUp: realm.SignUp{User: n.userID(login),
 		Login: login, Name: req.Name, Email: req.Email, Address: from.IP()}}
-	accept.Password, err = n.workers.Hash(ctx, req.Password)
+	accept.Password, err = n.hashWorkers.Hash(ctx, req.Password)
 	if err != nil {
 		return "", err
 	}

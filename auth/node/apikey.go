@@ -27,7 +27,7 @@ func (n *Node) AddAPIKey(
 	if err := checkScope(req.Scope, n.User(user).Groups); err != nil {
 		return "", session, err
 	}
-	params, first := n.newSessionParams(realm.APIKeyClient, req.Scope, from)
+	params, firstToken := n.newSessionParams(realm.APIKeyClient, req.Scope, from)
 	params.Agent = req.Name
 	add := realm.AddAPIKey{
 		User:          user,
@@ -45,7 +45,7 @@ func (n *Node) AddAPIKey(
 		return "", session, err
 	}
 	session, _ = n.Session(params.Session)
-	return first.APIKey(), session, nil
+	return firstToken.APIKey(), session, nil
 }
 
 // tokenForAPIKey returns an access token for an API key. Unlike a refresh token, the key is not

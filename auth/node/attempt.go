@@ -23,31 +23,31 @@ func (t *ThrottledError) Error() string {
 // A loginAttempt is a check of credentials that the throttle has admitted. Only its first result
 // counts.
 type loginAttempt struct {
-	node     *Node
-	login    string
-	from     Requester
-	finished bool
+	node        *Node
+	throttleKey string
+	from        Requester
+	finished    bool
 }
 
 // startAttempt starts an attempt, or returns a *ThrottledError. The caller must call the attempt's
 // release method.
-func (n *Node) startAttempt(login string, from Requester) (*loginAttempt, error) {
+func (n *Node) startAttempt(throttleKey string, from Requester) (*loginAttempt, error) {
 	now := n.config.Now()
 	knownAddress := false // the sessions also show logins that another process has handled
 	n.Read(func(s *realm.State) {
-		u, _ := s.UserByLogin(login)
+		u, _ := s.UserByLogin(throttleKey)
 		knownAddress = slices.ContainsFunc(s.Sessions(u.ID, now.UnixMilli()),
 			func(sess realm.Session) bool { return sess.Address == from.IP() })
 	})
 	n.throttleMu.Lock()
 	defer n.throttleMu.Unlock()
 	if knownAddress {
-		n.throttle.Remember(login, from.Address, now)
+		n.throttle.Remember(throttleKey, from.Address, now)
 	}
-	if wait := n.throttle.Check(login, from.Address, now); wait > 0 {
+	if wait := n.throttle.Check(throttleKey, from.Address, now); wait > 0 {
 		return nil, &ThrottledError{wait}
 	}
-	return &loginAttempt{node: n, login: login, from: from}, nil
+	return &loginAttempt{node: n, throttleKey: throttleKey, from: from}, nil
 }
 
 // finish reports the outcome to the throttle, unless one has already been reported.
@@ -58,7 +58,7 @@ func (a *loginAttempt) finish(
 	defer a.node.throttleMu.Unlock()
 	if !a.finished {
 		a.finished = true
-		report(a.node.throttle, a.login, a.from.Address, a.node.config.Now())
+		report(a.node.throttle, a.throttleKey, a.from.Address, a.node.config.Now())
 	}
 }
 

@@ -182,18 +182,18 @@ func AllowsRedirect(c *realm.Client, uri string) bool {
 	if slices.Contains(c.Redirects, uri) {
 		return true
 	}
-	loopback := withoutPort(uri)
+	loopback := loopbackWithoutPort(uri)
 	if !c.Public() || loopback == "" {
 		return false
 	}
 	return slices.ContainsFunc(c.Redirects, func(registered string) bool {
-		return withoutPort(registered) == loopback
+		return loopbackWithoutPort(registered) == loopback
 	})
 }
 
-// withoutPort returns a key for an http loopback URI that ignores its port. It returns ""
+// loopbackWithoutPort returns a key for an http loopback URI that ignores its port. It returns ""
 // for any other URI.
-func withoutPort(text string) string {
+func loopbackWithoutPort(text string) string {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" || u.User != nil || !isLoopback(u) {
 		return ""
@@ -248,17 +248,17 @@ func (n *Node) AuthenticateApp(ctx context.Context, id, secret string, from Requ
 	return c.App, err
 }
 
-// ErrRegistration is the error for an invalid Registration.
-type ErrRegistration struct{ error }
+// RegistrationError is the error for an invalid Registration.
+type RegistrationError struct{ error }
 
 // Register adds or replaces an app. If a confidential app has no secret yet, or if replaceSecret is
-// set, it creates and returns one. Only the secret's hash is stored. It returns an ErrRegistration
+// set, it creates and returns one. Only the secret's hash is stored. It returns an RegistrationError
 // if r is invalid. After any other error, r may be partly applied, and the call can be repeated.
 func (n *Node) Register(ctx context.Context, r Registration, replaceSecret bool, by string,
 	from Requester) (secret string, err error) {
 	app, endpoint, err := n.checkRegistration(&r)
 	if err != nil {
-		return "", ErrRegistration{err}
+		return "", RegistrationError{err}
 	}
 	if endpoint.URI != "" { // checked first, so that a rejected request changes nothing
 		if err := n.checkFormat(ctx, &realm.SetLogoutEndpoint{}); err != nil {

@@ -54,7 +54,7 @@ type Challenge struct {
 // is sent, but the result and its timing are the same. SendCode fails with a *password.WeakError for an
 // invalid address, a *ThrottledError or an error of the log.
 func (n *Node) SendCode(
-	ctx context.Context, address, user, invitation string, from Requester,
+	ctx context.Context, address, userID, invitation string, from Requester,
 ) (Challenge, error) {
 	to, err := realm.ParseAddress(address, n.config.Country)
 	if err == nil && !n.canSendTo(to) {
@@ -70,7 +70,7 @@ func (n *Node) SendCode(
 	}
 	known := false
 	n.Read(func(s *realm.State) { _, known = s.UserByIdentity(to) })
-	if user != "" {
+	if userID != "" {
 		n.send(verifyMessage, to, code, "", expires)
 	} else if known || n.maySignUp(invitation) == nil {
 		n.send(logInMessage, to, code, "", expires)
@@ -102,10 +102,10 @@ func (n *Node) admitCode(key string, from Requester) error {
 	n.throttleMu.Lock()
 	defer n.throttleMu.Unlock()
 	now := n.config.Now()
-	if wait := n.codes.Check(key, from.Address, now); wait > 0 {
+	if wait := n.codeThrottle.Check(key, from.Address, now); wait > 0 {
 		return &ThrottledError{wait}
 	}
-	n.codes.Failed(key, from.Address, now)
+	n.codeThrottle.Failed(key, from.Address, now)
 	return nil
 }
 
@@ -113,16 +113,16 @@ func (n *Node) admitCode(key string, from Requester) error {
 func (n *Node) resetCodeThrottle(key string, from Requester) {
 	n.throttleMu.Lock()
 	defer n.throttleMu.Unlock()
-	n.codes.Succeeded(key, from.Address, n.config.Now())
+	n.codeThrottle.Succeeded(key, from.Address, n.config.Now())
 }
 
 // codeThrottleKey returns the key under which a code is counted: the address that it is sent to or,
 // for a social login, its ID.
-func codeThrottleKey(identity realm.Identity, id realm.Hash) string {
+func codeThrottleKey(identity realm.Identity, codeID realm.Hash) string {
 	if identity.IsAddress() {
 		return string(identity)
 	}
-	return string(id[:])
+	return string(codeID[:])
 }
 
 // A CodeLogin is a request to log in with a code.

@@ -14,35 +14,35 @@ import (
 // A feed notifies the subscribers to revocations and audit events. Once per second, the node
 // confirms for all of them that it has not missed a revocation.
 type feed struct {
-	mu          sync.Mutex
-	confirmedAt time.Time     // when the latest confirmation started; guarded by mu
-	alive       chan struct{} // closed at the next confirmation; guarded by mu
-	more        chan struct{} // closed at the next revocation; guarded by mu
-	seq         uint64        // sequence number of the newest revocation; guarded by mu
+	mu               sync.Mutex
+	confirmedAt      time.Time     // when the latest confirmation started; guarded by mu
+	nextConfirmation chan struct{} // closed at the next confirmation; guarded by mu
+	nextRevocation   chan struct{} // closed at the next revocation; guarded by mu
+	seq              uint64        // sequence number of the newest revocation; guarded by mu
 
-	audited      chan struct{}       // closed at the next audit event; guarded by mu
-	auditedUntil realm.AuditPosition // guarded by mu
+	nextAuditEvent chan struct{}       // closed at the next audit event; guarded by mu
+	auditPosition  realm.AuditPosition // guarded by mu
 }
 
 func newFeed() feed {
-	return feed{alive: make(chan struct{}), more: make(chan struct{}), audited: make(chan struct{})}
+	return feed{nextConfirmation: make(chan struct{}), nextRevocation: make(chan struct{}), nextAuditEvent: make(chan struct{})}
 }
 
 // wakeSubscribers wakes the subscribers if a slot added revocations or audit events, or if a
 // snapshot was restored (b is nil). It runs on the log's goroutine, so it reads the state without
 // the lock. It also makes the logout sender check its queues.
-func (n *Node) wakeSubscribers(b *sharedlog.Batch) {
+func (n *Node) wakeSubscribers(batch *sharedlog.Batch) {
 	wait.Wake(n.logouts.wake)
 	_, seq, _ := n.state.Revocations(math.MaxUint64)
 	n.feed.mu.Lock()
 	defer n.feed.mu.Unlock()
-	if b == nil || seq != n.feed.seq {
-		close(n.feed.more)
-		n.feed.seq, n.feed.more = seq, make(chan struct{})
+	if batch == nil || seq != n.feed.seq {
+		close(n.feed.nextRevocation)
+		n.feed.seq, n.feed.nextRevocation = seq, make(chan struct{})
 	}
-	if position := n.state.AuditPosition(); position != n.feed.auditedUntil {
-		close(n.feed.audited)
-		n.feed.auditedUntil, n.feed.audited = position, make(chan struct{})
+	if position := n.state.AuditPosition(); position != n.feed.auditPosition {
+		close(n.feed.nextAuditEvent)
+		n.feed.auditPosition, n.feed.nextAuditEvent = position, make(chan struct{})
 	}
 }
 
@@ -56,8 +56,8 @@ func (n *Node) confirmComplete(ctx context.Context) {
 	n.feed.mu.Lock()
 	defer n.feed.mu.Unlock()
 	n.feed.confirmedAt = start
-	close(n.feed.alive)
-	n.feed.alive = make(chan struct{})
+	close(n.feed.nextConfirmation)
+	n.feed.nextConfirmation = make(chan struct{})
 }
 
 // A RevocationDelta lists the revocations after a sequence number.
@@ -77,7 +77,7 @@ func (n *Node) RevocationsAfter(after uint64) (delta RevocationDelta) {
 	n.feed.mu.Lock()
 	age := n.config.Now().Sub(n.feed.confirmedAt)
 	delta.Complete = !n.store.Shared() || 0 <= age && age <= maxConfirmationAge
-	delta.Alive, delta.More = n.feed.alive, n.feed.more // before the read, so that nothing is missed
+	delta.Alive, delta.More = n.feed.nextConfirmation, n.feed.nextRevocation // before the read, so that nothing is missed
 	n.feed.mu.Unlock()
 	n.Read(func(s *realm.State) { delta.Items, delta.Seq, delta.Reset = s.Revocations(after) })
 	return delta
@@ -95,7 +95,7 @@ type StatusDelta struct {
 // StatusChangesAfter returns the changes of account status after a position.
 func (n *Node) StatusChangesAfter(after realm.AuditPosition) (delta StatusDelta) {
 	n.feed.mu.Lock()
-	delta.Alive, delta.More = n.feed.alive, n.feed.audited // before the read, so that nothing is missed
+	delta.Alive, delta.More = n.feed.nextConfirmation, n.feed.nextAuditEvent // before the read, so that nothing is missed
 	n.feed.mu.Unlock()
 	n.Read(func(s *realm.State) {
 		events, known := s.StatusEvents(after)

@@ -16,7 +16,7 @@ import (
 var ErrUnconfirmed = errors.New("this feature is off until the operator has upgraded all auth " +
 	"processes and has run the command " + store.ConfirmCommand)
 
-// maxQueuedLeaves limits how many requests leaveClient adds to the log's queue at a time.
+// maxQueuedLeaves limits how many requests leaveClientForAllUsers adds to the log's queue at a time.
 const maxQueuedLeaves = 500
 
 // machine is a realm.Machine whose snapshots have the store's format.
@@ -63,24 +63,24 @@ func (n *Node) RemoveClient(ctx context.Context, remove realm.RemoveClient) erro
 	if !registered {
 		return &RejectedError{realm.Unknown}
 	}
-	if err := n.leaveClient(ctx, remove); err != nil {
+	if err := n.leaveClientForAllUsers(ctx, remove); err != nil {
 		return err
 	}
 	if _, err := n.Do(ctx, &remove); err != nil {
 		return err
 	}
-	return n.leaveClient(ctx, remove) // for users who logged in meanwhile
+	return n.leaveClientForAllUsers(ctx, remove) // for users who logged in meanwhile
 }
 
-// leaveClient revokes every user's consent to a client, and their sessions with it.
-func (n *Node) leaveClient(ctx context.Context, remove realm.RemoveClient) error {
+// leaveClientForAllUsers revokes every user's consent to a client, and their sessions with it.
+func (n *Node) leaveClientForAllUsers(ctx context.Context, remove realm.RemoveClient) error {
 	var users []string
 	n.Read(func(s *realm.State) { users = s.ClientUsers(remove.ID) })
 	for chunk := range slices.Chunk(users, maxQueuedLeaves) {
 		var waits []func(context.Context) (realm.Result, error)
 		for _, user := range chunk {
-			cancel := &realm.LeaveClient{User: user, Client: remove.ID, Address: remove.Address}
-			call, err := realm.NewCall(cancel)
+			leave := &realm.LeaveClient{User: user, Client: remove.ID, Address: remove.Address}
+			call, err := realm.NewCall(leave)
 			if err != nil {
 				return fmt.Errorf("auth: revoke the sessions of user %q: %w", user, err)
 			}

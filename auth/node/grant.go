@@ -62,21 +62,21 @@ func (n *Node) Redeem(ctx context.Context, app realm.Client, req Redemption, fro
 	id := realm.GrantSession(req.Code)
 	var g realm.Grant
 	var login realm.Session
-	var unused, used bool
+	var hasGrant, hasSession bool
 	err := n.readOrCatchUp(ctx, func(s *realm.State) bool {
-		g, unused = s.Grant(id)
+		g, hasGrant = s.Grant(id)
 		login, _ = s.Session(g.LogIn)
-		_, used = s.Session(id)
-		return unused
+		_, hasSession = s.Session(id)
+		return hasGrant
 	})
 	if err != nil {
 		return Pair{}, err
 	}
 	matches := g.Client == app.ID && g.Redirect == req.Redirect && verifyPKCE(req.Verifier, g.Challenge)
-	if !unused && !used || unused && !matches {
+	if !hasGrant && !hasSession || hasGrant && !matches {
 		return Pair{}, ErrGrant // a guessed code must not cause a log entry
 	}
-	if unused && !app.FirstParty && n.consentWithdrawn(&g) {
+	if hasGrant && !app.FirstParty && n.consentWithdrawn(&g) {
 		return Pair{}, ErrGrant
 	}
 	params, _ := n.newSessionParams(app.ID, nil, from)
@@ -167,7 +167,7 @@ func (n *Node) RefreshLogin(ctx context.Context, text string, from Requester) (P
 // appTokens returns the tokens of an app's session. g is its authorization code, or nil for a refresh.
 // If requested is not empty, the tokens are narrowed to that scope.
 func (n *Node) appTokens(
-	result realm.Result, refresh realm.Token, g *realm.Grant, requested []string,
+	result realm.Result, refresh realm.Token, grant *realm.Grant, requested []string,
 ) (Pair, error) {
 	var sess realm.Session
 	var u realm.User
@@ -193,7 +193,7 @@ func (n *Node) appTokens(
 	p, err := n.issueAccessToken(claims, result.At)
 	p.Refresh = refresh.String()
 	if err == nil && claims.Has(ScopeOpenID) {
-		p.ID, err = n.idToken(&c.App, &u, claims.Scope, result, g, sess.Agent)
+		p.ID, err = n.idToken(&c.App, &u, claims.Scope, result, grant, sess.Agent)
 	}
 	return p, err
 }

@@ -124,7 +124,7 @@ func (n *Node) createSeedUsers(ctx context.Context) error {
 		if exists {
 			continue
 		}
-		hash, err := n.workers.Hash(ctx, s.Password)
+		hash, err := n.hashWorkers.Hash(ctx, s.Password)
 		if err != nil {
 			return err
 		}

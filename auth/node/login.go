@@ -66,7 +66,7 @@ func (n *Node) SignUp(ctx context.Context, req SignUp, from Requester) error {
 		return err
 	}
 	defer attempt.release()
-	hash, err := n.workers.Hash(ctx, req.Password)
+	hash, err := n.hashWorkers.Hash(ctx, req.Password)
 	if err == nil || ctx.Err() != nil {
 		attempt.failed()
 	}
@@ -92,7 +92,7 @@ func (n *Node) createUser(ctx context.Context, req *realm.SignUp) (bool, error) 
 	n.Read(func(s *realm.State) { free = s.IsLoginAvailable(req.Login) })
 	if free {
 		_, err := n.Do(ctx, req)
-		if err == nil || IgnoreRefusal(err, realm.LoginTaken, realm.UserExists) != nil {
+		if err == nil || IgnoreRejection(err, realm.LoginTaken, realm.UserExists) != nil {
 			return err == nil, err
 		}
 	}
@@ -145,8 +145,8 @@ func (n *Node) checkAndLogIn(
 	if err != nil {
 		return p, command, err
 	}
-	if n.workers.NeedsRehash(u.Password) {
-		command.Rehash, err = n.workers.Hash(ctx, req.Password)
+	if n.hashWorkers.NeedsRehash(u.Password) {
+		command.Rehash, err = n.hashWorkers.Hash(ctx, req.Password)
 		if err != nil {
 			return p, command, err
 		}
@@ -185,14 +185,14 @@ func isWrongFactor(c realm.Code) bool {
 
 // rejectLogIn counts a failure and records it in the audit trail. It omits an unknown login, because
 // users sometimes type their password there.
-func (n *Node) rejectLogIn(ctx context.Context, attempt *loginAttempt, user, detail string, err error) error {
+func (n *Node) rejectLogIn(ctx context.Context, attempt *loginAttempt, user, detail string, reason error) error {
 	attempt.failed()
 	if user == "" {
 		detail = "unknown login"
 	}
 	_, noteErr := n.propose(ctx, &realm.Note{Kind: "log-in-refused", User: user,
 		Address: attempt.from.IP(), Detail: detail})
-	return errors.Join(err, noteErr)
+	return errors.Join(reason, noteErr)
 }
 
 // printable replaces the control characters in a text for the audit trail.
@@ -219,9 +219,9 @@ func (n *Node) verifyPassword(
 		typedPassword = "" // it is still hashed, so that the rejection takes the usual time
 	}
 	if u.Password == "" || typedPassword == "" {
-		return u, false, n.workers.VerifyUnknown(ctx, typedPassword)
+		return u, false, n.hashWorkers.VerifyUnknown(ctx, typedPassword)
 	}
-	valid, err = n.workers.Verify(ctx, u.Password, typedPassword)
+	valid, err = n.hashWorkers.Verify(ctx, u.Password, typedPassword)
 	return u, valid, err
 }
 
@@ -267,7 +267,7 @@ func (n *Node) newSessionParams(
 
 // SetPassword checks a user's old password and sets a new one. It revokes all their sessions except
 // keep.
-func (n *Node) SetPassword(ctx context.Context, user, oldPassword, newPassword string, keep realm.SessionID,
+func (n *Node) SetPassword(ctx context.Context, user, oldPassword, newPassword string, keepSession realm.SessionID,
 	from Requester) error {
 	u, err := n.confirmPassword(ctx, user, oldPassword, from)
 	if err != nil {
@@ -276,13 +276,13 @@ func (n *Node) SetPassword(ctx context.Context, user, oldPassword, newPassword s
 	if err := n.config.Policy.Check("new_password", u.Login, newPassword, u.TOTP.Secret != nil); err != nil {
 		return err
 	}
-	hash, err := n.workers.Hash(ctx, newPassword)
+	hash, err := n.hashWorkers.Hash(ctx, newPassword)
 	if err != nil {
 		return err
 	}
 	isShort := n.config.Policy.Check("", u.Login, newPassword, false) != nil
 	set := &realm.SetPassword{User: user, Checked: u.Version, Password: hash, Short: isShort,
-		Keep: keep, By: user, Address: from.IP()}
+		Keep: keepSession, By: user, Address: from.IP()}
 	return n.doAndNotify(ctx, user, set, passwordNotice)
 }
 

@@ -123,7 +123,7 @@ func TestPasswordChange(t *testing.T) {
 	wantOneSuccess(t, "changes from one password", 8, ErrCredentials, func(i int) error {
 		err := change(otherPassword, fmt.Sprintf("%d more birds by the lake", i))
 		// Another change won after this one checked the password.
-		if err != nil && IgnoreRefusal(err, realm.Stale) == nil {
+		if err != nil && IgnoreRejection(err, realm.Stale) == nil {
 			return ErrCredentials
 		}
 		return err

@@ -46,15 +46,15 @@ func (n *Node) LogoutEndpoint(client string) (endpoint realm.LogoutEndpoint) {
 
 // setLogoutEndpoint writes an app's endpoint to the log, unless it is unchanged. An app without an
 // endpoint therefore needs no entry of format 2.
-func (n *Node) setLogoutEndpoint(ctx context.Context, client string, to realm.LogoutEndpoint) error {
-	if n.LogoutEndpoint(client) == to {
+func (n *Node) setLogoutEndpoint(ctx context.Context, client string, endpoint realm.LogoutEndpoint) error {
+	if n.LogoutEndpoint(client) == endpoint {
 		return nil
 	}
-	_, err := n.Do(ctx, &realm.SetLogoutEndpoint{Client: client, LogoutEndpoint: to})
+	_, err := n.Do(ctx, &realm.SetLogoutEndpoint{Client: client, LogoutEndpoint: endpoint})
 	if err != nil {
 		return err
 	}
-	n.config.Logger.Info("back-channel logout configured", "client", client, "enabled", to.URI != "")
+	n.config.Logger.Info("back-channel logout configured", "client", client, "enabled", endpoint.URI != "")
 	return nil
 }
 

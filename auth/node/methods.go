@@ -28,7 +28,7 @@ func (n *Node) sendVerification(ctx context.Context, user, email string, from Re
 		n.send(verifyMessage, to, code, "", expires)
 	}
 	// CodeUnknown means that the same address was entered a moment ago, and that code is still valid.
-	if err := IgnoreRefusal(err, realm.CodeUnknown); err != nil {
+	if err := IgnoreRejection(err, realm.CodeUnknown); err != nil {
 		n.config.Logger.Warn("verification code not sent", "user", user, "error", err.Error())
 	}
 }
@@ -53,8 +53,8 @@ func (n *Node) AddIdentity(ctx context.Context, user string, req CodeLogin, from
 	}
 	add := &realm.AddIdentity{User: user, Proof: req.proof(), By: user, Address: from.IP()}
 	err = n.doAndNotify(ctx, user, add, addedNotice)
-	if refused, ok := errors.AsType[*RejectedError](err); ok {
-		if refused.Code == realm.CodeUnknown || refused.Code == realm.CodeWrong {
+	if rejected, ok := errors.AsType[*RejectedError](err); ok {
+		if rejected.Code == realm.CodeUnknown || rejected.Code == realm.CodeWrong {
 			attempt.failed()
 			return ErrCode
 		}
@@ -67,17 +67,17 @@ func (n *Node) AddIdentity(ctx context.Context, user string, req CodeLogin, from
 
 // RemoveIdentity removes a user's verified identity with this key. The argument by is that user, who
 // must have logged in recently, or an administrator.
-func (n *Node) RemoveIdentity(ctx context.Context, user, key, by string, from Requester) error {
-	identity, err := n.findIdentity(ctx, user, key, by, from)
+func (n *Node) RemoveIdentity(ctx context.Context, user, key, actor string, from Requester) error {
+	identity, err := n.findIdentity(ctx, user, key, actor, from)
 	if err != nil {
 		return err
 	}
-	remove := &realm.RemoveIdentity{User: user, Identity: identity, By: by, Address: from.IP()}
+	remove := &realm.RemoveIdentity{User: user, Identity: identity, By: actor, Address: from.IP()}
 	if err := n.doAndNotify(ctx, user, remove, removedNotice); err != nil {
 		return err
 	}
 	if u := n.User(user); u.Methods.Has(identity) { // it stays as unverified if it was entered last
-		_, err = n.Do(ctx, &realm.ChangeUser{User: user, Login: u.Login, Name: u.Name, By: by,
+		_, err = n.Do(ctx, &realm.ChangeUser{User: user, Login: u.Login, Name: u.Name, By: actor,
 			Address: from.IP()})
 	}
 	return err
@@ -99,12 +99,12 @@ var ErrNoIdentity = errors.New("the login method does not exist")
 
 // findIdentity returns the verified identity that by wants to change, or ErrNoIdentity or ErrLoginNotRecent.
 func (n *Node) findIdentity(
-	ctx context.Context, user, key, by string, from Requester,
+	ctx context.Context, user, key, actor string, from Requester,
 ) (realm.Identity, error) {
 	if err := n.CatchUp(ctx); err != nil {
 		return "", err
 	}
-	if err := n.requireRecentLogin(from); err != nil && by == user {
+	if err := n.requireRecentLogin(from); err != nil && actor == user {
 		return "", err
 	}
 	for _, m := range n.User(user).Methods.Verified() {
@@ -116,11 +116,11 @@ func (n *Node) findIdentity(
 }
 
 // SetEmail sets a user's address on behalf of the administrator by, which makes it trusted.
-func (n *Node) SetEmail(ctx context.Context, user, email, by string, from Requester) error {
+func (n *Node) SetEmail(ctx context.Context, user, email, admin string, from Requester) error {
 	if err := checkEmail(email); err != nil {
 		return err
 	}
-	_, err := n.Do(ctx, &realm.SetEmail{User: user, Email: email, By: by, Address: from.IP()})
+	_, err := n.Do(ctx, &realm.SetEmail{User: user, Email: email, By: admin, Address: from.IP()})
 	return err
 }
 

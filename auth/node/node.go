@@ -100,22 +100,22 @@ const (
 
 // A Node is a running auth process. It is safe for concurrent use.
 type Node struct {
-	config   Config
-	store    *store.Store
-	engine   store.Log
-	log      *live.Log[*realm.Call, realm.Result]
-	workers  *password.Workers
-	sealer   sealer
-	clients  map[string]Client
-	verifier *verify.Verifier
-	stop     context.CancelFunc
-	loops    sync.WaitGroup
+	config      Config
+	store       *store.Store
+	engine      store.Log
+	log         *live.Log[*realm.Call, realm.Result]
+	hashWorkers *password.Workers
+	sealer      sealer
+	clients     map[string]Client
+	verifier    *verify.Verifier
+	stop        context.CancelFunc
+	loops       sync.WaitGroup
 
 	state *realm.State // access it only through Read
 
-	throttleMu sync.Mutex
-	throttle   *throttle.Throttle // guarded by throttleMu
-	codes      *throttle.Throttle // limits the sending of codes; guarded by throttleMu
+	throttleMu   sync.Mutex
+	throttle     *throttle.Throttle // guarded by throttleMu
+	codeThrottle *throttle.Throttle // limits the sending of codes; guarded by throttleMu
 
 	logins loginGroup
 
@@ -147,16 +147,16 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 		config.Sender = mail.New(mail.Config{Logger: config.Logger})
 	}
 	n := &Node{
-		config:   config,
-		store:    s,
-		workers:  password.NewWorkers(hasher, config.Workers, 0),
-		sealer:   newSealer(config.Secret),
-		clients:  map[string]Client{},
-		state:    realm.New(),
-		throttle: throttle.New(),
-		codes:    throttle.NewWith(codeLimits),
-		signers:  map[string]signer{},
-		feed:     newFeed(),
+		config:       config,
+		store:        s,
+		hashWorkers:  password.NewWorkers(hasher, config.Workers, 0),
+		sealer:       newSealer(config.Secret),
+		clients:      map[string]Client{},
+		state:        realm.New(),
+		throttle:     throttle.New(),
+		codeThrottle: throttle.NewWith(codeLimits),
+		signers:      map[string]signer{},
+		feed:         newFeed(),
 	}
 	n.lookups.users.Rate = limit.Rate{Interval: lookupInterval, Burst: lookupBurst}
 	n.notices.addresses.Rate = noticeRate
@@ -205,16 +205,16 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.applyConfig(ctx); err != nil {
 		return err
 	}
-	loops, stop := context.WithCancel(context.WithoutCancel(ctx))
+	loopsCtx, stop := context.WithCancel(context.WithoutCancel(ctx))
 	n.stop = stop
 	n.confirmComplete(ctx)
 	options := verify.Options{Audience: serve.Audience, Limited: true, Now: n.config.Now}
-	n.verifier = verify.Start(loops, source{n}, options)
+	n.verifier = verify.Start(loopsCtx, source{n}, options)
 	n.log.KeepSnapshots(snapshots)
 	n.log.PollAdaptively(pollInterval, quietPollInterval)
-	n.loops.Go(func() { wait.Every(loops, confirmInterval, n.confirmComplete) })
-	n.loops.Go(func() { n.store.Watch(loops, n.config.Logger) })
-	n.loops.Go(func() { n.logouts.run(loops) })
+	n.loops.Go(func() { wait.Every(loopsCtx, confirmInterval, n.confirmComplete) })
+	n.loops.Go(func() { n.store.Watch(loopsCtx, n.config.Logger) })
+	n.loops.Go(func() { n.logouts.run(loopsCtx) })
 	return nil
 }
 
@@ -243,7 +243,7 @@ func (n *Node) applyConfig(ctx context.Context) error {
 
 // Close waits for work in progress, saves a snapshot, and closes the log.
 func (n *Node) Close() error {
-	n.workers.Close()
+	n.hashWorkers.Close()
 	n.config.Sender.Close()
 	if n.stop != nil {
 		n.stop()

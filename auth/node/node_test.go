@@ -217,8 +217,8 @@ func wantOneSuccess(t *testing.T, label string, times int, loserErr error, call 
 
 func wantRejected(t testing.TB, label string, got error, want realm.Code) {
 	t.Helper()
-	var refused *RejectedError
-	if !errors.As(got, &refused) || refused.Code != want {
+	var rejected *RejectedError
+	if !errors.As(got, &rejected) || rejected.Code != want {
 		t.Errorf("%s: error %v, want %v", label, got, want)
 	}
 }

@@ -30,14 +30,14 @@ func (n *Node) IsAppOrigin(ctx context.Context, origin string) (bool, error) {
 func hasOrigin(app *realm.Client, origin string) bool {
 	loopback := ""
 	if app.Public() {
-		loopback = withoutPort(origin)
+		loopback = loopbackWithoutPort(origin)
 	}
 	return slices.ContainsFunc(app.Redirects, func(uri string) bool {
 		registered := originOf(uri)
 		if registered == "" {
 			return false
 		}
-		return registered == origin || loopback != "" && withoutPort(registered) == loopback
+		return registered == origin || loopback != "" && loopbackWithoutPort(registered) == loopback
 	})
 }
 

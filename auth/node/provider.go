@@ -77,10 +77,10 @@ func (n *Node) StartSocialLogin(
 func (n *Node) logSocialLogin(id string, page ReturnPage, redirectURI string) {
 	log := n.config.Logger.With("provider", id, "redirect_uri", redirectURI)
 	issuer := n.issuerURL()
-	from := n.returnURL(page)
-	unreachable := isLoopbackName(issuer.Hostname()) && !isLoopbackName(from.Hostname())
-	if unreachable || issuer.Scheme != from.Scheme {
-		log.Warn("the redirect URI may be wrong; set ISSUER to auth's public URL", "page", from.String())
+	pageURL := n.returnURL(page)
+	unreachable := isLoopbackName(issuer.Hostname()) && !isLoopbackName(pageURL.Hostname())
+	if unreachable || issuer.Scheme != pageURL.Scheme {
+		log.Warn("the redirect URI may be wrong; set ISSUER to auth's public URL", "page", pageURL.String())
 		return
 	}
 	log.Info("social login started")

@@ -75,10 +75,10 @@ func (n *Node) AddReset(
 	if err := n.CatchUp(ctx); err != nil {
 		return "", until, err
 	}
-	by := n.User(req.By) // zero for a service
-	add := realm.AddReset{User: req.User, RemoveTOTP: req.RemoveFactor, Checked: by.Version, By: req.By,
+	creator := n.User(req.By) // zero for a service
+	add := realm.AddReset{User: req.User, RemoveTOTP: req.RemoveFactor, Checked: creator.Version, By: req.By,
 		Address: from.IP()}
-	add.Step, add.Recovery, err = n.confirmFactor(ctx, &by, req.Code, from)
+	add.Step, add.Recovery, err = n.confirmFactor(ctx, &creator, req.Code, from)
 	if err != nil {
 		return "", until, err
 	}
@@ -152,7 +152,7 @@ func (n *Node) ResetPassword(ctx context.Context, req ResetPassword, from Reques
 		return err
 	}
 	defer attempt.release()
-	reset.Password, err = n.workers.Hash(ctx, req.NewPassword)
+	reset.Password, err = n.hashWorkers.Hash(ctx, req.NewPassword)
 	if err != nil {
 		attempt.failIfCanceled(ctx)
 		return err

@@ -28,7 +28,7 @@ func (n *Node) Revoke(ctx context.Context, text string, from Requester) error {
 			return err
 		}
 		_, err = n.Do(ctx, &realm.EndSession{Session: session.ID, By: session.User, Address: from.IP()})
-		return IgnoreRefusal(err, realm.SessionEnded, realm.Unknown)
+		return IgnoreRejection(err, realm.SessionEnded, realm.Unknown)
 	}
 	claims, err := n.verifyAny(ctx, text)
 	if isUnavailable(err) {

@@ -46,12 +46,12 @@ type guardKey struct{}
 func (n *Node) Guard(
 	ctx context.Context, id string, session realm.SessionID, scopes []string,
 ) context.Context {
-	holds := func(s *realm.State) bool {
+	allows := func(s *realm.State) bool {
 		sess, known := s.Session(session)
 		isActive := session == realm.SessionID{} || known && sess.Ended == 0
 		return isActive && (len(scopes) == 0 || len(intersect(scopes, n.rights(s, id))) > 0)
 	}
-	return context.WithValue(ctx, guardKey{}, &realm.Guard{User: id, Allows: holds})
+	return context.WithValue(ctx, guardKey{}, &realm.Guard{User: id, Allows: allows})
 }
 
 // MayReset reports whether a caller with this scope may create a reset code for a user. Only an
@@ -67,9 +67,9 @@ func MayReset(scope []string, user realm.User, removeFactor bool) bool {
 func (n *Node) isValidReset(s *realm.State, user realm.User, code realm.Hash) bool {
 	recovery, removesFactor := s.Recovery(user.ID)
 	creator, _ := s.User(recovery.By)
-	creatorStillMay := creator.Version == recovery.Checked &&
+	creatorStillAllowed := creator.Version == recovery.Checked &&
 		MayReset(n.rights(s, recovery.By), user, removesFactor)
-	return s.IsValidReset(user.ID, code) && (recovery.By == "" || creatorStillMay)
+	return s.IsValidReset(user.ID, code) && (recovery.By == "" || creatorStillAllowed)
 }
 
 // isValidInvitation reports whether an invitation is open, and its creator is still an administrator.
@@ -98,7 +98,7 @@ func (n *Node) ChangeRights(ctx context.Context, user string, req realm.Request)
 	})
 	for _, i := range invalid {
 		_, err := n.Do(ctx, &realm.Uninvite{Code: i.Code})
-		if err := IgnoreRefusal(err, realm.InviteUnknown); err != nil {
+		if err := IgnoreRejection(err, realm.InviteUnknown); err != nil {
 			return err
 		}
 	}

@@ -41,10 +41,10 @@ func (n *Node) IssueServiceToken(
 // clientFailures counts failed client authentications. Anyone can cause them at any rate, so only the
 // first few of each minute are written to the audit trail. The metric counts all of them.
 type clientFailures struct {
-	mu          sync.Mutex
-	minuteStart time.Time // guarded by mu
-	inMinute    int       // guarded by mu
-	total       atomic.Uint64
+	mu              sync.Mutex
+	minuteStart     time.Time // guarded by mu
+	countThisMinute int       // guarded by mu
+	total           atomic.Uint64
 }
 
 const maxAuditedClientFailures = 60 // per minute
@@ -56,10 +56,10 @@ func (r *clientFailures) count(now time.Time) bool {
 	r.total.Add(1)
 	if age := now.Sub(r.minuteStart); age < 0 || age >= time.Minute {
 		r.minuteStart = now
-		r.inMinute = 0
+		r.countThisMinute = 0
 	}
-	r.inMinute++
-	return r.inMinute <= maxAuditedClientFailures
+	r.countThisMinute++
+	return r.countThisMinute <= maxAuditedClientFailures
 }
 
 // AuthenticateClient authenticates a client by its secret, or returns ErrClient. Failures are not throttled,

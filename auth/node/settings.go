@@ -51,22 +51,22 @@ func (c *Config) ReadLoginMethods(env *serve.Settings) {
 	env.Check("PROVIDERS", err)
 	c.LoginHosts = serve.Parse(env, "LOGIN_HOSTS", parseLoginHosts)
 
-	m := mail.Config{Webhook: env.String("MESSAGES_URL"), Secret: env.String("MESSAGES_SECRET"),
+	mailConfig := mail.Config{Webhook: env.String("MESSAGES_URL"), Secret: env.String("MESSAGES_SECRET"),
 		Logger: c.Logger, Now: c.Now}
-	if m.Webhook != "" {
+	if mailConfig.Webhook != "" {
 		serve.Parse(env, "MESSAGES_URL", serve.ParseAnyURL)
-		if err := webhook.CheckURL(m.Webhook, true); err != nil {
+		if err := webhook.CheckURL(mailConfig.Webhook, true); err != nil {
 			env.Check("MESSAGES_URL", fmt.Errorf("the URL %w", err))
 		}
-		_, err = webhook.Sign(m.Secret, "test", time.Time{}, nil)
+		_, err = webhook.Sign(mailConfig.Secret, "test", time.Time{}, nil)
 		env.Check("MESSAGES_SECRET", err)
 	}
 	if env.String("MAIL") != "" {
-		m.SMTP = serve.Parse(env, "MAIL", mail.ParseServer)
+		mailConfig.SMTP = serve.Parse(env, "MAIL", mail.ParseServer)
 	}
 	issuer, err := url.Parse(c.Issuer)
-	m.Log = m.SMTP == nil && m.Webhook == "" && err == nil && serve.IsLoopback(issuer.Hostname())
-	c.Sender = mail.New(m)
+	mailConfig.Log = mailConfig.SMTP == nil && mailConfig.Webhook == "" && err == nil && serve.IsLoopback(issuer.Hostname())
+	c.Sender = mail.New(mailConfig)
 }
 
 // ReadSeeds reads SEED, and returns its users with normalized logins. It fails if one of them

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	snapshotEvery = time.Minute
-	snapshotSlots = 10_000 // written since the last snapshot
+	snapshotEvery    = time.Minute
+	slotsPerSnapshot = 10_000 // written since the last snapshot
 
 	// erasingSnapshots is the number of snapshots that it takes to erase a deleted user from a log
 	// in files. The first one starts a new file, because the last slot stays, and the second one
@@ -34,7 +34,7 @@ func (n *Node) snapshotPolicy() live.Snapshots {
 		if count := countDeleted(); count != deleted {
 			deleted, pendingSnapshots = count, erasingSnapshots
 		}
-		return slots >= snapshotSlots || slots > 0 && (closing || pendingSnapshots > 0)
+		return slots >= slotsPerSnapshot || slots > 0 && (closing || pendingSnapshots > 0)
 	}
 	saved := func(uint64) error {
 		if files, ok := n.engine.(*filelog.Log); ok && pendingSnapshots == erasingSnapshots {

@@ -75,9 +75,9 @@ func (n *Node) Metrics(w io.Writer) {
 	metrics.Gauge(w, "auth_revocations",
 		"Revocations whose tokens may not have expired yet.").Sample(c.Revocations)
 	metrics.Gauge(w, "auth_legacy_tokens", "Imported legacy tokens.").Sample(c.Legacy)
-	refused := metrics.Counter(w, "auth_clients_refused_total",
+	rejected := metrics.Counter(w, "auth_clients_refused_total",
 		"Client authentications that failed because of a wrong ID or secret.")
-	refused.Sample(n.clientFailures.total.Load())
+	rejected.Sample(n.clientFailures.total.Load())
 	s := n.Shadow()
 	shadow := metrics.Counter(w, "auth_shadow_total",
 		"Token comparisons in the shadow stage of a migration, by outcome.")

@@ -72,8 +72,8 @@ func (n *Node) sessionTokens(result realm.Result, refresh realm.Token, scope []s
 // issueAccessToken signs an access token that is issued at the log's time at, in Unix milliseconds.
 // If a wrong clock has moved the log's time ahead, it uses the local time, so that verifiers accept
 // the token.
-func (n *Node) issueAccessToken(claims token.Claims, at int64) (Pair, error) {
-	issued := time.UnixMilli(min(at, n.config.Now().UnixMilli()))
+func (n *Node) issueAccessToken(claims token.Claims, logTime int64) (Pair, error) {
+	issued := time.UnixMilli(min(logTime, n.config.Now().UnixMilli()))
 	var id realm.TokenID
 	n.random(id[:])
 	claims.Issuer, claims.ID = n.config.Issuer, id.String()
@@ -81,12 +81,12 @@ func (n *Node) issueAccessToken(claims token.Claims, at int64) (Pair, error) {
 		claims.Audience = []string{serve.Audience}
 	}
 	claims.Issued, claims.Expires = issued, issued.Add(realm.AccessLife)
-	return n.sign(claims, at, realm.AccessLife)
+	return n.sign(claims, logTime, realm.AccessLife)
 }
 
 // sign returns an access token that is valid for life, signed by the key of the log's time at.
-func (n *Node) sign(claims token.Claims, at int64, life time.Duration) (Pair, error) {
-	key, err := n.signingKey(at)
+func (n *Node) sign(claims token.Claims, logTime int64, life time.Duration) (Pair, error) {
+	key, err := n.signingKey(logTime)
 	if err != nil {
 		return Pair{}, err
 	}
@@ -158,10 +158,10 @@ func (n *Node) proposeGrant(ctx context.Context, req realm.Request) (realm.Resul
 
 // successorTokens returns the tokens that replace the token previous. The refresh token is next,
 // unless an earlier request has already stored another successor.
-func (n *Node) successorTokens(result realm.Result, previous string, next realm.Token,
+func (n *Node) successorTokens(result realm.Result, previousToken string, next realm.Token,
 	scope []string) (Pair, error) {
 	if result.Code == realm.Same {
-		stored, err := successorCipher(previous).Open(nil, nil, result.Sealed, nil)
+		stored, err := successorCipher(previousToken).Open(nil, nil, result.Sealed, nil)
 		if err != nil || len(stored) != len(next) {
 			return Pair{}, errors.New("auth: cannot decrypt the stored successor of a refresh token")
 		}
@@ -217,9 +217,9 @@ func (n *Node) Exchange(ctx context.Context, text string, from Requester) (Pair,
 	return n.successorTokens(result, text, refresh, nil)
 }
 
-// IgnoreRefusal returns nil if err is a *RejectedError with one of the codes, and otherwise err.
-func IgnoreRefusal(err error, codes ...realm.Code) error {
-	if refused, ok := errors.AsType[*RejectedError](err); ok && slices.Contains(codes, refused.Code) {
+// IgnoreRejection returns nil if err is a *RejectedError with one of the codes, and otherwise err.
+func IgnoreRejection(err error, codes ...realm.Code) error {
+	if rejected, ok := errors.AsType[*RejectedError](err); ok && slices.Contains(codes, rejected.Code) {
 		return nil
 	}
 	return err
