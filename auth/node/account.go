@@ -46,8 +46,9 @@ type Profile struct {
 	Email *string `json:"email"`
 }
 
-// ChangeProfile changes a user's profile. A new login or e-mail address needs typedPassword or a
-// recent login. An address that is not verified yet gets a code.
+// ChangeProfile changes a user's profile. To change the login or the e-mail address, the user must
+// send their password or have logged in recently. If the new address is not verified yet, a
+// verification code is sent to it.
 func (n *Node) ChangeProfile(
 	ctx context.Context, user string, p Profile, typedPassword string, from Requester,
 ) error {
@@ -96,7 +97,8 @@ func (n *Node) ChangeProfile(
 	return nil
 }
 
-// Invite returns a code with which one person can sign up and get these groups, and its expiry.
+// Invite creates an invitation with which one person can sign up and join the given groups. It
+// returns the invitation's code and its expiry.
 func (n *Node) Invite(
 	ctx context.Context, groups []string, life time.Duration, by string, from Requester,
 ) (code string, until time.Time, err error) {

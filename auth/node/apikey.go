@@ -20,7 +20,7 @@ type APIKey struct {
 }
 
 // AddAPIKey creates an API key for a user. The key cannot be retrieved again, because only its hash
-// is stored. It fails with ErrScope, a *RejectedError or an error of the log.
+// is stored. It fails with ErrScope, a *RejectedError or a storage error.
 func (n *Node) AddAPIKey(
 	ctx context.Context, user string, req APIKey, from Requester,
 ) (key string, session realm.Session, err error) {

@@ -29,8 +29,9 @@ type loginAttempt struct {
 	finished    bool
 }
 
-// startAttempt starts an attempt, or returns a *ThrottledError. The caller must call the attempt's
-// release method.
+// startAttempt asks the throttle to admit a check of credentials, and returns a *ThrottledError if
+// there were too many failures. throttleKey is a user's login, or a synthetic key such as "code IP"
+// for an attempt that has no login. The caller must call the attempt's release method.
 func (n *Node) startAttempt(throttleKey string, from Requester) (*loginAttempt, error) {
 	now := n.config.Now()
 	knownAddress := false // the sessions also show logins that another process has handled

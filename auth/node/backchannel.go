@@ -25,13 +25,13 @@ import (
 // Back-Channel Logout 1.0, https://openid.net/specs/openid-connect-backchannel-1_0.html.
 //
 // A logout stays in the realm until a process reports it as finished, so it survives restarts.
-// Every process delivers, without a lease. A process that sees a logout before another one has
-// finished it sends a duplicate, which is harmless.
+// Every process delivers logouts, and no lease coordinates them. If a process sees a logout before
+// another process has finished it, the app gets a duplicate, which is harmless.
 
 const (
 	logoutPollInterval = 250 * time.Millisecond
-	maxLogoutBatch     = 100             // logouts that one log entry finishes
-	logoutRetryPeriod  = 72 * time.Hour  // after this, a failed attempt abandons a logout
+	maxLogoutBatch     = 100             // the most logouts in one FinishLogouts request
+	logoutRetryPeriod  = 72 * time.Hour  // an older logout is abandoned if it fails again
 	logoutTokenLife    = 2 * time.Minute // the maximum that section 4 recommends
 	logoutEventClaim   = "http://schemas.openid.net/event/backchannel-logout"
 )
@@ -99,7 +99,8 @@ func (ls *logoutSender) drainQueue(ctx context.Context, client string) {
 		if len(batch) == 0 {
 			return
 		}
-		// Each retry starts at another logout, so that one that always fails does not block the rest.
+		// Each retry starts at a different logout, so a logout that always fails does not block the
+		// rest.
 		first := failures % len(batch)
 		err := ls.deliverBatch(ctx, client, endpoint, slices.Concat(batch[first:], batch[:first]))
 		if err == nil || ctx.Err() != nil {
@@ -169,8 +170,9 @@ func (ls *logoutSender) send(ctx context.Context, client string,
 	case outcome.Delivered():
 		ls.delivered.Add(1)
 	case outcome.Status == http.StatusBadRequest:
-		// This is the app's own verdict (section 2.8), and section 2.5 allows retries only for
-		// recoverable errors. Any other status may come from a proxy while the app is down.
+		// The app itself has rejected the token (section 2.8), and section 2.5 allows retries only
+		// for recoverable errors. Any other status is retried, because it may come from a proxy
+		// while the app is down.
 		ls.rejected.Add(1)
 		ls.node.config.Logger.Error("back-channel logout rejected with status 400; see the app's log",
 			"client", client, "user", logout.User, "session", logout.Session.String())
@@ -180,8 +182,9 @@ func (ls *logoutSender) send(ctx context.Context, client string,
 	return nil
 }
 
-// signLogoutToken returns a logout token (section 2.4). Its type prevents its use as an access token
-// or an ID token. Each call creates a new jti, because apps reject a repeated one as a replay.
+// signLogoutToken returns a logout token (section 2.4). Its typ header prevents its use as an
+// access token or an ID token. Each call creates a new jti, because apps reject a repeated jti as a
+// replay.
 func (n *Node) signLogoutToken(client, alg string, logout realm.Logout) (string, error) {
 	now := n.Now()
 	key, err := n.signerFor(cmp.Or(alg, realm.IDAlg), now.UnixMilli())

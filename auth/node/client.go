@@ -22,10 +22,11 @@ type Client struct {
 	Scope  []string     // the scope of a service's own tokens
 	App    realm.Client // has no Redirects if the client is only a service
 
-	Logout realm.LogoutEndpoint // only for a client in CLIENTS
+	Logout realm.LogoutEndpoint // set only for a client that is defined in CLIENTS
 }
 
-// minSecretBytes is the minimum length of a client secret. Guessing one is not throttled.
+// minSecretBytes is the minimum length of a client secret. Secrets must be too long to guess,
+// because failed client authentications are not throttled.
 const minSecretBytes = 32
 
 // A Registration describes a client in the API and in CLIENTS. The JSON names are from RFC 7591,
@@ -151,9 +152,10 @@ func (r *Registration) toClient() (realm.Client, error) {
 	return c, nil
 }
 
-// checkRedirect returns an error if auth must not redirect browsers to a URI. It allows http on
-// loopback, and for a confidential client, whose codes are useless without its secret. A
-// private-use scheme must be a reversed domain name (RFC 8252, section 7.1).
+// checkRedirect returns an error unless a URI is safe to redirect browsers to. Plain http is
+// allowed on loopback addresses. A confidential client can use http anywhere, because an
+// intercepted code is useless without the client's secret. A private-use scheme must be a reversed
+// domain name (RFC 8252, section 7.1).
 func checkRedirect(uri string, public bool) error {
 	u, err := url.Parse(uri)
 	switch {
@@ -191,8 +193,8 @@ func AllowsRedirect(c *realm.Client, uri string) bool {
 	})
 }
 
-// loopbackWithoutPort returns a key for an http loopback URI that ignores its port. It returns ""
-// for any other URI.
+// loopbackWithoutPort returns a string with which two http loopback URIs can be compared regardless
+// of their ports. It returns "" for any other URI.
 func loopbackWithoutPort(text string) string {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" || u.User != nil || !isLoopback(u) {
@@ -212,7 +214,8 @@ func (n *Node) findClient(s *realm.State, id string) Client {
 	return Client{ID: id, App: app}
 }
 
-// App returns a client that users can log in to, and whether it exists.
+// App returns the client with the given ID, and reports whether it exists and is an app that users
+// can log in to.
 func (n *Node) App(ctx context.Context, id string) (realm.Client, bool, error) {
 	var c Client
 	err := n.readOrCatchUp(ctx, func(s *realm.State) bool {
@@ -234,8 +237,8 @@ func (n *Node) Apps(ctx context.Context) ([]realm.Client, error) {
 	return all, err
 }
 
-// AuthenticateApp authenticates an app that redeems a code or refreshes its tokens. A public client sends no
-// secret. The error is ErrClient, or the log's error.
+// AuthenticateApp authenticates an app that redeems a code or refreshes its tokens. A public client
+// sends no secret. It fails with ErrClient or a storage error.
 func (n *Node) AuthenticateApp(ctx context.Context, id, secret string, from Requester) (realm.Client, error) {
 	app, known, err := n.App(ctx, id)
 	if err != nil || known && app.Public() && secret == "" {
@@ -252,8 +255,10 @@ func (n *Node) AuthenticateApp(ctx context.Context, id, secret string, from Requ
 type RegistrationError struct{ error }
 
 // Register adds or replaces an app. If a confidential app has no secret yet, or if replaceSecret is
-// set, it creates and returns one. Only the secret's hash is stored. It returns an RegistrationError
-// if r is invalid. After any other error, r may be partly applied, and the call can be repeated.
+// set, Register creates and returns a new secret. Only the secret's hash is stored.
+//
+// Register returns a RegistrationError if the registration is invalid. After any other error, the
+// registration may be partly applied, and the call can be repeated.
 func (n *Node) Register(ctx context.Context, r Registration, replaceSecret bool, by string,
 	from Requester) (secret string, err error) {
 	app, endpoint, err := n.checkRegistration(&r)

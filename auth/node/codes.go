@@ -20,8 +20,9 @@ var (
 	// ErrCode means that a code is not valid. Clients are not told why.
 	ErrCode = errors.New(
 		"the code is wrong, was already used or has expired; after five wrong attempts, request a new code")
-	// ErrAddressInUse means that a new user has verified an address that an existing account uses, as its
-	// login, as another login method or as an unverified address.
+	// ErrAddressInUse means that a new user has verified an address that an existing account
+	// already uses. The account may use it as its login, as another login method or as an
+	// unverified address.
 	ErrAddressInUse = errors.New(
 		"another account uses this address; " +
 			"log in to that account and add this login method there, or create a new account")
@@ -49,10 +50,12 @@ type Challenge struct {
 	Expires int    `json:"expires_in"` // seconds
 }
 
-// SendCode sends a code to an e-mail address or a phone number. The argument user is the user who
-// wants to add the address, or "" for a login. If the address is unknown and may not sign up, nothing
-// is sent, but the result and its timing are the same. SendCode fails with a *password.WeakError for an
-// invalid address, a *ThrottledError or an error of the log.
+// SendCode sends a code to an e-mail address or a phone number. userID is the user who wants to add
+// the address to their account, or "" if the code is for a login. If no user has the address and
+// sign-up is closed to the caller, nothing is sent, but the result and its timing are the same.
+//
+// SendCode fails with a *password.WeakError for an invalid address, a *ThrottledError or a storage
+// error.
 func (n *Node) SendCode(
 	ctx context.Context, address, userID, invitation string, from Requester,
 ) (Challenge, error) {
@@ -79,7 +82,7 @@ func (n *Node) SendCode(
 }
 
 // addCode stores a new code for an address and a challenge, and returns the code and its expiry.
-// The state is fresh afterwards.
+// The write also brings the state up to date, so the caller need not call CatchUp.
 func (n *Node) addCode(
 	ctx context.Context, to realm.Identity, challenge string, from Requester,
 ) (code string, expires time.Time, err error) {
@@ -116,8 +119,8 @@ func (n *Node) resetCodeThrottle(key string, from Requester) {
 	n.codeThrottle.Succeeded(key, from.Address, n.config.Now())
 }
 
-// codeThrottleKey returns the key under which a code is counted: the address that it is sent to or,
-// for a social login, its ID.
+// codeThrottleKey returns the key under which the throttle counts requests for a code. That is the
+// address to which the code is sent or, for a social login, the code's ID.
 func codeThrottleKey(identity realm.Identity, codeID realm.Hash) string {
 	if identity.IsAddress() {
 		return string(identity)
@@ -130,11 +133,12 @@ type CodeLogin struct {
 	Challenge  string `json:"challenge"`
 	Code       string `json:"code"`
 	Factor     string `json:"second_factor"`
-	New        bool   `json:"new"` // create an account, although another one uses the address
+	New        bool   `json:"new"` // create a new account even if another account uses the address
 	Invitation string `json:"invitation"`
 }
 
 func (req *CodeLogin) proof() realm.Proof {
+	// A code that is too long to have been typed comes from a social login's callback.
 	if len(req.Code) > maxTypedCodeBytes {
 		return providerProof(realm.HashOf(req.Challenge), req.Code)
 	}
@@ -142,9 +146,9 @@ func (req *CodeLogin) proof() realm.Proof {
 	return realm.Proof{ID: realm.HashOf(req.Challenge), Code: realm.CodeHash(req.Challenge, code)}
 }
 
-// LogInByCode opens a session for the user whose identity the code verifies, and creates the user if
-// they are new. It fails with ErrCode, ErrAddressInUse, ErrFactorNeeded, ErrFactor, ErrSignUp, a
-// *RejectedError, a *ThrottledError or an error of the log.
+// LogInByCode opens a session for the user whose identity the code verifies, and creates the user
+// if they are new. It fails with ErrCode, ErrAddressInUse, ErrFactorNeeded, ErrFactor, ErrSignUp, a
+// *RejectedError, a *ThrottledError or a storage error.
 func (n *Node) LogInByCode(ctx context.Context, req CodeLogin, from Requester) (Pair, error) {
 	attempt, err := n.startAttempt("code "+from.IP(), from)
 	if err != nil {
@@ -157,7 +161,7 @@ func (n *Node) LogInByCode(ctx context.Context, req CodeLogin, from Requester) (
 	login := &realm.LogInByCode{Proof: req.proof()}
 	owner := n.findCodeOwner(login.Proof)
 	switch {
-	case !owner.verified: // the realm counts the wrong attempt, and rejects it
+	case !owner.verified: // propose the login anyway, so that the realm counts the wrong code
 	case owner.exists:
 		login.Checked = owner.user.Version
 		login.Step, login.Recovery, err = n.confirmFactor(ctx, &owner.user, req.Factor, from)
@@ -174,7 +178,8 @@ func (n *Node) LogInByCode(ctx context.Context, req CodeLogin, from Requester) (
 	login.SessionParams, refresh = n.newSessionParams("", owner.user.Groups, from)
 	result, err := n.propose(ctx, login)
 	if err == nil && result.Code == realm.LoginTaken {
-		// The provider's username is in use or reserved. The code is still valid.
+		// The username from the provider is taken or reserved, so retry with a generated ID. The
+		// failed request has not used up the code.
 		login.User = n.newUserID()
 		result, err = n.propose(ctx, login)
 	}
@@ -201,14 +206,14 @@ type codeOwner struct {
 	verified     bool // false if the code is wrong; the other fields are then empty
 	identity     realm.Identity
 	profile      provider.Profile // from a social login
-	exists       bool             // whether the identity belongs to user
+	exists       bool             // an account has the identity, and user is that account
 	user         realm.User
 	addressTaken bool // the person is new, but an account uses their verified address
 }
 
-// findCodeOwner returns the owner of a code. It reads everything from one state. Otherwise a
-// concurrent login with the same code could create the account in between, and it would look like
-// another user's.
+// findCodeOwner returns the owner of a code. It does all lookups in one Read call. Otherwise, a
+// concurrent login with the same code could create the account between two lookups, and the account
+// would seem to belong to another user.
 func (n *Node) findCodeOwner(proof realm.Proof) codeOwner {
 	var owner codeOwner
 	n.Read(func(s *realm.State) {
@@ -227,8 +232,8 @@ func (n *Node) findCodeOwner(proof realm.Proof) codeOwner {
 	return owner
 }
 
-// prepareSignUp fills in the account that login creates. It fails if sign-up is closed or the
-// invitation is not valid.
+// prepareSignUp fills in the fields of the login request that describe the new account. It fails if
+// sign-up is closed or the invitation is not valid.
 func (n *Node) prepareSignUp(login *realm.LogInByCode, profile provider.Profile, invitation string) error {
 	if err := n.maySignUp(invitation); err != nil {
 		return err

@@ -5,7 +5,7 @@ import (
 	"dongne/internal/backup"
 )
 
-// Counter is the backup.Counter of auth.
+// Counter implements backup.Counter. It counts the users and sessions in a backup of auth.
 type Counter struct {
 	state  *realm.State
 	replay func(backup.Item) error

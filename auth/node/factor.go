@@ -28,8 +28,8 @@ func (n *Node) EnrollTOTP(
 	return Enrollment{password.TOTPSecretText(secret), password.TOTPURI("dongne", u.Login, secret)}, err
 }
 
-// ConfirmTOTP activates the pending secret if code matches it. It returns the recovery codes, of which
-// only hashes are stored.
+// ConfirmTOTP activates the user's pending TOTP secret if the given code matches it. It returns new
+// recovery codes. Only their hashes are stored.
 func (n *Node) ConfirmTOTP(
 	ctx context.Context, user, code string, from Requester,
 ) (codes []string, err error) {

@@ -11,8 +11,8 @@ import (
 	"dongne/internal/wait"
 )
 
-// A feed notifies the subscribers to revocations and audit events. Once per second, the node
-// confirms for all of them that it has not missed a revocation.
+// A feed wakes the subscribers that wait for revocations and audit events. Once per second, it also
+// tells them that the node has caught up with the log, and so has not missed a revocation.
 type feed struct {
 	mu               sync.Mutex
 	confirmedAt      time.Time     // when the latest confirmation started; guarded by mu
@@ -21,7 +21,7 @@ type feed struct {
 	seq              uint64        // sequence number of the newest revocation; guarded by mu
 
 	nextAuditEvent chan struct{}       // closed at the next audit event; guarded by mu
-	auditPosition  realm.AuditPosition // guarded by mu
+	auditPosition  realm.AuditPosition // the position after the newest audit event; guarded by mu
 }
 
 func newFeed() feed {
@@ -29,8 +29,8 @@ func newFeed() feed {
 }
 
 // wakeSubscribers wakes the subscribers if a slot added revocations or audit events, or if a
-// snapshot was restored (b is nil). It runs on the log's goroutine, so it reads the state without
-// the lock. It also makes the logout sender check its queues.
+// snapshot was restored, in which case batch is nil. It also makes the logout sender check its
+// queues. It runs on the log's goroutine, so it can read the state without calling Read.
 func (n *Node) wakeSubscribers(batch *sharedlog.Batch) {
 	wait.Wake(n.logouts.wake)
 	_, seq, _ := n.state.Revocations(math.MaxUint64)

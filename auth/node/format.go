@@ -10,9 +10,12 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// This file has what auth does differently until an upgrade is confirmed; see docs/upgrade.md.
+// Until the operator confirms an upgrade, auth writes only the storage formats that the previous
+// release can read (see docs/upgrade.md). This file has that check, and the fallbacks for requests
+// that need a newer format.
 
-// ErrUnconfirmed rejects a request whose log entry would stop the processes of an older version.
+// ErrUnconfirmed is the error for a request that needs a storage format that the operator has not
+// confirmed yet. Processes of an older release would exit if they read its log entry.
 var ErrUnconfirmed = errors.New("this feature is off until the operator has upgraded all auth " +
 	"processes and has run the command " + store.ConfirmCommand)
 
@@ -37,8 +40,9 @@ func (n *Node) checkFormat(ctx context.Context, req realm.Request) error {
 	return err
 }
 
-// addRecovery stores a reset code that is sent to an address, which may be "". Before format 3, the
-// code does not remove login methods, and does not depend on its creator.
+// addRecovery stores a reset code. The argument to is the address that receives the code, or "". If
+// the store does not allow format 3 yet, addRecovery falls back to realm.AddReset. Such a code
+// removes no login methods, and stays valid if its creator loses their rights.
 func (n *Node) addRecovery(ctx context.Context, req realm.AddReset, to realm.Identity) (realm.Result, error) {
 	result, err := n.propose(ctx, &realm.AddRecovery{AddReset: req, To: to})
 	if errors.Is(err, ErrUnconfirmed) {
@@ -54,7 +58,8 @@ func (n *Node) RemoveClient(ctx context.Context, remove realm.RemoveClient) erro
 	if !errors.Is(err, ErrUnconfirmed) {
 		return err
 	}
-	// Format 1 needs one request for each user. They come first, so that a retry can finish the job.
+	// Storage format 1 has no RevokeClient, so send one LeaveClient request for each user instead.
+	// Remove the client only after that, so that a retry after a failure still finds the client.
 	registered := false
 	err = n.ReadFresh(ctx, func(s *realm.State) { _, registered = s.Client(remove.ID) })
 	if err != nil {

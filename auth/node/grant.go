@@ -12,7 +12,7 @@ import (
 )
 
 // These scopes give a client information about the user (OpenID Connect Core, section 5.4). The
-// scope groups is not in the standard, but many providers support it.
+// "groups" scope is not in the standard, but many providers support it.
 const (
 	ScopeOpenID  = "openid"
 	ScopeProfile = "profile"
@@ -43,7 +43,7 @@ func GrantableScope(app *realm.Client, u *realm.User, requested []string) []stri
 }
 
 // Grant issues an authorization code for a user who is logged in. It fails with a *RejectedError or
-// an error of the log.
+// a storage error.
 func (n *Node) Grant(
 	ctx context.Context, g realm.Grant, consented bool, from Requester,
 ) (code string, err error) {
@@ -56,8 +56,8 @@ func (n *Node) Grant(
 // A Redemption holds the parameters with which a client redeems an authorization code.
 type Redemption struct{ Code, Redirect, Verifier string }
 
-// Redeem exchanges an authorization code for tokens, once. It fails with ErrGrant or an error of
-// the log.
+// Redeem exchanges an authorization code for tokens, once. It fails with ErrGrant or a storage
+// error.
 func (n *Node) Redeem(ctx context.Context, app realm.Client, req Redemption, from Requester) (Pair, error) {
 	id := realm.GrantSession(req.Code)
 	var g realm.Grant
@@ -88,7 +88,7 @@ func (n *Node) Redeem(ctx context.Context, app realm.Client, req Redemption, fro
 		use = &realm.UseBoundGrant{UseGrant: realm.UseGrant{SessionParams: params}}
 	}
 	result, err := n.proposeGrant(ctx, use)
-	if errors.Is(err, ErrUnconfirmed) { // format 1 cannot bind the session to the login
+	if errors.Is(err, ErrUnconfirmed) { // storage format 1 has no UseBoundGrant
 		result, err = n.proposeGrant(ctx, &realm.UseGrant{SessionParams: params})
 	}
 	if err != nil {
@@ -121,11 +121,12 @@ func verifyPKCE(verifier string, challenge realm.Hash) bool {
 type RefreshRequest struct {
 	Token          string
 	Client, Secret string   // needed only for an app's session
-	Scope          []string // empty: the session's full scope
+	Scope          []string // if empty, the session's full scope
 }
 
-// RefreshFor returns the next pair. Only the app that opened a session may refresh it, and only
-// while it is registered. The error is ErrGrant, ErrClient, ErrScope, or the log's.
+// RefreshFor is like Refresh, but also authenticates the app if the token belongs to an app's
+// session. Only the app that opened a session can refresh it, and only while that app is
+// registered. It fails with ErrGrant, ErrClient, ErrScope or a storage error.
 func (n *Node) RefreshFor(ctx context.Context, req RefreshRequest, from Requester) (Pair, error) {
 	old, ok := realm.ParseToken(req.Token)
 	if !ok {
@@ -140,6 +141,7 @@ func (n *Node) RefreshFor(ctx context.Context, req RefreshRequest, from Requeste
 		if err != nil {
 			return Pair{}, err
 		}
+		// A session that is older than the app belongs to an earlier app with the same ID.
 		if app.ID != sess.Client || sess.Created < app.Created {
 			return Pair{}, ErrGrant
 		}
@@ -147,8 +149,9 @@ func (n *Node) RefreshFor(ctx context.Context, req RefreshRequest, from Requeste
 	return n.refresh(ctx, req.Token, req.Scope, from)
 }
 
-// RefreshLogin returns the next pair of a login session, which is all that a browser's cookies may
-// hold. For an API key or an app's refresh token the error is ErrGrant.
+// RefreshLogin is like Refresh, but accepts only a login session's refresh token, because a
+// browser's cookies must not hold any other kind. It returns ErrGrant for an API key or an app's
+// refresh token.
 func (n *Node) RefreshLogin(ctx context.Context, text string, from Requester) (Pair, error) {
 	old, ok := realm.ParseToken(text)
 	if !ok {
@@ -164,8 +167,9 @@ func (n *Node) RefreshLogin(ctx context.Context, text string, from Requester) (P
 	return n.refresh(ctx, text, nil, from)
 }
 
-// appTokens returns the tokens of an app's session. g is its authorization code, or nil for a refresh.
-// If requested is not empty, the tokens are narrowed to that scope.
+// appTokens returns the tokens of an app's session. grant is the authorization code that was just
+// redeemed, or nil for a refresh. If the requested scope is not empty, the tokens are narrowed to
+// it.
 func (n *Node) appTokens(
 	result realm.Result, refresh realm.Token, grant *realm.Grant, requested []string,
 ) (Pair, error) {
@@ -209,7 +213,8 @@ func (n *Node) UserClaims(u *realm.User, scope []string) map[string]any {
 		}
 	}
 	if slices.Contains(scope, ScopeEmail) && c.Email != "" {
-		// Some clients treat an address as verified if the claim is missing.
+		// Send email_verified even if it is false, because some clients assume true if it is
+		// missing.
 		claims["email"], claims["email_verified"] = c.Email, c.EmailVerified
 	}
 	if slices.Contains(scope, ScopePhone) && c.Phone != "" {
@@ -228,7 +233,7 @@ func (n *Node) Issuer() string { return n.config.Issuer }
 func (n *Node) Now() time.Time { return n.config.Now() }
 
 // VerifyUserInfoToken returns the claims of a valid access token whose audience is the userinfo
-// endpoint. It fails with an error of package token, verify.ErrRevoked or an error of the log.
+// endpoint. It fails with an error from package token, verify.ErrRevoked or a storage error.
 func (n *Node) VerifyUserInfoToken(ctx context.Context, text string) (*token.Claims, error) {
 	keys, err := n.Keys()
 	if err != nil {

@@ -16,9 +16,9 @@ type Hint struct {
 	Client  string `json:"aud"`
 	Session string `json:"sid"`
 
-	// Verified is false if the token's key is unknown. Apps store ID tokens for much longer than
-	// auth stores a rotated key, so such a token is usually genuine. But anyone can forge one, so
-	// its claims may only restrict a request, and never authorize it.
+	// Verified is false if the token's signing key is unknown. Apps keep ID tokens for much longer
+	// than auth keeps a rotated key, so such a token is usually genuine. But anyone can forge one,
+	// so its claims must be used only to restrict a request, and never to authorize it.
 	Verified bool `json:"-"`
 }
 

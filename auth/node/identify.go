@@ -32,8 +32,9 @@ type Caller struct {
 var ErrUnidentified = errors.New("the request has no valid token")
 
 // Identify returns the caller of a request to a route. The route's migration stage determines which
-// credential counts: the legacy system's at the stages legacy and shadow, either one at dual, and
-// otherwise only auth's. At shadow, both results are compared and counted.
+// credential counts. At the "legacy" and "shadow" stages, only the legacy system's token counts. At
+// "dual", either credential counts, and otherwise only auth's does. At "shadow", Identify also
+// checks auth's credential, and counts whether the two results agree.
 //
 // Any error other than ErrUnidentified means that the credentials cannot be checked at the moment.
 func (n *Node) Identify(ctx context.Context, route string, c Credentials) (Caller, error) {
@@ -58,9 +59,9 @@ func (n *Node) Identify(ctx context.Context, route string, c Credentials) (Calle
 	return caller, err
 }
 
-// identifyOwn returns the caller of auth's own credentials. A proxy cannot give a browser new
-// tokens, so the access token in a cookie has often expired. The refresh token is then checked
-// without being rotated.
+// identifyOwn identifies a caller by the credentials that auth issued. A proxy cannot give a
+// browser new tokens, so the access token in a cookie has often expired. The refresh token is then
+// checked without being rotated.
 func (n *Node) identifyOwn(ctx context.Context, c Credentials) (Caller, error) {
 	if c.Bearer != "" {
 		return n.identifyToken(ctx, c.Bearer)
@@ -98,7 +99,8 @@ func (n *Node) identifyToken(ctx context.Context, credential string) (Caller, er
 	return caller, nil
 }
 
-// isLogin reports whether a caller has a login session's token. A cookie may hold no other kind.
+// isLogin reports whether a caller has a login session's token. No other kind of token is accepted
+// from a cookie.
 func (n *Node) isLogin(caller Caller) bool {
 	id, _ := realm.ParseSession(caller.session)
 	sess, known := n.Session(id)
@@ -130,7 +132,7 @@ func (n *Node) identifyRefreshToken(ctx context.Context, text string) (Caller, e
 }
 
 func (n *Node) identifyLegacy(text string) (Caller, error) {
-	var legacy realm.Legacy // the zero value has expired
+	var legacy realm.Legacy // for an unknown token, Expires stays 0, so it counts as expired
 	n.Read(func(s *realm.State) { legacy, _ = s.Legacy(realm.HashOf(text)) })
 	if text == "" || legacy.Revoked || legacy.Expires <= n.Now().UnixMilli() {
 		return Caller{}, ErrUnidentified
@@ -152,7 +154,7 @@ func (n *Node) identifyUser(id string) (Caller, error) {
 	return Caller{Caller: caller}, nil
 }
 
-// ShadowCounts counts the results of the comparisons at the stage shadow since auth started.
+// ShadowCounts counts the outcomes of the comparisons in the "shadow" stage since auth started.
 type ShadowCounts struct {
 	Same       uint64 `json:"same"`
 	OnlyLegacy uint64 `json:"only_legacy"` // only the legacy system's token was valid

@@ -23,9 +23,10 @@ type signer interface {
 	Key() *token.Key
 }
 
-// appAgent returns the Agent of a new app session: the app's name, a line break, and the time of the
-// user's login in Unix seconds. A refreshed ID token repeats that time, even if the login session is
-// gone by then. A name has no line break, and a refresh does not change an app session's Agent.
+// appAgent returns the Agent field for a new app session: the app's name, a line break, and the
+// time of the user's login in Unix seconds. The time is stored there because refreshed ID tokens
+// must repeat it as auth_time, even if the login session is gone by then. This is safe because an
+// app's name has no line break, and a refresh does not change an app session's Agent.
 func appAgent(app *realm.Client, login *realm.Session) string {
 	return fmt.Sprintf("%s\n%d", cmp.Or(app.Name, app.ID), login.Created/1000)
 }
@@ -58,7 +59,8 @@ func (n *Node) idToken(
 	return key.SignAs(idTokenType, must(json.Marshal(claims)))
 }
 
-// signerFor returns the key that signs ID tokens with alg at a time of the log, in milliseconds.
+// signerFor returns the key that signs ID tokens with the given algorithm at the given log time, in
+// Unix milliseconds.
 func (n *Node) signerFor(alg string, at int64) (signer, error) {
 	if alg != realm.IDAlg {
 		return n.signingKey(at)
@@ -68,8 +70,8 @@ func (n *Node) signerFor(alg string, at int64) (signer, error) {
 	return n.loadSigner(k)
 }
 
-// ensureIDKey generates the first RS256 key, unless there is one. Generating it is slow, so this waits
-// until an app is registered.
+// ensureIDKey generates the first RS256 key, unless there already is one. Generating the key is
+// slow, so callers put it off until an app is registered.
 func (n *Node) ensureIDKey(ctx context.Context) error {
 	if n.hasIDKey() {
 		return nil

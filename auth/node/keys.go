@@ -47,7 +47,7 @@ func (n *Node) RotateKey(ctx context.Context, by string) (string, error) {
 	return public.ID, n.addKey(ctx, add, must(key.Marshal()))
 }
 
-// addKey completes q with the encrypted private key and the cache time, and writes it to the log.
+// addKey adds the encrypted private key and the cache time to req, and writes req to the log.
 func (n *Node) addKey(ctx context.Context, req *realm.AddKey, private []byte) error {
 	req.Sealed = n.sealer.seal("key "+req.ID, private)
 	req.Cache = n.config.KeyCache.Milliseconds()
@@ -89,7 +89,7 @@ func (n *Node) loadSigner(k realm.Key) (signer, error) {
 	return key, nil
 }
 
-// signingKey returns the key that signs at a time of the log, in milliseconds.
+// signingKey returns the key that signs access tokens at the given log time, in Unix milliseconds.
 func (n *Node) signingKey(at int64) (*token.Private, error) {
 	var k realm.Key
 	var known bool

@@ -21,8 +21,8 @@ var (
 	ErrFactor = errors.New("the two-factor code is wrong or was already used")
 )
 
-// normalizeLogin is like realm.NormalizeLogin, but first trims the space that phones add after a word. The
-// error is a *password.WeakError.
+// normalizeLogin is like realm.NormalizeLogin, but first trims spaces, because phone keyboards add
+// one after a word. The error is a *password.WeakError.
 func normalizeLogin(typed string) (string, error) {
 	login, err := realm.NormalizeLogin(strings.TrimSpace(typed))
 	if err != nil {
@@ -31,8 +31,9 @@ func normalizeLogin(typed string) (string, error) {
 	return login, nil
 }
 
-// normalizeLoginOrPlaceholder is like normalizeLogin, but maps an invalid login to one that no user
-// can have. Rejecting it then takes as long as rejecting any other.
+// normalizeLoginOrPlaceholder is like normalizeLogin, but maps an invalid login to a placeholder
+// that no user can have. An invalid login is then rejected in the same way, and as slowly, as an
+// unknown one.
 func normalizeLoginOrPlaceholder(typed string) string {
 	login, err := normalizeLogin(typed)
 	if err != nil {
@@ -49,9 +50,13 @@ type SignUp struct {
 	Email    string `json:"email"`
 }
 
-// SignUp creates a user and sends a code to their e-mail address, unless the login is taken. Both
-// cases return nil. If the login is private, they also take the same time and send the same message.
-// It fails for an invalid field, with a *ThrottledError, or with an error of the log.
+// SignUp creates a user and sends a verification code to their e-mail address. If the login is
+// taken, it creates no user, but still returns nil. For a login that is not public, such as an
+// e-mail address, both cases also take the same time and send the same message, so the caller
+// cannot find out who has an account.
+//
+// SignUp fails with a *password.WeakError for an invalid field, a *ThrottledError or a storage
+// error.
 func (n *Node) SignUp(ctx context.Context, req SignUp, from Requester) error {
 	if err := n.maySignUp(""); err != nil {
 		return err
@@ -85,8 +90,8 @@ func (n *Node) SignUp(ctx context.Context, req SignUp, from Requester) error {
 	return err
 }
 
-// createUser reports whether it has created a user. If the login is taken, it writes an audit event
-// instead, which takes the same time.
+// createUser creates a user, and reports whether it did. If the login is taken, it writes an audit
+// event instead, which takes the same time.
 func (n *Node) createUser(ctx context.Context, req *realm.SignUp) (bool, error) {
 	free := false
 	n.Read(func(s *realm.State) { free = s.IsLoginAvailable(req.Login) })
@@ -118,8 +123,9 @@ type LogIn struct {
 	Code     string `json:"code"`
 }
 
-// checkAndLogIn checks the credentials for the first of several identical concurrent logins. It also returns
-// the request that opened the session, so that the others can open theirs without another check.
+// checkAndLogIn checks a login's credentials and opens a session. It also returns the realm request
+// that opened the session, so that identical concurrent logins (see loginGroup) can open their own
+// sessions without another check.
 func (n *Node) checkAndLogIn(
 	ctx context.Context, req LogIn, from Requester,
 ) (p Pair, command realm.LogIn, err error) {
@@ -183,8 +189,9 @@ func isWrongFactor(c realm.Code) bool {
 	return c == realm.StepUsed || c == realm.RecoveryUnknown || c == realm.FactorNeeded
 }
 
-// rejectLogIn counts a failure and records it in the audit trail. It omits an unknown login, because
-// users sometimes type their password there.
+// rejectLogIn counts a failed attempt, records it in the audit trail, and returns the given reason.
+// If the login is unknown, the event does not include it, because users sometimes type their
+// password into the login field.
 func (n *Node) rejectLogIn(ctx context.Context, attempt *loginAttempt, user, detail string, reason error) error {
 	attempt.failed()
 	if user == "" {
@@ -205,8 +212,8 @@ func printable(text string) string {
 	}, text)
 }
 
-// verifyPassword reports whether typedPassword is the password of a login. If there is no such
-// user, u is zero.
+// verifyPassword returns the user with the given login, and reports whether typedPassword is their
+// password. If there is no such user, it returns the zero User.
 func (n *Node) verifyPassword(
 	ctx context.Context, login, typedPassword string,
 ) (u realm.User, valid bool, err error) {
@@ -216,7 +223,7 @@ func (n *Node) verifyPassword(
 		return u, false, err
 	}
 	if len(typedPassword) > password.MaxBytes {
-		typedPassword = "" // it is still hashed, so that the rejection takes the usual time
+		typedPassword = "" // an empty password is still hashed below, so the rejection takes the usual time
 	}
 	if u.Password == "" || typedPassword == "" {
 		return u, false, n.hashWorkers.VerifyUnknown(ctx, typedPassword)
@@ -266,7 +273,7 @@ func (n *Node) newSessionParams(
 }
 
 // SetPassword checks a user's old password and sets a new one. It revokes all their sessions except
-// keep.
+// keepSession.
 func (n *Node) SetPassword(ctx context.Context, user, oldPassword, newPassword string, keepSession realm.SessionID,
 	from Requester) error {
 	u, err := n.confirmPassword(ctx, user, oldPassword, from)
@@ -280,6 +287,7 @@ func (n *Node) SetPassword(ctx context.Context, user, oldPassword, newPassword s
 	if err != nil {
 		return err
 	}
+	// A password is short if the policy would reject it for a user without a second factor.
 	isShort := n.config.Policy.Check("", u.Login, newPassword, false) != nil
 	set := &realm.SetPassword{User: user, Checked: u.Version, Password: hash, Short: isShort,
 		Keep: keepSession, By: user, Address: from.IP()}

@@ -12,7 +12,8 @@ import (
 
 // A loginGroup merges concurrent logins with the same credentials and IP address into one attempt,
 // as singleflight does. A client that starts many workers at once is therefore not throttled, and
-// its password is hashed once. Repeating a guess tells an attacker nothing new.
+// its password is hashed once. This does not help an attacker, because only identical guesses are
+// merged.
 type loginGroup struct {
 	mu       sync.Mutex
 	attempts map[[sha256.Size]byte]*sharedLogin // by a hash of the credentials and address; guarded by mu
@@ -50,7 +51,7 @@ func (t *loginGroup) finish(key [sha256.Size]byte, shared *sharedLogin) {
 
 // LogIn checks a password and opens a session. It takes the same time whether or not the user
 // exists. It fails with ErrCredentials, ErrFactorNeeded, ErrFactor, a *ThrottledError,
-// password.ErrBusy or an error of the log.
+// password.ErrBusy or a storage error.
 func (n *Node) LogIn(ctx context.Context, req LogIn, from Requester) (Pair, error) {
 	key := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %s",
 		normalizeLoginOrPlaceholder(req.Login), req.Password, req.Code, from.IP()))

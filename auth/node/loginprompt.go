@@ -10,14 +10,16 @@ import (
 	"dongne/auth/realm"
 )
 
-// LoginPrompt returns a value that records that an authorization request is sending the browser to
-// the login page now, and which session the browser has, if any. The request carries it through the
-// login, so auth stores nothing. A MAC ties it to the request.
+// LoginPrompt returns a signed value for an authorization request that sends the browser to the
+// login page. The value records the current time and the browser's current session, if any, so that
+// LoggedInAfter can later check that the user has logged in again. The request carries the value
+// through the login, so auth stores nothing. A MAC ties the value to the request.
 func (n *Node) LoginPrompt(request string, current realm.SessionID) (string, error) {
 	return n.signLoginPrompt(request, n.config.Now().UnixMilli(), current.String())
 }
 
-// LoggedInAfter reports whether prompt is a LoginPrompt for request, and session was created after it.
+// LoggedInAfter reports whether prompt is LoginPrompt's result for the given request, and the given
+// session was created after that prompt.
 func (n *Node) LoggedInAfter(prompt, request string, session realm.Session) bool {
 	parts := strings.Split(prompt, ".")
 	if len(parts) != 3 {
@@ -32,7 +34,8 @@ func (n *Node) LoggedInAfter(prompt, request string, session realm.Session) bool
 	if err != nil || !hmac.Equal([]byte(prompt), []byte(want)) {
 		return false
 	}
-	// The time is not enough, because the log's time can be ahead of this node's clock.
+	// Compare the session IDs too. The log's time can be ahead of this node's clock, so the
+	// previous session can appear to be newer than the prompt.
 	return session.Created >= at && session.ID.String() != previous
 }
 

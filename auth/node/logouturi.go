@@ -22,7 +22,8 @@ func (r *Registration) logoutEndpoint() (realm.LogoutEndpoint, error) {
 	return realm.LogoutEndpoint{URI: r.LogoutURI, Alg: r.Alg, SessionRequired: r.LogoutNeedsSID}, nil
 }
 
-// checkLogoutURI returns errors that do not quote the URI, because it may contain a secret.
+// checkLogoutURI returns an error if the registration's logout URI is invalid. The error does not
+// quote the URI, because the URI may contain a secret.
 func (r *Registration) checkLogoutURI() error {
 	isHTTPS := strings.HasPrefix(r.LogoutURI, "https://")
 	switch {
@@ -44,8 +45,9 @@ func (n *Node) LogoutEndpoint(client string) (endpoint realm.LogoutEndpoint) {
 	return endpoint
 }
 
-// setLogoutEndpoint writes an app's endpoint to the log, unless it is unchanged. An app without an
-// endpoint therefore needs no entry of format 2.
+// setLogoutEndpoint writes an app's endpoint to the log, unless it is unchanged. The log entry
+// needs storage format 2. Skipping it lets apps without an endpoint be registered before the
+// operator has confirmed that format.
 func (n *Node) setLogoutEndpoint(ctx context.Context, client string, endpoint realm.LogoutEndpoint) error {
 	if n.LogoutEndpoint(client) == endpoint {
 		return nil

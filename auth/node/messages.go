@@ -11,15 +11,17 @@ import (
 	"dongne/internal/limit"
 )
 
-// A template is a kind of message. CODE and LINK in its texts are replaced.
+// A template has the texts of one kind of message. Node.send replaces the placeholders CODE and
+// LINK in them.
 //
-// E-mails are in Korean and English. An SMS is only in Korean, because it is limited to 90 bytes in
-// Korea, where each Korean character counts as two.
+// E-mails are in Korean and English. An SMS is only in Korean, because an SMS in Korea is limited
+// to 90 bytes, and each Korean character takes two.
 type template struct{ purpose, subject, email, sms string }
 
 var (
 	logInMessage = codeMessage("로그인", "login")
-	// verifyMessage has the same purpose as logInMessage, because released webhooks expect that.
+	// verifyMessage has the purpose "log-in", like logInMessage, because existing MESSAGES_URL
+	// webhooks expect that value for every code.
 	verifyMessage = codeMessage("연락처 인증", "address verification")
 
 	resetMessage = template{
@@ -123,8 +125,9 @@ func (n *Node) notify(methods realm.Methods, t template) {
 	}
 }
 
-// doAndNotify is Do for a request that changes how a user logs in. It notifies the addresses that
-// the user had before, so an address also learns that it was removed.
+// doAndNotify is Do for a request that changes how a user logs in. It sends the notice to the
+// addresses that the user had before the request, so an address that the request removes is
+// notified too.
 func (n *Node) doAndNotify(ctx context.Context, user string, req realm.Request, t template) error {
 	before := n.User(user).Methods
 	result, err := n.Do(ctx, req)

@@ -9,9 +9,9 @@ import (
 	"dongne/auth/realm"
 )
 
-// enteredChallenge returns the challenge of the code that verifies the e-mail address that a user
-// has entered. It is not valid UTF-8, so no client can send it, and the code works only in
-// AddIdentity for that user.
+// enteredChallenge returns the challenge for the code that verifies the e-mail address that a user
+// has entered. The challenge is deliberately not valid UTF-8, so no client can send it in JSON. The
+// code therefore works only in AddIdentity, which recomputes the challenge for that user.
 func enteredChallenge(user string, address realm.Identity) string {
 	return "\xff" + user + " " + string(address)
 }
@@ -33,9 +33,12 @@ func (n *Node) sendVerification(ctx context.Context, user, email string, from Re
 	}
 }
 
-// AddIdentity adds the identity that a code verifies to a user, who must have logged in recently.
-// Without a challenge, the code verifies the e-mail address that the user has just entered, and any
-// session will do, because entering it needed the password or a recent login.
+// AddIdentity gives a user the identity that a code verifies. The user must have logged in
+// recently.
+//
+// If the request has no challenge, the code is for the e-mail address that the user entered last.
+// The login then need not be recent, because entering that address already required the password or
+// a recent login.
 func (n *Node) AddIdentity(ctx context.Context, user string, req CodeLogin, from Requester) error {
 	attempt, err := n.startAttempt("code "+from.IP(), from)
 	if err != nil {
@@ -65,8 +68,9 @@ func (n *Node) AddIdentity(ctx context.Context, user string, req CodeLogin, from
 	return err
 }
 
-// RemoveIdentity removes a user's verified identity with this key. The argument by is that user, who
-// must have logged in recently, or an administrator.
+// RemoveIdentity removes the user's verified identity that has the given key (see
+// realm.Identity.Key). The actor is either that user, who must have logged in recently, or an
+// administrator.
 func (n *Node) RemoveIdentity(ctx context.Context, user, key, actor string, from Requester) error {
 	identity, err := n.findIdentity(ctx, user, key, actor, from)
 	if err != nil {
@@ -97,7 +101,8 @@ func (n *Node) SetPrimary(ctx context.Context, user, key string, from Requester)
 // ErrNoIdentity means that a user has no login method with the given ID.
 var ErrNoIdentity = errors.New("the login method does not exist")
 
-// findIdentity returns the verified identity that by wants to change, or ErrNoIdentity or ErrLoginNotRecent.
+// findIdentity returns the user's verified identity that has the given key, or ErrNoIdentity. If
+// the actor is that user, it returns ErrLoginNotRecent unless they have logged in recently.
 func (n *Node) findIdentity(
 	ctx context.Context, user, key, actor string, from Requester,
 ) (realm.Identity, error) {
@@ -115,7 +120,8 @@ func (n *Node) findIdentity(
 	return "", ErrNoIdentity
 }
 
-// SetEmail sets a user's address on behalf of the administrator by, which makes it trusted.
+// SetEmail sets a user's e-mail address on behalf of an administrator. Such an address counts as
+// trusted without verification.
 func (n *Node) SetEmail(ctx context.Context, user, email, admin string, from Requester) error {
 	if err := checkEmail(email); err != nil {
 		return err
@@ -134,8 +140,9 @@ func (n *Node) Users(
 	return found, next
 }
 
-// loginOf returns the login that was typed. If no user has it, but a user has verified it as an
-// address, loginOf returns that user's login.
+// loginOf returns the login that a user means by the typed text. That is the normalized text
+// itself, unless no user has it as their login and one has verified it as an address. In that case,
+// it is that user's login.
 func (n *Node) loginOf(typed string) string {
 	byLogin, byAddress, _ := n.findUser(typed)
 	if byLogin.ID == "" && byAddress.ID != "" {
@@ -144,8 +151,9 @@ func (n *Node) loginOf(typed string) string {
 	return normalizeLoginOrPlaceholder(typed)
 }
 
-// findUser returns the user who has a text as their login, the user who has verified it as an address,
-// and that address. Either user may be zero. They can differ, because a login can look like an address.
+// findUser looks up the typed text both as a login and as a verified address. It returns the two
+// users, and the normalized address. Either user can be zero. They can be different users, because
+// a login can look like an address.
 func (n *Node) findUser(typed string) (byLogin, byAddress realm.User, address realm.Identity) {
 	address, _ = realm.ParseAddress(typed, n.config.Country)
 	n.Read(func(s *realm.State) {

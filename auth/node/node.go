@@ -4,7 +4,8 @@
 //
 // The realm makes all decisions, in the order of the log. This package supplies the inputs that a
 // pure state machine cannot produce: time, randomness and secrets. Several processes can share one
-// log, and none of them is a leader.
+// log, and none of them is a leader. In this package, a "storage error" is any error from reading
+// or writing that log.
 //
 // # Secrets at rest
 //
@@ -66,7 +67,7 @@ type Config struct {
 	Providers  []*provider.Provider // for social login
 	LoginHosts []string             // host names, besides ISSUER's, to which a social login may return
 
-	RSAKeyBits   int           // the size of keys for ID tokens; if 0, 2048; only tests use fewer
+	RSAKeyBits   int           // the size of keys for ID tokens; if 0, 2048; only tests use smaller keys
 	WriteTimeout time.Duration // the timeout of a write, whose outcome is then unknown; if 0, 5 s
 
 	LogoutTransport http.RoundTripper // sends logout tokens; if nil, the network is used
@@ -298,8 +299,8 @@ func (n *Node) CatchUp(ctx context.Context) error {
 	return n.log.Fresh(ctx)
 }
 
-// propose appends a request to the log, and returns its result once it is durable. It applies the
-// context's Guard.
+// propose appends a request to the log, and returns its result once it is durable. If ctx comes
+// from [Node.Guard], propose fails with ErrRightsLost when the guard rejects the request.
 func (n *Node) propose(ctx context.Context, req realm.Request) (realm.Result, error) {
 	call, err := realm.NewCall(req)
 	if err != nil {

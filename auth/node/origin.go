@@ -8,8 +8,8 @@ import (
 	"dongne/auth/realm"
 )
 
-// IsAppOrigin reports whether origin, the value of an Origin header, is the origin of a registered
-// redirect URI. The error is the log's.
+// IsAppOrigin reports whether the value of an Origin header is the origin of a registered redirect
+// URI. It fails only with a storage error.
 func (n *Node) IsAppOrigin(ctx context.Context, origin string) (bool, error) {
 	matches := func(app realm.Client) bool { return hasOrigin(&app, origin) }
 	for _, c := range n.clients {
@@ -25,8 +25,8 @@ func (n *Node) IsAppOrigin(ctx context.Context, origin string) (bool, error) {
 	return found, err
 }
 
-// hasOrigin reports whether one of an app's redirect URIs has an origin. As in [AllowsRedirect], a public
-// client's loopback URI matches any port.
+// hasOrigin reports whether one of an app's redirect URIs has the given origin. As in
+// [AllowsRedirect], a public client's loopback URI matches any port.
 func hasOrigin(app *realm.Client, origin string) bool {
 	loopback := ""
 	if app.Public() {

@@ -11,9 +11,10 @@ import (
 	"dongne/internal/people"
 )
 
-// A user's lookups are limited by their cost. A request costs 1, and so does each user that it
-// finds. An unknown ID or login costs much more, because guessing is the only way to list users.
-// That allows 600 wrong guesses in a burst, and then one per second.
+// Each user has a budget for lookups, which refills by 1 every lookupInterval. A request costs 1,
+// and so does each user that it finds. An unknown ID or login costs much more, because guessing is
+// the only way to enumerate users. The budget allows 600 wrong guesses in a burst, and then one per
+// second.
 const (
 	lookupInterval    = 10 * time.Millisecond
 	unknownLookupCost = 100
@@ -83,8 +84,8 @@ func (n *Node) findPeople(req Lookup) []people.Person {
 }
 
 // isPrivateID reports whether an ID contains a phone number. Earlier releases used a login such as
-// 01012345678 as the ID. Finding such an ID would reveal who has that number, and finding it by login
-// would reveal the number. The digits in a generated ID are not a phone number.
+// 01012345678 as the ID. A lookup by such an ID would reveal who has that number, and a lookup by
+// the user's login would reveal the number. The digits in a generated ID are not a phone number.
 func isPrivateID(id string) bool {
 	return !strings.HasPrefix(id, realm.GeneratedIDPrefix) && realm.HasPhoneNumber(id)
 }

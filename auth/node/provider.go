@@ -27,8 +27,9 @@ const (
 )
 
 // A SocialLogin is a login that was started at a provider. The user opens URL, and returns with a
-// code that is valid only together with the challenge. A link from another user's login therefore
-// cannot log anyone in.
+// code that is valid only together with the challenge. An attacker therefore cannot log a victim in
+// to the attacker's account by sending them a callback link, because the victim lacks the
+// challenge.
 type SocialLogin struct {
 	Challenge
 	URL string `json:"url"`
@@ -42,7 +43,7 @@ type pendingLogin struct {
 }
 
 // StartSocialLogin starts a login at the provider with this ID. The page must be a result of
-// ParseReturnPage. It fails with ErrNoProvider, ErrProvider, a *ThrottledError or an error of the log.
+// ParseReturnPage. It fails with ErrNoProvider, ErrProvider, a *ThrottledError or a storage error.
 func (n *Node) StartSocialLogin(
 	ctx context.Context, id string, page ReturnPage, from Requester,
 ) (SocialLogin, error) {
@@ -72,8 +73,9 @@ func (n *Node) StartSocialLogin(
 	return SocialLogin{Challenge{secret, int(realm.ProviderLife / time.Second)}, loginURL}, err
 }
 
-// logSocialLogin logs the redirect URI of a new login, because a provider that rejects the URI never
-// calls back. The line is a warning if the page suggests that ISSUER is not auth's public URL.
+// logSocialLogin logs the redirect URI of a new login. A provider that rejects the URI never calls
+// back, so this line is the operator's only clue. It is a warning if the return page suggests that
+// ISSUER is not auth's public URL.
 func (n *Node) logSocialLogin(id string, page ReturnPage, redirectURI string) {
 	log := n.config.Logger.With("provider", id, "redirect_uri", redirectURI)
 	issuer := n.issuerURL()
@@ -108,8 +110,8 @@ type SocialLoginResult struct {
 	ConfirmHost string
 }
 
-// FinishSocialLogin handles the parameters of a provider's callback. A login that the user or the
-// provider rejects is a result, and only errors of the log are returned as errors.
+// FinishSocialLogin handles the parameters of a provider's callback. If the user or the provider
+// rejected the login, the result's URL reports that. Only storage errors are returned as errors.
 func (n *Node) FinishSocialLogin(ctx context.Context, params url.Values) (SocialLoginResult, error) {
 	if err := n.CatchUp(ctx); err != nil {
 		return SocialLoginResult{}, err
@@ -159,8 +161,9 @@ func (n *Node) findPendingLogin(state string) (realm.Hash, pendingLogin) {
 	return id, openSealed[pendingLogin](n, pendingLoginLabel, sealed)
 }
 
-// fetchProfile returns the profile for a new account, without the values that an account cannot
-// have. It returns an empty profile if the identity already has an account.
+// fetchProfile returns the provider's profile of a new user. It clears any name, e-mail address or
+// username that is not valid for an account. It returns an empty profile if the identity already
+// has an account.
 func (n *Node) fetchProfile(
 	ctx context.Context, p *provider.Provider, login provider.Login, identity realm.Identity,
 ) provider.Profile {
@@ -208,8 +211,9 @@ func verifiedEmail(profile provider.Profile) realm.Identity {
 	return address
 }
 
-// providerProof returns the proof for a code from FinishSocialLogin. Such a code has 128 random
-// bits, so its hash does not need the challenge, which the callback does not know.
+// providerProof returns the proof for a code from FinishSocialLogin. Other codes are hashed with
+// their challenge to prevent brute-forcing, but the callback does not know the challenge. This code
+// has at least 128 random bits, so it is safe to hash it with the challenge's hash instead.
 func providerProof(id realm.Hash, code string) realm.Proof {
 	return realm.Proof{ID: id, Code: realm.CodeHash(encodeBase64(id[:]), code)}
 }

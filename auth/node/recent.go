@@ -8,7 +8,8 @@ import (
 // maxRecentLoginAge is how long after a login its session may change the user's login methods.
 const maxRecentLoginAge = 15 * time.Minute
 
-// ErrLoginNotRecent keeps someone who finds an open session from taking over the account.
+// ErrLoginNotRecent is the error for a sensitive action in a session whose login is too old. The
+// rule keeps someone who finds an open session from taking over the account.
 var ErrLoginNotRecent = errors.New("this action requires a recent login; log in again")
 
 // requireRecentLogin returns ErrLoginNotRecent unless a login opened the request's session within

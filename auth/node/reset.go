@@ -15,9 +15,9 @@ import (
 var ErrReset = errors.New(
 	"the login or the reset code is wrong, or the code was used, was replaced or has expired")
 
-// SendResetCode sends a reset code to the verified address that was typed, or to the primary address of
-// the user whose login was typed. Neither its result nor its timing shows whether it sent one. It
-// fails with a *ThrottledError or an error of the log.
+// SendResetCode sends a reset code to the verified address that was typed, or to the primary
+// address of the user whose login was typed. Neither the result nor the timing shows whether a code
+// was sent. It fails with a *ThrottledError or a storage error.
 func (n *Node) SendResetCode(ctx context.Context, typed string, from Requester) error {
 	if err := n.admitCode("forgotten "+n.loginOf(typed), from); err != nil {
 		return err
@@ -40,8 +40,9 @@ func (n *Node) SendResetCode(ctx context.Context, typed string, from Requester) 
 	return nil
 }
 
-// resetAddress returns the user whom an address or a login names, and the verified address that
-// receives their reset code, or "". A verified address takes precedence over another user's login.
+// resetAddress returns the user who has the typed address or login, and the verified address that
+// receives their reset code. The address is "" if there is none. If the text is one user's verified
+// address and another user's login, the address wins.
 func (n *Node) resetAddress(typed string) (realm.User, realm.Identity) {
 	u, owner, address := n.findUser(typed)
 	if owner.ID != "" && n.canSendTo(address) {
@@ -63,12 +64,13 @@ type AddReset struct {
 	User         string
 	RemoveFactor bool     // the reset also removes the user's second factor
 	By           string   // the administrator or service
-	Scope        []string // its scope
+	Scope        []string // the scope of that administrator or service
 	Code         string   // the administrator's own two-factor code, if they have a second factor
 }
 
-// AddReset returns a new reset code and its expiry. It fails with ErrFactorNeeded or ErrFactor for
-// the administrator's second factor, a *ThrottledError, a *RejectedError or an error of the log.
+// AddReset returns a new reset code and its expiry. It fails with ErrFactorNeeded or ErrFactor if
+// the administrator's second factor is missing or wrong. It can also fail with a *ThrottledError, a
+// *RejectedError or a storage error.
 func (n *Node) AddReset(
 	ctx context.Context, req AddReset, from Requester,
 ) (code string, until time.Time, err error) {
@@ -128,9 +130,11 @@ type ResetPassword struct {
 }
 
 // ResetPassword sets a new password, revokes the user's sessions, and removes their recent login
-// methods. It fails with a *password.WeakError, ErrReset, a *ThrottledError, password.ErrBusy or an
-// error of the log. To hide which users exist, it always costs one hash and one log entry, and
-// requires a password that is long enough without a second factor.
+// methods. It fails with a *password.WeakError, ErrReset, a *ThrottledError, password.ErrBusy or a
+// storage error.
+//
+// To hide which users exist, it always computes one hash and writes one log entry. For the same
+// reason, it requires a password that is long enough for a user without a second factor.
 func (n *Node) ResetPassword(ctx context.Context, req ResetPassword, from Requester) error {
 	if err := n.CatchUp(ctx); err != nil {
 		return err
@@ -159,7 +163,7 @@ func (n *Node) ResetPassword(ctx context.Context, req ResetPassword, from Reques
 	}
 	reset.User = u.ID
 	if !valid {
-		reset.Code = realm.Hash{} // the realm rejects and records it
+		reset.Code = realm.Hash{} // the realm rejects the zero code, and records the failure
 	}
 	result, err := n.propose(ctx, reset)
 	if err != nil {
@@ -171,13 +175,14 @@ func (n *Node) ResetPassword(ctx context.Context, req ResetPassword, from Reques
 		return ErrReset
 	}
 	n.notify(u.Methods, resetNotice)
-	if n.User(u.ID).TOTP.Secret == nil { // otherwise the second factor is still to be checked
+	if n.User(u.ID).TOTP.Secret == nil { // a user with a second factor has not fully authenticated yet
 		attempt.succeeded()
 	}
 	return nil
 }
 
-// findReset returns the user whom a login or an address names, and whether a code is valid for them.
+// findReset returns the user who has the typed login or address, and reports whether the code is
+// that user's valid reset code. If the text matches two users, it prefers the one whose code it is.
 func (n *Node) findReset(typed string, code realm.Hash) (u realm.User, valid bool) {
 	u, owner, _ := n.findUser(typed)
 	n.Read(func(s *realm.State) {
@@ -189,7 +194,8 @@ func (n *Node) findReset(typed string, code realm.Hash) (u realm.User, valid boo
 	return u, valid
 }
 
-// trustAddress throttles the sender's IP address like one from which the user has logged in before.
+// trustAddress makes the throttle treat the sender's IP address as one from which the user has
+// logged in before.
 func (n *Node) trustAddress(login string, from Requester) {
 	n.throttleMu.Lock()
 	defer n.throttleMu.Unlock()

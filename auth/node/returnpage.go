@@ -28,14 +28,15 @@ var (
 )
 
 // A ReturnPage is the page to which the browser returns after a social login. The zero value is
-// auth's own page. Versions that do not know Origin ignore it, and return to ISSUER's host.
+// auth's own page. It is stored as JSON. Older releases ignore Origin, and send the browser to
+// ISSUER's host.
 type ReturnPage struct {
 	Origin string `json:",omitempty"` // "" for ISSUER's origin
 	Path   string `json:"Return"`
 }
 
-// ParseReturnPage parses a path on ISSUER's host, or an absolute URL. It fails if a login may not
-// return to the URL's host or scheme.
+// ParseReturnPage parses a path on ISSUER's host, or an absolute URL. It fails if a login is not
+// allowed to return to the URL's host or scheme.
 func (n *Node) ParseReturnPage(text string) (ReturnPage, error) {
 	if len(text) > maxReturnBytes {
 		return ReturnPage{}, fmt.Errorf("has %d bytes; must have at most %d", len(text), maxReturnBytes)

@@ -10,9 +10,10 @@ import (
 // ErrOtherClient means that a client tried to revoke another client's token.
 var ErrOtherClient = errors.New("the token was issued to another client")
 
-// maxTokenRevocations is the number of revocations at which Revoke rejects access tokens. Any user can
-// revoke thousands of them per second, and verifiers store only 262,144 revocations, which must
-// always have space for revoked sessions.
+// maxTokenRevocations limits the revocation of single access tokens: Revoke fails with realm.Full
+// while the state has this many revocations. Any user can revoke thousands of tokens per second,
+// and verifiers store only 262,144 revocations. The limit ensures that they always have space for
+// revoked sessions.
 const maxTokenRevocations = 1 << 16
 
 // Revoke revokes an access token, or the session of a refresh token or API key. It does nothing for

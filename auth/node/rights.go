@@ -18,7 +18,8 @@ const (
 	ResetScope = "auth:reset"
 )
 
-// ErrRightsLost rejects a write whose sender has lost their session or scope since it arrived.
+// ErrRightsLost is the error for a write whose sender lost their session or scope after the request
+// arrived.
 var ErrRightsLost = errors.New("your session or permission was revoked during this request")
 
 // rights returns the current groups of a user who is not disabled, or the scope of a service.
@@ -41,8 +42,9 @@ func (n *Node) CurrentScope(id string, scope []string) (current []string) {
 
 type guardKey struct{}
 
-// Guard returns a context in which writes fail with ErrRightsLost once a session is revoked, or once
-// the user or service has none of the scopes. The session and the scopes are optional.
+// Guard returns a context in which writes fail with ErrRightsLost once the given session is
+// revoked, or once the user or service with the given ID has none of the given scopes. A zero
+// session or an empty list of scopes skips that check.
 func (n *Node) Guard(
 	ctx context.Context, id string, session realm.SessionID, scopes []string,
 ) context.Context {
@@ -62,8 +64,9 @@ func MayReset(scope []string, user realm.User, removeFactor bool) bool {
 	return slices.Contains(scope, AdminScope) || slices.Contains(scope, ResetScope) && isOrdinary
 }
 
-// isValidReset reports whether a code is a user's reset code, and its creator could still create it
-// with the same password and second factor.
+// isValidReset reports whether a code is the user's current reset code. If an administrator or a
+// service created the code, that creator must still have the right to create it, and must not have
+// changed their password or second factor since.
 func (n *Node) isValidReset(s *realm.State, user realm.User, code realm.Hash) bool {
 	recovery, removesFactor := s.Recovery(user.ID)
 	creator, _ := s.User(recovery.By)
@@ -87,8 +90,9 @@ func (n *Node) Invitations() (valid []realm.Invitation) {
 	return valid
 }
 
-// ChangeRights applies a request that sets a user's groups, or disables or enables them. It first
-// deletes their invalid invitations, which the request could make valid again.
+// ChangeRights applies a request that sets a user's groups, or disables or enables the user. It
+// first deletes the invitations that the user created and that are invalid now, because restoring
+// the user's rights would make them valid again.
 func (n *Node) ChangeRights(ctx context.Context, user string, req realm.Request) error {
 	var invalid []realm.Invitation
 	n.Read(func(s *realm.State) {

@@ -9,24 +9,26 @@ import (
 	"dongne/internal/token"
 )
 
-// NarrowedClient is the client_id of a login session's token after a refresh that left out some of
-// the user's groups. Auth treats it like an app's token: otherwise it could regain those groups
-// through an API key or a new way to log in. No registered client can have this id.
+// NarrowedClient is the client_id of a login session's access token if the refresh asked for only
+// some of the user's groups. Auth treats such a token like an app's token. Otherwise, its holder
+// could regain the other groups by creating an API key or adding a login method. No registered
+// client can have this ID.
 const NarrowedClient = "dongne:narrowed"
 
-// grantedScope returns the scopes that were granted to a session. It includes groups that the user
-// has lost since, which a new token omits.
+// grantedScope returns the scopes that were granted to a session. The result can include groups
+// that the user has lost since, although new tokens omit those.
 func (n *Node) grantedScope(sess *realm.Session) []string {
 	granted := strings.Fields(sess.Scope)
-	if sess.Client == "" { // a login session follows the user's groups
+	if sess.Client == "" { // a login session also gets groups that the user gained later
 		granted = append(granted, n.User(sess.User).Groups...)
 	}
 	return granted
 }
 
-// checkRefreshScope returns an error that wraps ErrScope if a refresh would drop all of a session's
-// scopes. Other scopes that were not granted are left out of the token, as at /authorize (RFC 6749,
-// section 3.3), because many libraries repeat the scope that they requested there.
+// checkRefreshScope returns an error that wraps ErrScope if a refresh requests none of the scopes
+// that the session has. If it requests at least one, any requested scopes that were not granted are
+// just left out of the token, as at /authorize (RFC 6749, section 3.3). Many libraries rely on
+// that, because they repeat the scope that they sent to /authorize.
 func (n *Node) checkRefreshScope(sess *realm.Session, requested []string) error {
 	granted := n.grantedScope(sess)
 	if len(granted) == 0 || len(intersect(requested, granted)) > 0 {

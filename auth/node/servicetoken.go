@@ -13,8 +13,8 @@ import (
 	"dongne/internal/token"
 )
 
-// IssueServiceToken issues a service token (RFC 6749, section 4.4). An empty scope requests all of the
-// client's scopes. The error is ErrClient, ErrNotService or ErrScope, or comes from the log.
+// IssueServiceToken issues a service token (RFC 6749, section 4.4). An empty scope requests all of
+// the client's scopes. It fails with ErrClient, ErrNotService, ErrScope or a storage error.
 func (n *Node) IssueServiceToken(
 	ctx context.Context, id, secret, scope string, from Requester,
 ) (Pair, error) {

@@ -14,7 +14,7 @@ func (n *Node) Session(id realm.SessionID) (sess realm.Session, known bool) {
 
 // SessionStatus is the current state of a session or API key.
 type SessionStatus struct {
-	Active bool     // disabling or deleting a user ends all their sessions
+	Active bool     // also false if the user is disabled or deleted, which ends all their sessions
 	Groups []string // the groups that a new access token would have; nil if not active
 }
 
@@ -45,7 +45,8 @@ func (n *Node) isActive(sess *realm.Session) bool {
 }
 
 // appRemoved reports whether a session belongs to an app that is no longer registered. The realm
-// does not end such a session if the app was removed from CLIENTS, or by an older version.
+// normally revokes such sessions, but not if the app was deleted from CLIENTS, or was removed by an
+// older release.
 func (n *Node) appRemoved(s *realm.State, sess *realm.Session) bool {
 	if !sess.IsApp() {
 		return false

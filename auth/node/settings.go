@@ -37,7 +37,8 @@ var Vars = []serve.Var{
 		Help: "country calling code for phone numbers that start with 0 instead of a country code"},
 }
 
-// ReadLoginMethods reads Vars into c, whose Issuer, Logger and Now must be set.
+// ReadLoginMethods reads the settings in Vars into c. The fields Issuer, Logger and Now must
+// already be set.
 func (c *Config) ReadLoginMethods(env *serve.Settings) {
 	c.SignUps = SignUps(env.OneOf("SIGNUP", "open", "invited", "off"))
 	c.Policy.MinRunes = env.Int("PASSWORD_MIN", password.MinRunesWithSecondFactor, 64)
@@ -58,6 +59,7 @@ func (c *Config) ReadLoginMethods(env *serve.Settings) {
 		if err := webhook.CheckURL(mailConfig.Webhook, true); err != nil {
 			env.Check("MESSAGES_URL", fmt.Errorf("the URL %w", err))
 		}
+		// Sign a dummy message to find out whether the secret is valid.
 		_, err = webhook.Sign(mailConfig.Secret, "test", time.Time{}, nil)
 		env.Check("MESSAGES_SECRET", err)
 	}

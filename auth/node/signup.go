@@ -22,7 +22,7 @@ const (
 	SignUpsOff     SignUps = "off"     // no one; SEED creates the users
 )
 
-// ErrSignUp means that the caller has no account and may not create one.
+// ErrSignUp means that the caller has no account and is not allowed to create one.
 var ErrSignUp = errors.New("public sign-up is closed; ask an administrator for an invitation")
 
 // maySignUp returns ErrSignUp unless a caller with this invitation code, which may be empty, can
@@ -40,9 +40,9 @@ func (n *Node) isInvited(code string) (valid bool) {
 	return valid
 }
 
-// userID returns the ID for a new user with this login. That is the login itself, which is easy to
-// recognize, unless it is an address, which is private, or could be mistaken for a client, a deleted
-// user or a generated ID.
+// userID returns the ID for a new user with the given login. That is normally the login itself,
+// because it is easy to recognize. The ID is generated instead if the login is a private address or
+// not a valid ID, or if it could be mistaken for a client, a deleted user or a generated ID.
 func (n *Node) userID(login string) string {
 	_, taken := n.clients[login]
 	n.Read(func(s *realm.State) { taken = taken || s.Retired(login) })

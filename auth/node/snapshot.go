@@ -11,11 +11,11 @@ import (
 
 const (
 	snapshotEvery    = time.Minute
-	slotsPerSnapshot = 10_000 // written since the last snapshot
+	slotsPerSnapshot = 10_000 // a snapshot is due after this many new slots
 
-	// erasingSnapshots is the number of snapshots that it takes to erase a deleted user from a log
-	// in files. The first one starts a new file, because the last slot stays, and the second one
-	// removes the old file.
+	// erasingSnapshots is the number of snapshots that it takes to erase a deleted user from a
+	// file-based log. The log never trims its last slot, so the first snapshot can only start a new
+	// log file. The second snapshot removes the old file.
 	erasingSnapshots = 2
 )
 

@@ -12,7 +12,8 @@ import (
 	"dongne/internal/verify"
 )
 
-// source supplies auth's own verifier with the data that other services fetch over HTTP.
+// source implements verify.Source for auth's own verifier. It reads directly from the node the keys
+// and revocations that other services fetch over HTTP.
 type source struct{ *Node }
 
 // Metadata implements verify.Source.

@@ -21,8 +21,8 @@ var (
 	ErrClient = errors.New("the client ID or secret is wrong")
 	// ErrScope means that the requested scope exceeds the session's or the client's.
 	ErrScope = errors.New("the requested scope is not allowed")
-	// ErrUpstreamToken is returned by Revoke, because an upstream token shares its jti with the
-	// token that it was exchanged for.
+	// ErrUpstreamToken is returned by Revoke for an upstream token. Such a token shares its jti
+	// with the token from which it was derived, so revoking it would revoke that token too.
 	ErrUpstreamToken = errors.New(
 		"an upstream token cannot be revoked; revoke the token that it was exchanged for")
 	// ErrNotService means that the client is an app for users, and has no scope of its own.
@@ -69,9 +69,9 @@ func (n *Node) sessionTokens(result realm.Result, refresh realm.Token, scope []s
 	return p, err
 }
 
-// issueAccessToken signs an access token that is issued at the log's time at, in Unix milliseconds.
-// If a wrong clock has moved the log's time ahead, it uses the local time, so that verifiers accept
-// the token.
+// issueAccessToken signs an access token whose iat claim is logTime, in Unix milliseconds. If a
+// wrong clock has moved the log's time ahead, it uses the local time instead, so that verifiers
+// accept the token.
 func (n *Node) issueAccessToken(claims token.Claims, logTime int64) (Pair, error) {
 	issued := time.UnixMilli(min(logTime, n.config.Now().UnixMilli()))
 	var id realm.TokenID
@@ -84,7 +84,8 @@ func (n *Node) issueAccessToken(claims token.Claims, logTime int64) (Pair, error
 	return n.sign(claims, logTime, realm.AccessLife)
 }
 
-// sign returns an access token that is valid for life, signed by the key of the log's time at.
+// sign signs the claims with the key that is in use at logTime. The response reports the given
+// lifetime as expires_in.
 func (n *Node) sign(claims token.Claims, logTime int64, life time.Duration) (Pair, error) {
 	key, err := n.signingKey(logTime)
 	if err != nil {
@@ -119,7 +120,7 @@ func (n *Node) refresh(ctx context.Context, text string, scope []string, from Re
 	if err != nil {
 		return Pair{}, err
 	}
-	if !known || session.Ended != 0 { // this is final, so it needs no log entry
+	if !known || session.Ended != 0 { // no log entry is needed, because this cannot change
 		return Pair{}, ErrGrant
 	}
 	if err := n.checkRefreshScope(&session, scope); err != nil {
@@ -128,7 +129,7 @@ func (n *Node) refresh(ctx context.Context, text string, scope []string, from Re
 	next := realm.Successor(session.Key, session.ID, old.Generation()+1, text)
 	agent := from.agent()
 	if session.IsApp() {
-		agent = "" // an app's session keeps the app's name
+		agent = "" // leaves the session's Agent unchanged; see appAgent
 	}
 	result, err := n.proposeGrant(ctx, &realm.Refresh{
 		Session: session.ID, Generation: old.Generation(), Token: old.Hash(),
@@ -156,8 +157,8 @@ func (n *Node) proposeGrant(ctx context.Context, req realm.Request) (realm.Resul
 	return result, err
 }
 
-// successorTokens returns the tokens that replace the token previous. The refresh token is next,
-// unless an earlier request has already stored another successor.
+// successorTokens returns the tokens that replace previousToken. The new refresh token is the one
+// in next, unless an earlier request has already stored a different successor.
 func (n *Node) successorTokens(result realm.Result, previousToken string, next realm.Token,
 	scope []string) (Pair, error) {
 	if result.Code == realm.Same {
@@ -170,8 +171,8 @@ func (n *Node) successorTokens(result realm.Result, previousToken string, next r
 	return n.sessionTokens(result, next, scope)
 }
 
-// sessionOfToken returns the session that a refresh token names. known is false if there is no such
-// session, or if the token was not derived from its key.
+// sessionOfToken returns the session that a refresh token names. It reports false if there is no
+// such session, or if the token's tag does not match the session's key.
 func (n *Node) sessionOfToken(
 	ctx context.Context, t realm.Token,
 ) (sess realm.Session, known bool, err error) {

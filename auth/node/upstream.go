@@ -12,14 +12,16 @@ import (
 // upstreamActor is the act claim of an upstream token. No user or client can have this id.
 const upstreamActor = "dongne/upstream"
 
-// UpstreamToken exchanges an access token or an API key for a token that may be passed to a
+// UpstreamToken exchanges an access token or an API key for a token that is safe to pass to a
 // third-party upstream (RFC 8693). The new token identifies the same user, but auth accepts it only
-// at /userinfo and /people. It has the subject token's sid, jti and exp, so it expires and is revoked
-// with it. An empty scope keeps the subject token's scope. The audience, which the caller must have
-// validated, is added to the subject token's. Nothing is written to the log.
+// at /userinfo and /people. It has the subject token's sid, jti and exp, so it expires and is
+// revoked together with the subject token. An empty scope keeps the subject token's scope. The
+// given audience, which the caller must have validated, is added to the subject token's audience.
+// Nothing is written to the log.
 //
-// The error wraps ErrGrant if the subject token is invalid or is itself an upstream token, and
-// ErrScope if scope is wider than its scope. Any other error means that it could not be checked.
+// The error wraps ErrGrant if the subject token is invalid or is itself an upstream token. It wraps
+// ErrScope if the requested scope is wider than the subject token's. Any other error means that the
+// subject token could not be checked.
 func (n *Node) UpstreamToken(ctx context.Context, subjectToken string,
 	scope, audience []string) (Pair, error) {
 	subject, err := n.Verify(ctx, subjectToken)
@@ -40,7 +42,8 @@ func (n *Node) UpstreamToken(ctx context.Context, subjectToken string,
 	claims.Audience = slices.Concat(claims.Audience, audience)
 	id, _ := realm.ParseSession(claims.Session)
 	session, hasSession := n.Session(id)
-	// An API key can expire before the access token that stands for it.
+	// Verify exchanges an API key for an access token, which can outlive the key. The upstream
+	// token must not.
 	if hasSession && session.Expires < claims.Expires.UnixMilli() {
 		claims.Expires = time.UnixMilli(session.Expires).Truncate(time.Second)
 	}

@@ -11,8 +11,8 @@ import (
 	"dongne/internal/verify"
 )
 
-// Verify returns the claims of a valid access token or API key. It also rejects one whose revocation
-// has not reached the verifier yet.
+// Verify returns the claims of a valid access token or API key. It also checks the state directly,
+// so it rejects a revoked token even before the verifier has received the revocation.
 func (n *Node) Verify(ctx context.Context, text string) (*token.Claims, error) {
 	claims, err := n.verifier.Verify(text)
 	if err == nil {
@@ -39,8 +39,8 @@ func isUnavailable(err error) bool {
 	return errors.Is(err, verify.ErrUnavailable) || errors.As(err, &logErr)
 }
 
-// CheckRevocation returns verify.ErrRevoked if a verified token, its session or its app has been revoked or
-// removed. Any other error comes from the log.
+// CheckRevocation returns verify.ErrRevoked if a verified token, its session or its app has been
+// revoked or removed. Any other error is a storage error.
 func (n *Node) CheckRevocation(ctx context.Context, claims *token.Claims) error {
 	tokenID, hasID := realm.ParseTokenID(claims.ID)
 	sessionID, wellFormed := realm.ParseSession(claims.Session)
