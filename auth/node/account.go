@@ -104,8 +104,8 @@ func (n *Node) Invite(
 ) (code string, until time.Time, err error) {
 	code, hash := n.newOneTimeCode()
 	until = n.config.Now().Add(life)
-	_, err = n.Do(ctx, &realm.Invite{Address: from.IP(),
-		Invitation: realm.Invitation{Code: hash, Groups: groups, By: by, Expires: until.UnixMilli()}})
+	invitation := realm.Invitation{Code: hash, Groups: groups, By: by, Expires: until.UnixMilli()}
+	_, err = n.Do(ctx, &realm.Invite{Invitation: invitation, Address: from.IP()})
 	return code, until, err
 }
 
@@ -133,8 +133,16 @@ func (n *Node) AcceptInvitation(
 		attempt.failed()
 		return "", &RejectedError{realm.InviteUnknown}
 	}
-	accept := &realm.AcceptInvite{Code: password.HashCode(code), SignUp: realm.SignUp{User: n.userID(login),
-		Login: login, Name: req.Name, Email: req.Email, Address: from.IP()}}
+	accept := &realm.AcceptInvite{
+		Code: password.HashCode(code),
+		SignUp: realm.SignUp{
+			User:    n.userID(login),
+			Login:   login,
+			Name:    req.Name,
+			Email:   req.Email,
+			Address: from.IP(),
+		},
+	}
 	accept.Password, err = n.hashWorkers.Hash(ctx, req.Password)
 	if err != nil {
 		return "", err

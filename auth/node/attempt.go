@@ -34,7 +34,9 @@ type loginAttempt struct {
 // for an attempt that has no login. The caller must call the attempt's release method.
 func (n *Node) startAttempt(throttleKey string, from Requester) (*loginAttempt, error) {
 	now := n.config.Now()
-	knownAddress := false // the sessions also show logins that another process has handled
+	// The throttle is more lenient with an address from which the user has logged in before. It sees
+	// only this process's logins, so look for the address in the user's sessions too.
+	knownAddress := false
 	n.Read(func(s *realm.State) {
 		u, _ := s.UserByLogin(throttleKey)
 		knownAddress = slices.ContainsFunc(s.Sessions(u.ID, now.UnixMilli()),

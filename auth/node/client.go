@@ -265,7 +265,8 @@ func (n *Node) Register(ctx context.Context, r Registration, replaceSecret bool,
 	if err != nil {
 		return "", RegistrationError{err}
 	}
-	if endpoint.URI != "" { // checked first, so that a rejected request changes nothing
+	// Check first that the store can hold a logout endpoint, so that a rejected request changes nothing.
+	if endpoint.URI != "" {
 		if err := n.checkFormat(ctx, &realm.SetLogoutEndpoint{}); err != nil {
 			return "", err
 		}
@@ -279,7 +280,7 @@ func (n *Node) Register(ctx context.Context, r Registration, replaceSecret bool,
 	}
 	if r.AuthMethod == publicMethod {
 		app.Secret = realm.Hash{}
-	} else if replaceSecret || app.Public() {
+	} else if replaceSecret || app.Public() { // Public is true if the app has no secret yet
 		secret = n.newSecret()
 		app.Secret = realm.HashOf(secret)
 	}

@@ -78,7 +78,7 @@ func (n *Node) SendCode(
 	} else if known || n.maySignUp(invitation) == nil {
 		n.send(logInMessage, to, code, "", expires)
 	}
-	return Challenge{secret, int(realm.CodeLife / time.Second)}, nil
+	return Challenge{Secret: secret, Expires: int(realm.CodeLife / time.Second)}, nil
 }
 
 // addCode stores a new code for an address and a challenge, and returns the code and its expiry.
@@ -108,7 +108,7 @@ func (n *Node) admitCode(key string, from Requester) error {
 	if wait := n.codeThrottle.Check(key, from.Address, now); wait > 0 {
 		return &ThrottledError{wait}
 	}
-	n.codeThrottle.Failed(key, from.Address, now)
+	n.codeThrottle.Failed(key, from.Address, now) // a request counts as a failure until it leads to a login
 	return nil
 }
 

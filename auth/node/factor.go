@@ -23,9 +23,17 @@ func (n *Node) EnrollTOTP(
 	}
 	secret := make([]byte, password.TOTPSecretBytes)
 	n.random(secret)
-	_, err = n.Do(ctx, &realm.AddTOTP{User: user, Checked: u.Version,
-		Secret: n.sealer.seal("totp "+user, secret), By: user, Address: from.IP()})
-	return Enrollment{password.TOTPSecretText(secret), password.TOTPURI("dongne", u.Login, secret)}, err
+	_, err = n.Do(ctx, &realm.AddTOTP{
+		User:    user,
+		Checked: u.Version,
+		Secret:  n.sealer.seal("totp "+user, secret),
+		By:      user,
+		Address: from.IP(),
+	})
+	return Enrollment{
+		Secret: password.TOTPSecretText(secret),
+		URI:    password.TOTPURI("dongne", u.Login, secret),
+	}, err
 }
 
 // ConfirmTOTP activates the user's pending TOTP secret if the given code matches it. It returns new

@@ -77,7 +77,8 @@ func (n *Node) RevocationsAfter(after uint64) (delta RevocationDelta) {
 	n.feed.mu.Lock()
 	age := n.config.Now().Sub(n.feed.confirmedAt)
 	delta.Complete = !n.store.Shared() || 0 <= age && age <= maxConfirmationAge
-	delta.Alive, delta.More = n.feed.nextConfirmation, n.feed.nextRevocation // before the read, so that nothing is missed
+	// Get the channels before reading the state, so that no change in between is missed.
+	delta.Alive, delta.More = n.feed.nextConfirmation, n.feed.nextRevocation
 	n.feed.mu.Unlock()
 	n.Read(func(s *realm.State) { delta.Items, delta.Seq, delta.Reset = s.Revocations(after) })
 	return delta
@@ -95,7 +96,8 @@ type StatusDelta struct {
 // StatusChangesAfter returns the changes of account status after a position.
 func (n *Node) StatusChangesAfter(after realm.AuditPosition) (delta StatusDelta) {
 	n.feed.mu.Lock()
-	delta.Alive, delta.More = n.feed.nextConfirmation, n.feed.nextAuditEvent // before the read, so that nothing is missed
+	// Get the channels before reading the state, so that no change in between is missed.
+	delta.Alive, delta.More = n.feed.nextConfirmation, n.feed.nextAuditEvent
 	n.feed.mu.Unlock()
 	n.Read(func(s *realm.State) {
 		events, known := s.StatusEvents(after)

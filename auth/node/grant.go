@@ -73,7 +73,10 @@ func (n *Node) Redeem(ctx context.Context, app realm.Client, req Redemption, fro
 		return Pair{}, err
 	}
 	matches := g.Client == app.ID && g.Redirect == req.Redirect && verifyPKCE(req.Verifier, g.Challenge)
-	if !hasGrant && !hasSession || hasGrant && !matches {
+	// A code that was already redeemed has a session but no grant. It goes on to the realm, which
+	// revokes that session.
+	unknown := !hasGrant && !hasSession
+	if unknown || hasGrant && !matches {
 		return Pair{}, ErrGrant // a guessed code must not cause a log entry
 	}
 	if hasGrant && !app.FirstParty && n.consentWithdrawn(&g) {
@@ -84,7 +87,8 @@ func (n *Node) Redeem(ctx context.Context, app realm.Client, req Redemption, fro
 	refresh := realm.Successor(params.Key, id, 1, req.Code)
 	params.Token = refresh.Hash()
 	var use realm.Request = &realm.UseGrant{SessionParams: params}
-	if !slices.Contains(strings.Fields(g.Scope), ScopeOffline) { // OpenID Connect Core, section 11
+	// Without offline access, the app's session ends with the login (OpenID Connect Core, section 11).
+	if !slices.Contains(strings.Fields(g.Scope), ScopeOffline) {
 		use = &realm.UseBoundGrant{UseGrant: realm.UseGrant{SessionParams: params}}
 	}
 	result, err := n.proposeGrant(ctx, use)
@@ -100,8 +104,9 @@ func (n *Node) Redeem(ctx context.Context, app realm.Client, req Redemption, fro
 // consentWithdrawn reports whether the user has withdrawn their consent since a code was issued.
 func (n *Node) consentWithdrawn(g *realm.Grant) (withdrawn bool) {
 	n.Read(func(s *realm.State) {
-		recorded := len(s.Consents(g.User)) < realm.MaxConsents // the realm stores no more than that
-		withdrawn = recorded && !s.HasConsent(g.User, g.Client, g.Scope)
+		// If the user is at the limit, a missing consent may never have been stored.
+		belowLimit := len(s.Consents(g.User)) < realm.MaxConsents
+		withdrawn = belowLimit && !s.HasConsent(g.User, g.Client, g.Scope)
 	})
 	return withdrawn
 }
@@ -190,7 +195,7 @@ func (n *Node) appTokens(
 		Audience: []string{n.config.Issuer + UserInfoPath},
 	}
 	if c.App.FirstParty {
-		claims.Audience = nil
+		claims.Audience = nil // issueAccessToken then uses the audience that all services accept
 		claims.Groups = intersect(scope, u.Groups)
 	}
 	claims = narrow(claims, requested)

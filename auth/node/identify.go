@@ -181,7 +181,12 @@ func (s *shadowCounts) compare(legacyUser, newUser string) {
 // Shadow returns the current counts.
 func (n *Node) Shadow() ShadowCounts {
 	s := &n.shadow
-	return ShadowCounts{s.same.Load(), s.onlyLegacy.Load(), s.onlyNew.Load(), s.otherUser.Load()}
+	return ShadowCounts{
+		Same:       s.same.Load(),
+		OnlyLegacy: s.onlyLegacy.Load(),
+		OnlyNew:    s.onlyNew.Load(),
+		OtherUser:  s.otherUser.Load(),
+	}
 }
 
 // RouteOf returns the name under which the migration stage of a path is set. That is the path's

@@ -82,7 +82,8 @@ func (n *Node) loadSigner(k realm.Key) (signer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("auth: key %s: %w", k.ID, err)
 	}
-	if len(n.signers) >= 2*realm.MaxKeys { // the cache must contain retired keys by now
+	// At most 2*MaxKeys keys are in use, so a full cache holds mostly retired keys. Start over.
+	if len(n.signers) >= 2*realm.MaxKeys {
 		clear(n.signers)
 	}
 	n.signers[k.ID] = key

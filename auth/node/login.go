@@ -73,7 +73,7 @@ func (n *Node) SignUp(ctx context.Context, req SignUp, from Requester) error {
 	defer attempt.release()
 	hash, err := n.hashWorkers.Hash(ctx, req.Password)
 	if err == nil || ctx.Err() != nil {
-		attempt.failed()
+		attempt.failed() // every sign-up counts, even if the client has disconnected
 	}
 	if err == nil {
 		err = n.CatchUp(ctx)
@@ -97,8 +97,12 @@ func (n *Node) createUser(ctx context.Context, req *realm.SignUp) (bool, error) 
 	n.Read(func(s *realm.State) { free = s.IsLoginAvailable(req.Login) })
 	if free {
 		_, err := n.Do(ctx, req)
-		if err == nil || IgnoreRejection(err, realm.LoginTaken, realm.UserExists) != nil {
-			return err == nil, err
+		if err == nil {
+			return true, nil
+		}
+		// Another request may have taken the login since the check.
+		if IgnoreRejection(err, realm.LoginTaken, realm.UserExists) != nil {
+			return false, err
 		}
 	}
 	_, err := n.propose(ctx, &realm.Note{Kind: "sign-up-refused", Address: req.Address,

@@ -36,7 +36,8 @@ func (r *Registration) checkLogoutURI() error {
 	case !isHTTPS && !strings.HasPrefix(r.LogoutURI, "http://"):
 		return errors.New("must start with https:// or http://")
 	}
-	return webhook.CheckURL(r.LogoutURI, true)
+	const allowPrivate = true // apps often have private addresses
+	return webhook.CheckURL(r.LogoutURI, allowPrivate)
 }
 
 // LogoutEndpoint returns the endpoint that receives an app's logouts, or the zero value.

@@ -80,9 +80,12 @@ func (n *Node) RemoveIdentity(ctx context.Context, user, key, actor string, from
 	if err := n.doAndNotify(ctx, user, remove, removedNotice); err != nil {
 		return err
 	}
-	if u := n.User(user); u.Methods.Has(identity) { // it stays as unverified if it was entered last
-		_, err = n.Do(ctx, &realm.ChangeUser{User: user, Login: u.Login, Name: u.Name, By: actor,
-			Address: from.IP()})
+	// If the identity is the e-mail address that was entered last, the realm keeps it as unverified.
+	// A ChangeUser request with an empty Email removes it.
+	if u := n.User(user); u.Methods.Has(identity) {
+		_, err = n.Do(ctx, &realm.ChangeUser{
+			User: user, Login: u.Login, Name: u.Name, By: actor, Address: from.IP(),
+		})
 	}
 	return err
 }

@@ -306,7 +306,8 @@ func (n *Node) propose(ctx context.Context, req realm.Request) (realm.Result, er
 	if err != nil {
 		return realm.Result{}, serve.Problem(400, "request-invalid", "%v", err)
 	}
-	if n.stop != nil { // there is no timeout during startup, so that a slow log cannot prevent it
+	// n.stop is nil during startup, which has no timeout, so that a slow log cannot make it fail.
+	if n.stop != nil {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, n.config.WriteTimeout)
 		defer cancel()

@@ -68,9 +68,10 @@ func (n *Node) StartSocialLogin(
 		n.config.Logger.Warn("social login failed", "provider", id, "error", err.Error())
 		return SocialLogin{}, ErrProvider
 	}
-	sealed := n.sealJSON(pendingLoginLabel, pendingLogin{id, page, flow})
-	_, err = n.Do(ctx, &realm.AddCode{ID: hash, Sealed: sealed})
-	return SocialLogin{Challenge{secret, int(realm.ProviderLife / time.Second)}, loginURL}, err
+	pending := pendingLogin{Provider: id, ReturnPage: page, Flow: flow}
+	_, err = n.Do(ctx, &realm.AddCode{ID: hash, Sealed: n.sealJSON(pendingLoginLabel, pending)})
+	challenge := Challenge{Secret: secret, Expires: int(realm.ProviderLife / time.Second)}
+	return SocialLogin{Challenge: challenge, URL: loginURL}, err
 }
 
 // logSocialLogin logs the redirect URI of a new login. A provider that rejects the URI never calls

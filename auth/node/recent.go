@@ -17,7 +17,9 @@ var ErrLoginNotRecent = errors.New("this action requires a recent login; log in 
 func (n *Node) requireRecentLogin(from Requester) error {
 	sess, known := n.Session(from.Session)
 	age := n.config.Now().Sub(time.UnixMilli(sess.Created))
-	if !known || n.User(sess.User).LoggedIn < sess.Created || age > maxRecentLoginAge {
+	// A legacy exchange creates a session without updating the user's time of last login.
+	fromExchange := n.User(sess.User).LoggedIn < sess.Created
+	if !known || fromExchange || age > maxRecentLoginAge {
 		return ErrLoginNotRecent
 	}
 	return nil

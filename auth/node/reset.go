@@ -85,7 +85,9 @@ func (n *Node) AddReset(
 		return "", until, err
 	}
 	var to realm.Identity
-	if !slices.Contains(req.Scope, AdminScope) { // a service sends the code to this address
+	// A service sends the code to the user's primary e-mail address, so the reset must keep that
+	// address. An administrator passes the code on in some other way.
+	if !slices.Contains(req.Scope, AdminScope) {
 		to = n.User(req.User).Methods.Primary(realm.Mail).Identity
 	}
 	code, add.Code = n.newOneTimeCode()

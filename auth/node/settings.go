@@ -43,8 +43,8 @@ func (c *Config) ReadLoginMethods(env *serve.Settings) {
 	c.SignUps = SignUps(env.OneOf("SIGNUP", "open", "invited", "off"))
 	c.Policy.MinRunes = env.Int("PASSWORD_MIN", password.MinRunesWithSecondFactor, 64)
 	c.Country = env.String("PHONE_COUNTRY")
-	if len(c.Country) > 3 || strings.Trim(c.Country, "0123456789") != "" ||
-		strings.HasPrefix(c.Country, "0") {
+	isDigits := strings.Trim(c.Country, "0123456789") == ""
+	if !isDigits || len(c.Country) > 3 || strings.HasPrefix(c.Country, "0") {
 		env.Reject("PHONE_COUNTRY", "must be a country calling code, such as 82")
 	}
 	var err error
@@ -56,7 +56,8 @@ func (c *Config) ReadLoginMethods(env *serve.Settings) {
 		Logger: c.Logger, Now: c.Now}
 	if mailConfig.Webhook != "" {
 		serve.Parse(env, "MESSAGES_URL", serve.ParseAnyURL)
-		if err := webhook.CheckURL(mailConfig.Webhook, true); err != nil {
+		const allowPrivate = true
+		if err := webhook.CheckURL(mailConfig.Webhook, allowPrivate); err != nil {
 			env.Check("MESSAGES_URL", fmt.Errorf("the URL %w", err))
 		}
 		// Sign a dummy message to find out whether the secret is valid.
@@ -67,7 +68,8 @@ func (c *Config) ReadLoginMethods(env *serve.Settings) {
 		mailConfig.SMTP = serve.Parse(env, "MAIL", mail.ParseServer)
 	}
 	issuer, err := url.Parse(c.Issuer)
-	mailConfig.Log = mailConfig.SMTP == nil && mailConfig.Webhook == "" && err == nil && serve.IsLoopback(issuer.Hostname())
+	isDevelopment := err == nil && serve.IsLoopback(issuer.Hostname())
+	mailConfig.Log = isDevelopment && mailConfig.SMTP == nil && mailConfig.Webhook == ""
 	c.Sender = mail.New(mailConfig)
 }
 

@@ -206,12 +206,11 @@ func (n *Node) Exchange(ctx context.Context, text string, from Requester) (Pair,
 	}
 	refresh := realm.Successor(params.Key, params.Session, 1, text)
 	params.Token = refresh.Hash()
-	result, err := n.proposeGrant(ctx,
-		&realm.ExchangeLegacy{
-			Hash:          realm.HashOf(text),
-			Sealed:        sealSuccessor(text, refresh),
-			SessionParams: params,
-		})
+	result, err := n.proposeGrant(ctx, &realm.ExchangeLegacy{
+		Hash:          realm.HashOf(text),
+		Sealed:        sealSuccessor(text, refresh),
+		SessionParams: params,
+	})
 	if err != nil {
 		return Pair{}, err
 	}

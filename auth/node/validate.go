@@ -26,8 +26,8 @@ func (n *Node) checkClients() (err error) {
 
 // checkName returns an error if a user's display name is invalid. The name may be empty.
 func checkName(name string) error {
-	if len(name) > realm.MaxNameBytes || !utf8.ValidString(name) ||
-		strings.ContainsFunc(name, unicode.IsControl) {
+	hasControl := strings.ContainsFunc(name, unicode.IsControl)
+	if len(name) > realm.MaxNameBytes || !utf8.ValidString(name) || hasControl {
 		return &password.WeakError{Field: "name", Code: "name-invalid",
 			Detail: fmt.Sprintf("must be at most %d bytes of UTF-8 without control characters",
 				realm.MaxNameBytes)}

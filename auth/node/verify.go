@@ -93,10 +93,20 @@ func (n *Node) Introspect(ctx context.Context, text string) (Introspection, erro
 	if err != nil {
 		return Introspection{}, nil
 	}
-	return Introspection{Active: true, Type: "Bearer", Subject: c.Subject,
-		Username: n.User(c.Subject).Login, Scope: strings.Join(c.Scope, " "), Client: c.Client,
-		Expires: c.Expires.Unix(), Issued: c.Issued.Unix(), Issuer: c.Issuer, Audience: c.Audience,
-		ID: c.ID, Session: c.Session}, nil
+	return Introspection{
+		Active:   true,
+		Type:     "Bearer",
+		Subject:  c.Subject,
+		Username: n.User(c.Subject).Login,
+		Scope:    strings.Join(c.Scope, " "),
+		Client:   c.Client,
+		Expires:  c.Expires.Unix(),
+		Issued:   c.Issued.Unix(),
+		Issuer:   c.Issuer,
+		Audience: c.Audience,
+		ID:       c.ID,
+		Session:  c.Session,
+	}, nil
 }
 
 func (n *Node) introspectRefresh(ctx context.Context, t realm.Token) (Introspection, error) {
@@ -108,8 +118,16 @@ func (n *Node) introspectRefresh(ctx context.Context, t realm.Token) (Introspect
 	if err != nil || sess.Current != t.Hash() || !t.Genuine(sess.Key) || !n.isActive(&sess) {
 		return Introspection{}, err
 	}
-	return Introspection{Active: true, Type: "refresh_token", Subject: sess.User,
-		Username: n.User(sess.User).Login, Scope: sess.Scope, Client: sess.Client,
-		Expires: sess.Expires / 1000, Issued: sess.Rotated / 1000, Issuer: n.config.Issuer,
-		Session: sess.ID.String()}, nil
+	return Introspection{
+		Active:   true,
+		Type:     "refresh_token",
+		Subject:  sess.User,
+		Username: n.User(sess.User).Login,
+		Scope:    sess.Scope,
+		Client:   sess.Client,
+		Expires:  sess.Expires / 1000,
+		Issued:   sess.Rotated / 1000,
+		Issuer:   n.config.Issuer,
+		Session:  sess.ID.String(),
+	}, nil
 }
