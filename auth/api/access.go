@@ -17,14 +17,14 @@ import (
 	"dongne/internal/verify"
 )
 
-// credentials is a set of kinds of credential.
-type credentials uint8
+// credentialSet is a set of kinds of credential.
+type credentialSet uint8
 
 const (
-	noCredential    credentials = 1 << iota
-	loginSession                // the user's own login, with all its scopes
-	appToken                    // of a first-party app, or of a login after a narrower refresh
-	thirdPartyToken             // of any other app; its audience is /userinfo
+	noCredential    credentialSet = 1 << iota
+	loginSession                  // the user's own login, with all its scopes
+	appToken                      // of a first-party app, or of a login after a narrower refresh
+	thirdPartyToken               // of any other app; its audience is /userinfo
 	apiKey
 	limitedKey
 	serviceToken
@@ -32,22 +32,22 @@ const (
 	// a rule must allow both.
 	upstreamToken
 
-	operators = loginSession | appToken | apiKey | limitedKey | serviceToken
+	adminCredentials = loginSession | appToken | apiKey | limitedKey | serviceToken
 )
 
 // A rule specifies who may call a route. The zero rule rejects everyone.
 type rule struct {
-	public bool        // the Authorization header is ignored
-	allow  credentials // the kinds that may call it
-	scopes []string    // if set, the token and its user or service also need one of these
+	public bool          // the Authorization header is ignored
+	allow  credentialSet // the kinds that may call it
+	scopes []string      // if set, the token and its user or service also need one of these
 
 	// changesUser marks a route that changes the account of {user}. If that is the caller's own
 	// account, the route needs a login session, whatever the scope.
 	changesUser bool
-	// page marks a route for browsers. A credential that is not allowed counts as not logged in.
-	page bool
-	// formIsPage marks a route that is a page if the request has a form. Its rule is then browser.
-	formIsPage bool
+	// isPage marks a route for browsers. A credential that is not allowed counts as not logged in.
+	isPage bool
+	// isPageIfForm marks a route that is a page if the request has a form. Its rule is then browser.
+	isPageIfForm bool
 	// oauth marks a route that also accepts a client's secret, which its handler checks. It rejects
 	// a token with the error invalid_client of RFC 6749.
 	oauth bool
@@ -55,13 +55,13 @@ type rule struct {
 
 var (
 	public         = rule{public: true}
-	browser        = rule{allow: noCredential | loginSession, page: true}
+	browser        = rule{allow: noCredential | loginSession, isPage: true}
 	ownAccount     = rule{allow: loginSession}
 	userInfo       = rule{allow: loginSession | appToken | thirdPartyToken | apiKey | upstreamToken}
-	admin          = rule{allow: operators, scopes: []string{node.AdminScope}}
-	adminOfUser    = rule{allow: operators, scopes: []string{node.AdminScope}, changesUser: true}
-	resetUser      = rule{allow: operators, scopes: resetScopes, changesUser: true}
-	watchDeletions = rule{allow: operators, scopes: deletionScopes}
+	admin          = rule{allow: adminCredentials, scopes: []string{node.AdminScope}}
+	adminOfUser    = rule{allow: adminCredentials, scopes: []string{node.AdminScope}, changesUser: true}
+	resetUser      = rule{allow: adminCredentials, scopes: resetScopes, changesUser: true}
+	watchDeletions = rule{allow: adminCredentials, scopes: deletionScopes}
 
 	resetScopes    = []string{node.ResetScope, node.AdminScope}
 	deletionScopes = []string{DeparturesScope, node.AdminScope}
@@ -103,7 +103,7 @@ var accessRules = map[string]rule{
 	"POST /authorize":  browser,
 	"POST /consent":    browser,
 	"GET /logout":      browser,
-	"POST /logout":     {allow: loginSession | appToken, formIsPage: true},
+	"POST /logout":     {allow: loginSession | appToken, isPageIfForm: true},
 	"POST /login/code": {allow: noCredential | loginSession},
 	"GET /userinfo":    userInfo,
 	"POST /userinfo":   userInfo,
@@ -156,7 +156,7 @@ var accessRules = map[string]rule{
 	"GET /people/events":            watchDeletions,
 	"GET /people":                   {allow: loginSession | appToken | apiKey | serviceToken | upstreamToken},
 	"POST /oauth2/introspect": {
-		allow:  operators | noCredential,
+		allow:  adminCredentials | noCredential,
 		scopes: []string{IntrospectScope},
 		oauth:  true,
 	},
@@ -164,7 +164,7 @@ var accessRules = map[string]rule{
 
 // A caller is the sender of a request that its rule has allowed.
 type caller struct {
-	kind    credentials
+	kind    credentialSet
 	user    string          // a user's id, or a service's client id; "" without a credential
 	session realm.SessionID // zero for a service
 	claims  *token.Claims   // nil without a credential
@@ -208,14 +208,14 @@ func (h Handlers) Protect(pattern string, handle serve.Handler) serve.Handler {
 		if rule.public {
 			return handle(w, r)
 		}
-		if rule.formIsPage && isForm(r) {
+		if rule.isPageIfForm && isForm(r) {
 			rule = browser
 		}
 		c, err := h.checkAccess(r, rule)
 		problem, isProblem := errors.AsType[*serve.Error](err)
 		rejected := isProblem && problem.Status() < http.StatusInternalServerError
 		switch {
-		case rejected && rule.page:
+		case rejected && rule.isPage:
 			c = caller{kind: noCredential}
 		case rejected && rule.oauth:
 			return writeOAuthError(w, &oauthError{http.StatusUnauthorized, "invalid_client",

@@ -131,11 +131,11 @@ func Problem(err error) error {
 	if err == nil {
 		return nil
 	}
-	if weak, ok := errors.AsType[*password.WeakError](err); ok {
-		return badRequest(weak.Code, "%v", weak)
+	if invalid, ok := errors.AsType[*password.WeakError](err); ok {
+		return badRequest(invalid.Code, "%v", invalid)
 	}
-	if wait, ok := errors.AsType[*node.ThrottledError](err); ok {
-		return serve.Problem(http.StatusTooManyRequests, "throttled", "%v", wait).RetryAfter(wait.Wait)
+	if throttled, ok := errors.AsType[*node.ThrottledError](err); ok {
+		return serve.Problem(http.StatusTooManyRequests, "throttled", "%v", throttled).RetryAfter(throttled.Wait)
 	}
 	if failure, ok := errors.AsType[*sharedlog.Error](err); ok {
 		p, _ := live.Problem(failure, logFailures...) // the last row matches all
@@ -174,8 +174,8 @@ func badRequest(code, format string, args ...any) *serve.Error {
 }
 
 // submit writes a request to the log, and responds with 204 if it was done.
-func (h Handlers) submit(w http.ResponseWriter, r *http.Request, q realm.Request) error {
-	_, err := h.Node.Do(r.Context(), q)
+func (h Handlers) submit(w http.ResponseWriter, r *http.Request, req realm.Request) error {
+	_, err := h.Node.Do(r.Context(), req)
 	return noContent(w, err)
 }
 

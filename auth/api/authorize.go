@@ -168,25 +168,25 @@ var scopeDescriptions = map[string]string{
 func showConsentPage(
 	w http.ResponseWriter, r *http.Request, req *authRequest, login string, scope []string, query string,
 ) error {
-	say := languageOf(r).Say
+	translate := languageOf(r).Say
 	page := dialog{
-		Title:   say("%s wants to access your account", req.appName()),
-		Text:    say("You are logged in as %s. This app will be able to:", login),
-		Yes:     say("Allow"),
-		No:      say("Deny"),
+		Title:   translate("%s wants to access your account", req.appName()),
+		Text:    translate("You are logged in as %s. This app will be able to:", login),
+		Yes:     translate("Allow"),
+		No:      translate("Deny"),
 		Action:  "consent",
 		Request: query,
 	}
 	if u, err := url.Parse(req.redirectURI); err == nil && u.Host != "" {
-		page.Text = say("You are logged in as %s. This app (%s) will be able to:", login, u.Host)
+		page.Text = translate("You are logged in as %s. This app (%s) will be able to:", login, u.Host)
 	}
 	for _, s := range scope {
 		if description := scopeDescriptions[s]; description != "" {
-			page.Items = append(page.Items, say(description))
+			page.Items = append(page.Items, translate(description))
 		}
 	}
 	if req.app.FirstParty {
-		page.Items = append(page.Items, say("Act on your behalf"))
+		page.Items = append(page.Items, translate("Act on your behalf"))
 	}
 	return page.write(w, r)
 }

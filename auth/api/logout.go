@@ -49,26 +49,26 @@ func (h Handlers) logOutBrowser(w http.ResponseWriter, r *http.Request, query, a
 		return err
 	}
 	user, session := h.loggedInUser(r)
-	say := languageOf(r).Say
+	translate := languageOf(r).Say
 	isOwnHint := hint.Verified && hint.User == user.ID
 	if user.ID != "" && answer == "" && !isOwnHint {
 		return dialog{
-			Title:   say("Log out?"),
-			Text:    say("You are logged in as %s.", h.displayName(user)),
-			Yes:     say("Log out"),
-			No:      say("Cancel"),
+			Title:   translate("Log out?"),
+			Text:    translate("You are logged in as %s.", h.displayName(user)),
+			Yes:     translate("Log out"),
+			No:      translate("Cancel"),
 			Action:  "logout",
 			Request: query,
 		}.write(w, r)
 	}
 
-	result := say("You are still logged in")
+	result := translate("You are still logged in")
 	if answer == "" || answer == "yes" {
 		if err := h.revokeSessions(r, session, hint); err != nil {
 			return err
 		}
 		h.Browser.Clear(w, r)
-		result = say("You are logged out")
+		result = translate("You are logged out")
 	}
 	if target != "" {
 		return redirectFromDialog(w, r, target)

@@ -22,7 +22,7 @@ func (h Handlers) AddResetCode(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	var u realm.User
-	check := func() error {
+	checkMayReset := func() error {
 		u = h.Node.User(id)
 		if !node.MayReset(c.scope, u, body.RemoveFactor) {
 			return serve.Problem(http.StatusForbidden, "scope-missing",
@@ -31,14 +31,14 @@ func (h Handlers) AddResetCode(w http.ResponseWriter, r *http.Request) error {
 		}
 		return nil
 	}
-	if err := check(); err != nil {
+	if err := checkMayReset(); err != nil {
 		return err
 	}
 	request := node.AddReset{User: id, RemoveFactor: body.RemoveFactor, By: c.user, Scope: c.scope,
 		Code: body.Code}
 	code, until, err := h.Node.AddReset(r.Context(), request, requesterOf(r))
 	if err == nil {
-		err = check() // the groups may have changed meanwhile; a later change invalidates the code
+		err = checkMayReset() // the groups may have changed meanwhile; a later change invalidates the code
 	}
 	if err != nil {
 		return err
