@@ -121,7 +121,7 @@ func readConfig(env *serve.Settings, stdout io.Writer) node.Config {
 		Rand:             rand.Reader,
 	}
 	c.Issuer = strings.TrimSuffix(cmp.Or(env.String("ISSUER"), c.Issuer), "/")
-	env.URL("ISSUER") // only validates it
+	env.URL("ISSUER") // called only to validate the value
 	if secret := env.String("AUTH_KEY"); secret != "" {
 		c.Secret = []byte(secret)
 		if len(secret) < minAuthKeyBytes {

@@ -17,39 +17,42 @@ import (
 	"dongne/internal/verify"
 )
 
-// credentialSet is a set of kinds of credential.
+// A credentialSet is a bit set of the kinds of credentials.
 type credentialSet uint8
 
 const (
 	noCredential    credentialSet = 1 << iota
 	loginSession                  // the user's own login, with all its scopes
-	appToken                      // of a first-party app, or of a login after a narrower refresh
-	thirdPartyToken               // of any other app; its audience is /userinfo
+	appToken                      // a first-party app's token, or a login's token with a narrowed scope
+	thirdPartyToken               // any other app's token, whose audience is /userinfo
 	apiKey
 	limitedKey
 	serviceToken
-	// upstreamToken always comes together with the kind of the token that it was exchanged for, and
-	// a rule must allow both.
+	// upstreamToken is always combined with the kind of the token from which it was derived. A rule
+	// must allow both kinds.
 	upstreamToken
 
+	// adminCredentials are the kinds that can call a route that requires a scope.
 	adminCredentials = loginSession | appToken | apiKey | limitedKey | serviceToken
 )
 
 // A rule specifies who may call a route. The zero rule rejects everyone.
 type rule struct {
 	public bool          // the Authorization header is ignored
-	allow  credentialSet // the kinds that may call it
-	scopes []string      // if set, the token and its user or service also need one of these
+	allow  credentialSet // the kinds of credentials that the route accepts
+	scopes []string      // if set, the token needs one of these, and its owner must still have it
 
 	// changesUser marks a route that changes the account of {user}. If that is the caller's own
 	// account, the route needs a login session, whatever the scope.
 	changesUser bool
-	// isPage marks a route for browsers. A credential that is not allowed counts as not logged in.
+	// isPage marks a route for browsers. Instead of rejecting an unsuitable credential, such a
+	// route treats the caller as not logged in.
 	isPage bool
-	// isPageIfForm marks a route that is a page if the request has a form. Its rule is then browser.
+	// isPageIfForm marks a route that uses the browser rule instead if the request's body is a
+	// form.
 	isPageIfForm bool
-	// oauth marks a route that also accepts a client's secret, which its handler checks. It rejects
-	// a token with the error invalid_client of RFC 6749.
+	// oauth marks a route that also accepts a client secret, which the route's handler checks. If
+	// the route rejects a token, it responds with the error invalid_client of RFC 6749.
 	oauth bool
 }
 
@@ -144,7 +147,7 @@ var accessRules = map[string]rule{
 	"GET /migrate":                     admin,
 	"POST /migrate":                    admin, // its handler applies mayChange to each line
 	"PUT /migrate/routes/{route}":      admin,
-	"GET " + serve.ProcessPath:         admin, // a route of package serve; Guard applies this row
+	"GET " + serve.ProcessPath:         admin, // package serve handles this route; Handlers.Guard checks it
 	"DELETE /users/{user}":             adminOfUser,
 	"PUT /users/{user}/disabled":       adminOfUser,
 	"DELETE /users/{user}/disabled":    adminOfUser,
@@ -162,7 +165,7 @@ var accessRules = map[string]rule{
 	},
 }
 
-// A caller is the sender of a request that its rule has allowed.
+// A caller is the sender of a request that has passed its route's rule.
 type caller struct {
 	kind    credentialSet
 	user    string          // a user's id, or a service's client id; "" without a credential
@@ -178,8 +181,8 @@ func (c caller) scopesIn(scopes []string) []string {
 	})
 }
 
-// mayChange reports whether the caller's kind of credential may change a user's account, or create
-// a credential for it. Only a login session may do so for its own user.
+// mayChange reports whether the caller's kind of credential is allowed to change the given user's
+// account, or to create a credential for it. Changing one's own account requires a login session.
 func (c caller) mayChange(user string) bool { return c.kind == loginSession || c.user != user }
 
 type callerKey struct{}
@@ -200,8 +203,8 @@ var (
 		"a token that was passed to an upstream cannot administer auth; use an API key or a service token")
 )
 
-// Protect returns a handler that calls handle only for requests that the route's row allows. A
-// route without a row rejects every request.
+// Protect wraps a handler so that it gets only the requests that the route's entry in accessRules
+// allows. A route without an entry rejects every request.
 func (h Handlers) Protect(pattern string, handle serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		rule := accessRules[pattern]
@@ -228,7 +231,8 @@ func (h Handlers) Protect(pattern string, handle serve.Handler) serve.Handler {
 		}
 		ctx := context.WithValue(r.Context(), callerKey{}, c)
 		if rule.allow == loginSession || len(rule.scopes) > 0 {
-			// A client can delay its request body until it has lost the right to send it.
+			// A client could delay its request body until after it has lost its session or scope.
+			// The guard therefore repeats the check when the handler writes to the log.
 			ctx = h.Node.Guard(ctx, c.user, c.session, c.scopesIn(rule.scopes))
 		}
 		return handle(w, r.WithContext(ctx))
@@ -247,12 +251,13 @@ func (h Handlers) checkAccess(r *http.Request, rule rule) (caller, error) {
 	}
 	if c.kind&^rule.allow != 0 {
 		if len(rule.scopes) > 0 {
-			return caller{}, errUpstream // the only kind that a rule with scopes leaves out
+			return caller{}, errUpstream // a rule with scopes accepts every other kind
 		}
 		return caller{}, errNoSession
 	}
-	// Another process may have changed the groups. The handlers of these routes rely on this step too.
-	// Health checks and introspection must work while the store is down.
+	// Catch up with the log, because another process may have changed the caller's groups. The
+	// handlers of routes with scopes also rely on this to read current data. Health checks and
+	// introspection skip it, because they must work while the store is down.
 	if len(rule.scopes) > 0 && !rule.oauth && r.URL.Path != serve.ProcessPath {
 		if err := h.Node.CatchUp(r.Context()); err != nil {
 			return caller{}, err
@@ -293,7 +298,7 @@ func (h Handlers) identify(r *http.Request, rule rule) (caller, error) {
 	switch {
 	case claims.Session == "":
 		c.kind = serviceToken
-	case !known: // it was deleted after CheckRevocation saw it
+	case !known: // the session was deleted after CheckRevocation saw it
 		return caller{}, errRevoked
 	case session.LimitedKey():
 		c.kind = limitedKey

@@ -12,7 +12,7 @@ import (
 	"dongne/internal/serve"
 )
 
-// DeparturesScope lets a service learn which users are deleted or disabled.
+// DeparturesScope is the scope that lets a service find out which users were deleted or disabled.
 const DeparturesScope = people.Scope
 
 // Profile is the body of PATCH /account. An absent field is not changed.
@@ -54,7 +54,7 @@ func (h Handlers) RemoveUser(w http.ResponseWriter, r *http.Request) error {
 		&realm.RemoveUser{User: id, By: callerOf(r).user, Address: requesterOf(r).IP()}))
 }
 
-// Users is GET /users, newest first.
+// Users is GET /users. It lists the newest users first.
 func (h Handlers) Users(w http.ResponseWriter, r *http.Request) error {
 	limit, err := serve.Limit(r, 50, 500)
 	if err != nil {
@@ -110,7 +110,8 @@ func (h Handlers) Departures(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, h.deletionsAfter(after))
 }
 
-// streamDeletions streams the deleted users. It polls once a second, because they are not urgent.
+// streamDeletions streams the deleted users. It checks for new deletions only once a second,
+// because they are not urgent.
 func (h Handlers) streamDeletions(w http.ResponseWriter, r *http.Request, after uint64) error {
 	if err := startStream(w, r); err != nil {
 		return err
@@ -128,6 +129,7 @@ func (h Handlers) streamDeletions(w http.ResponseWriter, r *http.Request, after 
 			return err
 		}
 		after = page.Seq
+		// The Alive channel serves as a timer here, because the node closes it once a second.
 		if !awaitUpdate(r, h.Node.RevocationsAfter(0).Alive, nil) {
 			return nil
 		}

@@ -56,15 +56,15 @@ type (
 	}
 )
 
-// Handle returns a handler that converts the errors of handle with Problem.
+// Handle wraps a handler so that its errors are converted to HTTP responses by [Problem].
 func Handle(handle serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		err := Problem(handle(w, r))
 		problem, ok := errors.AsType[*serve.Error](err)
 		unauthorized := ok && problem.Status() == http.StatusUnauthorized
 		if unauthorized && w.Header().Get("WWW-Authenticate") == "" {
-			// RFC 9110, section 15.5.2, requires a challenge. A challenge in the problem replaces
-			// this one.
+			// RFC 9110, section 15.5.2, requires a challenge with every 401 response. If the
+			// problem has its own challenge, that replaces this default.
 			w.Header().Set("WWW-Authenticate", "Bearer")
 		}
 		return err
@@ -92,8 +92,8 @@ var rejectionStatuses = map[realm.Code]int{
 	realm.Full:            http.StatusInsufficientStorage,
 }
 
-// nodeProblems lists the node's errors that have a fixed response. The detail is the text of the
-// listed error, without the text of any error that wraps it.
+// nodeProblems lists the node's errors that have a fixed response. The response's detail is the
+// text of the listed error, without the text of any error that wraps it.
 var nodeProblems = []struct {
 	err    error
 	status int
@@ -113,6 +113,8 @@ var nodeProblems = []struct {
 	{node.ErrUnconfirmed, http.StatusConflict, "upgrade-unconfirmed"},
 }
 
+// logFailures maps errors from the shared log to responses. The entry with a nil error is the
+// default.
 var logFailures = []live.Failure{
 	{Err: sharedlog.ErrFull, Status: http.StatusInsufficientStorage, Code: "store-full",
 		Detail: "the store is full, so the change was not saved"},
@@ -138,7 +140,7 @@ func Problem(err error) error {
 		return serve.Problem(http.StatusTooManyRequests, "throttled", "%v", throttled).RetryAfter(throttled.Wait)
 	}
 	if failure, ok := errors.AsType[*sharedlog.Error](err); ok {
-		p, _ := live.Problem(failure, logFailures...) // the last row matches all
+		p, _ := live.Problem(failure, logFailures...) // always matches, because logFailures has a default
 		return p.RetryAfter(time.Second)
 	}
 	switch {
@@ -173,7 +175,7 @@ func badRequest(code, format string, args ...any) *serve.Error {
 	return serve.Problem(http.StatusBadRequest, code, format, args...)
 }
 
-// submit writes a request to the log, and responds with 204 if it was done.
+// submit writes a request to the log, and responds with 204 if it succeeds.
 func (h Handlers) submit(w http.ResponseWriter, r *http.Request, req realm.Request) error {
 	_, err := h.Node.Do(r.Context(), req)
 	return noContent(w, err)

@@ -107,7 +107,8 @@ func (h Handlers) RevokeAPIKey(w http.ResponseWriter, r *http.Request) error {
 	id, ok := realm.ParseSession(r.PathValue("key"))
 	key, _ := h.Node.Session(id)
 	if !ok || !key.APIKey() {
-		// The value is not repeated, because it may be the secret key itself.
+		// The message does not quote the value, because the caller may have sent the secret key by
+		// mistake.
 		return serve.Problem(http.StatusNotFound, "unknown",
 			"the API key does not exist; use an id from GET /api-keys")
 	}

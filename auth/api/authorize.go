@@ -12,16 +12,16 @@ import (
 	"dongne/auth/realm"
 )
 
-// loginPromptParam is the parameter that a request has when it returns from the login page. Its
-// value is from [node.Node.LoginPrompt].
+// loginPromptParam is the query parameter that auth adds to an authorization request before it
+// sends the browser to the login page. Its value comes from [node.Node.LoginPrompt].
 const loginPromptParam = "after_log_in"
 
-// maxNewLoginAge is how long a login satisfies the request that prompted it. The user may still have
-// to give consent in that time.
+// maxNewLoginAge is how long a new login counts as fresh for the authorization request that
+// demanded it. It leaves the user time to give consent.
 const maxNewLoginAge = 10 * time.Minute
 
-// Authorize is GET /authorize, the authorization endpoint. It has the user log in and give consent
-// if necessary, and then sends the browser back to the app with a code.
+// Authorize is GET /authorize, the authorization endpoint. If necessary, it asks the user to log in
+// and to give consent. It then sends the browser back to the app with a code.
 func (h Handlers) Authorize(w http.ResponseWriter, r *http.Request) error {
 	return h.authorize(w, r, r.URL.RawQuery, "")
 }
@@ -45,8 +45,8 @@ func (h Handlers) Consent(w http.ResponseWriter, r *http.Request) error {
 	return h.authorize(w, r, form.Get("request"), form.Get("answer"))
 }
 
-// authorize handles the authorization request in query. The argument answer is the user's answer on
-// the consent page, or "" if they have not seen that page.
+// authorize handles the authorization request in the given query string. answer is the button that
+// the user chose on the consent page, or "" if they have not seen that page.
 func (h Handlers) authorize(w http.ResponseWriter, r *http.Request, query, answer string) error {
 	req, err := h.parseAuthRequest(r, query)
 	if err != nil {
@@ -142,7 +142,8 @@ func (h Handlers) redirectToLogin(
 
 // needsConsent reports whether the user must see the consent page.
 func (h Handlers) needsConsent(req *authRequest, user string, scope []string) bool {
-	// Any program on the user's device can impersonate such a client (RFC 8252, section 8.6).
+	// Always ask if the client is public and has no https redirect URI, because any program on the
+	// user's device can impersonate such a client (RFC 8252, section 8.6).
 	if req.app.Public() && !strings.HasPrefix(req.redirectURI, "https://") {
 		return true
 	}
@@ -164,7 +165,8 @@ var scopeDescriptions = map[string]string{
 	node.ScopeOffline: "Keep this access after you log out",
 }
 
-// showConsentPage asks the user whether the app may have scope. The page posts query to /consent.
+// showConsentPage asks the user whether to grant the given scope to the app. The page's form posts
+// the original query to /consent.
 func showConsentPage(
 	w http.ResponseWriter, r *http.Request, req *authRequest, login string, scope []string, query string,
 ) error {

@@ -1,6 +1,7 @@
 package api
 
-// This file parses authorization requests and sends their responses. authorize.go decides them.
+// This file parses authorization requests and sends their responses. The code in authorize.go
+// decides whether to grant them.
 
 import (
 	"cmp"
@@ -35,8 +36,9 @@ type authRequest struct {
 	expectedUser string        // the subject of id_token_hint, if any
 }
 
-// parseAuthRequest parses a request, and checks its client and redirect URI. Without those, auth
-// must not redirect to the app (RFC 6749, section 4.1.2.1), so the errors are problems for the user.
+// parseAuthRequest parses a request, and checks its client and redirect URI. If either is invalid,
+// auth must not redirect to the app (RFC 6749, section 4.1.2.1). The errors are therefore
+// serve.Problem values, whose text addresses the user.
 func (h Handlers) parseAuthRequest(r *http.Request, query string) (*authRequest, error) {
 	params, err := url.ParseQuery(query)
 	if err != nil {
@@ -78,8 +80,8 @@ func isWebURI(uri string) bool {
 	return scheme == "http" || scheme == "https"
 }
 
-// validate checks and parses the remaining parameters, and ignores unknown ones. It returns an
-// *oauthError for the app.
+// validate checks and parses the parameters that parseAuthRequest has not checked, and ignores
+// unknown ones. Its error is an *oauthError, which the caller sends to the app.
 func (req *authRequest) validate(n *node.Node) error {
 	if err := checkRepeated(req.params); err != nil {
 		return err

@@ -22,7 +22,8 @@ func NewHandlers(n *node.Node, config node.Config) Handlers {
 		Verify: func(raw string) (*token.Claims, error) { return n.Verifier().Verify(raw) },
 	}
 	browser.Host = func(r *http.Request) string {
-		// A proxy may have replaced Host, so the issuer is the better guess.
+		// A proxy may have replaced the Host header. Unless a trusted proxy reports the original
+		// host, assume that the browser used the issuer's host.
 		if host := r.Header.Get("X-Forwarded-Host"); host != "" && serve.Proxied(r) {
 			return host
 		}
@@ -43,8 +44,8 @@ func (h Handlers) LoginPage(w http.ResponseWriter, r *http.Request) error {
 	return login.Serve(w, login.Links{Account: "./", Next: h.Browser.Next(r)})
 }
 
-// applySession turns a request's session cookies into a bearer token. Behind a gateway, it has
-// nothing to do, because the gateway has done that.
+// applySession turns a request's session cookies into a bearer token. Behind a gateway, it does
+// nothing, because the gateway has already done the conversion.
 func (h Handlers) applySession(w http.ResponseWriter, r *http.Request) error {
 	h.Browser.WarnIfUntrusted(r)
 	_, err := h.Browser.SetBearer(w, r)

@@ -14,9 +14,10 @@ import (
 // PreflightPattern is the dynamic route that Guard selects for an allowed CORS preflight request.
 const PreflightPattern = "preflight"
 
-// applyCORS sets the CORS headers, and reports whether it did. Any origin may read the discovery
-// documents and keys. Only the origins of registered redirect URIs may call the token, revocation
-// and userinfo endpoints. Those responses are never cached, so they need no Vary header.
+// applyCORS sets the CORS headers, and reports whether it did. Any origin can read the discovery
+// documents and keys. Only the origins of registered redirect URIs can call the token, revocation
+// and userinfo endpoints. The responses of those endpoints depend on the origin, but need no Vary
+// header, because they are never cached.
 func (h Handlers) applyCORS(w http.ResponseWriter, r *http.Request) (allowed bool, err error) {
 	origin := r.Header.Get("Origin")
 	isPreflight := r.Method == http.MethodOptions && r.Header.Get("Access-Control-Request-Method") != ""

@@ -19,23 +19,25 @@ var dialogFiles embed.FS
 var dialogTemplate = template.Must(
 	template.New("dialog").Parse(string(web.Assemble(dialogFiles, "dialog.html"))))
 
-// A dialog is a small page that shows a message, asks for confirmation, or sends the browser on.
+// A dialog is a small page that shows a message, asks for confirmation, or redirects the browser.
 type dialog struct {
 	Language    language // set by write
 	Title, Text string
 	Items       []string
 
-	// If Yes is set, the page has two buttons that post Request and the answer to Action.
+	// If Yes is set, the page has a form with two buttons, whose labels are Yes and No. The form
+	// posts Request and the user's answer to the URL in Action.
 	Yes, No string
 	Action  string
 	Request string
 
-	// If Link is set, the page links to it. With Refresh, the browser follows the link by itself.
-	// The URL is not sanitized, so the caller must have validated it.
+	// If Link is set, the page links to it. If Refresh is also set, the browser follows the link
+	// automatically. The URL is not sanitized, so the caller must have validated it.
 	Link    template.URL
 	Refresh bool
 
-	// If PostTo is set, the browser posts Fields to it. The URL is not sanitized either.
+	// If PostTo is set, the browser automatically posts Fields to it. Like Link, this URL is not
+	// sanitized.
 	PostTo template.URL
 	Fields url.Values
 }
@@ -49,18 +51,20 @@ func (d dialog) write(w http.ResponseWriter, r *http.Request) error {
 	}
 	policy := "form-action 'self'"
 	if d.PostTo != "" {
-		// form-action would also apply to the app's redirects after the POST, which can go anywhere.
+		// Leave out form-action. Browsers would apply it to the app's redirects after the POST too,
+		// and those can go anywhere.
 		policy = "img-src data:"
 	}
 	setPrivateHeaders(w)
-	// With no-referrer, the page's own form would send "Origin: null". Over plain HTTP browsers send
-	// no Sec-Fetch-Site either, so the form would be rejected as cross-origin.
+	// Override the no-referrer policy from setPrivateHeaders, with which the page's own form would
+	// send "Origin: null". Over plain HTTP, browsers send no Sec-Fetch-Site either, so auth would
+	// reject the form as cross-origin.
 	w.Header().Set("Referrer-Policy", "same-origin")
 	return serve.PageWith(page.Bytes(), policy)(w, r)
 }
 
-// setPrivateHeaders keeps a response out of caches, and keeps its URL from the site that the browser
-// visits next (RFC 9700, section 4.2.4).
+// setPrivateHeaders keeps a response out of caches, and hides its URL from the site that the
+// browser visits next (RFC 9700, section 4.2.4).
 func setPrivateHeaders(w http.ResponseWriter) {
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("Referrer-Policy", "no-referrer")
@@ -74,8 +78,9 @@ func redirect(w http.ResponseWriter, _ *http.Request, target string) error {
 	return nil
 }
 
-// redirectFromDialog is like redirect, for a request that may come from a dialog's form. It responds
-// to a POST with a page, because browsers apply the dialog's form-action policy to HTTP redirects.
+// redirectFromDialog is like redirect, for a request that may come from a dialog's form. It
+// responds to a POST with a page that navigates to the target. An HTTP redirect to another site
+// would be blocked, because browsers apply the dialog's form-action policy to it.
 func redirectFromDialog(w http.ResponseWriter, r *http.Request, target string) error {
 	if r.Method != http.MethodPost {
 		return redirect(w, r, target)
@@ -96,7 +101,8 @@ func withQuery(target string, params url.Values) string {
 var errMalformedLink = badRequest("query-invalid",
 	"the link that brought you here is malformed; go back to the app and try again")
 
-// formProblem converts an error of readForm to a problem for a user in a browser.
+// formProblem converts an error from readForm to a serve.Problem whose text addresses a user in a
+// browser.
 func formProblem(err error) error {
 	if e, ok := errors.AsType[*oauthError](err); ok {
 		return badRequest("request-invalid",

@@ -53,7 +53,7 @@ type feedPage[T any] struct {
 	Reset bool   `json:"reset"`
 }
 
-// feedPosition is the data of the events reset and alive.
+// feedPosition is the data of the "reset" and "alive" events.
 type feedPosition struct {
 	Seq uint64 `json:"seq"`
 }
@@ -80,7 +80,8 @@ func (h Handlers) SessionStatus(w http.ResponseWriter, r *http.Request) error {
 }
 
 // parseFeedRequest returns the sequence number after which the client wants items, and whether it
-// wants an event stream. For a stream, Last-Event-ID overrides the parameter after.
+// wants an event stream. For a stream, the Last-Event-ID header overrides the "after" query
+// parameter.
 func parseFeedRequest(r *http.Request) (after uint64, stream bool, err error) {
 	stream = strings.Contains(r.Header.Get("Accept"), "text/event-stream")
 	text := r.URL.Query().Get("after")
@@ -120,7 +121,8 @@ func startStream(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// awaitUpdate waits for one of two channels. It returns false if the stream must end instead.
+// awaitUpdate waits until alive or more is closed. It returns false if the client disconnects or
+// the service shuts down first.
 func awaitUpdate(r *http.Request, alive, more <-chan struct{}) bool {
 	select {
 	case <-alive:
@@ -135,7 +137,8 @@ func awaitUpdate(r *http.Request, alive, more <-chan struct{}) bool {
 
 func writeRevocations(w http.ResponseWriter, delta node.RevocationDelta) error {
 	if delta.Reset {
-		// Without an id, so that a client that is cut off before the last item gets a reset again.
+		// The event has no ID, so a client that is disconnected before the last item gets a reset
+		// again.
 		writeEvent(w, "", "reset", feedPosition{delta.Seq})
 	}
 	err := writeInParts(w, delta.Items, func(revocation realm.Revocation) {
@@ -148,8 +151,9 @@ func writeRevocations(w http.ResponseWriter, delta node.RevocationDelta) error {
 	return flush(w)
 }
 
-// writeInParts calls write for each item, and flushes the stream. It also flushes in between, so
-// that the write timeout applies to each part.
+// writeInParts calls write for each item, and flushes the stream at the end. It also flushes after
+// every maxEventsPerFlush items, so that the write timeout applies to each part and not to the
+// entire list.
 func writeInParts[T any](w http.ResponseWriter, items []T, write func(T)) error {
 	for i, item := range items {
 		if i%maxEventsPerFlush == 0 {
@@ -164,7 +168,7 @@ func writeInParts[T any](w http.ResponseWriter, items []T, write func(T)) error 
 
 // writeEvent writes one event with JSON data. The next flush reports a write error.
 func writeEvent(w io.Writer, id, name string, value any) {
-	data, _ := json.Marshal(value) // only strings and numbers
+	data, _ := json.Marshal(value) // cannot fail, because the values hold only strings and numbers
 	w.Write(sse.Append(nil, id, name, data))
 }
 

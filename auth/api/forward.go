@@ -27,7 +27,7 @@ const (
 
 // Proxies holds the settings of forward auth.
 type Proxies struct {
-	LegacyCookie string   // holds the legacy system's token
+	LegacyCookie string   // the name of the cookie with the legacy system's token
 	LoginURL     *url.URL // nil for dongne's own login page
 }
 
@@ -44,16 +44,18 @@ func ReadProxies(env *serve.Settings) Proxies {
 	return p
 }
 
-// A forwardAuth authorizes requests for proxies, by the steps of package identity.
+// A forwardAuth authorizes requests for proxies. It applies the same checks as the gateway, which
+// are in package identity.
 type forwardAuth struct {
 	Handlers
 	Proxies
 	upstreamTokens tokencache.Cache[string]
 }
 
-// Forward returns the handler of the endpoints that package forward describes. It admits a request
-// with a 200, whose identity headers, Cookie and Authorization must replace the client's. The proxy
-// sends any other response to the client.
+// Forward returns the handler for the endpoints that package forward describes. The handler admits
+// a request by responding with 200. The proxy must then replace the client's identity headers,
+// Cookie and Authorization with the ones in that response. The proxy sends any other response to
+// the client.
 func (h Handlers) Forward(p Proxies) serve.Handler {
 	f := &forwardAuth{Handlers: h, Proxies: p}
 	return func(w http.ResponseWriter, r *http.Request) error {
@@ -71,8 +73,8 @@ func (h Handlers) Forward(p Proxies) serve.Handler {
 	}
 }
 
-// problemForNginx changes a 4xx problem other than 401 to a 403, because auth_request treats any
-// other status as a failure of auth. It reports the real status in a header.
+// problemForNginx changes a 4xx error other than 401 to a 403, because nginx's auth_request treats
+// every other error status as a failure of auth itself. It reports the real status in a header.
 func problemForNginx(w http.ResponseWriter, err error) error {
 	problem, ok := errors.AsType[*serve.Error](err)
 	if !ok || problem.Status() >= 500 {
@@ -85,8 +87,10 @@ func problemForNginx(w http.ResponseWriter, err error) error {
 	return serve.Problem(http.StatusForbidden, problem.Code(), "%s", problem.Detail()).Because(err)
 }
 
-// hideForwardedPath reports whether a request is for forward auth. It hides the client's path that
-// Envoy appends from http.ServeMux, which would respond to "//" or ".." with a redirect.
+// hideForwardedPath reports whether a request is for forward auth. Envoy appends the client's path
+// to the endpoint's path, and http.ServeMux would respond with a redirect if that contained "//" or
+// "..". hideForwardedPath therefore removes the client's path from r.URL. It remains in
+// r.RequestURI.
 func hideForwardedPath(r *http.Request) bool {
 	endpoint, ok := forward.FindEndpoint(r)
 	if ok && endpoint.Dialect == forward.ExtAuthz {
@@ -101,13 +105,14 @@ func (f *forwardAuth) authorize(w http.ResponseWriter, r *http.Request, e forwar
 	if err != nil {
 		return err
 	}
-	// The slashes keep a host apart from a route of the gateway with the same name.
+	// The "//" distinguishes this host's audience from the audience of a gateway route with the
+	// same name.
 	audience := identity.AppAudience + "//" + original.Host
 	if identity.IsForOtherApp(r.Header, audience) {
 		return identity.ErrOtherApp
 	}
 	site := f.Browser.SiteAt(original.Host, original.Scheme == "https")
-	if original.Scheme == "" { // Envoy does not report it, so assume that it is the login page's
+	if original.Scheme == "" { // Envoy does not report the scheme, so assume the login page's
 		site.Secure = f.loginURL().Scheme == "https"
 	}
 	credentials := node.Credentials{Bearer: identity.Credential(r.Header)}
@@ -175,8 +180,8 @@ func (f *forwardAuth) allow(w http.ResponseWriter, r *http.Request, caller node.
 	return nil
 }
 
-// upstreamToken is node.Node.UpstreamToken with a cache. It saves a signature for each request, and
-// lets the service behind the proxy cache its verification.
+// upstreamToken is node.Node.UpstreamToken with a cache. The cache avoids signing a token for each
+// request, and lets the service behind the proxy cache the result of verifying the token.
 func (f *forwardAuth) upstreamToken(ctx context.Context, credential, audience string) (string, error) {
 	key := audience + " " + credential
 	return f.upstreamTokens.Get(key, f.Node.Now(), func() (string, time.Duration, error) {
@@ -196,11 +201,12 @@ func (f *forwardAuth) loginURL() url.URL {
 	return *u
 }
 
-// redirectToLogin sends a browser to the login page, which later returns it to target on site. nginx
-// cannot pass on a redirect, so it gets a 401 with Location.
+// redirectToLogin sends a browser to the login page, which later returns it to the given target on
+// the given site. nginx cannot pass on a redirect from auth, so it gets a 401 with a Location
+// header instead.
 func (f *forwardAuth) redirectToLogin(w http.ResponseWriter, r *http.Request, d forward.Dialect,
 	site session.Site, target string) error {
-	if f.LoginURL == nil { // the operator's own page may log users in by other means
+	if f.LoginURL == nil { // skip the check for a custom page, which may set the session differently
 		if err := f.Browser.CheckLoginURL(r.Context(), site); err != nil {
 			return err
 		}

@@ -25,6 +25,8 @@ func (h Handlers) Guard(w http.ResponseWriter, r *http.Request) error {
 	if err := h.applySession(w, r); err != nil {
 		return err
 	}
+	// Package serve handles this route itself, so it is not wrapped in Protect. Check its rule
+	// here.
 	if r.URL.Path == serve.ProcessPath {
 		proceed := func(http.ResponseWriter, *http.Request) error { return nil }
 		return Handle(h.Protect("GET "+serve.ProcessPath, proceed))(w, r)

@@ -11,8 +11,8 @@ type language string
 
 var koreanFirst = regexp.MustCompile(`^(?i)ko\b`)
 
-// languageOf returns the language for a request. Like the pages with scripts, it uses only the
-// browser's first preference.
+// languageOf returns the language for a request. It looks only at the browser's first preference,
+// as the scripts on auth's other pages do.
 func languageOf(r *http.Request) language {
 	if koreanFirst.MatchString(r.Header.Get("Accept-Language")) {
 		return "ko"

@@ -26,7 +26,8 @@ func (h Handlers) logOutByForm(w http.ResponseWriter, r *http.Request) error {
 		return formProblem(err)
 	}
 	if form.Get("answer") == "" {
-		// Browsers do not send the session cookies with a form from another site.
+		// This is an app's request. Redirect to GET, because browsers do not send the session
+		// cookies with a form from another site.
 		return redirect(w, r, h.Node.Issuer()+"/logout?"+form.Encode())
 	}
 	if err := serve.CrossOrigin(r); err != nil {
@@ -35,9 +36,10 @@ func (h Handlers) logOutByForm(w http.ResponseWriter, r *http.Request) error {
 	return h.logOutBrowser(w, r, form.Get("request"), form.Get("answer"))
 }
 
-// logOutBrowser handles the logout request in query. The argument answer is the user's answer on the
-// confirmation page, or "" if they have not seen that page. They must confirm unless the request has
-// a verified ID token of theirs, because otherwise any site could log them out (section 6).
+// logOutBrowser handles the logout request in the given query string. answer is the button that the
+// user chose on the confirmation page, or "" if they have not seen that page. The user must confirm
+// unless the request has a verified ID token for that user, because otherwise any site could log
+// them out (section 6).
 func (h Handlers) logOutBrowser(w http.ResponseWriter, r *http.Request, query, answer string) error {
 	params, err := url.ParseQuery(query)
 	if err != nil {
@@ -76,8 +78,9 @@ func (h Handlers) logOutBrowser(w http.ResponseWriter, r *http.Request, query, a
 	return dialog{Title: result}.write(w, r)
 }
 
-// revokeSessions revokes the browser's login session, and the app's session that the hint names. An
-// unverified hint can name only a session of the user who has just confirmed the logout.
+// revokeSessions revokes the browser's login session, and the app session that the hint names.
+// Anyone can forge an unverified hint, so its session is revoked only if it belongs to the user who
+// has just confirmed the logout.
 func (h Handlers) revokeSessions(r *http.Request, login realm.Session, hint node.Hint) error {
 	sessions := []realm.Session{login}
 	if id, ok := realm.ParseSession(hint.Session); ok {
@@ -99,8 +102,9 @@ func (h Handlers) revokeSessions(r *http.Request, login realm.Session, hint node
 }
 
 // postLogoutURL returns the URL to redirect to after the logout, or "" if the request has none. It
-// returns a problem if client_id contradicts the hint (section 2), or if the app has not registered
-// the URL (section 3). An unverified hint may name the app, because client_id is not verified either.
+// fails if client_id contradicts the hint (section 2), or if the app has not registered the URL
+// (section 3). Even an unverified hint can select the app, because the client_id parameter is not
+// authenticated either.
 func (h Handlers) postLogoutURL(r *http.Request, params url.Values, hint node.Hint) (string, error) {
 	clientID := cmp.Or(params.Get("client_id"), hint.Client)
 	if hint.Client != "" && hint.Client != clientID {

@@ -75,7 +75,8 @@ func (h Handlers) importLines(w http.ResponseWriter, r *http.Request) error {
 			return lineProblem(err)
 		}
 		row.User = h.Node.UserID(row.User) // for an unknown user, only a revoked token is imported
-		// An imported token can be exchanged for a login session, so it is a credential.
+		// An imported token can be exchanged for a login session, so importing it creates a
+		// credential for the user.
 		if !row.Revoked && !c.mayChange(row.User) {
 			counts.Refused++
 			continue

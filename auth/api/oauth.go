@@ -183,8 +183,8 @@ func (h Handlers) redeemCode(r *http.Request, form url.Values) (any, error) {
 	return h.Node.Redeem(r.Context(), app, redemption, requesterOf(r))
 }
 
-// appAudience matches the audiences that a client may add to an upstream token. Any other one could
-// make the token valid where its subject token is not.
+// appAudience matches the audiences that a client is allowed to add to an upstream token. Any other
+// audience could make the upstream token valid at a service that rejects the original token.
 var appAudience = regexp.MustCompile(`^` + identity.AppAudience + `[!-~]{1,256}$`)
 
 // exchangeToken returns a session for a legacy token, or an upstream token for an access token or
@@ -195,7 +195,8 @@ func (h Handlers) exchangeToken(r *http.Request, form url.Values) (any, error) {
 		return nil, invalidRequest("send a subject_token with the subject_token_type " +
 			accessTokenType + " or " + LegacyTokenType)
 	}
-	// An empty parameter counts as omitted (RFC 6749, section 3.2), and the services are the default.
+	// Ignore an empty parameter, which counts as omitted (RFC 6749, section 3.2). Also ignore the
+	// audience of dongne's services, because it is the default.
 	audience := slices.DeleteFunc(form["audience"], func(value string) bool {
 		return value == "" || value == serve.Audience
 	})
@@ -265,6 +266,7 @@ const IntrospectScope = "introspect"
 // Introspect is POST /oauth2/introspect (RFC 7662). A third-party app can introspect only its own
 // tokens (section 4).
 func (h Handlers) Introspect(r *http.Request, form url.Values) (any, error) {
+	// A caller that is not an app can introspect any token, as a first-party app can.
 	app := realm.Client{FirstParty: true}
 	if callerOf(r).kind == noCredential {
 		id, secret, err := clientCredentials(r, form)

@@ -15,9 +15,10 @@ import (
 	"dongne/internal/sse"
 )
 
-// confirmationsPerHeartbeat sets how often an idle stream repeats its position. The node confirms
-// once a second that it is up to date. A node that has lost its store sends no heartbeats, so its
-// clients reconnect.
+// confirmationsPerHeartbeat sets how often an idle stream sends a heartbeat, which repeats its
+// position. The node confirms once a second that it is up to date, and every fifth confirmation
+// triggers a heartbeat. A node that has lost its store sends no heartbeats, so its clients
+// reconnect.
 const confirmationsPerHeartbeat = 5
 
 // People is GET /people. It returns public profiles by ID or by login.
@@ -41,7 +42,8 @@ func (h Handlers) People(w http.ResponseWriter, r *http.Request) error {
 	return serve.List(w, found, "")
 }
 
-// parseLookup returns the login, or the distinct IDs in their order.
+// parseLookup parses the query of GET /people, which has either a login or a list of IDs. It drops
+// duplicate IDs and keeps the order of the rest.
 func parseLookup(query url.Values) (node.Lookup, error) {
 	switch {
 	case query.Has("ids") == query.Has("login"):
@@ -73,7 +75,8 @@ func (h Handlers) PeopleEvents(w http.ResponseWriter, r *http.Request) error {
 	if _, err := serve.Parameters(r, nil); err != nil {
 		return err
 	}
-	// The client's position may come from another process, and be ahead of this one.
+	// Catch up first, because the client's position may come from another process and be ahead of
+	// this process's state.
 	var position realm.AuditPosition
 	err := h.Node.ReadFresh(r.Context(), func(s *realm.State) { position = s.AuditPosition() })
 	if err != nil {
@@ -142,8 +145,9 @@ func parsePosition(text string) (p realm.AuditPosition, ok bool) {
 	return p, err == nil && formatPosition(p) == text
 }
 
-// displayName returns the name that a page shows to the logged-in user, so it may be private. It is
-// their login, unless auth generated that and the user has a name or an address.
+// displayName returns the name with which a page addresses the logged-in user. Only that user sees
+// it, so it can be a private address. It is their login, unless auth generated the login and the
+// user has a name or an address.
 func (h Handlers) displayName(user realm.User) string {
 	if !strings.HasPrefix(user.Login, realm.GeneratedIDPrefix) {
 		return user.Login

@@ -33,7 +33,8 @@ func (h Handlers) LogIn(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, pair)
 }
 
-// LogOut is POST /logout. It revokes the caller's session. A form is an app's logout request instead.
+// LogOut is POST /logout. It revokes the caller's session. If the body is a form, the request is
+// part of an app's logout flow instead; see logOutByForm.
 func (h Handlers) LogOut(w http.ResponseWriter, r *http.Request) error {
 	if isForm(r) {
 		return h.logOutByForm(w, r)
@@ -107,7 +108,8 @@ func (h Handlers) UserInfo(w http.ResponseWriter, r *http.Request) error {
 	u := h.Node.User(c.user)
 	trustedEmail := u.Methods.Contact().TrustedEmail
 	info := h.Node.UserClaims(&u, claims.Scope)
-	// The gateway reads trusted_email, and only the tokens of first-party apps pass the gateway.
+	// The trusted_email claim is for the gateway, which does not accept the tokens of third-party
+	// apps.
 	if c.kind != thirdPartyToken && claims.Has(node.ScopeEmail) && trustedEmail != "" {
 		info["trusted_email"] = trustedEmail
 	}

@@ -14,8 +14,8 @@ import (
 
 // The bodies of responses.
 type (
-	// User is a user as they or an administrator see them. The standard names are from OpenID
-	// Connect Core, section 5.1.
+	// User is the view of a user that they themselves or an administrator get. The standard JSON
+	// names are from OpenID Connect Core, section 5.1.
 	User struct {
 		ID           string   `json:"sub"`
 		Login        string   `json:"preferred_username"`
@@ -106,7 +106,7 @@ func userOf(u realm.User) User {
 func sessionOf(sess realm.Session, current realm.SessionID) Session {
 	s := Session{ID: sess.ID.String(), Agent: sess.Agent, Address: sess.Address, Current: sess.ID == current,
 		Created: formatTime(sess.Created), Used: formatTime(sess.Used), Expires: formatTime(sess.Expires)}
-	if sess.IsApp() { // its Agent also has the time of the login; see node.appAgent
+	if sess.IsApp() { // cut off the login time that node.appAgent appends
 		s.Agent, _, _ = strings.Cut(sess.Agent, "\n")
 	}
 	if sess.APIKey() {
