@@ -105,7 +105,8 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 // readConfig returns the node's configuration. It records invalid settings in env, so the caller
 // must check env.Err.
 func readConfig(env *serve.Settings, stdout io.Writer) node.Config {
-	env.AnyHost = true // auth verifies its own tokens, so it has no development mode
+	// Allow listening on any address. Auth always verifies tokens, so it has no development mode.
+	env.AnyHost = true
 	c := node.Config{
 		Store:            store.Read(env),
 		Dir:              env.String("DATA_DIR"),

@@ -241,7 +241,9 @@ func (h Handlers) Protect(pattern string, handle serve.Handler) serve.Handler {
 
 // checkAccess returns the caller of a request, or the reason why the rule rejects it.
 func (h Handlers) checkAccess(r *http.Request, rule rule) (caller, error) {
-	anonymous := len(r.Header["Authorization"]) == 0 || rule.oauth && identity.Bearer(r.Header) == ""
+	// On an OAuth route, Authorization can hold a client secret instead of a token.
+	mayHaveSecret := rule.oauth && identity.Bearer(r.Header) == ""
+	anonymous := len(r.Header["Authorization"]) == 0 || mayHaveSecret
 	if anonymous && rule.allow&noCredential != 0 {
 		return caller{kind: noCredential}, nil
 	}
@@ -249,7 +251,7 @@ func (h Handlers) checkAccess(r *http.Request, rule rule) (caller, error) {
 	if err != nil {
 		return caller{}, err
 	}
-	if c.kind&^rule.allow != 0 {
+	if forbiddenKinds := c.kind &^ rule.allow; forbiddenKinds != 0 {
 		if len(rule.scopes) > 0 {
 			return caller{}, errUpstream // a rule with scopes accepts every other kind
 		}

@@ -28,8 +28,8 @@ func (h Handlers) ChangeProfile(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	user := callerOf(r).user
-	if err := h.Node.ChangeProfile(r.Context(), user, body.Profile, body.Password,
-		requesterOf(r)); err != nil {
+	err := h.Node.ChangeProfile(r.Context(), user, body.Profile, body.Password, requesterOf(r))
+	if err != nil {
 		return err
 	}
 	return h.writeUser(w, user)
@@ -50,8 +50,8 @@ func (h Handlers) RemoveUser(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return noContent(w, h.Node.RemoveUser(r.Context(),
-		&realm.RemoveUser{User: id, By: callerOf(r).user, Address: requesterOf(r).IP()}))
+	remove := &realm.RemoveUser{User: id, By: callerOf(r).user, Address: requesterOf(r).IP()}
+	return noContent(w, h.Node.RemoveUser(r.Context(), remove))
 }
 
 // Users is GET /users. It lists the newest users first.
@@ -93,7 +93,7 @@ func (h Handlers) deletionsAfter(after uint64) (page feedPage[DeletedUser]) {
 	var deletions []realm.Deletion
 	h.Node.Read(func(s *realm.State) { deletions, page.Seq, page.Reset = s.Deletions(after) })
 	page.Items = viewsOf(deletions, func(d realm.Deletion) DeletedUser {
-		return DeletedUser{d.Seq, d.User, formatTime(d.At)}
+		return DeletedUser{Seq: d.Seq, User: d.User, At: formatTime(d.At)}
 	})
 	return page
 }
@@ -124,7 +124,8 @@ func (h Handlers) streamDeletions(w http.ResponseWriter, r *http.Request, after 
 		for _, item := range page.Items {
 			writeEvent(w, fmt.Sprint(item.Seq), "departure", item)
 		}
-		fmt.Fprint(w, ": \n\n") // a write is the only way to notice that the client has gone
+		// Send an empty SSE comment, because only a failed write shows that the client has gone.
+		fmt.Fprint(w, ": \n\n")
 		if err := flush(w); err != nil {
 			return err
 		}

@@ -51,8 +51,9 @@ func (h Handlers) AddAPIKey(w http.ResponseWriter, r *http.Request) error {
 	if err := serve.Decode(r, &body); err != nil {
 		return err
 	}
-	if n := utf8.RuneCountInString(body.Name); n == 0 || n > maxAPIKeyNameRunes ||
-		strings.ContainsFunc(body.Name, unicode.IsControl) {
+	nameRunes := utf8.RuneCountInString(body.Name)
+	hasControl := strings.ContainsFunc(body.Name, unicode.IsControl)
+	if nameRunes == 0 || nameRunes > maxAPIKeyNameRunes || hasControl {
 		return badRequest("name-invalid", "name: must have 1 to %d characters", maxAPIKeyNameRunes)
 	}
 	life := time.Duration(cmp.Or(body.Days, defaultAPIKeyDays)) * 24 * time.Hour
@@ -64,7 +65,8 @@ func (h Handlers) AddAPIKey(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return serve.JSON(w, http.StatusCreated, APIKey{key, sessionOf(session, realm.SessionID{})})
+	response := APIKey{Key: key, Session: sessionOf(session, realm.SessionID{})}
+	return serve.JSON(w, http.StatusCreated, response)
 }
 
 // APIKeys is GET /api-keys. It lists the valid keys of all users.
@@ -95,8 +97,13 @@ func (h Handlers) APIKeys(w http.ResponseWriter, r *http.Request) error {
 	}
 	items := viewsOf(keys, func(key realm.Session) ListedKey {
 		return ListedKey{
-			key.ID.String(), key.User, key.Agent, key.Scope, key.LimitedKey(), formatTime(key.Created),
-			formatTime(key.Expires),
+			ID:      key.ID.String(),
+			User:    key.User,
+			Name:    key.Agent,
+			Scope:   key.Scope,
+			Limited: key.LimitedKey(),
+			Created: formatTime(key.Created),
+			Expires: formatTime(key.Expires),
 		}
 	})
 	return serve.List(w, items, next)

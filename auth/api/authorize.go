@@ -59,7 +59,8 @@ func (h Handlers) authorize(w http.ResponseWriter, r *http.Request, query, answe
 
 	user, session := h.loggedInUser(r)
 	isOtherUser := user.ID != "" && req.expectedUser != "" && user.ID != req.expectedUser
-	if isOtherUser && req.loginPrompt != "" { // OpenID Connect Core, section 3.1.2.2
+	// The user has just logged in, but as someone else (OpenID Connect Core, section 3.1.2.2).
+	if isOtherUser && req.loginPrompt != "" {
 		return reject(newOAuthError("login_required", "the user is not the one in id_token_hint"))
 	}
 	if isOtherUser || h.needsLogin(req, session) {

@@ -96,7 +96,7 @@ func (h Handlers) Consents(w http.ResponseWriter, r *http.Request) error {
 	}
 	var all []consent
 	for _, c := range consents {
-		all = append(all, consent{c.Client, h.Node.AppName(c.Client), c.Scope})
+		all = append(all, consent{Client: c.Client, Name: h.Node.AppName(c.Client), Scope: c.Scope})
 	}
 	return serve.List(w, all, "")
 }
@@ -105,7 +105,7 @@ func (h Handlers) Consents(w http.ResponseWriter, r *http.Request) error {
 // sessions in the app.
 func (h Handlers) RevokeConsent(w http.ResponseWriter, r *http.Request) error {
 	user := callerOf(r).user
-	_, err := h.Node.Do(r.Context(),
-		&realm.LeaveClient{User: user, Client: r.PathValue("client"), Address: requesterOf(r).IP()})
+	leave := &realm.LeaveClient{User: user, Client: r.PathValue("client"), Address: requesterOf(r).IP()}
+	_, err := h.Node.Do(r.Context(), leave)
 	return noContent(w, node.IgnoreRejection(err, realm.Unknown))
 }

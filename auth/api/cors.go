@@ -55,7 +55,8 @@ func isAppEndpoint(path string) bool {
 // Preflight responds to a preflight request that Guard has allowed.
 func Preflight(w http.ResponseWriter, _ *http.Request) error {
 	w.Header().Set("Access-Control-Allow-Methods", "GET, POST")
-	w.Header().Set("Access-Control-Allow-Headers", "Authorization, *") // * excludes Authorization
+	// In CORS, the wildcard does not cover Authorization, so that header is listed too.
+	w.Header().Set("Access-Control-Allow-Headers", "Authorization, *")
 	w.Header().Set("Access-Control-Max-Age", "600")
 	w.WriteHeader(http.StatusNoContent)
 	return nil

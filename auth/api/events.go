@@ -39,7 +39,8 @@ func (h Handlers) Events(w http.ResponseWriter, r *http.Request) error {
 			*bound = cmp.Or(t.UnixMilli(), -1) // 0 would disable the filter
 		}
 	}
-	filter.User = cmp.Or(h.Node.UserID(filter.User), filter.User) // an unknown name may be a client ID
+	// Accept a login as well as an ID. Keep an unknown name, because it may be a client ID.
+	filter.User = cmp.Or(h.Node.UserID(filter.User), filter.User)
 	var events []realm.Event
 	h.Node.Read(func(s *realm.State) { events = s.EventsBefore(before, filter, limit) })
 	next := ""

@@ -42,7 +42,9 @@ func (h Handlers) Revocations(w http.ResponseWriter, r *http.Request) error {
 		delta.Seq = delta.Items[maxFeedItems-1].Seq
 	}
 	return serve.JSON(w, http.StatusOK, feedPage[Revocation]{
-		viewsOf(delta.Items, revocationOf), delta.Seq, delta.Reset,
+		Items: viewsOf(delta.Items, revocationOf),
+		Seq:   delta.Seq,
+		Reset: delta.Reset,
 	})
 }
 

@@ -133,7 +133,8 @@ func (f *forwardAuth) authorize(w http.ResponseWriter, r *http.Request, e forwar
 		return err
 	}
 	byCookie := credentials.Bearer == "" && !caller.Legacy
-	_, _, byPassword := r.BasicAuth() // a browser adds a saved API key to any page's requests
+	// Like a cookie, an API key that is saved as a Basic password is sent with any page's requests.
+	_, _, byPassword := r.BasicAuth()
 	if (byCookie || byPassword) && identity.IsCrossOriginWrite(original.Method, original.Host, r.Header) {
 		return serve.Problem(http.StatusForbidden, "cross-origin",
 			"this origin may not send this request with a cookie or a password; use a bearer token")
@@ -162,10 +163,11 @@ func (f *forwardAuth) allow(w http.ResponseWriter, r *http.Request, caller node.
 			authorization = []string{"Bearer " + upstreamToken}
 		case !errors.Is(err, node.ErrGrant):
 			return err
-		// For a legacy caller, the invalid credential is passed on, because the app cannot misuse
-		// it.
 		case !caller.Legacy:
 			return identity.Unauthenticated(w, r.Header)
+		default:
+			// The legacy system's token identified the caller. The Authorization header is passed on
+			// unchanged, because auth rejects that credential, so the app cannot misuse it.
 		}
 	}
 	h := w.Header()

@@ -33,7 +33,7 @@ func (h Handlers) Identities(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	items := viewsOf(h.Node.User(user).Methods.Verified(), func(m realm.Method) Identity {
-		return Identity{m.Key(), m.Kind(), m.Value(), formatTime(m.At)}
+		return Identity{ID: m.Key(), Kind: m.Kind(), Value: m.Value(), Since: formatTime(m.At)}
 	})
 	slices.SortStableFunc(items, func(a, b Identity) int { return cmp.Compare(a.Since, b.Since) })
 	return serve.List(w, items, "")
@@ -64,6 +64,6 @@ func (h Handlers) RemoveIdentity(w http.ResponseWriter, r *http.Request) error {
 
 // SetPrimary is PUT /identities/{identity}/primary.
 func (h Handlers) SetPrimary(w http.ResponseWriter, r *http.Request) error {
-	return noContent(w,
-		h.Node.SetPrimary(r.Context(), callerOf(r).user, r.PathValue("identity"), requesterOf(r)))
+	err := h.Node.SetPrimary(r.Context(), callerOf(r).user, r.PathValue("identity"), requesterOf(r))
+	return noContent(w, err)
 }

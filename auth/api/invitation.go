@@ -67,16 +67,20 @@ func (h Handlers) Invite(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return serve.JSON(w, http.StatusCreated, map[string]string{
-		"code": code, "url": h.Node.Issuer() + "/#" + url.Values{"invitation": {code}}.Encode(),
-		"expires_at": formatTime(until.UnixMilli())})
+		"code":       code,
+		"url":        h.Node.Issuer() + "/#" + url.Values{"invitation": {code}}.Encode(),
+		"expires_at": formatTime(until.UnixMilli()),
+	})
 }
 
 // Invitations is GET /invitations.
 func (h Handlers) Invitations(w http.ResponseWriter, _ *http.Request) error {
 	items := viewsOf(h.Node.Invitations(), func(invitation realm.Invitation) Invitation {
 		return Invitation{
-			invitationID(invitation), append([]string{}, invitation.Groups...), invitation.By,
-			formatTime(invitation.Expires),
+			ID:      invitationID(invitation),
+			Groups:  append([]string{}, invitation.Groups...), // [] instead of null in JSON
+			By:      invitation.By,
+			Expires: formatTime(invitation.Expires),
 		}
 	})
 	return serve.List(w, items, "")

@@ -74,7 +74,8 @@ func (h Handlers) importLines(w http.ResponseWriter, r *http.Request) error {
 		if err != nil {
 			return lineProblem(err)
 		}
-		row.User = h.Node.UserID(row.User) // for an unknown user, only a revoked token is imported
+		// For an unknown user, this is "", and the realm then imports the token only if it is revoked.
+		row.User = h.Node.UserID(row.User)
 		// An imported token can be exchanged for a login session, so importing it creates a
 		// credential for the user.
 		if !row.Revoked && !c.mayChange(row.User) {
@@ -158,9 +159,9 @@ func (h Handlers) SetStage(w http.ResponseWriter, r *http.Request) error {
 			"stage: %q is not a valid stage; use legacy, shadow, dual or new", body.Stage)
 	}
 	route := strings.ToLower(r.PathValue("route"))
-	// node.RouteOf returns nothing else, so any other route's stage would have no effect.
-	if len(route) > realm.MaxRouteBytes ||
-		strings.Trim(route, "abcdefghijklmnopqrstuvwxyz0123456789-_.") != "" {
+	// Accept only names that node.RouteOf can return, because any other stage would have no effect.
+	hasInvalidChars := strings.Trim(route, "abcdefghijklmnopqrstuvwxyz0123456789-_.") != ""
+	if hasInvalidChars || len(route) > realm.MaxRouteBytes {
 		return badRequest("invalid",
 			"route: %q is not valid; use the first path segment, such as chat, or root for /", route)
 	}

@@ -38,7 +38,9 @@ func (h Handlers) AddResetCode(w http.ResponseWriter, r *http.Request) error {
 		Code: body.Code}
 	code, until, err := h.Node.AddReset(r.Context(), request, requesterOf(r))
 	if err == nil {
-		err = checkMayReset() // the groups may have changed meanwhile; a later change invalidates the code
+		// The user's groups may have changed since the first check. A change after this point
+		// invalidates the code.
+		err = checkMayReset()
 	}
 	if err != nil {
 		return err

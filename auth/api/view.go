@@ -104,8 +104,15 @@ func userOf(u realm.User) User {
 
 // sessionOf returns the view of a session. current is the session of the request.
 func sessionOf(sess realm.Session, current realm.SessionID) Session {
-	s := Session{ID: sess.ID.String(), Agent: sess.Agent, Address: sess.Address, Current: sess.ID == current,
-		Created: formatTime(sess.Created), Used: formatTime(sess.Used), Expires: formatTime(sess.Expires)}
+	s := Session{
+		ID:      sess.ID.String(),
+		Agent:   sess.Agent,
+		Address: sess.Address,
+		Current: sess.ID == current,
+		Created: formatTime(sess.Created),
+		Used:    formatTime(sess.Used),
+		Expires: formatTime(sess.Expires),
+	}
 	if sess.IsApp() { // cut off the login time that node.appAgent appends
 		s.Agent, _, _ = strings.Cut(sess.Agent, "\n")
 	}
@@ -118,7 +125,10 @@ func sessionOf(sess realm.Session, current realm.SessionID) Session {
 // revocationOf returns the view of a revocation.
 func revocationOf(revocation realm.Revocation) Revocation {
 	return Revocation{
-		revocation.Seq, revocation.Kind.String(), revocation.Text(), formatTime(revocation.Expires),
+		Seq:     revocation.Seq,
+		Kind:    revocation.Kind.String(),
+		ID:      revocation.Text(),
+		Expires: formatTime(revocation.Expires),
 	}
 }
 
@@ -128,7 +138,16 @@ func eventOf(e realm.Event) Event {
 	if e.Session != (realm.SessionID{}) {
 		session = e.Session.String()
 	}
-	return Event{e.Seq, formatTime(e.At), e.Kind, e.User, e.By, session, e.Address, e.Detail}
+	return Event{
+		Seq:     e.Seq,
+		At:      formatTime(e.At),
+		Kind:    e.Kind,
+		User:    e.User,
+		By:      e.By,
+		Session: session,
+		Address: e.Address,
+		Detail:  e.Detail,
+	}
 }
 
 // viewsOf returns the view of each item. The result is never nil, so it is an array in JSON.
