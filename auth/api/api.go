@@ -133,7 +133,7 @@ func Problem(err error) error {
 	if err == nil {
 		return nil
 	}
-	if invalid, ok := errors.AsType[*password.WeakError](err); ok {
+	if invalid, ok := errors.AsType[*password.FieldError](err); ok {
 		return badRequest(invalid.Code, "%v", invalid)
 	}
 	if throttled, ok := errors.AsType[*node.ThrottledError](err); ok {

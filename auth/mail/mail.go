@@ -77,7 +77,7 @@ type Sender struct {
 	stop       context.CancelFunc
 	deliveries sync.WaitGroup
 	pending    atomic.Int64
-	slots      chan struct{}
+	sendSlots  chan struct{}
 
 	sent, failed, dropped atomic.Uint64
 }
@@ -88,9 +88,9 @@ func New(c Config) *Sender {
 		c.RetryDelays = defaultRetryDelays
 	}
 	s := &Sender{
-		config: c,
-		slots:  make(chan struct{}, maxConcurrentSends),
-		client: webhook.NewClient(webhook.NewTransport(true), true),
+		config:    c,
+		sendSlots: make(chan struct{}, maxConcurrentSends),
+		client:    webhook.NewClient(webhook.NewTransport(true), true),
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	return s
@@ -146,8 +146,8 @@ func (s *Sender) drop(m Message, err error) {
 
 func (s *Sender) sendOnce(id string, m Message) error {
 	select {
-	case s.slots <- struct{}{}:
-		defer func() { <-s.slots }()
+	case s.sendSlots <- struct{}{}:
+		defer func() { <-s.sendSlots }()
 	case <-s.ctx.Done():
 		return s.ctx.Err()
 	}

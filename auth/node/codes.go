@@ -64,7 +64,7 @@ func (n *Node) SendCode(
 		err = errors.New("this server is not configured to send codes to this kind of address")
 	}
 	if err != nil {
-		return Challenge{}, &password.WeakError{Field: "to", Code: "address-invalid", Detail: err.Error()}
+		return Challenge{}, &password.FieldError{Field: "to", Code: "address-invalid", Detail: err.Error()}
 	}
 	secret := n.newSecret()
 	code, expires, err := n.addCode(ctx, to, secret, from)

@@ -26,7 +26,7 @@ var (
 func normalizeLogin(typed string) (string, error) {
 	login, err := realm.NormalizeLogin(strings.TrimSpace(typed))
 	if err != nil {
-		return "", &password.WeakError{Field: "login", Code: "login-invalid", Detail: err.Error()}
+		return "", &password.FieldError{Field: "login", Code: "login-invalid", Detail: err.Error()}
 	}
 	return login, nil
 }

@@ -44,7 +44,7 @@ func TestSignUpValidatesAndHidesTakenLogins(t *testing.T) {
 	} {
 		before := s.slotCount()
 		err := s.SignUp(t.Context(), test.req, fromIP(i))
-		var weak *password.WeakError
+		var weak *password.FieldError
 		errors.As(err, &weak)
 		if (err == nil) != (test.code == "") || weak != nil && weak.Code != test.code {
 			t.Errorf("case %d: SignUp = %v, want the error code %q", i, err, test.code)
@@ -109,7 +109,7 @@ func TestPasswordChange(t *testing.T) {
 		return s.SetPassword(t.Context(), ana, oldPassword, newPassword, session, fromIP(1))
 	}
 	wantError(t, "with a wrong password", change(otherPassword, "six white swans rest"), ErrCredentials)
-	var weak *password.WeakError
+	var weak *password.FieldError
 	if err := change(testPassword, "short"); !errors.As(err, &weak) || weak.Field != "new_password" {
 		t.Errorf("SetPassword with a short password = %v, want a WeakError for new_password", err)
 	}

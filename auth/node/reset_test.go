@@ -40,7 +40,7 @@ func TestResetCodeSetsPasswordOnce(t *testing.T) {
 	}
 	s.reopen()
 	wantError(t, "a code that was replaced", reset(replaced, otherPassword), ErrReset)
-	var weak *password.WeakError
+	var weak *password.FieldError
 	if err := reset(code, "short"); !errors.As(err, &weak) || weak.Field != "new_password" {
 		t.Errorf("ResetPassword with a short password = %v, want a WeakError for new_password", err)
 	}

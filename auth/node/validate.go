@@ -28,7 +28,7 @@ func (n *Node) checkClients() (err error) {
 func checkName(name string) error {
 	hasControl := strings.ContainsFunc(name, unicode.IsControl)
 	if len(name) > realm.MaxNameBytes || !utf8.ValidString(name) || hasControl {
-		return &password.WeakError{Field: "name", Code: "name-invalid",
+		return &password.FieldError{Field: "name", Code: "name-invalid",
 			Detail: fmt.Sprintf("must be at most %d bytes of UTF-8 without control characters",
 				realm.MaxNameBytes)}
 	}
@@ -49,7 +49,7 @@ func checkEmail(email string) error {
 	case !hasAt, local == "", len(local) > maxLocalBytes, domain == "", strings.Trim(domain, ".-") != domain,
 		len(email) > realm.MaxEmailBytes, strings.ContainsFunc(local, isForbidden),
 		strings.ContainsFunc(domain, isForbidden):
-		return &password.WeakError{Field: "email", Code: "email-invalid",
+		return &password.FieldError{Field: "email", Code: "email-invalid",
 			Detail: "must be an ASCII e-mail address, such as minji@example.com"}
 	}
 	return nil
@@ -62,14 +62,14 @@ func CheckGroups(groups []string) error {
 	isForbidden := func(c rune) bool { return c <= ' ' || c >= 0x7f || c == '"' || c == '\\' }
 	for _, g := range groups {
 		if g == "" || len(g) > realm.MaxGroupBytes || strings.ContainsFunc(g, isForbidden) {
-			return &password.WeakError{Field: "groups", Code: "groups-invalid",
+			return &password.FieldError{Field: "groups", Code: "groups-invalid",
 				Detail: fmt.Sprintf(
 					"%q must have 1 to %d visible ASCII characters, without quotes or backslashes",
 					g, realm.MaxGroupBytes)}
 		}
 	}
 	if len(groups) > realm.MaxGroups || len(strings.Join(groups, " ")) > realm.MaxScopeBytes {
-		return &password.WeakError{Field: "groups", Code: "groups-invalid",
+		return &password.FieldError{Field: "groups", Code: "groups-invalid",
 			Detail: fmt.Sprintf("a user can have at most %d groups, with at most %d bytes in total",
 				realm.MaxGroups, realm.MaxScopeBytes)}
 	}

@@ -77,16 +77,16 @@ type Config struct {
 // A Hasher hashes and verifies passwords in the caller's goroutine. Use [Workers] to limit the CPU
 // usage. A Hasher is safe for concurrent use.
 type Hasher struct {
-	rounds  int
-	peppers map[string][]byte
-	pepper  string
-	dummy   string // the hash that passwords of unknown users are verified against
-	derive  func(password string, salt []byte, rounds int) []byte
+	rounds    int
+	peppers   map[string][]byte
+	pepperID  string
+	dummyHash string // the hash that passwords of unknown users are verified against
+	derive    func(password string, salt []byte, rounds int) []byte
 }
 
 // New returns a Hasher, or an error that names the invalid field of c.
 func New(c Config) (*Hasher, error) {
-	h := &Hasher{rounds: cmp.Or(c.Rounds, DefaultRounds), pepper: c.Pepper, derive: derive,
+	h := &Hasher{rounds: cmp.Or(c.Rounds, DefaultRounds), pepperID: c.Pepper, derive: derive,
 		peppers: map[string][]byte{}}
 
 	if h.rounds < 1 || h.rounds > MaxRounds {
@@ -109,14 +109,14 @@ func New(c Config) (*Hasher, error) {
 		return nil, fmt.Errorf("password: Pepper: %q is not in Peppers", c.Pepper)
 	}
 	dummy := hash{
-		rounds: h.rounds,
-		pepper: h.pepper,
-		salt:   make([]byte, saltBytes),
-		key:    make([]byte, keyBytes),
+		rounds:   h.rounds,
+		pepperID: h.pepperID,
+		salt:     make([]byte, saltBytes),
+		key:      make([]byte, keyBytes),
 	}
 	rand.Read(dummy.salt)
 	rand.Read(dummy.key) // the key is random, so no known password matches it
-	h.dummy = dummy.String()
+	h.dummyHash = dummy.String()
 	return h, nil
 }
 
@@ -126,9 +126,9 @@ func (h *Hasher) Hash(password string) (string, error) {
 	if len(password) > MaxBytes {
 		return "", ErrTooLong
 	}
-	hashed := hash{rounds: h.rounds, pepper: h.pepper, salt: make([]byte, saltBytes)}
+	hashed := hash{rounds: h.rounds, pepperID: h.pepperID, salt: make([]byte, saltBytes)}
 	rand.Read(hashed.salt)
-	hashed.key = h.derive(h.applyPepper(nfc.String(password), h.pepper), hashed.salt, hashed.rounds)
+	hashed.key = h.derive(h.applyPepper(nfc.String(password), h.pepperID), hashed.salt, hashed.rounds)
 	return hashed.String(), nil
 }
 
@@ -153,10 +153,10 @@ func (h *Hasher) verifyExact(stored, password string) (bool, error) {
 	if !ok {
 		return false, ErrHash
 	}
-	if _, known := h.peppers[parsed.pepper]; parsed.pepper != "" && !known {
-		return false, fmt.Errorf("%w: %q", ErrPepper, parsed.pepper)
+	if _, known := h.peppers[parsed.pepperID]; parsed.pepperID != "" && !known {
+		return false, fmt.Errorf("%w: %q", ErrPepper, parsed.pepperID)
 	}
-	peppered := h.applyPepper(password, parsed.pepper)
+	peppered := h.applyPepper(password, parsed.pepperID)
 	if subtle.ConstantTimeCompare(h.derive(peppered, parsed.salt, parsed.rounds), parsed.key) == 1 {
 		return true, nil
 	}
@@ -172,16 +172,16 @@ func (h *Hasher) verifyExact(stored, password string) (bool, error) {
 // invalid hash, for which Verify returns an error.
 func (h *Hasher) NeedsRehash(stored string) bool {
 	parsed, ok := parse(stored)
-	return ok && (parsed.rounds < h.rounds || parsed.pepper != h.pepper)
+	return ok && (parsed.rounds < h.rounds || parsed.pepperID != h.pepperID)
 }
 
 // applyPepper returns the input of PBKDF2, which is the password's HMAC if pepper is a pepper's ID,
 // and the password itself if pepper is empty.
-func (h *Hasher) applyPepper(password, pepper string) string {
-	if pepper == "" {
+func (h *Hasher) applyPepper(password, pepperID string) string {
+	if pepperID == "" {
 		return password
 	}
-	mac := hmac.New(sha256.New, h.peppers[pepper])
+	mac := hmac.New(sha256.New, h.peppers[pepperID])
 	mac.Write([]byte(password))
 	return string(mac.Sum(nil))
 }
@@ -197,21 +197,21 @@ func derive(password string, salt []byte, rounds int) []byte {
 // A hash is the parsed form of a stored hash.
 type hash struct {
 	rounds    int
-	pepper    string // the pepper's ID, or "" for none
+	pepperID  string // the pepper's ID, or "" for none
 	salt, key []byte
 }
 
 func (s hash) String() string {
 	parameters := "i=" + strconv.Itoa(s.rounds)
-	if s.pepper != "" {
-		parameters += ",p=" + s.pepper
+	if s.pepperID != "" {
+		parameters += ",p=" + s.pepperID
 	}
 	encoding := base64.RawURLEncoding
 	return prefix + parameters + "$" + encoding.EncodeToString(s.salt) + "$" + encoding.EncodeToString(s.key)
 }
 
 // parse is the inverse of [hash.String]. It rejects every other encoding.
-func parse(stored string) (s hash, ok bool) {
+func parse(stored string) (parsed hash, ok bool) {
 	rest, found := strings.CutPrefix(stored, prefix)
 	parts := strings.Split(rest, "$")
 	if !found || len(stored) > 256 || len(parts) != 3 {
@@ -223,13 +223,13 @@ func parse(stored string) (s hash, ok bool) {
 		return hash{}, false
 	}
 	// A part that cannot be decoded is not written back the same way, so the comparison rejects it.
-	s.pepper = pepper
-	s.rounds, _ = strconv.Atoi(rounds)
-	s.salt, _ = base64.RawURLEncoding.DecodeString(parts[1])
-	s.key, _ = base64.RawURLEncoding.DecodeString(parts[2])
-	inRange := 1 <= s.rounds && s.rounds <= MaxRounds && len(s.salt) == saltBytes && len(s.key) == keyBytes
+	parsed.pepperID = pepper
+	parsed.rounds, _ = strconv.Atoi(rounds)
+	parsed.salt, _ = base64.RawURLEncoding.DecodeString(parts[1])
+	parsed.key, _ = base64.RawURLEncoding.DecodeString(parts[2])
+	inRange := 1 <= parsed.rounds && parsed.rounds <= MaxRounds && len(parsed.salt) == saltBytes && len(parsed.key) == keyBytes
 	// Only the canonical form is valid: no sign, leading zero, line break or stray bits.
-	return s, inRange && s.String() == stored
+	return parsed, inRange && parsed.String() == stored
 }
 
 func validPepperID(id string) bool {

@@ -108,7 +108,7 @@ func TestMalformedHashIsRejected(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	h := must(New(Config{Rounds: cheapRounds, Peppers: peppers, Pepper: "2026"}))
 	f.Add(must(h.Hash("pass")))
-	f.Add(h.dummy)
+	f.Add(h.dummyHash)
 	f.Add(prefix + "i=7$$")
 	f.Fuzz(func(t *testing.T, stored string) {
 		if s, ok := parse(stored); ok && s.String() != stored {
@@ -199,12 +199,12 @@ func casesWithWrongCost(s *countingHasher) (problems []string) {
 			s.rounds -= s.Hasher.rounds
 		},
 		"wrong password, old hash": func() { s.Verify(must(old.Hash("pass")), "word") },
-		"unknown user":             func() { s.Verify(s.dummy, "word") },
+		"unknown user":             func() { s.Verify(s.dummyHash, "word") },
 		"correct password": func() {
 			s.Verify(must(s.Hash("pass")), "pass")
 			s.rounds -= s.Hasher.rounds
 		},
-		"unknown user, empty password": func() { s.Verify(s.dummy, "") },
+		"unknown user, empty password": func() { s.Verify(s.dummyHash, "") },
 	} {
 		if got := s.roundsUsedBy(work); got != s.Hasher.rounds {
 			problems = append(problems, name)
@@ -230,7 +230,7 @@ func TestUnicodeFormsAreEquivalent(t *testing.T) {
 	s := newCountingHasher(Config{})
 	stored := must(s.Hash(composed + "x"))
 	known := s.roundsUsedBy(func() { s.Verify(stored, decomposed) })
-	if unknown := s.roundsUsedBy(func() { s.Verify(s.dummy, decomposed) }); known != unknown {
+	if unknown := s.roundsUsedBy(func() { s.Verify(s.dummyHash, decomposed) }); known != unknown {
 		t.Errorf("Verify used %d rounds for a known user and %d for an unknown one, want the same", known, unknown)
 	}
 }
@@ -241,7 +241,7 @@ func TestEveryVerificationCostsTheSame(t *testing.T) {
 		t.Errorf("Verify used the wrong number of rounds in the cases %q", problems)
 	}
 	mutant := newCountingHasher(Config{})
-	mutant.dummy = strings.Replace(mutant.dummy, "i=600000", "i=600001", 1)
+	mutant.dummyHash = strings.Replace(mutant.dummyHash, "i=600000", "i=600001", 1)
 	if problems := casesWithWrongCost(mutant); len(problems) != 2 {
 		t.Errorf("with a dummy hash of the wrong rounds, the failing cases are %q, want the two for unknown users", problems)
 	}
@@ -269,7 +269,7 @@ func TestLongPasswordIsRejectedWithoutHashing(t *testing.T) {
 func TestNoPasswordMatchesDummyHash(t *testing.T) {
 	h := must(New(Config{Rounds: 1}))
 	rapid.Check(t, func(t *rapid.T) {
-		if valid, err := h.Verify(h.dummy,
+		if valid, err := h.Verify(h.dummyHash,
 			rapid.StringN(0, 64, MaxBytes).Draw(t, "password")); valid || err != nil {
 			t.Errorf("Verify(dummy hash) = %v, %v; want false, nil", valid, err)
 		}
@@ -293,7 +293,7 @@ func BenchmarkVerify(b *testing.B) {
 	for name, work := range map[string]func() error{
 		"right":   func() error { _, err := h.Verify(stored, "a password of fair length"); return err },
 		"wrong":   func() error { _, err := h.Verify(stored, "a password of other length"); return err },
-		"unknown": func() error { _, err := h.Verify(h.dummy, "a password of fair length"); return err },
+		"unknown": func() error { _, err := h.Verify(h.dummyHash, "a password of fair length"); return err },
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {

@@ -21,7 +21,7 @@ const (
 	minLoginRunes = 4 // a shorter login is too likely to occur in a password by chance
 )
 
-// These are the values of [WeakError.Code].
+// These are the values of [FieldError.Code].
 const (
 	CodeInvalid = "password-invalid" // not UTF-8
 	CodeShort   = "password-short"
@@ -30,15 +30,15 @@ const (
 	CodeLogin   = "password-has-login"
 )
 
-// A WeakError explains why a new password is rejected. Its text is meant for the user.
-type WeakError struct {
+// A FieldError explains why a new password is rejected. Its text is meant for the user.
+type FieldError struct {
 	Field  string // the request field that contains the password
 	Code   string // one of the Code constants
 	Detail string
 }
 
 // Error returns the field name and the detail.
-func (w *WeakError) Error() string { return w.Field + ": " + w.Detail }
+func (w *FieldError) Error() string { return w.Field + ": " + w.Detail }
 
 // A Policy holds the requirements for new passwords. The zero value follows NIST SP 800-63B-4,
 // section 3.1.1.
@@ -47,15 +47,15 @@ type Policy struct {
 }
 
 // Min returns the minimum length of a password in code points.
-func (p Policy) Min(secondFactor bool) int {
+func (p Policy) Min(hasSecondFactor bool) int {
 	configured := cmp.Or(p.MinRunes, MinRunes)
-	if secondFactor {
+	if hasSecondFactor {
 		return min(configured, MinRunesWithSecondFactor)
 	}
 	return configured
 }
 
-// Check returns nil if a new password is acceptable, and otherwise a *[WeakError] that names field.
+// Check returns nil if a new password is acceptable, and otherwise a *[FieldError] that names field.
 // A password must be valid UTF-8 and have from [Policy.Min] to 256 code points of any kind. Check
 // also rejects:
 //
@@ -66,11 +66,11 @@ func (p Policy) Min(secondFactor bool) int {
 //     characters, a password is rejected only if it has no other letters.
 //
 // All comparisons ignore case. Check examines at most 1 KiB, so its cost is bounded.
-func (p Policy) Check(field, login, password string, secondFactor bool) error {
+func (p Policy) Check(field, login, password string, hasSecondFactor bool) error {
 	weak := func(code, format string, args ...any) error {
-		return &WeakError{Field: field, Code: code, Detail: fmt.Sprintf(format, args...)}
+		return &FieldError{Field: field, Code: code, Detail: fmt.Sprintf(format, args...)}
 	}
-	minRunes, condition := p.Min(secondFactor), ""
+	minRunes, condition := p.Min(hasSecondFactor), ""
 	if minRunes > p.Min(true) {
 		condition = " without a second factor"
 	}

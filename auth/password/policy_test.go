@@ -10,7 +10,7 @@ import (
 )
 
 func codeOf(err error) string {
-	var weak *WeakError
+	var weak *FieldError
 	if errors.As(err, &weak) {
 		return weak.Code
 	}
@@ -25,9 +25,9 @@ var policy Policy
 func TestCheck(t *testing.T) {
 	const login = "minsu.kim@example.com"
 	for _, c := range []struct {
-		password     string
-		secondFactor bool
-		want         string
+		password        string
+		hasSecondFactor bool
+		want            string
 	}{
 		{"", false, CodeShort},
 		{"x9#kQv2!mZ7@wL", false, CodeShort}, // 14 characters
@@ -68,8 +68,8 @@ func TestCheck(t *testing.T) {
 		{"river example.com cardboard", false, ""},
 		{"correct horse 7 staple", false, ""},
 	} {
-		if got := codeOf(policy.Check("password", login, c.password, c.secondFactor)); got != c.want {
-			t.Errorf("Check(%.40q, %v) = %q, want %q", c.password, c.secondFactor, got, c.want)
+		if got := codeOf(policy.Check("password", login, c.password, c.hasSecondFactor)); got != c.want {
+			t.Errorf("Check(%.40q, %v) = %q, want %q", c.password, c.hasSecondFactor, got, c.want)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func TestOnlyWorkerThreadsHaveLowPriority(t *testing.T) {
 	before := loweredThreads(t) // threads of an earlier test may still be exiting
 	g := newGatedHasher(t)
 	w := NewWorkers(g.Hasher, 3, 0)
-	if err := w.Priority(); err != nil {
+	if err := w.PriorityError(); err != nil {
 		t.Fatalf("Priority: %v", err)
 	}
 	for range 3 {

@@ -13,7 +13,7 @@ const RecoveryCodes = 10
 const CodeRunes = 16 // 5 bits each; 80 random bits are too many to brute-force, even with a fast hash
 
 const (
-	recoveryGroup    = 4
+	runesPerGroup    = 4
 	recoveryAlphabet = "0123456789abcdefghjkmnpqrstvwxyz" // Crockford's base32: no i, l, o and u
 )
 
@@ -22,7 +22,7 @@ const (
 func NewCode(random [CodeRunes]byte) string {
 	var text strings.Builder
 	for i, b := range random {
-		if i > 0 && i%recoveryGroup == 0 {
+		if i > 0 && i%runesPerGroup == 0 {
 			text.WriteByte('-')
 		}
 		text.WriteByte(recoveryAlphabet[b%32]) // 32 divides 256, so all are equally likely

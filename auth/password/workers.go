@@ -85,9 +85,9 @@ func runOnLowPriorityThread(started chan<- error, f func()) {
 	f()
 }
 
-// Priority returns nil if every worker runs at a lower priority, and otherwise the reason for the
+// PriorityError returns nil if every worker runs at a lower priority, and otherwise the reason for the
 // failure. The workers run in either case.
-func (w *Workers) Priority() error { return w.priorityErr }
+func (w *Workers) PriorityError() error { return w.priorityErr }
 
 // Close stops the workers and waits for running jobs to finish. Waiting callers get ErrClosed.
 func (w *Workers) Close() {
@@ -166,7 +166,7 @@ func (w *Workers) Verify(ctx context.Context, stored, password string) (bool, er
 // VerifyUnknown does the same work as Verify for a user who does not exist, and returns the same
 // errors.
 func (w *Workers) VerifyUnknown(ctx context.Context, password string) error {
-	_, err := w.Verify(ctx, w.hasher.dummy, password)
+	_, err := w.Verify(ctx, w.hasher.dummyHash, password)
 	return err
 }
 

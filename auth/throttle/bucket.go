@@ -37,65 +37,65 @@ func (l Limit) delay(n int) time.Duration {
 
 // clamp limits the bucket's times to the latest values that are possible at time at, in case the
 // clock was set back. It also expires pending attempts.
-func (b *bucket) clamp(l Limit, at int64) {
-	b.emptyAt = min(b.emptyAt, at+int64(l.Free+l.doublings())*int64(l.Cap))
-	b.blockedUntil = min(b.blockedUntil, at+int64(l.Cap))
-	b.expirePending(at)
+func (b *bucket) clamp(l Limit, nowNanos int64) {
+	b.emptyAt = min(b.emptyAt, nowNanos+int64(l.Free+l.doublings())*int64(l.Cap))
+	b.blockedUntil = min(b.blockedUntil, nowNanos+int64(l.Cap))
+	b.expirePending(nowNanos)
 }
 
 // expirePending drops the pending attempts if the newest one started at least PendingTimeout ago.
-func (b *bucket) expirePending(at int64) {
-	b.lastStart = min(b.lastStart, at)
-	if at-b.lastStart >= int64(PendingTimeout) {
+func (b *bucket) expirePending(nowNanos int64) {
+	b.lastStart = min(b.lastStart, nowNanos)
+	if nowNanos-b.lastStart >= int64(PendingTimeout) {
 		b.pending = 0
 	}
 }
 
 // failures returns the number of unexpired failures, rounded up.
-func (b *bucket) failures(l Limit, at int64) int {
-	return limit.Rate{Interval: l.Cap}.Used(b.emptyAt, at)
+func (b *bucket) failures(l Limit, nowNanos int64) int {
+	return limit.Rate{Interval: l.Cap}.Used(b.emptyAt, nowNanos)
 }
 
 // wait returns how long the next attempt must wait. Pending attempts count as failures.
-func (b *bucket) wait(l Limit, at int64) time.Duration {
-	b.clamp(l, at)
-	if b.blockedUntil > at {
-		return time.Duration(b.blockedUntil - at)
+func (b *bucket) wait(l Limit, nowNanos int64) time.Duration {
+	b.clamp(l, nowNanos)
+	if b.blockedUntil > nowNanos {
+		return time.Duration(b.blockedUntil - nowNanos)
 	}
-	if b.pending > 0 && b.failures(l, at)+int(b.pending) >= l.Free {
+	if b.pending > 0 && b.failures(l, nowNanos)+int(b.pending) >= l.Free {
 		return l.Base
 	}
 	return 0
 }
 
-func (b *bucket) startAttempt(at int64) {
-	b.expirePending(at)
+func (b *bucket) startAttempt(nowNanos int64) {
+	b.expirePending(nowNanos)
 	b.pending++
-	b.lastStart = at
+	b.lastStart = nowNanos
 }
 
-func (b *bucket) finishAttempt(at int64) {
-	b.expirePending(at)
+func (b *bucket) finishAttempt(nowNanos int64) {
+	b.expirePending(nowNanos)
 	b.pending = max(0, b.pending-1)
 }
 
 // recordFailure counts a failure and blocks further attempts for the resulting delay.
-func (b *bucket) recordFailure(l Limit, at int64) {
-	b.emptyAt = limit.Rate{Interval: l.Cap}.Charge(b.emptyAt, at)
-	b.clamp(l, at)
-	b.blockedUntil = max(b.blockedUntil, at+int64(l.delay(b.failures(l, at))))
+func (b *bucket) recordFailure(l Limit, nowNanos int64) {
+	b.emptyAt = limit.Rate{Interval: l.Cap}.Charge(b.emptyAt, nowNanos)
+	b.clamp(l, nowNanos)
+	b.blockedUntil = max(b.blockedUntil, nowNanos+int64(l.delay(b.failures(l, nowNanos))))
 }
 
 // subtractFailures removes the failures of other, which must also have been counted in b. Both
 // buckets drain at the same rate, so it never removes more than b has counted.
-func (b *bucket) subtractFailures(other *bucket, at int64) {
-	b.emptyAt -= max(other.emptyAt-at, 0)
+func (b *bucket) subtractFailures(other *bucket, nowNanos int64) {
+	b.emptyAt -= max(other.emptyAt-nowNanos, 0)
 }
 
 func (b *bucket) clearFailures() { b.emptyAt, b.blockedUntil = 0, 0 }
 
 // isIdle reports whether the bucket is equivalent to a new one, and can be removed.
-func (b *bucket) isIdle(at int64) bool {
-	b.expirePending(at)
-	return !b.pinned && b.pending == 0 && b.emptyAt <= at && b.blockedUntil <= at
+func (b *bucket) isIdle(nowNanos int64) bool {
+	b.expirePending(nowNanos)
+	return !b.pinned && b.pending == 0 && b.emptyAt <= nowNanos && b.blockedUntil <= nowNanos
 }

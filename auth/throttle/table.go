@@ -33,21 +33,21 @@ func (t *table) find(k key) *bucket {
 }
 
 // wait returns the wait of the bucket for k, or 0 if there is no such bucket.
-func (t *table) wait(k key, l Limit, at int64) time.Duration {
+func (t *table) wait(k key, l Limit, nowNanos int64) time.Duration {
 	if b := t.find(k); b != nil {
-		return b.wait(l, at)
+		return b.wait(l, nowNanos)
 	}
 	return 0
 }
 
 // touch returns the bucket for k and marks it as the most recently used. It creates the bucket if
 // necessary, and evicts the oldest one if the table is full.
-func (t *table) touch(k key, at int64) *bucket {
+func (t *table) touch(k key, nowNanos int64) *bucket {
 	i, ok := t.index[k]
 	if ok {
 		t.unlink(i)
 	} else {
-		for n := 0; n < maxIdleEvictions && len(t.index) > 0 && t.oldest().bucket.isIdle(at); n++ {
+		for n := 0; n < maxIdleEvictions && len(t.index) > 0 && t.oldest().bucket.isIdle(nowNanos); n++ {
 			t.remove(t.oldest().key)
 		}
 		if len(t.index) >= t.capacity {
@@ -67,8 +67,8 @@ func (t *table) touch(k key, at int64) *bucket {
 // oldest returns the least recently used entry.
 func (t *table) oldest() *entry { return &t.entries[t.entries[0].prev] }
 
-func (t *table) removeIfIdle(k key, at int64) {
-	if b := t.find(k); b != nil && b.isIdle(at) {
+func (t *table) removeIfIdle(k key, nowNanos int64) {
+	if b := t.find(k); b != nil && b.isIdle(nowNanos) {
 		t.remove(k)
 	}
 }

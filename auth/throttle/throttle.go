@@ -123,58 +123,58 @@ func NewWith(c Config) *Throttle {
 // and address. For any other result, reject the attempt without verifying the password, because the
 // response would otherwise reveal whether a guess is correct.
 func (t *Throttle) Check(user string, address netip.Addr, now time.Time) time.Duration {
-	at, keys := t.nanos(now), keysOf(user, address)
+	nowNanos, keys := t.nanos(now), keysOf(user, address)
 	if b := t.known.find(keys.pair); b != nil {
-		if wait := b.wait(t.config.Known, at); wait > 0 {
+		if wait := b.wait(t.config.Known, nowNanos); wait > 0 {
 			return wait
 		}
-		b.startAttempt(at)
+		b.startAttempt(nowNanos)
 	} else {
-		wait := max(t.addresses.wait(keys.address, t.config.Address, at),
-			t.users.wait(keys.user, t.config.User, at))
+		wait := max(t.addresses.wait(keys.address, t.config.Address, nowNanos),
+			t.users.wait(keys.user, t.config.User, nowNanos))
 		if wait > 0 {
 			return wait
 		}
 	}
-	t.addresses.touch(keys.address, at).startAttempt(at)
-	t.users.touch(keys.user, at).startAttempt(at)
+	t.addresses.touch(keys.address, nowNanos).startAttempt(nowNanos)
+	t.users.touch(keys.user, nowNanos).startAttempt(nowNanos)
 	return 0
 }
 
 // Failed records that an admitted attempt had the wrong password or second factor. It returns how
 // long the next attempt must wait.
 func (t *Throttle) Failed(user string, address netip.Addr, now time.Time) time.Duration {
-	at, keys := t.nanos(now), keysOf(user, address)
-	t.finishAttempt(keys, at)
-	t.addresses.touch(keys.address, at).recordFailure(t.config.Address, at)
-	t.pairs.touch(keys.pair, at).recordFailure(t.config.Address, at)
+	nowNanos, keys := t.nanos(now), keysOf(user, address)
+	t.finishAttempt(keys, nowNanos)
+	t.addresses.touch(keys.address, nowNanos).recordFailure(t.config.Address, nowNanos)
+	t.pairs.touch(keys.pair, nowNanos).recordFailure(t.config.Address, nowNanos)
 	if b := t.known.find(keys.pair); b != nil {
-		b.recordFailure(t.config.Known, at)
-		return b.wait(t.config.Known, at)
+		b.recordFailure(t.config.Known, nowNanos)
+		return b.wait(t.config.Known, nowNanos)
 	}
-	t.users.touch(keys.user, at).recordFailure(t.config.User, at)
-	return max(t.addresses.wait(keys.address, t.config.Address, at),
-		t.users.wait(keys.user, t.config.User, at))
+	t.users.touch(keys.user, nowNanos).recordFailure(t.config.User, nowNanos)
+	return max(t.addresses.wait(keys.address, t.config.Address, nowNanos),
+		t.users.wait(keys.user, t.config.User, nowNanos))
 }
 
 // Succeeded records that an admitted attempt logged the user in. It clears the user's failures from
 // this address, and marks the address as known. If the address was unknown, it also clears the
 // user's failures from all unknown addresses, because only the owner can succeed.
 func (t *Throttle) Succeeded(user string, address netip.Addr, now time.Time) {
-	at, keys := t.nanos(now), keysOf(user, address)
-	t.finishAttempt(keys, at)
+	nowNanos, keys := t.nanos(now), keysOf(user, address)
+	t.finishAttempt(keys, nowNanos)
 	if b := t.pairs.find(keys.pair); b != nil {
 		if addressBucket := t.addresses.find(keys.address); addressBucket != nil {
-			addressBucket.subtractFailures(b, at)
+			addressBucket.subtractFailures(b, nowNanos)
 		}
 		t.pairs.remove(keys.pair)
-		t.addresses.removeIfIdle(keys.address, at)
+		t.addresses.removeIfIdle(keys.address, nowNanos)
 	}
 	if b := t.known.find(keys.pair); b != nil {
 		b.clearFailures()
 	} else if b := t.users.find(keys.user); b != nil {
 		b.clearFailures()
-		t.users.removeIfIdle(keys.user, at)
+		t.users.removeIfIdle(keys.user, nowNanos)
 	}
 	t.Remember(user, address, now)
 }
@@ -194,17 +194,17 @@ func (t *Throttle) Remember(user string, address netip.Addr, now time.Time) {
 }
 
 // finishAttempt removes a pending attempt from all of its counters.
-func (t *Throttle) finishAttempt(keys keys, at int64) {
+func (t *Throttle) finishAttempt(keys keys, nowNanos int64) {
 	if b := t.known.find(keys.pair); b != nil {
-		b.finishAttempt(at)
+		b.finishAttempt(nowNanos)
 	}
 	if b := t.users.find(keys.user); b != nil {
-		b.finishAttempt(at)
-		t.users.removeIfIdle(keys.user, at)
+		b.finishAttempt(nowNanos)
+		t.users.removeIfIdle(keys.user, nowNanos)
 	}
 	if b := t.addresses.find(keys.address); b != nil {
-		b.finishAttempt(at)
-		t.addresses.removeIfIdle(keys.address, at)
+		b.finishAttempt(nowNanos)
+		t.addresses.removeIfIdle(keys.address, nowNanos)
 	}
 }
 
