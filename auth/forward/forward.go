@@ -2,8 +2,11 @@
 // admit a client. It calls their protocols dialects, and makes no access decisions.
 //
 // Each dialect has an endpoint, /authz/DIALECT. To require one of several groups, the proxy calls
-// /authz/groups/GROUP,GROUP/DIALECT instead. The groups are not in the query for two reasons: Caddy
-// passes the client's query on, and an older auth would ignore a query and admit everyone.
+// /authz/groups/GROUP,GROUP/DIALECT instead. The groups are in the path and not in the query for
+// two reasons: Caddy passes the client's query on to auth, and an older auth would ignore a query
+// and admit everyone.
+//
+// The table shows where each dialect puts the parts of the client's request:
 //
 //	dialect         method              scheme and host    path and query
 //	ext-authz       the request's own   Host, no scheme    after the endpoint
@@ -45,7 +48,7 @@ const maxTargetBytes = 16 << 10
 var (
 	endpointPattern = regexp.MustCompile(
 		`^/authz(?:/groups/([^/?]*))?/(ext-authz|auth-request|traefik|caddy)`)
-	methodPattern = regexp.MustCompile(`^[A-Z_-]{1,32}$`) // what the gateway and nginx accept
+	methodPattern = regexp.MustCompile(`^[A-Z_-]{1,32}$`) // the methods that the gateway and nginx accept
 	hostPattern   = regexp.MustCompile(`^([a-z0-9._-]{1,253}|\[[0-9a-f.]*:[0-9a-f:.]+\])(:\d{1,5})?$`)
 )
 
@@ -68,18 +71,20 @@ func FindEndpoint(r *http.Request) (Endpoint, bool) {
 	}
 	e := Endpoint{Path: match[0], groups: match[1], Dialect: Dialect(match[2])}
 	e.rest = r.RequestURI[len(e.Path):]
+	// The endpoint's path must end here. Only Envoy appends more segments, which are the client's
+	// path.
 	atBoundary := e.rest == "" || e.rest[0] == '?' || e.rest[0] == '/' && e.Dialect == ExtAuthz
 	return e, atBoundary
 }
 
 // A Request describes the client's request that a proxy wants to have authorized.
 type Request struct {
-	Groups []string // the caller must be in one of them, unless there are none
+	Groups []string // if not empty, the caller must be in one of these groups
 	Method string
 	Scheme string // "http" or "https"; empty for ExtAuthz
 	Host   string // in lowercase, with the port if the client named one
 	Target string // the path and query, as the client sent them
-	Path   string // as edge.RawPath decodes it
+	Path   string // the decoded path; see edge.RawPath
 }
 
 // Parse returns the client's request that r describes. It returns a 400 problem if r is incomplete
@@ -143,8 +148,8 @@ func (e Endpoint) read(r *http.Request) (Request, error) {
 	return req, nil
 }
 
-// splitURL splits a URL without decoding it. Only a slash ends the host, because nginx lets a client
-// put "?" in Host, which would turn the path into a query.
+// splitURL splits a URL without decoding it. Only a slash ends the host here. nginx lets a client
+// put "?" in the Host header, and a standard parser would then mistake the real path for a query.
 func splitURL(text string) Request {
 	scheme, rest, _ := strings.Cut(text, "://")
 	host, target, _ := strings.Cut(rest, "/")
@@ -167,9 +172,10 @@ func (req Request) validate() error {
 	return nil
 }
 
-// checkHeaders rejects a request with an identity header that the proxy would pass to the app.
-// Removing it is not an option, because nginx cannot remove headers by pattern. The headers of
-// package identity are accepted in their exact spelling, because the proxy overwrites them.
+// checkHeaders rejects a request with an identity header that the proxy would pass to the app. Auth
+// cannot have such a header removed instead, because nginx cannot remove headers by pattern. The
+// headers in identity.Attributes are accepted if their spelling matches exactly, because the proxy
+// overwrites them.
 func (e Endpoint) checkHeaders(h http.Header) error {
 	if len(h["Authorization"]) > 1 {
 		return badRequest("the request has more than one Authorization header")
@@ -189,7 +195,9 @@ func (e Endpoint) checkHeaders(h http.Header) error {
 
 // parseGroups returns the groups that the endpoint requires. target is the client's path and query.
 func (e Endpoint) parseGroups(r *http.Request, target string) ([]string, error) {
-	// Envoy always passes the client's query on. Caddy does so unless the operator has set one.
+	// Reject groups in a query that the operator has configured, because they would be silently
+	// ignored. A query from the client is harmless. Envoy always passes on the client's query, and
+	// Caddy does so unless the operator has set one.
 	operatorQuery := e.Dialect == Traefik || e.Dialect == AuthRequest ||
 		e.Dialect == Caddy && !strings.HasSuffix(target, "?"+r.URL.RawQuery)
 	if query := r.URL.Query(); operatorQuery && (query.Has("groups") || query.Has("allowed_groups")) {

@@ -53,7 +53,7 @@ type Config struct {
 	SMTP        *Server // if nil, e-mail also goes to the webhook
 	Webhook     string  // URL of the webhook, or "" for none
 	Secret      string  // signs the requests to the webhook
-	Log         bool    // log messages that have no other sender; for development
+	Log         bool    // in development, log messages if there is no way to send them
 	Logger      *slog.Logger
 	Now         func() time.Time
 	RetryDelays []time.Duration // delays between attempts; nil selects defaultRetryDelays
@@ -101,7 +101,7 @@ func (s *Sender) Supports(c Channel) bool {
 	return s.config.Log || s.config.Webhook != "" || c == Email && s.config.SMTP != nil
 }
 
-// LogsMessages reports whether messages without a sender are written to the log.
+// LogsMessages reports whether messages are written to the log if there is no way to send them.
 func (s *Sender) LogsMessages() bool { return s.config.Log }
 
 // Send queues a message and returns immediately. It drops the message if the queue is full.
@@ -159,7 +159,7 @@ func (s *Sender) sendOnce(id string, m Message) error {
 	case s.config.Webhook != "":
 		return s.postToWebhook(ctx, id, m)
 	case s.config.Log:
-		// Scripts find this line by the attribute event, which docs/auth.md documents.
+		// Scripts find this log line by its "event" attribute, which docs/auth.md documents.
 		s.config.Logger.Info("no sender is configured; logging the code instead",
 			"event", "message-logged", "to", m.To, "subject", m.Subject, "code", m.Code, "link", m.Link)
 		return nil

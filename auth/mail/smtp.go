@@ -47,7 +47,7 @@ func (s *Server) send(ctx context.Context, id string, m Message, now time.Time, 
 	}
 	var response *textproto.Error
 	if errors.As(err, &response) && response.Code >= 500 {
-		// Omit the reply's text, which may contain the address.
+		// Omit the reply's text, which may contain the recipient's address and would be logged.
 		return permanentError{fmt.Errorf("the mail server responded with code %d", response.Code)}
 	}
 	if err == nil {

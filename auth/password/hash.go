@@ -115,7 +115,7 @@ func New(c Config) (*Hasher, error) {
 		key:      make([]byte, keyBytes),
 	}
 	rand.Read(dummy.salt)
-	rand.Read(dummy.key) // the key is random, so no known password matches it
+	rand.Read(dummy.key) // a random key, which no password will match
 	h.dummyHash = dummy.String()
 	return h, nil
 }
@@ -175,8 +175,8 @@ func (h *Hasher) NeedsRehash(stored string) bool {
 	return ok && (parsed.rounds < h.rounds || parsed.pepperID != h.pepperID)
 }
 
-// applyPepper returns the input of PBKDF2, which is the password's HMAC if pepper is a pepper's ID,
-// and the password itself if pepper is empty.
+// applyPepper returns the input for PBKDF2: the password's HMAC under the pepper with the given ID,
+// or the password itself if the ID is empty.
 func (h *Hasher) applyPepper(password, pepperID string) string {
 	if pepperID == "" {
 		return password
@@ -222,7 +222,8 @@ func parse(stored string) (parsed hash, ok bool) {
 	if !found || hasPepper && !validPepperID(pepper) {
 		return hash{}, false
 	}
-	// A part that cannot be decoded is not written back the same way, so the comparison rejects it.
+	// Decoding errors can be ignored. A part that fails to decode is encoded differently
+	// afterwards, so the comparison with the stored text below rejects it.
 	parsed.pepperID = pepper
 	parsed.rounds, _ = strconv.Atoi(rounds)
 	parsed.salt, _ = base64.RawURLEncoding.DecodeString(parts[1])

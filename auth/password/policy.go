@@ -21,7 +21,7 @@ const (
 	minLoginRunes = 4 // a shorter login is too likely to occur in a password by chance
 )
 
-// These are the values of [FieldError.Code].
+// These are the values of [FieldError.Code] for a rejected password.
 const (
 	CodeInvalid = "password-invalid" // not UTF-8
 	CodeShort   = "password-short"
@@ -30,10 +30,11 @@ const (
 	CodeLogin   = "password-has-login"
 )
 
-// A FieldError explains why a new password is rejected. Its text is meant for the user.
+// A FieldError explains why a new password is rejected. Package node also uses it for other invalid
+// fields of a request. Its text is meant for the user.
 type FieldError struct {
-	Field  string // the request field that contains the password
-	Code   string // one of the Code constants
+	Field  string // the name of the request's field
+	Code   string // the problem code, such as CodeShort
 	Detail string
 }
 
@@ -55,9 +56,9 @@ func (p Policy) Min(hasSecondFactor bool) int {
 	return configured
 }
 
-// Check returns nil if a new password is acceptable, and otherwise a *[FieldError] that names field.
-// A password must be valid UTF-8 and have from [Policy.Min] to 256 code points of any kind. Check
-// also rejects:
+// Check returns nil if a new password is acceptable, and otherwise a *[FieldError] for the given
+// field. A password must be valid UTF-8 and have from [Policy.Min] to 256 code points of any kind.
+// Check also rejects:
 //
 //   - common passwords. These are the entries of blocklist.txt, with or without surrounding digits,
 //     spaces and punctuation, and sequences such as 123456789012345. A password that repeats a

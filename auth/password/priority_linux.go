@@ -7,9 +7,9 @@ import (
 	"syscall"
 )
 
-// The niceness of a worker's thread is that of the process plus nicenessIncrement, up to
-// maxNiceness. The worker then gets about a tenth of a contended CPU. That hardly delays other
-// threads, but logins still finish under sustained load.
+// A worker's thread gets the process's niceness plus nicenessIncrement, up to maxNiceness. The
+// worker then gets about a tenth of a contended CPU. That hardly delays other threads, but logins
+// still finish under sustained load.
 const (
 	nicenessIncrement = 10
 	maxNiceness       = 19

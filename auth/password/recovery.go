@@ -30,8 +30,9 @@ func NewCode(random [CodeRunes]byte) string {
 	return text.String()
 }
 
-// VerifyRecovery reports whether one of the hashes is the HashCode of code. It compares all of
-// them in constant time. Remove that hash when you accept the code, because it is valid only once.
+// VerifyRecovery reports whether one of the hashes is the HashCode of the given code. It compares
+// all of them in constant time. A code is valid only once, so the caller must remove the matching
+// hash when it accepts the code.
 func VerifyRecovery[H ~[sha256.Size]byte](hashes []H, code string) bool {
 	hash, matches := HashCode(code), 0
 	for _, stored := range hashes {
@@ -40,8 +41,8 @@ func VerifyRecovery[H ~[sha256.Size]byte](hashes []H, code string) bool {
 	return matches > 0 && hash != [sha256.Size]byte{}
 }
 
-// HashCode returns the SHA-256 of a code's 16 characters, or zeros if it is not a code. Case,
-// spaces and dashes do not matter, and o, i and l are read as 0, 1 and 1.
+// HashCode returns the SHA-256 of a code's 16 characters, or zeros if the text is not a valid code.
+// It ignores case, spaces and dashes, and reads the letter o as 0, and the letters i and l as 1.
 func HashCode(code string) (hash [sha256.Size]byte) {
 	if len(code) > 4*CodeRunes {
 		return hash

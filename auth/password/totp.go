@@ -61,8 +61,8 @@ func VerifyTOTP(secret []byte, code string, now time.Time) (step int64, valid bo
 	return step, valid
 }
 
-// hotp returns the 31-bit truncated HMAC of RFC 4226, section 5.3. A code is its last decimal
-// digits.
+// hotp returns the 31-bit truncated HMAC of RFC 4226, section 5.3. A one-time code consists of the
+// last decimal digits of this number.
 func hotp(secret []byte, counter int64) uint32 {
 	mac := hmac.New(sha1.New, secret)
 	mac.Write(binary.BigEndian.AppendUint64(nil, uint64(counter)))

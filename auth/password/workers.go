@@ -33,16 +33,18 @@ var (
 //
 // Second, on Linux each worker runs on its own low-priority thread (see [Workers.Priority]). The
 // kernel then prefers the other threads of this process, and other services on the machine. A
-// preempted worker keeps its P, which is harmless. The running Ps steal its queued goroutines, and
-// the garbage collector stops the other threads first, which frees a CPU for the worker.
+// worker that the kernel has preempted keeps its P, but that is harmless for two reasons. The
+// running Ps steal the goroutines that are queued on it. And when the garbage collector must wait
+// for the worker, it has already stopped the other threads, which frees a CPU for the worker.
 //
-// The thread exits with its worker, because an unprivileged process cannot raise a priority again.
-// Go never starts a thread from a locked one, so no other thread inherits the low priority.
+// The thread exits with its worker, because an unprivileged process cannot restore the thread's
+// priority. Go never creates a thread from a locked thread, so no other thread inherits the low
+// priority.
 type Workers struct {
 	hasher      *Hasher
 	jobs        chan func()
 	closing     chan struct{}
-	signalClose func() // closes the channel closing, at most once
+	signalClose func() // closes the closing channel, at most once
 	running     sync.WaitGroup
 	priorityErr error // the first error from lowering a worker's priority
 }
@@ -85,8 +87,8 @@ func runOnLowPriorityThread(started chan<- error, f func()) {
 	f()
 }
 
-// PriorityError returns nil if every worker runs at a lower priority, and otherwise the reason for the
-// failure. The workers run in either case.
+// PriorityError returns nil if every worker runs at a lower priority, and otherwise the reason why
+// that failed. The workers run in either case.
 func (w *Workers) PriorityError() error { return w.priorityErr }
 
 // Close stops the workers and waits for running jobs to finish. Waiting callers get ErrClosed.
@@ -163,8 +165,8 @@ func (w *Workers) Verify(ctx context.Context, stored, password string) (bool, er
 	return submit(ctx, w, password, func() (bool, error) { return w.hasher.Verify(stored, password) })
 }
 
-// VerifyUnknown does the same work as Verify for a user who does not exist, and returns the same
-// errors.
+// VerifyUnknown is for a login with a user who does not exist. It does the same work as Verify
+// against a dummy hash, and returns the same errors.
 func (w *Workers) VerifyUnknown(ctx context.Context, password string) error {
 	_, err := w.Verify(ctx, w.hasher.dummyHash, password)
 	return err

@@ -17,7 +17,8 @@ import (
 
 const signedSecretLifetime = 5 * time.Minute
 
-// readAppleKey returns the private key that config.Key contains or names.
+// readAppleKey returns the private key from config.Key, which is either PEM text or the path of a
+// PEM file.
 func readAppleKey(config Config) (*ecdsa.PrivateKey, error) {
 	if config.TeamID == "" || config.KeyID == "" {
 		return nil, errors.New("key requires key_id and team_id")
@@ -70,8 +71,8 @@ func (p *Provider) clientSecret() (string, error) {
 	return signed + "." + encode(signature[:]), nil
 }
 
-// readAppleName returns the name in the callback parameter user, which Apple sends only on a user's
-// first login. The parameter is not signed, so the e-mail address in it is ignored.
+// readAppleName returns the name in the callback's "user" parameter, which Apple sends only on a
+// user's first login. The parameter is not signed, so the e-mail address in it is ignored.
 func readAppleName(parameter string) string {
 	user, err := parseClaims([]byte(parameter))
 	if err != nil {

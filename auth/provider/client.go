@@ -20,7 +20,8 @@ const (
 	discoveryRetryDelay = 5 * time.Second
 )
 
-// metadata is the part of a discovery document that is used (OpenID Connect Discovery, section 3).
+// metadata holds the fields of a discovery document that this package uses (OpenID Connect
+// Discovery, section 3).
 type metadata struct {
 	Issuer           string       `json:"issuer"`
 	AuthorizationURL string       `json:"authorization_endpoint"`
@@ -59,6 +60,7 @@ func (p *Provider) discover(ctx context.Context) (metadata, error) {
 		// The result is shared, so one caller's cancellation must not fail it.
 		meta, err := p.fetchMetadata(context.WithoutCancel(ctx))
 		p.discoveredAt = p.now()
+		// After an error, keep the earlier metadata, if there is any.
 		if err == nil || p.metadata.Issuer == "" {
 			p.metadata = meta
 			p.discoveryErr = err
@@ -143,7 +145,7 @@ func (p *Provider) requestTokens(
 		"client_id":     {p.ClientID},
 	}
 	if p.Issuer == "" {
-		form.Set("state", flow.State) // Naver requires it
+		form.Set("state", flow.State) // Naver requires the state here too
 	}
 	if secret != "" && method == secretPost {
 		form.Set("client_secret", secret)

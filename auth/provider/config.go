@@ -22,7 +22,7 @@ type Config struct {
 	Secret       string `json:"client_secret"`
 	Scope        string `json:"scope"`
 	ResponseMode string `json:"response_mode"` // "query", "form_post", or "" for the default
-	TrustEmail   bool   `json:"email_proven"`  // whether the claim email_verified is trusted
+	TrustEmail   bool   `json:"email_proven"`  // whether to trust the provider's email_verified claim
 
 	// Claims maps the name of a standard claim to its path in the provider's JSON, such as response.id.
 	Claims map[string]string `json:"claims"`
@@ -90,7 +90,8 @@ func Parse(text string, now func() time.Time) ([]*Provider, error) {
 		return nil, errors.New(serve.Detail(err))
 	}
 	var providers []*Provider
-	// An ID is the prefix of its users' identities, like these two for addresses.
+	// A user's identity has the form PROVIDER_ID:SUBJECT. The prefixes "mailto" and "tel" are
+	// reserved for addresses, so no provider can use them as its ID.
 	seen := map[string]bool{"mailto": true, "tel": true}
 	for i, config := range configs {
 		p, err := New(config, now)

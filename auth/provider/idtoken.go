@@ -55,8 +55,8 @@ func (p *Provider) verifyJWT(ctx context.Context, meta metadata, raw string) (cl
 }
 
 // verifySignature returns the payload of a JWT. If the cached keys do not verify it, the provider
-// may have rotated its keys, so they are fetched again. That needs no rate limit, because the JWT
-// comes directly from the provider.
+// may have rotated its keys, so they are fetched again. The fetch needs no rate limit, because the
+// JWT comes directly from the provider, and so an attacker cannot trigger it with a forged one.
 func (p *Provider) verifySignature(ctx context.Context, meta metadata, raw string) ([]byte, error) {
 	if cached := p.keys.Load(); cached != nil {
 		if payload, err := cached.VerifyJWS(raw); err == nil {
@@ -83,7 +83,8 @@ func (c claims) audiences() []any {
 	return []any{c["aud"]}
 }
 
-// time returns a claim that is in Unix seconds. A missing or invalid claim is the year 1970.
+// time returns a claim that is in Unix seconds. For a missing or invalid claim, it returns the Unix
+// epoch.
 func (c claims) time(name string) time.Time {
 	number, _ := c[name].(json.Number)
 	seconds, _ := number.Float64()

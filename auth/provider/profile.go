@@ -35,7 +35,7 @@ func (p *Provider) CompleteProfile(ctx context.Context, login Login) (Profile, e
 	if err != nil {
 		return profile, err
 	}
-	if user.get("sub") != login.idTokenSub { // section 5.3.2
+	if user.get("sub") != login.idTokenSub { // OpenID Connect Core, section 5.3.2
 		return profile, fmt.Errorf("userinfo describes the user %.100q, but the ID token is for %q",
 			user.get("sub"), login.idTokenSub)
 	}
@@ -94,7 +94,8 @@ func joinName(given, family string) string {
 	return strings.TrimSpace(given + " " + family)
 }
 
-// claim returns a standard claim, from the path that Config.Claims maps it to, if any.
+// claim returns the value of a standard claim. If Config.Claims maps the claim to another path, the
+// value is read from there.
 func (p *Provider) claim(c claims, name string) string {
 	return c.get(cmp.Or(p.Claims[name], name))
 }

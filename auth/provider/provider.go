@@ -34,12 +34,12 @@ type Provider struct {
 	now        func() time.Time
 
 	keys       atomic.Pointer[token.Set]  // nil until the first token is verified
-	authMethod atomic.Pointer[authMethod] // the last method that was not rejected, or nil
+	authMethod atomic.Pointer[authMethod] // the last method that the provider accepted, or nil
 
 	mu           sync.Mutex // guards the fields below
 	metadata     metadata
-	discoveredAt time.Time // time of the last attempt
-	discoveryErr error     // set while no attempt has succeeded
+	discoveredAt time.Time // when discovery was last attempted
+	discoveryErr error     // nil once discovery has succeeded
 }
 
 // A Flow holds the values of one login. Nonce and Verifier must be random. It is stored as JSON.
@@ -88,7 +88,8 @@ func (p *Provider) LoginURL(ctx context.Context, flow Flow) (string, error) {
 			query.Set(name, value)
 		}
 	}
-	// Every provider reads %20 as a space, and it is the form that Apple expects between scopes.
+	// Encode spaces as %20 instead of "+". Apple expects that between scopes, and every provider
+	// accepts it.
 	u.RawQuery = strings.ReplaceAll(query.Encode(), "+", "%20")
 	return u.String(), nil
 }

@@ -10,8 +10,8 @@ import (
 // A bucket is a leaky bucket that counts the failures of one key. The zero value is empty. All
 // times come from [Throttle.nanos] and are positive.
 //
-// The count is stored as the time at which the bucket will be empty. Each failure adds the limit's
-// Cap to that time, so one failure expires per Cap (see package limit).
+// The count is stored as the time at which the bucket will be empty. Each failure adds Limit.Cap to
+// that time, so one failure expires each time that this period elapses (see package limit).
 type bucket struct {
 	emptyAt      int64 // when the last failure expires
 	blockedUntil int64 // earliest time of the next attempt
@@ -35,7 +35,7 @@ func (l Limit) delay(n int) time.Duration {
 	}
 }
 
-// clamp limits the bucket's times to the latest values that are possible at time at, in case the
+// clamp limits the bucket's times to the latest values that are possible at nowNanos, in case the
 // clock was set back. It also expires pending attempts.
 func (b *bucket) clamp(l Limit, nowNanos int64) {
 	b.emptyAt = min(b.emptyAt, nowNanos+int64(l.Free+l.doublings())*int64(l.Cap))
@@ -86,8 +86,9 @@ func (b *bucket) recordFailure(l Limit, nowNanos int64) {
 	b.blockedUntil = max(b.blockedUntil, nowNanos+int64(l.delay(b.failures(l, nowNanos))))
 }
 
-// subtractFailures removes the failures of other, which must also have been counted in b. Both
-// buckets drain at the same rate, so it never removes more than b has counted.
+// subtractFailures removes from b the failures that the other bucket holds. They must have been
+// counted in both buckets. Both drain at the same rate, so this never removes more than b has
+// counted.
 func (b *bucket) subtractFailures(other *bucket, nowNanos int64) {
 	b.emptyAt -= max(other.emptyAt-nowNanos, 0)
 }

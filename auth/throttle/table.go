@@ -16,8 +16,8 @@ type entry struct {
 	bucket     bucket
 }
 
-// maxIdleEvictions is the number of idle buckets that may be evicted for each new one. It is more
-// than 1, so that a table shrinks after an attack.
+// maxIdleEvictions is the number of idle buckets that touch evicts, at most, for each new bucket.
+// It is more than 1, so that a table shrinks after an attack.
 const maxIdleEvictions = 2
 
 func newTable(capacity int) table {
@@ -32,7 +32,7 @@ func (t *table) find(k key) *bucket {
 	return nil
 }
 
-// wait returns the wait of the bucket for k, or 0 if there is no such bucket.
+// wait returns how long the next attempt for k must wait, which is 0 if k has no bucket.
 func (t *table) wait(k key, l Limit, nowNanos int64) time.Duration {
 	if b := t.find(k); b != nil {
 		return b.wait(l, nowNanos)

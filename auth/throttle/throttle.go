@@ -12,10 +12,10 @@
 //   - per user, across all unknown addresses;
 //   - per user and address, for known addresses.
 //
-// Each counter has a [Limit]. The first Free failures cause no wait. Each further failure doubles
-// the wait before the next attempt, up to Cap. The counter drops one failure each time that Cap
-// elapses. An attempt from an unknown address waits for both the address's and the user's counter.
-// An attempt from a known address waits only for the third counter.
+// Each counter has a [Limit]. The first Limit.Free failures cause no wait. Each further failure
+// doubles the wait before the next attempt, up to Limit.Cap. The counter drops one failure each
+// time that Cap elapses. An attempt from an unknown address waits for both the address's and the
+// user's counter. An attempt from a known address waits only for the third counter.
 //
 // # Guarantees
 //
@@ -49,12 +49,13 @@ import (
 
 const (
 	// DefaultMaxKeys is the default number of counters in each table. A full table evicts its least
-	// recently used counter. For known pairs, that is the one with the oldest login. To get a
-	// counter evicted, an attacker must make this many other attempts, which are throttled too.
+	// recently used counter. In the table of known addresses, that is the counter with the oldest
+	// login. To get a counter evicted, an attacker must make this many other attempts, which are
+	// throttled too.
 	DefaultMaxKeys = 1 << 17
 
 	// PendingTimeout limits how long attempts count as pending if their outcome is never reported.
-	// It is measured from the start of the newest one.
+	// It is measured from the start of the newest attempt.
 	PendingTimeout = time.Minute
 
 	maxFree = 10_000 // prevents overflow in sums of times
@@ -116,8 +117,8 @@ func NewWith(c Config) *Throttle {
 		known: newTable(c.MaxKeys)}
 }
 
-// Check returns how long a login attempt must wait. The caller must case-fold user. The zero Addr
-// is treated like any other address.
+// Check returns how long a login attempt must wait. The caller must case-fold the user's name. The
+// zero Addr is treated like any other address.
 //
 // A result of 0 admits the attempt. Verify the password, and report the outcome with the same user
 // and address. For any other result, reject the attempt without verifying the password, because the
@@ -187,8 +188,8 @@ func (t *Throttle) Dropped(user string, address netip.Addr, now time.Time) {
 	t.finishAttempt(keysOf(user, address), t.nanos(now))
 }
 
-// Remember marks an address as known for a user without a login, for example because the user has a
-// session from there that is older than this process.
+// Remember marks an address as known for a user, without counting a login. Use it, for example, if
+// the user has a session from that address that is older than this process.
 func (t *Throttle) Remember(user string, address netip.Addr, now time.Time) {
 	t.known.touch(keysOf(user, address).pair, t.nanos(now)).pinned = true
 }
@@ -240,7 +241,8 @@ func keysOf(user string, address netip.Addr) keys {
 	input := make([]byte, 0, len(k.address)+len(user))
 	input = append(append(input, k.address[:]...), user...)
 	pairHash := sha256.Sum256(input)
-	// The user's key has a placeholder that differs from every address.
+	// To derive the user's key, replace the address in the input with a placeholder that no real
+	// address has.
 	copy(input, make([]byte, len(k.address)))
 	input[0] = 255
 	userHash := sha256.Sum256(input)

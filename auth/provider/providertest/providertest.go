@@ -150,7 +150,8 @@ func (p *Provider) serveToken(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// isClient reports whether r has the client's credentials, by the registered method and no other.
+// isClient reports whether a request has the client's credentials, and sends them only by the
+// method that SecretPost selects.
 func (p *Provider) isClient(r *http.Request) bool {
 	user, password, isBasic := r.BasicAuth()
 	if p.SecretPost {
