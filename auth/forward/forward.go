@@ -184,7 +184,7 @@ func (e Endpoint) checkHeaders(h http.Header) error {
 		isName := func(a identity.Attribute) bool { return a.Header() == name }
 		switch {
 		case !edge.IsIdentityHeader(name):
-		case slices.ContainsFunc(identity.Attributes[:], isName):
+		case slices.ContainsFunc(identity.Attributes[:], isName): // the proxy overwrites it
 		case e.Dialect == ExtAuthz && name == "X-Forwarded-Client-Cert": // Envoy sets its own
 		default:
 			return badRequest("a client may not send the identity header %.64s; remove it", name)

@@ -77,7 +77,7 @@ type Sender struct {
 	stop       context.CancelFunc
 	deliveries sync.WaitGroup
 	pending    atomic.Int64
-	sendSlots  chan struct{}
+	sendSlots  chan struct{} // a semaphore that limits the concurrent sends
 
 	sent, failed, dropped atomic.Uint64
 }
@@ -87,10 +87,11 @@ func New(c Config) *Sender {
 	if c.RetryDelays == nil {
 		c.RetryDelays = defaultRetryDelays
 	}
+	const allowPrivate = true // the operator configures the webhook, which may be internal
 	s := &Sender{
 		config:    c,
 		sendSlots: make(chan struct{}, maxConcurrentSends),
-		client:    webhook.NewClient(webhook.NewTransport(true), true),
+		client:    webhook.NewClient(webhook.NewTransport(allowPrivate), allowPrivate),
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	return s

@@ -148,11 +148,14 @@ func (s *Server) domain() string {
 func (s *Server) compose(id string, m Message, now time.Time) []byte {
 	var b bytes.Buffer
 	for _, h := range [][2]string{
-		{"From", s.from.String()}, {"To", (&mail.Address{Address: m.To}).String()},
+		{"From", s.from.String()},
+		{"To", (&mail.Address{Address: m.To}).String()},
 		{"Subject", mime.BEncoding.Encode("utf-8", m.Subject)},
-		{"Date", now.Format(time.RFC1123Z)}, {"Message-ID", "<" + id + "@" + s.domain() + ">"},
+		{"Date", now.Format(time.RFC1123Z)},
+		{"Message-ID", "<" + id + "@" + s.domain() + ">"},
 		{"Auto-Submitted", "auto-generated"},
-		{"MIME-Version", "1.0"}, {"Content-Type", "text/plain; charset=utf-8"},
+		{"MIME-Version", "1.0"},
+		{"Content-Type", "text/plain; charset=utf-8"},
 		{"Content-Transfer-Encoding", "quoted-printable"},
 	} {
 		fmt.Fprintf(&b, "%s: %s\r\n", h[0], h[1])

@@ -71,8 +71,9 @@ func (p Policy) Check(field, login, password string, hasSecondFactor bool) error
 	weak := func(code, format string, args ...any) error {
 		return &FieldError{Field: field, Code: code, Detail: fmt.Sprintf(format, args...)}
 	}
+	// Mention the second factor in the message only if it would lower the minimum.
 	minRunes, condition := p.Min(hasSecondFactor), ""
-	if minRunes > p.Min(true) {
+	if minWithFactor := p.Min(true); minRunes > minWithFactor {
 		condition = " without a second factor"
 	}
 	if len(password) > MaxBytes {

@@ -54,8 +54,8 @@ type Workers struct {
 // uses QueuePerWorker for each worker.
 func NewWorkers(h *Hasher, n, queueSize int) *Workers {
 	n = cmp.Or(max(n, 0), max(1, runtime.GOMAXPROCS(0)/2))
-	w := &Workers{hasher: h, jobs: make(chan func(), cmp.Or(max(queueSize, 0), n*QueuePerWorker)),
-		closing: make(chan struct{})}
+	queueSize = cmp.Or(max(queueSize, 0), n*QueuePerWorker)
+	w := &Workers{hasher: h, jobs: make(chan func(), queueSize), closing: make(chan struct{})}
 	w.signalClose = sync.OnceFunc(func() { close(w.closing) })
 	started := make(chan error)
 	for range n {

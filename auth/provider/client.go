@@ -42,7 +42,7 @@ const (
 // discover returns the provider's metadata. If the cached metadata has expired and the provider is
 // unavailable, it keeps using the cached metadata.
 func (p *Provider) discover(ctx context.Context) (metadata, error) {
-	if p.Issuer == "" {
+	if p.Issuer == "" { // a plain OAuth 2 provider has no discovery document
 		return metadata{
 			AuthorizationURL: p.AuthorizationURL,
 			TokenURL:         p.TokenURL,
@@ -191,7 +191,7 @@ func (p *Provider) send(r *http.Request) ([]byte, error) {
 	_ = json.Unmarshal(body, &failure) // the body need not be JSON
 	// Naver sends errors with status 200.
 	if response.StatusCode != http.StatusOK || failure.Error != "" {
-		return nil, &responseError{r.URL.String(), response.StatusCode, failure.Error}
+		return nil, &responseError{url: r.URL.String(), status: response.StatusCode, code: failure.Error}
 	}
 	return body, nil
 }

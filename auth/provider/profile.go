@@ -24,7 +24,8 @@ type Profile struct {
 func (p *Provider) CompleteProfile(ctx context.Context, login Login) (Profile, error) {
 	profile := login.Profile
 	hasEmail := profile.Email != "" && (profile.EmailVerified || !p.TrustEmail)
-	if login.accessToken == "" || profile.Name != "" && profile.Username != "" && hasEmail {
+	isComplete := profile.Name != "" && profile.Username != "" && hasEmail
+	if isComplete || login.accessToken == "" {
 		return profile, nil
 	}
 	meta, err := p.discover(ctx)

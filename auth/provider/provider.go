@@ -114,7 +114,7 @@ func (p *Provider) HandleCallback(ctx context.Context, flow Flow, params url.Val
 
 	var login Login
 	var user claims
-	if p.Issuer == "" {
+	if p.Issuer == "" { // a plain OAuth 2 provider sends no ID token
 		user, err = p.fetchUserInfo(ctx, meta, tokens.Access)
 	} else {
 		user, err = p.verifyIDToken(ctx, meta, tokens.ID, flow.Nonce)

@@ -92,10 +92,16 @@ type Throttle struct {
 	config Config
 	epoch  time.Time // time of the first call
 
-	addresses table // failures per address, across all users
-	users     table // failures per user, across all unknown addresses
-	pairs     table // failures per user and address, which a success subtracts from addresses
-	known     table // pairs of user and address with a successful login; never idle
+	// addresses counts the failures per address, across all users.
+	addresses table
+	// users counts the failures per user, across all unknown addresses.
+	users table
+	// pairs counts the failures per user and address. When the user logs in, Succeeded subtracts
+	// them from the count in addresses.
+	pairs table
+	// known counts the failures per user and address, for addresses from which the user has logged
+	// in. Its buckets are pinned, so they are evicted only if the table is full.
+	known table
 }
 
 // New returns a Throttle with the configuration of Default.
@@ -112,9 +118,13 @@ func NewWith(c Config) *Throttle {
 	if c.MaxKeys < 1 {
 		panic("throttle: MaxKeys is less than 1")
 	}
-	return &Throttle{config: c, addresses: newTable(c.MaxKeys), users: newTable(c.MaxKeys),
-		pairs: newTable(c.MaxKeys),
-		known: newTable(c.MaxKeys)}
+	return &Throttle{
+		config:    c,
+		addresses: newTable(c.MaxKeys),
+		users:     newTable(c.MaxKeys),
+		pairs:     newTable(c.MaxKeys),
+		known:     newTable(c.MaxKeys),
+	}
 }
 
 // Check returns how long a login attempt must wait. The caller must case-fold the user's name. The

@@ -164,9 +164,11 @@ func (p *Provider) isClient(r *http.Request) bool {
 
 func (p *Provider) serveKeys(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, map[string]any{"keys": []map[string]string{
-		{"kty": "oct", "kid": "0"},
-		{"kty": "RSA", "use": "sig", "kid": p.KeyID,
-			"n": encode(p.key.N.Bytes()), "e": encode(big.NewInt(int64(p.key.E)).Bytes())},
+		{"kty": "oct", "kid": "0"}, // a kind of key that the client must skip
+		{
+			"kty": "RSA", "use": "sig", "kid": p.KeyID,
+			"n": encode(p.key.N.Bytes()), "e": encode(big.NewInt(int64(p.key.E)).Bytes()),
+		},
 	}})
 }
 
