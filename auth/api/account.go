@@ -21,7 +21,7 @@ type Profile struct {
 	Password string `json:"password"`
 }
 
-// ChangeProfile is PATCH /account.
+// ChangeProfile handles PATCH /account.
 func (h Handlers) ChangeProfile(w http.ResponseWriter, r *http.Request) error {
 	var body Profile
 	if err := serve.Decode(r, &body); err != nil {
@@ -35,7 +35,7 @@ func (h Handlers) ChangeProfile(w http.ResponseWriter, r *http.Request) error {
 	return h.writeUser(w, user)
 }
 
-// DeleteAccount is DELETE /account.
+// DeleteAccount handles DELETE /account.
 func (h Handlers) DeleteAccount(w http.ResponseWriter, r *http.Request) error {
 	var body Confirmation
 	if err := serve.Decode(r, &body); err != nil {
@@ -44,7 +44,7 @@ func (h Handlers) DeleteAccount(w http.ResponseWriter, r *http.Request) error {
 	return noContent(w, h.Node.DeleteAccount(r.Context(), callerOf(r).user, body.Password, requesterOf(r)))
 }
 
-// RemoveUser is DELETE /users/{user}.
+// RemoveUser handles DELETE /users/{user}.
 func (h Handlers) RemoveUser(w http.ResponseWriter, r *http.Request) error {
 	id, err := h.userInPath(r)
 	if err != nil {
@@ -54,7 +54,7 @@ func (h Handlers) RemoveUser(w http.ResponseWriter, r *http.Request) error {
 	return noContent(w, h.Node.RemoveUser(r.Context(), remove))
 }
 
-// Users is GET /users. It lists the newest users first.
+// Users handles GET /users. It lists the newest users first.
 func (h Handlers) Users(w http.ResponseWriter, r *http.Request) error {
 	limit, err := serve.Limit(r, 50, 500)
 	if err != nil {
@@ -98,7 +98,7 @@ func (h Handlers) deletionsAfter(after uint64) (page feedPage[DeletedUser]) {
 	return page
 }
 
-// Departures is GET /departures. It returns the deleted users as a list or as an event stream.
+// Departures handles GET /departures. It returns the deleted users as a list or as an event stream.
 func (h Handlers) Departures(w http.ResponseWriter, r *http.Request) error {
 	after, stream, err := parseFeedRequest(r)
 	if err != nil {

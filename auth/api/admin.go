@@ -18,7 +18,7 @@ func (h Handlers) userInPath(r *http.Request) (string, error) {
 	return id, nil
 }
 
-// User is GET /users/{user}.
+// User handles GET /users/{user}.
 func (h Handlers) User(w http.ResponseWriter, r *http.Request) error {
 	id, err := h.userInPath(r)
 	if err != nil {
@@ -44,7 +44,7 @@ func (h Handlers) Disable(disabled bool) serve.Handler {
 	}
 }
 
-// SetGroups is PUT /users/{user}/groups.
+// SetGroups handles PUT /users/{user}/groups.
 func (h Handlers) SetGroups(w http.ResponseWriter, r *http.Request) error {
 	var body Groups
 	if err := serve.Decode(r, &body); err != nil {
@@ -66,7 +66,7 @@ func (h Handlers) SetGroups(w http.ResponseWriter, r *http.Request) error {
 	return noContent(w, h.Node.ChangeRights(r.Context(), id, set))
 }
 
-// SetEmail is PUT /users/{user}/email.
+// SetEmail handles PUT /users/{user}/email.
 func (h Handlers) SetEmail(w http.ResponseWriter, r *http.Request) error {
 	var body struct {
 		Email *string `json:"email"`
@@ -85,7 +85,7 @@ func (h Handlers) SetEmail(w http.ResponseWriter, r *http.Request) error {
 	return noContent(w, h.Node.SetEmail(r.Context(), id, *body.Email, callerOf(r).user, requesterOf(r)))
 }
 
-// RotateKey is POST /keys/rotate.
+// RotateKey handles POST /keys/rotate.
 func (h Handlers) RotateKey(w http.ResponseWriter, r *http.Request) error {
 	id, err := h.Node.RotateKey(r.Context(), callerOf(r).user)
 	if err != nil {

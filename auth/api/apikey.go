@@ -45,7 +45,7 @@ type (
 	}
 )
 
-// AddAPIKey is POST /api-keys.
+// AddAPIKey handles POST /api-keys.
 func (h Handlers) AddAPIKey(w http.ResponseWriter, r *http.Request) error {
 	var body APIKeyRequest
 	if err := serve.Decode(r, &body); err != nil {
@@ -69,7 +69,7 @@ func (h Handlers) AddAPIKey(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusCreated, response)
 }
 
-// APIKeys is GET /api-keys. It lists the valid keys of all users.
+// APIKeys handles GET /api-keys. It lists the valid keys of all users.
 func (h Handlers) APIKeys(w http.ResponseWriter, r *http.Request) error {
 	limit, err := serve.Limit(r, 500, 500)
 	if err != nil {
@@ -109,7 +109,7 @@ func (h Handlers) APIKeys(w http.ResponseWriter, r *http.Request) error {
 	return serve.List(w, items, next)
 }
 
-// RevokeAPIKey is DELETE /api-keys/{key}, with which an administrator revokes any user's key.
+// RevokeAPIKey handles DELETE /api-keys/{key}, with which an administrator revokes any user's key.
 func (h Handlers) RevokeAPIKey(w http.ResponseWriter, r *http.Request) error {
 	id, ok := realm.ParseSession(r.PathValue("key"))
 	key, _ := h.Node.Session(id)

@@ -20,13 +20,13 @@ const loginPromptParam = "after_log_in"
 // demanded it. It leaves the user time to give consent.
 const maxNewLoginAge = 10 * time.Minute
 
-// Authorize is GET /authorize, the authorization endpoint. If necessary, it asks the user to log in
+// Authorize handles GET /authorize, the authorization endpoint. If necessary, it asks the user to log in
 // and to give consent. It then sends the browser back to the app with a code.
 func (h Handlers) Authorize(w http.ResponseWriter, r *http.Request) error {
 	return h.authorize(w, r, r.URL.RawQuery, "")
 }
 
-// AuthorizeForm is POST /authorize. It redirects to GET /authorize, because browsers do not send the
+// AuthorizeForm handles POST /authorize. It redirects to GET /authorize, because browsers do not send the
 // session cookies with a form from another site.
 func (h Handlers) AuthorizeForm(w http.ResponseWriter, r *http.Request) error {
 	form, err := readForm(r)
@@ -36,7 +36,7 @@ func (h Handlers) AuthorizeForm(w http.ResponseWriter, r *http.Request) error {
 	return redirect(w, r, h.Node.Issuer()+"/authorize?"+form.Encode())
 }
 
-// Consent is POST /consent, which receives the user's answer on the consent page.
+// Consent handles POST /consent, which receives the user's answer on the consent page.
 func (h Handlers) Consent(w http.ResponseWriter, r *http.Request) error {
 	form, err := readForm(r)
 	if err != nil {

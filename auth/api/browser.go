@@ -39,7 +39,7 @@ func NewHandlers(n *node.Node, config node.Config) Handlers {
 	return Handlers{Node: n, Browser: browser}
 }
 
-// LoginPage is GET /login.
+// LoginPage handles GET /login.
 func (h Handlers) LoginPage(w http.ResponseWriter, r *http.Request) error {
 	return login.Serve(w, login.Links{Account: "./", Next: h.Browser.Next(r)})
 }

@@ -35,7 +35,7 @@ func (h Handlers) clientView(c realm.Client) node.Registration {
 	return r
 }
 
-// Clients is GET /clients.
+// Clients handles GET /clients.
 func (h Handlers) Clients(w http.ResponseWriter, r *http.Request) error {
 	apps, err := h.Node.Apps(r.Context())
 	if err != nil {
@@ -44,7 +44,7 @@ func (h Handlers) Clients(w http.ResponseWriter, r *http.Request) error {
 	return serve.List(w, viewsOf(apps, h.clientView), "")
 }
 
-// SetClient is PUT /clients/{client}.
+// SetClient handles PUT /clients/{client}.
 func (h Handlers) SetClient(w http.ResponseWriter, r *http.Request) error {
 	var body registration
 	if err := serve.Decode(r, &body); err != nil {
@@ -68,7 +68,7 @@ func (h Handlers) SetClient(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, view)
 }
 
-// RemoveClient is DELETE /clients/{client}.
+// RemoveClient handles DELETE /clients/{client}.
 func (h Handlers) RemoveClient(w http.ResponseWriter, r *http.Request) error {
 	remove := realm.RemoveClient{
 		ID:      r.PathValue("client"),
@@ -82,7 +82,7 @@ func (h Handlers) RemoveClient(w http.ResponseWriter, r *http.Request) error {
 	return noContent(w, err)
 }
 
-// Consents is GET /consents. It lists the apps to which the user has given consent.
+// Consents handles GET /consents. It lists the apps to which the user has given consent.
 func (h Handlers) Consents(w http.ResponseWriter, r *http.Request) error {
 	var consents []realm.Consent
 	err := h.Node.ReadFresh(r.Context(), func(s *realm.State) { consents = s.Consents(callerOf(r).user) })
@@ -101,7 +101,7 @@ func (h Handlers) Consents(w http.ResponseWriter, r *http.Request) error {
 	return serve.List(w, all, "")
 }
 
-// RevokeConsent is DELETE /consents/{client}. It deletes the user's consent and revokes their
+// RevokeConsent handles DELETE /consents/{client}. It deletes the user's consent and revokes their
 // sessions in the app.
 func (h Handlers) RevokeConsent(w http.ResponseWriter, r *http.Request) error {
 	user := callerOf(r).user

@@ -7,13 +7,13 @@ import (
 	"dongne/internal/serve"
 )
 
-// LoginMethods is GET /login/ways.
+// LoginMethods handles GET /login/ways.
 func (h Handlers) LoginMethods(w http.ResponseWriter, _ *http.Request) error {
 	w.Header().Set("Cache-Control", "no-cache")
 	return serve.JSON(w, http.StatusOK, h.Node.LoginMethods())
 }
 
-// SendLoginCode is POST /login/code. It sends a code for logging in or, if the caller is logged in,
+// SendLoginCode handles POST /login/code. It sends a code for logging in or, if the caller is logged in,
 // for adding an address to their account.
 func (h Handlers) SendLoginCode(w http.ResponseWriter, r *http.Request) error {
 	var body struct {
@@ -30,7 +30,7 @@ func (h Handlers) SendLoginCode(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusAccepted, challenge)
 }
 
-// LogInByCode is POST /login/by-code.
+// LogInByCode handles POST /login/by-code.
 func (h Handlers) LogInByCode(w http.ResponseWriter, r *http.Request) error {
 	var body node.CodeLogin
 	if err := serve.Decode(r, &body); err != nil {
@@ -43,7 +43,7 @@ func (h Handlers) LogInByCode(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, pair)
 }
 
-// SendResetCode is POST /password/forgotten.
+// SendResetCode handles POST /password/forgotten.
 func (h Handlers) SendResetCode(w http.ResponseWriter, r *http.Request) error {
 	var body struct {
 		Login string `json:"login"`

@@ -10,7 +10,7 @@ import (
 	"dongne/internal/serve"
 )
 
-// Events is GET /events. It lists the audit trail, newest first.
+// Events handles GET /events. It lists the audit trail, newest first.
 func (h Handlers) Events(w http.ResponseWriter, r *http.Request) error {
 	limit, err := serve.Limit(r, 50, 500)
 	if err != nil {

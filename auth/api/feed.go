@@ -22,7 +22,7 @@ const (
 	maxEventsPerFlush  = 500
 )
 
-// Revocations is GET /revocations. It returns the revocations after a sequence number, as a list
+// Revocations handles GET /revocations. It returns the revocations after a sequence number, as a list
 // or, with Accept: text/event-stream, as a stream. It is public, because the ID of a revoked
 // session or token grants nothing.
 func (h Handlers) Revocations(w http.ResponseWriter, r *http.Request) error {
@@ -60,7 +60,7 @@ type feedPosition struct {
 	Seq uint64 `json:"seq"`
 }
 
-// SessionStatus is GET /revocations/sessions/{session}. It is public, because a session id has 128
+// SessionStatus handles GET /revocations/sessions/{session}. It is public, because a session id has 128
 // random bits and grants nothing.
 func (h Handlers) SessionStatus(w http.ResponseWriter, r *http.Request) error {
 	var status node.SessionStatus

@@ -26,7 +26,7 @@ func (h Handlers) accountOf(r *http.Request) (string, error) {
 	return callerOf(r).user, h.Node.CatchUp(r.Context())
 }
 
-// Identities is GET /identities and GET /users/{user}/identities. It lists the oldest first.
+// Identities handles GET /identities and GET /users/{user}/identities. It lists the oldest first.
 func (h Handlers) Identities(w http.ResponseWriter, r *http.Request) error {
 	user, err := h.accountOf(r)
 	if err != nil {
@@ -39,7 +39,7 @@ func (h Handlers) Identities(w http.ResponseWriter, r *http.Request) error {
 	return serve.List(w, items, "")
 }
 
-// AddIdentity is POST /identities.
+// AddIdentity handles POST /identities.
 func (h Handlers) AddIdentity(w http.ResponseWriter, r *http.Request) error {
 	var body struct {
 		Challenge string `json:"challenge"`
@@ -52,7 +52,7 @@ func (h Handlers) AddIdentity(w http.ResponseWriter, r *http.Request) error {
 	return noContent(w, h.Node.AddIdentity(r.Context(), callerOf(r).user, proof, requesterOf(r)))
 }
 
-// RemoveIdentity is DELETE /identities/{identity} and DELETE /users/{user}/identities/{identity}.
+// RemoveIdentity handles DELETE /identities/{identity} and DELETE /users/{user}/identities/{identity}.
 func (h Handlers) RemoveIdentity(w http.ResponseWriter, r *http.Request) error {
 	user, err := h.accountOf(r)
 	if err != nil {
@@ -62,7 +62,7 @@ func (h Handlers) RemoveIdentity(w http.ResponseWriter, r *http.Request) error {
 	return noContent(w, err)
 }
 
-// SetPrimary is PUT /identities/{identity}/primary.
+// SetPrimary handles PUT /identities/{identity}/primary.
 func (h Handlers) SetPrimary(w http.ResponseWriter, r *http.Request) error {
 	err := h.Node.SetPrimary(r.Context(), callerOf(r).user, r.PathValue("identity"), requesterOf(r))
 	return noContent(w, err)

@@ -42,7 +42,7 @@ const (
 // invitationID returns an ID for an invitation that does not reveal its code.
 func invitationID(i realm.Invitation) string { return hex.EncodeToString(i.Code[:8]) }
 
-// Invite is POST /invitations.
+// Invite handles POST /invitations.
 func (h Handlers) Invite(w http.ResponseWriter, r *http.Request) error {
 	body := Invite{}
 	if err := serve.Decode(r, &body); err != nil {
@@ -73,7 +73,7 @@ func (h Handlers) Invite(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
-// Invitations is GET /invitations.
+// Invitations handles GET /invitations.
 func (h Handlers) Invitations(w http.ResponseWriter, _ *http.Request) error {
 	items := viewsOf(h.Node.Invitations(), func(invitation realm.Invitation) Invitation {
 		return Invitation{
@@ -86,7 +86,7 @@ func (h Handlers) Invitations(w http.ResponseWriter, _ *http.Request) error {
 	return serve.List(w, items, "")
 }
 
-// RemoveInvitation is DELETE /invitations/{invitation}.
+// RemoveInvitation handles DELETE /invitations/{invitation}.
 func (h Handlers) RemoveInvitation(w http.ResponseWriter, r *http.Request) error {
 	for _, invitation := range h.Node.Invitations() {
 		if invitationID(invitation) == strings.ToLower(r.PathValue("invitation")) {
@@ -100,7 +100,7 @@ func (h Handlers) RemoveInvitation(w http.ResponseWriter, r *http.Request) error
 	return &node.RejectedError{Code: realm.InviteUnknown}
 }
 
-// AcceptInvitation is POST /invitations/accept.
+// AcceptInvitation handles POST /invitations/accept.
 func (h Handlers) AcceptInvitation(w http.ResponseWriter, r *http.Request) error {
 	var body Accept
 	if err := serve.Decode(r, &body); err != nil {

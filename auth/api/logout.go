@@ -13,7 +13,7 @@ import (
 	"dongne/internal/serve"
 )
 
-// LogOutFromApp is GET /logout, to which an app redirects the browser to log the user out.
+// LogOutFromApp handles GET /logout, to which an app redirects the browser to log the user out.
 func (h Handlers) LogOutFromApp(w http.ResponseWriter, r *http.Request) error {
 	return h.logOutBrowser(w, r, r.URL.RawQuery, "")
 }

@@ -14,7 +14,7 @@ import (
 	"dongne/internal/serve"
 )
 
-// Migrate is POST /migrate. It imports the legacy system's tokens. The body has one JSON object per
+// Migrate handles POST /migrate. It imports the legacy system's tokens. The body has one JSON object per
 // line:
 //
 //	{"token_sha256":"<64 hexadecimal digits>","user":"minji","expires_at":"2026-12-01T00:00:00Z","revoked":false}
@@ -128,7 +128,7 @@ func parseLegacyToken(line []byte) (row realm.LegacyToken, err error) {
 	return row, nil
 }
 
-// Migration is GET /migrate.
+// Migration handles GET /migrate.
 func (h Handlers) Migration(w http.ResponseWriter, r *http.Request) error {
 	stages, tokens := map[string]string{}, 0
 	err := h.Node.ReadFresh(r.Context(), func(s *realm.State) {
@@ -147,7 +147,7 @@ func (h Handlers) Migration(w http.ResponseWriter, r *http.Request) error {
 	}{stages, tokens, h.Node.Shadow()})
 }
 
-// SetStage is PUT /migrate/routes/{route}.
+// SetStage handles PUT /migrate/routes/{route}.
 func (h Handlers) SetStage(w http.ResponseWriter, r *http.Request) error {
 	var body Stage
 	if err := serve.Decode(r, &body); err != nil {

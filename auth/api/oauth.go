@@ -215,7 +215,7 @@ func (h Handlers) exchangeToken(r *http.Request, form url.Values) (any, error) {
 	}{pair, accessTokenType}, err
 }
 
-// Token is POST /oauth2/token. It does not support the password grant, which RFC 9700, section 2.4,
+// Token handles POST /oauth2/token. It does not support the password grant, which RFC 9700, section 2.4,
 // forbids.
 func (h Handlers) Token(r *http.Request, form url.Values) (any, error) {
 	switch form.Get("grant_type") {
@@ -248,7 +248,7 @@ func (h Handlers) Token(r *http.Request, form url.Values) (any, error) {
 	}
 }
 
-// Revoke is POST /oauth2/revoke (RFC 7009).
+// Revoke handles POST /oauth2/revoke (RFC 7009).
 func (h Handlers) Revoke(r *http.Request, form url.Values) (any, error) {
 	if form.Get("token") == "" {
 		return nil, invalidRequest("token is missing")
@@ -263,7 +263,7 @@ func (h Handlers) Revoke(r *http.Request, form url.Values) (any, error) {
 // IntrospectScope is the scope that a caller without a client secret needs to introspect tokens.
 const IntrospectScope = "introspect"
 
-// Introspect is POST /oauth2/introspect (RFC 7662). A third-party app can introspect only its own
+// Introspect handles POST /oauth2/introspect (RFC 7662). A third-party app can introspect only its own
 // tokens (section 4).
 func (h Handlers) Introspect(r *http.Request, form url.Values) (any, error) {
 	// A caller that is not an app can introspect any token, as a first-party app can.

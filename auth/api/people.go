@@ -21,7 +21,7 @@ import (
 // reconnect.
 const confirmationsPerHeartbeat = 5
 
-// People is GET /people. It returns public profiles by ID or by login.
+// People handles GET /people. It returns public profiles by ID or by login.
 func (h Handlers) People(w http.ResponseWriter, r *http.Request) error {
 	query, err := serve.Parameters(r, []string{"ids", "login"})
 	if err != nil {
@@ -69,7 +69,7 @@ func parseLookup(query url.Values) (node.Lookup, error) {
 	return node.Lookup{IDs: ids}, nil
 }
 
-// PeopleEvents is GET /people/events. It streams changes of account status, in the format that
+// PeopleEvents handles GET /people/events. It streams changes of account status, in the format that
 // package feed describes. The events come from the audit trail.
 func (h Handlers) PeopleEvents(w http.ResponseWriter, r *http.Request) error {
 	if _, err := serve.Parameters(r, nil); err != nil {

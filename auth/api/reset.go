@@ -10,7 +10,7 @@ import (
 	"dongne/internal/serve"
 )
 
-// AddResetCode is POST /users/{user}/reset-code.
+// AddResetCode handles POST /users/{user}/reset-code.
 func (h Handlers) AddResetCode(w http.ResponseWriter, r *http.Request) error {
 	c := callerOf(r)
 	var body AddReset
@@ -57,7 +57,7 @@ func (h Handlers) AddResetCode(w http.ResponseWriter, r *http.Request) error {
 	}{code, formatTime(until.UnixMilli()), u.Login, email})
 }
 
-// ResetPassword is POST /password/reset.
+// ResetPassword handles POST /password/reset.
 func (h Handlers) ResetPassword(w http.ResponseWriter, r *http.Request) error {
 	var body node.ResetPassword
 	if err := serve.Decode(r, &body); err != nil {

@@ -7,7 +7,7 @@ import (
 	"dongne/internal/serve"
 )
 
-// StartSocialLogin is POST /login/providers/{provider}.
+// StartSocialLogin handles POST /login/providers/{provider}.
 func (h Handlers) StartSocialLogin(w http.ResponseWriter, r *http.Request) error {
 	var body struct {
 		Return string `json:"return"`
@@ -26,7 +26,7 @@ func (h Handlers) StartSocialLogin(w http.ResponseWriter, r *http.Request) error
 	return serve.JSON(w, http.StatusCreated, login)
 }
 
-// SocialLoginCallback is GET and POST /login/callback, the redirect URI that is registered with
+// SocialLoginCallback handles GET and POST /login/callback, the redirect URI that is registered with
 // providers. It sends the browser to the page that started the login.
 func (h Handlers) SocialLoginCallback(w http.ResponseWriter, r *http.Request) error {
 	params := r.URL.Query()

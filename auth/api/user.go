@@ -8,7 +8,7 @@ import (
 	"dongne/internal/serve"
 )
 
-// SignUp is POST /signup.
+// SignUp handles POST /signup.
 func (h Handlers) SignUp(w http.ResponseWriter, r *http.Request) error {
 	var body node.SignUp
 	if err := serve.Decode(r, &body); err != nil {
@@ -20,7 +20,7 @@ func (h Handlers) SignUp(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusAccepted, map[string]string{"status": "accepted"})
 }
 
-// LogIn is POST /login.
+// LogIn handles POST /login.
 func (h Handlers) LogIn(w http.ResponseWriter, r *http.Request) error {
 	var body node.LogIn
 	if err := serve.Decode(r, &body); err != nil {
@@ -33,7 +33,7 @@ func (h Handlers) LogIn(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, pair)
 }
 
-// LogOut is POST /logout. It revokes the caller's session. If the body is a form, the request is
+// LogOut handles POST /logout. It revokes the caller's session. If the body is a form, the request is
 // part of an app's logout flow instead; see logOutByForm.
 func (h Handlers) LogOut(w http.ResponseWriter, r *http.Request) error {
 	if isForm(r) {
@@ -47,7 +47,7 @@ func (h Handlers) LogOut(w http.ResponseWriter, r *http.Request) error {
 	return noContent(w, err)
 }
 
-// ChangePassword is POST /password.
+// ChangePassword handles POST /password.
 func (h Handlers) ChangePassword(w http.ResponseWriter, r *http.Request) error {
 	var body Password
 	if err := serve.Decode(r, &body); err != nil {
@@ -58,7 +58,7 @@ func (h Handlers) ChangePassword(w http.ResponseWriter, r *http.Request) error {
 	return noContent(w, err)
 }
 
-// Sessions is GET /sessions.
+// Sessions handles GET /sessions.
 func (h Handlers) Sessions(w http.ResponseWriter, r *http.Request) error {
 	c := callerOf(r)
 	var items []Session
@@ -73,7 +73,7 @@ func (h Handlers) Sessions(w http.ResponseWriter, r *http.Request) error {
 	return serve.List(w, items, "")
 }
 
-// EndSession is DELETE /sessions/{session}.
+// EndSession handles DELETE /sessions/{session}.
 func (h Handlers) EndSession(w http.ResponseWriter, r *http.Request) error {
 	id, ok := realm.ParseSession(r.PathValue("session"))
 	if !ok {
@@ -88,13 +88,13 @@ func (h Handlers) revokeSession(r *http.Request, id realm.SessionID, user string
 	return node.IgnoreRejection(err, realm.SessionEnded)
 }
 
-// EndSessions is DELETE /sessions.
+// EndSessions handles DELETE /sessions.
 func (h Handlers) EndSessions(w http.ResponseWriter, r *http.Request) error {
 	user := callerOf(r).user
 	return h.submit(w, r, &realm.EndSessions{User: user, By: user, Address: requesterOf(r).IP()})
 }
 
-// UserInfo is GET and POST /userinfo. An app gets only the claims that its scope allows (OpenID
+// UserInfo handles GET and POST /userinfo. An app gets only the claims that its scope allows (OpenID
 // Connect Core, section 5.3).
 func (h Handlers) UserInfo(w http.ResponseWriter, r *http.Request) error {
 	c := callerOf(r)
@@ -121,7 +121,7 @@ func (h Handlers) writeUser(w http.ResponseWriter, user string) error {
 	return serve.JSON(w, http.StatusOK, userOf(h.Node.User(user)))
 }
 
-// AddSecondFactor is POST /second-factor.
+// AddSecondFactor handles POST /second-factor.
 func (h Handlers) AddSecondFactor(w http.ResponseWriter, r *http.Request) error {
 	var body Confirmation
 	if err := serve.Decode(r, &body); err != nil {
@@ -134,7 +134,7 @@ func (h Handlers) AddSecondFactor(w http.ResponseWriter, r *http.Request) error 
 	return serve.JSON(w, http.StatusCreated, enrollment)
 }
 
-// ConfirmSecondFactor is POST /second-factor/confirm.
+// ConfirmSecondFactor handles POST /second-factor/confirm.
 func (h Handlers) ConfirmSecondFactor(w http.ResponseWriter, r *http.Request) error {
 	var body Code
 	if err := serve.Decode(r, &body); err != nil {
@@ -147,7 +147,7 @@ func (h Handlers) ConfirmSecondFactor(w http.ResponseWriter, r *http.Request) er
 	return serve.JSON(w, http.StatusOK, map[string][]string{"recovery_codes": codes})
 }
 
-// RemoveSecondFactor is DELETE /second-factor.
+// RemoveSecondFactor handles DELETE /second-factor.
 func (h Handlers) RemoveSecondFactor(w http.ResponseWriter, r *http.Request) error {
 	var body Confirmation
 	if err := serve.Decode(r, &body); err != nil {

@@ -159,7 +159,7 @@ func viewsOf[T, V any](items []T, view func(T) V) []V {
 	return views
 }
 
-// Keys is GET /.well-known/jwks.json.
+// Keys handles GET /.well-known/jwks.json.
 func Keys(n *node.Node, cache time.Duration) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		body, err := n.KeySet()

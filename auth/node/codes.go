@@ -54,7 +54,7 @@ type Challenge struct {
 // the address to their account, or "" if the code is for a login. If no user has the address and
 // sign-up is closed to the caller, nothing is sent, but the result and its timing are the same.
 //
-// SendCode fails with a *password.WeakError for an invalid address, a *ThrottledError or a storage
+// SendCode fails with a *password.FieldError for an invalid address, a *ThrottledError or a storage
 // error.
 func (n *Node) SendCode(
 	ctx context.Context, address, userID, invitation string, from Requester,

@@ -22,7 +22,7 @@ var (
 )
 
 // normalizeLogin is like realm.NormalizeLogin, but first trims spaces, because phone keyboards add
-// one after a word. The error is a *password.WeakError.
+// one after a word. The error is a *password.FieldError.
 func normalizeLogin(typed string) (string, error) {
 	login, err := realm.NormalizeLogin(strings.TrimSpace(typed))
 	if err != nil {
@@ -55,7 +55,7 @@ type SignUp struct {
 // e-mail address, both cases also take the same time and send the same message, so the caller
 // cannot find out who has an account.
 //
-// SignUp fails with a *password.WeakError for an invalid field, a *ThrottledError or a storage
+// SignUp fails with a *password.FieldError for an invalid field, a *ThrottledError or a storage
 // error.
 func (n *Node) SignUp(ctx context.Context, req SignUp, from Requester) error {
 	if err := n.maySignUp(""); err != nil {

@@ -111,7 +111,7 @@ func TestPasswordChange(t *testing.T) {
 	wantError(t, "with a wrong password", change(otherPassword, "six white swans rest"), ErrCredentials)
 	var weak *password.FieldError
 	if err := change(testPassword, "short"); !errors.As(err, &weak) || weak.Field != "new_password" {
-		t.Errorf("SetPassword with a short password = %v, want a WeakError for new_password", err)
+		t.Errorf("SetPassword with a short password = %v, want a FieldError for new_password", err)
 	}
 	wantError(t, "change", change(testPassword, otherPassword), nil)
 	s.wantValid("the session that changed it", p.Access, true)

@@ -132,7 +132,7 @@ type ResetPassword struct {
 }
 
 // ResetPassword sets a new password, revokes the user's sessions, and removes their recent login
-// methods. It fails with a *password.WeakError, ErrReset, a *ThrottledError, password.ErrBusy or a
+// methods. It fails with a *password.FieldError, ErrReset, a *ThrottledError, password.ErrBusy or a
 // storage error.
 //
 // To hide which users exist, it always computes one hash and writes one log entry. For the same

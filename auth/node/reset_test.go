@@ -42,7 +42,7 @@ func TestResetCodeSetsPasswordOnce(t *testing.T) {
 	wantError(t, "a code that was replaced", reset(replaced, otherPassword), ErrReset)
 	var weak *password.FieldError
 	if err := reset(code, "short"); !errors.As(err, &weak) || weak.Field != "new_password" {
-		t.Errorf("ResetPassword with a short password = %v, want a WeakError for new_password", err)
+		t.Errorf("ResetPassword with a short password = %v, want a FieldError for new_password", err)
 	}
 	wantError(t, "a code, as people type it",
 		reset(strings.ToUpper(strings.ReplaceAll(code, "-", " ")), otherPassword), nil)

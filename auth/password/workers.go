@@ -31,7 +31,7 @@ var (
 // ms time slices of Go's scheduler, and also for the kernel's. On a machine with one processor,
 // call runtime.GOMAXPROCS(2) first.
 //
-// Second, on Linux each worker runs on its own low-priority thread (see [Workers.Priority]). The
+// Second, on Linux each worker runs on its own low-priority thread (see [Workers.PriorityError]). The
 // kernel then prefers the other threads of this process, and other services on the machine. A
 // worker that the kernel has preempted keeps its P, but that is harmless for two reasons. The
 // running Ps steal the goroutines that are queued on it. And when the garbage collector must wait
