@@ -141,12 +141,12 @@ func testCredentials() []testCredential {
 		return decodeTokens(a.refresh(key.Key)).Access
 	}
 	noGroups := object{"groups": []string{}}
-	operate := func(more ...privilege) []privilege {
-		return append(more, administer, resetPasswords, readDepartures, lookUpPeople, introspect)
+	adminPrivilegesAnd := func(overrides ...privilege) []privilege {
+		return append(overrides, administer, resetPasswords, readDepartures, lookUpPeople, introspect)
 	}
 	return []testCredential{
 		{"none", func(*testServer) string { return "" }, []privilege{loginOrNobody}},
-		{"login", login, operate(loginOrNobody, loginOnly, logOut, identifyUser)},
+		{"login", login, adminPrivilegesAnd(loginOrNobody, loginOnly, logOut, identifyUser)},
 		{"demoted administrator", formerAdmin(ownLogin, "groups", noGroups),
 			[]privilege{loginOrNobody, loginOnly, logOut, identifyUser, lookUpPeople}},
 		{"key of a demoted administrator", formerAdmin(keyToken, "groups", noGroups),
@@ -154,13 +154,13 @@ func testCredentials() []testCredential {
 		{"disabled administrator", formerAdmin(ownLogin, "disabled", nil), nil},
 		{"narrowed login", narrowed, []privilege{logOut, identifyUser, lookUpPeople}},
 		{"app with openid", app("board", "openid"), []privilege{logOut, identifyUser, lookUpPeople}},
-		{"app with all scopes", app("board", allScopes), operate(logOut, identifyUser)},
+		{"app with all scopes", app("board", allScopes), adminPrivilegesAnd(logOut, identifyUser)},
 		{"third-party app", app("shop", "openid "+allScopes), []privilege{identifyUser}},
 		{"key without scope", key("", false), []privilege{identifyUser, lookUpPeople}},
-		{"key with all scopes", key(allScopes, false), operate(identifyUser)},
+		{"key with all scopes", key(allScopes, false), adminPrivilegesAnd(identifyUser)},
 		{"limited key for pay", key("pay:write", true), nil},
 		{"limited key with admin", key("admin", true), []privilege{administer, resetPasswords, readDepartures}},
-		{"service with all scopes", service(allScopes), operate()},
+		{"service with all scopes", service(allScopes), adminPrivilegesAnd()},
 		{"service with auth:reset", service("auth:reset"), []privilege{resetPasswords, lookUpPeople}},
 		{"service with auth:departures", service("auth:departures"),
 			[]privilege{readDepartures, lookUpPeople}},

@@ -53,11 +53,11 @@ func TestAdminInvitesListsAndDeletesUsers(t *testing.T) {
 	junho := a.clientOf("junho")
 	junho.Get("/users").WantProblem(403, "scope-missing")
 
-	open := decode[pageOf[object]](root.Get("/invitations"))
-	if len(open.Items) != 1 {
-		t.Fatalf("GET /invitations has %d items, want 1", len(open.Items))
+	remaining := decode[pageOf[object]](root.Get("/invitations"))
+	if len(remaining.Items) != 1 {
+		t.Fatalf("GET /invitations has %d items, want 1", len(remaining.Items))
 	}
-	path := "/invitations/" + open.Items[0]["id"].(string)
+	path := "/invitations/" + remaining.Items[0]["id"].(string)
 	root.Delete(path).Want(204)
 	root.Delete(path).WantProblem(404, "invitation-unknown")
 

@@ -98,7 +98,7 @@ func TestAdminListsAndRevokesKeys(t *testing.T) {
 	}
 	list := func() map[string]listed {
 		keys := map[string]listed{}
-		for cursor, more := "", true; more; more = cursor != "" {
+		for cursor, overrides := "", true; overrides; overrides = cursor != "" {
 			page := decode[pageOf[struct {
 				ID string
 				listed

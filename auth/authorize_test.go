@@ -74,8 +74,8 @@ var refreshTag = regexp.MustCompile(`http-equiv="refresh" content="0; url=([^"]*
 func (b *browser) open(path string) *url.URL { return redirectTarget(b.Get(path)) }
 
 // authorize sends a client's authorization request, and returns the URL to which it redirects.
-func (b *browser) authorize(client string, more ...string) *url.URL {
-	return b.open("/authorize?" + authQuery(client, more...))
+func (b *browser) authorize(client string, overrides ...string) *url.URL {
+	return b.open("/authorize?" + authQuery(client, overrides...))
 }
 
 // submitDialog posts a dialog's form to path, and returns the URL to which it redirects.
@@ -85,24 +85,24 @@ func (b *browser) submitDialog(path, request, answer string) *url.URL {
 
 // authQuery returns the query of an authorization request. The names and values in more override the
 // defaults, and an empty value removes the parameter.
-func authQuery(client string, more ...string) string {
+func authQuery(client string, overrides ...string) string {
 	sum := sha256.Sum256([]byte(pkceVerifier))
 	q := form("client_id", client, "response_type", "code", "scope", "openid email", "state", "x y", "nonce",
 		"n", "code_challenge", base64.RawURLEncoding.EncodeToString(sum[:]), "code_challenge_method", "S256")
-	for i := 0; i < len(more); i += 2 {
-		q.Set(more[i], more[i+1])
-		if more[i+1] == "" {
-			q.Del(more[i])
+	for i := 0; i < len(overrides); i += 2 {
+		q.Set(overrides[i], overrides[i+1])
+		if overrides[i+1] == "" {
+			q.Del(overrides[i])
 		}
 	}
 	return q.Encode()
 }
 
 // redeem requests the tokens for a code.
-func (a *testServer) redeem(client, code, redirect string, more ...string) reply {
+func (a *testServer) redeem(client, code, redirect string, overrides ...string) reply {
 	fields := []string{"code", code, "code_verifier", pkceVerifier, "redirect_uri", redirect,
 		"client_id", client, "client_secret", clientSecret}
-	return a.grant("authorization_code", append(fields, more...)...)
+	return a.grant("authorization_code", append(fields, overrides...)...)
 }
 
 // claimsOf returns a token's claims without verifying it.
@@ -242,26 +242,26 @@ func TestCrossSiteFormCannotAnswerDialog(t *testing.T) {
 func TestReauthentication(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	ana := a.browserOf("ana")
-	for _, more := range [][]string{
+	for _, overrides := range [][]string{
 		{"prompt", "login"}, {"max_age", "60"}, {"max_age", "0"}, {"prompt", "select_account"},
 	} {
 		a.advance(2 * time.Minute)
-		request := "/authorize?" + authQuery("board", more...)
+		request := "/authorize?" + authQuery("board", overrides...)
 		to := ana.open(request)
 		next := to.Query().Get("next")
 		if again := ana.open(next); again.Path != "/login" {
-			t.Errorf("%s: without a new login, redirected to %v, want the login page", more, again)
+			t.Errorf("%s: without a new login, redirected to %v, want the login page", overrides, again)
 		}
 		ana.logIn("ana")
 		back := ana.open(next)
 		got := decodeTokens(a.redeem("board", back.Query().Get("code"), ""))
 		if at := claimsOf(got.ID)["auth_time"].(float64); a.now().Unix()-int64(at) > 5 {
-			t.Errorf("%s: auth_time is %v, want about %v", more, at, a.now().Unix())
+			t.Errorf("%s: auth_time is %v, want about %v", overrides, at, a.now().Unix())
 		}
 		a.advance(2 * time.Minute)
-		if more[0] == "prompt" {
+		if overrides[0] == "prompt" {
 			if to := ana.open(request); to.Path != "/login" {
-				t.Errorf("%s: for a second request, redirected to %v, want the login page", more, to)
+				t.Errorf("%s: for a second request, redirected to %v, want the login page", overrides, to)
 			}
 		}
 	}
@@ -275,8 +275,8 @@ func TestReauthentication(t *testing.T) {
 func TestAuthorizationCodeIsBoundToRequest(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	root := a.browserOf("root")
-	code := func(client string, more ...string) string {
-		return root.authorize(client, more...).Query().Get("code")
+	code := func(client string, overrides ...string) string {
+		return root.authorize(client, overrides...).Query().Get("code")
 	}
 	wantOAuthError(a.redeem("board", code("board"), shopRedirectURI), "invalid_grant")
 	wantOAuthError(a.redeem("shop", code("board"), ""), "invalid_grant")
@@ -412,8 +412,8 @@ func TestDialogsInKorean(t *testing.T) {
 		bo.Post("/logout", form("answer", "yes")),
 	} {
 		page.WantText(`<html lang="ko">`)
-		if left := english.FindAllString(ignored.ReplaceAllString(page.Body, ""), -1); len(left) > 0 {
-			t.Errorf("%s: not in Korean: %q", page.Request.URL, left)
+		if untranslated := english.FindAllString(ignored.ReplaceAllString(page.Body, ""), -1); len(untranslated) > 0 {
+			t.Errorf("%s: not in Korean: %q", page.Request.URL, untranslated)
 		}
 	}
 }

@@ -83,9 +83,9 @@ func TestRevocationIsPushed(t *testing.T) {
 	} {
 		access, revoked := a.logIn("ana").Access, make(chan struct{})
 		defer v.AfterRevoked(v.wantValid("a new token", access, true), sync.OnceFunc(func() { close(revoked) }))()
-		more := a.node.RevocationsAfter(0).More
+		overrides := a.node.RevocationsAfter(0).More
 		revoke(access)
-		testwait.Receive(t, name+" wakes the feed", more)
+		testwait.Receive(t, name+" wakes the feed", overrides)
 		testwait.Receive(t, name+" reaches the verifier", revoked)
 		v.wantValid(name, access, false)
 		a.clientOf("root").Delete("/users/ana/disabled").Want(204)
@@ -217,13 +217,13 @@ func TestKeyRotationUnderLoad(t *testing.T) {
 			}
 		})
 	}
-	count := func() (n int) {
+	countKeys := func() (n int) {
 		headers.Range(func(any, any) bool { n++; return true })
 		return n
 	}
 	root := a.clientOf("root")
 	for n := 1; n <= 3; n++ {
-		testwait.Eventually(t, "a new key signs", func() bool { return count() >= n || t.Failed() })
+		testwait.Eventually(t, "a new key signs", func() bool { return countKeys() >= n || t.Failed() })
 		if n < 3 {
 			root.Post("/keys/rotate", nil).Want(201)
 			a.advance(time.Minute) // a new key signs after KEY_CACHE

@@ -57,14 +57,14 @@ const (
 // A testServer runs auth in this process, on a file log. Its embedded client has no credentials.
 type testServer struct {
 	servetest.Client
-	env        map[string]string
-	adjust     func(*node.Config) // optional; applies from the next open
-	clockStart time.Time          // the fake clock starts here, and moves only with advance
-	ahead      atomic.Int64
-	node       *node.Node
-	front      *httptest.Server
-	logs       bytes.Buffer // read it only while the service is stopped
-	stop       func()
+	env          map[string]string
+	adjustConfig func(*node.Config) // optional; applies from the next open
+	clockStart   time.Time          // the fake clock starts here, and moves only with advance
+	elapsedNanos atomic.Int64
+	node         *node.Node
+	front        *httptest.Server
+	logs         bytes.Buffer // read it only while the service is stopped
+	stop         func()
 
 	mu      sync.RWMutex // held for reading by every request
 	handler http.Handler // nil while it is down; guarded by mu
@@ -101,8 +101,8 @@ func startAuth(t *testing.T, env ...string) *testServer {
 	return a
 }
 
-func (a *testServer) now() time.Time          { return a.clockStart.Add(time.Duration(a.ahead.Load())) }
-func (a *testServer) advance(d time.Duration) { a.ahead.Add(int64(d)) }
+func (a *testServer) now() time.Time          { return a.clockStart.Add(time.Duration(a.elapsedNanos.Load())) }
+func (a *testServer) advance(d time.Duration) { a.elapsedNanos.Add(int64(d)) }
 
 // open starts the service with its current settings, at its existing URL.
 func (a *testServer) open() {
@@ -114,8 +114,8 @@ func (a *testServer) open() {
 	}
 	config.Now, config.Hasher.Rounds, config.RSAKeyBits, config.WriteTimeout = a.now, 10, 1024, testwait.Timeout
 	config.Logger = slog.New(slog.NewTextHandler(a.T.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	if a.adjust != nil {
-		a.adjust(&config)
+	if a.adjustConfig != nil {
+		a.adjustConfig(&config)
 	}
 	a.node = must(node.Open(ctx, config))
 	testwait.Eventually(a.T, "the verifier is ready", func() bool { return a.node.Verifier().Ready() == nil })
@@ -292,7 +292,9 @@ func nextNamedEvent(stream *servetest.Stream, name string) sse.Event {
 
 // An invalid value prevents the start. The error names the setting, but does not contain a secret.
 func TestInvalidSettingIsReportedWithoutSecrets(t *testing.T) {
-	seed := func(more string) string { return `[{"login":"k","password":"` + testPassword + `",` + more + `}]` }
+	seed := func(overrides string) string {
+		return `[{"login":"k","password":"` + testPassword + `",` + overrides + `}]`
+	}
 	for name, values := range map[string][]string{
 		"PORT": {"x"}, "STORE": {"paper"}, "TOKEN_ALG": {"none", "HS256"}, "KEY_CACHE": {"0s", "soon"},
 		"SIGNUP": {"maybe"}, "PASSWORD_MIN": {"7"}, "PHONE_COUNTRY": {"KR"}, "MESSAGES_URL": {"sms"},

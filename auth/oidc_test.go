@@ -27,8 +27,8 @@ func postedForm(page reply) (action string, fields url.Values) {
 }
 
 // boardTokens logs the browser's user in to the first-party app board.
-func (b *browser) boardTokens(more ...string) tokenResponse {
-	return decodeTokens(b.server.redeem("board", b.authorize("board", more...).Query().Get("code"), ""))
+func (b *browser) boardTokens(overrides ...string) tokenResponse {
+	return decodeTokens(b.server.redeem("board", b.authorize("board", overrides...).Query().Get("code"), ""))
 }
 
 // wantOutcome checks whether a redirect leads to the login page ("login"), or to the app with a code

@@ -167,7 +167,7 @@ func TestSocialLoginFailures(t *testing.T) {
 // Another auth can be the provider, with a client that has no secret.
 func TestAuthAsProvider(t *testing.T) {
 	upstream := startAuth(t)
-	upstream.adjust = func(c *node.Config) { c.RSAKeyBits = 0 } // a smaller key is rejected
+	upstream.adjustConfig = func(c *node.Config) { c.RSAKeyBits = 0 } // a smaller key is rejected
 	upstream.restart()
 	a := startAuth(t, "PROVIDERS", `[{"id":"work","issuer":"`+upstream.URL+`","client_id":"app"}]`)
 	upstream.clientOf("root").Put("/clients/app", object{

@@ -128,8 +128,8 @@ func TestDisabledUserRecoversStolenAccount(t *testing.T) {
 // A hookedRand calls itself and then reads from crypto/rand.
 type hookedRand func()
 
-func (l hookedRand) Read(p []byte) (int, error) {
-	l()
+func (hook hookedRand) Read(p []byte) (int, error) {
+	hook()
 	return rand.Read(p)
 }
 
@@ -145,7 +145,7 @@ func TestResetCodeIsWithheldAfterConcurrentPromotion(t *testing.T) {
 			}
 		}
 	})
-	a.adjust = func(c *node.Config) { c.Rand = random }
+	a.adjustConfig = func(c *node.Config) { c.Rand = random }
 	a.restart()
 	mailer := a.mailer()
 	armed.Store(true)

@@ -33,10 +33,10 @@ func connect(t *testing.T, p *servetest.Process) *testServer {
 
 // A sessionChain is a client's view of its session.
 type sessionChain struct {
-	received []tokenResponse // all token responses, oldest first
-	ending   bool            // a logout was sent
-	ended    bool            // the logout was acknowledged
-	unknown  bool            // the last request got no response
+	received       []tokenResponse // all token responses, oldest first
+	logoutSent     bool            // a logout was sent
+	loggedOut      bool            // the logout was acknowledged
+	outcomeUnknown bool            // the last request got no response
 }
 
 func (c *sessionChain) last() tokenResponse { return c.received[len(c.received)-1] }
@@ -44,28 +44,28 @@ func (c *sessionChain) last() tokenResponse { return c.received[len(c.received)-
 // step sends the chain's next request, or the last one again.
 func (c *sessionChain) step(a *testServer) {
 	var r reply
-	if c.ending {
+	if c.logoutSent {
 		r, _ = a.Bearer(c.last().Access).Try("POST", "/logout", nil)
 	} else {
 		r, _ = a.Try("POST", "/oauth2/token",
 			form("grant_type", "refresh_token", "refresh_token", c.last().Refresh))
 	}
-	c.unknown = r.Status == 0 || r.Status == 503
+	c.outcomeUnknown = r.Status == 0 || r.Status == 503
 	switch {
-	case c.unknown:
-	case c.ending && (r.Status == 204 || r.Status == 401): // a logout without a response may have ended it
-		c.ended = true
-	case !c.ending && r.Status == 200 && decodeTokens(r).Session == c.last().Session:
+	case c.outcomeUnknown:
+	case c.logoutSent && (r.Status == 204 || r.Status == 401): // a logout without a response may have ended it
+		c.loggedOut = true
+	case !c.logoutSent && r.Status == 200 && decodeTokens(r).Session == c.last().Session:
 		c.received = append(c.received, decodeTokens(r))
 	default:
 		a.T.Errorf("%v; want a successful refresh or logout, or an unknown outcome", r)
-		c.ended = true
+		c.loggedOut = true
 	}
 }
 
 // checkLatestToken checks that the newest access token is valid unless the session has ended.
 func (c *sessionChain) checkLatestToken(a *testServer) {
-	if c.ended {
+	if c.loggedOut {
 		a.wantRejected(c.last().Access)
 	} else {
 		a.Bearer(c.last().Access).Get("/userinfo").Want(200)
@@ -88,7 +88,7 @@ func TestKilled(t *testing.T) {
 		var signUp reply
 		guest, logoutIndex := fmt.Sprint("guest", n), rng.IntN(len(live))
 		for i, c := range live {
-			if c == nil || c.ending {
+			if c == nil || c.logoutSent {
 				live[i] = &sessionChain{received: []tokenResponse{a.logIn("ana")}}
 				all = append(all, live[i])
 			}
@@ -97,8 +97,8 @@ func TestKilled(t *testing.T) {
 		for i, c := range live {
 			logoutAfter := len(c.received) + 20 + rng.IntN(200)
 			load.Go(func() {
-				for ; !c.unknown && !c.ended; steps.Add(1) {
-					c.ending = i == logoutIndex && len(c.received) >= logoutAfter
+				for ; !c.outcomeUnknown && !c.loggedOut; steps.Add(1) {
+					c.logoutSent = i == logoutIndex && len(c.received) >= logoutAfter
 					c.step(a)
 				}
 			})
@@ -114,10 +114,10 @@ func TestKilled(t *testing.T) {
 		a = connect(t, p)
 		for _, c := range live {
 			testwait.Eventually(t, "a repeated request gets a response", func() bool {
-				if c.unknown {
+				if c.outcomeUnknown {
 					c.step(a)
 				}
-				return !c.unknown
+				return !c.outcomeUnknown
 			})
 		}
 		for _, c := range all {
@@ -128,7 +128,7 @@ func TestKilled(t *testing.T) {
 		}
 	}
 	for _, c := range live {
-		if n := len(c.received); n > 2 && !c.ended {
+		if n := len(c.received); n > 2 && !c.loggedOut {
 			wantOAuthError(a.refresh(c.received[n-3].Refresh), "invalid_grant")
 			a.wantRejected(c.last().Access)
 		}

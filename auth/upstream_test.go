@@ -12,11 +12,11 @@ import (
 )
 
 // exchange requests an upstream token; more are pairs of form fields.
-func (a *testServer) exchange(subject string, more ...string) reply {
+func (a *testServer) exchange(subject string, overrides ...string) reply {
 	fields := []string{
 		"subject_token", subject, "subject_token_type", "urn:ietf:params:oauth:token-type:access_token",
 	}
-	return a.grant("urn:ietf:params:oauth:grant-type:token-exchange", append(fields, more...)...)
+	return a.grant("urn:ietf:params:oauth:grant-type:token-exchange", append(fields, overrides...)...)
 }
 
 func (a *testServer) exchangeLegacy(token string) reply {
