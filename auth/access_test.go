@@ -17,8 +17,9 @@ import (
 	"dongne/internal/session"
 )
 
-// A privilege is what a credential may be used for. The privileges and their holders restate
-// docs/auth-credentials.md, and do not depend on the table in package api.
+// A privilege is a group of routes that a credential is allowed to call. The privileges and their
+// holders restate docs/auth-credentials.md, and deliberately do not depend on the table in package
+// api.
 type privilege int
 
 const (
@@ -69,7 +70,8 @@ var routePrivileges = map[privilege][]string{
 	introspect:     {"POST /oauth2/introspect"},
 }
 
-// A testCredential is one kind of credential, with its privileges other than the privilege anyone.
+// A testCredential is one kind of credential and its privileges. Every credential also has the
+// "anyone" privilege, which is not listed.
 type testCredential struct {
 	name       string
 	create     func(a *testServer) string
@@ -78,28 +80,32 @@ type testCredential struct {
 
 const allScopes = "admin introspect auth:reset auth:departures"
 
-// startWithAllScopes starts a service in which root and the client robot have every scope of auth.
+// startWithAllScopes starts a service in which the user "root" and the client "robot" have every
+// scope that auth checks.
 func startWithAllScopes(t *testing.T) *testServer {
 	robot := fmt.Sprintf(`[{"client_id":"robot","client_secret":%q,"scope":%q},`, clientSecret, allScopes)
+	// Insert robot at the start of the JSON array in appClients.
 	a := startAuth(t, "CLIENTS", robot+appClients[1:])
 	groups := strings.Fields(allScopes + " pay:write")
 	a.clientOf("root").Put("/users/root/groups", object{"groups": groups}).Want(204)
 	return a
 }
 
-// appTokens logs a user's browser in to an app that has the common secret.
+// appTokens logs the browser's user in to an app whose secret is clientSecret, and returns the
+// app's tokens.
 func (b *browser) appTokens(client, scope string) tokenResponse {
 	b.T.Helper()
 	to := b.submitDialog("/consent", authQuery(client, "scope", scope), "yes")
 	return decodeTokens(b.server.redeem(client, to.Query().Get("code"), ""))
 }
 
-// refreshAs refreshes as a client ("" for none) with a scope ("" for all).
+// refreshAs sends a refresh request on behalf of a client. An empty client sends no client ID, and
+// an empty scope requests the session's full scope.
 func (a *testServer) refreshAs(client, token, scope string) reply {
 	return a.refresh(token, "client_id", client, "client_secret", clientSecret, "scope", scope)
 }
 
-// testCredentials returns root's and robot's credentials.
+// testCredentials returns one credential of each kind. Most belong to root or robot.
 func testCredentials() []testCredential {
 	type create = func(*testServer) string
 	login := func(a *testServer) string { return a.logIn("root").Access }
@@ -123,8 +129,8 @@ func testCredentials() []testCredential {
 	upstream := func(subject create) create {
 		return func(a *testServer) string { return a.upstreamToken(subject(a)) }
 	}
-	// formerAdmin returns a credential that ana created as an administrator, before root changed
-	// her account.
+	// formerAdmin returns a function that makes ana an administrator and creates a credential for
+	// her. Root then takes away her rights by sending the body to PUT /users/ana/PATH.
 	formerAdmin := func(create func(a *testServer, ana tokenResponse) string, path string, body any) create {
 		return func(a *testServer) string {
 			root := a.clientOf("root")
@@ -191,7 +197,8 @@ func callRoute(c servetest.Client, pattern string, headers ...string) reply {
 	return c.Do(method, path, nil, headers...)
 }
 
-// cookies returns the Cookie header of a browser that holds tokens, for a domain or for one host.
+// cookies returns the Cookie header of a browser that holds the given tokens. If domain is "", they
+// are host-only cookies.
 func (a *testServer) cookies(cookieTokens session.Tokens, domain string, secure bool) string {
 	w := httptest.NewRecorder()
 	browser := session.Manager{Issuer: func() string { return a.URL }, Domain: domain}
@@ -240,7 +247,7 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 				if denied(got) == allowed || got.Status >= 500 {
 					t.Errorf("%v; want allowed = %v", got, allowed)
 				}
-				if got.Status == http.StatusNoContent { // it may have logged out
+				if got.Status == http.StatusNoContent { // the route may have revoked the credential
 					token = credential.create(a)
 				}
 				if allowed || needs[pattern] == loginOrNobody { // an invalid cookie is no credential
@@ -297,8 +304,8 @@ func TestOnlyLoginAuthorizesApps(t *testing.T) {
 	a.Post("/session", object{"refresh_token": appRefresh}).WantProblem(400, "refresh-token-invalid")
 }
 
-// With the scope admin, a key or an app can manage other users. It cannot get a login of its owner
-// or change that account, even with the owner's password.
+// With the admin scope, a key or an app can manage other users. It cannot obtain a login session
+// for its own owner or change the owner's account, even with the owner's password.
 func TestAdminCredentialCannotChangeItsOwner(t *testing.T) {
 	a := startWithAllScopes(t)
 	a.clientOf("root").Patch("/account", object{"login": "boss"}).Want(200)

@@ -16,7 +16,7 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// A mailbox is a service with the messages that it sends.
+// A mailbox is a test server together with the channels that receive its messages.
 type mailbox struct {
 	*testServer
 	codes   <-chan mail.Message
@@ -28,7 +28,7 @@ func startWithMailbox(t *testing.T, env ...string) mailbox {
 	return mailbox{a, codes, notices}
 }
 
-// nextCode returns the next code, which must have been sent to an address.
+// nextCode returns the next code, and fails the test unless it was sent to the given address.
 func (b mailbox) nextCode(to string) string {
 	b.T.Helper()
 	m := testwait.Receive(b.T, "a code for "+to, b.codes)
@@ -38,7 +38,8 @@ func (b mailbox) nextCode(to string) string {
 	return m.Code
 }
 
-// wantNotices checks the next notices, which are sent concurrently.
+// wantNotices checks that the next notices have the given subject and go to the given addresses,
+// which must be sorted. The notices can arrive in any order.
 func (b mailbox) wantNotices(subject string, to ...string) {
 	b.T.Helper()
 	var got []string
@@ -65,7 +66,8 @@ func (b mailbox) addAddress(c servetest.Client, address string) {
 	c.Post("/identities", proof).Want(204)
 }
 
-// userByCode logs in with a code, and creates an account if the address has none.
+// userByCode logs in with a code, and returns the user's ID. It creates an account if the address
+// has none.
 func (b mailbox) userByCode(address string) string {
 	b.T.Helper()
 	proof, _ := b.requestCode(b.Client, address, b.codes)
@@ -75,6 +77,8 @@ func (b mailbox) userByCode(address string) string {
 
 func identityID(address string) string { return must(realm.ParseAddress(address, "82")).Key() }
 
+// wantAddresses checks the user's e-mail address, whether that is verified, their pending e-mail
+// address, and their phone number.
 func wantAddresses(c servetest.Client, email string, verified bool, pending, phone string) {
 	c.T.Helper()
 	u := decode[api.User](c.Get("/userinfo"))
@@ -138,7 +142,7 @@ func TestSignUpAddress(t *testing.T) {
 	signUp := func(login, email string) {
 		b.Post("/signup", object{"login": login, "password": testPassword, "email": email}).Want(202)
 	}
-	signUp("ana", "taken@example.com") // the next code shows that this sends none
+	signUp("ana", "taken@example.com") // the login is taken, so nextCode below must not see a code for it
 	signUp("juno", "juno@example.com")
 	code := b.nextCode("juno@example.com")
 	juno := b.clientOf("juno")
@@ -160,7 +164,8 @@ func TestSignUpAddress(t *testing.T) {
 		t.Errorf("the verified address logs in as %s, want juno", user)
 	}
 
-	// The message does not reveal whether a private login is taken, and its code is then useless.
+	// A sign-up with a private login that is taken sends a code too, so the message reveals
+	// nothing. That code is useless.
 	signUp("kim@example.com", "one@example.com")
 	b.nextCode("one@example.com")
 	signUp("kim@example.com", "two@example.com")
@@ -241,7 +246,8 @@ func TestResetKeepsOnlyTheOwnersEnteredAddress(t *testing.T) {
 	b.wantNotices("username was changed", "juno@example.com")
 }
 
-// A service sends the code to the address in the response, so the reset must not remove that one.
+// A service sends the reset code to the address in auth's response, so the reset must not remove
+// that address. A reset with an administrator's code does remove it.
 func TestResetByServiceOrAdministrator(t *testing.T) {
 	b := startWithMailbox(t, "CLIENTS", "mailer:"+clientSecret+":auth:reset")
 	b.addAddress(b.clientOf("ana"), "ana@example.com")
@@ -272,7 +278,7 @@ func TestAdministratorRemovesLoginMethod(t *testing.T) {
 
 func TestNoticesAreLimited(t *testing.T) {
 	b := startWithMailbox(t)
-	bo := b.clientOf("bo") // an operator entered this address
+	bo := b.clientOf("bo") // bo's address comes from SEED, so it is trusted and gets notices
 	for range 12 {
 		bo.Post("/password", object{"password": testPassword, "new_password": testPassword}).Want(204)
 	}

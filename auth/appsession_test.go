@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// A logout revokes the app sessions of that login, unless they have offline_access. The link
-// between them survives a restart.
+// A logout revokes the app sessions that were opened from that login, unless they have
+// offline_access. The link between an app session and its login survives a restart.
 func TestLogoutEndsAppSessions(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	laptop, phone := a.browser(), a.browser()
@@ -24,8 +24,8 @@ func TestLogoutEndsAppSessions(t *testing.T) {
 	a.refreshAs("board", otherLogin.Refresh, "").Want(200)
 }
 
-// The tokens of all users are revoked, also at other services, and stay revoked if the app is
-// registered again with the same ID.
+// Removing an app revokes its tokens for all users, also at other services. They stay revoked if
+// the app is registered again with the same ID.
 func TestRemovingAppRevokesTokens(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	v, root := a.startVerifier(), a.clientOf("root")
@@ -50,12 +50,13 @@ func TestRemovingAppRevokesTokens(t *testing.T) {
 	}
 
 	a.stop()
-	a.env["CLIENTS"] = "" // removes the app board
+	a.env["CLIENTS"] = "" // removes the app "board"
 	a.open()
 	a.wantRejected(kept[0].Access)
 }
 
-// This includes tokens with offline_access, and a code that the app has not redeemed yet.
+// The revocation also covers tokens with offline_access, and a code that the app has not redeemed
+// yet.
 func TestWithdrawingConsentRevokesTokens(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	b, revocations := a.browser(), a.Stream("/revocations")

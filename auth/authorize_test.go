@@ -23,7 +23,8 @@ const (
 	shopRedirectURI = "https://shop.example/back"
 )
 
-// appClients is CLIENTS with a third-party app, a first-party app and a public client.
+// appClients is a value for CLIENTS with a third-party app (shop), a first-party app (board) and a
+// public client (cli).
 const appClients = `[{"client_id":"shop","client_name":"Shop","client_secret":"` + clientSecret + `",
 		"redirect_uris":["` + shopRedirectURI + `"],"post_logout_redirect_uris":["https://shop.example/"]},
 	{"client_id":"board","client_secret":"` + clientSecret + `",
@@ -83,8 +84,8 @@ func (b *browser) submitDialog(path, request, answer string) *url.URL {
 	return redirectTarget(b.Post(path, form("request", request, "answer", answer)))
 }
 
-// authQuery returns the query of an authorization request. The names and values in more override the
-// defaults, and an empty value removes the parameter.
+// authQuery returns the query of an authorization request. The overrides are pairs of name and
+// value that replace the defaults. An empty value removes the parameter.
 func authQuery(client string, overrides ...string) string {
 	sum := sha256.Sum256([]byte(pkceVerifier))
 	q := form("client_id", client, "response_type", "code", "scope", "openid email", "state", "x y", "nonce",
@@ -238,7 +239,8 @@ func TestCrossSiteFormCannotAnswerDialog(t *testing.T) {
 	}
 }
 
-// TestReauthentication checks that an app can require one new login per request, and gets its time.
+// TestReauthentication checks that an app can demand a new login for each request, and that the ID
+// token has the time of that login.
 func TestReauthentication(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	ana := a.browserOf("ana")
@@ -305,7 +307,8 @@ func TestAuthorizationCodeIsBoundToRequest(t *testing.T) {
 	if client := claimsOf(a.logIn("root").Access)["client_id"]; client != "dongne" {
 		t.Errorf("a login session's client_id is %v, want dongne", client)
 	}
-	// This must fail, or the token would belong to the user "shop".
+	// An app must not get a service token, because the token's subject "shop" could be mistaken for
+	// a user.
 	wantOAuthError(a.grant("client_credentials", "client_id", "shop", "client_secret", clientSecret),
 		"unauthorized_client")
 }

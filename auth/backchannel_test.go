@@ -13,7 +13,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// A relyingParty is the app shop, at which ana has logged in.
+// A relyingParty is the app "shop", at which ana has logged in. Its endpoint passes the logout
+// tokens that it receives to logoutTokens.
 type relyingParty struct {
 	*testServer
 	ana          *browser
@@ -77,7 +78,8 @@ func TestEverySessionEndSendsLogout(t *testing.T) {
 	}
 }
 
-// With ES256, the key that signs the logout token also signs access tokens.
+// With ES256, the key that signs the logout token also signs access tokens. The logout token must
+// still be useless as an access token or an ID token.
 func TestLogoutToken(t *testing.T) {
 	for _, alg := range []string{"RS256", "ES256"} {
 		t.Run(alg, func(t *testing.T) {

@@ -95,7 +95,8 @@ func TestLogInByPhoneCreatesUser(t *testing.T) {
 		t.Errorf("the second login has user %s, want %s", again.User, first.User)
 	}
 
-	// The user has no password yet, and logged in a moment ago.
+	// The user has no password yet, so their recent login is enough to set one. After that, the old
+	// password is required.
 	minji.Post("/password", object{"password": "", "new_password": otherPassword}).Want(204)
 	minji.Post("/password", object{"password": "", "new_password": testPassword}).WantProblem(401,
 		"credentials-wrong")

@@ -33,7 +33,7 @@ func TestCORSForApps(t *testing.T) {
 	for origin, allowed := range map[string]bool{
 		"https://shop.example":               true,
 		"https://notes.example":              true,
-		"http://127.0.0.1:5173":              true, // a public client's loopback URI has any port
+		"http://127.0.0.1:5173":              true, // a public client's loopback URI matches any port
 		"http://localhost:5173":              false,
 		"http://shop.example":                false,
 		"https://shop.example:8443":          false,
@@ -69,6 +69,7 @@ func TestCORSIgnoresCookies(t *testing.T) {
 	page.Post("/userinfo", nil).Want(401)
 	page.Bearer(a.logIn("ana").Access).Get("/userinfo").Want(200).WantText(`"sub":"ana"`).
 		WantHeader(allowOrigin, "https://shop.example").WantHeader("Cache-Control", "no-store")
-	// Auth's own origin matches the loopback URI of the client cli, but is not cross-origin.
+	// Auth's own origin matches the loopback URI of the client "cli". A request from it is not
+	// cross-origin, so its cookies still count.
 	bo.Post("/userinfo", nil, "Origin", a.URL).Want(200)
 }

@@ -176,8 +176,8 @@ func TestRevocationListAndStream(t *testing.T) {
 	events.Rest() // waits for the stream to end
 }
 
-// verifyWithRetry calls Verify, and retries while it is unavailable. Verify waits only a second for
-// a new key.
+// verifyWithRetry calls Verify, and retries while that returns ErrUnavailable. Verify waits only a
+// second for a new key, which may be too short on a busy machine.
 func (v *remoteVerifier) verifyWithRetry(raw string) error {
 	for clockStart := time.Now(); ; {
 		if _, err := v.Verify(raw); !errors.Is(err, verify.ErrUnavailable) ||
@@ -194,6 +194,8 @@ func TestKeyRotationUnderLoad(t *testing.T) {
 	first := a.logIn("ana")
 	var done atomic.Bool
 
+	// Each key has its own JWT header, so the number of distinct headers shows how many keys have
+	// signed.
 	headers := sync.Map{}
 	var load sync.WaitGroup
 	for range 4 {

@@ -90,7 +90,8 @@ func TestForwardGroups(t *testing.T) {
 	key.Get("/authz/ext-authz/").WantProblem(403, "scope-missing")
 }
 
-// forwardAuth sends a request for /rooms in each dialect, and returns the headers of the successes.
+// forwardAuth sends a subrequest for /rooms in each dialect. It expects all of them to succeed, and
+// returns the headers of the responses.
 func forwardAuth(c servetest.Client, header ...string) (all []http.Header) {
 	forwarded := []string{"X-Forwarded-Method", "GET", "X-Forwarded-Proto", "https",
 		"X-Forwarded-Host", "shop.example", "X-Forwarded-Uri", "/rooms"}
@@ -112,6 +113,7 @@ func TestForwardPassesOnlyTrustedNames(t *testing.T) {
 		}
 		a.Post("/signup", body).Want(202)
 	}
+	// The table maps a login to the username and the e-mail address that the app should receive.
 	for login, want := range map[string][2]string{
 		"bo": {"bo", "bo@example.com"}, "eve": {"eve", ""}, "boss@corp.example": {"", ""},
 	} {
@@ -154,8 +156,8 @@ func TestForwardPassesOnlyUpstreamTokens(t *testing.T) {
 	a.Get("/authz/ext-authz/rooms", "Cookie", a.cookies(session.Tokens{Access: raw}, "", true)).Want(401)
 }
 
-// A token that was passed to one app is rejected for other hosts. One that the gateway passed to an
-// app is rejected for all hosts.
+// A token that was passed to the app on one host is rejected for other hosts. A token that the
+// gateway passed to an app is rejected for all hosts.
 func TestForwardBindsTokenToHost(t *testing.T) {
 	a := startAuth(t)
 	login := a.logIn("bo").Access
@@ -163,7 +165,7 @@ func TestForwardBindsTokenToHost(t *testing.T) {
 		return a.Get("/authz/auth-request", "X-Original-Method", "GET",
 			"X-Original-URL", "https://"+host+"/", "Authorization", authorization)
 	}
-	subrequest("hr", "Bearer "+login).Want(200) // the blog must not get this token from the cache
+	subrequest("hr", "Bearer "+login).Want(200) // caches a token for hr, which the blog must not get
 	blog := subrequest("blog", "Bearer "+login).Want(200).Header.Get("Authorization")
 	subrequest("BLOG", blog).Want(200).WantHeader("Authorization", blog)
 	subrequest("hr", blog).WantProblem(403, "scope-missing")

@@ -168,7 +168,7 @@ func TestChangePasswordAndSecondFactor(t *testing.T) {
 	logIn(testPassword, "").WantProblem(401, "credentials-wrong")
 	logIn(otherPassword, "123").WantProblem(401, "second-factor-wrong")
 	a.advance(30 * time.Second)
-	logIn(otherPassword, code()[:3]+" "+code()[3:]).Want(200) // as authenticators show it
+	logIn(otherPassword, code()[:3]+" "+code()[3:]).Want(200) // with a space, as authenticator apps show it
 	logIn(otherPassword, codes[0]).Want(200)
 	logIn(otherPassword, codes[0]).WantProblem(401, "second-factor-wrong")
 	if remaining := decode[object](ana.Get("/userinfo"))["recovery_codes_left"]; remaining !=
@@ -220,6 +220,7 @@ func TestGroupsDisablingAndAuditLog(t *testing.T) {
 	a.tryLogIn("ana", testPassword).WantProblem(401, "credentials-wrong")
 	root.Delete("/users/ana/disabled").Want(204)
 	ana := a.logIn("ana")
+	// A password that is typed into the login field must not be logged either.
 	a.tryLogIn(testPassword, otherPassword).WantProblem(401, "credentials-wrong")
 
 	type entry struct {
@@ -248,6 +249,7 @@ func TestGroupsDisablingAndAuditLog(t *testing.T) {
 	}
 	a.stop()
 	text := must(json.Marshal(all))
+	// "heron" and "magpie" are words from the two passwords.
 	for _, hidden := range []string{"heron", "magpie", ana.Access, ana.Refresh, p.Refresh, clientSecret} {
 		if strings.Contains(string(text), hidden) || strings.Contains(a.logs.String(), hidden) {
 			t.Errorf("%q is in the audit trail or in the logs", hidden)
@@ -441,7 +443,7 @@ func TestForwardAuthInEachDialect(t *testing.T) {
 		}
 	}
 	bo := a.Bearer(p.Access)
-	// The header belongs to another dialect.
+	// nginx's endpoint ignores X-Forwarded-Uri, which belongs to another dialect.
 	bo.Get("/authz/auth-request", "X-Forwarded-Uri", "/chat/rooms").Want(403)
 	for _, path := range []string{"//../rooms", "/chat/../rooms", "/%2e/rooms"} {
 		bo.Get("/authz/ext-authz" + path).Want(400) // not a redirect, which a proxy would pass on

@@ -29,7 +29,8 @@ import (
 
 func TestMain(m *testing.M) { servetest.Main(m, main) }
 
-// openapi.yaml describes the routes that accept any method with the methods that their proxies use.
+// The forward auth routes accept any method, which OpenAPI cannot express. openapi.yaml lists the
+// methods that the proxies use instead.
 func TestContract(t *testing.T) {
 	routes := maps.Clone(service(&node.Node{}, node.Config{}, api.Proxies{}).Routes)
 	for pattern, methods := range map[string][]string{
@@ -58,7 +59,7 @@ const (
 type testServer struct {
 	servetest.Client
 	env          map[string]string
-	adjustConfig func(*node.Config) // optional; applies from the next open
+	adjustConfig func(*node.Config) // optional; takes effect at the next call of open
 	clockStart   time.Time          // the fake clock starts here, and moves only with advance
 	elapsedNanos atomic.Int64
 	node         *node.Node
@@ -67,7 +68,7 @@ type testServer struct {
 	stop         func()
 
 	mu      sync.RWMutex // held for reading by every request
-	handler http.Handler // nil while it is down; guarded by mu
+	handler http.Handler // nil while the service is down; guarded by mu
 }
 
 // startAuth starts a service that stops when the test ends. env has pairs of setting name and
@@ -179,7 +180,8 @@ type pageOf[T any] struct {
 
 type reply = *servetest.Reply
 
-// checkError checks what every error response must have.
+// checkError checks that an error response has a problem code or an OAuth error code, and that a
+// 401 has a challenge.
 func checkError(r reply) {
 	if r.Status == 401 && r.Header.Get("WWW-Authenticate") == "" {
 		r.T.Errorf("%v: no WWW-Authenticate", r)
@@ -265,7 +267,7 @@ func (a *testServer) refresh(token string, fields ...string) reply {
 	return a.grant("refresh_token", append(fields, "refresh_token", token)...)
 }
 
-// serviceToken returns the token of a client that has the common secret.
+// serviceToken returns a service token for a client whose secret is clientSecret.
 func (a *testServer) serviceToken(client, scope string) string {
 	return decodeTokens(a.grant("client_credentials", "client_id", client, "client_secret",
 		clientSecret, "scope", scope)).Access
@@ -281,7 +283,7 @@ func (a *testServer) wantRejected(token string) {
 	a.Bearer(token).Get("/userinfo").WantProblem(401, "token-invalid")
 }
 
-// nextNamedEvent returns the next event of a name, and skips the others.
+// nextNamedEvent returns the next event with the given name, and skips all other events.
 func nextNamedEvent(stream *servetest.Stream, name string) sse.Event {
 	for {
 		if e := stream.Next(); e.Name == name {

@@ -26,13 +26,14 @@ func postedForm(page reply) (action string, fields url.Values) {
 	return html.UnescapeString(formAction.FindStringSubmatch(page.Body)[1]), fields
 }
 
-// boardTokens logs the browser's user in to the first-party app board.
+// boardTokens logs the browser's user in to the first-party app "board", and returns the app's
+// tokens.
 func (b *browser) boardTokens(overrides ...string) tokenResponse {
 	return decodeTokens(b.server.redeem("board", b.authorize("board", overrides...).Query().Get("code"), ""))
 }
 
-// wantOutcome checks whether a redirect leads to the login page ("login"), or to the app with a code
-// ("code") or with an error.
+// wantOutcome checks where a redirect leads. want is "login" for the login page, "code" for the app
+// with an authorization code, or the OAuth error code that the app should receive.
 func wantOutcome(t *testing.T, to *url.URL, want string) {
 	t.Helper()
 	got := to.Query().Get("error")
@@ -146,8 +147,8 @@ func TestIDTokenHint(t *testing.T) {
 	wantOutcome(t, ana.open(to.Query().Get("next")), "code")
 }
 
-// TestLoginPromptCannotBeSkipped checks that after_log_in counts only for the request that it was
-// issued for, and only after a new login.
+// TestLoginPromptCannotBeSkipped checks that the after_log_in parameter counts only for the request
+// that it was issued for, and only after a new login.
 func TestLoginPromptCannotBeSkipped(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	for _, param := range [][]string{{"prompt", "login"}, {"max_age", "0"}} {

@@ -17,7 +17,8 @@ import (
 	"dongne/internal/sse"
 )
 
-// startWithShop starts a service with the client shop, which may follow the status of accounts.
+// startWithShop starts a service with the client "shop", which is allowed to follow the status of
+// accounts.
 func startWithShop(t *testing.T) (a *testServer, shop servetest.Client) {
 	a = startAuth(t, "CLIENTS", "shop:"+clientSecret+":auth:departures introspect")
 	return a, a.Bearer(a.serviceToken("shop", people.Scope))
@@ -126,7 +127,8 @@ func TestGuessingIsThrottled(t *testing.T) {
 	for range 6 {
 		bo.Get(guesses).Want(200)
 	}
-	// An existing user must not be distinguishable now, and a new session must not help.
+	// Bo has used up the budget. Even the lookup of an existing user is throttled now, so it
+	// reveals nothing, and a new session does not reset the budget.
 	a.clientOf("bo").Get("/people?login=ana").WantProblem(429, "throttled")
 	a.advance(time.Second)
 	bo.Get(guesses).Want(200)
@@ -142,7 +144,8 @@ func TestGuessingIsThrottled(t *testing.T) {
 	}
 }
 
-// nextEvent returns the next message that is more than a position.
+// nextEvent returns the next event that has data. It skips the heartbeats, which have only a
+// position.
 func nextEvent(stream *servetest.Stream) sse.Event {
 	for {
 		if e := stream.Next(); e.Data != "" {
@@ -151,7 +154,8 @@ func nextEvent(stream *servetest.Stream) sse.Event {
 	}
 }
 
-// wantStatus reads the next event, and returns its position.
+// wantStatus checks that the next event reports the given status for the user, and returns the
+// event's position.
 func wantStatus(t *testing.T, stream *servetest.Stream, user, status string) string {
 	t.Helper()
 	got := nextEvent(stream)
@@ -218,7 +222,7 @@ func TestPeopleEventsAfterRestore(t *testing.T) {
 	}
 	wantReset("not a position")
 	stream = wantReset(lost)
-	root.Put("/users/bo/disabled", nil).Want(204) // this event reuses the sequence number
+	root.Put("/users/bo/disabled", nil).Want(204) // this event gets the sequence number of the lost one
 	wantStatus(t, stream, "bo", people.Disabled)
 	wantReset(lost)
 }

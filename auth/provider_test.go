@@ -12,7 +12,7 @@ import (
 	"dongne/auth/provider/providertest"
 )
 
-// startWithProvider starts auth with one social login provider, whose ID is work.
+// startWithProvider starts auth with one social login provider, whose ID is "work".
 func startWithProvider(t *testing.T, env ...string) (*testServer, *providertest.Provider) {
 	t.Helper()
 	upstream := providertest.Start(t, time.Now)
@@ -167,7 +167,8 @@ func TestSocialLoginFailures(t *testing.T) {
 // Another auth can be the provider, with a client that has no secret.
 func TestAuthAsProvider(t *testing.T) {
 	upstream := startAuth(t)
-	upstream.adjustConfig = func(c *node.Config) { c.RSAKeyBits = 0 } // a smaller key is rejected
+	// Use the default size, because the downstream auth rejects smaller keys.
+	upstream.adjustConfig = func(c *node.Config) { c.RSAKeyBits = 0 }
 	upstream.restart()
 	a := startAuth(t, "PROVIDERS", `[{"id":"work","issuer":"`+upstream.URL+`","client_id":"app"}]`)
 	upstream.clientOf("root").Put("/clients/app", object{

@@ -125,7 +125,7 @@ func TestDisabledUserRecoversStolenAccount(t *testing.T) {
 	a.tryLogIn("ana", otherPassword).Want(200)
 }
 
-// A hookedRand calls itself and then reads from crypto/rand.
+// A hookedRand is a source of randomness that calls a hook before each read from crypto/rand.
 type hookedRand func()
 
 func (hook hookedRand) Read(p []byte) (int, error) {

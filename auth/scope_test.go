@@ -6,8 +6,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// A narrower scope narrows one access token and its groups. A scope that has nothing in common with
-// the session's is rejected, and does not use up the refresh token.
+// A refresh with a narrower scope limits the scope and groups of that one access token. A scope
+// that has nothing in common with the session's is rejected, and does not use up the refresh token.
 func TestRefreshScope(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	b, root := a.browser(), a.clientOf("root")

@@ -36,8 +36,8 @@ func TestSessionStatus(t *testing.T) {
 	wantActive("expired", key, false)
 }
 
-// The field in_group follows the groups of the session's next token, so it reveals nothing beyond
-// the scope of a key or an app.
+// The in_group field reflects the groups that the session's next token would have, so it reveals
+// nothing beyond the scope of a key or an app.
 func TestSessionInGroup(t *testing.T) {
 	a := startAuth(t, "CLIENTS", appClients)
 	b, root := a.browser(), a.clientOf("root")
@@ -45,6 +45,7 @@ func TestSessionInGroup(t *testing.T) {
 	appSession := func(client, scope string) string {
 		return claimsOf(b.appTokens(client, scope).Access)["sid"].(string)
 	}
+	// The table says for each session whether its next token would have the group pay:write.
 	sessions := map[string]bool{
 		a.logIn("root").Session: true,
 		a.logIn("ana").Session:  false,

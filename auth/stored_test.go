@@ -16,15 +16,16 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// A storedRecord is the file answers.json in an archive. It has the secrets that the earlier
-// version issued, and its responses to some final requests.
+// A storedRecord is the file answers.json in a testdata archive. It has the secrets that an earlier
+// version issued, and that version's responses to a few requests just before it stopped.
 type storedRecord struct {
 	Secrets map[string]string
 	Answers []struct{ Token, Path, Answer string }
 }
 
-// openStored starts a service on an earlier version's data, with the clock a second after that
-// version stopped. If fromLog is set, it deletes the snapshot first.
+// openStored starts a service on the data of an earlier version, which is named by its commit. The
+// clock starts a second after that version stopped. If fromLog is set, openStored deletes the
+// snapshot, so that the state is rebuilt from the log.
 func openStored(t *testing.T, version string, fromLog bool) (*testServer, storedRecord) {
 	t.Helper()
 	dir := servetest.Stored(t, "testdata/"+version+".tar.gz")
@@ -37,7 +38,8 @@ func openStored(t *testing.T, version string, fromLog bool) (*testServer, stored
 		t.Fatalf("snapshots %q, %v: want one", snapshots, err)
 	}
 	if fromLog {
-		// The file floor marks slots as trimmed, but the small log of an archive still has them all.
+		// Also remove the "floor" file, which marks slots as trimmed. The archive's log is small,
+		// so it still contains those slots.
 		if err := errors.Join(os.Remove(snapshots[0]),
 			os.RemoveAll(filepath.Join(dir, "realm", "floor"))); err != nil {
 			t.Fatal(err)
@@ -51,8 +53,9 @@ func openStored(t *testing.T, version string, fromLog bool) (*testServer, stored
 	return a, record
 }
 
-// Data of an earlier version gives the same responses, whether it is read from the snapshot or from
-// the log. Its tokens still work, including one whose successor was lost.
+// An earlier version's data gives the same responses, whether it is read from the snapshot or from
+// the log. Its tokens still work, including a refresh token whose successor never reached the
+// client.
 func TestStored(t *testing.T) {
 
 	for _, fromLog := range []bool{false, true} {
@@ -84,9 +87,13 @@ func TestStored(t *testing.T) {
 	}
 }
 
-// TestStoredKeysAndApps opens data of 69627d4 from its snapshot and from its log alone. There SEED
-// created root, ana and bo with addresses, bo changed theirs, and eve signed up. Ana created a key.
-// Root logged in to the apps wiki and gone, wiki created an admin key, and gone was removed.
+// TestStoredKeysAndApps opens the data of commit 69627d4, once from its snapshot and once from only
+// its log. The data has this history:
+//
+//   - SEED created root, ana and bo with e-mail addresses. Bo changed theirs, and eve signed up.
+//   - Ana created an API key.
+//   - Root logged in to the apps "wiki" and "gone". Wiki created an admin key, and "gone" was
+//     removed.
 func TestStoredKeysAndApps(t *testing.T) {
 	for _, fromLog := range []bool{false, true} {
 		a, record := openStored(t, "69627d4", fromLog)
@@ -113,8 +120,9 @@ func TestStoredKeysAndApps(t *testing.T) {
 	}
 }
 
-// TestStoredAddresses opens data of 99e0cae3, which has a user for each way to get an address. Ana has
-// two verified addresses of each kind, and a reset code. Leaver created an invitation and was demoted.
+// TestStoredAddresses opens the data of commit 99e0cae3, which has a user for each way to get an
+// address. Ana has two verified addresses of each kind, and a reset code. The user "leaver" created
+// an invitation and was then demoted.
 func TestStoredAddresses(t *testing.T) {
 	for _, fromLog := range []bool{false, true} {
 		a, record := openStored(t, "99e0cae3", fromLog)

@@ -25,7 +25,8 @@ func startProcess(t *testing.T, env ...string) *servetest.Process {
 	return p
 }
 
-// connect waits until a process is ready. Only the result's methods that send requests work.
+// connect waits until a process is ready, and returns a testServer for it. That server can only
+// send requests: it has no fake clock, and cannot be restarted.
 func connect(t *testing.T, p *servetest.Process) *testServer {
 	p.Client(t).AwaitReady()
 	return &testServer{Client: p.Client(t)}
@@ -34,14 +35,15 @@ func connect(t *testing.T, p *servetest.Process) *testServer {
 // A sessionChain is a client's view of its session.
 type sessionChain struct {
 	received       []tokenResponse // all token responses, oldest first
-	logoutSent     bool            // a logout was sent
+	logoutSent     bool            // the client has started to log out
 	loggedOut      bool            // the logout was acknowledged
 	outcomeUnknown bool            // the last request got no response
 }
 
 func (c *sessionChain) last() tokenResponse { return c.received[len(c.received)-1] }
 
-// step sends the chain's next request, or the last one again.
+// step sends the chain's next request, which is a refresh or the logout. If the last request got no
+// response, step repeats it.
 func (c *sessionChain) step(a *testServer) {
 	var r reply
 	if c.logoutSent {
@@ -162,8 +164,8 @@ func TestEmptyDiskRecoversFromSharedSnapshot(t *testing.T) {
 	connect(t, p).refresh(login.Refresh).Want(200)
 }
 
-// TestStoredPasswords logs in with a password hash and a recovery code that aa7bca6 stored. Each
-// hash has all of its 600,000 rounds.
+// TestStoredPasswords logs in with a password hash and a recovery code that commit aa7bca6 stored.
+// It is a system test because each of those hashes takes the full 600,000 rounds.
 func TestStoredPasswords(t *testing.T) {
 	a, record := openStored(t, "aa7bca6", false)
 	a.logIn("ana")

@@ -11,7 +11,7 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// exchange requests an upstream token; more are pairs of form fields.
+// exchange requests an upstream token. The overrides are pairs of form field and value.
 func (a *testServer) exchange(subject string, overrides ...string) reply {
 	fields := []string{
 		"subject_token", subject, "subject_token_type", "urn:ietf:params:oauth:token-type:access_token",
@@ -49,7 +49,8 @@ func (a *testServer) lastSlot() (slot uint64) {
 	return slot
 }
 
-// An upstream token has its subject token's claims plus act, and writes no log entry.
+// An upstream token has its subject token's claims plus the act claim. Issuing it writes no log
+// entry.
 func TestUpstreamToken(t *testing.T) {
 	a := startAuth(t)
 	v, login := a.startVerifier(), a.logIn("root")
@@ -109,8 +110,8 @@ func TestUpstreamTokenAudience(t *testing.T) {
 		"subject_token_type", "urn:dongne:params:oauth:token-type:legacy-session"), "invalid_target")
 }
 
-// TestUpstreamTokenEndsWithSubject covers logout, revocation of the subject token alone, and an API
-// key that expires.
+// TestUpstreamTokenEndsWithSubject covers a logout, the revocation of only the subject token, and
+// an API key that expires.
 func TestUpstreamTokenEndsWithSubject(t *testing.T) {
 	a := startAuth(t)
 	v := a.startVerifier()
