@@ -36,10 +36,10 @@ const (
 )
 
 var routePrivileges = map[privilege][]string{
-	anyone: {"GET /{$}", "POST /signup", "POST /login", "POST /password/reset", "POST /password/forgotten",
-		"GET /login",
-		"GET /login/ways", "POST /login/by-code", "POST /login/providers/{provider}", "GET /login/callback",
-		"POST /login/callback",
+	anyone: {
+		"GET /{$}", "POST /signup", "POST /password/reset", "POST /password/forgotten",
+		"GET /login", "POST /login", "GET /login/ways", "POST /login/by-code",
+		"POST /login/providers/{provider}", "GET /login/callback", "POST /login/callback",
 		"POST /session", "POST /invitations/accept", "POST /oauth2/token", "POST /oauth2/revoke",
 		"GET /.well-known/jwks.json", "GET /.well-known/openid-configuration",
 		"GET /.well-known/oauth-authorization-server", "GET /.well-known/oauth-authorization-server/{path...}",
@@ -47,7 +47,8 @@ var routePrivileges = map[privilege][]string{
 		"/authz/ext-authz/{path...}", "/authz/auth-request", "/authz/traefik", "/authz/caddy",
 		"/authz/groups/{groups}/{endpoint...}",
 		// TestOnlyLoginAuthorizesApps checks whom these pages treat as logged in.
-		"GET /authorize", "POST /authorize", "POST /consent", "GET /logout"},
+		"GET /authorize", "POST /authorize", "POST /consent", "GET /logout",
+	},
 	loginOrNobody: {"POST /login/code"},
 	loginOnly: {"PATCH /account", "DELETE /account", "POST /password", "POST /api-keys",
 		"POST /second-factor", "POST /second-factor/confirm", "DELETE /second-factor",
@@ -235,8 +236,8 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 			token := credential.create(a)
 			// Confirm that a valid cookie works, or the cookie checks below would prove nothing.
 			if credential.name == "login" {
-				callRoute(a.Client, "GET /sessions", "Cookie",
-					a.cookies(session.Tokens{Access: token}, "", false)).Want(200)
+				cookie := a.cookies(session.Tokens{Access: token}, "", false)
+				callRoute(a.Client, "GET /sessions", "Cookie", cookie).Want(200)
 			}
 			for _, pattern := range slices.Sorted(maps.Keys(needs)) {
 				if strings.HasPrefix(pattern, "/authz/") {
@@ -250,11 +251,12 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 				if got.Status == http.StatusNoContent { // the route may have revoked the credential
 					token = credential.create(a)
 				}
-				if allowed || needs[pattern] == loginOrNobody { // an invalid cookie is no credential
+				// An invalid cookie counts as no credential, which loginOrNobody routes accept.
+				if allowed || needs[pattern] == loginOrNobody {
 					continue
 				}
-				if got := callRoute(a.Client, pattern, "Cookie",
-					a.cookies(session.Tokens{Access: token}, "", false)); !denied(got) {
+				cookie := a.cookies(session.Tokens{Access: token}, "", false)
+				if got := callRoute(a.Client, pattern, "Cookie", cookie); !denied(got) {
 					t.Errorf("with the token as a cookie: %v; want a denial", got)
 				}
 			}
@@ -322,9 +324,11 @@ func TestAdminCredentialCannotChangeItsOwner(t *testing.T) {
 			WantProblem(403, "not-a-session")
 		script.Delete("/api-keys/"+key.Session.ID).WantProblem(403, "not-a-session")
 		for _, owner := range []string{"root", "Boss"} { // by id and by login
-			for _, route := range []string{"POST /reset-code", "PUT /groups", "PUT /email",
-				"PUT /disabled", "DELETE ",
-				"DELETE /identities/unknown"} {
+			for _, route := range []string{
+				"POST /reset-code", "PUT /groups", "PUT /email", "PUT /disabled",
+				"DELETE ", // deletes the user
+				"DELETE /identities/unknown",
+			} {
 				method, path, _ := strings.Cut(route, " ")
 				script.Do(method, "/users/"+owner+path, object{}).WantProblem(403, "not-a-session")
 			}

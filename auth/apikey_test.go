@@ -34,8 +34,8 @@ func TestAPIKeyLifecycle(t *testing.T) {
 			t.Errorf("the key's claims = %+v, want subject root and scope admin", claims)
 		}
 		if days == 0 {
-			if claims := v.wantValid("a key without a scope", unscoped.Key,
-				true); len(claims.Scope)+len(claims.Groups) > 0 {
+			claims := v.wantValid("a key without a scope", unscoped.Key, true)
+			if len(claims.Scope)+len(claims.Groups) > 0 {
 				t.Errorf("the claims of a key without a scope = %+v, want no scope or groups", claims)
 			}
 		}
@@ -61,7 +61,10 @@ func TestAPIKeyLifecycle(t *testing.T) {
 	ana := a.clientOf("ana")
 	ana.Post("/api-keys", body).WantProblem(403, "scope-missing")
 	for name, want := range map[string]string{
-		"": "name-invalid", "a\nb": "name-invalid", strings.Repeat("가", 41): "name-invalid", "x": "days-invalid",
+		"":                      "name-invalid",
+		"a\nb":                  "name-invalid",
+		strings.Repeat("가", 41): "name-invalid",
+		"x":                     "days-invalid", // the name is valid, so the next check fails
 	} {
 		ana.Post("/api-keys", object{"name": name, "days": 2000}).WantProblem(400, want)
 	}
@@ -110,7 +113,10 @@ func TestAdminListsAndRevokesKeys(t *testing.T) {
 		}
 		return keys
 	}
-	want := map[string]listed{anaKey.Session.ID: {"ana", "", false}, rootKey.Session.ID: {"root", "admin", true}}
+	want := map[string]listed{
+		anaKey.Session.ID:  {User: "ana"},
+		rootKey.Session.ID: {User: "root", Scope: "admin", Limited: true},
+	}
 	if diff := cmp.Diff(want, list()); diff != "" {
 		t.Errorf("keys mismatch (-want +got):\n%s", diff)
 	}

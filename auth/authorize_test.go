@@ -88,8 +88,15 @@ func (b *browser) submitDialog(path, request, answer string) *url.URL {
 // value that replace the defaults. An empty value removes the parameter.
 func authQuery(client string, overrides ...string) string {
 	sum := sha256.Sum256([]byte(pkceVerifier))
-	q := form("client_id", client, "response_type", "code", "scope", "openid email", "state", "x y", "nonce",
-		"n", "code_challenge", base64.RawURLEncoding.EncodeToString(sum[:]), "code_challenge_method", "S256")
+	q := form(
+		"client_id", client,
+		"response_type", "code",
+		"scope", "openid email",
+		"state", "x y",
+		"nonce", "n",
+		"code_challenge", base64.RawURLEncoding.EncodeToString(sum[:]),
+		"code_challenge_method", "S256",
+	)
 	for i := 0; i < len(overrides); i += 2 {
 		q.Set(overrides[i], overrides[i+1])
 		if overrides[i+1] == "" {
@@ -145,8 +152,11 @@ func TestAuthorize(t *testing.T) {
 		}
 		delete(id, name)
 	}
-	if diff := cmp.Diff(object{"iss": a.URL, "aud": "shop", "sub": "bo", "email": "bo@example.com",
-		"email_verified": false, "nonce": "n"}, id); diff != "" {
+	wantID := object{
+		"iss": a.URL, "aud": "shop", "sub": "bo",
+		"email": "bo@example.com", "email_verified": false, "nonce": "n",
+	}
+	if diff := cmp.Diff(wantID, id); diff != "" {
 		t.Errorf("ID token mismatch (-want +got):\n%s", diff)
 	}
 	shop := a.Bearer(got.Access)
@@ -211,8 +221,8 @@ func TestAuthorizeErrors(t *testing.T) {
 	if to := bo.open("/authorize?" + cli + "&prompt=none"); to.Query().Get("error") != "consent_required" {
 		t.Errorf("a loopback client needs consent every time, but redirected to %v", to)
 	}
-	if to := a.browser().authorize("board", "prompt", "none"); to.Query().Get("error") != "login_required" ||
-		to.Query().Get("a") != "b" {
+	to := a.browser().authorize("board", "prompt", "none")
+	if to.Query().Get("error") != "login_required" || to.Query().Get("a") != "b" {
 		t.Errorf("without a session, redirected to %v, want login_required and the registered query", to)
 	}
 }
@@ -282,13 +292,13 @@ func TestAuthorizationCodeIsBoundToRequest(t *testing.T) {
 	}
 	wantOAuthError(a.redeem("board", code("board"), shopRedirectURI), "invalid_grant")
 	wantOAuthError(a.redeem("shop", code("board"), ""), "invalid_grant")
-	wantOAuthError(a.redeem("board", code("board"), "", "code_verifier",
-		strings.ToUpper(pkceVerifier)), "invalid_grant")
-	wantOAuthError(a.redeem("board", code("board"), "", "code_verifier", ""), "invalid_grant")
-	wantOAuthError(a.redeem("board", code("board", "code_challenge", "", "code_challenge_method", ""), ""),
-		"invalid_grant")
-	wantOAuthError(a.redeem("board", code("board"), "", "client_secret",
-		strings.ToUpper(clientSecret)), "invalid_client")
+	for _, verifier := range []string{strings.ToUpper(pkceVerifier), ""} {
+		wantOAuthError(a.redeem("board", code("board"), "", "code_verifier", verifier), "invalid_grant")
+	}
+	withoutPKCE := code("board", "code_challenge", "", "code_challenge_method", "")
+	wantOAuthError(a.redeem("board", withoutPKCE, ""), "invalid_grant") // redeem sends a verifier
+	wrongSecret := strings.ToUpper(clientSecret)
+	wantOAuthError(a.redeem("board", code("board"), "", "client_secret", wrongSecret), "invalid_client")
 	wantOAuthError(a.redeem("nobody", code("board"), ""), "invalid_client")
 	wantOAuthError(a.redeem("board", "", ""), "invalid_request")
 	wantOAuthError(a.redeem("board", "made up", ""), "invalid_grant")
@@ -298,9 +308,10 @@ func TestAuthorizationCodeIsBoundToRequest(t *testing.T) {
 
 	got := decodeTokens(a.redeem("board", code("board", "scope", "openid pay:write nonsense"), ""))
 	board := a.Bearer(got.Access)
-	if claims := claimsOf(got.Access); claims["client_id"] != "board" ||
-		claims["aud"] != "dongne" || got.Scope != "openid pay:write" {
-		t.Errorf("the access token has the claims %v and the scope %q, want client board and \"openid pay:write\"", claims, got.Scope)
+	claims := claimsOf(got.Access)
+	if claims["client_id"] != "board" || claims["aud"] != "dongne" || got.Scope != "openid pay:write" {
+		t.Errorf(`access token has claims %v and scope %q, want client board and "openid pay:write"`,
+			claims, got.Scope)
 	}
 	board.Get("/events").WantProblem(403, "scope-missing") // the app did not request admin
 	board.Get("/userinfo").Want(200).WantBody(`{"sub":"root"}`)
@@ -325,8 +336,8 @@ func TestLogoutFromApp(t *testing.T) {
 	if to := bo.submitDialog("/logout", request.Encode(), "no"); to.Host != "shop.example" {
 		t.Errorf("after Cancel, redirected to %v, want the shop", to)
 	}
-	a.Get("/logout?client_id=shop&post_logout_redirect_uri=https://evil.example/").WantProblem(400,
-		"redirect-unknown")
+	a.Get("/logout?client_id=shop&post_logout_redirect_uri=https://evil.example/").
+		WantProblem(400, "redirect-unknown")
 	forged := got.ID[:len(got.ID)-9] + "AAAAAAAAA"
 	if to := bo.open("/logout?id_token_hint=" + forged); to != nil {
 		t.Errorf("with a forged hint, redirected to %v, want no redirect", to)
@@ -363,12 +374,10 @@ func TestRegisterChangeAndRemoveApp(t *testing.T) {
 	} {
 		root.Put("/clients/new", body).WantProblem(400, "client-invalid")
 	}
-	// This client is defined in CLIENTS.
-	root.Put("/clients/shop", object{"redirect_uris": []string{shopRedirectURI}}).WantProblem(400, "client-invalid")
-	root.Put("/clients/dongne", object{"redirect_uris": []string{shopRedirectURI}}).WantProblem(400,
-		"client-invalid")
-	a.clientOf("bo").Put("/clients/new", object{"redirect_uris": []string{shopRedirectURI}}).
-		WantProblem(403, "scope-missing")
+	valid := object{"redirect_uris": []string{shopRedirectURI}}
+	root.Put("/clients/shop", valid).WantProblem(400, "client-invalid")   // defined in CLIENTS
+	root.Put("/clients/dongne", valid).WantProblem(400, "client-invalid") // a reserved ID
+	a.clientOf("bo").Put("/clients/new", valid).WantProblem(403, "scope-missing")
 
 	body := object{"redirect_uris": []string{"com.example.app:/back"}, "first_party": true}
 	first := decode[client](root.Put("/clients/new", body))

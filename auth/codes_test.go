@@ -32,8 +32,8 @@ func startWithMessagesAndNotices(t *testing.T, env ...string) (a *testServer, co
 	hook := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		body, _ := io.ReadAll(r.Body)
 		var event webhook.CloudEvent[mail.Message]
-		if err := json.Unmarshal(body, &event); err != nil ||
-			webhooktest.Verify(hookSecret, r.Header, body) != nil {
+		err := json.Unmarshal(body, &event)
+		if err != nil || webhooktest.Verify(hookSecret, r.Header, body) != nil {
 			t.Errorf("the webhook received %s (%v), want a signed CloudEvent", body, err)
 		}
 		if event.Data.Purpose == "notice" {
@@ -60,10 +60,11 @@ func (a *testServer) requestCode(
 	a.T.Helper()
 	issued := servetest.Decode[codeChallenge](c.Post("/login/code", object{"to": to}).Want(202))
 	m := testwait.Receive(a.T, "a code for "+to, messages)
-	if remaining := m.Expires.Sub(a.now()); remaining <= 0 || remaining > 5*time.Minute || issued.Expires != 300 ||
-		!strings.Contains(m.Text, m.Code) {
-		a.T.Errorf(
-			"code for %s: got challenge %+v and message %+v, want a life of 5 minutes and the code in the text", to, issued, m)
+	remaining := m.Expires.Sub(a.now())
+	expiryOK := remaining > 0 && remaining <= 5*time.Minute && issued.Expires == 300
+	if !expiryOK || !strings.Contains(m.Text, m.Code) {
+		a.T.Errorf("code for %s: got challenge %+v and message %+v, "+
+			"want a life of 5 minutes and the code in the text", to, issued, m)
 	}
 	return object{"challenge": issued.Challenge, "code": m.Code}, m
 }
@@ -86,8 +87,9 @@ func TestLogInByPhoneCreatesUser(t *testing.T) {
 	first := decodeTokens(a.Post("/login/by-code", proof))
 	a.Post("/login/by-code", proof).WantProblem(401, "login-code-wrong")
 	minji := a.Bearer(first.Access)
-	if info := decode[userInfo](minji.Get("/userinfo")); info.Phone != "+821012345678" ||
-		!info.NoPassword || info.Sub != first.User || strings.Contains(info.Login, "1234") {
+	info := decode[userInfo](minji.Get("/userinfo"))
+	loginHasNumber := strings.Contains(info.Login, "1234")
+	if info.Phone != "+821012345678" || !info.NoPassword || info.Sub != first.User || loginHasNumber {
 		t.Errorf("GET /userinfo = %+v, want the phone number, no password, and a login without the number", info)
 	}
 	proof, _ = a.requestCode(a.Client, "+82 (0)10 1234 5678", messages)
@@ -98,15 +100,15 @@ func TestLogInByPhoneCreatesUser(t *testing.T) {
 	// The user has no password yet, so their recent login is enough to set one. After that, the old
 	// password is required.
 	minji.Post("/password", object{"password": "", "new_password": otherPassword}).Want(204)
-	minji.Post("/password", object{"password": "", "new_password": testPassword}).WantProblem(401,
-		"credentials-wrong")
+	minji.Post("/password", object{"password": "", "new_password": testPassword}).
+		WantProblem(401, "credentials-wrong")
 
 	// The user verifies an e-mail address, and resets the password with the link that is sent
 	// there.
 	proof, m = a.requestCode(minji, "Minji@Example.com", messages)
 	minji.Post("/identities", proof).Want(204)
-	if info := decode[userInfo](minji.Get("/userinfo")); info.Email != "minji@example.com" ||
-		!info.EmailVerified || m.Channel != mail.Email {
+	info = decode[userInfo](minji.Get("/userinfo"))
+	if info.Email != "minji@example.com" || !info.EmailVerified || m.Channel != mail.Email {
 		t.Errorf("GET /userinfo = %+v, want the verified e-mail address", info)
 	}
 	a.Post("/password/forgotten", object{"login": "minji@example.com "}).Want(202)
@@ -131,8 +133,8 @@ func TestLoginCodeLimits(t *testing.T) {
 	a, messages := startWithMessages(t)
 	proof, m := a.requestCode(a.Client, "a@example.com", messages)
 	otherProof, _ := a.requestCode(a.Client, "b@example.com", messages)
-	a.Post("/login/by-code", object{"challenge": otherProof["challenge"], "code": m.Code}).WantProblem(401,
-		"login-code-wrong")
+	a.Post("/login/by-code", object{"challenge": otherProof["challenge"], "code": m.Code}).
+		WantProblem(401, "login-code-wrong")
 	guess := object{"challenge": proof["challenge"], "code": "x"}
 	for range 5 {
 		a.Post("/login/by-code", guess).WantProblem(401, "login-code-wrong")
@@ -142,11 +144,13 @@ func TestLoginCodeLimits(t *testing.T) {
 	a.advance(5 * time.Minute)
 	a.Post("/login/by-code", proof).WantProblem(401, "login-code-wrong")
 
-	for range 4 { // two codes were sent above, and the throttle has forgotten at most one
+	// Use up the five free requests. Two codes were sent above, and at most one has expired from the
+	// throttle's count.
+	for range 4 {
 		a.Post("/login/code", object{"to": "a@example.com"})
 	}
-	if r := a.Post("/login/code", object{"to": "A@example.com"}).WantProblem(429,
-		"throttled"); r.Header.Get("Retry-After") == "" {
+	r := a.Post("/login/code", object{"to": "A@example.com"}).WantProblem(429, "throttled")
+	if r.Header.Get("Retry-After") == "" {
 		t.Error("the 429 response has no Retry-After")
 	}
 	a.Post("/login/code", object{"to": "somebody"}).WantProblem(400, "address-invalid")
@@ -193,8 +197,8 @@ func TestClosedSignUpHidesUnknownAddresses(t *testing.T) {
 	proof, _ := a.requestCode(ana, "ana@example.com", messages)
 	ana.Post("/identities", proof).Want(204)
 	unknown := a.Post("/login/code", object{"to": "minji@example.com"}).Want(202)
-	if known := a.Post("/login/code",
-		object{"to": "ana@example.com"}).Want(202); len(known.Body) != len(unknown.Body) {
+	known := a.Post("/login/code", object{"to": "ana@example.com"}).Want(202)
+	if len(known.Body) != len(unknown.Body) {
 		t.Errorf("an unknown address got %s and a known one %s, want the same length", unknown.Body, known.Body)
 	}
 	if m := <-messages; m.To != "ana@example.com" {

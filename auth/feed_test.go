@@ -82,7 +82,9 @@ func TestRevocationIsPushed(t *testing.T) {
 		"disabling":         func(string) { a.clientOf("root").Put("/users/ana/disabled", nil).Want(204) },
 	} {
 		access, revoked := a.logIn("ana").Access, make(chan struct{})
-		defer v.AfterRevoked(v.wantValid("a new token", access, true), sync.OnceFunc(func() { close(revoked) }))()
+		claims := v.wantValid("a new token", access, true)
+		stop := v.AfterRevoked(claims, sync.OnceFunc(func() { close(revoked) }))
+		defer stop()
 		overrides := a.node.RevocationsAfter(0).More
 		revoke(access)
 		testwait.Receive(t, name+" wakes the feed", overrides)
@@ -139,8 +141,8 @@ func TestRevocationListAndStream(t *testing.T) {
 	}
 	for after := range 6 {
 		got := list(fmt.Sprint("?after=", after))
-		if diff := cmp.Diff(pageOf[revocation]{Items: append([]revocation{}, want[after:]...), Seq: 5},
-			got); diff != "" {
+		wantPage := pageOf[revocation]{Items: append([]revocation{}, want[after:]...), Seq: 5}
+		if diff := cmp.Diff(wantPage, got); diff != "" {
 			t.Errorf("after %d mismatch (-want +got):\n%s", after, diff)
 		}
 	}
@@ -179,9 +181,9 @@ func TestRevocationListAndStream(t *testing.T) {
 // verifyWithRetry calls Verify, and retries while that returns ErrUnavailable. Verify waits only a
 // second for a new key, which may be too short on a busy machine.
 func (v *remoteVerifier) verifyWithRetry(raw string) error {
-	for clockStart := time.Now(); ; {
-		if _, err := v.Verify(raw); !errors.Is(err, verify.ErrUnavailable) ||
-			time.Since(clockStart) > testwait.Timeout {
+	for start := time.Now(); ; {
+		_, err := v.Verify(raw)
+		if !errors.Is(err, verify.ErrUnavailable) || time.Since(start) > testwait.Timeout {
 			return err
 		}
 	}

@@ -41,8 +41,9 @@ func TestForwardBrowser(t *testing.T) {
 	}
 	subrequest("POST", "shop.example.com", "Cookie", domainCookie, "Origin", "https://shop.example.com").Want(200)
 	subrequest("POST", "shop.example.com", "Cookie", domainCookie, "Origin", "https://blog.example.com").Want(403)
-	subrequest("POST", "shop.example.com", "Authorization", "Bearer "+a.logIn("bo").Access, "Origin",
-		"https://blog.example.com").Want(200)
+	bearer := "Bearer " + a.logIn("bo").Access
+	subrequest("POST", "shop.example.com", "Authorization", bearer, "Origin", "https://blog.example.com").
+		Want(200)
 	const page = "https://dongne.example.com/gateway/login?next=https%3A%2F%2Fshop.example.com%2Frooms%3Fa%3Db"
 	subrequest("GET", "shop.example.com", "Sec-Fetch-Mode", "navigate").Want(401).WantHeader("Location", page)
 	// An API client is not redirected.
@@ -180,8 +181,8 @@ func TestForwardWithAPIKeys(t *testing.T) {
 	basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("x:"+key))
 	for _, authorization := range []string{"Bearer " + key, basic} {
 		for _, h := range forwardAuth(a.Client, "Authorization", authorization) {
-			a.Bearer(strings.TrimPrefix(h.Get("Authorization"), "Bearer ")).Get("/users").WantProblem(403,
-				"scope-missing")
+			upstream := a.Bearer(strings.TrimPrefix(h.Get("Authorization"), "Bearer "))
+			upstream.Get("/users").WantProblem(403, "scope-missing")
 		}
 	}
 	a.Get("/authz/ext-authz/rooms", "Cookie", a.cookies(session.Tokens{Access: key}, "", true)).Want(401)

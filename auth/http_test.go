@@ -32,9 +32,12 @@ func TestSignUpLogInRefreshAndLogOut(t *testing.T) {
 	info := decode[object](minji.Get("/userinfo"))
 	delete(info, "created_at")
 	delete(info, "logged_in_at")
-	if diff := cmp.Diff(object{"sub": "minji", "preferred_username": "minji", "name": "민지",
-		"email": "minji@example.com", "email_verified": false, "groups": []any{}, "second_factor": false,
-		"recovery_codes_left": 0.0, "disabled": false}, info); diff != "" {
+	wantInfo := object{
+		"sub": "minji", "preferred_username": "minji", "name": "민지",
+		"email": "minji@example.com", "email_verified": false, "groups": []any{},
+		"second_factor": false, "recovery_codes_left": 0.0, "disabled": false,
+	}
+	if diff := cmp.Diff(wantInfo, info); diff != "" {
 		t.Errorf("userinfo mismatch (-want +got):\n%s", diff)
 	}
 	otherLogin := a.logIn("minji")
@@ -44,8 +47,11 @@ func TestSignUpLogInRefreshAndLogOut(t *testing.T) {
 		Current     bool
 	}
 	sessions := decode[pageOf[session]](minji.Get("/sessions")).Items
-	if diff := cmp.Diff([]session{{p.Session, "192.0.2.1", "a browser", true},
-		{otherLogin.Session, "192.0.2.1", "Go-http-client/1.1", false}}, sessions); diff != "" {
+	wantSessions := []session{
+		{ID: p.Session, Address: "192.0.2.1", Agent: "a browser", Current: true},
+		{ID: otherLogin.Session, Address: "192.0.2.1", Agent: "Go-http-client/1.1"},
+	}
+	if diff := cmp.Diff(wantSessions, sessions); diff != "" {
 		t.Errorf("sessions mismatch (-want +got):\n%s", diff)
 	}
 	minji.Delete("/sessions/" + otherLogin.Session).Want(204)
@@ -80,6 +86,8 @@ func TestSignUpLogInRefreshAndLogOut(t *testing.T) {
 func TestBadRequests(t *testing.T) {
 	a := startAuth(t)
 	root := a.clientOf("root")
+	// The limit of a request body is 1 MiB.
+	justFits, tooLarge := strings.Repeat("x", 1<<20-100), strings.Repeat("x", 1<<20)
 	for _, test := range []struct {
 		method, path string
 		body         any
@@ -88,17 +96,14 @@ func TestBadRequests(t *testing.T) {
 	}{
 		{"POST", "/signup", object{"login": "a b", "password": testPassword}, 400, "login-invalid"},
 		{"POST", "/signup", object{"login": "minji", "password": "short"}, 400, "password-short"},
-		{"POST", "/signup", object{"login": "minji", "password": strings.Repeat("x", 1<<20-100)},
-			400, "password-long"},
-		{"POST", "/signup", object{"login": "minji", "password": strings.Repeat("x", 1<<20)}, 413,
-			"body-too-large"},
-		{"POST", "/signup", object{"login": "minji", "password": testPassword, "email": "no"}, 400,
-			"email-invalid"},
-		{"POST", "/signup", object{"login": "minji", "password": testPassword, "admin": true}, 400,
-			"json-unknown-field"},
-		{"POST", "/login", object{"login": "ana", "password": strings.Repeat("x", 1<<20-100)}, 401,
-			"credentials-wrong"},
-		{"POST", "/login", object{"login": "ana", "password": strings.Repeat("x", 1<<20)}, 413, "body-too-large"},
+		{"POST", "/signup", object{"login": "minji", "password": justFits}, 400, "password-long"},
+		{"POST", "/signup", object{"login": "minji", "password": tooLarge}, 413, "body-too-large"},
+		{"POST", "/signup", object{"login": "minji", "password": testPassword, "email": "no"},
+			400, "email-invalid"},
+		{"POST", "/signup", object{"login": "minji", "password": testPassword, "admin": true},
+			400, "json-unknown-field"},
+		{"POST", "/login", object{"login": "ana", "password": justFits}, 401, "credentials-wrong"},
+		{"POST", "/login", object{"login": "ana", "password": tooLarge}, 413, "body-too-large"},
 		{"POST", "/login", object{"login": strings.Repeat("x", 1<<19), "password": "x"}, 401, "credentials-wrong"},
 		{"POST", "/login", `{"login":"ana","password":"x","password":"y"}`, 400, "json-duplicate"},
 		{"POST", "/oauth2/token", `{}`, 400, "invalid_request"},
@@ -106,10 +111,10 @@ func TestBadRequests(t *testing.T) {
 		{"POST", "/oauth2/token", form("grant_type", "password", "username", "ana", "password", testPassword),
 			400, "unsupported_grant_type"},
 		{"POST", "/oauth2/token", form("grant_type", "refresh_token"), 400, "invalid_request"},
-		{"POST", "/oauth2/token", form("grant_type", "refresh_token", "refresh_token", "dr_x"), 400,
-			"invalid_grant"},
-		{"POST", "/oauth2/token", url.Values{"grant_type": {"refresh_token"},
-			"refresh_token": {"a", "b"}}, 400, "invalid_request"},
+		{"POST", "/oauth2/token", form("grant_type", "refresh_token", "refresh_token", "dr_x"),
+			400, "invalid_grant"},
+		{"POST", "/oauth2/token", url.Values{"grant_type": {"refresh_token"}, "refresh_token": {"a", "b"}},
+			400, "invalid_request"},
 		{"POST", "/oauth2/token", form("grant_type", strings.Repeat("x", 64<<10)), 413, "body-too-large"},
 		{"POST", "/oauth2/revoke", form(), 400, "invalid_request"},
 		{"PUT", "/users/ana/groups", object{"groups": []string{"a b"}}, 400, "groups-invalid"},
@@ -134,7 +139,6 @@ func TestBadRequests(t *testing.T) {
 			t.Errorf("%v; want the code %q", r, test.code)
 		}
 	}
-
 }
 
 func TestChangePasswordAndSecondFactor(t *testing.T) {
@@ -156,14 +160,15 @@ func TestChangePasswordAndSecondFactor(t *testing.T) {
 	enrollment := created[struct{ Secret, URI string }](ana.Post("/second-factor",
 		object{"password": otherPassword}))
 	key, err := base32.StdEncoding.WithPadding(base32.NoPadding).DecodeString(enrollment.Secret)
-	if uri, parseErr := url.Parse(enrollment.URI); err != nil || parseErr != nil ||
+	uri, parseErr := url.Parse(enrollment.URI)
+	if err != nil || parseErr != nil ||
 		uri.Scheme != "otpauth" || uri.Query().Get("secret") != enrollment.Secret {
 		t.Fatalf("POST /second-factor = %+v (%v), want a base32 secret and its otpauth URI", enrollment, err)
 	}
 	code := func() string { return password.TOTPCode(key, password.TOTPStep(a.now())) }
 	ana.Post("/second-factor/confirm", object{"code": "x"}).WantProblem(401, "second-factor-wrong")
-	codes := decode[map[string][]string](ana.Post("/second-factor/confirm",
-		object{"code": code()}))["recovery_codes"]
+	confirmed := ana.Post("/second-factor/confirm", object{"code": code()})
+	codes := decode[map[string][]string](confirmed)["recovery_codes"]
 	logIn(otherPassword, "").WantProblem(401, "second-factor-needed")
 	logIn(testPassword, "").WantProblem(401, "credentials-wrong")
 	logIn(otherPassword, "123").WantProblem(401, "second-factor-wrong")
@@ -171,8 +176,8 @@ func TestChangePasswordAndSecondFactor(t *testing.T) {
 	logIn(otherPassword, code()[:3]+" "+code()[3:]).Want(200) // with a space, as authenticator apps show it
 	logIn(otherPassword, codes[0]).Want(200)
 	logIn(otherPassword, codes[0]).WantProblem(401, "second-factor-wrong")
-	if remaining := decode[object](ana.Get("/userinfo"))["recovery_codes_left"]; remaining !=
-		float64(len(codes)-1) {
+	remaining := decode[object](ana.Get("/userinfo"))["recovery_codes_left"]
+	if remaining != float64(len(codes)-1) {
 		t.Errorf("recovery_codes_left = %v, want one less than %d", remaining, len(codes))
 	}
 	ana.Post("/password", object{"password": otherPassword, "new_password": "ten birds"}).Want(204)
@@ -187,8 +192,8 @@ func TestGuessingGets429ExceptAtKnownAddress(t *testing.T) {
 	a.logIn("ana")
 	var last reply
 	for i := range 30 {
-		last = a.Post("/login", object{"login": "ana", "password": otherPassword}, "X-Forwarded-For",
-			fmt.Sprint("198.51.100.", i))
+		last = a.Post("/login", object{"login": "ana", "password": otherPassword},
+			"X-Forwarded-For", fmt.Sprint("198.51.100.", i))
 		if last.Status == 429 {
 			break
 		}
@@ -273,8 +278,8 @@ func TestAdminRoutesAcceptLoginInsteadOfID(t *testing.T) {
 	root.Put("/users/"+login+"/groups", object{"groups": []string{"a"}}).Want(204)
 	root.Put("/users/"+login+"/disabled", nil).Want(204)
 	root.Delete("/users/" + id + "/disabled").Want(204)
-	if events := decode[pageOf[object]](root.Get("/events?user=" + login)).Items; len(events) != 4 ||
-		events[0]["user"] != id {
+	events := decode[pageOf[object]](root.Get("/events?user=" + login)).Items
+	if len(events) != 4 || events[0]["user"] != id {
 		t.Errorf("events of %s = %v, want 4 with the user's ID", login, events)
 	}
 	if events := decode[pageOf[object]](root.Get("/events?until=1970-01-01T00:00:00Z")).Items; len(events) != 0 {
@@ -282,16 +287,17 @@ func TestAdminRoutesAcceptLoginInsteadOfID(t *testing.T) {
 	}
 	row := `{"token":"%s","user":"%s","expires_at":"2099-01-01T00:00:00Z"}` + "\n"
 	rows := fmt.Sprintf(row+row, "old", login, "odd", strings.Repeat("x", 65)+"@example.com")
-	root.Post("/migrate", rows, "Content-Type",
-		"application/x-ndjson").Want(200).WantText(`"added":1,"kept":0,"refused":1`)
+	root.Post("/migrate", rows, "Content-Type", "application/x-ndjson").
+		Want(200).WantText(`"added":1,"kept":0,"refused":1`)
 	for wantText, line := range map[string]string{
-		"set exactly one of token": `{"user":"ana"}`, "bytes": strings.Repeat("x", 20_000),
-		"invalid character": "x",
+		"set exactly one of token": `{"user":"ana"}`,
+		"bytes":                    strings.Repeat("x", 20_000),
+		"invalid character":        "x",
 	} {
-		got := root.Post("/migrate", rows+line, "Content-Type",
-			"application/x-ndjson").WantProblem(400, "line-invalid").Body
-		if !strings.Contains(got, `"line 3: `) || !strings.Contains(got, wantText) ||
-			strings.Contains(got, "400 ") {
+		got := root.Post("/migrate", rows+line, "Content-Type", "application/x-ndjson").
+			WantProblem(400, "line-invalid").Body
+		repeatsStatus := strings.Contains(got, "400 ")
+		if !strings.Contains(got, `"line 3: `) || !strings.Contains(got, wantText) || repeatsStatus {
 			t.Errorf("importing the line %.20s gave %s, want a problem about line 3", line, got)
 		}
 	}
@@ -301,8 +307,8 @@ func TestAdminRoutesAcceptLoginInsteadOfID(t *testing.T) {
 func TestClientCredentialsIntrospectionAndRevocation(t *testing.T) {
 	a := startAuth(t)
 	grant := form("grant_type", "client_credentials")
-	withForm := form("grant_type", "client_credentials", "client_id", "mailer", "client_secret",
-		clientSecret, "scope", "mail")
+	withForm := form("grant_type", "client_credentials",
+		"client_id", "mailer", "client_secret", clientSecret, "scope", "mail")
 	basic := func(id, secret string) string {
 		return "Basic " + base64.StdEncoding.EncodeToString([]byte(id+":"+url.QueryEscape(secret)))
 	}
@@ -326,8 +332,8 @@ func TestClientCredentialsIntrospectionAndRevocation(t *testing.T) {
 	p := a.logIn("root")
 	introspect := func(text string) object {
 		t.Helper()
-		byBasic := a.Post("/oauth2/introspect", form("token", text), "Authorization",
-			basic("mailer", clientSecret)).Want(200)
+		byBasic := a.Post("/oauth2/introspect", form("token", text),
+			"Authorization", basic("mailer", clientSecret)).Want(200)
 		byToken := client.Post("/oauth2/introspect",
 			form("token", text, "token_type_hint", "access_token")).Want(200)
 		if byBasic.Body != byToken.Body {
@@ -413,16 +419,16 @@ func TestForwardAuthInEachDialect(t *testing.T) {
 			"X-Original-URL", "https://dongne.example/chat/rooms", "X-Original-Method", "POST",
 		}},
 		{"/authz/traefik", []string{
-			"X-Forwarded-Method", "POST", "X-Forwarded-Proto", "https", "X-Forwarded-Host",
-			"dongne.example", "X-Forwarded-Uri", "/chat/rooms",
+			"X-Forwarded-Method", "POST", "X-Forwarded-Proto", "https",
+			"X-Forwarded-Host", "dongne.example", "X-Forwarded-Uri", "/chat/rooms",
 		}},
 		{"/authz/caddy", []string{
-			"X-Forwarded-Method", "POST", "X-Forwarded-Proto", "https", "X-Forwarded-Host",
-			"dongne.example", "X-Forwarded-Uri", "/chat/rooms",
+			"X-Forwarded-Method", "POST", "X-Forwarded-Proto", "https",
+			"X-Forwarded-Host", "dongne.example", "X-Forwarded-Uri", "/chat/rooms",
 		}},
 	} {
 		methods := []string{"GET"}
-		if dialect.headers == nil {
+		if dialect.headers == nil { // Envoy's subrequest has the client's method
 			methods = []string{"GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"}
 		}
 		for _, method := range methods {
@@ -438,7 +444,9 @@ func TestForwardAuthInEachDialect(t *testing.T) {
 			invalid := a.Bearer(p.Access+"x").Do(method, dialect.path, nil, dialect.headers...).Want(401)
 			if anonymous.Header.Get("X-Auth-Request-User")+invalid.Header.Get("X-Auth-Request-User") != "" ||
 				!strings.Contains(invalid.Header.Get("WWW-Authenticate"), "invalid_token") {
-				t.Errorf("%s %s: the denials have the headers %v and %v, want no user, and invalid_token in the second", method, dialect.path, anonymous.Header, invalid.Header)
+				t.Errorf("%s %s: the denials have the headers %v and %v, "+
+					"want no user, and invalid_token in the second",
+					method, dialect.path, anonymous.Header, invalid.Header)
 			}
 		}
 	}
@@ -475,7 +483,10 @@ func TestLegacyMigrationOverHTTP(t *testing.T) {
 	}
 	for _, s := range []string{"new", "legacy", "shadow", "dual", "new", "dual", "legacy"} {
 		stage(s)
-		want := map[bool]string{true: "bo"}[s != "new"]
+		want := "bo"
+		if s == "new" {
+			want = "" // the legacy cookie no longer counts
+		}
 		a.Get("/authz/ext-authz/rooms", "Cookie", "SESSID=old-1").WantHeader("X-Auth-Request-User", want)
 	}
 	a.Bearer("old-1").Get("/authz/ext-authz/rooms").WantHeader("Authorization", "Bearer old-1")

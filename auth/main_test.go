@@ -34,8 +34,10 @@ func TestMain(m *testing.M) { servetest.Main(m, main) }
 func TestContract(t *testing.T) {
 	routes := maps.Clone(service(&node.Node{}, node.Config{}, api.Proxies{}).Routes)
 	for pattern, methods := range map[string][]string{
-		"/authz/ext-authz/{path...}": {"GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"},
-		"/authz/auth-request":        {"GET"}, "/authz/traefik": {"GET"}, "/authz/caddy": {"GET"},
+		"/authz/ext-authz/{path...}":           {"GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"},
+		"/authz/auth-request":                  {"GET"},
+		"/authz/traefik":                       {"GET"},
+		"/authz/caddy":                         {"GET"},
 		"/authz/groups/{groups}/{endpoint...}": {"GET"},
 	} {
 		if routes[pattern] == nil {
@@ -75,11 +77,15 @@ type testServer struct {
 // value. The service has the users ana and bo, the administrator root, and the client mailer.
 func startAuth(t *testing.T, env ...string) *testServer {
 	t.Helper()
-	a := &testServer{clockStart: time.Now(), env: map[string]string{"DATA_DIR": t.TempDir(),
-		"TRUSTED_PROXIES": "127.0.0.1", "CLIENTS": "mailer:" + clientSecret + ":introspect mail",
-		"SEED": fmt.Sprintf(
-			`[{"login":"ana","password":%q,"name":"Ana"},{"login":"bo","password":%[1]q,"email":"bo@example.com"},
-			{"login":"root","password":%[1]q,"groups":["admin","pay:write"]}]`, testPassword)}}
+	seed := fmt.Sprintf(`[{"login":"ana","password":%q,"name":"Ana"},
+		{"login":"bo","password":%[1]q,"email":"bo@example.com"},
+		{"login":"root","password":%[1]q,"groups":["admin","pay:write"]}]`, testPassword)
+	a := &testServer{clockStart: time.Now(), env: map[string]string{
+		"DATA_DIR":        t.TempDir(),
+		"TRUSTED_PROXIES": "127.0.0.1",
+		"CLIENTS":         "mailer:" + clientSecret + ":introspect mail",
+		"SEED":            seed,
+	}}
 	for i := 0; i < len(env); i += 2 {
 		a.env[env[i]] = env[i+1]
 	}
@@ -113,7 +119,10 @@ func (a *testServer) open() {
 	if err != nil {
 		a.T.Fatal(err)
 	}
-	config.Now, config.Hasher.Rounds, config.RSAKeyBits, config.WriteTimeout = a.now, 10, 1024, testwait.Timeout
+	config.Now = a.now
+	config.Hasher.Rounds = 10 // cheap hashes and small keys keep the tests fast
+	config.RSAKeyBits = 1024
+	config.WriteTimeout = testwait.Timeout
 	config.Logger = slog.New(slog.NewTextHandler(a.T.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	if a.adjustConfig != nil {
 		a.adjustConfig(&config)
@@ -269,8 +278,9 @@ func (a *testServer) refresh(token string, fields ...string) reply {
 
 // serviceToken returns a service token for a client whose secret is clientSecret.
 func (a *testServer) serviceToken(client, scope string) string {
-	return decodeTokens(a.grant("client_credentials", "client_id", client, "client_secret",
-		clientSecret, "scope", scope)).Access
+	response := a.grant("client_credentials",
+		"client_id", client, "client_secret", clientSecret, "scope", scope)
+	return decodeTokens(response).Access
 }
 
 func (a *testServer) revoke(token string) reply {
@@ -297,13 +307,23 @@ func TestInvalidSettingIsReportedWithoutSecrets(t *testing.T) {
 	seed := func(overrides string) string {
 		return `[{"login":"k","password":"` + testPassword + `",` + overrides + `}]`
 	}
+	// Every secret in this table is clientSecret or starts with "secret,".
 	for name, values := range map[string][]string{
-		"PORT": {"x"}, "STORE": {"paper"}, "TOKEN_ALG": {"none", "HS256"}, "KEY_CACHE": {"0s", "soon"},
-		"SIGNUP": {"maybe"}, "PASSWORD_MIN": {"7"}, "PHONE_COUNTRY": {"KR"}, "MESSAGES_URL": {"sms"},
-		"AUTH_KEY": {"secret, too short"}, "LOGIN_URL": {"/login"}, "NAME_KEPT": {"-1h"}, "PROVIDERS": {"[1]"},
-		"ISSUER":  {"auth", "ftp://auth", "http://auth?x=1"},
-		"MAIL":    {"smtp://u:secret, with a space@mail.example.com", "mail.example.com"},
-		"PEPPERS": {"secret, without an id", "p:" + clientSecret + ",p:" + clientSecret, "p:secret,"},
+		"PORT":          {"x"},
+		"STORE":         {"paper"},
+		"TOKEN_ALG":     {"none", "HS256"},
+		"KEY_CACHE":     {"0s", "soon"},
+		"SIGNUP":        {"maybe"},
+		"PASSWORD_MIN":  {"7"},
+		"PHONE_COUNTRY": {"KR"},
+		"MESSAGES_URL":  {"sms"},
+		"AUTH_KEY":      {"secret, too short"},
+		"LOGIN_URL":     {"/login"},
+		"NAME_KEPT":     {"-1h"},
+		"PROVIDERS":     {"[1]"},
+		"ISSUER":        {"auth", "ftp://auth", "http://auth?x=1"},
+		"MAIL":          {"smtp://u:secret, with a space@mail.example.com", "mail.example.com"},
+		"PEPPERS":       {"secret, without an id", "p:" + clientSecret + ",p:" + clientSecret, "p:secret,"},
 		"CLIENTS": {"mailer:secret, too short:mail", "mailer", ":" + clientSecret + ":mail",
 			"a:" + clientSecret + ":x,a:" + clientSecret + ":y", `a:` + clientSecret + `:"`},
 		"SEED": {"{}", `[{"login":"a","secret":"b"}]`, `[{"login":"a","password":"secret,"}]`,
@@ -319,8 +339,11 @@ func TestInvalidSettingIsReportedWithoutSecrets(t *testing.T) {
 			}
 		}
 	}
-	c, _, err := configure(map[string]string{"PEPPERS": "new:" + clientSecret + ",old:another " + clientSecret,
-		"CLIENTS": "a:" + clientSecret + ":x y,b:" + clientSecret + ":", "ISSUER": "https://dongne.example/auth/"})
+	c, _, err := configure(map[string]string{
+		"PEPPERS": "new:" + clientSecret + ",old:another " + clientSecret,
+		"CLIENTS": "a:" + clientSecret + ":x y,b:" + clientSecret + ":",
+		"ISSUER":  "https://dongne.example/auth/",
+	})
 	if err != nil || c.Hasher.Pepper != "new" || len(c.Hasher.Peppers) != 2 || len(c.Clients) != 2 ||
 		c.Issuer != "https://dongne.example/auth" {
 		t.Errorf("configure with valid settings = %+v, %v; want two peppers, two clients and the trimmed issuer", c, err)
@@ -336,7 +359,7 @@ func TestFailedWriteReportsCause(t *testing.T) {
 		err := api.Problem(errors.Join(node.ErrCredentials,
 			&sharedlog.Error{Outcome: sharedlog.NotApplied, Err: cause}))
 		if !strings.HasPrefix(err.Error(), want) {
-			t.Errorf("Problem(%v) = %v, want the status and detail in the table", cause, err)
+			t.Errorf("Problem(%v) = %v, want the prefix %q", cause, err, want)
 		}
 	}
 }

@@ -241,7 +241,7 @@ func TestErrorPages(t *testing.T) {
 	bo := a.browserOf("bo")
 	hint := bo.boardTokens().ID
 	tab := bo.With("Sec-Fetch-Mode", "navigate")
-	tab.Check = nil // it expects errors in JSON
+	tab.Check = nil // checkError expects JSON errors, but these are pages
 	const home = "post_logout_redirect_uri=https://shop.example/"
 	for _, c := range []struct {
 		page reply

@@ -71,8 +71,11 @@ func TestPeopleClient(t *testing.T) {
 
 	client := people.NewClient(must(url.Parse(a.URL)), a.HTTP)
 	authorization := "Bearer " + a.logIn("bo").Access
-	for reference, want := range map[string]string{"sujin": id, "@Sujin": id, id: id, "ana": "ana",
-		"@ana": "", "@" + id: "", "nobody": "", "bo,root": "", "@": "", "수진": ""} {
+	// The table maps a reference to the ID that it resolves to, or to "" for ErrUnknown.
+	for reference, want := range map[string]string{
+		"sujin": id, "@Sujin": id, id: id, "ana": "ana",
+		"@ana": "", "@" + id: "", "nobody": "", "bo,root": "", "@": "", "수진": "",
+	} {
 		got, err := client.Resolve(t.Context(), authorization, reference)
 		if got.ID != want || errors.Is(err, people.ErrUnknown) != (want == "") {
 			t.Errorf("Resolve(%q) = %q, %v; want %q", reference, got.ID, err, want)

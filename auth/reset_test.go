@@ -24,14 +24,15 @@ func TestForgottenPassword(t *testing.T) {
 	a := startAuth(t)
 	root, before := a.clientOf("root"), a.logIn("bo")
 	issued := createResetCode(root, "bo")
-	if remaining := issued.Expires.Sub(a.now()); issued.Login != "bo" ||
-		issued.Email != "bo@example.com" || remaining <= 0 || remaining > time.Hour {
+	remaining := issued.Expires.Sub(a.now())
+	expiryOK := remaining > 0 && remaining <= time.Hour
+	if issued.Login != "bo" || issued.Email != "bo@example.com" || !expiryOK {
 		t.Errorf("reset code = %+v, want bo's login and address, and an expiry within an hour", issued)
 	}
 
 	wrong := a.reset("bo", "x4k7-0m2p-9tqw-3bnd", otherPassword).WantProblem(401, "reset-code-wrong")
-	if unknown := a.reset("nobody", issued.Code, otherPassword).WantProblem(401,
-		"reset-code-wrong"); problemOf(unknown) != problemOf(wrong) {
+	unknown := a.reset("nobody", issued.Code, otherPassword).WantProblem(401, "reset-code-wrong")
+	if problemOf(unknown) != problemOf(wrong) {
 		t.Errorf("a wrong code got %s and an unknown login %s, want the same problem", wrong.Body, unknown.Body)
 	}
 	a.reset("bo", issued.Code, "short").WantProblem(400, "password-short")
@@ -45,7 +46,10 @@ func TestForgottenPassword(t *testing.T) {
 	for _, e := range decode[pageOf[struct{ Kind, By string }]](root.Get("/events?user=bo")).Items {
 		kinds += e.Kind + " " + e.By + ","
 	}
-	if want := "log-in ,password-reset-refused ,session-ended ,password-reset ,password-reset-refused ,reset-code-made root,log-in ,"; kinds != want {
+	// Each event is written as "KIND ACTOR,", newest first. The actor is empty except for root.
+	want := "log-in ,password-reset-refused ,session-ended ,password-reset ," +
+		"password-reset-refused ,reset-code-made root,log-in ,"
+	if kinds != want {
 		t.Errorf("events of bo: %s, want %s", kinds, want)
 	}
 }

@@ -40,8 +40,8 @@ func openStored(t *testing.T, version string, fromLog bool) (*testServer, stored
 	if fromLog {
 		// Also remove the "floor" file, which marks slots as trimmed. The archive's log is small,
 		// so it still contains those slots.
-		if err := errors.Join(os.Remove(snapshots[0]),
-			os.RemoveAll(filepath.Join(dir, "realm", "floor"))); err != nil {
+		err := errors.Join(os.Remove(snapshots[0]), os.RemoveAll(filepath.Join(dir, "realm", "floor")))
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -57,7 +57,6 @@ func openStored(t *testing.T, version string, fromLog bool) (*testServer, stored
 // the log. Its tokens still work, including a refresh token whose successor never reached the
 // client.
 func TestStored(t *testing.T) {
-
 	for _, fromLog := range []bool{false, true} {
 		a, record := openStored(t, "aa7bca6", fromLog)
 		for _, answer := range record.Answers {

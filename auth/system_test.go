@@ -55,7 +55,8 @@ func (c *sessionChain) step(a *testServer) {
 	c.outcomeUnknown = r.Status == 0 || r.Status == 503
 	switch {
 	case c.outcomeUnknown:
-	case c.logoutSent && (r.Status == 204 || r.Status == 401): // a logout without a response may have ended it
+	case c.logoutSent && (r.Status == 204 || r.Status == 401):
+		// A 401 means that an earlier attempt succeeded, although it got no response.
 		c.loggedOut = true
 	case !c.logoutSent && r.Status == 200 && decodeTokens(r).Session == c.last().Session:
 		c.received = append(c.received, decodeTokens(r))

@@ -58,7 +58,8 @@ func TestUpstreamToken(t *testing.T) {
 	slot := a.lastSlot()
 	got := decodeTokens(a.exchange(login.Access))
 	if got.Refresh != "" || got.Expires < 179 || got.Expires > 180 || a.lastSlot() != slot {
-		t.Errorf("exchange = %+v and wrote %d slots, want the remaining 180 s, no refresh token and no slot", got, a.lastSlot()-slot)
+		t.Errorf("exchange = %+v and wrote %d slots, want the remaining 180 s, no refresh token and no slot",
+			got, a.lastSlot()-slot)
 	}
 	want := claimsOf(login.Access)
 	want["act"] = object{"sub": "dongne/upstream"}
