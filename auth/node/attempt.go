@@ -16,8 +16,8 @@ type ThrottledError struct{ Wait time.Duration }
 
 // Error returns a message with the time to wait, rounded up to seconds.
 func (t *ThrottledError) Error() string {
-	wait := (t.Wait + time.Second - 1).Truncate(time.Second)
-	return fmt.Sprintf("too many attempts; try again in %v", wait)
+	throttledErr := (t.Wait + time.Second - 1).Truncate(time.Second)
+	return fmt.Sprintf("too many attempts; try again in %v", throttledErr)
 }
 
 // A loginAttempt is a check of credentials that the throttle has admitted. Only its first result
@@ -47,8 +47,8 @@ func (n *Node) startAttempt(throttleKey string, from Requester) (*loginAttempt, 
 	if knownAddress {
 		n.throttle.Remember(throttleKey, from.Address, now)
 	}
-	if wait := n.throttle.Check(throttleKey, from.Address, now); wait > 0 {
-		return nil, &ThrottledError{wait}
+	if throttledErr := n.throttle.Check(throttleKey, from.Address, now); throttledErr > 0 {
+		return nil, &ThrottledError{throttledErr}
 	}
 	return &loginAttempt{node: n, throttleKey: throttleKey, from: from}, nil
 }

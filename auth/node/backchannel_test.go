@@ -64,7 +64,7 @@ func (f *fakeApps) record(r logoutRequest) (status int) {
 	return http.StatusNoContent
 }
 
-func (f *fakeApps) respond(key string, status int) {
+func (f *fakeApps) setStatus(key string, status int) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.status[key] = status
@@ -134,7 +134,7 @@ func (s *testNode) wantLogoutMetric(line string) {
 func TestLogoutIsRetriedWithBackoff(t *testing.T) {
 	for _, status := range []int{307, 404, 429, 503} {
 		testDelivery(t, func(t *testing.T, s *testNode, apps *fakeApps) {
-			apps.respond("shop", status)
+			apps.setStatus("shop", status)
 			s.logInToApp("shop")
 			s.endSessions()
 			time.Sleep(5 * time.Minute)
@@ -152,7 +152,7 @@ func TestLogoutIsRetriedWithBackoff(t *testing.T) {
 			apps.wantLog(t, `msg="back-channel logout failed" client=shop error="responded with status`)
 			s.wantLogoutMetric(`pending{client="shop"} 1`)
 
-			apps.respond("shop", 200)
+			apps.setStatus("shop", 200)
 			s.clock.advance(time.Hour)
 			time.Sleep(2 * time.Minute)
 			s.wantLogoutMetric(`total{outcome="delivered"} 1`)
@@ -166,7 +166,7 @@ func TestLogoutIsRetriedWithBackoff(t *testing.T) {
 
 func TestHangingAppDelaysNoOther(t *testing.T) {
 	testDelivery(t, func(t *testing.T, s *testNode, apps *fakeApps) {
-		apps.respond("shop", noResponse)
+		apps.setStatus("shop", noResponse)
 		for range 3 {
 			s.logInToApp("shop")
 		}
@@ -187,10 +187,10 @@ func TestHangingAppDelaysNoOther(t *testing.T) {
 func TestFailingLogoutBlocksNoOther(t *testing.T) {
 	testDelivery(t, func(t *testing.T, s *testNode, apps *fakeApps) {
 		failing := s.logInToApp("shop")
-		apps.respond(failing, 500)
+		apps.setStatus(failing, 500)
 		s.endSessions()
 		rejected := s.logInToApp("shop")
-		apps.respond(rejected, 400)
+		apps.setStatus(rejected, 400)
 		s.logInToApp("shop")
 		s.endSessions()
 		time.Sleep(time.Minute)
@@ -212,11 +212,11 @@ func TestFailingLogoutBlocksNoOther(t *testing.T) {
 // Even an overdue logout gets an attempt after a restart, and a finished one is not sent again.
 func TestLogoutSurvivesRestart(t *testing.T) {
 	testDelivery(t, func(t *testing.T, s *testNode, apps *fakeApps) {
-		apps.respond("shop", noResponse)
+		apps.setStatus("shop", noResponse)
 		session := s.logInToApp("shop")
 		s.endSessions()
 		time.Sleep(time.Second)
-		apps.respond("shop", 200)
+		apps.setStatus("shop", 200)
 		s.close()
 		s.clock.advance(2 * logoutRetryPeriod)
 		s.reopen()
@@ -258,7 +258,7 @@ func TestAnotherProcessDeliversLogout(t *testing.T) {
 	n[0].endSessions()
 	n[0].close()
 	wantError(t, "CatchUp", n[1].CatchUp(t.Context()), nil)
-	apps.respond("shop", 200)
+	apps.setStatus("shop", 200)
 	testwait.Eventually(t, "another process delivers the logout", func() bool {
 		delivered := n[1].logouts.delivered.Load() + n[2].logouts.delivered.Load()
 		return delivered > 0 && len(n[1].logouts.backlog()) == 0

@@ -105,8 +105,8 @@ func (n *Node) admitCode(key string, from Requester) error {
 	n.throttleMu.Lock()
 	defer n.throttleMu.Unlock()
 	now := n.config.Now()
-	if wait := n.codeThrottle.Check(key, from.Address, now); wait > 0 {
-		return &ThrottledError{wait}
+	if throttledErr := n.codeThrottle.Check(key, from.Address, now); throttledErr > 0 {
+		return &ThrottledError{throttledErr}
 	}
 	n.codeThrottle.Failed(key, from.Address, now) // a request counts as a failure until it leads to a login
 	return nil

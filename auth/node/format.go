@@ -89,14 +89,14 @@ func (n *Node) leaveClientForAllUsers(ctx context.Context, remove realm.RemoveCl
 			if err != nil {
 				return fmt.Errorf("auth: revoke the sessions of user %q: %w", user, err)
 			}
-			wait, err := n.log.Enqueue(call)
+			throttledErr, err := n.log.Enqueue(call)
 			if err != nil {
 				return err
 			}
-			waits = append(waits, wait)
+			waits = append(waits, throttledErr)
 		}
-		for _, wait := range waits {
-			if _, err := wait(ctx); err != nil {
+		for _, throttledErr := range waits {
+			if _, err := throttledErr(ctx); err != nil {
 				return err
 			}
 		}

@@ -44,9 +44,9 @@ func TestSignUpValidatesAndHidesTakenLogins(t *testing.T) {
 	} {
 		before := s.slotCount()
 		err := s.SignUp(t.Context(), test.req, fromIP(i))
-		var weak *password.FieldError
-		errors.As(err, &weak)
-		if (err == nil) != (test.code == "") || weak != nil && weak.Code != test.code {
+		var fieldErr *password.FieldError
+		errors.As(err, &fieldErr)
+		if (err == nil) != (test.code == "") || fieldErr != nil && fieldErr.Code != test.code {
 			t.Errorf("case %d: SignUp = %v, want the error code %q", i, err, test.code)
 		}
 		if n := s.slotCount() - before; test.code == "" && n != 1 || test.code != "" && n != 0 {
@@ -109,8 +109,8 @@ func TestPasswordChange(t *testing.T) {
 		return s.SetPassword(t.Context(), ana, oldPassword, newPassword, session, fromIP(1))
 	}
 	wantError(t, "with a wrong password", change(otherPassword, "six white swans rest"), ErrCredentials)
-	var weak *password.FieldError
-	if err := change(testPassword, "short"); !errors.As(err, &weak) || weak.Field != "new_password" {
+	var fieldErr *password.FieldError
+	if err := change(testPassword, "short"); !errors.As(err, &fieldErr) || fieldErr.Field != "new_password" {
 		t.Errorf("SetPassword with a short password = %v, want a FieldError for new_password", err)
 	}
 	wantError(t, "change", change(testPassword, otherPassword), nil)
@@ -161,10 +161,10 @@ func TestPasswordGuessingIsThrottled(t *testing.T) {
 	s.logIn(ana) // from address 1
 	guess := func(login string, from int) (throttled bool) {
 		err := s.tryLogIn(login, otherPassword, from)
-		var wait *ThrottledError
-		if errors.As(err, &wait) {
-			if wait.Wait <= 0 || wait.Wait > 15*time.Minute {
-				t.Fatalf("Wait = %v, want more than 0 and at most 15 minutes", wait.Wait)
+		var throttledErr *ThrottledError
+		if errors.As(err, &throttledErr) {
+			if throttledErr.Wait <= 0 || throttledErr.Wait > 15*time.Minute {
+				t.Fatalf("Wait = %v, want more than 0 and at most 15 minutes", throttledErr.Wait)
 			}
 			return true
 		}
@@ -191,8 +191,8 @@ func TestPasswordGuessingIsThrottled(t *testing.T) {
 	}
 	s.logIn(ana)
 	err := s.tryLogIn(ana, testPassword, 3)
-	var wait *ThrottledError
-	if !errors.As(err, &wait) {
+	var throttledErr *ThrottledError
+	if !errors.As(err, &throttledErr) {
 		t.Errorf("LogIn from a new address during the attack = %v, want a ThrottledError", err)
 	}
 	s.restart()

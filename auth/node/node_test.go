@@ -23,10 +23,10 @@ import (
 var testStart = time.Date(2026, 11, 24, 9, 0, 0, 0, time.UTC)
 
 // A clock is a fake clock that moves only when advance is called.
-type clock struct{ ahead atomic.Int64 }
+type clock struct{ elapsedNanos atomic.Int64 }
 
-func (c *clock) now() time.Time          { return testStart.Add(time.Duration(c.ahead.Load())) }
-func (c *clock) advance(d time.Duration) { c.ahead.Add(int64(d)) }
+func (c *clock) now() time.Time          { return testStart.Add(time.Duration(c.elapsedNanos.Load())) }
+func (c *clock) advance(d time.Duration) { c.elapsedNanos.Add(int64(d)) }
 
 // A lockedRand is a seeded random source that is safe for concurrent use.
 type lockedRand struct {
@@ -61,7 +61,7 @@ type testNode struct {
 
 // openTestNode starts a node with the users ana and bo and the administrator root. If change is not
 // nil, it adjusts the configuration first. The node is closed when the test ends.
-func openTestNode(t testing.TB, change func(c *Config)) *testNode {
+func openTestNode(t testing.TB, adjustConfig func(c *Config)) *testNode {
 	t.Helper()
 	s := &testNode{t: t, clock: &clock{}}
 	s.config = Config{Store: "file", Dir: t.TempDir(), Issuer: "http://auth.test", Alg: token.ES256,
@@ -74,8 +74,8 @@ func openTestNode(t testing.TB, change func(c *Config)) *testNode {
 		})
 	}
 	s.config.Seeds[2].Groups = []string{"admin"}
-	if change != nil {
-		change(&s.config)
+	if adjustConfig != nil {
+		adjustConfig(&s.config)
 	}
 	s.reopen()
 	t.Cleanup(s.close)

@@ -81,14 +81,14 @@ const racers = 32 // concurrent sessions, which share the log's slots
 func runRaces(t *testing.T, round func(ctx context.Context, rng *rand.Rand) error) {
 	t.Helper()
 	seed := testsize.Seed(t)
-	races := max(1, 4*testsize.Number(t, "DONGNE_SEEDS", 25)/racers)
+	roundsPerRacer := max(1, 4*testsize.Number(t, "DONGNE_SEEDS", 25)/racers)
 	ctx, cancel := context.WithCancelCause(t.Context())
 	defer cancel(nil)
 	var group sync.WaitGroup
 	for i := range racers {
 		group.Go(func() {
 			rng := rand.New(rand.NewPCG(seed, uint64(i)))
-			for n := range races {
+			for n := range roundsPerRacer {
 				if err := round(ctx, rng); err != nil {
 					cancel(fmt.Errorf("racer %d, round %d: %w", i, n, err))
 					return

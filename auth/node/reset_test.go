@@ -40,8 +40,8 @@ func TestResetCodeSetsPasswordOnce(t *testing.T) {
 	}
 	s.reopen()
 	wantError(t, "a code that was replaced", reset(replaced, otherPassword), ErrReset)
-	var weak *password.FieldError
-	if err := reset(code, "short"); !errors.As(err, &weak) || weak.Field != "new_password" {
+	var fieldErr *password.FieldError
+	if err := reset(code, "short"); !errors.As(err, &fieldErr) || fieldErr.Field != "new_password" {
 		t.Errorf("ResetPassword with a short password = %v, want a FieldError for new_password", err)
 	}
 	wantError(t, "a code, as people type it",

@@ -204,11 +204,11 @@ func TestMigrationKeepsUsersLoggedIn(t *testing.T) {
 		}
 	}
 	pairs := make([]Pair, count)
-	checkStage := func(stage realm.Stage, step int, credentials func(i int) Credentials) {
+	checkStage := func(stage realm.Stage, stride int, credentials func(i int) Credentials) {
 		t.Helper()
 		s.apply(&realm.SetStage{Route: "chat", Stage: stage, By: "root"})
 
-		for i := 0; i < count; i += step {
+		for i := 0; i < count; i += stride {
 			caller, err := s.Identify(t.Context(), "chat", credentials(i))
 			if err != nil || caller.User != user(i) {
 				t.Fatalf("stage %v, session %d: Identify = %+v, %v; want the session's user", stage, i, caller, err)
@@ -228,13 +228,13 @@ func TestMigrationKeepsUsersLoggedIn(t *testing.T) {
 	if c := s.Shadow(); c != (ShadowCounts{OnlyLegacy: uint64(count)}) {
 		t.Errorf("Shadow() = %+v before any exchange, want only OnlyLegacy", c)
 	}
-	exchange := func(from, step int) {
+	exchange := func(from, stride int) {
 		t.Helper()
 
 		var group sync.WaitGroup
 		for w := range 64 {
 			group.Go(func() {
-				for i := from + w*step; i < count; i += 64 * step {
+				for i := from + w*stride; i < count; i += 64 * stride {
 					pairs[i] = must(s.Exchange(t.Context(), legacyToken(i), fromIP(1)))
 				}
 			})
