@@ -40,7 +40,8 @@ func TestDeleteAccountReauthenticatesAndErasesData(t *testing.T) {
 	s.checkInvariants()
 }
 
-// An app can get a new session at any time, even if the user logged in long ago.
+// An app can get a new session at any time, even if the user logged in long ago. Its session
+// therefore must not count as a recent login.
 func TestAppSessionIsNotARecentLogin(t *testing.T) {
 	s := openTestNode(t, nil)
 	logIn := fromSession(s.logIn(ana)).Session
@@ -54,7 +55,8 @@ func TestAppSessionIsNotARecentLogin(t *testing.T) {
 	wantError(t, "with the password", s.DeleteAccount(t.Context(), ana, testPassword, from), nil)
 }
 
-// The login behind a legacy token can be as old as the token.
+// The login behind a legacy token can be as old as the token, so an exchanged session must not
+// count as a recent login.
 func TestLegacySessionIsNotARecentLogin(t *testing.T) {
 	s := openTestNode(t, nil)
 	s.importLegacy("old", ana, testStart.Add(time.Hour))

@@ -18,13 +18,14 @@ import (
 	"dongne/internal/webhook"
 )
 
-// noResponse is the status of an app that accepts a request and never responds.
+// noResponse is a pseudo status for an app that accepts a request and never responds.
 const noResponse = 0
 
-// fakeApps is a transport that plays the apps shop and wiki, whose host names are their client IDs.
+// fakeApps is an HTTP transport that simulates the apps "shop" and "wiki", whose host names are
+// their client IDs. It also collects the node's log.
 type fakeApps struct {
 	mu       sync.Mutex
-	status   map[string]int // by session ID, or else by host; the default is 204
+	status   map[string]int // the status to send, by session ID or else by host; the default is 204
 	requests []logoutRequest
 	logs     bytes.Buffer // the node's log lines
 }
@@ -121,7 +122,8 @@ func (s *testNode) logInToApp(client string) string {
 
 func (s *testNode) endSessions() { s.apply(&realm.EndSessions{User: ana}) }
 
-// wantLogoutMetric checks a line of the metrics, without its prefix.
+// wantLogoutMetric checks that the metrics have the given line, which omits the prefix
+// auth_backchannel_logouts_.
 func (s *testNode) wantLogoutMetric(line string) {
 	s.t.Helper()
 	var text strings.Builder
@@ -250,7 +252,8 @@ func TestLogoutEndpointsFollowClients(t *testing.T) {
 	})
 }
 
-// The process that revoked the session stops before the app is available.
+// The process that revoked the session stops while the app is still down, so another process must
+// deliver the logout.
 func TestAnotherProcessDeliversLogout(t *testing.T) {
 	apps := &fakeApps{status: map[string]int{"shop": 503}}
 	n := openThreeNodes(t, apps.configure)

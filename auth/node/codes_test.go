@@ -9,7 +9,8 @@ import (
 	"dongne/internal/testsize"
 )
 
-// loggedCodes is a log writer that receives the codes of a node without a sender.
+// loggedCodes is a log writer that extracts the codes that a node logs when it has no way to send
+// them.
 type loggedCodes chan string
 
 func (l loggedCodes) Write(line []byte) (int, error) {

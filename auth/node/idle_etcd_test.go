@@ -8,6 +8,8 @@ import (
 	"dongne/internal/testserver/etcd/etcdtest"
 )
 
+// An idle node sends few requests to etcd: it polls every quietPollInterval, and catches up once a
+// second.
 func TestIdleRate(t *testing.T) {
 	etcd := etcdtest.StartVirtual(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -16,7 +18,8 @@ func TestIdleRate(t *testing.T) {
 	})
 }
 
-// A revocation reaches another process within 250 ms after a quiet period, and then within 25 ms.
+// After a quiet period, a revocation reaches another process within 250 ms. That process then polls
+// faster, so the next revocation takes at most 25 ms.
 func TestRevocationDelay(t *testing.T) {
 	etcd := etcdtest.StartVirtual(t)
 	synctest.Test(t, func(t *testing.T) {

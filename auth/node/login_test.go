@@ -122,7 +122,8 @@ func TestPasswordChange(t *testing.T) {
 	wantError(t, "the old password", s.tryLogIn(ana, testPassword, 1), ErrCredentials)
 	wantOneSuccess(t, "changes from one password", 8, ErrCredentials, func(i int) error {
 		err := change(otherPassword, fmt.Sprintf("%d more birds by the lake", i))
-		// Another change won after this one checked the password.
+		// Stale means that another change won after this one had checked the password. Count that
+		// as a wrong password too.
 		if err != nil && IgnoreRejection(err, realm.Stale) == nil {
 			return ErrCredentials
 		}
@@ -239,7 +240,7 @@ func TestDisconnectCountsAsFailedLogin(t *testing.T) {
 	})
 }
 
-// The throttle also limits probing for existing logins.
+// Sign-ups are throttled, because they could be used to probe for existing logins.
 func TestSignUpsAreThrottled(t *testing.T) {
 	s := openTestNode(t, nil)
 	n := attemptsUntilThrottled(t, func(i int) error {

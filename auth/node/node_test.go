@@ -59,8 +59,8 @@ type testNode struct {
 	config Config
 }
 
-// openTestNode starts a node with the users ana and bo and the administrator root. If change is not
-// nil, it adjusts the configuration first. The node is closed when the test ends.
+// openTestNode starts a node with the users ana and bo and the administrator root. If adjustConfig
+// is not nil, it can change the configuration first. The node is closed when the test ends.
 func openTestNode(t testing.TB, adjustConfig func(c *Config)) *testNode {
 	t.Helper()
 	s := &testNode{t: t, clock: &clock{}}
@@ -104,8 +104,9 @@ func (s *testNode) restart() {
 	s.reopen()
 }
 
-// wantOpenError closes the node, and checks that its configuration now fails with an error that
-// contains text.
+// wantOpenError closes the node, and checks that opening it with the current configuration fails
+// with an error that contains the given text. The error must not reveal a secret. The tests'
+// secrets contain "long enough" for that check.
 func (s *testNode) wantOpenError(text string) {
 	s.t.Helper()
 	s.close()
@@ -154,13 +155,15 @@ func (s *testNode) revoke(token string) {
 // apply writes a request that must succeed.
 func (s *testNode) apply(req realm.Request) realm.Result { return must(s.Do(s.t.Context(), req)) }
 
-// events returns the audit trail, newest first.
+// events returns the audit events of the given kind, newest first. An empty kind matches all
+// events.
 func (s *testNode) events(kind string) (all []realm.Event) {
 	s.Read(func(st *realm.State) { all = st.EventsBefore(0, realm.Filter{Kind: kind}, 1000) })
 	return all
 }
 
-// attemptsUntilThrottled calls try until it returns a *ThrottledError, and returns how many calls did not.
+// attemptsUntilThrottled calls attempt until it returns a *ThrottledError, and returns the number
+// of calls before that.
 func attemptsUntilThrottled(t *testing.T, attempt func(i int) error) int {
 	t.Helper()
 	for i := range 200 {

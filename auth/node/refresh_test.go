@@ -74,7 +74,7 @@ func TestRefreshRetryGetsSameSuccessor(t *testing.T) {
 	s.wantValid("after a reuse", second.Access, false)
 }
 
-const racers = 32 // concurrent sessions, which share the log's slots
+const racers = 32 // concurrent goroutines, whose requests share the log's slots
 
 // runRaces calls round repeatedly in many goroutines, each with its own random source. The total
 // number of rounds is about four times DONGNE_SEEDS, which defaults to 25.
@@ -163,7 +163,7 @@ func TestRevocationWinsOverConcurrentRefresh(t *testing.T) {
 		calls := []func(){refresh, revoke}
 		rng.Shuffle(2, func(i, j int) { calls[i], calls[j] = calls[j], calls[i] })
 		group.Go(calls[0])
-		if rng.IntN(4) == 0 { // so that both orders happen, whatever the scheduler does
+		if rng.IntN(4) == 0 { // sometimes wait, so that both orders occur with any scheduler
 			group.Wait()
 		}
 		group.Go(calls[1])

@@ -140,8 +140,9 @@ func TestResetWorksWhileLoginIsThrottled(t *testing.T) {
 	wantError(t, "a log-in after it", s.tryLogIn(ana, otherPassword, 2), nil)
 }
 
-// A cancelOnDeadline is a context that cancels itself when its Deadline method is called. That
-// simulates a client that disconnects just before its request is written to the log.
+// A cancelOnDeadline is a context that cancels itself when its Deadline method is called, which
+// happens when Node.propose sets its timeout. That simulates a client that disconnects just before
+// its request is written to the log.
 type cancelOnDeadline struct {
 	context.Context
 	cancel context.CancelFunc

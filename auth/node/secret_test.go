@@ -62,7 +62,7 @@ func joseHeader(raw string) string {
 }
 
 // Passwords and tokens are never stored. Private keys and TOTP secrets are stored in plain text
-// only without AUTH_KEY, which also shows that the test can find them.
+// only if AUTH_KEY is unset. That case also shows that the test's search can find them.
 func TestSecretsAtRest(t *testing.T) {
 	for _, key := range []string{"", "a key of thirty-two bytes or more"} {
 		s := openTestNode(t, func(c *Config) {
@@ -104,7 +104,7 @@ func TestSecretsAtRest(t *testing.T) {
 	}
 }
 
-// The error names the variable AUTH_KEY.
+// With a missing or wrong key, Open fails with an error that names the AUTH_KEY setting.
 func TestOpenFailsWithWrongAuthKey(t *testing.T) {
 	correctKey := []byte("the right key, which is long enough")
 	s := openTestNode(t, func(c *Config) { c.Secret = correctKey })

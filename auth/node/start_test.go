@@ -13,7 +13,8 @@ import (
 	"dongne/internal/token"
 )
 
-// Otherwise, the client's tokens would act as the existing user.
+// A client in CLIENTS cannot have the ID of an existing user, because its tokens would act as that
+// user.
 func TestClientCannotHaveUserID(t *testing.T) {
 	s := openTestNode(t, nil)
 	wantError(t, "sign up", s.SignUp(t.Context(), SignUp{Login: "mailer", Password: testPassword}, fromIP(1)), nil)
@@ -77,7 +78,7 @@ func TestTokenRevocationsLeaveSpaceForLogouts(t *testing.T) {
 	s.wantValid("logged out", p.Access, false)
 }
 
-// Restarts trim the start of the log, and sessions survive that.
+// Each restart trims the start of the log, and sessions survive that.
 func TestFileLogIsTrimmed(t *testing.T) {
 	s := openTestNode(t, nil)
 	p := s.logIn(ana)

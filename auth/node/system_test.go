@@ -43,8 +43,8 @@ func cpuTime(t *testing.T) time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// A process that cannot reach the shared log stops claiming that its feed is complete, also to a
-// verifier that reconnects. The test takes 7 seconds of real time.
+// A process that cannot reach the shared log stops confirming that its list of revocations is
+// complete, even to a verifier that reconnects. The test takes 7 seconds of real time.
 func TestFeedWithoutLog(t *testing.T) {
 	cluster := etcdtest.Start(t, 1)
 	s := openTestNode(t, func(c *Config) { c.Store, c.Now = storeOf(cluster), time.Now })

@@ -180,14 +180,14 @@ func TestLegacyTokenIsExchangedOnce(t *testing.T) {
 	}
 }
 
-// This moves legacy sessions through all stages and back. The number of sessions is ten times
-// DONGNE_SEEDS, which defaults to 40.
+// The test moves legacy sessions through all migration stages and back. The number of sessions is
+// ten times DONGNE_SEEDS, which defaults to 40.
 func TestMigrationKeepsUsersLoggedIn(t *testing.T) {
 	count := min(10*testsize.Number(t, "DONGNE_SEEDS", 40), 100_000)
 	s := openTestNode(t, nil)
-	// Some have the form of a JWT.
+	// Every second legacy token has three parts, like a JWT.
 	legacyToken := func(i int) string { return fmt.Sprintf("%s-%08x", []string{"legacy", "a.j.wt"}[i%2], i) }
-	// Two tokens per user.
+	// Each user has two legacy tokens.
 	user := func(i int) string { return fmt.Sprint("m", i/2) }
 	for i := 0; i < count; i += realm.MaxRows {
 		req, users := &realm.ImportLegacy{By: "root"}, &realm.Seed{By: "root"}
@@ -204,6 +204,8 @@ func TestMigrationKeepsUsersLoggedIn(t *testing.T) {
 		}
 	}
 	pairs := make([]Pair, count)
+	// checkStage sets the stage, and then checks that the credentials identify the right user. It
+	// checks every session if stride is 1, and every tenth if stride is 10.
 	checkStage := func(stage realm.Stage, stride int, credentials func(i int) Credentials) {
 		t.Helper()
 		s.apply(&realm.SetStage{Route: "chat", Stage: stage, By: "root"})
@@ -228,6 +230,8 @@ func TestMigrationKeepsUsersLoggedIn(t *testing.T) {
 	if c := s.Shadow(); c != (ShadowCounts{OnlyLegacy: uint64(count)}) {
 		t.Errorf("Shadow() = %+v before any exchange, want only OnlyLegacy", c)
 	}
+	// exchange concurrently exchanges the legacy tokens with the indexes from, from+stride, and so
+	// on.
 	exchange := func(from, stride int) {
 		t.Helper()
 
