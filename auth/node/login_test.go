@@ -49,8 +49,9 @@ func TestSignUpValidatesAndHidesTakenLogins(t *testing.T) {
 		if (err == nil) != (test.code == "") || fieldErr != nil && fieldErr.Code != test.code {
 			t.Errorf("case %d: SignUp = %v, want the error code %q", i, err, test.code)
 		}
-		if n := s.slotCount() - before; test.code == "" && n != 1 || test.code != "" && n != 0 {
-			t.Errorf("case %d: SignUp wrote %d slots, want 1 for a valid request and 0 otherwise", i, n)
+		wrote := s.slotCount() - before
+		if test.code == "" && wrote != 1 || test.code != "" && wrote != 0 {
+			t.Errorf("case %d: SignUp wrote %d slots, want 1 for a valid request and 0 otherwise", i, wrote)
 		}
 	}
 	if id := s.logIn("new").User; id != "new" {
@@ -69,13 +70,17 @@ func TestSignUpValidatesAndHidesTakenLogins(t *testing.T) {
 func TestRejectedLoginsAreIndistinguishable(t *testing.T) {
 	s := openTestNode(t, nil)
 	s.apply(&realm.SetDisabled{User: "bo", Disabled: true, By: "root"})
-	for i, req := range []LogIn{{Login: ana, Password: otherPassword},
-		{Login: "nobody", Password: testPassword}, {Login: "bo", Password: testPassword},
+	for i, req := range []LogIn{
+		{Login: ana, Password: otherPassword},
+		{Login: "nobody", Password: testPassword},
+		{Login: "bo", Password: testPassword},
 		{Login: "bo", Password: otherPassword},
-		{Login: ana, Password: strings.Repeat("x", 1<<20)}, {Login: ana},
-		{Login: testPassword, Password: testPassword}, {
-			Login: strings.Repeat("ㅋ", 100_000), Password: testPassword,
-		}, {}} {
+		{Login: ana, Password: strings.Repeat("x", 1<<20)},
+		{Login: ana},
+		{Login: testPassword, Password: testPassword},
+		{Login: strings.Repeat("ㅋ", 100_000), Password: testPassword},
+		{},
+	} {
 		before := s.slotCount()
 		_, err := s.LogIn(t.Context(), req, fromIP(100+i))
 		wantError(t, fmt.Sprint("log-in ", i), err, ErrCredentials)
@@ -91,8 +96,10 @@ func TestRejectedLoginsAreIndistinguishable(t *testing.T) {
 		t.Errorf("got %d audit events, want at least 9", len(events))
 	}
 	for _, e := range events {
-		if text := fmt.Sprintf("%+v", e); strings.Contains(text, "heron") ||
-			strings.Contains(text, "magpie") || strings.Contains(text, "nobody") {
+		// "heron" and "magpie" are words from the two passwords.
+		text := fmt.Sprintf("%+v", e)
+		if strings.Contains(text, "heron") || strings.Contains(text, "magpie") ||
+			strings.Contains(text, "nobody") {
 			t.Errorf("an audit event contains the typed login or password: %s", text)
 		}
 	}
@@ -139,7 +146,7 @@ func TestSecondFactorCodesWorkOnce(t *testing.T) {
 		return err
 	}
 	_, err := s.EnrollTOTP(t.Context(), ana, otherPassword, fromIP(1))
-	wantError(t, "to enrol with a wrong password", err, ErrCredentials)
+	wantError(t, "EnrollTOTP with a wrong password", err, ErrCredentials)
 	must(s.EnrollTOTP(t.Context(), ana, testPassword, fromIP(1)))
 	wantError(t, "before it is confirmed", logIn(""), nil)
 	secret, codes := s.enrollSecondFactor(ana)

@@ -64,10 +64,20 @@ type testNode struct {
 func openTestNode(t testing.TB, adjustConfig func(c *Config)) *testNode {
 	t.Helper()
 	s := &testNode{t: t, clock: &clock{}}
-	s.config = Config{Store: "file", Dir: t.TempDir(), Issuer: "http://auth.test", Alg: token.ES256,
-		Hasher:  password.Config{Rounds: rounds},
-		Workers: 2, KeyCache: time.Minute, RSAKeyBits: 1024, WriteTimeout: testwait.Timeout,
-		Now: s.clock.now, Rand: newLockedRand(1), Logger: slog.New(slog.DiscardHandler)}
+	s.config = Config{
+		Store:        "file",
+		Dir:          t.TempDir(),
+		Issuer:       "http://auth.test",
+		Alg:          token.ES256,
+		Hasher:       password.Config{Rounds: rounds},
+		Workers:      2,
+		KeyCache:     time.Minute,
+		RSAKeyBits:   1024,
+		WriteTimeout: testwait.Timeout,
+		Now:          s.clock.now,
+		Rand:         newLockedRand(1),
+		Logger:       slog.New(slog.DiscardHandler),
+	}
 	for _, login := range []string{ana, "bo", "root"} {
 		s.config.Seeds = append(s.config.Seeds, Seed{
 			Login: login, Password: testPassword, Email: login + "@example.com",

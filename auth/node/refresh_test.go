@@ -66,8 +66,9 @@ func TestRefreshRetryGetsSameSuccessor(t *testing.T) {
 		second = next
 	}
 	late := s.events("refresh-late")
-	if want := 2 + 1 + 3; len(late) != want || late[want-1].User != ana || late[want-1].Address != fromIP(1).IP() ||
-		late[want-1].Detail != "generation 1" {
+	const want = 2 + 1 + 3 // the two late retries of the first refresh, the second refresh, and the tabs
+	if len(late) != want || late[want-1].User != ana ||
+		late[want-1].Address != fromIP(1).IP() || late[want-1].Detail != "generation 1" {
 		t.Errorf("refresh-late events = %+v, want %d", late, want)
 	}
 	wantRejected(t, "a token whose successor was used", s.tryRefresh(lost.Refresh), realm.Reuse)
@@ -104,7 +105,6 @@ func runRaces(t *testing.T, round func(ctx context.Context, rng *rand.Rand) erro
 
 // openSessionDirectly opens a session for ana without checking a password.
 func (s *testNode) openSessionDirectly(ctx context.Context) (Pair, error) {
-
 	params, refresh := s.newSessionParams("", nil, fromIP(1))
 	result, err := s.Do(ctx, &realm.LogIn{User: ana, Checked: s.User(ana).Version, SessionParams: params})
 	if err != nil {

@@ -34,8 +34,8 @@ func TestResetCodeSetsPasswordOnce(t *testing.T) {
 	}
 	replaced, code := s.resetCode(ana, false), s.resetCode(ana, false)
 	s.close()
-	if all := readAllFiles(t, s.config.Dir); !bytes.Contains(all, []byte(ana)) ||
-		bytes.Contains(all, []byte(code)) {
+	stored := readAllFiles(t, s.config.Dir)
+	if !bytes.Contains(stored, []byte(ana)) || bytes.Contains(stored, []byte(code)) {
 		t.Error("the stored files must contain the login, but not the reset code")
 	}
 	s.reopen()
@@ -65,10 +65,16 @@ func TestRejectedResetsAreIndistinguishable(t *testing.T) {
 	s := openTestNode(t, nil)
 	code := s.resetCode("bo", false)
 	s.apply(&realm.SetDisabled{User: "bo", Disabled: true, By: "root"})
-	for i, req := range []ResetPassword{{Login: ana, Code: code}, {Login: "bo", Code: code},
-		{Login: "nobody", Code: code}, {Login: code, Code: code},
-		{Login: ana}, {Login: ana, Code: strings.Repeat("x", 1<<20)},
-		{Login: strings.Repeat("ㅋ", 100_000), Code: code}, {}} {
+	for i, req := range []ResetPassword{
+		{Login: ana, Code: code},
+		{Login: "bo", Code: code},
+		{Login: "nobody", Code: code},
+		{Login: code, Code: code},
+		{Login: ana},
+		{Login: ana, Code: strings.Repeat("x", 1<<20)},
+		{Login: strings.Repeat("ㅋ", 100_000), Code: code},
+		{},
+	} {
 		req.NewPassword = otherPassword
 		before := s.slotCount()
 		err := s.ResetPassword(t.Context(), req, fromIP(100+i))
@@ -80,8 +86,8 @@ func TestRejectedResetsAreIndistinguishable(t *testing.T) {
 		}
 	}
 	events := s.events(realm.EventResetRefused)
-	if text := fmt.Sprintf("%+v", events); len(events) != 8 || strings.Contains(text, code) ||
-		strings.Contains(text, "nobody") {
+	text := fmt.Sprintf("%+v", events)
+	if len(events) != 8 || strings.Contains(text, code) || strings.Contains(text, "nobody") {
 		t.Errorf("audit events = %s, want 8 without the code or the unknown login", text)
 	}
 }
@@ -90,8 +96,8 @@ func TestConcurrentResetsWithOneCode(t *testing.T) {
 	s := openTestNode(t, nil)
 	code := s.resetCode(ana, false)
 	wantOneSuccess(t, "resets with one code", 8, ErrReset, func(i int) error {
-		return s.ResetPassword(context.WithoutCancel(t.Context()),
-			ResetPassword{ana, code, fmt.Sprintf("%d more birds by the lake", i)}, fromIP(i))
+		req := ResetPassword{Login: ana, Code: code, NewPassword: fmt.Sprintf("%d more birds by the lake", i)}
+		return s.ResetPassword(context.WithoutCancel(t.Context()), req, fromIP(i))
 	})
 }
 
@@ -102,8 +108,8 @@ func TestResetAndSecondFactors(t *testing.T) {
 	s.enrollSecondFactor(ana)
 
 	reset := func(removeFactor bool) error {
-		return s.ResetPassword(t.Context(),
-			ResetPassword{ana, s.resetCode(ana, removeFactor), otherPassword}, fromIP(1))
+		req := ResetPassword{Login: ana, Code: s.resetCode(ana, removeFactor), NewPassword: otherPassword}
+		return s.ResetPassword(t.Context(), req, fromIP(1))
 	}
 	wantError(t, "a reset", reset(false), nil)
 	wantError(t, "a log-in after it", s.tryLogIn(ana, otherPassword, 1), ErrFactorNeeded)
@@ -127,7 +133,8 @@ func TestResetAndSecondFactors(t *testing.T) {
 func TestWrongResetCodesAreThrottled(t *testing.T) {
 	s := openTestNode(t, nil)
 	attemptsUntilThrottled(t, func(i int) error {
-		return s.ResetPassword(t.Context(), ResetPassword{ana, "x", otherPassword}, fromIP(i))
+		req := ResetPassword{Login: ana, Code: "x", NewPassword: otherPassword}
+		return s.ResetPassword(t.Context(), req, fromIP(i))
 	})
 }
 
@@ -136,7 +143,8 @@ func TestResetWorksWhileLoginIsThrottled(t *testing.T) {
 	s := openTestNode(t, nil)
 	code := s.resetCode(ana, false)
 	attemptsUntilThrottled(t, func(i int) error { return s.tryLogIn(ana, otherPassword, 100+i) })
-	wantError(t, "a reset", s.ResetPassword(t.Context(), ResetPassword{ana, code, otherPassword}, fromIP(2)), nil)
+	req := ResetPassword{Login: ana, Code: code, NewPassword: otherPassword}
+	wantError(t, "a reset", s.ResetPassword(t.Context(), req, fromIP(2)), nil)
 	wantError(t, "a log-in after it", s.tryLogIn(ana, otherPassword, 2), nil)
 }
 
@@ -157,7 +165,8 @@ func TestDisconnectCountsAsFailedReset(t *testing.T) {
 	s := openTestNode(t, nil)
 	attemptsUntilThrottled(t, func(i int) error {
 		ctx, cancel := context.WithCancel(t.Context())
-		return s.ResetPassword(cancelOnDeadline{ctx, cancel}, ResetPassword{ana, "x", otherPassword}, fromIP(i))
+		req := ResetPassword{Login: ana, Code: "x", NewPassword: otherPassword}
+		return s.ResetPassword(cancelOnDeadline{ctx, cancel}, req, fromIP(i))
 	})
 }
 

@@ -85,16 +85,20 @@ func TestSecretsAtRest(t *testing.T) {
 				t.Errorf("AUTH_KEY %q: secret %d is stored in plain text = %v, want that only without a key", key, i, found)
 			}
 		}
-		neverStored := map[string][]byte{"password": []byte(testPassword),
-			"key": []byte("a key of thirty-two bytes or more"), "recovery code": []byte(codes[0]),
-			"access token": []byte(p.Access), "its signature": []byte(p.Access[strings.LastIndex(p.Access, "."):])}
+		neverStored := map[string][]byte{
+			"password":                 []byte(testPassword),
+			"key":                      []byte("a key of thirty-two bytes or more"),
+			"recovery code":            []byte(codes[0]),
+			"access token":             []byte(p.Access),
+			"access token's signature": []byte(p.Access[strings.LastIndex(p.Access, "."):]),
+		}
 		for _, text := range []string{p.Refresh, next.Refresh} {
 			raw, ok := realm.ParseToken(text)
 			if !ok {
 				t.Fatalf("ParseToken(%q) = false, want true", text)
 			}
-			neverStored["refresh token "+text[:12]], neverStored["raw refresh token "+
-				text[:12]] = []byte(text), raw[20:36]
+			neverStored["refresh token "+text[:12]] = []byte(text)
+			neverStored["raw refresh token "+text[:12]] = raw[20:36] // the token's random bytes
 		}
 		for label, secret := range neverStored {
 			if bytes.Contains(all, secret) {

@@ -42,8 +42,8 @@ func TestWritesAreVisibleAtOtherProcesses(t *testing.T) {
 		a, b, c := n[i%3], n[(i+1)%3], n[(i+2)%3]
 		p := a.logIn(ana)
 		b.wantValid("a token from another process", p.Access, true)
-		if caller, err := c.Identify(t.Context(), "chat", Credentials{Bearer: p.Access}); err != nil ||
-			caller.User != ana {
+		caller, err := c.Identify(t.Context(), "chat", Credentials{Bearer: p.Access})
+		if err != nil || caller.User != ana {
 			t.Errorf("Identify at another process = %+v, %v; want ana", caller, err)
 		}
 		next := b.rotate(p.Refresh)
@@ -65,11 +65,11 @@ func TestWritesAreVisibleAtOtherProcesses(t *testing.T) {
 		if i%2 == 1 {
 			oldPassword, newPassword = otherPassword, testPassword
 		}
-		wantError(t, "sign up", a.SignUp(t.Context(),
-			SignUp{Login: fmt.Sprint("guest", i), Password: testPassword}, fromIP(i)), nil)
-		b.logIn(fmt.Sprint("guest", i))
-		wantError(t, "change a password", a.SetPassword(t.Context(), "bo", oldPassword, newPassword,
-			realm.SessionID{}, fromIP(1)), nil)
+		guest := SignUp{Login: fmt.Sprint("guest", i), Password: testPassword}
+		wantError(t, "sign up", a.SignUp(t.Context(), guest, fromIP(i)), nil)
+		b.logIn(guest.Login)
+		err = a.SetPassword(t.Context(), "bo", oldPassword, newPassword, realm.SessionID{}, fromIP(1))
+		wantError(t, "change a password", err, nil)
 		wantError(t, "log-in with the new password elsewhere", b.tryLogIn("bo", newPassword, 1), nil)
 		wantError(t, "log-in with the old password elsewhere", c.tryLogIn("bo", oldPassword, 1), ErrCredentials)
 	}
@@ -101,11 +101,12 @@ func TestRefreshAndRevokeAreOrderedAcrossProcesses(t *testing.T) {
 			switch {
 			case errs[i] == nil && i != revoker && (successor == "" || successor == pairs[i].Refresh):
 				successor = pairs[i].Refresh
-			// The refresh came after the revocation.
 			case i != revoker && errors.Is(errs[i], ErrGrant) && revoker < len(n):
+				// The refresh came after the revocation.
 			case i != revoker || errs[i] != nil:
 				return fmt.Errorf(
-					"process %d, with process %d revoking: got %q and an unexpected successor or error: %w", i, revoker, pairs[i].Refresh, errs[i])
+					"process %d, with process %d revoking: got %q and an unexpected successor or error: %w",
+					i, revoker, pairs[i].Refresh, errs[i])
 			}
 		}
 		if revoker == len(n) {
@@ -152,6 +153,7 @@ func TestStatusChangesAreShared(t *testing.T) {
 	<-before.More
 	after := n[1].StatusChangesAfter(position)
 	if before.Reset || len(before.Events) != 0 || len(after.Events) != 1 || after.Events[0].User != ana {
-		t.Errorf("StatusChangesAfter = %+v before the change and %+v after it, want no event and then one for ana", before, after)
+		t.Errorf("StatusChangesAfter = %+v before the change and %+v after it, "+
+			"want no event and then one for ana", before, after)
 	}
 }

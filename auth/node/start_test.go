@@ -31,7 +31,8 @@ func TestChangingAlgorithmRotatesKey(t *testing.T) {
 		s.restart()
 	}
 	if set, err := s.Keys(); err != nil || len(set) != 2 {
-		t.Errorf("Keys after changing the algorithm and restarting twice has %d keys and error %v, want 2 and nil", len(set), err)
+		t.Errorf("after changing the algorithm and restarting twice, Keys = %d keys, %v; want 2, nil",
+			len(set), err)
 	}
 	s.wantValid("a token of the old key", old.Access, true)
 	s.clock.advance(s.config.KeyCache)

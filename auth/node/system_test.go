@@ -15,7 +15,6 @@ import (
 // A login takes about as much CPU time for an unknown user as for a known one. The bounds are wide,
 // but detect a skipped hash. Wall time would depend on the machine's load.
 func TestLoginCostHidesUnknownUser(t *testing.T) {
-
 	s := openTestNode(t, func(c *Config) { c.Hasher.Rounds = 10_000 })
 	var known, unknown time.Duration
 	for i := range 20 {
@@ -29,7 +28,8 @@ func TestLoginCostHidesUnknownUser(t *testing.T) {
 	}
 	t.Logf("20 logins cost %v for a known user and %v for an unknown one", known, unknown)
 	if known > 4*unknown || unknown > 4*known {
-		t.Errorf("20 logins cost %v for a known user and %v for an unknown one, want them within a factor of 4", known, unknown)
+		t.Errorf("20 logins cost %v for a known user and %v for an unknown one, "+
+			"want them within a factor of 4", known, unknown)
 	}
 }
 

@@ -136,8 +136,8 @@ func TestClockJumpsKeepSessionsAndRevocations(t *testing.T) {
 // importLegacy imports one legacy token.
 func (s *testNode) importLegacy(text, user string, expires time.Time) {
 	s.t.Helper()
-	s.apply(&realm.ImportLegacy{Tokens: []realm.LegacyToken{{Hash: realm.HashOf(text), User: user,
-		Expires: expires.UnixMilli()}}, By: "root"})
+	row := realm.LegacyToken{Hash: realm.HashOf(text), User: user, Expires: expires.UnixMilli()}
+	s.apply(&realm.ImportLegacy{Tokens: []realm.LegacyToken{row}, By: "root"})
 }
 
 // A retry gets the same refresh token. A revoked legacy token can never be exchanged.
