@@ -45,8 +45,8 @@ func (s *Sender) wantCounts(t *testing.T, label string, sent, failed, dropped ui
 func TestSendBySMTP(t *testing.T) {
 	for name, server := range map[string]*mailServer{
 		"STARTTLS, PLAIN": {mechanisms: "LOGIN PLAIN"},
-		"STARTTLS, LOGIN": {mechanisms: "LOGIN XOAUTH2"}, "TLS": {tls: true, mechanisms: "PLAIN"},
-		"busy at first":        {mechanisms: "PLAIN", busy: 2},
+		"STARTTLS, LOGIN": {mechanisms: "LOGIN XOAUTH2"}, "TLS": {implicitTLS: true, mechanisms: "PLAIN"},
+		"busy at first":        {mechanisms: "PLAIN", busyConnections: 2},
 		"loopback without TLS": {plaintext: true, mechanisms: "PLAIN"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -55,7 +55,7 @@ func TestSendBySMTP(t *testing.T) {
 			s := newTestSender(Config{SMTP: smtpServer, Roots: server.roots})
 			defer s.Close()
 			s.Send(message)
-			s.wantCounts(t, name, 1, uint64(server.busy), 0)
+			s.wantCounts(t, name, 1, uint64(server.busyConnections), 0)
 			got := must(mail.ReadMessage(strings.NewReader(server.receivedMail())))
 			if text := server.decodeBody(t, got); text != message.Text {
 				t.Errorf("body = %q, want %q", text, message.Text)

@@ -19,12 +19,12 @@ import (
 
 // mailServer is a small SMTP server (RFC 5321, 3207, 4954) for one mail.
 type mailServer struct {
-	tls, plaintext  bool // use implicit TLS; offer no TLS at all
-	mechanisms      string
-	busy            int    // number of initial connections that get a 421 reply
-	rejectRecipient bool   // reply 550 to RCPT
-	password        string // defaults to s3cret
-	roots           *x509.CertPool
+	implicitTLS, plaintext bool // use implicit TLS; offer no TLS at all
+	mechanisms             string
+	busyConnections        int    // number of initial connections that get a 421 reply
+	rejectRecipient        bool   // reply 550 to RCPT
+	password               string // defaults to s3cret
+	roots                  *x509.CertPool
 
 	config    *tls.Config
 	recipient string
@@ -56,7 +56,7 @@ func (s *mailServer) start(t *testing.T) string {
 			s.serve(conn, n)
 		}
 	}()
-	scheme := map[bool]string{true: "smtps"}[s.tls]
+	scheme := map[bool]string{true: "smtps"}[s.implicitTLS]
 	if scheme == "" {
 		scheme = "smtp"
 	}
@@ -66,14 +66,14 @@ func (s *mailServer) start(t *testing.T) string {
 func (s *mailServer) receivedMail() string { return <-s.mails }
 
 func (s *mailServer) serve(conn net.Conn, connIndex int) {
-	secure := s.tls
-	if s.tls {
+	secure := s.implicitTLS
+	if s.implicitTLS {
 		conn = tls.Server(conn, s.config)
 	}
 	defer func() { conn.Close() }()
 	reply := func(line string) { fmt.Fprintf(conn, "%s\r\n", line) }
 	in := textproto.NewReader(bufio.NewReader(conn))
-	if connIndex < s.busy {
+	if connIndex < s.busyConnections {
 		reply("421 come later")
 		return
 	}

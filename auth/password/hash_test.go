@@ -170,13 +170,13 @@ func TestNewRejectsInvalidConfig(t *testing.T) {
 // A countingHasher counts PBKDF2 rounds instead of running them.
 type countingHasher struct {
 	*Hasher
-	rounds int
+	roundsUsed int
 }
 
 func newCountingHasher(c Config) *countingHasher {
 	s := &countingHasher{Hasher: must(New(c))}
 	s.derive = func(password string, salt []byte, rounds int) []byte {
-		s.rounds += rounds
+		s.roundsUsed += rounds
 		sum := sha256.Sum256([]byte(password + string(salt)))
 		return sum[:]
 	}
@@ -184,9 +184,9 @@ func newCountingHasher(c Config) *countingHasher {
 }
 
 func (s *countingHasher) roundsUsedBy(work func()) int {
-	s.rounds = 0
+	s.roundsUsed = 0
 	work()
-	return s.rounds
+	return s.roundsUsed
 }
 
 // casesWithWrongCost returns the names of the cases in which Verify does not use exactly as many
@@ -196,13 +196,13 @@ func casesWithWrongCost(s *countingHasher) (problems []string) {
 	for name, work := range map[string]func(){
 		"wrong password": func() {
 			s.Verify(must(s.Hash("pass")), "word")
-			s.rounds -= s.Hasher.rounds
+			s.roundsUsed -= s.Hasher.rounds
 		},
 		"wrong password, old hash": func() { s.Verify(must(old.Hash("pass")), "word") },
 		"unknown user":             func() { s.Verify(s.dummyHash, "word") },
 		"correct password": func() {
 			s.Verify(must(s.Hash("pass")), "pass")
-			s.rounds -= s.Hasher.rounds
+			s.roundsUsed -= s.Hasher.rounds
 		},
 		"unknown user, empty password": func() { s.Verify(s.dummyHash, "") },
 	} {

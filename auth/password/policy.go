@@ -68,7 +68,7 @@ func (p Policy) Min(hasSecondFactor bool) int {
 //
 // All comparisons ignore case. Check examines at most 1 KiB, so its cost is bounded.
 func (p Policy) Check(field, login, password string, hasSecondFactor bool) error {
-	weak := func(code, format string, args ...any) error {
+	fieldErr := func(code, format string, args ...any) error {
 		return &FieldError{Field: field, Code: code, Detail: fmt.Sprintf(format, args...)}
 	}
 	// Mention the second factor in the message only if it would lower the minimum.
@@ -77,27 +77,27 @@ func (p Policy) Check(field, login, password string, hasSecondFactor bool) error
 		condition = " without a second factor"
 	}
 	if len(password) > MaxBytes {
-		return weak(CodeLong, "must have at most %d characters", MaxRunes)
+		return fieldErr(CodeLong, "must have at most %d characters", MaxRunes)
 	}
 	if !utf8.ValidString(password) {
-		return weak(CodeInvalid, "must be valid UTF-8")
+		return fieldErr(CodeInvalid, "must be valid UTF-8")
 	}
 	password = nfc.String(password)
 	switch n := utf8.RuneCountInString(password); {
 	case n > MaxRunes:
-		return weak(CodeLong, "must have at most %d characters", MaxRunes)
+		return fieldErr(CodeLong, "must have at most %d characters", MaxRunes)
 	case n < minRunes:
-		return weak(CodeShort, "must have at least %d characters%s", minRunes, condition)
+		return fieldErr(CodeShort, "must have at least %d characters%s", minRunes, condition)
 	}
 	folded := foldCase(password)
 	if isCommon(folded, minRunes) {
-		return weak(CodeCommon,
+		return fieldErr(CodeCommon,
 			"too common; a few unrelated words are easier to remember and harder to guess")
 	}
 	login = foldCase(login)
 	name, _, _ := strings.Cut(login, "@")
 	if containsLogin(folded, login) || containsLogin(folded, name) {
-		return weak(CodeLogin, "must not contain the login")
+		return fieldErr(CodeLogin, "must not contain the login")
 	}
 	return nil
 }

@@ -10,9 +10,9 @@ import (
 )
 
 func codeOf(err error) string {
-	var weak *FieldError
-	if errors.As(err, &weak) {
-		return weak.Code
+	var fieldErr *FieldError
+	if errors.As(err, &fieldErr) {
+		return fieldErr.Code
 	}
 	if err != nil {
 		return err.Error()
@@ -92,7 +92,7 @@ func TestCheckRejectsPasswordContainingLogin(t *testing.T) {
 	}
 }
 
-func TestWeakNamesItsField(t *testing.T) {
+func TestErrorNamesFieldAndMinimum(t *testing.T) {
 	if err := policy.Check("new_password", "", "short", false); err == nil ||
 		err.Error() != "new_password: must have at least 15 characters without a second factor" {
 		t.Errorf("Check without a second factor = %v, want an error with the field name and a minimum of 15", err)

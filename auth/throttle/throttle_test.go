@@ -87,18 +87,18 @@ func checkAddressLimit(newThrottler func() throttler, draw drawFunc) error {
 	var failures []time.Time
 	for range 150 {
 		user, address := fmt.Sprintf("user %d", draw("user", 200)), ipv6InSubnet(1, draw("host", 1000))
-		own := draw("own", 3) == 0
-		if own {
+		isOwnAccount := draw("own", 3) == 0
+		if isOwnAccount {
 			user = "own"
 		}
 		wait := t.Check(user, address, now)
 		switch {
 		case wait > 0:
-		case own && draw("log in", 2) == 0:
+		case isOwnAccount && draw("log in", 2) == 0:
 			t.Succeeded(user, address, now)
 		default:
 			wait = t.Failed(user, address, now)
-			if !own {
+			if !isOwnAccount {
 				failures = append(failures, now)
 			}
 		}
@@ -243,8 +243,8 @@ func checkSuccessClearsFailures(newThrottler func() throttler, draw drawFunc) er
 // free failures left, but at least one.
 func checkConcurrentAttempts(newThrottler func() throttler, draw drawFunc) error {
 	t, admitted := newThrottler(), 0
-	before := draw("before", smallConfig.User.Free+1)
-	for n := range before {
+	earlierFailures := draw("before", smallConfig.User.Free+1)
+	for n := range earlierFailures {
 		t.Check("owner", nthIPv4(n), start)
 		t.Failed("owner", nthIPv4(n), start)
 	}
@@ -253,8 +253,8 @@ func checkConcurrentAttempts(newThrottler func() throttler, draw drawFunc) error
 			admitted++
 		}
 	}
-	if want := max(1, smallConfig.User.Free-before); admitted != want {
-		return fmt.Errorf("admitted %d concurrent attempts after %d failures, want %d", admitted, before, want)
+	if want := max(1, smallConfig.User.Free-earlierFailures); admitted != want {
+		return fmt.Errorf("admitted %d concurrent attempts after %d failures, want %d", admitted, earlierFailures, want)
 	}
 	return nil
 }
@@ -452,9 +452,9 @@ func TestNewWithPanicsOnInvalidConfig(t *testing.T) {
 
 // fillTables makes attempts for n users from n addresses, a quarter of which succeed. It returns
 // the largest size that any table reached.
-func fillTables(th *Throttle, n int) (maxKeys int) {
+func fillTables(th *Throttle, count int) (maxKeys int) {
 	now := start
-	for n := range n {
+	for n := range count {
 		user, address := fmt.Sprintf("user %d", n), nthIPv4(n)
 		if th.Check(user, address, now) != 0 {
 			panic("a first attempt was not admitted")
