@@ -38,7 +38,8 @@ func encode(d Dialect, req Request) *http.Request {
 	return r
 }
 
-// parse returns the parsed request, or the status of the problem.
+// parse returns the parsed request, and the HTTP status that auth would respond with if parsing
+// failed, or else 200.
 func parse(r *http.Request) (Request, int) {
 	endpoint, ok := FindEndpoint(r)
 	if !ok {
@@ -90,6 +91,8 @@ func TestParse(t *testing.T) {
 }
 
 func TestEndpointAndGroupParsing(t *testing.T) {
+	// In every case, the client's own request is for /?groups=client. A Caddy subrequest with that
+	// query has inherited it from the client. Any other query was configured by the operator.
 	for _, c := range []struct {
 		uri    string
 		status int

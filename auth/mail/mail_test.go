@@ -127,7 +127,7 @@ func TestWebhookGetsSignedMessageWithRetries(t *testing.T) {
 	}
 }
 
-// Scripts select the line by its attribute event, so the attributes must not change.
+// Scripts select the log line by its "event" attribute, so the attributes must not change.
 func TestLoggedMessageHasStableAttributes(t *testing.T) {
 	var log bytes.Buffer
 	s := newTestSender(Config{Log: true, Logger: slog.New(slog.NewJSONHandler(&log, nil))})
@@ -157,6 +157,7 @@ func TestSupports(t *testing.T) {
 }
 
 func TestParseServer(t *testing.T) {
+	// The table maps a URL to "HOST PORT SENDER", or to "" if the URL is invalid.
 	for text, want := range map[string]string{
 		"smtp://u@example.com:p@mail.example.com":                  "mail.example.com 587 u@example.com",
 		"smtps://u:p@mail.example.com/?from=a@example.com":         "mail.example.com 465 a@example.com",

@@ -240,6 +240,7 @@ func TestEveryVerificationCostsTheSame(t *testing.T) {
 		Pepper: "2026"})); problems != nil {
 		t.Errorf("Verify used the wrong number of rounds in the cases %q", problems)
 	}
+	// Check the test itself, with a dummy hash that has one round too many.
 	mutant := newCountingHasher(Config{})
 	mutant.dummyHash = strings.Replace(mutant.dummyHash, "i=600000", "i=600001", 1)
 	if problems := casesWithWrongCost(mutant); len(problems) != 2 {

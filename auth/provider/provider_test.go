@@ -31,7 +31,8 @@ var flow = Flow{
 	Redirect: "http://127.0.0.1:1/login/callback",
 }
 
-// startProvider starts an upstream provider whose user is kim, and returns it with a client for it.
+// startProvider starts an upstream provider that logs everyone in as "kim". It returns that
+// upstream, and a Provider that is configured as its client.
 func startProvider(t *testing.T) (*providertest.Provider, *Provider) {
 	upstream := providertest.Start(t, clock)
 	upstream.Claims = object{"sub": "kim"}
@@ -121,8 +122,9 @@ func TestGoogleIssuer(t *testing.T) {
 	}
 }
 
-// A client that is registered with either method works whatever the provider lists. A wrong first
-// choice costs one extra request, once.
+// Logins work with either way of sending the client secret, whichever methods the provider's
+// metadata lists. If the first guess is wrong, that costs one extra request, in the first login
+// only.
 func TestClientAuthentication(t *testing.T) {
 	both := []authMethod{secretBasic, secretPost}
 	for _, test := range []struct {
@@ -155,7 +157,8 @@ func TestClientAuthentication(t *testing.T) {
 	}
 }
 
-// A provider that invalidates the code together with a rejected client must cost only one login.
+// Some providers invalidate the code when they reject the client's authentication method. That
+// login fails, but the next one must start with the right method.
 func TestClientAuthenticationIsRememberedAfterInvalidCode(t *testing.T) {
 	upstream, p := startProvider(t)
 	upstream.SecretPost = true
@@ -240,7 +243,8 @@ func TestSignedUserInfo(t *testing.T) {
 	}
 }
 
-// The subject of userinfo is compared with the claim sub, even if another claim identifies users.
+// The subject in userinfo is compared with the ID token's sub claim, even if another claim
+// identifies users.
 func TestMappedSubject(t *testing.T) {
 	upstream, p := startProvider(t)
 	p.Claims = map[string]string{"sub": "oid"}

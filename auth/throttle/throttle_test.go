@@ -123,8 +123,9 @@ func checkUserLimit(newThrottler func() throttler, draw drawFunc) error {
 	return checkFailureRate(failures, smallConfig.User)
 }
 
-// checkKnownAddressNeverWaits checks that an owner never waits at a known address, despite attacks
-// on the owner from other addresses and on other users from the same one.
+// checkKnownAddressNeverWaits checks that an owner never waits at a known address. Meanwhile,
+// attackers guess the owner's password from other addresses, and other users' passwords from the
+// owner's address.
 func checkKnownAddressNeverWaits(newThrottler func() throttler, draw drawFunc) error {
 	t, now := newThrottler(), start
 	t.Check("owner", ipv6InSubnet(1, 1), now)
@@ -154,7 +155,7 @@ func checkKnownAddressNeverWaits(newThrottler func() throttler, draw drawFunc) e
 }
 
 // checkWaitIsCapped checks that no wait exceeds the longest Cap, and that an attempt is admitted
-// after that long without attempts, even if the clock jumps.
+// after a pause of that length, even if the clock jumps.
 func checkWaitIsCapped(newThrottler func() throttler, draw drawFunc) error {
 	t, now, longest := newThrottler(), start, max(smallConfig.Address.Cap, smallConfig.User.Cap,
 		smallConfig.Known.Cap)
@@ -315,8 +316,8 @@ func TestProperties(t *testing.T) {
 	}
 }
 
-// The wait of 64 seconds occurs twice, because the first failure has expired by the time of the
-// tenth.
+// The wait doubles with each failure after the free ones. The wait of 64 seconds occurs twice,
+// because the first failure has expired by the time of the tenth.
 func TestWaitDoublesUpToCap(t *testing.T) {
 	l := Limit{Free: 2, Base: time.Second, Cap: 100 * time.Second}
 	th := NewWith(Config{Address: Limit{Free: 100, Base: 1, Cap: 1}, User: l, Known: l, MaxKeys: 10})
@@ -450,8 +451,8 @@ func TestNewWithPanicsOnInvalidConfig(t *testing.T) {
 	}
 }
 
-// fillTables makes attempts for n users from n addresses, a quarter of which succeed. It returns
-// the largest size that any table reached.
+// fillTables makes count attempts, each with a new user and address. A quarter of them succeed. It
+// returns the largest size that any table reached.
 func fillTables(th *Throttle, count int) (maxKeys int) {
 	now := start
 	for n := range count {
