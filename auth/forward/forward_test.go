@@ -130,9 +130,9 @@ func TestEndpointAndGroupParsing(t *testing.T) {
 func TestMethodHostAndTargetValidation(t *testing.T) {
 	var req Request
 	for _, c := range []struct {
-		field    *string
-		result   func(Request) string
-		accepted map[string]string
+		field    *string              // the field of req that the case varies
+		result   func(Request) string // reads the parsed value
+		accepted map[string]string    // maps an input to its parsed value
 		rejected []string
 	}{
 		{&req.Method, func(req Request) string { return req.Method },
@@ -146,12 +146,21 @@ func TestMethodHostAndTargetValidation(t *testing.T) {
 				"shop.example:000080", "ann@shop.example", "a.example,b.example", "동네.example",
 				strings.Repeat("a", 256)}},
 		{&req.Target, func(req Request) string { return req.Path },
-			map[string]string{"/": "/", "/?": "/", "/a?b=c?d": "/a", "/a%20b/%ED%95%9C": "/a b/한",
+			map[string]string{
+				"/":                 "/",
+				"/?":                "/",
+				"/a?b=c?d":          "/a",
+				"/a%20b/%ED%95%9C":  "/a b/한",
 				"/100%25":           "/100%",
-				"/a/?x=../..%2f%00": "/a/", "/@scope%2Fname": "/@scope/name", "//a": "/a", "/a%5Cb": "/a/b"},
-			[]string{`/a\b`, "/a/../b", "/a/%2e%2E/b", "/a%2f..%2fb", "/a/%252e%252e",
-				"/./a", "/a/..;x=1/b", "/a%00",
-				"/a%0d%0ab", "/a%7f", "/a#b", "/a?b#c", "/a b", "/a?b c", "/a\x01", "/a?\x7f"}},
+				"/a/?x=../..%2f%00": "/a/",
+				"/@scope%2Fname":    "/@scope/name",
+				"//a":               "/a",
+				"/a%5Cb":            "/a/b",
+			},
+			[]string{
+				`/a\b`, "/a/../b", "/a/%2e%2E/b", "/a%2f..%2fb", "/a/%252e%252e", "/./a", "/a/..;x=1/b",
+				"/a%00", "/a%0d%0ab", "/a%7f", "/a#b", "/a?b#c", "/a b", "/a?b c", "/a\x01", "/a?\x7f",
+			}},
 	} {
 		req = sampleRequest
 		for _, d := range dialects {
@@ -174,7 +183,7 @@ func TestSchemeAndTarget(t *testing.T) {
 		dialect        Dialect
 		scheme, target string
 		status         int
-		want           string
+		want           string // the parsed scheme, followed by the parsed target
 	}{
 		{Traefik, "ws", "/", 200, "http/"},
 		{Traefik, "wss", "/", 200, "https/"},

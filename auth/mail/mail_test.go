@@ -19,13 +19,19 @@ import (
 
 const secret = "whsec_MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY="
 
-var message = Message{Channel: Email, To: "minji@example.com", Purpose: "log-in", Code: "042137",
+var message = Message{
+	Channel: Email,
+	To:      "minji@example.com",
+	Purpose: "log-in",
+	Code:    "042137",
 	Subject: "동네 042137",
-	Text:    "코드: 042137\n.\nA line that begins with a dot ends no mail.\n",
-	Expires: time.Unix(1_790_000_300, 0).UTC()}
+	Text:    "코드: 042137\n.\nA line with only a dot must not end the mail.\n",
+	Expires: time.Unix(1_790_000_300, 0).UTC(),
+}
 
 func newTestSender(c Config) *Sender {
-	c.Now, c.RetryDelays = func() time.Time { return time.Unix(1_790_000_000, 0) }, []time.Duration{0, 0}
+	c.Now = func() time.Time { return time.Unix(1_790_000_000, 0) }
+	c.RetryDelays = []time.Duration{0, 0} // three attempts without a wait
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -44,8 +50,9 @@ func (s *Sender) wantCounts(t *testing.T, label string, sent, failed, dropped ui
 // The cases cover each kind of TLS and each authentication mechanism.
 func TestSendBySMTP(t *testing.T) {
 	for name, server := range map[string]*mailServer{
-		"STARTTLS, PLAIN": {mechanisms: "LOGIN PLAIN"},
-		"STARTTLS, LOGIN": {mechanisms: "LOGIN XOAUTH2"}, "TLS": {implicitTLS: true, mechanisms: "PLAIN"},
+		"STARTTLS, PLAIN":      {mechanisms: "LOGIN PLAIN"},
+		"STARTTLS, LOGIN":      {mechanisms: "LOGIN XOAUTH2"},
+		"TLS":                  {implicitTLS: true, mechanisms: "PLAIN"},
 		"busy at first":        {mechanisms: "PLAIN", busyConnections: 2},
 		"loopback without TLS": {plaintext: true, mechanisms: "PLAIN"},
 	} {
@@ -60,8 +67,8 @@ func TestSendBySMTP(t *testing.T) {
 			if text := server.decodeBody(t, got); text != message.Text {
 				t.Errorf("body = %q, want %q", text, message.Text)
 			}
-			if from, err := got.Header.AddressList("From"); err != nil || from[0].Name != "동네" ||
-				from[0].Address != "no-reply@dongne.example" {
+			from, err := got.Header.AddressList("From")
+			if err != nil || from[0].Name != "동네" || from[0].Address != "no-reply@dongne.example" {
 				t.Errorf("From = %v, %v; want 동네 <no-reply@dongne.example>", from, err)
 			}
 			if got.Header.Get("To") != "<minji@example.com>" || server.recipient != "minji@example.com" {
@@ -76,7 +83,7 @@ func TestSendBySMTP(t *testing.T) {
 func TestRejectedMailIsDroppedWithoutLoggingSecrets(t *testing.T) {
 	for name, c := range map[string]struct {
 		server mailServer
-		failed uint64
+		failed uint64 // the expected number of failed attempts
 	}{
 		"no such mailbox": {mailServer{mechanisms: "PLAIN", rejectRecipient: true}, 1},
 		"wrong password":  {mailServer{mechanisms: "PLAIN", password: "another"}, 3},
@@ -89,9 +96,10 @@ func TestRejectedMailIsDroppedWithoutLoggingSecrets(t *testing.T) {
 		s.Send(message)
 		s.wantCounts(t, name, 0, c.failed, 1)
 		s.Close()
-		if line := log.String(); !strings.Contains(line, "message not sent") ||
-			strings.Contains(line, "s3cret") || strings.Contains(line, message.Code) ||
-			strings.Contains(line, "minji") {
+		line := log.String()
+		leaks := strings.Contains(line, "s3cret") || strings.Contains(line, message.Code) ||
+			strings.Contains(line, "minji")
+		if leaks || !strings.Contains(line, "message not sent") {
 			t.Errorf("%s: log = %s, want a warning without the password, the code or the recipient", name, line)
 		}
 	}
@@ -146,12 +154,14 @@ func TestSupports(t *testing.T) {
 		Config
 		email, sms bool
 	}{
-		{Config{}, false, false}, {Config{SMTP: server}, true, false},
-		{Config{Webhook: "https://sms.example/", Secret: secret}, true, true}, {Config{Log: true}, true, true},
+		{Config: Config{}},
+		{Config: Config{SMTP: server}, email: true},
+		{Config: Config{Webhook: "https://sms.example/", Secret: secret}, email: true, sms: true},
+		{Config: Config{Log: true}, email: true, sms: true},
 	} {
 		if s := newTestSender(c.Config); s.Supports(Email) != c.email || s.Supports(SMS) != c.sms {
-			t.Errorf("%+v: Supports(Email) = %v, Supports(SMS) = %v; want the values in the table",
-				c.Config, s.Supports(Email), s.Supports(SMS))
+			t.Errorf("%+v: Supports(Email) = %v, Supports(SMS) = %v; want %v and %v",
+				c.Config, s.Supports(Email), s.Supports(SMS), c.email, c.sms)
 		}
 	}
 }

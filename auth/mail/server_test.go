@@ -19,12 +19,13 @@ import (
 
 // mailServer is a small SMTP server (RFC 5321, 3207, 4954) for one mail.
 type mailServer struct {
-	implicitTLS, plaintext bool // use implicit TLS; offer no TLS at all
-	mechanisms             string
-	busyConnections        int    // number of initial connections that get a 421 reply
-	rejectRecipient        bool   // reply 550 to RCPT
-	password               string // defaults to s3cret
-	roots                  *x509.CertPool
+	implicitTLS     bool
+	plaintext       bool   // offer no TLS at all
+	mechanisms      string // the AUTH mechanisms to offer, separated by spaces
+	busyConnections int    // number of initial connections that get a 421 reply
+	rejectRecipient bool   // reply 550 to RCPT
+	password        string // defaults to s3cret
+	roots           *x509.CertPool
 
 	config    *tls.Config
 	recipient string
@@ -56,9 +57,9 @@ func (s *mailServer) start(t *testing.T) string {
 			s.serve(conn, n)
 		}
 	}()
-	scheme := map[bool]string{true: "smtps"}[s.implicitTLS]
-	if scheme == "" {
-		scheme = "smtp"
+	scheme := "smtp"
+	if s.implicitTLS {
+		scheme = "smtps"
 	}
 	return fmt.Sprintf("%s://me%%40example.com:s3cret@%s/", scheme, l.Addr())
 }
@@ -142,9 +143,9 @@ func (s *mailServer) authenticate(authArgs string, in *textproto.Reader, reply f
 // decodeBody checks the subject of m and returns its decoded body.
 func (s *mailServer) decodeBody(t *testing.T, m *mail.Message) string {
 	t.Helper()
-	if subject, err := new(mime.WordDecoder).DecodeHeader(m.Header.Get("Subject")); err != nil ||
-		subject != message.Subject {
-		t.Errorf("decoded subject = %q, %v; want the message's subject", subject, err)
+	subject, err := new(mime.WordDecoder).DecodeHeader(m.Header.Get("Subject"))
+	if err != nil || subject != message.Subject {
+		t.Errorf("decoded subject = %q, %v; want %q", subject, err, message.Subject)
 	}
 	text, err := io.ReadAll(quotedprintable.NewReader(m.Body))
 	if err != nil {

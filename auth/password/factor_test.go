@@ -98,7 +98,8 @@ func TestTOTPURI(t *testing.T) {
 	}
 	u := must(url.Parse(TOTPURI("a:b", "c?d&issuer=x/y#z", rfcSecret)))
 	if u.Path != "/ab:c?d&issuer=x/y#z" || u.Query().Get("issuer") != "a:b" || u.Fragment != "" {
-		t.Errorf("TOTPURI with special characters has path %q, query %v, fragment %q; want the names preserved and no fragment", u.Path, u.Query(), u.Fragment)
+		t.Errorf("TOTPURI with special characters has path %q, query %v, fragment %q; "+
+			"want the names preserved and no fragment", u.Path, u.Query(), u.Fragment)
 	}
 }
 
@@ -117,9 +118,10 @@ func TestRecoveryCodes(t *testing.T) {
 			t.Errorf("VerifyRecovery(%q): want true with its hash and false without it", typed)
 		}
 	}
-	for _, bad := range []string{"", "-", code[1:], code + "x", code + code, NewCode(high),
-		strings.Repeat("x", 1<<20),
-		"uuuu-uuuu-uuuu-uuuu", strings.Repeat("-", 60), code[:15] + "ééé"} {
+	for _, bad := range []string{
+		"", "-", code[1:], code + "x", code + code, NewCode(high), strings.Repeat("x", 1<<20),
+		"uuuu-uuuu-uuuu-uuuu", strings.Repeat("-", 60), code[:15] + "ééé",
+	} {
 		if VerifyRecovery(hashes, bad) {
 			t.Errorf("VerifyRecovery(%.40q) = true, want false", bad)
 		}

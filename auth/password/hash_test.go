@@ -69,7 +69,9 @@ func TestStoredFormatIsStable(t *testing.T) {
 func TestMalformedHashIsRejected(t *testing.T) {
 	h := must(New(Config{Rounds: cheapRounds, Peppers: peppers, Pepper: "2026"}))
 	good := must(h.Hash("pass"))
-	salt, key := good[len(prefix)+len("i=7,p=2026$"):][:22], good[len(good)-43:]
+	const saltChars, keyChars = 22, 43 // in base64
+	salt := good[len(prefix)+len("i=7,p=2026$"):][:saltChars]
+	key := good[len(good)-keyChars:]
 	for name, bad := range map[string]string{
 		"empty":              "",
 		"another version":    strings.Replace(good, "dongne1", "dongne2", 1),
@@ -146,8 +148,8 @@ func TestPepperAndRoundsRotation(t *testing.T) {
 		t.Errorf("Verify without the pepper: %v, %v; want ErrPepper", valid, err)
 	}
 	moreRounds := must(New(Config{Rounds: cheapRounds + 1}))
-	if stored := must(unpeppered.Hash("pass")); !moreRounds.NeedsRehash(stored) ||
-		unpeppered.NeedsRehash(must(moreRounds.Hash("pass"))) {
+	weaker, stronger := must(unpeppered.Hash("pass")), must(moreRounds.Hash("pass"))
+	if !moreRounds.NeedsRehash(weaker) || unpeppered.NeedsRehash(stronger) {
 		t.Error("NeedsRehash must be true for a hash with fewer rounds, and false for one with more")
 	}
 }
@@ -164,7 +166,6 @@ func TestNewRejectsInvalidConfig(t *testing.T) {
 			t.Errorf("New(%+v): %v; want an error about %s", c, err, want)
 		}
 	}
-
 }
 
 // A countingHasher counts PBKDF2 rounds instead of running them.
@@ -196,13 +197,13 @@ func casesWithWrongCost(s *countingHasher) (problems []string) {
 	for name, work := range map[string]func(){
 		"wrong password": func() {
 			s.Verify(must(s.Hash("pass")), "word")
-			s.roundsUsed -= s.Hasher.rounds
+			s.roundsUsed -= s.Hasher.rounds // do not count the call of Hash
 		},
 		"wrong password, old hash": func() { s.Verify(must(old.Hash("pass")), "word") },
 		"unknown user":             func() { s.Verify(s.dummyHash, "word") },
 		"correct password": func() {
 			s.Verify(must(s.Hash("pass")), "pass")
-			s.roundsUsed -= s.Hasher.rounds
+			s.roundsUsed -= s.Hasher.rounds // do not count the call of Hash
 		},
 		"unknown user, empty password": func() { s.Verify(s.dummyHash, "") },
 	} {
@@ -236,8 +237,8 @@ func TestUnicodeFormsAreEquivalent(t *testing.T) {
 }
 
 func TestEveryVerificationCostsTheSame(t *testing.T) {
-	if problems := casesWithWrongCost(newCountingHasher(Config{Peppers: peppers,
-		Pepper: "2026"})); problems != nil {
+	peppered := newCountingHasher(Config{Peppers: peppers, Pepper: "2026"})
+	if problems := casesWithWrongCost(peppered); problems != nil {
 		t.Errorf("Verify used the wrong number of rounds in the cases %q", problems)
 	}
 	// Check the test itself, with a dummy hash that has one round too many.
@@ -270,8 +271,8 @@ func TestLongPasswordIsRejectedWithoutHashing(t *testing.T) {
 func TestNoPasswordMatchesDummyHash(t *testing.T) {
 	h := must(New(Config{Rounds: 1}))
 	rapid.Check(t, func(t *rapid.T) {
-		if valid, err := h.Verify(h.dummyHash,
-			rapid.StringN(0, 64, MaxBytes).Draw(t, "password")); valid || err != nil {
+		password := rapid.StringN(0, 64, MaxBytes).Draw(t, "password")
+		if valid, err := h.Verify(h.dummyHash, password); valid || err != nil {
 			t.Errorf("Verify(dummy hash) = %v, %v; want false, nil", valid, err)
 		}
 	})

@@ -93,13 +93,14 @@ func TestCheckRejectsPasswordContainingLogin(t *testing.T) {
 }
 
 func TestErrorNamesFieldAndMinimum(t *testing.T) {
-	if err := policy.Check("new_password", "", "short", false); err == nil ||
-		err.Error() != "new_password: must have at least 15 characters without a second factor" {
-		t.Errorf("Check without a second factor = %v, want an error with the field name and a minimum of 15", err)
-	}
-	if err := policy.Check("new_password", "", "short", true); err == nil ||
-		err.Error() != "new_password: must have at least 8 characters" {
-		t.Errorf("Check with a second factor = %v, want an error with the field name and a minimum of 8", err)
+	for hasSecondFactor, want := range map[bool]string{
+		false: "new_password: must have at least 15 characters without a second factor",
+		true:  "new_password: must have at least 8 characters",
+	} {
+		err := policy.Check("new_password", "", "short", hasSecondFactor)
+		if err == nil || err.Error() != want {
+			t.Errorf("Check with hasSecondFactor %v = %v, want %q", hasSecondFactor, err, want)
+		}
 	}
 }
 
@@ -157,8 +158,8 @@ func repeats(runes []rune, unit int) bool {
 func TestFoldCaseAgreesWithEqualFold(t *testing.T) {
 	letters := rapid.SampledFrom([]rune("aAkK\u212AsSſßéÉσςΣяЯ가힣1!ıİ"))
 	rapid.Check(t, func(t *rapid.T) {
-		a, b := string(rapid.SliceOfN(letters, 1, 3).Draw(t, "a")),
-			string(rapid.SliceOfN(letters, 1, 3).Draw(t, "b"))
+		a := string(rapid.SliceOfN(letters, 1, 3).Draw(t, "a"))
+		b := string(rapid.SliceOfN(letters, 1, 3).Draw(t, "b"))
 		if strings.EqualFold(a, b) && foldCase(a) != foldCase(b) {
 			t.Errorf("foldCase(%q) = %q, foldCase(%q) = %q; want them equal", a, foldCase(a), b, foldCase(b))
 		}

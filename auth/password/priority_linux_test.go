@@ -16,7 +16,7 @@ import (
 func loweredThreads(t *testing.T) (n int) {
 	t.Helper()
 	mainPriority := must(syscall.Getpriority(syscall.PRIO_PROCESS, os.Getpid()))
-	if mainPriority == 20-maxNiceness {
+	if mainPriority == 20-maxNiceness { // the system call returns 20 - niceness
 		t.Skip("this process has the lowest priority itself")
 	}
 	tasks := must(os.ReadDir("/proc/self/task"))
@@ -37,7 +37,7 @@ func TestOnlyWorkerThreadsHaveLowPriority(t *testing.T) {
 	g := newGatedHasher(t)
 	w := NewWorkers(g.Hasher, 3, 0)
 	if err := w.PriorityError(); err != nil {
-		t.Fatalf("Priority: %v", err)
+		t.Fatalf("PriorityError() = %v, want nil", err)
 	}
 	for range 3 {
 		go w.VerifyUnknown(t.Context(), "pass")

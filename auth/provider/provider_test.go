@@ -82,20 +82,20 @@ func TestIDTokenValidation(t *testing.T) {
 		"no kid":               {header: object{"kid": nil}},
 		"two audiences, azp":   {claims: object{"aud": twoClients, "azp": "dongne"}},
 		"within the skew":      {claims: object{"exp": float64(clock().Unix()) - 30.5}},
-		"two audiences":        {nil, object{"aud": twoClients}, "another client"},
-		"another audience":     {nil, object{"aud": "another"}, "audience"},
-		"another issuer":       {nil, object{"iss": "https://accounts.example"}, "issuer"},
-		"Google's bare issuer": {nil, object{"iss": "accounts.google.com"}, "issuer"},
-		"another nonce":        {nil, object{"nonce": "another"}, "nonce"},
-		"no nonce":             {nil, object{"nonce": nil}, "nonce"},
-		"expired":              {nil, object{"exp": clock().Unix() - 120}, "expired"},
-		"no exp":               {nil, object{"exp": nil}, "expired"},
-		"issued in the future": {nil, object{"iat": clock().Unix() + 120}, "not valid yet"},
-		"no subject":           {nil, object{"sub": ""}, "user ID"},
-		"long subject":         {nil, object{"sub": strings.Repeat("x", 256)}, "user ID"},
-		"unknown key":          {object{"kid": "2"}, nil, token.ErrUnknownKey.Error()},
-		"alg none":             {object{"alg": "none"}, nil, token.ErrAlgorithm.Error()},
-		"alg HS256":            {object{"alg": "HS256"}, nil, token.ErrAlgorithm.Error()},
+		"two audiences":        {claims: object{"aud": twoClients}, wantErr: "another client"},
+		"another audience":     {claims: object{"aud": "another"}, wantErr: "audience"},
+		"another issuer":       {claims: object{"iss": "https://accounts.example"}, wantErr: "issuer"},
+		"Google's bare issuer": {claims: object{"iss": "accounts.google.com"}, wantErr: "issuer"},
+		"another nonce":        {claims: object{"nonce": "another"}, wantErr: "nonce"},
+		"no nonce":             {claims: object{"nonce": nil}, wantErr: "nonce"},
+		"expired":              {claims: object{"exp": clock().Unix() - 120}, wantErr: "expired"},
+		"no exp":               {claims: object{"exp": nil}, wantErr: "expired"},
+		"issued in the future": {claims: object{"iat": clock().Unix() + 120}, wantErr: "not valid yet"},
+		"no subject":           {claims: object{"sub": ""}, wantErr: "user ID"},
+		"long subject":         {claims: object{"sub": strings.Repeat("x", 256)}, wantErr: "user ID"},
+		"unknown key":          {header: object{"kid": "2"}, wantErr: token.ErrUnknownKey.Error()},
+		"alg none":             {header: object{"alg": "none"}, wantErr: token.ErrAlgorithm.Error()},
+		"alg HS256":            {header: object{"alg": "HS256"}, wantErr: token.ErrAlgorithm.Error()},
 	} {
 		upstream, p := startProvider(t)
 		upstream.Header = test.header
@@ -147,7 +147,7 @@ func TestClientAuthentication(t *testing.T) {
 			}
 		}
 		if got := upstream.Requests.Load(); got != test.wantRequests {
-			t.Errorf("%v: got %d requests, want the number in the case", test, got)
+			t.Errorf("%v: got %d requests, want %d", test, got, test.wantRequests)
 		}
 	}
 	_, p := startProvider(t)
@@ -175,7 +175,7 @@ func TestClientAuthenticationIsRememberedAfterInvalidCode(t *testing.T) {
 func TestCompleteProfile(t *testing.T) {
 	const a, b = "a@example.com", "b@example.com"
 	full := object{"name": "Kim", "preferred_username": "k", "email": a, "email_verified": true}
-	fullProfile := Profile{"Kim", "k", a, true}
+	fullProfile := Profile{Name: "Kim", Username: "k", Email: a, EmailVerified: true}
 	for name, test := range map[string]struct {
 		idToken, userInfo object
 		want              Profile
@@ -304,7 +304,7 @@ func TestDiscoveryValidatesAndCaches(t *testing.T) {
 		upstream.Metadata = step.metadata
 		now = now.Add(step.advance)
 		if _, err := p.LoginURL(t.Context(), flow); !matchesError(err, step.wantErr) {
-			t.Errorf("step %v: LoginURL = %v, want the step's error", step, err)
+			t.Errorf("step %v: LoginURL = %v, want the error %q", step, err, step.wantErr)
 		}
 	}
 }
@@ -322,13 +322,16 @@ func TestAppleProfile(t *testing.T) {
 	}
 	for user, wantName := range map[string]string{
 		`{"name":{"firstName":"Ana","lastName":"Lee"},"email":"forged@example.com"}`: "Ana Lee",
-		`{"name":[]}`: "", `{`: "", ``: "",
+		`{"name":[]}`: "",
+		`{`:           "",
+		``:            "",
 	} {
 		params := authorize(t, p)
 		params.Set("user", user)
 		got := must(p.HandleCallback(t.Context(), flow, params)).Profile
 		if got != (Profile{Name: wantName, Email: "relay@example.com"}) {
-			t.Errorf("user %s: Profile = %+v, want only the name from the parameter, and the ID token's address", user, got)
+			t.Errorf("user %s: Profile = %+v, want only the name %q and the ID token's address",
+				user, got, wantName)
 		}
 	}
 }

@@ -73,58 +73,69 @@ func TestMutants(t *testing.T) {
 		mutant   mutant
 		caughtBy string
 	}{
-		"a success clears all failures of the address": {mutant{succeeded: func(t *Throttle,
-			user string, address netip.Addr, now time.Time) {
-			t.Succeeded(user, address, now)
-			if b := t.addresses.find(keysOf(user, address).address); b != nil {
-				b.clearFailures()
-			}
-		}}, "one address"},
-		"IPv6 addresses are not grouped by /64": {mutant{mapAddress: func(a netip.Addr) netip.Addr {
-			ipv6 := a.As16()
-			copy(ipv6[:], ipv6[8:])
-			return netip.AddrFrom16(ipv6)
-		}}, "one address"},
-		"failures are not counted per user": {mutant{failed: func(t *Throttle, user string,
-			address netip.Addr, now time.Time) time.Duration {
-			wait := t.Failed(user, address, now)
-			if b := t.users.find(keysOf(user, address).user); b != nil {
-				b.clearFailures()
-			}
-			return wait
-		}}, "one user"},
-		"known addresses are treated as unknown": {mutant{check: func(t *Throttle, user string,
-			address netip.Addr, now time.Time) time.Duration {
-			if k := keysOf(user, address).pair; t.known.find(k) != nil {
-				t.known.remove(k)
-			}
-			return t.Check(user, address, now)
-		}}, "known address"},
-		"a wait twice as long": {mutant{check: func(t *Throttle, user string, address netip.Addr,
-			now time.Time) time.Duration {
-			return 2 * t.Check(user, address, now)
-		}}, "capped"},
-		"a clock that is set back is ignored": {mutant{mapTime: func(m *mutant, now time.Time) time.Time {
-			if now.After(m.latest) {
-				m.latest = now
-			}
-			return m.latest
-		}}, "capped"},
-		"a success clears no failures": {mutant{succeeded: func(t *Throttle, user string,
-			address netip.Addr, now time.Time) {
-			t.Dropped(user, address, now)
-			t.Remember(user, address, now)
-		}}, "reset"},
-		"pending attempts are not counted": {mutant{check: func(t *Throttle, user string,
-			address netip.Addr, now time.Time) time.Duration {
-			wait := t.Check(user, address, now)
-			t.Dropped(user, address, now)
-			return wait
-		}}, "parallel"},
-		"a dropped attempt counts as a failure": {mutant{dropped: func(t *Throttle, user string,
-			address netip.Addr, now time.Time) {
-			t.Failed(user, address, now)
-		}}, "dropped"},
+		"a success clears all failures of the address": {caughtBy: "one address", mutant: mutant{
+			succeeded: func(t *Throttle, user string, address netip.Addr, now time.Time) {
+				t.Succeeded(user, address, now)
+				if b := t.addresses.find(keysOf(user, address).address); b != nil {
+					b.clearFailures()
+				}
+			},
+		}},
+		"IPv6 addresses are not grouped by /64": {caughtBy: "one address", mutant: mutant{
+			mapAddress: func(a netip.Addr) netip.Addr {
+				ipv6 := a.As16()
+				copy(ipv6[:], ipv6[8:])
+				return netip.AddrFrom16(ipv6)
+			},
+		}},
+		"failures are not counted per user": {caughtBy: "one user", mutant: mutant{
+			failed: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
+				wait := t.Failed(user, address, now)
+				if b := t.users.find(keysOf(user, address).user); b != nil {
+					b.clearFailures()
+				}
+				return wait
+			},
+		}},
+		"known addresses are treated as unknown": {caughtBy: "known address", mutant: mutant{
+			check: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
+				if k := keysOf(user, address).pair; t.known.find(k) != nil {
+					t.known.remove(k)
+				}
+				return t.Check(user, address, now)
+			},
+		}},
+		"a wait twice as long": {caughtBy: "capped", mutant: mutant{
+			check: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
+				return 2 * t.Check(user, address, now)
+			},
+		}},
+		"a clock that is set back is ignored": {caughtBy: "capped", mutant: mutant{
+			mapTime: func(m *mutant, now time.Time) time.Time {
+				if now.After(m.latest) {
+					m.latest = now
+				}
+				return m.latest
+			},
+		}},
+		"a success clears no failures": {caughtBy: "reset", mutant: mutant{
+			succeeded: func(t *Throttle, user string, address netip.Addr, now time.Time) {
+				t.Dropped(user, address, now)
+				t.Remember(user, address, now)
+			},
+		}},
+		"pending attempts are not counted": {caughtBy: "parallel", mutant: mutant{
+			check: func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration {
+				wait := t.Check(user, address, now)
+				t.Dropped(user, address, now)
+				return wait
+			},
+		}},
+		"a dropped attempt counts as a failure": {caughtBy: "dropped", mutant: mutant{
+			dropped: func(t *Throttle, user string, address netip.Addr, now time.Time) {
+				t.Failed(user, address, now)
+			},
+		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			build := func() throttler {

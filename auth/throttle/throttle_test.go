@@ -157,8 +157,8 @@ func checkKnownAddressNeverWaits(newThrottler func() throttler, draw drawFunc) e
 // checkWaitIsCapped checks that no wait exceeds the longest Cap, and that an attempt is admitted
 // after a pause of that length, even if the clock jumps.
 func checkWaitIsCapped(newThrottler func() throttler, draw drawFunc) error {
-	t, now, longest := newThrottler(), start, max(smallConfig.Address.Cap, smallConfig.User.Cap,
-		smallConfig.Known.Cap)
+	t, now := newThrottler(), start
+	longest := max(smallConfig.Address.Cap, smallConfig.User.Cap, smallConfig.Known.Cap)
 	for range 100 {
 		user, address := fmt.Sprintf("user %d", draw("user", 3)), nthIPv4(draw("address", 3))
 		wait := t.Check(user, address, now)
@@ -291,9 +291,13 @@ func checkDroppedHasNoEffect(newThrottler func() throttler, draw drawFunc) error
 }
 
 var properties = map[string]property{
-	"one address": checkAddressLimit, "one user": checkUserLimit,
-	"known address": checkKnownAddressNeverWaits, "capped": checkWaitIsCapped, "reset": checkSuccessClearsFailures,
-	"parallel": checkConcurrentAttempts, "dropped": checkDroppedHasNoEffect,
+	"one address":   checkAddressLimit,
+	"one user":      checkUserLimit,
+	"known address": checkKnownAddressNeverWaits,
+	"capped":        checkWaitIsCapped,
+	"reset":         checkSuccessClearsFailures,
+	"parallel":      checkConcurrentAttempts,
+	"dropped":       checkDroppedHasNoEffect,
 }
 
 func TestProperties(t *testing.T) {
@@ -327,7 +331,7 @@ func TestWaitDoublesUpToCap(t *testing.T) {
 		if wait := th.Check("ann", nthIPv4(n), now); wait != 0 {
 			t.Fatalf("Check before failure %d = %v, want 0", n+1, wait)
 		}
-		if got := th.Failed("ann", nthIPv4(n), now); (got - want).Abs() > 0 {
+		if got := th.Failed("ann", nthIPv4(n), now); got != want {
 			t.Errorf("failure %d: Failed = %v, want %v", n+1, got, want)
 		}
 		if want > 0 {
