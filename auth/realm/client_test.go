@@ -29,8 +29,8 @@ func addGrantRequest(code, scope string) *AddGrant {
 
 // useGrantRequest returns a request that redeems a code. token names the new session's refresh
 // token.
-func useGrantRequest(code, client, token string) *UseGrant {
-	params := sessionNamed(token)
+func useGrantRequest(code, client, tokenName string) *UseGrant {
+	params := sessionNamed(tokenName)
 	params.Session, params.Client = GrantSession(code), client
 	return &UseGrant{params}
 }

@@ -21,37 +21,37 @@ import (
 )
 
 // fillRandomly sets every field of v to a random value, recursively.
-func fillRandomly(fx reflect.Value, rng *rand.Rand) {
-	switch fx.Kind() {
+func fillRandomly(v reflect.Value, rng *rand.Rand) {
+	switch v.Kind() {
 	case reflect.Struct:
-		for i := range fx.NumField() {
-			fillRandomly(fx.Field(i), rng)
+		for i := range v.NumField() {
+			fillRandomly(v.Field(i), rng)
 		}
 	case reflect.Array:
-		for i := range fx.Len() {
-			fillRandomly(fx.Index(i), rng)
+		for i := range v.Len() {
+			fillRandomly(v.Index(i), rng)
 		}
 	case reflect.Slice:
-		fx.Set(reflect.MakeSlice(fx.Type(), 1+rng.IntN(3), 3))
-		for i := range fx.Len() {
-			fillRandomly(fx.Index(i), rng)
+		v.Set(reflect.MakeSlice(v.Type(), 1+rng.IntN(3), 3))
+		for i := range v.Len() {
+			fillRandomly(v.Index(i), rng)
 		}
 	case reflect.String:
-		fx.SetString(strings.Repeat(pick(func(_ string, n int) int { return rng.IntN(n) }, "", "a",
+		v.SetString(strings.Repeat(pick(func(_ string, n int) int { return rng.IntN(n) }, "", "a",
 			"동", "\x00", "Z9"),
 			1+rng.IntN(5)))
 	case reflect.Bool:
-		fx.SetBool(true)
+		v.SetBool(true)
 	case reflect.Int64:
-		fx.SetInt(rng.Int64N(math.MaxInt64) * int64(1-2*rng.IntN(2)))
+		v.SetInt(rng.Int64N(math.MaxInt64) * int64(1-2*rng.IntN(2)))
 	case reflect.Uint8:
-		fx.SetUint(1 + rng.Uint64N(math.MaxUint8))
+		v.SetUint(1 + rng.Uint64N(math.MaxUint8))
 	case reflect.Uint32:
-		fx.SetUint(1 + rng.Uint64N(math.MaxUint32))
+		v.SetUint(1 + rng.Uint64N(math.MaxUint32))
 	case reflect.Uint64:
-		fx.SetUint(max(1, rng.Uint64()))
+		v.SetUint(max(1, rng.Uint64()))
 	default:
-		panic("a field of kind " + fx.Kind().String())
+		panic("a field of kind " + v.Kind().String())
 	}
 }
 

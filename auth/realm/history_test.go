@@ -33,7 +33,9 @@ func seededChooser(seed uint64) chooser {
 	return func(_ string, n int) int { return rng.IntN(n) }
 }
 
-func pick[T any](d chooser, label string, from ...T) T { return from[d(label, len(from))] }
+func pick[T any](choose chooser, label string, options ...T) T {
+	return options[choose(label, len(options))]
+}
 
 // must is for setup that is not expected to fail.
 func must[T any](value T, err error) T {
@@ -93,7 +95,7 @@ type history struct {
 	log           []logEntry
 	idCounter     int // makes IDs and secrets unique
 	requests      []Request
-	apps          bool // take half of the requests from model_apps_test.go
+	withApps      bool // take half of the requests from model_apps_test.go
 }
 
 type logEntry struct {
@@ -205,13 +207,13 @@ func (h *history) compare() error {
 	if diff := fastDiff(m.publishedKeys(later), s.Keys(later)); diff != "" {
 		return fmt.Errorf("Keys(%d) mismatch (-want +got):\n%s", later, diff)
 	}
-	if got, ok := s.SigningKey(later); ok != (len(m.keys) > 0) || ok && got.ID != m.signing(later) {
-		return fmt.Errorf("Signing(%d) = %q, %v, want %q", later, got.ID, ok, m.signing(later))
+	if got, ok := s.SigningKey(later); ok != (len(m.keys) > 0) || ok && got.ID != m.signingKeyID(later) {
+		return fmt.Errorf("Signing(%d) = %q, %v, want %q", later, got.ID, ok, m.signingKeyID(later))
 	}
 	return errors.Join(h.compareRevocations(), h.compareLegacyStagesAndEvents())
 }
 
-func (m *model) signing(now int64) (id string) {
+func (m *model) signingKeyID(now int64) (id string) {
 	for _, k := range m.keys {
 		if k.Signs <= now {
 			id = k.ID
@@ -235,14 +237,14 @@ func (h *history) compareSessions(u *modelUser) error {
 
 func (h *history) compareRevocations() error {
 	m, s := h.model, h.state
-	var present []Revocation
+	var unexpired []Revocation
 	for _, r := range m.revoked {
 		if m.now <= r.Expires {
-			present = append(present, r)
+			unexpired = append(unexpired, r)
 		}
 	}
 	after := uint64(h.choose("after", len(m.revoked)+2))
-	want, reset := present, after > uint64(len(m.revoked)) || after < uint64(len(m.revoked)-len(present))
+	want, reset := unexpired, after > uint64(len(m.revoked)) || after < uint64(len(m.revoked)-len(unexpired))
 	if !reset {
 		want = m.revoked[after:]
 	}
@@ -263,7 +265,7 @@ func (h *history) compareRevocations() error {
 
 func (h *history) compareLegacyStagesAndEvents() error {
 	m, s := h.model, h.state
-	for n := range legacyPool {
+	for n := range legacyPoolSize {
 		got, known := s.Legacy(legacyHash(n))
 		l := m.findLegacy(legacyHash(n))
 		if known != (l != nil) {
@@ -320,7 +322,7 @@ func (h *history) checkReplay() error {
 }
 
 // Pools that requests draw from.
-const legacyPool = 6
+const legacyPoolSize = 6
 
 var (
 	userPool  = []string{"u0", "u1", "u2", "u3"}
@@ -428,7 +430,7 @@ func (h *history) randomSession() *modelSession {
 
 // randomRequest returns a request of any kind, and sometimes repeats an earlier one.
 func (h *history) randomRequest() Request {
-	if h.apps && h.choose("apps", 2) == 0 {
+	if h.withApps && h.choose("apps", 2) == 0 {
 		return h.appRequest()
 	}
 	if len(h.requests) > 0 && h.choose("again", 15) == 0 {
@@ -511,13 +513,13 @@ func (h *history) randomLogIn() *LogIn {
 }
 
 func (h *history) randomLegacyRequest() Request {
-	n := h.choose("token", legacyPool)
+	n := h.choose("token", legacyPoolSize)
 	expires := h.model.now + pick(h.choose, "expires", day, day, 20*day, 20*day, -1, 400*day)
 	switch h.choose("migration", 8) {
 	case 0, 1:
 		return &ImportLegacy{By: "admin",
 			Tokens: []LegacyToken{{legacyHash(n), h.randomUser(), expires, h.rarely()},
-				{legacyHash((n + 1) % legacyPool), h.randomUser(), expires, false}}}
+				{legacyHash((n + 1) % legacyPoolSize), h.randomUser(), expires, false}}}
 	case 2:
 		return &RevokeLegacy{Hash: legacyHash(n), Expires: pick(h.choose, "expires", 0, expires), By: "admin",
 			Address: h.randomAddress()}

@@ -35,11 +35,11 @@ func TestLogoutIsQueuedWhenSessionDisappears(t *testing.T) {
 	one := GrantSession("one")
 	t.Run("expiry", func(t *testing.T) {
 		sc := shopWithEndpoint(t)
-		forgotten := (IdleLife + ExpiredRetention).Milliseconds()
-		sc.mustApply(forgotten-1, &Note{Kind: "tick"}, Done)
+		deletedAt := (IdleLife + ExpiredRetention).Milliseconds()
+		sc.mustApply(deletedAt-1, &Note{Kind: "tick"}, Done)
 		sc.wantLogouts(LogoutEndpoint{})
-		sc.mustApply(forgotten, &Note{Kind: "tick"}, Done)
-		sc.wantLogouts(shopEndpoint, Logout{one, "ana", startTime + forgotten})
+		sc.mustApply(deletedAt, &Note{Kind: "tick"}, Done)
+		sc.wantLogouts(shopEndpoint, Logout{one, "ana", startTime + deletedAt})
 	})
 	t.Run("disabled after the expiry", func(t *testing.T) {
 		sc := shopWithEndpoint(t)

@@ -185,15 +185,15 @@ func TestGuardWaitsForRevocation(t *testing.T) {
 	fx := newIdentityFixture(t)
 	fx.mustApply(&SetGroups{User: "ana", Groups: []string{"admin"}}, Done)
 	demote := &SetGroups{User: "ana"}
-	first, _ := NewCall(demote)
+	demotion, _ := NewCall(demote)
 	guarded, _ := NewCall(&SetGroups{User: "ana", Groups: []string{"admin"}})
 	guarded.Guard = &Guard{User: "ana", Allows: func(s *State) bool { return s.users["ana"].Groups != nil }}
 	machine := Machine{fx.state}
-	if p := machine.Prepare(sharedlog.Position{}, []*Call{guarded, first}); p[0].Commands == nil ||
+	if p := machine.Prepare(sharedlog.Position{}, []*Call{guarded, demotion}); p[0].Commands == nil ||
 		p[1].Commands == nil {
 		t.Errorf("before the demotion: %+v, want two commands", p)
 	}
-	if p := machine.Prepare(sharedlog.Position{}, []*Call{first, guarded}); !p[1].Later {
+	if p := machine.Prepare(sharedlog.Position{}, []*Call{demotion, guarded}); !p[1].Later {
 		t.Errorf("in the demotion's batch: %+v, want Later", p[1])
 	}
 	fx.mustApply(demote, Done)

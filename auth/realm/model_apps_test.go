@@ -177,7 +177,7 @@ func (h *history) appRequest() Request {
 // runWithApps runs a history that includes the requests of this file.
 func runWithApps(seed uint64, apply applier) error {
 	h := newHistory(seededChooser(seed), apply)
-	h.apps = true
+	h.withApps = true
 	return h.run(400)
 }
 

@@ -48,9 +48,9 @@ type modelToken struct {
 
 type modelLegacy struct {
 	LegacyToken
-	importedBy  int
-	session     *modelSession
-	exchangedAt int64
+	importRequest int
+	session       *modelSession
+	exchangedAt   int64
 }
 
 const (
@@ -142,7 +142,7 @@ func (m *model) legacyDeadline(l *modelLegacy) int64 {
 func (m *model) legacyRevoked(l *modelLegacy) bool {
 	u := m.user(l.User)
 	return l.Revoked || u == nil || slices.ContainsFunc(u.legacyCutoffs, func(cut int) bool {
-		return cut > l.importedBy
+		return cut > l.importRequest
 	})
 }
 
@@ -495,14 +495,14 @@ func (m *model) changeUser(req Request) Result {
 	case *SetGroups:
 		u.Groups, result.Groups = req.Groups, req.Groups
 		u.voidResets()
-		m.addEvent("groups-changed", u.ID, req.By, SessionID{}, req.Address, joined(req.Groups))
+		m.addEvent("groups-changed", u.ID, req.By, SessionID{}, req.Address, joinGroups(req.Groups))
 	case *AddTOTP, *ConfirmTOTP, *RemoveTOTP:
 		return m.changeTOTP(u, req)
 	}
 	return result
 }
 
-func joined(groups []string) (text string) {
+func joinGroups(groups []string) (text string) {
 	for i, g := range groups {
 		if i > 0 {
 			text += " "
@@ -623,7 +623,7 @@ func (m *model) importLegacy(req *ImportLegacy) (result Result) {
 			continue
 		}
 		row.Expires = min(row.Expires, m.now+180*day)
-		m.legacy = append(m.legacy, &modelLegacy{LegacyToken: row, importedBy: m.requests})
+		m.legacy = append(m.legacy, &modelLegacy{LegacyToken: row, importRequest: m.requests})
 		result.Added++
 	}
 	m.addEvent("legacy-imported", "", req.By, SessionID{}, "",
@@ -637,7 +637,7 @@ func (m *model) revokeLegacy(req *RevokeLegacy) Result {
 		return Result{Code: LegacyUnknown}
 	}
 	if l == nil {
-		l = &modelLegacy{LegacyToken: LegacyToken{Hash: req.Hash}, importedBy: m.requests}
+		l = &modelLegacy{LegacyToken: LegacyToken{Hash: req.Hash}, importRequest: m.requests}
 		m.legacy = append(m.legacy, l)
 		l.Revoked = false
 	}

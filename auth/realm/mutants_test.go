@@ -308,9 +308,9 @@ func TestMutants(t *testing.T) {
 
 // wantCaught tries seeds from first on, and fails the test unless one of them gives an error or a
 // panic.
-func wantCaught(t *testing.T, first uint64, run func(seed uint64) error) {
+func wantCaught(t *testing.T, firstSeed uint64, run func(seed uint64) error) {
 	t.Helper()
-	for seed := first; seed < first+maxMutantSeeds; seed++ {
+	for seed := firstSeed; seed < firstSeed+maxMutantSeeds; seed++ {
 		var err error
 		panicked := func() (p any) {
 			defer func() { p = recover() }()
@@ -362,7 +362,7 @@ func keepsReset[Q Request](user func(req Q) string) applier {
 
 // resetMutants returns mutants with bugs in the handling of reset codes.
 func resetMutants() map[string]applier {
-	change := func(f func(s *State, u *user, req *ResetPassword)) applier {
+	beforeReset := func(f func(s *State, u *user, req *ResetPassword)) applier {
 		return mutateBefore(func(s *State, req *ResetPassword) {
 			if u := s.users[req.User]; u != nil && u.reset != nil {
 				copied := *u.reset
@@ -376,18 +376,18 @@ func resetMutants() map[string]applier {
 		"a reset code outlives other changes":      keepsReset(func(req Request) string { return userOf(req) }),
 		"a reset code outlives new groups":         keepsReset(func(req *SetGroups) string { return req.User }),
 		"a reset code survives disabling the user": keepsReset(func(req *SetDisabled) string { return req.User }),
-		"a reset code never expires": change(func(s *State, u *user,
+		"a reset code never expires": beforeReset(func(s *State, u *user,
 			_ *ResetPassword) {
 			u.reset.expires = s.now + 1
 		}),
-		"any reset code is accepted": change(func(_ *State, u *user,
+		"any reset code is accepted": beforeReset(func(_ *State, u *user,
 			req *ResetPassword) {
 			u.reset.code = req.Code
 		}),
-		"a reset always removes the second factor": change(func(_ *State, u *user, _ *ResetPassword) {
+		"a reset always removes the second factor": beforeReset(func(_ *State, u *user, _ *ResetPassword) {
 			u.reset.removeTOTP = true
 		}),
-		"a reset keeps the second factor": change(func(_ *State, u *user,
+		"a reset keeps the second factor": beforeReset(func(_ *State, u *user,
 			_ *ResetPassword) {
 			u.reset.removeTOTP = false
 		}),

@@ -18,15 +18,15 @@ import (
 // session. It includes contention for slots, lost responses from the store, and nodes that crash
 // between the commit and the reply.
 type race struct {
-	rng    *rand.Rand
-	apply  applier
-	slots  map[uint64][]byte
-	nodes  [2]*sharedlog.Replica[*Call, Result]
-	apps   [2]*raceMachine
-	starts int           // number of node starts, which gives each a unique writer ID
-	now    time.Duration // since startTime
-	ops    []*raceOp
-	step   int
+	rng      *rand.Rand
+	apply    applier
+	slots    map[uint64][]byte
+	nodes    [2]*sharedlog.Replica[*Call, Result]
+	machines [2]*raceMachine
+	starts   int           // number of node starts, which gives each a unique writer ID
+	now      time.Duration // since startTime
+	ops      []*raceOp
+	step     int
 }
 
 // raceOp is a request of a client.
@@ -103,8 +103,8 @@ func (r *race) clock() int64 { return startTime*int64(time.Millisecond) + int64(
 
 func (r *race) start(node int) {
 	r.starts++
-	r.apps[node] = &raceMachine{Machine{New()}, r.apply}
-	r.nodes[node] = sharedlog.NewReplica[*Call, Result](r.apps[node],
+	r.machines[node] = &raceMachine{Machine{New()}, r.apply}
+	r.nodes[node] = sharedlog.NewReplica[*Call, Result](r.machines[node],
 		sharedlog.Config{Writer: sharedlog.Writer{byte(r.starts)}, BatchBytesMax: 1 << 16, BatchRequestsMax: 3})
 }
 
@@ -264,47 +264,47 @@ type sessionModel struct {
 
 // apply returns the expected code for a request at a time, and the successor that its client should
 // get.
-func (f *sessionModel) apply(req Request, at int64) (Code, Hash) {
-	last := len(f.tokens) - 1
+func (model *sessionModel) apply(req Request, at int64) (Code, Hash) {
+	last := len(model.tokens) - 1
 	switch req := req.(type) {
 	case *Refresh:
-		tokenIndex := slices.Index(f.tokens, req.Token)
+		tokenIndex := slices.Index(model.tokens, req.Token)
 		switch {
-		case f.disabled:
+		case model.disabled:
 			return UserDisabled, Hash{}
-		case f.ended:
+		case model.ended:
 			return SessionEnded, Hash{}
 		case tokenIndex == last:
-			f.tokens, f.rotated = append(slices.Clone(f.tokens), req.Next), at
+			model.tokens, model.rotated = append(slices.Clone(model.tokens), req.Next), at
 			return Done, req.Next
-		case tokenIndex == last-1 && at < f.rotated+10*second:
-			return Same, f.tokens[last]
+		case tokenIndex == last-1 && at < model.rotated+10*second:
+			return Same, model.tokens[last]
 		}
-		f.ended = true
+		model.ended = true
 		return Reuse, Hash{}
 	case *EndSession:
-		if f.ended {
+		if model.ended {
 			return SessionEnded, Hash{}
 		}
-		f.ended = true
+		model.ended = true
 	case *EndSessions:
-		f.ended = f.ended || req.Keep != raceSession
+		model.ended = model.ended || req.Keep != raceSession
 	case *SetPassword:
-		if f.passwordChanges > 0 {
+		if model.passwordChanges > 0 {
 			return Stale, Hash{}
 		}
-		f.passwordChanges++
-		f.ended = f.ended || req.Keep != raceSession
+		model.passwordChanges++
+		model.ended = model.ended || req.Keep != raceSession
 	case *SetDisabled:
-		if f.disabled {
+		if model.disabled {
 			return Same, Hash{}
 		}
-		f.disabled, f.ended = true, true
+		model.disabled, model.ended = true, true
 	case *LogIn:
 		switch {
-		case f.disabled:
+		case model.disabled:
 			return UserDisabled, Hash{}
-		case f.passwordChanges > 0:
+		case model.passwordChanges > 0:
 			return Stale, Hash{}
 		}
 	}
@@ -361,7 +361,7 @@ func (r *race) commitTimes() map[string]int64 {
 
 // hasLinearization reports whether some order of the remaining operations, starting from f,
 // explains their results.
-func hasLinearization(f sessionModel, remaining []*raceOp) bool {
+func hasLinearization(model sessionModel, remaining []*raceOp) bool {
 	if len(remaining) == 0 {
 		return true
 	}
@@ -373,7 +373,7 @@ func hasLinearization(f sessionModel, remaining []*raceOp) bool {
 		}) {
 			continue
 		}
-		next := f
+		next := model
 		code, successor := next.apply(op.req, op.result.At)
 		if !op.lost && (code != op.result.Code || !gotSuccessor(op, successor)) {
 			continue
@@ -411,10 +411,10 @@ func (r *race) checkNodesAgree() error {
 			if err != nil {
 				return err
 			}
-			r.apps[node].Apply(b)
+			r.machines[node].Apply(b)
 		}
-		snapshot[node] = r.apps[node].State.Snapshot()
-		if err := r.apps[node].State.Check(); err != nil {
+		snapshot[node] = r.machines[node].State.Snapshot()
+		if err := r.machines[node].State.Check(); err != nil {
 			return err
 		}
 	}

@@ -264,7 +264,7 @@ func TestEventsFilter(t *testing.T) {
 }
 
 // Values that the read methods have returned must not change when later requests are applied.
-func TestViewsStay(t *testing.T) {
+func TestReturnedValuesNeverChange(t *testing.T) {
 	h := newHistory(seededChooser(3), applyCorrectly)
 	type view struct {
 		returned, copied any
@@ -287,8 +287,8 @@ func TestViewsStay(t *testing.T) {
 			}
 		}
 	}
-	for _, fx := range views {
-		if diff := cmp.Diff(fx.copied, fx.returned, cmp.AllowUnexported(Method{})); diff != "" {
+	for _, v := range views {
+		if diff := cmp.Diff(v.copied, v.returned, cmp.AllowUnexported(Method{})); diff != "" {
 			t.Fatalf("a value that a read method returned has changed (-before +after):\n%s", diff)
 		}
 	}
