@@ -27,8 +27,8 @@ func addGrantRequest(code, scope string) *AddGrant {
 	}
 }
 
-// useGrantRequest returns a request that redeems a code. token names the new session's refresh
-// token.
+// useGrantRequest returns a request that redeems a code. The new session's refresh token is derived
+// from tokenName, so repeating the name makes the request a retry.
 func useGrantRequest(code, client, tokenName string) *UseGrant {
 	params := sessionNamed(tokenName)
 	params.Session, params.Client = GrantSession(code), client
@@ -104,7 +104,7 @@ func TestConsentAccumulatesAndCanBeWithdrawn(t *testing.T) {
 			result.Ended, sc.state.Consents("ana"))
 	}
 	sc.mustApply(0, &LeaveClient{User: "ana", Client: "shop"}, Unknown)
-	// Must not match the login session, whose client is empty.
+	// An empty client ID must not match the login session, whose Client is empty too.
 	sc.mustApply(0, &LeaveClient{User: "ana"}, Unknown)
 }
 
@@ -140,8 +140,8 @@ func TestIDKeysRotateIndependently(t *testing.T) {
 	}
 }
 
-// A bound session ends with its login session, however that is revoked. UseGrant, which older logs
-// contain, does not bind the session.
+// A bound session ends with its login session, no matter how the login session is revoked.
+// UseGrant, which older logs contain, does not bind the session.
 func TestBoundSessionEndsWithLogin(t *testing.T) {
 	for _, test := range []struct {
 		endLogin     Request

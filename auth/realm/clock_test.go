@@ -7,7 +7,8 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// After the correction, the invariants hold, and keys and sessions follow the correct time.
+// A clock runs 20 days ahead and is then corrected. Afterwards, the invariants hold, and keys and
+// sessions follow the correct time.
 func TestCorrectRepairsStateAfterClockWasAhead(t *testing.T) {
 	const day = 24 * time.Hour
 	start := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)

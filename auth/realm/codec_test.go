@@ -64,8 +64,8 @@ func randomRequest(k kind, rng *rand.Rand) Request {
 	return req
 }
 
-// For each kind, this encodes the zero request, a random one, and random ones with one field
-// cleared.
+// For each kind, the test encodes the zero request, a random request, and random requests that each
+// have one field cleared.
 func TestEncodeDecodeRoundTrip(t *testing.T) {
 	for seed := range uint64(testsize.Fewer(200)) {
 		rng := rand.New(rand.NewPCG(seed, 1))
@@ -89,8 +89,9 @@ func TestEncodeDecodeRoundTrip(t *testing.T) {
 	}
 }
 
-// TestEncodingIsStable pins the number and the fields of every kind of command, and every section
-// of a snapshot. Existing logs contain them, so a new kind needs a new test, not a new hash.
+// TestEncodingIsStable pins the number and the fields of the first 41 kinds of commands, and the
+// sections of a snapshot. Existing logs contain these encodings, so the expected hash must never
+// change. A new kind needs a test of its own.
 func TestEncodingIsStable(t *testing.T) {
 	rng, sum := rand.New(rand.NewPCG(3, 1)), sha256.New()
 	for k := range kind(41) {
@@ -135,7 +136,7 @@ func TestEncodeLimits(t *testing.T) {
 	}
 }
 
-// This covers truncated commands, trailing bytes and non-canonical encodings.
+// The test covers truncated commands, trailing bytes and non-canonical encodings.
 func TestDecodeRejectsMalformedCommands(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for k := kind(1); k < numKinds; k++ {
@@ -150,7 +151,7 @@ func TestDecodeRejectsMalformedCommands(t *testing.T) {
 		}
 	}
 	rehash := must(Encode(&Rehash{User: "u", Checked: 1, Password: "p"}))
-	const setDisabled, importLegacy, note = 9, 15, 20 // kinds
+	const setDisabled, importLegacy, note = 9, 15, 20 // the numbers of these kinds
 	for name, junk := range map[string][]byte{
 		"another version":    {2, note},
 		"no kind":            {1, 0},
@@ -320,8 +321,8 @@ func TestRestoreRejectsDamagedSnapshot(t *testing.T) {
 	}
 }
 
-// This corrupts one byte and recomputes the checksum. Restore must not panic, and any state that it
-// accepts must satisfy the invariants.
+// The test corrupts one byte of a snapshot and recomputes the checksum. Restore must not panic, and
+// any state that it accepts must satisfy the invariants.
 func TestRestoreForged(t *testing.T) {
 	snapshot := populatedState(t).Snapshot()
 	accepted := 0

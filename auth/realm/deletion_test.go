@@ -57,7 +57,8 @@ func TestRemoveUserErasesDataAndRetiresID(t *testing.T) {
 		!restored.Retired("ana") {
 		t.Error("after a restore, ana's login must be reserved and her ID retired")
 	}
-	// The new user would inherit the old one's data in other services.
+	// The login is free now, but the ID is not: a new user with that ID would inherit the old
+	// user's data in other services.
 	sc.mustApply(day+1, &SignUp{User: "ana", Login: "ana"}, LoginTaken)
 	sc.mustApply(day+1, &SignUp{User: "u_2", Login: "ana"}, Done)
 	sc.mustApply(day+1, &RemoveUser{User: "ana"}, UserUnknown)

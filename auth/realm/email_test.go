@@ -70,10 +70,12 @@ func TestTrustedEmail(t *testing.T) {
 	wantTrusted(t, restoreCopy(t, sc.state), want)
 }
 
-// A snapshot without the section of operators' addresses gives the same result while its audit log
-// is complete. With a truncated audit log, it never trusts more addresses.
+// An old snapshot does not list the addresses that an operator entered. Restore infers them while
+// the audit log is complete. With a truncated audit log, it never trusts more addresses than it
+// should.
 func TestTrustedEmailFromOldSnapshot(t *testing.T) {
 	s := newAddressScenario(t).state
+	// Clear the operator's marks, so that the snapshot looks like an old one.
 	for _, u := range s.users {
 		s.enterEmail(u, u.Methods.EnteredEmail(), false)
 	}

@@ -19,7 +19,9 @@ func TestEveryRequestHasAFormat(t *testing.T) {
 	}
 }
 
-// A process may not have noticed the confirmation yet when it applies another process's SetEmail.
+// A snapshot in format 1 omits the trust in seeded addresses, because Restore can infer it. It
+// cannot infer the effect of SetEmail, so that must be stored even in format 1. This happens if a
+// process applies another process's SetEmail before it has noticed that the upgrade was confirmed.
 func TestOldSnapshotOmitsOnlyWhatCanBeRecovered(t *testing.T) {
 	s := New()
 	at := sharedlog.Position{Slot: 1, Time: 1e9}

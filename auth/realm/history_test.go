@@ -33,6 +33,7 @@ func seededChooser(seed uint64) chooser {
 	return func(_ string, n int) int { return rng.IntN(n) }
 }
 
+// pick returns a random one of the options. The label appears in rapid's failure reports.
 func pick[T any](choose chooser, label string, options ...T) T {
 	return options[choose(label, len(options))]
 }
@@ -321,7 +322,8 @@ func (h *history) checkReplay() error {
 	return nil
 }
 
-// Pools that requests draw from.
+// Random requests draw their legacy tokens, users and routes from small pools, so that they often
+// collide.
 const legacyPoolSize = 6
 
 var (
@@ -410,8 +412,8 @@ func (h *history) randomSessionParams() SessionParams {
 	return params
 }
 
-// randomSession returns an existing session, usually an active one. If there are none, it makes one
-// up.
+// randomSession returns an existing session, usually an active one. If there are none, it returns a
+// session that the state does not know.
 func (h *history) randomSession() *modelSession {
 	var alive []*modelSession
 	for _, sess := range h.model.sessions {

@@ -12,8 +12,9 @@ import (
 
 var shopEndpoint = LogoutEndpoint{URI: "https://shop.example/logout", Alg: "ES256", SessionRequired: true}
 
-// shopWithEndpoint returns a story in which ana has the shop's session "one", which is bound to
-// their login. The shop sets its endpoint only after that session was opened.
+// shopWithEndpoint returns a scenario in which ana has a session with the shop, which was opened
+// with the code "one" and is bound to her login. The shop sets its endpoint only after that session
+// was opened.
 func shopWithEndpoint(t *testing.T) scenario {
 	sc := newShopScenario(t)
 	sc.mustApply(0, &UseBoundGrant{*useGrantRequest("one", "shop", "a")}, Done)
@@ -30,7 +31,8 @@ func (sc scenario) wantLogouts(wantEndpoint LogoutEndpoint, want ...Logout) {
 	}
 }
 
-// The HTTP tests cover the requests of users and administrators.
+// The test covers the ways in which a session ends without a logout request. The HTTP tests cover
+// the requests of users and administrators.
 func TestLogoutIsQueuedWhenSessionDisappears(t *testing.T) {
 	one := GrantSession("one")
 	t.Run("expiry", func(t *testing.T) {
@@ -96,7 +98,8 @@ func TestNoLogoutWithoutEndpoint(t *testing.T) {
 	sc.wantLogouts(LogoutEndpoint{})
 }
 
-// An administrator who removes a wrong URL must not have user IDs sent there for three more days.
+// After an administrator has removed a wrong URL, auth must not keep sending user IDs there for the
+// three days of retries.
 func TestRemovingEndpointCancelsLogouts(t *testing.T) {
 	sc := shopWithEndpoint(t)
 	sc.mustApply(0, &EndSessions{User: "ana"}, Done)
@@ -117,8 +120,9 @@ func TestFullLogoutQueueIsAudited(t *testing.T) {
 	}
 }
 
-// TestStoredLogouts reads a snapshot with two pending logouts, a FinishLogouts for the first, and a
-// SetLogoutEndpoint, as format 2 stores them. The file has one of them per line, in hexadecimal.
+// TestStoredLogouts checks that data in format 2 stays readable. The file has three lines in
+// hexadecimal: a snapshot with two pending logouts, a FinishLogouts command for the first logout,
+// and a SetLogoutEndpoint command.
 func TestStoredLogouts(t *testing.T) {
 	lines := strings.Fields(string(must(os.ReadFile("testdata/logouts.txt"))))
 	sc := scenario{t, New()}

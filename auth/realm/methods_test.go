@@ -108,7 +108,7 @@ func TestRecoveryRemovesRecentMethods(t *testing.T) {
 		fx.mustApply(&ResetPassword{User: user, Code: Hash{1}, Password: "new"}, Done)
 	}
 
-	// A released log must give the same state as before.
+	// AddReset, which older logs contain, must still remove no methods.
 	reset("ana", &AddReset{User: "ana", Code: Hash{1}})
 	fx.wantMethods("ana", "mailto:intruder@x", "tel:+1", "work:2", "mailto:owner@x", "tel:+2", "work:4")
 
@@ -118,7 +118,7 @@ func TestRecoveryRemovesRecentMethods(t *testing.T) {
 	fx.wantMethods("dan", "work:3")
 }
 
-// releasedUser is how 99e0cae3 stored a user's addresses.
+// releasedUser models how the release at commit 99e0cae3 stored a user's addresses.
 type releasedUser struct {
 	email      string
 	byOperator bool
@@ -133,8 +133,9 @@ func (u *releasedUser) enter(email string, byOperator bool) {
 	u.email = email
 }
 
-// Processes of 99e0cae3 share the log during an upgrade, so the list must lead to their decisions, and
-// must hold everything that they read from a snapshot.
+// During an upgrade, processes of the release at commit 99e0cae3 share the log with this one.
+// Methods must therefore lead to the same decisions as that release's fields, and must hold
+// everything that the release reads from a snapshot.
 func TestMethodsAgreeWithRelease(t *testing.T) {
 	emails := []string{"", "a@x", "A@x", "b@x", "c@x"}
 	identities := []Identity{"mailto:a@x", "mailto:b@x", "tel:+1", "work:1"}

@@ -8,7 +8,8 @@ import (
 	"dongne/internal/testsize"
 )
 
-// This file extends the model with operators' addresses, limited keys and app sessions.
+// This file extends the model with e-mail addresses that an operator entered, limited API keys and
+// app sessions.
 
 func unverifiedList(email string, byOperator bool) Methods {
 	if email == "" {

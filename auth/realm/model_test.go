@@ -7,7 +7,8 @@ import (
 )
 
 // A model is a naive implementation of the package documentation. It searches lists instead of
-// indexing them, and mostly filters by time instead of deleting.
+// indexing them. Most expired items stay in its lists, and are filtered out by time when they are
+// read.
 type model struct {
 	now      int64
 	requests int
@@ -33,7 +34,7 @@ type modelUser struct {
 }
 
 type modelSession struct {
-	Session                  // view fills in the fields that depend on the tokens
+	Session                  // the view method fills in the fields that depend on the tokens
 	tokens     []modelToken  // by generation
 	rotated    []int64       // when each token became current
 	revocation *Revocation   // nil unless the session was revoked

@@ -272,8 +272,8 @@ func snapshotMutants() map[string]func(s *State) {
 
 const maxMutantSeeds = 300
 
-// firstSeeds returns the seed to start from for mutants that few seeds catch, to save time. Other
-// mutants start at seed 0.
+// firstSeeds returns the starting seeds for the mutants that few seeds catch, which saves time.
+// Other mutants start at seed 0.
 func firstSeeds() map[string]uint64 {
 	return map[string]uint64{"a reset always removes the second factor": 4, "a reset code outlives new groups": 4,
 		"a short password loses its second factor": 5, "a reset code never expires": 6, "no second factor": 6,
@@ -306,8 +306,8 @@ func TestMutants(t *testing.T) {
 	}
 }
 
-// wantCaught tries seeds from first on, and fails the test unless one of them gives an error or a
-// panic.
+// wantCaught tries up to maxMutantSeeds seeds, starting at firstSeed. It fails the test unless one
+// of them gives an error or a panic.
 func wantCaught(t *testing.T, firstSeed uint64, run func(seed uint64) error) {
 	t.Helper()
 	for seed := firstSeed; seed < firstSeed+maxMutantSeeds; seed++ {
@@ -362,6 +362,8 @@ func keepsReset[Q Request](user func(req Q) string) applier {
 
 // resetMutants returns mutants with bugs in the handling of reset codes.
 func resetMutants() map[string]applier {
+	// beforeReset returns a mutant that calls f before ResetPassword, for a user who has a reset
+	// code.
 	beforeReset := func(f func(s *State, u *user, req *ResetPassword)) applier {
 		return mutateBefore(func(s *State, req *ResetPassword) {
 			if u := s.users[req.User]; u != nil && u.reset != nil {

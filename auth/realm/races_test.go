@@ -359,8 +359,8 @@ func (r *race) commitTimes() map[string]int64 {
 	return times
 }
 
-// hasLinearization reports whether some order of the remaining operations, starting from f,
-// explains their results.
+// hasLinearization reports whether some order of the remaining operations explains their results,
+// starting from the given state of the model.
 func hasLinearization(model sessionModel, remaining []*raceOp) bool {
 	if len(remaining) == 0 {
 		return true
@@ -424,7 +424,7 @@ func (r *race) checkNodesAgree() error {
 	return nil
 }
 
-// This runs many interleavings of two to five clients.
+// The test runs many interleavings of two to five clients.
 func TestConcurrentRequestsAreLinearizable(t *testing.T) {
 	codes, lost, seeds := map[Code]int{}, 0, testsize.Fewer(10_000)
 	for seed := range uint64(seeds) {

@@ -146,6 +146,8 @@ func TestKeyRotationSchedule(t *testing.T) {
 	sc.mustApply(0, &AddKey{ID: "a", Cache: 10 * minute}, Done)
 	sc.mustApply(day, &AddKey{ID: "b", Cache: 10 * minute}, Done)
 	sc.mustApply(day, &AddKey{ID: "b", Cache: 10 * minute}, Same)
+	// describeKeys returns the IDs of the published keys and of the signing key, as in "ab, a
+	// signs".
 	describeKeys := func(ms int64) (all string) {
 		for _, k := range sc.state.Keys(startTime + ms) {
 			all += k.ID

@@ -138,8 +138,9 @@ func TestResetCodeWorksOnceWithinAnHour(t *testing.T) {
 	}
 }
 
-// The file has one line per slot, with its time in nanoseconds and its command in hexadecimal, and
-// a line with the resulting snapshot.
+// The testdata file is a log from before reset codes existed. It has one line per slot, with the
+// slot's time in nanoseconds and its command in hexadecimal. Another line has the resulting
+// snapshot.
 func TestLogFromBeforeResetCodesIsReadable(t *testing.T) {
 	text := must(os.ReadFile("testdata/log-without-resets.txt"))
 	s, kinds := newTestState(), map[kind]bool{}
@@ -158,7 +159,8 @@ func TestLogFromBeforeResetCodesIsReadable(t *testing.T) {
 	if len(kinds) != 20 {
 		t.Errorf("%d kinds of requests, want the 20 that there were", len(kinds))
 	}
-	// The section with the seeded addresses follows the old rows.
+	// Compare only the prefix, because the current format appends a section with the seeded
+	// addresses.
 	if !bytes.HasPrefix(s.Snapshot(), snapshot[:len(snapshot)-wire.ChecksumBytes]) {
 		t.Error("replaying the old log does not produce the old snapshot")
 	}

@@ -12,6 +12,8 @@ func TestStatusEventsAtTheLimit(t *testing.T) {
 		s.addEvent(Event{Kind: kind, User: "ana"})
 		positions = append(positions, s.AuditPosition())
 	}
+	// Row i is the result for the position after event i. Only the last three of the five events
+	// are still in memory.
 	for i, want := range []struct {
 		events int
 		ok     bool
