@@ -30,12 +30,12 @@ func TestParseAddress(t *testing.T) {
 			t.Errorf("ParseAddress(%q) = %q, %v, want %q", typed, got, err, want)
 		}
 	}
-	for _, typed := range []string{"", " ", "minji", "@", "minji@", "@example.com", "minji@example",
-		"minji@example..com", "minji@-a.com",
-		".minji@example.com", "min ji@example.com", "minji@example.com\r\nBcc: a@example.com",
-		"minji@127.0.0.1", "a@b@example.com", "민지@example.com",
-		"minji@한글.한국", "010", "+", "00", "+0101234567", "010-1234-5678-9999-0000", "010-1234-567x",
-		"+82+1012345678"} {
+	for _, typed := range []string{
+		"", " ", "minji", "@", "minji@", "@example.com", "minji@example", "minji@example..com",
+		"minji@-a.com", ".minji@example.com", "min ji@example.com", "minji@127.0.0.1",
+		"minji@example.com\r\nBcc: a@example.com", "a@b@example.com", "민지@example.com", "minji@한글.한국",
+		"010", "+", "00", "+0101234567", "010-1234-5678-9999-0000", "010-1234-567x", "+82+1012345678",
+	} {
 		if got, err := ParseAddress(typed, "82"); err == nil {
 			t.Errorf("ParseAddress(%q) = %q, want an error", typed, got)
 		}

@@ -27,10 +27,13 @@ func benchState(b *testing.B, users, sessions int) *State {
 		benchApply(b, s, signUp)
 		for i := range sessions {
 			id := benchHash(1, n*sessions+i)
-			benchApply(b, s, &LogIn{User: signUp.User, Checked: 1,
-				SessionParams: SessionParams{Session: SessionID(id[:16]), Token: id,
-					Client: "web",
-					Agent:  strings.Repeat("Mozilla", 13)[:90], Address: fmt.Sprintf("192.0.2.%d", i)}})
+			benchApply(b, s, &LogIn{User: signUp.User, Checked: 1, SessionParams: SessionParams{
+				Session: SessionID(id[:16]),
+				Token:   id,
+				Client:  "web",
+				Agent:   strings.Repeat("Mozilla", 13)[:90],
+				Address: fmt.Sprintf("192.0.2.%d", i),
+			}})
 		}
 	}
 	return s
@@ -70,7 +73,7 @@ func BenchmarkMemory(b *testing.B) {
 			req := &ImportLegacy{}
 			for i := range MaxRows {
 				req.Tokens = append(req.Tokens, LegacyToken{
-					benchHash(2, n*MaxRows+i), benchUser(i), startTime + day, false,
+					Hash: benchHash(2, n*MaxRows+i), User: benchUser(i), Expires: startTime + day,
 				})
 			}
 			benchApply(b, withSessions, req)
@@ -104,9 +107,14 @@ func BenchmarkRefresh(b *testing.B) {
 		if generation > 0 {
 			token = benchHash(3, i-users)
 		}
-		req := &Refresh{Session: SessionID(id[:16]), Generation: uint32(generation + 1), Token: token,
-			Next:   benchHash(3, i),
-			Sealed: make([]byte, 80), Address: "192.0.2.1"}
+		req := &Refresh{
+			Session:    SessionID(id[:16]),
+			Generation: uint32(generation + 1),
+			Token:      token,
+			Next:       benchHash(3, i),
+			Sealed:     make([]byte, 80),
+			Address:    "192.0.2.1",
+		}
 		commands[i], _ = Encode(req)
 	}
 	benchCommands(b, s, commands)
@@ -120,9 +128,8 @@ func BenchmarkLogIn(b *testing.B) {
 	commands := make([][]byte, b.N)
 	for i := range commands {
 		id := benchHash(1, i)
-		commands[i], _ = Encode(&LogIn{User: benchUser(i % users), Checked: 1,
-			SessionParams: SessionParams{Session: SessionID(id[:16]),
-				Token: id}})
+		params := SessionParams{Session: SessionID(id[:16]), Token: id}
+		commands[i], _ = Encode(&LogIn{User: benchUser(i % users), Checked: 1, SessionParams: params})
 	}
 	benchCommands(b, s, commands)
 }

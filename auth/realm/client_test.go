@@ -20,11 +20,8 @@ func newShopScenario(t *testing.T) scenario {
 
 // addGrantRequest returns a request that issues a code for ana to the shop.
 func addGrantRequest(code, scope string) *AddGrant {
-	return &AddGrant{
-		Session: GrantSession(code), Grant: Grant{
-			User: "ana", LogIn: sessionNamed("browser").Session, Client: "shop", Scope: scope,
-		},
-	}
+	grant := Grant{User: "ana", LogIn: sessionNamed("browser").Session, Client: "shop", Scope: scope}
+	return &AddGrant{Session: GrantSession(code), Grant: grant}
 }
 
 // useGrantRequest returns a request that redeems a code. The new session's refresh token is derived
@@ -40,15 +37,17 @@ func TestGrantWorksOnce(t *testing.T) {
 	sc.mustApply(0, useGrantRequest("another", "shop", "a"), Unknown)
 	sc.mustApply(0, useGrantRequest("one", "other", "a"), Unknown)
 	result := sc.mustApply(0, useGrantRequest("one", "shop", "a"), Done)
-	if diff := cmp.Diff(Result{User: "ana", Session: GrantSession("one"), Generation: 1,
-		Scope: "openid email", At: startTime}, result); diff != "" {
+	want := Result{
+		User: "ana", Session: GrantSession("one"), Generation: 1, Scope: "openid email", At: startTime,
+	}
+	if diff := cmp.Diff(want, result); diff != "" {
 		t.Errorf("result mismatch (-want +got):\n%s", diff)
 	}
 	sc.mustApply(0, useGrantRequest("one", "shop", "a"), Same)
 	// Another client cannot revoke the session.
 	sc.mustApply(0, useGrantRequest("one", "other", "b"), Unknown)
-	if result := sc.mustApply(20*day, useGrantRequest("one", "shop", "b"), Reuse); result.Ended != 1 ||
-		!sc.state.RevokedSession(GrantSession("one")) {
+	result = sc.mustApply(20*day, useGrantRequest("one", "shop", "b"), Reuse)
+	if result.Ended != 1 || !sc.state.RevokedSession(GrantSession("one")) {
 		t.Error("reusing a code did not revoke its session")
 	}
 	if result := sc.mustApply(20*day, useGrantRequest("one", "shop", "a"), Reuse); result.Ended != 0 {
@@ -60,9 +59,11 @@ func TestGrantExpiresAndEndsWithLogin(t *testing.T) {
 	sc := newShopScenario(t)
 	sc.mustApply(minute-1, useGrantRequest("one", "shop", "a"), Done)
 	sc.mustApply(minute, useGrantRequest("two", "shop", "b"), Unknown)
-	for _, endLogin := range []Request{&EndSession{Session: sessionNamed("browser").Session,
-		By: "ana"}, &SetPassword{User: "ana", Password: "p"},
-		&SetDisabled{User: "ana", Disabled: true}} {
+	for _, endLogin := range []Request{
+		&EndSession{Session: sessionNamed("browser").Session, By: "ana"},
+		&SetPassword{User: "ana", Password: "p"},
+		&SetDisabled{User: "ana", Disabled: true},
+	} {
 		sc := newShopScenario(t)
 		sc.mustApply(1, endLogin, Done)
 		sc.mustApply(2, useGrantRequest("one", "shop", "a"), Unknown)
@@ -98,8 +99,8 @@ func TestConsentAccumulatesAndCanBeWithdrawn(t *testing.T) {
 		t.Error("HasConsent must be true for ana's granted scopes, and false for other scopes and users")
 	}
 	sc.mustApply(0, useGrantRequest("three", "shop", "a"), Done)
-	if result := sc.mustApply(0, &LeaveClient{User: "ana", Client: "shop"}, Done); result.Ended != 1 ||
-		sc.state.Consents("ana") != nil {
+	result := sc.mustApply(0, &LeaveClient{User: "ana", Client: "shop"}, Done)
+	if result.Ended != 1 || sc.state.Consents("ana") != nil {
 		t.Errorf("LeaveClient ended %d sessions and left the consents %v, want 1 and none",
 			result.Ended, sc.state.Consents("ana"))
 	}
@@ -113,8 +114,11 @@ func TestPutAndRemoveClient(t *testing.T) {
 	sc.mustApply(day, &PutClient{Client: Client{ID: "a b"}}, Invalid)
 	sc.mustApply(day, &PutClient{Client: Client{ID: "shop", Name: "Shop", FirstParty: true}}, Done)
 	sc.mustApply(day, &PutClient{Client: Client{ID: "app"}}, Done)
-	if diff := cmp.Diff([]Client{{ID: "app", Created: startTime + day}, {ID: "shop", Name: "Shop",
-		FirstParty: true, Created: startTime}}, sc.state.Clients()); diff != "" {
+	want := []Client{
+		{ID: "app", Created: startTime + day},
+		{ID: "shop", Name: "Shop", FirstParty: true, Created: startTime},
+	}
+	if diff := cmp.Diff(want, sc.state.Clients()); diff != "" {
 		t.Errorf("clients mismatch (-want +got):\n%s", diff)
 	}
 	sc.mustApply(day, &RemoveClient{ID: "app"}, Done)
@@ -158,7 +162,8 @@ func TestBoundSessionEndsWithLogin(t *testing.T) {
 		sc.mustApply(2, test.endLogin, Done)
 		if !sc.state.RevokedSession(GrantSession("one")) ||
 			sc.state.RevokedSession(GrantSession("two")) != test.unboundEnded {
-			t.Errorf("after %T, the revocations are %v; want the bound session, and the unbound one only if all sessions end", test.endLogin, sc.state.revocations)
+			t.Errorf("after %T, the revocations are %v; want the bound session, "+
+				"and the unbound one only if all sessions end", test.endLogin, sc.state.revocations)
 		}
 	}
 }

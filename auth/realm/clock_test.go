@@ -27,9 +27,8 @@ func TestCorrectRepairsStateAfterClockWasAhead(t *testing.T) {
 	}
 	logIn := func(at time.Duration, id byte) {
 		t.Helper()
-		if r := apply(at,
-			&LogIn{User: "u0", Checked: 1, SessionParams: SessionParams{Session: SessionID{id},
-				Key: FamilyKey{id}, Token: Hash{id}, Client: "web"}}); r.Code != Done {
+		params := SessionParams{Session: SessionID{id}, Key: FamilyKey{id}, Token: Hash{id}, Client: "web"}
+		if r := apply(at, &LogIn{User: "u0", Checked: 1, SessionParams: params}); r.Code != Done {
 			t.Fatalf("LogIn(session %d) = %v, want Done", id, r.Code)
 		}
 	}

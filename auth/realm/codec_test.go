@@ -37,9 +37,9 @@ func fillRandomly(v reflect.Value, rng *rand.Rand) {
 			fillRandomly(v.Index(i), rng)
 		}
 	case reflect.String:
-		v.SetString(strings.Repeat(pick(func(_ string, n int) int { return rng.IntN(n) }, "", "a",
-			"동", "\x00", "Z9"),
-			1+rng.IntN(5)))
+		choose := func(_ string, n int) int { return rng.IntN(n) }
+		unit := pick(choose, "", "a", "동", "\x00", "Z9") // the first string is only a label
+		v.SetString(strings.Repeat(unit, 1+rng.IntN(5)))
 	case reflect.Bool:
 		v.SetBool(true)
 	case reflect.Int64:
@@ -226,7 +226,9 @@ func populatedState(t testing.TB) *State {
 	key := sessionNamed("key")
 	key.Client = APIKeyClient
 	for _, req := range []Request{
-		&Seed{Users: []SeedUser{{"ana", "ana", "아나", "e@x", "p", []string{"a", "b"}}}},
+		&Seed{Users: []SeedUser{
+			{User: "ana", Login: "ana", Name: "아나", Email: "e@x", Password: "p", Groups: []string{"a", "b"}},
+		}},
 		&AddTOTP{User: "ana", Secret: []byte{1}},
 		&ConfirmTOTP{User: "ana", Secret: []byte{1}, Step: 5, Recovery: []Hash{{1}, {2}}},
 		&LogIn{User: "ana", Checked: 2, Step: 6, SessionParams: sessionNamed("kept")},
@@ -237,10 +239,12 @@ func populatedState(t testing.TB) *State {
 		},
 		&EndSession{Session: sessionNamed("ended").Session, By: "ana"},
 		&RevokeToken{ID: TokenID{5}, Expires: s.now + minute},
-		&AddKey{ID: "k", Alg: "ES256", Public: []byte{6}, Sealed: []byte{7}}, &AddKey{ID: "l", Cache: 9},
+		&AddKey{ID: "k", Alg: "ES256", Public: []byte{6}, Sealed: []byte{7}},
+		&AddKey{ID: "l", Cache: 9},
 		&ImportLegacy{Tokens: []LegacyToken{{Hash: Hash{8}, User: "ana", Expires: s.now + day}}},
 		&ExchangeLegacy{Hash: Hash{8}, Sealed: []byte{9}, SessionParams: sessionNamed("legacy")},
-		&SetStage{Route: "chat", Stage: StageDual}, &AddReset{User: "ana", Code: Hash{10}, RemoveTOTP: true},
+		&SetStage{Route: "chat", Stage: StageDual},
+		&AddReset{User: "ana", Code: Hash{10}, RemoveTOTP: true},
 		&AddAPIKey{User: "ana", Expires: s.now + day, SessionParams: key},
 		&PutClient{
 			Client: Client{
@@ -250,22 +254,22 @@ func populatedState(t testing.TB) *State {
 		},
 		&PutClient{Client: Client{ID: "app", PostLogoutRedirects: []string{"app:/"}, FirstParty: true}},
 		&AddGrant{
-			Session: SessionID{12}, Grant: Grant{User: "ana", LogIn: sessionNamed("kept").Session,
-				Client: "shop", Scope: "openid"}, Consented: true,
+			Session:   SessionID{12},
+			Grant:     Grant{User: "ana", LogIn: sessionNamed("kept").Session, Client: "shop", Scope: "openid"},
+			Consented: true,
 		},
 		&AddGrant{
-			Session: SessionID{13}, Grant: Grant{
-				User: "ana", LogIn: sessionNamed("kept").Session, Client: "app", Challenge: Hash{14},
-			},
+			Session: SessionID{13},
+			Grant:   Grant{User: "ana", LogIn: sessionNamed("kept").Session, Client: "app", Challenge: Hash{14}},
 		},
 		&AddGrant{
-			Session: GrantSession("bound"), Grant: Grant{
-				User: "ana", LogIn: sessionNamed("kept").Session, Client: "shop",
-			},
+			Session: GrantSession("bound"),
+			Grant:   Grant{User: "ana", LogIn: sessionNamed("kept").Session, Client: "shop"},
 		},
 		&UseBoundGrant{*useGrantRequest("bound", "shop", "bound")},
-		&Seed{Users: []SeedUser{{User: "bo", Login: "bo"}}}, &ChangeUser{User: "ana", Login: "anna",
-			Reserved: 5}, &RemoveUser{User: "bo", Reserved: 5},
+		&Seed{Users: []SeedUser{{User: "bo", Login: "bo"}}},
+		&ChangeUser{User: "ana", Login: "anna", Reserved: 5},
+		&RemoveUser{User: "bo", Reserved: 5},
 		&Invite{Invitation: Invitation{Code: Hash{18}, Groups: []string{"a"}, By: "ana", Expires: s.now + day}},
 		&AddKey{ID: "i", Alg: IDAlg, Public: []byte{15}, Sealed: []byte{16}},
 		&AddKey{ID: "j", Alg: IDAlg, Cache: 17},
@@ -385,10 +389,11 @@ func TestIDsAndTokensRoundTrip(t *testing.T) {
 		}
 	})
 	good := SessionID{9}.String()
-	for _, text := range []string{"", "s_", good[2:], good + "A", good[:23], good[:23] + "B",
-		good[:22] + "\n" + good[23:],
-		"S_" + good[2:],
-		good[:22] + "=" + good[23:], good[:20] + "\r\n" + good[22:], good[:10] + "+" + good[11:]} {
+	for _, text := range []string{
+		"", "s_", good[2:], "S_" + good[2:], good + "A", good[:23], good[:23] + "B",
+		good[:22] + "\n" + good[23:], good[:22] + "=" + good[23:],
+		good[:20] + "\r\n" + good[22:], good[:10] + "+" + good[11:],
+	} {
 		if id, ok := ParseSession(text); ok {
 			t.Errorf("ParseSession(%q) = %v, true; want false", text, id)
 		}

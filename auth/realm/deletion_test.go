@@ -11,15 +11,13 @@ import (
 // newUsersScenario returns a scenario with three users, in which ana has logged in.
 func newUsersScenario(t *testing.T) scenario {
 	sc := scenario{t, New()}
-	sc.mustApply(0,
-		&Seed{Users: []SeedUser{{User: "ana", Login: "ana", Name: "Ana Kim", Email: "ana@example.com"},
-			{User: "bo", Login: "bo"},
-			{User: "u_1", Login: "cho@example.com", Name: "초"}}}, Done)
-	sc.mustApply(0, &LogIn{
-		User: "ana", Checked: 1, SessionParams: SessionParams{
-			Session: SessionID{1}, Token: Hash{1}, Agent: "ana's phone", Address: "192.0.2.7",
-		},
-	}, Done)
+	sc.mustApply(0, &Seed{Users: []SeedUser{
+		{User: "ana", Login: "ana", Name: "Ana Kim", Email: "ana@example.com"},
+		{User: "bo", Login: "bo"},
+		{User: "u_1", Login: "cho@example.com", Name: "초"},
+	}}, Done)
+	params := SessionParams{Session: SessionID{1}, Token: Hash{1}, Agent: "ana's phone", Address: "192.0.2.7"}
+	sc.mustApply(0, &LogIn{User: "ana", Checked: 1, SessionParams: params}, Done)
 	return sc
 }
 
@@ -53,8 +51,8 @@ func TestRemoveUserErasesDataAndRetiresID(t *testing.T) {
 			seq, reset, diff)
 	}
 	sc.mustApply(day, &SignUp{User: "u_2", Login: "ana"}, LoginTaken)
-	if restored := New(); restored.Restore(snapshot) != nil || restored.IsLoginAvailable("ana") ||
-		!restored.Retired("ana") {
+	restored := New()
+	if restored.Restore(snapshot) != nil || restored.IsLoginAvailable("ana") || !restored.Retired("ana") {
 		t.Error("after a restore, ana's login must be reserved and her ID retired")
 	}
 	// The login is free now, but the ID is not: a new user with that ID would inherit the old
@@ -135,8 +133,8 @@ func TestUsersSearchAndStablePagination(t *testing.T) {
 		}, Done)
 	}
 	for text, want := range map[string]int{"name 1": users / 2, "USER29": 1, "example.com": users, "nobody": 0} {
-		if found, next := sc.state.Users(UserCursor{}, text, "", users); len(found) != want ||
-			next != (UserCursor{}) {
+		found, next := sc.state.Users(UserCursor{}, text, "", users)
+		if len(found) != want || next != (UserCursor{}) {
 			t.Errorf("found %d users for %q, want %d", len(found), text, want)
 		}
 	}

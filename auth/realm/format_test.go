@@ -11,7 +11,7 @@ import (
 func TestEveryRequestHasAFormat(t *testing.T) {
 	newest := store.NewestFormat("auth")
 	if len(lastKindByFormat)-1 != newest || int(lastKindByFormat[newest]) != len(requestTypes)-1 {
-		t.Errorf("lastKinds is %v, but there are %d formats and %d kinds of request; "+
+		t.Errorf("lastKindByFormat is %v, but there are %d formats and %d kinds of request; "+
 			"a new kind needs a new format", lastKindByFormat, newest, len(requestTypes)-1)
 	}
 	if old, added := FormatOf(&AcceptInvite{}), FormatOf(&SetEmail{}); old != 1 || added != 2 {

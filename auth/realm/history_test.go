@@ -105,9 +105,14 @@ type logEntry struct {
 }
 
 func newHistory(choose chooser, apply applier) *history {
-	return &history{choose: choose, apply: apply, restore: (*State).Restore, state: newTestState(),
-		model: newModel(),
-		at:    sharedlog.Position{Time: startTime * int64(time.Millisecond)}}
+	return &history{
+		choose:  choose,
+		apply:   apply,
+		restore: (*State).Restore,
+		state:   newTestState(),
+		model:   newModel(),
+		at:      sharedlog.Position{Time: startTime * int64(time.Millisecond)},
+	}
 }
 
 // run applies the given number of random requests, and returns the first mismatch.
@@ -133,16 +138,18 @@ func (h *history) run(requests int) error {
 
 // Every history starts with initialRequests.
 var initialRequests = []Request{
-	&Seed{Users: []SeedUser{{User: "u0", Login: "l0", Password: "p0"},
-		{User: "u1", Login: "l1", Password: "p1", Groups: []string{"admin"}}}},
+	&Seed{Users: []SeedUser{
+		{User: "u0", Login: "l0", Password: "p0"},
+		{User: "u1", Login: "l1", Password: "p1", Groups: []string{"admin"}},
+	}},
 	&AddKey{ID: "k0", Alg: "ES256", Public: []byte{1}, Sealed: []byte{2}},
 }
 
 // advanceTime moves the clock forward by a random amount, often to the edge of a lifetime.
 func (h *history) advanceTime() {
-	ms := pick(h.choose, "pause", 0, 0, 0, 1, second, second, second, 3*second, 10*second-1, 10*second,
-		minute, 5*minute,
-		6*minute, 6*minute+1, 60*minute)
+	ms := pick(h.choose, "pause",
+		0, 0, 0, 1, second, second, second, 3*second, 10*second-1, 10*second,
+		minute, 5*minute, 6*minute, 6*minute+1, 60*minute)
 	if h.choose("long pause", 12) == 0 {
 		ms = pick(h.choose, "pause", day-1, day, 10*day, 30*day-1, 30*day, 180*day)
 	}
@@ -209,7 +216,7 @@ func (h *history) compare() error {
 		return fmt.Errorf("Keys(%d) mismatch (-want +got):\n%s", later, diff)
 	}
 	if got, ok := s.SigningKey(later); ok != (len(m.keys) > 0) || ok && got.ID != m.signingKeyID(later) {
-		return fmt.Errorf("Signing(%d) = %q, %v, want %q", later, got.ID, ok, m.signingKeyID(later))
+		return fmt.Errorf("SigningKey(%d) = %q, %v, want %q", later, got.ID, ok, m.signingKeyID(later))
 	}
 	return errors.Join(h.compareRevocations(), h.compareLegacyStagesAndEvents())
 }
@@ -245,15 +252,16 @@ func (h *history) compareRevocations() error {
 		}
 	}
 	after := uint64(h.choose("after", len(m.revoked)+2))
-	want, reset := unexpired, after > uint64(len(m.revoked)) || after < uint64(len(m.revoked)-len(unexpired))
+	// The list is reset if the position is too new, or if revocations after it have expired.
+	want := unexpired
+	reset := after > uint64(len(m.revoked)) || after < uint64(len(m.revoked)-len(unexpired))
 	if !reset {
 		want = m.revoked[after:]
 	}
 	got, seq, wasReset := s.Revocations(after)
 	if !slices.Equal(got, want) || seq != uint64(len(m.revoked)) || wasReset != reset {
 		return fmt.Errorf("Revocations(%d) = %v, %d, %v, want %v, %d, %v",
-			after, got, seq, wasReset, want, len(m.revoked),
-			reset)
+			after, got, seq, wasReset, want, len(m.revoked), reset)
 	}
 	for _, r := range m.revoked {
 		if r.Kind == RevokedToken && s.RevokedToken(r.ID) != m.tokenRevoked(r.ID) {
@@ -399,10 +407,15 @@ func (h *history) randomVersion(user string, allowZero bool) uint32 {
 }
 
 func (h *history) randomSessionParams() SessionParams {
-	params := SessionParams{Session: h.uniqueBytes(), Key: h.uniqueBytes(), Token: h.uniqueHash(),
-		Client: pick(h.choose, "client", "", "web", "app"),
-		Scope:  pick(h.choose, "scope", "", "chat pay"), Agent: pick(h.choose, "agent", "", "curl"),
-		Address: h.randomAddress()}
+	params := SessionParams{
+		Session: h.uniqueBytes(),
+		Key:     h.uniqueBytes(),
+		Token:   h.uniqueHash(),
+		Client:  pick(h.choose, "client", "", "web", "app"),
+		Scope:   pick(h.choose, "scope", "", "chat pay"),
+		Agent:   pick(h.choose, "agent", "", "curl"),
+		Address: h.randomAddress(),
+	}
 	if len(h.model.sessions) > 0 && h.rarely() {
 		sess := pick(h.choose, "session", h.model.sessions...)
 		if h.model.isRetained(sess) { // reuse an ID, as a retry does
@@ -451,9 +464,12 @@ func (h *history) randomRequest() Request {
 		return h.randomLogIn()
 	case n < 20:
 		sess := h.randomSession()
-		return &EndSession{Session: sess.ID, Any: h.choose("any", 2) == 0,
+		return &EndSession{
+			Session: sess.ID,
+			Any:     h.choose("any", 2) == 0,
 			By:      pick(h.choose, "by", sess.User, sess.User, "u9"),
-			Address: h.randomAddress()}
+			Address: h.randomAddress(),
+		}
 	case n < 22:
 		id := TokenID(h.uniqueBytes())
 		if len(h.model.revoked) > 0 && h.rarely() {
@@ -478,10 +494,14 @@ func (h *history) randomRefresh() Request {
 	last := len(sess.tokens) - 1
 	tokenIndex := pick(h.choose, "token", last, last, last, last, last-1, last-1, last-2, 0)
 	tokenIndex = max(0, tokenIndex)
-	req := &Refresh{Session: sess.ID, Generation: uint32(tokenIndex + 1),
-		Token: sess.tokens[tokenIndex].hash, Next: h.uniqueHash(),
-		Agent:   pick(h.choose, "agent", "", "wget"),
-		Address: h.randomAddress()}
+	req := &Refresh{
+		Session:    sess.ID,
+		Generation: uint32(tokenIndex + 1),
+		Token:      sess.tokens[tokenIndex].hash,
+		Next:       h.uniqueHash(),
+		Agent:      pick(h.choose, "agent", "", "wget"),
+		Address:    h.randomAddress(),
+	}
 	sealed := h.uniqueBytes()
 	req.Sealed = sealed[:]
 	if h.choose("not current", 12) == 0 {
@@ -519,9 +539,10 @@ func (h *history) randomLegacyRequest() Request {
 	expires := h.model.now + pick(h.choose, "expires", day, day, 20*day, 20*day, -1, 400*day)
 	switch h.choose("migration", 8) {
 	case 0, 1:
-		return &ImportLegacy{By: "admin",
-			Tokens: []LegacyToken{{legacyHash(n), h.randomUser(), expires, h.rarely()},
-				{legacyHash((n + 1) % legacyPoolSize), h.randomUser(), expires, false}}}
+		return &ImportLegacy{By: "admin", Tokens: []LegacyToken{
+			{Hash: legacyHash(n), User: h.randomUser(), Expires: expires, Revoked: h.rarely()},
+			{Hash: legacyHash((n + 1) % legacyPoolSize), User: h.randomUser(), Expires: expires},
+		}}
 	case 2:
 		return &RevokeLegacy{Hash: legacyHash(n), Expires: pick(h.choose, "expires", 0, expires), By: "admin",
 			Address: h.randomAddress()}
@@ -574,9 +595,10 @@ func (h *history) randomChange() Request {
 	case 2:
 		return &EndSessions{User: user, Keep: keep, By: by, Address: address}
 	case 3, 4:
-		return &SetPassword{User: user, Checked: h.randomVersion(user, true), Password: password,
-			Short: h.choose("short", 3) == 0,
-			Keep:  keep, By: by, Address: address}
+		return &SetPassword{
+			User: user, Checked: h.randomVersion(user, true), Password: password,
+			Short: h.choose("short", 3) == 0, Keep: keep, By: by, Address: address,
+		}
 	case 5:
 		return &Rehash{User: user, Checked: h.randomVersion(user, true), Password: password}
 	case 6:
@@ -584,9 +606,8 @@ func (h *history) randomChange() Request {
 	case 7, 8:
 		return &SetDisabled{User: user, By: by, Address: address}
 	case 9:
-		return &SetGroups{User: user,
-			Groups: pick(h.choose, "groups", nil, []string{"a"}, []string{"admin", "b"}), By: by,
-			Address: address}
+		groups := pick(h.choose, "groups", nil, []string{"a"}, []string{"admin", "b"})
+		return &SetGroups{User: user, Groups: groups, By: by, Address: address}
 	case 10:
 		return &AddKey{ID: fmt.Sprint("k", h.choose("key", 40)), Alg: "ES256", Public: []byte{1},
 			Cache: pick(h.choose, "cache", 0, minute, 10*minute), By: by}

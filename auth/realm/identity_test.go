@@ -57,11 +57,8 @@ func (fx *identityFixture) sendCode(i Identity) Proof {
 // identity.
 func (fx *identityFixture) logInRequest(p Proof, newUserID string) *LogInByCode {
 	fx.idCounter++
-	return &LogInByCode{
-		Proof: p, User: newUserID, Checked: 1, SessionParams: SessionParams{
-			Session: SessionID{fx.idCounter}, Token: Hash{fx.idCounter, 2},
-		},
-	}
+	params := SessionParams{Session: SessionID{fx.idCounter}, Token: Hash{fx.idCounter, 2}}
+	return &LogInByCode{Proof: p, User: newUserID, Checked: 1, SessionParams: params}
 }
 
 const minji = Identity("mailto:minji@example.com")
@@ -151,9 +148,8 @@ func TestAddAndRemoveIdentity(t *testing.T) {
 
 func TestSocialLoginCompletesPlaceholderOnce(t *testing.T) {
 	fx := newIdentityFixture(t)
-	id, callback := Hash{70}, AddCode{
-		ID: Hash{70}, Identity: "google:1", Code: Hash{71}, Sealed: []byte{2}, MustExist: true,
-	}
+	id := Hash{70}
+	callback := AddCode{ID: id, Identity: "google:1", Code: Hash{71}, Sealed: []byte{2}, MustExist: true}
 	fx.mustApply(&callback, CodeUnknown)
 	fx.mustApply(&AddCode{ID: id, Sealed: []byte{1}}, Done)
 	if sealed, ok := fx.state.PendingCode(id); !ok || !slices.Equal(sealed, []byte{1}) {
@@ -170,8 +166,8 @@ func TestSocialLoginCompletesPlaceholderOnce(t *testing.T) {
 	other.Identity = "google:2"
 	fx.mustApply(&other, CodeUnknown)
 	fx.mustApply(&AddCode{ID: id, MustExist: true}, Invalid)
-	if i, sealed, ok := fx.state.IdentityForProof(Proof{id, callback.Code}); !ok ||
-		i != callback.Identity || !slices.Equal(sealed, callback.Sealed) {
+	i, sealed, ok := fx.state.IdentityForProof(Proof{id, callback.Code})
+	if !ok || i != callback.Identity || !slices.Equal(sealed, callback.Sealed) {
 		t.Errorf("IdentityForProof = %v, %v, %v; want the callback's identity and data", i, sealed, ok)
 	}
 	req := fx.logInRequest(Proof{id, callback.Code}, "u_1")

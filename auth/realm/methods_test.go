@@ -190,8 +190,8 @@ func TestGuardWaitsForRevocation(t *testing.T) {
 	guarded, _ := NewCall(&SetGroups{User: "ana", Groups: []string{"admin"}})
 	guarded.Guard = &Guard{User: "ana", Allows: func(s *State) bool { return s.users["ana"].Groups != nil }}
 	machine := Machine{fx.state}
-	if p := machine.Prepare(sharedlog.Position{}, []*Call{guarded, demotion}); p[0].Commands == nil ||
-		p[1].Commands == nil {
+	p := machine.Prepare(sharedlog.Position{}, []*Call{guarded, demotion})
+	if p[0].Commands == nil || p[1].Commands == nil {
 		t.Errorf("before the demotion: %+v, want two commands", p)
 	}
 	if p := machine.Prepare(sharedlog.Position{}, []*Call{demotion, guarded}); !p[1].Later {

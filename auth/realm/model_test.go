@@ -121,8 +121,9 @@ func (sess *modelSession) inGrace(now int64) bool {
 // view returns the Session that the state should return at now.
 func (sess *modelSession) view(now int64) Session {
 	view, last := sess.Session, len(sess.tokens)-1
-	view.Generation, view.Current, view.Rotated = uint32(len(sess.tokens)), sess.tokens[last].hash,
-		sess.rotated[last]
+	view.Generation = uint32(len(sess.tokens))
+	view.Current = sess.tokens[last].hash
+	view.Rotated = sess.rotated[last]
 	if last > 0 {
 		view.Previous = sess.tokens[last-1].hash
 	}
@@ -157,7 +158,10 @@ func (m *model) findLegacy(hash Hash) *modelLegacy {
 }
 
 func (m *model) addEvent(kind, user, by string, session SessionID, address, detail string) {
-	m.events = append(m.events, Event{uint64(len(m.events) + 1), m.now, kind, user, by, session, address, detail})
+	m.events = append(m.events, Event{
+		Seq: uint64(len(m.events) + 1), At: m.now, Kind: kind, User: user, By: by,
+		Session: session, Address: address, Detail: detail,
+	})
 }
 
 // apply applies a request, and returns the expected result.
@@ -267,9 +271,14 @@ func (m *model) seed(req *Seed) (result Result) {
 
 // sessionResult returns a result with the details of a session.
 func (m *model) sessionResult(c Code, sess *modelSession) Result {
-	return Result{Code: c, User: sess.User, Session: sess.ID, Generation: uint32(len(sess.tokens)),
-		Scope:  sess.Scope,
-		Groups: m.user(sess.User).Groups}
+	return Result{
+		Code:       c,
+		User:       sess.User,
+		Session:    sess.ID,
+		Generation: uint32(len(sess.tokens)),
+		Scope:      sess.Scope,
+		Groups:     m.user(sess.User).Groups,
+	}
 }
 
 func (m *model) logIn(req *LogIn) Result {
@@ -336,11 +345,23 @@ func (m *model) openSession(u *modelUser, params *SessionParams, sealed []byte) 
 		m.revokeSession(oldest, "limit", u.ID, params.Address)
 		ended = 1
 	}
-	sess = &modelSession{Session: Session{ID: params.Session, User: u.ID, Client: params.Client,
-		Scope: params.Scope, Agent: params.Agent,
-		Address: params.Address, Key: params.Key, Created: m.now, Used: m.now, Expires: m.now + 30*day,
-		MaxExpires: m.now + 180*day},
-		tokens: []modelToken{{params.Token, sealed}}, rotated: []int64{m.now}}
+	sess = &modelSession{
+		Session: Session{
+			ID:         params.Session,
+			User:       u.ID,
+			Client:     params.Client,
+			Scope:      params.Scope,
+			Agent:      params.Agent,
+			Address:    params.Address,
+			Key:        params.Key,
+			Created:    m.now,
+			Used:       m.now,
+			Expires:    m.now + 30*day,
+			MaxExpires: m.now + 180*day,
+		},
+		tokens:  []modelToken{{params.Token, sealed}},
+		rotated: []int64{m.now},
+	}
 	m.sessions = append(m.sessions, sess)
 	return sess, ended
 }
@@ -388,8 +409,8 @@ func (m *model) refresh(req *Refresh) Result {
 	// switch is a reuse.
 	switch {
 	case tokenIndex == last && req.Generation == uint32(last+1):
-		sess.tokens, sess.rotated = append(sess.tokens, modelToken{req.Next, req.Sealed}),
-			append(sess.rotated, m.now)
+		sess.tokens = append(sess.tokens, modelToken{req.Next, req.Sealed})
+		sess.rotated = append(sess.rotated, m.now)
 		sess.Used, sess.Expires = m.now, min(m.now+30*day, sess.MaxExpires)
 		if req.Agent != "" {
 			sess.Agent = req.Agent
@@ -538,7 +559,8 @@ func (m *model) changeTOTP(u *modelUser, req Request) Result {
 		case u.Short:
 			return reject(PasswordShort)
 		}
-		u.TOTP, u.Recovery, u.usedRecoveryCodes, u.usedSteps, u.Version = TOTP{}, nil, nil, nil, u.Version+1
+		u.TOTP, u.Recovery, u.usedRecoveryCodes, u.usedSteps = TOTP{}, nil, nil, nil
+		u.Version++
 		m.addEvent("totp-removed", u.ID, req.By, SessionID{}, req.Address, "")
 	}
 	return Result{User: u.ID}

@@ -106,9 +106,8 @@ func mutants() map[string]applier {
 		"an encrypted successor is never dropped": mutateAfter(func(s *State, _ Request, _ Result) {
 			s.grace = nil
 		}),
-		"revocation lost when a user is disabled": mutateAfterSuccess(func(s *State, _ *SetDisabled,
-			result *Result) {
-			for range result.Ended {
+		"revocation lost when a user is disabled": mutateAfterSuccess(func(s *State, _ *SetDisabled, r *Result) {
+			for range r.Ended {
 				s.revocations[len(s.revocations)-1].ID = [16]byte{}
 			}
 		}),
@@ -275,11 +274,17 @@ const maxMutantSeeds = 300
 // firstSeeds returns the starting seeds for the mutants that few seeds catch, which saves time.
 // Other mutants start at seed 0.
 func firstSeeds() map[string]uint64 {
-	return map[string]uint64{"a reset always removes the second factor": 4, "a reset code outlives new groups": 4,
-		"a short password loses its second factor": 5, "a reset code never expires": 6, "no second factor": 6,
-		"a reset code does not use up a second factor": 8, "forgets revoked tokens": 16,
-		"a reset keeps the second factor":          18,
-		"a reset code survives disabling the user": 42}
+	return map[string]uint64{
+		"a reset always removes the second factor":     4,
+		"a reset code outlives new groups":             4,
+		"a short password loses its second factor":     5,
+		"a reset code never expires":                   6,
+		"no second factor":                             6,
+		"a reset code does not use up a second factor": 8,
+		"forgets revoked tokens":                       16,
+		"a reset keeps the second factor":              18,
+		"a reset code survives disabling the user":     42,
+	}
 }
 
 // TestMutants runs the model's histories against every mutant, which must be caught by one of the seeds.
@@ -336,7 +341,7 @@ func TestMutantWrappersAloneAreNotCaught(t *testing.T) {
 		"after":  mutateAfter(func(*State, Request, Result) {}),
 		"done":   mutateAfterSuccess(func(*State, *LogIn, *Result) {}),
 		"before": mutateBefore(func(*State, *Refresh) {}),
-		"unmade": undoIf(func(Request, Result) bool { return false }),
+		"undo":   undoIf(func(Request, Result) bool { return false }),
 		"same":   func(s *State, at sharedlog.Position, req Request) Result { return applyCorrectly(s, at, req) },
 	}) {
 		if err := newHistory(seededChooser(7), wrap).run(150); err != nil {
@@ -378,19 +383,16 @@ func resetMutants() map[string]applier {
 		"a reset code outlives other changes":      keepsReset(func(req Request) string { return userOf(req) }),
 		"a reset code outlives new groups":         keepsReset(func(req *SetGroups) string { return req.User }),
 		"a reset code survives disabling the user": keepsReset(func(req *SetDisabled) string { return req.User }),
-		"a reset code never expires": beforeReset(func(s *State, u *user,
-			_ *ResetPassword) {
+		"a reset code never expires": beforeReset(func(s *State, u *user, _ *ResetPassword) {
 			u.reset.expires = s.now + 1
 		}),
-		"any reset code is accepted": beforeReset(func(_ *State, u *user,
-			req *ResetPassword) {
+		"any reset code is accepted": beforeReset(func(_ *State, u *user, req *ResetPassword) {
 			u.reset.code = req.Code
 		}),
 		"a reset always removes the second factor": beforeReset(func(_ *State, u *user, _ *ResetPassword) {
 			u.reset.removeTOTP = true
 		}),
-		"a reset keeps the second factor": beforeReset(func(_ *State, u *user,
-			_ *ResetPassword) {
+		"a reset keeps the second factor": beforeReset(func(_ *State, u *user, _ *ResetPassword) {
 			u.reset.removeTOTP = false
 		}),
 		"a reset keeps a pending second factor": func(s *State, at sharedlog.Position, req Request) Result {
@@ -429,10 +431,17 @@ func resetMutants() map[string]applier {
 }
 
 func TestRacesCatchMutants(t *testing.T) {
-	for _, name := range []string{"reuse does not revoke the session", "grace without limit",
-		"no grace", "a retry replaces the successor",
-		"disabled users log in", "a login ignores a password change", "an ended session is refreshed",
-		"password change keeps sessions", "disabled users keep sessions"} {
+	for _, name := range []string{
+		"reuse does not revoke the session",
+		"grace without limit",
+		"no grace",
+		"a retry replaces the successor",
+		"disabled users log in",
+		"a login ignores a password change",
+		"an ended session is refreshed",
+		"password change keeps sessions",
+		"disabled users keep sessions",
+	} {
 		t.Run(name, func(t *testing.T) {
 			wantCaught(t, 0, func(seed uint64) error { return newRace(seed, mutants()[name]).run() })
 		})

@@ -13,7 +13,7 @@ func TestPublicLogin(t *testing.T) {
 		"sujin01012345678": false, "02-1234-5678.shop": false, "tel+14155550123": false,
 	} {
 		if got := IsPublicLogin(login); got != want {
-			t.Errorf("IsPublicLogin(%q) = %v, want the opposite", login, got)
+			t.Errorf("IsPublicLogin(%q) = %v, want %v", login, got, want)
 		}
 	}
 }
@@ -31,9 +31,11 @@ func TestPublicName(t *testing.T) {
 		"010-1234-5678", "+82 (0)10 1234 5678", "(415) 555-0123", "０１０１２３４５６７８",
 		"수진 010 1234 5678 연락 주세요", "Sujin +1 (415) 555-0123",
 	} {
-		withHandle, without := User{Login: "sujin", Name: name}, User{Login: "01012345678", Name: name}
-		if withHandle.PublicName() != "sujin" || without.PublicName() != "" {
-			t.Errorf("PublicName of %q = %q with a public login and %q without; want \"sujin\" and \"\"", name, withHandle.PublicName(), without.PublicName())
+		withPublicLogin := User{Login: "sujin", Name: name}
+		withPrivateLogin := User{Login: "01012345678", Name: name}
+		if withPublicLogin.PublicName() != "sujin" || withPrivateLogin.PublicName() != "" {
+			t.Errorf(`PublicName of %q = %q with a public login and %q without; want "sujin" and ""`,
+				name, withPublicLogin.PublicName(), withPrivateLogin.PublicName())
 		}
 	}
 }

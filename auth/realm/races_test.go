@@ -33,9 +33,9 @@ type race struct {
 type raceOp struct {
 	req            Request
 	earliestStep   int
-	node           int // the node that got the request
-	sentAt, doneAt int // step numbers
-	lost           bool
+	node           int  // the node that got the request
+	sentAt, doneAt int  // step numbers
+	lost           bool // the node crashed before it responded
 	result         Result
 }
 
@@ -332,8 +332,7 @@ func (r *race) checkLinearizable() error {
 		text := ""
 		for _, op := range happened {
 			text += fmt.Sprintf("\n  steps %d to %d, at %d, lost %v: %T%+v: %v",
-				op.sentAt, op.doneAt, op.result.At-startTime,
-				op.lost, op.req, op.req, op.result)
+				op.sentAt, op.doneAt, op.result.At-startTime, op.lost, op.req, op.req, op.result)
 		}
 		return fmt.Errorf("no sequential order explains these results:%s", text)
 	}
@@ -449,5 +448,5 @@ func TestConcurrentRequestsAreLinearizable(t *testing.T) {
 	if lost < seeds/50 {
 		t.Errorf("only %d responses were lost in crashes, want at least one per 50 seeds", lost)
 	}
-	t.Logf("answers: %v; %d lost", codes, lost)
+	t.Logf("responses: %v; %d lost", codes, lost)
 }

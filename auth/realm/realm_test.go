@@ -45,9 +45,13 @@ func sessionNamed(name string) SessionParams {
 // The first rotation is at 1000 ms, so its grace period ends at 11,000 ms.
 func TestRefreshGrace(t *testing.T) {
 	refresh := func(generation uint32, token, next string) *Refresh {
-		return &Refresh{Session: sessionNamed("one").Session, Generation: generation,
-			Token: HashOf(token), Next: HashOf(next),
-			Sealed: []byte(next)}
+		return &Refresh{
+			Session:    sessionNamed("one").Session,
+			Generation: generation,
+			Token:      HashOf(token),
+			Next:       HashOf(next),
+			Sealed:     []byte(next),
+		}
 	}
 	setUp := func(t *testing.T) scenario {
 		sc := scenario{t, New()}
@@ -59,8 +63,8 @@ func TestRefreshGrace(t *testing.T) {
 	t.Run("within the grace period", func(t *testing.T) {
 		sc := setUp(t)
 		for _, next := range []string{"other", "another"} {
-			if got := sc.mustApply(10_999, refresh(1, "one", next),
-				Same); string(got.Sealed) != "two" || got.Generation != 2 {
+			got := sc.mustApply(10_999, refresh(1, "one", next), Same)
+			if string(got.Sealed) != "two" || got.Generation != 2 {
 				t.Errorf("the retry got successor %q and generation %d, want \"two\" and 2",
 					got.Sealed, got.Generation)
 			}
@@ -84,8 +88,8 @@ func TestRefreshGrace(t *testing.T) {
 			items[0].Kind.String() != "session" {
 			t.Errorf("Revocations(0) = %v, %d, %v; want only the session's revocation, 1, false", items, seq, reset)
 		}
-		if events := sc.state.EventsBefore(0, Filter{Kind: EventReuse}, 9); len(events) != 1 ||
-			events[0].User != "u1" {
+		events := sc.state.EventsBefore(0, Filter{Kind: EventReuse}, 9)
+		if len(events) != 1 || events[0].User != "u1" {
 			t.Errorf("reuse events = %+v, want one for u1", events)
 		}
 	})
@@ -109,9 +113,13 @@ func TestSessionExpires(t *testing.T) {
 	sc := scenario{t, New()}
 	refresh := func(generation int) *Refresh {
 		name := func(n int) string { return "t" + strconv.Itoa(n) }
-		return &Refresh{Session: sessionNamed("t1").Session, Generation: uint32(generation),
-			Token: HashOf(name(generation)),
-			Next:  HashOf(name(generation + 1)), Sealed: []byte{1}}
+		return &Refresh{
+			Session:    sessionNamed("t1").Session,
+			Generation: uint32(generation),
+			Token:      HashOf(name(generation)),
+			Next:       HashOf(name(generation + 1)),
+			Sealed:     []byte{1},
+		}
 	}
 	sc.mustApply(0, &SignUp{User: "u1", Login: "ana"}, Done)
 	sc.mustApply(0, &LogIn{User: "u1", Checked: 1, SessionParams: sessionNamed("t1")}, Done)
@@ -158,8 +166,14 @@ func TestKeyRotationSchedule(t *testing.T) {
 	for _, c := range []struct {
 		ms   int64
 		want string
-	}{{-minute, "ab, a signs"}, {day, "ab, a signs"}, {day + 10*minute - 1, "ab, a signs"},
-		{day + 10*minute, "ab, b signs"}, {day + 16*minute - 1, "ab, b signs"}, {day + 16*minute, "b, b signs"}} {
+	}{
+		{-minute, "ab, a signs"},
+		{day, "ab, a signs"},
+		{day + 10*minute - 1, "ab, a signs"},
+		{day + 10*minute, "ab, b signs"},
+		{day + 16*minute - 1, "ab, b signs"},
+		{day + 16*minute, "b, b signs"},
+	} {
 		if got := describeKeys(c.ms); got != c.want {
 			t.Errorf("keys at %d ms = %s, want %s", c.ms, got, c.want)
 		}
@@ -192,8 +206,8 @@ func TestStateLimitsAreEnforced(t *testing.T) {
 			t.Errorf("login %d evicted %d sessions, want %d", n, result.Ended, want)
 		}
 	}
-	if _, known := sc.state.Session(sessionNamed("0").Session); !known ||
-		!sc.state.RevokedSession(sessionNamed("0").Session) {
+	_, known := sc.state.Session(sessionNamed("0").Session)
+	if !known || !sc.state.RevokedSession(sessionNamed("0").Session) {
 		t.Error("the oldest session was not revoked to make space for a new one")
 	}
 	sc.mustApply(3, &LogIn{User: "u2", Checked: 1, SessionParams: sessionNamed("3")}, Done)
@@ -207,7 +221,10 @@ func TestStateLimitsAreEnforced(t *testing.T) {
 	sc.mustApply(10*minute, &SetStage{Route: "pay", Stage: StageDual}, Full)
 	sc.mustApply(10*minute, &SetStage{Route: "chat", Stage: StageUnset}, Done)
 	sc.mustApply(10*minute, &SetStage{Route: "pay", Stage: StageNew}, Done)
-	tokens := []LegacyToken{{Hash{1}, "u1", startTime + day, false}, {Hash{2}, "u1", startTime + day, false}}
+	tokens := []LegacyToken{
+		{Hash: Hash{1}, User: "u1", Expires: startTime + day},
+		{Hash: Hash{2}, User: "u1", Expires: startTime + day},
+	}
 	if got := sc.mustApply(10*minute, &ImportLegacy{Tokens: tokens}, Done); got.Added != 1 || got.Refused != 1 {
 		t.Errorf("ImportLegacy beyond the limit = %+v, want 1 added and 1 refused", got)
 	}
@@ -220,14 +237,22 @@ func TestStateLimitsAreEnforced(t *testing.T) {
 func TestMalformedRequestsAreInvalid(t *testing.T) {
 	sc := scenario{t, raceStartState(t)}
 	for _, req := range []Request{
-		&SignUp{User: "", Login: "x"}, &SignUp{User: "a/b", Login: "x"}, &SignUp{User: "..", Login: "x"},
-		&SignUp{User: "u9", Login: "X"}, &SignUp{User: "u9"},
-		&SignUp{User: "u9", Login: "a b"}, &LogIn{User: "ana", Checked: 1},
-		&LogIn{User: "ana", Checked: 1, SessionParams: SessionParams{Session: raceSession,
-			Token: Hash{1}}}, &AddTOTP{User: "ana"},
-		&AddKey{}, &AddKey{ID: "k", Cache: -1}, &AddKey{ID: "k", Cache: 25 * 60 * minute},
+		&SignUp{User: "", Login: "x"},
+		&SignUp{User: "a/b", Login: "x"},
+		&SignUp{User: "..", Login: "x"},
+		&SignUp{User: "u9", Login: "X"},
+		&SignUp{User: "u9"},
+		&SignUp{User: "u9", Login: "a b"},
+		&LogIn{User: "ana", Checked: 1},
+		&LogIn{User: "ana", Checked: 1, SessionParams: SessionParams{Session: raceSession, Token: Hash{1}}},
+		&AddTOTP{User: "ana"},
+		&AddKey{},
+		&AddKey{ID: "k", Cache: -1},
+		&AddKey{ID: "k", Cache: 25 * 60 * minute},
 		&SetStage{Stage: StageNew},
-		&SetStage{Route: "a b", Stage: StageNew}, &SetStage{Route: "a", Stage: numStages}, &Note{},
+		&SetStage{Route: "a b", Stage: StageNew},
+		&SetStage{Route: "a", Stage: numStages},
+		&Note{},
 		&Note{Kind: "A"},
 		&Refresh{Session: raceSession, Generation: 3, Token: raceTokens[2]},
 		&RevokeToken{ID: TokenID{1}, Expires: startTime + 2*60*minute},

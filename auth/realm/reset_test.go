@@ -41,8 +41,11 @@ func (m *model) addReset(req *AddReset) Result {
 		return Result{Code: code, User: u.ID}
 	}
 	u.resets = append(u.resets, modelReset{req.Code, m.now, u.Version, req.RemoveTOTP})
-	m.addEvent("reset-code-made", u.ID, req.By, SessionID{}, req.Address,
-		map[bool]string{true: "removes the second factor"}[req.RemoveTOTP])
+	detail := ""
+	if req.RemoveTOTP {
+		detail = "removes the second factor"
+	}
+	m.addEvent("reset-code-made", u.ID, req.By, SessionID{}, req.Address, detail)
 	return Result{User: u.ID}
 }
 
@@ -75,9 +78,13 @@ func (m *model) resetPassword(req *ResetPassword) Result {
 }
 
 func (h *history) randomAddReset() Request {
-	req := &AddReset{User: h.randomUser(), Code: h.uniqueHash(),
-		RemoveTOTP: h.choose("factor too", 2) == 0, By: pick(h.choose, "by", "", "mailer"),
-		Address: h.randomAddress()}
+	req := &AddReset{
+		User:       h.randomUser(),
+		Code:       h.uniqueHash(),
+		RemoveTOTP: h.choose("factor too", 2) == 0,
+		By:         pick(h.choose, "by", "", "mailer"),
+		Address:    h.randomAddress(),
+	}
 	if h.choose("by a user", 2) == 0 {
 		by := h.randomLogIn()
 		req.By, req.Checked, req.Step, req.Recovery = by.User, by.Checked, by.Step, by.Recovery
@@ -168,7 +175,8 @@ func TestLogFromBeforeResetCodesIsReadable(t *testing.T) {
 	if err := restored.Restore(snapshot); err != nil {
 		t.Fatalf("Restore of the old snapshot: %v", err)
 	}
-	for _, id := range s.usersWithOperatorEmail() { // its short audit trail no longer shows the seeding
+	// The old snapshot's audit trail is too short to show which addresses were seeded, so mark them.
+	for _, id := range s.usersWithOperatorEmail() {
 		restored.enterEmail(restored.users[id], s.users[id].Methods.EnteredEmail(), true)
 	}
 	if !bytes.Equal(restored.Snapshot(), s.Snapshot()) {
