@@ -1,4 +1,4 @@
-// Starts the account page. Its sections are in the directory page.
+// Starts the account page. The scripts for its sections are in the "page" directory.
 'use strict';
 
 function openLoginPage() {
@@ -6,7 +6,8 @@ function openLoginPage() {
 }
 
 async function start() {
-  // Invitations, reset links and other sites' login links point to this page.
+  // Invitations, reset links and other sites' login links point to this page, but the login page
+  // handles them.
   const isLoginLink =
     /[?&]next=/.test(location.search) || /[#&](reset|invitation)=/.test(location.hash);
   if (isLoginLink) return openLoginPage();
@@ -22,7 +23,8 @@ async function start() {
   runAction('methods', null, loadMethods);
   runAction('consents', null, loadConsents);
   if (caller.scope.includes('admin')) showAdminSections();
-  $('log-out').hidden = (await siteHeader.services).size > 0; // the header's menu has one
+  // If the header lists services, its menu already has a logout button.
+  $('log-out').hidden = (await siteHeader.services).size > 0;
 }
 
 translateMarkup(t);

@@ -3,7 +3,8 @@
 
 const t = translator(korean);
 
-// api is like request, but reloads the page if the session has ended, which opens the login page.
+// api is like the request function, but reloads the page if the session has ended. The reload then
+// opens the login page.
 async function api(method, path, json) {
   try {
     return await request(method, path, json);
@@ -31,7 +32,8 @@ function itemButton(text, name, section, action) {
   return Object.assign(actionButton(text, section, action), { ariaLabel: `${text}: ${name}` });
 }
 
-// confirmDelete resolves to whether the user confirms. Warnings are highlighted above the text.
+// confirmDelete shows a dialog, and resolves to true if the user confirms. The warnings are
+// highlighted above the text.
 function confirmDelete(title, text, warnings = []) {
   $('confirm-dialog-title').textContent = title;
   $('confirm-dialog-text').textContent = text;

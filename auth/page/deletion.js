@@ -27,7 +27,8 @@ async function heldFor(pay, account) {
   return holds.flatMap(({ legs, remaining }) => {
     const share = legs.find((leg) => leg.account === account.id)?.amount;
     if (!share) return [];
-    // A partial capture leaves less than the share. The payer's share is negative.
+    // After a partial capture, the remaining amount can be less than this account's share. If the
+    // account is the payer, its share is negative, and formatTotal ignores it.
     return BigInt(remaining.amount) < BigInt(share.amount) ? remaining : share;
   });
 }

@@ -1,4 +1,5 @@
-// The account page's texts in Korean. The longest ones have a short key, and their English text too.
+// The account page's texts in Korean. Most are keyed by their English text. The longest have a
+// short key instead, and list their English text too.
 'use strict';
 
 const korean = {

@@ -2,8 +2,8 @@
 'use strict';
 
 let loginWays = { providers: [] }; // the response to GET login/ways
-// sentCode is the code that this page requested last. Without one, a code verifies the e-mail
-// address from the profile or the sign-up form.
+// sentCode holds the address and the challenge of the code that this page requested last. If it is
+// null, a code that the user types verifies the e-mail address from the profile or sign-up form.
 let sentCode = null;
 
 const isAddress = ({ kind }) => ['mailto', 'tel'].includes(kind);
@@ -15,7 +15,7 @@ function identityName(identity) {
   return loginWays.providers.find(({ id }) => id === identity.kind)?.name ?? identity.kind;
 }
 
-// identityItem renders a verified login method of a user with some buttons.
+// identityItem renders one of a user's verified login methods as a list item with the given buttons.
 function identityItem(identity, user, buttons) {
   const details = [
     isPrimary(identity, user) && t('primary'),
@@ -51,7 +51,7 @@ function renderUnverified(address, isSaved) {
   return listItem(address, [t('unverified')], make('div', { className: 'row' }, buttons));
 }
 
-// loadIdentities shows the list for a response to GET userinfo.
+// loadIdentities shows the user's login methods. The argument is the response to GET userinfo.
 async function loadIdentities(user) {
   const { items } = await api('GET', 'identities');
   const rows = items.map((identity) => renderIdentity(identity, user));
@@ -78,7 +78,8 @@ async function addIdentity(proof) {
   return t('Login method added.');
 }
 
-// loadMethods fills the section, and adds the provider that the browser has just returned from.
+// loadMethods fills the section. If the browser has just returned from a social login, it also
+// links that provider's account to the user.
 async function loadMethods() {
   const result = takeProviderResult();
   loginWays = await api('GET', 'login/ways');

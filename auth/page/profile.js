@@ -12,7 +12,8 @@ async function loadProfile() {
   savedProfile = { name: info.name ?? '', login, email: info.pending_email ?? info.email ?? '' };
   for (const [field, value] of Object.entries(savedProfile)) $('profile-' + field).value = value;
   $('profile-login').required = login !== ''; // a username can be changed, but not removed
-  $('profile-email').required = Boolean(info.email_verified); // remove it under Login methods
+  // A verified address can be removed only in the "Login methods" section.
+  $('profile-email').required = Boolean(info.email_verified);
   $('profile-email-hint').hidden = !unverifiedEmail(info);
   $('me').textContent = joinDetails(info.name, login || info.email || info.phone_number);
   for (const id of ['profile-password', 'old-password', 'enroll-password', 'deletion-password']) {
@@ -23,7 +24,8 @@ async function loadProfile() {
   await Promise.all([loadIdentities(info), loadPublicProfile()]);
 }
 
-// loadPublicProfile shows what other people see. Auth decides that, so the page asks it.
+// loadPublicProfile shows the name that other people see. The page fetches it from auth, which
+// decides whether a name or login is public.
 async function loadPublicProfile() {
   const found = await request('GET', withQuery('people', { ids: profile.sub })).catch(() => null);
   const person = found?.items[0];
@@ -34,7 +36,8 @@ async function loadPublicProfile() {
 }
 
 onSubmit('profile', 'profile', async () => {
-  // Only changes are sent, because a username or an address needs a password or a recent login.
+  // Send only the changed fields, because changing a username or an address needs the password or
+  // a recent login.
   const changes = { password: $('profile-password').value };
   for (const [field, saved] of Object.entries(savedProfile)) {
     const value = $('profile-' + field).value.trim();

@@ -4,7 +4,7 @@
 
 // ---- Sessions and API keys ----
 
-// The first match counts, because a user agent also names the products that it is compatible with.
+// The order matters, and the first match wins: Edge's user agent also names Chrome and Safari.
 // See https://developer.mozilla.org/en-US/docs/Web/HTTP/Reference/Headers/User-Agent.
 const browserPatterns = {
   Edge: /Edg(A|iOS)?\//,
@@ -17,7 +17,8 @@ const browserPatterns = {
 };
 const systems = ['iPhone', 'iPad', 'Android', 'Windows', 'Mac', 'Linux'];
 
-// deviceName shortens a browser's user agent. It keeps the name of a key, app or other program.
+// deviceName shortens a browser's user agent to a name such as "Chrome on Mac". Any other text, such
+// as the name of an API key or an app, is only truncated.
 function deviceName(agent) {
   if (!agent) return t('Unknown device');
   const browser = Object.keys(browserPatterns).find((name) => browserPatterns[name].test(agent));
