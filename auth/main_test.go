@@ -346,7 +346,8 @@ func TestInvalidSettingIsReportedWithoutSecrets(t *testing.T) {
 	})
 	if err != nil || c.Hasher.Pepper != "new" || len(c.Hasher.Peppers) != 2 || len(c.Clients) != 2 ||
 		c.Issuer != "https://dongne.example/auth" {
-		t.Errorf("configure with valid settings = %+v, %v; want two peppers, two clients and the trimmed issuer", c, err)
+		t.Errorf("configure with valid settings = %+v, %v; "+
+			"want two peppers, two clients and the trimmed issuer", c, err)
 	}
 }
 

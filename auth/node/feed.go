@@ -25,7 +25,11 @@ type feed struct {
 }
 
 func newFeed() feed {
-	return feed{nextConfirmation: make(chan struct{}), nextRevocation: make(chan struct{}), nextAuditEvent: make(chan struct{})}
+	return feed{
+		nextConfirmation: make(chan struct{}),
+		nextRevocation:   make(chan struct{}),
+		nextAuditEvent:   make(chan struct{}),
+	}
 }
 
 // wakeSubscribers wakes the subscribers if a slot added revocations or audit events, or if a

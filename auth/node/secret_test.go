@@ -82,7 +82,8 @@ func TestSecretsAtRest(t *testing.T) {
 		}
 		for i, secret := range nodeSecrets {
 			if found := bytes.Contains(all, secret); found != (key == "") {
-				t.Errorf("AUTH_KEY %q: secret %d is stored in plain text = %v, want that only without a key", key, i, found)
+				t.Errorf("AUTH_KEY %q: secret %d is stored in plain text = %v, want that only without a key",
+					key, i, found)
 			}
 		}
 		neverStored := map[string][]byte{

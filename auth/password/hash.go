@@ -228,7 +228,8 @@ func parse(stored string) (parsed hash, ok bool) {
 	parsed.rounds, _ = strconv.Atoi(rounds)
 	parsed.salt, _ = base64.RawURLEncoding.DecodeString(parts[1])
 	parsed.key, _ = base64.RawURLEncoding.DecodeString(parts[2])
-	inRange := 1 <= parsed.rounds && parsed.rounds <= MaxRounds && len(parsed.salt) == saltBytes && len(parsed.key) == keyBytes
+	inRange := 1 <= parsed.rounds && parsed.rounds <= MaxRounds &&
+		len(parsed.salt) == saltBytes && len(parsed.key) == keyBytes
 	// Only the canonical form is valid: no sign, leading zero, line break or stray bits.
 	return parsed, inRange && parsed.String() == stored
 }

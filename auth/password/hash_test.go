@@ -245,7 +245,8 @@ func TestEveryVerificationCostsTheSame(t *testing.T) {
 	mutant := newCountingHasher(Config{})
 	mutant.dummyHash = strings.Replace(mutant.dummyHash, "i=600000", "i=600001", 1)
 	if problems := casesWithWrongCost(mutant); len(problems) != 2 {
-		t.Errorf("with a dummy hash of the wrong rounds, the failing cases are %q, want the two for unknown users", problems)
+		t.Errorf("with a dummy hash of the wrong rounds, the failing cases are %q, "+
+			"want the two for unknown users", problems)
 	}
 }
 

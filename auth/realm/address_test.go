@@ -44,6 +44,7 @@ func TestParseAddress(t *testing.T) {
 		t.Errorf("ParseAddress(national number) without a default country = %q, want an error", got)
 	}
 	if got, err := ParseAddress("+82 10-1234-5678", ""); err != nil || got != "tel:+821012345678" {
-		t.Errorf("ParseAddress(international number) without a default country = %q, %v; want tel:+821012345678", got, err)
+		t.Errorf("ParseAddress(international number) without a default country = %q, %v; "+
+			"want tel:+821012345678", got, err)
 	}
 }
