@@ -424,7 +424,8 @@ func TestDialogsInKorean(t *testing.T) {
 		bo.Post("/logout", form("answer", "yes")),
 	} {
 		page.WantText(`<html lang="ko">`)
-		if untranslated := english.FindAllString(ignored.ReplaceAllString(page.Body, ""), -1); len(untranslated) > 0 {
+		untranslated := english.FindAllString(ignored.ReplaceAllString(page.Body, ""), -1)
+		if len(untranslated) > 0 {
 			t.Errorf("%s: not in Korean: %q", page.Request.URL, untranslated)
 		}
 	}

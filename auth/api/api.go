@@ -137,7 +137,8 @@ func Problem(err error) error {
 		return badRequest(invalid.Code, "%v", invalid)
 	}
 	if throttled, ok := errors.AsType[*node.ThrottledError](err); ok {
-		return serve.Problem(http.StatusTooManyRequests, "throttled", "%v", throttled).RetryAfter(throttled.Wait)
+		return serve.Problem(http.StatusTooManyRequests, "throttled", "%v", throttled).
+			RetryAfter(throttled.Wait)
 	}
 	if failure, ok := errors.AsType[*sharedlog.Error](err); ok {
 		p, _ := live.Problem(failure, logFailures...) // always matches, because logFailures has a default

@@ -196,7 +196,9 @@ func isWrongFactor(c realm.Code) bool {
 // rejectLogIn counts a failed attempt, records it in the audit trail, and returns the given reason.
 // If the login is unknown, the event does not include it, because users sometimes type their
 // password into the login field.
-func (n *Node) rejectLogIn(ctx context.Context, attempt *loginAttempt, user, detail string, reason error) error {
+func (n *Node) rejectLogIn(
+	ctx context.Context, attempt *loginAttempt, user, detail string, reason error,
+) error {
 	attempt.failed()
 	if user == "" {
 		detail = "unknown login"
@@ -278,8 +280,10 @@ func (n *Node) newSessionParams(
 
 // SetPassword checks a user's old password and sets a new one. It revokes all their sessions except
 // keepSession.
-func (n *Node) SetPassword(ctx context.Context, user, oldPassword, newPassword string, keepSession realm.SessionID,
-	from Requester) error {
+func (n *Node) SetPassword(
+	ctx context.Context, user, oldPassword, newPassword string,
+	keepSession realm.SessionID, from Requester,
+) error {
 	u, err := n.confirmPassword(ctx, user, oldPassword, from)
 	if err != nil {
 		return err

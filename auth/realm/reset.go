@@ -169,8 +169,8 @@ func (s *State) removeRecentMethods(u *user, keep Identity, address string) {
 	for _, m := range u.Methods {
 		isOld := m.Verified && m.At <= since
 		isEntered := m.typed != ""
-		isOriginalEmail := isEntered && (m.byOperator || !s.mayHaveChangedEmail(u, since))
-		if isOld || isOriginalEmail || m.Identity == keep {
+		isOwnersEmail := isEntered && (m.byOperator || !s.mayHaveChangedEmail(u, since))
+		if isOld || isOwnersEmail || m.Identity == keep {
 			continue
 		}
 		if isEntered {

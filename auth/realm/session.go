@@ -100,8 +100,8 @@ func (s *State) checkNewSession(params *SessionParams) Code {
 	return Done
 }
 
-// duplicateSessionResult returns the result of opening a session that already exists. That is Same for a retry, and
-// otherwise Invalid.
+// duplicateSessionResult returns the result of opening a session that already exists. That is Same
+// for a retry, and otherwise Invalid.
 func (s *State) duplicateSessionResult(u *user, sess *session, params *SessionParams) Result {
 	if sess.User != u.ID || sess.Ended != 0 || sess.Generation != 1 || sess.Current != params.Token {
 		return resultOf(Invalid)

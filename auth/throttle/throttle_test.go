@@ -255,7 +255,8 @@ func checkConcurrentAttempts(newThrottler func() throttler, draw drawFunc) error
 		}
 	}
 	if want := max(1, smallConfig.User.Free-earlierFailures); admitted != want {
-		return fmt.Errorf("admitted %d concurrent attempts after %d failures, want %d", admitted, earlierFailures, want)
+		return fmt.Errorf("admitted %d concurrent attempts after %d failures, want %d",
+			admitted, earlierFailures, want)
 	}
 	return nil
 }
