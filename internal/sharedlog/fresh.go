@@ -9,7 +9,7 @@ package sharedlog
 
 // A logEnd records that slot was the last one of the log at some moment after the request with this
 // number had arrived.
-type logEnd struct{ slot, number uint64 }
+type logEnd struct{ slot, requestNumber uint64 }
 
 // Enqueued returns the number of the newest request, for a later call of SawEnd.
 func (r *Replica[Q, R]) Enqueued() uint64 { return r.enqueued }
@@ -37,7 +37,7 @@ func (r *Replica[Q, R]) SawEnd(slot, number uint64) {
 func (r *Replica[Q, R]) stopAtEnd() {
 	if r.last.Slot == r.end.slot {
 		r.mustRead = false
-		r.confirmRequests(r.end.number)
+		r.confirmRequests(r.end.requestNumber)
 	}
 }
 

@@ -85,18 +85,18 @@ type Replica[Q, R any] struct {
 	confirmed uint64       // the number of the newest confirmed request
 	end       logEnd       // where to stop reading; ignored once that slot has been applied
 
-	inProgress     OpKind
-	enqueuedAtGet  uint64 // the value of enqueued when the last get started
-	mustRead       bool   // the next slot may exist, so get it before anything else
-	mayCorrect     bool   // CorrectClock was called
-	repairProposed bool   // a Repair was proposed since the last request, applied slot or OpNone
-	batchCount     uint64 // the Batch.N of the last proposed batch
-	stopped        error  // the cause passed to Stop
+	inProgress        OpKind
+	enqueuedAtGet     uint64 // the value of enqueued when the last get started
+	mustRead          bool   // the next slot may exist, so get it before anything else
+	correctionAllowed bool   // CorrectClock was called
+	repairProposed    bool   // a Repair was proposed since the last request, applied slot or OpNone
+	batchCount        uint64 // the Batch.N of the last proposed batch
+	stopped           error  // the cause passed to Stop
 }
 
 type request[Q any] struct {
 	tag    any
-	q      Q
+	input  Q
 	fresh  bool // a fresh read, which has no q
 	number uint64
 }
@@ -122,7 +122,7 @@ func NewReplica[Q, R any](machine StateMachine[Q, R], config Config) *Replica[Q,
 }
 
 // Enqueue adds a request. Its Response will have the given tag.
-func (r *Replica[Q, R]) Enqueue(tag any, q Q) { r.enqueue(request[Q]{tag: tag, q: q}) }
+func (r *Replica[Q, R]) Enqueue(tag any, q Q) { r.enqueue(request[Q]{tag: tag, input: q}) }
 
 // EnqueueFresh adds a fresh read. When it succeeds, the state includes every slot that was in the
 // log when EnqueueFresh was called. With a Linearizable engine, it may overtake earlier requests.
@@ -275,7 +275,7 @@ func (r *Replica[Q, R]) Lead(now int64) int64 { return r.last.Time - r.clock.Ahe
 // CorrectClock declares that the time passed to Next is right, even if the log is ahead of it. If
 // the log is ahead and requests are waiting, Next first proposes a slot that records a Correction.
 // CorrectClock does nothing if the log already has the maximum number of corrections.
-func (r *Replica[Q, R]) CorrectClock() { r.mayCorrect = len(r.clock) < maxCorrections }
+func (r *Replica[Q, R]) CorrectClock() { r.correctionAllowed = len(r.clock) < maxCorrections }
 
 // Stop stops the replica permanently. All requests, including later ones, fail with cause. Their
 // outcome is Unknown if their batch may be in the log, and NotApplied otherwise.
@@ -349,12 +349,12 @@ func (r *Replica[Q, R]) propose(now int64) {
 	if r.proposal == nil && !r.repairProposed {
 		r.proposeRepair(at)
 	}
-	if r.proposal == nil && len(r.queue) > 0 && r.mayCorrect && r.Lead(now) > 0 {
+	if r.proposal == nil && len(r.queue) > 0 && r.correctionAllowed && r.Lead(now) > 0 {
 		slotTime := r.last.Time + 1
 		correction := &Batch{Slot: at.Slot, Time: slotTime, Ahead: slotTime - now}
 		r.proposeBatch(&proposal[Q, R]{}, correction)
 	}
-	r.mayCorrect = false
+	r.correctionAllowed = false
 	for r.proposal == nil && len(r.queue) > 0 {
 		r.proposeRequests(at)
 	}
@@ -405,7 +405,7 @@ func (r *Replica[Q, R]) prepare(at Position, requests []request[Q]) []Prepared[R
 	inputs := make([]Q, 0, len(requests))
 	for _, req := range requests {
 		if !req.fresh {
-			inputs = append(inputs, req.q)
+			inputs = append(inputs, req.input)
 		}
 	}
 	var outputs []Prepared[R]

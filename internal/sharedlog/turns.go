@@ -10,8 +10,8 @@ import (
 const (
 	// turnInterval is the minimum time between two turn requests, and between two checks for one.
 	turnInterval = 100 * time.Millisecond
-	// checkSlots is the minimum number of slots between two checks, so that they add little load.
-	checkSlots = 4
+	// minSlotsBetweenChecks is the minimum number of slots between two checks, so that they add little load.
+	minSlotsBetweenChecks = 4
 	// maxGap limits each wait for other writers.
 	maxGap = time.Second
 	// maxWriters limits the writers that Turns remembers.
@@ -36,18 +36,18 @@ const (
 type Turns struct {
 	self Writer
 
-	firstSlot  uint64            // the first slot that was recorded
-	lastSlots  map[Writer]uint64 // the last slot of each writer
-	overtaken  uint64            // a writer whose last slot is not after this one has missed its turn
-	lastSlotAt time.Duration
+	firstSlot      uint64            // the first slot that was recorded
+	lastSlots      map[Writer]uint64 // the last slot of each writer
+	missedTurnSlot uint64            // a writer whose last slot is not after this one has missed its turn
+	lastSlotAt     time.Duration
 
-	roundTrip time.Duration // the smoothed duration of a create
-	checkAt   time.Duration // the earliest time of the next check
-	checkSlot uint64        // the earliest slot of the next check
+	roundTrip     time.Duration // the smoothed duration of a create
+	nextCheckAt   time.Duration // the earliest time of the next check
+	nextCheckSlot uint64        // the earliest slot of the next check
 
-	losing    bool // the waiting requests have lost at least one slot
-	lostAt    time.Duration
-	requestAt time.Duration // the earliest time of the next request
+	losing        bool // the waiting requests have lost at least one slot
+	lostAt        time.Duration
+	nextRequestAt time.Duration // the earliest time of the next request
 
 	// granted is the last request that Grant accepted. Its gap ends at grantedUntil.
 	granted      TurnRequest
@@ -69,7 +69,7 @@ func (t *Turns) RecordSlot(now time.Duration, slot uint64, writer Writer) {
 		t.firstSlot = slot
 		clear(t.lastSlots)
 	}
-	t.overtaken = max(t.overtaken, t.lastSlots[writer])
+	t.missedTurnSlot = max(t.missedTurnSlot, t.lastSlots[writer])
 	t.lastSlots[writer] = slot
 	t.lastSlotAt = now
 }
@@ -78,7 +78,7 @@ func (t *Turns) RecordSlot(now time.Duration, slot uint64, writer Writer) {
 // caller must load the stored TurnRequest in the background, and pass it to Grant.
 func (t *Turns) RecordWin(start, now time.Duration, slot uint64) bool {
 	// A writer whose turn came before ours has not used it, so stop leaving long gaps.
-	if t.countAhead() > 0 {
+	if t.countWritersAhead() > 0 {
 		t.requestedGap = 0
 	}
 	t.RecordSlot(now, slot, t.self)
@@ -88,11 +88,11 @@ func (t *Turns) RecordWin(start, now time.Duration, slot uint64) bool {
 	}
 	// Update the exponential moving average.
 	t.roundTrip += (now - start - t.roundTrip) / 4
-	if now < t.checkAt || slot < t.checkSlot {
+	if now < t.nextCheckAt || slot < t.nextCheckSlot {
 		return false
 	}
-	t.checkAt = now + turnInterval
-	t.checkSlot = slot + checkSlots
+	t.nextCheckAt = now + turnInterval
+	t.nextCheckSlot = slot + minSlotsBetweenChecks
 	return true
 }
 
@@ -100,15 +100,15 @@ func (t *Turns) RecordWin(start, now time.Duration, slot uint64) bool {
 // store the request in the background. A single loss needs no request, because it is normal for a
 // writer that has not read the log for a while.
 func (t *Turns) RecordLoss(now time.Duration, slot uint64) (TurnRequest, bool) {
-	due := t.losing && now >= t.requestAt
-	attempt := now - t.lostAt
+	due := t.losing && now >= t.nextRequestAt
+	attemptDuration := now - t.lostAt
 	t.losing = true
 	t.lostAt = now
 	if !due {
 		return TurnRequest{}, false
 	}
-	t.requestAt = now + turnInterval
-	return TurnRequest{Writer: t.self, Slot: slot, Gap: gapFor(attempt)}, true
+	t.nextRequestAt = now + turnInterval
+	return TurnRequest{Writer: t.self, Slot: slot, Gap: gapFor(attemptDuration)}, true
 }
 
 // RecordIdle records that no request is waiting any longer.
@@ -135,14 +135,14 @@ func (t *Turns) MustWait(now time.Duration) bool {
 		return true
 	}
 	gap := max(gapFor(t.roundTrip), t.requestedGap)
-	return now < t.lastSlotAt+min(gap*time.Duration(t.countAhead()), maxGap)
+	return now < t.lastSlotAt+min(gap*time.Duration(t.countWritersAhead()), maxGap)
 }
 
-// countAhead returns the number of writers whose turn comes before ours.
-func (t *Turns) countAhead() int {
+// countWritersAhead returns the number of writers whose turn comes before ours.
+func (t *Turns) countWritersAhead() int {
 	count := 0
 	for _, slot := range t.lastSlots {
-		if slot > t.overtaken && slot < t.lastSlots[t.self] {
+		if slot > t.missedTurnSlot && slot < t.lastSlots[t.self] {
 			count++
 		}
 	}

@@ -131,12 +131,12 @@ func (db *DB[S, C, R]) Propose(ctx context.Context, change C) (R, error) {
 // Read calls read with a state that includes every change that any process has acknowledged, and
 // returns its error. Changes wait while read runs, so copy what you need and write the response
 // afterwards. read must not modify the state or call the DB.
-func (db *DB[S, C, R]) Read(ctx context.Context, read func(state *S) error) error {
+func (db *DB[S, C, R]) Read(ctx context.Context, f func(state *S) error) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	err := db.journal.Fresh(ctx)
 	if err == nil {
-		db.journal.Read(func() { err = read(db.state.value) })
+		db.journal.Read(func() { err = f(db.state.value) })
 	}
 	return err
 }

@@ -13,10 +13,10 @@ import (
 // The step therefore converts the zero value, and resolveImplied drops the result if the type that
 // reads it has a pointer there.
 type implied struct {
-	value  any
-	err    error // the error of the conversion
-	absent bool  // the field is not stored, as opposed to null
-	parent bool  // value is an object that only holds other implied values
+	value       any
+	err         error // the error of the conversion
+	absent      bool  // the field is not stored, as opposed to null
+	isContainer bool  // value is an object that only holds other implied values
 }
 
 var anyType = reflect.TypeFor[any]()
@@ -36,7 +36,7 @@ func isUntypedMap(t reflect.Type) bool {
 // It fails if a value that it needs could not be converted.
 func resolveImplied(document any, t reflect.Type) (_ any, err error) {
 	if v, ok := document.(*implied); ok {
-		if t.Kind() == reflect.Pointer || v.parent && t.Kind() != reflect.Struct {
+		if t.Kind() == reflect.Pointer || v.isContainer && t.Kind() != reflect.Struct {
 			return nil, nil
 		}
 		if v.err != nil {

@@ -235,7 +235,7 @@ func (s Step) visitField(object map[string]any, name string, rest []string) erro
 	case len(rest) == 0:
 		return s.edit(object, name)
 	case value == nil && s.needsZero && rest[0] != "*":
-		object[name] = &implied{value: map[string]any{}, absent: !exists, parent: true}
+		object[name] = &implied{value: map[string]any{}, absent: !exists, isContainer: true}
 	}
 	return s.visit(object[name], rest)
 }

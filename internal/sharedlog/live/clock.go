@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// minLead is how far the log must be ahead of the local clock for checkClock to investigate.
-	minLead = int64(time.Minute)
+	// minSuspiciousLead is how far the log must be ahead of the local clock for checkClock to investigate.
+	minSuspiciousLead = int64(time.Minute)
 
 	// minPlausibleTime is 2026-12-01 in Unix nanoseconds. That was before this code was written, so
 	// a clock that shows an earlier time is wrong.
@@ -22,11 +22,11 @@ const (
 // local clock that is wrong. now is in Unix nanoseconds.
 func (l *Log[Q, R]) checkClock(now int64) {
 	lead := l.replica.Lead(now)
-	if lead < minLead {
+	if lead < minSuspiciousLead {
 		l.checkedLead = 0
 		return
 	}
-	alreadyChecked := max(lead-l.checkedLead, l.checkedLead-lead) < minLead
+	alreadyChecked := max(lead-l.checkedLead, l.checkedLead-lead) < minSuspiciousLead
 	if l.replica.Waiting() == 0 || alreadyChecked {
 		return
 	}

@@ -8,8 +8,8 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// slowCreate is how long fresh reads wait for a create before they are served without it.
-const slowCreate = 250 * time.Millisecond
+// slowCreateThreshold is how long fresh reads wait for a create before they are served without it.
+const slowCreateThreshold = 250 * time.Millisecond
 
 // endKey is the context key of the *uint64 that ReportEnd sets.
 type endKey struct{}
@@ -43,12 +43,12 @@ func (l *Log[Q, R]) submitReads() {
 
 // serveReadsDuring calls block, which must not use the replica. If that takes long or a create is
 // already in doubt, another goroutine takes over the replica and serves fresh reads meanwhile.
-func (l *Log[Q, R]) serveReadsDuring(block func()) {
+func (l *Log[Q, R]) serveReadsDuring(blockingCall func()) {
 	if !l.linearizable || l.getFailed {
-		block()
+		blockingCall()
 		return
 	}
-	delay := slowCreate
+	delay := slowCreateThreshold
 	if l.inDoubt {
 		delay = 0
 	}
@@ -64,7 +64,7 @@ func (l *Log[Q, R]) serveReadsDuring(block func()) {
 			}
 		}
 	})
-	block()
+	blockingCall()
 	if !timer.Stop() {
 		close(stop)
 		<-stopped

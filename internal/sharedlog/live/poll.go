@@ -32,7 +32,7 @@ func (l *Log[Q, R]) PollEvery(interval time.Duration) { l.PollAdaptively(interva
 
 // PollAdaptively is like PollEvery, but uses the interval quiet once there has been no new slot and
 // no call of MarkActive for three seconds. Call it instead of PollEvery, and at most once.
-func (l *Log[Q, R]) PollAdaptively(active, quiet time.Duration) {
+func (l *Log[Q, R]) PollAdaptively(activeInterval, quietInterval time.Duration) {
 	if l.exclusive {
 		return
 	}
@@ -49,9 +49,9 @@ func (l *Log[Q, R]) PollAdaptively(active, quiet time.Duration) {
 				slot = last
 				l.MarkActive()
 			}
-			interval := quiet
+			interval := quietInterval
 			if _, ok := a.period(); ok {
-				interval = active
+				interval = activeInterval
 				changed = nil // otherwise every slot of a busy log would wake this goroutine
 			}
 			select {

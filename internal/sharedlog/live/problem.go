@@ -36,12 +36,12 @@ var defaultFailures = []Failure{
 // Problem returns the HTTP response for an error of a log, or false if no Failure matches it. It
 // tries the service's own failures first, and then disk-full, too-large, log-stopped, closing and
 // busy. The response includes the outcome of err. A 429 or 503 has a Retry-After of one second.
-func Problem(err error, own ...Failure) (*serve.Error, bool) {
+func Problem(err error, serviceFailures ...Failure) (*serve.Error, bool) {
 	if err == nil {
 		return nil, false
 	}
 	_, fromLog := errors.AsType[*sharedlog.Error](err)
-	for _, f := range slices.Concat(own, defaultFailures) {
+	for _, f := range slices.Concat(serviceFailures, defaultFailures) {
 		matches := errors.Is(err, f.Err) || f.Err == nil && fromLog
 		if !matches {
 			continue

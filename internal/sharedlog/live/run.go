@@ -12,8 +12,8 @@ import (
 	"dongne/internal/wait"
 )
 
-// repairRetry is the pause after the engine has rejected the Repair of a sharedlog.Fallible.
-const repairRetry = time.Second
+// repairRetryDelay is the pause after the engine has rejected the Repair of a sharedlog.Fallible.
+const repairRetryDelay = time.Second
 
 // run is the log's goroutine. It performs the replica's operations on the engine, one at a time,
 // until the log is closing and all requests have completed.
@@ -58,7 +58,7 @@ func (l *Log[Q, R]) run() {
 	}
 }
 
-// awaitWork waits until the log is woken. If retry is set, it waits for repairRetry at most.
+// awaitWork waits until the log is woken. If retry is set, it waits for repairRetryDelay at most.
 func (l *Log[Q, R]) awaitWork(retry bool) {
 	if !retry {
 		<-l.wake
@@ -66,7 +66,7 @@ func (l *Log[Q, R]) awaitWork(retry bool) {
 	}
 	select {
 	case <-l.wake:
-	case <-time.After(repairRetry):
+	case <-time.After(repairRetryDelay):
 	}
 }
 

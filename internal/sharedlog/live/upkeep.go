@@ -10,8 +10,8 @@ import (
 	"dongne/internal/wait"
 )
 
-// snapshotRetry is the pause after a failed snapshot when there is no Snapshots.Every.
-const snapshotRetry = time.Minute
+// snapshotRetryDelay is the pause after a failed snapshot when there is no Snapshots.Every.
+const snapshotRetryDelay = time.Minute
 
 // upkeep is the background work of a Log. Close stops it while the log still accepts requests.
 type upkeep struct {
@@ -70,7 +70,7 @@ func (l *Log[Q, R]) snapshotOnChanges(policy Snapshots) {
 		var retry <-chan time.Time
 		ok := l.snapshotIfDue(l.upkeep.ctx, policy, false)
 		if !ok {
-			changed, retry = nil, time.After(snapshotRetry)
+			changed, retry = nil, time.After(snapshotRetryDelay)
 		}
 		select {
 		case <-changed:
