@@ -14,8 +14,9 @@ type Hash [sha256.Size]byte
 // A Writer identifies one run of one process. It must be different after every restart.
 type Writer [16]byte
 
-// A Position is a slot and its time in Unix nanoseconds. Each slot's time is later than the
-// previous one. With nanoseconds, that does not push even a busy log ahead of the clock.
+// A Position is a slot and its time in Unix nanoseconds. Each slot's time must be later than the
+// previous slot's, if only by one nanosecond. That step is so small that even a busy log does not
+// run ahead of the wall clock.
 type Position struct {
 	Slot uint64
 	Time int64
@@ -44,7 +45,7 @@ type Batch struct {
 	Slot   uint64
 	Time   int64 // in Unix nanoseconds; later than the time of the previous slot
 	Writer Writer
-	N      uint64 // counts the batches of Writer, so that the two identify a batch
+	N      uint64 // counts the writer's batches; Writer and N together identify a batch
 	Prev   Hash   // the hash of the previous slot; zero in slot 1
 	// Ahead, unless it is 0, corrects the log's Clock. From this slot on, the log is that many
 	// nanoseconds ahead of wall-clock time.

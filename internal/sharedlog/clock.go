@@ -40,8 +40,8 @@ func (c Clock) TimeOfDay(t int64) int64 {
 	return t
 }
 
-// LogTime converts the wall-clock time t to a log time. All slots from that log time onward have a
-// wall-clock time of t or later.
+// LogTime converts the wall-clock time t to a log time. All slots whose log time is the result or
+// later have a wall-clock time of t or later.
 func (c Clock) LogTime(t int64) int64 {
 	for _, correction := range slices.Backward(c) {
 		if t+correction.Ahead >= correction.From {
@@ -51,8 +51,8 @@ func (c Clock) LogTime(t int64) int64 {
 	return t
 }
 
-// A forward jump of at least minClockJump may come from a wrong clock. An operator then has
-// clockJumpGrace to fix the clock.
+// If the time jumps forward by minClockJump or more, a clock may be wrong. Steady then distrusts
+// the time for the duration clockJumpGrace, which gives an operator time to fix the clock.
 const (
 	minClockJump   = int64(time.Hour)
 	clockJumpGrace = int64(10 * time.Minute)

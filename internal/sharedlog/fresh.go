@@ -7,8 +7,8 @@ package sharedlog
 // a slot that was the last one of the log at some moment after the request arrived. The state then
 // has every write that was acknowledged before the request, even if newer slots exist by now.
 
-// A logEnd records that slot was the last one of the log at some moment after the request with this
-// number had arrived.
+// A logEnd records that a slot was the last one of the log at some moment after a certain request
+// had arrived. Reading up to that slot confirms the request and all earlier ones.
 type logEnd struct{ slot, requestNumber uint64 }
 
 // Enqueued returns the number of the newest request, for a later call of SawEnd.
@@ -17,9 +17,10 @@ func (r *Replica[Q, R]) Enqueued() uint64 { return r.enqueued }
 // WaitingReads returns the number of fresh reads that wait for a Linearizable engine.
 func (r *Replica[Q, R]) WaitingReads() int { return len(r.reads) }
 
-// SawEnd reports that slot was the last one of the log at some moment after Enqueued returned number.
-// The replica stops reading at that slot, and completes the fresh reads up to that number. Without
-// SawEnd, it reads until it finds an empty slot, which may never happen while another process writes.
+// SawEnd reports that the given slot was the last one of the log at some moment after Enqueued
+// returned the given number. The replica stops reading at that slot, and completes the fresh reads
+// whose number is not higher. Without SawEnd, the replica reads until it finds an empty slot, which
+// may never happen while another process writes.
 //
 // SawEnd may be called while an operation is in progress. It does nothing unless the engine is
 // Linearizable.

@@ -90,7 +90,8 @@ type Timed interface {
 	SetClock(c Clock)
 
 	// Correct is called before SetClock when a slot records that the log is shift nanoseconds
-	// further ahead than was known. now is the true present, as a log time of the previous Clock.
+	// further ahead than was known. The argument now is the correct current time, converted to a
+	// log time with the Clock from before the correction.
 	//
 	// To keep its duration, a deadline that was set before now must be postponed by shift. A
 	// deadline that was set after now came from the wrong clock, and already includes the shift.

@@ -42,8 +42,8 @@ type Op struct {
 	Kind OpKind
 	Slot uint64
 	Data []byte
-	// Retry is set on an OpNone if the engine has rejected a Repair. Call Next again after a pause,
-	// even if no request arrives.
+	// Retry is set on an OpNone if the engine has rejected the command from Fallible.Repair. Call
+	// Next again after a pause, even if no request arrives.
 	Retry bool
 }
 
@@ -97,7 +97,7 @@ type Replica[Q, R any] struct {
 type request[Q any] struct {
 	tag    any
 	input  Q
-	fresh  bool // a fresh read, which has no q
+	fresh  bool // a fresh read, which has no input
 	number uint64
 }
 
@@ -268,8 +268,8 @@ func (r *Replica[Q, R]) LastWriter() Writer { return r.lastWriter }
 // Clock returns the log's Clock as of the last applied slot.
 func (r *Replica[Q, R]) Clock() Clock { return r.clock }
 
-// Lead returns how many nanoseconds the last slot is ahead of the wall-clock time now, after the
-// Clock's corrections. The result is zero or negative if the slot is not ahead.
+// Lead returns by how many nanoseconds the last slot's time, converted to wall-clock time, is ahead
+// of the given wall-clock time. The result is zero or negative if the slot is not ahead.
 func (r *Replica[Q, R]) Lead(now int64) int64 { return r.last.Time - r.clock.Ahead() - now }
 
 // CorrectClock declares that the time passed to Next is right, even if the log is ahead of it. If
@@ -400,7 +400,8 @@ func (r *Replica[Q, R]) proposeRequests(at Position) {
 	}
 }
 
-// prepare returns one Prepared for each request. Fresh reads are Done without the machine.
+// prepare returns one Prepared for each request. It marks fresh reads as Done, and passes only the
+// other requests to the machine.
 func (r *Replica[Q, R]) prepare(at Position, requests []request[Q]) []Prepared[R] {
 	inputs := make([]Q, 0, len(requests))
 	for _, req := range requests {
@@ -457,7 +458,8 @@ func (r *Replica[Q, R]) countFitting(prepared []Prepared[R]) (requests, commands
 // immediately.
 func (r *Replica[Q, R]) proposePrepared(at Position, requests []request[Q], prepared []Prepared[R],
 	commandCount int) {
-	// The requests before the first command depend only on the state.
+	// Requests before the first command do not depend on this batch, so they can complete now if
+	// the state is known to be new enough.
 	for len(prepared) > 0 && prepared[0].Done && r.isConfirmed(requests[0]) {
 		r.respond(requests[0], prepared[0].Result, prepared[0].Err)
 		requests, prepared = requests[1:], prepared[1:]
@@ -537,8 +539,9 @@ func (r *Replica[Q, R]) requeueProposal() {
 // rejectProposal fails the requests of a batch that is certainly not in the log.
 //
 // Requests without commands return to the front of the queue instead, because a store that rejects
-// writes may still allow reads. If the batch has no commands at all, they needed the slot only as a
-// barrier and would propose it again, so they fail too.
+// writes may still allow reads. The exception is a batch without any commands, which was proposed
+// only to prove that the state is current. Its requests fail too, because they would otherwise
+// propose the same batch again.
 func (r *Replica[Q, R]) rejectProposal(cause error) {
 	p := r.proposal
 	r.proposal = nil
@@ -643,7 +646,7 @@ func (r *Replica[Q, R]) setClock(c Clock) {
 	}
 }
 
-// respond completes a request with a result. If Prepare rejected it, the request fails instead.
+// respond completes a request with a result, or fails it if Prepare has returned an error for it.
 func (r *Replica[Q, R]) respond(req request[Q], result R, prepareErr error) {
 	if prepareErr != nil {
 		r.fail(req, NotApplied, prepareErr)

@@ -46,7 +46,8 @@ const (
 	// Taken means that the slot already exists or has been trimmed. Another writer may have created
 	// it, or an earlier attempt of the same create.
 	Taken
-	// NotApplied means that the operation has not taken effect and never will. It requires proof.
+	// NotApplied means that the operation has not taken effect and never will. Report it only if
+	// that is certain, and Unknown otherwise.
 	NotApplied
 	// Applied means that the request has taken effect.
 	Applied

@@ -33,7 +33,8 @@ type Snapshot struct {
 	Clock Clock
 	State []byte // from StateMachine.Snapshot
 
-	// For a Streamed machine, Stream may replace State. Left is its size in bytes.
+	// For a Streamed machine, Stream can be set instead of State. Left is then the number of bytes
+	// to read from Stream.
 	Stream io.Reader
 	Left   int64
 }

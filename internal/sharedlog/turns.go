@@ -58,9 +58,9 @@ type Turns struct {
 // NewTurns returns the Turns of a writer.
 func NewTurns(self Writer) *Turns { return &Turns{self: self, lastSlots: map[Writer]uint64{}} }
 
-// gapFor returns the pause that a writer needs to win a slot, given the duration of one attempt. An
-// attempt that has just started may fail, so the writer needs time for a second one. The rest is a
-// margin.
+// gapFor returns how long the other writers must pause so that a writer can win a slot, given the
+// duration of one attempt. The attempt that is under way when the pause starts may still lose, so
+// the writer needs time for two attempts. Another half is added as a margin.
 func gapFor(attempt time.Duration) time.Duration { return attempt * 5 / 2 }
 
 // RecordSlot records that the slot of another writer has been applied.
@@ -97,8 +97,8 @@ func (t *Turns) RecordWin(start, now time.Duration, slot uint64) bool {
 }
 
 // RecordLoss records a create that has found its slot taken. If it returns true, the caller must
-// store the request in the background. A single loss needs no request, because it is normal for a
-// writer that has not read the log for a while.
+// store the returned TurnRequest in the background. A single loss needs no TurnRequest, because one
+// loss is normal for a writer that has not read the log for a while.
 func (t *Turns) RecordLoss(now time.Duration, slot uint64) (TurnRequest, bool) {
 	due := t.losing && now >= t.nextRequestAt
 	attemptDuration := now - t.lostAt
@@ -111,7 +111,7 @@ func (t *Turns) RecordLoss(now time.Duration, slot uint64) (TurnRequest, bool) {
 	return TurnRequest{Writer: t.self, Slot: slot, Gap: gapFor(attemptDuration)}, true
 }
 
-// RecordIdle records that no request is waiting any longer.
+// RecordIdle records that this writer has nothing left to write.
 func (t *Turns) RecordIdle() { t.losing = false }
 
 // Grant starts the gap that another writer has requested. It ignores a request that it has seen
@@ -131,6 +131,8 @@ func (t *Turns) MustWait(now time.Duration) bool {
 	if t.losing {
 		return false
 	}
+	// Wait while the writer of the granted request has neither written its slot nor run out of
+	// time.
 	if now < t.grantedUntil && t.lastSlots[t.granted.Writer] < t.granted.Slot {
 		return true
 	}
@@ -149,9 +151,9 @@ func (t *Turns) countWritersAhead() int {
 	return count
 }
 
-// A TurnRequest asks the other writers to pause until Writer has created Slot or a later one, or for
-// Gap at most. It is encoded as the 16 bytes of Writer, and then Slot and Gap (in nanoseconds) as
-// uvarints.
+// A TurnRequest asks the other writers to pause until Writer has created Slot or a later slot, but
+// no longer than Gap. It is encoded as the 16 bytes of Writer, and then Slot and Gap (in
+// nanoseconds) as uvarints.
 type TurnRequest struct {
 	Writer Writer
 	Slot   uint64

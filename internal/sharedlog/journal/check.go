@@ -106,8 +106,8 @@ func isMapKey(t reflect.Type) bool {
 	return t.Kind() == reflect.String || isInteger || isText
 }
 
-// A valueChecker rejects values that encoding would alter. Its set holds the pointers to structs
-// that it has seen, and is nil if these may be shared.
+// A valueChecker rejects values that encoding would alter. The map holds the struct pointers that
+// it has seen, to detect two pointers to one struct. A nil valueChecker allows such pointers.
 type valueChecker map[sharedPointer]bool
 
 type sharedPointer struct {
@@ -119,8 +119,8 @@ type sharedPointer struct {
 // calls return.
 type valueError struct{ path, problem string }
 
-// checkValue rejects invalid UTF-8, which JSON replaces. In a state it also rejects two pointers to
-// one struct, which would come back as two structs. The value must not have cycles.
+// checkValue rejects invalid UTF-8, which JSON replaces. In a state, it also rejects two pointers
+// to one struct, which would be decoded as two separate structs. The value must not have cycles.
 func checkValue(value any, k kind) error {
 	var checker valueChecker
 	if k == stateKind {

@@ -13,7 +13,8 @@ import (
 	"dongne/internal/serve"
 )
 
-// A kind is one of the two stored types. Its value is the name of its field in Migration.
+// A kind says which of the two stored types is meant: the change or the state. Its value is the
+// name of the corresponding field of Migration, for error messages.
 type kind string
 
 const (
@@ -25,14 +26,15 @@ const (
 type codec struct {
 	version    int
 	migrations map[int]Migration
-	// legacyVersion is the last version whose Convert steps skip a field that is null or not stored.
-	// Release 99e0cae3 did that, and the state that it has migrated must not change. Until the
-	// store has recorded that version, the field is 0, which stands for all versions.
+	// legacyVersion is the last version whose Convert steps skip a field that is null or not
+	// stored. Release 99e0cae3 skipped such fields, and data that it has migrated must keep giving
+	// the same state. legacyVersion is 0 until the store has recorded it, and the steps of all
+	// versions then skip such fields.
 	legacyVersion int
 	newestRead    int // the highest version that decode has seen
 
-	// release is nil for a journal from Open, which must keep accepting the data that its callers
-	// have stored.
+	// release identifies this program's set of fields. It is nil for a journal from Open, whose
+	// codec is lenient so that it keeps accepting the data that existing services have stored.
 	release *release
 
 	warn      func(attributes ...any) // logs a stored field that the type lacks
@@ -50,7 +52,7 @@ func lenientCodec(logger *slog.Logger) *codec {
 
 func (c *codec) lenient() bool { return c.release == nil }
 
-// encodeChange returns the entry for a change. The error is the problem for the client.
+// encodeChange returns the entry for a change. The error is a serve.Problem for the client.
 func encodeChange[C any](c *codec, change C) ([]byte, error) {
 	data, err := c.encode(change, changeKind)
 	if err != nil {
@@ -102,6 +104,8 @@ func (c *codec) decode(stored []byte, k kind, target any) error {
 	if len(unread) > 0 && !c.lenient() {
 		c.unreadErr = fmt.Errorf("%w; %s", unreadError(unread, target),
 			c.advice(version, k, "journal.Rename or journal.Remove"))
+		// Only a release that the store lists may ignore unread fields, and only in data of its own
+		// version. Such fields come from a release that has more of them; see release.go.
 		if version < c.version || !c.release.listed.Load() {
 			return c.unreadErr
 		}
@@ -152,12 +156,13 @@ func decodeExactly(data []byte, target any) (unread []string, err error) {
 		if err := json.Unmarshal(data, target); err != nil {
 			return err
 		}
-		encoded, _ = json.Marshal(target) // an error only rules out the shortcut below
+		encoded, _ = json.Marshal(target) // after an error, the comparison below simply fails
 		return nil
 	})
 	if mismatch, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		return nil, mismatchError(mismatch, target)
 	}
+	// If the value encodes to the same bytes again, no field can have been dropped.
 	if err != nil || bytes.Equal(encoded, data) {
 		return nil, err
 	}

@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	// A snapshot is due when the new entries are as large as the last snapshot and at least this large.
-	// So a start reads about twice the state at most, and snapshots at most double the bytes written.
+	// A snapshot is due when the new entries are at least as large as both the last snapshot and
+	// minCompactBytes. A start therefore reads at most about twice the size of the state, and
+	// snapshots at most double the bytes written.
 	minCompactBytes = 256 << 10
 
 	compactCheckInterval = time.Second
@@ -48,8 +49,8 @@ func startCompacting[C, R any](j *Journal[C, R], compactAfter time.Duration) (st
 	}
 }
 
-// prepareIfDue reports whether to save a snapshot now, and prepares for it. slots is the number of
-// slots since the last one.
+// prepareIfDue reports whether to save a snapshot now, and if so starts a new segment file. slots
+// is the number of slots since the last snapshot.
 func (c *compactor[C, R]) prepareIfDue(slots uint64, closing bool) bool {
 	if slots == 0 && !c.hasOldEntries() || c.journal.blockedErr() != nil {
 		return false
@@ -82,8 +83,8 @@ func (c *compactor[C, R]) prepareIfDue(slots uint64, closing bool) bool {
 	return true
 }
 
-// keepsAllFields reports whether a snapshot would have the fields of all releases. It returns false
-// if the store does not respond.
+// keepsAllFields reports whether this release knows the fields of all releases that have opened the
+// journal, so that its snapshot would lose none. It returns false if the store does not respond.
 func (c *compactor[C, R]) keepsAllFields() bool {
 	r := c.journal.machine.codec.release
 	if r.outdated.Load() {
@@ -104,9 +105,9 @@ func (c *compactor[C, R]) onSaved(uint64) error {
 	return nil
 }
 
-// startSegment starts a new file with a filler slot. Trimming deletes only entire files and keeps
-// the snapshot's own slot, so without this the newest entries of an idle service would stay
-// forever.
+// startSegment starts a new segment file, and writes a filler to it: a slot without any effect.
+// Trimming deletes only entire files, and keeps the file with the snapshot's own slot. Without the
+// filler, that file would hold the newest entries of an idle service forever.
 func (c *compactor[C, R]) startSegment() error {
 	if c.files == nil {
 		return nil

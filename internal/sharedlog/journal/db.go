@@ -18,7 +18,7 @@ import (
 const (
 	defaultCompactAfter = 5 * time.Minute
 	requestTimeout      = 10 * time.Second // how long Propose and Read wait for the store
-	pollInterval        = time.Second      // for the changes of other processes
+	pollInterval        = time.Second      // how often to fetch the changes of other processes
 )
 
 // Config describes a [DB] with the state S, changes of the type C, and results of the type R. Only
@@ -37,15 +37,16 @@ type Config[S, C, R any] struct {
 	// between, Apply keeps the fields up to date.
 	Index func(state *S)
 
-	// Version is the version of S and C. The default is 1. Programs with the same Version can share a
-	// journal, even if one has more fields. Once a program has written, lower versions cannot read it.
+	// Version is the version of S and C. The default is 1. Programs with the same Version can share
+	// a journal, even if one has more fields. Once a program has written to the journal, programs
+	// with a lower Version cannot read it.
 	Version int
 
 	// Migrations convert older data. The key is the version that a migration leads to.
 	Migrations map[int]Migration
 
-	// CompactAfter is the longest time that a change waits for a snapshot. Deleted data leaves a file
-	// store within twice this time. The default is 5 minutes.
+	// CompactAfter is the longest time between a change and the next snapshot. With a file store,
+	// deleted data is removed from the disk within twice this time. The default is 5 minutes.
 	CompactAfter time.Duration
 
 	// Logger receives panics and storage errors. The default is slog.Default().
@@ -118,9 +119,10 @@ func (c Config[S, C, R]) check() error {
 	)
 }
 
-// Propose stores a change, applies it, and returns what Config.Apply returned. If it fails for
-// another reason, the error is a problem for the client, and its outcome reports whether the change
-// may have been stored. The result must not share maps, slices or pointers that Apply modifies later.
+// Propose stores a change, applies it, and returns what Config.Apply returned. If Propose fails for
+// another reason, the error is a serve.Problem for the client, and its outcome reports whether the
+// change may have been stored. The result must not share maps, slices or pointers that Apply
+// modifies later.
 func (db *DB[S, C, R]) Propose(ctx context.Context, change C) (R, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -128,9 +130,9 @@ func (db *DB[S, C, R]) Propose(ctx context.Context, change C) (R, error) {
 	return applied.result, cmp.Or(err, applied.err)
 }
 
-// Read calls read with a state that includes every change that any process has acknowledged, and
-// returns its error. Changes wait while read runs, so copy what you need and write the response
-// afterwards. read must not modify the state or call the DB.
+// Read calls f with a state that includes every change that any process has acknowledged, and
+// returns f's error. Changes wait while f runs, so copy what you need and write the response
+// afterwards. f must not modify the state or call the DB.
 func (db *DB[S, C, R]) Read(ctx context.Context, f func(state *S) error) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -193,8 +195,8 @@ func (s *dbState[S]) load(snapshot []byte) error {
 	return nil
 }
 
-// runIndex calls index, and fails if that modifies stored fields. An index that resets them would
-// lose everything that was loaded.
+// runIndex calls Config.Index, and fails if that modifies stored fields. An Index function that
+// resets them by mistake would otherwise lose everything that was loaded.
 func (s *dbState[S]) runIndex(value *S) error {
 	if s.index == nil {
 		return nil

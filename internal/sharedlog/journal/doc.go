@@ -34,11 +34,12 @@
 //
 //	JSON             an entry: a change of version 1
 //	v2 JSON          an entry: a change of version 2, and so on
-//	skip ID ID ...   these earlier entries do not count; without IDs, a filler (see compact.go)
+//	skip ID ID ...   a skip record, which discards these earlier entries; without IDs, it is a
+//	                 filler that has no effect (see compact.go)
 //
-// The state in a snapshot has the form of an entry. The ID of an entry, such as 17.0-9f3a2c1b, is
-// its slot, its index in the slot, and the CRC-32C of the slot's time (8 bytes, little endian) and
-// the command.
+// The state in a snapshot is encoded like an entry, as JSON with an optional version. The ID of an
+// entry, such as 17.0-9f3a2c1b, consists of its slot, its index in the slot, and a checksum. The
+// checksum is the CRC-32C of the slot's time (8 bytes, little endian) followed by the command.
 //
 // A DB also writes these settings of its store:
 //

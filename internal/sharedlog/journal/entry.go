@@ -29,8 +29,9 @@ type entry struct {
 	skipped bool
 }
 
-// id returns the name of the entry in messages and skip records. Because of its checksum, a
-// JOURNAL_SKIP that was meant for another service or was left set after a restore matches nothing.
+// id returns the ID that identifies the entry in messages and skip records. The ID includes a
+// checksum, so a JOURNAL_SKIP that was meant for another service, or was left set after a restore,
+// matches no entry.
 func (e *entry) id() string {
 	sum := crc32.Checksum(binary.LittleEndian.AppendUint64(nil, uint64(e.time)), wire.Castagnoli)
 	sum = crc32.Update(sum, wire.Castagnoli, e.data)
@@ -50,8 +51,9 @@ func parseSkipVar(value string) (map[string]bool, error) {
 	return ids, nil
 }
 
-// skipSetting returns JOURNAL_SKIP with one more ID. It keeps the current IDs, because a start that
-// fails does not record them in the log.
+// skipSetting returns the setting to suggest to the operator: "JOURNAL_SKIP=", the current IDs and
+// the given ID. It keeps the current IDs, because a start that fails does not record them in the
+// log.
 func skipSetting(current map[string]bool, id string) string {
 	ids := append(slices.Sorted(maps.Keys(current)), id)
 	return skipVar + "=" + strings.Join(ids, ",")

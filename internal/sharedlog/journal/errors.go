@@ -78,7 +78,8 @@ func (p *applyPanic) String() string {
 	return fmt.Sprintf("entry %s panics at %s: %s", p.id, p.source, p.value)
 }
 
-// skipAdviceError returns the error for an entry that panics and has not been withdrawn.
+// skipAdviceError returns the error for an entry that panics and that its writer has not discarded.
+// toSkip has the IDs that are already in JOURNAL_SKIP.
 func (p *applyPanic) skipAdviceError(toSkip map[string]bool) error {
 	return fmt.Errorf("%s; it may have been acknowledged, so fix the apply function, "+
 		"or discard the entry by starting once with %s", p, skipSetting(toSkip, p.id))

@@ -111,6 +111,7 @@ func collectUnread(value any, t reflect.Type, path string, unread map[string]boo
 			collectUnread(element, t.Elem(), joinPath(path, "*"), unread)
 		}
 	case reflect.Slice, reflect.Array:
+		// Decoding drops the elements that do not fit into an array.
 		if t.Kind() == reflect.Array && len(list) > t.Len() {
 			unread[joinPath(path, fmt.Sprint(t.Len()))] = true
 		}
@@ -131,6 +132,8 @@ func appendFieldPaths(paths []string, t reflect.Type, path string, outer []refle
 	case reflect.Pointer, reflect.Map, reflect.Slice:
 		return appendFieldPaths(paths, t.Elem(), path, outer)
 	case reflect.Array:
+		// The length is part of the path, so that a longer array counts as a different set of
+		// fields.
 		path = joinPath(path, fmt.Sprint(t.Len()))
 		return appendFieldPaths(append(paths, path), t.Elem(), path, outer)
 	case reflect.Struct:

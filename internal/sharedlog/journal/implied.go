@@ -8,15 +8,15 @@ import (
 
 // An implied value is the result of a [Convert] step for a field that is null or not stored.
 //
-// Such a field has its zero value, which a step must convert like a stored one. But it may also be a
-// nil pointer, which has nothing to convert, and the old type no longer exists to tell the two apart.
-// The step therefore converts the zero value, and resolveImplied drops the result if the type that
-// reads it has a pointer there.
+// Such a field usually has its zero value, which the step must convert like a stored value. But the
+// field may also have been a nil pointer, which has nothing to convert, and the old type no longer
+// exists to tell the two cases apart. The step therefore converts the zero value, and
+// resolveImplied drops the result if the field is a pointer in the new type.
 type implied struct {
 	value       any
 	err         error // the error of the conversion
 	absent      bool  // the field is not stored, as opposed to null
-	isContainer bool  // value is an object that only holds other implied values
+	isContainer bool  // value is an object that was created only to hold other implied values
 }
 
 var anyType = reflect.TypeFor[any]()
@@ -70,8 +70,9 @@ func resolveImplied(document any, t reflect.Type) (_ any, err error) {
 	return document, nil
 }
 
-// elementType returns the type that reads an element of a value of the type t, and whether that
-// element may be the field of a struct. name is empty for an element of a list.
+// elementType returns the type into which the named element of a value of the type t is decoded.
+// name is empty for an element of a list. isField is true if the element is a field of a struct, or
+// could be one because t does not reveal its structure.
 func elementType(t reflect.Type, name string) (_ reflect.Type, isField bool) {
 	switch {
 	case decodesItself(t) || isUntypedMap(t):

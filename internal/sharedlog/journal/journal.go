@@ -20,7 +20,8 @@ import (
 const (
 	openTimeout = 30 * time.Second // for reaching the store and reading the log
 
-	// After a panic, requests wait this long for the skip record of the process that wrote the entry.
+	// skipTimeout is how long requests wait after a panic in apply. The process that wrote the
+	// entry is expected to write a skip record for it within this time.
 	skipTimeout      = 2 * time.Second
 	skipPollInterval = 10 * time.Millisecond
 )
@@ -46,14 +47,15 @@ type Journal[C, R any] struct {
 // Propose returns the result of apply. The state must depend only on these calls. The argument at is
 // the time when the change was written.
 //
-// A stored field that C no longer has is logged as a warning. If apply panics, the request fails and
-// the change is discarded, but whatever apply did before the panic remains until the next start.
-// New services should use [OpenDB], which has neither limit.
+// If an entry has a field that C no longer has, Open only logs a warning. If apply panics, the
+// request fails and the change is discarded, but whatever apply did before the panic remains until
+// the next start. New services should use [OpenDB], which has neither limitation.
 func Open[C, R any](ctx context.Context, getenv func(string) string, service string,
 	apply func(at time.Time, change C) R) (*Journal[C, R], error) {
 	logger := slog.Default()
 	m := &machine[C, R]{apply: apply, codec: lenientCodec(logger), logger: logger}
-	// The callers of Open do not declare Vars, and getenv panics for an undeclared name.
+	// Read the variable with os.Getenv, because the callers of Open do not declare Vars, and their
+	// getenv panics for an undeclared name.
 	return open(ctx, getenv, service, m, os.Getenv(skipVar))
 }
 
@@ -109,7 +111,7 @@ func replay[C, R any](ctx context.Context, st *store.Store, name string,
 	}
 	log, err := live.Start(ctx, engine, m, live.Options{Name: name, Writer: m.writer, Logger: m.logger})
 	if err != nil && m.stopped != nil {
-		return nil, m.stopped // the same error, without the wrapping of the log
+		return nil, m.stopped // the same error, without the text that live.Start adds
 	}
 	if err != nil {
 		return nil, err
@@ -136,8 +138,9 @@ func (j *Journal[C, R]) Propose(ctx context.Context, change C) (R, error) {
 	return j.finishRequest(ctx, change, result, err)
 }
 
-// Enqueue is Propose in two steps. Changes are applied in the order of the calls of Enqueue, except
-// that a panic in apply can reorder the changes that were waiting. Call wait at most once.
+// Enqueue is Propose in two steps. Changes are applied in the order in which Enqueue was called,
+// except that a panic in apply can reorder the changes that were waiting. Call the returned
+// function at most once.
 func (j *Journal[C, R]) Enqueue(change C) (wait func(context.Context) (R, error), err error) {
 	waitForLog, err := j.Log.Enqueue(change)
 	if err != nil {
@@ -149,7 +152,9 @@ func (j *Journal[C, R]) Enqueue(change C) (wait func(context.Context) (R, error)
 	}, nil
 }
 
-// finishRequest proposes a change again for as long as it fails because another change panicked.
+// finishRequest converts the result of a proposed change into the result for the caller. If the
+// change failed only because another change panicked, finishRequest proposes it again, as often as
+// needed.
 func (j *Journal[C, R]) finishRequest(ctx context.Context, change C, result R, err error) (R, error) {
 	for {
 		failed, ok := errors.AsType[*failedRequest](err)
@@ -189,8 +194,8 @@ func (j *Journal[C, R]) Fresh(ctx context.Context) error {
 	return nil
 }
 
-// AllowsFormat reports whether the service may write entries of a format (see store.NewestFormat).
-// A handler can return the error as it is.
+// AllowsFormat reports whether the service is allowed to write entries in the given format (see
+// store.NewestFormat). A handler can return the error as it is.
 func (j *Journal[C, R]) AllowsFormat(ctx context.Context, format int) (bool, error) {
 	allowed, err := j.store.AllowsFormat(ctx, format)
 	return allowed, toProblem(err)
@@ -206,9 +211,10 @@ func (j *Journal[C, R]) blockedErr() error {
 // awaitUnblocked waits until the skip record that the machine needs is in the log. It fails if the
 // machine has stopped, or if the record does not arrive in time.
 //
-// If this process must write the record, it does so before Fresh returns, so only a shared log
-// needs to wait. However, another entry can panic right after Fresh, so an entry counts as stuck
-// only when it blocks twice in a row.
+// If this process is the one that must write the record, it does so before Fresh returns. Waiting
+// is therefore needed only on a shared log, for the record of another process. However, another
+// entry can panic right after Fresh, so an entry counts as stuck only if it still blocks the
+// machine after a second Fresh.
 func (j *Journal[C, R]) awaitUnblocked(ctx context.Context) error {
 	previous := ""
 	for {

@@ -18,14 +18,16 @@ const (
 	minPlausibleTime = 1796083200e9
 )
 
-// checkClock makes the replica correct the log's clock if the log is ahead of now, unless it is the
-// local clock that is wrong. now is in Unix nanoseconds.
+// checkClock makes the replica record a clock correction if the log's times are ahead of the local
+// clock, unless the local clock is the one that is wrong. now is the local time in Unix
+// nanoseconds.
 func (l *Log[Q, R]) checkClock(now int64) {
 	lead := l.replica.Lead(now)
 	if lead < minSuspiciousLead {
 		l.checkedLead = 0
 		return
 	}
+	// The investigation reads slots, so repeat it only if the lead has changed considerably.
 	alreadyChecked := max(lead-l.checkedLead, l.checkedLead-lead) < minSuspiciousLead
 	if l.replica.Waiting() == 0 || alreadyChecked {
 		return
@@ -39,9 +41,9 @@ func (l *Log[Q, R]) checkClock(now int64) {
 	}
 }
 
-// logJumpedOver reports whether the slot times jump from before now to far after it, which means
-// that a writer's clock was ahead. If the local clock is behind instead, the log has slots with
-// times close to now. logJumpedOver returns false if it cannot read the log.
+// logJumpedOver reports whether the slot times jump from before the given time to far after it,
+// which means that a writer's clock was ahead. If the local clock is behind instead, the log has
+// slots with times close to the given one. logJumpedOver returns false if it cannot read the log.
 func (l *Log[Q, R]) logJumpedOver(now int64) bool {
 	logNow := now + l.replica.Clock().Ahead()
 	firstAhead := l.replica.Last() // the first slot that is known to be later than logNow
@@ -67,5 +69,6 @@ func (l *Log[Q, R]) logJumpedOver(now int64) bool {
 		firstAhead = sharedlog.Position{Slot: slot, Time: b.Time}
 		return true
 	})
+	// It was a jump if the first slot after logNow already has more than half of the log's lead.
 	return !failed && firstAhead.Time-logNow > l.replica.Lead(now)/2
 }

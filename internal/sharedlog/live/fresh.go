@@ -8,15 +8,17 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// slowCreateThreshold is how long fresh reads wait for a create before they are served without it.
+// slowCreateThreshold is how long fresh reads wait for a create to finish. After that, they are
+// served while the create is still running.
 const slowCreateThreshold = 250 * time.Millisecond
 
 // endKey is the context key of the *uint64 that ReportEnd sets.
 type endKey struct{}
 
-// ReportEnd is called by a Linearizable engine's Get or Create, with that call's context, if its
-// request to the store has shown that slot is the last one. A Log then stops reading at that slot.
-// Otherwise it reads until it finds an empty slot, which may never happen while another process writes.
+// ReportEnd tells the Log that the given slot is the last one in the store. A Linearizable engine
+// calls it from Get or Create, with that call's context, if the store's response shows where the
+// log ends. The Log then stops reading at that slot. Otherwise the Log reads until it finds an
+// empty slot, which may never happen while another process writes.
 //
 // As in net/http/httptrace, the context carries the report through any wrappers of the engine.
 func ReportEnd(ctx context.Context, slot uint64) {
@@ -41,8 +43,9 @@ func (l *Log[Q, R]) submitReads() {
 	l.reads = l.submitTickets(l.reads, l.options.QueueMax-l.replica.WaitingReads())
 }
 
-// serveReadsDuring calls block, which must not use the replica. If that takes long or a create is
-// already in doubt, another goroutine takes over the replica and serves fresh reads meanwhile.
+// serveReadsDuring calls blockingCall, which must not use the replica. If the call is slow, or if
+// the outcome of an earlier create is unknown, another goroutine takes over the replica and serves
+// fresh reads until the call returns.
 func (l *Log[Q, R]) serveReadsDuring(blockingCall func()) {
 	if !l.linearizable || l.getFailed {
 		blockingCall()
@@ -71,10 +74,10 @@ func (l *Log[Q, R]) serveReadsDuring(blockingCall func()) {
 	}
 }
 
-// serveReads completes the waiting fresh reads and polls, provided that the next slot is still
-// empty, which proves that the state is current. It never applies that slot, because it may be our
-// own, and only a create can show that it is durable. It ignores errors, which the create reports
-// too.
+// serveReads completes the waiting fresh reads and any due poll, provided that the next slot is
+// still empty, which proves that the state is current. If the slot exists, serveReads does not
+// apply it: the slot may hold the batch that we are writing, and only the create can show that this
+// batch is durable. serveReads ignores errors, because the create reports them too.
 func (l *Log[Q, R]) serveReads() {
 	l.mu.Lock()
 	l.submitReads()

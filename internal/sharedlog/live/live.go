@@ -10,7 +10,8 @@
 //	result, err := log.Propose(ctx, request)                    // write
 //	log.Read(func() { total = machine.total })                  // read
 //
-// The machine needs no lock of its own. [Problem] converts the errors of a log to HTTP responses.
+// The machine needs no lock of its own. [Problem] converts the errors that a Log returns to HTTP
+// responses.
 //
 // If the machine cannot decode a slot or a snapshot, Start fails. If that happens later, the log
 // stops and ends the service with serve.Abort, so that the process exits with the reason.
@@ -96,16 +97,18 @@ type Options struct {
 	QueueMax int
 	// Logger receives warnings about snapshots, clocks and outages. The default is slog.Default().
 	Logger *slog.Logger
-	// Pause waits before an inconclusive operation is retried, and returns early if ctx is done.
-	// attempt is 1 for the first retry. The default is a backoff from 10 ms to 1 s.
+	// Pause waits before the log retries an operation that failed temporarily or has an unknown
+	// outcome. It returns early if ctx is done. attempt is 1 for the first retry. The default is a
+	// backoff from 10 ms to 1 s.
 	Pause func(ctx context.Context, attempt int)
 	// Resume is for a machine that has restored its own state; see package checkpoint. The log
-	// continues after this position, and ignores the snapshots of its engine. Unless the position is
-	// slot 0, the machine's Restore is called with its State.
+	// continues after the slot of Resume, and ignores the engine's snapshots. Unless that slot is
+	// 0, the log calls the machine's Restore with Resume.State.
 	Resume *sharedlog.Snapshot
-	// OnChange is called after each slot, or with nil after a snapshot was restored, also during
-	// Start. It runs on the log's goroutine, before the slot's requests return and without the lock,
-	// so it may read the state directly. It must not wait for the log.
+	// OnChange is called after a slot was applied, and with nil after a snapshot was restored. That
+	// includes the replay during Start. It runs on the log's goroutine, before the slot's requests
+	// return. The lock is not held, but the state changes only on that goroutine, so OnChange can
+	// read it directly. It must not wait for the log.
 	OnChange func(slot *sharedlog.Batch)
 }
 
@@ -327,7 +330,8 @@ func (l *Log[Q, R]) Propose(ctx context.Context, request Q) (R, error) {
 }
 
 // Enqueue is Propose in two steps. It queues the request and returns a function that waits for the
-// result. Requests are processed in the order of the calls of Enqueue. Call wait at most once.
+// result. Requests are processed in the order in which Enqueue was called. Call the returned
+// function at most once.
 func (l *Log[Q, R]) Enqueue(request Q) (wait func(ctx context.Context) (R, error), err error) {
 	t, err := l.enqueue(request, false)
 	if err != nil {
@@ -454,8 +458,8 @@ func (l *Log[Q, R]) enqueue(request Q, fresh bool) (*ticket[Q, R], error) {
 	return t, nil
 }
 
-// awaitResult waits until a ticket is complete or ctx is done. It returns only a complete ticket to
-// the pool, because the log's goroutine may still use any other.
+// awaitResult waits until a ticket is complete or ctx is done. It puts the ticket back into the
+// pool only if it is complete, because otherwise the log's goroutine may still use it.
 func (l *Log[Q, R]) awaitResult(ctx context.Context, t *ticket[Q, R]) (R, error) {
 	var zero ticket[Q, R]
 	select {

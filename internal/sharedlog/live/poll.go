@@ -30,8 +30,9 @@ func (l *Log[Q, R]) Shared() bool { return !l.exclusive }
 // It does nothing unless the log is Shared.
 func (l *Log[Q, R]) PollEvery(interval time.Duration) { l.PollAdaptively(interval, interval) }
 
-// PollAdaptively is like PollEvery, but uses the interval quiet once there has been no new slot and
-// no call of MarkActive for three seconds. Call it instead of PollEvery, and at most once.
+// PollAdaptively is like PollEvery with activeInterval, but switches to quietInterval once there
+// has been no new slot and no call of MarkActive for three seconds. Call it instead of PollEvery,
+// and at most once.
 func (l *Log[Q, R]) PollAdaptively(activeInterval, quietInterval time.Duration) {
 	if l.exclusive {
 		return
@@ -89,9 +90,10 @@ func (l *Log[Q, R]) MarkActive() {
 	a.until = now.Add(quietAfter)
 }
 
-// CatchUp hides the long interval of PollAdaptively from a reader. It calls MarkActive, and waits
-// for the first read of the store after a quiet period. Unlike Fresh, it never waits while the log
-// stays active. If the store is unreachable, it gives up after half a second.
+// CatchUp keeps a reader from seeing a state that is stale because PollAdaptively was using its
+// long interval. It calls MarkActive, and waits for the first read of the store after a quiet
+// period. Unlike Fresh, it never waits while the log stays active. If the store is unreachable, it
+// gives up after half a second.
 func (l *Log[Q, R]) CatchUp(ctx context.Context) {
 	if l.exclusive {
 		return
@@ -99,6 +101,7 @@ func (l *Log[Q, R]) CatchUp(ctx context.Context) {
 	l.MarkActive()
 	since, _ := l.upkeep.activity.period()
 	activeFor := time.Since(since)
+	// Do not wait if the log has been active for a while, or was read since it became active.
 	if activeFor >= maxCatchUpWait || l.Stats().Behind <= activeFor {
 		return
 	}

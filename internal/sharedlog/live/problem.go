@@ -10,7 +10,7 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// A Failure maps an error of a log to an HTTP response.
+// A Failure maps an error that a Log returns to an HTTP response.
 type Failure struct {
 	Err    error // nil matches every *sharedlog.Error
 	Status int
@@ -33,9 +33,10 @@ var defaultFailures = []Failure{
 		"too many requests are waiting for the log; try again later"},
 }
 
-// Problem returns the HTTP response for an error of a log, or false if no Failure matches it. It
-// tries the service's own failures first, and then disk-full, too-large, log-stopped, closing and
-// busy. The response includes the outcome of err. A 429 or 503 has a Retry-After of one second.
+// Problem returns the HTTP response for an error that a Log has returned, or false if no Failure
+// matches it. It tries serviceFailures first, and then the defaults: disk-full, too-large,
+// log-stopped, closing and busy. The response includes the outcome of err. A 429 or 503 has a
+// Retry-After of one second.
 func Problem(err error, serviceFailures ...Failure) (*serve.Error, bool) {
 	if err == nil {
 		return nil, false

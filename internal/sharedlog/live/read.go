@@ -64,7 +64,8 @@ func (m *lockedMachine[Q, R]) withWriteLock(f func()) {
 	f()
 }
 
-// notifyChange reports that the state has reached a slot, by a batch or (if b is nil) by a snapshot.
+// notifyChange tells OnChange and the callers of Changed that the state has reached a slot. b is
+// the slot's batch, or nil if a snapshot was restored.
 func (m *lockedMachine[Q, R]) notifyChange(slot uint64, b *sharedlog.Batch) {
 	m.slot.Store(slot)
 	if m.options.OnChange != nil {

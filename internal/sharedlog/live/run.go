@@ -12,7 +12,8 @@ import (
 	"dongne/internal/wait"
 )
 
-// repairRetryDelay is the pause after the engine has rejected the Repair of a sharedlog.Fallible.
+// repairRetryDelay is the pause after the engine has rejected the command from
+// sharedlog.Fallible.Repair.
 const repairRetryDelay = time.Second
 
 // run is the log's goroutine. It performs the replica's operations on the engine, one at a time,
@@ -75,8 +76,9 @@ func (l *Log[Q, R]) awaitWork(retry bool) {
 func (l *Log[Q, R]) collectWork() bool {
 	l.mu.Lock()
 	l.catchUpIfDue()
-	// Requests stay queued until the replica can propose them or is about to fail them. A caller
-	// that cancels a queued request gets the outcome NotApplied instead of Unknown.
+	// Requests stay in l.queue until the replica can propose them or is about to fail them. As long
+	// as a request is there, a caller that cancels it gets the outcome NotApplied instead of
+	// Unknown.
 	canPropose := !l.inDoubt && !l.getFailed && !l.replica.Reading()
 	if canPropose || l.closing || l.replica.Stopped() != nil {
 		l.queue = l.submitTickets(l.queue, l.options.BatchRequestsMax-l.replica.Waiting())
@@ -105,7 +107,7 @@ func (l *Log[Q, R]) catchUpIfDue() {
 		l.turns.waiting = true
 		l.replica.Catchup()
 	case hasRequests && l.pollDue:
-		wait.Wake(l.wake) // the poll can follow later, because a create also reveals new slots
+		wait.Wake(l.wake) // poll later, because the next create also reveals new slots
 	case l.pollDue:
 		l.replica.Catchup()
 		l.pollDue = false

@@ -190,9 +190,10 @@ func wrapLoadError(err error) error {
 	return fmt.Errorf("sharedlog: load snapshot: %w", err)
 }
 
-// CheckSnapshot rejects a snapshot of another log or of a slot that the log lacks. Rebuilding would
-// be wrong in both cases, because it would hide that the log has lost acknowledged writes. remedy
-// tells the operator how to continue anyway. It retries after temporary errors until ctx is done.
+// CheckSnapshot fails if a snapshot was taken from another log, or at a slot that the log lacks.
+// The caller must not rebuild the state from the log in either case, because that would hide that
+// the log has lost acknowledged writes. remedy is the part of the error that tells the operator how
+// to continue anyway. CheckSnapshot retries after temporary errors until ctx is done.
 func CheckSnapshot(ctx context.Context, engine Engine, head *sharedlog.Snapshot, remedy string) error {
 	if head.Slot == 0 {
 		return nil

@@ -85,7 +85,8 @@ func (l *Log[Q, R]) updateCounters() {
 		c.currentAt = slotTime
 	}
 	if err := l.replica.Stopped(); !errors.Is(err, sharedlog.ErrClosed) {
-		// Without this, an idle process would only fail its readiness check.
+		// Log the cause once. Otherwise an idle process would fail its readiness check without a
+		// message.
 		if err != nil && c.stopped == nil && !sharedlog.IsUnreadable(err) {
 			l.options.Logger.Error("the log has stopped", "error", l.withName(err))
 		}
@@ -165,8 +166,9 @@ func (l *Log[Q, R]) recordOutage(err error) {
 	}
 }
 
-// withOutage adds the reason for a current outage to the error of a request that gave up waiting. It
-// does not wrap the reason, which must not affect the response.
+// withOutage adds the reason for a current outage to the error of a request that gave up waiting.
+// It adds the reason only as text, so that errors.Is does not find it and the HTTP response stays
+// the same.
 func (l *Log[Q, R]) withOutage(err error) error {
 	c := &l.counters
 	c.mu.Lock()

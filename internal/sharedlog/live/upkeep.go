@@ -10,7 +10,7 @@ import (
 	"dongne/internal/wait"
 )
 
-// snapshotRetryDelay is the pause after a failed snapshot when there is no Snapshots.Every.
+// snapshotRetryDelay is the pause after a failed snapshot if Snapshots.Every is 0.
 const snapshotRetryDelay = time.Minute
 
 // upkeep is the background work of a Log. Close stops it while the log still accepts requests.
@@ -30,11 +30,12 @@ type Snapshots struct {
 	Every time.Duration
 	// Slots is the number of slots since the last snapshot at which the next one is due.
 	Slots uint64
-	// Due replaces Slots. It receives the number of slots since the last snapshot, which may be 0.
-	// Close calls it one last time, with closing set.
+	// Due, if it is set, decides instead of Slots whether a snapshot is due. It receives the number
+	// of slots since the last snapshot, which may be 0. Close calls it one last time, with closing
+	// set.
 	Due func(slots uint64, closing bool) bool
-	// Trim removes the slots that a snapshot covers from a log in files, once the snapshot has been
-	// read back. A shared log is trimmed by its store instead.
+	// Trim removes the slots that a snapshot covers, once the snapshot has been read back. It
+	// applies only to a log in files. A shared log is trimmed by its store instead.
 	Trim bool
 	// Saved is called after a snapshot was stored and the log was trimmed. Its error is logged.
 	Saved func(slot uint64) error
