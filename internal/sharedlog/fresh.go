@@ -29,7 +29,9 @@ func (r *Replica[Q, R]) SawEnd(slot, number uint64) {
 	case !r.config.Linearizable:
 	case slot <= r.last.Slot:
 		r.confirmRequests(number)
-	case r.end.slot <= r.last.Slot: // do not replace a pending end, or the replica might never reach it
+	case r.end.slot <= r.last.Slot:
+		// The replica has reached the previous end. Replacing an end that it has not reached yet
+		// could keep it reading forever.
 		r.end = logEnd{slot, number}
 	}
 }

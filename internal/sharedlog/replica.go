@@ -97,8 +97,8 @@ type Replica[Q, R any] struct {
 type request[Q any] struct {
 	tag    any
 	input  Q
-	fresh  bool // a fresh read, which has no input
-	number uint64
+	fresh  bool   // a fresh read, which has no input
+	number uint64 // counts the requests in the order of their arrival
 }
 
 // A proposal is a group of prepared requests that depend on the next slot. If it has a batch, they
@@ -188,7 +188,9 @@ func (r *Replica[Q, R]) Created(outcome Outcome, cause error) {
 		// This attempt had no effect. If an earlier one may have, Next repeats the same create.
 		if !p.inDoubt {
 			r.rejectProposal(cause)
-			r.mustRead = r.config.Linearizable // rejected writes must not crowd out the reads
+			// Read the log before the next create, so that a series of rejected writes cannot keep
+			// fresh reads waiting.
+			r.mustRead = r.config.Linearizable
 		}
 	default:
 		p.inDoubt = true // Next repeats the same create
@@ -206,7 +208,9 @@ func (r *Replica[Q, R]) Got(data []byte) error {
 		return err
 	}
 	if p := r.proposal; p != nil {
-		r.mustRead = r.config.Linearizable // only such an engine can show where the log ends
+		// Keep reading only if the engine is Linearizable. With any other engine, an empty slot does
+		// not prove that the log ends there.
+		r.mustRead = r.config.Linearizable
 		if p.batch != nil && b.Writer == p.batch.Writer && b.N == p.batch.N {
 			return r.commitProposal() // an earlier create of ours succeeded
 		}

@@ -36,18 +36,21 @@ const (
 type Turns struct {
 	self Writer
 
-	firstSlot      uint64            // the first slot that was recorded
-	lastSlots      map[Writer]uint64 // the last slot of each writer
-	missedTurnSlot uint64            // a writer whose last slot is not after this one has missed its turn
-	lastSlotAt     time.Duration
+	firstSlot  uint64            // the first slot that was recorded
+	lastSlots  map[Writer]uint64 // the last slot of each writer
+	lastSlotAt time.Duration     // when the newest slot was recorded
+
+	// A writer whose last slot is missedTurnSlot or older has missed its turn, because another
+	// writer has written twice since then. No writer waits for it.
+	missedTurnSlot uint64
 
 	roundTrip     time.Duration // the smoothed duration of a create
-	nextCheckAt   time.Duration // the earliest time of the next check
-	nextCheckSlot uint64        // the earliest slot of the next check
+	nextCheckAt   time.Duration // the earliest time of the next check for a TurnRequest
+	nextCheckSlot uint64        // the earliest slot of that check
 
-	losing        bool // the waiting requests have lost at least one slot
-	lostAt        time.Duration
-	nextRequestAt time.Duration // the earliest time of the next request
+	losing        bool          // this writer has lost a slot since it last won one or was idle
+	lostAt        time.Duration // when it last lost a slot
+	nextRequestAt time.Duration // the earliest time of its next TurnRequest
 
 	// granted is the last request that Grant accepted. Its gap ends at grantedUntil.
 	granted      TurnRequest

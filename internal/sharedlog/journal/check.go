@@ -20,7 +20,8 @@ type typeChecker struct {
 
 // checkType checks a stored type. allowDerived permits fields that Config.Index fills.
 func checkType(t reflect.Type, k kind, allowDerived bool) error {
-	return typeChecker{k, allowDerived, map[reflect.Type]bool{}}.check(t, t.String())
+	checker := typeChecker{kind: k, allowDerived: allowDerived, seen: map[reflect.Type]bool{}}
+	return checker.check(t, t.String())
 }
 
 func (c typeChecker) check(t reflect.Type, path string) error {

@@ -37,9 +37,10 @@ type codec struct {
 	// codec is lenient so that it keeps accepting the data that existing services have stored.
 	release *release
 
-	warn      func(attributes ...any) // logs a stored field that the type lacks
-	warned    map[string]bool
-	unreadErr error // the error for the last such field
+	// These fields handle "unread" fields, which are in the stored JSON but not in the Go type.
+	warn      func(attributes ...any) // logs an unread field
+	warned    map[string]bool         // the paths of the unread fields that have been logged
+	unreadErr error                   // the error for the last unread field
 }
 
 // lenientCodec returns the codec of Open.

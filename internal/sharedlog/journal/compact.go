@@ -17,7 +17,10 @@ const (
 
 	compactCheckInterval = time.Second
 	compactRetryInterval = time.Minute
-	readListTimeout      = 2 * time.Second // a store that is down delays the shutdown by this much
+
+	// readListTimeout limits how long a snapshot waits for the list of releases. If the store is
+	// down, the shutdown is delayed by this much.
+	readListTimeout = 2 * time.Second
 )
 
 // A compactor decides when to save a snapshot, and removes the entries before it.

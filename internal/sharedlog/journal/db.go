@@ -147,8 +147,9 @@ func (db *DB[S, C, R]) Read(ctx context.Context, f func(state *S) error) error {
 // serve.Service.Ready.
 func (db *DB[S, C, R]) Ready(context.Context) error {
 	err := db.journal.blockedErr()
-	blocked, ok := errors.AsType[*blockedError](err)
-	if err != nil && (!ok || time.Since(blocked.since) > skipTimeout) {
+	// A journal that waits for a skip record stays ready until skipTimeout has passed.
+	blocked, isBlocked := errors.AsType[*blockedError](err)
+	if err != nil && (!isBlocked || time.Since(blocked.since) > skipTimeout) {
 		return toProblem(err)
 	}
 	return store.Logs{"journal": db.journal.Stats()}.Readable()

@@ -201,7 +201,8 @@ func (l *Log[Q, R]) performGet(op sharedlog.Op) bool {
 		if l.turns.waiting {
 			time.Sleep(start + minGapPollInterval - l.turns.now())
 		}
-		return !l.inDoubt // otherwise a create has found the slot taken, and this get was stale
+		// If a create has found this slot taken, the get was a stale read.
+		return !l.inDoubt
 	case errors.Is(err, sharedlog.ErrTrimmed):
 		l.replica.GetFailed()
 		err = l.skipTrimmed(l.ctx, err)

@@ -150,8 +150,11 @@ func (l *Log[Q, R]) getSlot(ctx context.Context, slot uint64) ([]byte, error) {
 // recordOutage remembers the error of an operation if it means that a shared store is unavailable,
 // and logs it at a limited rate. The log retries such operations, so their errors reach no caller.
 func (l *Log[Q, R]) recordOutage(err error) {
-	for _, notOutage := range []error{sharedlog.ErrAbsent, sharedlog.ErrTrimmed, sharedlog.ErrTooLarge,
-		sharedlog.ErrFull, sharedlog.ErrDamaged, sharedlog.ErrStopped, context.Canceled} {
+	notOutages := []error{
+		sharedlog.ErrAbsent, sharedlog.ErrTrimmed, sharedlog.ErrTooLarge, sharedlog.ErrFull,
+		sharedlog.ErrDamaged, sharedlog.ErrStopped, context.Canceled,
+	}
+	for _, notOutage := range notOutages {
 		if l.exclusive || errors.Is(err, notOutage) {
 			err = nil
 		}
