@@ -59,8 +59,8 @@ func (c *compactor[C, R]) prepareIfDue(slots uint64, closing bool) bool {
 		return false
 	}
 	m := c.journal.machine
-	isLarge := m.newBytes.Load() >= max(minCompactBytes, m.baseBytes.Load())
-	isOld := time.Since(time.Unix(0, m.newSince.Load())) >= c.compactAfter
+	isLarge := m.bytesSinceBase.Load() >= max(minCompactBytes, m.baseBytes.Load())
+	isOld := time.Since(time.Unix(0, m.firstCommandTime.Load())) >= c.compactAfter
 	due := isLarge || isOld
 	if !c.retryAt.IsZero() {
 		due = time.Now().After(c.retryAt)

@@ -56,9 +56,9 @@ type machine[C, R any] struct {
 	staleBase    bool            // the machine stopped because base includes a skipped entry
 
 	// The goroutine that compacts reads these fields.
-	newBytes  atomic.Int64 // total size of the commands since base
-	newSince  atomic.Int64 // time of the first of them, in Unix nanoseconds
-	baseBytes atomic.Int64
+	bytesSinceBase   atomic.Int64 // total size of the commands since base
+	firstCommandTime atomic.Int64 // time of the first of them, in Unix nanoseconds
+	baseBytes        atomic.Int64
 }
 
 // beginReplay prepares the machine for reading the log. skip is the value of JOURNAL_SKIP.
@@ -165,9 +165,9 @@ func (m *machine[C, R]) addCommand(e entry) {
 		return
 	}
 	size := int64(len(e.data))
-	total := m.newBytes.Add(size)
+	total := m.bytesSinceBase.Add(size)
 	if total == size { // the first command since base
-		m.newSince.Store(min(e.time, time.Now().UnixNano()))
+		m.firstCommandTime.Store(min(e.time, time.Now().UnixNano()))
 	}
 	if ids, ok := decodeSkipRecord(e.data); ok {
 		if m.panic != nil && slices.Equal(ids, m.pendingSkips) {
@@ -388,6 +388,6 @@ func (m *machine[C, R]) setBase(snapshot []byte) {
 	m.base = snapshot
 	m.entries = nil
 	m.next = 0
-	m.newBytes.Store(0)
+	m.bytesSinceBase.Store(0)
 	m.baseBytes.Store(int64(len(snapshot)))
 }

@@ -37,8 +37,8 @@ type Step struct {
 	edit func(object map[string]any, name string) error
 	// needsName is set if the path must end in the name of a field.
 	needsName bool
-	// needsZero is set if the step also applies to a field that is null or not stored.
-	needsZero bool
+	// convertsMissing is set if the step also applies to a field that is null or not stored.
+	convertsMissing bool
 }
 
 // Rename returns a step that gives the field at path a new name, in the same object.
@@ -73,11 +73,11 @@ func Remove(path string) Step {
 // the fields that were stored.
 func Convert[Old, New any](path string, convert func(Old) (New, error)) Step {
 	oldType := reflect.TypeFor[Old]()
-	needsZero := hasKnownZero(oldType)
+	convertsMissing := hasKnownZero(oldType)
 	edit := func(object map[string]any, name string) error {
 		stored, exists := object[name]
 		value, err := resolveImplied(stored, oldType)
-		if err == nil && (value != nil || needsZero) {
+		if err == nil && (value != nil || convertsMissing) {
 			value, err = convertValue(value, convert)
 		}
 		earlier, wasImplied := stored.(*implied)
@@ -92,7 +92,7 @@ func Convert[Old, New any](path string, convert func(Old) (New, error)) Step {
 		object[name] = &implied{value: value, err: err, absent: !exists || wasImplied && earlier.absent}
 		return nil
 	}
-	return Step{path: path, edit: edit, needsZero: needsZero}
+	return Step{path: path, edit: edit, convertsMissing: convertsMissing}
 }
 
 // convertValue calls convert for a JSON value, and returns the result as a JSON value.
@@ -166,7 +166,7 @@ func (c *codec) migrate(data []byte, k kind, from int, t reflect.Type) ([]byte, 
 			steps = migration.State
 		}
 		for _, step := range steps {
-			step.needsZero = step.needsZero && version > cmp.Or(c.legacyVersion, c.version)
+			step.convertsMissing = step.convertsMissing && version > cmp.Or(c.legacyVersion, c.version)
 			document, err = step.run(document)
 			if err != nil {
 				return nil, fmt.Errorf("field %q: %w; fix this step in Migrations[%d].%s",
@@ -228,13 +228,13 @@ func (s Step) visit(value any, path []string) error {
 
 func (s Step) visitField(object map[string]any, name string, rest []string) error {
 	value, exists := object[name]
-	skipsNull := !s.needsZero && !s.needsName // Rename and Remove do not look at the value
+	skipsNull := !s.convertsMissing && !s.needsName // Rename and Remove do not look at the value
 	switch {
-	case !exists && !s.needsZero, value == nil && skipsNull:
+	case !exists && !s.convertsMissing, value == nil && skipsNull:
 		return nil
 	case len(rest) == 0:
 		return s.edit(object, name)
-	case value == nil && s.needsZero && rest[0] != "*":
+	case value == nil && s.convertsMissing && rest[0] != "*":
 		object[name] = &implied{value: map[string]any{}, absent: !exists, isContainer: true}
 	}
 	return s.visit(object[name], rest)

@@ -26,11 +26,11 @@ import (
 // listed release ignores unknown fields, but it starts on such data only if the list has a release
 // with more fields.
 type release struct {
-	service string
-	version int
-	fields  int    // the number of fields
-	record  string // the entry in the list
-	logger  *slog.Logger
+	service    string
+	version    int
+	fieldCount int    // the number of fields
+	record     string // the entry in the list
+	logger     *slog.Logger
 
 	store       *store.Store
 	recordsRead int         // the number of list entries that have been read
@@ -45,11 +45,11 @@ func newRelease[S, C, R any](config Config[S, C, R]) *release {
 	slices.Sort(paths)
 	sum := sha256.Sum256([]byte(strings.Join(paths, "\n")))
 	return &release{
-		service: config.Service,
-		version: config.Version,
-		fields:  len(paths),
-		record:  fmt.Sprintf("%d %x", len(paths), sum),
-		logger:  config.Logger,
+		service:    config.Service,
+		version:    config.Version,
+		fieldCount: len(paths),
+		record:     fmt.Sprintf("%d %x", len(paths), sum),
+		logger:     config.Logger,
 	}
 }
 
@@ -153,7 +153,7 @@ func (r *release) addRecord(record string) {
 	}
 	number, _, _ := strings.Cut(record, " ")
 	fields, _ := strconv.Atoi(number) // only register writes the list
-	if fields > r.fields {
+	if fields > r.fieldCount {
 		r.hasLarger = true
 		r.outdated.Store(true)
 	}

@@ -51,7 +51,7 @@ func (l *sharedLog) ShareCheckpoint(ctx context.Context, logger *slog.Logger, sl
 		return err
 	}
 	logger.Info("checkpoint shared", "log", l.name, "slot", slot, "bytes", size)
-	l.store.deleted.Store(true)
+	l.store.compactionNeeded.Store(true)
 	_, err = set.Prune(ctx, 0)
 	return err
 }

@@ -122,7 +122,7 @@ func (s *Store) checkLocation(dir *Directory, loc location) error {
 	case loc.marker.Restoring != "":
 		return fmt.Errorf("STORE: the restore or move of %s into %s is not complete; if it is no "+
 			"longer running, run the same command again", s.service, place)
-	case loc.marker.Moved != "" && !s.readsMoved:
+	case loc.marker.Moved != "" && !s.isMoveSource:
 		return s.errMoved(loc.marker)
 	case loc.markerSlot > 0 && dir.marker != nil && dir.marker.ID != loc.marker.ID:
 		return fmt.Errorf("STORE: %s holds data with ID %s, but %s with DATA_DIR=%s last used ID %s; %s",
@@ -145,9 +145,9 @@ func (s *Store) checkLocation(dir *Directory, loc location) error {
 // prefixes returns the prefixes under which the service's data may be, in order of precedence.
 func (s *Store) prefixes() []string {
 	if !s.hasPrefix {
-		return []string{s.configured}
+		return []string{s.configuredPrefix}
 	}
-	return []string{s.configured, s.configured + "/" + s.service}
+	return []string{s.configuredPrefix, s.configuredPrefix + "/" + s.service}
 }
 
 // locateData finds the service's data. A service with the prefix P stays where its data is, under P or

@@ -22,7 +22,7 @@ var dynamodbKind = &kind{
 	schemes:         map[string]map[string]string{"dynamodb": awsParameters()},
 	open:            openDynamo,
 
-	countSlots: math.MaxInt64, // dynamolog limits the cost of a call, so one call must cover a log
+	maxCountSlots: math.MaxInt64, // dynamolog limits the cost of a call, so one call must cover a log
 }
 
 // awsParameters passes the credentials as parameters with the names of their variables.

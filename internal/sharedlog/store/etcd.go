@@ -102,7 +102,7 @@ func (e *etcdBackend) compactIfDue(ctx context.Context) (err error) {
 		e.compactRevision = 0
 		return e.Compact(ctx, revision)
 	}
-	if e.compactRevision == 0 && e.deleted.Swap(false) {
+	if e.compactRevision == 0 && e.compactionNeeded.Swap(false) {
 		e.compactRevision, err = e.Revision(ctx, e.prefix)
 		e.compactAt = time.Now().Add(compactAfter)
 	}
@@ -150,12 +150,12 @@ func parseEtcd(store string) (c etcdlog.Config, prefix string, err error) {
 			continue
 		}
 		if strings.Contains(prefix+query, "@") { // the supposed host may be part of the password
-			return c, "", errEscape
+			return c, "", errUnescapedCredentials
 		}
 		return c, "", fmt.Errorf("invalid endpoint %q in %q; use host:port", e, serve.Redact(store))
 	}
 	if hostAfterAt.MatchString(prefix + query) {
-		return c, "", errEscape
+		return c, "", errUnescapedCredentials
 	}
 	if strings.ContainsAny(prefix, "# ") {
 		return c, "", fmt.Errorf("prefix %q must not contain ?, # or spaces", prefix)
@@ -168,7 +168,7 @@ func parseEtcd(store string) (c etcdlog.Config, prefix string, err error) {
 // serve.ParseAnyURL would also reject a prefix such as team@blue.
 var hostAfterAt = regexp.MustCompile(`@[^/]*:\d`)
 
-var errEscape = errors.New("the user and password must be percent-encoded; " +
+var errUnescapedCredentials = errors.New("the user and password must be percent-encoded; " +
 	"write %2F for /, %3F for ?, %40 for @, %3A for : and %25 for %")
 
 func isAddress(text string) bool {
@@ -184,7 +184,7 @@ func parseUser(text string) (user, password string, err error) {
 		password, err = url.PathUnescape(secret)
 	}
 	if err != nil { // omit err, whose text may contain a part of the password
-		return "", "", errEscape
+		return "", "", errUnescapedCredentials
 	}
 	if user == "" {
 		return "", "", errors.New("the URL has a password but no user")

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// defaultCountSlots keeps a request that counts slots well within the timeouts of the clients.
-	defaultCountSlots = 50_000
+	// defaultMaxCountSlots keeps a request that counts slots well within the timeouts of the clients.
+	defaultMaxCountSlots = 50_000
 	// maxGapRequests limits the search for more missing slots once some are known.
 	maxGapRequests = 200
 )
@@ -68,7 +68,7 @@ func (s *Store) describeGaps(ctx context.Context, path string, bounds sharedlog.
 		return "its last slot", nil
 	}
 	var gaps []sharedlog.Bounds
-	maxSize := cmp.Or(s.kind.countSlots, defaultCountSlots)
+	maxSize := cmp.Or(s.kind.maxCountSlots, defaultMaxCountSlots)
 	for first, size, requests := bounds.First, maxSize, 0; first < bounds.Last; requests++ {
 		if gaps == nil {
 			requests = 0

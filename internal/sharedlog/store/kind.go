@@ -24,8 +24,8 @@ type kind struct {
 
 	// prefixInQuery means that the path of STORE is a database, so the prefix is a parameter.
 	prefixInQuery bool
-	// countSlots replaces defaultCountSlots as the largest range for bulkStore.CountMissing.
-	countSlots uint64
+	// maxCountSlots replaces defaultMaxCountSlots as the largest range for bulkStore.CountMissing.
+	maxCountSlots uint64
 
 	// schemes are the schemes of STORE that select the kind. For each, it lists the variables that
 	// Where adds to STORE as parameters, by the name of the parameter.

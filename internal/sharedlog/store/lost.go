@@ -16,22 +16,22 @@ import (
 )
 
 const (
-	// lostName is the subdirectory with a record for each shared log. A record has the number and
+	// lostWritesDirName is the subdirectory with a record for each shared log. A record has the number and
 	// the hash of the newest slot that was read or written, as a sharedlog.Snapshot without a state.
 	// Version 99e0cae3 verifies the same records, but writes one only when it detects a loss.
 	// Backups skip the directory, as they skip local snapshots.
-	lostName = "lost-writes"
+	lostWritesDirName = "lost-writes"
 	// recordDelay is the time from a new slot until the record is saved.
 	recordDelay = time.Second
 )
 
-// lostError matches sharedlog.ErrAhead, whose own text would blame a snapshot.
-type lostError struct{}
+// lostWritesError matches sharedlog.ErrAhead, whose own text would blame a snapshot.
+type lostWritesError struct{}
 
-func (lostError) Error() string { return "the store has lost writes" }
-func (lostError) Unwrap() error { return sharedlog.ErrAhead }
+func (lostWritesError) Error() string { return "the store has lost writes" }
+func (lostWritesError) Unwrap() error { return sharedlog.ErrAhead }
 
-func (s *Store) recordPath(log string) string { return filepath.Join(s.dir, lostName, log) }
+func (s *Store) recordPath(log string) string { return filepath.Join(s.dir, lostWritesDirName, log) }
 
 // readRecord returns the record of a log, which has slot 0 if there is none or if it is unreadable.
 func (s *Store) readRecord(log string) (*sharedlog.Snapshot, error) {
@@ -69,7 +69,7 @@ func (s *Store) checkLosses(ctx context.Context) error {
 	return nil
 }
 
-// checkRecord fails with a lostError unless the log has the recorded slot, or has trimmed it.
+// checkRecord fails with a lostWritesError unless the log has the recorded slot, or has trimmed it.
 func (s *Store) checkRecord(ctx context.Context, log string, record *sharedlog.Snapshot) error {
 	data, err := s.readSlot(ctx, s.prefix, log, record.Slot)
 	trimmed := data != nil && len(data) == 0
@@ -80,7 +80,7 @@ func (s *Store) checkRecord(ctx context.Context, log string, record *sharedlog.S
 		"it was there. After a failover, do not rewind the old primary yet: run `backup` with STORE set "+
 		`to it to save the lost writes. "After the store lost data" in docs/operate-stores.md explains `+
 		"how to list them and how to continue",
-		lostError{}, record.Slot, s.prefix, log, s.where, s.recordPath(log))
+		lostWritesError{}, record.Slot, s.prefix, log, s.where, s.recordPath(log))
 }
 
 // A recorder saves the record of a log in the background. An engine detects a loss by the newest

@@ -163,10 +163,10 @@ func (s *Store) addToIndex(ctx context.Context, log string) error {
 
 // appendMarker writes a marker to the slot that follows after. It fails if another process wrote
 // that slot first.
-func (s *Store) appendMarker(ctx context.Context, after uint64, marker sharedMarker) error {
+func (s *Store) appendMarker(ctx context.Context, lastSlot uint64, marker sharedMarker) error {
 	marker.Service = s.service
 	value := marker.encode()
-	stored, err := s.createSlot(ctx, MarkerLog(s.service), after+1, value)
+	stored, err := s.createSlot(ctx, MarkerLog(s.service), lastSlot+1, value)
 	if err == nil && !bytes.Equal(stored, value) {
 		return s.errTakenOver()
 	}

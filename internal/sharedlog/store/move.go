@@ -29,15 +29,15 @@ type Move struct {
 	Restore  *Restore
 	Warnings []string
 
-	from, to  *Store
-	dir       string
-	lock      *os.File // the data directory, with an exclusive lock
-	label     string
-	source    *Source
-	fenced    bool        // this attempt has marked the source as moved
-	wasFenced bool        // the source was already marked as moved, so it may be sealed
-	reopened  bool        // the source is marked as moved by an earlier, completed move
-	record    *moveRecord // nil if nothing remains to be done
+	from, to    *Store
+	dir         string
+	lock        *os.File // the data directory, with an exclusive lock
+	label       string
+	source      *Source
+	fenced      bool        // this attempt has marked the source as moved
+	wasFenced   bool        // the source was already marked as moved, so it may be sealed
+	movedBefore bool        // the source is marked as moved by an earlier, completed move
+	record      *moveRecord // nil if nothing remains to be done
 }
 
 // moveLabelPrefix distinguishes the label of a move from the label of a restore.
@@ -55,7 +55,7 @@ func PlanMove(ctx context.Context, from, to, dir, service string, convert Conver
 	if err != nil {
 		return nil, fmt.Errorf("STORE: %w", err)
 	}
-	m.from.readsMoved = true
+	m.from.isMoveSource = true
 	m.to, err = Open(to, dir, service)
 	if err != nil {
 		return nil, err
@@ -76,7 +76,7 @@ func (m *Move) plan(ctx context.Context, convert Converter) error {
 	}
 	dir, loc, err := m.from.verifyPairing(ctx)
 	if err != nil {
-		if m.hasArrived(ctx) {
+		if m.isAlreadyOnTarget(ctx) {
 			return nil
 		}
 		return err
@@ -110,9 +110,9 @@ func (m *Move) plan(ctx context.Context, convert Converter) error {
 	return nil
 }
 
-// hasArrived reports whether a move has already switched the data directory to the target. A marker
+// isAlreadyOnTarget reports whether a move has already switched the data directory to the target. A marker
 // names no server, so a directory also matches an old backup that was restored into another one.
-func (m *Move) hasArrived(ctx context.Context) bool {
+func (m *Move) isAlreadyOnTarget(ctx context.Context) bool {
 	dir, loc, err := m.to.verifyPairing(ctx)
 	if err != nil || !loc.found || dir.marker == nil || m.from.checkDirectory(dir) == nil {
 		return false
@@ -161,7 +161,7 @@ func (m *Move) planSwitch(ctx context.Context, dir *Directory, source sharedMark
 			"more, without the writes since then, give it an empty data directory",
 			m.from.service, m.from.Place(), source.MovedTo)
 	}
-	m.reopened = true
+	m.movedBefore = true
 	m.Warnings = append(m.Warnings, fmt.Sprintf("%s was moved to %s before; this copy lacks the writes "+
 		"since then", m.from.service, source.MovedTo))
 	return false, nil
@@ -245,7 +245,7 @@ func (m *Move) checkUnchanged(ctx context.Context) error {
 		return nil
 	}
 	cuts, err := cutLogs(ctx, []*Store{m.from})
-	if err == nil && !maps.Equal(cuts[0].ends(), m.source.ends) {
+	if err == nil && !maps.Equal(cuts[0].lastSlots(), m.source.lastSlots) {
 		return m.errSourceGrew()
 	}
 	return err
@@ -267,7 +267,7 @@ func (m *Move) Fence(ctx context.Context) error {
 	if m.Restore == nil || !m.from.Shared() {
 		return nil
 	}
-	if !m.reopened {
+	if !m.movedBefore {
 		err := m.markSource(ctx, m.label, m.Target())
 		if rejectsWrites(err) {
 			m.warnUnfenced(err)

@@ -133,7 +133,7 @@ func StoreEntries(dir, service string, source *Source) (names []string, err erro
 		isLog := slices.Contains(logs, name) || usesDirectory(service, name)
 		isSettings := name == settingsName && source != nil && len(source.Settings) > 0
 		isHistory := keepsHistory(service) && (name == "history" || name == snapshotName)
-		if isLog || isSettings || isHistory || name == lostName {
+		if isLog || isSettings || isHistory || name == lostWritesDirName {
 			names = append(names, name)
 		}
 	}

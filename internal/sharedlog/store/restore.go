@@ -28,15 +28,15 @@ type Restore struct {
 	Totals   Totals   // set by Copy
 	Warnings []string // from reading and converting the source
 
-	store      *Store
-	label      string
-	id         string
-	settings   map[string]string
-	logs       []*SourceLog // with their names in the target
-	stale      []string     // the logs that an interrupted restore has left behind
-	attempt    string       // sharedMarker.Restoring
-	markerSlot uint64       // the last slot of the marker log
-	done       bool
+	store        *Store
+	label        string
+	id           string
+	settings     map[string]string
+	logs         []*SourceLog // with their names in the target
+	leftoverLogs []string     // the logs that an interrupted restore has left behind
+	attempt      string       // sharedMarker.Restoring
+	markerSlot   uint64       // the last slot of the marker log
+	done         bool
 }
 
 // PlanRestore verifies that a source can be written without overwriting anything except an incomplete
@@ -119,7 +119,7 @@ func (r *Restore) checkUnused(ctx context.Context) error {
 		r.done = true
 		return nil
 	case loc.marker.Restoring != "":
-		r.stale, err = s.claimedLogs(ctx)
+		r.leftoverLogs, err = s.claimedLogs(ctx)
 	case loc.found:
 		return fmt.Errorf("%s already has data of %s under the prefix %q, and nothing is overwritten; "+
 			"use another prefix", s.where, s.service, s.prefix)
@@ -137,7 +137,7 @@ func (r *Restore) checkUnused(ctx context.Context) error {
 			return err
 		}
 		foreign := owner != nil && string(owner) != s.service
-		if foreign || !bounds[i].Empty() && !slices.Contains(r.stale, log) {
+		if foreign || !bounds[i].Empty() && !slices.Contains(r.leftoverLogs, log) {
 			return fmt.Errorf("%s already has the log %s/%s, and nothing is overwritten; "+
 				"use another prefix, such as %q", s.where, s.prefix, log, s.prefix+"/"+s.service)
 		}
@@ -191,7 +191,7 @@ func (r *Restore) Begin(ctx context.Context) error {
 		return err
 	}
 	r.markerSlot++
-	for _, log := range r.stale {
+	for _, log := range r.leftoverLogs {
 		if err := r.clearStale(ctx, log); err != nil {
 			return err
 		}

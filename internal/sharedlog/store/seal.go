@@ -25,10 +25,10 @@ func (m *Move) Seal(ctx context.Context) error {
 	}
 	for _, log := range logs {
 		isSetting := checkName(log) != nil
-		if isSetting || m.from.mayShareLog(log) {
+		if isSetting || m.from.mayBelongToBuiltIn(log) {
 			continue
 		}
-		stored, err := m.from.createSlot(ctx, log, m.source.ends[log]+1, []byte(sealSlot))
+		stored, err := m.from.createSlot(ctx, log, m.source.lastSlots[log]+1, []byte(sealSlot))
 		if rejectsWrites(err) {
 			m.warnUnfenced(err)
 			return nil
@@ -47,9 +47,9 @@ func rejectsWrites(err error) bool {
 	return errors.Is(err, sharedlog.ErrFull) || errors.Is(err, sharedlog.ErrRefused)
 }
 
-// mayShareLog reports whether a log may belong to a built-in service under the same prefix. Without
+// mayBelongToBuiltIn reports whether a log may belong to a built-in service under the same prefix. Without
 // markers, a subdirectory with the log's name is the only evidence that it belongs to this service.
-func (s *Store) mayShareLog(log string) bool {
+func (s *Store) mayBelongToBuiltIn(log string) bool {
 	if !s.hasPrefix || IsBuiltIn(s.service) {
 		return false
 	}
@@ -61,8 +61,8 @@ func (s *Store) mayShareLog(log string) bool {
 	return false
 }
 
-// trimSeal returns the bounds of a log without its sealSlot, if it has one.
-func (s *Store) trimSeal(ctx context.Context, log string, bounds sharedlog.Bounds) (sharedlog.Bounds, error) {
+// boundsWithoutSeal returns the bounds of a log without its sealSlot, if it has one.
+func (s *Store) boundsWithoutSeal(ctx context.Context, log string, bounds sharedlog.Bounds) (sharedlog.Bounds, error) {
 	if bounds.Empty() {
 		return bounds, nil
 	}

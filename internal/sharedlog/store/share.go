@@ -255,7 +255,7 @@ func (l *sharedLog) uploadAndTrim(
 	}
 	floor, err := l.deleteObsolete(ctx)
 	logger.Info("snapshot shared", "log", l.name, "slot", head.Slot, "bytes", size, "trimmed_below", floor)
-	l.store.deleted.Store(true) // older snapshots may have been deleted even if no slots were
+	l.store.compactionNeeded.Store(true) // older snapshots may have been deleted even if no slots were
 	return err
 }
 

@@ -27,8 +27,8 @@ type Source struct {
 	Logs     []*SourceLog // without the empty ones
 	Warnings []string     // for the operator
 
-	closers []io.Closer
-	ends    map[string]uint64 // the last slots of the logs in a shared store
+	closers   []io.Closer
+	lastSlots map[string]uint64 // the last slots of the logs in a shared store
 }
 
 // A SourceLog is one log of a Source.

@@ -36,7 +36,7 @@ func OpenShared(ctx context.Context, stores []*Store) ([]*Source, error) {
 	}
 	var sources []*Source
 	for i, s := range stores {
-		source := &Source{Shared: true, ID: cuts[i].id, Settings: map[string]string{}, ends: cuts[i].ends()}
+		source := &Source{Shared: true, ID: cuts[i].id, Settings: map[string]string{}, lastSlots: cuts[i].lastSlots()}
 		for _, log := range cuts[i].logs {
 			if err := source.AddStored(ctx, s.service, log); err != nil {
 				return nil, fmt.Errorf("read %s from %s: %w", s.service, s.Place(), err)
@@ -54,7 +54,7 @@ type cut struct {
 	logs  []StoredLog
 }
 
-func (c cut) ends() map[string]uint64 {
+func (c cut) lastSlots() map[string]uint64 {
 	ends := map[string]uint64{}
 	for _, log := range c.logs {
 		ends[log.Name] = log.Bounds.Last
@@ -90,7 +90,7 @@ func cutLogs(ctx context.Context, stores []*Store) ([]cut, error) {
 	for i, s := range stores {
 		for _, name := range names[i] {
 			if cuts[i].moved {
-				bounds[0], err = s.trimSeal(ctx, name, bounds[0])
+				bounds[0], err = s.boundsWithoutSeal(ctx, name, bounds[0])
 				if err != nil {
 					return nil, err
 				}
@@ -146,7 +146,7 @@ func (s *Store) findUnlistedLogs(ctx context.Context, listed []string) (logs []s
 		names = append(names, shardPrefix+strconv.Itoa(i))
 	}
 	names = slices.DeleteFunc(names, func(name string) bool {
-		return checkName(name) != nil || name == lostName
+		return checkName(name) != nil || name == lostWritesDirName
 	})
 	for _, name := range append(names, ShardsLog) {
 		if slices.Contains(listed, name) || slices.Contains(logs, name) {

@@ -116,11 +116,11 @@ type Store struct {
 	table   string        // empty unless the kind has tables
 	logger  *slog.Logger  // the last one that was passed to Await
 
-	configured   string // the prefix in STORE, or the default
-	hasPrefix    bool   // STORE has a prefix
-	installation bool   // see ForInstallation
-	readsMoved   bool   // it is the source of a Move, which may already be marked as moved
-	gapsChecked  bool   // checkGaps has succeeded; it is too expensive to repeat
+	configuredPrefix string // the prefix in STORE, or the default
+	hasPrefix        bool   // STORE has a prefix
+	installation     bool   // see ForInstallation
+	isMoveSource     bool   // it is the source of a Move, which may already be marked as moved
+	gapsChecked      bool   // checkGaps has succeeded; it is too expensive to repeat
 
 	claimMu sync.Mutex
 	claimed bool   // guarded by claimMu
@@ -131,8 +131,8 @@ type Store struct {
 	format atomic.Int32 // see Format
 	abort  func(error)  // stops the service that called Await
 
-	moved   atomic.Pointer[error] // not nil once Watch has found that the data was moved
-	deleted atomic.Bool           // something was deleted since the last compaction was planned
+	moved            atomic.Pointer[error] // not nil once Watch has found that the data was moved
+	compactionNeeded atomic.Bool           // something was deleted since the last compaction was planned
 
 	mu       sync.Mutex
 	logs     []*sharedLog        // the open shared logs; guarded by mu
@@ -175,8 +175,8 @@ func Open(store, dir, service string) (*Store, error) {
 		return s, nil
 	}
 	s.hasPrefix = HasPrefix(store)
-	s.configured = cmp.Or(strings.TrimSuffix(s.prefix, "/"), kind.prefix+service)
-	s.prefix = s.configured
+	s.configuredPrefix = cmp.Or(strings.TrimSuffix(s.prefix, "/"), kind.prefix+service)
+	s.prefix = s.configuredPrefix
 	if _, err := s.openEngine("x"); err != nil { // the prefix is invalid
 		return nil, err
 	}
