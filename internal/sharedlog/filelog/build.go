@@ -77,7 +77,7 @@ func (b *Builder) Append(data []byte) error {
 	return err
 }
 
-// WriteSnapshot stores the snapshot of a slot, which write must write in its encoded form.
+// WriteSnapshot stores the snapshot of a slot. The given function must write the encoded snapshot.
 func (b *Builder) WriteSnapshot(slot uint64, write func(io.Writer) error) error {
 	path := filepath.Join(b.dir, fileName(slot, snapshotSuffix))
 	return disk.Write(path, disk.Options{}, func(file *os.File) error { return write(file) })

@@ -84,7 +84,7 @@ func (d directory) lock(name string) (io.Closer, error) {
 	path := filepath.Join(d.path, name)
 	f, err := disk.Lock(path, 0o600)
 	if errors.Is(err, disk.ErrLocked) {
-		holder, _ := os.ReadFile(path) // fails on Windows
+		holder, _ := os.ReadFile(path) // only for the message; fails on Windows, where the file is locked
 		return nil, fmt.Errorf("%w (process %s)", err, bytes.TrimSpace(holder))
 	}
 	if err != nil {

@@ -261,7 +261,8 @@ var (
 	}
 )
 
-// toProblem converts an error of the log to the problem that a client receives. The result wraps err.
+// toProblem converts an error from the shared log to the serve.Problem that a client receives. The
+// result wraps err.
 func toProblem(err error) error {
 	if err == nil || errors.Is(err, context.Canceled) {
 		return err // package serve recognizes a client that has disconnected
@@ -278,7 +279,7 @@ func toProblem(err error) error {
 	return err
 }
 
-// internalError returns a 500 whose cause goes only to the log.
+// internalError returns a 500 response whose cause is logged, but not sent to the client.
 func internalError(cause error) *serve.Error {
 	problem := serve.Problem(http.StatusInternalServerError, "internal", "")
 	return problem.Outcome(sharedlog.OutcomeOf(cause).String()).Because(cause)

@@ -27,11 +27,11 @@ type ownedState interface {
 
 // machine is the sharedlog.StateMachine of a journal.
 //
-// A change is written before it is applied, so one that panics is already in the log. Only the
-// process that wrote it knows that it was never acknowledged. That process withdraws it, and the
-// rest of its slot, with a skip record in the next slot. Any other process that panics on the entry
-// is blocked until the record arrives. If another change arrives first, some process has applied
-// the entry successfully, and the machine stops.
+// A change is written before it is applied, so an entry that panics is already in the log. Only the
+// process that wrote the entry knows that it was never acknowledged. That process withdraws the
+// entry, and the later entries of the same slot, by writing a skip record to the next slot. Any
+// other process that panics on the entry is blocked until the record arrives. If another change
+// arrives first, the entry must have succeeded in some process, so the machine stops.
 type machine[C, R any] struct {
 	apply  func(at time.Time, change C) R
 	codec  *codec
@@ -39,7 +39,8 @@ type machine[C, R any] struct {
 	logger *slog.Logger
 	writer sharedlog.Writer // identifies this process's slots
 
-	// The state is base with entries[:next] applied. Without an ownedState it cannot be rebuilt, so
+	// The state is the snapshot base with entries[:next] applied. The machine keeps both so that it
+	// can rebuild the state after a panic. A journal from Open cannot rebuild its state, so its
 	// applied entries are dropped.
 	base    []byte
 	entries []entry
@@ -57,7 +58,7 @@ type machine[C, R any] struct {
 
 	// The goroutine that compacts reads these fields.
 	bytesSinceBase   atomic.Int64 // total size of the commands since base
-	firstCommandTime atomic.Int64 // time of the first of them, in Unix nanoseconds
+	firstCommandTime atomic.Int64 // time of the first command since base, in Unix nanoseconds
 	baseBytes        atomic.Int64
 }
 
@@ -69,7 +70,8 @@ func (m *machine[C, R]) beginReplay(skip string) (err error) {
 	return err
 }
 
-// reset returns a machine with an ownedState to the empty state, for another replay.
+// reset returns the machine to the empty state, for another replay. The machine must have an
+// ownedState.
 func (m *machine[C, R]) reset() error {
 	m.stopped = nil
 	m.staleBase = false
@@ -113,7 +115,7 @@ func (m *machine[C, R]) stop(reason error) {
 	}
 	m.stopped = stopError{reason}
 	m.pendingSkips = nil
-	if !m.replaying { // otherwise the start returns the error
+	if !m.replaying { // during the replay, Open or OpenDB returns the error instead
 		m.logger.Error("the journal has stopped", "error", m.stopped)
 	}
 }
@@ -150,6 +152,7 @@ func (m *machine[C, R]) Apply(b *sharedlog.Batch) []R {
 	case m.replaying:
 		m.applyEntries(maxHeldEntries, nil)
 	case b.Writer != m.writer || m.panic != nil:
+		// No request of this process waits for the results.
 		m.applyEntries(0, nil)
 	default:
 		m.applyEntries(0, results)
@@ -202,6 +205,8 @@ func (m *machine[C, R]) skipEntry(id string) {
 		return
 	}
 	m.entries[i].skipped = true
+	// The skipped entry has caused the panic or came before it, so the panic no longer blocks the
+	// machine. Only the skips from JOURNAL_SKIP remain to be written.
 	if i <= m.next && m.panic != nil {
 		m.panic = nil
 		m.pendingSkips = slices.DeleteFunc(m.pendingSkips, func(id string) bool { return !m.toSkip[id] })
@@ -281,8 +286,10 @@ func (m *machine[C, R]) applyEntry(e *entry) (result R, panicked *applyPanic) {
 	return m.apply(time.Unix(0, e.time).UTC(), change), nil
 }
 
-// migrateEmptyState prepares for the first entry of a journal without a snapshot. That entry was
-// applied to the empty state of its own version, which a snapshot would have had to migrate.
+// migrateEmptyState runs the state migrations on the empty state if e is the first entry of a
+// journal without a snapshot, and has an older version. That entry was originally applied to the
+// empty state of its own version. Migrating that state gives the same result as if it had been
+// stored in a snapshot.
 func (m *machine[C, R]) migrateEmptyState(e *entry) error {
 	if m.state == nil || m.base != nil {
 		return nil
@@ -297,7 +304,7 @@ func (m *machine[C, R]) migrateEmptyState(e *entry) error {
 
 // blockOnPanic records that the next entry panicked, and undoes its effects if possible.
 func (m *machine[C, R]) blockOnPanic(p *applyPanic) {
-	if !m.replaying { // otherwise the start returns the error
+	if !m.replaying { // during the replay, Open or OpenDB returns the error instead
 		m.logger.Error("panic while applying a journal entry",
 			"entry", p.id, "panic", p.value, "stack", p.stack)
 	}
@@ -351,9 +358,9 @@ func (m *machine[C, R]) Repair() []byte {
 	return encodeSkipRecord(m.pendingSkips)
 }
 
-// Snapshot implements sharedlog.StateMachine. There is no snapshot while an entry is unresolved, so
-// compaction never removes such an entry. If the release is outdated, Snapshot frees the entries in
-// memory but returns false.
+// Snapshot implements sharedlog.StateMachine. There is no snapshot while an entry waits for a skip
+// record, so compaction never removes such an entry. If another release has fields that this one
+// lacks, Snapshot frees the entries in memory but returns false.
 func (m *machine[C, R]) Snapshot() ([]byte, bool) {
 	if m.state == nil || m.replaying || m.blockedErr() != nil {
 		return nil, false

@@ -166,6 +166,7 @@ func (c *codec) migrate(data []byte, k kind, from int, t reflect.Type) ([]byte, 
 			steps = migration.State
 		}
 		for _, step := range steps {
+			// Steps up to legacyVersion skip missing fields; see codec.legacyVersion.
 			step.convertsMissing = step.convertsMissing && version > cmp.Or(c.legacyVersion, c.version)
 			document, err = step.run(document)
 			if err != nil {
@@ -183,6 +184,7 @@ func (c *codec) migrate(data []byte, k kind, from int, t reflect.Type) ([]byte, 
 
 // run applies the step to a document and returns the new document.
 func (s Step) run(document any) (any, error) {
+	// Put the document into an object, so that a step can replace all of it like a field.
 	const root = ""
 	path := []string{root}
 	if s.path != "" {

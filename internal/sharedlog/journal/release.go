@@ -21,14 +21,14 @@ import (
 // A release is a program's set of stored fields.
 //
 // The data alone does not show whether a field is unknown because a later release added it, or
-// because this one has renamed or removed it. The store therefore lists the releases that have
+// because this release has renamed or removed it. The store therefore lists the releases that have
 // opened the journal. A new release is added to the list only if it can read every stored field. A
-// listed release ignores unknown fields, but it starts on such data only if the list has a release
-// with more fields.
+// release that is already listed ignores unknown fields. However, it starts on data with unknown
+// fields only if the list also has a release with more fields, which could have written them.
 type release struct {
 	service    string
 	version    int
-	fieldCount int    // the number of fields
+	fieldCount int    // the number of stored fields
 	record     string // the entry in the list
 	logger     *slog.Logger
 
@@ -89,9 +89,10 @@ func (j *Journal[C, R]) recordRelease(ctx context.Context) error {
 	return err
 }
 
-// recordLegacyVersion stores the highest version in the journal as legacyVersion, if the store has no
-// such setting yet. The replay has converted everything as 99e0cae3 did, so if the program has later
-// migrations, it also rebuilds the state.
+// recordLegacyVersion stores the highest version in the journal as legacyVersion, if the store has
+// no such setting yet. Without the setting, the replay has skipped missing fields in all Convert
+// steps. That is wrong for migrations after legacyVersion, so if the program has any,
+// recordLegacyVersion also rebuilds the state.
 func (j *Journal[C, R]) recordLegacyVersion(ctx context.Context) error {
 	c := j.machine.codec
 	if c.legacyVersion > 0 {
@@ -112,7 +113,8 @@ func (j *Journal[C, R]) recordLegacyVersion(ctx context.Context) error {
 	return cmp.Or(err, j.blockedErr())
 }
 
-// settingName returns the name of a setting of the service. Several services may share a prefix.
+// settingName returns the full name of one of the journal's settings. It includes the service,
+// because several services may share a prefix in the store.
 func (r *release) settingName(name string) string {
 	return fmt.Sprintf("journal-%.40s-%s", r.service, name)
 }
@@ -144,15 +146,15 @@ func (r *release) register(ctx context.Context) error {
 	return nil
 }
 
-// addRecord handles the next entry of the list. A larger release may fill its other fields in
-// Apply, so it makes this one outdated even if no stored change has such a field.
+// addRecord handles the next entry of the list. A release with more fields makes this one outdated
+// even if no stored change has such a field, because its Apply may fill those fields in the state.
 func (r *release) addRecord(record string) {
 	r.recordsRead++
 	if record == r.record {
 		r.listed.Store(true)
 	}
 	number, _, _ := strings.Cut(record, " ")
-	fields, _ := strconv.Atoi(number) // only register writes the list
+	fields, _ := strconv.Atoi(number) // register wrote the record, so the number is valid
 	if fields > r.fieldCount {
 		r.hasLarger = true
 		r.outdated.Store(true)

@@ -21,6 +21,7 @@ func (s *Set) Export(ctx context.Context, stored *Stored, visit func(name string
 
 // Clear deletes all snapshots.
 func (s *Set) Clear(ctx context.Context) error {
+	// The names continue with a slot number, and ":" sorts after all digits.
 	if err := s.Objects.Delete(ctx, headPrefix, headPrefix+":"); err != nil {
 		return err
 	}

@@ -49,8 +49,9 @@ const (
 	maxStateBytes = 64 << 30
 )
 
-// Objects stores named values in the same store as a log. The bounds of a range are never names of
-// objects, so it does not matter whether they are inclusive.
+// Objects stores named values in the same store as a log. Callers never pass the name of an
+// existing object as from or to, so an implementation may treat these bounds as inclusive or
+// exclusive.
 type Objects interface {
 	// Put stores an object durably.
 	Put(ctx context.Context, name string, data []byte) error
@@ -75,8 +76,8 @@ type Log interface {
 type Set struct {
 	Objects Objects
 	Log     func() Log
-	// Damaged, if not nil, is called for each snapshot that Copy or Verify skips. The names of its
-	// objects contain name.
+	// Damaged, if not nil, is called for each snapshot that Copy or Verify skips. The snapshot's
+	// name has the form "<slot>-<id>", as in the names of its objects.
 	Damaged func(name string, err error)
 	// Rejected lists the slots whose snapshots are treated as absent.
 	Rejected []uint64
@@ -298,13 +299,14 @@ func (s *Set) saveState(ctx context.Context, stored *Stored, state io.Reader) er
 	return nil
 }
 
-// Prune finds the newest snapshot that is at least retention older, in log time, than the newest of
-// all. It returns that snapshot and deletes all older ones. If there is no such snapshot, it
-// deletes nothing and returns nil.
+// Prune finds the most recent snapshot that is older than the newest one by at least the retention
+// period, in log time. It returns that snapshot and deletes all older ones. If there is no such
+// snapshot, it deletes nothing and returns nil. With a retention of 0, only the newest snapshot
+// remains.
 //
-// The slots before the returned snapshot can be trimmed. A process that was down for less than
-// retention then still finds all slots that it needs. One snapshot may also be lost, because each
-// remaining one leads to the same state with the slots after it.
+// The slots before the returned snapshot can be trimmed. A process that was down for less than the
+// retention period then still finds all slots that it needs. The log also survives the loss of one
+// snapshot, because a replay from any remaining one leads to the same state.
 func (s *Set) Prune(ctx context.Context, retention time.Duration) (oldest *Stored, err error) {
 	all, err := s.List(ctx)
 	if err != nil {
@@ -314,7 +316,7 @@ func (s *Set) Prune(ctx context.Context, retention time.Duration) (oldest *Store
 	if i < 0 {
 		return nil, nil
 	}
-	// Heads first, because a state without a head is ignored.
+	// Delete the heads first, because a state without a head is ignored.
 	for _, prefix := range []string{headPrefix, statePrefix} {
 		if err := s.Objects.Delete(ctx, prefix, fmt.Sprintf("%s%020d", prefix, all[i].Slot)); err != nil {
 			return nil, err

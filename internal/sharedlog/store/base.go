@@ -16,12 +16,13 @@ import (
 )
 
 // Based is a shared log that was opened with TrimBased. Its base is a file in the service's own
-// format, which contains everything that the service needs from the slots up to some slot.
+// format. The base holds everything that the service needs from the old slots, so that these can be
+// trimmed.
 type Based interface {
 	Log
-	// ShareBase stores a base that covers the slots up to slot, and deletes the previous base. It
-	// then trims the slots that both the base and the snapshots cover, except for those from the
-	// last ten minutes of log time.
+	// ShareBase stores a base that covers the log up to and including the given slot, and deletes
+	// the previous base. It then trims the slots that both the base and the snapshots cover, except
+	// for those from the last ten minutes of log time.
 	ShareBase(ctx context.Context, logger *slog.Logger, slot uint64, file io.ReaderAt, size int64) error
 	// FetchBase downloads the newest base to path. If there is none, the error wraps
 	// sharedlog.ErrAbsent.

@@ -20,8 +20,8 @@ type location struct {
 	found      bool   // there is a marker, or data that an earlier version wrote
 }
 
-// claim verifies that the data directory and the store belong together, and then marks both.
-// It does nothing once it has succeeded.
+// claim verifies that the data directory and the store belong together, and then writes a marker to
+// each. It does nothing once it has succeeded.
 func (s *Store) claim(ctx context.Context) error {
 	s.claimMu.Lock()
 	defer s.claimMu.Unlock()
@@ -79,7 +79,8 @@ func (s *Store) verifyPairing(ctx context.Context) (*Directory, location, error)
 	return dir, loc, err
 }
 
-// checkDirectory rejects a STORE that contradicts the data directory, without any request.
+// checkDirectory rejects a STORE that contradicts the data directory. It sends no request to the
+// store.
 func (s *Store) checkDirectory(dir *Directory) error {
 	selected := s.newDirectoryMarker("")
 	recorded := dir.marker
@@ -133,8 +134,9 @@ func (s *Store) checkLocation(dir *Directory, loc location) error {
 		return fmt.Errorf("STORE: %s has no data of %s, but DATA_DIR=%s was used with a shared store "+
 			"before; %s", place, s.service, s.dir, advice)
 	case s.installation:
-		// Before markers, an empty journal left no trace in the store. That is common under the
-		// gateway, where auth notices a wrong STORE before the other services start.
+		// In versions without markers, an empty journal left no trace in the store. Empty journals
+		// are common under the gateway. It is safe to continue there, because auth starts first and
+		// would have detected a wrong STORE.
 		return nil
 	}
 	return fmt.Errorf("STORE: %s has no data of %s, but DATA_DIR=%s was used with a shared store "+
@@ -150,8 +152,9 @@ func (s *Store) prefixes() []string {
 	return []string{s.configuredPrefix, s.configuredPrefix + "/" + s.service}
 }
 
-// locateData finds the service's data. A service with the prefix P stays where its data is, under P or
-// under P/service. A new service uses P/service if P names an installation, and otherwise P.
+// locateData finds the service's data. If STORE has the prefix P, existing data may be under P or
+// under P/service, and stays there. A new service uses P/service if P names an installation (see
+// ForInstallation), and otherwise P.
 func (s *Store) locateData(ctx context.Context, dir *Directory) (location, error) {
 	if dir.marker != nil {
 		return s.probePrefix(ctx, dir.marker.Prefix, dir)
@@ -222,9 +225,10 @@ func (s *Store) JournalName(ctx context.Context) (string, error) {
 	return names[0], nil
 }
 
-// journalNames returns the names that the service's journal may have in a shared store. A new one
-// gets the first, which depends on STORE. But STORE may select the same keys in several ways, and a
-// backup may be restored under another prefix.
+// journalNames returns the names that the service's journal may have in a shared store. A new
+// journal gets the first name, which depends on whether STORE has a prefix. An existing journal may
+// have the other name, because different values of STORE can select the same keys, and a backup may
+// be restored under another prefix.
 func (s *Store) journalNames() []string {
 	names := []string{journalName, journalName + "-" + s.service}
 	if s.hasPrefix {

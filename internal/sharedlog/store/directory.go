@@ -25,7 +25,8 @@ const (
 	fileEngine = "file"
 )
 
-// newDirectoryMarker is the content of MarkerName. It has no server address and no credentials.
+// directoryMarker is the content of the file MarkerName. It has no server address and no
+// credentials.
 type directoryMarker struct {
 	Service string `json:"service"`
 	Engine  string `json:"engine"`
@@ -71,8 +72,8 @@ type Directory struct {
 	markerName string
 
 	// Without a marker, the location is inferred from these lists of subdirectories.
-	fileLogs   []string // contain a log of package filelog
-	sharedLogs []string // are named like a log of the service, and contain at most its snapshot
+	fileLogs   []string // those that contain a log of package filelog
+	sharedLogs []string // those that hold a shared log's local snapshot, or are named like such a log
 	others     []string
 }
 
@@ -119,7 +120,7 @@ func ReadDirectory(dir, service string) (*Directory, error) {
 	if d.marker != nil {
 		owner = d.marker.Service
 	} else if !IsBuiltIn(service) {
-		owner = "" // its logs may have any name
+		owner = "" // such a service may give its logs any name, so the names prove nothing
 	}
 	if owner != "" && owner != service {
 		// Earlier versions let services with different log names use one directory.
@@ -176,6 +177,8 @@ func (d *Directory) classifySubdirectories(dir, service string, names []string) 
 		if isFileLog {
 			d.fileLogs = append(d.fileLogs, name)
 		}
+		// Package filelog creates LOCK, so a log directory without that file was used with a shared
+		// store.
 		neverLocked := !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "LOCK" })
 		switch {
 		case hasSnapshot || known && !isFileLog && neverLocked:
@@ -203,7 +206,7 @@ func subdirectories(dir string) ([]string, error) {
 	return names, nil
 }
 
-// readMarker returns nil if the file does not exist.
+// readMarker reads a marker file. It returns nil if the file does not exist.
 func readMarker(path string) (*directoryMarker, error) {
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -231,7 +234,7 @@ func writeMarker(dir, name string, marker *directoryMarker) error {
 		return err
 	}
 	return disk.Write(filepath.Join(dir, name), uniqueTemp, func(file *os.File) error {
-		// The service must be able to read a marker that root's `pay verify` has written.
+		// The service must be able to read the marker even if root wrote it, as in `pay verify`.
 		if err := file.Chmod(0o644); err != nil {
 			return err
 		}

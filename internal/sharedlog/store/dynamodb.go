@@ -25,7 +25,8 @@ var dynamodbKind = &kind{
 	maxCountSlots: math.MaxInt64, // dynamolog limits the cost of a call, so one call must cover a log
 }
 
-// awsParameters passes the credentials as parameters with the names of their variables.
+// awsParameters returns the URL parameters that Where adds to STORE for the AWS credentials. Each
+// parameter has the name of its variable.
 func awsParameters() map[string]string {
 	parameters := map[string]string{}
 	for _, v := range aws.Vars {

@@ -109,8 +109,9 @@ func (e *etcdBackend) compactIfDue(ctx context.Context) (err error) {
 	return err
 }
 
-// fits reports whether etcd stays below almostFull with a new snapshot of this size. It counts two
-// snapshots, because the previous one is deleted later, or three if the log is trimmed.
+// fits reports whether etcd stays below almostFull with a new snapshot of this size. It requires
+// space for two snapshots, because the previous one is deleted only later. A trimmed log keeps one
+// more, so it requires space for three.
 func (e *etcdBackend) fits(bytes int64, trimmed bool) bool {
 	if trimmed {
 		bytes += bytes / 2
@@ -164,8 +165,9 @@ func parseEtcd(store string) (c etcdlog.Config, prefix string, err error) {
 	return c, prefix, err
 }
 
-// hostAfterAt matches the real host after a password that has an unescaped / or ?. The check in
-// serve.ParseAnyURL would also reject a prefix such as team@blue.
+// hostAfterAt matches "@host:port" in the prefix or query of a URL. The host ends up there if the
+// password has an unescaped / or ?. The similar check in serve.ParseAnyURL is too strict here,
+// because it would also reject a prefix such as team@blue.
 var hostAfterAt = regexp.MustCompile(`@[^/]*:\d`)
 
 var errUnescapedCredentials = errors.New("the user and password must be percent-encoded; " +

@@ -33,7 +33,8 @@ func NewestFormat(service string) int {
 	return 1
 }
 
-// formatSetting names the service, because several services may share a prefix.
+// formatSetting returns the name of the setting that allows a format. The name includes the
+// service, because several services may share a prefix.
 func (s *Store) formatSetting(format int) string {
 	return fmt.Sprintf("format-%s-%d", s.service, format)
 }
@@ -42,9 +43,9 @@ func (s *Store) formatSetting(format int) string {
 // the store. Await reads it, and Watch does so every minute.
 func (s *Store) Format() int { return int(s.format.Load()) }
 
-// AllowsFormat reports whether the service may write a format. It reads the store until that format
-// is allowed, so it notices a confirmation immediately. Its error is a *sharedlog.Error with the
-// outcome NotApplied.
+// AllowsFormat reports whether the service is allowed to write the given format. As long as that
+// format is not allowed, every call reads the store, so a confirmation is noticed immediately. The
+// error is a *sharedlog.Error with the outcome NotApplied.
 func (s *Store) AllowsFormat(ctx context.Context, format int) (bool, error) {
 	if s.Format() >= format {
 		return true, nil
@@ -79,8 +80,8 @@ func (s *Store) upgradeUnconfirmed() bool { return s.Format() < NewestFormat(s.s
 // openFormat reads the format when the service starts. Files and stores without data get the newest
 // one, because no older process can be using them.
 func (s *Store) openFormat(ctx context.Context) error {
-	// The order matters. A process that starts on a new store writes the format before its first
-	// log, so a process that finds that log also finds the format.
+	// Check for a log before reading the format. A process that starts on a new store writes the
+	// format before its first log, so a process that finds that log then also finds the format.
 	inUse := false
 	if s.Shared() && NewestFormat(s.service) > 1 {
 		var err error
@@ -124,7 +125,8 @@ func (s *Store) hasFirstSlot(ctx context.Context) (bool, error) {
 // errNewerFormat means that the store has a format that this program does not know.
 var errNewerFormat = errors.New("a newer version has upgraded the data")
 
-// readFormat updates Format from the store. It fails with errNewerFormat if that is too new.
+// readFormat updates Format from the store. It fails with errNewerFormat if the store's format is
+// newer than NewestFormat.
 func (s *Store) readFormat(ctx context.Context) error {
 	for format := s.Format() + 1; ; format++ {
 		allowed, err := s.readSetting(ctx, s.formatSetting(format))
@@ -152,7 +154,8 @@ func (s *Store) writeFormat(ctx context.Context) error {
 }
 
 // watchFormat rereads the format to detect a confirmation, and stops the service if the format has
-// become too new. It ignores other errors, because the logs already report an unreachable store.
+// become too new. It ignores other errors, because the open logs already report an unreachable
+// store.
 func (s *Store) watchFormat(ctx context.Context) {
 	if err := s.readFormat(ctx); errors.Is(err, errNewerFormat) {
 		s.abort(err)

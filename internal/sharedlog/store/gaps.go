@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	// defaultMaxCountSlots keeps a request that counts slots well within the timeouts of the clients.
+	// defaultMaxCountSlots is the largest range of slots that one request counts. It keeps the
+	// request well within the timeout of the store's client.
 	defaultMaxCountSlots = 50_000
 	// maxGapRequests limits the search for more missing slots once some are known.
 	maxGapRequests = 200

@@ -10,8 +10,9 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// A guardedEngine is a running service's log in a shared store. It keeps a Move from starting in the
-// same data directory, and stops at a sealSlot, or once Watch has found that the data was moved.
+// A guardedEngine is a running service's log in a shared store. It keeps a Move from starting in
+// the same data directory. It also stops the log when it reads a sealSlot, or once Watch has found
+// that the data was moved.
 type guardedEngine struct {
 	sharedEngine
 	store *Store
@@ -28,7 +29,8 @@ func (s *Store) openGuarded(name string) (sharedEngine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("DATA_DIR: %w", err)
 	}
-	// Other errors are ignored, because some network file systems cannot lock a directory.
+	// Ignore errors other than ErrLocked, because some network file systems cannot lock a
+	// directory.
 	if err := disk.TryLockShared(lock); errors.Is(err, disk.ErrLocked) {
 		lock.Close()
 		return nil, fmt.Errorf(
@@ -63,12 +65,12 @@ func (g guardedEngine) Get(ctx context.Context, slot uint64) ([]byte, error) {
 
 // Close closes the log and releases the lock.
 func (g guardedEngine) Close() error {
-	g.lock.Close() // it was not written, and Close may be called again
+	g.lock.Close() // the error does not matter: nothing was written, and Close may be called twice
 	return g.sharedEngine.Close()
 }
 
-// noticeMove stops the open logs if the store is marked as moved, including any that have no
-// sealSlot. The next round of Watch repeats a request that failed.
+// noticeMove stops the open logs if the store is marked as moved, including logs that have no
+// sealSlot. If it cannot read the marker, it does nothing, and Watch calls it again later.
 func (s *Store) noticeMove(ctx context.Context) {
 	marker, _, err := s.readSharedMarker(ctx, s.prefix)
 	if err == nil && marker.Moved != "" {

@@ -24,11 +24,12 @@ type kind struct {
 
 	// prefixInQuery means that the path of STORE is a database, so the prefix is a parameter.
 	prefixInQuery bool
-	// maxCountSlots replaces defaultMaxCountSlots as the largest range for bulkStore.CountMissing.
+	// maxCountSlots, if it is not 0, replaces defaultMaxCountSlots as the largest range for
+	// bulkStore.CountMissing.
 	maxCountSlots uint64
 
-	// schemes are the schemes of STORE that select the kind. For each, it lists the variables that
-	// Where adds to STORE as parameters, by the name of the parameter.
+	// schemes has the URL schemes of STORE that select the kind. The value for each scheme maps the
+	// URL parameters that Where adds to the environment variables that provide their values.
 	schemes map[string]map[string]string
 	// open validates STORE and sets s.where, s.prefix (if STORE has one) and s.table (if the kind has
 	// tables). It sends no request, and its errors contain no secret.
@@ -41,7 +42,8 @@ type backend interface {
 	check(ctx context.Context, dir *Directory) (location, error)
 	// mark records in the store that the service uses it, and returns the ID of its data.
 	mark(ctx context.Context, dir *Directory, loc location) (id string, err error)
-	// openLog opens a log, and describes what it found.
+	// openLog opens a log, and returns a description of it for the startup message. trim is 0 if
+	// the log is never trimmed.
 	openLog(ctx context.Context, name string, trim Option) (log Log, found string, err error)
 	// setting stores a value unless the setting has one, and returns the value that it has then.
 	setting(ctx context.Context, name, value string) (string, error)
@@ -51,14 +53,15 @@ type backend interface {
 // the methods of backend by embedding shared.
 type sharedBackend interface {
 	backend
-	// engineAt returns the log with a full name. It sends no request.
+	// engineAt returns the log at a path, which includes the prefix. It sends no request.
 	engineAt(path string) (sharedEngine, error)
-	// objectsAt returns the objects under a full name. It sends no request.
+	// objectsAt returns the objects under a path, which includes the prefix. It sends no request.
 	objectsAt(path string) snapshots.Objects
 	bulk() bulkStore
 }
 
-// bulkStore is the part of a shared store that copies and checks entire logs. Their names are full names.
+// bulkStore is the part of a shared store that copies and checks entire logs. The path of a log is
+// its name with the prefix.
 type bulkStore interface {
 	// Bounds returns the bounds that several logs had at one instant during the call.
 	Bounds(ctx context.Context, paths []string) ([]sharedlog.Bounds, error)
@@ -66,7 +69,8 @@ type bulkStore interface {
 	// the log's last slot. A store in which counting is expensive may examine only the newest ones.
 	CountMissing(ctx context.Context, path string, first, last uint64) (uint64, error)
 	// Append adds slots to a log that has the given bounds and that no process uses. An empty log
-	// starts at bounds.First. After an error, the log may have any number of the first slots.
+	// starts at bounds.First. After an error, some of the slots may have been added, but without
+	// gaps.
 	Append(ctx context.Context, path string, bounds sharedlog.Bounds, slots [][]byte) error
 	// Clear deletes the slots and the floor of a log that no process uses.
 	Clear(ctx context.Context, path string) error
@@ -83,7 +87,8 @@ type sharedEngine interface {
 type limited interface {
 	// maintain measures the store and frees the space of deleted data. Watch calls it every minute.
 	maintain(ctx context.Context, logger *slog.Logger)
-	// fits reports whether there is space for a snapshot of a log.
+	// fits reports whether there is space for a snapshot of the given size. trimmed says whether
+	// the snapshot's log is trimmed, which keeps more snapshots in the store.
 	fits(bytes int64, trimmed bool) bool
 	metrics(w io.Writer)
 }

@@ -1,5 +1,5 @@
 package store
 
 // kinds are the stores that STORE can select. To add one, write a file that declares a kind and
-// list it here. This file contains nothing else, because take replaces it.
+// list it here. This file contains nothing else, because the take command replaces it.
 var kinds = []*kind{fileKind, postgresKind, etcdKind, dynamodbKind}

@@ -16,16 +16,18 @@ import (
 )
 
 const (
-	// lostWritesDirName is the subdirectory with a record for each shared log. A record has the number and
-	// the hash of the newest slot that was read or written, as a sharedlog.Snapshot without a state.
-	// Version 99e0cae3 verifies the same records, but writes one only when it detects a loss.
-	// Backups skip the directory, as they skip local snapshots.
+	// lostWritesDirName is the subdirectory of the data directory that has a record for each shared
+	// log. A record has the number and the hash of the newest slot that was read or written,
+	// encoded as a sharedlog.Snapshot without a state. Version 99e0cae3 verifies the same records,
+	// but writes one only when it detects a loss. Backups skip the directory, as they skip local
+	// snapshots.
 	lostWritesDirName = "lost-writes"
 	// recordDelay is the time from a new slot until the record is saved.
 	recordDelay = time.Second
 )
 
-// lostWritesError matches sharedlog.ErrAhead, whose own text would blame a snapshot.
+// A lostWritesError matches sharedlog.ErrAhead, but has its own text. The text of ErrAhead speaks
+// of a snapshot, which would be misleading here.
 type lostWritesError struct{}
 
 func (lostWritesError) Error() string { return "the store has lost writes" }
@@ -83,8 +85,9 @@ func (s *Store) checkRecord(ctx context.Context, log string, record *sharedlog.S
 		lostWritesError{}, record.Slot, s.prefix, log, s.where, s.recordPath(log))
 }
 
-// A recorder saves the record of a log in the background. An engine detects a loss by the newest
-// slot that it has seen, but forgets that slot when the process ends.
+// A recorder wraps an engine, and saves the record of its log in the background. An engine detects
+// lost writes by checking the newest slot that it has seen, but it forgets that slot when the
+// process exits. The record lets the next start make the same check.
 type recorder struct {
 	sharedEngine
 	store *Store
@@ -168,8 +171,9 @@ func (r *recorder) flush() {
 	r.failed = err != nil
 }
 
-// save replaces an older record. Several processes may share a data directory, so it keeps the
-// record of another process if that proves a loss.
+// save replaces the record if that is for an older slot. Several processes may share a data
+// directory. If another process wrote the record, and the store has lost that slot, save keeps the
+// record as evidence and fails.
 func (r *recorder) save(slot uint64, hash sharedlog.Hash) error {
 	old, _ := r.store.readRecord(r.log) // an unreadable record is replaced
 	if old.Slot >= slot {

@@ -12,7 +12,8 @@ import (
 	"dongne/internal/wait"
 )
 
-// sharedMarker is a slot of a service's marker log in a shared store. The last slot applies.
+// sharedMarker is a slot of a service's marker log in a shared store. The last slot of that log is
+// the current marker.
 type sharedMarker struct {
 	Service   string `json:"service"`
 	ID        string `json:"id,omitempty"`        // random; identifies the data, also after a restore
@@ -50,7 +51,8 @@ func ownerLog(log string) string { return log + "/owner" }
 // errRequest wraps the failure of a request to the shared store, which may succeed later.
 var errRequest = errors.New("request failed")
 
-// readSlot returns nil if the slot does not exist, and an empty slice if it was trimmed.
+// readSlot reads a slot of a log in the shared store. It returns nil if the slot does not exist,
+// and an empty slice if it was trimmed.
 func (s *Store) readSlot(ctx context.Context, prefix, name string, slot uint64) ([]byte, error) {
 	log, err := s.remote.engineAt(prefix + "/" + name)
 	if err != nil {
@@ -125,6 +127,8 @@ func (s *Store) ownerOf(ctx context.Context, prefix, log string) (string, error)
 	if err != nil || owner != nil || log != ShardsLog || !IsBuiltIn(s.service) {
 		return string(owner), err
 	}
+	// Chat and pay both use ShardsLog. Without a recorded owner, its value shows which of them
+	// wrote it.
 	shards, err := s.readSlot(ctx, prefix, ShardsLog, 1)
 	return LegacyOwner(ShardsLog, string(shards)), err
 }
@@ -144,8 +148,8 @@ func (s *Store) claimLog(ctx context.Context, log string) error {
 	return s.addToIndex(ctx, log)
 }
 
-// logIndex returns the objects that are named after the service's logs and settings. A copy needs
-// them, because a store cannot list its logs.
+// logIndex returns the index of the service's logs and settings, which has one object named after
+// each. Copying the data needs this index, because a store cannot list its logs.
 func (s *Store) logIndex() snapshots.Objects {
 	return s.remote.objectsAt(s.prefix + "/" + MarkerLog(s.service) + "/logs")
 }
@@ -161,8 +165,8 @@ func (s *Store) addToIndex(ctx context.Context, log string) error {
 	return nil
 }
 
-// appendMarker writes a marker to the slot that follows after. It fails if another process wrote
-// that slot first.
+// appendMarker writes a marker to the slot after lastSlot. It fails if another process wrote that
+// slot first.
 func (s *Store) appendMarker(ctx context.Context, lastSlot uint64, marker sharedMarker) error {
 	marker.Service = s.service
 	value := marker.encode()

@@ -110,8 +110,9 @@ func (m *Move) plan(ctx context.Context, convert Converter) error {
 	return nil
 }
 
-// isAlreadyOnTarget reports whether a move has already switched the data directory to the target. A marker
-// names no server, so a directory also matches an old backup that was restored into another one.
+// hasArrived reports whether a move has already switched the data directory to the target. The
+// directory's marker names no server, so it also matches an old backup that was restored into the
+// target. A shared target must therefore have been written by a move.
 func (m *Move) isAlreadyOnTarget(ctx context.Context) bool {
 	dir, loc, err := m.to.verifyPairing(ctx)
 	if err != nil || !loc.found || dir.marker == nil || m.from.checkDirectory(dir) == nil {
@@ -126,7 +127,8 @@ func (m *Move) lockDirectory() error {
 		return err
 	}
 	m.lock = lock
-	// Other errors are ignored, because some network file systems cannot lock a directory.
+	// Ignore errors other than ErrLocked, because some network file systems cannot lock a
+	// directory.
 	if err := disk.TryLockFile(lock); errors.Is(err, disk.ErrLocked) {
 		return m.errRunning(err)
 	}
@@ -138,9 +140,9 @@ func (m *Move) errRunning(cause error) error {
 }
 
 // planSwitch handles a source that another move has already marked as moved. If that move had the
-// same target, dir belongs to another process of the service and only needs to be switched, so
-// planSwitch returns true. Otherwise, the old data can be copied once more, but only with a
-// directory that was not used with it.
+// same target, dir belongs to another process of the service and only needs to be switched to the
+// target, so planSwitch returns true. Otherwise, the old data can be copied once more, but only if
+// dir has no marker.
 func (m *Move) planSwitch(ctx context.Context, dir *Directory, source sharedMarker) (bool, error) {
 	if m.to.Shared() {
 		loc, err := m.to.locateData(ctx, &Directory{})
@@ -239,7 +241,8 @@ func (m *Move) Copy(ctx context.Context) error {
 	return m.checkUnchanged(ctx)
 }
 
-// checkUnchanged fails if a process has written to a shared source. Files are locked instead.
+// checkUnchanged fails if a process has written to a shared source. A source in files needs no
+// check, because the move holds its locks.
 func (m *Move) checkUnchanged(ctx context.Context) error {
 	if !m.from.Shared() {
 		return nil
@@ -287,6 +290,8 @@ func (m *Move) Unfence(ctx context.Context) error {
 	return m.markSource(ctx, "", "")
 }
 
+// markSource marks the source as moved to the target by the move with the given label. With an
+// empty label and target, it removes that mark.
 func (m *Move) markSource(ctx context.Context, label, target string) error {
 	marker, slot, err := m.from.readSharedMarker(ctx, m.from.prefix)
 	if err != nil {

@@ -155,7 +155,8 @@ func chownToOwnerOf(dir, root string) error {
 	})
 }
 
-// switchDirectory puts the old files aside, and the new files and the new marker in their place.
+// switchDirectory moves the old files into the Retired directory, and puts the new files and the
+// new marker in their place.
 func (m *Move) switchDirectory() error {
 	retired := m.Retired()
 	if retired != "" {

@@ -15,8 +15,8 @@ const (
 	ShardsLog = settingsName + "/shards"
 )
 
-// builtIn lists the log directories of the built-in services, as patterns of package path. The
-// service writes to firstLog during its first start, so that log exists wherever it has data.
+// builtIn lists the log directories of the built-in services, as patterns for path.Match. A service
+// writes to its firstLog during its first start, so that log exists wherever the service has data.
 var builtIn = map[string]struct {
 	firstLog    string
 	directories []string
@@ -79,8 +79,9 @@ func builtInOwner(names []string, preferred string) string {
 }
 
 // LegacyOwner returns the service that wrote a log in a shared store before owners were recorded,
-// or "" if the name does not show it. shards is the value in ShardsLog under the same prefix: chat
-// stores two numbers there and pay stores one, and neither ever started on the other's value.
+// or "" if the name does not show it. shards is the value in ShardsLog under the same prefix. Chat
+// stores two numbers there and pay stores one. Each of them fails to start on the other's value, so
+// the value identifies the owner.
 func LegacyOwner(log, shards string) string {
 	if log == ShardsLog || strings.HasPrefix(log, "shard-") {
 		switch len(strings.Fields(shards)) {

@@ -84,6 +84,7 @@ func (p postgresBackend) objectsAt(path string) snapshots.Objects { return p.db.
 func (p postgresBackend) bulk() bulkStore { return p.db }
 
 func openPostgres(s *Store, store string) (backend, error) {
+	// Remove the parameters that are ours and not libpq's, or translate them to libpq's names.
 	store, prefix, _ := cutParameter(store, prefixParameter)
 	for name, libpqName := range libpqParameters {
 		rest, file, found := cutParameter(store, name)

@@ -19,11 +19,11 @@ const maxSlotBytes = live.LargeBatchBytes + 8
 // A Restore writes a Source to a store. Call Begin, Copy and Complete, in that order.
 //
 // In a shared store, the service's marker keeps every process from starting between Begin and
-// Complete. A later Restore may take over in between. It keeps the slots that match its source, and
-// the earlier one fails. In files, a Restore writes to the store's directory, so that must be a
-// staging directory that no service uses.
+// Complete. A later Restore may take over in between. The later one keeps the slots that match its
+// source, and the earlier one fails. In files, a Restore writes to the store's directory, so that
+// must be a staging directory that no service uses.
 type Restore struct {
-	// Progress, if not nil, is called for each slot that is "copied" or "verified".
+	// Progress, if not nil, is called for each slot. Its argument step is "copied" or "verified".
 	Progress func(step, log string, slot uint64)
 	Totals   Totals   // set by Copy
 	Warnings []string // from reading and converting the source
@@ -39,9 +39,10 @@ type Restore struct {
 	done         bool
 }
 
-// PlanRestore verifies that a source can be written without overwriting anything except an incomplete
-// restore. It writes nothing. label identifies the restore across attempts, and the plan does nothing
-// if that restore is complete. convert may be nil.
+// PlanRestore verifies that a source can be written without overwriting anything except an
+// incomplete restore. It writes nothing. label identifies the restore across attempts. If the
+// restore with that label is already complete, the methods of the returned Restore do nothing.
+// convert may be nil.
 func (s *Store) PlanRestore(
 	ctx context.Context, label string, source *Source, convert Converter,
 ) (*Restore, error) {

@@ -95,7 +95,7 @@ func (r *Restore) writeSlots(ctx context.Context, log *SourceLog) error {
 	if last < present.Last {
 		return errDiverged
 	}
-	if checkName(log.Name) == nil { // not a setting
+	if checkName(log.Name) == nil { // a setting's log name has a slash, and is not counted
 		r.Totals.Resumed += int(present.Last + 1 - present.First)
 	}
 	return flush()
@@ -152,7 +152,7 @@ func (r *Restore) checkNotTakenOver(ctx context.Context) error {
 	return err
 }
 
-// writeBlobs shares the snapshot and the base of a log.
+// writeBlobs uploads the snapshot and the base of a log to the shared store.
 func (r *Restore) writeBlobs(ctx context.Context, log *SourceLog) error {
 	if log.Snapshot != nil {
 		content := log.Snapshot.Open(ctx)
@@ -165,8 +165,9 @@ func (r *Restore) writeBlobs(ctx context.Context, log *SourceLog) error {
 	if log.Base == nil {
 		return nil
 	}
-	// A base is valid only while the log has the slot that it is saved under. A file store also
-	// trims the last slot that the base covers, so save it under the first remaining slot.
+	// A base is valid only while the log has the slot that it is saved under. That is normally the
+	// last slot that the base covers, but a file store trims that slot too. Save the base under the
+	// first remaining slot instead.
 	bases := r.store.snapshotSet(log.Name, baseName)
 	hashed := log.Base.Open(ctx)
 	defer hashed.Close()

@@ -20,11 +20,11 @@ import (
 // These constants determine when a process uploads its snapshot to replace the shared one. They
 // keep both the replay of a new process and the cost of uploads small compared with the log itself.
 const (
-	// minShareInterval is the shortest log time between two shared snapshots. A process can also be
-	// down for this long without missing a trimmed slot.
+	// minShareInterval is the shortest log time between two shared snapshots. Slots are kept for at
+	// least this long, so a process that is down for less still finds all slots that it needs.
 	minShareInterval = 10 * time.Minute
-	// minShareSlots is the fewest slots between two shared snapshots. It exceeds the distance
-	// between the local snapshots of any version.
+	// minShareSlots is the smallest number of slots between two shared snapshots. It exceeds the
+	// number of slots between two local snapshots in any version.
 	minShareSlots = 20_000
 	// stateBytesPerSlot makes the uploads of a large state less frequent. There must be one new
 	// slot for every stateBytesPerSlot bytes of state.
@@ -198,7 +198,7 @@ func (l *sharedLog) shareNewSnapshot(ctx context.Context, logger *slog.Logger) e
 			return nil
 		}
 		err := l.shareIfDue(ctx, logger, head, file, size)
-		// A full store is tried again with the next snapshot.
+		// If the store is full, try again only with the next snapshot.
 		if err == nil || errors.Is(err, sharedlog.ErrFull) {
 			l.checkedSlot = head.Slot
 		}
@@ -284,8 +284,9 @@ func (l *sharedLog) deleteObsolete(ctx context.Context) (floor uint64, err error
 	return l.sharedSnapshots.Trim(ctx, oldest)
 }
 
-// Share shares a snapshot if one is due. It is for a log whose state machine does not save
-// snapshots itself. It does not copy the state.
+// Share uploads the given snapshot to the store if a new shared snapshot is due. It is for a log
+// whose state machine does not save local snapshots, which Watch would upload. Share does not copy
+// the state in memory.
 func (s *Store) Share(
 	ctx context.Context, logger *slog.Logger, name string, snapshot *sharedlog.Snapshot,
 ) error {

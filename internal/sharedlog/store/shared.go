@@ -11,8 +11,8 @@ import (
 // shared implements backend for every kind of store that several processes use.
 type shared struct{ *Store }
 
-// check also sets the prefix, and rejects logs that have gaps or have lost writes. Every start and
-// every command that reads the store calls it before it writes anything.
+// check implements backend. It also sets the prefix, and rejects logs that have gaps or have lost
+// writes. Every start and every command that reads the store calls check before writing anything.
 func (s shared) check(ctx context.Context, dir *Directory) (location, error) {
 	loc, err := s.findData(ctx, dir)
 	if err != nil {

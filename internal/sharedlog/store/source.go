@@ -15,7 +15,8 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// baseName is the file in a log's directory that holds its base, and the name of its shared bases.
+// baseName is the file in a log's directory that holds the log's base (see Based). It is also the
+// last element of the path under which a shared store keeps the bases.
 const baseName = "base"
 
 // A Source is a service's settings and logs in a form that does not depend on the kind of store.

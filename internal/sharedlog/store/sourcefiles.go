@@ -153,8 +153,9 @@ func fileBlob(file sharedlog.SnapshotFile) (*Blob, error) {
 	return &Blob{Size: size, Copy: copyTo}, err
 }
 
-// openSnapshot opens the log's snapshot, and makes its slot readable, because a shared store uses a
-// snapshot only while the log has that slot. A damaged snapshot is left out if the log is complete.
+// openSnapshot opens the log's snapshot. It also makes the snapshot's slot readable again if it was
+// trimmed, because a shared store uses a snapshot only while the log has that slot. A damaged
+// snapshot is left out if the log is complete.
 func (s *Source) openSnapshot(ctx context.Context, files *filelog.Log) (*Blob, error) {
 	snapshot, err := files.OpenSnapshot(ctx)
 	if errors.Is(err, sharedlog.ErrAbsent) {

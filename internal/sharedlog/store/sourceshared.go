@@ -20,7 +20,8 @@ const (
 	shardPrefix = "shard-"
 	// snapshotsName is the name of a log's shared snapshots.
 	snapshotsName = "snapshots"
-	// maxListedShards bounds the number that is read from the setting "shards".
+	// maxListedShards limits the shard count that findUnlistedLogs accepts from the setting
+	// "shards".
 	maxListedShards = 1024
 
 	copyAttempts   = 20

@@ -52,9 +52,9 @@
 //	<prefix>/<log>/owner                  a log; slot 1 is the name of the service that owns <log>
 //
 // The objects under <prefix>/settings/service-<service>/logs list the service's logs and settings.
-// The first two records are JSON; see newDirectoryMarker and sharedMarker. Earlier versions ignore all three.
-// Data without a marker is recognized by the names of its logs (names.go) and is marked at the first
-// start. Under the gateway, a prefix names the installation; see Store.locateData.
+// The first two records are JSON; see directoryMarker and sharedMarker. Earlier versions ignore all
+// three. Data without a marker is recognized by the names of its logs (names.go) and is marked at
+// the first start. Under the gateway, a prefix names the installation; see Store.locateData.
 //
 // # Copying
 //
@@ -103,8 +103,9 @@ type Log interface {
 
 // Store opens the logs and settings of one service.
 type Store struct {
-	// Offline keeps a command that only reads from recording the newest slots in the data directory.
-	// Such a command may run as another user, or on another server than the service.
+	// Offline is set by a command that only reads. It keeps the command from recording the newest
+	// slots in the data directory (see lost.go), because the command may run as another user or on
+	// another server than the service.
 	Offline bool
 
 	service string
@@ -119,7 +120,7 @@ type Store struct {
 	configuredPrefix string // the prefix in STORE, or the default
 	hasPrefix        bool   // STORE has a prefix
 	installation     bool   // see ForInstallation
-	isMoveSource     bool   // it is the source of a Move, which may already be marked as moved
+	isMoveSource     bool   // the store is the source of a Move, so it may already be marked as moved
 	gapsChecked      bool   // checkGaps has succeeded; it is too expensive to repeat
 
 	claimMu sync.Mutex
@@ -146,8 +147,8 @@ const (
 	// Trim declares that the log's state machine needs none of the slots that its snapshot covers.
 	// In a shared store, Watch deletes them.
 	Trim Option = 1 + iota
-	// TrimBased is like Trim, for a service that needs more from these slots than the snapshot
-	// contains. They are deleted once a base covers them too; see Based.
+	// TrimBased is like Trim, for a service that needs more from the old slots than the snapshot
+	// contains. Those slots are deleted once a base covers them too; see Based.
 	TrimBased
 )
 
@@ -177,7 +178,7 @@ func Open(store, dir, service string) (*Store, error) {
 	s.hasPrefix = HasPrefix(store)
 	s.configuredPrefix = cmp.Or(strings.TrimSuffix(s.prefix, "/"), kind.prefix+service)
 	s.prefix = s.configuredPrefix
-	if _, err := s.openEngine("x"); err != nil { // the prefix is invalid
+	if _, err := s.openEngine("x"); err != nil { // opening any log validates the prefix
 		return nil, err
 	}
 	return s, nil
@@ -187,10 +188,10 @@ func Open(store, dir, service string) (*Store, error) {
 func (s *Store) Shared() bool { return s.remote != nil }
 
 // Await waits until the store can be reached, verifies that it belongs to the data directory, and
-// marks both. It logs a warning after the first failed attempt and then every 10 s. It fails if ctx
-// ends, if the store and the directory do not match, or if the store rejects this process
-// (sharedlog.ErrRefused). Log and Setting make the same checks, but wait only for a store that has
-// already passed them.
+// writes a marker to each. It logs a warning after the first failed attempt and then every 10 s. It
+// fails if ctx ends, if the store and the directory do not match, or if the store rejects this
+// process (sharedlog.ErrRefused). Log and Setting make the same checks, but they wait for an
+// unreachable store only after the checks have succeeded once.
 //
 // Await also reads the format of the data (see format.go), and fails if that is too new.
 func (s *Store) Await(ctx context.Context, logger *slog.Logger) error {

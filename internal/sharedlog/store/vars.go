@@ -82,9 +82,8 @@ func HasPrefix(store string) bool {
 // installationParameter is the parameter of STORE that ForInstallation adds.
 const installationParameter = "installation"
 
-// ForInstallation returns the value of STORE for the services of a gateway that was given this one.
-// Its prefix then names the whole installation, and a new service stores its data under
-// PREFIX/service.
+// ForInstallation converts a gateway's value of STORE to the value for its services. The prefix in
+// the result names the entire installation, and a new service stores its data under PREFIX/service.
 func ForInstallation(store string) string {
 	if !strings.Contains(store, "://") {
 		return store
