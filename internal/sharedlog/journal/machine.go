@@ -99,11 +99,15 @@ func (m *machine[C, R]) blockedErr() error {
 	case m.stopped != nil:
 		return m.stopped
 	case m.panic != nil:
-		return &blockedError{stopError{m.panic.skipAdviceError(m.toSkip)}, m.panic.id, m.panic.at}
+		return &blockedError{
+			stopError: stopError{m.panic.skipAdviceError(m.toSkip)},
+			entry:     m.panic.id,
+			since:     m.panic.at,
+		}
 	case len(m.pendingSkips) > 0:
 		err := fmt.Errorf("cannot write the record that skips entry %s; check that the store is "+
 			"writable and has free space", m.pendingSkips[0])
-		return &blockedError{stopError{err}, m.pendingSkips[0], m.pendingSince}
+		return &blockedError{stopError: stopError{err}, entry: m.pendingSkips[0], since: m.pendingSince}
 	}
 	return nil
 }

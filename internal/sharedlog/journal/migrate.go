@@ -89,7 +89,8 @@ func Convert[Old, New any](path string, convert func(Old) (New, error)) Step {
 		if err != nil {
 			err = fmt.Errorf("convert the zero value of the field %q: %w", path, err)
 		}
-		object[name] = &implied{value: value, err: err, absent: !exists || wasImplied && earlier.absent}
+		absent := !exists || wasImplied && earlier.absent
+		object[name] = &implied{value: value, err: err, absent: absent}
 		return nil
 	}
 	return Step{path: path, edit: edit, convertsMissing: convertsMissing}

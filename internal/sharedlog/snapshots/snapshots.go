@@ -126,9 +126,11 @@ func (s *Set) list(ctx context.Context, skipped func(name string, err error)) (a
 		if slices.Contains(s.Rejected, found.Slot) {
 			continue
 		}
-		if matches, err := matchesLog(ctx, log, found.Head); err != nil {
+		matches, err := matchesLog(ctx, log, found.Head)
+		if err != nil {
 			return nil, err
-		} else if matches {
+		}
+		if matches {
 			all = append(all, found)
 		}
 	}
@@ -241,8 +243,9 @@ func (s *Set) reportDamage(name string, damage error) {
 func (s *Set) Read(ctx context.Context, stored *Stored, w io.Writer) error {
 	stream := &partReader{ctx: ctx, objects: s.Objects, stored: stored}
 	sum, dst := sha256.New(), &errorWriter{w: w}
-	size, err := io.Copy(io.MultiWriter(sum, dst),
-		io.LimitReader(flate.NewReader(stream), stored.StateBytes+1))
+	// Read one byte too many, to detect a state that is longer than its head says.
+	state := io.LimitReader(flate.NewReader(stream), stored.StateBytes+1)
+	size, err := io.Copy(io.MultiWriter(sum, dst), state)
 	if err := cmp.Or(stream.err, dst.err); err != nil {
 		return err
 	}
@@ -265,9 +268,12 @@ func (s *Set) Save(ctx context.Context, snapshot io.Reader, size int64) error {
 	if err != nil {
 		return err
 	}
-	stored := &Stored{Head: head, StateBytes: size - int64(head.Bytes),
-		name: fmt.Sprintf("%020d-%016x", head.Slot, rand.Uint64()),
-		head: bytes.Clone(data[:head.Bytes])}
+	stored := &Stored{
+		Head:       head,
+		StateBytes: size - int64(head.Bytes),
+		name:       fmt.Sprintf("%020d-%016x", head.Slot, rand.Uint64()),
+		head:       bytes.Clone(data[:head.Bytes]),
+	}
 	input.Discard(head.Bytes) // cannot fail, because Peek has buffered these bytes
 	if err := s.saveState(ctx, stored, input); err != nil {
 		return errors.Join(err, s.Objects.Delete(ctx, statePrefix+stored.name, statePrefix+stored.name+"~"))

@@ -40,8 +40,10 @@ func (l *sharedLog) ShareBase(
 	if err != nil {
 		return err
 	}
-	// Only half is counted, because the previous base is already part of the usage.
-	if quota, ok := l.store.backend.(limited); ok && !quota.fits(estimateStoredBytes(stored, size)/2, false) {
+	// fits requires space for two copies. Pass half the size, because the previous base is already
+	// part of the store's usage.
+	quota, isLimited := l.store.backend.(limited)
+	if isLimited && !quota.fits(estimateStoredBytes(stored, size)/2, false) {
 		return fmt.Errorf("store: %w for a base of %d bytes, so the log is not trimmed",
 			sharedlog.ErrFull, size)
 	}

@@ -37,7 +37,8 @@ func (l *sharedLog) ShareCheckpoint(ctx context.Context, logger *slog.Logger, sl
 	if err != nil {
 		return err
 	}
-	if quota, ok := l.store.backend.(limited); ok && !quota.fits(estimateStoredBytes(stored, size), false) {
+	quota, isLimited := l.store.backend.(limited)
+	if isLimited && !quota.fits(estimateStoredBytes(stored, size), false) {
 		return fmt.Errorf("%w for a checkpoint of %d bytes, so a new process starts more slowly",
 			sharedlog.ErrFull, size)
 	}

@@ -74,7 +74,7 @@ type Directory struct {
 	// Without a marker, the location is inferred from these lists of subdirectories.
 	fileLogs   []string // those that contain a log of package filelog
 	sharedLogs []string // those that hold a shared log's local snapshot, or are named like such a log
-	others     []string
+	others     []string // the remaining ones whose name is valid for a log
 }
 
 // InFiles reports whether the directory holds the service's logs.

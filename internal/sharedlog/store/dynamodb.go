@@ -22,7 +22,8 @@ var dynamodbKind = &kind{
 	schemes:         map[string]map[string]string{"dynamodb": awsParameters()},
 	open:            openDynamo,
 
-	maxCountSlots: math.MaxInt64, // dynamolog limits the cost of a call, so one call must cover a log
+	// dynamolog itself limits how much one count reads, so a single call must cover the entire log.
+	maxCountSlots: math.MaxInt64,
 }
 
 // awsParameters returns the URL parameters that Where adds to STORE for the AWS credentials. Each

@@ -26,7 +26,10 @@ import (
 const (
 	almostFull          = 0.8 // fraction of the quota at which Watch warns
 	fullWarningInterval = time.Hour
-	compactAfter        = time.Hour // a backup by version 69627d4 reads an old revision for this long
+
+	// compactAfter is the time from a deletion until etcd's old revisions are compacted. A backup
+	// by version 69627d4 reads one revision, and needs it to remain for this long.
+	compactAfter = time.Hour
 )
 
 var etcdKind = &kind{

@@ -61,7 +61,9 @@ func (s *Store) checkLogGaps(ctx context.Context, log string) error {
 // describeGaps lists the slots that a log lacks, or returns "" if it is complete. It counts one
 // range of slots after the other, and halves a range until all or none of its slots are missing.
 func (s *Store) describeGaps(ctx context.Context, path string, bounds sharedlog.Bounds) (string, error) {
-	if bounds.Last == 0 { // DynamoDB keeps the end of a log in one item, which may be missing too
+	if bounds.Last == 0 {
+		// The log looks empty. But DynamoDB keeps the end of a log in one item, so if slot 1
+		// exists, that item has been lost.
 		missing, err := s.remote.bulk().CountMissing(ctx, path, 1, 1)
 		if err != nil || missing > 0 {
 			return "", err
@@ -70,9 +72,10 @@ func (s *Store) describeGaps(ctx context.Context, path string, bounds sharedlog.
 	}
 	var gaps []sharedlog.Bounds
 	maxSize := cmp.Or(s.kind.maxCountSlots, defaultMaxCountSlots)
-	for first, size, requests := bounds.First, maxSize, 0; first < bounds.Last; requests++ {
+	first, size := bounds.First, maxSize // the range to count next
+	for requests := 0; first < bounds.Last; requests++ {
 		if gaps == nil {
-			requests = 0
+			requests = 0 // the limit applies only after the first gap
 		} else if requests > maxGapRequests {
 			return formatGaps(gaps) + ", and possibly more", nil
 		}

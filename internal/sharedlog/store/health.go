@@ -44,9 +44,10 @@ func (l Logs) Lost() string {
 // writeFailure returns the reason why writes to one log fail, or "".
 func (l Logs) writeFailure(name string) string {
 	s := l[name]
-	if slices.ContainsFunc(l.sortedNames(), func(other string) bool {
-		return l[other].LastWrite < s.Failed
-	}) {
+	writtenSinceFailure := slices.ContainsFunc(l.sortedNames(), func(other string) bool {
+		return l[other].LastWrite < s.Failed // both are ages
+	})
+	if writtenSinceFailure {
 		s.Failure = nil // all logs are in one store, which has accepted a write since the failure
 	}
 	switch {

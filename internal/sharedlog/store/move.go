@@ -287,7 +287,7 @@ func (m *Move) Unfence(ctx context.Context) error {
 	if !m.fenced || m.wasFenced {
 		return nil
 	}
-	return m.markSource(ctx, "", "")
+	return m.markSource(ctx, "", "") // empty values remove the mark
 }
 
 // markSource marks the source as moved to the target by the move with the given label. With an

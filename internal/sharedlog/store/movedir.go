@@ -172,8 +172,8 @@ func (m *Move) switchDirectory() error {
 		return err
 	}
 	for _, name := range staged {
-		if err := os.Rename(filepath.Join(m.stagePath(stagedName), name),
-			filepath.Join(m.dir, name)); err != nil {
+		from := filepath.Join(m.stagePath(stagedName), name)
+		if err := os.Rename(from, filepath.Join(m.dir, name)); err != nil {
 			return err
 		}
 	}

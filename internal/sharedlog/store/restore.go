@@ -264,7 +264,8 @@ func (r *Restore) copyLog(ctx context.Context, log *SourceLog) error {
 		return fmt.Errorf("read the copy back: %w", err)
 	}
 	if got != want {
-		return errors.Join(errMismatch, r.clearSlots(ctx, log.Name)) // so that the next attempt starts over
+		// Delete the slots, so that the next attempt starts over.
+		return errors.Join(errMismatch, r.clearSlots(ctx, log.Name))
 	}
 	if len(copied.Logs) > 0 {
 		r.Totals.Logs++

@@ -70,8 +70,8 @@ func (s *Store) newSharedLog(name string, log sharedEngine, local *localSnapshot
 func (s *Store) snapshotSet(name, kind string) (set snapshots.Set) {
 	set.Objects = s.remote.objectsAt(s.prefix + "/" + name + "/" + kind)
 	set.Damaged = func(snapshot string, err error) {
-		s.logger.Warn("a shared snapshot is damaged and is skipped", "log", name, "snapshot",
-			snapshot, "error", err)
+		s.logger.Warn("a shared snapshot is damaged and is skipped",
+			"log", name, "snapshot", snapshot, "error", err)
 	}
 	set.Log = func() snapshots.Log {
 		log, err := s.openEngine(name)
@@ -238,8 +238,8 @@ func (l *sharedLog) shareIfDue(
 	if err != nil || len(stored) > 0 && !l.store.snapshotDue(head, stored[0]) {
 		return err
 	}
-	if quota, ok := l.store.backend.(limited); ok &&
-		!quota.fits(estimateStoredBytes(stored, size), l.trim != 0) {
+	quota, isLimited := l.store.backend.(limited)
+	if isLimited && !quota.fits(estimateStoredBytes(stored, size), l.trim != 0) {
 		return fmt.Errorf("%w for a snapshot of %d bytes, so the log is not trimmed, "+
 			"and a process without a local snapshot starts more slowly", sharedlog.ErrFull, size)
 	}
@@ -299,8 +299,8 @@ func (s *Store) Share(
 	if err != nil {
 		return err
 	}
-	return l.shareIfDue(ctx, logger, decoded, io.MultiReader(bytes.NewReader(head),
-		bytes.NewReader(snapshot.State)), int64(len(head)+len(snapshot.State)))
+	content := io.MultiReader(bytes.NewReader(head), bytes.NewReader(snapshot.State))
+	return l.shareIfDue(ctx, logger, decoded, content, int64(len(head)+len(snapshot.State)))
 }
 
 // LoadShared returns the newest snapshot that a process has shared, or an error that wraps

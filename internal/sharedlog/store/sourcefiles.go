@@ -63,9 +63,10 @@ func fileLogNames(dir, service string) (logs []string, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("DATA_DIR: %w", err)
 		}
-		if slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		isLog := slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
 			return fileLogEntry.MatchString(e.Name())
-		}) {
+		})
+		if isLog {
 			logs = append(logs, name)
 		}
 	}
