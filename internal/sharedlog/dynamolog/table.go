@@ -31,7 +31,7 @@ const (
 	minBytesPerSecond = 512 << 10   // the slowest connection that timeouts allow for
 	maxReplyBytes     = 16 << 20    // limits a response body
 	// The longest pause before the first retry; it doubles with each retry.
-	minBackoff     = 50 * time.Millisecond
+	initialBackoff = 50 * time.Millisecond
 	maxBackoff     = time.Second
 	idleTimeout    = 90 * time.Second // an unused connection is closed after this time
 	maxIdleConns   = 100
@@ -115,7 +115,7 @@ func (t *Table) sendWithRetries(
 
 // backOff waits before a retry, with exponential backoff and jitter.
 func backOff(ctx context.Context, attempt int) error {
-	return wait.Sleep(ctx, rand.N(wait.Backoff{Min: minBackoff, Max: maxBackoff}.Delay(attempt)))
+	return wait.Sleep(ctx, rand.N(wait.Backoff{Min: initialBackoff, Max: maxBackoff}.Delay(attempt)))
 }
 
 // writeBatch puts and deletes up to maxBatchWrites items, and resends the unprocessed ones.

@@ -151,17 +151,17 @@ func wantGet(t *testing.T, e live.Engine, slot uint64, want []byte) {
 	t.Helper()
 	if got, err := Get(t, e, slot); err != nil || !bytes.Equal(got, want) {
 		t.Errorf("Get(%d) = %d bytes, %v; want %d bytes (-want +got)\n%s",
-			slot, len(got), err, len(want), cmp.Diff(first100(want), first100(got)))
+			slot, len(got), err, len(want), cmp.Diff(preview(want), preview(got)))
 	}
 }
 
-func first100(data []byte) string { return string(data[:min(len(data), 100)]) }
+func preview(data []byte) string { return string(data[:min(len(data), 100)]) }
 
 func wantGetError(t *testing.T, e live.Engine, slot uint64, want error) {
 	t.Helper()
 	data, err := Get(t, e, slot)
 	if !errors.Is(err, want) {
-		t.Errorf("Get(%d) = %q, %v; want %v", slot, first100(data), err, want)
+		t.Errorf("Get(%d) = %q, %v; want %v", slot, preview(data), err, want)
 	} else if !strings.Contains(err.Error(), strconv.FormatUint(slot, 10)) {
 		t.Errorf("Get(%d): error %q does not name the slot", slot, err)
 	}

@@ -71,8 +71,8 @@ const (
 	maxReplyBytes    = 16 << 20 // slots are in base64, so they take 4/3 of their size in a response
 	maxPrefetchSlots = 64       // slots that one request reads at most
 	// After a response with more slot data than this, the next read requests half as many slots.
-	prefetchBytes     = 1 << 20
-	trimSlots         = 1000             // slots that one request deletes
+	maxPrefetchBytes  = 1 << 20
+	slotsPerDelete    = 1000             // slots that one request deletes
 	defaultTimeout    = time.Second      // for one attempt, not counting the transfer time
 	minBytesPerSecond = 512 << 10        // the slowest transfer rate that timeouts allow for
 	idleTimeout       = 90 * time.Second // an unused connection is closed after this time
@@ -86,10 +86,10 @@ type Log struct {
 	etcd   *Cluster
 	prefix string
 
-	mu    sync.Mutex
-	cache map[uint64][]byte // the slots from the last response; guarded by mu
-	batch int               // number of slots that the next read requests; guarded by mu
-	tail  tail              // guarded by mu
+	mu       sync.Mutex
+	cache    map[uint64][]byte // the slots from the last response; guarded by mu
+	prefetch int               // number of slots that the next read requests; guarded by mu
+	tail     tail              // guarded by mu
 }
 
 // Log returns the log under a key prefix, which must have 1 to 512 bytes and no slash at either
@@ -99,7 +99,7 @@ func (c *Cluster) Log(prefix string) (*Log, error) {
 		return nil, fmt.Errorf("etcdlog: prefix %q must have 1 to %d bytes, "+
 			"and must not start or end with a slash", prefix, maxPrefixBytes)
 	}
-	return &Log{etcd: c, prefix: prefix, batch: 1}, nil
+	return &Log{etcd: c, prefix: prefix, prefetch: 1}, nil
 }
 
 // Close closes unused connections.
@@ -124,11 +124,11 @@ func (l *Log) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.O
 		err := fmt.Errorf("etcdlog: create slot %d: %w: %d bytes", slot, sharedlog.ErrTooLarge, len(data))
 		return sharedlog.NotApplied, err
 	}
-	stored, batch := l.lookUpCache(slot)
+	stored, prefetch := l.lookUpCache(slot)
 	if stored != nil {
 		return outcomeForExisting(stored, data), nil
 	}
-	outcome, err := l.createOnAnyEndpoint(ctx, slot, data, batch)
+	outcome, err := l.createOnAnyEndpoint(ctx, slot, data, prefetch)
 	if outcome == sharedlog.Created {
 		l.advanceTail(slot, data)
 	}
@@ -138,21 +138,21 @@ func (l *Log) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.O
 // createOnAnyEndpoint sends a create to each endpoint in turn, until one of them determines the
 // outcome.
 func (l *Log) createOnAnyEndpoint(
-	ctx context.Context, slot uint64, data []byte, batch int,
+	ctx context.Context, slot uint64, data []byte, prefetch int,
 ) (sharedlog.Outcome, error) {
-	body := encode(l.createRequest(slot, data, batch))
+	body := encode(l.createRequest(slot, data, prefetch))
 	var errs []error
-	sent := false // an attempt may have been applied, or may still be
+	maybeApplied := false // an attempt may have been applied, or may still be
 	for _, endpoint := range l.etcd.orderedEndpoints() {
-		outcome, err := l.tryCreate(ctx, endpoint, body, slot, data, batch)
+		outcome, err := l.tryCreate(ctx, endpoint, body, slot, data, prefetch)
 		switch {
 		case outcome == sharedlog.Created || outcome == sharedlog.Taken:
 			l.etcd.prefer(endpoint)
 			return outcome, nil
 		case outcome == sharedlog.Unknown:
-			sent = true
+			maybeApplied = true
 		case !canTryNextEndpoint(err): // the other endpoints would reject the request too
-			if !sent {
+			if !maybeApplied {
 				return sharedlog.NotApplied, fmt.Errorf("etcdlog: create slot %d: %w", slot, err)
 			}
 			return sharedlog.Unknown, fmt.Errorf("etcdlog: create slot %d: %w",
@@ -161,7 +161,7 @@ func (l *Log) createOnAnyEndpoint(
 		errs = append(errs, err)
 	}
 	outcome := sharedlog.Unknown
-	if !sent {
+	if !maybeApplied {
 		outcome = sharedlog.NotApplied
 	}
 	return outcome, fmt.Errorf("etcdlog: create slot %d: %w", slot, joinEndpointErrors(errs))
@@ -169,7 +169,7 @@ func (l *Log) createOnAnyEndpoint(
 
 // tryCreate sends a create to one endpoint. The outcome describes only this attempt.
 func (l *Log) tryCreate(
-	ctx context.Context, endpoint string, body []byte, slot uint64, data []byte, batch int,
+	ctx context.Context, endpoint string, body []byte, slot uint64, data []byte, prefetch int,
 ) (sharedlog.Outcome, error) {
 	var reply txnReply
 	err := l.etcd.post(ctx, endpoint, "/v3/kv/txn", body, &reply)
@@ -177,7 +177,7 @@ func (l *Log) tryCreate(
 	case err == nil:
 		outcome, err := l.interpretReply(endpoint, reply, slot, data)
 		if outcome == sharedlog.Taken {
-			reportEnd(ctx, slot, batch, reply.Responses[0].Range.KVs)
+			reportEnd(ctx, slot, prefetch, reply.Responses[0].Range.KVs)
 		}
 		return outcome, err
 	case provesNotApplied(err):
@@ -185,7 +185,7 @@ func (l *Log) tryCreate(
 	case errors.Is(err, errMaybeApplied):
 		return l.resolveOutcome(ctx, endpoint, slot, data, err)
 	case errors.Is(err, errReplyTooLong):
-		l.resetBatch()
+		l.resetPrefetch()
 	}
 	return sharedlog.Unknown, err
 }
@@ -266,7 +266,7 @@ func outcomeForExisting(stored, data []byte) sharedlog.Outcome {
 // they wrap sharedlog.ErrStopped or sharedlog.ErrRefused. An unresponsive endpoint delays Get by at
 // most twice the timeout.
 func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
-	stored, batch := l.lookUpCache(slot)
+	stored, prefetch := l.lookUpCache(slot)
 	if stored != nil {
 		l.advanceTail(slot, stored)
 		return stored, nil
@@ -274,18 +274,18 @@ func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	if slot == math.MaxUint64 {
 		return nil, fmt.Errorf("etcdlog: slot %d: %w", slot, sharedlog.ErrAbsent)
 	}
-	found, err := l.read(ctx, slot, batch)
+	found, err := l.read(ctx, slot, prefetch)
 	// The response may have been too large.
-	if err != nil && batch > 1 && !errors.Is(err, sharedlog.ErrStopped) {
-		l.resetBatch()
-		batch = 1
-		found, err = l.read(ctx, slot, batch)
+	if err != nil && prefetch > 1 && !errors.Is(err, sharedlog.ErrStopped) {
+		l.resetPrefetch()
+		prefetch = 1
+		found, err = l.read(ctx, slot, prefetch)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("etcdlog: get slot %d: %w", slot, err)
 	}
 	if stored := l.cacheSlots(slot, found.slots); stored != nil {
-		reportEnd(ctx, slot, batch, found.slots)
+		reportEnd(ctx, slot, prefetch, found.slots)
 		l.advanceTail(slot, stored)
 		return stored, nil
 	}
@@ -318,9 +318,9 @@ type readResult struct {
 	previousUnchanged bool // the previous slot still matches the one that this Log last saw
 }
 
-func (l *Log) read(ctx context.Context, slot uint64, batch int) (found readResult, err error) {
+func (l *Log) read(ctx context.Context, slot uint64, prefetch int) (found readResult, err error) {
 	var reply txnReply
-	if err := l.etcd.call(ctx, "/v3/kv/txn", l.readRequest(slot, batch), &reply); err != nil {
+	if err := l.etcd.call(ctx, "/v3/kv/txn", l.readRequest(slot, prefetch), &reply); err != nil {
 		return found, err
 	}
 	parts := reply.Responses
@@ -380,7 +380,7 @@ func (l *Log) Trim(ctx context.Context, floor uint64) error {
 		}
 		var deleted txnReply
 		if err := l.etcd.call(ctx, "/v3/kv/txn",
-			l.deleteRequest(from, min(from+trimSlots, floor), floor), &deleted); err != nil {
+			l.deleteRequest(from, min(from+slotsPerDelete, floor), floor), &deleted); err != nil {
 			return fmt.Errorf("etcdlog: trim below slot %d: %w", floor, err)
 		}
 		if !deleted.Succeeded {
@@ -391,10 +391,10 @@ func (l *Log) Trim(ctx context.Context, floor uint64) error {
 
 // lookUpCache returns the cached content of a slot, or nil, and the number of slots that the next
 // read should request.
-func (l *Log) lookUpCache(slot uint64) (data []byte, batch int) {
+func (l *Log) lookUpCache(slot uint64) (data []byte, prefetch int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.cache[slot], l.batch
+	return l.cache[slot], l.prefetch
 }
 
 // cacheSlots replaces the cache with the slots in a response, and adapts the size of the next read.
@@ -414,10 +414,10 @@ func (l *Log) cacheSlots(slot uint64, found []keyValue) []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case size > prefetchBytes:
-		l.batch = max(1, l.batch/2)
-	case len(found) == l.batch:
-		l.batch = min(2*l.batch, maxPrefetchSlots)
+	case size > maxPrefetchBytes:
+		l.prefetch = max(1, l.prefetch/2)
+	case len(found) == l.prefetch:
+		l.prefetch = min(2*l.prefetch, maxPrefetchSlots)
 	}
 	l.cache = cache
 	return cache[slot]
@@ -429,11 +429,11 @@ func (l *Log) clearCache() {
 	l.cache = nil
 }
 
-// resetBatch makes the next read request a single slot.
-func (l *Log) resetBatch() {
+// resetPrefetch makes the next read request a single slot.
+func (l *Log) resetPrefetch() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.batch = 1
+	l.prefetch = 1
 }
 
 // highestFloor returns the highest number among the floor keys, or 0 if there are none.

@@ -141,8 +141,8 @@ func keysAbsent(key, end []byte) condition {
 
 // createRequest writes a slot if it is free. Otherwise it reads up to batch slots from there, the
 // floor, and whether the previous slot is unchanged.
-func (l *Log) createRequest(slot uint64, data []byte, batch int) txnRequest {
-	slots := l.slotsRequest(slot, batch)
+func (l *Log) createRequest(slot uint64, data []byte, prefetch int) txnRequest {
+	slots := l.slotsRequest(slot, prefetch)
 	floor := l.floorRequest(slot - 1)
 	higherFloor := l.floorRequest(slot)
 	previousUnchanged := l.previousSlotConditions(slot)
@@ -158,8 +158,8 @@ func (l *Log) createRequest(slot uint64, data []byte, batch int) txnRequest {
 
 // readRequest reads up to batch slots, and the floor if it is at or above the first of them. If the
 // previous slot has changed, the response has a third part, which confirms its Succeeded field.
-func (l *Log) readRequest(slot uint64, batch int) txnRequest {
-	slots, floor := l.slotsRequest(slot, batch), l.floorRequest(slot-1)
+func (l *Log) readRequest(slot uint64, prefetch int) txnRequest {
+	slots, floor := l.slotsRequest(slot, prefetch), l.floorRequest(slot-1)
 	reads := []operation{{Range: &slots}, {Range: &floor}}
 	return txnRequest{
 		Conditions: l.previousSlotConditions(slot),

@@ -147,7 +147,7 @@ type Log struct {
 	grow         int64
 	id           [16]byte
 	lazy         bool
-	old          oldSegment
+	oldIndex     oldSegmentIndex
 
 	// snapshotMu serializes snapshots and trims without blocking Create. It is locked before
 	// writeMu.
@@ -442,7 +442,7 @@ func (l *Log) locateSlot(slot uint64) (*segment, entry, error) {
 	}
 	end := l.segments[i+1].first
 	l.indexMu.RUnlock() // appends must not wait while an old segment is read
-	e, err := l.old.find(s, end, slot)
+	e, err := l.oldIndex.find(s, end, slot)
 	return s, e, err
 }
 

@@ -12,11 +12,11 @@ import (
 // indexedSegments is how many of the newest segments a lazy log verifies in Open and keeps indexed.
 const indexedSegments = 2
 
-// searchBytes is how much of a segment hasRecord reads at first.
-const searchBytes = 16 << 10
+// initialSearchBytes is how much of a segment hasRecord reads at first.
+const initialSearchBytes = 16 << 10
 
-// An oldSegment caches the index of the one older segment that a lazy log has read last.
-type oldSegment struct {
+// An oldSegmentIndex caches the index of the one older segment that a lazy log has read last.
+type oldSegmentIndex struct {
 	mu      sync.Mutex
 	first   uint64
 	entries []entry
@@ -25,9 +25,9 @@ type oldSegment struct {
 // isOld reports whether the log keeps no index of the segment with this position among count segments.
 func (l *Log) isOld(position, count int) bool { return l.lazy && position < count-indexedSegments }
 
-// loadEnds opens the old segment with this first slot. It verifies only the header, and that the
+// openOldSegment opens the old segment with this first slot. It verifies only the header, and that the
 // segment has the slot before nextFirst, so that no segment is missing in between.
-func (l *Log) loadEnds(first, nextFirst uint64) error {
+func (l *Log) openOldSegment(first, nextFirst uint64) error {
 	s, err := l.openSegment(first)
 	if err != nil {
 		return err
@@ -42,7 +42,7 @@ func (l *Log) loadEnds(first, nextFirst uint64) error {
 	if s.hasRecord(nextFirst - 1) {
 		return nil
 	}
-	_, err = new(oldSegment).find(s, nextFirst, first) // describes the damage
+	_, err = new(oldSegmentIndex).find(s, nextFirst, first) // describes the damage
 	return err
 }
 
@@ -50,7 +50,7 @@ func (l *Log) loadEnds(first, nextFirst uint64) error {
 // false if the file cannot be read.
 func (s *segment) hasRecord(slot uint64) bool {
 	size, err := s.file.Size()
-	for length := int64(searchBytes); err == nil && length < size; length *= 4 {
+	for length := int64(initialSearchBytes); err == nil && length < size; length *= 4 {
 		suffix := make([]byte, length)
 		_, err = s.file.ReadAt(suffix, size-length)
 		for ; len(suffix) > recordHeaderBytes; suffix = suffix[recordAlign:] {
@@ -67,7 +67,7 @@ func (s *segment) hasRecord(slot uint64) bool {
 
 // find returns the position of a slot in an old segment. nextFirst is the first slot of the next
 // segment. find verifies the entire segment unless its index is the cached one.
-func (o *oldSegment) find(s *segment, nextFirst, slot uint64) (entry, error) {
+func (o *oldSegmentIndex) find(s *segment, nextFirst, slot uint64) (entry, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.first == s.first {

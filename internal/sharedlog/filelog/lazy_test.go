@@ -55,11 +55,11 @@ func TestLazyLogIndexesOnlyNewestSegments(t *testing.T) {
 // Open reads only the ends of an old segment. Damage in between is reported when it is read.
 func TestLazyOpenReadsEnds(t *testing.T) {
 	dir := t.TempDir()
-	options := Options{Lazy: true, SegmentBytes: 16 * searchBytes, grow: 128}
+	options := Options{Lazy: true, SegmentBytes: 16 * initialSearchBytes, grow: 128}
 	l, _, err := Open(dir, options)
 	testcheck.NoError(t, err)
 	for slot := uint64(1); slot <= 5*7; slot++ { // seven for each segment
-		_, err := l.Create(t.Context(), slot, make([]byte, 2*searchBytes))
+		_, err := l.Create(t.Context(), slot, make([]byte, 2*initialSearchBytes))
 		testcheck.NoError(t, err)
 	}
 	testcheck.NoError(t, l.Close())

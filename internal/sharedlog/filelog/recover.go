@@ -104,7 +104,7 @@ func (l *Log) loadSegments(firstSlots []uint64) (cut Cut, err error) {
 	for i, first := range firstSlots {
 		old := l.isOld(i, len(firstSlots))
 		if old {
-			err = l.loadEnds(first, firstSlots[i+1])
+			err = l.openOldSegment(first, firstSlots[i+1])
 		} else {
 			content, err = l.loadSegment(first, content)
 		}

@@ -149,16 +149,16 @@ func (s *segment) checkEnd(nextFirst uint64) error {
 
 // checkNoLaterRecord returns an error if a valid record of the slot want or a later one follows
 // s.end. It ignores earlier slots, because a payload may contain a copy of their records.
-func (s *segment) checkNoLaterRecord(content []byte, want uint64) error {
+func (s *segment) checkNoLaterRecord(content []byte, nextSlot uint64) error {
 	for at := s.end + recordAlign; at+recordHeaderBytes < s.size; at += recordAlign {
 		slot := binary.LittleEndian.Uint64(content[at+8:])
-		if slot < want || slot-want > uint64(s.size) {
+		if slot < nextSlot || slot-nextSlot > uint64(s.size) {
 			continue
 		}
 		if _, _, ok := s.parseRecord(content[at:]); ok {
 			return fmt.Errorf(
 				"%w: %s at byte %d holds no valid record of slot %d, but slot %d follows at byte %d",
-				sharedlog.ErrDamaged, s.name, s.end, want, slot, at)
+				sharedlog.ErrDamaged, s.name, s.end, nextSlot, slot, at)
 		}
 	}
 	return nil

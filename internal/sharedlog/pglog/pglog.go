@@ -66,13 +66,13 @@ const (
 	maxNameBytes = 1024    // an index entry may have about 2700 bytes
 	maxSlot      = math.MaxInt64 / 2
 
-	maxWinners   = 6 // slots that a losing create returns; this many of maxDataBytes fit in one response
-	minReadSlots = 8
-	newReadSlots = 64 // for the slots after the tail, so that one read usually reaches the end
-	maxReadSlots = 4096
-	readBytes    = 1 << 20 // a read ends with the slot that reaches this size
-	deleteSlots  = 1000
-	deleteBytes  = 16 << 20
+	maxWinners       = 6 // slots that a losing create returns; this many of maxDataBytes fit in one response
+	minReadSlots     = 8
+	catchUpReadSlots = 64 // for the slots after the tail, so that one read usually reaches the end
+	maxReadSlots     = 4096
+	maxReadBytes     = 1 << 20 // a read ends with the slot that reaches this size
+	maxDeleteSlots   = 1000
+	maxDeleteBytes   = 16 << 20
 )
 
 // In all statements, $1 is the log. If they check the tail, $2 is its slot and $3 its hash. The server
@@ -118,10 +118,10 @@ type Log struct {
 	db   *Database
 	name string
 
-	mu      sync.Mutex
-	tail    entry
-	cache   map[uint64]entry // the slots of the last read that found any
-	inDoubt uint64           // the slot of the last create whose outcome was Unknown
+	mu          sync.Mutex
+	tail        entry
+	cache       map[uint64]entry // the slots of the last read that found any
+	inDoubtSlot uint64           // the slot of the last create whose outcome was Unknown
 }
 
 // entry is a row of dongne_slots.
@@ -156,7 +156,7 @@ func (l *Log) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.O
 	outcome, err := l.create(ctx, slot, data)
 	if outcome == sharedlog.Unknown {
 		l.mu.Lock()
-		l.inDoubt = slot
+		l.inDoubtSlot = slot
 		l.mu.Unlock()
 	}
 	if pgwire.CodeOf(err) == lockNotAvailable || errors.Is(err, os.ErrDeadlineExceeded) {
@@ -178,7 +178,7 @@ func (l *Log) create(ctx context.Context, slot uint64, data []byte) (sharedlog.O
 	}
 	l.mu.Lock()
 	tail := l.tail
-	isRetry := l.inDoubt == slot
+	isRetry := l.inDoubtSlot == slot
 	cached := l.cache[slot]
 	l.mu.Unlock()
 	hash := sharedlog.Sum(data)
@@ -275,12 +275,12 @@ func (l *Log) findSlot(ctx context.Context, slot uint64) (entry, error) {
 	}
 	count := minReadSlots
 	if slot == tail.slot+1 {
-		count = newReadSlots
+		count = catchUpReadSlots
 	}
 	if _, sequential := cache[slot-1]; sequential {
 		count = min(max(count, 2*len(cache)), maxReadSlots)
 	}
-	read := pgwire.SQL(selectSlots, l.name, int64(slot), int64(count), int64(readBytes))
+	read := pgwire.SQL(selectSlots, l.name, int64(slot), int64(count), int64(maxReadBytes))
 	results, err := l.db.run(ctx, l.withTailCheck(tail, read)...)
 	switch {
 	case lacksTables(err) && tail.slot > 0:
@@ -304,7 +304,7 @@ func (l *Log) findSlot(ctx context.Context, slot uint64) (entry, error) {
 	if !ok {
 		return entry{}, fmt.Errorf("%w: the slot is missing, but later slots exist", sharedlog.ErrDamaged)
 	}
-	if len(cache) < count && size < readBytes {
+	if len(cache) < count && size < maxReadBytes {
 		live.ReportEnd(ctx, slot+uint64(len(cache))-1)
 	}
 	l.setCache(cache)
@@ -353,7 +353,7 @@ func (l *Log) trim(ctx context.Context, floor uint64) error {
 	}
 	for from := int64(0); ; {
 		results, err := l.db.run(ctx,
-			pgwire.SQL(deleteTrimmed, l.name, from, int64(deleteSlots), int64(deleteBytes)),
+			pgwire.SQL(deleteTrimmed, l.name, from, int64(maxDeleteSlots), int64(maxDeleteBytes)),
 			pgwire.SQL(selectNextSlot, l.name, from))
 		if err != nil {
 			return err

@@ -212,12 +212,12 @@ type response struct {
 }
 
 // read receives one message of the response to a number of statements.
-func (r *response) read(c *conn, statements int) error {
+func (r *response) read(c *conn, statementCount int) error {
 	kind, body, err := c.receive()
 	if err != nil {
 		return err
 	}
-	committing := len(r.results) == statements
+	committing := len(r.results) == statementCount
 	switch {
 	case kind == 'D' && !committing: // DataRow
 		row, err := parseRow(body)
