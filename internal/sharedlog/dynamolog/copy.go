@@ -24,9 +24,10 @@ const (
 
 // Bounds returns the bounds that several logs had at one instant during the call.
 //
-// It reads all tails repeatedly. A log that has the same tail in the rounds before and after a
-// round did not change during that round. If that is true of all logs but one, the round shows the
-// instant at which it read that one. Bounds fails if two logs keep changing for two minutes.
+// It reads all tails in repeated rounds. If a log has the same tail in the rounds before and after
+// a middle round, it did not change during the middle round. If that is true of all logs but one,
+// the middle round shows all logs as they were at the instant when it read that one log. Bounds
+// fails if two logs keep changing for two minutes.
 func (t *Table) Bounds(ctx context.Context, names []string) ([]sharedlog.Bounds, error) {
 	var before, middle []sharedlog.Bounds
 	for deadline := time.Now().Add(boundsTimeout); time.Now().Before(deadline); {
@@ -40,6 +41,7 @@ func (t *Table) Bounds(ctx context.Context, names []string) ([]sharedlog.Bounds,
 				changed++
 			}
 		}
+		// Two equal rounds in a row are also enough, because no log has changed between them.
 		if before != nil && changed <= 1 || slices.Equal(middle, after) {
 			return middle, nil
 		}
@@ -87,6 +89,7 @@ func (t *Table) CountMissing(ctx context.Context, name string, first, last uint6
 		}
 		query.After = page.After
 	}
+	// The page limit was reached, so count only the missing slots from the oldest examined one on.
 	oldest, err := strconv.ParseUint(path.Base(query.After["item"].S), 10, 64)
 	return last + 1 - oldest - count, err
 }
@@ -128,6 +131,7 @@ func (l *Log) appendSlots(ctx context.Context, bounds sharedlog.Bounds, slots []
 		maps.Copy(slotItem, last.content())
 		puts = append(puts, writeRequest{Put: &put{slotItem}})
 	}
+	// The last slot goes into the tail instead of its own item.
 	if err := l.table.writeAll(ctx, puts[:len(puts)-1]); err != nil {
 		return err
 	}
@@ -163,6 +167,7 @@ func (t *Table) writeAll(ctx context.Context, writes []writeRequest) error {
 // so that an interruption leaves an empty log.
 func (t *Table) Clear(ctx context.Context, name string) error {
 	items := t.Objects(name)
+	// The sort keys are in the order part/…, slot/…, tail, and "~" sorts after "/".
 	if err := items.Delete(ctx, slotKind+"~", tailName+"~"); err != nil {
 		return err
 	}

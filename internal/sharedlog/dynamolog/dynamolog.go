@@ -18,8 +18,9 @@
 //	part/00000000000000000001/<hash>/00   part of a slot     data
 //
 // hash is the SHA-256 of the slot, and floor is the first slot that has not been trimmed. A large
-// slot has the attribute parts, the number of its parts, instead of data. An item may have 400 KB,
-// but slots are split from 32 KiB, because every poll reads the tail and is billed by its size.
+// slot has no attribute "data", but an attribute "parts" with the number of its parts. DynamoDB
+// allows 400 KB in an item, but slots over 32 KiB are already split, because every poll reads the
+// tail and is billed by its size.
 //
 // # Creating a slot
 //
@@ -72,7 +73,7 @@ const (
 	maxInlineBytes   = 32 << 10        // a larger slot is split into parts
 	maxPartBytes     = 384 << 10       // an item may have 400 KB, including its keys
 	operationTimeout = 3 * time.Second // for a Create or a Get, not counting the transfer time
-	// For deleting a page of items, reading several tails or accessing an object.
+	// bulkTimeout limits deleting a page of items, reading several tails or accessing an object.
 	bulkTimeout  = time.Minute
 	maxNameBytes = 1024 // a partition key may have 2048 bytes
 )
@@ -84,7 +85,7 @@ type Log struct {
 
 	mu   sync.Mutex
 	tail entry // the tail when it was last read or written; guarded by mu
-	// The newest slot that Get returned or Create wrote, without its data; guarded by mu.
+	// newest is the newest slot that Get returned or Create wrote, without its data; guarded by mu.
 	newest entry
 	cache  map[uint64]entry // the slots from the last response; guarded by mu
 }
@@ -287,6 +288,8 @@ func (l *Log) Trim(ctx context.Context, floor uint64) error {
 		return fmt.Errorf("dynamolog: set the floor to %d: %w", floor, err)
 	}
 	l.setCache()
+	// Delete the parts and then the slots below the floor. Both ranges are inclusive, but
+	// partName(floor) sorts before the parts of that slot.
 	for _, names := range [][2]string{{partName(0), partName(floor)}, {slotName(0), slotName(floor - 1)}} {
 		if err := (Objects{l}).Delete(ctx, names[0], names[1]); err != nil {
 			return err

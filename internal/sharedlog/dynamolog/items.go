@@ -231,6 +231,7 @@ func (l *Log) replaceTail(ctx context.Context, tail, next entry) (uncertain bool
 		Values:    item{":slot": number(next.slot)},
 	}
 	if tail.slot > 0 {
+		// :before and :behind are the number and the hash of the old tail.
 		r.Condition = "#slot = :before AND #hash = :behind"
 		r.Values[":before"] = number(tail.slot)
 		r.Values[":behind"] = value{B: tail.hash[:]}

@@ -58,7 +58,8 @@ func (o Objects) Names(ctx context.Context, from, to string) (names []string, er
 	return names, nil
 }
 
-// Delete deletes the objects whose names are between from and to. No object may have the name to.
+// Delete deletes the objects whose names are in [from, to]. The other stores exclude the upper
+// bound, so callers must not pass the name of an object for it.
 func (o Objects) Delete(ctx context.Context, from, to string) error {
 	for more := true; more; {
 		var err error

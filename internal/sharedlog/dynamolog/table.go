@@ -30,7 +30,7 @@ const (
 	defaultTimeout    = time.Second // for one attempt, not counting the transfer time
 	minBytesPerSecond = 512 << 10   // the slowest connection that timeouts allow for
 	maxReplyBytes     = 16 << 20    // limits a response body
-	// The longest pause before the first retry; it doubles with each retry.
+	// initialBackoff is the longest pause before the first retry. It doubles with each retry.
 	initialBackoff = 50 * time.Millisecond
 	maxBackoff     = time.Second
 	idleTimeout    = 90 * time.Second // an unused connection is closed after this time
@@ -136,8 +136,8 @@ func (t *Table) writeBatch(ctx context.Context, writes []writeRequest) error {
 	}
 }
 
-// redactMessage shortens a server's message and removes the credentials from it. The error for a wrong
-// signature repeats all signed headers.
+// redactMessage shortens a server's message and removes the credentials from it. They can be there
+// because the error for a wrong signature repeats all signed headers.
 func (t *Table) redactMessage(text string) string {
 	k := t.Keys.Last()
 	for _, secret := range []string{k.Secret, k.Session, k.ID} {

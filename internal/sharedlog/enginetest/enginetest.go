@@ -357,6 +357,7 @@ func testCatchUpFromSnapshot(t *testing.T, p *fixture) {
 		return
 	}
 	writer, _ := openJournal(t, first)
+	// An exclusive engine allows no second replica, so there is no lagging journal to check.
 	lagging, journal := writer, (*Journal)(nil)
 	if !isExclusive(first) {
 		lagging, journal = openJournal(t, p.engine(t))

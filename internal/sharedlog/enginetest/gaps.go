@@ -14,16 +14,17 @@ import (
 
 const gapTestSlots = 120
 
-// A Damageable is a log whose slots a test can delete without the engine.
+// A Damageable is a log whose slots a test can delete directly in the store, bypassing the engine.
 type Damageable struct {
 	// Open opens the log as a starting service does, with the same local files each time.
 	Open func() (live.Engine, error)
 	// Delete deletes the slots from first to last while the log is closed. The range consists of
-	// complete groups of ten slots, so that it can be a number of files.
+	// complete groups of ten slots, so that a file store with ten slots in each segment can delete
+	// entire files.
 	Delete func(first, last uint64)
 }
 
-// RunGaps tests that a log cannot be opened while it lacks slots, also if a replay would not read
+// RunGaps tests that a log cannot be opened while it lacks slots, even if a replay would not read
 // them. newLog returns an empty log.
 func RunGaps(t *testing.T, newLog func(t *testing.T) Damageable) {
 	for _, test := range []struct {

@@ -79,8 +79,8 @@ func Connect(config Config) (*Cluster, error) {
 	return c, nil
 }
 
-// call sends an idempotent request to each endpoint in turn, until one succeeds or returns
-// sharedlog.ErrRefused, which all endpoints would return.
+// call sends an idempotent request to each endpoint in turn, until one succeeds. It stops early
+// after sharedlog.ErrRefused, because all endpoints would return that.
 func (c *Cluster) call(ctx context.Context, path string, request, reply any) error {
 	body := encode(request)
 	var errs []error
@@ -119,7 +119,7 @@ func (c *Cluster) post(ctx context.Context, endpoint, path string, body []byte, 
 		return err
 	}
 	err = c.send(ctx, endpoint, path, token, body, reply)
-	// A request without a token is rejected if authentication has just been enabled.
+	// If authentication has just been enabled, our empty token is rejected as ErrRefused.
 	needsToken := token != nil && *token == "" && errors.Is(err, sharedlog.ErrRefused)
 	if !needsToken && !errors.Is(err, errToken) {
 		return err

@@ -103,8 +103,9 @@ func (r *revisionReader) bounds(ctx context.Context, log *Log) (sharedlog.Bounds
 	}
 }
 
-// lastConsecutive searches for the last slot from a known one on. It reads single keys, because etcd
-// loads all keys of a range to return them in descending order.
+// lastConsecutive starts at a slot that is known to exist, and searches for the last slot before an
+// absent one. It reads single keys instead of a descending range, because etcd would load all keys
+// of the range to sort them.
 func (r *revisionReader) lastConsecutive(ctx context.Context, log *Log, last uint64) (uint64, error) {
 	// Double the step until a slot is absent, and then halve it as in a binary search.
 	growing := true
@@ -127,13 +128,13 @@ func (r *revisionReader) lastConsecutive(ctx context.Context, log *Log, last uin
 	return last, nil
 }
 
-// keysFrom selects the slot keys or the floor keys from a number on.
+// keysFrom selects the slot keys or the floor keys whose number is the given one or higher.
 func (l *Log) keysFrom(kind string, number uint64) rangeRequest {
 	return rangeRequest{Key: l.key(kind, number), End: []byte(l.prefix + "/" + kind + afterNumbers)}
 }
 
-// Append adds slots to a log that has the given bounds and that no process uses. An empty log starts
-// at bounds.First. After an error, the log may have any number of the first slots.
+// Append adds slots to a log that has the given bounds and that no process uses. An empty log
+// starts at bounds.First. After an error, some of the slots may have been added, but without gaps.
 func (c *Cluster) Append(ctx context.Context, prefix string, bounds sharedlog.Bounds, slots [][]byte) error {
 	log, err := c.Log(prefix)
 	if err != nil {

@@ -227,8 +227,8 @@ func (l *Log) interpretReply(
 }
 
 // resolveOutcome determines the outcome of a create that etcd has finished but may or may not have
-// applied. It sends a delete that matches no key, which goes through consensus, and then reads the
-// slot at that revision or a later one.
+// applied. As a barrier, it sends a delete that matches no key, which goes through consensus after
+// the create. It then reads the slot at that revision or a later one.
 func (l *Log) resolveOutcome(
 	ctx context.Context, endpoint string, slot uint64, data []byte, cause error,
 ) (sharedlog.Outcome, error) {
@@ -275,7 +275,7 @@ func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
 		return nil, fmt.Errorf("etcdlog: slot %d: %w", slot, sharedlog.ErrAbsent)
 	}
 	found, err := l.read(ctx, slot, prefetch)
-	// The response may have been too large.
+	// The response may have been too large, so try again with a single slot.
 	if err != nil && prefetch > 1 && !errors.Is(err, sharedlog.ErrStopped) {
 		l.resetPrefetch()
 		prefetch = 1
@@ -300,7 +300,8 @@ func (l *Log) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	return nil, fmt.Errorf("etcdlog: get slot %d: %w", slot, errRestored(slot-1))
 }
 
-// reportEnd reports the end of the log if a read from slot on found fewer slots than it requested.
+// reportEnd reports the end of the log if a read that started at the given slot found fewer slots
+// than it requested.
 func reportEnd(ctx context.Context, slot uint64, requested int, found []keyValue) {
 	if len(found) > 0 && len(found) < requested {
 		live.ReportEnd(ctx, slot+uint64(len(found))-1)

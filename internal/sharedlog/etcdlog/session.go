@@ -31,8 +31,9 @@ var errToken = errors.New("auth token rejected")
 // sent again with a new token.
 //
 // The errors "permission denied", "authentication failed" and "CommonName of client" persist until
-// a setting is changed. The last one occurs because the gateway is itself a client of the server,
-// and cannot pass on the user in a client certificate (see accessController in etcd's source).
+// a setting is changed. The last one occurs because etcd's JSON gateway is itself a client of the
+// etcd server, and cannot pass on the user in a client certificate (see accessController in etcd's
+// source).
 type session struct {
 	user, password string
 	renewing       chan struct{}          // a semaphore, so that one goroutine gets the token

@@ -28,8 +28,9 @@ func (s Size) QuotaUsed() float64 {
 }
 
 // Size queries all servers and returns the size of the fullest one. It fails only if no server
-// responds. It reads their metrics, which every client may see. /v3/maintenance/status has no quota
-// before etcd 3.6, and newer versions restrict it to administrators.
+// responds. It reads the servers' /metrics, which every client is allowed to see. The alternative,
+// /v3/maintenance/status, has no quota before etcd 3.6, and newer versions restrict it to
+// administrators.
 func (c *Cluster) Size(ctx context.Context) (Size, error) {
 	var largest Size
 	var errs []error

@@ -2,14 +2,16 @@ package etcdlog
 
 import "bytes"
 
-// headBytes is the length of the prefix that identifies a slot. In a sharedlog.Batch, these bytes
-// contain the writer, its batch counter and the hash of the previous slot.
+// headBytes is how much of the start of a slot is compared to recognize the slot. In a
+// sharedlog.Batch, these bytes contain the writer, its batch counter and the hash of the previous
+// slot.
 const headBytes = 80
 
 // tail is the newest slot that this Log has read or created.
 type tail struct {
 	slot uint64
-	// The first headBytes of the slot at most; nil if the content is unknown because of a trim.
+	// head is the start of the slot, up to headBytes. It is nil if the slot was trimmed before this
+	// Log could read it.
 	head      []byte
 	truncated bool // the slot is longer than head
 }
@@ -23,8 +25,9 @@ func (l *Log) advanceTail(slot uint64, data []byte) {
 	}
 }
 
-// previousSlotConditions returns transaction conditions that hold if the slot before slot still
-// matches the tail. It returns none if this Log does not know that slot's content.
+// previousSlotConditions returns transaction conditions that hold if the slot before the given one
+// still matches the tail. It returns none if this Log does not know the content of that previous
+// slot.
 func (l *Log) previousSlotConditions(slot uint64) []condition {
 	l.mu.Lock()
 	defer l.mu.Unlock()

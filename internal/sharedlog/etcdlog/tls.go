@@ -37,9 +37,10 @@ func dialTLS(dialer *tls.Dialer) func(ctx context.Context, network, address stri
 }
 
 // alertConn ignores write errors, so that Read reports why a TLS connection failed. A server that
-// rejects a client sends an alert and closes the connection while the request is being written.
-// net/http reports the first error that it sees (persistConn.roundTrip), and the write error does
-// not include the cause. After a failed write, the read also fails or times out.
+// rejects a client sends a TLS alert and closes the connection while the request is being written.
+// net/http reports the first error that it sees (persistConn.roundTrip), and a write error would
+// not include the alert. Ignoring it is safe, because after a failed write the read also fails or
+// times out.
 type alertConn struct{ net.Conn }
 
 func (c alertConn) Write(p []byte) (int, error) {

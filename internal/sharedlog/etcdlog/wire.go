@@ -139,8 +139,9 @@ func keysAbsent(key, end []byte) condition {
 	return condition{Key: key, End: end, Target: "CREATE", Result: "EQUAL", Revision: "0"}
 }
 
-// createRequest writes a slot if it is free. Otherwise it reads up to batch slots from there, the
-// floor, and whether the previous slot is unchanged.
+// createRequest returns a transaction that writes a slot if it is free. If the write is not
+// possible, the transaction reads three things instead: the slots from there on (as many as
+// prefetch), the floor, and whether the previous slot is unchanged.
 func (l *Log) createRequest(slot uint64, data []byte, prefetch int) txnRequest {
 	slots := l.slotsRequest(slot, prefetch)
 	floor := l.floorRequest(slot - 1)
@@ -156,8 +157,10 @@ func (l *Log) createRequest(slot uint64, data []byte, prefetch int) txnRequest {
 	}
 }
 
-// readRequest reads up to batch slots, and the floor if it is at or above the first of them. If the
-// previous slot has changed, the response has a third part, which confirms its Succeeded field.
+// readRequest returns a transaction that reads the given slot and the following ones (as many as
+// prefetch), and the floor if it is at or above that slot. The transaction succeeds if the previous
+// slot is unchanged. etcd omits the field Succeeded when it is false, so a failed transaction has a
+// third read, which tells it apart from an invalid response.
 func (l *Log) readRequest(slot uint64, prefetch int) txnRequest {
 	slots, floor := l.slotsRequest(slot, prefetch), l.floorRequest(slot-1)
 	reads := []operation{{Range: &slots}, {Range: &floor}}
@@ -192,7 +195,7 @@ func (l *Log) setFloorRequest(floor uint64) txnRequest {
 }
 
 // deleteRequest deletes the slots in [from, to) if the floor's key exists. That key has an empty
-// value.
+// value, so the condition compares its value with the empty string.
 func (l *Log) deleteRequest(from, to, floor uint64) txnRequest {
 	slots := rangeRequest{Key: l.key(slotKeys, from), End: l.key(slotKeys, to)}
 	return txnRequest{Conditions: []condition{

@@ -98,9 +98,10 @@ type Options struct {
 	SegmentBytes int64     // size at which a new segment starts; 32 MiB by default, at most 1 GiB
 	Rand         io.Reader // source of log and segment IDs; crypto/rand by default
 
-	// Lazy is for a log that is never trimmed and is read in order. Only the newest segments are
-	// verified by Open and indexed in memory, so neither cost grows with the log. An older segment is
-	// verified when it is read. Log.Bytes does not count the older segments.
+	// Lazy is for a log that is never trimmed and is read in order. Open then verifies only the
+	// newest segments, and only those are indexed in memory, so startup time and memory do not grow
+	// with the log. An older segment is verified when it is read. Log.Bytes does not count the
+	// older segments.
 	Lazy bool
 
 	files fileSystem // replaces the real directory in tests
@@ -214,7 +215,7 @@ func (l *Log) First() uint64 {
 	return l.floor
 }
 
-// FirstOnDisk returns the lowest slot that a segment still holds. It may be a trimmed one.
+// FirstOnDisk returns the lowest slot that is still in a segment file, even if it has been trimmed.
 func (l *Log) FirstOnDisk() uint64 {
 	l.indexMu.RLock()
 	defer l.indexMu.RUnlock()
@@ -228,7 +229,7 @@ func (l *Log) Tail() uint64 {
 	return l.tail
 }
 
-// Bytes returns the size on disk of the records from the floor up to and including slot.
+// Bytes returns the size on disk of the records from the floor up to and including the given slot.
 func (l *Log) Bytes(slot uint64) (sum int64) {
 	l.indexMu.RLock()
 	defer l.indexMu.RUnlock()
@@ -296,8 +297,8 @@ func (l *Log) reserveSpace(size int64) (*segment, error) {
 	return s, nil
 }
 
-// Rotate starts a new segment unless the last one is empty. A Trim up to any later slot then deletes
-// every slot that exists now from the disk.
+// Rotate starts a new segment unless the last one is empty. Trim deletes only entire segments, so
+// this allows a later Trim to remove all slots that exist now from the disk.
 func (l *Log) Rotate() error { return l.rotateBelow(math.MaxUint64) }
 
 // rotateBelow starts a new segment if the last one holds a slot below the given one.
@@ -344,9 +345,10 @@ func (l *Log) writeRecord(s *segment, slot uint64, data []byte) (sharedlog.Outco
 	return sharedlog.Created, nil
 }
 
-// undoWrite overwrites with zeros the n bytes that a failed write left at the end of s. A
-// copy-on-write file system can run out of space even for a range that was zeroed in advance. The
-// partial record must be erased, because it is valid if its missing bytes are all zeros.
+// undoWrite overwrites with zeros the n bytes that a failed write left at the end of s. A write can
+// fail halfway even in a range that was zeroed in advance, because a copy-on-write file system can
+// run out of space there. The partial record must be erased, because it would be a valid record if
+// its missing bytes happen to be all zeros.
 func (l *Log) undoWrite(s *segment, n int, cause error) (sharedlog.Outcome, error) {
 	if l.stopErr != nil {
 		return sharedlog.Unknown, cause
@@ -408,8 +410,8 @@ func (l *Log) Get(_ context.Context, slot uint64) ([]byte, error) {
 }
 
 // ReadAt returns length bytes of a slot, starting at offset, with a single read. Use it to read one
-// command of a batch, for example. It verifies no checksum, because only the complete slot has one,
-// which was computed or verified when the slot was written or the log was opened.
+// command of a batch, for example. It cannot verify the checksum, which covers the complete slot.
+// That checksum was computed when the slot was written, or verified when the log was opened.
 func (l *Log) ReadAt(slot uint64, offset, length int) ([]byte, error) {
 	s, e, err := l.locateSlot(slot)
 	if err != nil {
@@ -440,6 +442,7 @@ func (l *Log) locateSlot(slot uint64) (*segment, entry, error) {
 		l.indexMu.RUnlock()
 		return s, e, nil
 	}
+	// This is an old segment of a lazy log, which has no index in memory.
 	end := l.segments[i+1].first
 	l.indexMu.RUnlock() // appends must not wait while an old segment is read
 	e, err := l.oldIndex.find(s, end, slot)

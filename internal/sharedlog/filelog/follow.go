@@ -81,7 +81,8 @@ func (f *Follower) isRecordComplete(head []byte) (bool, error) {
 }
 
 // Check returns an error that wraps sharedlog.ErrDamaged if the invalid bytes at the end are
-// followed by a valid record, as Open would. It may read the entire segment into memory.
+// followed by a valid record. Open makes the same check. Check may read the entire segment into
+// memory.
 func (f *Follower) Check() error {
 	if _, clean, err := f.End(); clean || err != nil {
 		return err
@@ -94,9 +95,9 @@ func (f *Follower) Check() error {
 	return f.segment.checkNoLaterRecord(content, f.nextSlot)
 }
 
-// ReadSegment calls visit for each record of a segment, up to the first zeros or the offset end.
-// The data is valid only during the call. The error wraps sharedlog.ErrDamaged if a record is
-// invalid.
+// ReadSegment calls visit for each record of a segment. It stops at a header of zeros or at the
+// given end offset. The data is valid only during the call. The error wraps sharedlog.ErrDamaged if
+// a record is invalid.
 func ReadSegment(file *os.File, end int64, visit func(slot uint64, data []byte) error) error {
 	f, err := Follow(file)
 	if err != nil {

@@ -12,21 +12,23 @@ import (
 // indexedSegments is how many of the newest segments a lazy log verifies in Open and keeps indexed.
 const indexedSegments = 2
 
-// initialSearchBytes is how much of a segment hasRecord reads at first.
+// initialSearchBytes is how much of the end of a segment hasRecord reads at first.
 const initialSearchBytes = 16 << 10
 
-// An oldSegmentIndex caches the index of the one older segment that a lazy log has read last.
+// An oldSegmentIndex caches the index of one old segment of a lazy log: the one that was read last.
 type oldSegmentIndex struct {
 	mu      sync.Mutex
 	first   uint64
 	entries []entry
 }
 
-// isOld reports whether the log keeps no index of the segment with this position among count segments.
+// isOld reports whether the segment at this position, in a list of count segments, is an old one. A
+// lazy log keeps no index of its old segments.
 func (l *Log) isOld(position, count int) bool { return l.lazy && position < count-indexedSegments }
 
-// openOldSegment opens the old segment with this first slot. It verifies only the header, and that the
-// segment has the slot before nextFirst, so that no segment is missing in between.
+// openOldSegment opens the old segment with this first slot. It verifies only the header, and that
+// the segment has the slot before nextFirst, which is the first slot of the next segment. That
+// proves that no segment is missing in between.
 func (l *Log) openOldSegment(first, nextFirst uint64) error {
 	s, err := l.openSegment(first)
 	if err != nil {
@@ -42,7 +44,8 @@ func (l *Log) openOldSegment(first, nextFirst uint64) error {
 	if s.hasRecord(nextFirst - 1) {
 		return nil
 	}
-	_, err = new(oldSegmentIndex).find(s, nextFirst, first) // describes the damage
+	// A full scan fails with an error that describes the damage.
+	_, err = new(oldSegmentIndex).find(s, nextFirst, first)
 	return err
 }
 

@@ -239,8 +239,8 @@ func (l *Log) replaceFile(name string, write func(file) error) (file, error) {
 		return nil, errors.Join(err, f.Close(), l.files.remove(name+tempSuffix))
 	}
 	if err := l.files.syncDir(); err != nil {
-		// Do not wrap err. The rename may persist, so even a full disk must not be reported as a
-		// write that had no effect.
+		// Do not wrap err. If it is a full disk, callers would report that the write had no effect,
+		// but the rename may persist.
 		return nil, errors.Join(fmt.Errorf("sync directory: %v", err), f.Close())
 	}
 	return f, nil
@@ -296,9 +296,9 @@ func (l *Log) readFile(name string) ([]byte, error) {
 	return sharedlog.ReadFile(f, nil)
 }
 
-// Trim durably raises the floor to slot, and deletes the segments that are entirely below it. A
-// slot below the floor can never be created again. Trim fails unless a snapshot covers the trimmed
-// slots.
+// Trim durably raises the floor to the given slot, and deletes the segments that are entirely below
+// it. A slot below the floor can never be created again. Trim fails unless a snapshot covers the
+// trimmed slots.
 func (l *Log) Trim(slot uint64) error {
 	l.snapshotMu.Lock()
 	defer l.snapshotMu.Unlock()
@@ -434,9 +434,9 @@ func (l *Log) SnapshotFile() string {
 	return filepath.Join(l.dir, fileName(l.snapshotSlot, snapshotSuffix))
 }
 
-// AbandonSnapshot implements live.Recoverer. Trim deletes only entire segments, so a trimmed log may
-// still have all its slots on disk. In that case they become readable again until the next Trim.
-// No file changes.
+// AbandonSnapshot implements live.Recoverer. Trim deletes only entire segments, so a trimmed log
+// may still have all its slots on disk. In that case they become readable again until the next
+// Trim. AbandonSnapshot changes no files.
 func (l *Log) AbandonSnapshot(context.Context) error {
 	l.snapshotMu.Lock()
 	defer l.snapshotMu.Unlock()

@@ -62,7 +62,7 @@ func Salvage(dir string, visit func(slot uint64, data []byte) error) (damage []D
 		for at := end; headerOK && at+recordHeaderBytes < int64(len(content)); {
 			slot := binary.LittleEndian.Uint64(content[at+8:])
 			var data []byte
-			// The slot number is plausible here.
+			// Before computing a checksum, test whether the slot number is plausible here.
 			ok := slot >= max(first, lastSlot+1) && slot-first < uint64(len(content))
 			if ok {
 				_, data, ok = s.parseRecord(content[at:])

@@ -147,11 +147,12 @@ func (s *segment) checkEnd(nextFirst uint64) error {
 		sharedlog.ErrDamaged, s.name, s.end, end, fileName(nextFirst, segmentSuffix))
 }
 
-// checkNoLaterRecord returns an error if a valid record of the slot want or a later one follows
-// s.end. It ignores earlier slots, because a payload may contain a copy of their records.
+// checkNoLaterRecord returns an error if a valid record of nextSlot or a later slot follows s.end.
+// It ignores records of earlier slots, because a payload may contain a copy of them.
 func (s *segment) checkNoLaterRecord(content []byte, nextSlot uint64) error {
 	for at := s.end + recordAlign; at+recordHeaderBytes < s.size; at += recordAlign {
 		slot := binary.LittleEndian.Uint64(content[at+8:])
+		// Skip implausible slot numbers without computing a checksum.
 		if slot < nextSlot || slot-nextSlot > uint64(s.size) {
 			continue
 		}
@@ -167,7 +168,7 @@ func (s *segment) checkNoLaterRecord(content []byte, nextSlot uint64) error {
 // discardTornWrite overwrites any data after the last valid record with zeros, and returns its
 // position. It does not sync.
 func (s *segment) discardTornWrite(content []byte) (Cut, error) {
-	// The last padding may be beyond the end of the file.
+	// s.end can exceed s.size, because the file may lack the padding of its last record.
 	rest := bytes.TrimRight(content[min(s.end, s.size):], "\x00")
 	if len(rest) == 0 {
 		return Cut{}, nil

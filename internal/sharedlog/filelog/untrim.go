@@ -1,7 +1,8 @@
 package filelog
 
-// Untrim makes the slots from slot on readable again, and reports whether the segments still hold
-// them. That is possible because Trim deletes only entire segments. No file changes.
+// Untrim makes the given slot and all later ones readable again, and reports whether the segments
+// still hold them. That is possible because Trim deletes only entire segments. Untrim changes no
+// files.
 func (l *Log) Untrim(slot uint64) bool {
 	l.writeMu.Lock()
 	defer l.writeMu.Unlock()

@@ -14,8 +14,8 @@ const (
 	rowsPerInsert = 500
 	rowsPerClear  = 200
 
-	// selectBounds is one statement, so it sees all logs at one instant. $1 has their names, which
-	// contain no spaces.
+	// selectBounds is one statement, so it sees all logs at one instant. $1 is the list of their
+	// names, separated by spaces, which a name cannot contain.
 	selectBounds = `SELECT coalesce((SELECT floor FROM dongne_floors WHERE log = name), 1),
 			coalesce((SELECT max(slot) FROM dongne_slots WHERE log = name), 0)
 		FROM unnest(string_to_array($1, ' ')) WITH ORDINALITY AS logs (name, place) ORDER BY place`
@@ -103,6 +103,7 @@ func (d *Database) Clear(ctx context.Context, name string) error {
 		if err != nil {
 			return fmt.Errorf("pglog: clear %s: %w", name, err)
 		}
+		// The log is empty if it has no lowest slot, which reads as 0.
 		if results[1].First().Int(0) == 0 {
 			break
 		}

@@ -27,8 +27,9 @@ const (
 	lockNotAvailable      = "55P03"
 )
 
-// schema creates the tables. IF NOT EXISTS fails if two transactions run it concurrently, so they
-// first take a lock, whose number is "dongne" in ASCII.
+// schema creates the tables. CREATE TABLE IF NOT EXISTS can fail if two transactions run it
+// concurrently, so the transaction first takes an advisory lock. The lock's number is "dongne" in
+// ASCII.
 var schema = []pgwire.Statement{
 	pgwire.SQL(`SELECT pg_advisory_xact_lock(x'646f6e676e65'::bigint)`),
 	pgwire.SQL(`CREATE TABLE IF NOT EXISTS dongne_slots (
@@ -112,6 +113,7 @@ func classifyError(err error) error {
 	case code == insufficientPrivilege || code == invalidSchemaName:
 		return fmt.Errorf("%w: %w; the role needs CREATE on a schema in its search_path, or SELECT, "+
 			"INSERT, UPDATE and DELETE on existing dongne_ tables", sharedlog.ErrRefused, err)
+	// Class 42 is "Syntax Error or Access Rule Violation", such as an undefined column.
 	case strings.HasPrefix(code, "42") && code != undefinedTable:
 		return fmt.Errorf("%w: %w; check that the dongne_ tables are unchanged and completely restored",
 			sharedlog.ErrRefused, err)

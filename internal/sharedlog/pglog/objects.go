@@ -55,7 +55,7 @@ func (o Objects) Get(ctx context.Context, name string) ([]byte, error) {
 	return rows[0].Bytes(0), nil
 }
 
-// Names returns the names that are at least from and less than to, sorted bytewise.
+// Names returns the names in [from, to), sorted bytewise.
 func (o Objects) Names(ctx context.Context, from, to string) ([]string, error) {
 	var names []string
 	// Appending a zero byte gives the smallest name after the last one.

@@ -18,10 +18,11 @@
 //
 // # Creating a slot
 //
-// A create is one transaction. It inserts the slot if that is at the floor or follows an existing
-// slot, and the primary key decides between concurrent writers. Later statements read the slot
-// and then the floor. They see a trim that overtook the insert, so a stalled writer never reports a
-// trimmed slot as Created. A writer that loses gets the winning slots in the same round trip.
+// A create is one transaction. It inserts the slot if the slot is at the floor or follows an
+// existing slot, and the primary key decides between concurrent writers. Later statements of the
+// transaction read the slot and then the floor. They see any trim that committed before the insert,
+// so a stalled writer never reports a trimmed slot as Created. A writer that loses gets the winning
+// slots in the same round trip.
 //
 // If the server confirms the commit, the outcome is Created or Taken. It is NotApplied if nothing was
 // sent or the server confirms a rollback, and Unknown in all other cases.
@@ -75,18 +76,22 @@ const (
 	maxDeleteBytes   = 16 << 20
 )
 
-// In all statements, $1 is the log. If they check the tail, $2 is its slot and $3 its hash. The server
-// plans them each time, which costs more than running them, so the frequent ones have no subqueries.
+// In all statements, $1 is the log's name. In those that check the tail, $2 is the tail's slot and
+// $3 is its hash. The server plans a statement each time that it runs, which costs more than the
+// execution, so the frequent statements avoid subqueries.
 const (
 	selectHash  = `SELECT hash FROM dongne_slots WHERE log = $1 AND slot = $2`
 	selectFloor = `SELECT floor FROM dongne_floors WHERE log = $1`
 	floorOfLog  = `coalesce((` + selectFloor + `), 1)`
-	// logState is a table with one row. OFFSET 0 keeps the planner from repeating the subquery.
+	// logState is a table with one row, which has the floor and has_tail. has_tail is true if the
+	// tail still exists with its hash, or was trimmed. OFFSET 0 keeps the planner from repeating
+	// the subquery.
 	logState = `(SELECT floor, $2 < floor OR EXISTS (
 			SELECT FROM dongne_slots WHERE log = $1 AND slot = $2 AND hash = $3) AS has_tail
 		FROM (SELECT ` + floorOfLog + ` AS floor OFFSET 0) AS once) AS state`
 
-	// insertNext is insertSlot for the usual case, in which the slot $4 follows an untrimmed tail.
+	// insertSlot inserts the slot $4 with the hash $5 and the data $6. insertNext is a faster form
+	// for the usual case, in which the slot directly follows an untrimmed tail.
 	insertNext = `INSERT INTO dongne_slots (log, slot, hash, data) SELECT $1, $4, $5, $6
 		FROM dongne_slots WHERE log = $1 AND slot = $2 AND hash = $3
 		ON CONFLICT (log, slot) DO NOTHING`
@@ -94,10 +99,12 @@ const (
 		WHERE has_tail AND ($4 = floor OR $4 > floor AND EXISTS (
 			SELECT FROM dongne_slots WHERE log = $1 AND slot = $4 - 1))
 		ON CONFLICT (log, slot) DO NOTHING`
-	// selectWinners returns the slots from $2 up to $3. It omits the data of our own, whose hash is $4.
+	// selectWinners returns the slots in [$2, $3). It omits the data of our own slot, whose hash is
+	// $4.
 	selectWinners = `SELECT slot, hash, CASE WHEN hash <> $4 THEN data END FROM dongne_slots
 		WHERE log = $1 AND slot >= $2 AND slot < $3`
-	// raiseFloor writes the row even if the floor is already $4 or higher.
+	// raiseFloor raises the floor to $4. It writes the row even if the floor is already that high,
+	// so it also serves to make a transaction write something.
 	raiseFloor = `INSERT INTO dongne_floors (log, floor) SELECT $1, $4 FROM ` + logState + ` WHERE has_tail
 		ON CONFLICT (log) DO UPDATE SET floor = greatest(dongne_floors.floor, excluded.floor)`
 
@@ -107,7 +114,8 @@ const (
 			SELECT *, sum(octet_length(data)) OVER (ORDER BY slot) - octet_length(data) AS bytes_before
 			FROM dongne_slots WHERE log = $1 AND slot >= $2 AND slot < $2 + $3) AS slots
 		WHERE bytes_before < $4`
-	// deleteTrimmed deletes the part of such a range that is below the floor.
+	// deleteTrimmed deletes the slots that selectSlots would return, as far as they are below the
+	// floor.
 	deleteTrimmed = `DELETE FROM dongne_slots WHERE log = $1 AND slot >= $2 AND slot <= (
 		SELECT max(slot) FROM (` + selectSlots + `) AS slots WHERE slot < ` + floorOfLog + `)`
 	selectNextSlot = `SELECT min(slot) FROM dongne_slots WHERE log = $1 AND slot >= $2`
@@ -202,7 +210,9 @@ func (l *Log) insert(ctx context.Context, sql string, row, tail entry,
 	isRetry bool) (sharedlog.Outcome, error) {
 	statements := []pgwire.Statement{l.tailStatement(sql, tail, int64(row.slot), row.hash, row.data)}
 	if isRetry {
-		// A commit waits for synchronous standbys only if it has written something.
+		// An earlier attempt may be visible without having been replicated. A commit waits for
+		// synchronous standbys only if it has written something, so add a write that changes
+		// nothing.
 		statements = append(statements, l.tailStatement(raiseFloor, tail, int64(1)))
 	}
 	winnersResult := len(statements)

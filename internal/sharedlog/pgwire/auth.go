@@ -91,6 +91,8 @@ func (a *authenticator) startSCRAM(mechanisms []string) ([]byte, error) {
 	hash := certificateHash(a.certificate)
 	canBind := hash != nil && a.config.channelBinding != "disable"
 	a.bound = canBind && slices.Contains(mechanisms, scramPlus)
+	// The GS2 header tells the server about channel binding. "n" means that the client does not use
+	// it.
 	mechanism, header := scram, "n,,"
 	switch {
 	case a.bound:
@@ -160,8 +162,10 @@ func (a *authenticator) verifySCRAM(serverFinal string) error {
 	return nil
 }
 
-// explainLoginError adds advice to a login error. The server normalizes a password with SASLprep (RFC 4013),
-// whose tables the standard library lacks. That matters only for a password that normalizing changes.
+// explainLoginError adds advice to a login error if the password may need normalizing. The server
+// normalizes a password with SASLprep (RFC 4013). This client does not, because the standard
+// library lacks the tables. The login therefore fails for a non-ASCII password that normalizing
+// would change.
 func (a *authenticator) explainLoginError(err *Error) error {
 	isASCII := !strings.ContainsFunc(a.config.password, func(r rune) bool { return r > unicode.MaxASCII })
 	if a.expected != authSASLFinal || isASCII {

@@ -25,8 +25,9 @@ const (
 	maxHosts              = 16
 )
 
-// parameters are the known parameters of a URL, with their supported values if those are a fixed set.
-// They are defined in libpq's section "Parameter Key Words".
+// parameters are the known parameters of a URL, with their supported values. nil allows any value,
+// and an empty list allows none. The parameters are defined in libpq's section "Parameter Key
+// Words".
 var parameters = map[string][]string{
 	"host": nil, "port": nil, "dbname": nil, "user": nil, "password": nil,
 	"application_name": nil, "connect_timeout": nil, "options": nil,
@@ -72,7 +73,7 @@ type Config struct {
 	channelBinding    string
 	roots             *x509.CertPool // nil for the system's
 	certFile, keyFile string
-	inherited         []string // the variables and default files that apply
+	inherited         []string // the environment variables and default files that were used
 }
 
 // host is a server. Its name may be the directory of a Unix socket.
@@ -112,8 +113,9 @@ func ParseURL(text string, env map[string]string) (*Config, error) {
 		return nil, err
 	}
 	if values["sslrootcert"] != "" {
-		// With libpq's default, a server could avoid verification by declining TLS. This comes
-		// before the variables, so that they cannot weaken such a URL.
+		// libpq's default is "prefer", with which a server could avoid verification by declining
+		// TLS. Set our default before the variables are inherited, so that they cannot weaken such
+		// a URL.
 		values["sslmode"] = cmp.Or(values["sslmode"], "verify-full")
 	}
 	c := &Config{}
@@ -258,7 +260,7 @@ func (c *Config) readTLS(values map[string]string) error {
 	if rootFile == "system" {
 		c.sslMode = cmp.Or(values["sslmode"], "verify-full")
 	}
-	// In libpq, these two replace an earlier sslmode. Here they never weaken it.
+	// In libpq, ssl and requiressl replace an earlier sslmode. Here they never weaken it.
 	if (values["ssl"] == "true" || values["requiressl"] == "1") && !strings.HasPrefix(c.sslMode, "verify-") {
 		c.sslMode = "require"
 	}

@@ -174,7 +174,8 @@ func (c *conn) close() {
 }
 
 // exchange sends statements and one Sync, which makes them one transaction ("Extended Query",
-// "Pipelining"). It returns the rows of the statements that completed, also with an error.
+// "Pipelining"). It returns the rows of the statements that completed, even if it also returns an
+// error.
 func (c *conn) exchange(ctx context.Context, statements []Statement) ([]Rows, error) {
 	var request []byte
 	for _, s := range statements {
@@ -211,7 +212,7 @@ type response struct {
 	complete bool // the transaction has committed, or has rolled back if there is a failure
 }
 
-// read receives one message of the response to a number of statements.
+// read receives one message of the response to a transaction with this many statements.
 func (r *response) read(c *conn, statementCount int) error {
 	kind, body, err := c.receive()
 	if err != nil {

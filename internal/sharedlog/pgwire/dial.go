@@ -18,8 +18,8 @@ const (
 	protocolVersion = "\x00\x03\x00\x00"
 )
 
-// A rejection is an error for which the client itself declines to use a server. Retrying does not
-// help.
+// A rejection is the error when the client itself declines to use a server, for example because of
+// its certificate. Retrying does not help.
 type rejection struct{ error }
 
 func rejectf(format string, args ...any) error { return rejection{fmt.Errorf(format, args...)} }
@@ -75,14 +75,15 @@ func dial(ctx context.Context, config *Config, h host) (*conn, error) {
 	return c, nil
 }
 
-// startTLS encrypts the connection ("SSL Session Encryption"), and describes the result in a. The modes
-// allow and prefer continue in plain text if the server has no TLS. Unlike libpq, they do not make a
-// second attempt after a failure.
+// startTLS encrypts the connection ("SSL Session Encryption"), and records the server's certificate
+// in the authenticator. The modes allow and prefer continue in plain text if the server has no TLS.
+// Unlike libpq, they do not make a second attempt after a failure.
 func (c *conn) startTLS(config *tls.Config, a *authenticator) error {
 	if err := c.send([]byte(sslRequest)); err != nil {
 		return err
 	}
-	// This read bypasses the buffer, so that no unencrypted bytes can follow it into the session.
+	// Read the reply without the buffer. Otherwise, unencrypted bytes after it could be buffered
+	// and later be taken for part of the TLS session.
 	var reply [1]byte
 	if _, err := io.ReadFull(c, reply[:]); err != nil {
 		return fmt.Errorf("connection lost: %w", err)
@@ -116,6 +117,8 @@ func (c *conn) startTLS(config *tls.Config, a *authenticator) error {
 // tlsFor returns the TLS settings for a host, as libpq's section "SSL Support" defines them. With a
 // root certificate, every mode verifies the chain. Only verify-full verifies the name.
 func (c *Config) tlsFor(name string) *tls.Config {
+	// Go's built-in verification is turned off, because VerifyConnection applies libpq's rules
+	// instead.
 	config := &tls.Config{MinVersion: c.minTLSVersion, InsecureSkipVerify: true}
 	if !c.omitsServerName {
 		config.ServerName = name

@@ -56,8 +56,9 @@ func SQL(text string, args ...any) Statement { return Statement{text, args} }
 var preamble = []Statement{
 	// Unlike SET TRANSACTION, this needs no BEGIN. It also lasts for one transaction.
 	SQL(`SET transaction_isolation = 'read committed'`),
-	// A pooler can switch servers at any time, so each transaction checks for a standby. The lock
-	// timeout frees the server's processes when the client has given up and closed the connection.
+	// A connection pooler can switch servers at any time, so each transaction checks whether it
+	// runs on a standby. The lock timeout ends a statement on the server after the client has given
+	// up and closed the connection.
 	SQL(`SELECT pg_is_in_recovery(), current_setting('transaction_read_only')::boolean,
 		set_config('synchronous_commit',
 			coalesce(nullif(current_setting('synchronous_commit'), 'off'), 'on'), true),
@@ -122,7 +123,7 @@ func (p *Pool) runOn(ctx context.Context, c *conn, statements []Statement) ([]Ro
 	results, err := p.transact(ctx, c, statements)
 	if c.broken {
 		c.close()
-		p.CloseIdle() // they are connected to the same server
+		p.CloseIdle() // the idle connections go to the same server, so they are probably broken too
 	} else {
 		p.release(c)
 	}
