@@ -229,8 +229,8 @@ func (l *Log) readSlot(ctx context.Context, slot uint64) (found entry, data []by
 			return found, nil, err
 		}
 	}
-	readCtx, cancel := context.WithTimeoutCause(ctx,
-		operationTimeout+transferTime(found.parts*maxPartBytes), errTimeout)
+	timeout := operationTimeout + transferTime(found.parts*maxPartBytes)
+	readCtx, cancel := context.WithTimeoutCause(ctx, timeout, errTimeout)
 	defer cancel()
 	data, err = l.readData(readCtx, found)
 	return found, data, err
@@ -287,7 +287,7 @@ func (l *Log) Trim(ctx context.Context, floor uint64) error {
 	if err := l.setFloor(ctx, floor); err != nil {
 		return fmt.Errorf("dynamolog: set the floor to %d: %w", floor, err)
 	}
-	l.setCache()
+	l.setCache() // clears the cache
 	// Delete the parts and then the slots below the floor. Both ranges are inclusive, but
 	// partName(floor) sorts before the parts of that slot.
 	for _, names := range [][2]string{{partName(0), partName(floor)}, {slotName(0), slotName(floor - 1)}} {

@@ -82,8 +82,8 @@ func decodeEntry(attributes item) (e entry, err error) {
 func (l *Log) readTail(ctx context.Context) (entry, error) {
 	known := l.newestSeen()
 	var found reply
-	if _, err := l.table.call(ctx, "GetItem", request{Key: l.key(tailName), ConsistentRead: true},
-		&found); err != nil {
+	get := request{Key: l.key(tailName), ConsistentRead: true}
+	if _, err := l.table.call(ctx, "GetItem", get, &found); err != nil {
 		return entry{}, err
 	}
 	tail, err := decodeEntry(found.Item)
@@ -215,8 +215,8 @@ func (l *Log) copyTail(ctx context.Context, tail entry) error {
 	}
 	// The item has different content. Overwrite it only if tail is still the current tail.
 	current, err := l.readTail(ctx)
-	if err != nil || current.slot != tail.slot || current.hash != tail.hash { // replaceTail will fail too
-		return err
+	if err != nil || current.slot != tail.slot || current.hash != tail.hash {
+		return err // nil if the tail has changed; replaceTail then fails its condition
 	}
 	_, err = l.table.call(ctx, "PutItem", request{Item: slotItem}, &reply{})
 	return err

@@ -122,8 +122,8 @@ func backOff(ctx context.Context, attempt int) error {
 func (t *Table) writeBatch(ctx context.Context, writes []writeRequest) error {
 	for attempt := 0; ; attempt++ {
 		var found reply
-		if _, err := t.sendWithRetries(ctx, "BatchWriteItem",
-			batch{map[string][]writeRequest{t.Table: writes}}, &found); err != nil {
+		r := batch{Items: map[string][]writeRequest{t.Table: writes}}
+		if _, err := t.sendWithRetries(ctx, "BatchWriteItem", r, &found); err != nil {
 			return err
 		}
 		writes = found.Unprocessed[t.Table]
@@ -166,8 +166,8 @@ func (t *Table) sendOnce(ctx context.Context, operation string, body []byte, res
 	defer timer.Stop()
 	var connected atomic.Bool
 	trace := httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
-	r, err := http.NewRequestWithContext(httptrace.WithClientTrace(ctx, &trace), http.MethodPost,
-		t.Endpoint+"/", bytes.NewReader(body))
+	traced := httptrace.WithClientTrace(ctx, &trace)
+	r, err := http.NewRequestWithContext(traced, http.MethodPost, t.Endpoint+"/", bytes.NewReader(body))
 	if err != nil {
 		return fmt.Errorf("%w: %w", errNoEffect, err)
 	}
@@ -185,8 +185,8 @@ func (t *Table) sendOnce(ctx context.Context, operation string, body []byte, res
 	if err != nil {
 		return fmt.Errorf("%s: read the response: %w", t.Endpoint, causeOr(ctx, err))
 	}
-	if sum := response.Header.Get("X-Amz-Crc32"); sum != "" &&
-		sum != strconv.FormatUint(uint64(crc32.ChecksumIEEE(replyBody)), 10) {
+	checksum := response.Header.Get("X-Amz-Crc32")
+	if checksum != "" && checksum != strconv.FormatUint(uint64(crc32.ChecksumIEEE(replyBody)), 10) {
 		return fmt.Errorf("%s: the response does not match its checksum", t.Endpoint)
 	}
 	if response.StatusCode != http.StatusOK {

@@ -342,8 +342,11 @@ func trim(t *testing.T, trimmer Trimmer, floor uint64) {
 // snapshot returns an encoded snapshot for a log in which each slot contains its own number and the
 // slots are an hour apart.
 func snapshot(slot uint64, state []byte) []byte {
-	s := sharedlog.Snapshot{Position: sharedlog.Position{Slot: slot, Time: int64(slot) * int64(time.Hour)},
-		Hash: sharedlog.Sum(fmt.Append(nil, slot)), State: state}
+	s := sharedlog.Snapshot{
+		Position: sharedlog.Position{Slot: slot, Time: int64(slot) * int64(time.Hour)},
+		Hash:     sharedlog.Sum(fmt.Append(nil, slot)),
+		State:    state,
+	}
 	return s.Encode()
 }
 
@@ -457,7 +460,8 @@ func testReadsWriteNothing(t *testing.T, p *fixture) {
 		testcheck.NoError(t, log.Close())
 	}
 	if _, tail, err := Replay(t.Context(), first); tail != writes || err != nil {
-		t.Errorf("Replay() after %d writes and many reads = %d slots, %v; want one slot for each write", writes, tail, err)
+		t.Errorf("Replay() after %d writes and many reads = %d slots, %v; want one slot for each write",
+			writes, tail, err)
 	}
 }
 

@@ -29,8 +29,8 @@ type Damageable struct {
 func RunGaps(t *testing.T, newLog func(t *testing.T) Damageable) {
 	for _, test := range []struct {
 		name        string
-		snapshot    uint64
-		first, last uint64
+		snapshot    uint64 // the slot of the log's snapshot, or 0 for none
+		first, last uint64 // the slots to delete
 	}{
 		{"Middle", 0, 11, 100},
 		{"Oldest", 0, 1, 30},

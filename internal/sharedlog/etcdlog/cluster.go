@@ -162,8 +162,8 @@ func (c *Cluster) send(
 		return fmt.Errorf("%s: %w", endpoint, classifyTransportError(err, connected.Load()))
 	}
 	defer response.Body.Close()
-	replyBody, err := io.ReadAll(io.LimitReader(idleTimeoutReader{response.Body, timer, c.timeout},
-		maxReplyBytes+1))
+	replyReader := idleTimeoutReader{response.Body, timer, c.timeout}
+	replyBody, err := io.ReadAll(io.LimitReader(replyReader, maxReplyBytes+1))
 	switch {
 	case len(replyBody) > maxReplyBytes, err != nil && ctx.Err() != nil:
 		return fmt.Errorf("%s: %w: still incomplete after %d bytes",

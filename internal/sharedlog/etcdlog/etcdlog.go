@@ -233,13 +233,13 @@ func (l *Log) resolveOutcome(
 	ctx context.Context, endpoint string, slot uint64, data []byte, cause error,
 ) (sharedlog.Outcome, error) {
 	var deleted deleteReply
-	if err := l.etcd.post(ctx, endpoint, "/v3/kv/deleterange",
-		encode(rangeRequest{Key: l.key("none", 0)}), &deleted); err != nil {
+	barrier := encode(rangeRequest{Key: l.key("none", 0)})
+	if err := l.etcd.post(ctx, endpoint, "/v3/kv/deleterange", barrier, &deleted); err != nil {
 		return sharedlog.Unknown, errors.Join(cause, err)
 	}
 	var found rangeReply
-	if err := l.etcd.post(ctx, endpoint, "/v3/kv/range", encode(l.slotsRequest(slot, 1)),
-		&found); err != nil {
+	read := encode(l.slotsRequest(slot, 1))
+	if err := l.etcd.post(ctx, endpoint, "/v3/kv/range", read, &found); err != nil {
 		return sharedlog.Unknown, errors.Join(cause, err)
 	}
 	if stored := l.cacheSlots(slot, found.KVs); stored != nil {
@@ -332,7 +332,11 @@ func (l *Log) read(ctx context.Context, slot uint64, prefetch int) (found readRe
 	if len(parts) != wantParts || parts[0].Range == nil || parts[1].Range == nil {
 		return found, errors.New("invalid response: the reads do not match the transaction's result")
 	}
-	return readResult{parts[0].Range.KVs, parts[1].Range.KVs, reply.Succeeded}, nil
+	return readResult{
+		slots:             parts[0].Range.KVs,
+		floor:             parts[1].Range.KVs,
+		previousUnchanged: reply.Succeeded,
+	}, nil
 }
 
 // errRestored returns the error for a slot that has changed or disappeared since this process saw
@@ -380,12 +384,14 @@ func (l *Log) Trim(ctx context.Context, floor uint64) error {
 				floor, found.KVs[0].Key)
 		}
 		var deleted txnReply
-		if err := l.etcd.call(ctx, "/v3/kv/txn",
-			l.deleteRequest(from, min(from+slotsPerDelete, floor), floor), &deleted); err != nil {
+		request := l.deleteRequest(from, min(from+slotsPerDelete, floor), floor)
+		if err := l.etcd.call(ctx, "/v3/kv/txn", request, &deleted); err != nil {
 			return fmt.Errorf("etcdlog: trim below slot %d: %w", floor, err)
 		}
 		if !deleted.Succeeded {
-			return nil // another process has raised the floor and deletes these slots, or etcd was restored
+			// The floor's key is gone. Either another process has raised the floor and deletes
+			// these slots, or etcd was restored.
+			return nil
 		}
 	}
 }

@@ -21,7 +21,11 @@ func (l *Log) advanceTail(slot uint64, data []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if slot > l.tail.slot {
-		l.tail = tail{slot, bytes.Clone(data[:min(len(data), headBytes)]), len(data) > headBytes}
+		l.tail = tail{
+			slot:      slot,
+			head:      bytes.Clone(data[:min(len(data), headBytes)]),
+			truncated: len(data) > headBytes,
+		}
 	}
 }
 

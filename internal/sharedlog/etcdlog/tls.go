@@ -13,8 +13,8 @@ import (
 // isHandshakeError reports whether one side rejected the other's certificate or does not use TLS.
 // In that case, the server has not read the request.
 func isHandshakeError(err error) bool {
-	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok ||
-		errors.Is(err, http.ErrSchemeMismatch) {
+	_, badCertificate := errors.AsType[*tls.CertificateVerificationError](err)
+	if badCertificate || errors.Is(err, http.ErrSchemeMismatch) {
 		return true
 	}
 	// Look for an alert with which a server rejects a client (RFC 8446, 6.2). With TLS 1.3, it may

@@ -147,10 +147,13 @@ func (l *Log) createRequest(slot uint64, data []byte, prefetch int) txnRequest {
 	floor := l.floorRequest(slot - 1)
 	higherFloor := l.floorRequest(slot)
 	previousUnchanged := l.previousSlotConditions(slot)
+	conditions := []condition{
+		keysAbsent(l.key(slotKeys, slot), nil),
+		keysAbsent(higherFloor.Key, higherFloor.End),
+	}
 	return txnRequest{
-		Conditions: append([]condition{keysAbsent(l.key(slotKeys, slot), nil),
-			keysAbsent(higherFloor.Key, higherFloor.End)}, previousUnchanged...),
-		Success: []operation{{Put: &putRequest{Key: l.key(slotKeys, slot), Value: data}}},
+		Conditions: append(conditions, previousUnchanged...),
+		Success:    []operation{{Put: &putRequest{Key: l.key(slotKeys, slot), Value: data}}},
 		Failure: []operation{
 			{Range: &slots}, {Range: &floor}, {Txn: &txnRequest{Conditions: previousUnchanged}},
 		},
@@ -182,26 +185,34 @@ func (l *Log) slotsRequest(slot uint64, count int) rangeRequest {
 
 // floorRequest reads the floor, if it is above a slot.
 func (l *Log) floorRequest(slot uint64) rangeRequest {
-	return rangeRequest{Key: l.key(floorKeys, slot+1), End: []byte(l.prefix + "/" + floorKeys + afterNumbers),
-		Limit: 1, Order: "DESCEND", Target: "KEY", KeysOnly: true}
+	return rangeRequest{
+		Key:      l.key(floorKeys, slot+1),
+		End:      []byte(l.prefix + "/" + floorKeys + afterNumbers),
+		Limit:    1,
+		Order:    "DESCEND",
+		Target:   "KEY",
+		KeysOnly: true,
+	}
 }
 
 // setFloorRequest sets the floor, unless the slot there has changed since this process read it. If
 // a higher floor exists, it remains and takes precedence.
 func (l *Log) setFloorRequest(floor uint64) txnRequest {
 	lower := rangeRequest{Key: l.key(floorKeys, 0), End: l.key(floorKeys, floor)}
-	return txnRequest{Conditions: l.previousSlotConditions(floor + 1),
-		Success: []operation{{Put: &putRequest{Key: l.key(floorKeys, floor)}}, {Delete: &lower}}}
+	return txnRequest{
+		Conditions: l.previousSlotConditions(floor + 1),
+		Success:    []operation{{Put: &putRequest{Key: l.key(floorKeys, floor)}}, {Delete: &lower}},
+	}
 }
 
 // deleteRequest deletes the slots in [from, to) if the floor's key exists. That key has an empty
 // value, so the condition compares its value with the empty string.
 func (l *Log) deleteRequest(from, to, floor uint64) txnRequest {
 	slots := rangeRequest{Key: l.key(slotKeys, from), End: l.key(slotKeys, to)}
-	return txnRequest{Conditions: []condition{
-		{Key: l.key(floorKeys, floor), Target: "VALUE", Result: "EQUAL"},
-	},
-		Success: []operation{{Delete: &slots}}}
+	return txnRequest{
+		Conditions: []condition{{Key: l.key(floorKeys, floor), Target: "VALUE", Result: "EQUAL"}},
+		Success:    []operation{{Delete: &slots}},
+	}
 }
 
 func encode(request any) []byte {
@@ -240,8 +251,8 @@ func parseErrorResponse(status int, body []byte) error {
 // errorsByMessage maps parts of etcd's messages to errors. No message contains more than one of them.
 var errorsByMessage = map[string]error{
 	"database space exceeded": fmt.Errorf("%w (%w)", sharedlog.ErrFull, errMaybeApplied),
-	"message larger than max": fmt.Errorf("%w (%w)",
-		sharedlog.ErrTooLarge, errMaybeApplied),
+	"message larger than max": fmt.Errorf("%w (%w)", sharedlog.ErrTooLarge, errMaybeApplied),
+
 	"request is too large":                      sharedlog.ErrTooLarge,
 	"etcdserver: invalid auth token":            errToken,
 	"auth: revision in header is old":           errToken,

@@ -103,8 +103,8 @@ func ReadSegment(file *os.File, end int64, visit func(slot uint64, data []byte) 
 	if err != nil {
 		return err
 	}
-	records := bufio.NewReaderSize(io.NewSectionReader(file, segmentHeaderBytes,
-		end-segmentHeaderBytes), 1<<16)
+	section := io.NewSectionReader(file, segmentHeaderBytes, end-segmentHeaderBytes)
+	records := bufio.NewReaderSize(section, 1<<16)
 	var record []byte
 	for at, next := int64(segmentHeaderBytes), f.nextSlot; at+recordHeaderBytes <= end; next++ {
 		head, err := records.Peek(recordHeaderBytes)

@@ -72,8 +72,8 @@ func slotsInNames(names []string, suffix string) []uint64 {
 	var found []uint64
 	for _, name := range names {
 		digits, ok := strings.CutSuffix(name, suffix)
-		if slot, err := strconv.ParseUint(digits, 10, 64); ok && err == nil &&
-			fileName(slot, suffix) == name {
+		slot, err := strconv.ParseUint(digits, 10, 64)
+		if ok && err == nil && fileName(slot, suffix) == name {
 			found = append(found, slot)
 		}
 	}

@@ -73,7 +73,8 @@ func Salvage(dir string, visit func(slot uint64, data []byte) error) (damage []D
 			}
 			if slot != lastSlot+1 {
 				start := cmp.Or(trailing, &Damage{File: s.name, Offset: end})
-				damage = append(damage, Damage{start.File, start.Offset, lastSlot, slot})
+				damage = append(damage,
+					Damage{File: start.File, Offset: start.Offset, After: lastSlot, Before: slot})
 			}
 			if err := visit(slot, data); err != nil {
 				return nil, err
@@ -89,7 +90,7 @@ func Salvage(dir string, visit func(slot uint64, data []byte) error) (damage []D
 		}
 	}
 	if trailing != nil {
-		damage = append(damage, Damage{trailing.File, trailing.Offset, lastSlot, 0})
+		damage = append(damage, Damage{File: trailing.File, Offset: trailing.Offset, After: lastSlot})
 	}
 	return damage, nil
 }

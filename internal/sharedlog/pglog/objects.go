@@ -36,8 +36,8 @@ func (o Objects) Put(ctx context.Context, name string, data []byte) error {
 	if len(data) > maxDataBytes {
 		return fmt.Errorf("pglog: put object %s: %w: %d bytes", name, sharedlog.ErrTooLarge, len(data))
 	}
-	if _, err := o.db.runCreatingTables(ctx,
-		pgwire.SQL(putObject, o.prefix, []byte(name), data)); err != nil {
+	put := pgwire.SQL(putObject, o.prefix, []byte(name), data)
+	if _, err := o.db.runCreatingTables(ctx, put); err != nil {
 		return fmt.Errorf("pglog: put object %s: %w", name, err)
 	}
 	return nil

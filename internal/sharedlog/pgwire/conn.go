@@ -168,7 +168,7 @@ func (c *conn) receive() (kind byte, body []byte, err error) {
 // that waits for a synchronous standby would make it visible too early.
 func (c *conn) close() {
 	if !c.broken {
-		c.send(appendMessage(nil, 'X', nil)) // Terminate only keeps the server's log quiet
+		c.send(appendMessage(nil, 'X', nil)) // Terminate, so that the server logs no lost connection
 	}
 	c.socket.Close()
 }
@@ -181,7 +181,7 @@ func (c *conn) exchange(ctx context.Context, statements []Statement) ([]Rows, er
 	for _, s := range statements {
 		request = appendStatement(request, s)
 	}
-	request = appendMessage(request, 'S', nil)
+	request = appendMessage(request, 'S', nil) // Sync
 	c.timeout = silenceTimeout + time.Duration(len(request))*time.Second/minBytesPerSecond
 	c.remaining = maxResponseBytes
 

@@ -89,7 +89,7 @@ func (c *conn) startTLS(config *tls.Config, a *authenticator) error {
 		return fmt.Errorf("connection lost: %w", err)
 	}
 	switch reply[0] {
-	case 'S':
+	case 'S': // the server supports TLS
 	case 'N':
 		if a.config.sslMode == "allow" || a.config.sslMode == "prefer" {
 			return nil
