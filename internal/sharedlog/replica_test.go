@@ -62,10 +62,10 @@ func (w *world) simulate(rng randomSource, steps int) error {
 func runSeed(seed uint64, m mutant) (*world, error) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	nodes := 1 + rng.IntN(4)
-	if m != none {
+	if m != noMutant {
 		nodes = 3
 	}
-	linearizable := m == none && rng.IntN(2) == 0 || m == endIsEarly
+	linearizable := m == noMutant && rng.IntN(2) == 0 || m == endIsEarly
 	w := newWorld(nodes, linearizable, m)
 	return w, w.simulate(rng, 100+rng.IntN(400))
 }
@@ -75,11 +75,11 @@ func runSeed(seed uint64, m mutant) (*world, error) {
 // test runs 15 seeds for each of DONGNE_SEEDS.
 func TestSimulation(t *testing.T) {
 	seeds := testsize.Seeds(t, 20, math.MaxInt)
-	first, n := seeds[0], 15*uint64(len(seeds))
+	first, seedCount := seeds[0], 15*uint64(len(seeds))
 	var outcomeCounts [sharedlog.Applied + 1]int
 	corrected := 0
-	for seed := first; seed < first+n; seed++ {
-		w, err := runSeed(seed, none)
+	for seed := first; seed < first+seedCount; seed++ {
+		w, err := runSeed(seed, noMutant)
 		if err != nil {
 			t.Fatalf("%v\nreplay: DONGNE_SEED=%d go test -run TestSimulation ./internal/sharedlog", err, seed)
 		}
@@ -89,10 +89,10 @@ func TestSimulation(t *testing.T) {
 		corrected += len(w.nodes[0].replica.Clock())
 	}
 	t.Logf("%d seeds: %d requests applied, %d rejected, %d unknown; %d clock corrections",
-		n, outcomeCounts[sharedlog.Applied], outcomeCounts[sharedlog.NotApplied],
+		seedCount, outcomeCounts[sharedlog.Applied], outcomeCounts[sharedlog.NotApplied],
 		outcomeCounts[sharedlog.Unknown], corrected)
-	if n >= 100 &&
-		(outcomeCounts[sharedlog.Applied] < int(n) || outcomeCounts[sharedlog.NotApplied] == 0 ||
+	if seedCount >= 100 &&
+		(outcomeCounts[sharedlog.Applied] < int(seedCount) || outcomeCounts[sharedlog.NotApplied] == 0 ||
 			outcomeCounts[sharedlog.Unknown] == 0 || corrected == 0) {
 		t.Errorf("the outcome counts are %v, want every outcome and a clock correction", outcomeCounts)
 	}
@@ -101,8 +101,8 @@ func TestSimulation(t *testing.T) {
 // The same seed produces exactly the same slots.
 func TestSimulationIsDeterministic(t *testing.T) {
 	for seed := range uint64(20) {
-		a, errA := runSeed(seed, none)
-		b, errB := runSeed(seed, none)
+		a, errA := runSeed(seed, noMutant)
+		b, errB := runSeed(seed, noMutant)
 		if diff := cmp.Diff(a.slots, b.slots); diff != "" || errors.Join(errA, errB) != nil {
 			t.Fatalf("seed %d: two runs differ: %v %v\n%s", seed, errA, errB, diff)
 		}
@@ -111,7 +111,7 @@ func TestSimulationIsDeterministic(t *testing.T) {
 
 // The checks must catch every mutant within 300 seeds.
 func TestSimulationCatchesMutants(t *testing.T) {
-	for m := none + 1; m < mutantCount; m++ {
+	for m := noMutant + 1; m < mutantCount; m++ {
 		t.Run(mutantNames[m], func(t *testing.T) {
 			for seed := range uint64(300) {
 				if err := runMutant(seed, m); err != nil {
@@ -139,7 +139,7 @@ func runMutant(seed uint64, m mutant) (err error) {
 // short history.
 func TestStateMachine(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := newWorld(rapid.IntRange(1, 3).Draw(t, "nodes"), rapid.Bool().Draw(t, "linearizable"), none)
+		w := newWorld(rapid.IntRange(1, 3).Draw(t, "nodes"), rapid.Bool().Draw(t, "linearizable"), noMutant)
 		node := rapid.IntRange(0, len(w.nodes)-1)
 		anyFault := rapid.Map(rapid.IntRange(0, int(faultCount)-1), func(i int) engineFault {
 			return engineFault(i)

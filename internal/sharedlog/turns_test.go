@@ -168,7 +168,7 @@ func (c *contest) get(n *contestant, op sharedlog.Op) {
 func runContest(seed uint64, u unfairness) (longestWait uint64, err error) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	c := &contest{unfairness: u, rng: rng, arrivalSlots: map[*clientCall]uint64{}}
-	c.world = newWorld(2+rng.IntN(3), true, none)
+	c.world = newWorld(2+rng.IntN(3), true, noMutant)
 	for i, node := range c.nodes {
 		writer := sharedlog.Writer{byte(i + 1)}
 		node.replica = sharedlog.NewReplica(node.machine, sharedlog.Config{

@@ -14,16 +14,16 @@ import (
 // idSet is the machine under test. It stores each requested ID once, in the order in which the IDs
 // were applied. The result of a request is the position of its ID, starting at 1.
 type idSet struct {
-	ids      []int
-	position map[int]int
-	prepared int // commands prepared but neither applied nor abandoned
-	times    []int64
+	ids             []int
+	position        map[int]int
+	pendingCommands int // commands prepared but neither applied nor abandoned
+	times           []int64
 }
 
 func newIDSet() *idSet { return &idSet{position: map[int]int{}} }
 
 func (m *idSet) Prepare(_ sharedlog.Position, requests []int) []sharedlog.Prepared[int] {
-	if m.prepared != 0 {
+	if m.pendingCommands != 0 {
 		panic("Prepare after Prepare")
 	}
 	var prepared []sharedlog.Prepared[int]
@@ -39,14 +39,14 @@ func (m *idSet) Prepare(_ sharedlog.Position, requests []int) []sharedlog.Prepar
 			commands = append([][]byte{binary.AppendVarint(nil, int64(-id))}, commands...)
 		}
 		pending[id] = true
-		m.prepared += len(commands)
+		m.pendingCommands += len(commands)
 		prepared = append(prepared, sharedlog.Prepared[int]{Commands: commands})
 	}
 	return prepared
 }
 
 func (m *idSet) Apply(b *sharedlog.Batch) []int {
-	m.prepared = 0
+	m.pendingCommands = 0
 	m.times = append(m.times, b.Time)
 	var positions []int
 	for _, c := range b.Commands {
@@ -63,7 +63,7 @@ func (m *idSet) Apply(b *sharedlog.Batch) []int {
 	return positions
 }
 
-func (m *idSet) Abandon() { m.prepared = 0 }
+func (m *idSet) Abandon() { m.pendingCommands = 0 }
 
 func (m *idSet) Snapshot() ([]byte, bool) {
 	state, err := json.Marshal(m.ids)
@@ -98,7 +98,7 @@ const (
 type mutant int
 
 const (
-	none              mutant = iota
+	noMutant          mutant = iota
 	engineOverwrites         // a create replaces an existing slot
 	engineLosesSlot          // a create succeeds without storing the slot
 	unknownIsCreated         // the driver treats a lost response as a success
@@ -233,26 +233,26 @@ func (w *world) step(i int, f engineFault) bool {
 
 func (w *world) create(op sharedlog.Op, f engineFault) (sharedlog.Outcome, error) {
 	lost := errors.New("connection lost")
-	unknown := sharedlog.Unknown
+	outcomeIfLost := sharedlog.Unknown
 	switch w.mutant {
 	case unknownIsCreated:
-		unknown = sharedlog.Created
+		outcomeIfLost = sharedlog.Created
 	case unknownIsRejected:
-		unknown = sharedlog.NotApplied
+		outcomeIfLost = sharedlog.NotApplied
 	}
 	switch f {
 	case lostResponse:
 		w.put(op)
-		return unknown, lost
+		return outcomeIfLost, lost
 	case lostRequest:
-		return unknown, lost
+		return outcomeIfLost, lost
 	case delayedCreate:
 		// A single process has exclusive access, so its create cannot take effect after it has
 		// returned.
 		if len(w.nodes) > 1 {
 			w.delayed = append(w.delayed, op)
 		}
-		return unknown, lost
+		return outcomeIfLost, lost
 	case storeFull:
 		return sharedlog.NotApplied, sharedlog.ErrFull
 	}
@@ -409,7 +409,7 @@ func (w *world) check() error {
 // checkResponses compares every response with the log. An applied request must be at the position
 // that it returned, and one that was not applied must be absent.
 func (w *world) checkResponses(ids []int) error {
-	possible := map[int]bool{}
+	mayBeInLog := map[int]bool{}
 	for _, call := range w.calls {
 		switch {
 		case call.endStep == 0:
@@ -420,7 +420,7 @@ func (w *world) checkResponses(ids []int) error {
 			(call.position < 1 || call.position > len(ids) || ids[call.position-1] != call.id):
 			return fmt.Errorf("request %d returned position %d, but the IDs are %v", call.id, call.position, ids)
 		}
-		possible[call.id] = true
+		mayBeInLog[call.id] = true
 	}
 	seen := map[int]bool{}
 	for _, id := range ids {
@@ -432,7 +432,7 @@ func (w *world) checkResponses(ids []int) error {
 		} else {
 			seen[id] = true
 		}
-		if !possible[id] {
+		if !mayBeInLog[id] {
 			return fmt.Errorf("%d is in the log, but every call with it returned not_applied", id)
 		}
 	}

@@ -78,7 +78,7 @@ func TestBuggyProcessKeepsAnAcknowledgedEntry(t *testing.T) {
 	wantNotes(t, old, "1:boom 2:a (5)")
 
 	// A skip in one process applies to all processes.
-	id := skipAdvice(t, openFails(t, newerEnv, buggyConfig()))
+	id := advisedSkipValue(t, openFails(t, newerEnv, buggyConfig()))
 	wantNotes(t, open(t, newerEnv.with("JOURNAL_SKIP", id), buggyConfig()), "1:a (1)")
 	wantNotes(t, old, "1:a (1)")
 	wantNotes(t, open(t, newProcessEnv(), buggyConfig()), "1:a (1)")
@@ -115,7 +115,7 @@ func TestStartIgnoresASnapshotWithASkippedEntry(t *testing.T) {
 	writer := open(t, writerEnv, correctConfig())
 	addNotes(t, writer, "a", "boom", "b")
 	mustClose(t, writer) // saves a snapshot
-	id := skipAdvice(t, openFails(t, newProcessEnv(), buggyConfig()))
+	id := advisedSkipValue(t, openFails(t, newProcessEnv(), buggyConfig()))
 	addNotes(t, open(t, newProcessEnv().with("JOURNAL_SKIP", id), buggyConfig()), "c")
 	shareSnapshot(t, writerEnv)
 

@@ -219,8 +219,8 @@ func mustClose(t *testing.T, db interface{ Close() error }) {
 	}
 }
 
-// skipAdvice returns the value for JOURNAL_SKIP in an error.
-func skipAdvice(t *testing.T, message string) string {
+// advisedSkipValue returns the value for JOURNAL_SKIP in an error.
+func advisedSkipValue(t *testing.T, message string) string {
 	t.Helper()
 	match := regexp.MustCompile(`JOURNAL_SKIP=(\S+)`).FindStringSubmatch(message)
 	if match == nil {
@@ -374,7 +374,7 @@ func TestAcknowledgedEntryThatPanicsStopsTheStart(t *testing.T) {
 		openFails(t, e.with("JOURNAL_SKIP", "2.0-00000000"), buggyConfig(), "entry 2.0-")
 
 		// The skip is permanent: it needs neither the variable nor the bug.
-		e = e.with("JOURNAL_SKIP", skipAdvice(t, message))
+		e = e.with("JOURNAL_SKIP", advisedSkipValue(t, message))
 		want := listNotes(t, open(t, e, buggyConfig()))
 		if strings.Contains(want, "boom") || !strings.Contains(want, "1:a") {
 			t.Errorf("after the skip, the notes are %q, want 1:a and no boom", want)
@@ -389,7 +389,7 @@ func TestAdviceSkipsSeveralEntries(t *testing.T) {
 	addNotes(t, open(t, e, correctConfig()), "boom", "boom", "a")
 	e = e.copyAfterCrash(t)
 	for _, entry := range []string{"entry 1.0-", "entry 2.0-"} {
-		e = e.with("JOURNAL_SKIP", skipAdvice(t, openFails(t, e, buggyConfig(), entry)))
+		e = e.with("JOURNAL_SKIP", advisedSkipValue(t, openFails(t, e, buggyConfig(), entry)))
 	}
 	wantNotes(t, open(t, e, buggyConfig()), "1:a (1)")
 }

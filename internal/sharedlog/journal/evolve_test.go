@@ -74,20 +74,20 @@ type (
 	}
 )
 
-func label(number int) (string, error)       { return fmt.Sprint("#", number), nil }
+func formatLabel(number int) (string, error) { return fmt.Sprint("#", number), nil }
 func joinTags(tags []string) (string, error) { return "[" + strings.Join(tags, " ") + "]", nil }
 
 func bookMigrations() map[int]journal.Migration {
 	to2 := func(item string) []journal.Step {
-		return []journal.Step{journal.Convert(item+".stars", label), journal.Convert(item+".meta.rank", label),
-			journal.Convert(item+".tags", joinTags), journal.Convert(item+".price", label)}
+		return []journal.Step{journal.Convert(item+".stars", formatLabel), journal.Convert(item+".meta.rank", formatLabel),
+			journal.Convert(item+".tags", joinTags), journal.Convert(item+".price", formatLabel)}
 	}
 	to3 := func(item string) []journal.Step {
 		return []journal.Step{journal.Rename(item+".stars", "label"), journal.Remove(item + ".draft"),
-			journal.Rename(item+".likes", "fans"), journal.Convert(item+".fans", label)}
+			journal.Rename(item+".likes", "fans"), journal.Convert(item+".fans", formatLabel)}
 	}
 	return map[int]journal.Migration{
-		2: {Change: to2("item"), State: append(to2("items.*"), journal.Convert("limit", label))},
+		2: {Change: to2("item"), State: append(to2("items.*"), journal.Convert("limit", formatLabel))},
 		3: {Change: to3("item"), State: to3("items.*")},
 	}
 }
@@ -119,8 +119,8 @@ func (m modelItem) fieldsInVersion(version int) map[string]any {
 	return fields
 }
 
-// project converts fields to the type T through JSON, which drops the fields that T lacks.
-func project[T any](t *testing.T, fields any) (value T) {
+// convertViaJSON converts fields to the type T through JSON, which drops the fields that T lacks.
+func convertViaJSON[T any](t *testing.T, fields any) (value T) {
 	data, _ := json.Marshal(fields)
 	if err := json.Unmarshal(data, &value); err != nil {
 		t.Fatal(err)
@@ -157,7 +157,7 @@ func newBookRelease[I, L any](version int) bookRelease {
 		put := func(id int, item *modelItem) error {
 			change := revision[I]{ID: id}
 			if item != nil {
-				change.Item = new(project[I](t, item.fieldsInVersion(version)))
+				change.Item = new(convertViaJSON[I](t, item.fieldsInVersion(version)))
 			}
 			_, err := db.Propose(t.Context(), change)
 			return err
@@ -165,13 +165,13 @@ func newBookRelease[I, L any](version int) bookRelease {
 		diff := func(items map[int]modelItem, limit string) (diff string) {
 			want := book[I, L]{Items: map[int]I{}}
 			for id, item := range items {
-				want.Items[id] = project[I](t, item.fieldsInVersion(version))
+				want.Items[id] = convertViaJSON[I](t, item.fieldsInVersion(version))
 			}
 			if version > 1 {
-				want.Limit = project[L](t, limit)
+				want.Limit = convertViaJSON[L](t, limit)
 			}
 			err := db.Read(t.Context(), func(got *book[I, L]) error {
-				diff = cmp.Diff(project[any](t, want), project[any](t, got))
+				diff = cmp.Diff(convertViaJSON[any](t, want), convertViaJSON[any](t, got))
 				return nil
 			})
 			if err != nil {

@@ -93,7 +93,7 @@ func TestOpenSurvivesAPanic(t *testing.T) {
 	// The change "b" panics too, but it was acknowledged, so the start fails.
 	_, err = journal.Open(t.Context(), e.get, "notes", thirdByte)
 	wantError(t, err, "entry 4.0-")
-	t.Setenv("JOURNAL_SKIP", skipAdvice(t, err.Error()))
+	t.Setenv("JOURNAL_SKIP", advisedSkipValue(t, err.Error()))
 	j, err = journal.Open(t.Context(), e.get, "notes", thirdByte)
 	if err != nil {
 		t.Fatal(err)

@@ -155,7 +155,7 @@ func TestWriterDiesDuringAPanic(t *testing.T) {
 
 	writer.Env = vars
 	failed := writer.Run(t)
-	writer.Env = append(vars, "JOURNAL_SKIP="+strings.Trim(skipAdvice(t, failed.Stderr), `"}`))
+	writer.Env = append(vars, "JOURNAL_SKIP="+strings.Trim(advisedSkipValue(t, failed.Stderr), `"}`))
 	writer.Start(t)
 	other.Client(t).Post("/notes/b", "").Want(201)
 	if got := getNotes(t, writer); got != "1:a 2:b (2)" || got != getNotes(t, other) {

@@ -98,8 +98,8 @@ func TestStateMigratedByOldReleaseIsUnchanged(t *testing.T) {
 		Stars string `json:"stars"`
 	}
 	config := shelfConfig[review](2, map[int]journal.Migration{2: {
-		Change: []journal.Step{journal.Convert("stars", label)},
-		State:  []journal.Step{journal.Convert("items.*.stars", label)},
+		Change: []journal.Step{journal.Convert("stars", formatLabel)},
+		State:  []journal.Step{journal.Convert("items.*.stars", formatLabel)},
 	}})
 	stored := servetest.Stored(t, "testdata/99e0cae3.tar.gz")
 	for dir, want := range map[string]string{"version1": "[{old #0}", "version2": "[{old } {new #2}"} {

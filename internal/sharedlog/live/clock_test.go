@@ -32,25 +32,25 @@ func TestClockThatWasAhead(t *testing.T) {
 	start := time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)
 	const hour = time.Hour
 	for name, c := range map[string]struct {
-		writes []time.Duration // the clock of each writing process, relative to start
-		last   time.Duration   // the expected time of the last slot; 0 means the last writer's clock
+		clocks   []time.Duration // the clock of each writing process, relative to start
+		wantLast time.Duration   // the expected time of the last slot; 0 means the last writer's clock
 	}{
-		"ahead for a moment":        {writes: []time.Duration{0, time.Second, 9 * hour, 2 * time.Second}},
-		"ahead by years":            {writes: []time.Duration{0, 87600 * hour, time.Minute}},
-		"ahead from the first slot": {writes: []time.Duration{9 * hour, time.Minute}},
+		"ahead for a moment":        {clocks: []time.Duration{0, time.Second, 9 * hour, 2 * time.Second}},
+		"ahead by years":            {clocks: []time.Duration{0, 87600 * hour, time.Minute}},
+		"ahead from the first slot": {clocks: []time.Duration{9 * hour, time.Minute}},
 		"ahead twice": {
-			writes: []time.Duration{0, 9 * hour, time.Minute, 10 * hour, 2 * time.Minute, 3 * time.Minute},
+			clocks: []time.Duration{0, 9 * hour, time.Minute, 10 * hour, 2 * time.Minute, 3 * time.Minute},
 		},
 		"local clock is behind": {
-			writes: []time.Duration{0, hour, 2 * hour, 3 * hour, 4 * hour, hour + time.Minute}, last: 4*hour + 1,
+			clocks: []time.Duration{0, hour, 2 * hour, 3 * hour, 4 * hour, hour + time.Minute}, wantLast: 4*hour + 1,
 		},
-		"local clock is at 1970":    {writes: []time.Duration{0, hour, -500000 * hour}, last: hour + 1},
-		"a few seconds are ignored": {writes: []time.Duration{10 * time.Second, 0}, last: 10*time.Second + 1},
+		"local clock is at 1970":    {clocks: []time.Duration{0, hour, -500000 * hour}, wantLast: hour + 1},
+		"a few seconds are ignored": {clocks: []time.Duration{10 * time.Second, 0}, wantLast: 10*time.Second + 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			engine := enginetest.NewMemory()
 			var m *timedJournal
-			for _, offset := range c.writes {
+			for _, offset := range c.clocks {
 				m = &timedJournal{Journal: &enginetest.Journal{}}
 				log, err := live.Open(t.Context(), engine, m, live.Options{Now: func() time.Time {
 					return start.Add(offset)
@@ -62,9 +62,9 @@ func TestClockThatWasAhead(t *testing.T) {
 				}
 				must(t, log.Close())
 			}
-			want := c.last
+			want := c.wantLast
 			if want == 0 {
-				want = c.writes[len(c.writes)-1]
+				want = c.clocks[len(c.clocks)-1]
 			}
 			if got := time.Duration(m.times[len(m.times)-1] -
 				start.UnixNano()); got.Truncate(time.Microsecond) != want.Truncate(time.Microsecond) {

@@ -83,7 +83,7 @@ type fakeEngine struct {
 	floor    uint64
 	snapshot []byte
 	// beforeCreate can override a create. If decided is true, the create has no effect.
-	beforeCreate func(slot uint64) (decided bool, outcome sharedlog.Outcome, err error)
+	beforeCreate func(slot uint64) (overridden bool, outcome sharedlog.Outcome, err error)
 	afterCreate  func(slot uint64) error // an error simulates a lost response
 	beforeGet    func(slot uint64) error // an error fails the get
 }
@@ -92,7 +92,7 @@ func newFakeEngine() *fakeEngine { return &fakeEngine{slots: map[uint64][]byte{}
 
 func (e *fakeEngine) Create(_ context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
 	if e.beforeCreate != nil {
-		if decided, outcome, err := e.beforeCreate(slot); decided {
+		if overridden, outcome, err := e.beforeCreate(slot); overridden {
 			return outcome, err
 		}
 	}
@@ -556,16 +556,16 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 		state, _ := m.Snapshot()
 		return sharedlog.Sum(state)
 	}
-	replay := struct{ live.Engine }{engine} // hides the snapshots
-	full := stateHash(replay)
-	if stateHash(engine) != full {
+	withoutSnapshots := struct{ live.Engine }{engine} // hides the snapshots
+	replayedHash := stateHash(withoutSnapshots)
+	if stateHash(engine) != replayedHash {
 		t.Error("snapshot and tail differ from a replay of all slots")
 	}
 	must(t, engine.Trim(62))
-	if stateHash(engine) != full {
+	if stateHash(engine) != replayedHash {
 		t.Error("snapshot and trimmed log differ from a replay of all slots")
 	}
-	_, err = live.Open(t.Context(), replay, &list{}, live.Options{})
+	_, err = live.Open(t.Context(), withoutSnapshots, &list{}, live.Options{})
 	if !errors.Is(err, sharedlog.ErrTrimmed) {
 		t.Errorf("Open() of a trimmed log without its snapshot = %v, want ErrTrimmed", err)
 	}

@@ -219,7 +219,7 @@ func TestReadsCompleteDuringStuckWrite(t *testing.T) {
 		log.PollEvery(time.Second)
 		propose(t, log, 1)
 		store.update(func() { store.stuck = true })
-		stuck, err := log.Enqueue(1)
+		awaitStuckWrite, err := log.Enqueue(1)
 		must(t, err)
 		synctest.Wait()
 		for range options.QueueMax { // a full queue of writes must not reject reads
@@ -245,7 +245,7 @@ func TestReadsCompleteDuringStuckWrite(t *testing.T) {
 		}
 
 		store.update(func() { store.stuck = false })
-		if total, err := stuck(t.Context()); total != 2 || err != nil {
+		if total, err := awaitStuckWrite(t.Context()); total != 2 || err != nil {
 			t.Errorf("the stuck write returned %d, %v; want 2", total, err)
 		}
 	})

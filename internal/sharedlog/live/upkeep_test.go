@@ -137,9 +137,9 @@ func TestProblem(t *testing.T) {
 	stopped := live.Failure{Err: sharedlog.ErrStopped, Status: 503, Code: "stopped"}
 	other := live.Failure{Status: 503, Code: "other"}
 	for _, c := range []struct {
-		err  error
-		own  []live.Failure
-		want string
+		err             error
+		serviceFailures []live.Failure
+		want            string
 	}{
 		{sharedlog.ErrFull, nil, "507 disk-full"},
 		{sharedlog.ErrTooLarge, nil, "413 too-large"},
@@ -152,11 +152,11 @@ func TestProblem(t *testing.T) {
 		{nil, []live.Failure{other}, ""},
 	} {
 		got := ""
-		if p, ok := live.Problem(c.err, c.own...); ok {
+		if p, ok := live.Problem(c.err, c.serviceFailures...); ok {
 			got = fmt.Sprint(p.Status(), " ", p.Code())
 		}
 		if got != c.want {
-			t.Errorf("Problem(%v, %v) = %q, want %q", c.err, c.own, got, c.want)
+			t.Errorf("Problem(%v, %v) = %q, want %q", c.err, c.serviceFailures, got, c.want)
 		}
 	}
 }

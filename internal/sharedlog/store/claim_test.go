@@ -16,13 +16,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// cluster returns the value of STORE for a prefix ("" or "/name") in one shared store.
-type cluster func(prefix string) string
+// storeURLFunc returns the value of STORE for a prefix ("" or "/name") in one shared store.
+type storeURLFunc func(prefix string) string
 
 // An engine is a kind of shared store under test.
 type engine struct {
 	name  string
-	start func(t *testing.T) cluster // starts an empty store; nil if this tier has no server
+	start func(t *testing.T) storeURLFunc // starts an empty store; nil if this tier has no server
 	// deleteSlots damages the log at a full path, as an operator's tool could.
 	deleteSlots func(t *testing.T, where, path string, first, last uint64)
 	// maintain, if set, runs the store's routine maintenance, which must lose no data.
@@ -30,13 +30,13 @@ type engine struct {
 }
 
 // eachEngine runs a test with each shared engine. newCluster starts an empty one.
-func eachEngine(t *testing.T, test func(t *testing.T, newCluster func() cluster)) {
+func eachEngine(t *testing.T, test func(t *testing.T, newCluster func() storeURLFunc)) {
 	for _, e := range engines {
 		if e.start == nil {
 			continue
 		}
 		t.Run(e.name, func(t *testing.T) {
-			test(t, func() cluster { return e.start(t) })
+			test(t, func() storeURLFunc { return e.start(t) })
 		})
 	}
 }
@@ -119,7 +119,7 @@ func firstSlot(t *testing.T, s *store.Store, name string) string {
 }
 
 func TestChangedStoreIsRejected(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		storeURL, empty, other := newCluster(), newCluster(), newCluster()
 		inFiles, shared := t.TempDir(), t.TempDir()
 		mustStart(t, "file", inFiles, "pay")
@@ -152,7 +152,7 @@ func TestChangedStoreIsRejected(t *testing.T) {
 
 func TestDirectoryWithoutMarker(t *testing.T) {
 	const segment = "/00000000000000000001.log"
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		storeURL := newCluster()
 		for service, c := range map[string]struct {
 			fileLog, sharedEntry, log, value string
@@ -197,10 +197,10 @@ func TestTwoServicesInOneDirectory(t *testing.T) {
 
 // A store that was restored from a backup made before the upgrade has the data but no marker.
 func TestStoreLostItsMarker(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		before, restored, dirs := newCluster(), newCluster(), []string{t.TempDir(), t.TempDir()}
 		writeUnmarked(t, restored(""), "auth", map[string]string{"realm": "users"})
-		for _, storeURL := range []cluster{before, restored} {
+		for _, storeURL := range []storeURLFunc{before, restored} {
 			for _, dir := range dirs {
 				mustStart(t, storeURL(""), dir, "auth")
 			}
@@ -209,7 +209,7 @@ func TestStoreLostItsMarker(t *testing.T) {
 }
 
 func TestInstallationPrefix(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		storeURL := newCluster()
 		for _, c := range []struct{ first, shards, second string }{{"pay", "1", "chat"}, {"chat", "4 17", "pay"}} {
 			prefix := "/old-" + c.first
@@ -239,7 +239,7 @@ func TestInstallationPrefix(t *testing.T) {
 }
 
 func TestLogHasOneOwner(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		where := newCluster()("/town")
 		firstSlot(t, mustStart(t, where, t.TempDir(), "one"), "events")
 		_, _, err := mustStart(t, where, t.TempDir(), "two").Log(t.Context(), "events")
@@ -255,7 +255,7 @@ func TestDamagedMarker(t *testing.T) {
 
 // The message must name a STORE that works for all services, because the gateway has only one.
 func TestAdviceFitsInstallation(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		storeURL := newCluster()
 		for prefix, want := range map[string]string{
 			"": `STORE=(postgres://HOST:PORT/DATABASE|etcd://HOST:PORT|dynamodb://[^/]+) to use that data`,

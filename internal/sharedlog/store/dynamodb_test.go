@@ -21,7 +21,7 @@ import (
 var dynamodbEngine = engine{
 	name:        "dynamodb",
 	deleteSlots: deleteSlotObjects,
-	start: func(t *testing.T) cluster {
+	start: func(t *testing.T) storeURLFunc {
 		endpoint := dynamodbtest.Start(t)
 		return func(prefix string) string { return dynamoURL(endpoint, prefix) }
 	},

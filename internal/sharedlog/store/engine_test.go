@@ -14,7 +14,7 @@ import (
 
 // TestEngine runs the engine suite on logs whose snapshots are shared through the store.
 func TestEngine(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		storeURL := newCluster()
 		n := 0
 		enginetest.Run(t, func(t *testing.T) func(*testing.T) live.Engine {

@@ -28,7 +28,7 @@ import (
 var etcdEngine = engine{
 	name:        "etcd",
 	deleteSlots: deleteSlotObjects,
-	start: func(t *testing.T) cluster {
+	start: func(t *testing.T) storeURLFunc {
 		where := newEtcd(t)
 		return func(prefix string) string { return where + prefix }
 	},

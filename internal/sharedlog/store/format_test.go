@@ -23,7 +23,7 @@ func wantFormat(t *testing.T, s *store.Store, want int) {
 
 func TestNewDataHasTheNewestFormat(t *testing.T) {
 	wantFormat(t, mustStart(t, "file", t.TempDir(), "auth"), 3)
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		where := newCluster()("/town")
 		first := mustStart(t, where, t.TempDir(), "pay")
 		_, err := first.Setting(t.Context(), "shards", "1")
@@ -34,7 +34,7 @@ func TestNewDataHasTheNewestFormat(t *testing.T) {
 }
 
 func TestOlderDataKeepsItsFormatUntilConfirmed(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		where := newCluster()("/town")
 		confirm := func(service string) (bool, error) {
 			s, err := store.Open(where, "", service)
@@ -67,7 +67,7 @@ func TestNewerFormatEndsTheService(t *testing.T) {
 	testcheck.NoError(t, err)
 	wantRejected(t, "file", dir, "auth", want)
 
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		where := newCluster()("/town")
 		logger := slog.New(slog.DiscardHandler)
 		err := serve.Abortable(t.Context(), func(ctx context.Context) error {

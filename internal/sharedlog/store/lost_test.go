@@ -36,7 +36,7 @@ func storeWith(t *testing.T, dir, words string) (*Store, memoryBackend) {
 	return &Store{dir: dir, remote: log, logger: slog.New(slog.DiscardHandler)}, log
 }
 
-func wantLoss(t *testing.T, dir, words string, want error) {
+func wantCheckLosses(t *testing.T, dir, words string, want error) {
 	t.Helper()
 	s, _ := storeWith(t, dir, words)
 	if err := s.checkLosses(t.Context()); !errors.Is(err, want) {
@@ -60,7 +60,7 @@ func TestNewestSlotIsRecorded(t *testing.T) {
 					use(r, 2)
 					r.Get(ctx, 1) // an older slot does not replace the newest
 					// The record is not saved yet, because requests do not wait for the disk.
-					wantLoss(t, dir, "a", nil)
+					wantCheckLosses(t, dir, "a", nil)
 					switch event {
 					case "delay":
 						time.Sleep(recordDelay)
@@ -72,9 +72,9 @@ func TestNewestSlotIsRecorded(t *testing.T) {
 						log.OnCreate = log.OnGet
 						use(r, 3)
 					}
-					wantLoss(t, dir, "a b c", nil)
-					wantLoss(t, dir, "a", sharedlog.ErrAhead)
-					wantLoss(t, dir, "a x y", sharedlog.ErrAhead)
+					wantCheckLosses(t, dir, "a b c", nil)
+					wantCheckLosses(t, dir, "a", sharedlog.ErrAhead)
+					wantCheckLosses(t, dir, "a x y", sharedlog.ErrAhead)
 					if !disk.IsCache(s.recordPath("")) {
 						t.Error("a backup would include the record")
 					}
@@ -123,11 +123,11 @@ func TestRecordersShareDirectory(t *testing.T) {
 	}
 	readAndFlush(ahead, 2)
 	readAndFlush(lagging, 1)
-	wantLoss(t, dir, "a", sharedlog.ErrAhead)
+	wantCheckLosses(t, dir, "a", sharedlog.ErrAhead)
 	readAndFlush(current, 3)
-	wantLoss(t, dir, "a b", sharedlog.ErrAhead)
+	wantCheckLosses(t, dir, "a b", sharedlog.ErrAhead)
 	readAndFlush(forked, 4) // it never saw the lost slots
-	wantLoss(t, dir, "a x y z", sharedlog.ErrAhead)
+	wantCheckLosses(t, dir, "a x y z", sharedlog.ErrAhead)
 }
 
 func TestRecordCannotBeSaved(t *testing.T) {
@@ -145,8 +145,8 @@ func TestRecordCannotBeSaved(t *testing.T) {
 	}
 	testcheck.NoError(t, os.Remove(s.recordPath("")))
 	testcheck.NoError(t, r.Close())
-	wantLoss(t, s.dir, "a a", sharedlog.ErrAhead)
+	wantCheckLosses(t, s.dir, "a a", sharedlog.ErrAhead)
 
 	testcheck.NoError(t, os.WriteFile(s.recordPath("log"), []byte("garbage"), 0o600))
-	wantLoss(t, s.dir, "a a a", sharedlog.ErrDamaged)
+	wantCheckLosses(t, s.dir, "a a a", sharedlog.ErrDamaged)
 }

@@ -140,7 +140,7 @@ func wantMoveRejected(t *testing.T, from, to, dir, message string) {
 }
 
 func TestMoveBetweenAllStores(t *testing.T) {
-	clusters := map[string]cluster{"file": func(string) string { return "file" }}
+	clusters := map[string]storeURLFunc{"file": func(string) string { return "file" }}
 	for _, e := range engines {
 		if e.start != nil {
 			clusters[e.name] = e.start(t)
@@ -177,7 +177,7 @@ func TestMoveBetweenAllStores(t *testing.T) {
 
 // After each step, the service starts on at most one store, and the same move can be run again.
 func TestInterruptedMove(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		storeURL := newCluster()
 		for steps := 1; steps < allSteps; steps++ {
 			first, second := storeURL(fmt.Sprint("/first", steps)), storeURL(fmt.Sprint("/second", steps))
@@ -207,7 +207,7 @@ func TestInterruptedMove(t *testing.T) {
 
 // The process is killed while it replaces the files in the data directory.
 func TestMoveInterruptedInDirectory(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		from := newCluster()("")
 		dir := writeNotes(t, from)
 		retired := runMove(t, from, "file", dir, 5).Retired()
@@ -224,7 +224,7 @@ func TestMoveInterruptedInDirectory(t *testing.T) {
 
 // A second attempt keeps the slots of the first if the source has only grown, and replaces them otherwise.
 func TestMoveContinues(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		to, dir := newCluster()(""), writeNotes(t, "file")
 		other := t.TempDir()
 		appendToJournal(t, "file", other, 1, []byte("another journal"))
@@ -244,7 +244,7 @@ func TestMoveContinues(t *testing.T) {
 }
 
 func TestRejectedMove(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		storeURL := newCluster()
 		for _, from := range []string{"file", storeURL("/source")} {
 			dir := writeNotes(t, from)
@@ -261,7 +261,7 @@ func TestRejectedMove(t *testing.T) {
 
 // A process with another data directory writes during the move, or is still running after it.
 func TestMoveWithRunningProcess(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		storeURL := newCluster()
 		from, to, otherDir := storeURL("/old"), storeURL("/new"), t.TempDir()
 		dir := writeNotes(t, from)
@@ -305,7 +305,7 @@ func TestMoveWithRunningProcess(t *testing.T) {
 
 // A version that ignores markers writes after the last check, and again after the move.
 func TestMoveSealsTheSource(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		storeURL := newCluster()
 		from, to := storeURL("/old"), storeURL("/new")
 		dir := writeNotes(t, from)
@@ -342,7 +342,7 @@ func TestMoveSealsTheSource(t *testing.T) {
 
 // The target has a backup of the same data under the same prefix, and STORE is not set.
 func TestMoveDoesNotMistakeRestoreForCopy(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		from, to := newCluster()(""), newCluster()("")
 		dir := writeNotes(t, from)
 		sources, err := store.OpenShared(t.Context(), []*store.Store{mustStart(t, from, dir, "notes")})
@@ -357,7 +357,7 @@ func TestMoveDoesNotMistakeRestoreForCopy(t *testing.T) {
 }
 
 func TestMoveRejectsStoreThatLostWrites(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		from := newCluster()("")
 		dir := writeNotes(t, from)
 		records := filepath.Join(dir, "lost-writes")
@@ -378,7 +378,7 @@ func TestMoveRejectsStoreThatLostWrites(t *testing.T) {
 
 // A move can renumber slots, so the records of the old store must not remain.
 func TestMoveRetiresRecords(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		from := newCluster()("")
 		dir := writeNotes(t, from)
 		record := filepath.Join(dir, "lost-writes", "events")
@@ -392,7 +392,7 @@ func TestMoveRetiresRecords(t *testing.T) {
 
 // Versions without markers left no list of their logs.
 func TestSourceWithoutMarkers(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		where := newCluster()("/town")
 		writeUnmarked(t, where, "pay", map[string]string{
 			"settings/shards": "3", "shard-0": "a", "shard-2": "b", "webhooks": "c", "realm": "auth's",
@@ -420,7 +420,7 @@ func countSlots(t *testing.T, log *store.SourceLog) (count int) {
 
 // Two logs are written in turn, so at every instant the first has as many slots as the second, or one more.
 func TestSourceIsConsistentAcrossLogs(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		where := newCluster()("")
 		s := open(t, where, t.TempDir())
 		first, _ := openLog(t, s, "first")
@@ -475,7 +475,7 @@ func TestRestoreLongLog(t *testing.T) {
 		}
 	}
 	restore(t, "file", filelog.SegmentBytes>>20+1, 1<<20)
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		storeURL := newCluster()
 		restore(t, storeURL("/many"), 2100, 1)
 		restore(t, storeURL("/large"), 2, live.LargeBatchBytes)
@@ -484,7 +484,7 @@ func TestRestoreLongLog(t *testing.T) {
 
 // A slot before the last one differs, which only reading the copy back can show.
 func TestRestoreVerifiesTheCopy(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		to := newCluster()("")
 		dirs := []string{t.TempDir(), t.TempDir()}
 		for _, dir := range dirs {

@@ -33,7 +33,7 @@ var postgresEngine = engine{
 		_, err = pool.Run(t.Context(), pgwire.SQL(sql, path, int64(first), int64(last)))
 		must(t, err)
 	},
-	start: func(t *testing.T) cluster {
+	start: func(t *testing.T) storeURLFunc {
 		_, err := postgres.Find()
 		if err != nil {
 			t.Skip(err)

@@ -65,7 +65,7 @@ func (p *process) write(t *testing.T, n int) {
 // eachSharedStore runs a test with each kind of shared store. newStore opens that store as a new
 // process with an empty data directory.
 func eachSharedStore(t *testing.T, test func(t *testing.T, newStore func() *store.Store)) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		where := newCluster()("")
 		test(t, func() *store.Store { return open(t, where, t.TempDir()) })
 	})

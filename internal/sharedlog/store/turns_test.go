@@ -29,7 +29,7 @@ func (b busyNeighbor) Get(ctx context.Context, slot uint64) ([]byte, error) {
 // slot.
 func TestEnginesReportTheEnd(t *testing.T) {
 	const maxWrites = 50
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		where := newCluster()("/busy")
 		start := func(engine store.Log, journal *enginetest.Journal) *live.Log[string, int] {
 			log, err := live.Start(t.Context(), engine, journal, live.Options{})
@@ -66,7 +66,7 @@ func TestEnginesReportTheEnd(t *testing.T) {
 }
 
 func TestTurnRequestsAreShared(t *testing.T) {
-	eachEngine(t, func(t *testing.T, newCluster func() cluster) {
+	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		where := newCluster()("/turns")
 		turnsOf := func(name string) live.TurnStore {
 			log, _ := openLog(t, open(t, where, t.TempDir()), name)
