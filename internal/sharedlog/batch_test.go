@@ -80,6 +80,7 @@ func TestBatchIsCanonical(t *testing.T) {
 func TestBatchRejectsOverlongLength(t *testing.T) {
 	b := &sharedlog.Batch{Slot: 1, Commands: []sharedlog.Command{{Data: []byte("x")}}}
 	data := b.Encode()
+	// Keep the 80 bytes of the header, and replace the command.
 	long := append(bytes.Clone(data[:80]), 0x81, 0x00, 'x') // the length 1, encoded in two bytes
 	if _, err := sharedlog.DecodeBatch(long); !errors.Is(err, sharedlog.ErrDamaged) {
 		t.Fatalf("DecodeBatch of a length in two bytes: error %v, want ErrDamaged", err)

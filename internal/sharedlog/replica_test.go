@@ -165,6 +165,7 @@ func TestStateMachine(t *testing.T) {
 					w.applyDelayed(rapid.IntRange(0, len(w.delayed)-1).Draw(t, "late"))
 				}
 			},
+			// rapid runs the action with the empty name after every other action.
 			"": func(t *rapid.T) {
 				w.now++
 				if w.violation != "" {
@@ -177,8 +178,8 @@ func TestStateMachine(t *testing.T) {
 	})
 }
 
-// newScriptedReplica returns a replica that has read an empty log, for a test that drives it by
-// hand.
+// newScriptedReplica returns a replica that has read an empty log, for a test that calls its
+// methods one by one.
 func newScriptedReplica(exclusive bool, maxBatchBytes int) (*sharedlog.Replica[int, int], *idSet) {
 	m := newIDSet()
 	r := sharedlog.NewReplica(m, sharedlog.Config{
@@ -352,6 +353,7 @@ func TestGotRejectsInconsistentSlot(t *testing.T) {
 	good := func() *sharedlog.Batch {
 		return &sharedlog.Batch{Slot: 1, Time: 5, Writer: sharedlog.Writer{9}, N: 1}
 	}
+	// The key names the field that is wrong. With "", the batch is valid.
 	for name, change := range map[string]func(*sharedlog.Batch){
 		"":      func(*sharedlog.Batch) {},
 		"slot":  func(b *sharedlog.Batch) { b.Slot = 2 },
@@ -367,7 +369,7 @@ func TestGotRejectsInconsistentSlot(t *testing.T) {
 			t.Errorf("with wrong field %q, Got() = %v; want ErrDamaged only if a field is wrong", name, err)
 		}
 		if name != "" {
-			// Otherwise clients would see a temporary outage.
+			// Without ErrStopped, clients would mistake the damage for a temporary outage.
 			if !errors.Is(r.Stopped(), sharedlog.ErrStopped) {
 				t.Errorf("wrong %s: Stopped() = %v, want %v", name, r.Stopped(), sharedlog.ErrStopped)
 			}

@@ -18,12 +18,13 @@ const (
 	minRoundTrip    = 5 * time.Millisecond
 	maxRoundTrip    = 30 * time.Millisecond
 
-	// maxWaitSlots is how many slots the nearest possible writer can create while a request waits
-	// for one check (100 ms) and ten round trips of the most distant writer.
+	// maxWaitSlots limits how many slots a request may have to wait. It is the number of slots that
+	// the fastest writer can create during one interval between checks (100 ms) and ten round trips
+	// of the slowest writer.
 	maxWaitSlots = uint64((100*time.Millisecond + 10*maxRoundTrip) / minRoundTrip)
 )
 
-// unfairness is a rule of Turns that the writers of a contest break.
+// unfairness says which rule of Turns the writers of a contest break, if any.
 type unfairness int
 
 const (
@@ -32,8 +33,8 @@ const (
 	neverRequests
 )
 
-// A contest is a world in virtual time whose store is always reachable. Its nodes have different
-// distances to the store, and different loads.
+// A contest is a simulation in virtual time in which nodes compete for slots. The store is always
+// reachable. The nodes have different round trips to the store, and different loads.
 type contest struct {
 	*world
 	unfairness   unfairness

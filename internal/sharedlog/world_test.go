@@ -34,7 +34,8 @@ func (m *idSet) Prepare(_ sharedlog.Position, requests []int) []sharedlog.Prepar
 			continue
 		}
 		commands := [][]byte{binary.AppendVarint(nil, int64(id))}
-		// Two commands, to check that the request gets the result of the last one.
+		// An ID that is divisible by 3 gets two commands, -id and id. This checks that the request
+		// gets the result of the last one.
 		if id%3 == 0 && !pending[id] {
 			commands = append([][]byte{binary.AppendVarint(nil, int64(-id))}, commands...)
 		}
@@ -146,7 +147,7 @@ type node struct {
 // clientCall is one request to one replica.
 type clientCall struct {
 	node               *node
-	id                 int // 0 means a fresh read
+	id                 int // the requested ID, or freshReadID
 	startStep, endStep int // endStep is 0 until the call completes
 	outcome            sharedlog.Outcome
 	position           int
@@ -197,7 +198,7 @@ func (w *world) start(i int) {
 	})}
 }
 
-// sendRequest sends node i a request for an ID, or a fresh read if id is 0.
+// sendRequest sends node i a request for an ID, or a fresh read if id is freshReadID.
 func (w *world) sendRequest(i, id int) {
 	w.steps++
 	call := &clientCall{node: w.nodes[i], id: id, startStep: w.steps}

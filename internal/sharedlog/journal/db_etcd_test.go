@@ -148,6 +148,7 @@ func TestOpenOnASharedStoreSkipsAWithdrawnEntry(t *testing.T) {
 	var journals [2]*journal.Journal[string, string]
 	for i := range journals {
 		letters := ""
+		// The apply function collects the third letter of each change, so it panics for "a".
 		j, err := journal.Open(t.Context(), newProcessEnv().get, "notes", func(_ time.Time, text string) string {
 			letters += text[2:3]
 			return letters

@@ -72,7 +72,8 @@ func (n *notes) apply(_ time.Time, e edit) (int, error) {
 	return e.Delete, nil
 }
 
-// String lists the notes and the derived field.
+// String lists the notes as ID:TEXT, followed by the derived number of letters, as in "1:a 2:bb
+// (3)".
 func (n *notes) String() string {
 	var list []string
 	for _, id := range slices.Sorted(maps.Keys(n.Items)) {
@@ -219,7 +220,7 @@ func mustClose(t *testing.T, db interface{ Close() error }) {
 	}
 }
 
-// advisedSkipValue returns the value for JOURNAL_SKIP in an error.
+// advisedSkipValue returns the value that an error message suggests for JOURNAL_SKIP.
 func advisedSkipValue(t *testing.T, message string) string {
 	t.Helper()
 	match := regexp.MustCompile(`JOURNAL_SKIP=(\S+)`).FindStringSubmatch(message)
@@ -373,7 +374,8 @@ func TestAcknowledgedEntryThatPanicsStopsTheStart(t *testing.T) {
 		openFails(t, e.with("JOURNAL_SKIP", "2"), buggyConfig(), "JOURNAL_SKIP", "not an entry ID")
 		openFails(t, e.with("JOURNAL_SKIP", "2.0-00000000"), buggyConfig(), "entry 2.0-")
 
-		// The skip is permanent: it needs neither the variable nor the bug.
+		// The skip is permanent. The entry stays discarded after the bug is fixed and the variable
+		// is unset.
 		e = e.with("JOURNAL_SKIP", advisedSkipValue(t, message))
 		want := listNotes(t, open(t, e, buggyConfig()))
 		if strings.Contains(want, "boom") || !strings.Contains(want, "1:a") {
@@ -399,6 +401,7 @@ func TestDeletedDataLeavesTheDisk(t *testing.T) {
 		e := newFileEnv(t)
 		db := open(t, e, correctConfig())
 		addNotes(t, db, "kept", "first secret", "second secret")
+		// The index is the note's ID.
 		for id, text := range []string{2: "first secret", 3: "second secret"} {
 			if text == "" {
 				continue
@@ -431,6 +434,7 @@ func TestStartAppliesOnlyRecentChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newFileEnv(t)
 		db := open(t, e, correctConfig())
+		// This note is large enough to make a snapshot due at the next check.
 		addNotes(t, db, strings.Repeat("x", 300_000))
 		time.Sleep(2 * time.Second)
 		addNotes(t, db, "a")

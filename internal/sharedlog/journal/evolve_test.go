@@ -62,7 +62,8 @@ type (
 		Rank T `json:"rank"`
 	}
 
-	// A book is the state of a release. Apply never sets Limit.
+	// A book is the state of a release. I is the type of its items, and L is the type of Limit.
+	// Apply never sets Limit, so only migrations change it.
 	book[I, L any] struct {
 		Items map[int]I `json:"items"`
 		Limit L         `json:"limit"`

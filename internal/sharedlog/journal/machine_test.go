@@ -29,7 +29,8 @@ func (e *fillableEngine) Create(ctx context.Context, slot uint64,
 	return e.Memory.Create(ctx, slot, data)
 }
 
-// startWithPendingSkipRecord returns a journal whose last entry has panicked and filled the store.
+// startWithPendingSkipRecord returns a journal whose last entry has panicked. The store became full
+// at that moment, so the skip record could not be written.
 func startWithPendingSkipRecord(t *testing.T) (*Journal[string, bool], *fillableEngine) {
 	t.Helper()
 	engine := &fillableEngine{Memory: enginetest.NewMemory()}
@@ -55,7 +56,8 @@ func startWithPendingSkipRecord(t *testing.T) (*Journal[string, bool], *fillable
 	return j, engine
 }
 
-// A blocked process fails /ready, so it may never receive another request.
+// A blocked process fails /ready, so it may never receive another request. It must retry the skip
+// record on its own.
 func TestRejectedSkipRecordIsRetriedWithoutARequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j, engine := startWithPendingSkipRecord(t)
@@ -71,7 +73,8 @@ func TestRejectedSkipRecordIsRetriedWithoutARequest(t *testing.T) {
 	})
 }
 
-// Without the skip record, the next start would fail.
+// Close makes a last attempt to write the skip record, because the next start would fail without
+// it.
 func TestCloseRetriesARejectedSkipRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		j, engine := startWithPendingSkipRecord(t)

@@ -16,6 +16,8 @@ type shelf[C any] struct {
 	Items []C `json:"items"`
 }
 
+// shelfConfig returns the Config of a shelf whose Apply returns the printed list. A version of 0
+// selects the default, 1.
 func shelfConfig[C any](version int, migrations map[int]journal.Migration) journal.Config[shelf[C], C, string] {
 	return journal.Config[shelf[C], C, string]{
 		Service:    "notes",

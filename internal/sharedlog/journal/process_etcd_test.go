@@ -163,7 +163,7 @@ func TestWriterDiesDuringAPanic(t *testing.T) {
 	}
 }
 
-// trimSharedLog removes the slots before slot, as the store does in a long log.
+// trimSharedLog removes the slots before the given one, as the store does in a long log.
 func trimSharedLog(t *testing.T, e env, slot uint64) {
 	st, err := store.Open(e["STORE"], e["DATA_DIR"], "notes")
 	if err != nil {

@@ -90,8 +90,9 @@ func TestRenameIsNoticedAfterAStartWithoutData(t *testing.T) {
 	openFails(t, e, shelfConfig[renamed](0, nil), `"items.*.text"`, "journal.Rename")
 }
 
-// Both directories have an item without stars, and no snapshot. In the directory version2, release
-// 99e0cae3 has migrated that item without calling label, and has added another.
+// The fixture has the directories version1 and version2. Both have an item without stars, and no
+// snapshot. In version2, release 99e0cae3 has migrated that item without converting the missing
+// field, and has added another item.
 func TestStateMigratedByOldReleaseIsUnchanged(t *testing.T) {
 	type review struct {
 		Text  string `json:"text"`

@@ -41,6 +41,7 @@ func TestClockThatWasAhead(t *testing.T) {
 		"ahead twice": {
 			clocks: []time.Duration{0, 9 * hour, time.Minute, 10 * hour, 2 * time.Minute, 3 * time.Minute},
 		},
+		// Without a correction, the last slot is one nanosecond after the previous one.
 		"local clock is behind": {
 			clocks: []time.Duration{0, hour, 2 * hour, 3 * hour, 4 * hour, hour + time.Minute}, wantLast: 4*hour + 1,
 		},

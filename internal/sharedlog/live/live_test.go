@@ -82,7 +82,8 @@ type fakeEngine struct {
 	slots    map[uint64][]byte
 	floor    uint64
 	snapshot []byte
-	// beforeCreate can override a create. If decided is true, the create has no effect.
+	// beforeCreate can override a create. If overridden is true, the create has no effect, and
+	// returns the given outcome and error.
 	beforeCreate func(slot uint64) (overridden bool, outcome sharedlog.Outcome, err error)
 	afterCreate  func(slot uint64) error // an error simulates a lost response
 	beforeGet    func(slot uint64) error // an error fails the get
@@ -321,8 +322,9 @@ func TestCloseWithoutStore(t *testing.T) {
 		}
 		log := open(t, e, &list{}, live.Options{})
 		wait, _ := log.Enqueue("a")
-		time.Sleep(10*time.Second + time.Millisecond) // virtual
-		// Orders the attempts before the next read, for the race detector.
+		time.Sleep(10*time.Second + time.Millisecond) // in virtual time
+		// Wait tells the race detector that the log's writes to attempts happen before the read
+		// below.
 		synctest.Wait()
 		// After the first attempt, 7 follow with pauses of 10 to 640 ms, and then 8 with pauses of
 		// 1 s.
@@ -556,7 +558,7 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 		state, _ := m.Snapshot()
 		return sharedlog.Sum(state)
 	}
-	withoutSnapshots := struct{ live.Engine }{engine} // hides the snapshots
+	withoutSnapshots := struct{ live.Engine }{engine} // the embedded interface hides the snapshot methods
 	replayedHash := stateHash(withoutSnapshots)
 	if stateHash(engine) != replayedHash {
 		t.Error("snapshot and tail differ from a replay of all slots")

@@ -140,7 +140,8 @@ func TestPollingDoesNotBlockRetries(t *testing.T) {
 	})
 }
 
-// linearizable is a shared engine on which Fresh only reads, as on all real ones.
+// linearizable makes a fakeEngine live.Linearizable, like all real shared engines. Fresh then
+// writes no slot.
 type linearizable struct{ *fakeEngine }
 
 func (linearizable) Linearizable() bool { return true }
@@ -169,7 +170,7 @@ func newFollower(t *testing.T) *follower {
 	return f
 }
 
-// wantReads fails the test unless the engine is read want times during d.
+// wantReads lets the duration d pass, and checks how often the engine was read in that time.
 func (f *follower) wantReads(t *testing.T, d time.Duration, want int64) {
 	t.Helper()
 	synctest.Wait()
@@ -237,6 +238,8 @@ func TestCatchUp(t *testing.T) {
 
 		time.Sleep(10 * time.Second)
 		f.down.Store(true)
+		// The first call gives up after half a second. The log is then active, so the second does
+		// not wait.
 		for _, want := range []time.Duration{500 * time.Millisecond, 0} {
 			start := time.Now()
 			f.CatchUp(t.Context())

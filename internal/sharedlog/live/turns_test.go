@@ -42,7 +42,8 @@ type remoteEngine struct {
 	cached    atomic.Int64 // the number of slots that a request has returned
 }
 
-// request calls f at the store, in the middle of a round trip that varies by up to a tenth.
+// request calls f at the store, in the middle of a round trip that varies by up to a tenth. salt
+// gives different kinds of request different delays, even if they start at the same virtual time.
 func (e *remoteEngine) request(salt uint64, f func()) {
 	jitter := rand.New(rand.NewPCG(salt, uint64(time.Now().UnixNano()))).Float64()
 	oneWay := time.Duration(float64(e.roundTrip) / 2 * (1 + jitter/10))
@@ -154,6 +155,7 @@ func TestWritersTakeTurns(t *testing.T) {
 	for _, perSecond := range []float64{30, 300} {
 		t.Run(fmt.Sprint(perSecond), func(t *testing.T) {
 			alone := writeP99(t, perSecond, 30*ms)
+			// A round trip takes up to 33 ms with its jitter.
 			if want := 2 * 33 * ms; alone > want {
 				t.Errorf("one process has a p99 of %v, want at most two round trips, %v", alone, want)
 			}
@@ -236,7 +238,8 @@ func TestReadsCompleteDuringStuckWrite(t *testing.T) {
 			t.Errorf("Stats() = %+v, want a current state and the write's failure", stats)
 		}
 
-		// The slot becomes visible before it is durable, so it must be neither applied nor ignored.
+		// The stuck slot becomes visible before it is durable. A fresh read must neither apply that
+		// slot nor ignore it, so it has to wait.
 		store.update(func() { store.slots = append(store.slots, store.stuckData) })
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()

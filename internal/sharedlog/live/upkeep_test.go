@@ -76,6 +76,7 @@ func TestSnapshotsAfterSlots(t *testing.T) {
 			addOnes(t, log, 5)
 			must(t, errors.Join(log.Close(), log.Close(), engine.Close()))
 		}
+		// saved has two numbers for each snapshot: its slot, and the floor after the trim.
 		if diff := cmp.Diff([]uint64{3, 3, 6, 6, 9, 9}, saved); diff != "" {
 			t.Errorf("snapshots and floors (-want +got):\n%s", diff)
 		}

@@ -32,7 +32,7 @@ func TestBaseLimitsTrimming(t *testing.T) {
 		if _, err := enginetest.Get(t, a.engine, 1); err != nil {
 			t.Errorf("Get(1) without a base = %v, want the slot", err)
 		}
-		// Neither is after the oldest retained snapshot, so the base sets the floor.
+		// Neither slot is after the oldest retained snapshot, so the base determines the floor.
 		for _, slot := range []uint64{4, 15} {
 			text := strings.Repeat(fmt.Sprintln("all up to", slot), 50_000)
 			must(t, log.ShareBase(t.Context(), discard, slot, strings.NewReader(text), int64(len(text))))

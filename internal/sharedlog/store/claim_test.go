@@ -16,20 +16,22 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// storeURLFunc returns the value of STORE for a prefix ("" or "/name") in one shared store.
+// A storeURLFunc stands for one shared store. It returns the value of STORE for a prefix, which is
+// "" or "/name".
 type storeURLFunc func(prefix string) string
 
 // An engine is a kind of shared store under test.
 type engine struct {
-	name  string
-	start func(t *testing.T) storeURLFunc // starts an empty store; nil if this tier has no server
+	name string
+	// Starts an empty store; nil if the store is available only in system tests.
+	start func(t *testing.T) storeURLFunc
 	// deleteSlots damages the log at a full path, as an operator's tool could.
 	deleteSlots func(t *testing.T, where, path string, first, last uint64)
 	// maintain, if set, runs the store's routine maintenance, which must lose no data.
 	maintain func(t *testing.T, s *store.Store)
 }
 
-// eachEngine runs a test with each shared engine. newCluster starts an empty one.
+// eachEngine runs a test with each shared engine. newCluster starts an empty store of that kind.
 func eachEngine(t *testing.T, test func(t *testing.T, newCluster func() storeURLFunc)) {
 	for _, e := range engines {
 		if e.start == nil {

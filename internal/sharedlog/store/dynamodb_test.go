@@ -104,6 +104,7 @@ func TestMissingTailItem(t *testing.T) {
 	where := dynamoURL(dynamodbtest.Start(t), "")
 	g := gapStore{Store: open(t, where, ""), where: where}
 	g.fill(t, "shard-0", 5)
+	// Delete the item "tail", which is the only name between "t" and "u".
 	must(t, g.ObjectsAt(g.Path("shard-0")).Delete(t.Context(), "t", "u"))
 	wantRejected(t, where, t.TempDir(), "pay", "log damaged: pay/shard-0 lacks its last slot")
 }
@@ -116,6 +117,7 @@ func TestCountInTableIsLimited(t *testing.T) {
 	g := gapStore{Store: open(t, where, ""), where: where}
 	g.fill(t, "shard-0", 0)
 	must(t, g.Append(t.Context(), "shard-0", slices.Repeat([][]byte{make([]byte, 32<<10)}, 2100)))
+	// Slot 20 is too old to be counted, but slot 100 is not.
 	deleteSlotObjects(t, where, "pay/shard-0", 20, 20)
 	mustStart(t, where, t.TempDir(), "pay")
 	deleteSlotObjects(t, where, "pay/shard-0", 100, 100)

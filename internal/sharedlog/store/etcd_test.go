@@ -126,8 +126,8 @@ func TestAwait(t *testing.T) {
 	}
 }
 
-// A log in etcd starts from the snapshot on its disk. A damaged one is named in a warning and
-// replaced, and an unfinished one is removed.
+// A log in etcd starts from the snapshot on the local disk. A damaged snapshot is named in a
+// warning and replaced, and an unfinished one is removed.
 func TestSnapshotFile(t *testing.T) {
 	where, dir := newEtcd(t), t.TempDir()
 	engine, _ := openLog(t, open(t, where, dir), "shard-0")

@@ -26,10 +26,10 @@ func (s *Store) Unclaimed(name string) (Log, error) { return s.openEngine(name) 
 // NoticeMove runs the step of Watch that detects a move, once.
 func (s *Store) NoticeMove(ctx context.Context) { s.noticeMove(ctx) }
 
-// Path returns the full name of a log.
+// Path returns the name of a log with the prefix.
 func (s *Store) Path(log string) string { return s.prefix + "/" + log }
 
-// ObjectsAt returns the objects under a full name.
+// ObjectsAt returns the objects under a path, which includes the prefix.
 func (s *Store) ObjectsAt(path string) snapshots.Objects { return s.remote.objectsAt(path) }
 
 // Append adds slots to an empty log.
@@ -37,7 +37,8 @@ func (s *Store) Append(ctx context.Context, log string, slots [][]byte) error {
 	return s.remote.bulk().Append(ctx, s.Path(log), sharedlog.Bounds{First: 1}, slots)
 }
 
-// BeforeCount makes the check for gaps call hook before each count, which fails with its error.
+// BeforeCount makes the check for gaps call hook before each count. If hook returns an error, the
+// count fails with it.
 func (s *Store) BeforeCount(hook func(path string) error) {
 	s.remote = hookedBackend{s.remote, s.remote.bulk(), hook}
 }

@@ -46,7 +46,8 @@ func TestOlderDataKeepsItsFormatUntilConfirmed(t *testing.T) {
 		}
 		writeUnmarked(t, where, "auth", map[string]string{"realm": "x"})
 		writeUnmarked(t, where, "pay", map[string]string{store.ShardsLog: "1"})
-		mustStart(t, where, t.TempDir(), "auth") // its marker must not make the data look new
+		// The marker of this first start must not make the data look new.
+		mustStart(t, where, t.TempDir(), "auth")
 		auth := mustStart(t, where, t.TempDir(), "auth")
 		wantFormat(t, auth, 1)
 

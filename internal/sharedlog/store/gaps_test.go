@@ -15,13 +15,14 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// deleteSlotObjects is engine.deleteSlots for a store in which slots are named like objects.
+// deleteSlotObjects implements engine.deleteSlots for etcd and DynamoDB, where slots can be deleted
+// as if they were objects.
 func deleteSlotObjects(t *testing.T, where, path string, first, last uint64) {
 	from, to := fmt.Sprintf("slot/%020d", first), fmt.Sprintf("slot/%020d~", last)
 	must(t, open(t, where, "").ObjectsAt(path).Delete(t.Context(), from, to))
 }
 
-// A gapStore is an empty shared store of pay.
+// A gapStore is a shared store for the service pay, in which a test can delete slots.
 type gapStore struct {
 	*store.Store
 	where       string
@@ -75,6 +76,7 @@ func TestGapsInFiles(t *testing.T) {
 	const segmentSlots = 10
 	enginetest.RunGaps(t, func(t *testing.T) enginetest.Damageable {
 		dir := t.TempDir()
+		// A segment has a header of 64 bytes, and each of these small slots takes 24 bytes.
 		options := filelog.Options{Lazy: true, SegmentBytes: 64 + segmentSlots*24}
 		return enginetest.Damageable{
 			Open: func() (live.Engine, error) {

@@ -21,7 +21,7 @@ func TestLostAndReadableReasons(t *testing.T) {
 		"fine": {live.Stats{Slots: 3, Behind: time.Second, LastWrite: time.Hour}, "", ""},
 		"full": {live.Stats{Failure: fmt.Errorf("%w at 10.0.0.1", sharedlog.ErrFull)},
 			"the last write failed because the store is full", ""},
-		// Other logs have written since.
+		// The other two logs have written since this failure.
 		"was full": {live.Stats{Failure: sharedlog.ErrFull, Failed: time.Minute, LastWrite: time.Hour}, "", ""},
 		"refused": {live.Stats{Failure: fmt.Errorf("%w at 10.0.0.1", sharedlog.ErrRefused)},
 			"the store rejected the last write", ""},

@@ -1,4 +1,5 @@
 package store_test
 
-// engines are the shared stores to test. This file contains nothing else, because take replaces it.
+// engines are the shared stores to test. This file contains nothing else, because the take command
+// replaces it.
 var engines = []engine{postgresEngine, etcdEngine, dynamodbEngine}

@@ -36,6 +36,8 @@ func storeWith(t *testing.T, dir, words string) (*Store, memoryBackend) {
 	return &Store{dir: dir, remote: log, logger: slog.New(slog.DiscardHandler)}, log
 }
 
+// wantCheckLosses checks the records in dir against a store whose log has a slot for each word. It
+// expects the error want, which is nil if no write was lost.
 func wantCheckLosses(t *testing.T, dir, words string, want error) {
 	t.Helper()
 	s, _ := storeWith(t, dir, words)

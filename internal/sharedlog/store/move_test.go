@@ -112,7 +112,7 @@ func moveSteps(m *store.Move) []func(context.Context) error {
 
 const allSteps = 6
 
-// runMove runs the first steps of a move.
+// runMove runs the given number of steps of a move.
 func runMove(t *testing.T, from, to, dir string, steps int) *store.Move {
 	t.Helper()
 	m, err := planMove(t, from, to, dir)
@@ -340,7 +340,8 @@ func TestMoveSealsTheSource(t *testing.T) {
 	})
 }
 
-// The target has a backup of the same data under the same prefix, and STORE is not set.
+// The target has a restored backup of the same data under the same prefix, and STORE is not set.
+// The move must not conclude that it has already copied the data.
 func TestMoveDoesNotMistakeRestoreForCopy(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		from, to := newCluster()(""), newCluster()("")
@@ -376,7 +377,7 @@ func TestMoveRejectsStoreThatLostWrites(t *testing.T) {
 	})
 }
 
-// A move can renumber slots, so the records of the old store must not remain.
+// A move can renumber slots, so the old store's records in lost-writes must not remain.
 func TestMoveRetiresRecords(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		from := newCluster()("")
@@ -482,7 +483,8 @@ func TestRestoreLongLog(t *testing.T) {
 	})
 }
 
-// A slot before the last one differs, which only reading the copy back can show.
+// The target has slots from another source. Only a slot before the last one differs, so the
+// difference shows only when the copy is read back.
 func TestRestoreVerifiesTheCopy(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		to := newCluster()("")

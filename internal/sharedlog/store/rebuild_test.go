@@ -35,7 +35,8 @@ func flipLastByte(t *testing.T, path string) {
 	must(t, os.WriteFile(path, data, 0o600))
 }
 
-// reopen starts a process on the log, and returns its items and its log output.
+// reopen starts a process on the log "shard-0", and returns its items and the messages that it
+// logged.
 func reopen(t *testing.T, where, dir string) (items, logged string, err error) {
 	t.Helper()
 	var lines bytes.Buffer

@@ -10,7 +10,8 @@ import (
 	"dongne/internal/testserver/postgres/postgrestest"
 )
 
-// TestStartSurvivesStatementTimeout lets one read of dongne_objects time out, each of them in turn.
+// TestStartSurvivesStatementTimeout starts a service repeatedly. In the first round, the first read
+// of dongne_objects times out, in the second round the second read, and so on.
 func TestStartSurvivesStatementTimeout(t *testing.T) {
 	server := postgrestest.Start(t)
 	startService := func(t *testing.T) {
@@ -33,7 +34,7 @@ func TestStartSurvivesStatementTimeout(t *testing.T) {
 		postgrestest.SQL(t, server, fmt.Sprintf("SELECT setval('countdown', %d)", read))
 		t.Run(fmt.Sprint(read), startService)
 		if postgrestest.SQL(t, server, "SELECT last_value > 0 FROM countdown") == "t" {
-			return // the start has fewer reads
+			return // the start made fewer reads than that, so all have been tested
 		}
 	}
 }

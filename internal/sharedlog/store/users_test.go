@@ -38,6 +38,7 @@ func TestEtcdWithAuthAndTLS(t *testing.T) {
 	log, report := openLog(t, s, "log")
 	enginetest.MustCreate(t, log, 1, []byte("1"))
 	clientFiles := [][]byte{readFile(t, files.ClientCert), readFile(t, files.ClientKey)}
+	// Replace the client certificate with the server's, which etcd rejects, and then put it back.
 	for _, tt := range []struct {
 		renewed [][]byte
 		want    error
