@@ -67,7 +67,7 @@ func TestBatchIsCanonical(t *testing.T) {
 		b, err := sharedlog.DecodeBatch(data)
 		if err != nil {
 			if !errors.Is(err, sharedlog.ErrDamaged) {
-				t.Fatalf("error %v, want ErrDamaged", err)
+				t.Fatalf("DecodeBatch() of changed bytes = %v, want ErrDamaged", err)
 			}
 			return
 		}
@@ -112,13 +112,13 @@ func checkDamageIsDetected(t *testing.T, want *sharedlog.Snapshot) {
 	for bit := range len(data) * 8 {
 		data[bit/8] ^= 1 << (bit % 8)
 		if _, err := sharedlog.DecodeSnapshot(data); !errors.Is(err, sharedlog.ErrDamaged) {
-			t.Fatalf("bit %d flipped: error %v, want ErrDamaged", bit, err)
+			t.Fatalf("DecodeSnapshot() with bit %d flipped = %v, want ErrDamaged", bit, err)
 		}
 		data[bit/8] ^= 1 << (bit % 8)
 	}
 	for n := range data {
 		if _, err := sharedlog.DecodeSnapshot(data[:n]); !errors.Is(err, sharedlog.ErrDamaged) {
-			t.Fatalf("cut to %d bytes: error %v, want ErrDamaged", n, err)
+			t.Fatalf("DecodeSnapshot() of the first %d bytes = %v, want ErrDamaged", n, err)
 		}
 	}
 }

@@ -38,7 +38,7 @@ func (w *world) simulate(rng randomSource, steps int) error {
 			lastID++
 			w.sendRequest(i, lastID)
 		case percent < 20:
-			w.sendRequest(i, 0)
+			w.sendRequest(i, freshReadID)
 		case percent < 24 && lastID > 0: // a client retries its request, possibly on another node
 			w.sendRequest(i, 1+rng.IntN(lastID))
 		case percent < 26:
@@ -65,6 +65,7 @@ func runSeed(seed uint64, m mutant) (*world, error) {
 	if m != noMutant {
 		nodes = 3
 	}
+	// Of the mutants, only endIsEarly needs a linearizable engine.
 	linearizable := m == noMutant && rng.IntN(2) == 0 || m == endIsEarly
 	w := newWorld(nodes, linearizable, m)
 	return w, w.simulate(rng, 100+rng.IntN(400))
@@ -91,9 +92,11 @@ func TestSimulation(t *testing.T) {
 	t.Logf("%d seeds: %d requests applied, %d rejected, %d unknown; %d clock corrections",
 		seedCount, outcomeCounts[sharedlog.Applied], outcomeCounts[sharedlog.NotApplied],
 		outcomeCounts[sharedlog.Unknown], corrected)
-	if seedCount >= 100 &&
-		(outcomeCounts[sharedlog.Applied] < int(seedCount) || outcomeCounts[sharedlog.NotApplied] == 0 ||
-			outcomeCounts[sharedlog.Unknown] == 0 || corrected == 0) {
+	coversAllCases := outcomeCounts[sharedlog.Applied] >= int(seedCount) &&
+		outcomeCounts[sharedlog.NotApplied] > 0 &&
+		outcomeCounts[sharedlog.Unknown] > 0 &&
+		corrected > 0
+	if seedCount >= 100 && !coversAllCases {
 		t.Errorf("the outcome counts are %v, want every outcome and a clock correction", outcomeCounts)
 	}
 }
@@ -154,7 +157,7 @@ func TestStateMachine(t *testing.T) {
 				w.sendRequest(node.Draw(t, "node"), rapid.IntRange(1, lastID+1).Draw(t, "id"))
 				lastID++
 			},
-			"fresh":              func(t *rapid.T) { w.sendRequest(node.Draw(t, "node"), 0) },
+			"fresh":              func(t *rapid.T) { w.sendRequest(node.Draw(t, "node"), freshReadID) },
 			"faulty step":        func(t *rapid.T) { w.step(node.Draw(t, "node"), anyFault.Draw(t, "fault")) },
 			"step":               func(t *rapid.T) { w.step(node.Draw(t, "node"), noFault) },
 			"restart":            func(t *rapid.T) { w.restart(node.Draw(t, "node"), anyFault.Draw(t, "fault")) },
@@ -233,7 +236,9 @@ func TestBatchBytesMax(t *testing.T) {
 	// A batch has a header of 80 bytes, which leaves 6 bytes for commands.
 	r, m := newScriptedReplica(true, 80+2*3)
 	for i := range 5 {
-		r.Enqueue(i, 100_000+3*i+1) // takes 4 bytes with its length, so only one fits in a batch
+		// This ID is not divisible by 3, so it has one command. The command takes 4 bytes with its
+		// length, so only one fits in a batch.
+		r.Enqueue(i, 100_000+3*i+1)
 	}
 	r.Enqueue("small", 1)
 	r.Enqueue("small too", 2)
@@ -246,7 +251,7 @@ func TestBatchBytesMax(t *testing.T) {
 		r.Created(sharedlog.Created, nil)
 	}
 	if slots != 6 || len(m.ids) != 7 {
-		t.Fatalf("%d slots hold %v, want 7 ids in 6", slots, m.ids)
+		t.Fatalf("%d slots hold the IDs %v, want 6 slots with 7 IDs", slots, m.ids)
 	}
 	r.Responses()
 	r.Enqueue("too large", 99_999) // divisible by 3, so it has two commands
@@ -376,8 +381,8 @@ func TestGotRejectsInconsistentSlot(t *testing.T) {
 			continue
 		}
 		r.Next(1)
-		if err := r.Got((&sharedlog.Batch{Slot: 2, Time: 5,
-			Prev: sharedlog.Sum(b.Encode())}).Encode()); !errors.Is(err, sharedlog.ErrDamaged) {
+		sameTime := &sharedlog.Batch{Slot: 2, Time: b.Time, Prev: sharedlog.Sum(b.Encode())}
+		if err := r.Got(sameTime.Encode()); !errors.Is(err, sharedlog.ErrDamaged) {
 			t.Errorf("Got() with the same time as the previous slot = %v, want ErrDamaged", err)
 		}
 	}

@@ -85,7 +85,7 @@ func (c *contest) sendRequests(i int, n *contestant, interval time.Duration) {
 	}
 	id := len(c.calls) + 1
 	if c.rng.IntN(4) == 0 {
-		id = 0
+		id = freshReadID
 	}
 	c.sendRequest(i, id)
 	c.arrivalSlots[c.calls[len(c.calls)-1]] = c.lastSlot()
@@ -226,12 +226,12 @@ func TestSimulationCatchesUnfairness(t *testing.T) {
 
 func TestTurnsIgnoreStaleRequests(t *testing.T) {
 	other := sharedlog.Writer{2}
+	// This process is writer 1. It has seen slot 10 from the other writer, and has won 11 and 12.
 	for name, test := range map[string]struct {
 		request sharedlog.TurnRequest
-		want    time.Duration
+		want    time.Duration // how long this process waits
 	}{
-		"pending": {sharedlog.TurnRequest{Writer: other, Slot: 12, Gap: time.Millisecond},
-			time.Millisecond},
+		"pending":          {sharedlog.TurnRequest{Writer: other, Slot: 12, Gap: time.Millisecond}, time.Millisecond},
 		"too long":         {sharedlog.TurnRequest{Writer: other, Slot: 12, Gap: time.Hour}, time.Second},
 		"served":           {sharedlog.TurnRequest{Writer: other, Slot: 10, Gap: time.Hour}, 0},
 		"before the start": {sharedlog.TurnRequest{Writer: sharedlog.Writer{3}, Slot: 9, Gap: time.Hour}, 0},

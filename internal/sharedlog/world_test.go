@@ -24,7 +24,7 @@ func newIDSet() *idSet { return &idSet{position: map[int]int{}} }
 
 func (m *idSet) Prepare(_ sharedlog.Position, requests []int) []sharedlog.Prepared[int] {
 	if m.pendingCommands != 0 {
-		panic("Prepare after Prepare")
+		panic("Prepare was called again without Apply or Abandon")
 	}
 	var prepared []sharedlog.Prepared[int]
 	pending := map[int]bool{}
@@ -113,9 +113,16 @@ const (
 )
 
 var mutantNames = [mutantCount]string{
-	"none", "engine overwrites", "engine loses a slot", "unknown is created", "unknown is rejected",
-	"shared is exclusive",
-	"same writer", "trim deletes", "stale is fresh", "end is early",
+	noMutant:          "none",
+	engineOverwrites:  "engine overwrites",
+	engineLosesSlot:   "engine loses a slot",
+	unknownIsCreated:  "unknown is created",
+	unknownIsRejected: "unknown is rejected",
+	sharedIsExclusive: "shared is exclusive",
+	sameWriter:        "same writer",
+	trimDeletes:       "trim deletes",
+	staleIsFresh:      "stale is fresh",
+	endIsEarly:        "end is early",
 }
 
 // world simulates several replicas on one engine. It changes only when the test calls its methods.
@@ -154,14 +161,21 @@ type clientCall struct {
 	idsSeen            int // for a fresh read, the number of IDs in the state when it completed
 }
 
-const worldBatchRequests = 4
+const (
+	worldBatchRequests = 4
+	freshReadID        = 0 // takes the place of an ID to request a fresh read
+)
 
 // newWorld returns a world with an empty log and the given number of replicas. A single replica is
 // exclusive. With several, linearizable determines whether reads can be stale.
 func newWorld(nodes int, linearizable bool, m mutant) *world {
 	w := &world{
-		mutant: m, exclusive: nodes == 1 || m == sharedIsExclusive, linearizable: linearizable ||
-			nodes == 1, slots: map[uint64][]byte{}, floor: 1, steps: 1,
+		mutant:       m,
+		exclusive:    nodes == 1 || m == sharedIsExclusive,
+		linearizable: linearizable || nodes == 1,
+		slots:        map[uint64][]byte{},
+		floor:        1,
+		steps:        1,
 	}
 	for range nodes {
 		w.nodes = append(w.nodes, &node{})
@@ -192,10 +206,14 @@ func (w *world) start(i int) {
 		writer = sharedlog.Writer{1}
 	}
 	m := newIDSet()
-	w.nodes[i] = &node{machine: m, replica: sharedlog.NewReplica(m, sharedlog.Config{
-		Writer: writer, BatchBytesMax: 1 << 10, BatchRequestsMax: worldBatchRequests, Exclusive: w.exclusive,
-		Linearizable: w.linearizable || w.mutant == staleIsFresh,
-	})}
+	config := sharedlog.Config{
+		Writer:           writer,
+		BatchBytesMax:    1 << 10,
+		BatchRequestsMax: worldBatchRequests,
+		Exclusive:        w.exclusive,
+		Linearizable:     w.linearizable || w.mutant == staleIsFresh,
+	}
+	w.nodes[i] = &node{machine: m, replica: sharedlog.NewReplica(m, config)}
 }
 
 // sendRequest sends node i a request for an ID, or a fresh read if id is freshReadID.
@@ -203,7 +221,7 @@ func (w *world) sendRequest(i, id int) {
 	w.steps++
 	call := &clientCall{node: w.nodes[i], id: id, startStep: w.steps}
 	w.calls = append(w.calls, call)
-	if id == 0 {
+	if id == freshReadID {
 		call.node.replica.EnqueueFresh(call)
 	} else {
 		call.node.replica.Enqueue(call, id)
@@ -280,7 +298,7 @@ func (w *world) get(n *node, op sharedlog.Op, f engineFault) {
 		n.replica.GetFailed()
 	case f == staleRead && !w.linearizable, !ok && op.Slot >= w.floor:
 		n.replica.Absent()
-	case !ok:
+	case !ok: // the slot was trimmed
 		n.replica.GetFailed()
 		if err := n.replica.Install(w.snapshot); err != nil {
 			w.reportViolation("install at slot %d: %v", op.Slot, err)
@@ -341,7 +359,7 @@ func (w *world) collectResponses(n *node) {
 		call.outcome = sharedlog.OutcomeOf(response.Err)
 		call.position = response.Result
 		call.idsSeen = len(n.machine.ids)
-		if call.id != 0 && response.Err == nil && n.machine.position[call.id] != call.position {
+		if call.id != freshReadID && response.Err == nil && n.machine.position[call.id] != call.position {
 			w.reportViolation("request %d returned position %d, but is at %d",
 				call.id, call.position, n.machine.position[call.id])
 		}
@@ -361,7 +379,7 @@ func (w *world) runUntilIdle() {
 		w.applyDelayed(0)
 	}
 	for i := range w.nodes {
-		w.sendRequest(i, 0)
+		w.sendRequest(i, freshReadID)
 	}
 	for round := 0; ; round++ {
 		busy := false
@@ -415,7 +433,7 @@ func (w *world) checkResponses(ids []int) error {
 		switch {
 		case call.endStep == 0:
 			return fmt.Errorf("request %d never completed", call.id)
-		case call.id == 0 || call.outcome == sharedlog.NotApplied:
+		case call.id == freshReadID || call.outcome == sharedlog.NotApplied:
 			continue
 		case call.outcome == sharedlog.Applied &&
 			(call.position < 1 || call.position > len(ids) || ids[call.position-1] != call.id):
@@ -429,7 +447,7 @@ func (w *world) checkResponses(ids []int) error {
 		if id < 0 {
 			id = -id
 		} else if seen[id] {
-			return fmt.Errorf("%d is there twice: %v", id, ids)
+			return fmt.Errorf("the ID %d is in the log twice: %v", id, ids)
 		} else {
 			seen[id] = true
 		}
@@ -455,14 +473,14 @@ func (w *world) checkOrder() error {
 			continue
 		}
 		for _, earlier := range w.calls {
-			if earlier.outcome != sharedlog.Applied || earlier.id == 0 || earlier.endStep >= later.startStep {
+			if earlier.outcome != sharedlog.Applied || earlier.id == freshReadID || earlier.endStep >= later.startStep {
 				continue
 			}
-			if later.id == 0 && later.idsSeen < earlier.position {
+			if later.id == freshReadID && later.idsSeen < earlier.position {
 				return fmt.Errorf("a fresh read saw %d IDs, but %d had already returned position %d",
 					later.idsSeen, earlier.id, earlier.position)
 			}
-			if later.id != 0 && earlier.endStep < firstStart[later.id] && later.position <= earlier.position {
+			if later.id != freshReadID && earlier.endStep < firstStart[later.id] && later.position <= earlier.position {
 				return fmt.Errorf(
 					"%d has position %d, but %d returned position %d before it was requested",
 					later.id, later.position, earlier.id, earlier.position)

@@ -97,7 +97,7 @@ func buggyConfig() notesConfig {
 	config.Apply = func(n *notes, at time.Time, e edit) (int, error) {
 		id, err := n.apply(at, e)
 		if e.Add != nil && e.Add.Text == "boom" {
-			_ = e.Add.Text[len(e.Add.Text)]
+			_ = e.Add.Text[len(e.Add.Text)] // index out of range
 		}
 		return id, err
 	}
@@ -368,7 +368,8 @@ func TestAcknowledgedEntryThatPanicsStopsTheStart(t *testing.T) {
 		addNotes(t, open(t, e, correctConfig()), texts...)
 		e = e.copyAfterCrash(t)
 		message := openFails(t, e, buggyConfig(), "entry 2.0-", "db_test.go:", "index out of range")
-		if got := listNotes(t, open(t, e.copyAfterCrash(t), correctConfig())); !strings.Contains(got, "2:boom") {
+		got := listNotes(t, open(t, e.copyAfterCrash(t), correctConfig()))
+		if !strings.Contains(got, "2:boom") {
 			t.Errorf("after the failed start, the notes are %q, want them to include 2:boom", got)
 		}
 		openFails(t, e.with("JOURNAL_SKIP", "2"), buggyConfig(), "JOURNAL_SKIP", "not an entry ID")
@@ -482,7 +483,7 @@ func rejectState[S any](t *testing.T, index func(*S), parts ...string) {
 
 func TestStateThatWouldBeLostIsRejected(t *testing.T) {
 	type hidden struct{ Name, secret string }
-	_ = hidden{}.secret
+	_ = hidden{}.secret // keeps linters from reporting an unused field
 	rejectState[struct{ Users map[string][]*hidden }](t, nil, ".Users.secret would be lost", "export it")
 	rejectState[struct {
 		Count int `json:"-"`

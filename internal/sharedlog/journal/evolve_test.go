@@ -212,7 +212,7 @@ func TestReleasesAgreeWithModel(t *testing.T) {
 		e := newFileEnv(t)
 		items := map[int]modelItem{}
 		limit := ""
-		var started []int
+		var started []int // the indexes of the releases that have run
 		for range rapid.IntRange(2, 5).Draw(rt, "starts") {
 			// Start any later release, or roll back to one of the same version that has run before.
 			var choices []int

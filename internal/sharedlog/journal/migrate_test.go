@@ -142,11 +142,13 @@ func TestStoredDataThatDoesNotFit(t *testing.T) {
 	dropsFields := journal.Convert("", func(old struct{}) (struct{}, error) { return old, nil })
 
 	for _, test := range []struct {
-		env                 env
+		env env
+		// The errors must contain these texts: where the data is, the start of the quoted path of
+		// the field, and the migration to add or fix.
 		name, prefix, steps string
 	}{
-		{inEntry, "entry 1.0-", `"`, "Migrations[2].Change"},
-		{inSnapshot, "snapshot", `"items.*.`, "Migrations[2].State"},
+		{env: inEntry, name: "entry 1.0-", prefix: `"`, steps: "Migrations[2].Change"},
+		{env: inSnapshot, name: "snapshot", prefix: `"items.*.`, steps: "Migrations[2].State"},
 	} {
 		e, name, steps := test.env, test.name, test.steps
 		openFails(t, e, shelfConfig[reviewV2](0, nil), name, test.prefix+`by"`, "set Version to 2", steps)
@@ -158,8 +160,8 @@ func TestStoredDataThatDoesNotFit(t *testing.T) {
 		openFails(t, e, shelfConfig[reviewV2](2, migrateBoth(fails)), name, "no way", steps)
 		openFails(t, e, shelfConfig[reviewV2](2, migrateBoth(panics)), name, "panic: oops", steps)
 		openFails(t, e, shelfConfig[reviewV2](2, migrateBoth(dropsFields)), name, "does not read", steps)
-		if got := propose(t, open(t, e, shelfConfig[reviewV1](0, nil)),
-			reviewV1{}); !strings.Contains(got, "minji") {
+		got := propose(t, open(t, e, shelfConfig[reviewV1](0, nil)), reviewV1{})
+		if !strings.Contains(got, "minji") {
 			t.Errorf("after the failed starts, the state is %s, want it to include minji", got)
 		}
 	}

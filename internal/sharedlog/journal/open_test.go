@@ -64,7 +64,7 @@ func TestOpenAfterTheTypeChanged(t *testing.T) {
 	}
 	applied, err := replay[struct{ Body string }](t, e)
 	if len(applied) != 2 || err != nil || strings.Count(logged.String(), "field=text") != 1 {
-		t.Errorf("applied %v, %v; want 2 changes and one warning, got %q", applied, err, logged)
+		t.Errorf("replay() = %v, %v and logged %q; want 2 changes and one warning", applied, err, logged)
 	}
 	_, err = replay[struct {
 		Text []string `json:"text"`
@@ -115,7 +115,7 @@ func TestFromOpenToOpenDB(t *testing.T) {
 	e := env{"DATA_DIR": servetest.Stored(t, "testdata/69627d4.tar.gz")}
 	db := open(t, e, config)
 	if count, err := db.Propose(t.Context(), 1); count != 3 {
-		t.Errorf("%d changes, %v; want 3", count, err)
+		t.Errorf("Propose() counts %d changes, %v; want 3", count, err)
 	}
 	mustClose(t, db)
 	_, err := journal.Open(t.Context(), e.get, "stars", func(time.Time, int) int { return 0 })

@@ -126,7 +126,9 @@ func TestAcknowledgedNotesSurviveKill(t *testing.T) {
 				p.Start(t)
 				got := getNotes(t, p)
 				if len(acknowledged) < 30 || strings.Contains(got, "boom") || got != getNotes(t, other) {
-					t.Fatalf("%d notes were acknowledged, and the processes have %q and %q; want at least 30, and equal notes without boom", len(acknowledged), got, getNotes(t, other))
+					t.Fatalf("%d notes were acknowledged, and the processes have %q and %q; "+
+						"want at least 30, and equal notes without boom",
+						len(acknowledged), got, getNotes(t, other))
 				}
 				for _, item := range acknowledged {
 					if !slices.Contains(strings.Fields(got), item) {

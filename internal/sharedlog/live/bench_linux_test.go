@@ -61,8 +61,8 @@ func BenchmarkAppend(b *testing.B) {
 			engine, _, err := filelog.Open(dir, filelog.Options{})
 			must(b, err)
 			defer engine.Close()
-			log, err := live.Open(b.Context(), engine,
-				&counter{command: bytes.Repeat([]byte("x"), commandBytes)}, live.Options{})
+			machine := &counter{command: bytes.Repeat([]byte("x"), commandBytes)}
+			log, err := live.Open(b.Context(), engine, machine, live.Options{})
 			must(b, err)
 			b.ReportAllocs()
 			b.ResetTimer()

@@ -53,9 +53,8 @@ func TestClockThatWasAhead(t *testing.T) {
 			var m *timedJournal
 			for _, offset := range c.clocks {
 				m = &timedJournal{Journal: &enginetest.Journal{}}
-				log, err := live.Open(t.Context(), engine, m, live.Options{Now: func() time.Time {
-					return start.Add(offset)
-				}})
+				now := func() time.Time { return start.Add(offset) }
+				log, err := live.Open(t.Context(), engine, m, live.Options{Now: now})
 				must(t, err)
 				propose(t, log, "x")
 				if _, err := log.Snapshot(t.Context()); err != nil {
@@ -67,8 +66,8 @@ func TestClockThatWasAhead(t *testing.T) {
 			if want == 0 {
 				want = c.clocks[len(c.clocks)-1]
 			}
-			if got := time.Duration(m.times[len(m.times)-1] -
-				start.UnixNano()); got.Truncate(time.Microsecond) != want.Truncate(time.Microsecond) {
+			got := time.Duration(m.times[len(m.times)-1] - start.UnixNano())
+			if got.Truncate(time.Microsecond) != want.Truncate(time.Microsecond) {
 				t.Errorf("the last slot's time is %v after the start, want %v", got, want)
 			}
 		})

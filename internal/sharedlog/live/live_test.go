@@ -171,7 +171,10 @@ func wantError(t *testing.T, label string, err error, outcome sharedlog.Outcome,
 // blockCreates makes every Create of the engine wait until release is called.
 func blockCreates(e *fakeEngine) (release func()) {
 	c := make(chan struct{})
-	e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) { <-c; return false, 0, nil }
+	e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) {
+		<-c
+		return false, 0, nil // the create proceeds
+	}
 	return func() { close(c) }
 }
 
@@ -198,7 +201,7 @@ func TestGroupCommit(t *testing.T) {
 			}
 		}
 		if len(e.slots) != 2 {
-			t.Errorf("%d slots, want 2", len(e.slots))
+			t.Errorf("the log has %d slots, want 2", len(e.slots))
 		}
 	})
 }
@@ -336,7 +339,7 @@ func TestCloseWithoutStore(t *testing.T) {
 			t.Errorf("Close: %v", err)
 		}
 		if waited := time.Since(start); waited != 0 || attempts > 17 {
-			t.Errorf("Close took %v and %d attempts, want no time and at most 1", waited, attempts-16)
+			t.Errorf("Close() took %v and made %d more attempts, want no time and at most 1", waited, attempts-16)
 		}
 		_, err := wait(t.Context())
 		wantError(t, "request in progress", err, sharedlog.Unknown, sharedlog.ErrClosed)
@@ -425,7 +428,7 @@ func TestGetFails(t *testing.T) {
 			return nil
 		}
 		if position, err := log.Propose(t.Context(), "a"); position != 1 || err != nil || gets != 3 {
-			t.Errorf("Propose: place %d, %v after %d gets; want 1 after 3", position, err, gets)
+			t.Errorf("Propose() = %d, %v after %d gets; want position 1 after 3", position, err, gets)
 		}
 		e.beforeGet = func(uint64) error { return sharedlog.ErrDamaged }
 		_, err := log.Propose(t.Context(), "b")
@@ -464,8 +467,10 @@ func TestOpenRetriesTemporaryErrors(t *testing.T) {
 		e.beforeGet = func(uint64) error { return errNoLeader }
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		if _, err := live.Open(ctx, e, &list{}, live.Options{}); !errors.Is(err, errNoLeader) || ctx.Err() == nil {
-			t.Errorf("Open() without a leader = %v with context error %v, want the engine's error after the deadline", err, ctx.Err())
+		_, err := live.Open(ctx, e, &list{}, live.Options{})
+		if !errors.Is(err, errNoLeader) || ctx.Err() == nil {
+			t.Errorf("Open() without a leader = %v with context error %v, "+
+				"want the engine's error after the deadline", err, ctx.Err())
 		}
 	})
 }
@@ -547,7 +552,7 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 		propose(t, log, fmt.Sprint(i))
 		if i == 60 {
 			if slot, err := log.Snapshot(t.Context()); slot != 61 || err != nil {
-				t.Fatalf("Snapshot: slot %d, %v", slot, err)
+				t.Fatalf("Snapshot() = slot %d, %v; want slot 61", slot, err)
 			}
 		}
 	}
@@ -625,7 +630,7 @@ func TestMismatchedSnapshotIsRejected(t *testing.T) {
 		engine.snapshot = s.Encode()
 		_, err := live.Open(t.Context(), engine, &list{}, live.Options{})
 		if !errors.Is(err, want) || !strings.Contains(fmt.Sprint(err), fmt.Sprint("slot ", s.Slot)) {
-			t.Errorf("snapshot of slot %d: %v, want %v", s.Slot, err, want)
+			t.Errorf("Open() with a snapshot of slot %d = %v, want %v", s.Slot, err, want)
 		}
 	}
 }

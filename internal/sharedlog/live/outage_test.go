@@ -33,7 +33,7 @@ func TestOutageIsExplained(t *testing.T) {
 		defer cancel()
 		_, err := log.Propose(ctx, 1)
 		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "wrong password") {
-			t.Errorf("Propose: %v, want a timeout and its reason", err)
+			t.Errorf("Propose() = %v, want a timeout and its reason", err)
 		}
 
 		fail(fmt.Errorf("%w: failed over", sharedlog.ErrStopped))

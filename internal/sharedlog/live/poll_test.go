@@ -65,7 +65,7 @@ func TestPollFindsOwnBatch(t *testing.T) {
 			t.Errorf("request a = %d, %v; want position 1", position, err)
 		}
 		if got := m.all(); len(got) != 1 || len(e.slots) != 1 {
-			t.Errorf("items %v in %d slots, want a in one", got, len(e.slots))
+			t.Errorf("the log has the items %v in %d slots, want [a] in one slot", got, len(e.slots))
 		}
 	})
 }

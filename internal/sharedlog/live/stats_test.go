@@ -46,7 +46,10 @@ func TestStats(t *testing.T) {
 		for _, tt := range []struct {
 			cause error
 			stays bool
-		}{{fmt.Errorf("%w: quota", sharedlog.ErrFull), true}, {errors.New("unreachable"), false}} {
+		}{
+			{cause: fmt.Errorf("%w: quota", sharedlog.ErrFull), stays: true},
+			{cause: errors.New("unreachable"), stays: false},
+		} {
 			e.beforeCreate = func(uint64) (bool, sharedlog.Outcome, error) {
 				return true, sharedlog.NotApplied, tt.cause
 			}
@@ -95,14 +98,15 @@ func TestBehindWhileOthersWrite(t *testing.T) {
 		e := newFakeEngine()
 		other := open(t, e, &list{}, live.Options{})
 		writes := 0
-		log := open(t, busyEngine{e, func() {
+		writeBeforeRead := func() {
 			writes++
-			if writes > 1 && writes < 20 {
+			if writes > 1 && writes < 20 { // the first read is from Open, which must finish
 				if _, err := other.Propose(context.Background(), fmt.Sprint(writes)); err != nil {
 					t.Error(err)
 				}
 			}
-		}}, &list{}, live.Options{})
+		}
+		log := open(t, busyEngine{e, writeBeforeRead}, &list{}, live.Options{})
 		log.Poll()
 		time.Sleep(10*time.Second + time.Millisecond)
 		if s := log.Stats(); s.Slots < 9 || s.Behind > 3*time.Second {

@@ -24,8 +24,8 @@ type remoteStore struct {
 	mu          sync.Mutex
 	slots       [][]byte
 	turnRequest []byte
-	stuck       bool // creates time out, and have no visible effect
-	stuckData   []byte
+	stuck       bool   // creates time out, and have no visible effect
+	stuckData   []byte // the data of the last create that was stuck
 }
 
 func (s *remoteStore) update(f func()) {

@@ -55,12 +55,12 @@ func TestUnreadableSlotEndsTheService(t *testing.T) {
 		return nil
 	})
 	if err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("while running: got %v, want %s", err, want)
+		t.Errorf("Abortable() of the running service = %v, want %s", err, want)
 	}
 
 	_, err = live.Open(t.Context(), engine, &oldList{}, options)
 	if err == nil || !strings.Contains(err.Error(), want) {
-		t.Errorf("at startup: got %v, want %s", err, want)
+		t.Errorf("Open() = %v, want %s", err, want)
 	}
 }
 
@@ -69,6 +69,6 @@ func TestNewerBatchFormatIsUnreadable(t *testing.T) {
 	engine.slots[1] = []byte("dSL3")
 	_, err := live.Open(t.Context(), engine, &list{}, live.Options{})
 	if !sharedlog.IsUnreadable(err) {
-		t.Errorf("got %v, want an UnreadableError", err)
+		t.Errorf("Open() = %v, want an UnreadableError", err)
 	}
 }

@@ -140,7 +140,7 @@ func TestProblem(t *testing.T) {
 	for _, c := range []struct {
 		err             error
 		serviceFailures []live.Failure
-		want            string
+		want            string // the status and the code, or "" if no Failure matches
 	}{
 		{sharedlog.ErrFull, nil, "507 disk-full"},
 		{sharedlog.ErrTooLarge, nil, "413 too-large"},

@@ -38,7 +38,7 @@ func TestBaseLimitsTrimming(t *testing.T) {
 			must(t, log.ShareBase(t.Context(), discard, slot, strings.NewReader(text), int64(len(text))))
 			must(t, log.FetchBase(t.Context(), path))
 			if got, err := os.ReadFile(path); err != nil || string(got) != text {
-				t.Errorf("the base has %d bytes, want %d; %v", len(got), len(text), err)
+				t.Errorf("FetchBase() wrote %d bytes, want %d; reading them returned %v", len(got), len(text), err)
 			}
 			uncached, _ := openLog(t, newStore(), "log")
 			if _, err := enginetest.Get(t, uncached, slot-1); !errors.Is(err, sharedlog.ErrTrimmed) {

@@ -157,7 +157,9 @@ func TestDirectoryWithoutMarker(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		storeURL := newCluster()
 		for service, c := range map[string]struct {
-			fileLog, sharedEntry, log, value string
+			fileLog     string // the service's log directory with a file store
+			sharedEntry string // an entry of its data directory with a shared store
+			log, value  string // a log in that shared store, and the log's first slot
 		}{
 			"auth":    {"realm", "realm/snapshot", "realm", "x"},
 			"chat":    {"log", "shard-0/", "settings/shards", "4 17"},
@@ -213,7 +215,14 @@ func TestStoreLostItsMarker(t *testing.T) {
 func TestInstallationPrefix(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		storeURL := newCluster()
-		for _, c := range []struct{ first, shards, second string }{{"pay", "1", "chat"}, {"chat", "4 17", "pay"}} {
+		for _, c := range []struct {
+			first  string // has unmarked data directly under the prefix
+			shards string // its value of the setting "shards"
+			second string // uses the same log names, and starts later
+		}{
+			{first: "pay", shards: "1", second: "chat"},
+			{first: "chat", shards: "4 17", second: "pay"},
+		} {
 			prefix := "/old-" + c.first
 			writeUnmarked(t, storeURL(prefix), "", map[string]string{
 				"realm": "auth", "settings/shards": c.shards, "shard-0": c.first, "journal-desk": "desk"})

@@ -41,9 +41,12 @@ func whereFromEnv(values map[string]string) string {
 
 // dynamoURL returns the result of store.Where for a DynamoDB endpoint with test credentials.
 func dynamoURL(endpoint, prefix string) string {
-	return whereFromEnv(map[string]string{"STORE": "dynamodb://" + dynamodbtest.Table + prefix +
-		"?endpoint=" + endpoint,
-		"AWS_ACCESS_KEY_ID": "AKID", "AWS_SECRET_ACCESS_KEY": "hush/+&=", "AWS_SESSION_TOKEN": "hush"})
+	return whereFromEnv(map[string]string{
+		"STORE":                 "dynamodb://" + dynamodbtest.Table + prefix + "?endpoint=" + endpoint,
+		"AWS_ACCESS_KEY_ID":     "AKID",
+		"AWS_SECRET_ACCESS_KEY": "hush/+&=",
+		"AWS_SESSION_TOKEN":     "hush",
+	})
 }
 
 func TestDynamoDBPrefixAndSchema(t *testing.T) {
@@ -93,8 +96,8 @@ func TestInvalidDynamoDBURL(t *testing.T) {
 		if strings.Contains(want, "set together") {
 			delete(values, "AWS_SECRET_ACCESS_KEY")
 		}
-		if _, err := store.Open(whereFromEnv(values), "dir", "pay"); err == nil ||
-			!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush") {
+		_, err := store.Open(whereFromEnv(values), "dir", "pay")
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("Open(%q): %v, want %q", text, err, want)
 		}
 	}

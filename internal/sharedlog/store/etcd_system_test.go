@@ -15,8 +15,8 @@ import (
 // Setting fails if etcd refuses the connection. If etcd does not respond, Setting waits until its
 // context is done.
 func TestSettingWithoutEtcd(t *testing.T) {
-	if v, err := open(t, "etcd://"+servetest.Nobody(t), t.TempDir()).Setting(t.Context(), "shards",
-		"1"); err == nil {
+	unreachable := open(t, "etcd://"+servetest.Nobody(t), t.TempDir())
+	if v, err := unreachable.Setting(t.Context(), "shards", "1"); err == nil {
 		t.Errorf("Setting() without a server = %q, want an error", v)
 	}
 	c := etcdtest.Start(t, 1)

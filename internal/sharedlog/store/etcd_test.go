@@ -54,8 +54,14 @@ func TestOpen(t *testing.T) {
 	for _, c := range []struct {
 		text   string
 		shared bool
-	}{{"", false}, {"file", false}, {"etcd://127.0.0.1:2379", true}, {"etcd://a:1,b:2,[::1]:3/some/prefix/", true},
-		{"etcd://a:1/p@q", true}, {"etcds://me:a%2Fb%40c@a:1", true}} {
+	}{
+		{"", false},
+		{"file", false},
+		{"etcd://127.0.0.1:2379", true},
+		{"etcd://a:1,b:2,[::1]:3/some/prefix/", true},
+		{"etcd://a:1/p@q", true},
+		{"etcds://me:a%2Fb%40c@a:1", true},
+	} {
 		s, err := store.Open(c.text, "dir", "pay")
 		if err != nil || s.Shared() != c.shared {
 			t.Errorf("Open(%q): shared %v, %v; want shared %v", c.text, s.Shared(), err, c.shared)
@@ -213,7 +219,14 @@ func TestSnapshotMustFitEtcdQuota(t *testing.T) {
 		bytes int64
 		trim  bool
 		want  bool
-	}{{133, true, true}, {134, true, false}, {200, false, true}, {201, false, false}} {
+	}{
+		// 400 bytes are left below 80%. They must hold three snapshots if the log is trimmed, and
+		// otherwise two.
+		{bytes: 133, trim: true, want: true},
+		{bytes: 134, trim: true, want: false},
+		{bytes: 200, want: true},
+		{bytes: 201, want: false},
+	} {
 		if got := store.Fits(size, c.bytes, c.trim); got != c.want {
 			t.Errorf("Fits(%d bytes, trimmed: %v) = %v, want %v", c.bytes, c.trim, got, c.want)
 		}
@@ -228,10 +241,10 @@ func TestDamagedSnapshotInEtcd(t *testing.T) {
 		trim, damageShared bool
 		check              func(t *testing.T, where, dir string)
 	}{
-		"own copy":                 {false, false, wantRebuilt},
-		"own copy, log trimmed":    {true, false, wantRebuilt},
-		"both copies":              {false, true, wantRebuilt},
-		"both copies, log trimmed": {true, true, wantUnrecoverable},
+		"own copy":                 {check: wantRebuilt},
+		"own copy, log trimmed":    {trim: true, check: wantRebuilt},
+		"both copies":              {damageShared: true, check: wantRebuilt},
+		"both copies, log trimmed": {trim: true, damageShared: true, check: wantUnrecoverable},
 	} {
 		t.Run(name, func(t *testing.T) {
 			where, dir := newEtcd(t), t.TempDir()

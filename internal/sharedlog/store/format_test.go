@@ -42,7 +42,7 @@ func TestOlderDataKeepsItsFormatUntilConfirmed(t *testing.T) {
 			return s.ConfirmFormat(t.Context())
 		}
 		if _, err := confirm("auth"); !errors.Is(err, store.ErrNoData) {
-			t.Errorf("confirming an empty store: got %v, want ErrNoData", err)
+			t.Errorf("ConfirmFormat() on an empty store = %v, want ErrNoData", err)
 		}
 		writeUnmarked(t, where, "auth", map[string]string{"realm": "x"})
 		writeUnmarked(t, where, "pay", map[string]string{store.ShardsLog: "1"})
@@ -81,11 +81,11 @@ func TestNewerFormatEndsTheService(t *testing.T) {
 			return nil
 		})
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("while running: got %v, want %s", err, want)
+			t.Errorf("Abortable() of the running service = %v, want %s", err, want)
 		}
 		_, err = startService(t, where, t.TempDir(), "auth")
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("at startup: got %v, want %s", err, want)
+			t.Errorf("Await() = %v, want %s", err, want)
 		}
 	})
 }

@@ -152,7 +152,7 @@ func TestNoFalseGaps(t *testing.T) {
 				return test.interfere(other.(sharedLog))
 			})
 			if _, err := g.Exists(t.Context()); err != nil || !called {
-				t.Errorf("%s during the check (%v): Exists() = %v, want nil", name, called, err)
+				t.Errorf("%s during the check (hook called: %v): Exists() = %v, want nil and a call of the hook", name, called, err)
 			}
 			must(t, other.Close())
 		}

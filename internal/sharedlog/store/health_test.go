@@ -45,14 +45,21 @@ func TestLostAndReadableReasons(t *testing.T) {
 
 func TestMetrics(t *testing.T) {
 	var b bytes.Buffer
-	store.Logs{"x": {Slots: 7, Bytes: 900, Behind: 1500 * time.Millisecond, LastWrite: time.Minute},
-		"y": {Failure: sharedlog.ErrFull}}.Metrics(&b)
-	for _, want := range []string{`shared_log_slots{log="x"} 7`, `shared_log_bytes_total{log="x"} 900`,
+	logs := store.Logs{
+		"x": {Slots: 7, Bytes: 900, Behind: 1500 * time.Millisecond, LastWrite: time.Minute},
+		"y": {Failure: sharedlog.ErrFull},
+	}
+	logs.Metrics(&b)
+	for _, want := range []string{
+		`shared_log_slots{log="x"} 7`,
+		`shared_log_bytes_total{log="x"} 900`,
 		`shared_log_behind_seconds{log="x"} 1.5`,
-		`shared_log_last_write_seconds{log="x"} 60`, `shared_log_writes_lost{log="x"} 0`,
-		`shared_log_writes_lost{log="y"} 1`} {
+		`shared_log_last_write_seconds{log="x"} 60`,
+		`shared_log_writes_lost{log="x"} 0`,
+		`shared_log_writes_lost{log="y"} 1`,
+	} {
 		if !strings.Contains(b.String(), want+"\n") {
-			t.Errorf("no %s in\n%s", want, b.String())
+			t.Errorf("Metrics() lacks the line %s:\n%s", want, b.String())
 		}
 	}
 }

@@ -90,8 +90,8 @@ func wantNotes(t *testing.T, where, dir string) {
 	if log, ok := p.engine.(store.Based); ok {
 		must(t, log.FetchBase(t.Context(), base))
 	}
-	if got := string(readFile(t, base)) + ", " +
-		string(readFile(t, filepath.Join(dir, "photo"))); got != notesBase+", pixels" {
+	got := string(readFile(t, base)) + ", " + string(readFile(t, filepath.Join(dir, "photo")))
+	if got != notesBase+", pixels" {
 		t.Errorf("the base and the photo are %q, want the contents from writeNotes", got)
 	}
 	journal := openJournal(t, where, dir)
@@ -110,7 +110,14 @@ func moveSteps(m *store.Move) []func(context.Context) error {
 	return []func(context.Context) error{m.Begin, m.Copy, m.Fence, m.Seal, commit, m.Finish}
 }
 
-const allSteps = 6
+// These are values for runMove: the number of steps up to and including Copy, Fence, Commit and
+// Finish.
+const (
+	upToCopy   = 2
+	upToFence  = 3
+	upToCommit = 5
+	allSteps   = 6
+)
 
 // runMove runs the given number of steps of a move.
 func runMove(t *testing.T, from, to, dir string, steps int) *store.Move {
@@ -132,7 +139,7 @@ func wantMoveRejected(t *testing.T, from, to, dir, message string) {
 		m.Close()
 	}
 	if err == nil || !strings.Contains(err.Error(), message) {
-		t.Errorf("the move returns %v, want %q", err, message)
+		t.Errorf("PlanMove() = %v, want %q", err, message)
 	}
 	if diff := cmp.Diff(before, listFiles(t, dir)); diff != "" {
 		t.Errorf("the rejected move changed the directory (-before +after):\n%s", diff)
@@ -190,12 +197,13 @@ func TestInterruptedMove(t *testing.T) {
 				}
 				wantRejected(t, to, dir, "notes", "")
 				_, err := startService(t, from, dir, "notes")
-				// The source is usable until Fence (step 3) if it is shared, and until Commit (step
-				// 5) if it is in files.
-				if usable := steps <= 2 || steps <= 4 && from == "file"; usable != (err == nil) {
+				// The source is usable before Fence if it is shared, and before Commit if it is in
+				// files.
+				usable := steps < upToFence || steps < upToCommit && from == "file"
+				if usable != (err == nil) {
 					t.Errorf("after %d steps, a start on the source = %v, want success: %v", steps, err, usable)
 				}
-				if steps == 5 {
+				if steps == upToCommit {
 					wantMoveRejected(t, from, newCluster()("/other"), dir, "run it again with that target")
 				}
 				runMove(t, from, to, dir, allSteps)
@@ -210,7 +218,7 @@ func TestMoveInterruptedInDirectory(t *testing.T) {
 	eachEngine(t, func(t *testing.T, newCluster func() storeURLFunc) {
 		from := newCluster()("")
 		dir := writeNotes(t, from)
-		retired := runMove(t, from, "file", dir, 5).Retired()
+		retired := runMove(t, from, "file", dir, upToCommit).Retired()
 		must(t, os.Mkdir(retired, 0o700))
 		for _, name := range []string{"events", "journal", store.MarkerName} {
 			must(t, os.Rename(filepath.Join(dir, name), filepath.Join(retired, name)))
@@ -228,8 +236,8 @@ func TestMoveContinues(t *testing.T) {
 		to, dir := newCluster()(""), writeNotes(t, "file")
 		other := t.TempDir()
 		appendToJournal(t, "file", other, 1, []byte("another journal"))
-		runMove(t, "file", to, other, 2)
-		if totals := runMove(t, "file", to, dir, 2).Restore.Totals; totals.Resumed != 0 {
+		runMove(t, "file", to, other, upToCopy)
+		if totals := runMove(t, "file", to, dir, upToCopy).Restore.Totals; totals.Resumed != 0 {
 			t.Errorf("after a partial move of other data, Totals = %+v; want no resumed slots", totals)
 		}
 		appendToJournal(t, "file", dir, 2, []byte("later"))
@@ -323,7 +331,7 @@ func TestMoveSealsTheSource(t *testing.T) {
 		m.Close()
 
 		// The log "events" is sealed now, so a failed attempt must leave the source marked as moved.
-		must(t, runMove(t, from, to, dir, 3).Unfence(t.Context()))
+		must(t, runMove(t, from, to, dir, upToFence).Unfence(t.Context()))
 		wantRejected(t, from, dir, "notes", "was moved")
 
 		runMove(t, from, to, dir, allSteps)
@@ -383,10 +391,10 @@ func TestMoveRetiresRecords(t *testing.T) {
 		from := newCluster()("")
 		dir := writeNotes(t, from)
 		record := filepath.Join(dir, "lost-writes", "events")
-		readFile(t, record)
+		readFile(t, record) // fails the test unless the record exists
 		runMove(t, from, "file", dir, allSteps)
 		if _, err := os.Stat(record); !errors.Is(err, os.ErrNotExist) {
-			t.Errorf("Stat(%s) = %v, want that it does not exist", record, err)
+			t.Errorf("Stat(%s) = %v, want ErrNotExist", record, err)
 		}
 	})
 }
@@ -493,7 +501,7 @@ func TestRestoreVerifiesTheCopy(t *testing.T) {
 			appendToJournal(t, "file", dir, 1, []byte(dir))
 			appendToJournal(t, "file", dir, 2, []byte("same"))
 		}
-		runMove(t, "file", to, dirs[0], 2)
+		runMove(t, "file", to, dirs[0], upToCopy)
 		m, err := planMove(t, "file", to, dirs[1])
 		must(t, err)
 		err = errors.Join(m.Begin(t.Context()), m.Copy(t.Context()))

@@ -14,7 +14,10 @@ import (
 func TestPostgresURL(t *testing.T) {
 	ca := filepath.Join(t.TempDir(), "a b+c@d.pem")
 	must(t, os.Rename(testcert.New(t).CA, ca))
-	for _, test := range []struct{ store, ca, want string }{
+	for _, test := range []struct {
+		store, ca string
+		want      string // a part of the error, or "" for success
+	}{
 		{"postgres://me:hush@db/shop?prefix=acme&sslmode=verify-ca", ca, ""},
 		{"postgresql://me:hush@db/shop", ca + "x", "a b+c@d.pemx: no such file"},
 		{"postgres://me:hush@db/shop?sslrootcert=x", ca, "STORE_CA and the parameter sslrootcert are both set"},

@@ -92,7 +92,8 @@ func TestProcessesStartFromSharedSnapshot(t *testing.T) {
 			trimmed := options != nil
 			if got := strings.Count(logged.String(), "snapshot shared"); got != 3 ||
 				strings.Contains(logged.String(), "trimmed_below=5") != trimmed {
-				t.Errorf("with trimmed = %v, want 3 shared snapshots and a trim only if set; the log has:\n%s", trimmed, logged)
+				t.Errorf("with trimmed = %v, want 3 shared snapshots and a trim only if set; "+
+					"the log has:\n%s", trimmed, logged)
 			}
 			if _, err := enginetest.Get(t, a.engine, 1); errors.Is(err, sharedlog.ErrTrimmed) != trimmed {
 				t.Errorf("with trimmed = %v, Get(1) = %v; want ErrTrimmed only if set", trimmed, err)
@@ -161,11 +162,16 @@ func TestSnapshotIsDue(t *testing.T) {
 		bytes   int64
 		want    bool
 	}{
-		{20_000, 10, 0, true}, {19_999, 10, 0, false}, {20_000, 9, 0, false}, {0, 10, 0, false},
-		{100_000, 60, 100_000 * 256, true}, {99_999, 60, 100_000 * 256, false},
+		{slots: 20_000, minutes: 10, want: true},
+		{slots: 19_999, minutes: 10, want: false},
+		{slots: 20_000, minutes: 9, want: false},
+		{slots: 0, minutes: 10, want: false},
+		{slots: 100_000, minutes: 60, bytes: 100_000 * 256, want: true},
+		{slots: 99_999, minutes: 60, bytes: 100_000 * 256, want: false},
 	} {
-		if got := store.Due(headAt(5+c.slots, 5+c.minutes),
-			&snapshots.Stored{Head: headAt(5, 5), StateBytes: c.bytes}); got != c.want {
+		local := headAt(5+c.slots, 5+c.minutes)
+		got := store.Due(local, &snapshots.Stored{Head: headAt(5, 5), StateBytes: c.bytes})
+		if got != c.want {
 			t.Errorf("Due() after %d slots and %d minutes with %d bytes = %v, want %v",
 				c.slots, c.minutes, c.bytes, got, c.want)
 		}

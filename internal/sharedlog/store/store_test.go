@@ -120,9 +120,13 @@ func TestFirstSettingWins(t *testing.T) {
 
 func TestHasPrefix(t *testing.T) {
 	for where, want := range map[string]bool{
-		"": false, "file": false, "etcd://a:1,b:2": false, "etcd://a:1/": false,
-		"etcds://u:p%2F@a:1?ca=/etc/ca.pem":             false,
-		"dynamodb://table?endpoint=http://127.0.0.1:1/": false, "etcd://a:1/town": true,
+		"":                                  false,
+		"file":                              false,
+		"etcd://a:1,b:2":                    false,
+		"etcd://a:1/":                       false,
+		"etcds://u:p%2F@a:1?ca=/etc/ca.pem": false,
+		"dynamodb://table?endpoint=http://127.0.0.1:1/": false,
+		"etcd://a:1/town":                true,
 		"dynamodb://table/town?region=x": true,
 	} {
 		if got := store.HasPrefix(where); got != want {

@@ -26,8 +26,12 @@ func TestEtcdWithAuthAndTLS(t *testing.T) {
 	etcdtest.Protect(t, cluster, files.Client(t), etcdtest.User{
 		Name: "p@y", Password: password, Prefix: "dongne/pay/",
 	})
-	values := map[string]string{"STORE_CA": files.CA, "STORE_CERT": files.ClientCert, "STORE_KEY": files.ClientKey,
-		"STORE": "etcds://p%40y:" + url.PathEscape(password) + "@" + cluster.Endpoints()[0]}
+	values := map[string]string{
+		"STORE":      "etcds://p%40y:" + url.PathEscape(password) + "@" + cluster.Endpoints()[0],
+		"STORE_CA":   files.CA,
+		"STORE_CERT": files.ClientCert,
+		"STORE_KEY":  files.ClientKey,
+	}
 	logged := &bytes.Buffer{}
 	logger := slog.New(slog.NewTextHandler(logged, nil))
 	s := open(t, whereFromEnv(values), t.TempDir())
@@ -52,8 +56,8 @@ func TestEtcdWithAuthAndTLS(t *testing.T) {
 			must(t, os.WriteFile(path, tt.renewed[i], 0o600))
 		}
 		log.Close() // closes the idle connections, so that Get reads the certificate again
-		if _, err := log.Get(t.Context(), 2); !errors.Is(err, tt.want) ||
-			!strings.Contains(err.Error(), tt.message) {
+		_, err := log.Get(t.Context(), 2)
+		if !errors.Is(err, tt.want) || !strings.Contains(err.Error(), tt.message) {
 			t.Errorf("with a renewed certificate: %v, want %v", err, tt.want)
 		}
 	}
