@@ -144,7 +144,7 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 		"longer":  {rewritten: slots + 1, want: sharedlog.Taken},
 		"trimmed": {trim: true, want: sharedlog.Created},
 	} {
-		for _, reads := range []bool{false, true} {
+		for _, readsFirst := range []bool{false, true} {
 			f := newFake()
 			writer, other := f.log(t), f.log(t)
 			for slot := uint64(1); slot <= slots; slot++ {
@@ -159,7 +159,7 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 					wantCreate(t, other, slot, data(slot, "b"), sharedlog.Created)
 				}
 			}
-			if reads {
+			if readsFirst {
 				_, err := writer.Get(t.Context(), slots+1)
 				lost := errors.Is(err, sharedlog.ErrAhead)
 				absent := errors.Is(err, sharedlog.ErrAbsent)
@@ -203,10 +203,10 @@ func TestRestoreOfNonAtomicBackup(t *testing.T) {
 			oldTail = f.Items()["tail"]
 		}
 	}
-	newer := f.Items()
-	older := maps.Clone(newer)
-	older["tail"] = oldTail
-	f.Replace("p", older)
+	allItems := f.Items()
+	withOldTail := maps.Clone(allItems)
+	withOldTail["tail"] = oldTail
+	f.Replace("p", withOldTail)
 	log := f.log(t)
 	for slot := uint64(5); slot <= 7; slot++ {
 		wantCreate(t, log, slot, fmt.Append(nil, "b ", slot), sharedlog.Created)
@@ -216,8 +216,8 @@ func TestRestoreOfNonAtomicBackup(t *testing.T) {
 			t.Errorf("Get(%d) = %q, %v; want %q", slot, got, err, want)
 		}
 	}
-	delete(newer, "slot/00000000000000000005")
-	f.Replace("p", newer)
+	delete(allItems, "slot/00000000000000000005")
+	f.Replace("p", allItems)
 	_, err := f.log(t).Get(t.Context(), 5)
 	if !errors.Is(err, sharedlog.ErrDamaged) || !strings.Contains(err.Error(), "slot 5") {
 		t.Errorf("Get() of a slot that the backup lacks = %v, want ErrDamaged for slot 5", err)

@@ -83,15 +83,15 @@ func (f *fake) RoundTrip(r *http.Request) (*http.Response, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.requests++
-	c := noFault
+	injected := noFault
 	if f.chooseFault != nil {
-		c = f.chooseFault(operation)
+		injected = f.chooseFault(operation)
 	}
 	apply := func() (int, string) { return f.Do(operation, body) }
 	status, reply := http.StatusInternalServerError,
 		dynamodbtest.ErrorBody("com.amazonaws.dynamodb.v20120810#InternalServerError", "Internal server error")
 	w := httptest.NewRecorder()
-	switch c {
+	switch injected {
 	case throttles:
 		status, reply = http.StatusBadRequest,
 			dynamodbtest.ErrorBody(
@@ -103,7 +103,7 @@ func (f *fake) RoundTrip(r *http.Request) (*http.Response, error) {
 		f.mu.Unlock()
 		<-r.Context().Done()
 		f.mu.Lock()
-		if c == hangsThenApplies {
+		if injected == hangsThenApplies {
 			f.delayed = append(f.delayed, func() { apply() })
 		}
 		return nil, r.Context().Err()

@@ -443,11 +443,11 @@ func TestCreateRetriesAndInvalidSlots(t *testing.T) {
 func TestReadAheadShrinksForLargeSlots(t *testing.T) {
 	f := newFake()
 	endpoints := []string{f.serve(t)}
-	const small = 80
-	slots := uint64(small + testsize.Fewer(20))
+	const smallSlots = 80
+	slots := uint64(smallSlots + testsize.Fewer(20))
 	for slot := uint64(1); slot <= slots; slot++ {
 		data := make([]byte, 1<<20)
-		if slot <= small {
+		if slot <= smallSlots {
 			data = data[:1]
 		}
 		f.Keys[fmt.Sprintf("p/slot/%020d", slot)] = etcdtest.Value{Data: data, Created: 1}

@@ -16,7 +16,7 @@ import (
 type fake struct {
 	mu sync.Mutex
 	etcdtest.Memory
-	old         *etcdtest.Memory   // an earlier state, which stale reads see
+	staleState  *etcdtest.Memory   // an earlier state, which stale reads see
 	delayed     []func()           // requests that will be applied later
 	chooseFault func(string) fault // if set, returns the fault for a request's path; guarded by mu
 	requests    int
@@ -87,15 +87,15 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		io.WriteString(w, reply)
 		return
 	}
-	c := noFault
+	injected := noFault
 	if f.chooseFault != nil {
-		c = f.chooseFault(r.URL.Path)
+		injected = f.chooseFault(r.URL.Path)
 	}
 	apply := func() (int, string) { return f.Do(r.URL.Path, body) }
 	const old503 = `{"error":"etcdserver: request timed out","message":"etcdserver: request timed out","code":14}`
 	const new503 = `{"code":14,"message":"etcdserver: request timed out","details":[]}`
 	status, reply := http.StatusServiceUnavailable, old503
-	switch c {
+	switch injected {
 	case unavailable:
 	case unavailableNewFormat:
 		reply = new503
@@ -106,7 +106,7 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		notify(f.hung)
 		<-r.Context().Done()
 		f.mu.Lock()
-		if c == hangsThenApplies {
+		if injected == hangsThenApplies {
 			apply()
 		}
 		notify(f.hangEnded)
@@ -129,8 +129,8 @@ func (f *fake) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case sendsHTML:
 		status, reply = http.StatusOK, "<html>Bad gateway</html>"
 	case readsStale:
-		if f.old != nil && r.URL.Path == "/v3/kv/range" {
-			status, reply = f.old.Do(r.URL.Path, body)
+		if f.staleState != nil && r.URL.Path == "/v3/kv/range" {
+			status, reply = f.staleState.Do(r.URL.Path, body)
 		} else {
 			status, reply = apply()
 		}
@@ -158,5 +158,5 @@ func notify(c chan struct{}) {
 func (f *fake) saveStaleState() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.old = &etcdtest.Memory{Revision: f.Revision, Keys: maps.Clone(f.Keys)}
+	f.staleState = &etcdtest.Memory{Revision: f.Revision, Keys: maps.Clone(f.Keys)}
 }

@@ -196,42 +196,42 @@ func (s *stallingEngine) Create(ctx context.Context, slot uint64, data []byte) (
 // Meanwhile another writer continues, and may trim the log. After the first writer resumes, its
 // request must be in the log at most once, consistent with the outcome that it reports.
 func testWriterPaused(t *testing.T, c *etcd.Cluster) {
-	for _, where := range []string{"before", "after"} {
+	for _, pausePoint := range []string{"before", "after"} {
 		for _, trims := range []bool{false, true} {
-			t.Run(fmt.Sprintf("%s/trims=%v", where, trims), func(t *testing.T) {
-				prefix := fmt.Sprint("writer/", where, trims)
+			t.Run(fmt.Sprintf("%s/trims=%v", pausePoint, trims), func(t *testing.T) {
+				prefix := fmt.Sprint("writer/", pausePoint, trims)
 				pauseWriter(t, openWithTimeout(t, c.Endpoints(), prefix, time.Second),
-					openWithTimeout(t, c.Endpoints(), prefix, time.Second), where, trims)
+					openWithTimeout(t, c.Endpoints(), prefix, time.Second), pausePoint, trims)
 			})
 		}
 	}
 }
 
-func pauseWriter(t *testing.T, ownerEngine, otherEngine *etcdlog.Log, where string, trims bool) {
+func pauseWriter(t *testing.T, pausedEngine, otherEngine *etcdlog.Log, pausePoint string, trims bool) {
 	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 	defer cancel()
 	gate := make(chan struct{}, 100)
-	paused := &stallingEngine{Engine: withSnapshots{ownerEngine, &snapshots{}}, reached: make(chan struct{}, 100)}
-	if where == "before" {
+	paused := &stallingEngine{Engine: withSnapshots{pausedEngine, &snapshotStore{}}, reached: make(chan struct{}, 100)}
+	if pausePoint == "before" {
 		paused.before = gate
 	} else {
 		paused.after = gate
 	}
-	sharedSnapshots := paused.Engine.(withSnapshots).snapshots
+	sharedSnapshots := paused.Engine.(withSnapshots).snapshotStore
 	other, err := live.Open(ctx, withSnapshots{otherEngine, sharedSnapshots}, &enginetest.Journal{}, live.Options{})
 	must(t, err)
 	defer other.Close()
-	owner, err := live.Open(ctx, stalledWithSnapshots{paused, sharedSnapshots}, &enginetest.Journal{},
+	pausedWriter, err := live.Open(ctx, stalledWithSnapshots{paused, sharedSnapshots}, &enginetest.Journal{},
 		live.Options{})
 	must(t, err)
-	defer owner.Close()
+	defer pausedWriter.Close()
 	release := sync.OnceFunc(func() { close(gate) })
 	defer release() // otherwise Close would block forever if the test fails
 	var h enginetest.History
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		h.Propose(ctx, owner, "the owner's")
+		h.Propose(ctx, pausedWriter, "the owner's")
 	}()
 	<-paused.reached
 	for i := range 20 {
@@ -249,17 +249,17 @@ func pauseWriter(t *testing.T, ownerEngine, otherEngine *etcdlog.Log, where stri
 	must(t, h.Propose(ctx, other, "after"))
 	// After a trim, this outcome may be unknown too, because the slots that would show it are gone.
 	// The request after it must succeed.
-	if err := h.Propose(ctx, owner, "the owner's next"); err != nil && !trims {
+	if err := h.Propose(ctx, pausedWriter, "the owner's next"); err != nil && !trims {
 		t.Error(err)
 	}
-	must(t, h.Propose(ctx, owner, "the owner's last"))
+	must(t, h.Propose(ctx, pausedWriter, "the owner's last"))
 	items = append(items, commandsAfter(t, ctx, otherEngine, tail)...)
 	if err := enginetest.Check(h.Calls(), items); err != nil {
 		t.Error(err)
 	}
 	call := h.Calls()[0]
 	want := sharedlog.Applied
-	if trims && where == "before" {
+	if trims && pausePoint == "before" {
 		want = sharedlog.Unknown
 	}
 	if call.Outcome != want {
@@ -285,20 +285,20 @@ func commandsAfter(t *testing.T, ctx context.Context, e live.Engine, slot uint64
 	}
 }
 
-// snapshots keeps the newest snapshot for all writers.
-type snapshots struct {
+// snapshotStore keeps the newest snapshot for all writers.
+type snapshotStore struct {
 	mu   sync.Mutex
 	data []byte // guarded by mu
 }
 
-func (s *snapshots) SaveSnapshot(_ context.Context, _ uint64, data []byte) error {
+func (s *snapshotStore) SaveSnapshot(_ context.Context, _ uint64, data []byte) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.data = bytes.Clone(data)
 	return nil
 }
 
-func (s *snapshots) LoadSnapshot(context.Context) ([]byte, error) {
+func (s *snapshotStore) LoadSnapshot(context.Context) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.data == nil {
@@ -309,12 +309,12 @@ func (s *snapshots) LoadSnapshot(context.Context) ([]byte, error) {
 
 type withSnapshots struct {
 	live.Engine
-	*snapshots
+	*snapshotStore
 }
 
 type stalledWithSnapshots struct {
 	*stallingEngine
-	*snapshots
+	*snapshotStore
 }
 
 // A full etcd rejects new slots with the correct outcome, and still serves reads.

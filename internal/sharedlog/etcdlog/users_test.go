@@ -197,11 +197,11 @@ func TestCertificates(t *testing.T) {
 	other := newFake()
 	untrusted := httptest.NewTLSServer(other) // its certificate is from an unknown authority
 	defer untrusted.Close()
-	unknown := strings.TrimPrefix(untrusted.URL, "https://")
+	untrustedAddress := strings.TrimPrefix(untrusted.URL, "https://")
 	wantRefused(t,
-		logOf(t, connect(t, etcdlog.Config{Endpoints: []string{servetest.Nobody(t), unknown},
+		logOf(t, connect(t, etcdlog.Config{Endpoints: []string{servetest.Nobody(t), untrustedAddress},
 			TLS: secure}), "none"), "unknown authority")
-	log := logOf(t, connect(t, etcdlog.Config{Endpoints: []string{unknown, endpoints[0]}, TLS: secure}), "two")
+	log := logOf(t, connect(t, etcdlog.Config{Endpoints: []string{untrustedAddress, endpoints[0]}, TLS: secure}), "two")
 	if o, err := log.Create(t.Context(), 1, []byte("1")); o != sharedlog.Created || other.requests > 0 {
 		t.Errorf("Create() with one untrusted server = %v, %v, and that server got %d requests; want created and 0", o, err, other.requests)
 	}

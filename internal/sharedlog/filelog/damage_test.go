@@ -46,13 +46,13 @@ func reopen(t *testing.T, m *memFS) ([]string, Report, error) {
 
 // checkAppendWorks appends a slot to the log in m, which has the slots before, and checks that it
 // survives a reopen.
-func checkAppendWorks(t *testing.T, m *memFS, before []string) {
+func checkAppendWorks(t *testing.T, m *memFS, existing []string) {
 	t.Helper()
 	log := openIn(t, m, 0)
-	enginetest.MustCreate(t, log, uint64(len(before))+1, []byte("next"))
+	enginetest.MustCreate(t, log, uint64(len(existing))+1, []byte("next"))
 	log.Close()
 	after, report, err := reopen(t, m)
-	if err != nil || len(after) != len(before)+1 || after[len(before)] != "next" || report.Cut.Bytes != 0 {
+	if err != nil || len(after) != len(existing)+1 || after[len(existing)] != "next" || report.Cut.Bytes != 0 {
 		t.Fatalf("reopen() after recovery and an append = %q, %v, %v; want the new slot and nothing discarded", after, report, err)
 	}
 }
@@ -90,12 +90,12 @@ func TestCrashAtEveryByte(t *testing.T) {
 			for _, p := range got {
 				end += int(recordBytes(len(p)))
 			}
-			cut := Cut{}
+			wantCut := Cut{}
 			if dataEnd > end {
-				cut = Cut{File: fileName(1, segmentSuffix), Offset: int64(end), Bytes: int64(dataEnd - end)}
+				wantCut = Cut{File: fileName(1, segmentSuffix), Offset: int64(end), Bytes: int64(dataEnd - end)}
 			}
-			if report.Cut != cut {
-				t.Fatalf("cut at byte %d (zeros: %v): report %+v, want %+v", at, zeros, report.Cut, cut)
+			if report.Cut != wantCut {
+				t.Fatalf("cut at byte %d (zeros: %v): report %+v, want %+v", at, zeros, report.Cut, wantCut)
 			}
 			checkAppendWorks(t, m, got)
 		}
@@ -207,11 +207,11 @@ func TestStaleRecordsAreIgnored(t *testing.T) {
 // mistake these copies for signs of damage.
 func TestTornPayloadWithCopiedRecords(t *testing.T) {
 	m, f := writeLog(t, "one", "two")
-	quote := string(f.current[segmentHeaderBytes:][:2*recordBytes(3)])
+	copiedRecords := string(f.current[segmentHeaderBytes:][:2*recordBytes(3)])
 	log := openIn(t, m, 0)
-	enginetest.MustCreate(t, log, 3, []byte(quote+"end"))
+	enginetest.MustCreate(t, log, 3, []byte(copiedRecords+"end"))
 	log.Close()
-	f.current[segmentHeaderBytes+2*recordBytes(3)+recordHeaderBytes+int64(len(quote))] = 0
+	f.current[segmentHeaderBytes+2*recordBytes(3)+recordHeaderBytes+int64(len(copiedRecords))] = 0
 	got, report, err := reopen(t, m)
 	if err != nil || len(got) != 2 || report.Cut.Bytes == 0 {
 		t.Fatalf("reopen() = %q, %v, %v; want two slots and a discarded write", got, report, err)
@@ -387,12 +387,12 @@ func TestFullWhenSyncing(t *testing.T) {
 		m := newMemFS(1)
 		log := openIn(t, m, segmentBytes)
 		enginetest.MustCreate(t, log, 1, make([]byte, 500))
-		m.fullSync = true
+		m.syncReportsFull = true
 		if outcome, err := log.Create(t.Context(), 2,
 			make([]byte, 600)); outcome != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrFull) {
 			t.Fatalf("Create on a full disk = %v, %v; want not_applied, ErrFull", outcome, err)
 		}
-		m.fullSync = false
+		m.syncReportsFull = false
 		enginetest.MustCreate(t, log, 2, make([]byte, 600))
 		m.syncFails = true
 		if outcome, err := log.Create(t.Context(), 3,

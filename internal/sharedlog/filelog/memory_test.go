@@ -34,12 +34,12 @@ type memFS struct {
 	dead        bool
 	written     bool // the current process has written to a file
 
-	full           bool // the disk is full, so most writes stop partway
-	fullSync       bool // Sync reports a full disk
-	syncFails      bool // the next Sync fails and drops the unsynced writes
-	skipSync       bool // a mutant: sync does nothing
-	skipSyncDir    bool // a mutant: syncDir does nothing
-	skipSyncAtOpen bool // a mutant: sync does nothing before the first write
+	full            bool // the disk is full, so most writes stop partway
+	syncReportsFull bool // Sync reports a full disk
+	syncFails       bool // the next Sync fails and drops the unsynced writes
+	skipSync        bool // a mutant: sync does nothing
+	skipSyncDir     bool // a mutant: syncDir does nothing
+	skipSyncAtOpen  bool // a mutant: sync does nothing before the first write
 }
 
 // inode is a file. It has the durable content, the content that the process sees, and the unsynced
@@ -86,7 +86,7 @@ func (m *memFS) restart(powerFailure bool) {
 		m.loseUnsynced()
 	}
 	m.locked, m.dead, m.crashAtCall, m.written = false, false, 0, false
-	m.full, m.fullSync, m.syncFails = false, false, false
+	m.full, m.syncReportsFull, m.syncFails = false, false, false
 }
 
 // loseUnsynced simulates a power failure. It makes a random part of the unsynced changes durable
@@ -246,7 +246,7 @@ func (f *memFile) Sync() error {
 	if f.dir.countCall() {
 		return errDead
 	}
-	if f.dir.fullSync {
+	if f.dir.syncReportsFull {
 		return syscall.ENOSPC
 	}
 	if f.dir.syncFails { // like Linux, mark the pages as clean although they were not written

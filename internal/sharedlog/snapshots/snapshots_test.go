@@ -244,7 +244,7 @@ func TestConcurrentTrimsLoseNoData(t *testing.T) {
 				yields <- -1
 			})
 		}
-		check := func() {
+		checkSnapshotCoversTrim := func() {
 			floor := uint64(1)
 			for ; ; floor++ {
 				if _, err := log.Get(t.Context(), floor); err == nil {
@@ -274,7 +274,7 @@ func TestConcurrentTrimsLoseNoData(t *testing.T) {
 			if running == 0 {
 				break
 			}
-			check()
+			checkSnapshotCoversTrim()
 			k := rng.IntN(len(waiting))
 			i := waiting[k]
 			waiting = slices.Delete(waiting, k, k+1)
