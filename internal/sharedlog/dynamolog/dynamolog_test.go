@@ -140,7 +140,7 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 		"emptied":  {rewritten: 0, want: sharedlog.NotApplied},
 		"shorter":  {rewritten: slots - 2, want: sharedlog.NotApplied},
 		"replaced": {rewritten: slots, want: sharedlog.NotApplied},
-		// The replica then detects the fork from the next slot's hash.
+		// The create is only Taken. The replica then detects the fork from the next slot's hash.
 		"longer":  {rewritten: slots + 1, want: sharedlog.Taken},
 		"trimmed": {trim: true, want: sharedlog.Created},
 	} {

@@ -46,7 +46,7 @@ func runWithRandomFaults(t *testing.T, seed uint64, mutant func(live.Engine) liv
 	}
 	rng := rand.New(rand.NewPCG(seed, 0))
 	var outageEnd time.Time          // most outages last longer than the timeout of a Create
-	f.setFaults(func(string) fault { // under the fake's lock
+	f.setFaults(func(string) fault { // runs with the fake's lock held
 		if rng.IntN(5) == 0 {
 			f.applyDelayedLocked(1)
 		}

@@ -50,7 +50,8 @@ func (f responder) log(t *testing.T) *dynamolog.Log {
 // emptyPage is a response to Query without items, whose key sorts before all items.
 const emptyPage = `{"Items":[],"LastEvaluatedKey":{"log":{"S":"p"},"item":{"S":"0"}}}`
 
-// Every query starts with an empty page, and ends with an empty LastEvaluatedKey.
+// The engine must handle a server that starts every query with an empty page, and marks the last
+// page with an empty LastEvaluatedKey instead of omitting it.
 func TestUnusualPages(t *testing.T) {
 	memory := dynamodbtest.NewMemory()
 	queries := 0

@@ -46,6 +46,7 @@ func TestCheck(t *testing.T) {
 	call := func(item string, o sharedlog.Outcome, position, start, end int) enginetest.Call {
 		return enginetest.Call{Item: item, Outcome: o, Position: position, Start: start, End: end}
 	}
+	// The arguments are the item, its outcome and position, and the logical start and end times.
 	calls := []enginetest.Call{
 		call("a", applied, 1, 1, 2), call("b", applied, 2, 3, 7), call("c", unknown, 0, 4, 5),
 		call("d", notApplied, 0, 6, 8), call("e", unknown, 0, 9, 0), call("f", applied, 3, 10, 11),

@@ -37,6 +37,7 @@ var mutants = map[string]struct {
 	}},
 }
 
+// overwrites is an engine in which a second create of a slot replaces its content.
 type overwrites struct {
 	*enginetest.Memory
 	own map[uint64][]byte
@@ -56,6 +57,7 @@ func (o overwrites) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	return o.Memory.Get(ctx, slot)
 }
 
+// cachesAbsence is an engine that never reads a slot again after it was absent.
 type cachesAbsence struct {
 	*enginetest.Memory
 	absent sync.Map
@@ -72,6 +74,7 @@ func (r *cachesAbsence) Get(ctx context.Context, slot uint64) ([]byte, error) {
 	return data, err
 }
 
+// alwaysCreated is an engine that reports Created even if the slot was taken.
 type alwaysCreated struct{ *enginetest.Memory }
 
 func (e alwaysCreated) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
@@ -79,12 +82,14 @@ func (e alwaysCreated) Create(ctx context.Context, slot uint64, data []byte) (sh
 	return sharedlog.Created, nil
 }
 
+// truncates is an engine that stores only the first 64 KiB of a slot.
 type truncates struct{ *enginetest.Memory }
 
 func (c truncates) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
 	return c.Memory.Create(ctx, slot, data[:min(len(data), 64<<10)])
 }
 
+// noFloor is an engine that reports Created for a trimmed slot.
 type noFloor struct{ *enginetest.Memory }
 
 func (n noFloor) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
@@ -95,6 +100,7 @@ func (n noFloor) Create(ctx context.Context, slot uint64, data []byte) (sharedlo
 	return outcome, err
 }
 
+// oldSnapshots is an engine that silently drops all snapshots after slot 1.
 type oldSnapshots struct{ *enginetest.Memory }
 
 func (o oldSnapshots) SaveSnapshot(ctx context.Context, slot uint64, data []byte) error {

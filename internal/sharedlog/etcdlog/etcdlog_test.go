@@ -109,7 +109,7 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 			bytes.Repeat([]byte{0xff}, int(slot%4))...)
 	}
 	for name, c := range map[string]struct {
-		rewritten uint64 // slots that another writer creates after the loss, if the log had 5
+		rewritten uint64 // slots that another writer creates after the loss of 5; longer logs get more
 		trim      bool
 		want      sharedlog.Outcome
 	}{
@@ -117,7 +117,7 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 		"emptied":  {rewritten: 0, want: sharedlog.NotApplied},
 		"shorter":  {rewritten: 4, want: sharedlog.NotApplied},
 		"replaced": {rewritten: 5, want: sharedlog.NotApplied},
-		// The replica then detects the fork from the next slot's hash.
+		// The create is only Taken. The replica then detects the fork from the next slot's hash.
 		"longer":  {rewritten: 6, want: sharedlog.Taken},
 		"trimmed": {trim: true, want: sharedlog.Created},
 	} {
@@ -164,6 +164,7 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 // deletePrefix deletes all keys under a prefix, which simulates the restore of an older backup.
 func deletePrefix(t *testing.T, endpoint, prefix string) {
 	t.Helper()
+	// "0" is the character after "/", so the range covers all keys under the prefix.
 	all := map[string][]byte{"key": []byte(prefix + "/"), "range_end": []byte(prefix + "0")}
 	servetest.NewClient(t, "http://"+endpoint).Post("/v3/kv/deleterange", all).Want(200)
 }
@@ -194,7 +195,8 @@ func TestReadsAhead(t *testing.T) {
 	const slots = 1000
 	fill(t, writer, slots, "")
 	reader, lateWriter := open(t, endpoints, "p"), open(t, endpoints, "p")
-	// 7 requests to reach a batch of 64 slots, and a few more at the end.
+	// The read-ahead doubles, so it takes 7 requests to reach 64 slots. A few more are needed at
+	// the end.
 	const maxRequests = 7 + slots/64 + 3
 	before := f.requests
 	for slot := uint64(1); slot <= slots; slot++ {

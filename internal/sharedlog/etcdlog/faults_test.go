@@ -285,7 +285,7 @@ func commandsAfter(t *testing.T, ctx context.Context, e live.Engine, slot uint64
 	}
 }
 
-// snapshotStore keeps the newest snapshot for all writers.
+// A snapshotStore keeps the newest snapshot for all writers.
 type snapshotStore struct {
 	mu   sync.Mutex
 	data []byte // guarded by mu

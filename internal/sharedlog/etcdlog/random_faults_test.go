@@ -65,7 +65,7 @@ func runWithRandomFaults(t *testing.T, seed uint64, mutant func(live.Engine) liv
 		logs = append(logs, log)
 	}
 	rng := rand.New(rand.NewPCG(seed, 0))
-	f.setFaults(func(string) fault { // under the fake's lock
+	f.setFaults(func(string) fault { // runs with the fake's lock held
 		if n := rng.IntN(5); n == 0 && len(f.delayed) > 0 {
 			f.delayed[0]()
 			f.delayed = f.delayed[1:]

@@ -94,7 +94,8 @@ func (model *crashModel) verify() error {
 
 func (model *crashModel) payload() []byte {
 	data := make([]byte, 1+model.rng.IntN(1200))
-	if model.rng.IntN(3) > 0 { // otherwise use zeros, with which a partial record may look complete
+	// The other payloads are zeros, with which a partial record may look complete.
+	if model.rng.IntN(3) > 0 {
 		readerOf(model.rng).Read(data)
 	}
 	data[0] = 1
@@ -208,7 +209,8 @@ func TestFailedSyncStopsWrites(t *testing.T) {
 		lost := false
 		for seed := range uint64(20) {
 			model := newCrashModel(seed)
-			// Space for both slots, so the failing sync is for a record and not for an extension.
+			// Reserve space for both slots, so that the failing sync is for a record and not for an
+			// extension.
 			model.grow = 6000
 			must(t, model.start())
 			must(t, model.create(1))

@@ -44,8 +44,8 @@ func reopen(t *testing.T, m *memFS) ([]string, Report, error) {
 	return got, report, nil
 }
 
-// checkAppendWorks appends a slot to the log in m, which has the slots before, and checks that it
-// survives a reopen.
+// checkAppendWorks appends a slot to the log in m, and checks that it survives a reopen. existing
+// lists the payloads that the log already has.
 func checkAppendWorks(t *testing.T, m *memFS, existing []string) {
 	t.Helper()
 	log := openIn(t, m, 0)
@@ -211,6 +211,7 @@ func TestTornPayloadWithCopiedRecords(t *testing.T) {
 	log := openIn(t, m, 0)
 	enginetest.MustCreate(t, log, 3, []byte(copiedRecords+"end"))
 	log.Close()
+	// Tear the third record by zeroing the first byte of "end".
 	f.current[segmentHeaderBytes+2*recordBytes(3)+recordHeaderBytes+int64(len(copiedRecords))] = 0
 	got, report, err := reopen(t, m)
 	if err != nil || len(got) != 2 || report.Cut.Bytes == 0 {
@@ -233,6 +234,7 @@ func writeSegments(t *testing.T, m *memFS, slots uint64) *Log {
 
 // Open fails if a segment is missing, truncated, renamed, from another log or in an unknown format.
 func TestInconsistentSegmentsAreRejected(t *testing.T) {
+	// Each segment holds four slots.
 	second, third := fileName(5, segmentSuffix), fileName(9, segmentSuffix)
 	for name, damage := range map[string]func(*memFS){
 		"first is gone":   func(m *memFS) { delete(m.current, fileName(1, segmentSuffix)) },
@@ -330,7 +332,7 @@ func TestTrim(t *testing.T) {
 		}
 		log.Close()
 		m.restart(true)
-		// Simulate deletions that were lost in the crash.
+		// Put an old segment and an old snapshot back, as if the crash had undone their deletion.
 		m.current[fileName(1, segmentSuffix)], m.current[fileName(3, snapshotSuffix)] = first, first
 		log = openIn(t, m, 1024)
 	}

@@ -103,6 +103,8 @@ func TestReadAtWhileWriting(t *testing.T) {
 	stop()
 	wg.Wait()
 	size := len(slotData(1))
+	// Each pair is an offset and a length. The last offset is the largest int, so that the sum
+	// overflows.
 	for _, bad := range [][2]int{{-1, 1}, {0, -1}, {0, size + 1}, {size, 1}, {int(^uint(0) >> 1), 1}} {
 		if _, err := log.ReadAt(1, bad[0], bad[1]); err == nil {
 			t.Errorf("ReadAt(1, %d, %d) of %d bytes succeeded", bad[0], bad[1], size)

@@ -100,8 +100,8 @@ func writeUntilKilled(dir, kind string) {
 	}
 }
 
-// killWriter starts a writer process, and kills it after it has acknowledged more than acks slots.
-// It returns the last acknowledged slot.
+// killWriter starts a writer process on a log with the given tail, and kills it once it has
+// acknowledged acks+1 slots. It returns the last acknowledged slot.
 func killWriter(t *testing.T, dir, kind string, tail uint64, acks int) uint64 {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])

@@ -52,7 +52,8 @@ func TestLazyLogIndexesOnlyNewestSegments(t *testing.T) {
 
 }
 
-// Open reads only the ends of an old segment. Damage in between is reported when it is read.
+// Open reads only the header and the end of an old segment. Damage in between is reported when the
+// segment is read.
 func TestLazyOpenReadsEnds(t *testing.T) {
 	dir := t.TempDir()
 	options := Options{Lazy: true, SegmentBytes: 16 * initialSearchBytes, grow: 128}

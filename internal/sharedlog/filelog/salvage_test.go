@@ -13,6 +13,8 @@ import (
 
 // For each kind of damage, Salvage reads all other slots and reports the position of the damage.
 func TestSalvage(t *testing.T) {
+	// The log has three segments with two slots each. A segment's header has 64 bytes, and a record
+	// has 80. want lists the slots that Salvage reads, and then the damage in brackets.
 	for name, c := range map[string]struct {
 		damage func(files []string) error
 		want   string

@@ -71,8 +71,8 @@ func createInBackground(ctx context.Context, log *pglog.Log, slot uint64, data s
 	return result
 }
 
-// testStalledWriter stalls an insert after it has checked the floor, until its slot has been created
-// by another writer and trimmed.
+// testStalledWriter stalls an insert after it has checked the floor. In the meantime, another
+// writer creates that slot and trims it. The stalled create must not be reported as Created.
 func testStalledWriter(t *testing.T, server *postgres.Server) {
 	postgrestest.SQL(t, server, `CREATE FUNCTION stall() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
 			WHILE EXISTS (SELECT FROM dongne_slots WHERE log = NEW.log AND slot = 1) LOOP
@@ -96,7 +96,8 @@ func testStalledWriter(t *testing.T, server *postgres.Server) {
 	wantError(t, err, sharedlog.ErrTrimmed, "starts at slot 3")
 }
 
-// testRestart crashes a server whose default is synchronous_commit=off, which would lose the last slots.
+// testRestart crashes a server whose default is synchronous_commit=off. The last slots would be
+// lost if the engine did not override that setting.
 func testRestart(t *testing.T, server *postgres.Server) {
 	writer, reader := open(t, server.URL(), "restart"), open(t, server.URL(), "restart")
 	wantNotApplied(t, reader, 2, nil, "previous slot does not exist") // leaves an idle connection
@@ -158,7 +159,8 @@ func testSynchronous(t *testing.T, primary *postgres.Server) {
 	const waiting = " FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
 	log := open(t, primary.URL(), "synchronous")
 	setStandbys("*")
-	// The setting takes effect when the checkpointer has read it, which it does before a checkpoint.
+	// The setting takes effect once the checkpointer process has read it. That process rereads its
+	// settings before a checkpoint, so force one.
 	awaitRow(t, primary, "SELECT 1 WHERE current_setting('synchronous_standby_names') = '*'")
 	postgrestest.SQL(t, primary, "CHECKPOINT")
 	for attempt := range 2 { // the second attempt finds its own slot, and must wait again

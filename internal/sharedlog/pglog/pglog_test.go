@@ -61,7 +61,7 @@ func wantSlot(t *testing.T, log *pglog.Log, slot uint64, want string) {
 	}
 }
 
-// wantError checks that err contains text and wraps target, unless that is nil.
+// wantError checks that err contains text. If target is not nil, err must also wrap it.
 func wantError(t *testing.T, err, target error, text string) {
 	t.Helper()
 	if err == nil || target != nil && !errors.Is(err, target) || !strings.Contains(err.Error(), text) {
@@ -69,7 +69,8 @@ func wantError(t *testing.T, err, target error, text string) {
 	}
 }
 
-// wantNotApplied checks the outcome and the error of a create. It repeats an Unknown one.
+// wantNotApplied checks that a create is NotApplied, and checks its error with wantError. It
+// repeats the create while the outcome is Unknown.
 func wantNotApplied(t *testing.T, log *pglog.Log, slot uint64, target error, text string) {
 	t.Helper()
 	outcome, err := sharedlog.Unknown, error(nil)
@@ -83,7 +84,8 @@ func wantNotApplied(t *testing.T, log *pglog.Log, slot uint64, target error, tex
 	wantError(t, err, target, text)
 }
 
-// insertSlots writes slots in the documented format, without the engine. data is SQL for slot n.
+// insertSlots writes the slots from 1 to last in the documented format, without the engine. data is
+// an SQL expression for the content of slot n.
 func insertSlots(t *testing.T, server *postgres.Server, log string, last int, data string) {
 	t.Helper()
 	postgrestest.SQL(t, server, fmt.Sprintf(`INSERT INTO dongne_slots SELECT '%s', n, sha256(data), data
@@ -124,7 +126,8 @@ func testServer(t *testing.T, url string) {
 		for range 6 {
 			log := open(t, url, rand.Text())
 			wg.Go(func() {
-				const lockTimeout = "55P03" // which a busy machine can reach
+				// The SQLSTATE of a lock timeout, which can occur on a busy machine.
+				const lockTimeout = "55P03"
 				outcome, err := log.Create(t.Context(), 1, []byte("x"))
 				if outcome == sharedlog.NotApplied && pgwire.CodeOf(err) != lockTimeout {
 					t.Error(err)

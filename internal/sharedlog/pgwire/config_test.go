@@ -11,6 +11,8 @@ import (
 
 func TestParseURL(t *testing.T) {
 	ca := testcert.New(t).CA
+	// Each value has the form USER:PASSWORD DATABASE-AND-HOSTS SSLMODE CONNECT-TIMEOUT
+	// NEEDS-WRITABLE.
 	for url, want := range map[string]string{
 		"postgres://me@db":                     `me: database "me" at db:5432 prefer 5s false`,
 		"postgresql://m%40e:a%2F+b@db:1/s%20x": `m@e:a/+b database "s x" at db:1 prefer 5s false`,

@@ -106,6 +106,7 @@ func TestSilentServer(t *testing.T) {
 
 // A pooler can reassign an open connection to a standby.
 func TestServerBecomesStandby(t *testing.T) {
+	// This row of the preamble has one column with the value true, for pg_is_in_recovery().
 	inRecovery := message('D', "\x00\x01\x00\x00\x00\x01\x01")
 	p := NewPool(&Config{})
 	p.release(scriptedConn(t, completed+inRecovery+completed+completed+ready))

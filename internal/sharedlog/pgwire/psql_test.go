@@ -21,7 +21,8 @@ const selectTransport = `SELECT concat_ws(' ', coalesce(version, 'plain'),
 		CASE WHEN client_serial IS NOT NULL THEN 'with certificate' END)
 	FROM pg_stat_ssl WHERE pid = pg_backend_pid()`
 
-// An environment is a URL's query, with the variables and the files in ~/.postgresql.
+// An environment is one test case: the query of a URL, libpq's variables, and the files in
+// ~/.postgresql.
 type environment struct {
 	query     string
 	variables string            // NAME=value, separated by spaces

@@ -19,7 +19,7 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// hba gives each role its own way to log in.
+// hba is the server's pg_hba.conf. It gives each role its own way to log in.
 const hba = `local all all scram-sha-256
 hostssl all secure 127.0.0.1/32 scram-sha-256
 hostnossl all plain 127.0.0.1/32 scram-sha-256

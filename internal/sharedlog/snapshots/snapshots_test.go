@@ -146,6 +146,7 @@ func TestLoadFallsBackToOlderSnapshot(t *testing.T) {
 			s, o := newSet(writeLog(t, 5))
 			save(t, s, old)
 			save(t, s, snapshotAt(5, []byte("new")))
+			// Damage the first object of this kind that belongs to the snapshot of slot 5.
 			damage(o, o.names(kind+"00000000000000000005", "~")[0])
 			if got, err := s.Load(t.Context()); err != nil || !bytes.Equal(got, old) {
 				t.Errorf("%s %s: Load() = %q, %v; want the old snapshot", name, kind, got, err)
@@ -262,6 +263,8 @@ func TestConcurrentTrimsLoseNoData(t *testing.T) {
 				t.Fatalf("seed %d: the log starts at slot %d, but the snapshot is %+v, %v; want that slot or a later one", seed, floor, got, err)
 			}
 		}
+		// Wait until all running processes have yielded, check the store, and let a random one
+		// continue.
 		var waiting []int
 		for running := len(turns); running > 0; {
 			for len(waiting) < running {
@@ -279,6 +282,7 @@ func TestConcurrentTrimsLoseNoData(t *testing.T) {
 			i := waiting[k]
 			waiting = slices.Delete(waiting, k, k+1)
 			stepsUntilKill[i]--
+			// When its steps are used up, a process is killed with a probability of one half.
 			turns[i] <- stepsUntilKill[i] != 0 || rng.IntN(2) == 0
 		}
 		done.Wait()
