@@ -69,8 +69,8 @@ func TestInvalidConfigIsRejected(t *testing.T) {
 		{dynamolog.Config{Region: "r", Table: "abc", Endpoint: "http://me:hush@localhost"},
 			"invalid region or endpoint"},
 	} {
-		if _, err := dynamolog.Connect(c.config); err == nil ||
-			!strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "hush") {
+		_, err := dynamolog.Connect(c.config)
+		if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "hush") {
 			t.Errorf("Connect(%+v): %v, want %q", c.config, err, c.want)
 		}
 	}
@@ -256,8 +256,8 @@ func TestReadsAhead(t *testing.T) {
 		t.Errorf("catching up on %d slots took %d requests, want at most %d", slots, n, maxRequests)
 	}
 	before = f.requestCount()
-	if _, err := reader.Get(t.Context(), slots+1); !errors.Is(err, sharedlog.ErrAbsent) ||
-		f.requestCount() != before+1 {
+	_, err := reader.Get(t.Context(), slots+1)
+	if !errors.Is(err, sharedlog.ErrAbsent) || f.requestCount() != before+1 {
 		t.Errorf("Get(next slot) = %v after %d requests, want ErrAbsent after 1", err, f.requestCount()-before)
 	}
 }
@@ -285,8 +285,8 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 		operation string
 		faults    []fault
 		want      sharedlog.Outcome
-		cause     string
-		written   bool // the slot has the data in the end
+		cause     string // a part of the error, or "" for none
+		written   bool   // the slot has the data in the end
 	}{
 		{"no fault", "", nil, created, "", true},
 		{"throttled for a moment", "UpdateItem", []fault{throttles, throttles, throttles}, created, "", true},
@@ -378,9 +378,12 @@ func TestPermanentErrors(t *testing.T) {
 		o, err := log.Create(t.Context(), 1, []byte("x"))
 		_, getErr := log.Get(t.Context(), 1)
 		for _, err := range []error{err, getErr} {
-			if o != sharedlog.NotApplied || !errors.Is(err, c.want) || !strings.Contains(err.Error(), c.message) ||
-				strings.Contains(err.Error(), "hush") || strings.Contains(err.Error(), keys.ID) {
-				t.Errorf("%s: got outcome %v and error %v, want not_applied and %q without credentials", name, o, err, c.message)
+			hasCredentials := strings.Contains(fmt.Sprint(err), "hush") ||
+				strings.Contains(fmt.Sprint(err), keys.ID)
+			isExpected := errors.Is(err, c.want) && strings.Contains(err.Error(), c.message)
+			if o != sharedlog.NotApplied || !isExpected || hasCredentials {
+				t.Errorf("%s: got outcome %v and error %v, want not_applied and %q without credentials",
+					name, o, err, c.message)
 			}
 		}
 	}

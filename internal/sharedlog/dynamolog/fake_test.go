@@ -88,14 +88,14 @@ func (f *fake) RoundTrip(r *http.Request) (*http.Response, error) {
 		injected = f.chooseFault(operation)
 	}
 	apply := func() (int, string) { return f.Do(operation, body) }
-	status, reply := http.StatusInternalServerError,
-		dynamodbtest.ErrorBody("com.amazonaws.dynamodb.v20120810#InternalServerError", "Internal server error")
+	const errorPrefix = "com.amazonaws.dynamodb.v20120810#"
+	status := http.StatusInternalServerError
+	reply := dynamodbtest.ErrorBody(errorPrefix+"InternalServerError", "Internal server error")
 	w := httptest.NewRecorder()
 	switch injected {
 	case throttles:
-		status, reply = http.StatusBadRequest,
-			dynamodbtest.ErrorBody(
-				"com.amazonaws.dynamodb.v20120810#ProvisionedThroughputExceededException", "too fast")
+		status = http.StatusBadRequest
+		reply = dynamodbtest.ErrorBody(errorPrefix+"ProvisionedThroughputExceededException", "too fast")
 	case fails:
 	case appliesLater:
 		f.delayed = append(f.delayed, func() { apply() })

@@ -78,7 +78,7 @@ func runWithRandomFaults(t *testing.T, seed uint64, mutant func(live.Engine) liv
 	}
 	wg.Wait()
 	f.setFaults(nil)
-	f.applyDelayed(1 << 20)
+	f.applyDelayed(1 << 20) // all of them
 	for i, log := range logs {
 		if err := log.Fresh(t.Context()); err != nil {
 			return fmt.Errorf("log %d: %w", i, err)

@@ -97,7 +97,7 @@ func TestQueryThatDoesNotAdvance(t *testing.T) {
 	server := responder(func(string, []byte) (int, string) { return http.StatusOK, emptyPage })
 	_, err := server.table(t, aws.Static(keys)).Objects("p").Names(t.Context(), "a", "b")
 	if err == nil || !strings.Contains(err.Error(), "does not advance") {
-		t.Errorf("got %v, want an error about the pagination", err)
+		t.Errorf("Names() = %v, want an error about the pagination", err)
 	}
 }
 
@@ -138,6 +138,6 @@ func TestRoleDenied(t *testing.T) {
 	must(t, err)
 	objects := responder(dynamodbtest.NewMemory().Do).table(t, credentials).Objects("p")
 	if _, err := objects.Get(t.Context(), "a"); !errors.Is(err, sharedlog.ErrRefused) {
-		t.Errorf("got %v, want %v", err, sharedlog.ErrRefused)
+		t.Errorf("Get() with a role that STS denies = %v, want %v", err, sharedlog.ErrRefused)
 	}
 }

@@ -65,8 +65,8 @@ func TestCheck(t *testing.T) {
 		{"invented", "a b f g", `"g" is at position 4 but was never proposed`},
 		{"out of real time", "b a f", `"a" comes after "b", which started after it returned`},
 	} {
-		if err := enginetest.Check(calls, strings.Fields(c.items)); err == nil ||
-			!strings.Contains(err.Error(), c.want) {
+		err := enginetest.Check(calls, strings.Fields(c.items))
+		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: Check() = %v, want %q", c.name, err, c.want)
 		}
 	}

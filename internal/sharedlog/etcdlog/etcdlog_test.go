@@ -105,8 +105,9 @@ func TestWriterStopsAfterLostSlots(t *testing.T) {
 	endpoints := etcdtest.Start(t, 1).Endpoints()
 	// Like a real batch, each slot is unique within its first 80 bytes.
 	slotData := func(slot uint64, writer string) []byte {
-		return append(fmt.Appendf(nil, "%-79s", fmt.Sprint(writer, " ", slot)),
-			bytes.Repeat([]byte{0xff}, int(slot%4))...)
+		// The head has 79 bytes. With up to three more, slots end before, at and after the limit.
+		head := fmt.Appendf(nil, "%-79s", fmt.Sprint(writer, " ", slot))
+		return append(head, bytes.Repeat([]byte{0xff}, int(slot%4))...)
 	}
 	for name, c := range map[string]struct {
 		rewritten uint64 // slots that another writer creates after the loss of 5; longer logs get more
@@ -239,13 +240,18 @@ func faultSequence(faults ...fault) func(string) fault {
 // For each fault in the only attempt of a Create, the test checks the outcome and whether the slot
 // was written.
 func TestCreateOutcomeUnderFaults(t *testing.T) {
-	const created, taken, notApplied, unknown = sharedlog.Created, sharedlog.Taken, sharedlog.NotApplied, sharedlog.Unknown
+	const (
+		created    = sharedlog.Created
+		taken      = sharedlog.Taken
+		notApplied = sharedlog.NotApplied
+		unknown    = sharedlog.Unknown
+	)
 	for _, c := range []struct {
 		name    string
 		faults  []fault
 		want    sharedlog.Outcome
-		cause   string
-		written bool // the slot has the data in the end
+		cause   string // a part of the error, or "" for none
+		written bool   // the slot has the data in the end
 	}{
 		{"no fault", nil, created, "", true},
 		{"unavailable", []fault{unavailable}, unknown, `503 "etcdserver: request timed out"`, false},
@@ -291,8 +297,9 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 			if got != c.want || (err.Error() == "") != (c.cause == "") || !strings.Contains(err.Error(), c.cause) {
 				t.Errorf("Create() = %v, %v; want %v, %q", got, err, c.want, c.cause)
 			}
-			if want := c.want == notApplied; errors.Is(err, sharedlog.ErrFull) != want && len(c.faults) == 1 {
-				t.Errorf("Create() = %v; errors.Is(ErrFull) = %v, want the opposite", err, !want)
+			wantFull := c.want == notApplied
+			if len(c.faults) == 1 && errors.Is(err, sharedlog.ErrFull) != wantFull {
+				t.Errorf("Create() = %v, want ErrFull: %v", err, wantFull)
 			}
 			if slices.Contains(c.faults, hangsThenApplies) {
 				<-f.hangEnded
@@ -313,8 +320,8 @@ func TestCreateOutcomeUnderFaults(t *testing.T) {
 // NotApplied only if no endpoint received the request.
 func TestRefusedConnections(t *testing.T) {
 	closedPorts := []string{servetest.Nobody(t), servetest.Nobody(t)}
-	if o, err := open(t, closedPorts, "p").Create(t.Context(), 1,
-		[]byte("x")); o != sharedlog.NotApplied || err == nil {
+	o, err := open(t, closedPorts, "p").Create(t.Context(), 1, []byte("x"))
+	if o != sharedlog.NotApplied || err == nil {
 		t.Errorf("Create() with only closed ports = %v, %v; want not_applied", o, err)
 	}
 	f := newFake()
@@ -329,8 +336,8 @@ func TestRefusedConnections(t *testing.T) {
 	f.setFaults(faultOnce(unavailable))
 	log = open(t, []string{f.serve(t), f.serve(t)}, "p")
 	f.setFaults(faultSequence(unavailable, rejectsAsFull))
-	if o, err := log.Create(t.Context(), 2, []byte("x")); o != sharedlog.Unknown ||
-		!errors.Is(err, sharedlog.ErrFull) {
+	o, err = log.Create(t.Context(), 2, []byte("x"))
+	if o != sharedlog.Unknown || !errors.Is(err, sharedlog.ErrFull) {
 		t.Errorf("Create() after one endpoint timed out and the other was full = %v, %v; want unknown", o, err)
 	}
 	f.setFaults(faultOnce(unavailable))
@@ -341,7 +348,7 @@ func TestRefusedConnections(t *testing.T) {
 		t.Errorf("Create() with a canceled context = %v, %v; want not_applied", o, err)
 	}
 	if data, err := log.Get(ctx, 3); !errors.Is(err, context.Canceled) {
-		t.Errorf("Get: %q, %v; want %v", data, err, context.Canceled)
+		t.Errorf("Get() with a canceled context = %q, %v; want %v", data, err, context.Canceled)
 	}
 }
 
@@ -365,9 +372,12 @@ func TestCreateTimesOutOnEachEndpoint(t *testing.T) {
 			}), "p")
 			start := time.Now()
 			outcome, err := log.Create(t.Context(), 1, make([]byte, size))
-			if perAttempt := time.Since(start) / 3; outcome != sharedlog.Unknown ||
-				network.requests != 3 || perAttempt < minWait || perAttempt > minWait+time.Second {
-				t.Errorf("Create() of %d bytes = %v, %v after %d attempts of %v; want unknown after 3 of %v or a little more", size, outcome, err, network.requests, perAttempt, minWait)
+			perAttempt := time.Since(start) / 3
+			waitInRange := minWait <= perAttempt && perAttempt <= minWait+time.Second
+			if outcome != sharedlog.Unknown || network.requests != 3 || !waitInRange {
+				t.Errorf("Create() of %d bytes = %v, %v after %d attempts of %v; "+
+					"want unknown after 3 of %v or a little more",
+					size, outcome, err, network.requests, perAttempt, minWait)
 			}
 		})
 	}

@@ -36,8 +36,8 @@ func TestObjects(t *testing.T) {
 	if data, err := o.Get(t.Context(), "x/3"); string(data) != "x/3" || err != nil {
 		t.Errorf("Get(x/3) = %q, %v; want x/3", data, err)
 	}
-	if _, err := o.Get(t.Context(), "x/1"); !errors.Is(err, sharedlog.ErrAbsent) ||
-		!strings.Contains(err.Error(), "x/1") {
+	_, err := o.Get(t.Context(), "x/1")
+	if !errors.Is(err, sharedlog.ErrAbsent) || !strings.Contains(err.Error(), "x/1") {
 		t.Errorf("Get(x/1) = %v, want ErrAbsent with the object's name", err)
 	}
 }

@@ -23,7 +23,7 @@ func TestUsersOnEtcd(t *testing.T) {
 		etcdtest.User{Name: "pay", Password: userPassword, Prefix: "pay/"})
 	for slot := uint64(2); slot < 5; slot++ {
 		enginetest.MustCreate(t, log, slot, []byte{byte(slot)})
-		root.SetPassword("pay", userPassword)
+		root.SetPassword("pay", userPassword) // invalidates the token
 	}
 	if err := log.Trim(t.Context(), 4); err != nil {
 		t.Error(err)

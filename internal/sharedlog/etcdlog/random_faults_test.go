@@ -74,7 +74,9 @@ func runWithRandomFaults(t *testing.T, seed uint64, mutant func(live.Engine) liv
 			return noFault
 		}
 		// Hangs are slow, so inject only a quarter of them.
-		if c := fault(rng.IntN(int(faultCount))); c != hangs && c != hangsThenApplies || rng.IntN(4) == 0 {
+		c := fault(rng.IntN(int(faultCount)))
+		isHang := c == hangs || c == hangsThenApplies
+		if !isHang || rng.IntN(4) == 0 {
 			return c
 		}
 		return noFault
@@ -103,7 +105,7 @@ func runWithRandomFaults(t *testing.T, seed uint64, mutant func(live.Engine) liv
 			return fmt.Errorf("log %d: %w", i, err)
 		}
 	}
-	f.applyDelayed(1 << 20)
+	f.applyDelayed(1 << 20) // all of them
 	items, tail, err := enginetest.Replay(ctx, open(t, endpoints, "p"))
 	if err != nil {
 		return err

@@ -98,8 +98,8 @@ func TestInvalidTokenIsRenewed(t *testing.T) {
 	for i, change := range []func(*fakeUsers){
 		func(u *fakeUsers) {}, // no users yet
 		func(u *fakeUsers) { u.enabled = true },
-		func(u *fakeUsers) {},
-		func(u *fakeUsers) { u.token = "" },
+		func(u *fakeUsers) {},               // the token stays valid
+		func(u *fakeUsers) { u.token = "" }, // the token expires
 		func(u *fakeUsers) { u.token, u.staleMessage = "", "auth: revision in header is old" },
 		func(u *fakeUsers) { u.token, u.staleMessage = "", "etcdserver: revision of auth store is old" },
 		func(u *fakeUsers) { u.enabled = false },
@@ -113,7 +113,7 @@ func TestInvalidTokenIsRenewed(t *testing.T) {
 		}
 	}
 	if f.users.issued != 4 || len(f.Keys) != 14 {
-		t.Errorf("%d tokens for %d slots, want 4 for 14", f.users.issued, len(f.Keys))
+		t.Errorf("etcd issued %d tokens for %d slots, want 4 for 14", f.users.issued, len(f.Keys))
 	}
 }
 
@@ -163,18 +163,17 @@ func TestAuthErrorsAreNotRetried(t *testing.T) {
 	f := newFake()
 	f.users.enabled = true
 	endpoints := []string{f.serve(t), f.serve(t)}
-	wantRefused(t, logOf(t, connect(t, etcdlog.Config{Endpoints: endpoints}), "pay"),
-		"etcd requires authentication")
-	wantRefused(t,
-		logOf(t, connect(t, etcdlog.Config{Endpoints: endpoints, User: "pay", Password: "other w:rd"}),
-			"pay"), "authentication failed")
+	logAs := func(user, password string) *etcdlog.Log {
+		config := etcdlog.Config{Endpoints: endpoints, User: user, Password: password}
+		return logOf(t, connect(t, config), "pay")
+	}
+	wantRefused(t, logAs("", ""), "etcd requires authentication")
+	wantRefused(t, logAs("pay", "other w:rd"), "authentication failed")
 	before := f.requests
 	for _, message := range []string{"etcdserver: permission denied",
 		"CommonName of client sending a request against gateway will be ignored and not used as expected"} {
 		f.updateUsers(func(u *fakeUsers) { u.denyMessage = message })
-		wantRefused(t,
-			logOf(t, connect(t, etcdlog.Config{Endpoints: endpoints, User: "pay",
-				Password: userPassword}), "pay"), message)
+		wantRefused(t, logAs("pay", userPassword), message)
 	}
 	if got := f.requests - before; got != 6 { // a token request, a Create and a Get for each message
 		t.Errorf("%d requests, want 6, because a denied request must not be sent to the other server", got)
@@ -198,12 +197,12 @@ func TestCertificates(t *testing.T) {
 	untrusted := httptest.NewTLSServer(other) // its certificate is from an unknown authority
 	defer untrusted.Close()
 	untrustedAddress := strings.TrimPrefix(untrusted.URL, "https://")
-	wantRefused(t,
-		logOf(t, connect(t, etcdlog.Config{Endpoints: []string{servetest.Nobody(t), untrustedAddress},
-			TLS: secure}), "none"), "unknown authority")
+	noTrustedServer := etcdlog.Config{Endpoints: []string{servetest.Nobody(t), untrustedAddress}, TLS: secure}
+	wantRefused(t, logOf(t, connect(t, noTrustedServer), "none"), "unknown authority")
 	log := logOf(t, connect(t, etcdlog.Config{Endpoints: []string{untrustedAddress, endpoints[0]}, TLS: secure}), "two")
 	if o, err := log.Create(t.Context(), 1, []byte("1")); o != sharedlog.Created || other.requests > 0 {
-		t.Errorf("Create() with one untrusted server = %v, %v, and that server got %d requests; want created and 0", o, err, other.requests)
+		t.Errorf("Create() with one untrusted server = %v, %v, and that server got %d requests; "+
+			"want created and 0", o, err, other.requests)
 	}
 }
 
@@ -219,8 +218,8 @@ func testCertificates(t *testing.T, files etcdtest.Certificates, endpoints []str
 	log := logOf(t, connect(t, config), "pay/none")
 	wantRefused(t, log, "certificate")
 	for range 10 { // the server closes the connection while a large slot is still being sent
-		if o, err := log.Create(t.Context(), 1, make([]byte, 500_000)); o != sharedlog.NotApplied ||
-			!errors.Is(err, sharedlog.ErrRefused) {
+		o, err := log.Create(t.Context(), 1, make([]byte, 500_000))
+		if o != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrRefused) {
 			t.Fatalf("Create() of a large slot without a certificate = %v, %v; want not_applied, ErrRefused", o, err)
 		}
 	}

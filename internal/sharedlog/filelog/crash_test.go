@@ -121,8 +121,9 @@ func (model *crashModel) randomStep() error {
 	case percent < 12:
 		model.files.full = !model.files.full
 	case percent < 16 && slot > 1:
-		if outcome, err := model.log.Create(context.Background(), 1+model.rng.Uint64N(slot-1),
-			model.payload()); outcome != sharedlog.Taken || err != nil {
+		existing := 1 + model.rng.Uint64N(slot-1)
+		outcome, err := model.log.Create(context.Background(), existing, model.payload())
+		if outcome != sharedlog.Taken || err != nil {
 			return fmt.Errorf("Create() of an existing slot up to %d = %v, %v; want taken", slot-1, outcome, err)
 		}
 	case percent < 18:
@@ -139,8 +140,9 @@ func (model *crashModel) create(slot uint64) error {
 	case outcome == sharedlog.Created && err == nil:
 		model.slots = append(model.slots, data)
 	case outcome == sharedlog.NotApplied && err != nil && (model.files.full || model.files.dead):
-	// The disk was also too full to undo the write.
+		// The slot was rejected, and the disk explains why.
 	case outcome == sharedlog.Unknown && model.files.full && !model.files.dead:
+		// The disk was also too full to undo the write. Free some space, and repeat the create.
 		model.files.full = false
 		outcome, err := model.log.Create(context.Background(), slot, data)
 		switch {
@@ -174,7 +176,8 @@ func (model *crashModel) runCrashes(n int) error {
 		if err != nil && !model.files.dead {
 			return err
 		}
-		model.files.restart(model.rng.IntN(3) > 0)
+		powerFailure := model.rng.IntN(3) > 0
+		model.files.restart(powerFailure)
 	}
 	return model.start()
 }

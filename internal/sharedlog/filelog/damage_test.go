@@ -52,8 +52,10 @@ func checkAppendWorks(t *testing.T, m *memFS, existing []string) {
 	enginetest.MustCreate(t, log, uint64(len(existing))+1, []byte("next"))
 	log.Close()
 	after, report, err := reopen(t, m)
-	if err != nil || len(after) != len(existing)+1 || after[len(existing)] != "next" || report.Cut.Bytes != 0 {
-		t.Fatalf("reopen() after recovery and an append = %q, %v, %v; want the new slot and nothing discarded", after, report, err)
+	hasNewSlot := len(after) == len(existing)+1 && after[len(existing)] == "next"
+	if err != nil || !hasNewSlot || report.Cut.Bytes != 0 {
+		t.Fatalf("reopen() after recovery and an append = %q, %v, %v; "+
+			"want the new slot and nothing discarded", after, report, err)
 	}
 }
 
@@ -114,7 +116,9 @@ func TestFlipEveryBit(t *testing.T) {
 		lastOffset += int(recordBytes(len(p)))
 	}
 	rejected := 0
-	for bit := range 8 * (lastOffset + int(recordBytes(len(want[len(want)-1]))) + 40) {
+	// Also flip the bits in the first 40 bytes after the last record.
+	testedBytes := lastOffset + int(recordBytes(len(want[len(want)-1]))) + 40
+	for bit := range 8 * testedBytes {
 		at := bit / 8
 		m, f := writeLog(t, want...)
 		f.current = bytes.Clone(content)
@@ -140,7 +144,8 @@ func TestFlipEveryBit(t *testing.T) {
 	}
 	// Only flips in the padding of records may go unnoticed.
 	if padding := 5 + 8; rejected < 8*(lastOffset-4*padding) {
-		t.Errorf("Open rejected %d of %d flips before the last record, want all that are not in padding", rejected, 8*lastOffset)
+		t.Errorf("Open rejected %d of %d flips before the last record, "+
+			"want all that are not in padding", rejected, 8*lastOffset)
 	}
 }
 
@@ -153,7 +158,7 @@ func TestDamageErrorHasFileAndOffset(t *testing.T) {
 	want := fmt.Sprintf("%s at byte %d holds no valid record of slot 2, but slot 3 follows at byte %d",
 		fileName(1, segmentSuffix), second, third)
 	if !errors.Is(err, sharedlog.ErrDamaged) || !strings.Contains(err.Error(), want) {
-		t.Fatalf("error %v, want %q", err, want)
+		t.Fatalf("reopen() = %v, want ErrDamaged with %q", err, want)
 	}
 }
 
@@ -165,8 +170,8 @@ func TestSwappedRecordsAreDamage(t *testing.T) {
 	for a := range all {
 		for b := range a {
 			m, f := writeLog(t, all...)
-			left, right := f.current[segmentHeaderBytes+b*size:][:size],
-				f.current[segmentHeaderBytes+a*size:][:size]
+			left := f.current[segmentHeaderBytes+b*size:][:size]
+			right := f.current[segmentHeaderBytes+a*size:][:size]
 			saved := bytes.Clone(left)
 			copy(left, right)
 			copy(right, saved)
@@ -252,7 +257,7 @@ func TestInconsistentSegmentsAreRejected(t *testing.T) {
 		},
 		"version": func(m *memFS) {
 			h := m.current[second].current
-			h[8] = 2
+			h[8] = 2 // the format version
 			binary.LittleEndian.PutUint32(h[12:], headerChecksum(h[:64]))
 		},
 	} {
@@ -283,8 +288,11 @@ func TestSnapshotAheadOfLog(t *testing.T) {
 	last := fileName(9, segmentSuffix)
 	delete(m.current, last)
 	_, _, err := reopen(t, m)
-	if !errors.Is(err, sharedlog.ErrAhead) || !strings.Contains(err.Error(), fileName(12, snapshotSuffix)) ||
-		!strings.Contains(err.Error(), fileName(5, segmentSuffix)) || !strings.Contains(err.Error(), "is 8") {
+	namesCause := err != nil &&
+		strings.Contains(err.Error(), fileName(12, snapshotSuffix)) &&
+		strings.Contains(err.Error(), fileName(5, segmentSuffix)) &&
+		strings.Contains(err.Error(), "is 8")
+	if !errors.Is(err, sharedlog.ErrAhead) || !namesCause {
 		t.Errorf("reopen() without the last segment = %v, want ErrAhead with both file names and slot 8", err)
 	}
 	for name := range m.current {
@@ -390,15 +398,15 @@ func TestFullWhenSyncing(t *testing.T) {
 		log := openIn(t, m, segmentBytes)
 		enginetest.MustCreate(t, log, 1, make([]byte, 500))
 		m.syncReportsFull = true
-		if outcome, err := log.Create(t.Context(), 2,
-			make([]byte, 600)); outcome != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrFull) {
+		outcome, err := log.Create(t.Context(), 2, make([]byte, 600))
+		if outcome != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrFull) {
 			t.Fatalf("Create on a full disk = %v, %v; want not_applied, ErrFull", outcome, err)
 		}
 		m.syncReportsFull = false
 		enginetest.MustCreate(t, log, 2, make([]byte, 600))
 		m.syncFails = true
-		if outcome, err := log.Create(t.Context(), 3,
-			make([]byte, 3000)); outcome != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrStopped) {
+		outcome, err = log.Create(t.Context(), 3, make([]byte, 3000))
+		if outcome != sharedlog.NotApplied || !errors.Is(err, sharedlog.ErrStopped) {
 			t.Fatalf("Create with a failing extension = %v, %v; want not_applied, ErrStopped", outcome, err)
 		}
 		if outcome, err := log.Create(t.Context(), 3, nil); outcome == sharedlog.Created || err == nil {

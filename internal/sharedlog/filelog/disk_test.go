@@ -38,8 +38,8 @@ func TestSlotsSurviveReopenOnDisk(t *testing.T) {
 			slot := log.Tail() + 1
 			enginetest.MustCreate(t, log, slot, slotData(slot))
 		}
-		if outcome, err := log.Create(t.Context(), log.Tail()+2,
-			[]byte("gap")); outcome != sharedlog.NotApplied || err == nil {
+		outcome, err := log.Create(t.Context(), log.Tail()+2, []byte("gap"))
+		if outcome != sharedlog.NotApplied || err == nil {
 			t.Fatalf("Create beyond the next slot = %v, %v; want not_applied and an error", outcome, err)
 		}
 		for slot := uint64(1); slot <= log.Tail(); slot++ {

@@ -24,22 +24,24 @@ func TestFollow(t *testing.T) {
 	defer file.Close()
 	f, err := Follow(file)
 	must(t, err)
-	ends := []int64{segmentHeaderBytes}
+	ends := []int64{segmentHeaderBytes} // ends[n] is the offset after slot n
 	for slot := uint64(1); slot <= 20; slot++ {
 		if end, clean, err := f.End(); end != ends[slot-1] || !clean || err != nil {
 			t.Fatalf("before slot %d: End() = %d, %t, %v; want %d, true", slot, end, clean, err, ends[slot-1])
 		}
-		if _, err := log.Create(context.Background(), slot,
-			bytes.Repeat([]byte{byte(slot % 3)}, int(slot*slot))); err != nil {
+		data := bytes.Repeat([]byte{byte(slot % 3)}, int(slot*slot))
+		if _, err := log.Create(context.Background(), slot, data); err != nil {
 			t.Fatal(err)
 		}
 		ends = append(ends, log.segments[0].end)
 	}
 	content, err := os.ReadFile(path)
 	must(t, err)
+	// Cut the record of slot 20, which has 400 bytes of payload, and continue with zeros.
 	for cut := ends[19] + 1; cut < ends[19]+recordHeaderBytes+400; cut += 13 {
-		if end, clean, err := followContent(t, append(bytes.Clone(content[:cut]),
-			make([]byte, 500)...)).End(); end != ends[19] || clean || err != nil {
+		torn := append(bytes.Clone(content[:cut]), make([]byte, 500)...)
+		end, clean, err := followContent(t, torn).End()
+		if end != ends[19] || clean || err != nil {
 			t.Fatalf("cut at byte %d: End() = %d, %t, %v; want %d, false", cut, end, clean, err, ends[19])
 		}
 	}

@@ -19,7 +19,8 @@ import (
 func TestFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=3m"); err != nil {
-		t.Skipf("cannot mount a small tmpfs (%v); run as root to test a full disk for real: go test -tags system -run TestFullDisk -exec sudo ./internal/sharedlog/filelog", err)
+		t.Skipf("cannot mount a small tmpfs (%v); to test a full disk, run as root: "+
+			"go test -tags system -run TestFullDisk -exec sudo ./internal/sharedlog/filelog", err)
 	}
 	t.Cleanup(func() { syscall.Unmount(dir, 0) })
 	ballast := filepath.Join(dir, "ballast")
@@ -50,7 +51,7 @@ func TestFullDisk(t *testing.T) {
 	must(t, log.Close())
 	again, report := open(t, dir, filelog.Options{})
 	if again.Tail() != tail || report.Cut.Bytes != 0 {
-		t.Fatalf("%v after a full disk, want tail %d and nothing cut", report, tail)
+		t.Fatalf("Open() after a full disk reports %v, want tail %d and nothing discarded", report, tail)
 	}
 	again.Close()
 }

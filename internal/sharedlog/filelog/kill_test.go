@@ -88,8 +88,8 @@ func writeUntilKilled(dir, kind string) {
 			}
 		}
 		for next := log.Tail() + 1; next <= slot; next++ {
-			if outcome, err := log.Create(context.Background(), next,
-				slotData(next)); outcome != sharedlog.Created {
+			outcome, err := log.Create(context.Background(), next, slotData(next))
+			if outcome != sharedlog.Created {
 				fmt.Println(outcome, err)
 				os.Exit(1)
 			}
@@ -120,7 +120,8 @@ func killWriter(t *testing.T, dir, kind string, tail uint64, acks int) uint64 {
 		if i == 0 {
 			_, _, err := filelog.Open(dir, writerOptions)
 			if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("process %d", cmd.Process.Pid)) {
-				t.Errorf("Open() while process %d has the log open = %v, want an error with that process ID", cmd.Process.Pid, err)
+				t.Errorf("Open() while process %d has the log open = %v, "+
+					"want an error with that process ID", cmd.Process.Pid, err)
 			}
 		}
 		if i == acks {

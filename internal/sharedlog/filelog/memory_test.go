@@ -144,7 +144,7 @@ func (m *memFS) open(name string, create bool) (file, error) {
 		f = &inode{}
 		m.changeNames(func(dir map[string]*inode) { dir[name] = f })
 	case create:
-		f.addChange(change{})
+		f.addChange(change{}) // truncates the file to 0 bytes
 	}
 	return &memFile{m, f}, nil
 }

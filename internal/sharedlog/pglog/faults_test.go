@@ -124,7 +124,7 @@ func TestReplication(t *testing.T) {
 	_, err := enginetest.Get(t, open(t, replica.URL(), "log"), 1)
 	wantError(t, err, nil, "read-only standby")
 	if errors.Is(err, sharedlog.ErrRefused) {
-		t.Error("a standby may be promoted, so the error must be temporary")
+		t.Error("Get() on a standby = ErrRefused, want a temporary error, because it may be promoted")
 	}
 
 	must(t, replica.Stop())

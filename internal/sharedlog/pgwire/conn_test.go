@@ -48,8 +48,9 @@ func scriptedConn(t *testing.T, script string) *conn {
 func TestExchange(t *testing.T) {
 	row := func(body string) string { return message('D', body) + completed + ready }
 	for name, test := range map[string]struct {
-		script, want string
-		inDoubt      bool
+		script  string // the server's response
+		want    string // a part of the error, or "" for success
+		inDoubt bool   // the error must wrap ErrInDoubt, and the connection must be broken
 	}{
 		"committed":           {warning + message('S', "a\x00b\x00") + row("\x00\x01\xff\xff\xff\xff"), "", false},
 		"rolled back":         {failed + ready, "disk full (SQLSTATE 53100)", false},
@@ -80,10 +81,10 @@ func TestExchange(t *testing.T) {
 		}
 		if !strings.Contains(text, test.want) || (err == nil) != (test.want == "") ||
 			strings.Contains(text, "secret") {
-			t.Errorf("%s: %v, want %q", name, err, test.want)
+			t.Errorf("%s: exchange() = %v, want %q", name, err, test.want)
 		}
 		if errors.Is(err, ErrInDoubt) != test.inDoubt || c.broken != test.inDoubt {
-			t.Errorf("%s: %v, broken: %v; want in doubt: %v", name, err, c.broken, test.inDoubt)
+			t.Errorf("%s: exchange() = %v with a broken connection: %v; want in doubt and broken: %v", name, err, c.broken, test.inDoubt)
 		}
 	}
 }
@@ -98,7 +99,7 @@ func TestSilentServer(t *testing.T) {
 			_, err := scriptedConn(t, "").exchange(ctx, preamble)
 			cancel()
 			if !errors.Is(err, want) || !errors.Is(err, ErrInDoubt) {
-				t.Errorf("with a limit of %v: %v, want %v", limit, err, want)
+				t.Errorf("with a limit of %v, exchange() = %v, want %v", limit, err, want)
 			}
 		}
 	})
@@ -111,7 +112,7 @@ func TestServerBecomesStandby(t *testing.T) {
 	p := NewPool(&Config{})
 	p.release(scriptedConn(t, completed+inRecovery+completed+completed+ready))
 	if _, err := p.Run(t.Context(), SQL("SELECT")); !errors.Is(err, errStandby) || len(p.idle) > 0 {
-		t.Errorf("got %v and %d idle connections, want %v and none", err, len(p.idle), errStandby)
+		t.Errorf("Run() = %v with %d idle connections, want %v and none", err, len(p.idle), errStandby)
 	}
 }
 
@@ -138,7 +139,7 @@ func TestLogInRejects(t *testing.T) {
 			err = scriptedConn(t, test.script).logIn(&authenticator{config: config})
 		}
 		if err == nil || !strings.Contains(err.Error(), test.want) {
-			t.Errorf("%s: %v, want %q", name, err, test.want)
+			t.Errorf("%s: logIn() = %v, want %q", name, err, test.want)
 		}
 	}
 }
@@ -149,7 +150,7 @@ func TestNegativeSerialNumberIsRejection(t *testing.T) {
 	testcheck.NoError(t, err)
 	const versionAndSerial = "\xa0\x03\x02\x01\x02\x02\x01" // the serial number's only byte follows
 	der := pair.Certificate[0]
-	der[bytes.Index(der, []byte(versionAndSerial))+len(versionAndSerial)] |= 0x80
+	der[bytes.Index(der, []byte(versionAndSerial))+len(versionAndSerial)] |= 0x80 // the sign bit
 
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	testcheck.NoError(t, err)

@@ -90,6 +90,7 @@ func testLogIn(t *testing.T, server *postgres.Server, files testcert.Certificate
 	root, wrongRoot := "&sslrootcert="+files.CA, "&sslrootcert="+other.CA
 	const transport = `SELECT CASE WHEN ssl THEN 'encrypted' ELSE 'plain text' END
 		FROM pg_stat_ssl WHERE pid = pg_backend_pid()`
+	// Each case has the parameters of the URL, and the transport or a part of the error.
 	for _, test := range [][2]string{
 		{"", "encrypted"},
 		{"sslmode=disable", "plain text"},

@@ -89,8 +89,12 @@ func writeLog(t *testing.T, slots int) *enginetest.Memory {
 
 // snapshotAt returns an encoded snapshot of a log from writeLog. Its time is one minute per slot.
 func snapshotAt(slot uint64, state []byte) []byte {
-	return (&sharedlog.Snapshot{Position: sharedlog.Position{Slot: slot, Time: int64(slot) * int64(time.Minute)},
-		Hash: sharedlog.Sum(fmt.Append(nil, "slot ", slot)), State: state}).Encode()
+	snapshot := &sharedlog.Snapshot{
+		Position: sharedlog.Position{Slot: slot, Time: int64(slot) * int64(time.Minute)},
+		Hash:     sharedlog.Sum(fmt.Append(nil, "slot ", slot)),
+		State:    state,
+	}
+	return snapshot.Encode()
 }
 
 func save(t *testing.T, s *snapshots.Set, data []byte) {
@@ -260,7 +264,8 @@ func TestConcurrentTrimsLoseNoData(t *testing.T) {
 				t.Fatalf("seed %d: the log starts at slot %d, but Load() = %v", seed, floor, err)
 			}
 			if got, err := sharedlog.DecodeSnapshot(data); err != nil || got.Slot < floor {
-				t.Fatalf("seed %d: the log starts at slot %d, but the snapshot is %+v, %v; want that slot or a later one", seed, floor, got, err)
+				t.Fatalf("seed %d: the log starts at slot %d, but the snapshot is %+v, %v; "+
+					"want that slot or a later one", seed, floor, got, err)
 			}
 		}
 		// Wait until all running processes have yielded, check the store, and let a random one
