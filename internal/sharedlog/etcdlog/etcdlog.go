@@ -39,10 +39,10 @@
 //   - "permission denied", "invalid auth token" and similar errors (see session.go) mean NotApplied.
 //     So does a certificate that either side rejects.
 //   - "database space exceeded" proves nothing, because etcd also returns it for the transaction that
-//     exceeds the quota, which it has applied. Neither does "message larger than max", which may refer
-//     to the response. In both cases the engine sends a delete that matches no key, which goes through
-//     consensus, and reads the slot at that revision or later. The outcome is NotApplied only if the
-//     slot is absent then.
+//     exceeds the quota, although it has applied that one. "message larger than max" proves nothing
+//     either, because it may refer to the response. In both cases the engine sends a delete that
+//     matches no key, as a barrier that goes through consensus. It then reads the slot at that
+//     revision or later. The outcome is NotApplied only if the slot is absent then.
 //
 // # Reading
 //

@@ -10,8 +10,8 @@ const headBytes = 80
 // tail is the newest slot that this Log has read or created.
 type tail struct {
 	slot uint64
-	// head is the start of the slot, up to headBytes. It is nil if the slot was trimmed before this
-	// Log could read it.
+	// head is the start of the slot, up to headBytes. It is nil if the content is unknown, which
+	// happens when a create finds that the previous slot has been trimmed.
 	head      []byte
 	truncated bool // the slot is longer than head
 }
