@@ -110,9 +110,9 @@ func (m *Move) plan(ctx context.Context, convert Converter) error {
 	return nil
 }
 
-// hasArrived reports whether a move has already switched the data directory to the target. The
-// directory's marker names no server, so it also matches an old backup that was restored into the
-// target. A shared target must therefore have been written by a move.
+// isAlreadyOnTarget reports whether a move has already switched the data directory to the target.
+// The directory's marker names no server, so it also matches an old backup that was restored into
+// the target. A shared target therefore counts only if a move wrote it.
 func (m *Move) isAlreadyOnTarget(ctx context.Context) bool {
 	dir, loc, err := m.to.verifyPairing(ctx)
 	if err != nil || !loc.found || dir.marker == nil || m.from.checkDirectory(dir) == nil {

@@ -47,9 +47,9 @@ func rejectsWrites(err error) bool {
 	return errors.Is(err, sharedlog.ErrFull) || errors.Is(err, sharedlog.ErrRefused)
 }
 
-// mayShareLog reports whether a log may belong to a built-in service under the same prefix, so that
-// this service must not seal it. Without markers, a subdirectory with the log's name is the only
-// evidence that the log belongs to this service, and that is not enough.
+// mayBelongToBuiltIn reports whether a log may belong to a built-in service under the same prefix,
+// so that this service must not seal it. Without markers, a subdirectory with the log's name is the
+// only evidence that the log belongs to this service, and that is not enough.
 func (s *Store) mayBelongToBuiltIn(log string) bool {
 	if !s.hasPrefix || IsBuiltIn(s.service) {
 		return false
