@@ -28,7 +28,7 @@ const maxSuggestions = 3
 // announce prints the gateway's URL and the sample logins once all services are ready. It also
 // creates the demo data.
 func (d *Development) announce(ctx context.Context, g *Gateway) {
-	if d.self.Await(ctx) == "" {
+	if d.gatewayBackend.Await(ctx) == "" {
 		return
 	}
 	users := d.logIn(ctx) // while the other services start

@@ -40,10 +40,10 @@ type proxyRequest struct {
 // A target is an upstream that a request may be sent to.
 type target struct {
 	*endpoint
-	url       *url.URL
-	anonymous bool // the upstream must not receive the caller's identity or credentials
-	writer    bool // the request writes to a shared log of this process; see orderWriters
-	tried     bool
+	url        *url.URL
+	anonymous  bool // the upstream must not receive the caller's identity or credentials
+	isLogWrite bool // the request writes to a shared log of this process; see orderWriters
+	tried      bool
 }
 
 // run sends the request to the best target, retries if that is safe, and copies the last response
@@ -57,11 +57,11 @@ func (req *proxyRequest) run() error {
 	}
 	for attempt := 1; ; attempt++ {
 		start := time.Now()
-		if to.writer {
+		if to.isLogWrite {
 			to.startWrite(start)
 		}
 		response, err := req.sendAttempt(to)
-		if to.writer && err == nil {
+		if to.isLogWrite && err == nil {
 			to.finishWrite(response.StatusCode, start, time.Now())
 		}
 		result := req.classify(response, err)

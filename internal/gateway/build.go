@@ -47,7 +47,7 @@ func lockBuildDir(dir string) (release func(), err error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	tag, err := disk.Lock(filepath.Join(dir, "CACHEDIR.TAG"), 0o644)
+	tagFile, err := disk.Lock(filepath.Join(dir, "CACHEDIR.TAG"), 0o644)
 	if errors.Is(err, disk.ErrLocked) {
 		return nil, fmt.Errorf("another gateway is building in %s; "+
 			"wait for it to finish, or use a different DATA_DIR", dir)
@@ -55,11 +55,11 @@ func lockBuildDir(dir string) (release func(), err error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = tag.WriteAt([]byte(cacheTag), 0)
+	_, err = tagFile.WriteAt([]byte(cacheTag), 0)
 	err = errors.Join(err, os.RemoveAll(tempDir), os.Mkdir(tempDir, 0o755))
 	release = func() {
 		os.RemoveAll(tempDir)
-		tag.Close()
+		tagFile.Close()
 	}
 	if err != nil {
 		release()

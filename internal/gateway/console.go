@@ -90,7 +90,7 @@ func summarizeLine(line []byte) string {
 	var entry struct {
 		Service, Level, Msg, Error, Child, Method, Route, Stack string
 		Status                                                  int
-		Restart                                                 string `json:"restart_in"`
+		RestartIn                                               string `json:"restart_in"`
 	}
 	err := json.Unmarshal(line, &entry)
 	if err != nil || entry.Level != "WARN" && entry.Level != "ERROR" {
@@ -99,8 +99,8 @@ func summarizeLine(line []byte) string {
 	text := entry.Service + ": " + entry.Msg
 	path := strings.TrimPrefix(entry.Route, entry.Method+" ")
 	switch {
-	case entry.Restart != "":
-		pause, _ := time.ParseDuration(entry.Restart)
+	case entry.RestartIn != "":
+		pause, _ := time.ParseDuration(entry.RestartIn)
 		pause = pause.Round(10 * time.Millisecond)
 		text = fmt.Sprintf("%s exited (%s); restarting in %v", entry.Child, entry.Error, pause)
 		return terminal.EscapeControls(text, "")

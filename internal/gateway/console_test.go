@@ -81,7 +81,7 @@ func TestBuildProgressOnTerminal(t *testing.T) {
 }
 
 func TestWelcomeTextListsHomePageFirst(t *testing.T) {
-	d := &Development{Dir: "data", self: listeningGateway(), Scheme: "http"}
+	d := &Development{Dir: "data", gatewayBackend: listeningGateway(), Scheme: "http"}
 	market := newTestBackend("market", "info:\n  summary: What neighbours sell\n  x-home: true\n")
 	users := []*demoUser{{Login: Login{Login: "admin"}}, {Login: Login{Login: "minji"}}}
 	text := d.welcomeText(users, []*Backend{newTestBackend("chat", ""), market}, "/docs")

@@ -48,7 +48,7 @@ func isCanonicalOrigin(origin string) bool {
 // applyCORS sets the CORS response headers if the route allows the request's origin. The argument
 // ambient is true if the caller is identified by ambient credentials. It returns a 403 problem for
 // a write or protocol upgrade that uses such credentials from an origin that is not allowed.
-func (p *Proxy) applyCORS(w http.ResponseWriter, r *http.Request, ambient bool) error {
+func (p *Proxy) applyCORS(w http.ResponseWriter, r *http.Request, hasAmbientCredentials bool) error {
 	origin := r.Header.Get("Origin")
 	if len(p.Origins) > 0 || origin != "" {
 		w.Header().Add("Vary", "Origin")
@@ -58,14 +58,14 @@ func (p *Proxy) applyCORS(w http.ResponseWriter, r *http.Request, ambient bool) 
 	}
 	listed := slices.Contains(p.Origins, origin)
 	switch {
-	case origin != "" && (listed || !ambient && p.router.allowsOrigin(p, origin)):
+	case origin != "" && (listed || !hasAmbientCredentials && p.router.allowsOrigin(p, origin)):
 		setCORSHeaders(w.Header(), r, listed)
 		markSameOrigin(r)
-	case !ambient && p.Name == authName && len(r.Header["Authorization"]) > 0:
+	case !hasAmbientCredentials && p.Name == authName && len(r.Header["Authorization"]) > 0:
 		r.Header.Set("Sec-Fetch-Site", "same-origin") // auth needs Origin for its own CORS policy
-	case !ambient && p.Backend != nil && len(r.Header["Authorization"]) > 0:
+	case !hasAmbientCredentials && p.Backend != nil && len(r.Header["Authorization"]) > 0:
 		markSameOrigin(r) // a service would reject a cross-origin write even with a token
-	case ambient && identity.IsCrossOriginWrite(r.Method, r.Host, r.Header):
+	case hasAmbientCredentials && identity.IsCrossOriginWrite(r.Method, r.Host, r.Header):
 		return serve.Problem(http.StatusForbidden, "cross-origin",
 			`this origin may not send this request with a cookie; use a bearer token, `+
 				`or add the origin to the route's "origins"`)

@@ -38,19 +38,19 @@ type Development struct {
 	LogsKey    string     // the ingest key for LogsURL; generated if it is empty
 	Console    *Console
 
-	env          *serve.Settings
-	lines        *Lines
-	logWriter    io.Writer      // receives the gateway's log
-	shipper      *serve.Shipper // the same as logWriter, if lines are sent to the logs service
-	closeLogs    func() error
-	self         *Backend // the gateway
-	binDir       string   // contains the services' binaries
-	logins       []Login
-	appHosts     []string            // the host names of the routes
-	isFirstStart bool                // this is the first start, and ISSUER is not set
-	clients      map[*Backend]string // the secrets of the services that need tokens of their own
-	supervisors  []*Supervisor
-	log          *slog.Logger
+	env            *serve.Settings
+	lines          *Lines
+	logWriter      io.Writer      // receives the gateway's log
+	shipper        *serve.Shipper // the same as logWriter, if lines are sent to the logs service
+	closeLogs      func() error
+	gatewayBackend *Backend // the gateway
+	binDir         string   // contains the services' binaries
+	logins         []Login
+	appHosts       []string            // the host names of the routes
+	isFirstStart   bool                // this is the first start, and ISSUER is not set
+	clientSecrets  map[*Backend]string // the secrets of the services that need tokens of their own
+	supervisors    []*Supervisor
+	log            *slog.Logger
 }
 
 // NewDevelopment returns a Development for the selected services that have no URL. They inherit
@@ -59,19 +59,19 @@ func NewDevelopment(config *Config, environ []string, console *Console) *Develop
 	// With PORT=0 the issuer has no port, so that it stays the same after a restart.
 	host := localAddress(net.JoinHostPort(config.env.String("HOST"), config.env.String("PORT")))
 	d := &Development{
-		Dir:     config.dir,
-		Environ: environ,
-		Issuer:  config.scheme() + "://" + strings.TrimSuffix(host, ":0") + "/auth",
-		Scheme:  config.scheme(),
-		Auth:    config.auth,
-		Chat:    findBackend(config.backends, "chat"),
-		Geo:     findBackend(config.backends, "geo"),
-		LogsURL: config.logsURL,
-		LogsKey: config.env.String("LOGS_KEY"),
-		Console: console,
-		env:     config.env,
-		lines:   &Lines{out: console},
-		self:    NewBackend("gateway", nil),
+		Dir:            config.dir,
+		Environ:        environ,
+		Issuer:         config.scheme() + "://" + strings.TrimSuffix(host, ":0") + "/auth",
+		Scheme:         config.scheme(),
+		Auth:           config.auth,
+		Chat:           findBackend(config.backends, "chat"),
+		Geo:            findBackend(config.backends, "geo"),
+		LogsURL:        config.logsURL,
+		LogsKey:        config.env.String("LOGS_KEY"),
+		Console:        console,
+		env:            config.env,
+		lines:          &Lines{out: console},
+		gatewayBackend: NewBackend("gateway", nil),
 	}
 	for _, b := range config.backends {
 		if b.supervised && !b.Off {
@@ -94,10 +94,10 @@ func (d *Development) Prepare(ctx context.Context) (err error) {
 	if err := store.CheckRestored(d.Dir); err != nil {
 		return err
 	}
-	listening := func(addr string) { d.self.setListening(localAddress(addr)) }
+	listening := func(addr string) { d.gatewayBackend.setListening(localAddress(addr)) }
 	d.logWriter = NewRelay(d.lines, "gateway", "INFO", listening)
 	if logs := findBackend(d.Supervised, logsName); logs != nil {
-		if err := d.openLogs(logs); err != nil {
+		if err := d.startLogsProxy(logs); err != nil {
 			return err
 		}
 	}
@@ -113,11 +113,11 @@ func (d *Development) Prepare(ctx context.Context) (err error) {
 		return err
 	}
 	var sourceDirs []string
-	d.clients = map[*Backend]string{}
+	d.clientSecrets = map[*Backend]string{}
 	for _, b := range d.Supervised {
 		sourceDirs = append(sourceDirs, b.Dir)
 		if b.info.scope != "" {
-			d.clients[b] = newPassword() + newPassword()
+			d.clientSecrets[b] = newPassword() + newPassword()
 		}
 		d.supervisors = append(d.supervisors, &Supervisor{Backend: b, Log: d.log, Start: d.startFunc(b)})
 	}
@@ -187,7 +187,7 @@ func (d *Development) startFunc(b *Backend) func(context.Context, func(addr stri
 // awaitDependencies waits until the gateway and the services that b needs are listening, or until ctx
 // is canceled. It returns the URLs of those services.
 func (d *Development) awaitDependencies(ctx context.Context, b *Backend) (authURL, geoURL string) {
-	d.self.Await(ctx)
+	d.gatewayBackend.Await(ctx)
 	switch {
 	case d.Auth == nil:
 		authURL = lookupEnv(d.Environ, "AUTH_URL") // of another identity provider, if any
@@ -204,7 +204,7 @@ func (d *Development) awaitDependencies(ctx context.Context, b *Backend) (authUR
 
 // url returns the URL at which this machine reaches the gateway, or "" while it is not listening.
 func (d *Development) url() string {
-	target, _ := d.self.Address()
+	target, _ := d.gatewayBackend.Address()
 	if target == nil {
 		return ""
 	}

@@ -40,7 +40,7 @@ func (d *Development) environment(b *Backend, port, authURL, geoURL string) []st
 	}
 	// An auth that runs elsewhere does not know the generated client, so the service inherits the
 	// operator's CLIENT_ID and CLIENT_SECRET.
-	if secret := d.clients[b]; secret != "" && slices.Contains(d.Supervised, d.Auth) {
+	if secret := d.clientSecrets[b]; secret != "" && slices.Contains(d.Supervised, d.Auth) {
 		set("CLIENT_ID", clientID(b))
 		set("CLIENT_SECRET", secret)
 	}
@@ -101,7 +101,7 @@ func (d *Development) withClients(text string) string {
 	var array []json.RawMessage
 	isArray := json.Unmarshal([]byte(text), &array) == nil
 	for _, b := range d.Supervised {
-		secret := d.clients[b]
+		secret := d.clientSecrets[b]
 		switch {
 		case secret == "":
 		case isArray:

@@ -55,10 +55,10 @@ func (req *proxyRequest) respond(from *target, response *http.Response) error {
 	isStream := response.StatusCode == http.StatusSwitchingProtocols || isEventStream(response)
 	watch := req.accessWatch()
 	if isStream && req.proxy.Backend != nil {
-		watch.skip() // closeOnShutdown lets the service send a last event first
+		watch.cancelStart() // closeOnShutdown lets the service send a last event first
 	} else {
 		watch.start()
-		watch.limitToToken(response, isStream || req.proxy.GRPC)
+		watch.abortAtTokenExpiry(response, isStream || req.proxy.GRPC)
 	}
 	if isStream {
 		// A stream may last forever, and its end is a poor measure of the upstream's health.
@@ -102,8 +102,8 @@ func (req *proxyRequest) writeResponse(response *http.Response, useGzip bool) er
 		header["Content-Type"] = nil // keeps net/http from guessing a type
 	}
 	req.closeIfUploadPending()
-	announced := len(response.Trailer)
-	if announced > 0 {
+	announcedTrailers := len(response.Trailer)
+	if announcedTrailers > 0 {
 		header.Add("Trailer", strings.Join(slices.Sorted(maps.Keys(response.Trailer)), ", "))
 	}
 	req.w.WriteHeader(response.StatusCode)
@@ -118,7 +118,7 @@ func (req *proxyRequest) writeResponse(response *http.Response, useGzip bool) er
 	if req.r.ProtoMajor == 1 && (len(response.Trailer) > 0 || req.upload.isPending()) {
 		http.NewResponseController(req.w).Flush()
 	}
-	if len(response.Trailer) == announced {
+	if len(response.Trailer) == announcedTrailers {
 		addHeaders(header, response.Trailer)
 		return nil
 	}

@@ -61,7 +61,7 @@ import (
 // The endpoints that other gateways call through package peer.
 const (
 	gossipPattern  = "POST /gossip"
-	processPattern = "POST /peer/" + peerProcess
+	processPattern = "POST /peer/" + processQueryName
 )
 
 // maxSyncWait is how long a starting gateway delays requests while it waits for its peers.

@@ -42,17 +42,17 @@ func (p *Proxy) audience() string { return identity.AppAudience + p.Name }
 // applySession is like Router.applySession, but also uses the session if the request has an app's
 // own credentials in Authorization.
 func (p *Proxy) applySession(w http.ResponseWriter, r *http.Request) (byCookie bool, err error) {
-	own := r.Header["Authorization"]
-	hasBoth := len(own) > 0 && len(r.Header["Cookie"]) > 0
+	appCredentials := r.Header["Authorization"]
+	hasBoth := len(appCredentials) > 0 && len(r.Header["Cookie"]) > 0
 	if !hasBoth || !p.isThirdParty() || identity.Credential(r.Header) != "" {
 		return p.router.applySession(w, r)
 	}
 	r.Header.Del("Authorization")
 	byCookie, err = p.router.applySession(w, r)
 	if byCookie {
-		r.Header[appAuthorizationHeader] = own
+		r.Header[appAuthorizationHeader] = appCredentials
 	} else {
-		r.Header["Authorization"] = own
+		r.Header["Authorization"] = appCredentials
 	}
 	return byCookie, err
 }
@@ -140,6 +140,6 @@ func (p *Proxy) serviceAcceptsKey(scopes []string) bool {
 	forService := func(scope string) bool {
 		return scope == AdminScope || strings.HasPrefix(scope, p.Name+":")
 	}
-	mayDecide := p.Backend != nil || p.Name == authName
-	return mayDecide && (p.Auth == AuthOptional || slices.ContainsFunc(scopes, forService))
+	checksScopes := p.Backend != nil || p.Name == authName
+	return checksScopes && (p.Auth == AuthOptional || slices.ContainsFunc(scopes, forService))
 }

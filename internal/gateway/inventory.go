@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	peerProcess         = "process" // the name of the peer query for process details
+	processQueryName    = "process" // the name of the peer query for process details
 	maxProcessInfoBytes = 256 << 10 // for a process's description of itself
 )
 
@@ -53,7 +53,7 @@ func (i *inventory) servePeerQuery(w http.ResponseWriter, r *http.Request) error
 	if err != nil {
 		return err
 	}
-	if _, err := i.peers.VerifyAsk(r.Header, peerProcess, body); err != nil {
+	if _, err := i.peers.VerifyAsk(r.Header, processQueryName, body); err != nil {
 		return errNotPeer
 	}
 	return serve.JSON(w, http.StatusOK, i.self)
@@ -98,8 +98,8 @@ func markDifferentBuilds(items []InventoryItem) {
 // down. It includes a release's primary and candidate, so that operators can check the candidate's
 // build before it gets requests.
 func (i *inventory) upstreams(b *Backend) []*url.URL {
-	own, _ := b.Address()
-	addresses := append([]*url.URL{own}, b.Replicas...)
+	first, _ := b.Address()
+	addresses := append([]*url.URL{first}, b.Replicas...)
 	if i.router.Proxy(b.Name).Backend == nil {
 		return addresses // the route leads to an app instead of the service
 	}
@@ -133,7 +133,7 @@ func (i *inventory) queryPeer(ctx context.Context, name string) InventoryItem {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	address, _ := url.Parse(i.peers.URLs[name]) // peer.Parse has checked it
-	body, err := i.peers.Ask(ctx, name, peerProcess, []byte("?"))
+	body, err := i.peers.Ask(ctx, name, processQueryName, []byte("?"))
 	return newInventoryItem(ctx, i.peers.Client.Transport, "gateway", address, body, err)
 }
 
@@ -199,8 +199,8 @@ func fetchProcessInfo(
 type limitedTransport struct{ http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
-func (b limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	response, err := b.RoundTripper.RoundTrip(r)
+func (t limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := t.RoundTripper.RoundTrip(r)
 	if err == nil {
 		response.Body = http.MaxBytesReader(nil, response.Body, maxProcessInfoBytes)
 	}

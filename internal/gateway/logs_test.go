@@ -23,7 +23,7 @@ import (
 func TestLogsProxyExistsBeforeLogsService(t *testing.T) {
 	w, logs, d := newWorld(t), newTestBackend("logs", ""), &Development{}
 	logs.transport = &http.Transport{DialContext: w.dial}
-	check(t, d.openLogs(logs))
+	check(t, d.startLogsProxy(logs))
 	defer d.Close()
 	shipper := servetest.NewClient(t, d.LogsURL.String()).Bearer(d.LogsKey)
 	shipper.Post("/ingest", "{}").Want(503) // a 503 makes the shipper retry
@@ -44,7 +44,7 @@ func listeningGateway() *Backend {
 func TestServiceEnvironment(t *testing.T) {
 	auth, chat, logs := newTestBackend("auth", ""), newTestBackend("chat", ""), newTestBackend("logs", "")
 	geo, search := newTestBackend("geo", ""), newTestBackend("search", "")
-	d := &Development{self: listeningGateway(), Scheme: "http", Dir: "data", Auth: auth, Geo: geo,
+	d := &Development{gatewayBackend: listeningGateway(), Scheme: "http", Dir: "data", Auth: auth, Geo: geo,
 		Issuer: "http://g/auth", LogsURL: &url.URL{Scheme: "http", Host: "l"}, LogsKey: "key"}
 	names := []string{
 		"PORT", "DATA_DIR", "AUTH_URL", "ISSUER", "LOGS_URL", "LOGS_KEY", "INGEST_KEYS", "PEER_SECRET",
@@ -103,7 +103,7 @@ func TestPlayMoneyOnlyInDevelopment(t *testing.T) {
 		{"TRUSTED_PROXIES=127.0.0.1", built, sampleUsers, ""},
 		{"TLS_CERT=cert.pem", built, sampleUsers, ""},
 	} {
-		d := &Development{self: listeningGateway(), Dir: dir, Environ: strings.Fields(c.environ),
+		d := &Development{gatewayBackend: listeningGateway(), Dir: dir, Environ: strings.Fields(c.environ),
 			binDir: c.binDir, logins: c.logins}
 		if got := lookupEnv(d.environment(newTestBackend("pay", ""), "1", "", ""), "PLAY_MONEY"); got != c.want {
 			t.Errorf("with %q and %s, PLAY_MONEY is %q, want %q", c.environ, c.binDir, got, c.want)
@@ -116,8 +116,8 @@ func TestPlayMoneyOnlyInDevelopment(t *testing.T) {
 func TestServiceWithScopeGetsOAuthClient(t *testing.T) {
 	auth, market := newTestBackend("auth", ""), newTestBackend("market",
 		"info:\n  x-scope: search:write chat:system\n")
-	d := &Development{self: listeningGateway(), Auth: auth, Supervised: []*Backend{auth, market},
-		clients: map[*Backend]string{market: "s3cret"}}
+	d := &Development{gatewayBackend: listeningGateway(), Auth: auth, Supervised: []*Backend{auth, market},
+		clientSecrets: map[*Backend]string{market: "s3cret"}}
 	for configured, want := range map[string]string{
 		"":                        `dongne-market:s3cret:search:write chat:system`,
 		"mailer:x:mail":           `mailer:x:mail,dongne-market:s3cret:search:write chat:system`,
@@ -146,9 +146,9 @@ func TestNewClientCannotHaveTheIDOfAUser(t *testing.T) {
 // A service inherits the operator's client if the gateway does not start auth.
 func TestClientOfExternalAuth(t *testing.T) {
 	market := newTestBackend("market", "info:\n  x-scope: search:write\n")
-	d := &Development{self: listeningGateway(), Auth: newTestBackend("auth", ""), Supervised: []*Backend{market},
-		clients: map[*Backend]string{market: "generated"},
-		Environ: []string{"CLIENT_ID=market", "CLIENT_SECRET=configured"}}
+	d := &Development{gatewayBackend: listeningGateway(), Auth: newTestBackend("auth", ""), Supervised: []*Backend{market},
+		clientSecrets: map[*Backend]string{market: "generated"},
+		Environ:       []string{"CLIENT_ID=market", "CLIENT_SECRET=configured"}}
 	env := d.environment(market, "1", "http://a", "")
 	id, secret := lookupEnv(env, "CLIENT_ID"), lookupEnv(env, "CLIENT_SECRET")
 	if id != "market" || secret != "configured" {
@@ -223,7 +223,7 @@ func TestAnnounceOmitsWrongPassword(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{})
 		var stderr bytes.Buffer
-		d := &Development{Auth: g.config.auth, self: listeningGateway(), Console: &Console{stderr: &stderr},
+		d := &Development{Auth: g.config.auth, gatewayBackend: listeningGateway(), Console: &Console{stderr: &stderr},
 			logins: []Login{{Login: "minji", Password: "right"}, {Login: "junho", Password: "old"}}}
 		d.announce(t.Context(), g.Gateway)
 		text := stderr.String()

@@ -3,7 +3,7 @@ package gateway
 import "testing"
 
 func TestOverridesReachOneService(t *testing.T) {
-	d := Development{self: newTestBackend("gateway", ""), Environ: []string{
+	d := Development{gatewayBackend: newTestBackend("gateway", ""), Environ: []string{
 		"SEARCH_ENGINE=elasticsearch://cluster/listings", "PHOTOS_ENGINE=go",
 		"PAY_SHARDS=32", "SHARDS=4", "CHAT_SHARDS=",
 		"STORAGE=s3://lines", "PHOTOS_STORAGE=dir",
@@ -28,7 +28,7 @@ func TestOverridesReachOneService(t *testing.T) {
 // Auth may return a social login to the hosts of the routes.
 func TestLoginHosts(t *testing.T) {
 	auth := newTestBackend("auth", "")
-	d := Development{self: newTestBackend("gateway", ""), Auth: auth, appHosts: []string{"a.example", "b.example"},
+	d := Development{gatewayBackend: newTestBackend("gateway", ""), Auth: auth, appHosts: []string{"a.example", "b.example"},
 		Environ: []string{"LOGIN_HOSTS=c.example"}}
 	if got := lookupEnv(d.environment(auth, "1", "", ""), "LOGIN_HOSTS"); got != "c.example,a.example,b.example" {
 		t.Errorf("LOGIN_HOSTS = %s, want c.example,a.example,b.example", got)

@@ -115,11 +115,11 @@ func (p *Proxy) Serve(w http.ResponseWriter, r *http.Request) error {
 	}
 
 	// The key keeps a caller on the same side of a canary release.
-	key := caller.User
-	if key == "" {
-		key = clientAddress(r)
+	stickyKey := caller.User
+	if stickyKey == "" {
+		stickyKey = clientAddress(r)
 	}
-	decision := p.router.Control().Route(p.Name).Decide(now, key)
+	decision := p.router.Control().Route(p.Name).Decide(now, stickyKey)
 	switch decision.Mode {
 	case control.Off:
 		return p.switchedOff(r)
@@ -134,7 +134,7 @@ func (p *Proxy) Serve(w http.ResponseWriter, r *http.Request) error {
 			w.WriteHeader(http.StatusFound)
 			return nil
 		}
-		decision = p.router.Control().Route(p.Name).Unswitched(key)
+		decision = p.router.Control().Route(p.Name).Unswitched(stickyKey)
 	}
 	return p.forward(&proxyRequest{proxy: p, w: w, r: r, decision: decision, subject: caller.User})
 }

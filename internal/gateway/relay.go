@@ -37,10 +37,10 @@ type Relay struct {
 	level     string            // the log level of wrapped lines
 	listening func(addr string) // may be nil
 
-	mu     sync.Mutex // guards the following fields
-	line   []byte     // the current line, up to maxLineBytes
-	lost   int        // the number of bytes dropped from the current line
-	buffer []byte     // reused for each output line
+	mu           sync.Mutex // guards the following fields
+	line         []byte     // the current line, up to maxLineBytes
+	droppedBytes int        // the number of bytes dropped from the current line
+	buffer       []byte     // reused for each output line
 }
 
 // NewRelay returns a Relay that writes the lines of a service to out. Lines that are not JSON get
@@ -84,23 +84,23 @@ func (r *Relay) Close() error {
 func (r *Relay) appendToLine(p []byte) {
 	n := min(len(p), maxLineBytes-len(r.line))
 	r.line = append(r.line, p[:n]...)
-	r.lost += len(p) - n
+	r.droppedBytes += len(p) - n
 }
 
 // flushLine writes the current line and starts a new one.
 func (r *Relay) flushLine() error {
 	line := bytes.TrimSpace(r.line)
-	lost := r.lost
+	droppedBytes := r.droppedBytes
 	r.line = r.line[:0]
-	r.lost = 0
+	r.droppedBytes = 0
 	if len(line) == 0 {
 		return nil
 	}
-	if lost == 0 && isOrdinaryJSON(line) {
+	if droppedBytes == 0 && isOrdinaryJSON(line) {
 		return r.writeLabeled(line)
 	}
-	if lost > 0 || !utf8.Valid(line) {
-		return r.writeLine(r.wrap(line, lost))
+	if droppedBytes > 0 || !utf8.Valid(line) {
+		return r.writeLine(r.wrap(line, droppedBytes))
 	}
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(line, &fields); err != nil || fields == nil {
@@ -147,12 +147,12 @@ func (r *Relay) writeLine(line []byte) error {
 }
 
 // wrap returns a JSON object whose message is a line that was truncated or is not a JSON object.
-func (r *Relay) wrap(line []byte, lost int) []byte {
+func (r *Relay) wrap(line []byte, droppedBytes int) []byte {
 	return encode(struct {
 		Service string    `json:"service"`
 		Time    time.Time `json:"time"`
 		Level   string    `json:"level"`
 		Msg     string    `json:"msg"`
 		Lost    int       `json:"lost_bytes,omitempty"`
-	}{r.service, time.Now().UTC(), r.level, string(line), lost})
+	}{r.service, time.Now().UTC(), r.level, string(line), droppedBytes})
 }

@@ -81,8 +81,8 @@ func (w *accessWatch) start() {
 	}
 }
 
-// skip undoes start, unless the watch is already running.
-func (w *accessWatch) skip() {
+// cancelStart undoes start, unless the watch is already running.
+func (w *accessWatch) cancelStart() {
 	if w != nil && w.startTimer != nil {
 		w.startTimer.Stop()
 	}
@@ -93,7 +93,7 @@ func (w *accessWatch) close() {
 	if w == nil {
 		return
 	}
-	w.skip()
+	w.cancelStart()
 	if w.expiryTimer != nil {
 		w.expiryTimer.Stop()
 	}
@@ -145,11 +145,11 @@ func (w *accessWatch) watchGroups() {
 	}
 }
 
-// limitToToken aborts a response when a token without a session expires, because its owner cannot
+// abortAtTokenExpiry aborts a response when a token without a session expires, because its owner cannot
 // be checked after that. There is one exception on routes without groups. A response that is not a
 // stream may finish if its length is known, or if the token belongs to a service, which has no user
 // that could be disabled.
-func (w *accessWatch) limitToToken(response *http.Response, isStream bool) {
+func (w *accessWatch) abortAtTokenExpiry(response *http.Response, isStream bool) {
 	if w == nil || w.claims.Session != "" {
 		return
 	}

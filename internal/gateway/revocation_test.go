@@ -155,7 +155,7 @@ func timeUntilAbort(
 	w := p.newAccessWatch(&token.Claims{Session: session, Expires: start.Add(5 * time.Minute)})
 	defer w.close()
 	w.start()
-	w.limitToToken(&http.Response{ContentLength: length}, stream)
+	w.abortAtTokenExpiry(&http.Response{ContentLength: length}, stream)
 	select {
 	case <-ctx.Done():
 		t.Log(context.Cause(ctx))

@@ -96,8 +96,8 @@ func (p *Proxy) rewriteRequest(in, out *http.Request, base *url.URL, subject str
 	if !p.PassToken && p.Auth != AuthNone {
 		h.Del("Authorization")
 	}
-	if own := in.Header[appAuthorizationHeader]; own != nil {
-		h["Authorization"] = own
+	if appCredentials := in.Header[appAuthorizationHeader]; appCredentials != nil {
+		h["Authorization"] = appCredentials
 		delete(h, appAuthorizationHeader)
 	}
 	if p.KeepHost {

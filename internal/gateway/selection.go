@@ -14,7 +14,7 @@ const authName = "auth"
 // returns the remaining routes. A service is off if the file disables it. If named is not empty, a
 // service is also off unless neededServices includes it. selectRoutes fails if the file is invalid,
 // or if a named service is unknown or disabled.
-func selectRoutes(backends []*Backend, named []string, path string) ([]Route, error) {
+func selectRoutes(backends []*Backend, requested []string, path string) ([]Route, error) {
 	var available []string
 	for _, b := range backends {
 		if !b.Off {
@@ -25,7 +25,7 @@ func selectRoutes(backends []*Backend, named []string, path string) ([]Route, er
 	if err != nil {
 		return nil, fmt.Errorf("ROUTES: %w", err)
 	}
-	for _, name := range named {
+	for _, name := range requested {
 		if !slices.Contains(available, name) {
 			return nil, fmt.Errorf("unknown service %q; available: %s",
 				name, strings.Join(available, ", "))
@@ -35,8 +35,8 @@ func selectRoutes(backends []*Backend, named []string, path string) ([]Route, er
 		}
 	}
 	wanted := available
-	if len(named) > 0 {
-		wanted = neededServices(backends, named)
+	if len(requested) > 0 {
+		wanted = neededServices(backends, requested)
 	}
 	for _, b := range backends {
 		i := slices.IndexFunc(routes, func(r Route) bool { return r.Name == b.Name })
@@ -64,8 +64,8 @@ func selectRoutes(backends []*Backend, named []string, path string) ([]Route, er
 
 // neededServices returns auth, the named services, and the services that their specs list in
 // x-needs, transitively.
-func neededServices(backends []*Backend, named []string) []string {
-	needed := append([]string{authName}, named...)
+func neededServices(backends []*Backend, requested []string) []string {
+	needed := append([]string{authName}, requested...)
 	for i := 0; i < len(needed); i++ { // needed grows in the loop
 		b := findBackend(backends, needed[i])
 		if b == nil {

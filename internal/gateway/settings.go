@@ -40,7 +40,7 @@ type Config struct {
 
 // ReadConfig validates all settings, and chooses the named services and those that they need, or
 // all services if there are no names. The error lists every invalid variable.
-func ReadConfig(getenv func(string) string, catalog Catalog, named []string) (*Config, error) {
+func ReadConfig(getenv func(string) string, catalog Catalog, requested []string) (*Config, error) {
 	env := serve.NewSettings(getenv)
 	c := &Config{
 		env:          env,
@@ -57,7 +57,7 @@ func ReadConfig(getenv func(string) string, catalog Catalog, named []string) (*C
 	c.readPeers()
 	c.locateBackends()
 	var err error
-	c.routes, err = selectRoutes(c.backends, named, env.String("ROUTES"))
+	c.routes, err = selectRoutes(c.backends, requested, env.String("ROUTES"))
 	c.auth = findBackend(c.backends, authName)
 	env.URL("ISSUER") // only validates it
 	env.AnyHost = c.auth != nil
@@ -157,13 +157,13 @@ func (c *Config) CheckResources() error {
 	if port := c.env.String("AUTH_PORT"); port != "" && c.env.String("AUTH_URL") == "" {
 		addrs["AUTH_PORT"] = net.JoinHostPort("127.0.0.1", port)
 	}
-	for setting, addr := range addrs {
+	for errorPrefix, addr := range addrs {
 		if addr == "" {
 			continue
 		}
 		l, err := net.Listen("tcp", addr)
 		if err != nil {
-			return fmt.Errorf("%s: %w", setting, err)
+			return fmt.Errorf("%s: %w", errorPrefix, err)
 		}
 		l.Close()
 	}

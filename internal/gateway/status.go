@@ -48,13 +48,13 @@ type RouteStatus struct {
 // Status handles GET /status, which returns a RouteStatus for each route. With Accept:
 // text/event-stream, it sends the list every second and whenever an operator changes a route.
 func (a *Admin) Status(w http.ResponseWriter, r *http.Request) error {
-	operator := false
+	forOperator := false
 	if len(r.Header["Authorization"]) > 0 {
 		_, err := requireOperator(r)
-		operator = err == nil
+		forOperator = err == nil
 	}
 	if !strings.Contains(r.Header.Get("Accept"), "text/event-stream") {
-		return serve.List(w, a.status(r.Context(), operator), "")
+		return serve.List(w, a.status(r.Context(), forOperator), "")
 	}
 	if err := serve.Stream(r); err != nil {
 		return err
@@ -67,7 +67,7 @@ func (a *Admin) Status(w http.ResponseWriter, r *http.Request) error {
 	for {
 		changed := a.control.Changed()
 		rc.SetWriteDeadline(time.Now().Add(statusWriteTimeout)) // fails only on a test connection
-		event := sse.Append(nil, "", "status", encode(a.status(r.Context(), operator)))
+		event := sse.Append(nil, "", "status", encode(a.status(r.Context(), forOperator)))
 		if _, err := w.Write(event); err != nil {
 			return err
 		}
@@ -86,10 +86,10 @@ func (a *Admin) Status(w http.ResponseWriter, r *http.Request) error {
 }
 
 // status returns the state of every route, including the result of its service's readiness check.
-func (a *Admin) status(ctx context.Context, operator bool) []RouteStatus {
+func (a *Admin) status(ctx context.Context, forOperator bool) []RouteStatus {
 	now := time.Now()
 	table := a.router.Control()
-	ready := a.prober.results(ctx)
+	readinessErrs := a.prober.results(ctx)
 	statuses := make([]RouteStatus, len(a.router.proxies))
 	for i, proxy := range a.router.proxies {
 		s := RouteStatus{Name: proxy.Name, Host: proxy.Host, Path: proxy.Path, Up: true}
@@ -99,13 +99,13 @@ func (a *Admin) status(ctx context.Context, operator bool) []RouteStatus {
 		if proxy.Backend != nil {
 			s.Summary = proxy.Backend.info.summary
 		}
-		if err := ready[i]; err != nil {
+		if err := readinessErrs[i]; err != nil {
 			s.Up, s.Reason = false, err.Error()
-			if cause := errors.Unwrap(err); cause != nil && operator {
+			if cause := errors.Unwrap(err); cause != nil && forOperator {
 				s.Reason += ": " + cause.Error()
 			}
 		}
-		if operator {
+		if forOperator {
 			proxy.describe(&s, table.Route(proxy.Name), now)
 			if primary, candidate, ok := a.control.Outcomes(proxy.Name); ok {
 				s.Sides = map[string]control.Counts{"primary": primary, "candidate": candidate}
@@ -161,7 +161,7 @@ type prober struct {
 
 	mu       sync.Mutex
 	probedAt time.Time     // when the last probe finished; guarded by mu
-	ready    []error       // by route; guarded by mu
+	errs     []error       // by route; guarded by mu
 	done     chan struct{} // closed when the running probe finishes, or nil; guarded by mu
 }
 
@@ -169,7 +169,7 @@ type prober struct {
 // service is ready or the route leads to an app.
 func (p *prober) results(ctx context.Context) []error {
 	p.mu.Lock()
-	if p.done == nil && (p.ready == nil || time.Since(p.probedAt) >= probeInterval) {
+	if p.done == nil && (p.errs == nil || time.Since(p.probedAt) >= probeInterval) {
 		p.done = make(chan struct{})
 		go p.probe(context.WithoutCancel(ctx), p.done)
 	}
@@ -180,24 +180,24 @@ func (p *prober) results(ctx context.Context) []error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.ready
+	return p.errs
 }
 
 // probe checks all services concurrently, stores the results, and closes done.
 func (p *prober) probe(ctx context.Context, done chan struct{}) {
-	ready := make([]error, len(p.proxies))
+	errs := make([]error, len(p.proxies))
 	var wg sync.WaitGroup
 	for i, proxy := range p.proxies {
 		if proxy.Backend != nil {
 			wg.Go(func() {
 				primary := proxy.router.Control().Route(proxy.Name).Primary()
-				ready[i] = proxy.Backend.Ready(ctx, primary)
+				errs[i] = proxy.Backend.Ready(ctx, primary)
 			})
 		}
 	}
 	wg.Wait()
 	p.mu.Lock()
-	p.ready, p.probedAt, p.done = ready, time.Now(), nil
+	p.errs, p.probedAt, p.done = errs, time.Now(), nil
 	p.mu.Unlock()
 	close(done)
 }

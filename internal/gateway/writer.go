@@ -52,7 +52,7 @@ func orderWriters(targets []target, log int, now time.Time) []target {
 	var working, stalled []target
 	for i := range targets {
 		t := targets[(log+i)%len(targets)]
-		t.writer = true
+		t.isLogWrite = true
 		if t.isStalled(now) {
 			stalled = append(stalled, t)
 		} else {
