@@ -15,7 +15,8 @@ import (
 // AdminScope is the scope that a token needs to operate the gateway.
 const AdminScope = serve.AdminScope
 
-// errorMappings converts the errors of packages control and peer to problems.
+// errorMappings converts the errors of packages control and peer to problems, which are the error
+// responses of package serve.
 var errorMappings = []serve.ErrorMapping{
 	serve.MapError(control.ErrInvalid, http.StatusBadRequest, "change-invalid"),
 	serve.MapError(control.ErrRoute, http.StatusNotFound, "route-unknown"),
@@ -48,7 +49,8 @@ func (a *Admin) Routes() map[string]serve.Handler {
 var errUpstreamToken = serve.Problem(http.StatusForbidden, "scope-missing",
 	"a token that was issued for an upstream cannot do this; use a login session or an API key")
 
-// requireOperator returns the caller if they may operate the gateway. The error is a problem.
+// requireOperator returns the caller's identity. It fails with a serve.Problem if the caller lacks
+// AdminScope, or uses an upstream token, which is a token that the gateway has obtained for an app.
 func requireOperator(r *http.Request) (serve.Identity, error) {
 	caller, err := serve.Scope(r, AdminScope)
 	if err == nil && caller.Claims != nil && caller.Claims.Actor != "" {
@@ -82,7 +84,8 @@ func (a *Admin) operatorOnly(handle operatorHandler) serve.Handler {
 }
 
 // parseChangeRequest returns the author, ID and precondition of a change. The precondition is the
-// stamp in If-Match. It returns a 400 problem if that header or Idempotency-Key is malformed.
+// stamp in If-Match, which must still be the stamp of the setting's latest change. It returns a 400
+// problem if If-Match or Idempotency-Key is malformed.
 func parseChangeRequest(r *http.Request, operator string) (control.Request, error) {
 	req := control.Request{By: operator}
 	key, err := serve.IdempotencyKey(r)
@@ -100,7 +103,7 @@ func parseChangeRequest(r *http.Request, operator string) (control.Request, erro
 	return req, nil
 }
 
-// An applyFunc changes a route and returns the new entry.
+// An applyFunc changes a setting of the named route, and returns the entry that records the change.
 type applyFunc[T any] func(context.Context, string, control.Request, T) (control.Entry, error)
 
 // changeHandler returns the handler that decodes a change of a route, applies it, and responds with the
@@ -124,6 +127,8 @@ func changeHandler[T any](apply applyFunc[T]) operatorHandler {
 	}
 }
 
+// setSwitch sets a route's kill switch. It rejects a failover or a redirect that would have no
+// destination, because neither the request nor the route has a fallback URL.
 func (a *Admin) setSwitch(ctx context.Context, route string, req control.Request,
 	s control.Switch) (control.Entry, error) {
 	needsFallback := (s.Mode == control.Over || s.Mode == control.Redirect) && s.Upstream == ""

@@ -27,7 +27,7 @@ type proxyRequest struct {
 	upload        *upload  // the streamed body, or nil if the body is buffered
 	forwardExpect bool     // the upstream gets the client's "Expect: 100-continue"
 	shadowCall    *shadow.Call
-	inFlight      *atomic.Int64 // the counter that includes this request, or nil
+	inFlight      *atomic.Int64 // the counter that addInFlight has incremented, or nil
 
 	ctx      context.Context // the context of the upstream requests
 	cancel   context.CancelCauseFunc
@@ -42,7 +42,7 @@ type target struct {
 	*endpoint
 	url        *url.URL
 	anonymous  bool // the upstream must not receive the caller's identity or credentials
-	isLogWrite bool // the request writes to a shared log of this process; see orderWriters
+	isLogWrite bool // the request writes to a shared log; see orderWriters
 	tried      bool
 }
 
@@ -83,8 +83,9 @@ func (req *proxyRequest) run() error {
 }
 
 // pickTarget returns the target for the next attempt, or nil if all targets are unreachable. It
-// prefers healthier targets, then untried ones, and then the order of req.targets. Skipping a
-// canary candidate counts as a failure of that candidate.
+// prefers healthier targets, then untried ones, and then the order of req.targets. If a canary
+// release has chosen its candidate, that is the first target, and picking another one counts as a
+// failure of the candidate.
 func (req *proxyRequest) pickTarget(now time.Time) *target {
 	var best *target
 	bestRank := unreachable
@@ -176,9 +177,9 @@ func isTimeout(err error) bool {
 	return ok && netErr.Timeout()
 }
 
-// reserveRetry returns the target for another attempt, and charges the retry to the shared budget.
-// It returns nil if the request must not be retried, part of its body is no longer available, or
-// the budget is used up.
+// reserveRetry returns the target for another attempt, and charges the retry to the budget that all
+// routes share. It returns nil if the request must not be retried, part of its body is no longer
+// available, or the budget is used up.
 func (req *proxyRequest) reserveRetry(attempts int, result attemptResult) *target {
 	if attempts >= req.proxy.Retries.Attempts || !req.mayRetry(result) {
 		return nil
@@ -211,8 +212,9 @@ func (req *proxyRequest) mayRetry(result attemptResult) bool {
 	return result == resultFailed && (isIdempotent(req.r.Method) || req.proxy.deduplicates(req.r))
 }
 
-// mayRetryAt reports whether the retry may go to next. A fallback is a different system, which
-// does not share the service's record of idempotency keys.
+// mayRetryAt reports whether the retry may go to the given target. A request that is not idempotent
+// must not go to a fallback once an upstream may have received it. The fallback is a different
+// system, so it cannot recognize the duplicate by its Idempotency-Key.
 func (req *proxyRequest) mayRetryAt(next *target) bool {
 	isFallback := next.url == req.proxy.Fallback || req.decision.Mode == control.Over
 	return !isFallback || !req.sent || isIdempotent(req.r.Method)
@@ -277,8 +279,9 @@ func (req *proxyRequest) attemptError(err error) error {
 	return req.withOutcome(problem.Because(err))
 }
 
-// withOutcome sets the outcome of a problem to "unknown" if the request may have reached an
-// upstream, and otherwise to "not_applied".
+// withOutcome sets a problem's outcome, which shows the client whether its write can have taken
+// effect. The outcome is "unknown" if the request may have reached an upstream, and otherwise
+// "not_applied".
 func (req *proxyRequest) withOutcome(problem *serve.Error) error {
 	if req.sent {
 		return withOutcome(req.r, "unknown", problem)

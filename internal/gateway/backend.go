@@ -38,9 +38,11 @@ type Backend struct {
 	Dir      string     // the directory of the main package, relative to the module
 	Replicas []*url.URL // the configured URLs after the first
 
-	info       specInfo           // read from Spec
-	operations func() []operation // parsed on first use, because only retries and replicas need them
-	supervised bool               // no URL is configured, so the gateway starts it unless it is Off
+	info specInfo // read from Spec
+	// operations parses Spec on first use, because only retries and writes to replicas need the
+	// result.
+	operations func() []operation
+	supervised bool // no URL is set, so the gateway starts the service unless it is Off
 	transport  http.RoundTripper
 	inFlight   atomic.Int64 // the number of proxied requests, not counting streams
 
@@ -96,9 +98,9 @@ func (e *notReadyError) Error() string { return e.message }
 // Unwrap returns the cause.
 func (e *notReadyError) Unwrap() error { return e.cause }
 
-// Ready returns nil if /ready succeeds on at least one of the service's replicas. If primary is not
-// nil, a canary release has replaced the service's address, and only primary is checked. The error
-// message is safe to show to any caller.
+// Ready returns nil if /ready succeeds on at least one of the service's replicas. The argument
+// primary is nil unless a canary release has moved the service to that URL, in which case only that
+// URL is checked. The error message is safe to show to any caller.
 func (b *Backend) Ready(ctx context.Context, primary *url.URL) error {
 	if primary != nil {
 		return b.probe(ctx, primary)

@@ -10,21 +10,21 @@ import (
 	"time"
 )
 
-// maxReadWait limits how long awaitRead waits. A read that takes longer cannot be the reason for
-// the canceled context.
+// maxReadWait limits how long awaitRead waits. A read that has caused the request's context to be
+// canceled returns almost immediately, so there is no need to wait longer.
 const maxReadWait = time.Second
 
 // prepareBody buffers a small request body, so that a retry can send it again. A body that is
 // larger or has an unknown length becomes an upload. It fails if the declared length exceeds the
 // route's limit, or if a small body cannot be read.
 //
-// The first read of a body sends 100 Continue to a client that waits for it. Such a body becomes an
-// upload too, so that it is read only when the upstream asks for it.
+// If the client waits for 100 Continue, net/http sends that on the first read of the body. Such a
+// body becomes an upload too, so that it is not read until the upstream asks for it.
 func (req *proxyRequest) prepareBody() error {
 	length := req.r.ContentLength
 	if length > req.proxy.MaxBodyBytes {
-		// The first read returns the server framework's error for an oversized body. Get it now,
-		// because the upstream might respond without reading the body.
+		// Reading an oversized body fails with the server framework's 413 error. Trigger that error
+		// now, because the upstream might respond without reading the body.
 		_, err := req.r.Body.Read(make([]byte, 1))
 		return err
 	}
@@ -96,8 +96,8 @@ type upload struct {
 	io.ReadCloser
 	timer  *responseTimer
 	cancel context.CancelCauseFunc // cancels the upstream request after a read error
-	reader *uploadReader           // of the latest attempt
-	done   atomic.Bool             // the body has been read to its end, has failed, or stop was called
+	reader *uploadReader           // the reader of the latest attempt
+	done   atomic.Bool             // set at the end of the body, after a read error, and by stop
 
 	readErr  atomic.Pointer[error]
 	readLock chan struct{} // held during Read; a channel, so that awaitRead can time out
@@ -105,8 +105,8 @@ type upload struct {
 	saved    []byte // a copy of a small body, or nil; guarded by readLock until atEOF is set
 }
 
-// newUpload returns the upload for the client's body. It enables full duplex, because net/http
-// would otherwise consume the rest of the body before it writes the response.
+// newUpload returns the upload for the client's body. It enables full duplex on the connection,
+// because net/http would otherwise consume the rest of the body before it writes the response.
 func (req *proxyRequest) newUpload() *upload {
 	http.NewResponseController(req.w).EnableFullDuplex()
 	return &upload{
@@ -145,7 +145,7 @@ func (u *upload) Read(p []byte) (int, error) {
 }
 
 // An uploadReader is one attempt's access to an upload. The goroutine that sends the body may
-// outlive its attempt, and must not take bytes from the next one.
+// outlive its attempt, so rewind revokes the reader before it can take bytes from the next attempt.
 type uploadReader struct {
 	upload *upload
 	state  atomic.Int32
@@ -176,8 +176,8 @@ func (u *upload) newReader() io.Reader {
 	return u.reader
 }
 
-// rewind prepares the body for another attempt, and reports whether that is possible. It is if the
-// entire body is in memory, or if none of it has been read.
+// rewind prepares the body for another attempt, and reports whether it succeeded. It succeeds if
+// the entire body is in memory, or if none of it has been read.
 func (u *upload) rewind() bool {
 	if u == nil || u.isSaved() {
 		return true
@@ -185,6 +185,7 @@ func (u *upload) rewind() bool {
 	return u.reader.state.CompareAndSwap(readerUnused, readerRevoked)
 }
 
+// isSaved reports whether the entire body has been read and is in u.saved.
 func (u *upload) isSaved() bool { return u != nil && u.atEOF.Load() && u.saved != nil }
 
 // isPending reports whether the client may still be sending the body.
@@ -234,8 +235,8 @@ func (u *upload) stop(w http.ResponseWriter) {
 	<-u.readLock
 }
 
-// A responseBody is the body of a response that is not a stream. It reports the request's result
-// to the canary release only at the end, because a truncated response is a failure too.
+// A responseBody is the body of a response that is not a stream. It reports the request's result to
+// the canary release only at the end of the body, because a truncated response is a failure too.
 type responseBody struct {
 	io.ReadCloser
 	request *proxyRequest
@@ -243,7 +244,8 @@ type responseBody struct {
 	latency time.Duration // the time until the response header arrived
 }
 
-// Read reads from the upstream. An error counts against the upstream unless the client is gone.
+// Read reads from the upstream. A read error counts as a failure of the upstream, unless the client
+// has disconnected.
 func (b *responseBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	if err != nil {

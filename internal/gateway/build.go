@@ -27,8 +27,8 @@ import (
 func Variable(service string) string { return serve.VariablePrefix(service) + "URL" }
 
 // programsDir is the directory under DATA_DIR in which the services are built. Each gateway has its
-// own, so that it never replaces another gateway's binaries. The binaries stay there, so that the
-// next start need not compile or link anything.
+// own directory, so that it never replaces another gateway's binaries. The binaries stay there, so
+// that the next start need not compile or link anything.
 const programsDir = "programs"
 
 // tempDirName is the subdirectory of programsDir for the toolchain's temporary files, which the
@@ -69,8 +69,8 @@ func lockBuildDir(dir string) (release func(), err error) {
 
 // LocateBinaries returns the directory that contains the binaries of the services, which are given
 // as directories of the module. In a checkout with Go installed, it builds them under dataDir.
-// Otherwise they must be next to the gateway's executable. The error names the URL variables that
-// would make the binaries unnecessary.
+// Otherwise they must be next to the gateway's executable. An error names variables such as
+// CHAT_URL, because a service with a configured URL needs no binary.
 func LocateBinaries(ctx context.Context, dataDir string, services []string, log *slog.Logger,
 	console *Console) (binDir string, err error) {
 	variables := make([]string, len(services))
@@ -148,8 +148,9 @@ func checkExecutable(file, pkg string, gatewayInfo *debug.BuildInfo) error {
 	return nil
 }
 
-// describeVersion returns a binary's version, commit and platform. It cannot distinguish two builds
-// without version control, or two builds with different uncommitted changes to the same commit.
+// describeVersion returns a binary's version, commit and platform. Two different builds have the
+// same description if both were made without version control, or if both have uncommitted changes
+// to the same commit.
 func describeVersion(info *debug.BuildInfo) string {
 	text := cmp.Or(info.Main.Version, "unknown")
 	for _, s := range info.Settings {
@@ -173,7 +174,8 @@ func Build(ctx context.Context, module, dir string, services []string, console *
 	defer progress.close()
 	err = runGoBuild(ctx, "auto", module, dir, services, progress)
 	if err != nil && strings.Contains(err.Error(), "VCS status") {
-		// The checkout is damaged or belongs to another user. Build without version information.
+		// Go could not read the Git status, because the checkout is damaged or belongs to another
+		// user. Build without version information.
 		err = runGoBuild(ctx, "false", module, dir, services, progress)
 	}
 	return err

@@ -10,7 +10,7 @@ import (
 	"dongne/internal/serve"
 )
 
-// module is the path of this module, which may have been renamed.
+// module is the path of this Go module. It is not a constant, because users may rename the module.
 var module = strings.TrimSuffix(reflect.TypeFor[Gateway]().PkgPath(), "/internal/gateway")
 
 // StandaloneExample is the one example that is not a service of the gateway. It shares no code with
@@ -23,9 +23,10 @@ type Catalog struct {
 	Backends []*Backend // without addresses; ReadConfig sets them
 }
 
-// Discover returns the services that have a directory with an openapi.yaml in embedded. If workDir
-// is a checkout of this module, the services in its examples/ follow. They are not embedded,
-// because users may delete them. An example whose name is invalid or taken is skipped.
+// Discover returns a service for each directory of embedded that contains an openapi.yaml. If
+// workDir is a checkout of this module, it adds the services under examples/. Those are not
+// embedded, because users may delete them. An example whose name is invalid or already in use is
+// skipped.
 func Discover(embedded, workDir fs.FS) Catalog {
 	var c Catalog
 	c.Spec, _ = fs.ReadFile(embedded, "openapi.yaml") // without it, Open logs a warning

@@ -14,7 +14,7 @@ import (
 const (
 	dialTimeout         = 2 * time.Second
 	responseTimeout     = 30 * time.Second // from the request's last byte to the response's header
-	idleTimeout         = 30 * time.Second // shorter than a service's, so that the gateway closes first
+	idleTimeout         = 30 * time.Second // shorter than in services, so the gateway closes first
 	maxIdleConnsPerHost = 256
 	maxDrainBytes       = 4 << 10 // how much of an unused body is read to reuse the connection
 )
@@ -37,9 +37,9 @@ func fetch(ctx context.Context, transport http.RoundTripper, target *url.URL, he
 	return send(ctx, transport, http.MethodGet, target.String(), header, nil, maxBytes)
 }
 
-// send returns the response to a request and at most maxBytes of its body. It follows no redirect,
-// because credentials in the header are meant for this URL. If only reading the body fails, it
-// returns the response together with the error.
+// send returns the response to a request and at most maxBytes of its body. It follows no redirects,
+// because credentials in the header are meant only for the target URL. If only reading the body
+// fails, it returns the response together with the error.
 func send(ctx context.Context, transport http.RoundTripper, method, target string, header http.Header,
 	body []byte, maxBytes int64) (*http.Response, []byte, error) {
 	r, err := http.NewRequestWithContext(ctx, method, target, bytes.NewReader(body))

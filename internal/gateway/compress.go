@@ -42,7 +42,7 @@ func (req *proxyRequest) negotiateGzip(response *http.Response) bool {
 	h := response.Header
 	tag := h.Get("Etag")
 	if response.StatusCode == http.StatusNotModified {
-		// If the client has cached the compressed response, return the tag that it knows.
+		// If the client has cached the compressed response, return that response's ETag.
 		compressedTag := gzipTag(tag)
 		cachedTags := strings.Join(req.r.Header["If-None-Match"], ",")
 		if compressedTag != tag && strings.Contains(cachedTags, compressedTag) {

@@ -13,7 +13,7 @@ import (
 )
 
 // A Console is the gateway's standard output and standard error. A file or pipe receives the JSON
-// log. A terminal shows the progress of the start, and then a summary of each warning and error.
+// log. A terminal shows the progress of the startup, and then a summary of each warning and error.
 // The zero value discards everything.
 type Console struct {
 	log         io.Writer // receives the JSON log; nil if standard output is a terminal
@@ -53,7 +53,8 @@ func (c *Console) Write(line []byte) (int, error) {
 // Println prints a line on the terminal, if there is one.
 func (c *Console) Println(text string) { c.show(text+"\n", false) }
 
-// SetStatus replaces the status line, which is always the terminal's last line. "" removes it.
+// SetStatus replaces the status line, which is always the terminal's last line. An empty text
+// removes the status line.
 func (c *Console) SetStatus(text string) { c.show(text, true) }
 
 // show prints text above the status line, or makes it the status line if isStatus is set.

@@ -37,8 +37,8 @@ func (p *Proxy) rewriteCookies(h http.Header) {
 	}
 }
 
-// prefixCookiePath changes the cookie attribute Path=/x to Path=/<route>/x in place, unless the
-// app has already done so.
+// prefixCookiePath changes the cookie attribute Path=/x to Path=/<route>/x in place, unless the app
+// has already added that prefix.
 func (p *Proxy) prefixCookiePath(attributes []string) {
 	for i, attribute := range attributes {
 		key, path, _ := strings.Cut(strings.Trim(attribute, " \t"), "=")

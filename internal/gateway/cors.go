@@ -45,9 +45,9 @@ func isCanonicalOrigin(origin string) bool {
 	return u.Scheme == "http" && u.Port() != "80" || u.Scheme == "https" && u.Port() != "443"
 }
 
-// applyCORS sets the CORS response headers if the route allows the request's origin. The argument
-// ambient is true if the caller is identified by ambient credentials. It returns a 403 problem for
-// a write or protocol upgrade that uses such credentials from an origin that is not allowed.
+// applyCORS sets the CORS response headers if the route allows the request's origin. It returns a
+// 403 problem for a write or protocol upgrade that uses ambient credentials (a cookie or a saved
+// password) from an origin that is not allowed.
 func (p *Proxy) applyCORS(w http.ResponseWriter, r *http.Request, hasAmbientCredentials bool) error {
 	origin := r.Header.Get("Origin")
 	if len(p.Origins) > 0 || origin != "" {
@@ -73,9 +73,10 @@ func (p *Proxy) applyCORS(w http.ResponseWriter, r *http.Request, hasAmbientCred
 	return nil
 }
 
-// allowsOrigin reports whether an unlisted origin may use a route without ambient credentials. That
-// is true if the route lists "*", and for pages on localhost while the gateway is private and has
-// auth. The latter excludes apps that allow anonymous callers, which may have their own CORS rules.
+// allowsOrigin reports whether an unlisted origin may use a route without ambient credentials. Any
+// origin may if the route lists "*". Pages on localhost also may, if the gateway verifies tokens
+// and only this machine can reach it. That rule does not apply to an app that allows anonymous
+// callers, because such an app might have its own CORS policy.
 func (rt *Router) allowsOrigin(p *Proxy, origin string) bool {
 	if slices.Contains(p.Origins, anyOrigin) {
 		return true
@@ -101,7 +102,8 @@ func isCrossOrigin(r *http.Request) bool {
 }
 
 // isOpenIDForm reports whether an app or a login provider has posted one of the forms of OpenID
-// Connect to auth. Those need no session, but have its cookies if the sender is on the same site.
+// Connect to auth. Such a post needs no session, but the browser adds the session cookies if the
+// sender is on the same site, which would get the post rejected as a cross-origin write.
 func isOpenIDForm(r *http.Request) bool {
 	switch r.URL.Path {
 	case "/auth/authorize", "/auth/logout", "/auth/login/callback":
@@ -110,8 +112,8 @@ func isOpenIDForm(r *http.Request) bool {
 	return false
 }
 
-// isSameOrigin reports whether an origin has the given host and port. It ignores the scheme, because
-// a proxy in front of the gateway may terminate TLS without reporting that.
+// isSameOrigin reports whether an origin has the given host and port. It ignores the scheme,
+// because a proxy in front of the gateway may terminate TLS without setting X-Forwarded-Proto.
 func isSameOrigin(origin, host string) bool {
 	_, originHost, _ := strings.Cut(origin, "://")
 	return originHost != "" && originHost == host

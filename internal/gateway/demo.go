@@ -60,7 +60,8 @@ func runDemoRequests(ctx context.Context, users []*demoUser, backends []*Backend
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	// Geo is ready before it has built its sample country.
+	// The geo service reports that it is ready before it has built its sample country, so wait
+	// until a query for regions succeeds.
 	if geo := findBackend(backends, "geo"); geo != nil {
 		AwaitReady(ctx, func(ctx context.Context) error {
 			return users[0].send(ctx, geo, "GET", "/regions?limit=1", nil, nil)

@@ -29,12 +29,12 @@ type Development struct {
 	Dir        string     // the data directory of the gateway and all services
 	Environ    []string   // the environment that the services inherit
 	Issuer     string     // auth's public URL, unless Environ has ISSUER
-	Scheme     string     // of the gateway
+	Scheme     string     // the gateway's scheme, "http" or "https"
 	Auth       *Backend   // nil if there is no auth
 	Chat       *Backend   // nil if there is no chat
 	Geo        *Backend   // provides the regions for search; nil if there is no geo
 	Supervised []*Backend // the services to run
-	LogsURL    *url.URL   // receives the log lines; nil for the supervised logs service, if any
+	LogsURL    *url.URL   // the destination of log lines; if nil, the supervised logs service, if any
 	LogsKey    string     // the ingest key for LogsURL; generated if it is empty
 	Console    *Console
 
@@ -43,20 +43,21 @@ type Development struct {
 	logWriter      io.Writer      // receives the gateway's log
 	shipper        *serve.Shipper // the same as logWriter, if lines are sent to the logs service
 	closeLogs      func() error
-	gatewayBackend *Backend // the gateway
+	gatewayBackend *Backend // tracks the gateway's own address
 	binDir         string   // contains the services' binaries
 	logins         []Login
 	appHosts       []string            // the host names of the routes
 	isFirstStart   bool                // this is the first start, and ISSUER is not set
-	clientSecrets  map[*Backend]string // the secrets of the services that need tokens of their own
+	clientSecrets  map[*Backend]string // for the services that need OAuth tokens of their own
 	supervisors    []*Supervisor
 	log            *slog.Logger
 }
 
-// NewDevelopment returns a Development for the selected services that have no URL. They inherit
-// environ.
+// NewDevelopment returns a Development for the selected services that have no URL. Their processes
+// inherit the given environment.
 func NewDevelopment(config *Config, environ []string, console *Console) *Development {
-	// With PORT=0 the issuer has no port, so that it stays the same after a restart.
+	// With PORT=0, the gateway's port changes on every start. The issuer URL then has no port, so
+	// that it stays the same after a restart.
 	host := localAddress(net.JoinHostPort(config.env.String("HOST"), config.env.String("PORT")))
 	d := &Development{
 		Dir:            config.dir,
@@ -89,7 +90,7 @@ func NewDevelopment(config *Config, environ []string, console *Console) *Develop
 // Log returns the writer for the gateway's own log. Call it after Prepare.
 func (d *Development) Log() io.Writer { return d.logWriter }
 
-// Prepare finds or builds the binaries of the services. It returns nil if ctx interrupts it.
+// Prepare finds or builds the binaries of the services. It returns nil if ctx is canceled first.
 func (d *Development) Prepare(ctx context.Context) (err error) {
 	if err := store.CheckRestored(d.Dir); err != nil {
 		return err
@@ -155,8 +156,8 @@ func (d *Development) Close() {
 	}
 }
 
-// startFunc returns the function that starts a service's process. Auth and geo keep their ports across
-// restarts, because other services have their URLs.
+// startFunc returns the function that starts a service's process. The services auth and geo keep
+// their ports across restarts, because other services are configured with their URLs.
 func (d *Development) startFunc(b *Backend) func(context.Context, func(addr string)) (Process, error) {
 	port := "0" // needs no lock: the output of one process is read before the next one starts
 	if b == d.Auth {
@@ -178,19 +179,19 @@ func (d *Development) startFunc(b *Backend) func(context.Context, func(addr stri
 		env := d.environment(b, port, authURL, geoURL)
 		process, err := subprocess.Exec(filepath.Join(d.binDir, b.Name), env, stdout, stderr)
 		if err != nil {
-			return nil, err // avoids a Process that holds a nil pointer
+			return nil, err // returning process here would wrap a nil pointer in a non-nil interface
 		}
 		return process, nil
 	}
 }
 
-// awaitDependencies waits until the gateway and the services that b needs are listening, or until ctx
-// is canceled. It returns the URLs of those services.
+// awaitDependencies waits until the gateway and the services that b needs are listening, or until
+// ctx is canceled. It returns the URLs of auth and geo, or "" for a service that b does not use.
 func (d *Development) awaitDependencies(ctx context.Context, b *Backend) (authURL, geoURL string) {
 	d.gatewayBackend.Await(ctx)
 	switch {
 	case d.Auth == nil:
-		authURL = lookupEnv(d.Environ, "AUTH_URL") // of another identity provider, if any
+		authURL = lookupEnv(d.Environ, "AUTH_URL") // the URL of another identity provider, if any
 	case b != d.Auth:
 		authURL = d.Auth.Await(ctx)
 	}

@@ -62,8 +62,8 @@ func newPassword() string {
 	return text[:4] + "-" + text[4:8] + "-" + text[8:12] + "-" + text[12:]
 }
 
-// prepareLogins loads or creates the logins of the sample users. There are none if auth runs
-// elsewhere, or if SEED replaces them.
+// prepareLogins loads or creates the logins of the sample users. There are no sample users if the
+// gateway does not start auth, or if SEED lists other users.
 func (d *Development) prepareLogins() error {
 	if !slices.Contains(d.Supervised, d.Auth) || lookupEnv(d.Environ, "SEED") != "" {
 		return nil

@@ -6,8 +6,9 @@ import (
 	"dongne/internal/serve"
 )
 
-// metadataPattern is the location of auth's OAuth metadata. If an issuer has a path, RFC 8414,
-// section 3.1, puts that path after the well-known prefix, which is outside of auth's route.
+// metadataPattern is the location of auth's OAuth metadata. For an issuer with a path, such as
+// /auth, RFC 8414, section 3.1, puts that path after the well-known prefix. The URL therefore does
+// not start with /auth/, and needs a route of its own.
 const metadataPattern = "GET /.well-known/oauth-authorization-server/{path...}"
 
 // serveMetadata forwards a metadata request to auth. It returns a 404 problem if auth has no route.

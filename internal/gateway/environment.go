@@ -38,8 +38,8 @@ func (d *Development) environment(b *Backend, port, authURL, geoURL string) []st
 		set("CLIENTS", d.withClients(lookupEnv(d.Environ, "CLIENTS")))
 		set("LOGIN_HOSTS", joinList(lookupEnv(d.Environ, "LOGIN_HOSTS"), strings.Join(d.appHosts, ",")))
 	}
-	// An auth that runs elsewhere does not know the generated client, so the service inherits the
-	// operator's CLIENT_ID and CLIENT_SECRET.
+	// If the gateway does not start auth, it cannot register the generated client there. The
+	// service then inherits the operator's CLIENT_ID and CLIENT_SECRET.
 	if secret := d.clientSecrets[b]; secret != "" && slices.Contains(d.Supervised, d.Auth) {
 		set("CLIENT_ID", clientID(b))
 		set("CLIENT_SECRET", secret)
@@ -60,9 +60,10 @@ func (d *Development) environment(b *Backend, port, authURL, geoURL string) []st
 	return env
 }
 
-// allowsPlayMoney reports whether this is certainly a developer's machine: the gateway has built the
-// services from a checkout, uses the sample users, and has no setting that suggests remote clients.
-// Sample users alone prove nothing, because an installed package creates them too.
+// allowsPlayMoney reports whether this is certainly a developer's machine, where pay may run with
+// PLAY_MONEY. That is so if the gateway has built the services from a checkout, uses the sample
+// users, and has no setting that suggests remote clients. The sample users are not enough, because
+// an installed package creates them too.
 func (d *Development) allowsPlayMoney() bool {
 	builtDir, err := filepath.Abs(filepath.Join(d.Dir, programsDir))
 	if err != nil || d.binDir != builtDir || len(d.logins) == 0 {
@@ -88,8 +89,9 @@ func joinList(a, b string) string {
 func clientID(b *Backend) string {
 	switch b.Name {
 	case "chat", "pay", "photos":
-		// These had no client in 69627d4, so a user may have signed up as dongne-pay. Auth does not
-		// start if a client has a user's ID, but logins are always in lower case.
+		// These services had no client at commit 69627d4, so a user may have signed up with a login
+		// such as dongne-pay. Auth does not start if a client's ID is also a user's. Logins are
+		// always in lower case, so the capital letter avoids that conflict.
 		return "Dongne-" + b.Name
 	}
 	return "dongne-" + b.Name

@@ -8,9 +8,10 @@ import (
 	"runtime"
 )
 
-// FindExecutable returns the path of a service's executable for a single run, and a function to call
-// afterwards. The executable is next to the gateway's or, in a checkout, is built in a temporary
-// directory. It is never taken from DATA_DIR, which a less privileged user may be able to write.
+// FindExecutable returns the path of a service's executable for a single run, and a function that
+// cleans up after the run. The executable is next to the gateway's or, in a checkout, is built in a
+// temporary directory. It is never taken from DATA_DIR, where a less privileged user could have
+// replaced it.
 func FindExecutable(ctx context.Context, service string) (path string, release func(), err error) {
 	dir, installErr := findInstalled([]string{service})
 	if installErr == nil {

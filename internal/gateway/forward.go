@@ -18,8 +18,8 @@ import (
 )
 
 // streamGrace is the time that a supervised service gets to send a stream's last event, when the
-// gateway shuts down or the caller's token expires. It is longer than maxInFlightWait, by which requests
-// in flight can delay the service's SIGTERM.
+// gateway shuts down or the caller's token expires. It is longer than maxInFlightWait, because
+// during a shutdown the service may get its SIGTERM only after that wait.
 const streamGrace = maxInFlightWait + 3*time.Second
 
 const bufferBytes = 32 << 10
@@ -28,7 +28,7 @@ const bufferBytes = 32 << 10
 var buffers = sync.Pool{New: func() any { return new([bufferBytes]byte) }}
 
 // respond copies an upstream's response to the client as it arrives, and closes its body. It
-// returns a 504 problem if the timeout expired while the response header arrived.
+// returns a 504 problem if the timeout expired just as the response header arrived.
 func (req *proxyRequest) respond(from *target, response *http.Response) error {
 	defer func() { response.Body.Close() }() // in a closure, because Body is wrapped below
 	inTime := req.timer.stop()
@@ -42,7 +42,7 @@ func (req *proxyRequest) respond(from *target, response *http.Response) error {
 	removeHopByHop(response.Header)
 	delete(req.w.Header(), "X-Content-Type-Options") // the upstream decides about its own content
 	for name := range req.w.Header() {
-		// The gateway's own headers replace the upstream's, except for these two lists.
+		// The gateway's own headers replace the upstream's, but Set-Cookie and Vary are merged.
 		if name != "Set-Cookie" && name != "Vary" {
 			response.Header.Del(name)
 		}
@@ -61,7 +61,8 @@ func (req *proxyRequest) respond(from *target, response *http.Response) error {
 		watch.abortAtTokenExpiry(response, isStream || req.proxy.GRPC)
 	}
 	if isStream {
-		// A stream may last forever, and its end is a poor measure of the upstream's health.
+		// Report the result now, because a stream may last forever, and the way it ends is a poor
+		// measure of the upstream's health.
 		req.reportToCanary(failed, latency)
 		return req.writeStream(response, protocol)
 	}
@@ -82,7 +83,7 @@ func (req *proxyRequest) writeStream(response *http.Response, protocol string) e
 	}
 	shutdown := serve.Draining // also fires when the caller's token expires or is revoked
 	if req.proxy.Backend == nil {
-		shutdown = serve.ShuttingDown // the accessWatch checks the caller of an app
+		shutdown = serve.ShuttingDown // for an app, the accessWatch handles expiry and revocation
 	}
 	go req.closeOnShutdown(req.ctx, shutdown(req.r.Context()))
 	if response.StatusCode == http.StatusSwitchingProtocols {
@@ -112,9 +113,10 @@ func (req *proxyRequest) writeResponse(response *http.Response, useGzip bool) er
 			"the response from %s was interrupted", req.proxy.Name).Because(err)
 		return cmp.Or(context.Cause(req.r.Context()), req.upload.readError(), interrupted)
 	}
-	// Flushing forces chunked encoding, which trailers need. It also delivers the response to a
-	// client that is still uploading. HTTP/2 needs neither, and a gRPC status without messages is
-	// valid only if its header also ends the stream.
+	// In HTTP/1, flushing forces chunked encoding, which trailers need. It also delivers the
+	// response to a client that is still uploading. HTTP/2 needs no flush for either purpose.
+	// There, a flush would break a gRPC response without messages, whose header frame must also end
+	// the stream.
 	if req.r.ProtoMajor == 1 && (len(response.Trailer) > 0 || req.upload.isPending()) {
 		http.NewResponseController(req.w).Flush()
 	}
@@ -130,8 +132,8 @@ func (req *proxyRequest) writeResponse(response *http.Response, useGzip bool) er
 }
 
 // closeOnShutdown cancels a stream when the shutdown channel is closed. A supervised service first
-// gets streamGrace to close the stream itself, and so does a gRPC call, which may not be a stream.
-// ctx is the upstream request's context.
+// gets streamGrace to close the stream itself. A gRPC call gets the same time, because it might be
+// a unary call that is about to finish. ctx is the upstream request's context.
 func (req *proxyRequest) closeOnShutdown(ctx context.Context, shutdown <-chan struct{}) {
 	select {
 	case <-shutdown:

@@ -7,7 +7,8 @@
 // A [Route] is the configuration for one path prefix or host, and a [Proxy] serves one route. The
 // [Router] matches requests to proxies. A route leads either to a [Backend], which is one of
 // dongne's services, or to a third-party upstream, which the comments call an app. A proxyRequest
-// holds the state of one request, and a target is an upstream that the request may be sent to.
+// holds the state of one request, and a target is an upstream that the request may be sent to. A
+// problem is an error from serve.Problem, which the client receives as an error response.
 //
 // # The path of a request
 //
@@ -207,7 +208,7 @@ func (g *Gateway) addRoutes(spec []byte) {
 	}
 	ownPatterns := slices.Concat(slices.Collect(maps.Keys(mainRoutes)), serve.BuiltinRoutes)
 	g.router.ownPatterns = slices.DeleteFunc(ownPatterns, func(pattern string) bool {
-		return slices.Contains(serve.OptionalRoutes, pattern) // an app at "/" keeps these paths
+		return slices.Contains(serve.OptionalRoutes, pattern) // an app at "/" serves these paths itself
 	})
 
 	g.adminService = serve.Service{

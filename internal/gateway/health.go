@@ -38,7 +38,7 @@ const (
 )
 
 // An endpoint is the circuit breaker for one upstream of a route. Health checks detect when an
-// unreachable upstream has recovered, so client requests are not used as probes.
+// unreachable upstream has recovered, so no client request has to be risked to find out.
 type endpoint struct {
 	url *url.URL
 
@@ -52,7 +52,7 @@ type endpoint struct {
 	everUnhealthy  bool
 
 	// These fields track the writes to shared logs; see writer.go.
-	stallsAt     time.Time     // when the process stalled, or will unless it responds to a write
+	stallsAt     time.Time     // when the process stalled, or when it will stall without a response
 	writeLatency time.Duration // the highest recent latency; it decays with every faster write
 }
 
@@ -75,8 +75,9 @@ func (p *Proxy) endpointFor(base *url.URL) *endpoint {
 }
 
 // evictEndpoint removes one unmonitored endpoint if the route has maxEndpoints, which happens as
-// old releases accumulate. It prefers a healthy one, because an endpoint that is still in use is
-// recreated as healthy. The caller must hold p.mu.
+// old releases accumulate. It prefers a healthy endpoint. If the evicted endpoint is still in use,
+// it is recreated as healthy, so evicting an unhealthy one would lose information. The caller must
+// hold p.mu.
 func (p *Proxy) evictEndpoint() {
 	if len(p.endpoints) < maxEndpoints {
 		return
@@ -184,8 +185,9 @@ func (e *endpoint) recordCheck(err error, isReplica bool, now time.Time) bool {
 	return true
 }
 
-// monitor checks an upstream every checkInterval until it accepts a connection. A replica is
-// instead checked until the proxy is closed, at the route's HealthPath if there is one.
+// monitor checks an upstream every checkInterval until the upstream accepts a connection. If
+// isReplica is set, it continues until the proxy is closed, and requests the route's HealthPath if
+// there is one.
 func (p *Proxy) monitor(e *endpoint, isReplica bool) {
 	path := ""
 	if isReplica {
@@ -211,8 +213,8 @@ func (p *Proxy) monitor(e *endpoint, isReplica bool) {
 }
 
 // checkHealth requests a path from an upstream, and fails if there is no response or its status is
-// 400 or higher. If the path is empty, it only opens a connection. It records the number of shards
-// if the response has one.
+// 400 or higher. If the path is empty, it only opens a connection. The chat service reports its
+// number of shards in this response, and checkHealth records that number for selectLog.
 func (p *Proxy) checkHealth(base *url.URL, path string) error {
 	ctx, cancel := context.WithTimeout(p.ctx, checkInterval)
 	defer cancel()

@@ -24,12 +24,12 @@ type operation struct {
 	path        *regexp.Regexp
 	variables   int // the number of variables in the path
 	declaresKey bool
-	needsWriter bool // it may write to a shared log; see selectLog
+	needsWriter bool // the operation may write to a shared log; see selectLog
 }
 
 // readOperations returns the operations of a spec, the most specific paths first.
 func readOperations(text []byte) []operation {
-	spec, _ := openapi.Parse(text) // an error affects only its own node
+	spec, _ := openapi.Parse(text) // after an error, the valid parts of the spec are still usable
 	var all []operation
 	for _, op := range spec.Operations() {
 		pattern := pathVariable.ReplaceAllString(regexp.QuoteMeta(op.Path), `[^/]+`)

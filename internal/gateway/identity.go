@@ -13,8 +13,9 @@ import (
 	"dongne/internal/serve"
 )
 
-// appAuthorizationHeader holds an app's own Authorization header while the session's token has its
-// place. It never leaves the gateway, and edge.Strip removes it from a client's request.
+// appAuthorizationHeader temporarily holds an app's own Authorization header while the session's
+// token is in Authorization. It never leaves the gateway, and edge.Strip removes it from a client's
+// request.
 const appAuthorizationHeader = "X-Forwarded-Authorization"
 
 // validateIdentity returns an error if the route's "groups" or "identity" field is invalid.
@@ -31,7 +32,7 @@ func (r *Route) validateIdentity() error {
 	return nil
 }
 
-// isThirdParty reports whether the route leads to an app, and auth identifies its callers.
+// isThirdParty reports whether the route leads to an app and the gateway runs with auth.
 func (p *Proxy) isThirdParty() bool {
 	return p.Upstream != nil && p.Name != authName && p.router.Sessions.Transport != nil
 }
@@ -60,10 +61,12 @@ func (p *Proxy) applySession(w http.ResponseWriter, r *http.Request) (byCookie b
 // identify returns the caller, or the zero Identity for an anonymous request, and sets the identity
 // headers for the upstream. It returns a problem if the caller may not use the route.
 //
-// An invalid token is accepted only on a route that checks no tokens, and on auth's route, where
-// OAuth clients and legacy systems send other kinds of credentials.
+// An invalid token is accepted in only two cases: if the gateway does not verify tokens for the
+// route, and on auth's route, where OAuth clients and legacy systems send other kinds of
+// credentials.
 func (p *Proxy) identify(w http.ResponseWriter, r *http.Request) (serve.Identity, error) {
-	// This also applies with AuthNone, where the app may verify the token itself.
+	// Reject a token that was issued for another app even with AuthNone, because the app might
+	// verify tokens itself without checking their audience.
 	if p.isThirdParty() && identity.IsForOtherApp(r.Header, p.audience()) {
 		return serve.Identity{}, identity.ErrOtherApp
 	}
@@ -98,7 +101,8 @@ func (p *Proxy) hasStreamTicket(r *http.Request) bool {
 }
 
 // admit checks a verified caller against the route's groups, and adds the route's identity headers
-// to the request, except for empty ones. In development mode, it admits every caller.
+// to the request, except for empty ones. In development mode, callers have no claims, and all of
+// them are admitted.
 func (p *Proxy) admit(r *http.Request, verified serve.Identity) error {
 	caller := identity.Caller{User: verified.User}
 	if verified.Claims != nil {
@@ -133,9 +137,9 @@ func (p *Proxy) admit(r *http.Request, verified serve.Identity) error {
 	return nil
 }
 
-// serviceAcceptsKey reports whether a limited API key with these scopes is passed on to the route's
-// service, which checks the scopes itself. A route that requires a login passes it on only if one
-// of the scopes is meant for that service.
+// serviceAcceptsKey reports whether a limited API key with these scopes is forwarded to the route's
+// service, which checks the scopes itself. A route that requires a login forwards the key only if
+// one of its scopes is meant for that service.
 func (p *Proxy) serviceAcceptsKey(scopes []string) bool {
 	forService := func(scope string) bool {
 		return scope == AdminScope || strings.HasPrefix(scope, p.Name+":")

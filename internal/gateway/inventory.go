@@ -18,7 +18,7 @@ import (
 
 const (
 	processQueryName    = "process" // the name of the peer query for process details
-	maxProcessInfoBytes = 256 << 10 // for a process's description of itself
+	maxProcessInfoBytes = 256 << 10 // limits a process's description of itself
 )
 
 // An InventoryItem describes one process. If the process does not respond, only its service and
@@ -27,7 +27,7 @@ type InventoryItem struct {
 	serve.Process
 	Address string `json:"address,omitempty"` // the URL at which this gateway reaches it
 	Reason  string `json:"why,omitempty"`     // why details are missing
-	// Another process of the service has a different version or commit.
+	// Differs is true if another process of the service has a different version or commit.
 	Differs bool `json:"differs,omitempty"`
 }
 
@@ -138,8 +138,9 @@ func (i *inventory) queryPeer(ctx context.Context, name string) InventoryItem {
 }
 
 // newInventoryItem builds an item from the body or the error of a process query. If the query
-// failed, it records the reason and falls back to the public /health. That is all that an older
-// version provides, or a service that uses a different auth.
+// failed, it records the reason and uses the details in the public /health instead. An older
+// version provides only those, and so does a service that uses a different auth and therefore
+// rejects the operator's token.
 func newInventoryItem(
 	ctx context.Context, transport http.RoundTripper, service string, address *url.URL,
 	body []byte, err error,

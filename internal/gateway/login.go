@@ -33,9 +33,9 @@ var loginEndpoints = []string{
 	"POST signup", "POST invitations/accept", "POST password/forgotten", "POST password/reset",
 }
 
-// redirectToLogin handles a request that was rejected with authErr. It redirects a browser that
-// opens a page without a session to the login page, which later sends it back. For all other
-// requests, it returns authErr.
+// redirectToLogin handles a request that was rejected with authErr. If a browser has opened a page
+// without a session, it is redirected to the login page, and returns to the original page after the
+// login. For all other requests, redirectToLogin returns authErr.
 func (s *Sessions) redirectToLogin(w http.ResponseWriter, r *http.Request, authErr error) error {
 	if s.Transport == nil || !identity.NeedsLogin(r.Header) {
 		return authErr
@@ -47,9 +47,10 @@ func (s *Sessions) redirectToLogin(w http.ResponseWriter, r *http.Request, authE
 	return nil
 }
 
-// serveLoginAPI handles the requests of the login page. It starts a session itself, because the
-// cookies depend on the host. It forwards loginEndpoints to auth without any credentials. A login
-// with a password bypasses auth's route, so that operators can log in while that is switched off.
+// serveLoginAPI handles the requests of the login page. It handles POST session itself, because the
+// session cookies depend on the host. It forwards the requests in loginEndpoints to auth, without
+// any credentials. A login with a password skips the checks of auth's route, so that operators can
+// log in while that route is switched off.
 func (rt *Router) serveLoginAPI(w http.ResponseWriter, r *http.Request) error {
 	s := rt.Sessions
 	endpoint := r.PathValue("endpoint")
@@ -94,8 +95,9 @@ func (rt *Router) serveLoginAPI(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// checkAuthRoute applies the access rules, rate limits and kill switch of auth's route to an anonymous
-// request. Operators rely on them to prevent sign-ups, or to stop a flood of text messages.
+// checkAuthRoute applies the access rules, rate limits and kill switch of auth's route to an
+// anonymous request. Operators rely on them to prevent sign-ups, or to stop a flood of SMS messages
+// with login codes.
 func (rt *Router) checkAuthRoute(w http.ResponseWriter, r *http.Request) error {
 	route := rt.Proxy(authName)
 	if route == nil {
@@ -193,8 +195,9 @@ func (s *Sessions) checkPassword(r *http.Request, form url.Values) (_ session.To
 	return session.Tokens{}, response.Code
 }
 
-// LogOut revokes the request's session at auth, clears the cookies, and redirects to the start page.
-// It returns a problem and keeps the cookies if auth is down or the token is not a login session's.
+// LogOut revokes the request's session at auth, clears the cookies, and redirects to the start
+// page. It returns a problem and keeps the cookies if auth is down or the token does not belong to
+// a login session.
 func (s *Sessions) LogOut(w http.ResponseWriter, r *http.Request) error {
 	if authorization := r.Header["Authorization"]; len(authorization) > 0 {
 		ctx, cancel := context.WithTimeout(r.Context(), authTimeout)

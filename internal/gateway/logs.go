@@ -18,9 +18,9 @@ import (
 // logsName is the service that all log lines go to.
 const logsName = "logs"
 
-// startLogsProxy starts a local proxy through which the gateway and the supervised services send their
-// log lines to the logs service. The proxy breaks a cycle: auth needs the address for its logs when
-// it starts, but the logs service cannot start before auth.
+// startLogsProxy starts a local proxy through which the gateway and the supervised services send
+// their log lines to the logs service. The proxy breaks a cycle: auth needs the address of the logs
+// service when it starts, but the logs service cannot start before auth.
 func (d *Development) startLogsProxy(logs *Backend) error {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

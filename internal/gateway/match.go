@@ -11,16 +11,18 @@ import (
 	"dongne/internal/serve"
 )
 
-// ownPrefix is the prefix of the gateway's own endpoints on every host. They stay reachable there
-// even if an app has the path "/".
+// ownPrefix is the prefix of the gateway's own endpoints on every host. They stay reachable under
+// this prefix even if an app has the path "/".
 const ownPrefix = "/gateway"
 
 // appHostPaths lists the gateway's endpoints that exist on an app's host, besides loginAPIPrefix.
-// The others are left out, so that the app's pages cannot use an operator's session for the admin API.
+// All other endpoints are left out, so that the app's pages cannot use an operator's session to
+// call the admin API.
 var appHostPaths = []string{"/" + loginPageName, "/logout", "/whoami"}
 
-// loginMethodsPath is auth's public list of login methods. It has this path on an app's host too, so
-// that the app's pages can offer the methods, and is the only path there outside ownPrefix.
+// loginMethodsPath is auth's public list of login methods. It has this path on an app's host too,
+// so that the app's pages can offer the methods. It is the only path outside ownPrefix that the
+// gateway takes away from such an app.
 const loginMethodsPath = "/auth/login/ways"
 
 // appHostHomePattern is the pattern of /gateway/ on an app's host, which redirects to the login.
@@ -110,7 +112,8 @@ func (rt *Router) match(r *http.Request) (*Proxy, error) {
 }
 
 // matchRaw matches a path that edge.Path has rejected with pathErr. Only a route with RawPaths
-// accepts such a path. If the path belongs to another app, the problem names that option.
+// accepts such a path. If the path belongs to an app without that option, the error message
+// suggests setting it.
 func (h *virtualHost) matchRaw(r *http.Request, pathErr error) (*Proxy, error) {
 	path, err := edge.RawPath(r.RequestURI)
 	if err != nil {
@@ -158,8 +161,8 @@ func (rt *Router) isOwnPath(path string) bool {
 	return false
 }
 
-// processPath returns the path of the process details of a proxy's service, or of the gateway if
-// the proxy is nil. It returns "" for an app, which has no such endpoint.
+// processPath returns the path at which a proxy's service describes its process. For a nil proxy,
+// it returns the gateway's own path. It returns "" for an app, which has no such endpoint.
 func processPath(p *Proxy) string {
 	switch {
 	case p == nil:

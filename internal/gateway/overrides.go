@@ -4,7 +4,7 @@ import "dongne/internal/serve"
 
 // overrides lists the variables that several services read but that may need a different value in
 // each. The services that the gateway starts inherit one environment, so each of these variables
-// also has a name for a single service: SEARCH_ENGINE sets ENGINE for search only.
+// can also be set with a service's prefix. For example, SEARCH_ENGINE sets ENGINE for search only.
 var overrides = []struct{ service, variable string }{
 	{"search", "ENGINE"},
 	{"photos", "ENGINE"},

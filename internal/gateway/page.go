@@ -78,8 +78,8 @@ func (p *pages) serveStart(w http.ResponseWriter, r *http.Request) error {
 
 // serveLogin handles GET /login. If the gateway has no login to offer, it serves the start page,
 // which explains how to authenticate. On an app's host that shares its session with the issuer's
-// host, it redirects to the login page there. A login that leads to the home page shows the summary
-// of its service.
+// host, it redirects to the login page on the issuer's host. If the user will land on a service's
+// home page after the login, the login page shows that service's summary.
 func (p *pages) serveLogin(w http.ResponseWriter, r *http.Request) error {
 	if !p.hasLogin {
 		return p.start(w, r)
@@ -107,7 +107,8 @@ func (p *pages) serveLogin(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// docsPath returns the path of the API reference: /docs, unless a route gets those requests.
+// docsPath returns the path of the API reference. That is /docs, or /gateway/docs if a route
+// matches /docs.
 func (rt *Router) docsPath() string {
 	if proxy, _ := rt.hosts[""].find("/docs"); proxy != nil {
 		return ownPrefix + "/docs"

@@ -90,7 +90,7 @@ func (p *buildProgress) Write(text []byte) (int, error) {
 // them instead, because an error is displayed on a single line.
 func (p *buildProgress) errorText() string {
 	text := string(bytes.TrimSpace(append(p.errorOutput.Bytes(), p.partialLine...)))
-	// Build retries after a VCS error.
+	// Do not print a VCS error, because Build looks for it in the error text and then retries.
 	if p.console.terminalOut == nil || text == "" || strings.Contains(text, "VCS status") {
 		return text
 	}
@@ -128,7 +128,8 @@ func (p *buildProgress) updateStatus() {
 		time.Since(p.start).Round(time.Second)))
 }
 
-// countBinaries returns the number of services whose binaries exist and are not older than since.
+// countBinaries returns the number of services whose binaries were written at or after the given
+// time.
 func (p *buildProgress) countBinaries(since time.Time) (n int) {
 	for _, s := range p.services {
 		info, err := os.Stat(filepath.Join(p.dir, path.Base(s)))

@@ -34,16 +34,18 @@ type Proxy struct {
 	Route
 	Backend *Backend // nil if the route has its own Upstream
 
-	router      *Router
-	ctx         context.Context // canceled by close
-	cancel      context.CancelFunc
-	policies    []int // the limiter's policy index for each of Rates
-	pool        *upstream.Pool
-	stats       stats
-	inFlight    atomic.Int64  // counts requests if Backend is nil; see addInFlight
-	roundRobin  atomic.Uint32 // selects the replica that a request tries first
-	chatShards  atomic.Int64  // the last number that a replica reported; 0 if none has, or with files
-	startChecks sync.Once     // starts the health checks of the replicas
+	router     *Router
+	ctx        context.Context // canceled by close
+	cancel     context.CancelFunc
+	policies   []int // the limiter's policy index for each of Rates
+	pool       *upstream.Pool
+	stats      stats
+	inFlight   atomic.Int64  // counts requests if Backend is nil; see addInFlight
+	roundRobin atomic.Uint32 // selects the replica that a request tries first
+	// chatShards is the number of shards that a replica of chat last reported. It is 0 before the
+	// first report, and if chat stores its data in files.
+	chatShards  atomic.Int64
+	startChecks sync.Once // starts the health checks of the replicas
 	shadow      *shadow.Shadow
 
 	mu        sync.Mutex
@@ -80,12 +82,13 @@ func (p *Proxy) close() {
 	p.pool.CloseIdleConnections()
 }
 
-// pattern returns the name of the route in the server framework, and so in logs and metrics.
+// pattern returns the name under which the server framework knows the route. It also appears in
+// logs and metrics.
 func (p *Proxy) pattern() string { return p.Host + p.Path }
 
 // handle is the route's HTTP handler. It redirects /name to /name/, so that relative links on the
-// upstream's pages work, and passes all other requests to Serve. An app that gets its paths
-// unchanged is exempt, because it might redirect back and cause a loop.
+// upstream's pages work, and passes all other requests to Serve. It does not redirect for an app
+// that gets its paths unchanged, because that app might redirect back to /name and cause a loop.
 func (p *Proxy) handle(w http.ResponseWriter, r *http.Request) error {
 	pathsUnchanged := p.KeepPrefix && p.RawPaths
 	if !strings.HasPrefix(r.URL.Path, p.Path) && !pathsUnchanged {
@@ -114,7 +117,7 @@ func (p *Proxy) Serve(w http.ResponseWriter, r *http.Request) error {
 		return p.router.Sessions.redirectToLogin(w, r, authErr)
 	}
 
-	// The key keeps a caller on the same side of a canary release.
+	// Requests with the same key go to the same side of a canary release.
 	stickyKey := caller.User
 	if stickyKey == "" {
 		stickyKey = clientAddress(r)
@@ -129,7 +132,7 @@ func (p *Proxy) Serve(w http.ResponseWriter, r *http.Request) error {
 	case control.Redirect:
 		if location := p.fallbackLocation(r, decision); location != "" {
 			w.Header().Set("Location", location)
-			// A short lifetime brings clients back soon after the route is switched on again.
+			// A short cache lifetime brings clients back soon after the route is switched on again.
 			w.Header().Set("Cache-Control", "max-age=1")
 			w.WriteHeader(http.StatusFound)
 			return nil
@@ -147,8 +150,9 @@ func (p *Proxy) switchedOff(r *http.Request) error {
 }
 
 // fallbackLocation returns the request's URL on the fallback, or "" if the request must be proxied
-// instead of redirected. Only GET and HEAD are redirected. A CDN's request after a cache miss is
-// not, because that would loop; it has the header CDN-Loop (RFC 8586).
+// instead of redirected. Only GET and HEAD are redirected. If the fallback is a CDN, its own
+// request after a cache miss is proxied, because a redirect back to the CDN would loop. Such a
+// request has the header CDN-Loop (RFC 8586).
 func (p *Proxy) fallbackLocation(r *http.Request, d control.Decision) string {
 	base := cmp.Or(d.Upstream, p.Fallback)
 	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
@@ -193,7 +197,8 @@ func (p *Proxy) forward(req *proxyRequest) error {
 	defer req.cancel(nil)
 	watch := req.newAccessWatch(req.claims())
 	defer watch.close()
-	// A request to auth may revoke its own session, and must still get its response.
+	// A request to auth may revoke its own session, and must still get its response. For auth, the
+	// watch therefore starts only when the response header has arrived.
 	if p.Name != authName {
 		watch.start()
 	}
@@ -206,7 +211,7 @@ func (p *Proxy) forward(req *proxyRequest) error {
 		return err
 	}
 	defer req.upload.stop(req.w)
-	defer req.closeIfUploadPending() // for the response to an error
+	defer req.closeIfUploadPending() // in case the gateway responds with an error
 
 	req.start = time.Now()
 	req.shadowCall = p.startShadow(req)
@@ -297,9 +302,10 @@ func (p *Proxy) defaultUpstream() (*url.URL, *serve.Error) {
 	return address, nil
 }
 
-// startShadow sends a copy of the request to the other side of a strangler migration, so that the
-// two responses can be compared. It returns nil if the request is not selected for that, its body
-// is not buffered, or the other side has no address.
+// startShadow sends a copy of the request to the side of a strangler migration (the legacy system
+// or the new one) that does not serve it, so that the two responses can be compared. It returns nil
+// if the request is not selected for a comparison, its body is not buffered, or that side has no
+// address.
 func (p *Proxy) startShadow(req *proxyRequest) *shadow.Call {
 	if !req.decision.Shadowed || req.upload != nil {
 		return nil

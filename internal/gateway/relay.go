@@ -44,8 +44,8 @@ type Relay struct {
 }
 
 // NewRelay returns a Relay that writes the lines of a service to out. Lines that are not JSON get
-// the level and the current time. If listening is not nil, it is called with the address in each
-// line whose message is "listening".
+// the given level and the current time. The callback may be nil. Otherwise it is called with the
+// address in each line whose message is "listening".
 func NewRelay(out *Lines, service, level string, listening func(addr string)) *Relay {
 	return &Relay{
 		out:       out,
@@ -119,7 +119,8 @@ func (r *Relay) flushLine() error {
 }
 
 // isOrdinaryJSON reports whether a line is certainly a non-empty JSON object without a "service"
-// field or the message "listening". Almost all lines are, and they need not be decoded.
+// field or the message "listening". That is true of almost all lines, which then need not be
+// decoded. A line with a \u escape is not ordinary, because the escape could hide either word.
 func isOrdinaryJSON(line []byte) bool {
 	for _, unusual := range []string{`"service"`, `"listening"`, `\u`} {
 		if bytes.Contains(line, []byte(unusual)) {
@@ -146,7 +147,8 @@ func (r *Relay) writeLine(line []byte) error {
 	return err
 }
 
-// wrap returns a JSON object whose message is a line that was truncated or is not a JSON object.
+// wrap returns a JSON log entry with the given line as its message. It is used for a line that was
+// truncated or is not a JSON object.
 func (r *Relay) wrap(line []byte, droppedBytes int) []byte {
 	return encode(struct {
 		Service string    `json:"service"`

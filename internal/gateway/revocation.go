@@ -119,9 +119,10 @@ func (w *accessWatch) run() {
 	}
 }
 
-// watchGroups polls auth, and aborts the request when the user is in none of the route's groups. If
-// auth does not respond, it aborts the request before the last confirmation expires. The first
-// confirmation is the token, and each later one is valid for groupConfirmationTTL.
+// watchGroups polls auth, and aborts the request when the user is in none of the route's groups.
+// The token confirms the user's groups until it expires, and each successful poll confirms them for
+// another groupConfirmationTTL. If auth does not respond, watchGroups aborts the request before the
+// last confirmation expires.
 func (w *accessWatch) watchGroups() {
 	proxy := w.request.proxy
 	confirmedUntil := w.claims.Expires
@@ -145,10 +146,12 @@ func (w *accessWatch) watchGroups() {
 	}
 }
 
-// abortAtTokenExpiry aborts a response when a token without a session expires, because its owner cannot
-// be checked after that. There is one exception on routes without groups. A response that is not a
-// stream may finish if its length is known, or if the token belongs to a service, which has no user
-// that could be disabled.
+// abortAtTokenExpiry arranges for a response to be aborted when the caller's token expires, if the
+// token has no session. The gateway has no way to check the owner of such a token after that time.
+//
+// On a route without groups, a response that is not a stream is allowed to finish in two cases.
+// Either its length is known, or the token is from auth. Auth issues tokens without a session to
+// services, which have no user that could be disabled.
 func (w *accessWatch) abortAtTokenExpiry(response *http.Response, isStream bool) {
 	if w == nil || w.claims.Session != "" {
 		return

@@ -65,9 +65,9 @@ func withoutCredentials(r *http.Request) *http.Request {
 	return clone
 }
 
-// rewriteRequest points out, a copy of the client's request in, at the upstream with the given
-// base URL, and sets the X-Forwarded headers. It forwards the identity headers only if subject is
-// not empty.
+// rewriteRequest directs a request to the upstream with the given base URL, and sets the
+// X-Forwarded headers. The argument in is the client's request, and out is the copy to change. The
+// identity headers are forwarded only if subject is not empty.
 func (p *Proxy) rewriteRequest(in, out *http.Request, base *url.URL, subject string) {
 	if !p.KeepPrefix {
 		out.URL.Path = stripPrefix(in.URL.Path)
@@ -77,8 +77,8 @@ func (p *Proxy) rewriteRequest(in, out *http.Request, base *url.URL, subject str
 	rewrite := httputil.ProxyRequest{In: in, Out: out}
 	rewrite.SetURL(base)
 
-	// Headers that the gateway has set are copied from in again. removeHopByHop has deleted them
-	// from out if the client listed them in Connection.
+	// Copy the headers that the gateway has set from the client's request again. If the client
+	// listed them in Connection, removeHopByHop has deleted them from the outgoing request.
 	h := out.Header
 	h["X-Forwarded-For"] = in.Header["X-Forwarded-For"]
 	h["X-Forwarded-Proto"] = in.Header["X-Forwarded-Proto"]
@@ -111,8 +111,8 @@ func (p *Proxy) rewriteRequest(in, out *http.Request, base *url.URL, subject str
 	}
 }
 
-// stripPrefix removes the first segment of a path, however it is escaped: "/chat/rooms" becomes
-// "/rooms". An empty path, such as an unset RawPath, stays empty.
+// stripPrefix removes the first segment of a path, whether or not the path is percent-encoded:
+// "/chat/rooms" becomes "/rooms". An empty path, such as an unset RawPath, stays empty.
 func stripPrefix(path string) string {
 	if path == "" {
 		return ""
@@ -171,8 +171,9 @@ func (p *Proxy) rewriteLocation(value string, out *http.Request, base *url.URL) 
 }
 
 // hasPrefixFromApp reports whether an app has already added X-Forwarded-Prefix to a path in its
-// response. A path that only happens to start with the route's name looks the same. A service never
-// adds the prefix, and often has such paths, as in /photos/photos/ID.
+// response. It also returns true for an app's path that only happens to start with the route's
+// name. It returns false for dongne's services, which never add the prefix and often have such
+// paths, as in /photos/photos/ID.
 func (p *Proxy) hasPrefixFromApp(path string) bool {
 	return p.Upstream != nil && hasPathPrefix(path, "/"+p.Name)
 }
@@ -181,7 +182,8 @@ func (p *Proxy) hasPrefixFromApp(path string) bool {
 func hasPathPrefix(path, prefix string) bool { return strings.HasPrefix(path+"/", prefix+"/") }
 
 // isRouted reports whether a URL leads to a route or is under ownPrefix. If an app redirects to any
-// other URL on the gateway's host, it has built that from X-Forwarded-Host and one of its own paths.
+// other URL on the gateway's host, the app must have built that URL from X-Forwarded-Host and one
+// of its own paths, so the URL needs the route's prefix.
 func (rt *Router) isRouted(u *url.URL) bool {
 	host, _ := rt.hostFor(u.Host)
 	proxy, _ := host.find(cmp.Or(u.Path, "/"))

@@ -31,13 +31,14 @@ const noTimeout = 100 * 365 * 24 * time.Hour
 type Route struct {
 	Name string
 	// Host is a lowercase host name without a port. If it is empty, the route is on the default
-	// host, which serves every name that no route has.
+	// host, which receives the requests for all host names that appear in no route.
 	Host string
 	// Path is either "/<name>/" or "/". The latter matches all paths that no other route on the
 	// host matches.
 	Path string
 
-	// Upstream is the base URL of an app. If it is nil, requests go to the service called Name.
+	// Upstream is the base URL of an app. If it is nil, requests go to the service that has the
+	// same name as the route.
 	Upstream *url.URL
 	// Replicas are additional servers that share the requests with the first upstream.
 	Replicas []*url.URL
@@ -221,7 +222,8 @@ func (r Rate) validate() error {
 func (r Route) validateLocation(name string) error {
 	defaultPath := "/" + name + "/"
 	customPath := r.Path != "" && r.Path != defaultPath
-	// The services call each other through the gateway by these names.
+	// The services call each other through the gateway at localhost or an IP address, so a route
+	// must not take over those hosts.
 	isInternalHost := r.Host == "localhost" || net.ParseIP(r.Host) != nil
 	switch {
 	case r.Upstream == nil && (r.Host != "" || customPath):

@@ -138,7 +138,7 @@ func parseRoute(name string, entry []byte, defaults Route, isService bool) (Rout
 			return Route{}, errors.New(serve.Detail(err))
 		}
 	}
-	if j.GRPC { // the default limits would close a stream that is quiet or long
+	if j.GRPC { // the default limits would close a stream that is idle or carries much data
 		defaults.Timeout = noTimeout
 		defaults.MaxBodyBytes = math.MaxInt64
 	}

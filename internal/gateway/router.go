@@ -18,7 +18,8 @@ import (
 	"dongne/internal/session"
 )
 
-// maxRateKeys is the number of keys that the rate limiter can track. They use 24 MB.
+// maxRateKeys is the number of keys that the rate limiter can track. A table of this size uses 24
+// MB.
 const maxRateKeys = 1_000_000
 
 // refreshPolicy limits session refreshes per client address, to slow down the guessing of refresh
@@ -180,7 +181,8 @@ func (rt *Router) sanitizeHeaders(r *http.Request) {
 	edge.Strip(r.Header)
 	r.Header.Set("X-Forwarded-For", address.String())
 	r.Header.Set("X-Forwarded-Proto", scheme)
-	// Without auth, X-User identifies the caller. The gateway then listens only on loopback.
+	// Without auth, X-User identifies the caller, so restore it. That is safe because the gateway
+	// then listens only on loopback.
 	if rt.Sessions.Verify == nil && len(user) > 0 {
 		r.Header["X-User"] = user
 	}
@@ -215,7 +217,8 @@ func (rt *Router) guardOwn(w http.ResponseWriter, r *http.Request) error {
 	if strings.HasPrefix(r.URL.Path, loginAPIPrefix) {
 		return nil
 	}
-	// A browser sends an app's saved password with every request to that host.
+	// A browser sends an app's saved password with every request to that host. Drop such a
+	// password, so that it does not take the place of the session.
 	if _, _, ok := r.BasicAuth(); ok && identity.Credential(r.Header) == "" {
 		r.Header.Del("Authorization")
 	}

@@ -11,9 +11,9 @@ import (
 const authName = "auth"
 
 // selectRoutes reads the ROUTES file at path, sets Off on the services that will not be served, and
-// returns the remaining routes. A service is off if the file disables it. If named is not empty, a
-// service is also off unless neededServices includes it. selectRoutes fails if the file is invalid,
-// or if a named service is unknown or disabled.
+// returns the remaining routes. A service is off if the file disables it. If the user has named
+// services on the command line, every service that is not in neededServices is off too.
+// selectRoutes fails if the file is invalid, or if a named service is unknown or disabled.
 func selectRoutes(backends []*Backend, requested []string, path string) ([]Route, error) {
 	var available []string
 	for _, b := range backends {
@@ -41,7 +41,8 @@ func selectRoutes(backends []*Backend, requested []string, path string) ([]Route
 	for _, b := range backends {
 		i := slices.IndexFunc(routes, func(r Route) bool { return r.Name == b.Name })
 		routedToService := i >= 0 && routes[i].Upstream == nil
-		// A route with the same name and its own upstream replaces an example, but not a service.
+		// If a route has its own upstream, an example of the same name is switched off, but a
+		// built-in service stays enabled.
 		isExample := b.Dir != b.Name
 		enabled := routedToService || i >= 0 && !isExample
 		if !enabled || !slices.Contains(wanted, b.Name) {
@@ -62,7 +63,7 @@ func selectRoutes(backends []*Backend, requested []string, path string) ([]Route
 	return routes, nil
 }
 
-// neededServices returns auth, the named services, and the services that their specs list in
+// neededServices returns auth, the requested services, and the services that their specs list in
 // x-needs, transitively.
 func neededServices(backends []*Backend, requested []string) []string {
 	needed := append([]string{authName}, requested...)

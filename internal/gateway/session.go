@@ -16,11 +16,12 @@ import (
 )
 
 const (
-	// refreshCacheTTL is how long the result of a refresh is reused. For the same time, auth
-	// returns the same successor for a refresh token.
+	// refreshCacheTTL is how long the result of a refresh is reused. It matches the period in which
+	// auth returns the same new refresh token if the old one is sent again.
 	refreshCacheTTL = 10 * time.Second
 
-	// maxConcurrentRefreshes keeps the requests that wait for a hanging auth from filling the server.
+	// maxConcurrentRefreshes limits the requests that wait for a refresh, so that they cannot fill
+	// the server while auth hangs.
 	maxConcurrentRefreshes = 256
 
 	authTimeout      = 5 * time.Second // for a request to auth
@@ -49,8 +50,8 @@ type Sessions struct {
 type tokenResponse struct {
 	Access  string `json:"access_token"`
 	Refresh string `json:"refresh_token"`
-	Error   string `json:"error"` // of a refresh
-	Code    string `json:"code"`  // of a login that failed
+	Error   string `json:"error"` // the OAuth error of a failed refresh
+	Code    string `json:"code"`  // the problem code of a failed login
 }
 
 // tokens returns the tokens of a response, and reports whether it has both.
@@ -58,7 +59,8 @@ func (r tokenResponse) tokens() (session.Tokens, bool) {
 	return session.Tokens{Access: r.Access, Refresh: r.Refresh}, r.Access != "" && r.Refresh != ""
 }
 
-// authUnavailable returns the 503 problem for an action that has failed because auth did.
+// authUnavailable returns the 503 problem for an action that has failed because auth is
+// unavailable.
 func authUnavailable(action string, cause error) error {
 	problem := serve.Problem(http.StatusServiceUnavailable, codeAuthUnavailable,
 		"cannot %s because auth is unavailable; try again", action)

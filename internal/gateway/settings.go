@@ -35,11 +35,11 @@ type Config struct {
 	peers        *peer.Cluster
 	certificate  *edge.Certificate // nil without TLS
 	transport    *http.Transport   // its dialer opens all outgoing connections
-	rng          *rand.Rand        // salts the releases
+	rng          *rand.Rand        // generates the salts of releases
 }
 
-// ReadConfig validates all settings, and chooses the named services and those that they need, or
-// all services if there are no names. The error lists every invalid variable.
+// ReadConfig validates all settings, and selects the requested services and the services that they
+// need. If none are requested, it selects all services. The error lists every invalid variable.
 func ReadConfig(getenv func(string) string, catalog Catalog, requested []string) (*Config, error) {
 	env := serve.NewSettings(getenv)
 	c := &Config{
@@ -91,7 +91,8 @@ func (c *Config) readPeers() {
 	var err error
 	c.peers.URLs, err = peer.Parse(c.env.String("PEERS"), c.peers.Self)
 	if err := cmp.Or(err, c.peers.Check()); err != nil {
-		// The message starts with its variable, and uses the services' name for GATEWAY_ID.
+		// Package peer starts its messages with the variable's name, and calls GATEWAY_ID by the
+		// name that it has in the services, NODE_ID.
 		message := strings.ReplaceAll(err.Error(), "NODE_ID", "GATEWAY_ID")
 		name, _, _ := strings.Cut(message, ":")
 		c.env.Check(name, errors.New(message))
@@ -101,7 +102,7 @@ func (c *Config) readPeers() {
 // locateBackends gives each service the URLs in its variable. It adds an auth that runs elsewhere
 // even if the catalog has none, because the gateway needs it to verify tokens.
 func (c *Config) locateBackends() {
-	otherProvider := c.env.String("AUDIENCE") != "" // AUTH_URL is its issuer
+	otherProvider := c.env.String("AUDIENCE") != "" // AUTH_URL is then the other provider's issuer URL
 	if !otherProvider && findBackend(c.backends, authName) == nil {
 		auth := NewBackend(authName, nil)
 		auth.Off = true
@@ -149,6 +150,7 @@ func (c *Config) scheme() string {
 // CheckResources fails if one of the gateway's ports is taken or DATA_DIR is not writable. Call it
 // before the services are built, which takes minutes the first time.
 func (c *Config) CheckResources() error {
+	// Each key is the start of the error message if its address is not available.
 	addrs := map[string]string{
 		"HOST and PORT": net.JoinHostPort(c.env.String("HOST"), c.env.String("PORT")),
 		"ADMIN_ADDR: want a free host:port, or off": c.adminAddr,

@@ -120,6 +120,7 @@ func (s *stats) quantile(q float64) float64 {
 	rank := uint64(q*float64(total)) + 1
 	for i, count := range counts {
 		if rank <= count {
+			// This reverses latencyBucket. The bucket starts at (4+quarter) << (exponent-2).
 			exponent, quarter := i/4+2, i%4
 			upperMicros := uint64(4+quarter+1) << (exponent - 2)
 			return float64(upperMicros) / 1000

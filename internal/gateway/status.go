@@ -22,7 +22,7 @@ const (
 	probeInterval      = statusInterval / 2 // how long readiness results are reused
 )
 
-// A RouteStatus is the state of a route. The fields from Mode on are set only for operators.
+// A RouteStatus is the state of a route. Mode and all later fields are set only for operators.
 type RouteStatus struct {
 	Name    string `json:"name"`
 	Host    string `json:"host,omitempty"` // empty for the default host
@@ -31,18 +31,20 @@ type RouteStatus struct {
 	Up      bool   `json:"up"`
 	Reason  string `json:"why,omitempty"` // the reason if Up is false
 
-	Mode      control.Mode              `json:"mode,omitempty"` // the kill switch's current mode
-	Switch    *control.Switch           `json:"switch,omitempty"`
-	Canary    *control.Canary           `json:"canary,omitempty"`
-	Strangler *control.Strangler        `json:"strangler,omitempty"`
-	Stats     *Snapshot                 `json:"stats,omitempty"`
-	Troubles  []TroubledRequest         `json:"troubles,omitempty"` // newest first
-	Breakers  map[string]string         `json:"breakers,omitempty"` // by upstream, if it has ever opened
-	Shadow    map[string]uint64         `json:"shadow,omitempty"`   // comparisons by outcome
-	Examples  []shadow.Example          `json:"examples,omitempty"`
-	Stamps    map[string]string         `json:"stamps,omitempty"`  // the current values for If-Match
-	Sides     map[string]control.Counts `json:"sides,omitempty"`   // a canary release's recent results
-	Verdict   control.Verdict           `json:"verdict,omitempty"` // the guard's assessment of Sides
+	Mode      control.Mode       `json:"mode,omitempty"` // the kill switch's current mode
+	Switch    *control.Switch    `json:"switch,omitempty"`
+	Canary    *control.Canary    `json:"canary,omitempty"`
+	Strangler *control.Strangler `json:"strangler,omitempty"`
+	Stats     *Snapshot          `json:"stats,omitempty"`
+	Troubles  []TroubledRequest  `json:"troubles,omitempty"` // newest first
+	// By upstream, if its breaker has ever opened.
+	Breakers map[string]string         `json:"breakers,omitempty"`
+	Shadow   map[string]uint64         `json:"shadow,omitempty"` // comparisons by outcome
+	Examples []shadow.Example          `json:"examples,omitempty"`
+	Stamps   map[string]string         `json:"stamps,omitempty"` // the current values for If-Match
+	Sides    map[string]control.Counts `json:"sides,omitempty"`  // a canary release's recent results
+	// Whether Sides calls for an automatic rollback.
+	Verdict control.Verdict `json:"verdict,omitempty"`
 }
 
 // Status handles GET /status, which returns a RouteStatus for each route. With Accept:
@@ -161,7 +163,7 @@ type prober struct {
 
 	mu       sync.Mutex
 	probedAt time.Time     // when the last probe finished; guarded by mu
-	errs     []error       // by route; guarded by mu
+	errs     []error       // the results of the last probe, by route; guarded by mu
 	done     chan struct{} // closed when the running probe finishes, or nil; guarded by mu
 }
 

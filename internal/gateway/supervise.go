@@ -20,10 +20,10 @@ const (
 	maxInFlightWait      = 5 * time.Second // how long requests in flight may delay the services' SIGTERM
 	inFlightPollInterval = 20 * time.Millisecond
 	readyPollInterval    = 50 * time.Millisecond
-	backoffResetAfter    = time.Minute // a run of this length resets the restart backoff
+	backoffResetAfter    = time.Minute // a process that ran this long resets the restart backoff
 
-	// maxAuthStarts is how often auth may exit before it first listens. It allows a few seconds for
-	// a previous process to release its port and its files.
+	// maxAuthStarts is how many times auth may exit before it has ever listened. The attempts take
+	// a few seconds, in which a previous process can release its port and its files.
 	maxAuthStarts = 5
 
 	// killTimeout is the time from SIGTERM to SIGKILL. It is slightly longer than a service's own
@@ -58,7 +58,8 @@ func Supervise(ctx context.Context, supervisors []*Supervisor) error {
 	return errors.Join(errs...)
 }
 
-// AwaitReady polls ready until it returns nil. It returns ctx's error if ctx is canceled.
+// AwaitReady calls the given check repeatedly until it returns nil. It returns ctx's error if ctx
+// is canceled.
 func AwaitReady(ctx context.Context, ready func(context.Context) error) error {
 	for ctx.Err() == nil && ready(ctx) != nil {
 		wait.Sleep(ctx, readyPollInterval)
@@ -81,7 +82,8 @@ type Process interface {
 // A Supervisor keeps one service running.
 type Supervisor struct {
 	Backend *Backend
-	// Start starts a new process, and calls listening with its address once it listens.
+	// Start starts a new process, and calls the callback with the process's address once it
+	// listens.
 	Start func(ctx context.Context, listening func(addr string)) (Process, error)
 	Log   *slog.Logger
 }
@@ -91,7 +93,8 @@ type Supervisor struct {
 // error if that exit was not clean.
 //
 // The other services wait for auth, so Run stops the gateway with serve.Abort if auth cannot start
-// at all. Once auth has listened, the other services are running, and it is always restarted.
+// at all. Once auth has listened, the other services are running, so from then on auth is always
+// restarted.
 func (s *Supervisor) Run(ctx context.Context) error {
 	// The kernel kills the child when this thread exits; see subprocess.Exec.
 	runtime.LockOSThread()
@@ -149,7 +152,7 @@ func (s *Supervisor) runOnce(ctx context.Context) error {
 	select {
 	case err := <-exited:
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == -1 {
-			return nil // killed by the SIGTERM before it had installed its signal handler
+			return nil // SIGTERM killed the process before it had installed its signal handler
 		}
 		return err
 	case <-time.After(killTimeout):

@@ -26,8 +26,8 @@ var (
 		`or set "pass_token": false on the route`)
 )
 
-// warnAboutTokens logs a warning for each app that receives its visitors' tokens only because that
-// is the default. It skips routes with AuthNone, on which pass_token has no effect.
+// warnAboutTokens logs a warning for each app that receives its visitors' tokens only because
+// pass_token defaults to true. It skips routes with AuthNone, on which pass_token has no effect.
 func (rt *Router) warnAboutTokens(logger *slog.Logger) {
 	for _, p := range rt.proxies {
 		isApp := p.Upstream != nil && p.Name != authName
@@ -59,7 +59,7 @@ func (p *Proxy) exchangeCredential(r *http.Request, targets []target) *serve.Err
 	case errors.Is(err, verify.ErrUnavailable):
 		return errExchange.Because(err).RetryAfter(retryAfter)
 	case p.Auth == AuthNone && isNeverValid(err):
-		return nil // the app cannot misuse it
+		return nil // forward it unchanged, because the app cannot misuse an invalid credential
 	case err != nil:
 		return errTokenRejected.Because(err)
 	case claims.Actor != "":

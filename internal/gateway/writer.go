@@ -9,14 +9,15 @@ import (
 	"dongne/internal/chatlayout"
 )
 
-// Processes that write to one shared log compete for its slots, so together they are slower than one
-// of them. The gateway therefore sends all writes of a log to one process. This only affects speed:
-// any process can still write, so gateways may disagree, and they need not coordinate a change.
+// Processes that write to one shared log compete for its slots, so several writers are slower than
+// a single one. The gateway therefore sends all writes for a log to one process. This only affects
+// speed, because any process can still write. Gateways may thus prefer different processes, and
+// need not coordinate when they change their choice.
 
 const (
-	// stallTimeout is how long a fast process may respond to none of its writes before it counts as
-	// stalled. A readiness check needs up to a second to notice a hang, and may never notice a lost
-	// store.
+	// stallTimeout is the minimum time for which a process may leave all of its writes without a
+	// response before it counts as stalled. Readiness checks are not enough, because they need up
+	// to a second to notice a hang, and might never notice that the process has lost its store.
 	stallTimeout = 250 * time.Millisecond
 
 	// stallDuration is how long a process counts as stalled, unless it completes a write earlier.
@@ -25,8 +26,9 @@ const (
 
 const chatName = "chat"
 
-// selectLog returns the number of the shared log that a request writes to. ok is false if the
-// request should be balanced round-robin instead.
+// selectLog returns the number of the shared log that a request writes to. That is the shard for
+// chat, and 0 for all other services. ok is false if the request should be balanced round-robin
+// instead.
 func (p *Proxy) selectLog(r *http.Request) (log int, ok bool) {
 	if p.Backend == nil || isReadOnly(r.Method) {
 		return 0, false
@@ -42,9 +44,10 @@ func (p *Proxy) selectLog(r *http.Request) (log int, ok bool) {
 	return chatlayout.PathShard(path, shards), op.needsWriter
 }
 
-// orderWriters returns a service's processes in order of preference for the writes to a log. Each
-// log starts at the next process, and stalled processes are last. The order of targets does not
-// matter, so gateways agree even if they list the processes differently.
+// orderWriters returns a service's processes in order of preference for the writes to a log. Log 0
+// prefers the first process, log 1 the second, and so on, and stalled processes are last. The
+// processes are sorted by URL first, so gateways agree even if their configurations list them in
+// different orders.
 func orderWriters(targets []target, log int, now time.Time) []target {
 	slices.SortFunc(targets, func(a, b target) int {
 		return strings.Compare(upstreamName(a.url), upstreamName(b.url))
