@@ -132,7 +132,8 @@ func changeHandler[T any](apply applyFunc[T]) operatorHandler {
 func (a *Admin) setSwitch(ctx context.Context, route string, req control.Request,
 	s control.Switch) (control.Entry, error) {
 	needsFallback := (s.Mode == control.Over || s.Mode == control.Redirect) && s.Upstream == ""
-	if proxy := a.router.Proxy(route); needsFallback && proxy != nil && proxy.Fallback == nil {
+	proxy := a.router.Proxy(route)
+	if needsFallback && proxy != nil && proxy.Fallback == nil {
 		return control.Entry{}, serve.Problem(http.StatusBadRequest, "no-fallback",
 			`%s has no fallback; set "upstream" in the request`, route)
 	}
@@ -148,5 +149,6 @@ func (a *Admin) listAudit(w http.ResponseWriter, r *http.Request, _ string) erro
 }
 
 func (a *Admin) listRoutes(w http.ResponseWriter, r *http.Request, _ string) error {
-	return serve.List(w, a.status(r.Context(), true), "")
+	const forOperator = true
+	return serve.List(w, a.status(r.Context(), forOperator), "")
 }

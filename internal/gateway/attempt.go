@@ -67,7 +67,8 @@ func (req *proxyRequest) run() error {
 		result := req.classify(response, err)
 		needsMonitor := to.recordAttempt(result, start, time.Now())
 		if needsMonitor {
-			go req.proxy.monitor(to.endpoint, false)
+			const isReplica = false // stop the checks as soon as the upstream accepts a connection
+			go req.proxy.monitor(to.endpoint, isReplica)
 		}
 		next := req.reserveRetry(attempt, result)
 		if next != nil {
@@ -100,7 +101,7 @@ func (req *proxyRequest) pickTarget(now time.Time) *target {
 		}
 	}
 	if req.decision.Side == control.SideCandidate && best != &req.targets[0] {
-		req.reportToCanary(true, 0)
+		req.reportFailureToCanary(0)
 	}
 	return best
 }
@@ -231,7 +232,7 @@ func isIdempotent(method string) bool {
 
 // discardAttempt records a failed attempt that will be retried, and closes its response, if any.
 func (req *proxyRequest) discardAttempt(response *http.Response) {
-	req.reportToCanary(true, time.Since(req.start))
+	req.reportFailureToCanary(time.Since(req.start))
 	req.proxy.stats.retried.Add(1)
 	if response != nil {
 		response.Body.Close()
@@ -247,9 +248,14 @@ func (req *proxyRequest) reportToCanary(failed bool, latency time.Duration) {
 	}
 }
 
+// reportFailureToCanary reports a failed request. The latency is 0 if the request was not sent.
+func (req *proxyRequest) reportFailureToCanary(latency time.Duration) {
+	req.reportToCanary(true, latency)
+}
+
 // rejectCircuitOpen records that all targets are unreachable, and returns a 503 problem.
 func (req *proxyRequest) rejectCircuitOpen() error {
-	req.reportToCanary(true, 0)
+	req.reportFailureToCanary(0)
 	req.proxy.stats.circuitOpen.Add(1)
 	problem := serve.Problem(http.StatusServiceUnavailable, "circuit-open",
 		"%s is not accepting connections", req.proxy.Name)
@@ -267,7 +273,8 @@ func (req *proxyRequest) attemptError(err error) error {
 	if req.r.Context().Err() != nil {
 		// The client disconnected or lost access, which is not the upstream's fault. The latency
 		// still counts, because it may be the only sign of a candidate that hangs.
-		req.reportToCanary(false, latency)
+		const failed = false
+		req.reportToCanary(failed, latency)
 		return err
 	}
 	problem := serviceDown(http.StatusBadGateway, "%s did not respond", req.proxy.Name)
@@ -275,7 +282,7 @@ func (req *proxyRequest) attemptError(err error) error {
 		problem = serviceDown(http.StatusGatewayTimeout, "%s did not respond in time", req.proxy.Name)
 	}
 	req.proxy.recordResponse(req.r, problem.Status(), latency)
-	req.reportToCanary(true, latency)
+	req.reportFailureToCanary(latency)
 	return req.withOutcome(problem.Because(err))
 }
 

@@ -37,7 +37,8 @@ const tempDirName = "unfinished"
 
 // cacheTag is the content of CACHEDIR.TAG, which excludes a directory from backups. See
 // https://bford.info/cachedir/.
-const cacheTag = "Signature: 8a477f597d28d172789f06886806bc55\n# Built by the gateway, which builds it again when it is gone.\n"
+const cacheTag = "Signature: 8a477f597d28d172789f06886806bc55\n" +
+	"# Built by the gateway, which builds it again when it is gone.\n"
 
 // lockBuildDir creates and locks the build directory, and creates an empty temporary directory in
 // it. The lock keeps other gateways from building there until release is called or this process
@@ -77,13 +78,14 @@ func LocateBinaries(ctx context.Context, dataDir string, services []string, log 
 	for i, s := range services {
 		variables[i] = Variable(path.Base(s))
 	}
-	runtime.LockOSThread()
+	runtime.LockOSThread() // see goCommand
 	defer runtime.UnlockOSThread()
 	// This command succeeds only in a checkout with Go installed.
 	output, listErr := goCommand(ctx, "list", "-m", module).CombinedOutput()
 	if listErr == nil {
 		log.Info("building", "services", services)
-		binDir, err = filepath.Abs(filepath.Join(dataDir, programsDir)) // GOTMPDIR must be an absolute path
+		// Build puts GOTMPDIR under binDir, and GOTMPDIR must be an absolute path.
+		binDir, err = filepath.Abs(filepath.Join(dataDir, programsDir))
 		if err == nil {
 			err = Build(ctx, module, binDir, services, console)
 		}
@@ -122,7 +124,8 @@ func findInstalled(services []string) (dir string, err error) {
 	}
 	dir = filepath.Dir(executable)
 	for _, s := range services {
-		if err := checkExecutable(filepath.Join(dir, path.Base(s)), module+"/"+s, gatewayInfo); err != nil {
+		file := filepath.Join(dir, path.Base(s))
+		if err := checkExecutable(file, module+"/"+s, gatewayInfo); err != nil {
 			return "", err
 		}
 	}

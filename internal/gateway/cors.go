@@ -57,13 +57,16 @@ func (p *Proxy) applyCORS(w http.ResponseWriter, r *http.Request, hasAmbientCred
 		return nil
 	}
 	listed := slices.Contains(p.Origins, origin)
+	allowed := listed || !hasAmbientCredentials && p.router.allowsOrigin(p, origin)
+	sendsToken := !hasAmbientCredentials && len(r.Header["Authorization"]) > 0
 	switch {
-	case origin != "" && (listed || !hasAmbientCredentials && p.router.allowsOrigin(p, origin)):
+	case origin != "" && allowed:
 		setCORSHeaders(w.Header(), r, listed)
 		markSameOrigin(r)
-	case !hasAmbientCredentials && p.Name == authName && len(r.Header["Authorization"]) > 0:
-		r.Header.Set("Sec-Fetch-Site", "same-origin") // auth needs Origin for its own CORS policy
-	case !hasAmbientCredentials && p.Backend != nil && len(r.Header["Authorization"]) > 0:
+	case sendsToken && p.Name == authName:
+		// Like markSameOrigin, but keep Origin, which auth needs for its own CORS policy.
+		r.Header.Set("Sec-Fetch-Site", "same-origin")
+	case sendsToken && p.Backend != nil:
 		markSameOrigin(r) // a service would reject a cross-origin write even with a token
 	case hasAmbientCredentials && identity.IsCrossOriginWrite(r.Method, r.Host, r.Header):
 		return serve.Problem(http.StatusForbidden, "cross-origin",
@@ -132,7 +135,8 @@ func markSameOrigin(r *http.Request) {
 // request, it also selects handlePreflight as the handler.
 func setCORSHeaders(h http.Header, r *http.Request, allowCredentials bool) {
 	h.Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))
-	h["Access-Control-Allow-Credentials"] = nil // the key makes respond drop the upstream's value
+	// This sends no header, but respond drops an upstream's header if its key is already present.
+	h["Access-Control-Allow-Credentials"] = nil
 	if allowCredentials {
 		h.Set("Access-Control-Allow-Credentials", "true")
 	}

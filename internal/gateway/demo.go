@@ -24,15 +24,20 @@ func (d *Development) createDemoRoom(ctx context.Context, minji, junho *demoUser
 		if user.loginErr != nil {
 			return user.loginErr
 		}
-		if err := user.send(ctx, d.Chat, "GET", "/rooms", nil, &rooms); err != nil || len(rooms.Items) > 0 {
+		err := user.send(ctx, d.Chat, "GET", "/rooms", nil, &rooms)
+		if err != nil || len(rooms.Items) > 0 {
 			return err
 		}
 	}
 	var room struct {
 		ID string `json:"id"`
 	}
-	err := minji.send(ctx, d.Chat, "POST", "/rooms", map[string]any{
-		"kind": "group", "name": "Neighbors", "members": []string{junho.Login.Login}}, &room)
+	newRoom := map[string]any{
+		"kind":    "group",
+		"name":    "Neighbors",
+		"members": []string{junho.Login.Login},
+	}
+	err := minji.send(ctx, d.Chat, "POST", "/rooms", newRoom, &room)
 	if err == nil {
 		err = minji.postMessage(ctx, d.Chat, room.ID, "Hello! I have just moved to Saebit-dong.")
 	}
@@ -83,8 +88,8 @@ func runDemoRequests(ctx context.Context, users []*demoUser, backends []*Backend
 		if userIndex < 0 || b == nil {
 			return fmt.Errorf("line %d: unknown user %q or unknown service %q", len(ids), login, service)
 		}
-		if err := users[userIndex].send(ctx, b, "POST", "/"+path, json.RawMessage(body),
-			&created); err != nil {
+		err := users[userIndex].send(ctx, b, "POST", "/"+path, json.RawMessage(body), &created)
+		if err != nil {
 			return fmt.Errorf("line %d: %w", len(ids), err)
 		}
 		ids = append(ids, created.ID)
@@ -125,8 +130,9 @@ func (u *demoUser) send(ctx context.Context, service *Backend, method, path stri
 	if u.token != "" {
 		header.Set("Authorization", "Bearer "+u.token)
 	}
-	response, data, err := send(ctx, service, method, "http://"+service.Name+path, header,
-		encode(body), 1<<20)
+	const maxResponseBytes = 1 << 20
+	target := "http://" + service.Name + path
+	response, data, err := send(ctx, service, method, target, header, encode(body), maxResponseBytes)
 	if err != nil {
 		return err
 	}

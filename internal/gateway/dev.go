@@ -159,7 +159,9 @@ func (d *Development) Close() {
 // startFunc returns the function that starts a service's process. The services auth and geo keep
 // their ports across restarts, because other services are configured with their URLs.
 func (d *Development) startFunc(b *Backend) func(context.Context, func(addr string)) (Process, error) {
-	port := "0" // needs no lock: the output of one process is read before the next one starts
+	// The stdout relay below updates port. That needs no lock, because all output of one process is
+	// read before the next process starts.
+	port := "0"
 	if b == d.Auth {
 		port = cmp.Or(lookupEnv(d.Environ, "AUTH_PORT"), port)
 	}

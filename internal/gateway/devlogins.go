@@ -44,9 +44,9 @@ func DevLogins(dir string) ([]Login, error) {
 		"admin", "logs:read", "logs:write", "pay:write", "search:write", "geo:write",
 	}
 	logins := []Login{
-		{"admin", newPassword(), "", adminGroups},
-		{"minji", newPassword(), "Minji", []string{}},
-		{"junho", newPassword(), "Junho", []string{}},
+		{Login: "admin", Password: newPassword(), Groups: adminGroups},
+		{Login: "minji", Password: newPassword(), Name: "Minji", Groups: []string{}},
+		{Login: "junho", Password: newPassword(), Name: "Junho", Groups: []string{}},
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err

@@ -28,7 +28,8 @@ func FindExecutable(ctx context.Context, service string) (path string, release f
 	}
 	release = func() { os.RemoveAll(dir) }
 	path = filepath.Join(dir, service)
-	if err := goCommand(ctx, "build", "-buildvcs=false", "-o", path, module+"/"+service).Run(); err != nil {
+	build := goCommand(ctx, "build", "-buildvcs=false", "-o", path, module+"/"+service)
+	if err := build.Run(); err != nil {
 		release()
 		return "", nil, fmt.Errorf("go build ./%s: %w", service, err)
 	}

@@ -40,7 +40,8 @@ func (req *proxyRequest) respond(from *target, response *http.Response) error {
 
 	protocol := upgradeProtocol(response.Header) // before the hop-by-hop headers are removed
 	removeHopByHop(response.Header)
-	delete(req.w.Header(), "X-Content-Type-Options") // the upstream decides about its own content
+	// The server framework sets this header by default, but here it is the upstream's choice.
+	delete(req.w.Header(), "X-Content-Type-Options")
 	for name := range req.w.Header() {
 		// The gateway's own headers replace the upstream's, but Set-Cookie and Vary are merged.
 		if name != "Set-Cookie" && name != "Vary" {
@@ -69,7 +70,7 @@ func (req *proxyRequest) respond(from *target, response *http.Response) error {
 	if req.proxy.GRPC {
 		req.removeInFlight() // startCall has counted it as a stream
 	}
-	response.Body = &responseBody{response.Body, req, failed, latency}
+	response.Body = &responseBody{ReadCloser: response.Body, request: req, failed: failed, latency: latency}
 	useGzip := req.negotiateGzip(response)
 	return req.writeResponse(response, useGzip)
 }
@@ -89,8 +90,9 @@ func (req *proxyRequest) writeStream(response *http.Response, protocol string) e
 	if response.StatusCode == http.StatusSwitchingProtocols {
 		return req.tunnel(response, protocol)
 	}
-	response.Body = &streamBody{response.Body, req}
-	return req.writeResponse(response, false)
+	response.Body = &streamBody{ReadCloser: response.Body, request: req}
+	const useGzip = false
+	return req.writeResponse(response, useGzip)
 }
 
 // writeResponse writes the header, body and trailers of a response to the client. If copying the

@@ -242,7 +242,8 @@ func (g *Gateway) addRoutes(spec []byte) {
 
 // pageRoutes returns the routes of the start page and of browser login, which both ports serve.
 func (g *Gateway) pageRoutes() map[string]serve.Handler {
-	pages := newPages(g.router, g.config.env.String("AUDIENCE") != "")
+	usesOtherProvider := g.config.env.String("AUDIENCE") != ""
+	pages := newPages(g.router, usesOtherProvider)
 	return map[string]serve.Handler{
 		"GET /{$}":     pages.serveStart,
 		"GET /status":  g.adminAPI.Status,

@@ -228,7 +228,8 @@ func (p *Proxy) checkHealth(base *url.URL, path string) error {
 	if response.StatusCode >= http.StatusBadRequest {
 		return errors.New(response.Status)
 	}
-	if shards, err := strconv.Atoi(response.Header.Get(chatlayout.ShardsHeader)); err == nil {
+	shardsHeader := response.Header.Get(chatlayout.ShardsHeader)
+	if shards, err := strconv.Atoi(shardsHeader); err == nil {
 		p.chatShards.Store(int64(shards))
 	}
 	return err

@@ -108,7 +108,7 @@ func (p *Proxy) admit(r *http.Request, verified serve.Identity) error {
 	if verified.Claims != nil {
 		caller = identity.FromClaims(verified.Claims)
 		if verified.Limited() && p.serviceAcceptsKey(verified.Claims.Scope) {
-			caller.LimitedKey = nil
+			caller.LimitedKey = nil // so that Admit does not reject the key
 		}
 		logoutURL := ownPrefix + "/logout"
 		if p.router.Sessions.Transport == nil { // another identity provider has logged the user in

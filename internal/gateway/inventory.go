@@ -154,8 +154,9 @@ func newInventoryItem(
 		if errors.Is(err, context.DeadlineExceeded) {
 			item.Reason = "the request timed out"
 		}
-		if body, err := fetchProcessInfo(ctx, transport, address.JoinPath("health"), ""); err == nil {
-			_ = decodeProcess(body, &item.Process) // after an error, the item just has no details
+		health, healthErr := fetchProcessInfo(ctx, transport, address.JoinPath("health"), "")
+		if healthErr == nil {
+			_ = decodeProcess(health, &item.Process) // after an error, the item just has no details
 		}
 	}
 	return item
@@ -167,7 +168,8 @@ var errNotAService = errors.New("not a dongne service")
 // than process.Service.
 func decodeProcess(body []byte, process *serve.Process) error {
 	var reported serve.Process
-	switch err := json.Unmarshal(body, &reported); {
+	err := json.Unmarshal(body, &reported)
+	switch {
 	case err != nil || reported.Service == "":
 		return errNotAService
 	case reported.Service != process.Service:

@@ -55,7 +55,8 @@ func (rt *Router) serveLoginAPI(w http.ResponseWriter, r *http.Request) error {
 	s := rt.Sessions
 	endpoint := r.PathValue("endpoint")
 	pattern := r.Method + " " + endpoint
-	if id, found := strings.CutPrefix(endpoint, "login/providers/"); found && !strings.Contains(id, "/") {
+	providerID, isProvider := strings.CutPrefix(endpoint, "login/providers/")
+	if isProvider && !strings.Contains(providerID, "/") {
 		pattern = r.Method + " login/providers/*"
 	}
 	switch {
@@ -81,8 +82,8 @@ func (rt *Router) serveLoginAPI(w http.ResponseWriter, r *http.Request) error {
 	ctx, cancel := context.WithTimeout(r.Context(), responseTimeout)
 	defer cancel()
 	path := url.URL{Path: "/" + endpoint}
-	response, body, err := send(ctx, s.Transport, r.Method, authURL+path.EscapedPath(), header, body,
-		maxAuthBodyBytes)
+	target := authURL + path.EscapedPath()
+	response, body, err := send(ctx, s.Transport, r.Method, target, header, body, maxAuthBodyBytes)
 	if err != nil {
 		return authUnavailable("log in", err)
 	}
@@ -179,17 +180,18 @@ func (s *Sessions) checkPassword(r *http.Request, form url.Values) (_ session.To
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), responseTimeout)
 	defer cancel()
-	status, body, err := s.post(ctx, "/login", browserHeader(r), "application/json",
-		string(encode(credentials)))
+	credentialsJSON := string(encode(credentials))
+	status, body, err := s.post(ctx, "/login", browserHeader(r), "application/json", credentialsJSON)
 	var response tokenResponse
 	if err == nil {
 		err = json.Unmarshal(body, &response)
 	}
 	tokens, complete := response.tokens()
+	authFailed := status >= 500 && response.Code != "busy" // "busy" is reported as it is
 	switch {
 	case err == nil && status == http.StatusOK && complete:
 		return tokens, ""
-	case err != nil || response.Code == "" || status >= 500 && response.Code != "busy":
+	case err != nil || response.Code == "" || authFailed:
 		return session.Tokens{}, codeAuthUnavailable
 	}
 	return session.Tokens{}, response.Code

@@ -154,7 +154,8 @@ func (rt *Router) isOwnPath(path string) bool {
 	for _, pattern := range rt.ownPatterns {
 		_, ownPath, _ := strings.Cut(pattern, " ")
 		prefix, _, hasWildcard := strings.Cut(ownPath, "{")
-		if path == ownPath || hasWildcard && prefix != "/" && strings.HasPrefix(path, prefix) {
+		underWildcard := hasWildcard && prefix != "/" && strings.HasPrefix(path, prefix)
+		if path == ownPath || underWildcard {
 			return true
 		}
 	}

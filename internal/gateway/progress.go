@@ -47,7 +47,8 @@ func startProgress(
 	if console.terminalOut == nil {
 		return p
 	}
-	if p.countBinaries(time.Time{}) < len(services) { // the first build, which is slow
+	existing := p.countBinaries(time.Time{}) // of any age
+	if existing < len(services) {            // the first build, which is slow
 		p.announce()
 		args := []string{"list", "-deps", "-f", "{{if .Stale}}{{.ImportPath}}{{end}}"}
 		list := goCommand(ctx, append(args, importPaths(module, services)...)...)

@@ -177,7 +177,7 @@ func (p *Proxy) forward(req *proxyRequest) error {
 	serve.ExtendWriteTimeout(req.r, p.Timeout+streamGrace)
 	targets, problem := p.selectTargets(req.r, req.decision)
 	if problem != nil {
-		req.reportToCanary(true, 0)
+		req.reportFailureToCanary(0)
 		return req.withOutcome(problem)
 	}
 	req.targets = targets
@@ -272,7 +272,8 @@ func (p *Proxy) defaultTargets() ([]target, *serve.Error) {
 	}
 	p.startChecks.Do(func() {
 		for _, t := range targets {
-			go p.monitor(t.endpoint, true)
+			const isReplica = true
+			go p.monitor(t.endpoint, isReplica)
 		}
 	})
 	return targets, nil

@@ -158,7 +158,8 @@ func (w *accessWatch) abortAtTokenExpiry(response *http.Response, isStream bool)
 	}
 	proxy := w.request.proxy
 	otherProvider := proxy.router.Sessions.Transport == nil
-	if isStream || len(proxy.Groups) > 0 || otherProvider && response.ContentLength < 0 {
+	isUnbounded := isStream || otherProvider && response.ContentLength < 0
+	if isUnbounded || len(proxy.Groups) > 0 {
 		remaining := max(time.Until(w.claims.Expires), watchAfter)
 		w.expiryTimer = time.AfterFunc(remaining, func() { w.abort(errExpired) })
 	}

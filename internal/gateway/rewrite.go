@@ -143,7 +143,8 @@ func (p *Proxy) rewriteLocation(value string, out *http.Request, base *url.URL) 
 	isPath := location.Host == "" && strings.HasPrefix(location.Path, "/")
 	isGatewayHost := location.Host != "" && location.Host == out.Header.Get("X-Forwarded-Host") &&
 		(p.KeepHost || p.Upstream != nil && !p.router.isRouted(location))
-	if !isWeb || !isPath && !isGatewayHost && location.Host != base.Host {
+	pointsToUpstream := isPath || isGatewayHost || location.Host == base.Host
+	if !isWeb || !pointsToUpstream {
 		return value
 	}
 
@@ -163,7 +164,8 @@ func (p *Proxy) rewriteLocation(value string, out *http.Request, base *url.URL) 
 
 	switch {
 	case isGatewayHost && location.Scheme == "https" && out.Header.Get("X-Forwarded-Proto") != "https":
-		return "https://" + location.Host + path // a path would make a redirect to HTTPS loop
+		// The app redirects from HTTP to HTTPS. With only a path, the client would stay on HTTP and loop.
+		return "https://" + location.Host + path
 	case strings.HasPrefix(path, "//"):
 		return "/." + path // a browser would read "//name" as a host
 	}

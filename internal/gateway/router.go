@@ -192,7 +192,8 @@ func (rt *Router) sanitizeHeaders(r *http.Request) {
 func (rt *Router) guardRoute(w http.ResponseWriter, r *http.Request, proxy *Proxy) error {
 	if proxy.Auth == AuthNone || proxy.Name == authName && isOpenIDForm(r) {
 		session.Strip(r.Header)
-		return proxy.applyCORS(w, r, false)
+		const hasAmbientCredentials = false
+		return proxy.applyCORS(w, r, hasAmbientCredentials)
 	}
 	byCookie, sessionErr := proxy.applySession(w, r)
 	_, _, byPassword := r.BasicAuth()

@@ -34,7 +34,8 @@ func addSpec(merger *openapi.Merger, b *Backend, routes []Route) error {
 	if err != nil {
 		return err
 	}
-	if slices.ContainsFunc(routes, func(r Route) bool { return r.Name == b.Name && r.Auth == AuthRequired }) {
+	requiresToken := func(r Route) bool { return r.Name == b.Name && r.Auth == AuthRequired }
+	if slices.ContainsFunc(routes, requiresToken) {
 		spec.RequireToken()
 	}
 	return merger.Add(b.Name, spec)

@@ -124,8 +124,8 @@ func (s *Supervisor) Run(ctx context.Context) error {
 		}
 		pause := restartBackoff.Jitter(retry, rand.Int64N)
 		s.Backend.setDown(Restarting)
-		s.Log.Error("service ended", "child", s.Backend.Name, "error", fmt.Sprint(err), "restart_in",
-			pause.String())
+		s.Log.Error("service ended",
+			"child", s.Backend.Name, "error", fmt.Sprint(err), "restart_in", pause.String())
 		if wait.Sleep(ctx, pause) != nil {
 			return nil
 		}

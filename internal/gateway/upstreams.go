@@ -33,7 +33,9 @@ func parseURLs(service, list string) ([]*url.URL, error) {
 			return nil, errors.New("the list has an empty URL; remove the extra comma")
 		}
 		u, err := serve.ParseURL(item)
-		if err != nil && strings.Contains(list, "@") { // the item may be a part of a password
+		// A password in a URL may contain a comma. The item would then be a part of that password,
+		// so return an error that does not quote the item.
+		if err != nil && strings.Contains(list, "@") {
 			return nil, serve.ErrInvalidURL
 		}
 		if err != nil {
