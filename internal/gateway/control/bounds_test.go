@@ -15,7 +15,7 @@ func TestHistoryIsBoundedWhileAPeerIsDown(t *testing.T) {
 	for range 3 * maxRetained {
 		mustAdd(t, h, w.next(5))
 		h.compact(nothingAcknowledged)
-		peak = max(peak, h.count)
+		peak = max(peak, h.retainedCount)
 	}
 	if peak > 2*maxRetained+compactStep {
 		t.Errorf("retained %d entries for a peer that is down, want at most about %d", peak, maxRetained)

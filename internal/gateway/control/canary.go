@@ -67,7 +67,7 @@ type Step struct {
 
 // Next returns the state of the release after the operator performs step s. If s stages a
 // candidate, random becomes the release's salt. The error wraps ErrInvalid, ErrStep or ErrLocked.
-func (c Canary) Next(by string, s Step, random uint64) (Canary, error) {
+func (c Canary) Next(operator string, s Step, salt uint64) (Canary, error) {
 	c.Phase = cmp.Or(c.Phase, Idle)
 	if err := s.validate(); err != nil {
 		return c, err
@@ -84,20 +84,20 @@ func (c Canary) Next(by string, s Step, random uint64) (Canary, error) {
 	if !slices.Contains(phases, c.Phase) || nothingToRollBack {
 		return c, fmt.Errorf("%w: %s is not possible in the phase %s", ErrStep, s.Do, c.Phase)
 	}
-	if s.Do.requiresLock() && by != c.Holder {
+	if s.Do.requiresLock() && operator != c.Holder {
 		return c, fmt.Errorf("%w: %s requires the lock, which %q holds", ErrStep, s.Do, c.Holder)
 	}
-	return c.apply(by, s, random), nil
+	return c.apply(operator, s, salt), nil
 }
 
 // apply returns the state after step s, which the caller has checked to be allowed.
-func (c Canary) apply(by string, s Step, random uint64) Canary {
+func (c Canary) apply(operator string, s Step, salt uint64) Canary {
 	switch s.Do {
 	case Lock:
-		c.Phase, c.Holder = Locked, by
+		c.Phase, c.Holder = Locked, operator
 	case Stage:
 		c.Phase, c.Candidate = Staged, s.Candidate
-		c.Release = max(random, 1)
+		c.Release = max(salt, 1)
 		c.Guard = Guard{}
 		if s.Guard != nil {
 			c.Guard = *s.Guard
@@ -117,10 +117,10 @@ func (c Canary) apply(by string, s Step, random uint64) Canary {
 		return c.cancel()
 	case Rollback:
 		if c.Phase == Idle {
-			return Canary{Phase: Idle, Primary: c.Previous, RolledBack: s.reason(by)}
+			return Canary{Phase: Idle, Primary: c.Previous, RolledBack: s.reason(operator)}
 		}
 		// Clear Released, so that a repeated rollback does not go back two releases.
-		return Canary{Phase: Idle, Primary: c.Primary, RolledBack: s.reason(by)}
+		return Canary{Phase: Idle, Primary: c.Primary, RolledBack: s.reason(operator)}
 	case Reset:
 		return Canary{Phase: Idle}
 	}
@@ -164,7 +164,7 @@ func (s Step) validate() error {
 	return checkText("reason", s.Reason, maxReasonBytes)
 }
 
-func (s Step) reason(by string) string { return cmp.Or(s.Reason, "by "+by) }
+func (s Step) reason(operator string) string { return cmp.Or(s.Reason, "by "+operator) }
 
 // describe returns a description of the step for the audit log.
 func (s Step) describe() string {

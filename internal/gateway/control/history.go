@@ -32,12 +32,12 @@ type retainedEntry struct {
 // the length of each log, but retains the data of only some entries. The others are returned
 // without data.
 type history struct {
-	state     State
-	vector    gossip.Vector
-	retained  map[gossip.Origin][]retainedEntry // sorted by sequence number
-	count     int
-	bytes     int // the total size of the retained data
-	compactAt int // the count that triggers the next compaction
+	state         State
+	vector        gossip.Vector
+	retained      map[gossip.Origin][]retainedEntry // sorted by sequence number
+	retainedCount int
+	retainedBytes int // the total size of the retained data
+	compactAt     int // the count that triggers the next compaction
 }
 
 func newHistory() *history {
@@ -50,7 +50,7 @@ func newHistory() *history {
 
 // add appends the next entry of an origin. It returns the decoded entry, and whether that is now
 // its register's current value. It fails if the entry is out of order or invalid.
-func (h *history) add(g gossip.Entry) (e Entry, current bool, err error) {
+func (h *history) add(g gossip.Entry) (e Entry, isCurrent bool, err error) {
 	if g.Seq != h.vector[g.Origin]+1 {
 		return e, false, fmt.Errorf("control: entry %d of %v does not follow entry %d",
 			g.Seq, g.Origin, h.vector[g.Origin])
@@ -59,17 +59,17 @@ func (h *history) add(g gossip.Entry) (e Entry, current bool, err error) {
 		if e, err = decodeEntry(g.Data); err != nil {
 			return e, false, fmt.Errorf("control: entry %d of %v: %w", g.Seq, g.Origin, err)
 		}
-		current = h.retain(retainedEntry{g, e})
+		isCurrent = h.retain(retainedEntry{g, e})
 	}
 	h.vector[g.Origin] = g.Seq
-	return e, current, nil
+	return e, isCurrent, nil
 }
 
-func (h *history) retain(item retainedEntry) (current bool) {
+func (h *history) retain(item retainedEntry) (isCurrent bool) {
 	item.Data = bytes.Clone(item.Data) // do not keep the entire slot or snapshot in memory
 	h.retained[item.Origin] = append(h.retained[item.Origin], item)
-	h.count++
-	h.bytes += len(item.Data)
+	h.retainedCount++
+	h.retainedBytes += len(item.Data)
 	return h.state.Apply(item.entry)
 }
 
@@ -99,7 +99,7 @@ func (h *history) Entries(o gossip.Origin, after uint64, maxBytes int) []gossip.
 // nothing until enough entries have accumulated. stableVector returns the entries that every peer
 // has acknowledged.
 func (h *history) compact(stableVector func() gossip.Vector) {
-	if h.count < h.compactAt && h.bytes < maxRetainedBytes {
+	if h.retainedCount < h.compactAt && h.retainedBytes < maxRetainedBytes {
 		return
 	}
 	isObsolete := h.obsoleteFilter(stableVector())
@@ -118,14 +118,14 @@ func (h *history) compact(stableVector func() gossip.Vector) {
 		}
 		h.retained[o] = log
 	}
-	h.count, h.bytes = count, size
+	h.retainedCount, h.retainedBytes = count, size
 	h.compactAt = count + max(count, compactStep)
 }
 
 // obsoleteFilter returns a function that reports whether an entry's value is no longer needed. That
 // is the case if every peer has both the entry and a newer one for the same register.
 func (h *history) obsoleteFilter(stable gossip.Vector) func(retainedEntry) bool {
-	if h.count > maxRetained || h.bytes > maxRetainedBytes {
+	if h.retainedCount > maxRetained || h.retainedBytes > maxRetainedBytes {
 		stable = h.vector
 	}
 	newestStable := map[register]Entry{} // each register's newest entry that every peer has
@@ -154,7 +154,7 @@ func (h *history) obsoleteFilter(stable gossip.Vector) func(retainedEntry) bool 
 func (h *history) snapshot() []byte {
 	b := binary.AppendUvarint(nil, snapshotVersion)
 	b = wire.AppendString(b, h.vector.AppendBinary(nil))
-	b = binary.AppendUvarint(b, uint64(h.count))
+	b = binary.AppendUvarint(b, uint64(h.retainedCount))
 	for _, o := range h.vector.Origins() {
 		for _, item := range h.retained[o] {
 			b = wire.AppendString(b, item.AppendBinary(nil))
@@ -177,7 +177,7 @@ func restoreHistory(b []byte) (*history, error) {
 	if err := cmp.Or(r.Err(), err, r.Close()); err != nil {
 		return nil, fmt.Errorf("control: invalid snapshot: %w", err)
 	}
-	h.compactAt = h.count + max(h.count, compactStep)
+	h.compactAt = h.retainedCount + max(h.retainedCount, compactStep)
 	return h, nil
 }
 

@@ -72,8 +72,8 @@ func TestCompactionPreservesState(t *testing.T) {
 		mustAdd(t, compacted, e)
 		compacted.compact(compacted.vector.Clone)
 	}
-	if compacted.count > 2*(MaxAuditEntries+routes) || compacted.count < MaxAuditEntries {
-		t.Errorf("%d entries are kept, want about %d", compacted.count, MaxAuditEntries)
+	if compacted.retainedCount > 2*(MaxAuditEntries+routes) || compacted.retainedCount < MaxAuditEntries {
+		t.Errorf("%d entries are kept, want about %d", compacted.retainedCount, MaxAuditEntries)
 	}
 	fresh := newHistory()
 	catchUp(t, compacted, fresh)

@@ -94,14 +94,14 @@ func (m machine) Apply(b *sharedlog.Batch) []result {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	results := make([]result, len(b.Commands))
-	routes := map[string]bool{}
+	changedRoutes := map[string]bool{}
 	for i, c := range b.Commands {
 		e, err := gossip.ParseEntry(c.Data)
 		if err == nil {
-			var current bool
-			results[i].entry, current, err = m.history.add(e)
-			if current {
-				routes[results[i].entry.Route] = true
+			var isCurrent bool
+			results[i].entry, isCurrent, err = m.history.add(e)
+			if isCurrent {
+				changedRoutes[results[i].entry.Route] = true
 			}
 		}
 		if err != nil {
@@ -110,24 +110,24 @@ func (m machine) Apply(b *sharedlog.Batch) []result {
 		}
 	}
 	if m.gossip != nil {
-		m.publish(routes, len(b.Commands))
+		m.publish(changedRoutes, len(b.Commands))
 	}
 	return results
 }
 
 // publish makes count newly applied entries visible. It rebuilds the changed routes in the table,
 // wakes the rollback check, and lets gossip forward the entries.
-func (m machine) publish(routes map[string]bool, count int) {
+func (m machine) publish(changedRoutes map[string]bool, entryCount int) {
 	if newest := m.history.state.Newest(); m.clock.Compare(newest) < 0 {
 		m.clock = newest
 	}
 	table := m.Table()
-	for name := range routes {
+	for name := range changedRoutes {
 		table = table.withRoute(name, &m.history.state, m.cluster.Now())
 	}
 	m.table.Store(table)
 	wait.Wake(m.guardDue)
-	m.gossip.Persisted(m.driver.Elapsed(), count)
+	m.gossip.Persisted(m.driver.Elapsed(), entryCount)
 	m.history.compact(m.gossip.Stable)
 	m.checkSynced()
 	m.driver.Kick()

@@ -309,7 +309,7 @@ func (r *Route) window(now time.Time) [numSides]sample {
 func (n *Node) Metrics(w io.Writer) {
 	n.mu.Lock()
 	stats := n.gossip.Stats()
-	retained := n.history.count
+	retained := n.history.retainedCount
 	registers := len(n.history.state.registers)
 	n.mu.Unlock()
 	metrics.Gauge(w, "gateway_control_registers",

@@ -295,7 +295,7 @@ func TestGatewayRecoversLostDiskFromPeer(t *testing.T) {
 		}
 		c.start("n2")
 		a, b := c.node("n1"), c.node("n2")
-		if kept := a.history.count; kept > 2*MaxAuditEntries+compactStep {
+		if kept := a.history.retainedCount; kept > 2*MaxAuditEntries+compactStep {
 			t.Errorf("n1 keeps %d entries, want about %d", kept, MaxAuditEntries)
 		}
 		<-b.Synced()

@@ -27,7 +27,7 @@ type State struct {
 
 // Apply adds an entry, and reports whether it became its register's current value. The resulting
 // state does not depend on the order of the calls or on duplicates.
-func (s *State) Apply(e Entry) (current bool) {
+func (s *State) Apply(e Entry) (isCurrent bool) {
 	if s.newest.Compare(e.Stamp) < 0 {
 		s.newest = e.Stamp
 	}

@@ -9,7 +9,7 @@ const (
 	retryPercent = 20          // the share of the window's requests that may be retried
 	baseRetries  = 30          // extra retries per window, so that a service with little traffic gets some
 	budgetStep   = time.Second // the window slides in steps of this length
-	budgetSlots  = 10          // steps in the window
+	budgetSteps  = 10          // steps in the window
 )
 
 // A Budget limits retries to a share of the requests, so that an overloaded service does not get
@@ -19,9 +19,9 @@ type Budget struct {
 	Start time.Time
 
 	mu       sync.Mutex
-	slot     int64              // the number of the current step since Start
-	requests [budgetSlots]int64 // indexed by slot modulo budgetSlots
-	retries  [budgetSlots]int64
+	step     int64              // the number of the current step since Start
+	requests [budgetSteps]int64 // indexed by slot modulo budgetSteps
+	retries  [budgetSteps]int64
 	rejected uint64
 }
 
@@ -30,7 +30,7 @@ func (b *Budget) Request(now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.slide(now)
-	b.requests[b.slot%budgetSlots]++
+	b.requests[b.step%budgetSteps]++
 }
 
 // Retry reports whether a request may be retried, and counts the retry if it may.
@@ -42,7 +42,7 @@ func (b *Budget) Retry(now time.Time) bool {
 		b.rejected++
 		return false
 	}
-	b.retries[b.slot%budgetSlots]++
+	b.retries[b.step%budgetSteps]++
 	return true
 }
 
@@ -56,15 +56,15 @@ func (b *Budget) Rejected() uint64 {
 // slide clears the steps that have left the window. An earlier time counts as the current step,
 // because callers that raced for the lock arrive out of order. The caller holds mu.
 func (b *Budget) slide(now time.Time) {
-	slot := int64(now.Sub(b.Start) / budgetStep)
-	for i := max(b.slot+1, slot-budgetSlots+1); i <= slot; i++ {
-		b.requests[i%budgetSlots], b.retries[i%budgetSlots] = 0, 0
+	step := int64(now.Sub(b.Start) / budgetStep)
+	for i := max(b.step+1, step-budgetSteps+1); i <= step; i++ {
+		b.requests[i%budgetSteps], b.retries[i%budgetSteps] = 0, 0
 	}
-	b.slot = max(b.slot, slot)
+	b.step = max(b.step, step)
 }
 
-func sum(slots [budgetSlots]int64) (total int64) {
-	for _, n := range slots {
+func sum(counts [budgetSteps]int64) (total int64) {
+	for _, n := range counts {
 		total += n
 	}
 	return total

@@ -55,11 +55,11 @@ func (l *Limiter) SetHeader(header map[string][]string, checks []Check,
 
 // appendLimit appends the rule's item of the RateLimit header.
 func (r *rule) appendLimit(b []byte, result Result) []byte {
-	lasts := time.Duration(result.Remaining) * r.Interval
+	period := time.Duration(result.Remaining) * r.Interval
 	if result.Remaining == 0 {
-		lasts = result.RetryAfter
+		period = result.RetryAfter
 	}
-	seconds := max(1, (lasts+time.Second-1)/time.Second)
+	seconds := max(1, (period+time.Second-1)/time.Second)
 	b = append(b, '"')
 	b = append(b, r.name...)
 	b = append(b, `";r=`...)

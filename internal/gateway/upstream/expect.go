@@ -49,8 +49,8 @@ func (b *heldBody) Read(p []byte) (int, error) {
 	return b.ReadCloser.Read(p)
 }
 
-// decide ends the wait of the first Read. Only the first call has an effect. b may be nil.
-func (b *heldBody) decide(wanted bool) {
+// setWanted ends the wait of the first Read. Only the first call has an effect. b may be nil.
+func (b *heldBody) setWanted(wanted bool) {
 	if b == nil {
 		return
 	}

@@ -231,7 +231,7 @@ func (c *conn) exchange(r *http.Request) (response *http.Response, noResponse bo
 	// Until the response body is finished, canceling the request interrupts the connection.
 	stop := context.AfterFunc(r.Context(), func() { c.SetDeadline(pastDeadline) })
 	r, held := holdBody(r)
-	defer held.decide(false)
+	defer held.setWanted(false)
 	sent, err := c.send(r, held != nil)
 	if err != nil && sent == nil {
 		stop()
@@ -289,7 +289,7 @@ func (c *conn) receive(r *http.Request, held *heldBody) (*http.Response, bool, e
 			return nil, false, err
 		}
 		if wantsBody(response) {
-			held.decide(true)
+			held.setWanted(true)
 		}
 		if response.StatusCode >= 200 || response.StatusCode == http.StatusSwitchingProtocols {
 			c.readLimit = math.MaxInt64
