@@ -22,17 +22,20 @@ const (
 // An Action is the kind of a release [Step].
 type Action string
 
-// The actions and their phase transitions. Any operator may use Lock, Rollback and Reset. The
-// others require the lock.
+// The actions, with the phase transitions that they cause. Any operator may use Lock, Rollback and
+// Reset. The other actions require the route's lock.
 const (
 	Lock     Action = "lock"   // idle → locked
 	Stage    Action = "stage"  // locked, staged → staged
 	Weigh    Action = "canary" // staged, canary, all → canary, with a weight
 	Complete Action = "all"    // canary → all
-	// All → idle, promoting the candidate; locked, staged → idle, changing nothing.
-	Unlock   Action = "unlock"
-	Rollback Action = "rollback" // any other phase → idle; idle → idle, restoring the previous primary
-	Reset    Action = "reset"    // idle → idle, restoring the route's configured upstream
+	// Unlock returns to idle. From the phase all, it makes the candidate the new primary. From
+	// locked or staged, it changes nothing else.
+	Unlock Action = "unlock"
+	// Rollback aborts a release in any phase, and returns to idle. If the phase is already idle, it
+	// restores the primary that the last release replaced.
+	Rollback Action = "rollback"
+	Reset    Action = "reset" // idle → idle, restoring the route's configured upstream
 )
 
 // A Canary is the state of a route's canary release. The zero value is idle.
@@ -48,7 +51,8 @@ type Canary struct {
 	// that assigns callers to the candidate.
 	Release uint64 `json:"release,omitempty,string"`
 	Guard   Guard  `json:"guard"`
-	// Released is true if a rollback in the phase Idle can restore Previous as the primary.
+	// Released is true if the last release was promoted and can still be undone. Previous is then
+	// the primary that it replaced, which a rollback in the phase Idle restores.
 	Released bool   `json:"released,omitempty"`
 	Previous string `json:"previous,omitempty"`
 	// RolledBack is the reason why the last release was rolled back, or empty if it was not.
@@ -59,14 +63,16 @@ type Canary struct {
 type Step struct {
 	Do        Action `json:"do"`
 	Candidate string `json:"candidate,omitempty"` // for Stage: http://host:port/path
-	// For Stage (nil selects the defaults) and Weigh (nil keeps the guard).
+	// Guard is optional. If it is nil, Stage selects the default guard, and Weigh keeps the current
+	// one.
 	Guard  *Guard  `json:"guard,omitempty"`
 	Weight float64 `json:"weight,omitempty"` // for Weigh: 0 to 100
 	Reason string  `json:"reason,omitempty"` // for Rollback
 }
 
-// Next returns the state of the release after the operator performs step s. If s stages a
-// candidate, random becomes the release's salt. The error wraps ErrInvalid, ErrStep or ErrLocked.
+// Next returns the state of the release after the operator performs step s. The salt is a random
+// number, which is used only if s stages a candidate. The error wraps ErrInvalid, ErrStep or
+// ErrLocked.
 func (c Canary) Next(operator string, s Step, salt uint64) (Canary, error) {
 	c.Phase = cmp.Or(c.Phase, Idle)
 	if err := s.validate(); err != nil {
@@ -90,7 +96,7 @@ func (c Canary) Next(operator string, s Step, salt uint64) (Canary, error) {
 	return c.apply(operator, s, salt), nil
 }
 
-// apply returns the state after step s, which the caller has checked to be allowed.
+// apply returns the state after step s. The caller must have checked that the step is allowed.
 func (c Canary) apply(operator string, s Step, salt uint64) Canary {
 	switch s.Do {
 	case Lock:

@@ -59,10 +59,10 @@
 // # Storage
 //
 // The directory holds a log of package filelog, which is snapshotted and trimmed. Each command in a
-// slot is a gossip.Entry whose data is either an Entry as JSON or empty. A node retains the newest
-// entry of each register, every entry that a peer may still need, and the newest 1,000 entries for
-// the audit log (superseded ones without their values). Only the sequence numbers of all other
-// entries remain, and a peer that requests one gets an entry without data.
+// slot of that log is a gossip.Entry, whose data is either an Entry as JSON or empty. A node
+// retains the newest entry of each register, every entry that a peer may still need, and the newest
+// 1,000 entries for the audit log (superseded ones without their values). Of any other entry, the
+// node stores only the sequence number, so a peer that requests it gets an entry without data.
 package control
 
 import (
@@ -121,7 +121,7 @@ const (
 // A Stamp is a hybrid logical timestamp that orders all changes. The zero Stamp precedes every
 // change.
 type Stamp struct {
-	Wall  int64  // Unix milliseconds: the current time, or the newest known stamp's if that is later
+	Wall  int64  // Unix milliseconds; never less than in an already known stamp
 	Count uint64 // orders the changes with the same Wall
 	Node  string // the node that issued the stamp
 }
@@ -168,7 +168,8 @@ func (s *Stamp) UnmarshalText(text []byte) (err error) {
 	return err
 }
 
-// next returns a stamp after s for a change that node makes at the time now.
+// next returns a stamp that is later than s, for a change that the given node makes at the given
+// time.
 func (s Stamp) next(now time.Time, node string) Stamp {
 	wall := min(max(now.UnixMilli(), 0), maxStampWall)
 	if wall > s.Wall {
@@ -246,10 +247,11 @@ type Request struct {
 	// ID is the request ID for the audit log. If a canary step repeats the ID of the register's
 	// current entry, that entry is returned, so that a client can retry after a lost response.
 	ID string
-	// Expect is the stamp that the register must have. If it is zero, the change is unconditional,
-	// unless Unset requires that the register has never been set.
+	// Expect is the stamp that the register must have. If it is zero and Unset is false, the change
+	// is unconditional.
 	Expect Stamp
-	Unset  bool
+	// Unset requires that the register has never been set.
+	Unset bool
 }
 
 func (r Request) validate() error {
@@ -263,7 +265,7 @@ func (r Request) validate() error {
 }
 
 // checkName returns an error unless name has 1 to 128 bytes of valid UTF-8 without control
-// characters. The error message calls it field.
+// characters. The argument field identifies the value in the error message.
 func checkName(field, name string) error {
 	if name == "" || len(name) > maxNameBytes {
 		return fmt.Errorf("%w: %s has %d bytes, want 1 to %d", ErrInvalid, field, len(name), maxNameBytes)
@@ -307,8 +309,8 @@ func checkUpstream(field, text string) error {
 	return err
 }
 
-// upstreamOrNil parses a stored URL. It returns nil if the text is empty or invalid, which can
-// happen if a newer gateway stored it.
+// upstreamOrNil parses a stored URL. It returns nil if the text is empty or invalid. A stored URL
+// can be invalid if a newer gateway wrote it.
 func upstreamOrNil(text string) *url.URL {
 	u, _ := parseUpstream("upstream", text)
 	return u

@@ -13,7 +13,7 @@ const (
 	defaultMinSamples          = 100
 	defaultErrorPoints         = 2
 	defaultLatencyFactor       = 1.5
-	defaultLatencyMarginMillis = 20 // milliseconds
+	defaultLatencyMarginMillis = 20
 )
 
 const (
@@ -29,7 +29,8 @@ const (
 // defaults.
 type Guard struct {
 	Off bool `json:"off,omitempty"` // never roll back
-	// The requests that each side needs first; the default is 100.
+	// MinSamples is the number of requests that the primary and the candidate each need before they
+	// are compared. The default is 100.
 	MinSamples int `json:"samples_min,omitempty"`
 	// ErrorPoints is the number of percentage points by which the candidate's error rate may exceed
 	// the primary's. The default is 2.
@@ -156,8 +157,8 @@ func (s *sample) requests() (n uint64) {
 	return n
 }
 
-// quantile returns the upper bound of the bucket that contains the q-quantile of the latencies. Up
-// to a fifth of the result is rounding. It returns 0 for an empty sample.
+// quantile returns the upper bound of the bucket that contains the q-quantile of the latencies. The
+// exact quantile can be up to a fifth lower. It returns 0 for an empty sample.
 func (s *sample) quantile(q float64) time.Duration {
 	remaining := uint64(math.Ceil(q * float64(s.requests())))
 	for bucket, count := range s.latency {

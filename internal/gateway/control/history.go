@@ -14,8 +14,8 @@ import (
 const (
 	snapshotVersion = 1
 	// maxRetained and maxRetainedBytes limit the entries that are retained for unreachable peers.
-	// Above these limits, superseded entries are dropped even if a peer has not acknowledged them
-	// and their successors. That peer then receives only the successors.
+	// Above these limits, a superseded entry is dropped even if a peer has not yet acknowledged it
+	// and the entry that replaced it. That peer then receives only the newer entry.
 	maxRetained        = 16_384
 	maxRetainedBytes   = 64 << 20
 	compactStep        = 256 // the minimum number of new entries between compactions
@@ -28,16 +28,16 @@ type retainedEntry struct {
 	entry Entry
 }
 
-// A history is this node's copy of every origin's log, and implements gossip.Storage. It records
-// the length of each log, but retains the data of only some entries. The others are returned
-// without data.
+// A history is this node's copy of every gossip origin's log, and implements gossip.Storage. It
+// records the length of each log, but retains the data of only some entries. Entries returns the
+// remaining ones without data.
 type history struct {
 	state         State
 	vector        gossip.Vector
 	retained      map[gossip.Origin][]retainedEntry // sorted by sequence number
 	retainedCount int
 	retainedBytes int // the total size of the retained data
-	compactAt     int // the count that triggers the next compaction
+	compactAt     int // the retainedCount that triggers the next compaction
 }
 
 func newHistory() *history {
@@ -95,9 +95,9 @@ func (h *history) Entries(o gossip.Origin, after uint64, maxBytes int) []gossip.
 	return entries
 }
 
-// compact drops obsolete entries, but keeps those in the audit log without their values. It does
-// nothing until enough entries have accumulated. stableVector returns the entries that every peer
-// has acknowledged.
+// compact drops obsolete entries. An obsolete entry that is still in the audit log only loses its
+// value. compact does nothing until enough entries have accumulated. stableVector returns the
+// vector of the entries that every peer has acknowledged.
 func (h *history) compact(stableVector func() gossip.Vector) {
 	if h.retainedCount < h.compactAt && h.retainedBytes < maxRetainedBytes {
 		return
@@ -163,7 +163,7 @@ func (h *history) snapshot() []byte {
 	return b
 }
 
-// restoreHistory decodes what snapshot returned. It fails if the data is damaged or too new.
+// restoreHistory decodes a snapshot. It fails if the data is damaged or has a newer format version.
 func restoreHistory(b []byte) (*history, error) {
 	h, r := newHistory(), wire.NewReader(b)
 	if version := r.Uvarint(); version != snapshotVersion {

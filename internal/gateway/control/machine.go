@@ -115,7 +115,7 @@ func (m machine) Apply(b *sharedlog.Batch) []result {
 	return results
 }
 
-// publish makes count newly applied entries visible. It rebuilds the changed routes in the table,
+// publish makes the newly applied entries visible. It rebuilds the changed routes in the table,
 // wakes the rollback check, and lets gossip forward the entries.
 func (m machine) publish(changedRoutes map[string]bool, entryCount int) {
 	if newest := m.history.state.Newest(); m.clock.Compare(newest) < 0 {

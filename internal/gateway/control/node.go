@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	maxSlotBytes  = 16 << 20 // exceeds the largest message plus the changes queued behind it
+	maxSlotBytes  = 16 << 20 // fits the largest peer message plus the queued local changes
 	segmentBytes  = 4 << 20
 	snapshotSlots = 256         // slots after which the log is snapshotted and trimmed
 	guardInterval = time.Second // how often canary releases are checked
@@ -54,7 +54,8 @@ type Node struct {
 	history *history
 	gossip  *gossip.Node // nil until the log has been read
 	clock   Stamp        // the highest stamp issued or received
-	// The vectors that peers have reported; nil once synced is closed.
+	// peerVectors holds the version vector that each peer has reported. It is nil once synced is
+	// closed.
 	peerVectors map[string]gossip.Vector
 }
 
@@ -67,7 +68,7 @@ type request struct {
 	idempotent  bool // a retry with the same request ID returns the first result
 	// nextValue computes the register's new value from its current one.
 	nextValue func(value json.RawMessage, random uint64) (any, error)
-	// message and from are set instead of the fields above for a peer's message.
+	// For a peer's message, only message and from (the peer's name) are set.
 	message *gossip.Message
 	from    string
 }
@@ -183,6 +184,7 @@ func (n *Node) Step(ctx context.Context, route string, r Request, s Step) (Entry
 // SetStrangler sets a route's strangler, or removes it if s is zero. The returned entry's value is
 // the Strangler as JSON. It fails like SetSwitch.
 func (n *Node) SetStrangler(ctx context.Context, route string, r Request, s Strangler) (Entry, error) {
+	// Validate s now. The salt is chosen later, when the current value is known.
 	if _, err := s.normalize(Strangler{}, 0); err != nil {
 		return Entry{}, err
 	}
@@ -229,8 +231,8 @@ func (n *Node) proposeChange(ctx context.Context, req *request) (Entry, error) {
 	return res.entry, res.err
 }
 
-// Audit returns up to limit of the last 1,000 changes on all gateways, newest first and without
-// their values.
+// Audit returns the most recent changes on all gateways, newest first and without their values. It
+// returns at most limit changes, and never more than MaxAuditEntries.
 func (n *Node) Audit(limit int) []Entry {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -8,8 +8,8 @@ import (
 
 const (
 	outcomeShards = 8 // reduces contention for cache lines
-	// outcomeWindow is the minimum period that the guard compares. With enough requests, the window
-	// covers between one and two such periods.
+	// outcomeWindow is the minimum period whose requests the guard compares. With enough requests,
+	// the window covers between one and two such periods.
 	outcomeWindow = 30 * time.Second
 )
 

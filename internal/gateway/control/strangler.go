@@ -12,15 +12,17 @@ type Strangler struct {
 	// normally, which includes any canary release.
 	New    string  `json:"new,omitempty"`
 	Weight float64 `json:"weight"` // the share of moved requests in percent, in steps of 0.01
-	// Also send each request to the other side, only to compare the responses.
+	// Shadow also sends each request to the upstream that does not serve it, only to compare the
+	// two responses.
 	Shadow bool `json:"shadow"`
 	// Salt is mixed into the hash that assigns callers to a side. It is chosen when the migration
 	// starts, and does not change with the weight.
 	Salt uint64 `json:"salt,omitempty,string"`
 }
 
-// normalize validates the strangler, rounds its weight and sets its salt. It keeps the salt of old,
-// the strangler that s replaces, and uses random if there is none. The error wraps ErrInvalid.
+// normalize validates the strangler, rounds its weight and sets its salt. The salt is taken from
+// the old strangler, which s replaces. If that has no salt, the random number becomes the salt. The
+// error wraps ErrInvalid.
 func (s Strangler) normalize(old Strangler, random uint64) (Strangler, error) {
 	if s == (Strangler{}) {
 		return s, nil

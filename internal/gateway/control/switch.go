@@ -15,11 +15,13 @@ const (
 	Off    Mode = "off"    // requests are rejected
 	Over   Mode = "over"   // requests fail over to the fallback upstream
 	Static Mode = "static" // requests get the response that is stored in the switch
-	// Reads are redirected to the fallback, such as a CDN; writes are routed normally.
+	// Redirect sends reads to the fallback, such as a CDN, with an HTTP redirect. Writes are routed
+	// normally.
 	Redirect Mode = "redirect"
 )
 
-// A Switch is a route's kill switch. The zero value is on.
+// A Switch is a route's kill switch. The zero value has the mode On, in which the route works
+// normally.
 type Switch struct {
 	Mode Mode `json:"mode"`
 	// Expires is the time at which the switch returns to On, according to each gateway's own clock.

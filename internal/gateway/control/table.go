@@ -40,7 +40,9 @@ type Route struct {
 	staticBody                                []byte
 	outcomes                                  *outcomes // nil outside the phase Releasing
 
-	requestsBeforeWeight [numSides]uint64 // the request counts in outcomes when the current weight was set
+	// requestsBeforeWeight holds each side's request count at the time when the current weight was
+	// set.
+	requestsBeforeWeight [numSides]uint64
 }
 
 // Primary returns the upstream that the last release promoted, or nil if the route uses its
@@ -131,8 +133,8 @@ func (r *Route) decideCanary(key string) Decision {
 	return d
 }
 
-// Done records the request's outcome for the canary guard. Call it once, or not at all if the
-// upstream had no influence on the outcome.
+// Done records the request's outcome for the canary release's Guard. Call it once, or not at all if
+// the upstream had no influence on the outcome.
 //
 // failed is true if the upstream caused a failure, or was skipped because of its earlier failures.
 // A client's disconnect is not a failure. latency is the time until the response started or the
@@ -171,7 +173,8 @@ func (t *Table) withRoute(name string, s *State, now time.Time) *Table {
 }
 
 // newRoute builds a Route from its registers. It treats an undecodable or invalid value as unset,
-// because a newer gateway may have written it. previous is the Route that it replaces, or nil.
+// because a newer gateway may have written it. previous is the Route that the result replaces, or
+// nil.
 func newRoute(name string, s *State, previous *Route, now time.Time) *Route {
 	r := &Route{}
 	r.Switch, r.SwitchStamp = readRegister[Switch](s, register{name, KindSwitch})
@@ -199,8 +202,8 @@ func newRoute(name string, s *State, previous *Route, now time.Time) *Route {
 	return r
 }
 
-// prepareRelease sets the fields that are derived from r.Canary. It takes over the counters of
-// previous if the release is still the same.
+// prepareRelease sets the fields that are derived from r.Canary. It reuses the counters of the
+// previous Route if the release is still the same.
 func (r *Route) prepareRelease(previous *Route, now time.Time) {
 	r.primary = upstreamOrNil(r.Canary.Primary)
 	if r.Canary.Phase == Releasing || r.Canary.Phase == All {

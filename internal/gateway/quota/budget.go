@@ -7,20 +7,21 @@ import (
 
 const (
 	retryPercent = 20          // the share of the window's requests that may be retried
-	baseRetries  = 30          // extra retries per window, so that a service with little traffic gets some
+	baseRetries  = 30          // extra retries per window, so that low traffic still allows some
 	budgetStep   = time.Second // the window slides in steps of this length
 	budgetSteps  = 10          // steps in the window
 )
 
 // A Budget limits retries to a share of the requests, so that an overloaded service does not get
-// even more load (Google's "Site Reliability Engineering", chapter 21). Its window is the current
-// step and the nine before it. Set Start to a time that is not after the first call.
+// even more load (Google's "Site Reliability Engineering", chapter 21). It counts them in a sliding
+// window, which is the current one-second step and the nine before it. Set Start to a time no later
+// than the first method call.
 type Budget struct {
 	Start time.Time
 
 	mu       sync.Mutex
 	step     int64              // the number of the current step since Start
-	requests [budgetSteps]int64 // indexed by slot modulo budgetSteps
+	requests [budgetSteps]int64 // indexed by step modulo budgetSteps
 	retries  [budgetSteps]int64
 	rejected uint64
 }
@@ -53,8 +54,8 @@ func (b *Budget) Rejected() uint64 {
 	return b.rejected
 }
 
-// slide clears the steps that have left the window. An earlier time counts as the current step,
-// because callers that raced for the lock arrive out of order. The caller holds mu.
+// slide clears the steps that have left the window. A time before the current step counts as the
+// current step, because concurrent callers can get the lock out of order. The caller holds mu.
 func (b *Budget) slide(now time.Time) {
 	step := int64(now.Sub(b.Start) / budgetStep)
 	for i := max(b.step+1, step-budgetSteps+1); i <= step; i++ {

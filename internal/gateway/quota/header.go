@@ -28,10 +28,11 @@ func policyItem(p Policy) string {
 // for each check, in order. It returns the longest wait among the policies that rejected the
 // request, for Retry-After.
 //
-// In RateLimit, r is the number of requests that may follow immediately, and t is how many seconds
-// they last at the policy's rate, rounded up. A client therefore cannot infer a higher rate from r
-// and t, which the draft warns about. If r is 0, t is the time until the next request is allowed,
-// so Retry-After is never shorter than the t of a policy that rejected the request.
+// In RateLimit, the parameter r is the number of requests that may follow immediately. The
+// parameter t is the number of seconds that r requests take at the policy's rate, rounded up. A
+// client that divides r by t therefore never gets more than the policy's rate, a risk that the
+// draft warns about. If r is 0, t is the time until the next request is allowed, so Retry-After is
+// never shorter than the t of a policy that rejected the request.
 func (l *Limiter) SetHeader(header map[string][]string, checks []Check,
 	results []Result) (wait time.Duration) {
 	policies := make([]byte, 0, 256) // a constant size keeps the buffers on the stack

@@ -4,9 +4,10 @@
 //
 // # Algorithm
 //
-// A Limiter applies package limit's algorithm to every [Policy] and [Key]. Its table has a fixed
-// size, because clients can invent keys. A policy's interval is Window/Requests. It is rounded to
-// the nanosecond and is at least a microsecond, so a rate is wrong by at most 0.05%.
+// A Limiter applies package limit's algorithm, GCRA, to every [Policy] and [Key]. It stores their
+// state in a table of fixed size, because clients can invent any number of keys. A policy's
+// interval is Window/Requests. The interval is rounded to the nanosecond and is at least a
+// microsecond, so a rate is wrong by at most 0.05%.
 //
 // # Several policies on one request
 //
@@ -17,20 +18,21 @@
 //
 // # Memory
 //
-// All policies share one table of 24 bytes per key, whose shards are allocated on first use. An
-// entry has 16 bytes. A key can be stored in either of two sets of 4 entries, and each set is one
-// cache line. An entry becomes free when its allowance has refilled, which is at most Burst
-// intervals after the key's last request.
+// All policies share one table, whose shards are allocated on first use. An entry has 16 bytes, and
+// with spare entries the table needs 24 bytes per key. A key can be stored in either of two sets of
+// 4 entries, and each set is one cache line. An entry becomes free when its allowance has refilled,
+// which is at most Burst intervals after the key's last request.
 //
 // If all 8 entries are in use, a new key evicts the entry that has the largest fraction of its
-// burst left. The new key starts with a full allowance, so that legitimate clients do not pay for a
-// flood. A flood of new keys with one request each therefore evicts mostly its own keys. A key that
+// burst left. A flood of new keys with one request each therefore evicts mostly its own keys. A new
+// key starts with a full allowance, so that legitimate clients do not pay for a flood. A key that
 // is being rejected is evicted only if the 7 other keys in its sets have used up their allowances
-// too. An attacker cannot find such keys, because the position depends on a secret hash.
+// too. An attacker cannot find keys that share those sets, because the position depends on a secret
+// hash.
 //
 // Evicted counts the keys that were evicted before their allowances had refilled. That can happen
-// by chance even within the table's capacity: with a million active keys in a table for a million,
-// 0.1% too many requests were allowed.
+// by chance even within the table's capacity. In a measurement with a million active keys in a
+// table for a million, 0.1% too many requests were allowed.
 //
 // An entry identifies its key by its position and 56 bits of the hash. Among 1,000,000 keys, the
 // probability of any collision is about 10⁻⁵.
@@ -62,8 +64,8 @@ const (
 	shardBytes    = 128 // the size of the shard struct
 )
 
-// A Policy allows each key Requests per Window, and Burst of them at the same time. The caller
-// must validate the fields.
+// A Policy sets a rate limit for each key: the number of Requests per Window, and the largest Burst
+// of simultaneous requests. The caller must validate the fields.
 type Policy struct {
 	Name     string        // in the headers; only a-z, 0-9, '-', '_' and '.'
 	Requests int           // 1 to 1,000,000
@@ -81,7 +83,7 @@ type rule struct {
 
 // A Result is one policy's decision on one request.
 type Result struct {
-	Allowed    bool          // by this policy; the request needs all of its policies to allow it
+	Allowed    bool          // this policy allows the request; another one might reject it
 	Remaining  int           // the number of requests that could follow immediately
 	RetryAfter time.Duration // the time until the next request is allowed, or 0
 }
@@ -114,8 +116,10 @@ type set [waysPerSet]entry
 
 // An entry holds the state of one key under one policy. It is free once fullAt has passed.
 type entry struct {
-	tag    uint64 // the key's hash, with the policy's index in the low 8 bits
-	fullAt int64  // when the allowance has refilled, in ns since start (GCRA's theoretical arrival time)
+	tag uint64 // the key's hash, with the policy's index in the low 8 bits
+	// fullAt is the time at which the allowance will have refilled, in nanoseconds since
+	// Limiter.start. GCRA calls it the theoretical arrival time.
+	fullAt int64
 }
 
 // New returns a Limiter with capacity for the given number of active keys across all policies.
@@ -226,7 +230,8 @@ func (l *Limiter) locate(checks []Check, locations *[MaxChecks]location) {
 }
 
 // lockOrder returns the distinct shards of the locations in ascending order. Locking them in this
-// order prevents deadlocks. It uses an insertion sort into the array sorted.
+// order prevents deadlocks. The result is built by insertion sort in the caller's array, so that
+// nothing is allocated.
 func lockOrder(locations []location, sorted *[MaxChecks]uint8) []uint8 {
 	n := 0
 	for i := range locations {
@@ -263,7 +268,8 @@ func (s *shard) find(loc *location) *entry {
 // store writes loc.fullAt to the key's entry. If the key has no entry, it uses a free one or evicts
 // another key.
 func (l *Limiter) store(loc *location, elapsed int64) {
-	// An earlier check of this request may have evicted it.
+	// Compare the tag again, because an earlier check of this request may have evicted the key from
+	// its entry.
 	if loc.entry != nil && loc.entry.tag == loc.tag {
 		loc.entry.fullAt = loc.fullAt
 		return

@@ -19,9 +19,9 @@ type Call struct {
 	abandoned atomic.Bool
 }
 
-// RecordPrimary records the primary's response, whose Body must not have been read. It wraps the Body in a
-// reader that keeps a copy, up to maxBodyBytes, while the client's goroutine reads. The bytes and
-// errors that the client sees do not change. Streams and upgrades are not recorded.
+// RecordPrimary records the primary's response, whose Body must not have been read. It wraps the
+// Body in a reader that keeps a copy, up to maxBodyBytes, while the body is sent to the client. The
+// bytes and errors that the client sees do not change. Streams and upgrades are not recorded.
 func (c *Call) RecordPrimary(r *http.Response) {
 	if c == nil {
 		return

@@ -185,8 +185,9 @@ func diffArrays(path []string, a, b []any) string {
 	return ""
 }
 
-// formatPointer formats a path as a JSON pointer, truncated to maxPointerBytes. It returns "whole"
-// for the root, because "" would mean that there is no difference.
+// formatPointer formats a path as a JSON pointer, truncated to maxPointerBytes. For the root, it
+// returns the word "whole" instead of the empty pointer, because "" means that there is no
+// difference.
 func formatPointer(path []string) string {
 	if len(path) == 0 {
 		return "whole"

@@ -16,8 +16,8 @@
 // and the order of members is ignored. Other bodies are compared byte by byte. A gzip body is
 // decompressed first.
 //
-// The bodies are not compared if one is too large, truncated or a stream, or if they have different
-// content encodings other than gzip. If the status and headers match, the [Outcome] is then
+// The bodies are not compared if one is too large, truncated or a stream, or if they differ and one
+// has a content encoding other than gzip. If the status and headers match, the [Outcome] is then
 // Uncompared.
 //
 // # Results
@@ -134,7 +134,7 @@ func (s *Shadow) Examples() []Example {
 // A Request describes a request to shadow.
 type Request struct {
 	Method  string
-	Route   string    // the route's name for the examples; the path could contain private data
+	Route   string    // for the examples, which omit the path because it might be private
 	TraceID string    // for the examples; may be empty
 	At      time.Time // for the examples
 
@@ -144,9 +144,9 @@ type Request struct {
 	Send func(ctx context.Context) (*http.Response, error)
 }
 
-// Begin starts a shadow request without blocking. It returns nil, which is a valid Call, if the
-// method is not shadowed, no worker is free or the Shadow is closed. The caller must then call
-// RecordPrimary or Abandon. It is always correct to defer Abandon.
+// Begin starts a shadow request without blocking. The caller must call RecordPrimary or Abandon on
+// the result, and it is always correct to defer Abandon. Begin returns nil, which is a valid Call,
+// if the method is not shadowed, no worker is free or the Shadow is closed.
 func (s *Shadow) Begin(r Request) *Call {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead && r.Method != http.MethodOptions {
 		return nil

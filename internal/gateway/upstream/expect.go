@@ -9,7 +9,7 @@ import (
 )
 
 // continueTimeout is how long a body waits for 100 Continue, which some services never send. It is
-// shorter than the second for which curl and Go's client wait.
+// shorter than the one second that curl and Go's HTTP client wait before they send the body anyway.
 const continueTimeout = 500 * time.Millisecond
 
 var errBodyUnwanted = errors.New("upstream: the service does not want the request body")
@@ -18,7 +18,7 @@ var errBodyUnwanted = errors.New("upstream: the service does not want the reques
 // first Read waits until the service asks for the body, or until continueTimeout has passed.
 type heldBody struct {
 	io.ReadCloser
-	wanted   chan bool // receives the first decision
+	wanted   chan bool // receives whether the service wants the body; see setWanted
 	released bool
 }
 
@@ -49,7 +49,8 @@ func (b *heldBody) Read(p []byte) (int, error) {
 	return b.ReadCloser.Read(p)
 }
 
-// setWanted ends the wait of the first Read. Only the first call has an effect. b may be nil.
+// setWanted ends the wait of the first Read, which then either reads the body or fails. Only the
+// first call has an effect. b may be nil.
 func (b *heldBody) setWanted(wanted bool) {
 	if b == nil {
 		return
@@ -60,8 +61,9 @@ func (b *heldBody) setWanted(wanted bool) {
 	}
 }
 
-// wantsBody reports whether a response asks for the request body. A service that ignores Expect may
-// also start a successful response first, and then read the body.
+// wantsBody reports whether a response asks for the request body. Besides 100 Continue, that
+// includes a 2xx response, because a service that ignores Expect may start its response first and
+// then read the body.
 func wantsBody(response *http.Response) bool {
 	isSuccess := 200 <= response.StatusCode && response.StatusCode < 300
 	return response.StatusCode == http.StatusContinue || isSuccess && !response.Close

@@ -1,7 +1,7 @@
 // Package upstream is the gateway's HTTP client for nearby services. A [Pool] is an
 // http.RoundTripper that reuses HTTP/1.1 connections. The calling goroutine writes the request and
-// reads the response. This avoids the overhead of http.Transport, which passes each of them through
-// two more goroutines per connection. Start reading at [Pool.RoundTrip].
+// reads the response. This avoids the overhead of http.Transport, which hands that work to two more
+// goroutines per connection. Start reading at [Pool.RoundTrip].
 //
 // A Pool does not support proxies, redirects or compression, and it delegates TLS and HTTP/2 to an
 // http.Transport (transport.go). It sends a request only once, and leaves retries and timeouts to
@@ -30,7 +30,7 @@ import (
 
 const (
 	dialTimeout     = 2 * time.Second
-	idleTimeout     = 30 * time.Second // shorter than a service's, so that the pool closes first
+	idleTimeout     = 30 * time.Second // shorter than in services, so the pool closes first
 	maxIdlePerHost  = 256
 	maxHeaderBytes  = 256 << 10
 	max1xxResponses = 8        // the number of 1xx responses at which a request fails
@@ -113,8 +113,8 @@ func (p *Pool) Reach(ctx context.Context, u *url.URL) error {
 	return err
 }
 
-// requestError returns the error for a failed request. If ctx was canceled, that is the cause of the
-// cancellation, because err would show only its effect on the connection.
+// requestError returns the error for a failed request. If ctx was canceled, it returns the cause of
+// the cancellation, because err would show only that the connection was interrupted.
 func requestError(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() == nil:
@@ -246,15 +246,17 @@ func (c *conn) exchange(r *http.Request) (response *http.Response, noResponse bo
 	return response, false, nil
 }
 
-// alreadySent is the closed channel that send returns if it has written the request itself.
+// alreadySent is the closed channel that send returns if it has written the request without
+// starting a goroutine.
 var alreadySent = func() chan error {
 	c := make(chan error)
 	close(c)
 	return c
 }()
 
-// send writes a request. The channel that it returns is ready when the body is no longer in use.
-// It is nil if no response can arrive. A body that is held or large is written in the background.
+// send writes a request. A held or large body is written in the background. The returned channel
+// becomes ready when the body is no longer in use. The channel is nil if the write failed in a way
+// that rules out a response.
 func (c *conn) send(r *http.Request, isHeld bool) (<-chan error, error) {
 	write := func() error {
 		if err := r.Write(c.w); err != nil {
@@ -277,7 +279,8 @@ func (c *conn) send(r *http.Request, isHeld bool) (<-chan error, error) {
 }
 
 // receive reads the header of the final response, and skips 1xx responses other than 101. It
-// releases a held body that the service wants. Its results are the same as for exchange.
+// releases a held body that the service wants. As with exchange, the bool is true if receive failed
+// before the first byte of a response arrived.
 func (c *conn) receive(r *http.Request, held *heldBody) (*http.Response, bool, error) {
 	c.readLimit = maxHeaderBytes
 	if _, err := c.r.Peek(1); err != nil {
@@ -360,7 +363,7 @@ func (b *body) Close() error {
 // called once, and complete is true if the entire body was read.
 func (b *body) finish(complete bool) {
 	b.finished = true
-	reusable := b.stop() // false if the request was canceled, which sets pastDeadline
+	reusable := b.stop() // false if the request was canceled, which has interrupted the connection
 	select {
 	case err := <-b.sent:
 		reusable = reusable && err == nil

@@ -43,14 +43,15 @@ func (p *Pool) getTransport() *http.Transport {
 
 // A pipedBody is a request body whose Read is interrupted by Close and by the request's context.
 // While net/http's HTTP/2 client waits in Read, it ignores the context and cannot finish the
-// request. A quiet client would therefore keep a canceled or finished stream open.
+// request. Without the pipe, a client that sends nothing would keep a canceled or finished stream
+// open.
 type pipedBody struct {
 	*io.PipeReader
 	startCopy func()
 }
 
-// newPipedBody returns a pipedBody that reads nothing from body before its own first Read, so that
-// the caller can retry a request that was not sent.
+// newPipedBody returns a pipedBody that copies from the given body. The copy starts only at the
+// first Read, so that the caller can retry a request that was not sent.
 func newPipedBody(ctx context.Context, body io.ReadCloser) pipedBody {
 	r, w := io.Pipe()
 	context.AfterFunc(ctx, func() { w.CloseWithError(ctx.Err()) })
