@@ -150,10 +150,12 @@ func ParseStamp(text string) (Stamp, error) {
 	}
 	wall, rest, _ := strings.Cut(text, ".")
 	count, node, _ := strings.Cut(rest, ".")
-	w, _ := strconv.ParseInt(wall, 10, 64) // parse errors are caught by comparing s.String() with text
-	c, _ := strconv.ParseUint(count, 10, 64)
-	s := Stamp{w, c, node}
-	if w < 0 || w > maxStampWall || c > maxStampCount || node == "" || s.String() != text {
+	// Parse errors are caught below, by comparing s.String() with text.
+	wallMillis, _ := strconv.ParseInt(wall, 10, 64)
+	counter, _ := strconv.ParseUint(count, 10, 64)
+	s := Stamp{Wall: wallMillis, Count: counter, Node: node}
+	inRange := 0 <= s.Wall && s.Wall <= maxStampWall && s.Count <= maxStampCount
+	if !inRange || node == "" || s.String() != text {
 		return Stamp{}, fmt.Errorf("%w: %.100q is not a valid stamp", ErrInvalid, text)
 	}
 	return s, nil
@@ -173,9 +175,9 @@ func (s *Stamp) UnmarshalText(text []byte) (err error) {
 func (s Stamp) next(now time.Time, node string) Stamp {
 	wall := min(max(now.UnixMilli(), 0), maxStampWall)
 	if wall > s.Wall {
-		return Stamp{wall, 0, node}
+		return Stamp{Wall: wall, Node: node}
 	}
-	return Stamp{s.Wall, s.Count + 1, node}
+	return Stamp{Wall: s.Wall, Count: s.Count + 1, Node: node}
 }
 
 // An Entry records one change to a register.
@@ -234,7 +236,8 @@ func decodeEntry(data []byte) (Entry, error) {
 	if err := json.Unmarshal(data, &e); err != nil {
 		return e, err
 	}
-	if e.Stamp.IsZero() || checkName("route", e.Route) != nil || e.Kind == "" || len(e.Kind) > maxKindBytes {
+	validKind := e.Kind != "" && len(e.Kind) <= maxKindBytes
+	if e.Stamp.IsZero() || checkName("route", e.Route) != nil || !validKind {
 		return e, fmt.Errorf("invalid entry with stamp %q, route %.100q and kind %.40q",
 			e.Stamp, e.Route, e.Kind)
 	}
@@ -277,9 +280,8 @@ func checkText(field, text string, maxBytes int) error {
 	if len(text) > maxBytes {
 		return fmt.Errorf("%w: %s has %d bytes, want at most %d", ErrInvalid, field, len(text), maxBytes)
 	}
-	if !utf8.ValidString(text) || strings.ContainsFunc(text, func(r rune) bool {
-		return r < ' ' || r == 0x7f
-	}) {
+	isControl := func(r rune) bool { return r < ' ' || r == 0x7f }
+	if !utf8.ValidString(text) || strings.ContainsFunc(text, isControl) {
 		return fmt.Errorf("%w: %s %q contains a control character or invalid UTF-8", ErrInvalid, field, text)
 	}
 	return nil
@@ -291,8 +293,8 @@ func parseUpstream(field, text string) (*url.URL, error) {
 		return nil, err
 	}
 	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" ||
-		u.User != nil || u.RawQuery != "" || u.ForceQuery || u.Fragment != "" {
+	isHTTP := err == nil && u.Host != "" && (u.Scheme == "http" || u.Scheme == "https")
+	if !isHTTP || u.User != nil || u.RawQuery != "" || u.ForceQuery || u.Fragment != "" {
 		return nil, fmt.Errorf("%w: %s is %q, want an http or https URL "+
 			"without credentials, a query or a fragment", ErrInvalid, field, text)
 	}

@@ -42,9 +42,13 @@ type Guard struct {
 }
 
 func (g Guard) validate() error {
-	for name, v := range map[string]float64{"samples_min": float64(g.MinSamples),
-		"error_points":   g.ErrorPoints,
-		"latency_factor": g.LatencyFactor, "latency_more_ms": g.LatencyMargin} {
+	fields := map[string]float64{
+		"samples_min":     float64(g.MinSamples),
+		"error_points":    g.ErrorPoints,
+		"latency_factor":  g.LatencyFactor,
+		"latency_more_ms": g.LatencyMargin,
+	}
+	for name, v := range fields {
 		if !(v >= 0 && v <= maxGuardValue) { // also rejects NaN
 			return fmt.Errorf("%w: guard.%s is %v, want 0 to %d", ErrInvalid, name, v, maxGuardValue)
 		}
@@ -94,7 +98,8 @@ func (g Guard) rollbackReason(primary, candidate *sample) string {
 	primaryRate, candidateRate := float64(primary.errors)/np, float64(candidate.errors)/nc
 	pooled := float64(primary.errors+candidate.errors) / (np + nc)
 	standardError := math.Sqrt(pooled * (1 - pooled) * (1/np + 1/nc))
-	excess, threshold := candidateRate-primaryRate, max(g.ErrorPoints/100, guardDeviations*standardError)
+	excess := candidateRate - primaryRate
+	threshold := max(g.ErrorPoints/100, guardDeviations*standardError)
 	if excess > threshold {
 		return fmt.Sprintf("%.1f %% of the candidate's %d requests failed, "+
 			"compared with %.1f %% of the primary's %d requests",
@@ -108,8 +113,8 @@ func (g Guard) rollbackReason(primary, candidate *sample) string {
 		float64(primaryP90)+g.LatencyMargin*float64(time.Millisecond))
 	if float64(candidateP90) > limit {
 		return fmt.Sprintf("the p90 latency of the candidate's %d requests was %v, "+
-			"compared with %v for the primary's %d requests", candidateCount, candidateP90,
-			primaryP90, primaryCount)
+			"compared with %v for the primary's %d requests",
+			candidateCount, candidateP90, primaryP90, primaryCount)
 	}
 	return ""
 }

@@ -56,10 +56,11 @@ func (h *history) add(g gossip.Entry) (e Entry, isCurrent bool, err error) {
 			g.Seq, g.Origin, h.vector[g.Origin])
 	}
 	if len(g.Data) > 0 {
-		if e, err = decodeEntry(g.Data); err != nil {
+		e, err = decodeEntry(g.Data)
+		if err != nil {
 			return e, false, fmt.Errorf("control: entry %d of %v: %w", g.Seq, g.Origin, err)
 		}
-		isCurrent = h.retain(retainedEntry{g, e})
+		isCurrent = h.retain(retainedEntry{Entry: g, entry: e})
 	}
 	h.vector[g.Origin] = g.Seq
 	return e, isCurrent, nil
@@ -126,7 +127,7 @@ func (h *history) compact(stableVector func() gossip.Vector) {
 // is the case if every peer has both the entry and a newer one for the same register.
 func (h *history) obsoleteFilter(stable gossip.Vector) func(retainedEntry) bool {
 	if h.retainedCount > maxRetained || h.retainedBytes > maxRetainedBytes {
-		stable = h.vector
+		stable = h.vector // over the limits, act as if every peer had every entry
 	}
 	newestStable := map[register]Entry{} // each register's newest entry that every peer has
 	for o, log := range h.retained {
@@ -134,8 +135,10 @@ func (h *history) obsoleteFilter(stable gossip.Vector) func(retainedEntry) bool 
 			if item.Seq > stable[o] || item.entry.Value == nil {
 				continue
 			}
-			if previous, ok := newestStable[item.entry.register()]; !ok || previous.compare(item.entry) < 0 {
-				newestStable[item.entry.register()] = item.entry
+			key := item.entry.register()
+			previous, ok := newestStable[key]
+			if !ok || previous.compare(item.entry) < 0 {
+				newestStable[key] = item.entry
 			}
 		}
 	}
@@ -196,6 +199,6 @@ func (h *history) restoreEntry(data []byte) error {
 	if g.Seq > h.vector[g.Origin] || len(log) > 0 && log[len(log)-1].Seq >= g.Seq {
 		return fmt.Errorf("entry %d of %v is out of order", g.Seq, g.Origin)
 	}
-	h.retain(retainedEntry{g, e})
+	h.retain(retainedEntry{Entry: g, entry: e})
 	return nil
 }

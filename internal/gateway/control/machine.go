@@ -20,7 +20,8 @@ func (m machine) Prepare(_ sharedlog.Position, requests []*request) []sharedlog.
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	prepared := make([]sharedlog.Prepared[result], len(requests))
-	changed := map[register]bool{} // the registers that this slot changes; further local changes must wait
+	// These are the registers that this slot changes. Further local changes to them must wait.
+	changed := map[register]bool{}
 	for i, req := range requests {
 		if req.message != nil {
 			prepared[i] = m.prepareMessage(req, changed)
@@ -61,7 +62,8 @@ func (m machine) prepareChange(req *request, changed map[register]bool) (p share
 	if req.idempotent && isRetry {
 		return sharedlog.Prepared[result]{Done: true, Result: result{entry: current}}
 	}
-	if (req.Unset || !req.Expect.IsZero()) && req.Expect != current.Stamp {
+	isConditional := req.Unset || !req.Expect.IsZero()
+	if isConditional && req.Expect != current.Stamp {
 		return reject(fmt.Errorf("%w: the %s of %s has the stamp %q, not %q; read it again",
 			ErrChanged, req.kind, req.route, current.Stamp, req.Expect))
 	}
@@ -71,8 +73,15 @@ func (m machine) prepareChange(req *request, changed map[register]bool) (p share
 	}
 	now := m.cluster.Now()
 	m.clock = m.clock.next(now, m.cluster.Self)
-	e := Entry{Stamp: m.clock, At: now.UTC().Truncate(time.Millisecond), By: req.By, RequestID: req.ID,
-		Route: req.route, Kind: req.kind, What: req.description}
+	e := Entry{
+		Stamp:     m.clock,
+		At:        now.UTC().Truncate(time.Millisecond),
+		By:        req.By,
+		RequestID: req.ID,
+		Route:     req.route,
+		Kind:      req.kind,
+		What:      req.description,
+	}
 	e.Value, err = json.Marshal(value)
 	if err != nil {
 		panic(fmt.Sprintf("control: cannot encode a value: %v", err))
@@ -109,7 +118,7 @@ func (m machine) Apply(b *sharedlog.Batch) []result {
 			return nil
 		}
 	}
-	if m.gossip != nil {
+	if m.gossip != nil { // nil while Open replays the log
 		m.publish(changedRoutes, len(b.Commands))
 	}
 	return results

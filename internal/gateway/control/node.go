@@ -266,7 +266,8 @@ func (n *Node) Verdict(route string) Verdict {
 	if r.outcomes == nil {
 		return ""
 	}
-	total := r.outcomes.requests() // before the window, so that the window includes these requests
+	// Read the totals before the window, so that the window includes all of these requests.
+	total := r.outcomes.requests()
 	requestsAtWeight := min(total[primarySide]-r.requestsBeforeWeight[primarySide],
 		total[candidateSide]-r.requestsBeforeWeight[candidateSide])
 	w := r.window(n.cluster.Now())
@@ -298,8 +299,8 @@ func (n *Node) rollBackBadCandidates(ctx context.Context) {
 			continue
 		}
 		n.rollbacks.Add(1)
-		n.options.Logger.Warn("candidate rolled back", "route", name, "candidate", r.Canary.Candidate,
-			"reason", reason)
+		n.options.Logger.Warn("candidate rolled back",
+			"route", name, "candidate", r.Canary.Candidate, "reason", reason)
 	}
 }
 

@@ -24,7 +24,7 @@ const (
 // so recording a request costs at most two atomic additions. Readers get recent counts by
 // subtracting a checkpoint.
 type outcomes struct {
-	release uint64
+	release uint64 // the value of Canary.Release
 	shards  [outcomeShards]outcomeShard
 
 	mu sync.Mutex
@@ -92,7 +92,7 @@ func (o *outcomes) window(now time.Time, minSamples uint64) [numSides]sample {
 	}
 	if enough && now.Sub(newer.at) >= outcomeWindow {
 		o.checkpoints[0] = *newer
-		*newer = checkpoint{now, total}
+		*newer = checkpoint{at: now, sides: total}
 	}
 	w := total
 	for side := range w {
@@ -109,5 +109,9 @@ type Counts struct {
 }
 
 func (s *sample) counts() Counts {
-	return Counts{s.requests(), s.errors, float64(s.quantile(guardQuantile)) / float64(time.Millisecond)}
+	return Counts{
+		Requests:  s.requests(),
+		Errors:    s.errors,
+		P90Millis: float64(s.quantile(guardQuantile)) / float64(time.Millisecond),
+	}
 }

@@ -26,12 +26,13 @@ func (n *Node) Receive(ctx context.Context, h http.Header, body []byte) error {
 	if err != nil {
 		return err
 	}
-	m, err := peer.ParseGossip(body, func(data []byte) (err error) {
-		if len(data) > 0 {
+	validate := func(data []byte) (err error) {
+		if len(data) > 0 { // a compacted entry has no data
 			_, err = decodeEntry(data)
 		}
 		return err
-	})
+	}
+	m, err := peer.ParseGossip(body, validate)
 	if err != nil {
 		return err
 	}

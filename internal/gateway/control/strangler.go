@@ -41,7 +41,8 @@ func (s Strangler) describe() string {
 	if s.Legacy == "" {
 		return "no strangler"
 	}
-	text := formatWeight(s.Weight) + " to " + cmp.Or(s.New, "the new upstream") + ", the rest to " + s.Legacy
+	destination := cmp.Or(s.New, "the new upstream")
+	text := formatWeight(s.Weight) + " to " + destination + ", the rest to " + s.Legacy
 	if s.Shadow {
 		text += ", with shadow"
 	}

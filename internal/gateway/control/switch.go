@@ -61,8 +61,8 @@ func (s Switch) normalize() (Switch, error) {
 		if s.Mode == Redirect {
 			clean.Path = s.Path
 		}
-		if err := checkText("path", clean.Path, maxURLBytes); err != nil ||
-			clean.Path != "" && clean.Path[0] != '/' {
+		isRelative := clean.Path != "" && clean.Path[0] != '/'
+		if isRelative || checkText("path", clean.Path, maxURLBytes) != nil {
 			return Switch{}, fmt.Errorf("%w: path is %.100q, want a path that starts with / "+
 				"and has at most %d bytes and no control characters", ErrInvalid, clean.Path, maxURLBytes)
 		}
@@ -78,7 +78,8 @@ func (s Switch) normalize() (Switch, error) {
 		return Switch{}, fmt.Errorf("%w: mode is %.40q, want on, off, over, static or redirect",
 			ErrInvalid, s.Mode)
 	}
-	if year := clean.Expires.Year(); !clean.Expires.IsZero() && (year < 1970 || year > maxYear) {
+	year := clean.Expires.Year()
+	if !clean.Expires.IsZero() && (year < 1970 || year > maxYear) {
 		return Switch{}, fmt.Errorf("%w: expires is in the year %d, want 1970 to %d",
 			ErrInvalid, year, maxYear)
 	}

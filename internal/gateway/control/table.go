@@ -186,10 +186,12 @@ func newRoute(name string, s *State, previous *Route, now time.Time) *Route {
 		r.Switch = Switch{Mode: On}
 	}
 	// Rollback is allowed in every phase, so its list contains all known phases.
-	if !slices.Contains(allowedPhases[Rollback], r.Canary.Phase) || checkWeight(r.Canary.Weight) != nil {
+	isKnownPhase := slices.Contains(allowedPhases[Rollback], r.Canary.Phase)
+	if !isKnownPhase || checkWeight(r.Canary.Weight) != nil {
 		r.Canary = Canary{Phase: Idle}
 	}
-	r.Strangler, err = r.Strangler.normalize(r.Strangler, 1)
+	const defaultSalt = 1 // used only if the stored value has no salt
+	r.Strangler, err = r.Strangler.normalize(r.Strangler, defaultSalt)
 	if err != nil {
 		r.Strangler = Strangler{}
 	}

@@ -108,8 +108,8 @@ type Limiter struct {
 // locks share a line.
 type shard struct {
 	mu   sync.Mutex
-	sets []set // guarded by mu; allocated on first use
-	_    [shardBytes - 8 - 24]byte
+	sets []set                     // guarded by mu; allocated on first use
+	_    [shardBytes - 8 - 24]byte // the mutex has 8 bytes, and the slice header 24
 }
 
 type set [waysPerSet]entry
@@ -130,8 +130,12 @@ func New(secret [16]byte, start time.Time, keys int, policies ...Policy) *Limite
 	for _, p := range policies {
 		requests := time.Duration(p.Requests)
 		rate := limit.Rate{Interval: (p.Window + requests/2) / requests, Burst: p.Burst}
-		depth := int64(rate.Interval) * int64(p.Burst)
-		l.rules = append(l.rules, rule{rate, p.Name, depth, policyItem(p)})
+		l.rules = append(l.rules, rule{
+			Rate:        rate,
+			name:        p.Name,
+			refillNanos: int64(rate.Interval) * int64(p.Burst),
+			item:        policyItem(p),
+		})
 	}
 	const keysPerSet = waysPerSet * shardCount / entriesPerKey
 	l.setsPerShard = max(2, int((float64(keys)+keysPerSet-1)/keysPerSet))

@@ -178,7 +178,7 @@ func (s *Shadow) runWorker(ctx context.Context, c *Call) {
 	}
 	outcome, where := Uncompared, ""
 	switch {
-	case c.abandoned.Load():
+	case c.abandoned.Load(): // the outcome stays Uncompared
 	case err != nil:
 		outcome = Failed
 	case primary != nil:
@@ -186,9 +186,14 @@ func (s *Shadow) runWorker(ctx context.Context, c *Call) {
 	}
 	if outcome == Status || outcome == Header || outcome == Body {
 		s.addExample(Example{
-			At: c.request.At, Method: c.request.Method, Route: c.request.Route, TraceID: c.request.TraceID,
-			Outcome: outcome.String(), PrimaryStatus: primary.status,
-			ShadowStatus: shadow.status, Where: where,
+			At:            c.request.At,
+			Method:        c.request.Method,
+			Route:         c.request.Route,
+			TraceID:       c.request.TraceID,
+			Outcome:       outcome.String(),
+			PrimaryStatus: primary.status,
+			ShadowStatus:  shadow.status,
+			Where:         where,
 		})
 	}
 	s.counts[outcome].Add(1)

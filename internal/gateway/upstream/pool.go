@@ -308,9 +308,16 @@ func (c *conn) wrapBody(r *http.Request, response *http.Response, stop func() bo
 	if response.StatusCode == http.StatusSwitchingProtocols {
 		return &tunnel{conn: c, stop: stop}
 	}
-	b := &body{conn: c, inner: response.Body, stop: stop, sent: sent, keepAlive: !response.Close && !r.Close}
+	b := &body{
+		conn:      c,
+		inner:     response.Body,
+		stop:      stop,
+		sent:      sent,
+		keepAlive: !response.Close && !r.Close,
+	}
 	if response.Body == http.NoBody {
-		b.finish(true)
+		const complete = true
+		b.finish(complete)
 	}
 	return b
 }
