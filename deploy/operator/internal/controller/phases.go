@@ -17,14 +17,16 @@ import (
 var errNoVerdict = errors.New("waiting for enough requests for the gateway's verdict")
 
 // advance does the next piece of work of the release's phase, and may change the phase. It returns
-// nil if it made progress. Otherwise, the error is a failure or describes what it is waiting for.
+// nil if it made progress. Otherwise it returns a *failure, which ends the release, or another
+// error, which describes what the release is waiting for.
 func (r *ReleaseReconciler) advance(ctx context.Context, release *v1alpha1.Release) error {
 	if !release.DeletionTimestamp.IsZero() && !isCleaningUp(release) {
 		return fail("Deleted", "the Release was deleted")
 	}
 	route, err := r.Gateway.Route(ctx, release.Spec.Service)
 	if err != nil {
-		// A stuck promotion of auth can keep the operator out of the gateway until it is undone.
+		// The operator gets its tokens from auth. If a promotion of auth is stuck, the gateway can
+		// therefore be inaccessible until the old image is restored, so do not wait to restore it.
 		return errors.Join(err, r.restoreImage(ctx, release))
 	}
 	var weight int32
@@ -33,7 +35,7 @@ func (r *ReleaseReconciler) advance(ctx context.Context, release *v1alpha1.Relea
 	}
 	if weight != release.Status.Weight {
 		release.Status.Weight = weight
-		return nil // this starts the pause
+		return nil // this counts as progress, which starts the step's pause
 	}
 
 	switch release.Status.Phase {
@@ -59,8 +61,8 @@ func (r *ReleaseReconciler) advance(ctx context.Context, release *v1alpha1.Relea
 	return fail("UnknownPhase", "unknown phase %q", release.Status.Phase)
 }
 
-// ownsRoute reports whether the route is locked for this Release. All Releases use the same account,
-// so only the candidate's URL tells them apart.
+// ownsRoute reports whether the route is locked for this Release. All Releases use the operator's
+// account, so the lock's holder is the same, and only the candidate's URL distinguishes them.
 func (r *ReleaseReconciler) ownsRoute(release *v1alpha1.Release, route gateway.Route) bool {
 	return route.Canary.Holder == r.Gateway.User && route.Canary.Candidate == candidateURL(release)
 }
@@ -85,7 +87,8 @@ func (r *ReleaseReconciler) checkService(ctx context.Context, release *v1alpha1.
 	if err != nil {
 		return err
 	}
-	// The pod template cannot tell: geo may be given STORE and ignore it, and its value may be secret.
+	// Ask the running process whether it uses STORE. The pod template does not show that: geo
+	// ignores STORE even if it is set, and the value may come from a Secret.
 	process, err := r.Gateway.Inspect(ctx, name, "")
 	if err != nil {
 		return err
@@ -102,7 +105,8 @@ func (r *ReleaseReconciler) checkService(ctx context.Context, release *v1alpha1.
 	return nil
 }
 
-// lockRoute locks the route, and then stages the candidate, which sends it no traffic yet.
+// lockRoute locks the route. The next call stages the candidate, which registers its URL with the
+// gateway but sends it no traffic yet.
 func (r *ReleaseReconciler) lockRoute(ctx context.Context, release *v1alpha1.Release,
 	route gateway.Route) error {
 	switch {
@@ -135,7 +139,9 @@ func (r *ReleaseReconciler) startCandidate(ctx context.Context, release *v1alpha
 	if deployment.Status.AvailableReplicas < *deployment.Spec.Replicas {
 		return fmt.Errorf("waiting for the pods of the Deployment %s", deployment.Name)
 	}
-	// A Service lags behind its pods, and a refused connection would count against the candidate.
+	// A Kubernetes Service starts to route to its pods only some time after they are ready. Wait
+	// until the gateway can reach the candidate, because a refused connection would count as the
+	// candidate's failure.
 	if _, err := r.Gateway.Inspect(ctx, release.Spec.Service, candidateURL(release)); err != nil {
 		return err
 	}
@@ -188,7 +194,7 @@ func (r *ReleaseReconciler) promote(ctx context.Context, release *v1alpha1.Relea
 		return err
 	}
 	if route.Canary.Phase != "all" {
-		if route.Verdict != "pass" { // it may have changed since the last step
+		if route.Verdict != "pass" { // the verdict may have changed since the last step
 			return errNoVerdict
 		}
 		return r.Gateway.Apply(ctx, route, gateway.Change{Do: "all"})
@@ -214,8 +220,8 @@ func (r *ReleaseReconciler) promote(ctx context.Context, release *v1alpha1.Relea
 	return nil
 }
 
-// cleanUp returns the users to the StatefulSet and releases the lock. It deletes the candidate only
-// when the gateway can no longer send requests to it.
+// cleanUp sends the users' requests to the StatefulSet again, and releases the route's lock. It
+// deletes the candidate only when the gateway can no longer send requests to it.
 func (r *ReleaseReconciler) cleanUp(ctx context.Context, release *v1alpha1.Release,
 	route gateway.Route) error {
 	restoreErr := r.restoreImage(ctx, release) // a failure must not keep the route locked
@@ -229,7 +235,9 @@ func (r *ReleaseReconciler) cleanUp(ctx context.Context, release *v1alpha1.Relea
 		return fmt.Errorf("waiting for a ready pod of the StatefulSet %s; delete its pod that is "+
 			"stuck with the new image", route.Name)
 	case ownsRoute || r.hasUnusedLock(route):
-		// This does not return, or it could keep releasing the locks that another Release takes.
+		// Unlike the other cases, this one continues to the end of the cleanup. If it returned, the
+		// next call could find an unused lock that another Release has just taken, and release that
+		// one too.
 		reason := "the Release " + release.Name + " did not succeed"
 		if err := r.Gateway.Apply(ctx, route, gateway.Change{Do: "rollback", Reason: reason}); err != nil {
 			return err

@@ -13,9 +13,10 @@
 //	Finishing    unlock, reset  delete the candidate                           → Succeeded
 //	RollingBack  rollback       restore the StatefulSet, delete the candidate  → Failed
 //
-// The controller keeps nothing in memory. Each call reads the Release and the gateway's route, and
-// makes the next change that is missing. A phase is stored in the status before its work starts,
-// and that work is safe to repeat, so the process can be killed at any point.
+// The controller keeps nothing in memory. Each call of Reconcile reads the Release and the
+// gateway's route, and makes the next change that is missing. A phase is stored in the status
+// before its work starts, and that work is safe to repeat, so the process can be killed at any
+// point.
 package controller
 
 import (
@@ -47,7 +48,7 @@ const (
 
 // ReleaseReconciler runs releases.
 type ReleaseReconciler struct {
-	client.Client // must not read from a cache, because a stale phase would repeat undone work
+	client.Client // must be uncached: a stale phase would redo work that was rolled back
 	Gateway       *gateway.Client
 }
 
@@ -66,16 +67,17 @@ func fail(reason, format string, args ...any) error {
 // +kubebuilder:rbac:namespace=dongne,groups=apps,resources=deployments,verbs=get;create;delete
 // +kubebuilder:rbac:namespace=dongne,groups="",resources=services,verbs=get;create;delete
 
-// SetupWithManager registers the reconciler. Its own status updates do not trigger it.
+// SetupWithManager registers the reconciler. Updates of a Release's status do not trigger it.
 func (r *ReleaseReconciler) SetupWithManager(manager ctrl.Manager) error {
 	return ctrl.NewControllerManagedBy(manager).
 		For(&v1alpha1.Release{}).
-		WithEventFilter(predicate.GenerationChangedPredicate{}). // a deletion changes it too
+		WithEventFilter(predicate.GenerationChangedPredicate{}). // deletion also changes the generation
 		Complete(r)
 }
 
 // Reconcile advances a release, and records the result in its status. It does not return the errors
-// of advance, because controller-runtime would back off for minutes while users are on a candidate.
+// of advance, because controller-runtime would then back off for minutes while the candidate is
+// serving users.
 func (r *ReleaseReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Result, error) {
 	release := &v1alpha1.Release{}
 	if err := r.Get(ctx, req.NamespacedName, release); err != nil {
@@ -144,7 +146,8 @@ func recordResult(release *v1alpha1.Release, problem error) {
 }
 
 // updateConditions derives the conditions from the phase. They follow the conventions of
-// sigs.k8s.io/cli-utils/pkg/kstatus, which sees progress in a Ready that is not True.
+// sigs.k8s.io/cli-utils/pkg/kstatus, which treats an object as in progress while its Ready
+// condition is not True.
 func updateConditions(release *v1alpha1.Release, problem error) {
 	status := &release.Status
 	status.ObservedGeneration = release.Generation
@@ -153,7 +156,7 @@ func updateConditions(release *v1alpha1.Release, problem error) {
 		message = problem.Error()
 	}
 	switch status.Phase {
-	case v1alpha1.RollingBack, v1alpha1.Failed: // Ready keeps the cause
+	case v1alpha1.RollingBack, v1alpha1.Failed: // recordResult has put the cause in Ready
 	case v1alpha1.Succeeded:
 		message = release.Spec.Service + " was updated to " + release.Spec.Image
 		setCondition(release, v1alpha1.Ready, metav1.ConditionTrue, "Promoted", message)
@@ -172,7 +175,8 @@ func updateConditions(release *v1alpha1.Release, problem error) {
 	}
 }
 
-// asFailure returns the failure that problem amounts to, or nil if the release can continue.
+// asFailure converts an error from advance to the failure that ends the release. It returns nil if
+// the release can continue.
 func asFailure(release *v1alpha1.Release, problem error) *failure {
 	if failed, ok := errors.AsType[*failure](problem); ok {
 		return failed

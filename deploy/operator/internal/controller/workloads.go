@@ -20,7 +20,8 @@ func candidateName(release *v1alpha1.Release) string {
 
 func candidateURL(release *v1alpha1.Release) string { return "http://" + candidateName(release) }
 
-// candidateMeta has no owner reference, unlike in most operators. With one, a deletion with
+// candidateMeta returns the metadata of the candidate's Deployment and Service. Unlike most
+// operators, this one sets no owner reference. With an owner reference, deleting the Release with
 // --cascade=foreground would stop the pods while the gateway still sends users to them.
 func candidateMeta(release *v1alpha1.Release) metav1.ObjectMeta {
 	return metav1.ObjectMeta{
@@ -48,9 +49,11 @@ func (r *ReleaseReconciler) createCandidate(ctx context.Context, release *v1alph
 		delete(template.Labels, label)
 	}
 	maps.Copy(template.Labels, selector)
-	template.Labels["dongne.example/candidate"] = release.Spec.Service // for budgets and policies
+	// This label lets disruption budgets and network policies select the candidate.
+	template.Labels["dongne.example/candidate"] = release.Spec.Service
 
-	for _, claim := range set.Spec.VolumeClaimTemplates { // with a shared store, these are caches
+	// The candidate gets empty volumes, because with a shared store they hold only caches.
+	for _, claim := range set.Spec.VolumeClaimTemplates {
 		source := corev1.VolumeSource{EmptyDir: &corev1.EmptyDirVolumeSource{}}
 		volume := corev1.Volume{Name: claim.Name, VolumeSource: source}
 		template.Spec.Volumes = append(template.Spec.Volumes, volume)
@@ -67,7 +70,7 @@ func (r *ReleaseReconciler) createCandidate(ctx context.Context, release *v1alph
 		return err
 	}
 	deployment := &appsv1.Deployment{ObjectMeta: candidateMeta(release)}
-	deployment.Spec.Replicas = set.Spec.Replicas // it serves all users during the promotion
+	deployment.Spec.Replicas = set.Spec.Replicas // enough to serve all users during the promotion
 	deployment.Spec.Selector = &metav1.LabelSelector{MatchLabels: selector}
 	deployment.Spec.Template = template
 	return r.Create(ctx, deployment)
@@ -89,7 +92,8 @@ func (r *ReleaseReconciler) checkCandidate(ctx context.Context, release *v1alpha
 	return err
 }
 
-// isOnlyCandidateUp reports whether a rollback would take the service down. A StatefulSet does not
+// isOnlyCandidateUp reports whether the candidate has a ready pod and the StatefulSet has none, so
+// that a rollback would take the service down. This can last, because a StatefulSet does not
 // replace a pod that never became ready, even if its template is restored. See "Forced rollback" in
 // https://kubernetes.io/docs/concepts/workloads/controllers/statefulset/.
 func (r *ReleaseReconciler) isOnlyCandidateUp(ctx context.Context, release *v1alpha1.Release) bool {
@@ -112,10 +116,12 @@ func (r *ReleaseReconciler) getStatefulSet(ctx context.Context,
 	return set, err
 }
 
-// changedBy is a StatefulSet's annotation with the UID of the last Release that set its image.
+// changedBy is the key of a StatefulSet's annotation, whose value is the UID of the last Release
+// that set the image.
 const changedBy = "dongne.example/changed-by"
 
-// setImage changes the image of a StatefulSet, and updates set.
+// setImage changes the image of a StatefulSet. It also stores the server's response in the given
+// object.
 func (r *ReleaseReconciler) setImage(ctx context.Context, release *v1alpha1.Release,
 	set *appsv1.StatefulSet, image string) error {
 	patch := client.StrategicMergeFrom(set.DeepCopy())
@@ -124,8 +130,8 @@ func (r *ReleaseReconciler) setImage(ctx context.Context, release *v1alpha1.Rele
 	return r.Patch(ctx, set, patch)
 }
 
-// restoreImage undoes the promotion of a release that is rolling back. It does nothing in other
-// phases, or if the image has been changed again since.
+// restoreImage gives the StatefulSet its previous image if the release is rolling back. It does
+// nothing in other phases, or if the StatefulSet does not have the release's image.
 func (r *ReleaseReconciler) restoreImage(ctx context.Context, release *v1alpha1.Release) error {
 	if release.Status.Phase != v1alpha1.RollingBack || release.Status.PreviousImage == "" {
 		return nil

@@ -21,7 +21,7 @@ var ErrInvalid = errors.New("the gateway rejected the request")
 // A Client calls the admin API.
 type Client struct {
 	URL  string
-	HTTP *http.Client // adds a token with the scope admin
+	HTTP *http.Client // must add a token with the "admin" scope to each request
 	User string       // the token's subject, which the gateway reports as the holder of a lock
 }
 
@@ -37,7 +37,7 @@ type Route struct {
 		Previous   string // the primary that a rollback would restore
 		RolledBack string `json:"rolled_back"` // the reason for the last rollback
 	}
-	Verdict string // in the phase canary: pending, pass or fail
+	Verdict string // pending, pass or fail; set only in the phase "canary"
 	Stamps  struct{ Canary string }
 }
 
@@ -50,11 +50,12 @@ type Change struct {
 	Reason    string `json:"reason,omitempty"`
 }
 
-// A Process is the response that the gateway got from one address of a service.
+// A Process is an item of the gateway's inventory. It describes the process at one address of a
+// service.
 type Process struct {
 	Service  string
 	Address  string
-	Why      string    // set if the process did not describe itself
+	Why      string    // the reason if the process did not respond with its details
 	Settings []Setting // only those that differ from their defaults
 }
 
@@ -85,8 +86,8 @@ func (c *Client) Apply(ctx context.Context, route Route, change Change) error {
 	return c.call(ctx, http.MethodPost, path, body, `"`+route.Stamps.Canary+`"`, new(any))
 }
 
-// Inspect returns the process of a service at an address, or at its configured address if that is
-// empty. It fails if the gateway cannot reach the process.
+// Inspect returns a service's process at the given address. An empty address selects the service's
+// configured one. Inspect fails if the gateway cannot reach the process.
 func (c *Client) Inspect(ctx context.Context, service, address string) (Process, error) {
 	var list struct{ Items []Process }
 	if err := c.call(ctx, http.MethodGet, "/admin/inventory", nil, "", &list); err != nil {
