@@ -38,14 +38,14 @@ func (g *testGateway) startCanary(route string, candidate *url.URL, weight int) 
 	g.changeRoute("POST", route+"/canary", fmt.Sprintf(`{"do":"canary","weight":%d}`, weight))
 }
 
-// items returns the items of a list.
-func items[T any](reply *servetest.Reply) []T {
+// decodeItems returns the items of a list.
+func decodeItems[T any](reply *servetest.Reply) []T {
 	reply.T.Helper()
 	return servetest.Decode[struct{ Items []T }](reply.Want(200)).Items
 }
 
 func (g *testGateway) status() []RouteStatus {
-	return items[RouteStatus](g.operator().Get("/admin/routes"))
+	return decodeItems[RouteStatus](g.operator().Get("/admin/routes"))
 }
 
 // callers returns clients of n different users.
@@ -86,14 +86,14 @@ func TestAdminAPIRequiresOperatorToken(t *testing.T) {
 		g := startGateway(t, gatewaySetup{
 			targets: targets{"chat": textService(t, "")}, env: stringMap{"ADMIN_ADDR": "127.0.0.1:0"},
 		})
-		upstream := g.Bearer(t.auth.upstreamToken(t.auth.mint("root", time.Hour, AdminScope)))
+		upstreamClient := g.Bearer(t.auth.upstreamToken(t.auth.mint("root", time.Hour, AdminScope)))
 		for _, base := range []string{g.URL, g.adminURL} {
 			for pattern := range g.adminAPI.Routes() {
 				method, path, _ := strings.Cut(strings.Replace(pattern, "{route}", "chat", 1), " ")
 				g.Do(method, base+path, "{}").WantProblem(401, "unauthenticated")
 				g.asUser("minji", "chat", "administrator").Do(method, base+path, "{}").WantProblem(403,
 					"scope-missing")
-				upstream.Do(method, base+path, "{}").WantProblem(403, "scope-missing")
+				upstreamClient.Do(method, base+path, "{}").WantProblem(403, "scope-missing")
 				if method != "GET" {
 					g.operator().Do(method, base+path, "{}", "Origin", foreignOrigin).
 						WantProblem(403, "cross-origin")
@@ -102,9 +102,9 @@ func TestAdminAPIRequiresOperatorToken(t *testing.T) {
 			g.operator().Get(base + "/admin/routes").Want(200)
 		}
 		g.Get(g.adminURL + "/chat/").Want(404)
-		upstream.Get("/status").WantBody(g.Get("/status").Body)
+		upstreamClient.Get("/status").WantBody(g.Get("/status").Body)
 		t.auth.update(func() { t.auth.forcedStatus["/logout"] = http.StatusForbidden })
-		upstream.Post("/logout", nil).WantProblem(403, "not-a-session")
+		upstreamClient.Post("/logout", nil).WantProblem(403, "not-a-session")
 	})
 }
 
@@ -113,29 +113,29 @@ func TestInvalidChangesAreRejected(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, textService(t, ""))
 		g.changeRoute("PUT", "chat/switch", `{"mode":"on"}`, "If-Match", `""`)
-		old := `"` + g.status()[1].Stamps["switch"] + `"`
-		g.changeRoute("PUT", "chat/switch", `{"mode":"off"}`, "If-Match", old)
+		staleStamp := `"` + g.status()[1].Stamps["switch"] + `"`
+		g.changeRoute("PUT", "chat/switch", `{"mode":"off"}`, "If-Match", staleStamp)
 		g.changeRoute("POST", "chat/canary", `{"do":"lock"}`)
 
 		ana, junho := g.operator(), g.asUser("junho", AdminScope)
-		const switches, canary = "/admin/routes/chat/switch", "/admin/routes/chat/canary"
-		ana.Put(switches, `{"mode":"on"}`, "If-Match", old).WantProblem(412, "changed-meanwhile")
-		ana.Put(switches, `{"mode":"on"}`, "If-Match", `""`).WantProblem(412, "changed-meanwhile")
-		ana.Put(switches, `{"mode":"on"}`, "If-Match", `"nonsense"`).WantProblem(400, "if-match-invalid")
+		const switchPath, canaryPath = "/admin/routes/chat/switch", "/admin/routes/chat/canary"
+		ana.Put(switchPath, `{"mode":"on"}`, "If-Match", staleStamp).WantProblem(412, "changed-meanwhile")
+		ana.Put(switchPath, `{"mode":"on"}`, "If-Match", `""`).WantProblem(412, "changed-meanwhile")
+		ana.Put(switchPath, `{"mode":"on"}`, "If-Match", `"nonsense"`).WantProblem(400, "if-match-invalid")
 		for _, body := range []string{
 			`{"mode":"sideways"}`, `{"mode":"static","status":99}`,
 			`{"mode":"off","expires":"1999-01-01T00:00:00Z"}`,
 		} {
-			ana.Put(switches, body).WantProblem(400, "change-invalid")
+			ana.Put(switchPath, body).WantProblem(400, "change-invalid")
 		}
-		ana.Put(switches, `{"mode":"over"}`).WantProblem(400, "no-fallback")
-		ana.Put(switches, `{"mode":"off","more":1}`).Want(400)
+		ana.Put(switchPath, `{"mode":"over"}`).WantProblem(400, "no-fallback")
+		ana.Put(switchPath, `{"mode":"off","more":1}`).Want(400)
 		ana.Put("/admin/routes/none/switch", `{"mode":"off"}`).WantProblem(404, "route-unknown")
-		junho.Post(canary, `{"do":"lock"}`).WantProblem(423, "route-locked")
-		junho.Post(canary, `{"do":"stage","candidate":"http://a.example"}`).WantProblem(409, "step-illegal")
-		ana.Post(canary, `{"do":"canary","weight":5}`).WantProblem(409, "step-illegal")
-		ana.Post(canary, `{"do":"stage","candidate":"a.example"}`).WantProblem(400, "change-invalid")
-		ana.Post(canary, `{"do":"dance"}`).WantProblem(400, "change-invalid")
+		junho.Post(canaryPath, `{"do":"lock"}`).WantProblem(423, "route-locked")
+		junho.Post(canaryPath, `{"do":"stage","candidate":"http://a.example"}`).WantProblem(409, "step-illegal")
+		ana.Post(canaryPath, `{"do":"canary","weight":5}`).WantProblem(409, "step-illegal")
+		ana.Post(canaryPath, `{"do":"stage","candidate":"a.example"}`).WantProblem(400, "change-invalid")
+		ana.Post(canaryPath, `{"do":"dance"}`).WantProblem(400, "change-invalid")
 		for _, body := range []string{`{"legacy":"http://a.example","weight":101}`, `{"weight":20}`} {
 			ana.Put("/admin/routes/chat/strangler", body).WantProblem(400, "change-invalid")
 		}
@@ -143,7 +143,7 @@ func TestInvalidChangesAreRejected(t *testing.T) {
 		if got.Switch.Mode != control.Off || got.Canary.Phase != control.Locked || got.Canary.Holder != "ana" {
 			t.Errorf("route after the rejected changes = %+v, want it still off and locked by ana", got)
 		}
-		audit := items[control.Entry](ana.Get("/admin/audit?limit=2"))
+		audit := decodeItems[control.Entry](ana.Get("/admin/audit?limit=2"))
 		for i, want := range []string{"lock", "off"} {
 			if e := audit[i]; len(audit) != 2 || e.By != "ana" || e.Route != "chat" || e.What != want ||
 				e.RequestID == "" || !e.At.Equal(time.Now()) || e.Value != nil {

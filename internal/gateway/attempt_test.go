@@ -131,7 +131,7 @@ type flakyUpstream struct {
 
 	dialHangs bool // while it is down, dials hang instead of being refused
 	up        bool // guarded by stateMu
-	since     time.Time
+	toggledAt time.Time
 	conns     []net.Conn
 	stateMu   sync.Mutex
 }
@@ -140,7 +140,7 @@ type flakyUpstream struct {
 func (f *flakyUpstream) toggleRandomly(ctx context.Context, rng *rand.Rand) {
 	for ctx.Err() == nil {
 		f.stateMu.Lock()
-		f.up, f.since = !f.up, time.Now()
+		f.up, f.toggledAt = !f.up, time.Now()
 		if !f.up {
 			for _, c := range f.conns {
 				c.Close()
@@ -291,7 +291,7 @@ func TestInvariantsWithFlakyUpstreams(t *testing.T) {
 						if code == "circuit-open" {
 							for host, u := range upstreams {
 								u.stateMu.Lock()
-								if upFor := respondedAt.Sub(u.since); u.up && upFor > time.Second {
+								if upFor := respondedAt.Sub(u.toggledAt); u.up && upFor > time.Second {
 									t.Errorf("%s, want a closed circuit because %s has been up for %v",
 										summary, host, upFor)
 								}

@@ -132,11 +132,11 @@ func TestConnectionAfterFailedUpload(t *testing.T) {
 
 func TestExpectContinue(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		ignoring := rawService(t, func(c rawConn, r *http.Request) {
+		ignoresExpect := rawService(t, func(c rawConn, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
 			c.send("HTTP/1.0 200 OK\r\n\r\n" + string(body))
 		})
-		rejecting := startService(t, func(w http.ResponseWriter, r *http.Request) {
+		rejectsExpect := startService(t, func(w http.ResponseWriter, r *http.Request) {
 			if r.Header["Expect"] != nil {
 				w.WriteHeader(http.StatusExpectationFailed)
 				return
@@ -144,7 +144,7 @@ func TestExpectContinue(t *testing.T) {
 			echoExpectAndBody(w, r)
 		})
 		g := startGateway(t, gatewaySetup{
-			targets: targets{"chat": startService(t, echoExpectAndBody), "old": ignoring, "odd": rejecting},
+			targets: targets{"chat": startService(t, echoExpectAndBody), "old": ignoresExpect, "odd": rejectsExpect},
 		})
 		for _, c := range []struct {
 			path, want string
@@ -163,8 +163,8 @@ func TestExpectContinue(t *testing.T) {
 		}
 
 		// The expectation is ignored in HTTP/1.0 and without a body.
-		old := strings.Replace(requestHead("POST /chat/", "Content-Length: 5", expectContinue), "1.1", "1.0", 1)
-		g.sendRaw(old + "hello").readReply().Want(200).WantBody(`"" hello`)
+		http10Head := strings.Replace(requestHead("POST /chat/", "Content-Length: 5", expectContinue), "1.1", "1.0", 1)
+		g.sendRaw(http10Head + "hello").readReply().Want(200).WantBody(`"" hello`)
 		g.sendRaw(requestHead("POST /chat/", "Content-Length: 0", expectContinue)).readReply().WantBody(`"" `)
 	})
 }

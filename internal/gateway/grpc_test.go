@@ -17,14 +17,14 @@ func plainHTTP2() *http.Protocols {
 
 // startWithGRPC runs a gateway with a gRPC route to handler, which accepts only HTTP/2. fields is added
 // to the route.
-func startWithGRPC(t *testWorld, fields string, handler http.HandlerFunc) *testGateway {
+func startWithGRPC(t *testWorld, extraFields string, handler http.HandlerFunc) *testGateway {
 	listener := t.network.Listen()
 	server := &http.Server{Handler: handler, Protocols: plainHTTP2()}
 	go server.Serve(listener)
 	t.Cleanup(func() { server.Close() })
 	return startGateway(t,
 		gatewaySetup{routes: `{"routes":{"calls":{"upstream":"http://` + listener.Addr().String() +
-			`","path":"/","grpc":true,"pass_token":false` + fields + `}}}`})
+			`","path":"/","grpc":true,"pass_token":false` + extraFields + `}}}`})
 }
 
 // startCall starts a call over plain HTTP/2, and sends its first bytes. It returns when the response

@@ -132,14 +132,14 @@ func TestAppCredentialsAreForwardedWithSession(t *testing.T) {
 	"shop": {"upstream":%q,"auth":"required"}, "quiet": {"upstream":%[1]q,"pass_token":false}}}`,
 				headerEchoService(t))})
 		browser := g.With("Cookie", g.logIn())
-		for _, own := range []string{"Bearer of-the-app", "Basic YTpi"} {
+		for _, appCredentials := range []string{"Bearer of-the-app", "Basic YTpi"} {
 			for _, path := range []string{"/shop/", "/quiet/"} {
-				browser.Get(path, "Authorization", own).
-					WantBody("Authorization: " + own + "\r\nX-Auth-Request-User: minji\r\n" + forwardedHeaders)
+				browser.Get(path, "Authorization", appCredentials).
+					WantBody("Authorization: " + appCredentials + "\r\nX-Auth-Request-User: minji\r\n" + forwardedHeaders)
 			}
-			browser.Post("/shop/", nil, "Authorization", own, "Origin", foreignOrigin).WantProblem(403,
+			browser.Post("/shop/", nil, "Authorization", appCredentials, "Origin", foreignOrigin).WantProblem(403,
 				"cross-origin")
-			g.Get("/shop/", "Authorization", own).Want(401)
+			g.Get("/shop/", "Authorization", appCredentials).Want(401)
 		}
 		g.Get("/shop/", "Authorization", "Basic YTpi", "Sec-Fetch-Mode", "navigate").Want(303)
 		browser.Bearer(t.auth.mint("junho", -time.Hour)).Get("/shop/").WantProblem(401, "token-invalid")

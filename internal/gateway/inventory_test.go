@@ -45,7 +45,7 @@ func TestInventoryListsEveryProcess(t *testing.T) {
 				http.RedirectHandler(t.auth.url.String()+"/stolen", http.StatusFound).ServeHTTP),
 		}})
 		reply := g.operator().Get("/admin/inventory").WantText(`{"name":"LOGS_KEY","secret":true}`)
-		all := items[InventoryItem](reply)
+		all := decodeItems[InventoryItem](reply)
 		var got []string
 		for _, p := range all {
 			got = append(got, fmt.Sprintf("%s %v %v %v %.29s",
@@ -77,7 +77,7 @@ func TestInventoryMarksDifferentBuilds(t *testing.T) {
 		g.changeRoute("POST", "chat/canary", `{"do":"lock"}`)
 		for candidate, differs := range map[*url.URL]bool{next: true, same: false} {
 			g.changeRoute("POST", "chat/canary", `{"do":"stage","candidate":"`+candidate.String()+`"}`)
-			all := items[InventoryItem](g.operator().Get("/admin/inventory"))
+			all := decodeItems[InventoryItem](g.operator().Get("/admin/inventory"))
 			if len(all) != 4 || all[3].Address != candidate.String() ||
 				all[1].Differs || all[2].Differs != differs || all[3].Differs != differs {
 				t.Errorf("want Differs = %v for chat's primary and candidate only, got %+v", differs, all)
@@ -94,7 +94,7 @@ func TestInventoryQueriesPeersWithSecret(t *testing.T) {
 		t.auth = newFakeAuth(t, 2) // the peer does not accept the operator's token
 		startWithPeer(t, "g2", "g1", nil)
 		reply := operator.Get("/admin/inventory")
-		if p := items[InventoryItem](reply)[1]; p.Service != "gateway" || p.Address != "http://g2" ||
+		if p := decodeItems[InventoryItem](reply)[1]; p.Service != "gateway" || p.Address != "http://g2" ||
 			p.Reason != "" || p.PID != os.Getpid() || strings.Contains(reply.Body, "sixteen") {
 			t.Errorf("inventory = %s, want the details of g2 without PEER_SECRET", reply.Body)
 		}

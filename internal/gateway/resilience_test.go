@@ -329,7 +329,7 @@ func TestTokensGet503WhileAuthIsDown(t *testing.T) {
 		if body := g.Get("/ready").WantProblem(503, "starting").Body; strings.Contains(body, t.auth.url.Host) {
 			t.Errorf("GET /ready = %s, want no internal address", body)
 		}
-		if all := items[RouteStatus](g.Get("/status")); len(all) != 2 || all[0].Up || !all[1].Up {
+		if all := decodeItems[RouteStatus](g.Get("/status")); len(all) != 2 || all[0].Up || !all[1].Up {
 			t.Errorf("GET /status = %+v, want auth down and chat up", all)
 		}
 	})

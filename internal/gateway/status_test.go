@@ -59,7 +59,7 @@ func TestStatusShowsDetailsOnlyToOperators(t *testing.T) {
 		for i := range want {
 			want[i].Path, want[i].Summary = "/"+want[i].Name+"/", "Rooms: for talk"
 		}
-		if diff := cmp.Diff(want, items[RouteStatus](public)); diff != "" {
+		if diff := cmp.Diff(want, decodeItems[RouteStatus](public)); diff != "" {
 			t.Errorf("GET /status mismatch (-want +got):\n%s", diff)
 		}
 		g.asUser("minji", "chat").Get("/status").WantBody(public.Body)
