@@ -38,7 +38,7 @@ func (g *testGateway) startCanary(route string, candidate *url.URL, weight int) 
 	g.changeRoute("POST", route+"/canary", fmt.Sprintf(`{"do":"canary","weight":%d}`, weight))
 }
 
-// decodeItems returns the items of a list.
+// decodeItems checks that a reply has status 200, and returns the items of the list in its body.
 func decodeItems[T any](reply *servetest.Reply) []T {
 	reply.T.Helper()
 	return servetest.Decode[struct{ Items []T }](reply.Want(200)).Items
@@ -80,7 +80,7 @@ func changeUnderLoad(callers []servetest.Client, change func(), checkReply func(
 	wg.Wait()
 }
 
-// The admin API needs an operator's own token on both ports.
+// On both ports, the admin API requires an operator's own token, and rejects an upstream token.
 func TestAdminAPIRequiresOperatorToken(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{
@@ -241,7 +241,7 @@ func TestCanaryStepsUnderLoadFailNoRequest(t *testing.T) {
 		}
 		steps := []struct {
 			body                   string
-			minCallers, maxCallers int // on the candidate
+			minCallers, maxCallers int // the bounds for the number of callers on the candidate
 		}{
 			{`{"do":"lock"}`, 0, 0},
 			{fmt.Sprintf(`{"do":"stage","candidate":%q,"guard":{"off":true}}`, textService(t, "candidate")), 0, 0},
@@ -269,8 +269,9 @@ func TestCanaryStepsUnderLoadFailNoRequest(t *testing.T) {
 	})
 }
 
-// The gateway rolls back a candidate that does worse, and records why. The primary's callers notice
-// nothing, even if the candidate is only another path on the same host.
+// The gateway rolls back a candidate that performs worse than the primary, and records the reason.
+// The primary's callers notice nothing, even if the candidate is only another path on the same
+// host.
 func TestBadCandidateIsRolledBack(t *testing.T) {
 	for path, wantReason := range map[string]string{"dead": "failed", "500": "failed", "502": "failed",
 		"breaks": "failed", "hangs": "p90 latency"} {
@@ -349,8 +350,8 @@ func TestStatusShowsGuardVerdict(t *testing.T) {
 	})
 }
 
-// Requests that fail because the primary is not running count against it. Otherwise a candidate
-// with the same failure rate would look worse.
+// Requests that fail because the primary is not running count as failures of the primary. Otherwise
+// a candidate with the same failure rate would look worse.
 func TestCanaryCountsFailuresOfStoppedPrimary(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, nil)
@@ -389,8 +390,8 @@ func TestCanarySurvivesRestart(t *testing.T) {
 	})
 }
 
-// A strangler moves callers from the legacy upstream by weight, compares the responses if it
-// shadows, and can move all callers back immediately.
+// A strangler moves callers away from the legacy upstream by weight, compares the responses if
+// shadowing is on, and can move all callers back immediately.
 func TestStranglerMovesAndShadowsTraffic(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		var arrived atomic.Int64
@@ -469,7 +470,8 @@ func startWithPeer(t *testWorld, name, peer string, chat *url.URL) *testGateway 
 		}})
 }
 
-// Reads are redirected to the same path of the CDN. Writes, the CDN's own requests and other paths stay.
+// Reads are redirected to the same path on the CDN. Writes, the CDN's own requests and requests for
+// other paths still go to the service.
 func TestRedirectModeSendsReadsToCDN(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{targets: targets{"photos": textService(t, "service")}})

@@ -223,8 +223,9 @@ func (b *slowBody) Read(p []byte) (int, error) {
 	return 1, nil
 }
 
-// However the upstreams fail, a POST or PATCH arrives at most once, no client waits longer than the
-// timeout, and a circuit is not open for more than a second after an upstream has recovered.
+// No matter how the upstreams fail, three invariants hold. A POST or PATCH arrives at most once, no
+// client waits longer than the timeout, and a circuit closes within a second after an upstream has
+// recovered.
 func TestInvariantsWithFlakyUpstreams(t *testing.T) {
 	const timeout = 3 * time.Second
 	for seed := range uint64(testsize.Fewer(160)) {

@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// Only text is compressed, and only if the client accepts gzip. ETag and Vary distinguish the two
-// forms. The upstream sets the response headers that the query specifies, and echoes the request's
-// conditions in the header Seen.
+// Only text is compressed, and only if the client accepts gzip. ETag and Vary distinguish the
+// compressed response from the plain one. The upstream sets the response headers that the query
+// specifies, and echoes the request's If-* headers in the response header Seen.
 func TestGzipNegotiation(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		long := strings.Repeat("some text ", 5000)

@@ -17,7 +17,8 @@ const (
 	localOrigin   = "http://localhost:5173"
 )
 
-// corsSummary joins the values of a reply's Access-Control-Allow-* headers.
+// corsSummary joins the values of a reply's Access-Control-Allow-Origin, -Credentials, -Methods and
+// -Headers with spaces, in that order. It skips missing headers.
 func corsSummary(reply *servetest.Reply) string {
 	var parts []string
 	for _, name := range []string{"Origin", "Credentials", "Methods", "Headers"} {
@@ -29,7 +30,8 @@ func corsSummary(reply *servetest.Reply) string {
 }
 
 // startWithCORSRoutes runs a gateway with a service and with routes that allow different origins.
-// The apps behind those routes allow every origin themselves.
+// The route "named" lists partnerOrigin, "all" lists "*", and "own" lists none. The apps behind
+// those routes allow every origin themselves.
 func startWithCORSRoutes(t *testWorld, host string) *testGateway {
 	permissive := startService(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))
@@ -176,8 +178,9 @@ func TestPublicGatewayDoesNotAllowLocalhostOrigin(t *testing.T) {
 	})
 }
 
-// An app or a login provider on the same site posts its form with the user's cookies. The form reaches
-// auth without the session, and the gateway still rejects such a request for auth's other routes.
+// An app or a login provider on the same site posts its OpenID Connect form with the user's
+// cookies. The form reaches auth without the session. The gateway still rejects any other
+// cross-origin post to auth that has cookies.
 func TestOpenIDFormFromAnotherOrigin(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{})

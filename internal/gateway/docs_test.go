@@ -6,9 +6,11 @@ import (
 	"testing"
 )
 
-// A route that is named docs, or that has the path /, keeps its requests.
+// An app whose route is named docs, or has the path /, gets the requests for /docs. The API
+// reference is then only at /gateway/docs.
 func TestAppRouteTakesPriorityOverDocs(t *testing.T) {
 	const page = "<title>API reference</title>"
+	// In each case, want is a part of the response to /docs, and path is where the reference is.
 	for _, c := range []struct{ route, want, path string }{
 		{`"shop": {UPSTREAM}`, page, "/docs"},
 		{`"docs": {UPSTREAM, "host": "docs.example.com"}`, page, "/docs"},

@@ -92,12 +92,15 @@ func TestConnectionAfterEarlyResponse(t *testing.T) {
 		c.send(request + requestHead("GET /nowhere/"))
 		c.readReply().Want(404) // a small body is discarded, and the connection is reused
 
+		// The body arrives after the gateway has stopped waiting for it, so the connection is
+		// closed.
 		c = g.sendRaw(requestHead("POST /nowhere/", length))
 		c.readReply().Want(404)
 		advanceTime(11 * time.Second)
 		c.send(request)
 		wantEnd(t, c.in, nil)
 
+		// The upstream responds before a large body is complete, so the connection is closed.
 		const sent = 100_000
 		c = g.sendRaw(requestHead("POST /chat/", fmt.Sprint("Content-Length: ", sent+len(request))))
 		c.send(strings.Repeat("x", 1000))

@@ -26,7 +26,7 @@ type fakeAuth struct {
 	mu            sync.Mutex
 	refreshes     map[string]string // refresh token → successor; other tokens are rejected
 	requestCounts map[string]int    // by path
-	lastHeader    http.Header       // of the last POST request
+	lastHeader    http.Header       // the header of the last POST request
 	lastBody      string
 	tokenLifetime time.Duration  // for the tokens from logins and refreshes
 	serial        int            // the number of tokens issued
@@ -44,7 +44,7 @@ type fakeAuth struct {
 
 const fakeIssuer = "https://auth.example"
 
-// newFakeAuth returns an auth whose key comes from seed.
+// newFakeAuth returns a fakeAuth whose signing key is derived from the seed.
 func newFakeAuth(t *testWorld, seed byte) *fakeAuth {
 	key, err := token.Generate(token.ES256, rand.NewChaCha8([32]byte{seed}))
 	if err != nil {
@@ -132,15 +132,15 @@ func (t *testWorld) wantCount(path string, want int) {
 	}
 }
 
-// mint returns an access token for the session s_<user>. It has already expired if lifetime is
-// negative.
+// mint returns an access token for the session s_<user>. With a negative lifetime, the token has
+// already expired.
 func (a *fakeAuth) mint(user string, lifetime time.Duration, scope ...string) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.sign(user, lifetime, scope...)
 }
 
-// sign is mint with mu held.
+// sign is like mint, but the caller must hold a.mu.
 func (a *fakeAuth) sign(user string, lifetime time.Duration, scope ...string) string {
 	a.serial++
 	now := time.Now()

@@ -15,8 +15,8 @@ func plainHTTP2() *http.Protocols {
 	return protocols
 }
 
-// startWithGRPC runs a gateway with a gRPC route to handler, which accepts only HTTP/2. fields is added
-// to the route.
+// startWithGRPC runs a gateway with a gRPC route to a server that accepts only HTTP/2. extraFields
+// is empty, or has further JSON fields for the route with a leading comma.
 func startWithGRPC(t *testWorld, extraFields string, handler http.HandlerFunc) *testGateway {
 	listener := t.network.Listen()
 	server := &http.Server{Handler: handler, Protocols: plainHTTP2()}
@@ -103,7 +103,8 @@ func TestGRPCRouteKeepsItsOwnLimits(t *testing.T) {
 	})
 }
 
-// A token without a session cannot be checked after it has expired.
+// The gateway cannot check the owner of a token without a session after the token has expired, so
+// it ends the stream at that time.
 func TestGRPCStreamEndsWithServiceToken(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		ended := make(chan bool, 1)

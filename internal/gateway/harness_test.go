@@ -69,7 +69,7 @@ const (
 	noRateLimits   = `{"defaults":{"rates":[]}}`
 	notApplied     = `"outcome":"not_applied"`
 	outcomeUnknown = `"outcome":"unknown"`
-	// Ends every body from headerEchoService.
+	// forwardedHeaders is the end of every response body from headerEchoService.
 	forwardedHeaders = "X-Forwarded-For: 127.0.0.1\r\nX-Forwarded-Proto: http\r\n"
 )
 
@@ -81,13 +81,13 @@ type (
 // A gatewaySetup holds the options for startGateway.
 type gatewaySetup struct {
 	routes   string       // the content of ROUTES
-	targets  targets      // the services other than auth; a nil URL means that it has not started yet
+	targets  targets      // services besides auth; a nil URL is a service that is still starting
 	specs    stringMap    // by service; the default is chatSpec
 	env      stringMap    // added to DATA_DIR and the services' URLs
 	listener net.Listener // the default is a new in-memory listener
 }
 
-// testEnv returns the getenv of a gateway with a catalog and the given variables.
+// testEnv returns a getenv function for a gateway with the given catalog and variables.
 func testEnv(t testing.TB, catalog Catalog, env stringMap) func(string) string {
 	vars := append(catalog.Vars(), serve.Var{Name: "DATA_DIR", Default: t.TempDir()},
 		serve.Var{Name: "ADMIN_ADDR", Default: "off"}, serve.Var{Name: "GATEWAY_ID", Default: "g1"})
@@ -197,7 +197,7 @@ func (g *testGateway) wantInFlight(want int64) {
 	}
 }
 
-// wantNoFailure checks that nothing has counted against an upstream of a route.
+// wantNoFailure checks that the circuit breaker of a route's upstream has recorded no failure.
 func (g *testGateway) wantNoFailure(route string, target *url.URL) {
 	g.t.Helper()
 	synctest.Wait()
@@ -232,8 +232,8 @@ func uploadService(t *testWorld) *url.URL {
 	return startService(t, func(w http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) })
 }
 
-// headerEchoService returns a service that responds with the request's sorted header, without the fields that
-// depend on the client or the route.
+// headerEchoService returns a service whose response body is the request's sorted header. It omits
+// the fields that depend on the client or the route.
 func headerEchoService(t *testWorld) *url.URL {
 	const omitted = "User-Agent Accept-Encoding Traceparent X-Forwarded-Host X-Forwarded-Prefix Content-Length Content-Type"
 	return startService(t, func(w http.ResponseWriter, r *http.Request) {
@@ -325,8 +325,8 @@ func wantRead(t testing.TB, r io.Reader, want string) {
 	}
 }
 
-// wantEnd checks that r has no more data, and that reading it fails with want, or ends normally if
-// want is nil.
+// wantEnd checks that r has no more data, and that reading it fails with the given error. If that
+// error is nil, r must end normally.
 func wantEnd(t testing.TB, r io.Reader, want error) {
 	t.Helper()
 	if rest, err := io.ReadAll(r); len(rest) > 0 || err != want {

@@ -9,8 +9,8 @@ import (
 	"dongne/internal/gateway/control"
 )
 
-// keyedSpec declares Idempotency-Key in each way that OpenAPI allows, and mentions it where that
-// declares nothing.
+// keyedSpec declares Idempotency-Key in each way that OpenAPI allows. It also mentions the name in
+// places that do not declare the header.
 const keyedSpec = `openapi: 3.1.0
 info:
   title: shop
@@ -93,7 +93,8 @@ func TestKeyedRetryNeedsDeclaration(t *testing.T) {
 	})
 }
 
-// The fixture is the spec that "new" generated in release 69627d4, whose service ignores the key.
+// The fixture is the spec that the "new" command generated in release 69627d4. The generated
+// service ignores Idempotency-Key, so a retry would create a duplicate.
 func TestReleasedTemplateIsNotRetried(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		spec, err := os.ReadFile("testdata/template-69627d4.yaml")

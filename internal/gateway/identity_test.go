@@ -123,8 +123,8 @@ func TestLimitedKeyNeedsMatchingScope(t *testing.T) {
 	})
 }
 
-// An app's own credentials reach it unchanged, while the session identifies the caller. They do not
-// replace the session or the origin check.
+// An app's own credentials reach the app unchanged, while the session identifies the caller. Those
+// credentials neither replace the session nor bypass the origin check.
 func TestAppCredentialsAreForwardedWithSession(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)},

@@ -16,8 +16,8 @@ import (
 	"dongne/internal/verify"
 )
 
-// realService runs the real server framework as the named service, which accepts the tokens of
-// auth.
+// realService runs the real server framework as the named service. The service accepts the tokens
+// that the given fakeAuth issues.
 func realService(t *testWorld, name string, auth *fakeAuth) *url.URL {
 	source := verify.HTTP(auth.url, &http.Transport{DialContext: t.dial})
 	verifier := verify.Start(t.Context(), source, verify.Options{Audience: serve.Audience})
@@ -78,6 +78,7 @@ func TestInventoryMarksDifferentBuilds(t *testing.T) {
 		for candidate, differs := range map[*url.URL]bool{next: true, same: false} {
 			g.changeRoute("POST", "chat/canary", `{"do":"stage","candidate":"`+candidate.String()+`"}`)
 			all := decodeItems[InventoryItem](g.operator().Get("/admin/inventory"))
+			// The items are the gateway, auth, chat's primary and chat's candidate, in that order.
 			if len(all) != 4 || all[3].Address != candidate.String() ||
 				all[1].Differs || all[2].Differs != differs || all[3].Differs != differs {
 				t.Errorf("want Differs = %v for chat's primary and candidate only, got %+v", differs, all)

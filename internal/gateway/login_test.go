@@ -36,7 +36,8 @@ func TestBrowserIsRedirectedToLogin(t *testing.T) {
 	})
 }
 
-// With COOKIE_DOMAIN a session is valid on all hosts of the domain. Other hosts have their own.
+// With COOKIE_DOMAIN, a session is valid on all hosts of the domain. Each other host has its own
+// session.
 func TestCookieDomain(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)},
@@ -55,7 +56,8 @@ func TestCookieDomain(t *testing.T) {
 	})
 }
 
-// An app's host has auth's login endpoints, but no other endpoint, and auth gets no credentials there.
+// An app's host has auth's login endpoints, but none of auth's other endpoints. Requests to the
+// login endpoints reach auth without credentials.
 func TestLoginAPI(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{routes: fmt.Sprintf(
@@ -107,7 +109,8 @@ func TestLoginAPIObeysRoute(t *testing.T) {
 	})
 }
 
-// If auth's route requires a login, the login page must not offer a way around that to sign up.
+// If auth's route requires a login, the endpoints of the login page must not let a visitor sign up
+// anyway.
 func TestLoginAPIWithPrivateAuth(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{routes: `{"defaults":{"auth":"required"}}`})
@@ -118,8 +121,8 @@ func TestLoginAPIWithPrivateAuth(t *testing.T) {
 	})
 }
 
-// A browser sends an app's saved password to the gateway's endpoints on that host too. It must not
-// hide the session from the login page, or from a logout.
+// A browser sends an app's saved password to the gateway's endpoints on that host too. The gateway
+// must still use the session cookies, both for the login page and for a logout.
 func TestLoginWithSavedPassword(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{})
@@ -134,8 +137,9 @@ func TestLoginWithSavedPassword(t *testing.T) {
 	})
 }
 
-// A host that shares the issuer's session uses the login page there. Its cookies are Secure even if
-// the proxy in front is not trusted, and the log says what to set.
+// A host that shares the issuer's session uses the login page on the issuer's host. The session
+// cookies are Secure even if the proxy in front of the gateway is not trusted, and the log suggests
+// setting TRUSTED_PROXIES.
 func TestLoginBehindUntrustedProxy(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{env: stringMap{"COOKIE_DOMAIN": "auth.example"},

@@ -50,7 +50,8 @@ func TestServiceEnvironment(t *testing.T) {
 		"PORT", "DATA_DIR", "AUTH_URL", "ISSUER", "LOGS_URL", "LOGS_KEY", "INGEST_KEYS", "PEER_SECRET",
 		"GEO_URL", "DEMO", "GATEWAY_URL", "MORE",
 	}
-	// In each case, want has the values of names, separated by spaces.
+	// In each case, want has the value of each variable in the list above, joined with single
+	// spaces. An empty value therefore shows as an additional space.
 	for _, c := range []struct {
 		environ string
 		b       *Backend

@@ -29,6 +29,8 @@ func TestRawPaths(t *testing.T) {
 		"strict": {"upstream":"` + wiki + `","raw_paths":false},
 		"app": {"upstream":"` + app + `","path":"/"},
 		"inner": {"upstream":"` + app + `","keep_prefix":true,"auth":"required"}}}`})
+		// In each case, want is the response body of the upstream, or the code of the gateway's
+		// problem.
 		for _, c := range []struct{ target, want string }{
 			{"/wiki/a%2Fb%2f//c%25?q=%2F/", "wiki /base/a%2Fb%2f//c%25?q=%2F/"},
 			{"/wiki/a%252Fb", "wiki /base/a%252Fb"},
@@ -80,6 +82,8 @@ func TestMatchByHostAndPath(t *testing.T) {
 		"api": {` + upstreamField("api") + `,"host":"shop.example.com","path":"/api/"},
 		"closed": {` + upstreamField("closed") + `,"host":"closed.example.com","auth":"required"},
 		"front": {` + upstreamField("front") + `,"path":"/"}}}`})
+		// In each case, want is the first line of the body if the status is 200. Otherwise it is
+		// the status and the Location, if any.
 		for _, c := range []struct {
 			host, path, want string
 		}{
@@ -146,8 +150,8 @@ func TestMatchOwnPaths(t *testing.T) {
 	})
 }
 
-// With keep_host, an app gets the client's Host header. Its redirects to itself are rewritten
-// correctly in both cases.
+// With keep_host, an app gets the client's Host header. The app's redirects to itself are rewritten
+// correctly with and without that option.
 func TestKeepHost(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		app := startService(t, func(w http.ResponseWriter, r *http.Request) {
@@ -161,7 +165,7 @@ func TestKeepHost(t *testing.T) {
 		for path, want := range map[string]string{
 			"/own/a":  app.Host + " http://" + app.Host + " /own/a",
 			"/kept/a": "shop.example:1 https://shop.example:1 /kept/a",
-			// Must not look like a host.
+			// A Location that starts with // would be read as a host.
 			"//evil.example": app.Host + " http://" + app.Host + " /.//evil.example",
 		} {
 			reply := g.Get(path, "Host", "shop.example:1", "Origin", "https://shop.example:1")

@@ -25,7 +25,8 @@ func TestOverridesReachOneService(t *testing.T) {
 	}
 }
 
-// Auth may return a social login to the hosts of the routes.
+// The gateway adds the hosts of its routes to LOGIN_HOSTS, so that auth may redirect to them after
+// a social login.
 func TestLoginHosts(t *testing.T) {
 	auth := newTestBackend("auth", "")
 	d := Development{gatewayBackend: newTestBackend("gateway", ""), Auth: auth, appHosts: []string{"a.example", "b.example"},

@@ -29,7 +29,8 @@ func TestHomePage(t *testing.T) {
 	})
 }
 
-// The login page receives next only if the session is valid there.
+// The login page receives the URL in the "next" parameter only if the session will be valid at that
+// URL.
 func TestLoginPage(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		const routes = `{"routes":{"shop":{"upstream":%q,"host":"shop.localhost"}}}`
@@ -48,7 +49,7 @@ func TestLoginPage(t *testing.T) {
 	})
 }
 
-// The login page describes the home page's service only to a visitor who is on the way there.
+// The login page shows the summary of the home page's service only if the login leads to that page.
 func TestLoginPageSummary(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		const info = "info:\n  x-home: true\n  summary: A market\n  x-summary-ko: 장터\n"

@@ -72,7 +72,7 @@ func TestChildProcessTermination(t *testing.T) {
 		t.Run(mode, func(t *testing.T) {
 			p, lines := startChild(t, path, mode)
 			if mode == "parent" {
-				<-lines // its child listens too
+				<-lines // the grandchild also logs that it is listening
 			}
 			check(t, p.Terminate())
 			if line := <-lines; !strings.Contains(line, `"msg":"no"`) {
@@ -153,8 +153,8 @@ func TestCheckExecutable(t *testing.T) {
 	}
 }
 
-// A built program is kept, and is not linked again while it is up to date. It is replaced by a new
-// file, so a running process is not affected.
+// A built program is kept, and is not linked again while it is up to date. An outdated one is
+// replaced by a new file instead of being overwritten, so a running process is not affected.
 func TestBuildReusesAndReplacesBinaries(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), programsDir)
 	leftover := filepath.Join(dir, tempDirName, "go-build1")

@@ -75,7 +75,7 @@ func TestProxyRewritesLocation(t *testing.T) {
 }
 
 // Events arrive one by one while the response is open, whether it is chunked or ends with its
-// connection. A stream does not delay the shutdown as a request does.
+// connection. A stream does not count as a request in flight, so it does not delay the shutdown.
 func TestProxyStreams(t *testing.T) {
 	for _, c := range []struct{ framing, event, end string }{
 		{"Transfer-Encoding: chunked", "8\r\ndata: a\n\r\n", "0\r\n\r\n"},
