@@ -91,8 +91,8 @@ func TestAdminAPIRequiresOperatorToken(t *testing.T) {
 			for pattern := range g.adminAPI.Routes() {
 				method, path, _ := strings.Cut(strings.Replace(pattern, "{route}", "chat", 1), " ")
 				g.Do(method, base+path, "{}").WantProblem(401, "unauthenticated")
-				g.asUser("minji", "chat", "administrator").Do(method, base+path, "{}").WantProblem(403,
-					"scope-missing")
+				nonOperator := g.asUser("minji", "chat", "administrator")
+				nonOperator.Do(method, base+path, "{}").WantProblem(403, "scope-missing")
 				upstreamClient.Do(method, base+path, "{}").WantProblem(403, "scope-missing")
 				if method != "GET" {
 					g.operator().Do(method, base+path, "{}", "Origin", foreignOrigin).
@@ -145,9 +145,11 @@ func TestInvalidChangesAreRejected(t *testing.T) {
 		}
 		audit := decodeItems[control.Entry](ana.Get("/admin/audit?limit=2"))
 		for i, want := range []string{"lock", "off"} {
-			if e := audit[i]; len(audit) != 2 || e.By != "ana" || e.Route != "chat" || e.What != want ||
-				e.RequestID == "" || !e.At.Equal(time.Now()) || e.Value != nil {
-				t.Errorf("audit %d: %+v, want %s by ana", i, e, want)
+			e := audit[i]
+			isExpectedChange := e.By == "ana" && e.Route == "chat" && e.What == want
+			hasMetadataOnly := e.RequestID != "" && e.At.Equal(time.Now()) && e.Value == nil
+			if len(audit) != 2 || !isExpectedChange || !hasMetadataOnly {
+				t.Errorf("audit entry %d = %+v, want the change %q by ana, without its value", i, e, want)
 			}
 		}
 	})
@@ -222,12 +224,12 @@ func TestCanaryStepsUnderLoadFailNoRequest(t *testing.T) {
 		// step performs a step under load, and returns the indexes of the callers that then reach
 		// the candidate.
 		step := func(body string) (onCandidate []int) {
-			changeUnderLoad(callers,
-				func() { g.changeRoute("POST", "chat/canary", body) }, func(r *servetest.Reply) {
-					if r.Body != "primary" && r.Body != "candidate" {
-						t.Errorf("during %s: got %v, want a response from the primary or the candidate", body, r)
-					}
-				})
+			change := func() { g.changeRoute("POST", "chat/canary", body) }
+			changeUnderLoad(callers, change, func(r *servetest.Reply) {
+				if r.Body != "primary" && r.Body != "candidate" {
+					t.Errorf("during %s: got %v, want a response from the primary or the candidate", body, r)
+				}
+			})
 			sides := chatResponses(callers)
 			if again := chatResponses(callers); !slices.Equal(sides, again) {
 				t.Errorf("after %s the callers reached %v and then %v, want the same sides", body, sides, again)
@@ -256,8 +258,9 @@ func TestCanaryStepsUnderLoadFailNoRequest(t *testing.T) {
 				after := step(s.body)
 				someoneLeft := slices.ContainsFunc(before, func(i int) bool { return !slices.Contains(after, i) })
 				if someoneLeft || len(after) < s.minCallers || len(after) > s.maxCallers {
-					t.Errorf("after %s the candidate has callers %v, previously %v; want none to leave, and %d to %d", s.body, after,
-						before, s.minCallers, s.maxCallers)
+					t.Errorf("after %s the candidate has callers %v, previously %v; "+
+						"want none to leave, and %d to %d in total",
+						s.body, after, before, s.minCallers, s.maxCallers)
 				}
 				before = after
 			}
@@ -273,8 +276,14 @@ func TestCanaryStepsUnderLoadFailNoRequest(t *testing.T) {
 // The primary's callers notice nothing, even if the candidate is only another path on the same
 // host.
 func TestBadCandidateIsRolledBack(t *testing.T) {
-	for path, wantReason := range map[string]string{"dead": "failed", "500": "failed", "502": "failed",
-		"breaks": "failed", "hangs": "p90 latency"} {
+	reasonsByCandidate := map[string]string{
+		"dead":   "failed",
+		"500":    "failed",
+		"502":    "failed",
+		"breaks": "failed",
+		"hangs":  "p90 latency",
+	}
+	for path, wantReason := range reasonsByCandidate {
 		simulate(t, func(t *testWorld) {
 			primary := startService(t, func(w http.ResponseWriter, r *http.Request) {
 				switch r.URL.Path {
@@ -299,7 +308,8 @@ func TestBadCandidateIsRolledBack(t *testing.T) {
 			g.HTTP.Timeout = time.Second // clients give up on a hanging candidate
 			for i, c := range g.callers(60) {
 				side := g.router.Control().Route("chat").Decide(time.Now(), fmt.Sprint("u", i)).Side
-				if reply, _ := c.Try("GET", "/chat/", nil); side == control.SideOwn {
+				reply, _ := c.Try("GET", "/chat/", nil)
+				if side == control.SideOwn {
 					reply.WantBody("primary")
 				}
 			}
@@ -410,27 +420,29 @@ func TestStranglerMovesAndShadowsTraffic(t *testing.T) {
 		for _, c := range []struct {
 			weight             int
 			shadow             bool
-			minMoved, maxMoved int // callers who get the new response
-			arrivals           int64
+			minMoved, maxMoved int   // callers who get the new response
+			arrivals           int64 // requests at both upstreams: 20 GETs, 1 POST, and any shadow GETs
 		}{
-			{0, false, 0, 0, 21},
-			{0, true, 0, 0, 41},
-			{30, false, 2, 10, 21},
-			{100, false, 20, 20, 21},
-			{0, false, 0, 0, 21},
+			{weight: 0, arrivals: 21},
+			{weight: 0, shadow: true, arrivals: 41},
+			{weight: 30, minMoved: 2, maxMoved: 10, arrivals: 21},
+			{weight: 100, minMoved: 20, maxMoved: 20, arrivals: 21},
+			{weight: 0, arrivals: 21},
 		} {
 			g.changeRoute("PUT", "chat/strangler", fmt.Sprintf(`{"legacy":%q,"weight":%d,"shadow":%v}`,
 				legacy, c.weight, c.shadow))
 			moved := strings.Count(fmt.Sprint(chatResponses(callers)), "new")
 			g.Post("/chat/", "{}") // a write is never sent twice
 			synctest.Wait()
-			if n := arrived.Swap(0); moved < c.minMoved || moved > c.maxMoved || n != c.arrivals {
-				t.Errorf("want %+v, got %d moved callers and %d arrivals", c, moved, n)
+			arrivals := arrived.Swap(0)
+			if moved < c.minMoved || moved > c.maxMoved || arrivals != c.arrivals {
+				t.Errorf("got %d moved callers and %d arrivals, want %+v", moved, arrivals, c)
 			}
 		}
 		s := g.status()[1]
 		if fmt.Sprint(s.Shadow) != "map[body:20]" || s.Examples[0].Where != "/new" || s.Examples[0].TraceID == "" {
-			t.Errorf("shadow counts = %v, examples = %+v; want 20 body mismatches at /new with trace IDs", s.Shadow, s.Examples)
+			t.Errorf("shadow counts = %v, examples = %+v; want 20 body mismatches at /new with trace IDs",
+				s.Shadow, s.Examples)
 		}
 		g.Get("/metrics").WantText(`gateway_shadow_mismatches_total{route="chat"} 20` + "\n")
 	})

@@ -80,7 +80,7 @@ func TestAttemptsShareTheTimeout(t *testing.T) {
 		name, method string
 		dialTime     time.Duration
 		serve        func(c net.Conn, r *bufio.Reader)
-		dials        int
+		dials        int // the expected number of connection attempts
 	}{
 		{"connecting hangs", "POST", 2 * timeout, silent, 3},
 		{"each response is late", "PUT", 0, late503, 2},
@@ -90,31 +90,34 @@ func TestAttemptsShareTheTimeout(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				dials := 0
-				proxy := newTestProxy(t, Route{Timeout: timeout, MaxBodyBytes: 10,
-					Retries: Retries{Attempts: maxAttempts, MaxBodyBytes: 10}},
-					func(ctx context.Context, _, _ string) (net.Conn, error) {
-						dials++
-						select {
-						case <-time.After(c.dialTime):
-						case <-ctx.Done():
-							return nil, ctx.Err()
-						}
-						client, server := net.Pipe()
-						go func() {
-							defer server.Close()
-							c.serve(server, bufio.NewReader(server))
-						}()
-						return client, nil
-					})
+				route := Route{
+					Timeout:      timeout,
+					MaxBodyBytes: 10,
+					Retries:      Retries{Attempts: maxAttempts, MaxBodyBytes: 10},
+				}
+				proxy := newTestProxy(t, route, func(ctx context.Context, _, _ string) (net.Conn, error) {
+					dials++
+					select {
+					case <-time.After(c.dialTime):
+					case <-ctx.Done():
+						return nil, ctx.Err()
+					}
+					client, server := net.Pipe()
+					go func() {
+						defer server.Close()
+						c.serve(server, bufio.NewReader(server))
+					}()
+					return client, nil
+				})
 				defer func() {
 					proxy.close()
 					time.Sleep(timeout) // let the upstreams' goroutines exit
 				}()
 				start := time.Now()
-				status, _, _ := forwardRequest(proxy,
-					httptest.NewRequest(c.method, "/chat/", strings.NewReader("x")))
-				if took := time.Since(start); status != http.StatusGatewayTimeout || took != timeout ||
-					dials != c.dials {
+				request := httptest.NewRequest(c.method, "/chat/", strings.NewReader("x"))
+				status, _, _ := forwardRequest(proxy, request)
+				took := time.Since(start)
+				if status != http.StatusGatewayTimeout || took != timeout || dials != c.dials {
 					t.Errorf("got %d after %v and %d dials, want 504 after %v and %d dials",
 						status, took, dials, timeout, c.dials)
 				}
@@ -261,9 +264,12 @@ func TestInvariantsWithFlakyUpstreams(t *testing.T) {
 					for n := range 25 {
 						time.Sleep(time.Duration(rng.IntN(400)) * time.Millisecond)
 						method := []string{"GET", "PUT", "POST", "POST", "PATCH"}[rng.IntN(5)]
-						path := []string{"/ok", "/ok", "/ok", "/ok", "/reset", "/half", "/slow",
-							"/never", "/500", "/502", "/503"}[rng.IntN(11)]
-						r, body := httptest.NewRequest(method, path, nil), (*slowBody)(nil)
+						paths := []string{
+							"/ok", "/ok", "/ok", "/ok", "/reset", "/half", "/slow", "/never", "/500", "/502", "/503",
+						}
+						path := paths[rng.IntN(len(paths))]
+						r := httptest.NewRequest(method, path, nil)
+						var body *slowBody
 						if rng.IntN(4) == 0 {
 							body = &slowBody{remaining: rng.IntN(8)}
 							r.Body, r.ContentLength = io.NopCloser(body), -1

@@ -13,8 +13,8 @@ func TestBuildDirIsLocked(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := lockBuildDir(dir); err == nil ||
-		!strings.Contains(err.Error(), "another gateway is building in "+dir) {
+	_, err = lockBuildDir(dir)
+	if err == nil || !strings.Contains(err.Error(), "another gateway is building in "+dir) {
 		t.Errorf("second lockBuildDir: error = %v, want one that names the other gateway's build", err)
 	}
 	release()

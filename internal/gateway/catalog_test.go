@@ -15,11 +15,17 @@ import (
 
 func TestDiscover(t *testing.T) {
 	embedded := fstest.MapFS{"openapi.yaml": {}, "my_pay/openapi.yaml": {}, "chat/openapi.yaml": {}}
-	for goMod, want := range map[string]string{"module " + module + "\n": "[chat my_pay desk]",
-		"module other\n": "[chat my_pay]"} {
-		workDir := fstest.MapFS{"go.mod": {Data: []byte(goMod)},
-			"examples/desk/openapi.yaml": {}, "examples/chat/openapi.yaml": {}, "examples/admin/openapi.yaml": {},
-			StandaloneExample + "/openapi.yaml": {}}
+	for goMod, want := range map[string]string{
+		"module " + module + "\n": "[chat my_pay desk]",
+		"module other\n":          "[chat my_pay]",
+	} {
+		workDir := fstest.MapFS{
+			"go.mod":                            {Data: []byte(goMod)},
+			"examples/desk/openapi.yaml":        {},
+			"examples/chat/openapi.yaml":        {}, // the name is taken
+			"examples/admin/openapi.yaml":       {}, // the name is reserved
+			StandaloneExample + "/openapi.yaml": {},
+		}
 		if got := fmt.Sprint(Discover(embedded, workDir).Names()); got != want {
 			t.Errorf("with %q the services are %s, want %s", goMod, got, want)
 		}

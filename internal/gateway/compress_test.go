@@ -38,27 +38,46 @@ func TestGzipNegotiation(t *testing.T) {
 			routes: `{"defaults":{"rates":[]},"routes":{"plain":{"compress":false}}}`})
 		const page, gz = "/chat/page?Content-Type=text/html", "br, GZIP;q=0.5"
 		for _, c := range []struct {
-			path, accept, condition string
-			zipped, vary            bool
-			tag, seen               string
+			path, accept string // the request's path and Accept-Encoding
+			condition    string // an If-* request header
+
+			zipped bool   // the response is compressed
+			vary   bool   // the response has "Vary: Accept-Encoding"
+			tag    string // the response's ETag
+			seen   string // the condition's ETag as the upstream received it
 		}{
-			{page, gz, "", true, true, "", ""},
-			{"/chat/long?Content-Type=application/geo%2Bjson", gz, "", true, true, "", ""},
-			{page, "*", "", true, true, "", ""},
-			{page, "gzip;q=0, *", "", false, true, "", ""},
-			{page, "br", "", false, true, "", ""},
-			{"/chat/short?Content-Type=text/html", gz, "", false, false, "", ""},
-			{"/chat/long?Content-Type=image/png", gz, "", false, false, "", ""},
-			{page + "&Content-Encoding=br", gz, "", false, false, "", ""},
-			{page + "&Cache-Control=no-transform,max-age%3D1", gz, "", false, false, "", ""},
-			{"/plain/page?Content-Type=text/html", gz, "", false, false, "", ""},
-			{page + `&Etag="v7"&Vary=accept-encoding`, gz, "", true, true, `"v7~gzip"`, ""},
-			{page + `&Etag=W/"v7"`, gz, "", true, true, `W/"v7"`, ""},
-			{page + `&Etag="v7"`, "identity", "", false, true, `"v7"`, ""},
-			{page + `&Etag="v7"`, gz, `If-None-Match: "v7~gzip"`, false, true, `"v7~gzip"`, `"v7"`}, // 304
-			{page + `&Etag="v7"`, gz, `If-None-Match: "v7"`, false, false, `"v7"`, `"v7"`},
-			{page + `&Etag="v8"`, gz, `If-Match: "v7~gzip"`, true, true, `"v8~gzip"`, `"v7"`},
-			{page + `&Etag="v7"`, gz, `If-Range: "v7~gzip"`, true, true, `"v7~gzip"`, `"v7~gzip"`},
+			{path: page, accept: gz, zipped: true, vary: true},
+			{path: "/chat/long?Content-Type=application/geo%2Bjson", accept: gz, zipped: true, vary: true},
+			{path: page, accept: "*", zipped: true, vary: true},
+			{path: page, accept: "gzip;q=0, *", vary: true},
+			{path: page, accept: "br", vary: true},
+			{path: "/chat/short?Content-Type=text/html", accept: gz},
+			{path: "/chat/long?Content-Type=image/png", accept: gz},
+			{path: page + "&Content-Encoding=br", accept: gz},
+			{path: page + "&Cache-Control=no-transform,max-age%3D1", accept: gz},
+			{path: "/plain/page?Content-Type=text/html", accept: gz},
+			{
+				path: page + `&Etag="v7"&Vary=accept-encoding`, accept: gz,
+				zipped: true, vary: true, tag: `"v7~gzip"`,
+			},
+			{path: page + `&Etag=W/"v7"`, accept: gz, zipped: true, vary: true, tag: `W/"v7"`},
+			{path: page + `&Etag="v7"`, accept: "identity", vary: true, tag: `"v7"`},
+			{ // 304 Not Modified
+				path: page + `&Etag="v7"`, accept: gz, condition: `If-None-Match: "v7~gzip"`,
+				vary: true, tag: `"v7~gzip"`, seen: `"v7"`,
+			},
+			{ // 304 Not Modified
+				path: page + `&Etag="v7"`, accept: gz, condition: `If-None-Match: "v7"`,
+				tag: `"v7"`, seen: `"v7"`,
+			},
+			{
+				path: page + `&Etag="v8"`, accept: gz, condition: `If-Match: "v7~gzip"`,
+				zipped: true, vary: true, tag: `"v8~gzip"`, seen: `"v7"`,
+			},
+			{
+				path: page + `&Etag="v7"`, accept: gz, condition: `If-Range: "v7~gzip"`,
+				zipped: true, vary: true, tag: `"v7~gzip"`, seen: `"v7~gzip"`,
+			},
 		} {
 			name, value, _ := strings.Cut(c.condition, ": ")
 			client := g.With("Accept-Encoding", c.accept, name, value)
@@ -74,13 +93,15 @@ func TestGzipNegotiation(t *testing.T) {
 				z, err := gzip.NewReader(strings.NewReader(body))
 				check(t, err)
 				plain, err := io.ReadAll(z)
-				if !strings.HasPrefix(long, string(plain)) || len(plain) < minGzipBytes ||
-					err != nil || len(body) > len(plain)/2 {
-					t.Errorf("%s: %d bytes decompress to %d with error %v, want the original text at twice the size or more", c.path, len(body), len(plain), err)
+				isOriginal := strings.HasPrefix(long, string(plain)) && len(plain) >= minGzipBytes
+				if err != nil || !isOriginal || len(body) > len(plain)/2 {
+					t.Errorf("%s: %d bytes decompress to %d with error %v, "+
+						"want the original text at twice the size or more", c.path, len(body), len(plain), err)
 				}
 			}
-			if got := client.Do("HEAD", c.path, nil).Header; got.Get("Etag") != h.Get("Etag") ||
-				zipped && (got.Get("Content-Encoding") != "gzip" || got.Get("Content-Length") != "") {
+			got := client.Do("HEAD", c.path, nil).Header
+			headIsZipped := got.Get("Content-Encoding") == "gzip" && got.Get("Content-Length") == ""
+			if got.Get("Etag") != h.Get("Etag") || zipped && !headIsZipped {
 				t.Errorf("HEAD %s: header = %v, want the same encoding and ETag as GET: %v", c.path, got, h)
 			}
 		}

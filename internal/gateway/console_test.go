@@ -65,14 +65,16 @@ func TestBuildProgressOnTerminal(t *testing.T) {
 		visible = append(visible, strings.Split(versions[len(versions)-1], ", ")[0])
 	}
 	want := []string{"building chat: the first build takes a few minutes", "more", ""}
-	if diff := cmp.Diff(want, visible); diff != "" ||
-		!strings.Contains(screen.String(), "  2 of 2 packages compiled, 0 of 1 services built") {
+	diff := cmp.Diff(want, visible)
+	hadStatus := strings.Contains(screen.String(), "  2 of 2 packages compiled, 0 of 1 services built")
+	if diff != "" || !hadStatus {
 		t.Errorf("visible lines (-want +got):\n%s\nwant a status line with 2 of 2 packages in %q",
 			diff, screen.String())
 	}
-	if got := p.errorText(); got != "see above" ||
-		!strings.HasSuffix(screen.String(), "chat/main.go:1:1: wrong\n") {
-		t.Errorf("errorText() = %q with the terminal output %q, want \"see above\" and the compiler's error", got, screen.String())
+	got := p.errorText()
+	if got != "see above" || !strings.HasSuffix(screen.String(), "chat/main.go:1:1: wrong\n") {
+		t.Errorf("errorText() = %q with the terminal output %q, "+
+			"want \"see above\" and the compiler's error", got, screen.String())
 	}
 	p.console = &Console{}
 	if got := p.errorText(); !strings.HasSuffix(got, "wrong") {
@@ -88,7 +90,10 @@ func TestWelcomeTextListsHomePageFirst(t *testing.T) {
 	if want := "\nAPI reference: http://127.0.0.1:8080/docs\n"; !strings.Contains(text, want) {
 		t.Errorf("the message lacks %q:\n%s", want, text)
 	}
-	if want := "try first:\n  http://127.0.0.1:8080/        What neighbours sell; use the account minji\n  http://127.0.0.1:8080/chat/ "; !strings.Contains(text, want) {
+	const want = "try first:\n" +
+		"  http://127.0.0.1:8080/        What neighbours sell; use the account minji\n" +
+		"  http://127.0.0.1:8080/chat/ "
+	if !strings.Contains(text, want) {
 		t.Errorf("welcomeText returned\n%s\nwant it to contain\n%s", text, want)
 	}
 }

@@ -57,7 +57,7 @@ func TestPreflight(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithCORSRoutes(t, "127.0.0.1")
 		for _, c := range []struct {
-			path, origin, want string
+			path, origin, want string // want is the reply's corsSummary
 			status             int
 		}{
 			{"/named/x", partnerOrigin, partnerOrigin + " true PUT authorization, x-a", 204},
@@ -94,7 +94,7 @@ func TestCookiesRequireListedOrigin(t *testing.T) {
 			method, path, origin string
 			credentials          []string
 			status               int
-			want                 string
+			want                 string // the reply's corsSummary
 		}{
 			{"POST", "/named/", partnerOrigin, cookie, 200, partnerOrigin + " true"},
 			{"GET", "/named/", partnerOrigin, cookie, 200, partnerOrigin + " true"},
@@ -123,9 +123,8 @@ func TestCookiesRequireListedOrigin(t *testing.T) {
 					c.method, c.path, c.origin, exposed)
 			}
 		}
-		g.sendRaw(requestHead("GET /all/", websocketHeaders, "Origin: "+foreignOrigin,
-			"Cookie: "+cookie[1])).readReply().
-			WantProblem(403, "cross-origin")
+		upgrade := requestHead("GET /all/", websocketHeaders, "Origin: "+foreignOrigin, "Cookie: "+cookie[1])
+		g.sendRaw(upgrade).readReply().WantProblem(403, "cross-origin")
 	})
 }
 

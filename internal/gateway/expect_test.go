@@ -39,8 +39,8 @@ func TestRejectionDoesNotWaitForBody(t *testing.T) {
 		for _, body := range bodyHeaders {
 			g.sendRaw(requestHead("POST /chat/", body, expectContinue)).readReply().Want(401)
 			for _, expect := range []string{expectContinue, "X-No-Expect: 1"} {
-				g.sendRaw(requestHead("POST /private/", body, expect)).readReply().WantProblem(401,
-					"unauthenticated")
+				g.sendRaw(requestHead("POST /private/", body, expect)).readReply().
+					WantProblem(401, "unauthenticated")
 				g.sendRaw(requestHead("POST /nowhere/", body, expect)).readReply().Want(404)
 				if strings.HasPrefix(body, "Content-Length") {
 					g.sendRaw(requestHead("POST /small/", body, expect)).readReply().
@@ -199,8 +199,8 @@ func TestExpectContinueRetries(t *testing.T) {
 					}
 					w.WriteHeader(http.StatusServiceUnavailable)
 				}))
-				conn := g.sendRaw(requestHead("PUT /chat/",
-					fmt.Sprint("Content-Length: ", len(c.body)), expectContinue))
+				length := fmt.Sprint("Content-Length: ", len(c.body))
+				conn := g.sendRaw(requestHead("PUT /chat/", length, expectContinue))
 				conn.wantResponse(100)
 				conn.send(c.body)
 				conn.readReply().Want(c.status).WantBody(c.want)

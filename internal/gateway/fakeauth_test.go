@@ -50,9 +50,14 @@ func newFakeAuth(t *testWorld, seed byte) *fakeAuth {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := &fakeAuth{key: key, refreshes: stringMap{}, requestCounts: map[string]int{},
+	a := &fakeAuth{
+		key:           key,
+		refreshes:     stringMap{},
+		requestCounts: map[string]int{},
 		tokenLifetime: 5 * time.Minute,
-		changed:       make(chan struct{}), forcedStatus: map[string]int{}}
+		changed:       make(chan struct{}),
+		forcedStatus:  map[string]int{},
+	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /.well-known/oauth-authorization-server", func(w http.ResponseWriter, r *http.Request) {
 		json.NewEncoder(w).Encode(map[string]string{"issuer": fakeIssuer})
@@ -231,8 +236,10 @@ func (a *fakeAuth) logIn(w http.ResponseWriter, r *http.Request) {
 	defer a.mu.Unlock()
 	refresh := fmt.Sprintf("dr_%d", a.serial)
 	a.refreshes[refresh] = refresh + "x"
-	json.NewEncoder(w).Encode(map[string]string{"access_token": a.sign(credentials.Login, a.tokenLifetime, "admin"),
-		"refresh_token": refresh})
+	json.NewEncoder(w).Encode(map[string]string{
+		"access_token":  a.sign(credentials.Login, a.tokenLifetime, "admin"),
+		"refresh_token": refresh,
+	})
 }
 
 func (a *fakeAuth) refresh(w http.ResponseWriter, r *http.Request) {
@@ -281,10 +288,10 @@ func (a *fakeAuth) streamRevocations(w http.ResponseWriter, r *http.Request) {
 		revoked, changed := a.revoked, a.changed
 		a.mu.Unlock()
 		for ; sent < len(revoked); sent++ {
+			expiresAt := time.Now().Add(time.Hour).UTC().Format(time.RFC3339)
 			fmt.Fprintf(w,
 				"event: revocation\ndata: {\"seq\":%d,\"kind\":\"session\",\"id\":%q,\"expires_at\":%q}\n\n",
-				sent+1, revoked[sent],
-				time.Now().Add(time.Hour).UTC().Format(time.RFC3339))
+				sent+1, revoked[sent], expiresAt)
 		}
 		fmt.Fprintf(w, "event: alive\ndata: {\"seq\":%d}\n\n", sent)
 		if http.NewResponseController(w).Flush() != nil {

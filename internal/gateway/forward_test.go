@@ -39,7 +39,8 @@ func TestRemoveHopByHop(t *testing.T) {
 }
 
 func TestAddHeadersDoesNotAppendInPlace(t *testing.T) {
-	old, from := []string{"a", "spare"}[:1], http.Header{"Vary": {"b"}, "X": {"c"}}
+	old := []string{"a", "spare"}[:1] // "spare" is in the unused capacity
+	from := http.Header{"Vary": {"b"}, "X": {"c"}}
 	h := http.Header{"Vary": old}
 	addHeaders(h, from)
 	if diff := cmp.Diff(http.Header{"Vary": {"a", "b"}, "X": {"c"}}, h); diff != "" {

@@ -22,9 +22,9 @@ func startWithGRPC(t *testWorld, extraFields string, handler http.HandlerFunc) *
 	server := &http.Server{Handler: handler, Protocols: plainHTTP2()}
 	go server.Serve(listener)
 	t.Cleanup(func() { server.Close() })
-	return startGateway(t,
-		gatewaySetup{routes: `{"routes":{"calls":{"upstream":"http://` + listener.Addr().String() +
-			`","path":"/","grpc":true,"pass_token":false` + extraFields + `}}}`})
+	routes := `{"routes":{"calls":{"upstream":"http://` + listener.Addr().String() + `",` +
+		`"path":"/","grpc":true,"pass_token":false` + extraFields + `}}}`
+	return startGateway(t, gatewaySetup{routes: routes})
 }
 
 // startCall starts a call over plain HTTP/2, and sends its first bytes. It returns when the response
@@ -84,7 +84,7 @@ func TestQuietGRPCStreamStaysOpen(t *testing.T) {
 		io.WriteString(send, "b")
 		wantRead(t, response.Body, "b")
 		send.Close()
-		wantGRPCStatus(t, response, "0")
+		wantGRPCStatus(t, response, "0") // OK
 	})
 }
 
@@ -93,7 +93,7 @@ func TestGRPCRouteKeepsItsOwnLimits(t *testing.T) {
 		g := startWithGRPC(t, `,"body_bytes_max":2`, echoStream)
 		response, send := g.startCall("", "a")
 		go io.WriteString(send, "bc")
-		wantGRPCStatus(t, response, "8")
+		wantGRPCStatus(t, response, "8") // RESOURCE_EXHAUSTED
 	})
 	simulate(t, func(t *testWorld) {
 		g := startWithGRPC(t, `,"timeout":"2s"`, func(w http.ResponseWriter, r *http.Request) {
@@ -115,7 +115,7 @@ func TestGRPCStreamEndsWithServiceToken(t *testing.T) {
 		claims := t.auth.claimsOf(t.auth.mint("billing", time.Minute))
 		claims.Session = ""
 		response, _ := g.startCall(t.auth.signClaims(claims), "a")
-		wantGRPCStatus(t, response, "16")
+		wantGRPCStatus(t, response, "16") // UNAUTHENTICATED
 		testwait.Receive(t, "the end of the upstream's call", ended)
 	})
 }
@@ -125,6 +125,6 @@ func TestShutdownEndsQuietGRPCStream(t *testing.T) {
 		g := startWithGRPC(t, "", echoStream)
 		response, _ := g.startCall("", "a")
 		g.stop()
-		wantGRPCStatus(t, response, "14")
+		wantGRPCStatus(t, response, "14") // UNAVAILABLE
 	})
 }

@@ -28,14 +28,14 @@ func TestGuardRejectsAmbiguousRequests(t *testing.T) {
 			requestHead("GET /chat/%zz"):      "bad-target",
 
 			requestHead("POST /chat/", "Content-Length: 1", "Transfer-Encoding: chunked"): "length-and-encoding",
-			requestHead("POST /chat/", "Content-Length: 1",
-				"Content-Length: 1"): "duplicate-content-length",
+
+			requestHead("POST /chat/", "Content-Length: 1", "Content-Length: 1"): "duplicate-content-length",
+			requestHead("GET /chat/", "Authorization: a", "Authorization: b"):    "duplicate-authorization",
+
 			"POST /chat/ HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n": "transfer-encoding-in-http10",
 			requestHead("GET /chat/", "A: b", " c"):                      "obs-fold",
-			requestHead("GET /chat/", "Authorization: a",
-				"Authorization: b"): "duplicate-authorization",
-			requestHead("GET /chat/", "Edge-Refused: obs-fold"): "reserved-field",
-			"GET /chat/ HTTP/1.1\r\n\r\n":                       "missing-host",
+			requestHead("GET /chat/", "Edge-Refused: obs-fold"):          "reserved-field",
+			"GET /chat/ HTTP/1.1\r\n\r\n":                                "missing-host",
 		} {
 			reply := g.sendRaw(request).readReply().WantProblem(400, code)
 			if strings.HasPrefix(request, "POST") {
@@ -76,10 +76,12 @@ func TestGuardStripsForgedHeaders(t *testing.T) {
 func TestFailoverUpstreamGetsNoIdentity(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		fallback := headerEchoService(t).String()
-		g := startGateway(t,
-			gatewaySetup{targets: targets{"chat": headerEchoService(t), "pay": headerEchoService(t)},
-				routes: `{"routes":{
-	"chat":{"fallback":"` + fallback + `"}, "pay":{"fallback":"` + fallback + `","fallback_identity":true}}}`})
+		g := startGateway(t, gatewaySetup{
+			targets: targets{"chat": headerEchoService(t), "pay": headerEchoService(t)},
+			routes: `{"routes":{
+				"chat":{"fallback":"` + fallback + `"},
+				"pay":{"fallback":"` + fallback + `","fallback_identity":true}}}`,
+		})
 		bearer := t.auth.bearer("minji")
 		identified := "Authorization: " + bearer +
 			"\r\nCookie: a=b\r\nKeep: this\r\nX-Auth-Request-User: minji\r\n" + forwardedHeaders
@@ -129,8 +131,8 @@ func TestTraceContextIsPropagated(t *testing.T) {
 		const id, parent = "0123456789abcdef0123456789abcdef", "0123456789abcdef"
 		for _, c := range []struct {
 			header    []string
-			continues bool // the service gets the same trace ID
-			state     string
+			continues bool   // the service gets the same trace ID
+			state     string // the Tracestate values that the service gets
 		}{
 			{[]string{"Traceparent: 00-" + id + "-" + parent + "-01", "Tracestate: a=1",
 				"Tracestate: b=2"}, true, `["a=1,b=2"]`},
@@ -149,8 +151,9 @@ func TestTraceContextIsPropagated(t *testing.T) {
 			if _, err := fmt.Sscanf(got, "[%q] %s", &traceparent, &state); err != nil {
 				t.Fatalf("%q: cannot parse the trace headers %s that the service received: %v", c.header, got, err)
 			}
-			if len(traceparent) != 55 || traceparent[36:52] == parent ||
-				strings.Contains(traceparent, id) != c.continues || state != c.state {
+			// A traceparent has 55 bytes, and bytes 36 to 51 are the parent span's ID.
+			hasNewSpan := len(traceparent) == 55 && traceparent[36:52] != parent
+			if !hasNewSpan || strings.Contains(traceparent, id) != c.continues || state != c.state {
 				t.Errorf("%q: the service received %s; want a new span, the same trace: %v, and the state %s",
 					c.header, got, c.continues, c.state)
 			}

@@ -235,7 +235,8 @@ func uploadService(t *testWorld) *url.URL {
 // headerEchoService returns a service whose response body is the request's sorted header. It omits
 // the fields that depend on the client or the route.
 func headerEchoService(t *testWorld) *url.URL {
-	const omitted = "User-Agent Accept-Encoding Traceparent X-Forwarded-Host X-Forwarded-Prefix Content-Length Content-Type"
+	const omitted = "User-Agent Accept-Encoding Traceparent X-Forwarded-Host X-Forwarded-Prefix " +
+		"Content-Length Content-Type"
 	return startService(t, func(w http.ResponseWriter, r *http.Request) {
 		for _, name := range strings.Fields(omitted) {
 			r.Header.Del(name)

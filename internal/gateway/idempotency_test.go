@@ -82,7 +82,7 @@ func TestKeyedRetryNeedsDeclaration(t *testing.T) {
 			{"POST", "/shop/unknown", 1},
 			{"POST", "/app/block", 1},
 		} {
-			s.script(0)
+			s.script(0) // drop the connection once
 			g.Do(c.method, c.path, "{}", "Idempotency-Key", "k")
 			if got := len(s.receivedBodies()); got != c.arrivals {
 				t.Errorf("%s %s arrived %d times, want %d", c.method, c.path, got, c.arrivals)
@@ -116,7 +116,10 @@ func TestKeyedRetryAvoidsFallback(t *testing.T) {
 	for _, c := range []struct {
 		method   string
 		arrivals int // at the fallback
-	}{{"POST", 0}, {"PUT", 1}} {
+	}{
+		{method: "POST", arrivals: 0},
+		{method: "PUT", arrivals: 1},
+	} {
 		simulate(t, func(t *testWorld) {
 			shop, fallback := newScriptedService(t), newScriptedService(t)
 			g := startGateway(t, gatewaySetup{
@@ -133,11 +136,12 @@ func TestKeyedRetryAvoidsFallback(t *testing.T) {
 			proxy := g.router.Proxy("shop")
 			decision := control.Decision{Mode: control.On, Side: control.SideCandidate, Upstream: candidate.url}
 			proxy.forward(&proxyRequest{proxy: proxy, w: httptest.NewRecorder(), r: r, decision: decision})
-			if len(candidate.receivedBodies()) != 1 || len(shop.receivedBodies()) != 1 ||
-				len(fallback.receivedBodies()) != c.arrivals {
+			atCandidate := len(candidate.receivedBodies())
+			atPrimary := len(shop.receivedBodies())
+			atFallback := len(fallback.receivedBodies())
+			if atCandidate != 1 || atPrimary != 1 || atFallback != c.arrivals {
 				t.Errorf("%s reached the candidate %d, the primary %d and the fallback %d times, want 1, 1 and %d",
-					c.method, len(candidate.receivedBodies()), len(shop.receivedBodies()),
-					len(fallback.receivedBodies()), c.arrivals)
+					c.method, atCandidate, atPrimary, atFallback, c.arrivals)
 			}
 		})
 	}

@@ -115,8 +115,11 @@ func TestLimitedKeyNeedsMatchingScope(t *testing.T) {
 			g.Bearer(t.auth.limitedKey(c.scope)).Get(c.path).Want(200)
 		}
 		for _, c := range []struct{ path, scope string }{
-			{"/notes/", "logs:read"}, {"/shop/", "staff"}, {"/shop/", "admin"}, {"/private/",
-				"staff"}, {"/wiki/", "logs:read"},
+			{"/notes/", "logs:read"},
+			{"/shop/", "staff"},
+			{"/shop/", "admin"},
+			{"/private/", "staff"},
+			{"/wiki/", "logs:read"},
 		} {
 			g.Bearer(t.auth.limitedKey(c.scope)).Get(c.path).WantProblem(403, "scope-missing")
 		}
@@ -137,8 +140,8 @@ func TestAppCredentialsAreForwardedWithSession(t *testing.T) {
 				browser.Get(path, "Authorization", appCredentials).
 					WantBody("Authorization: " + appCredentials + "\r\nX-Auth-Request-User: minji\r\n" + forwardedHeaders)
 			}
-			browser.Post("/shop/", nil, "Authorization", appCredentials, "Origin", foreignOrigin).WantProblem(403,
-				"cross-origin")
+			browser.Post("/shop/", nil, "Authorization", appCredentials, "Origin", foreignOrigin).
+				WantProblem(403, "cross-origin")
 			g.Get("/shop/", "Authorization", appCredentials).Want(401)
 		}
 		g.Get("/shop/", "Authorization", "Basic YTpi", "Sec-Fetch-Mode", "navigate").Want(303)

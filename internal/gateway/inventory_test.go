@@ -51,11 +51,19 @@ func TestInventoryListsEveryProcess(t *testing.T) {
 			got = append(got, fmt.Sprintf("%s %v %v %v %.29s",
 				p.Service, p.PID == os.Getpid(), p.Commit != "", len(p.Settings), p.Reason))
 		}
-		want := []string{"gateway true true 7 ", "auth false false 0 not a dongne service",
-			"chat true true 3 ", "geo false true 0 unexpected status 401 Unautho",
-			"logs false false 0 logs is starting", "pay false false 0 no response: dial tcp: connec",
+		// Each line has the service, whether its PID is known, whether its commit is known, the
+		// number of its settings, and the first 29 characters of the reason for missing details.
+		want := []string{
+			"gateway true true 7 ",
+			"auth false false 0 not a dongne service",
+			"chat true true 3 ",
+			"geo false true 0 unexpected status 401 Unautho",
+			"logs false false 0 logs is starting",
+			"pay false false 0 no response: dial tcp: connec",
 			"search false false 0 wrong service: chat responded",
-			"slow false false 0 the request timed out", "trick false false 0 unexpected status 302 Found"}
+			"slow false false 0 the request timed out",
+			"trick false false 0 unexpected status 302 Found",
+		}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("inventory as service, own PID, has commit, settings, reason (-want +got):\n%s", diff)
 		}
@@ -95,8 +103,10 @@ func TestInventoryQueriesPeersWithSecret(t *testing.T) {
 		t.auth = newFakeAuth(t, 2) // the peer does not accept the operator's token
 		startWithPeer(t, "g2", "g1", nil)
 		reply := operator.Get("/admin/inventory")
-		if p := decodeItems[InventoryItem](reply)[1]; p.Service != "gateway" || p.Address != "http://g2" ||
-			p.Reason != "" || p.PID != os.Getpid() || strings.Contains(reply.Body, "sixteen") {
+		p := decodeItems[InventoryItem](reply)[1]
+		hasDetails := p.Service == "gateway" && p.Address == "http://g2" && p.Reason == "" && p.PID == os.Getpid()
+		leaksSecret := strings.Contains(reply.Body, "sixteen") // a word in PEER_SECRET
+		if !hasDetails || leaksSecret {
 			t.Errorf("inventory = %s, want the details of g2 without PEER_SECRET", reply.Body)
 		}
 		operator.Post("/peer/process", "?", "X-Peer-From", "g2").WantProblem(401, "signature-wrong")

@@ -40,9 +40,10 @@ func TestBrowserIsRedirectedToLogin(t *testing.T) {
 // session.
 func TestCookieDomain(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		g := startGateway(t, gatewaySetup{targets: targets{"chat": headerEchoService(t)},
-			env: stringMap{"COOKIE_DOMAIN": "example.com",
-				"TRUSTED_PROXIES": "127.0.0.1"}})
+		g := startGateway(t, gatewaySetup{
+			targets: targets{"chat": headerEchoService(t)},
+			env:     stringMap{"COOKIE_DOMAIN": "example.com", "TRUSTED_PROXIES": "127.0.0.1"},
+		})
 		for _, c := range []struct{ host, domain, prefix, next string }{
 			{"login.example.com:8443", "example.com", "__Secure-", "https://app.example.com/"},
 			{"localhost", "", "__Host-", "/"},

@@ -115,8 +115,8 @@ func TestPlayMoneyOnlyInDevelopment(t *testing.T) {
 // A service with x-scope gets an OAuth client, which is added to auth's CLIENTS in either of its
 // formats.
 func TestServiceWithScopeGetsOAuthClient(t *testing.T) {
-	auth, market := newTestBackend("auth", ""), newTestBackend("market",
-		"info:\n  x-scope: search:write chat:system\n")
+	auth := newTestBackend("auth", "")
+	market := newTestBackend("market", "info:\n  x-scope: search:write chat:system\n")
 	d := &Development{gatewayBackend: listeningGateway(), Auth: auth, Supervised: []*Backend{auth, market},
 		clientSecrets: map[*Backend]string{market: "s3cret"}}
 	for configured, want := range map[string]string{
@@ -147,9 +147,13 @@ func TestNewClientCannotHaveTheIDOfAUser(t *testing.T) {
 // A service inherits the operator's client if the gateway does not start auth.
 func TestClientOfExternalAuth(t *testing.T) {
 	market := newTestBackend("market", "info:\n  x-scope: search:write\n")
-	d := &Development{gatewayBackend: listeningGateway(), Auth: newTestBackend("auth", ""), Supervised: []*Backend{market},
-		clientSecrets: map[*Backend]string{market: "generated"},
-		Environ:       []string{"CLIENT_ID=market", "CLIENT_SECRET=configured"}}
+	d := &Development{
+		gatewayBackend: listeningGateway(),
+		Auth:           newTestBackend("auth", ""),
+		Supervised:     []*Backend{market},
+		clientSecrets:  map[*Backend]string{market: "generated"},
+		Environ:        []string{"CLIENT_ID=market", "CLIENT_SECRET=configured"},
+	}
 	env := d.environment(market, "1", "http://a", "")
 	id, secret := lookupEnv(env, "CLIENT_ID"), lookupEnv(env, "CLIENT_SECRET")
 	if id != "market" || secret != "configured" {
@@ -224,8 +228,12 @@ func TestAnnounceOmitsWrongPassword(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startGateway(t, gatewaySetup{})
 		var stderr bytes.Buffer
-		d := &Development{Auth: g.config.auth, gatewayBackend: listeningGateway(), Console: &Console{stderr: &stderr},
-			logins: []Login{{Login: "minji", Password: "right"}, {Login: "junho", Password: "old"}}}
+		d := &Development{
+			Auth:           g.config.auth,
+			gatewayBackend: listeningGateway(),
+			Console:        &Console{stderr: &stderr},
+			logins:         []Login{{Login: "minji", Password: "right"}, {Login: "junho", Password: "old"}},
+		}
 		d.announce(t.Context(), g.Gateway)
 		text := stderr.String()
 		if !strings.Contains(text, "log in as minji  with right\n") || strings.Contains(text, "with old") {
@@ -247,10 +255,10 @@ func TestDevLogins(t *testing.T) {
 	created, err := DevLogins(dir)
 	check(t, err)
 	if again, err := DevLogins(dir); !cmp.Equal(created, again) {
-		t.Errorf("the second call returns %v, %v; want %v", again, err, created)
+		t.Errorf("the second DevLogins = %v, %v; want %v", again, err, created)
 	}
 	check(t, os.WriteFile(filepath.Join(dir, loginsFile), released, 0o600))
 	if got, err := DevLogins(dir); !bytes.Equal(encode(got), released) {
-		t.Errorf("got %v, %v; want %s", got, err, released)
+		t.Errorf("DevLogins with the released file = %v, %v; want %s", got, err, released)
 	}
 }

@@ -66,7 +66,7 @@ func TestRawPaths(t *testing.T) {
 		} {
 			reply := g.sendRaw(requestHead("GET " + c.target)).readReply()
 			if got := cmp.Or(reply.Code(), reply.Body); got != c.want {
-				t.Errorf("%s: %q, want %q", c.target, got, c.want)
+				t.Errorf("GET %s returned %q, want %q", c.target, got, c.want)
 			}
 		}
 	})
@@ -122,11 +122,11 @@ func TestMatchByHostAndPath(t *testing.T) {
 				got = strings.TrimSpace(fmt.Sprint(reply.Status, " ", reply.Header.Get("Location")))
 			}
 			if !strings.EqualFold(got, c.want) {
-				t.Errorf("%s%s: %q, want %q", c.host, c.path, got, c.want)
+				t.Errorf("GET %s%s returned %q, want %q", c.host, c.path, got, c.want)
 			}
 		}
-		if spec := g.Get("/openapi.yaml").Body; strings.Contains(spec, "\n  /:\n") ||
-			!strings.Contains(spec, "\n  /chat/stream:\n") {
+		spec := g.Get("/openapi.yaml").Body
+		if strings.Contains(spec, "\n  /:\n") || !strings.Contains(spec, "\n  /chat/stream:\n") {
 			t.Errorf("want a spec with chat's paths, and without the start page that the app replaces:\n%s", spec)
 		}
 		// A failed login returns to the gateway's login page, even if an app has the path "/".
@@ -158,10 +158,11 @@ func TestKeepHost(t *testing.T) {
 			w.Header().Set("Location", "http://"+r.Host+r.URL.Path)
 			io.WriteString(w, r.Host+" "+r.Header.Get("Origin"))
 		})
-		g := startGateway(t,
-			gatewaySetup{routes: `{"routes":{"own": {"upstream":"` + app.String() +
-				`"}, "kept": {"upstream":"` + app.String() + `","keep_host":true},
-		"rest": {"upstream":"` + app.String() + `","path":"/","raw_paths":true}}}`})
+		g := startGateway(t, gatewaySetup{routes: `{"routes":{
+			"own": {"upstream":"` + app.String() + `"},
+			"kept": {"upstream":"` + app.String() + `","keep_host":true},
+			"rest": {"upstream":"` + app.String() + `","path":"/","raw_paths":true}}}`})
+		// Each value has the Host and the Origin that the app receives, and the rewritten Location.
 		for path, want := range map[string]string{
 			"/own/a":  app.Host + " http://" + app.Host + " /own/a",
 			"/kept/a": "shop.example:1 https://shop.example:1 /kept/a",

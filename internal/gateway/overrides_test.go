@@ -29,9 +29,14 @@ func TestOverridesReachOneService(t *testing.T) {
 // a social login.
 func TestLoginHosts(t *testing.T) {
 	auth := newTestBackend("auth", "")
-	d := Development{gatewayBackend: newTestBackend("gateway", ""), Auth: auth, appHosts: []string{"a.example", "b.example"},
-		Environ: []string{"LOGIN_HOSTS=c.example"}}
-	if got := lookupEnv(d.environment(auth, "1", "", ""), "LOGIN_HOSTS"); got != "c.example,a.example,b.example" {
+	d := Development{
+		gatewayBackend: newTestBackend("gateway", ""),
+		Auth:           auth,
+		appHosts:       []string{"a.example", "b.example"},
+		Environ:        []string{"LOGIN_HOSTS=c.example"},
+	}
+	got := lookupEnv(d.environment(auth, "1", "", ""), "LOGIN_HOSTS")
+	if got != "c.example,a.example,b.example" {
 		t.Errorf("LOGIN_HOSTS = %s, want c.example,a.example,b.example", got)
 	}
 }

@@ -53,10 +53,10 @@ func TestLoginPage(t *testing.T) {
 func TestLoginPageSummary(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		const info = "info:\n  x-home: true\n  summary: A market\n  x-summary-ko: 장터\n"
-		g := startGateway(t, gatewaySetup{targets: targets{
-			"market": headerEchoService(t), "wiki": headerEchoService(t),
-		},
-			specs: stringMap{"market": strings.Replace(chatSpec, "info:\n", info, 1)}})
+		g := startGateway(t, gatewaySetup{
+			targets: targets{"market": headerEchoService(t), "wiki": headerEchoService(t)},
+			specs:   stringMap{"market": strings.Replace(chatSpec, "info:\n", info, 1)},
+		})
 		for _, path := range []string{"/login", "/login?next=/", "/login?next=/market/"} {
 			g.Get(path).WantText(`data-summary="A market" data-summary-ko="장터"`)
 		}

@@ -63,8 +63,9 @@ func TestChildProcessTermination(t *testing.T) {
 		if err := p.Wait(); err != nil {
 			t.Errorf("Wait() after SIGTERM = %v, want nil", err)
 		}
-		if line := <-lines; !strings.HasSuffix(line,
-			`"level":"ERROR","msg":"bye"}`+"\n") { // to stderr, without a newline
+		// The child writes "bye" to stderr, without a newline.
+		line := <-lines
+		if !strings.HasSuffix(line, `"level":"ERROR","msg":"bye"}`+"\n") {
 			t.Errorf("the child's last line = %q, want \"bye\" at level ERROR", line)
 		}
 	})
@@ -81,8 +82,8 @@ func TestChildProcessTermination(t *testing.T) {
 			check(t, p.Kill())
 			// exec.ErrWaitDelay would mean that a grandchild survived and kept the output open.
 			var exit *exec.ExitError
-			if err := p.Wait(); !errors.As(err, &exit) ||
-				exit.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
+			err := p.Wait()
+			if !errors.As(err, &exit) || exit.Sys().(syscall.WaitStatus).Signal() != syscall.SIGKILL {
 				t.Errorf("Wait() = %v, want a SIGKILL of the entire group", err)
 			}
 		})
@@ -91,8 +92,8 @@ func TestChildProcessTermination(t *testing.T) {
 
 func TestExecWithoutProgram(t *testing.T) {
 	out := &Lines{out: io.Discard}
-	if _, err := subprocess.Exec(filepath.Join(t.TempDir(), "none"), nil, NewRelay(out, "x", "", nil),
-		NewRelay(out, "x", "", nil)); err == nil {
+	stdout, stderr := NewRelay(out, "x", "", nil), NewRelay(out, "x", "", nil)
+	if _, err := subprocess.Exec(filepath.Join(t.TempDir(), "none"), nil, stdout, stderr); err == nil {
 		t.Error("Exec of a missing file succeeded, want an error")
 	}
 }
@@ -146,8 +147,9 @@ func TestCheckExecutable(t *testing.T) {
 		{notExecutable, info.Path, info, notExecutable},
 		{"process_test.go", info.Path, info, "process_test.go"},
 	} {
-		if err := checkExecutable(c.path, c.pkg, c.gatewayInfo); (err == nil) != (c.want == "") ||
-			err != nil && !strings.Contains(err.Error(), c.want) {
+		err := checkExecutable(c.path, c.pkg, c.gatewayInfo)
+		wantSuccess := c.want == ""
+		if (err == nil) != wantSuccess || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("checkExecutable(%s, %s) = %v, want %q", c.path, c.pkg, err, c.want)
 		}
 	}
