@@ -79,7 +79,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if err != nil {
 		return err
 	}
-	committed, err := strconv.ParseInt(seconds, 10, 64)
+	commitUnix, err := strconv.ParseInt(seconds, 10, 64)
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 		return err
 	}
 	for platform := range strings.SplitSeq(*platforms, ",") {
-		if err := buildRelease(ctx, platform, *outDir, time.Unix(committed, 0).UTC(), stdout); err != nil {
+		if err := buildRelease(ctx, platform, *outDir, time.Unix(commitUnix, 0).UTC(), stdout); err != nil {
 			return fmt.Errorf("%s: %w", platform, err)
 		}
 	}

@@ -62,9 +62,9 @@ func findConflict(name string) string {
 		return ".gitignore ignores a directory with this name"
 	}
 	variable := gateway.Variable(name)
-	if user := findVariableUser(variable); user != "" {
+	if owner := findVariableOwner(variable); owner != "" {
 		return fmt.Sprintf("the gateway would read its address from %s, which %s already uses",
-			variable, user)
+			variable, owner)
 	}
 	return ""
 }
@@ -83,9 +83,9 @@ func isIgnored(name string) bool {
 	return ignored
 }
 
-// findVariableUser returns the Go file that declares an environment variable, or the service whose
+// findVariableOwner returns the Go file that declares an environment variable, or the service whose
 // URL the variable holds. It returns "" if the variable is unused.
-func findVariableUser(variable string) (user string) {
+func findVariableOwner(variable string) (owner string) {
 	declaration := regexp.MustCompile(`Name:\s+"` + variable + `"`)
 	filepath.WalkDir(".", func(file string, entry fs.DirEntry, err error) error {
 		switch {
@@ -93,13 +93,13 @@ func findVariableUser(variable string) (user string) {
 		case slices.Contains([]string{".git", "data", "node_modules"}, entry.Name()) && entry.IsDir():
 			return fs.SkipDir
 		case entry.Name() == "openapi.yaml" && gateway.Variable(filepath.Dir(file)) == variable:
-			user = filepath.Dir(file)
+			owner = filepath.Dir(file)
 		case strings.HasSuffix(file, ".go") && !strings.HasSuffix(file, "_test.go"):
 			if text, _ := os.ReadFile(file); declaration.Match(text) {
-				user = file
+				owner = file
 			}
 		}
 		return nil
 	})
-	return user
+	return owner
 }

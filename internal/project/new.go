@@ -74,7 +74,7 @@ func createService(name string, stdout io.Writer) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	port := freePort()
+	port := nextDefaultPort()
 	if err := writeFiles(name, renderTemplate(name, port)); err != nil {
 		return err
 	}
@@ -82,8 +82,8 @@ func createService(name string, stdout io.Writer) error {
 	return nil
 }
 
-// freePort returns the first port from 8081 that is not the default of a service.
-func freePort() int {
+// nextDefaultPort returns the first port from 8081 that is not the default of a service.
+func nextDefaultPort() int {
 	declaration := regexp.MustCompile(`serve\.Common\([^,()]+, (\d+)\)`)
 	files, _ := filepath.Glob("*/*.go") // the patterns are valid
 	examples, _ := filepath.Glob("examples/*/*.go")

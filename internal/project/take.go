@@ -210,12 +210,12 @@ func (p *plan) chooseServices(names []string) error {
 func (p *plan) chooseAuth(auth service) error {
 	// The gateway embeds */openapi.yaml, and that pattern must match a file.
 	isTopLevel := func(s service) bool { return s.Dir == s.Name }
-	needed := p.Gateway && !slices.ContainsFunc(p.Services, isTopLevel)
+	needsTopLevel := p.Gateway && !slices.ContainsFunc(p.Services, isTopLevel)
 	switch {
-	case needed && auth.Dir == "":
+	case needsTopLevel && auth.Dir == "":
 		return errors.New("the gateway needs a service outside examples/; " +
 			"add one to -services, or use -without gateway")
-	case needed:
+	case needsTopLevel:
 		p.Services = append(p.Services, auth)
 		p.note("Added auth, because the gateway needs a service outside examples/.")
 	case !p.Has("auth"):

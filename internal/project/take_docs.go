@@ -150,8 +150,8 @@ var (
 
 func (f *docFilter) lacksPath(name string) bool { return f.original[name] && !f.present[name] }
 
-// lacksSection reports whether a section is about something that the copy does not have.
-func (f *docFilter) lacksSection(s section) bool {
+// shouldOmitSection reports whether a section is about something that the copy does not have.
+func (f *docFilter) shouldOmitSection(s section) bool {
 	for _, block := range s.blocks {
 		match := needsComment.FindStringSubmatch(block)
 		if match == nil {

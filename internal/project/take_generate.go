@@ -35,8 +35,8 @@ type templateData struct {
 }
 
 var (
-	goDirective = regexp.MustCompile(`(?m)^go (\S+)`)
-	notInName   = regexp.MustCompile(`[^a-z0-9]+`)
+	goDirective  = regexp.MustCompile(`(?m)^go (\S+)`)
+	nonNameChars = regexp.MustCompile(`[^a-z0-9]+`)
 )
 
 // addGeneratedFiles adds the files that are written for this copy.
@@ -47,10 +47,10 @@ func (p *plan) addGeneratedFiles(files fileSet, source *sourceTree) error {
 	if err != nil {
 		return err
 	}
-	name := strings.ToLower(path.Base(validVersion.ReplaceAllString(p.Module, "")))
+	name := strings.ToLower(path.Base(validVersionSuffix.ReplaceAllString(p.Module, "")))
 	data := templateData{
 		plan:         p,
-		Name:         strings.Trim(notInName.ReplaceAllString(name, "-"), "-"),
+		Name:         strings.Trim(nonNameChars.ReplaceAllString(name, "-"), "-"),
 		First:        p.Services[0],
 		GoVersion:    "1",
 		HasStore:     files.hasStore(),

@@ -17,13 +17,13 @@ type section struct {
 }
 
 var (
-	headingLine = regexp.MustCompile(`^(#{1,6}) `)
-	notInAnchor = regexp.MustCompile(`[^\pL\pN _-]`)
-	listItem    = regexp.MustCompile(`(?m)^(- |\d+\. )`)
-	prompt      = regexp.MustCompile(`(?m)^\$ `)
-	outputLine  = regexp.MustCompile(`\n[^$\s]`)
-	fileName    = regexp.MustCompile("^`?[\\w./-]+[./]\\w+`?$")
-	endsWithSee = regexp.MustCompile(`(?i)\bsee\s+(the\s+)?$`)
+	headingLine    = regexp.MustCompile(`^(#{1,6}) `)
+	nonAnchorChars = regexp.MustCompile(`[^\pL\pN _-]`)
+	listItem       = regexp.MustCompile(`(?m)^(- |\d+\. )`)
+	prompt         = regexp.MustCompile(`(?m)^\$ `)
+	outputLine     = regexp.MustCompile(`\n[^$\s]`)
+	fileName       = regexp.MustCompile("^`?[\\w./-]+[./]\\w+`?$")
+	endsWithSee    = regexp.MustCompile(`(?i)\bsee\s+(the\s+)?$`)
 	// codeOrLink also matches code spans, so that brackets in code are not mistaken for links.
 	codeOrLink = regexp.MustCompile("`[^`]*`|!?\\[([^\\]]*)\\]\\(([^)\\s]+)\\)")
 )
@@ -31,7 +31,7 @@ var (
 // anchor returns the fragment that GitHub gives the heading.
 func (s section) anchor() string {
 	title := strings.ToLower(strings.TrimLeft(s.heading, "# "))
-	return strings.ReplaceAll(notInAnchor.ReplaceAllString(title, ""), " ", "-")
+	return strings.ReplaceAll(nonAnchorChars.ReplaceAllString(title, ""), " ", "-")
 }
 
 func splitSections(text string) []section {
@@ -63,14 +63,14 @@ func isCode(block string) bool { return strings.HasPrefix(strings.TrimSpace(bloc
 // filterPage returns a page without the parts that do not apply to the copy.
 func (f *docFilter) filterPage(page, text string) string {
 	var kept []section
-	skipBelow := 0 // the level of the section that is being skipped
+	skippedLevel := 0 // the level of the section that is being skipped
 	for _, s := range splitSections(text) {
-		if skipBelow > 0 && s.level > skipBelow {
+		if skippedLevel > 0 && s.level > skippedLevel {
 			continue
 		}
-		skipBelow = 0
-		if f.lacksSection(s) {
-			skipBelow = s.level
+		skippedLevel = 0
+		if f.shouldOmitSection(s) {
+			skippedLevel = s.level
 			continue
 		}
 		s.blocks = f.filterBlocks(page, s.blocks)
@@ -214,7 +214,7 @@ func splitBefore(pattern *regexp.Regexp, text string) (parts []string) {
 // splitSentences splits text after each period and space outside code spans and brackets.
 func splitSentences(text string) (sentences []string) {
 	start, depth, inCode := 0, 0, false
-	marker := len(listItem.FindString(text)) // "1. " is not a sentence
+	markerLen := len(listItem.FindString(text)) // "1. " is not a sentence
 	for i, c := range text {
 		switch {
 		case c == '`':
@@ -224,7 +224,7 @@ func splitSentences(text string) (sentences []string) {
 			depth++
 		case c == ')' || c == ']':
 			depth--
-		case (c == ' ' || c == '\n') && depth == 0 && i > marker && text[i-1] == '.':
+		case (c == ' ' || c == '\n') && depth == 0 && i > markerLen && text[i-1] == '.':
 			sentences = append(sentences, text[start:i+1])
 			start = i + 1
 		}

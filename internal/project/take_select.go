@@ -148,8 +148,8 @@ func (p *plan) prune(files fileSet, sources []*goFile) (imports []string, err er
 	}
 	for i := 0; i < len(omitted); i++ { // a test may use a helper of an omitted test
 		for _, f := range sources {
-			isList := f.name == storeDir+"/kinds_test.go" // addGeneratedFiles replaces it
-			if isTest(f.name) && !isList && !slices.Contains(omitted, f) && f.dependsOn(omitted[i]) {
+			isGenerated := f.name == storeDir+"/kinds_test.go" // addGeneratedFiles replaces it
+			if isTest(f.name) && !isGenerated && !slices.Contains(omitted, f) && f.dependsOn(omitted[i]) {
 				omitted = append(omitted, f)
 			}
 		}

@@ -76,12 +76,12 @@ func (f *goFile) dependsOn(other *goFile) bool {
 }
 
 // renameModule changes the imports of this module in all Go files, and formats the files.
-func renameModule(files fileSet, to string) error {
+func renameModule(files fileSet, newModule string) error {
 	for name, f := range files {
 		if !isGo(name) {
 			continue
 		}
-		renamed, err := renameImports(f.data, to)
+		renamed, err := renameImports(f.data, newModule)
 		if err != nil && isTestdata(name) {
 			continue
 		}
@@ -95,7 +95,7 @@ func renameModule(files fileSet, to string) error {
 
 // renameImports changes import paths only. Other strings keep the old name, because stored data and
 // tokens contain it.
-func renameImports(source []byte, to string) ([]byte, error) {
+func renameImports(source []byte, newModule string) ([]byte, error) {
 	tree, err := parser.ParseFile(token.NewFileSet(), "", source, parser.ImportsOnly)
 	if err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ func renameImports(source []byte, to string) ([]byte, error) {
 	for _, spec := range slices.Backward(tree.Imports) { // so that the earlier offsets stay valid
 		if strings.HasPrefix(spec.Path.Value[1:], module+"/") {
 			offset := int(spec.Path.Pos()-tree.FileStart) + len(`"`)
-			source = slices.Concat(source[:offset], []byte(to), source[offset+len(module):])
+			source = slices.Concat(source[:offset], []byte(newModule), source[offset+len(module):])
 		}
 	}
 	return format.Source(source) // the new paths may sort differently

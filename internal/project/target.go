@@ -77,10 +77,10 @@ func resolvePath(name string) (string, error) {
 
 // These follow https://go.dev/ref/mod#go-mod-file-ident.
 var (
-	pathElement     = regexp.MustCompile(`^[A-Za-z0-9_~]([A-Za-z0-9_~.-]*[A-Za-z0-9_~-])?$`)
-	windowsReserved = regexp.MustCompile(`(?i)^(con|prn|aux|nul|com[1-9]|lpt[1-9]|[^.]*~[0-9]+)(\.|$)`)
-	versionSuffix   = regexp.MustCompile(`/v[0-9.]+$`)
-	validVersion    = regexp.MustCompile(`/v([2-9]|[1-9][0-9]+)$`)
+	pathElement        = regexp.MustCompile(`^[A-Za-z0-9_~]([A-Za-z0-9_~.-]*[A-Za-z0-9_~-])?$`)
+	windowsReserved    = regexp.MustCompile(`(?i)^(con|prn|aux|nul|com[1-9]|lpt[1-9]|[^.]*~[0-9]+)(\.|$)`)
+	versionSuffix      = regexp.MustCompile(`/v[0-9.]+$`)
+	validVersionSuffix = regexp.MustCompile(`/v([2-9]|[1-9][0-9]+)$`)
 )
 
 // goReserved are the first path elements that belong to the standard library or the go command.
@@ -107,7 +107,7 @@ func checkModulePath(path string) error {
 	if slices.Contains(goReserved, elements[0]) {
 		return invalid(fmt.Sprintf("Go reserves %q", elements[0]))
 	}
-	if versionSuffix.MatchString(path) && !validVersion.MatchString(path) {
+	if versionSuffix.MatchString(path) && !validVersionSuffix.MatchString(path) {
 		return invalid("a version suffix must be /v2 or higher")
 	}
 	return nil
