@@ -32,8 +32,9 @@ import (
 //go:embed openapi.yaml */openapi.yaml
 var specs embed.FS
 
-// starter holds the files that new -standalone copies. A list, unlike the whole directory, leaves
-// out binaries and other local files. If you delete the directory, delete these directives too.
+// starter holds the files that the command "new -standalone" copies. They are listed one by one,
+// because embedding the whole directory would include binaries and other local files. If you delete
+// examples/minimal, delete these directives too.
 //
 //go:embed examples/minimal/main.go examples/minimal/main_test.go examples/minimal/openapi.yaml
 //go:embed examples/minimal/README.md examples/minimal/Dockerfile examples/minimal/.gitignore

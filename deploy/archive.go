@@ -30,8 +30,8 @@ func withPrefix(dir string, files []file) []file {
 }
 
 // buildTarball returns a gzip-compressed tar archive of the files and their parent directories. The
-// result does not depend on the build machine: every entry is owned by root and has the time
-// modTime, and the entries are sorted by name.
+// result does not depend on the build machine: every entry is owned by root and has the given
+// modification time, and the entries are sorted by name.
 func buildTarball(files []file, modTime time.Time) ([]byte, error) {
 	headers := map[string]*tar.Header{}
 	bodies := map[string][]byte{}

@@ -170,8 +170,8 @@ func buildRelease(ctx context.Context, platform, outDir string, modTime time.Tim
 	return nil
 }
 
-// mainPackages returns the main packages other than the gateway. They are the services and the test
-// harness, which a copy made by the take command does not have.
+// mainPackages returns the main packages other than the gateway: the services, and the test harness
+// if it exists. A copy made by the take command has no harness.
 func mainPackages() ([]string, error) {
 	specs, err := filepath.Glob("*/openapi.yaml")
 	if err != nil || len(specs) == 0 {
@@ -235,8 +235,8 @@ func buildPrograms(ctx context.Context, goos, arch string) (version string, prog
 
 // debianVersion converts the version that Go stamped into a binary to Debian's syntax (Debian
 // Policy 5.6.12), so that dpkg sorts versions as Go does. For example, v1.2.4-rc.1 becomes
-// 1.2.4~rc.1, which sorts before 1.2.4. An untagged commit has a pseudo-version, which is
-// v0.0.0-TIME-COMMIT or sorts after the previous tag.
+// 1.2.4~rc.1, which sorts before 1.2.4. An untagged commit has a pseudo-version, which sorts after
+// the previous tag. Without any tag, the pseudo-version is v0.0.0-TIME-COMMIT.
 func debianVersion(stamped string) (string, error) {
 	version, ok := strings.CutPrefix(stamped, "v")
 	if !ok {

@@ -15,7 +15,8 @@ import (
 )
 
 // reservedNames lists valid route names that a new service cannot have, as patterns for the entire
-// name. They stay reserved in a copy that lacks the command or service with that name.
+// name. They are reserved even in a module made by the take command that lacks the command or
+// service with that name.
 var reservedNames = []struct{ pattern, reason string }{
 	{`[^a-z].*|.*-`, "it must start with a letter, and end with a letter or digit"},
 	{`new|take|backup|restore|move|backup-key|confirm-upgrade|backup-count`,
@@ -28,8 +29,8 @@ var reservedNames = []struct{ pattern, reason string }{
 	{`con|prn|aux|nul|com[1-9]|lpt[1-9]`, "Go rejects Windows device names in import paths"},
 }
 
-// checkName returns an error with the reason if a new service in the current directory cannot have
-// the name.
+// checkName returns an error if a new service in the current directory cannot have the given name.
+// The error gives the reason.
 func checkName(name string) error {
 	if err := gateway.CheckName(name); err != nil {
 		return fmt.Errorf("cannot name a service %q: %w", name, err)
@@ -69,7 +70,8 @@ func findConflict(name string) string {
 	return ""
 }
 
-// isIgnored reports whether .gitignore matches a directory at the root. The last match decides.
+// isIgnored reports whether .gitignore would ignore a top-level directory with the given name. The
+// last matching pattern decides.
 func isIgnored(name string) bool {
 	text, _ := os.ReadFile(".gitignore") // without the file, nothing is ignored
 	ignored := false

@@ -20,7 +20,8 @@ import (
 //go:embed testdata/example
 var example embed.FS
 
-// The template's name and port appear nowhere else in its text, so that replacing them is safe.
+// These are the service name and the port in the template. The two strings have no other meaning in
+// its text, so it is safe to replace every occurrence.
 const (
 	exampleName = "example-service"
 	examplePort = "18080"
@@ -82,7 +83,7 @@ func createService(name string, stdout io.Writer) error {
 	return nil
 }
 
-// nextDefaultPort returns the first port from 8081 that is not the default of a service.
+// nextDefaultPort returns the lowest port, starting at 8081, that no service has as its default.
 func nextDefaultPort() int {
 	declaration := regexp.MustCompile(`serve\.Common\([^,()]+, (\d+)\)`)
 	files, _ := filepath.Glob("*/*.go") // the patterns are valid

@@ -19,18 +19,18 @@ import (
 	"dongne/internal/terminal"
 )
 
-// Help describes the commands of Command.
+// Help is the help text for the commands that [Command] handles.
 const Help = `These commands write code (add -h for details). Only the first works without a checkout:
 
   new -standalone DIR -module PATH       create a one-file service as a separate module
   new NAME                               create a service from a template, in the directory NAME
   take DIR -module PATH -services A,B    copy services and their dependencies into a separate module`
 
-// module is the path of this module, which may have been renamed.
+// module is the path of this Go module. It is not a constant, because users may rename the module.
 var module = strings.TrimSuffix(reflect.TypeFor[gateway.Gateway]().PkgPath(), "/internal/gateway")
 
-// Command returns the handler of the "new" and "take" commands. starter has the files that "new
-// -standalone" copies, under gateway.StandaloneExample.
+// Command returns the handler of the "new" and "take" commands. The file system must contain the
+// directory gateway.StandaloneExample, which "new -standalone" copies.
 func Command(starter fs.FS) serve.Command {
 	return func(args []string) (exitCode int, handled bool) {
 		if len(args) == 0 {

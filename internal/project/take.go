@@ -38,8 +38,8 @@ type plan struct {
 	notes []string // messages for the user about the copy
 }
 
-// An engine is a kind of store that a copy can leave out. In storeDir, NAME.go declares NAMEKind,
-// and a test file declares NAMEEngine.
+// An engine is a kind of store that a copy can leave out. For the engine etcd, for example, the
+// file etcd.go in storeDir declares etcdKind, and a test file declares etcdEngine.
 type engine struct {
 	Name    string
 	Example string   // a value of STORE
@@ -171,7 +171,7 @@ func (p *plan) chooseParts(without []string) error {
 	return nil
 }
 
-// chooseServices adds the named services to the plan, and those that they need.
+// chooseServices adds the named services to the plan, along with the services that they need.
 func (p *plan) chooseServices(names []string) error {
 	all := findServices()
 	for _, name := range names {
@@ -186,7 +186,7 @@ func (p *plan) chooseServices(names []string) error {
 			p.Services = append(p.Services, all[name])
 		}
 	}
-	for i := 0; i < len(p.Services); i++ { // a needed service may need more
+	for i := 0; i < len(p.Services); i++ { // p.Services grows in the loop, so indirect needs are added too
 		s := p.Services[i]
 		for _, need := range s.needs {
 			switch {
@@ -206,9 +206,11 @@ func (p *plan) chooseServices(names []string) error {
 	return p.chooseAuth(all["auth"])
 }
 
-// chooseAuth adds auth if the copy cannot be built without it, and otherwise notes its absence.
+// chooseAuth adds auth if the copy cannot be built without it. Otherwise, if auth is not included,
+// it adds a note about the consequences.
 func (p *plan) chooseAuth(auth service) error {
-	// The gateway embeds */openapi.yaml, and that pattern must match a file.
+	// The gateway embeds */openapi.yaml, and does not compile unless that pattern matches a file.
+	// It therefore needs at least one top-level service.
 	isTopLevel := func(s service) bool { return s.Dir == s.Name }
 	needsTopLevel := p.Gateway && !slices.ContainsFunc(p.Services, isTopLevel)
 	switch {

@@ -40,7 +40,8 @@ func findServices() map[string]service {
 	return services
 }
 
-// readService describes the service in dir. An invalid spec is left to the service's own test.
+// readService describes the service in dir. It ignores an invalid spec, which the service's own
+// test will report.
 func readService(dir string) service {
 	s := service{Name: path.Base(dir), Dir: dir}
 	text, _ := os.ReadFile(dir + "/openapi.yaml")
@@ -98,7 +99,8 @@ func publicURL(remote string) string {
 // listFiles returns the files that git tracks or would track.
 func listFiles(ctx context.Context) ([]string, error) {
 	args := []string{"ls-files", "-z", "--cached", "--others", "--exclude-standard"}
-	if !isRepository() { // an unpacked archive has .gitignore too, but git needs a repository
+	// An unpacked archive has a .gitignore too, but git needs a repository to apply it.
+	if !isRepository() {
 		empty, err := os.MkdirTemp("", "take-")
 		if err != nil {
 			return nil, err

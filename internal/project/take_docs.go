@@ -8,7 +8,8 @@ import (
 )
 
 // pages returns the pages in docs that apply to the copy. The pages of a service or topic are
-// NAME.md and NAME-SUBTOPIC.md. Pages that are not named here describe the original project.
+// NAME.md and NAME-SUBTOPIC.md. Pages that belong to neither a copied service nor a topic below are
+// left out, because they describe the original project.
 func (p *plan) pages(files fileSet, source *sourceTree) (pages []string) {
 	topics := []string{"operate-backups", "operate-monitoring", "problems", "services", "settings",
 		"troubleshooting", "your-service"}
@@ -33,8 +34,8 @@ func (p *plan) pages(files fileSet, source *sourceTree) (pages []string) {
 	return pages
 }
 
-// addDocs adds the pages that apply to the copy and their images, and removes from them the
-// instructions for absent parts and the links to absent files and sections.
+// addDocs adds the pages that apply to the copy, and their images. It then edits the pages: it
+// removes instructions for parts that the copy lacks, and links to missing files and sections.
 func (p *plan) addDocs(files fileSet, source *sourceTree) error {
 	pages := p.pages(files, source)
 	for _, page := range pages {
@@ -54,7 +55,7 @@ func (p *plan) addDocs(files fileSet, source *sourceTree) error {
 		}
 	}
 	filter := p.newDocFilter(files, source)
-	for changed := true; changed; { // removing a section breaks the links to it
+	for changed := true; changed; { // repeat, because removing a section breaks links to it
 		changed = false
 		for _, page := range pages {
 			before := string(files[page].data)
@@ -66,11 +67,12 @@ func (p *plan) addDocs(files fileSet, source *sourceTree) error {
 	return nil
 }
 
-// gatewayCommand matches a gateway command in a transcript that every service also supports.
+// gatewayCommand matches a line of a shell transcript that runs the gateway's executable, if a
+// service's executable would accept the same arguments.
 var gatewayCommand = regexp.MustCompile(`(?m)(\$ (?:\S+=\S+ )*)dongne( backup| restore| move|$)`)
 
-// adaptExamples gives the code on a page the copy's import paths. Without the gateway, the examples
-// for backups and moves run the first service instead.
+// adaptExamples changes the import paths on a page to those of the copy. If the copy has no
+// gateway, it also changes the commands for backups and moves to run the first service instead.
 func (p *plan) adaptExamples(text string) string {
 	text = strings.ReplaceAll(text, `"`+module+"/internal/", `"`+p.Module+"/internal/")
 	if p.Gateway {
@@ -100,7 +102,8 @@ func (p *plan) newDocFilter(files fileSet, source *sourceTree) *docFilter {
 		case name == gatewayPart:
 			commands = append(commands, "go run \\.([ `]|$)", `127\.0\.0\.1:8080`, "(\\$ |`)dongne ",
 				"dongne backup")
-		// The pages also mention PostgreSQL for other reasons.
+		// Without any engine, remove every mention of one. PostgreSQL is an exception, because the
+		// pages also mention it for other reasons.
 		case len(p.Engines) == 0 && name != "postgres":
 			commands = append(commands, `(?i:\b`+name+`)`)
 		default: // match only commands, because a sentence that names the engine may apply to others too
@@ -117,7 +120,7 @@ func (p *plan) newDocFilter(files fileSet, source *sourceTree) *docFilter {
 			`:8080/`+name+`\b`,                     // a request through the gateway
 			`go run \. ([a-z]+ )*`+name+`\b`,       // an argument of the gateway
 			`^\$ (\S+=\S+ )*`+name+`( |$)`,         // its executable in a transcript
-			"`(\\S+=\\S+ )*"+name+" [a-z][^`\n]*`") // or in a sentence
+			"`(\\S+=\\S+ )*"+name+" [a-z][^`\n]*`") // its executable in a code span
 	}
 	headings := append([]string{matchNothing}, p.Without...)
 	return &docFilter{
@@ -144,7 +147,8 @@ func withParents(files []string) map[string]bool {
 var (
 	// needsComment marks a section that needs services, parts or paths: <!-- needs: chat gateway -->
 	needsComment = regexp.MustCompile(`^<!-- needs: (.*) -->$`)
-	// sourcePath matches what may be a path in the repository, such as ./chat or deploy/Dockerfile.
+	// sourcePath matches text that might be a path in the repository, such as ./chat or
+	// deploy/Dockerfile.
 	sourcePath = regexp.MustCompile("(?:^|[\\s`])((?:\\.|\\.?[a-z]+)(?:/[\\w.-]*\\w)+)")
 )
 

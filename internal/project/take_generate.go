@@ -25,13 +25,13 @@ var generatedFiles = map[string]string{
 // templateData holds the values for the templates in takefiles.
 type templateData struct {
 	*plan
-	Name         string // of the repository and the image
+	Name         string // the name of the repository and the image
 	First        service
 	GoVersion    string
 	HasStore     bool
 	RuntimeFiles []string
-	Pages        []string // in docs
-	Commit, URL  string   // of the checkout; they may be empty
+	Pages        []string // the paths of the pages in docs
+	Commit, URL  string   // the checkout's commit and remote URL; each may be empty
 }
 
 var (
@@ -39,7 +39,8 @@ var (
 	nonNameChars = regexp.MustCompile(`[^a-z0-9]+`)
 )
 
-// addGeneratedFiles adds the files that are written for this copy.
+// addGeneratedFiles adds the files in generatedFiles to the copy, and adapts the Debian package's
+// settings file.
 func (p *plan) addGeneratedFiles(files fileSet, source *sourceTree) error {
 	templates, err := template.New("").
 		Funcs(template.FuncMap{"join": strings.Join, "replace": strings.ReplaceAll}).
@@ -105,14 +106,16 @@ func (p *plan) runtimeFiles(files fileSet, source *sourceTree) (paths []string) 
 	return slices.Compact(paths)
 }
 
+// In the Debian settings file, a setting is commented out, as in "#PORT=8080". A group is a run of
+// settings, with the comment lines above them.
 var (
 	settingGroup = regexp.MustCompile(`(?m)(^# .*\n)*(^#[A-Z_]+=.*\n)+`)
 	settingLine  = regexp.MustCompile(`(?m)^#([A-Z_]+)=.*\n`)
 	blankLines   = regexp.MustCompile(`\n{3,}`)
 )
 
-// filterDebianSettings removes the variables that no program of the copy reads from the settings
-// file of the Debian package, with their comments.
+// filterDebianSettings edits the settings file of the Debian package. It removes each variable that
+// no program of the copy reads, and the comment of a group that has no variables left.
 func (p *plan) filterDebianSettings(files fileSet) {
 	const settingsFile = "deploy/debian/default"
 	if _, ok := files[settingsFile]; !ok {

@@ -63,7 +63,7 @@ func isCode(block string) bool { return strings.HasPrefix(strings.TrimSpace(bloc
 // filterPage returns a page without the parts that do not apply to the copy.
 func (f *docFilter) filterPage(page, text string) string {
 	var kept []section
-	skippedLevel := 0 // the level of the section that is being skipped
+	skippedLevel := 0 // the level of the section that is being skipped, or 0
 	for _, s := range splitSections(text) {
 		if skippedLevel > 0 && s.level > skippedLevel {
 			continue
@@ -88,7 +88,7 @@ func (f *docFilter) filterPage(page, text string) string {
 }
 
 // filterBlocks filters the blocks of a section. A sentence that ends with a colon introduces the
-// next block, so one is removed with the other.
+// next block. If either the sentence or that block is removed, the other one is removed too.
 func (f *docFilter) filterBlocks(page string, blocks []string) (kept []string) {
 	introduced := false // the last kept block introduces this one
 	orphaned := false   // the introduction of this block was removed
@@ -163,8 +163,8 @@ func (f *docFilter) filterTable(page, block string) string {
 	return strings.Join(rows, "\n")
 }
 
-// filterParagraph removes the sentences that do not apply. If that includes the first sentence, it
-// removes the entire paragraph, because the other sentences depend on it.
+// filterParagraph removes the sentences that do not apply to the copy. If the first sentence is
+// among them, it removes the entire paragraph, because the other sentences depend on the first.
 func (f *docFilter) filterParagraph(page, paragraph string) string {
 	var kept strings.Builder
 	for i, sentence := range splitSentences(paragraph) {
@@ -211,10 +211,11 @@ func splitBefore(pattern *regexp.Regexp, text string) (parts []string) {
 	return append(parts, text[start:])
 }
 
-// splitSentences splits text after each period and space outside code spans and brackets.
+// splitSentences splits text after each period that is followed by a space or a newline, except
+// inside code spans and brackets.
 func splitSentences(text string) (sentences []string) {
 	start, depth, inCode := 0, 0, false
-	markerLen := len(listItem.FindString(text)) // "1. " is not a sentence
+	markerLen := len(listItem.FindString(text)) // the list marker "1. " does not end a sentence
 	for i, c := range text {
 		switch {
 		case c == '`':

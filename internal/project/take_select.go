@@ -18,7 +18,8 @@ var rootFiles = []string{"go.mod", "go.sum", "LICENSE", ".gitignore"}
 // gatewayDirs are the packages that are copied with the gateway, in addition to its imports.
 var gatewayDirs = []string{".", "deploy", gateway.StandaloneExample}
 
-// checkoutOnly are the files in copied packages that work only with all services present.
+// checkoutOnly lists the files and directories that are never copied, because they work only with
+// all services present.
 var checkoutOnly = []string{
 	"deploy/Dockerfile", "deploy/Dockerfile.dockerignore", "deploy/kubernetes", "deploy/operator",
 	"deploy/installed_test.go", "internal/project/take_system_test.go",
@@ -134,8 +135,9 @@ func (p *plan) addPackage(files fileSet, source *sourceTree, dir string, names [
 	return p.prune(files, sources)
 }
 
-// prune removes from files those Go files of one package that belong to an omitted part, and the
-// tests that need one. It returns the directories that the remaining files import.
+// prune takes the parsed Go files of one package. It removes from the copy each file that belongs
+// to an omitted part, and each test that needs such a part. It returns the directories that the
+// remaining files import.
 func (p *plan) prune(files fileSet, sources []*goFile) (imports []string, err error) {
 	var omitted []*goFile
 	for _, f := range sources {
@@ -146,7 +148,7 @@ func (p *plan) prune(files fileSet, sources []*goFile) (imports []string, err er
 			return nil, fmt.Errorf("%s imports %s, which -without leaves out", f.name, f.imports[i])
 		}
 	}
-	for i := 0; i < len(omitted); i++ { // a test may use a helper of an omitted test
+	for i := 0; i < len(omitted); i++ { // also omit tests that use a helper in an omitted file
 		for _, f := range sources {
 			isGenerated := f.name == storeDir+"/kinds_test.go" // addGeneratedFiles replaces it
 			if isTest(f.name) && !isGenerated && !slices.Contains(omitted, f) && f.dependsOn(omitted[i]) {
@@ -160,7 +162,8 @@ func (p *plan) prune(files fileSet, sources []*goFile) (imports []string, err er
 			continue
 		}
 		for _, dir := range f.imports {
-			// Programs in testdata, such as the template of new, may import what does not exist.
+			// Programs in testdata, such as the template of the "new" command, may import packages
+			// that do not exist.
 			_, err := os.Stat(dir)
 			isAvailable := err == nil && !p.omitsPackage(dir)
 			if !isTestdata(f.name) || isAvailable {
@@ -199,8 +202,8 @@ func (p *plan) omitsFile(name string) bool {
 
 var secretName = regexp.MustCompile(`^\.env($|\.)|\.(env|pem|key|p12|pfx|backup)$|^id_(rsa|ecdsa|ed25519)$`)
 
-// skipReason returns a note if a file of the package in dir must not be copied although git does
-// not ignore it, and otherwise "".
+// skipReason returns a note for the user if a file must not be copied although git does not ignore
+// it. Otherwise it returns "". dir is the directory of the file's package.
 func skipReason(name, dir string) string {
 	if info, err := os.Lstat(name); err == nil && !info.Mode().IsRegular() {
 		return fmt.Sprintf("Skipped %s: it is not a regular file.", name)

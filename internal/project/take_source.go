@@ -23,7 +23,8 @@ type goFile struct {
 	uses     map[string]bool
 }
 
-// parseGoFile reads a Go file regardless of its build constraints. Testdata need not be valid.
+// parseGoFile parses a Go file regardless of its build constraints. An invalid file is an error,
+// unless it is in testdata.
 func parseGoFile(name string, text []byte) (*goFile, error) {
 	f := &goFile{name: name, uses: map[string]bool{}}
 	tree, err := parser.ParseFile(token.NewFileSet(), name, text, 0)
@@ -44,7 +45,7 @@ func parseGoFile(name string, text []byte) (*goFile, error) {
 	for name := range declared {
 		f.declares = append(f.declares, name)
 		if token.IsExported(name) && !strings.HasSuffix(tree.Name.Name, "_test") {
-			f.declares = append(f.declares, "."+name) // for the external test package
+			f.declares = append(f.declares, "."+name) // an external test package uses it as pkg.Name
 		}
 	}
 	for _, ident := range unresolved {
@@ -55,7 +56,8 @@ func parseGoFile(name string, text []byte) (*goFile, error) {
 		case *ast.SelectorExpr:
 			f.uses["."+node.Sel.Name] = true
 		case *ast.FuncDecl:
-			// A method of a type in the same file is covered by the type's name.
+			// Record only the methods of types from other files. A file that uses a type from this
+			// file already depends on this file through the type's name.
 			if node.Recv.NumFields() == 1 && declared[receiverType(node)] == nil {
 				f.declares = append(f.declares, "."+node.Name.Name)
 			}
@@ -93,8 +95,8 @@ func renameModule(files fileSet, newModule string) error {
 	return nil
 }
 
-// renameImports changes import paths only. Other strings keep the old name, because stored data and
-// tokens contain it.
+// renameImports replaces this module's path in a file's imports. Other strings keep the old name,
+// because stored data and tokens contain it.
 func renameImports(source []byte, newModule string) ([]byte, error) {
 	tree, err := parser.ParseFile(token.NewFileSet(), "", source, parser.ImportsOnly)
 	if err != nil {

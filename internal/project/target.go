@@ -37,8 +37,8 @@ func checkTarget(dir string) error {
 	return nil
 }
 
-// isInCheckout reports whether dir is the working directory or would be created under it, also by
-// way of a symbolic link.
+// isInCheckout reports whether dir is the working directory or would be created under it. It
+// follows symbolic links.
 func isInCheckout(dir string) (bool, error) {
 	root, err := resolvePath(".")
 	if err != nil {
@@ -52,7 +52,8 @@ func isInCheckout(dir string) (bool, error) {
 	return err == nil && filepath.IsLocal(relative), nil
 }
 
-// resolvePath returns the absolute path of a file, which need not exist, without symbolic links.
+// resolvePath returns a file's absolute path with all symbolic links resolved. The file need not
+// exist.
 func resolvePath(name string) (string, error) {
 	if !filepath.IsAbs(name) {
 		// The working directory is resolved first, because that is where ".." starts.
@@ -75,7 +76,7 @@ func resolvePath(name string) (string, error) {
 	return filepath.Join(parent, filepath.Base(name)), err
 }
 
-// These follow https://go.dev/ref/mod#go-mod-file-ident.
+// These patterns follow the rules for module paths at https://go.dev/ref/mod#go-mod-file-ident.
 var (
 	pathElement        = regexp.MustCompile(`^[A-Za-z0-9_~]([A-Za-z0-9_~.-]*[A-Za-z0-9_~-])?$`)
 	windowsReserved    = regexp.MustCompile(`(?i)^(con|prn|aux|nul|com[1-9]|lpt[1-9]|[^.]*~[0-9]+)(\.|$)`)

@@ -18,7 +18,8 @@ type copiedFile struct {
 	mode fs.FileMode
 }
 
-// read adds a file of the checkout.
+// read adds a file from the checkout to the set. The copy is always readable and writable by its
+// owner.
 func (files fileSet) read(name string) error {
 	info, err := os.Stat(name)
 	if err != nil {
@@ -42,8 +43,9 @@ func writeFiles(dir string, texts map[string]string) error {
 	return files.write(dir, func() error { return nil })
 }
 
-// write writes the files into a directory that has none of them yet, creates it if necessary, and
-// calls finish. After an error it removes what it created.
+// write writes the files into a directory, which it creates if necessary and which must not contain
+// any of them yet. It then calls the finish function. If either step fails, it removes everything
+// that it has created.
 func (files fileSet) write(dir string, finish func() error) (err error) {
 	created := newPaths(dir, files)
 	defer func() {
