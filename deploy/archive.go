@@ -49,7 +49,12 @@ func buildTarball(files []file, modTime time.Time) ([]byte, error) {
 		headers[f.name] = h
 		bodies[f.name] = f.body
 		for dir := path.Dir(f.name); dir != "."; dir = path.Dir(dir) {
-			headers[dir] = &tar.Header{Typeflag: tar.TypeDir, Name: dir + "/", Mode: 0o755, ModTime: modTime}
+			headers[dir] = &tar.Header{
+				Typeflag: tar.TypeDir,
+				Name:     dir + "/",
+				Mode:     0o755,
+				ModTime:  modTime,
+			}
 		}
 	}
 	var archive bytes.Buffer
@@ -73,11 +78,12 @@ func buildTarball(files []file, modTime time.Time) ([]byte, error) {
 // with a magic line. Each file has a 60-byte header with fixed-width fields (name, time, owner,
 // group, mode and size), and is padded to an even length.
 func buildAr(files []file, modTime time.Time) []byte {
+	const rootID, regularFile = 0, 0o100000
 	var archive bytes.Buffer
 	archive.WriteString("!<arch>\n")
 	for _, f := range files {
 		fmt.Fprintf(&archive, "%-16s%-12d%-6d%-6d%-8o%-10d`\n",
-			f.name, modTime.Unix(), 0, 0, 0o100000|f.mode, len(f.body))
+			f.name, modTime.Unix(), rootID, rootID, regularFile|f.mode, len(f.body))
 		archive.Write(f.body)
 		if len(f.body)%2 == 1 {
 			archive.WriteByte('\n')

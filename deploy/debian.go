@@ -83,8 +83,8 @@ func controlFiles(version, arch string, files []file) ([]file, error) {
 	if err != nil {
 		return nil, err
 	}
-	fields := strings.NewReplacer("VERSION", version, "ARCH", arch, "SIZE", fmt.Sprint(sizeKiB)).
-		Replace(string(control))
+	placeholders := strings.NewReplacer("VERSION", version, "ARCH", arch, "SIZE", fmt.Sprint(sizeKiB))
+	fields := placeholders.Replace(string(control))
 	all := []file{
 		{name: "control", mode: 0o644, body: []byte(fields)},
 		{name: "conffiles", mode: 0o644, body: []byte(conffiles.String())},

@@ -86,8 +86,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	if err := os.MkdirAll(*outDir, 0o755); err != nil {
 		return err
 	}
+	commitTime := time.Unix(commitUnix, 0).UTC()
 	for platform := range strings.SplitSeq(*platforms, ",") {
-		if err := buildRelease(ctx, platform, *outDir, time.Unix(commitUnix, 0).UTC(), stdout); err != nil {
+		if err := buildRelease(ctx, platform, *outDir, commitTime, stdout); err != nil {
 			return fmt.Errorf("%s: %w", platform, err)
 		}
 	}
@@ -144,8 +145,8 @@ func buildRelease(ctx context.Context, platform, outDir string, modTime time.Tim
 	name := strings.Join([]string{gatewayName, version, goos, arch}, "_")
 	// The license, docs[0], is also at the top level. The docs need their own directory, because
 	// "maelstrom" is the name of both a binary and a directory of docs.
-	archive, err := buildTarball(withPrefix(name,
-		slices.Concat(programs, docs[:1], withPrefix("doc", docs))), modTime)
+	contents := slices.Concat(programs, docs[:1], withPrefix("doc", docs))
+	archive, err := buildTarball(withPrefix(name, contents), modTime)
 	if err != nil {
 		return err
 	}
@@ -204,10 +205,11 @@ func buildPrograms(ctx context.Context, goos, arch string) (version string, prog
 		"GOEXPERIMENT=", "GOWORK=off",
 	}
 	args := []string{"build", "-trimpath", "-buildvcs=true", "-ldflags=-s -w", "-o"}
-	for _, targets := range [][]string{
-		append([]string{dir + string(filepath.Separator)}, mains...),
-		{filepath.Join(dir, gatewayName), "."}, // Go would name it after the module
-	} {
+	// The gateway is built separately, because Go would otherwise name its binary after the module.
+	// Each list has the value of -o, followed by the packages.
+	buildServices := append([]string{dir + string(filepath.Separator)}, mains...)
+	buildGateway := []string{filepath.Join(dir, gatewayName), "."}
+	for _, targets := range [][]string{buildServices, buildGateway} {
 		if _, err := commandOutput(ctx, env, "go", slices.Concat(args, targets)...); err != nil {
 			return "", nil, err
 		}

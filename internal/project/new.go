@@ -105,7 +105,8 @@ func nextDefaultPort() int {
 // renderTemplate returns the template's files by name, for a service with the given name and port.
 func renderTemplate(name string, port int) map[string]string {
 	replacer := strings.NewReplacer(
-		`"`+module+"/", `"`+module+"/", // keeps the later pairs from changing the module's path in imports
+		// Replacing the module's path with itself keeps the later pairs from changing it in imports.
+		`"`+module+"/", `"`+module+"/",
 		exampleName, name,
 		capitalize(exampleName), capitalize(name),
 		examplePort, strconv.Itoa(port),

@@ -31,7 +31,7 @@ type plan struct {
 	Dir      string
 	Module   string
 	Services []service
-	Gateway  bool
+	Gateway  bool     // the copy includes the gateway
 	Engines  []engine // the engines that the copy has
 	Without  []string // the names of the parts that the copy omits
 
@@ -47,12 +47,23 @@ type engine struct {
 }
 
 var engines = []engine{
-	{"postgres", "postgres://USER:PASSWORD@HOST/DATABASE",
-		[]string{"internal/sharedlog/pglog", "internal/sharedlog/pgwire", "internal/testserver/postgres"}},
-	{"etcd", "etcd://HOST:2379", []string{"internal/sharedlog/etcdlog", "internal/testserver/etcd"}},
-	{"dynamodb", "dynamodb://TABLE", []string{
-		"internal/sharedlog/dynamolog", "internal/testserver/dynamodb",
-	}},
+	{
+		Name:    "postgres",
+		Example: "postgres://USER:PASSWORD@HOST/DATABASE",
+		dirs: []string{
+			"internal/sharedlog/pglog", "internal/sharedlog/pgwire", "internal/testserver/postgres",
+		},
+	},
+	{
+		Name:    "etcd",
+		Example: "etcd://HOST:2379",
+		dirs:    []string{"internal/sharedlog/etcdlog", "internal/testserver/etcd"},
+	},
+	{
+		Name:    "dynamodb",
+		Example: "dynamodb://TABLE",
+		dirs:    []string{"internal/sharedlog/dynamolog", "internal/testserver/dynamodb"},
+	},
 }
 
 const (
@@ -161,7 +172,8 @@ func (p *plan) chooseParts(without []string) error {
 		p.Without = append(p.Without, gatewayPart)
 	}
 	for _, e := range engines {
-		_, err := os.Stat(storeDir + "/" + e.Name + ".go") // the checkout may itself be a copy
+		// The engine's file is missing if this checkout is itself a copy that left it out.
+		_, err := os.Stat(storeDir + "/" + e.Name + ".go")
 		if err != nil || slices.Contains(without, e.Name) {
 			p.Without = append(p.Without, e.Name)
 		} else {

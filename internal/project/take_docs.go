@@ -106,7 +106,8 @@ func (p *plan) newDocFilter(files fileSet, source *sourceTree) *docFilter {
 		// pages also mention it for other reasons.
 		case len(p.Engines) == 0 && name != "postgres":
 			commands = append(commands, `(?i:\b`+name+`)`)
-		default: // match only commands, because a sentence that names the engine may apply to others too
+		default:
+			// Match only commands, because a sentence that names this engine may apply to others too.
 			commands = append(commands, `\b`+name+`(s?://|ctl)`)
 		}
 	}
@@ -162,7 +163,8 @@ func (f *docFilter) shouldOmitSection(s section) bool {
 			continue
 		}
 		for need := range strings.FieldsSeq(match[1]) {
-			if slices.Contains(f.absent, need) || strings.Contains(need, "/") && !f.present[need] {
+			isMissingPath := strings.Contains(need, "/") && !f.present[need]
+			if isMissingPath || slices.Contains(f.absent, need) {
 				return true
 			}
 		}
@@ -183,7 +185,7 @@ func (f *docFilter) isInstructionForAbsentPart(text string) bool {
 // isDeadLink reports whether a link on a page leads to a file or section that the copy lacks.
 func (f *docFilter) isDeadLink(page, target string) bool {
 	if strings.Contains(target, ":") {
-		return false
+		return false // an external URL
 	}
 	name, anchor, _ := strings.Cut(target, "#")
 	if name != "" {

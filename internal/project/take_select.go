@@ -46,7 +46,7 @@ func (p *plan) selectFiles(source *sourceTree) (fileSet, error) {
 		}
 	}
 	slices.Sort(dirs)
-	for i := 0; i < len(dirs); i++ {
+	for i := 0; i < len(dirs); i++ { // dirs grows as imports are found
 		imports, err := p.addPackage(files, source, dirs[i], packages[dirs[i]])
 		if err != nil {
 			return nil, err
@@ -85,7 +85,8 @@ func groupByPackage(files []string) map[string][]string {
 			}
 			dir = path.Dir(dir)
 		}
-		if dir != "." || name == "openapi.yaml" || isGo(name) && path.Dir(name) == "." {
+		belongsToRoot := name == "openapi.yaml" || isGo(name) && path.Dir(name) == "."
+		if dir != "." || belongsToRoot {
 			packages[dir] = append(packages[dir], name)
 		}
 	}
@@ -112,7 +113,8 @@ func (p *plan) addPackage(files fileSet, source *sourceTree, dir string, names [
 	}
 	var sources []*goFile
 	for _, name := range names {
-		if reason := skipReason(name, dir); reason != "" && !slices.Contains(embedded, name) {
+		reason := skipReason(name, dir)
+		if reason != "" && !slices.Contains(embedded, name) {
 			if !slices.Contains(p.notes, reason) {
 				p.note("%s", reason)
 			}
@@ -142,9 +144,10 @@ func (p *plan) prune(files fileSet, sources []*goFile) (imports []string, err er
 	var omitted []*goFile
 	for _, f := range sources {
 		i := slices.IndexFunc(f.imports, p.omitsPackage)
-		if p.omitsFile(f.name) || i >= 0 && isTest(f.name) {
+		importsOmitted := i >= 0
+		if p.omitsFile(f.name) || importsOmitted && isTest(f.name) {
 			omitted = append(omitted, f)
-		} else if i >= 0 && !isTestdata(f.name) {
+		} else if importsOmitted && !isTestdata(f.name) {
 			return nil, fmt.Errorf("%s imports %s, which -without leaves out", f.name, f.imports[i])
 		}
 	}
