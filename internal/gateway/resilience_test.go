@@ -34,20 +34,20 @@ func TestRateLimitsByAddressSubjectAndRoute(t *testing.T) {
 			routes: `{"routes":{` + routeLimitedBy("address") + "," + routeLimitedBy("subject") + "," +
 				routeLimitedBy("route") + `}}`})
 		from := func(address string) servetest.Client { return g.With("X-Forwarded-For", address) }
-		// useUp sends two allowed requests, and then a rejected one with the same key.
-		useUp := func(route string, first, same servetest.Client) {
+		// exhaustLimit sends two allowed requests, and then a rejected one with the same key.
+		exhaustLimit := func(route string, first, sameKey servetest.Client) {
 			name, path := `"`+route+"."+route+`"`, "/"+route+"/"
 			for _, remaining := range []string{"1", "0"} {
 				first.Get(path).Want(200).WantHeader("Ratelimit", name+";r="+remaining+";t=60").
 					WantHeader("Ratelimit-Policy", name+";q=60;w=3600;dongne-burst=2")
 			}
-			same.Post(path, "{}").WantProblem(429, "rate-limited").WantText(notApplied).
+			sameKey.Post(path, "{}").WantProblem(429, "rate-limited").WantText(notApplied).
 				WantHeader("Retry-After", "60")
 		}
-		useUp("address", from("9.9.9.9"), from("9.9.9.9"))
-		useUp("address", from("2001:db8::1"), from("2001:db8::ffff:1"))
-		useUp("subject", g.asUser("minji"), g.asUser("minji"))
-		useUp("route", g.asUser("minji"), from("9.9.9.1"))
+		exhaustLimit("address", from("9.9.9.9"), from("9.9.9.9"))
+		exhaustLimit("address", from("2001:db8::1"), from("2001:db8::ffff:1"))
+		exhaustLimit("subject", g.asUser("minji"), g.asUser("minji"))
+		exhaustLimit("route", g.asUser("minji"), from("9.9.9.1"))
 		if n := reached.Load(); n != 8 {
 			t.Errorf("%d requests reached the service, want 8", n)
 		}
@@ -115,7 +115,7 @@ func TestOnlyIdempotentRequestsAreRetried(t *testing.T) {
 			name, method, path, body string
 			key                      string
 			statuses                 []int
-			sent, status             int
+			attempts, status         int
 			want                     string // a part of the response body, or the problem's outcome
 		}{
 			{"GET after a 503", "GET", "/chat/", "", "", []int{503}, 2, 200, "answer 200"},
@@ -135,8 +135,8 @@ func TestOnlyIdempotentRequestsAreRetried(t *testing.T) {
 		} {
 			s.script(c.statuses...)
 			g.Do(c.method, c.path, c.body, "Idempotency-Key", c.key).Want(c.status).WantText(c.want)
-			if received := s.receivedBodies(); !slices.Equal(received, slices.Repeat([]string{c.body}, c.sent)) {
-				t.Errorf("%s: the bodies %q arrived, want %q %d times", c.name, received, c.body, c.sent)
+			if received := s.receivedBodies(); !slices.Equal(received, slices.Repeat([]string{c.body}, c.attempts)) {
+				t.Errorf("%s: the bodies %q arrived, want %q %d times", c.name, received, c.body, c.attempts)
 			}
 			s.script()
 			g.Get(c.path) // a success, so that the circuit stays closed

@@ -166,7 +166,7 @@ func timeUntilAbort(
 }
 
 func TestGroupCheckTiming(t *testing.T) {
-	const member, down = `{"active":true,"in_group":true}`, ""
+	const memberBody, noResponse = `{"active":true,"in_group":true}`, ""
 	for name, c := range map[string]struct {
 		from, until time.Duration // in this period, auth responds with body instead of member
 		body        string
@@ -175,19 +175,19 @@ func TestGroupCheckTiming(t *testing.T) {
 		"keeps the group": {},
 		"loses it": {time.Hour, 24 * time.Hour, `{"active":true,"in_group":false}`, time.Hour,
 			61 * time.Minute},
-		"short outage": {time.Hour, 63 * time.Minute, down, 0, 0},
-		"long outage":  {time.Hour, 24 * time.Hour, down, 63 * time.Minute, 65 * time.Minute},
+		"short outage": {time.Hour, 63 * time.Minute, noResponse, 0, 0},
+		"long outage":  {time.Hour, 24 * time.Hour, noResponse, 63 * time.Minute, 65 * time.Minute},
 		"older auth":   {0, 24 * time.Hour, `{"active":true}`, 4 * time.Minute, 5 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				start := time.Now()
 				auth := roundTripFunc(func(r *http.Request) (*http.Response, error) {
-					body := member
+					body := memberBody
 					if at := time.Since(start); c.from <= at && at < c.until {
 						body = c.body
 					}
-					if body == down {
+					if body == noResponse {
 						<-r.Context().Done()
 						return nil, errors.New("timeout")
 					}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestSelectRoutes(t *testing.T) {
-	off := func(services string) string {
+	routesDisabling := func(services string) string {
 		return routesFile(t, `{"routes": {"`+strings.ReplaceAll(services, " ", `": false, "`)+`": false}}`)
 	}
 	// With the services, 128 routes with two rate limits each.
@@ -19,21 +19,21 @@ func TestSelectRoutes(t *testing.T) {
 	}
 	manyRates += "}}"
 	for _, c := range []struct {
-		named, routes string
-		want          string // the enabled services
-		wantErr       string
+		requested, routes string
+		want              string // the enabled services
+		wantErr           string
 	}{
 		{"", "", "auth chat geo market pay search", ""},
 		{"chat pay", "", "auth chat pay", ""},
 		{"auth", "", "auth", ""},
 		{"search", "", "auth geo search", ""},
-		{"search", off("geo"), "auth search", ""},
-		{"chat", off("auth"), "chat", ""},
+		{"search", routesDisabling("geo"), "auth search", ""},
+		{"chat", routesDisabling("auth"), "chat", ""},
 		{"market", "", "auth chat geo market search", ""},
 		{"", routesFile(t, `{"routes": {"market": {"upstream": "http://127.0.0.1:9"}}}`),
 			"auth chat geo pay search", ""},
-		{"", off("chat pay"), "auth geo market search", ""},
-		{"chat", off("chat"), "", "cannot start chat, because ROUTES="},
+		{"", routesDisabling("chat pay"), "auth geo market search", ""},
+		{"chat", routesDisabling("chat"), "", "cannot start chat, because ROUTES="},
 		{"chat chta", "", "", `unknown service "chta"; available: auth, chat, geo, market, pay, search`},
 		{"", routesFile(t, manyRates), "", "ROUTES: 256 rate limits"},
 		{"", "none.json", "", "ROUTES: "},
@@ -47,10 +47,10 @@ func TestSelectRoutes(t *testing.T) {
 			all = append(all, newTestBackend(name, spec))
 		}
 		all[3].Dir = "examples/market"
-		_, err := selectRoutes(all, strings.Fields(c.named), c.routes)
+		_, err := selectRoutes(all, strings.Fields(c.requested), c.routes)
 		if c.wantErr != "" {
 			if err == nil || !strings.Contains(err.Error(), c.wantErr) {
-				t.Errorf("selectRoutes(%q, %s): %v, want %q", c.named, c.routes, err, c.wantErr)
+				t.Errorf("selectRoutes(%q, %s): %v, want %q", c.requested, c.routes, err, c.wantErr)
 			}
 			continue
 		}
@@ -61,7 +61,7 @@ func TestSelectRoutes(t *testing.T) {
 			}
 		}
 		if diff := cmp.Diff(c.want, strings.Join(got, " ")); err != nil || diff != "" {
-			t.Errorf("selectRoutes(%q, %s): %v, mismatch (-want +got):\n%s", c.named, c.routes, err, diff)
+			t.Errorf("selectRoutes(%q, %s): %v, mismatch (-want +got):\n%s", c.requested, c.routes, err, diff)
 		}
 	}
 }

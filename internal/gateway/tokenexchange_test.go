@@ -81,18 +81,18 @@ func TestUpstreamTokenOpensNoOtherApp(t *testing.T) {
 		minji.Get("/staff/").Want(200) // the blog must not get this token from the cache
 		<-seen
 		minji.Get("/blog/").Want(200)
-		blog := strings.TrimPrefix(<-seen, "Bearer ")
+		blogToken := strings.TrimPrefix(<-seen, "Bearer ")
 		for _, path := range []string{"/blog/", "/chat/"} {
-			g.Bearer(blog).Get(path).Want(200)
+			g.Bearer(blogToken).Get(path).Want(200)
 			g.wantUpstreamToken(seen)
 		}
-		basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("x:"+blog))
+		basic := "Basic " + base64.StdEncoding.EncodeToString([]byte("x:"+blogToken))
 		for _, path := range []string{"/blogs/", "/staff/", "/quiet/", "/open/"} {
-			for _, value := range []string{"Bearer " + blog, "token " + blog, basic} {
+			for _, value := range []string{"Bearer " + blogToken, "token " + blogToken, basic} {
 				g.Get(path, "Authorization", value).WantProblem(403, "scope-missing")
 			}
 		}
-		g.Get("/staff/", "Cookie", accessCookie+"="+blog).Want(401)
+		g.Get("/staff/", "Cookie", accessCookie+"="+blogToken).Want(401)
 		if len(seen) > 0 {
 			t.Errorf("another app received %q, want no request", <-seen)
 		}

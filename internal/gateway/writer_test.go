@@ -40,7 +40,7 @@ type replica struct {
 	url      *url.URL
 	notReady atomic.Bool
 	shards   atomic.Value // the string in ShardsHeader
-	write    atomic.Value // a handler that runs before the response to a POST
+	onPost   atomic.Value // a handler that runs before the response to a POST
 }
 
 // startReplicas starts the processes a, b and c, whose addresses sort in that order.
@@ -55,7 +55,7 @@ func startReplicas(t *testWorld) []*replica {
 			if r.URL.Path == "/ready" && p.notReady.Load() {
 				w.WriteHeader(http.StatusServiceUnavailable)
 			}
-			if write, ok := p.write.Load().(func(http.ResponseWriter)); ok && r.Method == "POST" {
+			if write, ok := p.onPost.Load().(func(http.ResponseWriter)); ok && r.Method == "POST" {
 				write(w)
 			}
 			io.WriteString(w, name)
@@ -155,10 +155,10 @@ func TestWritesAvoidStalledProcess(t *testing.T) {
 			g.wantReplicas("POST", "/pay/items", want)
 		}
 
-		a.write.Store(reject(http.StatusConflict))
+		a.onPost.Store(reject(http.StatusConflict))
 		wantWriter("aaa")
 
-		a.write.Store(reject(http.StatusServiceUnavailable))
+		a.onPost.Store(reject(http.StatusServiceUnavailable))
 		wantWriter("abbb")
 		g.wantReplicas("GET", "/pay/items", "abc")
 		advanceTime(stallDuration)
@@ -166,7 +166,7 @@ func TestWritesAvoidStalledProcess(t *testing.T) {
 		advanceTime(stallDuration)
 
 		release := make(chan struct{})
-		a.write.Store(func(http.ResponseWriter) { <-release })
+		a.onPost.Store(func(http.ResponseWriter) { <-release })
 		var waiting sync.WaitGroup
 		for range 2 { // the second write must not extend the deadline
 			waiting.Go(func() { wantWriter("a") })
@@ -179,11 +179,11 @@ func TestWritesAvoidStalledProcess(t *testing.T) {
 
 		// After an outage of the store for all processes, the usual order returns.
 		for _, p := range replicas {
-			p.write.Store(reject(http.StatusServiceUnavailable))
+			p.onPost.Store(reject(http.StatusServiceUnavailable))
 		}
 		wantWriter("aaabc")
 		for _, p := range replicas {
-			p.write.Store(func(http.ResponseWriter) {})
+			p.onPost.Store(func(http.ResponseWriter) {})
 		}
 		wantWriter("aaa")
 	})
@@ -197,7 +197,7 @@ func TestSlowProcessKeepsItsWrites(t *testing.T) {
 		// wantSecondWriter checks where a write goes shortly before a slow write completes.
 		wantSecondWriter := func(want string) {
 			t.Helper()
-			a.write.Store(func(http.ResponseWriter) { time.Sleep(latency) })
+			a.onPost.Store(func(http.ResponseWriter) { time.Sleep(latency) })
 			var slow sync.WaitGroup
 			slow.Go(func() { g.wantReplicas("POST", "/pay/items", "a") })
 			advanceTime(latency - time.Millisecond)
@@ -214,7 +214,7 @@ func TestSlowProcessKeepsItsWrites(t *testing.T) {
 
 func TestWriteIsRetriedAtNextProcess(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		startReplicas(t)[0].write.Store(func(http.ResponseWriter) { panic(http.ErrAbortHandler) })
+		startReplicas(t)[0].onPost.Store(func(http.ResponseWriter) { panic(http.ErrAbortHandler) })
 		g := openReplicated(t, "pay", writerSpec, replicaURLs)
 		g.With("Idempotency-Key", "k").Post("/pay/items", nil).WantBody("b")
 		g.Post("/pay/items", nil).WantProblem(502, "service-down").WantText(outcomeUnknown)
