@@ -34,7 +34,8 @@ func TestRateLimitsByAddressSubjectAndRoute(t *testing.T) {
 			routes: `{"routes":{` + routeLimitedBy("address") + "," + routeLimitedBy("subject") + "," +
 				routeLimitedBy("route") + `}}`})
 		from := func(address string) servetest.Client { return g.With("X-Forwarded-For", address) }
-		// exhaustLimit sends two allowed requests, and then a rejected one with the same key.
+		// exhaustLimit sends two allowed requests from the first client. It then checks that a
+		// request from the second client, which has the same rate limit key, is rejected.
 		exhaustLimit := func(route string, first, sameKey servetest.Client) {
 			name, path := `"`+route+"."+route+`"`, "/"+route+"/"
 			for _, remaining := range []string{"1", "0"} {
@@ -153,7 +154,7 @@ func TestRetryBudget(t *testing.T) {
 			s.script(503)
 			g.Get("/chat/")
 		}
-		// The budget is a fifth of the requests, and 30 more.
+		// The budget is a fifth of the 50 requests plus 30, which is 40 retries.
 		g.Get("/metrics").WantText(`gateway_retries_total{route="chat"} 40`, "gateway_retries_refused_total 10")
 	})
 }
@@ -319,7 +320,8 @@ func TestEvictionDuringHealthCheck(t *testing.T) {
 	}
 }
 
-// A token that cannot be verified is not treated as invalid.
+// While auth is down, a token cannot be verified. The request gets a 503, and not the 401 of an
+// invalid token.
 func TestTokensGet503WhileAuthIsDown(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		t.auth.url = statusService(t, 503)

@@ -144,7 +144,8 @@ func (neverRevoked) AfterRevoked(*token.Claims, func()) func() { return func() {
 func (neverRevoked) Age() time.Duration                        { return 0 }
 
 // timeUntilAbort watches a response whose token expires after 5 minutes. It returns the time until
-// the response is aborted, or 0 if that does not happen within a day.
+// the response is aborted, or 0 if that does not happen within a day. A nil auth stands for another
+// identity provider, and a length of -1 for an unknown Content-Length.
 func timeUntilAbort(
 	t *testing.T, auth http.RoundTripper, groups []string, session string, length int64, stream bool,
 ) time.Duration {
@@ -168,9 +169,9 @@ func timeUntilAbort(
 func TestGroupCheckTiming(t *testing.T) {
 	const memberBody, noResponse = `{"active":true,"in_group":true}`, ""
 	for name, c := range map[string]struct {
-		from, until time.Duration // in this period, auth responds with body instead of member
+		from, until time.Duration // in this period, auth responds with body instead of memberBody
 		body        string
-		min, max    time.Duration // the range of the time until the abort
+		min, max    time.Duration // the range of the time until the abort; 0 if there is none
 	}{
 		"keeps the group": {},
 		"loses it": {time.Hour, 24 * time.Hour, `{"active":true,"in_group":false}`, time.Hour,

@@ -60,7 +60,8 @@ func TestRewriteLocation(t *testing.T) {
 	}
 }
 
-// An app gets its prefix exactly once, whichever of the X-Forwarded headers it honors.
+// An app's redirects and cookies get the route's prefix exactly once, no matter which of the
+// X-Forwarded headers the app honors.
 func TestPrefixIsAddedOnce(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		app := startService(t, func(w http.ResponseWriter, r *http.Request) {

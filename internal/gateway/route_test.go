@@ -115,6 +115,7 @@ func TestReadRoutesRejectsInvalidFiles(t *testing.T) {
 			}
 		}
 	}
+	// Each value is a part of the expected error. An empty value accepts any error.
 	for text, want := range map[string]string{
 		`{"routes":{"images":{}}}`:                                               "routes.images: upstream",
 		`{"routes":{"images":false}}`:                                            "routes.images",

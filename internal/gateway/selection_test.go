@@ -12,7 +12,8 @@ func TestSelectRoutes(t *testing.T) {
 	routesDisabling := func(services string) string {
 		return routesFile(t, `{"routes": {"`+strings.ReplaceAll(services, " ", `": false, "`)+`": false}}`)
 	}
-	// With the services, 128 routes with two rate limits each.
+	// These 122 routes and the 6 services have two rate limits each, which is one too many in
+	// total.
 	manyRates := `{"routes":{"a":{"upstream":"http://a"}`
 	for i := range 121 {
 		manyRates += fmt.Sprintf(`,"a%d":{"upstream":"http://a"}`, i)

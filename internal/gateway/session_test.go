@@ -66,7 +66,8 @@ func wantCleared(r *servetest.Reply) {
 	}
 }
 
-// wantSessionCookies checks that a reply sets both cookies of a session. Those with a prefix must be secure.
+// wantSessionCookies checks that a reply sets both cookies of a session. If their names have a
+// prefix, such as __Host-, the cookies must be Secure.
 func wantSessionCookies(r *servetest.Reply, prefix, domain string) {
 	r.T.Helper()
 	var want []*http.Cookie
@@ -115,7 +116,7 @@ func TestFailedLogInSetsNoCookies(t *testing.T) {
 		g := startGateway(t, gatewaySetup{})
 		for _, c := range []struct {
 			body, want string
-			status     int // of auth's response; 0 for the normal one
+			status     int // the status that auth is forced to return, or 0
 		}{
 			{"login=minji&password=wrong&next=/chat/", "/login?next=%2Fchat%2F&refused=credentials-wrong", 0},
 			{"login=minji&password=right", "/login?next=%2F&refused=auth-away", 502},
@@ -160,7 +161,7 @@ func TestCookiesBecomeToken(t *testing.T) {
 			{cookie + `; theme="dark"; odd=a,b c` + "\r\nCookie: x=y",
 				bearer + "Cookie: theme=\"dark\"; odd=a,b c\r\nCookie: x=y\r\n" + minji, "Cookie"},
 			{"x=y\r\nCookie: " + cookie, bearer + "Cookie: x=y\r\n" + minji, "Cookie"},
-			// This name is only for HTTPS.
+			// A __Host- cookie counts only over HTTPS, so here it is removed but not used.
 			{"__Host-" + accessCookie + "=" + access + "; a=b", "Cookie: a=b\r\n", ""},
 			{"dongne_theme=dark", "Cookie: dongne_theme=dark\r\n", ""},
 		} {
@@ -174,7 +175,7 @@ func TestCookiesBecomeToken(t *testing.T) {
 	})
 }
 
-// Tokens that expire soon are refreshed once, however many requests have them.
+// A token that expires soon is refreshed only once, even if many concurrent requests have it.
 func TestConcurrentRequestsShareOneRefresh(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		g := startWithChat(t, headerEchoService(t))
@@ -246,6 +247,7 @@ func TestCookiesOfEarlierReleaseAreRenamed(t *testing.T) {
 			}
 			wantMinji(g.Get("/chat/", "Cookie", cookiesOf(reply))).WantHeader("Set-Cookie", "")
 		}
+		// This JWT names the issuer of another installation.
 		other := "e30." +
 			base64.RawURLEncoding.EncodeToString([]byte(`{"iss":"http://127.0.0.1:8090/auth"}`)) + ".c2ln"
 		g.Get("/chat/", "Cookie", "dongne_access="+other+"; dongne_refresh=dr_unknown").

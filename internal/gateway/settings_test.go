@@ -18,6 +18,7 @@ func TestInvalidSettings(t *testing.T) {
 	defer taken.Close()
 	addr := taken.Addr().String()
 	_, port, _ := net.SplitHostPort(addr)
+	// Each value is a part of the expected error, or "<nil>" if the settings are valid.
 	for environ, want := range map[string]string{
 		"":                              "<nil>",
 		"HOST=0.0.0.0":                  "<nil>",

@@ -99,7 +99,8 @@ func merge(t *testing.T, backends []*Backend, routes ...Route) *yaml.Node {
 	return merged.Root
 }
 
-// If a route requires a token, its operations accept nothing else. An app at "/" hides the page.
+// If a route requires a token, the merged spec lists no other security scheme for its operations.
+// An app at "/" removes the start page from the spec.
 func TestMergeSpecsFollowsRoutes(t *testing.T) {
 	merged := merge(t, []*Backend{newTestBackend("chat", chatSpec), newTestBackend("geo", chatSpec)},
 		Route{Name: "chat", Auth: AuthRequired}, Route{Name: "geo"}, Route{Path: "/"})
@@ -116,7 +117,8 @@ func TestMergeSpecsFollowsRoutes(t *testing.T) {
 	}
 }
 
-// A spec with an error is left out with a warning. The gateway still reads the rest of it.
+// A spec with an error is left out of the merged spec, with a warning. The gateway still reads the
+// valid parts of that spec, and routes requests to its service.
 func TestInvalidSpecIsWarning(t *testing.T) {
 	b := newTestBackend("shop", strings.NewReplacer(
 		"  title: shop\n", "  title: @shop\n  summary: Sell: things\n  x-needs: chat geo\n",

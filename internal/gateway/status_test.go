@@ -81,7 +81,7 @@ func TestStatusListsFailedAndSlowRequests(t *testing.T) {
 		for range 2 * maxTroubles {
 			g.router.Proxy("pay").recordResponse(httptest.NewRequest("GET", "/", nil), 200, slowRequest)
 		}
-		// Only the first hashes a password.
+		// Only the first path hashes a password, so only the second counts as slow.
 		for _, path := range []string{"/auth/login", "/auth/oauth2/introspect"} {
 			g.router.Proxy("auth").recordResponse(httptest.NewRequest("POST", path, nil), 200, slowRequest)
 		}
@@ -111,7 +111,7 @@ func TestStatusListsFailedAndSlowRequests(t *testing.T) {
 	})
 }
 
-// A service is probed once per interval, however many clients request the status.
+// A service is probed once per interval, no matter how many clients request the status.
 func TestReadinessProbesAreShared(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		var probes atomic.Int64

@@ -193,8 +193,9 @@ func TestHEADInformationalResponsesAndTrailers(t *testing.T) {
 const websocketHeaders = "Connection: Upgrade\r\nUpgrade: websocket\r\n" +
 	"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13"
 
-// streamingService returns a service that responds with a WebSocket that echoes, or else with an event
-// stream. Both start with a greeting. The service reports on ended when a connection closes.
+// streamingService returns a service that responds to a WebSocket handshake with a connection that
+// echoes its input, and to any other request with an event stream. Both start with a greeting. The
+// returned channel receives a value when a connection closes.
 func streamingService(t *testWorld) (target *url.URL, ended chan bool) {
 	ended = make(chan bool, 1)
 	return rawService(t, func(c rawConn, r *http.Request) {
@@ -218,7 +219,7 @@ func (g *testGateway) openSocket(path, token string) rawConn {
 }
 
 func (c rawConn) wantEcho() {
-	const data = "GET / HTTP/1.1 \x00\n" // the scanner would reject it
+	const data = "GET / HTTP/1.1 \x00\n" // package edge would reject this if it still parsed the connection
 	c.send(data)
 	wantRead(c.t, c.in, data)
 }

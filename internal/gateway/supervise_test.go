@@ -180,7 +180,7 @@ func TestSuperviseRestarts(t *testing.T) {
 func TestSuperviseGivesUpOnlyIfAuthNeverListens(t *testing.T) {
 	for _, test := range []struct {
 		service   string
-		listensAt int // the number of the start that listens, or 0 for none
+		listensAt int // the process listens at this start, counted from 1; 0 means never
 		givesUp   bool
 	}{{"auth", 0, true}, {"auth", 1, false}, {"auth", maxAuthStarts, false}, {"pay", 0, false}} {
 		synctest.Test(t, func(t *testing.T) {

@@ -52,7 +52,7 @@ func TestThirdPartyGetsOnlyUpstreamTokens(t *testing.T) {
 		}
 		g.Get("/shop/", "Cookie", accessCookie+"="+access)
 		g.wantUpstreamToken(seen)
-		t.wantCount("exchange", 4) // for the token and the key, on each route
+		t.wantCount("exchange", 4) // one for the token and one for the API key, on each of two routes
 		advanceTime(upstreamTokenLifetime)
 		g.Bearer("dk_1").Get("/shop/")
 		g.wantUpstreamToken(seen)
@@ -78,7 +78,7 @@ func TestUpstreamTokenOpensNoOtherApp(t *testing.T) {
 	"quiet": {"upstream":%[1]q,"pass_token":false},
 	"open": {"upstream":%[1]q,"auth":"none"}}}`, target)})
 		minji := g.asUser("minji", "staff")
-		minji.Get("/staff/").Want(200) // the blog must not get this token from the cache
+		minji.Get("/staff/").Want(200) // caches a token, which the blog must not get
 		<-seen
 		minji.Get("/blog/").Want(200)
 		blogToken := strings.TrimPrefix(<-seen, "Bearer ")

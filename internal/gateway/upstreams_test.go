@@ -13,7 +13,7 @@ import (
 )
 
 // Replicas share a route's requests. A replica that is unreachable or fails its health check gets
-// none until it recovers, and clients see no errors.
+// no requests until it recovers, and clients see no errors.
 func TestReplicasShareRequestsAndSkipUnhealthy(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		var bUnhealthy atomic.Bool
@@ -30,7 +30,8 @@ func TestReplicasShareRequestsAndSkipUnhealthy(t *testing.T) {
 			routes: fmt.Sprintf(
 				`{"defaults":{"rates":[]},"routes":{"shop":{"upstreams":[%q,%q],"health":"/health"}}}`, a, b),
 		})
-		// wantServers checks which servers respond to six requests after the next health check.
+		// wantServers sends six requests after the next health check, and compares the sorted names
+		// of the servers that respond with its argument.
 		wantServers := func(want string) {
 			t.Helper()
 			advanceTime(4 * checkInterval)

@@ -66,7 +66,8 @@ func startReplicas(t *testWorld) []*replica {
 	return all
 }
 
-// openReplicated opens a gateway for one service, and lets it check the processes.
+// openReplicated opens a gateway for one service with the given replica URLs, and waits for their
+// first health check.
 func openReplicated(t *testWorld, name, spec, urls string) *testGateway {
 	g := startGateway(t, gatewaySetup{routes: noRateLimits, targets: targets{name: nil},
 		specs: stringMap{name: spec},
@@ -78,7 +79,9 @@ func openReplicated(t *testWorld, name, spec, urls string) *testGateway {
 
 const replicaURLs = "http://a:80,http://b:80,http://c:80"
 
-// wantReplicas sends one request for each letter of want, and compares the sorted responses with it.
+// wantReplicas checks which replicas respond to a series of requests. Each letter of want stands
+// for one request, and is the name of a replica. The names are sorted, so "abb" means that a
+// responds once and b twice, in any order.
 func (g *testGateway) wantReplicas(method, path, want string) {
 	g.t.Helper()
 	var got []string
@@ -102,7 +105,8 @@ func TestWritesGoToOneProcess(t *testing.T) {
 			g.wantReplicas("POST", "/pay/query", "abc")
 			g.wantReplicas("POST", "/pay/unknown", "abc")
 
-			// If writes advanced the rotation, two between reads would send every read to one process.
+			// Writes must not advance the round-robin counter. If they did, two writes after each
+			// read would send all reads to the same one of the three processes.
 			reads := map[string]int{}
 			for range 6 {
 				reads[g.Get("/pay/items").Body]++
@@ -226,7 +230,7 @@ func TestChatShardsAreSpread(t *testing.T) {
 	simulate(t, func(t *testWorld) {
 		replicas := startReplicas(t)
 		g := openReplicated(t, "chat", writerSpec, replicaURLs)
-		g.wantReplicas("POST", messages(1), "abc") // older processes report no number
+		g.wantReplicas("POST", messages(1), "abc") // older processes do not report the number of shards
 
 		replicas[2].shards.Store("4") // one upgraded process is enough
 		advanceTime(checkInterval)
@@ -234,7 +238,8 @@ func TestChatShardsAreSpread(t *testing.T) {
 			g.wantReplicas("POST", messages(shard), want)
 		}
 		g.wantReplicas("POST", "/chat/rooms", "aaa")
-		g.wantReplicas("POST", "/chat/rooms/%ED%95%9C!/messages", "aaa") // chat rejects it
+		// An invalid room ID, which chat would reject.
+		g.wantReplicas("POST", "/chat/rooms/%ED%95%9C!/messages", "aaa")
 
 		replicas[1].notReady.Store(true)
 		advanceTime(checkInterval)
