@@ -114,9 +114,9 @@ func TestOnlyIdempotentRequestsAreRetried(t *testing.T) {
 		"chat":{"retries":{"attempts":3,"body_bytes_max":10}},"once":{"retries":{"attempts":1}}}}`})
 		for _, c := range []struct {
 			name, method, path, body string
-			key                      string
-			statuses                 []int
-			attempts, status         int
+			key                      string // the Idempotency-Key
+			statuses                 []int  // the service's responses; 0 breaks the connection
+			attempts, status         int    // the expected number of attempts, and the client's status
 			want                     string // a part of the response body, or the problem's outcome
 		}{
 			{"GET after a 503", "GET", "/chat/", "", "", []int{503}, 2, 200, "answer 200"},
@@ -130,13 +130,16 @@ func TestOnlyIdempotentRequestsAreRetried(t *testing.T) {
 			{"POST", "POST", "/chat/", "body", "", []int{503}, 1, 503, "answer 503"},
 			{"POST with a broken connection", "POST", "/chat/", "body", "", []int{0}, 1, 502, "unknown"},
 			{"PATCH", "PATCH", "/chat/", "body", "", []int{503}, 1, 503, "answer 503"},
-			{"a body that is too long to buffer", "PUT", "/chat/", "eleven bytes", "", []int{503},
-				1, 503, "answer 503"},
+			{
+				"a body that is too long to buffer",
+				"PUT", "/chat/", "eleven bytes", "", []int{503}, 1, 503, "answer 503",
+			},
 			{"one attempt", "GET", "/once/", "", "", []int{503}, 1, 503, "answer 503"},
 		} {
 			s.script(c.statuses...)
 			g.Do(c.method, c.path, c.body, "Idempotency-Key", c.key).Want(c.status).WantText(c.want)
-			if received := s.receivedBodies(); !slices.Equal(received, slices.Repeat([]string{c.body}, c.attempts)) {
+			received := s.receivedBodies()
+			if !slices.Equal(received, slices.Repeat([]string{c.body}, c.attempts)) {
 				t.Errorf("%s: the bodies %q arrived, want %q %d times", c.name, received, c.body, c.attempts)
 			}
 			s.script()
@@ -251,10 +254,8 @@ func TestDeadCandidateFallsBackToPrimary(t *testing.T) {
 // caller's identity.
 func TestDeadCandidateAndPrimaryUseFallback(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		g := startGateway(t,
-			gatewaySetup{routes: fmt.Sprintf(
-				`{"defaults":{"retries":{"attempts":3}},"routes":{"shop":{"upstream":%q,"fallback":%q}}}`,
-				unreachableURL, headerEchoService(t))})
+		const routes = `{"defaults":{"retries":{"attempts":3}},"routes":{"shop":{"upstream":%q,"fallback":%q}}}`
+		g := startGateway(t, gatewaySetup{routes: fmt.Sprintf(routes, unreachableURL, headerEchoService(t))})
 		g.startCanary("shop", unreachableURL.JoinPath("v2"), 100)
 		g.asUser("minji").Post("/shop/", "{}").WantBody(forwardedHeaders)
 	})
@@ -296,10 +297,10 @@ func TestEvictionKeepsUnhealthyEndpoint(t *testing.T) {
 		for i := range 100 {
 			proxy.endpointFor(upstreamURL(1 + i))
 		}
-		if len(proxy.endpoints) != maxEndpoints || proxy.endpointFor(upstreamURL(0)) != failing {
-			t.Errorf("%d endpoints, including the failing one: %v; want maxEndpoints and true",
-				len(proxy.endpoints),
-				proxy.endpointFor(upstreamURL(0)) == failing)
+		count := len(proxy.endpoints)
+		keptFailing := proxy.endpointFor(upstreamURL(0)) == failing
+		if count != maxEndpoints || !keptFailing {
+			t.Errorf("%d endpoints, including the failing one: %v; want maxEndpoints and true", count, keptFailing)
 		}
 	})
 }

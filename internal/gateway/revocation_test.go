@@ -92,7 +92,8 @@ func TestResponsesAreAbortedWhenAccessIsLost(t *testing.T) {
 			loseAccess(t.auth)
 			advanceTime(groupCheckInterval)
 			if after := pending.Load(); before != int64(len(abortChecks)) || after != 0 {
-				t.Fatalf("want %d open requests before the loss of access and none after it, got %d and %d", len(abortChecks), before, after)
+				t.Fatalf("got %d open requests before the loss of access and %d after it, want %d and 0",
+					before, after, len(abortChecks))
 			}
 			for _, wantAborted := range abortChecks {
 				wantAborted(status)
@@ -174,11 +175,19 @@ func TestGroupCheckTiming(t *testing.T) {
 		min, max    time.Duration // the range of the time until the abort; 0 if there is none
 	}{
 		"keeps the group": {},
-		"loses it": {time.Hour, 24 * time.Hour, `{"active":true,"in_group":false}`, time.Hour,
-			61 * time.Minute},
-		"short outage": {time.Hour, 63 * time.Minute, noResponse, 0, 0},
-		"long outage":  {time.Hour, 24 * time.Hour, noResponse, 63 * time.Minute, 65 * time.Minute},
-		"older auth":   {0, 24 * time.Hour, `{"active":true}`, 4 * time.Minute, 5 * time.Minute},
+		"loses it": {
+			from: time.Hour, until: 24 * time.Hour, body: `{"active":true,"in_group":false}`,
+			min: time.Hour, max: 61 * time.Minute,
+		},
+		"short outage": {from: time.Hour, until: 63 * time.Minute, body: noResponse},
+		"long outage": {
+			from: time.Hour, until: 24 * time.Hour, body: noResponse,
+			min: 63 * time.Minute, max: 65 * time.Minute,
+		},
+		"older auth": {
+			until: 24 * time.Hour, body: `{"active":true}`,
+			min: 4 * time.Minute, max: 5 * time.Minute,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -194,7 +203,9 @@ func TestGroupCheckTiming(t *testing.T) {
 					}
 					return &http.Response{StatusCode: 200, Body: io.NopCloser(strings.NewReader(body))}, nil
 				})
-				if got := timeUntilAbort(t, auth, []string{"staff"}, "s_1", -1, true); got < c.min || got > c.max {
+				const unknownLength, isStream = -1, true
+				got := timeUntilAbort(t, auth, []string{"staff"}, "s_1", unknownLength, isStream)
+				if got < c.min || got > c.max {
 					t.Errorf("aborted after %v, want %v to %v", got, c.min, c.max)
 				}
 			})
@@ -211,15 +222,15 @@ func TestTokenExpiryAbortsOnlySessionlessResponses(t *testing.T) {
 		session string
 		length  int64
 		stream  bool
-		want    time.Duration
+		want    time.Duration // the time until the abort, or 0 if there is none
 	}{
-		"user's stream":                 {auth, nil, "s_1", -1, true, 0},
-		"user's export":                 {auth, nil, "s_1", -1, false, 0},
-		"service's stream":              {auth, nil, "", -1, true, expiry},
-		"service's export":              {auth, nil, "", -1, false, 0},
-		"other provider, chunked":       {nil, nil, "", -1, false, expiry},
-		"other provider, file":          {nil, nil, "", 1000, false, 0},
-		"other provider, file of group": {nil, []string{"staff"}, "", 1000, false, expiry},
+		"user's stream":                 {auth: auth, session: "s_1", length: -1, stream: true},
+		"user's export":                 {auth: auth, session: "s_1", length: -1},
+		"service's stream":              {auth: auth, length: -1, stream: true, want: expiry},
+		"service's export":              {auth: auth, length: -1},
+		"other provider, chunked":       {length: -1, want: expiry},
+		"other provider, file":          {length: 1000},
+		"other provider, file of group": {groups: []string{"staff"}, length: 1000, want: expiry},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			if got := timeUntilAbort(t, c.auth, c.groups, c.session, c.length, c.stream); got != c.want {

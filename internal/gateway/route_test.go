@@ -39,20 +39,39 @@ func TestReadRoutes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	base := Route{Auth: AuthRequired, Identity: []identity.Attribute{identity.User}, PassToken: true,
-		Compress: true, Timeout: 2 * time.Second, MaxBodyBytes: 10, Retries: Retries{3, 20},
-		Rates: []Rate{{ByRoute, 10, time.Second, 10}}}
+	base := Route{
+		Auth:         AuthRequired,
+		Identity:     []identity.Attribute{identity.User},
+		PassToken:    true,
+		Compress:     true,
+		Timeout:      2 * time.Second,
+		MaxBodyBytes: 10,
+		Retries:      Retries{Attempts: 3, MaxBodyBytes: 20},
+		Rates:        []Rate{{By: ByRoute, Requests: 10, Window: time.Second, Burst: 10}},
+	}
 	chat, logs, pay := base, base, base
 	chat.Name, logs.Name, pay.Name = "chat", "logs", "pay"
 	chat.Path, logs.Path, pay.Path = "/chat/", "/logs/", "/pay/"
-	want := []Route{chat, {
-		Name: "images", Path: "/images/", Identity: []identity.Attribute{identity.User}, PassToken: true,
-		Compress: true, Upstream: &url.URL{Scheme: "http", Host: "images.example", Path: "/base"},
+	images := Route{
+		Name:             "images",
+		Path:             "/images/",
+		Identity:         []identity.Attribute{identity.User},
+		PassToken:        true,
+		Compress:         true,
+		Upstream:         &url.URL{Scheme: "http", Host: "images.example", Path: "/base"},
 		Fallback:         &url.URL{Scheme: "https", Host: "cdn.example"},
-		FallbackIdentity: true, KeepPrefix: true, Auth: AuthOptional, Timeout: 90 * time.Second,
-		MaxBodyBytes: 0, Retries: Retries{1, 20},
-		Rates: []Rate{{ByAddress, 100, time.Minute, 7}, {BySubject, 5, 24 * time.Hour, 5}},
-	}, logs, pay}
+		FallbackIdentity: true,
+		KeepPrefix:       true,
+		Auth:             AuthOptional,
+		Timeout:          90 * time.Second,
+		MaxBodyBytes:     0,
+		Retries:          Retries{Attempts: 1, MaxBodyBytes: 20},
+		Rates: []Rate{
+			{By: ByAddress, Requests: 100, Window: time.Minute, Burst: 7},
+			{By: BySubject, Requests: 5, Window: 24 * time.Hour, Burst: 5},
+		},
+	}
+	want := []Route{chat, images, logs, pay}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("ReadRoutes mismatch (-want +got):\n%s", diff)
 	}
@@ -63,6 +82,7 @@ func TestReadRoutesRejectsInvalidFiles(t *testing.T) {
 	rate := func(fields string) string {
 		return `"rates":[{"by":"route","requests":9,"window":"1s"},{` + fields + `}]`
 	}
+	tooManyRates := strings.Repeat(`{"by":"route","requests":1,"window":"1s"},`, maxRates+1)
 	for _, c := range []struct{ route, want string }{
 		{`"upstream":"images:80"`, "upstream: "},
 		{`"upstream":"http://me:secret@images"`, "upstream: "},
@@ -92,8 +112,7 @@ func TestReadRoutesRejectsInvalidFiles(t *testing.T) {
 		{rate(`"by":"route","requests":1,"window":"1500ms"`), "rates[1].window: 1.5s"},
 		{rate(`"by":"route","requests":1,"window":"1s","burst":2`), "rates[1].burst: 2"},
 		{rate(`"by":"route","requests":1,"window":"1s","burst":-2`), "rates[1].burst: -2"},
-		{`"rates":[` + strings.TrimSuffix(strings.Repeat(`{"by":"route","requests":1,"window":"1s"},`,
-			maxRates+1), ",") + `]`, "rates: 9"},
+		{`"rates":[` + strings.TrimSuffix(tooManyRates, ",") + `]`, "rates: 9"},
 		{`"colour":"red"`, "colour"},
 		{`"Auth":"required"`, "Auth"},
 		{`"auth":"required","auth":"optional"`, "auth"},
@@ -104,7 +123,8 @@ func TestReadRoutesRejectsInvalidFiles(t *testing.T) {
 			path := routesFile(t, content)
 			_, err := ReadRoutes(path, []string{"chat"})
 			if err == nil || !strings.Contains(err.Error(), c.want) || !strings.HasPrefix(err.Error(), path) {
-				t.Errorf("ReadRoutes(%s): error = %v, want one that starts with the file and contains %q", content, err, c.want)
+				t.Errorf("ReadRoutes(%s): error = %v, want one that starts with the file and contains %q",
+					content, err, c.want)
 				continue
 			}
 			if strings.HasPrefix(content, `{"routes"`) && !strings.Contains(err.Error(), "routes.chat") {
@@ -140,21 +160,23 @@ func TestReadRoutesRejectsInvalidFiles(t *testing.T) {
 		`{"routes":{` + strings.Repeat("a", 33) + `":{"upstream":"http://a.example"}}}`: "",
 		``: "",
 	} {
-		if _, err := ReadRoutes(routesFile(t, text), []string{"chat"}); err == nil ||
-			!strings.Contains(err.Error(), want) {
+		_, err := ReadRoutes(routesFile(t, text), []string{"chat"})
+		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("ReadRoutes(%s): %v, want %q", text, err, want)
 		}
 	}
-	if _, err := ReadRoutes(filepath.Join(t.TempDir(), "none.json"), nil); err == nil ||
-		!strings.Contains(err.Error(), "none.json") {
+	_, err := ReadRoutes(filepath.Join(t.TempDir(), "none.json"), nil)
+	if err == nil || !strings.Contains(err.Error(), "none.json") {
 		t.Errorf("ReadRoutes of a missing file: error = %v, want one that names the file", err)
 	}
 }
 
 func TestPolicyNames(t *testing.T) {
 	r := Route{
-		Name: "chat", Rates: []Rate{
-			{By: ByAddress, Window: time.Minute}, {By: BySubject, Window: time.Minute},
+		Name: "chat",
+		Rates: []Rate{
+			{By: ByAddress, Window: time.Minute},
+			{By: BySubject, Window: time.Minute},
 			{By: BySubject, Window: time.Hour},
 		},
 	}

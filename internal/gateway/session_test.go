@@ -100,13 +100,15 @@ func TestLogInCookies(t *testing.T) {
 		for proto, prefix := range map[string]string{"http": "", "https": "__Host-"} {
 			reply := g.form().Post("/login", rightPassword+"&next=%2Fchat%2F%3Fa%3Db",
 				"X-Forwarded-Proto", proto).Want(303)
-			wantSessionCookies(reply.WantHeader("Location", "/chat/?a=b").WantHeader("Cache-Control",
-				"no-store"), prefix, "")
+			reply.WantHeader("Location", "/chat/?a=b").WantHeader("Cache-Control", "no-store")
+			wantSessionCookies(reply, prefix, "")
 		}
 		synctest.Wait()
-		if a := t.auth; a.lastBody != `{"code":"","login":"minji","password":"right"}` ||
-			a.lastHeader.Get("X-Forwarded-For") != "127.0.0.1" || a.lastHeader.Get("Cookie") != "" {
-			t.Errorf("auth received %s with %v, want the credentials, the client's address and no cookies", a.lastBody, a.lastHeader)
+		body, header := t.auth.lastBody, t.auth.lastHeader
+		hasCredentials := body == `{"code":"","login":"minji","password":"right"}`
+		if !hasCredentials || header.Get("X-Forwarded-For") != "127.0.0.1" || header.Get("Cookie") != "" {
+			t.Errorf("auth received %s with %v, want the credentials, the client's address and no cookies",
+				body, header)
 		}
 	})
 }
@@ -221,8 +223,8 @@ func TestCookiesAreClearedOnlyIfAuthRejectsRefresh(t *testing.T) {
 		for _, status := range []int{500, 503, 404, 429} {
 			t.auth.update(func() { t.auth.forcedStatus["/oauth2/token"] = status })
 			wantMinji(withToken(session.RefreshMargin/2).Get("/chat/")).WantHeader("Set-Cookie", "")
-			expired.Post("/chat/", "{}").WantProblem(503,
-				codeAuthUnavailable).WantText(notApplied).WantHeader("Set-Cookie", "")
+			expired.Post("/chat/", "{}").WantProblem(503, codeAuthUnavailable).
+				WantText(notApplied).WantHeader("Set-Cookie", "")
 			for _, path := range []string{"/", "/status", "/health", "/openapi.yaml"} {
 				expired.Get(path).Want(200)
 			}
@@ -238,8 +240,8 @@ func TestCookiesOfEarlierReleaseAreRenamed(t *testing.T) {
 		g := startWithChat(t, headerEchoService(t))
 		t.auth.update(func() { t.auth.refreshes["dr_old"] = "dr_new" })
 		for _, life := range []time.Duration{time.Hour, -time.Minute} {
-			reply := wantMinji(g.Get("/chat/", "Cookie", "dongne_access="+t.auth.mint("minji",
-				life)+"; dongne_refresh=dr_old"))
+			oldCookies := "dongne_access=" + t.auth.mint("minji", life) + "; dongne_refresh=dr_old"
+			reply := wantMinji(g.Get("/chat/", "Cookie", oldCookies))
 			wantCleared(reply)
 			if !strings.Contains(cookiesOf(reply), refreshCookie+"=dr_") {
 				t.Errorf("token valid for %v: header = %v, want the refresh cookie under its new name",
@@ -321,8 +323,8 @@ func TestResponseWithSessionVariesByCookie(t *testing.T) {
 		g := startWithChat(t, startService(t, func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Vary", "Accept-Language")
 		}))
-		if diff := cmp.Diff([]string{"Cookie", "Accept-Language"}, g.Get("/chat/", "Cookie",
-			g.logIn()).Header["Vary"]); diff != "" {
+		got := g.Get("/chat/", "Cookie", g.logIn()).Header["Vary"]
+		if diff := cmp.Diff([]string{"Cookie", "Accept-Language"}, got); diff != "" {
 			t.Errorf("Vary mismatch (-want +got):\n%s", diff)
 		}
 	})

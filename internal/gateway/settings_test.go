@@ -52,7 +52,7 @@ func TestInvalidSettings(t *testing.T) {
 			err = config.CheckResources()
 		}
 		if !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("with %q: %v, want %q", environ, err, want)
+			t.Errorf("with %q, the error is %v, want it to contain %q", environ, err, want)
 		}
 		if files, _ := os.ReadDir(config.dir); len(files) > 0 {
 			t.Errorf("with %q, DATA_DIR contains %v after the check, want nothing", environ, files)
@@ -97,8 +97,8 @@ func TestAuthSelection(t *testing.T) {
 		config, err := readTestConfig(t, Catalog{Backends: []*Backend{newTestBackend(c.service, "")}}, c.environ)
 		check(t, err)
 		d := NewDevelopment(config, nil, nil)
-		got := fmt.Sprintf("auth %v, %d routes, %d to start, %s", d.Auth != nil, len(config.routes),
-			len(d.Supervised), d.Issuer)
+		got := fmt.Sprintf("auth %v, %d routes, %d to start, %s",
+			d.Auth != nil, len(config.routes), len(d.Supervised), d.Issuer)
 		if !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s with %q: %s, want %s", c.service, c.environ, got, c.want)
 		}

@@ -105,7 +105,7 @@ func TestMergeSpecsFollowsRoutes(t *testing.T) {
 	merged := merge(t, []*Backend{newTestBackend("chat", chatSpec), newTestBackend("geo", chatSpec)},
 		Route{Name: "chat", Auth: AuthRequired}, Route{Name: "geo"}, Route{Path: "/"})
 	if merged.Get("paths", "/") != nil {
-		t.Error("the spec has the start page")
+		t.Error("the merged spec has the start page, want it removed")
 	}
 	for path, want := range map[string]string{
 		"/chat/rooms/{room}": `[{"token":[]}]`,
@@ -142,6 +142,6 @@ func TestInvalidSpecIsWarning(t *testing.T) {
 	}
 	spec := string(g.Service.OpenAPI)
 	if g.router.Proxy("shop") == nil || strings.Contains(spec, "shop") || !strings.Contains(spec, "/geo/stream") {
-		t.Errorf("shop must have a route, and only the other services a spec:\n%s", spec)
+		t.Errorf("want a route for shop, and a merged spec with only the other services:\n%s", spec)
 	}
 }

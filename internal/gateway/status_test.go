@@ -31,8 +31,8 @@ func TestStartPageHasStrictContentSecurityPolicy(t *testing.T) {
 				t.Errorf("the policy %q lacks %q", policy, want)
 			}
 		}
-		if external := regexp.MustCompile(`(src|href|action)="(https?:|//)`).
-			FindString(reply.Body); external != "" {
+		externalURL := regexp.MustCompile(`(src|href|action)="(https?:|//)`)
+		if external := externalURL.FindString(reply.Body); external != "" {
 			t.Errorf("the page contains %s, want no external URLs", external)
 		}
 	})
@@ -65,9 +65,12 @@ func TestStatusShowsDetailsOnlyToOperators(t *testing.T) {
 		g.asUser("minji", "chat").Get("/status").WantBody(public.Body)
 		g.Bearer("nonsense").Get("/status").WantBody(public.Body)
 		all := g.status()
-		if all[2].Stats == nil || all[2].Stats.Requests != 1 || all[2].Mode != "on" ||
-			all[2].Canary.Phase != "idle" || !strings.Contains(all[4].Reason, "refused") {
-			t.Errorf("status for operators = %+v, want geo's statistics and settings, and the cause of pay's failure", all)
+		geo, pay := all[2], all[4]
+		geoHasDetails := geo.Stats != nil && geo.Stats.Requests == 1 && geo.Mode == "on" &&
+			geo.Canary.Phase == "idle"
+		if !geoHasDetails || !strings.Contains(pay.Reason, "refused") {
+			t.Errorf("status for operators = %+v, "+
+				"want geo's statistics and settings, and the cause of pay's failure", all)
 		}
 	})
 }
@@ -89,8 +92,8 @@ func TestStatusListsFailedAndSlowRequests(t *testing.T) {
 			problem := servetest.Decode[TroubledRequest](g.Get("/pay/").Want(502))
 			want = slices.Insert(want, 0, problem.TraceID)
 		}
-		want = append(want, "", "")
-		all := g.status()
+		want = append(want, "", "") // two of the slow requests remain, which have no trace ID
+		all := g.status()           // auth, geo and pay
 		var got []string
 		for _, trouble := range all[2].Troubles {
 			got = append(got, trouble.TraceID)

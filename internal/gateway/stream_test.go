@@ -78,9 +78,11 @@ func TestSlowClientsTimeOut(t *testing.T) {
 			routes: `{"defaults":{"retries":{"attempts":1},"timeout":"4s"}}`})
 		var stalledUploads []rawConn
 		for range maxFailures {
-			stalledUploads = append(stalledUploads, g.sendRaw(requestHead("POST /chat/", "Content-Length: 100000")),
-				g.sendRaw(requestHead("POST /chat/", "Content-Length: 1000")), g.sendRaw(requestHead("POST /chat/",
-					"Transfer-Encoding: chunked")))
+			for _, framing := range []string{
+				"Content-Length: 100000", "Content-Length: 1000", "Transfer-Encoding: chunked",
+			} {
+				stalledUploads = append(stalledUploads, g.sendRaw(requestHead("POST /chat/", framing)))
+			}
 		}
 		stalledHeader := g.sendRaw("GET /chat/ HTTP/1.1\r\nHost: localhost\r\n")
 		for range 10 {
@@ -89,8 +91,8 @@ func TestSlowClientsTimeOut(t *testing.T) {
 			advanceTime(time.Second)
 		}
 		stalledHeader.SetDeadline(time.Now().Add(time.Second))
-		if rest, err := io.ReadAll(stalledHeader); err != nil || len(rest) > 0 && !bytes.HasPrefix(rest,
-			[]byte("HTTP/1.1 400")) {
+		rest, err := io.ReadAll(stalledHeader)
+		if err != nil || len(rest) > 0 && !bytes.HasPrefix(rest, []byte("HTTP/1.1 400")) {
 			t.Errorf("an unfinished header got %q, %v; want a closed connection or a 400", rest, err)
 		}
 		for _, c := range stalledUploads {

@@ -166,8 +166,8 @@ func TestSuperviseRestarts(t *testing.T) {
 		synctest.Wait()
 		wantState(t, b, Restarting, "")
 		advanceTime(restartBackoff.Min)
-		if pause := startTimes[len(startTimes)-1].Sub(exitedAt); len(startTimes) != 7 ||
-			pause > restartBackoff.Min {
+		pause := startTimes[len(startTimes)-1].Sub(exitedAt)
+		if len(startTimes) != 7 || pause > restartBackoff.Min {
 			t.Errorf("%d starts, the last %v after the exit; want 7 and at most %v",
 				len(startTimes), pause, restartBackoff.Min)
 		}
@@ -182,7 +182,12 @@ func TestSuperviseGivesUpOnlyIfAuthNeverListens(t *testing.T) {
 		service   string
 		listensAt int // the process listens at this start, counted from 1; 0 means never
 		givesUp   bool
-	}{{"auth", 0, true}, {"auth", 1, false}, {"auth", maxAuthStarts, false}, {"pay", 0, false}} {
+	}{
+		{service: "auth", givesUp: true},
+		{service: "auth", listensAt: 1},
+		{service: "auth", listensAt: maxAuthStarts},
+		{service: "pay"},
+	} {
 		synctest.Test(t, func(t *testing.T) {
 			starts := 0
 			s := &Supervisor{Backend: newTestBackend(test.service, ""), Log: slog.New(slog.DiscardHandler)}

@@ -29,8 +29,8 @@ func (g *testGateway) wantUpstreamToken(seen <-chan string) {
 	got := testwait.Receive(g.t, "a request at the upstream", seen)
 	claims, err := g.verifier.Verify(strings.TrimPrefix(got, "Bearer "))
 	if err != nil || claims.Actor == "" || claims.Subject != "minji" {
-		g.t.Errorf(
-			"the upstream received %q with claims %+v and error %v, want minji's upstream token", got, claims, err)
+		g.t.Errorf("the upstream received %q with claims %+v and error %v, want minji's upstream token",
+			got, claims, err)
 	}
 }
 

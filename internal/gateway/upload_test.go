@@ -28,8 +28,8 @@ func TestResponseBeforeUploadEnds(t *testing.T) {
 // background, so that a failed write cannot hide the rejection.
 func TestBodyLimitFromSpec(t *testing.T) {
 	simulate(t, func(t *testWorld) {
-		target, spec := uploadService(t), strings.Replace(chatSpec, "info:\n",
-			"info:\n  x-body-bytes-max: 2000000\n", 1)
+		target := uploadService(t)
+		spec := strings.Replace(chatSpec, "info:\n", "info:\n  x-body-bytes-max: 2000000\n", 1)
 		g := startGateway(t, gatewaySetup{targets: targets{"chat": target, "photos": target, "small": target},
 			specs:  stringMap{"photos": spec, "small": spec},
 			routes: `{"routes":{"small":{"body_bytes_max":1000}}}`})

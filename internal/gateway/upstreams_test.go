@@ -92,9 +92,15 @@ func TestResumedStreamUsesOtherReplica(t *testing.T) {
 }
 
 func TestParseURLs(t *testing.T) {
+	// Each value is a part of the printed results of parseURLs.
 	for value, want := range map[string]string{
-		"": "[] <nil>", "http://a": "[http://a] <nil>", "http://a, https://b/c/": "[http://a https://b/c] <nil>",
-		"http://a,": "comma", ",http://a": "comma", "http://a,ftp://b": "absolute",
+		"":                       "[] <nil>",
+		"http://a":               "[http://a] <nil>",
+		"http://a, https://b/c/": "[http://a https://b/c] <nil>",
+		"http://a,":              "comma",
+		",http://a":              "comma",
+		"http://a,ftp://b":       "absolute",
+
 		strings.Repeat("http://a,", maxUpstreams) + "http://a": "at most",
 	} {
 		if got := fmt.Sprint(parseURLs("chat", value)); !strings.Contains(got, want) {

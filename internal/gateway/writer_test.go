@@ -127,7 +127,11 @@ func TestWritesFollowReadiness(t *testing.T) {
 			process  int
 			notReady bool
 			want     string
-		}{{0, true, "bbb"}, {1, true, "ccc"}, {0, false, "aaa"}} {
+		}{
+			{process: 0, notReady: true, want: "bbb"},
+			{process: 1, notReady: true, want: "ccc"},
+			{process: 0, notReady: false, want: "aaa"},
+		} {
 			replicas[step.process].notReady.Store(step.notReady)
 			advanceTime(4 * checkInterval)
 			g.wantReplicas("POST", "/pay/items", step.want)
