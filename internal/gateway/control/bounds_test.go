@@ -9,11 +9,11 @@ import (
 )
 
 func TestHistoryIsBoundedWhileAPeerIsDown(t *testing.T) {
-	h, w := newHistory(), newEntryGenerator(3)
+	h, generator := newHistory(), newEntryGenerator(3)
 	nothingAcknowledged := func() gossip.Vector { return gossip.Vector{} }
 	peak := 0
 	for range 3 * maxRetained {
-		mustAdd(t, h, w.next(5))
+		mustAdd(t, h, generator.next(5))
 		h.compact(nothingAcknowledged)
 		peak = max(peak, h.retainedCount)
 	}

@@ -10,10 +10,10 @@ import (
 
 // newSample returns a sample with the given numbers of requests and failures. A fifth of the
 // requests have the latency slow, and the rest have the latency quick.
-func newSample(requests, failed int, quick, slow time.Duration) *sample {
+func newSample(requests, failed int, fastLatency, slowLatency time.Duration) *sample {
 	s := &sample{errors: uint64(failed)}
-	s.latency[latencyBucket(quick)] += uint64(requests - requests/5)
-	s.latency[latencyBucket(slow)] += uint64(requests / 5)
+	s.latency[latencyBucket(fastLatency)] += uint64(requests - requests/5)
+	s.latency[latencyBucket(slowLatency)] += uint64(requests / 5)
 	return s
 }
 

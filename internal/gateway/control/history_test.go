@@ -23,15 +23,15 @@ func newEntryGenerator(seed uint64) *entryGenerator {
 	return &entryGenerator{rng: rand.New(rand.NewPCG(seed, 2)), vector: gossip.Vector{}}
 }
 
-func (w *entryGenerator) next(routes int) gossip.Entry {
-	node := []string{"n1", "n2", "n3"}[w.rng.IntN(3)]
-	w.clock = Stamp{w.clock.Wall + 1, 0, node}
+func (generator *entryGenerator) next(routes int) gossip.Entry {
+	node := []string{"n1", "n2", "n3"}[generator.rng.IntN(3)]
+	generator.clock = Stamp{generator.clock.Wall + 1, 0, node}
 	o := gossip.Origin{Node: node, Incarnation: 1}
-	w.vector[o]++
-	e := Entry{Stamp: w.clock, By: "ana", Route: fmt.Sprintf("r%d", w.rng.IntN(routes)),
+	generator.vector[o]++
+	e := Entry{Stamp: generator.clock, By: "ana", Route: fmt.Sprintf("r%d", generator.rng.IntN(routes)),
 		Kind: KindSwitch, What: "x",
-		Value: mustMarshal(w.rng.IntN(1000))}
-	return gossip.Entry{Origin: o, Seq: w.vector[o], Deps: gossip.Vector{}, Data: e.encode()}
+		Value: mustMarshal(generator.rng.IntN(1000))}
+	return gossip.Entry{Origin: o, Seq: generator.vector[o], Deps: gossip.Vector{}, Data: e.encode()}
 }
 
 func mustAdd(t *testing.T, h *history, e gossip.Entry) {
@@ -65,9 +65,9 @@ func observableState(h *history) []any {
 // state as a node that has seen every entry.
 func TestCompactionPreservesState(t *testing.T) {
 	const routes = 10
-	full, compacted, w := newHistory(), newHistory(), newEntryGenerator(1)
+	full, compacted, generator := newHistory(), newHistory(), newEntryGenerator(1)
 	for range 2*MaxAuditEntries + testsize.Fewer(16_000) {
-		e := w.next(routes)
+		e := generator.next(routes)
 		mustAdd(t, full, e)
 		mustAdd(t, compacted, e)
 		compacted.compact(compacted.vector.Clone)
@@ -96,16 +96,16 @@ func TestCompactionPreservesState(t *testing.T) {
 // receives only the older entries from the writer, which is then lost. The result is the difference
 // between the two survivors after they have synced.
 func diffAfterWriterLoss(t *testing.T, compact func(h *history, stable gossip.Vector)) string {
-	w := newEntryGenerator(2)
+	generator := newEntryGenerator(2)
 	writer, lagging := newHistory(), newHistory()
 	for range 40 {
-		e := w.next(2)
+		e := generator.next(2)
 		mustAdd(t, writer, e)
 		mustAdd(t, lagging, e)
 	}
 	stable := lagging.vector.Clone()
 	for range 3 * compactStep {
-		mustAdd(t, writer, w.next(2))
+		mustAdd(t, writer, generator.next(2))
 		compact(writer, stable)
 	}
 	// The third node gets the entries that the lagging peer also has, in their compacted form.
@@ -130,9 +130,9 @@ func TestCompactionKeepsEntriesThatPeersNeed(t *testing.T) {
 }
 
 func TestDamagedSnapshotsAreRejected(t *testing.T) {
-	h, w := newHistory(), newEntryGenerator(4)
+	h, generator := newHistory(), newEntryGenerator(4)
 	for range 5 {
-		mustAdd(t, h, w.next(2))
+		mustAdd(t, h, generator.next(2))
 	}
 	good := h.snapshot()
 	for cut := range good {

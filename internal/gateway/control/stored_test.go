@@ -31,24 +31,24 @@ func checkStored(t *testing.T, dir string) {
 	c.start("g1")
 	n := c.node("g1")
 	type route struct {
-		Switch    Switch
-		Canary    Canary
-		Strangler Strangler
-		Stamps    [3]string // of the three settings above
-		Elsewhere string    // the users from u0 to u19 who are not routed to the primary
+		Switch        Switch
+		Canary        Canary
+		Strangler     Strangler
+		Stamps        [3]string // of the three settings above
+		DivertedUsers string    // the users from u0 to u19 who are not routed to the primary
 	}
 	got := map[string]route{}
 	for _, name := range []string{"auth", "chat", "geo", "logs", "pay", "search"} {
 		r := n.Table().Route(name)
-		elsewhere := ""
+		divertedUsers := ""
 		for i := range 20 {
 			if r.Decide(time.Unix(1_800_000_000, 0), fmt.Sprint("u", i)).Side != SideOwn {
-				elsewhere += fmt.Sprint(" ", i)
+				divertedUsers += fmt.Sprint(" ", i)
 			}
 		}
 		got[name] = route{
 			r.Switch, r.Canary, r.Strangler, [3]string{r.SwitchStamp.String(), r.CanaryStamp.String(),
-				r.StranglerStamp.String()}, elsewhere,
+				r.StranglerStamp.String()}, divertedUsers,
 		}
 	}
 	on, idle := Switch{Mode: On}, Canary{Phase: Idle}

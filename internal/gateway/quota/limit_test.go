@@ -72,19 +72,19 @@ func compareWithModel(limiter taker, policies []Policy, steps []step) error {
 		now = now.Add(s.wait)
 		want := make([]Result, len(s.checks))
 		allAllowed := true
-		for _, a := range s.checks {
-			if model[a] == nil {
-				model[a] = &bucket{}
+		for _, check := range s.checks {
+			if model[check] == nil {
+				model[check] = &bucket{}
 			}
-			model[a].fill(policies[a.Policy], now)
-			allAllowed = allAllowed && model[a].level >= int64(policies[a.Policy].Window)
+			model[check].fill(policies[check.Policy], now)
+			allAllowed = allAllowed && model[check].level >= int64(policies[check.Policy].Window)
 		}
-		for i, a := range s.checks {
-			allowed := model[a].level >= int64(policies[a.Policy].Window)
+		for i, check := range s.checks {
+			allowed := model[check].level >= int64(policies[check.Policy].Window)
 			if allAllowed {
-				model[a].level -= int64(policies[a.Policy].Window)
+				model[check].level -= int64(policies[check.Policy].Window)
 			}
-			want[i] = model[a].result(policies[a.Policy], allowed)
+			want[i] = model[check].result(policies[check.Policy], allowed)
 		}
 		got := make([]Result, len(s.checks))
 		if gotAllowed := limiter.Take(now, s.checks, got); gotAllowed != allAllowed {
@@ -169,20 +169,20 @@ func TestAccuracyWithAMillionKeys(t *testing.T) {
 	if got, want := tableEntries(l), 1_500_160; got != want {
 		t.Errorf("the table has %d entries, want %d", got, want)
 	}
-	live := testsize.Fewer(keys)
+	activeKeys := testsize.Fewer(keys)
 	now := epoch
 	passed := 0
 	for range 3 {
-		for k := range live {
+		for k := range activeKeys {
 			now = now.Add(time.Microsecond)
 			if l.Take1(now, 0, l.AddressKey(ipv6(k))).Allowed {
 				passed++
 			}
 		}
 	}
-	t.Logf("%d of %d passed, %d evicted", passed, 2*live, l.Evicted())
-	if passed < 2*live || passed > 2*live*101/100 {
-		t.Errorf("%d requests passed, want %d and at most 1 %% more", passed, 2*live)
+	t.Logf("%d of %d passed, %d evicted", passed, 2*activeKeys, l.Evicted())
+	if passed < 2*activeKeys || passed > 2*activeKeys*101/100 {
+		t.Errorf("%d requests passed, want %d and at most 1 %% more", passed, 2*activeKeys)
 	}
 }
 

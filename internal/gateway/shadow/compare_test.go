@@ -24,9 +24,9 @@ func jsonResponse(body string, header ...string) *recordedResponse {
 	for i := 0; i < len(header); i += 2 {
 		r.Header.Set(header[i], header[i+1])
 	}
-	a := newRecordedResponse(http.MethodGet, r)
-	a.body = []byte(body)
-	return a
+	recorded := newRecordedResponse(http.MethodGet, r)
+	recorded.body = []byte(body)
+	return recorded
 }
 
 func gzipped(text string) string {
@@ -155,7 +155,7 @@ func randomValue(rng *rand.Rand, depth int, leaf *int) any {
 
 // writeJSON encodes a value with a random member order, number format and whitespace. It writes -1
 // in place of the leaf with the number changed, and returns that leaf's JSON pointer.
-func writeJSON(b *strings.Builder, rng *rand.Rand, v any, path string, changed int) (where string) {
+func writeJSON(b *strings.Builder, rng *rand.Rand, v any, path string, changedLeaf int) (where string) {
 	b.WriteString([]string{"", " ", "\n"}[rng.IntN(3)])
 	switch v := v.(type) {
 	case []any:
@@ -164,7 +164,7 @@ func writeJSON(b *strings.Builder, rng *rand.Rand, v any, path string, changed i
 			if i > 0 {
 				b.WriteByte(',')
 			}
-			where += writeJSON(b, rng, e, path+"/"+strconv.Itoa(i), changed)
+			where += writeJSON(b, rng, e, path+"/"+strconv.Itoa(i), changedLeaf)
 		}
 		b.WriteByte(']')
 	case map[string]any:
@@ -181,11 +181,11 @@ func writeJSON(b *strings.Builder, rng *rand.Rand, v any, path string, changed i
 			}
 			fmt.Fprintf(b, "%q:", name)
 			where += writeJSON(b, rng, v[name],
-				path+"/"+strings.NewReplacer("~", "~0", "/", "~1").Replace(name), changed)
+				path+"/"+strings.NewReplacer("~", "~0", "/", "~1").Replace(name), changedLeaf)
 		}
 		b.WriteByte('}')
 	case json.Number:
-		if string(v) == strconv.Itoa(changed) {
+		if string(v) == strconv.Itoa(changedLeaf) {
 			b.WriteString("-1")
 			return path
 		}

@@ -319,9 +319,9 @@ func TestTeeIsTransparent(t *testing.T) {
 		if err != nil || !bytes.Equal(got, body) {
 			t.Fatalf("read %q, %v, want %q", got, err, body)
 		}
-		a := <-c.primary
-		if a.tooLarge || !bytes.Equal(a.body, body) {
-			t.Fatalf("recorded %q with tooLarge = %v, want the complete body", a.body, a.tooLarge)
+		recorded := <-c.primary
+		if recorded.tooLarge || !bytes.Equal(recorded.body, body) {
+			t.Fatalf("recorded %q with tooLarge = %v, want the complete body", recorded.body, recorded.tooLarge)
 		}
 	})
 }
