@@ -9,7 +9,7 @@ import (
 )
 
 // newSample returns a sample with the given numbers of requests and failures. A fifth of the
-// requests have the latency slow, and the rest have the latency quick.
+// requests take slowLatency, which is therefore the p90, and the rest take fastLatency.
 func newSample(requests, failed int, fastLatency, slowLatency time.Duration) *sample {
 	s := &sample{errors: uint64(failed)}
 	s.latency[latencyBucket(fastLatency)] += uint64(requests - requests/5)

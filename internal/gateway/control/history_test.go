@@ -23,6 +23,7 @@ func newEntryGenerator(seed uint64) *entryGenerator {
 	return &entryGenerator{rng: rand.New(rand.NewPCG(seed, 2)), vector: gossip.Vector{}}
 }
 
+// next returns a switch change from a random node, for one of the given number of routes.
 func (generator *entryGenerator) next(routes int) gossip.Entry {
 	node := []string{"n1", "n2", "n3"}[generator.rng.IntN(3)]
 	generator.clock = Stamp{generator.clock.Wall + 1, 0, node}
@@ -93,8 +94,8 @@ func TestCompactionPreservesState(t *testing.T) {
 }
 
 // diffAfterWriterLoss lets a writer compact its history while a peer lags behind. A third node
-// receives only the older entries from the writer, which is then lost. The result is the difference
-// between the two survivors after they have synced.
+// receives only the older entries from the writer, and then the writer is lost. The result is the
+// difference between the states of the two survivors after they have synced.
 func diffAfterWriterLoss(t *testing.T, compact func(h *history, stable gossip.Vector)) string {
 	generator := newEntryGenerator(2)
 	writer, lagging := newHistory(), newHistory()

@@ -43,7 +43,7 @@ type cluster struct {
 
 	mu        sync.Mutex
 	nodes     map[string]*Node         // guarded by mu
-	blocked   map[[2]string]bool       // guarded by mu
+	blocked   map[[2]string]bool       // keyed by sender and receiver; guarded by mu
 	delivered map[string]int           // messages that arrived, by receiver; guarded by mu
 	skew      map[string]time.Duration // each node's clock offset
 }
@@ -191,8 +191,8 @@ func waitFor(t *testing.T, n *Node, timeout time.Duration, description string, c
 
 func mode(n *Node, route string) Mode { return n.Table().Route(route).Decide(time.Now(), "u").Mode }
 
-// A switch that is set on one gateway takes effect on all of them within 10 ms. Afterwards, they
-// exchange only digests.
+// A switch that is set on one gateway takes effect on all of them within 10 ms. Afterwards, the
+// idle gateways exchange only the periodic gossip digests.
 func TestSwitchReachesEveryGateway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, "n1", "n2", "n3")

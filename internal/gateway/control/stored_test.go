@@ -16,7 +16,8 @@ import (
 // sides, and the release can continue. The log has a snapshot and later slots.
 func TestStoredAa7bca6(t *testing.T) { checkStored(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz")) }
 
-// The log is trimmed, but its first segment is still on disk, so it yields the same state.
+// If the snapshot is damaged, the node replays the log instead. The log has been trimmed, but its
+// first segment is still on disk, so the state is the same.
 func TestStoredWithDamagedSnapshot(t *testing.T) {
 	dir := servetest.Stored(t, "testdata/aa7bca6.tar.gz")
 	if err := os.Truncate(filepath.Join(dir, "00000000000000000256.snapshot"), 200); err != nil {

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// The model remembers the time of every request and retry. Quiet phases, outages and pauses longer
-// than the window alternate.
+// The test compares a Budget with a model that remembers the time of every request and retry. It
+// alternates between quiet phases, outages, and pauses that are longer than the window.
 func TestBudgetMatchesModel(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	b, now := Budget{Start: epoch}, epoch

@@ -50,7 +50,7 @@ func (b *bucket) fill(p Policy, now time.Time) {
 	b.at = now
 }
 
-// result returns the expected Result. If the request was charged, that must already have happened.
+// result returns the expected Result. If the request is charged, call it after the charge.
 func (b *bucket) result(p Policy, allowed bool) Result {
 	r := Result{Allowed: allowed, Remaining: int(b.level / int64(p.Window))}
 	r.RetryAfter = time.Duration(max(0, int64(p.Window)-b.level) / int64(p.Requests))
@@ -161,7 +161,7 @@ func TestRoundedRatesAreAccurate(t *testing.T) {
 	}
 }
 
-// A million active keys with a limit of two requests each fit in a table of the expected size, and
+// The table for a million active keys has the expected size. With a limit of two requests per key,
 // at most 1 % too many requests are allowed.
 func TestAccuracyWithAMillionKeys(t *testing.T) {
 	const keys = 1_000_000
@@ -227,7 +227,8 @@ func TestFloodDoesNotEvictLimitedKeys(t *testing.T) {
 }
 
 // Eviction compares the used fraction of each policy's burst. A flood under a generous policy
-// therefore does not evict the keys of a strict one, although its own entries refill more slowly.
+// therefore does not evict the keys of a strict policy, although the flood's entries take longer to
+// refill.
 func TestFloodDoesNotEvictKeysOfStricterPolicy(t *testing.T) {
 	l := newLimiter(5000,
 		Policy{Name: "generous", Requests: 100, Window: 24 * time.Hour},

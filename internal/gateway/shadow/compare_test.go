@@ -154,7 +154,8 @@ func randomValue(rng *rand.Rand, depth int, leaf *int) any {
 }
 
 // writeJSON encodes a value with a random member order, number format and whitespace. It writes -1
-// in place of the leaf with the number changed, and returns that leaf's JSON pointer.
+// in place of the leaf whose value is changedLeaf, and returns that leaf's JSON pointer. With a
+// changedLeaf of 0, no leaf changes.
 func writeJSON(b *strings.Builder, rng *rand.Rand, v any, path string, changedLeaf int) (where string) {
 	b.WriteString([]string{"", " ", "\n"}[rng.IntN(3)])
 	switch v := v.(type) {

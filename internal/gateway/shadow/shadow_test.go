@@ -300,7 +300,7 @@ func TestResponsesWithoutBodyAreCompared(t *testing.T) {
 	})
 }
 
-// Recording does not change the bytes that the client reads, however the reads are split.
+// Recording does not change the bytes that the client reads, no matter how the reads are split.
 func TestTeeIsTransparent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		body := rapid.SliceOfN(rapid.Byte(), 0, 200).Draw(t, "body")

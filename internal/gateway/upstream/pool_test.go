@@ -26,7 +26,7 @@ type fixture struct {
 	Pool
 	testhttp.Client
 	network testnet.Network
-	opened  atomic.Int64 // connections
+	opened  atomic.Int64 // the number of connections that were opened
 }
 
 // simulate runs a test in virtual time.
@@ -116,8 +116,8 @@ func TestConcurrentRequestsGetTheirOwnResponses(t *testing.T) {
 	})
 }
 
-// A connection that the service has closed is not used again, whatever the method. Only a real
-// socket can show that it was closed.
+// A connection that the service has closed is not used again, whatever the method. The test needs a
+// real socket, because the pool cannot detect that an in-memory connection was closed.
 func TestConnectionClosedWhileIdleIsNotReused(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	defer server.Close()
