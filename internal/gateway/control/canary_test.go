@@ -55,11 +55,13 @@ func TestPhaseTransitions(t *testing.T) {
 	for do, transitions := range want {
 		for phase, c := range canaries {
 			got, err := c.Next("ana", step(do), 7)
-			if wantPhase, legal := transitions[phase]; legal && (err != nil || got.Phase != wantPhase) {
+			wantPhase, legal := transitions[phase]
+			switch {
+			case legal && (err != nil || got.Phase != wantPhase):
 				t.Errorf("Next(%s) in phase %s = %+v, %v, want phase %s", do, phase, got, err, wantPhase)
-			} else if !legal && do == Lock && !errors.Is(err, ErrLocked) {
+			case !legal && do == Lock && !errors.Is(err, ErrLocked):
 				t.Errorf("Next(lock) in phase %s: error = %v, want ErrLocked", phase, err)
-			} else if !legal && do != Lock && !errors.Is(err, ErrStep) {
+			case !legal && do != Lock && !errors.Is(err, ErrStep):
 				t.Errorf("Next(%s) in phase %s: error = %v, want ErrStep", do, phase, err)
 			}
 		}
@@ -87,16 +89,16 @@ func applySteps(t *testing.T, c Canary, steps ...Step) Canary {
 
 func TestPromoteRollBackAndReset(t *testing.T) {
 	release := func(c Canary, to string) Canary {
-		return applySteps(t, c, step(Lock), Step{Do: Stage, Candidate: to}, step(Weigh),
-			step(Complete), step(Unlock))
+		stage := Step{Do: Stage, Candidate: to}
+		return applySteps(t, c, step(Lock), stage, step(Weigh), step(Complete), step(Unlock))
 	}
 	first := release(Canary{}, "http://b")
 	if diff := cmp.Diff(Canary{Phase: Idle, Primary: "http://b", Released: true}, first); diff != "" {
 		t.Errorf("after a release (-want +got):\n%s", diff)
 	}
 	second := release(first, "http://c")
-	if diff := cmp.Diff(Canary{Phase: Idle, Primary: "http://c", Released: true, Previous: "http://b"},
-		second); diff != "" {
+	wantSecond := Canary{Phase: Idle, Primary: "http://c", Released: true, Previous: "http://b"}
+	if diff := cmp.Diff(wantSecond, second); diff != "" {
 		t.Errorf("after two releases (-want +got):\n%s", diff)
 	}
 	rolledBack := applySteps(t, second, Step{Do: Rollback, Reason: "slow"})
@@ -116,8 +118,8 @@ func TestPromoteRollBackAndReset(t *testing.T) {
 			c = applySteps(t, c, step(do))
 		}
 		c, err := c.Next("bo", step(Rollback), 7)
-		if diff := cmp.Diff(Canary{Phase: Idle, Primary: "http://c", RolledBack: "by bo"},
-			c); err != nil || diff != "" {
+		want := Canary{Phase: Idle, Primary: "http://c", RolledBack: "by bo"}
+		if diff := cmp.Diff(want, c); err != nil || diff != "" {
 			t.Errorf("rollback by another operator after %v: error = %v (-want +got):\n%s", steps, err, diff)
 		}
 	}
@@ -130,9 +132,8 @@ func TestInvalidStepsAreRejected(t *testing.T) {
 	for _, s := range []Step{
 		{}, {Do: "fly"}, {Do: Stage}, {Do: Stage, Candidate: "ftp://a"},
 		{Do: Stage, Candidate: "http://u:p@a"}, {Do: Stage, Candidate: "/a"},
-		{Do: Stage, Candidate: "http://a?x"}, {
-			Do: Stage, Candidate: "http://a/" + strings.Repeat("a", maxURLBytes),
-		},
+		{Do: Stage, Candidate: "http://a?x"},
+		{Do: Stage, Candidate: "http://a/" + strings.Repeat("a", maxURLBytes)},
 		{Do: Weigh, Weight: -1}, {Do: Weigh, Weight: 100.5}, {Do: Weigh, Weight: math.NaN()},
 		{Do: Weigh, Guard: &Guard{MinSamples: -1}}, {Do: Weigh, Guard: &Guard{ErrorPoints: math.NaN()}},
 		{Do: Rollback, Reason: strings.Repeat("x", maxReasonBytes+1)}, {Do: Rollback, Reason: "a\nb"},
@@ -265,8 +266,8 @@ func TestSwitchValidationAndExpiry(t *testing.T) {
 		}
 	}
 	s := Switch{Mode: Off, Expires: expiry}
-	if got := []Mode{s.At(expiry.Add(-1)), s.At(expiry), s.At(expiry.Add(1)),
-		Switch{}.At(expiry)}; !slices.Equal(got, []Mode{Off, On, On, On}) {
+	got := []Mode{s.At(expiry.Add(-1)), s.At(expiry), s.At(expiry.Add(1)), Switch{}.At(expiry)}
+	if !slices.Equal(got, []Mode{Off, On, On, On}) {
 		t.Errorf("modes before, at and after the expiry, and of the zero Switch = %v, want [off on on on]", got)
 	}
 }
@@ -291,8 +292,8 @@ func TestDecide(t *testing.T) {
 		route    *Route
 		mode     Mode
 		side     Side
-		upstream string
-		shadow   string // "-" means that the request is not shadowed
+		upstream string // "" means that Decision.Upstream is nil
+		shadow   string // "-" means that the request is not shadowed, and "" that Decision.Shadow is nil
 	}{
 		"no settings":   {(&Table{}).Route("r"), On, SideOwn, "", "-"},
 		"staged":        {route(canaryAt(Staged, 0), Strangler{}, on), On, SideOwn, "http://p", "-"},
@@ -301,23 +302,35 @@ func TestDecide(t *testing.T) {
 		"all":           {route(canaryAt(All, 100), Strangler{}, on), On, SideCandidate, "http://c", "-"},
 		"off":           {route(canaryAt(All, 100), Strangler{}, Switch{Mode: Off}), Off, SideOwn, "", "-"},
 		"off, expired":  {route(Canary{}, Strangler{}, Switch{Mode: Off, Expires: now}), On, SideOwn, "", "-"},
-		"over": {route(canaryAt(All, 100), Strangler{}, Switch{Mode: Over}), Over,
-			SideFallback, "", "-"},
-		"over to": {route(Canary{}, Strangler{}, Switch{Mode: Over, Upstream: "http://f"}),
-			Over, SideFallback, "http://f", "-"},
-		"legacy": {route(canaryAt(All, 100), Strangler{Legacy: "http://l", Salt: 1}, on), On,
-			SideLegacy, "http://l", "-"},
-		"legacy, shadowed": {route(canaryAt(All, 100), Strangler{Legacy: "http://l", Salt: 1,
-			Shadow: true}, on), On, SideLegacy, "http://l", "http://c"},
-		"migrated to the canary release": {route(canaryAt(All, 100), Strangler{Legacy: "http://l",
-			Weight: 100, Salt: 1, Shadow: true}, on), On, SideCandidate,
-			"http://c", "http://l"},
-		"migrated to an explicit upstream": {route(canaryAt(All, 100), Strangler{Legacy: "http://l",
-			New: "http://n", Weight: 100, Salt: 1}, on), On, SideNew, "http://n", "-"},
-		"legacy, shadowed by the primary": {route(Canary{}, Strangler{Legacy: "http://l", Salt: 1,
-			Shadow: true}, on), On, SideLegacy, "http://l", ""},
-		"unknown mode": {route(Canary{}, Strangler{}, Switch{Mode: "drain"}),
-			On, SideOwn, "", "-"},
+		"over": {
+			route(canaryAt(All, 100), Strangler{}, Switch{Mode: Over}),
+			Over, SideFallback, "", "-",
+		},
+		"over to": {
+			route(Canary{}, Strangler{}, Switch{Mode: Over, Upstream: "http://f"}),
+			Over, SideFallback, "http://f", "-",
+		},
+		"legacy": {
+			route(canaryAt(All, 100), Strangler{Legacy: "http://l", Salt: 1}, on),
+			On, SideLegacy, "http://l", "-",
+		},
+		"legacy, shadowed": {
+			route(canaryAt(All, 100), Strangler{Legacy: "http://l", Salt: 1, Shadow: true}, on),
+			On, SideLegacy, "http://l", "http://c",
+		},
+		"migrated to the canary release": {
+			route(canaryAt(All, 100), Strangler{Legacy: "http://l", Weight: 100, Salt: 1, Shadow: true}, on),
+			On, SideCandidate, "http://c", "http://l",
+		},
+		"migrated to an explicit upstream": {
+			route(canaryAt(All, 100), Strangler{Legacy: "http://l", New: "http://n", Weight: 100, Salt: 1}, on),
+			On, SideNew, "http://n", "-",
+		},
+		"legacy, shadowed by the primary": {
+			route(Canary{}, Strangler{Legacy: "http://l", Salt: 1, Shadow: true}, on),
+			On, SideLegacy, "http://l", "",
+		},
+		"unknown mode":  {route(Canary{}, Strangler{}, Switch{Mode: "drain"}), On, SideOwn, "", "-"},
 		"unknown phase": {route(canaryAt("paused", 100), Strangler{}, on), On, SideOwn, "", "-"},
 	} {
 		d := c.route.Decide(now, "u_1")
@@ -351,9 +364,10 @@ func TestDecideAllocatesNothing(t *testing.T) {
 		candidateShare: shareOf(50), outcomes: newOutcomes(1, time.Time{}),
 		Strangler: Strangler{Salt: 1, Shadow: true}, legacy: upstreamOrNil("http://l"), newShare: shareOf(50)}
 	table := &Table{map[string]*Route{"r": r}}
-	if got := testing.AllocsPerRun(100, func() {
+	got := testing.AllocsPerRun(100, func() {
 		table.Route("r").Decide(time.Time{}, "u_01hzx3k5m7").Done(true, time.Millisecond)
-	}); got != 0 {
+	})
+	if got != 0 {
 		t.Errorf("%v allocations for a decision, want none", got)
 	}
 }
@@ -361,13 +375,13 @@ func TestDecideAllocatesNothing(t *testing.T) {
 func TestWeightRoundingAndFormat(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		percent := rapid.Float64Range(0, 100).Draw(t, "percent")
-		if got := roundWeight(percent); math.Abs(got-percent) > 0.005001 ||
-			shareOf(got) != shareOf(percent) || checkWeight(got) != nil {
+		got := roundWeight(percent)
+		if math.Abs(got-percent) > 0.005001 || shareOf(got) != shareOf(percent) || checkWeight(got) != nil {
 			t.Errorf("roundWeight(%v) = %v, want a valid weight within 0.005 that has the same share", percent, got)
 		}
 	})
-	if got := formatWeight(12.5) + ", " + formatWeight(100) + ", " +
-		formatWeight(0.011); got != "12.5 %, 100 %, 0.01 %" {
+	got := formatWeight(12.5) + ", " + formatWeight(100) + ", " + formatWeight(0.011)
+	if got != "12.5 %, 100 %, 0.01 %" {
 		t.Errorf("formatWeight of 12.5, 100 and 0.011 = %s, want 12.5 %%, 100 %%, 0.01 %%", got)
 	}
 }

@@ -74,7 +74,8 @@ func TestLatencyBuckets(t *testing.T) {
 			Truncate(time.Microsecond)
 		b := latencyBucket(d)
 		if d >= bucketUpperBound(b) || b > 0 && d < bucketUpperBound(b-1) {
-			t.Errorf("latencyBucket(%v) = %d, which ends at %v, want the bucket that contains the latency", d, b, bucketUpperBound(b))
+			t.Errorf("latencyBucket(%v) = %d, which ends at %v, want the bucket that contains the latency",
+				d, b, bucketUpperBound(b))
 		}
 		if width := bucketUpperBound(b) - d; width > max(time.Microsecond, d/4+1) {
 			t.Errorf("the bucket of %v ends %v later, want at most a quarter of the latency", d, width)
@@ -125,8 +126,8 @@ func TestOutcomeWindow(t *testing.T) {
 		t.Errorf("window has %d and %d requests, want only the recent 20 and 20", p, c)
 	}
 	w := o.window(now, 10)
-	if got := w[candidateSide].counts(); got.Errors != 10 || got.Requests != 20 || got.P90Millis < 1 ||
-		got.P90Millis > 1.25 {
+	got := w[candidateSide].counts()
+	if got.Errors != 10 || got.Requests != 20 || got.P90Millis < 1 || got.P90Millis > 1.25 {
 		t.Errorf("counts() = %+v, want 20 requests, 10 errors and a p90 of about 1 ms", got)
 	}
 }

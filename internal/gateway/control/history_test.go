@@ -29,9 +29,14 @@ func (generator *entryGenerator) next(routes int) gossip.Entry {
 	generator.clock = Stamp{generator.clock.Wall + 1, 0, node}
 	o := gossip.Origin{Node: node, Incarnation: 1}
 	generator.vector[o]++
-	e := Entry{Stamp: generator.clock, By: "ana", Route: fmt.Sprintf("r%d", generator.rng.IntN(routes)),
-		Kind: KindSwitch, What: "x",
-		Value: mustMarshal(generator.rng.IntN(1000))}
+	e := Entry{
+		Stamp: generator.clock,
+		By:    "ana",
+		Route: fmt.Sprintf("r%d", generator.rng.IntN(routes)),
+		Kind:  KindSwitch,
+		What:  "x",
+		Value: mustMarshal(generator.rng.IntN(1000)),
+	}
 	return gossip.Entry{Origin: o, Seq: generator.vector[o], Deps: gossip.Vector{}, Data: e.encode()}
 }
 
@@ -124,8 +129,10 @@ func diffAfterWriterLoss(t *testing.T, compact func(h *history, stable gossip.Ve
 }
 
 func TestCompactionKeepsEntriesThatPeersNeed(t *testing.T) {
-	if diff := diffAfterWriterLoss(t,
-		func(h *history, stable gossip.Vector) { h.compact(func() gossip.Vector { return stable }) }); diff != "" {
+	compact := func(h *history, stable gossip.Vector) {
+		h.compact(func() gossip.Vector { return stable })
+	}
+	if diff := diffAfterWriterLoss(t, compact); diff != "" {
 		t.Errorf("nodes that have the same entries differ:\n%s", diff)
 	}
 }

@@ -49,8 +49,14 @@ type cluster struct {
 }
 
 func newCluster(t *testing.T, names ...string) *cluster {
-	c := &cluster{t: t, dirs: map[string]string{}, nodes: map[string]*Node{}, blocked: map[[2]string]bool{},
-		delivered: map[string]int{}, skew: map[string]time.Duration{}}
+	c := &cluster{
+		t:         t,
+		dirs:      map[string]string{},
+		nodes:     map[string]*Node{},
+		blocked:   map[[2]string]bool{},
+		delivered: map[string]int{},
+		skew:      map[string]time.Duration{},
+	}
 	for _, name := range names {
 		c.dirs[name] = filepath.Join(t.TempDir(), name)
 	}
@@ -212,8 +218,8 @@ func TestSwitchReachesEveryGateway(t *testing.T) {
 				})
 			}
 		}
-		if diff := cmp.Diff(c.node("n1").Audit(10), c.node("n3").Audit(10)); diff != "" ||
-			len(c.node("n1").Audit(10)) != 4 {
+		audit := c.node("n1").Audit(10)
+		if diff := cmp.Diff(audit, c.node("n3").Audit(10)); diff != "" || len(audit) != 4 {
 			t.Errorf("want identical audit logs with 4 changes (-n1 +n3):\n%s", diff)
 		}
 		time.Sleep(time.Second)
@@ -223,7 +229,8 @@ func TestSwitchReachesEveryGateway(t *testing.T) {
 		time.Sleep(30 * time.Second)
 		c.mu.Lock()
 		defer c.mu.Unlock()
-		if got := c.delivered["n1"] + c.delivered["n2"] + c.delivered["n3"]; got > 3*30*7 {
+		const maxMessages = 3 * 30 * 7 // 3 nodes, 30 seconds, and up to 7 digests per second
+		if got := c.delivered["n1"] + c.delivered["n2"] + c.delivered["n3"]; got > maxMessages {
 			t.Errorf("%d messages in 30 idle seconds, want only one digest per node every 150 ms", got)
 		}
 	})
@@ -348,10 +355,11 @@ func TestAutomaticRollback(t *testing.T) {
 		for range 3 {
 			serve(func(side Side) bool { return side == SideCandidate })
 		}
-		if primary, candidate, ok := b.Outcomes("chat"); !ok ||
-			primary.Requests+candidate.Requests != 4000 || candidate.Errors != candidate.Requests ||
-			primary.Errors >= primary.Requests {
-			t.Errorf("Outcomes = %+v, %+v, %v, want all 4000 requests, including those at the old weight", primary, candidate, ok)
+		primary, candidate, ok := b.Outcomes("chat")
+		hasAllRequests := ok && primary.Requests+candidate.Requests == 4000
+		if !hasAllRequests || candidate.Errors != candidate.Requests || primary.Errors >= primary.Requests {
+			t.Errorf("Outcomes = %+v, %+v, %v, want all 4000 requests, including those at the old weight",
+				primary, candidate, ok)
 		}
 		waitFor(t, a, 1100*time.Millisecond, "the rollback", func() bool {
 			return a.Table().Route("chat").Canary.Phase == Idle
@@ -387,12 +395,13 @@ func TestSettingsSurviveRestart(t *testing.T) {
 		c.start("n1")
 		n = c.node("n1")
 		got := n.Table().Route("pay")
-		if diff := cmp.Diff([]any{want.Canary, want.Strangler, want.CanaryStamp},
-			[]any{got.Canary, got.Strangler, got.CanaryStamp}); diff != "" {
+		wantSettings := []any{want.Canary, want.Strangler, want.CanaryStamp}
+		gotSettings := []any{got.Canary, got.Strangler, got.CanaryStamp}
+		if diff := cmp.Diff(wantSettings, gotSettings); diff != "" {
 			t.Errorf("after a restart (-want +got):\n%s", diff)
 		}
-		if diff := cmp.Diff(audit, n.Audit(10)); diff != "" || audit[2].RequestID != "req-1" ||
-			audit[2].Stamp != first.Stamp {
+		hasLockEntry := audit[2].RequestID == "req-1" && audit[2].Stamp == first.Stamp
+		if diff := cmp.Diff(audit, n.Audit(10)); diff != "" || !hasLockEntry {
 			t.Errorf("audit after a restart (-want +got):\n%s", diff)
 		}
 		if got := mode(n, "chat"); got != Off {
@@ -423,39 +432,31 @@ func TestRejectedChanges(t *testing.T) {
 		want error
 	}{
 		"locked by another operator": {func() (Entry, error) {
-			return n.Step(ctx, "chat",
-				Request{By: "bo", ID: "1"}, step(Lock))
+			return n.Step(ctx, "chat", Request{By: "bo", ID: "1"}, step(Lock))
 		}, ErrLocked},
 		"an illegal step": {func() (Entry, error) {
-			return n.Step(ctx, "chat", ana,
-				step(Complete))
+			return n.Step(ctx, "chat", ana, step(Complete))
 		}, ErrStep},
 		"a stale stamp": {func() (Entry, error) {
-			return n.Step(ctx, "chat",
-				Request{By: "ana", Expect: lock.Stamp}, step(Stage))
+			return n.Step(ctx, "chat", Request{By: "ana", Expect: lock.Stamp}, step(Stage))
 		}, ErrChanged},
 		"no such route": {func() (Entry, error) {
-			return n.SetSwitch(ctx, "geo", ana,
-				off)
+			return n.SetSwitch(ctx, "geo", ana, off)
 		}, ErrRoute},
 		"no operator": {func() (Entry, error) {
-			return n.SetSwitch(ctx, "chat",
-				Request{}, off)
+			return n.SetSwitch(ctx, "chat", Request{}, off)
 		}, ErrInvalid},
 		"a bad request id": {func() (Entry, error) {
-			return n.SetSwitch(ctx, "chat",
-				Request{By: "ana", ID: "a\nb"}, off)
+			return n.SetSwitch(ctx, "chat", Request{By: "ana", ID: "a\nb"}, off)
 		}, ErrInvalid},
 		"a bad switch": {func() (Entry, error) {
-			return n.SetSwitch(ctx, "chat", ana,
-				Switch{})
+			return n.SetSwitch(ctx, "chat", ana, Switch{})
 		}, ErrInvalid},
 		"an expired switch": {func() (Entry, error) {
 			return n.SetSwitch(ctx, "chat", ana, Switch{Mode: Off, Expires: time.Now().Add(-time.Second)})
 		}, ErrInvalid},
 		"a bad strangler": {func() (Entry, error) {
-			return n.SetStrangler(ctx, "chat", ana,
-				Strangler{Legacy: "x"})
+			return n.SetStrangler(ctx, "chat", ana, Strangler{Legacy: "x"})
 		}, ErrInvalid},
 		"a weight above 100": {func() (Entry, error) {
 			return n.SetStrangler(ctx, "chat", ana, Strangler{Legacy: "http://l", Weight: 101})
@@ -532,8 +533,8 @@ func TestReadersSeeCompleteAndCurrentTables(t *testing.T) {
 					continue
 				}
 				var i int64
-				if _, err := fmt.Sscan(r.Switch.Body, &i); err != nil ||
-					r.Switch.Status != status(i) || string(r.staticBody) != r.Switch.Body {
+				_, err := fmt.Sscan(r.Switch.Body, &i) // the body is the number of the change
+				if err != nil || r.Switch.Status != status(i) || string(r.staticBody) != r.Switch.Body {
 					t.Errorf("Switch = %+v, want a status and a body from the same change", r.Switch)
 					return
 				}
@@ -567,9 +568,15 @@ func TestReceiveRejectsUnsignedAndMalformedMessages(t *testing.T) {
 	c := newCluster(t, "n1", "n2")
 	c.start("n1")
 	n := c.node("n1")
-	for name, h := range map[string]http.Header{"unsigned": {},
-		"signed wrongly": {"X-Peer-From": {"n2"}, "X-Peer-To": {"n1"},
-			"X-Peer-Time": {fmt.Sprint(time.Now().UnixMilli())}, "X-Peer-Signature": {strings.Repeat("00", 32)}}} {
+	for name, h := range map[string]http.Header{
+		"unsigned": {},
+		"signed wrongly": {
+			"X-Peer-From":      {"n2"},
+			"X-Peer-To":        {"n1"},
+			"X-Peer-Time":      {fmt.Sprint(time.Now().UnixMilli())},
+			"X-Peer-Signature": {strings.Repeat("00", 32)},
+		},
+	} {
 		if err := n.Receive(t.Context(), h, []byte("x")); !errors.Is(err, peer.ErrSignature) {
 			t.Errorf("%s: %v, want ErrSignature", name, err)
 		}
@@ -592,8 +599,8 @@ func TestAbandonedChangeHasNoEffect(t *testing.T) {
 		Request: ana, route: "chat", kind: KindSwitch, description: "off",
 		nextValue: func(json.RawMessage, uint64) (any, error) { return off, nil },
 	}
-	if p := (machine{n}).Prepare(sharedlog.Position{},
-		[]*request{req, req}); len(p[0].Commands) != 1 || !p[1].Later {
+	p := machine{n}.Prepare(sharedlog.Position{}, []*request{req, req})
+	if len(p[0].Commands) != 1 || !p[1].Later {
 		t.Errorf("Prepare = %+v, want a command, and the second request later", p)
 	}
 	machine{n}.Abandon()
@@ -638,8 +645,8 @@ func checkConvergence(t *testing.T, seed uint64) {
 			c.start(name)
 		case 2, 3, 4:
 			s := step([]Action{Lock, Stage, Weigh, Complete, Unlock, Rollback}[rng.IntN(6)])
-			if e, err = n.Step(t.Context(), route, by, s); err != nil && !errors.Is(err, ErrStep) &&
-				!errors.Is(err, ErrLocked) {
+			e, err = n.Step(t.Context(), route, by, s)
+			if err != nil && !errors.Is(err, ErrStep) && !errors.Is(err, ErrLocked) {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
 		default:

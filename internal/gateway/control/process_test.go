@@ -67,9 +67,11 @@ func TestAcknowledgedChangesSurviveKill(t *testing.T) {
 		c := newCluster(t, "n1")
 		c.dirs["n1"] = dir
 		c.start("n1")
-		if got, err := strconv.Atoi(c.node("n1").Table().Route("chat").Switch.Body); err != nil ||
-			got != acked && got != acked+1 || acked < killAfter {
-			t.Errorf("stored change after SIGKILL = %d, %v, want the last acknowledged (%d, at least %d) or the next", got, err, acked, killAfter)
+		// The child may have written one more change than it had reported.
+		got, err := strconv.Atoi(c.node("n1").Table().Route("chat").Switch.Body)
+		if err != nil || got != acked && got != acked+1 || acked < killAfter {
+			t.Errorf("stored change after SIGKILL = %d, %v, "+
+				"want the last acknowledged (%d, at least %d) or the next", got, err, acked, killAfter)
 		}
 		c.stop("n1")
 	}

@@ -48,29 +48,51 @@ func checkStored(t *testing.T, dir string) {
 			}
 		}
 		got[name] = route{
-			r.Switch, r.Canary, r.Strangler, [3]string{r.SwitchStamp.String(), r.CanaryStamp.String(),
-				r.StranglerStamp.String()}, divertedUsers,
+			Switch:        r.Switch,
+			Canary:        r.Canary,
+			Strangler:     r.Strangler,
+			Stamps:        [3]string{r.SwitchStamp.String(), r.CanaryStamp.String(), r.StranglerStamp.String()},
+			DivertedUsers: divertedUsers,
 		}
 	}
 	on, idle := Switch{Mode: On}, Canary{Phase: Idle}
 	want := map[string]route{
 		"auth": {Switch: on, Canary: idle},
-		"chat": {on, Canary{Phase: Releasing, Holder: "admin", Candidate: "http://127.0.0.1:42911/v2",
-			Weight: 25, Release: 9844998307667646824,
-			Guard: Guard{MinSamples: 7}}, Strangler{},
-			[3]string{"1797903372197.0.g1", "1797903372211.0.g1"}, " 2 13 16 19"},
-		"geo": {Switch{Mode: Static, Status: 503, ContentType: "text/plain; charset=utf-8",
-			Body: "잠시 쉬어요"}, idle, Strangler{},
-			[3]string{"1797903372212.0.g1"}, ""},
-		"logs": {Switch{Mode: Off, Expires: time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC)}, idle,
-			Strangler{}, [3]string{"1797903372216.0.g1"}, ""},
-		"pay": {on, Canary{Phase: Idle, Primary: "http://127.0.0.1:40983", Released: true},
-			Strangler{}, [3]string{"", "1797903372228.0.g1"}, ""},
-		"search": {on, Canary{Phase: Idle, RolledBack: "느려요"}, Strangler{
-			Legacy: "http://127.0.0.1:46815", Weight: 20, Shadow: true, Salt: 2635088582220599830,
+		"chat": {
+			Switch: on,
+			Canary: Canary{
+				Phase: Releasing, Holder: "admin", Candidate: "http://127.0.0.1:42911/v2",
+				Weight: 25, Release: 9844998307667646824, Guard: Guard{MinSamples: 7},
+			},
+			Stamps:        [3]string{"1797903372197.0.g1", "1797903372211.0.g1"},
+			DivertedUsers: " 2 13 16 19",
 		},
-			[3]string{"", "1797903372244.0.g1", "1797903372230.0.g1"},
-			" 0 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19"},
+		"geo": {
+			Switch: Switch{
+				Mode: Static, Status: 503, ContentType: "text/plain; charset=utf-8", Body: "잠시 쉬어요",
+			},
+			Canary: idle,
+			Stamps: [3]string{"1797903372212.0.g1"},
+		},
+		"logs": {
+			Switch: Switch{Mode: Off, Expires: time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC)},
+			Canary: idle,
+			Stamps: [3]string{"1797903372216.0.g1"},
+		},
+		"pay": {
+			Switch: on,
+			Canary: Canary{Phase: Idle, Primary: "http://127.0.0.1:40983", Released: true},
+			Stamps: [3]string{"", "1797903372228.0.g1"},
+		},
+		"search": {
+			Switch: on,
+			Canary: Canary{Phase: Idle, RolledBack: "느려요"},
+			Strangler: Strangler{
+				Legacy: "http://127.0.0.1:46815", Weight: 20, Shadow: true, Salt: 2635088582220599830,
+			},
+			Stamps:        [3]string{"", "1797903372244.0.g1", "1797903372230.0.g1"},
+			DivertedUsers: " 0 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19",
+		},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("stored settings (-want +got):\n%s", diff)
@@ -78,7 +100,8 @@ func checkStored(t *testing.T, dir string) {
 	audit := n.Audit(MaxAuditEntries)
 	if len(audit) != 296 || audit[0].What != "rollback: 느려요" || audit[295].What != "off" ||
 		audit[295].By != "admin" {
-		t.Errorf("the audit log has %d entries from %+v to %+v, want 296 from admin's \"off\" to a rollback", len(audit), audit[len(audit)-1], audit[0])
+		t.Errorf("the audit log has %d entries from %+v to %+v, want 296 from admin's \"off\" to a rollback",
+			len(audit), audit[len(audit)-1], audit[0])
 	}
 	if _, err := n.Step(t.Context(), "chat", Request{By: "admin"}, Step{Do: Complete}); err != nil {
 		t.Errorf("completing the stored release: %v", err)

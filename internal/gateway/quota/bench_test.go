@@ -70,7 +70,7 @@ func BenchmarkKey(b *testing.B) {
 	for range b.N {
 		last ^= l.Key("u_0123456789abcdefghij")
 	}
-	if last == 1 {
+	if last == 1 { // uses the result, so that the compiler keeps the calls
 		b.Log(last)
 	}
 }

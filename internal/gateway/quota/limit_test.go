@@ -337,12 +337,14 @@ func TestTakeAllocatesNothing(t *testing.T) {
 	addr, results := ipv6(1), make([]Result, 3)
 	checks := make([]Check, 3)
 	n := 0
-	if got := testing.AllocsPerRun(1000, func() {
+	got := testing.AllocsPerRun(1000, func() {
 		n++
-		checks[0], checks[1], checks[2] = Check{0, l.AddressKey(addr)}, Check{1,
-			l.Key("u_0123456789abcdefghij")}, Check{2, Key(n)}
+		checks[0] = Check{Policy: 0, Key: l.AddressKey(addr)}
+		checks[1] = Check{Policy: 1, Key: l.Key("u_0123456789abcdefghij")}
+		checks[2] = Check{Policy: 2, Key: Key(n)}
 		l.Take(epoch, checks, results)
-	}); got != 0 {
+	})
+	if got != 0 {
 		t.Errorf("Take allocates %v times, want 0", got)
 	}
 }

@@ -181,8 +181,8 @@ func writeJSON(b *strings.Builder, rng *rand.Rand, v any, path string, changedLe
 				b.WriteByte(',')
 			}
 			fmt.Fprintf(b, "%q:", name)
-			where += writeJSON(b, rng, v[name],
-				path+"/"+strings.NewReplacer("~", "~0", "/", "~1").Replace(name), changedLeaf)
+			escaped := strings.NewReplacer("~", "~0", "/", "~1").Replace(name)
+			where += writeJSON(b, rng, v[name], path+"/"+escaped, changedLeaf)
 		}
 		b.WriteByte('}')
 	case json.Number:

@@ -104,8 +104,8 @@ func TestOutcomes(t *testing.T) {
 				return r, nil
 			},
 		} {
-			if got := proxyResponse(t, s.Begin(newGET(send)),
-				newResponse(200, "application/json", body)); got != body {
+			primary := newResponse(200, "application/json", body)
+			if got := proxyResponse(t, s.Begin(newGET(send)), primary); got != body {
 				t.Errorf("the client got the body %q, want the primary's", got)
 			}
 			synctest.Wait()
@@ -132,8 +132,8 @@ func TestExamplesAreBounded(t *testing.T) {
 			proxyResponse(t, s.Begin(newGET(respondWith(500+status, ""))), newResponse(200, "application/json", ""))
 			synctest.Wait()
 		}
-		if got := s.Examples(); len(got) != maxExamples || got[0].ShadowStatus != 524 ||
-			got[1].ShadowStatus != 523 {
+		got := s.Examples()
+		if len(got) != maxExamples || got[0].ShadowStatus != 524 || got[1].ShadowStatus != 523 {
 			t.Errorf("Examples = %+v, want the last 20, newest first", got)
 		}
 	})
@@ -238,9 +238,9 @@ func TestLargeBodiesAreNotCompared(t *testing.T) {
 	want := map[string]uint64{"uncompared": 3, "same": 1, "status": 1}
 	runAndCheckCounts(t, want, func(t *testing.T, s *Shadow) {
 		for _, c := range []struct {
-			status          int
-			primary, shadow string
-			length          int64
+			status          int    // the shadow's status; the primary's is 200
+			primary, shadow string // the bodies
+			length          int64  // the primary's Content-Length, or -1 if it is unknown
 		}{
 			{200, large, large, -1},
 			{200, large, large, maxBodyBytes + 1},

@@ -145,7 +145,8 @@ func TestBrokenConnectionIsNotRetried(t *testing.T) {
 		}
 		_, err := f.Try("GET", "/", nil)
 		if n := broken.Load(); err == nil || errors.Is(err, ErrNotSent) || n != 1 {
-			t.Errorf("request on a broken connection: error = %v, sent %d times; want it to fail after being sent once", err, n)
+			t.Errorf("request on a broken connection: error = %v, sent %d times; "+
+				"want it to fail after being sent once", err, n)
 		}
 		f.Get("/").Want(200)
 	})
