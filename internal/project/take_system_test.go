@@ -129,14 +129,14 @@ func checkCopy(t *testing.T, dir string) {
 }
 
 // checkDocs reports dead links and anchors, and text that matches the pattern absent.
-func checkDocs(t *testing.T, dir, absent string) {
+func checkDocs(t *testing.T, dir, forbiddenPattern string) {
 	t.Helper()
 	code := regexp.MustCompile("(?s)```.*?```|`[^`]*`")
 	link := regexp.MustCompile(`\]\(([^):#]*)#?([^):]*)\)`)
 	pages, _ := filepath.Glob(dir + "/docs/*.md")
 	for _, page := range append(pages, dir+"/README.md") {
 		text := readFile(t, page)
-		if found := regexp.MustCompile(absent).FindString(text); found != "" {
+		if found := regexp.MustCompile(forbiddenPattern).FindString(text); found != "" {
 			t.Errorf("%s mentions %q", page, found)
 		}
 		for _, match := range link.FindAllStringSubmatch(code.ReplaceAllString(text, ""), -1) {
