@@ -97,7 +97,7 @@ func checkUnits(t *testing.T, root string) {
 			"--recursive-errors=no", unit); strings.Contains(output, "dongne") {
 			t.Errorf("systemd-analyze verify %s printed:\n%s\nwant no warnings about dongne's units", unit, output)
 		}
-		// The maximum score is 100.
+		// The exposure score goes from 0 to 100, and lower is better.
 		runCommand(t, "systemd-analyze", "security", "--root="+root, "--offline=true", "--threshold=20", unit)
 	}
 }
@@ -127,7 +127,7 @@ func checkSettingsFile(t *testing.T, programs string) {
 	installed, err := os.ReadDir(programs)
 	testcheck.NoError(t, err)
 	for _, program := range installed {
-		// A service that the new command added need not be listed.
+		// The settings file need not list the URL of a service that the "new" command has added.
 		if !slices.Contains(builtIn, program.Name()) {
 			delete(gateway, serve.VariablePrefix(program.Name())+"URL")
 		}

@@ -43,9 +43,9 @@ func TestDebianVersion(t *testing.T) {
 	}
 }
 
-// readTarball returns a listing of a compressed tar archive, with the mode, name and link target of
-// each entry, and the contents of its files. It fails the test if an entry has an owner, or a time
-// other than noon.
+// readTarball returns a listing of a compressed tar archive, and the contents of its files. Each
+// line of the listing has an entry's mode, a space, and its name, directly followed by any link
+// target. readTarball fails the test if an entry has an owner, or a time other than noon.
 func readTarball(t *testing.T, archive []byte) (list []string, bodies map[string]string) {
 	t.Helper()
 	unzipped, err := gzip.NewReader(bytes.NewReader(archive))

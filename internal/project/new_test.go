@@ -65,6 +65,7 @@ func TestNewRejectsNames(t *testing.T) {
 		"my_shop/openapi.yaml":  "",
 		"my_shop/db/vars.go":    `serve.Var{Name: "MAIN_DB_URL"}`,
 	})
+	// Each key is a part of the error message for the names in its list.
 	reasons := map[string][]string{
 		"lowercase letters":  {"", "Reviews", "a_test", "../x", "a/b", "리뷰", strings.Repeat("a", 33)},
 		"start with a":       {"2fa", "a-"},

@@ -41,7 +41,8 @@ func buildGenerated(t *testing.T, edits ...string) (binary string) {
 }
 
 // A generated service gets a new field. Both releases run side by side, the new one is rolled back,
-// and then both processes are upgraded.
+// and then both processes are upgraded. The expected lists show each item's text and stars, newest
+// first.
 func TestGeneratedServiceSurvivesUpgradeAndRollback(t *testing.T) {
 	servetest.DependOn(t, "./testdata/example")
 	first := buildGenerated(t)

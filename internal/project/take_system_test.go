@@ -17,9 +17,9 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// No test needs a container runtime or a CI service: they run the commands of the Dockerfile and
-// of the workflow directly. The large copies keep this module's path, so that with -trimpath they
-// share its build cache.
+// These tests need neither a container runtime nor a CI service, because they run the commands of
+// the Dockerfile and of the workflow directly. The large copies keep this module's path, so that
+// with -trimpath they share its build cache.
 
 // TestTake copies all services and runs the copy's image. It then makes the smallest possible copy
 // from that copy.
@@ -128,7 +128,8 @@ func checkCopy(t *testing.T, dir string) {
 	checkDocs(t, dir, `\./maelstrom|deploy/kubernetes|deploy/Dockerfile`)
 }
 
-// checkDocs reports dead links and anchors, and text that matches the pattern absent.
+// checkDocs reports dead links and anchors in a copy's pages, and any text that matches
+// forbiddenPattern.
 func checkDocs(t *testing.T, dir, forbiddenPattern string) {
 	t.Helper()
 	code := regexp.MustCompile("(?s)```.*?```|`[^`]*`")
@@ -153,13 +154,15 @@ func checkDocs(t *testing.T, dir, forbiddenPattern string) {
 	}
 }
 
-// An image is the last stage of a Dockerfile in a directory.
+// An image stands in for a container image. It has the files of a Dockerfile's last stage in a
+// directory.
 type image struct {
 	root, workDir, command string
 	env                    []string
 }
 
-// buildImage follows the Dockerfile in dir, whose first stage has the build context in /src.
+// buildImage runs the instructions of the Dockerfile in dir on this machine. It assumes that the
+// first stage has the build context in /src.
 func buildImage(t *testing.T, dir string) image {
 	t.Helper()
 	img := image{root: t.TempDir()}

@@ -23,7 +23,8 @@ func goSource(body string, imports ...string) string {
 	return text + body
 }
 
-// fakeCheckout makes the files the working directory, and describes them as git would.
+// fakeCheckout changes to a temporary checkout with the given files, and returns its description
+// without running git.
 func fakeCheckout(t *testing.T, files map[string]string) *sourceTree {
 	t.Helper()
 	chdirToCheckout(t, files)

@@ -6,7 +6,8 @@ import (
 	"testing"
 )
 
-// wantError fails the test unless err contains want, or is nil if want is empty.
+// wantError fails the test unless the error's message contains the given text. If that text is
+// empty, the error must be nil.
 func wantError(t *testing.T, call string, err error, want string) {
 	t.Helper()
 	if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
