@@ -93,8 +93,8 @@ func checkPackage(t *testing.T, pkg, root string) {
 // checkUnits checks that systemd accepts the units, and gives them a low exposure score.
 func checkUnits(t *testing.T, root string) {
 	for _, unit := range []string{"dongne.service", "dongne@chat.service"} {
-		if output := runCommand(t, "systemd-analyze", "verify", "--root="+root, "--man=no",
-			"--recursive-errors=no", unit); strings.Contains(output, "dongne") {
+		output := runCommand(t, "systemd-analyze", "verify", "--root="+root, "--man=no", "--recursive-errors=no", unit)
+		if strings.Contains(output, "dongne") {
 			t.Errorf("systemd-analyze verify %s printed:\n%s\nwant no warnings about dongne's units", unit, output)
 		}
 		// The exposure score goes from 0 to 100, and lower is better.
@@ -106,8 +106,8 @@ func checkUnits(t *testing.T, root string) {
 func helpDefaults(t *testing.T, program string) map[string]string {
 	t.Helper()
 	all := map[string]string{}
-	for _, m := range regexp.MustCompile(`(?m)^  ([A-Z_0-9]+) +(\S*)`).
-		FindAllStringSubmatch(runCommand(t, program, "-h"), -1) {
+	variableLine := regexp.MustCompile(`(?m)^  ([A-Z_0-9]+) +(\S*)`)
+	for _, m := range variableLine.FindAllStringSubmatch(runCommand(t, program, "-h"), -1) {
 		all[m[1]] = m[2]
 	}
 	return all

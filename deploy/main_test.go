@@ -125,8 +125,8 @@ func TestDebianPackageContents(t *testing.T) {
 		[]file{{name: "LICENSE", mode: 0o644}}, noon)
 	testcheck.NoError(t, err)
 	names, members := readAr(t, pkg)
-	if diff := cmp.Diff([]string{"debian-binary", "control.tar.gz", "data.tar.gz"},
-		names); diff != "" || string(members[0]) != "2.0\n" {
+	wantNames := []string{"debian-binary", "control.tar.gz", "data.tar.gz"}
+	if diff := cmp.Diff(wantNames, names); diff != "" || string(members[0]) != "2.0\n" {
 		t.Fatalf("members mismatch (-want +got):\n%s; the first contains %q, want 2.0", diff, members[0])
 	}
 	list, control := readTarball(t, members[1])
@@ -147,9 +147,12 @@ func TestDebianPackageContents(t *testing.T) {
 		}
 	}
 	list, data := readTarball(t, members[2])
-	for _, want := range []string{"-rwxr-xr-x usr/lib/dongne/dongne",
+	for _, want := range []string{
+		"-rwxr-xr-x usr/lib/dongne/dongne",
 		"Lrwxrwxrwx usr/bin/dongne../lib/dongne/dongne",
-		"-rw-r----- etc/default/dongne", "-rw-r--r-- usr/share/doc/dongne/copyright"} {
+		"-rw-r----- etc/default/dongne",
+		"-rw-r--r-- usr/share/doc/dongne/copyright",
+	} {
 		if !strings.Contains(strings.Join(list, "\n")+"\n", want+"\n") {
 			t.Errorf("%q is not among the files:\n%s", want, strings.Join(list, "\n"))
 		}

@@ -84,14 +84,15 @@ func TestNewRejectsNames(t *testing.T) {
 	}
 	for reason, names := range reasons {
 		for _, name := range names {
-			if err := runNew([]string{name}, nil, io.Discard); err == nil ||
-				!strings.Contains(err.Error(), reason) {
+			err := runNew([]string{name}, nil, io.Discard)
+			if err == nil || !strings.Contains(err.Error(), reason) {
 				t.Errorf("new %q: error is %v, want one with %q", name, err, reason)
 			}
 		}
 	}
 	if files, err := os.ReadDir("."); err != nil || len(files) != 5 {
-		t.Errorf("the directory has %v (error: %v), want only the 5 entries from before the rejected names", files, err)
+		t.Errorf("the directory has %v (error: %v), want only the 5 entries from before the rejected names",
+			files, err)
 	}
 	if err := checkName("tmp-keep"); err != nil {
 		t.Error(err)

@@ -36,13 +36,11 @@ func readFile(t *testing.T, file string) string {
 
 func TestRequireCheckout(t *testing.T) {
 	for gomod, want := range map[string]string{
-		"module " + module + "\n\ngo 1.26\n": "", "module " + module + "x\n": "another module",
+		"module " + module + "\n\ngo 1.26\n": "",
+		"module " + module + "x\n":           "another module",
 	} {
 		chdirToCheckout(t, map[string]string{"go.mod": gomod})
-		if err := requireCheckout(); (err == nil) != (want == "") ||
-			err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("in %q: error is %v, want %q", gomod, err, want)
-		}
+		wantError(t, "requireCheckout with "+gomod, requireCheckout(), want)
 	}
 	t.Chdir(t.TempDir())
 	if err := requireCheckout(); err == nil || !strings.Contains(err.Error(), "no go.mod") {

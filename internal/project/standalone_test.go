@@ -26,7 +26,7 @@ func TestStandaloneNeedsNoCheckout(t *testing.T) {
 			t.Errorf("go.mod = %q, want the module example.com/hello/v2", got)
 		}
 		if got := readFile(t, dir+"/.github/workflows/ci.yml"); got != "# hello\n" {
-			t.Errorf("got %q, want the name hello", got)
+			t.Errorf("ci.yml = %q, want the example's name replaced with hello", got)
 		}
 		wantError(t, "a second run", runNew(args, fakeStarter, io.Discard), "is not empty")
 	}
