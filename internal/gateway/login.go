@@ -187,7 +187,8 @@ func (s *Sessions) checkPassword(r *http.Request, form url.Values) (_ session.To
 		err = json.Unmarshal(body, &response)
 	}
 	tokens, complete := response.tokens()
-	authFailed := status >= 500 && response.Code != "busy" // "busy" is reported as it is
+	// The code "busy" means that auth is running but overloaded, so it is passed to the login page.
+	authFailed := status >= 500 && response.Code != "busy"
 	switch {
 	case err == nil && status == http.StatusOK && complete:
 		return tokens, ""

@@ -23,7 +23,7 @@ type pages struct {
 	home     string        // the path of the service that provides a home page, or ""
 	homeInfo specInfo      // describes that service
 
-	// hasLogin is false without auth, and if users log in with another identity provider.
+	// hasLogin is false if there is no auth, or if users log in with another identity provider.
 	hasLogin bool
 }
 

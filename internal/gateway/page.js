@@ -111,7 +111,7 @@ function createRow(route) {
     troubles: make('p', { className: 'figures' }),
     controls: make('div', { className: 'operate', hidden: true }),
   };
-  if (route.name === 'docs') $('docs').href = '/gateway/docs'; // the route has /docs
+  if (route.name === 'docs') $('docs').href = '/gateway/docs'; // that route has taken /docs
   const links = make('nav', { ariaLabel: route.name }, link(t('Open')));
   if (route.summary) links.append(link(t('API reference'), 'docs'), link(t('Health'), 'health'));
   const header = make('header', {}, make('h2', {}, link(route.name)), row.state);
@@ -139,7 +139,7 @@ function showRoutes(routes) {
 // showTroubles lists the latest failed or slow requests, each with a link to its log lines.
 function showTroubles(element, troubles) {
   const latest = troubles[0]?.trace_id ?? '';
-  // A link that is replaced every second cannot be clicked.
+  // Rebuild the list only if it has changed. Links that are replaced every second cannot be clicked.
   if (element.dataset.latest === latest) return;
   element.dataset.latest = latest;
   element.hidden = !latest;
@@ -276,10 +276,10 @@ let inventory = ''; // the JSON that the table currently shows
 async function pollInventory() {
   if (isOperator && !document.hidden) {
     const response = await sendRequest('GET', 'admin/inventory').catch(() => null);
-    if (response?.status === 404) return; // only ADMIN_ADDR serves it
+    if (response?.status === 404) return; // stop, because only ADMIN_ADDR serves the inventory
     const text = response?.ok ? await response.text().catch(() => '') : '';
     if (text && text !== inventory) {
-      // Replacing the table collapses the settings that the user has expanded.
+      // Replace the table only after a change, because that collapses any expanded settings.
       inventory = text;
       $('inventory').replaceChildren(
         $('inventory').tHead,

@@ -1,5 +1,5 @@
-# One Service for each chat pod, for PEERS. A headless Service would do the same, but it would need
-# another serviceName, which an existing StatefulSet cannot change.
+# Each chat pod gets its own Service, so that PEERS can address it. A headless Service would also work,
+# but the StatefulSet would need a different serviceName, and that field cannot be changed later.
 apiVersion: v1
 kind: Service
 metadata:

@@ -59,8 +59,8 @@ func (a *api) getItem(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (a *api) createItem(w http.ResponseWriter, r *http.Request) error {
-	// This hash tells a retry from another request with the same key. Unlike a hash of the item, it
-	// stays the same when a release adds a field.
+	// This hash distinguishes a retry from a different request with the same Idempotency-Key. Unlike
+	// a hash of the item, it stays the same when a release adds a field.
 	bodyHash := sha256.New()
 	r.Body = io.NopCloser(io.TeeReader(r.Body, bodyHash))
 	i, err := a.readItem(r)
@@ -154,7 +154,8 @@ func readID(r *http.Request) (uint64, error) {
 	return id, nil
 }
 
-// readPage returns the page that a request asks for: up to limit items with IDs less than before.
+// readPage returns the bounds of the requested page. The page's items have IDs below the first
+// result, and their number is at most the limit.
 func readPage(r *http.Request) (before uint64, limit int, err error) {
 	query, err := serve.Parameters(r, []string{"cursor", "limit"})
 	if err != nil {

@@ -178,7 +178,8 @@ func (s *state) apply(at time.Time, c change) (result, error) {
 	case opDelete:
 		return s.delete(i.ID, i.By)
 	}
-	// A newer version wrote this change. An error would skip it, so stop instead.
+	// A newer version wrote this change. Returning an error would silently skip the change, so stop
+	// the service instead.
 	panic(fmt.Sprintf("unknown operation %q", c.Op))
 }
 
