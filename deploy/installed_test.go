@@ -93,7 +93,8 @@ func checkPackage(t *testing.T, pkg, root string) {
 // checkUnits checks that systemd accepts the units, and gives them a low exposure score.
 func checkUnits(t *testing.T, root string) {
 	for _, unit := range []string{"dongne.service", "dongne@chat.service"} {
-		output := runCommand(t, "systemd-analyze", "verify", "--root="+root, "--man=no", "--recursive-errors=no", unit)
+		output := runCommand(t, "systemd-analyze", "verify",
+			"--root="+root, "--man=no", "--recursive-errors=no", unit)
 		if strings.Contains(output, "dongne") {
 			t.Errorf("systemd-analyze verify %s printed:\n%s\nwant no warnings about dongne's units", unit, output)
 		}

@@ -265,7 +265,8 @@ func TestInvariantsWithFlakyUpstreams(t *testing.T) {
 						time.Sleep(time.Duration(rng.IntN(400)) * time.Millisecond)
 						method := []string{"GET", "PUT", "POST", "POST", "PATCH"}[rng.IntN(5)]
 						paths := []string{
-							"/ok", "/ok", "/ok", "/ok", "/reset", "/half", "/slow", "/never", "/500", "/502", "/503",
+							"/ok", "/ok", "/ok", "/ok", "/reset", "/half", "/slow", "/never",
+							"/500", "/502", "/503",
 						}
 						path := paths[rng.IntN(len(paths))]
 						r := httptest.NewRequest(method, path, nil)

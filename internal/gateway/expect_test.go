@@ -147,7 +147,11 @@ func TestExpectContinue(t *testing.T) {
 			echoExpectAndBody(w, r)
 		})
 		g := startGateway(t, gatewaySetup{
-			targets: targets{"chat": startService(t, echoExpectAndBody), "old": ignoresExpect, "odd": rejectsExpect},
+			targets: targets{
+				"chat": startService(t, echoExpectAndBody),
+				"old":  ignoresExpect,
+				"odd":  rejectsExpect,
+			},
 		})
 		for _, c := range []struct {
 			path, want string
@@ -166,7 +170,8 @@ func TestExpectContinue(t *testing.T) {
 		}
 
 		// The expectation is ignored in HTTP/1.0 and without a body.
-		http10Head := strings.Replace(requestHead("POST /chat/", "Content-Length: 5", expectContinue), "1.1", "1.0", 1)
+		head := requestHead("POST /chat/", "Content-Length: 5", expectContinue)
+		http10Head := strings.Replace(head, "1.1", "1.0", 1)
 		g.sendRaw(http10Head + "hello").readReply().Want(200).WantBody(`"" hello`)
 		g.sendRaw(requestHead("POST /chat/", "Content-Length: 0", expectContinue)).readReply().WantBody(`"" `)
 	})

@@ -138,7 +138,8 @@ func TestAppCredentialsAreForwardedWithSession(t *testing.T) {
 		for _, appCredentials := range []string{"Bearer of-the-app", "Basic YTpi"} {
 			for _, path := range []string{"/shop/", "/quiet/"} {
 				browser.Get(path, "Authorization", appCredentials).
-					WantBody("Authorization: " + appCredentials + "\r\nX-Auth-Request-User: minji\r\n" + forwardedHeaders)
+					WantBody("Authorization: " + appCredentials + "\r\n" +
+						"X-Auth-Request-User: minji\r\n" + forwardedHeaders)
 			}
 			browser.Post("/shop/", nil, "Authorization", appCredentials, "Origin", foreignOrigin).
 				WantProblem(403, "cross-origin")

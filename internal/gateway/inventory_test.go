@@ -104,7 +104,8 @@ func TestInventoryQueriesPeersWithSecret(t *testing.T) {
 		startWithPeer(t, "g2", "g1", nil)
 		reply := operator.Get("/admin/inventory")
 		p := decodeItems[InventoryItem](reply)[1]
-		hasDetails := p.Service == "gateway" && p.Address == "http://g2" && p.Reason == "" && p.PID == os.Getpid()
+		hasDetails := p.Service == "gateway" && p.Address == "http://g2" &&
+			p.Reason == "" && p.PID == os.Getpid()
 		leaksSecret := strings.Contains(reply.Body, "sixteen") // a word in PEER_SECRET
 		if !hasDetails || leaksSecret {
 			t.Errorf("inventory = %s, want the details of g2 without PEER_SECRET", reply.Body)

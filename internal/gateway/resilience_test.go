@@ -300,7 +300,8 @@ func TestEvictionKeepsUnhealthyEndpoint(t *testing.T) {
 		count := len(proxy.endpoints)
 		keptFailing := proxy.endpointFor(upstreamURL(0)) == failing
 		if count != maxEndpoints || !keptFailing {
-			t.Errorf("%d endpoints, including the failing one: %v; want maxEndpoints and true", count, keptFailing)
+			t.Errorf("%d endpoints, including the failing one: %v; want maxEndpoints and true",
+				count, keptFailing)
 		}
 	})
 }

@@ -74,7 +74,12 @@ func (m *evictsOldest) Take(_ time.Time, checks []Check, _ []Result) bool {
 }
 
 func TestFloodCatchesMutant(t *testing.T) {
-	mutant := &evictsOldest{policy: Policy{Burst: 10}, keys: map[Check]*list.Element{}, order: list.New(), capacity: 20_000}
+	mutant := &evictsOldest{
+		policy:   Policy{Burst: 10},
+		keys:     map[Check]*list.Element{},
+		order:    list.New(),
+		capacity: 20_000,
+	}
 	if flood(mutant, 2000, 300_000) == 0 {
 		t.Error("the mutant that evicts the oldest key was not caught")
 	}
