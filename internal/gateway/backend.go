@@ -125,7 +125,7 @@ func (b *Backend) probe(ctx context.Context, base *url.URL) error {
 	defer cancel()
 	response, _, err := fetch(ctx, b.transport, base.JoinPath("ready"), nil, maxDrainBytes)
 	if response == nil {
-		return &notReadyError{message: b.Name + " is not responding", cause: err}
+		return &notReadyError{b.Name + " is not responding", err}
 	}
 	if response.StatusCode != http.StatusOK {
 		return fmt.Errorf("%s is not ready: %s", b.Name, response.Status)

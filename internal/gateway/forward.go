@@ -70,7 +70,7 @@ func (req *proxyRequest) respond(from *target, response *http.Response) error {
 	if req.proxy.GRPC {
 		req.removeInFlight() // startCall has counted it as a stream
 	}
-	response.Body = &responseBody{ReadCloser: response.Body, request: req, failed: failed, latency: latency}
+	response.Body = &responseBody{response.Body, req, failed, latency}
 	useGzip := req.negotiateGzip(response)
 	return req.writeResponse(response, useGzip)
 }
@@ -90,7 +90,7 @@ func (req *proxyRequest) writeStream(response *http.Response, protocol string) e
 	if response.StatusCode == http.StatusSwitchingProtocols {
 		return req.tunnel(response, protocol)
 	}
-	response.Body = &streamBody{ReadCloser: response.Body, request: req}
+	response.Body = &streamBody{response.Body, req}
 	const useGzip = false
 	return req.writeResponse(response, useGzip)
 }

@@ -60,7 +60,7 @@ func (h *history) add(g gossip.Entry) (e Entry, isCurrent bool, err error) {
 		if err != nil {
 			return e, false, fmt.Errorf("control: entry %d of %v: %w", g.Seq, g.Origin, err)
 		}
-		isCurrent = h.retain(retainedEntry{Entry: g, entry: e})
+		isCurrent = h.retain(retainedEntry{g, e})
 	}
 	h.vector[g.Origin] = g.Seq
 	return e, isCurrent, nil
@@ -199,6 +199,6 @@ func (h *history) restoreEntry(data []byte) error {
 	if g.Seq > h.vector[g.Origin] || len(log) > 0 && log[len(log)-1].Seq >= g.Seq {
 		return fmt.Errorf("entry %d of %v is out of order", g.Seq, g.Origin)
 	}
-	h.retain(retainedEntry{Entry: g, entry: e})
+	h.retain(retainedEntry{g, e})
 	return nil
 }

@@ -92,7 +92,7 @@ func (o *outcomes) window(now time.Time, minSamples uint64) [numSides]sample {
 	}
 	if enough && now.Sub(newer.at) >= outcomeWindow {
 		o.checkpoints[0] = *newer
-		*newer = checkpoint{at: now, sides: total}
+		*newer = checkpoint{now, total}
 	}
 	w := total
 	for side := range w {
