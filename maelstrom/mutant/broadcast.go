@@ -46,7 +46,7 @@ func broadcastMutants() []Mutant {
 		naive("broadcast-no-forward", "does not forward the values that it gets from other nodes",
 			"", naiveOptions{tries: unlimitedTries, noForward: true}),
 		naive("broadcast-skips", "does not send a client's value while it is sending an earlier one",
-			"", naiveOptions{tries: unlimitedTries, skips: true}),
+			"", naiveOptions{tries: unlimitedTries, skipsWhileBusy: true}),
 		naive("broadcast-once", "sends each value to its neighbors once and never retries",
 			"partition", naiveOptions{tries: 1}),
 		naive("broadcast-four-tries", "gives up after four attempts to send a value to a neighbor",

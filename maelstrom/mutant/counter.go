@@ -34,14 +34,14 @@ func counterMutants() []Mutant {
 	}
 	return []Mutant{
 		cas("counter-naive", "g-counter", "uses seq-kv like a variable: reads, adds and writes", "",
-			casMistakes{noCompare: true, stale: true}),
+			casMistakes{noCompare: true, skipsBarrier: true}),
 		cas("counter-cached", "g-counter", "replies to reads with the last sum that it saw", "",
 			casMistakes{cached: true}),
 		deltas("counter-island", "never sends adds to other nodes", "", deltaMistakes{silent: true}),
 		deltas("counter-once", "sends each add to the other nodes once and never retries",
 			"partition", deltaMistakes{once: true}),
 		deltas("counter-resends", "applies an add again when another node resends it",
-			"loss", deltaMistakes{repeats: true}),
+			"loss", deltaMistakes{appliesDuplicates: true}),
 		gCounter("counter-in-memory", "keeps its sum only in memory", "kill", "wrong-sum",
 			deltaCounterSpec(deltaMistakes{})),
 		{"counter-partial", "g-counter", "leaves the nodes that do not reply out of the sum",
@@ -51,12 +51,12 @@ func counterMutants() []Mutant {
 		cas("counter-read-then-write", "g-counter", "updates the sum with a read and a write instead of cas",
 			"", casMistakes{noCompare: true}),
 		cas("counter-retries", "g-counter", "repeats an add when its cas times out",
-			"lost-reply", casMistakes{retries: true}),
+			"lost-reply", casMistakes{retriesAfterTimeout: true}),
 		cas("counter-stale", "g-counter",
 			"reads from seq-kv without writing first, so its reads can be stale",
-			"", casMistakes{stale: true}),
+			"", casMistakes{skipsBarrier: true}),
 		cas("counter-narrow", "g-counter", "stores the sum in 6 bits, so it overflows",
-			"", casMistakes{narrow: true}),
+			"", casMistakes{overflows: true}),
 		cas("counter-only-up", "pn-counter", "acknowledges negative deltas but does not apply them",
 			"", casMistakes{ignoresNegative: true}),
 		gCounter("counter-hasty", "acknowledges an add one second before it applies it", "kill", "wrong-sum",
@@ -91,12 +91,12 @@ type casCounter struct {
 }
 
 type casMistakes struct {
-	noCompare       bool // sets the sum without comparing
-	retries         bool // retries an add whose cas got no response
-	stale           bool // reads without writing first
-	ignoresNegative bool // acknowledges negative adds without a change
-	cached          bool // replies to reads with the last value that it saw
-	narrow          bool // keeps narrowBits bits of the sum
+	noCompare           bool // sets the sum without comparing
+	retriesAfterTimeout bool // retries an add whose cas got no response
+	skipsBarrier        bool // reads without writing first
+	ignoresNegative     bool // acknowledges negative adds without a change
+	cached              bool // replies to reads with the last value that it saw
+	overflows           bool // keeps narrowBits bits of the sum
 }
 
 // narrowBits is small, because the sum of a run would never overflow a realistic 32 bits.
@@ -147,7 +147,7 @@ func (p *casCounter) updatedValue(t *casTask) json.RawMessage {
 		return rawjson.Marshal(append(rawjson.Unmarshal[[]json.RawMessage](t.value), t.request.Element))
 	}
 	sum := parseInt(t.value) + t.delta
-	if p.narrow {
+	if p.overflows {
 		// Keep the low narrowBits bits, and extend the sign.
 		sum = sum << (64 - narrowBits) >> (64 - narrowBits)
 	}
@@ -169,7 +169,7 @@ func (p *casCounter) handle(now time.Duration, r node.Request) node.Body {
 		return nil
 	case r.Type == "read" && p.cached:
 		return node.Body{"type": "read_ok", "value": p.last}
-	case r.Type == "read" && p.stale:
+	case r.Type == "read" && p.skipsBarrier:
 		t.step = stepReadForReply
 	case r.Type == "read":
 		t.step = stepWriteBarrier
@@ -256,7 +256,7 @@ func (p *casCounter) Ready(now time.Duration) node.Output {
 	if len(p.tasks) > 0 && now >= p.deadline {
 		switch t := p.tasks[0]; {
 		case t.step != stepUpdate:
-		case p.retries:
+		case p.retriesAfterTimeout:
 			t.step = stepReadForUpdate
 		default:
 			p.finishTask(nil)

@@ -24,9 +24,9 @@ type deltaCounter struct {
 }
 
 type deltaMistakes struct {
-	silent  bool // sends nothing
-	once    bool // does not retry
-	repeats bool // does not detect duplicates
+	silent            bool // sends nothing
+	once              bool // does not retry
+	appliesDuplicates bool // does not detect duplicates
 }
 
 // A deltaID identifies an add in the messages to or from one peer.
@@ -74,7 +74,7 @@ func (p *deltaCounter) handle(now time.Duration, r node.Request) node.Body {
 		}
 		return node.Body{"type": "add_ok"}
 	case "increment":
-		if p.repeats || !p.applied[id] {
+		if p.appliesDuplicates || !p.applied[id] {
 			p.sum += parseInt(r.Delta)
 		}
 		p.applied[id] = true

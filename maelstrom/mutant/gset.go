@@ -23,7 +23,7 @@ func gSetMutants() []Mutant {
 	return []Mutant{
 		stored("g-set-read-then-write", "updates a set in seq-kv with a read and a write instead of cas",
 			casMistakes{noCompare: true}),
-		stored("g-set-stale", "reads a set from seq-kv without writing first", casMistakes{stale: true}),
+		stored("g-set-stale", "reads a set from seq-kv without writing first", casMistakes{skipsBarrier: true}),
 		stored("g-set-cached", "replies to reads with the last set that it saw", casMistakes{cached: true}),
 		merging("g-set-replaces", "replaces its set with another node's instead of merging them",
 			"", "lost", mergingMistakes{replaces: true}),

@@ -183,14 +183,14 @@ func (m offsetSwappingKafka) Prepare(
 
 // pollSwapped adds the messages of a key to into, with swapped offsets. It omits those whose
 // swapped offset is less than from.
-func (m offsetSwappingKafka) pollSwapped(key string, from int64, into map[string][]node.KafkaMessage) {
-	for _, message := range m.Poll(map[string]int64{key: from &^ 1})[key] {
+func (m offsetSwappingKafka) pollSwapped(key string, minOffset int64, result map[string][]node.KafkaMessage) {
+	for _, message := range m.Poll(map[string]int64{key: minOffset &^ 1})[key] {
 		offset := parseInt(message[0]) ^ 1
-		if offset >= from {
-			into[key] = append(into[key], node.KafkaMessage{rawjson.Marshal(offset), message[1]})
+		if offset >= minOffset {
+			result[key] = append(result[key], node.KafkaMessage{rawjson.Marshal(offset), message[1]})
 		}
 	}
-	slices.SortFunc(into[key], func(a, b node.KafkaMessage) int {
+	slices.SortFunc(result[key], func(a, b node.KafkaMessage) int {
 		return cmp.Compare(parseInt(a[0]), parseInt(b[0]))
 	})
 }

@@ -26,7 +26,7 @@ type naiveOptions struct {
 	tries             int
 	dropsAfterSilence bool // acknowledges but discards a node's first value after naiveSilence
 	noForward         bool // sends only the values that it gets from clients
-	skips             bool // does not send a client's value while it is sending an earlier one
+	skipsWhileBusy    bool // does not send a client's value while it is sending an earlier one
 }
 
 // pendingSend is a value that a neighbor has not acknowledged.
@@ -94,7 +94,7 @@ func (p *naiveBroadcast) learn(now time.Duration, src string, value json.RawMess
 	p.known[string(value)] = true
 	p.messages = append(p.messages, value)
 	_, fromNode := p.lastReceivedAt[src]
-	if fromNode && p.noForward || !fromNode && p.skips && len(p.pending) > 0 {
+	if fromNode && p.noForward || !fromNode && p.skipsWhileBusy && len(p.pending) > 0 {
 		return
 	}
 	for _, to := range p.neighbors {

@@ -75,9 +75,9 @@ func decodeTransactions(b *sharedlog.Batch) (all []node.Transaction) {
 }
 
 // filterSteps returns q with only its reads if reads is set, and otherwise with only its writes.
-func filterSteps(q node.Transaction, reads bool) node.Transaction {
+func filterSteps(q node.Transaction, keepReads bool) node.Transaction {
 	q.Steps = slices.DeleteFunc(slices.Clone(q.Steps), func(s node.Step) bool {
-		return (s.Do == node.DoRead) != reads
+		return (s.Do == node.DoRead) != keepReads
 	})
 	return q
 }

@@ -56,12 +56,12 @@ func Replay(schedule string) ([]string, error) {
 
 // GoTest returns the source of a Go test that fails as long as the schedule does. The lines of
 // story describe the run, and become the test's comment.
-func GoTest(schedule []byte, story []string) []byte {
+func GoTest(schedule []byte, description []string) []byte {
 	literal := "`" + string(schedule) + "`"
 	if strings.Contains(string(schedule), "`") {
 		literal = strconv.Quote(string(schedule))
 	}
-	return fmt.Appendf(nil, goTest, strings.Join(story, "\n//\t"), literal)
+	return fmt.Appendf(nil, goTest, strings.Join(description, "\n//\t"), literal)
 }
 
 const goTest = `// Package found replays the smallest failing run that the simulator found.

@@ -210,12 +210,12 @@ func (r *shrinker) shrinkOps() {
 // minimize removes chunks of items as long as fails returns true for the rest. It starts with one
 // large chunk and halves the size, until no single item can be removed. The result is the last
 // subset for which fails returned true.
-func minimize[T any](items []T, fails func([]T) bool) {
+func minimize[T any](items []T, stillFails func([]T) bool) {
 	for size := len(items); size > 0; {
 		countBefore := len(items)
 		for start := 0; start < len(items); {
 			rest := slices.Concat(items[:start], items[min(start+size, len(items)):])
-			if fails(rest) {
+			if stillFails(rest) {
 				items = rest
 			} else {
 				start += size
