@@ -15,6 +15,8 @@ import (
 // bankMutants returns the mutants of the bank. Most have a flawed state machine, and one writes to
 // its store incorrectly.
 func bankMutants() []Mutant {
+	// The arguments are the Mutant's Name, Wrong, Nemesis, Rule and Spec. An empty nemesis means
+	// that the bug shows without faults.
 	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "bank", description, nemesis, rule, spec, correct("bank")}
 	}
@@ -54,12 +56,13 @@ func bankMutants() []Mutant {
 	}
 }
 
-// prepareWith is like node.Bank.Prepare, but gets the ledger requests for each client request from
-// calls.
+// prepareWith is like node.Bank.Prepare, but it uses the given function to translate each client
+// request into ledger requests.
 func prepareWith(m *node.Bank, at sharedlog.Position, requests []node.BankRequest,
 	calls func(node.BankRequest) []ledger.Request) []node.BankPrepared {
 	prepared := make([]node.BankPrepared, len(requests))
 	for i, q := range requests {
+		// A request that refers to a hold created in this batch must wait for the next batch.
 		createsHold := func(other node.BankRequest) bool { return other.Kind == "hold" && other.ID == q.Hold }
 		switch {
 		case slices.ContainsFunc(requests[:i], createsHold):
@@ -148,8 +151,8 @@ func refundAgain(m *node.Bank, q node.BankRequest) []ledger.Request {
 	return call
 }
 
-// replaceWithTransfer returns a plain transfer of the hold's amount, with the idempotency key of
-// call.
+// replaceWithTransfer returns a plain transfer of the hold's amount, to use in place of the given
+// call. The transfer has that call's idempotency key.
 func replaceWithTransfer(
 	m *node.Bank, call []ledger.Request, from, to string, hold ledger.Transfer,
 ) []ledger.Request {
@@ -172,8 +175,8 @@ func withFreshKeys(s node.Start) func(*node.Bank, node.BankRequest) []ledger.Req
 }
 
 // A debitFirstBank logs only the debit of a transfer. It keeps the credit in memory until several
-// have accumulated, and meanwhile adds it to the balances that it returns. If the node is killed
-// before it logs the credit, the money is lost.
+// credits have accumulated, and meanwhile adds them to the balances that it returns. If the node is
+// killed before it logs the credits, the money is lost.
 type debitFirstBank struct {
 	*node.Bank
 	owedCredits     []ledger.Request // credits that are not in the log yet
@@ -184,10 +187,11 @@ type debitFirstBank struct {
 
 const (
 	suspenseAccount = "bank:limbo" // holds the money between debit and credit
-	maxOwedCredits  = 2            // one more causes all of them to be logged
+	maxOwedCredits  = 2            // if more credits are owed, all of them are logged
 )
 
-// splitTransfer splits a transfer into one to the suspense account, and one from it.
+// splitTransfer splits a transfer in two: the debit moves the money into the suspense account, and
+// the credit moves it from there to the payee.
 func (m *debitFirstBank) splitTransfer(q node.BankRequest) (debit, credit ledger.Request) {
 	in, out := q, q
 	in.To, out.From = suspenseAccount, suspenseAccount
@@ -260,8 +264,8 @@ func (m *debitFirstBank) rememberCredit(credit ledger.Request) {
 // Abandon discards the current batch. The replica calls it when a batch is not written.
 func (m *debitFirstBank) Abandon() { m.preparedDebits, m.preparedCredits, m.payingCount = nil, nil, 0 }
 
-// A staleBank returns the balances from before the last log entry, for staleWindow after that
-// entry.
+// A staleBank returns stale balances. For the duration of staleWindow after each log entry, reads
+// see the balances from before that entry.
 type staleBank struct {
 	*node.Bank
 	previous, current map[string][2]int64
@@ -333,8 +337,8 @@ func (p *readThenWrite) Receive(now time.Duration, src string, data json.RawMess
 	case r.Type == "read_ok":
 		p.Program.Receive(now, src,
 			fmt.Appendf(nil, `{"type":"error","code":%d,"in_reply_to":%d}`, node.CodePreconditionFailed, id))
-	// An extra round trip gives other nodes time to interfere.
 	case r.Code == node.CodeKeyDoesNotExist && !cas.delayed:
+		// An extra round trip gives other nodes time to interfere.
 		cas.delayed = true
 		p.out.Send(cas.store, node.Body{"type": "read", "msg_id": id, "key": "nothing"})
 	case r.Code == node.CodeKeyDoesNotExist:

@@ -11,6 +11,8 @@ import (
 )
 
 func broadcastMutants() []Mutant {
+	// The arguments are the Mutant's Name, Wrong, Nemesis, Rule and Spec. An empty nemesis means
+	// that the bug shows without faults.
 	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "broadcast", description, nemesis, rule, spec, correct("broadcast")}
 	}
@@ -117,7 +119,7 @@ func withoutRepair(node.Start) gossip.Profile {
 	return profile
 }
 
-// gossipWhenBusy lets its Program gossip only for gossipWindow after each broadcast request.
+// gossipWhenBusy lets its Program gossip only within gossipWindow of the last broadcast request.
 type gossipWhenBusy struct {
 	node.Program
 	until time.Duration

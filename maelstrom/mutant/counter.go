@@ -11,6 +11,7 @@ import (
 )
 
 func counterMutants() []Mutant {
+	// In these helpers, an empty nemesis means that the bug shows without faults.
 	cas := func(name, workload, description, nemesis string, m casMistakes) Mutant {
 		return Mutant{
 			name, workload, description, nemesis, "wrong-sum", casCounterSpec(m),
@@ -73,11 +74,13 @@ func counterMutants() []Mutant {
 }
 
 // casCounter is the usual first attempt at a counter on a key-value store, in which the sum is one
-// key. An add reads the sum and sets the new one with cas, and retries if another node changed it
-// first. A read first writes a new value, because only then does seq-kv show the other nodes'
-// writes. If a cas gets no response, its outcome is unknown, so the client's add is abandoned. The
-// program is correct unless one of its casMistakes is set. With isSet, the key holds a grow-only
-// set instead of a sum.
+// key. An add reads the sum and sets the new one with cas, and retries if another node changed the
+// sum first. If a cas gets no response, its outcome is unknown, so the client's add is abandoned. A
+// read first writes to another key (the write barrier), because only then is seq-kv sure to show
+// the other nodes' writes.
+//
+// The program is correct unless one of its casMistakes is set. If isSet is true, the key holds a
+// grow-only set instead of a sum.
 type casCounter struct {
 	node.Outbox
 	casMistakes
@@ -96,16 +99,17 @@ type casMistakes struct {
 	skipsBarrier        bool // reads without writing first
 	ignoresNegative     bool // acknowledges negative adds without a change
 	cached              bool // replies to reads with the last value that it saw
-	overflows           bool // keeps narrowBits bits of the sum
+	overflows           bool // keeps only the low narrowBits bits of the sum
 }
 
-// narrowBits is small, because the sum of a run would never overflow a realistic 32 bits.
+// narrowBits is the width of a sum that overflows. It is small, because the sum of a run would
+// never overflow a realistic 32 bits.
 const narrowBits = 6
 
 // casTimeout is how long a casCounter waits for the store.
 const casTimeout = time.Second
 
-// casTask is a client's request.
+// A casTask is a client's request, and how far it has progressed.
 type casTask struct {
 	request node.Request
 	delta   int64
@@ -252,7 +256,7 @@ func (p *casCounter) finishTask(reply node.Body) {
 // Ready implements Program.
 func (p *casCounter) Ready(now time.Duration) node.Output {
 	// After a timeout, a read is simply repeated. An update has an unknown outcome, so it is
-	// abandoned unless retries is set.
+	// abandoned unless retriesAfterTimeout is set.
 	if len(p.tasks) > 0 && now >= p.deadline {
 		switch t := p.tasks[0]; {
 		case t.step != stepUpdate:

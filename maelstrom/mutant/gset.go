@@ -9,6 +9,7 @@ import (
 )
 
 func gSetMutants() []Mutant {
+	// In these helpers, an empty nemesis means that the bug shows without faults.
 	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "g-set", description, nemesis, rule, spec, correct("g-set")}
 	}

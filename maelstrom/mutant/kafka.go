@@ -13,6 +13,8 @@ import (
 )
 
 func kafkaMutants() []Mutant {
+	// The arguments are the Mutant's Name, Wrong, Nemesis, Rule and Spec. An empty nemesis means
+	// that the bug shows without faults. A node.KafkaMessage is the pair [offset, message].
 	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "kafka", description, nemesis, rule, spec, correct("kafka")}
 	}
@@ -181,8 +183,8 @@ func (m offsetSwappingKafka) Prepare(
 	return prepared
 }
 
-// pollSwapped adds the messages of a key to into, with swapped offsets. It omits those whose
-// swapped offset is less than from.
+// pollSwapped adds the messages of a key to the result, with swapped offsets. It omits the messages
+// whose swapped offset is less than minOffset.
 func (m offsetSwappingKafka) pollSwapped(key string, minOffset int64, result map[string][]node.KafkaMessage) {
 	for _, message := range m.Poll(map[string]int64{key: minOffset &^ 1})[key] {
 		offset := parseInt(message[0]) ^ 1

@@ -39,6 +39,8 @@ func linKVMutants() []Mutant {
 }
 
 func listAppendMutants() []Mutant {
+	// The arguments are the Mutant's Name, Wrong, Nemesis, Rule and Spec. An empty nemesis means
+	// that the bug shows without faults.
 	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "txn-list-append", description, nemesis, rule, spec, correct("txn-list-append")}
 	}
@@ -97,6 +99,8 @@ func listAppendMutants() []Mutant {
 }
 
 func rwRegisterMutants() []Mutant {
+	// The arguments are the Mutant's Name, Wrong, Nemesis, Rule and Spec. An empty nemesis means
+	// that the bug shows without faults.
 	mutant := func(name, description, nemesis, rule string, spec node.Spec) Mutant {
 		return Mutant{name, "txn-rw-register", description, nemesis, rule, spec, correct("txn-rw-register")}
 	}
@@ -138,7 +142,8 @@ func rwRegisterMutants() []Mutant {
 	}
 }
 
-// onTxnRead passes the non-null values that every seventh transaction reads through change.
+// onTxnRead returns a program that alters the reply to every seventh transaction. It passes each
+// non-null value that the transaction has read through the given function.
 func onTxnRead(spec node.Spec, change func(json.RawMessage) json.RawMessage) node.Spec {
 	return onReply(spec, "txn_ok", func(count int, reply node.Body) bool {
 		for i, step := range reply["txn"].([][3]any) {

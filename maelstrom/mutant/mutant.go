@@ -12,7 +12,7 @@ import (
 )
 
 // A Mutant is a program that is wrong on purpose. A checker must catch it, and a learner can run it
-// to see the report. The table in explain's mutants_test.go needs an entry for every mutant.
+// to see the report. Every mutant needs an entry in the table in maelstrom/explain/mutants_test.go.
 type Mutant struct {
 	Name     string
 	Workload string

@@ -74,7 +74,8 @@ func decodeTransactions(b *sharedlog.Batch) (all []node.Transaction) {
 	return all
 }
 
-// filterSteps returns q with only its reads if reads is set, and otherwise with only its writes.
+// filterSteps returns q with only its read steps if keepReads is true, and otherwise with only its
+// write steps.
 func filterSteps(q node.Transaction, keepReads bool) node.Transaction {
 	q.Steps = slices.DeleteFunc(slices.Clone(q.Steps), func(s node.Step) bool {
 		return (s.Do == node.DoRead) != keepReads
@@ -118,9 +119,9 @@ func blindCAS() txnRunner {
 	}
 }
 
-// fromSnapshot lets transactions that write read from a snapshot that is up to maxSnapshotAge old.
-// If detectConflicts is set, it rejects a transaction that would overwrite a write it has not seen,
-// which is snapshot isolation.
+// fromSnapshot makes each writing transaction read from a snapshot that is up to maxSnapshotAge
+// old. If detectConflicts is set, it rejects a transaction that would overwrite a write that is not
+// in the snapshot. That is snapshot isolation.
 func fromSnapshot(detectConflicts bool) func() txnRunner {
 	return func() txnRunner {
 		snapshot, takenAt := map[string]json.RawMessage{}, int64(0)
@@ -145,9 +146,9 @@ func fromSnapshot(detectConflicts bool) func() txnRunner {
 
 const maxSnapshotAge = int64(300 * time.Millisecond)
 
-// delayLastWrite delays the last write of some transactions that also have an earlier write. If
-// sameKey is set, an earlier write must be to the same key. Otherwise, all must be to other keys,
-// and only every other transaction is affected.
+// delayLastWrite delays the last step of some transactions, if that step is a write and follows
+// another write. If sameKey is set, one of the earlier writes must be to the same key. Otherwise,
+// all earlier writes must be to other keys, and only every second transaction is affected.
 func delayLastWrite(sameKey bool) func() txnRunner {
 	type part struct {
 		due int64
@@ -193,9 +194,10 @@ func writesFirst() txnRunner {
 	}
 }
 
-// longFork shows half of the read-only transactions current even keys and stale odd keys, and the
-// other half the opposite. It rejects a writing transaction that touches both kinds of key. Each
-// reader therefore sees a possible past, but readers disagree about the order of the writes.
+// longFork lets half of the read-only transactions see current values for even keys and stale
+// values for odd keys. The other half see the opposite. It rejects a writing transaction that
+// touches both kinds of key. Each reader therefore sees a possible past, but readers disagree about
+// the order of the writes.
 func longFork() txnRunner {
 	before, takenAt := map[string]json.RawMessage{}, int64(0)
 	return func(t *flawedTable, now int64, q node.Transaction) node.Outcome {

@@ -7,8 +7,9 @@ import (
 	"dongne/maelstrom/node"
 )
 
-// unsharedMutants returns programs that keep data to themselves, or not at all, in ways that
-// upstream's checkers accept. The two kafka mutants may produce only a note.
+// unsharedMutants returns programs that do not share their data with other nodes, or discard it, in
+// ways that upstream's checkers accept. For the two kafka mutants, our checker may report only a
+// note instead of a failure.
 func unsharedMutants() []Mutant {
 	kafka, registers := correct("kafka"), correct("txn-rw-register")
 	return []Mutant{

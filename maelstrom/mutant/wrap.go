@@ -78,7 +78,8 @@ func (a outputFilter) Ready(now time.Duration) node.Output {
 	return out
 }
 
-// replies yields the body of each outgoing message, except for gossip, whose body has another type.
+// replies yields the body of each outgoing message, which may also be a request to a service. It
+// skips gossip messages, whose bodies are not a node.Body.
 func replies(out node.Output) iter.Seq[node.Body] {
 	return func(yield func(node.Body) bool) {
 		for _, m := range out.Send {
@@ -89,8 +90,8 @@ func replies(out node.Output) iter.Seq[node.Body] {
 	}
 }
 
-// onReply passes a program's replies of one type to change, numbered from 1, and drops a reply if
-// change returns false.
+// onReply returns a program that passes each reply of the given type to the change function,
+// together with a count that starts at 1. The reply is dropped if the function returns false.
 func onReply(spec node.Spec, kind string, change func(count int, reply node.Body) bool) node.Spec {
 	return wrap(spec, func(p node.Program, _ node.Start) node.Program {
 		count := 0
@@ -107,8 +108,9 @@ func onReply(spec node.Spec, kind string, change func(count int, reply node.Body
 	})
 }
 
-// delayedApply holds each broadcast or add for applyDelay before its Program receives it. It
-// acknowledges the request immediately, or shows its value in reads immediately.
+// delayedApply holds each broadcast or add for applyDelay before its Program receives it. In the
+// meantime it pretends that the request was applied: it acknowledges the request, or shows the
+// value in reads, depending on which field is set.
 type delayedApply struct {
 	node.Program
 	acknowledges, showsInReads bool

@@ -8,7 +8,8 @@ import (
 
 // Cone returns the events that explain a run. These are the events that were caused by a client's
 // operation and also led to a reply to a client, or would have if a message had not been lost.
-// Causality is Lamport's happened-before relation. It fails if the schedule's workload is invalid.
+// Causality is Lamport's happened-before relation. Cone fails if the schedule's workload is
+// invalid.
 func Cone(s simulate.Schedule, events []history.Event) ([]history.Event, error) {
 	load, err := workload.New(s.Workload, s.Options)
 	if err != nil {

@@ -16,8 +16,8 @@ type Class struct {
 // different failures.
 var keyPrefixes = []string{"key", "account"}
 
-// fillerWords are ignored, because they depend on the values around them, as in "at 3 s" or "and 7
-// more".
+// fillerWords are left out of a Class's Words, because their presence depends on the values around
+// them, as in "at 3 s" or "and 7 more".
 var fillerWords = []string{"", "s", "at", "and", "more", "…"}
 
 // ClassOf returns the class of a reason.
@@ -51,7 +51,7 @@ func fixedWords(clause string, nodes []string) string {
 		inParentheses := depth > 0 || word[0] == '('
 		depth += strings.Count(word, "(") - strings.Count(word, ")")
 		word = trimPunctuation(word)
-		// G1a is an anomaly.
+		// A word with a digit is a varying value, unless it names an anomaly such as G1a.
 		isNumeric := strings.ContainsAny(word, "0123456789") && !strings.HasPrefix(word, "G")
 		isNode := slices.Contains(nodes, strings.TrimSuffix(word, "'s"))
 		if !inParentheses && !isNumeric && !isNode && !slices.Contains(fillerWords, word) {

@@ -182,13 +182,14 @@ func (r *shrinker) simplifyCut(i int) {
 }
 
 // mergeWithNext tries to extend fault i to the end of the next fault of the same kind, and to
-// remove that one. It reports whether the run still fails.
+// remove that next fault. It reports whether the merge was kept.
 func (r *shrinker) mergeWithNext(i int) bool {
 	faults := r.best.Script.Faults
 	next := i + 1 + slices.IndexFunc(faults[i+1:], func(f interpreter.ScriptedFault) bool {
 		return f.Kind == faults[i].Kind
 	})
-	// next equals i if IndexFunc has found no such fault.
+	// If there is no such fault, IndexFunc returns -1, so next equals i. A fault with For == 0 has
+	// no end to extend to.
 	if next == i || faults[next].For == 0 {
 		return false
 	}
@@ -207,9 +208,9 @@ func (r *shrinker) shrinkOps() {
 	})
 }
 
-// minimize removes chunks of items as long as fails returns true for the rest. It starts with one
-// large chunk and halves the size, until no single item can be removed. The result is the last
-// subset for which fails returned true.
+// minimize removes chunks of items as long as the remaining items still fail. It starts with one
+// large chunk and halves the chunk size, until no single item can be removed. It returns nothing,
+// so the stillFails function must keep each subset for which it returns true.
 func minimize[T any](items []T, stillFails func([]T) bool) {
 	for size := len(items); size > 0; {
 		countBefore := len(items)

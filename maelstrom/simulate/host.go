@@ -20,7 +20,7 @@ type host struct {
 	program     node.Program // nil while it is down
 	clock       clock
 	paused      bool
-	damaged     bool // a faulty store has sent it a damaged value
+	damaged     bool // a faulty store has sent the node a damaged value
 	// deferred holds the events that occurred while the process was paused.
 	deferred []func()
 
@@ -28,7 +28,7 @@ type host struct {
 	writeQueue   [][]byte // the records that are not on disk yet
 	writingCount int      // how many records of writeQueue are being written
 	diskDelay    time.Duration
-	wakeAt       time.Duration // the scheduled wake-up in virtual time, or -1
+	wakeAt       time.Duration // the scheduled wake-up in virtual time, or -1 if there is none
 }
 
 // A clock is the monotonic clock of a process. It never goes back, but it may be ahead of virtual
@@ -101,8 +101,8 @@ func (h *host) kill() {
 	}
 }
 
-// restoreBackup removes some of the newest records from the disk, but only records that another
-// node has too. A correct cluster therefore loses nothing.
+// restoreBackup simulates a restore from an old backup. It removes some of the newest records from
+// the disk, but only records that another node has too. A correct cluster therefore loses nothing.
 func (h *host) restoreBackup() {
 	copies := map[string]int{}
 	for _, other := range h.hosts {
@@ -125,8 +125,9 @@ func (h *host) resume() {
 	}
 }
 
-// whenRunning calls do immediately if the process is running, or after it resumes if it is paused.
-// It drops the call if the process is down, or is killed before it resumes.
+// whenRunning calls the function immediately if the process is running. If the process is paused,
+// the call waits until it resumes. The call is dropped if the process is down, or is killed before
+// it resumes.
 func (h *host) whenRunning(do func()) {
 	switch incarnation := h.incarnation; {
 	case h.program == nil:
@@ -157,12 +158,12 @@ func (h *host) deliver(m network.Message) {
 	h.runProgram()
 }
 
-// maxCallsPerSlice limits the calls of Ready during one slice of virtual time, if the run must make
-// progress. A correct cluster stays far below it.
+// maxCallsPerSlice limits the calls of Ready during one timeSlice, to detect busy loops. It applies
+// only if Rules.Progress is set. A correct cluster stays far below it.
 const maxCallsPerSlice = 10_000
 
-// runProgram performs the program's output until there is none left, and schedules its next
-// wake-up.
+// runProgram calls the program's Ready method and performs the output, until there is no more
+// output. It then schedules the program's next wake-up.
 func (h *host) runProgram() {
 	for h.program != nil {
 		h.readyCalls++

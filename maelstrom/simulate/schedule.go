@@ -43,7 +43,7 @@ type Schedule struct {
 	Disk        time.Duration // duration of a disk write
 	Restored    string        `json:",omitempty"` // the node that restarts from old backups
 
-	// These are the fields of interpreter.Config.
+	// See the fields with the same names in interpreter.Config.
 	IdleAt, IdleFor time.Duration `json:",omitempty"`
 	FinalWrites     bool          `json:",omitempty"`
 
@@ -155,8 +155,8 @@ func (s *Schedule) latency() sim.Latency {
 }
 
 // Swarm returns the schedule with a random subset of its fault kinds and a random interval, both
-// derived from the seed. If every run had all faults, some would hide the bugs that others expose
-// (Groce et al., "Swarm Testing", 2012).
+// derived from the seed. If every run had all kinds of faults, some kinds would hide the bugs that
+// other kinds expose (Groce et al., "Swarm Testing", 2012).
 func (s Schedule) Swarm() Schedule {
 	if len(s.Kinds) == 0 {
 		return s

@@ -47,9 +47,9 @@ type world struct {
 	replyRand       *rand.Rand            // decides which replies of the services are lost or damaged
 	stalled         bool                  // the services hold all requests until the stall ends
 	stalledRequests []func()
-	// The probability that a service applies a request but its reply is lost.
+	// replyLoss is the probability that a service applies a request but its reply is lost.
 	replyLoss  float64
-	storeFault *interpreter.Fault // see intercept
+	storeFault *interpreter.Fault // the "reject" or "damage" fault in effect, or nil
 	findings   []history.Finding
 	wakeAt     time.Duration
 	endedAt    time.Duration

@@ -7,12 +7,14 @@ import (
 	"dongne/maelstrom/rawjson"
 )
 
-// badReplies are the replies of a faulty store, by the kind of fault and the type of request. Only
-// maelstrom check uses these faults, one per run, because Maelstrom's stores never have them.
+// badReplies are the replies of a faulty store, by the kind of fault and the type of request. The
+// %s stands for the request's msg_id. Maelstrom's stores never have these faults, so only maelstrom
+// check uses them, one kind per run.
 var badReplies = map[string]string{
 	`reject "cas"`:  `{"type":"error","code":11,"in_reply_to":%s}`,
 	`damage "read"`: `{"type":"read_ok","value":"AAAA","in_reply_to":%s}`,
-	// The write conflicts with itself, as if a proxy had sent it twice, so the node has to read.
+	// The store applies the cas but reports a conflict, as if a proxy had sent the cas twice. The
+	// node must then read the key, and so may get a damaged value.
 	`damage "cas"`: `{"type":"error","code":22,"in_reply_to":%s}`,
 }
 
@@ -36,7 +38,8 @@ func (w *world) intercept(m network.Message) network.Message {
 	return reply
 }
 
-// repairStore ends the store's fault. Like an operator, it restarts the nodes that saw damage.
+// repairStore ends the store's fault. It then restarts the nodes that have received a damaged
+// value, as an operator would.
 func (w *world) repairStore() {
 	w.storeFault = nil
 	for _, name := range w.Nodes {

@@ -30,9 +30,11 @@ func gossipCheck() Check {
 	}
 }
 
-// varyGossip selects small messages, more kinds of faults, and restarts from old backups.
+// varyGossip randomly adds small message limits, more kinds of faults, and restarts from old
+// backups to a simulated run.
 func varyGossip(rng *rand.Rand, s *simulate.Schedule) {
-	// New values reveal earlier losses to the peers, so only some runs end with writes.
+	// New values show the peers that they have missed earlier ones, which can hide a bug in
+	// anti-entropy. So only some runs end with writes.
 	s.FinalWrites = rng.IntN(2) == 0
 	s.Timeout = 100 * time.Millisecond // clients soon return to a node that was killed
 	s.Recovery = 5 * time.Second
@@ -45,7 +47,7 @@ func varyGossip(rng *rand.Rand, s *simulate.Schedule) {
 		s.Interval = pick(rng, 200*time.Millisecond, 500*time.Millisecond)
 		s.Rate = pick(rng, 3.0, 10, 20) * float64(len(s.Nodes))
 	}
-	if s.Restored != "" || rng.IntN(3) == 0 { // a repair takes many messages
+	if s.Restored != "" || rng.IntN(3) == 0 { // with small messages, a repair takes many of them
 		s.Args = append(s.Args, "--message-bytes", pick(rng, "100", "500"))
 		s.Recovery = 15 * time.Second
 	}

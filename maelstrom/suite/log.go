@@ -42,15 +42,16 @@ func varyStore(rng *rand.Rand, s *simulate.Schedule) {
 	s.Kinds = append(s.Kinds, "lost-reply", pick(rng, "slow", "reorder", "clock"))
 }
 
-// varyLog also selects a faulty store, small batches and trimming.
+// varyLog calls varyStore, and then picks one more kind of fault, the batch size, and how often the
+// log is trimmed.
 func varyLog(rng *rand.Rand, s *simulate.Schedule) {
 	varyStore(rng, s)
 	s.Kinds = append(s.Kinds, pick(rng, "loss", "reject", "damage"))
 	s.Args = append(s.Args,
 		"--batch-bytes", pick(rng, "140", "4096"),
-		"--trim", pick(rng, "1", "4", "1000", "1000")) // no run has 1,000 slots
+		"--trim", pick(rng, "1", "4", "1000", "1000")) // 1000 never trims: no run has that many slots
 	if rng.IntN(10) == 0 {
-		s.Nodes = s.Nodes[:1] // on lin-kv, the only writer, as with pay's files
+		s.Nodes = s.Nodes[:1] // on lin-kv, a single node is the only writer, as pay is with files
 	}
 }
 

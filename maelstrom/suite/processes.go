@@ -28,13 +28,14 @@ const (
 	maxAttempts = 3
 	// minRealOps is the least number of successful operations in a real run that passes.
 	minRealOps = 100
-	// maxLag is how late the harness can be before the machine counts as overloaded.
+	// maxLag is how late the harness can deliver a message or run a timer before the machine counts
+	// as overloaded.
 	maxLag = 250 * time.Millisecond
 )
 
-// RunProcesses runs the check with real processes of program, which is maelstrom itself. It calls
-// log when a partition starts and when it repeats a run. It returns an error if ctx is canceled or a
-// report cannot be written.
+// RunProcesses runs the check with real processes of the given program, which is the maelstrom
+// binary. It calls log when a partition starts and when a run is repeated. It returns an error if
+// ctx is canceled or a report cannot be written.
 //
 // An overloaded machine can stall the processes for so long that a run proves nothing. Such a run
 // is repeated with more time to recover.
@@ -101,7 +102,7 @@ func (r *Result) runOnce(
 }
 
 // whyInconclusive returns why a real run proves nothing about the nodes, or "" if its verdict is
-// reliable. kinds are the kinds of partitions that must have dropped messages.
+// reliable. Each of the given kinds of partition must have dropped a message.
 func whyInconclusive(run *history.Run, results check.Results, kinds []string) string {
 	stalled := run.Lag.Worst > maxLag
 	switch {

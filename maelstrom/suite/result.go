@@ -13,7 +13,7 @@ import (
 	"dongne/maelstrom/simulate"
 )
 
-// A Result collects the results of both parts of a check.
+// A Result collects the results of a check's simulated runs and its real run.
 type Result struct {
 	Check
 	Dir     string // the directory under which detailed reports are written

@@ -48,8 +48,9 @@ func (c Check) schedule(seed uint64, nodeCount int, rate float64) (simulate.Sche
 	}, err
 }
 
-// scenario derives the settings of a simulated run from its seed, because one setting for all seeds
-// hides bugs. For example, constant traffic repairs what a quiet room would lose forever.
+// scenario derives the settings of a simulated run from its seed, because using the same settings
+// for all seeds hides bugs. For example, constant traffic can repair a lost message that a quiet
+// chat room would never get back.
 func (c Check) scenario(seed uint64) (simulate.Schedule, error) {
 	rng := sim.Stream(seed, "scenario")
 	s, err := c.schedule(seed, pick(rng, 2, 3, 3, 4, 5), pick(rng, 2.0, 10, 50, 100))

@@ -1,9 +1,10 @@
 // Package suite implements maelstrom check, which tests the code behind chat and pay under network
 // partitions. gossip.go, log.go and ledger.go define the three checks.
 //
-// Each check has two parts. The simulated part (simulate.go) runs fixed seeds in virtual time. It
-// finds the bugs, and does the same work on any machine. The real part (processes.go) runs the same
-// code as processes, under partitions that are easy to follow. summary.go describes the results.
+// Each check has simulated runs and one real run. The simulated runs (simulate.go) use fixed seeds
+// and virtual time. They find the bugs, and do the same work on any machine. The real run
+// (processes.go) starts the same code as processes, under partitions that are easy to follow.
+// summary.go describes the results.
 package suite
 
 import (
@@ -33,7 +34,7 @@ type Check struct {
 	rules            check.Options
 	kinds            []string                    // kinds of faults
 	realFaults       []interpreter.ScriptedFault // the faults of the real run
-	source           string                      // the file to read first
+	source           string                      // the source file under test to read first
 	note             string
 	describeVerified func(*history.Run) []string // lists the properties that a valid run has verified
 	// vary changes the parts of a simulated run that are specific to this check, such as the

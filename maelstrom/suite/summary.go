@@ -46,7 +46,7 @@ func (r *Result) Summary() report.Section {
 	if r.note != "" {
 		add("Note", r.note)
 	}
-	if s.Verdict == check.True { // under a problem, it would read as the location of the bug
+	if s.Verdict == check.True { // next to a problem, the file would be mistaken for the bug's location
 		add("Source", r.source)
 	}
 	return s
@@ -69,7 +69,8 @@ func describeFaults(run *history.Run) (lines []string) {
 	return lines
 }
 
-// describeCut describes a cut between two groups, with the smaller group or the nodes first.
+// describeCut describes a cut between two groups. It names the smaller group first, except that the
+// store always comes last.
 func describeCut(cut map[string][]string) string {
 	receivers := slices.Sorted(maps.Keys(cut))
 	if len(receivers) == 0 {
@@ -79,6 +80,7 @@ func describeCut(cut map[string][]string) string {
 	a := cut[b[0]]
 	switch {
 	case len(a) == 0:
+		// No link is cut in the other direction, so only replies are lost.
 		return fmt.Sprintf("the replies of %s to %s", joinNames(b), joinNames(receivers))
 	case len(b) < len(a) && b[0] != store:
 		a, b = b, a
