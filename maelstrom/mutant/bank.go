@@ -25,7 +25,8 @@ func bankMutants() []Mutant {
 			return &wrongCallsBank{node.NewBank(1), calls}
 		})
 	}
-	competing := withStart(correct("bank"), hidePeers) // no node forwards, so all compete for the same slots
+	// Without peers, no node forwards its requests, so all nodes compete for the same slots.
+	competing := withStart(correct("bank"), hidePeers)
 	competing.Name += ", without forwarding"
 	return []Mutant{
 		mutant("bank-debit-first", "applies debits immediately but credits in groups of three",
@@ -43,11 +44,16 @@ func bankMutants() []Mutant {
 			withMachine("bank", node.StartBank, func(s node.Start) node.BankMachine {
 				return &wrongCallsBank{node.NewBank(1), withFreshKeys(s)}
 			})),
-		{"bank-reads-and-writes", "bank", "claims a log slot with a read and a write instead of cas",
-			"", "wrong-effect",
-			wrap(competing, func(p node.Program, _ node.Start) node.Program {
+		{
+			Name:     "bank-reads-and-writes",
+			Workload: "bank",
+			Wrong:    "claims a log slot with a read and a write instead of cas",
+			Rule:     "wrong-effect",
+			Spec: wrap(competing, func(p node.Program, _ node.Start) node.Program {
 				return &readThenWrite{Program: p, pending: map[int64]*pendingCAS{}}
-			}), competing},
+			}),
+			Twin: competing,
+		},
 		mutant("bank-old-reads", "returns balances that are one log entry old while it is busy",
 			"", "no-order",
 			withMachine("bank", node.StartBank, func(node.Start) node.BankMachine {
@@ -254,9 +260,10 @@ func (m *debitFirstBank) Apply(b *sharedlog.Batch) []node.BankResult {
 // rememberCredit adds a credit to owedCredits, unless it is already there or has been paid.
 func (m *debitFirstBank) rememberCredit(credit ledger.Request) {
 	_, paid := m.State.Replay(&credit)
-	if !paid && !slices.ContainsFunc(m.owedCredits, func(o ledger.Request) bool {
+	isOwed := slices.ContainsFunc(m.owedCredits, func(o ledger.Request) bool {
 		return o.Key == credit.Key
-	}) {
+	})
+	if !paid && !isOwed {
 		m.owedCredits = append(m.owedCredits, credit)
 	}
 }
@@ -278,8 +285,8 @@ const staleWindow = int64(time.Second)
 func (m *staleBank) Prepare(at sharedlog.Position, requests []node.BankRequest) []node.BankPrepared {
 	prepared := m.Bank.Prepare(at, requests)
 	for i := range prepared {
-		if shown := &prepared[i].Result.Balances; *shown != nil && len(m.previous) > 0 &&
-			at.Time < m.lastEntryAt+staleWindow {
+		shown := &prepared[i].Result.Balances
+		if *shown != nil && len(m.previous) > 0 && at.Time < m.lastEntryAt+staleWindow {
 			*shown = m.previous
 		}
 	}
@@ -305,7 +312,7 @@ type readThenWrite struct {
 type pendingCAS struct {
 	store      string
 	key, value any
-	delayed    bool
+	delayed    bool // the extra read that delays the write has been sent
 }
 
 // Ready implements Program.

@@ -45,8 +45,15 @@ func counterMutants() []Mutant {
 			"loss", deltaMistakes{appliesDuplicates: true}),
 		gCounter("counter-in-memory", "keeps its sum only in memory", "kill", "wrong-sum",
 			deltaCounterSpec(deltaMistakes{})),
-		{"counter-partial", "g-counter", "leaves the nodes that do not reply out of the sum",
-			"partition", "backwards", pollingCounterSpec(true), pollingCounterSpec(false)},
+		{
+			Name:     "counter-partial",
+			Workload: "g-counter",
+			Wrong:    "leaves the nodes that do not reply out of the sum",
+			Nemesis:  "partition",
+			Rule:     "backwards",
+			Spec:     pollingCounterSpec(true),
+			Twin:     pollingCounterSpec(false),
+		},
 		gCounter("counter-rejects-late", "applies every seventh add but replies with an error", "",
 			"wrong-sum", withFalseErrors(correct("g-counter"), "add_ok", node.CodeAbort)),
 		cas("counter-read-then-write", "g-counter", "updates the sum with a read and a write instead of cas",
@@ -273,7 +280,7 @@ func (p *casCounter) Ready(now time.Duration) node.Output {
 // Wake implements Program.
 func (p *casCounter) Wake() time.Duration {
 	if len(p.tasks) == 0 {
-		return -1
+		return -1 // no wake-up is needed
 	}
 	return p.deadline
 }

@@ -157,7 +157,7 @@ func (p *pollingCounter) handle(now time.Duration, r node.Request) node.Body {
 		return node.Body{"type": "add_ok"}
 	case "read":
 		id := p.ids.Next()
-		p.polls = append(p.polls, &poll{r, id, map[string]int64{}, now + peerTimeout})
+		p.polls = append(p.polls, &poll{request: r, id: id, totals: map[string]int64{}, deadline: now + peerTimeout})
 		for _, peer := range p.peers {
 			p.Send(peer, node.Body{"type": "get_total", "message": id})
 		}
@@ -202,7 +202,7 @@ func (p *pollingCounter) Ready(now time.Duration) node.Output {
 // Wake implements Program.
 func (p *pollingCounter) Wake() time.Duration {
 	if len(p.polls) == 0 {
-		return -1
+		return -1 // no wake-up is needed
 	}
 	return p.polls[0].deadline
 }

@@ -26,8 +26,8 @@ func echoMutants() []Mutant {
 			func(count int, reply node.Body) bool {
 				if count%5 == 0 {
 					delete(reply, "echo")
-					reply["type"], reply["code"], reply["text"] = "error", node.CodeUnavailable,
-						"come back later"
+					reply["type"], reply["code"] = "error", node.CodeUnavailable
+					reply["text"] = "come back later"
 				}
 				return true
 			}),

@@ -98,9 +98,8 @@ func (p *mergingSet) handle(_ time.Duration, r node.Request) node.Body {
 
 func (p *mergingSet) merge(elements ...json.RawMessage) {
 	for _, element := range elements {
-		if !slices.ContainsFunc(p.elements, func(e json.RawMessage) bool {
-			return string(e) == string(element)
-		}) {
+		isSame := func(e json.RawMessage) bool { return string(e) == string(element) }
+		if !slices.ContainsFunc(p.elements, isSame) {
 			p.elements = append(p.elements, element)
 		}
 	}

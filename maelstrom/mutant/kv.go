@@ -9,6 +9,13 @@ import (
 	"dongne/maelstrom/rawjson"
 )
 
+// These constants name the arguments of oldReads, fromSnapshot and delayLastWrite.
+const (
+	firstKeyStale, allKeysStale      = true, false
+	rejectConflicts, ignoreConflicts = true, false
+	toSameKey, toOtherKey            = true, false
+)
+
 func linKVMutants() []Mutant {
 	mutant := func(name, description, rule string, spec, twin node.Spec) Mutant {
 		return Mutant{name, "lin-kv", description, "", rule, spec, twin}
@@ -19,7 +26,7 @@ func linKVMutants() []Mutant {
 	}
 	return []Mutant{
 		withRunner("linkv-old-reads", "returns values that are one write old while it is busy",
-			oldReads(false)),
+			oldReads(allKeysStale)),
 		withRunner("linkv-blind-cas", "applies a cas without comparing the current value", blindCAS),
 		mutant("linkv-refuses-late", "applies every seventh write but replies with an error",
 			"not-linearizable",
@@ -50,18 +57,18 @@ func listAppendMutants() []Mutant {
 	}
 	return []Mutant{
 		withRunner("append-old-reads", "returns lists that are one transaction old while it is busy",
-			"G-single-item-realtime", oldReads(false)),
+			"G-single-item-realtime", oldReads(allKeysStale)),
 		withRunner("append-skewed-reads", "returns a stale list for the first key of a transaction",
-			"G-single-item", oldReads(true)),
+			"G-single-item", oldReads(firstKeyStale)),
 		withRunner("append-snapshots", "provides only snapshot isolation, which allows write skew",
-			"G2-item", fromSnapshot(true)),
+			"G2-item", fromSnapshot(rejectConflicts)),
 		withRunner("append-forks", "returns stale odd keys to some readers and stale even keys to the rest",
 			"G-nonadjacent-item", longFork),
 		withRunner("append-in-parts", "delays a transaction's second append to the same list",
-			"G1b", delayLastWrite(true)),
+			"G1b", delayLastWrite(toSameKey)),
 		withRunner("append-dirty",
 			"delays the last append of every other transaction that writes several lists",
-			"G0", delayLastWrite(false)),
+			"G0", delayLastWrite(toOtherKey)),
 		withRunner("append-blind", "hides a transaction's own appends from its reads",
 			"internal", hideOwnWrites),
 		withRunner("append-ahead", "lets a transaction read its own later appends",
@@ -122,11 +129,11 @@ func rwRegisterMutants() []Mutant {
 				return interleavingTable{newFlawedTable(runAtomically)}
 			}), "--delay", "300ms")),
 		withRunner("register-old-reads", "returns values that are one transaction old while it is busy",
-			"G-single-item-realtime", oldReads(false)),
+			"G-single-item-realtime", oldReads(allKeysStale)),
 		withRunner("register-lost-updates", "lets a transaction overwrite a write that it has not seen",
-			"lost-update", fromSnapshot(false)),
+			"lost-update", fromSnapshot(ignoreConflicts)),
 		withRunner("register-in-parts", "delays a transaction's second write to the same register",
-			"G1b", delayLastWrite(true)),
+			"G1b", delayLastWrite(toSameKey)),
 		withRunner("register-blind", "hides a transaction's own writes from its reads",
 			"internal", hideOwnWrites),
 		mutant("register-available", "replies from its local state, which provides only read committed",

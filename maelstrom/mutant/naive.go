@@ -23,7 +23,7 @@ type naiveBroadcast struct {
 }
 
 type naiveOptions struct {
-	tries             int
+	tries             int  // how often a value is sent to a neighbor at most
 	dropsAfterSilence bool // acknowledges but discards a node's first value after naiveSilence
 	noForward         bool // sends only the values that it gets from clients
 	skipsWhileBusy    bool // does not send a client's value while it is sending an earlier one
@@ -72,7 +72,8 @@ func (p *naiveBroadcast) handle(now time.Duration, r node.Request) node.Body {
 	case "tell":
 		last, hasReceived := p.lastReceivedAt[r.Src]
 		p.lastReceivedAt[r.Src] = now
-		if recent := !hasReceived || now-last < naiveSilence; recent || !p.dropsAfterSilence {
+		afterSilence := hasReceived && now-last >= naiveSilence
+		if !afterSilence || !p.dropsAfterSilence {
 			p.learn(now, r.Src, r.Message)
 		}
 		p.Send(r.Src, node.Body{"type": "told", "message": r.Message})

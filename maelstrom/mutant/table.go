@@ -213,9 +213,8 @@ func longFork() txnRunner {
 		if now >= takenAt+maxForkAge {
 			before, takenAt = maps.Clone(t.values), now
 		}
-		if slices.ContainsFunc(q.Steps, func(s node.Step) bool {
-			return parity(s.Key) != parity(q.Steps[0].Key)
-		}) {
+		hasOtherParity := func(s node.Step) bool { return parity(s.Key) != parity(q.Steps[0].Key) }
+		if slices.ContainsFunc(q.Steps, hasOtherParity) {
 			return node.Outcome{Refused: node.CodeTxnConflict}
 		}
 		return runAtomically(t, now, q)

@@ -29,18 +29,18 @@ func (r *shrinker) simplifyLatencies() {
 func observedLatencies(events []history.Event) (latencies []simulate.Late) {
 	type link struct{ from, to string }
 	count := map[link]uint64{}
-	sent := map[int64]simulate.Late{}
+	sent := map[int64]simulate.Late{} // by message ID; Latency holds the send time
 	for _, e := range events {
 		switch {
 		case history.IsClient(e.Src) || history.IsClient(e.Dest):
 		case e.Received:
 			l := sent[e.ID]
-			l.Latency = e.Time - l.Latency
+			l.Latency = e.Time - l.Latency // the arrival time minus the send time
 			latencies = append(latencies, l)
 		default:
 			key := link{e.Src, e.Dest}
 			message := sim.Message{From: e.Src, To: e.Dest, Number: count[key]}
-			sent[e.ID] = simulate.Late{Message: message, Latency: e.Time} // the send time, until it arrives
+			sent[e.ID] = simulate.Late{Message: message, Latency: e.Time}
 			count[key]++
 		}
 	}

@@ -258,7 +258,8 @@ func (r *shrinker) simplifyTimes() {
 			}
 		}
 	}
-	if end := (r.lastEventTime() + replyMargin).Truncate(time.Second) + time.Second; end < r.best.TimeLimit {
+	end := (r.lastEventTime() + replyMargin).Truncate(time.Second) + time.Second
+	if end < r.best.TimeLimit {
 		r.try(func(s *simulate.Schedule) { s.TimeLimit = end })
 	}
 	for i := range len(startTimes(&r.best)) {

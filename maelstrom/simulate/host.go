@@ -54,7 +54,7 @@ func (c clock) timeOf(reading time.Duration) time.Duration {
 // setClock moves the clock forward by jump, and sets its speed.
 func (h *host) setClock(jump, speed time.Duration) {
 	now := h.sim.Now()
-	h.clock = clock{now, h.clock.readingAt(now) + jump, speed}
+	h.clock = clock{baseTime: now, baseReading: h.clock.readingAt(now) + jump, speed: speed}
 	h.wakeAt = -1
 	h.whenRunning(h.runProgram)
 }
@@ -67,9 +67,15 @@ func (h *host) start() {
 	h.diskDelay = h.Disk
 	h.wakeAt = -1
 	h.paused = false
-	program, err := h.spec.New(node.Start{ID: h.name, Nodes: h.Nodes, Args: h.Args,
-		Incarnation: h.incarnation * 1000, Disk: h.records,
-		Durable: true, Rand: h.sim.Rand(fmt.Sprint(h.name, " ", h.incarnation))})
+	program, err := h.spec.New(node.Start{
+		ID:          h.name,
+		Nodes:       h.Nodes,
+		Args:        h.Args,
+		Incarnation: h.incarnation * 1000,
+		Disk:        h.records,
+		Durable:     true,
+		Rand:        h.sim.Rand(fmt.Sprint(h.name, " ", h.incarnation)),
+	})
 	if err != nil {
 		h.err = fmt.Errorf("%s failed to start: %w", h.name, err)
 		return
@@ -110,7 +116,7 @@ func (h *host) restoreBackup() {
 			copies[string(record)]++
 		}
 	}
-	keepAtLeast := len(h.records) * h.diskRand.IntN(4) / 4
+	keepAtLeast := len(h.records) * h.diskRand.IntN(4) / 4 // 0 to 3 quarters of them
 	for len(h.records) > keepAtLeast && copies[string(h.records[len(h.records)-1])] > 1 {
 		h.records = h.records[:len(h.records)-1]
 	}

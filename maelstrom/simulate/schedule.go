@@ -36,12 +36,12 @@ type Schedule struct {
 	TimeLimit   time.Duration
 	Timeout     time.Duration // how long a client waits for a reply
 	Recovery    time.Duration
-	Kinds       []string // kinds of faults
-	Interval    time.Duration
-	Latency     time.Duration
-	Spread      network.Distribution
-	Disk        time.Duration // duration of a disk write
-	Restored    string        `json:",omitempty"` // the node that restarts from old backups
+	Kinds       []string             // kinds of faults
+	Interval    time.Duration        // mean time between two operations of the nemesis
+	Latency     time.Duration        // mean latency of a message
+	Spread      network.Distribution // how latencies vary around the mean
+	Disk        time.Duration        // duration of a disk write
+	Restored    string               `json:",omitempty"` // the node that restarts from old backups
 
 	// See the fields with the same names in interpreter.Config.
 	IdleAt, IdleFor time.Duration `json:",omitempty"`
@@ -106,12 +106,24 @@ func (s *Schedule) Judge(run *history.Run) check.Results {
 func (s *Schedule) Interpreter() (interpreter.Config, error) {
 	load, err := workload.New(s.Workload, s.Options)
 	faultSeed := cmp.Or(s.FaultSeed, s.Seed)
-	return interpreter.Config{Workload: load, Nodes: s.Nodes, Concurrency: s.Concurrency, Rate: s.Rate,
-		TimeLimit: s.TimeLimit,
-		Timeout:   s.Timeout, Recovery: s.Recovery, Kinds: s.Kinds, Interval: s.Interval,
-		Compat: s.Compat, Script: s.Script,
-		IdleAt: s.IdleAt, IdleFor: s.IdleFor, FinalWrites: s.FinalWrites,
-		Rand: sim.Stream(s.Seed, "clients"), Faults: sim.Stream(faultSeed, "nemesis")}, err
+	return interpreter.Config{
+		Workload:    load,
+		Nodes:       s.Nodes,
+		Concurrency: s.Concurrency,
+		Rate:        s.Rate,
+		TimeLimit:   s.TimeLimit,
+		Timeout:     s.Timeout,
+		Recovery:    s.Recovery,
+		Kinds:       s.Kinds,
+		Interval:    s.Interval,
+		Compat:      s.Compat,
+		Script:      s.Script,
+		IdleAt:      s.IdleAt,
+		IdleFor:     s.IdleFor,
+		FinalWrites: s.FinalWrites,
+		Rand:        sim.Stream(s.Seed, "clients"),
+		Faults:      sim.Stream(faultSeed, "nemesis"),
+	}, err
 }
 
 // validate returns an error if the schedule cannot run. Schedules may come from a file.

@@ -22,9 +22,10 @@ import (
 
 // Kinds returns the kinds of faults that the simulator supports.
 func Kinds() []string {
-	return []string{"partition", "one-way", "kill", "pause", "loss", "duplicate", "reorder",
-		"slow", "slow-disk",
-		"clock", "stall", "lost-reply", "store-partition"}
+	return []string{
+		"partition", "one-way", "kill", "pause", "loss", "duplicate", "reorder", "slow",
+		"slow-disk", "clock", "stall", "lost-reply", "store-partition",
+	}
 }
 
 // A world holds the state of one simulated run.
@@ -51,7 +52,7 @@ type world struct {
 	replyLoss  float64
 	storeFault *interpreter.Fault // the "reject" or "damage" fault in effect, or nil
 	findings   []history.Finding
-	wakeAt     time.Duration
+	wakeAt     time.Duration // when the next call of step is scheduled, or -1 if none is
 	endedAt    time.Duration
 	err        error
 
@@ -69,11 +70,19 @@ func newWorld(s *Schedule, spec node.Spec) (*world, error) {
 		return nil, fmt.Errorf("schedule: %w", err)
 	}
 	interpConfig, err := s.Interpreter()
-	return &world{Schedule: s, spec: spec, interpConfig: interpConfig, latency: s.latency(),
-		sim:      sim.New(s.Seed, nil),
-		services: network.Services(sim.Stream(s.Seed, "services"), s.Compat), hosts: map[string]*host{},
-		Clients: network.Clients{}, forwardedFor: map[int64]string{},
-		networkFaults: map[string]*sim.Fault{}, wakeAt: -1}, err
+	return &world{
+		Schedule:      s,
+		spec:          spec,
+		interpConfig:  interpConfig,
+		latency:       s.latency(),
+		sim:           sim.New(s.Seed, nil),
+		services:      network.Services(sim.Stream(s.Seed, "services"), s.Compat),
+		hosts:         map[string]*host{},
+		Clients:       network.Clients{},
+		forwardedFor:  map[int64]string{},
+		networkFaults: map[string]*sim.Fault{},
+		wakeAt:        -1,
+	}, err
 }
 
 // run simulates the run and checks its history. It fails if the nodes do not start, or violate
@@ -140,7 +149,9 @@ func (w *world) step() {
 		}
 		return
 	}
-	if wake := w.interp.Wake(); wake < network.Never && (w.wakeAt <= now || wake < w.wakeAt) {
+	wake := w.interp.Wake()
+	alreadyScheduled := w.wakeAt > now && w.wakeAt <= wake
+	if wake < network.Never && !alreadyScheduled {
 		w.wakeAt = wake
 		w.sim.At(wake, func() {
 			if w.wakeAt == wake {

@@ -98,7 +98,13 @@ func (r *Result) runOnce(
 		return judgedRun{}, err
 	}
 	run.Workload, run.Settings = r.workload, settings(s)
-	return judgedRun{run, s.Judge(run), "The real run", r.Part, r.Command + " " + r.Service, ""}, nil
+	return judgedRun{
+		Run:           run,
+		results:       s.Judge(run),
+		title:         "The real run",
+		dir:           r.Part,
+		replayCommand: r.Command + " " + r.Service,
+	}, nil
 }
 
 // whyInconclusive returns why a real run proves nothing about the nodes, or "" if its verdict is

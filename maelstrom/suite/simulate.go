@@ -61,7 +61,7 @@ func (r *Result) simulateSeed(ctx context.Context, seed uint64, alwaysReport boo
 	}
 	if err != nil {
 		lines := strings.Split(fmt.Sprintf("%s failed: %v\nScenario: %s", title, err, scenario), "\n")
-		r.problems = append(r.problems, problem{check.False, lines, replayCommand})
+		r.problems = append(r.problems, problem{verdict: check.False, lines: lines, replayCommand: replayCommand})
 		return nil
 	}
 	switch {
@@ -78,7 +78,14 @@ func (r *Result) simulateSeed(ctx context.Context, seed uint64, alwaysReport boo
 	}
 	outcome.Settings = settings(schedule)
 	dir := fmt.Sprintf("%s-seed-%d", r.Part, seed)
-	return r.record(judgedRun{outcome.Run, outcome.Results, title, dir, replayCommand, scenario})
+	return r.record(judgedRun{
+		Run:           outcome.Run,
+		results:       outcome.Results,
+		title:         title,
+		dir:           dir,
+		replayCommand: replayCommand,
+		scenario:      scenario,
+	})
 }
 
 // playGuarded simulates a schedule. The nodes run in this process and may have any bug, so it turns
