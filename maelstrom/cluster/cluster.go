@@ -221,7 +221,7 @@ func (c *cluster) result(interp *interpreter.Interpreter, elapsed time.Duration)
 		found[len(found)-1].More = f.more
 	}
 	r := interp.Result(elapsed, c.Network.Journal(), found)
-	r.Started, r.Lag = c.startTime.Add(elapsed-r.Elapsed), c.Network.Late()
+	r.Started, r.Lag = c.startTime.Add(elapsed-r.Elapsed), c.Network.LagStats()
 	r.Lag.Timeout = c.Interpreter.Timeout
 	slices.SortFunc(r.Findings, func(a, b history.Finding) int {
 		return cmp.Or(cmp.Compare(a.Time, b.Time), strings.Compare(a.Node, b.Node))

@@ -59,15 +59,15 @@ func (s *lwwKV) execute(_ string, q request) json.RawMessage {
 func (s *lwwKV) randomReplica() *replica { return &s.replicas[s.rng.IntN(len(s.replicas))] }
 
 // merge copies the newer values of from into to. If the timestamps are equal, from's value wins.
-func (s *lwwKV) merge(from, to *replica) {
-	to.clock = max(to.clock, from.clock)
+func (s *lwwKV) merge(sourceReplica, targetReplica *replica) {
+	targetReplica.clock = max(targetReplica.clock, sourceReplica.clock)
 	s.dirtyKeys = slices.DeleteFunc(s.dirtyKeys, func(key string) bool {
-		source, inSource := from.values[key]
-		target, inTarget := to.values[key]
+		source, inSource := sourceReplica.values[key]
+		target, inTarget := targetReplica.values[key]
 		if !inSource || inTarget && target.ts > source.ts {
 			return false
 		}
-		to.values[key] = source
+		targetReplica.values[key] = source
 		return true
 	})
 }

@@ -81,10 +81,10 @@ type queuedMessage struct {
 const timerLag = 2 * time.Millisecond
 
 // New returns a network without endpoints.
-func New(mean time.Duration, spread Distribution, rng *rand.Rand) *Network {
+func New(mean time.Duration, distribution Distribution, rng *rand.Rand) *Network {
 	return &Network{
 		meanLatency:  mean,
-		distribution: spread,
+		distribution: distribution,
 		rng:          rng,
 		endpoints:    map[string]*endpoint{},
 		clients:      Clients{},
@@ -240,8 +240,8 @@ func (n *Network) Lag() time.Duration {
 	return lag
 }
 
-// Late returns the lag statistics of the entire run. It does not set their Timeout.
-func (n *Network) Late() history.Lag { return n.lagStats }
+// LagStats returns the lag statistics of the entire run. It does not set their Timeout.
+func (n *Network) LagStats() history.Lag { return n.lagStats }
 
 // Journal returns the record of all messages so far.
 func (n *Network) Journal() history.Journal { return n.journal }

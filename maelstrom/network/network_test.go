@@ -64,7 +64,7 @@ func TestLatencyAndLag(t *testing.T) {
 	n.Due(200*ms, "n2")
 	takeAll(n, 315*ms, "n2")
 	n.RecordLag(12 * ms)
-	if got, want := n.Late(), (history.Lag{Worst: 15 * ms, Messages: 1, Allowed: 10 * ms}); got != want {
+	if got, want := n.LagStats(), (history.Lag{Worst: 15 * ms, Messages: 1, Allowed: 10 * ms}); got != want {
 		t.Errorf("Late() = %+v, want %+v", got, want)
 	}
 	if got := n.Due(10*ms, "n3"); got != 10*ms {

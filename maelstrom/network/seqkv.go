@@ -17,10 +17,10 @@ const maxStates = 32 // how many past states a seqKV remembers
 // the index wraps around to a newer state, but the old index is recorded for the client. The
 // client's next read can then go back in time. wraps imitates that.
 type seqKV struct {
-	rng     *rand.Rand
-	wraps   bool
-	newest  int            // index of the newest state; state 0 is empty
-	clients map[string]int // for each client, the index of the last state that it saw
+	rng        *rand.Rand
+	wrapAround bool
+	newest     int            // index of the newest state; state 0 is empty
+	clients    map[string]int // for each client, the index of the last state that it saw
 	// versions has the values of each key, oldest first. A write drops those that no remembered
 	// state needs.
 	versions map[string][]version
@@ -28,12 +28,12 @@ type seqKV struct {
 
 // A version is the value of a key, starting at the state with the index since.
 type version struct {
-	since int
-	value string
+	firstState int
+	value      string
 }
 
-func newSeqKV(rng *rand.Rand, wraps bool) *seqKV {
-	return &seqKV{rng: rng, wraps: wraps, clients: map[string]int{}, versions: map[string][]version{}}
+func newSeqKV(rng *rand.Rand, wrapAround bool) *seqKV {
+	return &seqKV{rng: rng, wrapAround: wrapAround, clients: map[string]int{}, versions: map[string][]version{}}
 }
 
 func (s *seqKV) execute(src string, q request) json.RawMessage {
@@ -52,9 +52,9 @@ func (s *seqKV) execute(src string, q request) json.RawMessage {
 
 // pickState picks a state for a client that last saw the index seen. It returns the index to record
 // for the client, and the state to read. They differ only if s.wraps is set.
-func (s *seqKV) pickState(seen int) (index, state int) {
-	index = seen + s.rng.IntN(s.newest-seen+1)
-	if s.wraps {
+func (s *seqKV) pickState(lastSeen int) (index, state int) {
+	index = lastSeen + s.rng.IntN(s.newest-lastSeen+1)
+	if s.wrapAround {
 		return index, s.newest - (s.newest-index)%maxStates
 	}
 	index = max(index, s.oldest())
@@ -66,7 +66,7 @@ func (s *seqKV) oldest() int { return s.newest - maxStates + 1 }
 // valueAt returns the value of a key in a state, or "" if the key does not exist there.
 func (s *seqKV) valueAt(state int, key string) string {
 	for _, v := range slices.Backward(s.versions[key]) {
-		if v.since <= state {
+		if v.firstState <= state {
 			return v.value
 		}
 	}
@@ -79,7 +79,7 @@ func (s *seqKV) addState(key, value string) {
 	s.newest++
 	versions := append(s.versions[key], version{s.newest, value})
 	unused := 0
-	for unused+1 < len(versions) && versions[unused+1].since <= s.oldest() {
+	for unused+1 < len(versions) && versions[unused+1].firstState <= s.oldest() {
 		unused++
 	}
 	s.versions[key] = slices.Delete(versions, 0, unused)
