@@ -37,7 +37,7 @@ type Config struct {
 	Network     *network.Network
 	Interpreter interpreter.Config
 	Dir         string          // the directory in which node-logs/ is created
-	Compat      bool            // mute a node after a bad line, as upstream does
+	Compat      bool            // ignore a node's output after its first protocol violation, as upstream does
 	Interrupt   <-chan struct{} // closing it ends the run once pending requests complete; may be nil
 	// StuckAfter is how long requests must go unanswered for a node to count as stuck. The default
 	// is 10 s.
@@ -46,9 +46,9 @@ type Config struct {
 	Log      func(line string)                            // called for each new phase and finding
 	Fault    func(at time.Duration, f *interpreter.Fault) // called when a fault starts or ends
 	Progress func(Status)                                 // called periodically; may be nil
-	// Called for each line of a node's stderr; may be nil.
+	// Stderr is called for each line of a node's stderr. It may be nil.
 	Stderr func(line string)
-	// Called when a message is sent and delivered; may be nil.
+	// Sent is called when a message is sent, and Taken when it is delivered. Either may be nil.
 	Sent, Taken func(*network.Message)
 }
 
@@ -72,8 +72,9 @@ type cluster struct {
 	background sync.WaitGroup // goroutines that start nodes or inject faults
 	hintOnce   sync.Once      // logs the hint about a missing init reply only once
 
-	mu           sync.Mutex
-	nodes        map[string]*node   // the map is constant after open, but the nodes are guarded by mu
+	mu sync.Mutex
+	// The map of nodes is constant after open, but the nodes in it are guarded by mu.
+	nodes        map[string]*node
 	activeFaults map[string]bool    // the kinds of faults that are in effect; guarded by mu
 	cuts         map[string]sim.Cut // the current partition of each kind; guarded by mu
 	exitCount    int                // processes that exited on their own; guarded by mu
@@ -120,6 +121,7 @@ func Run(ctx context.Context, config Config) (*history.Run, error) {
 		err = c.startNodes(ctx)
 	}
 	c.StuckAfter = cmp.Or(c.StuckAfter, defaultStuckAfter)
+	// The clients that send init take the first numbers, one for each node.
 	c.Interpreter.FirstClient = len(c.Nodes)
 	if !c.Compat { // upstream never repeats a request
 		c.Interpreter.ShouldRetry = c.shouldRetry
@@ -177,9 +179,9 @@ func (c *cluster) startNodes(ctx context.Context) error {
 	}
 }
 
-// close stops all nodes and goroutines, and waits for them. It closes each node's stdin and gives
-// it shutdownGrace to exit, or less if ctx is done, because many nodes print final output or
-// statistics at that point.
+// close stops all nodes and goroutines, and waits for them. It closes each node's stdin, and then
+// waits up to shutdownGrace for the nodes to exit, because many print final output or statistics at
+// that point. It stops waiting early if ctx is done.
 func (c *cluster) close(ctx context.Context) error {
 	close(c.stop)
 	c.background.Wait() // a node may be starting
@@ -300,7 +302,8 @@ func (c *cluster) drainInbox(m network.Message, interp *interpreter.Interpreter)
 	}
 }
 
-// reportProgress completes the status and passes it to the Progress callback.
+// reportProgress adds the network's and the interpreter's counts to the status, and passes it to
+// the Progress callback.
 func (c *cluster) reportProgress(status Status, interp *interpreter.Interpreter) {
 	c.mu.Lock()
 	status.Dropped, status.Lag = c.Network.Journal().Dropped, c.Network.Lag()

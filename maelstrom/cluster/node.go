@@ -22,8 +22,8 @@ import (
 const (
 	initTimeout   = 30 * time.Second // a JVM on a busy machine starts slowly
 	initHintDelay = 5 * time.Second  // after this time without a reply to init, a hint is logged
-	// maxConcurrentStarts exists because a hundred Python or Ruby processes that start together
-	// would miss initTimeout.
+	// maxConcurrentStarts limits how many nodes start at the same time. A hundred Python or Ruby
+	// processes that start together would miss initTimeout.
 	maxConcurrentStarts = 16
 )
 
@@ -59,8 +59,8 @@ func (c *cluster) startAll(names []string) error {
 		starting.Go(func() {
 			semaphore <- true
 			n := c.nodes[name]
-			// A node releases its slot on its first output, because it may then wait for a node
-			// that has not started yet.
+			// A node releases the semaphore on its first output, and not on its reply to init.
+			// Before it replies, it may wait for a node that has not started yet.
 			release := sync.OnceFunc(func() {
 				c.enableDelivery(n)
 				<-semaphore
@@ -82,8 +82,8 @@ func (c *cluster) startAll(names []string) error {
 
 // enableDelivery lets a starting node receive messages from services and other nodes. It is called
 // on the node's first output, or after initHintDelay. Until then, init is the only message on the
-// node's stdin. The official Go library handles each message in its own goroutine (Node.Run), so it
-// could otherwise handle a second message before init, when it does not know its name yet.
+// node's stdin. Maelstrom's official Go library handles each message in its own goroutine
+// (Node.Run), so a node could otherwise handle a second message before init has told it its ID.
 func (c *cluster) enableDelivery(n *node) {
 	c.mu.Lock()
 	c.Network.Listen(n.name)
@@ -170,9 +170,9 @@ func (c *cluster) sendInit(n *node, p *process, client string) {
 	p.stdin.Write(m.AppendLine(nil))
 }
 
-// nodeEnv returns the environment of a node, which is the harness's own. If the run kills nodes, it
-// also creates a data directory that survives restarts, and passes it in MAELSTROM_NODE_DIR.
-// Without kills, disk writes would cost time and test nothing.
+// nodeEnv returns the environment of a node, which is the harness's own. If the run kills nodes,
+// nodeEnv also creates a data directory that survives restarts, and passes its path in
+// MAELSTROM_NODE_DIR. Without kills, a node's disk writes would cost time and test nothing.
 func (c *cluster) nodeEnv(n *node) ([]string, error) {
 	if !slices.Contains(c.Interpreter.Kinds, "kill") {
 		return os.Environ(), nil
@@ -213,7 +213,8 @@ func (c *cluster) awaitInit(n *node, p *process, replies <-chan network.Message)
 }
 
 // diagnoseMissingInit stops a process that did not reply to init, and returns the likely reason as
-// the end of an error message. It closes stdin first, because a program then flushes its buffers.
+// a suffix for the error message. It closes stdin first, so that the program exits and flushes any
+// buffered reply.
 func (p *process) diagnoseMissingInit(replies <-chan network.Message) string {
 	p.requestExit()
 	select {
@@ -266,6 +267,7 @@ func (c *cluster) countExit() {
 // applyFault starts or ends a fault. Requests that go unanswered in the meantime do not count
 // against a node.
 func (c *cluster) applyFault(f *interpreter.Fault) {
+	// Any fault counts as active while it is applied. It stays active only if f starts it.
 	c.setFaultActive(f.Kind, true)
 	defer c.setFaultActive(f.Kind, f.Begin)
 	switch f.F {

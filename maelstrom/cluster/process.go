@@ -26,7 +26,7 @@ const (
 	maxTailLines     = 32       // lines of a node's stdout that are kept for findings
 	maxTailLineBytes = 400      // longer lines are truncated in the tail
 	maxLineBytes     = 64 << 20 // longer messages are truncated
-	maxPipeBytes     = 1 << 20  // an upper bound on the capacity of a pipe; Linux has 64 KiB
+	maxPipeBytes     = 1 << 20  // an upper bound on the capacity of a pipe; Linux's default is 64 KiB
 	exitTimeout      = 5 * time.Second
 	drainTimeout     = time.Second // how long to read the output of a process after it has exited
 	shutdownGrace    = time.Second // how long a process gets to exit on its own after the run
@@ -130,7 +130,7 @@ func (p *process) readUntilExit(stdout, stderr *os.File, log io.Writer, onStdout
 	}
 	p.cmd.Wait()
 	if p.dumping.Load() {
-		drain(exitTimeout) // a wrapper shell exits immediately, while the node is still printing
+		drain(exitTimeout) // a wrapper shell dies of SIGQUIT while the node is still printing
 	}
 	p.group.Signal(syscall.SIGKILL) // kill any children that it left behind
 	drain(drainTimeout)
@@ -163,8 +163,8 @@ func (r *drainingReader) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// readLines calls f with each line of r, without its line ending and truncated to maxLineBytes.
-// complete is false for a last line that has no newline.
+// readLines calls f with each line of r, without its line ending and truncated to maxLineBytes. The
+// argument complete is false for a last line that has no newline.
 func readLines(r io.Reader, f func(line []byte, complete bool)) {
 	in := bufio.NewReaderSize(r, 64<<10)
 	var longLine []byte
@@ -312,8 +312,8 @@ func checkExtension(path string) error {
 			`--bin C:\Python\python.exe -- C:\node.py`, path)
 }
 
-// isText reports whether a file could be a script. Executables of all systems have a zero byte near
-// the start.
+// isText reports whether a file could be a script, by checking that there is no zero byte near its
+// start. The binary executables of all systems have one there.
 func isText(path string) bool {
 	head, err := readHead(path)
 	return err == nil && bytes.IndexByte(head, 0) < 0

@@ -13,7 +13,7 @@ import (
 // A pump is a goroutine that delivers an endpoint's messages when they are due.
 type pump struct {
 	name    string
-	wake    chan struct{} // signaled when a message is sent to the endpoint, or it becomes ready
+	wake    chan struct{} // signaled when the endpoint is sent a message or becomes ready
 	node    *node         // exactly one of node and service is set
 	service network.Service
 }
@@ -41,9 +41,9 @@ func (c *cluster) startPump(p *pump) {
 	})
 }
 
-// takeDue appends the messages that are due for a node to batch, one per line. If there are none,
-// it returns the time at which the next one is due. For a service, it handles the messages
-// immediately instead.
+// takeDue appends the messages that are due for a node to batch, one per line. If none is due, it
+// also returns the time at which the next one will be. If the endpoint is a service, takeDue lets
+// the service handle the due messages, and appends nothing.
 func (c *cluster) takeDue(p *pump, batch []byte) ([]byte, time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -134,6 +134,7 @@ func (c *cluster) handleLine(n *node, line []byte) {
 	}
 	line = bytes.Clone(line) // the message outlives the read buffer
 	m, finding := network.Inspect(n.name, line, c.Compat, c)
+	// A forwarded request has a finding, but that finding is only a note.
 	sendable := finding == nil || m.By != ""
 	if !sendable || history.IsClient(m.Dest) {
 		c.recordNodeOutput(n, m.Dest)

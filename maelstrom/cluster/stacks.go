@@ -24,7 +24,7 @@ const (
 // output that follows in the log. Most programs then exit. A JVM keeps running and may keep
 // printing, so dumpStacks stops waiting after timeout.
 func (p *process) dumpStacks(log *os.File, timeout time.Duration) string {
-	// The log is written through the same file, so its offset is its size.
+	// The log is written through this same file handle, so the current offset is the log's size.
 	logSize := func() int64 { offset, _ := log.Seek(0, io.SeekCurrent); return offset }
 	startSize := logSize()
 	p.killed.Store(true)
@@ -53,7 +53,8 @@ var (
 	// the state in Go and Java.
 	threadHeader = regexp.MustCompile(
 		`^(?:goroutine \d+ .*\[([^\],]+)|   java\.lang\.Thread\.State: (.+)|(?:Current t|T)hread 0x\w+ .*:$)`)
-	// javaFrame does not match the JDK's own frames, which name a module before the file.
+	// javaFrame matches a frame of a Java stack. It does not match the JDK's own frames, which name
+	// a module before the file.
 	javaFrame   = regexp.MustCompile(`^\tat (\S+)\((\w+\.\w+:\d+)\)$`)
 	pythonFrame = regexp.MustCompile(`^  File "(.+)", line (\d+) in (\S+)$`)
 	goMainFrame = regexp.MustCompile(`^(main\.\S+)\(.*\)$`)
@@ -61,9 +62,9 @@ var (
 )
 
 // summarizeStacks returns a few lines that show where the threads of a dump are waiting. If a JVM
-// has found a deadlock, they are the stacks of its threads. Otherwise, they list the threads that
-// are in the program's own code (package main in Go), grouped by location. If the dump has no
-// stacks, they are its last lines.
+// has found a deadlock, the summary is the stacks of the deadlocked threads. Otherwise, it lists
+// the threads that are in the program's own code (package main in Go), grouped by location. If the
+// dump has no stacks, the summary is the dump's last lines.
 func summarizeStacks(dump string) []string {
 	lines := strings.Split(strings.TrimSpace(dump), "\n")
 	if _, locks, found := strings.Cut(dump, "Java stack information for the threads listed above:"); found {

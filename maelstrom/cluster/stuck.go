@@ -19,8 +19,9 @@ import (
 // for this long.
 const defaultStuckAfter = 10 * time.Second
 
-// unanswered tracks the client requests that a node has received since its last reply. It is also
-// reset when another node replies to one of these clients, and when a fault starts or ends.
+// unanswered tracks the client requests that a node has received since its last reply. The count is
+// also reset when another node replies to one of this node's clients, and when a fault starts or
+// ends.
 type unanswered struct {
 	hasReplied      bool // a client has received a reply since init
 	count           int
@@ -170,7 +171,8 @@ func diagnoseStuck(
 		Line: fmt.Sprintf("first request without a reply: %.400s", pending.first.Body)}
 	output := p.stdoutTail.lines()
 	f.Tail = addPrefix("stdout: ", output[max(0, len(output)-maxStdoutLines):])
-	f.Tail = append(f.Tail, nodelog.Excerpt(p.stderrTail.Lines())...) // before the stacks are added
+	// Read before the stack dump is added to stderr.
+	f.Tail = append(f.Tail, nodelog.Excerpt(p.stderrTail.Lines())...)
 	loggedException := nodelog.HasTrace(f.Tail)
 	dump := p.dumpStacks(log, dumpTimeout)
 	if dump != "" {
@@ -180,9 +182,9 @@ func diagnoseStuck(
 	return f
 }
 
-// explainStuck describes a stuck node. unhandled is the result of unhandledTypes, and dump is the
-// node's output after SIGQUIT. If the node logged an exception, the text points to that and
-// suggests no other cause.
+// explainStuck describes a stuck node. The argument unhandled is the result of unhandledTypes, and
+// dump is the node's output after SIGQUIT. If the node logged an exception, the text points to the
+// exception and suggests no other cause.
 func explainStuck(name string, pending unanswered, unhandled, dump string, loggedException bool) string {
 	summary := fmt.Sprintf("%d requests over %.0f s got no reply",
 		pending.count, (pending.lastAt - pending.firstAt).Seconds())

@@ -41,7 +41,8 @@ type Config struct {
 	Compat         bool            // allow partitions that cut no link, as upstream does
 	Script         *Script         // if not nil, replaces the random operations and faults
 	ScriptedFaults []ScriptedFault // if not nil, replaces only the random faults
-	// Clients start no operations for IdleFor, from IdleAt into the main phase.
+	// Clients start no operations during an idle period of length IdleFor. That period starts
+	// IdleAt after the start of the main phase.
 	IdleAt, IdleFor time.Duration
 	// FinalWrites adds writes on every node, and a second recovery, before the final operations.
 	FinalWrites bool
@@ -55,7 +56,7 @@ type Config struct {
 type Action struct {
 	Open, Close string // the name of a client to add to or remove from the network
 	Send        *network.Message
-	Fault       *Fault // inject it, and then call FaultDone; other actions may be returned meanwhile
+	Fault       *Fault // the driver injects it and then calls FaultDone; the run continues meanwhile
 	Note        string // a line for the user that announces a new phase
 }
 
@@ -80,7 +81,7 @@ type Interpreter struct {
 	mainStart       time.Duration // start of the main phase; times in the history count from here
 	nextOpAt        time.Duration
 	phaseEnd        time.Duration // end of the recovery phase, or deadline of the final phase
-	retryUntil      time.Duration // ShouldRetry is consulted only before this time
+	retryUntil      time.Duration // ShouldRetry is called only before this time
 	nemesis         *nemesis
 	finalRand       *rand.Rand   // source of the random final operations
 	remainingOps    []ScriptedOp // operations of the script that have not been invoked yet
@@ -99,8 +100,8 @@ type Interpreter struct {
 	findings  []history.Finding
 }
 
-// A worker runs one operation at a time against one node. Temporary workers with the number -1 send
-// the setup requests.
+// A worker runs one operation at a time against one node. The setup requests are sent by temporary
+// workers, which have the number setupWorkerNumber.
 type worker struct {
 	number       int
 	process      int
@@ -155,7 +156,8 @@ func New(c Config) *Interpreter {
 	return p
 }
 
-// setupTimeout is long, because the run cannot start without the replies.
+// setupTimeout is how long a client waits for the reply to the setup request. It is long, because
+// the run cannot start without the replies.
 const setupTimeout = 15 * time.Second
 
 // Start starts the run by sending the workload's setup request, if it has one, to every node.
@@ -273,7 +275,8 @@ func (p *Interpreter) advance(now time.Duration) {
 // later.
 const maxFinalDuration = 10 * time.Second
 
-// finalRetryPeriod limits how long last requests that time out are retried. See Config.ShouldRetry.
+// finalRetryPeriod limits how long a worker keeps retrying after its last request has timed out.
+// See Config.ShouldRetry.
 const finalRetryPeriod = 20 * time.Second
 
 // runFinalPhase invokes the operations that Workload.Finish generates, and ends the run when all
@@ -323,7 +326,7 @@ func (p *Interpreter) runMainPhase(now time.Duration) {
 	for p.Rate > 0 && p.nextOpAt <= now {
 		free := p.freeWorkers()
 		if len(free) == 0 {
-			p.nextOpAt = now // invoke it as soon as a worker is free
+			p.nextOpAt = now // invoke the operation as soon as a worker is free
 			return
 		}
 		w := free[p.Rand.IntN(len(free))]
@@ -391,13 +394,13 @@ func (p *Interpreter) invoke(now time.Duration, w *worker, inv workload.Invocati
 	if p.Workload.NextExchange == nil {
 		p.sendRequest(now, w, p.Workload.Request(inv))
 	} else if err := p.continueOp(now, w, nil); err != nil {
-		panic("interpreter: " + err.Error()) // Talk can only reject a reply, and there is none yet
+		panic("interpreter: " + err.Error()) // NextExchange can only reject a reply, and there is none yet
 	}
 }
 
-// continueOp passes a reply, or nil at the start, to Workload.Talk, which implements operations
-// with several requests. It then sends the next request or completes the operation. It returns an
-// error if the reply is invalid.
+// continueOp passes a reply, or nil at the start, to Workload.NextExchange, which implements
+// operations with several requests. It then sends the next request or completes the operation. It
+// returns an error if the reply is invalid.
 func (p *Interpreter) continueOp(now time.Duration, w *worker, reply json.RawMessage) error {
 	next, value, err := p.Workload.NextExchange(w.identity(), w.invocation, reply)
 	op := w.newOp(history.OK, value)
@@ -482,7 +485,8 @@ func (p *Interpreter) Receive(now time.Duration, m network.Message) {
 	}
 }
 
-// handleReply handles the reply to a worker's pending request. err is the error from parsing it.
+// handleReply handles the reply to a worker's pending request. The argument err is the error from
+// parsing that reply, if any.
 func (p *Interpreter) handleReply(
 	now time.Duration, w *worker, head network.Head, body json.RawMessage,
 	members map[string]json.RawMessage, err error,
@@ -680,8 +684,9 @@ func (p *Interpreter) Progress(now time.Duration) Progress {
 // History returns the operations so far.
 func (p *Interpreter) History() []history.Op { return p.ops }
 
-// Result returns the record of a run that ended at end. The driver adds its journal and its own
-// findings, whose times Result changes to count from the start of the main phase.
+// Result returns the record of a run that ended at the given time. The driver passes in the
+// network's journal and its own findings. Result shifts their times to count from the start of the
+// main phase.
 func (p *Interpreter) Result(
 	end time.Duration, journal history.Journal, findings []history.Finding,
 ) *history.Run {

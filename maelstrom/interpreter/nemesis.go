@@ -14,8 +14,8 @@ import (
 // A Fault is an operation of the nemesis. It either starts one fault, or ends all faults of its
 // kind.
 type Fault struct {
-	// "start-partition", "stop-partition", "kill", "start", "pause", "resume", or start- and stop-
-	// of another kind.
+	// F is the name of the operation in the history: "kill" or its opposite "start", "pause" or
+	// "resume", and "start-KIND" or "stop-KIND" for every other kind.
 	F     string
 	Kind  string // "partition", "kill", "pause", …
 	Begin bool
@@ -32,8 +32,8 @@ type Fault struct {
 }
 
 // A nemesis schedules faults. For each kind, it alternately starts and ends a fault, with gaps that
-// are uniform in [0, 2·interval). The first fault of each kind starts immediately. If it has a
-// script, it follows that instead.
+// are uniform in [0, 2·interval). The first fault of each kind starts immediately. If the nemesis
+// has a script, it follows the script instead.
 type nemesis struct {
 	kindNames []string
 	plans     []*faultPlan
@@ -104,8 +104,8 @@ func (n *nemesis) earliestPlan() *faultPlan {
 	return slices.MinFunc(n.plans, func(a, b *faultPlan) int { return int(a.nextAt - b.nextAt) })
 }
 
-// nextFault returns the fault that starts or ends now under a plan, and schedules the plan's next
-// change.
+// nextFault returns the operation that starts or ends the plan's fault now, and schedules the
+// plan's next change.
 func (n *nemesis) nextFault(plan *faultPlan) Fault {
 	plan.active = !plan.active
 	if s := plan.scripted; s != nil {
@@ -156,8 +156,8 @@ func (n *nemesis) startFault(plan *faultPlan) Fault {
 	return f
 }
 
-// Describe sets the Value of a starting fault, which tells the history's reader which nodes are
-// affected.
+// Describe sets the Value of an operation that starts a fault. In the history, that value shows
+// which nodes are affected.
 func (f *Fault) Describe() {
 	switch {
 	case f.Cut != nil:
@@ -200,7 +200,8 @@ func historyValue(label string, details any) json.RawMessage {
 }
 
 // randomPartition picks one of Jepsen's four kinds of partition. In a small cluster, some kinds cut
-// no link. It picks again in that case, except in compat mode, which matches upstream.
+// no link, and randomPartition then picks again. In compat mode it keeps such a partition, as
+// upstream does.
 func (n *nemesis) randomPartition() sim.Cut {
 	for {
 		c := sim.Partitions[n.rng.IntN(4)](n.rng, n.nodes)
@@ -210,9 +211,9 @@ func (n *nemesis) randomPartition() sim.Cut {
 	}
 }
 
-// randomStorePartition separates some nodes from all services. Each of these nodes loses its requests, the
-// replies to them, or both. A node that gets no reply cannot tell which, so it does not know whether
-// its write was applied.
+// randomStorePartition separates some nodes from all services. Each of these nodes loses its
+// requests, the replies to them, or both. A node that gets no reply cannot tell which was lost, so
+// it does not know whether its write was applied.
 func (n *nemesis) randomStorePartition() sim.Cut {
 	const requestsOnly, repliesOnly, choices = 0, 1, 3
 	c := sim.Cut{}

@@ -27,8 +27,8 @@ type ScriptedFault struct {
 	Fault
 }
 
-// A ScriptedOp is an operation for a given worker. If that worker is busy at the time, the
-// operation waits.
+// A ScriptedOp is an operation for a given worker. If that worker is busy when the operation is
+// due, the operation waits.
 type ScriptedOp struct {
 	At     time.Duration
 	Worker int

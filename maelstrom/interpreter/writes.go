@@ -6,13 +6,14 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// This file is the phase of Config.FinalWrites, which shows whether the nodes still accept writes
-// after all faults have ended.
+// This file implements the phase that Config.FinalWrites enables. The phase shows whether the nodes
+// still accept writes after all faults have ended.
 
 const (
 	// wantedWrites is how many writes of each worker must succeed before it stops.
 	wantedWrites = 2
-	// maxWriteAttempts is generous, because a correct bank rejects many random requests.
+	// maxWriteAttempts is how many writes a worker tries at most. It is generous, because a correct
+	// node of the bank workload rejects many random requests.
 	maxWriteAttempts = 30
 )
 

@@ -28,9 +28,9 @@ type Directory interface {
 const maxShownBytes = 500 // a finding shows at most this much of the offending line
 
 // Inspect parses and validates a line that a node printed. If the line cannot be sent, it returns a
-// finding with the reason. If the node has forwarded a client's request, it sets Message.By and
-// returns a finding that is only a note, and the message can be sent. With compat, a node may use
-// any endpoint as the sender, as upstream allows.
+// finding with the reason. If the node has forwarded a client's request, the message can be sent:
+// Inspect sets Message.By and returns a finding that is only a note. If compat is set, a node may
+// use any endpoint as the sender, as upstream allows.
 func Inspect(node string, line []byte, compat bool, directory Directory) (Message, *history.Finding) {
 	finding := func(kind history.Kind, format string, args ...any) *history.Finding {
 		shown := string(bytes.ToValidUTF8(line[:min(len(line), maxShownBytes)], []byte("\uFFFD")))

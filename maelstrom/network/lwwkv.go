@@ -12,8 +12,8 @@ import (
 // Lamport clock, so a write can be lost to an earlier write with a higher timestamp. It ignores
 // create_if_not_exists.
 //
-// Upstream computes the merge but then discards the result, so its replicas never converge.
-// neverMerge imitates that.
+// Upstream computes the merge but then discards the result, so its replicas never converge. Setting
+// neverMerge imitates that bug.
 type lwwKV struct {
 	rng        *rand.Rand
 	neverMerge bool
@@ -58,7 +58,8 @@ func (s *lwwKV) execute(_ string, q request) json.RawMessage {
 
 func (s *lwwKV) randomReplica() *replica { return &s.replicas[s.rng.IntN(len(s.replicas))] }
 
-// merge copies the newer values of from into to. If the timestamps are equal, from's value wins.
+// merge copies each value of the source replica into the target, unless the target's value has a
+// higher timestamp.
 func (s *lwwKV) merge(sourceReplica, targetReplica *replica) {
 	targetReplica.clock = max(targetReplica.clock, sourceReplica.clock)
 	s.dirtyKeys = slices.DeleteFunc(s.dirtyKeys, func(key string) bool {

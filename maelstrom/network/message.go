@@ -27,8 +27,8 @@ func (m *Message) involvesClient() bool {
 	return history.IsClient(m.sender()) || history.IsClient(m.Dest)
 }
 
-// AppendLine appends the message as a line of JSON, including the newline. It does not escape the
-// names, which ValidName restricts.
+// AppendLine appends the message as a line of JSON, including the newline. Src and Dest are not
+// escaped, because ValidName allows no character that would need it.
 func (m *Message) AppendLine(b []byte) []byte {
 	b = strconv.AppendInt(append(b, `{"id":`...), m.ID, 10)
 	b = append(append(b, `,"src":"`...), m.Src...)

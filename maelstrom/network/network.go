@@ -28,8 +28,8 @@ const Never = time.Duration(math.MaxInt64)
 // A Distribution describes how latencies vary around their mean.
 type Distribution string
 
-// A Constant latency is always the mean, a Uniform one is in [0, 2·mean), and an Exponential one
-// has no upper limit.
+// These are the distributions. A Constant latency is always the mean, a Uniform one is in [0,
+// 2·mean), and an Exponential one has no upper limit.
 const (
 	Constant    Distribution = "constant"
 	Uniform     Distribution = "uniform"
@@ -65,7 +65,8 @@ type Network struct {
 type endpoint struct {
 	queue   queue
 	current *queuedMessage // the message that the endpoint is waiting for, if any
-	readyAt time.Duration  // the later of current's due time and the start of the wait
+	// When current could first be taken: its due time, or the start of the wait if later.
+	readyAt time.Duration
 
 	state        initState
 	heldRequests []queuedMessage // client requests that wait until the node has replied to init
@@ -232,15 +233,15 @@ func (n *Network) RecordLag(lag time.Duration) {
 	n.lagStats.Worst = max(n.lagStats.Worst, lag)
 }
 
-// Lag returns the worst lag since its last call. That includes the values passed to RecordLag, and
-// messages that were taken later than they could have been.
+// Lag returns the worst lag since the previous call of Lag. A lag is a value passed to RecordLag,
+// or the time by which a message was taken later than it could have been.
 func (n *Network) Lag() time.Duration {
 	lag := n.recentLag
 	n.recentLag = 0
 	return lag
 }
 
-// LagStats returns the lag statistics of the entire run. It does not set their Timeout.
+// LagStats returns the lag statistics of the entire run. It does not set their Timeout field.
 func (n *Network) LagStats() history.Lag { return n.lagStats }
 
 // Journal returns the record of all messages so far.

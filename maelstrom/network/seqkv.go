@@ -15,7 +15,7 @@ const maxStates = 32 // how many past states a seqKV remembers
 //
 // Upstream keeps the states in a ring buffer. If it picks an index that is too old for the buffer,
 // the index wraps around to a newer state, but the old index is recorded for the client. The
-// client's next read can then go back in time. wraps imitates that.
+// client's next read can then go back in time. Setting wrapAround imitates that bug.
 type seqKV struct {
 	rng        *rand.Rand
 	wrapAround bool
@@ -26,7 +26,7 @@ type seqKV struct {
 	versions map[string][]version
 }
 
-// A version is the value of a key, starting at the state with the index since.
+// A version is the value that a key has from the state with the index firstState onward.
 type version struct {
 	firstState int
 	value      string
@@ -50,8 +50,9 @@ func (s *seqKV) execute(src string, q request) json.RawMessage {
 	return reply
 }
 
-// pickState picks a state for a client that last saw the index seen. It returns the index to record
-// for the client, and the state to read. They differ only if s.wraps is set.
+// pickState picks a state for a client, given the index of the last state that the client saw. It
+// returns the index to record for the client, and the index of the state to read. They differ only
+// if s.wrapAround is set.
 func (s *seqKV) pickState(lastSeen int) (index, state int) {
 	index = lastSeen + s.rng.IntN(s.newest-lastSeen+1)
 	if s.wrapAround {

@@ -26,14 +26,14 @@ import (
 
 // A Service handles requests. It does no I/O, and is not safe for concurrent use.
 type Service interface {
-	// Handle returns the body of the reply to a request from src. The caller adds in_reply_to. ok
-	// is false if there is no reply, as when upstream gets an unknown type.
+	// Handle returns the body of the reply to a request from src. The caller adds in_reply_to. The
+	// result ok is false if there is no reply. That happens for an invalid request in compat mode.
 	Handle(src string, body json.RawMessage) (reply json.RawMessage, ok bool)
 }
 
-// Services returns new services by endpoint name. With compat they behave like upstream's: an
-// unknown type gets no response, a missing member is null, a seq-kv client may go back in time (see
-// seqKV), and lww-kv's replicas never converge (see lwwKV).
+// Services returns new services by endpoint name. If compat is set, they behave like upstream's: a
+// request of an unknown type gets no reply, a missing member counts as null, a seq-kv client may go
+// back in time (see seqKV), and lww-kv's replicas never converge (see lwwKV).
 func Services(rng *rand.Rand, compat bool) map[string]Service {
 	return map[string]Service{
 		"lin-kv":  &server{"lin-kv", compat, storeRequests, linKV{}.execute},
@@ -119,7 +119,8 @@ func (s *server) parse(body json.RawMessage) (q request, errorReply json.RawMess
 	return q, nil
 }
 
-// truthy reports whether a value counts as true in Clojure, where only nil and false do not.
+// truthy reports whether a value counts as true in Clojure, upstream's language, where only nil and
+// false do not.
 func truthy(value json.RawMessage) bool {
 	return value != nil && string(value) != "null" && string(value) != "false"
 }

@@ -8,12 +8,13 @@ import (
 	"dongne/maelstrom/rawjson"
 )
 
-// An initState determines which messages an endpoint receives. Other messages wait in its queue.
-// Endpoints in stateStarting and later constants receive nothing.
+// An initState determines which messages an endpoint receives. Other messages wait in its queue. An
+// endpoint in stateStarting or stateStopped receives nothing from its queue. The code compares
+// states, so the order of the constants matters.
 //
 // A starting node first receives only init. Once it is listening, it also receives messages from
-// services and other nodes, so it can send requests before it replies to init. Upstream allows
-// that, because it starts the services first (src/maelstrom/db.clj), and the official Go library
+// services and other nodes, so it can send requests before it replies to init. Programs may rely on
+// that: upstream starts the services first (src/maelstrom/db.clj), and the official Go library
 // sends init_ok only after the node's own init handler has returned. After init_ok, the node also
 // receives client requests.
 type initState uint8
