@@ -110,12 +110,21 @@ func Run(ctx context.Context, config Config) (*history.Run, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	c := &cluster{Config: config, startTime: time.Now(), dir: dir, inbox: make(chan network.Message, 1024),
-		stop: make(chan struct{}), allExited: make(chan struct{}), nodes: map[string]*node{},
-		activeFaults: map[string]bool{}, services: map[string]*pump{},
-		initClients: map[string]chan network.Message{}, clientNodes: map[string]*node{},
-		findings: map[findingKey]*findingGroup{},
-		cuts:     map[string]sim.Cut{}}
+	c := &cluster{
+		Config:       config,
+		startTime:    time.Now(),
+		dir:          dir,
+		inbox:        make(chan network.Message, 1024),
+		stop:         make(chan struct{}),
+		allExited:    make(chan struct{}),
+		nodes:        map[string]*node{},
+		activeFaults: map[string]bool{},
+		services:     map[string]*pump{},
+		initClients:  map[string]chan network.Message{},
+		clientNodes:  map[string]*node{},
+		findings:     map[findingKey]*findingGroup{},
+		cuts:         map[string]sim.Cut{},
+	}
 	err = c.open()
 	if err == nil {
 		err = c.startNodes(ctx)
@@ -223,7 +232,8 @@ func (c *cluster) result(interp *interpreter.Interpreter, elapsed time.Duration)
 		found[len(found)-1].More = f.more
 	}
 	r := interp.Result(elapsed, c.Network.Journal(), found)
-	r.Started, r.Lag = c.startTime.Add(elapsed-r.Elapsed), c.Network.LagStats()
+	r.Started = c.startTime.Add(elapsed - r.Elapsed) // the start of the main phase
+	r.Lag = c.Network.LagStats()
 	r.Lag.Timeout = c.Interpreter.Timeout
 	slices.SortFunc(r.Findings, func(a, b history.Finding) int {
 		return cmp.Or(cmp.Compare(a.Time, b.Time), strings.Compare(a.Node, b.Node))

@@ -37,7 +37,7 @@ type node struct {
 	name       string
 	pump       *pump
 	proc       *process // nil while it is down
-	muted      bool
+	muted      bool     // its output is ignored; see Config.Compat
 	log        *os.File
 	unanswered unanswered
 }
@@ -140,7 +140,8 @@ func (c *cluster) startNode(n *node, onOutput func()) error {
 	}
 	c.sendInit(n, p, client)
 	go c.watchExit(n, p)
-	if err := c.awaitInit(n, p, replies); err != nil && p.viaShell {
+	err = c.awaitInit(n, p, replies)
+	if err != nil && p.viaShell {
 		return fmt.Errorf("%w\nThe file was run by /bin/sh, "+
 			"because it has no first line such as #!/usr/bin/env python3", err)
 	} else if err != nil {

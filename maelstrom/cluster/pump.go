@@ -65,7 +65,9 @@ func (c *cluster) takeDue(p *pump, batch []byte) ([]byte, time.Duration) {
 		}
 		batch = m.AppendLine(batch)
 	}
-	if len(batch) > 0 { // skip Due, or a slow write of this batch would make the next message look late
+	if len(batch) > 0 {
+		// Due would start the wait for the next message, which would then look late if writing
+		// this batch is slow.
 		return batch, 0
 	}
 	return batch, c.Network.Due(c.now(), p.name)
@@ -140,7 +142,8 @@ func (c *cluster) handleLine(n *node, line []byte) {
 		c.recordNodeOutput(n, m.Dest)
 	}
 	if sendable {
-		if err := c.send(m); err != nil { // the client was closed in the meantime
+		if err := c.send(m); err != nil {
+			// The client was closed in the meantime. Inspect now returns a finding for that.
 			_, finding = network.Inspect(n.name, line, c.Compat, c)
 		}
 	}

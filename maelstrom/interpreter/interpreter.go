@@ -119,6 +119,8 @@ type worker struct {
 	writes       finalWrites
 }
 
+const setupWorkerNumber = -1
+
 func (w *worker) identity() workload.Worker {
 	return workload.Worker{Number: w.number, Process: w.process}
 }
@@ -164,7 +166,7 @@ const setupTimeout = 15 * time.Second
 func (p *Interpreter) Start(now time.Duration) {
 	if p.Workload.Setup != nil {
 		for _, node := range p.Nodes {
-			w := &worker{number: -1, node: node}
+			w := &worker{number: setupWorkerNumber, node: node}
 			p.workers = append(p.workers, w)
 			p.sendRequest(now, w, workload.Exchange{Request: p.Workload.Setup})
 			w.deadline = now + setupTimeout
@@ -240,7 +242,7 @@ func (p *Interpreter) advance(now time.Duration) {
 		p.phase = phaseRecovery
 		p.phaseEnd = now + p.Recovery
 	case p.phase == phaseRecovery && now >= p.phaseEnd && p.FinalWrites:
-		p.FinalWrites = false
+		p.FinalWrites = false // the second recovery phase leads to the final phase
 		p.phase = phaseFinalWrites
 	case p.phase == phaseFinalWrites:
 		if p.sendFinalWrites(now) {
@@ -290,7 +292,7 @@ func (p *Interpreter) runFinalPhase(now time.Duration) {
 			switch {
 			case !more:
 				w.finished = true
-			case inv.F == "":
+			case inv.F == "": // no operation yet, so call Finish again after the pause
 				w.nextFinishAt = now + pause
 			default:
 				p.invoke(now, w, inv, true)
@@ -312,8 +314,11 @@ func (p *Interpreter) finishRun() {
 
 // runMainPhase injects the faults and invokes the operations that are due.
 func (p *Interpreter) runMainPhase(now time.Duration) {
-	for plan := p.nemesis.earliestPlan(); plan != nil && plan.nextAt <= now &&
-		!p.faultInProgress; plan = p.nemesis.earliestPlan() {
+	for !p.faultInProgress {
+		plan := p.nemesis.earliestPlan()
+		if plan == nil || plan.nextAt > now {
+			break
+		}
 		p.injectFault(now, p.nemesis.nextFault(plan))
 	}
 	if p.Script != nil {
@@ -410,7 +415,7 @@ func (p *Interpreter) continueOp(now time.Duration, w *worker, reply json.RawMes
 	case next != nil:
 		p.sendRequest(now, w, *next)
 		return nil
-	case value == nil:
+	case value == nil: // the operation is over, but its outcome is unknown
 		op = w.newOp(history.Info, w.invocation.Value)
 	}
 	p.complete(now, w, op)
@@ -429,14 +434,12 @@ func (p *Interpreter) sendRequest(now time.Duration, w *worker, exchange workloa
 	w.busy = true
 	w.deadline = now + p.Timeout
 	w.replyShape = exchange.Reply
-	p.actions = append(p.actions,
-		Action{
-			Send: &network.Message{
-				Src:  w.client,
-				Dest: w.node,
-				Body: encodeWithMsgID(exchange.Request, w.msgID),
-			},
-		})
+	request := &network.Message{
+		Src:  w.client,
+		Dest: w.node,
+		Body: encodeWithMsgID(exchange.Request, w.msgID),
+	}
+	p.actions = append(p.actions, Action{Send: request})
 }
 
 // encodeWithMsgID encodes body as a JSON object, and adds a msg_id field.
@@ -492,7 +495,7 @@ func (p *Interpreter) handleReply(
 	members map[string]json.RawMessage, err error,
 ) {
 	w.busy = false
-	if w.number < 0 {
+	if w.number == setupWorkerNumber {
 		p.handleSetupReply(w, head, body)
 		return
 	}
@@ -567,7 +570,7 @@ func (p *Interpreter) handleErrorReply(now time.Duration, w *worker, members map
 func (p *Interpreter) handleTimeout(now time.Duration, w *worker) {
 	w.busy = false
 	w.timedOutIDs = append(w.timedOutIDs, w.msgID)
-	if w.number < 0 {
+	if w.number == setupWorkerNumber {
 		p.err = &SetupError{w.node, fmt.Sprintf(
 			"did not reply to %[1]q within %[2]v. A node must reply with %[1]s_ok even if it ignores the message",
 			p.setupType(), setupTimeout)}

@@ -18,7 +18,7 @@ type Fault struct {
 	// "resume", and "start-KIND" or "stop-KIND" for every other kind.
 	F     string
 	Kind  string // "partition", "kill", "pause", …
-	Begin bool
+	Begin bool   // true if the operation starts a fault, and false if it ends faults
 	// Cut is set for partitions. It maps each receiver to the senders that cannot reach it.
 	Cut   sim.Cut         `json:",omitempty"`
 	Nodes []string        `json:",omitempty"` // for kill, pause and clock: the affected nodes

@@ -86,7 +86,7 @@ func (p *Interpreter) Performed() *Script {
 		worker := op.Process % p.Concurrency
 		switch {
 		case !op.Final:
-			s.Ops = append(s.Ops, ScriptedOp{op.Time, worker, op.F, op.Value})
+			s.Ops = append(s.Ops, ScriptedOp{At: op.Time, Worker: worker, F: op.F, Value: op.Value})
 		case !slices.Contains(s.Last, worker):
 			s.Last = append(s.Last, worker)
 		}

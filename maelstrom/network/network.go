@@ -265,7 +265,7 @@ func Record(j *history.Journal, now time.Duration, m *Message, received bool) {
 		j.Truncated = true
 		return
 	}
-	if counts == &j.Clients && isInit(m.Body) {
+	if m.involvesClient() && isInit(m.Body) {
 		return
 	}
 	j.Bodies += len(m.Body)

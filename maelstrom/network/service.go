@@ -82,7 +82,7 @@ const (
 func (s *server) Handle(src string, body json.RawMessage) (json.RawMessage, bool) {
 	q, errorReply := s.parse(body)
 	if errorReply != nil {
-		return errorReply, !s.compat
+		return errorReply, !s.compat // upstream does not reply to an invalid request
 	}
 	return s.execute(src, q), true
 }
