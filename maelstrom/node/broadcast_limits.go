@@ -10,9 +10,9 @@ import (
 // Every message is one line, and Maelstrom's Go library cannot read a line of 64 KiB. These limits
 // keep a gossip message, including its vector, under 48 KiB.
 const (
-	maxValueBytes   = 32 << 10 // limits one value, as JSON
-	maxEntriesBytes = 40 << 10 // limits all entries in a message, as JSON
-	assumedBytes    = 32       // the size that gossip assumes for an entry's origin and sequence number
+	maxValueBytes      = 32 << 10 // limits one value, as JSON
+	maxEntriesBytes    = 40 << 10 // limits all entries in a message, as JSON
+	assumedHeaderBytes = 32       // the size that gossip assumes for an entry's origin and sequence number
 )
 
 // checkValue returns the value of a request's field in the form in which it is gossiped. It returns
@@ -34,7 +34,7 @@ func (b *broadcast) mustBeSendable(e gossip.Envelope) {
 	if e.To == b.id {
 		panic("node: gossip sent a message to its own node")
 	}
-	if count := len(e.Message.Entries); count > 1 && count*assumedBytes > b.messageBytes {
+	if count := len(e.Message.Entries); count > 1 && count*assumedHeaderBytes > b.messageBytes {
 		panic("node: gossip exceeded the size limit of a message")
 	}
 }
@@ -44,9 +44,9 @@ func (b *broadcast) mustBeSendable(e gossip.Envelope) {
 // limit shrinks if long node names make their text larger than that.
 func gossipPayloadBytes(names []string) int {
 	const bytesBesidesName = 26
-	actualBytes := assumedBytes
+	actualBytes := assumedHeaderBytes
 	for _, name := range names {
 		actualBytes = max(actualBytes, len(name)+bytesBesidesName)
 	}
-	return maxEntriesBytes * assumedBytes / actualBytes
+	return maxEntriesBytes * assumedHeaderBytes / actualBytes
 }

@@ -53,8 +53,8 @@ type slots struct {
 
 	inFlight  map[int64]storeRequest // by msg_id
 	readAhead map[uint64][]byte      // the slots that were read before the replica needed them
-	firstID   int64                  // requests with a lower msg_id were sent before the current operation
-	lostID    int64                  // requests with a lower msg_id were sent before the latest timeout
+	opStartID int64                  // requests with a lower msg_id were sent before the current operation
+	timeoutID int64                  // requests with a lower msg_id were sent before the latest timeout
 }
 
 // A storeRequest is a request that the store has not replied to.
@@ -136,7 +136,7 @@ func (s *slots) receive(r Request) {
 		s.result = &slotResult{data: decodeSlot(r.Value)}
 	case r.Code == CodeKeyDoesNotExist && !request.isCreate:
 		// The slot may have been created between an earlier read and the start of this operation.
-		s.result = &slotResult{inconclusive: s.isLinearizable() && *r.InReplyTo < s.firstID}
+		s.result = &slotResult{inconclusive: s.isLinearizable() && *r.InReplyTo < s.opStartID}
 	}
 }
 
@@ -169,7 +169,7 @@ func (s *slots) isWaitingFor(request storeRequest) bool {
 func (s *slots) start(now time.Duration, op sharedlog.Op, readCount int) {
 	s.op = op
 	s.deadline = now + s.timeout
-	s.firstID = s.ids.Next()
+	s.opStartID = s.ids.Next()
 	data, exists := s.readAhead[op.Slot]
 	switch {
 	case exists && op.Kind == sharedlog.OpCreate:
@@ -188,7 +188,7 @@ func (s *slots) start(now time.Duration, op sharedlog.Op, readCount int) {
 func (s *slots) sendReads(first uint64, count int) {
 	requested := map[uint64]bool{}
 	for id, request := range s.inFlight {
-		if id >= s.lostID && !request.isCreate {
+		if id >= s.timeoutID && !request.isCreate {
 			requested[request.slot] = true
 		}
 	}
@@ -207,7 +207,7 @@ func (s *slots) takeResult(now time.Duration) *slotResult {
 			return nil
 		}
 		s.result = &slotResult{outcome: sharedlog.Unknown, inconclusive: true}
-		s.lostID = s.ids.Next()
+		s.timeoutID = s.ids.Next()
 	}
 	result := s.result
 	result.kind = s.op.Kind
@@ -218,7 +218,7 @@ func (s *slots) takeResult(now time.Duration) *slotResult {
 	}
 	maps.DeleteFunc(s.readAhead, func(slot uint64, _ []byte) bool { return slot < s.op.Slot })
 	maps.DeleteFunc(s.inFlight, func(id int64, request storeRequest) bool {
-		return request.slot < s.op.Slot || id < s.firstID-maxInFlight
+		return request.slot < s.op.Slot || id < s.opStartID-maxInFlight
 	})
 	s.op = sharedlog.Op{}
 	s.result = nil

@@ -42,15 +42,15 @@ func StartRWRegister(s Start, m TableMachine) (Program, error) {
 }
 
 // translateTxn returns the translator for transactions whose writes are of one kind.
-func translateTxn(write string) translator[Transaction, Outcome] {
+func translateTxn(writeKind string) translator[Transaction, Outcome] {
 	return func(id CallID, r Request) (Transaction, func(Outcome) Body, Body) {
-		steps, errBody := readTxn(r, write)
+		steps, errBody := readTxn(r, writeKind)
 		return Transaction{id, steps}, func(o Outcome) Body { return txnReply(steps, o) }, errBody
 	}
 }
 
 // readTxn reads the steps of a client's transaction.
-func readTxn(r Request, write string) (steps []Step, errBody Body) {
+func readTxn(r Request, writeKind string) (steps []Step, errBody Body) {
 	if r.Type != "txn" {
 		return nil, r.Unsupported()
 	}
@@ -68,11 +68,11 @@ func readTxn(r Request, write string) (steps []Step, errBody Body) {
 		}
 		switch s.Do {
 		case DoRead:
-		case write:
+		case writeKind:
 			s.Value = parts[2]
 		default:
 			return nil, ErrorBody(CodeMalformedRequest,
-				"micro-operation %d is invalid; use [%q, key, null] or [%q, key, value]", i, DoRead, write)
+				"micro-operation %d is invalid; use [%q, key, null] or [%q, key, value]", i, DoRead, writeKind)
 		}
 		steps = append(steps, s)
 	}
