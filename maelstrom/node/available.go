@@ -16,8 +16,9 @@ import (
 // It provides read committed isolation and eventual consistency. Each writing transaction gets a
 // Lamport timestamp that is higher than any that the node has seen ("Time, Clocks, and the Ordering
 // of Events in a Distributed System", 1978), and the write with the highest timestamp wins. A
-// transaction that reads or overwrites a value therefore comes after its writer, so there are no
-// dependency cycles. Two nodes may still update the same value concurrently, and one update is lost.
+// transaction that reads or overwrites a value is therefore ordered after the transaction that
+// wrote the value, so there are no dependency cycles. Two nodes may still update the same value
+// concurrently, and then one update is lost.
 type available struct {
 	*broadcast
 	writer  string // the node's name and incarnation
@@ -61,7 +62,8 @@ func (p *available) Receive(now time.Duration, src string, data json.RawMessage)
 	p.Handle(now, src, data, p.handle)
 }
 
-// handle runs a transaction. It returns nil for one that writes, whose reply waits for the disk.
+// handle runs a transaction and returns its reply. If the transaction writes, handle returns nil,
+// and the reply is sent once the writes are on disk.
 func (p *available) handle(now time.Duration, r Request) Body {
 	if r.Type == "gossip" {
 		return p.broadcast.handle(now, r)

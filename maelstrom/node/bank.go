@@ -63,9 +63,9 @@ type BankPrepared = sharedlog.Prepared[BankResult]
 // StartBank returns a bank node. It fails if an argument is invalid.
 func StartBank(s Start, m BankMachine) (Program, error) { return startLogged(s, m, translateBank) }
 
-// Bank is the state machine of the bank workload. It is pay's ledger, with the same commands, plus
-// names for holds: a client identifies a hold by the id of its request, and the ledger by a number
-// of its own.
+// Bank is the state machine of the bank workload. It is pay's ledger, with the same commands. It
+// adds a map from the names of holds to their ledger IDs, because a client refers to a hold by the
+// ID of the request that created it, while the ledger assigns its own IDs.
 type Bank struct {
 	ledger.Machine // the machine of shard 0
 	shards         []*ledger.State
@@ -73,7 +73,8 @@ type Bank struct {
 	conflicts      Recent[ledger.Key, bool] // see isConflict
 }
 
-// NewBank returns a bank without accounts. StartBank supports only one shard; see startShards.
+// NewBank returns a bank without accounts. A bank with several shards must be started with
+// startShards, because StartBank alone does not run the steps between shards.
 func NewBank(shards int) *Bank {
 	m := &Bank{}
 	for number := range shards {
@@ -166,7 +167,7 @@ func (m *Bank) Prepare(at sharedlog.Position, requests []BankRequest) []BankPrep
 		}
 		switch {
 		case holds[q.Hold]:
-			prepared[i].Later = true // the ledger has not numbered the hold yet
+			prepared[i].Later = true // wait until the ledger has given the hold its ID
 		case q.Steps != nil:
 			prepared[i].Commands = [][]byte{q.Steps}
 		case q.Kind == "read":
@@ -215,7 +216,8 @@ func (m *Bank) Apply(b *sharedlog.Batch) []BankResult {
 	return results
 }
 
-// applyRequest reserves a request's idempotency key if that is in another shard, and applies it.
+// applyRequest applies a request or a step on its shard. If the request's idempotency key belongs
+// to another shard, it first reserves the key there.
 func (m *Bank) applyRequest(at sharedlog.Position, q ledger.Request) ledger.Result {
 	s := m.shardFor(&q)
 	keyShard := m.shards[ledger.KeyShard(&q, len(m.shards))]
@@ -264,7 +266,9 @@ func (m *Bank) resultOf(requests []ledger.Request, results []ledger.Result) (out
 	return out
 }
 
-// encodeSteps returns the command for steps, or nil for none. It panics if the command loses a field.
+// encodeSteps encodes the steps as one ledger command. It returns nil if there are no steps. It
+// panics if decoding the command does not give the same steps, which means that the ledger's
+// encoding has lost a field.
 func encodeSteps(steps []ledger.Request) []byte {
 	if len(steps) == 0 {
 		return nil
@@ -280,6 +284,7 @@ func encodeSteps(steps []ledger.Request) []byte {
 func (m *Bank) Balances() map[string][2]int64 {
 	all := map[string][2]int64{}
 	for _, s := range m.shards {
+		// The limit leaves room for bankCash and bankFees.
 		accounts, _ := s.Accounts(0, "bank", maxBankAccounts+2)
 		for _, a := range accounts {
 			if isClientAccount(a.ID) {
@@ -291,7 +296,8 @@ func (m *Bank) Balances() map[string][2]int64 {
 	return all
 }
 
-// Snapshot implements sharedlog.StateMachine. A bank always reads its log from the start.
+// Snapshot implements sharedlog.StateMachine. It returns no snapshot, because a bank always reads
+// its log from the start.
 func (m *Bank) Snapshot() ([]byte, bool) { return nil, false }
 
 // Amount returns an amount of the bank's currency, which has no fractions, as a number.

@@ -29,13 +29,14 @@ type BankRequest struct {
 	Steps    []byte           `json:"s,omitempty"` // instead of all other fields; see BankResult
 }
 
-// A BankResult is the reason for a rejection or, for a read, each account's posted balance and
-// held amount.
+// A BankResult is the result of a BankRequest. Refused is the reason for a rejection. For a read,
+// Balances has the pair [posted balance, held amount] of each account.
 type BankResult struct {
 	Refused  string              `json:"x,omitempty"`
 	Balances map[string][2]int64 `json:"b,omitempty"`
 	Conflict bool                `json:"c,omitempty"` // see isConflict
-	// A ledger command to run before the request is repeated.
+	// Steps is a ledger command with the next steps of a transfer between shards. The node must run
+	// it, and then repeat the request.
 	Steps []byte `json:"s,omitempty"`
 }
 

@@ -14,7 +14,8 @@ import (
 	"dongne/pay/ledger"
 )
 
-// bankRecoveryDelay is the age at which a read resumes a transfer between shards.
+// bankRecoveryDelay is how old an unfinished transfer between shards must be before a read treats
+// it as abandoned and resumes it.
 const bankRecoveryDelay = int64(time.Second)
 
 // shardedNode is a bank node that runs all steps of a request before it replies.
@@ -37,7 +38,7 @@ func (n *shardedNode) handleRequest(_ time.Duration, r Request) Body {
 			case result.Steps != nil:
 				run(BankRequest{Steps: result.Steps})
 			case q.Steps != nil:
-				run(request) // its idempotency key now has the final result
+				run(request) // the ledger now has the final result under its idempotency key
 			default:
 				n.Reply(r, reply(result))
 			}
@@ -71,7 +72,8 @@ func (m *Bank) shardFor(q *ledger.Request) *ledger.State {
 	return m.shards[ledger.HomeShard(q, len(m.shards))]
 }
 
-// shardToFinish returns the first participant in a transfer that is pending, or else the last one.
+// shardToFinish returns the first of a transfer's participant shards in which the transfer is still
+// pending. If there is none, it returns the last participant and false.
 func (m *Bank) shardToFinish(id ledger.ID) (s *ledger.State, pending bool) {
 	for _, number := range m.shards[id.Shard].Participants(id) {
 		s = m.shards[number]
@@ -112,11 +114,13 @@ func (m *Bank) nextStep(q *ledger.Request, result ledger.Result) []ledger.Reques
 	return m.resume(id)
 }
 
-// resume returns the first Prepare of an undecided transfer, or a Finish if a shard needs one.
+// resume returns the step that continues a transfer: the first Prepare if the transfer is
+// undecided, or a Finish if a shard still needs one. It returns nil if the transfer is complete.
 func (m *Bank) resume(id ledger.ID) []ledger.Request {
 	home := m.shards[id.Shard]
 	if t, undecided := home.Settlement(id.Record); undecided {
-		// Cancel some captures and refunds, as a void does in pay. No capture would abort otherwise.
+		// Cancel some captures and refunds (the transfers with SkipLimits), as a void does in pay.
+		// Otherwise, no capture would ever abort.
 		cancel := t.Prepares[0].SkipLimits && home.Position().Slot%8 == 0
 		return []ledger.Request{t.PrepareRequest(0, cancel)}
 	}
@@ -146,8 +150,9 @@ func (m *Bank) inTransit(before int64) (parts []transitPart) {
 	return parts
 }
 
-// addTransit counts money in transit for its payee if the transfer has committed, and otherwise for
-// its payer. To clients, a transfer thus takes effect at its decision.
+// addTransit adds the money that is in transit between shards to the balances. The money counts for
+// the payee if the transfer has committed, and otherwise for the payer. To clients, a transfer thus
+// takes effect at its decision.
 func (m *Bank) addTransit(balances map[string][2]int64) {
 	for _, part := range m.inTransit(math.MaxInt64) {
 		home := m.shards[part.transfer.Shard]
@@ -170,7 +175,8 @@ func (m *Bank) addTransit(balances map[string][2]int64) {
 }
 
 // isConflict reports whether a cancellation or a transfer in transit may have caused a rejection.
-// No serial order explains such a rejection, so the client gets a different error code.
+// No serial order of the clients' requests explains such a rejection, so the client gets
+// CodeTxnConflict instead of CodePreconditionFailed.
 func (m *Bank) isConflict(q *ledger.Request, result ledger.Result) bool {
 	subject := q.Subject()
 	switch result.Rejection {
@@ -205,9 +211,12 @@ func (m *Bank) audit() {
 	}
 }
 
-// auditDailyTotal panics unless exactly the fees that were paid count toward the first day's limit.
-// Only rejections reveal that total. A transfer of the rest of the limit must pass the limit check
-// and then overflow the balance, and a larger one must fail the limit check.
+// auditDailyTotal checks the amount that the ledger has counted toward the daily limit of bankFees
+// on the first day. It panics unless that amount equals the fees that were paid.
+//
+// The ledger reveals the amount only through rejections, so the audit tries two transfers. A
+// transfer of exactly the remaining limit must pass the limit check, and then be rejected because
+// it overflows the balance. A transfer of one more must fail the limit check.
 func auditDailyTotal(s *ledger.State) {
 	fees, found := s.Account(bankFees)
 	if !found || fees.Posted.Amount == "0" || s.Position().Time >= int64(24*time.Hour) {

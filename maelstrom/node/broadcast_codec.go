@@ -19,7 +19,8 @@ import (
 //	 "entries":[["n0.k3f9:5","n1.k3fb:2",17]]}
 type gossipBody struct{ gossip.Message }
 
-// messageFlags returns the names and addresses of the message's flags, in the order of the encoding.
+// messageFlags returns the names of the message's flags and pointers to them, in the order in which
+// they are encoded.
 func messageFlags(m *gossip.Message) ([4]string, [4]*bool) {
 	return [...]string{"ask", "answer", "relay", "hub"}, [...]*bool{&m.Ask, &m.Answer, &m.Relay, &m.Hub}
 }

@@ -60,8 +60,8 @@ func (q *writeQueue) remove(count int) {
 	q.started -= min(count, q.started)
 }
 
-// restore delivers the entries that earlier processes wrote, and returns their vector. It fails if
-// a record is damaged or out of order.
+// restore delivers the entries that this node wrote before it was restarted, and returns their
+// version vector. It fails if a record is damaged or out of order.
 func (b *broadcast) restore(records [][]byte) (gossip.Vector, error) {
 	restored := gossip.Vector{}
 	for i, record := range records {

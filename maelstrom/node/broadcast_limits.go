@@ -40,8 +40,8 @@ func (b *broadcast) mustBeSendable(e gossip.Envelope) {
 }
 
 // gossipPayloadBytes returns the gossip.Profile.MessageBytes that keeps a message within
-// maxEntriesBytes. Gossip assumes a fixed size for an entry's origin and sequence number, so the
-// limit shrinks if long node names make their text larger than that.
+// maxEntriesBytes. Gossip assumes a fixed size for an entry's origin and sequence number. Long node
+// names can make their encoding larger than that size, and the limit then shrinks in proportion.
 func gossipPayloadBytes(names []string) int {
 	const bytesBesidesName = 26
 	actualBytes := assumedHeaderBytes

@@ -10,13 +10,14 @@ const (
 	// maxFlatNodes is the largest cluster in which the auto profile pushes to all nodes directly.
 	maxFlatNodes = 8
 	// autoHubInterval is the auto profile's HubInterval in larger clusters. With 100 ms of latency,
-	// a value then arrives within 400 ms, at 2 messages per operation. Gossip Glomers 3d allows
-	// 600 ms, which leaves 200 ms for a busy machine.
+	// a value then arrives within 400 ms, at 2 messages per operation. Challenge 3d of Gossip
+	// Glomers allows 600 ms, which leaves 200 ms for a busy machine.
 	autoHubInterval = 200 * time.Millisecond
 	// maxTick limits the tick, so that 25 nodes converge within 5 s after a partition heals.
 	maxTick = 800 * time.Millisecond
-	// hubTickMargin keeps the tick longer than a hub's interval, even if that exceeds maxTick. The
-	// hub's batches then replace all other digests.
+	// hubTickMargin is added to the hub interval to get another limit for the tick, which applies
+	// if it exceeds maxTick. A tick that is longer than the hub interval lets the hub's batches
+	// replace all other digests.
 	hubTickMargin = 150 * time.Millisecond
 )
 

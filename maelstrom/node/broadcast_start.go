@@ -68,8 +68,9 @@ func newBroadcast(s Start, profile gossip.Profile) (*broadcast, error) {
 	return b, nil
 }
 
-// Audit implements Auditor. After a start, chat waits until its peers have confirmed its log, and
-// until it knows their vectors. Each log that it starts makes every vector larger.
+// Audit implements Auditor. It checks three things that chat depends on: the peers have confirmed
+// this node's log, the node knows their current vectors, and it has not started an extra log. Chat
+// waits for the first two after a start, and each extra log makes every vector larger.
 func (b *broadcast) Audit() error {
 	if b.gossip.AwaitingConfirmation() {
 		return errors.New("it is still waiting for its peers to confirm its log")

@@ -84,6 +84,7 @@ func (c *counterProgram) submit(now time.Duration, r Request, q CounterRequest) 
 			return
 		}
 		if err != nil && q.Retries > 0 {
+			// The first attempt may have been applied, even if this one certainly was not.
 			err = &sharedlog.Error{Outcome: sharedlog.Unknown, Err: err}
 		}
 		c.replyWithResult(now, r, result, err)
@@ -143,9 +144,10 @@ type Counter struct {
 
 // Prepare implements sharedlog.StateMachine. It turns each add into a command for the next slot.
 //
-// A read needs no command, but the log returns its result only after it has created that slot (or,
-// on lin-kv, has found it empty). That proves that this node had applied all earlier slots, so the
-// sum cannot be stale. It is the tutorial's fix of writing before a read.
+// A read needs no command, but the log returns its result only after this node has created that
+// slot (or, on lin-kv, has found the slot empty). That proves that this node had applied all
+// earlier slots, so the sum cannot be stale. The tutorial's counter writes before each read for the
+// same reason.
 func (m *Counter) Prepare(
 	at sharedlog.Position, requests []CounterRequest,
 ) []sharedlog.Prepared[CounterResult] {

@@ -53,7 +53,8 @@ func StartCounter(s Start, m CounterMachine) (Program, error) {
 	}
 	c.log = newReplicated(s, store, delay, m, batchBytes)
 	c.log.trimEvery = trimEvery
-	// Pay uses EnqueueFresh for reads and Prepare for retries. The counter's reads test both.
+	// Pay reads through the log in two ways: with EnqueueFresh for plain reads, and with Prepare
+	// for retried requests. To test both, the counter uses EnqueueFresh for reads with odd numbers.
 	c.log.isFresh = func(q CounterRequest) bool { return q.Read && q.Number%2 == 1 }
 	c.handle = c.handleRequest
 	return c, nil

@@ -22,7 +22,8 @@ const (
 	forwardTimeout = time.Second
 	// suspicionPeriod is how long a proposer is skipped after it has failed to reply.
 	suspicionPeriod = 3 * time.Second
-	// maxForwardBytes limits the requests or results in one message, but one item always fits.
+	// maxForwardBytes limits the total size of the requests or results in one message. A single
+	// item is sent even if it is larger.
 	maxForwardBytes    = 32 << 10
 	maxForwardRequests = 256
 )
@@ -35,7 +36,8 @@ type forwarded[Q, R any] struct {
 	requests []*pending[Q, R]
 }
 
-// proposer returns the first node that this node does not suspect, which may be itself.
+// proposer returns the first node that this node does not suspect of being unreachable. That may be
+// this node itself.
 func (p *replicated[Q, R]) proposer(now time.Duration) string {
 	for _, name := range p.nodes {
 		if name == p.id || p.suspectedUntil[name] <= now {
@@ -146,7 +148,8 @@ func (p *replicated[Q, R]) abandonForward(now time.Duration) {
 	p.proposeAt = now // they have waited long enough
 }
 
-// encodePrefix returns the JSON of as many leading items as fit into a message, and of at least one.
+// encodePrefix returns the JSON of as many leading items as fit into a message. It always includes
+// the first item.
 func encodePrefix[T any](items []T) (encoded []json.RawMessage) {
 	size := 0
 	for _, item := range items {

@@ -5,8 +5,8 @@ package node
 // library can represent.
 type IDs struct{ last int64 }
 
-// NewIDs returns the generator for one start of a node. An ID has the low 32 bits of the
-// incarnation, followed by a 20-bit counter.
+// NewIDs returns the generator for one start of a node. The high bits of an ID are the low 32 bits
+// of the incarnation, and its low 20 bits are a counter.
 func NewIDs(incarnation uint64) *IDs { return &IDs{int64(incarnation%(1<<32)) << 20} }
 
 // Next returns a new msg_id.

@@ -106,7 +106,8 @@ func kafkaReply(kind string, result KafkaResult) Body {
 }
 
 // Kafka is the state machine of the kafka workload. It is the logs service's queue, with the same
-// commands and one partition per key. The committed offset is the offset of the last message read.
+// commands, one partition per key, and a single consumer group named "". The committed offset is
+// the offset of the last message read.
 type Kafka struct{ queue.Machine }
 
 // NewKafka returns a machine without messages.

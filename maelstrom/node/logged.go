@@ -38,7 +38,7 @@ func (p *onLog[Q, R]) Receive(now time.Duration, src string, data json.RawMessag
 
 // Ready implements Program.
 func (p *onLog[Q, R]) Ready(now time.Duration) Output {
-	send := p.log.ready(now) // first, because it may complete requests and queue their replies
+	send := p.log.ready(now) // call this first, because it may queue replies in the Outbox
 	return Output{Send: append(send, p.Outbox.Ready(now).Send...)}
 }
 
@@ -54,8 +54,9 @@ func logErrorBody(err error) Body {
 	return ErrorBody(CodeCrash, "%v", err)
 }
 
-// logDelay is the default time that a request waits to share a slot. It is short, because requests
-// that arrive during a write share the next slot anyway, and a client may have to wait for both.
+// logDelay is the default time that a request waits for other requests to share its slot. It is
+// short, because requests that arrive during a write share the next slot anyway. A client may also
+// have to wait for both the delay and that write.
 const logDelay = time.Millisecond
 
 // logHelp ends the help line of the programs that use startLogged.
@@ -99,7 +100,8 @@ func startLogged[Q, R any](
 	return p, nil
 }
 
-// withoutSnapshots completes a sharedlog.StateMachine whose log is always read from the start.
+// withoutSnapshots provides the snapshot methods for a sharedlog.StateMachine that always reads its
+// log from the start.
 type withoutSnapshots struct{}
 
 func (withoutSnapshots) Snapshot() ([]byte, bool) { return nil, false }

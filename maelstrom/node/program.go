@@ -2,9 +2,10 @@
 // deliberately wrong ones are in package mutant.
 //
 // Each is a Program, a state machine without I/O: package stdio runs it as a Maelstrom node, and
-// package simulate runs the same code in virtual time. Read echo.go first, then broadcast.go (chat's
-// gossip), counter.go (pay's log) and bank.go (pay's ledger). A program on the log has two parts: a
-// Start function that implements the workload's protocol, and the state machine that it is given.
+// package simulate runs the same code in virtual time. Read echo.go first, then broadcast.go
+// (chat's gossip), counter.go (pay's log) and bank.go (pay's ledger). A program that uses pay's log
+// has two parts: a function such as StartBank that implements the workload's protocol, and the
+// state machine that is passed to that function.
 package node
 
 import (
@@ -61,7 +62,8 @@ type Message struct {
 	Body any // encodes as a JSON object
 }
 
-// A Start has a Program's init message and its environment.
+// A Start holds what a Program gets when it starts: the fields of the init message, and its
+// environment.
 type Start struct {
 	ID          string
 	Nodes       []string // all nodes, including ID

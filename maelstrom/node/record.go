@@ -22,10 +22,10 @@ type recordedCall struct {
 	Seeds   *[2]uint64 `json:",omitempty"` // the seeds of Rand
 
 	Now     time.Duration
-	Src     string          `json:",omitempty"` // Receive
-	Body    json.RawMessage `json:",omitempty"` // Receive
-	Written int             `json:",omitempty"` // Persisted
-	Output  json.RawMessage `json:",omitempty"` // Ready
+	Src     string          `json:",omitempty"` // an argument of Receive
+	Body    json.RawMessage `json:",omitempty"` // an argument of Receive
+	Written int             `json:",omitempty"` // the count passed to Persisted
+	Output  json.RawMessage `json:",omitempty"` // the result of Ready
 }
 
 // Recorded wraps a program so that each process writes its inputs and outputs to the writer that
@@ -135,7 +135,8 @@ func (e *recordedCall) replay(p Program) error {
 // errorText matches the end of an encoded ErrorBody, whose fields are sorted by name.
 var errorText = regexp.MustCompile(`"text":"(?:[^"\\]|\\.)*","type":"error"`)
 
-// rejectionText matches a rejected BankResult or KafkaResult, as a forward_ok message has it.
+// rejectionText matches the encoding of a rejected BankResult or KafkaResult in a forward_ok
+// message.
 var rejectionText = regexp.MustCompile(`\{"x":"(?:[^"\\]|\\.)*"\}`)
 
 // withoutErrorTexts removes the texts of error replies and rejections from an encoded Output. Their

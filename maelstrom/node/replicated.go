@@ -14,11 +14,13 @@ import (
 const (
 	// maxUnfinished limits the requests that a node is working on.
 	maxUnfinished = 10_000
-	// A node other than the first waits contentionFactor times as long for a batch if it has read
-	// another node's slot within contentionPeriod, because every node has to read every slot.
+	// When several nodes propose, every node has to read every slot, so fewer and larger batches
+	// are cheaper. If a node has read another node's slot within contentionPeriod, it therefore
+	// waits contentionFactor times as long to fill a batch. The first node never does.
 	contentionFactor = 4
 	contentionPeriod = 2 * time.Second
-	// maxClockLead is how far the log's time may be ahead before a node corrects it.
+	// maxClockLead is how far the log's time may be ahead of a node's clock before the node
+	// corrects the log's time.
 	maxClockLead = int64(2 * time.Second)
 )
 
@@ -41,13 +43,13 @@ type replicated[Q, R any] struct {
 	trimEvery      int // the number of slots between trims, or 0 for never
 
 	unfinished int // requests whose callback has not been called
-	proposed   int // unfinished requests that the replica has
+	proposed   int // unfinished requests that were passed to the replica
 
 	batch          []*pending[Q, R] // the requests that this node proposes at proposeAt
 	proposeAt      time.Duration
 	contendedUntil time.Duration // until then, assume that other nodes are proposing too
 
-	// forward.go
+	// These fields are used by forward.go.
 	toForward      []*pending[Q, R]
 	forwarded      *forwarded[Q, R] // nil if no forward message is in flight
 	suspectedUntil map[string]time.Duration
@@ -86,7 +88,7 @@ func newReplicated[Q, R any](
 		nodes:          nodes,
 		delay:          delay,
 		ids:            ids,
-		maxCreateBytes: config.BatchBytesMax + 8, // for a correction of the clock
+		maxCreateBytes: config.BatchBytesMax + 8, // a batch may also carry a correction of the clock
 		replica:        sharedlog.NewReplica(machine, config),
 		slots:          slots,
 		machine:        machine,
@@ -119,8 +121,8 @@ func (p *replicated[Q, R]) admit(q Q, done func(R, error)) *pending[Q, R] {
 	return &pending[Q, R]{q: q, done: done}
 }
 
-// finish calls a request's callback. A failure here is not definite if another node may have
-// proposed the request.
+// finish calls a request's callback. If another node may have proposed the request, finish changes
+// an error's outcome to Unknown, because that node may have committed it.
 func (p *replicated[Q, R]) finish(r *pending[Q, R], result R, err error) {
 	p.unfinished--
 	if err != nil && r.maybeProposed {
@@ -189,8 +191,9 @@ func (p *replicated[Q, R]) proposeBatch() {
 	p.batch = nil
 }
 
-// runReplica performs the replica's operations until one has to wait for the store. It panics
-// on bugs of the replica that clients could not tell from a fault.
+// runReplica performs the replica's operations until one has to wait for the store. It panics if it
+// detects a bug in the replica, because clients would mistake the effect of such a bug for a
+// network fault.
 func (p *replicated[Q, R]) runReplica(now time.Duration) {
 	for p.proposed > 0 || p.slots.isBusy() {
 		if !p.slots.isBusy() {
@@ -216,8 +219,9 @@ func (p *replicated[Q, R]) runReplica(now time.Duration) {
 	}
 }
 
-// nextOp returns the replica's next operation. On seq-kv, it skips reads that will probably find
-// nothing. That is safe, because the replica already assumes that such a read may be stale.
+// nextOp returns the replica's next operation. On seq-kv, it skips a read that will probably find
+// nothing, and tells the replica that the slot is absent. That is safe, because on seq-kv the
+// replica already assumes that such a result may be stale.
 func (p *replicated[Q, R]) nextOp(now time.Duration) sharedlog.Op {
 	if p.replica.Lead(int64(now)) > maxClockLead {
 		p.replica.CorrectClock()
@@ -277,8 +281,9 @@ func (p *replicated[Q, R]) applySlot(data []byte) {
 	p.replica.Install(snapshot)
 }
 
-// trimIfDue trims every trimEvery-th slot once the next such slot exists, so that a lagging node
-// skips the slots between them.
+// trimIfDue replaces an old slot with a snapshot, if the last slot is a multiple of trimEvery. The
+// replaced slot is the previous such multiple. A lagging node that reads it installs the snapshot,
+// and so skips the slots in between.
 func (p *replicated[Q, R]) trimIfDue() {
 	every, last := uint64(p.trimEvery), p.replica.Last().Slot
 	if every == 0 || last%every != 0 {

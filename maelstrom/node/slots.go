@@ -34,7 +34,8 @@ const (
 	maxReadAhead = 128
 	// maxInFlight limits how many unanswered requests are remembered.
 	maxInFlight = 1024
-	// maxSlotBytes limits a batch, so that an error reply that quotes it twice fits on one line.
+	// maxSlotBytes limits the size of a batch. The error reply to a failed cas may quote a batch
+	// twice, and must still fit into the longest line that Maelstrom's Go library can read.
 	maxSlotBytes = 12 << 10
 	// minSlotBytes is enough for a batch with one add.
 	minSlotBytes = 140
@@ -110,8 +111,9 @@ func (s *slots) trim(slot uint64, snapshot *sharedlog.Snapshot) {
 	s.sendRequest(storeRequest{slot: slot}, Body{"type": "write", "value": value})
 }
 
-// receive handles a reply from the store. A reply to any attempt completes the operation. Other
-// errors than those below are ignored, so the operation times out.
+// receive handles a reply from the store. The reply to any attempt of the current operation
+// completes that operation. Error codes that the switch does not list are ignored, so the operation
+// then times out.
 func (s *slots) receive(r Request) {
 	request, known := s.inFlight[*r.InReplyTo]
 	if !known {
@@ -135,7 +137,8 @@ func (s *slots) receive(r Request) {
 	case found:
 		s.result = &slotResult{data: decodeSlot(r.Value)}
 	case r.Code == CodeKeyDoesNotExist && !request.isCreate:
-		// The slot may have been created between an earlier read and the start of this operation.
+		// If the read was sent before this operation started, the slot may have been created since.
+		// That matters only on lin-kv, where the replica trusts that a slot is absent.
 		s.result = &slotResult{inconclusive: s.isLinearizable() && *r.InReplyTo < s.opStartID}
 	}
 }
@@ -164,8 +167,8 @@ func (s *slots) isWaitingFor(request storeRequest) bool {
 	return s.isBusy() && s.result == nil && request == current
 }
 
-// start starts an operation. A read fetches readCount slots, because the following ones will be
-// needed next.
+// start starts an operation. A read fetches readCount consecutive slots, because the replica will
+// need the following slots next.
 func (s *slots) start(now time.Duration, op sharedlog.Op, readCount int) {
 	s.op = op
 	s.deadline = now + s.timeout
@@ -184,7 +187,8 @@ func (s *slots) start(now time.Duration, op sharedlog.Op, readCount int) {
 }
 
 // sendReads reads count slots, except for those that are in memory or were requested since the
-// latest timeout. Otherwise, each read that a partition dropped would need a timeout of its own.
+// latest timeout. It repeats all older requests together, because otherwise each read that a
+// partition dropped would need a timeout of its own.
 func (s *slots) sendReads(first uint64, count int) {
 	requested := map[uint64]bool{}
 	for id, request := range s.inFlight {

@@ -18,7 +18,7 @@ const (
 	DoCAS    = "cas"    // writes if the key has the expected value or does not exist
 )
 
-// Step is a micro-operation. Keys and values are JSON, and equal if their texts are.
+// A Step is a micro-operation. Keys and values are JSON, and are compared as text.
 type Step struct {
 	Do     string          `json:"d"`
 	Key    json.RawMessage `json:"k"`
@@ -44,8 +44,8 @@ type Outcome struct {
 	Refused int               `json:"x,omitempty"` // the error code, if the transaction was rejected
 }
 
-// Execute returns a transaction's reads and its final writes. get returns a key's previous value,
-// or nil if it has none.
+// Execute returns a transaction's reads and its final writes. The function get must return a key's
+// value from before the transaction, or nil if the key has none.
 func Execute(steps []Step, get func(key string) json.RawMessage) (Outcome, map[string]json.RawMessage) {
 	var o Outcome
 	written := map[string]json.RawMessage{}

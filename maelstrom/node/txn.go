@@ -26,8 +26,8 @@ func rwRegisterSpec() Spec {
 	}
 }
 
-// StartRWRegister returns a txn-rw-register node, which does not use m with --profile available.
-// It fails if an argument is invalid.
+// StartRWRegister returns a txn-rw-register node. With --profile available, the node uses gossip
+// and ignores the given state machine. It fails if an argument is invalid.
 func StartRWRegister(s Start, m TableMachine) (Program, error) {
 	profile := "strict"
 	args, err := cutOption(s.Args, choiceOption("--profile", &profile, "strict", "available"))
@@ -41,7 +41,8 @@ func StartRWRegister(s Start, m TableMachine) (Program, error) {
 	return startLogged(s, m, translateTxn(DoWrite))
 }
 
-// translateTxn returns the translator for transactions whose writes are of one kind.
+// translateTxn returns the translator for transactions whose writes are of the given kind, which is
+// DoWrite or DoAppend.
 func translateTxn(writeKind string) translator[Transaction, Outcome] {
 	return func(id CallID, r Request) (Transaction, func(Outcome) Body, Body) {
 		steps, errBody := readTxn(r, writeKind)

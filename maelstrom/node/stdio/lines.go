@@ -11,9 +11,9 @@ import (
 	maelstrom "github.com/jepsen-io/maelstrom/demo/go"
 )
 
-// An inputFilter is the library's stdin. It diverts two kinds of messages directly to the program:
-// unknown types, which would stop the library, and replies, which the library would drop because it
-// did not send the request.
+// An inputFilter is the stdin of Maelstrom's Go library. It diverts two kinds of messages directly
+// to the program: unknown types, which would stop the library, and replies, which the library would
+// drop because it did not send the request.
 type inputFilter struct {
 	in      *bufio.Reader
 	known   []string // the types for which the library has a handler
@@ -64,8 +64,8 @@ func (f *inputFilter) divert(line []byte) bool {
 	return true
 }
 
-// A lineWriter writes each line with a single call. The library writes a message and its newline
-// separately.
+// A lineWriter collects writes until a line is complete, and then writes that line with a single
+// call. Maelstrom's Go library writes a message and its newline separately.
 type lineWriter struct {
 	mu   sync.Mutex
 	to   io.Writer

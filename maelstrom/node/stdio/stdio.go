@@ -2,8 +2,8 @@
 // and writes messages to stdout. It uses Maelstrom's Go library.
 //
 // If MAELSTROM_NODE_DIR is set, the program's records are stored in that directory. This harness
-// sets it for nodes that it kills, and keeps the directory across restarts. Upstream's harness does
-// not, so there the program always starts empty.
+// sets the variable in runs that kill nodes, and keeps the directory across restarts. Upstream's
+// harness never sets it, so there the program always starts empty.
 package stdio
 
 import (
