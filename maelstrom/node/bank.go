@@ -98,8 +98,11 @@ func (m *Bank) Calls(q BankRequest) []ledger.Request {
 	var reference string
 	var fee []ledger.Leg
 	if len(m.shards) > 1 {
-		reference = q.ID                          // lets applyRequest find the key of a Prepare
-		fee = newMove(bankFees, bankCash, 2).Legs // so that up to four shards take part
+		// A ledger.Prepare step carries the reference, from which applyRequest derives the
+		// request's idempotency key.
+		reference = q.ID
+		// The fee adds two accounts, so that up to four shards take part in a transfer.
+		fee = newMove(bankFees, bankCash, 2).Legs
 	}
 	switch q.Kind {
 	case "open":
@@ -109,7 +112,9 @@ func (m *Bank) Calls(q BankRequest) []ledger.Request {
 		move.Reference, move.Memo = reference, reference
 		move.Legs = append(move.Legs, fee...)
 		if fee != nil && q.Amount%2 == 1 {
-			slices.Reverse(move.Legs) // the fee's shard becomes the home, and the payer's a participant
+			// For odd amounts, the fee's shard coordinates the transfer as its home shard, and
+			// the payer's shard is only a participant.
+			slices.Reverse(move.Legs)
 		}
 		request.Action = move
 	case "hold":
@@ -210,7 +215,9 @@ func (m *Bank) Apply(b *sharedlog.Batch) []BankResult {
 		}
 		results[i] = m.resultOf(requests, applied)
 	}
-	if len(m.shards) > 1 && b.Slot&(b.Slot-1) == 0 { // at powers of two, because it reads all history
+	// An audit reads the entire history, so it runs less and less often.
+	slotIsPowerOfTwo := b.Slot&(b.Slot-1) == 0
+	if len(m.shards) > 1 && slotIsPowerOfTwo {
 		m.audit()
 	}
 	return results

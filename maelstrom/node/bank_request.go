@@ -26,7 +26,9 @@ type BankRequest struct {
 	Amount   int64            `json:"n,omitempty"`
 	Hold     string           `json:"h,omitempty"` // the ID of the request that created the hold
 	Accounts map[string]int64 `json:"a,omitempty"` // the opening balances
-	Steps    []byte           `json:"s,omitempty"` // instead of all other fields; see BankResult
+
+	// Steps is a ledger command from BankResult.Steps. If it is set, all other fields are empty.
+	Steps []byte `json:"s,omitempty"`
 }
 
 // A BankResult is the result of a BankRequest. Refused is the reason for a rejection. For a read,

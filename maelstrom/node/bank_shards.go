@@ -21,7 +21,9 @@ const bankRecoveryDelay = int64(time.Second)
 // shardedNode is a bank node that runs all steps of a request before it replies.
 type shardedNode struct {
 	*onLog[BankRequest, BankResult]
-	queued []func(now time.Duration) // submissions, which the log's callbacks must not make
+	// queued holds the submissions to the log that Ready will make. They are queued because the
+	// log's callbacks must not submit requests themselves.
+	queued []func(now time.Duration)
 }
 
 func (n *shardedNode) handleRequest(_ time.Duration, r Request) Body {
@@ -101,7 +103,8 @@ func (m *Bank) nextStep(q *ledger.Request, result ledger.Result) []ledger.Reques
 			decision.Leg = t.LegIndexes[i][result.Leg]
 			decision.Unspend = !action.SkipLimits
 		} else if i+1 < len(t.Shards) {
-			return []ledger.Request{t.PrepareRequest(i+1, result.Record%16 == 0)} // cancel a few
+			cancel := result.Record%16 == 0 // cancel a few transfers, to test aborts
+			return []ledger.Request{t.PrepareRequest(i+1, cancel)}
 		}
 		return []ledger.Request{{Action: decision}}
 	case *ledger.Decide, *ledger.Finish:
@@ -194,7 +197,7 @@ func (m *Bank) isConflict(q *ledger.Request, result ledger.Result) bool {
 		payer := subject.Legs[result.Leg].Account
 		transit := map[string][2]int64{payer: {}}
 		m.addTransit(transit)
-		return transit[payer][0] > transit[payer][1]
+		return transit[payer][0] > transit[payer][1] // some of it would be available, not on hold
 	}
 	return false
 }

@@ -61,7 +61,7 @@ func (b *broadcast) handle(now time.Duration, r Request) Body {
 			return nil // treat a malformed message as lost
 		}
 		entries := b.gossip.Receive(now, r.Src, m)
-		b.persist(now, Request{}, nil, entries...)
+		b.persist(now, Request{}, nil, entries...) // no client is waiting for a reply
 		return nil
 
 	case "read":

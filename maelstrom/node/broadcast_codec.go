@@ -43,7 +43,7 @@ func (m gossipBody) AppendJSON(b []byte) []byte {
 			separator = `,"`
 		}
 	}
-	if separator == `,"` {
+	if separator == `,"` { // a flag was written, so close the array
 		b = append(b, ']')
 	}
 	if m.HasHash {
@@ -59,7 +59,7 @@ func (m gossipBody) AppendJSON(b []byte) []byte {
 		b = append(append(append(b, ','), e.Data...), ']')
 		separator = ","
 	}
-	if separator == "," {
+	if separator == "," { // an entry was written, so close the array
 		b = append(b, ']')
 	}
 	return append(b, '}')

@@ -21,7 +21,8 @@ func checkValue(r Request, field string, given json.RawMessage) (value json.RawM
 	if given == nil {
 		return nil, r.missing(field)
 	}
-	value = rawjson.Marshal(given) // escaped as on every later hop, so its length is final
+	// Marshal escapes the value as every later encoding will, so its length cannot grow.
+	value = rawjson.Marshal(given)
 	if len(value) > maxValueBytes {
 		return nil, ErrorBody(CodeMalformedRequest, "the %s is %d bytes long, but the limit is %d",
 			field, len(value), maxValueBytes)

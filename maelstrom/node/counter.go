@@ -26,11 +26,14 @@ import (
 
 // A CounterRequest is an add or a read. Client and Number identify an add.
 type CounterRequest struct {
-	Client  string `json:"c,omitempty"`
-	Number  int64  `json:"n,omitempty"`
-	Delta   int64  `json:"d,omitempty"`
-	Read    bool   `json:"r,omitempty"`
-	Retries int    `json:"t,omitempty"` // distinguishes a retry from a batch that was written twice
+	Client string `json:"c,omitempty"`
+	Number int64  `json:"n,omitempty"`
+	Delta  int64  `json:"d,omitempty"`
+	Read   bool   `json:"r,omitempty"`
+
+	// Retries counts the node's retries of the request. It lets a checker tell a retry from a
+	// batch that was written twice.
+	Retries int `json:"t,omitempty"`
 }
 
 // A CounterResult is the sum after a slot.

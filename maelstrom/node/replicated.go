@@ -270,7 +270,7 @@ func (p *replicated[Q, R]) reportResult(now time.Duration, result *slotResult) {
 // which then fails all requests.
 func (p *replicated[Q, R]) applySlot(data []byte) {
 	snapshot, err := sharedlog.DecodeSnapshot(data)
-	if err != nil {
+	if err != nil { // not a snapshot, so it must be a batch
 		err := p.replica.Got(data)
 		if err != nil && p.replica.Stopped() == nil {
 			panic("node: the replica continues after a damaged slot")

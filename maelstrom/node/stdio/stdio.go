@@ -134,7 +134,8 @@ func (d *driver) init(m maelstrom.Message) error {
 	if d.wake != nil {
 		return errors.New("the node is already initialized")
 	}
-	d.wake = time.AfterFunc(time.Hour, func() { d.input(func(time.Duration) {}) }) // step resets the timer
+	// The timer only has to call step, which also replaces this initial duration.
+	d.wake = time.AfterFunc(time.Hour, func() { d.input(func(time.Duration) {}) })
 	err := d.start(node.Start{ID: body.NodeID, Nodes: body.NodeIDs, Args: d.args, Rand: d.Rand,
 		Incarnation: uint64(max(1, d.Now().UnixMicro()))})
 	if err != nil {
