@@ -152,7 +152,7 @@ func Check(t *testing.T, load Workload, node func(*maelstrom.Node), options ...O
 		t.Logf("%s, seed %d: valid, but not every request succeeded\n%s",
 			load, c.seed, strings.Join(lines, "\n"))
 	}
-	if results.Valid == check.True && c.store == "" {
+	if results.Valid == check.True && c.reportDir == "" {
 		return extractFigures(results), nil
 	}
 	causes := explain.Causes(run, results)
@@ -174,7 +174,7 @@ func replayCommand(test string) string {
 
 // writeReport writes the report, and returns its directory.
 func (w *world) writeReport(run *history.Run, results check.Results, o report.Options) (string, error) {
-	store := w.store
+	store := w.reportDir
 	if store == "" {
 		store = filepath.Join(os.TempDir(), "maelstrom")
 	}

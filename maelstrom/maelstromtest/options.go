@@ -30,7 +30,7 @@ type config struct {
 	rate                float64
 	timeLimit, recovery time.Duration
 	latency             time.Duration
-	spread              network.Distribution
+	distribution        network.Distribution
 	faults              []string
 	interval            time.Duration
 	topology            string
@@ -38,7 +38,7 @@ type config struct {
 	staleness           time.Duration // negative if reads may be arbitrarily stale
 	models              []string      // consistency models; strict-serializable if empty
 	seed                uint64
-	store               string
+	reportDir           string
 	stallTimeout        time.Duration
 }
 
@@ -63,7 +63,7 @@ func TimeLimit(d time.Duration) Option { return func(c *config) { c.timeLimit = 
 // Latency sets a constant latency for messages between nodes, in whole milliseconds. It must be at
 // least 1 ms.
 func Latency(d time.Duration) Option {
-	return func(c *config) { c.latency, c.spread = d, network.Constant }
+	return func(c *config) { c.latency, c.distribution = d, network.Constant }
 }
 
 // Faults selects the faults to inject repeatedly: any of "partition", "kill" and "pause".
@@ -97,13 +97,13 @@ func Seed(seed uint64) Option { return func(c *config) { c.seed = seed } }
 
 // Store writes the report of every run to dir, where "maelstrom serve --store" can show it. By
 // default, only failed runs get a report, in the directory maelstrom under [os.TempDir].
-func Store(dir string) Option { return func(c *config) { c.store = dir } }
+func Store(dir string) Option { return func(c *config) { c.reportDir = dir } }
 
 // configure applies the options to the defaults. Its error lists every invalid option.
 func configure(load Workload, options []Option) (config, error) {
 	c := config{workload: string(load), nodes: 5, rate: 20, timeLimit: 20 * time.Second,
 		recovery: 10 * time.Second,
-		latency:  10 * time.Millisecond, spread: network.Exponential, interval: 2 * time.Second,
+		latency:  10 * time.Millisecond, distribution: network.Exponential, interval: 2 * time.Second,
 		topology: "grid", staleness: -1,
 		seed: 1, stallTimeout: stallTimeout}
 	for _, set := range options {
@@ -177,7 +177,7 @@ func (c *config) settings() []history.Setting {
 		{Name: "clients", Value: fmt.Sprint(c.concurrency)},
 		{Name: "rate", Value: fmt.Sprintf("%v operations/s", c.rate)},
 		{Name: "time limit", Value: c.timeLimit.String()},
-		{Name: "latency", Value: fmt.Sprintf("%v, %s", c.latency, c.spread)},
+		{Name: "latency", Value: fmt.Sprintf("%v, %s", c.latency, c.distribution)},
 		{Name: "faults", Value: faults},
 		{Name: "seed", Value: fmt.Sprint(c.seed)},
 	}

@@ -22,8 +22,8 @@ type process struct {
 
 	mu      sync.Mutex
 	changed *sync.Cond // signaled when in or a flag changes; uses mu
-	in      []byte
-	out     []byte
+	stdin   []byte
+	stdout  []byte
 	hasRead bool // the node has started to read Stdin
 	paused  bool
 	killed  bool
@@ -67,14 +67,14 @@ func (p *process) Read(b []byte) (int, error) {
 		p.hasRead = true
 		wait.Wake(p.activity)
 	}
-	for !p.killed && (len(p.in) == 0 || p.paused) {
+	for !p.killed && (len(p.stdin) == 0 || p.paused) {
 		p.changed.Wait()
 	}
 	if p.killed {
 		runtime.Goexit()
 	}
-	n := copy(b, p.in)
-	p.in = p.in[n:]
+	n := copy(b, p.stdin)
+	p.stdin = p.stdin[n:]
 	return n, nil
 }
 
@@ -84,7 +84,7 @@ func (p *process) Write(b []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.killed {
-		p.out = append(p.out, b...)
+		p.stdout = append(p.stdout, b...)
 		wait.Wake(p.activity)
 	}
 	return len(b), nil
@@ -100,7 +100,7 @@ func (p *process) isReading() bool {
 func (p *process) writeStdin(line []byte) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.in = append(p.in, line...)
+	p.stdin = append(p.stdin, line...)
 	p.changed.Broadcast()
 }
 
@@ -112,9 +112,9 @@ func (p *process) takeLines() (lines [][]byte, exited bool, err error) {
 	if p.paused {
 		return nil, false, nil
 	}
-	if end := bytes.LastIndexByte(p.out, '\n'); end >= 0 {
-		lines = bytes.Split(p.out[:end], []byte("\n"))
-		p.out = bytes.Clone(p.out[end+1:]) // the returned lines still use the old buffer
+	if end := bytes.LastIndexByte(p.stdout, '\n'); end >= 0 {
+		lines = bytes.Split(p.stdout[:end], []byte("\n"))
+		p.stdout = bytes.Clone(p.stdout[end+1:]) // the returned lines still use the old buffer
 	}
 	return lines, p.exited, p.err
 }
@@ -123,7 +123,7 @@ func (p *process) takeLines() (lines [][]byte, exited bool, err error) {
 func (p *process) unterminated() []byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return bytes.Clone(p.out)
+	return bytes.Clone(p.stdout)
 }
 
 func (p *process) setPaused(paused bool) {
@@ -137,7 +137,7 @@ func (p *process) kill() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.killed = true
-	p.in, p.out = nil, nil
+	p.stdin, p.stdout = nil, nil
 	p.changed.Broadcast()
 }
 

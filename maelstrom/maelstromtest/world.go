@@ -51,7 +51,7 @@ func newWorld(c config, program func(*maelstrom.Node)) (*world, error) {
 	}
 	w := &world{config: c, interpConfig: interpConfig, program: program,
 		services: network.Services(sim.Stream(c.seed, "services"), false),
-		net:      network.New(c.latency, c.spread, sim.Stream(c.seed, "network")),
+		net:      network.New(c.latency, c.distribution, sim.Stream(c.seed, "network")),
 		rng:      sim.Stream(c.seed, "starts")}
 	for i, name := range interpConfig.Nodes {
 		w.hosts = append(w.hosts, &host{

@@ -72,15 +72,15 @@ func TestReplayIgnoresErrorTexts(t *testing.T) {
 
 // The wording of a forwarded rejection is ignored too, but a rejection differs from a success.
 func TestReplayIgnoresRejectionTexts(t *testing.T) {
-	compared := func(reason string) string {
+	normalize := func(reason string) string {
 		reply := forwardReply(1, []BankResult{{Refused: reason}}, false)
 		return string(withoutErrorTexts(rawjson.Marshal(reply)))
 	}
-	rejected := compared(`account "1" is closed`)
-	if reworded := compared("the account is closed"); reworded != rejected {
+	rejected := normalize(`account "1" is closed`)
+	if reworded := normalize("the account is closed"); reworded != rejected {
 		t.Errorf("a reworded rejection is compared as %s, want %s", reworded, rejected)
 	}
-	if compared("") == rejected {
+	if normalize("") == rejected {
 		t.Errorf("a success and a rejection are both compared as %s", rejected)
 	}
 }

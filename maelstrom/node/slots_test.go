@@ -31,14 +31,14 @@ func TestEarlierReadIsInconclusive(t *testing.T) {
 	get := sharedlog.Op{Kind: sharedlog.OpGet, Slot: 1}
 	s.start(0, get, 1)
 	s.takeResult(time.Second) // times out, so the replies lag one operation behind at first
-	for _, want := range []bool{true, true, false} {
+	for _, wantInconclusive := range []bool{true, true, false} {
 		s.start(time.Second, get, 1)
 		id := s.send[0].Body.(Body)["msg_id"]
 		s.send = s.send[1:]
 		reply, _ := ParseRequest("lin-kv", fmt.Appendf(nil, `{"type":"error","code":20,"in_reply_to":%d}`, id))
 		s.receive(reply)
-		if result := s.takeResult(time.Second); result == nil || result.inconclusive != want {
-			t.Errorf("after the reply to request %d: takeResult() = %+v, want inconclusive: %v", id, result, want)
+		if result := s.takeResult(time.Second); result == nil || result.inconclusive != wantInconclusive {
+			t.Errorf("after the reply to request %d: takeResult() = %+v, want inconclusive: %v", id, result, wantInconclusive)
 		}
 	}
 }

@@ -10,7 +10,7 @@ import (
 )
 
 func TestRegisterAndTransactionReplies(t *testing.T) {
-	const none, failed, malformed, unsupported = "error 20", "refused", "error 12", "error 10"
+	const keyMissing, casFailed, malformed, unsupported = "error 20", "refused", "error 12", "error 10"
 	for _, c := range []struct {
 		name  string
 		spec  Spec
@@ -23,12 +23,12 @@ func TestRegisterAndTransactionReplies(t *testing.T) {
 				`n0 {"type":"cas","key":1,"from":2,"to":4}`,
 				`n1 {"type":"cas","key":1,"from":3,"to":null}`,
 				`n2 {"type":"cas","key":1,"from":null,"to":{"a": [1 ]}}`, `n0 {"type":"read","key":1}`},
-			[]string{none, "ok", "3", none, failed, "ok", "ok", `{"a":[1]}`}},
+			[]string{keyMissing, "ok", "3", keyMissing, casFailed, "ok", "ok", `{"a":[1]}`}},
 		{"cas of a missing key", linKVSpec(), []string{
 			`n0 {"type":"cas","key":1,"from":0,"to":1}`,
 			`n0 {"type":"cas","key":1,"from":0,"to":1,"create_if_not_exists":true}`, `n1 {"type":"read","key":1}`,
 		},
-			[]string{none, "ok", "1"}},
+			[]string{keyMissing, "ok", "1"}},
 		{"malformed", linKVSpec(), []string{
 			`n0 {"type":"read"}`, `n0 {"type":"write","key":1}`, `n0 {"type":"cas","key":1,"to":1}`,
 			`n0 {"type":"cas","key":1,"from":1}`, `n0 {"type":"txn"}`,

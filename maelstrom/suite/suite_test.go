@@ -94,15 +94,15 @@ func TestWhyInconclusive(t *testing.T) {
 	violated.Reasons = []string{"causal order was violated"}
 	missing := check.Results{Valid: check.False, Reasons: []string{"missing"},
 		Broken: []string{"lost", "missing-final"}}
-	both := missing
-	both.Reasons = []string{"missing", "causal order was violated"}
+	missingAndViolated := missing
+	missingAndViolated.Reasons = []string{"missing", "causal order was violated"}
 	timedOut := check.Results{Valid: check.Unknown, Reasons: []string{"a final read timed out"}}
 	for _, c := range []struct {
-		name    string
-		results check.Results
-		lost    []history.Event
-		lag     time.Duration
-		want    bool
+		name             string
+		results          check.Results
+		lost             []history.Event
+		lag              time.Duration
+		wantInconclusive bool
 	}{
 		{"both kinds dropped messages", valid, []history.Event{betweenNodes, fromStore}, time.Second, false},
 		{"one kind dropped nothing", valid, []history.Event{betweenNodes}, 0, true},
@@ -111,12 +111,12 @@ func TestWhyInconclusive(t *testing.T) {
 		{"missing values on an idle machine", missing, nil, 0, false},
 		{"missing values on a stalled machine", missing, nil, time.Second, true},
 		{"another violation on a stalled machine", violated, nil, time.Second, false},
-		{"both on a stalled machine", both, nil, time.Second, false},
+		{"both on a stalled machine", missingAndViolated, nil, time.Second, false},
 	} {
 		run := runWith(pay.realFaults, c.lost...)
 		run.Lag.Worst = c.lag
-		if reason := whyInconclusive(run, c.results, pay.kinds); (reason != "") != c.want {
-			t.Errorf("%s: whyInconclusive() = %q, want a reason: %v", c.name, reason, c.want)
+		if reason := whyInconclusive(run, c.results, pay.kinds); (reason != "") != c.wantInconclusive {
+			t.Errorf("%s: whyInconclusive() = %q, want a reason: %v", c.name, reason, c.wantInconclusive)
 		}
 	}
 }
