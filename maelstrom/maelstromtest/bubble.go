@@ -63,8 +63,9 @@ const maxBlockingStacks = 3
 // bubbleHeader matches the stack header of a goroutine in a bubble, and captures its state.
 var bubbleHeader = regexp.MustCompile(`^goroutine \d+ \[([^\]]*), synctest bubble \d+`)
 
-// blockingStacks returns the stacks of the goroutines that keep virtual time from advancing. Those
-// are in a bubble, and are not durably blocked.
+// blockingStacks returns the stacks of the goroutines that keep virtual time from advancing. These
+// goroutines are in a bubble, but are not "durably blocked", which is synctest's term for waiting
+// on something inside the bubble.
 func blockingStacks(stacks string) (found []string) {
 	for stack := range strings.SplitSeq(stacks, "\n\n") {
 		state := bubbleHeader.FindStringSubmatch(stack)

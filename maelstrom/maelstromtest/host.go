@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	initTimeout = 10 * time.Second      // in virtual time
-	startSpread = 10 * time.Millisecond // staggers the starts, and so the nodes' timers
+	initTimeout = 10 * time.Second // in virtual time
+	// Nodes start at random times within this period, so their timers differ.
+	startSpread = 10 * time.Millisecond
 )
 
 // A host is a node across all its restarts.

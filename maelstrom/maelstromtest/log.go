@@ -59,8 +59,8 @@ var (
 	lastProcessID    atomic.Int64
 )
 
-// launch runs main in a new goroutine. Until unregister is called, the log output of that goroutine
-// and its descendants goes to the process's log.
+// launch runs the given function in a new goroutine. Until unregister is called, the log output of
+// that goroutine and its descendants goes to the process's log.
 func (p *process) launch(main func()) (unregister func()) {
 	interceptLog()
 	id := strconv.FormatInt(lastProcessID.Add(1), 10)

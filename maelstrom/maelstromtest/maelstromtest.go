@@ -200,7 +200,8 @@ func failedRequests(run *history.Run) (lines []string) {
 	return lines
 }
 
-// verdictError returns an error that describes the run whose report is in dir, or nil if it is valid.
+// verdictError returns an error that describes why the run did not pass, and points to its report
+// in dir. It returns nil if the run is valid.
 func (w *world) verdictError(
 	run *history.Run, results check.Results, causes []explain.Cause, dir string,
 ) error {

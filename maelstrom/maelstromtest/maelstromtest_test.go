@@ -98,7 +98,7 @@ func TestSameSeedSameHistory(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
 	first := run(7)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))          // the first run used two threads
-	if second := run(7); !reflect.DeepEqual(first, second) { // cmp.Diff takes seconds
+	if second := run(7); !reflect.DeepEqual(first, second) { // cmp.Diff is slow, so it runs only on failure
 		t.Errorf("seed 7 again: mismatch (-first +second):\n%s", cmp.Diff(first, second))
 	}
 	if reflect.DeepEqual(first.Ops, run(8).Ops) {

@@ -21,13 +21,13 @@ type process struct {
 	activity chan<- struct{} // signaled when the node writes, exits or first reads
 
 	mu      sync.Mutex
-	changed *sync.Cond // signaled when in or a flag changes; uses mu
+	changed *sync.Cond // signaled when stdin or a flag changes; uses mu
 	stdin   []byte
 	stdout  []byte
 	hasRead bool // the node has started to read Stdin
 	paused  bool
 	killed  bool
-	exited  bool // the node exited by itself
+	exited  bool // the node exited without being killed
 	err     error
 }
 

@@ -92,7 +92,8 @@ func (n *rawNode) previousNode() string {
 	return n.nodes[(slices.Index(n.nodes, n.id)+len(n.nodes)-1)%len(n.nodes)]
 }
 
-// requestBeforeReply makes a node send a request, with a msg_id of its own choice, before it replies to a client.
+// requestBeforeReply returns a handler that first sends the given request to the target, with id as
+// its msg_id. It replies to the client once the target has replied.
 func requestBeforeReply(target func(n *rawNode) string, id any, request map[string]any) func(*rawNode, message) {
 	return func(n *rawNode, m message) {
 		switch {

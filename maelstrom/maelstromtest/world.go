@@ -65,7 +65,8 @@ func newWorld(c config, program func(*maelstrom.Node)) (*world, error) {
 
 func (w *world) now() time.Duration { return time.Since(w.startTime) }
 
-// run is the main goroutine of the bubble. It returns an error if the run could not be completed.
+// run is the main goroutine of the synctest bubble. It returns an error if the run could not be
+// completed.
 func (w *world) run() error {
 	w.startTime, w.activity = time.Now(), make(chan struct{}, 1)
 	defer w.shutDown()
@@ -145,7 +146,7 @@ func (w *world) runUntilIdle() {
 	for busy := true; busy; {
 		synctest.Wait()
 		select {
-		case <-w.activity: // collectOutput handles the cause of this wake-up
+		case <-w.activity: // discard the signal, because collectOutput handles its cause
 		default:
 		}
 		collected := w.collectOutput()
@@ -178,8 +179,9 @@ func (w *world) sleepUntil(until time.Duration) {
 	}
 }
 
-// deliveryTime returns when a message that is due at the given time is delivered. Under the race
-// detector, that is the next multiple of raceBatchInterval.
+// deliveryTime returns the time at which a message is delivered, given the time at which it is due.
+// The two are equal, except that under the race detector, delivery waits for the next multiple of
+// raceBatchInterval.
 func deliveryTime(due time.Duration) time.Duration {
 	if raceDetector && due < network.Never {
 		return (due + raceBatchInterval - 1).Truncate(raceBatchInterval)

@@ -10,7 +10,7 @@ import (
 	"dongne/pay/ledger"
 )
 
-// testShards is a number of shards with which account a is not in the shard of b or y.
+// testShards is a number of shards that puts account a in a different shard than accounts b and y.
 const testShards = 7
 
 func TestShardedBankRequests(t *testing.T) {
@@ -27,6 +27,7 @@ func TestShardedBankRequests(t *testing.T) {
 		toMissing = `{"type":"transfer","id":"9","from":"a","to":"y","amount":1}`
 		spendAll  = `{"type":"transfer","id":"10","from":"b","to":"a","amount":28}`
 	)
+	// See runScript for the notation of lines, and summarizeReply for that of want.
 	for _, c := range []struct {
 		name        string
 		lines, want []string
@@ -79,7 +80,8 @@ func (d *directBank) do(q BankRequest) BankResult {
 	return d.Apply(&sharedlog.Batch{Slot: d.at.Slot, Time: d.at.Time, Commands: commands})[0]
 }
 
-// run applies q and at most limit of the steps that follow. It reports whether no step is left.
+// run applies q, and then the steps that follow from it, up to the given limit. It reports whether
+// no step is left.
 func (d *directBank) run(q BankRequest, limit int) bool {
 	result := d.do(q)
 	for ; result.Steps != nil && limit > 0; limit-- {

@@ -155,6 +155,7 @@ func (b *testCluster) runScript(lines ...string) (replies []string) {
 	return replies
 }
 
+// The number in the name of each request is its "id".
 const (
 	transfer1       = `{"type":"transfer","id":"1","from":"a","to":"b","amount":6}`
 	transfer2       = `{"type":"transfer","id":"2","from":"b","to":"a","amount":6}`
@@ -169,6 +170,7 @@ const (
 )
 
 func TestBankRequests(t *testing.T) {
+	// See runScript for the notation of lines, and summarizeReply for that of want.
 	for _, c := range []struct {
 		name  string
 		lines []string

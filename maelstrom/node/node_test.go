@@ -30,6 +30,8 @@ func TestProgramsListsEveryWorkload(t *testing.T) {
 	}
 }
 
+// startProgram starts a built-in program as the first of s.Nodes. The incarnation is at least 36,
+// which is "10" in the base 36 of generated IDs.
 func startProgram(t *testing.T, name string, s Start) Program {
 	t.Helper()
 	spec, found := Find(name)

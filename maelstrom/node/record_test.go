@@ -53,8 +53,8 @@ func TestReplayDetectsDifferences(t *testing.T) {
 	}
 }
 
-// A recording from a version that worded an error differently replays, but one with another error
-// code does not.
+// A recording still replays if the text of an error has changed since it was made, but not if the
+// error's code has changed.
 func TestReplayIgnoresErrorTexts(t *testing.T) {
 	const recording = `{"Program":"echo","Start":{"ID":"n0"},"Seeds":[1,2],"Now":0}
 {"Now":1,"Src":"c1","Body":{"type":"echo","msg_id":1}}

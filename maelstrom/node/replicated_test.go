@@ -143,8 +143,9 @@ func TestCreateIsRetriedAfterTimeout(t *testing.T) {
 	b.expectNoMessage()
 }
 
-// A slot can be taken by the node's own batch, if the reply was lost. If it has another node's
-// batch, that add counts too, and the node's own add goes into the next slot.
+// If a node finds its slot taken, the slot may hold the node's own batch, whose confirmation was
+// lost. If it holds another node's batch, that node's add counts too, and this node's add goes into
+// the next slot.
 func TestTakenSlotIsReadAndApplied(t *testing.T) {
 	for _, ours := range []bool{true, false} {
 		b := newCounterHarness(t, Start{})
@@ -265,6 +266,8 @@ func TestAddsAreForwardedToFirstNode(t *testing.T) {
 // The first node replies to forwarded requests once they are in the log.
 func TestForwardedRequestsAreCommittedOnce(t *testing.T) {
 	b := newCounterHarness(t, Start{Nodes: []string{"n0", "n1"}})
+	// In this JSON, c, n, d and r are the fields Client, Number, Delta and Read of a
+	// CounterRequest. In the results, s is the slot and v is the sum.
 	const forward = `{"type":"forward","msg_id":%d,"requests":[{"c":"c9","n":1,"d":3},{"c":"c8","n":1,"d":4},{"r":true}]}`
 	for id := 50; id < 52; id++ { // the second forward repeats the first
 		b.receive("n1", forward, id)
@@ -381,8 +384,8 @@ func TestRejectedWriteFailsAdd(t *testing.T) {
 	b.expectNoMessage()
 }
 
-// An add whose slot was trimmed is retried. It may be in the snapshot, so a rejection of the retry
-// is not a definite failure.
+// If an add's slot was trimmed, the add is retried. The first attempt may be included in the
+// snapshot, so a rejection of the retry is not a definite failure.
 func TestAddIsRetriedAfterTrimmedSlot(t *testing.T) {
 	b := newCounterHarness(t, Start{Args: []string{"--delay", "0s"}})
 	b.receive("c1", `{"type":"add","msg_id":1,"delta":4}`)

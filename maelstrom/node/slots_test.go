@@ -30,7 +30,7 @@ func TestEarlierReadIsInconclusive(t *testing.T) {
 	s := newSlots("lin-kv", new(IDs))
 	get := sharedlog.Op{Kind: sharedlog.OpGet, Slot: 1}
 	s.start(0, get, 1)
-	s.takeResult(time.Second) // times out, so the replies lag one operation behind at first
+	s.takeResult(time.Second) // times out, so the next replies are to reads of earlier operations
 	for _, wantInconclusive := range []bool{true, true, false} {
 		s.start(time.Second, get, 1)
 		id := s.send[0].Body.(Body)["msg_id"]

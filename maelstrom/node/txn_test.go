@@ -11,6 +11,7 @@ import (
 
 func TestRegisterAndTransactionReplies(t *testing.T) {
 	const keyMissing, casFailed, malformed, unsupported = "error 20", "refused", "error 12", "error 10"
+	// See runScript for the notation of lines, and summarizeReply for that of want.
 	for _, c := range []struct {
 		name  string
 		spec  Spec

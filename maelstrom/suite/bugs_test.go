@@ -15,7 +15,7 @@ type bug struct {
 	name         string
 	file         string
 	right, wrong string // a Boolean expression, and its replacement
-	before       string // the text before right, so that the place is unique
+	before       string // the source text that precedes right, to make the match unique
 	isStatement  bool   // right and wrong are whole lines instead
 	check        string // the check that must fail
 	reason       string // part of its output

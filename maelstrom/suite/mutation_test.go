@@ -6,7 +6,8 @@
 //		-mutations.count 60 -mutations.seed 1 [-mutations.files replica.go,shards.go]
 //
 // It logs each mutation and its result. To run some of them again, pass the same options and
-// -mutations.only 7,12. Read the survivors, because many mutations are harmless.
+// -mutations.only 7,12. Inspect each mutation that survives, because many are harmless and do not
+// show a gap in the check.
 
 package suite
 
@@ -35,7 +36,8 @@ var (
 	mutationsOnly = flag.String("mutations.only", "", "numbers of the mutations to run (default all)")
 )
 
-// mutatedFiles are the files that check claims to test, with the service whose check runs them.
+// mutatedFiles are the files that maelstrom check claims to test, with the service whose check runs
+// them.
 var mutatedFiles = []struct{ path, service string }{
 	{"internal/gossip/antientropy.go", "chat"},
 	{"internal/gossip/causal.go", "chat"},
@@ -80,7 +82,7 @@ type mutation struct {
 	path, service string
 	description   string
 	start, end    int    // the offsets of the changed code
-	before, after string // the text around it; ID is replaced with the mutation's number
+	before, after string // text to insert around the code; ID stands for the mutation's number
 	operator      int    // the offset of the operator to replace, or 0
 	operatorText  string
 	replacement   string

@@ -15,7 +15,8 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// plantSource is added to each package with a bug. It lets one build serve all bugs.
+// plantSource is a file that is added to each package with a bug. It lets one binary contain all
+// bugs, and select one at run time.
 const plantSource = `package %s
 
 import "os"
@@ -49,7 +50,8 @@ func buildWithBugs(t *testing.T) (binary string) {
 	return buildWithOverlay(t, sources)
 }
 
-// buildWithOverlay builds maelstrom with the given contents of some files, by their paths.
+// buildWithOverlay builds maelstrom with some source files replaced or added. The map has the
+// contents of these files, by path.
 func buildWithOverlay(t testing.TB, sources map[string]string) (binary string) {
 	t.Helper()
 	dir := t.TempDir()

@@ -81,7 +81,7 @@ func (p *process) sendFrom(src, body string) {
 	}
 }
 
-// expectLine reads the next line, and fails the test if it differs from line.
+// expectLine reads the next line of stdout, and fails the test if it is not the given line.
 func (p *process) expectLine(line string) {
 	p.Helper()
 	if got := p.read(); got != line {

@@ -1,7 +1,8 @@
 // This node solves Gossip Glomers challenge 2. It generates IDs that are unique in the cluster.
 //
-// An ID consists of the node's name, a random prefix and a counter. The name separates nodes, and
-// the prefix separates restarts of one node. No node needs another, so partitions have no effect.
+// An ID consists of the node's name, a random prefix and a counter. The name distinguishes the
+// nodes, and the prefix distinguishes the restarts of one node. The nodes never contact each other,
+// so partitions have no effect.
 //
 // IDs are strings because Reply converts numbers to float64, which rounds integers above 2^53.
 package main

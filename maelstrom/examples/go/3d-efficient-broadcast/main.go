@@ -1,8 +1,9 @@
 // This node solves Gossip Glomers challenges 3d and 3e, which limit messages and latency.
 //
-// It ignores the suggested topology and forms a star around the first node, so every value needs at
-// most two hops. It also batches: each neighbor gets at most one message per interval, with all
-// the values that it has not acknowledged. That repeats lost values, too.
+// It ignores the suggested topology and forms a star with the first node as its hub, so every value
+// needs at most two hops. It also batches: each neighbor gets at most one message per interval,
+// with all the values that the neighbor has not acknowledged. A lost value is therefore sent again
+// in the next batch.
 //
 // The price is that no value spreads while the hub is cut off.
 package main

@@ -71,7 +71,7 @@ func (s *server) handleCommit(msg maelstrom.Message) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for key, offset := range request.Offsets {
-		s.committed[key] = max(s.committed[key], offset) // a slow consumer must not move it back
+		s.committed[key] = max(s.committed[key], offset) // a slow consumer must not lower the offset
 	}
 	return s.node.Reply(msg, map[string]any{"type": "commit_offsets_ok"})
 }

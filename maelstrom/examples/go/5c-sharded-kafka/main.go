@@ -5,7 +5,7 @@
 // has a single writer, so there is no compare-and-swap to retry.
 //
 // The price is that a key is unavailable while its owner is cut off, and lost if its owner is
-// killed. Kafka also replicates each log for that reason.
+// killed. The real Kafka replicates each log to avoid that.
 package main
 
 import (
@@ -61,7 +61,8 @@ func main() {
 	}
 }
 
-// handle serves clients and other nodes alike. A forwarded request has only this node's keys.
+// handle serves clients and other nodes alike. A request from another node has only keys that this
+// node owns, so it is never forwarded again.
 func (s *server) handle(msg maelstrom.Message) error {
 	var r request
 	if err := json.Unmarshal(msg.Body, &r); err != nil {

@@ -28,7 +28,8 @@ const (
 	maxBatchWrites = 500
 )
 
-// A write is a value of a key, with the timestamp of its transaction. Node breaks ties.
+// A write is a value of a key, with the timestamp of its transaction. If two timestamps are equal,
+// the write with the greater Node wins.
 type write struct {
 	Key   int    `json:"key"`
 	Value any    `json:"value"`
