@@ -62,8 +62,8 @@ func (w *world) checkAllStarted() error {
 			return fmt.Errorf("%s failed to start: %s", h.name, h.failure)
 		default:
 			why := ""
-			if unterminated := network.CheckUnterminated("the node",
-				h.proc.unterminated()); unterminated != nil {
+			unterminated := network.CheckUnterminated("the node", h.proc.unterminated())
+			if unterminated != nil {
 				why = ": " + unterminated.Text
 			}
 			return fmt.Errorf("%s failed to start: no reply to init within %v%s", h.name, initTimeout, why)

@@ -144,9 +144,14 @@ func Check(t *testing.T, load Workload, node func(*maelstrom.Node), options ...O
 		return Figures{}, fmt.Errorf("%s, seed %d: %w", load, c.seed, err)
 	}
 	run := w.result()
-	results := check.Check(run, check.Options{Availability: c.availability, NemesisAsked: len(c.faults) > 0,
-		Fresh: c.staleness >= 0, Staleness: max(0, c.staleness), Models: c.models,
-		Wanted: int(c.rate * c.timeLimit.Seconds())})
+	results := check.Check(run, check.Options{
+		Availability: c.availability,
+		NemesisAsked: len(c.faults) > 0,
+		Fresh:        c.staleness >= 0,
+		Staleness:    max(0, c.staleness),
+		Models:       c.models,
+		Wanted:       int(c.rate * c.timeLimit.Seconds()),
+	})
 	run.Settings = append(run.Settings, history.Setting{Name: "program", Value: t.Name()})
 	if lines := failedRequests(run); results.Valid == check.True && len(lines) > 0 {
 		t.Logf("%s, seed %d: valid, but not every request succeeded\n%s",
@@ -230,7 +235,7 @@ func (w *world) verdictError(
 
 func extractFigures(results check.Results) Figures {
 	perOp, _ := results.Fields.In("net", "servers").Get("msgs-per-op").(float64)
-	stable := results.Fields.In("workload", "stable-latencies")
+	stable := results.Fields.In("workload", "stable-latencies") // by quantile
 	return Figures{
 		Operations:           results.Fields.In("stats").Int("count"),
 		MessagesPerOperation: perOp,

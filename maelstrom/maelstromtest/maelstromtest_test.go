@@ -168,8 +168,8 @@ func TestNodeExitIsReportedWithLog(t *testing.T) {
 	}
 	for _, node := range []string{"n0", "n4"} {
 		text, err := os.ReadFile(filepath.Join(store, "latest", "node-logs", node+".log"))
-		if want := "my name is " + node + "\n"; err != nil || !strings.HasSuffix(string(text), want) ||
-			strings.Count(string(text), "\n") != 1 {
+		want := "my name is " + node + "\n"
+		if err != nil || !strings.HasSuffix(string(text), want) || strings.Count(string(text), "\n") != 1 {
 			t.Errorf("%s's log is %q, %v; want one line that ends with %q", node, text, err, want)
 		}
 	}
@@ -226,8 +226,8 @@ func TestInvalidOptionsAreRejected(t *testing.T) {
 			t.Errorf("Check() with an invalid option = %v, want %q", err, want)
 		}
 	}
-	if _, err := Check(t, "tetris", echo); err == nil ||
-		!strings.Contains(err.Error(), `unknown workload "tetris"`) {
+	_, err := Check(t, "tetris", echo)
+	if err == nil || !strings.Contains(err.Error(), `unknown workload "tetris"`) {
 		t.Errorf("Check() of an unknown workload = %v, want an error that names it", err)
 	}
 }

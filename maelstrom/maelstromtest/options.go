@@ -101,11 +101,20 @@ func Store(dir string) Option { return func(c *config) { c.reportDir = dir } }
 
 // configure applies the options to the defaults. Its error lists every invalid option.
 func configure(load Workload, options []Option) (config, error) {
-	c := config{workload: string(load), nodes: 5, rate: 20, timeLimit: 20 * time.Second,
-		recovery: 10 * time.Second,
-		latency:  10 * time.Millisecond, distribution: network.Exponential, interval: 2 * time.Second,
-		topology: "grid", staleness: -1,
-		seed: 1, stallTimeout: stallTimeout}
+	c := config{
+		workload:     string(load),
+		nodes:        5,
+		rate:         20,
+		timeLimit:    20 * time.Second,
+		recovery:     10 * time.Second,
+		latency:      10 * time.Millisecond,
+		distribution: network.Exponential,
+		interval:     2 * time.Second,
+		topology:     "grid",
+		staleness:    -1,
+		seed:         1,
+		stallTimeout: stallTimeout,
+	}
 	for _, set := range options {
 		set(&c)
 	}
@@ -155,14 +164,26 @@ func (c *config) interpreterConfig() (interpreter.Config, error) {
 	if err != nil {
 		return interpreter.Config{}, err
 	}
-	load, err := workload.New(c.workload,
-		workload.Options{Topology: topology, Nodes: c.nodes, Concurrency: c.concurrency,
-			Rate: c.rate})
-	return interpreter.Config{Workload: load, Nodes: nodes, Concurrency: c.concurrency, Rate: c.rate,
-		TimeLimit: c.timeLimit,
-		Timeout:   workload.Timeout(c.workload, c.latency), Recovery: c.recovery,
-		Kinds: c.faults, Interval: c.interval, FirstClient: c.nodes,
-		Rand: sim.Stream(c.seed, "clients"), Faults: sim.Stream(c.seed, "nemesis")}, err
+	load, err := workload.New(c.workload, workload.Options{
+		Topology:    topology,
+		Nodes:       c.nodes,
+		Concurrency: c.concurrency,
+		Rate:        c.rate,
+	})
+	return interpreter.Config{
+		Workload:    load,
+		Nodes:       nodes,
+		Concurrency: c.concurrency,
+		Rate:        c.rate,
+		TimeLimit:   c.timeLimit,
+		Timeout:     workload.Timeout(c.workload, c.latency),
+		Recovery:    c.recovery,
+		Kinds:       c.faults,
+		Interval:    c.interval,
+		FirstClient: c.nodes,
+		Rand:        sim.Stream(c.seed, "clients"),
+		Faults:      sim.Stream(c.seed, "nemesis"),
+	}, err
 }
 
 // settings returns the settings to show in the report.

@@ -261,8 +261,8 @@ func TestRestartedIDCounterIsCaught(t *testing.T) {
 		})
 	}
 	Run(t, UniqueIDs, count)
-	if _, err := Check(t, UniqueIDs, count, Faults("kill"), Store(t.TempDir())); err == nil ||
-		!strings.Contains(err.Error(), "an ID is not unique") {
+	_, err := Check(t, UniqueIDs, count, Faults("kill"), Store(t.TempDir()))
+	if err == nil || !strings.Contains(err.Error(), "an ID is not unique") {
 		t.Errorf("Check() with kills = %v, want a duplicate ID", err)
 	}
 }

@@ -86,8 +86,8 @@ func TestConsistencyModelsCatchFlawedDatabases(t *testing.T) {
 				maelstromtest.Clients(5), maelstromtest.Rate(400),
 				maelstromtest.TimeLimit(time.Second), maelstromtest.Consistency(c.model),
 				maelstromtest.Store(t.TempDir()))
-			if c.want == "" && err != nil ||
-				c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
+			wantValid := c.want == ""
+			if (err == nil) != wantValid || err != nil && !strings.Contains(err.Error(), c.want) {
 				t.Errorf("Check() of %+v with %s = %v, want %q", c.database, load, err, c.want)
 			}
 		}

@@ -21,8 +21,11 @@ func TestProgramsListsEveryWorkload(t *testing.T) {
 			t.Errorf("%s has no help", s.Name)
 		}
 	}
-	if diff := cmp.Diff([]string{"bank", "broadcast", "echo", "g-counter", "g-set", "kafka", "lin-kv", "pn-counter",
-		"txn-list-append", "txn-rw-register", "unique-ids"}, names); diff != "" {
+	want := []string{
+		"bank", "broadcast", "echo", "g-counter", "g-set", "kafka", "lin-kv", "pn-counter",
+		"txn-list-append", "txn-rw-register", "unique-ids",
+	}
+	if diff := cmp.Diff(want, names); diff != "" {
 		t.Errorf("Programs() mismatch (-want +got):\n%s", diff)
 	}
 	if s, found := Find("lin-tso"); found {
@@ -150,12 +153,12 @@ func TestInvalidArgumentsAreRejected(t *testing.T) {
 		t.Errorf("parseProfile() = %+v, %v; want a delay of 100ms and the tree topology", p, err)
 	}
 	spec, _ := Find("broadcast")
-	if _, err := spec.New(Start{ID: "n0", Nodes: []string{"n 1"}}); err == nil ||
-		!strings.Contains(err.Error(), `"n 1"`) {
+	_, err = spec.New(Start{ID: "n0", Nodes: []string{"n 1"}})
+	if err == nil || !strings.Contains(err.Error(), `"n 1"`) {
 		t.Errorf("New() with a node named \"n 1\" = %v, want an error with that name", err)
 	}
-	if _, err := spec.New(Start{ID: "n0", Disk: [][]byte{{1}}}); err == nil ||
-		!strings.Contains(err.Error(), "record 0") {
+	_, err = spec.New(Start{ID: "n0", Disk: [][]byte{{1}}})
+	if err == nil || !strings.Contains(err.Error(), "record 0") {
 		t.Errorf("New() with a damaged disk = %v, want an error about record 0", err)
 	}
 }
@@ -179,7 +182,8 @@ func TestBroadcastWaitsForTheDisk(t *testing.T) {
 	if len(out.Write) != 1 || len(sent) > 0 {
 		t.Errorf("a broadcast wrote %d records and sent %q, want 1 record and no message", len(out.Write), sent)
 	}
-	const empty, full = `c1 {"in_reply_to":2,"messages":[],"type":"read_ok"}`, `c1 {"in_reply_to":2,"messages":["x"],"type":"read_ok"}`
+	const empty = `c1 {"in_reply_to":2,"messages":[],"type":"read_ok"}`
+	const full = `c1 {"in_reply_to":2,"messages":["x"],"type":"read_ok"}`
 	again, sent := sendRequest(p, `{"type":"read","msg_id":2}`)
 	if len(again.Write) > 0 || !slices.Equal(sent, []string{empty}) {
 		t.Errorf("before Persisted, a read wrote %d records and returned %q; want no records and no values", len(again.Write), sent)
@@ -204,7 +208,7 @@ func TestBroadcastIsQuietAtFirst(t *testing.T) {
 		t.Errorf("the first Ready() sent %v, and Wake() = %v; want nothing until maxStartupDelay has passed", out.Send, p.Wake())
 	}
 	if out := p.Ready(at + maxStartupDelay); len(out.Send) != 1 {
-		t.Errorf("after %v: sends %v, want a digest", maxStartupDelay, out.Send)
+		t.Errorf("Ready() after %v sent %v, want a digest", maxStartupDelay, out.Send)
 	}
 	lone := startProgram(t, "broadcast", Start{})
 	if lone.Wake() != 0 {
@@ -240,11 +244,11 @@ func TestBroadcastLinesAreBounded(t *testing.T) {
 	const maxLineBytes = 48 << 10
 	for _, name := range []string{"n", strings.Repeat("n", 63)} {
 		nodes := []string{name + "0", name + "1"}
-		a, b := startProgram(t, "broadcast", Start{Nodes: nodes}), startProgram(t, "broadcast",
-			Start{Nodes: []string{nodes[1], nodes[0]}})
-		large := strings.Repeat("<", maxValueBytes/6-1)
-		if _, sent := sendRequest(a, `{"type":"broadcast","msg_id":1,"message":"`+large+
-			`<<"}`); !strings.Contains(sent[0], "the limit is 32768") {
+		a := startProgram(t, "broadcast", Start{Nodes: nodes})
+		b := startProgram(t, "broadcast", Start{Nodes: []string{nodes[1], nodes[0]}})
+		large := strings.Repeat("<", maxValueBytes/6-1) // JSON escapes each "<" as six bytes
+		_, sent := sendRequest(a, `{"type":"broadcast","msg_id":1,"message":"`+large+`<<"}`)
+		if !strings.Contains(sent[0], "the limit is 32768") {
 			t.Errorf("the reply to an oversized value is %.200s, want an error with the limit", sent)
 		}
 		values := 0
@@ -280,6 +284,6 @@ func TestRecentIsBounded(t *testing.T) {
 	}
 	_, oldest := m.Get(10)
 	if !oldest || len(m.values) != maxRecent || len(m.order) != maxRecent {
-		t.Errorf("%d entries, want the last %d", len(m.values), maxRecent)
+		t.Errorf("Recent has %d entries, want the last %d that were added", len(m.values), maxRecent)
 	}
 }

@@ -46,8 +46,8 @@ func TestReplayDetectsDifferences(t *testing.T) {
 		"line 1: expected the start":   lines[1:],
 		"line 2: unexpected end":       {lines[0], "{\n"},
 	} {
-		if _, err := Replay(strings.NewReader(strings.Join(altered, "")), Find); err == nil ||
-			!strings.Contains(err.Error(), want) {
+		_, err := Replay(strings.NewReader(strings.Join(altered, "")), Find)
+		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Replay() = %v, want an error with %q", err, want)
 		}
 	}

@@ -331,14 +331,19 @@ func TestCounterRejectsOverflowAndIgnoresDuplicates(t *testing.T) {
 		ok            bool
 		sum           int64
 	}{
-		{"a", 1, 5, true, 5}, {"a", 1, 5, true, 5}, {"a", 2, -7, true, -2}, {"a", 1, 5, true, -2},
-		{"b", 1, 1, true, -1},
-		{"b", 2, math.MinInt64, false, -1}, {"b", 2, math.MaxInt64, true, math.MaxInt64 - 1},
-		{"a", 3, 2, false, math.MaxInt64 - 1},
-		{"a", 3, 1, true, math.MaxInt64}, {"a", 4, 0, true, math.MaxInt64},
+		{client: "a", number: 1, delta: 5, ok: true, sum: 5},
+		{client: "a", number: 1, delta: 5, ok: true, sum: 5}, // a duplicate
+		{client: "a", number: 2, delta: -7, ok: true, sum: -2},
+		{client: "a", number: 1, delta: 5, ok: true, sum: -2}, // a late duplicate
+		{client: "b", number: 1, delta: 1, ok: true, sum: -1},
+		{client: "b", number: 2, delta: math.MinInt64, ok: false, sum: -1},
+		{client: "b", number: 2, delta: math.MaxInt64, ok: true, sum: math.MaxInt64 - 1},
+		{client: "a", number: 3, delta: 2, ok: false, sum: math.MaxInt64 - 1},
+		{client: "a", number: 3, delta: 1, ok: true, sum: math.MaxInt64},
+		{client: "a", number: 4, delta: 0, ok: true, sum: math.MaxInt64},
 	} {
-		if ok := m.add(CounterRequest{Client: c.client, Number: c.number,
-			Delta: c.delta}); ok != c.ok || m.sum != c.sum {
+		ok := m.add(CounterRequest{Client: c.client, Number: c.number, Delta: c.delta})
+		if ok != c.ok || m.sum != c.sum {
 			t.Errorf("case %d: add() = %v with the sum %d, want %v and %d", i, ok, m.sum, c.ok, c.sum)
 		}
 	}

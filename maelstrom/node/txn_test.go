@@ -36,8 +36,12 @@ func TestRegisterAndTransactionReplies(t *testing.T) {
 		},
 			[]string{malformed, malformed, malformed, malformed, unsupported}},
 		{"lists", listAppendSpec(),
-			[]string{`n0 {"type":"txn","txn":[["r",1,null],["append",1,5],["append",1,6],["r",1,null],["append",2,7]]}`, `n1 {"type":"txn","txn":[["r",2,null],["append",1,8]]}`,
-				`n2 {"type":"txn","txn":[["r",1,null],["r",3,null]]}`, `n2 {"type":"txn","txn":[]}`},
+			[]string{
+				`n0 {"type":"txn","txn":[["r",1,null],["append",1,5],["append",1,6],["r",1,null],["append",2,7]]}`,
+				`n1 {"type":"txn","txn":[["r",2,null],["append",1,8]]}`,
+				`n2 {"type":"txn","txn":[["r",1,null],["r",3,null]]}`,
+				`n2 {"type":"txn","txn":[]}`,
+			},
 			[]string{
 				`[["r",1,null],["append",1,5],["append",1,6],["r",1,[5,6]],["append",2,7]]`,
 				`[["r",2,[7]],["append",1,8]]`, `[["r",1,[5,6,8]],["r",3,null]]`, `[]`,

@@ -200,10 +200,10 @@ func applyMutations(path, source string, mutations []mutation) string {
 		}
 		number := strings.NewReplacer("ID", fmt.Sprint(i+1))
 		edits = append(edits,
-			edit{m.start, 0, i + 1, number.Replace(m.before)},
-			edit{m.end, 0, -i - 1, number.Replace(m.after)})
+			edit{offset: m.start, order: i + 1, text: number.Replace(m.before)},
+			edit{offset: m.end, order: -i - 1, text: number.Replace(m.after)})
 		if m.operator != 0 {
-			edits = append(edits, edit{m.operator, len(m.operatorText), 0, m.replacement})
+			edits = append(edits, edit{offset: m.operator, removed: len(m.operatorText), text: m.replacement})
 		}
 	}
 	slices.SortFunc(edits, func(a, b edit) int { return cmp.Or(b.offset-a.offset, b.order-a.order) })

@@ -85,7 +85,7 @@ func (p *process) sendFrom(src, body string) {
 func (p *process) expectLine(line string) {
 	p.Helper()
 	if got := p.read(); got != line {
-		p.Errorf("got %s\nwant %s", got, line)
+		p.Errorf("the node printed %s\nwant %s", got, line)
 	}
 }
 
@@ -143,8 +143,8 @@ func TestProgramReceivesServiceReplies(t *testing.T) {
 			}
 		}
 		line := p.read()
-		if err := json.Unmarshal([]byte(line), &request); err != nil || request.Dest != "seq-kv" ||
-			request.Body.Key != "log/1" {
+		err := json.Unmarshal([]byte(line), &request)
+		if err != nil || request.Dest != "seq-kv" || request.Body.Key != "log/1" {
 			t.Fatalf("the node sent %s (%v), want a request for log/1 to seq-kv", line, err)
 		}
 		p.sendFrom("seq-kv", fmt.Sprintf(`{"type":"cas_ok","in_reply_to":%d}`, request.Body.MsgID))
@@ -212,8 +212,9 @@ func TestValuesSurviveRestart(t *testing.T) {
 		p.send(fmt.Sprintf(`{"type":"broadcast","msg_id":3,"message":%d}`, restarts))
 		p.expectLine(`{"src":"n0","dest":"c1","body":{"in_reply_to":3,"type":"broadcast_ok"}}`)
 		p.send(`{"type":"read","msg_id":4}`)
-		p.expectLine(`{"src":"n0","dest":"c1","body":{"in_reply_to":4,"messages":[` +
-			"0,1,2"[:1+2*restarts] + `],"type":"read_ok"}}`)
+		messages := []string{"[0]", "[0,1]", "[0,1,2]"}[restarts]
+		p.expectLine(`{"src":"n0","dest":"c1","body":{"in_reply_to":4,"messages":` +
+			messages + `,"type":"read_ok"}}`)
 		p.stop()
 		seen = append(seen, p.driver.disk.incarnation)
 	}

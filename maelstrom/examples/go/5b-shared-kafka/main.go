@@ -131,7 +131,8 @@ func update[T any](ctx context.Context, kv *maelstrom.KV, key string, change fun
 			return old, err
 		}
 		changed := change(old)
-		err = kv.CompareAndSwap(ctx, key, old, changed, true)
+		const createIfMissing = true
+		err = kv.CompareAndSwap(ctx, key, old, changed, createIfMissing)
 		if maelstrom.ErrorCode(err) != maelstrom.PreconditionFailed {
 			return changed, err
 		}
