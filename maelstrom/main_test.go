@@ -33,18 +33,18 @@ func newHarness(t *testing.T) *servetest.Process {
 }
 
 // run runs a command and checks its exit code and output.
-func run(t *testing.T, p *servetest.Process, code int, line string, words ...string) {
+func run(t *testing.T, p *servetest.Process, code int, line string, wantTexts ...string) {
 	t.Helper()
-	checkResult(t, p.Run(t, strings.Fields(line)...), code, words)
+	checkResult(t, p.Run(t, strings.Fields(line)...), code, wantTexts)
 }
 
-func checkResult(t *testing.T, r servetest.Result, code int, words []string) {
+func checkResult(t *testing.T, r servetest.Result, code int, wantTexts []string) {
 	t.Helper()
 	output := r.Stdout + r.Stderr
 	if r.Code != code {
 		t.Fatalf("exit code %d, want %d\n%s", r.Code, code, output)
 	}
-	for _, word := range words {
+	for _, word := range wantTexts {
 		if !strings.Contains(output, word) {
 			t.Errorf("the output lacks %q:\n%s", word, output)
 		}
@@ -69,7 +69,7 @@ func TestRunsWithRealProcesses(t *testing.T) {
 	for _, c := range []struct {
 		args       string
 		code       int
-		words      []string
+		wantTexts  []string
 		checkFiles func(*testing.T, *servetest.Process)
 	}{
 		{"-w broadcast --nemesis partition --recovery 5", valid,
@@ -108,7 +108,7 @@ func TestRunsWithRealProcesses(t *testing.T) {
 			t.Run(c.args, func(t *testing.T) {
 				p := newHarness(t)
 				args := strings.ReplaceAll(c.args, "SELF", p.Binary)
-				run(t, p, c.code, "test --time-limit 1 --rate 60 --node-count 3 --recovery 3 "+args, c.words...)
+				run(t, p, c.code, "test --time-limit 1 --rate 60 --node-count 3 --recovery 3 "+args, c.wantTexts...)
 				if c.checkFiles != nil {
 					c.checkFiles(t, p)
 				}
@@ -166,16 +166,16 @@ func TestServicesCommandRunsChatUnderFaults(t *testing.T) {
 // immediately, even if a node has not replied.
 func TestInterruptStopsRun(t *testing.T) {
 	t.Parallel()
-	interrupt := func(args string, code int, word string, after ...string) {
+	interrupt := func(args string, code int, wantText string, interruptAfter ...string) {
 		p := newHarness(t)
 		p.Args = strings.Fields("test --log-net-recv " + args)
 		p.Launch(t)
-		for _, line := range after {
+		for _, line := range interruptAfter {
 			p.AwaitLine(t, line)
 			p.Signal(t, os.Interrupt)
 		}
 		checkResult(t, servetest.Result{Code: p.Wait(t), Stdout: p.Stdout(), Stderr: p.Stderr()}, code,
-			[]string{word})
+			[]string{wantText})
 	}
 	interrupt("-w unique-ids --rate 100", unknown, "\n  - the run was interrupted after ", `"type":"generate_ok"`)
 	// The node sends a request to a store, whose reply would take two minutes.

@@ -359,14 +359,14 @@ func TestStuckNodeIsReportedWithStacks(t *testing.T) {
 // A program's output after SIGQUIT is captured, whether or not the signal terminates it, and even
 // if a shell started it.
 func TestDumpStacksCapturesOutput(t *testing.T) {
-	const wait = "echo ready >&2; while :; do sleep 0.01; "
+	const startLoop = "echo ready >&2; while :; do sleep 0.01; "
 	for name, tc := range map[string]struct {
 		script, want string
 		timeout      time.Duration
 	}{
-		"keeps sending": {"trap 'echo here >&2' QUIT; " + wait + "echo '{}'; done", "here", time.Minute},
-		"keeps logging": {"trap '' QUIT; " + wait + "echo more >&2; done", "", 0},
-		"started by a shell": {`sh -c "trap 'sleep 0.2; echo here >&2; exit' QUIT; ` + wait +
+		"keeps sending": {"trap 'echo here >&2' QUIT; " + startLoop + "echo '{}'; done", "here", time.Minute},
+		"keeps logging": {"trap '' QUIT; " + startLoop + "echo more >&2; done", "", 0},
+		"started by a shell": {`sh -c "trap 'sleep 0.2; echo here >&2; exit' QUIT; ` + startLoop +
 			`done"; exit`, "here", time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {

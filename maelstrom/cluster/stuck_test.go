@@ -62,12 +62,12 @@ func TestRetryAndStuckDetection(t *testing.T) {
 // stopped.
 func TestUnhandledTypes(t *testing.T) {
 	done := func(f string) history.Op { return history.Op{Type: history.OK, Node: "n0", F: f} }
-	late := func(f string) history.Op {
+	timedOut := func(f string) history.Op {
 		return history.Op{Type: history.Info, Node: "n0", F: f, Error: history.Error{Name: "net-timeout"}}
 	}
 	for want, histories := range map[string][][]history.Op{
-		"read": {{late("read"), done("add"), late("read"), late("read")}},
-		"":     {{}, {late("read")}, {done("read"), late("read")}, {done("add"), late("read"), late("add")}},
+		"read": {{timedOut("read"), done("add"), timedOut("read"), timedOut("read")}},
+		"":     {{}, {timedOut("read")}, {done("read"), timedOut("read")}, {done("add"), timedOut("read"), timedOut("add")}},
 	} {
 		for _, ops := range histories {
 			if got := unhandledTypes(ops, "n0"); got != want {

@@ -93,7 +93,7 @@ func TestReadsGoBackAsOftenAsUpstream(t *testing.T) {
 	const trials, reads, tolerance = 1000, 20, 60 // 60 is almost 4 standard deviations of the difference
 	rng := newRand(1)
 	for _, c := range []struct {
-		writes, upstream int
+		writes, upstreamCount int
 	}{{31, 0}, {40, 187}, {100, 493}} {
 		regressions := map[bool]int{}
 		for _, wraps := range []bool{false, true} {
@@ -113,10 +113,10 @@ func TestReadsGoBackAsOftenAsUpstream(t *testing.T) {
 		if regressions[false] != 0 {
 			t.Errorf("after %d writes %d of %d clients went back, want none", c.writes, regressions[false], trials)
 		}
-		if got := regressions[true]; got < c.upstream-tolerance || got > c.upstream+tolerance ||
-			c.upstream == 0 && got != 0 {
+		if got := regressions[true]; got < c.upstreamCount-tolerance || got > c.upstreamCount+tolerance ||
+			c.upstreamCount == 0 && got != 0 {
 			t.Errorf("after %d writes, with the wrap, %d of %d clients went back, want %d±%d",
-				c.writes, got, trials, c.upstream, tolerance)
+				c.writes, got, trials, c.upstreamCount, tolerance)
 		}
 	}
 }
@@ -170,7 +170,7 @@ func TestLaggingClientSkipsForgottenStates(t *testing.T) {
 // A request that changes nothing may run on an old state. A cas can therefore fail spuriously, and
 // a write of an unchanged value adds no state.
 func TestRequestsWithoutEffectMayUseOldState(t *testing.T) {
-	stale := func(request, want string) {
+	expectForSomeSeed := func(request, want string) {
 		t.Helper()
 		for seed := range uint64(100) {
 			s := storeAfterWrites(newRand(seed), false, 1)
@@ -180,9 +180,9 @@ func TestRequestsWithoutEffectMayUseOldState(t *testing.T) {
 		}
 		t.Errorf("Handle(%s) never returned %s without adding a state", request, want)
 	}
-	stale(read(`"x"`), keyMissing)
-	stale(cas(`"x"`, `1`, `2`), keyMissing)
-	stale(cas(`"x"`, `2`, `2`), casMismatch(`1 is not 2`))
-	stale(cas(`"x"`, `1`, `1`), casOK)
-	stale(write(`"x"`, `1`), writeOK)
+	expectForSomeSeed(read(`"x"`), keyMissing)
+	expectForSomeSeed(cas(`"x"`, `1`, `2`), keyMissing)
+	expectForSomeSeed(cas(`"x"`, `2`, `2`), casMismatch(`1 is not 2`))
+	expectForSomeSeed(cas(`"x"`, `1`, `1`), casOK)
+	expectForSomeSeed(write(`"x"`, `1`), writeOK)
 }

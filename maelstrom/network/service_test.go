@@ -121,7 +121,7 @@ func TestInvalidRequestsAreRejected(t *testing.T) {
 	unsupported := func(name, kind string) string {
 		return errorJSON(10, fmt.Sprintf("%s does not support requests of type %q", name, kind))
 	}
-	for _, c := range []struct{ name, request, want, compat string }{
+	for _, c := range []struct{ name, request, want, wantWithCompat string }{
 		{"lin-kv", `{"type":"ts"}`, unsupported("lin-kv", "ts"), ""},
 		{"seq-kv", `{"type":"delete","key":1}`, unsupported("seq-kv", "delete"), ""},
 		{"lww-kv", `{"type":"Read","key":1}`, unsupported("lww-kv", "Read"), ""},
@@ -140,8 +140,8 @@ func TestInvalidRequestsAreRejected(t *testing.T) {
 		if got := handle(Services(newRand(1), false)[c.name], "n1", c.request); got != c.want {
 			t.Errorf("%s: Handle(%s) = %s, want %s", c.name, c.request, got, c.want)
 		}
-		if got := handle(Services(newRand(1), true)[c.name], "n1", c.request); got != c.compat {
-			t.Errorf("%s: Handle(%s) with compat = %s, want %s", c.name, c.request, got, c.compat)
+		if got := handle(Services(newRand(1), true)[c.name], "n1", c.request); got != c.wantWithCompat {
+			t.Errorf("%s: Handle(%s) with compat = %s, want %s", c.name, c.request, got, c.wantWithCompat)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 // observed every condition in needs.
 type planted struct {
 	node.Start
-	needs []string
+	triggers []string
 	// The conditions are "kill" (it was restarted), "duplicate" (a message arrived twice), "clock"
 	// (its clock is ahead) and "overtaking" (messages arrived out of order).
 	observed   map[string]bool
@@ -35,10 +35,10 @@ const (
 	minClockLead = 2 * time.Second
 )
 
-func plantedSpec(needs ...string) node.Spec {
+func plantedSpec(triggers ...string) node.Spec {
 	return node.Spec{Name: "planted", New: func(s node.Start) (node.Program, error) {
 		p := &planted{
-			Start: s, needs: needs, observed: map[string]bool{"kill": len(s.Disk) > 0},
+			Start: s, triggers: triggers, observed: map[string]bool{"kill": len(s.Disk) > 0},
 			lastBeat: map[string]int{}, count: int(s.Incarnation),
 		}
 		p.out.Write = [][]byte{{1}}
@@ -62,7 +62,7 @@ func (p *planted) Receive(now time.Duration, src string, body json.RawMessage) {
 		p.lastBeat[src] = max(p.lastBeat[src], m.Number)
 		return
 	}
-	if !slices.ContainsFunc(p.needs, func(kind string) bool { return !p.observed[kind] }) {
+	if !slices.ContainsFunc(p.triggers, func(kind string) bool { return !p.observed[kind] }) {
 		m.Echo = json.RawMessage(`"nonsense"`)
 	}
 	p.out.Send = append(p.out.Send, node.Message{

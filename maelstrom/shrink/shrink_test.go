@@ -86,21 +86,21 @@ func checkMinimal(t *testing.T, s simulate.Schedule, trial Trial) {
 // A bug that needs zero to three faults shrinks to exactly those faults and one operation.
 func TestSmallestKeepsOnlyRequiredFaults(t *testing.T) {
 	kinds := []string{"kill", "duplicate", "clock", "slow", "loss", "partition"}
-	for needs := range 4 {
-		spec := plantedSpec(kinds[:needs]...)
+	for faultCount := range 4 {
+		spec := plantedSpec(kinds[:faultCount]...)
 		s, class := findFailure(t, schedule(t, "echo", 1, kinds...), spec, "nonsense")
 		smallest, outcome := Smallest(s, Fails(spec, class))
 		var found []string
 		for _, f := range smallest.Script.Faults {
 			found = append(found, f.Kind)
 			if len(f.Nodes) > 1 {
-				t.Errorf("%d required faults: the %s affects %v, want one node", needs, f.Kind, f.Nodes)
+				t.Errorf("%d required faults: the %s affects %v, want one node", faultCount, f.Kind, f.Nodes)
 			}
 		}
 		slices.Sort(found)
-		want := slices.Sorted(slices.Values(kinds[:needs]))
+		want := slices.Sorted(slices.Values(kinds[:faultCount]))
 		if !slices.Equal(found, want) || len(smallest.Script.Ops) != 1 || outcome.Ours != check.False {
-			t.Errorf("%d required faults: Smallest() reduced %d faults to %v with %d operations, want %v and 1", needs, len(s.Script.Faults), found, len(smallest.Script.Ops), want)
+			t.Errorf("%d required faults: Smallest() reduced %d faults to %v with %d operations, want %v and 1", faultCount, len(s.Script.Faults), found, len(smallest.Script.Ops), want)
 		}
 		checkMinimal(t, smallest, Fails(spec, class))
 	}

@@ -212,7 +212,7 @@ func (n *hugeIDReplier) Ready(now time.Duration) node.Output {
 func TestNodeMayForwardClientRequests(t *testing.T) {
 	for to, name := range map[string]string{"n0": "echo", "lin-kv": "lin-kv"} {
 		run := playWith(t, schedule(name, 1), wrapProgram(name, func(p node.Program, s node.Start) node.Program {
-			return &proxy{Program: p, self: s.ID, to: to}
+			return &proxy{Program: p, self: s.ID, target: to}
 		}))
 		forwarded := 0
 		for _, f := range run.Findings {
@@ -233,16 +233,16 @@ func TestNodeMayForwardClientRequests(t *testing.T) {
 // endpoint itself.
 type proxy struct {
 	node.Program
-	self, to string
-	print    []string
+	self, target string
+	print        []string
 }
 
 func (p *proxy) Receive(now time.Duration, src string, body json.RawMessage) {
-	if p.self == p.to || !history.IsClient(src) {
+	if p.self == p.target || !history.IsClient(src) {
 		p.Program.Receive(now, src, body)
 		return
 	}
-	p.print = append(p.print, fmt.Sprintf(`{"src":%q,"dest":%q,"body":%s}`, src, p.to, body))
+	p.print = append(p.print, fmt.Sprintf(`{"src":%q,"dest":%q,"body":%s}`, src, p.target, body))
 }
 
 func (p *proxy) Ready(now time.Duration) node.Output {
