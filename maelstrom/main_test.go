@@ -15,7 +15,7 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// The documented exit codes.
+// These are the exit codes that the package comment documents.
 const valid, invalid, unknown, failed = 0, 1, 2, 255
 
 // newHarness returns a process for the built program. It runs in a new directory, and must leave no
@@ -32,7 +32,7 @@ func newHarness(t *testing.T) *servetest.Process {
 	return &servetest.Process{Binary: binary, Dir: t.TempDir(), Env: []string{"TMPDIR=" + temporary}}
 }
 
-// run runs a command and checks its exit code and output.
+// run runs a command line, and checks its exit code and that its output contains each wanted text.
 func run(t *testing.T, p *servetest.Process, code int, line string, wantTexts ...string) {
 	t.Helper()
 	checkResult(t, p.Run(t, strings.Fields(line)...), code, wantTexts)
@@ -54,7 +54,8 @@ func checkResult(t *testing.T, r servetest.Result, code int, wantTexts []string)
 // maxConcurrentRuns can exceed the number of CPUs, because the runs mostly wait.
 const maxConcurrentRuns = 8
 
-// As real processes, the built-in nodes are correct, and violations of the protocol are found.
+// The built-in nodes pass when they run as real processes, and mutants that violate the protocol
+// are caught.
 func TestRunsWithRealProcesses(t *testing.T) {
 	t.Parallel()
 	const (
@@ -99,7 +100,7 @@ func TestRunsWithRealProcesses(t *testing.T) {
 		{"-w broadcast" + mutant + "broadcast-quitter", invalid, []string{"exited unexpectedly: exit status"}, nil},
 		{"-w broadcast --compat" + mutant + "broadcast-quitter", failed,
 			[]string{"exited unexpectedly: exit status"}, nil},
-		// Invalid, although it tested nothing.
+		// The run tests nothing, but a protocol violation still makes it invalid.
 		{"-w unique-ids --rate 2 --bin SELF -- node mutant echo-other", invalid, []string{"\n  INVALID"}, nil},
 	} {
 		semaphore <- true

@@ -18,6 +18,7 @@ func TestChildrenOfExitedNodeAreKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	ignore := func([]byte) {}
+	// The shell opens the FIFO, starts a child that inherits it, and exits.
 	p, err := spawn("/bin/sh", []string{"-c", `exec 3>"$0"; sleep 100000 & exit 3`, fifo},
 		os.Environ(), io.Discard, ignore, ignore)
 	if err != nil {

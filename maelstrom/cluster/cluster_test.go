@@ -48,7 +48,7 @@ func (l *lineLog) add(line string) {
 }
 
 // A node gets no message after init until it has printed something, or initHintDelay has passed.
-// The delay covers a node that waits for other nodes first.
+// The time limit is for a node that prints nothing until another node has sent it a message.
 func TestDeliveryWaitsForFirstOutput(t *testing.T) {
 	config, _ := echoConfig(t, "", "")
 	n := &node{name: "n0", pump: &pump{name: "n0", wake: make(chan struct{}, 1)}, proc: &process{}}

@@ -35,8 +35,8 @@ type event struct {
 
 const replyDelay = 10 * time.Millisecond
 
-// runToEnd drives a run until it is done. respond returns the body of a reply without in_reply_to,
-// or "" for no reply.
+// runToEnd drives a run until it is done. The respond function plays the nodes: it returns the body
+// of a reply without in_reply_to, or "" for no reply.
 func runToEnd(t *testing.T, c Config, respond func(m network.Message, head network.Head) string) *testDriver {
 	t.Helper()
 	w := &testDriver{t: t, interp: New(withSeeds(c)), openClients: map[string]bool{}}
@@ -256,6 +256,9 @@ func TestCompletionsOfErrorsAndTimeouts(t *testing.T) {
 	errorReply := func(code int) string {
 		return fmt.Sprintf(`{"type":"error","code":%d,"text":"because","more":1}`, code)
 	}
+	// In each case, every request of type f gets the given reply, where "" means no reply. The
+	// other fields are the expected completion type, its error, and parts of the expected exception
+	// and finding, where "" means that none is expected.
 	for _, c := range []struct {
 		name, workload, f, reply string
 		want                     history.Type
@@ -364,7 +367,7 @@ func TestCompletionHasValueOfReply(t *testing.T) {
 }
 
 // A reply does not complete an operation if it refers to an older request, to a request that was
-// never sent, or to no request. All but the first case are findings.
+// never sent, or to no request. The last two kinds of reply also become findings.
 func TestStrayRepliesCompleteNothing(t *testing.T) {
 	p := New(Config{Workload: newConfig(t, "echo").Workload, Nodes: []string{"n0"}, Concurrency: 1,
 		Rate: 1, TimeLimit: time.Second,

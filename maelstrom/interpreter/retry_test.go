@@ -9,8 +9,8 @@ import (
 	"dongne/maelstrom/network"
 )
 
-// A node that lets a last request time out gets more requests while ShouldRetry returns true, but
-// only for finalRetryPeriod.
+// If the last request to a node times out, the node gets more requests while ShouldRetry returns
+// true, but only for finalRetryPeriod.
 func TestLastRequestIsRetried(t *testing.T) {
 	for _, name := range []string{"broadcast", "unique-ids"} { // with and without final reads
 		c := newConfig(t, name)

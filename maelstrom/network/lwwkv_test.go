@@ -11,8 +11,8 @@ import (
 )
 
 // A client's read misses its own write if the other replica handles the read (probability 1/2) and
-// has not just merged the write (3/4). If the replicas never merge, as upstream's, half of the
-// reads miss. A measurement of upstream gave 486 of 1,000.
+// has not just merged the write (probability 3/4). If the replicas never merge, as in upstream,
+// half of the reads miss. In a measurement of upstream, 486 of 1,000 reads missed.
 func TestLWWKVMissesOwnWritesAtExpectedRate(t *testing.T) {
 	const trials, tolerance = 2000, 80
 	for neverMerge, want := range map[bool]int{false: trials * 3 / 8, true: trials / 2} {
@@ -31,7 +31,7 @@ func TestLWWKVMissesOwnWritesAtExpectedRate(t *testing.T) {
 	}
 }
 
-// naiveMerge merges entire maps. The higher timestamp wins, and from wins a tie.
+// naiveMerge merges entire maps. The higher timestamp wins, and the first map wins a tie.
 func naiveMerge(from, to map[string]stampedValue) map[string]stampedValue {
 	after := maps.Clone(to)
 	for key, theirs := range from {

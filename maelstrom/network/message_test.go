@@ -144,7 +144,7 @@ func TestInspect(t *testing.T) {
 		{line: `{"src":"n1","dest":"c0","body":{}}`, kind: history.LateReply, text: "was no longer waiting"},
 		{line: `{"src":"c1","dest":"n2","body":{"type":"read","key":"x","msg_id":3}}`,
 			kind: history.HandedOn, text: "n1 forwarded requests"},
-		// re-encoded, and after the client was closed.
+		// A request may be re-encoded, and may be forwarded after its client was closed.
 		{
 			line: `{"id":7,"src":"c0","dest":"n2","body":{"msg_id": 3, "key": "x", "type": "read"}}`,
 			kind: history.HandedOn,

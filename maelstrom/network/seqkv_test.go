@@ -88,7 +88,8 @@ func readX(t *testing.T, s *seqKV) int {
 	return v
 }
 
-// The expected counts were measured on upstream, with 1,000 trials each.
+// With wraparound, about as many clients go back in time as in upstream, whose counts were measured
+// with 1,000 trials each. Without wraparound, none do.
 func TestReadsGoBackAsOftenAsUpstream(t *testing.T) {
 	const trials, reads, tolerance = 1000, 20, 60 // 60 is almost 4 standard deviations of the difference
 	rng := newRand(1)

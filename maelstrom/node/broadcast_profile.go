@@ -15,9 +15,9 @@ const (
 	autoHubInterval = 200 * time.Millisecond
 	// maxTick limits the tick, so that 25 nodes converge within 5 s after a partition heals.
 	maxTick = 800 * time.Millisecond
-	// hubTickMargin is added to the hub interval to get another limit for the tick, which applies
-	// if it exceeds maxTick. A tick that is longer than the hub interval lets the hub's batches
-	// replace all other digests.
+	// hubTickMargin is how much longer than the hub interval the tick may be, even if it then
+	// exceeds maxTick. With a tick longer than that interval, the hub's batches replace all other
+	// digests.
 	hubTickMargin = 150 * time.Millisecond
 )
 

@@ -22,7 +22,8 @@ var defaultMutants = []string{"ids-restart", "broadcast-four-tries", "broadcast-
 	"bank-debit-first", "kafka-crosses", "linkv-seq-kv", "append-no-ids", "register-lost-updates"}
 
 const (
-	// DONGNE_SEEDS is divided by this, because a failure takes 0.2 s for each of 80 mutants.
+	// The test shrinks one failure of each mutant per seedsPerFailure seeds in DONGNE_SEEDS. The
+	// number is large, because shrinking one failure takes 0.2 s, and there are 80 mutants.
 	seedsPerFailure = 300
 	maxSeeds        = 100 // how many seeds are searched for failures
 	maxMedianFaults = 3
@@ -95,7 +96,8 @@ func shrinkAndCheck(t *testing.T, m mutant.Mutant, s simulate.Schedule, reason s
 		s.Seed, len(s.Script.Faults), len(s.Script.Ops),
 		r.faults, r.ops, r.trials, outcome.Reasons[0])
 	checkMinimal(t, smallest, fails)
-	// Some twins are correct only under their mutant's fault.
+	// Some twins are correct only under their mutant's fault, so a twin may fail if the run has
+	// several kinds of faults.
 	if twin, err := smallest.Play(m.Twin); err != nil || twin.Ours == check.False && len(s.Kinds) < 2 {
 		t.Errorf("seed %d: Play() of the correct twin = %v, %q; want it to pass", s.Seed, err, twin.Reasons)
 	}

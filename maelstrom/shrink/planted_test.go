@@ -10,7 +10,7 @@ import (
 )
 
 // planted is an echo program with a planted bug. It replies incorrectly once its process has
-// observed every condition in needs.
+// observed all of the conditions that trigger the bug.
 type planted struct {
 	node.Start
 	triggers []string

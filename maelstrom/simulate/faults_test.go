@@ -50,8 +50,9 @@ func TestProgramsPassUnderEachFault(t *testing.T) {
 	}
 }
 
-// A counter's reads are never older than its --staleness, also over lin-kv and over upstream's seq-kv,
-// which may go back in time. A stricter limit than that is violated.
+// A counter's reads are never older than its --staleness. That also holds on lin-kv, and on
+// upstream's seq-kv, which may go back in time. If the checker demands fresher reads than
+// --staleness allows, it finds stale ones.
 func TestCountersAreFresh(t *testing.T) {
 	t.Parallel()
 	fresh := check.Options{Fresh: true}

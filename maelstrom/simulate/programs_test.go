@@ -42,7 +42,8 @@ func finalValues(ops []history.Op) (all []string) {
 	return all
 }
 
-// A counter needs about one message between nodes and store for each request.
+// For each client request, a counter sends about one message between nodes, or to or from the
+// store.
 func TestCounterCost(t *testing.T) {
 	for name, maxPerOp := range map[string]float64{"g-counter": 1.1, "pn-counter": 1.5} {
 		s := scheduleWithNodes(name, 3, 1)

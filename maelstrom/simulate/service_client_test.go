@@ -11,8 +11,8 @@ import (
 )
 
 // serviceClientSpec returns a program that handles each client request with a series of queries to
-// a service. next gets the client's request and the service's latest response, which is nil at
-// first. It returns either the next query or the reply to the client.
+// a service. The function next gets the client's request and the service's latest response, which
+// is nil at first. It returns either the next query or the reply to the client.
 func serviceClientSpec(
 	service string, next func(request, response jsonObject) (query, reply jsonObject),
 ) node.Spec {

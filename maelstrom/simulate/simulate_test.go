@@ -229,8 +229,8 @@ func TestNodeMayForwardClientRequests(t *testing.T) {
 	}
 }
 
-// A proxy is a program that forwards client requests to the endpoint named to, unless it is that
-// endpoint itself.
+// A proxy is a program that forwards client requests to the target endpoint, unless it is the
+// target itself.
 type proxy struct {
 	node.Program
 	self, target string
