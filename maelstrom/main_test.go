@@ -121,9 +121,11 @@ func TestRunsWithRealProcesses(t *testing.T) {
 // checkStore checks the files of a broadcast run.
 func checkStore(t *testing.T, p *servetest.Process) {
 	dir := p.Dir + "/store/broadcast/latest/"
-	for name := range strings.FieldsSeq(
-		`results.edn history.edn history.jsonl history.txt messages.svg latency-raw.svg
-		latency-quantiles.svg rate.svg timeline.html index.html jepsen.log node-logs/n1.log`) {
+	names := []string{
+		"results.edn", "history.edn", "history.jsonl", "history.txt", "messages.svg", "latency-raw.svg",
+		"latency-quantiles.svg", "rate.svg", "timeline.html", "index.html", "jepsen.log", "node-logs/n1.log",
+	}
+	for _, name := range names {
 		if _, err := os.Stat(dir + name); err != nil {
 			t.Error(err)
 		}
@@ -188,8 +190,8 @@ func TestInterruptStopsRun(t *testing.T) {
 func TestHarnessDoesNotImportServerPackages(t *testing.T) {
 	t.Parallel()
 	all := (&servetest.Process{Binary: "go"}).MustRun(t, "list", "-deps", ".")
-	if found := regexp.MustCompile(`dongne/internal/(gateway|serve|edge|verify).*`).FindAllString(all,
-		-1); found != nil {
+	serverPackage := regexp.MustCompile(`dongne/internal/(gateway|serve|edge|verify).*`)
+	if found := serverPackage.FindAllString(all, -1); found != nil {
 		t.Errorf("the harness imports %q, want none of these packages", found)
 	}
 }

@@ -28,12 +28,27 @@ func echoConfig(t testing.TB, program, mode string) (Config, *lineLog) {
 	log := &lineLog{}
 	nodes := []string{"n0", "n1"}
 	rng := func(n uint64) *rand.Rand { return rand.New(rand.NewPCG(1, n)) }
-	return Config{Program: program, Args: []string{mode}, Nodes: nodes, Dir: t.TempDir(), Log: log.add,
-		Fault:   func(time.Duration, *interpreter.Fault) {},
-		Network: network.New(0, network.Constant, rng(1)), Services: network.Services(rng(2), false),
-		Interpreter: interpreter.Config{Workload: load, Nodes: nodes, Concurrency: 2, Rate: 100,
-			TimeLimit: 400 * time.Millisecond,
-			Timeout:   time.Minute, Interval: 100 * time.Millisecond, Rand: rng(3), Faults: rng(4)}}, log
+	return Config{
+		Program:  program,
+		Args:     []string{mode},
+		Nodes:    nodes,
+		Dir:      t.TempDir(),
+		Log:      log.add,
+		Fault:    func(time.Duration, *interpreter.Fault) {},
+		Network:  network.New(0, network.Constant, rng(1)),
+		Services: network.Services(rng(2), false),
+		Interpreter: interpreter.Config{
+			Workload:    load,
+			Nodes:       nodes,
+			Concurrency: 2,
+			Rate:        100,
+			TimeLimit:   400 * time.Millisecond,
+			Timeout:     time.Minute,
+			Interval:    100 * time.Millisecond,
+			Rand:        rng(3),
+			Faults:      rng(4),
+		},
+	}, log
 }
 
 type lineLog struct {
@@ -86,8 +101,8 @@ func TestDeliveryWaitsForFirstOutput(t *testing.T) {
 		if _, err := p.partial.Write([]byte("{}\n" + `{"src":"n0"}`)); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.awaitInit(n, p, replies); err == nil ||
-			!strings.Contains(err.Error(), "message without a trailing newline") {
+		err := c.awaitInit(n, p, replies)
+		if err == nil || !strings.Contains(err.Error(), "message without a trailing newline") {
 			t.Errorf("awaitInit() of a reply without a newline = %v, want an error about the newline", err)
 		}
 	})

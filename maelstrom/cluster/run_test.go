@@ -151,8 +151,8 @@ func TestRunFailsIfNodeDoesNotStart(t *testing.T) {
 		}
 	}
 	c, _ := echoConfig(t, writeScript(t, "print('no interpreter is named')"), "echo")
-	if _, err := Run(t.Context(), c); err == nil ||
-		!strings.Contains(err.Error(), "was run by /bin/sh, because it has no first line") {
+	_, err := Run(t.Context(), c)
+	if err == nil || !strings.Contains(err.Error(), "was run by /bin/sh, because it has no first line") {
 		t.Errorf("Run() of a Python script without #! = %v, want a hint about /bin/sh", err)
 	}
 	c, _ = echoConfig(t, writeScript(t, "\x7fELF\x02\x01\x01\x00"), "echo")
@@ -186,8 +186,8 @@ func TestInterrupted(t *testing.T) {
 		t.Errorf("Run() = %v, interrupted %v, %d of %d operations ok; want all invocations to complete",
 			err, r.Interrupted, countOps(r.Ops, history.OK), countOps(r.Ops, history.Invoke))
 	}
-	if _, err := runInterrupted("ignores-init",
-		func(*network.Message) bool { return true }); !errors.Is(err, errInterrupted) {
+	_, err = runInterrupted("ignores-init", func(*network.Message) bool { return true })
+	if !errors.Is(err, errInterrupted) {
 		t.Errorf("Run() interrupted during startup = %v, want errInterrupted", err)
 	}
 
@@ -280,8 +280,8 @@ func TestUndeliveredRepliesAreExplained(t *testing.T) {
 	if _, err := p.stdin.Write(m.AppendLine(nil)); err != nil {
 		t.Fatal(err)
 	}
-	if why := p.diagnoseMissingInit(replies); !strings.Contains(why,
-		"the reply arrived only after the node's stdin was closed") {
+	why := p.diagnoseMissingInit(replies)
+	if !strings.Contains(why, "the reply arrived only after the node's stdin was closed") {
 		t.Errorf("diagnoseMissingInit() of a node that never flushes = %q, want a hint about flushing", why)
 	}
 }
@@ -322,8 +322,9 @@ func TestStuckNodeIsReportedWithStacks(t *testing.T) {
 	} {
 		c, _ := echoConfig(t, program, mode)
 		c.Nodes = c.Nodes[:1] // on a busy machine, a second node might get no request
-		c.Interpreter.Nodes, c.Interpreter.Timeout, c.StuckAfter = c.Nodes, 100*time.Millisecond,
-			300*time.Millisecond
+		c.Interpreter.Nodes = c.Nodes
+		c.Interpreter.Timeout = 100 * time.Millisecond
+		c.StuckAfter = 300 * time.Millisecond
 		if mode == "hangs" {
 			addSetupAndFinalRequests(&c) // the node replies only to the setup request
 		}
@@ -366,8 +367,10 @@ func TestDumpStacksCapturesOutput(t *testing.T) {
 	}{
 		"keeps sending": {"trap 'echo here >&2' QUIT; " + startLoop + "echo '{}'; done", "here", time.Minute},
 		"keeps logging": {"trap '' QUIT; " + startLoop + "echo more >&2; done", "", 0},
-		"started by a shell": {`sh -c "trap 'sleep 0.2; echo here >&2; exit' QUIT; ` + startLoop +
-			`done"; exit`, "here", time.Minute},
+		"started by a shell": {
+			`sh -c "trap 'sleep 0.2; echo here >&2; exit' QUIT; ` + startLoop + `done"; exit`,
+			"here", time.Minute,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -70,18 +70,20 @@ JNI global refs: 4, weak refs: 0
 Heap
  garbage-first heap   total 397312K, used 5003K
 `
+	const pythonDump = "Thread 0x00007fad (most recent call first):\n" +
+		"  File \"/src/node.py\", line 10 in handle\n" +
+		"  File \"/usr/lib/python3.11/threading.py\", line 982 in run\n\n" +
+		"Current thread 0x00007fae (most recent call first):\n" +
+		"  File \"/src/node.py\", line 19 in <module>\n"
+	const withoutStacks = "1\n2\n3\n4\n5\n6\n7\n  File \"node.py\", line 8 in send\n  File \"node.py\", line 17\n"
 	for dump, want := range map[string][]string{
-		"Thread 0x00007fad (most recent call first):\n  File \"/src/node.py\", line 10 in handle\n" +
-			"  File \"/usr/lib/python3.11/threading.py\", line 982 in run\n\n" +
-			"Current thread 0x00007fae (most recent call first):\n  File \"/src/node.py\", line 19 in <module>\n": {
-			"1 × thread: handle node.py:10", "1 × thread: <module> node.py:19"},
-		javaWait: {"1 × WAITING (parking): Echo.handle Echo.java:11 ← Echo.main Echo.java:16"},
+		pythonDump: {"1 × thread: handle node.py:10", "1 × thread: <module> node.py:19"},
+		javaWait:   {"1 × WAITING (parking): Echo.handle Echo.java:11 ← Echo.main Echo.java:16"},
 		goDump: {"1 × sync.Mutex.Lock: main.(*server).send node.go:23 ← main.handle node.go:40",
 			"2 × chan receive: main.handle node.go:49"},
 		javaDump: {`"main":`, "\tat Echo.main(Echo.java:31)",
 			"\t- waiting to lock <0x000000069ec1ae38> (a java.lang.Object)"},
-		"1\n2\n3\n4\n5\n6\n7\n  File \"node.py\", line 8 in send\n  File \"node.py\", line 17\n": {"2",
-			"3", "4", "5", "6", "7",
+		withoutStacks: {"2", "3", "4", "5", "6", "7",
 			"  File \"node.py\", line 8 in send", "  File \"node.py\", line 17"},
 	} {
 		if diff := cmp.Diff(want, summarizeStacks(dump)); diff != "" {

@@ -87,8 +87,8 @@ func TestCheckScript(t *testing.T) {
 		if err := os.WriteFile(script, []byte(text), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Program(script); (err == nil) != (want == "") ||
-			err != nil && !strings.Contains(err.Error(), want) {
+		_, err := Program(script)
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("Program() of the script %q = %v, want an error with %q", text, err, want)
 		}
 	}

@@ -139,9 +139,16 @@ func newConfig(t *testing.T, name string) Config {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Config{Workload: load, Nodes: nodes, Concurrency: 3, Rate: 10, TimeLimit: 20 * time.Second,
-		Timeout:  5 * time.Second,
-		Recovery: 10 * time.Second, Interval: 4 * time.Second}
+	return Config{
+		Workload:    load,
+		Nodes:       nodes,
+		Concurrency: 3,
+		Rate:        10,
+		TimeLimit:   20 * time.Second,
+		Timeout:     5 * time.Second,
+		Recovery:    10 * time.Second,
+		Interval:    4 * time.Second,
+	}
 }
 
 // In every phase after setup, an interrupted run completes its pending operations and invokes no
@@ -387,8 +394,8 @@ func TestStrayRepliesCompleteNothing(t *testing.T) {
 		t.Fatalf("%d ops, findings %+v; want the invocation, and four findings", len(ops), findings)
 	}
 	for i, id := range map[int]string{0: "7", 3: "9223372036854775808"} {
-		if want := `"in_reply_to" is ` + id +
-			`, but the client's latest "msg_id" is`; !strings.Contains(findings[i].Text, want) {
+		want := `"in_reply_to" is ` + id + `, but the client's latest "msg_id" is`
+		if !strings.Contains(findings[i].Text, want) {
 			t.Errorf("finding %+v, want %s", findings[i], want)
 		}
 	}
@@ -447,8 +454,8 @@ func TestFaultsAreInjectedOneAtATimeAndHealed(t *testing.T) {
 		for _, f := range (&history.Run{Ops: ops}).Faults() {
 			unfinished[f.Name] = f.Unfinished
 		}
-		if diff := cmp.Diff(map[string]bool{"partition": false, "kill": false, "pause": false,
-			"loss": false}, unfinished); diff != "" {
+		want := map[string]bool{"partition": false, "kill": false, "pause": false, "loss": false}
+		if diff := cmp.Diff(want, unfinished); diff != "" {
 			t.Fatalf("seed %d: unfinished faults mismatch (-want +got):\n%s", seed, diff)
 		}
 	}
@@ -473,8 +480,9 @@ func TestOnlyCompatPicksEmptyPartitions(t *testing.T) {
 	if empties < 60 || empties > 140 {
 		t.Errorf("%d of upstream's 400 partitions of three nodes cut nothing, want a quarter", empties)
 	}
-	if f := newNemesis(nil, nodes[:1], 1, rng, false).
-		startFault(&faultPlan{kind: "partition"}); string(f.Value) != `["isolated",{}]` {
+	singleNode := newNemesis(nil, nodes[:1], 1, rng, false)
+	f := singleNode.startFault(&faultPlan{kind: "partition"})
+	if string(f.Value) != `["isolated",{}]` {
 		t.Errorf("the partition of a single node has the value %s, want an empty cut", f.Value)
 	}
 }

@@ -53,8 +53,8 @@ func TestMergeMatchesNaiveMerge(t *testing.T) {
 				from, to := &s.replicas[i], &s.replicas[1-i]
 				want, clock := naiveMerge(from.values, to.values), max(from.clock, to.clock)
 				s.merge(from, to)
-				if diff := cmp.Diff(want, to.values,
-					cmp.AllowUnexported(stampedValue{})); diff != "" || to.clock != clock {
+				diff := cmp.Diff(want, to.values, cmp.AllowUnexported(stampedValue{}))
+				if diff != "" || to.clock != clock {
 					t.Fatalf("merge: clock %d, want %d, values mismatch (-want +got):\n%s", to.clock, clock, diff)
 				}
 			}

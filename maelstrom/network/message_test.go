@@ -79,8 +79,8 @@ func FuzzParseLine(f *testing.F) {
 
 func TestAppendLine(t *testing.T) {
 	m := Message{ID: 3, Src: "n1", Dest: "n2", Body: json.RawMessage(`{"type":"x"}`)}
-	if got, want := string(m.AppendLine(nil)), `{"id":3,"src":"n1","dest":"n2","body":{"type":"x"}}`+
-		"\n"; got != want {
+	want := `{"id":3,"src":"n1","dest":"n2","body":{"type":"x"}}` + "\n"
+	if got := string(m.AppendLine(nil)); got != want {
 		t.Errorf("AppendLine = %s, want %s", got, want)
 	}
 }
@@ -120,8 +120,8 @@ func TestInspect(t *testing.T) {
 		net.Open(name)
 	}
 	for _, client := range []string{"c0", "c1"} {
-		if _, err := net.Send(0, Message{Src: client, Dest: "n1",
-			Body: json.RawMessage(`{"type":"read","key":"x","msg_id":3}`)}); err != nil {
+		body := json.RawMessage(`{"type":"read","key":"x","msg_id":3}`)
+		if _, err := net.Send(0, Message{Src: client, Dest: "n1", Body: body}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -65,7 +65,7 @@ func TestLatencyAndLag(t *testing.T) {
 	takeAll(n, 315*ms, "n2")
 	n.RecordLag(12 * ms)
 	if got, want := n.LagStats(), (history.Lag{Worst: 15 * ms, Messages: 1, Allowed: 10 * ms}); got != want {
-		t.Errorf("Late() = %+v, want %+v", got, want)
+		t.Errorf("LagStats() = %+v, want %+v", got, want)
 	}
 	if got := n.Due(10*ms, "n3"); got != 10*ms {
 		t.Errorf("a client's message is due at %v, want 10ms, without latency", got)
@@ -119,7 +119,7 @@ func TestPartitionAppliesWhenWaitStarts(t *testing.T) {
 		t.Errorf("n2 received %q, want the message that was still queued", got)
 	}
 	if got := n.Journal().Dropped; got != 1 {
-		t.Errorf("%d dropped, want 1", got)
+		t.Errorf("Journal().Dropped = %d, want 1", got)
 	}
 }
 
@@ -147,8 +147,8 @@ func TestJournalCountsAndTruncates(t *testing.T) {
 	send(t, n, 2, "c1", "n1", "echo")
 	send(t, n, 3, "n1", "n2", "gossip")
 	takeAll(n, 4, "n1")
-	if m := n.SendDirect(5,
-		Message{Src: "n1", Dest: "n3", Body: json.RawMessage(`{"type": "init_ok"}`)}); m.ID != 3 {
+	m := n.SendDirect(5, Message{Src: "n1", Dest: "n3", Body: json.RawMessage(`{"type": "init_ok"}`)})
+	if m.ID != 3 {
 		t.Errorf("SendDirect() assigned the ID %d, want 3", m.ID)
 	}
 	j := n.Journal()
@@ -256,9 +256,9 @@ func TestStartingNodeReceivesInStages(t *testing.T) {
 
 func TestInitMessageAndReply(t *testing.T) {
 	m := Init("c1", "n1", []string{"n1", "n2"})
-	if want := `{"msg_id":1,"node_id":"n1","node_ids":["n1","n2"],"type":"init"}`; string(m.Body) !=
-		want || m.Src != "c1" || m.Dest != "n1" {
-		t.Errorf("Init() = %s from %s to %s, want %s from c1 to n1", m.Body, m.Src, m.Dest, want)
+	wantBody := `{"msg_id":1,"node_id":"n1","node_ids":["n1","n2"],"type":"init"}`
+	if string(m.Body) != wantBody || m.Src != "c1" || m.Dest != "n1" {
+		t.Errorf("Init() = %s from %s to %s, want %s from c1 to n1", m.Body, m.Src, m.Dest, wantBody)
 	}
 	for body, want := range map[string]struct {
 		isReply   bool

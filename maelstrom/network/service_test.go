@@ -281,8 +281,8 @@ func TestLinKVIsAMap(t *testing.T) {
 
 func TestServicesShareNothing(t *testing.T) {
 	services := Services(newRand(1), false)
-	if diff := cmp.Diff([]string{"lin-kv", "lin-tso", "lww-kv", "seq-kv"},
-		slices.Sorted(maps.Keys(services))); diff != "" {
+	want := []string{"lin-kv", "lin-tso", "lww-kv", "seq-kv"}
+	if diff := cmp.Diff(want, slices.Sorted(maps.Keys(services))); diff != "" {
 		t.Errorf("Services' names mismatch (-want +got):\n%s", diff)
 	}
 	handle(services["lin-kv"], "n1", write(`1`, `1`))
@@ -303,8 +303,8 @@ func FuzzHandle(f *testing.F) {
 		for _, compat := range []bool{false, true} {
 			for name, s := range Services(newRand(1), compat) {
 				for range 3 {
-					if reply, ok := s.Handle("n1", json.RawMessage(body)); ok && !json.Valid(reply) ||
-						!ok && !compat {
+					reply, ok := s.Handle("n1", json.RawMessage(body))
+					if ok && !json.Valid(reply) || !ok && !compat {
 						t.Errorf("%s: Handle(%s) = %s, %v; want a valid JSON reply", name, body, reply, ok)
 					}
 				}

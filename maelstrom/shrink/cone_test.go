@@ -64,7 +64,7 @@ func TestGoTestIsValidSource(t *testing.T) {
 			t.Errorf("GoTest() returned invalid Go source: %v\n%s", err, source)
 		}
 		if !strings.Contains(string(source), "//\tone\n//\ttwo\n") {
-			t.Errorf("GoTest() lacks the story as a comment:\n%s", source)
+			t.Errorf("GoTest() lacks the description as a comment:\n%s", source)
 		}
 	}
 }

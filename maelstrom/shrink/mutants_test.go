@@ -41,8 +41,8 @@ type shrinkStats struct {
 // the fault that exposes it and then under all faults. Each 300 seeds add another failure per
 // mutant. Use -v to print the statistics.
 func TestMutants(t *testing.T) {
-	count, allMutants := max(1, testsize.Number(t, "DONGNE_SEEDS", 1)/seedsPerFailure),
-		os.Getenv("DONGNE_SEEDS") != ""
+	count := max(1, testsize.Number(t, "DONGNE_SEEDS", 1)/seedsPerFailure)
+	allMutants := os.Getenv("DONGNE_SEEDS") != ""
 	var withOwnFault, withAllFaults []shrinkStats
 	for _, m := range mutant.All() {
 		if !allMutants && !slices.Contains(defaultMutants, m.Name) {
@@ -123,12 +123,10 @@ func checkMedians(t *testing.T, label string, stats []shrinkStats) {
 		slices.Sort(values)
 		return values
 	}
-	faults, ops := sorted(func(r shrinkStats) int { return r.faults }), sorted(func(r shrinkStats) int {
-		return r.ops
-	})
-	runs, millis := sorted(func(r shrinkStats) int { return r.trials }), sorted(func(r shrinkStats) int {
-		return int(r.elapsed.Milliseconds())
-	})
+	faults := sorted(func(r shrinkStats) int { return r.faults })
+	ops := sorted(func(r shrinkStats) int { return r.ops })
+	runs := sorted(func(r shrinkStats) int { return r.trials })
+	millis := sorted(func(r shrinkStats) int { return int(r.elapsed.Milliseconds()) })
 	middle, last := len(stats)/2, len(stats)-1
 	t.Logf("%s, %d failures: median (and most) %d (%d) faults, %d (%d) operations, %d (%d) runs, %d (%d) ms", label, len(stats),
 		faults[middle], faults[last], ops[middle], ops[last], runs[middle], runs[last],

@@ -34,9 +34,8 @@ func TestBeginnerCountersFailOnlyByStaleReads(t *testing.T) {
 			if results.Ours != check.True {
 				failures++
 			}
-			if slices.ContainsFunc(results.Reasons, func(reason string) bool {
-				return !strings.Contains(reason, "final read at ")
-			}) {
+			isOtherFailure := func(reason string) bool { return !strings.Contains(reason, "final read at ") }
+			if slices.ContainsFunc(results.Reasons, isOtherFailure) {
 				t.Errorf("%s, seed %d: got the reasons %q, want only stale final reads",
 					c.name, seed, results.Reasons)
 			}

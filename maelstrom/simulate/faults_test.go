@@ -61,13 +61,13 @@ func TestCountersAreFresh(t *testing.T) {
 		rules             check.Options
 		wantFresh, compat bool
 	}{
-		{"g-counter", "--staleness 0s", fresh, true, false},
-		{"g-counter", "--staleness 0s", fresh, true, true},
-		{"pn-counter", "--staleness 0s --store lin-kv", fresh, true, false},
-		{"pn-counter", "--store=lin-kv", counterFreshness, true, false},
-		{"pn-counter", "", counterFreshness, true, true},
-		{"g-counter", "", fresh, false, false},
-		{"g-counter", "--staleness 9s", counterFreshness, false, false},
+		{workload: "g-counter", args: "--staleness 0s", rules: fresh, wantFresh: true},
+		{workload: "g-counter", args: "--staleness 0s", rules: fresh, wantFresh: true, compat: true},
+		{workload: "pn-counter", args: "--staleness 0s --store lin-kv", rules: fresh, wantFresh: true},
+		{workload: "pn-counter", args: "--store=lin-kv", rules: counterFreshness, wantFresh: true},
+		{workload: "pn-counter", rules: counterFreshness, wantFresh: true, compat: true},
+		{workload: "g-counter", rules: fresh, wantFresh: false},
+		{workload: "g-counter", args: "--staleness 9s", rules: counterFreshness, wantFresh: false},
 	} {
 		stale := slices.ContainsFunc([]uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}, func(seed uint64) bool {
 			s := schedule(c.workload, seed, "partition", "kill", "pause", "loss", "stall")

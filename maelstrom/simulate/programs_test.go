@@ -63,7 +63,8 @@ func TestAvailableProfileIsReadCommittedAndConverges(t *testing.T) {
 	for _, seed := range testsize.Seeds(t, 1, 10) {
 		s := schedule("txn-rw-register", seed, "partition", "kill", "loss")
 		s.Args, s.Rules.Models = []string{"--profile", "available"}, []string{"read-committed"}
-		s.Options.Keys, s.Options.WritesMax, s.Timeout = 3, 1000, 2*s.Disk+1
+		s.Options.Keys, s.Options.WritesMax = 3, 1000
+		s.Timeout = 2*s.Disk + 1 // enough for the disk write in progress and the next one
 		run := playModified(t, s, spec, func(w *world) {
 			w.interpConfig.Workload.Final = workload.Invocation{
 				F: "txn", Value: []byte(`[["r",0,null],["r",1,null],["r",2,null]]`),
