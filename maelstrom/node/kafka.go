@@ -170,8 +170,8 @@ func (m *Kafka) Apply(b *sharedlog.Batch) []KafkaResult {
 func (m *Kafka) Poll(offsets map[string]int64) map[string][]KafkaMessage {
 	all, bytesLeft := map[string][]KafkaMessage{}, maxKafkaPollBytes
 	for _, key := range slices.Sorted(maps.Keys(offsets)) {
-		location := m.State.Find(key, offsets[key], bytesLeft, bytesLeft)
-		found, err := queue.Read(m.Memory, location, offsets[key], bytesLeft)
+		runs := m.State.Find(key, offsets[key], bytesLeft, bytesLeft)
+		found, err := queue.Read(m.Memory, runs, offsets[key], bytesLeft)
 		if err != nil {
 			panic("node: " + err.Error()) // the queue is in memory and is never trimmed
 		}
