@@ -90,15 +90,15 @@ func (c *counterRun) summary() *CounterSummary {
 func newCounterRun(ops *operations, malformed *rule) *counterRun {
 	c := &counterRun{operations: ops}
 	for i, op := range ops.ClientOps() {
-		done := ops.partner[i]
+		partner := ops.partner[i]
 		switch {
 		case op.F == "add" && op.Type == history.Invoke:
-			if done < 0 || ops.Ops[done].Type == history.OK || !ops.Ops[done].Error.Definite() {
+			if partner < 0 || ops.Ops[partner].Type == history.OK || !ops.Ops[partner].Error.Definite() {
 				c.invoked = appendAddition(c.invoked, i, parseDelta(op.Value))
 			}
-		case op.Type != history.OK || done < 0:
+		case op.Type != history.OK || partner < 0:
 		case op.F == "add":
-			c.acked = appendAddition(c.acked, i, parseDelta(ops.Ops[done].Value))
+			c.acked = appendAddition(c.acked, i, parseDelta(ops.Ops[partner].Value))
 		case op.F == "read":
 			value, err := strconv.ParseInt(string(op.Value), 10, 64)
 			if err != nil {
@@ -106,7 +106,7 @@ func newCounterRun(ops *operations, malformed *rule) *counterRun {
 					"did not return an integer: it returned %s", truncate(op.Value))
 				continue
 			}
-			c.reads = append(c.reads, counterRead{done, i, value, op.Final || ops.Ops[done].Final})
+			c.reads = append(c.reads, counterRead{partner, i, value, op.Final || ops.Ops[partner].Final})
 		}
 	}
 	return c
@@ -124,8 +124,8 @@ func appendAddition(adds []addition, at int, delta int64) []addition {
 }
 
 // countBefore returns how many of the additions precede the index at in the history.
-func countBefore(adds []addition, at int) int {
-	return sort.Search(len(adds), func(i int) bool { return adds[i].at >= at })
+func countBefore(adds []addition, index int) int {
+	return sort.Search(len(adds), func(i int) bool { return adds[i].at >= index })
 }
 
 // runningTotals returns the totals of the first count additions.

@@ -58,10 +58,10 @@ func (m missedCommit) String() string {
 // come from the message journal.
 type commitRun struct {
 	*operations
-	commits  map[string][]*commit // by key, in the order in which they were sent
-	listings []*listing
-	listed   bool // a listing returned an offset above 0, the usual default
-	shared   bool // such an offset may have come from another node
+	commits         map[string][]*commit // by key, in the order in which they were sent
+	listings        []*listing
+	anyOffsetListed bool // a listing returned an offset above 0, the usual default
+	anyOffsetShared bool // such an offset may have come from another node
 }
 
 // checkCommits finds nodes that discard committed offsets, or do not share them.
@@ -74,15 +74,15 @@ type commitRun struct {
 func checkCommits(ops *operations, j *judge) {
 	c := newCommitRun(ops)
 	switch {
-	case !c.listed:
+	case !c.anyOffsetListed:
 		c.reportLost(j)
-	case !c.shared:
+	case !c.anyOffsetShared:
 		c.reportNotShared(j)
 	}
 }
 
-// scope returns the words that limit a statement to the part of the run that the journal covers.
-func (c *commitRun) scope() string {
+// journalScopeText returns the words that limit a statement to the part of the run that the journal covers.
+func (c *commitRun) journalScopeText() string {
 	if events := c.Journal.Events; c.Journal.Truncated && len(events) > 0 {
 		return " in the first " + seconds(events[len(events)-1].Time)
 	}
@@ -101,7 +101,7 @@ func (c *commitRun) reportNotShared(j *judge) {
 		"nodes (other than 0)%s, although %d replies could have. For example, %s. The nodes do not "+
 		"share commits, or do so too slowly for this run to show it, so a client that moves to "+
 		"another node would process messages again",
-		c.scope(), len(missed), oldestMissed(missed))
+		c.journalScopeText(), len(missed), oldestMissed(missed))
 }
 
 // reportLost judges a run in which no listing returned an offset above 0, the usual default.
@@ -113,7 +113,7 @@ func (c *commitRun) reportLost(j *judge) {
 		return
 	}
 	summary := fmt.Sprintf("list_committed_offsets never returned a committed offset above 0%s, "+
-		"although %d replies could have", c.scope(), len(missed))
+		"although %d replies could have", c.journalScopeText(), len(missed))
 	overdue := c.findMissed(c.maxReplyTime(), func(l *listing, _ string, req *commit) bool {
 		return req.node == l.node && req.offset > 0 &&
 			!wasKilledOrPaused(c.faults, req.node, req.sent, l.replied)
@@ -199,9 +199,9 @@ func (c *commitRun) compareWithCommits(l *listing) {
 		if offset <= 0 {
 			continue
 		}
-		c.listed = true
+		c.anyOffsetListed = true
 		if offset > l.localLimits[key] || committedElsewhere && !committedHere {
-			c.shared = true
+			c.anyOffsetShared = true
 		}
 	}
 }

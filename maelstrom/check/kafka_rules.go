@@ -21,12 +21,12 @@ func (k *kafkaRun) describe(i int) string {
 }
 
 // describeEvidence describes the operation that reported a message's offset, calling the message by name.
-func (k *kafkaRun) describeEvidence(entry kafkaEntry, name string) string {
+func (k *kafkaRun) describeEvidence(entry kafkaEntry, messageText string) string {
 	if k.Ops[entry.reportedBy].F == "send" {
-		return fmt.Sprintf("%s acknowledged %s at %s", k.node(entry.reportedBy), name, k.at(entry.reportedBy))
+		return fmt.Sprintf("%s acknowledged %s at %s", k.node(entry.reportedBy), messageText, k.at(entry.reportedBy))
 	}
 	return fmt.Sprintf("%s returned %s in a poll at %s",
-		k.node(entry.reportedBy), name, k.at(entry.reportedBy))
+		k.node(entry.reportedBy), messageText, k.at(entry.reportedBy))
 }
 
 func (entry kafkaEntry) String() string {

@@ -17,7 +17,7 @@ const settleTime = 2 * time.Second
 func checkProgress(ops *operations, j *judge) {
 	newRule := j.newDoubtRule
 	if ops.Simulated {
-		newRule = func(cases string) *rule { return j.newRule(cases) }
+		newRule = func(subject string) *rule { return j.newRule(subject) }
 	}
 	unserved, stopped, rejecting := newRule("requests"), newRule("nodes"), newRule("nodes")
 	writes := map[string][]int{} // the invocations, by node

@@ -15,14 +15,14 @@ import (
 // A txnRun holds the transactions of a history.
 type txnRun struct {
 	*operations
-	registers    bool
-	txns         []elle.Txn // the requested micro-operations, with the results of the reads
-	upstreamTxns []elle.Txn // the replies' micro-operations, even if they differ from the requests
-	invocations  []int      // the history index of each transaction's invocation
-	badRequests  []string   // reasons for operations that are not transactions (imported histories only)
-	badReplies   []string   // reasons for replies that do not match their request
-	garbled      bool       // a reply is not a transaction, or has a non-integer that no client sent
-	aliases      map[string]*alias
+	isRegisterWorkload bool
+	txns               []elle.Txn // the requested micro-operations, with the results of the reads
+	upstreamTxns       []elle.Txn // the replies' micro-operations, even if they differ from the requests
+	invocations        []int      // the history index of each transaction's invocation
+	badRequests        []string   // reasons for operations that are not transactions (imported histories only)
+	badReplies         []string   // reasons for replies that do not match their request
+	garbled            bool       // a reply is not a transaction, or has a non-integer that no client sent
+	aliases            map[string]*alias
 
 	opsBuf, fieldsBuf, listBuf [][]byte // reused by parseOps
 }
@@ -46,7 +46,7 @@ func checkTxnRegisters(ops *operations, j *judge) upstreamResult {
 }
 
 func newTxnRun(ops *operations, registers bool) *txnRun {
-	t := &txnRun{operations: ops, registers: registers, aliases: map[string]*alias{}}
+	t := &txnRun{operations: ops, isRegisterWorkload: registers, aliases: map[string]*alias{}}
 	for i := range ops.Invocations() {
 		t.addTxn(i)
 	}
@@ -123,7 +123,7 @@ func (t *txnRun) parseOps(value []byte, inRequest bool) (ops []elle.Op, ok bool)
 			if !ok {
 				return nil, false
 			}
-		case kind == `"append"` && !t.registers, kind == `"w"` && t.registers:
+		case kind == `"append"` && !t.isRegisterWorkload, kind == `"w"` && t.isRegisterWorkload:
 			op.Write, op.Value = true, t.toInt(t.fieldsBuf[2], inRequest)
 		default:
 			return nil, false
@@ -139,7 +139,7 @@ func (t *txnRun) parseReadResult(value []byte) (found []int, ok bool) {
 		return nil, true
 	}
 	t.listBuf = append(t.listBuf[:0], value)
-	if !t.registers {
+	if !t.isRegisterWorkload {
 		t.listBuf, ok = appendElements(t.listBuf[:0], value)
 		if !ok {
 			return nil, false
@@ -183,7 +183,7 @@ func (t *txnRun) replaceAliases(text string) string {
 func (t *txnRun) check(j *judge) upstreamResult {
 	j.newRule("replies", "other-answer").recordAll(t.badReplies)
 	j.markUnknown(t.badRequests...)
-	r, err := elle.Check(t.txns, elle.Options{Registers: t.registers, Models: t.models})
+	r, err := elle.Check(t.txns, elle.Options{Registers: t.isRegisterWorkload, Models: t.models})
 	if err != nil {
 		j.markUnknown(t.replaceAliases(err.Error()))
 		return upstreamResult{Unknown, edn.Of("error", t.replaceAliases(err.Error()))}
@@ -207,7 +207,7 @@ func (t *txnRun) check(j *judge) upstreamResult {
 }
 
 func (t *txnRun) newExplainer(txns []elle.Txn) elle.Explainer {
-	return elle.Explainer{Txns: txns, Registers: t.registers, Where: func(txn int) string {
+	return elle.Explainer{Txns: txns, Registers: t.isRegisterWorkload, Where: func(txn int) string {
 		return strings.TrimPrefix(t.node(t.invocations[txn]), "the node of ") + " at " +
 			t.at(t.invocations[txn])
 	}}
@@ -240,12 +240,12 @@ func (t *txnRun) upstream() upstreamResult {
 	if t.garbled || len(t.badRequests) > 0 {
 		return upstreamResult{Unknown, edn.Of("error", "a reply is not a transaction")}
 	}
-	r, err := elle.Upstream(t.upstreamTxns, elle.Options{Registers: t.registers, Models: t.models})
+	r, err := elle.Upstream(t.upstreamTxns, elle.Options{Registers: t.isRegisterWorkload, Models: t.models})
 	if err != nil {
 		return upstreamResult{Unknown, edn.Of("error", err.Error())}
 	}
 	valid := verdictOf(len(r.Bad) == 0)
-	if r.Empty && (valid == False || t.registers) {
+	if r.Empty && (valid == False || t.isRegisterWorkload) {
 		valid = False // for registers, Maelstrom treats even an empty graph as invalid
 	} else if r.Empty {
 		valid = Unknown

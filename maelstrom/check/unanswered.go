@@ -42,14 +42,14 @@ func (o *operations) checkUnanswered(j *judge) {
 		case lateReplies[node] > 0: // the reply arrived after the client's timeout
 			lateReplies[node]--
 		default:
-			requestType, kind := o.requestType(i), ""
+			requestType, ruleKey := o.requestType(i), ""
 			if anySucceeded {
-				kind = requestType
+				ruleKey = requestType
 			}
-			if rules[kind] == nil {
-				rules[kind] = j.newRule("requests", "unanswered")
+			if rules[ruleKey] == nil {
+				rules[ruleKey] = j.newRule("requests", "unanswered")
 			}
-			rules[kind].record(node,
+			rules[ruleKey].record(node,
 				"%s never replied to the %s request sent at %s, although no fault had occurred",
 				node, requestType, o.at(i))
 		}
