@@ -42,7 +42,7 @@ func (b balances) total() (sum int64) {
 	return sum
 }
 
-// A bankRun holds the requests and reads of a bank history.
+// A bankRun holds the money operations and the reads of a bank history.
 type bankRun struct {
 	*operations
 	moneyOps []*moneyOp // in order of their first invocation
@@ -71,7 +71,8 @@ type moneyOp struct {
 	rejectedAt []int // the completions that rejected it
 }
 
-// isAcked and isUnknown report the request's outcome at the end of the history.
+// isAcked and isUnknown report whether, at the end of the history, the request has been
+// acknowledged or still has no outcome.
 func (req *moneyOp) isAcked() bool   { return req.done >= 0 && !req.rejected }
 func (req *moneyOp) isUnknown() bool { return req.done < 0 }
 
@@ -99,7 +100,8 @@ func checkBank(ops *operations, j *judge) upstreamResult {
 	b.checkOverdrafts(overdrawn)
 	b.checkSettledOnce(settledTwice)
 	badReads := malformed.count + torn.count + overdrawn.count
-	if badReads+settledTwice.count == 0 { // otherwise those rules describe the bug more clearly
+	// Otherwise the rules above already describe the bug, and more clearly.
+	if badReads+settledTwice.count == 0 {
 		twoOutcomes := j.newRule("requests", "refused")
 		finals := j.newRule("final reads", "wrong-effect")
 		b.checkSingleOutcome(twoOutcomes)
@@ -110,13 +112,15 @@ func checkBank(ops *operations, j *judge) upstreamResult {
 	}
 	ops.requireFinal(j, "read", "final read")
 	b.requireEvidence(j)
-	// Upstream has no bank workload, so it gets our verdict.
+	// Upstream has no bank workload, so our own verdict also serves as the upstream verdict.
 	return upstreamResult{j.verdict(), b.resultFields(badReads)}
 }
 
 func newBankRun(ops *operations) *bankRun {
 	b := &bankRun{operations: ops, byID: map[string]*moneyOp{}}
-	for _, holdsPass := range []bool{true, false} { // holds go first, because other requests refer to them
+	// The first pass adds the holds, and the second pass adds the other requests, which may refer
+	// to a hold.
+	for _, holdsPass := range []bool{true, false} {
 		for i, op := range ops.Invocations() {
 			var v workload.BankValue
 			if op.F == "read" || (op.F == "hold") != holdsPass {
@@ -136,6 +140,7 @@ func newBankRun(ops *operations) *bankRun {
 			b.addAttempt(req, i)
 		}
 	}
+	// Drop the requests whose attempts all definitely failed.
 	b.moneyOps = slices.DeleteFunc(b.moneyOps, func(req *moneyOp) bool { return req.invoked < 0 })
 	slices.SortFunc(b.moneyOps, func(x, y *moneyOp) int { return cmp.Compare(x.invoked, y.invoked) })
 	return b
@@ -348,6 +353,7 @@ func (b *bankRun) checkFinalReads(violations *rule) {
 			continue
 		}
 		for i, f := range r.balances {
+			// Compare the posted balance first. If it is correct, compare the held amount.
 			got, field, want := f.Posted, "balance", posted[i]
 			if want.contains(got) {
 				got, field, want = f.Held, "held amount", held[i]
@@ -357,14 +363,14 @@ func (b *bankRun) checkFinalReads(violations *rule) {
 					"is wrong about account %d: its %s is %d, "+
 						"but the acknowledged requests result in %s",
 					i, field, got, want)
-				break // other accounts will be wrong too
+				break // report each read only once
 			}
 		}
 	}
 }
 
-// possibleFinalFunds returns the posted and held amounts that an account may have at the end of the
-// run.
+// possibleFinalFunds returns the sets of posted and held amounts that a correct bank could show for
+// an account at the end of the run.
 func (b *bankRun) possibleFinalFunds(account int) (posted, held intervals) {
 	initial := openingBalances()[account]
 	posted, held = intervals{{initial.Posted, initial.Posted}}, intervals{{initial.Held, initial.Held}}
@@ -381,8 +387,9 @@ func (b *bankRun) possibleFinalFunds(account int) (posted, held intervals) {
 }
 
 // markBankOpsSucceeded counts every kind of money operation as successful if the bank acknowledged
-// or rejected any of them. Some kinds are so rare, or so often rightly rejected, that a correct
-// bank may never acknowledge one.
+// or rejected at least one money operation. This relaxes the rule that each kind must succeed once.
+// Some kinds are so rare, or so often rejected for a good reason, that even a correct bank may
+// never acknowledge one.
 func markBankOpsSucceeded(ops *operations, succeeded map[string]bool) {
 	decided := false
 	for _, op := range ops.ClientOps() {

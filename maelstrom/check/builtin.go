@@ -10,8 +10,9 @@ import (
 	"dongne/maelstrom/rawjson"
 )
 
-// This file has the rules that go beyond the workloads. Chat and pay depend on them, so maelstrom
-// check applies them to the built-in nodes. No other command does.
+// This file has rules that are stricter than the workloads require. The chat and pay services
+// depend on these guarantees, so the command "maelstrom check" applies the rules to the built-in
+// nodes. No other command applies them.
 
 // checkCausalOrder verifies that a broadcast value never appears without its causes. The causes of
 // a value are the values that its node had returned in a read before the value was broadcast.
@@ -21,8 +22,8 @@ func checkCausalOrder(ops *operations, j *judge) {
 		causes  *big.Int // a set of indexes into broadcasts
 	}
 	var broadcasts []broadcast
-	indexOf := map[string]int{}       // by value
-	lastRead := map[string]*big.Int{} // by node
+	indexOf := map[string]int{}       // maps a value to its index in broadcasts
+	lastRead := map[string]*big.Int{} // by node, the set that its last read returned
 	for _, node := range ops.Nodes {
 		lastRead[node] = new(big.Int)
 	}
@@ -61,8 +62,9 @@ func checkCausalOrder(ops *operations, j *judge) {
 }
 
 // checkLoggedOnce verifies that no process writes the same command to two slots of the shared log.
-// That happens if a process does not recognize its own write after the reply was lost. The counter
-// ignores a repeated add, so only the log shows the bug. It also verifies the log's hash chain.
+// A process does that if the store's reply is lost, and it then fails to recognize its own write.
+// The counter node ignores a repeated add, so the bug is visible only in the log and not in the
+// reads. checkLoggedOnce also verifies the log's hash chain.
 func checkLoggedOnce(ops *operations, j *judge) {
 	type write struct {
 		writer  sharedlog.Writer
@@ -97,8 +99,9 @@ type writtenSlot struct {
 	node string
 }
 
-// writtenSlots returns the batches whose cas request the store applied, whether or not the reply
-// arrived.
+// writtenSlots returns the batches that were written to the shared log. A node writes a batch with
+// a cas request to the store. The batch counts as written once the store has sent cas_ok, whether
+// or not that reply arrived.
 func writtenSlots(events []history.Event) []writtenSlot {
 	type requestID struct{ node, msgID string }
 	proposed := map[requestID]json.RawMessage{}

@@ -13,8 +13,8 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// A Verdict is the result of a checker. The verdict of a run is the minimum of its checkers'
-// verdicts.
+// A Verdict is the result of a checker. Verdicts are ordered from False to True, and the verdict of
+// a run is the minimum of its checkers' verdicts.
 type Verdict uint8
 
 // False means that a guarantee was violated. Unknown means that the history allows no conclusion,
@@ -51,9 +51,10 @@ type Options struct {
 	Compat       bool    // use upstream's verdict, which misses some bugs (specification section 9)
 	Availability float64 // the minimum fraction of operations that must succeed, from 0 to 1
 	NemesisAsked bool    // the user requested faults
-	// Fresh requires a counter read to include every add that was acknowledged at least Staleness
-	// before it. Otherwise only the final reads must, because upstream's counters are eventually
-	// consistent, and staleness is only measured.
+	// If Fresh is set, every read of a counter must include each add that was acknowledged at least
+	// Staleness before the read. Otherwise only the final reads must include them, because
+	// upstream's counters are eventually consistent. Stale reads are then counted, but are not
+	// violations.
 	Fresh     bool
 	Staleness time.Duration
 	Models    []string // the consistency models for transactions; the default is strict-serializable
@@ -100,8 +101,8 @@ type upstreamResult struct {
 
 func (p upstreamResult) edn() edn.Map { return append(edn.Of("valid?", p.valid.EDN()), p.fields...) }
 
-// checkers maps each workload to its checker. A checker reports to the judge under our rules, and
-// returns the result under upstream's rules.
+// checkers maps each workload to its checker. A checker applies two sets of rules. It records
+// violations of our rules in the judge, and it returns the result of upstream's rules.
 var checkers = map[string]func(*operations, *judge) upstreamResult{
 	"echo":       checkEcho,
 	"unique-ids": checkUniqueIDs,

@@ -30,8 +30,8 @@ type counterRun struct {
 	reads []counterRead // the successful reads, in order of completion
 }
 
-// An addition is an add in a list, with the running totals of the positive and the negative deltas
-// up to and including it.
+// An addition is an entry in counterRun.invoked or counterRun.acked. It has the delta of one add,
+// and the running totals of the list's positive and negative deltas, up to and including this one.
 type addition struct {
 	at                   int // the index of its invocation or completion, depending on the list
 	delta                int64
@@ -76,7 +76,8 @@ func checkCounter(ops *operations, j *judge, growOnly bool) upstreamResult {
 	return upstream
 }
 
-// summary returns the final reads, and the sums that the selected verdict accepts.
+// summary returns the final reads and the acceptable sums. The sums follow upstream's rules if
+// Options.Compat is set, and our rules otherwise.
 func (c *counterRun) summary() *CounterSummary {
 	s := &CounterSummary{Expected: c.acceptableSums(c.compat).String()}
 	for _, r := range c.reads {
@@ -123,7 +124,7 @@ func appendAddition(adds []addition, at int, delta int64) []addition {
 	return append(adds, addition{at, delta, last.increases + max(delta, 0), last.decreases + min(delta, 0)})
 }
 
-// countBefore returns how many of the additions precede the index at in the history.
+// countBefore returns how many of the additions come before the given index in the history.
 func countBefore(adds []addition, index int) int {
 	return sort.Search(len(adds), func(i int) bool { return adds[i].at >= index })
 }
@@ -222,9 +223,9 @@ func (c *counterRun) checkFinalReadsAgree(violations *rule) {
 	}
 }
 
-// staleness returns the minimum age of a stale read, which is the time from the acknowledgment of
-// the first add that it may have missed to its invocation. firstMissing is that add's index in
-// c.acked. stale is false if the read could be fresh.
+// staleness returns the minimum age of a stale read. That is the time from the acknowledgment of
+// the first add that the read may have missed until the read's invocation. firstMissing is the
+// index of that add in c.acked. stale is false if the read could be fresh.
 func (c *counterRun) staleness(r counterRead) (age time.Duration, firstMissing int, stale bool) {
 	acked := countBefore(c.acked, r.invoked)
 	canInclude := func(count int) bool {
@@ -242,8 +243,10 @@ func (c *counterRun) staleness(r counterRead) (age time.Duration, firstMissing i
 	return c.Ops[r.invoked].Time - c.Ops[c.acked[firstMissing].at].Time, firstMissing, true
 }
 
-// checkStaleness checks how fresh the reads are, and returns the figures. It calls a read stale in a note
-// only if the run is otherwise valid, because the missing adds could also have been lost.
+// checkStaleness counts the stale reads, and returns the statistics for results.edn. If reads must
+// be fresh, it records a violation for each read that is too stale. Otherwise it only adds a note,
+// and only if the run is valid: in an invalid run, the missing adds could be lost and not just
+// late.
 func (c *counterRun) checkStaleness(j *judge) edn.Map {
 	violations := j.newRule("reads")
 	count := 0
@@ -321,8 +324,9 @@ func (c *counterRun) upstream() upstreamResult {
 	}
 }
 
-// acceptableSums returns the sums of all acknowledged adds and any of those whose outcome is unknown.
-// With withRejected, an add that got a definite error reply also counts as unknown, as in upstream.
+// acceptableSums returns the possible sums of all acknowledged adds plus any subset of the adds
+// whose outcome is unknown. If withRejected is set, an add that got a definite error reply also
+// counts as unknown, as it does in upstream.
 func (c *counterRun) acceptableSums(withRejected bool) intervals {
 	sums := intervals{{c.ackedSum(), c.ackedSum()}}
 	for i, op := range c.Invocations() {

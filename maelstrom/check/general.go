@@ -16,12 +16,13 @@ import (
 
 // This file has the checks that apply to all workloads.
 
-// opCounts counts the clients' operations.
+// opCounts counts the clients' operations. The maps are keyed by the kind of operation, such as
+// "read", which Jepsen calls the function (history.Op.F).
 type opCounts struct {
 	invoked   int
 	all       completionCounts
 	byF       map[string]*completionCounts
-	succeeded map[string]bool // by F, whether any operation succeeded; see also markBankOpsSucceeded
+	succeeded map[string]bool // whether any operation of the kind succeeded; see markBankOpsSucceeded
 }
 
 // completionCounts counts completions, indexed by history.Type.
@@ -40,7 +41,7 @@ func countOps(ops *operations) opCounts {
 			c.byF[op.F] = &completionCounts{}
 		}
 		c.byF[op.F][op.Type]++
-		// kafka's clients crash on purpose.
+		// The kafka workload crashes its clients on purpose, so a crash counts as a success.
 		c.succeeded[op.F] = c.succeeded[op.F] || op.Type == history.OK || op.F == "crash"
 		c.all[op.Type]++
 	}
@@ -50,18 +51,19 @@ func countOps(ops *operations) opCounts {
 	return c
 }
 
-// A lin-kv cas expects one of five values, so with fewer than minCASAttempts attempts, all of them
-// may fail by chance.
+// A cas in the lin-kv workload expects a random one of five values, so it usually fails. With fewer
+// than minCASAttempts attempts, all of them might fail by chance.
 const minCASAttempts = 40
 
-// mayFailByChance reports whether there were too few attempts of f to expect a success. It counts
-// the definite failures, or all completions if there are none.
+// mayFailByChance reports whether there were too few operations of kind f to expect a success. As
+// attempts, it counts the definite failures, or all completions if there is no definite failure.
 func (c completionCounts) mayFailByChance(f string) bool {
 	return f == "cas" && cmp.Or(c[history.Fail], c.total()) < minCASAttempts
 }
 
 // requireSuccess requires every kind of operation to succeed at least once, unless another rule
-// already explains the failures. If faults were requested, the verdict is only unknown.
+// already explains the failures. If faults were requested, they may have caused the failures, so a
+// violation makes the verdict unknown and not invalid.
 func (c opCounts) requireSuccess(faultsRequested bool, j *judge) {
 	var attempts []string
 	for _, f := range slices.Sorted(maps.Keys(c.byF)) {
@@ -116,8 +118,9 @@ func (o *operations) countOutcomes() Outcomes {
 	return c
 }
 
-// addFindings turns protocol violations into reasons, and legal findings into notes. Findings with
-// the same cause are reported once.
+// addFindings reports what the harness found while the nodes ran. A finding that violates the
+// protocol makes the run invalid, and a legal finding becomes a note. Findings with the same cause
+// are reported once.
 func (j *judge) addFindings(run *history.Run) {
 	rules := map[string]*rule{}
 	var legal []*rule
@@ -160,7 +163,8 @@ func findingEDN(f history.Finding) any {
 	return edn.Of("node", f.Node, "kind", edn.Keyword(f.Kind), "text", f.Text, "time", int64(f.Time))
 }
 
-// checkFaultExposure counts the operations that overlapped a fault, and reports faults that had no effect.
+// checkFaultExposure counts the operations that overlapped a fault, and returns the counts for
+// results.edn. It also tells the judge if the faults had no effect.
 func checkFaultExposure(ops *operations, faultsRequested bool, j *judge) edn.Map {
 	during, outside := 0, 0
 	for i, op := range ops.Invocations() {

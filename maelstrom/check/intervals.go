@@ -12,8 +12,9 @@ type intervals []interval
 
 type interval struct{ low, high int64 }
 
-// maxIntervals limits the size of a set. Further ranges are merged, which makes the check more
-// lenient. Single-digit deltas stay far below the limit.
+// maxIntervals limits the number of ranges in a set. Any further ranges are merged into the last
+// one, so the set grows and the check becomes more lenient. The workloads' deltas have a single
+// digit, so their sums stay far below the limit.
 const maxIntervals = 10_000
 
 // unionShifted returns the union of v and v.shifted(delta). It merges adjacent ranges.

@@ -35,12 +35,14 @@ func (j *judge) attach(name, title string, content []byte) {
 	j.attachments = append(j.attachments, Attachment{name, title, content})
 }
 
-// A rule collects its violations, and reports the first one with their number and nodes.
+// A rule collects the violations of one requirement. It reports them as one reason, which describes
+// the first violation and gives the number of violations and the nodes involved.
 //
 // A reason starts with what happened, and gives the evidence after a colon. Package shrink
-// recognizes a failure by the words before the colon, so these must not vary with the evidence.
+// recognizes a failure by the words before the colon, so these words must not vary with the
+// evidence.
 type rule struct {
-	names       []string // see Rules
+	names       []string // the names under which Results.Broken lists the rule
 	subject     string   // a plural noun for the violating items, such as "reads"; empty for events
 	firstReason string
 	count       int
@@ -94,7 +96,9 @@ func compareNodeNames(a, b string) int {
 	return cmp.Or(cmp.Compare(len(a), len(b)), strings.Compare(a, b))
 }
 
-// newRule returns a new rule whose violation makes the run invalid.
+// newRule returns a new rule whose violation makes the run invalid. The subject is a plural noun
+// for the things that can violate it, such as "reads", or "" if there is no suitable noun. The
+// names identify the rule in Results.Broken.
 func (j *judge) newRule(subject string, names ...string) *rule {
 	j.rules = append(j.rules, &rule{subject: subject, names: names})
 	return j.rules[len(j.rules)-1]
@@ -121,7 +125,8 @@ func (j *judge) note(format string, args ...any) {
 	j.notes = append(j.notes, withPeriod(fmt.Sprintf(format, args...)))
 }
 
-// noteRule adds a note about a named rule that the run suggests, but does not prove, is broken.
+// noteRule adds a note about the named rule. Use it when the run suggests, but does not prove, that
+// the rule is broken.
 func (j *judge) noteRule(name, format string, args ...any) {
 	j.notedRules = append(j.notedRules, name)
 	j.note(format, args...)
@@ -156,8 +161,8 @@ func (j *judge) verdict() Verdict {
 	return True
 }
 
-// reasons returns why the verdict is not True. If the run is invalid, it omits the reasons for
-// Unknown, because the violations usually cause them.
+// reasons returns why the verdict is not True. If the run is invalid, it omits the reasons for an
+// Unknown verdict, because those are usually consequences of the violations.
 func (j *judge) reasons() []string {
 	if lines := describeViolated(j.rules); len(lines) > 0 {
 		return lines

@@ -73,8 +73,8 @@ type kafkaBatch struct {
 
 // checkKafka applies the rules of jepsen/tests/kafka.clj: offsets and messages correspond one to
 // one, and no message is lost, skipped, repeated, or stored after its send was rejected. It also
-// requires every node to return every message in the end, to return none that was never sent, and
-// to keep committed offsets.
+// requires every node to return every message in the end, to return no message that was never sent,
+// and to retain committed offsets.
 func checkKafka(ops *operations, j *judge) upstreamResult {
 	k := newKafkaRun(ops, j.newRule("operations"))
 	k.checkConflicts(j.newRule("offsets", "conflict"))
@@ -159,7 +159,8 @@ func (l *kafkaLog) messageFor(value json.RawMessage) *kafkaMessage {
 	return m
 }
 
-// addEntry records that an operation reported the message at the given offset.
+// addEntry records that the operation that completed at index reportedBy found the message at the
+// given offset.
 func (m *kafkaMessage) addEntry(offset int64, reportedBy int) kafkaEntry {
 	entry := kafkaEntry{m, offset, reportedBy}
 	if slices.ContainsFunc(m.entries, func(known kafkaEntry) bool { return known.offset == offset }) {
@@ -245,7 +246,8 @@ func (k *kafkaRun) requireEvidence(j *judge) {
 	}
 }
 
-// noteCrashes explains the unknown outcomes that even a correct node has.
+// noteCrashes adds a note to explain that the workload's deliberate client crashes count as unknown
+// outcomes, so that even a correct node has some.
 func (k *kafkaRun) noteCrashes(j *judge) {
 	crashes := 0
 	for _, op := range k.ClientOps() {

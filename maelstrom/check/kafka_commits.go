@@ -11,8 +11,8 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// A rule or note about committed offsets needs this much evidence, so that a short or unlucky run
-// is not blamed.
+// A violation or a note about committed offsets requires at least this much evidence, so that a
+// correct node is not blamed after a short or unlucky run.
 const (
 	minMissedCommits = 3           // replies that omit a commit
 	minCommitAge     = time.Second // the fault-free time from the commit to the listing, for a note
@@ -81,7 +81,8 @@ func checkCommits(ops *operations, j *judge) {
 	}
 }
 
-// journalScopeText returns the words that limit a statement to the part of the run that the journal covers.
+// journalScopeText returns a phrase such as " in the first 5 s" if the journal was truncated, and
+// "" if the journal covers the whole run.
 func (c *commitRun) journalScopeText() string {
 	if events := c.Journal.Events; c.Journal.Truncated && len(events) > 0 {
 		return " in the first " + seconds(events[len(events)-1].Time)
@@ -89,7 +90,8 @@ func (c *commitRun) journalScopeText() string {
 	return ""
 }
 
-// reportNotShared judges a run in which nodes only returned the commits that they had received.
+// reportNotShared handles a run in which each node returned only the offsets that were committed on
+// that node. It adds a note if there is enough evidence.
 func (c *commitRun) reportNotShared(j *judge) {
 	missed := c.findMissed(minCommitAge, func(l *listing, key string, req *commit) bool {
 		return req.node != l.node && req.offset > l.localLimits[key]
@@ -104,7 +106,8 @@ func (c *commitRun) reportNotShared(j *judge) {
 		c.journalScopeText(), len(missed), oldestMissed(missed))
 }
 
-// reportLost judges a run in which no listing returned an offset above 0, the usual default.
+// reportLost handles a run in which no listing returned an offset above 0. Nodes usually return 0
+// for a key without a commit, so that offset proves nothing.
 func (c *commitRun) reportLost(j *judge) {
 	missed := c.findMissed(minCommitAge, func(_ *listing, _ string, req *commit) bool {
 		return req.offset > 0
@@ -153,7 +156,8 @@ func newCommitRun(ops *operations) *commitRun {
 		if err := json.Unmarshal(e.Body, &body); err != nil {
 			continue // the client reports a malformed reply
 		}
-		// A node may forward a request in the client's name, so only its first copy counts.
+		// A node may forward a request with the client as its source, so the journal can contain
+		// the same request twice. Only the first copy counts.
 		request, reply := requestID{e.Src, body.MsgID}, requestID{e.Dest, body.InReplyTo}
 		switch {
 		case body.Type == "commit_offsets" && commits[request] == nil:
@@ -179,10 +183,12 @@ func newCommitRun(ops *operations) *commitRun {
 	return c
 }
 
-// compareWithCommits records what a listing shows about the commits that were sent before its reply.
+// compareWithCommits compares a listing with the commits that were sent before its reply. It sets
+// c.anyOffsetListed, c.anyOffsetShared and l.localLimits.
 //
-// The local limit of a key is the highest offset that the node can return from its own commits.
-// That is one more than the highest of them, because a node may return the next offset to read.
+// The local limit of a key is the highest offset that the node could return if it knew only the
+// commits that were sent to it. The limit is one more than the highest of those commits, because a
+// node may return the next offset to read.
 func (c *commitRun) compareWithCommits(l *listing) {
 	l.localLimits = map[string]int64{}
 	for _, key := range l.keys {
@@ -206,8 +212,9 @@ func (c *commitRun) compareWithCommits(l *listing) {
 	}
 }
 
-// findMissed returns, for each listing, the oldest matching commit that was acknowledged at least
-// minAge before it. Only the time since the last fault counts.
+// findMissed returns, for each listing, the oldest commit that satisfies matches and was
+// acknowledged at least minAge before the listing. Only the time since the last fault counts toward
+// a commit's age.
 func (c *commitRun) findMissed(
 	minAge time.Duration, matches func(*listing, string, *commit) bool,
 ) []missedCommit {

@@ -26,13 +26,13 @@ const (
 )
 
 // attachLogDrawings draws each log that has a message at several offsets, several messages at one
-// offset, or an acknowledged message that no poll returned. Like upstream, it puts the files in
-// orders/.
+// offset, or an acknowledged message that no poll returned. Like upstream, it puts the files in the
+// directory "orders".
 func (k *kafkaRun) attachLogDrawings(j *judge) {
 	drawn := 0
 	for _, log := range k.sortedLogs() {
 		anomalous := k.anomalousOffsets(log)
-		name := url.PathEscape(log.key) // the key may come from a node's reply
+		name := url.PathEscape(log.key) // the key may come from a node's reply, so escape it
 		if len(anomalous) == 0 || drawn == maxDrawnLogs || len(name) > maxFileNameBytes {
 			continue
 		}
@@ -76,6 +76,7 @@ func (k *kafkaRun) drawLog(log *kafkaLog, anomalous []int) []byte {
 	table := svgTable{}
 	for column, offset := range offsets {
 		i, _ := slices.BinarySearch(log.offsets, offset)
+		// Row -1 is the header.
 		table.cell(column, -1, fmt.Sprint(offset), "head", slices.Contains(anomalous, i))
 	}
 	table.text(4, -1, "offset", "head")
@@ -106,7 +107,7 @@ func (k *kafkaRun) observations(log *kafkaLog, anomalous []int) (rows []observat
 		for _, entry := range log.byOffset[log.offsets[i]] {
 			listed := slices.ContainsFunc(rows, func(r observation) bool { return r.done == entry.sendDone })
 			if k.isAcked(entry.kafkaMessage) && !listed {
-				// addSend has validated it.
+				// addSend has already parsed this value, so there is no error.
 				_, stored, _ := workload.ReadSend(k.Ops[entry.sendDone].Value, true)
 				rows = append(rows, observation{
 					entry.sendDone, []kafkaEntry{{entry.kafkaMessage, stored.Offset, entry.sendDone}},

@@ -20,7 +20,8 @@ func (k *kafkaRun) describe(i int) string {
 	return fmt.Sprintf("%s's %s at %s", k.node(i), k.Ops[i].F, k.at(i))
 }
 
-// describeEvidence describes the operation that reported a message's offset, calling the message by name.
+// describeEvidence describes the operation that reported a message's offset. The sentence uses
+// messageText to refer to the message.
 func (k *kafkaRun) describeEvidence(entry kafkaEntry, messageText string) string {
 	if k.Ops[entry.reportedBy].F == "send" {
 		return fmt.Sprintf("%s acknowledged %s at %s", k.node(entry.reportedBy), messageText, k.at(entry.reportedBy))
@@ -138,7 +139,7 @@ func (m *kafkaMessage) firstIndex() int {
 }
 
 // checkFinalPolls finds messages that other polls returned but that a node's final polls lack.
-// Upstream misses this, because it combines the polls of all nodes.
+// Upstream does not detect this, because it combines the polls of all nodes.
 func (k *kafkaRun) checkFinalPolls(violations *rule) {
 	polledByNode := map[string]map[*kafkaMessage]bool{}
 	for _, poll := range k.polls {
@@ -161,7 +162,8 @@ func (k *kafkaRun) checkFinalPolls(violations *rule) {
 		}
 		var missing []string
 		k.forEachMessage(func(m *kafkaMessage) {
-			// A polled message is required if it was polled or acknowledged before the final phase.
+			// A final poll must return a message if some poll returned it, and if it was polled or
+			// acknowledged before the final phase.
 			required := m.firstPoll >= 0 &&
 				(m.firstPoll < k.finalStart || k.isAcked(m) && m.sendDone < k.finalStart)
 			if required && !polledByNode[node][m] {
@@ -176,8 +178,8 @@ func (k *kafkaRun) checkFinalPolls(violations *rule) {
 	}
 }
 
-// positions holds the last entry that each process has sent or received in each log, since it was
-// assigned that log.
+// positions records, for each process and log, the last entry that the process has sent or received
+// since the log was assigned to it.
 type positions map[int]map[*kafkaLog]kafkaEntry
 
 // advance sets the position of a process to entry, and returns its previous position in that log,
@@ -191,7 +193,8 @@ func (pos positions) advance(process int, entry kafkaEntry) (previous kafkaEntry
 	return previous, ok
 }
 
-// assign forgets the positions in the logs that the assign operation op does not list.
+// assign handles an assign operation, which lists the keys that a process reads from now on. It
+// forgets the process's positions in all other logs.
 func (pos positions) assign(op *history.Op) {
 	var keys []string
 	json.Unmarshal(op.Value, &keys) // the harness generated the value
@@ -238,8 +241,9 @@ func (entry kafkaEntry) entriesUntil(next kafkaEntry) (entries []kafkaEntry) {
 	return entries
 }
 
-// recordBadStep records that a client received b directly after a, although b does not follow a in the log.
-// If either offset is ambiguous, another rule reports that instead.
+// recordBadStep records that a client received b directly after a, although b does not follow a in
+// the log. If either offset is ambiguous, it records only the anomaly for upstream's results,
+// because another of our rules reports the violation.
 func (k *kafkaRun) recordBadStep(
 	kind string, a, b kafkaEntry, samePoll bool, violations *rule, problem string,
 ) {

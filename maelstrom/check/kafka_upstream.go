@@ -22,9 +22,9 @@ func (k *kafkaRun) addAnomaly(kind string, entries []kafkaEntry, ops ...int) {
 	k.anomalies[kind] = append(k.anomalies[kind], anomaly{entries, ops})
 }
 
-// upstream returns the result of Jepsen's checker. Each operation sends only one message, so just
-// one of Jepsen's cycles is possible: a poll that completes before a message that it returned was
-// sent.
+// upstream returns the result of Jepsen's checker. That checker also looks for dependency cycles.
+// Each of our operations sends only one message, so only one kind of cycle is possible, and
+// checkPhantoms has found it: a poll returns a message before that message is sent.
 func (k *kafkaRun) upstream() upstreamResult {
 	if problem := k.upstreamException(); problem != "" {
 		return upstreamResult{Unknown, edn.Of("error", problem)}
@@ -82,7 +82,8 @@ func (k *kafkaRun) anomalyEDN(kind string, f anomaly) edn.Map {
 		return edn.Of("key", a.log.key, "value", value(a), "index", a.firstIndex(),
 			"max-read-index", b.firstIndex(), "writer", ops[0], "max-read", ops[1])
 	}
-	skipped := append(edn.Vector(nil), vector(a.entriesUntil(b), value)...) // null in results.json if empty
+	// Nil if empty, which results.json shows as null.
+	skipped := append(edn.Vector(nil), vector(a.entriesUntil(b), value)...)
 	return edn.Of("key", a.log.key, "values", vector(f.entries, value), "delta", b.index-a.index,
 		"skipped", skipped, "ops", ops)
 }

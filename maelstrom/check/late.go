@@ -9,10 +9,12 @@ import (
 	"dongne/maelstrom/history"
 )
 
-const lateMessageRatio = 10 // up to one late message in this many barely affects the latencies
+// The latencies are barely affected as long as at most one in lateMessageRatio messages is late.
+const lateMessageRatio = 10
 
-// addRunConditions reports limits of the run that are not the nodes' fault: an interruption, or a
-// machine that was too slow. Lag is noted only if it can affect a result that is judged.
+// addRunConditions reports problems of the run that are not the nodes' fault: an interruption, or a
+// machine that was too slow. It notes a slow machine only if the harness's delays could have
+// affected the latency targets, a timeout or the staleness check.
 func (j *judge) addRunConditions(ops *operations) {
 	if ops.Interrupted {
 		j.markUnknown(fmt.Sprintf("the run was interrupted after %s, so its results are incomplete",

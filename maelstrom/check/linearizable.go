@@ -11,10 +11,10 @@ import (
 // They are if some order of them explains every reply and respects real-time order.
 //
 // The search makes one pass over the history, and keeps the set of all possible configurations. It
-// linearizes an access as late as it can, which is at the access's completion, or when another
-// access that completes needs its write. This is the just-in-time linearization of Lowe, "Testing
-// for linearizability" (2017). It is exponential only in the number of concurrent accesses, and it
-// identifies the first reply that no order explains.
+// linearizes an access as late as it can: at the access's completion, or earlier if another access
+// completes and depends on the value that the first one writes. This is the just-in-time
+// linearization of Lowe, "Testing for linearizability" (2017). It is exponential only in the number
+// of concurrent accesses, and it identifies the first reply that no order explains.
 
 // neverCompleted is the completion index of an access whose outcome is unknown.
 const neverCompleted = math.MaxInt
@@ -66,16 +66,18 @@ type config struct {
 
 // A linearization is the state of the search at one point in the history.
 type linearization struct {
-	open, unknown uint64 // bit masks of the slots in use, and of those that never complete
+	open, unknown uint64 // bit masks: the slots in use, and the slots whose access never completes
 	accesses      [maxOpenAccesses]*access
-	// For an unknown outcome, the identical earlier ones, which are applied first.
+	// For the slot of an access with an unknown outcome, earlierEqual is the bit mask of the
+	// identical accesses with an unknown outcome that were invoked earlier. They are
+	// interchangeable, so the search applies them only in the order of invocation.
 	earlierEqual [maxOpenAccesses]uint64
 	configs      []config
 }
 
-// firstNonlinearizable returns the first access whose reply no order explains together with all
-// earlier replies, or nil if there is none. If the search exceeds its limits, it returns the access
-// at which it stopped.
+// firstNonlinearizable returns the first access whose reply is inconsistent with the earlier
+// replies in every possible order, or nil if there is none. If the search exceeds its limits, it
+// returns the access at which it stopped.
 func firstNonlinearizable(accesses []*access) (*access, searchResult) {
 	l := newLinearization()
 	for _, event := range sortedEvents(accesses) {
@@ -88,10 +90,10 @@ func firstNonlinearizable(accesses []*access) (*access, searchResult) {
 
 func newLinearization() *linearization { return &linearization{configs: []config{{}}} }
 
-// recentAccesses returns the accesses that lead up to the culprit's completion, and the register's
-// value before them. It returns at least minCount accesses if possible, and starts at a point where
-// the value is certain. Earlier accesses with an unknown outcome are included if they may still
-// take effect.
+// recentAccesses returns the accesses that lead up to the completion of culprit, which is the
+// access that firstNonlinearizable found. It also returns the register's value before them. It
+// returns at least minCount accesses if possible, and starts at a point where the value is certain.
+// Earlier accesses with an unknown outcome are included if they may still take effect.
 func recentAccesses(accesses []*access, culprit *access, minCount int) (value int, recent []*access) {
 	accesses = slices.DeleteFunc(slices.Clone(accesses), func(a *access) bool {
 		return a.invoked > culprit.done
@@ -118,7 +120,7 @@ func recentAccesses(accesses []*access, culprit *access, minCount int) (value in
 			certain, open, first = l.configs[0], l.open, numInvoked
 		}
 	}
-	// Each pass of a loop like this one visits the lowest set bit, and then clears it.
+	// Visit the set bits, from the lowest one up. "rest &= rest - 1" clears the lowest set bit.
 	for rest := open &^ certain.applied; rest != 0; rest &= rest - 1 {
 		recent = append(recent, l.accesses[bits.TrailingZeros64(rest)])
 	}
@@ -226,8 +228,9 @@ func (l *linearization) applyReads(p config) config {
 	return p
 }
 
-// addConfig adds p unless an existing configuration makes it redundant. One does if it has the same
-// value, and p differs only by having applied more accesses with an unknown outcome.
+// addConfig adds p unless it is redundant. It is redundant if an existing configuration has the
+// same value, and p differs from that configuration only by having applied more accesses with an
+// unknown outcome.
 func (l *linearization) addConfig(p config) {
 	for _, q := range l.configs {
 		onlyInQ, onlyInP := q.applied&^p.applied, p.applied&^q.applied

@@ -26,7 +26,8 @@ type linKVRun struct {
 type register struct {
 	key      []byte
 	accesses []*access
-	// The remaining fields are the result of the check, which ignores rejected accesses.
+	// The remaining fields are the result of the linearizability check, which ignores rejected
+	// accesses.
 	result         searchResult
 	culprit        *access // the first reply that no order explains, or nil
 	possibleValues []int   // the values that the key could have had at the culprit
@@ -34,7 +35,8 @@ type register struct {
 
 // checkLinKV requires every key to be linearizable. An operation with an unknown outcome may take
 // effect at any time after its invocation, or never. A failed operation has no effect, and an
-// unwritten key is null. If an error reply implies a value that is impossible, it only adds a note.
+// unwritten key is null. An error reply such as key-does-not-exist also implies something about the
+// value. If that cannot be true, checkLinKV adds a note but no violation.
 func checkLinKV(ops *operations, j *judge) upstreamResult {
 	l := newLinKVRun(ops)
 	violations := j.newRule("keys", "not-linearizable")
@@ -70,8 +72,8 @@ func checkLinKV(ops *operations, j *judge) upstreamResult {
 	return l.upstream()
 }
 
-// upstream returns the result of Knossos. It accepts null as the result of any read, so it passes
-// some keys that our rules reject.
+// upstream returns the result of Knossos, upstream's linearizability checker. Knossos accepts null
+// as the result of any read, so it passes some keys that our rules reject.
 func (l *linKVRun) upstream() upstreamResult {
 	valid, results, failures := True, edn.Map{}, edn.Vector{}
 	for _, r := range l.keys {
@@ -209,7 +211,7 @@ func (r *register) without(exclude func(*access) bool) *register {
 }
 
 // valuesPossibleAt returns the values that a read in the culprit's place could have returned, given
-// all earlier replies.
+// all earlier replies. It returns nil if there are too many values to try.
 func (l *linKVRun) valuesPossibleAt(r *register, culprit *access) (values []int) {
 	if len(l.values) > maxCandidateValues {
 		return nil
@@ -229,7 +231,7 @@ func (l *linKVRun) valuesPossibleAt(r *register, culprit *access) (values []int)
 func (l *linKVRun) describeCulprit(culprit *access, possibleValues []int) string {
 	op := &l.Ops[culprit.done]
 	request, outcome := op.F, "succeeded"
-	if op.F == "cas" && culprit.kind != accessRead { // otherwise the key did not exist
+	if op.F == "cas" && culprit.kind != accessRead { // a cas on a missing key counts as a read
 		request = fmt.Sprintf("cas from %s to %s", l.valueText(culprit.from), l.valueText(culprit.to))
 	}
 	switch {

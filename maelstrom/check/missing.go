@@ -5,7 +5,8 @@ import "encoding/json"
 // Missing is a value that a read of a set or a counter should have returned, but did not.
 type Missing struct {
 	Node string
-	// Value is the missing element. For a counter, it is the nearest correct sum minus the result.
+	// Value is the missing element. For a counter, it is the missing amount: the nearest correct
+	// sum minus the value that the read returned.
 	Value json.RawMessage
 	Read  int // index in the history of the read's completion
 }

@@ -14,7 +14,7 @@ import (
 // operations holds a run's history, and the derived data and options that all checkers need.
 type operations struct {
 	*history.Run
-	partner      []int           // the result of history.Completions
+	partner      []int           // maps an invocation's index to its completion's and back, or to -1
 	faults       []history.Fault // only the faults that affected a node or a link
 	fresh        bool            // Options.Fresh
 	maxStaleness time.Duration   // Options.Staleness
@@ -34,8 +34,8 @@ func (o *operations) isFaultFreeUntil(until time.Duration) bool {
 	return len(o.faults) == 0 || until < o.faults[0].From
 }
 
-// faultFreeSince returns when the last fault before the given time ended: 0 if there was none, and the
-// time itself if a fault is active.
+// faultFreeSince returns when the last fault before the given time ended. It returns 0 if there was
+// no such fault, and the given time if a fault is still active then.
 func (o *operations) faultFreeSince(at time.Duration) time.Duration {
 	var since time.Duration
 	for _, f := range o.faults {
@@ -61,8 +61,9 @@ func (o *operations) node(i int) string {
 // at formats the time of the history's entry i for a reason.
 func (o *operations) at(i int) string { return seconds(o.Ops[i].Time) }
 
-// recordOpViolation records that the operation at index i, of the given name, breaks a rule. The
-// reason starts with its node and time: "n1's read at 3 s ".
+// recordOpViolation records that the operation at index i breaks the rule r. The reason starts with
+// the node, the given name of the operation and the time, as in "n1's read at 3 s", and continues
+// with the formatted text.
 func (o *operations) recordOpViolation(r *rule, i int, name, format string, args ...any) {
 	r.record(o.node(i), "%s's %s at %s %s", o.node(i), name, o.at(i), fmt.Sprintf(format, args...))
 }
@@ -99,9 +100,10 @@ func (o *operations) describeFailure(done int) string {
 	}
 }
 
-// requireFinal reports the nodes on which no final operation f succeeded, calling it by the given
-// name. An error reply in a run without faults is invalid. A timeout only makes the verdict unknown,
-// because a busy machine can cause it, except in a simulation.
+// requireFinal reports the nodes on which no final operation of kind f succeeded. The reasons refer
+// to the operation by the given name, such as "final read". In a run without faults, an error reply
+// makes the run invalid. A timeout only makes the verdict unknown, because a busy machine can cause
+// it. A simulation does not depend on the machine, so there a timeout is invalid too.
 func (o *operations) requireFinal(j *judge, f, name string) {
 	faultFree := len(o.faults) == 0 && o.Journal.Dropped == 0
 	failed := j.newRule(name + "s")
@@ -134,8 +136,8 @@ func (o *operations) requireFinal(j *judge, f, name string) {
 	}
 }
 
-// findFinal returns the invocation of a successful final operation f on the node. If none
-// succeeded, it returns the last attempt, or -1 if there was no attempt.
+// findFinal returns the index of the invocation of a successful final operation of kind f on the
+// node. If none succeeded, it returns the last attempt, or -1 if there was no attempt.
 func (o *operations) findFinal(node, f string) (invoked int, isOK bool) {
 	invoked = -1
 	for i, op := range o.Invocations() {

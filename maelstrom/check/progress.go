@@ -11,9 +11,10 @@ import (
 // settleTime is how long a node may need after a fault to retry and catch up.
 const settleTime = 2 * time.Second
 
-// checkProgress verifies that the nodes work while nothing is wrong, because a node that rejects
-// everything breaks no safety rule. In a simulation, a violation is invalid. With real processes it
-// makes the verdict unknown, because a busy machine can cause it.
+// checkProgress verifies that the nodes serve requests while no fault is active. Without this
+// check, a node that rejects everything would pass, because it breaks no safety rule. In a
+// simulation, a violation makes the run invalid. With real processes it only makes the verdict
+// unknown, because a busy machine can cause it.
 func checkProgress(ops *operations, j *judge) {
 	newRule := j.newDoubtRule
 	if ops.Simulated {
@@ -41,7 +42,7 @@ func checkProgress(ops *operations, j *judge) {
 		})
 		failed := slices.DeleteFunc(slices.Clone(nodeWrites), ops.isDecided)
 		if len(afterFaults) > 0 && !slices.ContainsFunc(afterFaults, ops.succeeded) {
-			// Prefer an example that failed for a reason other than a ledger's decision.
+			// As the example, prefer a write that was not simply rejected by the bank.
 			example := afterFaults[max(0, slices.IndexFunc(afterFaults, func(i int) bool {
 				return !ops.isDecided(i)
 			}))]
@@ -68,8 +69,8 @@ func (o *operations) isUndisturbed(i int) bool {
 	})
 }
 
-// isDecided reports whether the operation invoked at i succeeded, or was rejected by the ledger
-// because of another payment.
+// isDecided reports whether the operation invoked at i succeeded, or is a bank request that was
+// rejected for a normal reason, such as missing funds or a conflict with another payment.
 func (o *operations) isDecided(i int) bool {
 	reason := o.Ops[o.partner[i]].Error.Name
 	return o.succeeded(i) || o.Workload == "bank" && (reason == bankRejection || reason == "txn-conflict")

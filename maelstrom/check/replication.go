@@ -11,11 +11,13 @@ import (
 // run does not get one.
 const (
 	minMissedReads = 20 // reads that could have returned another node's write
-	// The fault-free time that at least one of them left for replication.
+	// At least one of those reads must come this long after the write, not counting time before a
+	// fault ended.
 	minMissedAge = 500 * time.Millisecond
 )
 
-// A missedWrite is a read of a key whose latest acknowledged write went to another node.
+// A missedWrite describes a read that should have seen another node's write: the latest write of
+// the key was acknowledged by a different node than the one that served the read.
 type missedWrite struct {
 	key, writer, reader int           // writer and reader are indexes of transactions
 	age                 time.Duration // the fault-free time from the acknowledgment to the read
@@ -69,7 +71,7 @@ func (t *txnRun) readAcrossNodes() bool {
 }
 
 // missedWrites counts the reads, outside of faults, of a key whose latest write had been
-// acknowledged by another node. It also returns the one that left the most time for replication.
+// acknowledged by another node. It also returns the read that left the most time for replication.
 func (t *txnRun) missedWrites() (count int, oldest missedWrite) {
 	latest := map[int]int{} // key → the last transaction invoked that writes it
 	for i, txn := range t.txns {

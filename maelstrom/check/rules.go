@@ -2,7 +2,8 @@ package check
 
 import "slices"
 
-// Rules returns the names of the rules that have a mutant. mutant.Mutant describes them.
+// Rules returns the names of the rules that have a mutant, which is a node with a deliberate bug
+// that the rule must catch. The documentation of mutant.Mutant describes the rules.
 func Rules() []string {
 	return []string{
 		"G-nonadjacent-item", "G-single-item", "G-single-item-realtime", "G0", "G1a", "G1b", "G1c",

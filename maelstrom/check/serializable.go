@@ -11,11 +11,11 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// This file checks whether a bank's history is strictly serializable. It is if some order of the
-// operations explains every reply and respects real-time order. The search is porcupine's, which is
-// Wing and Gong's (1993) with Lowe's cache of visited states (2017). It is exponential in the
-// number of operations with an unknown outcome, so it has limits. They count steps and not time, so
-// that a history always gets the same verdict.
+// This file checks whether a bank's history is strictly serializable, which means that some order
+// of the operations explains every reply and respects real-time order. Package porcupine does the
+// search, with the algorithm of Wing and Gong (1993) and Lowe's cache of visited states (2017). The
+// search is exponential in the number of operations with an unknown outcome, so it has limits. The
+// limits count steps and not time, so that a history always gets the same verdict.
 //
 // The search first covers all accounts together. If that exceeds the limits, it checks each account
 // separately, which shows only that every account is linearizable.
@@ -61,7 +61,8 @@ func (b *bankRun) checkSerializable(j *judge) {
 	}
 }
 
-// describeCulprit describes the first reply that no order of the operations up to it explains.
+// describeCulprit describes the culprit, which is the first reply that no order of the operations
+// up to that reply explains.
 func (b *bankRun) describeCulprit(account int) string {
 	last := sort.Search(len(b.Ops), func(end int) bool { return b.search(account, end+1) == searchInvalid })
 	last = min(last, len(b.Ops)-1)
@@ -80,8 +81,8 @@ func (b *bankRun) describeCulprit(account int) string {
 		problem, b.at(last), b.node(last), reply)
 }
 
-// search looks for a valid order of the operations that completed before the index end in the
-// history.
+// search looks for a valid order of the operations that completed before the given end, which is an
+// index in the history.
 func (b *bankRun) search(account, end int) searchResult {
 	// First assume that no request with an unknown outcome took effect. That is fast, and often
 	// succeeds.
@@ -135,7 +136,8 @@ func newPorcupineOp(input any, outcome outcome, invoked int, done int64) porcupi
 }
 
 // concerns reports whether the request is relevant to an account. A rejected request is relevant
-// only if that account's state alone determines the rejection.
+// only to the payer's account, whose state determines the rejection. A rejected refund also depends
+// on the payee's funds, so it is relevant to neither account.
 func (req *moneyOp) concerns(account int, rejected bool) bool {
 	switch {
 	case account == allAccounts:
@@ -201,7 +203,9 @@ func (m *bankModel) porcupineModel() porcupine.Model {
 				m.statesLeft--
 			}
 			if !ok || next == before {
-				return ok, state // the common case; allocating a new interface value would double the work
+				// The common case. Converting next to an interface allocates, which would double
+				// the work.
+				return ok, state
 			}
 			return true, next
 		},

@@ -24,7 +24,7 @@ type setRun struct {
 
 	phantom, duplicate, malformed *rule // rules that a single read can violate
 
-	valuesBuf [][]byte // this and seenBuf are reused by each read
+	valuesBuf [][]byte // valuesBuf and seenBuf are reused by each read
 	seenBuf   []int
 }
 
@@ -36,7 +36,7 @@ type element struct {
 	known          int // the first completion of an add or read that proves its presence
 	lastPresent    int // the latest invocation of a successful read that returned it
 	lastAbsent     int // the latest invocation of a successful read that did not
-	lastReadNumber int // the value of setRun.reads for the last read that returned it
+	lastReadNumber int // the value of setRun.reads during the last read that returned it
 }
 
 // A finalRead is a successful read in the final phase.
@@ -48,8 +48,9 @@ type finalRead struct {
 func checkBroadcast(ops *operations, j *judge) upstreamResult { return checkSet(ops, j, "broadcast") }
 func checkGSet(ops *operations, j *judge) upstreamResult      { return checkSet(ops, j, "add") }
 
-// checkSet requires every final read to contain each acknowledged or previously read value, and no
-// read to contain a duplicate or a value that was never sent. addF names the operation that adds.
+// checkSet requires every final read to contain each value that was acknowledged or read earlier.
+// No read may contain a duplicate, or a value that was never sent. addF is the name of the
+// operation that adds a value.
 func checkSet(ops *operations, j *judge, addF string) upstreamResult {
 	s := &setRun{operations: ops, addF: addF, finalStart: math.MaxInt, lastRead: -1}
 	missing := j.newRule("final reads", "lost", "missing-final")
@@ -206,7 +207,8 @@ func (s *setRun) countCopies(values [][]byte, id int) (count int) {
 	return count
 }
 
-// withEvidence returns a value with the operation that first proved it to be in the set.
+// withEvidence formats an element's value, followed by the operation that first proved the value to
+// be in the set.
 func (s *setRun) withEvidence(e *element) string {
 	if s.Ops[e.known].F == "read" {
 		return fmt.Sprintf("%s (returned by %s at %s)", truncate(e.value), s.node(e.known), s.at(e.known))
@@ -298,8 +300,9 @@ func (s *setRun) checkRejectedAdds(violations *rule) {
 }
 
 // requireEvidence marks the run as untested if no add or no read succeeded. It makes the verdict
-// unknown if a value was acknowledged after the last read was invoked. In all other cases upstream
-// has a verdict too, because each value is either in the last read or lost.
+// unknown if a value was acknowledged after the last read was invoked. These are the only cases in
+// which upstream's verdict can be unknown, because otherwise each value is either in the last read
+// or lost.
 func (s *setRun) requireEvidence(j *judge) {
 	acked, late := false, []string(nil)
 	for _, n := range s.added {

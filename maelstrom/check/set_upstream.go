@@ -44,8 +44,8 @@ func (s *setRun) latency(e *element) int {
 
 const maxWorstStale = 8
 
-// upstream returns the result of set-full. That checker never finds duplicates, because it looks
-// for values that occur less than once in a read.
+// upstream returns the result of Jepsen's set-full checker. That checker never finds duplicates,
+// because by mistake it looks for values that occur less than once in a read.
 func (s *setRun) upstream() upstreamResult {
 	added := make([]*element, len(s.added))
 	for i, n := range s.added {
@@ -113,6 +113,8 @@ func (s *setRun) worstStale(stale []*element) edn.Vector {
 	return worst
 }
 
+// quantiles returns the quantiles that upstream reports. The keys 0 and 1 are integers and the
+// others are floats, as in upstream's results.
 func quantiles(values []int) edn.Map {
 	slices.Sort(values)
 	m := edn.Map{}

@@ -21,7 +21,7 @@ type txnRun struct {
 	invocations        []int      // the history index of each transaction's invocation
 	badRequests        []string   // reasons for operations that are not transactions (imported histories only)
 	badReplies         []string   // reasons for replies that do not match their request
-	garbled            bool       // a reply is not a transaction, or has a non-integer that no client sent
+	garbled            bool       // a reply is not a transaction, or contains a non-integer value that no client sent
 	aliases            map[string]*alias
 
 	opsBuf, fieldsBuf, listBuf [][]byte // reused by parseOps
@@ -235,7 +235,8 @@ func (t *txnRun) reportAnomalies(j *judge, r elle.Result, kind string) {
 	j.newRule("anomalies", kind).recordAll(reasons)
 }
 
-// upstream returns Elle's result for the replies, with upstream Maelstrom's changes to the verdict.
+// upstream returns the result that Jepsen's Elle would compute from the replies. Like upstream
+// Maelstrom, it adjusts the verdict if the dependency graph is empty.
 func (t *txnRun) upstream() upstreamResult {
 	if t.garbled || len(t.badRequests) > 0 {
 		return upstreamResult{Unknown, edn.Of("error", "a reply is not a transaction")}

@@ -9,9 +9,9 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// A request counts as unanswered only after both of these limits. The first is how long a busy
-// machine may stall a process. The second is a multiple of the slowest successful request, which
-// allows for a slow network.
+// A request counts as unanswered only if it has waited longer than both of these limits. The first
+// is how long a busy machine might stall a process. The second is a multiple of the time of the
+// slowest successful request, which allows for a slow network.
 const (
 	maxProcessStall    = 10 * time.Second
 	slowestReplyFactor = 20
@@ -33,7 +33,7 @@ func (o *operations) checkUnanswered(j *judge) {
 		}
 	}
 	deadline, anySucceeded := o.maxReplyTime(), o.countOutcomes().OK > 0
-	rules := map[string]*rule{} // by request type, or one rule under "" if no operation succeeded
+	rules := map[string]*rule{} // by request type; if no operation succeeded, all requests share the key ""
 	for i, op := range o.ClientOps() {
 		node := o.node(i)
 		switch {
@@ -124,8 +124,9 @@ func unansweredRequests(events []history.Event) []request {
 	return slices.DeleteFunc(requests, func(r request) bool { return r.Dest == "" })
 }
 
-// noteFewOperations adds a note if clients made less than a tenth of the planned operations. It
-// names a slow request only if clients really spent the run waiting.
+// noteFewOperations adds a note if clients made less than a tenth of the planned operations. The
+// note blames a slow request only if the clients spent at least half of the run waiting for
+// replies.
 func (o *operations) noteFewOperations(planned int, j *judge) {
 	invoked, slowest, longest := 0, -1, time.Duration(-1)
 	var waited, end time.Duration
@@ -137,7 +138,8 @@ func (o *operations) noteFewOperations(planned int, j *judge) {
 		took := o.endTime(i) - op.Time
 		waited += took
 		end = max(end, o.endTime(i))
-		// Rounding selects the first of several requests that timed out.
+		// Timeouts differ by a few milliseconds. With rounding they tie, so the first one is
+		// selected.
 		if rounded := took.Round(100 * time.Millisecond); rounded > longest {
 			slowest, longest = i, rounded
 		}

@@ -65,8 +65,9 @@ func looksRounded(ops *operations, duplicates [][]int) bool {
 	return len(duplicates) > 0
 }
 
-// classifyNumber reports whether a JSON value is a number too large for a float64 to hold every
-// integer near it, and whether it survives a round trip through a float64 unchanged.
+// classifyNumber examines a JSON value. large reports whether it is a number of at least 2^53,
+// above which a float64 cannot represent every integer. rounded reports whether such a number
+// survives a round trip through a float64 unchanged.
 func classifyNumber(value []byte) (large, rounded bool) {
 	f, err := strconv.ParseFloat(string(value), 64)
 	if err != nil || math.Abs(f) < 1<<53 {

@@ -23,8 +23,8 @@ func (c completionCounts) fields() edn.Map {
 	)
 }
 
-// stats returns the result of upstream's stats checker, which requires each function to succeed at
-// least once.
+// stats returns the result of upstream's stats checker, which requires each kind of operation to
+// succeed at least once.
 func (c opCounts) stats() upstreamResult {
 	valid, byF := True, edn.Map{}
 	for _, f := range slices.Sorted(maps.Keys(c.byF)) {
@@ -35,8 +35,8 @@ func (c opCounts) stats() upstreamResult {
 	return upstreamResult{valid, c.all.fields().With("by-f", byF)}
 }
 
-// Stats counts the outcomes of the clients' operations, in total and by function, without a
-// verdict.
+// Stats counts the outcomes of the clients' operations, in total and by kind of operation, without
+// a verdict.
 func Stats(run *history.Run) edn.Map {
 	c, byF := countOps(&operations{Run: run}), edn.Map{}
 	for _, f := range slices.Sorted(maps.Keys(c.byF)) {
@@ -45,9 +45,9 @@ func Stats(run *history.Run) edn.Map {
 	return c.all.fields().With("by-f", byF)
 }
 
-// availability returns the result of upstream's availability checker. It counts client crashes as
-// failures, so a kafka run is never totally available. It also rounds to a float32, so nine out of
-// ten is less than 0.9.
+// availability returns the result of upstream's availability checker. That checker counts the
+// deliberate client crashes of the kafka workload as failures, so a kafka run is never totally
+// available. It also rounds the fraction to a float32, so nine out of ten is less than 0.9.
 func (c opCounts) availability(minFraction float64) upstreamResult {
 	fraction := 1.0
 	if c.invoked > 0 {
@@ -58,6 +58,7 @@ func (c opCounts) availability(minFraction float64) upstreamResult {
 	}
 }
 
+// network returns the message counts in the format of upstream's net checker.
 func (c opCounts) network(journal history.Journal) edn.Map {
 	stats := func(n history.Count, perOp bool) edn.Map {
 		m := edn.Of("send-count", n.Sent, "recv-count", n.Received, "msg-count", n.Sent)

@@ -12,8 +12,8 @@ import (
 	"dongne/maelstrom/rawjson"
 )
 
-// This file compares JSON values as Clojure does. For example, 1 differs from 1.0, and the order of
-// an object's members does not matter.
+// This file compares JSON values as Clojure does, because upstream is written in Clojure. For
+// example, 1 differs from 1.0, and the order of an object's members does not matter.
 
 func parseBigInt(n json.Number) (*big.Int, bool) { return new(big.Int).SetString(string(n), 10) }
 
@@ -43,6 +43,7 @@ func compareValues(a, b any) (order int, ok bool) {
 			return compareArrays(x, y)
 		}
 	}
+	// The values are not comparable, unless b is null, which comes first.
 	return 1, b == nil
 }
 
