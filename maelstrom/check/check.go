@@ -79,9 +79,12 @@ type Results struct {
 	Attachments []Attachment
 	Options     Options // the options that were passed to Check
 
-	Broken   []string        // names of the rules behind Reasons and the notes; see Rules
-	Outcomes Outcomes        // by the same rules as Valid
-	Counter  *CounterSummary // by the same rules as Valid; nil for other workloads
+	// Broken lists the names of the rules that produced a reason or a note. See Rules.
+	Broken []string
+	// Outcomes and Counter follow upstream's rules if Options.Compat is set, and our rules
+	// otherwise. Counter is nil unless the workload is a counter.
+	Outcomes Outcomes
+	Counter  *CounterSummary
 }
 
 // Outcomes counts the clients' operations by how they ended.
@@ -161,10 +164,18 @@ func Check(run *history.Run, o Options) Results {
 	j.addRunConditions(ops)
 
 	stats, available := counted.stats(), counted.availability(o.Availability)
-	r := Results{Ours: j.verdict(), Upstream: min(stats.valid, available.valid, workload.valid),
-		Vacuous: j.untestedReason, Reasons: j.reasons(),
-		Missing: j.missing, Attachments: j.attachments, Options: o,
-		Broken: j.brokenRules(), Outcomes: ops.countOutcomes(), Counter: j.counter}
+	r := Results{
+		Ours:        j.verdict(),
+		Upstream:    min(stats.valid, available.valid, workload.valid),
+		Vacuous:     j.untestedReason,
+		Reasons:     j.reasons(),
+		Missing:     j.missing,
+		Attachments: j.attachments,
+		Options:     o,
+		Broken:      j.brokenRules(),
+		Outcomes:    ops.countOutcomes(),
+		Counter:     j.counter,
+	}
 	aborted := abortReason(run)
 	if aborted != "" {
 		r.Upstream = Unknown

@@ -307,8 +307,8 @@ func (c *counterRun) upstream() upstreamResult {
 			continue
 		}
 		finals = append(finals, edn.Raw(op.Value))
-		if value, err := strconv.ParseInt(string(op.Value), 10, 64); err != nil ||
-			!acceptable.contains(value) {
+		value, err := strconv.ParseInt(string(op.Value), 10, 64)
+		if err != nil || !acceptable.contains(value) {
 			errors = append(errors, op.EDN())
 		}
 	}
@@ -319,9 +319,8 @@ func (c *counterRun) upstream() upstreamResult {
 	if errors != nil {
 		fields = edn.Of("errors", errors)
 	}
-	return upstreamResult{
-		verdictOf(errors == nil), fields.With("final-reads", finals).With("acceptable", ranges),
-	}
+	fields = fields.With("final-reads", finals).With("acceptable", ranges)
+	return upstreamResult{verdictOf(errors == nil), fields}
 }
 
 // acceptableSums returns the possible sums of all acknowledged adds plus any subset of the adds

@@ -15,9 +15,10 @@ func checkEcho(ops *operations, j *judge) upstreamResult {
 	for i, request := range ops.Invocations() {
 		done := ops.partner[i]
 		switch node := ops.node(i); {
-		case ops.gotNoReply(i) && wasKilledOrPaused(ops.faults, node, request.Time, ops.endTime(i)): // a fault explains it
-		// A finding already explains the exception.
+		case ops.gotNoReply(i) && wasKilledOrPaused(ops.faults, node, request.Time, ops.endTime(i)):
+		// The fault explains why there is no reply.
 		case done >= 0 && ops.Ops[done].Exception != "" && len(ops.Findings) > 0:
+			// The operation ended with an exception, whose cause is already reported as a finding.
 		case ops.gotNoReply(i) || !ops.succeeded(i):
 			missing.record(node, "%s did not echo a request: the request with %s %s",
 				node, truncate(request.Value), ops.describeFailure(done))
@@ -40,8 +41,9 @@ func (o *operations) upstreamEcho() upstreamResult {
 		if invocation < 0 {
 			continue
 		}
-		if completion.Type == history.Fail || completion.Type == history.OK &&
-			!echoMatches(completion.Value, o.Ops[invocation].Value) {
+		wrongEcho := completion.Type == history.OK &&
+			!echoMatches(completion.Value, o.Ops[invocation].Value)
+		if completion.Type == history.Fail || wrongEcho {
 			errors = append(errors, edn.Vector{
 				"Expected a message with :echo", edn.Raw(o.Ops[invocation].Value), "But received",
 				edn.Raw(completion.Value),

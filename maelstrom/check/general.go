@@ -168,9 +168,8 @@ func findingEDN(f history.Finding) any {
 func checkFaultExposure(ops *operations, faultsRequested bool, j *judge) edn.Map {
 	during, outside := 0, 0
 	for i, op := range ops.Invocations() {
-		if slices.ContainsFunc(ops.faults, func(f history.Fault) bool {
-			return overlaps(f, op.Time, ops.endTime(i))
-		}) {
+		overlapsOp := func(f history.Fault) bool { return overlaps(f, op.Time, ops.endTime(i)) }
+		if slices.ContainsFunc(ops.faults, overlapsOp) {
 			during++
 		} else {
 			outside++

@@ -109,9 +109,8 @@ func (k *kafkaRun) observations(log *kafkaLog, anomalous []int) (rows []observat
 			if k.isAcked(entry.kafkaMessage) && !listed {
 				// addSend has already parsed this value, so there is no error.
 				_, stored, _ := workload.ReadSend(k.Ops[entry.sendDone].Value, true)
-				rows = append(rows, observation{
-					entry.sendDone, []kafkaEntry{{entry.kafkaMessage, stored.Offset, entry.sendDone}},
-				})
+				sent := kafkaEntry{entry.kafkaMessage, stored.Offset, entry.sendDone}
+				rows = append(rows, observation{entry.sendDone, []kafkaEntry{sent}})
 			}
 		}
 	}

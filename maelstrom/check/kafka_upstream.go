@@ -71,8 +71,8 @@ func (k *kafkaRun) anomalyEDN(kind string, f anomaly) edn.Map {
 	switch kind {
 	case "inconsistent-offsets":
 		index, _ := slices.BinarySearch(a.log.offsets, a.offset)
-		return edn.Of("key", a.log.key, "offset", a.offset, "index", index, "values",
-			vector(f.entries, value))
+		return edn.Of("key", a.log.key, "offset", a.offset, "index", index,
+			"values", vector(f.entries, value))
 	case "duplicate":
 		return edn.Of("key", a.log.key, "value", value(a), "count", len(f.entries),
 			"offsets", vector(f.entries, func(p kafkaEntry) any { return p.offset }))

@@ -158,8 +158,8 @@ func (l *linKVRun) parseAccess(i int) (key []byte, a *access) {
 	case completion.Type == history.OK && op.F == "read":
 		value = completion.Value
 	case completion.Type == history.OK:
-	case completion.Error.Name == "key-does-not-exist" &&
-		op.F != "write", completion.Error.Name == "precondition-failed" && op.F == "cas":
+	case completion.Error.Name == "key-does-not-exist" && op.F != "write",
+		completion.Error.Name == "precondition-failed" && op.F == "cas":
 		a.rejected = true
 	case completion.Type == history.Fail || op.F == "read":
 		return nil, nil

@@ -153,8 +153,8 @@ func (o *operations) findFinal(node, f string) (invoked int, isOK bool) {
 }
 
 func seconds(duration time.Duration) string {
-	return strconv.FormatFloat(float64(duration.Round(time.Millisecond).Milliseconds())/1000, 'f',
-		-1, 64) + " s"
+	millis := duration.Round(time.Millisecond).Milliseconds()
+	return strconv.FormatFloat(float64(millis)/1000, 'f', -1, 64) + " s"
 }
 
 const (

@@ -43,9 +43,8 @@ func checkProgress(ops *operations, j *judge) {
 		failed := slices.DeleteFunc(slices.Clone(nodeWrites), ops.isDecided)
 		if len(afterFaults) > 0 && !slices.ContainsFunc(afterFaults, ops.succeeded) {
 			// As the example, prefer a write that was not simply rejected by the bank.
-			example := afterFaults[max(0, slices.IndexFunc(afterFaults, func(i int) bool {
-				return !ops.isDecided(i)
-			}))]
+			undecided := func(i int) bool { return !ops.isDecided(i) }
+			example := afterFaults[max(0, slices.IndexFunc(afterFaults, undecided))]
 			stopped.record(node, "a node stopped accepting writes: none of %s on %s succeeded "+
 				"after the last fault had ended. One %s",
 				units.Count(len(afterFaults), "write"), node, ops.describeFailure(ops.partner[example]))

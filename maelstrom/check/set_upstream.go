@@ -52,9 +52,8 @@ func (s *setRun) upstream() upstreamResult {
 		added[i] = &s.elements[n]
 	}
 	if !sortByValue(added, func(e *element) []byte { return e.value }) {
-		return upstreamResult{
-			Unknown, edn.Of("error", "the elements have different types, so they cannot be sorted"),
-		}
+		const problem = "the elements have different types, so they cannot be sorted"
+		return upstreamResult{Unknown, edn.Of("error", problem)}
 	}
 	values := map[elementOutcome]edn.Vector{elementStable: {}, elementLost: {}, elementNeverRead: {}}
 	latencies := map[elementOutcome][]int{}

@@ -208,8 +208,8 @@ func (t *txnRun) check(j *judge) upstreamResult {
 
 func (t *txnRun) newExplainer(txns []elle.Txn) elle.Explainer {
 	return elle.Explainer{Txns: txns, Registers: t.isRegisterWorkload, Where: func(txn int) string {
-		return strings.TrimPrefix(t.node(t.invocations[txn]), "the node of ") + " at " +
-			t.at(t.invocations[txn])
+		i := t.invocations[txn]
+		return strings.TrimPrefix(t.node(i), "the node of ") + " at " + t.at(i)
 	}}
 }
 

@@ -92,9 +92,8 @@ func (o *operations) upstreamIDs(duplicated [][]int) upstreamResult {
 		}
 	}
 	if !sortByValue(ids, func(id []byte) []byte { return id }) {
-		return upstreamResult{
-			Unknown, edn.Of("error", "the IDs have different types, so they cannot be sorted"),
-		}
+		const problem = "the IDs have different types, so they cannot be sorted"
+		return upstreamResult{Unknown, edn.Of("error", problem)}
 	}
 	span := edn.Vector{nil, nil}
 	if len(ids) > 0 {

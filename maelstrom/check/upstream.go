@@ -53,9 +53,8 @@ func (c opCounts) availability(minFraction float64) upstreamResult {
 	if c.invoked > 0 {
 		fraction = float64(c.all[history.OK]) / float64(c.invoked)
 	}
-	return upstreamResult{
-		verdictOf(float64(float32(fraction)) >= minFraction), edn.Of("ok-fraction", fraction),
-	}
+	valid := verdictOf(float64(float32(fraction)) >= minFraction)
+	return upstreamResult{valid, edn.Of("ok-fraction", fraction)}
 }
 
 // network returns the message counts in the format of upstream's net checker.
