@@ -155,7 +155,7 @@ type analysis struct {
 
 // A keyOps lists the micro-operations on one key.
 type keyOps struct {
-	name   int
+	key    int
 	writes []At // in order of invocation
 	reads  []At // only from committed transactions
 }
@@ -199,7 +199,7 @@ func (a *analysis) indexOps() {
 			op, at := &txn.Ops[i], At{t, i}
 			k := a.keys[op.Key]
 			if k == nil {
-				k = &keyOps{name: op.Key}
+				k = &keyOps{key: op.Key}
 				a.keys[op.Key] = k
 				a.orderedKeys = append(a.orderedKeys, k)
 			}

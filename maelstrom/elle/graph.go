@@ -180,13 +180,13 @@ func (t *tarjan) followEdge(state int32, e *edge) (to int32, ok bool) {
 
 // mergeSuccessor updates a state's low link and earliest reachable completion along its edge to
 // another state.
-func (t *tarjan) mergeSuccessor(state, to int32) {
-	if c := t.componentOf[to]; c != noComponent {
+func (t *tarjan) mergeSuccessor(state, successor int32) {
+	if c := t.componentOf[successor]; c != noComponent {
 		t.stateMinCompletion[state] = min(t.stateMinCompletion[state], t.components.minCompletion[c])
 		return
 	}
-	t.lowLink[state] = min(t.lowLink[state], t.lowLink[to])
-	t.stateMinCompletion[state] = min(t.stateMinCompletion[state], t.stateMinCompletion[to])
+	t.lowLink[state] = min(t.lowLink[state], t.lowLink[successor])
+	t.stateMinCompletion[state] = min(t.stateMinCompletion[state], t.stateMinCompletion[successor])
 }
 
 // popComponent pops the states from root to the top of the stack, which form a new component.

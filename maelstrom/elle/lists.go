@@ -17,7 +17,7 @@ func (a *analysis) addListEdges(k *keyOps) {
 	last := At{Txn: -1}
 	for i, value := range longest {
 		appends[i] = At{Txn: -1}
-		w, known := a.writes[version{k.name, value}]
+		w, known := a.writes[version{k.key, value}]
 		if !known || wasRead[w.number] {
 			continue
 		}
@@ -80,7 +80,7 @@ func (a *analysis) longestRead(k *keyOps) (list []int) {
 // append.
 func (a *analysis) checkDirtyUpdate(later []int, k *keyOps, failed At) {
 	for _, value := range later {
-		w, known := a.writes[version{k.name, value}]
+		w, known := a.writes[version{k.key, value}]
 		if !known || a.txns[w.Txn].Outcome == Failed {
 			return
 		}
@@ -107,7 +107,7 @@ func (a *analysis) addListReadEdges(k *keyOps, longest []int, appends, unread []
 		size := len(found)
 		if size > 0 {
 			value := found[size-1]
-			if w, known := a.writes[version{k.name, value}]; known && a.mayHaveCommitted(w.At) {
+			if w, known := a.writes[version{k.key, value}]; known && a.mayHaveCommitted(w.At) {
 				a.addEdge(WR, w.At, at)
 			}
 			if longest[size-1] != value { // an incompatible order, so use the value's position in longest

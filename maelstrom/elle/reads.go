@@ -13,7 +13,7 @@ func (a *analysis) checkReads() {
 			a.checkDuplicates(at)
 			found := a.op(at).Found
 			for i, value := range found {
-				w, known := a.writes[version{k.name, value}]
+				w, known := a.writes[version{k.key, value}]
 				if !known {
 					a.addAnomaly(Anomaly{Type: "garbage-read", At: []At{at}, Value: value})
 					continue
@@ -33,13 +33,13 @@ func (a *analysis) checkDuplicates(at At) {
 // checkObservedWrite records an aborted read (G1a), a future read or an intermediate read (G1b) if
 // read should not have observed written. last says whether the value is the last element of the
 // read.
-func (a *analysis) checkObservedWrite(read, written At, last bool) {
+func (a *analysis) checkObservedWrite(read, written At, isLast bool) {
 	switch {
 	case !a.mayHaveCommitted(written):
 		a.addAnomaly(Anomaly{Type: "G1a", At: []At{read, written}})
 	case read.Txn == written.Txn && read.Op < written.Op:
 		a.addAnomaly(Anomaly{Type: "future-read", At: []At{read, written}})
-	case read.Txn == written.Txn || !last:
+	case read.Txn == written.Txn || !isLast:
 	default:
 		if later, ok := a.nextWrite(written); ok {
 			a.addAnomaly(Anomaly{Type: "G1b", At: []At{read, written, later}})
@@ -65,7 +65,7 @@ func (a *analysis) checkInternal(k *keyOps, at At) {
 	exact := false     // expected is the complete list
 	for _, op := range a.txns[at.Txn].Ops[:at.Op] {
 		switch {
-		case op.Key != k.name:
+		case op.Key != k.key:
 		case !op.Write:
 			expected, exact = a.readResult(op), true
 		case a.Registers:

@@ -43,7 +43,7 @@ func (a *analysis) addRegisterEdges(k *keyOps) {
 			a.addOverwriteEdges(r, v, w)
 		}
 		if own, wrote := a.previousWrite(at); wrote && a.readsOwnWrites && written.Txn != at.Txn {
-			a.addOverwriteEdges(r, a.writes[version{k.name, a.op(own).Value}].number, written)
+			a.addOverwriteEdges(r, a.writes[version{k.key, a.op(own).Value}].number, written)
 		}
 	}
 	if a.needsRealtime() {
@@ -98,13 +98,13 @@ func (a *analysis) observesOwnWrites() (observed bool) {
 // isOlderWrite reports whether written must precede the write own. It does if its transaction
 // committed before own's was invoked, or if own's transaction had already read or written the
 // value.
-func (a *analysis) isOlderWrite(written, own At) bool {
-	if w := &a.txns[written.Txn]; w.Outcome == OK && w.Done < a.txns[own.Txn].Invoked {
+func (a *analysis) isOlderWrite(written, ownWrite At) bool {
+	if w := &a.txns[written.Txn]; w.Outcome == OK && w.Done < a.txns[ownWrite.Txn].Invoked {
 		return true
 	}
 	value := a.op(written).Value
-	return slices.ContainsFunc(a.txns[own.Txn].Ops[:own.Op], func(op Op) bool {
-		return op.Key == a.op(own).Key && (op.Write && op.Value == value || slices.Contains(op.Found, value))
+	return slices.ContainsFunc(a.txns[ownWrite.Txn].Ops[:ownWrite.Op], func(op Op) bool {
+		return op.Key == a.op(ownWrite).Key && (op.Write && op.Value == value || slices.Contains(op.Found, value))
 	})
 }
 

@@ -46,8 +46,8 @@ func Upstream(txns []Txn, o Options) (Result, error) {
 // wrote.
 func (a *analysis) checkAllWritten(k *keyOps) error {
 	for _, value := range a.longestRead(k) {
-		if _, known := a.writes[version{k.name, value}]; !known {
-			return fmt.Errorf("elle: %d was read from key %d, but no transaction wrote it", value, k.name)
+		if _, known := a.writes[version{k.key, value}]; !known {
+			return fmt.Errorf("elle: %d was read from key %d, but no transaction wrote it", value, k.key)
 		}
 	}
 	return nil
@@ -66,7 +66,7 @@ func (a *analysis) addUpstreamRegisterEdges(k *keyOps) error {
 		}
 		value := a.op(at).Value
 		if _, twice := writers[value]; twice {
-			return fmt.Errorf("elle: %d was written to key %d twice", value, k.name)
+			return fmt.Errorf("elle: %d was written to key %d twice", value, k.key)
 		}
 		writers[value] = at
 	}

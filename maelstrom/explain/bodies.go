@@ -18,7 +18,7 @@ type value struct {
 	sentTo     uint64 // the nodeBit of each node to which a message with its number was sent
 
 	missingFrom  []string       // the nodes that lack it
-	wanted       bool           // it is being explained, so the scan fills in the next two fields
+	toExplain    bool           // it is being explained, so the scan fills in the next two fields
 	mentions     []mention      // in the order of their events
 	lastReturned map[string]int // by node, the index of the last read that returned it
 }
@@ -132,9 +132,9 @@ func (p *bodyPath) anyHoldsValues(numValues int) bool {
 
 // A scanner finds the clients' values in message bodies.
 type scanner struct {
-	values []*value
-	byN    []*value
-	root   bodyPath
+	values   []*value
+	byNumber []*value
+	root     bodyPath
 
 	event    int // the event that is being scanned
 	now      time.Duration
@@ -149,16 +149,16 @@ const maxMentions = 1 << 20
 func (s *scanner) add(v *value) {
 	v.index = len(s.values)
 	s.values = append(s.values, v)
-	s.byN = append(s.byN, make([]*value, max(0, v.n+1-int64(len(s.byN))))...)
-	s.byN[v.n] = v
+	s.byNumber = append(s.byNumber, make([]*value, max(0, v.n+1-int64(len(s.byNumber))))...)
+	s.byNumber[v.n] = v
 }
 
 // find returns the value n, or nil if no client sent it.
 func (s *scanner) find(n int64) *value {
-	if n < 0 || n >= int64(len(s.byN)) {
+	if n < 0 || n >= int64(len(s.byNumber)) {
 		return nil
 	}
-	return s.byN[n]
+	return s.byNumber[n]
 }
 
 // scanBody scans the message that was sent in event i.
@@ -253,7 +253,7 @@ func (s *scanner) scanInteger(n int64, path *bodyPath) {
 		path.allColumns.markSeen(v)
 	}
 	last := len(v.mentions) - 1
-	if v.wanted && (last < 0 || v.mentions[last] != mention{s.event, path}) {
+	if v.toExplain && (last < 0 || v.mentions[last] != mention{s.event, path}) {
 		v.mentions = append(v.mentions, mention{s.event, path})
 		s.mentions++
 	}

@@ -145,7 +145,7 @@ func hidesMessages(f history.Finding) bool {
 }
 
 // groupFindings returns one cause for each ID. more describes a group, given its example.
-func groupFindings(all []finding, more func(group []finding, example finding) string) []Cause {
+func groupFindings(all []finding, describeMore func(group []finding, example finding) string) []Cause {
 	var groups [][]finding
 	for _, f := range all {
 		i := slices.IndexFunc(groups, func(group []finding) bool { return group[0].id == f.id })
@@ -159,7 +159,7 @@ func groupFindings(all []finding, more func(group []finding, example finding) st
 	var causes []Cause
 	for _, group := range groups[:min(len(groups), maxCauses)] {
 		f := slices.MinFunc(group, func(a, b finding) int { return cmp.Compare(a.rank, b.rank) })
-		causes = append(causes, Cause{ID: f.id, Text: f.text, More: more(group, f),
+		causes = append(causes, Cause{ID: f.id, Text: f.text, More: describeMore(group, f),
 			Advice: f.advice, Events: f.events(), Message: f.message})
 	}
 	return causes

@@ -46,16 +46,16 @@ func (j *journal) explainValues(missing []check.Missing) []finding {
 	var absences []*absence
 	for _, m := range sample(distinct) {
 		v := s.findJSON(m.Value)
-		v.wanted = true
+		v.toExplain = true
 		absences = append(absences, j.newAbsence(m, v))
 	}
-	count := j.scanMessages(s)
-	hidden := j.scanReads(s)
-	readable := s.root.anyHoldsValues(count)
+	numValues := j.scanMessages(s)
+	hiddenFormat := j.scanReads(s)
+	readable := s.root.anyHoldsValues(numValues)
 	var findings []finding
 	for _, a := range absences {
-		a.readable, a.unclear, a.unclearToNode = readable, hidden, hidden
-		a.classifyMessages(count)
+		a.readable, a.unclear, a.unclearToNode = readable, hiddenFormat, hiddenFormat
+		a.classifyMessages(numValues)
 		if f, ok := a.explain(); ok {
 			findings = append(findings, f)
 		}
@@ -130,7 +130,7 @@ func (s *scanner) findJSON(text []byte) *value {
 
 // scanMessages finds the wanted values in the messages between nodes and stores. It returns how
 // many values clients had sent by the last message that it scanned.
-func (j *journal) scanMessages(s *scanner) (count int) {
+func (j *journal) scanMessages(s *scanner) (numValues int) {
 	for i := range j.events {
 		e := &j.events[i]
 		if s.mentions >= maxMentions {
@@ -144,19 +144,19 @@ func (j *journal) scanMessages(s *scanner) (count int) {
 	}
 	for _, v := range s.values {
 		if v.sent <= j.recordedTo {
-			count++
+			numValues++
 		}
 	}
 	// Repeat until a pass marks no more paths.
-	for j.excludeCoincidences(s, count) {
+	for j.excludeCoincidences(s, numValues) {
 	}
-	return count
+	return numValues
 }
 
 // excludeCoincidences marks the paths at which a node sent a wanted value before it could have
 // learned it. Such a path holds other numbers. It reports whether it marked any, because another
 // pass may then find more.
-func (j *journal) excludeCoincidences(s *scanner, count int) (marked bool) {
+func (j *journal) excludeCoincidences(s *scanner, numValues int) (marked bool) {
 	for _, v := range s.values {
 		if len(v.mentions) == 0 {
 			continue
@@ -165,7 +165,7 @@ func (j *journal) excludeCoincidences(s *scanner, count int) (marked bool) {
 		learned := map[string]int{j.nodeOf(v.invocation): -1}
 		for _, m := range v.mentions {
 			e := &j.events[m.event]
-			if m.path.holdsValues(count) == notValues {
+			if m.path.holdsValues(numValues) == notValues {
 				continue
 			}
 			if since, ok := learned[e.Src]; (!ok || since > m.event) && !isStore(e.Src) {
@@ -185,7 +185,7 @@ func (j *journal) excludeCoincidences(s *scanner, count int) (marked bool) {
 // scanReads records the last read in which each node returned each wanted value. It reports whether
 // a node returned a value that was in no message to it. The nodes then send values in some hidden
 // form, such as ranges, and the absence of a number from a message proves nothing.
-func (j *journal) scanReads(s *scanner) (hidden bool) {
+func (j *journal) scanReads(s *scanner) (hiddenFormat bool) {
 	for i, op := range j.ClientOps() {
 		if op.F != "read" || op.Type != history.OK {
 			continue
@@ -196,8 +196,8 @@ func (j *journal) scanReads(s *scanner) (hidden bool) {
 			if v == nil {
 				continue
 			}
-			hidden = hidden || v.sentTo&node == 0
-			if !v.wanted {
+			hiddenFormat = hiddenFormat || v.sentTo&node == 0
+			if !v.toExplain {
 				continue
 			}
 			if v.lastReturned == nil {
@@ -206,7 +206,7 @@ func (j *journal) scanReads(s *scanner) (hidden bool) {
 			v.lastReturned[j.nodeOf(i)] = i
 		}
 	}
-	return hidden
+	return hiddenFormat
 }
 
 // newAbsence collects what the history says about a missing value.
@@ -221,10 +221,10 @@ func (j *journal) newAbsence(m check.Missing, v *value) *absence {
 
 // classifyMessages sorts the messages that contain the value by what happened to them. count is
 // the result of scanMessages.
-func (a *absence) classifyMessages(count int) {
+func (a *absence) classifyMessages(numValues int) {
 	previous := -1
 	for _, m := range a.mentions {
-		certainty := m.path.holdsValues(count)
+		certainty := m.path.holdsValues(numValues)
 		e := &a.events[m.event]
 		if certainty == maybeValues || m.path.coincidence && !a.readable {
 			a.unclear = true

@@ -325,7 +325,7 @@ func (s *Stored) UnmarshalJSON(text []byte) error {
 
 // ReadSend parses the value of a send. If ok is set, the value is from a successful completion, and
 // includes the offset.
-func ReadSend(value json.RawMessage, ok bool) (key string, message Stored, err error) {
+func ReadSend(value json.RawMessage, hasOffset bool) (key string, message Stored, err error) {
 	var sent [][]json.RawMessage
 	if json.Unmarshal(value, &sent) != nil || len(sent) != 1 || len(sent[0]) != 3 ||
 		json.Unmarshal(sent[0][1], &key) != nil {
@@ -333,7 +333,7 @@ func ReadSend(value json.RawMessage, ok bool) (key string, message Stored, err e
 			`workload: the value of a send must be [["send", key, message]], not %.80s`,
 			value)
 	}
-	if ok {
+	if hasOffset {
 		err = json.Unmarshal(sent[0][2], &message)
 	} else {
 		message.Message = sent[0][2]

@@ -34,8 +34,8 @@ func newBroadcast(topology map[string][]string) Workload {
 	return Workload{
 		Setup:      body{"type": "topology", "topology": topology},
 		Final:      Invocation{F: "read"},
-		Next:       readOrCount("broadcast"),
-		Request:    readOrUpdate("message", Shape{Type: "read_ok", Member: "messages", Array: true}),
+		Next:       readsAndUpdates("broadcast"),
+		Request:    readOrUpdateExchange("message", Shape{Type: "read_ok", Member: "messages", Array: true}),
 		Idempotent: "read",
 	}
 }
@@ -44,8 +44,8 @@ func newBroadcast(topology map[string][]string) Workload {
 func newGSet() Workload {
 	return Workload{
 		Final:         Invocation{F: "read"},
-		Next:          readOrCount("add"),
-		Request:       readOrUpdate("element", Shape{Type: "read_ok", Member: "value", Array: true}),
+		Next:          readsAndUpdates("add"),
+		Request:       readOrUpdateExchange("element", Shape{Type: "read_ok", Member: "value", Array: true}),
 		IgnoresErrors: true,
 	}
 }
@@ -65,14 +65,14 @@ func newCounter(growsOnly bool) Workload {
 	return Workload{
 		Final:         Invocation{F: "read"},
 		Next:          next,
-		Request:       readOrUpdate("delta", Shape{Type: "read_ok", Member: "value", Integer: true}),
+		Request:       readOrUpdateExchange("delta", Shape{Type: "read_ok", Member: "value", Integer: true}),
 		IgnoresErrors: true,
 	}
 }
 
-// readOrCount generates reads and operations f with equal probability. The values of f are 0, 1, 2
+// readsAndUpdates generates reads and operations f with equal probability. The values of f are 0, 1, 2
 // and so on.
-func readOrCount(f string) func(*rand.Rand, Worker) Invocation {
+func readsAndUpdates(f string) func(*rand.Rand, Worker) Invocation {
 	value := -1
 	return func(rng *rand.Rand, _ Worker) Invocation {
 		if rng.IntN(2) == 0 {
@@ -83,9 +83,9 @@ func readOrCount(f string) func(*rand.Rand, Worker) Invocation {
 	}
 }
 
-// readOrUpdate requests a read, whose reply has the given shape, or an update, which carries its
+// readOrUpdateExchange requests a read, whose reply has the given shape, or an update, which carries its
 // value in the given member.
-func readOrUpdate(member string, read Shape) func(Invocation) Exchange {
+func readOrUpdateExchange(member string, read Shape) func(Invocation) Exchange {
 	return func(inv Invocation) Exchange {
 		if inv.F == "read" {
 			return Exchange{body{"type": "read"}, read}
