@@ -11,10 +11,12 @@ import (
 	"dongne/maelstrom/rawjson"
 )
 
-// Canonical returns the same text for all JSON values that Clojure considers equal, and for no
-// others. The order of an object's members does not matter. Integers have any number of digits,
-// other numbers are float64, and the two are never equal; a number that float64 cannot hold stays as
-// it is. An empty value is null, and invalid JSON is equal only to itself.
+// Canonical returns the same text for two JSON values if and only if Clojure considers them equal:
+//   - The order of an object's members does not matter.
+//   - Integers have any number of digits, and other numbers are compared as float64. An integer
+//     never equals a float.
+//   - A number that is out of range for float64 is compared as text.
+//   - An empty value is null, and invalid JSON is equal only to itself.
 func Canonical(value []byte) string {
 	if len(value) == 0 {
 		return "null"
@@ -34,7 +36,7 @@ func reencode(text []byte) string {
 	var b strings.Builder
 	encoder := json.NewEncoder(&b) // sorts the members of objects
 	encoder.SetEscapeHTML(false)
-	encoder.Encode(withCanonicalNumbers(value)) // it was decoded, so it encodes
+	encoder.Encode(withCanonicalNumbers(value)) // cannot fail for a value that was just decoded
 	return strings.TrimSuffix(b.String(), "\n")
 }
 

@@ -43,7 +43,7 @@ func Of(keysAndValues ...any) Map {
 	return m
 }
 
-// Get returns the value under the keyword, nil if there is none.
+// Get returns the value for the keyword with the given name, or nil if there is none.
 func (m Map) Get(key string) any {
 	for _, p := range m {
 		if p.Key == Keyword(key) {
@@ -61,7 +61,8 @@ func (m Map) In(path ...string) Map {
 	return m
 }
 
-// Int returns the integer part of the number whose key prints as key, or 0 if there is none.
+// Int looks up the pair whose key fmt.Sprint formats as the given string. It returns the integer
+// part of the pair's value, or 0 if there is no such number.
 func (m Map) Int(key string) int {
 	for _, p := range m {
 		if fmt.Sprint(p.Key) == key {
@@ -84,8 +85,8 @@ func AppendIndented(b []byte, value any) []byte { return appendEDN(b, value, 0) 
 
 const maxLineWidth = 100 // longer maps are split over several lines
 
-// appendEDN appends a value that starts in the column indent. If indent is -1, it writes everything
-// on one line.
+// appendEDN appends a value. indent is the column at which the value starts, so that further lines
+// can be aligned with it. If indent is -1, it writes everything on one line.
 func appendEDN(b []byte, value any, indent int) []byte {
 	switch v := value.(type) {
 	case nil:

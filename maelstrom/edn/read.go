@@ -23,8 +23,8 @@ type Reader struct {
 }
 
 // NewReader returns a reader of the values in text. If text is a single vector or list, the reader
-// returns its elements. The text is read as JSON if the first value starts with {", ignoring white
-// space.
+// returns its elements. The text is read as JSON if the first value starts with a brace and a
+// double quote, ignoring white space, and otherwise as EDN.
 func NewReader(text []byte) *Reader {
 	r := &Reader{text: text, line: 1}
 	r.skipSeparators()

@@ -27,7 +27,8 @@ const (
 	rwAny                // any number, including zero
 )
 
-// cycleClasses is in search order, with the most severe anomaly first.
+// cycleClasses is in search order, with the most severe anomaly first. The columns are the name,
+// the model, the allowed kinds of edges, the required kinds, and the rule for RW edges.
 var cycleClasses = []cycleClass{
 	{"G0", "PL-1", WW, WW, rwNone},
 	{"G1c", "PL-2", WW | WR, WR, rwNone},
@@ -51,10 +52,11 @@ var strongModels = map[Kind]map[string]string{
 
 var suffixes = map[Kind]string{0: "", Process: "-process", Realtime: "-realtime"}
 
-// A search tracks the RW edges on its path with these states, in order to apply an rwRule.
+// To apply an rwRule, a search keeps one of these states for each path. The state summarizes the RW
+// edges on the path so far.
 const (
 	stateNoRW      = iota
-	stateLastRW    // the last edge was RW; under rules other than rwNonadjacent, any edge was
+	stateLastRW    // the last edge was RW; for rules other than rwNonadjacent: some edge was RW
 	stateEarlierRW // the path has an RW edge, but not as its last edge
 	numStates
 )
@@ -83,6 +85,7 @@ func (a *analysis) findCycles() {
 	if !g.hasCycle(a.needsRealtime()) {
 		return
 	}
+	// An order of 0 means that the cycle has neither process nor real-time edges.
 	for _, order := range []Kind{0, Process, Realtime} {
 		for _, c := range cycleClasses {
 			name := c.name + suffixes[order]
@@ -145,7 +148,8 @@ type cycleFinder struct {
 }
 
 // shortestCycle returns a shortest cycle of class c. If order is Process or Realtime, the cycle may
-// use that order too. gaveUp reports that a cycle exists but that the search ran out of steps.
+// also have edges of that kind. gaveUp reports that a cycle exists but that the search ran out of
+// steps.
 //
 // A shortest cycle has at most one real-time edge. Given two such edges a → b and c → d, either a
 // precedes d or c precedes b, and that edge makes a shorter cycle. It is therefore enough to search
@@ -206,7 +210,8 @@ func (f *cycleFinder) searchThroughEdge(i int) {
 	component := f.scc.componentOf[e.from]
 	inComponent := func(v int32) bool { return f.scc.componentOf[v] == component }
 	path := f.shortestPath(e.to, state, inComponent, func(v, state int32) bool {
-		// Under rwNonadjacent, the path must not end with an RW edge if e is one.
+		// Edge e closes the cycle. If e is an RW edge, rwNonadjacent forbids a path that ends with
+		// another one.
 		return v == e.from && f.hasRequiredRW(state) &&
 			(f.rw != rwNonadjacent || e.kind&RW == 0 || state == stateEarlierRW)
 	})
@@ -238,8 +243,8 @@ func (e *edge) toStep() Step {
 }
 
 // shortestPath does a breadth-first search from a transaction to one that satisfies isGoal,
-// visiting only those that satisfy mayVisit. It returns nil if no path gives a shorter cycle than
-// f.best.
+// visiting only the transactions that satisfy mayVisit. It returns nil if no path gives a shorter
+// cycle than f.best.
 //
 // A search node is a transaction together with an RW state, encoded as txn*numStates + state.
 func (f *cycleFinder) shortestPath(

@@ -54,6 +54,7 @@ func (x Explainer) Draw(a Anomaly) []byte {
 				b.x, b.y, b.width, boxHeight, b.centerX(), b.y+17, escape(text))
 			boxX += b.width + boxGap
 		}
+		// Process and real-time steps have the Op index -1, and connect to the whole row.
 		boxes[At{t, -1}] = box{left, boxY, boxX - left - boxGap}
 		width = max(width, boxX+labelWidth)
 	}

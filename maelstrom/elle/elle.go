@@ -15,9 +15,9 @@
 // histories may pass.
 //
 // Weaker models are checked only against the order that reads reveal. For example, a dirty write
-// (G0) of registers is found only if one of the transactions reads between its own writes. No
-// checker can detect it otherwise: a later read returns either the last value or an older one, and
-// read uncommitted allows both.
+// (G0) of registers is found only if one of the transactions reads between its own writes. Without
+// such a read, no checker can detect it: a later read returns either the last value or an older
+// one, and the model "read uncommitted" allows both.
 package elle
 
 import (
@@ -145,7 +145,7 @@ type analysis struct {
 	orderedKeys       []*keyOps // in order of first use
 	writes            map[version]write
 	duplicateWriteErr error // set if a value was written to a key twice
-	nullList          []int // the list that a read of null counts as
+	nullList          []int // what a read of null counts as: [] for Check, and nil for Upstream
 	registers         []*register
 	readsOwnWrites    bool // for registers, the result of observesOwnWrites
 	edges             []edge
@@ -170,8 +170,8 @@ type write struct {
 
 const maxExamples = 3 // per type of anomaly
 
-// addAnomaly records an anomaly, unless its type already has maxExamples or has an example from the
-// same transaction.
+// addAnomaly records an anomaly, unless there are already maxExamples of its type, or one of its
+// type in the same transaction.
 func (a *analysis) addAnomaly(anomaly Anomaly) {
 	sameType := 0
 	for _, other := range a.anomalies {

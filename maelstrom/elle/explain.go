@@ -123,8 +123,8 @@ type explanation struct {
 	mentioned []int
 }
 
-// txnName returns T1, T2 and so on. On a transaction's first mention, it adds the description from
-// Where.
+// txnName returns T1, T2 and so on. On a transaction's first mention, it adds the description that
+// Explainer.Where returns.
 func (e *explanation) txnName(at At) string {
 	for i, txn := range e.mentioned {
 		if txn == at.Txn {
@@ -172,7 +172,8 @@ func (e *explanation) describeStep(s Step) string {
 	return text
 }
 
-// hasRead reports whether the transaction read the value from the register key.
+// hasRead reports whether the transaction read the given value from the register with the given
+// key.
 func (e *explanation) hasRead(txn, key, value int) bool {
 	return slices.ContainsFunc(e.Txns[txn].Ops, func(op Op) bool {
 		return !op.Write && op.Key == key && slices.Equal(op.Found, []int{value})

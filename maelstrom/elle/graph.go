@@ -8,8 +8,9 @@ import (
 // A Kind is the type of a dependency, the reason why one transaction precedes another.
 type Kind uint8
 
-// The kinds of dependencies from a transaction A to a transaction B. RW combined with Realtime
-// means that only real-time order shows B's write to be the later one.
+// The kinds of dependencies from a transaction A to a transaction B. The combination RW|Realtime is
+// an RW dependency in which only real-time order shows that B's write came after the version that A
+// read.
 const (
 	WW       Kind = 1 << iota // B overwrote or appended to A's write
 	WR                        // B read A's write
@@ -110,14 +111,16 @@ type tarjan struct {
 	allowed Kind
 	index   []int32 // by state, the order of discovery from 1, or 0 if it is unvisited
 	lowLink []int32
-	// stateMinCompletion has, by state, the earliest completion that it is known to reach.
+	// stateMinCompletion has, for each state, the earliest completion among the transactions that
+	// the state is known to reach.
 	stateMinCompletion []int
 	count              int32
 	stack              []int32 // visited states that have no component yet
 	path               []visit
 }
 
-// A visit is a state and an edge index. In tarjan.path, the edge is the next one to follow.
+// A visit is a state and an index in graph.edges. In tarjan.path, the edge is the next one to
+// follow from the state. In cycleFinder.parent, it is the edge that the search took from the state.
 type visit struct{ state, edge int32 }
 
 const noComponent = -1 // the component of a state that is still on the stack
@@ -178,8 +181,8 @@ func (t *tarjan) followEdge(state int32, e *edge) (to int32, ok bool) {
 	return 2*e.to + 1, state%2 == 0
 }
 
-// mergeSuccessor updates a state's low link and earliest reachable completion along its edge to
-// another state.
+// mergeSuccessor handles an edge from state to its successor. It updates the low link and the
+// earliest reachable completion of state with those of the successor.
 func (t *tarjan) mergeSuccessor(state, successor int32) {
 	if c := t.componentOf[successor]; c != noComponent {
 		t.stateMinCompletion[state] = min(t.stateMinCompletion[state], t.components.minCompletion[c])

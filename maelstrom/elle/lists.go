@@ -2,9 +2,9 @@ package elle
 
 import "slices"
 
-// maxUnreadWrites limits how many unread writes of a key get edges from its reads. Without a limit,
-// the graph could have an edge for every pair of transactions. The earliest writes reveal the most
-// anomalies, so those are used.
+// A read precedes every write to its key that no read has observed. maxUnreadWrites limits how many
+// of these unread writes get such edges, because without a limit the graph could have an edge for
+// every pair of transactions. The earliest writes reveal the most anomalies, so those are used.
 const maxUnreadWrites = 64
 
 // addListEdges infers the version order of a list from its reads, and adds the resulting
@@ -92,7 +92,8 @@ func (a *analysis) checkDirtyUpdate(later []int, k *keyOps, failed At) {
 }
 
 // addListReadEdges orders each read after the last append that it observed (WR), and before the
-// next append (RW).
+// next append (RW). longest is the longest list that was read, appends has the append of each of
+// its elements, and unread has the appends that no read observed.
 func (a *analysis) addListReadEdges(k *keyOps, longest []int, appends, unread []At) {
 	next := make([]At, len(appends)+1) // next[i] is the first valid append at index i or later
 	next[len(appends)] = At{Txn: -1}

@@ -110,8 +110,9 @@ func (r *reachability) computeAncestors(block []chunk) {
 		}
 	}
 	r.lastRange = [2]int32{from, to}
-	// Propagate the bits in topological order. Real-time edges are implicit, so prefixBits carries
-	// the bits along them. It is valid from index first to index filled.
+	// Propagate the bits in topological order. The graph does not store real-time edges. Instead,
+	// each node inherits from prefixBits the bits of all nodes that completed before its
+	// invocation. The entries prefixBits[first] to prefixBits[filled] are up to date.
 	filled := int32(len(r.byCompletion))
 	for _, v := range r.order[from:to] {
 		if r.rank[v] >= 0 {

@@ -30,9 +30,9 @@ func (a *analysis) checkDuplicates(at At) {
 	}
 }
 
-// checkObservedWrite records an aborted read (G1a), a future read or an intermediate read (G1b) if
-// read should not have observed written. last says whether the value is the last element of the
-// read.
+// checkObservedWrite examines a write whose value a read observed. It records an aborted read
+// (G1a), a future read or an intermediate read (G1b) if the read should not have observed it.
+// isLast reports whether the value is the last element of the read's result.
 func (a *analysis) checkObservedWrite(read, written At, isLast bool) {
 	switch {
 	case !a.mayHaveCommitted(written):

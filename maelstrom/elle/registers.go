@@ -7,8 +7,8 @@ import (
 )
 
 // A register holds the known facts about the versions of one register. A version's number is its
-// index in keyOps.writes. A register can also stand for the unread appends of a list, which are
-// then numbered separately.
+// index in keyOps.writes. A register can also stand for the unread appends of a list. The versions
+// are then numbered by their position among those appends.
 type register struct {
 	*keyOps
 	readers [][]At  // at v+1, the reads of version v that are first accesses; at 0, the reads of null
@@ -95,9 +95,9 @@ func (a *analysis) observesOwnWrites() (observed bool) {
 	return observed
 }
 
-// isOlderWrite reports whether written must precede the write own. It does if its transaction
-// committed before own's was invoked, or if own's transaction had already read or written the
-// value.
+// isOlderWrite reports whether the first write must precede the second, ownWrite. That is the case
+// if its transaction committed before the transaction of ownWrite was invoked, or if that
+// transaction had read or written the value before ownWrite.
 func (a *analysis) isOlderWrite(written, ownWrite At) bool {
 	if w := &a.txns[written.Txn]; w.Outcome == OK && w.Done < a.txns[ownWrite.Txn].Invoked {
 		return true
@@ -148,8 +148,8 @@ func (a *analysis) lastWrite(read At) (last At, writes bool) {
 	return last, writes
 }
 
-// addOverwriteEdges orders the writer and the readers of version v before the write next, which
-// overwrote it.
+// addOverwriteEdges orders the writer and the readers of version v before the given write, which
+// overwrote v.
 func (a *analysis) addOverwriteEdges(r *register, v int, next At) {
 	a.addEdge(WW, r.writes[v], next)
 	for _, at := range r.readers[v+1] {
@@ -175,8 +175,8 @@ func (a *analysis) addInitialReadEdges(r *register) {
 }
 
 // addRealtimeOverwriteEdges orders the readers of version v before the writes that were invoked
-// after v's writer completed. It stops at the first write that was invoked after one of those
-// completed, because real-time order implies the remaining edges.
+// after v's writer completed. It stops at the first write that was invoked after one of these
+// writes had completed, because real-time order implies the remaining edges.
 func (a *analysis) addRealtimeOverwriteEdges(r *register, v int) {
 	if r.writers[v].Txn < 0 || a.txns[r.writers[v].Txn].Outcome != OK || len(r.readers[v+1]) == 0 {
 		return

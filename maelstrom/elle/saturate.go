@@ -7,9 +7,10 @@ import (
 
 // Reads do not reveal the complete version order. They show little about a register, and nothing
 // about the unread appends of a list. If the model requires a total order of transactions, more can
-// be inferred. If the writer of v precedes a writer or a reader of w, then v precedes w, so every
-// reader of v precedes the writer of w. Saturation repeats this step until it finds nothing new (as
-// in Biswas and Enea, "On the Complexity of Checking Transactional Consistency", 2019).
+// be inferred. Take two versions v and w of a key. If the writer of v precedes a writer or a reader
+// of w, then v precedes w, so every reader of v precedes the writer of w. Saturation repeats this
+// step until it finds nothing new (as in Biswas and Enea, "On the Complexity of Checking
+// Transactional Consistency", 2019).
 //
 // Under snapshot isolation, a transaction has two events in the order: its snapshot and its commit.
 // A WW or WR edge leads from a commit to a snapshot, and an RW edge leads from a snapshot to a
@@ -27,7 +28,7 @@ type orderRule struct {
 	snapshots bool   // a transaction may read from a snapshot that precedes its commit
 }
 
-// orderRules lists the strongest model first.
+// orderRules lists the strongest model first. The columns are the fields name, order and snapshots.
 var orderRules = []orderRule{
 	{"PL-SS", Realtime, false},
 	{"strong-snapshot-isolation", Realtime, true},
@@ -46,6 +47,7 @@ func (a *analysis) saturate() {
 	}
 	var satisfied []orderRule
 	for _, r := range orderRules {
+		// There is no need to check r if a rule that is at least as strong has passed.
 		impliesRule := func(other orderRule) bool {
 			return other.order >= r.order && (r.snapshots || !other.snapshots)
 		}
@@ -54,7 +56,7 @@ func (a *analysis) saturate() {
 		}
 		satisfied = append(satisfied, r)
 		if !a.Registers && !r.snapshots {
-			continue // unread appends can always be placed last, in any order
+			continue // the unread appends of a list can always be ordered last, so they cause no cycle
 		}
 		if cycle, found := a.findContradiction(r); found {
 			a.addAnomaly(Anomaly{Type: r.name + "-cycle-exists", Cycle: cycle})

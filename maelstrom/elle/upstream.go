@@ -10,8 +10,9 @@ import (
 // the micro-operations of the replies, even if they differ from the requests.
 //
 // For registers, Elle infers only that a value follows the initial null, and follows the value that
-// its transaction read first. Elle overlooks values that were never written, except that it gives
-// no verdict if the longest read of a list has one. Upstream then returns an error.
+// its transaction read first. Elle overlooks values that were never written, with one exception: it
+// gives no verdict if the longest read of a list has such a value. This function then returns an
+// error.
 func Upstream(txns []Txn, o Options) (Result, error) {
 	a, err := newAnalysis(txns, o)
 	if err != nil {
@@ -53,8 +54,9 @@ func (a *analysis) checkAllWritten(k *keyOps) error {
 	return nil
 }
 
-// addUpstreamRegisterEdges adds a register's dependencies as Elle does. It also orders values that
-// were never written, and it counts only the writes of committed transactions.
+// addUpstreamRegisterEdges adds a register's dependencies as Elle does. Unlike addRegisterEdges, it
+// also orders values that were never written, and it counts only the writes of committed
+// transactions.
 func (a *analysis) addUpstreamRegisterEdges(k *keyOps) error {
 	const initial = math.MinInt // stands for null, the version before all others
 	reads := slices.DeleteFunc(slices.Clone(k.reads), a.accessedEarlier)

@@ -9,16 +9,16 @@ import (
 	"dongne/maelstrom/rawjson"
 )
 
-// A value is an integer that a client sent.
+// A value is an integer that a client broadcast or added to a set.
 type value struct {
 	n          int64
 	index      int // its index in scanner.values
 	sent       time.Duration
 	invocation int    // index of the operation that sent it
-	sentTo     uint64 // the nodeBit of each node to which a message with its number was sent
+	sentTo     uint64 // the nodes that were sent a message with its number, as a set of nodeBits
 
 	missingFrom  []string       // the nodes that lack it
-	toExplain    bool           // it is being explained, so the scan fills in the next two fields
+	toExplain    bool           // the scan fills in the next two fields only if this is set
 	mentions     []mention      // in the order of their events
 	lastReturned map[string]int // by node, the index of the last read that returned it
 }
@@ -32,12 +32,13 @@ type mention struct {
 // A bodyPath is a location of integers in message bodies. It consists of a message type and a path
 // of fields, such as "gossip", "value". The paths form a tree.
 //
-// Nodes also send IDs and counts, so a 2 in a message need not be the value 2. A path holds no
-// values if many of its integers had not been sent by any client, or if a node put one there before
-// it could have learned it. Otherwise it holds values if most values appeared there at some time.
+// Nodes also send IDs and counts, so a 2 in a message need not be the client's value 2. The
+// integers at a path are not values if many of them had not been sent by any client, or if a node
+// sent one of them before it could have learned that value. Otherwise they are values if most of
+// the clients' values appeared at the path at some time.
 type bodyPath struct {
 	children    map[string]*bodyPath
-	allColumns  *bodyPath // for a column, the path that combines all columns
+	allColumns  *bodyPath // for one position of a tuple, the path that combines all positions
 	integers    int       // how many integers appeared here
 	nonValues   int       // how many of them no client had sent yet
 	coincidence bool      // a node put a value here before it could have learned it
@@ -46,7 +47,7 @@ type bodyPath struct {
 	numSeen int // the number of set bits in seen
 }
 
-const maxChildren = 64 // per path; further children share overflowName
+const maxChildren = 64 // per path; further children share the name overflowName
 
 // The names of the path steps that are not fields.
 const (
@@ -103,9 +104,10 @@ const (
 	certainlyValues
 )
 
-// holdsValues returns whether the integers at p are values. They are not if at least 1/5 of them
-// had not been sent by a client. They certainly are if all had been, and they cover at least 3/5 of
-// the numValues values.
+// holdsValues returns how certain it is that the integers at p are the clients' values. They are
+// not values if at least 1/5 of them had not been sent by a client. They certainly are values if
+// all of them had been sent by a client, and if they include at least 3/5 of all values. numValues
+// is the number of all values.
 func (p *bodyPath) holdsValues(numValues int) certainty {
 	covers := func(p *bodyPath) bool { return p != nil && 5*p.numSeen >= 3*numValues }
 	switch {
@@ -142,8 +144,8 @@ type scanner struct {
 	mentions int    // the total number of recorded mentions
 }
 
-// maxMentions bounds the memory for nodes that keep sending each other all their values. Later
-// messages count as not recorded.
+// maxMentions limits the memory use if nodes keep sending each other all their values. Once the
+// limit is reached, later messages are treated as if the journal had not recorded them.
 const maxMentions = 1 << 20
 
 func (s *scanner) add(v *value) {
@@ -173,8 +175,9 @@ func (s *scanner) scanBody(i int, e *history.Event) {
 	}
 }
 
-// isStoredCollection reports whether a field of a store's message is an array or object that is
-// being read or written. A single number in a store may be a counter instead of a value.
+// isStoredCollection reports whether a field of a message to or from a store is an array or object
+// that is being read or written. Single numbers are ignored, because they might be counters and not
+// values.
 func isStoredCollection(m rawjson.Member) bool {
 	name := string(m.Name)
 	return (name == "value" || name == "to") && bytes.ContainsAny(m.Value, "[{")

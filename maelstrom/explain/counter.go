@@ -27,7 +27,7 @@ type add struct {
 	acked, rejected bool
 }
 
-// A readAt is a successful read of the counter.
+// A counterRead is a successful read of the counter.
 type counterRead struct {
 	node       string
 	value      int64
@@ -39,7 +39,7 @@ type counterRead struct {
 type wrongSum struct {
 	*counter
 	counterRead
-	deficit int64 // the nearest correct value minus the returned one; negative if that is too high
+	deficit int64 // the nearest correct sum minus the returned sum; negative if the read is too high
 }
 
 // explainCounter explains wrong final reads, and reads of a g-counter that went backwards.
@@ -122,7 +122,8 @@ func (s wrongSum) explain() []finding {
 }
 
 // findSurplus compares how often each delta was applied with how often clients sent it. It returns
-// the delta with the largest surplus, or false unless the surplus covers the error.
+// the delta that was repeated most often. ok is false unless the repeats add up to at least the
+// amount by which the read is wrong, in the same direction.
 func (s wrongSum) findSurplus(applied, sent map[int64]int) (example int64, ok bool) {
 	var surplus int64
 	maxExtra := 0
@@ -142,8 +143,9 @@ func (s wrongSum) findSurplus(applied, sent map[int64]int) (example int64, ok bo
 	return example, sameSign(surplus, -s.deficit) && abs(surplus) >= abs(s.deficit)
 }
 
-// newFinding prefixes text with the size of the error. evidence are the events in which the
-// relevant messages were sent, starting with the one that went wrong.
+// newFinding returns a finding whose text starts with a sentence on how wrong the read is. The
+// evidence lists the events in which the relevant messages were sent, starting with the message
+// that went wrong.
 func (s wrongSum) newFinding(id ID, text, advice string, evidence ...int) finding {
 	direction := "low"
 	if s.deficit < 0 {

@@ -31,7 +31,8 @@ func (c *counter) explainDecreases() []finding {
 	return findings
 }
 
-// listDecreases returns the first decreases on one node for which all messages were recorded.
+// listDecreases returns up to maxDecreases decreases. It includes only those whose two reads went
+// to the same node, and ended before the journal stopped recording.
 func (c *counter) listDecreases() []decrease {
 	var decreases []decrease
 	previous := map[int]counterRead{} // by process
@@ -48,8 +49,9 @@ func (c *counter) listDecreases() []decrease {
 	return decreases
 }
 
-// explainOverwrite looks for a register from which both reads came, and for the plain write that
-// lowered it. lww-kv is excluded, because its reads can go backwards without any write.
+// explainOverwrite looks for a register whose values both reads returned, and for the plain write
+// (not a cas) that lowered it. lww-kv is excluded, because its reads can go backwards without any
+// write.
 func (d decrease) explainOverwrite() (finding, bool) {
 	for _, r := range d.registers {
 		_, readBefore := findView(r, d.before)
@@ -70,7 +72,8 @@ func (d decrease) explainOverwrite() (finding, bool) {
 	return finding{}, false
 }
 
-// findView returns the view of a register that a node got during a read and returned.
+// findView returns the view of the register that the node obtained while it served the read, and
+// whose value it returned to the client.
 func findView(r *register, read counterRead) (view, bool) {
 	for _, v := range slices.Backward(r.viewsUntil(read.node, read.end)) {
 		if v.at < read.start {
@@ -83,8 +86,9 @@ func findView(r *register, read counterRead) (view, bool) {
 	return view{}, false
 }
 
-// explainPartialSum looks for a stream whose numbers both reads added up, and for a node that
-// contributed to the first read but was unreachable during the second.
+// explainPartialSum handles nodes that serve a read by asking the other nodes for their totals. It
+// looks for a stream whose numbers both reads added up, and for a node that contributed to the
+// first read but was unreachable during the second.
 func (d decrease) explainPartialSum() (finding, bool) {
 	node := d.after.node
 	laterStreams := d.streamsTo(node, d.after.start, d.after.end)
@@ -146,8 +150,9 @@ func (d decrease) findDropped(reply *history.Event) (event int, reason string) {
 	return -1, ""
 }
 
-// newFinding prefixes text with the two reads. The finding gets rank 1, so that a wrong final read
-// with the same cause is preferred as the example.
+// newFinding returns a finding whose text starts with a sentence about the two reads. The finding
+// gets rank 1, so that a wrong final read with the same cause, which has rank 0, is preferred as
+// the example.
 func (d decrease) newFinding(id ID, text, advice string, evidence ...int) finding {
 	text = fmt.Sprintf("The counter went backwards on %s: a read at %s returned %d, and a read at "+
 		"%s returned %d. %s", d.after.node, seconds(d.before.end), d.before.value,

@@ -6,17 +6,18 @@ import (
 	"dongne/maelstrom/rawjson"
 )
 
-// A ledger interprets the writes to a register as adds. Each write has a base, the value that its
-// writer started from, and applies the difference. If the register held another value by then, the
-// write loses the adds in between. The register's value is always what was applied minus what was
-// lost.
+// A ledger interprets the writes to a register as adds. Each write has a base, which is the value
+// that its writer started from. The write's delta is the written value minus the base. If the
+// register no longer held the base at the time of the write, the write loses the adds that came in
+// between. The register's value is always the sum of the deltas minus the sum of the losses.
 type ledger struct {
 	entries []entry       // one for each write
 	applied map[int64]int // the number of writes, by delta
 	lost    int64
 }
 
-// An entry is a write of an integer.
+// An entry is a write of an integer. previous is the register's value just before the write, base
+// is the value that the writer started from, and result is the written value.
 type entry struct {
 	write
 	previous, base, result int64
@@ -70,9 +71,10 @@ func (c *counter) newLedger(r *register) *ledger {
 	return l
 }
 
-// findBase sets the base of a plain write. A node may handle several adds concurrently, so findBase
-// looks for a pending add and a view that add up to the written value. It falls back on the node's
-// last view. It returns the node's adds that can still be written.
+// findBase sets the base of a plain write, which unlike a cas does not state it. A node may handle
+// several adds concurrently, so findBase looks for a pending add and a view whose sum is the
+// written value. If there are none, it uses the node's last view. It is given the node's adds that
+// no write has accounted for, and returns the ones that remain.
 func (c *counter) findBase(e *entry, r *register, adds []add) []add {
 	sentAt := c.events[e.request].Time
 	for len(adds) > 0 && adds[0].end < sentAt {
@@ -101,8 +103,8 @@ func (c *counter) findBase(e *entry, r *register, adds []add) []add {
 	return adds
 }
 
-// isWithin reports whether the ledger applied each nonzero delta at least as often as in low. If
-// high is not nil, it must also have applied each at most as often as in high.
+// isWithin reports whether the number of writes of each nonzero delta is at least low[delta] and at
+// most high[delta]. A nil high means that there is no upper limit.
 func (l *ledger) isWithin(low, high map[int64]int) bool {
 	for delta, count := range low {
 		if delta != 0 && l.applied[delta] < count {

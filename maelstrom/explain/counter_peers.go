@@ -14,7 +14,8 @@ const adviceSendTotals = "Have each node periodically send the total of its own 
 	"single deltas, and keep the latest total of every node. A total is safe to lose or to " +
 	"receive twice."
 
-// A stream is one integer field in the messages of one type that other nodes sent to a node.
+// A stream is the sequence of numbers that other nodes sent to a node in one field of one type of
+// message, such as the "delta" of "gossip" messages.
 type stream struct {
 	kind, field       string // kind is the message type, as JSON
 	received, dropped []streamValue
@@ -28,7 +29,8 @@ type streamValue struct {
 	event int           // the event in which it was sent
 }
 
-// streamsTo returns the streams of a node in an interval, in the order of their first messages.
+// streamsTo returns the streams that were sent to a node between the given times, in the order of
+// their first messages.
 func (j *journal) streamsTo(node string, from, to time.Duration) []*stream {
 	var streams []*stream
 	byName := map[[2]string]*stream{}
@@ -74,8 +76,9 @@ func sumSince(numbers []streamValue, from time.Duration) (sum int64) {
 	return sum
 }
 
-// explainPeers explains a wrong sum of nodes that use no store. If the node returned its own adds
-// plus the numbers of one stream, that stream carries the other nodes' deltas.
+// explainPeers explains a wrong sum if the nodes use no store. It looks for a stream whose numbers,
+// plus the node's own adds, equal the sum that the node returned. That stream must be the one that
+// carries the other nodes' deltas.
 func (s wrongSum) explainPeers() []finding {
 	killedAt, _ := s.lastKill(s.node, 0, s.start) // 0 if it was never killed
 	own := s.sumAdds(func(a add) bool { return a.node == s.node && a.acked && a.end >= killedAt })
@@ -97,7 +100,8 @@ func (s wrongSum) explainPeers() []finding {
 	return nil
 }
 
-// explainDeltas explains the wrong sum of a node that has added up a stream since killedAt.
+// explainDeltas explains the wrong sum of a node that has added up the given stream since it was
+// last killed, at killedAt.
 func (s wrongSum) explainDeltas(deltas *stream, killedAt time.Duration) []finding {
 	var findings []finding
 	forgotten := s.ackedBefore(s.node, killedAt) +

@@ -60,7 +60,8 @@ func (s wrongSum) listLags() []lag {
 	return lags
 }
 
-// explainRegister explains a wrong sum by the writes to the one register whose value it returned.
+// explainRegister explains a wrong sum that is the value of a single register, by examining the
+// writes to that register.
 func (s wrongSum) explainRegister(viewLag lag) []finding {
 	r := viewLag.register
 	l := s.ledgerOf(r)
@@ -72,7 +73,8 @@ func (s wrongSum) explainRegister(viewLag lag) []finding {
 	if !l.isWithin(acked, possible) {
 		return s.explainRepeatedWrites(r, l)
 	}
-	// Every add was written once, so the error consists of what was lost and of the lag.
+	// Every add was written exactly once. The read can therefore be wrong only because of
+	// overwritten adds, or because the node's view was out of date.
 	var findings []finding
 	if sameSign(l.lost, s.deficit) {
 		findings = s.explainOverwrites(viewLag, l)
@@ -83,8 +85,8 @@ func (s wrongSum) explainRegister(viewLag lag) []finding {
 	return findings
 }
 
-// explainOverwrites explains the adds that plain writes lost, and why their sum differs from the
-// error, if it does.
+// explainOverwrites explains the adds that plain writes overwrote. If their sum differs from the
+// amount by which the read is wrong, it also explains the difference.
 func (s wrongSum) explainOverwrites(viewLag lag, l *ledger) []finding {
 	r := viewLag.register
 	example, count := -1, 0
@@ -92,7 +94,7 @@ func (s wrongSum) explainOverwrites(viewLag lag, l *ledger) []finding {
 		if e.lost() != 0 {
 			count++
 		}
-		isBetter := example < 0 || l.entries[example].delta() == 0 // an add of 0 is confusing
+		isBetter := example < 0 || l.entries[example].delta() == 0 // an add of 0 makes a confusing example
 		if i > 0 && !e.cas && sameSign(e.lost(), l.lost) && isBetter {
 			example = i
 		}

@@ -24,10 +24,10 @@ type ID string
 // with it, because any other failure may follow from the exit.
 const NodeExited ID = "node-exited"
 
-// The causes of a value that is missing from a broadcast or g-set node. A cause that depends on the
-// absence of a message requires that all messages up to the read were recorded, and that it is
-// clear which of them contain the value. That is never clear for kafka, where the messages of a key
-// are 1, 2, 3 and so on, like its offsets.
+// The causes of a value that is missing from a broadcast or g-set node. Some causes claim that a
+// certain message was not sent. They are reported only if all messages up to the read were
+// recorded, and if it is clear which of them contain the value. The kafka workload is not
+// explained, because its messages are 1, 2, 3 and so on, and cannot be told apart from its offsets.
 const (
 	// ValueDropped means that the value was sent to the node, that a fault accounts for the loss of
 	// every such message, and that the last sender kept the value, so it could have retried.
@@ -50,7 +50,8 @@ const (
 	// but never sent it to another node. The nodes use no store.
 	ValueNotSent ID = "value-not-sent"
 	// ValueOverwritten means that the value was in one key of a store, that a node that had not
-	// seen it removed it with a plain write, and that the node then read the key without it.
+	// seen the value removed it with a plain write, and that the node that lacks the value then
+	// read the key.
 	ValueOverwritten ID = "value-overwritten"
 	// ValueStaleRead means that the value is in one key of seq-kv or lww-kv, and that the node's
 	// last read of the key came after the write but returned an older version.
@@ -60,7 +61,8 @@ const (
 	ValueNotFetched ID = "value-not-fetched"
 )
 
-// The causes of a wrong counter. Each must account for the direction and the size of the error.
+// The causes of a wrong counter. Below, "the error" is the difference between the returned sum and
+// the correct one. Each cause must account for its direction and its size.
 const (
 	// CounterOverwritten means that the node returned the value of a key to which every
 	// acknowledged add was written once, and that plain writes replaced values that their writers
@@ -69,7 +71,8 @@ const (
 	// CounterStaleRead means that the node returned what it last read from seq-kv or lww-kv, and
 	// that the newer values in the store make up the error, or the part that was not overwritten.
 	CounterStaleRead ID = "counter-stale-read"
-	// CounterNotFetched is like CounterStaleRead, but the node did not read the key for the request.
+	// CounterNotFetched is like CounterStaleRead, but the node used a value that it had seen
+	// earlier, and did not read the key again for the client's request.
 	CounterNotFetched ID = "counter-not-fetched"
 	// CounterAppliedTwice means that the node returned the sum of the writes to a key, or of the
 	// deltas that it received, and that these contain some delta more often than clients sent it.
@@ -93,7 +96,7 @@ const (
 type Cause struct {
 	ID     ID
 	Text   string // what happened in the example
-	More   string // what else has the same cause; empty if nothing does
+	More   string // a sentence about other failures with the same cause; may be empty
 	Advice string // what to change
 	// Events are the journal events that show the example, as ascending indexes.
 	Events []int
@@ -144,7 +147,8 @@ func hidesMessages(f history.Finding) bool {
 	return !f.Kind.Legal() && f.Kind != history.BadReply
 }
 
-// groupFindings returns one cause for each ID. more describes a group, given its example.
+// groupFindings groups the findings by ID, and returns a cause for each of the largest groups.
+// describeMore returns Cause.More for a group and its example.
 func groupFindings(all []finding, describeMore func(group []finding, example finding) string) []Cause {
 	var groups [][]finding
 	for _, f := range all {

@@ -26,7 +26,8 @@ type journal struct {
 	writesByRequest map[int]writeRef // by the event in which the request was sent
 }
 
-// A delivery holds the two events of a message, each plus one, so that 0 means none.
+// A delivery holds the indexes of a message's send event and receive event. Each is stored plus
+// one, so that the zero value means none.
 type delivery struct{ sent, received int32 }
 
 // A fault is a history.Fault with its targets decoded.
@@ -103,7 +104,8 @@ func (j *journal) dropReason(e *history.Event) (clause string, dropped bool) {
 	return "", false
 }
 
-// lastKill returns when a node was last killed, if it was down at any time in an interval.
+// lastKill returns when a node was last killed. killed is false unless the node was down at some
+// time between from and to.
 func (j *journal) lastKill(node string, from, to time.Duration) (at time.Duration, killed bool) {
 	for _, f := range slices.Backward(j.faults) {
 		if f.Name == "kill" && slices.Contains(f.Nodes, node) && f.To > from && f.From < to {
@@ -143,8 +145,9 @@ func (j *journal) firstEventAt(at time.Duration) int {
 	return first
 }
 
-// findRequest returns the first event, at or after a time, in which a client sent a node a request
-// of the given type. If n is not negative, the request must contain n.
+// findRequest returns the first event, at or after the given time, in which a client sent the node
+// a request of the given type. It returns -1 if there is none. If n is not negative, a field of the
+// request must have the value n.
 func (j *journal) findRequest(node, kind string, from time.Duration, n int64) int {
 	for i := j.firstEventAt(from); i < len(j.events); i++ {
 		e := &j.events[i]
@@ -176,8 +179,9 @@ func (j *journal) readEvents(done int) []int {
 	return []int{request}
 }
 
-// diagramEvents returns the send and receive events of the first maxShownMessages of the evidence,
-// and of the clients' messages.
+// diagramEvents returns the send and receive events of the messages that a cause's diagram shows.
+// These are the first maxShownMessages messages of the evidence, and all of the given messages of
+// clients. Both lists consist of send events.
 func (j *journal) diagramEvents(evidence, clients []int) []int {
 	var events []int
 	for _, i := range slices.Concat(evidence[:min(len(evidence), maxShownMessages)], clients) {

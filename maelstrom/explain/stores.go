@@ -149,8 +149,9 @@ func (r *register) latestWrite(at time.Duration) int {
 	return -1
 }
 
-// isStale reports whether the store certainly had another value when it returned the view. A write
-// that repeats an earlier value may have had no effect, because seq-kv can order it in the past.
+// isStale reports whether the store certainly had a different value at the moment when it returned
+// the view. It ignores a write that repeats an earlier value. seq-kv may order such a write in the
+// past, so it might not have changed the current value.
 func (r *register) isStale(v view) bool {
 	for i := v.latest; i >= 0 && r.store != linKV; i-- {
 		value := r.writes[i].value

@@ -21,7 +21,8 @@ const (
 		"MAELSTROM_NODE_DIR before you acknowledge it, and load the file when the node starts."
 )
 
-// storeAdvice returns advice for a problem with a store. No advice makes lww-kv reliable.
+// storeAdvice returns the given advice, unless the store is lww-kv. Nothing makes lww-kv reliable,
+// so for that store it advises using another one.
 func storeAdvice(store, advice string) string {
 	if store == lwwKV {
 		return adviceAvoidLWW

@@ -22,13 +22,13 @@ type absence struct {
 	accepted  time.Duration // when origin acknowledged it; otherwise when the client sent it
 	acked     bool
 
-	// The events in which the value was sent.
+	// These four lists hold the events in which a message with the value was sent.
 	received  []int // to the node, and arrived before the read
 	late      []int // to the node, and arrived later
 	lost      []int // to the node, and never arrived
 	elsewhere []int // to other nodes and to stores
 
-	unclear       bool // some message may or may not contain the value
+	unclear       bool // it is uncertain whether some message contains the value
 	unclearToNode bool // such a message was sent to the node
 	readable      bool // the nodes send values in a format that this package can read
 }
@@ -128,8 +128,8 @@ func (s *scanner) findJSON(text []byte) *value {
 	return s.find(n)
 }
 
-// scanMessages finds the wanted values in the messages between nodes and stores. It returns how
-// many values clients had sent by the last message that it scanned.
+// scanMessages finds the values to explain in the messages between nodes and stores. It returns how
+// many values clients had sent by the time of the last message that it scanned.
 func (j *journal) scanMessages(s *scanner) (numValues int) {
 	for i := range j.events {
 		e := &j.events[i]
@@ -153,9 +153,9 @@ func (j *journal) scanMessages(s *scanner) (numValues int) {
 	return numValues
 }
 
-// excludeCoincidences marks the paths at which a node sent a wanted value before it could have
-// learned it. Such a path holds other numbers. It reports whether it marked any, because another
-// pass may then find more.
+// excludeCoincidences marks the paths at which a node sent a value's number before it could have
+// learned the value. The numbers at such a path must be something else, such as IDs. It reports
+// whether it marked any path, because another pass may then find more.
 func (j *journal) excludeCoincidences(s *scanner, numValues int) (marked bool) {
 	for _, v := range s.values {
 		if len(v.mentions) == 0 {
@@ -182,9 +182,10 @@ func (j *journal) excludeCoincidences(s *scanner, numValues int) (marked bool) {
 	return marked
 }
 
-// scanReads records the last read in which each node returned each wanted value. It reports whether
-// a node returned a value that was in no message to it. The nodes then send values in some hidden
-// form, such as ranges, and the absence of a number from a message proves nothing.
+// scanReads records the last read in which each node returned each value to explain. It reports
+// whether a node returned a value that did not appear in any message to that node. The nodes must
+// then be sending values in an encoded form, such as ranges, so the absence of a number from a
+// message proves nothing.
 func (j *journal) scanReads(s *scanner) (hiddenFormat bool) {
 	for i, op := range j.ClientOps() {
 		if op.F != "read" || op.Type != history.OK {
@@ -219,8 +220,8 @@ func (j *journal) newAbsence(m check.Missing, v *value) *absence {
 	return a
 }
 
-// classifyMessages sorts the messages that contain the value by what happened to them. count is
-// the result of scanMessages.
+// classifyMessages divides the messages that contain the value into a.received, a.late, a.lost and
+// a.elsewhere. numValues is the result of scanMessages.
 func (a *absence) classifyMessages(numValues int) {
 	previous := -1
 	for _, m := range a.mentions {
@@ -247,8 +248,9 @@ func (a *absence) classifyMessages(numValues int) {
 	}
 }
 
-// newFinding prefixes text with the missing value. evidence are the events in which the relevant
-// messages were sent, starting with the one that went wrong.
+// newFinding returns a finding whose text starts with a sentence that names the missing value. The
+// evidence lists the events in which the relevant messages were sent, starting with the message
+// that went wrong.
 func (a *absence) newFinding(id ID, text, advice string, evidence ...int) finding {
 	events := func() []int {
 		request := a.findRequest(a.origin, a.Ops[a.invocation].F, a.sent, a.n)

@@ -85,7 +85,8 @@ func (a *absence) explainWrongType(elements []string) (finding, bool) {
 	return finding{}, false
 }
 
-// explainReturned explains a value that the node last returned in the read that completed at done.
+// explainReturned explains a value that the node had returned in earlier reads. done is the index
+// of the completion of the last such read.
 func (a *absence) explainReturned(done int) (finding, bool) {
 	returnedAt := a.Ops[done].Time
 	for i := done + 1; i < len(a.Ops); i++ {
@@ -128,8 +129,8 @@ func (a *absence) explainReceived() (finding, bool) {
 	return a.newFinding(ValueNotReturned, hadClause+", but did not return it.", advice, evidence...), true
 }
 
-// explainKill explains a value that the node had before it was killed in an interval. hadClause
-// gives the evidence that the node had it.
+// explainKill explains a value that the node lost because it was killed between from and to.
+// hadClause starts the explanation, and says how we know that the node had the value.
 func (a *absence) explainKill(hadClause string, from, to time.Duration, evidence ...int) (finding, bool) {
 	killedAt, _ := a.lastKill(a.node, from, to)
 	receivedAgain := slices.ContainsFunc(a.received, func(event int) bool {
@@ -157,7 +158,7 @@ func (a *absence) explainLost() (finding, bool) {
 		reason = clause
 	}
 	if !a.keptValue(last.Src, last.Time) {
-		return finding{}, false // it could not have retried
+		return finding{}, false // the sender no longer had the value, so it could not have retried
 	}
 	text := fmt.Sprintf("%s sent it to %s at %s, but %s. No node sent it to %[2]s again.",
 		last.Src, a.node, seconds(last.Time), reason)

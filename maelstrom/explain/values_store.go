@@ -47,7 +47,8 @@ func (s storedAbsence) wasReadWithout() bool {
 	return ok && v.latest >= s.first && !s.contains(v.exchange)
 }
 
-// explainRead explains a value for which wasReadWithout is true.
+// explainRead explains a value that was written to the register, but was missing when the node
+// later read the register. Either a later write removed the value, or the read was stale.
 func (s storedAbsence) explainRead() (finding, bool) {
 	r := s.register
 	v, _ := r.lastView(s.node, s.readEnd)

@@ -28,7 +28,7 @@ func WriteEDN(w io.Writer, ops []Op) error {
 
 // EDN returns the operation as Jepsen writes it.
 func (op *Op) EDN() edn.Map {
-	m := make(edn.Map, 0, 8) // histories are long, so grow it once
+	m := make(edn.Map, 0, 8) // allocate only once, because this runs for every operation
 	m = m.With("index", op.Index).With("time", int64(op.Time)).With("type", edn.Keyword(op.Type.String()))
 	if op.Process == Nemesis {
 		m = m.With("process", edn.Keyword("nemesis")).With("f", edn.Keyword(op.F)).With("value",
@@ -55,8 +55,8 @@ func (op *Op) EDN() edn.Map {
 var microOps = []string{"r", "w", "append", "send", "poll"}
 
 // ednValue returns the operation's value in the form that Jepsen writes, and that Elle and elle-cli
-// expect. The names of micro-operations become keywords, as in [[:r 9 nil] [:append 9 1]], and so
-// do the standard keys of an echo reply.
+// expect. The names of micro-operations become keywords, as in [[:r 9 nil] [:append 9 1]]. The
+// standard keys of an echo reply become keywords too.
 func (op *Op) ednValue() any {
 	switch {
 	case op.F == "echo" && op.Type == OK && bytes.HasPrefix(op.Value, []byte("{")):

@@ -57,8 +57,8 @@ type Error struct {
 	Text string
 }
 
-// errorCodes lists the protocol's error codes. A definite error guarantees that the operation did
-// not take effect.
+// errorCodes maps the protocol's error codes to their name and to whether they are definite. A
+// definite error guarantees that the operation did not take effect.
 var errorCodes = map[int]struct {
 	name     string
 	definite bool
@@ -97,8 +97,9 @@ func (e Error) Definite() bool {
 	return ok && errorCodes[code].definite
 }
 
-// Completions pairs invocations with completions. For each index of ops, the result has the index
-// of the invocation's completion or the completion's invocation, or -1 if there is none.
+// Completions pairs invocations with completions. If ops[i] is an invocation, element i of the
+// result is the index of its completion, and vice versa. It is -1 if the other entry does not
+// exist.
 func Completions(ops []Op) []int {
 	partner := make([]int, len(ops))
 	open := map[int]int{} // process → index of its open operation
@@ -172,11 +173,12 @@ type Kind string
 
 // The kinds of findings.
 const (
-	Exited       Kind = "exited"        // the process exited unexpectedly
-	BadLine      Kind = "bad-line"      // a line on stdout is not a valid message
-	BadAddress   Kind = "bad-address"   // a message has the wrong sender or an unknown recipient
-	BadReply     Kind = "bad-reply"     // a reply is not valid for its request
-	LateReply    Kind = "late-reply"    // a reply to a closed client; legal, but upstream mutes the node
+	Exited     Kind = "exited"      // the process exited unexpectedly
+	BadLine    Kind = "bad-line"    // a line on stdout is not a valid message
+	BadAddress Kind = "bad-address" // a message has the wrong sender or an unknown recipient
+	BadReply   Kind = "bad-reply"   // a reply is not valid for its request
+	// A reply to a closed client; legal, but upstream then ignores the node's output.
+	LateReply    Kind = "late-reply"
 	HandedOn     Kind = "handed-on"     // a client's request was forwarded with the client as sender; legal
 	Stuck        Kind = "stuck"         // the node is running, but no longer replies to clients
 	NotAnswering Kind = "not-answering" // a setup request, such as init or topology, got no reply
@@ -238,10 +240,10 @@ type Fault struct {
 	Unfinished bool            // it was never stopped, so To is the end of the run
 }
 
-// Targets lists the nodes that a fault affected. At most one field is set, and none is if the
-// fault's value has another form.
+// Targets lists the nodes that a fault affected. At most one field is set, depending on the form of
+// the fault's value. The comments show the forms. No field is set for any other form.
 type Targets struct {
-	Word  string              // ["started", "loss"]: all nodes
+	Word  string              // ["started", "loss"] sets it to "loss"; the fault affects all nodes
 	Nodes []string            // ["killed", [nodes…]]
 	Cut   map[string][]string // ["isolated", {receiver: [senders…]}]
 }
@@ -262,8 +264,9 @@ func (f Fault) Targets() Targets {
 	return Targets{}
 }
 
-// Faults returns the run's faults, ordered by their start. A fault lasts from the completion of
-// start-x, kill or pause until the completion of stop-x, start or resume.
+// Faults returns the run's faults, ordered by their start. A fault lasts from the completion of the
+// nemesis operation that starts it until the completion of the one that stops it. The pairs of
+// operations are "start-X" and "stop-X", "kill" and "start", and "pause" and "resume".
 func (r *Run) Faults() []Fault {
 	partner := Completions(r.Ops)
 	var faults []Fault
@@ -292,8 +295,8 @@ func (r *Run) Faults() []Fault {
 	return faults
 }
 
-// parseFaultOp returns the kind of fault that the nemesis operation f starts or stops, and whether
-// it starts it.
+// parseFaultOp returns the name of the fault that the nemesis operation f refers to, and whether f
+// starts the fault or stops it.
 func parseFaultOp(f string) (name string, starts bool) {
 	switch f {
 	case "kill", "pause":

@@ -100,6 +100,7 @@ func readOp(object json.RawMessage, index int) (Op, error) {
 			op.Node = text
 		}
 	}
+	// An unknown type has the index -1, which becomes 255 as a Type.
 	if int(op.Type) >= len(typeNames) || typeText == "missing" {
 		return Op{}, fmt.Errorf(
 			"the type of an operation must be invoke, ok, fail or info, but it is %.40s", typeText)

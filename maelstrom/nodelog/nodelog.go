@@ -18,8 +18,9 @@ const (
 	maxPrefixBytes = 100 // enough for a log line's time, prefix and first words
 )
 
-// IsRoutine reports whether the official Go library logs the line in normal operation. The library
-// logs every message that it sends or receives, and the end of init (demo/go/node.go).
+// IsRoutine reports whether the line is one that Maelstrom's official Go library logs in normal
+// operation. The library logs every message that it sends or receives, and that the node is
+// initialized (demo/go/node.go).
 func IsRoutine(line []byte) bool {
 	head := line[:min(len(line), maxPrefixBytes)]
 	if bytes.Contains(head, []byte(`Sent {"src":`)) {
@@ -42,7 +43,7 @@ type Tail struct {
 	mu      sync.Mutex
 	traces  traces
 	lines   []tailLine // the lines since the latest stack trace
-	crashed bool       // lines starts with a Go crash
+	crashed bool       // the lines start with a Go panic or fatal error
 }
 
 type tailLine struct {

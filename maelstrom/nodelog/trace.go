@@ -13,7 +13,8 @@ var (
 	// pythonEnd matches the exception that follows the frames, or the end of an exception group.
 	pythonEnd  = regexp.MustCompile(`^[\w.<>]+(: |$)|^    \+-+$`)
 	rubyHeader = regexp.MustCompile("^\\S+:\\d+:in [`'].+: ")
-	// atFrame matches a frame of Java or Node.js. The exception is on the line before the first.
+	// atFrame matches a stack frame of Java or Node.js. The exception is on the line before the
+	// first frame.
 	atFrame = regexp.MustCompile(`^\tat |^    at .*:\d+`)
 	// chained matches a line that adds another exception to a trace.
 	chained = regexp.MustCompile(
@@ -31,7 +32,8 @@ type traces struct {
 	frameLines    int  // the number of frame lines kept for the current exception
 }
 
-// add reports whether a line belongs to a stack trace, and records it if so.
+// add reports whether a line belongs to a stack trace, and records it if so. It needs the previous
+// line, because a Java or Node.js trace is recognized only at its second line.
 func (t *traces) add(previous, line string) bool {
 	indented := strings.TrimLeft(line, " \t") != line
 	python := strings.HasSuffix(line, pythonHeader)

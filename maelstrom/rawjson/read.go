@@ -19,7 +19,7 @@ import (
 type Member struct {
 	Name  []byte
 	Value json.RawMessage
-	At    int // the offset of Value
+	At    int // the offset of Value in the object's text
 }
 
 // Members yields the members of an object in order. It yields nothing for other values.
@@ -48,8 +48,8 @@ func Members(object []byte) iter.Seq[Member] {
 	}
 }
 
-// Get returns the value of an object's member: the last one if the name is repeated, as in
-// encoding/json, and nil if there is none.
+// Get returns the value of the object's member with the given name, or nil if there is none. If the
+// name is repeated, the last member counts, as in encoding/json.
 func Get(object []byte, name string) (value json.RawMessage) {
 	for m := range Members(object) {
 		if string(m.Name) == name {
@@ -117,7 +117,8 @@ func Integer(value []byte) (n int64, ok bool) {
 	const maxSafeDigits = 18 // this many digits always fit in an int64
 	if len(value) == 0 || len(value) > maxSafeDigits || value[0] == '-' {
 		n, err := strconv.ParseInt(string(value), 10, 64)
-		// ParseInt reports an overflow before it reaches a fraction or an exponent.
+		// ParseInt can report an overflow before it sees a fraction or an exponent, so check for
+		// those separately.
 		return n, err == nil || errors.Is(err, strconv.ErrRange) && !bytes.ContainsAny(value, ".eE")
 	}
 	for _, c := range value {

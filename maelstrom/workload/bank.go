@@ -9,7 +9,8 @@ import (
 	"dongne/maelstrom/rawjson"
 )
 
-// The bank's accounts are named "0" to "7". They open with 10 to 80, so that some soon run empty.
+// The bank's accounts are named "0" to "7". Their opening balances range from 10 to 80, so that
+// some of them soon run out of money.
 const (
 	BankAccounts    = 8
 	bankOpeningStep = 10 // account n opens with n+1 times this
@@ -33,8 +34,8 @@ type BankValue struct {
 	Hold   string `json:"hold,omitempty"`   // the hold's ID, for capture, void and refund
 }
 
-// These limit the lists in a bank. It remembers only a few settled holds, so that several requests
-// compete for the same one.
+// These limit the lengths of the lists in the bank type. The generator remembers only a few settled
+// holds, so that several requests compete for the same one.
 const (
 	maxOpenHolds    = 32
 	maxSettledHolds = 4
@@ -71,6 +72,8 @@ func newBank() Workload {
 }
 
 func (b *bank) Next(rng *rand.Rand, _ Worker) Invocation {
+	// The cases divide the 16 numbers in the proportions that the comment on bank gives. If there
+	// is no hold to settle or refund yet, an earlier case creates or captures one.
 	switch kind := rng.IntN(16); {
 	case kind < 5:
 		return Invocation{F: "read"}

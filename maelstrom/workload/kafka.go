@@ -35,8 +35,8 @@ const (
 //   - poll fetches the new messages of the assigned keys, and commits their offsets.
 //   - crash replaces the client with a new one.
 //
-// In the final phase, each worker reads all logs from the beginning. Unlike in Jepsen, a client
-// without keys does an assign instead of a poll.
+// In the final phase, each worker reads all logs from the beginning. If a client that has no keys
+// is due to poll, it does an assign instead, which Jepsen's clients do not.
 type kafka struct {
 	crashProbability float64
 	maxWrites        int
@@ -121,8 +121,8 @@ func (k *kafka) Next(rng *rand.Rand, worker Worker) Invocation {
 }
 
 // randomSendOrPoll returns a send or a poll, and sets k.pendingKey. It picks the key like Elle's
-// wr-txns, where each active key is twice as likely as the previous one. A key that has reached
-// maxWrites is replaced by a new one.
+// generator wr-txns, where each active key is twice as likely as the previous one. A key that has
+// received maxWrites messages is replaced by a new one.
 func (k *kafka) randomSendOrPoll(rng *rand.Rand) Invocation {
 	for {
 		i := len(k.keys) - 1
@@ -150,8 +150,8 @@ func assignTo(keys map[string]int64) Invocation {
 	return Invocation{"assign", rawjson.Marshal(slices.Sorted(maps.Keys(keys)))}
 }
 
-// Finish runs the final phase: a new client is assigned all keys and polls them from the beginning
-// until it has seen every message that is known to exist.
+// Finish runs the final phase. It first crashes the worker's client. The new client is assigned all
+// keys, and polls them from the beginning until it has seen every message that is known to exist.
 func (k *kafka) Finish(rng *rand.Rand, worker Worker) (inv Invocation, pause time.Duration, more bool) {
 	switch c := k.consumerFor(worker); {
 	case c.remaining == nil:
@@ -184,7 +184,7 @@ func (k *kafka) NextExchange(
 	case "poll":
 		return k.poll(c, reply)
 	}
-	return nil, nil, nil // a crash
+	return nil, nil, nil // a crash operation has neither an exchange nor a value
 }
 
 func (k *kafka) send(inv Invocation, reply json.RawMessage) (*Exchange, json.RawMessage, error) {
@@ -323,8 +323,8 @@ func (s *Stored) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// ReadSend parses the value of a send. If ok is set, the value is from a successful completion, and
-// includes the offset.
+// ReadSend parses the value of a send. Set hasOffset if the value is from a successful completion,
+// which includes the offset.
 func ReadSend(value json.RawMessage, hasOffset bool) (key string, message Stored, err error) {
 	var sent [][]json.RawMessage
 	if json.Unmarshal(value, &sent) != nil || len(sent) != 1 || len(sent[0]) != 3 ||

@@ -17,9 +17,10 @@ const (
 )
 
 // A linKV generates reads, writes and cas operations, as in Jepsen's linearizable register test.
-// Each key belongs to a group of workers, with two workers per node. The first half of a group
-// reads. The second half writes one third of the time, and otherwise does a cas. Upstream numbers
-// the readers across all groups, so only its first group has any. Here every group has readers.
+// Each key belongs to a group of workers, with two workers per node. The workers in the first half
+// of a group only read. The others write one third of the time, and otherwise do a cas. Upstream
+// picks the readers by their number among all workers, so only its first group has readers. Here
+// every group has them.
 //
 // An operation's value is a pair of the key and an argument or result: [3,null] for a read, [3,1]
 // for a successful read or a write, and [3,[1,4]] for a cas.
@@ -60,8 +61,8 @@ func (w *linKV) Next(rng *rand.Rand, worker Worker) Invocation {
 	}
 }
 
-// keyFor returns the group's current key. It switches to a new key if process would exceed the
-// limit of linKVProcesses.
+// keyFor returns the group's current key. It switches to a new key if the given process is new to
+// the key, and linKVProcesses other processes have already used it.
 func (w *linKV) keyFor(group, process int) int {
 	for len(w.groups) <= group {
 		w.groups = append(w.groups, w.newGroup())

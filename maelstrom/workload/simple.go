@@ -70,8 +70,8 @@ func newCounter(growsOnly bool) Workload {
 	}
 }
 
-// readsAndUpdates generates reads and operations f with equal probability. The values of f are 0, 1, 2
-// and so on.
+// readsAndUpdates returns a generator of reads and updates, which are equally likely. The updates
+// are named f, and their values are 0, 1, 2 and so on.
 func readsAndUpdates(f string) func(*rand.Rand, Worker) Invocation {
 	value := -1
 	return func(rng *rand.Rand, _ Worker) Invocation {
@@ -83,8 +83,9 @@ func readsAndUpdates(f string) func(*rand.Rand, Worker) Invocation {
 	}
 }
 
-// readOrUpdateExchange requests a read, whose reply has the given shape, or an update, which carries its
-// value in the given member.
+// readOrUpdateExchange returns a function for Workload.Request. The reply to a read must have the
+// given shape. Any other operation is an update, whose request carries the value in the given
+// member.
 func readOrUpdateExchange(member string, read Shape) func(Invocation) Exchange {
 	return func(inv Invocation) Exchange {
 		if inv.F == "read" {

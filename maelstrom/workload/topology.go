@@ -11,8 +11,9 @@ func Topologies() []string {
 }
 
 // Topology returns each node's neighbors in the named topology, as upstream Maelstrom computes
-// them. A grid has the side ⌈√n⌉ and is filled row by row. A tree is in heap order, with two to
-// four children per node, and total connects all nodes. It fails if the name is unknown.
+// them. A grid of n nodes is ⌈√n⌉ wide and is filled row by row. A tree is in heap order, with two
+// to four children per node. The topology "total" connects all nodes. It fails if the name is
+// unknown.
 func Topology(name string, nodes []string) (map[string][]string, error) {
 	t := map[string][]string{}
 	if name == "line" && len(nodes) == 1 {

@@ -16,8 +16,8 @@ const (
 // A txn generates the workloads txn-list-append and txn-rw-register, like Elle's generator. A
 // transaction has 1 to maxLength micro-operations, and reads and writes are equally likely. A few
 // keys are active at a time, and each is twice as likely as the previous one. The values that are
-// written to a key are 1, 2, 3 and so on, so a read identifies its writer. After maxWrites values,
-// a new key replaces it.
+// written to a key are 1, 2, 3 and so on, so a read identifies its writer. Once a key has received
+// maxWrites values, a new key replaces it.
 type txn struct {
 	write                string // the name of the write micro-operation, "append" or "w"
 	maxLength, maxWrites int

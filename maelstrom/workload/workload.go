@@ -36,21 +36,23 @@ type Workload struct {
 	// Request returns the exchange that carries out an operation.
 	Request func(Invocation) Exchange
 	// NextExchange replaces Request if clients have state and an operation takes any number of
-	// exchanges. reply is the value of the previous reply, or nil on the first call. It returns the
-	// next exchange, or the value of the successful operation, or neither if the client crashed. It
-	// fails on an invalid reply.
+	// exchanges. reply is the value of the previous reply, or nil on the first call. NextExchange
+	// returns either the next exchange or, if the operation has succeeded, its value. It returns
+	// neither if the client crashed, and an error if the reply is invalid.
 	NextExchange func(worker Worker, inv Invocation, reply json.RawMessage) (next *Exchange,
 		value json.RawMessage, err error)
-	// Finish is set if a worker does several operations in the final phase. It is called until more
-	// is false, or until the phase has taken 10 s. An Invocation without F is a pause.
+	// Finish is set if a worker does several operations in the final phase. It is called until it
+	// returns false, or until the phase has taken 10 s. If the Invocation has no F, the worker only
+	// waits for the returned pause.
 	Finish func(rng *rand.Rand, worker Worker) (inv Invocation, pause time.Duration, more bool)
 
-	// Idempotent names the operation that counts as failed when its outcome is unknown, if there is one.
+	// Idempotent names the operation, if any, that changes nothing, such as a read. If its outcome
+	// is unknown, it is recorded as failed.
 	Idempotent string
 	// Reusable means that a client continues after an operation with an unknown outcome.
 	Reusable bool
-	// IgnoresErrors means that no error proves that an operation did not happen, not even for a read.
-	// Upstream's clients of some workloads behave like this.
+	// IgnoresErrors means that every error is recorded as an unknown outcome, even a definite
+	// error, and even for a read. Upstream's clients of some workloads behave like this.
 	IgnoresErrors bool
 }
 
@@ -165,8 +167,8 @@ func (s Shape) Read(
 // body is the body of a request.
 type body = map[string]any
 
-// Timeout returns how long a client of the workload waits for a reply. As upstream, lin-kv waits
-// only briefly, because a waiting client does nothing else.
+// Timeout returns how long a client of the named workload waits for a reply. As in upstream, a
+// lin-kv client waits only briefly, because it sends no other requests while it waits.
 func Timeout(name string, latency time.Duration) time.Duration {
 	if name == "lin-kv" {
 		return max(10*latency, time.Second)
