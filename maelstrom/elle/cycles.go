@@ -9,10 +9,14 @@ import (
 // and by the number and position of their RW edges.
 type cycleClass struct {
 	name string // the type of anomaly, without -process or -realtime
-	// The violated model; MODEL-cycle-exists is Elle's name for a cycle that the search gave up on.
-	model         string
-	allowedKinds  Kind // the kinds of edges that the cycle may have
-	requiredKinds Kind // it needs one of these kinds, unless it needs a process or real-time edge instead
+	// model is the consistency model that such a cycle violates. If the search gives up before it
+	// finds the cycle, the anomaly is reported as MODEL-cycle-exists, as in Elle.
+	model string
+	// allowedKinds are the kinds of edges that the cycle may have.
+	allowedKinds Kind
+	// The cycle must have an edge of one of the requiredKinds. The -process and -realtime variants
+	// require a process or real-time edge instead.
+	requiredKinds Kind
 	rw            rwRule
 }
 

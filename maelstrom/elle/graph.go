@@ -91,11 +91,14 @@ func (g *graph) findComponents(allowed Kind, nonadjacentRW bool) *components {
 		statesPerTxn = 2
 	}
 	n := statesPerTxn * int32(len(g.txns))
-	t := &tarjan{graph: g, allowed: allowed, components: &components{
-		statesPerTxn: statesPerTxn,
-		componentOf:  make([]int32, n),
-	},
-		index: make([]int32, n), lowLink: make([]int32, n), stateMinCompletion: make([]int, n)}
+	t := &tarjan{
+		graph:              g,
+		allowed:            allowed,
+		components:         &components{statesPerTxn: statesPerTxn, componentOf: make([]int32, n)},
+		index:              make([]int32, n),
+		lowLink:            make([]int32, n),
+		stateMinCompletion: make([]int, n),
+	}
 	for state := range n {
 		if t.index[state] == 0 {
 			t.search(state)

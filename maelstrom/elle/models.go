@@ -132,12 +132,12 @@ func (r relation) impliedBy(names ...string) map[string]bool {
 // implying returns the given names and all names that imply one of them, directly or indirectly.
 func (r relation) implying(names map[string]bool) map[string]bool {
 	all := maps.Clone(names)
+	inResult := func(name string) bool { return all[name] }
 	for changed := true; changed; {
 		changed = false
 		for name, others := range r {
-			if !all[name] && slices.ContainsFunc(strings.Fields(others), func(other string) bool {
-				return all[other]
-			}) {
+			impliesOne := slices.ContainsFunc(strings.Fields(others), inResult)
+			if impliesOne && !all[name] {
 				all[name], changed = true, true
 			}
 		}
@@ -185,18 +185,16 @@ func Forbidden(models ...string) (map[string]bool, error) {
 // RuledOut returns the models that the anomalies violate, split into the weakest ones and the rest.
 func RuledOut(anomalies ...string) (weakest, others []string) {
 	present, violated := implies.impliedBy(anomalies...), map[string]bool{}
+	isPresent := func(anomaly string) bool { return present[anomaly] }
 	for model, forbidden := range forbids {
-		if slices.ContainsFunc(strings.Fields(forbidden), func(anomaly string) bool {
-			return present[anomaly]
-		}) {
+		if slices.ContainsFunc(strings.Fields(forbidden), isPresent) {
 			violated[model] = true
 		}
 	}
 	violated = weaker.implying(violated)
+	isViolated := func(model string) bool { return violated[model] }
 	for _, model := range slices.Sorted(maps.Keys(violated)) {
-		if slices.ContainsFunc(strings.Fields(weaker[model]), func(other string) bool {
-			return violated[other]
-		}) {
+		if slices.ContainsFunc(strings.Fields(weaker[model]), isViolated) {
 			others = append(others, model)
 		} else {
 			weakest = append(weakest, model)
@@ -206,9 +204,11 @@ func RuledOut(anomalies ...string) (weakest, others []string) {
 }
 
 // severities lists the types of anomalies that Check finds, most severe first.
-var severities = strings.Fields("garbage-read duplicate-elements G0 G1a dirty-update incompatible-order G1b future-read G1c " +
-	"internal lost-update G-single-item G-nonadjacent-item G2-item G0-process G1c-process G-single-item-process G-nonadjacent-item-process G2-item-process " +
-	"G0-realtime G1c-realtime G-single-item-realtime G-nonadjacent-item-realtime G2-item-realtime")
+var severities = strings.Fields(`
+	garbage-read duplicate-elements G0 G1a dirty-update incompatible-order G1b future-read G1c
+	internal lost-update G-single-item G-nonadjacent-item G2-item
+	G0-process G1c-process G-single-item-process G-nonadjacent-item-process G2-item-process
+	G0-realtime G1c-realtime G-single-item-realtime G-nonadjacent-item-realtime G2-item-realtime`)
 
 // severity returns the rank of a type of anomaly. A lower rank is more severe.
 func severity(anomaly string) int {

@@ -9,7 +9,9 @@ import (
 // block of writers at a time, and represents a set of them as a bit mask.
 type reachability struct {
 	eventGraph
-	commitShift     int     // a writer's commit bit is its snapshot bit plus this; 0 if they are one node
+	// Each writer has one bit for its snapshot and one for its commit, commitShift bits higher.
+	// commitShift is 0 if the snapshot and the commit are the same node.
+	commitShift     int
 	committed       []bool  // by node, whether the outcome is OK or a read observed one of its writes
 	order           []int32 // the nodes in topological order
 	position        []int32 // each node's index in order
@@ -27,10 +29,17 @@ type reachability struct {
 
 func newReachability(g eventGraph, realtime bool) *reachability {
 	n := len(g.txns)
-	r := &reachability{eventGraph: g, commitShift: blockSize / 2 * int(g.nodesPerTxn-1),
-		committed: make([]bool, n), position: make([]int32, n), rank: make([]int32, n),
+	r := &reachability{
+		eventGraph:      g,
+		commitShift:     blockSize / 2 * int(g.nodesPerTxn-1),
+		committed:       make([]bool, n),
+		position:        make([]int32, n),
+		rank:            make([]int32, n),
 		completedBefore: make([]int32, n),
-		ownBits:         make([]uint64, n), ancestors: make([]uint64, n), prefixBits: make([]uint64, n+1)}
+		ownBits:         make([]uint64, n),
+		ancestors:       make([]uint64, n),
+		prefixBits:      make([]uint64, n+1),
+	}
 	for v := range g.txns {
 		r.committed[v] = g.txns[v].Outcome == OK
 		r.rank[v] = -1

@@ -120,9 +120,7 @@ func (a *analysis) checkLostUpdates() {
 		}
 		for i := range txn.Ops {
 			op := &txn.Ops[i]
-			if op.Write || slices.ContainsFunc(txn.Ops[:i], func(before Op) bool {
-				return before.Key == op.Key
-			}) {
+			if op.Write || a.accessedEarlier(At{t, i}) {
 				continue // only a read that is the transaction's first access to the key counts
 			}
 			if _, writes := a.nextWrite(At{t, i}); !writes {

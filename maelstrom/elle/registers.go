@@ -11,7 +11,9 @@ import (
 // are then numbered by their position among those appends.
 type register struct {
 	*keyOps
-	readers [][]At  // at v+1, the reads of version v that are first accesses; at 0, the reads of null
+	// readers[v+1] lists the reads of version v, and readers[0] the reads of null. A read counts
+	// only if it is its transaction's first access to the key.
+	readers [][]At
 	writers []At    // by version, its write; Txn is -1 for an aborted or intermediate write
 	derived [][]int // by version, the later versions that saturate has inferred
 }
@@ -185,8 +187,8 @@ func (a *analysis) addRealtimeOverwriteEdges(r *register, v int) {
 	next := sort.Search(len(r.writes), func(i int) bool {
 		return a.txns[r.writes[i].Txn].Invoked > completed
 	})
-	for earliestDone := math.MaxInt; next < len(r.writes) &&
-		a.txns[r.writes[next].Txn].Invoked < earliestDone; next++ {
+	earliestDone := math.MaxInt
+	for ; next < len(r.writes) && a.txns[r.writes[next].Txn].Invoked < earliestDone; next++ {
 		w := r.writers[next]
 		if w.Txn < 0 {
 			continue

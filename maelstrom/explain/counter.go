@@ -153,8 +153,14 @@ func (s wrongSum) newFinding(id ID, text, advice string, evidence ...int) findin
 	}
 	text = fmt.Sprintf("The final read on %s returned %d, which is %d too %s. %s",
 		s.node, s.value, abs(s.deficit), direction, text)
-	return finding{id: id, node: s.node, text: text, advice: advice, message: s.firstMessageID(evidence),
-		events: func() []int { return s.diagramEvents(evidence, s.readEvents(s.done)) }}
+	return finding{
+		id:      id,
+		node:    s.node,
+		text:    text,
+		advice:  advice,
+		message: s.firstMessageID(evidence),
+		events:  func() []int { return s.diagramEvents(evidence, s.readEvents(s.done)) },
+	}
 }
 
 func abs(n int64) int64 { return max(n, -n) }

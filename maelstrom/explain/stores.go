@@ -104,7 +104,8 @@ func (j *journal) recordReply(r *register, request *history.Event, event int) {
 		from := bodyField(request, "from")
 		v.value = bodyField(request, "to")
 		if !sameJSON(from, v.value) { // a cas that changes nothing is a read
-			r.writes = append(r.writes, write{v.exchange, v.value, reply.Dest, true, from})
+			w := write{exchange: v.exchange, value: v.value, node: reply.Dest, cas: true, from: from}
+			r.writes = append(r.writes, w)
 		}
 	case kind == `"write_ok"`:
 		v.value = bodyField(request, "value")

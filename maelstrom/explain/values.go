@@ -212,8 +212,16 @@ func (j *journal) scanReads(s *scanner) (hiddenFormat bool) {
 
 // newAbsence collects what the history says about a missing value.
 func (j *journal) newAbsence(m check.Missing, v *value) *absence {
-	a := &absence{journal: j, value: v, node: m.Node, read: m.Read, readStart: j.invokedAt(m.Read),
-		readEnd: j.Ops[m.Read].Time, origin: j.nodeOf(v.invocation), accepted: v.sent}
+	a := &absence{
+		journal:   j,
+		value:     v,
+		node:      m.Node,
+		read:      m.Read,
+		readStart: j.invokedAt(m.Read),
+		readEnd:   j.Ops[m.Read].Time,
+		origin:    j.nodeOf(v.invocation),
+		accepted:  v.sent,
+	}
 	if done := j.partner[v.invocation]; done >= 0 && j.Ops[done].Type == history.OK {
 		a.accepted, a.acked = j.Ops[done].Time, true
 	}

@@ -31,8 +31,8 @@ func (op *Op) EDN() edn.Map {
 	m := make(edn.Map, 0, 8) // allocate only once, because this runs for every operation
 	m = m.With("index", op.Index).With("time", int64(op.Time)).With("type", edn.Keyword(op.Type.String()))
 	if op.Process == Nemesis {
-		m = m.With("process", edn.Keyword("nemesis")).With("f", edn.Keyword(op.F)).With("value",
-			nemesisValue(op.Value))
+		m = m.With("process", edn.Keyword("nemesis")).With("f", edn.Keyword(op.F)).
+			With("value", nemesisValue(op.Value))
 	} else {
 		m = m.With("process", op.Process).With("f", edn.Keyword(op.F)).With("value", op.ednValue())
 	}
@@ -156,9 +156,18 @@ func WriteJSON(w io.Writer, ops []Op) error {
 	enc.SetEscapeHTML(false)
 	for i := range ops {
 		op := &ops[i]
-		stored := jsonOp{Index: op.Index, Time: op.Time, Type: op.Type.String(), Process: op.Process,
-			F: op.F, Value: op.Value,
-			Code: op.CustomCode, Exception: op.Exception, Final: op.Final, Node: op.Node}
+		stored := jsonOp{
+			Index:     op.Index,
+			Time:      op.Time,
+			Type:      op.Type.String(),
+			Process:   op.Process,
+			F:         op.F,
+			Value:     op.Value,
+			Code:      op.CustomCode,
+			Exception: op.Exception,
+			Final:     op.Final,
+			Node:      op.Node,
+		}
 		if op.Process == Nemesis {
 			stored.Process = "nemesis"
 		}

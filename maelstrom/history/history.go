@@ -63,11 +63,17 @@ var errorCodes = map[int]struct {
 	name     string
 	definite bool
 }{
-	0: {"timeout", false}, 1: {"node-not-found", true}, 10: {"not-supported", true},
+	0:  {"timeout", false},
+	1:  {"node-not-found", true},
+	10: {"not-supported", true},
 	11: {"temporarily-unavailable", true},
-	12: {"malformed-request", true}, 13: {"crash", false}, 14: {"abort", true},
+	12: {"malformed-request", true},
+	13: {"crash", false},
+	14: {"abort", true},
 	20: {"key-does-not-exist", true},
-	21: {"key-already-exists", true}, 22: {"precondition-failed", true}, 30: {"txn-conflict", true},
+	21: {"key-already-exists", true},
+	22: {"precondition-failed", true},
+	30: {"txn-conflict", true},
 }
 
 // ErrorName returns the Name of the error with the given code, or "unknown".

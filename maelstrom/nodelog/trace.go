@@ -27,8 +27,8 @@ const maxFrameLines = 9 // per exception
 // often causes the later ones, and the latest may have ended the process.
 type traces struct {
 	first, latest []string
-	open          bool // latest may continue
-	python        bool // latest still lacks its exception line
+	open          bool // more lines of the latest trace may follow
+	python        bool // the latest trace is Python's, and its exception line has not arrived yet
 	frameLines    int  // the number of frame lines kept for the current exception
 }
 

@@ -64,11 +64,16 @@ type consumer struct {
 }
 
 func newKafka(o Options) *kafka {
-	k := &kafka{maxWrites: cmp.Or(o.WritesMax, kafkaWrites), written: map[int]int{},
+	k := &kafka{
+		maxWrites:  cmp.Or(o.WritesMax, kafkaWrites),
+		written:    map[int]int{},
 		maxOffsets: map[string]int64{},
-		unpolled:   map[string]int64{}, committed: map[string]int64{}, consumers: map[int]*consumer{}}
-	k.crashProbability = float64(cmp.Or(o.Concurrency, kafkaClients)) / cmp.Or(o.Rate,
-		kafkaRate) / kafkaCrashIntervalSeconds
+		unpolled:   map[string]int64{},
+		committed:  map[string]int64{},
+		consumers:  map[int]*consumer{},
+	}
+	clients, rate := cmp.Or(o.Concurrency, kafkaClients), cmp.Or(o.Rate, kafkaRate)
+	k.crashProbability = float64(clients) / rate / kafkaCrashIntervalSeconds
 	for key := range cmp.Or(o.Keys, kafkaKeys) {
 		k.keys = append(k.keys, key)
 		k.newestKey = key
@@ -136,10 +141,8 @@ func (k *kafka) randomSendOrPoll(rng *rand.Rand) Invocation {
 		}
 		if k.written[key] < k.maxWrites {
 			k.written[key]++
-			return Invocation{
-				"send", fmt.Appendf(nil, kafkaSendFormat, strconv.Quote(k.pendingKey),
-					strconv.Itoa(k.written[key])),
-			}
+			quotedKey, message := strconv.Quote(k.pendingKey), strconv.Itoa(k.written[key])
+			return Invocation{"send", fmt.Appendf(nil, kafkaSendFormat, quotedKey, message)}
 		}
 		k.newestKey++
 		k.keys[i] = k.newestKey
@@ -253,9 +256,8 @@ func (k *kafka) poll(c *consumer, reply json.RawMessage) (*Exchange, json.RawMes
 		if c.nextOffsets == nil {
 			c.nextOffsets = map[string]int64{}
 		}
-		return &Exchange{
-			body{"type": "poll", "offsets": c.nextOffsets}, Shape{Type: "poll_ok", Member: "msgs"},
-		}, nil, nil
+		request := body{"type": "poll", "offsets": c.nextOffsets}
+		return &Exchange{request, Shape{Type: "poll_ok", Member: "msgs"}}, nil, nil
 	}
 	if c.polled == nil {
 		var messages map[string][]Stored

@@ -56,9 +56,8 @@ func (w *linKV) Next(rng *rand.Rand, worker Worker) Invocation {
 	case rng.IntN(3) == 0:
 		return Invocation{"write", fmt.Appendf(nil, "[%d,%d]", key, rng.IntN(linKVValues))}
 	}
-	return Invocation{
-		"cas", fmt.Appendf(nil, "[%d,[%d,%d]]", key, rng.IntN(linKVValues), rng.IntN(linKVValues)),
-	}
+	from, to := rng.IntN(linKVValues), rng.IntN(linKVValues)
+	return Invocation{"cas", fmt.Appendf(nil, "[%d,[%d,%d]]", key, from, to)}
 }
 
 // keyFor returns the group's current key. It switches to a new key if the given process is new to

@@ -13,9 +13,8 @@ func newEcho() Workload {
 			return Invocation{"echo", fmt.Appendf(nil, `"Please echo %d"`, rng.IntN(128))}
 		},
 		Request: func(inv Invocation) Exchange {
-			return Exchange{
-				body{"type": "echo", "echo": inv.Value}, Shape{Type: "echo_ok", Member: "echo", Whole: true},
-			}
+			reply := Shape{Type: "echo_ok", Member: "echo", Whole: true}
+			return Exchange{body{"type": "echo", "echo": inv.Value}, reply}
 		},
 	}
 }

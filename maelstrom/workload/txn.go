@@ -28,9 +28,13 @@ type txn struct {
 
 func newTxn(name string, o Options) *txn {
 	keys := cmp.Or(o.Keys, defaultTxnKeys)
-	t := &txn{write: "append", maxLength: cmp.Or(o.TxnLengthMax, defaultMaxTxnLength),
+	t := &txn{
+		write:     "append",
+		maxLength: cmp.Or(o.TxnLengthMax, defaultMaxTxnLength),
 		maxWrites: cmp.Or(o.WritesMax, defaultMaxTxnWrites),
-		written:   make([]int, keys), nextKey: keys}
+		written:   make([]int, keys),
+		nextKey:   keys,
+	}
 	if name == "txn-rw-register" {
 		t.write = "w"
 	}
@@ -42,9 +46,8 @@ func newTxn(name string, o Options) *txn {
 
 func (t *txn) workload() Workload {
 	request := func(inv Invocation) Exchange {
-		return Exchange{
-			body{"type": "txn", "txn": inv.Value}, Shape{Type: "txn_ok", Member: "txn", Array: true},
-		}
+		reply := Shape{Type: "txn_ok", Member: "txn", Array: true}
+		return Exchange{body{"type": "txn", "txn": inv.Value}, reply}
 	}
 	return Workload{Next: t.Next, Request: request, Reusable: true}
 }

@@ -39,8 +39,9 @@ type Workload struct {
 	// exchanges. reply is the value of the previous reply, or nil on the first call. NextExchange
 	// returns either the next exchange or, if the operation has succeeded, its value. It returns
 	// neither if the client crashed, and an error if the reply is invalid.
-	NextExchange func(worker Worker, inv Invocation, reply json.RawMessage) (next *Exchange,
-		value json.RawMessage, err error)
+	NextExchange func(
+		worker Worker, inv Invocation, reply json.RawMessage,
+	) (next *Exchange, value json.RawMessage, err error)
 	// Finish is set if a worker does several operations in the final phase. It is called until it
 	// returns false, or until the phase has taken 10 s. If the Invocation has no F, the worker only
 	// waits for the returned pause.
