@@ -70,7 +70,7 @@ type Options struct {
 // Results holds the verdicts of a run and the evidence for them.
 type Results struct {
 	Valid       Verdict   // Ours, or Upstream if Options.Compat is set
-	Ours        Verdict   // the verdict under our rules
+	Strict      Verdict   // the verdict under our rules
 	Upstream    Verdict   // the verdict under upstream Maelstrom's rules
 	Vacuous     string    // why the run tested nothing, or "" if it tested something
 	Reasons     []string  // sentences on why Ours is not True, most informative first
@@ -165,7 +165,7 @@ func Check(run *history.Run, o Options) Results {
 
 	stats, available := counted.stats(), counted.availability(o.Availability)
 	r := Results{
-		Ours:        j.verdict(),
+		Strict:      j.verdict(),
 		Upstream:    min(stats.valid, available.valid, workload.valid),
 		Vacuous:     j.untestedReason,
 		Reasons:     j.reasons(),
@@ -180,7 +180,7 @@ func Check(run *history.Run, o Options) Results {
 	if aborted != "" {
 		r.Upstream = Unknown
 	}
-	r.Valid = r.Ours
+	r.Valid = r.Strict
 	if o.Compat {
 		r.Valid = r.Upstream
 	}

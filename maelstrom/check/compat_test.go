@@ -53,9 +53,9 @@ func TestCompatSelectsUpstreamVerdict(t *testing.T) {
 			t.Errorf("%s: Check = %v, and %v with Compat; want %v and %v",
 				c.name, ours.Valid, compat.Valid, c.ours, c.upstream)
 		}
-		if ours.Upstream != compat.Upstream || ours.Ours != compat.Ours {
+		if ours.Upstream != compat.Upstream || ours.Strict != compat.Strict {
 			t.Errorf("%s: Ours, Upstream = %v, %v with Compat, want %v, %v as without it",
-				c.name, compat.Ours, compat.Upstream, ours.Ours, ours.Upstream)
+				c.name, compat.Strict, compat.Upstream, ours.Strict, ours.Upstream)
 		}
 	}
 }

@@ -212,16 +212,16 @@ func TestLinearizableCounterIsValid(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		growOnly := seed%2 == 0
 		run := linearizableCounterRun(rng, growOnly)
-		if results := Check(run, Options{Fresh: true}); results.Ours != True || results.Upstream != True {
+		if results := Check(run, Options{Fresh: true}); results.Strict != True || results.Upstream != True {
 			t.Fatalf("seed %d: Check: Ours = %v, Upstream = %v, want both true; reasons: %q",
-				seed, results.Ours, results.Upstream, results.Reasons)
+				seed, results.Strict, results.Upstream, results.Reasons)
 		}
 		i := slices.IndexFunc(run.Ops, func(op history.Op) bool {
 			return op.F == "read" && op.Type == history.OK && op.Final
 		})
 		run.Ops[i].Value = fmt.Append(nil, parseDelta(run.Ops[i].Value)+1000)
-		if results := Check(run, Options{}); results.Ours != False || results.Upstream != False {
-			t.Fatalf("seed %d, one final read too high: Check: Ours = %v, Upstream = %v, want both false", seed, results.Ours, results.Upstream)
+		if results := Check(run, Options{}); results.Strict != False || results.Upstream != False {
+			t.Fatalf("seed %d, one final read too high: Check: Ours = %v, Upstream = %v, want both false", seed, results.Strict, results.Upstream)
 		}
 	}
 }

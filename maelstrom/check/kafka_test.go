@@ -225,7 +225,7 @@ func TestCorrectLogsAreNeverInvalid(t *testing.T) {
 		run := correctKafkaRun(rand.New(rand.NewPCG(seed, 1)),
 			rapid.IntRange(1, 80).Draw(t, "operations"), rapid.IntRange(1, 6).Draw(t, "clients"))
 		r := Check(run, Options{NemesisAsked: true})
-		if r.Ours == False || !slices.Contains([]string{"[]", "[:empty-transaction-graph]", "unknown"},
+		if r.Strict == False || !slices.Contains([]string{"[]", "[:empty-transaction-graph]", "unknown"},
 			upstreamErrors(r)) {
 			t.Fatalf("Check of correct logs: reasons %q, upstream's errors %s; want no violation",
 				r.Reasons, upstreamErrors(r))

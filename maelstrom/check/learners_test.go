@@ -32,8 +32,8 @@ func TestTypicalLearnerNodes(t *testing.T) {
 	} {
 		c.run.Elapsed = max(c.run.Elapsed, 20*time.Second)
 		r := Check(c.run, Options{})
-		if (r.Ours == True) != (c.want == nil) || !slices.Equal(r.Reasons, c.want) {
-			t.Errorf("%s: Check = %v with reasons %q, want reasons %q", c.name, r.Ours, r.Reasons, c.want)
+		if (r.Strict == True) != (c.want == nil) || !slices.Equal(r.Reasons, c.want) {
+			t.Errorf("%s: Check = %v with reasons %q, want reasons %q", c.name, r.Strict, r.Reasons, c.want)
 		}
 	}
 }

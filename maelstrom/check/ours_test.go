@@ -260,9 +260,9 @@ func TestVerdictForEachKindOfFinding(t *testing.T) {
 		if r.Upstream != want.upstream {
 			t.Errorf("%s: upstream's verdict %v, want %v", kind, r.Upstream, want.upstream)
 		}
-		if compat := Check(run, Options{Compat: true}); compat.Valid != want.upstream || compat.Ours != want.ours {
+		if compat := Check(run, Options{Compat: true}); compat.Valid != want.upstream || compat.Strict != want.ours {
 			t.Errorf("%s: Check with Compat: Valid = %v, Ours = %v, want %v, %v",
-				kind, compat.Valid, compat.Ours, want.upstream, want.ours)
+				kind, compat.Valid, compat.Strict, want.upstream, want.ours)
 		}
 		got := ednText(r.Fields.Get("findings"))
 		if wanted := `[{:node "n2", :kind :` + string(kind) +
@@ -360,9 +360,9 @@ func TestAllEmptyReadsHaveOneReason(t *testing.T) {
 		"all 2 polls were empty, although messages had been acknowledged.": kafkaScript(
 			"n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9\nn2 poll 9"),
 	} {
-		if r := Check(run, Options{}); r.Ours != False || !slices.Equal(r.Reasons, []string{want}) {
+		if r := Check(run, Options{}); r.Strict != False || !slices.Equal(r.Reasons, []string{want}) {
 			t.Errorf("%s: Check = %v with reasons %q, want false with only %q",
-				run.Workload, r.Ours, r.Reasons, want)
+				run.Workload, r.Strict, r.Reasons, want)
 		}
 	}
 }

@@ -121,9 +121,9 @@ func TestLinearizableBroadcastIsValid(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		run := drawLinearizableRun(t)
 		r := Check(run, Options{})
-		if r.Ours != True || r.Upstream != True || r.Vacuous != "" {
+		if r.Strict != True || r.Upstream != True || r.Vacuous != "" {
 			t.Fatalf("Check: Ours = %v, Upstream = %v, want both true; reasons: %q; history:\n%s",
-				r.Ours, r.Upstream, r.Reasons, formatHistory(run))
+				r.Strict, r.Upstream, r.Reasons, formatHistory(run))
 		}
 	})
 }
@@ -160,8 +160,8 @@ func TestOneCorruptReadIsInvalid(t *testing.T) {
 				}
 				corrupt(t, rapid.SampledFrom(finals).Draw(t, "read"))
 				r := Check(run, Options{})
-				if r.Ours != False || len(r.Reasons) == 0 {
-					t.Fatalf("Check: Ours = %v with reasons %q, want false with a reason; history:\n%s", r.Ours, r.Reasons, formatHistory(run))
+				if r.Strict != False || len(r.Reasons) == 0 {
+					t.Fatalf("Check: Ours = %v with reasons %q, want false with a reason; history:\n%s", r.Strict, r.Reasons, formatHistory(run))
 				}
 				if name != "drop an acknowledged value" && r.Upstream != True {
 					t.Fatalf("Check: Upstream = %v, want true; history:\n%s", r.Upstream, formatHistory(run))
@@ -203,9 +203,9 @@ func BenchmarkBroadcast(b *testing.B) {
 				}
 			}
 			for b.Loop() {
-				if r := Check(a.run, Options{}); (r.Ours == True) != (c.missing == 0) {
+				if r := Check(a.run, Options{}); (r.Strict == True) != (c.missing == 0) {
 					b.Fatalf("Check = %v with reasons %q, want valid only if no value is missing",
-						r.Ours, r.Reasons)
+						r.Strict, r.Reasons)
 				}
 			}
 		})

@@ -124,8 +124,8 @@ func (s *runBuilder) addOp(actor string, t history.Type, f, value, errorName str
 func wantVerdict(t *testing.T, run *history.Run, o Options, want Verdict, wantReason string) Results {
 	t.Helper()
 	r := Check(run, o)
-	if r.Ours != want || r.Valid != want {
-		t.Errorf("Check: Valid = %v and Ours = %v, want %v; reasons: %q", r.Valid, r.Ours, want, r.Reasons)
+	if r.Strict != want || r.Valid != want {
+		t.Errorf("Check: Valid = %v and Ours = %v, want %v; reasons: %q", r.Valid, r.Strict, want, r.Reasons)
 	}
 	if want == True && (len(r.Reasons) > 0 || r.Vacuous != "") {
 		t.Errorf("Check: Reasons = %q and Vacuous = %q, want both empty for a valid run", r.Reasons, r.Vacuous)

@@ -167,8 +167,8 @@ func BenchmarkTxn(b *testing.B) {
 		run := serialTxnRun(load, 100_000)
 		b.Run(load, func(b *testing.B) {
 			for b.Loop() {
-				if r := Check(run, Options{}); r.Ours != True {
-					b.Fatalf("Check = %v with reasons %q, want true", r.Ours, r.Reasons)
+				if r := Check(run, Options{}); r.Strict != True {
+					b.Fatalf("Check = %v with reasons %q, want true", r.Strict, r.Reasons)
 				}
 			}
 		})

@@ -25,7 +25,7 @@ func conclusionLines(dir string, run *history.Run, results check.Results, causes
 	for _, note := range results.Notes() {
 		lines = append(lines, fmt.Sprintf("  Note: %v", note))
 	}
-	if results.Ours != check.True {
+	if results.Strict != check.True {
 		lines = append(lines, report.Evidence(dir, run)...)
 	}
 	if sentence := report.OtherVerdict(run, results); sentence != "" {
@@ -102,7 +102,7 @@ func (o *options) finishRun(console *console, run *history.Run, results check.Re
 func reportRun(console *console, run *history.Run, results check.Results, replay string) (int, error) {
 	causes := explain.Causes(run, results)
 	if err := report.Write(console.dir, run, results,
-		report.Options{Replay: replay, Why: causes}); err != nil {
+		report.Options{Replay: replay, Causes: causes}); err != nil {
 		return 0, err
 	}
 	for _, line := range conclusionLines(console.dir, run, results, causes) {

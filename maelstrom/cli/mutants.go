@@ -55,7 +55,7 @@ type tally struct {
 
 func (t *tally) add(seed uint64, r check.Results, rule string) {
 	switch {
-	case r.Ours == check.False, r.Breaks(rule): // some rules only produce a note
+	case r.Strict == check.False, r.Breaks(rule): // some rules only produce a note
 		t.found++
 	case isUndecided(r):
 		t.undecided++
@@ -68,7 +68,7 @@ func (t *tally) add(seed uint64, r check.Results, rule string) {
 }
 
 // isUndecided reports whether a run tested something but has an unknown verdict.
-func isUndecided(r check.Results) bool { return r.Ours == check.Unknown && r.Vacuous == "" }
+func isUndecided(r check.Results) bool { return r.Strict == check.Unknown && r.Vacuous == "" }
 
 // mutantsCommand measures how well the checkers find mutants.
 func mutantsCommand(ctx context.Context, inv invocation) (int, error) {
@@ -180,7 +180,7 @@ func (g *mutantGroup) runSeed(plan *options) error {
 // that would count as finding a mutant also counts here.
 func falseAlarm(r check.Results) string {
 	switch {
-	case r.Ours == check.False, isUndecided(r):
+	case r.Strict == check.False, isUndecided(r):
 		return strings.Join(r.Reasons, "; ")
 	case len(r.Broken) > 0:
 		return "a note reports " + strings.Join(r.Broken, " and ")

@@ -75,10 +75,10 @@ func TestShrunkRunFailsAsScheduleAndGoTest(t *testing.T) {
 
 // A note that finds a mutant is a false alarm when it is about a correct node.
 func TestFalseAlarmIncludesNotes(t *testing.T) {
-	if got := falseAlarm(check.Results{Ours: check.True}); got != "" {
+	if got := falseAlarm(check.Results{Strict: check.True}); got != "" {
 		t.Errorf("a valid run has the false alarm %q", got)
 	}
-	noted := check.Results{Ours: check.True, Broken: []string{"not-replicated"}}
+	noted := check.Results{Strict: check.True, Broken: []string{"not-replicated"}}
 	if got := falseAlarm(noted); !strings.Contains(got, "not-replicated") {
 		t.Errorf("the false alarm is %q, want it to name the rule", got)
 	}

@@ -33,7 +33,7 @@ const (
 func (s *simulation) shrinkRun(
 	printLine func(string), dir string, o options, outcome simulate.Outcome,
 ) error {
-	if outcome.Ours != check.False {
+	if outcome.Strict != check.False {
 		printLine("There is nothing to shrink, because the checkers found no violation.")
 		return nil
 	}
@@ -87,7 +87,7 @@ func writeShrunkRun(
 		return err
 	}
 	replay := scheduleCommand(dir)
-	options := report.Options{Replay: replay, Why: explain.Causes(outcome.Run, outcome.Results)}
+	options := report.Options{Replay: replay, Causes: explain.Causes(outcome.Run, outcome.Results)}
 	err = errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, scheduleFile), schedule, 0o644),
 		os.WriteFile(filepath.Join(dir, "found_test.go"), shrink.GoTest(schedule, description), 0o644),
 		report.Write(dir, outcome.Run, outcome.Results, options))

@@ -128,7 +128,7 @@ func (sw *sweep) reportFailure(o *options, outcome simulate.Outcome) (lines []st
 	causes := explain.Causes(outcome.Run, outcome.Results)
 	dir, err := report.Create(sw.store, sw.Workload, time.Now())
 	if err == nil {
-		err = report.Write(dir, outcome.Run, outcome.Results, report.Options{Replay: replay, Why: causes})
+		err = report.Write(dir, outcome.Run, outcome.Results, report.Options{Replay: replay, Causes: causes})
 	}
 	addLine(fmt.Sprintf("seed %d: %s", o.Seed, describeVerdict(outcome.Results)))
 	for _, group := range report.ErrorReplies(outcome.Run) {

@@ -123,7 +123,7 @@ type finding struct {
 // Causes returns the causes of a failed run, the most frequent first. It returns none if the run
 // did not fail, or if the recorded facts do not establish a cause.
 func Causes(run *history.Run, results check.Results) []Cause {
-	if results.Ours != check.False {
+	if results.Strict != check.False {
 		return nil
 	}
 	if cause, exited := explainExit(run); exited {

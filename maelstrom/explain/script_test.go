@@ -93,7 +93,7 @@ func addNemesisOp(run *history.Run, at time.Duration, f string, nodes []string) 
 // The cause's text must contain each of the facts.
 func wantCause(t *testing.T, name string, run *history.Run, m check.Missing, id ID, facts ...string) {
 	t.Helper()
-	causes := Causes(run, check.Results{Ours: check.False, Missing: []check.Missing{m}})
+	causes := Causes(run, check.Results{Strict: check.False, Missing: []check.Missing{m}})
 	if id == "" && len(causes) == 0 {
 		return
 	}

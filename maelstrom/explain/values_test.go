@@ -217,7 +217,7 @@ func TestMoreCountsEachNodeAndValueOnce(t *testing.T) {
 		"": {n0, n0},
 		"This happened at least twice, on n0 and n2.": {n2, n0, n0},
 	} {
-		causes := Causes(run, check.Results{Ours: check.False, Missing: missing})
+		causes := Causes(run, check.Results{Strict: check.False, Missing: missing})
 		if len(causes) != 1 || causes[0].More != want {
 			t.Errorf("causes = %+v, want one with More %q", causes, want)
 		}

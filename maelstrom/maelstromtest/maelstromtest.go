@@ -161,7 +161,7 @@ func Check(t *testing.T, load Workload, node func(*maelstrom.Node), options ...O
 		return extractFigures(results), nil
 	}
 	causes := explain.Causes(run, results)
-	dir, err := w.writeReport(run, results, report.Options{Replay: replayCommand(t.Name()), Why: causes})
+	dir, err := w.writeReport(run, results, report.Options{Replay: replayCommand(t.Name()), Causes: causes})
 	if err != nil {
 		return Figures{}, fmt.Errorf("maelstromtest: %w", err)
 	}

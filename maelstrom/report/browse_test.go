@@ -72,15 +72,15 @@ func TestIndexExplainsEachVerdict(t *testing.T) {
 		results check.Results
 		want    []string
 	}{
-		{check.Results{Valid: check.True, Ours: check.True, Upstream: check.True},
+		{check.Results{Valid: check.True, Strict: check.True, Upstream: check.True},
 			[]string{"Passed", "simulated, seed 42", "There were no faults"}},
 		{check.Results{
-			Valid: check.Unknown, Ours: check.Unknown, Upstream: check.Unknown, Vacuous: "no operation was ok",
+			Valid: check.Unknown, Strict: check.Unknown, Upstream: check.Unknown, Vacuous: "no operation was ok",
 		},
 			[]string{"Unknown", "The run tested nothing: no operation was ok"}},
-		{check.Results{Valid: check.False, Ours: check.False, Upstream: check.True},
+		{check.Results{Valid: check.False, Strict: check.False, Upstream: check.True},
 			[]string{"Failed", "Upstream Maelstrom's verdict would be valid"}},
-		{check.Results{Valid: check.True, Ours: check.False, Upstream: check.True},
+		{check.Results{Valid: check.True, Strict: check.False, Upstream: check.True},
 			[]string{"Passed", "Without --compat it would be invalid."}},
 	} {
 		shown := strings.Join(texts(parseElements(t, "index.html",
@@ -90,7 +90,7 @@ func TestIndexExplainsEachVerdict(t *testing.T) {
 				t.Errorf("%+v: index.html does not show %q", c.results, want)
 			}
 		}
-		if c.results.Ours == c.results.Upstream && strings.Contains(shown, "pstream") {
+		if c.results.Strict == c.results.Upstream && strings.Contains(shown, "pstream") {
 			t.Errorf("%+v: index.html mentions upstream, although the two verdicts are the same", c.results)
 		}
 	}

@@ -27,7 +27,7 @@ func TestCauseIsShownFirstWithItsOwnDiagram(t *testing.T) {
 		More: "The same happened twice more.", Advice: "Send it again.",
 		Events: []int{0, 1, 2, 5, 6}, Message: 1}
 	files := writeReport(t, run, check.Results{Reasons: []string{"n1's final read lacks 2"}},
-		Options{Why: []explain.Cause{cause}})
+		Options{Causes: []explain.Cause{cause}})
 
 	picture := parseElements(t, "why-1.svg", files["why-1.svg"])
 	var arrows []string

@@ -35,14 +35,14 @@ type comparedSection struct {
 type comparedRow struct{ Name, First, Second, Change string }
 
 func serveComparison(w http.ResponseWriter, r *http.Request, store fs.FS) {
-	folders := r.URL.Query()["run"]
-	if len(folders) != 2 {
-		text := fmt.Sprintf("select exactly two runs to compare; you selected %d", len(folders))
+	dirs := r.URL.Query()["run"]
+	if len(dirs) != 2 {
+		text := fmt.Sprintf("select exactly two runs to compare; you selected %d", len(dirs))
 		http.Error(w, text, http.StatusBadRequest)
 		return
 	}
 	c := comparison{Plots: plotFiles}
-	for _, dir := range folders {
+	for _, dir := range dirs {
 		record, err := readRecord(store, dir)
 		if err != nil {
 			http.Error(w, fmt.Sprintf("cannot read test.json of the run %q", dir), http.StatusNotFound)

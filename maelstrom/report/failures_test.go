@@ -44,7 +44,7 @@ func TestErrorRepliesAreGroupedAndEscaped(t *testing.T) {
 	if diff := cmp.Diff(want, ErrorReplies(run)); diff != "" {
 		t.Errorf("groups mismatch (-want +got):\n%s", diff)
 	}
-	page := writeReport(t, run, check.Results{Valid: check.True, Ours: check.True}, Options{})["index.html"]
+	page := writeReport(t, run, check.Results{Valid: check.True, Strict: check.True}, Options{})["index.html"]
 	want = append(want, "1 request got no reply in time from n1")
 	if diff := cmp.Diff(want, texts(selectElements(parseElements(t, "index.html", page), "li", ""))); diff != "" {
 		t.Errorf("list items in the report of a valid run (-want +got):\n%s", diff)

@@ -77,7 +77,7 @@ func describeCut(blocked map[string][]string, nodes []string) string {
 			componentOf[name] = i
 		}
 	}
-	clean := true // all links within a group work, and none between groups
+	isCleanSplit := true // all links within a group work, and none between groups
 	for _, a := range nodes {
 		var lost []string
 		for _, b := range nodes {
@@ -87,7 +87,7 @@ func describeCut(blocked map[string][]string, nodes []string) string {
 			if !receives(a, b) {
 				lost = append(lost, b)
 			}
-			clean = clean && receives(a, b) == (componentOf[a] == componentOf[b])
+			isCleanSplit = isCleanSplit && receives(a, b) == (componentOf[a] == componentOf[b])
 		}
 		if len(lost) > 0 {
 			blockedLinks = append(blockedLinks, a+" receives nothing from "+joinNames(lost))
@@ -96,7 +96,7 @@ func describeCut(blocked map[string][]string, nodes []string) string {
 	switch {
 	case len(blockedLinks) == 0:
 		return "no link cut"
-	case clean:
+	case isCleanSplit:
 		return strings.Join(groupNames, " | ")
 	}
 	return strings.Join(blockedLinks, "; ")

@@ -116,16 +116,16 @@ func Headline(run *history.Run, results check.Results) []history.Setting {
 	workload := results.Fields.In("workload")
 	invoked, ok := countOperations(run)
 	var list figureList
-	perOperation := func() {
+	addMessageFigure := func() {
 		if invoked > 0 && run.Journal.Servers.Sent > 0 {
 			list.addMessagesPerOperation(run, invoked)
 		}
 	}
 	if stable, complete := Propagation(results); !complete {
-		perOperation()
+		addMessageFigure()
 		list.add("propagation", "incomplete")
 	} else if len(stable) > 0 {
-		perOperation()
+		addMessageFigure()
 		list.add("median propagation time", "%s ms", units.Grouped(stable.Int("0.5")))
 		list.add("maximum propagation time", "%s ms", units.Grouped(stable.Int("1")))
 	}
@@ -133,18 +133,18 @@ func Headline(run *history.Run, results check.Results) []history.Setting {
 	if reads, found := workload.Get("read-count").(int); found && workload.Get("stale-count") != nil {
 		list.add("stale reads", "%s of %s", units.Grouped(workload.Int("stale-count")), units.Grouped(reads))
 		list.add("maximum staleness", "%v ms", workload.Get("worst-stale-ms"))
-		perOperation()
+		addMessageFigure()
 	}
 	if lag, found := workload.In("worst-realtime-lag").Get("lag").(float64); found { // the kafka workload
 		list.add("maximum poll lag", "%.2f s", lag)
-		perOperation()
+		addMessageFigure()
 	}
 	// These apply to every workload.
 	list.add("successful operations", "%s of %s", units.Grouped(len(ok)), units.Grouped(invoked))
 	if len(ok) > 0 {
 		list.add("median latency", "%s", formatQuantiles(ok, 0.5)[0])
 	}
-	perOperation()
+	addMessageFigure()
 	if len(ok) > 0 {
 		list.add("maximum latency", "%s", formatQuantiles(ok, 1)[0])
 	}

@@ -149,10 +149,10 @@ func writeIndex(
 		Logs:          logs,
 		Replay:        o.Replay,
 		DiagramHeight: min(maxDiagramHeight, diagramMargins+rowHeight*len(run.Journal.Events)),
-		Causes:        causeViews(run, o.Why),
+		Causes:        causeViews(run, o.Causes),
 	}
 	page.NonEmptyLogs = slices.DeleteFunc(slices.Clone(logs), func(l nodeLog) bool { return l.Lines == 0 })
-	if results.Ours != check.True {
+	if results.Strict != check.True {
 		page.Excerpts = timeoutExcerpts(dir, run)
 	}
 	for i, plot := range plots {
@@ -216,11 +216,11 @@ func describeStart(run *history.Run) string {
 func OtherVerdict(run *history.Run, r check.Results) string {
 	words := map[check.Verdict]string{check.True: "valid", check.Unknown: "unknown", check.False: "invalid"}
 	switch {
-	case r.Ours == r.Upstream, slices.ContainsFunc(run.Findings, silencesUpstream):
+	case r.Strict == r.Upstream, slices.ContainsFunc(run.Findings, silencesUpstream):
 		return ""
-	case r.Valid != r.Ours:
+	case r.Valid != r.Strict:
 		return fmt.Sprintf("This is upstream Maelstrom's verdict. Without --compat it would be %s.",
-			words[r.Ours])
+			words[r.Strict])
 	case slices.ContainsFunc(run.Faults(), func(f history.Fault) bool { return f.Name != "partition" }):
 		return "" // the version of upstream that we compare with has no other fault
 	}

@@ -256,9 +256,9 @@ func (d *diagram) notice() string {
 
 // drawFaultBand shades the rows during which a fault was active, starting at the row from, and
 // labels them.
-func (d *diagram) drawFaultBand(from int, f history.Fault, nodes []string) {
-	to := max(from+1, sort.Search(len(d.rows), func(i int) bool { return d.rows[i].at >= f.To }))
-	d.canvas.drawBand(0, d.y(from)-rowHeight/2, d.width, float64(to-from)*rowHeight, f.Name)
+func (d *diagram) drawFaultBand(firstRow int, f history.Fault, nodes []string) {
+	endRow := max(firstRow+1, sort.Search(len(d.rows), func(i int) bool { return d.rows[i].at >= f.To }))
+	d.canvas.drawBand(0, d.y(firstRow)-rowHeight/2, d.width, float64(endRow-firstRow)*rowHeight, f.Name)
 	fmt.Fprintf(&d.labels, `<text class="why" data-row="%d" x="%d" y="%.1f">%s</text>`+"\n",
-		from, timeGutter, d.y(from)+4, escape(f.Name+": "+describeFault(f, nodes)))
+		firstRow, timeGutter, d.y(firstRow)+4, escape(f.Name+": "+describeFault(f, nodes)))
 }

@@ -47,7 +47,7 @@ import (
 // Options configure Write.
 type Options struct {
 	Replay string          // the command line that repeats the run; may be empty
-	Why    []explain.Cause // explanations of why values are missing
+	Causes []explain.Cause // explanations of why values are missing
 }
 
 // A file is one file of a report, with the function that writes it.
@@ -86,7 +86,7 @@ func Write(dir string, run *history.Run, results check.Results, o Options) error
 		return writeIndex(w, dir, run, results, o, plots, keys)
 	}}
 	if err := writeFiles(dir, run,
-		slices.Concat(files, plots, causeFiles(o.Why), []file{index})...); err != nil {
+		slices.Concat(files, plots, causeFiles(o.Causes), []file{index})...); err != nil {
 		return fmt.Errorf("report: write %w", err)
 	}
 	return writeAttachments(dir, results.Attachments)

@@ -164,7 +164,7 @@ var sampleFindings = []history.Finding{
 	{Time: 6 * time.Second, Node: "n4", Kind: history.LateReply, Text: "n4 answered a client that is gone."},
 }
 
-var sampleResults = check.Results{Valid: check.False, Ours: check.False, Upstream: check.True,
+var sampleResults = check.Results{Valid: check.False, Strict: check.False, Upstream: check.True,
 	Reasons: []string{
 		"n2 printed a line that is no message.",
 		"The value 17, acknowledged by n1 at 3.20 s, is missing in the final read of n3.",

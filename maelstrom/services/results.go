@@ -22,7 +22,7 @@ func (r *run) history() *history.Run {
 // results checks the run. Its reasons are stored under "strict", as in every other run.
 func (r *run) results() check.Results {
 	result := r.workload.check(r.recovery)
-	res := check.Results{Ours: check.True, Vacuous: r.vacuousReason(result.acknowledged)}
+	res := check.Results{Strict: check.True, Vacuous: r.vacuousReason(result.acknowledged)}
 	var found []string
 	for _, f := range r.record.findings {
 		found = append(found, f.Text)
@@ -30,13 +30,13 @@ func (r *run) results() check.Results {
 	res.Reasons = slices.Concat(paycheck.FirstFew(found), result.violations, r.verifyErrors)
 	switch {
 	case len(res.Reasons) > 0:
-		res.Ours = check.False
+		res.Strict = check.False
 	case res.Vacuous != "":
-		res.Ours = check.Unknown
+		res.Strict = check.Unknown
 		res.Reasons = []string{res.Vacuous}
 	}
-	res.Valid, res.Upstream = res.Ours, res.Ours
-	workloadFields := append(edn.Of("valid?", res.Ours.EDN()), result.fields...)
+	res.Valid, res.Upstream = res.Strict, res.Strict
+	workloadFields := append(edn.Of("valid?", res.Strict.EDN()), result.fields...)
 	reasons := edn.Vector{}
 	for i := range res.Reasons {
 		res.Reasons[i] += "."
@@ -47,7 +47,7 @@ func (r *run) results() check.Results {
 		"stats", check.Stats(&history.Run{Ops: r.record.ops}),
 		"workload", workloadFields,
 		"faults", r.faultStats(),
-		"strict", edn.Of("valid?", res.Ours.EDN(), "reasons", reasons),
+		"strict", edn.Of("valid?", res.Strict.EDN(), "reasons", reasons),
 	)
 	return res
 }

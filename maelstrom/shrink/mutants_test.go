@@ -68,7 +68,7 @@ func shrinkFailures(t *testing.T, m mutant.Mutant, count int, kinds []string) (s
 		if err != nil {
 			t.Fatal(err)
 		}
-		if outcome.Ours == check.False {
+		if outcome.Strict == check.False {
 			s.Script = outcome.Script
 			stats = append(stats, shrinkAndCheck(t, m, s, outcome.Reasons[0]))
 		}
@@ -88,7 +88,7 @@ func shrinkAndCheck(t *testing.T, m mutant.Mutant, s simulate.Schedule, reason s
 	r.elapsed = time.Since(start)
 	r.faults = len(smallest.Script.Faults)
 	r.ops = len(smallest.Script.Ops) + len(smallest.Script.Last)
-	if outcome.Ours != check.False {
+	if outcome.Strict != check.False {
 		t.Errorf("seed %d: the replayed script passes, want the failure: %s", s.Seed, reason)
 		return r
 	}
@@ -98,7 +98,7 @@ func shrinkAndCheck(t *testing.T, m mutant.Mutant, s simulate.Schedule, reason s
 	checkMinimal(t, smallest, fails)
 	// Some twins are correct only under their mutant's fault, so a twin may fail if the run has
 	// several kinds of faults.
-	if twin, err := smallest.Play(m.Twin); err != nil || twin.Ours == check.False && len(s.Kinds) < 2 {
+	if twin, err := smallest.Play(m.Twin); err != nil || twin.Strict == check.False && len(s.Kinds) < 2 {
 		t.Errorf("seed %d: Play() of the correct twin = %v, %q; want it to pass", s.Seed, err, twin.Reasons)
 	}
 	text, err := Format(smallest)

@@ -48,7 +48,7 @@ func Replay(schedule string) ([]string, error) {
 		return nil, err
 	}
 	outcome, err := s.Play(spec)
-	if err != nil || outcome.Ours != check.False {
+	if err != nil || outcome.Strict != check.False {
 		return nil, err
 	}
 	return outcome.Reasons, nil

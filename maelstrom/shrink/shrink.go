@@ -26,7 +26,7 @@ type Trial func(simulate.Schedule) (simulate.Outcome, bool)
 func Fails(spec node.Spec, class Class) Trial {
 	return func(s simulate.Schedule) (simulate.Outcome, bool) {
 		outcome, err := s.Play(spec)
-		if err != nil || outcome.Ours != check.False {
+		if err != nil || outcome.Strict != check.False {
 			return outcome, false
 		}
 		return outcome, slices.ContainsFunc(outcome.Reasons, func(reason string) bool {

@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"dongne/maelstrom/check"
 	"dongne/maelstrom/interpreter"
 	"dongne/maelstrom/network"
 	"dongne/maelstrom/node"
 	"dongne/maelstrom/simulate"
 	"dongne/maelstrom/workload"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 func schedule(t testing.TB, name string, seed uint64, kinds ...string) simulate.Schedule {
@@ -41,7 +41,7 @@ func findFailure(t testing.TB, s simulate.Schedule, spec node.Spec, words ...str
 		if err != nil {
 			t.Fatal(err)
 		}
-		if outcome.Ours != check.False {
+		if outcome.Strict != check.False {
 			continue
 		}
 		for _, reason := range outcome.Reasons {
@@ -99,7 +99,7 @@ func TestSmallestKeepsOnlyRequiredFaults(t *testing.T) {
 		}
 		slices.Sort(found)
 		want := slices.Sorted(slices.Values(kinds[:faultCount]))
-		if !slices.Equal(found, want) || len(smallest.Script.Ops) != 1 || outcome.Ours != check.False {
+		if !slices.Equal(found, want) || len(smallest.Script.Ops) != 1 || outcome.Strict != check.False {
 			t.Errorf("%d required faults: Smallest() reduced %d faults to %v with %d operations, want %v and 1", faultCount, len(s.Script.Faults), found, len(smallest.Script.Ops), want)
 		}
 		checkMinimal(t, smallest, Fails(spec, class))

@@ -31,7 +31,7 @@ func TestBeginnerCountersFailOnlyByStaleReads(t *testing.T) {
 			// Messages stay in order, as between processes on one machine.
 			s.Latency, s.Spread = 5*time.Millisecond, network.Constant
 			results := playWith(t, s, c.spec)
-			if results.Ours != check.True {
+			if results.Strict != check.True {
 				failures++
 			}
 			isOtherFailure := func(reason string) bool { return !strings.Contains(reason, "final read at ") }

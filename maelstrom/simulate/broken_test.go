@@ -48,7 +48,7 @@ func TestBrokenNetworkOrServiceIsDetected(t *testing.T) {
 			detected := false
 			for seed := uint64(1); seed <= 3 && !detected; seed++ {
 				s := schedule(c.workload, seed)
-				if baseline := playWith(t, s, c.spec); baseline.Ours != check.True {
+				if baseline := playWith(t, s, c.spec); baseline.Strict != check.True {
 					t.Fatalf("seed %d: the run with nothing broken failed with %q, want it to pass",
 						seed, baseline.Reasons)
 				}

@@ -34,7 +34,7 @@ func TestProgramsPassWithOtherArguments(t *testing.T) {
 			if c.workload == "broadcast" { // all nodes agree within 5 s of the last fault
 				s.Latency, s.Spread, s.Recovery = 100*time.Millisecond, network.Constant, 5*time.Second
 			}
-			if outcome := play(t, s); outcome.Ours != check.True {
+			if outcome := play(t, s); outcome.Strict != check.True {
 				t.Errorf("%+v, seed %d: the run failed with %q, want it to pass", c, seed, outcome.Reasons)
 			}
 		}
@@ -72,7 +72,7 @@ func TestCountersAreFresh(t *testing.T) {
 		stale := slices.ContainsFunc([]uint64{1, 2, 3, 4, 5, 6, 7, 8, 9, 10}, func(seed uint64) bool {
 			s := schedule(c.workload, seed, "partition", "kill", "pause", "loss", "stall")
 			s.Args, s.Rules, s.Compat = strings.Fields(c.args), c.rules, c.compat
-			return play(t, s).Ours == check.False
+			return play(t, s).Strict == check.False
 		})
 		if stale == c.wantFresh {
 			t.Errorf("%+v: found stale reads: %v, want %v", c, stale, !c.wantFresh)

@@ -22,7 +22,7 @@ func TestMutantsAreCaught(t *testing.T) {
 		t.Run(m.Name, func(t *testing.T) {
 			for seed := uint64(1); seed <= 40; seed++ {
 				s := schedule(m.Workload, seed, strings.Fields(m.Nemesis)...)
-				if twin := playWith(t, s, m.Twin); twin.Ours == check.False || twin.Breaks(m.Rule) {
+				if twin := playWith(t, s, m.Twin); twin.Strict == check.False || twin.Breaks(m.Rule) {
 					t.Fatalf("seed %d: the correct twin failed with %q, want it to pass", seed, twin.Reasons)
 				}
 				if playWith(t, s, m.Spec).Breaks(m.Rule) {
@@ -56,7 +56,7 @@ func TestMutantsAreDescribed(t *testing.T) {
 		}
 		s := schedule(m.Workload, 1)
 		s.Spread = network.Constant
-		if outcome := playWith(t, s, m.Spec); outcome.Ours != check.True {
+		if outcome := playWith(t, s, m.Spec); outcome.Strict != check.True {
 			t.Errorf("%s failed without the fault %s, want it to pass: %q", m.Name, m.Nemesis, outcome.Reasons)
 		}
 	}

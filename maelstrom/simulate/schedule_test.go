@@ -135,7 +135,7 @@ func TestClockFaultReachesPrograms(t *testing.T) {
 			ahead++
 		}
 	}
-	if ahead == 0 || outcome.Ours == check.Unknown {
+	if ahead == 0 || outcome.Strict == check.Unknown {
 		t.Errorf("%d IDs are ahead of virtual time, with the reasons %v; want some, and a definite verdict", ahead, outcome.Reasons)
 	}
 }

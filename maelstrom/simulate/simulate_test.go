@@ -45,7 +45,7 @@ func checkPrograms(t *testing.T, seeds []uint64, kinds ...string) {
 		for _, seed := range seeds {
 			s := schedule(name, seed, kinds...)
 			s.Rules = counterFreshness
-			if o := play(t, s); o.Ours == check.False || o.Ours == check.Unknown && o.Vacuous == "" {
+			if o := play(t, s); o.Strict == check.False || o.Strict == check.Unknown && o.Vacuous == "" {
 				t.Errorf("%s, seed %d, faults %q: the run failed with %q, want it to pass",
 					name, seed, kinds, o.Reasons)
 			}
@@ -188,8 +188,8 @@ func TestReplyMayHaveHugeMsgID(t *testing.T) {
 		run := playWith(t, s, wrapProgram(name, func(p node.Program, _ node.Start) node.Program {
 			return &hugeIDReplier{p}
 		}))
-		if len(run.Findings) > 0 || run.Ours != check.True {
-			t.Errorf("%s: got the verdict %v, reasons %q and findings %+v; want a valid run without findings", name, run.Ours, run.Reasons, run.Findings)
+		if len(run.Findings) > 0 || run.Strict != check.True {
+			t.Errorf("%s: got the verdict %v, reasons %q and findings %+v; want a valid run without findings", name, run.Strict, run.Reasons, run.Findings)
 		}
 	}
 }
@@ -220,10 +220,10 @@ func TestNodeMayForwardClientRequests(t *testing.T) {
 				forwarded++
 			}
 		}
-		if run.Ours != check.True || forwarded == 0 || forwarded != len(run.Findings) ||
+		if run.Strict != check.True || forwarded == 0 || forwarded != len(run.Findings) ||
 			run.Journal.Servers.Received < forwarded {
 			t.Errorf("forwarding to %s: got the verdict %v, reasons %q, %d of %d findings about forwarding, and server messages %+v; want a valid run with only such findings",
-				to, run.Ours, run.Reasons,
+				to, run.Strict, run.Reasons,
 				forwarded, len(run.Findings), run.Journal.Servers)
 		}
 	}

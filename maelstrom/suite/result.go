@@ -79,7 +79,7 @@ func (r *Result) record(run judgedRun) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	return report.Write(dir, run.Run, run.results, report.Options{Replay: run.replayCommand, Why: causes})
+	return report.Write(dir, run.Run, run.results, report.Options{Replay: run.replayCommand, Causes: causes})
 }
 
 // settings returns the settings that the detailed report of a run shows.
