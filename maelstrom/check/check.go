@@ -69,11 +69,11 @@ type Options struct {
 
 // Results holds the verdicts of a run and the evidence for them.
 type Results struct {
-	Valid       Verdict   // Ours, or Upstream if Options.Compat is set
-	Strict      Verdict   // the verdict under our rules
+	Valid       Verdict   // Strict, or Upstream if Options.Compat is set
+	Strict      Verdict   // the verdict under our own, stricter rules
 	Upstream    Verdict   // the verdict under upstream Maelstrom's rules
 	Vacuous     string    // why the run tested nothing, or "" if it tested something
-	Reasons     []string  // sentences on why Ours is not True, most informative first
+	Reasons     []string  // sentences on why Strict is not True, most informative first
 	Fields      edn.Map   // the content of results.edn
 	Missing     []Missing // the values that final reads did not return
 	Attachments []Attachment

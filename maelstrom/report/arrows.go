@@ -22,7 +22,8 @@ func (d *diagram) drawArrow(row int, e history.Event) {
 	receivedRow, received := d.receivedRow[e.ID]
 	x1, y1 := d.x(srcColumn), d.y(row)
 	x2, y2 := d.x(destColumn), d.y(receivedRow)
-	// If the diagram is truncated, a message that was sent shortly before its end may still arrive.
+	// If the diagram is truncated, a message that was sent shortly before the last row might still
+	// have arrived later, so it is not marked as lost.
 	mayStillArrive := d.partial && e.Time+d.maxLatency >= d.rows[len(d.rows)-1].at
 	lost := !received && !mayStillArrive
 	groupClass := class
@@ -76,7 +77,8 @@ func (d *diagram) findCause(e history.Event, members map[string]json.RawMessage)
 }
 
 // placeLabel puts a label next to the column at x, on the arrow's side, between the time axis and
-// the right edge. No two labels share a row. placeLabel in messages.js does the same.
+// the right edge. No two labels share a row, so they cannot overlap. placeLabel in messages.js must
+// use the same rules.
 func (d *diagram) placeLabel(x float64, left bool, width int) (labelX float64, anchor string) {
 	const gap = 6
 	switch {

@@ -25,7 +25,8 @@ const (
 )
 
 // releasedScripts are the hashes of the scripts in the reports that released versions wrote.
-// page.js of aa7bca6 and 69627d4.
+// Allowing them keeps old reports working. The first hash is that of page.js in the commits aa7bca6
+// and 69627d4.
 const releasedScripts = "'sha256-JfRq9NmLvRm3HVxsOjQWOsnBf9mi65U9s8Kvc1CbM38=' " +
 	"'sha256-EOoxRv7+gzkA1bbf5IZKCSjsY1twbs1x54KlZgHfZbM=' " + // page.js of 99e0cae3
 	"'sha256-wd0oWYoqICzCR6XBJ9XZPM+ay45cAb/P2SCFAMepWIQ=' " + // messages.js of 99e0cae3
@@ -33,8 +34,8 @@ const releasedScripts = "'sha256-JfRq9NmLvRm3HVxsOjQWOsnBf9mi65U9s8Kvc1CbM38=' "
 	"'sha256-tj0VzsXEScxVIrLohzdAI0CUjYQ7LKb+IRabKbrWZJc='" // messages.js of 69627d4
 
 // pagePolicy is the Content-Security-Policy of our own pages. It lets a page load the images next
-// to it and run our scripts, and nothing else. A report from an unreleased version is shown without
-// its scripts until analyze rewrites it.
+// to it and run our scripts, and nothing else. A report from an unreleased version may have scripts
+// with other hashes. They do not run until "maelstrom analyze" rewrites the report.
 var pagePolicy = "default-src 'none'; script-src " + scriptHash("page.js") + " " + scriptHash("messages.js") +
 	" " + releasedScripts + "; style-src 'unsafe-inline'; img-src 'self' data:; frame-src 'self'; " +
 	"base-uri 'none'; form-action 'self'; frame-ancestors 'self'"
@@ -51,9 +52,10 @@ var contentTypes = map[string]string{
 	".png":  "image/png",
 }
 
-// Handler returns a handler that serves the store directory: a list of its runs, newest first, and
-// the files of each run. It never serves a file outside the store, even through a symbolic link. A
-// store that does not exist is shown as empty.
+// Handler returns a handler that serves the store, which is the directory that holds the reports of
+// all runs. It serves a list of the runs, newest first, and the files of each run. It never serves
+// a file outside the store, even through a symbolic link. A store that does not exist is shown as
+// empty.
 func Handler(store string) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{path...}", func(w http.ResponseWriter, r *http.Request) {
@@ -105,8 +107,8 @@ func isFile(store fs.FS, name string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// allRunsLink is inserted into a report when it is served. The stored file does not contain it,
-// because it can also be opened without a server.
+// allRunsLink is inserted into a report when it is served. The stored file does not contain the
+// link, because the file can also be opened without a server, and the link would then be broken.
 const allRunsLink = `<nav><p><a href="/">All runs</a></p></nav>`
 
 func serveFile(w http.ResponseWriter, r *http.Request, store fs.FS, name string) {
@@ -155,7 +157,7 @@ type listedRun struct {
 	Options    string
 	Verdict    verdict
 	Reason     string // the first reason for the verdict
-	Comparable bool   // a single run whose report was written, so it can be compared
+	Comparable bool   // it has the test.json and the index.html that a comparison needs
 }
 
 func buildListing(store fs.FS, name string) listing {
@@ -243,8 +245,8 @@ func (l *listedRun) loadDetails(store fs.FS) {
 	}
 }
 
-// readResults returns the verdict and the first reason in a results.json. It serves directories
-// that have no test.json.
+// readResults returns the verdict and the first reason in a results.json. It is the fallback for
+// directories that have no test.json, such as a summary of "maelstrom check".
 func readResults(store fs.FS, name string) (v verdict, reason string) {
 	var results struct {
 		Valid  any `json:"valid?"`
@@ -257,7 +259,8 @@ func readResults(store fs.FS, name string) (v verdict, reason string) {
 	return parseVerdict(fmt.Sprint(results.Valid)), results.Strict.FirstReason()
 }
 
-// unlistedSettings are the settings that have a column of their own, or that differ in every run.
+// unlistedSettings are left out of the options in the list of runs, because they have a column of
+// their own or differ in every run.
 var unlistedSettings = []string{"workload", "program", "history", "seed"}
 
 // describeOptions returns a run's settings on one line.

@@ -20,7 +20,7 @@ type causeView struct {
 	explain.Cause
 	Picture  string // the diagram's file name, or "" if none of its messages was recorded
 	MinWidth int    // the smallest width in pixels at which the diagram is legible
-	Link     string // to the decisive message in the full diagram, or "" if it is not there
+	Link     string // the URL of Cause.Message in the full diagram, or "" if it is not drawn there
 }
 
 func causeViews(run *history.Run, causes []explain.Cause) (all []causeView) {
@@ -55,6 +55,7 @@ func causeFiles(causes []explain.Cause) (files []file) {
 	return files
 }
 
+// causeEvents returns the events of a cause, with every client renamed to allClients.
 func causeEvents(run *history.Run, c explain.Cause) (events []history.Event) {
 	for _, i := range c.Events {
 		e := run.Journal.Events[i]

@@ -67,8 +67,8 @@ func serveComparison(w http.ResponseWriter, r *http.Request, store fs.FS) {
 
 const maxSettingsInName = 3
 
-// runNames returns short names for two runs, which consist of the settings that both have with
-// different values. The names include the seed only if nothing else differs.
+// runNames returns a short name for each of two runs. A name lists the settings that both runs
+// have, but with different values. It includes the seed only if nothing else differs.
 func runNames(settings []comparedRow) (first, second string) {
 	rows := slices.DeleteFunc(differingRows(settings), func(row comparedRow) bool {
 		return row.First == "" || row.Second == ""
@@ -137,8 +137,8 @@ func (s storedSummary) operationFigures() (list []history.Setting) {
 	return list
 }
 
-// compareByName returns a row for each name in either list. The names in first keep their order,
-// and are followed by those that only second has.
+// compareByName returns a row for each name in either list. The names in the first list keep their
+// order, and are followed by the names that are only in the second list.
 func compareByName(first, second []history.Setting) (rows []comparedRow) {
 	rowIndex := map[string]int{}
 	for _, s := range first {

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	maxExcerpts     = 3   // the report has the rest
+	maxExcerpts     = 3   // in the terminal; the report shows the rest
 	maxExcerptChars = 240 // of a line
 )
 
@@ -43,7 +43,9 @@ func Evidence(dir string, run *history.Run) (lines []string) {
 
 func logPath(dir, node string) string { return filepath.Join(dir, "node-logs", node+".log") }
 
-// findingExcerpts returns each node's last output, but only one offending line of each kind.
+// findingExcerpts returns an excerpt for each protocol violation that comes with the node's last
+// output. A finding that has only an offending line is included only if it is the first of its
+// kind.
 func findingExcerpts(run *history.Run) (excerpts []excerpt) {
 	quoted := map[history.Kind]bool{}
 	for _, f := range run.Findings {
@@ -66,11 +68,12 @@ func findingExcerpts(run *history.Run) (excerpts []excerpt) {
 }
 
 // timeoutExcerpts returns excerpts from the logs of nodes that let requests time out, unless a
-// finding already has their output. Such a node may have lost a handler to an exception.
+// finding already has their output. The log may show that an exception ended the request's handler.
 func timeoutExcerpts(dir string, run *history.Run) (excerpts []excerpt) {
 	_, nodes := findTimeouts(run)
 	for _, node := range nodes {
-		if network.ValidName(node) != nil { // an imported history may name any path as its node
+		// The name becomes a file path, and an imported history can have any name.
+		if network.ValidName(node) != nil {
 			continue
 		}
 		hasTail := func(f history.Finding) bool { return f.Node == node && len(f.Tail) > 0 }

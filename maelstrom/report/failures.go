@@ -67,7 +67,8 @@ func groupErrors(run *history.Run) (groups []*errorGroup) {
 			continue
 		}
 		code, text := describeCode(op), oneLine(op.Error.Text, maxErrorTextChars)
-		// The pattern is cut later than the text, so that longer numbers do not move its end.
+		// Replace the numbers first and truncate afterward. Otherwise two texts that differ only in
+		// the length of a number would be cut at different places, and end up in different groups.
 		pattern := numberPattern.ReplaceAllString(oneLine(op.Error.Text, maxLineChars), "0")
 		k := key{code, truncate(pattern, maxErrorTextChars)}
 		g := byKey[k]

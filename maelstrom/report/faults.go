@@ -28,7 +28,7 @@ func describeFault(f history.Fault, nodes []string) string {
 	case len(t.Nodes) > 0:
 		text = joinNames(t.Nodes)
 	case t.Nodes != nil:
-		text = "no nodes" // all were down
+		text = "no nodes" // all nodes were already down
 	case t.Cut != nil && f.Name == "store-partition":
 		text = describeStoreCut(t.Cut, nodes)
 	case t.Cut != nil:
@@ -37,7 +37,8 @@ func describeFault(f history.Fault, nodes []string) string {
 	return truncate(text, maxFaultChars)
 }
 
-// describeStoreCut says which direction each node has lost between itself and the services.
+// describeStoreCut describes a partition between the nodes and the key-value stores. For each node,
+// it says whether its requests, the replies to it, or both are lost.
 func describeStoreCut(blocked map[string][]string, nodes []string) string {
 	var parts []string
 	for _, node := range nodes {

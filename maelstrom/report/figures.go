@@ -22,7 +22,8 @@ type operationStats struct {
 }
 
 // computeOperationStats counts the clients' operations by kind. Like check.Results.Outcomes, it
-// counts a definite error reply as a failure, unless compat selects upstream's rules.
+// counts a definite error reply as a failure. If compat is set, it follows upstream's rules
+// instead, under which some of these replies count as an unknown outcome.
 func computeOperationStats(run *history.Run, compat bool) []operationStats {
 	invoked := map[string]int{}
 	for _, op := range run.Invocations() {
@@ -106,12 +107,14 @@ func Propagation(results check.Results) (latencies edn.Map, complete bool) {
 	return workload.In("stable-latencies"), true
 }
 
-// addMessagesPerOperation adds the figure that challenges 3d and 3e limit. It excludes clients.
+// addMessagesPerOperation adds the number of messages between servers per operation, for which the
+// Gossip Glomers challenges 3d and 3e set a target. It does not count messages to or from clients.
 func (l *figureList) addMessagesPerOperation(run *history.Run, invoked int) {
 	l.add("messages per operation", "%.2f", float64(run.Journal.Servers.Sent)/float64(invoked))
 }
 
-// Headline returns the three figures that matter most for the run's workload.
+// Headline returns the three figures that matter most for the run's workload. It adds the figures
+// in order of importance, and keeps the first three.
 func Headline(run *history.Run, results check.Results) []history.Setting {
 	workload := results.Fields.In("workload")
 	invoked, ok := countOperations(run)
@@ -129,7 +132,7 @@ func Headline(run *history.Run, results check.Results) []history.Setting {
 		list.add("median propagation time", "%s ms", units.Grouped(stable.Int("0.5")))
 		list.add("maximum propagation time", "%s ms", units.Grouped(stable.Int("1")))
 	}
-	// The counter workloads.
+	// Only the counter workloads have these fields.
 	if reads, found := workload.Get("read-count").(int); found && workload.Get("stale-count") != nil {
 		list.add("stale reads", "%s of %s", units.Grouped(workload.Int("stale-count")), units.Grouped(reads))
 		list.add("maximum staleness", "%v ms", workload.Get("worst-stale-ms"))

@@ -65,7 +65,7 @@ func linkTimes(reason string) template.HTML {
 // faultExposure returns the checkers' counters of how much of the run was affected by faults.
 func faultExposure(results check.Results) (list []history.Setting) {
 	counted := results.Fields.In("strict", "exposure")
-	if counted == nil { // a run of "maelstrom services"
+	if counted == nil { // a run of "maelstrom services" stores them under another key
 		counted = results.Fields.In("faults")
 	}
 	for _, p := range counted {
@@ -211,8 +211,9 @@ func describeStart(run *history.Run) string {
 	return "simulated"
 }
 
-// OtherVerdict returns a sentence with the verdict that did not count, ours or upstream's. It
-// returns "" if the two agree, or if the other harness would not have produced this history.
+// OtherVerdict returns a sentence about the verdict that did not decide the run: upstream's, or
+// ours if --compat was set. It returns "" if the two agree, or if upstream Maelstrom would not have
+// produced this history.
 func OtherVerdict(run *history.Run, r check.Results) string {
 	words := map[check.Verdict]string{check.True: "valid", check.Unknown: "unknown", check.False: "invalid"}
 	switch {
@@ -222,12 +223,13 @@ func OtherVerdict(run *history.Run, r check.Results) string {
 		return fmt.Sprintf("This is upstream Maelstrom's verdict. Without --compat it would be %s.",
 			words[r.Strict])
 	case slices.ContainsFunc(run.Faults(), func(f history.Fault) bool { return f.Name != "partition" }):
-		return "" // the version of upstream that we compare with has no other fault
+		return "" // the version of upstream that we compare with can only inject partitions
 	}
 	return fmt.Sprintf("Upstream Maelstrom's verdict would be %s; --compat uses it.", words[r.Upstream])
 }
 
-// silencesUpstream reports whether upstream stops reading from a node, or aborts, at a finding.
+// silencesUpstream reports whether the finding would have made upstream Maelstrom abort the run, or
+// stop reading the node's output.
 func silencesUpstream(f history.Finding) bool {
 	return f.Fatal() || f.Kind == history.BadLine || f.Kind == history.BadAddress ||
 		f.Kind == history.LateReply

@@ -24,9 +24,9 @@ var lineColors = []string{
 	"#3B82C4", "#D97706", "#2B8A3E", "#C2410C", "#7048C6", "#0E8A8A", "#C02672", "#7A6A2F",
 }
 
-// kafkaPlots returns upstream's plots for the kafka workload (jepsen/tests/kafka.clj). Upstream
-// also writes a directory with one image for each line of a lag plot. Here each plot shows only the
-// lines with the highest peaks.
+// kafkaPlots returns upstream's plots for the kafka workload (jepsen/tests/kafka.clj). For each lag
+// plot, upstream also writes a directory with a separate image for each key or client. We omit
+// those directories, and each plot shows only the lines with the highest peaks.
 func kafkaPlots(run *history.Run) []file {
 	lags, waits := check.KafkaTimes(run)
 	workers := len(run.Nodes)
@@ -90,8 +90,8 @@ func drawLags(
 	return nil
 }
 
-// bucketIndex divides the run into lineBuckets equal intervals, and returns the one that contains a
-// time.
+// bucketIndex divides the run into lineBuckets equal intervals, and returns the index of the
+// interval that contains the given time.
 func (p *plot) bucketIndex(at time.Duration) int {
 	return min(lineBuckets-1, int(float64(at)/float64(p.duration)*lineBuckets))
 }

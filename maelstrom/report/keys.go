@@ -44,7 +44,8 @@ func splitByKey(run *history.Run, results check.Results) (keys []*keyReport) {
 		keys = append(keys, k)
 	}
 	for _, op := range run.Ops {
-		// A client operation has the value [key, value]. Any other operation belongs to all keys.
+		// A client's operation has the value [key, value]. Any other entry, such as a fault, is
+		// added to the history of every key.
 		var keyAndValue []json.RawMessage
 		if json.Unmarshal(op.Value, &keyAndValue) != nil || len(keyAndValue) != 2 ||
 			op.Process == history.Nemesis {

@@ -18,10 +18,10 @@ const (
 
 // A nodeLog is the end of what a node wrote to stderr.
 type nodeLog struct {
-	Name  string // of the file in node-logs
+	Name  string // the file's name in the directory node-logs
 	Text  string // the last lines
-	Lines int    // in Text
-	More  int    // earlier lines that Text omits
+	Lines int    // the number of lines in Text
+	More  int    // the number of earlier lines that Text omits
 }
 
 // readNodeLogs reads the files in node-logs, if there are any.
@@ -62,8 +62,8 @@ func readLog(name string) (nodeLog, error) {
 	return log, err
 }
 
-// scanLog calls visit with the start of each line of a log. It fails only if the file cannot be
-// opened, so that a partly unreadable log does not prevent the report.
+// scanLog calls visit with each line of a log, cut off after 64 KiB. It fails only if the file
+// cannot be opened, so that a partly unreadable log does not prevent the report.
 func scanLog(name string, visit func(line []byte)) error {
 	f, err := os.Open(name)
 	if err != nil {

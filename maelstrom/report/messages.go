@@ -44,13 +44,13 @@ type diagram struct {
 	canvas
 	rows         []row
 	eventCount   int            // the number of rows that are events
-	names        []string       // of the columns
+	names        []string       // the headings of the columns
 	column       map[string]int // the index in names, by endpoint
 	width        float64
 	receivedRow  map[int64]int     // by message ID
-	maxLatency   time.Duration     // of all received messages
+	maxLatency   time.Duration     // the highest latency of any received message
 	partial      bool              // the run had more events than the diagram shows
-	lastReceived map[string]int64  // the ID of the last message so far, by receiver
+	lastReceived map[string]int64  // by node, the ID of the last message that it has received so far
 	requests     map[request]int64 // the message IDs of the requests so far
 	labels       strings.Builder   // drawn last, so that no line crosses them
 
@@ -66,8 +66,9 @@ type row struct {
 	fault *history.Fault
 }
 
-// newDiagram lays out a diagram of the events and faults. It has a column for each of nodes, and
-// for the other endpoints in the events. partial means that the run had more events.
+// newDiagram lays out a diagram of the events and faults. It has a column for each of the given
+// nodes, and for the other endpoints in the events. Set partial if the run had more events than
+// these.
 func newDiagram(
 	w *bufio.Writer, events []history.Event, faults []history.Fault, nodes []string, partial bool,
 ) *diagram {
@@ -182,6 +183,7 @@ func (d *diagram) draw(title string, nodes []string, notice string) {
 		footerHeight = noticeHeight
 	}
 	d.begin(int(d.width), int(bottom)+footerHeight, title, "diagram.css")
+	// Define an arrowhead for each class that arrowClass returns.
 	for _, class := range []string{"m", "c", "e"} {
 		fmt.Fprintf(w,
 			`<marker id="%s" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="7" markerHeight="7" orient="auto">`+
@@ -254,8 +256,8 @@ func (d *diagram) notice() string {
 	return "End of the run."
 }
 
-// drawFaultBand shades the rows during which a fault was active, starting at the row from, and
-// labels them.
+// drawFaultBand shades the rows during which a fault was active, starting at firstRow, and labels
+// them.
 func (d *diagram) drawFaultBand(firstRow int, f history.Fault, nodes []string) {
 	endRow := max(firstRow+1, sort.Search(len(d.rows), func(i int) bool { return d.rows[i].at >= f.To }))
 	d.canvas.drawBand(0, d.y(firstRow)-rowHeight/2, d.width, float64(endRow-firstRow)*rowHeight, f.Name)

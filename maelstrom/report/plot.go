@@ -40,11 +40,12 @@ func runDuration(run *history.Run) time.Duration {
 	return last
 }
 
-// roundStep returns the smallest step that covers total in at most the given number of parts, and
-// that is 1, 2 or 5 times a power of ten.
+// roundStep returns the smallest round step that divides total into at most the given number of
+// parts. A round step is 1, 2 or 5 times a power of ten.
 func roundStep(total float64, parts int) float64 {
 	power := math.Pow(10, math.Floor(math.Log10(total/float64(parts))))
 	for _, factor := range []float64{1, 2, 5} {
+		// The tolerance of 1e-9 absorbs floating-point errors.
 		if factor*power*float64(parts) >= total*(1-1e-9) {
 			return factor * power
 		}

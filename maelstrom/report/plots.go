@@ -15,9 +15,10 @@ import (
 
 const (
 	maxDrawnPoints  = 20_000 // in latency-raw.svg
-	rateBuckets     = 40     // the approximate number in rate.svg
-	quantileWindows = 20     // the approximate number in latency-quantiles.svg
-	// Lower latencies, such as 0 in a simulation, are drawn at this value.
+	rateBuckets     = 40     // the approximate number of time buckets in rate.svg
+	quantileWindows = 20     // the same for latency-quantiles.svg
+	// A logarithmic axis cannot show 0, which occurs in a simulation, so any latency below
+	// minLatency is drawn as minLatency.
 	minLatency = 10 * time.Microsecond
 	minDecades = 2 // powers of ten on the latency axis
 )
@@ -133,6 +134,7 @@ func (p *plot) drawPoints(s series, y func(time.Duration) float64, maxPoints int
 	points := downsample(s.points, maxPoints)
 	shape := shapes[s.styleIndex%len(shapes)]
 	class := "points"
+	// The shape "h0" is the dot, which has its own style.
 	if shape == "h0" {
 		class = "dots"
 	}
@@ -186,7 +188,8 @@ func drawQuantiles(w *bufio.Writer, run *history.Run) error {
 		for k, window := range indexes {
 			points = append(points, coordinates(p.x(bucketCenter(window, width, p.duration)),
 				y(quantile(windows[window], q.p))))
-			if k == len(indexes)-1 || indexes[k+1] != window+1 { // no line across windows without operations
+			// End the line before a window without operations.
+			if k == len(indexes)-1 || indexes[k+1] != window+1 {
 				p.drawCurve(points, q.color, "none")
 				points = nil
 			}
@@ -224,8 +227,8 @@ func drawRate(w *bufio.Writer, run *history.Run) error {
 			maxCount = max(maxCount, counts[i][b])
 		}
 	}
-	// The last bucket may be shorter, but is divided by the full width too. Otherwise one operation
-	// in its only millisecond would look like a spike.
+	// The last bucket may be shorter than the others, but its count is still divided by the full
+	// width. Otherwise one operation in a very short bucket would look like a spike.
 	rate := func(n int) float64 { return float64(n) / width.Seconds() }
 	y := p.drawLinearAxis(max(rate(maxCount), 1))
 	for i, s := range all {

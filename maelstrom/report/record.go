@@ -138,7 +138,8 @@ func readFile(store fs.FS, name string, read func(io.Reader) error) error {
 }
 
 // Find returns the directory of a run. The selector is either a path, which is returned unchanged,
-// or an index into all runs of the store. The oldest run is 0, and the newest is -1.
+// or an index into all runs of the store. Index 0 is the oldest run, and negative indexes count
+// back from the newest run, which is -1.
 func Find(store, selector string) (dir string, err error) {
 	n, err := strconv.Atoi(selector)
 	if err != nil {

@@ -47,7 +47,7 @@ import (
 // Options configure Write.
 type Options struct {
 	Replay string          // the command line that repeats the run; may be empty
-	Causes []explain.Cause // explanations of why values are missing
+	Causes []explain.Cause // the explanations of a failure, from explain.Causes
 }
 
 // A file is one file of a report, with the function that writes it.
@@ -106,8 +106,8 @@ func writeAttachments(dir string, attachments []check.Attachment) error {
 	return nil
 }
 
-// writeFiles replaces each file atomically. Their functions may ignore the errors of single writes,
-// because a bufio.Writer keeps the first one for Flush.
+// writeFiles replaces each file atomically. A file's write function may ignore the errors of
+// individual writes, because a bufio.Writer remembers the first error and returns it from Flush.
 func writeFiles(dir string, run *history.Run, files ...file) error {
 	for _, f := range files {
 		err := disk.Write(filepath.Join(dir, f.name),

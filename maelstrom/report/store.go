@@ -18,8 +18,8 @@ const runDirLayout = "20060102T150405.000-0700"
 const maxCreateAttempts = 1000 // names that Create tries, one millisecond apart
 
 // Create creates the directory store/<workload>/<time>/ and returns its path. It points the links
-// store/latest, store/current and store/<workload>/latest at it. If another run already has that
-// name, it adds a millisecond to the time.
+// store/latest, store/current and store/<workload>/latest at the new directory. If another run
+// already uses that directory name, Create adds a millisecond to the time and tries again.
 func Create(store, workload string, now time.Time) (dir string, err error) {
 	reserved := slices.Contains([]string{".", "latest", "current"}, workload)
 	if workload != filepath.Base(workload) || !filepath.IsLocal(workload) || reserved {
@@ -46,7 +46,7 @@ func Create(store, workload string, now time.Time) (dir string, err error) {
 		filepath.Join(store, "current"): filepath.Join(workload, name),
 		filepath.Join(parent, "latest"): name,
 	} {
-		// On Windows, links need a privilege.
+		// Ignore a failure on Windows, where creating a symbolic link requires a privilege.
 		if err := replaceLink(link, target); err != nil && runtime.GOOS != "windows" {
 			return "", fmt.Errorf("report: link to the run: %w", err)
 		}

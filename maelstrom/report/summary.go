@@ -9,11 +9,12 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// A Summary is the report of maelstrom check: one short page that links to the detailed reports.
+// A Summary is the report of the command "maelstrom check": one short page that links to the
+// detailed reports.
 type Summary struct {
 	Verdict    check.Verdict
 	Conclusion string // a sentence
-	Command    string // runs the checks again
+	Command    string // the command line that runs the checks again
 	Sections   []Section
 }
 

@@ -96,7 +96,8 @@ func timelineExtent(run *history.Run) (rows int, processes []int) {
 	return len(run.Ops), slices.Sorted(maps.Keys(seen))
 }
 
-// processLabels returns the column heading of each process: its number and its node, if it has one.
+// processLabels returns the column heading of each process: its number and, if the history records
+// it, the node that the process sent its requests to.
 func processLabels(run *history.Run) map[int]string {
 	nodes := map[int]string{}
 	for _, op := range run.Invocations() {
