@@ -130,8 +130,8 @@ func serveFile(w http.ResponseWriter, r *http.Request, store fs.FS, name string)
 			http.NotFound(w, r)
 			return
 		}
-		content = bytes.NewReader(bytes.Replace(text, []byte("<main>\n"),
-			[]byte("<main>\n"+allRunsLink+"\n"), 1))
+		text = bytes.Replace(text, []byte("<main>\n"), []byte("<main>\n"+allRunsLink+"\n"), 1)
+		content = bytes.NewReader(text)
 	}
 	if path.Ext(name) == ".html" && !slices.Contains(ownPages, path.Base(name)) {
 		w.Header().Set("Content-Security-Policy", attachmentPolicy)

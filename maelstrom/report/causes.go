@@ -31,9 +31,8 @@ func causeViews(run *history.Run, causes []explain.Cause) (all []causeView) {
 			view.Picture = causeFileName(i)
 			view.MinWidth = causeDiagramWidth(causeEvents(run, c)) * 3 / 4
 		}
-		if c.Message >= 0 && slices.ContainsFunc(drawn, func(e history.Event) bool {
-			return e.ID == c.Message
-		}) {
+		isCauseMessage := func(e history.Event) bool { return e.ID == c.Message }
+		if c.Message >= 0 && slices.ContainsFunc(drawn, isCauseMessage) {
 			view.Link = fmt.Sprintf("messages.html#m%d", c.Message)
 		}
 		all = append(all, view)
@@ -86,7 +85,8 @@ func drawCause(w *bufio.Writer, run *history.Run, c explain.Cause) error {
 		})
 	}
 	faults := slices.DeleteFunc(run.Faults(), func(f history.Fault) bool { return !during(f) })
-	d := newDiagram(w, events, faults, nil, false)
+	const partial = false // the diagram is not cut off at an event limit
+	d := newDiagram(w, events, faults, nil, partial)
 	d.width = float64(causeDiagramWidth(events))
 	d.rowsPerTimeLabel = 1
 	d.draw("The messages that explain the failure", run.Nodes, "")

@@ -173,8 +173,8 @@ func allFigures(run *history.Run, results check.Results) (list figureList) {
 	stable, _ := Propagation(results)
 	for _, p := range stable {
 		ms := stable.Int(fmt.Sprint(p.Key))
-		list.add(fmt.Sprintf("stable latency, quantile %s", edn.Append(nil, p.Key)), "%s ms",
-			units.Grouped(ms))
+		name := fmt.Sprintf("stable latency, quantile %s", edn.Append(nil, p.Key))
+		list.add(name, "%s ms", units.Grouped(ms))
 	}
 	if n, found := workload.Get("read-count").(int); found { // the counter workloads
 		list.add("reads", "%s", units.Grouped(n))
@@ -207,9 +207,9 @@ var releasedFigures = map[string]string{
 // renameReleasedFigures updates figures that a released version stored, so that a comparison puts
 // the same quantity in one row.
 func renameReleasedFigures(list []history.Setting) {
-	if !slices.ContainsFunc(list, func(s history.Setting) bool {
-		return s.Name == "of them between servers"
-	}) {
+	// Only those versions stored this figure, so it identifies their lists.
+	isOldFigure := func(s history.Setting) bool { return s.Name == "of them between servers" }
+	if !slices.ContainsFunc(list, isOldFigure) {
 		return
 	}
 	for i, s := range list {

@@ -37,10 +37,16 @@ var (
 )
 
 var pages = template.Must(template.New("").Funcs(template.FuncMap{
-	"seconds": seconds, "count": units.Grouped[int], "linkTimes": linkTimes,
-	"plural": units.Count[int], "printable": printable,
-	"script": script, "style": style, "scriptHash": scriptHash, "extension": path.Ext,
-	"notes": check.Results.Notes,
+	"seconds":    seconds,
+	"count":      units.Grouped[int],
+	"linkTimes":  linkTimes,
+	"plural":     units.Count[int],
+	"printable":  printable,
+	"script":     script,
+	"style":      style,
+	"scriptHash": scriptHash,
+	"extension":  path.Ext,
+	"notes":      check.Results.Notes,
 }).ParseFS(assets, "*.html"))
 
 // timePattern matches "at 3.2 s" or "from 3.2 s". Group 1 is the time with its unit, and group 2 is
@@ -187,7 +193,10 @@ func writeIndex(
 	faults := run.Faults()
 	for _, f := range faults[:min(len(faults), maxFaults)] {
 		page.Faults = append(page.Faults, faultRow{
-			f, template.CSS(faultColor(f.Name)), describeFault(f, run.Nodes), f.To - f.From,
+			Fault:       f,
+			Color:       template.CSS(faultColor(f.Name)),
+			Description: describeFault(f, run.Nodes),
+			Duration:    f.To - f.From,
 		})
 	}
 	page.MoreFaults = len(faults) - len(page.Faults)

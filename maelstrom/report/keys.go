@@ -47,8 +47,8 @@ func splitByKey(run *history.Run, results check.Results) (keys []*keyReport) {
 		// A client's operation has the value [key, value]. Any other entry, such as a fault, is
 		// added to the history of every key.
 		var keyAndValue []json.RawMessage
-		if json.Unmarshal(op.Value, &keyAndValue) != nil || len(keyAndValue) != 2 ||
-			op.Process == history.Nemesis {
+		isPair := json.Unmarshal(op.Value, &keyAndValue) == nil && len(keyAndValue) == 2
+		if !isPair || op.Process == history.Nemesis {
 			for _, k := range keys {
 				k.run.Ops = append(k.run.Ops, op)
 			}

@@ -72,9 +72,16 @@ type row struct {
 func newDiagram(
 	w *bufio.Writer, events []history.Event, faults []history.Fault, nodes []string, partial bool,
 ) *diagram {
-	d := &diagram{canvas: canvas{w}, eventCount: len(events), partial: partial,
-		column: map[string]int{}, receivedRow: map[int64]int{},
-		lastReceived: map[string]int64{}, requests: map[request]int64{}, rowsPerTimeLabel: 5}
+	d := &diagram{
+		canvas:           canvas{w},
+		eventCount:       len(events),
+		partial:          partial,
+		column:           map[string]int{},
+		receivedRow:      map[int64]int{},
+		lastReceived:     map[string]int64{},
+		requests:         map[request]int64{},
+		rowsPerTimeLabel: 5,
+	}
 	d.rows = buildRows(events, faults, partial)
 	sentAt := map[int64]time.Duration{}
 	firstRow, lastRow := map[string]int{}, map[string]int{}
@@ -203,8 +210,8 @@ func (d *diagram) draw(title string, nodes []string, notice string) {
 		}
 	}
 	for column := range d.names {
-		fmt.Fprintf(w, `<path class="node" d="M%.1f %dL%.1[1]f %.1[3]f"/>`+"\n", d.x(column),
-			messagesTop-15, bottom)
+		fmt.Fprintf(w, `<path class="node" d="M%.1f %dL%.1[1]f %.1[3]f"/>`+"\n",
+			d.x(column), messagesTop-15, bottom)
 	}
 	for i, r := range d.rows {
 		if i%d.rowsPerTimeLabel == 0 {
@@ -220,8 +227,8 @@ func (d *diagram) draw(title string, nodes []string, notice string) {
 	}
 	for i := 0; i <= len(d.rows); i += rowsPerHeading {
 		for column, name := range d.names {
-			fmt.Fprintf(w, `<text class="name" x="%.1f" y="%.1f">%s</text>`+"\n", d.x(column),
-				d.y(i)-20, escape(name))
+			fmt.Fprintf(w, `<text class="name" x="%.1f" y="%.1f">%s</text>`+"\n",
+				d.x(column), d.y(i)-20, escape(name))
 		}
 	}
 	w.WriteString(d.labels.String())

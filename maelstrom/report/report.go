@@ -85,8 +85,8 @@ func Write(dir string, run *history.Run, results check.Results, o Options) error
 	index := file{"index.html", func(w *bufio.Writer, _ *history.Run) error {
 		return writeIndex(w, dir, run, results, o, plots, keys)
 	}}
-	if err := writeFiles(dir, run,
-		slices.Concat(files, plots, causeFiles(o.Causes), []file{index})...); err != nil {
+	files = slices.Concat(files, plots, causeFiles(o.Causes), []file{index})
+	if err := writeFiles(dir, run, files...); err != nil {
 		return fmt.Errorf("report: write %w", err)
 	}
 	return writeAttachments(dir, results.Attachments)
@@ -95,11 +95,11 @@ func Write(dir string, run *history.Run, results check.Results, o Options) error
 func writeAttachments(dir string, attachments []check.Attachment) error {
 	for _, e := range attachments {
 		if !filepath.IsLocal(e.Name) {
-			return fmt.Errorf("report: invalid exhibit name %q", e.Name)
+			return fmt.Errorf("report: invalid attachment name %q", e.Name)
 		}
 		name := filepath.Join(dir, e.Name)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755),
-			os.WriteFile(name, e.Content, 0o644)); err != nil {
+		err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, e.Content, 0o644))
+		if err != nil {
 			return fmt.Errorf("report: write %s: %w", e.Name, err)
 		}
 	}
@@ -110,11 +110,11 @@ func writeAttachments(dir string, attachments []check.Attachment) error {
 // individual writes, because a bufio.Writer remembers the first error and returns it from Flush.
 func writeFiles(dir string, run *history.Run, files ...file) error {
 	for _, f := range files {
-		err := disk.Write(filepath.Join(dir, f.name),
-			disk.Options{Suffix: ".new", Perm: 0o666}, func(out *os.File) error {
-				w := bufio.NewWriterSize(out, 64<<10)
-				return errors.Join(f.write(w, run), w.Flush())
-			})
+		options := disk.Options{Suffix: ".new", Perm: 0o666}
+		err := disk.Write(filepath.Join(dir, f.name), options, func(out *os.File) error {
+			w := bufio.NewWriterSize(out, 64<<10)
+			return errors.Join(f.write(w, run), w.Flush())
+		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", f.name, err)
 		}

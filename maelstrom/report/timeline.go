@@ -70,8 +70,8 @@ func writeTimeline(w *bufio.Writer, run *history.Run, rootPath string) error {
 	counterpart := history.Completions(run.Ops)
 	for i, op := range run.Ops[:rows] {
 		if i%entriesPerTimeLabel == 0 {
-			fmt.Fprintf(w, `<div class="time" style="top:%dpx">%.3f s</div>`+"\n", entryTop(i),
-				op.Time.Seconds())
+			fmt.Fprintf(w, `<div class="time" style="top:%dpx">%.3f s</div>`+"\n",
+				entryTop(i), op.Time.Seconds())
 		}
 		if op.Process != history.Nemesis && op.Type == history.Invoke {
 			writeOperation(w, run.Ops, i, counterpart[i], rows, column[op.Process])
