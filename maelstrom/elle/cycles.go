@@ -44,8 +44,12 @@ var cycleClasses = []cycleClass{
 // strongModels maps a model to the stronger variant that a cycle violates if it needs process or
 // real-time edges.
 var strongModels = map[Kind]map[string]string{
-	Process: {"PL-1": "strong-session-PL-1", "PL-2": "strong-session-PL-2",
-		"PL-SI": "strong-session-snapshot-isolation", "PL-3": "strong-session-serializable"},
+	Process: {
+		"PL-1":  "strong-session-PL-1",
+		"PL-2":  "strong-session-PL-2",
+		"PL-SI": "strong-session-snapshot-isolation",
+		"PL-3":  "strong-session-serializable",
+	},
 	Realtime: {
 		"PL-1":  "strong-PL-1",
 		"PL-2":  "strong-PL-2",

@@ -21,9 +21,11 @@ const (
 type arrow struct{ label, color string }
 
 var arrows = map[string]arrow{
-	"ww": {"ww: wrote before", "#0b62a4"}, "wr": {"wr: was read by", "#1a7f37"},
-	"rw":      {"rw: did not see", "#c2185b"},
-	"process": {"ran before", "#666"}, "realtime": {"finished before", "#666"},
+	"ww":       {"ww: wrote before", "#0b62a4"},
+	"wr":       {"wr: was read by", "#1a7f37"},
+	"rw":       {"rw: did not see", "#c2185b"},
+	"process":  {"ran before", "#666"},
+	"realtime": {"finished before", "#666"},
 }
 
 // A box is the position and width of a micro-operation in the drawing.

@@ -22,16 +22,24 @@ type relation map[string]string
 
 // aliases maps alternative names of models, mostly Adya's, to the names that are used here.
 var aliases = map[string]string{
-	"PL-1": "read-uncommitted", "PL-2": "read-committed", "PL-CS": "cursor-stability",
-	"PL-2L":  "monotonic-view",
-	"PL-MSR": "monotonic-snapshot-read", "PL-2+": "consistent-view",
-	"PL-FCV": "forward-consistent-view", "PL-SI": "snapshot-isolation",
-	"PL-2.99": "repeatable-read", "PL-3U": "update-serializable", "PL-3": "serializable",
+	"PL-1":                  "read-uncommitted",
+	"PL-2":                  "read-committed",
+	"PL-CS":                 "cursor-stability",
+	"PL-2L":                 "monotonic-view",
+	"PL-MSR":                "monotonic-snapshot-read",
+	"PL-2+":                 "consistent-view",
+	"PL-FCV":                "forward-consistent-view",
+	"PL-SI":                 "snapshot-isolation",
+	"PL-2.99":               "repeatable-read",
+	"PL-3U":                 "update-serializable",
+	"PL-3":                  "serializable",
 	"conflict-serializable": "serializable",
-	"PL-SS":                 "strict-serializable", "strong-serializable": "strict-serializable",
-	"strong-session-PL-1": "strong-session-read-uncommitted",
-	"strong-session-PL-2": "strong-session-read-committed",
-	"strong-PL-1":         "strong-read-uncommitted", "strong-PL-2": "strong-read-committed",
+	"PL-SS":                 "strict-serializable",
+	"strong-serializable":   "strict-serializable",
+	"strong-session-PL-1":   "strong-session-read-uncommitted",
+	"strong-session-PL-2":   "strong-session-read-committed",
+	"strong-PL-1":           "strong-read-uncommitted",
+	"strong-PL-2":           "strong-read-committed",
 }
 
 // weaker maps each model to the weaker models that it directly implies.
@@ -94,10 +102,16 @@ var forbids = relation{
 
 // implies maps each anomaly to the more general anomalies of which it is a special case.
 var implies = relation{
-	"G0": "G1c G0-process", "G0-process": "G1c-process G0-realtime", "G0-realtime": "G1c-realtime",
-	"G1a": "G1", "G1b": "G1", "G1c": "G1 G1c-process", "G1c-process": "G1-process G1c-realtime",
-	"G1c-realtime": "G1-realtime",
-	"G1":           "G1-process", "G1-process": "G1-realtime",
+	"G0":                          "G1c G0-process",
+	"G0-process":                  "G1c-process G0-realtime",
+	"G0-realtime":                 "G1c-realtime",
+	"G1a":                         "G1",
+	"G1b":                         "G1",
+	"G1c":                         "G1 G1c-process",
+	"G1c-process":                 "G1-process G1c-realtime",
+	"G1c-realtime":                "G1-realtime",
+	"G1":                          "G1-process",
+	"G1-process":                  "G1-realtime",
 	"G-single-item":               "G-single G-nonadjacent-item G-single-item-process",
 	"G-single-item-process":       "G-single-process G-nonadjacent-item-process G-single-item-realtime",
 	"G-single-item-realtime":      "G-single-realtime G-nonadjacent-item-realtime",
@@ -110,11 +124,16 @@ var implies = relation{
 	"G-nonadjacent":               "G2 G-nonadjacent-process",
 	"G-nonadjacent-process":       "G2-process G-nonadjacent-realtime",
 	"G-nonadjacent-realtime":      "G2-realtime",
-	"G2-item":                     "G2 G2-item-process", "G2-item-process": "G2-process G2-item-realtime",
-	"G2-item-realtime": "G2-realtime",
-	"G2":               "G2-process", "G2-process": "G2-realtime",
-	"incompatible-order": "G1a", "dirty-update": "G1a", "future-read": "G1c",
-	"lost-update": "write-skew G2-item", "write-skew": "G2",
+	"G2-item":                     "G2 G2-item-process",
+	"G2-item-process":             "G2-process G2-item-realtime",
+	"G2-item-realtime":            "G2-realtime",
+	"G2":                          "G2-process",
+	"G2-process":                  "G2-realtime",
+	"incompatible-order":          "G1a",
+	"dirty-update":                "G1a",
+	"future-read":                 "G1c",
+	"lost-update":                 "write-skew G2-item",
+	"write-skew":                  "G2",
 }
 
 // impliedBy returns the given names and all names that they imply, directly or indirectly.
