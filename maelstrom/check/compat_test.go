@@ -54,7 +54,7 @@ func TestCompatSelectsUpstreamVerdict(t *testing.T) {
 				c.name, ours.Valid, compat.Valid, c.ours, c.upstream)
 		}
 		if ours.Upstream != compat.Upstream || ours.Strict != compat.Strict {
-			t.Errorf("%s: Ours, Upstream = %v, %v with Compat, want %v, %v as without it",
+			t.Errorf("%s: Strict, Upstream = %v, %v with Compat, want %v, %v as without it",
 				c.name, compat.Strict, compat.Upstream, ours.Strict, ours.Upstream)
 		}
 	}

@@ -213,7 +213,7 @@ func TestLinearizableCounterIsValid(t *testing.T) {
 		growOnly := seed%2 == 0
 		run := linearizableCounterRun(rng, growOnly)
 		if results := Check(run, Options{Fresh: true}); results.Strict != True || results.Upstream != True {
-			t.Fatalf("seed %d: Check: Ours = %v, Upstream = %v, want both true; reasons: %q",
+			t.Fatalf("seed %d: Check: Strict = %v, Upstream = %v, want both true; reasons: %q",
 				seed, results.Strict, results.Upstream, results.Reasons)
 		}
 		i := slices.IndexFunc(run.Ops, func(op history.Op) bool {
@@ -221,7 +221,7 @@ func TestLinearizableCounterIsValid(t *testing.T) {
 		})
 		run.Ops[i].Value = fmt.Append(nil, parseDelta(run.Ops[i].Value)+1000)
 		if results := Check(run, Options{}); results.Strict != False || results.Upstream != False {
-			t.Fatalf("seed %d, one final read too high: Check: Ours = %v, Upstream = %v, want both false", seed, results.Strict, results.Upstream)
+			t.Fatalf("seed %d, one final read too high: Check: Strict = %v, Upstream = %v, want both false", seed, results.Strict, results.Upstream)
 		}
 	}
 }

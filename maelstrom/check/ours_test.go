@@ -261,7 +261,7 @@ func TestVerdictForEachKindOfFinding(t *testing.T) {
 			t.Errorf("%s: upstream's verdict %v, want %v", kind, r.Upstream, want.upstream)
 		}
 		if compat := Check(run, Options{Compat: true}); compat.Valid != want.upstream || compat.Strict != want.ours {
-			t.Errorf("%s: Check with Compat: Valid = %v, Ours = %v, want %v, %v",
+			t.Errorf("%s: Check with Compat: Valid = %v, Strict = %v, want %v, %v",
 				kind, compat.Valid, compat.Strict, want.upstream, want.ours)
 		}
 		got := ednText(r.Fields.Get("findings"))

@@ -122,7 +122,7 @@ func TestLinearizableBroadcastIsValid(t *testing.T) {
 		run := drawLinearizableRun(t)
 		r := Check(run, Options{})
 		if r.Strict != True || r.Upstream != True || r.Vacuous != "" {
-			t.Fatalf("Check: Ours = %v, Upstream = %v, want both true; reasons: %q; history:\n%s",
+			t.Fatalf("Check: Strict = %v, Upstream = %v, want both true; reasons: %q; history:\n%s",
 				r.Strict, r.Upstream, r.Reasons, formatHistory(run))
 		}
 	})
@@ -161,7 +161,7 @@ func TestOneCorruptReadIsInvalid(t *testing.T) {
 				corrupt(t, rapid.SampledFrom(finals).Draw(t, "read"))
 				r := Check(run, Options{})
 				if r.Strict != False || len(r.Reasons) == 0 {
-					t.Fatalf("Check: Ours = %v with reasons %q, want false with a reason; history:\n%s", r.Strict, r.Reasons, formatHistory(run))
+					t.Fatalf("Check: Strict = %v with reasons %q, want false with a reason; history:\n%s", r.Strict, r.Reasons, formatHistory(run))
 				}
 				if name != "drop an acknowledged value" && r.Upstream != True {
 					t.Fatalf("Check: Upstream = %v, want true; history:\n%s", r.Upstream, formatHistory(run))
