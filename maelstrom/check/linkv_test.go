@@ -115,7 +115,7 @@ func TestTooManyOpenAccessesIsUnknown(t *testing.T) {
 // randomAccesses returns count accesses of concurrent clients to a linearizable register. Each
 // takes effect atomically or not at all. It then applies edits random mutations, which may make the
 // history invalid.
-func randomAccesses(rng *rand.Rand, count, clients, edits int) []*access {
+func randomAccesses(rng *rand.Rand, count, clients, numMutations int) []*access {
 	var accesses []*access
 	var open [8]*access
 	var applied [8]bool
@@ -125,7 +125,7 @@ func randomAccesses(rng *rand.Rand, count, clients, edits int) []*access {
 		switch a := open[c]; {
 		case a == nil && invoked == count:
 			if !slices.ContainsFunc(open[:], func(a *access) bool { return a != nil }) {
-				for range edits {
+				for range numMutations {
 					mutateAccesses(rng, accesses)
 				}
 				return accesses

@@ -14,7 +14,7 @@ import (
 
 // txnScript builds a run of sequential transactions. Each line has a client, a request, and a reply
 // unless the transaction never completes.
-func txnScript(load string, lines ...string) *history.Run {
+func txnScript(workloadName string, lines ...string) *history.Run {
 	var text strings.Builder
 	for _, line := range lines {
 		words := strings.Split(line, " ")
@@ -23,15 +23,15 @@ func txnScript(load string, lines ...string) *history.Run {
 			fmt.Fprintf(&text, "%s end txn %s\n", words[0], words[2])
 		}
 	}
-	return parseScript(load, text.String())
+	return parseScript(workloadName, text.String())
 }
 
 func TestTxnVerdicts(t *testing.T) {
 	const lists, registers = "txn-list-append", "txn-rw-register"
 	appendOne, read := `n1 [["append",1,1]] [["append",1,1]]`, `n2 [["r",1,null]] [["r",1,[1]]]`
-	w1, w2 := `n1 [["w",1,1]] [["w",1,1]]`, `n1 [["w",1,2]] [["w",1,2]]`
+	writeOne, writeTwo := `n1 [["w",1,1]] [["w",1,1]]`, `n1 [["w",1,2]] [["w",1,2]]`
 	for _, c := range []struct {
-		name, load     string
+		name, workload string
 		models         []string
 		lines          []string
 		ours, upstream Verdict
@@ -53,14 +53,14 @@ func TestTxnVerdicts(t *testing.T) {
 			Unknown, "unknown consistency model"},
 		{"a model that forbids nothing", lists, []string{"linearizable"}, []string{appendOne, read},
 			Unknown, True, "knows no anomaly that"},
-		{"a register write in a list workload", lists, nil, []string{appendOne, read, w1}, Unknown, Unknown,
+		{"a register write in a list workload", lists, nil, []string{appendOne, read, writeOne}, Unknown, Unknown,
 			`the operation at 0.04 s is not a txn-list-append transaction: txn [["w",1,1]]`},
 		{"no reads", lists, nil, []string{appendOne}, Unknown, Unknown, "no transaction read"},
-		{"valid registers", registers, nil, []string{w1, w2, `n2 [["r",1,null]] [["r",1,2]]`}, True, True, ""},
+		{"valid registers", registers, nil, []string{writeOne, writeTwo, `n2 [["r",1,null]] [["r",1,2]]`}, True, True, ""},
 		{"a register value that was never written", registers, nil,
-			[]string{w1, `n2 [["r",1,null]] [["r",1,9]]`}, False, True, "but no transaction wrote"},
+			[]string{writeOne, `n2 [["r",1,null]] [["r",1,9]]`}, False, True, "but no transaction wrote"},
 		{"a stale read of a register", registers, nil,
-			[]string{w1, w2, `n2 [["r",1,null]] [["r",1,1]]`}, False, True,
+			[]string{writeOne, writeTwo, `n2 [["r",1,null]] [["r",1,1]]`}, False, True,
 			"T2 finished before T1 started"},
 		{"an intermediate read of a register", registers, []string{"read-uncommitted"},
 			[]string{`n1 [["w",1,1],["w",1,2]] [["w",1,1],["w",1,2]]`,
@@ -69,12 +69,12 @@ func TestTxnVerdicts(t *testing.T) {
 			[]string{`n1 [["w","<x>",{"a":1}]] [["w","<x>",{"a":1}]]`, `n1 [["w","<x>","b"]] [["w","<x>","b"]]`,
 				`n2 [["r","<x>",null]] [["r","<x>",{"a":1}]]`}, False, True,
 			`read {"a":1} from key "<x>", so it missed the "b"`},
-		{"a string that was never written", registers, nil, []string{w1, `n2 [["r",1,null]] [["r",1,"1"]]`},
+		{"a string that was never written", registers, nil, []string{writeOne, `n2 [["r",1,null]] [["r",1,"1"]]`},
 			False, Unknown, `read "1" from key 1, but no transaction wrote "1"`},
-		{"one transaction on registers", registers, nil, []string{w1}, Unknown, False, "no transaction read"},
+		{"one transaction on registers", registers, nil, []string{writeOne}, Unknown, False, "no transaction read"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := wantVerdict(t, txnScript(c.load, c.lines...), Options{Models: c.models}, c.ours, c.reason)
+			r := wantVerdict(t, txnScript(c.workload, c.lines...), Options{Models: c.models}, c.ours, c.reason)
 			if r.Upstream != c.upstream {
 				t.Errorf("Check: Upstream = %v, want %v", r.Upstream, c.upstream)
 			}
@@ -118,13 +118,13 @@ func TestMissingReplicationIsNoted(t *testing.T) {
 }
 
 // serialTxnRun returns a run in which 20 clients execute n transactions serially.
-func serialTxnRun(load string, n int) *history.Run {
-	w, err := workload.New(load, workload.Options{})
+func serialTxnRun(workloadName string, n int) *history.Run {
+	w, err := workload.New(workloadName, workload.Options{})
 	if err != nil {
 		panic(err)
 	}
 	rng, state := rand.New(rand.NewPCG(1, 1)), map[any][]any{}
-	run := &history.Run{Workload: load, Nodes: []string{"n1"}, Elapsed: time.Duration(n) * time.Millisecond}
+	run := &history.Run{Workload: workloadName, Nodes: []string{"n1"}, Elapsed: time.Duration(n) * time.Millisecond}
 	for i := range n {
 		inv := w.Next(rng, workload.Worker{})
 		var ops [][3]any
@@ -133,7 +133,7 @@ func serialTxnRun(load string, n int) *history.Run {
 			switch op := &ops[j]; {
 			case op[0] != "r":
 				state[op[1]] = append(state[op[1]], op[2])
-			case load == "txn-list-append":
+			case workloadName == "txn-list-append":
 				op[2] = state[op[1]]
 			case len(state[op[1]]) > 0:
 				op[2] = state[op[1]][len(state[op[1]])-1]
@@ -151,10 +151,10 @@ func serialTxnRun(load string, n int) *history.Run {
 }
 
 func TestSerialTransactionsAreValid(t *testing.T) {
-	for _, load := range []string{"txn-list-append", "txn-rw-register"} {
-		run := serialTxnRun(load, 3000)
+	for _, workloadName := range []string{"txn-list-append", "txn-rw-register"} {
+		run := serialTxnRun(workloadName, 3000)
 		if r := wantVerdict(t, run, Options{}, True, ""); r.Upstream != True {
-			t.Errorf("%s: upstream %v, want true: %v", load, r.Upstream, r.Fields.Get("workload"))
+			t.Errorf("%s: upstream %v, want true: %v", workloadName, r.Upstream, r.Fields.Get("workload"))
 		}
 		swap := run.Ops[2001:2004:2004] // the first and the last of these are completions
 		swap[0].Value, swap[2].Value = swap[2].Value, swap[0].Value
@@ -163,9 +163,9 @@ func TestSerialTransactionsAreValid(t *testing.T) {
 }
 
 func BenchmarkTxn(b *testing.B) {
-	for _, load := range []string{"txn-list-append", "txn-rw-register"} {
-		run := serialTxnRun(load, 100_000)
-		b.Run(load, func(b *testing.B) {
+	for _, workloadName := range []string{"txn-list-append", "txn-rw-register"} {
+		run := serialTxnRun(workloadName, 100_000)
+		b.Run(workloadName, func(b *testing.B) {
 			for b.Loop() {
 				if r := Check(run, Options{}); r.Strict != True {
 					b.Fatalf("Check = %v with reasons %q, want true", r.Strict, r.Reasons)

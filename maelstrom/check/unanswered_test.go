@@ -35,7 +35,7 @@ func TestUnansweredRequestIsInvalid(t *testing.T) {
 		{"a legal finding is no excuse", timeout + "wait 10000" + finalReads,
 			[]history.Finding{{Node: "n2", Kind: history.HandedOn}}, neverReplied},
 		{"under a fault", partition + "\n" + timeout + heal + "\nwait 10000" + finalReads, nil, nil},
-		{"under a fault without targets", noPartition + "\n" + timeout + heal + "\nwait 10000" + finalReads, nil,
+		{"under a fault without targets", emptyPartition + "\n" + timeout + heal + "\nwait 10000" + finalReads, nil,
 			[]string{"n2 never replied to the add request sent at 0.02 s, although no fault had occurred."}},
 		{"before a fault", timeout + partition + "\n" + heal + "\nwait 10000" + finalReads, nil, neverReplied},
 		{"a finding already explains it", timeout + "wait 10000" + finalReads,

@@ -225,7 +225,7 @@ func declaredIDs(t *testing.T) []ID {
 }
 
 // causesOf simulates five nodes and explains the result.
-func causesOf(t *testing.T, load string, spec node.Spec, seed uint64, faults string) []Cause {
+func causesOf(t *testing.T, workloadName string, spec node.Spec, seed uint64, faults string) []Cause {
 	t.Helper()
 	nodes := []string{"n0", "n1", "n2", "n3", "n4"}
 	topology, err := workload.Topology("grid", nodes)
@@ -233,7 +233,7 @@ func causesOf(t *testing.T, load string, spec node.Spec, seed uint64, faults str
 		t.Fatal(err)
 	}
 	s := simulate.Schedule{
-		Workload: load, Nodes: nodes, Seed: seed, Kinds: strings.Fields(faults),
+		Workload: workloadName, Nodes: nodes, Seed: seed, Kinds: strings.Fields(faults),
 		Options:     workload.Options{Topology: topology, Nodes: len(nodes), Concurrency: 10, Rate: 20},
 		Concurrency: 10, Rate: 20, TimeLimit: 10 * time.Second, Timeout: 5 * time.Second,
 		Recovery: 10 * time.Second, Interval: 2 * time.Second,

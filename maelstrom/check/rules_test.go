@@ -13,9 +13,9 @@ import (
 )
 
 const (
-	partition   = `nemesis start-partition ["isolated",{"n1":["n2"],"n2":["n1"]}]`
-	noPartition = `nemesis start-partition ["isolated",{"n1":[]}]`
-	heal        = `nemesis stop-partition "network-healed"`
+	partition      = `nemesis start-partition ["isolated",{"n1":["n2"],"n2":["n1"]}]`
+	emptyPartition = `nemesis start-partition ["isolated",{"n1":[]}]`
+	heal           = `nemesis stop-partition "network-healed"`
 )
 
 func killed(node string) string { return fmt.Sprintf(`nemesis kill ["killed",[%q]]`, node) }
@@ -56,7 +56,7 @@ func TestGeneralEchoAndIDRules(t *testing.T) {
 			"--nemesis was set", Unknown,
 			partition + "\nn1 generate 1\nn1 generate 2\n" + heal},
 		{"empty fault", "unique-ids", Options{NemesisAsked: true},
-			noPartition + "\nn1 generate 1\nn1 generate 2", "--nemesis was set", Unknown,
+			emptyPartition + "\nn1 generate 1\nn1 generate 2", "--nemesis was set", Unknown,
 			"nemesis kill [\"killed\",[\"n1\"]]\nn1 generate 1\nn1 generate 2"},
 		{"a pause of no node", "unique-ids", Options{NemesisAsked: true},
 			"nemesis pause [\"paused\",[]]\nn1 generate 1\nn1 generate 2", "--nemesis was set", Unknown,
@@ -310,7 +310,7 @@ func TestFindingsAreGrouped(t *testing.T) {
 
 func TestFaultExposureIsCounted(t *testing.T) {
 	run := parseScript("unique-ids", "n1 generate 1\nn2 begin generate\n"+partition+
-		"\nn1 generate 2\nn2 end generate 3\n"+heal+"\nn1 generate 4\n"+noPartition)
+		"\nn1 generate 2\nn2 end generate 3\n"+heal+"\nn1 generate 4\n"+emptyPartition)
 	for _, dropped := range []int{0, 5} {
 		run.Journal.Dropped = dropped
 		r := wantVerdict(t, run, Options{NemesisAsked: true}, True, "")
