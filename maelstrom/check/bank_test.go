@@ -104,7 +104,8 @@ func balancesJSON(b balances) string {
 }
 
 // Each case has a history that violates a rule, and a valid history that differs as little as
-// possible. Accounts 0, 1, 2 and so on open with 10, 20, 30 and so on.
+// possible. See bankScript for the notation. Accounts 0, 1, 2 and so on open with 10, 20, 30 and so
+// on.
 func TestBankRules(t *testing.T) {
 	for _, c := range []struct {
 		name, bad, reason string

@@ -29,7 +29,7 @@ func TestCausalOrderRule(t *testing.T) {
 }
 
 func TestLoggedOnceRule(t *testing.T) {
-	const unchained = 9 // a writer that omits the hash
+	const unchained = 9 // the ID of a writer that omits the hash of the previous slot
 	type write struct {
 		writer byte
 		reply  string

@@ -6,9 +6,10 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// These are the histories that upstream misjudges. With Compat, the verdict is upstream's, and
-// without it, ours. Packages cluster and interpreter test the differences outside the checkers:
-// upstream mutes a node after a bad line or a late reply, and its partitions may cut no link.
+// These are the histories that upstream misjudges, in the notation of parseScript. With Compat, the
+// verdict is upstream's, and without it, ours. Two more differences are not in the checkers, so
+// packages cluster and interpreter test them: upstream ignores a node's output after a bad line or
+// a late reply, and its partitions may cut no link.
 func TestCompatSelectsUpstreamVerdict(t *testing.T) {
 	for _, c := range []struct {
 		name, workload, text string

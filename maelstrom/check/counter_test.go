@@ -55,7 +55,7 @@ func TestUpstreamCounter(t *testing.T) {
 }
 
 // Each case has a history that violates one of our rules, and a valid history that differs as
-// little as possible.
+// little as possible. See parseScript for the notation.
 func TestCounterRules(t *testing.T) {
 	fresh := Options{Fresh: true}
 	for _, c := range []struct {
@@ -140,7 +140,7 @@ func TestCounterRules(t *testing.T) {
 	wantNote(t, backwards, "1 of 4 reads returned a stale value")
 }
 
-// A read that lacks a lost add is not merely stale.
+// If an add was lost, a read that lacks it must not get the note about stale reads.
 func TestLostAddIsNotStale(t *testing.T) {
 	for _, end := range []string{"\nfinal\nn1 read 0", ""} {
 		wantNoNote(t, Check(parseScript("g-counter", "n1 add 1\nwait 100\nn1 read 0"+end), Options{}))
@@ -156,7 +156,8 @@ func TestStaleByLessThanAMillisecond(t *testing.T) {
 	}
 }
 
-// The summary follows the selected verdict. Only upstream counts a rejected add as unknown.
+// The summary follows upstream's rules with Compat, and ours without it. Only upstream counts a
+// rejected add as unknown.
 func TestCounterSummary(t *testing.T) {
 	run := parseScript("g-counter", "n1 add 1\nn1 info add abort 2\nn1 info add net-timeout 10\nfinal\nn1 read 3")
 	for _, c := range []struct {

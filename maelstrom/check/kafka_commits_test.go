@@ -42,6 +42,7 @@ func commitScript(text string) *history.Run {
 
 func TestCommittedOffsets(t *testing.T) {
 	const commit, lost, notShared = "1 n1 commit 5\n", "commits-lost", "commits-not-shared"
+	// lists returns enough identical listings to count as evidence.
 	lists := func(at int, node, offsets string) string {
 		return strings.Repeat(fmt.Sprintf("%d %s list %s\n", at, node, offsets), minMissedCommits)
 	}

@@ -86,7 +86,8 @@ func pollValue(words []string) string {
 }
 
 // Each case has a history that violates a rule, and a valid history that differs as little as
-// possible. upstream lists the error types that upstream reports for the invalid one.
+// possible. See kafkaScript for the notation. The field upstream lists the error types that
+// upstream reports for the invalid history.
 func TestKafkaRules(t *testing.T) {
 	for _, c := range []struct {
 		name, bad, reason string

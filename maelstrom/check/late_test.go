@@ -9,7 +9,8 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// The harness's own lag is noted only if it can explain a timeout or spoil a judged latency.
+// The harness's own lag is noted only if it can explain a timeout, or distort the latencies for
+// which a Gossip Glomers challenge sets a target.
 func TestLagIsNotedOnlyIfItMatters(t *testing.T) {
 	const ms = time.Millisecond
 	const good = "n1 broadcast 1\nfinal\nn1 read [1]"
@@ -50,7 +51,8 @@ func TestLagIsNotedOnlyIfItMatters(t *testing.T) {
 	}
 }
 
-// Lag can make a counter miss the limit of --staleness, but it cannot make it pass.
+// The harness's lag can make a counter exceed the limit of --staleness, but cannot make it pass.
+// The lag is therefore noted only if the run failed.
 func TestLagNoteWithStalenessLimit(t *testing.T) {
 	const stale, fresh = "n1 add 1\nn1 add 2\nn2 read 0\nfinal\nn1 read 3", "n1 add 1\nfinal\nn1 read 1"
 	for _, c := range []struct {

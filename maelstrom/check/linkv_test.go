@@ -16,6 +16,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
+// Each case has a history that is not linearizable, and a valid history that differs as little as
+// possible. See parseScript for the notation. A value is [key, value], or [key, [from, to]] for a
+// cas.
 func TestLinKVRules(t *testing.T) {
 	for _, c := range []struct{ name, bad, reason, good string }{
 		{"stale read", "n1 write [0,1]\nn1 write [0,2]\nn2 read [0,1]",
@@ -112,9 +115,9 @@ func TestTooManyOpenAccessesIsUnknown(t *testing.T) {
 	wantFields(t, r.Fields.Get("workload"), map[string]string{"valid?": ":unknown", "failures": "[0]"})
 }
 
-// randomAccesses returns count accesses of concurrent clients to a linearizable register. Each
-// takes effect atomically or not at all. It then applies edits random mutations, which may make the
-// history invalid.
+// randomAccesses returns the given number of accesses of concurrent clients to a linearizable
+// register. Each takes effect atomically or not at all. It then applies numMutations random
+// mutations, which may make the history invalid.
 func randomAccesses(rng *rand.Rand, count, clients, numMutations int) []*access {
 	var accesses []*access
 	var open [8]*access

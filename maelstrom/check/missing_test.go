@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
+// A Missing has the node, the missing value, and the index in the history of the read's completion.
 func TestResultsListMissingValues(t *testing.T) {
 	value := func(text string) json.RawMessage { return json.RawMessage(text) }
 	for _, c := range []struct {

@@ -8,8 +8,9 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// addsAfterPartition returns a run in which n1 gets one add per outcome, long after a partition.
-// An outcome is "ok", "rejected" or "timeout".
+// addsAfterPartition returns a run with a partition from 0 s to 1 s. At the given start time, n1
+// then gets one add for each of the space-separated outcomes. An outcome is "ok", "rejected" or
+// "timeout".
 func addsAfterPartition(outcomes string, start time.Duration) *history.Run {
 	run := &history.Run{Workload: "g-counter", Nodes: []string{"n1"}, Simulated: true}
 	record := func(op history.Op) {
@@ -19,6 +20,7 @@ func addsAfterPartition(outcomes string, start time.Duration) *history.Run {
 	}
 	fault := history.Op{Type: history.Info, Process: history.Nemesis, F: "start-partition"}
 	fault.Value = []byte(`["isolated",{"n1":["n2"]}]`)
+	// A nemesis operation has two entries, its invocation and its completion.
 	record(fault)
 	record(fault)
 	fault.F, fault.Time = "stop-partition", time.Second

@@ -39,8 +39,9 @@ func (a *atomicSet) record(op history.Op) {
 	a.run.Elapsed = a.now
 }
 
-// step advances the client by invoking, applying or completing an operation. write and final apply
-// to a new operation, and lost makes a completion a timeout.
+// step advances the client by invoking, applying or completing an operation. If it invokes one, the
+// operation is a broadcast if write is set, and in the final phase if final is set. If it completes
+// one and lost is set, the operation times out.
 func (a *atomicSet) step(c *client, write, final, lost bool) {
 	switch {
 	case !c.open:

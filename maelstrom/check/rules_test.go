@@ -21,7 +21,7 @@ const (
 func killed(node string) string { return fmt.Sprintf(`nemesis kill ["killed",[%q]]`, node) }
 
 // Each case has a history that violates a rule, and a valid history that differs as little as
-// possible.
+// possible. See parseScript for the notation.
 func TestGeneralEchoAndIDRules(t *testing.T) {
 	for _, c := range []struct {
 		name, workload string
@@ -107,7 +107,7 @@ func TestGeneralEchoAndIDRules(t *testing.T) {
 }
 
 // Each case has a broadcast history that violates a rule, and a valid one that differs as little as
-// possible.
+// possible. See parseScript for the notation.
 func TestBroadcastRules(t *testing.T) {
 	for _, c := range []struct {
 		name, bad, reason string

@@ -12,8 +12,8 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// txnScript builds a run of sequential transactions. Each line has a client, a request, and a reply
-// unless the transaction never completes.
+// txnScript builds a run of sequential transactions. Each line has a client, a request and a reply,
+// separated by spaces. A line without a reply is a transaction that never completes.
 func txnScript(workloadName string, lines ...string) *history.Run {
 	var text strings.Builder
 	for _, line := range lines {

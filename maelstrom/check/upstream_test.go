@@ -30,7 +30,8 @@ func wantFields(t *testing.T, result any, want map[string]string) {
 	}
 }
 
-// The results match upstream's set-full checker, including the bugs that it overlooks.
+// The results match upstream's set-full checker, including the bugs that it overlooks. See
+// parseScript for the notation.
 func TestUpstreamSetFull(t *testing.T) {
 	for _, c := range []struct {
 		name, text string

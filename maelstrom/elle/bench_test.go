@@ -50,8 +50,9 @@ func serialHistory(n int, registers bool, lag func(j int) int) []Txn {
 func BenchmarkCheck(b *testing.B) {
 	for _, registers := range []bool{false, true} {
 		fresh := serialHistory(100_000, registers, func(int) int { return 0 })
-		// Old but consistent snapshots.
+		// The reads in this history use old but consistent snapshots.
 		stale := serialHistory(100_000, registers, func(int) int { return 5000 })
+		// Here each read of a transaction uses a different snapshot.
 		skewed := serialHistory(100_000, registers, func(j int) int { return 10 * j })
 		for _, model := range []string{"strict-serializable", "serializable", "snapshot-isolation"} {
 			name := map[bool]string{false: "lists-", true: "registers-"}[registers] + model

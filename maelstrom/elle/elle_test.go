@@ -57,10 +57,13 @@ func parseOp(word string) Op {
 	return op
 }
 
+// strongSI lists the anomalies under the two strong variants of snapshot isolation. Test cases
+// append it to their own list.
 const strongSI = " strong-session-snapshot-isolation-cycle-exists strong-snapshot-isolation-cycle-exists"
 
 // Check must find exactly the listed anomalies in each history, under every model that forbids
-// them. The histories come from the literature, or are minimal examples.
+// them. The histories come from the literature, or are minimal examples. See parseTxns for the
+// notation.
 func TestAnomalies(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -108,7 +111,8 @@ func TestAnomalies(t *testing.T) {
 }
 
 // The version order of a register is inferred from what its writers read. Check infers more than
-// Upstream does.
+// Upstream does, so each case lists the anomalies that each of them finds. See parseTxns for the
+// notation.
 func TestAnomaliesOfRegisters(t *testing.T) {
 	for _, c := range []struct {
 		name            string
@@ -206,7 +210,8 @@ func checkUnderAllModels(
 	}
 }
 
-// Explain describes the shortest cycle, with its transactions and their operations.
+// Explain describes the shortest cycle, with its transactions and their operations. Key 120 is "x",
+// because parseTxns uses a letter's character code as the key.
 func TestExplain(t *testing.T) {
 	txns := parseTxns("1-2 x+1", "3-4 y+1", "5-6 z+1 y:1", "7-8 x: z:1")
 	r, err := Check(txns, Options{})

@@ -15,14 +15,16 @@ type oracle struct {
 	txns      []Txn
 	registers bool
 	order     Kind // Process or Realtime if that order must be respected, or else 0
-	// Allow reads from an older state if the written keys are unchanged since (snapshot isolation).
+	// If snapshots is set, a transaction may read from an older state, as long as the keys that it
+	// writes have not changed since (snapshot isolation).
 	snapshots bool
 }
 
 // A database holds the values that were written to each key, in order.
 type database [3][]int
 
-// A state is the database after the transaction txn.
+// A state is the database after a transaction. txn is that transaction's index, or -1 for the
+// initial state.
 type state struct {
 	database
 	txn int
@@ -195,8 +197,8 @@ func mutateHistory(rng *rand.Rand, txns []Txn) {
 }
 
 // Check must agree with the oracle on small random histories. It must reject at least 998 of 1000
-// invalid histories, and accept every valid one. Each model gets 5 times DONGNE_SEEDS (default 25)
-// histories.
+// invalid histories, and accept every valid one. The number of histories for each model is 5 times
+// the environment variable DONGNE_SEEDS (default 25).
 func TestCheckAgreesWithOracle(t *testing.T) {
 	for _, o := range []struct {
 		model string

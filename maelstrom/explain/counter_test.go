@@ -27,6 +27,9 @@ func casLines(ms int, node string, from, to int) string {
 	return storeCall(ms, node, fmt.Sprintf(`"type":"cas","from":%d,"to":%d`, from, to), `"type":"cas_ok"`)
 }
 
+// In each case, n1's final read returns the given value, which is too low by the deficit. The
+// script uses the notation of parseScript. A case without a cause expects no explanation, and a
+// fact is a text that the explanation must contain.
 func TestCausesOfWrongSum(t *testing.T) {
 	addSeven := "1 n0 add 7\n" + writeLines(10, "n0", 7)
 	// n0 adds 1 and n2 adds 2, both to 0. n0 writes last.
@@ -97,6 +100,7 @@ func TestCausesOfDecreasingCounter(t *testing.T) {
 		run := parseScript(t, "g-counter",
 			readLines(1, "n0", 0)+writeLines(5, "n2", 2)+readLines(9, "n1", 2)+"11 n1 read 2\n"+
 				c.between+readLines(28, "n1", 1)+"30 n1 read 1")
+		// A decrease counts only between the reads of one client.
 		for i := range run.Ops {
 			run.Ops[i].Process = 0
 		}
@@ -104,7 +108,8 @@ func TestCausesOfDecreasingCounter(t *testing.T) {
 	}
 }
 
-// A lost reply does not prove that a retry caused the repeated writes.
+// A lost reply does not prove that a retry caused the repeated writes, so the explanation must not
+// mention it.
 func TestRepeatedWritesDoNotBlameLostReply(t *testing.T) {
 	run := parseScript(t, "g-counter", "1 n0 add 2\n1 start-loss n0\n"+
 		strings.Replace(casLines(2, "n0", 0, 2), "seq-kv>n0", "seq-kv>n0!", 1)+

@@ -18,8 +18,8 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// trueCauses lists the causes that follow from each mutant's bug. Each must be reported for some
-// seed, and no other may be reported for any.
+// trueCauses lists the causes that follow from each mutant's bug. Each listed cause must be
+// reported for some seed, and no other cause may be reported for any seed.
 var trueCauses = map[string][]ID{
 	"broadcast-deaf-at-first":  {ValueNotReturned},
 	"broadcast-early":          {ValueForgotten},
@@ -133,14 +133,15 @@ var explainedWorkloads = []string{"broadcast", "g-set", "g-counter", "pn-counter
 // maxSeeds is how many seeds may be needed until each true cause of a mutant has been reported.
 const maxSeeds = 20
 
-// rareCauses are true too, but only a few seeds have them.
+// rareCauses are further true causes of a mutant's failures. They are allowed but not required,
+// because only a few seeds produce them.
 var rareCauses = map[string]ID{
 	"counter-in-memory":   CounterDropped, // a killed node stops resending its adds
 	"broadcast-forgetful": ValueForgotten, // no read comes between forgetting a value and a kill
 }
 
-// In this run, the last write repeats an old value, and seq-kv orders it in the past. The final reads
-// return the value before it, but they are not stale.
+// In the run with seed 12, the last write repeats an old value, and seq-kv orders that write in the
+// past. The final reads return the value from before the write, but they are not stale.
 func TestWriteWithoutEffectIsNotBlamedOnStaleRead(t *testing.T) {
 	m, _ := mutant.Find("counter-read-then-write")
 	for _, cause := range causesOf(t, m.Workload, m.Spec, 12, "pause") {
@@ -171,6 +172,7 @@ func TestMutants(t *testing.T) {
 			}
 			for _, seed := range testsize.Seeds(t, 1, 100) {
 				play(seed, m.Nemesis)
+				// A mutant's twin is the same node without the bug.
 				if twin := causesOf(t, m.Workload, m.Twin, seed, m.Nemesis); len(twin) > 0 {
 					t.Errorf("seed %d: the correct twin has causes: %+v", seed, twin)
 				}
@@ -180,7 +182,8 @@ func TestMutants(t *testing.T) {
 					if m.Nemesis == "" {
 						play(seed, "partition")
 					}
-					if m.Nemesis == "" && m.Twin.Name == m.Workload { // the built-in node has a disk
+					// Only the built-in node stores its state on disk.
+					if m.Nemesis == "" && m.Twin.Name == m.Workload {
 						play(seed, "kill")
 					}
 				}

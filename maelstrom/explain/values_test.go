@@ -9,7 +9,8 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// prelude sends two other values to all nodes, which shows where the messages hold values.
+// prelude sends the values 5 and 6 to all nodes. From these messages, the scanner learns which
+// field holds values.
 const prelude = `1 n1 broadcast 5
 2 n1>n0 {"type":"gossip","value":5}
 2 n1>n2 {"type":"gossip","value":5}
@@ -28,6 +29,9 @@ const received = `10 n1 broadcast 2
 	12 n1>n0 {"type":"gossip","value":2}
 	`
 
+// In each case, n0's last read lacks the value 2. The script uses the notation of parseScript. A
+// case without a cause expects no explanation, and a fact is a text that the explanation must
+// contain.
 func TestCausesOfMissingValue(t *testing.T) {
 	for _, c := range []struct {
 		name, script string
@@ -103,7 +107,9 @@ func TestCountIsNotMistakenForValue(t *testing.T) {
 	wantCause(t, "count", run, missingFromLastRead(run, "n0", "2"), ValueNotSent)
 }
 
-// Values are found in any message format, and other numbers are not mistaken for them.
+// Values are found in any message format, and other numbers are not mistaken for them. In each
+// case, body is the format in which the values 3 and 4 are sent, and last is a message that a
+// partition drops and that may contain the missing value 2.
 func TestValuesAreFoundInAnyBodyFormat(t *testing.T) {
 	for _, c := range []struct {
 		name, body, last string
@@ -172,7 +178,7 @@ func TestCausesOfValueInStore(t *testing.T) {
 	}
 }
 
-// A counter in a store passes through the same numbers as the values.
+// A counter in a store takes on the same numbers as the values, but must not be mistaken for them.
 func TestStoredCounterIsNotMistakenForValue(t *testing.T) {
 	run := parseScript(t, "broadcast", "1 n1 broadcast 0\n"+casLines(2, "n1", 0, 1)+
 		"10 n1 broadcast 1\n"+casLines(12, "n1", 1, 2)+"500 n0 read []")

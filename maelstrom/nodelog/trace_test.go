@@ -63,7 +63,7 @@ func TestTraceWithInterleavedLines(t *testing.T) {
 	wantExcerpt(t, "interleaved", log+chatter, "KeyError: 'messages'", "ValueError: bad request")
 }
 
-// A node that raises an exception when its stdin closes must not hide the first one.
+// A node may raise another exception when its stdin closes. That trace must not hide the first one.
 func TestFirstAndLatestTraceAreKept(t *testing.T) {
 	log := readTrace(t, "main.py") + readTrace(t, "task.py") + readTrace(t, "during.py")
 	wantExcerpt(t, "three traces", log, "IndexError", "NameError")

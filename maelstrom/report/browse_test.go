@@ -90,6 +90,7 @@ func TestIndexExplainsEachVerdict(t *testing.T) {
 				t.Errorf("%+v: index.html does not show %q", c.results, want)
 			}
 		}
+		// "pstream" matches both "Upstream" and "upstream".
 		if c.results.Strict == c.results.Upstream && strings.Contains(shown, "pstream") {
 			t.Errorf("%+v: index.html mentions upstream, although the two verdicts are the same", c.results)
 		}

@@ -9,6 +9,8 @@ import (
 	"dongne/maelstrom/history"
 )
 
+// "messages per operation" counts only the messages between servers: in the headline, in the full
+// list, and in the figures that a released version stored.
 func TestMessagesPerOperationHasOneMeaning(t *testing.T) {
 	run := &history.Run{Ops: operation(0, "read", 0, 10, history.OK),
 		Journal: history.Journal{All: history.Count{Sent: 6}, Servers: history.Count{Sent: 4}}}

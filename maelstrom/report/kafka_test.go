@@ -64,9 +64,10 @@ func curvePeaks(all []element) map[string]string {
 func TestKafkaPlots(t *testing.T) {
 	files := writeReport(t, kafkaSample(), check.Results{}, Options{})
 	for name, want := range map[string]map[string]string{
-		// 34 is the top of the plot: two messages from 2 s to 4 s.
+		// Each curve must peak at y = 34, the top of the plot. Here the peak is the two messages
+		// that are unseen from 2 s to 4 s.
 		"unseen.svg": {"key 9": "34"},
-		// A lag of 1 s: the poll at 3 s missed a message from 2 s.
+		// In the lag plots, the peak is a lag of 1 s: the poll at 3 s missed a message from 2 s.
 		"realtime-lag-key.svg":        {"key 9": "34"},
 		"realtime-lag-thread.svg":     {"client 1": "34"},
 		"realtime-lag-thread-key.svg": {"client 1, key 9": "34"},

@@ -66,6 +66,7 @@ func TestDiagramShowsArrowsLabelsAndFaults(t *testing.T) {
 		nemesisOps("kill", 3, `["killed",["n2"]]`),
 		nemesisOps("stop-partition", 5, `"network-healed"`))}
 	all := parseElements(t, "messages.svg", render(t, run, drawMessages))
+	// See arrowClass for the classes.
 	for class, want := range map[string]int{"m": 3, "c": 1, "e": 1, "lost": 1} {
 		if got := len(selectElements(all, "g", class)); got != want {
 			t.Errorf("%d arrows of class %s, want %d", got, class, want)
@@ -143,6 +144,7 @@ func TestDiagramLinksMessagesToCauses(t *testing.T) {
 			got = append(got, arrow.attributes["data-m"]+" from "+arrow.attributes["data-cause"])
 		}
 	}
+	// Each string is a message's ID, and the ID of its cause if it has one.
 	want := []string{"0 from ", "1 from 0", "2 from ", "3 from 1", "4 from 0", "5 from ", "6 from 2"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("causes mismatch (-want +got):\n%s", diff)
@@ -186,7 +188,8 @@ func TestMessagesCut(t *testing.T) {
 }
 
 func TestSequentialClientsShareColumn(t *testing.T) {
-	// With a long delay the clients overlap, so each needs a column.
+	// The map has the diagram's width for each delay in milliseconds. With a long delay the clients
+	// overlap, so each needs a column.
 	for replyDelay, want := range map[int]string{1: "1200", 1000: "4140"} {
 		var messages []testMessage
 		for i := range 100 {

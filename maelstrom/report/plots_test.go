@@ -75,7 +75,8 @@ func TestLatencyPlotsShowPointsCurvesAndFaults(t *testing.T) {
 		}
 	}
 	band := selectElements(all, "rect", "fault")[0].attributes
-	// x is 64 + 656 × 0.55, and the width is 656 × 0.35.
+	// The plot area starts at x = 64 and is 656 wide. The kill starts at 55% of the run and lasts
+	// for 35% of it.
 	if band["x"] != "424.8" || band["width"] != "229.6" || band["fill"] != "#E9A4A0" {
 		t.Errorf("the band of the kill is %v, want x 424.8, width 229.6 and fill #E9A4A0", band)
 	}
@@ -106,7 +107,7 @@ func TestRatePlotCountsOperationsPerSecond(t *testing.T) {
 	all := parseElements(t, "rate.svg", render(t, run, drawRate))
 	curve := selectElements(all, "path", "curve")[0].attributes["d"]
 	points := strings.Split(strings.TrimPrefix(curve, "M"), "L")
-	// Starts at the top of the axis (40), and ends at 0.
+	// The curve starts at the top of the axis (40 per second, y = 34), and ends at 0 (y = 350).
 	if len(points) != 40 || points[0] != "72.2 34.0" || points[39] != "711.8 350.0" {
 		t.Errorf("the curve has %d points from %s to %s, want 40 from 72.2 34.0 to 711.8 350.0",
 			len(points), points[0], points[len(points)-1])

@@ -113,6 +113,7 @@ func (s *sampleBuilder) addOperation(at time.Duration, worker int) {
 func (s *sampleBuilder) gossip(at time.Duration, from int, value string) {
 	for to := range sampleNodes {
 		if to != from {
+			// The first partition separates the first two nodes from the others, from 2 s to 7 s.
 			lost := at > 2*time.Second && at < 7*time.Second && (from < 2) != (to < 2)
 			s.send(at, 100*time.Millisecond, s.run.Nodes[from], s.run.Nodes[to],
 				`{"type":"gossip","values":[`+value+`]}`, lost)

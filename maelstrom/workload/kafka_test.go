@@ -43,7 +43,7 @@ func (b *broker) execute(k *kafka, worker Worker, inv Invocation) json.RawMessag
 		b.requests = append(b.requests, string(request))
 		reply = b.handle(request)
 		if reply == nil {
-			reply = inv.Value // as Shape.Read does
+			reply = inv.Value // like Shape.Read, use the invocation's value if the reply has none
 		}
 	}
 }
