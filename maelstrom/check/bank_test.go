@@ -199,14 +199,14 @@ func TestBankRules(t *testing.T) {
 }
 
 func TestMalformedBankReadsAreInvalid(t *testing.T) {
+	withExtraAccount := strings.Replace(balancesJSON(openingBalances()), `{"0"`, `{"x":{"posted":0,"held":0},"0"`, 1)
 	for value, want := range map[string]string{
 		`[1]`:                         "n1's read at 0.001 s did not return balances: it returned [1]",
 		`{"0":{"posted":1,"held":0}}`: "is missing account 1",
 		`{"0":{"posted":1,"helb":0}}`: "did not return balances",
 		`{"0":{"posted":1.5}}`:        "did not return balances",
 		`{"0":null}`:                  "is missing account 0",
-		strings.Replace(balancesJSON(openingBalances()), `{"0"`, `{"x":{"posted":0,"held":0},"0"`,
-			1): "an account that does not exist",
+		withExtraAccount:              "an account that does not exist",
 	} {
 		run := bankScript("n1 read\nn1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5")
 		run.Ops[1].Value = json.RawMessage(value)
@@ -219,13 +219,15 @@ func TestMalformedBankReadsAreInvalid(t *testing.T) {
 func TestBankSearchIsBounded(t *testing.T) {
 	var unknown strings.Builder // transfers that time out; the search must try every subset
 	for i := range 60 {
-		fmt.Fprintf(&unknown, "n1/%d lose transfer %d %d %d %d\n", i, i, 1+i%7, 1+(i+1+i/7%6)%7, 1+i%9)
+		from, to, amount := 1+i%7, 1+(i+1+i/7%6)%7, 1+i%9 // two different accounts other than 0
+		fmt.Fprintf(&unknown, "n1/%d lose transfer %d %d %d %d\n", i, i, from, to, amount)
 	}
 	unknown.WriteString("n1/60 lose transfer 60 0 1 5\n")
-	r := wantVerdict(t,
-		bankScript(unknown.String()+
-			"n2 transfer 61 0 2 1\nn2 read 0-6 1+5 2+1\nn2 read 0-1 2+1\nfinal\nn1 read 0-1 2+1\nn2 read 0-1 2+1"),
-		Options{}, False, "account 0 is not linearizable: at ")
+	// Transfer 60 appears in one read of account 0, and disappears in the next.
+	run := bankScript(unknown.String() +
+		"n2 transfer 61 0 2 1\nn2 read 0-6 1+5 2+1\nn2 read 0-1 2+1\n" +
+		"final\nn1 read 0-1 2+1\nn2 read 0-1 2+1")
+	r := wantVerdict(t, run, Options{}, False, "account 0 is not linearizable: at ")
 	wantNote(t, r, "each account was checked separately")
 }
 
@@ -369,8 +371,8 @@ func hasValidBankOrder(m *bankModel, s bankState, rest []porcupine.Operation) bo
 		if slices.ContainsFunc(rest, func(other porcupine.Operation) bool { return other.Return < op.Call }) {
 			continue
 		}
-		if next, ok := m.step(s, op.Input, op.Output); ok &&
-			hasValidBankOrder(m, next, slices.Delete(slices.Clone(rest), i, i+1)) {
+		next, ok := m.step(s, op.Input, op.Output)
+		if ok && hasValidBankOrder(m, next, slices.Delete(slices.Clone(rest), i, i+1)) {
 			return true
 		}
 	}

@@ -128,15 +128,14 @@ func TestCounterRules(t *testing.T) {
 			wantVerdict(t, parseScript(c.workload, c.good), c.options, True, "")
 		})
 	}
-	stale := wantVerdict(t,
-		parseScript("g-counter",
-			"n1 add 1\nwait 100\nn2 read 0\nn2 read 1\nfinal\nn1 read 1\nn2 read 1"), Options{}, True, "")
+	run := parseScript("g-counter", "n1 add 1\nwait 100\nn2 read 0\nn2 read 1\nfinal\nn1 read 1\nn2 read 1")
+	stale := wantVerdict(t, run, Options{}, True, "")
 	wantNote(t, stale, "The stalest was n2's read at 0.121 s, which was at least 0.119 s out of date")
 	wantFields(t, stale.Fields.Get("workload"), map[string]string{
 		"read-count": "4", "stale-count": "1", "worst-stale-ms": "119",
 	})
-	backwards := wantVerdict(t, parseScript("pn-counter",
-		"n1 add 3\nn2 read 3\nn2 read 0\nfinal\nn1 read 3\nn2 read 3"), Options{}, True, "")
+	run = parseScript("pn-counter", "n1 add 3\nn2 read 3\nn2 read 0\nfinal\nn1 read 3\nn2 read 3")
+	backwards := wantVerdict(t, run, Options{}, True, "")
 	wantNote(t, backwards, "1 of 4 reads returned a stale value")
 }
 
@@ -150,8 +149,8 @@ func TestLostAddIsNotStale(t *testing.T) {
 func TestStaleByLessThanAMillisecond(t *testing.T) {
 	run := parseScript("g-counter", "n1 add 1\nn2 read 0\nfinal\nn1 read 1\nn2 read 1")
 	run.Ops[2].Time = run.Ops[1].Time + 1
-	if got := notes(Check(run, Options{})); !strings.Contains(got, "1 of 3 reads") ||
-		strings.Contains(got, " 0 s") {
+	got := notes(Check(run, Options{}))
+	if !strings.Contains(got, "1 of 3 reads") || strings.Contains(got, " 0 s") {
 		t.Errorf("notes = %s, want one stale read without an age", got)
 	}
 }

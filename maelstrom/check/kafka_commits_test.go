@@ -55,7 +55,7 @@ func TestCommittedOffsets(t *testing.T) {
 		name, text string
 		fault      history.Fault
 		want       Verdict
-		rule       string
+		rule       string // the rule that is violated or noted, if any
 	}{
 		{name: "kept", text: commit + lists(12, "n1", `{"9":5}`) + lists(12, "n2", `{"9":5}`), want: True},
 		{name: "discarded", text: commit + lists(12, "n1", "{}"), want: False, rule: lost},
@@ -74,15 +74,16 @@ func TestCommittedOffsets(t *testing.T) {
 			text: commit + lists(2, "n1", `{"9":6}`) + lists(3, "n2", "{}"), want: True,
 			rule: notShared},
 		{name: "another node's commit, one above its own", want: True,
-			text: "1 n2 commit 4\n" + commit + lists(2, "n2",
-				`{"9":5}`) + "2 n1 commit 8\n" + lists(4, "n2", `{"9":5}`)},
+			text: "1 n2 commit 4\n" + commit + lists(2, "n2", `{"9":5}`) +
+				"2 n1 commit 8\n" + lists(4, "n2", `{"9":5}`)},
 		{name: "shared, and the last commit wins", want: True,
 			text: "1 n2 commit 4\n" + commit + "1 n1 commit 8\n1 n1 commit 2\n" + lists(3, "n2", `{"9":2}`)},
 		{name: "per node, with the same commit on both", want: True, rule: notShared,
 			text: commit + "1 n2 commit 5\n1 n1 commit 8\n" + lists(3, "n2", `{"9":5}`)},
 		{
-			name: "shared late", text: commit + listsOnN1 + lists(3, "n2", "{}") +
-				lists(30, "n2", `{"9":5}`), want: True,
+			name: "shared late",
+			text: commit + listsOnN1 + lists(3, "n2", "{}") + lists(30, "n2", `{"9":5}`),
+			want: True,
 		},
 		{
 			name: "per node in a partition", text: commit + listsOnN1 + lists(3, "n2", "{}"),

@@ -209,9 +209,16 @@ func upstreamErrors(r Results) string {
 }
 
 func TestKafkaResultsHaveUpstreamFields(t *testing.T) {
-	r := Check(
-		kafkaScript(
-			"n1 assign 9\nn1 send 9 17 0\nn1 poll 9 0=17\nn1 send 9 18 1\nn2 lose send 9 19\nn1 poll\nn2/2 assign 9\nn2/2 poll 9 0=17 1=18\nn1 send 9 20 2"), Options{})
+	run := kafkaScript(`n1 assign 9
+		n1 send 9 17 0
+		n1 poll 9 0=17
+		n1 send 9 18 1
+		n2 lose send 9 19
+		n1 poll
+		n2/2 assign 9
+		n2/2 poll 9 0=17 1=18
+		n1 send 9 20 2`)
+	r := Check(run, Options{})
 	want := `{:valid? false, :worst-realtime-lag {:time 0.05, :process 0, :key "9", :lag 0.019}, :bad-error-types [:unseen], :error-types [:unseen], ` +
 		`:info-txn-causes [:net-timeout], :unseen {:time 81000000, :unseen {"9" 1}, :messages {"9" [20]}}}`
 	if got := ednText(r.Fields.Get("workload")); got != want {
@@ -226,8 +233,9 @@ func TestCorrectLogsAreNeverInvalid(t *testing.T) {
 		run := correctKafkaRun(rand.New(rand.NewPCG(seed, 1)),
 			rapid.IntRange(1, 80).Draw(t, "operations"), rapid.IntRange(1, 6).Draw(t, "clients"))
 		r := Check(run, Options{NemesisAsked: true})
-		if r.Strict == False || !slices.Contains([]string{"[]", "[:empty-transaction-graph]", "unknown"},
-			upstreamErrors(r)) {
+		// Upstream may abort or find an empty graph, but it must find no real error.
+		harmless := []string{"[]", "[:empty-transaction-graph]", "unknown"}
+		if r.Strict == False || !slices.Contains(harmless, upstreamErrors(r)) {
 			t.Fatalf("Check of correct logs: reasons %q, upstream's errors %s; want no violation",
 				r.Reasons, upstreamErrors(r))
 		}

@@ -64,17 +64,16 @@ func TestImpossibleErrorReplyIsNoted(t *testing.T) {
 		"n2 fail cas precondition-failed [0,[1,3]]": "n2's cas from 1 to 3 at 0.011 s was rejected with precondition-failed, but after the earlier replies the value could only be 1",
 		"n2 fail read key-does-not-exist [0,null]":  "n2's read at 0.011 s was rejected with key-does-not-exist, but after the earlier replies the value could only be 1",
 	} {
-		wantNote(t,
-			wantVerdict(t,
-				parseScript("lin-kv", "n1 write [0,1]\n"+bad+"\nn2 read [0,1]\nn2 cas [0,[1,2]]"),
-				Options{}, True, ""), note)
+		run := parseScript("lin-kv", "n1 write [0,1]\n"+bad+"\nn2 read [0,1]\nn2 cas [0,[1,2]]")
+		wantNote(t, wantVerdict(t, run, Options{}, True, ""), note)
 	}
-	wantNoNote(t,
-		wantVerdict(t,
-			parseScript("lin-kv",
-				"n2 fail read key-does-not-exist [0,null]\nn2 fail cas key-does-not-exist [0,[1,2]]\nn1 write [0,1]\n"+
-					"n2 fail cas precondition-failed [0,[2,1]]\nn2 read [0,1]\nn2 cas [0,[1,2]]"),
-			Options{}, True, ""))
+	possibleErrors := parseScript("lin-kv", `n2 fail read key-does-not-exist [0,null]
+		n2 fail cas key-does-not-exist [0,[1,2]]
+		n1 write [0,1]
+		n2 fail cas precondition-failed [0,[2,1]]
+		n2 read [0,1]
+		n2 cas [0,[1,2]]`)
+	wantNoNote(t, wantVerdict(t, possibleErrors, Options{}, True, ""))
 }
 
 func TestUpstreamLinKV(t *testing.T) {
@@ -88,8 +87,9 @@ func TestUpstreamLinKV(t *testing.T) {
 		configs := result.Get("linearizable").(edn.Map).Get("configs")
 		got = append(got, ednText(p.Key)+" "+ednText(result.Get("valid?"))+" "+ednText(configs))
 	}
-	if diff := cmp.Diff([]string{"0 true nil", "1 true [{:model {:value 1}}]",
-		"2 false [{:model {:value 1}}]"}, got); diff != "" {
+	// Each string has a key, its verdict and its possible values.
+	want := []string{"0 true nil", "1 true [{:model {:value 1}}]", "2 false [{:model {:value 1}}]"}
+	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("results mismatch (-want +got):\n%s", diff)
 	}
 	var names []string
@@ -281,11 +281,14 @@ func TestFewCASAttemptsMayAllFail(t *testing.T) {
 		rejected, unknown int
 		want              bool
 	}{
-		{"cas", minCASAttempts - 1, 1000, true}, {"cas", minCASAttempts, 0, false},
-		{"cas", 0, minCASAttempts - 1, true}, {"cas", 0, minCASAttempts, false}, {"write", 1, 0, false},
+		{f: "cas", rejected: minCASAttempts - 1, unknown: 1000, want: true},
+		{f: "cas", rejected: minCASAttempts, want: false},
+		{f: "cas", unknown: minCASAttempts - 1, want: true},
+		{f: "cas", unknown: minCASAttempts, want: false},
+		{f: "write", rejected: 1, want: false},
 	} {
-		if got := (completionCounts{history.Fail: c.rejected,
-			history.Info: c.unknown}).mayFailByChance(c.f); got != c.want {
+		counts := completionCounts{history.Fail: c.rejected, history.Info: c.unknown}
+		if got := counts.mayFailByChance(c.f); got != c.want {
 			t.Errorf("mayFailByChance(%s) with %d rejected and %d unknown = %v, want %v",
 				c.f, c.rejected, c.unknown, got, c.want)
 		}

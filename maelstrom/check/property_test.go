@@ -97,7 +97,8 @@ func drawLinearizableRun(t *rapid.T) *history.Run {
 		a.run.Nodes = append(a.run.Nodes, fmt.Sprint("n", i))
 		clients = append(clients, &client{process: i})
 	}
-	a.step(clients[0], true, false, false)
+	const write, final, lost = true, false, false
+	a.step(clients[0], write, final, lost)
 	a.finish(clients)
 	for range rapid.IntRange(0, 60).Draw(t, "steps") {
 		c := rapid.SampledFrom(clients).Draw(t, "client")
@@ -107,9 +108,8 @@ func drawLinearizableRun(t *rapid.T) *history.Run {
 	// Run one final read on each client. A read takes three steps, which are interleaved randomly.
 	for range 3 {
 		for _, c := range rapid.Permutation(clients).Draw(t, "order") {
-			if c.open || !slices.ContainsFunc(a.run.Ops, func(op history.Op) bool {
-				return op.Final && op.Process == c.process
-			}) {
+			isOwnFinalOp := func(op history.Op) bool { return op.Final && op.Process == c.process }
+			if c.open || !slices.ContainsFunc(a.run.Ops, isOwnFinalOp) {
 				a.step(c, false, true, false)
 			}
 		}

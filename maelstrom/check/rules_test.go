@@ -181,22 +181,27 @@ func TestBroadcastRules(t *testing.T) {
 
 // The reasons for g-set refer to adds instead of broadcasts.
 func TestGSetRules(t *testing.T) {
-	for bad, reason := range map[string]string{
-		"n1 add 1\nfinal\nn1 read [1]\nn2 read []":                                          "n2's final read at 0.031 s is incomplete: it is missing 1 (acknowledged by n1 at 0.001 s)",
-		"n1 add 1\nfinal\nn1 read [1,2]":                                                    "no client had sent: 2",
-		"n1 add 1\nfinal\nn1 read [1,1]":                                                    "1 appears 2 times",
-		"n1 add 1\nn2 info add abort 2\nn1 read [1,2]\nfinal\nn1 read [1,2]\nn2 read [1,2]": "n2 rejected 2 at 0.011 s (abort), but the read sent to n2 at 0.05 s returned it",
+	for _, c := range []struct{ bad, reason string }{
+		{
+			bad:    "n1 add 1\nfinal\nn1 read [1]\nn2 read []",
+			reason: "n2's final read at 0.031 s is incomplete: it is missing 1 (acknowledged by n1 at 0.001 s)",
+		},
+		{bad: "n1 add 1\nfinal\nn1 read [1,2]", reason: "no client had sent: 2"},
+		{bad: "n1 add 1\nfinal\nn1 read [1,1]", reason: "1 appears 2 times"},
+		{
+			bad:    "n1 add 1\nn2 info add abort 2\nn1 read [1,2]\nfinal\nn1 read [1,2]\nn2 read [1,2]",
+			reason: "n2 rejected 2 at 0.011 s (abort), but the read sent to n2 at 0.05 s returned it",
+		},
 	} {
-		if r := wantVerdict(t, parseScript("g-set", bad), Options{}, False, reason); len(r.Reasons) != 1 {
+		if r := wantVerdict(t, parseScript("g-set", c.bad), Options{}, False, c.reason); len(r.Reasons) != 1 {
 			t.Errorf("Check returned %d reasons, want 1: %q", len(r.Reasons), r.Reasons)
 		}
 	}
 	wantVerdict(t, parseScript("g-set", "n1 read []\nfinal\nn1 read []"), Options{}, Unknown,
 		"no add was acknowledged")
-	wantVerdict(t,
-		parseScript("g-set",
-			"n1 add 1\nn2 info add abort 2\nn1 info add crash 3\nfinal\nn1 read [1,3]\nn2 read [3,1]"),
-		Options{}, True, "")
+	valid := parseScript("g-set",
+		"n1 add 1\nn2 info add abort 2\nn1 info add crash 3\nfinal\nn1 read [1,3]\nn2 read [3,1]")
+	wantVerdict(t, valid, Options{}, True, "")
 }
 
 // A bug that violates several rules is reported once, by the clearest rule.
@@ -265,9 +270,9 @@ func TestVerdictForEachKindOfFinding(t *testing.T) {
 				kind, compat.Valid, compat.Strict, want.upstream, want.ours)
 		}
 		got := ednText(r.Fields.Get("findings"))
-		if wanted := `[{:node "n2", :kind :` + string(kind) +
-			`, :text "it did so", :time 3200000000}]`; got != wanted {
-			t.Errorf("findings %s, want %s", got, wanted)
+		wantFindings := `[{:node "n2", :kind :` + string(kind) + `, :text "it did so", :time 3200000000}]`
+		if got != wantFindings {
+			t.Errorf("findings %s, want %s", got, wantFindings)
 		}
 		abortError, hasError := r.Fields.Get("error").(string)
 		wantError := want.upstream == Unknown

@@ -130,9 +130,8 @@ func wantVerdict(t *testing.T, run *history.Run, o Options, want Verdict, wantRe
 	if want == True && (len(r.Reasons) > 0 || r.Vacuous != "") {
 		t.Errorf("Check: Reasons = %q and Vacuous = %q, want both empty for a valid run", r.Reasons, r.Vacuous)
 	}
-	if want != True && !slices.ContainsFunc(r.Reasons, func(reason string) bool {
-		return strings.Contains(reason, wantReason)
-	}) {
+	matches := func(reason string) bool { return strings.Contains(reason, wantReason) }
+	if want != True && !slices.ContainsFunc(r.Reasons, matches) {
 		t.Errorf("Check: Reasons = %q, want one that contains %q", r.Reasons, wantReason)
 	}
 	return r

@@ -26,8 +26,7 @@ func TestUnansweredRequestIsInvalid(t *testing.T) {
 		{"the run ended too early to know", timeout + finalReads, nil, nil},
 		{"a late reply", timeout + "wait 10000" + finalReads, []history.Finding{late}, nil},
 		{"one late reply for two timeouts",
-			timeout + timeout + "wait 10000" +
-				finalReads[:len(finalReads)-len("n1 read 1\nn2 read 1")] + "n1 read 2\nn2 read 2",
+			timeout + timeout + "wait 10000\nfinal\nn1 read 2\nn2 read 2",
 			[]history.Finding{late},
 			[]string{"n2 never replied to the add request sent at 0.03 s, although no fault had occurred."}},
 		{"another node was late", timeout + "wait 10000" + finalReads,
@@ -64,7 +63,8 @@ func TestUnansweredRequestTypeIsNamed(t *testing.T) {
 		event(10, "c1", "n1", `{"type":"list_committed_offsets","keys":["9"],"msg_id":2}`),
 	}
 	for wanted, note := range map[int]string{
-		20: "[]", 21: `["clients made only 2 of the 21 operations that --rate and --time-limit call for, ` +
+		20: "[]", // 2 operations are a tenth of 20, which is enough
+		21: `["clients made only 2 of the 21 operations that --rate and --time-limit call for, ` +
 			`because a client waits for each reply before it sends its next request. ` +
 			`For example, the list_committed_offsets request sent to n1 at 0.01 s timed out at 5.01 s."]`,
 	} {

@@ -12,13 +12,23 @@ func TestCanonical(t *testing.T) {
 		a, b  string
 		equal bool
 	}{
-		{"1", "1", true}, {"1", "1.0", false}, {"1.0", "1e0", true}, {"10", "1e1", false},
-		{"-0", "0", true}, {"1", `"1"`, false},
+		{"1", "1", true},
+		{"1", "1.0", false},
+		{"1.0", "1e0", true},
+		{"10", "1e1", false},
+		{"-0", "0", true},
+		{"1", `"1"`, false},
 		{"18446744073709551616", "18446744073709551617", false},
-		{`"a"`, `"\u0061"`, true}, {`"a"`, `"b"`, false}, {"null", "false", false}, {`"null"`, "null", false},
-		{`{"a":1,"b":[2]}`, ` {"b": [2], "a": 1}`, true}, {`{"a":1}`, `{"a":2}`, false},
+		{`"a"`, `"\u0061"`, true},
+		{`"a"`, `"b"`, false},
+		{"null", "false", false},
+		{`"null"`, "null", false},
+		{`{"a":1,"b":[2]}`, ` {"b": [2], "a": 1}`, true},
+		{`{"a":1}`, `{"a":2}`, false},
 		{`{"a":{"b":1}}`, `{"a":{},"b":1}`, false},
-		{"[1,2]", "[1, 2]", true}, {"[1,2]", "[2,1]", false}, {"[[1],2]", "[[1,2]]", false},
+		{"[1,2]", "[1, 2]", true},
+		{"[1,2]", "[2,1]", false},
+		{"[[1],2]", "[[1,2]]", false},
 		{`["a","b"]`, `["a,b"]`, false},
 	} {
 		if got := edn.Canonical([]byte(c.a)) == edn.Canonical([]byte(c.b)); got != c.equal {

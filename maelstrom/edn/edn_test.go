@@ -61,8 +61,8 @@ func TestAppendIndentedSplitsLongMaps(t *testing.T) {
 	line := "{:element [" + text + "],\n   :more [" + text + "]}"
 	want = "{:all [" + strings.ReplaceAll(line, "\n   ", "\n        ") + "\n       " +
 		strings.ReplaceAll(line, "\n   ", "\n        ") + "]}"
-	if diff := cmp.Diff(want,
-		string(AppendIndented(nil, Map{}.With("all", Vector{wideMap, wideMap})))); diff != "" {
+	got := string(AppendIndented(nil, Map{}.With("all", Vector{wideMap, wideMap})))
+	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("AppendIndented of maps in a vector mismatch (-want +got):\n%s", diff)
 	}
 	if m.Get("short") == nil || m.Get("none") != nil {
@@ -89,8 +89,8 @@ func FuzzRaw(f *testing.F) {
 		}
 		got := string(Append(nil, Raw(text)))
 		stripEscapes := strings.NewReplacer(`\\`, "", `\"`, "")
-		if strings.Count(stripEscapes.Replace(got), `"`) != strings.Count(stripEscapes.Replace(text),
-			`"`) || strings.ContainsAny(got, "\n\t") {
+		countQuotes := func(s string) int { return strings.Count(stripEscapes.Replace(s), `"`) }
+		if countQuotes(got) != countQuotes(text) || strings.ContainsAny(got, "\n\t") {
 			t.Errorf("Append(Raw(%s)) = %s, want one line with the same number of quotes", text, got)
 		}
 	})

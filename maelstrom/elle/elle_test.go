@@ -198,8 +198,8 @@ func checkUnderAllModels(
 				t.Errorf("%s: Check(%q) reported %s, which %s allows", name, txns, found, model)
 			}
 		}
-		if want := slices.ContainsFunc(wantTypes,
-			func(s string) bool { return forbidden[s] }); want != (len(r.Bad) > 0) {
+		isForbidden := func(anomaly string) bool { return forbidden[anomaly] }
+		if want := slices.ContainsFunc(wantTypes, isForbidden); want != (len(r.Bad) > 0) {
 			t.Errorf("%s: Check(%q) reported %v under %s for a history with %q, want invalid = %v",
 				name, txns, r.Bad, model, types, want)
 		}

@@ -64,8 +64,8 @@ func TestRuledOut(t *testing.T) {
 	for anomaly := range models[DefaultModel] {
 		weakest, others := RuledOut(anomaly)
 		for model, forbidden := range models {
-			if all := append(weakest, others...); aliases[model] == "" &&
-				forbidden[anomaly] != slices.Contains(all, model) {
+			all := append(weakest, others...)
+			if aliases[model] == "" && forbidden[anomaly] != slices.Contains(all, model) {
 				t.Errorf("RuledOut(%s) = %v, %v, want %s included = %v",
 					anomaly, weakest, others, model, forbidden[anomaly])
 			}

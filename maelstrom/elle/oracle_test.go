@@ -113,8 +113,10 @@ func randomHistory(rng *rand.Rand, registers, staleReads bool) []Txn {
 	var txns []Txn
 	for i := range n {
 		t := Txn{
-			Process: rng.IntN(4), Invoked: 10*i - rng.IntN(30), Done: 10*i + 1 + rng.IntN(30),
-			Outcome: Outcome(max(0, rng.IntN(12)-9)),
+			Process: rng.IntN(4),
+			Invoked: 10*i - rng.IntN(30),
+			Done:    10*i + 1 + rng.IntN(30),
+			Outcome: Outcome(max(0, rng.IntN(12)-9)), // 1 in 12 fails, and 1 in 12 is unknown
 		}
 		commits := t.Outcome == OK || t.Outcome == Unknown && rng.IntN(2) == 0
 		for range 1 + rng.IntN(3) {

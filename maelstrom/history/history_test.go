@@ -142,8 +142,8 @@ func randomOp(rng *rand.Rand, i int) Op {
 		op.Value = randomValue(rng, 3)
 	}
 	if op.Type == Info || op.Type == Fail {
-		op.Error, op.Exception = Error{pick(rng, "", "abort"), pick(rng, "", "é <\"\\\n>")}, pick(rng,
-			"", "no array: [\t1]")
+		op.Error = Error{pick(rng, "", "abort"), pick(rng, "", "é <\"\\\n>")}
+		op.Exception = pick(rng, "", "no array: [\t1]")
 	}
 	return op
 }

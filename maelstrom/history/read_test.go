@@ -48,16 +48,20 @@ func TestReadAcceptsAllFormats(t *testing.T) {
 
 // The time, the process and the function of an operation are optional.
 func TestReadDefaultsMissingFields(t *testing.T) {
-	got, err := Read(
-		[]byte(`{:type :invoke :value 1} {:process :nemesis :type :info :f :start :value #{"n1"}} {:type :fail :value 1 :error [:abort "no"]}`))
-	want := []Op{{Value: json.RawMessage("1")}, {
-		Index: 1, Time: time.Millisecond, Type: Info, Process: Nemesis, F: "start",
-		Value: json.RawMessage(`["n1"]`),
-	},
+	got, err := Read([]byte(`{:type :invoke :value 1} ` +
+		`{:process :nemesis :type :info :f :start :value #{"n1"}} ` +
+		`{:type :fail :value 1 :error [:abort "no"]}`))
+	want := []Op{
+		{Value: json.RawMessage("1")},
+		{
+			Index: 1, Time: time.Millisecond, Type: Info, Process: Nemesis, F: "start",
+			Value: json.RawMessage(`["n1"]`),
+		},
 		{
 			Index: 2, Time: 2 * time.Millisecond, Type: Fail, Value: json.RawMessage("1"),
 			Error: Error{"abort", "no"},
-		}}
+		},
+	}
 	if diff := cmp.Diff(want, got); err != nil || diff != "" {
 		t.Errorf("Read: %v, mismatch (-want +got):\n%s", err, diff)
 	}
@@ -67,10 +71,12 @@ func TestReadDefaultsMissingFields(t *testing.T) {
 func TestReadErrors(t *testing.T) {
 	const invoke = "{:type :invoke :process 1}\n"
 	for text, want := range map[string]string{
-		"": "contains no operations", " \n; nothing": "contains no operations", "[]": "contains no operations",
-		invoke + "{:type :ok :process 2}": "line 2: process 2 completes an operation (ok) that it never invoked",
-		invoke + "\n" +
-			invoke: "line 3: process 1 invokes an operation before its operation on line 1 has completed",
+		"":             "contains no operations",
+		" \n; nothing": "contains no operations",
+		"[]":           "contains no operations",
+
+		invoke + "{:type :ok :process 2}":      "line 2: process 2 completes an operation (ok) that it never invoked",
+		invoke + "\n" + invoke:                 "line 3: process 1 invokes an operation before its operation on line 1 has completed",
 		invoke + "{:type :done :process 1}":    `line 2: the type of an operation must be invoke, ok, fail or info, but it is "done"`,
 		invoke + "{:process 1}":                "line 2: the type of an operation must be invoke, ok, fail or info, but it is missing",
 		invoke + "{:type :ok :time :now}":      `line 2: the time must be an integer in nanoseconds, not "now"`,

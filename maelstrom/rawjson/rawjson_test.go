@@ -81,8 +81,8 @@ func TestReadersMatchUnmarshal(t *testing.T) {
 		}
 		var elements []json.RawMessage
 		json.Unmarshal(text, &elements)
-		if diff := cmp.Diff(strings.Join(toStrings(elements), " "),
-			strings.Join(elementStrings(text), " ")); diff != "" {
+		wantElements := strings.Join(toStrings(elements), " ")
+		if diff := cmp.Diff(wantElements, strings.Join(elementStrings(text), " ")); diff != "" {
 			t.Errorf("Elements(%s) mismatch (-want +got):\n%s", text, diff)
 		}
 	})

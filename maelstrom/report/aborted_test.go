@@ -20,9 +20,9 @@ func TestAbortedRunIsListedButCannotBeRead(t *testing.T) {
 	if err := WriteAborted(dir, &history.Run{}, cause); !errors.Is(err, cause) || err.Error() != cause.Error() {
 		t.Errorf("WriteAborted() = %v, want only %v", err, cause)
 	}
-	if runs := buildListing(os.DirFS(store), ".").Runs; len(runs) != 1 ||
-		runs[0].Reason != cause.Error() || runs[0].Comparable {
-		t.Errorf("listed runs = %+v, want one with the reason that cannot be compared", runs)
+	runs := buildListing(os.DirFS(store), ".").Runs
+	if len(runs) != 1 || runs[0].Reason != cause.Error() || runs[0].Comparable {
+		t.Errorf("listed runs = %+v, want one run that has the reason and is not comparable", runs)
 	}
 	if _, _, _, err := Read(dir); err == nil || !strings.Contains(err.Error(), "does not contain a completed run") {
 		t.Errorf("Read() = %v, want an error about an incomplete run", err)

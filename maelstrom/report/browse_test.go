@@ -53,9 +53,9 @@ func TestIndexShowsVerdictFindingsAndLinks(t *testing.T) {
 		}
 	}
 	logs := slices.DeleteFunc(links, func(l string) bool { return !strings.HasPrefix(l, "node-logs/") })
-	if want := []string{"node-logs/n1.log", "node-logs/n2.log",
-		"node-logs/n10.log"}; !slices.Equal(slices.Compact(logs), want) {
-		t.Errorf("links to logs %q, want %q", logs, want)
+	wantLogs := []string{"node-logs/n1.log", "node-logs/n2.log", "node-logs/n10.log"}
+	if !slices.Equal(slices.Compact(logs), wantLogs) {
+		t.Errorf("links to logs %q, want %q", logs, wantLogs)
 	}
 	for _, img := range selectElements(all, "img", "") {
 		if img.attributes["alt"] == "" {
@@ -83,8 +83,8 @@ func TestIndexExplainsEachVerdict(t *testing.T) {
 		{check.Results{Valid: check.True, Strict: check.False, Upstream: check.True},
 			[]string{"Passed", "Without --compat it would be invalid."}},
 	} {
-		shown := strings.Join(texts(parseElements(t, "index.html",
-			writeReport(t, simulated, c.results, Options{})["index.html"])), "\n")
+		page := writeReport(t, simulated, c.results, Options{})["index.html"]
+		shown := strings.Join(texts(parseElements(t, "index.html", page)), "\n")
 		for _, want := range c.want {
 			if !strings.Contains(shown, want) {
 				t.Errorf("%+v: index.html does not show %q", c.results, want)
@@ -157,8 +157,8 @@ func TestHandlerListsRunsNewestFirst(t *testing.T) {
 	h := Handler(makeStore(t))
 	w := get(t, h, "/")
 	all := parseElements(t, "list.html", w.Body.String())
-	if got, want := texts(selectElements(all, "td", "verdict")), []string{"Failed", "Unknown",
-		"no verdict", "Passed"}; !slices.Equal(got, want) {
+	want := []string{"Failed", "Unknown", "no verdict", "Passed"}
+	if got := texts(selectElements(all, "td", "verdict")); !slices.Equal(got, want) {
 		t.Errorf("verdicts %q, want %q: newest first", got, want)
 	}
 	for _, e := range selectElements(all, "a", "") {
@@ -166,8 +166,8 @@ func TestHandlerListsRunsNewestFirst(t *testing.T) {
 			t.Errorf("GET %s, a link in the list, returned %d, want 200", e.attributes["href"], w.Code)
 		}
 	}
-	if got := len(selectElements(parseElements(t, "list.html", get(t, h, "/echo/").Body.String()),
-		"td", "verdict")); got != 3 {
+	echoList := parseElements(t, "list.html", get(t, h, "/echo/").Body.String())
+	if got := len(selectElements(echoList, "td", "verdict")); got != 3 {
 		t.Errorf("/echo/ lists %d runs, want 3", got)
 	}
 	if w := get(t, Handler(filepath.Join(t.TempDir(), "none")), "/"); w.Code != http.StatusOK ||

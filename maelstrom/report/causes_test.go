@@ -39,8 +39,8 @@ func TestCauseIsShownFirstWithItsOwnDiagram(t *testing.T) {
 	if diff := cmp.Diff([]string{"clients n0 broadcast", "n0 n1 gossip", "clients n1 read"}, arrows); diff != "" {
 		t.Errorf("arrows mismatch (-want +got):\n%s", diff)
 	}
-	if diff := cmp.Diff([]string{"clients", "n0", "n1"},
-		texts(selectElements(picture, "text", "name"))); diff != "" {
+	columns := texts(selectElements(picture, "text", "name"))
+	if diff := cmp.Diff([]string{"clients", "n0", "n1"}, columns); diff != "" {
 		t.Errorf("columns mismatch (-want +got):\n%s", diff)
 	}
 	if faults := texts(selectElements(picture, "text", "why")); len(faults) != 1 ||
@@ -50,8 +50,14 @@ func TestCauseIsShownFirstWithItsOwnDiagram(t *testing.T) {
 
 	page := files["index.html"]
 	last := 0
-	for _, want := range []string{`at <a href="messages.html#0.007" target="diagram">0.007 s</a> by n0.`, cause.More, cause.Advice, `src="why-1.svg"`,
-		`href="messages.html#m1"`, "final read lacks 2"} {
+	for _, want := range []string{
+		`at <a href="messages.html#0.007" target="diagram">0.007 s</a> by n0.`,
+		cause.More,
+		cause.Advice,
+		`src="why-1.svg"`,
+		`href="messages.html#m1"`,
+		"final read lacks 2",
+	} {
 		index := strings.Index(page, want)
 		if index < last {
 			t.Errorf("index.html has %q at offset %d, want it after offset %d", want, index, last)

@@ -22,8 +22,8 @@ func TestMessagesPerOperationHasOneMeaning(t *testing.T) {
 	for _, list := range [][]history.Setting{
 		Headline(run, check.Results{}), allFigures(run, check.Results{}), released,
 	} {
-		if i := slices.IndexFunc(list,
-			func(s history.Setting) bool { return s.Name == want.Name }); i < 0 || list[i] != want {
+		i := slices.IndexFunc(list, func(s history.Setting) bool { return s.Name == want.Name })
+		if i < 0 || list[i] != want {
 			t.Errorf("figures = %v, want %v", list, want)
 		}
 	}

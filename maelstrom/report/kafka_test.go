@@ -113,8 +113,8 @@ func TestEachKeyHasItsOwnFiles(t *testing.T) {
 		!strings.Contains(timeline, "../../index.html") || strings.Contains(timeline, "read") {
 		t.Errorf("want a timeline of key 1 with its title and a link to the report, and without the read of key 2; got:\n%s", timeline)
 	}
-	if page := read("index.html"); strings.Index(page,
-		"independent/2/timeline.html") > strings.Index(page, "independent/1/timeline.html") {
+	page := read("index.html")
+	if strings.Index(page, "independent/2/timeline.html") > strings.Index(page, "independent/1/timeline.html") {
 		t.Error("index.html lists the failed key 2 after the valid key 1, want it first")
 	}
 }

@@ -84,12 +84,12 @@ func TestDiagramShowsArrowsLabelsAndFaults(t *testing.T) {
 	if diff := cmp.Diff(labels, got); diff != "" {
 		t.Errorf("labels mismatch (-want +got):\n%s", diff)
 	}
-	if diff := cmp.Diff([]string{"c1", "n2", "n10", "lin-kv"},
-		texts(selectElements(all, "text", "name"))); diff != "" {
+	columns := texts(selectElements(all, "text", "name"))
+	if diff := cmp.Diff([]string{"c1", "n2", "n10", "lin-kv"}, columns); diff != "" {
 		t.Errorf("columns mismatch (-want +got):\n%s", diff)
 	}
-	if diff := cmp.Diff([]string{"partition: n2 | n10", "kill: n2"},
-		texts(selectElements(all, "text", "why"))); diff != "" {
+	faultLabels := texts(selectElements(all, "text", "why"))
+	if diff := cmp.Diff([]string{"partition: n2 | n10", "kill: n2"}, faultLabels); diff != "" {
 		t.Errorf("faults' labels mismatch (-want +got):\n%s", diff)
 	}
 	// The start of each fault has its own row. The partition starts in the third row, before the
@@ -104,8 +104,8 @@ func TestDiagramShowsArrowsLabelsAndFaults(t *testing.T) {
 		t.Fatalf("lost arrows = %v, want one", got)
 	}
 	titles := texts(selectElements(all, "title", ""))
-	if !slices.Contains(titles,
-		"n2 → n10, sent 0.004 s, never received\n"+`{"type":"gossip","b":[1,2],"a":{"x":1}}`) {
+	lostTooltip := "n2 → n10, sent 0.004 s, never received\n" + `{"type":"gossip","b":[1,2],"a":{"x":1}}`
+	if !slices.Contains(titles, lostTooltip) {
 		t.Errorf("tooltips = %q, want one for the lost message", titles)
 	}
 }
@@ -193,17 +193,13 @@ func TestSequentialClientsShareColumn(t *testing.T) {
 	for replyDelay, want := range map[int]string{1: "1200", 1000: "4140"} {
 		var messages []testMessage
 		for i := range 100 {
-			messages = append(messages, testMessage{
-				fmt.Sprint("c", i), "n1", 2 * i, 2*i + 1, `{"type":"read","msg_id":1}`,
-			},
-				testMessage{
-					"n1", fmt.Sprint("c", i), 2*i + replyDelay, 2*i + replyDelay,
-					`{"type":"read_ok","in_reply_to":1}`,
-				})
+			client, repliedAt := fmt.Sprint("c", i), 2*i+replyDelay
+			messages = append(messages,
+				testMessage{client, "n1", 2 * i, 2*i + 1, `{"type":"read","msg_id":1}`},
+				testMessage{"n1", client, repliedAt, repliedAt, `{"type":"read_ok","in_reply_to":1}`})
 		}
-		text := render(t,
-			&history.Run{Journal: newJournal(append(messages,
-				testMessage{"n1", "seq-kv", 2000, 2000, `{"type":"read"}`})...)}, drawMessages)
+		messages = append(messages, testMessage{"n1", "seq-kv", 2000, 2000, `{"type":"read"}`})
+		text := render(t, &history.Run{Journal: newJournal(messages...)}, drawMessages)
 		if got := parseElements(t, "messages.svg", text)[0].attributes["width"]; got != want ||
 			!strings.Contains(text, ">seq-kv</text>") {
 			t.Errorf("102 endpoints with replies after %d ms: width %s, want %s and a column for seq-kv", replyDelay, got, want)

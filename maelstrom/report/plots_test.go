@@ -61,8 +61,8 @@ func TestLatencyPlotsShowPointsCurvesAndFaults(t *testing.T) {
 	if got := len(selectElements(curves, "path", "curve")); got != 3*len(plottedQuantiles) {
 		t.Errorf("%d curves, want %d: two parts of each quantile around the gap without successes, and one in the legend", got, 3*len(plottedQuantiles))
 	}
-	if got := selectElements(curves, "path", "curve")[0].attributes["d"]; !regexp.MustCompile(
-		`^M[\d.]+ [\d.]+h2$`).MatchString(got) {
+	singlePoint := regexp.MustCompile(`^M[\d.]+ [\d.]+h2$`)
+	if got := selectElements(curves, "path", "curve")[0].attributes["d"]; !singlePoint.MatchString(got) {
 		t.Errorf("the curve of a single window is %q, want one point with a short line", got)
 	}
 	words := texts(selectElements(append(all, curves...), "text", ""))
@@ -174,8 +174,12 @@ func TestTimelinePositionsOperationsAndFaults(t *testing.T) {
 		t.Errorf("timeline mismatch (-want +got):\n%s", diff)
 	}
 	op := selectElements(all, "div", "fail")[0]
-	if want := "add by process 0 on n1\ninvoked 0.030000 s: \"<script>\"\nfail 0.040000 s, after 10.0 ms: \"<script>\"\nabort: \"quoted\""; op.attributes["title"] != want || op.text != `add "<script>"` {
-		t.Errorf("tooltip %q, label %q, want tooltip %q", op.attributes["title"], op.text, want)
+	wantTooltip := "add by process 0 on n1\n" +
+		"invoked 0.030000 s: \"<script>\"\n" +
+		"fail 0.040000 s, after 10.0 ms: \"<script>\"\n" +
+		"abort: \"quoted\""
+	if op.attributes["title"] != wantTooltip || op.text != `add "<script>"` {
+		t.Errorf("tooltip %q, label %q, want tooltip %q", op.attributes["title"], op.text, wantTooltip)
 	}
 	if got := texts(selectElements(all, "div", "why")); !slices.Equal(got, []string{"pause: n1"}) {
 		t.Errorf("fault labels = %q, want only \"pause: n1\"", got)

@@ -67,11 +67,13 @@ func TestFailedWriteKeepsOldFile(t *testing.T) {
 func TestFind(t *testing.T) {
 	store := makeStore(t)
 	for selector, want := range map[string]string{
-		"-1": "echo/20260305T160305.000+0000", "-2": "echo/20260305T150305.000+0000",
-		"2": "echo/20260305T150305.000+0000", "some/where": "",
+		"-1":         "echo/20260305T160305.000+0000",
+		"-2":         "echo/20260305T150305.000+0000",
+		"2":          "echo/20260305T150305.000+0000",
+		"some/where": "", // a path is returned unchanged
 	} {
-		if got, err := Find(store, selector); err != nil ||
-			want != "" && got != filepath.Join(store, want) || want == "" && got != selector {
+		got, err := Find(store, selector)
+		if err != nil || want != "" && got != filepath.Join(store, want) || want == "" && got != selector {
 			t.Errorf("Find(%s) = %s, %v, want %s", selector, got, err, want)
 		}
 	}
@@ -92,17 +94,22 @@ func TestCompareTwoRuns(t *testing.T) {
 		}
 		return all
 	}
-	rows := compareByName(settings("operations", "1,000", "median", "2.0 ms", "slowest", "0.90 s",
-		"lost", "4", "gone", "1"),
+	rows := compareByName(
+		settings("operations", "1,000", "median", "2.0 ms", "slowest", "0.90 s", "lost", "4", "gone", "1"),
 		settings("operations", "1,500", "median", "1.5 ms", "slowest", "900 ms", "lost", "5,000", "new", "x"))
-	want := []comparedRow{{"operations", "1,000", "1,500", "+50 %"},
-		{"median", "2.0 ms", "1.5 ms", "-25 %"}, {"slowest", "0.90 s", "900 ms", ""},
-		{"lost", "4", "5,000", "× 1,250"}, {"gone", "1", "", ""}, {"new", "", "x", ""}}
+	want := []comparedRow{
+		{"operations", "1,000", "1,500", "+50 %"},
+		{"median", "2.0 ms", "1.5 ms", "-25 %"},
+		{"slowest", "0.90 s", "900 ms", ""},
+		{"lost", "4", "5,000", "× 1,250"},
+		{"gone", "1", "", ""},
+		{"new", "", "x", ""},
+	}
 	if diff := cmp.Diff(want, rows); diff != "" {
 		t.Errorf("compare mismatch (-want +got):\n%s", diff)
 	}
-	if got := differingRows(compareByName(settings("a", "1", "b", "1"),
-		settings("a", "1", "b", "2"))); !slices.Equal(got, []comparedRow{{"b", "1", "2", ""}}) {
+	got := differingRows(compareByName(settings("a", "1", "b", "1"), settings("a", "1", "b", "2")))
+	if !slices.Equal(got, []comparedRow{{"b", "1", "2", ""}}) {
 		t.Errorf("differingRows() = %v, want only b, without a change", got)
 	}
 	for _, c := range []struct {
@@ -126,13 +133,15 @@ func TestCompareTwoRuns(t *testing.T) {
 	}
 	h := Handler(makeStore(t))
 	const first, second = "run=echo/20260305T140305.000%2B0000", "run=echo/latest"
-	for query, code := range map[string]int{first + "&" + second: http.StatusOK,
-		first: http.StatusBadRequest, first + "&run=echo": http.StatusNotFound,
-		first + "&run=../x": http.StatusNotFound} {
+	for query, code := range map[string]int{
+		first + "&" + second: http.StatusOK,
+		first:                http.StatusBadRequest,
+		first + "&run=echo":  http.StatusNotFound,
+		first + "&run=../x":  http.StatusNotFound,
+	} {
 		w := getQuery(t, h, "/compare", query)
-		if w.Code != code ||
-			code == http.StatusOK &&
-				!strings.Contains(w.Body.String(), ">Passed</td><td class=\"verdict fail\">Failed</td>") {
+		hasVerdicts := strings.Contains(w.Body.String(), ">Passed</td><td class=\"verdict fail\">Failed</td>")
+		if w.Code != code || code == http.StatusOK && !hasVerdicts {
 			t.Errorf("compare?%s: %d, want %d; %s", query, w.Code, code, w.Body)
 		}
 	}
@@ -168,9 +177,11 @@ func TestHeadline(t *testing.T) {
 
 func TestAttachmentsAppearOnPage(t *testing.T) {
 	results := sampleResults
-	results.Attachments = []check.Attachment{{Name: "elle/G1c.svg", Title: "a cycle",
-		Content: []byte("<svg/>")}, {Name: "why.txt", Title: "in words", Content: []byte("a <b>")},
-		{Name: "more.edn", Content: []byte("{}")}}
+	results.Attachments = []check.Attachment{
+		{Name: "elle/G1c.svg", Title: "a cycle", Content: []byte("<svg/>")},
+		{Name: "why.txt", Title: "in words", Content: []byte("a <b>")},
+		{Name: "more.edn", Content: []byte("{}")},
+	}
 	page := writeReport(t, &history.Run{}, results, Options{})["index.html"]
 	for _, want := range []string{
 		`<img src="elle/G1c.svg" alt="a cycle">`, "a &lt;b&gt;", `<a href="more.edn">`, `<a href="#explained">`,

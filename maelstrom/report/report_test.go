@@ -119,8 +119,8 @@ func TestWriteProducesSelfContainedFiles(t *testing.T) {
 				t.Errorf("%s has a script that is not ours: %.300q", name, e.text)
 			}
 		}
-		if script != "" && !strings.Contains(html.UnescapeString(files[name]),
-			`content="script-src `+scriptHash(script)) {
+		page := html.UnescapeString(files[name])
+		if script != "" && !strings.Contains(page, `content="script-src `+scriptHash(script)) {
 			t.Errorf("the Content-Security-Policy of %s does not restrict scripts to its own", name)
 		}
 		if strings.Contains(strings.ReplaceAll(files[name], "http://www.w3.org/2000/svg", ""), "://") {
@@ -213,16 +213,17 @@ func TestDescribeFault(t *testing.T) {
 	for value, want := range map[string]string{
 		`["isolated",{"n2":["n1","n3","n10"],"n1":["n2"],"n3":["n2"],"n10":["n2"]}]`:            "n1, n3, n10 | n2",
 		`["isolated",{"n1":["n3","n10"],"n2":["n3","n10"],"n3":["n1","n2"],"n10":["n1","n2"]}]`: "n1, n2 | n3, n10",
-		`["isolated",{"n1":["n2"],"n3":["n10"]}]`:                                               "n1 receives nothing from n2; n3 receives nothing from n10",
-		`["isolated",{"n1":["n2","n3","n10"]}]`:                                                 "n1 receives nothing from n2, n3, n10",
-		`["isolated",{}]`:                                                                       "no link cut",
-		`["killed",["n1","n3"]]`:                                                                "n1, n3",
-		`["paused",[]]`:                                                                         "no nodes",
-		`["started","loss"]`:                                                                    "all nodes",
-		`["odd","<b>"]`:                                                                         `["odd","<b>"]`,
-		`{"a":1}`:                                                                               `{"a":1}`,
-		``:                                                                                      ``,
-		`["isolated",{"n1":["x"]}]`:                                                             "no link cut",
+
+		`["isolated",{"n1":["n2"],"n3":["n10"]}]`: "n1 receives nothing from n2; n3 receives nothing from n10",
+		`["isolated",{"n1":["n2","n3","n10"]}]`:   "n1 receives nothing from n2, n3, n10",
+		`["isolated",{}]`:                         "no link cut",
+		`["killed",["n1","n3"]]`:                  "n1, n3",
+		`["paused",[]]`:                           "no nodes",
+		`["started","loss"]`:                      "all nodes",
+		`["odd","<b>"]`:                           `["odd","<b>"]`,
+		`{"a":1}`:                                 `{"a":1}`,
+		``:                                        ``,
+		`["isolated",{"n1":["x"]}]`:               "no link cut",
 	} {
 		if got := describeFault(history.Fault{Name: "loss", Value: json.RawMessage(value)}, nodes); got != want {
 			t.Errorf("describeFault(%s) = %q, want %q", value, got, want)
@@ -241,8 +242,8 @@ func TestTextFormatting(t *testing.T) {
 			t.Errorf("truncate(long text that starts with %q, 4) = %q, want 4 characters", c.in, got)
 		}
 	}
-	if got := fmt.Sprintln(formatLatency(1500*time.Microsecond),
-		seconds(1500*time.Millisecond)); got != "1.5 ms 1.50 s\n" {
+	got := fmt.Sprintln(formatLatency(1500*time.Microsecond), seconds(1500*time.Millisecond))
+	if got != "1.5 ms 1.50 s\n" {
 		t.Errorf("formatLatency(1.5ms) and seconds(1.5s) = %q, want 1.5 ms and 1.50 s", got)
 	}
 	if got, want := escape("<a b='\"'>&\x00\x1b"), "&lt;a b=&#39;&#34;&#39;&gt;&amp;\uFFFD\uFFFD"; got != want {

@@ -78,8 +78,8 @@ func (s *sampleBuilder) addOperation(at time.Duration, worker int) {
 	if s.rng.IntN(2) == 0 {
 		s.lastValue++
 		f, value = "broadcast", fmt.Sprint(s.lastValue)
-		request, reply = fmt.Sprintf(`{"type":"broadcast","message":%d,"msg_id":7}`,
-			s.lastValue), `{"type":"broadcast_ok","in_reply_to":7}`
+		request = fmt.Sprintf(`{"type":"broadcast","message":%d,"msg_id":7}`, s.lastValue)
+		reply = `{"type":"broadcast_ok","in_reply_to":7}`
 		result = value
 		s.gossip(at+latency/2, worker, value)
 	}
@@ -101,13 +101,12 @@ func (s *sampleBuilder) addOperation(at time.Duration, worker int) {
 	if reply != "" {
 		s.send(at+latency*2/3, latency/3, node, client, reply, false)
 	}
-	s.run.Ops = append(s.run.Ops, history.Op{
-		Time: at, Process: process, F: f, Value: json.RawMessage(value), Node: node,
-	},
-		history.Op{
-			Time: at + latency, Type: outcome, Process: process, F: f, Value: json.RawMessage(result),
-			Error: err, Node: node,
-		})
+	invocation := history.Op{Time: at, Process: process, F: f, Value: json.RawMessage(value), Node: node}
+	completion := history.Op{
+		Time: at + latency, Type: outcome, Process: process, F: f, Value: json.RawMessage(result),
+		Error: err, Node: node,
+	}
+	s.run.Ops = append(s.run.Ops, invocation, completion)
 }
 
 func (s *sampleBuilder) gossip(at time.Duration, from int, value string) {

@@ -21,6 +21,6 @@ func TestSummaryIsListed(t *testing.T) {
 	runs := buildListing(os.DirFS(store), ".").Runs
 	if len(runs) != 1 || runs[0].Verdict != verdicts[check.False] || runs[0].Reason != "It failed." ||
 		runs[0].Comparable {
-		t.Errorf("listed runs = %+v, want one failed run with the reason that cannot be compared", runs)
+		t.Errorf("listed runs = %+v, want one failed run that has the reason and is not comparable", runs)
 	}
 }

@@ -91,7 +91,7 @@ func (b *broker) handle(request json.RawMessage) json.RawMessage {
 // commits the offsets that it has polled.
 func TestKafkaClientPollsAndCommits(t *testing.T) {
 	k, b, poll := newKafka(Options{}), newBroker(t), Invocation{"poll", json.RawMessage(`[["poll"]]`)}
-	first, second := Worker{0, 0}, Worker{0, 5}
+	first, second := Worker{Process: 0}, Worker{Process: 5} // two successive clients of worker 0
 	var values []string
 	for _, step := range []struct {
 		worker Worker
@@ -209,8 +209,9 @@ func TestKafkaPausesBetweenFinalPolls(t *testing.T) {
 			}
 		}
 	}
-	if diff := cmp.Diff([]string{"crash", "assign", "poll", "", "assign", "poll", "", "assign",
-		"poll"}, functions); diff != "" {
+	// "" is a pause.
+	want := []string{"crash", "assign", "poll", "", "assign", "poll", "", "assign", "poll"}
+	if diff := cmp.Diff(want, functions); diff != "" {
 		t.Errorf("operations from Finish mismatch (-want +got):\n%s", diff)
 	}
 }
@@ -234,14 +235,14 @@ func TestKafkaRejectsInvalidReplies(t *testing.T) {
 		if next, _, err := k.NextExchange(Worker{}, inv, nil); next == nil || err != nil {
 			t.Fatalf("the first NextExchange(%s) = %v, %v, want a request", c.f, next, err)
 		}
-		if _, _, err := k.NextExchange(Worker{}, inv, json.RawMessage(c.reply)); err == nil ||
-			!strings.Contains(err.Error(), c.want) {
+		_, _, err := k.NextExchange(Worker{}, inv, json.RawMessage(c.reply))
+		if err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("NextExchange(%s) with the reply %s returned the error %v, want %q", c.f, c.reply, err, c.want)
 		}
 	}
 	k := newKafka(Options{})
-	if _, _, err := k.NextExchange(Worker{}, assignTo(map[string]int64{"9": 0}),
-		json.RawMessage(`{"9":0}`)); err != nil {
+	assign := assignTo(map[string]int64{"9": 0})
+	if _, _, err := k.NextExchange(Worker{}, assign, json.RawMessage(`{"9":0}`)); err != nil {
 		t.Errorf("NextExchange(assign) with the committed offset 0 returned %v, want no error", err)
 	}
 	for _, value := range []string{`7`, `[]`, `[["send","9"]]`, `[["send",9,[0,1]]]`, `[["send","9",1]]`} {

@@ -47,10 +47,17 @@ func TestLinKVNeedsTwoClientsPerNode(t *testing.T) {
 	for _, c := range []struct {
 		nodes, clients int
 		valid          bool
-	}{{5, 10, true}, {5, 20, true}, {1, 2, true}, {5, 5, false}, {5, 15, false}, {0, 0, true}} {
+	}{
+		{nodes: 5, clients: 10, valid: true},
+		{nodes: 5, clients: 20, valid: true},
+		{nodes: 1, clients: 2, valid: true},
+		{nodes: 5, clients: 5, valid: false},
+		{nodes: 5, clients: 15, valid: false},
+		{nodes: 0, clients: 0, valid: true}, // the defaults
+	} {
 		want := fmt.Sprintf("must be a multiple of %d", 2*c.nodes)
-		if _, err := New("lin-kv", Options{Nodes: c.nodes, Concurrency: c.clients}); (err == nil) != c.valid ||
-			err != nil && !strings.Contains(err.Error(), want) {
+		_, err := New("lin-kv", Options{Nodes: c.nodes, Concurrency: c.clients})
+		if (err == nil) != c.valid || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("New(lin-kv) with %d nodes and %d clients returned the error %v, want valid = %v",
 				c.nodes, c.clients, err, c.valid)
 		}

@@ -117,8 +117,8 @@ func TestSetupAndFinal(t *testing.T) {
 			t.Errorf("%s: setup and final operation %s, want %s", name, got, want)
 		}
 	}
-	if _, err := New("paxos", Options{}); err == nil ||
-		!strings.Contains(err.Error(), strings.Join(Names(), ", ")) {
+	_, err := New("paxos", Options{})
+	if err == nil || !strings.Contains(err.Error(), strings.Join(Names(), ", ")) {
 		t.Errorf("New(paxos) returned the error %v, want one that lists the workloads", err)
 	}
 }
