@@ -112,82 +112,191 @@ func TestBankRules(t *testing.T) {
 		want              Verdict
 		good              string
 	}{
-		{"torn read", "n1 transfer 1 0 3 5\nn1 read 0-5\nfinal\nn1 read 0-5 3+5",
-			"n1's read at 0.011 s returned a total of 355, but the bank holds 360", False,
-			"n1 transfer 1 0 3 5\nn1 read 0-5 3+5\nfinal\nn1 read 0-5 3+5"},
-		{"overdrawn", "n1 hold 1 0 3 8\nn1 transfer 2 0 3 8\nfinal\nn1 read 0-8 3+8 0h8",
-			"account 0 is overdrawn: its balance is 2, with 8 on hold", False,
-			"n1 hold 1 0 3 8\nn1 transfer 2 0 3 2\nfinal\nn1 read 0-2 3+2 0h8"},
-		{"negative held amount", "n1 transfer 1 0 3 1\nfinal\nn1 read 0-1 3+1 2h-1",
-			"account 2 is overdrawn", False, "n1 transfer 1 0 3 1\nfinal\nn1 read 0-1 3+1"},
-		{"captured and voided", "n1 hold 1 0 3 8\nn1 capture 2 1\nn1 void 3 1\nfinal\nn1 read 0-8 3+8",
-			"hold 1 was settled twice: n1 acknowledged capture 2 at 0.011 s, and n1 acknowledged void 3 at 0.021 s", False,
-			"n1 hold 1 0 3 8\nn1 capture 2 1\nn1 refuse void 3 1\nfinal\nn1 read 0-8 3+8"},
-		{"captured twice", "n1 hold 1 0 3 5\nn1 capture 2 1\nn2 capture 3 1\nfinal\nn1 read 0-10 3+10",
-			"hold 1 was settled twice", False,
-			"n1 hold 1 0 3 5\nn1 capture 2 1\nn2 capture 2 1\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5"},
-		{"refunded twice", "n1 hold 1 0 3 5\nn1 capture 2 1\nn1 refund 3 1\nn2 refund 4 1\nfinal\nn1 read 0+5 3-5",
-			"n1 acknowledged refund 3 at 0.021 s, and n2 acknowledged refund 4", False,
-			"n1 hold 1 0 3 5\nn1 capture 2 1\nn1 refund 3 1\nn2 refuse refund 4 1\nfinal\nn1 read\nn2 read"},
-		{"acknowledged and rejected",
-			"n1 transfer 1 0 3 5\nn2 refuse transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5",
-			"transfer 1 has two outcomes: n1 acknowledged it at 0.001 s, and n2 rejected it at 0.011 s", False,
-			"n1 transfer 1 0 3 5\nn2 away transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5"},
-		{"a rejected request succeeds on retry",
-			"n1 refuse transfer 1 0 3 11\nn1 transfer 2 3 0 11\nn1 transfer 1 0 3 11\nfinal\nn1 read",
-			"has two outcomes", False,
-			"n1 refuse transfer 1 0 3 11\nn1 transfer 2 3 0 11\nn1 refuse transfer 1 0 3 11\nfinal\nn1 read 3-11 0+11"},
-		{"applied twice", "n1 transfer 1 0 3 5\nn2 transfer 1 0 3 5\nfinal\nn1 read 0-10 3+10\nn2 read 0-10 3+10",
-			"n1's final read at 0.031 s is wrong about account 0: its balance is 0, but the acknowledged requests result in 5", False,
-			"n1 transfer 1 0 3 5\nn2 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5"},
-		{"lost transfer", "n1 transfer 1 0 3 5\nn1 transfer 2 1 3 5\nfinal\nn1 read 0-5 3+5",
-			"account 1: its balance is 20, but the acknowledged requests result in 15", False,
-			"n1 transfer 1 0 3 5\nn1 lose transfer 2 1 3 5\nfinal\nn1 read 0-5 3+5"},
-		{"applied despite a definite error",
-			"n1 transfer 1 0 3 5\nn1 away transfer 2 1 3 5\nfinal\nn1 read 0-5 1-5 3+10",
-			"account 1: its balance is 15, but the acknowledged requests result in 20", False,
-			"n1 transfer 1 0 3 5\nn1 lose transfer 2 1 3 5\nfinal\nn1 read 0-5 1-5 3+10"},
-		{"hold lost", "n1 hold 1 0 3 5\nfinal\nn1 read",
-			"account 0: its held amount is 0, but the acknowledged requests result in 5", False,
-			"n1 hold 1 0 3 5\nfinal\nn1 read 0h5"},
-		{"lost after a timeout and a successful retry",
-			"n1 lose transfer 1 0 3 5\nn2 transfer 1 0 3 5\nfinal\nn1 read\nn2 read",
-			"the acknowledged requests result in 5", False,
-			"n1 lose transfer 1 0 3 5\nn1/2 read 0-5 3+5\nn2 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5"},
-		{"stale read", "n1 transfer 1 0 3 5\nn2 read\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5",
-			"the operations are not strictly serializable: at 0.011 s, n2 returned the balances 0:10 1:20", False,
-			"n1 begin transfer 1 0 3 5\nn2 read\nn1 end transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5"},
-		{"a transfer appears and disappears",
-			"n1 lose transfer 1 0 3 5\nn2 read 0-5 3+5\nn2 read\nfinal\nn1 read\nn2 read",
-			"serializable: at 0.021 s, n2 ", False,
-			"n1 lose transfer 1 0 3 5\nn2 read\nn2 read 0-5 3+5\nfinal\nn1/2 transfer 9 1 2 1\nn1 read 0-5 3+5 1-1 2+1\nn2 read 0-5 3+5 1-1 2+1"},
-		{"rejected despite sufficient funds",
-			"n1 transfer 1 0 3 5\nn1 refuse transfer 2 0 3 5\nfinal\nn1 read 0-5 3+5",
-			`at 0.011 s, n1 rejected the transfer {"id":"2"`, False,
-			"n1 transfer 1 0 3 5\nn1 refuse transfer 2 0 3 6\nfinal\nn1 read 0-5 3+5"},
-		{"accepted without funds", "n1 transfer 1 0 3 11\nn1 transfer 2 3 0 11\nfinal\nn1 read",
-			"at 0.001 s, n1 acknowledged the transfer", False,
-			"n1 begin transfer 1 0 3 11\nn2 transfer 2 3 0 11\nn1 end transfer 1 0 3 11\nfinal\nn1 read\nn2 read"},
-		{"captured before it was held",
-			"n2 capture 2 1\nn1 hold 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5", "no order of", False,
-			"n1 begin hold 1 0 3 5\nn2 capture 2 1\nn1 end hold 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5"},
-		{"capture of a rejected hold",
-			"n1 refuse hold 1 0 3 50\nn1 capture 2 1\nfinal\nn1 read 0-50 3+50", "overdrawn", False,
-			"n1 refuse hold 1 0 3 50\nn1 refuse capture 2 1\nn1 hold 3 0 3 1\nfinal\nn1 read 0h1"},
-		{"refund rejected despite sufficient funds",
-			"n1 hold 1 3 0 5\nn1 capture 2 1\nn1 transfer 3 0 3 10\nn1 refuse refund 4 1\nfinal\nn1 read 0-5 3+5",
-			"rejected the refund", False,
-			"n1 hold 1 3 0 5\nn1 capture 2 1\nn1 transfer 3 0 3 12\nn1 refuse refund 4 1\nfinal\nn1 read 0-7 3+7"},
-		{"nothing acknowledged", "n1 refuse transfer 1 0 3 50\nfinal\nn1 read",
-			"no transfer or hold was acknowledged", Unknown, "n1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5"},
-		{"no final read", "n1 transfer 1 0 3 5\nn1 read 0-5 3+5", "the run had no final read",
-			Unknown, "n1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5"},
-		{"final read timed out", "n1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 lose read",
-			"the final state of n2 is unknown", Unknown,
-			"n1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5"},
-		{"the only transfer timed out", "n1 lose transfer 1 0 3 5\nn1 read\nfinal\nn1 read",
-			"no transfer succeeded in 1 attempt", False,
-			"n1 lose transfer 1 0 3 5\nn1/2 refuse void 2 7\nn1/2 transfer 3 1 2 1\nfinal\nn1/2 read 1-1 2+1"},
+		{
+			name:   "torn read",
+			bad:    "n1 transfer 1 0 3 5\nn1 read 0-5\nfinal\nn1 read 0-5 3+5",
+			reason: "n1's read at 0.011 s returned a total of 355, but the bank holds 360",
+			want:   False,
+			good:   "n1 transfer 1 0 3 5\nn1 read 0-5 3+5\nfinal\nn1 read 0-5 3+5",
+		},
+		{
+			name:   "overdrawn",
+			bad:    "n1 hold 1 0 3 8\nn1 transfer 2 0 3 8\nfinal\nn1 read 0-8 3+8 0h8",
+			reason: "account 0 is overdrawn: its balance is 2, with 8 on hold",
+			want:   False,
+			good:   "n1 hold 1 0 3 8\nn1 transfer 2 0 3 2\nfinal\nn1 read 0-2 3+2 0h8",
+		},
+		{
+			name:   "negative held amount",
+			bad:    "n1 transfer 1 0 3 1\nfinal\nn1 read 0-1 3+1 2h-1",
+			reason: "account 2 is overdrawn",
+			want:   False,
+			good:   "n1 transfer 1 0 3 1\nfinal\nn1 read 0-1 3+1",
+		},
+		{
+			name: "captured and voided",
+			bad:  "n1 hold 1 0 3 8\nn1 capture 2 1\nn1 void 3 1\nfinal\nn1 read 0-8 3+8",
+			reason: "hold 1 was settled twice: n1 acknowledged capture 2 at 0.011 s, " +
+				"and n1 acknowledged void 3 at 0.021 s",
+			want: False,
+			good: "n1 hold 1 0 3 8\nn1 capture 2 1\nn1 refuse void 3 1\nfinal\nn1 read 0-8 3+8",
+		},
+		{
+			name:   "captured twice",
+			bad:    "n1 hold 1 0 3 5\nn1 capture 2 1\nn2 capture 3 1\nfinal\nn1 read 0-10 3+10",
+			reason: "hold 1 was settled twice",
+			want:   False,
+			good: "n1 hold 1 0 3 5\nn1 capture 2 1\nn2 capture 2 1\nfinal\nn1 read 0-5 3+5\n" +
+				"n2 read 0-5 3+5",
+		},
+		{
+			name:   "refunded twice",
+			bad:    "n1 hold 1 0 3 5\nn1 capture 2 1\nn1 refund 3 1\nn2 refund 4 1\nfinal\nn1 read 0+5 3-5",
+			reason: "n1 acknowledged refund 3 at 0.021 s, and n2 acknowledged refund 4",
+			want:   False,
+			good: "n1 hold 1 0 3 5\nn1 capture 2 1\nn1 refund 3 1\nn2 refuse refund 4 1\nfinal\n" +
+				"n1 read\nn2 read",
+		},
+		{
+			name: "acknowledged and rejected",
+			bad: "n1 transfer 1 0 3 5\nn2 refuse transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\n" +
+				"n2 read 0-5 3+5",
+			reason: "transfer 1 has two outcomes: " +
+				"n1 acknowledged it at 0.001 s, and n2 rejected it at 0.011 s",
+			want: False,
+			good: "n1 transfer 1 0 3 5\nn2 away transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5",
+		},
+		{
+			name: "a rejected request succeeds on retry",
+			bad: "n1 refuse transfer 1 0 3 11\nn1 transfer 2 3 0 11\nn1 transfer 1 0 3 11\n" +
+				"final\nn1 read",
+			reason: "has two outcomes",
+			want:   False,
+			good: "n1 refuse transfer 1 0 3 11\nn1 transfer 2 3 0 11\n" +
+				"n1 refuse transfer 1 0 3 11\nfinal\nn1 read 3-11 0+11",
+		},
+		{
+			name: "applied twice",
+			bad:  "n1 transfer 1 0 3 5\nn2 transfer 1 0 3 5\nfinal\nn1 read 0-10 3+10\nn2 read 0-10 3+10",
+			reason: "n1's final read at 0.031 s is wrong about account 0: " +
+				"its balance is 0, but the acknowledged requests result in 5",
+			want: False,
+			good: "n1 transfer 1 0 3 5\nn2 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5",
+		},
+		{
+			name:   "lost transfer",
+			bad:    "n1 transfer 1 0 3 5\nn1 transfer 2 1 3 5\nfinal\nn1 read 0-5 3+5",
+			reason: "account 1: its balance is 20, but the acknowledged requests result in 15",
+			want:   False,
+			good:   "n1 transfer 1 0 3 5\nn1 lose transfer 2 1 3 5\nfinal\nn1 read 0-5 3+5",
+		},
+		{
+			name:   "applied despite a definite error",
+			bad:    "n1 transfer 1 0 3 5\nn1 away transfer 2 1 3 5\nfinal\nn1 read 0-5 1-5 3+10",
+			reason: "account 1: its balance is 15, but the acknowledged requests result in 20",
+			want:   False,
+			good:   "n1 transfer 1 0 3 5\nn1 lose transfer 2 1 3 5\nfinal\nn1 read 0-5 1-5 3+10",
+		},
+		{
+			name:   "hold lost",
+			bad:    "n1 hold 1 0 3 5\nfinal\nn1 read",
+			reason: "account 0: its held amount is 0, but the acknowledged requests result in 5",
+			want:   False,
+			good:   "n1 hold 1 0 3 5\nfinal\nn1 read 0h5",
+		},
+		{
+			name:   "lost after a timeout and a successful retry",
+			bad:    "n1 lose transfer 1 0 3 5\nn2 transfer 1 0 3 5\nfinal\nn1 read\nn2 read",
+			reason: "the acknowledged requests result in 5",
+			want:   False,
+			good: "n1 lose transfer 1 0 3 5\nn1/2 read 0-5 3+5\nn2 transfer 1 0 3 5\nfinal\n" +
+				"n1 read 0-5 3+5\nn2 read 0-5 3+5",
+		},
+		{
+			name: "stale read",
+			bad:  "n1 transfer 1 0 3 5\nn2 read\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5",
+			reason: "the operations are not strictly serializable: " +
+				"at 0.011 s, n2 returned the balances 0:10 1:20",
+			want: False,
+			good: "n1 begin transfer 1 0 3 5\nn2 read\nn1 end transfer 1 0 3 5\nfinal\n" +
+				"n1 read 0-5 3+5\nn2 read 0-5 3+5",
+		},
+		{
+			name:   "a transfer appears and disappears",
+			bad:    "n1 lose transfer 1 0 3 5\nn2 read 0-5 3+5\nn2 read\nfinal\nn1 read\nn2 read",
+			reason: "serializable: at 0.021 s, n2 ",
+			want:   False,
+			good: "n1 lose transfer 1 0 3 5\nn2 read\nn2 read 0-5 3+5\nfinal\n" +
+				"n1/2 transfer 9 1 2 1\nn1 read 0-5 3+5 1-1 2+1\nn2 read 0-5 3+5 1-1 2+1",
+		},
+		{
+			name:   "rejected despite sufficient funds",
+			bad:    "n1 transfer 1 0 3 5\nn1 refuse transfer 2 0 3 5\nfinal\nn1 read 0-5 3+5",
+			reason: `at 0.011 s, n1 rejected the transfer {"id":"2"`,
+			want:   False,
+			good:   "n1 transfer 1 0 3 5\nn1 refuse transfer 2 0 3 6\nfinal\nn1 read 0-5 3+5",
+		},
+		{
+			name:   "accepted without funds",
+			bad:    "n1 transfer 1 0 3 11\nn1 transfer 2 3 0 11\nfinal\nn1 read",
+			reason: "at 0.001 s, n1 acknowledged the transfer",
+			want:   False,
+			good: "n1 begin transfer 1 0 3 11\nn2 transfer 2 3 0 11\nn1 end transfer 1 0 3 11\n" +
+				"final\nn1 read\nn2 read",
+		},
+		{
+			name:   "captured before it was held",
+			bad:    "n2 capture 2 1\nn1 hold 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5",
+			reason: "no order of",
+			want:   False,
+			good: "n1 begin hold 1 0 3 5\nn2 capture 2 1\nn1 end hold 1 0 3 5\nfinal\n" +
+				"n1 read 0-5 3+5\nn2 read 0-5 3+5",
+		},
+		{
+			name:   "capture of a rejected hold",
+			bad:    "n1 refuse hold 1 0 3 50\nn1 capture 2 1\nfinal\nn1 read 0-50 3+50",
+			reason: "overdrawn",
+			want:   False,
+			good:   "n1 refuse hold 1 0 3 50\nn1 refuse capture 2 1\nn1 hold 3 0 3 1\nfinal\nn1 read 0h1",
+		},
+		{
+			name: "refund rejected despite sufficient funds",
+			bad: "n1 hold 1 3 0 5\nn1 capture 2 1\nn1 transfer 3 0 3 10\nn1 refuse refund 4 1\n" +
+				"final\nn1 read 0-5 3+5",
+			reason: "rejected the refund",
+			want:   False,
+			good: "n1 hold 1 3 0 5\nn1 capture 2 1\nn1 transfer 3 0 3 12\nn1 refuse refund 4 1\n" +
+				"final\nn1 read 0-7 3+7",
+		},
+		{
+			name:   "nothing acknowledged",
+			bad:    "n1 refuse transfer 1 0 3 50\nfinal\nn1 read",
+			reason: "no transfer or hold was acknowledged",
+			want:   Unknown,
+			good:   "n1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5",
+		},
+		{
+			name:   "no final read",
+			bad:    "n1 transfer 1 0 3 5\nn1 read 0-5 3+5",
+			reason: "the run had no final read",
+			want:   Unknown,
+			good:   "n1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5",
+		},
+		{
+			name:   "final read timed out",
+			bad:    "n1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 lose read",
+			reason: "the final state of n2 is unknown",
+			want:   Unknown,
+			good:   "n1 transfer 1 0 3 5\nfinal\nn1 read 0-5 3+5\nn2 read 0-5 3+5",
+		},
+		{
+			name:   "the only transfer timed out",
+			bad:    "n1 lose transfer 1 0 3 5\nn1 read\nfinal\nn1 read",
+			reason: "no transfer succeeded in 1 attempt",
+			want:   False,
+			good: "n1 lose transfer 1 0 3 5\nn1/2 refuse void 2 7\nn1/2 transfer 3 1 2 1\nfinal\n" +
+				"n1/2 read 1-1 2+1",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			wantVerdict(t, bankScript(c.bad), Options{}, c.want, c.reason)
@@ -353,7 +462,8 @@ func TestSearchAgreesWithAllOrders(t *testing.T) {
 		}
 		for i := range workload.BankAccounts {
 			if want == searchValid && b.search(i, len(run.Ops)) != searchValid {
-				t.Fatalf("search(account %d) found no order, want one because all accounts together have one", i)
+				t.Fatalf("search(account %d) found no order, want one because all accounts together have one",
+					i)
 			}
 		}
 	})

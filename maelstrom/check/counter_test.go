@@ -25,24 +25,57 @@ func TestUpstreamCounter(t *testing.T) {
 		want       Verdict
 		fields     map[string]string
 	}{
-		{"empty", "wait 1", True, map[string]string{"acceptable": "[[0 0]]", "errors": "nil", "final-reads": "[]"}},
-		{"definite", "n1 add 2\nn1 add 3\nfinal\nn1 read 5\nn1 read 4", False,
-			map[string]string{
+		{
+			name:   "empty",
+			text:   "wait 1",
+			want:   True,
+			fields: map[string]string{"acceptable": "[[0 0]]", "errors": "nil", "final-reads": "[]"},
+		},
+		{
+			name: "definite",
+			text: "n1 add 2\nn1 add 3\nfinal\nn1 read 5\nn1 read 4",
+			want: False,
+			fields: map[string]string{
 				"acceptable": "[[5 5]]", "final-reads": "[5 4]", "errors": fmt.Sprintf(errorsFormat, 4),
-			}},
-		{"indefinite",
-			"n1 add 10\nn1 info add net-timeout 5\nn1 info add net-timeout -1\nn1 info add net-timeout -1\nfinal\nn1 read 11\nn1 read 15", False,
-			map[string]string{"acceptable": "[[8 10] [13 15]]", "final-reads": "[11 15]"}},
-		{"adjacent ranges are merged",
-			"n1 add 1\nn1 info add net-timeout 1\nn1 info add net-timeout 2\nfinal\nn1 read 2", True,
-			map[string]string{"acceptable": "[[1 4]]"}},
-		{"not final", "n1 add 1\nn1 read 100\nfinal\nn1 read 1", True,
-			map[string]string{"errors": "nil", "final-reads": "[1]"}},
-		{"no final read", "n1 add 1\nn1 read 0", True, map[string]string{"errors": "nil", "final-reads": "[]"}},
-		{"final read failed", "n1 add 1\nn1 read 1\nfinal\nn1 info read net-timeout", True,
-			map[string]string{"final-reads": "[]"}},
-		{"rejected add", "n1 add 1\nn1 info add abort 2\nfinal\nn1 read 3", True,
-			map[string]string{"acceptable": "[[1 1] [3 3]]"}},
+			},
+		},
+		{
+			name: "indefinite",
+			text: "n1 add 10\nn1 info add net-timeout 5\nn1 info add net-timeout -1\n" +
+				"n1 info add net-timeout -1\nfinal\nn1 read 11\nn1 read 15",
+			want:   False,
+			fields: map[string]string{"acceptable": "[[8 10] [13 15]]", "final-reads": "[11 15]"},
+		},
+		{
+			name:   "adjacent ranges are merged",
+			text:   "n1 add 1\nn1 info add net-timeout 1\nn1 info add net-timeout 2\nfinal\nn1 read 2",
+			want:   True,
+			fields: map[string]string{"acceptable": "[[1 4]]"},
+		},
+		{
+			name:   "not final",
+			text:   "n1 add 1\nn1 read 100\nfinal\nn1 read 1",
+			want:   True,
+			fields: map[string]string{"errors": "nil", "final-reads": "[1]"},
+		},
+		{
+			name:   "no final read",
+			text:   "n1 add 1\nn1 read 0",
+			want:   True,
+			fields: map[string]string{"errors": "nil", "final-reads": "[]"},
+		},
+		{
+			name:   "final read failed",
+			text:   "n1 add 1\nn1 read 1\nfinal\nn1 info read net-timeout",
+			want:   True,
+			fields: map[string]string{"final-reads": "[]"},
+		},
+		{
+			name:   "rejected add",
+			text:   "n1 add 1\nn1 info add abort 2\nfinal\nn1 read 3",
+			want:   True,
+			fields: map[string]string{"acceptable": "[[1 1] [3 3]]"},
+		},
 	} {
 		for _, workload := range []string{"pn-counter", "g-counter"} {
 			result := Check(parseScript(workload, c.text), Options{}).Fields.Get("workload").(edn.Map)
@@ -65,63 +98,157 @@ func TestCounterRules(t *testing.T) {
 		want           Verdict
 		good           string
 	}{
-		{"wrong sum", "g-counter", Options{}, "n1 add 2\nn2 add 3\nfinal\nn1 read 5\nn2 read 4",
-			"n2's final read at 0.041 s returned 4, but the acknowledged adds sum to 5.", False,
-			"n1 add 2\nn2 add 3\nfinal\nn1 read 5\nn2 read 5"},
-		{"wrong sum, some unknown", "pn-counter", Options{},
-			"n1 add 2\nn1 info add net-timeout -4\nfinal\nn1 read -1",
-			"returned -1, but the acknowledged adds sum to 2 (with the adds whose outcome is unknown, the sum can be -2 or 2)", False,
-			"n1 add 2\nn1 info add net-timeout -4\nfinal\nn1 read -2"},
-		{"a rejected add is applied", "pn-counter", Options{}, "n1 add 2\nn1 info add abort 4\nfinal\nn1 read 6",
-			"sum to 2 (adds that were rejected with a definite error must not be counted)", False,
-			"n1 add 2\nn1 info add crash 4\nfinal\nn1 read 6"},
-		{"disagreement", "g-counter", Options{}, "n1 add 2\nn1 info add net-timeout 4\nfinal\nn1 read 2\nn2 read 6",
-			"the final reads disagree: n1 returned 2 at 0.031 s, but n2 returned 6 at 0.041 s", False,
-			"n1 add 2\nn1 info add net-timeout 4\nfinal\nn1 read 6\nn2 read 6"},
-		{"sum too high", "g-counter", Options{},
-			"n1 add 2\nn1 begin add 4\nn2 read 7\nn1 end add 4\nfinal\nn1 read 6\nn2 read 6",
-			"n2's read at 0.021 s returned 7, but the adds sent until then can only sum to between 0 and 6", False,
-			"n1 add 2\nn1 begin add 4\nn2 read 6\nn1 end add 4\nfinal\nn1 read 6\nn2 read 6"},
-		{"a read includes a future add", "g-counter", Options{},
-			"n1 add 2\nn2 read 6\nn1 add 4\nfinal\nn1 read 6\nn2 read 6",
-			"returned 6, but the adds sent until then", False,
-			"n1 add 2\nn2 begin read\nn1 add 4\nn2 end read 6\nfinal\nn1 read 6\nn2 read 6"},
-		{"sum too low", "pn-counter", Options{}, "n1 add 3\nn1 add -2\nn2 read -3\nfinal\nn1 read 1\nn2 read 1",
-			"returned -3, but the adds sent until then can only sum to between -2 and 3", False,
-			"n1 add 3\nn1 add -2\nn2 read -2\nfinal\nn1 read 1\nn2 read 1"},
-		{"backwards", "g-counter", Options{}, "n1 add 3\nn2 read 3\nn2 read 0\nfinal\nn1 read 3\nn2 read 3",
-			"counter decreased: n2 returned 3 at 0.011 s and then 0 at 0.021 s to the same client (process 1)", False,
-			"n1 add 3\nn2 read 3\nn3 read 0\nfinal\nn1 read 3\nn2 read 3\nn3 read 3"},
-		{"stale", "g-counter", fresh, "n1 add 1\nn1 add 3\nwait 100\nn2 read 1\nfinal\nn1 read 4\nn2 read 4",
-			"n2's read at 0.131 s is stale: it returned 1, " +
-				"as if it missed the add of 3 that n1 acknowledged at 0.011 s, 0.119 s earlier", False,
-			"n1 add 1\nn1 add 3\nwait 100\nn2 read 4\nfinal\nn1 read 4\nn2 read 4"},
-		{"staler than allowed", "pn-counter", Options{Fresh: true, Staleness: 100 * time.Millisecond},
-			"n1 add -3\nwait 100\nn2 read 0\nfinal\nn1 read -3\nn2 read -3",
-			"by more than the allowed 0.1 s", False,
-			"n1 add -3\nwait 80\nn2 read 0\nfinal\nn1 read -3\nn2 read -3"},
-		{"final read timed out", "g-counter", Options{}, "n1 add 1\nfinal\nn1 read 1\nn3 info read net-timeout",
-			"the final state of n3 is unknown: its final read timed out", Unknown,
-			"n1 add 1\nfinal\nn1 read 1\nn3 read 1"},
-		{"final read rejected", "g-counter", Options{}, "n1 add 1\nfinal\nn1 read 1\nn3 info read crash",
-			"n3's final read failed at 0.031 s (crash), although no fault had occurred", False,
-			"n1 add 1\nfinal\nn1 read 1\nn3 read 1"},
-		{"final read rejected after a fault", "g-counter", Options{},
-			"nemesis kill [\"killed\",[\"n3\"]]\nn1 add 1\nfinal\nn1 read 1\nn3 info read crash",
-			"the final state of n3 is unknown: its final read failed", Unknown,
-			"n1 add 1\nfinal\nn1 read 1\nn3 read 1"},
-		{"no final read", "g-counter", Options{}, "n1 add 1\nn1 read 1",
-			"the run had no final read", Unknown, "n1 add 1\nfinal\nn1 read 1"},
-		{"no successful final read", "pn-counter", Options{},
-			"n1 add 1\nn1 read 1\nfinal\nn1 info read net-timeout", "its final read timed out", Unknown,
-			"n1 add 1\nn1 read 1\nfinal\nn1 read 1"},
-		{"nothing acknowledged", "g-counter", Options{NemesisAsked: true}, partition + "\nfinal\nn1 read 0",
-			"no add was acknowledged", Unknown, partition + "\nn1 add 1\nfinal\nn1 read 1"},
-		{"nothing added", "g-counter", Options{}, "n1 add 0\nfinal\nn1 read 0", "had a delta of 0",
-			Unknown, "n1 add 0\nn1 add 1\nfinal\nn1 read 1"},
-		{"a read returns a string", "g-counter", Options{}, "n1 add 1\nn1 read \"1\"\nfinal\nn1 read 1",
-			`n1's read at 0.011 s did not return an integer: it returned "1"`, False,
-			"n1 add 1\nn1 read 1\nfinal\nn1 read 1"},
+		{
+			name:     "wrong sum",
+			workload: "g-counter",
+			bad:      "n1 add 2\nn2 add 3\nfinal\nn1 read 5\nn2 read 4",
+			reason:   "n2's final read at 0.041 s returned 4, but the acknowledged adds sum to 5.",
+			want:     False,
+			good:     "n1 add 2\nn2 add 3\nfinal\nn1 read 5\nn2 read 5",
+		},
+		{
+			name:     "wrong sum, some unknown",
+			workload: "pn-counter",
+			bad:      "n1 add 2\nn1 info add net-timeout -4\nfinal\nn1 read -1",
+			reason: "returned -1, but the acknowledged adds sum to 2 (with the adds whose outcome " +
+				"is unknown, the sum can be -2 or 2)",
+			want: False,
+			good: "n1 add 2\nn1 info add net-timeout -4\nfinal\nn1 read -2",
+		},
+		{
+			name:     "a rejected add is applied",
+			workload: "pn-counter",
+			bad:      "n1 add 2\nn1 info add abort 4\nfinal\nn1 read 6",
+			reason:   "sum to 2 (adds that were rejected with a definite error must not be counted)",
+			want:     False,
+			good:     "n1 add 2\nn1 info add crash 4\nfinal\nn1 read 6",
+		},
+		{
+			name:     "disagreement",
+			workload: "g-counter",
+			bad:      "n1 add 2\nn1 info add net-timeout 4\nfinal\nn1 read 2\nn2 read 6",
+			reason:   "the final reads disagree: n1 returned 2 at 0.031 s, but n2 returned 6 at 0.041 s",
+			want:     False,
+			good:     "n1 add 2\nn1 info add net-timeout 4\nfinal\nn1 read 6\nn2 read 6",
+		},
+		{
+			name:     "sum too high",
+			workload: "g-counter",
+			bad:      "n1 add 2\nn1 begin add 4\nn2 read 7\nn1 end add 4\nfinal\nn1 read 6\nn2 read 6",
+			reason: "n2's read at 0.021 s returned 7, " +
+				"but the adds sent until then can only sum to between 0 and 6",
+			want: False,
+			good: "n1 add 2\nn1 begin add 4\nn2 read 6\nn1 end add 4\nfinal\nn1 read 6\nn2 read 6",
+		},
+		{
+			name:     "a read includes a future add",
+			workload: "g-counter",
+			bad:      "n1 add 2\nn2 read 6\nn1 add 4\nfinal\nn1 read 6\nn2 read 6",
+			reason:   "returned 6, but the adds sent until then",
+			want:     False,
+			good:     "n1 add 2\nn2 begin read\nn1 add 4\nn2 end read 6\nfinal\nn1 read 6\nn2 read 6",
+		},
+		{
+			name:     "sum too low",
+			workload: "pn-counter",
+			bad:      "n1 add 3\nn1 add -2\nn2 read -3\nfinal\nn1 read 1\nn2 read 1",
+			reason:   "returned -3, but the adds sent until then can only sum to between -2 and 3",
+			want:     False,
+			good:     "n1 add 3\nn1 add -2\nn2 read -2\nfinal\nn1 read 1\nn2 read 1",
+		},
+		{
+			name:     "backwards",
+			workload: "g-counter",
+			bad:      "n1 add 3\nn2 read 3\nn2 read 0\nfinal\nn1 read 3\nn2 read 3",
+			reason: "counter decreased: n2 returned 3 at 0.011 s and then 0 at 0.021 s to the same " +
+				"client (process 1)",
+			want: False,
+			good: "n1 add 3\nn2 read 3\nn3 read 0\nfinal\nn1 read 3\nn2 read 3\nn3 read 3",
+		},
+		{
+			name:     "stale",
+			workload: "g-counter",
+			options:  fresh,
+			bad:      "n1 add 1\nn1 add 3\nwait 100\nn2 read 1\nfinal\nn1 read 4\nn2 read 4",
+			reason: "n2's read at 0.131 s is stale: it returned 1, " +
+				"as if it missed the add of 3 that n1 acknowledged at 0.011 s, 0.119 s earlier",
+			want: False,
+			good: "n1 add 1\nn1 add 3\nwait 100\nn2 read 4\nfinal\nn1 read 4\nn2 read 4",
+		},
+		{
+			name:     "staler than allowed",
+			workload: "pn-counter",
+			options:  Options{Fresh: true, Staleness: 100 * time.Millisecond},
+			bad:      "n1 add -3\nwait 100\nn2 read 0\nfinal\nn1 read -3\nn2 read -3",
+			reason:   "by more than the allowed 0.1 s",
+			want:     False,
+			good:     "n1 add -3\nwait 80\nn2 read 0\nfinal\nn1 read -3\nn2 read -3",
+		},
+		{
+			name:     "final read timed out",
+			workload: "g-counter",
+			bad:      "n1 add 1\nfinal\nn1 read 1\nn3 info read net-timeout",
+			reason:   "the final state of n3 is unknown: its final read timed out",
+			want:     Unknown,
+			good:     "n1 add 1\nfinal\nn1 read 1\nn3 read 1",
+		},
+		{
+			name:     "final read rejected",
+			workload: "g-counter",
+			bad:      "n1 add 1\nfinal\nn1 read 1\nn3 info read crash",
+			reason:   "n3's final read failed at 0.031 s (crash), although no fault had occurred",
+			want:     False,
+			good:     "n1 add 1\nfinal\nn1 read 1\nn3 read 1",
+		},
+		{
+			name:     "final read rejected after a fault",
+			workload: "g-counter",
+			bad:      "nemesis kill [\"killed\",[\"n3\"]]\nn1 add 1\nfinal\nn1 read 1\nn3 info read crash",
+			reason:   "the final state of n3 is unknown: its final read failed",
+			want:     Unknown,
+			good:     "n1 add 1\nfinal\nn1 read 1\nn3 read 1",
+		},
+		{
+			name:     "no final read",
+			workload: "g-counter",
+			bad:      "n1 add 1\nn1 read 1",
+			reason:   "the run had no final read",
+			want:     Unknown,
+			good:     "n1 add 1\nfinal\nn1 read 1",
+		},
+		{
+			name:     "no successful final read",
+			workload: "pn-counter",
+			bad:      "n1 add 1\nn1 read 1\nfinal\nn1 info read net-timeout",
+			reason:   "its final read timed out",
+			want:     Unknown,
+			good:     "n1 add 1\nn1 read 1\nfinal\nn1 read 1",
+		},
+		{
+			name:     "nothing acknowledged",
+			workload: "g-counter",
+			options:  Options{NemesisAsked: true},
+			bad:      partition + "\nfinal\nn1 read 0",
+			reason:   "no add was acknowledged",
+			want:     Unknown,
+			good:     partition + "\nn1 add 1\nfinal\nn1 read 1",
+		},
+		{
+			name:     "nothing added",
+			workload: "g-counter",
+			bad:      "n1 add 0\nfinal\nn1 read 0",
+			reason:   "had a delta of 0",
+			want:     Unknown,
+			good:     "n1 add 0\nn1 add 1\nfinal\nn1 read 1",
+		},
+		{
+			name:     "a read returns a string",
+			workload: "g-counter",
+			bad:      "n1 add 1\nn1 read \"1\"\nfinal\nn1 read 1",
+			reason:   `n1's read at 0.011 s did not return an integer: it returned "1"`,
+			want:     False,
+			good:     "n1 add 1\nn1 read 1\nfinal\nn1 read 1",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			wantVerdict(t, parseScript(c.workload, c.bad), c.options, c.want, c.reason)
@@ -171,7 +298,8 @@ func TestCounterSummary(t *testing.T) {
 		r := Check(run, Options{Compat: c.compat})
 		if r.Valid != c.valid || r.Outcomes != c.outcomes || r.Counter.Expected != c.expected ||
 			!slices.Equal(r.Counter.FinalReads, []int64{3}) {
-			t.Errorf("Check: Valid = %v, Outcomes = %+v, Counter = %+v; want %+v and a final read of 3", r.Valid, r.Outcomes, r.Counter, c)
+			t.Errorf("Check: Valid = %v, Outcomes = %+v, Counter = %+v; want %+v and a final read of 3",
+				r.Valid, r.Outcomes, r.Counter, c)
 		}
 	}
 }
@@ -221,7 +349,8 @@ func TestLinearizableCounterIsValid(t *testing.T) {
 		})
 		run.Ops[i].Value = fmt.Append(nil, parseDelta(run.Ops[i].Value)+1000)
 		if results := Check(run, Options{}); results.Strict != False || results.Upstream != False {
-			t.Fatalf("seed %d, one final read too high: Check: Strict = %v, Upstream = %v, want both false", seed, results.Strict, results.Upstream)
+			t.Fatalf("seed %d, one final read too high: Check: Strict = %v, Upstream = %v, want both false",
+				seed, results.Strict, results.Upstream)
 		}
 	}
 }

@@ -95,65 +95,170 @@ func TestKafkaRules(t *testing.T) {
 		upstream          string
 		good              string
 	}{
-		{"two messages at one offset", "n1 send 9 17 0\nn2 send 9 18 0\nfinal\nn1 poll 9 0=17\nn2 poll 9 0=18",
-			"offset 0 of key 9 holds two different messages: 17 and 18. n1 acknowledged 17 at 0.001 s, and n2 acknowledged 18 at 0.011 s.", False, "[:inconsistent-offsets]",
-			"n1 send 9 17 0\nn2 send 9 18 1\nfinal\nn1 poll 9 0=17 1=18\nn2 poll 9 0=17 1=18"},
-		{"one message at two offsets", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17 1=17",
-			"message 17 is stored 2 times in key 9: n1 acknowledged it with offset 0 at 0.001 s, and n1 returned it with offset 1 in a poll at 0.021 s",
-			False, "[:duplicate :int-nonmonotonic-poll]",
-			"n1 send 9 17 0\nn1 send 10 17 1\nfinal\nn1 poll 9 0=17 10 1=17"},
-		{"a message that was never sent", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17 1=18",
-			"n1's poll at 0.021 s returned message 18 (offset 1 of key 9), which no client had sent", False,
-			"unknown", "n1 send 9 17 0\nn1 lose send 9 18\nfinal\nn1/2 poll 9 0=17 1=18"},
-		{"polled before it was sent", "n1 poll 9 0=17\nn1 send 9 17 0\nfinal\nn1 poll 9 0=17",
-			"which no client had sent", False, "[:G1c-realtime :nonmonotonic-poll]",
-			"n1 begin send 9 17\nn2 poll 9 0=17\nn1 end send 9 17 0\nfinal\nn1 poll 9 0=17\nn2/2 poll 9 0=17"},
-		{"a rejected message is stored", "n1 send 9 16 0\nn1 refuse send 9 17\nfinal\nn1 poll 9 0=16 1=17",
-			"returned message 17 (offset 1 of key 9), but its send failed at 0.011 s (abort)",
-			False, "[:G1a]",
-			"n1 send 9 16 0\nn1 refuse send 9 17\nfinal\nn1 poll 9 0=16"},
-		{"lost before a polled message", "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 1=18",
-			"n1 acknowledged message 17 (offset 0 of key 9) at 0.001 s, but no poll ever returned it, although n1's poll at 0.031 s returned the later offset 1", False, "[:lost-write :unseen]",
-			"n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 0=17 1=18"},
-		{"never polled", "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 0=17",
-			"n1 acknowledged message 18 (offset 1 of key 9) at 0.011 s, but no poll ever returned it.", False,
-			"[:unseen]", "n1 send 9 17 0\nn1 lose send 9 18\nfinal\nn1/2 poll 9 0=17"},
-		{"only empty lists", "n1 send 9 17 0\nn1 poll 9\nfinal\nn1 poll 9", "all 2 polls were empty",
-			False, "unknown", "n1 send 9 17 0\nn1 poll 9\nfinal\nn1 poll 9 0=17"},
-		{"not on every node", "n1 send 9 17 0\nn1 send 9 18 3\nfinal\nn1 poll 9 0=17 3=18\nn2 poll 9 0=17",
-			"n2's final polls are incomplete: they are missing message 18 (offset 3 of key 9), which other polls returned", False,
-			"[]", "n1 send 9 17 0\nn1 send 9 18 3\nfinal\nn1 poll 9 0=17 3=18\nn2 poll 9 0=17\nn2 poll 9 3=18"},
-		{"polled twice",
-			"n1 send 9 17 0\nn1 send 9 18 1\nn1 poll 9 0=17 1=18\nn1 poll 9 1=18\nfinal\nn1/2 poll 9 0=17 1=18",
-			"n1 repeated or reordered messages in key 9: in the polls at 0.021 s and 0.031 s, the same client (process 0) received offset 1 and then offset 1", False, "[:nonmonotonic-poll]",
-			"n1 send 9 17 0\nn1 send 9 18 1\nn1 poll 9 0=17 1=18\nn1 assign 10\nn1 assign 9\nn1 poll 9 1=18\nfinal\nn1/2 poll 9 0=17 1=18"},
-		{"polled twice after a repeated assign",
-			"n1 send 9 17 0\nn1 poll 9 0=17\nn1 assign 9 10\nn1 poll 9 0=17\nfinal\nn1/2 poll 9 0=17",
-			"n1 repeated or reordered", False,
-			"[:nonmonotonic-poll]",
-			"n1 send 9 17 0\nn1 poll 9 0=17\nn1 assign 9 10\nn1 poll\nfinal\nn1/2 poll 9 0=17"},
-		{"backwards", "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 1=18 0=17",
-			"in the poll at 0.031 s, the same client (process 0) received offset 1 and then offset 0", False,
-			"[:int-nonmonotonic-poll]", "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 0=17 1=18"},
-		{"skipped",
-			"n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nn1 poll 9 0=17\nn1 poll 9 6=19\nfinal\nn1/2 poll 9 0=17 4=18 6=19",
-			"n1 skipped message 18 in key 9: in the polls at 0.031 s and 0.041 s, the same client (process 0) received offset 0 and then offset 6", False, "[:poll-skip]",
-			"n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nn1 poll 9 0=17\nn1 poll 9 4=18 6=19\nfinal\nn1/2 poll 9 0=17 4=18 6=19"},
-		{"skipped within one poll",
-			"n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nn1 poll 9 0=17 6=19\nfinal\nn1/2 poll 9 0=17 4=18 6=19",
-			"n1 skipped message 18 in key 9: in the poll at 0.031 s", False, "[:int-poll-skip]",
-			"n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nfinal\nn1/2 poll 9 0=17 4=18 6=19"},
-		{"sends stored out of order", "n1 send 9 17 1\nn1 send 9 18 0\nfinal\nn1 poll 9 0=18 1=17",
-			"process 0 sent 17 at 0.001 s and then 18 at 0.011 s, but they got offsets 1 and 0",
-			False, "[:nonmonotonic-send]",
-			"n1 send 9 17 1\nn2 send 9 18 0\nfinal\nn1 poll 9 0=18 1=17\nn2 poll 9 0=18 1=17"},
-		{"no final poll", "n1 send 9 17 0\nn1 poll 9 0=17", "the run had no final poll", Unknown,
-			"[]", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17"},
-		{"final poll timed out", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17\nn2 lose poll",
-			"the final state of n2 is unknown: its final poll timed out at 0.031 s", Unknown, "[]",
-			"n1 send 9 17 0\nfinal\nn1 poll 9 0=17\nn2 lose poll\nn2/2 poll 9 0=17"},
-		{"polls without any key", "n1 refuse send 9 17\nn2 send 9 18 0\nn1 poll\nfinal\nn1 poll",
-			"all 2 polls were empty", False, "[:unseen]", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17"},
+		{
+			name: "two messages at one offset",
+			bad:  "n1 send 9 17 0\nn2 send 9 18 0\nfinal\nn1 poll 9 0=17\nn2 poll 9 0=18",
+			reason: "offset 0 of key 9 holds two different messages: " +
+				"17 and 18. n1 acknowledged 17 at 0.001 s, and n2 acknowledged 18 at 0.011 s.",
+			want:     False,
+			upstream: "[:inconsistent-offsets]",
+			good:     "n1 send 9 17 0\nn2 send 9 18 1\nfinal\nn1 poll 9 0=17 1=18\nn2 poll 9 0=17 1=18",
+		},
+		{
+			name: "one message at two offsets",
+			bad:  "n1 send 9 17 0\nfinal\nn1 poll 9 0=17 1=17",
+			reason: "message 17 is stored 2 times in key 9: " +
+				"n1 acknowledged it with offset 0 at 0.001 s, " +
+				"and n1 returned it with offset 1 in a poll at 0.021 s",
+			want:     False,
+			upstream: "[:duplicate :int-nonmonotonic-poll]",
+			good:     "n1 send 9 17 0\nn1 send 10 17 1\nfinal\nn1 poll 9 0=17 10 1=17",
+		},
+		{
+			name:     "a message that was never sent",
+			bad:      "n1 send 9 17 0\nfinal\nn1 poll 9 0=17 1=18",
+			reason:   "n1's poll at 0.021 s returned message 18 (offset 1 of key 9), which no client had sent",
+			want:     False,
+			upstream: "unknown",
+			good:     "n1 send 9 17 0\nn1 lose send 9 18\nfinal\nn1/2 poll 9 0=17 1=18",
+		},
+		{
+			name:     "polled before it was sent",
+			bad:      "n1 poll 9 0=17\nn1 send 9 17 0\nfinal\nn1 poll 9 0=17",
+			reason:   "which no client had sent",
+			want:     False,
+			upstream: "[:G1c-realtime :nonmonotonic-poll]",
+			good: "n1 begin send 9 17\nn2 poll 9 0=17\nn1 end send 9 17 0\nfinal\n" +
+				"n1 poll 9 0=17\nn2/2 poll 9 0=17",
+		},
+		{
+			name:     "a rejected message is stored",
+			bad:      "n1 send 9 16 0\nn1 refuse send 9 17\nfinal\nn1 poll 9 0=16 1=17",
+			reason:   "returned message 17 (offset 1 of key 9), but its send failed at 0.011 s (abort)",
+			want:     False,
+			upstream: "[:G1a]",
+			good:     "n1 send 9 16 0\nn1 refuse send 9 17\nfinal\nn1 poll 9 0=16",
+		},
+		{
+			name: "lost before a polled message",
+			bad:  "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 1=18",
+			reason: "n1 acknowledged message 17 (offset 0 of key 9) at 0.001 s, " +
+				"but no poll ever returned it, " +
+				"although n1's poll at 0.031 s returned the later offset 1",
+			want:     False,
+			upstream: "[:lost-write :unseen]",
+			good:     "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 0=17 1=18",
+		},
+		{
+			name: "never polled",
+			bad:  "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 0=17",
+			reason: "n1 acknowledged message 18 (offset 1 of key 9) at 0.011 s, " +
+				"but no poll ever returned it.",
+			want:     False,
+			upstream: "[:unseen]",
+			good:     "n1 send 9 17 0\nn1 lose send 9 18\nfinal\nn1/2 poll 9 0=17",
+		},
+		{
+			name:     "only empty lists",
+			bad:      "n1 send 9 17 0\nn1 poll 9\nfinal\nn1 poll 9",
+			reason:   "all 2 polls were empty",
+			want:     False,
+			upstream: "unknown",
+			good:     "n1 send 9 17 0\nn1 poll 9\nfinal\nn1 poll 9 0=17",
+		},
+		{
+			name: "not on every node",
+			bad:  "n1 send 9 17 0\nn1 send 9 18 3\nfinal\nn1 poll 9 0=17 3=18\nn2 poll 9 0=17",
+			reason: "n2's final polls are incomplete: " +
+				"they are missing message 18 (offset 3 of key 9), which other polls returned",
+			want:     False,
+			upstream: "[]",
+			good: "n1 send 9 17 0\nn1 send 9 18 3\nfinal\nn1 poll 9 0=17 3=18\nn2 poll 9 0=17\n" +
+				"n2 poll 9 3=18",
+		},
+		{
+			name: "polled twice",
+			bad: "n1 send 9 17 0\nn1 send 9 18 1\nn1 poll 9 0=17 1=18\nn1 poll 9 1=18\nfinal\n" +
+				"n1/2 poll 9 0=17 1=18",
+			reason: "n1 repeated or reordered messages in key 9: " +
+				"in the polls at 0.021 s and 0.031 s, " +
+				"the same client (process 0) received offset 1 and then offset 1",
+			want:     False,
+			upstream: "[:nonmonotonic-poll]",
+			good: "n1 send 9 17 0\nn1 send 9 18 1\nn1 poll 9 0=17 1=18\nn1 assign 10\n" +
+				"n1 assign 9\nn1 poll 9 1=18\nfinal\nn1/2 poll 9 0=17 1=18",
+		},
+		{
+			name: "polled twice after a repeated assign",
+			bad: "n1 send 9 17 0\nn1 poll 9 0=17\nn1 assign 9 10\nn1 poll 9 0=17\nfinal\n" +
+				"n1/2 poll 9 0=17",
+			reason:   "n1 repeated or reordered",
+			want:     False,
+			upstream: "[:nonmonotonic-poll]",
+			good:     "n1 send 9 17 0\nn1 poll 9 0=17\nn1 assign 9 10\nn1 poll\nfinal\nn1/2 poll 9 0=17",
+		},
+		{
+			name: "backwards",
+			bad:  "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 1=18 0=17",
+			reason: "in the poll at 0.031 s, the same client (process 0) received offset 1 and " +
+				"then offset 0",
+			want:     False,
+			upstream: "[:int-nonmonotonic-poll]",
+			good:     "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 0=17 1=18",
+		},
+		{
+			name: "skipped",
+			bad: "n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nn1 poll 9 0=17\n" +
+				"n1 poll 9 6=19\nfinal\nn1/2 poll 9 0=17 4=18 6=19",
+			reason: "n1 skipped message 18 in key 9: " +
+				"in the polls at 0.031 s and 0.041 s, " +
+				"the same client (process 0) received offset 0 and then offset 6",
+			want:     False,
+			upstream: "[:poll-skip]",
+			good: "n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nn1 poll 9 0=17\n" +
+				"n1 poll 9 4=18 6=19\nfinal\nn1/2 poll 9 0=17 4=18 6=19",
+		},
+		{
+			name: "skipped within one poll",
+			bad: "n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nn1 poll 9 0=17 6=19\nfinal\n" +
+				"n1/2 poll 9 0=17 4=18 6=19",
+			reason:   "n1 skipped message 18 in key 9: in the poll at 0.031 s",
+			want:     False,
+			upstream: "[:int-poll-skip]",
+			good:     "n1 send 9 17 0\nn1 send 9 18 4\nn1 send 9 19 6\nfinal\nn1/2 poll 9 0=17 4=18 6=19",
+		},
+		{
+			name:     "sends stored out of order",
+			bad:      "n1 send 9 17 1\nn1 send 9 18 0\nfinal\nn1 poll 9 0=18 1=17",
+			reason:   "process 0 sent 17 at 0.001 s and then 18 at 0.011 s, but they got offsets 1 and 0",
+			want:     False,
+			upstream: "[:nonmonotonic-send]",
+			good:     "n1 send 9 17 1\nn2 send 9 18 0\nfinal\nn1 poll 9 0=18 1=17\nn2 poll 9 0=18 1=17",
+		},
+		{
+			name:     "no final poll",
+			bad:      "n1 send 9 17 0\nn1 poll 9 0=17",
+			reason:   "the run had no final poll",
+			want:     Unknown,
+			upstream: "[]",
+			good:     "n1 send 9 17 0\nfinal\nn1 poll 9 0=17",
+		},
+		{
+			name:     "final poll timed out",
+			bad:      "n1 send 9 17 0\nfinal\nn1 poll 9 0=17\nn2 lose poll",
+			reason:   "the final state of n2 is unknown: its final poll timed out at 0.031 s",
+			want:     Unknown,
+			upstream: "[]",
+			good:     "n1 send 9 17 0\nfinal\nn1 poll 9 0=17\nn2 lose poll\nn2/2 poll 9 0=17",
+		},
+		{
+			name:     "polls without any key",
+			bad:      "n1 refuse send 9 17\nn2 send 9 18 0\nn1 poll\nfinal\nn1 poll",
+			reason:   "all 2 polls were empty",
+			want:     False,
+			upstream: "[:unseen]",
+			good:     "n1 send 9 17 0\nfinal\nn1 poll 9 0=17",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := wantVerdict(t, kafkaScript(c.bad), Options{}, c.want, c.reason)
@@ -175,15 +280,25 @@ func TestInvalidKafkaLogIsDrawn(t *testing.T) {
 		name, script string
 		want         []string // the texts in the drawing, or nil for no drawing
 	}{
-		{"a valid log", "n1 send 9 17 0\nfinal\nn1 poll 9 0=17", nil},
-		{"a lost message", "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 1=18",
-			[]string{"0", "1", "offset", "0.001 s n1's send", "17", "0.031 s n1's poll", "18"}},
-		{"only the invalid key is drawn",
-			"n1 send 8 16 0\nn1 send 9 17 0\nn2 send 9 18 0\nfinal\nn1 poll 8 0=16 9 0=17\nn2 poll 8 0=16 9 0=18", []string{"0", "offset",
+		{name: "a valid log", script: "n1 send 9 17 0\nfinal\nn1 poll 9 0=17", want: nil},
+		{
+			name:   "a lost message",
+			script: "n1 send 9 17 0\nn1 send 9 18 1\nfinal\nn1 poll 9 1=18",
+			want:   []string{"0", "1", "offset", "0.001 s n1's send", "17", "0.031 s n1's poll", "18"},
+		},
+		{
+			name: "only the invalid key is drawn",
+			script: "n1 send 8 16 0\nn1 send 9 17 0\nn2 send 9 18 0\nfinal\nn1 poll 8 0=16 9 0=17\n" +
+				"n2 poll 8 0=16 9 0=18",
+			want: []string{"0", "offset",
 				"0.011 s n1's send", "17", "0.021 s n2's send", "18", "0.041 s n1's poll", "17",
-				"0.051 s n2's poll", "18"}},
-		{"a key that is too long for a file name",
-			"n1 send 9 17 0\nfinal\nn1 poll 9 0=17 " + strings.Repeat("/", 99) + " 0=17 1=17", nil},
+				"0.051 s n2's poll", "18"},
+		},
+		{
+			name:   "a key that is too long for a file name",
+			script: "n1 send 9 17 0\nfinal\nn1 poll 9 0=17 " + strings.Repeat("/", 99) + " 0=17 1=17",
+			want:   nil,
+		},
 	} {
 		attachments := Check(kafkaScript(c.script), Options{}).Attachments
 		var got []string

@@ -21,30 +21,58 @@ import (
 // cas.
 func TestLinKVRules(t *testing.T) {
 	for _, c := range []struct{ name, bad, reason, good string }{
-		{"stale read", "n1 write [0,1]\nn1 write [0,2]\nn2 read [0,1]",
-			"key 0 is not linearizable: n2's read at 0.021 s returned 1, but after the earlier replies the value could only be 2",
-			"n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,1]\nn1 end write [0,2]"},
-		{"a later read returns an older value",
-			"n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,2]\nn3 read [0,1]\nn1 end write [0,2]",
-			"n3's read at 0.031 s returned 1, ",
-			"n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,1]\nn3 read [0,2]\nn1 end write [0,2]"},
-		{"null after a write", "n1 write [0,1]\nn2 read [0,null]",
-			"returned null, but after the earlier replies the value could only be 1",
-			"n2 read [0,null]\nn1 write [0,1]\nn2 read [0,1]"},
-		{"never written", "n1 write [0,1]\nn2 read [0,3]", "returned 3, ",
-			"n1 write [0,1]\nn2 info write net-timeout [0,3]\nn2 read [0,3]"},
-		{"wrong cas", "n1 write [0,1]\nn2 cas [0,[2,3]]\nn1 read [0,3]",
-			"n2's cas from 2 to 3 at 0.011 s succeeded, but after the earlier replies the value could only be 1",
-			"n1 write [0,1]\nn2 cas [0,[1,3]]\nn1 read [0,3]"},
-		{"a failed write is visible", "n1 write [0,1]\nn2 fail write abort [0,3]\nn1 read [0,3]", "returned 3, ",
-			"n1 write [0,1]\nn2 fail write abort [0,3]\nn1 read [0,1]"},
-		{"an unknown write takes effect twice",
-			"n1 info write crash [0,2]\nn1 write [0,1]\nn1 read [0,2]\nn1 write [0,3]\nn1 read [0,2]",
-			"n1's read at 0.041 s",
-			"n1 info write crash [0,2]\nn1 write [0,1]\nn1 read [0,1]\nn1 write [0,3]\nn1 read [0,2]"},
-		{"two possible values", "n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,3]\nn1 end write [0,2]",
-			"could only be 1 or 2",
-			"n1 write [0,1]\nn1 write [1,2]\nn2 read [1,2]\nn2 read [0,1]"},
+		{
+			name: "stale read",
+			bad:  "n1 write [0,1]\nn1 write [0,2]\nn2 read [0,1]",
+			reason: "key 0 is not linearizable: n2's read at 0.021 s returned 1, " +
+				"but after the earlier replies the value could only be 2",
+			good: "n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,1]\nn1 end write [0,2]",
+		},
+		{
+			name:   "a later read returns an older value",
+			bad:    "n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,2]\nn3 read [0,1]\nn1 end write [0,2]",
+			reason: "n3's read at 0.031 s returned 1, ",
+			good:   "n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,1]\nn3 read [0,2]\nn1 end write [0,2]",
+		},
+		{
+			name:   "null after a write",
+			bad:    "n1 write [0,1]\nn2 read [0,null]",
+			reason: "returned null, but after the earlier replies the value could only be 1",
+			good:   "n2 read [0,null]\nn1 write [0,1]\nn2 read [0,1]",
+		},
+		{
+			name:   "never written",
+			bad:    "n1 write [0,1]\nn2 read [0,3]",
+			reason: "returned 3, ",
+			good:   "n1 write [0,1]\nn2 info write net-timeout [0,3]\nn2 read [0,3]",
+		},
+		{
+			name: "wrong cas",
+			bad:  "n1 write [0,1]\nn2 cas [0,[2,3]]\nn1 read [0,3]",
+			reason: "n2's cas from 2 to 3 at 0.011 s succeeded, " +
+				"but after the earlier replies the value could only be 1",
+			good: "n1 write [0,1]\nn2 cas [0,[1,3]]\nn1 read [0,3]",
+		},
+		{
+			name:   "a failed write is visible",
+			bad:    "n1 write [0,1]\nn2 fail write abort [0,3]\nn1 read [0,3]",
+			reason: "returned 3, ",
+			good:   "n1 write [0,1]\nn2 fail write abort [0,3]\nn1 read [0,1]",
+		},
+		{
+			name: "an unknown write takes effect twice",
+			bad: "n1 info write crash [0,2]\nn1 write [0,1]\nn1 read [0,2]\nn1 write [0,3]\n" +
+				"n1 read [0,2]",
+			reason: "n1's read at 0.041 s",
+			good: "n1 info write crash [0,2]\nn1 write [0,1]\nn1 read [0,1]\nn1 write [0,3]\n" +
+				"n1 read [0,2]",
+		},
+		{
+			name:   "two possible values",
+			bad:    "n1 write [0,1]\nn1 begin write [0,2]\nn2 read [0,3]\nn1 end write [0,2]",
+			reason: "could only be 1 or 2",
+			good:   "n1 write [0,1]\nn1 write [1,2]\nn2 read [1,2]\nn2 read [0,1]",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			wantVerdict(t, parseScript("lin-kv", c.bad), Options{}, False, c.reason)
@@ -96,7 +124,8 @@ func TestUpstreamLinKV(t *testing.T) {
 	for _, e := range r.Attachments {
 		names = append(names, e.Name)
 		if !bytes.HasPrefix(e.Content, []byte("<!doctype html>")) || !bytes.Contains(e.Content, []byte("read ")) {
-			t.Errorf("attachment %s starts with %.100s, want an HTML page that shows a read", e.Name, e.Content)
+			t.Errorf("attachment %s starts with %.100s, want an HTML page that shows a read",
+				e.Name, e.Content)
 		}
 	}
 	if diff := cmp.Diff([]string{"independent/1/linear.html", "independent/2/linear.html"}, names); diff != "" {
@@ -232,7 +261,8 @@ func TestLinearAgreesWithAllOrders(t *testing.T) {
 		}
 	}
 	if tally[searchValid] < seeds/4 || tally[searchInvalid] < seeds/10 {
-		t.Errorf("generated %d valid and %d invalid histories, want at least a quarter and a tenth of all", tally[searchValid], tally[searchInvalid])
+		t.Errorf("generated %d valid and %d invalid histories, want at least a quarter and a tenth of all",
+			tally[searchValid], tally[searchInvalid])
 	}
 }
 
@@ -265,11 +295,13 @@ func TestLinearAgreesWithPorcupine(t *testing.T) {
 		}
 		initialWrite := &access{kind: accessWrite, to: value, invoked: -2, done: -1}
 		if got, _ := firstNonlinearizable(append(recent, initialWrite)); got != culprit {
-			t.Fatalf("seed %d: recentAccesses returned\n%s\nwant accesses with the same culprit as\n%s", seed, formatAccesses(recent), formatAccesses(accesses))
+			t.Fatalf("seed %d: recentAccesses returned\n%s\nwant accesses with the same culprit as\n%s",
+				seed, formatAccesses(recent), formatAccesses(accesses))
 		}
 	}
 	if tally[searchValid] < seeds/4 || tally[searchInvalid] < seeds/10 || shortened < seeds/100 {
-		t.Errorf("generated %d valid and %d invalid histories, and halved %d of them; want more of each", tally[searchValid], tally[searchInvalid], shortened)
+		t.Errorf("generated %d valid and %d invalid histories, and halved %d of them; want more of each",
+			tally[searchValid], tally[searchInvalid], shortened)
 	}
 }
 

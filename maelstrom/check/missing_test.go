@@ -14,23 +14,60 @@ func TestResultsListMissingValues(t *testing.T) {
 		name, workload, script string
 		want                   []Missing
 	}{
-		{"nothing is missing", "broadcast", "n1 broadcast 7\nfinal\nn1 read [7]\nn2 read [7]", nil},
-		{"one node lacks one value", "broadcast",
-			"n1 broadcast 7\nn1 broadcast 8\nfinal\nn1 read [7,8]\nn2 read [7]", []Missing{{"n2", value("8"), 7}}},
-		{"an element of a set", "g-set", "n1 add 7\nfinal\nn1 read [7]\nn2 read []",
-			[]Missing{{"n2", value("7"), 5}}},
-		{"lost before the end", "g-set", "n1 add 7\nn2 read []", []Missing{{"n2", value("7"), 3}}},
-		{"one node lacks an unacknowledged value", "broadcast",
-			"n1 info broadcast net-timeout 7\nfinal\nn1 read [7]\nn2 read []",
-			[]Missing{{"n2", value("7"), 5}}},
-		{"two nodes lack an unacknowledged value", "broadcast",
-			"n1 info broadcast net-timeout 7\nfinal\nn1 read [7]\nn2 read []\nn3 read []",
-			[]Missing{{"n2", value("7"), 5}, {"n3", value("7"), 7}}},
-		{"sum too low", "g-counter", "n1 add 3\nn1 add 4\nfinal\nn1 read 7\nn2 read 4",
-			[]Missing{{"n2", value("3"), 7}}},
-		{"sum too high", "pn-counter", "n1 add 3\nn1 add -4\nfinal\nn2 read 3", []Missing{{"n2", value("-4"), 5}}},
-		{"the nearest of several sums", "g-counter",
-			"n1 add 3\nn1 info add net-timeout 5\nfinal\nn2 read 6", []Missing{{"n2", value("2"), 5}}},
+		{
+			name:     "nothing is missing",
+			workload: "broadcast",
+			script:   "n1 broadcast 7\nfinal\nn1 read [7]\nn2 read [7]",
+			want:     nil,
+		},
+		{
+			name:     "one node lacks one value",
+			workload: "broadcast",
+			script:   "n1 broadcast 7\nn1 broadcast 8\nfinal\nn1 read [7,8]\nn2 read [7]",
+			want:     []Missing{{"n2", value("8"), 7}},
+		},
+		{
+			name:     "an element of a set",
+			workload: "g-set",
+			script:   "n1 add 7\nfinal\nn1 read [7]\nn2 read []",
+			want:     []Missing{{"n2", value("7"), 5}},
+		},
+		{
+			name:     "lost before the end",
+			workload: "g-set",
+			script:   "n1 add 7\nn2 read []",
+			want:     []Missing{{"n2", value("7"), 3}},
+		},
+		{
+			name:     "one node lacks an unacknowledged value",
+			workload: "broadcast",
+			script:   "n1 info broadcast net-timeout 7\nfinal\nn1 read [7]\nn2 read []",
+			want:     []Missing{{"n2", value("7"), 5}},
+		},
+		{
+			name:     "two nodes lack an unacknowledged value",
+			workload: "broadcast",
+			script:   "n1 info broadcast net-timeout 7\nfinal\nn1 read [7]\nn2 read []\nn3 read []",
+			want:     []Missing{{"n2", value("7"), 5}, {"n3", value("7"), 7}},
+		},
+		{
+			name:     "sum too low",
+			workload: "g-counter",
+			script:   "n1 add 3\nn1 add 4\nfinal\nn1 read 7\nn2 read 4",
+			want:     []Missing{{"n2", value("3"), 7}},
+		},
+		{
+			name:     "sum too high",
+			workload: "pn-counter",
+			script:   "n1 add 3\nn1 add -4\nfinal\nn2 read 3",
+			want:     []Missing{{"n2", value("-4"), 5}},
+		},
+		{
+			name:     "the nearest of several sums",
+			workload: "g-counter",
+			script:   "n1 add 3\nn1 info add net-timeout 5\nfinal\nn2 read 6",
+			want:     []Missing{{"n2", value("2"), 5}},
+		},
 	} {
 		if diff := cmp.Diff(c.want, Check(parseScript(c.workload, c.script), Options{}).Missing); diff != "" {
 			t.Errorf("%s: Missing of a run mismatch (-want +got)\n%s", c.name, diff)

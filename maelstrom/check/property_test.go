@@ -162,10 +162,12 @@ func TestOneCorruptReadIsInvalid(t *testing.T) {
 				corrupt(t, rapid.SampledFrom(finals).Draw(t, "read"))
 				r := Check(run, Options{})
 				if r.Strict != False || len(r.Reasons) == 0 {
-					t.Fatalf("Check: Strict = %v with reasons %q, want false with a reason; history:\n%s", r.Strict, r.Reasons, formatHistory(run))
+					t.Fatalf("Check: Strict = %v with reasons %q, want false with a reason; history:\n%s",
+						r.Strict, r.Reasons, formatHistory(run))
 				}
 				if name != "drop an acknowledged value" && r.Upstream != True {
-					t.Fatalf("Check: Upstream = %v, want true; history:\n%s", r.Upstream, formatHistory(run))
+					t.Fatalf("Check: Upstream = %v, want true; history:\n%s",
+						r.Upstream, formatHistory(run))
 				}
 			})
 		})

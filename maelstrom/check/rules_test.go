@@ -30,72 +30,192 @@ func TestGeneralEchoAndIDRules(t *testing.T) {
 		want           Verdict
 		good           string
 	}{
-		{"no successful read", "broadcast", Options{}, "n1 broadcast 1\nn1 fail read net-timeout",
-			"no read succeeded in 1 attempt", False,
-			"n1 broadcast 1\nn1 fail read net-timeout\nfinal\nn1 read [1]"},
-		{"no successful read under faults", "broadcast", Options{NemesisAsked: true},
-			partition + "\nn1 broadcast 1\nn1 fail read net-timeout",
-			"no read succeeded in 1 attempt", Unknown,
-			partition + "\nn1 broadcast 1\nn1 fail read net-timeout\nfinal\nn1 read [1]"},
-		{"loss is a fault", "unique-ids", Options{NemesisAsked: true},
-			"nemesis start-loss [\"started\",[]]\nn1 generate 1\nn1 generate 2",
-			"--nemesis was set", Unknown,
-			"nemesis start-loss [\"started\",\"loss\"]\nn1 generate 1\nn1 generate 2"},
-		{"availability", "echo", Options{Availability: 0.75},
-			"n1 echo 1\nn1 fail echo crash\nn1 echo 2", "only 2 of 3", False, ""},
-		{"total availability", "unique-ids", Options{Availability: 1},
-			"n1 generate 1\nn1 generate 2\nn1 fail generate crash",
-			"only 2 of 3 operations succeeded, but --availability requires 100%", False,
-			"n1 generate 1\nn1 generate 2"},
-		{"partial availability", "unique-ids", Options{Availability: 0.7},
-			"n1 generate 1\nn1 generate 2\nn1 fail generate crash",
-			"only 2 of 3", False, "n1 generate 1\nn1 generate 2\nn1 generate 3\nn1 fail generate crash"},
-		{"no operation", "echo", Options{}, "wait 1", "clients made no requests", Unknown, `n1 echo "a"`},
-		{"unknown workload", "chess", Options{}, "n1 move 1", `workload "chess" has no checker`, Unknown, ""},
-		{"no fault", "unique-ids", Options{NemesisAsked: true}, "n1 generate 1\nn1 generate 2",
-			"--nemesis was set", Unknown,
-			partition + "\nn1 generate 1\nn1 generate 2\n" + heal},
-		{"empty fault", "unique-ids", Options{NemesisAsked: true},
-			emptyPartition + "\nn1 generate 1\nn1 generate 2", "--nemesis was set", Unknown,
-			"nemesis kill [\"killed\",[\"n1\"]]\nn1 generate 1\nn1 generate 2"},
-		{"a pause of no node", "unique-ids", Options{NemesisAsked: true},
-			"nemesis pause [\"paused\",[]]\nn1 generate 1\nn1 generate 2", "--nemesis was set", Unknown,
-			"nemesis pause [\"paused\",[\"n1\"]]\nn1 generate 1\nn1 generate 2"},
+		{
+			name:     "no successful read",
+			workload: "broadcast",
+			bad:      "n1 broadcast 1\nn1 fail read net-timeout",
+			reason:   "no read succeeded in 1 attempt",
+			want:     False,
+			good:     "n1 broadcast 1\nn1 fail read net-timeout\nfinal\nn1 read [1]",
+		},
+		{
+			name:     "no successful read under faults",
+			workload: "broadcast",
+			options:  Options{NemesisAsked: true},
+			bad:      partition + "\nn1 broadcast 1\nn1 fail read net-timeout",
+			reason:   "no read succeeded in 1 attempt",
+			want:     Unknown,
+			good:     partition + "\nn1 broadcast 1\nn1 fail read net-timeout\nfinal\nn1 read [1]",
+		},
+		{
+			name:     "loss is a fault",
+			workload: "unique-ids",
+			options:  Options{NemesisAsked: true},
+			bad:      "nemesis start-loss [\"started\",[]]\nn1 generate 1\nn1 generate 2",
+			reason:   "--nemesis was set",
+			want:     Unknown,
+			good:     "nemesis start-loss [\"started\",\"loss\"]\nn1 generate 1\nn1 generate 2",
+		},
+		{
+			name:     "availability",
+			workload: "echo",
+			options:  Options{Availability: 0.75},
+			bad:      "n1 echo 1\nn1 fail echo crash\nn1 echo 2",
+			reason:   "only 2 of 3",
+			want:     False,
+		},
+		{
+			name:     "total availability",
+			workload: "unique-ids",
+			options:  Options{Availability: 1},
+			bad:      "n1 generate 1\nn1 generate 2\nn1 fail generate crash",
+			reason:   "only 2 of 3 operations succeeded, but --availability requires 100%",
+			want:     False,
+			good:     "n1 generate 1\nn1 generate 2",
+		},
+		{
+			name:     "partial availability",
+			workload: "unique-ids",
+			options:  Options{Availability: 0.7},
+			bad:      "n1 generate 1\nn1 generate 2\nn1 fail generate crash",
+			reason:   "only 2 of 3",
+			want:     False,
+			good:     "n1 generate 1\nn1 generate 2\nn1 generate 3\nn1 fail generate crash",
+		},
+		{
+			name:     "no operation",
+			workload: "echo",
+			bad:      "wait 1",
+			reason:   "clients made no requests",
+			want:     Unknown,
+			good:     `n1 echo "a"`,
+		},
+		{
+			name:     "unknown workload",
+			workload: "chess",
+			bad:      "n1 move 1",
+			reason:   `workload "chess" has no checker`,
+			want:     Unknown,
+		},
+		{
+			name:     "no fault",
+			workload: "unique-ids",
+			options:  Options{NemesisAsked: true},
+			bad:      "n1 generate 1\nn1 generate 2",
+			reason:   "--nemesis was set",
+			want:     Unknown,
+			good:     partition + "\nn1 generate 1\nn1 generate 2\n" + heal,
+		},
+		{
+			name:     "empty fault",
+			workload: "unique-ids",
+			options:  Options{NemesisAsked: true},
+			bad:      emptyPartition + "\nn1 generate 1\nn1 generate 2",
+			reason:   "--nemesis was set",
+			want:     Unknown,
+			good:     "nemesis kill [\"killed\",[\"n1\"]]\nn1 generate 1\nn1 generate 2",
+		},
+		{
+			name:     "a pause of no node",
+			workload: "unique-ids",
+			options:  Options{NemesisAsked: true},
+			bad:      "nemesis pause [\"paused\",[]]\nn1 generate 1\nn1 generate 2",
+			reason:   "--nemesis was set",
+			want:     Unknown,
+			good:     "nemesis pause [\"paused\",[\"n1\"]]\nn1 generate 1\nn1 generate 2",
+		},
 
-		{"a wrong echo", "echo", Options{}, "n1 begin echo \"a\"\nwait 3000\nn1 end echo {\"echo\":\"b\"}",
-			`n1 echoed the wrong value at 3.021 s: the request had "a", but the reply had "b".`,
-			False, "n1 begin echo \"a\"\nn1 end echo {\"echo\":\"a\"}"},
-		{"no echo", "echo", Options{}, "n1 begin echo \"a\"\nn1 end echo {\"Echo\":\"a\"}",
-			`the reply had {"Echo":"a"}`, False,
-			"n1 begin echo {\"a\":1,\"b\":2}\nn1 end echo {\"echo\":{\"b\":2, \"a\":1}}"},
-		{"failed echo", "echo", Options{}, "n1 echo \"a\"\nn1 info echo net-timeout \"b\"",
-			`n1 did not echo a request: the request with "b" timed out at 0.011 s`, False,
-			"n1 echo \"a\"\nn1 echo \"b\""},
-		{"an echo while another node is down", "echo", Options{},
-			"n1 echo 1\n" + killed("n2") + "\nn1 info echo net-timeout 2",
-			"the request with 2 timed out", False,
-			"n1 echo 1\n" + killed("n1") + "\nn1 info echo net-timeout 2"},
-		{"an echo after a pause", "echo", Options{},
-			"nemesis pause [\"paused\",[\"n1\"]]\nnemesis resume [\"resumed\",[\"n1\"]]\nn1 echo 1\nn1 info echo net-timeout 2",
-			"the request with 2 timed out", False,
-			"n1 echo 1\nn1/2 begin echo 2\nnemesis pause [\"paused\",[\"n1\"]]\nnemesis resume [\"resumed\",[\"n1\"]]"},
-		{"a rejected echo", "echo", Options{}, "n1 echo 1\n" + killed("n1") + "\nn1 fail echo abort 2",
-			"the request with 2 failed at", False, ""},
-		{"open echo", "echo", Options{}, "n1 echo 1\nn1 begin echo 2",
-			"the request with 2 never got a reply", False,
-			"n1 echo 1\nn1 begin echo 2\nn1 end echo 2"},
+		{
+			name:     "a wrong echo",
+			workload: "echo",
+			bad:      "n1 begin echo \"a\"\nwait 3000\nn1 end echo {\"echo\":\"b\"}",
+			reason:   `n1 echoed the wrong value at 3.021 s: the request had "a", but the reply had "b".`,
+			want:     False,
+			good:     "n1 begin echo \"a\"\nn1 end echo {\"echo\":\"a\"}",
+		},
+		{
+			name:     "no echo",
+			workload: "echo",
+			bad:      "n1 begin echo \"a\"\nn1 end echo {\"Echo\":\"a\"}",
+			reason:   `the reply had {"Echo":"a"}`,
+			want:     False,
+			good:     "n1 begin echo {\"a\":1,\"b\":2}\nn1 end echo {\"echo\":{\"b\":2, \"a\":1}}",
+		},
+		{
+			name:     "failed echo",
+			workload: "echo",
+			bad:      "n1 echo \"a\"\nn1 info echo net-timeout \"b\"",
+			reason:   `n1 did not echo a request: the request with "b" timed out at 0.011 s`,
+			want:     False,
+			good:     "n1 echo \"a\"\nn1 echo \"b\"",
+		},
+		{
+			name:     "an echo while another node is down",
+			workload: "echo",
+			bad:      "n1 echo 1\n" + killed("n2") + "\nn1 info echo net-timeout 2",
+			reason:   "the request with 2 timed out",
+			want:     False,
+			good:     "n1 echo 1\n" + killed("n1") + "\nn1 info echo net-timeout 2",
+		},
+		{
+			name:     "an echo after a pause",
+			workload: "echo",
+			bad: "nemesis pause [\"paused\",[\"n1\"]]\nnemesis resume [\"resumed\",[\"n1\"]]\n" +
+				"n1 echo 1\nn1 info echo net-timeout 2",
+			reason: "the request with 2 timed out",
+			want:   False,
+			good: "n1 echo 1\nn1/2 begin echo 2\nnemesis pause [\"paused\",[\"n1\"]]\n" +
+				"nemesis resume [\"resumed\",[\"n1\"]]",
+		},
+		{
+			name:     "a rejected echo",
+			workload: "echo",
+			bad:      "n1 echo 1\n" + killed("n1") + "\nn1 fail echo abort 2",
+			reason:   "the request with 2 failed at",
+			want:     False,
+		},
+		{
+			name:     "open echo",
+			workload: "echo",
+			bad:      "n1 echo 1\nn1 begin echo 2",
+			reason:   "the request with 2 never got a reply",
+			want:     False,
+			good:     "n1 echo 1\nn1 begin echo 2\nn1 end echo 2",
+		},
 
-		{"same id", "unique-ids", Options{}, "n1 generate \"x\"\nn2 generate \"y\"\nn2 generate \"x\"",
-			`an ID is not unique: "x" was returned 2 times, by n1 at 0.001 s and by n2 at 0.021 s`,
-			False, "n1 generate \"x\"\nn2 generate \"y\"\nn2 generate \"z\""},
-		{"same object", "unique-ids", Options{},
-			"n1 generate {\"a\":1,\"b\":2}\nn2 generate {\"b\": 2, \"a\": 1}",
-			"returned 2 times", False,
-			"n1 generate {\"a\":1,\"b\":2}\nn2 generate {\"b\": 1, \"a\": 2}"},
-		{"same number", "unique-ids", Options{}, "n1 generate 1.0\nn2 generate 10e-1", "returned 2 times", False,
-			"n1 generate 1.0\nn2 generate 1\nn1 generate \"1\"\nn1 generate [1]\nn1 generate null\nn1 generate true"},
-		{"one id", "unique-ids", Options{}, "n1 generate 1\nn1 info generate crash",
-			"at least two IDs", Unknown, "n1 generate 1\nn1 generate 2"},
+		{
+			name:     "same id",
+			workload: "unique-ids",
+			bad:      "n1 generate \"x\"\nn2 generate \"y\"\nn2 generate \"x\"",
+			reason:   `an ID is not unique: "x" was returned 2 times, by n1 at 0.001 s and by n2 at 0.021 s`,
+			want:     False,
+			good:     "n1 generate \"x\"\nn2 generate \"y\"\nn2 generate \"z\"",
+		},
+		{
+			name:     "same object",
+			workload: "unique-ids",
+			bad:      "n1 generate {\"a\":1,\"b\":2}\nn2 generate {\"b\": 2, \"a\": 1}",
+			reason:   "returned 2 times",
+			want:     False,
+			good:     "n1 generate {\"a\":1,\"b\":2}\nn2 generate {\"b\": 1, \"a\": 2}",
+		},
+		{
+			name:     "same number",
+			workload: "unique-ids",
+			bad:      "n1 generate 1.0\nn2 generate 10e-1",
+			reason:   "returned 2 times",
+			want:     False,
+			good: "n1 generate 1.0\nn2 generate 1\nn1 generate \"1\"\nn1 generate [1]\n" +
+				"n1 generate null\nn1 generate true",
+		},
+		{
+			name:     "one id",
+			workload: "unique-ids",
+			bad:      "n1 generate 1\nn1 info generate crash",
+			reason:   "at least two IDs",
+			want:     Unknown,
+			good:     "n1 generate 1\nn1 generate 2",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			wantVerdict(t, parseScript(c.workload, c.bad), c.options, c.want, c.reason)
@@ -114,61 +234,145 @@ func TestBroadcastRules(t *testing.T) {
 		want              Verdict
 		good              string
 	}{
-		{"lost in one final read",
-			"n1 broadcast 1\nfinal\nn1 begin read\nn2 begin read\nn1 end read []\nn2 end read [1]",
-			"n1's final read at 0.041 s is incomplete: it is missing 1 (acknowledged by n1 at 0.001 s)", False,
-			"n1 broadcast 1\nfinal\nn1 begin read\nn2 begin read\nn1 end read [1]\nn2 end read [1]"},
-		{"seen, and lost",
-			"n1 broadcast 7\nn1 info broadcast net-timeout 1\nn2 read [1,7]\nfinal\nn1 read [7]\nn2 read [7,1]",
-			"n1's final read at 0.041 s is incomplete: it is missing 1 (returned by n2 at 0.021 s)", False,
-			"n1 broadcast 7\nn1 info broadcast net-timeout 1\nn2 read [7]\nfinal\nn1 read [7]\nn2 read [7]"},
-		{"lost", "n1 broadcast 1\nn2 broadcast 2\nfinal\nn1 read [1,2]\nn1 begin read\nn1/2 read [2]\nn1 end read [2]",
-			"missing 1 (acknowledged", False,
-			"n1 broadcast 1\nn2 broadcast 2\nfinal\nn1 read [1,2]\nn1 begin read\nn1/2 read [2,1]\nn1 end read [2,1]\nn2 read [1,2]"},
-		{"lost without a final read", "n1 broadcast 1\nn1 read [1]\nn1 read []",
-			"a value was lost: 1 (acknowledged by n1 at 0.001 s) is missing from the read sent to n1 at 0.02 s",
-			False, "n1 broadcast 1\nn1 read [1]\nfinal\nn1 read [1]"},
-		{"disagreement", "n1 broadcast 1\nn1 info broadcast net-timeout 17\nfinal\nn1 read [1,17]\nn3 read [1]",
-			"the final reads disagree: n1 returned 17 at 0.031 s, but n3 did not return it at 0.041 s.",
-			False, "n1 broadcast 1\nn1 info broadcast net-timeout 17\nfinal\nn1 read [1,17]\nn3 read [1,17]"},
-		{"phantom", "n1 broadcast 1\nn1 read [1,\"ghost\"]\nfinal\nn1 read [1]",
-			`n1's read at 0.011 s returned a value that no client had sent: "ghost"`, False,
-			"n1 broadcast 1\nn1 broadcast \"ghost\"\nn1 read [1,\"ghost\"]\nfinal\nn1 read [1,\"ghost\"]"},
-		{"read before it was sent", "n1 broadcast 1\nn1 read [2]\nn1 broadcast 2\nfinal\nn1 read [1,2]",
-			"n1's read at 0.011 s returned a value that no client had sent: 2", False,
-			"n1 broadcast 1\nn2 begin broadcast 2\nn1 read [2]\nn2 end broadcast\nfinal\nn1 read [1,2]\nn2 read [2,1]"},
-		{"duplicate", "n1 broadcast 1\nn2 read [1,1,1]\nfinal\nn1 read [1]\nn2 read [1]",
-			"n2's read at 0.011 s returned a duplicate: 1 appears 3 times", False,
-			"n1 broadcast 1\nn2 read [1]\nfinal\nn1 read [1]\nn2 read [1]"},
-		{"duplicate with another member order",
-			"n1 broadcast {\"a\":1,\"b\":2}\nfinal\nn1 read [{\"a\":1,\"b\":2}, {\"b\":2, \"a\":1}]",
-			"appears 2 times", False,
-			"n1 broadcast {\"a\":1,\"b\":2}\nfinal\nn1 read [{\"b\":2, \"a\":1}]"},
-		{"no array", "n1 broadcast 1\nn1 read {\"1\":1}\nfinal\nn1 read [1]",
-			`n1's read at 0.011 s did not return an array: it returned {"1":1}`, False,
-			"n1 broadcast 1\nn1 read [ ]\nfinal\nn1 read [1]"},
-		{"final read timed out", "n1 broadcast 1\nfinal\nn1 read [1]\nn3 fail read net-timeout",
-			"the final state of n3 is unknown: its final read timed out at 0.031 s", Unknown,
-			"n1 broadcast 1\nfinal\nn1 read [1]\nn3 fail read net-timeout\nn3 read [1]"},
-		{"final read rejected", "n1 broadcast 1\nfinal\nn1 read [1]\nn3 fail read crash",
-			"n3's final read failed at 0.031 s (crash), although no fault had occurred", False,
-			"n1 broadcast 1\nfinal\nn1 read [1]\nn3 read [1]"},
-		{"no final read", "n1 broadcast 1\nn1 read [1]", "the run had no final read", Unknown,
-			"n1 broadcast 1\nfinal\nn1 read [1]"},
-		{"acknowledged too late",
-			"n1 broadcast 1\nn2 begin broadcast 2\nfinal\nn1 read [1]\nn2 end broadcast\nn2 fail read net-timeout",
-			"no successful read started after the acknowledgment of 2 (acknowledged by n2 at 0.041 s)", Unknown,
-			"n1 broadcast 1\nn2 begin broadcast 2\nfinal\nn1 begin read\nn2 end broadcast\nn2 read [1,2]\nn1 end read [1,2]"},
-		{"acknowledged during the last read",
-			"n1 begin read\nn2 broadcast 1\nn2 fail read crash\nfinal\nn1 end read []\nn1 fail read net-timeout",
-			"no successful read started after", Unknown,
-			"n1 begin read\nn2 broadcast 1\nfinal\nn2 read [1]\nn1 end read []\nn1 read [1]"},
-		{"nothing acknowledged", "n1 info broadcast net-timeout 1\nn1 begin broadcast 2\nfinal\nn2 read [1]",
-			"no broadcast succeeded in 1 attempt", False, ""},
-		{"nothing read", "n1 broadcast 1\nn1 begin read", "no read succeeded", Unknown,
-			"n1 broadcast 1\nfinal\nn1 read [1]"},
-		{"nothing broadcast", "final\nn1 read []", "no broadcast was acknowledged", Unknown,
-			"n1 broadcast 1\nfinal\nn1 read [1]"},
+		{
+			name: "lost in one final read",
+			bad:  "n1 broadcast 1\nfinal\nn1 begin read\nn2 begin read\nn1 end read []\nn2 end read [1]",
+			reason: "n1's final read at 0.041 s is incomplete: " +
+				"it is missing 1 (acknowledged by n1 at 0.001 s)",
+			want: False,
+			good: "n1 broadcast 1\nfinal\nn1 begin read\nn2 begin read\nn1 end read [1]\nn2 end read [1]",
+		},
+		{
+			name: "seen, and lost",
+			bad: "n1 broadcast 7\nn1 info broadcast net-timeout 1\nn2 read [1,7]\nfinal\n" +
+				"n1 read [7]\nn2 read [7,1]",
+			reason: "n1's final read at 0.041 s is incomplete: it is missing 1 (returned by n2 at 0.021 s)",
+			want:   False,
+			good: "n1 broadcast 7\nn1 info broadcast net-timeout 1\nn2 read [7]\nfinal\n" +
+				"n1 read [7]\nn2 read [7]",
+		},
+		{
+			name: "lost",
+			bad: "n1 broadcast 1\nn2 broadcast 2\nfinal\nn1 read [1,2]\nn1 begin read\n" +
+				"n1/2 read [2]\nn1 end read [2]",
+			reason: "missing 1 (acknowledged",
+			want:   False,
+			good: "n1 broadcast 1\nn2 broadcast 2\nfinal\nn1 read [1,2]\nn1 begin read\n" +
+				"n1/2 read [2,1]\nn1 end read [2,1]\nn2 read [1,2]",
+		},
+		{
+			name: "lost without a final read",
+			bad:  "n1 broadcast 1\nn1 read [1]\nn1 read []",
+			reason: "a value was lost: 1 (acknowledged by n1 at 0.001 s) is missing from the read " +
+				"sent to n1 at 0.02 s",
+			want: False,
+			good: "n1 broadcast 1\nn1 read [1]\nfinal\nn1 read [1]",
+		},
+		{
+			name: "disagreement",
+			bad:  "n1 broadcast 1\nn1 info broadcast net-timeout 17\nfinal\nn1 read [1,17]\nn3 read [1]",
+			reason: "the final reads disagree: n1 returned 17 at 0.031 s, " +
+				"but n3 did not return it at 0.041 s.",
+			want: False,
+			good: "n1 broadcast 1\nn1 info broadcast net-timeout 17\nfinal\nn1 read [1,17]\n" +
+				"n3 read [1,17]",
+		},
+		{
+			name:   "phantom",
+			bad:    "n1 broadcast 1\nn1 read [1,\"ghost\"]\nfinal\nn1 read [1]",
+			reason: `n1's read at 0.011 s returned a value that no client had sent: "ghost"`,
+			want:   False,
+			good: "n1 broadcast 1\nn1 broadcast \"ghost\"\nn1 read [1,\"ghost\"]\nfinal\n" +
+				"n1 read [1,\"ghost\"]",
+		},
+		{
+			name:   "read before it was sent",
+			bad:    "n1 broadcast 1\nn1 read [2]\nn1 broadcast 2\nfinal\nn1 read [1,2]",
+			reason: "n1's read at 0.011 s returned a value that no client had sent: 2",
+			want:   False,
+			good: "n1 broadcast 1\nn2 begin broadcast 2\nn1 read [2]\nn2 end broadcast\nfinal\n" +
+				"n1 read [1,2]\nn2 read [2,1]",
+		},
+		{
+			name:   "duplicate",
+			bad:    "n1 broadcast 1\nn2 read [1,1,1]\nfinal\nn1 read [1]\nn2 read [1]",
+			reason: "n2's read at 0.011 s returned a duplicate: 1 appears 3 times",
+			want:   False,
+			good:   "n1 broadcast 1\nn2 read [1]\nfinal\nn1 read [1]\nn2 read [1]",
+		},
+		{
+			name:   "duplicate with another member order",
+			bad:    "n1 broadcast {\"a\":1,\"b\":2}\nfinal\nn1 read [{\"a\":1,\"b\":2}, {\"b\":2, \"a\":1}]",
+			reason: "appears 2 times",
+			want:   False,
+			good:   "n1 broadcast {\"a\":1,\"b\":2}\nfinal\nn1 read [{\"b\":2, \"a\":1}]",
+		},
+		{
+			name:   "no array",
+			bad:    "n1 broadcast 1\nn1 read {\"1\":1}\nfinal\nn1 read [1]",
+			reason: `n1's read at 0.011 s did not return an array: it returned {"1":1}`,
+			want:   False,
+			good:   "n1 broadcast 1\nn1 read [ ]\nfinal\nn1 read [1]",
+		},
+		{
+			name:   "final read timed out",
+			bad:    "n1 broadcast 1\nfinal\nn1 read [1]\nn3 fail read net-timeout",
+			reason: "the final state of n3 is unknown: its final read timed out at 0.031 s",
+			want:   Unknown,
+			good:   "n1 broadcast 1\nfinal\nn1 read [1]\nn3 fail read net-timeout\nn3 read [1]",
+		},
+		{
+			name:   "final read rejected",
+			bad:    "n1 broadcast 1\nfinal\nn1 read [1]\nn3 fail read crash",
+			reason: "n3's final read failed at 0.031 s (crash), although no fault had occurred",
+			want:   False,
+			good:   "n1 broadcast 1\nfinal\nn1 read [1]\nn3 read [1]",
+		},
+		{
+			name:   "no final read",
+			bad:    "n1 broadcast 1\nn1 read [1]",
+			reason: "the run had no final read",
+			want:   Unknown,
+			good:   "n1 broadcast 1\nfinal\nn1 read [1]",
+		},
+		{
+			name: "acknowledged too late",
+			bad: "n1 broadcast 1\nn2 begin broadcast 2\nfinal\nn1 read [1]\nn2 end broadcast\n" +
+				"n2 fail read net-timeout",
+			reason: "no successful read started after the acknowledgment of 2 (acknowledged by n2 " +
+				"at 0.041 s)",
+			want: Unknown,
+			good: "n1 broadcast 1\nn2 begin broadcast 2\nfinal\nn1 begin read\nn2 end broadcast\n" +
+				"n2 read [1,2]\nn1 end read [1,2]",
+		},
+		{
+			name: "acknowledged during the last read",
+			bad: "n1 begin read\nn2 broadcast 1\nn2 fail read crash\nfinal\nn1 end read []\n" +
+				"n1 fail read net-timeout",
+			reason: "no successful read started after",
+			want:   Unknown,
+			good:   "n1 begin read\nn2 broadcast 1\nfinal\nn2 read [1]\nn1 end read []\nn1 read [1]",
+		},
+		{
+			name:   "nothing acknowledged",
+			bad:    "n1 info broadcast net-timeout 1\nn1 begin broadcast 2\nfinal\nn2 read [1]",
+			reason: "no broadcast succeeded in 1 attempt",
+			want:   False,
+		},
+		{
+			name:   "nothing read",
+			bad:    "n1 broadcast 1\nn1 begin read",
+			reason: "no read succeeded",
+			want:   Unknown,
+			good:   "n1 broadcast 1\nfinal\nn1 read [1]",
+		},
+		{
+			name:   "nothing broadcast",
+			bad:    "final\nn1 read []",
+			reason: "no broadcast was acknowledged",
+			want:   Unknown,
+			good:   "n1 broadcast 1\nfinal\nn1 read [1]",
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			wantVerdict(t, parseScript("broadcast", c.bad), Options{}, c.want, c.reason)
@@ -206,13 +410,17 @@ func TestGSetRules(t *testing.T) {
 
 // A bug that violates several rules is reported once, by the clearest rule.
 func TestOneFaultHasOneReason(t *testing.T) {
-	for reason, text := range map[string]string{
-		"final read at 0.031 s is incomplete: it is missing 1":         "n1 broadcast 1\nfinal\nn1 read [1]\nn2 read []",
-		"the final reads disagree: n1 returned 17":                     "n1 broadcast 1\nn1 info broadcast net-timeout 17\nfinal\nn1 read [1,17]\nn2 read [1]",
-		"no client had sent: 9":                                        "n1 broadcast 1\nn1 read [9,1]\nfinal\nn1 read [9,1]\nn2 read [1]",
-		"n1's read at 0.021 s returned a duplicate: 1 appears 2 times": "n1 broadcast 1\nfinal\nn1 read [1,1]\nn2 read [1,1]",
+	for _, c := range []struct{ reason, script string }{
+		{"final read at 0.031 s is incomplete: it is missing 1",
+			"n1 broadcast 1\nfinal\nn1 read [1]\nn2 read []"},
+		{"the final reads disagree: n1 returned 17",
+			"n1 broadcast 1\nn1 info broadcast net-timeout 17\nfinal\nn1 read [1,17]\nn2 read [1]"},
+		{"no client had sent: 9",
+			"n1 broadcast 1\nn1 read [9,1]\nfinal\nn1 read [9,1]\nn2 read [1]"},
+		{"n1's read at 0.021 s returned a duplicate: 1 appears 2 times",
+			"n1 broadcast 1\nfinal\nn1 read [1,1]\nn2 read [1,1]"},
 	} {
-		if r := wantVerdict(t, parseScript("broadcast", text), Options{}, False, reason); len(r.Reasons) != 1 {
+		if r := wantVerdict(t, parseScript("broadcast", c.script), Options{}, False, c.reason); len(r.Reasons) != 1 {
 			t.Errorf("Check returned %d reasons, want 1: %q", len(r.Reasons), r.Reasons)
 		}
 	}
@@ -277,7 +485,8 @@ func TestVerdictForEachKindOfFinding(t *testing.T) {
 		abortError, hasError := r.Fields.Get("error").(string)
 		wantError := want.upstream == Unknown
 		if hasError != wantError || hasError && !strings.Contains(abortError, "n2 ("+string(kind)+")") {
-			t.Errorf("%s: the error field is %q, want one that names the finding: %v", kind, abortError, wantError)
+			t.Errorf("%s: the error field is %q, want one that names the finding: %v",
+				kind, abortError, wantError)
 		}
 	}
 }
@@ -416,7 +625,8 @@ func TestNineOfTenAreAvailable(t *testing.T) {
 		var j judge
 		c.requireAvailability(minFraction, &j)
 		if j.verdict() != True || c.availability(minFraction).valid != upstream {
-			t.Errorf("availability of at least %v: our verdict is %v and upstream's is %v, want true and %v", minFraction, j.verdict(), c.availability(minFraction).valid, upstream)
+			t.Errorf("availability of at least %v: our verdict is %v and upstream's is %v, want true and %v",
+				minFraction, j.verdict(), c.availability(minFraction).valid, upstream)
 		}
 	}
 }

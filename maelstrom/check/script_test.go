@@ -125,10 +125,12 @@ func wantVerdict(t *testing.T, run *history.Run, o Options, want Verdict, wantRe
 	t.Helper()
 	r := Check(run, o)
 	if r.Strict != want || r.Valid != want {
-		t.Errorf("Check: Valid = %v and Strict = %v, want %v; reasons: %q", r.Valid, r.Strict, want, r.Reasons)
+		t.Errorf("Check: Valid = %v and Strict = %v, want %v; reasons: %q",
+			r.Valid, r.Strict, want, r.Reasons)
 	}
 	if want == True && (len(r.Reasons) > 0 || r.Vacuous != "") {
-		t.Errorf("Check: Reasons = %q and Vacuous = %q, want both empty for a valid run", r.Reasons, r.Vacuous)
+		t.Errorf("Check: Reasons = %q and Vacuous = %q, want both empty for a valid run",
+			r.Reasons, r.Vacuous)
 	}
 	matches := func(reason string) bool { return strings.Contains(reason, wantReason) }
 	if want != True && !slices.ContainsFunc(r.Reasons, matches) {

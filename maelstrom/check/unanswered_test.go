@@ -22,24 +22,53 @@ func TestUnansweredRequestIsInvalid(t *testing.T) {
 		findings   []history.Finding
 		want       []string
 	}{
-		{"no reply", timeout + "wait 10000" + finalReads, nil, neverReplied},
-		{"the run ended too early to know", timeout + finalReads, nil, nil},
-		{"a late reply", timeout + "wait 10000" + finalReads, []history.Finding{late}, nil},
-		{"one late reply for two timeouts",
-			timeout + timeout + "wait 10000\nfinal\nn1 read 2\nn2 read 2",
-			[]history.Finding{late},
-			[]string{"n2 never replied to the add request sent at 0.03 s, although no fault had occurred."}},
-		{"another node was late", timeout + "wait 10000" + finalReads,
-			[]history.Finding{{Node: "n1", Kind: history.LateReply}}, neverReplied},
-		{"a legal finding is no excuse", timeout + "wait 10000" + finalReads,
-			[]history.Finding{{Node: "n2", Kind: history.HandedOn}}, neverReplied},
-		{"under a fault", partition + "\n" + timeout + heal + "\nwait 10000" + finalReads, nil, nil},
-		{"under a fault without targets", emptyPartition + "\n" + timeout + heal + "\nwait 10000" + finalReads, nil,
-			[]string{"n2 never replied to the add request sent at 0.02 s, although no fault had occurred."}},
-		{"before a fault", timeout + partition + "\n" + heal + "\nwait 10000" + finalReads, nil, neverReplied},
-		{"a finding already explains it", timeout + "wait 10000" + finalReads,
-			[]history.Finding{{Node: "n2", Kind: history.Stuck, Text: "n2 stopped answering"}},
-			[]string{"at 0 s, n2 stopped answering."}},
+		{name: "no reply", text: timeout + "wait 10000" + finalReads, want: neverReplied},
+		{name: "the run ended too early to know", text: timeout + finalReads, want: nil},
+		{
+			name:     "a late reply",
+			text:     timeout + "wait 10000" + finalReads,
+			findings: []history.Finding{late},
+			want:     nil,
+		},
+		{
+			name:     "one late reply for two timeouts",
+			text:     timeout + timeout + "wait 10000\nfinal\nn1 read 2\nn2 read 2",
+			findings: []history.Finding{late},
+			want:     []string{"n2 never replied to the add request sent at 0.03 s, although no fault had occurred."},
+		},
+		{
+			name:     "another node was late",
+			text:     timeout + "wait 10000" + finalReads,
+			findings: []history.Finding{{Node: "n1", Kind: history.LateReply}},
+			want:     neverReplied,
+		},
+		{
+			name:     "a legal finding is no excuse",
+			text:     timeout + "wait 10000" + finalReads,
+			findings: []history.Finding{{Node: "n2", Kind: history.HandedOn}},
+			want:     neverReplied,
+		},
+		{
+			name: "under a fault",
+			text: partition + "\n" + timeout + heal + "\nwait 10000" + finalReads,
+			want: nil,
+		},
+		{
+			name: "under a fault without targets",
+			text: emptyPartition + "\n" + timeout + heal + "\nwait 10000" + finalReads,
+			want: []string{"n2 never replied to the add request sent at 0.02 s, although no fault had occurred."},
+		},
+		{
+			name: "before a fault",
+			text: timeout + partition + "\n" + heal + "\nwait 10000" + finalReads,
+			want: neverReplied,
+		},
+		{
+			name:     "a finding already explains it",
+			text:     timeout + "wait 10000" + finalReads,
+			findings: []history.Finding{{Node: "n2", Kind: history.Stuck, Text: "n2 stopped answering"}},
+			want:     []string{"at 0 s, n2 stopped answering."},
+		},
 	} {
 		run := parseScript("g-counter", c.text)
 		run.Findings = c.findings

@@ -38,58 +38,135 @@ func TestUpstreamSetFull(t *testing.T) {
 		want       Verdict
 		fields     map[string]string
 	}{
-		{"stable", "n1 broadcast 2\nn1 broadcast 1\nn1 read [1,2]", True,
-			map[string]string{"attempt-count": "2", "stable-count": "2",
+		{
+			name: "stable",
+			text: "n1 broadcast 2\nn1 broadcast 1\nn1 read [1,2]",
+			want: True,
+			fields: map[string]string{"attempt-count": "2", "stable-count": "2",
 				"lost-count": "0", "lost": "[]", "never-read-count": "0", "never-read": "[]",
 				"stale-count": "0", "stale": "[]", "worst-stale": "[]",
 				"stable-latencies": "{0 0, 0.5 0, 0.95 0, 0.99 0, 1 0}", "lost-latencies": "nil",
-				"duplicated-count": "0", "duplicated": "{}"}},
-		{"known by a read", "n1 begin broadcast 1\nn2 read [1]\nn2 read []", False, map[string]string{"lost": "[1]",
-			"lost-latencies": "{0 0, 0.5 0, 0.95 0, 0.99 0, 1 0}", "stable-latencies": "nil"}},
-		{"lost after 100 ms",
-			"n1 broadcast 1\nwait 100\nn2 read [1]\nn2 read []\nn1 broadcast 2\nn1 read [2]", False,
-			map[string]string{
+				"duplicated-count": "0", "duplicated": "{}"},
+		},
+		{
+			name: "known by a read",
+			text: "n1 begin broadcast 1\nn2 read [1]\nn2 read []",
+			want: False,
+			fields: map[string]string{"lost": "[1]",
+				"lost-latencies": "{0 0, 0.5 0, 0.95 0, 0.99 0, 1 0}", "stable-latencies": "nil"},
+		},
+		{
+			name: "lost after 100 ms",
+			text: "n1 broadcast 1\nwait 100\nn2 read [1]\nn2 read []\nn1 broadcast 2\nn1 read [2]",
+			want: False,
+			fields: map[string]string{
 				"lost": "[1]", "lost-count": "1", "stable-count": "1",
 				"lost-latencies": "{0 119, 0.5 119, 0.95 119, 0.99 119, 1 119}",
-			}},
-		{"never read",
-			"n1 broadcast 1\nn1 broadcast 2\nn1 info broadcast net-timeout 3\nn1 begin read\nn1 end read [1,2]\nn1 broadcast 4", True,
-			map[string]string{"never-read": "[3 4]", "never-read-count": "2", "stable-count": "2"}},
-		{"absent from a read begun before it was known",
-			"n1 begin broadcast 1\nn2 begin read\nn1 end broadcast\nn2 end read []", Unknown,
-			map[string]string{"never-read": "[1]", "lost-count": "0"}},
-		{"absent from a read begun after it was known", "n1 broadcast 1\nn2 read []", False,
-			map[string]string{"lost": "[1]"}},
+			},
+		},
+		{
+			name: "never read",
+			text: "n1 broadcast 1\nn1 broadcast 2\nn1 info broadcast net-timeout 3\n" +
+				"n1 begin read\nn1 end read [1,2]\nn1 broadcast 4",
+			want:   True,
+			fields: map[string]string{"never-read": "[3 4]", "never-read-count": "2", "stable-count": "2"},
+		},
+		{
+			name:   "absent from a read begun before it was known",
+			text:   "n1 begin broadcast 1\nn2 begin read\nn1 end broadcast\nn2 end read []",
+			want:   Unknown,
+			fields: map[string]string{"never-read": "[1]", "lost-count": "0"},
+		},
+		{
+			name:   "absent from a read begun after it was known",
+			text:   "n1 broadcast 1\nn2 read []",
+			want:   False,
+			fields: map[string]string{"lost": "[1]"},
+		},
 		// The second read is invoked before the first one, and completed after it.
-		{"last by invocation", "n1 broadcast 1\nn1 begin read\nn2 read [1]\nn1 end read []", True,
-			map[string]string{"stable-count": "1"}},
-		{"lost by invocation", "n1 broadcast 1\nn1 begin read\nn2 read []\nn1 end read [1]", False,
-			map[string]string{"lost": "[1]"}},
-		{"lost by the latest invocation",
-			"n1 broadcast 1\nn1 begin read\nn2 begin read\nn3 read []\nn2 end read [1]\nn1 end read []", False, map[string]string{"lost": "[1]"}},
-		{"stable by the latest invocation",
-			"n1 broadcast 1\nn1 begin read\nn2 begin read\nn3 read [1]\nn2 end read []\nn1 end read [1]", True,
-			map[string]string{"stable-count": "1"}},
-		{"known before it was acknowledged",
-			"n1 begin broadcast 1\nn2 read [1]\nn2 read []\nn1 end broadcast", False,
-			map[string]string{"lost": "[1]"}},
-		{"stale", "n1 broadcast 1\nn1 broadcast 2\nn2 read [1]\nwait 7\nn1 begin read\nn2 read [2,1]\nn1 end read []", True,
-			map[string]string{
+		{
+			name:   "last by invocation",
+			text:   "n1 broadcast 1\nn1 begin read\nn2 read [1]\nn1 end read []",
+			want:   True,
+			fields: map[string]string{"stable-count": "1"},
+		},
+		{
+			name:   "lost by invocation",
+			text:   "n1 broadcast 1\nn1 begin read\nn2 read []\nn1 end read [1]",
+			want:   False,
+			fields: map[string]string{"lost": "[1]"},
+		},
+		{
+			name: "lost by the latest invocation",
+			text: "n1 broadcast 1\nn1 begin read\nn2 begin read\nn3 read []\nn2 end read [1]\n" +
+				"n1 end read []",
+			want:   False,
+			fields: map[string]string{"lost": "[1]"},
+		},
+		{
+			name: "stable by the latest invocation",
+			text: "n1 broadcast 1\nn1 begin read\nn2 begin read\nn3 read [1]\nn2 end read []\n" +
+				"n1 end read [1]",
+			want:   True,
+			fields: map[string]string{"stable-count": "1"},
+		},
+		{
+			name:   "known before it was acknowledged",
+			text:   "n1 begin broadcast 1\nn2 read [1]\nn2 read []\nn1 end broadcast",
+			want:   False,
+			fields: map[string]string{"lost": "[1]"},
+		},
+		{
+			name: "stale",
+			text: "n1 broadcast 1\nn1 broadcast 2\nn2 read [1]\nwait 7\nn1 begin read\n" +
+				"n2 read [2,1]\nn1 end read []",
+			want: True,
+			fields: map[string]string{
 				"stale": "[1 2]", "stale-count": "2", "stable-latencies": "{0 36, 0.5 46, 0.95 46, 0.99 46, 1 46}",
-			}},
-		{"duplicates", "n1 broadcast 1\nn1 read [1,1]", True,
-			map[string]string{"duplicated-count": "0", "duplicated": "{}"}},
-		{"phantoms", "n1 broadcast 1\nn1 read [1,9]", True, map[string]string{"attempt-count": "1"}},
-		{"one node only",
-			"n1 broadcast 1\nn1 begin read\nn2 begin read\nn1 end read []\nn2 end read [1]", True,
-			map[string]string{"lost-count": "0"}},
-		{"no element", "n1 read []", Unknown, map[string]string{"attempt-count": "0", "stable-latencies": "nil"}},
-		{"failed reads", "n1 broadcast 1\nn1 read [1]\nn1 fail read crash", True,
-			map[string]string{"stable-count": "1"}},
-		{"added again", "n1 broadcast 1\nn1 read []\nn1 begin broadcast 1", Unknown,
-			map[string]string{"attempt-count": "1", "never-read": "[1]"}},
-		{"several types", "n1 broadcast 1\nn1 broadcast \"a\"\nn1 read [1,\"a\"]", Unknown,
-			map[string]string{"error": `"the elements have different types, so they cannot be sorted"`}},
+			},
+		},
+		{
+			name:   "duplicates",
+			text:   "n1 broadcast 1\nn1 read [1,1]",
+			want:   True,
+			fields: map[string]string{"duplicated-count": "0", "duplicated": "{}"},
+		},
+		{
+			name:   "phantoms",
+			text:   "n1 broadcast 1\nn1 read [1,9]",
+			want:   True,
+			fields: map[string]string{"attempt-count": "1"},
+		},
+		{
+			name:   "one node only",
+			text:   "n1 broadcast 1\nn1 begin read\nn2 begin read\nn1 end read []\nn2 end read [1]",
+			want:   True,
+			fields: map[string]string{"lost-count": "0"},
+		},
+		{
+			name:   "no element",
+			text:   "n1 read []",
+			want:   Unknown,
+			fields: map[string]string{"attempt-count": "0", "stable-latencies": "nil"},
+		},
+		{
+			name:   "failed reads",
+			text:   "n1 broadcast 1\nn1 read [1]\nn1 fail read crash",
+			want:   True,
+			fields: map[string]string{"stable-count": "1"},
+		},
+		{
+			name:   "added again",
+			text:   "n1 broadcast 1\nn1 read []\nn1 begin broadcast 1",
+			want:   Unknown,
+			fields: map[string]string{"attempt-count": "1", "never-read": "[1]"},
+		},
+		{
+			name:   "several types",
+			text:   "n1 broadcast 1\nn1 broadcast \"a\"\nn1 read [1,\"a\"]",
+			want:   Unknown,
+			fields: map[string]string{"error": `"the elements have different types, so they cannot be sorted"`},
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := Check(parseScript("broadcast", c.text), Options{Compat: true})
@@ -157,27 +234,71 @@ func TestUpstreamUniqueIDs(t *testing.T) {
 		want   Verdict
 		fields map[string]string
 	}{
-		"distinct": {"n1 generate 3\nn1 generate 10\nn2 generate -1\nn2 info generate crash", True,
-			map[string]string{"attempted-count": "4",
-				"acknowledged-count": "3", "duplicated-count": "0", "duplicated": "{}", "range": "[-1 10]"}},
-		"duplicated": {"n1 generate \"b\"\nn1 generate \"a\"\nn1 generate \"b\"\nn1 generate \"b\"\nn1 generate \"a\"\nn1 generate \"c\"", False,
-			map[string]string{"duplicated-count": "2", "duplicated": `{"a" 2, "b" 3}`, "range": `["a" "c"]`}},
-		"none": {"n1 info generate crash", True, map[string]string{
-			"acknowledged-count": "0", "range": "[nil nil]",
-		}},
-		"mixed": {"n1 generate 1\nn1 generate \"a\"", Unknown,
-			map[string]string{"error": `"the IDs have different types, so they cannot be sorted"`}},
-		"objects": {"n1 generate {}\nn1 generate {\"a\":1}", Unknown,
-			map[string]string{"duplicated-count": "nil"}},
-		"one object":  {"n1 generate {}", True, map[string]string{"range": "[{} {}]"}},
-		"same object": {"n1 generate {}\nn1 generate {}", Unknown, map[string]string{"duplicated": "nil"}},
-		"arrays": {"n1 generate [2]\nn1 generate [1,5]\nn1 generate [1]", True,
-			map[string]string{"range": "[[1] [1 5]]"}},
-		"mixed arrays": {"n1 generate [2]\nn1 generate [\"a\"]", Unknown, map[string]string{"duplicated": "nil"}},
-		"null is lowest": {"n1 generate 1\nn1 generate null\nn1 generate 2", True,
-			map[string]string{"range": "[nil 2]"}},
-		"numbers":  {"n1 generate 1.5\nn1 generate 1\nn1 generate 18446744073709551616\nn1 generate 18446744073709551617", True, map[string]string{"range": "[1 18446744073709551617]"}},
-		"booleans": {"n1 generate true\nn1 generate false", True, map[string]string{"range": "[false true]"}},
+		"distinct": {
+			text: "n1 generate 3\nn1 generate 10\nn2 generate -1\nn2 info generate crash",
+			want: True,
+			fields: map[string]string{"attempted-count": "4",
+				"acknowledged-count": "3", "duplicated-count": "0", "duplicated": "{}", "range": "[-1 10]"},
+		},
+		"duplicated": {
+			text: "n1 generate \"b\"\nn1 generate \"a\"\nn1 generate \"b\"\nn1 generate \"b\"\n" +
+				"n1 generate \"a\"\nn1 generate \"c\"",
+			want:   False,
+			fields: map[string]string{"duplicated-count": "2", "duplicated": `{"a" 2, "b" 3}`, "range": `["a" "c"]`},
+		},
+		"none": {
+			text: "n1 info generate crash",
+			want: True,
+			fields: map[string]string{
+				"acknowledged-count": "0", "range": "[nil nil]",
+			},
+		},
+		"mixed": {
+			text:   "n1 generate 1\nn1 generate \"a\"",
+			want:   Unknown,
+			fields: map[string]string{"error": `"the IDs have different types, so they cannot be sorted"`},
+		},
+		"objects": {
+			text:   "n1 generate {}\nn1 generate {\"a\":1}",
+			want:   Unknown,
+			fields: map[string]string{"duplicated-count": "nil"},
+		},
+		"one object": {
+			text:   "n1 generate {}",
+			want:   True,
+			fields: map[string]string{"range": "[{} {}]"},
+		},
+		"same object": {
+			text:   "n1 generate {}\nn1 generate {}",
+			want:   Unknown,
+			fields: map[string]string{"duplicated": "nil"},
+		},
+		"arrays": {
+			text:   "n1 generate [2]\nn1 generate [1,5]\nn1 generate [1]",
+			want:   True,
+			fields: map[string]string{"range": "[[1] [1 5]]"},
+		},
+		"mixed arrays": {
+			text:   "n1 generate [2]\nn1 generate [\"a\"]",
+			want:   Unknown,
+			fields: map[string]string{"duplicated": "nil"},
+		},
+		"null is lowest": {
+			text:   "n1 generate 1\nn1 generate null\nn1 generate 2",
+			want:   True,
+			fields: map[string]string{"range": "[nil 2]"},
+		},
+		"numbers": {
+			text: "n1 generate 1.5\nn1 generate 1\nn1 generate 18446744073709551616\n" +
+				"n1 generate 18446744073709551617",
+			want:   True,
+			fields: map[string]string{"range": "[1 18446744073709551617]"},
+		},
+		"booleans": {
+			text:   "n1 generate true\nn1 generate false",
+			want:   True,
+			fields: map[string]string{"range": "[false true]"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			workload := Check(parseScript("unique-ids", c.text), Options{}).Fields.Get("workload").(edn.Map)
@@ -275,7 +396,8 @@ func TestUpstreamComposition(t *testing.T) {
 	} {
 		c.options.Compat = true
 		if r := Check(parseScript("broadcast", c.text), c.options); r.Upstream != c.want || r.Valid != c.want {
-			t.Errorf("Check of %q: upstream's verdict %v, valid %v, want %v", c.text, r.Upstream, r.Valid, c.want)
+			t.Errorf("Check of %q: upstream's verdict %v, valid %v, want %v",
+				c.text, r.Upstream, r.Valid, c.want)
 		}
 	}
 }

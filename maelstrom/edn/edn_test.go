@@ -66,7 +66,8 @@ func TestAppendIndentedSplitsLongMaps(t *testing.T) {
 		t.Errorf("AppendIndented of maps in a vector mismatch (-want +got):\n%s", diff)
 	}
 	if m.Get("short") == nil || m.Get("none") != nil {
-		t.Errorf(`Get("short") = %v and Get("none") = %v, want a map and nil`, m.Get("short"), m.Get("none"))
+		t.Errorf(`Get("short") = %v and Get("none") = %v, want a map and nil`,
+			m.Get("short"), m.Get("none"))
 	}
 }
 

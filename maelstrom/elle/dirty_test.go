@@ -127,13 +127,16 @@ func TestReportedDirtyWritesAreReal(t *testing.T) {
 			if len(result.Bad) > 0 {
 				found++
 				if !isDirty {
-					t.Fatalf("store %d, seed %d: Check found %v, want no anomaly because the writes have no cycle:\n%s", store, seed, result.Bad, formatTxns(txns))
+					t.Fatalf("store %d, seed %d: Check found %v, want no anomaly because the writes have no cycle:\n%s",
+						store, seed, result.Bad, formatTxns(txns))
 				}
 			}
 		}
 		t.Logf("store %d: %d histories with dirty writes, %d found", store, dirty, found)
 		if store == direct && found < dirty/20 || store != direct && dirty > 0 {
-			t.Errorf("store %d: Check found %d of %d dirty histories, want 5%% found for the direct store and none dirty for the others", store, found, dirty)
+			t.Errorf("store %d: Check found %d of %d dirty histories, "+
+				"want 5%% found for the direct store and none dirty for the others",
+				store, found, dirty)
 		}
 	}
 }

@@ -48,41 +48,158 @@ func TestCausesOfWrongSum(t *testing.T) {
 		want           ID
 		fact           string
 	}{
-		{"a stale read", addSeven + readLines(28, "n1", 4), 4, 3, CounterStaleRead, "got 4, but n0 had written 7"},
-		{"a stale error", addSeven + storeCall(28, "n1", `"type":"read"`, `"type":"error","code":20`),
-			0, 7, CounterStaleRead, "error 20"},
-		{"a cas that changes nothing", addSeven + casLines(28, "n1", 4, 4), 4, 3, CounterStaleRead, "cas"},
-		{"a stale read that was not returned", addSeven + readLines(28, "n1", 4), 2, 5, "", ""},
-		{"a stale read and a sum that is too high", addSeven + readLines(28, "n1", 4), 10, -3, "", ""},
-		{"an old copy", readLines(2, "n1", 0) + addSeven, 0, 7, CounterNotFetched, "n0 wrote 7"},
+		{
+			name:    "a stale read",
+			script:  addSeven + readLines(28, "n1", 4),
+			value:   4,
+			deficit: 3,
+			want:    CounterStaleRead,
+			fact:    "got 4, but n0 had written 7",
+		},
+		{
+			name:    "a stale error",
+			script:  addSeven + storeCall(28, "n1", `"type":"read"`, `"type":"error","code":20`),
+			value:   0,
+			deficit: 7,
+			want:    CounterStaleRead,
+			fact:    "error 20",
+		},
+		{
+			name:    "a cas that changes nothing",
+			script:  addSeven + casLines(28, "n1", 4, 4),
+			value:   4,
+			deficit: 3,
+			want:    CounterStaleRead,
+			fact:    "cas",
+		},
+		{
+			name:    "a stale read that was not returned",
+			script:  addSeven + readLines(28, "n1", 4),
+			value:   2,
+			deficit: 5,
+			want:    "",
+		},
+		{
+			name:    "a stale read and a sum that is too high",
+			script:  addSeven + readLines(28, "n1", 4),
+			value:   10,
+			deficit: -3,
+			want:    "",
+		},
+		{
+			name:    "an old copy",
+			script:  readLines(2, "n1", 0) + addSeven,
+			value:   0,
+			deficit: 7,
+			want:    CounterNotFetched,
+			fact:    "n0 wrote 7",
+		},
 
-		{"a lost update", lostUpdate + readLines(28, "n1", 1), 1, 2, CounterOverwritten,
-			"1 write like this lost 2"},
-		{"a lost update and an add that was never written", "1 n1 add 4\n" + lostUpdate + readLines(28, "n1", 1),
-			1, 6, "", ""},
-		{"a lost update and a sum that is too high", lostUpdate + writeLines(18, "n0", 9) + readLines(28, "n1", 9),
-			9, -6, "", ""},
-		{"a lost update and a stale read of a higher value", lostUpdate + readLines(28, "n1", 2),
-			2, 1, CounterOverwritten, "lost 2. The key ended at 1, but n1 returned an older value."},
-		{"a lost update of an add that timed out", "1 n0 add 1\n1 n2 add? 4\n1 n2 add 2\n" +
-			casLines(1, "n2", 0, 4) + casLines(5, "n2", 4, 6) + writeLines(14, "n0", 1) + readLines(28, "n1", 1),
-			1, 2, CounterOverwritten, "lost 6. Adds with an unknown outcome"},
-		{"every node applies the add", "1 n0 add 2\n" + casLines(2, "n0", 0, 2) + casLines(6, "n1", 2, 4) +
-			casLines(10, "n2", 4, 6) + readLines(28, "n1", 6), 6, -4, CounterAppliedTwice, "4 too high"},
+		{
+			name:    "a lost update",
+			script:  lostUpdate + readLines(28, "n1", 1),
+			value:   1,
+			deficit: 2,
+			want:    CounterOverwritten,
+			fact:    "1 write like this lost 2",
+		},
+		{
+			name:    "a lost update and an add that was never written",
+			script:  "1 n1 add 4\n" + lostUpdate + readLines(28, "n1", 1),
+			value:   1,
+			deficit: 6,
+			want:    "",
+		},
+		{
+			name:    "a lost update and a sum that is too high",
+			script:  lostUpdate + writeLines(18, "n0", 9) + readLines(28, "n1", 9),
+			value:   9,
+			deficit: -6,
+			want:    "",
+		},
+		{
+			name:    "a lost update and a stale read of a higher value",
+			script:  lostUpdate + readLines(28, "n1", 2),
+			value:   2,
+			deficit: 1,
+			want:    CounterOverwritten,
+			fact:    "lost 2. The key ended at 1, but n1 returned an older value.",
+		},
+		{
+			name: "a lost update of an add that timed out",
+			script: "1 n0 add 1\n1 n2 add? 4\n1 n2 add 2\n" +
+				casLines(1, "n2", 0, 4) + casLines(5, "n2", 4, 6) + writeLines(14, "n0", 1) + readLines(28, "n1", 1),
+			value:   1,
+			deficit: 2,
+			want:    CounterOverwritten,
+			fact:    "lost 6. Adds with an unknown outcome",
+		},
+		{
+			name: "every node applies the add",
+			script: "1 n0 add 2\n" + casLines(2, "n0", 0, 2) + casLines(6, "n1", 2, 4) +
+				casLines(10, "n2", 4, 6) + readLines(28, "n1", 6),
+			value:   6,
+			deficit: -4,
+			want:    CounterAppliedTwice,
+			fact:    "4 too high",
+		},
 
-		{"an error that happens to equal the rejected adds",
-			"1 n1 add 2\n3 n1 add! 1\n5 n1 add! 1\n", 4, -2, "", ""},
-		{"no messages", "1 n0 add 5\n3 n1 add 1\n", 1, 5, CounterNotShared, "5 too low"},
-		{"no messages and a sum that is too high", "1 n0 add 5\n", 9, -4, "", ""},
-		{"an error that happens to equal the adds of a killed node", `1 n0 add 5
+		{
+			name:    "an error that happens to equal the rejected adds",
+			script:  "1 n1 add 2\n3 n1 add! 1\n5 n1 add! 1\n",
+			value:   4,
+			deficit: -2,
+			want:    "",
+		},
+		{
+			name:    "no messages",
+			script:  "1 n0 add 5\n3 n1 add 1\n",
+			value:   1,
+			deficit: 5,
+			want:    CounterNotShared,
+			fact:    "5 too low",
+		},
+		{
+			name:    "no messages and a sum that is too high",
+			script:  "1 n0 add 5\n",
+			value:   9,
+			deficit: -4,
+			want:    "",
+		},
+		{
+			name: "an error that happens to equal the adds of a killed node",
+			script: `1 n0 add 5
 			5 n1 add 3
 			7 kill n0
 			8 start
 			9 n0>n1 {"type":"sums","values":[0,3]}
-			`, 3, 5, "", ""},
-		{"a dropped add", droppedAdd, 4, 5, CounterDropped, "n0 sent an add of 5 to n1 at 0.004 s"},
-		{"a dropped add and a larger error", droppedAdd, 3, 6, "", ""},
-		{"an add that no fault dropped", "2 n0 add 5\n" + `4 n0>n1! {"type":"more","by":5}` + "\n", 0, 5, "", ""},
+			`,
+			value:   3,
+			deficit: 5,
+			want:    "",
+		},
+		{
+			name:    "a dropped add",
+			script:  droppedAdd,
+			value:   4,
+			deficit: 5,
+			want:    CounterDropped,
+			fact:    "n0 sent an add of 5 to n1 at 0.004 s",
+		},
+		{
+			name:    "a dropped add and a larger error",
+			script:  droppedAdd,
+			value:   3,
+			deficit: 6,
+			want:    "",
+		},
+		{
+			name:    "an add that no fault dropped",
+			script:  "2 n0 add 5\n" + `4 n0>n1! {"type":"more","by":5}` + "\n",
+			value:   0,
+			deficit: 5,
+			want:    "",
+		},
 	} {
 		run := parseScript(t, "g-counter", fmt.Sprintf("%s30 n1 read %d", c.script, c.value))
 		wantCause(t, c.name, run, missingFromLastRead(run, "n1", fmt.Sprint(c.deficit)), c.want, c.fact)
@@ -133,10 +250,19 @@ func TestDroppedMessageCausesPartialSum(t *testing.T) {
 		want          ID
 		fact          string
 	}{
-		{"the request", `30 n1>n0! {"type":"get","msg_id":2}`, CounterPartialSum, `n1 sent "get" to n0`},
-		{"the reply", `30 n0>n1! {"type":"get_ok","total":5,"in_reply_to":2}`, CounterPartialSum,
-			`n0 sent "get_ok" to n1`},
-		{"unrelated messages", `30 n1>n0! {"type":"ping"}`, "", ""},
+		{
+			name:    "the request",
+			message: `30 n1>n0! {"type":"get","msg_id":2}`,
+			want:    CounterPartialSum,
+			fact:    `n1 sent "get" to n0`,
+		},
+		{
+			name:    "the reply",
+			message: `30 n0>n1! {"type":"get_ok","total":5,"in_reply_to":2}`,
+			want:    CounterPartialSum,
+			fact:    `n0 sent "get_ok" to n1`,
+		},
+		{name: "unrelated messages", message: `30 n1>n0! {"type":"ping"}`, want: ""},
 	} {
 		run := parseScript(t, "g-counter", firstRead+c.message+"\n30 n1 read 0\n40 stop-partition")
 		for i := range run.ClientOps() {

@@ -162,7 +162,8 @@ func TestMutants(t *testing.T) {
 			play := func(seed uint64, faults string) {
 				for _, cause := range causesOf(t, m.Workload, m.Spec, seed, faults) {
 					if !slices.Contains(want, cause.ID) && cause.ID != rareCauses[m.Name] {
-						t.Errorf("seed %d, faults %q: wrong cause %s: %s", seed, faults, cause.ID, cause.Text)
+						t.Errorf("seed %d, faults %q: wrong cause %s: %s",
+							seed, faults, cause.ID, cause.Text)
 					}
 					if slices.Contains(unseen, cause.ID) {
 						t.Logf("%s: %s %s To do: %s", cause.ID, cause.Text, cause.More, cause.Advice)

@@ -38,34 +38,103 @@ func TestCausesOfMissingValue(t *testing.T) {
 		want         ID
 		fact         string
 	}{
-		{"dropped by a partition", dropped, ValueDropped, "n1 sent it to n0 at 0.012 s"},
-		{"dropped, and the sender was killed", dropped + "16 kill n1\n17 start", "", ""},
-		{"dropped, and the retry is in flight", dropped + `499 n1>n0! {"type":"gossip","value":2}`, "", ""},
-		{"sent while the node was down", `10 n1 broadcast 2
+		{
+			name:   "dropped by a partition",
+			script: dropped,
+			want:   ValueDropped,
+			fact:   "n1 sent it to n0 at 0.012 s",
+		},
+		{
+			name:   "dropped, and the sender was killed",
+			script: dropped + "16 kill n1\n17 start",
+			want:   "",
+		},
+		{
+			name:   "dropped, and the retry is in flight",
+			script: dropped + `499 n1>n0! {"type":"gossip","value":2}`,
+			want:   "",
+		},
+		{
+			name: "sent while the node was down",
+			script: `10 n1 broadcast 2
 			11 kill n0
 			12 n1>n0! {"type":"gossip","value":2}
-			15 start`, ValueDropped, "n0 was down"},
-		{"a pause drops nothing", `10 n1 broadcast 2
+			15 start`,
+			want: ValueDropped,
+			fact: "n0 was down",
+		},
+		{
+			name: "a pause drops nothing",
+			script: `10 n1 broadcast 2
 			11 pause n0
 			12 n1>n0! {"type":"gossip","value":2}
-			13 resume`, "", ""},
-		{"a partition between other nodes", strings.Replace(dropped, "n0 n1", "n1 n2", 1), "", ""},
-		{"killed after receiving", received + "15 kill n0\n16 start", ValueForgotten, "killed at 0.015 s"},
-		{"killed after acknowledging", "10 n0 broadcast 2\n15 kill n0\n16 start", ValueForgotten, "at 0.011 s"},
-		{"killed, and received again", received + `15 kill n0
+			13 resume`,
+			want: "",
+		},
+		{
+			name:   "a partition between other nodes",
+			script: strings.Replace(dropped, "n0 n1", "n1 n2", 1),
+			want:   "",
+		},
+		{
+			name:   "killed after receiving",
+			script: received + "15 kill n0\n16 start",
+			want:   ValueForgotten,
+			fact:   "killed at 0.015 s",
+		},
+		{
+			name:   "killed after acknowledging",
+			script: "10 n0 broadcast 2\n15 kill n0\n16 start",
+			want:   ValueForgotten,
+			fact:   "at 0.011 s",
+		},
+		{
+			name: "killed, and received again",
+			script: received + `15 kill n0
 			16 start
-			17 n1>n0 {"type":"gossip","value":2}`, "", ""},
-		{"killed, but returned afterwards", received + "15 kill n0\n16 start\n20 n0 read [2]",
-			ValueDiscarded, "at 0.021 s"},
-		{"never sent", "10 n1 broadcast 2", ValueNotSent, "n1 acknowledged it at 0.011 s"},
-		{"killed before sending", "10 n1 broadcast 2\n15 kill n1\n16 start", "", ""},
-		{"sent only to another node", "10 n1 broadcast 2\n" + `12 n1>n2 {"type":"gossip","value":2}`,
-			ValueNotForwarded, "n1 sent it to n2 at 0.012 s"},
-		{"lost on the way to another node",
-			"10 n1 broadcast 2\n" + `12 n1>n2! {"type":"gossip","value":2}`, "", ""},
-		{"received", received, ValueNotReturned, "from n1 at 0.013 s"},
-		{"received just before the read", "10 n1 broadcast 2\n" + `490 n1>n0 {"type":"gossip","value":2}`, "", ""},
-		{"acknowledged", "10 n0 broadcast 2", ValueNotReturned, "at 0.011 s"},
+			17 n1>n0 {"type":"gossip","value":2}`,
+			want: "",
+		},
+		{
+			name:   "killed, but returned afterwards",
+			script: received + "15 kill n0\n16 start\n20 n0 read [2]",
+			want:   ValueDiscarded,
+			fact:   "at 0.021 s",
+		},
+		{
+			name:   "never sent",
+			script: "10 n1 broadcast 2",
+			want:   ValueNotSent,
+			fact:   "n1 acknowledged it at 0.011 s",
+		},
+		{
+			name:   "killed before sending",
+			script: "10 n1 broadcast 2\n15 kill n1\n16 start",
+			want:   "",
+		},
+		{
+			name:   "sent only to another node",
+			script: "10 n1 broadcast 2\n" + `12 n1>n2 {"type":"gossip","value":2}`,
+			want:   ValueNotForwarded,
+			fact:   "n1 sent it to n2 at 0.012 s",
+		},
+		{
+			name:   "lost on the way to another node",
+			script: "10 n1 broadcast 2\n" + `12 n1>n2! {"type":"gossip","value":2}`,
+			want:   "",
+		},
+		{name: "received", script: received, want: ValueNotReturned, fact: "from n1 at 0.013 s"},
+		{
+			name:   "received just before the read",
+			script: "10 n1 broadcast 2\n" + `490 n1>n0 {"type":"gossip","value":2}`,
+			want:   "",
+		},
+		{
+			name:   "acknowledged",
+			script: "10 n0 broadcast 2",
+			want:   ValueNotReturned,
+			fact:   "at 0.011 s",
+		},
 	} {
 		run := parseScript(t, "broadcast", prelude+strings.TrimSpace(c.script)+"\n500 n0 read []")
 		wantCause(t, c.name, run, missingFromLastRead(run, "n0", "2"), c.want, c.fact)
@@ -115,18 +184,66 @@ func TestValuesAreFoundInAnyBodyFormat(t *testing.T) {
 		name, body, last string
 		want             ID
 	}{
-		{"a list", `{"type":"sync","have":[%d]}`, `{"type":"sync","have":[2]}`, ValueDropped},
-		{"field names", `{"type":"sync","have":{"%d":true}}`, `{"type":"sync","have":{"2":true}}`, ValueDropped},
-		{"JSON in a string", `{"type":"sync","text":"{\"all\":[%d]}"}`,
-			`{"type":"sync","text":"{\"all\":[2]}"}`, ValueDropped},
-		{"a number as text", `{"type":"sync","text":"%d"}`, `{"type":"sync","text":"2"}`, ValueDropped},
-		{"pairs", `{"type":"sync","log":[[99,%d]]}`, `{"type":"sync","log":[[99,2]]}`, ValueDropped},
-		{"nested lists", `{"type":"sync","log":[[%d],[4]]}`, `{"type":"sync","log":[[2]]}`, ValueDropped},
-		{"the message ID", `{"type":"sync","value":%d}`, `{"type":"sync","value":3,"msg_id":2}`, ValueNotSent},
-		{"another number", `{"type":"sync","value":%d,"turn":77}`,
-			`{"type":"sync","value":3,"turn":2}`, ValueNotSent},
-		{"an unknown encoding", `{"type":"sync","value":"v%d"}`, `{"type":"sync","value":"v2"}`, ""},
-		{"perhaps a value", `{"type":"sync","value":%d}`, `{"type":"other","turn":2}`, ""},
+		{
+			name: "a list",
+			body: `{"type":"sync","have":[%d]}`,
+			last: `{"type":"sync","have":[2]}`,
+			want: ValueDropped,
+		},
+		{
+			name: "field names",
+			body: `{"type":"sync","have":{"%d":true}}`,
+			last: `{"type":"sync","have":{"2":true}}`,
+			want: ValueDropped,
+		},
+		{
+			name: "JSON in a string",
+			body: `{"type":"sync","text":"{\"all\":[%d]}"}`,
+			last: `{"type":"sync","text":"{\"all\":[2]}"}`,
+			want: ValueDropped,
+		},
+		{
+			name: "a number as text",
+			body: `{"type":"sync","text":"%d"}`,
+			last: `{"type":"sync","text":"2"}`,
+			want: ValueDropped,
+		},
+		{
+			name: "pairs",
+			body: `{"type":"sync","log":[[99,%d]]}`,
+			last: `{"type":"sync","log":[[99,2]]}`,
+			want: ValueDropped,
+		},
+		{
+			name: "nested lists",
+			body: `{"type":"sync","log":[[%d],[4]]}`,
+			last: `{"type":"sync","log":[[2]]}`,
+			want: ValueDropped,
+		},
+		{
+			name: "the message ID",
+			body: `{"type":"sync","value":%d}`,
+			last: `{"type":"sync","value":3,"msg_id":2}`,
+			want: ValueNotSent,
+		},
+		{
+			name: "another number",
+			body: `{"type":"sync","value":%d,"turn":77}`,
+			last: `{"type":"sync","value":3,"turn":2}`,
+			want: ValueNotSent,
+		},
+		{
+			name: "an unknown encoding",
+			body: `{"type":"sync","value":"v%d"}`,
+			last: `{"type":"sync","value":"v2"}`,
+			want: "",
+		},
+		{
+			name: "perhaps a value",
+			body: `{"type":"sync","value":%d}`,
+			last: `{"type":"other","turn":2}`,
+			want: "",
+		},
 	} {
 		text := "1 n1 broadcast 3\n2 n1 broadcast 4\n5 n1 broadcast 2"
 		for i := range 4 {
@@ -161,17 +278,29 @@ func TestCausesOfValueInStore(t *testing.T) {
 		name, script string
 		want         ID
 	}{
-		{"overwritten", `12 n2>seq-kv {"type":"write","key":"set","value":[],"msg_id":2}
+		{
+			name: "overwritten",
+			script: `12 n2>seq-kv {"type":"write","key":"set","value":[],"msg_id":2}
 			14 seq-kv>n2 {"type":"write_ok","in_reply_to":2}
-			` + read, ValueOverwritten},
-		{"removed by a cas", `12 n2>seq-kv {"type":"cas","key":"set","from":[2],"to":[],"msg_id":2}
+			` + read,
+			want: ValueOverwritten,
+		},
+		{
+			name: "removed by a cas",
+			script: `12 n2>seq-kv {"type":"cas","key":"set","from":[2],"to":[],"msg_id":2}
 			14 seq-kv>n2 {"type":"cas_ok","in_reply_to":2}
-			` + read, ""},
-		{"removed by a cas, and never read", `12 n2>seq-kv {"type":"cas","key":"set","from":[2],"to":[],"msg_id":2}
+			` + read,
+			want: "",
+		},
+		{
+			name: "removed by a cas, and never read",
+			script: `12 n2>seq-kv {"type":"cas","key":"set","from":[2],"to":[],"msg_id":2}
 			14 seq-kv>n2 {"type":"cas_ok","in_reply_to":2}
-			`, ""},
-		{"never read", "", ValueNotFetched},
-		{"a stale read", read, ValueStaleRead},
+			`,
+			want: "",
+		},
+		{name: "never read", script: "", want: ValueNotFetched},
+		{name: "a stale read", script: read, want: ValueStaleRead},
 	} {
 		run := parseScript(t, "g-set", stored+c.script+"32 n0 read []")
 		wantCause(t, c.name, run, missingFromLastRead(run, "n0", "2"), c.want, "0.008 s")

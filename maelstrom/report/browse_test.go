@@ -200,7 +200,8 @@ func TestHandlerServesFilesWithTypeAndPolicy(t *testing.T) {
 		}
 		if w.Header().Get("Content-Security-Policy") != cmp.Or(specialPolicies[path], pagePolicy) ||
 			w.Header().Get("X-Content-Type-Options") != "nosniff" {
-			t.Errorf("GET %s returned the headers %v, want the page's Content-Security-Policy and nosniff", path, w.Header())
+			t.Errorf("GET %s returned the headers %v, want the page's Content-Security-Policy and nosniff",
+				path, w.Header())
 		}
 	}
 	for _, path := range []string{"/echo/latest/", "/echo/latest/index.html"} {
@@ -210,7 +211,8 @@ func TestHandlerServesFilesWithTypeAndPolicy(t *testing.T) {
 		}
 	}
 	if w := get(t, h, "/echo/latest"); w.Code != http.StatusFound || w.Header().Get("Location") != "/echo/latest/" {
-		t.Errorf("GET /echo/latest = %d to %s, want 302 to /echo/latest/", w.Code, w.Header().Get("Location"))
+		t.Errorf("GET /echo/latest = %d to %s, want 302 to /echo/latest/",
+			w.Code, w.Header().Get("Location"))
 	}
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequest("POST", "/", nil))

@@ -111,7 +111,9 @@ func TestEachKeyHasItsOwnFiles(t *testing.T) {
 	timeline := read("independent/1/timeline.html")
 	if !strings.Contains(timeline, "lin-kv, key 1") ||
 		!strings.Contains(timeline, "../../index.html") || strings.Contains(timeline, "read") {
-		t.Errorf("want a timeline of key 1 with its title and a link to the report, and without the read of key 2; got:\n%s", timeline)
+		t.Errorf("want a timeline of key 1 with its title and a link to the report, "+
+			"and without the read of key 2; got:\n%s",
+			timeline)
 	}
 	page := read("index.html")
 	if strings.Index(page, "independent/2/timeline.html") > strings.Index(page, "independent/1/timeline.html") {

@@ -202,7 +202,8 @@ func TestSequentialClientsShareColumn(t *testing.T) {
 		text := render(t, &history.Run{Journal: newJournal(messages...)}, drawMessages)
 		if got := parseElements(t, "messages.svg", text)[0].attributes["width"]; got != want ||
 			!strings.Contains(text, ">seq-kv</text>") {
-			t.Errorf("102 endpoints with replies after %d ms: width %s, want %s and a column for seq-kv", replyDelay, got, want)
+			t.Errorf("102 endpoints with replies after %d ms: width %s, want %s and a column for seq-kv",
+				replyDelay, got, want)
 		}
 	}
 }
@@ -217,7 +218,9 @@ func TestLabelsAvoidTimeAxis(t *testing.T) {
 				start -= width
 			}
 			if start < timeGutter || start+width > d.width {
-				t.Fatalf("the label of the column at %v starts at %v, want it between the time axis and the right edge", x, start)
+				t.Fatalf("the label of the column at %v starts at %v, "+
+					"want it between the time axis and the right edge",
+					x, start)
 			}
 		}
 	}

@@ -59,7 +59,9 @@ func TestLatencyPlotsShowPointsCurvesAndFaults(t *testing.T) {
 		t.Errorf("points mismatch (-want +got):\n%s", diff)
 	}
 	if got := len(selectElements(curves, "path", "curve")); got != 3*len(plottedQuantiles) {
-		t.Errorf("%d curves, want %d: two parts of each quantile around the gap without successes, and one in the legend", got, 3*len(plottedQuantiles))
+		t.Errorf("%d curves, want %d: two parts of each quantile around the gap without successes, "+
+			"and one in the legend",
+			got, 3*len(plottedQuantiles))
 	}
 	singlePoint := regexp.MustCompile(`^M[\d.]+ [\d.]+h2$`)
 	if got := selectElements(curves, "path", "curve")[0].attributes["d"]; !singlePoint.MatchString(got) {
@@ -123,7 +125,8 @@ func TestDownsampleKeepsOutliers(t *testing.T) {
 	got := downsample(points, 3000)
 	if len(got) > 3000 || len(got) < 2000 || !slices.Contains(got, points[31_234]) ||
 		!slices.Contains(got, points[77_777]) {
-		t.Errorf("downsample kept %d points (fastest: %v, slowest: %v), want 2000 to 3000 including both", len(got), slices.Contains(got, points[31_234]), slices.Contains(got, points[77_777]))
+		t.Errorf("downsample kept %d points (fastest: %v, slowest: %v), want 2000 to 3000 including both",
+			len(got), slices.Contains(got, points[31_234]), slices.Contains(got, points[77_777]))
 	}
 	if got := downsample(points[:3000], 3000); len(got) != 3000 {
 		t.Errorf("downsample(3000 points, 3000) kept %d, want all", len(got))

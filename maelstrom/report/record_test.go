@@ -56,7 +56,8 @@ func TestFailedWriteKeepsOldFile(t *testing.T) {
 			}})
 		got, _ := os.ReadFile(name)
 		if !errors.Is(err, c.err) || string(got) != c.want {
-			t.Errorf("writeFiles(%q, with the error %v) = %v and left %q, want %q", c.text, c.err, err, got, c.want)
+			t.Errorf("writeFiles(%q, with the error %v) = %v and left %q, want %q",
+				c.text, c.err, err, got, c.want)
 		}
 	}
 	if files, err := os.ReadDir(filepath.Dir(name)); err != nil || len(files) != 1 {
@@ -116,16 +117,32 @@ func TestCompareTwoRuns(t *testing.T) {
 		first, second []history.Setting
 		want          string
 	}{
-		{settings("nodes", "5: n1 n2 n3 n4 n5", "latency", "10ms, constant", "nemesis", "none", "seed", "1"),
-			settings("nodes", "1: n1", "latency", "100ms, constant", "nemesis", "kill",
+		{
+			first: settings("nodes", "5: n1 n2 n3 n4 n5", "latency", "10ms, constant", "nemesis", "none", "seed", "1"),
+			second: settings("nodes", "1: n1", "latency", "100ms, constant", "nemesis", "kill",
 				"nemesis interval", "2s", "seed", "2"),
-			"5 nodes; latency 10ms; no nemesis | 1 node; latency 100ms; nemesis kill"},
-		{settings("workload", "echo", "topology", "line"),
-			settings("workload", "broadcast", "topology", "line"), "echo | broadcast"},
-		{settings("latency", "10ms, constant"), settings("latency", "10ms, uniform"),
-			"latency 10ms, constant | latency 10ms, uniform"},
-		{settings("rate", "5", "seed", "1"), settings("rate", "5", "seed", "2"), "seed 1 | seed 2"},
-		{settings("rate", "5"), settings("rate", "5"), "first run | second run"},
+			want: "5 nodes; latency 10ms; no nemesis | 1 node; latency 100ms; nemesis kill",
+		},
+		{
+			first:  settings("workload", "echo", "topology", "line"),
+			second: settings("workload", "broadcast", "topology", "line"),
+			want:   "echo | broadcast",
+		},
+		{
+			first:  settings("latency", "10ms, constant"),
+			second: settings("latency", "10ms, uniform"),
+			want:   "latency 10ms, constant | latency 10ms, uniform",
+		},
+		{
+			first:  settings("rate", "5", "seed", "1"),
+			second: settings("rate", "5", "seed", "2"),
+			want:   "seed 1 | seed 2",
+		},
+		{
+			first:  settings("rate", "5"),
+			second: settings("rate", "5"),
+			want:   "first run | second run",
+		},
 	} {
 		if first, second := runNames(compareByName(c.first, c.second)); first+" | "+second != c.want {
 			t.Errorf("runNames() = %s | %s, want %s", first, second, c.want)
@@ -216,6 +233,8 @@ func TestLongLogKeepsLastLines(t *testing.T) {
 	log := logs[0]
 	if lines := strings.Split(log.Text, "\n"); log.Lines != maxLogLines || log.More != 11 ||
 		len(lines) != log.Lines || len([]rune(lines[0])) != maxLineChars || lines[1] != "last" {
-		t.Errorf("the log has %d lines, omits %d and starts with %.50q; want %d lines, 11 omitted, and a truncated line of x first", log.Lines, log.More, log.Text, maxLogLines)
+		t.Errorf("the log has %d lines, omits %d and starts with %.50q; want %d lines, 11 omitted, "+
+			"and a truncated line of x first",
+			log.Lines, log.More, log.Text, maxLogLines)
 	}
 }

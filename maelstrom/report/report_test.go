@@ -140,7 +140,8 @@ func TestWriteProducesSelfContainedFiles(t *testing.T) {
 	}
 	if err := json.Unmarshal([]byte(files["results.json"]), &results); err != nil || results.Valid ||
 		results.Workload["valid?"] != true {
-		t.Errorf("results.json: error %v, content %+v; want an invalid run with a valid workload", err, results)
+		t.Errorf("results.json: error %v, content %+v; want an invalid run with a valid workload",
+			err, results)
 	}
 	if want := ":stable-latencies {0 0, 0.5 120, 1 470}"; !strings.Contains(files["results.edn"], want) {
 		t.Errorf("results.edn lacks %s:\n%s", want, files["results.edn"])
@@ -210,23 +211,25 @@ func TestCreateMakesDirectoryAndLinks(t *testing.T) {
 
 func TestDescribeFault(t *testing.T) {
 	nodes := []string{"n1", "n2", "n3", "n10"}
-	for value, want := range map[string]string{
-		`["isolated",{"n2":["n1","n3","n10"],"n1":["n2"],"n3":["n2"],"n10":["n2"]}]`:            "n1, n3, n10 | n2",
-		`["isolated",{"n1":["n3","n10"],"n2":["n3","n10"],"n3":["n1","n2"],"n10":["n1","n2"]}]`: "n1, n2 | n3, n10",
-
-		`["isolated",{"n1":["n2"],"n3":["n10"]}]`: "n1 receives nothing from n2; n3 receives nothing from n10",
-		`["isolated",{"n1":["n2","n3","n10"]}]`:   "n1 receives nothing from n2, n3, n10",
-		`["isolated",{}]`:                         "no link cut",
-		`["killed",["n1","n3"]]`:                  "n1, n3",
-		`["paused",[]]`:                           "no nodes",
-		`["started","loss"]`:                      "all nodes",
-		`["odd","<b>"]`:                           `["odd","<b>"]`,
-		`{"a":1}`:                                 `{"a":1}`,
-		``:                                        ``,
-		`["isolated",{"n1":["x"]}]`:               "no link cut",
+	for _, c := range []struct{ value, want string }{
+		{`["isolated",{"n2":["n1","n3","n10"],"n1":["n2"],"n3":["n2"],"n10":["n2"]}]`,
+			"n1, n3, n10 | n2"},
+		{`["isolated",{"n1":["n3","n10"],"n2":["n3","n10"],"n3":["n1","n2"],"n10":["n1","n2"]}]`,
+			"n1, n2 | n3, n10"},
+		{`["isolated",{"n1":["n2"],"n3":["n10"]}]`,
+			"n1 receives nothing from n2; n3 receives nothing from n10"},
+		{`["isolated",{"n1":["n2","n3","n10"]}]`, "n1 receives nothing from n2, n3, n10"},
+		{`["isolated",{}]`, "no link cut"},
+		{`["killed",["n1","n3"]]`, "n1, n3"},
+		{`["paused",[]]`, "no nodes"},
+		{`["started","loss"]`, "all nodes"},
+		{`["odd","<b>"]`, `["odd","<b>"]`},
+		{`{"a":1}`, `{"a":1}`},
+		{``, ``},
+		{`["isolated",{"n1":["x"]}]`, "no link cut"},
 	} {
-		if got := describeFault(history.Fault{Name: "loss", Value: json.RawMessage(value)}, nodes); got != want {
-			t.Errorf("describeFault(%s) = %q, want %q", value, got, want)
+		if got := describeFault(history.Fault{Name: "loss", Value: json.RawMessage(c.value)}, nodes); got != c.want {
+			t.Errorf("describeFault(%s) = %q, want %q", c.value, got, c.want)
 		}
 	}
 }

@@ -52,7 +52,8 @@ func TestBankOperations(t *testing.T) {
 		"read": 1100, "transfer": 900, "hold": 400, "capture": 400, "void": 200, "refund": 200,
 	} {
 		if kinds[f] < minCount {
-			t.Errorf("seed %d: generated %d operations of kind %s, want at least %d", seed, kinds[f], f, minCount)
+			t.Errorf("seed %d: generated %d operations of kind %s, want at least %d",
+				seed, kinds[f], f, minCount)
 		}
 	}
 	if repeats < 200 {
@@ -60,6 +61,8 @@ func TestBankOperations(t *testing.T) {
 	}
 	if len(w.open) > maxOpenHolds || len(w.settled) > maxSettledHolds ||
 		len(w.captured) > maxSettledHolds || len(w.recent) > maxRepeatable {
-		t.Errorf("the bank remembers %d open, %d settled and %d captured holds and %d requests, want each within its limit", len(w.open), len(w.settled), len(w.captured), len(w.recent))
+		t.Errorf("the bank remembers %d open, %d settled and %d captured holds and %d requests, "+
+			"want each within its limit",
+			len(w.open), len(w.settled), len(w.captured), len(w.recent))
 	}
 }

@@ -187,7 +187,8 @@ func TestKafkaOperations(t *testing.T) {
 			}
 		}
 		if seen != kinds["send"] || polls != 1 {
-			t.Errorf("seed %d: worker %d polled %d of %d messages in %d final polls, want all in one poll", seed, n, seen, kinds["send"], polls)
+			t.Errorf("seed %d: worker %d polled %d of %d messages in %d final polls, want all in one poll",
+				seed, n, seen, kinds["send"], polls)
 		}
 	}
 }
@@ -219,17 +220,51 @@ func TestKafkaPausesBetweenFinalPolls(t *testing.T) {
 // A reply that no correct log could give is an error that describes the problem.
 func TestKafkaRejectsInvalidReplies(t *testing.T) {
 	for _, c := range []struct{ f, value, reply, want string }{
-		{"send", `[["send","9",17]]`, `-1`, `"offset" of send_ok must be an integer from 0`},
-		{"send", `[["send","9",17]]`, `99999999999999999999`, `"offset" of send_ok must be`},
-		{"poll", `[["poll"]]`, `null`, `"msgs" of poll_ok must map keys to arrays of [offset, message], not null`},
-		{"poll", `[["poll"]]`, `{"9":[[1]]}`, `"msgs" of poll_ok must`},
-		{"poll", `[["poll"]]`, `{"9":[["1",2]]}`, `"msgs" of poll_ok must`},
-		{"poll", `[["poll"]]`, `{"9":{"1":2}}`, `"msgs" of poll_ok must`},
-		{"assign", `["9"]`, `[]`, `"offsets" of list_committed_offsets_ok must map keys to integers, not []`},
-		{"assign", `["9"]`, `{"9":null}`,
-			`"offsets" of list_committed_offsets_ok must map keys to integers, not {"9":null}`},
-		{"assign", `["9"]`, `{"9":1}`, `returned offset 1 for key "9", but no client committed that offset`},
-		{"assign", `["9"]`, `{"9":-1}`, `returned offset -1 for key "9", but no client committed that offset`},
+		{
+			f:     "send",
+			value: `[["send","9",17]]`,
+			reply: `-1`,
+			want:  `"offset" of send_ok must be an integer from 0`,
+		},
+		{
+			f:     "send",
+			value: `[["send","9",17]]`,
+			reply: `99999999999999999999`,
+			want:  `"offset" of send_ok must be`,
+		},
+		{
+			f:     "poll",
+			value: `[["poll"]]`,
+			reply: `null`,
+			want:  `"msgs" of poll_ok must map keys to arrays of [offset, message], not null`,
+		},
+		{f: "poll", value: `[["poll"]]`, reply: `{"9":[[1]]}`, want: `"msgs" of poll_ok must`},
+		{f: "poll", value: `[["poll"]]`, reply: `{"9":[["1",2]]}`, want: `"msgs" of poll_ok must`},
+		{f: "poll", value: `[["poll"]]`, reply: `{"9":{"1":2}}`, want: `"msgs" of poll_ok must`},
+		{
+			f:     "assign",
+			value: `["9"]`,
+			reply: `[]`,
+			want:  `"offsets" of list_committed_offsets_ok must map keys to integers, not []`,
+		},
+		{
+			f:     "assign",
+			value: `["9"]`,
+			reply: `{"9":null}`,
+			want:  `"offsets" of list_committed_offsets_ok must map keys to integers, not {"9":null}`,
+		},
+		{
+			f:     "assign",
+			value: `["9"]`,
+			reply: `{"9":1}`,
+			want:  `returned offset 1 for key "9", but no client committed that offset`,
+		},
+		{
+			f:     "assign",
+			value: `["9"]`,
+			reply: `{"9":-1}`,
+			want:  `returned offset -1 for key "9", but no client committed that offset`,
+		},
 	} {
 		k, inv := newKafka(Options{}), Invocation{c.f, json.RawMessage(c.value)}
 		if next, _, err := k.NextExchange(Worker{}, inv, nil); next == nil || err != nil {
@@ -237,7 +272,8 @@ func TestKafkaRejectsInvalidReplies(t *testing.T) {
 		}
 		_, _, err := k.NextExchange(Worker{}, inv, json.RawMessage(c.reply))
 		if err == nil || !strings.Contains(err.Error(), c.want) {
-			t.Errorf("NextExchange(%s) with the reply %s returned the error %v, want %q", c.f, c.reply, err, c.want)
+			t.Errorf("NextExchange(%s) with the reply %s returned the error %v, want %q",
+				c.f, c.reply, err, c.want)
 		}
 	}
 	k := newKafka(Options{})

@@ -32,7 +32,8 @@ func TestLinKVOperations(t *testing.T) {
 	}
 	// Each group has had 18 processes, so it still uses its first key.
 	if len(users) != 2 || len(users["0"]) != 18 {
-		t.Errorf("seed %d: the processes by key are %v, want 2 keys, with 18 processes on key 0", seed, users)
+		t.Errorf("seed %d: the processes by key are %v, want 2 keys, with 18 processes on key 0",
+			seed, users)
 	}
 	next := string(w.Next(rng, Worker{Number: 0, Process: 36}).Value) +
 		string(w.Next(rng, Worker{Number: 1, Process: 37}).Value) +

@@ -38,10 +38,12 @@ func TestTxnOperations(t *testing.T) {
 			}
 		}
 		if len(lengths) != defaultMaxTxnLength || lengths[1] < 2300 || lengths[4] < 2300 {
-			t.Errorf("%s: the counts by transaction length are %v, want about the same for 1 to 4", name, lengths)
+			t.Errorf("%s: the counts by transaction length are %v, want about the same for 1 to 4",
+				name, lengths)
 		}
 		if writes < total*45/100 || writes > total*55/100 || onLastKey < total*45/100 || onLastKey > total*55/100 {
-			t.Errorf("%s: %d of %d micro-operations write and %d use the last key, want about half each", name, writes, total, onLastKey)
+			t.Errorf("%s: %d of %d micro-operations write and %d use the last key, want about half each",
+				name, writes, total, onLastKey)
 		}
 	}
 }

@@ -77,21 +77,110 @@ func TestTopologiesAreSymmetricAndConnected(t *testing.T) {
 // Each workload sends the requests that upstream sends, and reads its operations' values from replies.
 func TestExchanges(t *testing.T) {
 	for _, c := range []struct{ workload, f, value, request, reply, result string }{
-		{"echo", "echo", `"a"`, `{"echo":"a","type":"echo"}`, `{"type":"echo_ok","echo":1}`,
-			`{"type":"echo_ok","echo":1}`},
-		{"unique-ids", "generate", ``, `{"type":"generate"}`, `{"type":"generate_ok","id":4}`, `4`},
-		{"broadcast", "broadcast", `5`, `{"message":5,"type":"broadcast"}`, `{"type":"broadcast_ok"}`, `5`},
-		{"broadcast", "read", ``, `{"type":"read"}`, `{"type":"read_ok","messages":[5]}`, `[5]`},
-		{"g-set", "add", `5`, `{"element":5,"type":"add"}`, `{"type":"add_ok"}`, `5`},
-		{"g-counter", "add", `5`, `{"delta":5,"type":"add"}`, `{"type":"add_ok"}`, `5`},
-		{"pn-counter", "read", ``, `{"type":"read"}`, `{"type":"read_ok","value":-1}`, `-1`},
-		{"lin-kv", "read", `[7,null]`, `{"key":7,"type":"read"}`, `{"type":"read_ok","value":3}`, `[7,3]`},
-		{"lin-kv", "read", `[7,null]`, `{"key":7,"type":"read"}`, `{"type":"read_ok","value":null}`, `[7,null]`},
-		{"lin-kv", "write", `[7,3]`, `{"key":7,"type":"write","value":3}`, `{"type":"write_ok"}`, `[7,3]`},
-		{"lin-kv", "cas", `[7,[3,4]]`, `{"from":3,"key":7,"to":4,"type":"cas"}`, `{"type":"cas_ok"}`, `[7,[3,4]]`},
-		{"bank", "read", ``, `{"type":"read"}`, `{"type":"read_ok","balances":{}}`, `{}`},
-		{"bank", "void", `{"id":"2","hold":"1"}`, `{"type":"void","id":"2","hold":"1"}`,
-			`{"type":"void_ok"}`, `{"id":"2","hold":"1"}`},
+		{
+			workload: "echo",
+			f:        "echo",
+			value:    `"a"`,
+			request:  `{"echo":"a","type":"echo"}`,
+			reply:    `{"type":"echo_ok","echo":1}`,
+			result:   `{"type":"echo_ok","echo":1}`,
+		},
+		{
+			workload: "unique-ids",
+			f:        "generate",
+			value:    ``,
+			request:  `{"type":"generate"}`,
+			reply:    `{"type":"generate_ok","id":4}`,
+			result:   `4`,
+		},
+		{
+			workload: "broadcast",
+			f:        "broadcast",
+			value:    `5`,
+			request:  `{"message":5,"type":"broadcast"}`,
+			reply:    `{"type":"broadcast_ok"}`,
+			result:   `5`,
+		},
+		{
+			workload: "broadcast",
+			f:        "read",
+			value:    ``,
+			request:  `{"type":"read"}`,
+			reply:    `{"type":"read_ok","messages":[5]}`,
+			result:   `[5]`,
+		},
+		{
+			workload: "g-set",
+			f:        "add",
+			value:    `5`,
+			request:  `{"element":5,"type":"add"}`,
+			reply:    `{"type":"add_ok"}`,
+			result:   `5`,
+		},
+		{
+			workload: "g-counter",
+			f:        "add",
+			value:    `5`,
+			request:  `{"delta":5,"type":"add"}`,
+			reply:    `{"type":"add_ok"}`,
+			result:   `5`,
+		},
+		{
+			workload: "pn-counter",
+			f:        "read",
+			value:    ``,
+			request:  `{"type":"read"}`,
+			reply:    `{"type":"read_ok","value":-1}`,
+			result:   `-1`,
+		},
+		{
+			workload: "lin-kv",
+			f:        "read",
+			value:    `[7,null]`,
+			request:  `{"key":7,"type":"read"}`,
+			reply:    `{"type":"read_ok","value":3}`,
+			result:   `[7,3]`,
+		},
+		{
+			workload: "lin-kv",
+			f:        "read",
+			value:    `[7,null]`,
+			request:  `{"key":7,"type":"read"}`,
+			reply:    `{"type":"read_ok","value":null}`,
+			result:   `[7,null]`,
+		},
+		{
+			workload: "lin-kv",
+			f:        "write",
+			value:    `[7,3]`,
+			request:  `{"key":7,"type":"write","value":3}`,
+			reply:    `{"type":"write_ok"}`,
+			result:   `[7,3]`,
+		},
+		{
+			workload: "lin-kv",
+			f:        "cas",
+			value:    `[7,[3,4]]`,
+			request:  `{"from":3,"key":7,"to":4,"type":"cas"}`,
+			reply:    `{"type":"cas_ok"}`,
+			result:   `[7,[3,4]]`,
+		},
+		{
+			workload: "bank",
+			f:        "read",
+			value:    ``,
+			request:  `{"type":"read"}`,
+			reply:    `{"type":"read_ok","balances":{}}`,
+			result:   `{}`,
+		},
+		{
+			workload: "bank",
+			f:        "void",
+			value:    `{"id":"2","hold":"1"}`,
+			request:  `{"type":"void","id":"2","hold":"1"}`,
+			reply:    `{"type":"void_ok"}`,
+			result:   `{"id":"2","hold":"1"}`,
+		},
 	} {
 		inv := Invocation{c.f, json.RawMessage(c.value)}
 		x := newWorkload(t, c.workload, Options{}).Request(inv)
@@ -186,7 +275,9 @@ func TestCounterOperations(t *testing.T) {
 			t.Errorf("%s: deltas %v, want %d to 4", name, deltas, want.minDelta)
 		}
 		if w.Idempotent != "" || w.Reusable || !w.IgnoresErrors {
-			t.Errorf("%s: Idempotent = %q, Reusable = %v, IgnoresErrors = %v, want only IgnoresErrors set, as in upstream", name, w.Idempotent, w.Reusable, w.IgnoresErrors)
+			t.Errorf("%s: Idempotent = %q, Reusable = %v, IgnoresErrors = %v, want only IgnoresErrors set, "+
+				"as in upstream",
+				name, w.Idempotent, w.Reusable, w.IgnoresErrors)
 		}
 	}
 }
