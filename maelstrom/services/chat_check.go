@@ -209,8 +209,8 @@ func checkEditsAndDeletions(o *chatObservations) (violations paycheck.Violations
 // checkStreams checks that no stream delivered a message twice or a malformed event.
 func checkStreams(o *chatObservations) (violations paycheck.Violations) {
 	for _, r := range o.readers {
-		for _, w := range r.violations {
-			violations.Add("the stream of %s %s", r.user, w)
+		for _, violation := range r.violations {
+			violations.Add("the stream of %s %s", r.user, violation)
 		}
 	}
 	return violations
@@ -398,19 +398,19 @@ func checkUnread(o *chatObservations) (violations paycheck.Violations) {
 			continue
 		}
 		listed := map[string]bool{}
-		for _, l := range v.rooms {
-			listed[l.ID] = true
-			if !slices.Equal(l.Members, o.rooms[l.ID]) {
+		for _, room := range v.rooms {
+			listed[room.ID] = true
+			if !slices.Equal(room.Members, o.rooms[room.ID]) {
 				violations.Add("%s lists room %s for %s with the members %v instead of %v",
-					v.node, l.ID, v.user, l.Members, o.rooms[l.ID])
+					v.node, room.ID, v.user, room.Members, o.rooms[room.ID])
 			}
-			history := histories[[2]string{v.node, l.ID}]
-			minCount := countUnread(history, v.user, l.Read)
+			history := histories[[2]string{v.node, room.ID}]
+			minCount := countUnread(history, v.user, room.Read)
 			maxCount := countUnread(history, v.user, "")
-			if l.Unread < minCount || l.Unread > maxCount {
+			if room.Unread < minCount || room.Unread > maxCount {
 				violations.Add("%s reports %s for %s in room %s, but with the read position %q the count "+
 					"must be between %d and %d",
-					v.node, units.Count(l.Unread, "unread message"), v.user, l.ID, l.Read, minCount, maxCount)
+					v.node, units.Count(room.Unread, "unread message"), v.user, room.ID, room.Read, minCount, maxCount)
 			}
 		}
 		for _, id := range sortedKeys(o.rooms) {

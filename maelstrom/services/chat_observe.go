@@ -38,7 +38,7 @@ func (cw *chatWorkload) awaitConvergence(ctx context.Context) (elapsed time.Dura
 // still accept a write whose client has timed out, but only until it accepts a later write from the
 // same node. So no old write can appear after this function returns.
 func (cw *chatWorkload) flushPendingWrites(ctx context.Context) {
-	limited, cancel := context.WithTimeout(ctx, cw.Recovery)
+	flushCtx, cancel := context.WithTimeout(ctx, cw.Recovery)
 	defer cancel()
 	w := cw.writers[0] // a member of every room
 	w.pinned = true
@@ -46,8 +46,8 @@ func (cw *chatWorkload) flushPendingWrites(ctx context.Context) {
 		w.nodeIndex = i
 		for _, room := range w.rooms {
 			for {
-				m := w.send(limited, room)
-				if m.posted == definitely || limited.Err() != nil {
+				m := w.send(flushCtx, room)
+				if m.posted == definitely || flushCtx.Err() != nil {
 					break
 				}
 			}
@@ -72,12 +72,12 @@ func (cw *chatWorkload) hasConverged(ctx context.Context) bool {
 	if len(checkAgreement(&o)) > 0 {
 		return false
 	}
-	first := o.views[0].histories
+	allHistories := o.views[0].histories
 	for _, reader := range cw.readers {
 		v := userView{user: reader.client.user, histories: map[string][]message{}}
 		for id, members := range cw.rooms {
 			if slices.Contains(members, v.user) {
-				v.histories[id] = first[id]
+				v.histories[id] = allHistories[id]
 			}
 		}
 		if len(compareStream(reader.snapshot(), &v)) > 0 {
@@ -107,8 +107,8 @@ func (cw *chatWorkload) fetchView(ctx context.Context, node string, c *client, w
 		return v
 	}
 	v.histories = map[string][]message{}
-	for _, l := range v.rooms {
-		v.histories[l.ID], v.err = c.fetchHistory(ctx, node, l.ID)
+	for _, room := range v.rooms {
+		v.histories[room.ID], v.err = c.fetchHistory(ctx, node, room.ID)
 		if v.err != nil {
 			return v
 		}

@@ -16,7 +16,7 @@ type chatCounts struct {
 	moves, fetches                     int64
 	resets, duplicates                 int // that the readers observed
 	replays                            int64
-	ordered                            int // delivered messages whose order was compared with the histories
+	orderChecked                       int // delivered messages whose order was compared with the histories
 	histories, messages                int // compared at the end; messages counts all rooms on one node
 	recovery                           time.Duration
 	ackLatencies, propagation          []time.Duration // sorted
@@ -60,7 +60,7 @@ func (cw *chatWorkload) count() chatCounts {
 		c.resets += len(s.resets)
 		for _, segment := range s.deliveries {
 			if cw.observations.ordered {
-				c.ordered += len(segment)
+				c.orderChecked += len(segment)
 			}
 		}
 	}
@@ -108,7 +108,7 @@ func (c *chatCounts) fields() edn.Map {
 		"resets", c.resets,
 		"histories", c.histories,
 		"messages", c.messages,
-		"ordered", c.ordered,
+		"ordered", c.orderChecked,
 		"recovery-ms", milliseconds(c.recovery),
 		"ack-latencies", quantiles(c.ackLatencies),
 		"stable-latencies", quantiles(c.propagation),

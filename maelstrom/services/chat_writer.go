@@ -156,7 +156,7 @@ func (w *writer) tryOnNodes(
 		if i > 0 {
 			w.retries.Add(1)
 			if !w.pinned {
-				w.nextNode()
+				w.moveToNextNode()
 			}
 			if !w.backOff(ctx) {
 				break

@@ -23,11 +23,11 @@ const (
 
 // A client sends one user's HTTP requests to the nodes.
 type client struct {
-	user  string
-	nodes []string          // names
-	url   map[string]string // by name
-	http  *http.Client
-	login *login // nil if the services trust X-User
+	user     string
+	nodes    []string          // names
+	baseURLs map[string]string // by name
+	http     *http.Client
+	login    *login // nil if the services trust X-User
 
 	replays atomic.Int64 // responses that were marked as idempotent replays
 }
@@ -37,7 +37,7 @@ func newClient(c *cluster, user string) *client {
 	for _, name := range c.names {
 		urls[name] = c.url(name)
 	}
-	return &client{user: user, nodes: c.names, url: urls, http: &http.Client{Transport: &http.Transport{}}}
+	return &client{user: user, nodes: c.names, baseURLs: urls, http: &http.Client{Transport: &http.Transport{}}}
 }
 
 // A statusError is a response with a status other than 2xx.
@@ -70,7 +70,7 @@ func (c *client) newRequest(ctx context.Context, node, method, path string, body
 	if body != nil {
 		content = bytes.NewReader(rawjson.Marshal(body))
 	}
-	r, err := http.NewRequestWithContext(ctx, method, c.url[node]+path, content)
+	r, err := http.NewRequestWithContext(ctx, method, c.baseURLs[node]+path, content)
 	if err != nil {
 		return nil, err
 	}

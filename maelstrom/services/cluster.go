@@ -69,12 +69,12 @@ func newCluster(ctx context.Context, o *Options, addFinding func(history.Finding
 	if err := os.Mkdir(filepath.Join(o.Dir, "data"), 0o755); err != nil {
 		return c, err
 	}
-	for _, to := range c.names {
+	for _, name := range c.names {
 		binary := o.Binary
 		if programs != nil {
-			binary = filepath.Join(binary, to)
+			binary = filepath.Join(binary, name)
 		}
-		if err := c.addNode(to, binary, serviceSpecs()[o.Workload].peers); err != nil {
+		if err := c.addNode(name, binary, serviceSpecs()[o.Workload].hasPeers); err != nil {
 			return c, err
 		}
 	}
@@ -95,7 +95,7 @@ func newCluster(ctx context.Context, o *Options, addFinding func(history.Finding
 
 // addNode creates a node with its log file and relays, which last across restarts. If peers is
 // true, each other node gets a relay to it.
-func (c *cluster) addNode(name, binary string, peers bool) error {
+func (c *cluster) addNode(name, binary string, hasPeers bool) error {
 	n := &node{name: name, binary: binary}
 	c.nodes[name] = n
 	file, err := c.createLogFile(name)
@@ -107,7 +107,7 @@ func (c *cluster) addNode(name, binary string, peers bool) error {
 		return err
 	}
 	for _, from := range c.names {
-		if from == name || !peers {
+		if from == name || !hasPeers {
 			continue
 		}
 		if c.links[[2]string{from, name}], err = relay.Listen(n.dial, &c.stats); err != nil {
@@ -161,7 +161,9 @@ func (c *cluster) groups() [][]string {
 func (c *cluster) allNames() []string { return slices.Concat(c.groups()...) }
 
 // hasLink reports whether from ever opens connections to to.
-func (c *cluster) hasLink(from, to string) bool { return c.links[[2]string{from, to}] != nil }
+func (c *cluster) hasLink(source, target string) bool {
+	return c.links[[2]string{source, target}] != nil
+}
 
 // url returns the base URL at which clients reach a node.
 func (c *cluster) url(name string) string { return "http://" + c.clientRelays[name].Addr() }

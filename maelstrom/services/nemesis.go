@@ -22,8 +22,8 @@ type nemesis struct {
 	active  []string       // the kinds of faults that are in effect
 	skewed  []string       // nodes whose clock is wrong
 
-	copied   []string // nodes whose data directory has a backup copy
-	restored int
+	copied       []string // nodes whose data directory has a backup copy
+	restoreCount int
 }
 
 // run executes each step at its scheduled time, until ctx is done.

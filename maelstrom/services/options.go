@@ -71,7 +71,7 @@ func (o *Options) validate() error {
 			"--node-count 1", o.NodeCount)
 	case o.Shards < 1 || o.Shards > maxShards:
 		return fmt.Errorf("--shards must be between 1 and %d, not %d", maxShards, o.Shards)
-	case o.Shards > 1 && !s.shards:
+	case o.Shards > 1 && !s.hasShards:
 		return fmt.Errorf("--shards %d is supported only for pay, not for %s", o.Shards, o.Workload)
 	case o.NodeCount < 1 || o.NodeCount > maxNodes:
 		return fmt.Errorf("--node-count must be between 1 and %d, not %d", maxNodes, o.NodeCount)

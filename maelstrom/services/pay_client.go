@@ -70,7 +70,7 @@ func (p *payer) submit(ctx context.Context, request *paycheck.Request) {
 	var err error
 	for i := range maxAttempts {
 		if i > 0 {
-			p.nextNode()
+			p.moveToNextNode()
 			if !p.backOff(ctx) {
 				break
 			}
@@ -203,7 +203,7 @@ func (p *payer) retryPostponed(ctx context.Context) {
 
 // retryOnce sends a request to a random node, and reports whether it got a final response.
 func (p *payer) retryOnce(ctx context.Context, request *paycheck.Request, timeout time.Duration) bool {
-	p.randomNode()
+	p.moveToRandomNode()
 	node := p.node()
 	end, _ := p.begin("retry "+operationName(request), historyValue(request))
 	if err := p.tryOnce(ctx, request, node, timeout); err != nil {
@@ -274,7 +274,7 @@ func (p *payer) get(
 	end, sentAt := p.begin(operation, path)
 	if err := p.client.get(ctx, node, path, v); err != nil {
 		end(history.Fail, node, path, err)
-		p.nextNode()
+		p.moveToNextNode()
 		return node, sentAt, 0, false
 	}
 	receivedAt = p.record.now()
@@ -322,7 +322,7 @@ func (f *follower) run(ctx context.Context) {
 		var page eventsPage
 		err := f.client.get(ctx, node, eventsPath(cursor), &page)
 		if err != nil || f.rng.IntN(switchNodeOneIn) == 0 {
-			f.randomNode()
+			f.moveToRandomNode()
 		}
 		if err != nil || len(page.Items) == 0 {
 			continue

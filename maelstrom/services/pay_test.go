@@ -47,7 +47,7 @@ func runAgainstFake(t *testing.T, bug string) *payWorkload {
 	}
 	p := &payWorkload{run: r, names: names, pool: newTargetPool(), cancelFollowers: func() {}}
 	r.connect = func(user string) *client {
-		return &client{user: user, nodes: names, url: urls, http: &http.Client{Transport: network}}
+		return &client{user: user, nodes: names, baseURLs: urls, http: &http.Client{Transport: network}}
 	}
 	defer p.stop()
 	p.expiryOneIn = 0 // the fake does not implement expiry

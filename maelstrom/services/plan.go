@@ -68,16 +68,16 @@ func planFaults(
 	var steps []step
 	for _, kind := range kinds {
 		rng := sim.Stream(seed, "nemesis "+kind)
-		gap := func(max time.Duration) time.Duration { return time.Duration(rng.Float64() * float64(max)) }
-		begin := true
-		for at := gap(interval); at < limit; at += gap(2 * interval) {
+		randomGap := func(max time.Duration) time.Duration { return time.Duration(rng.Float64() * float64(max)) }
+		startsFault := true
+		for at := randomGap(interval); at < limit; at += randomGap(2 * interval) {
 			s := step{at: at, operation: faultOperations[kind][1]}
-			if begin {
+			if startsFault {
 				s = randomFault(rng, kind, groups, linked)
 				s.at = at
 			}
 			steps = append(steps, s)
-			begin = !begin
+			startsFault = !startsFault
 		}
 	}
 	slices.SortStableFunc(steps, func(a, b step) int { return int(a.at - b.at) })

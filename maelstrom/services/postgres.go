@@ -68,6 +68,6 @@ func (s *storage) shutDown() []string {
 		return []string{}
 	}
 	s.down[0] = true
-	s.stopped++
+	s.shutdownCount++
 	return s.names
 }

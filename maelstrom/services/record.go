@@ -57,10 +57,10 @@ func (r *recorder) addFinding(f history.Finding) {
 // A process records one client's operations in the history. As in Jepsen, the client gets a new
 // process number after an operation with an unknown outcome.
 type process struct {
-	record *recorder
-	number int
-	step   int  // the number of clients, which is added to get a new number
-	final  bool // the operations take place after the recovery
+	record      *recorder
+	number      int
+	clientCount int  // the number of clients, which is added to get a new number
+	final       bool // the operations take place after the recovery
 }
 
 // begin records the invocation of an operation, and returns its time. The function end records the
@@ -83,7 +83,7 @@ func (p *process) begin(
 			op.Error.Text = err.Error()
 		}
 		if t == history.Info {
-			p.number += p.step
+			p.number += p.clientCount
 		}
 		return p.record.add(op)
 	}, at

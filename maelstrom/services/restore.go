@@ -18,7 +18,7 @@ func (n *nemesis) backUpData(ctx context.Context, nodes []string) []string {
 // restoreData replaces data directories with the older copies from backUpData, and returns the
 // affected nodes.
 func (n *nemesis) restoreData(ctx context.Context) []string {
-	restored := n.whileStopped(ctx, n.copied, &n.restored, func(dir string) error {
+	restored := n.whileStopped(ctx, n.copied, &n.restoreCount, func(dir string) error {
 		if err := os.RemoveAll(dir); err != nil {
 			return err
 		}

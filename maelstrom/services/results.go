@@ -64,11 +64,11 @@ func (r *run) vacuousReason(acknowledged int) string {
 		pause:     int64(r.cluster.paused),
 		delay:     s.DelayedBytes.Load(),
 		clock:     int64(r.cluster.clockChanges),
-		restore:   int64(r.nemesis.restored),
+		restore:   int64(r.nemesis.restoreCount),
 	}
 	if r.cluster.storage != nil {
-		effects[storeFull] = int64(r.cluster.storage.filled)
-		effects[storeRestart] = int64(r.cluster.storage.stopped)
+		effects[storeFull] = int64(r.cluster.storage.fillCount)
+		effects[storeRestart] = int64(r.cluster.storage.shutdownCount)
 	}
 	for _, kind := range r.Nemesis {
 		if effects[kind] == 0 {
@@ -103,8 +103,8 @@ func quantiles(times []time.Duration) edn.Map {
 	if len(times) == 0 {
 		return m
 	}
-	for _, request := range []float64{0.5, 0.95, 0.99} {
-		m = append(m, edn.Pair{Key: request, Value: milliseconds(times[int(float64(len(times))*request)])})
+	for _, quantile := range []float64{0.5, 0.95, 0.99} {
+		m = append(m, edn.Pair{Key: quantile, Value: milliseconds(times[int(float64(len(times))*quantile)])})
 	}
 	return append(m, edn.Pair{Key: 1, Value: milliseconds(times[len(times)-1])})
 }

@@ -30,7 +30,7 @@ func TestRunWithoutEffectsIsVacuous(t *testing.T) {
 		pause:     func() { r.cluster.paused++ },
 		delay:     func() { r.cluster.stats.DelayedBytes.Add(1) },
 		clock:     func() { r.cluster.clockChanges++ },
-		restore:   func() { r.nemesis.restored++ },
+		restore:   func() { r.nemesis.restoreCount++ },
 	}
 	for _, kind := range allKinds {
 		r.Nemesis = append(r.Nemesis, kind)
@@ -146,7 +146,7 @@ func TestInvalidOptionsAreRejected(t *testing.T) {
 
 func TestProcessNumberChangesAfterUnknownOutcome(t *testing.T) {
 	record := newRecorder()
-	p := process{record: record, number: 1, step: 10}
+	p := process{record: record, number: 1, clientCount: 10}
 	for _, outcome := range []history.Type{history.OK, history.Info, history.Fail} {
 		end, _ := p.begin("send", "text")
 		end(outcome, "n1", nil, errors.New("why"))

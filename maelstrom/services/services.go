@@ -67,9 +67,9 @@ const (
 type serviceSpec struct {
 	stores      []string // the supported stores; the first is the default
 	newWorkload func(*run) workload
-	peers       bool // the nodes connect to each other
-	shards      bool // the workload supports more than one shard
-	verify      bool // the binary has a command "verify", which checks a stopped node's data
+	hasPeers    bool // the nodes connect to each other
+	hasShards   bool // the workload supports more than one shard
+	hasVerify   bool // the binary has a command "verify", which checks a stopped node's data
 	// programs lists the binaries of a workload that consists of several services. Each runs as one
 	// node with the name of its binary.
 	programs []string
@@ -82,13 +82,13 @@ func serviceSpecs() map[string]serviceSpec {
 		"chat": {
 			stores:      []string{fileStore, etcdStore, dynamoStore, postgresStore},
 			newWorkload: newChat,
-			peers:       true,
+			hasPeers:    true,
 		},
 		"pay": {
 			stores:      []string{etcdStore, fileStore, dynamoStore, postgresStore},
-			newWorkload: newPay, shards: true, verify: true,
+			newWorkload: newPay, hasShards: true, hasVerify: true,
 		},
-		"market": {stores: []string{fileStore}, newWorkload: newTrade, peers: true, programs: tradePrograms},
+		"market": {stores: []string{fileStore}, newWorkload: newTrade, hasPeers: true, programs: tradePrograms},
 	}
 }
 
@@ -234,10 +234,10 @@ func (r *run) runPhases(ctx context.Context) error {
 	for i := range steps {
 		steps[i].at += start
 	}
-	limited, cancel := context.WithCancel(ctx)
+	clientCtx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var working sync.WaitGroup
-	working.Go(func() { r.workload.runClients(limited) })
+	working.Go(func() { r.workload.runClients(clientCtx) })
 	r.nemesis.run(ctx, steps) // runs every step, even if a busy machine exceeds the time limit
 	wait.Sleep(ctx, start+r.TimeLimit-r.record.now())
 	cancel()
@@ -255,7 +255,7 @@ func (r *run) runPhases(ctx context.Context) error {
 	r.workload.fetchFinalState(ctx)
 	r.workload.stop()
 	r.cluster.stop()
-	if serviceSpecs()[r.Workload].verify && ctx.Err() == nil {
+	if serviceSpecs()[r.Workload].hasVerify && ctx.Err() == nil {
 		r.verify(ctx)
 	}
 	return ctx.Err()

@@ -29,15 +29,15 @@ import (
 // server d1, or the PostgreSQL server p1. Each node reaches each server through its own relay, and
 // so do the servers among themselves.
 type storage struct {
-	names    []string
-	servers  servers
-	env      func(addrs string) []string // a node's variables, for the servers' comma-separated addresses
-	etcd     *etcd.Cluster               // nil for another store
-	postgres *postgres.Server            // nil for another store
-	down     []bool                      // by server; whether it was killed or shut down
-	filled   int                         // how often it was filled to its quota
-	stopped  int                         // how often it was shut down cleanly
-	log      io.Closer
+	names         []string
+	servers       servers
+	env           func(addrs string) []string // a node's variables, for the servers' comma-separated addresses
+	etcd          *etcd.Cluster               // nil for another store
+	postgres      *postgres.Server            // nil for another store
+	down          []bool                      // by server; whether it was killed or shut down
+	fillCount     int                         // how often it was filled to its quota
+	shutdownCount int                         // how often it was shut down cleanly
+	log           io.Closer
 
 	mu            sync.Mutex
 	peerEndpoints []*peerEndpoint        // guarded by mu during startEtcd; by server
@@ -103,25 +103,25 @@ func (c *cluster) startEtcd(ctx context.Context, quota int64) error {
 
 // relayEtcdServer creates the relays to one etcd server: one from each node, and one from each
 // other server. The other servers share one address for it.
-func (c *cluster) relayEtcdServer(number int) (err error) {
+func (c *cluster) relayEtcdServer(server int) (err error) {
 	s := c.storage
 	for _, from := range c.names {
-		if c.links[[2]string{from, s.names[number]}], err = relay.Listen(s.dial(number, etcd.Client),
+		if c.links[[2]string{from, s.names[server]}], err = relay.Listen(s.dial(server, etcd.Client),
 			&c.stats); err != nil {
 			return err
 		}
 	}
-	dial := s.dial(number, etcd.Peer)
+	dial := s.dial(server, etcd.Peer)
 	relayFrom := map[string]*relay.Relay{}
 	for i, name := range s.names {
-		if i != number {
+		if i != server {
 			relayFrom[name] = relay.New(dial, &c.stats)
-			c.links[[2]string{name, s.names[number]}] = relayFrom[name]
+			c.links[[2]string{name, s.names[server]}] = relayFrom[name]
 		}
 	}
 	p := &peerEndpoint{anonymous: relay.New(dial, &c.stats)}
 	p.router, err = relay.NewRouter(func(head []byte) *relay.Relay {
-		return cmp.Or(relayFrom[s.sender(head)], p.anonymous)
+		return cmp.Or(relayFrom[s.identifySender(head)], p.anonymous)
 	})
 	if err == nil {
 		s.mu.Lock()
@@ -147,10 +147,10 @@ func (c *cluster) relayOnlyServer(addr string) error {
 }
 
 // dial returns a function that connects to a server's client or peer port.
-func (s *storage) dial(number int, link etcd.Link) func(context.Context) (net.Conn, error) {
+func (s *storage) dial(server int, link etcd.Link) func(context.Context) (net.Conn, error) {
 	return func(ctx context.Context) (net.Conn, error) {
 		s.mu.Lock()
-		addr := s.listenAddrs[number][link]
+		addr := s.listenAddrs[server][link]
 		s.mu.Unlock()
 		if addr == "" {
 			return nil, errDown
@@ -162,20 +162,20 @@ func (s *storage) dial(number int, link etcd.Link) func(context.Context) (net.Co
 // advertise records the address on which a server listens, and returns the address that it must
 // advertise. For peers, that is the router. For clients it is the real address, which only the
 // harness uses, because the nodes have their own relays.
-func (s *storage) advertise(number int, link etcd.Link, listen string) (string, error) {
+func (s *storage) advertise(server int, link etcd.Link, listen string) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.listenAddrs[number][link] = listen
+	s.listenAddrs[server][link] = listen
 	if link == etcd.Peer {
-		return s.peerEndpoints[number].router.Addr(), nil
+		return s.peerEndpoints[server].router.Addr(), nil
 	}
 	return listen, nil
 }
 
-// sender returns the name of the server that sent the request in head, or "" if the request does
+// identifySender returns the name of the server that sent the request in head, or "" if the request does
 // not identify it. An etcd server puts its advertised peer address in the header X-PeerURLs of each
 // message, but not of probes. See etcd's package rafthttp.
-func (s *storage) sender(head []byte) string {
+func (s *storage) identifySender(head []byte) string {
 	request, err := http.ReadRequest(bufio.NewReader(bytes.NewReader(head)))
 	if err != nil {
 		return ""
@@ -205,19 +205,19 @@ func (c *cluster) endpoints(node string) []string {
 }
 
 // kill kills a server, and reports whether it was running.
-func (s *storage) kill(number int) bool {
-	if s.down[number] || s.servers.Kill(number) != nil {
+func (s *storage) kill(server int) bool {
+	if s.down[server] || s.servers.Kill(server) != nil {
 		return false
 	}
-	s.down[number] = true
+	s.down[server] = true
 	return true
 }
 
-func (s *storage) signal(number int, signal syscall.Signal) bool {
+func (s *storage) signal(server int, signal syscall.Signal) bool {
 	if signal == subprocess.Stop {
-		return s.servers.Pause(number) == nil
+		return s.servers.Pause(server) == nil
 	}
-	return s.servers.Resume(number) == nil
+	return s.servers.Resume(server) == nil
 }
 
 const quotaBytes = 24 << 20 // etcd's quota in a run with the fault store-full
@@ -232,7 +232,7 @@ func (s *storage) fill(ctx context.Context) []string {
 	if s.etcd.Fill(ctx) != nil {
 		return []string{}
 	}
-	s.filled++
+	s.fillCount++
 	return s.names
 }
 

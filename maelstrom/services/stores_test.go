@@ -42,7 +42,7 @@ func TestOnEtcd(t *testing.T) {
 					t.Error("the run has no transfer between shards, want at least one")
 				}
 			}
-			if c, ok := r.workload.(*chatWorkload); ok && c.count().ordered == 0 {
+			if c, ok := r.workload.(*chatWorkload); ok && c.count().orderChecked == 0 {
 				t.Error("the run compared the order of 0 messages, want at least one")
 			}
 			if log, err := os.ReadFile(filepath.Join(r.Dir, "node-logs", "n2.log")); err != nil ||

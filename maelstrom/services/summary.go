@@ -19,7 +19,7 @@ type Summary struct {
 func (r *run) summary() Summary {
 	s := r.workload.summarize()
 	s.Faults = r.describeFaults()
-	if serviceSpecs()[r.Workload].verify {
+	if serviceSpecs()[r.Workload].hasVerify {
 		s.Checks = append(s.Checks,
 			fmt.Sprintf("`%s verify` accepts the data that each node left.", r.Workload))
 	}
@@ -52,13 +52,13 @@ func (r *run) describeFaults() []string {
 			text = fmt.Sprintf("A node was restarted with a wrong clock %s.",
 				units.Count(r.nemesis.faults[kind], "time"))
 		case storeFull:
-			text = fmt.Sprintf("The store was filled to its quota %s.", units.Count(c.storage.filled, "time"))
+			text = fmt.Sprintf("The store was filled to its quota %s.", units.Count(c.storage.fillCount, "time"))
 		case storeRestart:
 			text = fmt.Sprintf("The store was shut down and restarted %s.",
-				units.Count(c.storage.stopped, "time"))
+				units.Count(c.storage.shutdownCount, "time"))
 		case restore:
 			text = fmt.Sprintf("A node's data directory was replaced with an older copy %s.",
-				units.Count(r.nemesis.restored, "time"))
+				units.Count(r.nemesis.restoreCount, "time"))
 		}
 		sentences = append(sentences, text)
 	}

@@ -98,7 +98,7 @@ func newTrade(r *run) workload {
 
 func (t *trade) newTrader(kind string, first, i int) *trader {
 	w := &trader{user: t.newUser(kind, first, i), trade: t}
-	w.step = t.Concurrency + 1 // there is an operator, but no readers
+	w.clientCount = t.Concurrency + 1 // there is an operator, but no readers
 	return w
 }
 

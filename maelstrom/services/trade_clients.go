@@ -39,7 +39,7 @@ type tradeRequest struct {
 
 // run creates, finds and buys listings until ctx is done.
 func (w *trader) run(ctx context.Context) {
-	for wait.Sleep(ctx, randomDuration(w.rng, 0, 2*w.gap)) == nil {
+	for wait.Sleep(ctx, randomDuration(w.rng, 0, 2*w.meanGap)) == nil {
 		l := w.pickListing()
 		switch operation := w.rng.IntN(10); {
 		case operation < offersPer10 || l == nil:
@@ -217,7 +217,7 @@ func (c *client) authorize(r *http.Request) error {
 			AccessToken string `json:"access_token"`
 			ExpiresIn   int    `json:"expires_in"`
 		}
-		anonymous := &client{url: c.url, http: c.http}
+		anonymous := &client{baseURLs: c.baseURLs, http: c.http}
 		body := map[string]string{"login": c.user, "password": l.password}
 		err := anonymous.do(r.Context(), "auth", http.MethodPost, "/login", "", body, &grant)
 		if err != nil {

@@ -20,43 +20,43 @@ type user struct {
 	client    *client
 	rng       *rand.Rand
 	nodeIndex int           // the current node, as an index into client.nodes
-	gap       time.Duration // mean time from one operation to the next
+	meanGap   time.Duration // mean time from one operation to the next
 	due       time.Duration // when the last operation was due
 	// Each write has a random timeout between minTimeout and requestTimeout.
 	minTimeout time.Duration
 }
 
 // newUser returns the i-th user of a kind. Its process number is first+i.
-func (r *run) newUser(kind string, first, i int) user {
-	name := fmt.Sprint(kind, i)
+func (r *run) newUser(prefix string, firstProcess, i int) user {
+	name := fmt.Sprint(prefix, i)
 	client := r.connect(name)
 	return user{
-		process: process{record: r.record, number: first + i, step: r.Concurrency + r.Readers},
+		process: process{record: r.record, number: firstProcess + i, clientCount: r.Concurrency + r.Readers},
 		client:  client, rng: sim.Stream(r.Seed, name), nodeIndex: i % len(client.nodes),
 		minTimeout: r.Patience,
-		gap:        time.Duration(float64(r.Concurrency) / r.Rate * float64(time.Second)),
+		meanGap:    time.Duration(float64(r.Concurrency) / r.Rate * float64(time.Second)),
 	}
 }
 
 // node returns the name of the user's current node.
 func (u *user) node() string { return u.client.nodes[u.nodeIndex] }
 
-// nextNode moves the user on to the following node.
-func (u *user) nextNode() { u.nodeIndex = (u.nodeIndex + 1) % len(u.client.nodes) }
+// moveToNextNode moves the user on to the following node.
+func (u *user) moveToNextNode() { u.nodeIndex = (u.nodeIndex + 1) % len(u.client.nodes) }
 
-// randomNode moves the user to a random node.
-func (u *user) randomNode() { u.nodeIndex = u.rng.IntN(len(u.client.nodes)) }
+// moveToRandomNode moves the user to a random node.
+func (u *user) moveToRandomNode() { u.nodeIndex = u.rng.IntN(len(u.client.nodes)) }
 
 // awaitTurn waits until the next operation is due, and sometimes moves to another node. It does not
 // make up for operations that are late. It returns false when ctx has ended.
 func (u *user) awaitTurn(ctx context.Context) bool {
 	now := u.record.now()
-	u.due = max(cmp.Or(u.due, now)+time.Duration(u.rng.Float64()*2*float64(u.gap)), now)
+	u.due = max(cmp.Or(u.due, now)+time.Duration(u.rng.Float64()*2*float64(u.meanGap)), now)
 	if wait.Sleep(ctx, u.due-now) != nil {
 		return false
 	}
 	if u.rng.IntN(switchNodeOneIn) == 0 {
-		u.randomNode()
+		u.moveToRandomNode()
 	}
 	return true
 }
