@@ -10,7 +10,8 @@ import (
 
 const (
 	roomCount = 3
-	// Longer than chat's delay for batching read positions.
+	// convergencePollInterval is longer than the time for which chat batches read positions, so
+	// that two polls in a row cannot both miss a pending one.
 	convergencePollInterval = 300 * time.Millisecond
 )
 

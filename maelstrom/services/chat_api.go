@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	maxEventLineBytes = 1 << 20 // of one line in a stream
+	maxEventLineBytes = 1 << 20 // the longest line that a reader accepts in a stream
 	pageSize          = 200     // the largest page that chat returns
-	maxPages          = 5000    // of one list
+	maxPages          = 5000    // the most pages that a client fetches for one list
 )
 
 // A message is a message as chat's API returns it.

@@ -14,8 +14,8 @@ import (
 
 const (
 	maxUnread = 1_000 // chat's unread count stops at this value
-	// Chat may reset a stream for missing too much only beyond these limits. See
-	// docs/chat-internals.md#streams.
+	// Chat may reset a resumed stream because its client missed too much, but only if the client
+	// missed more than one of these limits. See docs/chat-internals.md#streams.
 	maxReplayEntries = 20_000
 	maxReplayBytes   = 4 << 20
 	// entryOverheadBytes is an upper bound on the size of a log entry without its text: the header,
@@ -77,8 +77,8 @@ func checkFetched(o *chatObservations) (violations paycheck.Violations) {
 	return violations
 }
 
-// forEachHistory calls visit for every fetched history. Its argument where names the history in a
-// violation.
+// forEachHistory calls visit for every fetched history. The first argument of visit describes the
+// history, for use in the text of a violation.
 func (o *chatObservations) forEachHistory(
 	visit func(where string, v *userView, room string, history []message),
 ) {
@@ -301,7 +301,7 @@ func compareStream(r *streamLog, v *userView) (violations paycheck.Violations) {
 }
 
 // checkAgreement checks that histories are sorted by ID, and that all nodes return the same
-// histories and room lists.
+// histories and room lists. It compares each view with the first view of the same room or user.
 func checkAgreement(o *chatObservations) (violations paycheck.Violations) {
 	firstByRoom := map[string]*userView{}
 	o.forEachHistory(func(where string, v *userView, room string, history []message) {
@@ -440,8 +440,8 @@ const (
 	resetTooLarge   = "replay-too-large"
 )
 
-// legacyResetCodes has the codes for the reasons of older versions of chat, which send no code.
-// Such a version can be tested with --bin.
+// legacyResetCodes maps the reason text of a reset event to its code. Older versions of chat, which
+// can be tested with --bin, send only the text.
 var legacyResetCodes = map[string]string{
 	"this node has not heard yet of all that the client saw on another one": resetNodeBehind,
 	"the position is too old": resetTooOld,

@@ -56,8 +56,8 @@ func (cw *chatWorkload) flushPendingWrites(ctx context.Context) {
 }
 
 // hasConverged reports whether all nodes and readers agree now. It is a cheaper version of the
-// checks: it fetches the room lists of all users, but the histories only as the first reader, which
-// is a member of every room.
+// checks. It fetches the room lists of all users, but it fetches the histories of only one user:
+// the first reader, which is a member of every room.
 func (cw *chatWorkload) hasConverged(ctx context.Context) bool {
 	o := chatObservations{nodes: cw.cluster.names, rooms: cw.rooms}
 	for _, name := range cw.cluster.names {

@@ -14,7 +14,7 @@ type chatCounts struct {
 	lost                               int // acknowledged messages that are missing from a history
 	marks, retries, requests           int64
 	moves, fetches                     int64
-	resets, duplicates                 int // that the readers observed
+	resets, duplicates                 int // as observed by the readers
 	replays                            int64
 	orderChecked                       int // delivered messages whose order was compared with the histories
 	histories, messages                int // compared at the end; messages counts all rooms on one node

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	maxAttempts       = 64 // of one operation, over all nodes
+	maxAttempts       = 64 // the most attempts for one operation, on all nodes together
 	maxRecentMessages = 16 // a writer changes only this many of its latest messages
 
 	// The mix of a writer's operations. The remaining operations mark a message as read.
@@ -72,8 +72,9 @@ func (w *writer) run(ctx context.Context) {
 	}
 }
 
-// pickRecent returns a random one of the writer's latest messages, or nil if that message was not
-// acknowledged. A fault may thus start or end between sending a message and changing it.
+// pickRecent picks one of the writer's latest messages at random. It returns nil if there is none,
+// or if the picked message was not acknowledged. Because the message is not always the newest, a
+// fault can start or end between sending the message and changing it.
 func (w *writer) pickRecent() *sentMessage {
 	recent := w.sent[max(0, len(w.sent)-maxRecentMessages):]
 	if len(recent) == 0 {
@@ -134,7 +135,8 @@ func (w *writer) markRead(ctx context.Context, m *sentMessage) {
 	})
 }
 
-// do sends a request, and waits for the response until a random timeout, even if ctx is canceled.
+// do sends a request, and waits for the response until a random timeout. Canceling ctx does not
+// interrupt the request.
 func (w *writer) do(ctx context.Context, node, method, path, key string, body, v any) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), w.randomTimeout())
 	defer cancel()

@@ -25,7 +25,7 @@ const (
 type client struct {
 	user     string
 	nodes    []string          // names
-	baseURLs map[string]string // by name
+	baseURLs map[string]string // by node name
 	http     *http.Client
 	login    *login // nil if the services trust X-User
 
@@ -118,8 +118,8 @@ func (c *client) exchange(
 	return result, err
 }
 
-// do sends one request to one node, and decodes the response into v unless v is nil. It returns a
-// statusError if the status is not 2xx.
+// do sends one request to one node, and decodes the response into v unless v is nil. It sends key
+// as the idempotency key, unless key is empty. It returns a statusError if the status is not 2xx.
 func (c *client) do(ctx context.Context, node, method, path, key string, body, v any) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -146,7 +146,7 @@ func (c *client) do(ctx context.Context, node, method, path, key string, body, v
 	return nil
 }
 
-// get is do for a GET request.
+// get sends a GET request, and decodes the response into v.
 func (c *client) get(ctx context.Context, node, path string, v any) error {
 	return c.do(ctx, node, http.MethodGet, path, "", nil, v)
 }

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	startTimeout = time.Minute      // until a started node listens
-	stopTimeout  = 30 * time.Second // from SIGTERM to SIGKILL
+	startTimeout = time.Minute      // how long a started node has to begin listening
+	stopTimeout  = 30 * time.Second // how long a node has to exit after SIGTERM, before it is killed
 	// restartDelay is the wait before restarting a node that exited before it listened. It imitates
 	// a process supervisor.
 	restartDelay = 300 * time.Millisecond
@@ -65,7 +65,7 @@ func newCluster(ctx context.Context, o *Options, addFinding func(history.Finding
 	if err := os.MkdirAll(filepath.Join(o.Dir, "node-logs"), 0o755); err != nil {
 		return c, err
 	}
-	// Fails if it exists, because the nodes would load another run's data.
+	// Mkdir fails if the directory exists. That keeps the nodes from loading another run's data.
 	if err := os.Mkdir(filepath.Join(o.Dir, "data"), 0o755); err != nil {
 		return c, err
 	}
@@ -93,8 +93,8 @@ func newCluster(ctx context.Context, o *Options, addFinding func(history.Finding
 	return c, err
 }
 
-// addNode creates a node with its log file and relays, which last across restarts. If peers is
-// true, each other node gets a relay to it.
+// addNode creates a node with its log file and relays, which last across restarts. If hasPeers is
+// true, each other node gets a relay to the new node.
 func (c *cluster) addNode(name, binary string, hasPeers bool) error {
 	n := &node{name: name, binary: binary}
 	c.nodes[name] = n
@@ -160,7 +160,7 @@ func (c *cluster) groups() [][]string {
 // allNames returns the names of all nodes and store servers.
 func (c *cluster) allNames() []string { return slices.Concat(c.groups()...) }
 
-// hasLink reports whether from ever opens connections to to.
+// hasLink reports whether source ever opens connections to target.
 func (c *cluster) hasLink(source, target string) bool {
 	return c.links[[2]string{source, target}] != nil
 }
@@ -206,7 +206,8 @@ func (c *cluster) startAll(ctx context.Context) []string {
 	})...)
 }
 
-// awaitListening waits until every started process listens, and reports a finding for each that times out.
+// awaitListening waits until every started process listens, and reports a finding for each process
+// that times out.
 func (c *cluster) awaitListening(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -254,6 +255,8 @@ func (c *cluster) resume() []string {
 	return c.applyTo(c.allNames(), new(int), c.signal(subprocess.Continue))
 }
 
+// signal returns a function that sends the signal to the named node or store server, and reports
+// whether that worked.
 func (c *cluster) signal(signal syscall.Signal) func(name string) bool {
 	return func(name string) bool {
 		if server, ok := c.serverIndex(name); ok {
@@ -264,7 +267,7 @@ func (c *cluster) signal(signal syscall.Signal) func(name string) bool {
 }
 
 // applyTo calls do for each name. It returns the names for which do returned true, and adds their
-// number to counter.
+// number to counter. Callers that need no count pass new(int).
 func (c *cluster) applyTo(names []string, counter *int, do func(name string) bool) []string {
 	affected := []string{}
 	for _, name := range names {

@@ -47,8 +47,8 @@ func (n *nemesis) heal(ctx context.Context, kinds []string) {
 	n.cluster.awaitListening(ctx)
 }
 
-// progressLines are the lines that are printed when a fault of each kind begins and ends. The first
-// is a format for the description of the affected nodes.
+// progressLines has two lines for each kind of fault, which are printed when the fault starts and
+// when it ends. The first line is a format string, whose argument describes the affected nodes.
 var progressLines = map[string][2]string{
 	partition:    {"Partitioned the network: %s.", "Healed the partition."},
 	kill:         {"Killed %s.", "Restarted the killed processes."},
@@ -89,8 +89,8 @@ func (n *nemesis) runStep(ctx context.Context, s step) {
 	}
 }
 
-// invocationValue returns the value of the step's invocation in the history, which has the fault's
-// parameters. The completion lists the affected nodes.
+// invocationValue returns the fault's parameters. The history records each step twice: as an
+// invocation with this value, and as a completion that lists the affected nodes.
 func (s *step) invocationValue() any {
 	switch {
 	case s.cut != nil && s.blackhole:
@@ -156,7 +156,7 @@ func (n *nemesis) applyStep(ctx context.Context, s step) any {
 }
 
 // setClocks restarts nodes with clocks that are ahead by the given offset, and returns their names.
-// See serve.Now.
+// It writes the offset to the file that serve.Now reads in a build with the tag wrongclock.
 func (n *nemesis) setClocks(ctx context.Context, nodes []string, ahead time.Duration) []string {
 	n.skewed = n.whileStopped(ctx, nodes, &n.cluster.clockChanges, func(dir string) error {
 		return os.WriteFile(dir+clockSuffix, []byte(ahead.String()), 0o600)

@@ -62,9 +62,9 @@ func (n *node) isListening() bool {
 	return n.addr != ""
 }
 
-// keepRestarting restarts a node that is down until it listens, it is killed, or ctx ends. A process may
-// exit while its storage is unavailable, and a supervisor would restart it. revive calls attempt
-// before each start.
+// keepRestarting starts a goroutine that restarts the node until the node listens, the node is
+// killed, or ctx is done. It imitates a supervisor, because a process may exit while its store is
+// unavailable. It calls onAttempt before each start.
 func (n *node) keepRestarting(ctx context.Context, addFinding func(history.Finding), onAttempt func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	r := &restartLoop{cancel, make(chan struct{})}

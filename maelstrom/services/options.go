@@ -12,8 +12,7 @@ import (
 	"dongne/maelstrom/history"
 )
 
-// Options configure Run. Every field except Dir has a default, which is the first value in its
-// comment.
+// Options configure Run. Dir is required. The other fields have defaults.
 type Options struct {
 	Workload    string        // chat; or pay or market
 	Store       string        // file, postgres, etcd or dynamodb; by default file for chat and etcd for pay
@@ -41,6 +40,7 @@ func (o *Options) Check() error {
 	o.Workload = cmp.Or(o.Workload, "chat")
 	if s, known := serviceSpecs()[o.Workload]; known {
 		o.Store = cmp.Or(o.Store, s.stores[0])
+		// A workload of several services always has one node per service.
 		o.NodeCount = cmp.Or(len(s.programs), o.NodeCount, 3)
 	}
 	o.Shards = cmp.Or(o.Shards, 1)

@@ -47,20 +47,22 @@ type step struct {
 	cut         sim.Cut       // the links that a partition cuts
 	blackhole   bool          // the partition drops bytes silently instead of closing connections
 	nodes       []string      // the affected nodes, sorted
-	delay       time.Duration // of all traffic to and from those nodes
-	clockOffset time.Duration // how far their clocks are ahead
+	delay       time.Duration // the delay of all traffic to and from the affected nodes
+	clockOffset time.Duration // how far the affected nodes' clocks are ahead
 }
 
-// clockOffsets are the errors of a clock fault, which imitate a wrong time zone. With an offset of
-// more than a day, chat could mistake a retry for a new request.
+// clockOffsets are the offsets that a clock fault chooses from. They imitate a wrong time zone.
+// They stay under a day, because with a larger offset chat could consider an idempotency key
+// expired, and mistake a retry for a new request.
 var clockOffsets = []time.Duration{9 * time.Hour, -9 * time.Hour}
 
 // planFaults returns the steps of the nemesis up to the time limit. The same seed gives the same
 // plan.
 //
-// Each kind of fault starts and ends in turn. Its first step is within one interval, and later
-// steps are up to two intervals apart. groups has the service's nodes, and then the store's servers
-// if there are any. Every partition cuts at least one link for which linked returns true.
+// Each kind of fault alternately starts and ends. Its first step is within one interval, and later
+// steps are up to two intervals apart. The first element of groups lists the service's nodes, and
+// the second, if present, lists the store's servers. Every partition cuts at least one link for
+// which linked returns true.
 func planFaults(
 	seed uint64, kinds []string, groups [][]string, linked func(from, to string) bool,
 	interval, limit time.Duration,

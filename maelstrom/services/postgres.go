@@ -19,8 +19,9 @@ func (p postgresServer) Resume(int) error                         { return p.ser
 func (p postgresServer) Await(context.Context, int) error         { return p.server.Err() }
 func (p postgresServer) Restart(ctx context.Context, _ int) error { return p.server.Restart(ctx) }
 
-// Launch waits until the server is ready, which no partition can prevent. A signal that arrives
-// before PostgreSQL has installed its handlers could be lost.
+// Launch starts the server and, unlike the other stores' Launch, waits until it is ready. Otherwise
+// a fault's signal could arrive before PostgreSQL has installed its handlers, and be lost. No
+// partition can keep the server from becoming ready.
 func (p postgresServer) Launch(int) error {
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
@@ -32,13 +33,15 @@ func (p postgresServer) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
 	if p.server.Resume() == nil {
-		p.server.Run(ctx, "pg_dump", "--file", p.dump, p.server.URL()) // the verdict does not need it
+		// A failed dump does not affect the verdict.
+		p.server.Run(ctx, "pg_dump", "--file", p.dump, p.server.URL())
 	}
 	return p.server.Close()
 }
 
 // startPostgres starts the PostgreSQL server p1, and the relays through which the nodes reach it.
-// Its files are in a temporary directory, because its user may be unable to enter the run's.
+// The server's files are in a temporary directory, because the server can run as another user, who
+// may have no access to the run's directory.
 func (c *cluster) startPostgres(ctx context.Context) error {
 	s := &storage{names: []string{"p1"}, down: make([]bool, 1)}
 	c.storage = s // closed with the cluster, also after an error
@@ -50,7 +53,8 @@ func (c *cluster) startPostgres(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*startTimeout) // initdb is slow on a busy machine
 	defer cancel()
 	s.postgres, err = postgres.Start(ctx, postgres.Config{
-		// A shutdown waits this long for a connection that a fault keeps from sending anything.
+		// A clean shutdown waits for connections that have not logged in yet. A fault can keep them
+		// from doing so, so limit that wait.
 		Settings: []string{"authentication_timeout=10s"},
 		Output:   newOutput(log),
 	})

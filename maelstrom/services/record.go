@@ -59,12 +59,13 @@ func (r *recorder) addFinding(f history.Finding) {
 type process struct {
 	record      *recorder
 	number      int
-	clientCount int  // the number of clients, which is added to get a new number
+	clientCount int  // added to number to get a new process number that no other client uses
 	final       bool // the operations take place after the recovery
 }
 
-// begin records the invocation of an operation, and returns its time. The function end records the
-// completion, and returns the time of that.
+// begin records the invocation of an operation, and returns the time of the invocation. The caller
+// must call the returned function end, which records the completion and returns the time of the
+// completion.
 func (p *process) begin(
 	operation string, value any,
 ) (end func(t history.Type, node string, value any, err error) time.Duration, at time.Duration) {

@@ -19,7 +19,8 @@ func (r *run) history() *history.Run {
 		Ops:      ops, Findings: r.record.findings, Elapsed: ops[len(ops)-1].Time}
 }
 
-// results checks the run. Its reasons are stored under "strict", as in every other run.
+// results checks the run and returns the verdict. The reasons for the verdict are stored in the
+// field "strict", where the results of the other Maelstrom workloads have them too.
 func (r *run) results() check.Results {
 	result := r.workload.check(r.recovery)
 	res := check.Results{Strict: check.True, Vacuous: r.vacuousReason(result.acknowledged)}

@@ -111,7 +111,7 @@ type workload interface {
 	stop()
 	// check finds the violations in the clients' observations. It performs no I/O.
 	check(recovery time.Duration) checkResult
-	// summarize describes what the clients did and what judge checks.
+	// summarize describes what the clients did and which properties the method check tests.
 	summarize() Summary
 }
 
@@ -148,7 +148,7 @@ type run struct {
 	connect  func(user string) *client
 	workload workload
 
-	recovery     time.Duration // from the last fault until the nodes agreed, or Recovery if they never did
+	recovery     time.Duration // from the last fault until the nodes agreed or the wait timed out
 	verifyErrors []string      // failures of the service's verify command
 }
 
@@ -160,6 +160,7 @@ func execute(ctx context.Context, o Options) (*run, error) {
 	if o.Dir == "" {
 		return nil, errors.New("no directory is set for data and logs")
 	}
+	// Fail before building anything if the store's server is not installed.
 	finders := map[string]func() (string, error){
 		etcdStore: etcd.Find, dynamoStore: dynamodb.Find, postgresStore: postgres.Find,
 	}

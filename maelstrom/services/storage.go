@@ -29,14 +29,15 @@ import (
 // server d1, or the PostgreSQL server p1. Each node reaches each server through its own relay, and
 // so do the servers among themselves.
 type storage struct {
-	names         []string
-	servers       servers
-	env           func(addrs string) []string // a node's variables, for the servers' comma-separated addresses
-	etcd          *etcd.Cluster               // nil for another store
-	postgres      *postgres.Server            // nil for another store
-	down          []bool                      // by server; whether it was killed or shut down
-	fillCount     int                         // how often it was filled to its quota
-	shutdownCount int                         // how often it was shut down cleanly
+	names   []string
+	servers servers
+	// Returns a node's variables, given the servers' comma-separated addresses.
+	env           func(addrs string) []string
+	etcd          *etcd.Cluster    // nil for another store
+	postgres      *postgres.Server // nil for another store
+	down          []bool           // by server; whether it was killed or shut down
+	fillCount     int              // how often the store was filled to its quota
+	shutdownCount int              // how often the store was shut down cleanly
 	log           io.Closer
 
 	mu            sync.Mutex
@@ -102,7 +103,7 @@ func (c *cluster) startEtcd(ctx context.Context, quota int64) error {
 }
 
 // relayEtcdServer creates the relays to one etcd server: one from each node, and one from each
-// other server. The other servers share one address for it.
+// other server. The other servers all connect to one router, which selects the relay.
 func (c *cluster) relayEtcdServer(server int) (err error) {
 	s := c.storage
 	for _, from := range c.names {
@@ -222,10 +223,11 @@ func (s *storage) signal(server int, signal syscall.Signal) bool {
 
 const quotaBytes = 24 << 20 // etcd's quota in a run with the fault store-full
 
-// Filling or freeing can block during a partition or while servers are down.
+// fillTimeout limits filling the store, which can block during a partition or while servers are
+// down. Freeing the store gets a multiple of it.
 const fillTimeout = 20 * time.Second
 
-// fill uses up the storage's quota, and returns its servers if that worked.
+// fill uses up the store's quota. It returns the names of the servers, or none if it failed.
 func (s *storage) fill(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, fillTimeout)
 	defer cancel()
@@ -297,7 +299,8 @@ func (s *storage) close() {
 }
 
 // partition blocks the traffic to each node in cut from the senders that cut lists for it. If a
-// blocked sender never opens connections to that node, the relay drops its responses instead.
+// blocked sender never opens connections to that node, it only responds on connections that the
+// node opened, so the relay drops those responses instead.
 func (c *cluster) partition(cut sim.Cut, mode relay.Mode) {
 	isBlocked := func(to, from string) bool { return slices.Contains(cut[to], from) }
 	for link, r := range c.links {

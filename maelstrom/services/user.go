@@ -26,7 +26,8 @@ type user struct {
 	minTimeout time.Duration
 }
 
-// newUser returns the i-th user of a kind. Its process number is first+i.
+// newUser returns a user whose name is the prefix followed by i. Its process number in the history
+// is firstProcess+i.
 func (r *run) newUser(prefix string, firstProcess, i int) user {
 	name := fmt.Sprint(prefix, i)
 	client := r.connect(name)
