@@ -28,8 +28,9 @@ func (cw *chatWorkload) createRooms(ctx context.Context) error {
 		var created roomEntry
 		body := map[string]any{"kind": "group", "name": fmt.Sprintf("room %d", i), "members": members}
 		owner := cw.writers[0].client
-		if err := owner.do(ctx, cw.cluster.names[0], http.MethodPost, "/rooms", fmt.Sprint("room", i),
-			body, &created); err != nil {
+		key := fmt.Sprint("room", i)
+		err := owner.do(ctx, cw.cluster.names[0], http.MethodPost, "/rooms", key, body, &created)
+		if err != nil {
 			return fmt.Errorf("create a room: %w", err)
 		}
 		cw.rooms[created.ID] = members

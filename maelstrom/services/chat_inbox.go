@@ -14,17 +14,16 @@ import (
 // An inbox holds the messages that a chat app would show to its user. The events of the user's
 // streams update it.
 type inbox struct {
-	mu       sync.Mutex
-	messages map[string]message // guarded by mu; by ID
-	// Guarded by mu; IDs that arrived as new messages since the last full fetch.
+	mu       sync.Mutex         // guards all other fields
+	messages map[string]message // by ID
+	// delivered has the IDs that arrived as new messages since the last full fetch.
 	delivered map[string]bool
-	firstSeen map[string]time.Duration // guarded by mu; when each text first arrived on a stream
-	// Guarded by mu; new messages in order; each full fetch starts a new slice.
+	firstSeen map[string]time.Duration // when each text first arrived on a stream
+	// deliveries has the new messages in order of arrival. Each full fetch starts a new slice.
 	deliveries [][]message
-	violations []string // guarded by mu; each is a phrase that follows "the stream"
-	// Guarded by mu; each reset's code, or its reason if the code is unknown.
-	resets     []string
-	duplicates int // guarded by mu; messages that chat deleted as duplicates of a retry
+	violations []string // each is a phrase that follows "the stream"
+	resets     []string // each reset's code, or its reason if the code is unknown
+	duplicates int      // messages that a retry had duplicated, and that chat then deleted
 }
 
 const maxInboxViolations = 100

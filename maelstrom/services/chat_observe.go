@@ -62,7 +62,8 @@ func (cw *chatWorkload) hasConverged(ctx context.Context) bool {
 	o := chatObservations{nodes: cw.cluster.names, rooms: cw.rooms}
 	for _, name := range cw.cluster.names {
 		for i, c := range cw.clients() {
-			v := cw.fetchView(ctx, name, c, i == 0)
+			withHistories := i == 0
+			v := cw.fetchView(ctx, name, c, withHistories)
 			if v.err != nil {
 				return false
 			}
@@ -138,15 +139,16 @@ func (cw *chatWorkload) fetchFinalState(ctx context.Context) {
 	failed := map[string]bool{} // nodes that have used up their retries
 	for i, c := range cw.clients() {
 		p := process{record: cw.record, number: firstProcess + i, final: true}
+		withHistories := i < len(cw.readers) // only for readers, which come first
 		for _, name := range cw.cluster.names {
 			end, _ := p.begin("read", nil)
-			v := cw.fetchView(ctx, name, c, i < len(cw.readers))
+			v := cw.fetchView(ctx, name, c, withHistories)
 			// Retry, because the machine may be busy.
 			for tries := 1; v.err != nil && !failed[name] && tries < maxAttempts; tries++ {
 				if wait.Sleep(ctx, maxRetryDelay) != nil {
 					break
 				}
-				v = cw.fetchView(ctx, name, c, i < len(cw.readers))
+				v = cw.fetchView(ctx, name, c, withHistories)
 			}
 			o.views = append(o.views, v)
 			if v.err != nil {

@@ -17,9 +17,11 @@ type chatCounts struct {
 	resets, duplicates                 int // as observed by the readers
 	replays                            int64
 	orderChecked                       int // delivered messages whose order was compared with the histories
-	histories, messages                int // compared at the end; messages counts all rooms on one node
+	histories                          int // the histories that were compared at the end
+	messages                           int // the messages in all rooms on one node, at the end
 	recovery                           time.Duration
-	ackLatencies, propagation          []time.Duration // sorted
+	ackLatencies                       []time.Duration // from sending to the acknowledgement; sorted
+	propagation                        []time.Duration // from the acknowledgement to the arrival at a reader; sorted
 }
 
 func (cw *chatWorkload) count() chatCounts {

@@ -164,5 +164,5 @@ func parseProblem(status int, body []byte) error {
 	if json.Unmarshal(body, &p) != nil { // the response did not come from the service itself
 		p.Code = fmt.Sprintf("%.100q", body)
 	}
-	return statusError{status, p.Code, p.Outcome}
+	return statusError{status: status, code: p.Code, outcome: p.Outcome}
 }

@@ -192,18 +192,22 @@ func (c *cluster) startAll(ctx context.Context) []string {
 		return c.applyTo(c.downNodes(), new(int), func(name string) bool {
 			err := c.start(ctx, name)
 			if err != nil {
-				c.addFinding(history.Finding{Node: name, Kind: history.Exited,
+				c.addFinding(history.Finding{
+					Node: name,
+					Kind: history.Exited,
 					Tail: c.nodes[name].out.lastLines(),
-					Text: "a restart failed: " + err.Error()})
+					Text: "a restart failed: " + err.Error(),
+				})
 			}
 			return err == nil
 		})
 	}
-	started := c.storage.launchDown()
-	return append(started, c.applyTo(c.downNodes(), new(int), func(name string) bool {
+	servers := c.storage.launchDown()
+	nodes := c.applyTo(c.downNodes(), new(int), func(name string) bool {
 		c.nodes[name].keepRestarting(ctx, c.addFinding, func() { c.increment(&c.starts) })
 		return true
-	})...)
+	})
+	return append(servers, nodes...)
 }
 
 // awaitListening waits until every started process listens, and reports a finding for each process
@@ -316,7 +320,9 @@ func (c *cluster) close() {
 	if c.storage != nil {
 		c.storage.close()
 	}
-	for _, r := range slices.AppendSeq(slices.Collect(maps.Values(c.links)), maps.Values(c.clientRelays)) {
+	relays := slices.Collect(maps.Values(c.links))
+	relays = slices.AppendSeq(relays, maps.Values(c.clientRelays))
+	for _, r := range relays {
 		if r != nil { // nil if newCluster failed to create it
 			r.Close()
 		}

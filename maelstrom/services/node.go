@@ -67,7 +67,7 @@ func (n *node) isListening() bool {
 // unavailable. It calls onAttempt before each start.
 func (n *node) keepRestarting(ctx context.Context, addFinding func(history.Finding), onAttempt func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	r := &restartLoop{cancel, make(chan struct{})}
+	r := &restartLoop{cancel: cancel, done: make(chan struct{})}
 	n.mu.Lock()
 	n.restarting = r
 	n.mu.Unlock()
@@ -152,7 +152,8 @@ func (n *node) setProcess(process *subprocess.Process, exited chan struct{}) {
 // handleExit records that the process has exited, and reports a finding if that was unexpected.
 func (n *node) handleExit(err error, addFinding func(history.Finding)) {
 	n.mu.Lock()
-	expected := n.exitExpected || n.restarting != nil && n.addr == ""
+	failedToRestart := n.restarting != nil && n.addr == "" // keepRestarting tries again
+	expected := n.exitExpected || failedToRestart
 	n.process, n.addr = nil, ""
 	n.mu.Unlock()
 	if expected {

@@ -14,24 +14,27 @@ import (
 
 // Options configure Run. Dir is required. The other fields have defaults.
 type Options struct {
-	Workload    string        // chat; or pay or market
-	Store       string        // file, postgres, etcd or dynamodb; by default file for chat and etcd for pay
-	Shards      int           // 1; the number of logs over which pay spreads its accounts
-	NodeCount   int           // 3; pay with the file store supports only 1
-	TimeLimit   time.Duration // 60 s; how long the clients write, not including the recovery
-	Rate        float64       // 50; operations per second of all writers together
-	Concurrency int           // twice NodeCount; the number of writers
-	Readers     int           // twice NodeCount
-	// The kinds of faults: partition, kill, pause, delay, clock, store-full, store-restart
-	// and restore. The default is none.
+	Workload string // chat (the default), pay or market
+	// Store is file, postgres, etcd or dynamodb. The default is etcd for pay, and file otherwise.
+	Store       string
+	Shards      int           // the number of logs over which pay spreads its accounts; default 1
+	NodeCount   int           // default 3; pay with the file store supports only 1
+	TimeLimit   time.Duration // how long the clients write, not including the recovery; default 60 s
+	Rate        float64       // operations per second of all writers together; default 50
+	Concurrency int           // the number of writers; default twice NodeCount
+	Readers     int           // the number of readers; default twice NodeCount
+	// Nemesis lists the kinds of faults to inject: partition, kill, pause, delay, clock,
+	// store-full, store-restart and restore. The default is none.
 	Nemesis  []string
-	Interval time.Duration // 5 s; mean time between two operations of one kind of fault
+	Interval time.Duration // mean time between two operations of one kind of fault; default 5 s
 	Seed     uint64
-	// The service, or a directory of services; if empty, built with Go from this module.
-	Binary   string
-	Dir      string        // the directory for the nodes' data and logs
-	Patience time.Duration // 100 ms; minimum timeout of a write; the maximum is 2 s
-	Recovery time.Duration // 30 s; how long to wait for the nodes to agree after the last fault
+	// Binary is the path of the service's executable. For a workload of several services, it is the
+	// directory of their executables. If it is empty, Run builds them from this module.
+	Binary string
+	Dir    string // the directory for the nodes' data and logs
+	// Each write has a random timeout between Patience and 2 s. The default is 100 ms.
+	Patience time.Duration
+	Recovery time.Duration // how long to wait for the nodes to agree after the last fault; default 30 s
 	Log      func(format string, args ...any)
 }
 

@@ -97,7 +97,7 @@ func randomFault(rng *rand.Rand, kind string, groups [][]string, linked func(fro
 	case delay:
 		s.nodes = randomNodes(rng, groups)
 		s.delay = minDelay + time.Duration(rng.Int64N(int64(maxDelay-minDelay)))
-	case storeFull, storeRestart:
+	case storeFull, storeRestart: // these affect the whole store, so there are no nodes to choose
 	case clock:
 		s.nodes = []string{groups[0][rng.IntN(len(groups[0]))]}
 		s.clockOffset = clockOffsets[rng.IntN(len(clockOffsets))]

@@ -14,9 +14,15 @@ import (
 // history returns the run in the form that package report takes.
 func (r *run) history() *history.Run {
 	ops := r.record.ops
-	return &history.Run{Workload: r.Workload, Started: r.record.started, Nodes: r.cluster.allNames(),
+	return &history.Run{
+		Workload: r.Workload,
+		Started:  r.record.started,
+		Nodes:    r.cluster.allNames(),
 		Settings: r.settings(),
-		Ops:      ops, Findings: r.record.findings, Elapsed: ops[len(ops)-1].Time}
+		Ops:      ops,
+		Findings: r.record.findings,
+		Elapsed:  ops[len(ops)-1].Time,
+	}
 }
 
 // results checks the run and returns the verdict. The reasons for the verdict are stored in the

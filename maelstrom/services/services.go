@@ -86,9 +86,16 @@ func serviceSpecs() map[string]serviceSpec {
 		},
 		"pay": {
 			stores:      []string{etcdStore, fileStore, dynamoStore, postgresStore},
-			newWorkload: newPay, hasShards: true, hasVerify: true,
+			newWorkload: newPay,
+			hasShards:   true,
+			hasVerify:   true,
 		},
-		"market": {stores: []string{fileStore}, newWorkload: newTrade, hasPeers: true, programs: tradePrograms},
+		"market": {
+			stores:      []string{fileStore},
+			newWorkload: newTrade,
+			hasPeers:    true,
+			programs:    tradePrograms,
+		},
 	}
 }
 
@@ -136,7 +143,7 @@ func Run(ctx context.Context, o Options) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, err
 	}
-	return Outcome{r.history(), r.results(), r.summary()}, nil
+	return Outcome{History: r.history(), Results: r.results(), Summary: r.summary()}, nil
 }
 
 // A run holds the state of one test.

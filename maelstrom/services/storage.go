@@ -107,8 +107,9 @@ func (c *cluster) startEtcd(ctx context.Context, quota int64) error {
 func (c *cluster) relayEtcdServer(server int) (err error) {
 	s := c.storage
 	for _, from := range c.names {
-		if c.links[[2]string{from, s.names[server]}], err = relay.Listen(s.dial(server, etcd.Client),
-			&c.stats); err != nil {
+		link := [2]string{from, s.names[server]}
+		c.links[link], err = relay.Listen(s.dial(server, etcd.Client), &c.stats)
+		if err != nil {
 			return err
 		}
 	}

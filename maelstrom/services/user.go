@@ -32,8 +32,10 @@ func (r *run) newUser(prefix string, firstProcess, i int) user {
 	name := fmt.Sprint(prefix, i)
 	client := r.connect(name)
 	return user{
-		process: process{record: r.record, number: firstProcess + i, clientCount: r.Concurrency + r.Readers},
-		client:  client, rng: sim.Stream(r.Seed, name), nodeIndex: i % len(client.nodes),
+		process:    process{record: r.record, number: firstProcess + i, clientCount: r.Concurrency + r.Readers},
+		client:     client,
+		rng:        sim.Stream(r.Seed, name),
+		nodeIndex:  i % len(client.nodes),
 		minTimeout: r.Patience,
 		meanGap:    time.Duration(float64(r.Concurrency) / r.Rate * float64(time.Second)),
 	}
@@ -52,7 +54,8 @@ func (u *user) moveToRandomNode() { u.nodeIndex = u.rng.IntN(len(u.client.nodes)
 // make up for operations that are late. It returns false when ctx has ended.
 func (u *user) awaitTurn(ctx context.Context) bool {
 	now := u.record.now()
-	u.due = max(cmp.Or(u.due, now)+time.Duration(u.rng.Float64()*2*float64(u.meanGap)), now)
+	gap := time.Duration(u.rng.Float64() * 2 * float64(u.meanGap))
+	u.due = max(cmp.Or(u.due, now)+gap, now)
 	if wait.Sleep(ctx, u.due-now) != nil {
 		return false
 	}
