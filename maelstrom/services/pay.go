@@ -19,8 +19,8 @@ import (
 
 const (
 	currency                  = "KRW"
-	bank                      = "bank" // an asset account, through which money enters the system
-	hot                       = "hot"  // an account that takes part in half of all payments
+	bankAccount               = "bank" // an asset account, through which money enters the system
+	hotAccount                = "hot"  // an account that takes part in half of all payments
 	walletCount               = 5
 	maxExtraAccounts          = 40   // opened during the run; clients compete for the same IDs
 	hotBalance                = 5000 // the initial balance
@@ -38,7 +38,7 @@ const (
 // A payWorkload runs the clients of pay, and checks what they observed.
 type payWorkload struct {
 	*run
-	names           []string // of the nodes
+	nodeNames       []string // of the nodes
 	pool            *targetPool
 	expiryOneIn     int // see payer
 	payers          []*payer
@@ -52,7 +52,7 @@ type payWorkload struct {
 func newPay(r *run) workload {
 	return &payWorkload{
 		run:             r,
-		names:           r.cluster.names,
+		nodeNames:       r.cluster.names,
 		pool:            newTargetPool(),
 		expiryOneIn:     5,
 		cancelFollowers: func() {},
@@ -64,10 +64,10 @@ func (p *payWorkload) env(string) []string { return []string{fmt.Sprint("SHARDS=
 // setUp opens and funds the accounts, and starts the followers.
 func (p *payWorkload) setUp(ctx context.Context) error {
 	cause := fmt.Errorf("no node accepted them within %v", setupTimeout)
-	limited, cancel := context.WithTimeoutCause(ctx, setupTimeout, cause)
+	setupCtx, cancel := context.WithTimeoutCause(ctx, setupTimeout, cause)
 	defer cancel()
 	p.newClients()
-	if err := p.payers[0].openAccounts(limited); err != nil {
+	if err := p.payers[0].openAccounts(setupCtx); err != nil {
 		return fmt.Errorf("open the accounts: %w", err)
 	}
 	ctx, p.cancelFollowers = context.WithCancel(ctx)
@@ -95,15 +95,15 @@ func (p *payWorkload) runClients(ctx context.Context) {
 // agree about all accounts twice in a row, and no transfer is in transit between shards.
 func (p *payWorkload) awaitConvergence(ctx context.Context) time.Duration {
 	start := p.record.now()
-	limited, cancel := context.WithTimeout(ctx, p.Recovery)
+	recoveryCtx, cancel := context.WithTimeout(ctx, p.Recovery)
 	defer cancel()
 	for _, w := range p.payers {
 		p.pendingAtEnd += len(w.postponed)
 	}
-	forEachConcurrently(p.payers, func(w *payer) { w.resolvePostponed(limited) })
-	for streak := 0; streak < 2 && wait.Sleep(limited, convergencePollInterval) == nil; {
+	forEachConcurrently(p.payers, func(w *payer) { w.resolvePostponed(recoveryCtx) })
+	for streak := 0; streak < 2 && wait.Sleep(recoveryCtx, convergencePollInterval) == nil; {
 		streak++
-		if !p.accountsAgree(limited) || p.Shards > 1 && !p.metricsAreZero(limited, inTransitMetrics...) {
+		if !p.accountsAgree(recoveryCtx) || p.Shards > 1 && !p.metricsAreZero(recoveryCtx, inTransitMetrics...) {
 			streak = 0
 		}
 	}
@@ -132,7 +132,7 @@ func (p *payWorkload) awaitExpiries(ctx context.Context) {
 // accountsAgree reports whether all nodes return the same state for every account.
 func (p *payWorkload) accountsAgree(ctx context.Context) bool {
 	var first []paycheck.Account
-	for i, name := range p.names {
+	for i, name := range p.nodeNames {
 		all := make([]paycheck.Account, len(p.pool.accountIDs()))
 		for k, id := range p.pool.accountIDs() {
 			if p.payers[0].client.get(ctx, name, "/accounts/"+id, &all[k]) != nil {
@@ -153,7 +153,7 @@ var inTransitMetrics = []string{"pay_settling{", "pay_unfinished{"}
 
 // metricsAreZero reports whether the given metrics are 0 for every shard on every node.
 func (p *payWorkload) metricsAreZero(ctx context.Context, metrics ...string) bool {
-	for _, name := range p.names {
+	for _, name := range p.nodeNames {
 		requestCtx, cancel := context.WithTimeout(ctx, requestTimeout)
 		response, err := p.payers[0].client.exchange(requestCtx, name, http.MethodGet, "/metrics", nil, nil)
 		cancel()
@@ -197,7 +197,7 @@ func (p *payWorkload) fetchFinalState(ctx context.Context) {
 	for _, f := range p.followers {
 		p.history.Polls = append(p.history.Polls, f.polls...)
 	}
-	for i, name := range p.names {
+	for i, name := range p.nodeNames {
 		fetcher := &stateFetcher{
 			client:  p.payers[0].client,
 			node:    name,

@@ -34,17 +34,17 @@ func money(amount int) map[string]string {
 	return map[string]string{"amount": fmt.Sprint(amount), "currency": currency}
 }
 
-func wallet(i int) string { return fmt.Sprint("a", i) }
+func walletID(i int) string { return fmt.Sprint("a", i) }
 
 // openAccounts opens the initial accounts, and deposits money into them from the bank.
 func (p *payer) openAccounts(ctx context.Context) error {
 	accounts := []object{
-		{"id": bank, "kind": "asset"}, {"id": hot}, {"id": overdraftAccount, "overdraft": true},
+		{"id": bankAccount, "kind": "asset"}, {"id": hotAccount}, {"id": overdraftAccount, "overdraft": true},
 	}
-	deposits := map[string]int{hot: hotBalance}
+	deposits := map[string]int{hotAccount: hotBalance}
 	for i := range walletCount {
-		accounts = append(accounts, object{"id": wallet(i)})
-		deposits[wallet(i)] = walletBalance
+		accounts = append(accounts, object{"id": walletID(i)})
+		deposits[walletID(i)] = walletBalance
 	}
 	var requests []*paycheck.Request
 	for _, a := range accounts {
@@ -53,7 +53,7 @@ func (p *payer) openAccounts(ctx context.Context) error {
 	}
 	for _, id := range sortedKeys(deposits) {
 		requests = append(requests, p.newRequest(paycheck.TransfersPath,
-			object{"from": bank, "to": id, "amount": money(deposits[id]), "memo": p.memo(len(requests))}))
+			object{"from": bankAccount, "to": id, "amount": money(deposits[id]), "memo": p.uniqueMemo(len(requests))}))
 	}
 	for i, request := range requests {
 		request.Key = fmt.Sprintf("set-up-%d", i)
@@ -80,14 +80,16 @@ func (p *payer) newRequest(path string, body any) *paycheck.Request {
 		Method: http.MethodPost, Path: path, Body: rawjson.Marshal(body)}
 }
 
-// memo returns a memo that is unique in the run, for item i of the next request.
-func (p *payer) memo(i int) string { return fmt.Sprintf("%s-%d/%d", p.client.user, len(p.requests), i) }
+// uniqueMemo returns a memo that is unique in the run, for item i of the next request.
+func (p *payer) uniqueMemo(i int) string {
+	return fmt.Sprintf("%s-%d/%d", p.client.user, len(p.requests), i)
+}
 
 func (p *payer) randomAmount() int { return 1 + p.rng.IntN(maxPayment) }
 
 // transferBody returns a payment of a random amount, as item i of the next request.
 func (p *payer) transferBody(from, to string, i int) object {
-	return object{"from": from, "to": to, "amount": money(p.randomAmount()), "memo": p.memo(i)}
+	return object{"from": from, "to": to, "amount": money(p.randomAmount()), "memo": p.uniqueMemo(i)}
 }
 
 // randomAccount returns one of the initial accounts other than the bank. Half of the time it
@@ -95,11 +97,11 @@ func (p *payer) transferBody(from, to string, i int) object {
 func (p *payer) randomAccount() string {
 	switch n := p.rng.IntN(2 * (walletCount + 1)); {
 	case n < walletCount:
-		return wallet(n)
+		return walletID(n)
 	case n == walletCount:
 		return overdraftAccount
 	}
-	return hot
+	return hotAccount
 }
 
 // randomPair returns two different accounts.
@@ -127,7 +129,7 @@ func (p *payer) randomRequest(roll int) *paycheck.Request {
 		return p.newRequest(paycheck.TransfersPath, p.splitBody())
 	case roll < 54:
 		_, to := p.randomPair()
-		return p.newRequest(paycheck.TransfersPath, p.transferBody(bank, to, 0))
+		return p.newRequest(paycheck.TransfersPath, p.transferBody(bankAccount, to, 0))
 	case roll < 67:
 		return p.newRequest(paycheck.TransfersPath, p.holdBody(0))
 	case roll < 76:
@@ -146,7 +148,7 @@ func (p *payer) randomRequest(roll int) *paycheck.Request {
 				"from":      from,
 				"amount":    money(p.randomAmount()),
 				"recipient": "somebody",
-				"memo":      p.memo(0),
+				"memo":      p.uniqueMemo(0),
 			})
 	case roll < 94:
 		if p.rng.IntN(3) == 0 {
@@ -189,11 +191,11 @@ func (p *payer) splitBody() object {
 		legs = append(legs, object{"account": to, "amount": money(amount)})
 	}
 	if len(legs) == 0 {
-		legs = append(legs, object{"account": bank, "amount": money(1)})
+		legs = append(legs, object{"account": bankAccount, "amount": money(1)})
 		total = 1
 	}
 	legs = append(legs, object{"account": from, "amount": money(-total)})
-	return object{"legs": legs, "memo": p.memo(0)}
+	return object{"legs": legs, "memo": p.uniqueMemo(0)}
 }
 
 func (p *payer) holdBody(i int) object {

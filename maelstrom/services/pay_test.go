@@ -45,7 +45,7 @@ func runAgainstFake(t *testing.T, bug string) *payWorkload {
 		Options: Options{Concurrency: 6, Readers: 3, Rate: 1200, Seed: 7,
 			Patience: 200 * time.Millisecond, Recovery: 2 * time.Second}, record: newRecorder(),
 	}
-	p := &payWorkload{run: r, names: names, pool: newTargetPool(), cancelFollowers: func() {}}
+	p := &payWorkload{run: r, nodeNames: names, pool: newTargetPool(), cancelFollowers: func() {}}
 	r.connect = func(user string) *client {
 		return &client{user: user, nodes: names, baseURLs: urls, http: &http.Client{Transport: network}}
 	}

@@ -36,7 +36,7 @@ type trade struct {
 
 	statusChanges int // that auth has acknowledged
 	observed      []*tradeView
-	failed        paycheck.Violations // requests that failed in the last observation
+	fetchFailures paycheck.Violations // requests that failed in the last observation
 }
 
 // tradePrograms are the processes of the workload.
@@ -61,7 +61,7 @@ const (
 	tradeArea = `{"type":"Feature","properties":{"id":"a","name":"역삼동"},"geometry":` +
 		`{"type":"Polygon","coordinates":[[[127,37],[127.1,37],[127.1,37.1],[127,37.1],[127,37]]]}}`
 	tradePrice        = 1000
-	tradeMoney        = 100_000_000
+	initialBalance    = 100_000_000
 	leaverCount       = 6
 	listingsPerLeaver = 4
 )
@@ -96,8 +96,8 @@ func newTrade(r *run) workload {
 	return t
 }
 
-func (t *trade) newTrader(kind string, first, i int) *trader {
-	w := &trader{user: t.newUser(kind, first, i), trade: t}
+func (t *trade) newTrader(prefix string, firstProcess, i int) *trader {
+	w := &trader{user: t.newUser(prefix, firstProcess, i), trade: t}
 	w.clientCount = t.Concurrency + 1 // there is an operator, but no readers
 	return w
 }
@@ -193,7 +193,7 @@ func (t *trade) setUp(ctx context.Context) error {
 	for _, c := range t.clients() {
 		account := map[string]string{"user": c.user, "currency": currency}
 		send(c, "pay", "POST", "/accounts", "account", account, nil)
-		amount := map[string]any{"amount": tradeMoney, "currency": currency}
+		amount := map[string]any{"amount": initialBalance, "currency": currency}
 		deposit := map[string]any{"from": "cash", "to_user": c.user, "amount": amount}
 		send(admin, "pay", "POST", "/transfers", "money-"+c.user, deposit, nil)
 	}
@@ -216,7 +216,7 @@ func newOffer(title string) map[string]any {
 
 func (t *trade) runClients(ctx context.Context) {
 	var working sync.WaitGroup
-	working.Go(func() { t.operator.operate(ctx) })
+	working.Go(func() { t.operator.runOperator(ctx) })
 	forEachConcurrently(t.traders, func(w *trader) { w.run(ctx) })
 	working.Wait()
 }

@@ -20,12 +20,12 @@ type tradeView struct {
 	Title, Status string
 	Purchase      *struct{ Buyer, Transfer string }
 
-	seller  string // the seller's status in auth
-	visible bool   // the seller is gone, but other users can get the listing
-	bought  bool   // the seller is gone, but the market accepted a purchase
-	copies  int    // the number of listings with this title
-	found   bool   // search has it
-	holds   []hold
+	sellerStatus string // the seller's status in auth
+	visible      bool   // the seller is gone, but other users can get the listing
+	bought       bool   // the seller is gone, but the market accepted a purchase
+	copies       int    // the number of listings with this title
+	inSearch     bool   // search has it
+	holds        []hold
 }
 
 // A hold is a transfer in pay that refers to a listing.
@@ -40,7 +40,7 @@ func (t *trade) awaitConvergence(ctx context.Context) time.Duration {
 	forEachConcurrently(t.traders, func(w *trader) { w.sendPending(ctx) })
 	for {
 		t.fetchListings(ctx)
-		agreed := len(t.failed) == 0 && len(checkTrade(t.observed)) == 0
+		agreed := len(t.fetchFailures) == 0 && len(checkTrade(t.observed)) == 0
 		if agreed || wait.Sleep(ctx, convergencePollInterval) != nil {
 			return t.record.now() - start
 		}
@@ -49,34 +49,34 @@ func (t *trade) awaitConvergence(ctx context.Context) time.Duration {
 
 // fetchFinalState keeps the last observation of awaitConvergence, unless a request in it failed.
 func (t *trade) fetchFinalState(ctx context.Context) {
-	if len(t.failed) > 0 {
+	if len(t.fetchFailures) > 0 {
 		t.fetchListings(ctx)
 	}
 }
 
 // fetchListings fetches the state of every acknowledged listing from auth, market, pay and search.
 func (t *trade) fetchListings(ctx context.Context) {
-	t.observed, t.failed = nil, nil
+	t.observed, t.fetchFailures = nil, nil
 	statuses := t.leaverStatuses(ctx)
-	if len(t.failed) > 0 {
+	if len(t.fetchFailures) > 0 {
 		return
 	}
 	copies := t.countTitles(ctx)
 	for _, l := range t.listings {
-		v := &tradeView{Title: l.title, seller: userActive, copies: copies[l.title]}
+		v := &tradeView{Title: l.title, sellerStatus: userActive, copies: copies[l.title]}
 		if status, isLeaver := statuses[l.seller.user]; isLeaver {
-			v.seller = status
+			v.sellerStatus = status
 		}
-		if v.seller != userActive {
+		if v.sellerStatus != userActive {
 			t.probeAsVisitor(ctx, l, v)
 		} else if !t.fetch(ctx, l.seller, "market", "/listings/"+l.id, v) {
-			t.failed.Add("listing %s was acknowledged, but market did not return it at the end", l.title)
+			t.fetchFailures.Add("listing %s was acknowledged, but market did not return it at the end", l.title)
 			continue
 		}
 		var transfers struct{ Items []hold }
 		t.fetch(ctx, t.operator.client, "pay", "/transfers?reference="+l.id, &transfers)
 		v.holds = transfers.Items
-		v.found = t.fetch(ctx, t.operator.client, "search", "/documents/"+l.id, nil)
+		v.inSearch = t.fetch(ctx, t.operator.client, "search", "/documents/"+l.id, nil)
 		t.observed = append(t.observed, v)
 	}
 }
@@ -88,7 +88,7 @@ func (t *trade) fetch(ctx context.Context, c *client, node, path string, respons
 		return false
 	}
 	if err != nil {
-		t.failed.Add("GET %s on %s failed at the end: %v", path, node, err)
+		t.fetchFailures.Add("GET %s on %s failed at the end: %v", path, node, err)
 	}
 	return err == nil
 }
@@ -107,7 +107,7 @@ func (t *trade) leaverStatuses(ctx context.Context) map[string]string {
 		statuses[person.ID] = person.Status
 	}
 	if len(statuses) != len(ids) {
-		t.failed.Add("auth returned %d of the %d sellers at the end", len(statuses), len(ids))
+		t.fetchFailures.Add("auth returned %d of the %d sellers at the end", len(statuses), len(ids))
 	}
 	return statuses
 }
@@ -146,7 +146,7 @@ func (t *trade) probeAsVisitor(ctx context.Context, l *listing, v *tradeView) {
 	err := t.visitor.do(ctx, "market", http.MethodPost, path+"/purchase", "", body, nil)
 	v.bought = err == nil
 	if err != nil && !isFinalRejection(err) {
-		t.failed.Add("POST %s/purchase on market failed at the end: %v", path, err)
+		t.fetchFailures.Add("POST %s/purchase on market failed at the end: %v", path, err)
 	}
 }
 
@@ -163,7 +163,7 @@ func checkTrade(all []*tradeView) []string {
 		if len(payments) > 1 {
 			report("was paid for %d times", len(payments))
 		}
-		if v.seller == userActive {
+		if v.sellerStatus == userActive {
 			v.checkActive(payments, report)
 		} else {
 			v.checkGone(payments, report)
@@ -190,10 +190,10 @@ func (v *tradeView) checkActive(payments []hold, report func(string, ...any)) {
 		report("appears %d times in its seller's listings", v.copies)
 	}
 	forSale := v.Status == "on_sale" || v.Status == "reserved"
-	if v.found && !forSale {
+	if v.inSearch && !forSale {
 		report("has the status %q in market, but search still finds it", v.Status)
 	}
-	if !v.found && forSale {
+	if !v.inSearch && forSale {
 		report("has the status %q in market, but search does not find it", v.Status)
 	}
 }
@@ -201,16 +201,16 @@ func (v *tradeView) checkActive(payments []hold, report func(string, ...any)) {
 // checkGone checks a listing whose seller is disabled or deleted.
 func (v *tradeView) checkGone(payments []hold, report func(string, ...any)) {
 	if v.visible {
-		report("is still visible in market, although its seller is %s", v.seller)
+		report("is still visible in market, although its seller is %s", v.sellerStatus)
 	}
-	if v.found {
-		report("is still in search, although its seller is %s", v.seller)
+	if v.inSearch {
+		report("is still in search, although its seller is %s", v.sellerStatus)
 	}
 	if v.bought {
-		report("could be bought, although its seller is %s", v.seller)
+		report("could be bought, although its seller is %s", v.sellerStatus)
 	}
 	for _, h := range payments {
-		if h.Status == "held" && v.seller == userDeleted {
+		if h.Status == "held" && v.sellerStatus == userDeleted {
 			report("has a deleted seller, but pay still holds the money of %s", h.By)
 		}
 	}
@@ -228,10 +228,10 @@ func (t *trade) count(matches func(*tradeView) bool) int {
 }
 
 func (v *tradeView) isSold() bool        { return v.Status == "sold" }
-func (v *tradeView) hasGoneSeller() bool { return v.seller != userActive }
+func (v *tradeView) hasGoneSeller() bool { return v.sellerStatus != userActive }
 
 func (t *trade) check(recovery time.Duration) checkResult {
-	violations := slices.Concat(paycheck.FirstFew(t.staleResults), paycheck.FirstFew(t.failed),
+	violations := slices.Concat(paycheck.FirstFew(t.staleResults), paycheck.FirstFew(t.fetchFailures),
 		checkTrade(t.observed))
 	return checkResult{acknowledged: len(t.listings), violations: violations, fields: edn.Of(
 		"offered", len(t.listings),

@@ -53,8 +53,8 @@ func (w *trader) run(ctx context.Context) {
 	}
 }
 
-// operate disables, enables and deletes leavers until ctx is done.
-func (w *trader) operate(ctx context.Context) {
+// runOperator disables, enables and deletes leavers until ctx is done.
+func (w *trader) runOperator(ctx context.Context) {
 	t := w.trade
 	gap := t.TimeLimit / statusChangesPerRun
 	disabled := map[int]bool{}

@@ -16,20 +16,20 @@ func TestCheckTrade(t *testing.T) {
 		{"has no record of that", func(v *tradeView) { v.Purchase.Transfer = "" }},
 		{"has no record of that", func(v *tradeView) { v.Purchase.Buyer = "bo" }},
 		{`"reserved" in market, but its payment is "captured"`, func(v *tradeView) {
-			v.Status, v.found = "reserved", true
+			v.Status, v.inSearch = "reserved", true
 		}},
 		{"the buyer ana in market, but pay has no payment", func(v *tradeView) { v.holds[0].Status = "voided" }},
 		{"search does not find it", func(v *tradeView) { v.Status, v.holds[0].Status = "reserved", "held" }},
-		{"search still finds it", func(v *tradeView) { v.found = true }},
+		{"search still finds it", func(v *tradeView) { v.inSearch = true }},
 		{"appears 2 times", func(v *tradeView) { v.copies = 2 }},
 		{"appears 0 times", func(v *tradeView) { v.copies = 0 }},
-		{"", func(v *tradeView) { v.seller, v.holds[0].Status = "disabled", "held" }},
-		{"still visible in market", func(v *tradeView) { v.seller, v.visible = "disabled", true }},
-		{"still in search", func(v *tradeView) { v.seller, v.found = "deleted", true }},
-		{"could be bought", func(v *tradeView) { v.seller, v.bought = "disabled", true }},
-		{"still holds the money", func(v *tradeView) { v.seller, v.holds[0].Status = "deleted", "held" }},
+		{"", func(v *tradeView) { v.sellerStatus, v.holds[0].Status = "disabled", "held" }},
+		{"still visible in market", func(v *tradeView) { v.sellerStatus, v.visible = "disabled", true }},
+		{"still in search", func(v *tradeView) { v.sellerStatus, v.inSearch = "deleted", true }},
+		{"could be bought", func(v *tradeView) { v.sellerStatus, v.bought = "disabled", true }},
+		{"still holds the money", func(v *tradeView) { v.sellerStatus, v.holds[0].Status = "deleted", "held" }},
 	} {
-		v := &tradeView{Title: "lamp", Status: "sold", seller: "active", copies: 1}
+		v := &tradeView{Title: "lamp", Status: "sold", sellerStatus: "active", copies: 1}
 		v.holds = []hold{{"tr_1", "ana", "captured"}}
 		v.Purchase = &struct{ Buyer, Transfer string }{"ana", "tr_1"}
 		test.mutate(v)
