@@ -18,12 +18,13 @@ import (
 )
 
 const (
-	currency                  = "KRW"
-	bankAccount               = "bank" // an asset account, through which money enters the system
-	hotAccount                = "hot"  // an account that takes part in half of all payments
-	walletCount               = 5
-	maxExtraAccounts          = 40   // opened during the run; clients compete for the same IDs
-	hotBalance                = 5000 // the initial balance
+	currency    = "KRW"
+	bankAccount = "bank" // an asset account, through which money enters the system
+	hotAccount  = "hot"  // an account that takes part in half of all payments
+	walletCount = 5
+	// The most accounts that clients open during the run; they compete for the same IDs.
+	maxExtraAccounts          = 40
+	hotBalance                = 5000 // the initial balance of the hot account
 	walletBalance             = 1000
 	maxPayment                = 300 // large enough that some payments fail for insufficient funds
 	overdraftAccount          = "overdrawn"
@@ -38,9 +39,9 @@ const (
 // A payWorkload runs the clients of pay, and checks what they observed.
 type payWorkload struct {
 	*run
-	nodeNames       []string // of the nodes
+	nodeNames       []string
 	pool            *targetPool
-	expiryOneIn     int // see payer
+	expiryOneIn     int // passed on to each payer; see payer.expiryOneIn
 	payers          []*payer
 	followers       []*follower
 	cancelFollowers context.CancelFunc
@@ -151,7 +152,8 @@ func (p *payWorkload) accountsAgree(ctx context.Context) bool {
 // inTransitMetrics are the metrics that count unfinished transfers between shards.
 var inTransitMetrics = []string{"pay_settling{", "pay_unfinished{"}
 
-// metricsAreZero reports whether the given metrics are 0 for every shard on every node.
+// metricsAreZero reports whether the given metrics are 0 for every shard on every node. Each metric
+// is given as its name and the opening brace of its labels.
 func (p *payWorkload) metricsAreZero(ctx context.Context, metrics ...string) bool {
 	for _, name := range p.nodeNames {
 		requestCtx, cancel := context.WithTimeout(ctx, requestTimeout)

@@ -28,7 +28,8 @@ const (
 type payer struct {
 	user
 	pool *targetPool
-	// One in expiryOneIn holds gets an expiry time. If it is 0, none does.
+	// On average, one hold in every expiryOneIn gets an expiry time. If expiryOneIn is 0, no hold
+	// does.
 	expiryOneIn int
 	sharded     bool
 	versions    map[string]int // the last version that the payer read, by account
@@ -139,7 +140,8 @@ func (p *payer) recordFinalResponse(
 }
 
 // tryOnce sends a request to one node, and returns nil if the response is final. Otherwise it
-// counts the failed attempt in the request. It waits until the timeout, even if ctx is canceled.
+// counts the attempt in request.UnknownAttempts or request.DeclinedAttempts. It waits for the
+// response until the timeout, even if ctx is canceled.
 func (p *payer) tryOnce(
 	ctx context.Context, request *paycheck.Request, node string, timeout time.Duration,
 ) error {
@@ -164,7 +166,7 @@ func (p *payer) tryOnce(
 	return parseProblem(response.status, response.body)
 }
 
-// send makes one attempt, and appends the response to the request if it is final.
+// send makes one attempt. If the response is final, send appends it to request.Responses.
 func (p *payer) send(
 	ctx context.Context, request *paycheck.Request, node string, timeout time.Duration,
 ) (rawResponse, error) {
@@ -193,7 +195,7 @@ func (p *payer) send(
 	return response, nil
 }
 
-// retryPostponed makes one more attempt of a random postponed request.
+// retryPostponed retries one random postponed request once.
 func (p *payer) retryPostponed(ctx context.Context) {
 	i := p.rng.IntN(len(p.postponed))
 	if p.retryOnce(ctx, p.postponed[i], p.randomTimeout()) {
@@ -312,7 +314,7 @@ func (p *payer) readStatement(ctx context.Context, id string) {
 type follower struct {
 	user
 	pool  *targetPool
-	polls []paycheck.Poll // without the empty ones
+	polls []paycheck.Poll // the polls that returned at least one event
 }
 
 func (f *follower) run(ctx context.Context) {

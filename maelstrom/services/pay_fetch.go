@@ -22,8 +22,8 @@ type stateFetcher struct {
 	node   string
 }
 
-// fetchAll fetches the node's events, the given accounts and the system accounts with their
-// statements, and the transfers that have totals.
+// fetchAll fetches the node's events. It then fetches the given accounts and the system accounts,
+// each with its statement, and the transfers that transfersWithTotals selects.
 func (f *stateFetcher) fetchAll(ctx context.Context, accounts []string) paycheck.FinalState {
 	state := paycheck.FinalState{
 		Node:       f.node,
@@ -178,8 +178,9 @@ func (f *stateFetcher) systemAccounts(events []paycheck.Event) []string {
 	return sortedKeys(found)
 }
 
-// transfersWithTotals returns the IDs of the holds, claimables and refunded transfers. Pay reports
-// totals for these, which their events do not contain.
+// transfersWithTotals returns the IDs of the holds, claimables and refunded transfers. For these,
+// pay reports totals such as the captured and refunded amounts. The events do not contain those
+// totals.
 func transfersWithTotals(events []paycheck.Event) []string {
 	found := map[string]bool{}
 	for _, e := range events {

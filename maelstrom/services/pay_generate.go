@@ -17,7 +17,7 @@ const (
 	maxBatchItems     = 8
 	minExpiry         = time.Second
 	maxExpiry         = 4 * time.Second
-	ifMatchOneIn      = 8 // one in this many payments requires the last version that was read
+	ifMatchOneIn      = 8 // one in this many payments sends If-Match with the last version that was read
 	excessiveOneIn    = 4 // one in this many batches has an item that no account can afford
 	excessiveAmount   = 1_000_000
 	payPageSize       = 100
@@ -80,7 +80,8 @@ func (p *payer) newRequest(path string, body any) *paycheck.Request {
 		Method: http.MethodPost, Path: path, Body: rawjson.Marshal(body)}
 }
 
-// uniqueMemo returns a memo that is unique in the run, for item i of the next request.
+// uniqueMemo returns a memo that is unique in the run, for item i of the next request. A request
+// that is not a batch has only item 0.
 func (p *payer) uniqueMemo(i int) string {
 	return fmt.Sprintf("%s-%d/%d", p.client.user, len(p.requests), i)
 }
@@ -113,8 +114,9 @@ func (p *payer) randomPair() (from, to string) {
 	return from, to
 }
 
-// randomRequest returns a write request whose kind depends on roll, a random number below 100. It
-// returns nil if that kind needs an earlier transfer and there is none yet.
+// randomRequest returns a write request whose kind depends on roll, a random percentage from 22 to
+// 99. The caller uses the lower values for reads. It returns nil if the chosen kind needs an
+// earlier transfer and there is none yet.
 func (p *payer) randomRequest(roll int) *paycheck.Request {
 	actOn := func(id, action string, body any) *paycheck.Request {
 		if id == "" {

@@ -9,7 +9,7 @@ import (
 	"dongne/maelstrom/services/paycheck"
 )
 
-const maxRecentTransfers = 24 // for each action
+const maxRecentTransfers = 24 // how many transfers the pool keeps for each action
 
 // A targetPool lists the accounts and the recent transfers that clients can act on. All clients
 // share it, so they sometimes act on the same transfer concurrently.
@@ -23,10 +23,10 @@ type targetPool struct {
 
 // Actions that clients can apply to an earlier transfer.
 const (
-	toCapture = "capture" // a hold
-	toClaim   = "claim"   // a claimable
-	toRefund  = "refund"  // a payment or a captured hold
-	toCancel  = "cancel"  // a transfer that was seen in transit between shards
+	toCapture = "capture" // applies to a hold
+	toClaim   = "claim"   // applies to a claimable transfer
+	toRefund  = "refund"  // applies to a payment or a captured hold
+	toCancel  = "cancel"  // applies to a transfer that was seen in transit between shards
 )
 
 func newTargetPool() *targetPool { return &targetPool{recent: map[string][]string{}} }

@@ -18,32 +18,35 @@ import (
 	"dongne/maelstrom/services/paycheck"
 )
 
-// trade is the workload of the example market. Each service is one process, and the links between
-// them are partitioned. This file sets it up, trade_clients.go has the clients, and trade_check.go
-// has the checks.
+// trade is the workload of the example market. Each service runs as one process, so partitions cut
+// the links between services. This file sets up the workload, trade_clients.go has the clients, and
+// trade_check.go has the checks.
+//
+// A leaver is a seller whom the operator disables or deletes during the run.
 type trade struct {
 	*run
-	gateway  *httptest.Server // forwards the market's requests over the links
-	secret   string           // the password of all users, and the secret of all services
+	// Stands in for the gateway, and forwards the market's requests through the relays.
+	gateway  *httptest.Server
+	secret   string // the password of all users, and the secret of all services
 	traders  []*trader
 	operator *trader   // disables, enables and deletes the leavers
 	leavers  []*client // sellers who only create listings during the setup
 	visitor  *client   // a user with money who has not bought anything
 
 	mu           sync.Mutex
-	listings     []*listing // guarded by mu; the acknowledged ones, the leavers' listings first
+	listings     []*listing // guarded by mu; the acknowledged listings, starting with the leavers'
 	staleResults []string   // guarded by mu; listings that a search returned after they were sold
 
-	statusChanges int // that auth has acknowledged
+	statusChanges int // changes to a leaver's status that auth has acknowledged
 	observed      []*tradeView
-	fetchFailures paycheck.Violations // requests that failed in the last observation
+	fetchFailures paycheck.Violations // requests that failed in the last call of fetchListings
 }
 
 // tradePrograms are the processes of the workload.
 var tradePrograms = []string{"auth", "chat", "geo", "market", "pay", "search"}
 
-// These values are part of auth's API. Package people has them too, but it would link the server
-// framework into the harness.
+// These values are part of auth's API. Package people defines them too, but importing it would link
+// the server framework into the harness.
 const (
 	authScope   = "auth:departures"
 	userActive  = "active"
@@ -115,7 +118,7 @@ func (t *trade) clients() []*client {
 func (t *trade) route(p *httputil.ProxyRequest) {
 	service, path, _ := strings.Cut(strings.TrimPrefix(p.In.URL.Path, "/"), "/")
 	p.Out.URL.Scheme = "http"
-	p.Out.URL.Host = "127.0.0.1:0" // refuses connections
+	p.Out.URL.Host = "127.0.0.1:0" // for an unknown service; connecting to port 0 always fails
 	if link := t.cluster.links[[2]string{"market", service}]; link != nil {
 		p.Out.URL.Host = link.Addr()
 	}
@@ -160,7 +163,8 @@ func (t *trade) authEnv() []string {
 		}
 	}
 	return []string{
-		"ISSUER=" + t.cluster.url("auth"), // the default changes with the port at every start
+		// The default issuer contains auth's port, which changes at every start.
+		"ISSUER=" + t.cluster.url("auth"),
 		"SEED=" + string(rawjson.Marshal(users)),
 		"CLIENTS=" + string(rawjson.Marshal(services)),
 	}
@@ -222,6 +226,6 @@ func (t *trade) runClients(ctx context.Context) {
 }
 
 func (t *trade) stop() {
-	t.gateway.Config.Close() // Close alone would wait for the market's stream of pay's events
+	t.gateway.Config.Close() // gateway.Close would otherwise wait for the market's stream of pay's events
 	t.gateway.Close()
 }

@@ -16,7 +16,8 @@ import (
 
 // A tradeView is what the services report about one listing at the end.
 type tradeView struct {
-	// The listing in the market. Only Title is set if the seller is gone.
+	// These fields are decoded from the market's response. If the seller is gone, which means
+	// disabled or deleted, only Title is set.
 	Title, Status string
 	Purchase      *struct{ Buyer, Transfer string }
 
@@ -24,7 +25,7 @@ type tradeView struct {
 	visible      bool   // the seller is gone, but other users can get the listing
 	bought       bool   // the seller is gone, but the market accepted a purchase
 	copies       int    // the number of listings with this title
-	inSearch     bool   // search has it
+	inSearch     bool   // the search service has a document for the listing
 	holds        []hold
 }
 
@@ -47,7 +48,8 @@ func (t *trade) awaitConvergence(ctx context.Context) time.Duration {
 	}
 }
 
-// fetchFinalState keeps the last observation of awaitConvergence, unless a request in it failed.
+// fetchFinalState keeps the state that awaitConvergence fetched last. It fetches again only if one
+// of those requests failed.
 func (t *trade) fetchFinalState(ctx context.Context) {
 	if len(t.fetchFailures) > 0 {
 		t.fetchListings(ctx)
@@ -81,7 +83,8 @@ func (t *trade) fetchListings(ctx context.Context) {
 	}
 }
 
-// fetch gets a resource, and reports whether it exists. It records any other error as a failure.
+// fetch gets a resource, and reports whether it exists. It adds any error other than a 404 to
+// t.fetchFailures.
 func (t *trade) fetch(ctx context.Context, c *client, node, path string, response any) bool {
 	err := c.get(ctx, node, path, response)
 	if status, ok := err.(statusError); ok && status.status == http.StatusNotFound {
@@ -93,8 +96,9 @@ func (t *trade) fetch(ctx context.Context, c *client, node, path string, respons
 	return err == nil
 }
 
-// leaverStatuses returns the status of each leaver in auth. The responses to the operator are not
-// enough, because a request that timed out may have taken effect after the next one.
+// leaverStatuses returns the status of each leaver in auth. The statuses cannot be derived from the
+// responses that the operator got, because a request that timed out may have taken effect after the
+// next one.
 func (t *trade) leaverStatuses(ctx context.Context) map[string]string {
 	var ids []string
 	for _, c := range t.leavers {

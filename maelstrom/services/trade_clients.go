@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	offersPer10 = 3 // of ten operations; one is a search, and the rest are purchases
-	newestCount = 4 // listings for which the buyers compete
+	// Of ten operations, this many create a listing; one is a search, and the rest are purchases.
+	offersPer10 = 3
+	newestCount = 4 // the buyers compete for this many of the newest listings
 	leaverOneIn = 8 // one in this many purchases is of a leaver's listing
 	// deletedLeavers is the number of leavers that the operator deletes. The rest are disabled and
 	// enabled repeatedly.
@@ -111,7 +112,8 @@ func isFinalRejection(err error) bool {
 		response.status != http.StatusUnauthorized && response.status != http.StatusTooManyRequests
 }
 
-// pickListing returns a listing to buy, or nil. That is usually one of the newest that may be on sale.
+// pickListing returns a listing to buy, or nil if there is none. It usually picks one of the newest
+// listings that are not known to be sold, and sometimes a leaver's listing.
 func (w *trader) pickListing() *listing {
 	const leaverListings = leaverCount * listingsPerLeaver
 	t := w.trade
@@ -176,7 +178,8 @@ func (w *trader) confirmReceipt(l *listing) {
 	}
 }
 
-// search requests the newest listings, which must not include any that was sold before.
+// search requests the newest listings. It records a violation for each result that was already sold
+// when the search started.
 func (w *trader) search(ctx context.Context) {
 	t := w.trade
 	sold := map[string]bool{}
@@ -221,7 +224,7 @@ func (c *client) authorize(r *http.Request) error {
 		body := map[string]string{"login": c.user, "password": l.password}
 		err := anonymous.do(r.Context(), "auth", http.MethodPost, "/login", "", body, &grant)
 		if err != nil {
-			// %v, so that callers do not mistake it for a response to r.
+			// Use %v instead of %w, so that callers do not mistake this error for a response to r.
 			return fmt.Errorf("log in as %s: %v", c.user, err)
 		}
 		l.token = grant.AccessToken
