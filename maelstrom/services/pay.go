@@ -80,8 +80,13 @@ func (p *payWorkload) setUp(ctx context.Context) error {
 
 func (p *payWorkload) newClients() {
 	for i := range p.Concurrency {
-		p.payers = append(p.payers, &payer{user: p.newUser("w", 0, i), pool: p.pool,
-			expiryOneIn: p.expiryOneIn, sharded: p.Shards > 1, versions: map[string]int{}})
+		p.payers = append(p.payers, &payer{
+			user:        p.newUser("w", 0, i),
+			pool:        p.pool,
+			expiryOneIn: p.expiryOneIn,
+			sharded:     p.Shards > 1,
+			versions:    map[string]int{},
+		})
 	}
 	for i := range p.Readers {
 		p.followers = append(p.followers, &follower{user: p.newUser("r", p.Concurrency, i), pool: p.pool})
@@ -222,12 +227,11 @@ func (p *payWorkload) stop() {
 
 // payCounts are the outcomes of the clients' requests.
 type payCounts struct {
-	acknowledged, rejected, abandoned, undecided int // by paycheck.Decision
-	// Completed after an attempt with an unknown outcome.
-	resolved  int
-	replays   int             // final responses after the first
-	byKind    map[string]int  // acknowledged requests
-	latencies []time.Duration // sorted
+	acknowledged, rejected, abandoned, undecided int             // by paycheck.Decision
+	resolved                                     int             // requests that got a final response after an attempt with an unknown outcome
+	replays                                      int             // final responses other than the first one of each request
+	byKind                                       map[string]int  // the number of acknowledged requests of each kind
+	latencies                                    []time.Duration // sorted
 }
 
 func (p *payWorkload) count() payCounts {
@@ -281,9 +285,13 @@ func (p *payWorkload) check(recovery time.Duration) checkResult {
 			fields = fields.With("between-shards", started).With("aborted", aborted)
 		}
 	}
-	return checkResult{acknowledged: count.acknowledged, violations: paycheck.Check(&p.history),
-		fields: fields.With("recovery-ms", milliseconds(recovery)).With("ack-latencies",
-			quantiles(count.latencies))}
+	fields = fields.With("recovery-ms", milliseconds(recovery))
+	fields = fields.With("ack-latencies", quantiles(count.latencies))
+	return checkResult{
+		acknowledged: count.acknowledged,
+		violations:   paycheck.Check(&p.history),
+		fields:       fields,
+	}
 }
 
 // requestKind returns the kind of an acknowledged request, such as "hold" or "batch".

@@ -49,9 +49,9 @@ func (p *payer) run(ctx context.Context) {
 			p.retryPostponed(ctx)
 		case len(p.requests) > 0 && p.rng.IntN(replayOneIn) == 0:
 			p.replay(ctx, p.requests[p.rng.IntN(len(p.requests))], requestTimeout)
-		case roll < 16:
+		case roll < 16: // 16% of the remaining operations
 			p.readAccount(ctx, p.randomAccount())
-		case roll < 22:
+		case roll < 22: // 6%
 			p.readStatement(ctx, p.randomAccount())
 		default:
 			if request := p.randomRequest(roll); request != nil {

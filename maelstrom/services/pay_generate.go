@@ -58,7 +58,7 @@ func (p *payer) openAccounts(ctx context.Context) error {
 	for i, request := range requests {
 		request.Key = fmt.Sprintf("set-up-%d", i)
 		p.submit(ctx, request)
-		p.postponed = nil
+		p.postponed = nil // the loop below retries the request, so that run does not have to
 		for request.Decision() == paycheck.Undecided || request.Decision() == paycheck.Abandoned {
 			if !p.retryOnce(ctx, request, requestTimeout) && wait.Sleep(ctx, maxRetryDelay) != nil {
 				return fmt.Errorf("%s has no final response after %s: %w",
@@ -76,8 +76,13 @@ func (p *payer) openAccounts(ctx context.Context) error {
 
 // newRequest returns a POST request with a new idempotency key.
 func (p *payer) newRequest(path string, body any) *paycheck.Request {
-	return &paycheck.Request{User: p.client.user, Key: fmt.Sprintf("%s-%d", p.client.user, len(p.requests)),
-		Method: http.MethodPost, Path: path, Body: rawjson.Marshal(body)}
+	return &paycheck.Request{
+		User:   p.client.user,
+		Key:    fmt.Sprintf("%s-%d", p.client.user, len(p.requests)),
+		Method: http.MethodPost,
+		Path:   path,
+		Body:   rawjson.Marshal(body),
+	}
 }
 
 // uniqueMemo returns a memo that is unique in the run, for item i of the next request. A request
@@ -129,7 +134,7 @@ func (p *payer) randomRequest(roll int) *paycheck.Request {
 		return p.randomPayment()
 	case roll < 51:
 		return p.newRequest(paycheck.TransfersPath, p.splitBody())
-	case roll < 54:
+	case roll < 54: // a deposit
 		_, to := p.randomPair()
 		return p.newRequest(paycheck.TransfersPath, p.transferBody(bankAccount, to, 0))
 	case roll < 67:
@@ -143,15 +148,14 @@ func (p *payer) randomRequest(roll int) *paycheck.Request {
 		return actOn(p.pool.pick(p.rng, toCapture), "void", object{})
 	case roll < 86:
 		return actOn(p.pool.pick(p.rng, toRefund), "refund", p.refundBody())
-	case roll < 90:
+	case roll < 90: // a claimable transfer, whose recipient has no account yet
 		from, _ := p.randomPair()
-		return p.newRequest(paycheck.TransfersPath,
-			object{
-				"from":      from,
-				"amount":    money(p.randomAmount()),
-				"recipient": "somebody",
-				"memo":      p.uniqueMemo(0),
-			})
+		return p.newRequest(paycheck.TransfersPath, object{
+			"from":      from,
+			"amount":    money(p.randomAmount()),
+			"recipient": "somebody",
+			"memo":      p.uniqueMemo(0),
+		})
 	case roll < 94:
 		if p.rng.IntN(3) == 0 {
 			return actOn(p.pool.pick(p.rng, toClaim), "void", object{})

@@ -14,11 +14,10 @@ const maxRecentTransfers = 24 // how many transfers the pool keeps for each acti
 // A targetPool lists the accounts and the recent transfers that clients can act on. All clients
 // share it, so they sometimes act on the same transfer concurrently.
 type targetPool struct {
-	mu       sync.Mutex
-	accounts []string // guarded by mu
-	// Guarded by mu; the IDs of the latest transfers, by the action that applies.
-	recent map[string][]string
-	expiry time.Time // guarded by mu; the latest expiry time of any hold
+	mu       sync.Mutex // guards all other fields
+	accounts []string
+	recent   map[string][]string // for each action, the IDs of the latest transfers that it applies to
+	expiry   time.Time           // the latest expiry time of any hold
 }
 
 // Actions that clients can apply to an earlier transfer.
