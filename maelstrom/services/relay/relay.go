@@ -19,7 +19,7 @@ type Mode uint8
 
 const (
 	Open      Mode = iota // forward all bytes
-	Cut                   // close existing connections, and new ones immediately
+	Cut                   // close existing connections, and close new ones as soon as they are accepted
 	Blackhole             // keep and accept connections, but drop all bytes
 	Mute                  // forward the client's bytes, but drop the server's
 )
@@ -77,8 +77,8 @@ func Listen(dial func(context.Context) (net.Conn, error), stats *Stats) (*Relay,
 	return r, nil
 }
 
-// accept listens on a free loopback port, and handles each connection in a goroutine of the group
-// until the listener is closed.
+// accept listens on a free loopback port until the returned listener is closed. It handles each
+// connection in a new goroutine, which it adds to the given WaitGroup.
 func accept(running *sync.WaitGroup, handle func(net.Conn)) (net.Listener, error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

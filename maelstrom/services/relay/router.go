@@ -61,7 +61,7 @@ func (rt *Router) handle(conn net.Conn) {
 		conn.Close()
 		return
 	}
-	// Fails only if conn is closed, and then the read fails too.
+	// SetReadDeadline fails only if conn is closed, and then the read fails too.
 	conn.SetReadDeadline(time.Now().Add(headTimeout))
 	head := readHead(conn)
 	conn.SetReadDeadline(time.Time{})
