@@ -54,12 +54,16 @@ type Relay struct {
 
 // A pair is an incoming connection and the outgoing connection to which it is forwarded.
 type pair struct {
-	ctx          context.Context // canceled when the pair is closed
-	cancel       context.CancelFunc
-	in           net.Conn
-	out          net.Conn // guarded by Relay.mu; nil before it is connected
-	lostBytes    bool     // guarded by Relay.mu once admitted; bytes were dropped, so all later ones are too
-	lostResponse bool     // guarded by Relay.mu; like lostBytes, but only for bytes from the server
+	ctx    context.Context // canceled when the pair is closed
+	cancel context.CancelFunc
+	in     net.Conn
+	out    net.Conn // guarded by Relay.mu; nil before it is connected
+	// lostBytes is set once any bytes were dropped. All later bytes are then dropped too, because
+	// the stream has a gap. It is guarded by Relay.mu after admit has returned.
+	lostBytes bool
+	// lostResponse is like lostBytes, but only for the bytes from the server. It is guarded by
+	// Relay.mu.
+	lostResponse bool
 }
 
 // New returns a relay without a listener. Pass connections to [Relay.Handle].
@@ -235,7 +239,7 @@ func (r *Relay) pump(p *pair, to, from net.Conn, isResponse bool) {
 			n, err := from.Read(b)
 			if due, forward := r.applyFaults(p, n, isResponse); forward {
 				select {
-				case chunks <- chunk{bytes.Clone(b[:n]), due}:
+				case chunks <- chunk{bytes: bytes.Clone(b[:n]), due: due}:
 				case <-p.ctx.Done():
 					return
 				}
