@@ -184,8 +184,8 @@ func checkPhantoms(run *analysis) (violations Violations) {
 	violations = slices.Concat(violations, explained, unexplained)
 	owners := map[string]*Request{}
 	for _, e := range run.effects {
-		if before := owners[e.id()]; before != nil {
-			violations.Add("%s and %s both returned %s", before, e.request, e.id())
+		if other := owners[e.id()]; other != nil {
+			violations.Add("%s and %s both returned %s", other, e.request, e.id())
 		}
 		owners[e.id()] = e.request
 	}
@@ -239,8 +239,8 @@ func (run *analysis) rejectedMemos() map[string]string {
 // successful response is not marked as a replay.
 func checkReplayed(run *analysis) (violations Violations) {
 	for _, r := range run.Requests {
-		for _, a := range r.Responses {
-			if diff := responseDifference(r, r.Responses[0], a); diff != "" {
+		for _, response := range r.Responses {
+			if diff := responseDifference(r, r.Responses[0], response); diff != "" {
 				violations.Add("%s got a different response when it was repeated: %s", r, diff)
 			}
 		}
@@ -275,10 +275,10 @@ func countOriginals(r *Request) (highest int) {
 		Replayed bool
 	}
 	count := map[int]int{} // by item
-	for _, a := range r.Responses {
+	for _, response := range r.Responses {
 		var batch struct{ Items []result }
-		if r.Path != BatchPath || json.Unmarshal(a.Body, &batch) != nil {
-			batch.Items = []result{{a.Status, a.Replayed}}
+		if r.Path != BatchPath || json.Unmarshal(response.Body, &batch) != nil {
+			batch.Items = []result{{response.Status, response.Replayed}}
 		}
 		for i, item := range batch.Items {
 			if item.Status/100 == 2 && !item.Replayed {
@@ -415,7 +415,7 @@ func checkStatements(run *analysis) (violations Violations) {
 
 // checkPage checks that a page adds up, and that it follows the given number of entries and
 // balance.
-func checkPage(node, id string, page *Statement, entries int, opening int64) (violations Violations) {
+func checkPage(node, id string, page *Statement, earlierEntries int, opening int64) (violations Violations) {
 	balance := page.Opening
 	if balance != opening {
 		violations.Add("on %s, a page of the statement of %s opens with %d instead of %d",
@@ -423,9 +423,9 @@ func checkPage(node, id string, page *Statement, entries int, opening int64) (vi
 	}
 	for i, e := range page.Items {
 		balance += e.Amount
-		if e.Entry != entries+i+1 {
+		if e.Entry != earlierEntries+i+1 {
 			violations.Add("on %s, the statement of %s has entry %d where entry %d should be",
-				node, id, e.Entry, entries+i+1)
+				node, id, e.Entry, earlierEntries+i+1)
 			break
 		}
 		if e.Balance != balance {
@@ -514,18 +514,18 @@ func joinPages(v FinalState) map[string]joinedStatement {
 }
 
 // compareMaps reports each ID for which nodes a and b returned different values.
-func compareMaps[V any](a, b, noun string, x, y map[string]V) (violations Violations) {
-	for _, id := range allKeys(x, y) {
-		_, onA := x[id]
-		_, onB := y[id]
-		diff := Difference(x[id], y[id], "on "+a, "on "+b)
+func compareMaps[V any](nodeA, nodeB, noun string, valuesA, valuesB map[string]V) (violations Violations) {
+	for _, id := range allKeys(valuesA, valuesB) {
+		_, onA := valuesA[id]
+		_, onB := valuesB[id]
+		diff := Difference(valuesA[id], valuesB[id], "on "+nodeA, "on "+nodeB)
 		switch {
 		case !onA:
-			violations.Add("%s %s exists on %s, but is missing on %s", noun, id, b, a)
+			violations.Add("%s %s exists on %s, but is missing on %s", noun, id, nodeB, nodeA)
 		case !onB:
-			violations.Add("%s %s exists on %s, but is missing on %s", noun, id, a, b)
+			violations.Add("%s %s exists on %s, but is missing on %s", noun, id, nodeA, nodeB)
 		case diff != "":
-			violations.Add("%s and %s disagree about %s %s: %s", a, b, noun, id, diff)
+			violations.Add("%s and %s disagree about %s %s: %s", nodeA, nodeB, noun, id, diff)
 		}
 	}
 	return violations

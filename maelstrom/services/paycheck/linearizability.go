@@ -26,8 +26,8 @@ type timeBounds struct {
 
 func newTimeBounds(events []*ledgerEvent) *timeBounds {
 	type acknowledgement struct {
-		at time.Duration
-		n  int
+		at          time.Duration
+		eventNumber int
 	}
 	var acks []acknowledgement
 	b := &timeBounds{}
@@ -42,7 +42,7 @@ func newTimeBounds(events []*ledgerEvent) *timeBounds {
 	slices.SortFunc(acks, func(a, b acknowledgement) int { return cmp.Compare(a.at, b.at) })
 	latest := 0
 	for _, a := range acks {
-		latest = max(latest, a.n)
+		latest = max(latest, a.eventNumber)
 		b.ackTimes = append(b.ackTimes, a.at)
 		b.maxAcked = append(b.maxAcked, latest)
 	}
@@ -196,18 +196,18 @@ func checkVersions(reads []Read) (violations Violations) {
 	})
 	var newest *Read // the finished read with the highest version
 	newestAtStart := map[*Read]*Read{}
-	for _, m := range endpoints {
+	for _, point := range endpoints {
 		switch {
-		case !m.isResponse:
-			newestAtStart[m.read] = newest
-		case newest == nil || m.read.Account.Version > newest.Account.Version:
-			newest = m.read
+		case !point.isResponse:
+			newestAtStart[point.read] = newest
+		case newest == nil || point.read.Account.Version > newest.Account.Version:
+			newest = point.read
 		}
-		if before := newestAtStart[m.read]; m.isResponse && before != nil &&
-			m.read.Account.Version < before.Account.Version {
+		if before := newestAtStart[point.read]; point.isResponse && before != nil &&
+			point.read.Account.Version < before.Account.Version {
 			violations.Add(
 				"stale read: %s returned account %s at version %d after %s had returned version %d",
-				m.read.Node, m.read.Account.ID, m.read.Account.Version, before.Node, before.Account.Version)
+				point.read.Node, point.read.Account.ID, point.read.Account.Version, before.Node, before.Account.Version)
 		}
 	}
 	return violations
@@ -217,27 +217,27 @@ func checkVersions(reads []Read) (violations Violations) {
 // statement, and ends with an entry that was the last one at some time during the read.
 func checkStatementReads(run *analysis) (violations Violations) {
 	for i := range run.StatementReads {
-		p := &run.StatementReads[i]
-		id := p.Statement.Account
+		read := &run.StatementReads[i]
+		id := read.Statement.Account
 		acct := run.ledger.accounts[id]
 		if acct == nil {
-			violations.Add("%s returned a statement of account %s, which was never opened", p.Node, id)
+			violations.Add("%s returned a statement of account %s, which was never opened", read.Node, id)
 			continue
 		}
-		violations = append(violations, checkPage(p.Node, id, &p.Statement, 0, 0)...)
-		n := len(p.Statement.Items)
-		if index := firstMismatch(p.Statement.Items, acct.entries[:min(n, len(acct.entries))]); index >= 0 {
+		violations = append(violations, checkPage(read.Node, id, &read.Statement, 0, 0)...)
+		n := len(read.Statement.Items)
+		if index := firstMismatch(read.Statement.Items, acct.entries[:min(n, len(acct.entries))]); index >= 0 {
 			violations.Add("entry %d of the statement of %s changed: %s",
-				index+1, id, entryDifference(p.Statement.Items, acct.entries, index,
-					"in a read from "+p.Node, "at the end"))
+				index+1, id, entryDifference(read.Statement.Items, acct.entries, index,
+					"in a read from "+read.Node, "at the end"))
 			continue
 		}
-		minEntries := acct.stateAfter(acct.bounds().minApplied(p.SentAt)).entries
-		maxEntries := acct.stateAfter(acct.bounds().maxApplied(p.ReceivedAt)).entries
-		if n > maxEntries || n < minEntries && p.Statement.Next == "" {
+		minEntries := acct.stateAfter(acct.bounds().minApplied(read.SentAt)).entries
+		maxEntries := acct.stateAfter(acct.bounds().maxApplied(read.ReceivedAt)).entries
+		if n > maxEntries || n < minEntries && read.Statement.Next == "" {
 			violations.Add("%s returned the statement of %s up to entry %d, but during the read (%.3f s "+
 				"to %.3f s) its last entry was between %d and %d",
-				p.Node, id, n, p.SentAt.Seconds(), p.ReceivedAt.Seconds(), minEntries, maxEntries)
+				read.Node, id, n, read.SentAt.Seconds(), read.ReceivedAt.Seconds(), minEntries, maxEntries)
 		}
 	}
 	return violations

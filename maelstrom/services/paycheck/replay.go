@@ -135,9 +135,9 @@ func (l *ledger) inheritMemos() {
 			transfers[ev.transfer.ID] = *ev.transfer
 		}
 	}
-	for _, b := range l.accounts {
-		for i := range b.entries {
-			if e := &b.entries[i]; e.Memo == "" {
+	for _, acct := range l.accounts {
+		for i := range acct.entries {
+			if e := &acct.entries[i]; e.Memo == "" {
 				parent := transfers[e.Transfer].Parent
 				e.Memo = transfers[parent].Memo
 			}
