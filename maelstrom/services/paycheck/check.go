@@ -18,7 +18,7 @@ type analysis struct {
 	effects     []*effect
 	rejections  []rejection
 	cancelled   []cancellation
-	violations  Violations   // about individual responses
+	violations  Violations   // violations that concern a single response
 	finalStates []FinalState // only those that were fetched completely
 	outbox      []Event      // the events in the first of finalStates
 	ledger      *ledger
@@ -55,7 +55,8 @@ func Check(h *History) []string {
 	return reasons
 }
 
-// A check is a function that finds violations. Its name lets a test run it alone.
+// A check is a function that finds violations. Its name lets a test run that check without the
+// others.
 type check struct {
 	name string
 	run  func(*analysis) Violations
@@ -167,6 +168,8 @@ func checkPhantoms(run *analysis) (violations Violations) {
 		}),
 	)
 	rejectedMemos := run.rejectedMemos()
+	// Events whose memo belongs to a rejected or abandoned request have an explanation, and are
+	// reported first.
 	var explained, unexplained []string
 	for _, ev := range run.ledger.events {
 		isExpiry := ev.transfer != nil && ev.transfer.Kind == "expire"
@@ -266,9 +269,10 @@ func responseDifference(r *Request, first, later Response) string {
 		fmt.Sprintf("%s and %s returned the same JSON in different formatting", first.Node, later.Node))
 }
 
-// countOriginals counts the successful responses that are not marked as replays; for a batch it returns
-// the highest count of any item. Rejections do not count: a hold that has already expired does not
-// use up its key, so each attempt is rejected again.
+// countOriginals counts the successful responses that are not marked as replays. For a batch, it
+// returns the highest count of any item. Rejections do not count, because some do not use up their
+// key. For example, a request for a hold whose expiry time has passed is rejected again on each
+// attempt.
 func countOriginals(r *Request) (highest int) {
 	type result struct {
 		Status   int
@@ -307,8 +311,9 @@ func normalize(r *Request, body []byte) json.RawMessage {
 // overdrawn, and nothing is captured, voided, claimed or refunded beyond its amount.
 func checkLedger(run *analysis) Violations { return run.ledger.violations }
 
-// checkConserved checks that all balances add up to 0 on every node. Unclaimed money counts,
-// whether or not pay shows the account that holds it.
+// checkConserved checks that all balances add up to 0 on every node. The sum includes unclaimed
+// money. If pay does not expose the system account that holds this money, the check adds the
+// remaining amounts of the claimables instead.
 func checkConserved(run *analysis) (violations Violations) {
 	for _, v := range run.finalStates {
 		sum, hasClaimsAccount := map[string]int64{}, map[string]bool{}
@@ -413,8 +418,9 @@ func checkStatements(run *analysis) (violations Violations) {
 	return violations
 }
 
-// checkPage checks that a page adds up, and that it follows the given number of entries and
-// balance.
+// checkPage checks that the amounts on a statement page add up. It also checks that the page
+// continues the earlier pages, which have the given number of entries and end with the given
+// opening balance.
 func checkPage(node, id string, page *Statement, earlierEntries int, opening int64) (violations Violations) {
 	balance := page.Opening
 	if balance != opening {
@@ -513,7 +519,8 @@ func joinPages(v FinalState) map[string]joinedStatement {
 	return all
 }
 
-// compareMaps reports each ID for which nodes a and b returned different values.
+// compareMaps reports each ID for which two nodes returned different values. The noun describes the
+// values in a violation.
 func compareMaps[V any](nodeA, nodeB, noun string, valuesA, valuesB map[string]V) (violations Violations) {
 	for _, id := range allKeys(valuesA, valuesB) {
 		_, onA := valuesA[id]
@@ -552,7 +559,7 @@ func compareEvents(a, b FinalState) (violations Violations) {
 	return violations
 }
 
-// eventDifference describes how two events differ that are not the same byte for byte.
+// eventDifference describes the difference between two events whose encodings are not identical.
 func eventDifference(a, b Event, whereA, whereB string) string {
 	return cmp.Or(Difference(a, b, whereA, whereB), "its data is the same JSON in different formatting")
 }

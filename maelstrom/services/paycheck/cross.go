@@ -18,9 +18,10 @@ const (
 // between shards.
 const TransitPrefix = SystemPrefix + "transit."
 
-// A crossTransfer is a transfer between shards, which is a two-phase commit. Its home shard starts
-// it, and later commits or aborts it. Every other shard with one of its accounts prepares or
-// rejects its part, and then completes a prepared part as the home decided.
+// A crossTransfer is a transfer between shards, which is a two-phase commit. The transfer's home
+// shard starts the transfer, and later commits or aborts it. Every other shard that has one of the
+// transfer's accounts prepares or rejects its own part. It later completes a prepared part as the
+// home shard decided.
 type crossTransfer struct {
 	home            string // the event source of the home shard
 	start, decision *ledgerEvent
@@ -40,8 +41,8 @@ func eventKind(e *Event) string { return strings.TrimPrefix(e.Type, "dongne.pay.
 // StartsCrossShard reports whether the event starts a transfer between shards.
 func (e *Event) StartsCrossShard() bool { return eventKind(e) == settling }
 
-// IsCrossShard reports whether the event has a type that only transfers between shards use. A
-// commit does not, because it has the same type as a transfer within one shard.
+// IsCrossShard reports whether the event has a type that only transfers between shards use. It
+// returns false for a commit, because a commit has the same type as a transfer within one shard.
 func (e *Event) IsCrossShard() bool {
 	switch eventKind(e) {
 	case settling, failed, prepared, finished, dropped:
@@ -85,7 +86,8 @@ func (ev *ledgerEvent) isAborted() bool {
 	return ev.cross != nil && ev.cross.decision != nil && !ev.cross.committed
 }
 
-// crossTransfer returns the transfer between shards with an ID, and creates it if necessary.
+// crossTransfer returns the transfer between shards that has the given ID, and creates it if
+// necessary.
 func (l *ledger) crossTransfer(id string) *crossTransfer {
 	c := l.crossTransfers[id]
 	if c == nil {
@@ -229,7 +231,9 @@ func (l *ledger) completeLegs(ev *ledgerEvent, commit bool) {
 // touch records that the current event concerns an account, even if it changes no amount.
 func (l *ledger) touch(account string) { l.change(account, accountState{}) }
 
-const payingLegs = true // for postViaTransit; selects the legs that lower a balance
+// payingLegs is an argument for postViaTransit that selects the legs that lower a balance. Its
+// negation selects the other legs.
+const payingLegs = true
 
 // postViaTransit posts some of the transfer's legs on the event's shard, and balances them with an
 // entry in the shard's transit account. If paying is true, it posts the legs that lower a balance,
@@ -296,7 +300,7 @@ func (l *ledger) checkCrossTransfers() {
 // A shardMap finds the shard of an account. A shard is identified by the source of its events.
 type shardMap struct {
 	byAccount map[string]string // for accounts that were opened
-	byNumber  map[string]string // by the shard number, which ends the name of a system account
+	byNumber  map[string]string // by shard number, which is the last part of a system account's name
 }
 
 func newShardMap(events []Event) shardMap {

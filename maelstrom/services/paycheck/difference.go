@@ -14,9 +14,11 @@ import (
 // maxValueRunes limits how much of a value a violation shows.
 const maxValueRunes = 100
 
-// Difference describes the first field in which the JSON encodings of a and b differ, for example
-// "last.text is "hi" on n1, but missing on n2", where whereA is "on n1" and whereB is "on n2".
-// It returns "" if they are equal. The order of an object's members does not matter.
+// Difference describes the first field in which the JSON encodings of a and b differ. It returns ""
+// if they are equal. The order of an object's members does not matter. If whereA is "on n1" and
+// whereB is "on n2", a result looks like this:
+//
+//	last.text is "hi" on n1, but missing on n2
 func Difference(a, b any, whereA, whereB string) string {
 	x, y := encode(a), encode(b)
 	if equalJSON(x, y) {

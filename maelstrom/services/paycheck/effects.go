@@ -174,7 +174,7 @@ func (e *effect) parse() (violations Violations) {
 	return nil
 }
 
-// legsMove reports whether legs move exactly amount from one account to another.
+// legsMove reports whether the legs move exactly the given amount from one account to another.
 func legsMove(legs []Leg, from, to string, amount int64) bool {
 	sum := map[string]int64{}
 	for _, l := range legs {

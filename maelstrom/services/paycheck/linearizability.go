@@ -17,11 +17,13 @@ import (
 // only if such an order exists, and they take only as long as sorting.
 
 // A timeBounds gives the minimum and maximum number of an account's events that can have been
-// applied at a given time. A number n identifies the account's state after its first n events.
+// applied at a given time. Such a number n also identifies a state: the account's state after its
+// first n events.
 type timeBounds struct {
-	ackTimes  []time.Duration // the times of the acknowledgements, sorted
-	maxAcked  []int           // for each of ackTimes, the highest event number acknowledged so far
-	maxSentAt []time.Duration // for each event, the latest request time of it and all earlier events
+	ackTimes []time.Duration // the times of the acknowledgements, sorted
+	maxAcked []int           // for each of ackTimes, the highest event number acknowledged so far
+	// For each event, the latest time at which it or an earlier event was requested.
+	maxSentAt []time.Duration
 }
 
 func newTimeBounds(events []*ledgerEvent) *timeBounds {
@@ -49,8 +51,8 @@ func newTimeBounds(events []*ledgerEvent) *timeBounds {
 	return b
 }
 
-// minApplied returns how many events must have been applied at a time, because they or a later
-// event had been acknowledged.
+// minApplied returns how many events must have been applied at the given time, because they or a
+// later event had been acknowledged by then.
 func (b *timeBounds) minApplied(at time.Duration) int {
 	i := sort.Search(len(b.ackTimes), func(i int) bool { return b.ackTimes[i] >= at })
 	if i == 0 {
@@ -59,8 +61,8 @@ func (b *timeBounds) minApplied(at time.Duration) int {
 	return b.maxAcked[i-1]
 }
 
-// maxApplied returns how many events can have been applied at a time. The next event had not been
-// requested yet.
+// maxApplied returns how many events can have been applied at the given time. It counts the events
+// before the first one that had not been requested by then.
 func (b *timeBounds) maxApplied(at time.Duration) int {
 	return sort.Search(len(b.maxSentAt), func(i int) bool { return b.maxSentAt[i] > at })
 }
@@ -115,8 +117,9 @@ func checkReads(run *analysis) (violations Violations) {
 	return violations
 }
 
-// linearizeReads matches an account's reads, in the order of their versions, with the earliest states
-// that they may have returned. All reads of one version must match the same state.
+// linearizeReads goes through an account's reads in the order of their versions, and matches each
+// version with the earliest state that its reads can have returned. All reads of one version must
+// match the same state, and each version must match a later state than the previous version.
 func linearizeReads(reads []Read, acct *accountHistory, bounds *timeBounds) (violations Violations) {
 	slices.SortStableFunc(reads, func(a, b Read) int {
 		return cmp.Compare(a.Account.Version, b.Account.Version)

@@ -24,7 +24,7 @@ const (
 	Unknown    = "unknown"
 )
 
-// Money is an amount of minor units.
+// Money is an amount in a currency's minor units, such as cents.
 type Money struct {
 	Amount   int64  `json:"amount,string"`
 	Currency string `json:"currency"`

@@ -12,15 +12,15 @@ import (
 // account is set.
 type ledgerEvent struct {
 	event    *Event
-	effect   *effect // from the acknowledged request that caused the event, or nil
+	effect   *effect // what the acknowledged request that caused the event returned, or nil
 	transfer *Transfer
 	account  *Account
 	cross    *crossTransfer // the transfer between shards that the event belongs to, or nil
 	sentAt   time.Duration  // when its request was first sent, or 0 if that is unknown
 }
 
-// An accountState has an account's balances and its number of statement entries. It can also be a
-// change to them.
+// An accountState has an account's balances and its number of statement entries. The type is also
+// used for a change to those values.
 type accountState struct {
 	posted, held int64
 	entries      int
@@ -356,8 +356,8 @@ func (l *ledger) addEntry(t *Transfer, account, kind string, credit int64) {
 			Balance: after.posted, Memo: t.Memo})
 }
 
-// commitChanges applies the current event's changes to the accounts, and reports any that it
-// overdraws.
+// commitChanges applies the current event's changes to the accounts, and reports each account that
+// the event overdraws.
 func (l *ledger) commitChanges(ev *ledgerEvent) {
 	for _, id := range sortedKeys(l.changes) {
 		acct, delta := l.account(id), l.changes[id]
