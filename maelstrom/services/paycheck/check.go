@@ -64,14 +64,26 @@ type check struct {
 
 func checks() []check {
 	return []check{
-		{"fetched", checkFetched}, {"decided", checkDecided}, {"answers", checkResponses},
-		{"lost", checkLost}, {"phantoms", checkPhantoms},
-		{"replayed", checkReplayed}, {"ledger", checkLedger}, {"conserved", checkConserved},
-		{"transit", checkTransit}, {"cancelled", checkCancelled}, {"balances", checkBalances},
-		{"statements", checkStatements}, {"totals", checkTotals}, {"agreement", checkAgreement},
+		{"fetched", checkFetched},
+		{"decided", checkDecided},
+		{"answers", checkResponses},
+		{"lost", checkLost},
+		{"phantoms", checkPhantoms},
+		{"replayed", checkReplayed},
+		{"ledger", checkLedger},
+		{"conserved", checkConserved},
+		{"transit", checkTransit},
+		{"cancelled", checkCancelled},
+		{"balances", checkBalances},
+		{"statements", checkStatements},
+		{"totals", checkTotals},
+		{"agreement", checkAgreement},
 		{"sequence", checkSequence},
-		{"order", checkOrder}, {"reads", checkReads}, {"pages", checkStatementReads},
-		{"polls", checkPolls}, {"refusals", checkInsufficientFunds},
+		{"order", checkOrder},
+		{"reads", checkReads},
+		{"pages", checkStatementReads},
+		{"polls", checkPolls},
+		{"refusals", checkInsufficientFunds},
 	}
 }
 
@@ -128,7 +140,9 @@ func checkLost(run *analysis) (violations Violations) {
 		dataBySubject := map[string]json.RawMessage{}
 		for _, e := range v.Events {
 			switch eventKind(&e) {
-			case settling, prepared, finished, dropped: // only the decision corresponds to the response
+			case settling, prepared, finished, dropped:
+			// Skip these steps of a transfer between shards. Only the event that decides it
+			// has the content of the response.
 			default:
 				dataBySubject[subjectOf(&e)] = e.Data
 			}
@@ -374,7 +388,7 @@ func (s accountState) String() string {
 }
 
 func stateOf(a *Account) accountState {
-	return accountState{amountOrZero(a.Posted), amountOrZero(a.Held), a.Entries}
+	return accountState{posted: amountOrZero(a.Posted), held: amountOrZero(a.Held), entries: a.Entries}
 }
 
 // checkAccount checks that the amounts of an account, as a node returned it, are consistent.
@@ -409,9 +423,8 @@ func checkStatements(run *analysis) (violations Violations) {
 				acct = new(accountHistory)
 			}
 			if index := firstMismatch(all, acct.entries); index >= 0 {
-				violations.Add("entry %d of the statement of %s is wrong: %s",
-					index+1, id, entryDifference(all, acct.entries, index, "on "+v.Node,
-						"according to the events"))
+				diff := entryDifference(all, acct.entries, index, "on "+v.Node, "according to the events")
+				violations.Add("entry %d of the statement of %s is wrong: %s", index+1, id, diff)
 			}
 		}
 	}
@@ -453,26 +466,22 @@ func checkTotals(run *analysis) (violations Violations) {
 	for _, v := range run.finalStates {
 		for _, id := range sortedKeys(run.ledger.hasTotals) {
 			totals, got := run.ledger.payments[id], v.Transfers[id]
+			captured, refunded := amountOrZero(got.Captured), amountOrZero(got.Refunded)
+			voided, remaining := amountOrZero(got.Voided), amountOrZero(got.Remaining)
+			wantRemaining := totals.remaining() + totals.inTransit
 			switch {
 			case got.ID == "":
 				violations.Add("transfer %s is missing on %s", id, v.Node)
-			case amountOrZero(got.Captured) != totals.captured ||
-				amountOrZero(got.Refunded) != totals.refunded:
+			case captured != totals.captured || refunded != totals.refunded:
 				violations.Add("%s returned %s with %d captured and %d refunded, but the events add up to "+
-					"%d and %d",
-					v.Node, id, amountOrZero(got.Captured), amountOrZero(got.Refunded),
-					totals.captured, totals.refunded)
-			case totals.kind != "transfer" &&
-				amountOrZero(got.Captured)+amountOrZero(got.Voided)+
-					amountOrZero(got.Remaining) != totals.amount:
+					"%d and %d", v.Node, id, captured, refunded, totals.captured, totals.refunded)
+			case totals.kind == "transfer": // only holds and claimables have a remainder
+			case captured+voided+remaining != totals.amount:
 				violations.Add("%s returned %s with %d captured, %d voided and %d remaining, which do not "+
-					"add up to its amount of %d",
-					v.Node, id, amountOrZero(got.Captured), amountOrZero(got.Voided),
-					amountOrZero(got.Remaining), totals.amount)
-			case totals.kind != "transfer" &&
-				amountOrZero(got.Remaining) != totals.remaining()+totals.inTransit:
+					"add up to its amount of %d", v.Node, id, captured, voided, remaining, totals.amount)
+			case remaining != wantRemaining:
 				violations.Add("%s returned %s with %d remaining, but the events add up to %d",
-					v.Node, id, amountOrZero(got.Remaining), totals.remaining()+totals.inTransit)
+					v.Node, id, remaining, wantRemaining)
 			}
 		}
 	}

@@ -168,7 +168,7 @@ func (l *ledger) updateTotals(ev *ledgerEvent, commit bool) {
 	switch {
 	case t.Kind == "transfer" && commit:
 		l.payments[t.ID] = &payment{kind: t.Kind, amount: t.Amount.Amount, captured: t.Amount.Amount}
-	case t.Kind == "transfer" || parent == nil:
+	case t.Kind == "transfer" || parent == nil: // there are no totals to update
 	case t.Kind == "refund":
 		if !commit {
 			parent.refunded -= t.Amount.Amount
@@ -181,7 +181,7 @@ func (l *ledger) updateTotals(ev *ledgerEvent, commit bool) {
 		parent.inTransit -= t.Amount.Amount
 		parent.voided += t.Amount.Amount
 		l.changeHeld(parent, 0)
-	default:
+	default: // the amount of an aborted capture or claim is available again
 		parent.inTransit -= t.Amount.Amount
 		l.changeHeld(parent, t.Amount.Amount)
 	}

@@ -63,7 +63,7 @@ func parseOutcomes(
 		switch r.Decision() {
 		case Applied:
 			if t, ok := cancelledTransfer(r); ok {
-				cancelled = append(cancelled, cancellation{r, t})
+				cancelled = append(cancelled, cancellation{request: r, transfer: t})
 				continue
 			}
 			newEffects, newRejections, newViolations := parseApplied(r, body)

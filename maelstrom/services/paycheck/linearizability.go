@@ -36,7 +36,7 @@ func newTimeBounds(events []*ledgerEvent) *timeBounds {
 	sentAt := time.Duration(0)
 	for i, ev := range events {
 		if e := ev.effect; e != nil {
-			acks = append(acks, acknowledgement{e.acknowledgedAt(), i + 1})
+			acks = append(acks, acknowledgement{at: e.acknowledgedAt(), eventNumber: i + 1})
 		}
 		sentAt = max(sentAt, ev.sentAt)
 		b.maxSentAt = append(b.maxSentAt, sentAt)
@@ -186,8 +186,10 @@ func checkVersions(reads []Read) (violations Violations) {
 	}
 	var endpoints []endpoint
 	for i := range reads {
-		endpoints = append(endpoints, endpoint{reads[i].SentAt, false, &reads[i]},
-			endpoint{reads[i].ReceivedAt, true, &reads[i]})
+		endpoints = append(endpoints,
+			endpoint{at: reads[i].SentAt, read: &reads[i]},
+			endpoint{at: reads[i].ReceivedAt, isResponse: true, read: &reads[i]},
+		)
 	}
 	slices.SortStableFunc(endpoints, func(a, b endpoint) int {
 		if c := cmp.Compare(a.at, b.at); c != 0 || a.isResponse == b.isResponse {
@@ -206,11 +208,12 @@ func checkVersions(reads []Read) (violations Violations) {
 		case newest == nil || point.read.Account.Version > newest.Account.Version:
 			newest = point.read
 		}
-		if before := newestAtStart[point.read]; point.isResponse && before != nil &&
-			point.read.Account.Version < before.Account.Version {
+		before := newestAtStart[point.read]
+		if point.isResponse && before != nil && point.read.Account.Version < before.Account.Version {
 			violations.Add(
 				"stale read: %s returned account %s at version %d after %s had returned version %d",
-				point.read.Node, point.read.Account.ID, point.read.Account.Version, before.Node, before.Account.Version)
+				point.read.Node, point.read.Account.ID, point.read.Account.Version,
+				before.Node, before.Account.Version)
 		}
 	}
 	return violations
@@ -229,15 +232,17 @@ func checkStatementReads(run *analysis) (violations Violations) {
 		}
 		violations = append(violations, checkPage(read.Node, id, &read.Statement, 0, 0)...)
 		n := len(read.Statement.Items)
-		if index := firstMismatch(read.Statement.Items, acct.entries[:min(n, len(acct.entries))]); index >= 0 {
-			violations.Add("entry %d of the statement of %s changed: %s",
-				index+1, id, entryDifference(read.Statement.Items, acct.entries, index,
-					"in a read from "+read.Node, "at the end"))
+		finalEntries := acct.entries[:min(n, len(acct.entries))]
+		if index := firstMismatch(read.Statement.Items, finalEntries); index >= 0 {
+			diff := entryDifference(read.Statement.Items, acct.entries, index,
+				"in a read from "+read.Node, "at the end")
+			violations.Add("entry %d of the statement of %s changed: %s", index+1, id, diff)
 			continue
 		}
 		minEntries := acct.stateAfter(acct.bounds().minApplied(read.SentAt)).entries
 		maxEntries := acct.stateAfter(acct.bounds().maxApplied(read.ReceivedAt)).entries
-		if n > maxEntries || n < minEntries && read.Statement.Next == "" {
+		isLastPage := read.Statement.Next == ""
+		if n > maxEntries || n < minEntries && isLastPage {
 			violations.Add("%s returned the statement of %s up to entry %d, but during the read (%.3f s "+
 				"to %.3f s) its last entry was between %d and %d",
 				read.Node, id, n, read.SentAt.Seconds(), read.ReceivedAt.Seconds(), minEntries, maxEntries)
@@ -254,15 +259,16 @@ func checkInsufficientFunds(run *analysis) (violations Violations) {
 		r := &run.rejections[i]
 		payer := run.ledger.accounts[r.body.From]
 		payee := run.ledger.accounts[r.body.To]
+		// Paying an asset account lowers its balance, so it may be the payee that lacked the funds.
 		payeeIsAsset := payee != nil && payee.account.Kind == "asset"
-		if r.inBatch || r.problem.Code != "insufficient-funds" || payer == nil || payeeIsAsset ||
-			r.request.Path != TransfersPath {
-			continue // paying an asset account lowers its balance, so the payee may lack the funds
+		isSinglePayment := !r.inBatch && r.request.Path == TransfersPath && payer != nil
+		if !isSinglePayment || r.problem.Code != "insufficient-funds" || payeeIsAsset {
+			continue
 		}
-		bounds := payer.bounds()
+		earliest := payer.bounds().minApplied(r.request.SentAt)
+		latest := payer.bounds().maxApplied(r.request.Responses[0].ReceivedAt)
 		lackedFunds := false
-		for n := bounds.minApplied(
-			r.request.SentAt); n <= bounds.maxApplied(r.request.Responses[0].ReceivedAt); n++ {
+		for n := earliest; n <= latest; n++ {
 			lackedFunds = lackedFunds || payer.stateAfter(n).available() < r.body.Amount.Amount
 		}
 		if !lackedFunds {

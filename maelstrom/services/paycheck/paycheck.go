@@ -195,7 +195,8 @@ func allItemsFinal(body []byte) bool {
 		return true // the checks report a malformed body
 	}
 	for _, item := range batch.Items {
-		if final, _ := Classify(item.Status, item.Problem); item.Status/100 != 2 && !final {
+		final, _ := Classify(item.Status, item.Problem)
+		if item.Status/100 != 2 && !final {
 			return false
 		}
 	}

@@ -27,7 +27,11 @@ type accountState struct {
 }
 
 func (s accountState) plus(delta accountState) accountState {
-	return accountState{s.posted + delta.posted, s.held + delta.held, s.entries + delta.entries}
+	return accountState{
+		posted:  s.posted + delta.posted,
+		held:    s.held + delta.held,
+		entries: s.entries + delta.entries,
+	}
 }
 
 func (s accountState) available() int64 { return s.posted - s.held }
@@ -86,9 +90,13 @@ const SystemPrefix = "@"
 // replayEvents replays events into a ledger. Each shard has its own order, so it replays one shard
 // at a time and then checks the transfers between them.
 func replayEvents(events []Event, effects []*effect, rejections []rejection) *ledger {
-	l := &ledger{accounts: map[string]*accountHistory{}, payments: map[string]*payment{},
+	l := &ledger{
+		accounts:       map[string]*accountHistory{},
+		payments:       map[string]*payment{},
 		hasTotals:      map[string]bool{},
-		crossTransfers: map[string]*crossTransfer{}, shards: newShardMap(events)}
+		crossTransfers: map[string]*crossTransfer{},
+		shards:         newShardMap(events),
+	}
 	effectByID, rejectedByMemo := map[string]*effect{}, map[string]*Request{}
 	for _, e := range effects {
 		effectByID[e.id()] = e
@@ -351,9 +359,14 @@ func (l *ledger) addEntry(t *Transfer, account, kind string, credit int64) {
 	amount := acct.signedAmount(credit)
 	l.change(account, accountState{posted: amount, entries: 1})
 	after := acct.current().plus(l.changes[account])
-	acct.entries = append(acct.entries,
-		Entry{Entry: after.entries, Transfer: t.ID, Kind: kind, Amount: amount,
-			Balance: after.posted, Memo: t.Memo})
+	acct.entries = append(acct.entries, Entry{
+		Entry:    after.entries,
+		Transfer: t.ID,
+		Kind:     kind,
+		Amount:   amount,
+		Balance:  after.posted,
+		Memo:     t.Memo,
+	})
 }
 
 // commitChanges applies the current event's changes to the accounts, and reports each account that
