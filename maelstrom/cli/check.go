@@ -43,10 +43,10 @@ var storeNames = []string{"file", "postgres", "etcd", "dynamodb"}
 
 // checkOptions are the arguments of the check command.
 type checkOptions struct {
-	service       string // "" for both
-	first, last   uint64 // seeds
-	simulatedOnly bool
-	store         string
+	service             string // "" for both
+	firstSeed, lastSeed uint64 // seeds
+	simulatedOnly       bool
+	store               string
 }
 
 // checkCommand runs the checks of package suite.
@@ -66,7 +66,7 @@ func checkCommand(ctx context.Context, inv invocation) (int, error) {
 			results = append(results, &suite.Result{Check: c, Dir: dir, Command: command})
 		}
 	}
-	progress := &checkProgress{out: inv.stdout, terminal: isTerminal(inv.stdout)}
+	progress := &checkProgress{out: inv.stdout, onTerminal: isTerminal(inv.stdout)}
 	err = simulateChecks(ctx, o, results, progress)
 	if err == nil && !o.simulatedOnly {
 		err = runCheckProcesses(ctx, results, progress)
@@ -95,7 +95,7 @@ func checkCommand(ctx context.Context, inv invocation) (int, error) {
 }
 
 func parseCheckOptions(inv invocation) (checkOptions, error) {
-	o := checkOptions{first: 1, last: suite.Seeds}
+	o := checkOptions{firstSeed: 1, lastSeed: suite.Seeds}
 	set := flag.NewFlagSet("check", flag.ContinueOnError)
 	seeds := set.String("seeds", "", "")
 	set.StringVar(&o.store, "store", "store", "")
@@ -128,9 +128,9 @@ func parseCheckOptions(inv invocation) (checkOptions, error) {
 		last = first
 	}
 	var firstErr, lastErr error
-	o.first, firstErr = strconv.ParseUint(first, 10, 63)
-	o.last, lastErr = strconv.ParseUint(last, 10, 63)
-	if firstErr != nil || lastErr != nil || o.last < o.first {
+	o.firstSeed, firstErr = strconv.ParseUint(first, 10, 63)
+	o.lastSeed, lastErr = strconv.ParseUint(last, 10, 63)
+	if firstErr != nil || lastErr != nil || o.lastSeed < o.firstSeed {
 		return o, badArgument("invalid --seeds %q; use a seed such as 7, or a range such as 1-1000", *seeds)
 	}
 	return o, nil
@@ -140,18 +140,18 @@ func simulateChecks(ctx context.Context, o checkOptions, results []*suite.Result
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400) // a simulation has a small heap and creates much garbage
 	}
-	if o.first == o.last {
-		p.println(fmt.Sprintf("Simulating seed %d of each check.", o.first))
+	if o.firstSeed == o.lastSeed {
+		p.println(fmt.Sprintf("Simulating seed %d of each check.", o.firstSeed))
 	} else {
-		p.println(fmt.Sprintf("Simulating seeds %d to %d of each check.", o.first, o.last))
+		p.println(fmt.Sprintf("Simulating seeds %d to %d of each check.", o.firstSeed, o.lastSeed))
 	}
 	var done atomic.Int64
-	total := float64(len(results)) * float64(o.last-o.first+1)
+	total := float64(len(results)) * float64(o.lastSeed-o.firstSeed+1)
 	defer p.showStatus(func() string {
 		return fmt.Sprintf("%3.0f%% simulated", 100*float64(done.Load())/total)
 	})()
 	return runConcurrently(results, func(r *suite.Result) error {
-		return r.Simulate(ctx, o.first, o.last, func() { done.Add(1) })
+		return r.Simulate(ctx, o.firstSeed, o.lastSeed, func() { done.Add(1) })
 	})
 }
 
@@ -161,7 +161,7 @@ func runCheckProcesses(ctx context.Context, results []*suite.Result, p *checkPro
 		return err
 	}
 	p.println(fmt.Sprintf("Running real processes for %.0f s.", suite.RealDuration.Seconds()))
-	if p.terminal { // in a pipe, the lines about partitions show enough progress
+	if p.onTerminal { // in a pipe, the lines about partitions show enough progress
 		start := time.Now()
 		defer p.showStatus(func() string { return fmt.Sprintf("%4.1f s", time.Since(start).Seconds()) })()
 	}

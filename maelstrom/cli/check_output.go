@@ -15,9 +15,9 @@ import (
 
 // A checkProgress prints the progress of concurrent checks.
 type checkProgress struct {
-	terminal bool
-	mu       sync.Mutex
-	out      io.Writer // guarded by mu
+	onTerminal bool
+	mu         sync.Mutex
+	out        io.Writer // guarded by mu
 }
 
 func (p *checkProgress) println(line string) { p.print(line + "\n") }
@@ -26,7 +26,7 @@ func (p *checkProgress) println(line string) { p.print(line + "\n") }
 func (p *checkProgress) print(text string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.terminal {
+	if p.onTerminal {
 		text = eraseLine + text
 	}
 	io.WriteString(p.out, text)
@@ -36,7 +36,7 @@ func (p *checkProgress) print(text string) {
 // as a new line every few seconds.
 func (p *checkProgress) showStatus(status func() string) (stop func()) {
 	interval, ending := logProgressInterval, "\n"
-	if p.terminal {
+	if p.onTerminal {
 		interval, ending = statusInterval, ""
 	}
 	ctx, cancel := context.WithCancel(context.Background())

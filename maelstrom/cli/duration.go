@@ -43,8 +43,8 @@ func (f durationFlag) Set(text string) error {
 	}
 	d, err := units.ParseDuration(strings.ReplaceAll(text, " ", ""))
 	if err != nil || d.Abs() > maxFlagDuration {
-		units := map[time.Duration]string{time.Second: "seconds", time.Millisecond: "milliseconds"}
-		return fmt.Errorf("must be a number of %s, or a duration such as 100ms, 10s or 2m", units[f.unit])
+		unitNames := map[time.Duration]string{time.Second: "seconds", time.Millisecond: "milliseconds"}
+		return fmt.Errorf("must be a number of %s, or a duration such as 100ms, 10s or 2m", unitNames[f.unit])
 	}
 	*f.target = d
 	return nil

@@ -191,7 +191,7 @@ func falseAlarm(r check.Results) string {
 // printTallies prints the tallies. It returns false if there was a false alarm, or if a mutant was missed
 // too often.
 func (g *mutantGroup) printTallies(out io.Writer, s *simulation) (passed bool) {
-	seeds := int(s.last - s.first + 1)
+	seeds := int(s.lastSeed - s.firstSeed + 1)
 	fmt.Fprintf(out, "%s, %s: the correct node passes %d of %d seeds\n",
 		s.Workload, describeFaultKinds(s.Kinds), seeds-len(g.falseAlarms), seeds)
 	for _, alarm := range g.falseAlarms[:min(len(g.falseAlarms), maxFailuresShown)] {

@@ -171,9 +171,9 @@ func parseInterspersed(set *flag.FlagSet, inv invocation) (args []string, err er
 			return append(args, afterDashes...), nil
 		}
 		arg := set.Arg(0)
-		if before := len(words) - set.NArg(); before > 0 && isSplitValue(words[before-1], arg) {
+		if consumed := len(words) - set.NArg(); consumed > 0 && isSplitValue(words[consumed-1], arg) {
 			return nil, badArgument("%q would be passed to the nodes as an argument; remove the space: %s",
-				arg, words[before-1]+arg)
+				arg, words[consumed-1]+arg)
 		}
 		args = append(args, arg)
 		words = set.Args()[1:]

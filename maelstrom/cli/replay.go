@@ -26,10 +26,10 @@ func selfCommand() string {
 // Otherwise a path in a go-build directory means "go run" in a checkout, whose version is (devel),
 // and "go tool" in another module.
 func calledAs(args, parent []string, version string) string {
-	parentArgs := len(parent) - len(args) + 1 // how many of the parent's words were not passed on
-	if parentArgs > 0 && strings.TrimSuffix(filepath.Base(parent[0]), ".exe") == "go" &&
-		slices.Equal(parent[parentArgs:], args[1:]) {
-		return shellQuote(append([]string{"go"}, parent[1:parentArgs]...)...)
+	prefixLen := len(parent) - len(args) + 1 // how many of the parent's words were not passed on
+	if prefixLen > 0 && strings.TrimSuffix(filepath.Base(parent[0]), ".exe") == "go" &&
+		slices.Equal(parent[prefixLen:], args[1:]) {
+		return shellQuote(append([]string{"go"}, parent[1:prefixLen]...)...)
 	}
 	switch {
 	case !strings.Contains(args[0], "go-build"):

@@ -22,7 +22,7 @@ import (
 // servicesOptions are the options of the services command.
 type servicesOptions struct {
 	services.Options
-	reports    string   // the directory for reports
+	reportDir  string   // the directory for reports
 	replayArgs []string // the arguments that repeat the run
 }
 
@@ -32,7 +32,7 @@ func servicesCommand(ctx context.Context, inv invocation) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	console, err := newConsole(inv.stdout, o.reports, o.Workload)
+	console, err := newConsole(inv.stdout, o.reportDir, o.Workload)
 	if err != nil {
 		return 0, err
 	}
@@ -121,7 +121,7 @@ func (o *servicesOptions) flagSet(nemesis *string) *flag.FlagSet {
 
 // parseServicesOptions parses and validates the command line.
 func parseServicesOptions(inv invocation) (*servicesOptions, error) {
-	o := &servicesOptions{reports: "store"}
+	o := &servicesOptions{reportDir: "store"}
 	var nemesis string
 	set := o.flagSet(&nemesis)
 	if err := parseFlags(set, inv); err != nil {
@@ -192,7 +192,7 @@ func (s *storeFlag) Set(value string) error {
 	if slices.Contains(storeNames, value) {
 		s.options.Store = value
 	} else {
-		s.options.reports = value
+		s.options.reportDir = value
 	}
 	return nil
 }

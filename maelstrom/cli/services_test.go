@@ -82,7 +82,7 @@ func TestServicesRejectsMistypedStore(t *testing.T) {
 		"--store files":              "files",
 		"--store etcd1 --store etcd": "etcd1",
 	} {
-		if got := mustParseServices(t, strings.Fields(line)...).reports; got != want {
+		if got := mustParseServices(t, strings.Fields(line)...).reportDir; got != want {
 			t.Errorf("services %s writes reports to %q, want %q", line, got, want)
 		}
 	}

@@ -26,12 +26,12 @@ const defaultDiskLatency = 500 * time.Microsecond // of a write including its fs
 // A simulation has the settings of the sim command.
 type simulation struct {
 	options
-	spec        node.Spec
-	first, last uint64
-	jobs        int
-	swarm       bool   // each seed chooses its own faults
-	shrink      bool   // shrink failed runs
-	file        string // the schedule to replay instead of seeds, or ""
+	spec                node.Spec
+	firstSeed, lastSeed uint64
+	jobs                int
+	swarm               bool   // each seed chooses its own faults
+	shrink              bool   // shrink failed runs
+	schedulePath        string // the schedule to replay instead of seeds, or ""
 }
 
 // simulateCommand runs a built-in node in virtual time.
@@ -40,7 +40,7 @@ func simulateCommand(ctx context.Context, inv invocation) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if s.first == s.last {
+	if s.firstSeed == s.lastSeed {
 		return s.runSingleSeed(inv)
 	}
 	return s.runSweep(ctx, inv)
@@ -73,7 +73,7 @@ func parseSimulation(inv invocation) (*simulation, error) {
 	set.BoolVar(&s.swarm, "swarm", true, "let each seed choose a subset of the faults and their frequency")
 	set.BoolVar(&s.shrink, "shrink", false,
 		"reduce a failing run to the fewest faults and operations, and write a Go test for it")
-	set.StringVar(&s.file, "schedule", "",
+	set.StringVar(&s.schedulePath, "schedule", "",
 		"replay the schedule that --shrink wrote to `PATH`; the schedule overrides the run's settings")
 	set.Var(mutantFlag{set, &s.Mutant}, "mutant",
 		"run the deliberately broken node `NAME` under the faults that expose it; maelstrom node lists them")
@@ -83,7 +83,7 @@ func parseSimulation(inv invocation) (*simulation, error) {
 	if s.jobs < 1 {
 		return nil, badArgument("--jobs %d: must be at least 1", s.jobs)
 	}
-	if s.file != "" {
+	if s.schedulePath != "" {
 		return &s, s.loadSchedule()
 	}
 	if s.Mutant == "" && s.Workload == "broadcast" && s.topologySet {
@@ -128,17 +128,17 @@ func (m mutantFlag) Set(name string) error {
 }
 
 func (s *simulation) parseSeeds(seeds string) error {
-	s.first, s.last = s.Seed, s.Seed
+	s.firstSeed, s.lastSeed = s.Seed, s.Seed
 	if seeds == "" {
 		return nil
 	}
 	first, last, _ := strings.Cut(normalizeDashes(seeds), "-")
 	var err error
-	s.first, err = strconv.ParseUint(first, 10, 64)
+	s.firstSeed, err = strconv.ParseUint(first, 10, 64)
 	if err == nil {
-		s.last, err = strconv.ParseUint(last, 10, 64)
+		s.lastSeed, err = strconv.ParseUint(last, 10, 64)
 	}
-	if err != nil || s.last < s.first {
+	if err != nil || s.lastSeed < s.firstSeed {
 		return badArgument("--seeds %q: must be a range such as 1-1000", seeds)
 	}
 	return nil
@@ -146,10 +146,10 @@ func (s *simulation) parseSeeds(seeds string) error {
 
 // loadSchedule reads the schedule from s.file, which is either the file or its directory.
 func (s *simulation) loadSchedule() error {
-	if path, err := filepath.EvalSymlinks(s.file); err == nil {
-		s.file = path // resolve store/latest now, because the next run changes it
+	if path, err := filepath.EvalSymlinks(s.schedulePath); err == nil {
+		s.schedulePath = path // resolve store/latest now, because the next run changes it
 	}
-	file := s.file
+	file := s.schedulePath
 	if info, err := os.Stat(file); err == nil && info.IsDir() {
 		file = filepath.Join(file, scheduleFile)
 	}
@@ -161,10 +161,10 @@ func (s *simulation) loadSchedule() error {
 	if err == nil {
 		s.spec, err = s.Spec()
 	}
-	s.first, s.last = s.Seed, s.Seed
+	s.firstSeed, s.lastSeed = s.Seed, s.Seed
 	s.swarm = false
 	if err != nil {
-		return badArgument("--schedule %s: %w", s.file, err)
+		return badArgument("--schedule %s: %w", s.schedulePath, err)
 	}
 	return nil
 }
@@ -198,10 +198,10 @@ func (s *simulation) forEachSeed(parent context.Context, try func(*options) erro
 		workers.Go(func() {
 			for ctx.Err() == nil {
 				n := started.Add(1) - 1
-				if n > s.last-s.first {
+				if n > s.lastSeed-s.firstSeed {
 					return
 				}
-				if err := try(s.withSeed(s.first + n)); err != nil {
+				if err := try(s.withSeed(s.firstSeed + n)); err != nil {
 					stop(err)
 				}
 			}
@@ -218,7 +218,7 @@ func (s *simulation) runSingleSeed(inv invocation) (int, error) {
 		return 0, err
 	}
 	defer console.close()
-	o := s.withSeed(s.first)
+	o := s.withSeed(s.firstSeed)
 	outcome, err := s.play(o)
 	if err != nil {
 		return 0, err // a node failed to start, so there is no history to report
@@ -226,10 +226,10 @@ func (s *simulation) runSingleSeed(inv invocation) (int, error) {
 	console.printf("%s: %s, simulated, %s; seed %d, trace %016x",
 		s.Workload, describeNodeCount(len(s.Nodes)), describeFaultKinds(o.Kinds), o.Seed, outcome.Hash)
 	var code int
-	if s.file == "" {
+	if s.schedulePath == "" {
 		code, err = o.finishRun(console, outcome.Run, outcome.Results)
 	} else {
-		code, err = reportRun(console, outcome.Run, outcome.Results, scheduleCommand(s.file))
+		code, err = reportRun(console, outcome.Run, outcome.Results, scheduleCommand(s.schedulePath))
 	}
 	if err == nil && s.shrink {
 		err = s.shrinkRun(console.println, console.dir, *o, outcome)

@@ -24,16 +24,16 @@ const (
 // A sweep runs a range of seeds, and adds up their results.
 type sweep struct {
 	*simulation
-	out      io.Writer
-	terminal bool
-	start    time.Time
+	out        io.Writer
+	onTerminal bool
+	start      time.Time
 
 	mu                   sync.Mutex // guards out and all below
 	runs                 map[check.Verdict]int
 	vacuous              int // unknown runs that tested nothing
 	operations, messages int
 	dropped              int
-	simulated            time.Duration
+	simulatedTime        time.Duration
 	// The sum of the trace hashes, which does not depend on the order of the runs.
 	hash   uint64
 	failed int
@@ -41,15 +41,15 @@ type sweep struct {
 
 // runSweep runs the range of seeds concurrently, and returns the exit code.
 func (s *simulation) runSweep(ctx context.Context, inv invocation) (int, error) {
-	sw := &sweep{simulation: s, out: inv.stdout, terminal: isTerminal(inv.stdout),
+	sw := &sweep{simulation: s, out: inv.stdout, onTerminal: isTerminal(inv.stdout),
 		start: time.Now(), runs: map[check.Verdict]int{}}
 	interval := logProgressInterval
-	if sw.terminal {
+	if sw.onTerminal {
 		interval = statusInterval
 	}
-	running, stop := context.WithCancel(ctx)
+	progressCtx, stop := context.WithCancel(ctx)
 	var progress sync.WaitGroup
-	progress.Go(func() { wait.Every(running, interval, sw.showProgress) })
+	progress.Go(func() { wait.Every(progressCtx, interval, sw.showProgress) })
 	err := s.forEachSeed(ctx, sw.runSeed)
 	stop()
 	progress.Wait()
@@ -65,9 +65,9 @@ func (sw *sweep) showProgress(context.Context) {
 	defer sw.mu.Unlock()
 	elapsed := time.Since(sw.start).Seconds()
 	line := fmt.Sprintf("%d of %d seeds, %d failed; %.0f seeds/s, %.0f simulated s/s",
-		sw.total(), sw.last-sw.first+1,
-		sw.runs[check.False], float64(sw.total())/elapsed, sw.simulated.Seconds()/elapsed)
-	if sw.terminal {
+		sw.total(), sw.lastSeed-sw.firstSeed+1,
+		sw.runs[check.False], float64(sw.total())/elapsed, sw.simulatedTime.Seconds()/elapsed)
+	if sw.onTerminal {
 		fmt.Fprint(sw.out, eraseLine, line)
 	} else {
 		fmt.Fprintln(sw.out, line)
@@ -91,7 +91,7 @@ func (sw *sweep) runSeed(o *options) error {
 	lines, err := sw.reportFailure(o, outcome)
 	sw.mu.Lock()
 	defer sw.mu.Unlock()
-	if sw.terminal {
+	if sw.onTerminal {
 		io.WriteString(sw.out, eraseLine)
 	}
 	for _, line := range lines {
@@ -108,7 +108,7 @@ func (sw *sweep) addOutcome(outcome simulate.Outcome) (shouldReport bool) {
 	sw.operations += len(outcome.Ops) / 2
 	sw.messages += outcome.Journal.Servers.Sent
 	sw.dropped += outcome.Journal.Dropped
-	sw.simulated += outcome.Elapsed
+	sw.simulatedTime += outcome.Elapsed
 	sw.hash += outcome.Hash
 	switch {
 	case outcome.Valid == check.True:
@@ -150,7 +150,7 @@ func (sw *sweep) reportFailure(o *options, outcome simulate.Outcome) (lines []st
 
 // printTotals prints the results of all seeds, and returns the exit code.
 func (sw *sweep) printTotals() int {
-	if sw.terminal {
+	if sw.onTerminal {
 		io.WriteString(sw.out, eraseLine)
 	}
 	elapsed := time.Since(sw.start)
@@ -160,7 +160,7 @@ func (sw *sweep) printTotals() int {
 		sw.runs[check.True], sw.runs[check.False], sw.runs[check.Unknown]-sw.vacuous, sw.vacuous,
 		sw.operations, sw.messages, sw.dropped)
 	fmt.Fprintf(sw.out, "Simulated %.0f s in %.1f s (%.0f seeds per minute); combined trace %016x\n",
-		sw.simulated.Seconds(), elapsed.Seconds(), float64(sw.total())/elapsed.Minutes(), sw.hash)
+		sw.simulatedTime.Seconds(), elapsed.Seconds(), float64(sw.total())/elapsed.Minutes(), sw.hash)
 	switch {
 	case sw.runs[check.False] > 0:
 		return exitInvalid

@@ -119,10 +119,10 @@ func (o *options) runOnce(ctx context.Context, inv invocation, program string, a
 	if err != nil {
 		return 0, err
 	}
-	first, second, stopWatching := watchInterrupts(ctx)
+	interrupted, abortCtx, stopWatching := watchInterrupts(ctx)
 	defer stopWatching()
-	config.Interrupt = first
-	run, err := cluster.Run(second, config)
+	config.Interrupt = interrupted
+	run, err := cluster.Run(abortCtx, config)
 	console.eraseStatus()
 	if run == nil {
 		return 0, err
@@ -143,17 +143,17 @@ func (o *options) runOnce(ctx context.Context, inv invocation, program string, a
 // ended.
 func watchInterrupts(
 	ctx context.Context,
-) (first <-chan struct{}, second context.Context, stopWatching func()) {
+) (firstInterrupt <-chan struct{}, abortCtx context.Context, stopWatching func()) {
 	interrupted := make(chan struct{})
-	second, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	abortCtx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	context.AfterFunc(ctx, func() {
-		again, stop := signal.NotifyContext(second, os.Interrupt, syscall.SIGTERM)
+		again, stop := signal.NotifyContext(abortCtx, os.Interrupt, syscall.SIGTERM)
 		defer stop()
 		close(interrupted)
 		<-again.Done()
 		cancel(errors.New("interrupted twice"))
 	})
-	return interrupted, second, func() { cancel(nil) }
+	return interrupted, abortCtx, func() { cancel(nil) }
 }
 
 func describeNodeCount(n int) string { return units.Count(n, "node") }
