@@ -20,7 +20,8 @@ import (
 )
 
 // analyzeCommand checks a stored run again with the current checkers, and rewrites its report. With
-// --history it checks a history from any program instead, and writes a new report into the store.
+// --history it checks a history from any program instead, and writes a new report into the store,
+// which is the directory for reports.
 func analyzeCommand(_ context.Context, inv invocation) (int, error) {
 	o, err := parseAnalyzeOptions(inv)
 	if err != nil {
@@ -47,7 +48,7 @@ func analyzeCommand(_ context.Context, inv invocation) (int, error) {
 			return 0, err
 		}
 	}
-	// Do not overwrite the run's log.
+	// This console discards its log, so that it does not overwrite the log of the original run.
 	console := &console{dir: loaded.dir, out: inv.stdout, buffered: bufio.NewWriter(io.Discard)}
 	return reportRun(console, loaded.run, check.Check(loaded.run, loaded.rules), loaded.replay)
 }
@@ -95,7 +96,8 @@ func (o analyzeOptions) loadFromStore() (loadedRun, error) {
 	}
 	run, rules, reportOptions, err := report.Read(dir)
 	if err != nil {
-		// The directory of maelstrom check has a summary, and its runs are one level down.
+		// The command "maelstrom check" writes a summary to its directory, and the runs to
+		// subdirectories.
 		if inner, _ := fs.Glob(os.DirFS(dir), "*/test.json"); len(inner) > 0 {
 			return loadedRun{}, badArgument(
 				"%s is not a single run; choose one of the runs in it, such as -t %s",

@@ -43,8 +43,8 @@ var storeNames = []string{"file", "postgres", "etcd", "dynamodb"}
 
 // checkOptions are the arguments of the check command.
 type checkOptions struct {
-	service             string // "" for both
-	firstSeed, lastSeed uint64 // seeds
+	service             string // "chat", "pay", or "" for both
+	firstSeed, lastSeed uint64
 	simulatedOnly       bool
 	store               string
 }
@@ -161,7 +161,7 @@ func runCheckProcesses(ctx context.Context, results []*suite.Result, p *checkPro
 		return err
 	}
 	p.println(fmt.Sprintf("Running real processes for %.0f s.", suite.RealDuration.Seconds()))
-	if p.onTerminal { // in a pipe, the lines about partitions show enough progress
+	if p.onTerminal { // if the output is not a terminal, the lines about partitions show enough progress
 		start := time.Now()
 		defer p.showStatus(func() string { return fmt.Sprintf("%4.1f s", time.Since(start).Seconds()) })()
 	}
@@ -170,7 +170,8 @@ func runCheckProcesses(ctx context.Context, results []*suite.Result, p *checkPro
 	})
 }
 
-// runConcurrently calls run for all checks concurrently, and returns the first check's error.
+// runConcurrently calls run for all checks concurrently, and returns the error of the first check
+// in the list that failed.
 func runConcurrently(results []*suite.Result, run func(*suite.Result) error) error {
 	errs := make([]error, len(results))
 	var running sync.WaitGroup

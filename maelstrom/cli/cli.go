@@ -50,7 +50,8 @@ type invocation struct {
 // errArguments is wrapped by every error about the command line.
 var errArguments = errors.New("bad arguments")
 
-// Run executes the command that args names and returns the exit code. Canceling ctx interrupts it.
+// Run executes the command whose name is args[0], and returns the exit code. Canceling ctx
+// interrupts the command.
 func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer,
 	getenv func(string) string) int {
 	commands := map[string]func(context.Context, invocation) (int, error){

@@ -66,8 +66,8 @@ func describeVerdict(r check.Results) string {
 	return "UNKNOWN"
 }
 
-// printFooter prints the last lines of a run: the verdict in upstream's words, the headline
-// figures, the report's path and the replay command. It returns the exit code.
+// printFooter prints the last lines of a run: the verdict in the words of upstream Maelstrom, the
+// headline figures, the report's path and the replay command. It returns the exit code.
 func printFooter(console *console, run *history.Run, results check.Results, replay string) int {
 	headline, code := "Analysis invalid! (ﾉಥ益ಥ）ﾉ ┻━┻", exitInvalid
 	switch results.Valid {
@@ -91,14 +91,16 @@ func printFooter(console *console, run *history.Run, results check.Results, repl
 
 // finishRun writes the report of a checked run, prints its conclusion and returns the exit code.
 func (o *options) finishRun(console *console, run *history.Run, results check.Results) (int, error) {
-	// Upstream gives no verdict on a run in which a node has exited.
+	// Upstream Maelstrom gives no verdict on a run in which a node has exited, so --compat does not
+	// either.
 	if o.Compat && slices.ContainsFunc(run.Findings, history.Finding.Fatal) {
 		return 0, report.WriteAborted(console.dir, run, errors.New(results.Reasons[0]))
 	}
 	return reportRun(console, run, results, o.replayCommand(run.Simulated))
 }
 
-// reportRun is like finishRun, but takes the replay command, and always reports the verdict.
+// reportRun writes the report of a checked run, prints its conclusion and returns the exit code.
+// Unlike finishRun, it reports the verdict even if a node has exited.
 func reportRun(console *console, run *history.Run, results check.Results, replay string) (int, error) {
 	causes := explain.Causes(run, results)
 	if err := report.Write(console.dir, run, results,

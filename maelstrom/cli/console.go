@@ -17,14 +17,15 @@ import (
 )
 
 const (
-	logProgressInterval = 5 * time.Second // when the output is not a terminal
+	// The time between progress lines when the output is not a terminal.
+	logProgressInterval = 5 * time.Second
 	eraseLine           = "\r\x1b[K"
 )
 
 // A console prints a run's output, and copies it to a log file. On a terminal it also shows a
 // status line below the output, which is updated in place and is not logged.
 type console struct {
-	dir           string // of the report
+	dir           string // the directory of the run's report
 	mu            sync.Mutex
 	out           io.Writer // guarded by mu
 	log           *os.File
@@ -67,7 +68,8 @@ func (c *console) close() error {
 	return errors.Join(c.buffered.Flush(), c.log.Close())
 }
 
-// println prints a line. The text may quote a node, so terminal controls in it are replaced.
+// println prints a line. It replaces terminal control characters, because the text may include a
+// node's output.
 func (c *console) println(text string) { c.printVerbatim(nodelog.Indented(text)) }
 
 // printVerbatim prints a line unchanged, including its colors.

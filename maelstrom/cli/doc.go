@@ -138,8 +138,10 @@ type exchange struct{ request, reply string }
 
 const maxExampleBytes = 110 // preferred limit for a request, and for its reply
 
-// score rates an exchange as an example. If it fits the limit, the most varied reply wins, because
-// it shows the most of the format, and length breaks ties. Otherwise, the shortest exchange wins.
+// score rates an exchange as an example; higher is better. Among exchanges that fit
+// maxExampleBytes, the one with the most varied reply wins, because it shows the most of the
+// format. Variety is the number of distinct three-character sequences, and the longer exchange wins
+// a tie. Among exchanges that do not fit, the shortest wins.
 func (x exchange) score() int {
 	length := len(x.request + x.reply)
 	if max(len(x.request), len(x.reply)) > maxExampleBytes {
@@ -226,7 +228,7 @@ func documentServices(out io.Writer) {
 	}
 }
 
-const firstCustomCode = 1000 // nodes may define their own error codes from here on
+const firstCustomCode = 1000 // nodes may define their own error codes from this number up
 
 func documentErrors(out io.Writer) {
 	fmt.Fprintln(out, "A definite error means that the operation did not happen and never will.")
@@ -234,7 +236,7 @@ func documentErrors(out io.Writer) {
 	fmt.Fprintln(out)
 	for code := range firstCustomCode {
 		name := history.ErrorName(code)
-		// Skip the unassigned codes, which have the same name as a custom one.
+		// Skip the unassigned codes. ErrorName gives them the same name as a custom code.
 		if name == history.ErrorName(firstCustomCode) {
 			continue
 		}

@@ -35,7 +35,8 @@ maelstrom doc WORKLOAD shows a workload's requests and replies.
 `,
 }
 
-// longAliases are the options that also have a one-letter name. The help lists only that name.
+// longAliases are the options that also have a one-letter name. The help lists only the one-letter
+// name.
 var longAliases = []string{"workload", "node", "host", "port", "test"}
 
 // wantsHelp reports whether the first argument is a help flag.
@@ -56,8 +57,8 @@ func parseFlags(set *flag.FlagSet, inv invocation) error {
 }
 
 // parseLeadingFlags parses the options up to the first positional argument. For -h it prints the
-// help and returns errHelp. After a mistake it returns only the error, because a list of all
-// options would hide it.
+// help and returns errHelp. For an invalid option it prints nothing and returns an error, because
+// the list of all options would make the error hard to see.
 func parseLeadingFlags(set *flag.FlagSet, inv invocation, args []string) error {
 	set.SetOutput(io.Discard)
 	err := set.Parse(args)

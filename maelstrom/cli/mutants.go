@@ -33,8 +33,8 @@ A few mutants get longer runs or more nodes; docs/maelstrom-simulator.md lists t
 // maxMissRate is the fraction of the seeds in which a mutant may go undetected.
 const maxMissRate = 0.05
 
-// A mutantGroup is a correct node program, the twin, together with those of its mutants that need
-// the same options.
+// A mutantGroup is a set of mutants that need the same options and have the same twin. A mutant's
+// twin is the correct node program that it was derived from.
 type mutantGroup struct {
 	options []string
 	twin    node.Spec
@@ -48,14 +48,15 @@ type mutantGroup struct {
 // A tally counts the seeds in which a mutant was found.
 type tally struct {
 	found     int
-	byOwnRule int      // found by the rule that the mutant is designed to break
-	undecided int      // the verdict was unknown, for example because the final reads timed out
-	missed    []uint64 // seeds
+	byOwnRule int      // seeds in which the rule that the mutant is designed to break found it
+	undecided int      // seeds with an unknown verdict, for example because the final reads timed out
+	missed    []uint64 // the seeds in which it was not found
 }
 
 func (t *tally) add(seed uint64, r check.Results, rule string) {
 	switch {
-	case r.Strict == check.False, r.Breaks(rule): // some rules only produce a note
+	// Breaking some rules produces only a note, not a False verdict.
+	case r.Strict == check.False, r.Breaks(rule):
 		t.found++
 	case isUndecided(r):
 		t.undecided++
@@ -113,7 +114,8 @@ func exposingOptions(m mutant.Mutant) []string {
 	}
 	switch m.Name {
 	case "counter-stale", "g-set-stale":
-		// Only final reads must be fresh, and each node is one more chance of a stale one.
+		// Only final reads must be fresh. There is one per node, so more nodes make a stale one
+		// more likely.
 		return append(options, "--node-count", "10")
 	case "ids-restart", "broadcast-early", "counter-retries", "g-set-once",
 		"bank-debit-first", "bank-spends-holds", "bank-refunds-twice":
@@ -176,8 +178,9 @@ func (g *mutantGroup) runSeed(plan *options) error {
 	return nil
 }
 
-// falseAlarm returns the violations that the checkers reported for a correct node, or "". A note
-// that would count as finding a mutant also counts here.
+// falseAlarm returns the violations that the checkers reported for a correct node, or "" if there
+// are none. A note about a broken rule is a false alarm too, because such a note counts as finding
+// a mutant.
 func falseAlarm(r check.Results) string {
 	switch {
 	case r.Strict == check.False, isUndecided(r):

@@ -23,7 +23,7 @@ var errHelp = errors.New("help requested")
 
 const compatUsage = "use upstream Maelstrom's verdict, which overlooks some violations"
 
-// options are the settings of a run of test or sim.
+// options are the settings of one run of the test command or the sim command.
 type options struct {
 	simulate.Schedule
 	topology     string
@@ -32,7 +32,7 @@ type options struct {
 	givenOptions []string // the options on the command line, for the replay command
 	givenArgs    []string // the nodes' arguments on the command line
 
-	// Only test has the following.
+	// Only the test command uses the following fields.
 	bin                                 string
 	record, logStderr, logSend, logRecv bool
 }
@@ -42,8 +42,7 @@ func badArgument(format string, args ...any) error {
 	return fmt.Errorf("%w: %w", errArguments, fmt.Errorf(format, args...))
 }
 
-// ignoredOptions are upstream's options that have no effect here. The value is "bool" for a boolean
-// option, and "" for a string.
+// ignoredOptions are upstream Maelstrom's options that have no effect here, each with its type.
 var ignoredOptions = map[string]string{
 	"no-ssh": "bool", "username": "", "password": "", "strict-host-key-checking": "bool",
 	"ssh-private-key":  "",
@@ -156,8 +155,9 @@ func (o *options) parse(f *rawFlags, inv invocation) error {
 	return err
 }
 
-// parseInterspersed parses the options and returns the arguments. As in upstream, options may follow
-// arguments, up to "--".
+// parseInterspersed parses the options and returns the positional arguments. As in upstream
+// Maelstrom, options may follow positional arguments. Everything after "--" is a positional
+// argument.
 func parseInterspersed(set *flag.FlagSet, inv invocation) (args []string, err error) {
 	words, afterDashes := inv.args, []string(nil)
 	if i := slices.Index(words, "--"); i >= 0 {

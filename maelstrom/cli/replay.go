@@ -21,10 +21,12 @@ func selfCommand() string {
 	return calledAs(os.Args, strings.Split(strings.TrimSuffix(string(parent), "\x00"), "\x00"), version)
 }
 
-// calledAs returns the command that started this program with args. If the parent is the go
-// command, which passes its trailing arguments on, that is the start of the parent's command line.
-// Otherwise a path in a go-build directory means "go run" in a checkout, whose version is (devel),
-// and "go tool" in another module.
+// calledAs returns the shell command that started this program, without the program's arguments. It
+// takes the command lines of this process and of its parent, and the version of the main module.
+//
+// If the parent is the go command, its command line ends with this program's arguments, and the
+// result is everything before them. Otherwise, an executable in a go-build directory was started by
+// "go run" if the version is "(devel)", as in a checkout, or else by "go tool" in another module.
 func calledAs(args, parent []string, version string) string {
 	prefixLen := len(parent) - len(args) + 1 // how many of the parent's words were not passed on
 	if prefixLen > 0 && strings.TrimSuffix(filepath.Base(parent[0]), ".exe") == "go" &&
@@ -40,8 +42,9 @@ func calledAs(args, parent []string, version string) string {
 	return "go tool maelstrom"
 }
 
-// givenOptions returns the options that were set, as command-line arguments. It omits the workload, the
-// seeds, the number of runs and jobs, and -n and --node.
+// givenOptions returns the options that were set, as command-line arguments for a replay. It omits
+// the workload and the seeds, which the caller adds, and the number of runs and jobs. It combines
+// -n and --node into one --nodes.
 func (f *rawFlags) givenOptions() (all []string) {
 	f.set.Visit(func(option *flag.Flag) {
 		_, boolean := option.Value.(interface{ IsBoolFlag() bool })

@@ -76,7 +76,8 @@ func servicesConclusion(o *servicesOptions, outcome services.Outcome) []string {
 		labeled(checksLabel, outcome.Summary.Checks...),
 		[]string{"", verdict},
 	)
-	if outcome.Results.Valid == check.False { // otherwise the verdict includes the only reason
+	// An unknown verdict has one reason, which the verdict line already shows.
+	if outcome.Results.Valid == check.False {
 		for _, reason := range outcome.Results.Reasons {
 			lines = append(lines, "  - "+reason)
 		}
@@ -84,7 +85,8 @@ func servicesConclusion(o *servicesOptions, outcome services.Outcome) []string {
 	return append(lines, report.Evidence(o.Dir, outcome.History)...)
 }
 
-// flagSet returns the command's flags. They write to o, except for the list of faults.
+// flagSet returns the command's flags. They set the fields of o, except for --nemesis, which sets
+// *nemesis.
 func (o *servicesOptions) flagSet(nemesis *string) *flag.FlagSet {
 	o.TimeLimit, o.Interval = time.Minute, 5*time.Second
 	o.Recovery, o.Patience = 30*time.Second, 100*time.Millisecond
@@ -130,7 +132,8 @@ func parseServicesOptions(inv invocation) (*servicesOptions, error) {
 	if err := set.Lookup("store").Value.(*storeFlag).rejectTypos(); err != nil {
 		return nil, err
 	}
-	// Before defaults and absolute paths replace the values.
+	// Record the options as they were typed, before the code below fills in defaults and makes
+	// paths absolute.
 	givenOptions := (&rawFlags{set: set}).givenOptions()
 	for kind := range strings.SplitSeq(nemesis, ",") {
 		kind = strings.TrimSpace(kind)
@@ -199,8 +202,8 @@ func (s *storeFlag) Set(value string) error {
 
 func (s *storeFlag) values() []string { return s.given }
 
-// rejectTypos fails if no store was chosen and a value resembles a store's name. A value that has
-// a slash or already exists is a directory.
+// rejectTypos fails if no store was chosen and a value resembles a store's name. It accepts a value
+// that contains a slash or is an existing path, because that is meant as a directory.
 func (s *storeFlag) rejectTypos() error {
 	for _, value := range s.given {
 		suggestion := closestName(value, storeNames)

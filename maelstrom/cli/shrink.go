@@ -21,9 +21,9 @@ import (
 
 const (
 	maxShrinkTime = 10 * time.Second
-	revisionChars = 12 // of the commit hash that version returns
-	// smallestDir is the subdirectory of a run that contains the shrunk run. It starts with an
-	// underscore, so that "go test ./..." skips its failing test.
+	revisionChars = 12 // how many characters of the commit hash the function version returns
+	// smallestDir is the subdirectory of a run that contains the shrunk run. Its name starts with
+	// an underscore, so that "go test ./..." skips the failing test in it.
 	smallestDir  = "_smallest"
 	scheduleFile = "schedule.json"
 )

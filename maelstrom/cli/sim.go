@@ -21,7 +21,7 @@ import (
 	"dongne/maelstrom/simulate"
 )
 
-const defaultDiskLatency = 500 * time.Microsecond // of a write including its fsync
+const defaultDiskLatency = 500 * time.Microsecond // the duration of a write, including its fsync
 
 // A simulation has the settings of the sim command.
 type simulation struct {
@@ -144,7 +144,8 @@ func (s *simulation) parseSeeds(seeds string) error {
 	return nil
 }
 
-// loadSchedule reads the schedule from s.file, which is either the file or its directory.
+// loadSchedule reads the schedule from s.schedulePath, which is either the schedule file or its
+// directory.
 func (s *simulation) loadSchedule() error {
 	if path, err := filepath.EvalSymlinks(s.schedulePath); err == nil {
 		s.schedulePath = path // resolve store/latest now, because the next run changes it

@@ -11,7 +11,8 @@ import (
 	"dongne/maelstrom/report"
 )
 
-// summarize returns the labeled lines above the verdict. Scripts match the labels.
+// summarize returns the labeled lines that are printed above the verdict. Scripts search for the
+// labels, so do not change them.
 func summarize(run *history.Run, results check.Results) (lines []string) {
 	add := func(label string, texts ...string) { lines = append(lines, labeled(label, texts...)...) }
 	workload := results.Fields.In("workload")
@@ -44,7 +45,8 @@ func describeOperations(o check.Outcomes) string {
 	return fmt.Sprintf("%d: %d ok, %d failed, %d unknown", o.OK+o.Failed+o.Unknown, o.OK, o.Failed, o.Unknown)
 }
 
-// messagesPerOperation returns the figure that challenges 3d and 3e limit, if there were operations.
+// messagesPerOperation returns the number of messages between nodes per operation, which the Gossip
+// Glomers challenges 3d and 3e limit. It returns false if there were no operations.
 func messagesPerOperation(results check.Results) (perOp float64, ok bool) {
 	perOp, ok = results.Fields.In("net", "servers").Get("msgs-per-op").(float64)
 	return perOp, ok
@@ -112,8 +114,8 @@ func describeBank(workload edn.Map) string {
 		done, workload.Int("refused-count"), workload.Int("unknown-count"), workload.Int("repeat-count"))
 }
 
-// describeChallenge compares a run with the targets of Gossip Glomers 3d and 3e (fly.io/dist-sys), if it
-// has their settings.
+// describeChallenge compares a run with the targets of the Gossip Glomers challenges 3d and 3e
+// (fly.io/dist-sys). It returns nothing unless the run used the settings of those challenges.
 func describeChallenge(run *history.Run, results check.Results) (lines []string) {
 	latencies, complete := report.Propagation(results)
 	if !check.HasChallengeSettings(run) || complete && latencies == nil {

@@ -28,9 +28,9 @@ type sweep struct {
 	onTerminal bool
 	start      time.Time
 
-	mu                   sync.Mutex // guards out and all below
+	mu                   sync.Mutex // guards out and all fields below
 	runs                 map[check.Verdict]int
-	vacuous              int // unknown runs that tested nothing
+	vacuous              int // runs that have an unknown verdict because they tested nothing
 	operations, messages int
 	dropped              int
 	simulatedTime        time.Duration
@@ -78,8 +78,8 @@ func (sw *sweep) total() int {
 	return sw.runs[check.True] + sw.runs[check.False] + sw.runs[check.Unknown]
 }
 
-// runSeed runs one seed. For the first few that fail, it writes a report and prints the replay
-// command.
+// runSeed runs one seed. For the first few seeds that fail, it writes a report and prints the
+// replay command.
 func (sw *sweep) runSeed(o *options) error {
 	outcome, err := sw.play(o)
 	if err != nil {

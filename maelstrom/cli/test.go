@@ -138,9 +138,9 @@ func (o *options) runOnce(ctx context.Context, inv invocation, program string, a
 	return o.finishRun(console, run, o.Judge(run))
 }
 
-// watchInterrupts distinguishes two interrupt signals. The first one cancels ctx, which closes the
-// channel first. The second one cancels the context second. Call stopWatching when the run has
-// ended.
+// watchInterrupts lets the first interrupt signal end a run gracefully, and a second one abort it.
+// The caller's ctx is canceled by the first signal, and watchInterrupts then closes firstInterrupt.
+// A second signal cancels abortCtx. Call stopWatching when the run has ended.
 func watchInterrupts(
 	ctx context.Context,
 ) (firstInterrupt <-chan struct{}, abortCtx context.Context, stopWatching func()) {
