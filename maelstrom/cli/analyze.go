@@ -55,8 +55,12 @@ func analyzeCommand(_ context.Context, inv invocation) (int, error) {
 
 // analyzeOptions are the options of the analyze command.
 type analyzeOptions struct {
-	run, store, file, workload, models string
-	compat                             bool
+	run      string // the directory or index of a stored run
+	store    string // the directory for reports
+	file     string // a history to check instead of a stored run
+	workload string
+	models   string // comma-separated consistency models
+	compat   bool
 }
 
 func parseAnalyzeOptions(inv invocation) (analyzeOptions, error) {
@@ -114,7 +118,7 @@ func (o analyzeOptions) loadFromStore() (loadedRun, error) {
 			"--test: %s is a run of the service %q, which cannot be checked again",
 			dir, run.Workload)
 	}
-	return loadedRun{run, rules, dir, reportOptions.Replay}, nil
+	return loadedRun{run: run, rules: rules, dir: dir, replay: reportOptions.Replay}, nil
 }
 
 // loadFromFile reads the file of --history. args are the command's arguments, which become the

@@ -147,9 +147,10 @@ func simulateChecks(ctx context.Context, o checkOptions, results []*suite.Result
 	}
 	var done atomic.Int64
 	total := float64(len(results)) * float64(o.lastSeed-o.firstSeed+1)
-	defer p.showStatus(func() string {
+	stopStatus := p.showStatus(func() string {
 		return fmt.Sprintf("%3.0f%% simulated", 100*float64(done.Load())/total)
-	})()
+	})
+	defer stopStatus()
 	return runConcurrently(results, func(r *suite.Result) error {
 		return r.Simulate(ctx, o.firstSeed, o.lastSeed, func() { done.Add(1) })
 	})
@@ -163,7 +164,10 @@ func runCheckProcesses(ctx context.Context, results []*suite.Result, p *checkPro
 	p.println(fmt.Sprintf("Running real processes for %.0f s.", suite.RealDuration.Seconds()))
 	if p.onTerminal { // if the output is not a terminal, the lines about partitions show enough progress
 		start := time.Now()
-		defer p.showStatus(func() string { return fmt.Sprintf("%4.1f s", time.Since(start).Seconds()) })()
+		stopStatus := p.showStatus(func() string {
+			return fmt.Sprintf("%4.1f s", time.Since(start).Seconds())
+		})
+		defer stopStatus()
 	}
 	return runConcurrently(results, func(r *suite.Result) error {
 		return r.RunProcesses(ctx, program, func(line string) { p.println("  " + line) })

@@ -47,7 +47,7 @@ func (p *checkProgress) showStatus(status func() string) (stop func()) {
 	return func() {
 		cancel()
 		printing.Wait()
-		p.print("")
+		p.print("") // erases the status line
 	}
 }
 
@@ -56,7 +56,7 @@ func summarizeChecks(results []*suite.Result) report.Summary {
 	names := map[check.Verdict][]string{}
 	for _, r := range results {
 		s.Sections = append(s.Sections, r.Summary())
-		s.Verdict = min(s.Verdict, r.Verdict())
+		s.Verdict = min(s.Verdict, r.Verdict()) // the worst verdict has the lowest value
 		names[r.Verdict()] = append(names[r.Verdict()], r.Name())
 	}
 	formats := map[check.Verdict]string{

@@ -55,9 +55,16 @@ var errArguments = errors.New("bad arguments")
 func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.Writer,
 	getenv func(string) string) int {
 	commands := map[string]func(context.Context, invocation) (int, error){
-		"check": checkCommand, "test": testCommand, "sim": simulateCommand, "services": servicesCommand,
-		"serve": serveCommand, "node": nodeCommand, "analyze": analyzeCommand, "demo": demoCommand,
-		"doc": docCommand, "mutants": mutantsCommand,
+		"analyze":  analyzeCommand,
+		"check":    checkCommand,
+		"demo":     demoCommand,
+		"doc":      docCommand,
+		"mutants":  mutantsCommand,
+		"node":     nodeCommand,
+		"serve":    serveCommand,
+		"services": servicesCommand,
+		"sim":      simulateCommand,
+		"test":     testCommand,
 	}
 	if len(args) == 0 {
 		fmt.Fprint(stderr, usage)
@@ -73,7 +80,8 @@ func Run(ctx context.Context, args []string, stdin io.Reader, stdout, stderr io.
 			describeUnknownCommand(args[0], slices.Sorted(maps.Keys(commands))), usage)
 		return exitArguments
 	}
-	code, err := command(ctx, invocation{stdin, stdout, stderr, getenv, args[1:]})
+	inv := invocation{stdin: stdin, stdout: stdout, stderr: stderr, getenv: getenv, args: args[1:]}
+	code, err := command(ctx, inv)
 	if errors.Is(err, errHelp) {
 		return exitValid
 	}

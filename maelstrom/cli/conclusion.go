@@ -103,8 +103,8 @@ func (o *options) finishRun(console *console, run *history.Run, results check.Re
 // Unlike finishRun, it reports the verdict even if a node has exited.
 func reportRun(console *console, run *history.Run, results check.Results, replay string) (int, error) {
 	causes := explain.Causes(run, results)
-	if err := report.Write(console.dir, run, results,
-		report.Options{Replay: replay, Causes: causes}); err != nil {
+	reportOptions := report.Options{Replay: replay, Causes: causes}
+	if err := report.Write(console.dir, run, results, reportOptions); err != nil {
 		return 0, err
 	}
 	for _, line := range conclusionLines(console.dir, run, results, causes) {

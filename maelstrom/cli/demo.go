@@ -25,8 +25,8 @@ func demoCommand(ctx context.Context, inv invocation) (int, error) {
 	}
 	userArgs := inv.args
 	for _, name := range workload.Names() {
-		inv.args = slices.Concat([]string{"-w", name, "--node-count", "3", "--time-limit", "5",
-			"--rate", "50"}, userArgs)
+		defaults := []string{"-w", name, "--node-count", "3", "--time-limit", "5", "--rate", "50"}
+		inv.args = slices.Concat(defaults, userArgs)
 		if code, err := testCommand(ctx, inv); err != nil || code != exitValid {
 			return code, err
 		}

@@ -72,10 +72,14 @@ var serviceDocs = []struct {
 		[]string{`{"type":"ts"}`}},
 }
 
-var storeExamples = []string{`{"type":"read","key":"x"}`, `{"type":"write","key":"x","value":[1,2]}`,
+var storeExamples = []string{
 	`{"type":"read","key":"x"}`,
-	`{"type":"cas","key":"x","from":[1,2],"to":3}`, `{"type":"cas","key":"x","from":4,"to":5}`,
-	`{"type":"cas","key":"y","from":null,"to":1,"create_if_not_exists":true}`}
+	`{"type":"write","key":"x","value":[1,2]}`,
+	`{"type":"read","key":"x"}`,
+	`{"type":"cas","key":"x","from":[1,2],"to":3}`,
+	`{"type":"cas","key":"x","from":4,"to":5}`,
+	`{"type":"cas","key":"y","from":null,"to":1,"create_if_not_exists":true}`,
+}
 
 const docUsage = `usage: maelstrom doc [TOPIC…]
 
@@ -158,15 +162,25 @@ func (x exchange) score() int {
 // collectExamples simulates a short run, and returns the best example of each type of request.
 func collectExamples(name string) (map[string]exchange, error) {
 	nodes := []string{"n1"}
-	s := simulate.Schedule{Workload: name, Nodes: nodes, Seed: 1, Concurrency: 2, Rate: 50,
-		TimeLimit: 10 * time.Second, Timeout: workload.Timeout(name, 0),
-		Recovery: time.Second, Latency: time.Millisecond, Spread: network.Constant, Disk: defaultDiskLatency,
+	s := simulate.Schedule{
+		Workload:    name,
+		Nodes:       nodes,
+		Seed:        1,
+		Concurrency: 2,
+		Rate:        50,
+		TimeLimit:   10 * time.Second,
+		Timeout:     workload.Timeout(name, 0),
+		Recovery:    time.Second,
+		Latency:     time.Millisecond,
+		Spread:      network.Constant,
+		Disk:        defaultDiskLatency,
 		Options: workload.Options{
 			Topology:    map[string][]string{"n1": {"n2", "n3"}},
 			Nodes:       len(nodes),
 			Concurrency: 2,
 			Rate:        50,
-		}}
+		},
+	}
 	spec, err := s.Spec()
 	if err != nil {
 		return nil, err
@@ -181,7 +195,7 @@ func collectExamples(name string) (map[string]exchange, error) {
 	for _, e := range outcome.Run.Journal.Events {
 		_, members, err := network.ParseBody(e.Body)
 		switch {
-		case err != nil || e.Received:
+		case err != nil || e.Received: // use each message only once, when it is sent
 		case history.IsClient(e.Src):
 			requests[requestID{e.Src, string(members["msg_id"])}] = members
 		case history.IsClient(e.Dest):

@@ -97,8 +97,8 @@ func describeFlagError(set *flag.FlagSet, err error) string {
 	if m == nil {
 		return err.Error()
 	}
-	requirement := m[3]
-	if option, ok := set.Lookup(m[2]).Value.(flag.Getter); ok { // one of package flag's built-in types
+	value, name, requirement := m[1], m[2], m[3]
+	if option, ok := set.Lookup(name).Value.(flag.Getter); ok { // one of package flag's built-in types
 		switch option.Get().(type) {
 		case int, uint64:
 			requirement = "must be an integer"
@@ -108,7 +108,7 @@ func describeFlagError(set *flag.FlagSet, err error) string {
 			requirement = "must be true or false"
 		}
 	}
-	return fmt.Sprintf("%s %s: %s", withDashes(m[2]), m[1], requirement)
+	return fmt.Sprintf("%s %s: %s", withDashes(name), value, requirement)
 }
 
 // printHelp prints a command's examples and options. Long options get two dashes, as in the manual.

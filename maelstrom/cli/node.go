@@ -58,10 +58,15 @@ func nodeCommand(_ context.Context, inv invocation) (int, error) {
 			return 0, err
 		}
 	}
-	return exitValid, stdio.Run(spec, args,
-		stdio.Env{Stdin: inv.stdin, Stdout: inv.stdout, Stderr: inv.stderr,
-			Getenv: inv.getenv, Now: time.Now, Rand: sim.Stream(uint64(time.Now().UnixNano()), "node"),
-			OwnsLog: true})
+	return exitValid, stdio.Run(spec, args, stdio.Env{
+		Stdin:   inv.stdin,
+		Stdout:  inv.stdout,
+		Stderr:  inv.stderr,
+		Getenv:  inv.getenv,
+		Now:     time.Now,
+		Rand:    sim.Stream(uint64(time.Now().UnixNano()), "node"),
+		OwnsLog: true,
+	})
 }
 
 // replayNodes replays each recording. It returns exitInvalid if a node's output differs from the

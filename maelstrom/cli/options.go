@@ -44,9 +44,13 @@ func badArgument(format string, args ...any) error {
 
 // ignoredOptions are upstream Maelstrom's options that have no effect here, each with its type.
 var ignoredOptions = map[string]string{
-	"no-ssh": "bool", "username": "", "password": "", "strict-host-key-checking": "bool",
-	"ssh-private-key":  "",
-	"leave-db-running": "bool", "logging-json": "bool",
+	"leave-db-running":         "bool",
+	"logging-json":             "bool",
+	"no-ssh":                   "bool",
+	"password":                 "string",
+	"ssh-private-key":          "string",
+	"strict-host-key-checking": "bool",
+	"username":                 "string",
 }
 
 // rawFlags are the raw values of the options that need parsing.
@@ -101,8 +105,8 @@ func (o *options) declareFlags(f *rawFlags, set *flag.FlagSet, timeLimit time.Du
 		"require every counter read to include the adds acknowledged `SECONDS` earlier (default: only final reads)")
 	set.StringVar(&f.models, "consistency-models", elle.DefaultModel,
 		"comma-separated consistency `MODELS` for transactions: read-committed, snapshot-isolation, serializable, …")
-	set.IntVar(&o.Options.Keys, "key-count",
-		0, "use `N` keys at a time in transactions and kafka (default 10)")
+	set.IntVar(&o.Options.Keys, "key-count", 0,
+		"use `N` keys at a time in transactions and kafka (default 10)")
 	set.IntVar(&o.Options.TxnLengthMax, "max-txn-length", 0,
 		"put at most `N` reads and writes in a transaction (default 4)")
 	set.IntVar(&o.Options.WritesMax, "max-writes-per-key", 0,
@@ -135,8 +139,8 @@ func (o *options) parse(f *rawFlags, inv invocation) error {
 			fmt.Fprintf(inv.stderr, "maelstrom: --%s has no effect here\n", name)
 		}
 	}
-	if !isSet(f.set, "w", "workload", "mutant") && len(args) > 0 &&
-		slices.Contains(workload.Names(), args[0]) {
+	workloadIsSet := isSet(f.set, "w", "workload", "mutant")
+	if !workloadIsSet && len(args) > 0 && slices.Contains(workload.Names(), args[0]) {
 		return badArgument(
 			"%q would be passed to the nodes as an argument; to choose the workload, use -w %s",
 			args[0], args[0])
@@ -184,7 +188,8 @@ func parseInterspersed(set *flag.FlagSet, inv invocation) (args []string, err er
 // "--nemesis partition, kill".
 func isSplitValue(value, rest string) bool {
 	_, err := strconv.ParseFloat(value, 64)
-	return err == nil && slices.Contains([]string{"ms", "s", "m", "h"}, rest) || strings.HasSuffix(value, ",")
+	isNumberAndUnit := err == nil && slices.Contains([]string{"ms", "s", "m", "h"}, rest)
+	return isNumberAndUnit || strings.HasSuffix(value, ",")
 }
 
 func (f *rawFlags) parseNodes(o *options) error {
@@ -275,8 +280,8 @@ func (f *rawFlags) parseNumbers(o *options) error {
 
 func (f *rawFlags) parseNames(o *options) error {
 	o.Spread = network.Distribution(f.spread)
-	if !slices.Contains([]network.Distribution{network.Constant, network.Uniform, network.Exponential},
-		o.Spread) {
+	distributions := []network.Distribution{network.Constant, network.Uniform, network.Exponential}
+	if !slices.Contains(distributions, o.Spread) {
 		return unknownValueError("--latency-dist", f.spread, []string{"constant", "uniform", "exponential"})
 	}
 	if !slices.Contains(workload.Names(), o.Workload) {

@@ -49,9 +49,9 @@ func (f *rawFlags) givenOptions() (all []string) {
 	f.set.Visit(func(option *flag.Flag) {
 		_, boolean := option.Value.(interface{ IsBoolFlag() bool })
 		repeated, isRepeated := option.Value.(interface{ values() []string })
+		omitted := []string{"w", "workload", "n", "node", "seed", "seeds", "jobs", "test-count"}
 		switch value := option.Value.String(); {
-		case slices.Contains([]string{"w", "workload", "n", "node", "seed", "seeds", "jobs",
-			"test-count"}, option.Name):
+		case slices.Contains(omitted, option.Name):
 		case isRepeated:
 			for _, value := range repeated.values() {
 				all = append(all, "--"+option.Name, value)

@@ -33,8 +33,11 @@ func serveCommand(ctx context.Context, inv invocation) (int, error) {
 			"%w; choose another port with -p (-p 0 picks a free one), or another address with -b", err)
 	}
 	fmt.Fprintf(inv.stdout, "reports at http://%s (press Ctrl-C to stop)\n", l.Addr())
-	server := &http.Server{Handler: report.Handler(store),
-		ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute}
+	server := &http.Server{
+		Handler:           report.Handler(store),
+		ReadHeaderTimeout: 10 * time.Second,
+		IdleTimeout:       time.Minute,
+	}
 	stop := context.AfterFunc(ctx, func() { server.Close() })
 	defer stop()
 	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {

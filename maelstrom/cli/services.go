@@ -46,8 +46,8 @@ func servicesCommand(ctx context.Context, inv invocation) (int, error) {
 		return 0, report.WriteAborted(o.Dir, &history.Run{Workload: o.Workload}, err)
 	}
 	replay := selfCommand() + " " + shellQuote(o.replayArgs...)
-	if err := report.Write(o.Dir, outcome.History, outcome.Results,
-		report.Options{Replay: replay}); err != nil {
+	reportOptions := report.Options{Replay: replay}
+	if err := report.Write(o.Dir, outcome.History, outcome.Results, reportOptions); err != nil {
 		return 0, err
 	}
 	if outcome.Results.Valid == check.True { // the data of a failed run is kept for debugging

@@ -88,9 +88,13 @@ func writeShrunkRun(
 	}
 	replay := scheduleCommand(dir)
 	options := report.Options{Replay: replay, Causes: explain.Causes(outcome.Run, outcome.Results)}
-	err = errors.Join(os.Mkdir(dir, 0o755), os.WriteFile(filepath.Join(dir, scheduleFile), schedule, 0o644),
-		os.WriteFile(filepath.Join(dir, "found_test.go"), shrink.GoTest(schedule, description), 0o644),
-		report.Write(dir, outcome.Run, outcome.Results, options))
+	testSource := shrink.GoTest(schedule, description)
+	err = errors.Join(
+		os.Mkdir(dir, 0o755),
+		os.WriteFile(filepath.Join(dir, scheduleFile), schedule, 0o644),
+		os.WriteFile(filepath.Join(dir, "found_test.go"), testSource, 0o644),
+		report.Write(dir, outcome.Run, outcome.Results, options),
+	)
 	if err != nil {
 		return err
 	}
@@ -110,7 +114,8 @@ func describeRun(s simulate.Schedule, outcome simulate.Outcome) (lines []string)
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	faults, ops := s.Script.Faults, s.Script.Ops
 	for len(faults)+len(ops) > 0 {
-		if len(ops) == 0 || len(faults) > 0 && faults[0].At <= ops[0].At {
+		faultIsNext := len(ops) == 0 || len(faults) > 0 && faults[0].At <= ops[0].At
+		if faultIsNext {
 			add("%6.3f s  %s", faults[0].At.Seconds(), describeScriptedFault(&faults[0], s.Nodes))
 			faults = faults[1:]
 			continue

@@ -75,7 +75,7 @@ func parseSimulation(inv invocation) (*simulation, error) {
 		"reduce a failing run to the fewest faults and operations, and write a Go test for it")
 	set.StringVar(&s.schedulePath, "schedule", "",
 		"replay the schedule that --shrink wrote to `PATH`; the schedule overrides the run's settings")
-	set.Var(mutantFlag{set, &s.Mutant}, "mutant",
+	set.Var(mutantFlag{set: set, name: &s.Mutant}, "mutant",
 		"run the deliberately broken node `NAME` under the faults that expose it; maelstrom node lists them")
 	if err := s.parse(&f, inv); err != nil {
 		return nil, err

@@ -9,7 +9,8 @@ import (
 // enough.
 func closestName(word string, names []string) string {
 	word = strings.ToLower(word)
-	best, bestDistance := "", max(1, (len(word)+1)/4)+1 // up to a quarter of the letters may be wrong
+	maxDistance := max(1, (len(word)+1)/4) // about a quarter of the letters may be wrong
+	best, bestDistance := "", maxDistance+1
 	for _, name := range names {
 		if d := editDistance(word, strings.ToLower(name)); d < min(bestDistance, len(word)) {
 			best, bestDistance = name, d

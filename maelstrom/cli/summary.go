@@ -130,7 +130,10 @@ func describeChallenge(run *history.Run, results check.Results) (lines []string)
 		name          string
 		perOp         float64
 		median, worst int
-	}{{"3d", 30, 400, 600}, {"3e", 20, 1000, 2000}} {
+	}{
+		{name: "3d", perOp: 30, median: 400, worst: 600},
+		{name: "3e", perOp: 20, median: 1000, worst: 2000},
+	} {
 		verdict := "met"
 		if perOp >= target.perOp || median >= target.median || worst >= target.worst {
 			verdict = "missed"

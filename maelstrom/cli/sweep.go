@@ -41,8 +41,13 @@ type sweep struct {
 
 // runSweep runs the range of seeds concurrently, and returns the exit code.
 func (s *simulation) runSweep(ctx context.Context, inv invocation) (int, error) {
-	sw := &sweep{simulation: s, out: inv.stdout, onTerminal: isTerminal(inv.stdout),
-		start: time.Now(), runs: map[check.Verdict]int{}}
+	sw := &sweep{
+		simulation: s,
+		out:        inv.stdout,
+		onTerminal: isTerminal(inv.stdout),
+		start:      time.Now(),
+		runs:       map[check.Verdict]int{},
+	}
 	interval := logProgressInterval
 	if sw.onTerminal {
 		interval = statusInterval
@@ -105,7 +110,7 @@ func (sw *sweep) addOutcome(outcome simulate.Outcome) (shouldReport bool) {
 	sw.mu.Lock()
 	defer sw.mu.Unlock()
 	sw.runs[outcome.Valid]++
-	sw.operations += len(outcome.Ops) / 2
+	sw.operations += len(outcome.Ops) / 2 // each has an invocation and a completion
 	sw.messages += outcome.Journal.Servers.Sent
 	sw.dropped += outcome.Journal.Dropped
 	sw.simulatedTime += outcome.Elapsed

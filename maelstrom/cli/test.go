@@ -167,10 +167,16 @@ func describeFaultKinds(kinds []string) string {
 
 // clusterConfig returns the configuration of a run. All its randomness derives from the seed.
 func (o *options) clusterConfig(program string, args []string, console *console) (cluster.Config, error) {
-	c := cluster.Config{Program: program, Args: args, Nodes: o.Nodes, Dir: console.dir,
-		Compat: o.Compat, Log: console.println,
+	c := cluster.Config{
+		Program:  program,
+		Args:     args,
+		Nodes:    o.Nodes,
+		Dir:      console.dir,
+		Compat:   o.Compat,
+		Log:      console.println,
 		Services: network.Services(sim.Stream(o.Seed, "services"), o.Compat),
-		Network:  network.New(o.Latency, o.Spread, sim.Stream(o.Seed, "network"))}
+		Network:  network.New(o.Latency, o.Spread, sim.Stream(o.Seed, "network")),
+	}
 	c.Progress = console.logProgress
 	if isTerminal(console.out) && !o.logStderr && !o.logSend && !o.logRecv {
 		c.Progress = console.updateStatus
