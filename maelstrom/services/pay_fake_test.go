@@ -23,20 +23,20 @@ import (
 type fakePay struct {
 	bug string
 
-	mu            sync.Mutex
-	lossy         bool // randomly lose requests and responses
-	rng           *rand.Rand
-	accounts      map[string]*paycheck.Account
-	entries       map[string][]paycheck.Entry
-	events        []paycheck.Event
-	transfers     map[string]*paycheck.Transfer
-	payees        map[string]string // of holds
-	responses     map[string]savedResponse
-	opportunities int    // how often the bug could have been triggered
-	triggered     int    // how often it was triggered
-	onEnough      func() // called whenever the bug has been triggered often enough
+	mu               sync.Mutex
+	lossy            bool // randomly lose requests and responses
+	rng              *rand.Rand
+	accounts         map[string]*paycheck.Account
+	entries          map[string][]paycheck.Entry
+	events           []paycheck.Event
+	transfers        map[string]*paycheck.Transfer
+	payees           map[string]string // of holds
+	responses        map[string]savedResponse
+	opportunities    int    // how often the bug could have been triggered
+	triggered        int    // how often it was triggered
+	onEnoughTriggers func() // called whenever the bug has been triggered often enough
 	// The accounts before the clients started, for the bug "a stale node".
-	stale map[string]paycheck.Account
+	staleAccounts map[string]paycheck.Account
 }
 
 // A savedResponse is the response that is stored under an idempotency key.
@@ -59,7 +59,7 @@ func newFakePay(bug string) *fakePay {
 	return &fakePay{bug: bug, rng: rand.New(rand.NewPCG(1, 2)),
 		accounts: map[string]*paycheck.Account{}, entries: map[string][]paycheck.Entry{},
 		transfers: map[string]*paycheck.Transfer{}, payees: map[string]string{},
-		responses: map[string]savedResponse{}, stale: map[string]paycheck.Account{}, onEnough: func() {}}
+		responses: map[string]savedResponse{}, staleAccounts: map[string]paycheck.Account{}, onEnoughTriggers: func() {}}
 }
 
 // triggerSometimes is like trigger, but triggers the bug only on every third call.
@@ -89,18 +89,18 @@ func (f *fakePay) trigger(bug string) bool {
 	}
 	f.triggered++
 	if f.triggered >= triggersNeeded(bug) {
-		f.onEnough()
+		f.onEnoughTriggers()
 	}
 	return true
 }
 
 // handler returns the HTTP handler of one node.
-func (f *fakePay) handler(number int) http.Handler {
+func (f *fakePay) handler(nodeIndex int) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		if r.Method == http.MethodGet {
-			f.get(number, w, r)
+			f.get(nodeIndex, w, r)
 			return
 		}
 		f.post(w, r)
@@ -269,8 +269,8 @@ func (f *fakePay) changeBalance(id string, posted, held int64) bool {
 	if a == nil {
 		return false
 	}
-	if _, ok := f.stale[id]; !ok && f.lossy {
-		f.stale[id] = cloneAccount(a)
+	if _, ok := f.staleAccounts[id]; !ok && f.lossy {
+		f.staleAccounts[id] = cloneAccount(a)
 	}
 	if a.Kind == "asset" {
 		posted = -posted
@@ -539,7 +539,7 @@ func (f *fakePay) get(node int, w http.ResponseWriter, r *http.Request) {
 		writeJSON(w, 200, s)
 	default:
 		a := *f.accounts[parts[1]]
-		if old, ok := f.stale[parts[1]]; ok && node == 2 && f.triggerSometimes("a stale node") {
+		if old, ok := f.staleAccounts[parts[1]]; ok && node == 2 && f.triggerSometimes("a stale node") {
 			a = old
 		}
 		writeJSON(w, 200, a)

@@ -54,12 +54,12 @@ func runAgainstFake(t *testing.T, bug string) *payWorkload {
 	if err := p.setUp(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	limited, cancel := context.WithTimeout(t.Context(), maxFakeRunTime)
+	clientCtx, cancel := context.WithTimeout(t.Context(), maxFakeRunTime)
 	defer cancel()
 	fake.mu.Lock()
-	fake.lossy, fake.onEnough = true, cancel
+	fake.lossy, fake.onEnoughTriggers = true, cancel
 	fake.mu.Unlock()
-	p.runClients(limited)
+	p.runClients(clientCtx)
 	// Resolve the postponed requests without a deadline first, because a stale node makes
 	// awaitConvergence use up its time.
 	forEachConcurrently(p.payers, func(w *payer) {

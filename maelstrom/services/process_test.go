@@ -114,8 +114,8 @@ func TestChatUnderFaults(t *testing.T) {
 	r := mustPass(t, Options{TimeLimit: 4 * time.Second, Nemesis: basicFaults, Interval: time.Second, Seed: 4,
 		Binary: binary})
 	run := r.history()
-	for i, other := range history.Completions(run.Ops) {
-		if op := &run.Ops[i]; other < 0 || op.Index != i || i > 0 && op.Time < run.Ops[i-1].Time {
+	for i, partner := range history.Completions(run.Ops) {
+		if op := &run.Ops[i]; partner < 0 || op.Index != i || i > 0 && op.Time < run.Ops[i-1].Time {
 			t.Errorf("operation %d has no matching invocation or completion, or is out of order: %+v", i, *op)
 		}
 	}

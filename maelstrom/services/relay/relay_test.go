@@ -29,18 +29,18 @@ func newFixture(t *testing.T) *fixture {
 		if f.unreachable {
 			return nil, errors.New("connection refused")
 		}
-		ours, theirs := net.Pipe()
-		f.servers <- theirs
-		return ours, nil
+		relayEnd, serverEnd := net.Pipe()
+		f.servers <- serverEnd
+		return relayEnd, nil
 	}, &f.stats)
 	return f
 }
 
 // connect opens a connection to the relay.
 func (f *fixture) connect() net.Conn {
-	ours, theirs := net.Pipe()
-	go func() { f.relay.Handle(theirs); f.handleReturned <- struct{}{} }()
-	return ours
+	clientEnd, relayEnd := net.Pipe()
+	go func() { f.relay.Handle(relayEnd); f.handleReturned <- struct{}{} }()
+	return clientEnd
 }
 
 func (f *fixture) write(c net.Conn, text string) {

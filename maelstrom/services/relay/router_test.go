@@ -18,9 +18,9 @@ func TestRouterChoosesRelayByHead(t *testing.T) {
 	for _, name := range []string{"one", "two"} {
 		servers[name] = make(chan net.Conn, 8)
 		relays[name] = New(func(context.Context) (net.Conn, error) {
-			ours, theirs := net.Pipe()
-			servers[name] <- theirs
-			return ours, nil
+			relayEnd, serverEnd := net.Pipe()
+			servers[name] <- serverEnd
+			return relayEnd, nil
 		}, &stats)
 	}
 	router, err := NewRouter(func(head []byte) *Relay {
@@ -59,11 +59,11 @@ func TestRouterChoosesRelayByHead(t *testing.T) {
 }
 
 func TestReadHeadStopsAtLimit(t *testing.T) {
-	ours, theirs := net.Pipe()
-	go func() { io.WriteString(theirs, strings.Repeat("x", 2*maxHeadBytes)) }()
-	if head := readHead(ours); len(head) != maxHeadBytes {
+	routerEnd, clientEnd := net.Pipe()
+	go func() { io.WriteString(clientEnd, strings.Repeat("x", 2*maxHeadBytes)) }()
+	if head := readHead(routerEnd); len(head) != maxHeadBytes {
 		t.Errorf("readHead(endless head) returned %d bytes, want %d", len(head), maxHeadBytes)
 	}
-	ours.Close()
-	theirs.Close()
+	routerEnd.Close()
+	clientEnd.Close()
 }
