@@ -10,8 +10,8 @@ import (
 	"dongne/maelstrom/workload"
 )
 
-// For every workload, analyze prints the same conclusion and writes the same files as the run did,
-// and both forms of the history have the same verdict on their own.
+// For every workload, analyze prints the same conclusion and writes the same files as the run did.
+// Checking only history.edn or only history.jsonl gives the same verdict.
 func TestAnalyze(t *testing.T) {
 	for _, name := range workload.Names() {
 		store := t.TempDir()

@@ -23,8 +23,8 @@ func TestMutantsReportsFindsMissesAndFalseAlarms(t *testing.T) {
 		"the correct node passes 0 of 2 seeds", "FALSE ALARM: seed 1: availability is too low")
 }
 
-// Mutants that need rare timing must be found in every default seed, so that the command without
-// arguments stays well below its limit of misses. If DONGNE_SEEDS is set, the test runs that
+// Mutants that need rare timing must be found in every default seed, so that "maelstrom mutants"
+// without arguments stays well below maxMissRate. If DONGNE_SEEDS is set, the test runs that full
 // command too.
 func TestMutantsAreFoundInDefaultSeeds(t *testing.T) {
 	text := runCommand(t, exitValid, "mutants counter-stale counter-retries bank-spends-holds")
@@ -73,7 +73,8 @@ func TestShrunkRunFailsAsScheduleAndGoTest(t *testing.T) {
 	}
 }
 
-// A note that finds a mutant is a false alarm when it is about a correct node.
+// A note about a broken rule counts as finding a mutant, so the same note about a correct node is a
+// false alarm.
 func TestFalseAlarmIncludesNotes(t *testing.T) {
 	if got := falseAlarm(check.Results{Strict: check.True}); got != "" {
 		t.Errorf("a valid run has the false alarm %q", got)

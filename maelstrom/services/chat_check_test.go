@@ -13,6 +13,8 @@ import (
 // healthyChat returns the observations of a correct run with two nodes. Messages m0 to m2 were
 // acknowledged, m1 was edited, and m2 was deleted. The outcomes of m3 and m4 are unknown, and only
 // m3 is in the history. Message m5 was rejected.
+//
+// The four views are, in order: reader r0 on n1, writer w0 on n1, r0 on n2, and w0 on n2.
 func healthyChat() *chatObservations {
 	o := &chatObservations{
 		nodes: []string{"n1", "n2"}, rooms: map[string][]string{"A": {"r0", "w0"}, "B": {"r0", "w1"}},

@@ -89,7 +89,8 @@ func TestInboxReportsDuplicateAndMalformedEvents(t *testing.T) {
 	}
 }
 
-// The code decides what a reset means. Older versions of chat send only a reason.
+// The inbox records a reset event's code. For older versions of chat, which send only a reason, it
+// derives the code from the reason.
 func TestInboxRecordsResetCode(t *testing.T) {
 	for data, want := range map[string]string{
 		`{"code":"node-behind","reason":"any text"}`:                                         resetNodeBehind,

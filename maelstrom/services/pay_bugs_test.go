@@ -7,7 +7,8 @@ import (
 	"testing/synctest"
 )
 
-// Each key is a bug that fakePay can have, and its value is part of the expected violation.
+// Each key is a bug that fakePay can have, and its value is part of the expected violation. An
+// empty value accepts any violation.
 func TestChecksFindEachBugOfFakePay(t *testing.T) {
 	for bug, want := range map[string]string{
 		"retry is applied again":              "applied twice",
@@ -23,7 +24,8 @@ func TestChecksFindEachBugOfFakePay(t *testing.T) {
 		"void keeps funds held":               "held",
 		"refunded twice":                      "was refunded in total",
 		"one node skips events":               "polled a wrong event",
-		// A stale read, or a state that the account did not have then.
+		// This text is in the violations for a stale read, and for a state that the account did not
+		// have during the read.
 		"a stale node": " at version ",
 	} {
 		t.Run(bug, func(t *testing.T) {

@@ -30,12 +30,13 @@ type fakePay struct {
 	entries          map[string][]paycheck.Entry
 	events           []paycheck.Event
 	transfers        map[string]*paycheck.Transfer
-	payees           map[string]string // of holds
+	payees           map[string]string // the payee of each hold
 	responses        map[string]savedResponse
 	opportunities    int    // how often the bug could have been triggered
 	triggered        int    // how often it was triggered
 	onEnoughTriggers func() // called whenever the bug has been triggered often enough
-	// The accounts before the clients started, for the bug "a stale node".
+	// staleAccounts has the accounts as they were before the clients started. With the bug "a stale
+	// node", one node returns these.
 	staleAccounts map[string]paycheck.Account
 }
 
@@ -262,8 +263,8 @@ func (f *fakePay) restore(c *fakePay) {
 	f.accounts, f.entries, f.events, f.transfers = c.accounts, c.entries, c.events, c.transfers
 }
 
-// changeBalance credits posted to an account, and adds held to its held funds. It returns false if
-// the account does not exist or has insufficient funds.
+// changeBalance credits the amount posted to an account, and adds the amount held to the account's
+// held funds. It returns false if the account does not exist or has insufficient funds.
 func (f *fakePay) changeBalance(id string, posted, held int64) bool {
 	a := f.accounts[id]
 	if a == nil {

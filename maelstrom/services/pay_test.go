@@ -14,7 +14,7 @@ import (
 	"dongne/maelstrom/services/paycheck"
 )
 
-const maxFakeRunTime = 5 * time.Minute // until a bug has been triggered often enough
+const maxFakeRunTime = 5 * time.Minute // the longest wait for a bug to be triggered often enough
 
 // A memoryTransport passes each request to the handler for its host, after a simulated latency of 1
 // ms.

@@ -76,8 +76,8 @@ func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 	}
 }
 
-// Faults must affect the service's nodes alone, the store's servers alone, and both together. Every
-// partition must cut an existing link.
+// Some faults must affect only the service's nodes, some only the store's servers, and some both.
+// Every partition must cut an existing link.
 func TestPlanCoversServiceAndStore(t *testing.T) {
 	groups := [][]string{{"n1", "n2"}, {"e1", "e2", "e3"}}
 	linked := func(from, to string) bool { return to[0] == 'e' && from != to }

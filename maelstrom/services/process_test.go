@@ -57,7 +57,8 @@ func newStubCluster(t *testing.T, addFinding func(history.Finding)) *cluster {
 }
 
 // TestFailingNodeIsRestartedUntilKilled checks that a node that cannot start is restarted until it
-// is killed. The failed starts are not findings; only being down at the end is one.
+// is killed. The failed starts are not findings. The only finding is that the node is not listening
+// at the end.
 func TestFailingNodeIsRestartedUntilKilled(t *testing.T) {
 	record := newRecorder()
 	c := newStubCluster(t, record.addFinding)

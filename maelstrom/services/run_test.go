@@ -54,7 +54,8 @@ func TestRunWithoutEffectsIsVacuous(t *testing.T) {
 	}
 }
 
-// The list of "maelstrom serve" reads the reasons of a failed run from its stored results.
+// The page of "maelstrom serve" that lists the runs reads the reasons of a failed run from its
+// stored results.
 func TestStoredReasons(t *testing.T) {
 	r := run{record: newRecorder(), cluster: &cluster{}, nemesis: &nemesis{}}
 	observed := healthyChat()

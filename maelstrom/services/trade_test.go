@@ -5,6 +5,8 @@ import (
 	"testing"
 )
 
+// Each case changes the view of a listing that was correctly sold to ana. It has part of the
+// expected violation, or "" if there must be none.
 func TestCheckTrade(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

@@ -127,7 +127,8 @@ func (acct *accountHistory) asStatement() Statement {
 }
 
 // healthyHistory returns a correct history with every kind of request. Each call builds a new one,
-// so tests can corrupt it.
+// so tests can corrupt it. Tests refer to its requests by their memos, m0 to m9. A transfer's ID is
+// "tr_" followed by the number of its event.
 func healthyHistory() *History {
 	hb := &historyBuilder{}
 	hb.openAccount("bank", "asset")
@@ -240,7 +241,8 @@ func (h *History) findRequest(key string) *Request {
 	})]
 }
 
-// replaceInEvent replaces old with new in the data of the event that matches key, on all nodes.
+// replaceInEvent replaces text in the data of the event that findEvent returns for the key, on all
+// nodes.
 func (h *History) replaceInEvent(key, old, new string) {
 	for i := range h.FinalStates {
 		e := h.FinalStates[i].findEvent(key)

@@ -21,8 +21,8 @@ const (
 )
 
 // addCrossTransfer appends the events of a transfer whose home is shard 0, and returns its ID and
-// final JSON. The other shards prepare their parts in order until rejectingShard is reached. pairs
-// are the legs, as for legsJSON.
+// final JSON. The other shards prepare their parts in order until rejectingShard is reached. The
+// remaining arguments are the legs, as alternating accounts and amounts.
 func (hb *historyBuilder) addCrossTransfer(
 	kind, parent, memo string, amount, rejectingShard int, pairs ...any,
 ) (id, data string) {
