@@ -65,7 +65,8 @@ func TestAnalyzeForeignHistory(t *testing.T) {
 		}
 		store := filepath.Join(t.TempDir(), "store")
 		runCommand(t, c.code, "analyze --history "+file+" --store "+store+" "+c.options, c.want)
-		if _, err := os.Stat(store); (err == nil) != (c.code != exitArguments) {
+		_, err := os.Stat(store)
+		if wantStore := c.code != exitArguments; (err == nil) != wantStore {
 			t.Errorf("analyze %s: Stat(store) = %v, want a store unless the arguments are invalid", c.options, err)
 		}
 	}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -14,8 +13,13 @@ func TestDescribeCauses(t *testing.T) {
 		{Text: "n1 lacks 2.", More: "The same happened once more, on n2.", Advice: "Send it again."},
 		{Text: "n1 lacks 3.", Advice: "Keep it."},
 	})
-	want := strings.Split(
-		"  Why: n1 lacks 2.\n       The same happened once more, on n2.\n       To do: Send it again.\n  Why: n1 lacks 3.\n       To do: Keep it.", "\n")
+	want := []string{
+		"  Why: n1 lacks 2.",
+		"       The same happened once more, on n2.",
+		"       To do: Send it again.",
+		"  Why: n1 lacks 3.",
+		"       To do: Keep it.",
+	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("causes mismatch (-want +got):\n%s", diff)
 	}

@@ -53,8 +53,8 @@ func TestServicesReplayCommandHasSameOptions(t *testing.T) {
 			t.Errorf("%q is repeated as %q (-first +second):\n%s", args, first.replayArgs, diff)
 		}
 	}
-	if line := shellQuote(mustParseServices(t, allOptions...).replayArgs...); !strings.Contains(line,
-		`/ana'\''s pay' `) {
+	line := shellQuote(mustParseServices(t, allOptions...).replayArgs...)
+	if !strings.Contains(line, `/ana'\''s pay' `) {
 		t.Errorf("--bin is not quoted in %s", line)
 	}
 }
@@ -95,10 +95,11 @@ func TestServicesConclusion(t *testing.T) {
 		check.False:   "expected     Nothing is lost.",
 		check.Unknown: "expected     Nothing is lost.",
 	} {
-		lines := servicesConclusion(&servicesOptions{}, services.Outcome{History: &history.Run{},
-			Results: check.Results{Valid: verdict}, Summary: services.Summary{
-				Checks: []string{"Nothing is lost."},
-			}})
+		lines := servicesConclusion(&servicesOptions{}, services.Outcome{
+			History: &history.Run{},
+			Results: check.Results{Valid: verdict},
+			Summary: services.Summary{Checks: []string{"Nothing is lost."}},
+		})
 		if !slices.Contains(lines, "  "+want) {
 			t.Errorf("verdict %v: the conclusion lacks %q: %q", verdict, want, lines)
 		}

@@ -25,7 +25,8 @@ func TestEditDistance(t *testing.T) {
 		a, b := word.Draw(r, "a"), word.Draw(r, "b")
 		forward, backward := editDistance(a, b), editDistance(b, a)
 		if forward != backward || (forward == 0) != (a == b) || forward > max(len(a), len(b)) {
-			r.Errorf("editDistance(%q, %q) = %d, and %d in reverse; want the same value, 0 only for equal words, and at most the longer length", a, b, forward, backward)
+			r.Errorf("editDistance(%q, %q) = %d, and %d in reverse; want the same value, "+
+				"0 only for equal words, and at most the longer length", a, b, forward, backward)
 		}
 	})
 }

@@ -35,8 +35,11 @@ func healthyChat() *chatObservations {
 	send("B", "w1", "m5", never)
 	for _, node := range o.nodes {
 		histories := map[string][]message{
-			"A": {{ID: "1", Room: "A", From: "w0", Text: "m0"}, {ID: "3", Room: "A", From: "w0",
-				Text: "m1 edit 1"}, {ID: "5", Room: "A", From: "w0", Deleted: true}},
+			"A": {
+				{ID: "1", Room: "A", From: "w0", Text: "m0"},
+				{ID: "3", Room: "A", From: "w0", Text: "m1 edit 1"},
+				{ID: "5", Room: "A", From: "w0", Deleted: true},
+			},
 			"B": {{ID: "4", Room: "B", From: "w1", Text: "m3"}},
 		}
 		rooms := []roomEntry{
@@ -47,8 +50,8 @@ func healthyChat() *chatObservations {
 			userView{node: node, user: "w0", rooms: []roomEntry{{ID: "A", Members: []string{"r0", "w0"}}}})
 	}
 	deliveries := [][]message{
-		{{ID: "1", Room: "A", Text: "m0"}, {ID: "4", Room: "B", Text: "m3"}, {ID: "3", Room: "A",
-			Text: "m1"}}, {{ID: "1", Room: "A", Text: "m0"}, {ID: "5", Room: "A", Text: "m2"}},
+		{{ID: "1", Room: "A", Text: "m0"}, {ID: "4", Room: "B", Text: "m3"}, {ID: "3", Room: "A", Text: "m1"}},
+		{{ID: "1", Room: "A", Text: "m0"}, {ID: "5", Room: "A", Text: "m2"}}, // after a full fetch
 	}
 	o.readers = []streamLog{
 		{user: "r0", texts: map[string]string{"1": "m0", "3": "m1 edit 1", "4": "m3"}, deliveries: deliveries},
@@ -94,11 +97,10 @@ func TestEachChatCheckFindsItsViolations(t *testing.T) {
 		{"final state cannot be fetched", checkFetched,
 			func(o *chatObservations) { o.views[2].err = errors.New("refused") },
 			"n2 did not return the rooms and histories of r0"},
-		{"lost on one node", checkLost,
-			func(o *chatObservations) {
-				o.views[2].histories["A"] = withoutMessage("1")(
-					o.views[2].histories["A"])
-			}, `"m0" was acknowledged, but is missing from room A on n2`},
+		{"lost on one node", checkLost, func(o *chatObservations) {
+			histories := o.views[2].histories
+			histories["A"] = withoutMessage("1")(histories["A"])
+		}, `"m0" was acknowledged, but is missing from room A on n2`},
 		{"lost although edited", checkLost,
 			func(o *chatObservations) { o.editHistories("A", withoutMessage("3")) },
 			`"m1" was acknowledged, but is missing`},
@@ -245,15 +247,14 @@ func TestEachChatCheckFindsItsViolations(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			o := healthyChat()
 			c.mutate(o)
+			containsWant := func(violation string) bool { return strings.Contains(violation, c.want) }
 			switch violations := c.check(o); {
 			case c.want == "" && len(violations) > 0:
 				t.Errorf("the check returned %q, want no violations", violations)
-			case c.want != "" && !slices.ContainsFunc(violations, func(w string) bool {
-				return strings.Contains(w, c.want)
-			}):
+			case c.want != "" && !slices.ContainsFunc(violations, containsWant):
 				t.Errorf("the check returned %q, want a violation that contains %q", violations, c.want)
 			case c.want != "" && len(checkChat(o)) == 0:
-				t.Error("checkChat() returned no violations, want it to include this check's")
+				t.Error("checkChat() returned no violations, want it to include the violation from this check")
 			}
 		})
 	}

@@ -57,8 +57,8 @@ data: {"id":"5","text":"cut off"}
 	if diff := cmp.Diff(want, in.texts()); diff != "" || len(in.violations) > 0 || resets > 0 {
 		t.Errorf("got violations %q and %d resets, want none; texts (-want +got):\n%s", in.violations, resets, diff)
 	}
-	if diff := cmp.Diff(map[string]time.Duration{"one": time.Second, "four": time.Second},
-		in.firstSeenTimes()); diff != "" {
+	wantTimes := map[string]time.Duration{"one": time.Second, "four": time.Second}
+	if diff := cmp.Diff(wantTimes, in.firstSeenTimes()); diff != "" {
 		t.Errorf("firstSeenTimes() (-want +got):\n%s", diff)
 	}
 }
@@ -73,9 +73,8 @@ func TestInboxReportsDuplicateAndMalformedEvents(t *testing.T) {
 	if len(in.violations) != 1 || !strings.Contains(in.violations[0], `delivered message 1 ("one") twice`) {
 		t.Errorf("violations after a second delivery = %q, want one about the duplicate", in.violations)
 	}
-	if resets := applyStream(in,
-		"event: reset\ndata: {\"code\":\"replay-too-large\"}\n\n"); resets != 1 ||
-		!cmp.Equal(in.resets, []string{resetTooLarge}) {
+	resets := applyStream(in, "event: reset\ndata: {\"code\":\"replay-too-large\"}\n\n")
+	if resets != 1 || !cmp.Equal(in.resets, []string{resetTooLarge}) {
 		t.Errorf("got %d resets with the codes %q, want 1 with the code of the event", resets, in.resets)
 	}
 	in.replaceAll(nil)

@@ -35,7 +35,9 @@ func TestOutputFindsAddressAndLimitsSize(t *testing.T) {
 	tail := o.lastLines()
 	if len(tail) != maxTailLines || !strings.HasPrefix(tail[0], fmt.Sprint(maxTailLines, "x")) ||
 		len(tail[0]) != maxTailLineBytes {
-		t.Errorf("lastLines() returned %d lines, the first with %d bytes (%.9q…), want the last %d lines cut to %d bytes", len(tail), len(tail[0]), tail[0], maxTailLines, maxTailLineBytes)
+		t.Errorf("lastLines() returned %d lines, the first with %d bytes (%.9q…), "+
+			"want the last %d lines cut to %d bytes",
+			len(tail), len(tail[0]), tail[0], maxTailLines, maxTailLineBytes)
 	}
 	o.bytesLeft = 2
 	file.Reset()

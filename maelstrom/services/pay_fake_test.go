@@ -57,10 +57,17 @@ type fakeRequest struct {
 }
 
 func newFakePay(bug string) *fakePay {
-	return &fakePay{bug: bug, rng: rand.New(rand.NewPCG(1, 2)),
-		accounts: map[string]*paycheck.Account{}, entries: map[string][]paycheck.Entry{},
-		transfers: map[string]*paycheck.Transfer{}, payees: map[string]string{},
-		responses: map[string]savedResponse{}, staleAccounts: map[string]paycheck.Account{}, onEnoughTriggers: func() {}}
+	return &fakePay{
+		bug:              bug,
+		rng:              rand.New(rand.NewPCG(1, 2)),
+		accounts:         map[string]*paycheck.Account{},
+		entries:          map[string][]paycheck.Entry{},
+		transfers:        map[string]*paycheck.Transfer{},
+		payees:           map[string]string{},
+		responses:        map[string]savedResponse{},
+		staleAccounts:    map[string]paycheck.Account{},
+		onEnoughTriggers: func() {},
+	}
 }
 
 // triggerSometimes is like trigger, but triggers the bug only on every third call.
@@ -186,8 +193,9 @@ func (f *fakePay) openAccount(request *fakeRequest) (int, any) {
 		ID: request.ID, Currency: request.Currency, Kind: request.Kind, Overdraft: request.Overdraft,
 	}
 	f.addEvent("account.opened", request.ID, a)
-	a.Posted, a.Held, a.Available = &paycheck.Money{Currency: currency},
-		&paycheck.Money{Currency: currency}, &paycheck.Money{Currency: currency}
+	a.Posted = &paycheck.Money{Currency: currency}
+	a.Held = &paycheck.Money{Currency: currency}
+	a.Available = &paycheck.Money{Currency: currency}
 	a.Version = 1
 	f.accounts[request.ID] = a
 	return 201, a
@@ -404,7 +412,9 @@ func (f *fakePay) actOn(parent *paycheck.Transfer, action string, request *fakeR
 		return f.refund(parent, t, request, leg)
 	}
 	canOvercapture := action == "capture" && parent.Kind == "hold" && f.bug == "captured twice"
-	wrongKind := (parent.Kind == "hold") == (action == "claim") || parent.Kind == "claimable" && action == "capture"
+	isHold := parent.Kind == "hold"
+	wrongKind := isHold && action == "claim" || !isHold && action != "claim" ||
+		parent.Kind == "claimable" && action == "capture"
 	if !pending && !canOvercapture || wrongKind {
 		return reject(409, "not-pending", paycheck.NotApplied)
 	}

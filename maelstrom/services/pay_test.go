@@ -42,8 +42,11 @@ func runAgainstFake(t *testing.T, bug string) *payWorkload {
 		urls[name], network[name] = "http://"+name, fake.handler(i)
 	}
 	r := &run{
-		Options: Options{Concurrency: 6, Readers: 3, Rate: 1200, Seed: 7,
-			Patience: 200 * time.Millisecond, Recovery: 2 * time.Second}, record: newRecorder(),
+		Options: Options{
+			Concurrency: 6, Readers: 3, Rate: 1200, Seed: 7,
+			Patience: 200 * time.Millisecond, Recovery: 2 * time.Second,
+		},
+		record: newRecorder(),
 	}
 	p := &payWorkload{run: r, nodeNames: names, pool: newTargetPool(), cancelFollowers: func() {}}
 	r.connect = func(user string) *client {
@@ -88,9 +91,10 @@ func expectViolation(t *testing.T, bug, want string, p *payWorkload) {
 	if bug == "" && result.acknowledged < 100 {
 		t.Errorf("%d requests were acknowledged, want at least 100", result.acknowledged)
 	}
-	switch found := slices.ContainsFunc(result.violations, func(w string) bool {
-		return strings.Contains(w, want)
-	}); {
+	found := slices.ContainsFunc(result.violations, func(violation string) bool {
+		return strings.Contains(violation, want)
+	})
+	switch {
 	case bug == "" && len(result.violations) > 0:
 		t.Errorf("check() returned violations, want none:\n%s", strings.Join(result.violations, "\n"))
 	case bug != "" && !found:
@@ -109,16 +113,17 @@ pay_unfinished{shard="0"} 0
 pay_unfinished{shard="1"} 0
 pay_slots_total{shard="0"} 17
 `
+	withValue := func(sample, value string) string {
+		return strings.Replace(allZero, sample+" 0", sample+" "+value, 1)
+	}
 	for _, c := range []struct {
 		name, metrics string
 		shards        int
 		want          bool
 	}{
 		{"all zero", allZero, 2, true},
-		{"settling", strings.Replace(allZero, `pay_settling{shard="1"} 0`, `pay_settling{shard="1"} 1`,
-			1), 2, false},
-		{"unfinished", strings.Replace(allZero, `pay_unfinished{shard="0"} 0`,
-			`pay_unfinished{shard="0"} 10`, 1), 2, false},
+		{"settling", withValue(`pay_settling{shard="1"}`, "1"), 2, false},
+		{"unfinished", withValue(`pay_unfinished{shard="0"}`, "10"), 2, false},
 		{"a shard is missing", allZero, 3, false},
 		{"no such metrics", "", 1, false},
 	} {

@@ -23,8 +23,8 @@ func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 	seen := map[any]bool{}
 	for seed := range uint64(40) {
 		steps := planFaults(seed, allKinds, [][]string{nodes}, allLinked, time.Second, 20*time.Second)
-		if diff := cmp.Diff(steps, planFaults(seed, allKinds, [][]string{nodes}, allLinked,
-			time.Second, 20*time.Second), cmp.AllowUnexported(step{})); diff != "" {
+		again := planFaults(seed, allKinds, [][]string{nodes}, allLinked, time.Second, 20*time.Second)
+		if diff := cmp.Diff(steps, again, cmp.AllowUnexported(step{})); diff != "" {
 			t.Fatalf("planFaults(%d) returned two different plans:\n%s", seed, diff)
 		}
 		active := map[string]bool{}
@@ -46,9 +46,8 @@ func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 			seen[s.operation] = true
 			switch s.operation {
 			case "start-partition":
-				if !slices.ContainsFunc(slices.Collect(maps.Values(s.cut)), func(from []string) bool {
-					return len(from) > 0
-				}) {
+				hasSenders := func(senders []string) bool { return len(senders) > 0 }
+				if !slices.ContainsFunc(slices.Collect(maps.Values(s.cut)), hasSenders) {
 					t.Errorf("planFaults(%d) has a partition that cuts no link", seed)
 				}
 				seen[s.blackhole] = true
@@ -63,7 +62,9 @@ func TestPlanAlternatesAndCoversAllFaults(t *testing.T) {
 	}
 	for _, want := range []any{
 		"start-partition", "stop-partition", "kill", "start", "pause", "resume", "start-delay",
-		"stop-delay", "set-clocks", "restore-folders", true, false, 1, 2, 3,
+		"stop-delay", "set-clocks", "restore-folders",
+		true, false, // whether a partition is a blackhole
+		1, 2, 3, // how many nodes are killed or paused
 	} {
 		if !seen[want] {
 			t.Errorf("no plan contains the choice %v", want)
@@ -84,7 +85,7 @@ func TestPlanCoversServiceAndStore(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range uint64(40) {
 		for _, s := range planFaults(seed, []string{partition, kill}, groups, linked, time.Second, 20*time.Second) {
-			hit := map[byte]bool{}
+			hit := map[byte]bool{} // the affected groups, by the first letter of their names
 			for _, name := range s.nodes {
 				hit[name[0]] = true
 			}

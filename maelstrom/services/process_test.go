@@ -144,10 +144,10 @@ func TestChatUnderFaults(t *testing.T) {
 			h := r.workload.(*chatWorkload).observations.views[0].histories
 			h[m.room] = withoutMessage(m.id)(h[m.room])
 			results := r.results()
-			if results.Valid != check.False ||
-				!strings.Contains(results.Reasons[0],
-					`"`+m.text+`" was acknowledged, but is missing from room `+m.room+" on n1") {
-				t.Errorf("after removing %s from n1: verdict %v, reasons %q; want an invalid run that names the message", m.text, results.Valid, results.Reasons)
+			want := `"` + m.text + `" was acknowledged, but is missing from room ` + m.room + " on n1"
+			if results.Valid != check.False || !strings.Contains(results.Reasons[0], want) {
+				t.Errorf("after removing %s from n1: verdict %v, reasons %q; "+
+					"want an invalid run that names the message", m.text, results.Valid, results.Reasons)
 			}
 			return
 		}
@@ -157,8 +157,8 @@ func TestChatUnderFaults(t *testing.T) {
 
 func TestFailedVerifyInvalidatesRun(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "pay")
-	if err := os.WriteFile(binary,
-		[]byte("#!/bin/sh\necho \"$1 of $DATA_DIR: slot 7 is bad\"\nexit 1\n"), 0o755); err != nil {
+	script := "#!/bin/sh\necho \"$1 of $DATA_DIR: slot 7 is bad\"\nexit 1\n"
+	if err := os.WriteFile(binary, []byte(script), 0o755); err != nil {
 		t.Fatal(err)
 	}
 	o := Options{Workload: "pay", NodeCount: 1, Binary: binary, Dir: t.TempDir()}
@@ -171,9 +171,8 @@ func TestFailedVerifyInvalidatesRun(t *testing.T) {
 	r := run{Options: o, record: newRecorder(), cluster: c, nemesis: &nemesis{}}
 	r.workload = &chatWorkload{run: &r, observations: *healthyChat()}
 	r.verify(t.Context())
-	if results := r.results(); results.Valid != check.False ||
-		!slices.Contains(results.Reasons,
-			"`pay verify` failed on the data of n1 (exit status 1): verify of x: slot 7 is bad.") {
+	const want = "`pay verify` failed on the data of n1 (exit status 1): verify of x: slot 7 is bad."
+	if results := r.results(); results.Valid != check.False || !slices.Contains(results.Reasons, want) {
 		t.Errorf("verdict %v, reasons %q; want an invalid run with the output of verify",
 			results.Valid, results.Reasons)
 	}

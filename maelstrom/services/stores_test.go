@@ -33,10 +33,11 @@ func TestOnEtcd(t *testing.T) {
 		workload := test.workload
 		t.Run(fmt.Sprint(workload, test.shards), func(t *testing.T) {
 			t.Parallel()
-			r := mustPass(t, Options{Workload: workload, Store: etcdStore, Shards: test.shards,
-				TimeLimit: 6 * time.Second,
-				Nemesis:   basicFaults, Interval: 1500 * time.Millisecond, Seed: 3, Concurrency: 8,
-				Binary: servetest.Program(t, "dongne/"+workload)})
+			r := mustPass(t, Options{
+				Workload: workload, Store: etcdStore, Shards: test.shards, Concurrency: 8,
+				TimeLimit: 6 * time.Second, Nemesis: basicFaults, Interval: 1500 * time.Millisecond, Seed: 3,
+				Binary: servetest.Program(t, "dongne/"+workload),
+			})
 			if p, ok := r.workload.(*payWorkload); ok && test.shards > 1 {
 				if started, _ := paycheck.CountCrossShard(p.history.FinalStates[0].Events); started == 0 {
 					t.Error("the run has no transfer between shards, want at least one")
@@ -45,9 +46,11 @@ func TestOnEtcd(t *testing.T) {
 			if c, ok := r.workload.(*chatWorkload); ok && c.count().orderChecked == 0 {
 				t.Error("the run compared the order of 0 messages, want at least one")
 			}
-			if log, err := os.ReadFile(filepath.Join(r.Dir, "node-logs", "n2.log")); err != nil ||
-				strings.Contains(string(log), "verify:") != (workload == "pay") {
-				t.Errorf("the log of n2 ends with %.300s (error %v), want the output of verify for pay only", log[max(0, len(log)-300):], err)
+			log, err := os.ReadFile(filepath.Join(r.Dir, "node-logs", "n2.log"))
+			ranVerify := strings.Contains(string(log), "verify:")
+			if err != nil || ranVerify != (workload == "pay") {
+				t.Errorf("the log of n2 ends with %.300s (error %v), want the output of verify for pay only",
+					log[max(0, len(log)-300):], err)
 			}
 		})
 	}

@@ -68,7 +68,8 @@ func legsJSON(pairs ...any) string {
 func (hb *historyBuilder) addTransferEvent(kind, parent, memo string, amount int, legs string) (id, data string) {
 	id = fmt.Sprint("tr_", len(hb.events)+1)
 	data = fmt.Sprintf(
-		`{"id":%q,"kind":%q,"parent":%q,"memo":%q,"amount":{"amount":"%d","currency":"KRW"},"legs":%s}`, id, kind, parent, memo, amount, legs)
+		`{"id":%q,"kind":%q,"parent":%q,"memo":%q,"amount":{"amount":"%d","currency":"KRW"},"legs":%s}`,
+		id, kind, parent, memo, amount, legs)
 	hb.addEvent("transfer."+kind, id, data)
 	return id, data
 }
@@ -166,8 +167,10 @@ func healthyHistory() *History {
 	hb.addRequest(BatchPath, fmt.Sprintf(`{"items":[%s,%s,%s]}`,
 		strings.Replace(payBody("a", "b", "m8/0", 1), "{", `{"linked":true,`, 1),
 		payBody("a", "b", "m8/1", 2), payBody("b", "a", "m8/2", 9999)), 200,
-		fmt.Sprintf(
-			`{"items":[{"status":201,"replayed":false,"transfer":%s},{"status":201,"replayed":false,"transfer":%s},{"status":409,"replayed":false,"problem":{"code":"insufficient-funds","outcome":"not_applied"}}]}`, one, two))
+		fmt.Sprintf(`{"items":[{"status":201,"replayed":false,"transfer":%s},`+
+			`{"status":201,"replayed":false,"transfer":%s},`+
+			`{"status":409,"replayed":false,"problem":{"code":"insufficient-funds","outcome":"not_applied"}}]}`,
+			one, two))
 	hb.h.Requests = append(hb.h.Requests, &Request{
 		User: "w0", Key: "declined", Method: "POST", Path: TransfersPath,
 		Body: []byte(payBody("a", "b", "m9", 1)), SentAt: hb.tick(), DeclinedAttempts: 2,
@@ -388,11 +391,10 @@ func TestEachCheckFindsItsViolations(t *testing.T) {
 		{"JSON members in a different order", "lost", func(h *History) {
 			h.replaceInEvent("m1", `"kind":"transfer","parent":"",`, ` "parent":"","kind":"transfer",`)
 		}, ""},
-		{"unacknowledged transfer is applied", "phantoms",
-			func(h *History) {
-				h.findRequest("m1").Responses, h.findRequest("m1").
-					DeclinedAttempts = nil, 1
-			}, "applied but never acknowledged"},
+		{"unacknowledged transfer is applied", "phantoms", func(h *History) {
+			r := h.findRequest("m1")
+			r.Responses, r.DeclinedAttempts = nil, 1
+		}, "applied but never acknowledged"},
 		{"transfer is applied twice", "phantoms", func(h *History) { h.applyTwice("m1") }, `have the memo "m1"`},
 		{"captured twice", "phantoms", func(h *History) { h.applyTwice("transfer.capture") },
 			"applied but never acknowledged"},
@@ -414,11 +416,9 @@ func TestEachCheckFindsItsViolations(t *testing.T) {
 			v := &h.FinalStates[0]
 			v.Events = append(v.Events, *v.findEvent("m1"))
 		}, `have the subject "tr_5"`},
-		{"two requests return the same transfer", "phantoms",
-			func(h *History) {
-				h.findRequest("m1").Responses[0].Body = h.findRequest("m2").
-					Responses[0].Body
-			}, "both returned tr_6"},
+		{"two requests return the same transfer", "phantoms", func(h *History) {
+			h.findRequest("m1").Responses[0].Body = h.findRequest("m2").Responses[0].Body
+		}, "both returned tr_6"},
 		{"a replay that differs", "replayed", func(h *History) {
 			r := h.findRequest("m1")
 			a := r.Responses[0]
@@ -443,18 +443,14 @@ func TestEachCheckFindsItsViolations(t *testing.T) {
 			a.Replayed = true
 			r.Responses = append(r.Responses, a)
 		}, "but 201 later"},
-		{"two responses are not marked as replays", "replayed",
-			func(h *History) {
-				r := h.findRequest("m1")
-				r.Responses = append(r.Responses,
-					r.Responses[0])
-			}, "2 successful responses that are not marked"},
-		{"two results of a batch item are not marked as replays", "replayed",
-			func(h *History) {
-				r := h.findRequest("m8/0")
-				r.Responses = append(r.Responses,
-					r.Responses[0])
-			}, "2 successful responses that are not marked"},
+		{"two responses are not marked as replays", "replayed", func(h *History) {
+			r := h.findRequest("m1")
+			r.Responses = append(r.Responses, r.Responses[0])
+		}, "2 successful responses that are not marked"},
+		{"two results of a batch item are not marked as replays", "replayed", func(h *History) {
+			r := h.findRequest("m8/0")
+			r.Responses = append(r.Responses, r.Responses[0])
+		}, "2 successful responses that are not marked"},
 		{"batch items are applied by different attempts", "replayed", func(h *History) {
 			r := h.findRequest("m8/0")
 			all := strings.ReplaceAll(string(r.Responses[0].Body), `"replayed":false`, `"replayed":true`)
@@ -479,11 +475,9 @@ func TestEachCheckFindsItsViolations(t *testing.T) {
 		{"a debit without a credit", "ledger", func(h *History) {
 			h.replaceInEvent("m1", legsJSON("a", -100, "b", 100), legsJSON("a", -100))
 		}, "its legs add up to -100"},
-		{"amount differs from the legs", "ledger",
-			func(h *History) {
-				h.replaceInEvent("m1", `"amount":{"amount":"100"`,
-					`"amount":{"amount":"90"`)
-			}, "its legs pay 100"},
+		{"amount differs from the legs", "ledger", func(h *History) {
+			h.replaceInEvent("m1", `"amount":{"amount":"100"`, `"amount":{"amount":"90"`)
+		}, "its legs pay 100"},
 		{"overdraft", "ledger", func(h *History) { h.replaceInEvent("m1", "100", "1001") },
 			"overdrew account a, which was left with -1"},
 		{"held money is spent", "ledger", func(h *History) { h.replaceInEvent("m1", "100", "701") },
@@ -500,11 +494,9 @@ func TestEachCheckFindsItsViolations(t *testing.T) {
 		{"claimed twice", "ledger", func(h *History) { h.applyTwice("transfer.claim") }, "which had 0 remaining"},
 		{"a claim of a hold", "ledger",
 			func(h *History) { h.replaceInEvent("transfer.claim", "tr_14", "tr_6") }, "not a claimable"},
-		{"capture of a transfer that is not a hold", "ledger",
-			func(h *History) {
-				h.replaceInEvent("transfer.capture", `"parent":"tr_6"`,
-					`"parent":"tr_5"`)
-			}, "not a hold"},
+		{"capture of a transfer that is not a hold", "ledger", func(h *History) {
+			h.replaceInEvent("transfer.capture", `"parent":"tr_6"`, `"parent":"tr_5"`)
+		}, "not a hold"},
 		{"unknown transfer kind", "ledger",
 			func(h *History) { h.replaceInEvent("m1", "transfer", "gift") }, `kind "gift"`},
 		{"malformed event data", "ledger", func(h *History) { h.replaceInEvent("m1", "{", "[") },
@@ -522,11 +514,9 @@ func TestEachCheckFindsItsViolations(t *testing.T) {
 			}
 			h.editTotals("m6", func(t *Transfer) { t.Remaining = &Money{0, "KRW"} })
 		}, "add up to -40 KRW"},
-		{"a wrong balance", "balances",
-			func(h *History) {
-				h.editAccount("b",
-					func(a *Account) { a.Posted.Amount++; a.Available.Amount++ })
-			}, "n1 returned account b with 284 posted"},
+		{"a wrong balance", "balances", func(h *History) {
+			h.editAccount("b", func(a *Account) { a.Posted.Amount++; a.Available.Amount++ })
+		}, "n1 returned account b with 284 posted"},
 		{"hold is never released", "balances", func(h *History) {
 			h.editAccount("a", func(a *Account) { a.Held.Amount = 100; a.Available.Amount -= 100 })
 		}, "100 held"},
@@ -558,11 +548,9 @@ func TestEachCheckFindsItsViolations(t *testing.T) {
 			last := p.Items[len(p.Items)-1]
 			p.Items, p.Closing = p.Items[:len(p.Items)-1], last.Balance-last.Amount
 		}, "it is missing on n1"},
-		{"totals exceed the amount", "totals",
-			func(h *History) {
-				h.editTotals("m2",
-					func(t *Transfer) { t.Voided = &Money{101, "KRW"} })
-			}, "200 captured, 101 voided"},
+		{"totals exceed the amount", "totals", func(h *History) {
+			h.editTotals("m2", func(t *Transfer) { t.Voided = &Money{101, "KRW"} })
+		}, "200 captured, 101 voided"},
 		{"a hold that stays open", "totals", func(h *History) {
 			h.editTotals("m2", func(t *Transfer) { t.Voided, t.Remaining = &Money{0, "KRW"}, &Money{100, "KRW"} })
 		}, "100 remaining, but the events add up to 0"},
@@ -570,8 +558,11 @@ func TestEachCheckFindsItsViolations(t *testing.T) {
 			func(h *History) { h.editTotals("m2", func(t *Transfer) { t.Refunded = nil }) }, "0 refunded"},
 		{"hold is missing on one node", "totals",
 			func(h *History) { clear(h.FinalStates[1].Transfers) }, "is missing on n2"},
-		{"accounts differ", "agreement",
-			func(h *History) { a := h.FinalStates[1].Accounts["a"]; a.Version++; h.FinalStates[1].Accounts["a"] = a }, "disagree about account a: version is"},
+		{"accounts differ", "agreement", func(h *History) {
+			a := h.FinalStates[1].Accounts["a"]
+			a.Version++
+			h.FinalStates[1].Accounts["a"] = a
+		}, "disagree about account a: version is"},
 		{"events differ", "agreement", func(h *History) { h.FinalStates[1].Events[3].Type += "x" },
 			"disagree about event 4 of /pay/shards/0: type is"},
 		{"fewer events", "agreement",
@@ -588,11 +579,9 @@ func TestEachCheckFindsItsViolations(t *testing.T) {
 			"event 6 of /pay/shards/0 directly follows event 4"},
 		{"duplicate event ID", "sequence", func(h *History) { h.FinalStates[0].Events[4].ID = "0-4" },
 			"two events have the ID 0-4"},
-		{"event order contradicts real time", "order",
-			func(h *History) {
-				h.findRequest("m0").
-					SentAt = h.findRequest("m1").Responses[0].ReceivedAt + step
-			}, "0-5 of account a was acknowledged before event 0-4 was requested"},
+		{"event order contradicts real time", "order", func(h *History) {
+			h.findRequest("m0").SentAt = h.findRequest("m1").Responses[0].ReceivedAt + step
+		}, "0-5 of account a was acknowledged before event 0-4 was requested"},
 		{"concurrent requests have any order", "order", func(h *History) {
 			h.findRequest("m0").SentAt = h.findRequest("m1").Responses[0].ReceivedAt
 		}, ""},
@@ -603,8 +592,8 @@ func TestEachCheckFindsItsViolations(t *testing.T) {
 			func(h *History) { h.nthRead("a", 1).Account = h.nthRead("a", 2).Account },
 			"not in that state during the read"},
 		{"read misses a concurrent write", "reads", func(h *History) {
-			h.nthRead("a", 2).Account, h.findRequest("m1").Responses[0].ReceivedAt = h.nthRead("a", 1).
-				Account, h.nthRead("a", 2).SentAt
+			h.nthRead("a", 2).Account = h.nthRead("a", 1).Account
+			h.findRequest("m1").Responses[0].ReceivedAt = h.nthRead("a", 2).SentAt
 		}, ""},
 		{"read returns a state that never existed", "reads", func(h *History) {
 			a := &h.nthRead("a", 1).Account
@@ -653,12 +642,9 @@ func TestEachCheckFindsItsViolations(t *testing.T) {
 			p.Poller = "r1"
 			h.Polls = append(h.Polls, p)
 		}, ""},
-		{"rejected despite sufficient funds", "refusals",
-			func(h *History) {
-				r := h.findRequest("m7")
-				r.Body = []byte(payBody("b", "a", "m7",
-					100))
-			}, "b had at least 100 available"},
+		{"rejected despite sufficient funds", "refusals", func(h *History) {
+			h.findRequest("m7").Body = []byte(payBody("b", "a", "m7", 100))
+		}, "b had at least 100 available"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h := healthyHistory()
@@ -680,7 +666,7 @@ func expectViolation(t *testing.T, h *History, name, want string) {
 	case want != "" && !slices.ContainsFunc(violations, func(w string) bool { return strings.Contains(w, want) }):
 		t.Errorf("the check returned %q, want a violation that contains %q", violations, want)
 	case want != "" && len(Check(h)) == 0:
-		t.Error("Check() returned no violations, want it to include this check's")
+		t.Error("Check() returned no violations, want it to include the violation from this check")
 	}
 }
 
@@ -716,17 +702,17 @@ func TestClassify(t *testing.T) {
 		{502, `<html>`, false, true},
 		{500, `{"code":"internal"}`, false, true},
 	} {
-		if final, maybeApplied := Classify(c.status, []byte(c.body)); final != c.final ||
-			maybeApplied != c.maybeApplied {
-			t.Errorf("Final(%d, %s) = %v, %v, want %v, %v",
+		final, maybeApplied := Classify(c.status, []byte(c.body))
+		if final != c.final || maybeApplied != c.maybeApplied {
+			t.Errorf("Classify(%d, %s) = %v, %v, want %v, %v",
 				c.status, c.body, final, maybeApplied, c.final, c.maybeApplied)
 		}
 	}
 }
 
 func TestFirstFew(t *testing.T) {
-	if got := FirstFew([]string{"a", "b", "c", "d", "e"}); !slices.Equal(got,
-		[]string{"a", "b", "c", "and 2 more from the same check"}) {
+	got := FirstFew([]string{"a", "b", "c", "d", "e"})
+	if !slices.Equal(got, []string{"a", "b", "c", "and 2 more from the same check"}) {
 		t.Errorf("FirstFew(5 violations) = %q, want the first 3 and a count of the rest", got)
 	}
 }

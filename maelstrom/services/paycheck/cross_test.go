@@ -29,7 +29,8 @@ func (hb *historyBuilder) addCrossTransfer(
 	id = fmt.Sprint("tr_", len(hb.events)+1)
 	encode := func(kind, status, parent string, amount int, legs string) string {
 		return fmt.Sprintf(
-			`{"id":%q,"kind":%q,"status":%q,"parent":%q,"memo":%q,"amount":{"amount":"%d","currency":"KRW"},"legs":%s}`, id, kind, status, parent, memo, amount, legs)
+			`{"id":%q,"kind":%q,"status":%q,"parent":%q,"memo":%q,"amount":{"amount":"%d","currency":"KRW"},"legs":%s}`,
+			id, kind, status, parent, memo, amount, legs)
 	}
 	emit := func(shard int, eventType, data string) {
 		hb.shard = shard
@@ -212,12 +213,10 @@ func TestChecksFindViolationsBetweenShards(t *testing.T) {
 			"was never completed"},
 		{"a part finished and never prepared", "ledger",
 			func(h *History) { h.replaceEvent(prepared, "x1", removed) }, "but was never prepared"},
-		{"committed without a part", "ledger",
-			func(h *History) {
-				h.replaceEvent(prepared, "x1", removed)
-				h.replaceEvent(finished,
-					"x1", removed)
-			}, "/pay/shards/1 never prepared its part"},
+		{"committed without a part", "ledger", func(h *History) {
+			h.replaceEvent(prepared, "x1", removed)
+			h.replaceEvent(finished, "x1", removed)
+		}, "/pay/shards/1 never prepared its part"},
 		{"committed at home and dropped elsewhere", "ledger",
 			func(h *History) { h.replaceEvent(finished, "x1", withKind(dropped)) },
 			"logged transfer.posted, but shard /pay/shards/1 logged portion.dropped"},
@@ -236,11 +235,9 @@ func TestChecksFindViolationsBetweenShards(t *testing.T) {
 			"was decided twice"},
 		{"started twice", "ledger", func(h *History) { h.replaceEvent(settling, "x1", duplicated) },
 			"was started twice"},
-		{"legs change before the decision", "ledger",
-			func(h *History) {
-				h.replaceEvent("transfer.posted", "x1",
-					withReplaced(`"-100"`, `"-99"`))
-			}, "changed between its start"},
+		{"legs change before the decision", "ledger", func(h *History) {
+			h.replaceEvent("transfer.posted", "x1", withReplaced(`"-100"`, `"-99"`))
+		}, "changed between its start"},
 		{"unbalanced", "ledger",
 			func(h *History) { h.replaceEvent(settling, "x1", withReplaced(`"-100"`, `"-99"`)) },
 			"its legs add up to 1"},
@@ -261,11 +258,9 @@ func TestChecksFindViolationsBetweenShards(t *testing.T) {
 		{"an aborted capture that is not held again", "balances", func(h *History) {
 			h.editAccount("a", func(a *Account) { a.Held.Amount += 50; a.Available.Amount -= 50 })
 		}, "50 held"},
-		{"aborted refund counts in the totals", "totals",
-			func(h *History) {
-				h.editTotals("x1",
-					func(t *Transfer) { t.Refunded = &Money{100, "KRW"} })
-			}, "100 refunded, but the events add up to 100 and 40"},
+		{"aborted refund counts in the totals", "totals", func(h *History) {
+			h.editTotals("x1", func(t *Transfer) { t.Refunded = &Money{100, "KRW"} })
+		}, "100 refunded, but the events add up to 100 and 40"},
 		{"money stays in transit", "transit", func(h *History) {
 			h.editAccount("@transit.KRW.0", func(a *Account) { a.Posted.Amount += 70; a.Available.Amount += 70 })
 		}, "70 KRW is still in transit"},
@@ -282,9 +277,8 @@ func TestChecksFindViolationsBetweenShards(t *testing.T) {
 			func(h *History) { h.replaceEvent("transfer.posted", "x1", removed) }, "has no event for it"},
 		{"cancelled but committed", "cancelled", func(h *History) {
 			last := h.Requests[len(h.Requests)-1]
-			last.Responses[0].Body = []byte(
-				strings.Replace(string(h.findRequest("x1").Responses[0].Body), `"status":"posted"`,
-					`"status":"failed"`, 1))
+			posted := string(h.findRequest("x1").Responses[0].Body)
+			last.Responses[0].Body = []byte(strings.Replace(posted, `"status":"posted"`, `"status":"failed"`, 1))
 		}, "the events do not abort it"},
 		{"cancellation is replayed", "replayed", func(h *History) {
 			last := h.Requests[len(h.Requests)-1]
@@ -300,12 +294,9 @@ func TestChecksFindViolationsBetweenShards(t *testing.T) {
 			h.findRequest("x3").Responses[0].Body = []byte(
 				`{"code":"linked-across-shards","outcome":"not_applied"}`)
 		}, ""},
-		{"existing account is reported as unknown", "answers",
-			func(h *History) {
-				r := h.findRequest("x3")
-				r.Body = []byte(payBody("a", "b", "x3",
-					70))
-			}, `rejected with "account-unknown"`},
+		{"existing account is reported as unknown", "answers", func(h *History) {
+			h.findRequest("x3").Body = []byte(payBody("a", "b", "x3", 70))
+		}, `rejected with "account-unknown"`},
 		{"payee's read misses an acknowledged transfer", "reads",
 			func(h *History) { h.nthRead("b", 1).Account = h.nthRead("b", 0).Account },
 			"not in that state during the read"},

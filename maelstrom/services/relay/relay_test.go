@@ -98,9 +98,9 @@ func TestCutAndHeal(t *testing.T) {
 		f.wantClosed(client)
 		f.wantClosed(server)
 		f.wantClosed(f.connect())
-		if cut, refused := f.stats.Cut.Load(), f.stats.Refused.Load(); cut != 1 || refused != 1 ||
-			f.dials.Load() != 1 {
-			t.Errorf("%d cut, %d refused, %d dialed, want 1 each", cut, refused, f.dials.Load())
+		cut, refused, dials := f.stats.Cut.Load(), f.stats.Refused.Load(), f.dials.Load()
+		if cut != 1 || refused != 1 || dials != 1 {
+			t.Errorf("%d cut, %d refused, %d dialed, want 1 each", cut, refused, dials)
 		}
 		f.relay.SetMode(Open)
 		client = f.connect()
@@ -128,9 +128,9 @@ func TestBlackholeDropsBytesAndThenClosesConnections(t *testing.T) {
 		f.relay.SetMode(Open)
 		f.wantClosed(used) // it lost bytes
 		f.wantClosed(late)
-		if cut, refused := f.stats.Cut.Load(), f.stats.Refused.Load(); cut != 2 || refused != 1 ||
-			f.dials.Load() != 2 {
-			t.Errorf("%d cut, %d refused, %d dialed, want 2, 1, 2", cut, refused, f.dials.Load())
+		cut, refused, dials := f.stats.Cut.Load(), f.stats.Refused.Load(), f.dials.Load()
+		if cut != 2 || refused != 1 || dials != 2 {
+			t.Errorf("%d cut, %d refused, %d dialed, want 2, 1, 2", cut, refused, dials)
 		}
 		f.write(idle, "alive") // it lost no bytes, so it stays open
 		got := make(chan string, 2)
