@@ -40,8 +40,8 @@ func (p *tab) checkAccessibility(axe, name string) {
 		for _, size := range [][2]int64{{390, 844}, {1280, 800}} {
 			p.do(chromedp.EmulateViewport(size[0], size[1]))
 			p.screenshot(fmt.Sprintf("%s-%s-%d", name, scheme, size[0]))
-			if pageWidth := eval[int64](p, "document.documentElement.scrollWidth - innerWidth"); pageWidth > 0 {
-				t.Errorf("%s at %d px is %d px too wide", name, size[0], pageWidth)
+			if overflow := eval[int64](p, "document.documentElement.scrollWidth - innerWidth"); overflow > 0 {
+				t.Errorf("%s at %d px is %d px too wide", name, size[0], overflow)
 			}
 		}
 		eval[bool](p, axe+"; true")

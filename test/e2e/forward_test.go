@@ -95,8 +95,8 @@ type scenario struct {
 
 	// revoke, if set, revokes the request's credential after it has been used successfully.
 	revoke func()
-	// forges says that the request has an identity header that auth's response does not overwrite.
-	forges bool
+	// forgesIdentity says that the request has an identity header that auth's response does not overwrite.
+	forgesIdentity bool
 	// malformed says that a proxy may reject the request itself, so any 4xx status is correct.
 	malformed bool
 }
@@ -139,7 +139,7 @@ func expectedOutcome(proxy string, s scenario, got outcome) outcome {
 		want.App = &app
 	}
 	switch {
-	case s.forges && got.App == nil: // auth cannot remove the header, but a proxy may have
+	case s.forgesIdentity && got.App == nil: // auth cannot remove the header, but a proxy may have
 		want = rejected(400, "request-invalid")
 	case s.host == otherHost: // only the gateway has a login page on every host
 		want = errorPage(403, "login-misconfigured")
@@ -192,7 +192,7 @@ var (
 	invalidToken = rejected(401, "token-invalid")
 )
 
-const navigate = "Accept: text/html"
+const acceptHTML = "Accept: text/html"
 
 func headers(lines ...string) []string { return lines }
 
@@ -310,7 +310,7 @@ func (d *deployment) identityScenarios(t *testing.T) []scenario {
 			{name + ": forged", "Connection: " + name}, // a hop-by-hop header, which auth may not see
 		} {
 			all = append(all, scenario{name: strings.Join(lines, ", "), headers: append(lines, eve),
-				forges: true, want: allowed(asEve)})
+				forgesIdentity: true, want: allowed(asEve)})
 		}
 	}
 	return all
@@ -322,7 +322,7 @@ func (d *deployment) groupScenarios(t *testing.T) []scenario {
 		{name: "first group", headers: headers(d.cookie(t, "minji")), want: allowed(asMinji)},
 		{name: "second group", headers: headers(d.cookie(t, "junho")), want: allowed(asJunho)},
 		{name: "no group", headers: headers(outsider), want: noGroup},
-		{name: "no group in a browser", headers: headers(outsider, navigate),
+		{name: "no group in a browser", headers: headers(outsider, acceptHTML),
 			want: errorPage(403, "group-missing")},
 		{name: "no group and forged headers", headers: append(headers(outsider), forgedHeaders...),
 			want: noGroup},
@@ -353,9 +353,9 @@ func (d *deployment) browserScenarios(t *testing.T) []scenario {
 	crossOrigin, upgraded := rejected(403, "cross-origin"), allowed(asMinji)
 	upgraded.Status = 101
 	return []scenario{
-		{name: "anonymous browser", request: "GET " + target, headers: headers(navigate),
+		{name: "anonymous browser", request: "GET " + target, headers: headers(acceptHTML),
 			want: outcome{Status: 303, Location: loginPage + url.QueryEscape("http://"+shopHost+target)}},
-		{name: "browser outside the cookie domain", host: otherHost, headers: headers(navigate),
+		{name: "browser outside the cookie domain", host: otherHost, headers: headers(acceptHTML),
 			want: outcome{Status: 200}}, // the host's own login page
 		{name: "same-origin POST", request: "POST /", headers: headers(cookie, own),
 			want: allowed(asMinji)},

@@ -16,10 +16,10 @@ import (
 // A specClient sends requests to the gateway, and validates every response against the gateway's
 // merged OpenAPI spec.
 type specClient struct {
-	t        *testing.T
-	base     string
-	contract *apiSpec
-	seen     map[string]int // the number of responses by operation ID
+	t    *testing.T
+	base string
+	spec *apiSpec
+	seen map[string]int // the number of responses by operation ID
 }
 
 func newSpecClient(t *testing.T, base string) *specClient {
@@ -52,9 +52,9 @@ func (v *specClient) requestUnrouted(wantStatus int, method, path string, header
 
 func (v *specClient) validate(wantStatus int, e servetest.Exchange) {
 	v.t.Helper()
-	operation, err := v.contract.check(e)
+	operation, err := v.spec.check(e)
 	if err == nil {
-		err = v.contract.checkDeclared(e)
+		err = v.spec.checkDeclared(e)
 	}
 	if err != nil || e.Response.Status != wantStatus {
 		v.t.Errorf("%s %s %s: status %d, want %d; validation error: %v\n%s",
