@@ -30,8 +30,9 @@ const listViolations = `axe.run({ resultTypes: ['violations'] }).then((results) 
   return results.violations.filter((violation) => violation.impact !== 'minor').map(describe);
 })`
 
-// checkAccessibility checks a page for overflow at a phone's width and a wide one, and for accessibility
-// with axe, in light and dark. It saves a screenshot of each.
+// checkAccessibility checks that a page does not overflow at a phone's width or at a desktop's, and
+// that axe finds no violations. It does both in the light and the dark color scheme, and saves a
+// screenshot of each combination. The argument axe is the script that loadAxe returns.
 func (p *tab) checkAccessibility(axe, name string) {
 	t := p.t
 	t.Helper()

@@ -13,8 +13,8 @@ const (
 	resetMail        = `open this link within an hour:\s+(\S+)`
 )
 
-// waitForMethods waits until a list of login methods has these entries, each as "address" or
-// "address primary" or "address unverified".
+// waitForMethods waits until the list of login methods with the given element ID has exactly these
+// entries. Each entry is an address, optionally followed by " primary" or " unverified".
 func (p *tab) waitForMethods(list string, want ...string) {
 	p.t.Helper()
 	const entriesJS = `[...$(%q).children].map((li) => li.firstChild).map((entry) =>

@@ -23,7 +23,8 @@ func (p *tab) postToPay(path, json string) {
 	}
 }
 
-// waitForDeletionWarnings opens the confirmation, and waits until each warning contains its text.
+// waitForDeletionWarnings opens the dialog that confirms the deletion of the account. It waits
+// until the dialog has one warning for each of the given texts, which the warning must contain.
 func (p *tab) waitForDeletionWarnings(texts ...string) {
 	p.t.Helper()
 	p.waitFor("the profile", "$('public-profile').textContent !== ''")

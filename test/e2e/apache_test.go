@@ -26,8 +26,9 @@ const (
 	apacheModules = "/usr/lib/apache2/modules"
 )
 
-// apacheConfig precedes the documented example. ListenCoresBucketsRatio turns on SO_REUSEPORT, which
-// the reserved address needs. User and Group apply only if the test runs as root.
+// apacheConfig precedes the documented example. ListenCoresBucketsRatio turns on SO_REUSEPORT,
+// which Apache needs to listen on the address that reserveAddress keeps bound. User and Group apply
+// only if the test runs as root.
 const apacheConfig = `
 ServerName 127.0.0.1
 Listen %s
@@ -73,7 +74,8 @@ func TestApacheBackChannelLogout(t *testing.T) {
 	otherUser.awaitLogout()
 }
 
-// documentedApache returns the first group of a pattern in docs/auth-oidc.md.
+// documentedApache searches docs/auth-oidc.md for a regular expression, and returns the text of its
+// first capture group.
 func documentedApache(t *testing.T, pattern string) string {
 	page, err := os.ReadFile(root + "/docs/auth-oidc.md")
 	testcheck.NoError(t, err)

@@ -15,7 +15,8 @@ import (
 
 const testPassword = "five grey herons wade" // the password of all test users
 
-// fill replaces the texts of inputs, given as pairs of ID and text, and presses Enter in the last.
+// fill replaces the contents of input fields, and presses Enter in the last one. Its arguments
+// alternate between an input's ID and its new text.
 func (p *tab) fill(fields ...string) {
 	p.t.Helper()
 	for i := 0; i < len(fields); i += 2 {
@@ -60,8 +61,8 @@ func (p *tab) enrollSecondFactor(userPassword string) []string {
 	return eval[[]string](p, "[...$('codes').children].map((c) => c.textContent)")
 }
 
-// checkKorean reloads the page in Korean, waits for a condition, and fails the test for each English
-// phrase. It then switches back to English.
+// checkKorean reloads the page in Korean, waits for a condition, and reports an error if the page
+// still has English phrases. It then switches back to English.
 func (p *tab) checkKorean(name, condition string) {
 	p.t.Helper()
 	p.setLanguage("ko-KR")

@@ -79,8 +79,8 @@ type tab struct {
 	consoleErrors []string // guarded by mu; other console errors, such as failed requests
 }
 
-// newTab opens a page. When the test ends, it fails if the page has thrown an exception or violated
-// its Content Security Policy.
+// newTab opens a page. At the end of the test, it reports an error if the page has thrown an
+// exception or violated its Content Security Policy.
 func newTab(t *testing.T, browser context.Context, name, address string) *tab {
 	t.Helper()
 	p := &tab{t: t, name: name}
@@ -150,8 +150,8 @@ func (p *tab) checkConsole(ignored ...string) {
 	p.consoleErrors = nil
 }
 
-// userPageURL returns the URL of the page at base for a user, without auth. If room is not empty,
-// the page opens that room.
+// userPageURL returns the URL that opens chat's page as the given user, for a chat that runs
+// without the auth service. If room is not empty, the page opens that room.
 func userPageURL(base, user, room string) string {
 	fragment := url.Values{"user": {user}}
 	if room != "" {
@@ -259,8 +259,8 @@ func (p *tab) await(promise string) bool {
 	}
 }
 
-// watchFor sets the page's global variable noticed as soon as a condition is true. Waiting for that
-// variable catches states that last only a moment.
+// watchFor sets the page's global variable "noticed" as soon as a condition is true. A test that
+// then waits for "noticed" catches a state that lasts only a moment.
 func (p *tab) watchFor(condition string) {
 	p.t.Helper()
 	eval[bool](p, `globalThis.noticed = false, new MutationObserver(() => { noticed ||= Boolean(`+condition+`); })
@@ -331,7 +331,7 @@ func (p *tab) openRoom(title string) {
 	p.waitFor("room "+title+" accepted", "!currentRoom().request && $('request').hidden")
 }
 
-// roomJS finds a room's link in the list.
+// roomJS returns a JavaScript expression for the link to a room in the list.
 func roomJS(title string) string {
 	return fmt.Sprintf(
 		`[...document.querySelectorAll('#room-list .rooms a')].find((a) => a.querySelector('.room-name').firstChild.textContent === %s)`, quoted(title))

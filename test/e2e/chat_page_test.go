@@ -15,7 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// These tests cover what chat's page needs as the chat of a marketplace.
+// These tests cover the features that chat's page needs for a marketplace.
 
 // TestChatWithBuyer follows a seller from the first message of a buyer, whose ID is generated,
 // until the buyer deletes their account.
@@ -201,7 +201,9 @@ func TestChatOnPhone(t *testing.T) {
 	p.screenshot("list")
 }
 
-// TestServiceWorkerNotifications runs the service worker's script in a stand-in for its scope, in Korean.
+// TestServiceWorkerNotifications runs the service worker's script with a fake global scope whose
+// language is Korean. The fake records each action as one string, with "|" between the arguments. A
+// notification is recorded as its title, body, tag and room.
 func TestServiceWorkerNotifications(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)

@@ -243,7 +243,8 @@ func TestMessagesAreOrderedAfterPartition(t *testing.T) {
 func TestOwnMessagesAreShownOnce(t *testing.T) {
 	t.Parallel()
 	_, minji, junho := startDirectChat(t)
-	// The response to each new message waits for the promise outcome, which says whether to lose it.
+	// The page gets the response to each new message only when the global "outcome" resolves. If it
+	// resolves to 'lost', the page gets a network error instead.
 	eval[bool](minji, `((real) => {
 		globalThis.outcome = new Promise((done) => { globalThis.release = done; });
 		globalThis.fetch = async (url, options) => {
@@ -275,7 +276,7 @@ func TestRejectedMessageCanBeRetried(t *testing.T) {
 	eval[bool](minji, "$('info').click(), $('block').click(), true")
 	minji.waitFor("blocked", "$('block').textContent === 'Unblock junho'")
 	junho.do(chromedp.Navigate("about:blank"))
-	// n1 already has the block.
+	// Open the page on n1, which already knows about the block.
 	junho.do(chromedp.Navigate(userPageURL(c.url("n1"), "junho", eval[string](minji, "currentRoomId"))))
 	junho.waitFor("the room", "currentRoom()?.floor === ''")
 	junho.sendMessage("hello?")
@@ -565,7 +566,7 @@ func TestRoomAboutItem(t *testing.T) {
 			"document.querySelector('#rooms .item').textContent === '빨간 자전거'")
 	}
 	minji.waitFor("its picture", "performance.getEntriesByName(location.origin + '/bicycle.png').length > 0")
-	// The Content Security Policy would block it.
+	// junho's page has another origin, so its Content Security Policy would block the picture.
 	junho.waitFor("no image from another origin", "itemImageOf(currentRoom()) === ''")
 	minji.sendMessage("아직 있나요?")
 	junho.waitForMessages("아직 있나요?")
@@ -653,7 +654,8 @@ func TestWebPush(t *testing.T) {
 		"navigator.serviceWorker.ready.then((worker) => worker.scope)"); scope != c.url("n1") {
 		t.Errorf("the worker's scope is %s, want the page's directory %s", scope, c.url("n1"))
 	}
-	// Chat does this when the push service reports that the subscription is gone.
+	// Delete the subscription on the server, as chat does when the push service reports that it is
+	// gone.
 	eval[string](minji, "request('DELETE', pathOf('push', 'subscriptions', chat.pushId)).then(String)")
 	eval[bool](minji, "$('push').click(), true")
 	minji.waitFor("no subscription",

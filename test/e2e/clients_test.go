@@ -39,6 +39,7 @@ func TestSpecsLintAndGenerateClients(t *testing.T) {
 		documents[name] = data
 	}
 	generator := filepath.Join(t.TempDir(), "oapi-codegen")
+	// With "-exec cp", go run copies the generator's binary instead of running it.
 	run(".", "go", "run", "-exec", "cp", "github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen", generator)
 	write(".spectral.yaml", []byte("extends: [\"spectral:oas\"]\n"))
 	// The overlay makes the generated Go clients appear as packages of this module.

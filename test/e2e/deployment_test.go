@@ -32,7 +32,8 @@ type deployment struct {
 	visits             chan *http.Request // the requests that reached the app
 }
 
-// deploymentUsers is the SEED of a deployment. An operator entered these addresses, so they are trusted.
+// deploymentUsers is the value of auth's SEED setting. Auth treats the email addresses in it as
+// verified, because an operator entered them.
 const deploymentUsers = `[
 	{"login": "admin", "password": "PASSWORD", "groups": ["admin"]},
 	{"login": "minji", "password": "PASSWORD", "email": "minji@example.com", "groups": ["a,b", "staff"]},
@@ -143,7 +144,8 @@ func (d *deployment) createKey(t *testing.T, limited bool) string {
 	return servetest.Decode[struct{ Key string }](reply).Key
 }
 
-// exchange returns an upstream token.
+// exchange exchanges a login's access token for an upstream token, which is the kind that the
+// gateway passes to an app.
 func (d *deployment) exchange(t *testing.T, login tokens) string {
 	t.Helper()
 	form := url.Values{
@@ -179,7 +181,8 @@ func (d *deployment) awaitRevocation(t *testing.T, address string, s scenario) {
 	})
 }
 
-// send writes a scenario's request as it is, which net/http would not do, and returns the outcome.
+// send writes a scenario's request byte for byte, and returns the outcome. It does not use
+// net/http's client, which would normalize the request.
 func (d *deployment) send(t *testing.T, address string, s scenario) outcome {
 	t.Helper()
 	for len(d.visits) > 0 {
@@ -234,7 +237,8 @@ func readOutcome(t *testing.T, response *http.Response) outcome {
 	return got
 }
 
-// readVisit describes a request that reached the app. The client sent host and request.
+// readVisit describes a request that reached the app. It reports the request as unexpected if it
+// differs from the host and the request line that the client sent.
 func readVisit(r *http.Request, host, request string) *visit {
 	value := func(name string) string { return strings.Join(r.Header.Values(name), " and ") }
 	v := &visit{
@@ -259,7 +263,8 @@ func readVisit(r *http.Request, host, request string) *visit {
 	return v
 }
 
-// isUpstreamToken reports whether an Authorization header has a token for user with an act claim.
+// isUpstreamToken reports whether an Authorization header has a token whose subject is the given
+// user, and which has the claim "act".
 func isUpstreamToken(authorization, user string) bool {
 	parts := strings.Split(authorization, ".")
 	if len(parts) != 3 || !strings.HasPrefix(authorization, "Bearer ") {

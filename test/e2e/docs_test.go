@@ -18,7 +18,7 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 )
 
-// awkwardText breaks a command or a page that does not treat it as text.
+// awkwardText has characters that break a shell command or a page unless they are escaped.
 const awkwardText = `it's "동네" $HOME $(echo x) \ ! <b>&`
 
 // TestDocs uses the API reference at /docs.
@@ -112,7 +112,8 @@ func docsOfStandaloneService(t *testing.T, browser context.Context) {
 	p.checkConsole()
 }
 
-// docsOfUnusualSpec covers what the services' specs do not have. The service echoes requests.
+// docsOfUnusualSpec covers OpenAPI features that the services' specs do not use. Its test service
+// echoes requests.
 func docsOfUnusualSpec(t *testing.T, browser context.Context, axe string) {
 	spec, err := os.ReadFile("testdata/unusual.yaml")
 	if err != nil {
@@ -201,14 +202,15 @@ func docsOfUnusualSpec(t *testing.T, browser context.Context, axe string) {
 	p.checkConsole()
 }
 
-// checkOperations renders every operation of a spec with its folded parts, and validates each JSON
-// request body and response that the page shows as an example.
+// checkOperations renders every operation of a spec, including the collapsed sections. It validates
+// each example of a JSON request body or response that the page shows.
 func (p *tab) checkOperations(spec string) {
 	p.t.Helper()
 	doc, err := openapi3.NewLoader().LoadFromData([]byte(spec))
 	if err != nil {
 		p.t.Fatal(err)
 	}
+	// Each operation has two examples: the request body and the response.
 	examples := eval[map[string][2]string](p, `(() => {
 		const examples = {};
 		for (const operation of operations) {

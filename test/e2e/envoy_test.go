@@ -102,7 +102,8 @@ func (c *extAuthz) authorize(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// check sends auth the request with the path prefix and the allowed headers, and without its body.
+// check forwards the request to auth, with the path prefix added and only the allowed headers, and
+// without the body.
 func (c *extAuthz) check(r *http.Request) (*http.Response, error) {
 	request, err := http.NewRequest(r.Method, c.Service.Server.URI, nil)
 	if err != nil {

@@ -14,8 +14,9 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// firstRequests are the operations that a new client developer tries first, in a working order. Each
-// has the demo user who may call it, and a text that a useful response contains.
+// firstRequests are the operations that a new client developer tries first, in an order in which
+// they succeed. Each has the demo user who is allowed to call it ("" for no credentials), and a
+// text that the response must contain.
 var firstRequests = []struct{ user, operation, want string }{
 	{"", "auth_signUp", ""},
 	{"", "auth_logIn", "access_token"},
@@ -55,8 +56,9 @@ var firstRequests = []struct{ user, operation, want string }{
 	{"minji", "desk_report", "question"},
 }
 
-// cannotSucceed lists the operations that fail as prefilled, by what they need. The test does not
-// send them, nor a form in which a required field, such as an ID or a file, starts empty.
+// cannotSucceed lists the operations whose prefilled requests fail, grouped by what they lack. The
+// test does not send them. It also skips each form in which a required field, such as an ID or a
+// file, starts empty.
 var cannotSucceed = map[string][]string{
 	"a code or token from an earlier step": {
 		"auth_resetPassword", "auth_logInByCode", "auth_addIdentity", "auth_acceptInvitation",
@@ -72,7 +74,8 @@ var cannotSucceed = map[string][]string{
 	"a service without sample data":     {"geo_demo", "search_demo"},
 }
 
-// lastRequests are the operations that remove what other examples need, in a working order.
+// lastRequests are the operations that remove data that other examples need, in an order in which
+// they succeed.
 var lastRequests = []struct{ user, operation string }{
 	{"admin", "search_setRegions"},
 	{"admin", "logs_dropTopic"},
@@ -89,10 +92,11 @@ var lastRequests = []struct{ user, operation string }{
 }
 
 // TestExamplesSucceed sends every request that /docs prefills to a gateway that has only its demo
-// data. Unless a list above names the user, it is minji, or admin if minji lacks a scope.
+// data. Unless a list above names the user, the test sends the request as minji, or as admin if
+// minji lacks a scope.
 func TestExamplesSucceed(t *testing.T) {
 	t.Parallel()
-	sys := startSystem(t, "DATA_DIR="+t.TempDir(), "PLAY_MONEY=true") // go run . has play money
+	sys := startSystem(t, "DATA_DIR="+t.TempDir(), "PLAY_MONEY=true") // "go run ." also enables play money
 	requests := listPrefilled(newTab(t, newBrowser(t), "reader", sys.base+"/docs"))
 	takeRequest := func(id string) prefilledRequest {
 		i := slices.IndexFunc(requests, func(r prefilledRequest) bool { return r.ID == id })
@@ -170,7 +174,8 @@ func listPrefilled(p *tab) []prefilledRequest {
 	})()`)
 }
 
-// An exampleResponse has its body in text, unless it is a stream.
+// An exampleResponse is the response to a prefilledRequest. Its field text is the body, or "" for a
+// stream.
 type exampleResponse struct {
 	*http.Response
 	request prefilledRequest

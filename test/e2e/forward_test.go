@@ -71,7 +71,7 @@ var mutants = []struct{ proxy, old, new string }{
 	{"nginx", "proxy_set_header Authorization", "#"},
 	{"Caddy", "request_header @token", "#"},
 	{"Caddy", "request_header Cookie", "#"},
-	{"Caddy", "route {", "handle {"}, // which sorts the directives
+	{"Caddy", "route {", "handle {"}, // unlike route, handle reorders the directives
 	{"Caddy", "copy_headers X-Auth-Request-User", "copy_headers"},
 	{"Traefik", ", Authorization]", "]"},
 	{"Traefik", "X-Auth-Request-Preferred-Username,", ""},
@@ -95,9 +95,11 @@ type scenario struct {
 
 	// revoke, if set, revokes the request's credential after it has been used successfully.
 	revoke func()
-	// forgesIdentity says that the request has an identity header that auth's response does not overwrite.
+	// forgesIdentity is true if the request has an identity header that auth's response does not
+	// overwrite.
 	forgesIdentity bool
-	// malformed says that a proxy may reject the request itself, so any 4xx status is correct.
+	// malformed is true if a proxy is allowed to reject the request itself, so that any 4xx status
+	// is correct.
 	malformed bool
 }
 
@@ -122,8 +124,9 @@ type visit struct {
 
 const upstreamToken = "an upstream token for the user"
 
-// expectedOutcome returns the expected outcome of a scenario behind a proxy. Where several outcomes are
-// correct, it selects by got. docs/auth-proxies.md lists the cases under "Differences from the gateway".
+// expectedOutcome returns the expected outcome of a scenario behind a proxy. Where several outcomes
+// are correct, it returns the one that fits the actual outcome, got. docs/auth-proxies.md lists the
+// cases under "Differences from the gateway".
 func expectedOutcome(proxy string, s scenario, got outcome) outcome {
 	want := s.want
 	if s.malformed && got.App == nil && got.Status/100 == 4 {
@@ -139,7 +142,7 @@ func expectedOutcome(proxy string, s scenario, got outcome) outcome {
 		want.App = &app
 	}
 	switch {
-	case s.forgesIdentity && got.App == nil: // auth cannot remove the header, but a proxy may have
+	case s.forgesIdentity && got.App == nil: // auth rejects the header unless the proxy has removed it
 		want = rejected(400, "request-invalid")
 	case s.host == otherHost: // only the gateway has a login page on every host
 		want = errorPage(403, "login-misconfigured")
@@ -249,7 +252,7 @@ func (d *deployment) credentialScenarios(t *testing.T) []scenario {
 func (d *deployment) revocationScenarios(t *testing.T) []scenario {
 	const disabled = "/auth/users/leaver/disabled"
 	admin := d.client(t).Bearer(d.logIn(t, "admin").Access)
-	admin.Delete(disabled).Want(204) // after the previous proxy's run
+	admin.Delete(disabled).Want(204) // enable the user, whom the previous proxy's run disabled
 	login, cookie := d.logIn(t, "minji"), d.cookie(t, "minji")
 	logOut := func(header string) func() {
 		name, value, _ := strings.Cut(header, ": ")
@@ -273,7 +276,8 @@ var forgedHeaders = []string{
 	"X-Forwarded-Proto: https", "X-Forwarded-For: 10.0.0.1", "X-Envoy-External-Address: 10.0.0.1",
 }
 
-// identityHeaders has a name from each family that apps trust, and other spellings.
+// identityHeaders has one name from each family of headers that apps trust to identify a user, and
+// some alternative spellings.
 var identityHeaders = strings.Fields(`X_Auth_Request_User X-Auth_Request-User x_auth-request_groups
 	X.Auth.Request.User X_Auth_Request_Preferred_Username X-Auth-Request-Access-Token
 	X-Auth-Request-Authorization X-Auth-Request-Cookie X-User X_User X-User-Id X-Email X-Groups X-Roles
