@@ -126,7 +126,7 @@ func logInToApache(t *testing.T, auth *authProcess, appURL, login, password stri
 		c.HTTP.Jar = jar
 		return c
 	}
-	v := apacheVisitor{newClient(auth.issuer), newClient(appURL).With("Accept", "text/html")}
+	v := apacheVisitor{auth: newClient(auth.issuer), app: newClient(appURL).With("Accept", "text/html")}
 	refreshToken := auth.logIn(t, login, password).Refresh
 	v.auth.Post("/session", map[string]string{"refresh_token": refreshToken}).Want(204)
 

@@ -20,8 +20,8 @@ func TestAppAndOtherSites(t *testing.T) {
 	browser := newBrowser(t)
 	shop := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {
-			http.Redirect(w, r, "/thanks?"+r.FormValue("order")+","+
-				r.Header.Get("X-Auth-Request-User"), http.StatusSeeOther)
+			target := "/thanks?" + r.FormValue("order") + "," + r.Header.Get("X-Auth-Request-User")
+			http.Redirect(w, r, target, http.StatusSeeOther)
 			return
 		}
 		w.Header().Set("Content-Type", "text/html")
@@ -29,10 +29,11 @@ func TestAppAndOtherSites(t *testing.T) {
 	}))
 	t.Cleanup(shop.Close)
 	routes := filepath.Join(t.TempDir(), "routes.json")
-	if err := os.WriteFile(routes, []byte(`{"routes": {
-		"shop": {"upstream": "`+shop.URL+`", "host": "shop.localhost", "auth": "required"},
-		"paid": {"upstream": "`+shop.URL+
-		`", "host": "shop.localhost", "path": "/paid/", "keep_prefix": true}}}`), 0o600); err != nil {
+	config := fmt.Sprintf(`{"routes": {
+		"shop": {"upstream": %[1]q, "host": "shop.localhost", "auth": "required"},
+		"paid": {"upstream": %[1]q, "host": "shop.localhost", "path": "/paid/", "keep_prefix": true}}}`,
+		shop.URL)
+	if err := os.WriteFile(routes, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	sys := startSystem(t, "chat", "ROUTES="+routes)
@@ -67,6 +68,7 @@ func TestAppAndOtherSites(t *testing.T) {
 	problems := p.takeProblems() // The browser logs why it blocked the request.
 	if got != "200 200 blocked" || len(problems) != 1 ||
 		!strings.Contains(problems[0], "Access-Control-Allow-Credentials") {
-		t.Errorf("a page on localhost got %s with the console errors %q, want two successes and one CORS error", got, problems)
+		t.Errorf("a page on localhost got %s with the console errors %q, "+
+			"want two successes and one CORS error", got, problems)
 	}
 }

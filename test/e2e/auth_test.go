@@ -90,7 +90,7 @@ func (p *tab) checkDeviceNames() {
 		iPhone  = "Mozilla/5.0 (iPhone; CPU iPhone OS 18_6 like Mac OS X)" + webKit
 		windows = "Mozilla/5.0 (Windows NT 10.0; Win64; x64)" + webKit
 	)
-	for _, c := range [][2]string{
+	for _, c := range []struct{ userAgent, want string }{
 		{android + "Chrome/143.0.0.0 Mobile Safari/537.36", "Chrome on Android"},
 		{android + "SamsungBrowser/28.0 Chrome/130.0.0.0 Mobile Safari/537.36", "Samsung Internet on Android"},
 		{iPhone + "Version/18.6 Mobile/15E148 Safari/604.1", "Safari on iPhone"},
@@ -101,8 +101,8 @@ func (p *tab) checkDeviceNames() {
 		{"Backup on Linux", "Backup on Linux"},
 		{"", "Unknown device"},
 	} {
-		if got := eval[string](p, "deviceName("+quoted(c[0])+")"); got != c[1] {
-			p.t.Errorf("deviceName(%q) = %q, want %q", c[0], got, c[1])
+		if got := eval[string](p, "deviceName("+quoted(c.userAgent)+")"); got != c.want {
+			p.t.Errorf("deviceName(%q) = %q, want %q", c.userAgent, got, c.want)
 		}
 	}
 }
@@ -223,9 +223,9 @@ func inviteGuest(t *testing.T, browser context.Context, root *tab, base string) 
 	guest.waitFor("the account", "$('profile-login').value === 'guest'")
 
 	guest.fill("deletion-password", "nine loud magpies sing")
+	// Without other services, the dialog has no warnings and mentions only the logout.
 	guest.waitFor("the confirmation",
 		"$('confirm-dialog').open && !$('confirm-dialog-warnings').checkVisibility() && "+
-			// There are no other services.
 			"$('confirm-dialog-text').textContent.startsWith('You will be logged out')")
 	guest.screenshot("confirmation")
 	guest.press("confirm-dialog-yes")

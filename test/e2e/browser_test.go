@@ -51,11 +51,12 @@ func launchBrowser(t *testing.T, options ...chromedp.ExecAllocatorOption) (conte
 		reportMissing(t, "Chromium", "chromium-headless-shell")
 	}
 	options = append(options, chromedp.ExecPath(program)) // chromedp makes a new user data directory
-	for _, name := range []string{"headless", "no-sandbox", "disable-gpu", "disable-quic", "no-first-run",
-		"disable-background-networking", "disable-component-update", "disable-sync", "mute-audio",
-		"hide-scrollbars",
-		"disable-dev-shm-usage", "disable-backgrounding-occluded-windows",
-		"disable-background-timer-throttling", "disable-renderer-backgrounding"} {
+	for _, name := range []string{
+		"headless", "no-sandbox", "disable-gpu", "disable-quic", "no-first-run", "mute-audio",
+		"disable-background-networking", "disable-component-update", "disable-sync",
+		"hide-scrollbars", "disable-dev-shm-usage", "disable-backgrounding-occluded-windows",
+		"disable-background-timer-throttling", "disable-renderer-backgrounding",
+	} {
 		options = append(options, chromedp.Flag(name, true))
 	}
 	ctx, stopProcess := chromedp.NewExecAllocator(context.Background(), options...)
@@ -333,8 +334,8 @@ func (p *tab) openRoom(title string) {
 
 // roomJS returns a JavaScript expression for the link to a room in the list.
 func roomJS(title string) string {
-	return fmt.Sprintf(
-		`[...document.querySelectorAll('#room-list .rooms a')].find((a) => a.querySelector('.room-name').firstChild.textContent === %s)`, quoted(title))
+	return "[...document.querySelectorAll('#room-list .rooms a')]" +
+		".find((a) => a.querySelector('.room-name').firstChild.textContent === " + quoted(title) + ")"
 }
 
 // waitForBadge waits until the list shows this unread count for a room. An empty count means no

@@ -151,7 +151,10 @@ func TestChatPageSurvivesNodeRestart(t *testing.T) {
 	for _, shutdown := range []struct {
 		name string
 		stop func(*servetest.Process, testing.TB)
-	}{{"stopped", (*servetest.Process).End}, {"killed", func(p *servetest.Process, _ testing.TB) { p.Kill() }}} {
+	}{
+		{"stopped", (*servetest.Process).End},
+		{"killed", func(p *servetest.Process, _ testing.TB) { p.Kill() }},
+	} {
 		t.Run(shutdown.name, func(t *testing.T) {
 			t.Parallel()
 			c, minji, junho := startDirectChat(t)
@@ -395,8 +398,8 @@ func TestScrollingLoadsOlderMessages(t *testing.T) {
 func TestChatPageOnNarrowScreen(t *testing.T) {
 	t.Parallel()
 	_, minji, junho := startDirectChat(t)
-	minji.sendMessage(
-		"averyveryveryveryveryveryveryveryveryverylongwordthatdoesnotfitonatelephoneatall https://example.com/" + strings.Repeat("a", 80))
+	const longWord = "averyveryveryveryveryveryveryveryveryverylongwordthatdoesnotfitonatelephoneatall"
+	minji.sendMessage(longWord + " https://example.com/" + strings.Repeat("a", 80))
 	minji.sendMessage("자전거 아직 있나요? I can come by at six.")
 	for _, p := range []*tab{minji, junho} {
 		p.do(chromedp.EmulateViewport(360, 740))
@@ -419,16 +422,23 @@ func TestEventParser(t *testing.T) {
 	browser := newBrowser(t)
 	c := startCluster(t)
 	p := newTab(t, browser, "minji", c.url("n1"))
-	// Two lines of data.
-	const stream = ": comment\nretry: 1500\n\nid: 1\nevent: message\ndata: {\"a\":\ndata:1}\n\n" +
-		// All line endings, and a field without a colon.
-		"data: crlf\r\nid\r\n\r\n" + "data: cr\rdata\rid: 2\r\r" +
+	const stream = ": comment\nretry: 1500\n\n" +
+		"id: 1\nevent: message\ndata: {\"a\":\ndata:1}\n\n" + // two lines of data
+		"data: crlf\r\nid\r\n\r\n" + // CRLF line endings, and a field without a colon
+		"data: cr\rdata\rid: 2\r\r" + // CR line endings
 		"id: 3\n\n" + // a position without an event
 		"id: 4\x00\ndata:  two spaces: and a colon\nretry: soon\nunknown: field\n\n" +
 		"event: empty\n\n" + "data: 동네\n\n" + "data: unfinished"
-	want := []string{"retry 1500", "at ", "at 1", `message {"a":` + "\n1}", "at ", "message crlf",
-		"at 2", "message cr\n", "at 3",
-		"at 3", "message  two spaces: and a colon", "at 3", "at 3", "message 동네"}
+	// Each element is one callback: "retry MILLISECONDS", "at POSITION" or "TYPE DATA".
+	want := []string{
+		"retry 1500", "at ",
+		"at 1", `message {"a":` + "\n1}",
+		"at ", "message crlf",
+		"at 2", "message cr\n",
+		"at 3",
+		"at 3", "message  two spaces: and a colon",
+		"at 3", "at 3", "message 동네",
+	}
 	results := eval[[][]string](p, `(async () => {
 		const { eventParser } = await import('./client.js');
 		const stream = `+quoted(stream)+`;
@@ -576,8 +586,8 @@ func TestRoomAboutItem(t *testing.T) {
 	junho.waitForMessages("아직 있나요?", "빨간 자전거가 예약되었어요")
 	junho.sendMessage("내일 봐요")
 	minji.waitForMessages("아직 있나요?", "빨간 자전거가 예약되었어요", "내일 봐요")
-	if note := eval[string](minji, "document.querySelector('.note').innerText"); strings.Contains(note,
-		"pay") || strings.Contains(note, "Reply") {
+	note := eval[string](minji, "document.querySelector('.note').innerText")
+	if strings.Contains(note, "pay") || strings.Contains(note, "Reply") {
 		t.Errorf("the system message is shown as %q, want no sender and no Reply button", note)
 	}
 	minji.checkContrast()
@@ -609,8 +619,8 @@ func TestRoomSettingsSyncAcrossDevices(t *testing.T) {
 				"rooms.size === 0 && currentRoomId === '' && !$('room-info').open")
 		}
 		if i == 0 { // a late event about the hidden room must not bring it back
-			if eval[bool](other,
-				"Promise.all([...lastEventOf.keys()].map(refreshRoom)).then(() => rooms.size > 0)") {
+			const refreshJS = "Promise.all([...lastEventOf.keys()].map(refreshRoom)).then(() => rooms.size > 0)"
+			if eval[bool](other, refreshJS) {
 				t.Error("a refresh listed the hidden room")
 			}
 		}
@@ -650,8 +660,8 @@ func TestWebPush(t *testing.T) {
 	minji.waitFor("the subscription",
 		"chat.pushId && $('push').checked && !$('push').disabled && subscribed.userVisibleOnly && subscribed.applicationServerKey")
 	minji.checkContrast()
-	if scope := eval[string](minji,
-		"navigator.serviceWorker.ready.then((worker) => worker.scope)"); scope != c.url("n1") {
+	scope := eval[string](minji, "navigator.serviceWorker.ready.then((worker) => worker.scope)")
+	if scope != c.url("n1") {
 		t.Errorf("the worker's scope is %s, want the page's directory %s", scope, c.url("n1"))
 	}
 	// Delete the subscription on the server, as chat does when the push service reports that it is
@@ -760,8 +770,8 @@ func TestPageChecksDetectProblems(t *testing.T) {
 	eval[bool](minji, "document.body.append(make('script', { textContent: 'hacked = 1' })), true")
 	minji.sendMessage("<b>no element</b>")
 	minji.waitForMessages("<b>no element</b>")
-	if problems := strings.Join(minji.takeProblems(), "\n"); !strings.Contains(problems,
-		"thrown on purpose") || !strings.Contains(problems, "Content Security Policy") {
+	problems := strings.Join(minji.takeProblems(), "\n")
+	if !strings.Contains(problems, "thrown on purpose") || !strings.Contains(problems, "Content Security Policy") {
 		t.Errorf("the recorded problems are %q, want the exception and the policy violation", problems)
 	}
 	if eval[bool](minji, "typeof hacked !== 'undefined'") {

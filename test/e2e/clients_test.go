@@ -44,7 +44,7 @@ func TestSpecsLintAndGenerateClients(t *testing.T) {
 	write(".spectral.yaml", []byte("extends: [\"spectral:oas\"]\n"))
 	// The overlay makes the generated Go clients appear as packages of this module.
 	overlay := map[string]string{}
-	buildArgs := []string{"build"}
+	var clientPackages []string
 	var specPaths []string
 	var group sync.WaitGroup // Each of these programs uses only one CPU.
 	for name, data := range documents {
@@ -56,7 +56,7 @@ func TestSpecsLintAndGenerateClients(t *testing.T) {
 			run(".", generator, "-generate", "types,client", "-package", "client", "-o", client, document)
 		})
 		overlay[filepath.Join(workingDir(t), "clients", name, "client.go")] = client
-		buildArgs = append(buildArgs, "./clients/"+name)
+		clientPackages = append(clientPackages, "./clients/"+name)
 	}
 	group.Go(func() {
 		run(tools, tool("redocly"),
@@ -72,8 +72,8 @@ func TestSpecsLintAndGenerateClients(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	run(".", "go", append([]string{buildArgs[0], "-overlay", write("overlay.json", overlayJSON)},
-		buildArgs[1:]...)...)
+	overlayPath := write("overlay.json", overlayJSON)
+	run(".", "go", append([]string{"build", "-overlay", overlayPath}, clientPackages...)...)
 }
 
 func workingDir(t *testing.T) string {

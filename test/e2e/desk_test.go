@@ -114,8 +114,8 @@ func removeReportedListing(sys *fullSystem, reporter, operator *tab) {
 	operator.pressText("Remove the listing")
 	operator.waitFor("the confirmation of the removal",
 		"document.getElementById('notice').textContent.includes('done')")
-	if status := eval[int64](reporter,
-		"fetch('/market/listings/"+listing+"').then((response) => response.status)"); status != 404 {
+	status := eval[int64](reporter, "fetch('/market/listings/"+listing+"').then((response) => response.status)")
+	if status != 404 {
 		reporter.t.Errorf("GET of the removed listing = %d, want 404", status)
 	}
 }

@@ -201,7 +201,7 @@ func (r prefilledRequest) send(t *testing.T, token string) exampleResponse {
 		body, err = io.ReadAll(response.Body)
 		testcheck.NoError(t, err)
 	}
-	return exampleResponse{response, r, string(body)}
+	return exampleResponse{Response: response, request: r, text: string(body)}
 }
 
 // check fails the test unless the request succeeded and the body contains want.

@@ -28,7 +28,7 @@ func newSpecClient(t *testing.T, base string) *specClient {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &specClient{t, base, c, map[string]int{}}
+	return &specClient{t: t, base: base, spec: c, seen: map[string]int{}}
 }
 
 // request sends a request, and checks the response's status and its conformance to the spec. It
@@ -162,9 +162,8 @@ func (v *specClient) checkPublicRoutes(sys *fullSystem) {
 	header, _ := v.request(http.StatusSeeOther, "POST", "/login", fields.Encode(), form)
 	if to := header.Get("Location"); to != "/login?next=%2Fchat%2F&refused=credentials-wrong" ||
 		len(header["Set-Cookie"]) > 0 {
-		v.t.Errorf(
-			"a wrong password redirects to %q with the cookies %q, want the login page and no cookies",
-			to, header["Set-Cookie"])
+		v.t.Errorf("a wrong password redirects to %q with the cookies %q, "+
+			"want the login page and no cookies", to, header["Set-Cookie"])
 	}
 	fields.Set("password", sys.passwords["minji"])
 	header, _ = v.request(http.StatusSeeOther, "POST", "/login", fields.Encode(), form)
@@ -208,8 +207,9 @@ func (v *specClient) checkServiceRoutes(minji string) {
 	}
 	// These are HTML pages, which the spec omits.
 	for _, path := range []string{"/chat/", "/pay/", "/auth/"} {
-		if e := v.exchange("GET", path, "", nil); e.Response.Status != http.StatusOK ||
-			!strings.HasPrefix(e.Response.Header.Get("Content-Type"), "text/html") {
+		e := v.exchange("GET", path, "", nil)
+		isHTML := strings.HasPrefix(e.Response.Header.Get("Content-Type"), "text/html")
+		if e.Response.Status != http.StatusOK || !isHTML {
 			v.t.Errorf("GET %s = %d with the type %s, want 200 and HTML",
 				path, e.Response.Status, e.Response.Header.Get("Content-Type"))
 		}
