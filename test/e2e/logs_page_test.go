@@ -241,9 +241,9 @@ func TestLogsPageScrollsAndZooms(t *testing.T) {
 	eval[bool](p, "scrollTo(0, 0), true")
 	box := eval[[]float64](p,
 		"(({ x, y, width, height }) => [x, y, width, height])($('histogram').getBoundingClientRect())")
-	mouse := func(kind input.DispatchMouseEventType, part float64) {
+	mouse := func(kind input.DispatchMouseEventType, fraction float64) {
 		devTools(p, input.DispatchMouseEvent, input.DispatchMouseEventParams{
-			Type: kind, X: box[0] + box[2]*part, Y: box[1] + box[3]/2, Button: input.MouseButtonLeft, ClickCount: 1,
+			Type: kind, X: box[0] + box[2]*fraction, Y: box[1] + box[3]/2, Button: input.MouseButtonLeft, ClickCount: 1,
 		})
 	}
 	mouse(input.DispatchMouseEventTypeMousePressed, .9)

@@ -117,14 +117,14 @@ func TestDocumentedRsyslogConfig(t *testing.T) {
 		t.Fatal(err)
 	}
 	const firstLine, port = `module(load="omelasticsearch")`, `serverport="8086"`
-	_, file, _ := strings.Cut(string(docs), "```\n"+firstLine)
-	file, _, _ = strings.Cut(file, "```")
-	if !strings.Contains(file, port) {
+	_, documented, _ := strings.Cut(string(docs), "```\n"+firstLine)
+	documented, _, _ = strings.Cut(documented, "```")
+	if !strings.Contains(documented, port) {
 		t.Fatalf("docs/logs-clients.md has no rsyslog configuration with %s", port)
 	}
 	front, dir := newRelay(t), t.TempDir() // The relay has no target yet.
 	_, relayPort, _ := strings.Cut(front.listener.Addr().String(), ":")
-	conf := fmt.Sprintf(machineConf, dir, firstLine+strings.Replace(file, port, `serverport="`+relayPort+`"`, 1))
+	conf := fmt.Sprintf(machineConf, dir, firstLine+strings.Replace(documented, port, `serverport="`+relayPort+`"`, 1))
 	const lines = 12_000 // more than queue.size
 	var text strings.Builder
 	for n := range lines {

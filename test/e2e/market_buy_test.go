@@ -16,7 +16,7 @@ func (m *marketTest) findAndChat(id string) {
 	p.setField("#search input", "자전겨")
 	p.waitFor("the listing's card", cardJS(bicycle))
 	eval[bool](p, cardJS(bicycle)+".click(), true")
-	p.shownListing(bicycle)
+	p.waitForListing(bicycle)
 	eval[bool](p, "document.querySelector('.about p a').click(), true")
 	p.waitForTextIn("h1", "Listings by")
 	eval[bool](p, cardJS(bicycle)+".click(), true")

@@ -37,8 +37,8 @@ func (p *tab) openMap() [2]int {
 	return eval[[2]int](p, pointJS)
 }
 
-// shownListing waits for the screen of the listing with a title, and returns its ID.
-func (p *tab) shownListing(title string) string {
+// waitForListing waits for the screen of the listing with a title, and returns its ID.
+func (p *tab) waitForListing(title string) string {
 	p.t.Helper()
 	p.waitForTextIn(".listing h1", title)
 	return eval[string](p, "currentRoute().id")
@@ -77,7 +77,7 @@ func (m *marketTest) postListing() string {
 	p.openMap()
 	p.checkAccessibility(m.axe, "sell")
 	p.pressControl("Post listing")
-	id := p.shownListing(bicycle)
+	id := p.waitForListing(bicycle)
 	p.wantStored(id, "[l.price, l.text, l.photos.length]", fmt.Sprint("7000,A blue bicycle,", photos))
 	if photos > 0 {
 		eval[bool](p, "document.querySelector('.thumbnails').lastChild.click(), true")
@@ -103,7 +103,7 @@ func (m *marketTest) moveListing(id string) {
 	west := fmt.Sprintf("%d,%d", tapped[0], tapped[1]-1)
 	p.waitFor("a point one step to the west", "String("+pointJS+") === "+quoted(west))
 	p.pressControl("Save")
-	p.shownListing(bicycle)
+	p.waitForListing(bicycle)
 	p.wantStored(id, "[l.lat, l.lon].map((n) => Math.round(n * 1000))", west)
 }
 
@@ -126,7 +126,7 @@ func (m *marketTest) checkLostResponse() {
 	p.waitForTextIn(".note", "may be posted already")
 	p.setField("[name=price]", "50000")
 	p.pressControl("Post listing")
-	p.shownListing("Lamp of the lost response")
+	p.waitForListing("Lamp of the lost response")
 	prices := eval[string](p, `api('GET', 'listings?mine').then(({ items }) =>
 		String(items.filter((l) => l.title.includes('lost response')).map((l) => l.price)))`)
 	if prices != "50000" {
@@ -147,7 +147,7 @@ func (m *marketTest) checkStaleTab() {
 	p.setField("[name=title]", "Desk lamp")
 	p.editElsewhere(id, "{ price: 8000, status: 'on_sale' }")
 	p.pressControl("Save")
-	p.shownListing("Desk lamp")
+	p.waitForListing("Desk lamp")
 	p.wantStored(id, "[l.price, l.status]", "8000,on_sale")
 
 	p.pressControl("Edit")

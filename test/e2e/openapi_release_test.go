@@ -18,8 +18,8 @@ import (
 // lastRelease is the commit from whose specs clients may have been generated.
 const lastRelease = "99e0cae3"
 
-// exceptions are the edits that the specs of lastRelease need to describe today's responses.
-var exceptions = map[string]struct{ old, new string }{
+// releasedSpecEdits are the edits that the specs of lastRelease need to describe today's responses.
+var releasedSpecEdits = map[string]struct{ old, new string }{
 	// The release already returned "literal" from /fields, and never the other three kinds.
 	"logs": {`[string, number, bool, "null", empty]`, `[string, number, literal]`},
 	// Only a token exchange with the parameter audience gets this error. The release ignored it.
@@ -56,7 +56,7 @@ func readReleasedSpec(t *testing.T, dir string) releasedSpec {
 	if err != nil {
 		t.Skipf("this checkout lacks the commit %s; use a clone with the full history", lastRelease)
 	}
-	edit := exceptions[dir]
+	edit := releasedSpecEdits[dir]
 	spec, err := openapi.Parse([]byte(strings.Replace(string(text), edit.old, edit.new, 1)))
 	testcheck.NoError(t, err)
 	allowNewFields(spec.Root)
@@ -81,7 +81,7 @@ func (s releasedSpec) has(e servetest.Exchange) bool {
 // A client of the last release can read today's responses, provided that it ignores new fields.
 func TestResponsesMatchLastRelease(t *testing.T) {
 	t.Parallel()
-	recordings := exchanges(t)
+	recordings := exchangesDir(t)
 	for _, dir := range append(serviceNames(t), exampleDirs...) {
 		t.Run(dir, func(t *testing.T) {
 			spec := readReleasedSpec(t, dir)

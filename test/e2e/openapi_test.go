@@ -163,7 +163,7 @@ const maxSimilarExchanges = 100
 // against their specs.
 func TestRecordedExchangesMatchSpecs(t *testing.T) {
 	t.Parallel() // Most other parallel tests are idle.
-	dir := exchanges(t)
+	dir := exchangesDir(t)
 	for _, name := range serviceNames(t) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -230,17 +230,17 @@ func newExcessFilter() func(e servetest.Exchange) bool {
 // exampleDirs are the directories of the examples whose tests record exchanges.
 var exampleDirs = []string{"examples/desk", "examples/market", "examples/photos"}
 
-// recording guards the directory that exchanges fills, which all tests share.
-var recording sync.Mutex
+// exchangesMu guards the directory that exchanges fills, which all tests share.
+var exchangesMu sync.Mutex
 
-// exchanges returns the directory of recorded exchanges. It runs the services' tests if needed.
-func exchanges(t *testing.T) string {
+// exchangesDir returns the directory of recorded exchanges. It runs the services' tests if needed.
+func exchangesDir(t *testing.T) string {
 	t.Helper()
 	if dir := os.Getenv("DONGNE_EXCHANGES"); dir != "" {
 		return dir
 	}
-	recording.Lock()
-	defer recording.Unlock()
+	exchangesMu.Lock()
+	defer exchangesMu.Unlock()
 	dir := filepath.Join(shared.dir, "exchanges")
 	if err := os.Mkdir(dir, 0o755); errors.Is(err, fs.ErrExist) {
 		return dir
