@@ -36,7 +36,8 @@ func startSystem(t *testing.T, env ...string) *fullSystem {
 	return startSystemWith(t, func(string) {}, env...)
 }
 
-// startSystemWith is like startSystem, but calls startMore once the gateway listens.
+// startSystemWith is like startSystem, but calls startMore as soon as the gateway listens, so that
+// the test can start services that need the gateway's URL.
 func startSystemWith(t *testing.T, startMore func(base string), env ...string) *fullSystem {
 	t.Helper()
 	sys := &fullSystem{
@@ -69,7 +70,7 @@ func (sys *fullSystem) visit(t *testing.T, browser context.Context, login, path 
 	return p
 }
 
-// routeJS finds a route on the gateway's page.
+// routeJS returns a JavaScript expression for a route's panel on the gateway's page.
 func routeJS(name string) string {
 	return fmt.Sprintf(
 		"[...document.querySelectorAll('#routes li')].find((l) => l.querySelector('h2').textContent === %s)", quoted(name))

@@ -99,7 +99,8 @@ func (w *topology) neighbors() map[string]map[string]bool {
 	return all
 }
 
-// eachArc calls f for each arc index in nested lists. In TopoJSON, ^i means arc i reversed.
+// eachArc calls f for each arc index in nested lists. In TopoJSON, a negative index means the
+// reversed arc whose index is its bitwise complement.
 func eachArc(arcs any, f func(arc int)) {
 	switch arcs := arcs.(type) {
 	case []any:
@@ -154,7 +155,8 @@ func TestWorld(t *testing.T) {
 		}
 	}
 	t.Logf("%d regions, %d pairs of neighbors", len(got), pairs/2)
-	// These tiles have coasts that rounding folds over, and countries that clipping divides.
+	// These tiles are likely to have invalid polygons: rounding the coordinates makes coastlines
+	// cross themselves, and clipping splits countries into pieces.
 	for _, tile := range []string{"0/0/0", "1/0/0", "2/2/1", "3/6/3", "4/8/4"} {
 		const query = "SELECT count(*) > 0 AS drawn, min(ST_IsValid(geometry)) AS valid FROM neighbourhood"
 		out := runOgrinfo(t, "-oo", "CLIP=NO", "-dialect", "SQLite", "-sql", query,
@@ -163,6 +165,7 @@ func TestWorld(t *testing.T) {
 			t.Errorf("tile %s: want only valid polygons:\n%s", tile, out)
 		}
 	}
+	// Each key is a longitude and a latitude. An empty name means that the point is in no country.
 	for place, want := range map[[2]float64]string{
 		{126.978, 37.567}: "South Korea", {125.75, 39.03}: "North Korea", {2.35, 48.86}: "France",
 		{-52.6, 4}: "France", {27.6, -29.5}: "Lesotho",

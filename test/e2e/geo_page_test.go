@@ -142,7 +142,8 @@ func TestGeoPageSelectsAndSearchesRegions(t *testing.T) {
 	eval[bool](p, "history.back(), true")
 	p.waitFor("the first region again", headingJS+" === "+quoted(name))
 
-	// If the name were typed slowly, the suggestions for its first letter could appear first.
+	// Insert the whole name at once. If it were typed slowly, the suggestions for its first letter
+	// could appear first.
 	eval[bool](p, "$('query').focus(), document.execCommand('insertText', false, "+quoted(name)+")")
 	p.waitFor("the region among the suggestions",
 		"[...$('suggestions').querySelectorAll('button')].some((b) => b.firstChild.textContent === "+

@@ -24,7 +24,8 @@ func TestGeoPageShowsChangesWithoutActiveDataset(t *testing.T) {
 		t.Fatalf("after a click on Changes, the page shows the error %q, want none", got)
 	}
 
-	// A click on a finding in a report calls this. It must not throw, although there is no map.
+	// The page calls flyToLocation when the user clicks a finding in a dataset's report. It must
+	// not throw, although there is no map.
 	eval[bool](p, "flyToLocation({ lon: 127.5, lat: 36.5 }), true")
 	p.checkConsole()
 }

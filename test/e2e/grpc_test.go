@@ -115,6 +115,8 @@ func TestGRPC(t *testing.T) {
 	ctx := metadata.AppendToOutgoingContext(minji, "x-auth-request-user", "ana", "tenant-id", "7", "tenant_id", "8")
 	var trailer metadata.MD
 	reply, err := client.UnaryCall(ctx, &pb.SimpleRequest{}, grpc.Trailer(&trailer))
+	// The gateway replaces the forged user, removes the token, keeps tenant-id, and drops
+	// tenant_id.
 	if want := "[minji] [] [7] []"; err != nil || reply.Username != want {
 		t.Errorf("the app sees the metadata %v (%v), want %s", reply, err, want)
 	}

@@ -16,8 +16,9 @@ func (p *tab) logOut() {
 	p.waitFor("the login form", atLoginForm)
 }
 
-// logOutWhileNameLoads is like logOut, but the user's name arrives in the menu after the user has
-// aimed at the button and before the click. The name is too long for one line.
+// logOutWhileNameLoads is like logOut, but the menu receives the user's name after the user has
+// aimed at the logout button and before the click. The name is too long for one line, so it could
+// push the button away from the pointer.
 func (p *tab) logOutWhileNameLoads() {
 	p.t.Helper()
 	eval[bool](p, `{
@@ -118,7 +119,8 @@ func TestSiteHeader(t *testing.T) {
 	checkErrorTexts(t, junho)
 }
 
-// checkErrorTexts checks that errorText never shows the server's English in a Korean page.
+// checkErrorTexts checks that the page's function errorText never shows the server's English
+// message in a Korean page.
 func checkErrorTexts(t *testing.T, p *tab) {
 	p.setLanguage("ko-KR")
 	p.do(chromedp.Reload())

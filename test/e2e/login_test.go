@@ -116,7 +116,7 @@ func TestLogInWithoutPassword(t *testing.T) {
 	minji.fill("sent-code", <-codes)
 	minji.waitFor("the new address", hasMethods(2)+" && $('me').textContent === 'minji@example.com'")
 
-	// Earlier releases linked to a provider with this fragment.
+	// Earlier releases used the fragment #with=PROVIDER to start a login with a provider.
 	junho := newTab(t, browser, "junho", front.url()+"/?next=%2F#with=work")
 	junho.waitFor("the account", hasMethods(1)+
 		" && $('me').textContent.startsWith('Junho') && location.hash === ''")
@@ -214,7 +214,7 @@ func TestLogInOnAppHost(t *testing.T) {
 	})
 }
 
-// The login page explains each failure that would otherwise only show the form again.
+// The login page explains each failure. Otherwise the user would only see the login form again.
 func TestLoginPageExplainsFailures(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)

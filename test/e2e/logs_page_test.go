@@ -257,8 +257,8 @@ func TestLogsPageScrollsAndZooms(t *testing.T) {
 	p.waitFor("a wider time range", "chart.to - chart.from > 4 * hour")
 }
 
-// TestLogsPageLiveTail checks that new lines wait while a line is expanded, and that none are
-// silently lost during a pause or a restart of the service.
+// TestLogsPageLiveTail checks that the page holds back new lines while a line is expanded, and that
+// no line is silently lost during a pause or a restart of the service.
 func TestLogsPageLiveTail(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)

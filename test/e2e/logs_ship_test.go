@@ -22,9 +22,9 @@ import (
 	"dongne/logs/store"
 )
 
-// These tests run third-party log shippers against logs. All but one either give every line an ID
-// or resend a batch unchanged, so no line may be duplicated. None of them gives up, so no line may
-// be lost.
+// These tests run third-party log shippers against the logs service. All shippers but one either
+// give every line an ID or resend a batch unchanged, so no line must be duplicated. No shipper ever
+// stops retrying, so no line must be lost.
 
 const shippedLines = 4000
 
@@ -47,8 +47,8 @@ var shippers = map[string]func(t *testing.T, url, dir string) shipper{
 // response, they are stored twice.
 const shipperWithoutIDs = "winston-elasticsearch"
 
-// nodeShipper returns a function that starts a script from the shippers directory, which is
-// installed in dir.
+// nodeShipper returns a function that starts the named script. That function's argument dir is the
+// installed copy of the directory "shippers".
 func nodeShipper(name string, args ...string) func(t *testing.T, url, dir string) shipper {
 	return func(t *testing.T, url, dir string) shipper {
 		_, input, stop := launchNode(t, dir, append([]string{name, url}, args...)...)
@@ -99,7 +99,8 @@ func launchRsyslogd(t *testing.T, dir, conf string) (stop func()) {
 }
 
 // machineConf imitates Debian's rsyslog.conf, which includes the files in rsyslog.d before the rule
-// that writes the local syslog.
+// that writes the local syslog. Its arguments are a working directory and the included
+// configuration.
 const machineConf = `global(workDirectory="%[1]s")
 module(load="imfile")
 input(type="imfile" file="%[1]s/in.log" tag="till")
@@ -243,7 +244,7 @@ type flakyStore struct {
 	t     *testing.T
 	mu    sync.Mutex
 	calls int             // guarded by mu
-	seen  map[string]bool // keys and IDs; guarded by mu
+	seen  map[string]bool // the batch keys and line IDs that were stored; guarded by mu
 	lines []int           // the field n of each line; guarded by mu
 }
 

@@ -7,8 +7,8 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestStoreBeforeInit checks that a node may call the storage services before it replies to init.
-// This node writes the first version of its database then.
+// TestStoreBeforeInit checks that a node is allowed to call the storage services before it replies
+// to init. The example node does so to write the first version of its database.
 func TestStoreBeforeInit(t *testing.T) {
 	t.Parallel()
 	requireProgram(t, "python3", "python3")

@@ -351,7 +351,8 @@ func checkLogSearch(page *tab) {
 		`document.querySelectorAll('.log:not([hidden])').length === 3 && document.querySelector('.log pre').textContent.includes('heard <b> init')`)
 }
 
-// inDiagram wraps a JavaScript expression in which frame is the document of the diagram's iframe.
+// inDiagram wraps a JavaScript expression so that its variable "frame" is the document of the
+// diagram's iframe.
 func inDiagram(expression string) string {
 	return `((frame) => ` + expression + `)(document.querySelector('iframe[name=diagram]').contentDocument)`
 }

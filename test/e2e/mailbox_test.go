@@ -19,7 +19,7 @@ import (
 // A mailServer is an SMTP server that collects the text of each message by recipient.
 type mailServer struct {
 	t       *testing.T
-	setting string // makes auth use this server
+	setting string // the environment variable that makes auth use this server
 
 	mu     sync.Mutex
 	unread map[string][]string
@@ -38,8 +38,8 @@ func startMailServer(t *testing.T) *mailServer {
 	return m
 }
 
-// read waits for an unread message to an address that matches a pattern. It returns the pattern's
-// last group.
+// read waits until the recipient has an unread message that matches a pattern, and marks it as
+// read. It returns the text of the pattern's last capture group.
 func (m *mailServer) read(to, pattern string) (found string) {
 	m.t.Helper()
 	wanted := regexp.MustCompile(pattern)

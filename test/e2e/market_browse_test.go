@@ -77,8 +77,8 @@ func (m *marketTest) checkHistory() {
 	p.do(chromedp.EmulateViewport(390, 844))
 	p.pressControl("Show more")
 	p.waitFor("the second page", cardCountJS+" === 40")
-	// The timer that saves the position can fire between a navigation and its hashchange event.
-	// The calls of savePosition make that happen every time.
+	// The timer that saves the scroll position can fire between a navigation and its hashchange
+	// event. The script calls savePosition at those moments, so that the race occurs every time.
 	eval[bool](p, `((card) => {
 		card.scrollIntoView({ block: 'center' });
 		card.focus();
@@ -118,7 +118,8 @@ func (m *marketTest) checkHistory() {
 	}
 }
 
-// checkSearchFocus checks that a pause in typing on another screen does not move the focus.
+// checkSearchFocus types into the search box on a screen other than the home screen. The search
+// starts when the typing pauses, and must not take the focus out of the box.
 func (m *marketTest) checkSearchFocus() {
 	p := m.buyer
 	p.showScreen("mine")
@@ -128,7 +129,7 @@ func (m *marketTest) checkSearchFocus() {
 	p.waitFor("the focus in the search box", "document.activeElement.name === 'q'")
 }
 
-// checkRetry checks that the home screen returns by itself after the market was down.
+// checkRetry checks that the home screen reloads automatically after the market was down.
 func (m *marketTest) checkRetry() {
 	p := m.buyer
 	eval[bool](p, `globalThis.realFetch = fetch, fetch = async (path, options) =>

@@ -85,7 +85,8 @@ func (m *marketTest) cancelAndBuyAgain(id string) {
 	buyer.waitForTextIn(".note", "Your payment of ₩4,000 was refunded")
 	buyer.pressControl("Pay safely")
 	buyer.waitForTextIn("#confirm-dialog[open]", "Pay ₩3,500?")
-	seller.editElsewhere(id, "{ status: 'hidden' }") // a new version of the same item
+	// These two edits change the listing's version, but not its content.
+	seller.editElsewhere(id, "{ status: 'hidden' }")
 	seller.editElsewhere(id, "{ status: 'on_sale' }")
 	buyer.pressControl("Pay safely")
 	buyer.pressControl("Confirm receipt")
@@ -109,7 +110,9 @@ func (m *marketTest) cancelAndBuyAgain(id string) {
 	buyer.checkConsole("status of 409", "status of 412")
 }
 
-// reportHandover sells a copy of a listing to a buyer who stays silent, so an operator pays the seller.
+// reportHandover sells a new listing to a buyer who never confirms receipt. The seller reports the
+// handover, and an operator releases the money. The new listing has the location of the listing
+// with the ID original.
 func (m *marketTest) reportHandover(original string, operator *tab) {
 	seller, buyer := m.seller, m.buyer
 	origin := eval[string](seller, "location.origin")

@@ -18,8 +18,8 @@ type marketTest struct {
 	buyer  *tab // sora, who has just signed up and has no money
 }
 
-// TestMarketPage uses the market's page from the first start on. Its steps share one gateway, which
-// takes longer to start than any of them.
+// TestMarketPage uses the market's page on a gateway that starts for the first time. All steps
+// share that gateway, because starting it takes longer than any step.
 func TestMarketPage(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)
@@ -87,7 +87,7 @@ const (
 	offerFormJS = "document.querySelector('form.sheet')"
 )
 
-// cardJS finds a listing's card by its title.
+// cardJS returns a JavaScript expression for the card of the listing with the given title.
 func cardJS(title string) string {
 	const find = "[...document.querySelectorAll('.cards a')]" +
 		".find((a) => a.querySelector('strong').textContent === %s)"
@@ -139,7 +139,8 @@ func (p *tab) editElsewhere(id, changesJS string) {
 	eval[bool](p, fmt.Sprintf(edit, quoted(id), changesJS))
 }
 
-// wantStored checks an expression about the stored listing l.
+// wantStored fetches a listing, and checks the value of a JavaScript expression in which the
+// variable l is that listing.
 func (p *tab) wantStored(id, expression, want string) {
 	p.t.Helper()
 	script := fmt.Sprintf("getListing(%s).then((l) => String(%s))", quoted(id), expression)

@@ -37,7 +37,7 @@ func (p *tab) openMap() [2]int {
 	return eval[[2]int](p, pointJS)
 }
 
-// waitForListing waits for the screen of the listing with a title, and returns its ID.
+// waitForListing waits until the page shows the listing with the given title, and returns its ID.
 func (p *tab) waitForListing(title string) string {
 	p.t.Helper()
 	p.waitForTextIn(".listing h1", title)
@@ -134,7 +134,8 @@ func (m *marketTest) checkLostResponse() {
 	}
 }
 
-// checkStaleTab checks that changes from an outdated screen keep both sides' work.
+// checkStaleTab edits a listing on a screen that is out of date. Neither that edit nor the edit
+// from the other tab must be lost silently.
 func (m *marketTest) checkStaleTab() {
 	p := m.seller
 	id := eval[string](p, "currentRoute().id")

@@ -10,9 +10,9 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// TestTakeCreatesWorkingModule runs take, and adds a new service to the copy. The tests that
-// compile entire modules do not run in parallel, because they use every CPU and would make the
-// browser tests time out.
+// TestTakeCreatesWorkingModule copies the project with the command "take", and adds a new service
+// to the copy. The tests that compile entire modules do not run in parallel, because they use every
+// CPU and would make the browser tests time out.
 func TestTakeCreatesWorkingModule(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "market")
 	runIn(t, root, nil, servetest.Program(t, "dongne"), "take", dir, "-module", "example.test/market",

@@ -18,7 +18,8 @@ import (
 // lastRelease is the commit from whose specs clients may have been generated.
 const lastRelease = "99e0cae3"
 
-// releasedSpecEdits are the edits that the specs of lastRelease need to describe today's responses.
+// releasedSpecEdits are the edits that the specs of lastRelease need to describe today's responses,
+// by service directory.
 var releasedSpecEdits = map[string]struct{ old, new string }{
 	// The release already returned "literal" from /fields, and never the other three kinds.
 	"logs": {`[string, number, bool, "null", empty]`, `[string, number, literal]`},
@@ -28,8 +29,8 @@ var releasedSpecEdits = map[string]struct{ old, new string }{
 	"examples/photos": {`"public, max-age=5"]`, `"public, max-age=5", no-store]`},
 }
 
-// allowNewFields changes every schema under n that lists its fields so that it allows others too.
-// Alternatives may then overlap, so oneOf becomes anyOf.
+// allowNewFields makes every object schema under n allow fields that it does not list. The
+// alternatives of a oneOf can then overlap, so it becomes anyOf.
 func allowNewFields(n *yaml.Node) {
 	for _, child := range n.Children() {
 		allowNewFields(child)
@@ -38,7 +39,8 @@ func allowNewFields(n *yaml.Node) {
 		n.Key = "anyOf"
 	}
 	others := n.Get("additionalProperties")
-	isSchema := n.Key != "properties" || n.Get("type").Text() == "object" // a field may have this name
+	// Otherwise n is a list of fields, and one of them could be named "properties".
+	isSchema := n.Key != "properties" || n.Get("type").Text() == "object"
 	if isSchema && n.Get("properties") != nil && (others == nil || others.Literal() == "false") {
 		n.Set("additionalProperties", yaml.NewMapping())
 	}
@@ -69,7 +71,8 @@ func readReleasedSpec(t *testing.T, dir string) releasedSpec {
 	return released
 }
 
-// patternSuffixes are the parts of a ServeMux pattern that its path in a spec lacks.
+// patternSuffixes matches the parts of a ServeMux pattern that do not appear in the corresponding
+// path of a spec.
 var patternSuffixes = regexp.MustCompile(`\{\$\}|\.\.\.`)
 
 // has reports whether the release had the operation of an exchange.

@@ -27,7 +27,7 @@ func (p *tab) openAccount(id, kind string) {
 	p.waitFor("the account "+id, accountJS(id))
 }
 
-// accountJS finds an account in the list.
+// accountJS returns a JavaScript expression for an account's button in the list.
 func accountJS(id string) string {
 	return fmt.Sprintf(
 		"[...document.querySelectorAll('#accounts button')].find((b) => b.dataset.id === %s)", quoted(id))
@@ -221,6 +221,7 @@ func TestPayPageParsesAmounts(t *testing.T) {
 	service := startPay(t)
 	p := newTab(t, newBrowser(t), "anna", userPageURL(service.URL()+"/", "anna", ""))
 	p.waitFor("the accounts", "loaded")
+	// Each case expects an amount in minor units, or "" if the text must be rejected.
 	for _, test := range []struct{ text, currency, want string }{
 		{"12,50", "EUR", "1250"}, {"12.50", "EUR", "1250"}, {"12,5", "EUR", "1250"},
 		{"12.5", "EUR", "1250"}, {" 12 ", "EUR", "1200"}, {"0,05", "EUR", "5"},

@@ -48,8 +48,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// gatewayData returns DATA_DIR for a directory that has only the development users. The gateway then
-// does not run its demo, in which those users would trade alongside the test.
+// gatewayData returns the setting DATA_DIR for a new directory that has only the development users.
+// The gateway then does not run its demo, in which those users would trade alongside the test.
 func gatewayData(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -77,14 +77,16 @@ func requireProgram(t *testing.T, program, pkg string) {
 	}
 }
 
-// start runs the service in a directory of the repository, and waits until it listens. It has new
-// data unless words set DATA_DIR.
+// start runs the service whose source is in the given directory of the repository, and waits until
+// it listens. See startIn for the remaining arguments. The service gets a new data directory unless
+// they set DATA_DIR.
 func start(t *testing.T, service string, words ...string) *servetest.Process {
 	t.Helper()
 	return startIn(t, root, servetest.Program(t, "dongne/"+service), words...)
 }
 
-// startGateway runs the gateway. Without Go on its PATH, it uses the services that are built already.
+// startGateway runs the gateway. It clears PATH, so that the gateway cannot find Go and uses the
+// services that are already built.
 func startGateway(t *testing.T, words ...string) *servetest.Process {
 	t.Helper()
 	packages := []string{"dongne"}
@@ -99,8 +101,9 @@ func startGateway(t *testing.T, words ...string) *servetest.Process {
 	return startIn(t, root, binary, append(words, "PATH=", "PATIENCE=10")...)
 }
 
-// startIn runs a program in a directory, and waits until it listens. Words with "=" are environment
-// variables, and the others are arguments.
+// startIn runs a program in a directory, and waits until it listens. Each of the remaining
+// arguments is an environment variable if it contains "=", and otherwise an argument of the
+// program.
 func startIn(t *testing.T, dir, binary string, words ...string) *servetest.Process {
 	t.Helper()
 	p := &servetest.Process{Binary: binary, Dir: dir}

@@ -24,7 +24,7 @@ import (
 type site struct {
 	auth, app string   // addresses
 	staff     bool     // requires the group staff or ops, and responds to preflight requests
-	mutation  []string // replacements in the documented configuration, for a mutant
+	mutation  []string // pairs of old and new text that turn the documented configuration into a mutant
 }
 
 // corsHeading is the section of the page that has a preflight example for each proxy.
@@ -49,7 +49,8 @@ func documentedBlocks(t *testing.T, heading, language string) []string {
 	return blocks
 }
 
-// mustReplace applies pairs of old and new text in order. It fails the test if an old text is missing.
+// mustReplace makes replacements in text, in order. The remaining arguments alternate between an
+// old text and its replacement. It fails the test if an old text is missing.
 func mustReplace(t *testing.T, text string, pairs ...string) string {
 	t.Helper()
 	for pair := range slices.Chunk(pairs, 2) {

@@ -77,7 +77,8 @@ func TestPushFollowsLogin(t *testing.T) {
 		"performance.getEntriesByType('resource').some((e) => e.name.endsWith('/push/subscriptions'))")
 	minji.waitFor("junho offline", "!chat.online.has('junho')")
 	minji.sendMessage("welcome back")
-	// An unread message of the demo is pushed first if it was sent just before the subscription.
+	// Skip other pushes. The demo may have sent a message just before the subscription, and chat
+	// then pushes that one first.
 	for got := ""; !strings.Contains(got, "welcome back"); {
 		select {
 		case got = <-pushes:

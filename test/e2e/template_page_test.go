@@ -7,7 +7,7 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// TestTemplatePage uses the page of the service that new generates.
+// TestTemplatePage uses the page of the service that the command "new" generates.
 func TestTemplatePage(t *testing.T) {
 	t.Parallel()
 	browser := newBrowser(t)

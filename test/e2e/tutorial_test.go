@@ -18,7 +18,8 @@ import (
 
 const tutorial = "../../maelstrom/README.md"
 
-// A block is a fenced part of a page. Commands with their output have no kind.
+// A block is a fenced code block in a page. Its kind is the language after the opening fence, which
+// is empty for commands with their output.
 type block struct {
 	kind, text string
 	file       string // the last Go file that the page named in backquotes before the block
@@ -115,8 +116,9 @@ func (s student) follow(t *testing.T, b block) {
 	testcheck.NoError(t, os.WriteFile(filepath.Join(s.dir, b.file), []byte(text), 0o644))
 }
 
-// runCommands runs the commands of a block. The harness mostly waits, so it runs in the background,
-// in a copy of the directory. It must print the verdict and the advice that the block shows.
+// runCommands runs the commands of a block. A run of the harness spends most of its time waiting,
+// so it runs in the background, in a copy of the directory. It must print the verdict and the
+// advice that the block shows.
 func (s student) runCommands(t *testing.T, shown string) {
 	t.Helper()
 	for _, match := range command.FindAllStringSubmatch(shown, -1) {
@@ -168,7 +170,8 @@ func TestTutorial(t *testing.T) {
 		t.Errorf("the tutorial's nodes differ from the examples (-examples +tutorial):\n%s", diff)
 	}
 
-	// The tests of maelstrom check plant the bugs in the services' code. Here they only have to apply.
+	// Some exercises add a bug to a service's code. The tests of "maelstrom check" run those bugs,
+	// so this test checks only that their diffs apply.
 	for exercise := range strings.SplitSeq(tutorialSection(t, "Exercises", "Gossip Glomers"), "\n### ") {
 		steps := parseBlocks(exercise)
 		if len(steps) == 0 {
