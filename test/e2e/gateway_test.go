@@ -72,8 +72,8 @@ func (sys *fullSystem) visit(t *testing.T, browser context.Context, login, path 
 
 // routeJS returns a JavaScript expression for a route's panel on the gateway's page.
 func routeJS(name string) string {
-	return fmt.Sprintf(
-		"[...document.querySelectorAll('#routes li')].find((l) => l.querySelector('h2').textContent === %s)", quoted(name))
+	return "[...document.querySelectorAll('#routes li')]" +
+		".find((l) => l.querySelector('h2').textContent === " + quoted(name) + ")"
 }
 
 // waitForRoute waits until a route's panel contains text.
@@ -107,9 +107,8 @@ func (p *tab) switchOff(name string) {
 // fetchText sends a GET request from the page, and returns the response's status and body.
 func (p *tab) fetchText(path string) string {
 	p.t.Helper()
-	return eval[string](p,
-		fmt.Sprintf(
-			"fetch(%s, { cache: 'no-store' }).then(async (r) => r.status + ' ' + await r.text())", quoted(path)))
+	const script = "fetch(%s, { cache: 'no-store' }).then(async (r) => r.status + ' ' + await r.text())"
+	return eval[string](p, fmt.Sprintf(script, quoted(path)))
 }
 
 // TestGatewayInBrowser uses one system through the gateway's URL, in a browser.
@@ -121,8 +120,8 @@ func TestGatewayInBrowser(t *testing.T) {
 	}))
 	t.Cleanup(shop.Close)
 	routes := filepath.Join(t.TempDir(), "routes.json")
-	if err := os.WriteFile(routes,
-		[]byte(`{"routes":{"shop":{"upstream":"`+shop.URL+`","auth":"required"}}}`), 0o600); err != nil {
+	config := `{"routes":{"shop":{"upstream":"` + shop.URL + `","auth":"required"}}}`
+	if err := os.WriteFile(routes, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	sys := startSystem(t, "ROUTES="+routes)
@@ -290,9 +289,9 @@ func messageSurvivesKillSwitch(t *testing.T, browser context.Context, sys *fullS
 // an operator and for a visitor.
 func checkStartPageLayout(t *testing.T, browser context.Context, sys *fullSystem) {
 	visitor, admin := newTab(t, browser, "stranger", sys.base+"/?services"), sys.visit(t, browser, "admin", "/")
-	admin.waitFor("the table of processes",
-		// The examples add more.
-		"!$('processes').hidden && [...$('inventory').tBodies].filter((p) => p.textContent.includes(', PID ')).length >= 7")
+	// The gateway and its six services are seven processes. The examples add more.
+	admin.waitFor("the table of processes", "!$('processes').hidden && "+
+		"[...$('inventory').tBodies].filter((p) => p.textContent.includes(', PID ')).length >= 7")
 	if eval[bool](visitor, "!$('processes').hidden || $('inventory').tBodies.length > 0") {
 		t.Error("a visitor without a session sees the table of processes")
 	}
@@ -321,9 +320,9 @@ func checkStartPageLayout(t *testing.T, browser context.Context, sys *fullSystem
 	admin.do(chromedp.Reload())
 	admin.waitForRoute("chat", "배포 시작됨 (admin)")
 	admin.waitFor("the table of processes", "!$('processes').hidden")
-	if english := eval[[]string](admin,
-		`[...document.querySelectorAll('button, nav a, h1, .state, thead th, summary, dialog p, #processes-title')]
-		.map((node) => node.textContent).filter((text) => /[a-z]/i.test(text.replace('API', '')))`); len(english) > 0 {
+	const englishTextsJS = `[...document.querySelectorAll('button, nav a, h1, .state, thead th, summary, dialog p, #processes-title')]
+		.map((node) => node.textContent).filter((text) => /[a-z]/i.test(text.replace('API', '')))`
+	if english := eval[[]string](admin, englishTextsJS); len(english) > 0 {
 		t.Errorf("not in Korean: %q", english)
 	}
 	for _, width := range []int64{1280, 390} {

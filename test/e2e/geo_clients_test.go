@@ -31,20 +31,20 @@ func TestGeoClients(t *testing.T) {
 
 	t.Run("OGC API Features", func(t *testing.T) {
 		const valid = "SELECT count(*) AS regions, sum(ST_IsValid(geometry)) AS valid FROM neighbourhood"
-		if out := runOgrinfo(t, "-dialect", "SQLite", "-sql", valid,
-			"OAPIF:"+base); strings.Count(out, "(Integer) = 80\n") != 2 {
+		out := runOgrinfo(t, "-dialect", "SQLite", "-sql", valid, "OAPIF:"+base)
+		if strings.Count(out, "(Integer) = 80\n") != 2 {
 			t.Errorf("want 80 regions, all valid:\n%s", out)
 		}
 	})
 	t.Run("GeoJSON", func(t *testing.T) {
-		if out := runOgrinfo(t, "-so", "-al",
-			base+"collections/neighbourhood/items?limit=1000"); !strings.Contains(out, "Feature Count: 80\n") {
+		out := runOgrinfo(t, "-so", "-al", base+"collections/neighbourhood/items?limit=1000")
+		if !strings.Contains(out, "Feature Count: 80\n") {
 			t.Errorf("want 80 regions:\n%s", out)
 		}
 	})
 	t.Run("tile", func(t *testing.T) {
-		if out := runOgrinfo(t, "-so", "MVT:"+base+"tiles/all/5/27/12.mvt",
-			"neighbourhood"); !strings.Contains(out, "Feature Count: 80\n") {
+		out := runOgrinfo(t, "-so", "MVT:"+base+"tiles/all/5/27/12.mvt", "neighbourhood")
+		if !strings.Contains(out, "Feature Count: 80\n") {
 			t.Errorf("want 80 regions:\n%s", out)
 		}
 	})
@@ -55,8 +55,8 @@ func TestGeoClients(t *testing.T) {
 			Places int
 			Wrong  []string
 		}
-		if err := json.Unmarshal([]byte(out), &result); err != nil || result.Places != 3*80 ||
-			len(result.Wrong) > 0 {
+		err := json.Unmarshal([]byte(out), &result)
+		if err != nil || result.Places != 3*80 || len(result.Wrong) > 0 {
 			t.Errorf("decoding the output of tiles.mjs: %v; want 240 places and no errors:\n%s", err, out)
 		}
 	})

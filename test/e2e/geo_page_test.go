@@ -67,11 +67,16 @@ func (p *tab) pressKey(key string) {
 // width.
 func (p *tab) drag(fractions ...float64) {
 	p.t.Helper()
-	box := eval[[]float64](p, "(({ x, y, width, height }) => [x, y, width, height])(map.getBoundingClientRect())")
+	box := eval[struct{ X, Y, Width, Height float64 }](p,
+		"(({ x, y, width, height }) => ({ x, y, width, height }))(map.getBoundingClientRect())")
 	mouse := func(kind input.DispatchMouseEventType, fraction float64) {
-		devTools(p, input.DispatchMouseEvent, input.DispatchMouseEventParams{Type: kind,
-			X: box[0] + box[2]*fraction, Y: box[1] + box[3]/2,
-			Button: input.MouseButtonLeft, ClickCount: 1})
+		devTools(p, input.DispatchMouseEvent, input.DispatchMouseEventParams{
+			Type:       kind,
+			X:          box.X + box.Width*fraction,
+			Y:          box.Y + box.Height/2,
+			Button:     input.MouseButtonLeft,
+			ClickCount: 1,
+		})
 	}
 	mouse(input.DispatchMouseEventTypeMousePressed, fractions[0])
 	for _, fraction := range fractions[1:] {
@@ -235,7 +240,7 @@ func TestGeoPageShowsDatasetChanges(t *testing.T) {
 	p.screenshot("korean")
 	p.press("to-data")
 	p.waitFor("the datasets", fmt.Sprintf(buttonJS, "변경 사항"))
-	if !eval[bool](p, "Object.values(words).every((pair) => pair.length === 2 && pair.every(Boolean))") {
+	if !eval[bool](p, allTranslatedJS) {
 		t.Error("a string lacks its English or Korean translation")
 	}
 	p.screenshot("korean-data")
@@ -266,9 +271,8 @@ func TestGeoPageLayoutAndContrast(t *testing.T) {
 				"whole": "", "chosen": "?region=r0003&layer=neighbourhood", "data": "?part=data",
 			} {
 				p.do(chromedp.Navigate("about:blank"), chromedp.Navigate(base+address))
-				p.waitFor("the page",
-					mapReadyJS+
-						" && document.querySelector(route.region ? '#place h2' : route.part ? '#data .badge' : '#overview')")
+				const panelJS = "document.querySelector(route.region ? '#place h2' : route.part ? '#data .badge' : '#overview')"
+				p.waitFor("the page", mapReadyJS+" && "+panelJS)
 				p.screenshot(fmt.Sprintf("%s-%d-%s", scheme, width, part))
 				for _, lowContrast := range eval[[]string](p, lowContrastJS) {
 					t.Errorf("%s, %d px: low contrast: %s", scheme, width, lowContrast)

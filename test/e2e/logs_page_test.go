@@ -38,6 +38,10 @@ func lineAgo(ago time.Duration, level, msg, extraFields string) string {
 		time.Now().Add(-ago).UTC().Format(time.RFC3339Nano), level, quoted(msg), extraFields)
 }
 
+// allTranslatedJS is true if every entry in the page's table of words has an English and a Korean
+// text.
+const allTranslatedJS = "Object.values(words).every((pair) => pair.length === 2 && pair.every(Boolean))"
+
 // linesJS lists the messages of the visible lines, from the top.
 const linesJS = "[...document.querySelectorAll('#rows .text')].map((text) => text.textContent)"
 
@@ -106,8 +110,8 @@ func TestLogsPageFiltersByClicking(t *testing.T) {
 	eval[bool](p, "[...document.querySelectorAll('#rows summary')].at(-1).click(), true")
 	p.waitFor("a number of 20 digits",
 		"document.querySelector('.line-details').textContent.includes('12345678901234567890')")
-	if eval[bool](p,
-		"Boolean(document.querySelector('#rows img, #rows script')) || typeof hacked !== 'undefined'") {
+	const renderedJS = "Boolean(document.querySelector('#rows img, #rows script')) || typeof hacked !== 'undefined'"
+	if eval[bool](p, renderedJS) {
 		t.Error("the page rendered a log line as HTML")
 	}
 	p.screenshot("open")
@@ -125,12 +129,14 @@ func TestLogsPageFiltersByClicking(t *testing.T) {
 	p.do(chromedp.EmulateViewport(390, 800), chromedp.Reload())
 	p.waitForLines("sent", attack)
 	p.waitFor("Korean", "document.documentElement.lang === 'ko' && $('total').textContent === '2줄'")
-	if !eval[bool](p,
-		"Object.values(words).every((pair) => pair.length === 2 && pair.every(Boolean)) && document.documentElement.scrollWidth <= 390") {
+	if !eval[bool](p, allTranslatedJS+" && document.documentElement.scrollWidth <= 390") {
 		t.Error("a string lacks a translation, or the page is wider than 390 px")
 	}
-	if !eval[bool](p,
-		"(() => { const at = Date.UTC(2025, 0, 31, 12); return parseTime(formatTime(at, second)) === at; })()") {
+	const roundTripJS = `(() => {
+		const at = Date.UTC(2025, 0, 31, 12);
+		return parseTime(formatTime(at, second)) === at;
+	})()`
+	if !eval[bool](p, roundTripJS) {
 		t.Error("parseTime does not parse the result of formatTime")
 	}
 	p.screenshot("korean")
@@ -232,9 +238,8 @@ func TestLogsPageScrollsAndZooms(t *testing.T) {
 	p := newTab(t, browser, "minji", base+"?from=-24h")
 	p.waitFor("the first page of lines",
 		"document.querySelectorAll('#rows > li').length >= 100 && !$('results').hasAttribute('aria-busy')")
-	p.waitFor("all lines after scrolling down",
-		fmt.Sprintf(
-			"(scrollTo(0, document.body.scrollHeight), document.querySelectorAll('#rows > li').length >= %d)", count))
+	const scrollAndCountJS = "(scrollTo(0, document.body.scrollHeight), document.querySelectorAll('#rows > li').length >= %d)"
+	p.waitFor("all lines after scrolling down", fmt.Sprintf(scrollAndCountJS, count))
 	if diff := cmp.Diff(want, eval[[]string](p, linesJS)); diff != "" {
 		t.Errorf("lines mismatch (-want +got):\n%s", diff)
 	}

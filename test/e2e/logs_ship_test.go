@@ -216,9 +216,8 @@ func shipWithRestarts(t *testing.T, program, dir string, startShipper func(t *te
 		front.forwardTo(service.Addr)
 	}
 	restart()
-	checkShipsOnce(t, startShipper(t, front.url(), dir), func() []int {
-		return storedNumbers(t, service.URL())
-	}, restart)
+	arrived := func() []int { return storedNumbers(t, service.URL()) }
+	checkShipsOnce(t, startShipper(t, front.url(), dir), arrived, restart)
 }
 
 // countLines returns the number of stored lines that match a query.

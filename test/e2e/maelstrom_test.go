@@ -132,8 +132,8 @@ func TestManyNodes(t *testing.T) {
 		{"test", "-w", "echo", "--node-count", "200", "--time-limit", "2", "--rate", "400"},
 		{"sim", "-w", "echo", "--node-count", "5000", "--time-limit", "2", "--rate", "2500"},
 	} {
-		if out := runIn(t, root, nil, harness,
-			append(args, "--store", t.TempDir())...); !strings.Contains(out, "VALID") {
+		out := runIn(t, root, nil, harness, append(args, "--store", t.TempDir())...)
+		if !strings.Contains(out, "VALID") {
 			t.Errorf("maelstrom %q did not print VALID:\n%.3000s", args, out)
 		}
 	}
@@ -335,9 +335,12 @@ func TestMaelstromReports(t *testing.T) {
 // checkLogSearch searches the nodes' standard error output in a report.
 func checkLogSearch(page *tab) {
 	search := func(word string) {
-		eval[bool](page,
-			fmt.Sprintf(
-				`(() => { const search = document.querySelector('#search'); search.value = %q; search.dispatchEvent(new Event('input')); return true; })()`, word))
+		eval[bool](page, fmt.Sprintf(`(() => {
+			const search = document.querySelector('#search');
+			search.value = %q;
+			search.dispatchEvent(new Event('input'));
+			return true;
+		})()`, word))
 	}
 	search("<B> topology")
 	page.waitFor("a line of each node",
@@ -364,8 +367,8 @@ func checkPassedReport(t *testing.T, page *tab) {
 	page.waitFor("the diagram",
 		inDiagram(`frame.querySelectorAll('g path').length > 20 && !frame.getElementById('tools').hidden`))
 	page.waitFor("the shaded partition", inDiagram(`frame.querySelectorAll('.fault').length > 0`))
-	if text := eval[string](page, "document.body.innerText"); !strings.Contains(text, "partition") ||
-		!strings.Contains(text, "stable latency") {
+	text := eval[string](page, "document.body.innerText")
+	if !strings.Contains(text, "partition") || !strings.Contains(text, "stable latency") {
 		t.Errorf("the page does not mention the partition or the stable latency:\n%s", text)
 	}
 	page.checkReportLayout("report")
@@ -381,8 +384,12 @@ func checkPassedReport(t *testing.T, page *tab) {
 func checkDiagram(page *tab) {
 	const shown = `[...frame.querySelectorAll('g[data-m]')].filter((g) => g.style.display !== 'none')`
 	before := eval[float64](page, inDiagram(`frame.querySelector('svg').getBoundingClientRect().height`))
-	eval[bool](page,
-		inDiagram(`(() => { const kind = frame.getElementById('kind'); kind.value = 'gossip'; kind.dispatchEvent(new Event('change')); return true; })()`))
+	eval[bool](page, inDiagram(`(() => {
+		const kind = frame.getElementById('kind');
+		kind.value = 'gossip';
+		kind.dispatchEvent(new Event('change'));
+		return true;
+	})()`))
 	page.waitFor("only gossip messages",
 		inDiagram(shown+`.length > 0 && `+shown+`.every((g) => g.dataset.kind === 'gossip')`))
 	page.waitFor("fewer rows",

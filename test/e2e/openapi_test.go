@@ -55,7 +55,7 @@ func loadSpec(data []byte) (*apiSpec, error) {
 	if err != nil {
 		return nil, fmt.Errorf("servetest: %w", err)
 	}
-	return &apiSpec{doc, router, servetestDoc}, nil
+	return &apiSpec{doc: doc, router: router, servetestDoc: servetestDoc}, nil
 }
 
 // serviceNames returns the top-level directories that contain an OpenAPI spec.
@@ -379,8 +379,8 @@ func bodyOf(m servetest.Message) (string, error) {
 // checkUnrouted validates the response to a request that was rejected before routing. It must be a
 // problem, with any error status.
 func (c *apiSpec) checkUnrouted(e servetest.Exchange) error {
-	if kind := e.Response.Header.Get("Content-Type"); e.Response.Status < 400 ||
-		kind != "application/problem+json" {
+	kind := e.Response.Header.Get("Content-Type")
+	if e.Response.Status < 400 || kind != "application/problem+json" {
 		return fmt.Errorf("status %d, content type %q: want a problem", e.Response.Status, kind)
 	}
 	if e.Method == http.MethodHead {
@@ -536,8 +536,9 @@ func TestMutants(t *testing.T) {
 		},
 		"a stream of another status": func(e *servetest.Exchange) { stream(e); e.Response.Status = 206 },
 		"a body where there is none": func(e *servetest.Exchange) {
-			e.URL, e.Route, e.Request.Body, e.Response.Status = "/rooms/0sa5mqe1c01vb/typing",
-				"POST /rooms/{room}/typing", "", 204
+			e.URL, e.Route = "/rooms/0sa5mqe1c01vb/typing", "POST /rooms/{room}/typing"
+			e.Request.Body = ""
+			e.Response.Status = 204
 		},
 	} {
 		e := valid()

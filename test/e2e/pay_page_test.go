@@ -134,8 +134,9 @@ func TestPayPageTransfers(t *testing.T) {
 // pressIn waits for a button with this label inside the container, and presses it.
 func (p *tab) pressIn(container, label string) {
 	p.t.Helper()
-	button := fmt.Sprintf(
-		"[...document.querySelectorAll(%s)].find((b) => b.textContent === %s && b.checkVisibility() && !b.disabled)", quoted(container+" button"), quoted(label))
+	const find = "[...document.querySelectorAll(%s)]" +
+		".find((b) => b.textContent === %s && b.checkVisibility() && !b.disabled)"
+	button := fmt.Sprintf(find, quoted(container+" button"), quoted(label))
 	p.waitFor("the button "+label, button)
 	eval[bool](p, button+".click(), true")
 }
@@ -228,16 +229,16 @@ func TestPayPageParsesAmounts(t *testing.T) {
 		{"1,250", "EUR", "125000"}, {"1,250.00", "EUR", "125000"}, {"1.250,00", "EUR", "125000"},
 		{"1 250", "EUR", "125000"},
 		{"1\u202f250,5", "EUR", "125050"}, {"1,250,000.5", "EUR", "125000050"}, {"1.250.000,5", "EUR", "125000050"},
-		{"1.250", "EUR", ""}, {"12,505", "EUR", "1250500"}, {"0,500", "EUR", ""}, {"1,25,0", "EUR",
-			""}, {"12,50,00", "EUR", ""}, {"1,250,00", "EUR", ""}, {"12 50", "EUR", ""},
+		{"1.250", "EUR", ""}, {"12,505", "EUR", "1250500"}, {"0,500", "EUR", ""},
+		{"1,25,0", "EUR", ""}, {"12,50,00", "EUR", ""}, {"1,250,00", "EUR", ""}, {"12 50", "EUR", ""},
 		{"1250", "KRW", "1250"}, {"1,250", "KRW", "1250"}, {"1 250", "KRW", "1250"},
 		{"１，２５０", "KRW", "1250"}, {"12,50", "KRW", ""}, {"1.250", "KRW", ""}, {"12.0", "KRW", ""},
 		{"1.250", "KWD", "1250"}, {"1,25", "KWD", "1250"}, {"1,250", "KWD", ""}, {"1,250.000", "KWD", "1250000"},
 		{"１２．５", "USD", "1250"}, {"", "USD", ""}, {"-1", "USD", ""}, {"1e3", "USD", ""},
 		{",50", "USD", ""}, {"12,", "USD", ""}, {"٣", "USD", ""},
 	} {
-		if got := eval[string](p, fmt.Sprintf("minorUnits(%s, %s) ?? ''",
-			quoted(test.text), quoted(test.currency))); got != test.want {
+		got := eval[string](p, fmt.Sprintf("minorUnits(%s, %s) ?? ''", quoted(test.text), quoted(test.currency)))
+		if got != test.want {
 			t.Errorf("minorUnits(%q, %s) = %q, want %q", test.text, test.currency, got, test.want)
 		}
 	}
@@ -399,7 +400,7 @@ func TestPayPageLayout(t *testing.T) {
 	p.do(chromedp.Reload())
 	p.waitFor("Korean",
 		"document.documentElement.lang === 'ko' && $('waiting').textContent.includes('₩500') && $('past').children.length > 0")
-	if !eval[bool](p, "Object.values(words).every((pair) => pair.length === 2 && pair.every(Boolean))") {
+	if !eval[bool](p, allTranslatedJS) {
 		t.Error("a string lacks its English or Korean translation")
 	}
 	for _, width := range []int64{1280, 390} {

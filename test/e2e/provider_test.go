@@ -72,8 +72,8 @@ func TestThirdPartyIdentityProvider(t *testing.T) {
 	env := []string{"AUTH_URL=" + issuer, "AUDIENCE=" + serviceUser, "GROUPS_CLAIM=realm_access.roles"}
 	pay := start(t, "pay", env...)
 	routes := filepath.Join(t.TempDir(), "routes.json")
-	if err := os.WriteFile(routes,
-		[]byte(`{"routes": {"chat": false, "geo": false, "logs": false, "search": false}}`), 0o600); err != nil {
+	const config = `{"routes": {"chat": false, "geo": false, "logs": false, "search": false}}`
+	if err := os.WriteFile(routes, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	gateway := startGateway(t, append(env, gatewayData(t), "PAY_URL=http://"+pay.Addr, "ROUTES="+routes)...)

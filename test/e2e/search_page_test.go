@@ -106,9 +106,8 @@ func TestSearchPageAsYouType(t *testing.T) {
 			price.length === '₩50,000'.length || price === '₩100,000') &&
 		parseInt($('total').textContent) < %d`, before))
 	eval[bool](p, "history.go(-2), true")
-	p.waitFor("the unfiltered results",
-		fmt.Sprintf(
-			"$('total').textContent === %s && !document.querySelector('#results-area [aria-pressed=true]')", quoted(total)))
+	p.waitFor("the unfiltered results", "$('total').textContent === "+quoted(total)+
+		" && !document.querySelector('#results-area [aria-pressed=true]')")
 
 	p.waitFor("no notice", "$('partial').textContent + $('corrected').textContent === ''")
 	eval[bool](p, "$('query').select(), true")
@@ -163,8 +162,7 @@ func TestSearchPageFiltersByPlace(t *testing.T) {
 	p.setLanguage("ko-KR")
 	p.do(chromedp.EmulateViewport(390, 800), chromedp.Reload())
 	p.waitFor("Korean", "document.documentElement.lang === 'ko' && /^물건 [\\d,]+개$/.test($('total').textContent)")
-	if !eval[bool](p,
-		"Object.values(words).every((pair) => pair.length === 2 && pair.every(Boolean)) && document.documentElement.scrollWidth <= 390") {
+	if !eval[bool](p, allTranslatedJS+" && document.documentElement.scrollWidth <= 390") {
 		t.Error("a string lacks a translation, or the page is wider than 390 px")
 	}
 	p.screenshot("korean")
@@ -186,8 +184,9 @@ func TestSearchPageEscapesMarkupAndShowsErrors(t *testing.T) {
 		"document.querySelector('#results summary').click(), document.querySelector('#categories button').click(), true")
 	p.waitFor("the expanded listing, filtered by its category",
 		"document.querySelector('#categories [aria-pressed=true]') && $('total').textContent === '1 listing'")
-	if eval[bool](p,
-		"Boolean(document.querySelector('#results img, #results script, #categories img')) || typeof hacked !== 'undefined'") {
+	const renderedJS = "Boolean(document.querySelector('#results img, #results script, #categories img')) || " +
+		"typeof hacked !== 'undefined'"
+	if eval[bool](p, renderedJS) {
 		t.Error("the page rendered a listing as HTML")
 	}
 	p.checkConsole()
@@ -211,12 +210,13 @@ func TestSearchPageActivatesShardPlan(t *testing.T) {
 	p.waitFor("the new plan next to the current one",
 		"document.querySelectorAll('#maps figure').length === 2 && "+mapsLoadedJS)
 	const largestLoadJS = "Math.max(...[...picture.matchAll(/load ([0-9.]+)/g)].map((m) => Number(m[1]))).toFixed(2)"
-	for _, mismatch := range eval[[]string](p,
-		`Promise.all([...document.querySelectorAll('#maps figure')].map(async (f) => {
-		const picture = await (await fetch(f.querySelector('img').src)).text(), below = f.querySelectorAll('dd')[1].textContent;
-		return `+largestLoadJS+` === below ? '' : 'the map says ' + `+largestLoadJS+
-			` + ', the table below it ' + below;
-	})).then((all) => all.filter(Boolean))`) {
+	const mismatchesJS = `Promise.all([...document.querySelectorAll('#maps figure')].map(async (f) => {
+		const picture = await (await fetch(f.querySelector('img').src)).text();
+		const inMap = ` + largestLoadJS + `;
+		const below = f.querySelectorAll('dd')[1].textContent;
+		return inMap === below ? '' : 'the map says ' + inMap + ', the table below it ' + below;
+	})).then((all) => all.filter(Boolean))`
+	for _, mismatch := range eval[[]string](p, mismatchesJS) {
 		t.Error("the largest load differs:", mismatch)
 	}
 	p.screenshot("plan")

@@ -97,7 +97,7 @@ func (s student) fork(t *testing.T) student {
 	t.Helper()
 	dir := t.TempDir()
 	testcheck.NoError(t, os.CopyFS(dir, os.DirFS(s.dir)))
-	return student{dir, s.env, s.runs}
+	return student{dir: dir, env: s.env, runs: s.runs}
 }
 
 // follow saves, extends or patches a file, or runs commands, depending on the kind of block.

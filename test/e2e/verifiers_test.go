@@ -118,8 +118,9 @@ func TestThirdPartyVerifiers(t *testing.T) {
 			}
 			verify(first.Access)
 			verify(current.Access)
-			verifiers["go-oidc, others"], verifiers["jose, others"] = newGoOIDCVerifier(t, auth.issuer,
-				"others"), newJoseVerifier(t, dir, auth.issuer, "others")
+			// These two expect another audience, so they must reject even an intact token.
+			verifiers["go-oidc, others"] = newGoOIDCVerifier(t, auth.issuer, "others")
+			verifiers["jose, others"] = newJoseVerifier(t, dir, auth.issuer, "others")
 			for name, f := range verifiers {
 				raw := current.Access
 				if !strings.HasSuffix(name, "others") {
