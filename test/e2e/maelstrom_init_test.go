@@ -17,7 +17,10 @@ func TestStoreBeforeInit(t *testing.T) {
 	var runs []harnessRun
 	for _, workload := range []string{"txn-list-append", "txn-rw-register"} {
 		runs = append(runs, harnessRun{
-			workload, bin, append([]string{"-w", workload}, options...), 0, []string{"VALID"},
+			name:       workload,
+			bin:        bin,
+			args:       append([]string{"-w", workload}, options...),
+			wantOutput: []string{"VALID"},
 		})
 	}
 	runAll(t, servetest.Program(t, "dongne/maelstrom"), t.TempDir(), runs...)

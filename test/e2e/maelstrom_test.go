@@ -88,15 +88,31 @@ func TestPythonAndJavaScriptExamplesPass(t *testing.T) {
 		bin := func(name string) string { return filepath.Join(examples, fmt.Sprintf(language, name)) }
 		runs = append(runs,
 			harnessRun{
-				bin("echo"), bin("echo"), []string{"-w", "echo", "--node-count", "2", "--time-limit",
-					"2", "--rate", "30"}, 0, []string{"VALID"},
+				name: bin("echo"),
+				bin:  bin("echo"),
+				args: []string{
+					"-w", "echo", "--node-count", "2", "--time-limit", "2", "--rate", "30",
+				},
+				wantOutput: []string{"VALID"},
 			},
-			harnessRun{bin("unique_ids"), bin("unique_ids"), []string{"-w", "unique-ids",
-				"--node-count", "3", "--time-limit", "2", "--rate", "200",
-				"--nemesis", "partition", "--availability", "total"}, 0, []string{"VALID"}},
-			harnessRun{bin("broadcast"), bin("broadcast"), []string{"-w", "broadcast", "--node-count",
-				"5", "--time-limit", "4", "--rate", "20",
-				"--nemesis", "partition", "--nemesis-interval", "2"}, 0, []string{"VALID", "start-partition"}})
+			harnessRun{
+				name: bin("unique_ids"),
+				bin:  bin("unique_ids"),
+				args: []string{
+					"-w", "unique-ids", "--node-count", "3", "--time-limit", "2",
+					"--rate", "200", "--nemesis", "partition", "--availability", "total",
+				},
+				wantOutput: []string{"VALID"},
+			},
+			harnessRun{
+				name: bin("broadcast"),
+				bin:  bin("broadcast"),
+				args: []string{
+					"-w", "broadcast", "--node-count", "5", "--time-limit", "4",
+					"--rate", "20", "--nemesis", "partition", "--nemesis-interval", "2",
+				},
+				wantOutput: []string{"VALID", "start-partition"},
+			})
 	}
 	for _, language := range []string{"python/%s.py", "javascript/%s.js"} {
 		for _, c := range []struct{ program, workload, rate, concurrency string }{
@@ -106,9 +122,15 @@ func TestPythonAndJavaScriptExamplesPass(t *testing.T) {
 		} {
 			bin := filepath.Join(examples, fmt.Sprintf(language, c.program))
 			runs = append(runs,
-				harnessRun{bin + " for " + c.workload, bin, []string{"-w", c.workload, "--node-count",
-					"2", "--time-limit", "3", "--recovery", "2",
-					"--rate", c.rate, "--concurrency", c.concurrency}, 0, []string{"VALID"}})
+				harnessRun{
+					name: bin + " for " + c.workload,
+					bin:  bin,
+					args: []string{
+						"-w", c.workload, "--node-count", "2", "--time-limit", "3",
+						"--recovery", "2", "--rate", c.rate, "--concurrency", c.concurrency,
+					},
+					wantOutput: []string{"VALID"},
+				})
 		}
 	}
 	for bin, workloadArgs := range map[string][]string{
@@ -117,9 +139,14 @@ func TestPythonAndJavaScriptExamplesPass(t *testing.T) {
 	} {
 		bin = filepath.Join(examples, bin)
 		runs = append(runs,
-			harnessRun{bin, bin, append(workloadArgs, "--node-count", "3", "--time-limit", "4",
-				"--rate", "50", "--recovery", "3",
-				"--nemesis", "partition", "--nemesis-interval", "2"), 0, []string{"VALID", "start-partition"}})
+			harnessRun{
+				name: bin,
+				bin:  bin,
+				args: append(
+					workloadArgs, "--node-count", "3", "--time-limit", "4", "--rate", "50",
+					"--recovery", "3", "--nemesis", "partition", "--nemesis-interval", "2"),
+				wantOutput: []string{"VALID", "start-partition"},
+			})
 	}
 	runAll(t, harness, t.TempDir(), runs...)
 }
@@ -174,65 +201,186 @@ func TestHarnessExplainsNodeMistakes(t *testing.T) {
 	}
 	modifiedEcho := func(old, new string) string { return modifiedExample(t, "python/echo.py", old, new) }
 	runAll(t, harness, t.TempDir(),
-		harnessRun{"ignores a failed cas", modifiedExample(t, "python/g_counter.py",
-			`if answer["type"] == "cas_ok":`, `if True:`), counter, 1,
-			[]string{"final read", "the acknowledged adds sum to"}},
-		harnessRun{"prints on stdout", modifiedEcho(`    request = message["body"]`,
-			`    request = message["body"]; print("got", request["type"], flush=True)`), echo, 1,
-			[]string{"n0 printed a line on stdout that is not a valid message: byte 1: invalid JSON",
-				"write logs to stderr", "| got init"}},
-		harnessRun{"JavaScript prints on stdout", modifiedExample(t, "javascript/echo.js",
-			"  } else {", "  } else {\n    console.log(`answering ${src}`);"), echo, 1,
-			[]string{"printed a line on stdout that is not a valid message", "| answering c"}},
 		harnessRun{
-			"does not flush", modifiedEcho("}), flush=True)", "}))"), echo, 255,
-			[]string{"Does it flush its output after each message?"},
+			name: "ignores a failed cas",
+			bin: modifiedExample(t, "python/g_counter.py",
+				`if answer["type"] == "cas_ok":`,
+				`if True:`),
+			args:       counter,
+			wantCode:   1,
+			wantOutput: []string{"final read", "the acknowledged adds sum to"},
 		},
-		harnessRun{"omits the newline", modifiedEcho("}), flush=True)", "}), end='', flush=True)"), echo,
-			255, []string{"the node printed a message without a trailing newline", `{"src": "n`}},
-		harnessRun{"prints no JSON", modifiedEcho("print(json.dumps({", "print(({"), echo, 255,
-			[]string{"JSON needs double quotes: in Python, print json.dumps(message)"}},
-		harnessRun{"does not reply",
-			modifiedEcho(`    send(message["src"], reply)`,
-				`    if not reply.get("echo", "").endswith(tuple("13579")): send(message["src"], reply)`), echo, 1,
-			[]string{`did not echo a request: the request with "Please echo `, "timed out at"}},
-		harnessRun{"replies to another request", modifiedEcho(`{"in_reply_to": request["msg_id"]}`,
-			`{"in_reply_to": request["msg_id"] + (request["type"] == "echo")}`), echo, 1,
-			[]string{`a reply refers to a request that was never sent: "in_reply_to" is 2`,
-				` did not echo a request: the request with "Please echo `}},
-		harnessRun{"wrong type", modifiedEcho(`"echo_ok"`, `"echo"`), echo, 1,
-			[]string{`the reply to echo has type "echo", but it must have type "echo_ok"`}},
-		harnessRun{"extra field", modifiedEcho(`reply["type"] = "echo_ok"`,
-			`reply["type"] = "echo_ok"; reply["debug"] = 1`), echo, 1,
-			[]string{`echo_ok has an unexpected field "debug"`}},
-		harnessRun{"string instead of a number",
-			modifiedEcho(`{"in_reply_to": request["msg_id"]}`,
-				`{"in_reply_to": request["msg_id"] if request["type"] == "init" else str(request["msg_id"])}`), echo, 1,
-			[]string{`"in_reply_to"`}},
-		harnessRun{"no body", modifiedEcho(`"dest": dest, "body": body}`,
-			`"dest": dest, **(body if body["type"] != "init_ok" else {"body": body})}`), echo, 1,
-			[]string{"unexpected field ", "move it into the body"}},
-		harnessRun{"crashes", modifiedEcho(`reply["echo"] = request["echo"]`, `reply["echo"] = request["ehco"]`), echo, 1,
-			[]string{"exited unexpectedly: exit status 1", "| stderr: KeyError: 'ehco'"}},
-		harnessRun{"cannot start", modifiedEcho("import sys", "import sys, no_such_module"), echo, 255,
-			[]string{"the process exited (exit status 1) before it replied to init",
-				"No module named 'no_such_module'"}},
-		harnessRun{"no topology",
-			modifiedExample(t, "python/broadcast.py", `return {"type": "topology_ok"}`,
-				`print("what is that?", file=sys.stderr)`), broadcast, 255,
-			[]string{`did not reply to "topology" within `, "stderr: what is that?"}},
-		harnessRun{"unknown destination", modifiedEcho(`    send(message["src"], reply)`,
-			`    send(message["src"], reply); send("n9", reply)`), echo, 1,
-			[]string{`sent a message to "n9", which does not exist`}},
-		harnessRun{"string instead of an array", modifiedExample(t, "python/broadcast.py",
-			`"messages": values}`, `"messages": str(values)}`), broadcast, 1,
-			[]string{`"messages" of read_ok must be an array, not "[`}},
 		harnessRun{
-			"sends once", filepath.Join(examples, "python/naive_broadcast.py"), partitioned,
-			1, []string{"final read at", "(acknowledged by"},
+			name: "prints on stdout",
+			bin: modifiedEcho(
+				`    request = message["body"]`,
+				`    request = message["body"]; print("got", request["type"], flush=True)`),
+			args:     echo,
+			wantCode: 1,
+			wantOutput: []string{
+				"n0 printed a line on stdout that is not a valid message: byte 1: invalid JSON",
+				"write logs to stderr",
+				"| got init",
+			},
 		},
-		harnessRun{"loses a value", modifiedExample(t, "javascript/broadcast.js", "values.add(v)",
-			"v === 5 || values.add(v)"), broadcast, 1, []string{"missing 5 (acknowledged by"}},
+		harnessRun{
+			name: "JavaScript prints on stdout",
+			bin: modifiedExample(t, "javascript/echo.js",
+				"  } else {",
+				"  } else {\n    console.log(`answering ${src}`);"),
+			args:     echo,
+			wantCode: 1,
+			wantOutput: []string{
+				"printed a line on stdout that is not a valid message",
+				"| answering c",
+			},
+		},
+		harnessRun{
+			name:       "does not flush",
+			bin:        modifiedEcho("}), flush=True)", "}))"),
+			args:       echo,
+			wantCode:   255,
+			wantOutput: []string{"Does it flush its output after each message?"},
+		},
+		harnessRun{
+			name:     "omits the newline",
+			bin:      modifiedEcho("}), flush=True)", "}), end='', flush=True)"),
+			args:     echo,
+			wantCode: 255,
+			wantOutput: []string{
+				"the node printed a message without a trailing newline",
+				`{"src": "n`,
+			},
+		},
+		harnessRun{
+			name:       "prints no JSON",
+			bin:        modifiedEcho("print(json.dumps({", "print(({"),
+			args:       echo,
+			wantCode:   255,
+			wantOutput: []string{"JSON needs double quotes: in Python, print json.dumps(message)"},
+		},
+		harnessRun{
+			name: "does not reply",
+			bin: modifiedEcho(
+				`    send(message["src"], reply)`,
+				`    if not reply.get("echo", "").endswith(tuple("13579")): send(message["src"], reply)`),
+			args:     echo,
+			wantCode: 1,
+			wantOutput: []string{
+				`did not echo a request: the request with "Please echo `,
+				"timed out at",
+			},
+		},
+		harnessRun{
+			name: "replies to another request",
+			bin: modifiedEcho(
+				`{"in_reply_to": request["msg_id"]}`,
+				`{"in_reply_to": request["msg_id"] + (request["type"] == "echo")}`),
+			args:     echo,
+			wantCode: 1,
+			wantOutput: []string{
+				`a reply refers to a request that was never sent: "in_reply_to" is 2`,
+				` did not echo a request: the request with "Please echo `,
+			},
+		},
+		harnessRun{
+			name:     "wrong type",
+			bin:      modifiedEcho(`"echo_ok"`, `"echo"`),
+			args:     echo,
+			wantCode: 1,
+			wantOutput: []string{
+				`the reply to echo has type "echo", but it must have type "echo_ok"`,
+			},
+		},
+		harnessRun{
+			name: "extra field",
+			bin: modifiedEcho(
+				`reply["type"] = "echo_ok"`,
+				`reply["type"] = "echo_ok"; reply["debug"] = 1`),
+			args:       echo,
+			wantCode:   1,
+			wantOutput: []string{`echo_ok has an unexpected field "debug"`},
+		},
+		harnessRun{
+			name: "string instead of a number",
+			bin: modifiedEcho(
+				`{"in_reply_to": request["msg_id"]}`,
+				`{"in_reply_to": request["msg_id"] if request["type"] == "init" else str(request["msg_id"])}`),
+			args:       echo,
+			wantCode:   1,
+			wantOutput: []string{`"in_reply_to"`},
+		},
+		harnessRun{
+			name: "no body",
+			bin: modifiedEcho(
+				`"dest": dest, "body": body}`,
+				`"dest": dest, **(body if body["type"] != "init_ok" else {"body": body})}`),
+			args:       echo,
+			wantCode:   1,
+			wantOutput: []string{"unexpected field ", "move it into the body"},
+		},
+		harnessRun{
+			name: "crashes",
+			bin: modifiedEcho(
+				`reply["echo"] = request["echo"]`,
+				`reply["echo"] = request["ehco"]`),
+			args:       echo,
+			wantCode:   1,
+			wantOutput: []string{"exited unexpectedly: exit status 1", "| stderr: KeyError: 'ehco'"},
+		},
+		harnessRun{
+			name:     "cannot start",
+			bin:      modifiedEcho("import sys", "import sys, no_such_module"),
+			args:     echo,
+			wantCode: 255,
+			wantOutput: []string{
+				"the process exited (exit status 1) before it replied to init",
+				"No module named 'no_such_module'",
+			},
+		},
+		harnessRun{
+			name: "no topology",
+			bin: modifiedExample(t, "python/broadcast.py",
+				`return {"type": "topology_ok"}`,
+				`print("what is that?", file=sys.stderr)`),
+			args:       broadcast,
+			wantCode:   255,
+			wantOutput: []string{`did not reply to "topology" within `, "stderr: what is that?"},
+		},
+		harnessRun{
+			name: "unknown destination",
+			bin: modifiedEcho(
+				`    send(message["src"], reply)`,
+				`    send(message["src"], reply); send("n9", reply)`),
+			args:       echo,
+			wantCode:   1,
+			wantOutput: []string{`sent a message to "n9", which does not exist`},
+		},
+		harnessRun{
+			name: "string instead of an array",
+			bin: modifiedExample(t, "python/broadcast.py",
+				`"messages": values}`,
+				`"messages": str(values)}`),
+			args:       broadcast,
+			wantCode:   1,
+			wantOutput: []string{`"messages" of read_ok must be an array, not "[`},
+		},
+		harnessRun{
+			name:       "sends once",
+			bin:        filepath.Join(examples, "python/naive_broadcast.py"),
+			args:       partitioned,
+			wantCode:   1,
+			wantOutput: []string{"final read at", "(acknowledged by"},
+		},
+		harnessRun{
+			name: "loses a value",
+			bin: modifiedExample(t, "javascript/broadcast.js",
+				"values.add(v)",
+				"v === 5 || values.add(v)"),
+			args:       broadcast,
+			wantCode:   1,
+			wantOutput: []string{"missing 5 (acknowledged by"},
+		},
 	)
 }
 
@@ -280,13 +428,25 @@ func TestMaelstromReports(t *testing.T) {
 	store := t.TempDir()
 	reports := runAll(t, harness, store,
 		harnessRun{
-			"passes", filepath.Join(examples, "python/broadcast.py"), args("--nemesis", "partition",
-				"--nemesis-interval", "3", "--topology", "total"), 0, nil,
+			name: "passes",
+			bin:  filepath.Join(examples, "python/broadcast.py"),
+			args: args(
+				"--nemesis", "partition", "--nemesis-interval", "3",
+				"--topology", "total"),
 		},
 		harnessRun{
-			"forgets", harness, args("--", "node", "mutant", "broadcast-forgetful"), 1, []string{"missing 7 "},
+			name:       "forgets",
+			bin:        harness,
+			args:       args("--", "node", "mutant", "broadcast-forgetful"),
+			wantCode:   1,
+			wantOutput: []string{"missing 7 "},
 		},
-		harnessRun{"prints markup", markup, args(), 1, nil})
+		harnessRun{
+			name:     "prints markup",
+			bin:      markup,
+			args:     args(),
+			wantCode: 1,
+		})
 	base := serveReports(t, harness, store) + "/"
 	openReport := func(name string, i int) *tab { return newTab(t, browser, name, base+reports[i]) }
 
