@@ -23,9 +23,9 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// interruptible sends the operator's requests through a saboteur. To save time, it turns off leader
+// interruptiblePatches sends the operator's requests through a saboteur. To save time, it turns off leader
 // election, which would wait for the lease of every killed process, and runs fewer replicas.
-const interruptible = `
+const interruptiblePatches = `
 patches:
   - patch: |
       apiVersion: apps/v1
@@ -48,7 +48,7 @@ replicas: [{name: auth, count: 1}, {name: chat, count: 1}, {name: pay, count: 1}
 // in its first step unless its guard is off.
 func TestInterruptedReleases(t *testing.T) {
 	withCluster(t, func(c *cluster) {
-		c.installOperator(interruptible)
+		c.installOperator(interruptiblePatches)
 		root := c.logInAsRoot()
 		saboteur := c.startSaboteur()
 		// interrupt runs a test, and verifies that it leaves nothing behind.

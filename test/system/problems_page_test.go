@@ -93,7 +93,7 @@ func TestFindProblemCodes(t *testing.T) {
 // listProblemCodes returns the codes in the packages that a program links, and those that its spec
 // lists. Only the specs have the codes that state machines keep in a table. It caches the codes of
 // each package in found, and fails if the spec's list lacks a code of the program's own packages.
-func listProblemCodes(t *testing.T, dir string, found map[string][]string) []string {
+func listProblemCodes(t *testing.T, dir string, codesByPackage map[string][]string) []string {
 	listed := listSpecCodes(t, dir)
 	codes := slices.Clone(listed)
 	const format = `{{if .Module}}{{.ImportPath}} {{join .GoFiles " "}}{{"\n"}}{{end}}`
@@ -106,10 +106,10 @@ func listProblemCodes(t *testing.T, dir string, found map[string][]string) []str
 		if packageDir == "internal/edge" && dir != "." { // only the gateway sends its codes
 			continue
 		}
-		if _, ok := found[packageDir]; !ok {
-			found[packageDir] = findProblemCodes(parseFiles(t, packageDir, strings.Fields(names)))
+		if _, ok := codesByPackage[packageDir]; !ok {
+			codesByPackage[packageDir] = findProblemCodes(parseFiles(t, packageDir, strings.Fields(names)))
 		}
-		for _, code := range found[packageDir] {
+		for _, code := range codesByPackage[packageDir] {
 			if listed != nil && strings.HasPrefix(packageDir, dir) && !slices.Contains(listed, code) {
 				t.Errorf("%s/openapi.yaml does not list the code %s of %s", dir, code, packageDir)
 			}
@@ -156,10 +156,10 @@ func TestProblemsPage(t *testing.T) {
 	for _, row := range problemRow.FindAllStringSubmatch(table, -1) {
 		meanings[row[1]] = row[2]
 	}
-	found := map[string][]string{}
+	codesByPackage := map[string][]string{}
 	programs := map[string][]string{}
 	for _, dir := range documentedPrograms {
-		for _, code := range listProblemCodes(t, dir, found) {
+		for _, code := range listProblemCodes(t, dir, codesByPackage) {
 			programs[code] = appendNew(programs[code], programName(dir))
 		}
 	}

@@ -47,7 +47,7 @@ func checkGenerated(t *testing.T, name, text string) {
 }
 
 // A setting is a row of the table that -h prints.
-type setting struct{ name, fallback, help string }
+type setting struct{ name, defaultValue, help string }
 
 // readSettings returns the variables that a program prints with -h.
 func readSettings(t *testing.T, dir string) (settings []setting) {
@@ -65,9 +65,9 @@ func readSettings(t *testing.T, dir string) (settings []setting) {
 			t.Fatalf("%s -h has no help text in the row %q", dir, line)
 		}
 		settings = append(settings, setting{
-			name:     strings.TrimSpace(string(row[:defaultColumn])),
-			fallback: strings.TrimSpace(string(row[defaultColumn:helpColumn])),
-			help:     string(row[helpColumn:]),
+			name:         strings.TrimSpace(string(row[:defaultColumn])),
+			defaultValue: strings.TrimSpace(string(row[defaultColumn:helpColumn])),
+			help:         string(row[helpColumn:]),
 		})
 	}
 	return settings
@@ -78,10 +78,10 @@ var escapeMarkdown = strings.NewReplacer(`|`, `\|`, `<`, `\<`, `*`, `\*`, `[`, `
 func settingsTable(settings []setting) string {
 	table := "| variable | default | description |\n| --- | --- | --- |\n"
 	for _, s := range settings {
-		if s.fallback != "" {
-			s.fallback = "`" + s.fallback + "`"
+		if s.defaultValue != "" {
+			s.defaultValue = "`" + s.defaultValue + "`"
 		}
-		table += fmt.Sprintf("| `%s` | %s | %s |\n", s.name, s.fallback, escapeMarkdown(s.help))
+		table += fmt.Sprintf("| `%s` | %s | %s |\n", s.name, s.defaultValue, escapeMarkdown(s.help))
 	}
 	return table
 }

@@ -118,8 +118,8 @@ func (r *rollout) confirm() {
 	}
 }
 
-// wantExitAt appends a command to a log. The new process must exit, and must not start again.
-func (r *rollout) wantExitAt(log string, command []byte) {
+// wantExitOnUnreadable appends a command to a log. The new process must exit, and must not start again.
+func (r *rollout) wantExitOnUnreadable(log string, command []byte) {
 	t := r.t
 	s, err := store.Open(r.store, t.TempDir(), r.service)
 	testcheck.NoError(t, err)
@@ -213,7 +213,7 @@ func upgradeAuth(r *rollout) {
 	if sessions := admin.Get("/sessions").Want(200).Body; strings.Contains(sessions, "bound") {
 		t.Errorf("the app's session has outlived its login: %s", sessions)
 	}
-	r.wantExitAt("realm", []byte{1, 200})
+	r.wantExitOnUnreadable("realm", []byte{1, 200})
 }
 
 // addAddress verifies a user's first address at the new process, and returns its path.
@@ -323,7 +323,7 @@ func upgradePay(r *rollout) {
 	})
 	r.confirm()
 	payLogin().Want(201)
-	r.wantExitAt("shard-1", []byte{1, 0, 200})
+	r.wantExitOnUnreadable("shard-1", []byte{1, 0, 200})
 }
 
 func upgradeChat(r *rollout) {
@@ -364,7 +364,7 @@ func upgradeChat(r *rollout) {
 		c.As("junho").Get("/rooms").Want(200).WantText(`"image":"/a.jpg"`)
 	})
 	r.confirm()
-	r.wantExitAt("shard-0", (&room.Event{Kind: 200, ID: 1}).Encode())
+	r.wantExitOnUnreadable("shard-0", (&room.Event{Kind: 200, ID: 1}).Encode())
 }
 
 func upgradeSearch(r *rollout) {
@@ -382,7 +382,7 @@ func upgradeSearch(r *rollout) {
 		})
 	})
 	r.old.End(r.t)
-	r.wantExitAt("log", []byte("?"))
+	r.wantExitOnUnreadable("log", []byte("?"))
 }
 
 func upgradeMarket(r *rollout) {
@@ -430,5 +430,5 @@ func upgradeReviews(r *rollout) {
 	})
 	r.rollBack(func(c servetest.Client) { c.Get("/items").Want(200).WantText("from old", "from new") })
 	r.old.End(r.t)
-	r.wantExitAt("journal", []byte(`v2 {"text":"later"}`))
+	r.wantExitOnUnreadable("journal", []byte(`v2 {"text":"later"}`))
 }

@@ -49,8 +49,8 @@ func pure(allowed ...string) rule {
 		paths := map[string]string{}
 		for importPath, name := range f.imports() {
 			paths[name] = importPath
-			ours := strings.HasPrefix(importPath, "dongne/")
-			if !ours && !slices.Contains(pureImports, importPath) && !slices.Contains(allowed, importPath) {
+			inModule := strings.HasPrefix(importPath, "dongne/")
+			if !inModule && !slices.Contains(pureImports, importPath) && !slices.Contains(allowed, importPath) {
 				problems = append(problems, "imports "+importPath)
 			}
 		}

@@ -106,8 +106,8 @@ func withDependencies(files []file, dirs ...string) (needed []file) {
 			}
 			needed = append(needed, f)
 			for importPath := range f.imports() {
-				dir, ours := strings.CutPrefix(importPath, "dongne/")
-				if ours && !slices.Contains(dirs, dir) {
+				dir, inModule := strings.CutPrefix(importPath, "dongne/")
+				if inModule && !slices.Contains(dirs, dir) {
 					dirs = append(dirs, dir)
 				}
 			}
