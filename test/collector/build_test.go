@@ -30,7 +30,8 @@ func buildAndRun(m *testing.M) error {
 	sources := filepath.Join(dir, "src")
 	collectorBinary = filepath.Join(dir, "otelcol")
 
-	// The builder would compile without cgo, and so could not share the build cache with the tests.
+	// Let the builder only generate the source. It would compile without cgo, and so could not
+	// share the build cache with the tests.
 	generate := exec.Command("go", "run", builder, "--config=builder.yaml", "--skip-compilation")
 	generate.Env = append(os.Environ(), "dist.output_path="+sources)
 	generate.Env = append(generate.Env, "TMPDIR="+dir) // the builder leaves a directory there

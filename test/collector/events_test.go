@@ -15,7 +15,8 @@ import (
 func TestJSONLines(t *testing.T) {
 	t.Parallel()
 	p := newPipeline(t)
-	// The first part of this line ends with a space, and the next ones end inside a character.
+	// The runtime splits this long line into parts. The first part ends with a space, and the next
+	// ones end in the middle of a UTF-8 character.
 	long := `{"level":"error","order":9000,"msg":"`
 	long += strings.Repeat("x", maxPartBytes-len(long)-1) + " " + strings.Repeat("결제 ", 5000) + `"}`
 	p.newContainer(t, "logging", "log-agent-x2k", "otelcol").print(t, "stderr", orderLines(0, 10)...)

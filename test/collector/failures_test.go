@@ -82,7 +82,8 @@ func TestLogsIsKilled(t *testing.T) {
 		p.logs.start(t)
 	}
 	t.Logf("killed logs %d times", 2*rounds)
-	// Only a message with a single line can be stored twice, and one is in flight per partition.
+	// After each kill, the consumer sends one Kafka message per partition again. That stores a
+	// duplicate only if the message has a single line.
 	p.wantOrders(t, rounds*3*step, 2*rounds*partitions)
 }
 

@@ -75,7 +75,8 @@ type logsService struct {
 	auth     *servetest.Auth
 	proxyURL string
 
-	dropResponses atomic.Bool  // close the connection after logs has handled a request
+	// If true, the proxy closes the connection instead of forwarding a 200 response.
+	dropResponses atomic.Bool
 	dropped       atomic.Int64 // the number of 200 responses that were dropped
 }
 

@@ -183,8 +183,9 @@ func (c *cluster) pods() []corev1.Pod {
 	return pods.Items
 }
 
-// apply applies a kustomization.yaml, in which the directory dongne is the repository.
-// It fails the test if kubectl prints a warning, as it does for a violation of a pod security level.
+// apply applies the text of a kustomization.yaml, in which the path "dongne" refers to the
+// repository. It fails the test if kubectl prints a warning, as it does for a violation of a pod
+// security level.
 func (c *cluster) apply(kustomization string, flags ...string) {
 	c.Helper()
 	dir, err := os.MkdirTemp(stateDir, "kustomization")

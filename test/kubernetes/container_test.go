@@ -61,7 +61,7 @@ type container struct {
 	env     []string
 	cmd     *exec.Cmd
 	exited  chan struct{}
-	killed  atomic.Bool // on purpose, by the test
+	killed  atomic.Bool // the test killed it on purpose
 }
 
 // start starts the pod's container. It fails while the image, a Secret or a ConfigMap is missing.

@@ -23,8 +23,9 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// interruptiblePatches sends the operator's requests through a saboteur. To save time, it turns off leader
-// election, which would wait for the lease of every killed process, and runs fewer replicas.
+// interruptiblePatches is an addition to the kustomization that sends the operator's requests
+// through a saboteur. To save time, it also runs fewer replicas, and turns off leader election,
+// which would wait for the lease of every killed process.
 const interruptiblePatches = `
 patches:
   - patch: |
@@ -65,7 +66,8 @@ func TestInterruptedReleases(t *testing.T) {
 			c.create(one)
 			c.create(other)
 			c.await("one of the releases fails", func() bool {
-				// Swapping the two checks each in turn, and leaves the failed one in other.
+				// Each attempt swaps the two releases, so both are checked in turn. When the wait
+				// ends, the variable "other" holds the release that failed.
 				one, other = other, one
 				return isFinished(get[v1alpha1.Release](c, other.Name).Status)
 			})
@@ -252,7 +254,7 @@ func (s *saboteur) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer s.cluster.kubelet.container(s.cluster.operatorPod()).kill()
-	body, _ := io.ReadAll(r.Body) // an incomplete step shows in wantSteps
+	body, _ := io.ReadAll(r.Body) // wantSteps reports a step that was read incompletely
 	var step struct {
 		Do     string
 		Weight json.Number

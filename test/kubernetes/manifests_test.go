@@ -54,8 +54,8 @@ func TestPostgresOverlay(t *testing.T) {
 	})
 }
 
-// TestEtcd applies the manifests of the previous release first, so it fails if an immutable field
-// has changed. Both use the current programs.
+// TestEtcd applies the manifests of the previous release and then the current ones, so it fails if
+// an immutable field has changed. Both sets of manifests run the current programs.
 func TestEtcd(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		c.createSecret()
@@ -159,7 +159,8 @@ func (m market) checkData(c *cluster) {
 	c.awaitText(junho, "/search/search?q=bicycle", "red bicycle")
 }
 
-// deleteUser verifies that chat and pay have clients with which they learn of a deletion.
+// deleteUser deletes junho, and verifies that chat and pay have the OAuth clients that they need to
+// learn of the deletion.
 func (m market) deleteUser(c *cluster) {
 	root := m.root.authenticate(c.gateway())
 	root.Delete("/auth/users/junho").Want(204)
@@ -214,8 +215,8 @@ func (c *cluster) useReplicas() market {
 	return m
 }
 
-// chatAcross lets minji type and write on one pod, while junho listens on another with a ticket
-// from the first.
+// chatAcross has minji type and send a message on one pod, while junho follows the stream on
+// another pod. The stream's ticket comes from the first pod.
 func (m market) chatAcross(c *cluster, from, to string) {
 	minji, junho := c.pod(from).Bearer(c.token(m.minji)), c.pod(from).Bearer(c.token(m.junho))
 	ticket := servetest.Decode[struct{ Ticket string }](junho.Post("/stream/tickets", nil)).Ticket

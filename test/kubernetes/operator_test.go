@@ -130,7 +130,8 @@ func testRejections(c *cluster, root user) {
 	c.wantResult("misspelled", "InvalidSpec", "samples")
 	c.wantNoRelease(root, "pay", oldImage)
 
-	// The operator must leave a person's release alone, and also its result.
+	// The operator must not interfere with a release that a person has started by hand, or undo its
+	// result.
 	c.step(root, "pay", `{"do":"lock"}`)
 	c.create(newRelease("locked", "pay", newImage))
 	c.wantResult("locked", "RouteLocked", `"root"`)

@@ -25,8 +25,9 @@ import (
 // lenientGuard needs few requests, and ignores latency, which varies widely on a busy machine.
 const lenientGuard = `{"samples_min":20,"latency_more_ms":100000}`
 
-// installOperator installs the overlay operator as the docs do, with additions to the kustomization.
-// To save time, it does not install the overlay postgres first, so there is no auth to restart.
+// installOperator installs the overlay "operator" as the docs do, with additions to the
+// kustomization. To save time, it does not install the overlay "postgres" first, so it also skips
+// the docs' restart of auth.
 func (c *cluster) installOperator(additions string) {
 	c.createSecret()
 	c.seedUsers()

@@ -140,7 +140,7 @@ func (l *load) finish() (failures []string) {
 	return l.failures
 }
 
-// finishWithoutFailures is finish for a change that users must not notice.
+// finishWithoutFailures is like finish, but fails the test if any request failed.
 func (l *load) finishWithoutFailures() {
 	if failures := l.finish(); len(failures) > 0 {
 		l.cluster.Errorf("%d requests failed; the first: %s", len(failures), failures[0])

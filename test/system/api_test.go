@@ -15,8 +15,8 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// listAPI returns the exported declarations of the package in dir, one for each constant, variable,
-// function, type, field and method.
+// listAPI returns the exported declarations of the package in dir, as one string for each constant,
+// variable, function, type, field and method.
 func listAPI(t *testing.T, dir string) (api []string) {
 	servetest.DependOn(t, "./"+dir)
 	exportFile := strings.TrimSpace(goTool.MustRun(t, "list", "-export", "-f", "{{.Export}}", "./"+dir))

@@ -45,7 +45,8 @@ func backupReport(t *testing.T, binary string, env ...string) string {
 	return result.Stderr
 }
 
-// TestBackupCounts backs up the data that a released version wrote, which has no markers.
+// TestBackupCounts checks the counts that a backup reports. It uses data from a released version,
+// whose directories have no store.json to identify their store.
 func TestBackupCounts(t *testing.T) {
 	dir := t.TempDir()
 	var want []string
@@ -66,8 +67,8 @@ func TestBackupCounts(t *testing.T) {
 	}
 }
 
-// TestInstallationPrefix runs chat and pay, which use the same log names, on one etcd. Each must
-// get its own prefix under the gateway's.
+// TestInstallationPrefix runs chat and pay, which use the same log names, on one etcd. Each service
+// must get its own key prefix under the prefix in the gateway's STORE.
 func TestInstallationPrefix(t *testing.T) {
 	binary, dir := install(t), t.TempDir()
 	store := "STORE=etcd://" + etcdtest.Start(t, 1).Endpoints()[0] + "/town"

@@ -81,8 +81,9 @@ func (s benchSetup) String() string {
 	return fmt.Sprint(s.roundTrips)
 }
 
-// compareSetups measures the setups in turn for several rounds, and prints the medians. The fixed
-// rate is half of the first setup's highest rate.
+// compareSetups measures each setup's highest rate, and then its latency at a fixed rate, which is
+// half of the first setup's highest rate. It measures the setups in turn for several rounds, and
+// prints the medians.
 func compareSetups(b *testing.B, load benchLoad, setups []benchSetup) {
 	database := postgrestest.StartWith(b, postgres.Config{Settings: []string{"fsync=on"}})
 	auth := servetest.NewAuth(b)
@@ -161,7 +162,8 @@ func (s benchSetup) start(b *testing.B, load benchLoad, database *postgres.Serve
 	return t
 }
 
-// startDelayRelay returns the address of a relay that adds a round-trip time to a server's.
+// startDelayRelay starts a relay to a server, and returns the relay's address. The relay adds the
+// given time to each round trip.
 func startDelayRelay(t testing.TB, addr string, roundTrip time.Duration) string {
 	r, err := relay.Listen(func(ctx context.Context) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "tcp", addr)
@@ -226,8 +228,8 @@ func (t *benchTarget) measureHighestRate(clientCount int) float64 {
 	return float64(succeeded.Load()) / time.Since(start).Seconds()
 }
 
-// sendAtFixedRate starts each write at its planned time, however many are still waiting. As in wrk2,
-// a latency counts from that time.
+// sendAtFixedRate starts each write at its planned time, even if earlier writes are still waiting.
+// As in wrk2, a write's latency is measured from its planned time.
 func (t *benchTarget) sendAtFixedRate(perSecond float64) (p99 time.Duration, failures []string) {
 	latencies := make([]time.Duration, int(perSecond*benchDuration.Seconds()))
 	errs := make([]error, len(latencies))

@@ -10,7 +10,8 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// checkOutRelease returns a directory with the module's shared code and some directories of a commit.
+// checkOutRelease extracts go.mod, go.sum, the directory internal and the given directories from a
+// commit. It returns the directory that contains them.
 func checkOutRelease(t *testing.T, commit string, dirs ...string) string {
 	if err := exec.Command("git", "cat-file", "-e", commit).Run(); err != nil {
 		t.Skipf("this checkout lacks the commit %s; use a clone with the full history", commit)
@@ -23,8 +24,9 @@ func checkOutRelease(t *testing.T, commit string, dirs ...string) string {
 	return source
 }
 
-// buildRelease builds packages in a directory of checkOutRelease, and returns the programs' directory.
-// With -trimpath, Go's build cache recognizes the source in a new directory.
+// buildRelease builds packages in a directory that checkOutRelease returned, and returns the
+// directory of the programs. It uses -trimpath, so that Go's build cache recognizes the source
+// although its directory is new.
 func buildRelease(t *testing.T, source string, packages ...string) string {
 	binaries := t.TempDir()
 	args := []string{"build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", binaries + "/"}

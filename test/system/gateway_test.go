@@ -41,8 +41,8 @@ func serviceDirs() (dirs []string) {
 	return slices.DeleteFunc(dirs, func(dir string) bool { return dir == "examples/minimal" })
 }
 
-// install returns the path of the gateway's executable in a directory that also has every service,
-// as go install ./... leaves it.
+// install builds the gateway and all services into one directory, as "go install ./..." does, and
+// returns the path of the gateway's executable.
 func install(t *testing.T) string {
 	t.Helper()
 	packages := []string{"dongne"}
@@ -59,8 +59,9 @@ type gateway struct {
 	tempDir string
 }
 
-// newProcess returns a process with new data and without Go on its PATH. Words with "=" are
-// environment variables, and the others are arguments.
+// newProcess returns a process with a new data directory and without Go on its PATH. Each of the
+// remaining arguments is an environment variable if it contains "=", and otherwise an argument of
+// the program.
 func newProcess(t *testing.T, binary string, words ...string) *servetest.Process {
 	p := &servetest.Process{Binary: binary}
 	p.Env = []string{"PATH=", "ADMIN_ADDR=off", "DATA_DIR=" + t.TempDir()}
@@ -74,7 +75,7 @@ func newProcess(t *testing.T, binary string, words ...string) *servetest.Process
 	return p
 }
 
-// launch starts the gateway, with words as for newProcess.
+// launch starts the gateway. See newProcess for the remaining arguments.
 func launch(t *testing.T, binary string, words ...string) *gateway {
 	t.Helper()
 	g := &gateway{Process: newProcess(t, binary, words...), t: t, tempDir: t.TempDir()}

@@ -29,8 +29,8 @@ import (
 const movedPayment = `{"from":"bank","to":"shop","amount":{"amount":"5000","currency":"KRW"}}`
 
 // TestMoveThroughAllStores follows docs/operate-move.md. It takes one installation through every
-// kind of store, with move and with backup and restore. After each step, its clients must be able
-// to continue.
+// kind of store, using either the command "move" or the commands "backup" and "restore". After each
+// step, the installation's clients must be able to continue.
 func TestMoveThroughAllStores(t *testing.T) {
 	database := postgrestest.Start(t).URL()
 	etcd := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0] + "/town"
@@ -59,7 +59,7 @@ type installation struct {
 	binary, dir, store string
 	gateway            *gateway
 	admin              servetest.Client
-	round              int // the number of calls of write
+	round              int // how often the method write was called
 
 	tokens struct {
 		Access  string `json:"access_token"`
@@ -90,7 +90,8 @@ func (m *installation) launch(dir string) (*gateway, servetest.Client) {
 	return g, c
 }
 
-// startFirstTime starts the installation for the first time.
+// startFirstTime starts the installation, logs in, and creates the initial accounts, webhook and
+// room.
 func (m *installation) startFirstTime() {
 	m.webhook = make(chan string, 16)
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {

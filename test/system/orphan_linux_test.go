@@ -9,8 +9,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// prSetChildSubreaper is PR_SET_CHILD_SUBREAPER of prctl(2): orphans below this process become its
-// children, so that it can wait for them.
+// prSetChildSubreaper is PR_SET_CHILD_SUBREAPER of prctl(2). It makes orphaned descendants of this
+// process become its children, so that it can wait for them.
 const prSetChildSubreaper = 36
 
 // A gateway that is killed cannot stop its services, so the kernel has to.

@@ -18,7 +18,8 @@ var urlSetting = regexp.MustCompile(
 	`^(\w+_URL\w*|\w+_FULL_URI|\w+_ENDPOINT|ISSUER|PEERS|PUSH_CONTACT|STORE|STORAGE) |://user:`)
 
 // urlForms has the values to try for the settings that do not take a plain http:// URL. CREDENTIALS
-// stands for a user and password. Any part that could be taken for a host ends in .invalid.
+// stands for a user and password. Every part that a program could mistake for a host ends in
+// .invalid, so that it never resolves.
 var urlForms = map[string][]string{
 	"PEERS":   {"n2=http://CREDENTIALS@host.invalid:80"},
 	"MAIL":    {"smtp://CREDENTIALS@host.invalid:587/?from=me@host.invalid"},
@@ -35,7 +36,7 @@ var urlForms = map[string][]string{
 // TestPasswordsInURLs checks that every setting that takes a URL rejects a password with unescaped
 // characters, and does not print any part of it.
 func TestPasswordsInURLs(t *testing.T) {
-	// A program that accepts the value exits too, because its port is taken.
+	// Occupy the programs' port, so that a program exits even if it wrongly accepts the value.
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	testcheck.NoError(t, err)
 	defer listener.Close()

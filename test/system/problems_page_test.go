@@ -90,9 +90,10 @@ func TestFindProblemCodes(t *testing.T) {
 	}
 }
 
-// listProblemCodes returns the codes in the packages that a program links, and those that its spec
-// lists. Only the specs have the codes that state machines keep in a table. It caches the codes of
-// each package in found, and fails if the spec's list lacks a code of the program's own packages.
+// listProblemCodes returns the problem codes in the packages that a program links, and those that
+// the program's spec lists. It needs the spec because findProblemCodes misses the codes that state
+// machines keep in a table. It caches each package's codes in codesByPackage. It fails the test if
+// the spec's list lacks a code from the program's own packages.
 func listProblemCodes(t *testing.T, dir string, codesByPackage map[string][]string) []string {
 	listed := listSpecCodes(t, dir)
 	codes := slices.Clone(listed)
@@ -147,8 +148,8 @@ const problemsTableHeader = "| code | source | meaning |\n| --- | --- | --- |\n"
 
 var problemRow = regexp.MustCompile("(?m)^\\| `([a-z-]+)` \\| [^|]* \\| (.+) \\|$")
 
-// TestProblemsPage checks that the table in docs/problems.md has exactly the codes of the source.
-// The meanings are written in the page, and an update keeps them.
+// TestProblemsPage checks that the table in docs/problems.md has exactly the codes that are in the
+// source. The meanings of the codes are written by hand in that page, and -update keeps them.
 func TestProblemsPage(t *testing.T) {
 	const name = "docs/problems.md"
 	intro, table, _ := strings.Cut(readFile(t, name), problemsTableHeader)

@@ -166,7 +166,8 @@ func TestInstalled(t *testing.T) {
 	g.stop()
 }
 
-// TestSubsetOfServices starts chat with auth, which it needs, and then without auth from a backup of its data.
+// TestSubsetOfServices starts chat together with auth, which chat needs by default. It then
+// restores a backup of that data, and starts chat without auth.
 func TestSubsetOfServices(t *testing.T) {
 	binary, dir := install(t), t.TempDir()
 	g := launch(t, binary, "chat", "DATA_DIR="+dir)

@@ -34,8 +34,8 @@ func readFile(t *testing.T, name string) string {
 	return string(text)
 }
 
-// checkReleased reads a file of released items. Each line is "subject: item", and list returns the
-// items that a subject has today.
+// checkReleased checks that every item in a file of released items still exists. Each line of the
+// file is "subject: item". The function list returns the items that a subject has today.
 func checkReleased(t *testing.T, file string, list func(t *testing.T, subject string) []string) {
 	today := map[string][]string{}
 	for line := range strings.Lines(readFile(t, "test/system/testdata/69627d4/"+file)) {
@@ -119,7 +119,8 @@ func listStrings(t *testing.T, dir string) (literals []string) {
 var metricType = regexp.MustCompile(`(?m)^# TYPE (.*)$`)
 
 // listMetrics starts a program and returns the names and types of its metrics. The command is a
-// package directory, followed by arguments and variables, in which $ETCD and $AUTH are servers.
+// package directory, followed by arguments and environment variables. In those, $ETCD and $AUTH are
+// replaced with the addresses of test servers.
 func listMetrics(t *testing.T, command string) (metrics []string) {
 	auth := servetest.NewAuth(t)
 	command = os.Expand(command, func(name string) string {

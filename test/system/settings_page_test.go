@@ -53,7 +53,8 @@ type setting struct{ name, defaultValue, help string }
 func readSettings(t *testing.T, dir string) (settings []setting) {
 	result := (&servetest.Process{Binary: servetest.Program(t, "./"+dir)}).Run(t, "-h")
 	help := result.Stdout + result.Stderr
-	// HOST is the first row. Its default and its help show where the columns start.
+	// HOST is the first row. The positions of its default and its help text give the columns of all
+	// rows.
 	host := regexp.MustCompile(`(?m)^  HOST +(\S+) +(\S)`).FindStringSubmatchIndex(help)
 	if host == nil {
 		t.Fatalf("%s -h does not list HOST:\n%s", dir, help)

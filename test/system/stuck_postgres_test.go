@@ -13,7 +13,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// TestReadsWithoutSynchronousStandby blocks a write in every shard of two pay processes.
+// TestReadsWithoutSynchronousStandby makes PostgreSQL wait for a standby that does not exist, which
+// blocks a write in every shard of two pay processes. Reads must keep working.
 func TestReadsWithoutSynchronousStandby(t *testing.T) {
 	const accounts = 24
 	database := postgrestest.Start(t)

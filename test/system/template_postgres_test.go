@@ -33,7 +33,7 @@ func TestGeneratedServiceOnPostgres(t *testing.T) {
 	minji(second).Get("/items/1").Want(200).WantText(`"one"`)
 	create(second, "one").Want(201).WantHeader("Idempotency-Replayed", "true")
 
-	// The second process reconnects by itself, and a new one needs no local data.
+	// The second process reconnects automatically, and a new process needs no local data.
 	first.Kill()
 	testcheck.NoError(t, database.Kill())
 	testcheck.NoError(t, database.Restart(t.Context()))

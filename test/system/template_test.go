@@ -16,7 +16,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// The fixtures are the service that new generated in 69627d4, and data that it wrote there.
+// TestReleasedTemplate runs the service that the command "new" generated in commit 69627d4, on data
+// that the service wrote in that version.
 func TestReleasedTemplate(t *testing.T) {
 	const source = "./test/system/testdata/69627d4/reviews"
 	data := servetest.Stored(t, source+"-data.tar.gz")
@@ -33,9 +34,10 @@ func TestReleasedTemplate(t *testing.T) {
 	goTool.MustRun(t, "test", source)
 }
 
-// The service is the one that new generated in 99e0cae3, from that commit's template. The fixture is
-// data that it wrote there: a snapshot with items 1 and 2, and then, before a kill, a log that
-// deletes item 2 and creates item 3. Items 1 and 3 have their texts as idempotency keys.
+// TestReleasedTemplateWithSnapshots runs the service that the command "new" generated in commit
+// 99e0cae3, on data that the service wrote in that version. The data has a snapshot with items 1
+// and 2. It also has a log that deletes item 2 and creates item 3, after which the service was
+// killed. The idempotency keys of items 1 and 3 are their texts.
 func TestReleasedTemplateWithSnapshots(t *testing.T) {
 	template := filepath.Join(checkOutRelease(t, "99e0cae3"), "internal/project/testdata/example")
 	root, tool := newWorkspace(t)
@@ -73,9 +75,9 @@ var (
 	guideTest = regexp.MustCompile(`(?m)^\$ go test \./reviews\n(ok|--- FAIL: \w+)`)
 )
 
-// TestYourServiceGuide follows docs/your-service.md. It makes each edit, and runs the service's tests wherever
-// the page does. The final service must then read the data that the first one wrote,
-// and delete the reviews of deleted users.
+// TestYourServiceGuide follows docs/your-service.md. It makes each edit, and runs the service's
+// tests wherever the page does. The final version of the service must then read the data that the
+// first version wrote, and delete the reviews of deleted users.
 func TestYourServiceGuide(t *testing.T) {
 	root, tool := newWorkspace(t)
 	data := "DATA_DIR=" + t.TempDir()
@@ -122,7 +124,8 @@ func TestYourServiceGuide(t *testing.T) {
 	c := p.Client(t)
 	c.Get("/items/1").Want(200).WantText(`"author":"minji"`, "in the snapshot")
 	c.Get("/items/2").Want(200).WantText(`"author":"junho"`, "in the log")
-	for i, user := range []string{"minji", "junho"} { // the second one arrives after the resync
+	// The service learns of the second deletion after its initial resync with auth.
+	for i, user := range []string{"minji", "junho"} {
 		auth.SetStatus(user, "deleted")
 		testwait.Eventually(t, "the deletion of a review by "+user, func() bool {
 			return c.Get(fmt.Sprint("/items/", i+1)).Status == 404
@@ -131,8 +134,9 @@ func TestYourServiceGuide(t *testing.T) {
 	p.End(t)
 }
 
-// newWorkspace generates the service reviews in a new directory, and returns the directory and a go
-// command that runs there. The module's path is under dongne, so it may import internal packages.
+// newWorkspace generates the service "reviews" in a new directory, and returns the directory and a
+// go command that runs there. The module's path is under dongne, so it is allowed to import
+// internal packages.
 func newWorkspace(t *testing.T) (root string, tool *servetest.Process) {
 	servetest.DependOn(t, "./internal/project/testdata/example", "./internal/serve/servetest")
 	checkout, err := os.Getwd()

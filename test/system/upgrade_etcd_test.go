@@ -33,8 +33,9 @@ const previousRelease = "69627d4"
 const reviewsSource = "./test/system/testdata/" + previousRelease + "/reviews"
 
 // TestRollingUpgrade runs the previous release and the current version of each service on one etcd.
-// Each subtest sends both the requests that the previous release understood, rolls the new process
-// back, confirms the upgrade, and finally writes an entry that the current version cannot read.
+// Each subtest sends the requests that the previous release understood to both processes. It then
+// rolls the new process back, confirms the upgrade, and finally writes an entry that the current
+// version cannot read.
 func TestRollingUpgrade(t *testing.T) {
 	previous := buildPreviousRelease(t)
 	storeURL := "etcd://" + etcdtest.Start(t, 1).Endpoints()[0]
@@ -89,8 +90,9 @@ func (r *rollout) onBoth(f func(c servetest.Client, name string)) {
 	f(r.new.Client(r.t), "new")
 }
 
-// rollBack restarts the old process, and runs the old version on the new process's data directory,
-// which has the new version's snapshot. It calls check for both, and starts the new version again.
+// rollBack restarts the old process. It then runs the old version on the new process's data
+// directory, which has the new version's snapshot, and finally the new version again. It calls
+// check after each of the three starts.
 func (r *rollout) rollBack(check func(c servetest.Client)) {
 	r.old.End(r.t)
 	r.run(r.old)
@@ -118,7 +120,8 @@ func (r *rollout) confirm() {
 	}
 }
 
-// wantExitOnUnreadable appends a command to a log. The new process must exit, and must not start again.
+// wantExitOnUnreadable appends a command that the current version cannot read to the named log. The
+// new process must exit, and must fail to start again.
 func (r *rollout) wantExitOnUnreadable(log string, command []byte) {
 	t := r.t
 	s, err := store.Open(r.store, t.TempDir(), r.service)
@@ -226,7 +229,8 @@ func addAddress(r *rollout, user servetest.Client, address string) string {
 	return "/identities/" + list.Items[0].ID
 }
 
-// wantPasswordReset signs a user up at c, and checks that c accepts a reset code from admin's process.
+// wantPasswordReset signs a user up through c, and has the administrator create a reset code. The
+// process behind c, which can be another one, must accept the code.
 func wantPasswordReset(admin, c servetest.Client, login string) {
 	c.Post("/signup", map[string]string{"login": login, "password": upgradePassword}).Want(202)
 	created := admin.Post("/users/"+login+"/reset-code", map[string]any{}).Want(201)

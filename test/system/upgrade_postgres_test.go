@@ -13,8 +13,9 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// TestRollingUpgradeOnPostgres replaces two competing pay processes of the first release with
-// PostgreSQL, one at a time, and then rolls both back. That release does not take turns.
+// TestRollingUpgradeOnPostgres starts two pay processes of the first release that supported
+// PostgreSQL. It upgrades them one at a time, and then rolls both back. Processes of that release
+// compete for each write instead of taking turns.
 func TestRollingUpgradeOnPostgres(t *testing.T) {
 	const clients, transfersEach = 8, 10
 	oldBinary := filepath.Join(buildRelease(t, checkOutRelease(t, "99e0cae3", "pay"), "./pay"), "pay")

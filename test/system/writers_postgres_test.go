@@ -47,9 +47,10 @@ func startReplicas(t *testing.T, service string, env ...string) (replicas []repl
 	return replicas, urls
 }
 
-// TestPreferredWriters runs three processes of pay and of chat on PostgreSQL behind a gateway. It
-// repeats each write until the expected process gets it three times in a row, which round robin
-// never does, because a busy machine can make any process look stalled for a moment.
+// TestPreferredWriters runs three processes each of pay and chat on PostgreSQL behind a gateway,
+// which must send each write to its preferred process. A busy machine can make any process look
+// stalled for a moment, so the test repeats each write until the expected process gets it three
+// times in a row. Round robin never does that.
 func TestPreferredWriters(t *testing.T) {
 	const shards = 5
 	auth := servetest.NewAuth(t)

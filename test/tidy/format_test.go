@@ -39,8 +39,8 @@ var storedFormats = []struct {
 		"regions synonyms plan table holds activate drop version base"},
 }
 
-// A new kind of entry or a new field would stop or mislead the previous release, unless the service
-// waits for a new format before it writes that.
+// A new kind of entry or a new field would make the previous release exit or misread the data. A
+// service must therefore write it only after the upgrade to a new format was confirmed.
 func TestStoredFormats(t *testing.T) {
 	for _, pinned := range storedFormats {
 		got := ""
@@ -57,8 +57,10 @@ func TestStoredFormats(t *testing.T) {
 	}
 }
 
-// describeDeclaration returns the JSON names of a struct, the size of the block that has a constant,
-// or the length of the first list in a variable or function. It returns "" if the file lacks name.
+// describeDeclaration describes the declaration with the given name. For a struct, it returns the
+// JSON names of the fields. For a constant, it returns the number of constants in its block. For a
+// variable or function, it returns the length of the first composite literal. It returns "" if the
+// file has no such declaration.
 func describeDeclaration(file *ast.File, name string) string {
 	for _, decl := range file.Decls {
 		if f, ok := decl.(*ast.FuncDecl); ok && f.Name.Name == name {

@@ -11,8 +11,8 @@ import (
 
 const porcupine = "github.com/anishathalye/porcupine"
 
-// cores are the packages without I/O, a clock or randomness. The rule also applies to every package
-// that they import.
+// cores are the packages that must be pure: no I/O, clock, goroutines or randomness. The rule also
+// applies to every package that they import.
 var cores = strings.Fields(`
 	auth/realm auth/throttle chat/room pay/ledger
 	geo/blocks geo/region geo/source geo/tile logs/line logs/logql logs/query search/query search/rank search/shard
@@ -33,7 +33,7 @@ var pureImports = strings.Fields(`
 	text/template text/template/parse time unicode
 	unicode/utf16 unicode/utf8 ` + porcupine)
 
-// impureNames are the names in those packages that a core may not use.
+// impureNames are the names in pureImports that a core must not use, by package.
 var impureNames = map[string][]string{
 	"time": strings.Fields("Now Since Until Sleep After AfterFunc Tick NewTicker NewTimer Local LoadLocation"),
 	"fmt":  strings.Fields("Print Printf Println Scan Scanf Scanln"),

@@ -116,8 +116,8 @@ type enumSource struct {
 	service string
 	schema  string // a path under components.schemas, without "properties"
 	file    string
-	names   string   // of functions, or of one constant or variable in each declaration
-	except  []string // literals in that declaration that are not values
+	names   string   // space-separated; each names a function, or a constant or variable in a block
+	except  []string // literals in those declarations that are not values of the enum
 }
 
 var enumSources = []enumSource{

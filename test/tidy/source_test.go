@@ -49,7 +49,7 @@ var (
 	startsProcess = regexp.MustCompile(`"os/exec"|servetest\.(Process|Programs?|Build)\b`)
 )
 
-// go test ./... runs in process. Tests that start programs have the build tag system.
+// A plain "go test ./..." must not start other programs. Tests that do have the build tag "system".
 func TestFirstTierStartsNoProcess(t *testing.T) {
 	inProcess := rule(func(f file) []string {
 		mayStart := strings.Contains(f.text, "os/exec") || strings.Contains(f.text, "servetest.")
@@ -65,7 +65,7 @@ func TestFirstTierStartsNoProcess(t *testing.T) {
 	inProcess.wantProblems(t, file{"a_test.go", "//go:build !system\nservetest.Build(t)"}, "servetest.Build")
 }
 
-// Importing testsize, which servetest does too, gives rapid a fixed seed.
+// Importing package testsize, directly or through servetest, gives rapid a fixed seed.
 func TestPropertyTestsAreSeeded(t *testing.T) {
 	seeded := map[string]bool{"internal/testsize": true}
 	for _, f := range goFiles(true) {

@@ -9,8 +9,9 @@ import (
 	"dongne/internal/yaml"
 )
 
-// ownSpecs returns the OpenAPI specs of the gateway, the services and the examples. It names them,
-// so that the rules for them do not apply to a service that a user adds to the tree.
+// ownSpecs returns the OpenAPI specs of the gateway, the services and the examples. It lists their
+// directories explicitly, so that the rules for these specs do not apply to a service that a user
+// adds to the tree.
 func ownSpecs() (specs []file) {
 	dirs := []string{
 		".", "auth", "chat", "geo", "logs", "pay", "search",
@@ -36,7 +37,8 @@ func operations(spec *yaml.Node) (found []*yaml.Node) {
 	return found
 }
 
-// tagProblems requires one declared tag on each operation, and a description and a use for each tag.
+// tagProblems requires exactly one declared tag on each operation. Each declared tag must have a
+// description, and must be used.
 func tagProblems(f file) (problems []string) {
 	spec, err := yaml.Parse([]byte(f.text))
 	if err != nil {

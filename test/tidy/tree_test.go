@@ -73,7 +73,7 @@ var nestedModules = []string{
 	"bench", "deploy/operator", "examples/graphql", "test/collector", "test/e2e", "test/kubernetes",
 }
 
-// goFiles returns the tests, or the other Go files, of the main module.
+// goFiles returns the main module's test files if tests is true, and otherwise its other Go files.
 func goFiles(tests bool) (files []file) {
 	for _, f := range allFiles() {
 		contains := func(dir string) bool { return strings.HasPrefix(f.name, dir+"/") }

@@ -51,7 +51,7 @@ var (
 		PGSSLKEY AWS_WEB_IDENTITY_TOKEN_FILE AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE`)
 )
 
-// The inventory shows the value of every variable that is not declared secret.
+// The gateway's inventory page shows the value of every variable that is not declared secret.
 func TestSecretsAreDeclared(t *testing.T) {
 	declared := rule(func(f file) (problems []string) {
 		for _, v := range declaredVariables(f) {
@@ -73,7 +73,8 @@ func TestSecretsAreDeclared(t *testing.T) {
 	}`}, "AUTH_KEY", "PEPPERS", "ENGINE")
 }
 
-// sharedVariables can have one value for all services, or the gateway sets them for each.
+// sharedVariables need no override for each service. Either all services can use the same value, or
+// the gateway already sets the variable for each service.
 var sharedVariables = strings.Fields(`CLIENT_ID CLIENT_SECRET CURRENCY GATEWAY_URL NODE_ID PEERS
 	PEER_SECRET WEBHOOKS_PRIVATE`)
 
