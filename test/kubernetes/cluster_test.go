@@ -109,7 +109,7 @@ func (c *cluster) connect() {
 	log.SetLogger(logr.Discard())
 	config, err := clientcmd.BuildConfigFromFlags("", os.Getenv("KUBECONFIG"))
 	testcheck.NoError(c, err)
-	config.QPS = -1
+	config.QPS = -1 // no client-side rate limit
 	scheme := runtime.NewScheme()
 	testcheck.NoError(c, clientgoscheme.AddToScheme(scheme))
 	testcheck.NoError(c, v1alpha1.AddToScheme(scheme))

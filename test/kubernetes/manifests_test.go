@@ -120,8 +120,9 @@ type market struct {
 // useServices uses every service through the gateway.
 func (c *cluster) useServices() market {
 	m := market{root: c.logInAsRoot(), minji: c.signUp("minji"), junho: c.signUp("junho")}
-	root, minji, junho := m.root.authenticate(c.gateway()), m.minji.authenticate(c.gateway()),
-		m.junho.authenticate(c.gateway())
+	root := m.root.authenticate(c.gateway())
+	minji := m.minji.authenticate(c.gateway())
+	junho := m.junho.authenticate(c.gateway())
 
 	m.room = "/rooms/" + idOf(minji.Post("/chat/rooms", `{"kind":"direct","members":["@junho"]}`).Want(201))
 	minji.Post("/chat"+m.room+"/messages", `{"text":"is it still there?"}`).Want(201)

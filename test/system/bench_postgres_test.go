@@ -44,16 +44,18 @@ func BenchmarkWriters(b *testing.B) {
 		{roundTrips: []time.Duration{2 * ms, 20 * ms}},
 	}
 	if other := os.Getenv("DONGNE_BENCH_PROGRAMS"); other != "" {
-		setups = append(setups, benchSetup{other, setups[0].roundTrips},
-			benchSetup{other, setups[2].roundTrips})
+		setups = append(setups,
+			benchSetup{programs: other, roundTrips: setups[0].roundTrips},
+			benchSetup{programs: other, roundTrips: setups[2].roundTrips},
+		)
 	}
 	for _, load := range []benchLoad{
-		{"pay", "direct", 1, 1000},
-		{"pay", "gateway", 1, 1000},
-		{"chat", "direct", 4, 1000},
-		{"chat", "gateway", 4, 1000},
-		{"chat", "gateway", 4, 96},
-		{"chat", "gateway", 16, 96},
+		{service: "pay", entry: "direct", shards: 1, clients: 1000},
+		{service: "pay", entry: "gateway", shards: 1, clients: 1000},
+		{service: "chat", entry: "direct", shards: 4, clients: 1000},
+		{service: "chat", entry: "gateway", shards: 4, clients: 1000},
+		{service: "chat", entry: "gateway", shards: 4, clients: 96},
+		{service: "chat", entry: "gateway", shards: 16, clients: 96},
 	} {
 		name := fmt.Sprintf("%s/%s/shards=%d/clients=%d", load.service, load.entry, load.shards, load.clients)
 		b.Run(name, func(b *testing.B) { compareSetups(b, load, setups) })
@@ -65,7 +67,9 @@ type benchLoad struct {
 	service string
 	entry   string // "gateway", or "direct" for round robin
 	shards  int
-	clients int // for the highest rate; 1,000 keep two cores busy, and 96 mostly wait for the store
+	// clients is the number of clients that measure the highest rate. With 1,000, two CPU cores are
+	// the limit. With 96, the clients mostly wait for the store.
+	clients int
 }
 
 // A benchSetup is a version of the programs, and each process's round trip to the database.

@@ -38,7 +38,8 @@ func TestMoveThroughAllStores(t *testing.T) {
 	m := &installation{t: t, binary: install(t), dir: t.TempDir(), store: "file", want: map[string]string{}}
 	m.startFirstTime()
 
-	if result := m.command("NEW_STORE="+database).Run(t, "move"); !strings.Contains(result.Stderr, "is running") {
+	result := m.command("NEW_STORE="+database).Run(t, "move")
+	if !strings.Contains(result.Stderr, "is running") {
 		t.Fatalf("move while the gateway is running = %+v, want an error that says so", result)
 	}
 	m.move(database)

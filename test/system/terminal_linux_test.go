@@ -27,9 +27,10 @@ func openTerminal(t *testing.T) (primary, secondary *os.File) {
 	}
 	t.Cleanup(func() { primary.Close() })
 	var number, locked int32
+	// TIOCGPTN gets the number of the terminal, and TIOCSPTLCK unlocks it.
 	for request, value := range map[uintptr]*int32{syscall.TIOCGPTN: &number, syscall.TIOCSPTLCK: &locked} {
-		if _, _, errno := syscall.Syscall(syscall.SYS_IOCTL, primary.Fd(), request,
-			uintptr(unsafe.Pointer(value))); errno != 0 {
+		_, _, errno := syscall.Syscall(syscall.SYS_IOCTL, primary.Fd(), request, uintptr(unsafe.Pointer(value)))
+		if errno != 0 {
 			t.Fatal(errno)
 		}
 	}
@@ -67,9 +68,15 @@ func TestTerminalOutputIsHumanReadable(t *testing.T) {
 		t.Errorf("the gateway exited with %v, want exit code 0", err)
 	}
 	rest := output.String()
-	for _, want := range []string{"building auth: ", "  auth is up\n",
-		"\ndongne is up: http://127.0.0.1:", "  log in as admin  with ",
-		filepath.Join(data, "development-logins.json"), "try first:\n", "/auth/ "} {
+	for _, want := range []string{
+		"building auth: ",
+		"  auth is up\n",
+		"\ndongne is up: http://127.0.0.1:",
+		"  log in as admin  with ",
+		filepath.Join(data, "development-logins.json"),
+		"try first:\n",
+		"/auth/ ",
+	} {
 		_, after, found := strings.Cut(rest, want)
 		if !found {
 			t.Fatalf("the output lacks %q, or has it in the wrong order:\n%s", want, &output)

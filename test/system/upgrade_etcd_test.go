@@ -51,8 +51,13 @@ func TestRollingUpgrade(t *testing.T) {
 			case "market":
 				source = "dongne/examples/market"
 			}
-			test(&rollout{t: t, service: service, store: storeURL,
-				oldBinary: filepath.Join(previous, service), newBinary: servetest.Program(t, source)})
+			test(&rollout{
+				t:         t,
+				service:   service,
+				store:     storeURL,
+				oldBinary: filepath.Join(previous, service),
+				newBinary: servetest.Program(t, source),
+			})
 		})
 	}
 }
@@ -246,8 +251,8 @@ func wantNoStartWithLogoutURI(r *rollout) {
 	env := []string{clients, "STORE=" + r.store, "DATA_DIR=" + r.t.TempDir()}
 	result := (&servetest.Process{Binary: r.newBinary, Env: env}).Run(r.t)
 	if result.Code != 1 || !strings.Contains(result.Stderr, "backchannel_logout_uri") {
-		r.t.Errorf(
-			"with a logout URI in CLIENTS, auth exited with %d and %q, want 1 and an error about that field", result.Code, result.Stderr)
+		r.t.Errorf("with a logout URI in CLIENTS, auth exited with %d and %q, "+
+			"want 1 and an error about that field", result.Code, result.Stderr)
 	}
 }
 

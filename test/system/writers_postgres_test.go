@@ -40,7 +40,7 @@ func startReplicas(t *testing.T, service string, env ...string) (replicas []repl
 			proxy.ServeHTTP(w, r)
 		}))
 		t.Cleanup(relay.Close)
-		replicas = append(replicas, replica{p, relay.URL})
+		replicas = append(replicas, replica{Process: p, url: relay.URL})
 		urls = append(urls, relay.URL)
 	}
 	slices.SortFunc(replicas, func(a, b replica) int { return strings.Compare(a.url, b.url) })

@@ -70,7 +70,7 @@ func TestPropertyTestsAreSeeded(t *testing.T) {
 	seeded := map[string]bool{"internal/testsize": true}
 	for _, f := range goFiles(true) {
 		imports := f.imports()
-		fixesSeed := imports["dongne/internal/testsize"]+imports["dongne/internal/serve/servetest"] != ""
+		fixesSeed := imports["dongne/internal/testsize"] != "" || imports["dongne/internal/serve/servetest"] != ""
 		if fixesSeed && !systemTag.MatchString(f.text) {
 			seeded[f.dir()] = true
 		}
