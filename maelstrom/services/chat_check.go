@@ -410,7 +410,8 @@ func checkUnread(o *chatObservations) (violations paycheck.Violations) {
 			if room.Unread < minCount || room.Unread > maxCount {
 				violations.Add("%s reports %s for %s in room %s, but with the read position %q the count "+
 					"must be between %d and %d",
-					v.node, units.Count(room.Unread, "unread message"), v.user, room.ID, room.Read, minCount, maxCount)
+					v.node, units.Count(room.Unread, "unread message"), v.user, room.ID,
+					room.Read, minCount, maxCount)
 			}
 		}
 		for _, id := range sortedKeys(o.rooms) {

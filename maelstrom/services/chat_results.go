@@ -20,8 +20,9 @@ type chatCounts struct {
 	histories                          int // the histories that were compared at the end
 	messages                           int // the messages in all rooms on one node, at the end
 	recovery                           time.Duration
-	ackLatencies                       []time.Duration // from sending to the acknowledgement; sorted
-	propagation                        []time.Duration // from the acknowledgement to the arrival at a reader; sorted
+
+	ackLatencies []time.Duration // from sending to the acknowledgement; sorted
+	propagation  []time.Duration // from the acknowledgement to the arrival at a reader; sorted
 }
 
 func (cw *chatWorkload) count() chatCounts {

@@ -37,7 +37,12 @@ func newClient(c *cluster, user string) *client {
 	for _, name := range c.names {
 		urls[name] = c.url(name)
 	}
-	return &client{user: user, nodes: c.names, baseURLs: urls, http: &http.Client{Transport: &http.Transport{}}}
+	return &client{
+		user:     user,
+		nodes:    c.names,
+		baseURLs: urls,
+		http:     &http.Client{Transport: &http.Transport{}},
+	}
 }
 
 // A statusError is a response with a status other than 2xx.

@@ -109,7 +109,8 @@ func (p *payWorkload) awaitConvergence(ctx context.Context) time.Duration {
 	forEachConcurrently(p.payers, func(w *payer) { w.resolvePostponed(recoveryCtx) })
 	for streak := 0; streak < 2 && wait.Sleep(recoveryCtx, convergencePollInterval) == nil; {
 		streak++
-		if !p.accountsAgree(recoveryCtx) || p.Shards > 1 && !p.metricsAreZero(recoveryCtx, inTransitMetrics...) {
+		if !p.accountsAgree(recoveryCtx) ||
+			p.Shards > 1 && !p.metricsAreZero(recoveryCtx, inTransitMetrics...) {
 			streak = 0
 		}
 	}
@@ -227,11 +228,12 @@ func (p *payWorkload) stop() {
 
 // payCounts are the outcomes of the clients' requests.
 type payCounts struct {
-	acknowledged, rejected, abandoned, undecided int             // by paycheck.Decision
-	resolved                                     int             // requests that got a final response after an attempt with an unknown outcome
-	replays                                      int             // final responses other than the first one of each request
-	byKind                                       map[string]int  // the number of acknowledged requests of each kind
-	latencies                                    []time.Duration // sorted
+	acknowledged, rejected, abandoned, undecided int // by paycheck.Decision
+
+	resolved  int             // requests that got a final response after an attempt with an unknown outcome
+	replays   int             // final responses other than the first one of each request
+	byKind    map[string]int  // the number of acknowledged requests of each kind
+	latencies []time.Duration // sorted
 }
 
 func (p *payWorkload) count() payCounts {

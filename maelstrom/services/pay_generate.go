@@ -52,8 +52,12 @@ func (p *payer) openAccounts(ctx context.Context) error {
 		requests = append(requests, p.newRequest(paycheck.AccountsPath, a))
 	}
 	for _, id := range sortedKeys(deposits) {
-		requests = append(requests, p.newRequest(paycheck.TransfersPath,
-			object{"from": bankAccount, "to": id, "amount": money(deposits[id]), "memo": p.uniqueMemo(len(requests))}))
+		requests = append(requests, p.newRequest(paycheck.TransfersPath, object{
+			"from":   bankAccount,
+			"to":     id,
+			"amount": money(deposits[id]),
+			"memo":   p.uniqueMemo(len(requests)),
+		}))
 	}
 	for i, request := range requests {
 		request.Key = fmt.Sprintf("set-up-%d", i)

@@ -70,7 +70,9 @@ func planFaults(
 	var steps []step
 	for _, kind := range kinds {
 		rng := sim.Stream(seed, "nemesis "+kind)
-		randomGap := func(max time.Duration) time.Duration { return time.Duration(rng.Float64() * float64(max)) }
+		randomGap := func(max time.Duration) time.Duration {
+			return time.Duration(rng.Float64() * float64(max))
+		}
 		startsFault := true
 		for at := randomGap(interval); at < limit; at += randomGap(2 * interval) {
 			s := step{at: at, operation: faultOperations[kind][1]}

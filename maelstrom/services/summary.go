@@ -52,7 +52,8 @@ func (r *run) describeFaults() []string {
 			text = fmt.Sprintf("A node was restarted with a wrong clock %s.",
 				units.Count(r.nemesis.faults[kind], "time"))
 		case storeFull:
-			text = fmt.Sprintf("The store was filled to its quota %s.", units.Count(c.storage.fillCount, "time"))
+			text = fmt.Sprintf("The store was filled to its quota %s.",
+				units.Count(c.storage.fillCount, "time"))
 		case storeRestart:
 			text = fmt.Sprintf("The store was shut down and restarted %s.",
 				units.Count(c.storage.shutdownCount, "time"))

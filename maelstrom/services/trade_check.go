@@ -72,7 +72,8 @@ func (t *trade) fetchListings(ctx context.Context) {
 		if v.sellerStatus != userActive {
 			t.probeAsVisitor(ctx, l, v)
 		} else if !t.fetch(ctx, l.seller, "market", "/listings/"+l.id, v) {
-			t.fetchFailures.Add("listing %s was acknowledged, but market did not return it at the end", l.title)
+			t.fetchFailures.Add("listing %s was acknowledged, but market did not return it at the end",
+				l.title)
 			continue
 		}
 		var transfers struct{ Items []hold }

@@ -32,7 +32,11 @@ func (r *run) newUser(prefix string, firstProcess, i int) user {
 	name := fmt.Sprint(prefix, i)
 	client := r.connect(name)
 	return user{
-		process:    process{record: r.record, number: firstProcess + i, clientCount: r.Concurrency + r.Readers},
+		process: process{
+			record:      r.record,
+			number:      firstProcess + i,
+			clientCount: r.Concurrency + r.Readers,
+		},
 		client:     client,
 		rng:        sim.Stream(r.Seed, name),
 		nodeIndex:  i % len(client.nodes),
