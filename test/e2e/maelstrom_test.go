@@ -18,7 +18,7 @@ import (
 
 const examples = "../../maelstrom/examples"
 
-// A harnessRun is one run of maelstrom test, and its expected result.
+// A harnessRun is one run of "maelstrom test", and its expected result.
 type harnessRun struct {
 	name       string
 	bin        string
