@@ -26,7 +26,7 @@ func (m *market) route(handle handler) serve.Handler {
 		if err != nil {
 			return err
 		}
-		if err := m.log.Fresh(r.Context()); err != nil { // another process may have written
+		if err := m.journal.Fresh(r.Context()); err != nil { // another process may have written
 			return err
 		}
 		response, err := handle(r, user)
@@ -47,21 +47,21 @@ func (m *market) propose(ctx context.Context, c change) (*Listing, error) {
 	if err != nil {
 		return nil, err
 	}
-	applied, err := m.log.Propose(ctx, c)
+	applied, err := m.journal.Propose(ctx, c)
 	return applied.listing, cmp.Or(err, applied.err)
 }
 
 // listing returns a listing with all of its fields, or nil.
 func (m *market) listing(id string) *Listing {
 	var l *Listing
-	m.log.Read(func() { l = m.state.listings[id] })
+	m.journal.Read(func() { l = m.state.listings[id] })
 	return l
 }
 
 // selectListings returns the listings that match, in any order and with all of their fields.
 func (m *market) selectListings(matches func(*Listing) bool) []*Listing {
 	var found []*Listing
-	m.log.Read(func() {
+	m.journal.Read(func() {
 		for _, l := range m.state.listings {
 			if matches(l) {
 				found = append(found, l)

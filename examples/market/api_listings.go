@@ -49,7 +49,7 @@ func (m *market) editListing(r *http.Request, user string) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return m.proposeAndAccept(r, c)
+	return m.proposeAndAcceptChat(r, c)
 }
 
 // bumpListing moves one of the user's listings to the top of the newest listings.

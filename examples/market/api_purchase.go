@@ -41,7 +41,7 @@ func (c client) openAccount(ctx context.Context, user string) error {
 // openAccountLater opens a seller's account when pay is back. That needs the seller's token, which
 // expires and must not be stored, so it cannot wait in the outbox.
 func (m *market) openAccountLater(seller client, user string) {
-	ctx, cancel := context.WithTimeout(m.running, tokenLifetime)
+	ctx, cancel := context.WithTimeout(m.backgroundCtx, tokenLifetime)
 	defer cancel()
 	retry(ctx, m.logger, func() error { return seller.openAccount(ctx, user) })
 }
@@ -165,14 +165,14 @@ func (m *market) refundPurchase(r *http.Request, user string) (any, error) {
 
 // finishPurchase sends pay the action that gives the transfer a status. It then records the
 // transfer's actual state, because an operator may have captured a part of it, or been faster.
-func (m *market) finishPurchase(r *http.Request, l *Listing, user, action, status string) (any, error) {
+func (m *market) finishPurchase(r *http.Request, l *Listing, user, action, wantStatus string) (any, error) {
 	p, pay := l.Purchase, m.asCaller(r)
 	// Each attempt has a new key, because pay would repeat a rejection whose cause has been fixed.
 	// That is safe, because a hold can end only once.
 	path := "/pay/transfers/" + p.Transfer + "/" + action
-	rejection := pay.post(r.Context(), path, rand.Text(), struct{}{}, nil)
-	if rejection != nil && rejectionCode(rejection) == "" {
-		return nil, rejection // the outcome is unknown
+	actionErr := pay.post(r.Context(), path, rand.Text(), struct{}{}, nil)
+	if actionErr != nil && rejectionCode(actionErr) == "" {
+		return nil, actionErr // the outcome is unknown
 	}
 	t, err := fetchTransfer(r.Context(), pay, p.Transfer)
 	if err != nil {
@@ -180,15 +180,15 @@ func (m *market) finishPurchase(r *http.Request, l *Listing, user, action, statu
 	}
 	c, _ := l.changeFor(t)
 	if c.Do != opCapture && c.Do != opRelease {
-		return l, rejection // pay still holds the money
+		return l, actionErr // pay still holds the money
 	}
 	c.Began = p.At
 	_, err = m.propose(r.Context(), c)
 	if err != nil && !errors.Is(err, errPurchaseOver) { // pay's event may be faster
 		return nil, err
 	}
-	if rejection != nil && t.Status != status { // otherwise an earlier attempt has succeeded
-		return nil, conflict(rejectionCode(rejection), "the payment has already ended as %q", t.Status)
+	if actionErr != nil && t.Status != wantStatus { // otherwise an earlier attempt has succeeded
+		return nil, conflict(rejectionCode(actionErr), "the payment has already ended as %q", t.Status)
 	}
 	return m.findListing(l.ID, user)
 }

@@ -51,12 +51,12 @@ func (m *market) reserveListing(r *http.Request, user string) (any, error) {
 	if err := m.ensureRoom(r, l, c.Buyer, c.Buyer); err != nil {
 		return nil, err
 	}
-	return m.proposeAndAccept(r, c)
+	return m.proposeAndAcceptChat(r, c)
 }
 
-// proposeAndAccept proposes a seller's change. If the listing is then reserved for a buyer, it accepts
+// proposeAndAcceptChat proposes a seller's change. If the listing is then reserved for a buyer, it accepts
 // their chat request.
-func (m *market) proposeAndAccept(r *http.Request, c change) (*Listing, error) {
+func (m *market) proposeAndAcceptChat(r *http.Request, c change) (*Listing, error) {
 	l, err := m.propose(r.Context(), c)
 	if err != nil {
 		return nil, err

@@ -34,10 +34,10 @@ func (m *market) listRooms(r *http.Request, user string) (any, error) {
 		return nil, errNotYours
 	}
 	// The seller is back with a valid token, which covers an outage that openAccountLater did not.
-	go m.asCaller(r).openAccount(m.running, user)
+	go m.asCaller(r).openAccount(m.backgroundCtx, user)
 
 	var rooms []room
-	m.log.Read(func() { rooms = m.state.activeRooms(l) })
+	m.journal.Read(func() { rooms = m.state.activeRooms(l) })
 	return map[string]any{"items": rooms}, nil
 }
 
@@ -69,13 +69,13 @@ func (m *market) getChatItem(r *http.Request, user string) (any, error) {
 
 // openRoom opens the room of a buyer and the seller, and records it so that it gets notices. One of
 // them is r's caller, and other is the other one. Chat returns the room if it already exists.
-func (m *market) openRoom(r *http.Request, l *Listing, buyer, other string) (string, error) {
+func (m *market) openRoom(r *http.Request, l *Listing, buyer, invitee string) (string, error) {
 	item := map[string]string{"id": l.ID, "title": l.Title}
 	if len(l.Photos) > 0 && originalPhoto.MatchString(l.Photos[0]) {
 		item["image"] = l.Photos[0] + "/320"
 	}
 	body := map[string]any{
-		"kind": "direct", "members": []string{other}, "item": item,
+		"kind": "direct", "members": []string{invitee}, "item": item,
 		"data": map[string]string{"url": "/market/#l/" + l.ID},
 	}
 	var opened struct{ ID string }
@@ -92,11 +92,11 @@ func (m *market) openRoom(r *http.Request, l *Listing, buyer, other string) (str
 }
 
 // ensureRoom is openRoom, unless the listing already has a room for the buyer.
-func (m *market) ensureRoom(r *http.Request, l *Listing, buyer, other string) error {
+func (m *market) ensureRoom(r *http.Request, l *Listing, buyer, invitee string) error {
 	if l.hasRoomFor(buyer) {
 		return nil
 	}
-	_, err := m.openRoom(r, l, buyer, other)
+	_, err := m.openRoom(r, l, buyer, invitee)
 	return err
 }
 

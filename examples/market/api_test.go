@@ -164,7 +164,7 @@ func TestExpiryReminderIsSentOnce(t *testing.T) {
 	for range 2 {
 		p.market.sendReminders(t.Context(), expiry.Add(-time.Hour))
 		testwait.Eventually(t, "the outbox is empty", func() (empty bool) { // the stub ignores keys
-			p.market.log.Read(func() { empty = len(p.market.state.outbox["chat"]) == 0 })
+			p.market.journal.Read(func() { empty = len(p.market.state.outbox["chat"]) == 0 })
 			return empty
 		})
 		p.stop()

@@ -73,24 +73,24 @@ func (c client) post(ctx context.Context, path, key string, body, result any) er
 
 // send sends a call, and decodes the response into result unless that is nil. It returns the
 // service's problem if the service rejects the call, and a 503 problem if a retry may succeed.
-func (c client) send(ctx context.Context, sent call, result any) error {
+func (c client) send(ctx context.Context, outgoing call, result any) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	request, err := c.newRequest(ctx, sent)
+	request, err := c.newRequest(ctx, outgoing)
 	if err != nil {
 		return err
 	}
 	response, err := c.http.Do(request)
 	if err != nil {
-		return unavailable(sent.service(), err)
+		return unavailable(outgoing.service(), err)
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes))
 	switch {
 	case err != nil:
-		return unavailable(sent.service(), err)
+		return unavailable(outgoing.service(), err)
 	case response.StatusCode/100 != 2:
-		return sent.responseError(response, body)
+		return outgoing.responseError(response, body)
 	case result == nil:
 		return nil
 	}
@@ -98,19 +98,19 @@ func (c client) send(ctx context.Context, sent call, result any) error {
 }
 
 // newRequest builds the HTTP request for a call.
-func (c client) newRequest(ctx context.Context, sent call) (*http.Request, error) {
+func (c client) newRequest(ctx context.Context, outgoing call) (*http.Request, error) {
 	header := http.Header{}
 	maps.Copy(header, c.header)
 	var body []byte
-	if sent.body != nil {
-		body, _ = json.Marshal(sent.body) // strings and numbers always encode
+	if outgoing.body != nil {
+		body, _ = json.Marshal(outgoing.body) // strings and numbers always encode
 		header.Set("Content-Type", "application/json")
 	}
-	if sent.key != "" {
-		header.Set("Idempotency-Key", sent.key)
+	if outgoing.key != "" {
+		header.Set("Idempotency-Key", outgoing.key)
 	}
-	target := c.gateway.String() + sent.path
-	request, err := http.NewRequestWithContext(ctx, sent.method, target, bytes.NewReader(body))
+	target := c.gateway.String() + outgoing.path
+	request, err := http.NewRequestWithContext(ctx, outgoing.method, target, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}

@@ -15,8 +15,8 @@ func (m *market) newFollower(service, url string, httpClient *http.Client) feed.
 		Client: httpClient,
 		Log:    m.logger,
 		Position: func(ctx context.Context) (position string, err error) {
-			err = m.log.Fresh(ctx)
-			m.log.Read(func() { position = m.state.positions[service] })
+			err = m.journal.Fresh(ctx)
+			m.journal.Read(func() { position = m.state.positions[service] })
 			return position, err
 		},
 		Save: func(ctx context.Context, step feed.Step) error {

@@ -31,7 +31,7 @@ func (m *market) followAuth(ctx context.Context, authURL *url.URL, httpClient *h
 // resyncUsers records the current status of all users that the market has data about.
 func (m *market) resyncUsers(ctx context.Context, auth *people.Client, guard feed.Step) error {
 	var ids []string
-	m.log.Read(func() { ids = m.state.users() })
+	m.journal.Read(func() { ids = m.state.users() })
 	users, err := auth.ByIDs(ctx, "", ids)
 	if err != nil {
 		return err
@@ -48,7 +48,7 @@ func (m *market) resyncUsers(ctx context.Context, auth *people.Client, guard fee
 // recordUserStatus stores the status of a user's account, unless the market already has it.
 func (m *market) recordUserStatus(ctx context.Context, user, status string, step feed.Step) error {
 	var known string
-	m.log.Read(func() { known = m.state.userStatus(user) })
+	m.journal.Read(func() { known = m.state.userStatus(user) })
 	if status == known {
 		return feed.ErrIgnored
 	}

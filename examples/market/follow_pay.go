@@ -51,7 +51,7 @@ func (m *market) handlePayEvent(ctx context.Context, data []byte, step feed.Step
 	if event.Data.Parent == "" && !event.Data.Escrow {
 		return feed.ErrIgnored
 	}
-	if err := m.log.Fresh(ctx); err != nil { // another process may have started the purchase
+	if err := m.journal.Fresh(ctx); err != nil { // another process may have started the purchase
 		return err
 	}
 	l := m.listingPaidBy(event.Data)
@@ -75,7 +75,7 @@ func (m *market) handlePayEvent(ctx context.Context, data []byte, step feed.Step
 func (m *market) listingPaidBy(t transfer) *Listing {
 	if t.Parent != "" {
 		var id string
-		m.log.Read(func() { id = m.state.byTransfer[t.Parent] })
+		m.journal.Read(func() { id = m.state.byTransfer[t.Parent] })
 		return m.listing(id)
 	}
 	l := m.listing(t.Reference)
@@ -94,7 +94,7 @@ func (m *market) resyncPurchases(ctx context.Context, guard feed.Step) error {
 		return l.Purchase.inProgress() || l.Purchase.Status == captured || len(l.timedOut) > 0
 	}
 	for _, l := range m.selectListings(canChange) {
-		changes, err := comparePurchase(ctx, m.pay, l, time.Now())
+		changes, err := fetchPurchaseChanges(ctx, m.pay, l, time.Now())
 		if err != nil {
 			return err
 		}
@@ -132,7 +132,7 @@ func (m *market) sendReminders(ctx context.Context, now time.Time) {
 // releaseUnpaid releases the purchases that have timed out, unless pay has their money after all.
 // If a request for a hold never reaches pay, no event ends the purchase.
 func (m *market) releaseUnpaid(ctx context.Context, now time.Time) error {
-	if err := m.log.Fresh(ctx); err != nil {
+	if err := m.journal.Fresh(ctx); err != nil {
 		return err
 	}
 	for _, l := range m.selectListings(func(l *Listing) bool { return l.Purchase.overdue(now) }) {
@@ -150,15 +150,15 @@ func (p Purchase) overdue(now time.Time) bool {
 
 // reconcilePurchase brings one listing up to date with pay.
 func (m *market) reconcilePurchase(ctx context.Context, pay client, l *Listing, now time.Time) error {
-	changes, err := comparePurchase(ctx, pay, l, now)
+	changes, err := fetchPurchaseChanges(ctx, pay, l, now)
 	for _, c := range changes {
 		err = errors.Join(err, m.recordPayment(ctx, c))
 	}
 	return err
 }
 
-// comparePurchase returns the changes that bring a listing up to date with pay.
-func comparePurchase(ctx context.Context, pay client, l *Listing, now time.Time) ([]change, error) {
+// fetchPurchaseChanges returns the changes that bring a listing up to date with pay.
+func fetchPurchaseChanges(ctx context.Context, pay client, l *Listing, now time.Time) ([]change, error) {
 	transfers, err := fetchTransfers(ctx, pay, l)
 	if err != nil {
 		return nil, err

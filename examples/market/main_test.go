@@ -58,7 +58,7 @@ func start(t *testing.T, dir, gateway string, settings map[string]string) proces
 	}
 	stop := sync.OnceFunc(func() {
 		cancel()
-		m.log.Close()
+		m.journal.Close()
 	})
 	t.Cleanup(stop)
 	handler, err := serve.New(ctx, getenv, io.Discard, m.service())

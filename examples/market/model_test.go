@@ -32,11 +32,11 @@ func (m *model) apply(c change) error {
 	m.now = m.now.Add(time.Second)
 	c.ID, c.Format = "chair", expiryFormat
 	err := m.state.apply(m.now, c).err
-	for _, sent := range m.state.outbox["chat"] {
-		buyer := strings.Split(sent.path, "/")[3]
-		m.discarded[buyer] = m.blocked[buyer] && !strings.HasSuffix(sent.path, "?essential=true")
+	for _, outgoing := range m.state.outbox["chat"] {
+		buyer := strings.Split(outgoing.path, "/")[3]
+		m.discarded[buyer] = m.blocked[buyer] && !strings.HasSuffix(outgoing.path, "?essential=true")
 		if !m.discarded[buyer] {
-			m.rooms[buyer] = append(m.rooms[buyer], sent.body.(notice))
+			m.rooms[buyer] = append(m.rooms[buyer], outgoing.body.(notice))
 		}
 	}
 	m.state.outbox["chat"] = nil

@@ -119,36 +119,36 @@ func noticesFor(r room, before, after *Listing) []notice {
 	if before.Status == sold && after.DeletedBy == bySeller {
 		return notices // the seller is only tidying up
 	}
-	was, is := statusNotice(r, before), statusNotice(r, after)
-	newTerms := is.Data.Buyer != "" && is.Data.Price != was.Data.Price
-	if is.Type != "" && (is.Type != was.Type || newTerms) {
-		notices = append(notices, is)
+	oldNotice, newNotice := statusNotice(r, before), statusNotice(r, after)
+	newTerms := newNotice.Data.Buyer != "" && newNotice.Data.Price != oldNotice.Data.Price
+	if newNotice.Type != "" && (newNotice.Type != oldNotice.Type || newTerms) {
+		notices = append(notices, newNotice)
 	}
 	return notices
 }
 
 // paymentNotices returns the notices about the progress of a purchase, if r is the buyer's room.
 func paymentNotices(r room, before, after *Listing) []notice {
-	was, is := before.Purchase, after.Purchase
-	if was.Status == held && is.Buyer == "" && r.belongsTo(was.Buyer, after) {
-		return []notice{releaseNotice(after, was)}
+	previous, current := before.Purchase, after.Purchase
+	if previous.Status == held && current.Buyer == "" && r.belongsTo(previous.Buyer, after) {
+		return []notice{releaseNotice(after, previous)}
 	}
-	if !r.belongsTo(is.Buyer, after) {
+	if !r.belongsTo(current.Buyer, after) {
 		return nil
 	}
 
 	var notices []notice
-	if is.Status != was.Status && is.Status == held {
-		notices = append(notices, paid.fill(after, is.Buyer, is.Price))
+	if current.Status != previous.Status && current.Status == held {
+		notices = append(notices, paid.fill(after, current.Buyer, current.Price))
 	}
-	if is.Status != was.Status && is.Status == captured {
-		notices = append(notices, soldToYou.fill(after, is.Buyer, is.Price))
+	if current.Status != previous.Status && current.Status == captured {
+		notices = append(notices, soldToYou.fill(after, current.Buyer, current.Price))
 	}
-	if is.Refunded > was.Refunded {
-		notices = append(notices, moneyReturned.fill(after, is.Buyer, is.Refunded-was.Refunded))
+	if current.Refunded > previous.Refunded {
+		notices = append(notices, moneyReturned.fill(after, current.Buyer, current.Refunded-previous.Refunded))
 	}
-	if !is.CancelRequestedAt.Equal(was.CancelRequestedAt) {
-		notices = append(notices, cancelRequested.fill(after, is.Buyer, is.Price))
+	if !current.CancelRequestedAt.Equal(previous.CancelRequestedAt) {
+		notices = append(notices, cancelRequested.fill(after, current.Buyer, current.Price))
 	}
 	return notices
 }

@@ -35,7 +35,7 @@ func (s *state) acknowledge(service string, seq uint64) {
 }
 
 // deliverOutbox sends a service its messages, one at a time, until ctx is done.
-func (m *market) deliverOutbox(ctx context.Context, service string, to client) {
+func (m *market) deliverOutbox(ctx context.Context, service string, serviceClient client) {
 	for {
 		next, err := m.awaitMessage(ctx, service)
 		if err != nil {
@@ -43,11 +43,11 @@ func (m *market) deliverOutbox(ctx context.Context, service string, to client) {
 		}
 		err = retry(ctx, m.logger, func() error {
 			var skip bool
-			m.log.Read(func() { skip = next.obsolete != nil && next.obsolete() })
+			m.journal.Read(func() { skip = next.obsolete != nil && next.obsolete() })
 			if skip {
 				return nil
 			}
-			return to.send(ctx, next.call, nil)
+			return serviceClient.send(ctx, next.call, nil)
 		})
 		if rejectionCode(err) != "" {
 			// A retry would be rejected too, and would block all later messages.
@@ -66,9 +66,9 @@ func (m *market) deliverOutbox(ctx context.Context, service string, to client) {
 // if ctx is done first.
 func (m *market) awaitMessage(ctx context.Context, service string) (message, error) {
 	for {
-		changed := m.log.Changed()
+		changed := m.journal.Changed()
 		var oldest message
-		m.log.Read(func() {
+		m.journal.Read(func() {
 			if waiting := m.state.outbox[service]; len(waiting) > 0 {
 				oldest = waiting[0]
 			}

@@ -16,15 +16,15 @@ var uploadedPhoto = regexp.MustCompile(`^/photos/photos/[0-9a-f]{32}\b`)
 func (s *state) updatePhotos(l *Listing) {
 	for _, path := range l.Photos {
 		photo := uploadedPhoto.FindString(path)
-		hidden := photo + "/uploaders/" + url.PathEscape(l.Seller) + "/hidden"
-		m := message{call: call{path: hidden}}
+		hiddenPath := photo + "/uploaders/" + url.PathEscape(l.Seller) + "/hidden"
+		m := message{call: call{path: hiddenPath}}
 		switch {
 		case photo != "" && l.Status == deleted:
-			s.hiddenPhotos[hidden] = true
+			s.hiddenPhotos[hiddenPath] = true
 			m.method = http.MethodPut
 			m.obsolete = func() bool { return s.usesPhoto(l.Seller, photo) }
-		case s.hiddenPhotos[hidden]:
-			delete(s.hiddenPhotos, hidden)
+		case s.hiddenPhotos[hiddenPath]:
+			delete(s.hiddenPhotos, hiddenPath)
 			m.method = http.MethodDelete
 		default:
 			continue

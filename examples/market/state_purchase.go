@@ -52,9 +52,9 @@ func (l *Listing) checkAttempt(c *change) error {
 
 // checkPurchase returns the reason why buyer cannot buy the listing at a price, or nil.
 func (l *Listing) checkPurchase(buyer string, price int64) error {
-	available, asked := l.Status == onSale, l.Price
+	available, askingPrice := l.Status == onSale, l.Price
 	if l.Reservation.Buyer == buyer {
-		available, asked = l.Purchase.Buyer == "", l.Reservation.Price
+		available, askingPrice = l.Purchase.Buyer == "", l.Reservation.Price
 	}
 	switch {
 	case l.SellerGone || l.Status == deleted:
@@ -63,15 +63,15 @@ func (l *Listing) checkPurchase(buyer string, price int64) error {
 		return errNotOnSale
 	case l.Seller == buyer:
 		return errYourOwn
-	case asked == 0:
+	case askingPrice == 0:
 		return conflict("free-of-charge", "the item is free, so there is nothing to pay")
 	}
-	return checkPrice(asked, price)
+	return checkPrice(askingPrice, price)
 }
 
-func checkPrice(asked, price int64) error {
-	if asked != price {
-		return conflict("price-changed", "the price is now %d won, not %d", asked, price)
+func checkPrice(askingPrice, price int64) error {
+	if askingPrice != price {
+		return conflict("price-changed", "the price is now %d won, not %d", askingPrice, price)
 	}
 	return nil
 }
@@ -91,8 +91,8 @@ func (l *Listing) requestCancel(at time.Time, user string) error {
 // needsReminder reports whether the held money expires soon, and the room has not been told yet.
 func (l *Listing) needsReminder(now time.Time) bool {
 	p := l.Purchase
-	left := p.ExpiresAt.Sub(now)
-	return p.Status == held && l.reminded != p.Transfer && 0 < left && left < reminderLead
+	remaining := p.ExpiresAt.Sub(now)
+	return p.Status == held && l.reminded != p.Transfer && 0 < remaining && remaining < reminderLead
 }
 
 // remind tells the buyer and the seller that a transfer expires soon. Several processes may propose
@@ -108,9 +108,9 @@ func (s *state) remind(l *Listing, transfer string) {
 // report a step, in either order, so a purchase only moves forward. It returns errPurchaseOver if
 // the change refers to a purchase that has ended.
 func (s *state) applyPayment(l *Listing, c *change) error {
-	late := slices.IndexFunc(l.timedOut, func(p Purchase) bool { return p.At.Equal(c.Began) })
-	if late >= 0 && c.Transfer != "" {
-		resumed := s.resumePurchase(l, late, c)
+	timedOutIndex := slices.IndexFunc(l.timedOut, func(p Purchase) bool { return p.At.Equal(c.Began) })
+	if timedOutIndex >= 0 && c.Transfer != "" {
+		resumed := s.resumePurchase(l, timedOutIndex, c)
 		if !resumed {
 			return nil
 		}

@@ -30,7 +30,7 @@ func TestSettlingRefund(t *testing.T) {
 	defer pay.Close()
 	payURL, err := url.Parse(pay.URL)
 	testcheck.NoError(t, err)
-	m := &market{state: p.market.state, log: p.market.log}
+	m := &market{state: p.market.state, journal: p.market.journal}
 	m.pay = client{gateway: payURL, http: pay.Client()}
 	handle := func(eventType, status string) error {
 		event := fmt.Appendf(nil, `{"type":"dongne.pay.transfer.%s",`+

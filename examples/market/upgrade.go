@@ -57,7 +57,7 @@ func (c *change) filterNotices(notices []notice, before, after *Listing) []notic
 // inStoredFormat returns a change in the form that every process of the market can read. Processes
 // of an earlier release may share the store until the operator confirms the upgrade.
 func (m *market) inStoredFormat(ctx context.Context, c change) (change, error) {
-	confirmed, err := m.log.AllowsFormat(ctx, expiryFormat)
+	confirmed, err := m.journal.AllowsFormat(ctx, expiryFormat)
 	if confirmed || err != nil {
 		c.Format = expiryFormat
 		return c, err
@@ -67,7 +67,7 @@ func (m *market) inStoredFormat(ctx context.Context, c change) (change, error) {
 		c.Version = 0 // buyListing has checked it
 	}
 
-	confirmed, err = m.log.AllowsFormat(ctx, feedsFormat)
+	confirmed, err = m.journal.AllowsFormat(ctx, feedsFormat)
 	switch {
 	case err != nil:
 		return c, err
@@ -89,7 +89,7 @@ func (m *market) inStoredFormat(ctx context.Context, c change) (change, error) {
 // afterUpgrade calls start once the store allows feedsFormat, unless ctx is done first.
 func (m *market) afterUpgrade(ctx context.Context, start func()) {
 	for ctx.Err() == nil {
-		confirmed, _ := m.log.AllowsFormat(ctx, feedsFormat) // the journal reports a store that is down
+		confirmed, _ := m.journal.AllowsFormat(ctx, feedsFormat) // the journal reports a store that is down
 		m.repairOnView.Store(!confirmed)
 		if confirmed {
 			start()
