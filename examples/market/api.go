@@ -41,7 +41,7 @@ func (m *market) route(handle handler) serve.Handler {
 }
 
 // propose appends a change to the journal and returns the changed listing. It fails if the write
-// fails or apply rejects the change.
+// fails or state.apply rejects the change.
 func (m *market) propose(ctx context.Context, c change) (*Listing, error) {
 	c, err := m.inStoredFormat(ctx, c)
 	if err != nil {
@@ -51,14 +51,16 @@ func (m *market) propose(ctx context.Context, c change) (*Listing, error) {
 	return applied.listing, cmp.Or(err, applied.err)
 }
 
-// listing returns a listing with all of its fields, or nil.
+// listing returns a listing, including the fields that viewFor would hide. It returns nil if the ID
+// is unknown.
 func (m *market) listing(id string) *Listing {
 	var l *Listing
 	m.journal.Read(func() { l = m.state.listings[id] })
 	return l
 }
 
-// selectListings returns the listings that match, in any order and with all of their fields.
+// selectListings returns the listings that match, in any order. They include the fields that
+// viewFor would hide.
 func (m *market) selectListings(matches func(*Listing) bool) []*Listing {
 	var found []*Listing
 	m.journal.Read(func() {
@@ -71,7 +73,8 @@ func (m *market) selectListings(matches func(*Listing) bool) []*Listing {
 	return found
 }
 
-// findListing returns a listing as user may see it, or errListingUnknown.
+// findListing returns the given user's view of a listing. It returns errListingUnknown if the
+// listing does not exist or is hidden from the user.
 func (m *market) findListing(id, user string) (*Listing, error) {
 	l := m.listing(id).viewFor(user)
 	if l == nil {
@@ -80,8 +83,8 @@ func (m *market) findListing(id, user string) (*Listing, error) {
 	return l, nil
 }
 
-// versionedChange returns a change of the listing in r's path. If r has If-Match, it applies
-// only to that version.
+// versionedChange returns a change to the listing whose ID is in the request's path. If the request
+// has an If-Match header, the change applies only to that version of the listing.
 func versionedChange(r *http.Request, op, user string) (change, error) {
 	c := change{Do: op, ID: r.PathValue("id"), By: user}
 	header := strings.Join(r.Header.Values("If-Match"), ", ")

@@ -22,7 +22,9 @@ func (m *market) createListing(r *http.Request, user string) (any, error) {
 		return nil, err
 	}
 	seller := m.asCaller(r)
-	if err := seller.openAccount(r.Context(), user); err != nil { // they need it to be paid
+	// The seller needs an account in pay to receive money. If pay is down, create the listing
+	// anyway.
+	if err := seller.openAccount(r.Context(), user); err != nil {
 		go m.openAccountLater(seller, user)
 	}
 
@@ -84,7 +86,8 @@ func (m *market) readOffer(r *http.Request) (*Offer, *region, error) {
 	const lookup = "/geo/lookup?lon=%v&lat=%v&near_m=500&layers=neighbourhood"
 	path := fmt.Sprintf(lookup, offer.Lon, offer.Lat)
 	if err := m.asCaller(r).get(r.Context(), path, &found); err != nil {
-		// Users can sell while geo is down or has no data. Search looks up the region later.
+		// Users can sell while geo is down or has no data. The listing then has an empty region,
+		// and the search service looks up the region later.
 		return &offer, &region{}, nil
 	}
 	if len(found.Regions) == 0 {

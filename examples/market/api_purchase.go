@@ -12,7 +12,8 @@ import (
 	"dongne/internal/serve"
 )
 
-// utcOffset is Korea's. Pay uses it for the dates in statements, and to reset daily limits.
+// utcOffset is Korea's offset from UTC. The pay service uses an account's offset for the dates in
+// its statements, and to reset its daily limits.
 const utcOffset = "+09:00"
 
 // tokenLifetime is how long a user's access token is valid.
@@ -28,7 +29,8 @@ var finalRejections = []string{
 // accountID returns the ID of a user's account in pay.
 func accountID(user string) string { return "acct_" + user + ":" + currency }
 
-// openAccount opens the account in pay of the user that c acts for, unless they have one.
+// openAccount opens an account in pay for the given user, unless they have one. The client must
+// have that user's token.
 func (c client) openAccount(ctx context.Context, user string) error {
 	body := map[string]string{"user": user, "currency": currency, "utc_offset": utcOffset}
 	err := c.post(ctx, "/pay/accounts", "market-wallet", body, nil)
@@ -38,17 +40,18 @@ func (c client) openAccount(ctx context.Context, user string) error {
 	return err
 }
 
-// openAccountLater opens a seller's account when pay is back. That needs the seller's token, which
-// expires and must not be stored, so it cannot wait in the outbox.
+// openAccountLater retries opening a seller's account until pay is available again or the seller's
+// token expires. It cannot use the outbox, because the call needs that token, which must not be
+// stored.
 func (m *market) openAccountLater(seller client, user string) {
 	ctx, cancel := context.WithTimeout(m.backgroundCtx, tokenLifetime)
 	defer cancel()
 	retry(ctx, m.logger, func() error { return seller.openAccount(ctx, user) })
 }
 
-// buyListing reserves a listing for the user, has pay hold their money, and records the transfer.
-// If a process is killed between these steps, a retry continues the same purchase. If there is no
-// retry, follow_pay.go finds out whether the user has paid.
+// buyListing reserves a listing for the user, asks pay to hold their money, and records the
+// transfer. If a process is killed between these steps, a retry continues the same purchase. If
+// there is no retry, the code in follow_pay.go finds out whether the user has paid.
 func (m *market) buyListing(r *http.Request, user string) (any, error) {
 	var body struct {
 		Price int64 `json:"price"`
@@ -76,7 +79,7 @@ func (m *market) buyListing(r *http.Request, user string) (any, error) {
 		return nil, err
 	}
 	if l.Purchase.Status != pending {
-		return l, nil // it was recorded in the meantime
+		return l, nil // another request or pay's feed has recorded the payment
 	}
 	return m.holdMoney(r, l)
 }
@@ -87,17 +90,20 @@ func (m *market) preparePurchase(r *http.Request, l *Listing, c *change) error {
 	if err := m.checkBlocks(r.Context(), l.Seller, c.By); err != nil {
 		return err
 	}
-	// apply checks this again. Checking now avoids opening a room for a request that must fail.
+	// state.apply checks this again. Checking now avoids opening a chat room for a request that
+	// must fail.
 	if err := l.checkAttempt(c); err != nil {
 		return err
 	}
 	if err := m.asCaller(r).openAccount(r.Context(), c.By); err != nil {
 		return err
 	}
-	return m.ensureRoom(r, l, c.By, l.Seller) // so that the seller hears of the payment
+	// The seller is notified of the payment in the chat room, so the room must exist.
+	return m.ensureRoom(r, l, c.By, l.Seller)
 }
 
-// holdMoney has pay hold the money for a pending purchase, and records the outcome if it is known.
+// holdMoney asks pay to hold the money for a pending purchase, and records the outcome if it is
+// known.
 func (m *market) holdMoney(r *http.Request, l *Listing) (*Listing, error) {
 	p := l.Purchase
 	key := fmt.Sprintf("market-%s-%d", l.ID, p.At.UnixNano())
@@ -109,7 +115,8 @@ func (m *market) holdMoney(r *http.Request, l *Listing) (*Listing, error) {
 	var hold transfer
 	if err := m.asCaller(r).post(r.Context(), "/pay/transfers", key, request, &hold); err != nil {
 		if slices.Contains(finalRejections, rejectionCode(err)) {
-			// If this write fails, pay rejects a retry too, and the retry releases the listing.
+			// Put the listing on sale again. The error can be ignored: if the buyer retries, pay
+			// rejects the request again and this write is repeated.
 			_, _ = m.propose(r.Context(), change{Do: opRelease, ID: l.ID, Began: p.At})
 		}
 		if code := rejectionCode(err); code == "account-unknown" {
@@ -120,7 +127,7 @@ func (m *market) holdMoney(r *http.Request, l *Listing) (*Listing, error) {
 	}
 	l, err := m.propose(r.Context(), change{Do: opHold, ID: l.ID, Began: p.At, Transfer: hold.ID})
 	if err == nil && l.Purchase.Transfer != hold.ID {
-		return nil, errPurchaseOver // it timed out, and the item is no longer available
+		return nil, errPurchaseOver // the purchase timed out, and the item is no longer available
 	}
 	return l, err
 }
@@ -163,12 +170,14 @@ func (m *market) refundPurchase(r *http.Request, user string) (any, error) {
 	return m.finishPurchase(r, l, user, "void", "voided")
 }
 
-// finishPurchase sends pay the action that gives the transfer a status. It then records the
-// transfer's actual state, because an operator may have captured a part of it, or been faster.
+// finishPurchase asks pay to "capture" or "void" the purchase's transfer, which should then have
+// the status wantStatus. It records the transfer's actual state instead of assuming that status,
+// because an operator may already have voided the transfer or captured a part of it.
 func (m *market) finishPurchase(r *http.Request, l *Listing, user, action, wantStatus string) (any, error) {
 	p, pay := l.Purchase, m.asCaller(r)
-	// Each attempt has a new key, because pay would repeat a rejection whose cause has been fixed.
-	// That is safe, because a hold can end only once.
+	// Each attempt has a new idempotency key. With the same key, pay would repeat an earlier
+	// rejection even after its cause has been fixed. A new key is safe, because a hold can end only
+	// once.
 	path := "/pay/transfers/" + p.Transfer + "/" + action
 	actionErr := pay.post(r.Context(), path, rand.Text(), struct{}{}, nil)
 	if actionErr != nil && rejectionCode(actionErr) == "" {
@@ -184,10 +193,12 @@ func (m *market) finishPurchase(r *http.Request, l *Listing, user, action, wantS
 	}
 	c.Began = p.At
 	_, err = m.propose(r.Context(), c)
-	if err != nil && !errors.Is(err, errPurchaseOver) { // pay's event may be faster
+	// errPurchaseOver means that pay's feed has already reported the same outcome.
+	if err != nil && !errors.Is(err, errPurchaseOver) {
 		return nil, err
 	}
-	if actionErr != nil && t.Status != wantStatus { // otherwise an earlier attempt has succeeded
+	// A rejection is harmless if an earlier attempt has given the transfer the wanted status.
+	if actionErr != nil && t.Status != wantStatus {
 		return nil, conflict(rejectionCode(actionErr), "the payment has already ended as %q", t.Status)
 	}
 	return m.findListing(l.ID, user)

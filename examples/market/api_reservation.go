@@ -33,7 +33,8 @@ func (m *market) reserveListing(r *http.Request, user string) (any, error) {
 	if err := validatePrice(c.Price); err != nil {
 		return nil, err
 	}
-	// apply checks this again. Checking now avoids opening a room for a request that must fail.
+	// state.apply checks this again. Checking now avoids opening a chat room for a request that
+	// must fail.
 	if err := l.checkSellerChange(&c); err != nil {
 		return nil, err
 	}
@@ -54,8 +55,8 @@ func (m *market) reserveListing(r *http.Request, user string) (any, error) {
 	return m.proposeAndAcceptChat(r, c)
 }
 
-// proposeAndAcceptChat proposes a seller's change. If the listing is then reserved for a buyer, it accepts
-// their chat request.
+// proposeAndAcceptChat proposes a seller's change. If the listing is then reserved for a buyer, it
+// also accepts that buyer's chat request on behalf of the seller.
 func (m *market) proposeAndAcceptChat(r *http.Request, c change) (*Listing, error) {
 	l, err := m.propose(r.Context(), c)
 	if err != nil {
@@ -79,7 +80,7 @@ func (m *market) cancelReservation(r *http.Request, user string) (any, error) {
 	return m.propose(r.Context(), c)
 }
 
-// resolveBuyer returns the ID of the user that reference names, which is an ID or "@login".
+// resolveBuyer returns the ID of the buyer that a request specifies, either by ID or as "@login".
 func (m *market) resolveBuyer(r *http.Request, l *Listing, reference string) (string, error) {
 	if reference == "" {
 		return "", invalidOffer("buyer: must be a user ID or @login")

@@ -33,7 +33,8 @@ func (m *market) listRooms(r *http.Request, user string) (any, error) {
 	if l.Seller != user {
 		return nil, errNotYours
 	}
-	// The seller is back with a valid token, which covers an outage that openAccountLater did not.
+	// Open the seller's account in pay, in case pay was down for so long that openAccountLater gave
+	// up. This request brings a valid token of the seller.
 	go m.asCaller(r).openAccount(m.backgroundCtx, user)
 
 	var rooms []room
@@ -47,8 +48,9 @@ var statusLabels = map[string]translation{
 	hidden: {"Hidden", "숨김"}, deleted: {"Removed", "삭제됨"},
 }
 
-// getChatItem describes a listing for the bar above its rooms. The seller gets the same response in
-// every room, so it says nothing about one buyer to them.
+// getChatItem describes a listing for the bar that chat shows above each room about the listing. A
+// buyer sees the price that they paid or were promised. The seller always sees the listed price,
+// because the request does not specify which buyer's room is open.
 func (m *market) getChatItem(r *http.Request, user string) (any, error) {
 	l, err := m.findListing(r.PathValue("id"), user)
 	if err != nil {
@@ -67,8 +69,9 @@ func (m *market) getChatItem(r *http.Request, user string) (any, error) {
 	return map[string]any{"title": l.Title, "price": label, "status": statusLabels[l.Status]}, nil
 }
 
-// openRoom opens the room of a buyer and the seller, and records it so that it gets notices. One of
-// them is r's caller, and other is the other one. Chat returns the room if it already exists.
+// openRoom opens the chat room of a buyer and the seller, and returns its ID. It records the room
+// in the listing, so that the room gets notices. The request's caller is either the buyer or the
+// seller, and invitee is the other party. Chat returns the existing room if there is one.
 func (m *market) openRoom(r *http.Request, l *Listing, buyer, invitee string) (string, error) {
 	item := map[string]string{"id": l.ID, "title": l.Title}
 	if len(l.Photos) > 0 && originalPhoto.MatchString(l.Photos[0]) {
@@ -91,7 +94,7 @@ func (m *market) openRoom(r *http.Request, l *Listing, buyer, invitee string) (s
 	return opened.ID, err
 }
 
-// ensureRoom is openRoom, unless the listing already has a room for the buyer.
+// ensureRoom calls openRoom, unless the listing already has a room for the buyer.
 func (m *market) ensureRoom(r *http.Request, l *Listing, buyer, invitee string) error {
 	if l.hasRoomFor(buyer) {
 		return nil

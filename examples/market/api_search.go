@@ -23,7 +23,8 @@ type listResponse struct {
 	Guesses   []string `json:"guesses,omitempty"`   // the IDs of the items that do not match the query
 }
 
-// A stub stands for a requested listing that the user cannot see.
+// A stub replaces a listing that was requested by ID, but does not exist or is hidden from the
+// user.
 type stub struct {
 	ID     string `json:"id"`
 	Status string `json:"status"`

@@ -22,8 +22,9 @@ const (
 	maxResponseBytes = 8 << 20
 )
 
-// errNoAccess means that a call needs a scope or a route that is missing. It is not a rejection,
-// because the same call succeeds after an operator has added the scope or upgraded the service.
+// errNoAccess means that the market's token lacks a scope, or that the other service lacks the
+// route. It is not a rejection (see rejectionCode), because the same call succeeds after an
+// operator has added the scope or upgraded the service.
 var errNoAccess = errors.New("a scope or route is missing")
 
 // A client calls the other services through the gateway.
@@ -47,8 +48,9 @@ func (m *market) asCaller(r *http.Request) client {
 	return c
 }
 
-// rejectionCode returns the problem code if err is a rejection, which a retry would get too.
-// Otherwise it returns "". After any other error, the request may or may not have taken effect.
+// rejectionCode returns the problem code if err is a rejection, which is a 4xx error that a retry
+// would get too. Otherwise it returns "". After any other error, the request may or may not have
+// taken effect.
 func rejectionCode(err error) string {
 	problem, ok := errors.AsType[*serve.Error](err)
 	if !ok || problem.Status() >= http.StatusInternalServerError {
@@ -71,8 +73,9 @@ func (c client) post(ctx context.Context, path, key string, body, result any) er
 	return c.send(ctx, call{method: http.MethodPost, path: path, key: key, body: body}, result)
 }
 
-// send sends a call, and decodes the response into result unless that is nil. It returns the
-// service's problem if the service rejects the call, and a 503 problem if a retry may succeed.
+// send sends a call, and decodes the response into result unless result is nil. If the service
+// rejects the call, the error is a serve.Problem with the service's status and code. If a retry
+// might succeed, it is a serve.Problem with status 503.
 func (c client) send(ctx context.Context, outgoing call, result any) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -145,7 +148,8 @@ func (c call) responseError(response *http.Response, body []byte) error {
 	return serve.Problem(status, problem.Code, "%s", problem.Detail)
 }
 
-// unavailable returns a 503 problem whose code names a service, such as pay-away.
+// unavailable returns a serve.Problem with status 503. Its code is the service's name followed by
+// "-away", such as "pay-away".
 func unavailable(service string, cause error) error {
 	return serve.Problem(http.StatusServiceUnavailable, service+"-away",
 		"the %s service is unavailable; try again later", service).Because(cause)

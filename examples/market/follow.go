@@ -7,8 +7,8 @@ import (
 	"dongne/internal/feed"
 )
 
-// newFollower returns a follower of a service's feed that keeps its position in the journal. The
-// caller must set Handle and Resync.
+// newFollower returns a feed.Follower that reads the given service's events, and stores its
+// position in the market's journal. The caller must set Handle and Resync.
 func (m *market) newFollower(service, url string, httpClient *http.Client) feed.Follower {
 	return feed.Follower{
 		URL:    url,

@@ -28,7 +28,8 @@ func (m *market) followAuth(ctx context.Context, authURL *url.URL, httpClient *h
 	follower.Run(ctx)
 }
 
-// resyncUsers records the current status of all users that the market has data about.
+// resyncUsers records the current status of all users that the market has data about. The guard
+// step makes each change take effect only if the position in auth's feed has not moved.
 func (m *market) resyncUsers(ctx context.Context, auth *people.Client, guard feed.Step) error {
 	var ids []string
 	m.journal.Read(func() { ids = m.state.users() })
@@ -45,7 +46,8 @@ func (m *market) resyncUsers(ctx context.Context, auth *people.Client, guard fee
 	return nil
 }
 
-// recordUserStatus stores the status of a user's account, unless the market already has it.
+// recordUserStatus stores the status of a user's account. It returns feed.ErrIgnored if the status
+// has not changed.
 func (m *market) recordUserStatus(ctx context.Context, user, status string, step feed.Step) error {
 	var known string
 	m.journal.Read(func() { known = m.state.userStatus(user) })

@@ -30,8 +30,9 @@ func (m *market) followPay(ctx context.Context) {
 	follower.Run(ctx)
 }
 
-// handlePayEvent updates the purchase that an event is about. An event has only one step, such as a
-// partial refund, so the market fetches the transfer to get its status and totals.
+// handlePayEvent updates the purchase that an event is about. An event describes only one
+// operation, such as a partial refund, so the market fetches the transfer to get its status and
+// totals.
 func (m *market) handlePayEvent(ctx context.Context, data []byte, step feed.Step) error {
 	var event struct {
 		Type string
@@ -44,10 +45,12 @@ func (m *market) handlePayEvent(ctx context.Context, data []byte, step feed.Step
 	if err != nil {
 		return fmt.Errorf("decode an event of pay: %w", err)
 	}
-	// Pay counts a refund between shards while it can still fail. Another event has the outcome.
+	// A refund between two of pay's shards is "settling" while it can still fail, but the
+	// transfer's totals already include it. Wait for the later event that reports the outcome.
 	if event.Data.Status == "settling" {
 		return feed.ErrIgnored
 	}
+	// Only an escrow transfer, or its capture, void or refund, can belong to a purchase.
 	if event.Data.Parent == "" && !event.Data.Escrow {
 		return feed.ErrIgnored
 	}
@@ -88,7 +91,8 @@ func (m *market) listingPaidBy(t transfer) *Listing {
 	return l
 }
 
-// resyncPurchases compares every purchase that can still change with pay.
+// resyncPurchases updates every purchase that can still change to match its transfer in pay. The
+// guard step makes each change take effect only if the position in pay's feed has not moved.
 func (m *market) resyncPurchases(ctx context.Context, guard feed.Step) error {
 	canChange := func(l *Listing) bool {
 		return l.Purchase.inProgress() || l.Purchase.Status == captured || len(l.timedOut) > 0
@@ -108,7 +112,8 @@ func (m *market) resyncPurchases(ctx context.Context, guard feed.Step) error {
 	return nil
 }
 
-// watchPurchases takes the steps that depend on time instead of an event, until ctx is done.
+// watchPurchases periodically sends reminders and releases unpaid purchases, until ctx is done. No
+// event from pay triggers this work.
 func (m *market) watchPurchases(ctx context.Context) {
 	for ctx.Err() == nil {
 		m.sendReminders(ctx, time.Now())
@@ -121,7 +126,7 @@ func (m *market) watchPurchases(ctx context.Context) {
 	}
 }
 
-// sendReminders reminds the parties of each purchase whose money expires soon.
+// sendReminders reminds the buyer and the seller of each purchase whose hold expires soon.
 func (m *market) sendReminders(ctx context.Context, now time.Time) {
 	for _, l := range m.selectListings(func(l *Listing) bool { return l.needsReminder(now) }) {
 		// If this write fails, the next sweep tries again.
@@ -129,8 +134,9 @@ func (m *market) sendReminders(ctx context.Context, now time.Time) {
 	}
 }
 
-// releaseUnpaid releases the purchases that have timed out, unless pay has their money after all.
-// If a request for a hold never reaches pay, no event ends the purchase.
+// releaseUnpaid releases the purchases that have timed out, unless pay holds their money after all.
+// This is needed because a request for a hold may never reach pay, and then no event ends the
+// purchase.
 func (m *market) releaseUnpaid(ctx context.Context, now time.Time) error {
 	if err := m.journal.Fresh(ctx); err != nil {
 		return err
@@ -164,6 +170,7 @@ func fetchPurchaseChanges(ctx context.Context, pay client, l *Listing, now time.
 		return nil, err
 	}
 	var changes []change
+	// The listing's current purchase is unpaid unless one of the transfers belongs to it.
 	unpaid := true
 	for _, t := range transfers {
 		if c, ok := l.changeFor(t); ok {
@@ -173,7 +180,9 @@ func fetchPurchaseChanges(ctx context.Context, pay client, l *Listing, now time.
 	}
 	if unpaid && l.Purchase.overdue(now) {
 		release := change{Do: opRelease, ID: l.ID, Began: l.Purchase.At, TimedOut: true}
-		changes = append([]change{release}, changes...) // an earlier purchase may then resume
+		// Release the current purchase first, so that an earlier purchase whose payment arrived
+		// late can take its place.
+		changes = append([]change{release}, changes...)
 	}
 	return changes, nil
 }

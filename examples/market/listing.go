@@ -8,7 +8,7 @@ const (
 	reserved = "reserved"
 	sold     = "sold"
 	hidden   = "hidden"  // visible only to the seller
-	deleted  = "deleted" // visible only to its buyers, and sometimes to the seller
+	deleted  = "deleted" // see visibleTo for who can still see it
 )
 
 // The statuses of a purchase.
@@ -37,14 +37,14 @@ type Listing struct {
 	Version     int         `json:"version"`
 	Reservation Reservation `json:"reservation,omitzero"`
 	Purchase    Purchase    `json:"purchase,omitzero"`
-	Refund      Purchase    `json:"refund,omitzero"` // the viewer's entry in refunds
+	Refund      Purchase    `json:"refund,omitzero"` // set by viewFor: the viewer's last refunded purchase
 	DeletedBy   string      `json:"deleted_by,omitempty"`
 	SellerGone  bool        `json:"seller_gone,omitempty"` // the account is disabled or deleted
 
 	regionID   string
-	firstOffer *Offer              // recognizes a retry of the request that created the listing
+	firstOffer *Offer              // detects a retry of the request that created the listing
 	rooms      []room              // the chat rooms about this listing
-	timedOut   []Purchase          // purchases that were given up, but may yet be paid
+	timedOut   []Purchase          // purchases that timed out, but whose payment may still arrive
 	refunds    map[string]Purchase // each buyer's last purchase that ended with a refund
 	reminded   string              // the transfer of the last purchase that got a reminder
 }
@@ -62,8 +62,8 @@ type room struct {
 type Reservation struct {
 	Buyer string `json:"buyer"`
 	Price int64  `json:"price"`
-	// Expired means that the buyer's payment has expired. They may have the item, so only the seller
-	// can offer it again.
+	// Expired means that the buyer's held payment has expired and was returned. The buyer may
+	// already have the item, so the listing stays reserved until the seller offers it again.
 	Expired bool `json:"expired,omitempty"`
 }
 
@@ -103,6 +103,7 @@ func (l *Listing) visibleTo(user string) bool {
 	case user != l.Seller:
 		return l.Status != deleted && l.Status != hidden && !l.SellerGone
 	}
+	// The seller sees their listing unless they have deleted it and no purchase is in progress.
 	return l.DeletedBy != bySeller || l.Purchase.inProgress()
 }
 
@@ -114,7 +115,8 @@ func (l *Listing) viewFor(user string) *Listing {
 	}
 	view := *l
 	view.Refund = l.refunds[user]
-	view.Reservation.Expired = l.Reservation.Expired && l.Purchase.Buyer == "" // unless they paid again
+	// Do not show that a payment has expired if the buyer has paid again.
+	view.Reservation.Expired = l.Reservation.Expired && l.Purchase.Buyer == ""
 	if user != l.Seller && user != l.Purchase.Buyer {
 		view.Purchase = Purchase{}
 	}

@@ -44,7 +44,8 @@ var (
 )
 
 // These notices are about one buyer, and appear only in that buyer's room. A seller hands over the
-// item when a room reports a payment, so no other room may report it.
+// item to the buyer whose room reports a payment, so no other room is allowed to report that
+// payment.
 var (
 	reservedForYou = template{"reserved-for-you",
 		"Reserved for this buyer at ₩{price}", "이 구매자에게 {price}원에 예약됨"}
@@ -84,8 +85,10 @@ func (t template) fill(l *Listing, buyer string, price int64) notice {
 	return notice{Type: t.typ, Text: text.Korean + " · " + text.English, Data: data}
 }
 
-// notify queues a notice for a room. Notices about a payment are essential, which means that chat
-// delivers them in spite of a block. Notices that a user can cause at will are not.
+// notify queues a notice for a room. Some notices are marked as essential, so that chat delivers
+// them even if one member has blocked the other. These are the notices for a buyer whose money is
+// held, and the notices about the room's own buyer. The exception is reservedForYou, which a seller
+// could trigger repeatedly to get around a block.
 func (s *state) notify(l *Listing, r room, n notice) {
 	path := "/rooms/" + r.ID + "/messages"
 	hasPaid := l.Purchase.Status == held && r.belongsTo(l.Purchase.Buyer, l)
@@ -106,8 +109,9 @@ func (s *state) notifyBuyer(l *Listing, buyer string, t template, price int64) {
 
 // noticesFor returns the notices that a room gets when a listing changes.
 //
-// The journal records delivered messages by their sequence numbers. So a later version may change
-// the content of a notice, but not how many an existing journal entry produces.
+// The journal records delivered messages by their sequence numbers, which are assigned again at
+// every replay. A later release can therefore change the content of a notice, but must not change
+// the number of notices that an existing journal entry produces.
 func noticesFor(r room, before, after *Listing) []notice {
 	var notices []notice
 	if after.Price != before.Price {
@@ -162,7 +166,7 @@ func releaseNotice(l *Listing, p Purchase) notice {
 		return moneyReturned.fill(l, p.Buyer, p.Price)
 	}
 	n := refundedOnSale.fill(l, p.Buyer, p.Price)
-	n.Data.Price = l.Price // as in every on_sale notice
+	n.Data.Price = l.Price // an on_sale notice always has the listed price
 	return n
 }
 
@@ -170,6 +174,7 @@ func releaseNotice(l *Listing, p Purchase) notice {
 // empty if the listing is hidden.
 func statusNotice(r room, l *Listing) notice {
 	purchase, reservation := l.Purchase, l.Reservation
+	// general returns a notice that is not about one buyer.
 	general := func(t template) notice { return t.fill(l, "", l.Price) }
 	switch {
 	case l.Status == hidden:

@@ -22,8 +22,9 @@ const (
 )
 
 var (
-	// photoPattern matches a path in the photos service, or a picture that the page draws. A photo
-	// on another host would let that host track who views it.
+	// photoPattern matches a path in the photos service, or the name of a placeholder picture that
+	// the page draws. URLs are not allowed, because a photo on another host would let that host
+	// track who views it.
 	photoPattern = regexp.MustCompile(
 		`^(/photos/[A-Za-z0-9_/-]{1,100}|drawn:[a-z]{1,16}/[0-9]{1,3})$`)
 	categoryPattern = regexp.MustCompile(`^[a-z]{1,16}$`)
@@ -47,12 +48,13 @@ func (o *Offer) normalize() {
 	o.Text = strings.TrimSpace(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(o.Text))
 	o.Status = cmp.Or(o.Status, onSale)
 	o.Photos = append([]string{}, o.Photos...) // encodes as [] instead of null
-	// The location is stored only to about 100 m, so repeated searches cannot reveal more.
+	// Round the location to about 100 m, so that repeated searches by distance cannot reveal the
+	// seller's exact address.
 	o.Lon = math.Round(o.Lon*1000) / 1000
 	o.Lat = math.Round(o.Lat*1000) / 1000
 }
 
-// validate returns a problem that describes the first invalid field, or nil.
+// validate returns a serve.Problem that describes the first invalid field, or nil.
 func (o *Offer) validate() error {
 	titleRunes, textRunes := utf8.RuneCountInString(o.Title), utf8.RuneCountInString(o.Text)
 	switch {

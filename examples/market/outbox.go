@@ -34,7 +34,7 @@ func (s *state) acknowledge(service string, seq uint64) {
 	s.outbox[service] = slices.DeleteFunc(s.outbox[service], delivered)
 }
 
-// deliverOutbox sends a service its messages, one at a time, until ctx is done.
+// deliverOutbox sends the messages for the given service, one at a time, until ctx is done.
 func (m *market) deliverOutbox(ctx context.Context, service string, serviceClient client) {
 	for {
 		next, err := m.awaitMessage(ctx, service)

@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// uploadedPhoto matches the path of a photo in the photos service, without its width.
+// uploadedPhoto matches the start of a photo's path, up to and including its ID. A width may
+// follow.
 var uploadedPhoto = regexp.MustCompile(`^/photos/photos/[0-9a-f]{32}\b`)
 
 // updatePhotos queues the messages that hide the photos of a deleted listing, and that show a photo
@@ -29,7 +30,10 @@ func (s *state) updatePhotos(l *Listing) {
 		default:
 			continue
 		}
-		s.photoSeq++ // lastSeq would renumber the messages of earlier releases
+		// These messages have their own counter. Incrementing lastSeq would change the numbers of
+		// later messages to search and chat, which earlier releases have already acknowledged by
+		// number.
+		s.photoSeq++
 		m.seq = s.photoSeq
 		s.outbox["photos"] = append(s.outbox["photos"], m)
 	}

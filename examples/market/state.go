@@ -35,23 +35,23 @@ const (
 var errListingUnknown = serve.Problem(http.StatusNotFound, "listing-unknown",
 	"the listing does not exist or is no longer available")
 
-// A change is an entry of the journal. It is only a request: apply decides whether it takes effect.
-// The field names are part of the stored format.
+// A change is an entry of the journal. It is only a request: state.apply decides whether it takes
+// effect. The field names are part of the stored format.
 type change struct {
-	Do     string // one of the op constants
+	Do     string // the operation: one of the op constants
 	Format int    `json:",omitzero"` // see upgrade.go
 	ID     string `json:",omitzero"` // the listing's ID
 	By     string `json:",omitzero"` // the user who requested the change, or whose account changed
 
 	Version  int     `json:",omitzero"` // the version that the listing must have, or 0 for any
-	Operator bool    `json:",omitzero"` // whether By may delete the listings of other users
+	Operator bool    `json:",omitzero"` // whether By is allowed to delete other users' listings
 	Offer    *Offer  `json:",omitzero"`
 	Region   *region `json:",omitzero"`
 	Room     string  `json:",omitzero"` // the ID of a room in chat
 	Buyer    string  `json:",omitzero"` // the user to reserve the listing for
 	Price    int64   `json:",omitzero"` // the price that the buyer saw, or was promised
 
-	Began    time.Time `json:",omitzero"` // identifies a purchase (see Purchase.At)
+	Began    time.Time `json:",omitzero"` // the Purchase.At of the purchase to change
 	Transfer string    `json:",omitzero"` // the ID of a transfer in pay
 	Refunded int64     `json:",omitzero"` // the total that the buyer got back from a capture
 	TimedOut bool      `json:",omitzero"` // a purchase is released without a response from pay
@@ -76,12 +76,14 @@ type state struct {
 	listings   map[string]*Listing
 	byTransfer map[string]string    // the ID of the listing that each transfer in pay is for
 	gone       map[string]string    // the status of each user who is disabled or deleted
-	positions  map[string]string    // in the feed of each service
+	positions  map[string]string    // the position in each service's feed
 	outbox     map[string][]message // unacknowledged messages by service, oldest first
 	lastSeq    uint64               // the sequence number of the newest message
-	photoSeq   uint64               // the same for photos, whose messages are numbered separately
+	photoSeq   uint64               // like lastSeq, but for the messages to photos
 
-	hiddenPhotos map[string]bool // by the path that hides one seller's upload
+	// hiddenPhotos is the set of uploads that the market has hidden. A key is the path of the
+	// request that hides one seller's upload.
+	hiddenPhotos map[string]bool
 }
 
 func newState() *state {
@@ -95,7 +97,7 @@ func newState() *state {
 	}
 }
 
-// conflict returns a problem with status 409.
+// conflict returns a serve.Problem with status 409.
 func conflict(code, format string, args ...any) error {
 	return serve.Problem(http.StatusConflict, code, format, args...)
 }
@@ -103,8 +105,8 @@ func conflict(code, format string, args ...any) error {
 // apply applies one change to the state. The journal calls it for every entry in order, and again
 // at every start, so it must be deterministic.
 func (s *state) apply(at time.Time, c change) result {
-	// Sequence numbers become idempotency keys. They follow the journal's clock, so that no key
-	// is reused after an older backup has been restored.
+	// Sequence numbers become idempotency keys. They are never less than the entry's time in
+	// nanoseconds, so that no key is reused after an older backup has been restored.
 	s.lastSeq = max(s.lastSeq, uint64(at.UnixNano()))
 
 	if c.Feed != "" {
@@ -202,7 +204,7 @@ func (s *state) put(before, after *Listing, c *change) {
 	}
 }
 
-// sameVersion reports whether a seller who saw listing a would find no change in b.
+// sameVersion reports whether two listings are equal in all fields whose change increments Version.
 func sameVersion(a, b *Listing) bool {
 	return reflect.DeepEqual(a.Offer, b.Offer) && a.Region == b.Region &&
 		a.BumpedAt.Equal(b.BumpedAt) && a.Reservation == b.Reservation && a.Purchase == b.Purchase

@@ -38,7 +38,8 @@ func (l *Listing) isBuying(user string) bool {
 	return l.Purchase.Buyer == user && l.Purchase.Status != refunded
 }
 
-// checkAttempt returns the reason why a first attempt to pay, or a retry, must fail, or nil.
+// checkAttempt returns an error if the buyer is not allowed to pay. It checks both a first attempt
+// and a retry.
 func (l *Listing) checkAttempt(c *change) error {
 	switch {
 	case !l.isBuying(c.By):
@@ -46,11 +47,12 @@ func (l *Listing) checkAttempt(c *change) error {
 	case l.SellerGone || l.Status == deleted:
 		return errListingUnknown
 	}
-	// The first attempt has changed the version, but it has also locked the offer.
+	// This is a retry. Do not check the version, because the first attempt has incremented it. The
+	// offer cannot have changed since then, because a purchase locks it.
 	return checkPrice(l.Purchase.Price, c.Price)
 }
 
-// checkPurchase returns the reason why buyer cannot buy the listing at a price, or nil.
+// checkPurchase returns an error if the buyer cannot buy the listing at the given price.
 func (l *Listing) checkPurchase(buyer string, price int64) error {
 	available, askingPrice := l.Status == onSale, l.Price
 	if l.Reservation.Buyer == buyer {
@@ -88,7 +90,8 @@ func (l *Listing) requestCancel(at time.Time, user string) error {
 	return nil
 }
 
-// needsReminder reports whether the held money expires soon, and the room has not been told yet.
+// needsReminder reports whether the purchase's hold expires soon, and no reminder has been sent
+// yet.
 func (l *Listing) needsReminder(now time.Time) bool {
 	p := l.Purchase
 	remaining := p.ExpiresAt.Sub(now)
@@ -132,9 +135,10 @@ func (s *state) applyPayment(l *Listing, c *change) error {
 	return nil
 }
 
-// resumePurchase handles the transfer of a purchase that has timed out, and reports whether that
-// purchase is the listing's purchase again. If the buyer can no longer have the item, their room
-// gets a notice instead. The market has no permission to move money, so the seller must return it.
+// resumePurchase handles a transfer that arrives late for l.timedOut[index], and reports whether
+// that purchase has become the listing's current purchase again. If the buyer can no longer have
+// the item, their room gets a notice instead. The market has no permission to move money, so the
+// seller must return the payment.
 func (s *state) resumePurchase(l *Listing, index int, c *change) bool {
 	p := l.timedOut[index]
 	l.timedOut = slices.Delete(slices.Clone(l.timedOut), index, index+1)
@@ -170,6 +174,8 @@ func (l *Listing) release(c *change) {
 	p := l.Purchase
 	l.Purchase = Purchase{}
 	if c.TimedOut {
+		// Remember the purchase in case its payment still arrives. Forget earlier purchases whose
+		// holds have expired.
 		expired := func(earlier Purchase) bool { return earlier.ExpiresAt.Before(p.At) }
 		l.timedOut = append(slices.DeleteFunc(slices.Clone(l.timedOut), expired), p)
 	}
@@ -184,7 +190,8 @@ func (l *Listing) release(c *change) {
 	}
 }
 
-// addRefund keeps a refunded purchase for its buyer's list, after the listing has moved on.
+// addRefund stores a refunded purchase, so that it stays in the buyer's list of purchases after the
+// listing is on sale again.
 func (l *Listing) addRefund(p Purchase) {
 	p.Status, p.Refunded = refunded, p.Price
 	refunds := map[string]Purchase{}

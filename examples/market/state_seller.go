@@ -23,7 +23,7 @@ var (
 func (s *state) create(at time.Time, c *change) (*Listing, error) {
 	existing := s.listings[c.ID]
 	switch {
-	case s.gone[c.By] == people.Deleted: // the request was in progress during the deletion
+	case s.gone[c.By] == people.Deleted: // the user was deleted while the request was in progress
 		return nil, errUserGone
 	case existing == nil:
 	case !reflect.DeepEqual(existing.firstOffer, c.Offer):
@@ -66,7 +66,7 @@ func (s *state) applySellerChange(l *Listing, at time.Time, c *change) error {
 	return nil
 }
 
-// checkSellerChange returns the reason why a user cannot make a seller's change, or nil.
+// checkSellerChange returns an error if the user c.By is not allowed to make the change now.
 func (l *Listing) checkSellerChange(c *change) error {
 	locked := l.Purchase.inProgress() || l.Purchase.Status == captured && !c.mayDeleteSold()
 	switch {
@@ -100,8 +100,8 @@ func (s *state) onlyBuyer(l *Listing, c *change) string {
 	return rooms[0].Buyer
 }
 
-// edit replaces the offer. If the listing becomes reserved, it is reserved for onlyBuyer, if there
-// is one. A reservation lasts as long as that status.
+// edit replaces the offer. If the status changes to reserved and onlyBuyer is not empty, the
+// listing is reserved for that buyer. Any other status removes the reservation.
 func (l *Listing) edit(c *change, onlyBuyer string) {
 	switch {
 	case c.Offer.Status != reserved:

@@ -37,7 +37,8 @@ func (s *state) setUserStatus(c *change) {
 	}
 }
 
-// setSellerStatus hides the listing while its seller is disabled, and deletes it with its seller.
+// setSellerStatus hides the listing while the seller's account is disabled, and deletes the listing
+// when the account is deleted.
 func (l *Listing) setSellerStatus(status string) {
 	l.SellerGone = status != people.Active
 	if status == people.Deleted && l.Status != deleted {
@@ -71,7 +72,8 @@ func (s *state) users() []string {
 	return slices.DeleteFunc(users, func(user string) bool { return user == "" })
 }
 
-// activeRooms returns the rooms of a listing whose buyers are known and not gone.
+// activeRooms returns the rooms of a listing whose buyers are known, and are not disabled or
+// deleted.
 func (s *state) activeRooms(l *Listing) []room {
 	rooms := []room{}
 	for _, r := range l.rooms {

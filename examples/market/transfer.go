@@ -27,7 +27,8 @@ type money struct {
 }
 
 // paysFor reports whether t has all the terms that holdMoney requests for a purchase. A matching
-// reference is not enough, because the buyer can create a transfer of one won with it.
+// reference is not enough, because the buyer could create their own transfer of one won with the
+// same reference.
 func (t transfer) paysFor(l *Listing, p Purchase) bool {
 	return t.Escrow &&
 		t.Reference == l.ID &&

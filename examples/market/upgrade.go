@@ -3,8 +3,8 @@ package main
 // This file keeps the data and the installations of earlier releases working.
 //
 // The journal is replayed at every start, and messages are acknowledged by their sequence numbers.
-// So an entry of 69627d4 must keep the effect that it had, and produce as many messages. Newer
-// entries have a Format, and only they get the newer rules.
+// An entry that release 69627d4 wrote must therefore keep its original effect, and produce the same
+// number of messages. Newer entries have a Format, and the newer rules apply only to them.
 
 import (
 	"context"
@@ -18,20 +18,21 @@ import (
 )
 
 const (
-	// The formats after the first (see store.NewestFormat).
-	feedsFormat  = 2 // of release 99e0cae3
+	// These are the journal formats after the first one (see store.NewestFormat).
+	feedsFormat  = 2 // introduced by release 99e0cae3
 	expiryFormat = 3 // adds opRemind, change.Expired and the version in opBuy
 
-	// confirmationPollInterval is how often a shared store is checked for the confirmed upgrade.
+	// confirmationPollInterval is how often the market checks whether an operator has confirmed the
+	// upgrade of a shared store.
 	confirmationPollInterval = 5 * time.Second
 )
 
-// oldOps are the operations that 69627d4 knows.
+// oldOps are the operations that release 69627d4 supports.
 var oldOps = []string{
 	opCreate, opEdit, opBump, opDelete, opAddRoom, opBuy, opHold, opCapture, opRelease, opAck,
 }
 
-// isOld reports whether the rules of 69627d4 apply to a change.
+// isOld reports whether the rules of release 69627d4 apply to a change.
 func (c *change) isOld() bool { return c.Format < feedsFormat }
 
 // appliesToDeleted reports whether the change continues a purchase, which outlives its listing.
@@ -40,11 +41,12 @@ func (c *change) appliesToDeleted() bool {
 	return !c.isOld() && slices.Contains(ops, c.Do)
 }
 
-// mayDeleteSold reports whether the change deletes a listing even if it was bought.
+// mayDeleteSold reports whether the change is a deletion that is allowed for a sold listing.
+// Release 69627d4 rejected such deletions.
 func (c *change) mayDeleteSold() bool { return !c.isOld() && c.Do == opDelete }
 
-// filterNotices removes the notices that the previous release did not send for an old change: those
-// for a deletion, and a new price that comes with a new status.
+// filterNotices removes, for an old change, the notices that release 69627d4 did not send. That
+// release sent no notice for a deletion, and none for a new price if the status changed too.
 func (c *change) filterNotices(notices []notice, before, after *Listing) []notice {
 	if !c.isOld() || before.Status == after.Status {
 		return notices
@@ -78,7 +80,8 @@ func (m *market) inStoredFormat(ctx context.Context, c change) (change, error) {
 		return c, conflict("upgrade-unconfirmed", "this feature is off until an operator runs "+
 			"confirm-upgrade, because an older version of the market may still be running")
 	}
-	// An old entry cannot have a version, so it is checked before the write instead of with it.
+	// An entry in the first format cannot store a version, so check the version now instead of when
+	// the entry is applied.
 	if l := m.listing(c.ID); l != nil && c.Version != 0 {
 		err = l.checkSellerChange(&c)
 	}
@@ -99,16 +102,18 @@ func (m *market) afterUpgrade(ctx context.Context, start func()) {
 	}
 }
 
-// checkPayAccess reports whether the market can read all transfers now. A client that was registered
-// for the previous release lacks that scope, so it turns on repairOnView.
+// checkPayAccess reports whether the market can currently read pay's feed. A client that was
+// registered in auth for the previous release lacks the pay:read scope. In that case,
+// checkPayAccess turns on repairOnView.
 func (m *market) checkPayAccess(ctx context.Context) bool {
 	err := m.pay.get(ctx, "/pay/events?limit=1", nil)
 	m.repairOnView.Store(lacksAccess(err))
 	return err == nil
 }
 
-// repairPurchase replaces pay's feed while the market cannot follow it. If the user is a party to a
-// purchase of the listing in r's path, it reads the transfer with their token.
+// repairPurchase updates a purchase from pay, as a substitute for pay's feed while the market
+// cannot follow that feed. It acts only if the user is the buyer or the seller of the listing in
+// the request's path, because it reads the transfer with the user's token.
 func (m *market) repairPurchase(r *http.Request, user string) {
 	l := m.listing(r.PathValue("id")).viewFor(user)
 	if l != nil && l.Purchase.inProgress() {
