@@ -17,10 +17,11 @@ const maxListItems = 100
 
 // A listResponse is the response to GET /listings.
 type listResponse struct {
-	Items     []any    `json:"items"` // *Listing or stub
-	Next      string   `json:"next,omitempty"`
-	Corrected bool     `json:"corrected,omitempty"` // only similar words were found
-	Guesses   []string `json:"guesses,omitempty"`   // the IDs of the items that do not match the query
+	Items     []any  `json:"items"` // *Listing or stub
+	Next      string `json:"next,omitempty"`
+	Corrected bool   `json:"corrected,omitempty"` // search found only similar spellings
+	// Guesses has the IDs of the items that search suggests although they do not match the query.
+	Guesses []string `json:"guesses,omitempty"`
 }
 
 // A stub replaces a listing that was requested by ID, but does not exist or is hidden from the
@@ -79,9 +80,12 @@ func (m *market) listByUser(r *http.Request, user string, query url.Values) (any
 	}
 	mine, bought, seller := query.Has("mine"), query.Has("bought"), query.Get("seller")
 	found := m.selectListings(func(l *Listing) bool {
-		matches := mine && l.Seller == user || bought && l.hasBuyer(user) ||
-			l.Seller == seller && l.Status != deleted && !l.SellerGone
-		return matches && l.visibleTo(user) && (after == nil || after.compare(cursorOf(l)) < 0)
+		isPublic := l.Status != deleted && !l.SellerGone
+		matches := (mine && l.Seller == user) ||
+			(bought && l.hasBuyer(user)) ||
+			(l.Seller == seller && isPublic)
+		followsCursor := after == nil || after.compare(cursorOf(l)) < 0
+		return matches && followsCursor && l.visibleTo(user)
 	})
 	slices.SortFunc(found, func(a, b *Listing) int { return cursorOf(a).compare(cursorOf(b)) })
 
@@ -119,7 +123,7 @@ func parseCursor(text string) (*cursor, error) {
 	nanos, err := strconv.ParseInt(digits, 10, 64)
 	if err != nil || id == "" {
 		return nil, serve.Problem(http.StatusBadRequest, "cursor-invalid",
-			"cursor: must be the next value of the previous page, got %.60q", text)
+			"cursor: must be the previous page's \"next\" field, got %.60q", text)
 	}
 	return &cursor{nanos, id}, nil
 }

@@ -98,7 +98,7 @@ func (l *Listing) searchable() bool {
 // visibleTo reports whether user may see the listing.
 func (l *Listing) visibleTo(user string) bool {
 	switch {
-	case user == l.Purchase.Buyer || l.hasBuyer(user) && l.Status != hidden:
+	case user == l.Purchase.Buyer, l.hasBuyer(user) && l.Status != hidden:
 		return true
 	case user != l.Seller:
 		return l.Status != deleted && l.Status != hidden && !l.SellerGone

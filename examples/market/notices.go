@@ -92,7 +92,8 @@ func (t template) fill(l *Listing, buyer string, price int64) notice {
 func (s *state) notify(l *Listing, r room, n notice) {
 	path := "/rooms/" + r.ID + "/messages"
 	hasPaid := l.Purchase.Status == held && r.belongsTo(l.Purchase.Buyer, l)
-	if hasPaid || n.Data.Buyer != "" && n.Type != reservedForYou.typ {
+	aboutBuyer := n.Data.Buyer != "" && n.Type != reservedForYou.typ
+	if hasPaid || aboutBuyer {
 		path += "?essential=true"
 	}
 	s.enqueue("chat", http.MethodPost, path, n)

@@ -119,7 +119,7 @@ func (s *state) apply(at time.Time, c change) result {
 
 	var r result
 	switch c.Do {
-	case opAdvance:
+	case opAdvance: // only the position changes, which was done above
 	case opAck:
 		s.acknowledge(c.To, c.Seq)
 	case opSetUser:
@@ -157,8 +157,9 @@ func (s *state) update(at time.Time, c *change) (*Listing, error) {
 	if err != nil {
 		return nil, err
 	}
-	if ended := before.Purchase; ended.Transfer != "" && after.Purchase.Transfer == "" {
-		after.addRefund(ended)
+	lostTransfer := before.Purchase.Transfer != "" && after.Purchase.Transfer == ""
+	if lostTransfer { // a paid purchase is removed only after its money was returned
+		after.addRefund(before.Purchase)
 	}
 	s.put(before, &after, c)
 	return &after, nil

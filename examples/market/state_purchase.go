@@ -120,8 +120,10 @@ func (s *state) applyPayment(l *Listing, c *change) error {
 	}
 
 	p := &l.Purchase
+	isSamePurchase := p.Buyer != "" && p.At.Equal(c.Began)
+	hasOtherTransfer := p.Transfer != "" && p.Transfer != c.Transfer
 	switch {
-	case p.Buyer == "" || !p.At.Equal(c.Began) || p.Transfer != "" && p.Transfer != c.Transfer:
+	case !isSamePurchase || hasOtherTransfer:
 		return errPurchaseOver
 	case c.Do == opCapture:
 		l.capture(c)

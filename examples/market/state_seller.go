@@ -25,7 +25,7 @@ func (s *state) create(at time.Time, c *change) (*Listing, error) {
 	switch {
 	case s.gone[c.By] == people.Deleted: // the user was deleted while the request was in progress
 		return nil, errUserGone
-	case existing == nil:
+	case existing == nil: // create the listing below
 	case !reflect.DeepEqual(existing.firstOffer, c.Offer):
 		return nil, serve.Problem(http.StatusUnprocessableEntity, "idempotency-key-reused",
 			"this Idempotency-Key has already created listing %s with other details", c.ID)
@@ -68,7 +68,8 @@ func (s *state) applySellerChange(l *Listing, at time.Time, c *change) error {
 
 // checkSellerChange returns an error if the user c.By is not allowed to make the change now.
 func (l *Listing) checkSellerChange(c *change) error {
-	locked := l.Purchase.inProgress() || l.Purchase.Status == captured && !c.mayDeleteSold()
+	soldAndLocked := l.Purchase.Status == captured && !c.mayDeleteSold()
+	locked := l.Purchase.inProgress() || soldAndLocked
 	switch {
 	case l.Seller != c.By && !c.Operator:
 		return errNotYours
