@@ -96,8 +96,8 @@ type change struct {
 
 // A result is the case after a change, or the reason why the change was rejected.
 type result struct {
-	c   *Case
-	err error
+	updated *Case
+	err     error
 }
 
 // state holds all cases and the audit trail. Only apply changes it.
@@ -124,7 +124,7 @@ func (s *state) apply(at time.Time, ch change) result {
 		return s.openCase(at, ch)
 	}
 	c := *s.cases[ch.Case-1]
-	last := c.lastStep(ch.Action)
+	lastActionStep := c.lastStep(ch.Action)
 	switch ch.Do {
 	case stepTake:
 		if c.Operator != ch.Note && c.Operator != ch.By {
@@ -133,7 +133,7 @@ func (s *state) apply(at time.Time, ch change) result {
 		c.Operator, c.State, c.Decision = ch.By, stateTaken, ""
 	case stepAnswer:
 		if c.Room == ch.Note {
-			return result{c: &c} // the room is already recorded
+			return result{updated: &c} // the room is already recorded
 		}
 		c.Room = ch.Note
 	case stepDecide:
@@ -142,17 +142,17 @@ func (s *state) apply(at time.Time, ch change) result {
 		}
 		c.Operator, c.State, c.Decision = ch.By, stateDecided, ch.Note
 	case stepBegin:
-		startedByOther := last.Do == stepBegin && last.By != ch.By
-		if startedByOther && (ch.Exclusive || at.Sub(last.At) < takeoverDelay) {
+		startedByOther := lastActionStep.Do == stepBegin && lastActionStep.By != ch.By
+		if startedByOther && (ch.Exclusive || at.Sub(lastActionStep.At) < takeoverDelay) {
 			return conflict("action-begun",
-				"%s has started this action and must run it again to get its outcome", last.By)
+				"%s has started this action and must run it again to get its outcome", lastActionStep.By)
 		}
-		if last.Do == stepBegin || last.Do == stepDone {
-			return result{c: &c} // the pending attempt continues, or the action is already done
+		if lastActionStep.Do == stepBegin || lastActionStep.Do == stepDone {
+			return result{updated: &c} // the pending attempt continues, or the action is already done
 		}
 	case stepDone, stepRejected:
-		if ch.BeginNumber > 0 && (last.Do != stepBegin || last.Number != ch.BeginNumber) {
-			return result{c: &c} // a concurrent request has already recorded the outcome
+		if ch.BeginNumber > 0 && (lastActionStep.Do != stepBegin || lastActionStep.Number != ch.BeginNumber) {
+			return result{updated: &c} // a concurrent request has already recorded the outcome
 		}
 	}
 	return s.recordStep(at, ch, &c)
@@ -162,7 +162,7 @@ func (s *state) apply(at time.Time, ch change) result {
 func (s *state) openCase(at time.Time, ch change) result {
 	existing, err := s.checkReport(at, ch)
 	if existing != nil || err != nil {
-		return result{c: existing, err: err}
+		return result{updated: existing, err: err}
 	}
 	c := *ch.Report
 	c.ID, c.By, c.At, c.State = len(s.cases)+1, ch.By, at, stateOpen
@@ -203,7 +203,7 @@ func (s *state) recordStep(at time.Time, ch change, c *Case) result {
 	s.trail = append(s.trail, step)
 	c.Trail = append(slices.Clip(c.Trail), step)
 	s.cases[c.ID-1] = c
-	return result{c: c}
+	return result{updated: c}
 }
 
 // lastStep returns the latest step of an action, or the zero Step if there is none. If that is a

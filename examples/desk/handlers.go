@@ -25,7 +25,7 @@ const (
 // route returns a handler that catches up with the journal, and sends the result of handle as JSON.
 func (d *desk) route(handle func(r *http.Request) (any, error)) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if err := d.log.Fresh(r.Context()); err != nil { // another process may have written
+		if err := d.journal.Fresh(r.Context()); err != nil { // another process may have written
 			return err
 		}
 		response, err := handle(r)
@@ -72,7 +72,7 @@ func (d *desk) callerAndKinds(r *http.Request) (string, map[string]kind, error) 
 
 // readState returns the current cases and audit trail. The caller may reorder the cases.
 func (d *desk) readState() (cases []*Case, trail []Step) {
-	d.log.Read(func() {
+	d.journal.Read(func() {
 		cases = slices.Clone(d.state.cases)
 		trail = d.state.trail
 	})
@@ -82,8 +82,8 @@ func (d *desk) readState() (cases []*Case, trail []Step) {
 // propose appends a change to the journal and returns the changed case. It fails if the write fails
 // or apply rejects the change.
 func (d *desk) propose(ctx context.Context, ch change) (*Case, error) {
-	applied, err := d.log.Propose(ctx, ch)
-	return applied.c, cmp.Or(err, applied.err)
+	applied, err := d.journal.Propose(ctx, ch)
+	return applied.updated, cmp.Or(err, applied.err)
 }
 
 // listKinds returns the kinds of cases with the fields of their forms. It needs no login.
@@ -131,7 +131,7 @@ func (d *desk) createCase(r *http.Request) (any, error) {
 	// A duplicate, or a report over the limit, needs no call to other services and no write.
 	var existing *Case
 	var err error
-	d.log.Read(func() { existing, err = d.state.checkReport(time.Now(), ch) })
+	d.journal.Read(func() { existing, err = d.state.checkReport(time.Now(), ch) })
 	if err != nil {
 		return nil, err
 	}

@@ -112,7 +112,7 @@ func start(t *testing.T, settings map[string]string) testDesk {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { d.log.Close() })
+	t.Cleanup(func() { d.journal.Close() })
 	return testDesk{servetest.Serve(t, servetest.Contract(t, "desk", openapi, handler)), d}
 }
 
@@ -167,7 +167,7 @@ func TestCaseLifecycle(t *testing.T) {
 		t.Errorf("want only the recorded decision in chat, got %v", fake.applied)
 	}
 
-	s.desk.log.Close()
+	s.desk.journal.Close()
 	s = start(t, settings)
 	admin = s.As("admin")
 	s.As("minji").Get("/cases?mine").WantText(`{"id":1,"kind":"fraud","by":"minji","at":`,
@@ -297,7 +297,7 @@ func TestRejectedActionCanBeRetried(t *testing.T) {
 // The same operator retries, and the action must take effect once.
 func TestKilled(t *testing.T) {
 	s, fake, settings := startWithCase(t)
-	fake.afterWrite = func() { s.desk.log.Close() } // All later writes fail.
+	fake.afterWrite = func() { s.desk.journal.Close() } // All later writes fail.
 	s.As("admin").Post(refundPath, nil).WantProblem(503, "closing")
 	fake.afterWrite = func() {}
 	s = start(t, settings)

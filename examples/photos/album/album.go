@@ -96,12 +96,12 @@ type photo struct {
 
 // An Album is a collection of photos. It is safe for concurrent use.
 type Album struct {
-	engine  *engine.Engine
-	bucket  bucket.Bucket
-	cache   *cache
-	log     *journal.Journal[change, error]
-	uploads chan struct{}  // a semaphore for the uploads in progress
-	running sync.WaitGroup // counts the resize jobs
+	engine      *engine.Engine
+	bucket      bucket.Bucket
+	cache       *cache
+	journal     *journal.Journal[change, error]
+	uploads     chan struct{}  // a semaphore for the uploads in progress
+	runningJobs sync.WaitGroup // counts the resize jobs
 
 	// Read these only inside log.Read.
 	photos   map[ID]photo
@@ -129,18 +129,18 @@ func Open(
 		photos:  map[ID]photo{},
 		jobs:    map[string]*resizeJob{},
 	}
-	a.log, err = journal.Open(ctx, getenv, "photos", a.apply)
+	a.journal, err = journal.Open(ctx, getenv, "photos", a.apply)
 	if err != nil {
 		return nil, err
 	}
-	a.log.PollEvery(pollInterval)
+	a.journal.PollEvery(pollInterval)
 	return a, nil
 }
 
 // Close waits for the running resize jobs, and then closes the journal.
 func (a *Album) Close() error {
-	a.running.Wait()
-	return a.log.Close()
+	a.runningJobs.Wait()
+	return a.journal.Close()
 }
 
 // apply applies one entry of the journal, or returns why it is rejected. Only apply changes
@@ -190,7 +190,7 @@ func (a *Album) find(ctx context.Context, id ID) (photo, error) {
 	if err != ErrUnknown && !p.isHidden() {
 		return p, err
 	}
-	if err := a.log.Fresh(ctx); err != nil {
+	if err := a.journal.Fresh(ctx); err != nil {
 		return p, err
 	}
 	return a.findLocal(id)
@@ -199,7 +199,7 @@ func (a *Album) find(ctx context.Context, id ID) (photo, error) {
 // findLocal is like find, but uses only the entries that this process has already applied.
 func (a *Album) findLocal(id ID) (photo, error) {
 	var p photo
-	a.log.Read(func() { p = a.photos[id] })
+	a.journal.Read(func() { p = a.photos[id] })
 	switch {
 	case p.deleted:
 		return p, ErrDeleted
@@ -239,7 +239,7 @@ func (a *Album) Add(ctx context.Context, user string, body io.Reader) (ID, error
 		return id, err
 	}
 	// A repeated upload is recorded too, because another process may have just hidden the first.
-	rejection, err := a.log.Propose(ctx, change{Photo: id.String(), By: user})
+	rejection, err := a.journal.Propose(ctx, change{Photo: id.String(), By: user})
 	if rejection != nil { // the photo was deleted in the meantime
 		err = a.bucket.Delete(ctx, id.String())
 	}
@@ -267,7 +267,7 @@ func (a *Album) convertAndStore(ctx context.Context, id ID, file *os.File) error
 // Delete returns ErrUnknown if there is no such photo, and ErrSender if user may not delete it.
 func (a *Album) Delete(ctx context.Context, id ID, user string, operator bool) (gone bool, err error) {
 	c := change{Photo: id.String(), By: user, Delete: true, Operator: operator}
-	rejection, err := a.log.Propose(ctx, c)
+	rejection, err := a.journal.Propose(ctx, c)
 	if err := errors.Join(rejection, err); err != nil {
 		return false, err
 	}

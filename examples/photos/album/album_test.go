@@ -159,16 +159,16 @@ func TestCacheEvictsLeastRecentlyUsed(t *testing.T) {
 	c.put("c.jpg", file(30))
 	c.get("a.jpg")
 	c.put("d.jpg", file(20))
-	if got := cachedNames(c); !slices.Equal(got, []string{"a.jpg", "c.jpg", "d.jpg"}) || c.bytes != 80 {
-		t.Errorf("the cache has %v and %d bytes, want b.jpg evicted and 80 bytes", got, c.bytes)
+	if got := cachedNames(c); !slices.Equal(got, []string{"a.jpg", "c.jpg", "d.jpg"}) || c.totalBytes != 80 {
+		t.Errorf("the cache has %v and %d bytes, want b.jpg evicted and 80 bytes", got, c.totalBytes)
 	}
 	for name, data := range map[string][]byte{"a.jpg": make([]byte, 30), "sent-1": file(10)} {
 		if err := os.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if c, err = openCache(dir, 100); err != nil || c.get("a.jpg") != nil || c.get("c.jpg") == nil || c.bytes != 50 {
-		t.Errorf("after a restart: error %v, files %v, %d bytes; want the damaged a.jpg dropped and 50 bytes", err, cachedNames(c), c.bytes)
+	if c, err = openCache(dir, 100); err != nil || c.get("a.jpg") != nil || c.get("c.jpg") == nil || c.totalBytes != 50 {
+		t.Errorf("after a restart: error %v, files %v, %d bytes; want the damaged a.jpg dropped and 50 bytes", err, cachedNames(c), c.totalBytes)
 	}
 	if tempFiles, _ := filepath.Glob(filepath.Join(dir, "sent-*")); tempFiles != nil {
 		t.Errorf("the temporary files %v remain after a restart", tempFiles)

@@ -26,9 +26,9 @@ type cache struct {
 	dir      string
 	maxBytes int64
 
-	mu    sync.Mutex
-	files map[string]cacheEntry // by name; guarded by mu
-	bytes int64                 // the total size of the files; guarded by mu
+	mu         sync.Mutex
+	files      map[string]cacheEntry // by name; guarded by mu
+	totalBytes int64                 // the total size of the files; guarded by mu
 }
 
 type cacheEntry struct {
@@ -99,16 +99,16 @@ func (c *cache) put(name string, data []byte) {
 func (c *cache) track(name string, entry cacheEntry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.bytes += entry.bytes - c.files[name].bytes
+	c.totalBytes += entry.bytes - c.files[name].bytes
 	c.files[name] = entry
-	if c.bytes <= c.maxBytes {
+	if c.totalBytes <= c.maxBytes {
 		return
 	}
 	oldestFirst := slices.SortedFunc(maps.Keys(c.files), func(a, b string) int {
 		return c.files[a].lastUsed.Compare(c.files[b].lastUsed)
 	})
 	for _, name := range oldestFirst {
-		if c.bytes <= c.maxBytes*9/10 {
+		if c.totalBytes <= c.maxBytes*9/10 {
 			break
 		}
 		c.deleteLocked(name)
@@ -124,7 +124,7 @@ func (c *cache) delete(name string) {
 
 // deleteLocked is like delete, for a caller that holds mu.
 func (c *cache) deleteLocked(name string) {
-	c.bytes -= c.files[name].bytes
+	c.totalBytes -= c.files[name].bytes
 	delete(c.files, name)
 	os.Remove(filepath.Join(c.dir, name))
 }

@@ -20,7 +20,7 @@ func (a *Album) IsHidden(ctx context.Context, id ID) (bool, error) {
 // It returns ErrUnknown or ErrDeleted if the photo does not exist, and ErrSender if user did not
 // upload it.
 func (a *Album) SetHidden(ctx context.Context, id ID, user string, hide bool) (bool, error) {
-	rejection, err := a.log.Propose(ctx, change{Hide: id.String(), Show: !hide, By: user})
+	rejection, err := a.journal.Propose(ctx, change{Hide: id.String(), Show: !hide, By: user})
 	if err := errors.Join(rejection, err); err != nil {
 		return false, err
 	}

@@ -109,7 +109,7 @@ func (a *Album) startJob(id ID, width int) (*resizeJob, error) {
 	}
 	job := &resizeJob{done: make(chan struct{})}
 	a.jobs[name] = job
-	a.running.Go(func() {
+	a.runningJobs.Go(func() {
 		// The job has its own context, because it may outlive the request that started it.
 		ctx, cancel := context.WithTimeout(context.Background(), jobTimeout)
 		defer cancel()

@@ -11,9 +11,9 @@ import (
 
 // Users returns the IDs of all users who have uploaded or deleted a photo, in no particular order.
 func (a *Album) Users(ctx context.Context) ([]string, error) {
-	err := a.log.Fresh(ctx)
+	err := a.journal.Fresh(ctx)
 	users := map[string]bool{}
-	a.log.Read(func() {
+	a.journal.Read(func() {
 		for _, p := range a.photos {
 			for _, user := range p.users {
 				users[user] = true
@@ -26,9 +26,9 @@ func (a *Album) Users(ctx context.Context) ([]string, error) {
 // PhotosOf returns the photos for which a user may call Delete. That includes the ones that the user
 // has already deleted, so that an interrupted cleanup can be repeated.
 func (a *Album) PhotosOf(ctx context.Context, user string) ([]ID, error) {
-	err := a.log.Fresh(ctx)
+	err := a.journal.Fresh(ctx)
 	var ids []ID
-	a.log.Read(func() {
+	a.journal.Read(func() {
 		for id, p := range a.photos {
 			if slices.Contains(p.users, user) {
 				ids = append(ids, id)
@@ -40,13 +40,13 @@ func (a *Album) PhotosOf(ctx context.Context, user string) ([]ID, error) {
 
 // Position returns the position in auth's feed up to which deleted users have been dealt with.
 func (a *Album) Position(ctx context.Context) (position string, err error) {
-	err = a.log.Fresh(ctx)
-	a.log.Read(func() { position = a.position })
+	err = a.journal.Fresh(ctx)
+	a.journal.Read(func() { position = a.position })
 	return position, err
 }
 
 // SavePosition moves that position. It returns feed.ErrMoved if another process was first.
 func (a *Album) SavePosition(ctx context.Context, step feed.Step) error {
-	rejection, err := a.log.Propose(ctx, change{Step: &step})
+	rejection, err := a.journal.Propose(ctx, change{Step: &step})
 	return errors.Join(rejection, err)
 }

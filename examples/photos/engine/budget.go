@@ -9,11 +9,11 @@ import (
 // A budget limits the memory and the CPU cores that concurrent decoders use. It grants claims in
 // the order of their arrival. A claim that exceeds the entire budget runs by itself.
 type budget struct {
-	mu      sync.Mutex // guards all fields
-	bytes   int64      // available memory; negative while an oversized claim runs
-	cores   int        // available cores
-	running int        // the number of granted claims
-	waiting []*claim
+	mu        sync.Mutex // guards all fields
+	freeBytes int64      // available memory; negative while an oversized claim runs
+	freeCores int        // available cores
+	running   int        // the number of granted claims
+	waiting   []*claim
 }
 
 // A claim is a request for memory and one core.
@@ -53,22 +53,22 @@ func (b *budget) acquire(ctx context.Context, bytes int64) (release func(), err 
 func (b *budget) release(c *claim) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.bytes += c.bytes
-	b.cores++
+	b.freeBytes += c.bytes
+	b.freeCores++
 	b.running--
 	b.grantWaiting()
 }
 
 // grantWaiting grants waiting claims in order, until one does not fit. The caller holds mu.
 func (b *budget) grantWaiting() {
-	for len(b.waiting) > 0 && b.cores > 0 {
+	for len(b.waiting) > 0 && b.freeCores > 0 {
 		c := b.waiting[0]
-		if c.bytes > b.bytes && b.running > 0 {
+		if c.bytes > b.freeBytes && b.running > 0 {
 			return
 		}
 		b.waiting = b.waiting[1:]
-		b.bytes -= c.bytes
-		b.cores--
+		b.freeBytes -= c.bytes
+		b.freeCores--
 		b.running++
 		close(c.granted)
 	}

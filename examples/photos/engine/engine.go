@@ -42,7 +42,7 @@ type Engine struct {
 //
 // Concurrent conversions share maxMemoryBytes. A photo that needs more is converted by itself.
 func Open(name string, maxMemoryBytes int64) (*Engine, error) {
-	e := &Engine{budget: &budget{bytes: maxMemoryBytes, cores: runtime.GOMAXPROCS(0)}}
+	e := &Engine{budget: &budget{freeBytes: maxMemoryBytes, freeCores: runtime.GOMAXPROCS(0)}}
 	switch name {
 	case "go":
 		return e, nil

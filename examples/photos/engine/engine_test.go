@@ -229,7 +229,7 @@ func TestScaledSize(t *testing.T) {
 // TestMemoryBudget checks that decoders wait in order for memory. One that needs more than the entire
 // budget runs alone, and a canceled one does not block the others.
 func TestMemoryBudget(t *testing.T) {
-	b := &budget{bytes: 100, cores: 3}
+	b := &budget{freeBytes: 100, freeCores: 3}
 	acquire := func(ctx context.Context, bytes int64) (release func()) {
 		release, err := b.acquire(ctx, bytes)
 		if err != nil {
@@ -245,14 +245,14 @@ func TestMemoryBudget(t *testing.T) {
 	}
 	acquire(t.Context(), 10)()
 	got := make(chan int64)
-	go func() { release := acquire(t.Context(), 1000); got <- b.bytes; release(); close(got) }()
+	go func() { release := acquire(t.Context(), 1000); got <- b.freeBytes; release(); close(got) }()
 	first()
 	second()
 	if left := <-got; left != -900 {
 		t.Errorf("the budget is %d bytes while a decoder holds 1000, want -900", left)
 	}
 	<-got
-	if b.bytes != 100 || b.cores != 3 || b.running != 0 {
+	if b.freeBytes != 100 || b.freeCores != 3 || b.running != 0 {
 		t.Errorf("the budget after all releases is %+v, want 100 bytes, 3 cores and nothing running", b)
 	}
 }

@@ -29,10 +29,10 @@ func Turn(src *image.YCbCr, orientation int) *image.YCbCr {
 	out := image.NewYCbCr(image.Rect(0, 0, w, h), image.YCbCrSubsampleRatio444)
 	forRowsInParallel(h, func(start, end int) {
 		for y := start; y < end; y++ {
-			from := origin + y*yStep
-			for to := y * w; to < y*w+w; to++ {
-				out.Y[to], out.Cb[to], out.Cr[to] = src.Y[from], src.Cb[from], src.Cr[from]
-				from += xStep
+			srcIndex := origin + y*yStep
+			for dstIndex := y * w; dstIndex < y*w+w; dstIndex++ {
+				out.Y[dstIndex], out.Cb[dstIndex], out.Cr[dstIndex] = src.Y[srcIndex], src.Cb[srcIndex], src.Cr[srcIndex]
+				srcIndex += xStep
 			}
 		}
 	})
