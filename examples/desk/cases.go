@@ -35,7 +35,8 @@ const (
 const (
 	// reportWindow is the period to which the report limit and the check for duplicates apply.
 	reportWindow = 24 * time.Hour
-	// takeoverDelay is how long only the operator who started an action may retry it.
+	// takeoverDelay is how long other operators must wait before they can retry an action that one
+	// operator has started.
 	takeoverDelay = time.Minute
 )
 
@@ -43,7 +44,7 @@ const (
 type Report struct {
 	ID       int               `json:"id"`
 	Kind     string            `json:"kind"`
-	By       string            `json:"by"` // the reporter; "@" and an IP address if anonymous
+	By       string            `json:"by"` // the reporter's ID; if anonymous, "@" and their IP address
 	At       time.Time         `json:"at"`
 	Values   map[string]string `json:"values"` // the submitted form, by field name
 	State    string            `json:"state"`  // one of the state constants
@@ -81,7 +82,8 @@ func (s Step) idempotencyKey() string {
 	return fmt.Sprintf("desk-%d-%x", s.Number, s.At.UnixNano())
 }
 
-// A change is an entry of the journal. It is only a request: apply decides whether it takes effect.
+// A change is an entry of the journal. It is only a request: state.apply decides whether it takes
+// effect.
 type change struct {
 	Step
 	Report *Case `json:"report,omitempty"` // the new case, in a stepReport
@@ -106,7 +108,8 @@ type state struct {
 	trail []Step
 }
 
-// invalid returns a problem with status 400 about the named value.
+// invalid returns a serve.Problem with status 400. Its detail starts with the name of the invalid
+// value.
 func invalid(name, format string, args ...any) error {
 	message := fmt.Sprintf(format, args...)
 	return serve.Problem(http.StatusBadRequest, "value-invalid", "%s: %s", name, message)
@@ -127,6 +130,8 @@ func (s *state) apply(at time.Time, ch change) result {
 	lastActionStep := c.lastStep(ch.Action)
 	switch ch.Do {
 	case stepTake:
+		// ch.Note is the operator that the caller saw on the case. If that has changed, another
+		// operator has taken the case in the meantime.
 		if c.Operator != ch.Note && c.Operator != ch.By {
 			return conflict("taken", "the case is assigned to %s", cmp.Or(c.Operator, "no one"))
 		}
@@ -166,7 +171,7 @@ func (s *state) openCase(at time.Time, ch change) result {
 	}
 	c := *ch.Report
 	c.ID, c.By, c.At, c.State = len(s.cases)+1, ch.By, at, stateOpen
-	s.cases = append(s.cases, nil) // recordStep fills it in
+	s.cases = append(s.cases, nil) // recordStep stores the case at this index
 	return s.recordStep(at, ch, &c)
 }
 
@@ -206,8 +211,8 @@ func (s *state) recordStep(at time.Time, ch change, c *Case) result {
 	return result{updated: c}
 }
 
-// lastStep returns the latest step of an action, or the zero Step if there is none. If that is a
-// stepBegin, the action may or may not have taken effect.
+// lastStep returns the latest step of an action, or the zero Step if there is none. If the latest
+// step is a stepBegin, the action may or may not have taken effect.
 func (c *Case) lastStep(action string) Step {
 	if action == "" {
 		return Step{}
@@ -220,8 +225,8 @@ func (c *Case) lastStep(action string) Step {
 	return Step{}
 }
 
-// value returns the case's value for a placeholder such as payment, listing.seller, reporter or
-// case. It returns "" if the case has no such value.
+// value returns the case's value for a placeholder, such as "payment", "listing.seller", "reporter"
+// or "case". It returns "" if the case has no such value.
 func (c *Case) value(placeholder string) string {
 	name, path, _ := strings.Cut(placeholder, ".")
 	switch {

@@ -16,7 +16,8 @@ import (
 const maxResponseBytes = 256 << 10
 
 // resourcePaths maps each type of resource that can be reported to the paths at which other
-// services return it. The first path that exists is used. The ID of a message is ROOM/ID.
+// services return it. The first path that does not return 404 is used. The ID of a message has the
+// form ROOM/ID, which fetchResource expands to ROOM/messages/ID.
 var resourcePaths = map[string][]string{
 	"listing": {"/market/listings/%s", "/search/documents/%s"},
 	"message": {"/chat/rooms/%s"},
@@ -42,8 +43,9 @@ func (d *desk) fetchResource(r *http.Request, resource, id string) (json.RawMess
 }
 
 // callService sends a request to another service with the token of r's caller, and returns the
-// response body. The idempotency key may be empty. If the service rejects the request, the error is
-// its problem. After an error with status 503, the request may or may not have taken effect.
+// response body. The body and the idempotency key can be empty. If the service rejects the request,
+// the error is a serve.Problem with the service's status and code. After an error with status 503,
+// the request may or may not have taken effect.
 func (d *desk) callService(r *http.Request, method, path, body, key string) (json.RawMessage, error) {
 	target := d.gateway.String() + path
 	request, err := http.NewRequestWithContext(r.Context(), method, target, strings.NewReader(body))
@@ -89,7 +91,7 @@ func (d *desk) callService(r *http.Request, method, path, body, key string) (jso
 	return nil, serve.Problem(response.StatusCode, problem.Code, "%s: %s", service, detail)
 }
 
-// problemStatus returns the HTTP status of a problem, and 0 for any other error.
+// problemStatus returns the HTTP status of a serve.Problem, and 0 for any other error.
 func problemStatus(err error) int {
 	if problem, ok := errors.AsType[*serve.Error](err); ok {
 		return problem.Status()

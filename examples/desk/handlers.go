@@ -36,7 +36,7 @@ func (d *desk) route(handle func(r *http.Request) (any, error)) serve.Handler {
 	}
 }
 
-// A caseHandler returns the response to an operator's request about a case of kind k.
+// A caseHandler returns the response to an operator's request about the case c, whose kind is k.
 type caseHandler func(r *http.Request, user string, c *Case, k kind) (any, error)
 
 // caseRoute is like route, for a request about the case in the path. It responds with 404 unless
@@ -58,8 +58,9 @@ func (d *desk) caseRoute(handle caseHandler) serve.Handler {
 	})
 }
 
-// callerAndKinds returns the caller and all kinds, with Operator set in those that the caller
-// handles. If authentication fails, it returns the kinds along with the error.
+// callerAndKinds returns the caller's ID and all kinds. It sets kind.Operator in each kind for
+// which the caller is an operator. If authentication fails, it still returns the kinds, along with
+// the error.
 func (d *desk) callerAndKinds(r *http.Request) (string, map[string]kind, error) {
 	kinds, _ := d.kinds.load()
 	caller, err := serve.Caller(r)
@@ -70,7 +71,8 @@ func (d *desk) callerAndKinds(r *http.Request) (string, map[string]kind, error) 
 	return caller.User, kinds, err
 }
 
-// readState returns the current cases and audit trail. The caller may reorder the cases.
+// readState returns the current cases and audit trail. The slice of cases is a copy, so the caller
+// can reorder it.
 func (d *desk) readState() (cases []*Case, trail []Step) {
 	d.journal.Read(func() {
 		cases = slices.Clone(d.state.cases)
@@ -80,7 +82,7 @@ func (d *desk) readState() (cases []*Case, trail []Step) {
 }
 
 // propose appends a change to the journal and returns the changed case. It fails if the write fails
-// or apply rejects the change.
+// or state.apply rejects the change.
 func (d *desk) propose(ctx context.Context, ch change) (*Case, error) {
 	applied, err := d.journal.Propose(ctx, ch)
 	return applied.updated, cmp.Or(err, applied.err)
@@ -176,8 +178,9 @@ func (d *desk) copyResources(
 	return copies, nil
 }
 
-// listCases returns the undecided cases that the caller handles, oldest first. With the parameter
-// decided, about or mine (the caller's own reports), the newest is first.
+// listCases returns the undecided cases for which the caller is an operator, oldest first. The
+// query parameters select other cases, newest first: "decided" selects the decided cases, "about"
+// the cases that contain a given value, and "mine" the caller's own reports.
 func (d *desk) listCases(r *http.Request) (any, error) {
 	query, err := serve.Parameters(r, []string{"decided", "about", "mine"})
 	if err != nil {
@@ -236,7 +239,8 @@ func (d *desk) listSteps(r *http.Request) (any, error) {
 	return map[string]any{"items": items}, nil
 }
 
-// getCase returns a case with its requests. The operator's page sends the GET requests itself.
+// getCase returns a case with the lookups and actions of its kind. The desk does not run the
+// lookups (the GET requests), because the operator's page sends them.
 func (d *desk) getCase(_ *http.Request, _ string, c *Case, k kind) (any, error) {
 	return map[string]any{"case": c, "requests": k.requestsFor(c)}, nil
 }
@@ -254,7 +258,8 @@ func (d *desk) runAction(r *http.Request, user string, c *Case, k kind) (any, er
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), actionTimeout)
 	defer cancel()
 
-	// Idempotency keys are scoped to a user, so another operator's retry would repeat a POST.
+	// Services scope idempotency keys to a user, so a POST would run twice if another operator
+	// retried it. A POST action is therefore exclusive to the operator who started it.
 	step := Step{By: user, Case: c.ID, Do: stepBegin, Action: action.Name}
 	c, err := d.propose(ctx, change{Step: step, Exclusive: method == http.MethodPost})
 	if err != nil {

@@ -50,7 +50,8 @@ func (l *kindLoader) load() (map[string]kind, []string) {
 	return kinds, problems
 }
 
-// readKind reads and validates the file of a kind. An error in the content includes its line.
+// readKind reads and validates the file of a kind. If the content is invalid, the error includes
+// the line number.
 func readKind(file string) (*kind, error) {
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -87,8 +88,9 @@ func lineAt(data []byte, offset int64) int {
 	return 1 + bytes.Count(data[:offset], []byte("\n"))
 }
 
-// findLine returns the line on which the JSON value at a path, such as fields[1].when, starts. If
-// there is no such value, it returns the line of the closest enclosing value.
+// findLine returns the number of the line on which a JSON value starts. The target is the value's
+// path, such as "fields[1].when". If there is no such value, findLine returns the line of the
+// closest enclosing value.
 func findLine(data []byte, target string) int {
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	var offset int64
@@ -116,7 +118,7 @@ func findLine(data []byte, target string) int {
 	return lineAt(data, offset)
 }
 
-// containsPath reports whether the value at the path outer is, or contains, the value at inner.
+// containsPath reports whether the JSON path inner is equal to the path outer, or is nested in it.
 func containsPath(outer, inner string) bool {
 	return outer == "" || outer == inner ||
 		strings.HasPrefix(inner, outer+".") || strings.HasPrefix(inner, outer+"[")

@@ -85,8 +85,8 @@ func (f field) appliesTo(values map[string]string) bool {
 	return true
 }
 
-// validateValues checks a submitted form against the kind's fields. It returns a problem that names
-// the first invalid field, or nil.
+// validateValues checks a submitted form against the kind's fields. It returns a serve.Problem that
+// names the first invalid field, or nil.
 func (k *kind) validateValues(values map[string]string) error {
 	unknown := maps.Clone(values)
 	for _, f := range k.Fields {
@@ -143,7 +143,8 @@ func (k *kind) findAction(c *Case, name string) (request, bool) {
 }
 
 // expand replaces the placeholders in a template with the case's escaped values. It returns false
-// if a value is missing, or is "." or "..", which would change the path even when escaped.
+// if a value is missing. It also returns false for the values "." and "..", which would change the
+// meaning of a URL path even when escaped.
 func expand(template string, c *Case, escape func(string) string) (string, bool) {
 	complete := true
 	expanded := placeholderPattern.ReplaceAllStringFunc(template, func(placeholder string) string {

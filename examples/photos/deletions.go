@@ -23,7 +23,8 @@ func followDeletions(ctx context.Context, a *album.Album, c config, log *slog.Lo
 	}.Run(ctx)
 }
 
-// deletePhotosOf withdraws all uploads of a user. A photo that another user has uploaded too stays.
+// deletePhotosOf withdraws all uploads of a user. It keeps a photo that another user has also
+// uploaded.
 func deletePhotosOf(ctx context.Context, a *album.Album, p purger, user string) error {
 	ids, err := a.PhotosOf(ctx, user)
 	if err != nil {
@@ -32,14 +33,15 @@ func deletePhotosOf(ctx context.Context, a *album.Album, p purger, user string) 
 	var gone []album.ID
 	for _, id := range ids {
 		isGone, err := a.Delete(ctx, id, user, false)
-		if err != nil && !errors.Is(err, album.ErrSender) { // another process may have been first
+		// ErrSender means that another process has already withdrawn the upload.
+		if err != nil && !errors.Is(err, album.ErrSender) {
 			return err
 		}
 		if isGone {
 			gone = append(gone, id)
 		}
 	}
-	// The photos are deleted first, so that a CDN that is down does not keep any of them here.
+	// Purge only after all deletions, so that a CDN outage cannot prevent any of them.
 	for _, id := range gone {
 		if err := p.purge(ctx, id.String()); err != nil {
 			return err

@@ -18,8 +18,8 @@ const (
 	maxUploadBytes = 32 << 20
 	operatorScope  = "photos:delete"
 
-	// A size never changes, so clients can cache it forever. When a smaller size is served
-	// because the requested one is not ready, they may cache it only briefly.
+	// A resized photo never changes, so clients can cache it forever. When a smaller size is served
+	// because the requested one is not ready, they must cache it only briefly.
 	cacheForever = "public, max-age=31536000, immutable"
 	cacheBriefly = "public, max-age=5"
 )
@@ -60,7 +60,8 @@ func (h handlers) download(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	// This check comes last, so that a slow resize cannot refill a CDN that was just purged.
+	// Check this after resizing. If the photo was hidden during a slow resize, a cacheable response
+	// would put it back into the CDN that was just purged.
 	hidden, err := h.album.IsHidden(r.Context(), id)
 	switch {
 	case err != nil:
@@ -80,8 +81,8 @@ func (h handlers) download(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// isOperator reports whether the caller may view and delete any photo. In development mode, where
-// there are no claims, no caller may.
+// isOperator reports whether the caller is allowed to view and delete any photo. In development
+// mode there are no claims, so it always returns false.
 func isOperator(r *http.Request) bool {
 	serve.AllowScopes(r, operatorScope, serve.AdminScope)
 	caller, err := serve.Caller(r)
@@ -111,7 +112,9 @@ func (h handlers) setHidden(w http.ResponseWriter, r *http.Request) error {
 
 // delete withdraws the caller's upload of a photo. If that deletes the photo, it notifies the CDN.
 func (h handlers) delete(w http.ResponseWriter, r *http.Request) error {
-	operator := isOperator(r) // also allows an operator's limited API key
+	// Call isOperator before serve.User, because it makes the request accept an operator's API key
+	// that is limited to operatorScope.
+	operator := isOperator(r)
 	user, err := serve.User(r)
 	if err != nil {
 		return err

@@ -119,8 +119,9 @@ func openAlbum(ctx context.Context, getenv func(string) string, c config) (*albu
 	return album.Open(ctx, getenv, originals, c.engine, filepath.Join(dir, "sizes"), c.cacheBytes)
 }
 
-// engineName returns ENGINE, or the default if it is a URL. Under the gateway, photos shares its
-// environment with search, which reads the URL of its cluster from ENGINE.
+// engineName returns the value of ENGINE, or "auto" if that value is a URL. Under the gateway, the
+// photos service shares its environment with the search service, which reads the URL of its cluster
+// from ENGINE.
 func engineName(getenv func(string) string) string {
 	name := getenv("ENGINE")
 	if strings.Contains(name, "://") {

@@ -35,15 +35,16 @@ func readPurger(env *serve.Settings) purger {
 	return p
 }
 
-// purge sends the webhook for a photo, if PURGE_URL is set. It returns a 502 problem if the delivery
-// fails.
+// purge sends the webhook for a photo, if PURGE_URL is set. It returns a serve.Problem with status
+// 502 if the delivery fails.
 func (p purger) purge(ctx context.Context, id string) error {
 	if p.url == "" {
 		return nil
 	}
 	now := time.Now()
 	data := map[string]any{"id": id, "prefix": "/photos/" + id}
-	// A photo can be hidden, uploaded and hidden again, so no event may look like a duplicate.
+	// The event ID is random. A photo can be hidden, uploaded again and hidden again, and the
+	// receiver must not drop the second event as a duplicate.
 	event := webhook.NewCloudEvent("purge-"+rand.Text(), "/photos", "photo.deleted", id, now, data)
 	body, err := json.Marshal(event)
 	if err != nil {

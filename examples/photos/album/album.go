@@ -74,16 +74,17 @@ func ParseID(text string) (ID, error) {
 	return id, nil
 }
 
-// A change is an entry of the journal: an upload, a deletion, a hidden upload, or a step in auth's
-// feed. The last two have no Photo, so a release that does not know them rejects them without effect.
+// A change is an entry of the journal. It uploads a photo, deletes one, hides or shows an upload,
+// or moves the position in auth's feed. The last two types of change leave Photo empty, so an older
+// release that does not support them rejects them as an unknown photo and changes nothing.
 type change struct {
 	Photo    string `json:"photo"`
 	By       string `json:"by"`
 	Delete   bool   `json:"delete,omitempty"`
-	Operator bool   `json:"operator,omitempty"` // whether By may delete other users' photos
+	Operator bool   `json:"operator,omitempty"` // whether By is allowed to delete other users' photos
 
-	Hide string     `json:"hide,omitempty"` // the photo of which By's upload is hidden
-	Show bool       `json:"show,omitempty"` // that upload is public again instead
+	Hide string     `json:"hide,omitempty"` // the ID of a photo; hides By's upload of it
+	Show bool       `json:"show,omitempty"` // with Hide: makes the upload public again instead
 	Step *feed.Step `json:"step,omitempty"`
 }
 
@@ -101,18 +102,19 @@ type Album struct {
 	cache       *cache
 	journal     *journal.Journal[change, error]
 	uploads     chan struct{}  // a semaphore for the uploads in progress
-	runningJobs sync.WaitGroup // counts the resize jobs
+	runningJobs sync.WaitGroup // lets Close wait for the resize jobs
 
-	// Read these only inside log.Read.
+	// Read these fields only inside journal.Read.
 	photos   map[ID]photo
-	position string // in auth's feed
+	position string // the position in auth's feed
 
 	mu   sync.Mutex
 	jobs map[string]*resizeJob // the jobs in progress, by cache name; guarded by mu
 }
 
 // Open opens the cache directory and replays the journal, whose settings it reads from getenv. The
-// album stores photos in b, and caches at most maxCacheBytes of sizes in cacheDir.
+// album stores photos in the bucket b, and caches up to maxCacheBytes of resized photos in
+// cacheDir.
 func Open(
 	ctx context.Context, getenv func(string) string, b bucket.Bucket, e *engine.Engine,
 	cacheDir string, maxCacheBytes int64,
@@ -158,7 +160,9 @@ func (a *Album) apply(_ time.Time, c change) error {
 	}
 	p, exists := a.photos[id]
 	i := slices.Index(p.users, c.By)
-	p.hidden = without(p.hidden, c.By) // a new upload is public, and a withdrawn one is gone
+	// An upload makes the user's hidden upload public again, and a deletion removes it. In both
+	// cases, the user no longer has a hidden upload.
+	p.hidden = without(p.hidden, c.By)
 	switch {
 	case !c.Delete && p.deleted:
 		return ErrDeleted
@@ -209,9 +213,9 @@ func (a *Album) findLocal(id ID) (photo, error) {
 	return p, nil
 }
 
-// Add stores a photo that user has uploaded, and returns its ID once the photo is durable. It
-// returns ErrBusy if too many uploads are in progress, ErrDeleted if the same file was deleted
-// earlier, and an error of package engine if the file cannot be converted.
+// Add stores a photo that the given user has uploaded, and returns its ID once the photo is
+// durable. It returns ErrBusy if too many uploads are in progress, ErrDeleted if the same file was
+// deleted earlier, and one of package engine's errors if the file cannot be converted.
 func (a *Album) Add(ctx context.Context, user string, body io.Reader) (ID, error) {
 	select {
 	case a.uploads <- struct{}{}:
@@ -238,7 +242,8 @@ func (a *Album) Add(ctx context.Context, user string, body io.Reader) (ID, error
 	if err != nil {
 		return id, err
 	}
-	// A repeated upload is recorded too, because another process may have just hidden the first.
+	// Record a repeated upload too. Another process may have just hidden the user's first upload,
+	// and this entry makes it public again.
 	rejection, err := a.journal.Propose(ctx, change{Photo: id.String(), By: user})
 	if rejection != nil { // the photo was deleted in the meantime
 		err = a.bucket.Delete(ctx, id.String())
@@ -260,11 +265,13 @@ func (a *Album) convertAndStore(ctx context.Context, id ID, file *os.File) error
 	return err
 }
 
-// Delete withdraws user's upload of a photo. The photo is deleted when an operator, or every user
-// who uploaded it, has called Delete, and gone reports whether it is now deleted or hidden. A
-// repeated deletion reports gone again, so that the caller can retry its own cleanup.
+// Delete withdraws the given user's upload of a photo. The photo itself is deleted once an
+// operator, or every user who uploaded it, has called Delete. The result gone reports whether the
+// photo is now deleted or hidden. It is also true for a repeated deletion, so that the caller can
+// retry its own cleanup, such as a CDN purge.
 //
-// Delete returns ErrUnknown if there is no such photo, and ErrSender if user may not delete it.
+// Delete returns ErrUnknown if there is no such photo, and ErrSender if the user is not allowed to
+// delete it.
 func (a *Album) Delete(ctx context.Context, id ID, user string, operator bool) (gone bool, err error) {
 	c := change{Photo: id.String(), By: user, Delete: true, Operator: operator}
 	rejection, err := a.journal.Propose(ctx, c)
@@ -274,6 +281,7 @@ func (a *Album) Delete(ctx context.Context, id ID, user string, operator bool) (
 	if hidden, err := a.IsHidden(ctx, id); !errors.Is(err, ErrDeleted) {
 		return hidden, err
 	}
+	// Width 0 is the cached copy of the stored photo.
 	for _, width := range append([]int{0}, Widths...) {
 		a.cache.delete(cacheName(id, width))
 	}

@@ -77,7 +77,7 @@ func (c *cache) get(name string) []byte {
 		return nil
 	}
 	data, err := os.ReadFile(filepath.Join(c.dir, name))
-	// Files are not synced, so a crash of the machine can leave one incomplete.
+	// Files are written without fsync, so a crash of the machine can leave one incomplete.
 	if err != nil || !bytes.HasSuffix(data, []byte(jpegEnd)) {
 		c.delete(name)
 		return nil

@@ -9,16 +9,16 @@ import (
 // isHidden reports whether all uploads of the photo are hidden.
 func (p photo) isHidden() bool { return len(p.hidden) > 0 && len(p.hidden) == len(p.users) }
 
-// IsHidden reports whether only operators may view a photo. It returns ErrUnknown or ErrDeleted if
-// the photo does not exist.
+// IsHidden reports whether a photo is hidden, which means that only operators can view it. It
+// returns ErrUnknown or ErrDeleted if the photo does not exist.
 func (a *Album) IsHidden(ctx context.Context, id ID) (bool, error) {
 	p, err := a.find(ctx, id)
 	return p.isHidden(), err
 }
 
-// SetHidden hides or shows user's upload of a photo, and reports whether the photo is now hidden.
-// It returns ErrUnknown or ErrDeleted if the photo does not exist, and ErrSender if user did not
-// upload it.
+// SetHidden hides or shows the given user's upload of a photo, and reports whether the photo is now
+// hidden. It returns ErrUnknown or ErrDeleted if the photo does not exist, and ErrSender if the
+// user did not upload it.
 func (a *Album) SetHidden(ctx context.Context, id ID, user string, hide bool) (bool, error) {
 	rejection, err := a.journal.Propose(ctx, change{Hide: id.String(), Show: !hide, By: user})
 	if err := errors.Join(rejection, err); err != nil {

@@ -15,9 +15,10 @@ import (
 var Widths = []int{160, 320, 480, 640, 800, 1200, 1600}
 
 const (
-	// intermediateWidth is the size from which all sizes up to half as wide are generated. That
-	// is several times faster than resizing the stored photo. The market shows this width too, so
-	// it needs to decode the stored photo only once.
+	// intermediateWidth is the width of the size that is the source for all sizes up to half as
+	// wide. Resizing it is several times faster than resizing the stored photo. The market's page
+	// also shows this width, so the stored photo is decoded only once for all widths that the page
+	// uses.
 	intermediateWidth = 1200
 
 	maxJobs       = 256              // resize jobs that are running or waiting
@@ -34,8 +35,8 @@ type resizeJob struct {
 
 var errWaitTimeout = errors.New("timed out waiting for the photo to be resized")
 
-// wait waits for the job and returns its error. It returns errWaitTimeout after timeout, and the
-// context's error if ctx is done first. In both cases the job continues.
+// wait waits for the job and returns its error. It returns errWaitTimeout if the timeout passes
+// first, and the context's error if ctx is done first. In both cases the job continues.
 func (j *resizeJob) wait(ctx context.Context, timeout time.Duration) error {
 	select {
 	case <-j.done:
@@ -82,7 +83,8 @@ func (a *Album) Size(ctx context.Context, id ID, width int) (jpeg []byte, exact 
 	return job.jpeg, true, nil
 }
 
-// findSmaller returns the largest cached size that is narrower than width, or nil.
+// findSmaller returns the largest cached size that is narrower than the given width, or nil. Width
+// 0 means the stored photo, for which any cached size qualifies.
 func (a *Album) findSmaller(id ID, width int) []byte {
 	for _, w := range slices.Backward(Widths) {
 		if width != 0 && w >= width {

@@ -7,12 +7,13 @@ import (
 )
 
 // A budget limits the memory and the CPU cores that concurrent decoders use. It grants claims in
-// the order of their arrival. A claim that exceeds the entire budget runs by itself.
+// the order of their arrival. A claim that exceeds the entire budget is granted when no other claim
+// is running.
 type budget struct {
 	mu        sync.Mutex // guards all fields
-	freeBytes int64      // available memory; negative while an oversized claim runs
-	freeCores int        // available cores
-	running   int        // the number of granted claims
+	freeBytes int64      // negative while an oversized claim runs
+	freeCores int
+	running   int // the number of granted claims
 	waiting   []*claim
 }
 

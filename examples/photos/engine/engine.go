@@ -40,7 +40,8 @@ type Engine struct {
 // Open returns the named engine: "go", "vips", or "auto", which uses vips if it is installed. It
 // fails for any other name, and for "vips" if that command is not installed.
 //
-// Concurrent conversions share maxMemoryBytes. A photo that needs more is converted by itself.
+// Concurrent conversions share maxMemoryBytes. A photo that needs more than that is converted while
+// no other conversion runs.
 func Open(name string, maxMemoryBytes int64) (*Engine, error) {
 	e := &Engine{budget: &budget{freeBytes: maxMemoryBytes, freeCores: runtime.GOMAXPROCS(0)}}
 	switch name {

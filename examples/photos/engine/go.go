@@ -18,7 +18,8 @@ import (
 )
 
 // Up to these sizes, Go converts a JPEG with about as little CPU time as vips, which must start a
-// process. For Go, a pixel of the output costs more than twice as much as a pixel of the input.
+// process. The output limit is lower because, in Go, an output pixel takes more than twice as much
+// time as an input pixel.
 const (
 	maxSmallInputPixels  = 4_500_000
 	maxSmallOutputPixels = 1_200_000

@@ -35,11 +35,13 @@ func (e *Engine) runVips(
 		args = append(args, "--export-profile", "srgb")
 	}
 	cmd := exec.CommandContext(ctx, e.vipsPath, args...)
-	// A file can be valid in two formats. VIPS_BLOCK_UNTRUSTED disables the decoders that are not
-	// safe for untrusted input, none of which our formats need.
+	// A crafted file can be valid in two formats, so vips might choose a decoder for another format
+	// than the one that checkHeader saw. VIPS_BLOCK_UNTRUSTED disables the decoders that are not
+	// safe for untrusted input. The supported formats need none of them.
 	cmd.Env = []string{"VIPS_BLOCK_UNTRUSTED=1", "VIPS_CONCURRENCY=1", "VIPS_WARNING=off"}
 	if info.Format != picture.HEIC {
-		// Only HEIC needs a module, and loading the modules takes a quarter of the total time.
+		// Only HEIC needs one of the plug-in modules of vips, and loading them takes a quarter of
+		// the total time. A VIPSHOME that does not exist prevents that.
 		cmd.Env = append(cmd.Env, "VIPSHOME=/nowhere")
 	}
 	cmd.Stdin = photo

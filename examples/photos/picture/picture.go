@@ -112,8 +112,8 @@ const (
 	markerAPP2             = 0xe2 // holds an ICC profile
 )
 
-// isFrameMarker reports whether a JPEG marker starts a frame header. Three markers in the range of
-// the frame headers have other meanings.
+// isFrameMarker reports whether a JPEG marker starts a frame header. These are the markers 0xc0 to
+// 0xcf, except for 0xc4 (DHT), 0xc8 (JPG) and 0xcc (DAC).
 func isFrameMarker(marker byte) bool {
 	return marker >= 0xc0 && marker <= 0xcf && marker != 0xc4 && marker != 0xc8 && marker != 0xcc
 }
@@ -186,6 +186,8 @@ func (i *Info) parseAppSegment(segment []byte) {
 
 // parseFrameHeader reads the size and the number of color components of a JPEG.
 func (i *Info) parseFrameHeader(segment []byte, progressive bool) error {
+	// The header has the precision (1 byte), the height (2), the width (2) and the number of
+	// components (1), followed by 3 bytes for each component.
 	if len(segment) < 6 {
 		return ErrDamaged
 	}
@@ -283,8 +285,8 @@ func (i *Info) readWebP(r *bufio.Reader) error {
 	return nil
 }
 
-// readHEIC finds the size of a HEIC image. The file has an ispe box with a size for the image, for
-// its tiles and for its preview, so the largest of them is the image's.
+// readHEIC finds the size of a HEIC image. The file has one "ispe" (size) box each for the image,
+// its tiles and its preview. The largest of these sizes is the image's.
 func (i *Info) readHEIC(r *bufio.Reader) error {
 	data, err := io.ReadAll(io.LimitReader(r, maxHEICHeaderBytes))
 	if err != nil {
@@ -293,6 +295,7 @@ func (i *Info) readHEIC(r *bufio.Reader) error {
 	i.Whole = true
 	i.Tagged = bytes.Contains(data, []byte("colrprof"))
 	for {
+		// After its name, a box has 4 bytes of version and flags, the width and the height.
 		_, box, found := bytes.Cut(data, []byte("ispe"))
 		if !found || len(box) < 12 {
 			return nil

@@ -58,8 +58,9 @@ func Down(src image.Image, width, height int) *image.YCbCr {
 	return out
 }
 
-// splitPlanes returns the Y, Cb and Cr planes of src. For a grayscale or YCbCr image, they share its
-// memory. Any other image is converted, and already shrunk toward width × height.
+// splitPlanes returns the Y, Cb and Cr planes of src. For a grayscale or YCbCr image, the planes
+// share the image's memory. Any other image is converted, and its blocks of pixels are averaged in
+// the same pass, as far as the target width and height allow (see blockSize).
 func splitPlanes(src image.Image, width, height int) [3]plane {
 	b := src.Bounds()
 	w, h := float64(b.Dx()), float64(b.Dy())
@@ -67,6 +68,7 @@ func splitPlanes(src image.Image, width, height int) [3]plane {
 	case *image.Gray:
 		return [3]plane{{src.Pix, src.Stride, b.Dx(), b.Dy(), w, h}}
 	case *image.YCbCr:
+		// The offset of the last chroma sample gives the dimensions of the chroma planes.
 		last := src.COffset(b.Max.X-1, b.Max.Y-1)
 		columns, rows := last%src.CStride+1, last/src.CStride+1
 		// The subsampling ratios are, in order: 444, 422, 420, 440, 411 and 410.
@@ -159,7 +161,7 @@ func (p plane) shrink(k int) plane {
 	return out
 }
 
-// sumRows sets sums to the sum of the rows from top up to, but not including, bottom.
+// sumRows sets sums[x] to the sum of column x over the rows in the range [top, bottom).
 //
 // It adds four rows at a time, so that each sum is loaded and stored less often. Slicing the rows to
 // len(sums) lets the compiler remove the bounds checks.
