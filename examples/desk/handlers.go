@@ -304,7 +304,7 @@ func (d *desk) addStep(r *http.Request, user string, c *Case, k kind) (any, erro
 	switch {
 	case !slices.Contains([]string{stepTake, stepAnswer, stepDecide}, body.Do):
 		return nil, invalid("do", "must be take, answer or decide, got %.40q", body.Do)
-	case noteRunes > maxValueRunes || noteRunes == 0 && body.Do == stepDecide:
+	case noteRunes > maxValueRunes, noteRunes == 0 && body.Do == stepDecide:
 		return nil, invalid("note", "must have 1 to %d characters, got %d", maxValueRunes, noteRunes)
 	}
 	step := Step{By: user, Case: c.ID, Do: body.Do, Note: body.Note}
@@ -323,7 +323,8 @@ func (d *desk) addStep(r *http.Request, user string, c *Case, k kind) (any, erro
 		*Case
 		Notified *bool `json:"notified,omitempty"`
 	}{Case: c}
-	if step.Do == stepDecide && !strings.HasPrefix(c.By, "@") && c.By != user {
+	isAnonymous := strings.HasPrefix(c.By, "@")
+	if step.Do == stepDecide && !isAnonymous && c.By != user {
 		err := d.sendDecision(r, c, k)
 		if err != nil {
 			serve.Logger(r.Context()).Warn("cannot send a decision", "case", c.ID, "error", err)

@@ -70,7 +70,9 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 		return err
 	}
 	// Without a limit, the garbage collector would let the heap grow to twice DECODE_MB.
-	debug.SetMemoryLimit(min(debug.SetMemoryLimit(-1), c.decodeBytes+256<<20))
+	const overheadBytes = 256 << 20          // for everything except decoding
+	currentLimit := debug.SetMemoryLimit(-1) // a negative value only reads the limit
+	debug.SetMemoryLimit(min(currentLimit, c.decodeBytes+overheadBytes))
 	a, err := openAlbum(ctx, getenv, c)
 	if err != nil {
 		return err

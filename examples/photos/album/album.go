@@ -159,19 +159,19 @@ func (a *Album) apply(_ time.Time, c change) error {
 		return err
 	}
 	p, exists := a.photos[id]
-	i := slices.Index(p.users, c.By)
+	isUploader := slices.Contains(p.users, c.By)
 	// An upload makes the user's hidden upload public again, and a deletion removes it. In both
 	// cases, the user no longer has a hidden upload.
 	p.hidden = without(p.hidden, c.By)
 	switch {
 	case !c.Delete && p.deleted:
 		return ErrDeleted
-	case !c.Delete && i < 0:
+	case !c.Delete && !isUploader:
 		p.users = append(p.users, c.By)
 	case !c.Delete: // the same user has uploaded it again
 	case !exists:
 		return ErrUnknown
-	case i < 0 && !c.Operator:
+	case !isUploader && !c.Operator:
 		return ErrSender
 	case p.deleted || c.Operator || len(p.users) == 1:
 		p = photo{users: []string{c.By}, deleted: true}

@@ -48,7 +48,8 @@ func convertInGo(photo io.Reader, info picture.Info, options Options) ([]byte, e
 	// The pixels are still in the photo's color space, so insert its ICC profile as an APP2
 	// segment after the start-of-image marker.
 	const startOfImage, app2 = "\xff\xd8", "\xff\xe2"
-	header := binary.BigEndian.AppendUint16([]byte(startOfImage+app2), uint16(len(info.Profile)+2))
+	segmentBytes := uint16(2 + len(info.Profile)) // includes the two-byte length itself
+	header := binary.BigEndian.AppendUint16([]byte(startOfImage+app2), segmentBytes)
 	return slices.Concat(header, info.Profile, out.Bytes()[len(startOfImage):]), nil
 }
 

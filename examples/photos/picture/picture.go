@@ -38,9 +38,11 @@ type Info struct {
 	// Whole is true if a decoder must hold the entire image in memory, as for a progressive JPEG
 	// or an interlaced PNG.
 	Whole      bool
-	PixelBytes int    // the most memory that a decoder needs per pixel
-	Tagged     bool   // whether the image has a color profile, which may differ from sRGB
-	Profile    []byte // a JPEG's segment with the ICC profile; nil if that is sRGB or too long
+	PixelBytes int  // the most memory that a decoder needs per pixel
+	Tagged     bool // whether the image has a color profile, which may differ from sRGB
+	// Profile is the JPEG segment that contains the ICC profile. It is nil if there is none, or if
+	// the profile is sRGB or too long.
+	Profile []byte
 }
 
 // Pixels returns the number of pixels in the image.
@@ -223,7 +225,7 @@ func (i *Info) readPNG(r *bufio.Reader) error {
 		isIHDR := name == "IHDR"
 		isExif := name == "eXIf" && n <= maxPNGExifBytes
 		switch {
-		case isIHDR != first || isIHDR && n != ihdrBytes:
+		case isIHDR != first, isIHDR && n != ihdrBytes: // IHDR must be first, and appear only once
 			return ErrDamaged
 		case name == "IDAT" || name == "IEND":
 			return nil

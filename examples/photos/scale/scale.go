@@ -36,7 +36,10 @@ type plane struct {
 }
 
 func newPlane(columns, rows int, width, height float64) plane {
-	return plane{make([]byte, columns*rows), columns, columns, rows, width, height}
+	return plane{
+		pix: make([]byte, columns*rows), stride: columns,
+		columns: columns, rows: rows, width: width, height: height,
+	}
 }
 
 func (p plane) row(y int) []byte { return p.pix[y*p.stride:][:p.columns] }
