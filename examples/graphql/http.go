@@ -12,9 +12,9 @@ import (
 	"dongne/internal/serve"
 )
 
-// responseType is the media type that GraphQL over HTTP defines. The specification is at
+// graphqlMediaType is the media type that GraphQL over HTTP defines. The specification is at
 // https://github.com/graphql/graphql-over-http/blob/main/spec/GraphQLOverHTTP.md
-const responseType = "application/graphql-response+json"
+const graphqlMediaType = "application/graphql-response+json"
 
 // A request has the parameters of a GraphQL request.
 type request struct {
@@ -77,8 +77,8 @@ func (a *api) execute(r *http.Request, user string, in request) *graphql.Respons
 	ctx = context.WithValue(ctx, callerKey{}, a.newCaller(r, user, cancel))
 
 	response := a.schema.Exec(ctx, in.Query, in.OperationName, in.Variables)
-	if limit, ok := context.Cause(ctx).(*queryError); ok {
-		rejection := &gqlerrors.QueryError{Message: limit.Detail, Extensions: limit.Extensions()}
+	if limitErr, ok := context.Cause(ctx).(*queryError); ok {
+		rejection := &gqlerrors.QueryError{Message: limitErr.Detail, Extensions: limitErr.Extensions()}
 		return &graphql.Response{Errors: []*gqlerrors.QueryError{rejection}}
 	}
 	for _, e := range response.Errors {
@@ -94,12 +94,12 @@ func (a *api) execute(r *http.Request, user string, in request) *graphql.Respons
 	return response
 }
 
-// writeResponse uses responseType if the client asks for it. Otherwise it uses application/json,
+// writeResponse uses graphqlMediaType if the client asks for it. Otherwise it uses application/json,
 // for which the status is 200 even if the query was rejected.
 func writeResponse(w http.ResponseWriter, r *http.Request, response *graphql.Response) error {
 	mediaType, status := "application/json", http.StatusOK
-	if strings.Contains(r.Header.Get("Accept"), responseType) {
-		mediaType = responseType
+	if strings.Contains(r.Header.Get("Accept"), graphqlMediaType) {
+		mediaType = graphqlMediaType
 		if response.Data == nil {
 			status = http.StatusBadRequest
 		}

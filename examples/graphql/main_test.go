@@ -55,7 +55,7 @@ func start(t *testing.T, gateway http.HandlerFunc) (servetest.Client, *atomic.In
 	c := servetest.Serve(t, newHandler(t, server.URL, auth.URL, requests))
 	c.AwaitReady()
 	c.Post("/", `{"query":"{__typename}"}`).Want(401)
-	return c.Bearer(auth.Token("minji")).With("Accept", responseType), requests
+	return c.Bearer(auth.Token("minji")).With("Accept", graphqlMediaType), requests
 }
 
 // fullPagesGateway is a fake gateway that returns a full page for every list, and an item for every
@@ -214,7 +214,7 @@ func TestGraphQLOverHTTP(t *testing.T) {
 	body := map[string]any{
 		"query": text, "operationName": "B", "variables": map[string]any{"id": "x"}, "future": 1,
 	}
-	c.Post("/", body).Want(200).WantText(want).WantHeader("Content-Type", responseType+"; charset=utf-8")
+	c.Post("/", body).Want(200).WantText(want).WantHeader("Content-Type", graphqlMediaType+"; charset=utf-8")
 	c.Post("/", `{"query":"{"}`, "Accept", "application/json").Want(200).WantText("syntax error").
 		WantHeader("Content-Type", "application/json; charset=utf-8")
 
