@@ -82,8 +82,8 @@ func (a *api) execute(r *http.Request, user string, in request) *graphql.Respons
 		return &graphql.Response{Errors: []*gqlerrors.QueryError{rejection}}
 	}
 	for _, e := range response.Errors {
-		// An error without a path concerns the entire query. If it is about an argument, the library
-		// has still executed some of the fields.
+		// An error without a path concerns the entire query, so the response must have no data. If
+		// such an error is about an argument, the library has still executed some of the fields.
 		if e.Path == nil {
 			response.Data = nil
 		}
@@ -94,8 +94,8 @@ func (a *api) execute(r *http.Request, user string, in request) *graphql.Respons
 	return response
 }
 
-// writeResponse uses graphqlMediaType if the client asks for it. Otherwise it uses application/json,
-// for which the status is 200 even if the query was rejected.
+// writeResponse sends the response as graphqlMediaType if the client accepts that type. Otherwise
+// it sends application/json, for which the status is 200 even if the query was rejected.
 func writeResponse(w http.ResponseWriter, r *http.Request, response *graphql.Response) error {
 	mediaType, status := "application/json", http.StatusOK
 	if strings.Contains(r.Header.Get("Accept"), graphqlMediaType) {
@@ -110,7 +110,8 @@ func writeResponse(w http.ResponseWriter, r *http.Request, response *graphql.Res
 	return json.NewEncoder(w).Encode(response)
 }
 
-// A queryError is an entry in the errors of a response. A service's problem decodes into it.
+// A queryError is an entry in the "errors" list of a response. A service's error response (a
+// serve.Problem as JSON) can be decoded into a queryError.
 type queryError struct {
 	Code      string
 	Detail    string

@@ -20,18 +20,21 @@ const (
 	maxNameRunes  = 100
 )
 
-// These limits are enforced while a query runs, so they count what it really does, whichever
-// aliases, fragments and lists cause the work. They must allow a full default page in every item of
-// another one. The largest case is the listings of every room's other members.
+// These limits are enforced while a query runs, so they count its actual work, whichever aliases,
+// fragments and lists cause that work. They must allow a list of the default page size nested in
+// every item of another such list. The largest such query requests the listings of every room's
+// other members.
 const (
-	maxCost  = 25_000 // each field of each object in the result costs 1
-	textCost = 10     // but the text of a listing or message, which can be long, costs this
+	maxCost  = 25_000 // each field of each object in the result costs 1 point
+	textCost = 10     // the cost of a "text" field, which can be long
 
-	// A nested list takes one request for each parent. The rest is for the outer list and batches.
+	// A nested list needs one request for each parent, and a page of rooms has up to maxOthers
+	// parents per room. The added 1 leaves requests for the outer list and the loaders' batches.
 	maxUpstreamRequests = maxPageItems * (maxOthers + 1)
 )
 
-// longName does not match a cursor in a string, where a quote or a hyphen follows each word. It
+// longName matches a name that has more than maxNameRunes characters. It does not match a long
+// cursor in a string argument, because a quote or a hyphen follows each part of a cursor. It
 // matches all Unicode letters and digits, because the library's lexer accepts them in names.
 var longName = regexp.MustCompile(fmt.Sprintf(`[\pL\pN_]{%d,}[^\pL\pN_"-]`, maxNameRunes+1))
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 )
 
-const maxBatchIDs = 100 // the limit of auth and the market
+const maxBatchIDs = 100 // the most IDs that auth and the market accept in one request
 
 // A referrer is an item that contains the IDs of people or listings.
 type referrer interface {
@@ -24,8 +24,9 @@ type loadable interface {
 }
 
 // A loader fetches items by ID in batches. The code that receives a list calls expect with the IDs
-// in it. The first load then fetches all of them, and the other loads find their item in the cache.
-// A loader that collects IDs for a few milliseconds would send more requests on a busy machine.
+// in that list. The first call to load then fetches all of them, and later calls find their item in
+// the cache. The usual alternative is to collect IDs for a few milliseconds, but that would send
+// more requests on a busy machine.
 type loader[T loadable] struct {
 	path string // a route that accepts ?ids=a,b
 
@@ -35,8 +36,8 @@ type loader[T loadable] struct {
 	err      error         // after a failure, the query does not wait for the service again
 }
 
-// validID matches the IDs of users and listings. Any user can choose the item ID of a chat room, and
-// one with a comma must not break the batch for the other rooms.
+// validID matches the IDs of users and listings. The loader ignores other IDs. Any user can choose
+// the item ID of a chat room, and an ID with a comma would break the batch for all other rooms.
 var validID = regexp.MustCompile(`^[\w.-]{1,64}$`)
 
 // expect adds an ID to the next batch. It sends no request.
@@ -61,7 +62,8 @@ func (l *loader[T]) load(ctx context.Context, id string) (*T, error) {
 	return l.cache[id], l.err
 }
 
-// nextBatch returns id, and removes as many expected IDs as fit in the same request.
+// nextBatch returns the IDs for one request: the given ID, followed by as many expected IDs as fit.
+// It removes those IDs from l.expected.
 func (l *loader[T]) nextBatch(id string) []string {
 	ids := []string{id}
 	for len(l.expected) > 0 && len(ids) < maxBatchIDs {

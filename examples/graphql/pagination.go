@@ -11,7 +11,8 @@ const (
 	maxPageItems     = 50
 )
 
-// A page is a list response of any service. It resolves Listings, Rooms and Messages.
+// A page is a list response of any service. It resolves the GraphQL types Listings, Rooms and
+// Messages.
 type page[T any] struct {
 	Items     []T
 	Next      *string
@@ -33,7 +34,7 @@ func getRooms(ctx context.Context, query url.Values, args pageArgs) (*page[room]
 	return getPage[room](ctx, "/chat/rooms", query, args.First)
 }
 
-// getPage fetches a list, and announces the IDs in it to the loaders.
+// getPage fetches a list, and tells the loaders to expect the IDs that the items contain.
 func getPage[T referrer](
 	ctx context.Context, path string, query url.Values, size *int32,
 ) (*page[T], error) {
@@ -58,8 +59,9 @@ func setOptional(query url.Values, name string, value *string) {
 	}
 }
 
-// valueOr supplies the default of an argument. The schema declares none, because the library would
-// then reject an optional variable that the client omits.
+// valueOr returns an argument's value, or the fallback if the argument was omitted. The schema
+// declares no defaults, because the library would then reject an optional variable that the client
+// omits.
 func valueOr(value *int32, fallback int32) int32 {
 	if value == nil {
 		return fallback

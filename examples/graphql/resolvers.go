@@ -16,7 +16,9 @@ import (
 )
 
 const (
-	maxOthers         = 3 // so that the people of 20 rooms fit in one batch
+	// maxOthers limits how many members room.Others returns, so that the people of 20 rooms fit in
+	// one batch.
+	maxOthers         = 3
 	defaultPhotoWidth = 320
 )
 
@@ -104,7 +106,8 @@ func (me) Bought(ctx context.Context, args pageArgs) (*page[listing], error) {
 	return getListings(ctx, url.Values{"bought": {"true"}}, args)
 }
 
-// A person is only an ID until a query asks for more, so the ID is available while auth is down.
+// A person holds only an ID, and loads the profile when a query requests another field. A query for
+// the ID therefore works while auth is down.
 type person struct{ id string }
 
 // A profile is the public information that auth has about a person.
@@ -173,10 +176,12 @@ func (l listing) expectReferences(ctx context.Context) {
 	}
 }
 
-// loadListing returns nil for a listing that is deleted, or that the caller may not see.
+// loadListing returns the listing with the given ID. It returns nil if the listing is deleted or
+// hidden from the caller.
 func loadListing(ctx context.Context, id string) (*listing, error) {
 	l, err := callerFrom(ctx).listings.load(ctx, id)
-	if l == nil || l.Seller.id == "" { // the market's stub has only an ID and a status
+	// For such a listing, the market returns a stub that has no seller.
+	if l == nil || l.Seller.id == "" {
 		return nil, err
 	}
 	return l, nil

@@ -45,8 +45,9 @@ func (a *api) newCaller(r *http.Request, user string, cancel context.CancelCause
 	}
 }
 
-// get sends a GET request through the gateway as the caller, and decodes the response. If that
-// fails, the error has the code of the service's problem, or else one such as chat-away.
+// get sends a GET request through the gateway as the caller, and decodes the response. If the
+// service responds with an error, the queryError has the service's problem code. If the service is
+// unavailable, the code is its name followed by "-away", such as "chat-away".
 func get[T any](ctx context.Context, path string, query url.Values) (*T, error) {
 	c := callerFrom(ctx)
 	c.requests.spend(1) // if this cancels ctx, nothing is sent
