@@ -50,7 +50,7 @@ func readRequest(r *http.Request) (request, error) {
 		in.Query, in.OperationName = query.Get("query"), query.Get("operationName")
 		parameters["variables"] = []byte(query.Get("variables"))
 	}
-	for _, p := range []struct {
+	expected := []struct {
 		name, want string
 		target     any
 	}{
@@ -58,7 +58,8 @@ func readRequest(r *http.Request) (request, error) {
 		{"operationName", "a string", &in.OperationName},
 		{"variables", "a JSON object", &in.Variables},
 		{"extensions", "a JSON object", &in.Extensions},
-	} {
+	}
+	for _, p := range expected {
 		value := parameters[p.name]
 		if len(value) > 0 && json.Unmarshal(value, p.target) != nil {
 			return in, serve.Invalid(p.name, "must be %s", p.want)

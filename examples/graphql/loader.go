@@ -33,7 +33,8 @@ type loader[T loadable] struct {
 	mu       sync.Mutex
 	expected []string
 	cache    map[string]*T // nil for an ID that the service does not know
-	err      error         // after a failure, the query does not wait for the service again
+	// err is the first failure. Later loads return it instead of calling the service again.
+	err error
 }
 
 // validID matches the IDs of users and listings. The loader ignores other IDs. Any user can choose
