@@ -15,19 +15,19 @@ import (
 )
 
 // startWithStubs starts a market in development mode, and returns the clients of three users.
-func startWithStubs(t *testing.T) (others *stubs, minji, junho, sora servetest.Client) {
-	others = newStubs(t)
-	p := start(t, t.TempDir(), others.URL, nil)
-	return others, p.As("minji"), p.As("junho"), p.As("sora")
+func startWithStubs(t *testing.T) (services *stubs, minji, junho, sora servetest.Client) {
+	services = newStubs(t)
+	p := start(t, t.TempDir(), services.URL, nil)
+	return services, p.As("minji"), p.As("junho"), p.As("sora")
 }
 
 // A bicycle is offered, found, discussed, paid, refunded, paid again, handed over and deleted.
 func TestListingLifecycle(t *testing.T) {
-	others, minji, junho, sora := startWithStubs(t)
+	services, minji, junho, sora := startWithStubs(t)
 	minji.Get("/").WantText("<title>")
 	id, path := create(minji, bicycle)
 	junho.Get(path).WantText(`"lon":127.053,"lat":37.05,"status":"on_sale","region":"역삼동"`)
-	others.awaitIndexed(t, id, true)
+	services.awaitIndexed(t, id, true)
 	junho.Get("/listings?q=a").WantText(`"id":"` + id).WantText(`"guesses":["` + id + `"]`)
 
 	junho.Get("/listings/none").WantProblem(404, "listing-unknown")
@@ -62,9 +62,9 @@ func TestListingLifecycle(t *testing.T) {
 		junho.Post(path+"/received", nil).WantText(`"status":"sold"`, `"status":"captured"`)
 	}
 	junho.Get("/listings?q=a").WantBody(`{"items":[]}`) // although search still returns it
-	others.awaitNotices(t, "junho", id,
+	services.awaitNotices(t, "junho", id,
 		"paid(junho) cancel-requested(junho) on_sale(junho) paid(junho) sold(junho)")
-	others.awaitNotices(t, "sora", id,
+	services.awaitNotices(t, "sora", id,
 		"price-changed reserved-for-other on_sale reserved-for-other sold-to-other")
 
 	minji.Put(path, bicycle).WantProblem(409, "bought")
@@ -153,8 +153,8 @@ func TestRefundStaysInList(t *testing.T) {
 }
 
 func TestExpiryReminderIsSentOnce(t *testing.T) {
-	others, dir := newStubs(t), t.TempDir()
-	p := start(t, dir, others.URL, nil)
+	services, dir := newStubs(t), t.TempDir()
+	p := start(t, dir, services.URL, nil)
 	id, path := create(p.As("minji"), bicycle)
 	p.As("junho").Post(path+"/purchase", `{"price":90000}`).Want(200)
 	expiry := p.market.listing(id).Purchase.ExpiresAt
@@ -168,14 +168,14 @@ func TestExpiryReminderIsSentOnce(t *testing.T) {
 			return empty
 		})
 		p.stop()
-		p = start(t, dir, others.URL, nil)
+		p = start(t, dir, services.URL, nil)
 	}
 	p.As("junho").Post(path+"/received", nil).Want(200)
-	others.awaitNotices(t, "junho", id, "paid(junho) cancel-requested(junho) expires-soon(junho) sold(junho)")
+	services.awaitNotices(t, "junho", id, "paid(junho) cancel-requested(junho) expires-soon(junho) sold(junho)")
 }
 
 func TestHidePhotos(t *testing.T) {
-	others, minji, junho, _ := startWithStubs(t)
+	services, minji, junho, _ := startWithStubs(t)
 	shared, own := "/photos/photos/"+strings.Repeat("a", 32), "/photos/photos/"+strings.Repeat("b", 32)
 	_, first := create(minji, bicycleWith("drawn:bike/205", shared+`","drawn:bike/205","`+own+"/320"))
 	_, second := create(minji, bicycleWith("drawn:bike/205", shared+"/1200"))
@@ -183,19 +183,19 @@ func TestHidePhotos(t *testing.T) {
 	hide := func(photo string) string { return "PUT " + photo + "/uploaders/minji/hidden market" }
 
 	minji.Delete(first).Want(200)
-	others.awaitRequests(t, hide(own))
+	services.awaitRequests(t, hide(own))
 	minji.Delete(second).Want(200)
-	others.awaitRequests(t, hide(own), hide(shared))
+	services.awaitRequests(t, hide(own), hide(shared))
 	create(minji, bicycleWith("drawn:bike/205", own))
-	others.awaitRequests(t, hide(own), hide(shared), strings.Replace(hide(own), "PUT", "DELETE", 1))
+	services.awaitRequests(t, hide(own), hide(shared), strings.Replace(hide(own), "PUT", "DELETE", 1))
 }
 
 func TestChatItem(t *testing.T) {
-	others, minji, junho, sora := startWithStubs(t)
+	services, minji, junho, sora := startWithStubs(t)
 	id, path := create(minji, bicycle)
 	sora.Post(path+"/room", nil).Want(200)
 	minji.Put(path+"/reservation", `{"buyer":"junho","price":70000}`).Want(200)
-	others.awaitRequests(t, "POST /chat/rooms/"+itemRoomID("junho", "minji", id)+"/accept minji")
+	services.awaitRequests(t, "POST /chat/rooms/"+itemRoomID("junho", "minji", id)+"/accept minji")
 	junho.Get("/chat-items/"+id).WantText(`"₩70,000"`, `"70,000원"`, `"Reserved"`, "접이식 자전거")
 	sora.Get("/chat-items/"+id).WantText(`"₩90,000"`, `"Reserved"`)
 	minji.Put(path, bicycleAt(0, hidden)).Want(200)
@@ -204,12 +204,12 @@ func TestChatItem(t *testing.T) {
 }
 
 func TestReservation(t *testing.T) {
-	others, minji, junho, sora := startWithStubs(t)
+	services, minji, junho, sora := startWithStubs(t)
 	id, path := create(minji, bicycleWith("drawn:bike/205", "/photos/photos/abc"))
 	sora.Post(path+"/room", nil).Want(200)
-	others.locked(func() {
-		if !strings.Contains(others.lastRoom, `"image":"/photos/photos/abc/320"`) {
-			t.Errorf("the room has no image: %s", others.lastRoom)
+	services.locked(func() {
+		if !strings.Contains(services.lastRoom, `"image":"/photos/photos/abc/320"`) {
+			t.Errorf("the room has no image: %s", services.lastRoom)
 		}
 	})
 	reservation := path + "/reservation"
@@ -236,19 +236,19 @@ func TestReservation(t *testing.T) {
 	junho.Post(path+"/purchase", `{"price":90000}`).WantProblem(409, "price-changed")
 	junho.Post(path+"/purchase", `{"price":70000}`).WantText(`"status":"held","price":70000`)
 	minji.Delete(reservation).WantProblem(409, "bought")
-	others.awaitNotices(t, "junho", id, "reserved-for-you(junho) paid(junho)")
-	others.awaitNotices(t, "sora", id, "reserved-for-you(sora) on_sale reserved-for-other")
+	services.awaitNotices(t, "junho", id, "reserved-for-you(junho) paid(junho)")
+	services.awaitNotices(t, "sora", id, "reserved-for-you(sora) on_sale reserved-for-other")
 }
 
 // A client that does not know reservations must not lock out the one buyer who has asked.
 func TestReservedByEdit(t *testing.T) {
-	others, minji, junho, sora := startWithStubs(t)
+	services, minji, junho, sora := startWithStubs(t)
 	id, path := create(minji, bicycle)
 	junho.Post(path+"/room", nil).Want(200)
 	minji.Put(path, bicycleAt(4000, reserved)).Want(200)
 	minji.Put(path, bicycleAt(3000, reserved)).Want(200)
 	junho.Post(path+"/purchase", `{"price":3000}`).Want(200)
-	others.awaitNotices(t, "junho", id,
+	services.awaitNotices(t, "junho", id,
 		"price-changed reserved-for-you(junho) price-changed reserved-for-you(junho) paid(junho)")
 
 	_, path = create(minji, bicycle)
@@ -259,10 +259,10 @@ func TestReservedByEdit(t *testing.T) {
 }
 
 func TestBlockedUsersCannotTrade(t *testing.T) {
-	others, minji, junho, _ := startWithStubs(t)
+	services, minji, junho, _ := startWithStubs(t)
 	_, path := create(minji, bicycle)
 	for _, block := range []string{"minji/blocks/junho", "junho/blocks/minji"} {
-		others.locked(func() { others.blocks = map[string]bool{block: true} })
+		services.locked(func() { services.blocks = map[string]bool{block: true} })
 		junho.Post(path+"/purchase", `{"price":90000}`).WantProblem(403, "blocked")
 		minji.Put(path+"/reservation", `{"buyer":"junho"}`).WantProblem(403, "blocked")
 	}
@@ -315,14 +315,14 @@ func TestListQueries(t *testing.T) {
 func TestListingWorksWhileOtherServicesFail(t *testing.T) {
 	for code, status := range map[string]int{"": 502, "scope-missing": 403, "not-found": 404} {
 		documents := make(chan string, 100)
-		others := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		services := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method == http.MethodPut {
 				documents <- r.URL.Path
 			}
 			http.Error(w, `{"code":"`+code+`"}`, status)
 		}))
-		defer others.Close()
-		p := start(t, t.TempDir(), others.URL, nil)
+		defer services.Close()
+		p := start(t, t.TempDir(), services.URL, nil)
 		minji, junho := p.As("minji"), p.As("junho")
 		_, path := create(minji, bicycle)
 		minji.Get("/listings?seller=minji").WantText("자전거")

@@ -9,28 +9,28 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// A guardedMarket is a market whose users have tokens.
-type guardedMarket struct {
+// A authMarket is a market whose users have tokens.
+type authMarket struct {
 	process
-	auth   *servetest.Auth
-	others *stubs
+	auth     *servetest.Auth
+	services *stubs
 }
 
 // startWithAuth starts a market on dir. Before that, auth learns the users' statuses.
-func startWithAuth(t *testing.T, dir string, statuses map[string]string) guardedMarket {
-	auth, others := servetest.NewAuth(t), newStubs(t)
+func startWithAuth(t *testing.T, dir string, statuses map[string]string) authMarket {
+	auth, services := servetest.NewAuth(t), newStubs(t)
 	for user, status := range statuses {
 		auth.SetStatus(user, status)
 	}
 	settings := map[string]string{"AUTH_URL": auth.URL, "CLIENT_ID": "market", "CLIENT_SECRET": "secret"}
-	p := start(t, dir, others.URL, settings)
+	p := start(t, dir, services.URL, settings)
 	p.AwaitReady()
-	return guardedMarket{p, auth, others}
+	return authMarket{p, auth, services}
 }
 
-func (g guardedMarket) logIn(user string, scopes ...string) servetest.Client {
+func (g authMarket) logIn(user string, scopes ...string) servetest.Client {
 	token := g.auth.Token(user, scopes...)
-	g.others.locked(func() { g.others.users["Bearer "+token] = user })
+	g.services.locked(func() { g.services.users["Bearer "+token] = user })
 	return g.Bearer(token)
 }
 
@@ -54,7 +54,7 @@ func TestSellerGone(t *testing.T) {
 	wantGone := func() {
 		t.Helper()
 		awaitText(t, sora, path, "listing-unknown")
-		g.others.awaitIndexed(t, id, false)
+		g.services.awaitIndexed(t, id, false)
 		sora.Get("/listings?q=a").WantBody(`{"items":[]}`)
 		sora.Get("/listings?seller=minji").WantBody(`{"items":[]}`)
 		sora.Post(path+"/purchase", `{"price":90000}`).WantProblem(404, "listing-unknown")
@@ -68,13 +68,13 @@ func TestSellerGone(t *testing.T) {
 
 	g.auth.SetStatus("minji", people.Active)
 	awaitText(t, sora, "/listings?seller=minji", before)
-	g.others.awaitIndexed(t, id, true)
+	g.services.awaitIndexed(t, id, true)
 
 	g.auth.SetStatus("minji", people.Deleted)
 	wantGone()
 	junho.Get(bought).WantText(`"status":"deleted"`)
 	minji.Post("/listings", bicycle).WantProblem(409, "user-gone")
-	g.others.awaitNotices(t, "sora", id, "seller-gone on_sale seller-gone")
+	g.services.awaitNotices(t, "sora", id, "seller-gone on_sale seller-gone")
 }
 
 func TestBuyerGone(t *testing.T) {
@@ -85,7 +85,7 @@ func TestBuyerGone(t *testing.T) {
 
 	g.auth.SetStatus("junho", people.Disabled)
 	awaitText(t, sora, path, `"status":"on_sale"`)
-	g.others.awaitNotices(t, "junho", id, "reserved-for-you(junho) buyer-gone(junho) on_sale")
+	g.services.awaitNotices(t, "junho", id, "reserved-for-you(junho) buyer-gone(junho) on_sale")
 	minji.Get(path + "/rooms").WantBody(`{"items":[]}`)
 	minji.Put(path+"/reservation", `{"buyer":"junho"}`).WantProblem(409, "user-gone")
 	sora.Post(path+"/purchase", `{"price":90000}`).Want(200)
@@ -95,7 +95,7 @@ func TestBuyerGone(t *testing.T) {
 func TestGoneBeforeUpgrade(t *testing.T) {
 	dir := servetest.Stored(t, "testdata/69627d4.tar.gz")
 	g := startWithAuth(t, dir, map[string]string{"minji": people.Disabled})
-	g.others.awaitIndexed(t, storedChair, false)
+	g.services.awaitIndexed(t, storedChair, false)
 	g.logIn("sora").Get("/listings/"+storedChair).WantProblem(404, "listing-unknown")
 }
 
@@ -108,7 +108,7 @@ func TestOperatorRemoves(t *testing.T) {
 		sora.Post(path+"/room", nil).Want(200)
 		junho.Post(path+"/purchase", `{"price":90000}`).Want(200)
 		g.logIn("admin", "admin").Delete(path).WantText(`"deleted_by":"operator"`)
-		g.others.awaitIndexed(t, id, false)
+		g.services.awaitIndexed(t, id, false)
 		sora.Get(path).WantProblem(404, "listing-unknown")
 		minji.Put(path, bicycle).WantProblem(404, "listing-unknown")
 		minji.Get("/listings?mine").WantText(id)
@@ -122,10 +122,10 @@ func TestOperatorRemoves(t *testing.T) {
 
 	id, path := buyAndRemove()
 	junho.Post(path+"/received", nil).WantText(`"status":"deleted"`, `"status":"captured"`)
-	g.others.awaitNotices(t, "junho", id, "paid(junho) removed sold(junho)")
+	g.services.awaitNotices(t, "junho", id, "paid(junho) removed sold(junho)")
 
 	id, path = buyAndRemove()
 	minji.Delete(path+"/purchase").WantText(`"status":"deleted"`, `"status":"refunded"`)
-	g.others.awaitNotices(t, "junho", id, "paid(junho) removed refunded(junho)")
-	g.others.awaitNotices(t, "sora", id, "reserved-for-other removed")
+	g.services.awaitNotices(t, "junho", id, "paid(junho) removed refunded(junho)")
+	g.services.awaitNotices(t, "sora", id, "reserved-for-other removed")
 }

@@ -19,7 +19,7 @@ import (
 
 // buy has junho pay 9,000 won for a new listing, and returns the listing's ID and the transfer's path.
 func (sys *testSystem) buy() (id, transfer string) {
-	id = sys.offer("90000", "9000")
+	id = sys.listBicycle("90000", "9000")
 	reply := sys.As("junho").Post("/listings/"+id+"/purchase", `{"price":9000}`).Want(200)
 	return id, "/pay/transfers/" + servetest.Decode[Listing](reply).Purchase.Transfer
 }
@@ -27,7 +27,7 @@ func (sys *testSystem) buy() (id, transfer string) {
 // losePayment starts junho's purchase of a new listing, whose request never reaches pay. It returns
 // the listing's ID and the body of that request.
 func (sys *testSystem) losePayment() (id, request string) {
-	id = sys.offer("90000", "9000")
+	id = sys.listBicycle("90000", "9000")
 	sys.intercept.Store(new(func(w http.ResponseWriter, r *http.Request, service http.Handler) {
 		if strings.HasPrefix(r.Header.Get("Idempotency-Key"), "market-"+id) {
 			w.WriteHeader(http.StatusBadGateway)
@@ -43,8 +43,8 @@ func (sys *testSystem) losePayment() (id, request string) {
 }
 
 // sweep looks for unpaid purchases as if some time had passed.
-func (sys *testSystem) sweep(after time.Duration) {
-	testcheck.NoError(sys.t, sys.market.releaseUnpaid(sys.t.Context(), time.Now().Add(after)))
+func (sys *testSystem) sweep(elapsed time.Duration) {
+	testcheck.NoError(sys.t, sys.market.releaseUnpaid(sys.t.Context(), time.Now().Add(elapsed)))
 }
 
 // awaitNotices waits for the notices in junho's room. It does not view the listing.
@@ -101,7 +101,7 @@ func TestPurchaseEndsInPay(t *testing.T) {
 		}
 		sys.stop()
 		sys.mustPost("admin", transfer+"/void", `{}`)
-		sys.dead.Store(true)
+		sys.needsRestart.Store(true)
 		sys.restartIfKilled()
 		sys.awaitNotices(id, "paid(junho) on_sale(junho)")
 	}
@@ -119,7 +119,7 @@ func (sys *testSystem) movePosition(to string) {
 // The buyer has paid, the market was killed before it learned that, and the buyer never retries.
 func TestPurchaseCompletesAfterCrash(t *testing.T) {
 	sys := startParallelSystem(t)
-	id := sys.offer("", "")
+	id := sys.listBicycle("", "")
 	sys.killAt("POST /pay/transfers$", true)
 	reply, _ := sys.As("junho").Try("POST", "/listings/"+id+"/purchase", `{"price":90000}`)
 	if reply.Status == 200 {
@@ -186,7 +186,7 @@ func TestWithoutPayScope(t *testing.T) {
 		}
 		service.ServeHTTP(w, r)
 	}))
-	sys.dead.Store(true)
+	sys.needsRestart.Store(true)
 	sys.restartIfKilled()
 
 	id, transfer := sys.buy()
@@ -197,7 +197,7 @@ func TestWithoutPayScope(t *testing.T) {
 
 func TestBlockedInChat(t *testing.T) {
 	sys := startParallelSystem(t)
-	path := "/listings/" + sys.offer("drawn:bike/205", "/photos/photos/abc")
+	path := "/listings/" + sys.listBicycle("drawn:bike/205", "/photos/photos/abc")
 	room := servetest.Decode[room](sys.As("junho").Post(path+"/room", nil).Want(200))
 	sys.gatewayClient("minji").Get("/chat/rooms/"+room.ID).WantText("/photos/photos/abc/320", "/market/#l/")
 
@@ -234,16 +234,16 @@ func (sys *testSystem) failRequests(prefix string) {
 // The steps share one testSystem, because starting it takes longer than they do.
 func TestMoneyIsAccountedForAfterFailures(t *testing.T) {
 	sys := startParallelSystem(t)
-	sys.listWhilePayIsDown() // first, while minji has no wallet
-	sys.refundDuringBlock()
-	sys.retryDuringBlock()
-	sys.confirmAfterRejection()
-	sys.expire()
+	sys.checkListingWhilePayIsDown() // first, while minji has no wallet
+	sys.checkRefundDuringBlock()
+	sys.checkRetryDuringBlock()
+	sys.checkConfirmAfterRejection()
+	sys.checkExpiry()
 }
 
-func (sys *testSystem) listWhilePayIsDown() {
+func (sys *testSystem) checkListingWhilePayIsDown() {
 	sys.failRequests("/pay/")
-	id := sys.offer("90000", "9000")
+	id := sys.listBicycle("90000", "9000")
 	sys.intercept.Store(nil)
 	sys.await(sys.gatewayClient("minji"), "/pay/accounts", "acct_minji:KRW")
 	sys.As("junho").Post("/listings/"+id+"/purchase", `{"price":9000}`).Want(200)
@@ -251,7 +251,7 @@ func (sys *testSystem) listWhilePayIsDown() {
 	sys.gatewayClient("minji").Get("/pay/transfers?reference=" + id).WantText(`"memo":"접이식 자전거"`)
 }
 
-func (sys *testSystem) refundDuringBlock() {
+func (sys *testSystem) checkRefundDuringBlock() {
 	id, transfer := sys.buy()
 	sys.awaitAgreement(id, "escrow")
 	sys.gatewayClient("junho").Put("/chat/blocks/minji", nil)
@@ -262,7 +262,7 @@ func (sys *testSystem) refundDuringBlock() {
 	sys.gatewayClient("junho").Delete("/chat/blocks/minji")
 }
 
-func (sys *testSystem) retryDuringBlock() {
+func (sys *testSystem) checkRetryDuringBlock() {
 	id, _ := sys.losePayment()
 	retry := func(price string) *servetest.Reply {
 		return sys.As("junho").Post("/listings/"+id+"/purchase", `{"price":`+price+`}`, "If-Match", `"1"`)
@@ -277,7 +277,7 @@ func (sys *testSystem) retryDuringBlock() {
 }
 
 // Pay stores a rejection under its idempotency key. Here the first capture asks for too much.
-func (sys *testSystem) confirmAfterRejection() {
+func (sys *testSystem) checkConfirmAfterRejection() {
 	id, _ := sys.buy()
 	sys.intercept.Store(new(func(w http.ResponseWriter, r *http.Request, service http.Handler) {
 		if strings.HasSuffix(r.URL.Path, "/capture") {
@@ -299,7 +299,7 @@ func (sys *testSystem) confirmAfterRejection() {
 }
 
 // The test cannot wait for a week, so it voids a hold and has pay report it as expired.
-func (sys *testSystem) expire() {
+func (sys *testSystem) checkExpiry() {
 	id, transfer := sys.buy()
 	sys.market.sendReminders(sys.t.Context(), time.Now().Add(holdDuration-time.Hour))
 	sys.intercept.Store(new(func(w http.ResponseWriter, r *http.Request, service http.Handler) {

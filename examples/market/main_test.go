@@ -72,14 +72,14 @@ func start(t *testing.T, dir, gateway string, settings map[string]string) proces
 // minji is the only seller.
 type stubs struct {
 	*httptest.Server
-	mu       sync.Mutex
-	users    map[string]string   // by Authorization header
-	found    string              // the listing that search has received last
-	indexed  map[string]bool     // by listing
-	notices  map[string][]notice // by room
-	blocks   map[string]bool     // by "USER/blocks/OTHER"
-	requests []string            // "METHOD PATH USER" of each request that accepts a room or hides a photo
-	lastRoom string              // the body of the last request to open a room
+	mu          sync.Mutex
+	users       map[string]string   // by Authorization header
+	lastIndexed string              // the listing that search has received last
+	indexed     map[string]bool     // by listing
+	notices     map[string][]notice // by room
+	blocks      map[string]bool     // by "USER/blocks/OTHER"
+	requests    []string            // "METHOD PATH USER" of each request that accepts a room or hides a photo
+	lastRoom    string              // the body of the last request to open a room
 }
 
 func newStubs(t *testing.T) *stubs {
@@ -107,11 +107,11 @@ func newStubs(t *testing.T) *stubs {
 		return fmt.Sprintf(`{"id":%q,"status":%q}`, r.PathValue("id"), status)
 	})
 	handle("GET /search/search", func(*http.Request) string {
-		return fmt.Sprintf(`{"items":[{"document":{"id":%q},"guess":true}]}`, s.found)
+		return fmt.Sprintf(`{"items":[{"document":{"id":%q},"guess":true}]}`, s.lastIndexed)
 	})
 	handle("/search/documents/{id}", func(r *http.Request) string {
-		s.found = r.PathValue("id")
-		s.indexed[s.found] = r.Method == http.MethodPut
+		s.lastIndexed = r.PathValue("id")
+		s.indexed[s.lastIndexed] = r.Method == http.MethodPut
 		return ""
 	})
 	handle("GET /chat/users/{block...}", func(r *http.Request) string {

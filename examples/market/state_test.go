@@ -43,10 +43,10 @@ func setUser(user, status string) change { return change{Do: opSetUser, By: user
 
 // A history is a series of changes, and its outcome.
 type history struct {
-	name        string
-	changes     []change
-	junho, sora string // the notices in their rooms
-	status      string // of the listing, followed by that of its purchase
+	name                string
+	changes             []change
+	wantJunho, wantSora string // the notices in their rooms
+	wantStatus          string // of the listing, followed by that of its purchase
 }
 
 // check applies the changes in a format to a chair that junho and sora have asked about.
@@ -70,7 +70,7 @@ func (h history) check(t *testing.T, format int) {
 		summarize(rooms["/chat/rooms/s/messages"]),
 		strings.TrimSpace(l.Status + " " + l.Purchase.Status),
 	}
-	if diff := cmp.Diff([]string{h.junho, h.sora, h.status}, got); diff != "" {
+	if diff := cmp.Diff([]string{h.wantJunho, h.wantSora, h.wantStatus}, got); diff != "" {
 		t.Errorf("%s, in format %d (-want +got):\n%s", h.name, format, diff)
 	}
 }

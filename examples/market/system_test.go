@@ -25,10 +25,10 @@ import (
 // A testSystem is the real chat, geo, pay and search behind one address, and a market that can be killed.
 type testSystem struct {
 	process
-	t       *testing.T
-	gateway string
-	dir     string // of the market
-	dead    atomic.Bool
+	t            *testing.T
+	gateway      string
+	dir          string // of the market
+	needsRestart atomic.Bool
 
 	// intercept, if set, gets every request to another service, and may pass it on.
 	intercept atomic.Pointer[func(w http.ResponseWriter, r *http.Request, service http.Handler)]
@@ -108,15 +108,15 @@ func (sys *testSystem) await(c servetest.Client, path, text string) {
 	})
 }
 
-// offer lists minji's bicycle with one change, and returns its ID.
-func (sys *testSystem) offer(old, new string) string {
+// listBicycle lists minji's bicycle with one change, and returns its ID.
+func (sys *testSystem) listBicycle(old, new string) string {
 	id, _ := create(sys.As("minji"), strings.Replace(bicycle, old, new, 1))
 	return id
 }
 
 // restartIfKilled starts the market again if it was killed.
 func (sys *testSystem) restartIfKilled() {
-	if sys.dead.Swap(false) {
+	if sys.needsRestart.Swap(false) {
 		sys.stop() // returns when it is dead
 		sys.process = start(sys.t, sys.dir, sys.gateway, nil)
 	}
@@ -133,7 +133,7 @@ func (sys *testSystem) killAt(pattern string, applied bool) (killed *atomic.Bool
 		if applied {
 			service.ServeHTTP(httptest.NewRecorder(), r)
 		}
-		sys.dead.Store(true)
+		sys.needsRestart.Store(true)
 		stop()
 		panic(http.ErrAbortHandler)
 	}))
@@ -156,7 +156,7 @@ func TestWithOpenSearch(t *testing.T) {
 // trade lists a bicycle, finds it, and buys and refunds it.
 func (sys *testSystem) trade() {
 	minji, junho := sys.As("minji"), sys.As("junho")
-	id := sys.offer("90000", "200000")
+	id := sys.listBicycle("90000", "200000")
 	path := "/listings/" + id
 	minji.Get(path).WantText(`"region":"역삼동"`)
 	minji.Put(path, strings.Replace(bicycle, "127.05312", "12", 1)).WantProblem(400, "place-unknown")
@@ -172,9 +172,9 @@ func (sys *testSystem) trade() {
 
 	// After an older backup is restored, search must not mistake new messages for duplicates.
 	sys.dir = sys.t.TempDir()
-	sys.dead.Store(true)
+	sys.needsRestart.Store(true)
 	sys.restartIfKilled()
-	sys.await(sys.As("junho"), "/listings?q="+url.QueryEscape("책상"), sys.offer("접이식 자전거", "책상"))
+	sys.await(sys.As("junho"), "/listings?q="+url.QueryEscape("책상"), sys.listBicycle("접이식 자전거", "책상"))
 }
 
 // The market is killed at each of its requests to other services, and restarted. An interrupted

@@ -32,22 +32,22 @@ func TestOldHistories(t *testing.T) {
 // junho paid, and minji refunded the payment. Only the notices of the last two steps are
 // still to be sent.
 func TestStoredRooms(t *testing.T) {
-	others := newStubs(t)
-	junho := start(t, servetest.Stored(t, "testdata/69627d4.tar.gz"), others.URL, nil).As("junho")
+	services := newStubs(t)
+	junho := start(t, servetest.Stored(t, "testdata/69627d4.tar.gz"), services.URL, nil).As("junho")
 	path := "/listings/" + storedChair
 	junho.Post(path+"/purchase", `{"price":8000}`).Want(200) // must not add the room again
 	junho.Post(path+"/received", nil).Want(200)
-	others.awaitNotices(t, "junho", storedChair, "paid(junho) on_sale(junho) paid(junho) sold(junho)")
-	others.awaitNotices(t, "sora", storedChair, "reserved-for-other on_sale reserved-for-other sold-to-other")
+	services.awaitNotices(t, "junho", storedChair, "paid(junho) on_sale(junho) paid(junho) sold(junho)")
+	services.awaitNotices(t, "sora", storedChair, "reserved-for-other on_sale reserved-for-other sold-to-other")
 }
 
 // TestStored99e0cae3 opens a journal in which junho paid for minji's chair and was refunded, and
 // minji deleted a lamp with a photo. Then chat went down, and junho paid again and asked to cancel.
 func TestStored99e0cae3(t *testing.T) {
-	others := newStubs(t)
-	junho := start(t, servetest.Stored(t, "testdata/99e0cae3.tar.gz"), others.URL, nil).As("junho")
+	services := newStubs(t)
+	junho := start(t, servetest.Stored(t, "testdata/99e0cae3.tar.gz"), services.URL, nil).As("junho")
 	junho.Get("/listings/"+storedChair).WantText(`"version":7`, `"status":"held"`, `"refund":`)
 	junho.Post("/listings/"+storedChair+"/received", nil).Want(200)
-	others.awaitNotices(t, "junho", storedChair, "paid(junho) cancel-requested(junho) sold(junho)")
-	others.awaitRequests(t, "PUT /photos/photos/"+strings.Repeat("a", 32)+"/uploaders/minji/hidden market")
+	services.awaitNotices(t, "junho", storedChair, "paid(junho) cancel-requested(junho) sold(junho)")
+	services.awaitRequests(t, "PUT /photos/photos/"+strings.Repeat("a", 32)+"/uploaders/minji/hidden market")
 }
