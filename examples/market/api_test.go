@@ -14,7 +14,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// startWithStubs starts a market in development mode, and returns the clients of three users.
+// startWithStubs starts a market in development mode, and returns the stubs of the other services
+// and the clients of three users.
 func startWithStubs(t *testing.T) (services *stubs, minji, junho, sora servetest.Client) {
 	services = newStubs(t)
 	p := start(t, t.TempDir(), services.URL, nil)
@@ -78,6 +79,7 @@ func TestOfferValidation(t *testing.T) {
 	_, minji, _, _ := startWithStubs(t)
 	minji.Post("/listings", bicycleWith("접이식 ", `a\t`, "출퇴근에 썼어요", `Size\t27\r\ntwo\rthree`)).
 		WantText(`"title":"a 자전거","text":"Size\t27\ntwo\nthree"`)
+	// Each key is the expected start of the error's detail.
 	for detail, offer := range map[string]string{
 		"title: must have 1 to 60":       bicycleWith("접이식 자전거", " "),
 		"title: must contain a visible":  bicycleWith("접이식 자전거", `\u3164\u200b`),
@@ -158,12 +160,15 @@ func TestExpiryReminderIsSentOnce(t *testing.T) {
 	id, path := create(p.As("minji"), bicycle)
 	p.As("junho").Post(path+"/purchase", `{"price":90000}`).Want(200)
 	expiry := p.market.listing(id).Purchase.ExpiresAt
+	// It is too early for a reminder, and then too late.
 	p.market.sendReminders(t.Context(), expiry.Add(-reminderLead-time.Hour))
 	p.market.sendReminders(t.Context(), expiry.Add(time.Hour))
 	p.As("junho").Post(path+"/purchase/cancel-request", nil).Want(200)
 	for range 2 {
 		p.market.sendReminders(t.Context(), expiry.Add(-time.Hour))
-		testwait.Eventually(t, "the outbox is empty", func() (empty bool) { // the stub ignores keys
+		// Wait for the acknowledgment before the restart. The chat stub ignores idempotency keys,
+		// so it would count a resent notice twice.
+		testwait.Eventually(t, "the outbox is empty", func() (empty bool) {
 			p.market.journal.Read(func() { empty = len(p.market.state.outbox["chat"]) == 0 })
 			return empty
 		})
@@ -240,7 +245,8 @@ func TestReservation(t *testing.T) {
 	services.awaitNotices(t, "sora", id, "reserved-for-you(sora) on_sale reserved-for-other")
 }
 
-// A client that does not know reservations must not lock out the one buyer who has asked.
+// An older client reserves a listing by editing its status, without naming a buyer. If exactly one
+// buyer has asked about the listing, that buyer must still be able to pay.
 func TestReservedByEdit(t *testing.T) {
 	services, minji, junho, sora := startWithStubs(t)
 	id, path := create(minji, bicycle)
@@ -272,6 +278,7 @@ func TestBlockedUsersCannotTrade(t *testing.T) {
 
 func TestListQueries(t *testing.T) {
 	_, minji, junho, _ := startWithStubs(t)
+	// The IDs are newest first, as in a list. The hidden listing is ids[3].
 	var ids []string
 	for _, status := range []string{onSale, hidden, sold, onSale, reserved} {
 		id, _ := create(minji, bicycleAt(1, status))

@@ -9,14 +9,15 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// A authMarket is a market whose users have tokens.
+// An authMarket is a market that authenticates its users with a fake auth service.
 type authMarket struct {
 	process
 	auth     *servetest.Auth
 	services *stubs
 }
 
-// startWithAuth starts a market on dir. Before that, auth learns the users' statuses.
+// startWithAuth starts a market on the data directory dir. It first sets the given users' statuses
+// in the fake auth service.
 func startWithAuth(t *testing.T, dir string, statuses map[string]string) authMarket {
 	auth, services := servetest.NewAuth(t), newStubs(t)
 	for user, status := range statuses {
@@ -34,7 +35,7 @@ func (g authMarket) logIn(user string, scopes ...string) servetest.Client {
 	return g.Bearer(token)
 }
 
-// awaitText waits until the response to a GET contains text.
+// awaitText waits until the response to a GET of the path contains the given text.
 func awaitText(t *testing.T, c servetest.Client, path, text string) {
 	t.Helper()
 	testwait.Eventually(t, path+" has "+text, func() bool {

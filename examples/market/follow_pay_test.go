@@ -42,12 +42,14 @@ func (sys *testSystem) losePayment() (id, request string) {
 		id, sys.market.listing(id).Purchase.ExpiresAt.Format(time.RFC3339Nano))
 }
 
-// sweep looks for unpaid purchases as if some time had passed.
+// sweep releases the unpaid purchases that would be overdue after the given time.
 func (sys *testSystem) sweep(elapsed time.Duration) {
 	testcheck.NoError(sys.t, sys.market.releaseUnpaid(sys.t.Context(), time.Now().Add(elapsed)))
 }
 
-// awaitNotices waits for the notices in junho's room. It does not view the listing.
+// awaitNotices waits for the notices in junho's room, and compares them with want, which is in the
+// format of summarize. It does not request the listing, because that could make the market repair
+// the purchase.
 func (sys *testSystem) awaitNotices(id, want string) {
 	sys.t.Helper()
 	var got []notice
@@ -92,7 +94,8 @@ func TestPurchaseEndsInPay(t *testing.T) {
 	minji.Delete("/listings/"+id+"/purchase").WantText(`"status":"sold"`, `"refunded":3000`)
 	sys.awaitNotices(id, "paid(junho) sold(junho) refunded(junho)")
 
-	// The market is down, and then has a position that pay does not know.
+	// The transfer is voided while the market is down. In the second round, the market also
+	// restarts with a feed position that pay does not recognize, so it must resync.
 	for _, lostPosition := range []bool{false, true} {
 		id, transfer = sys.buy()
 		sys.awaitNotices(id, "paid(junho)")
@@ -153,20 +156,24 @@ func TestLatePayment(t *testing.T) {
 	sora.Post("/listings/"+id+"/received", nil).WantText(`"status":"sold"`, `"buyer":"sora"`)
 }
 
-// While it is unknown whether a buyer has paid, they make their own payment with the listing's
-// reference. It counts only if it is exactly what the market would have requested.
+// While it is unknown whether a buyer has paid, the buyer makes their own payment with the
+// listing's reference. The market must accept that payment only if it is exactly what the market
+// would have requested.
 func TestMismatchedPaymentIsIgnored(t *testing.T) {
 	sys := startParallelSystem(t)
 	sys.mustPost("sora", "/pay/accounts", `{"user":"sora","currency":"KRW"}`)
 	id, request := sys.losePayment()
 	expiry := sys.market.listing(id).Purchase.ExpiresAt
+	// Each payment differs from the market's request in one term: the amount, the payee, the type
+	// or the expiry.
 	for old, new := range map[string]string{
 		"9000,": "1,", "minji": "sora", "escrow": "hold",
 		expiry.Format(time.RFC3339Nano): expiry.Add(-time.Hour).Format(time.RFC3339Nano),
 	} {
 		sys.mustPost("junho", "/pay/transfers", strings.Replace(request, old, new, 1))
 	}
-	// Once a later event has taken effect, the market has seen all of these.
+	// Events arrive in order, so once a later event has taken effect, the market has seen all of
+	// these payments.
 	later, transfer := sys.buy()
 	sys.mustPost("admin", transfer+"/void", `{}`)
 	sys.awaitNotices(later, "paid(junho) on_sale(junho)")
@@ -207,7 +214,8 @@ func TestBlockedInChat(t *testing.T) {
 	sys.As("junho").Post(path+"/purchase", `{"price":90000}`).Want(200)
 }
 
-// awaitAgreement waits until the listing, junho's room and the ledger all say who has junho's money.
+// awaitAgreement waits until the listing, junho's room and the ledger agree on who has junho's
+// money. For the values of want, see whereIsMoney.
 func (sys *testSystem) awaitAgreement(id, want string) {
 	sys.t.Helper()
 	junho := sys.gatewayClient("junho")
@@ -276,7 +284,9 @@ func (sys *testSystem) checkRetryDuringBlock() {
 	sys.awaitAgreement(id, "escrow")
 }
 
-// Pay stores a rejection under its idempotency key. Here the first capture asks for too much.
+// checkConfirmAfterRejection checks that the buyer can confirm receipt after pay has rejected a
+// capture, although pay stores a rejection under its idempotency key. The test causes the rejection
+// by raising the amount of the first capture.
 func (sys *testSystem) checkConfirmAfterRejection() {
 	id, _ := sys.buy()
 	sys.intercept.Store(new(func(w http.ResponseWriter, r *http.Request, service http.Handler) {
@@ -298,7 +308,8 @@ func (sys *testSystem) checkConfirmAfterRejection() {
 	sys.awaitAgreement(id, "seller")
 }
 
-// The test cannot wait for a week, so it voids a hold and has pay report it as expired.
+// checkExpiry checks what happens when a hold expires. The test cannot wait for a week, so it voids
+// the hold and rewrites pay's response to report it as expired.
 func (sys *testSystem) checkExpiry() {
 	id, transfer := sys.buy()
 	sys.market.sendReminders(sys.t.Context(), time.Now().Add(holdDuration-time.Hour))

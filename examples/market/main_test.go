@@ -42,7 +42,7 @@ func TestRoutes(t *testing.T) { servetest.Routes(t, openapi, (&market{}).service
 type process struct {
 	servetest.Client
 	market *market
-	stop   func() // afterwards, as after kill -9, it writes and sends nothing
+	stop   func() // like kill -9: afterward, the market writes and sends nothing
 }
 
 // start runs the market on a data directory. Without settings, it is in development mode.
@@ -68,14 +68,14 @@ func start(t *testing.T, dir, gateway string, settings map[string]string) proces
 	return process{servetest.Serve(t, servetest.Contract(t, "market", openapi, handler)), m, stop}
 }
 
-// stubs stand in for geo, search, chat and pay. The system tests use the real ones. In these tests,
-// minji is the only seller.
+// stubs is one fake server for geo, search, chat, pay and photos. The system tests use real
+// services instead. In the tests that use stubs, minji is the only seller.
 type stubs struct {
 	*httptest.Server
 	mu          sync.Mutex
 	users       map[string]string   // by Authorization header
-	lastIndexed string              // the listing that search has received last
-	indexed     map[string]bool     // by listing
+	lastIndexed string              // the ID in the last request to search
+	indexed     map[string]bool     // whether search has a listing, by ID
 	notices     map[string][]notice // by room
 	blocks      map[string]bool     // by "USER/blocks/OTHER"
 	requests    []string            // "METHOD PATH USER" of each request that accepts a room or hides a photo
@@ -98,7 +98,7 @@ func newStubs(t *testing.T) *stubs {
 	handle("GET /geo/lookup", func(*http.Request) string {
 		return `{"regions":[{"id":"a","name":"역삼동"}]}`
 	})
-	var status string // of the transfer that was ended last
+	var status string // the status of the transfer that was last captured or voided
 	handle("POST /pay/", func(r *http.Request) string {
 		status = map[string]string{"capture": "captured", "void": "voided"}[path.Base(r.URL.Path)]
 		return `{"id":"tr_1"}`
@@ -143,6 +143,7 @@ func (s *stubs) openRoom(r *http.Request) string {
 	body, _ := io.ReadAll(r.Body)
 	json.Unmarshal(body, &room)
 	s.lastRoom = string(body)
+	// Only one of the two terms is set: X-User in development mode, and otherwise the token's user.
 	caller := r.Header.Get("X-User") + s.users[r.Header.Get("Authorization")]
 	return fmt.Sprintf(`{"id":%q}`, itemRoomID(caller, room.Members[0], room.Item.ID))
 }
@@ -154,7 +155,8 @@ func (s *stubs) locked(f func()) {
 	f()
 }
 
-// awaitNotices waits for the notices in the room of a buyer and minji, and compares them.
+// awaitNotices waits for the notices in the room of a buyer and minji, and compares them with want,
+// which is in the format of summarize.
 func (s *stubs) awaitNotices(t *testing.T, buyer, listing, want string) {
 	t.Helper()
 	var got []notice
@@ -180,7 +182,7 @@ func (s *stubs) awaitRequests(t *testing.T, want ...string) {
 	}
 }
 
-// awaitIndexed waits until search has a listing, or no longer has it.
+// awaitIndexed waits until search has received the listing (if want is true) or its deletion.
 func (s *stubs) awaitIndexed(t *testing.T, listing string, want bool) {
 	t.Helper()
 	testwait.Eventually(t, fmt.Sprint("search has the listing: ", want), func() bool {
@@ -190,7 +192,8 @@ func (s *stubs) awaitIndexed(t *testing.T, listing string, want bool) {
 	})
 }
 
-// summarize returns the types of notices, each with the buyer that it names.
+// summarize returns the types of the notices, separated by spaces. A notice about one buyer has
+// that buyer in parentheses, as in "price-changed paid(junho)".
 func summarize(notices []notice) string {
 	var types []string
 	for _, n := range notices {

@@ -22,7 +22,7 @@ type model struct {
 	ledger    []*transfer
 	blocked   map[string]bool     // by buyer
 	rooms     map[string][]notice // the delivered notices, by buyer
-	discarded map[string]bool     // a block has discarded the last notice for this buyer's room
+	discarded map[string]bool     // by buyer: whether a block has discarded the last notice
 }
 
 func (m *model) chair() *Listing { return m.state.listings["chair"] }
@@ -33,6 +33,7 @@ func (m *model) apply(c change) error {
 	c.ID, c.Format = "chair", expiryFormat
 	err := m.state.apply(m.now, c).err
 	for _, outgoing := range m.state.outbox["chat"] {
+		// The path is /chat/rooms/ROOM/messages, and each room has its buyer's name as its ID.
 		buyer := strings.Split(outgoing.path, "/")[3]
 		m.discarded[buyer] = m.blocked[buyer] && !strings.HasSuffix(outgoing.path, "?essential=true")
 		if !m.discarded[buyer] {
@@ -43,7 +44,7 @@ func (m *model) apply(c change) error {
 	return err
 }
 
-// placeHold has pay hold the money for the pending purchase, without telling the market.
+// placeHold makes pay hold the money for the pending purchase, without notifying the market.
 func (m *model) placeHold() {
 	p := m.chair().Purchase
 	isPlaced := slices.ContainsFunc(m.ledger, func(t *transfer) bool { return t.paysFor(m.chair(), p) })
@@ -75,6 +76,7 @@ func (m *model) catchUp(t *rapid.T) {
 // act takes one random step.
 func (m *model) act(t *rapid.T) {
 	buyer := rapid.SampledFrom(buyers).Draw(t, "buyer")
+	// "pay" appears three times and "report" twice, to make them more likely.
 	step := rapid.SampledFrom(strings.Fields("pay pay pay lose-payment report report captured voided "+
 		"expired refund remind cancel block edit reserve disable enable remove")).Draw(t, "step")
 	last := &transfer{}
@@ -119,8 +121,8 @@ func (m *model) act(t *rapid.T) {
 	}
 }
 
-// whereIsMoney returns who has a buyer's last payment according to the listing, their room and the
-// ledger: "escrow", "seller" or "buyer".
+// whereIsMoney returns who has a buyer's last payment, according to three sources: the listing, the
+// notices in the buyer's room, and the ledger. Each result is "escrow", "seller" or "buyer".
 func whereIsMoney(l *Listing, buyer string, room []notice, ledger []*transfer) []string {
 	inListing, inRoom, inLedger := "buyer", "buyer", "buyer"
 	if l.Purchase.Buyer == buyer && l.Purchase.Status == held {
@@ -151,7 +153,8 @@ func whereIsMoney(l *Listing, buyer string, room []notice, ledger []*transfer) [
 	return []string{inListing, inRoom, inLedger}
 }
 
-// When everything is quiet again, the listing, each room's last notice and the ledger agree.
+// TestModel takes random steps. Whenever the market has caught up with pay, the listing, each
+// room's notices and the ledger must agree on who has the money.
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		m := &model{

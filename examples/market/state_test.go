@@ -41,15 +41,16 @@ func refund(total int64) change {
 
 func setUser(user, status string) change { return change{Do: opSetUser, By: user, Status: status} }
 
-// A history is a series of changes, and its outcome.
+// A history is a series of changes, and its expected outcome.
 type history struct {
 	name                string
 	changes             []change
-	wantJunho, wantSora string // the notices in their rooms
-	wantStatus          string // of the listing, followed by that of its purchase
+	wantJunho, wantSora string // the notices in each buyer's room (see summarize)
+	wantStatus          string // the listing's status, then its purchase's status, if any
 }
 
-// check applies the changes in a format to a chair that junho and sora have asked about.
+// check creates a listing for a chair that junho and sora have asked about, applies the history's
+// changes in the given journal format, and compares the outcome.
 func (h history) check(t *testing.T, format int) {
 	s := newState()
 	create := edit(onSale, 9000)
@@ -75,7 +76,8 @@ func (h history) check(t *testing.T, format int) {
 	}
 }
 
-// commonHistories have the same outcome as in the previous release.
+// commonHistories have the same outcome in the current format and in the format of release 69627d4.
+// Each has a name, the changes, junho's notices, sora's notices and the final status.
 var commonHistories = []history{
 	{"handed over", []change{buy, hold, capture},
 		"paid(junho) sold(junho)", "reserved-for-other sold-to-other", "sold captured"},
@@ -92,6 +94,7 @@ var commonHistories = []history{
 }
 
 func TestNoticesAndStatusAfterChanges(t *testing.T) {
+	// Each history has a name, the changes, junho's notices, sora's notices and the final status.
 	for _, h := range slices.Concat(commonHistories, []history{
 		{"a new price and status", []change{edit(sold, 1)},
 			"price-changed sold", "price-changed sold", "sold"},

@@ -22,15 +22,16 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// A testSystem is the real chat, geo, pay and search behind one address, and a market that can be killed.
+// A testSystem runs the real chat, geo, pay and search services behind one address, and a market
+// that can be killed.
 type testSystem struct {
 	process
 	t            *testing.T
 	gateway      string
-	dir          string // of the market
+	dir          string // the market's data directory
 	needsRestart atomic.Bool
 
-	// intercept, if set, gets every request to another service, and may pass it on.
+	// intercept, if set, gets every request to another service, and can forward it to that service.
 	intercept atomic.Pointer[func(w http.ResponseWriter, r *http.Request, service http.Handler)]
 }
 
@@ -48,7 +49,7 @@ func startSystem(t *testing.T, env ...string) *testSystem {
 	mux := http.NewServeMux()
 	for _, name := range []string{"chat", "geo", "pay", "search"} {
 		if _, err := os.Stat("../../" + name); err != nil {
-			t.Skip("this tree has no " + name) // The command take may have left it out.
+			t.Skip("this tree has no " + name) // "dongne take" can copy a tree without this service.
 		}
 		p := &servetest.Process{
 			Binary: servetest.Program(t, "../../"+name),
@@ -99,7 +100,8 @@ func (sys *testSystem) giveJunho(amount int) {
 		fmt.Sprintf(`{"from":"cash","to_user":"junho","amount":{"amount":%d,"currency":"KRW"}}`, amount))
 }
 
-// await waits until the response to a GET contains text. It restarts the market if that is killed.
+// await waits until the response to a GET of the path contains the given text. It restarts the
+// market if the market was killed.
 func (sys *testSystem) await(c servetest.Client, path, text string) {
 	sys.t.Helper()
 	testwait.Eventually(sys.t, path+" has "+text, func() bool {
@@ -108,7 +110,8 @@ func (sys *testSystem) await(c servetest.Client, path, text string) {
 	})
 }
 
-// listBicycle lists minji's bicycle with one change, and returns its ID.
+// listBicycle creates a listing for minji's bicycle, and returns its ID. It replaces the first
+// occurrence of old in the offer's JSON with new. If both are empty, the offer is unchanged.
 func (sys *testSystem) listBicycle(old, new string) string {
 	id, _ := create(sys.As("minji"), strings.Replace(bicycle, old, new, 1))
 	return id
@@ -117,12 +120,14 @@ func (sys *testSystem) listBicycle(old, new string) string {
 // restartIfKilled starts the market again if it was killed.
 func (sys *testSystem) restartIfKilled() {
 	if sys.needsRestart.Swap(false) {
-		sys.stop() // returns when it is dead
+		sys.stop() // waits until the market has stopped
 		sys.process = start(sys.t, sys.dir, sys.gateway, nil)
 	}
 }
 
-// killAt kills the market at its next request that matches, before or after the service applies it.
+// killAt kills the market at its next request whose "METHOD PATH" matches the regular expression.
+// If applied is true, the service handles the request first, but the market gets no response. The
+// result becomes true when the market has been killed.
 func (sys *testSystem) killAt(pattern string, applied bool) (killed *atomic.Bool) {
 	killed, request, stop := new(atomic.Bool), regexp.MustCompile(pattern), sys.stop
 	sys.intercept.Store(new(func(w http.ResponseWriter, r *http.Request, service http.Handler) {
@@ -140,10 +145,12 @@ func (sys *testSystem) killAt(pattern string, applied bool) (killed *atomic.Bool
 	return killed
 }
 
-// TestWithRealServices covers what depends on their responses. TestListingLifecycle has the market's rules.
+// TestWithRealServices covers the behavior that depends on the other services' real responses.
+// TestListingLifecycle covers the market's own rules.
 func TestWithRealServices(t *testing.T) { startParallelSystem(t).trade() }
 
-// TestWithOpenSearch runs the same scenario, and a complete sale, with search's listings in a cluster.
+// TestWithOpenSearch runs the scenario of TestWithRealServices, and a complete sale, while the
+// search service stores its index in OpenSearch.
 func TestWithOpenSearch(t *testing.T) {
 	t.Parallel()
 	cluster := opensearchtest.Start(t)
@@ -165,12 +172,13 @@ func (sys *testSystem) trade() {
 	junho.Post(path+"/room", nil).WantText(itemRoomID("junho", "minji", id))
 	junho.Post(path+"/purchase", `{"price":200000}`).WantText(`"code":"insufficient-funds"`)
 	minji.Put(path, bicycle).Want(200)
-	for range 2 { // junho can pay twice only if they are refunded
+	for range 2 { // junho has enough money to pay again only after a refund
 		junho.Post(path+"/purchase", `{"price":90000}`).Want(200)
 		minji.Delete(path + "/purchase").WantText(`"status":"on_sale"`)
 	}
 
-	// After an older backup is restored, search must not mistake new messages for duplicates.
+	// After an older backup is restored, search must not mistake new messages for duplicates. An
+	// empty directory stands in for that backup.
 	sys.dir = sys.t.TempDir()
 	sys.needsRestart.Store(true)
 	sys.restartIfKilled()
@@ -197,7 +205,8 @@ func TestKilled(t *testing.T) {
 	}
 }
 
-// sell sells a bicycle. The market may be killed once meanwhile.
+// sell sells a bicycle, and checks that each step took effect once. It tolerates one kill of the
+// market during the sale.
 func (sys *testSystem) sell() {
 	post := func(user, path, body string) string {
 		key := rand.Text()

@@ -14,7 +14,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// A refund between two of pay's shards fails later if the seller has spent the money.
+// A refund between two of pay's shards can still fail while it is "settling", if the seller has
+// spent the money. The market must wait for the outcome.
 func TestSettlingRefund(t *testing.T) {
 	p := start(t, t.TempDir(), newStubs(t).URL, nil)
 	id, path := create(p.As("minji"), bicycle)

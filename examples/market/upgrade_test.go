@@ -12,7 +12,8 @@ import (
 // storedChair is the ID of minji's listing in the journals in testdata.
 const storedChair = "ffc397c6fc84f0f6"
 
-// Entries of the previous release get none of the newer rules and notices.
+// Entries of release 69627d4 (format 0) get none of the newer rules and notices. Each history has a
+// name, the changes, junho's notices, sora's notices and the final status.
 func TestOldHistories(t *testing.T) {
 	for _, h := range slices.Concat(commonHistories, []history{
 		{"a new price and status", []change{edit(sold, 1)}, "sold", "sold", "sold"},
@@ -27,10 +28,10 @@ func TestOldHistories(t *testing.T) {
 	}
 }
 
-// TestStoredRooms opens a journal of 69627d4, which did not record the buyer of a room. In it, junho
-// and sora asked about minji's chair, and a new price was reported to both. Then chat went down,
-// junho paid, and minji refunded the payment. Only the notices of the last two steps are
-// still to be sent.
+// TestStoredRooms opens a journal of release 69627d4, which did not record the buyer of a room. In
+// that journal, junho and sora asked about minji's chair, and a new price was reported to both.
+// Then chat went down, junho paid, and minji refunded the payment. Only the notices of the last two
+// steps are still to be sent.
 func TestStoredRooms(t *testing.T) {
 	services := newStubs(t)
 	junho := start(t, servetest.Stored(t, "testdata/69627d4.tar.gz"), services.URL, nil).As("junho")
