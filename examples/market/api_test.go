@@ -145,8 +145,9 @@ func TestRefundStaysInList(t *testing.T) {
 	minji.Put(path, bicycleAt(90000, hidden)).Want(200)
 	junho.Get("/listings?bought").WantBody(`{"items":[]}`)
 	minji.Put(path, bicycle).Want(200)
-	if seen := sora.Post(path+"/purchase", `{"price":90000}`).Want(200); strings.Contains(seen.Body, "junho") {
-		t.Errorf("the next buyer sees the previous buyer's name: %s", seen.Body)
+	next := sora.Post(path+"/purchase", `{"price":90000}`).Want(200)
+	if strings.Contains(next.Body, "junho") {
+		t.Errorf("the next buyer sees the previous buyer's name: %s", next.Body)
 	}
 	seen := junho.Get("/listings?bought").WantText(`"refund":{"buyer":"junho"`, `"refunded":90000`)
 	if strings.Contains(seen.Body, "sora") {
@@ -302,12 +303,12 @@ func TestListQueries(t *testing.T) {
 	}
 	got := [][]string{readAll(minji, "mine"), readAll(junho, "seller=minji"), readAll(junho, "bought")}
 	if diff := cmp.Diff([][]string{ids, {ids[0], ids[1], ids[2], ids[4]}, nil}, got); diff != "" {
-		t.Errorf("mine, seller and bought (-want +got):\n%s", diff)
+		t.Errorf("IDs listed for mine, seller=minji and bought (-want +got):\n%s", diff)
 	}
 
 	batch := servetest.Decode[page](junho.Get("/listings?ids=none," + ids[3] + "," + ids[2])).Items
 	if diff := cmp.Diff([]stub{{"none", deleted}, {ids[3], deleted}, {ids[2], sold}}, batch); diff != "" {
-		t.Errorf("by ID (-want +got):\n%s", diff)
+		t.Errorf("GET /listings?ids= returned (-want +got):\n%s", diff)
 	}
 	junho.Get("/listings?ids=" + ids[3]).WantBody(`{"items":[{"id":"` + ids[3] + `","status":"deleted"}]}`)
 	tooMany := "ids=a" + strings.Repeat(",a", maxListItems)
@@ -338,7 +339,7 @@ func TestListingWorksWhileOtherServicesFail(t *testing.T) {
 		junho.Get(path).WantText(`"status":"on_sale"`)
 		junho.Post(path+"/room", nil).WantProblem(503, "chat-away")
 		testwait.Receive(t, "the document", documents)
-		testwait.Receive(t, "its retry", documents)
+		testwait.Receive(t, "a retry of the document", documents)
 		p.stop()
 	}
 }

@@ -299,7 +299,7 @@ func (sys *testSystem) checkConfirmAfterRejection() {
 		service.ServeHTTP(w, r)
 	}))
 	if reply := sys.As("junho").Post("/listings/"+id+"/received", nil); reply.Status/100 != 4 {
-		sys.t.Errorf("a capture of too much returned %v, want a rejection", reply)
+		sys.t.Errorf("confirming with a capture of more than the held amount returned %v, want a 4xx", reply)
 	}
 	sys.intercept.Store(nil)
 	for range 2 {

@@ -87,7 +87,7 @@ func (m *model) act(t *rapid.T) {
 	case "pay", "lose-payment":
 		err := m.apply(change{Do: opBuy, By: buyer, Price: 9000})
 		if err == nil && (m.chair().SellerGone || m.chair().Status == deleted) {
-			t.Fatalf("%s may pay for %+v", buyer, m.chair())
+			t.Fatalf("opBuy by %s succeeded, want an error for the unavailable listing %+v", buyer, m.chair())
 		}
 		if err == nil && step == "pay" {
 			m.placeHold()
@@ -141,7 +141,7 @@ func whereIsMoney(l *Listing, buyer string, room []notice, ledger []*transfer) [
 	}
 	for _, t := range ledger {
 		switch {
-		case t.Legs[0].Account != accountID(buyer):
+		case t.Legs[0].Account != accountID(buyer): // another buyer's transfer
 		case t.Status == "held":
 			inLedger = "escrow"
 		case t.Status == "captured" && t.Refunded != t.Amount:
@@ -169,7 +169,7 @@ func TestModel(t *testing.T) {
 		}
 		for range 40 {
 			m.act(t)
-			if rapid.Bool().Draw(t, "quiet") {
+			if rapid.Bool().Draw(t, "catch up") {
 				m.catchUp(t)
 				m.checkAgreement(t)
 			}
@@ -181,8 +181,11 @@ func (m *model) checkAgreement(t *rapid.T) {
 	l := m.chair()
 	for _, buyer := range buyers {
 		room := m.rooms[buyer]
-		if got := whereIsMoney(l, buyer, room, m.ledger); got[0] != got[2] || got[1] != got[2] {
-			t.Fatalf("listing, room and ledger put %s's money at %v; notices: %s", buyer, got, summarize(room))
+		got := whereIsMoney(l, buyer, room, m.ledger)
+		inListing, inRoom, inLedger := got[0], got[1], got[2]
+		if inListing != inLedger || inRoom != inLedger {
+			t.Fatalf("listing, room and ledger put %s's money at %v, want them to agree; notices: %s",
+				buyer, got, summarize(room))
 		}
 		if len(room) == 0 || m.discarded[buyer] || l.Purchase.Status == pending {
 			continue

@@ -72,7 +72,7 @@ func (h history) check(t *testing.T, format int) {
 		strings.TrimSpace(l.Status + " " + l.Purchase.Status),
 	}
 	if diff := cmp.Diff([]string{h.wantJunho, h.wantSora, h.wantStatus}, got); diff != "" {
-		t.Errorf("%s, in format %d (-want +got):\n%s", h.name, format, diff)
+		t.Errorf("%s, in format %d: junho's notices, sora's notices and the status (-want +got):\n%s", h.name, format, diff)
 	}
 }
 

@@ -198,7 +198,7 @@ func TestKilled(t *testing.T) {
 			killed := sys.killAt(request, applied)
 			sys.sell()
 			if !killed.Load() {
-				t.Errorf("%s: there was no such request", request)
+				t.Errorf("the market sent no request that matches %q during a sale, want one", request)
 			}
 			sys.giveJunho(90_000)
 		}

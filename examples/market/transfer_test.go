@@ -40,7 +40,7 @@ func TestSettlingRefund(t *testing.T) {
 	}
 
 	if err := handle("settling", "settling"); !errors.Is(err, feed.ErrIgnored) {
-		t.Fatalf("a refund that is settling gives %v, want it to be ignored", err)
+		t.Fatalf("handlePayEvent for a settling refund = %v, want feed.ErrIgnored", err)
 	}
 	p.As("junho").Get(path).WantText(`"status":"captured"`)
 	testcheck.NoError(t, handle("refunded", "posted"))
