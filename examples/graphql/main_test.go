@@ -144,10 +144,10 @@ func TestFullPages(t *testing.T) {
 		for _, inner := range nested {
 			text := fmt.Sprintf(outer, inner)
 			reply := query(c, text)
-			full := strings.Count(reply.Body, `{"id":"19",`)
-			if strings.Contains(reply.Body, `"errors"`) || full <= defaultPageItems {
+			fullPages := strings.Count(reply.Body, `{"id":"19",`)
+			if strings.Contains(reply.Body, `"errors"`) || fullPages <= defaultPageItems {
 				t.Errorf("%s has %d full pages, want one for each item and no errors: %.200s",
-					text, full, reply.Body)
+					text, fullPages, reply.Body)
 			}
 		}
 	}

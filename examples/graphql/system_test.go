@@ -27,8 +27,8 @@ import (
 )
 
 const (
-	password = "a yellow bicycle by the river"
-	sellers  = 20
+	password    = "a yellow bicycle by the river"
+	sellerCount = 20
 )
 
 // A testSystem is the real gateway with the real services, and this service on the route of routes.json.
@@ -56,7 +56,7 @@ func startSystem(t *testing.T) *testSystem {
 	}
 	seed := fmt.Sprintf(`[{"login":"admin","password":%q,"groups":["admin"]},
 		{"login":"minji","password":%[1]q,"name":"민지"}`, password)
-	for i := range sellers {
+	for i := range sellerCount {
 		seed += fmt.Sprintf(`,{"login":"seller%d","password":%q,"name":"Seller %[1]d"}`, i, password)
 	}
 	programs := servetest.Programs(t, "dongne", "dongne/auth", "dongne/chat", "dongne/geo",
@@ -84,7 +84,7 @@ func (sys *testSystem) addListings() {
 	png.Encode(&picture, image.NewGray(image.Rect(0, 0, 8, 8)))
 	minji := sys.as("minji")
 	sys.photo = "/photos/photos/" + idOf(minji.Post("/photos/photos", picture.String()).Want(201))
-	for i := range sellers {
+	for i := range sellerCount {
 		offer := map[string]any{"title": fmt.Sprint("Chair ", i), "price": 1000 + i,
 			"category": "furniture", "lon": 127.568, "lat": 36.675, "photos": []string{sys.photo}}
 		id := idOf(sys.as(fmt.Sprint("seller", i)).Post("/market/listings", offer).Want(200))
@@ -158,7 +158,7 @@ const myChats = `{ me { person { name } unread rooms { items {
 
 func (sys *testSystem) checkMyChats() {
 	var rooms []string
-	for i := sellers - 1; i >= 0; i-- {
+	for i := sellerCount - 1; i >= 0; i-- {
 		rooms = append(rooms, fmt.Sprintf(`{"others":[{"name":"Seller %d"}],`+
 			`"last":{"text":"Still there?","from":{"name":"민지"}},`+
 			`"listing":{"price":%d,"photos":["%s/320"],"seller":{"name":"Seller %[1]d"}}}`,
@@ -179,20 +179,20 @@ func (sys *testSystem) checkMyChats() {
 func (sys *testSystem) checkPagination() {
 	testwait.Eventually(sys.t, "search has all listings", func() bool {
 		reply := sys.as("minji").Get("/market/listings?q=chair")
-		return strings.Count(reply.Body, `"title":"Chair`) == sellers
+		return strings.Count(reply.Body, `"title":"Chair`) == sellerCount
 	})
 	for _, list := range []string{
 		`list: listings(q: "chair", near: {lon: 127.568, lat: 36.675, km: 1}, first: 15, after: $after)
 			{ items { id } next }`,
 		`me { list: rooms(first: 15, after: $after) { items { id } next } }`,
 	} {
-		type ids = page[struct{ ID string }]
+		type idPage = page[struct{ ID string }]
 		var sizes []int
 		var variables []string
 		for range 3 {
 			var data struct {
-				List *ids
-				Me   struct{ List *ids }
+				List *idPage
+				Me   struct{ List *idPage }
 			}
 			text := "query($after: String) {" + list + "}"
 			if err := sys.query("minji", text, &data, variables...); err != nil {
