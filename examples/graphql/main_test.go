@@ -15,7 +15,8 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// newHandler returns the service. It counts its upstream requests in requests.
+// newHandler returns the service's handler, which increments the given counter for each upstream
+// request.
 func newHandler(t *testing.T, gatewayURL, authURL string, requests *atomic.Int64) http.Handler {
 	t.Helper()
 	settings := map[string]string{"GATEWAY_URL": gatewayURL, "AUTH_URL": authURL}
@@ -45,7 +46,8 @@ func (c countingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return c.next.RoundTrip(r)
 }
 
-// start returns minji's client for a service whose gateway is fake. system_test.go uses the real one.
+// start starts the service with a fake gateway, and returns minji's client and the counter of
+// upstream requests. system_test.go uses the real gateway.
 func start(t *testing.T, gateway http.HandlerFunc) (servetest.Client, *atomic.Int64) {
 	t.Helper()
 	server := httptest.NewServer(gateway)
@@ -89,7 +91,7 @@ func query(c servetest.Client, text string) *servetest.Reply {
 	return c.Post("/", map[string]any{"query": text})
 }
 
-// aliases repeats a field under n names.
+// aliases returns a selection that repeats the field n times, with the aliases a0, a1 and so on.
 func aliases(n int, field string) (text string) {
 	for i := range n {
 		text += fmt.Sprintf("a%d: %s ", i, field)
@@ -99,11 +101,12 @@ func aliases(n int, field string) (text string) {
 
 func TestUpstreamRequestsAreBatched(t *testing.T) {
 	c, requests := start(t, fullPagesGateway)
+	// Each query maps to the number of upstream requests that it needs.
 	for text, want := range map[string]int64{
 		`{me {rooms {items {others {id}}}}}`:                        1,
 		`{me {rooms {items {others {name gone} listing {price}}}}}`: 3,
 		`{me {rooms {items {listing {seller {name}}}}}}`:            3,
-		`{me {rooms(first: 50) {items {others {name}}}}}`:           3, // 151 people
+		`{me {rooms(first: 50) {items {others {name}}}}}`:           3, // 151 people need two batches
 		`{listings(first: 50) {items {seller {name}}}}`:             2,
 		`{a: person(id: "x") {name} b: person(id: "x") {gone}}`:     1,
 		`{listing(id: "a,b") {id} person(id: "") {id}}`:             0,
@@ -119,6 +122,7 @@ func TestUpstreamRequestsAreBatched(t *testing.T) {
 // TestFullPages loads every list in every item of every list, with all of its scalar fields.
 func TestFullPages(t *testing.T) {
 	c, _ := start(t, fullPagesGateway)
+	// Each %s is replaced by a nested list, or by nothing.
 	const (
 		listings = "{next items {id title text price status region photos seller {name} %s}}"
 		rooms    = "{next items {id name unread others {name} listing {title} %s}}"
@@ -144,6 +148,7 @@ func TestFullPages(t *testing.T) {
 		for _, inner := range nested {
 			text := fmt.Sprintf(outer, inner)
 			reply := query(c, text)
+			// The fake gateway numbers the items from 0, so the ID 19 ends a full page.
 			fullPages := strings.Count(reply.Body, `{"id":"19",`)
 			if strings.Contains(reply.Body, `"errors"`) || fullPages <= defaultPageItems {
 				t.Errorf("%s has %d full pages, want one for each item and no errors: %.200s",
@@ -156,6 +161,7 @@ func TestFullPages(t *testing.T) {
 
 func TestRejectedQueries(t *testing.T) {
 	c, requests := start(t, fullPagesGateway)
+	// Each fragment includes the next one twice, so the query expands to 2^30 fields.
 	doubling := "{...F0} fragment F30 on Query {__typename}"
 	for i := range 30 {
 		doubling += fmt.Sprintf(" fragment F%d on Query {...F%d ...F%[2]d}", i, i+1)
@@ -230,6 +236,7 @@ func TestGraphQLOverHTTP(t *testing.T) {
 	}
 }
 
+// TestFailureWithoutProblem covers upstream failures that have no problem document in the response.
 func TestFailureWithoutProblem(t *testing.T) {
 	for name, fail := range map[string]http.HandlerFunc{
 		"connection": func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },

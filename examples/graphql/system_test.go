@@ -31,14 +31,14 @@ const (
 	sellerCount = 20
 )
 
-// A testSystem is the real gateway with the real services, and this service on the route of routes.json.
-// Each seller has one listing, about which minji has sent a message.
+// A testSystem is the real gateway with the real services. The gateway forwards to this service as
+// routes.json specifies. Each seller has one listing, about which minji has sent a message.
 type testSystem struct {
 	t        *testing.T
 	gateway  servetest.Client
 	requests atomic.Int64
 	tokens   map[string]string // by user
-	listings []string          // by seller
+	listings []string          // the ID of each seller's listing
 	photo    string
 }
 
@@ -105,7 +105,7 @@ func (sys *testSystem) as(user string) servetest.Client {
 	return sys.gateway.Bearer(sys.tokens[user])
 }
 
-// await waits until a GET succeeds with a response that contains text.
+// await waits until a GET of the path succeeds with a response that contains the given text.
 func (sys *testSystem) await(user, path, text string) {
 	testwait.Eventually(sys.t, path+" has "+text, func() bool {
 		reply := sys.as(user).Get(path)
