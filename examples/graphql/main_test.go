@@ -185,8 +185,8 @@ func TestRejectedQueries(t *testing.T) {
 	} {
 		requests.Store(0)
 		reply := query(c, test.query)
-		if reply.Status != 400 || !strings.Contains(reply.Body, test.want) ||
-			strings.Contains(reply.Body, `"data"`) {
+		hasData := strings.Contains(reply.Body, `"data"`)
+		if reply.Status != 400 || !strings.Contains(reply.Body, test.want) || hasData {
 			t.Errorf("%s: got %d %.300s, want 400, %q and no data",
 				test.name, reply.Status, reply.Body, test.want)
 		}

@@ -122,7 +122,7 @@ func (token bearer) Do(r *http.Request) (*http.Response, error) {
 
 // query sends a query with genqlient's client. The variables are pairs of name and value.
 func (sys *testSystem) query(user, text string, data any, variables ...string) error {
-	sys.as(user)
+	sys.as(user) // logs in, which sets sys.tokens[user]
 	values := map[string]string{}
 	for i := 0; i < len(variables); i += 2 {
 		values[variables[i]] = variables[i+1]
