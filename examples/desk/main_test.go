@@ -211,8 +211,8 @@ func TestReportValidation(t *testing.T) {
 	s := start(t, map[string]string{"DATA_DIR": t.TempDir(), "GATEWAY_URL": fake.URL, "REPORTS_PER_DAY": "2"})
 	for _, c := range []struct {
 		user, body string
-		want       int
-		detail     string
+		wantStatus int
+		wantDetail string
 	}{
 		{"minji", `{"kind":"theft","values":{}}`, 400, `kind: unknown kind "theft"; GET /kinds lists the kinds`},
 		{"minji", `{"kind":"fraud","values":{}}`, 400, "reason: a value is required"},
@@ -240,9 +240,9 @@ func TestReportValidation(t *testing.T) {
 			"authentication is required; in development mode, send a user ID in the X-User header"},
 		{"", `{"kind":"lost_account","values":{"login":"hana","contact":"hana@example.com"}}`, 200, ""},
 	} {
-		reply := s.As(c.user).Post("/cases", c.body).Want(c.want)
-		if servetest.Decode[struct{ Detail string }](reply).Detail != c.detail {
-			t.Errorf("%v, want the detail %s", reply, c.detail)
+		reply := s.As(c.user).Post("/cases", c.body).Want(c.wantStatus)
+		if servetest.Decode[struct{ Detail string }](reply).Detail != c.wantDetail {
+			t.Errorf("%v, want the detail %s", reply, c.wantDetail)
 		}
 	}
 	s.As("admin").Get("/cases/1").WantText(`"message":{"id":"m2","from":"junho","text":"nobody asked you"}`)
@@ -389,10 +389,10 @@ func TestKindFiles(t *testing.T) {
 
 // TestDailyReportLimit checks that the limit applies to a sliding window of 24 hours.
 func TestDailyReportLimit(t *testing.T) {
-	var cs state
+	var deskState state
 	at := time.Date(2026, 12, 22, 12, 0, 0, 0, time.UTC)
 	report := func(after time.Duration, text string) result {
-		return cs.apply(at.Add(after), change{
+		return deskState.apply(at.Add(after), change{
 			Step: Step{Do: "report", By: "minji"}, PerDay: 2,
 			Report: &Case{Report: Report{Values: map[string]string{"text": text}}},
 		})
@@ -423,10 +423,10 @@ func TestTakeOverUnfinishedAction(t *testing.T) {
 		{"admin", 0, true, true}, {"hana", time.Minute - 1, false, false},
 		{"hana", time.Minute, false, true}, {"hana", time.Hour, true, false},
 	} {
-		var cs state
-		cs.apply(at, change{Step: Step{Do: "report", By: "minji"}, PerDay: 1, Report: &Case{}})
-		cs.apply(at, change{Step: Step{Do: "begin", By: "admin", Case: 1, Action: "hide"}})
-		got := cs.apply(at.Add(c.after),
+		var deskState state
+		deskState.apply(at, change{Step: Step{Do: "report", By: "minji"}, PerDay: 1, Report: &Case{}})
+		deskState.apply(at, change{Step: Step{Do: "begin", By: "admin", Case: 1, Action: "hide"}})
+		got := deskState.apply(at.Add(c.after),
 			change{Step: Step{Do: "begin", By: c.by, Case: 1, Action: "hide"}, Exclusive: c.exclusive})
 		if (got.err == nil) != c.accepted {
 			t.Errorf("%s after %v with exclusive = %t: %v, want accepted = %t",

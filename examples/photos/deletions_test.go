@@ -23,7 +23,7 @@ func TestPhotosOfDeletedUsers(t *testing.T) {
 	testcheck.NoError(t, stop())
 
 	// follow runs the follower until the position is at an event, and calls publish once it has one.
-	follow := func(position string, publish func()) {
+	follow := func(wantPosition string, publish func()) {
 		getenv := environment(dir, "AUTH_URL="+auth.URL, "CLIENT_ID=photos", "CLIENT_SECRET=secret")
 		config, err := readConfig(getenv)
 		testcheck.NoError(t, err)
@@ -38,7 +38,7 @@ func TestPhotosOfDeletedUsers(t *testing.T) {
 		}
 		testwait.Eventually(t, "a position", func() bool { return stored() != "" })
 		publish()
-		testwait.Eventually(t, "position "+position, func() bool { return stored() == position })
+		testwait.Eventually(t, "position "+wantPosition, func() bool { return stored() == wantPosition })
 		cancel()
 		running.Wait()
 		testcheck.NoError(t, a.Close())

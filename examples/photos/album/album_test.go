@@ -27,11 +27,11 @@ type gatedBucket struct {
 	reads atomic.Int64
 }
 
-func (s *gatedBucket) Get(ctx context.Context, name string, offset, length int64) ([]byte, string, error) {
-	s.reads.Add(1)
+func (b *gatedBucket) Get(ctx context.Context, name string, offset, length int64) ([]byte, string, error) {
+	b.reads.Add(1)
 	select {
-	case <-s.gate:
-		return s.Bucket.Get(ctx, name, offset, length)
+	case <-b.gate:
+		return b.Bucket.Get(ctx, name, offset, length)
 	case <-ctx.Done():
 		return nil, "", ctx.Err()
 	}
@@ -51,8 +51,8 @@ func openWithPhoto(t *testing.T) (*Album, *gatedBucket, ID) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &gatedBucket{Bucket: originals, gate: make(chan struct{})}
-	a, err := Open(t.Context(), getenv, s, e, filepath.Join(dir, "sizes"), 1<<20)
+	gated := &gatedBucket{Bucket: originals, gate: make(chan struct{})}
+	a, err := Open(t.Context(), getenv, gated, e, filepath.Join(dir, "sizes"), 1<<20)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -64,14 +64,14 @@ func openWithPhoto(t *testing.T) (*Album, *gatedBucket, ID) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return a, s, id
+	return a, gated, id
 }
 
 // TestConcurrentRequestsResizeOnce simulates a CDN that has lost its cache, and requests one size
 // many times.
 func TestConcurrentRequestsResizeOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, s, id := openWithPhoto(t)
+		a, gated, id := openWithPhoto(t)
 		defer a.Close()
 		var group sync.WaitGroup
 		for range 100 {
@@ -82,24 +82,24 @@ func TestConcurrentRequestsResizeOnce(t *testing.T) {
 			})
 		}
 		synctest.Wait()
-		close(s.gate)
+		close(gated.gate)
 		group.Wait()
-		if n := s.reads.Load(); n != 1 {
+		if n := gated.reads.Load(); n != 1 {
 			t.Errorf("the stored photo was read %d times, want 1", n)
 		}
 	})
 }
 
 func TestMarketSizesReadStoredPhotoOnce(t *testing.T) {
-	a, s, id := openWithPhoto(t)
+	a, gated, id := openWithPhoto(t)
 	defer a.Close()
-	close(s.gate)
+	close(gated.gate)
 	for _, width := range []int{320, 1200} {
 		if _, _, err := a.Size(t.Context(), id, width); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if n := s.reads.Load(); n != 1 {
+	if n := gated.reads.Load(); n != 1 {
 		t.Errorf("the stored photo was read %d times, want 1", n)
 	}
 }
@@ -108,12 +108,12 @@ func TestMarketSizesReadStoredPhotoOnce(t *testing.T) {
 // or too many jobs are queued. Without one, it returns ErrBusy.
 func TestSizeFallsBackToSmallerOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, s, id := openWithPhoto(t)
+		a, gated, id := openWithPhoto(t)
 		defer a.Close()
 		if _, _, err := a.Size(t.Context(), id, 640); !errors.Is(err, ErrBusy) {
 			t.Errorf("Size without a smaller size to fall back to = %v, want ErrBusy", err)
 		}
-		close(s.gate)
+		close(gated.gate)
 		small, exact, err := a.Size(t.Context(), id, 160)
 		if err != nil || !exact {
 			t.Fatalf("Size(160): exact = %v, %v; want the exact size", exact, err)
@@ -125,7 +125,7 @@ func TestSizeFallsBackToSmallerOne(t *testing.T) {
 					when, len(jpeg), exact, err)
 			}
 		}
-		s.gate = make(chan struct{})
+		gated.gate = make(chan struct{})
 		wantFallback("resizing is slow")
 		a.mu.Lock()
 		delete(a.jobs, cacheName(id, 640))

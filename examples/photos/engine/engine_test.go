@@ -237,7 +237,7 @@ func TestMemoryBudget(t *testing.T) {
 		}
 		return release
 	}
-	first, second := acquire(t.Context(), 60), acquire(t.Context(), 30)
+	releaseFirst, releaseSecond := acquire(t.Context(), 60), acquire(t.Context(), 30)
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := b.acquire(canceled, 20); !errors.Is(err, context.Canceled) {
@@ -246,8 +246,8 @@ func TestMemoryBudget(t *testing.T) {
 	acquire(t.Context(), 10)()
 	got := make(chan int64)
 	go func() { release := acquire(t.Context(), 1000); got <- b.freeBytes; release(); close(got) }()
-	first()
-	second()
+	releaseFirst()
+	releaseSecond()
 	if left := <-got; left != -900 {
 		t.Errorf("the budget is %d bytes while a decoder holds 1000, want -900", left)
 	}

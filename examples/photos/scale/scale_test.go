@@ -29,14 +29,14 @@ func TestSolidColorIsPreserved(t *testing.T) {
 			pictures[ratio.String()] = m
 		}
 		for name, m := range pictures {
-			for _, to := range []image.Point{{1, 1}, {3, 2}, size} {
-				to = image.Pt(min(to.X, size.X), min(to.Y, size.Y))
-				got := Down(m, to.X, to.Y)
+			for _, target := range []image.Point{{1, 1}, {3, 2}, size} {
+				target = image.Pt(min(target.X, size.X), min(target.Y, size.Y))
+				got := Down(m, target.X, target.Y)
 				for i := range got.Y {
 					if math.Abs(float64(got.Y[i])-y) > 1 || math.Abs(float64(got.Cb[i])-cb) > 1 ||
 						math.Abs(float64(got.Cr[i])-cr) > 1 {
 						t.Fatalf("Down(%s of %v, %v): pixel %d is %d %d %d, want 200 90 160",
-							name, size, to, i, got.Y[i], got.Cb[i], got.Cr[i])
+							name, size, target, i, got.Y[i], got.Cb[i], got.Cr[i])
 					}
 				}
 			}
