@@ -144,6 +144,7 @@ func TestCaseLifecycle(t *testing.T) {
 	fake.mu.Lock()
 	fake.resources["/market/listings/l1"] = `{"id":"l1","title":"sold","seller":"junho"}`
 	fake.mu.Unlock()
+	// A duplicate report returns the existing case, and does not copy the listing again.
 	s.As("minji").Post("/cases", fraudReport).WantText(`"id":1,`)
 
 	const steps = "/cases/1/steps"
@@ -151,6 +152,7 @@ func TestCaseLifecycle(t *testing.T) {
 	admin.Get("/cases").WantText(`"columns":["not_sent","자전거","junho",""]`)
 	admin.Post(steps, `{"do":"take"}`).Want(200)
 	hana.Post(steps, `{"do":"take"}`).Want(409)
+	// To take over a case, an operator names its current operator in the note.
 	hana.Post(steps, `{"do":"take","note":"admin"}`).Want(200)
 	hana.Post(steps, `{"do":"answer"}`).Want(200)
 	hana.Post(steps, `{"do":"answer"}`).Want(200)
@@ -196,7 +198,8 @@ func TestCaseLifecycle(t *testing.T) {
 	}
 }
 
-// TestStored opens a journal of 69627d4 with two questions, of which hana has decided the first.
+// TestStored opens a journal of release 69627d4 with two questions, of which hana has decided the
+// first.
 func TestStored(t *testing.T) {
 	admin := start(t, map[string]string{"DATA_DIR": servetest.Stored(t, "testdata/69627d4.tar.gz")}).As("admin")
 	admin.Get("/cases").WantText(`{"id":2,"kind":"question","by":"junho"`,
@@ -330,6 +333,8 @@ func TestKindFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	// Each case replaces old with new in the valid file. The error must be the file's name followed
+	// by want.
 	for _, c := range []struct{ old, new, want string }{
 		{`"scope": "admin",`, `"scope": "admin"`, `:4: invalid character '"' after object key:value pair`},
 		{`"scope"`, `"scoop"`, `:3: "scoop" is not a known field`},
@@ -384,7 +389,7 @@ func TestKindFiles(t *testing.T) {
 	s.As("admin").Get("/kinds").WantText("Society")
 	write("{")
 	s.As("admin").Get("/kinds").WantText("Society", "club.json:1: unexpected end of JSON input")
-	s.Get("/kinds").WantText(`"problems":[]`) // only operators see them
+	s.Get("/kinds").WantText(`"problems":[]`) // only operators see the errors in the files
 }
 
 // TestDailyReportLimit checks that the limit applies to a sliding window of 24 hours.
@@ -410,8 +415,8 @@ func TestDailyReportLimit(t *testing.T) {
 	}
 }
 
-// TestTakeOverUnfinishedAction checks that another operator may continue an unfinished action after
-// a minute, unless it is exclusive and so could run twice.
+// TestTakeOverUnfinishedAction checks that another operator can continue an unfinished action after
+// a minute. An exclusive action cannot be taken over, because it could then run twice.
 func TestTakeOverUnfinishedAction(t *testing.T) {
 	at := time.Date(2026, 12, 22, 12, 0, 0, 0, time.UTC)
 	for _, c := range []struct {

@@ -22,6 +22,7 @@ import (
 // TestRoutes checks that openapi.yaml and the route table have the same routes.
 func TestRoutes(t *testing.T) { servetest.Routes(t, openapi, service(nil, purger{}).Routes) }
 
+// environment returns the service's getenv. Each setting has the form NAME=VALUE.
 func environment(dir string, settings ...string) func(string) string {
 	env := map[string]string{"DATA_DIR": dir, "ENGINE": "go"}
 	for _, line := range settings {
@@ -79,13 +80,15 @@ func wantSize(r *servetest.Reply, width, height int) {
 }
 
 func TestRejectedUploads(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { // net/http sleeps before it closes a connection
+	// The fake clock skips the time that net/http sleeps before it closes a connection.
+	synctest.Test(t, func(t *testing.T) {
 		c, _ := start(t, t.TempDir())
 		c.Post("/photos", photo(t, 10, 10, 0)).WantProblem(401, "unauthenticated")
 		c = c.As("minji")
 		c.Post("/photos", "").Want(415).WantText("not an image")
 		c.Post("/photos", "I am called photo.jpg").Want(415).WantText("not an image")
 		c.Post("/photos", photo(t, 500, 500, 7)[:300]).Want(415).WantText("damaged")
+		// This is only the header of a PNG, which claims 65,536 × 65,536 pixels.
 		const hugePNG = "\x89PNG\r\n\x1a\n\x00\x00\x00\x0dIHDR\x00\x01\x00\x00\x00\x01\x00\x00\x08\x02" +
 			"\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00IDAT"
 		c.Post("/photos", hugePNG).WantProblem(413, "photo-too-large")
@@ -122,7 +125,7 @@ func TestUploadResizeAndDelete(t *testing.T) {
 
 	upload(junho, sent)
 	minji.Delete(path).Want(204)
-	c.Get(path + "/640").Want(200) // junho has sent it too
+	c.Get(path + "/640").Want(200) // junho has uploaded it too
 	junho.Delete(path).Want(204)
 	other := upload(minji, photo(t, 20, 10, 50))
 	for range 2 {
@@ -134,7 +137,8 @@ func TestUploadResizeAndDelete(t *testing.T) {
 	}
 }
 
-// TestStored opens a directory of 69627d4 with a photo of minji's, and one that junho has deleted.
+// TestStored opens a data directory of release 69627d4, with a photo of minji's and one that junho
+// has deleted.
 func TestStored(t *testing.T) {
 	c, _ := start(t, servetest.Stored(t, "testdata/69627d4.tar.gz"))
 	const stored = "/photos/06a0747ba5041bfa98a3e5add47ce706"

@@ -127,6 +127,7 @@ func TestSizeFallsBackToSmallerOne(t *testing.T) {
 		}
 		gated.gate = make(chan struct{})
 		wantFallback("resizing is slow")
+		// Fill the table of jobs with placeholders, so that no job can start.
 		a.mu.Lock()
 		delete(a.jobs, cacheName(id, 640))
 		for len(a.jobs) < maxJobs {
@@ -145,6 +146,7 @@ func TestCacheEvictsLeastRecentlyUsed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// file returns data of the given size that ends like a JPEG.
 	file := func(size int) []byte { return append(make([]byte, size-2), 0xff, 0xd9) }
 	cachedNames := func(c *cache) (names []string) {
 		for _, name := range []string{"a.jpg", "b.jpg", "c.jpg", "d.jpg"} {
@@ -162,6 +164,7 @@ func TestCacheEvictsLeastRecentlyUsed(t *testing.T) {
 	if got := cachedNames(c); !slices.Equal(got, []string{"a.jpg", "c.jpg", "d.jpg"}) || c.totalBytes != 80 {
 		t.Errorf("the cache has %v and %d bytes, want b.jpg evicted and 80 bytes", got, c.totalBytes)
 	}
+	// Simulate a crash that leaves an incomplete a.jpg and the temporary file of an upload.
 	for name, data := range map[string][]byte{"a.jpg": make([]byte, 30), "sent-1": file(10)} {
 		if err := os.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
 			t.Fatal(err)

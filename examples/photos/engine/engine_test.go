@@ -104,6 +104,7 @@ func checkFormats(t *testing.T, e *Engine, extraFormats map[string]string) {
 		photos[name] = read(name)
 	}
 	upright := jpegOf(t, quadrants(96, 64))
+	// These are the colors of the four quarters for the orientations 1 to 8.
 	for i, colors := range strings.Fields("RGBW GRWB WBGR BWRG RBGW BRWG WGBR GWRB") {
 		name := fmt.Sprint("orientation ", i+1)
 		photos[name] = withOrientation(upright, uint16(i+1))

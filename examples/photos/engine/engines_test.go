@@ -22,7 +22,8 @@ func TestVipsEngine(t *testing.T) {
 	checkRejections(t, e)
 }
 
-// An upload from the page is converted by vips, and the sizes that the market shows by Go.
+// TestUploadUsesVips checks that vips converts a photo of the size that the page uploads, and that
+// Go generates the smaller sizes that the market shows.
 func TestUploadUsesVips(t *testing.T) {
 	file := withOrientation(jpegOf(t, quadrants(2048, 1536)), 6)
 	upload, size := Options{2048, 2048, 90}, Options{320, 2048, 80}

@@ -12,7 +12,8 @@ func TestSolidColorIsPreserved(t *testing.T) {
 	const y, cb, cr = 200, 90, 160
 	r, g, b := color.YCbCrToRGB(y, cb, cr)
 	for _, size := range []image.Point{{1, 1}, {7, 5}, {101, 67}, {1000, 3}, {3, 1000}, {641, 479}} {
-		rect := image.Rect(3, 2, 3+size.X, 2+size.Y) // Like a GIF's frame, it does not start at the origin.
+		// Like a GIF's frame, the image does not start at the origin.
+		rect := image.Rect(3, 2, 3+size.X, 2+size.Y)
 		plain := image.NewRGBA(rect)
 		for offset := 0; offset < len(plain.Pix); offset += 4 {
 			copy(plain.Pix[offset:], []byte{r, g, b, 255})
