@@ -37,14 +37,18 @@ type fakeServices struct {
 }
 
 func newFakeServices(t *testing.T) *fakeServices {
-	fake := &fakeServices{applied: map[string]int{}, usedKeys: map[string]bool{},
-		afterWrite: func() {}, resources: map[string]string{
+	fake := &fakeServices{
+		applied:    map[string]int{},
+		usedKeys:   map[string]bool{},
+		afterWrite: func() {},
+		resources: map[string]string{
 			"/market/listings/l1":           `{"id":"l1","title":"자전거","seller":"junho","price":1000000,"status":"on_sale"}`,
 			"/pay/transfers/tr_1":           `{"id":"tr_1","amount":{"amount":"80000","currency":"KRW"},"memo":"자전거"}`,
 			"/market/listings?seller=junho": `{"items":[]}`, // junho has no account in pay
 			"/chat/rooms/r1/messages/m1":    `{"id":"m1","from":"minji","text":"안녕하세요"}`,
 			"/chat/rooms/r1/messages/m2":    `{"id":"m2","from":"junho","text":"nobody asked you"}`,
-		}}
+		},
+	}
 	fake.Server = httptest.NewServer(fake)
 	t.Cleanup(fake.Close)
 	return fake
@@ -156,8 +160,9 @@ func TestCaseLifecycle(t *testing.T) {
 	hana.Post(steps, `{"do":"take","note":"admin"}`).Want(200)
 	hana.Post(steps, `{"do":"answer"}`).Want(200)
 	hana.Post(steps, `{"do":"answer"}`).Want(200)
-	if n := fake.count(
-		`POST /chat/rooms {"item":{"id":"desk-1","title":"사기 · Fraud #1"},"kind":"direct","members":["minji"]}`); n != 2 {
+	const openRoom = `POST /chat/rooms {"item":{"id":"desk-1","title":"사기 · Fraud #1"},` +
+		`"kind":"direct","members":["minji"]}`
+	if n := fake.count(openRoom); n != 2 {
 		t.Errorf("the room was requested %d times, want 2", n)
 	}
 	hana.Post(steps, `{"do":"decide"}`).Want(400)
@@ -183,8 +188,8 @@ func TestCaseLifecycle(t *testing.T) {
 	for _, step := range c.Trail {
 		trail = append(trail, step.By+" "+step.Do)
 	}
-	if want := []string{"minji report", "admin take", "hana take", "hana answer",
-		"hana decide"}; !slices.Equal(trail, want) {
+	want := []string{"minji report", "admin take", "hana take", "hana answer", "hana decide"}
+	if !slices.Equal(trail, want) {
 		t.Errorf("the trail is %q, want %q", trail, want)
 	}
 	admin.Get("/trail?day=" + c.At.Local().Format(time.DateOnly)).WantText(`{"items":[{"number":1,`)
@@ -245,7 +250,7 @@ func TestReportValidation(t *testing.T) {
 	} {
 		reply := s.As(c.user).Post("/cases", c.body).Want(c.wantStatus)
 		if servetest.Decode[struct{ Detail string }](reply).Detail != c.wantDetail {
-			t.Errorf("%v, want the detail %s", reply, c.wantDetail)
+			t.Errorf("POST /cases returned %v, want the detail %q", reply, c.wantDetail)
 		}
 	}
 	s.As("admin").Get("/cases/1").WantText(`"message":{"id":"m2","from":"junho","text":"nobody asked you"}`)
@@ -358,8 +363,8 @@ func TestKindFiles(t *testing.T) {
 			t.Errorf("readKind with %s instead of %s = %v, want …%s", c.new, c.old, err, c.want)
 		}
 	}
-	if _, err := open(t.Context(), serve.Env(vars,
-		func(name string) string { return map[string]string{"KINDS": dir}[name] })); err == nil {
+	getenv := serve.Env(vars, func(name string) string { return map[string]string{"KINDS": dir}[name] })
+	if _, err := open(t.Context(), getenv); err == nil {
 		t.Error("open succeeded with an invalid kind file")
 	}
 
@@ -380,7 +385,7 @@ func TestKindFiles(t *testing.T) {
 
 	write("{\n\"title\": \"\xb4\xed\xce\xf3\"}") // 错误 in GBK
 	if _, err := readKind(file); err == nil || !strings.HasPrefix(err.Error(), file+":2: unknown encoding") {
-		t.Errorf("GBK: %v, want an error about the encoding of line 2", err)
+		t.Errorf("readKind of a file in GBK = %v, want an error about the encoding of line 2", err)
 	}
 
 	write(valid)
@@ -425,8 +430,10 @@ func TestTakeOverUnfinishedAction(t *testing.T) {
 		exclusive bool
 		accepted  bool
 	}{
-		{"admin", 0, true, true}, {"hana", time.Minute - 1, false, false},
-		{"hana", time.Minute, false, true}, {"hana", time.Hour, true, false},
+		{by: "admin", after: 0, exclusive: true, accepted: true},
+		{by: "hana", after: time.Minute - 1, exclusive: false, accepted: false},
+		{by: "hana", after: time.Minute, exclusive: false, accepted: true},
+		{by: "hana", after: time.Hour, exclusive: true, accepted: false},
 	} {
 		var deskState state
 		deskState.apply(at, change{Step: Step{Do: "report", By: "minji"}, PerDay: 1, Report: &Case{}})
@@ -434,7 +441,7 @@ func TestTakeOverUnfinishedAction(t *testing.T) {
 		got := deskState.apply(at.Add(c.after),
 			change{Step: Step{Do: "begin", By: c.by, Case: 1, Action: "hide"}, Exclusive: c.exclusive})
 		if (got.err == nil) != c.accepted {
-			t.Errorf("%s after %v with exclusive = %t: %v, want accepted = %t",
+			t.Errorf("stepBegin by %s after %v with exclusive = %t returned %v, want accepted = %t",
 				c.by, c.after, c.exclusive, got.err, c.accepted)
 		}
 	}

@@ -48,7 +48,8 @@ func start(t *testing.T, dir string, settings ...string) (client servetest.Clien
 	if err != nil {
 		t.Fatal(err)
 	}
-	return servetest.Serve(t, servetest.Contract(t, "photos", openapi, handler)).With("Content-Type", ""), a.Close
+	client = servetest.Serve(t, servetest.Contract(t, "photos", openapi, handler))
+	return client.With("Content-Type", ""), a.Close
 }
 
 // photo returns a JPEG in one shade of gray.
@@ -75,7 +76,7 @@ func wantSize(r *servetest.Reply, width, height int) {
 	r.T.Helper()
 	got, err := jpeg.DecodeConfig(strings.NewReader(r.Body))
 	if err != nil || got.Width != width || got.Height != height {
-		r.T.Errorf("%s: %d × %d, %v; want %d × %d", r.Request.URL, got.Width, got.Height, err, width, height)
+		r.T.Errorf("GET %s returned a JPEG of %d × %d, %v; want %d × %d", r.Request.URL, got.Width, got.Height, err, width, height)
 	}
 }
 
@@ -92,8 +93,8 @@ func TestRejectedUploads(t *testing.T) {
 		const hugePNG = "\x89PNG\r\n\x1a\n\x00\x00\x00\x0dIHDR\x00\x01\x00\x00\x00\x01\x00\x00\x08\x02" +
 			"\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00IDAT"
 		c.Post("/photos", hugePNG).WantProblem(413, "photo-too-large")
-		c.Post("/photos", make([]byte, maxUploadBytes+1), "Expect", "100-continue").WantProblem(413,
-			"body-too-large")
+		c.Post("/photos", make([]byte, maxUploadBytes+1), "Expect", "100-continue").
+			WantProblem(413, "body-too-large")
 	})
 }
 

@@ -170,8 +170,13 @@ func TestCacheEvictsLeastRecentlyUsed(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if c, err = openCache(dir, 100); err != nil || c.get("a.jpg") != nil || c.get("c.jpg") == nil || c.totalBytes != 50 {
-		t.Errorf("after a restart: error %v, files %v, %d bytes; want the damaged a.jpg dropped and 50 bytes", err, cachedNames(c), c.totalBytes)
+	c, err = openCache(dir, 100)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if c.get("a.jpg") != nil || c.get("c.jpg") == nil || c.totalBytes != 50 {
+		t.Errorf("after a restart, the cache has %v and %d bytes; want a.jpg dropped and 50 bytes",
+			cachedNames(c), c.totalBytes)
 	}
 	if tempFiles, _ := filepath.Glob(filepath.Join(dir, "sent-*")); tempFiles != nil {
 		t.Errorf("the temporary files %v remain after a restart", tempFiles)

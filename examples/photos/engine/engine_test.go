@@ -18,6 +18,9 @@ import (
 	"dongne/examples/photos/picture"
 )
 
+// thumbnail is the size and quality to which these tests convert photos.
+var thumbnail = Options{Width: 48, Height: 48, Quality: 90}
+
 // quadrants returns an image whose quarters are red, green, blue and white, like all images in
 // testdata.
 func quadrants(width, height int) image.Image {
@@ -93,10 +96,17 @@ func checkFormats(t *testing.T, e *Engine, extraFormats map[string]string) {
 		}
 		return photo
 	}
-	photos, want := map[string][]byte{}, map[string]string{"cmyk.jpg": "48×32 RGBW",
-		"deep.png": "48×32 RGBW", "gray.jpg": "48×32 .W.W", "interlaced.png": "48×32 RGBW",
-		"palette.png": "48×32 RGBW", "progressive.jpg": "48×32 RGBW", "transparent.png": "48×32 RGBW",
-		"animated.gif": "48×32 RGBW"}
+	photos := map[string][]byte{}
+	want := map[string]string{ // in the format of describeJPEG
+		"animated.gif":    "48×32 RGBW",
+		"cmyk.jpg":        "48×32 RGBW",
+		"deep.png":        "48×32 RGBW",
+		"gray.jpg":        "48×32 .W.W",
+		"interlaced.png":  "48×32 RGBW",
+		"palette.png":     "48×32 RGBW",
+		"progressive.jpg": "48×32 RGBW",
+		"transparent.png": "48×32 RGBW",
+	}
 	for name, description := range extraFormats {
 		want[name] = description
 	}
@@ -114,7 +124,7 @@ func checkFormats(t *testing.T, e *Engine, extraFormats map[string]string) {
 		}
 	}
 	for name, photo := range photos {
-		output, err := e.JPEG(t.Context(), bytes.NewReader(photo), Options{48, 48, 90})
+		output, err := e.JPEG(t.Context(), bytes.NewReader(photo), thumbnail)
 		if err != nil {
 			t.Errorf("JPEG of %s: %v", name, err)
 		} else if got := describeJPEG(t, output); got != want[name] {
@@ -132,7 +142,7 @@ func TestWideGamutProfileIsKept(t *testing.T) {
 	for name, want := range map[string]bool{"Display P3": true, "s\x00R\x00G\x00B": false} {
 		segment := "ICC_PROFILE\x00\x01\x01" + name
 		photo := append([]byte("\xff\xd8\xff\xe2\x00"+string(rune(len(segment)+2))+segment), plain[2:]...)
-		output, err := open(t, "go").JPEG(t.Context(), bytes.NewReader(photo), Options{48, 48, 90})
+		output, err := open(t, "go").JPEG(t.Context(), bytes.NewReader(photo), thumbnail)
 		if err != nil || bytes.Contains(output, []byte(segment)) != want ||
 			describeJPEG(t, output) != "48×32 RGBW" {
 			t.Errorf("JPEG with the profile %q = %.60q, %v; want the profile kept = %t", name, output, err, want)
@@ -146,7 +156,7 @@ func pngHeader(width, height uint32) []byte {
 	chunk := append([]byte("IHDR"), make([]byte, 13)...)
 	binary.BigEndian.PutUint32(chunk[4:], width)
 	binary.BigEndian.PutUint32(chunk[8:], height)
-	chunk[12], chunk[13] = 8, 6
+	chunk[12], chunk[13] = 8, 6 // 8 bits per sample, RGBA
 	out := append([]byte("\x89PNG\r\n\x1a\n\x00\x00\x00\x0d"), chunk...)
 	out = binary.BigEndian.AppendUint32(out, crc32.ChecksumIEEE(chunk))
 	return append(out, "\x00\x00\x00\x00IDAT\x35\xaf\x06\x1e"...)
@@ -161,19 +171,19 @@ func checkRejections(t *testing.T, e *Engine) {
 		photo []byte
 		want  error
 	}{
-		"nothing":               {nil, ErrFormat},
-		"a text":                {[]byte("I am a photo, says my name"), ErrFormat},
+		"an empty file":         {nil, ErrFormat},
+		"a text file":           {[]byte("I am a photo, says my name"), ErrFormat},
 		"noise":                 {noise, ErrFormat},
 		"noise like a JPEG":     {append([]byte("\xff\xd8\xff"), noise...), ErrFormat},
 		"half a JPEG":           {photo[:len(photo)/2], ErrFormat},
-		"a JPEG's head":         {photo[:100], ErrFormat},
+		"a JPEG's first bytes":  {photo[:100], ErrFormat},
 		"a PNG of no width":     {pngHeader(0, 100), ErrFormat},
 		"a bomb":                {pngHeader(100_000, 100_000), ErrPixels},
 		"a bomb that overflows": {pngHeader(1<<31-1, 1<<31-1), ErrPixels},
 		"a long bomb":           {pngHeader(1, 1<<31-1), ErrPixels},
 	} {
-		if output, err := e.JPEG(t.Context(), bytes.NewReader(c.photo),
-			Options{48, 48, 90}); !errors.Is(err, c.want) {
+		output, err := e.JPEG(t.Context(), bytes.NewReader(c.photo), thumbnail)
+		if !errors.Is(err, c.want) {
 			t.Errorf("JPEG of %s returned %d bytes, %v, want %v", name, len(output), err, c.want)
 		}
 	}
@@ -198,17 +208,17 @@ func TestGoEngine(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer photo.Close()
-		if _, err := e.JPEG(t.Context(), photo, Options{48, 48, 90}); !errors.Is(err, ErrFormat) ||
-			!strings.Contains(err.Error(), "send JPEG") {
+		_, err = e.JPEG(t.Context(), photo, thumbnail)
+		if !errors.Is(err, ErrFormat) || !strings.Contains(err.Error(), "send JPEG") {
 			t.Errorf("JPEG of %s = %v, want ErrFormat with the advice to send JPEG", name, err)
 		}
 	}
-	if _, err := e.JPEG(t.Context(), bytes.NewReader(pngHeader(100, 100)),
-		Options{48, 48, 90}); !errors.Is(err, ErrFormat) {
+	_, err := e.JPEG(t.Context(), bytes.NewReader(pngHeader(100, 100)), thumbnail)
+	if !errors.Is(err, ErrFormat) {
 		t.Errorf("JPEG of a PNG without pixel data = %v, want ErrFormat", err)
 	}
-	if _, err := e.JPEG(t.Context(), bytes.NewReader(pngHeader(8000, 6000)),
-		Options{48, 48, 90}); !errors.Is(err, ErrPixels) {
+	_, err = e.JPEG(t.Context(), bytes.NewReader(pngHeader(8000, 6000)), thumbnail)
+	if !errors.Is(err, ErrPixels) {
 		t.Errorf("JPEG of 48 million pixels without vips = %v, want ErrPixels", err)
 	}
 }
@@ -216,7 +226,10 @@ func TestGoEngine(t *testing.T) {
 // TestScaledSize checks that a photo is never enlarged, and that each side has at least one pixel.
 func TestScaledSize(t *testing.T) {
 	for _, c := range []struct{ width, height, orientation, wantWidth, wantHeight int }{
-		{100, 50, 1, 100, 50}, {4000, 3000, 1, 320, 240}, {4000, 3000, 6, 427, 320}, {100_000, 10, 1, 320, 1},
+		{100, 50, 1, 100, 50},
+		{4000, 3000, 1, 320, 240},
+		{4000, 3000, 6, 427, 320},
+		{100_000, 10, 1, 320, 1},
 	} {
 		w, h := scaledSize(picture.Info{Width: c.width, Height: c.height, Orientation: c.orientation},
 			Options{Width: 320, Height: 2048})
@@ -244,9 +257,15 @@ func TestMemoryBudget(t *testing.T) {
 	if _, err := b.acquire(canceled, 20); !errors.Is(err, context.Canceled) {
 		t.Errorf("acquire of more than is available, with a canceled context = %v, want Canceled", err)
 	}
-	acquire(t.Context(), 10)()
+	releaseThird := acquire(t.Context(), 10)
+	releaseThird()
 	got := make(chan int64)
-	go func() { release := acquire(t.Context(), 1000); got <- b.freeBytes; release(); close(got) }()
+	go func() {
+		release := acquire(t.Context(), 1000)
+		got <- b.freeBytes
+		release()
+		close(got)
+	}()
 	releaseFirst()
 	releaseSecond()
 	if left := <-got; left != -900 {

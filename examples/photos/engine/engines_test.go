@@ -26,15 +26,16 @@ func TestVipsEngine(t *testing.T) {
 // Go generates the smaller sizes that the market shows.
 func TestUploadUsesVips(t *testing.T) {
 	file := withOrientation(jpegOf(t, quadrants(2048, 1536)), 6)
-	upload, size := Options{2048, 2048, 90}, Options{320, 2048, 80}
+	upload := Options{Width: 2048, Height: 2048, Quality: 90}
+	size := Options{Width: 320, Height: 2048, Quality: 80}
 
 	broken := open(t, "vips")
 	broken.vipsPath = filepath.Join(t.TempDir(), "missing")
 	if _, err := broken.JPEG(t.Context(), bytes.NewReader(file), upload); err == nil {
-		t.Error("the upload was converted without vips")
+		t.Error("JPEG of an upload succeeded although vips is missing, want an error")
 	}
 	if _, err := broken.JPEG(t.Context(), bytes.NewReader(file), size); err != nil {
-		t.Errorf("the size was not converted in Go: %v", err)
+		t.Errorf("JPEG of a small size while vips is missing = %v, want it converted in Go", err)
 	}
 
 	stored, err := open(t, "vips").JPEG(t.Context(), bytes.NewReader(file), upload)
@@ -84,8 +85,9 @@ func TestEnginesAgree(t *testing.T) {
 	for name, file := range map[string][]byte{
 		"JPEG": jpegOf(t, large), "PNG": lossless.Bytes(), "rotated": withOrientation(jpegOf(t, large), 6),
 	} {
-		if _, err := e.JPEG(t.Context(), bytes.NewReader(file[:len(file)/2]),
-			Options{320, 320, 80}); !errors.Is(err, ErrFormat) {
+		truncated := bytes.NewReader(file[:len(file)/2])
+		_, err := e.JPEG(t.Context(), truncated, Options{Width: 320, Height: 320, Quality: 80})
+		if !errors.Is(err, ErrFormat) {
 			t.Errorf("JPEG of a truncated %s = %v, want ErrFormat", name, err)
 		}
 		for _, options := range []Options{{Width: 320, Height: 2048}, {Width: 1600, Height: 2048}} {

@@ -19,13 +19,13 @@ func TestRead(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if info, err := Read(bytes.NewReader(photo)); err != nil || info.Width != 96 ||
-			info.Height != 64 || info.Orientation != 1 {
+		info, err := Read(bytes.NewReader(photo))
+		if err != nil || info.Width != 96 || info.Height != 64 || info.Orientation != 1 {
 			t.Errorf("Read(%s) = %+v, %v, want 96 × 64 with orientation 1", file, info, err)
 		}
 		for offset := range photo {
-			if info, err := Read(bytes.NewReader(photo[:offset])); err == nil &&
-				(info.Width != 96 || info.Height != 64) {
+			info, err := Read(bytes.NewReader(photo[:offset]))
+			if err == nil && (info.Width != 96 || info.Height != 64) {
 				t.Errorf("Read(%s truncated to %d bytes) = %+v, want 96 × 64 or an error", file, offset, info)
 			}
 			for _, bits := range []byte{0x01, 0x80, 0xff} {
