@@ -20,8 +20,8 @@ export async function upload(file, user) {
   return { id: body.id, url: new URL(`photos/${body.id}`, import.meta.url).pathname };
 }
 
-// shrink scales a large photo down before the upload, to save mobile data. It returns a file that the
-// browser cannot decode unchanged, because the service may be able to.
+// shrink scales a large photo down before the upload, to save mobile data. If the browser cannot
+// decode the file, shrink returns it unchanged, because the service may support its format.
 async function shrink(file) {
   const picture = await createImageBitmap(file).catch(() => null); // applies the EXIF rotation
   const scale = picture ? MAX_SIDE_PIXELS / Math.max(picture.width, picture.height) : 1;

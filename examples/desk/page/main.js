@@ -39,7 +39,8 @@ async function showScreen() {
   siteHeader.setTitle(`${$('main').querySelector('h1')?.firstChild.data ?? t('desk')} · 동네`);
 }
 
-// In development mode there is no login, so the page asks for a name.
+// switchUser shows the page for the name that was entered. Only development mode has that field,
+// because it has no login.
 function switchUser() {
   siteHeader.setUser(currentUser());
   showScreen();

@@ -5,7 +5,8 @@ const section = (title, ...content) => make('section', {}, make('h2', {}, title)
 const foldable = (title, content) =>
   make('details', { open: true }, make('summary', {}, title), content);
 
-// table returns a section with a table. On a phone, each row becomes a list with the heads as labels.
+// table returns a section with a table. On a phone, each row becomes a list, and the column
+// headings become its labels.
 function table(caption, heads, rows) {
   const renderHead = (text) => make('th', { scope: 'col' }, text);
   const renderCell = (content, i) => make('td', { 'data-head': heads[i] }, content);
@@ -100,7 +101,8 @@ async function queueScreen(closed) {
 
 const isLookup = ({ request }) => request.startsWith('GET ');
 
-// renderLookup shows current data from another service when it arrives.
+// renderLookup returns a section that shows a placeholder until the lookup's response arrives from
+// the other service.
 function renderLookup(lookup) {
   const path = lookup.request.slice('GET '.length);
   const content = make('div', {}, '…');
@@ -194,7 +196,8 @@ async function caseScreen(id) {
 
 // ---- The audit trail ----
 
-// renderTrail lists steps. It takes the titles of actions from requests, or shows their names.
+// renderTrail lists steps. It looks up an action's title in the given requests, and shows the
+// action's name if it is not there.
 function renderTrail(steps, requests = []) {
   function describe(step) {
     if (!step.action) return t('step.' + step.do);

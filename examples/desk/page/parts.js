@@ -1,7 +1,9 @@
 // Requests, formats and elements that the screens for reporters and operators share.
 'use strict';
 
-let caller = { user: '', open: false }; // the response of whoami
+// caller is the response of whoami. Its field "open" is true in development mode, which has no
+// login.
+let caller = { user: '', open: false };
 let kinds = [];
 
 // currentUser returns the user's ID, or '' if they are not logged in.
@@ -9,7 +11,8 @@ const currentUser = () => (caller.open ? $('user').value : caller.user);
 
 // ---- Requests ----
 
-// request returns the JSON of a successful response, and throws the problem of any other.
+// request returns the JSON of a successful response. For any other response, it throws the error
+// that the response describes.
 async function request(method, path, json, headers = {}) {
   if (caller.open && currentUser()) headers['X-User'] = currentUser();
   const response = await sendRequest(method, path, { json, headers });
@@ -48,7 +51,8 @@ const titleOf = (thing) => thing.title[language];
 const formatTime = (at) =>
   new Date(at).toLocaleString(language, { dateStyle: 'medium', timeStyle: 'short' });
 
-// isDeadline reports whether a placeholder is the time after which a case's actions are too late.
+// isDeadline reports whether a placeholder refers to a deadline, such as payment.expires_at. After
+// that time, it is too late for the case's actions.
 const isDeadline = (path) => path.endsWith('.expires_at');
 
 // formatDeadline formats a time together with how long remains until then.
@@ -129,8 +133,8 @@ const definitions = (pairs) =>
     pairs.flatMap(([term, value]) => [make('dt', {}, term), make('dd', {}, value)]),
   );
 
-// caseDetails lists the submitted form and the decision. It describes a reported resource by the
-// columns that come from its copy, such as listing.title, and leaves out its ID.
+// caseDetails lists the submitted form and the decision. For a reported resource, it shows values
+// from the stored copy, such as listing.title, instead of the resource's ID.
 function caseDetails(c) {
   const kind = kindOf(c);
   const copied = (c.columns ?? [])

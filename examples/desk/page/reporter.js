@@ -12,8 +12,9 @@ async function describeMessage(message) {
   return `${displayName(message.from)}: ${(message.text ?? '').slice(0, 60)}`;
 }
 
-// resources has two functions for each type of resource that can be reported. recent returns the
-// user's recent ones as [ID, description], and describe returns the description for an ID.
+// resources has two functions for each type of resource that can be reported. recent() returns the
+// user's recent resources as [ID, description] pairs, and describe(id) returns the description of
+// one resource.
 const resources = {
   payment: {
     async recent() {
@@ -86,7 +87,8 @@ function renderField(field, fixedID, setValue) {
   const tag = field.type === 'text' ? 'textarea' : 'input';
   const input = make(tag, { ...common, maxLength: 2000, value: fixedID, readOnly: fixedID !== '' });
 
-  // If the resource's service is down, the input stays as it is and takes an ID.
+  // describeResources replaces the raw ID with a description, or the input with a list of recent
+  // resources. If the resource's service is down, the input stays and the user can type an ID.
   async function describeResources() {
     if (fixedID) {
       input.value = await resources[field.type].describe(fixedID);
@@ -105,7 +107,8 @@ function renderField(field, fixedID, setValue) {
   );
 }
 
-// renderFields returns the fields of a kind, and a function that returns the values to submit.
+// renderFields returns the fields of a kind, and a function that returns the values to submit. The
+// parameter "about" is the { type, id } of the resource that the page's URL names.
 function renderFields(kind, about) {
   const values = {};
   const applies = (field) =>

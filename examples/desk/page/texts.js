@@ -83,7 +83,8 @@ const t = translator({
   'step.refused': ['rejected', '거절됨'],
 });
 
-// labelOf names a type of resource, or a field in another service's JSON. Others keep their name.
+// labelOf returns the label for a type of resource, or for a field in another service's JSON. A
+// name that is not listed here is shown unchanged.
 const labelOf = translator({
   listing: ['Listing', '게시글'],
   message: ['Message', '메시지'],

@@ -1,11 +1,12 @@
 // Requests to the market and to the other services.
 'use strict';
 
-// user is the caller's ID. In development mode there is no login, and X-User names the caller.
+// viewer.user is the caller's ID. Development mode has no login, so the page sends that ID in the
+// X-User header.
 const viewer = { user: '', developmentMode: false };
 
-// api returns the JSON response to a request. It throws an Error with the problem's status and
-// code, or without them if there was no response.
+// api returns the JSON response to a request. If the request fails, it throws an Error that has the
+// response's status and problem code. Both are missing if there was no response.
 async function api(method, path, json, headers = {}) {
   if (viewer.developmentMode) headers = { ...headers, 'X-User': viewer.user };
   const response = await sendRequest(method, path, { json, headers });
@@ -27,7 +28,8 @@ function changeListing(listing, method, subpath, json) {
   return api(method, listingPath(listing.id) + subpath, json, headers);
 }
 
-// editListing changes some fields of a listing's offer. PUT replaces the offer, so it sends all.
+// editListing changes some fields of a listing's offer. PUT replaces the entire offer, so the
+// request has the unchanged fields too.
 function editListing(listing, changes) {
   const { title, text, price, category, photos, lon, lat, status } = listing;
   const offer = { title, text, price, category, photos, lon, lat, status, ...changes };

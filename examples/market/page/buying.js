@@ -3,6 +3,7 @@
 
 const MAX_PLAY_MONEY = 1_000_000; // pay's limit for one request
 
+// buyerPanel returns the notes and the action buttons for a user who is not the seller.
 async function buyerPanel(listing) {
   const hasDesk = await hasService('desk');
   const panel = listing.purchase ? purchasePanel(listing, hasDesk) : await offerPanel(listing);
@@ -18,7 +19,8 @@ async function buyerPanel(listing) {
 // deskAddress returns the help desk's form for one kind of case about a purchase.
 const deskAddress = (kind, { transfer }) => `/desk/?about=payment:${transfer}&kind=${kind}`;
 
-// offerPanel is for a listing that the user has not paid for, or was refunded for.
+// offerPanel returns the notes and actions for a listing that the user has not paid for, or was
+// refunded for.
 async function offerPanel(listing) {
   const { status, reservation, refund } = listing;
   const price = agreedPrice(listing);
@@ -38,7 +40,7 @@ async function offerPanel(listing) {
   return { notes, actions: [pay] };
 }
 
-// purchasePanel is for the user's own purchase.
+// purchasePanel returns the notes and actions for the user's own purchase.
 function purchasePanel(listing, hasDesk) {
   const { purchase } = listing;
   const price = formatWon(purchase.price);
@@ -81,8 +83,8 @@ async function buy(listing) {
   }
 }
 
-// ensureBalance resolves to whether the user can pay a price. If money is missing, it offers play
-// money where pay allows that, and otherwise the way to the wallet.
+// ensureBalance resolves to whether the user can pay a price. If the balance is too low, it offers
+// to add play money. If pay has play money turned off, it offers to open the wallet instead.
 async function ensureBalance(price) {
   const balance = await getBalance();
   if (balance >= price) return true;
@@ -100,8 +102,9 @@ async function ensureBalance(price) {
   return ensureBalance(price);
 }
 
-// sendPayment pays for the listing that the user saw. If its price or description has changed, it
-// says so instead. Other changes, such as a bump, do not stop the payment.
+// sendPayment pays for the listing that the user saw. If the price or description has changed since
+// then, it shows a message and does not pay. Other changes, such as a bump, do not stop the
+// payment.
 async function sendPayment(listing) {
   const price = agreedPrice(listing);
   const pay = (version) => changeListing(version, 'POST', '/purchase', { price });

@@ -14,7 +14,8 @@ const deleteDraft = (draft) => sessionStorage.removeItem(draftName(draft.id));
 
 const isEqual = (a, b) => JSON.stringify(a) === JSON.stringify(b);
 
-// newDraft returns a draft that edits a listing, or one for a new listing if there is none.
+// newDraft returns a draft for editing the given listing. Without a listing, it returns an empty
+// draft.
 function newDraft(listing) {
   if (listing) return { id: listing.id, base: listing, values: valuesOf(listing) };
   const values = { title: '', text: '', price: '', category: 'other', photos: [], point: place };
@@ -68,9 +69,10 @@ async function saveEdit(draft) {
   return editListing(latest, offerOf(merged.values));
 }
 
-// saveNew creates the listing of a draft, and returns it. If a response was lost, an earlier attempt
-// may have created the listing with other values. All attempts use one key, so there is never a
-// second listing, and saveNew corrects the first.
+// saveNew creates the listing of a draft, and returns it. If a response was lost, an earlier
+// attempt may have created the listing with other values. All attempts use the same idempotency
+// key, so there is never a second listing. Instead, saveNew edits the existing one to match the
+// draft.
 async function saveNew(draft) {
   const offer = offerOf(draft.values);
   const earlier = draft.attempts;
@@ -95,8 +97,9 @@ async function saveNew(draft) {
   return upToDate ? listing : editListing(listing, offer);
 }
 
-// sendAttempts returns the listing that has the draft's key, or null if there is none to return. The
-// market accepts a used key only with its original body, so this tries each, starting with the newest.
+// sendAttempts returns the listing that was created with the draft's idempotency key. The market
+// accepts a used key only with its original body, so this function tries the body of each attempt,
+// newest first. It returns null if no body matches, or if the listing was deleted.
 async function sendAttempts({ key, attempts }) {
   for (const [i, offer] of attempts.entries()) {
     try {

@@ -1,4 +1,5 @@
-// The texts for problem codes, in English and Korean. errorText has those for common failures.
+// The texts for problem codes, in English and Korean. The shared function errorText has the texts
+// for failures that are common to all services.
 'use strict';
 
 const problemTexts = {

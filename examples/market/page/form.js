@@ -93,8 +93,8 @@ async function loadUploader() {
   return module.upload;
 }
 
-// photoFields returns the button that adds photos, and the photos so far. The save button is
-// disabled during an upload, so that no listing is posted without its photos.
+// photoFields returns the button that adds photos, and the thumbnails of the added photos. The save
+// button is disabled during an upload, so that no listing is posted without its photos.
 function photoFields(values, update, upload, save) {
   const list = make('ul', { id: 'thumbs' });
   const progress = make('p', { className: 'soft small', role: 'status' });
@@ -161,7 +161,9 @@ function locationFields(values, update, signal) {
     describe();
   };
   details.ontoggle = async () => {
-    const box = make('div'); // a map that arrives after the next toggle goes into a detached box
+    // Each toggle gets a new box, so that a map that finishes loading after the next toggle goes
+    // into a detached element and is not shown.
+    const box = make('div');
     details.lastChild.replaceWith(box);
     if (!details.open) return;
     box.append(await locationMap(values.point, setPoint).catch(() => note(t('mapDown'))));

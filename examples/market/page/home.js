@@ -61,8 +61,8 @@ function sortDropdown(sorts, chosen) {
   return dropdown({ ariaLabel: t('sort'), 'data-key': 'sort', onchange }, options, chosen);
 }
 
-// setUpSearch searches while the user types. One search is one history entry, however many
-// letters it has.
+// setUpSearch makes the search box search while the user types. The searches for a growing query
+// share one history entry, so the back button does not undo single letters.
 function setUpSearch() {
   const input = $('search').elements.q;
   const searched = () => (currentRoute().name === '' && currentRoute().query.q) || '';

@@ -75,8 +75,9 @@ function factsLine({ seller, region, category, lifted_at: bumpedAt }) {
   );
 }
 
-// watchListing redraws the screen when the listing changes. It checks every few seconds and when
-// the user returns to the tab, but not while they answer a dialog about what they saw.
+// watchListing redraws the screen when the listing changes. It checks every few seconds, and when
+// the user returns to the tab. It does not redraw while a confirmation dialog is open, because that
+// dialog is about the version that the user saw.
 function watchListing(shown, signal) {
   if (signal.aborted) return;
   const check = async () => {

@@ -1,8 +1,8 @@
 // The screens with one user's listings: #mine, #bought and #seller/ID.
 'use strict';
 
-// myItems returns the user's listings or purchases. list is a parameter of GET /listings, and also
-// the screen's name.
+// myItems returns the screen with the user's listings or purchases. The parameter "list" is 'mine'
+// or 'bought', which is both a query parameter of GET /listings and the screen's name.
 async function myItems(list, emptyText) {
   const tab = (name) => {
     const link = linkButton(name, `#${name}`);

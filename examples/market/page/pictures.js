@@ -77,8 +77,9 @@ function drawing(d) {
   return makeSVG('svg', { viewBox: '0 0 100 100', 'aria-hidden': 'true' }, ...parts);
 }
 
-// picture shows a path in the photos service at the given width, or "drawn:SHAPE/HUE". It shows a
-// camera if there is no photo, or if the photo cannot be loaded.
+// picture returns an element for a photo, which is either a path in the photos service (shown at
+// the given width) or "drawn:SHAPE/HUE". It shows a camera icon if there is no photo, or if the
+// photo cannot be loaded.
 function picture(photo, width, alt = '') {
   if (!photo) return make('span', { className: 'picture missing' }, drawing(cameraShape));
   const box = make('span', { className: 'picture' });

@@ -14,8 +14,8 @@ const placeOf = ({ region, lon, lat }) => ({ name: region, lon, lat });
 // placeName returns a neighborhood's name in the letters of the page's language.
 const placeName = (name = '') => (ko ? name : romanize(name));
 
-// loadPlace uses the neighborhood that was chosen in this browser, or else that of the user's
-// latest listing.
+// loadPlace sets the user's neighborhood to the one that was chosen in this browser, or else to the
+// neighborhood of the user's latest listing.
 async function loadPlace() {
   const stored = localStorage.getItem('place');
   if (stored) {

@@ -3,8 +3,8 @@
 // changes that depend on a word's origin: 학여울 becomes Hagyeoul instead of Hangnyeoul.
 'use strict';
 
-// The letters of a syllable, in the order of Unicode's conjoining jamo. A final consonant is
-// spelled differently if a vowel follows it.
+// The spellings of a syllable's letters, in the order of Unicode's conjoining jamo. A final
+// consonant is spelled as in "linked" if a vowel follows it, and otherwise as in "finals".
 const jamo = {
   initials: 'g,kk,n,d,tt,r,m,b,pp,s,ss,,j,jj,ch,k,t,p,h'.split(','),
   vowels: 'a,ae,ya,yae,eo,e,yeo,ye,o,wa,wae,oe,yo,u,wo,we,wi,yu,eu,ui,i'.split(','),

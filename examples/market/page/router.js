@@ -67,8 +67,8 @@ function replaceHash(hash) {
   router.shownHash = location.hash;
 }
 
-// showScreen loads the current route's screen and moves to position. If a service is down, it shows
-// the error and keeps trying.
+// showScreen loads the current route's screen, and restores the given position, which is { scroll,
+// focus }. If a service is down, it shows the error and keeps trying.
 async function showScreen(position, retryMs = FIRST_RETRY_MS) {
   router.controller.abort();
   router.controller = new AbortController();
@@ -103,8 +103,8 @@ async function showScreen(position, retryMs = FIRST_RETRY_MS) {
   router.loading = false;
 }
 
-// moveFocus focuses the element with a key, or else the heading, so that screen readers announce
-// the screen. It never interrupts a user who is typing a search.
+// moveFocus focuses the element with the given data-key, or else the heading, so that screen
+// readers announce the screen. It never interrupts a user who is typing a search.
 function moveFocus(key) {
   if ($('search').contains(document.activeElement)) return;
   const keyed = key && $('main').querySelector(`[data-key="${CSS.escape(key)}"]`);

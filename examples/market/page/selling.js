@@ -6,6 +6,7 @@ const BUMP_INTERVAL_MS = 24 * 60 * 60 * 1000;
 const isEditable = ({ status, purchase }) =>
   status !== 'deleted' && (!purchase || purchase.status === 'refunded');
 
+// sellerPanel returns the notes and the action buttons for the listing's seller.
 async function sellerPanel(listing) {
   const { items: rooms } = await api('GET', `${listingPath(listing.id)}/rooms`);
   await loadPeople(rooms.map(({ buyer }) => buyer));
@@ -16,7 +17,8 @@ async function sellerPanel(listing) {
   return panel;
 }
 
-// salePanel is for a listing that a buyer is paying for or has paid for, or that was removed.
+// salePanel returns the notes and actions for a listing that a buyer is paying for or has paid for,
+// or that was removed.
 async function salePanel(listing) {
   const { purchase } = listing;
   if (!purchase) return { notes: [], actions: [] };
@@ -45,7 +47,7 @@ async function salePanel(listing) {
   };
 }
 
-// managePanel is for a listing that the seller can change.
+// managePanel returns the notes and actions for a listing that the seller can change.
 function managePanel(listing, rooms) {
   const { reservation, status } = listing;
   const buyers = rooms.map(({ buyer }) => buyer);
@@ -79,9 +81,9 @@ function statusDropdown(listing, buyers) {
   return dropdown({ 'data-key': 'status', onchange }, options, listing.status);
 }
 
-// changeLatest calls change with a listing. If another tab has changed the listing, it calls change
-// again with the latest version. It asks first if that would undo a sale or a reservation that the
-// user has not seen.
+// changeLatest calls change(listing). If that fails because another tab has changed the listing, it
+// repeats the call with the latest version. If the status or the reservation has changed, it first
+// asks the user, who has not seen that change, and returns null if they decline.
 async function changeLatest(listing, change) {
   try {
     return await change(listing);
