@@ -45,24 +45,24 @@ func (s *State) Check() error {
 
 // checkPostings recomputes each account's statement and each record's sum from the postings.
 func (s *State) checkPostings() error {
-	balance := make([]int64, len(s.accounts))
+	balances := make([]int64, len(s.accounts))
 	entries := make([]uint32, len(s.accounts))
-	last := make([]uint32, len(s.accounts))
+	lastPostings := make([]uint32, len(s.accounts))
 	recordSum := int64(0)
 	recordPostings := uint8(0)
 	for n := 1; n < s.postings.Len(); n++ {
 		p := s.posting(uint32(n))
-		balance[p.account] += p.amount
+		balances[p.account] += p.amount
 		entries[p.account]++
-		if p.balance != balance[p.account] || p.number != entries[p.account] {
+		if p.balance != balances[p.account] || p.number != entries[p.account] {
 			return fmt.Errorf("ledger: entry %d of account %q has number %d and balance %d, want balance %d",
-				entries[p.account], s.accounts[p.account].id, p.number, p.balance, balance[p.account])
+				entries[p.account], s.accounts[p.account].id, p.number, p.balance, balances[p.account])
 		}
-		if p.prev != last[p.account] {
+		if p.prev != lastPostings[p.account] {
 			return fmt.Errorf("ledger: entry %d of account %q does not link to the previous entry",
 				p.number, s.accounts[p.account].id)
 		}
-		last[p.account] = uint32(n)
+		lastPostings[p.account] = uint32(n)
 		if p.number%markInterval == 0 && s.markedPosting(p.account, p.number) != uint32(n) {
 			return fmt.Errorf("ledger: entry %d of account %q is not indexed",
 				p.number, s.accounts[p.account].id)
@@ -85,11 +85,11 @@ func (s *State) checkPostings() error {
 	if recordPostings != 0 {
 		return fmt.Errorf("ledger: the last %d postings do not belong to a record", recordPostings)
 	}
-	for n := range balance {
+	for n := range balances {
 		a := s.accounts[n]
-		if a.posted != balance[n] || a.entries != entries[n] || a.lastPosting != last[n] {
+		if a.posted != balances[n] || a.entries != entries[n] || a.lastPosting != lastPostings[n] {
 			return fmt.Errorf("ledger: account %q (balance %d, %d entries) does not match "+
-				"its postings (balance %d, %d entries)", a.id, a.posted, a.entries, balance[n], entries[n])
+				"its postings (balance %d, %d entries)", a.id, a.posted, a.entries, balances[n], entries[n])
 		}
 	}
 	return nil

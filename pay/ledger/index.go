@@ -54,15 +54,15 @@ const termReadAhead = 32
 // termCursor returns a cursor over the records that have a term. If hashes collide, the cursor also
 // returns other records.
 func (s *State) termCursor(field byte, value string) cursor {
-	var next []uint32 // in descending order; it ends with 0 if there are no older records
+	var buffered []uint32 // in descending order; it ends with 0 if there are no older records
 	return func(before uint32) uint32 {
-		for len(next) > 0 && next[0] >= before {
-			next = next[1:]
+		for len(buffered) > 0 && buffered[0] >= before {
+			buffered = buffered[1:]
 		}
-		if len(next) == 0 {
-			next = s.readTerm(termKey(field, value, before-1))
+		if len(buffered) == 0 {
+			buffered = s.readTerm(termKey(field, value, before-1))
 		}
-		return next[0]
+		return buffered[0]
 	}
 }
 

@@ -87,9 +87,9 @@ func Load(shard, shards int, h *history.Store, live []byte) (*State, error) {
 	for range r.Count(1) {
 		s.internUser(r.Text())
 	}
-	accounts := r.Count(minAccountBytes)
-	s.accountByID = make(map[string]uint32, accounts)
-	for range accounts {
+	accountCount := r.Count(minAccountBytes)
+	s.accountByID = make(map[string]uint32, accountCount)
+	for range accountCount {
 		s.addAccount(readAccount(r))
 	}
 	for range r.Count(minPaymentBytes) {

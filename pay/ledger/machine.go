@@ -33,12 +33,12 @@ func (m Machine) Prepare(at sharedlog.Position, calls []*Call) []sharedlog.Prepa
 				prepared[i] = sharedlog.Prepared[[]Result]{Done: true, Result: []Result{result}}
 				continue
 			}
-			closing := m.State.AccountToClose(&call.Requests[0])
-			if closing != "" && requestsHoldFor(calls[:i], closing) {
+			accountToClose := m.State.AccountToClose(&call.Requests[0])
+			if accountToClose != "" && requestsHoldFor(calls[:i], accountToClose) {
 				prepared[i].Later = true
 				break
 			}
-			if closing != "" && m.State.HasHoldFor(closing) {
+			if accountToClose != "" && m.State.HasHoldFor(accountToClose) {
 				prepared[i].Done = true
 				prepared[i].Result = []Result{reject(AccountNotEmpty)}
 				continue

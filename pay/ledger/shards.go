@@ -206,15 +206,15 @@ func (d *Decide) visitFields(c *coder) {
 
 func (d *Decide) apply(s *State, q *Request) Result {
 	r, _ := s.findRecord(d.Transfer)
-	t := s.settling[r.number]
-	if t == nil {
+	settling := s.settling[r.number]
+	if settling == nil {
 		return Result{Record: r.number}
 	}
 	decision := record{kind: recAborted, currency: r.currency, amount: r.amount, parent: r.number}
 	if d.Commit {
 		decision.kind = recCommitted
 	}
-	local := s.localLegs(t.legs)
+	local := s.localLegs(settling.legs)
 	postings := s.finishTransit(r.currency, local, d.Commit)
 	rec := s.appendRecord(q, decision, nil, postings)
 	if d.Unspend {
@@ -223,16 +223,16 @@ func (d *Decide) apply(s *State, q *Request) Result {
 	delete(s.settling, r.number)
 	if !d.Commit {
 		s.aborted.Put(recordKey(r.number), nil)
-		if t.key != (Key{}) { // from now on, a retry of the request gets the rejection
-			entry, _ := s.findKey(t.key)
+		if settling.key != (Key{}) { // from now on, a retry of the request gets the rejection
+			entry, _ := s.findKey(settling.key)
 			entry.record = 0
 			entry.code = cmp.Or(d.Code, Cancelled)
 			entry.leg = d.Leg
-			s.putKey(t.key, entry)
+			s.putKey(settling.key, entry)
 		}
 	}
-	if t.payment != 0 {
-		s.settlePayment(t, &r, d.Commit)
+	if settling.payment != 0 {
+		s.settlePayment(settling, &r, d.Commit)
 	}
 	return Result{Record: rec}
 }
@@ -321,13 +321,13 @@ func (t *Settlement) PrepareRequest(i int, cancel bool) Request {
 
 // Settlement returns the Settlement for record rec. It returns false if the record is not settling.
 func (s *State) Settlement(rec uint32) (Settlement, bool) {
-	t := s.settling[rec]
-	if t == nil {
+	settling := s.settling[rec]
+	if settling == nil {
 		return Settlement{}, false
 	}
 	r := s.record(rec)
 	d := s.decodeDetails(r.detailsRef)
-	out := Settlement{Transfer: s.idOf(&r), By: s.users[r.by], Privileged: t.privileged}
+	out := Settlement{Transfer: s.idOf(&r), By: s.users[r.by], Privileged: settling.privileged}
 	firstRequested := 0
 	if r.kind == recCapture {
 		firstRequested = 1 // the payer's leg precedes the legs from the request
@@ -338,7 +338,7 @@ func (s *State) Settlement(rec uint32) (Settlement, bool) {
 		}
 		var legs []Leg
 		var indexes []uint8
-		for i, leg := range t.legs {
+		for i, leg := range settling.legs {
 			if ShardOf(leg.Account, s.shards) == shard {
 				legs = append(legs, leg)
 				indexes = append(indexes, uint8(i-firstRequested))

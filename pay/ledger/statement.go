@@ -90,10 +90,10 @@ func (s *State) StatementNewestFirst(id string, before uint32, from, to int64, l
 func (s *State) entryRange(account uint32, from, to int64) (start, end int) {
 	firstAtOrAfter := func(wallTime int64) int {
 		logTime := s.clock.LogTime(wallTime)
-		before := s.searchPostings(account, func(p posting) bool {
+		lastEarlier := s.searchPostings(account, func(p posting) bool {
 			return s.record(p.record).time >= logTime
 		})
-		return int(before.number) + 1
+		return int(lastEarlier.number) + 1
 	}
 	start = 1
 	if from != 0 {
