@@ -32,7 +32,7 @@ const (
 	flagAsset = 1 << iota
 	flagOverdraft
 	flagClosed
-	flagRetired // set only in an account, and not part of Settings; see Retire
+	flagRetired // only in account.flags, never in Settings; see Retire
 )
 
 // flags packs the boolean settings into one byte.
@@ -72,7 +72,8 @@ type OpenAccount struct {
 	Settings Settings
 
 	// Set is SetOffset if the client chose Settings.Offset, and 0 if the server filled in its own
-	// time zone. It affects only the fingerprint: all settings apply in either case.
+	// time zone. Set affects only the request's fingerprint (see withoutDefaultOffset). The new
+	// account gets all of Settings in either case.
 	Set SettingMask
 }
 

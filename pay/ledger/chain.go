@@ -9,8 +9,8 @@ import (
 // applyChain executes linked requests atomically and fills in their results. If one request is
 // rejected, the chain is rolled back and the other requests fail with [LinkedFailed].
 //
-// A chain also fails if some of its idempotency keys are used and some are not, because the earlier
-// requests with those keys cannot be rolled back.
+// A chain also fails if only some of its requests are retries. The original requests have already
+// taken effect and cannot be rolled back, so the chain could not be atomic.
 func (s *State) applyChain(requests []Request, results []Result) {
 	if s.replayChain(requests, results) {
 		return
@@ -91,8 +91,8 @@ type undoLog struct {
 	records, postings, keyCount int
 	detailsBytes                uint64
 
-	// These take effect only on commit, because nothing can be removed from an index, and removing an
-	// expiry from the heap would require a full scan.
+	// These writes are deferred until the commit, because nothing can be removed from an index, and
+	// removing an expiry from the heap would require a full scan.
 	keys     map[Key]keyEntry
 	puts     []indexPut
 	expiries []expiry
@@ -105,8 +105,8 @@ type indexPut struct {
 	value []byte
 }
 
-// putIndexed writes to an index that Apply never reads. During a chain, it defers that until the
-// commit.
+// putIndexed writes to an index. During a chain, it defers the write until the commit, so use it
+// only for indexes that Apply never reads.
 func (s *State) putIndexed(index *history.Index, key history.Key, value []byte) {
 	if s.undo != nil {
 		s.undo.puts = append(s.undo.puts, indexPut{index, key, slices.Clone(value)})

@@ -116,7 +116,8 @@ func (s *State) checkPayments() error {
 	return nil
 }
 
-// check verifies that the totals, shares and status of the payment of record rec are consistent.
+// check verifies that the payment's totals, shares and status are consistent. The record number rec
+// is used only in error messages.
 func (p *payment) check(rec uint32) error {
 	var received, refunded int64
 	for _, sh := range p.shares {
@@ -278,6 +279,8 @@ func (s *State) checkKeys() error {
 func (s *State) checkSettlements() error {
 	for rec, t := range s.settling {
 		entry, _ := s.findKey(t.key)
+		// The record must start a cross-shard transfer. If the settlement has an idempotency key,
+		// that key must lead back to the record.
 		if !s.record(rec).crossShard || t.key != (Key{}) && entry.record != rec {
 			return fmt.Errorf("ledger: settling record %d is local or has the wrong idempotency key", rec)
 		}
@@ -293,6 +296,7 @@ func (s *State) checkSettlements() error {
 		case recAborted:
 			matches = s.outcome(&start) == outcomeAborted
 		case recPrepared:
+			// A part that was prepared is now pending, finished or dropped.
 			matches = partState() >= partPending
 		case recFinished:
 			matches = partState() == partFinished

@@ -2,10 +2,11 @@ package ledger
 
 import "slices"
 
-// An account must stay open while a hold can pay it. Older logs close such accounts and must replay
-// unchanged, so Apply cannot enforce this rule. [Machine.Prepare] enforces it for the holds in the
-// account's own shard, and package node for the holds in other shards. Neither writes the rejection
-// to the log, so the processes of older releases are not affected.
+// An account must stay open while a hold can still pay it. Apply cannot enforce this rule, because
+// older logs contain requests that closed such accounts, and replaying a log must give the same
+// result. Instead, [Machine.Prepare] checks the holds in the account's own shard, and package node
+// checks the holds in other shards. Neither writes the rejection to the log, so processes that run
+// an older release are not affected.
 
 // AccountToClose returns the ID of the account that a request asks to close. It returns "" for any
 // other request, if the account is already closed, or if Apply would reject the request for a reason
@@ -24,8 +25,9 @@ func (s *State) IsClosed(account string) bool {
 	return n != 0 && s.accounts[n].isClosed()
 }
 
-// HasHoldFor reports whether a hold in this shard may still pay the account, which can be in any
-// shard. That includes a hold whose last capture is settling, because it reopens if the capture fails.
+// HasHoldFor reports whether a hold in this shard could still pay the account, which can be in any
+// shard. A hold whose last capture is still settling counts too, because the hold reopens if that
+// capture fails.
 func (s *State) HasHoldFor(account string) bool { return s.holdsByPayee[account] > 0 }
 
 // countHold adds delta to the number of holds for p's payee, if p has statusHeld.

@@ -34,8 +34,9 @@ const (
 	hasUser
 	hasOffset
 
-	// isLong marks a string that exceeds the byte limit of older versions. An older process stops at
-	// this unknown bit. Without it, that process would reject a request that newer processes accept.
+	// isLong is set if a string exceeds the byte limit of older releases. An older process does not
+	// support this bit, so it stops applying the log there. Without the bit, it would reject a
+	// request that newer processes accept, and their states would diverge.
 	isLong
 
 	hasOriginal
@@ -50,7 +51,7 @@ type coder struct {
 	bits      uint64  // the fields that are present
 	visited   uint64  // the fields that the type has
 	overLimit bool    // a string is too long, or there are too many legs
-	subject   Subject // the shared fields that were visited
+	subject   Subject // the values of the visited fields that Subject exposes
 	reader    *reader // the input, when reading
 
 	// The output is inline[:n] as long as it fits, which avoids an allocation. After that, all of it
@@ -75,8 +76,9 @@ const (
 	fieldsOffset = 5
 )
 
-// mark records that a field was visited, and whether it has a value. A field without one is not
-// stored. While reading, no field has a value yet.
+// mark records that the field with the given bit was visited, and whether the field has a value. A
+// field without a value is not stored. While reading, the fields are still empty, so mark leaves
+// c.bits as it was decoded.
 func (c *coder) mark(bit uint64, hasValue bool) {
 	c.visited |= bit
 	if hasValue {
@@ -84,7 +86,8 @@ func (c *coder) mark(bit uint64, hasValue bool) {
 	}
 }
 
-// modeFor returns the mode for a field that was marked. An absent field is only inspected.
+// modeFor returns what to do with a field after the call of mark. If the field is absent, there is
+// nothing to read or write, so the mode is inspecting.
 func (c *coder) modeFor(bit uint64) coderMode {
 	if c.bits&bit == 0 {
 		return inspecting
@@ -152,7 +155,8 @@ func (c *coder) checkLength(s string, maxChars, legacyMaxBytes int) {
 	}
 }
 
-// Each of the remaining methods visits one type of field.
+// Each of the remaining methods visits one type of field. The numbers that they pass to checkLength
+// are the byte limits of older releases.
 
 func (c *coder) flag(bit uint64, value *bool) {
 	c.mark(bit, *value)

@@ -101,8 +101,9 @@ func (r *reader) request() Request {
 // that is valid today.
 type Fingerprint [8]byte
 
-// Fingerprint returns the request's fingerprint. For a [UseKey], [TooLate] or [Reject], and if
-// q.Original is set, it returns the fingerprint of the original request.
+// Fingerprint returns the request's fingerprint. Some requests stand in for another request: a
+// [UseKey], a [TooLate], a [Reject], and any request with Original set. For those, it returns the
+// fingerprint of the request that they replace.
 func (q *Request) Fingerprint() Fingerprint {
 	if q.hasOriginal() {
 		return q.Original

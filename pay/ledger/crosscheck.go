@@ -30,9 +30,10 @@ var (
 	}
 )
 
-// CheckShards verifies that the states of all shards, in order, agree about every cross-shard
-// transfer. They can disagree if they were copied at different times, and then money may have left
-// one shard without ever reaching another. The error describes the oldest such transfer.
+// CheckShards verifies that all shards agree about every cross-shard transfer. states[i] must be
+// the state of shard i. Shards can disagree if they were copied at different times, and then money
+// may have left one shard without ever reaching another. The error describes the oldest such
+// transfer.
 func CheckShards(states []*State) error {
 	var c conflicts
 	for _, s := range states {
@@ -59,6 +60,8 @@ type conflicts struct {
 	description string
 }
 
+// add counts a conflict between a transfer's outcome in its home shard and the state of its part in
+// the given shard.
 func (c *conflicts) add(transfer ID, home outcome, shard int, part partState) {
 	c.count++
 	if c.count > 1 && c.oldest.Compare(transfer) <= 0 {
@@ -69,7 +72,8 @@ func (c *conflicts) add(transfer ID, home outcome, shard int, part partState) {
 		transfer.Shard, outcomePhrases[home], shard, partPhrases[part])
 }
 
-// checkOwnTransfers compares each cross-shard transfer of a shard with its parts in the others.
+// checkOwnTransfers compares each cross-shard transfer of the home shard with its parts in the
+// other shards.
 func (c *conflicts) checkOwnTransfers(home *State, states []*State) {
 	for rec := uint32(1); rec < home.nextRecord(); rec++ {
 		r := home.record(rec)

@@ -59,8 +59,8 @@ func (s *State) Events(after uint32, limit int) []Event {
 // LastEvent returns the number of the newest event, or 0 if there are no events.
 func (s *State) LastEvent() uint32 { return uint32(s.records.Len() - 1) }
 
-// Event returns event n, which must exist. As in a statement, a transfer without its own reference
-// has its parent's.
+// Event returns event n, which must exist. If the event's transfer has no reference, it inherits
+// the reference of its parent, as it does in a statement.
 func (s *State) Event(n uint32) Event {
 	r := s.record(n)
 	e := Event{Number: n, Type: eventTypes[r.kind], Time: s.clock.TimeOfDay(r.time)}
@@ -82,6 +82,7 @@ func (s *State) Event(n uint32) Event {
 	case recAborted:
 		t.Status = statusNameFailed
 	case recPrepared, recFinished, recDropped:
+		// Report the ID that the transfer has in its home shard.
 		t.ID = s.decodeDetails(start.detailsRef).Transfer.Transfer()
 	default:
 		if r.crossShard {
@@ -111,8 +112,9 @@ func (s *State) EventNumber(transfer ID) uint32 {
 	return r.number
 }
 
-// EventChecksum returns a hash of an event's log time. Event numbers are reused after a backup is
-// restored, and the checksum distinguishes the new event from the lost one.
+// EventChecksum returns a hash of an event's log time. Restoring a backup discards the newer
+// events, and their numbers are then reused. The checksum distinguishes a new event from the
+// discarded event with the same number.
 func (s *State) EventChecksum(n uint32) uint32 {
 	return uint32(uint64(s.record(n).time) * 0x9e3779b97f4a7c15 >> 32) // Fibonacci hashing
 }

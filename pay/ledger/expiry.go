@@ -48,7 +48,8 @@ func (h *expiryHeap) Pop() any {
 	return last
 }
 
-// scheduleExpiry adds a record to the expiry heap. During a chain, it defers that until the commit.
+// scheduleExpiry adds a record to the expiry heap. During a chain, the addition is deferred until
+// the commit.
 func (s *State) scheduleExpiry(rec uint32, expires int64) {
 	if s.undo != nil {
 		s.undo.expiries = append(s.undo.expiries, expiry{expires, rec})
@@ -77,12 +78,12 @@ func (s *State) rebuildExpiries() {
 			s.expiries = append(s.expiries, expiry{p.expires, rec})
 		}
 	}
-	slices.SortFunc(s.expiries, expiry.compare) // a sorted slice is a heap, whatever the map's order
+	slices.SortFunc(s.expiries, expiry.compare) // a sorted slice is a valid heap, and is deterministic
 }
 
-// postponeExpiries adds delay to the expiry time of every open payment that was created at or before
-// the log time cutoff. Those payments thus keep their wall-clock expiry when the log's clock is found
-// to be ahead.
+// postponeExpiries adds delay to the expiry time of every open payment that was created at or
+// before cutoff, which is a log time. It is called when log time turns out to be ahead of the wall
+// clock, so that those payments still expire at the same wall-clock time.
 func (s *State) postponeExpiries(cutoff, delay int64) {
 	for rec, p := range s.payments {
 		if s.isOpen(rec) && s.record(rec).time <= cutoff {
@@ -96,9 +97,9 @@ func (s *State) postponeExpiries(cutoff, delay int64) {
 // in Unix nanoseconds.
 func (s *State) LogTime(t int64) int64 { return t + s.clock.Ahead() }
 
-// Due returns up to limit [Expire] requests for the holds and claimables that have expired by the log
-// time now. It is safe to submit them more than once. next is the earliest scheduled expiry time,
-// which may be in the past, or 0 if none is scheduled.
+// Due returns up to limit [Expire] requests for the holds and claimables that have expired by now,
+// which is a log time. It is safe to submit the requests more than once. Due also returns the
+// earliest scheduled expiry time, which may be in the past, or 0 if no expiry is scheduled.
 func (s *State) Due(now int64, limit int) (requests []Request, next int64) {
 	var due []expiry
 	var walk func(i int)

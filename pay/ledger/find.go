@@ -39,8 +39,9 @@ func (s *State) Find(f *Filter, olderThan ID, limit int) TransferPage {
 	cursors := s.filterCursors(f)
 	var page TransferPage
 	for range max(limit, maxScannedRecords/(1+len(f.Accounts))) {
-		// Let each cursor skip the records that it rules out. The last cursor's record may still be
-		// missing from an earlier cursor, so matches checks it again.
+		// Let each cursor skip the records that it rules out. The resulting record is only a
+		// candidate: it is in the last cursor's set, but not necessarily in the sets of the earlier
+		// cursors. s.matches therefore checks the entire filter.
 		rec := before - 1
 		for _, seek := range cursors {
 			rec = seek(rec + 1)
@@ -84,13 +85,13 @@ func (s *State) recordRange(f *Filter, olderThan ID) (start, end uint32) {
 	return start, end
 }
 
-// cursor walks backward through a set of records. It returns the largest record number in the set
-// that is less than before, or 0 if there is none. before must be positive and must not increase
-// between calls.
+// cursor walks backward through a set of records. Each call returns the largest record number in
+// the set that is less than the argument, or 0 if there is none. The argument must be positive and
+// must not increase between calls.
 type cursor func(before uint32) uint32
 
 // filterCursors returns one cursor for each indexed condition in f. A record can match f only if it
-// is in all of them.
+// is in the set of every cursor.
 func (s *State) filterCursors(f *Filter) []cursor {
 	var cursors []cursor
 	if len(f.Accounts) > 0 || f.Recipient != "" {
@@ -154,6 +155,7 @@ func (s *State) matches(f *Filter, r *record) bool {
 	switch r.kind {
 	case recTransfer, recHold, recClaimable:
 	case recCapture, recClaim:
+		// A capture or claim is returned only if its parent does not match; see Find.
 		if len(f.Accounts) == 0 || f.Reference != "" {
 			return false
 		}
@@ -177,7 +179,7 @@ func (s *State) matches(f *Filter, r *record) bool {
 	return f.Counterparty == "" || hasAccountLeg(legs, f.Counterparty)
 }
 
-// matchesParty reports whether a transfer's legs match f.Accounts, or its recipient f.Recipient.
+// matchesParty reports whether one of the legs is in f.Accounts, or the recipient is f.Recipient.
 func (f *Filter) matchesParty(legs []Leg, recipient string) bool {
 	for _, leg := range legs {
 		if slices.Contains(f.Accounts, leg.Account) {

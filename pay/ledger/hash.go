@@ -9,7 +9,8 @@ import (
 )
 
 // Hash returns a hash of the live state and the entire history. States that have applied the same
-// slots have the same hash, whenever they were saved or loaded. The hash depends on [Format].
+// slots have the same hash, regardless of when they were saved or loaded. The hash depends on
+// [Format].
 func (s *State) Hash() sharedlog.Hash {
 	sum := sha256.New()
 	w := bufio.NewWriter(sum) // writing to a hash never fails

@@ -14,10 +14,12 @@ const (
 	byAccount   = 'a'
 )
 
-// searchTerms returns the fields and values under which a record with the details d is indexed. The
-// index finds the transfers that an account's postings do not lead to. Besides references and
-// recipients, it therefore has the accounts of holds and cross-shard transfers, whose postings are
-// created later, in another shard or not at all.
+// searchTerms returns the fields and values under which a record with the details d is indexed.
+// These are its reference, its recipient and the accounts in d.Legs.
+//
+// Most transfers can be found through the postings of their accounts, and have no d.Legs. Holds and
+// cross-shard transfers need the index, because their postings are created later, in another shard
+// or not at all.
 func searchTerms(r *record, d *details) iter.Seq2[byte, string] {
 	return func(yield func(byte, string) bool) {
 		switch r.kind {
@@ -39,8 +41,8 @@ func searchTerms(r *record, d *details) iter.Seq2[byte, string] {
 	}
 }
 
-// termKey returns the key of a record under a search term. Terms with the same hash share a group, so
-// callers must verify each record that they find.
+// termKey returns the index key of a record under a search term. The key contains only a hash of
+// the term, and hashes can collide, so callers must verify each record that they find.
 func termKey(field byte, value string, rec uint32) history.Key {
 	h := fnv.New64a()
 	h.Write([]byte{field}) // never fails
@@ -66,8 +68,8 @@ func (s *State) termCursor(field byte, value string) cursor {
 	}
 }
 
-// readTerm returns termReadAhead records of a term in descending order, starting at a key. If there
-// are fewer, it appends a 0.
+// readTerm returns up to termReadAhead record numbers of one search term, in descending order from
+// the given key. If it reaches the term's oldest record first, it appends a 0 to mark the end.
 func (s *State) readTerm(from history.Key) []uint32 {
 	var records []uint32
 	for rec := range s.terms.Descend(from) {

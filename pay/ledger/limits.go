@@ -63,8 +63,8 @@ func (s *State) addSpentLegs(legs []localLeg) {
 	}
 }
 
-// subtractSpentLegs reverses a call of addSpentLegs at the log time spentAt. It skips an account
-// whose total is for a different day or has saturated.
+// subtractSpentLegs undoes a call of addSpentLegs that was made at spentAt, which is a log time. It
+// skips an account whose daily total is now for a different day or has saturated.
 func (s *State) subtractSpentLegs(legs []localLeg, spentAt int64) {
 	for _, leg := range legs {
 		a := s.accounts[leg.account]

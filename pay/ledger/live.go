@@ -12,8 +12,8 @@ import (
 	"dongne/internal/wire"
 )
 
-// The live state is encoded with package wire. A number is a varint, and [x] is a count and that
-// many x. Equal states have the same encoding.
+// The live state is encoded with package wire, in the layout below. A number is a varint, and [x]
+// stands for a list: a count followed by that many items x. Equal states have the same encoding.
 //
 //	shard, number of shards, slot, log time, number of idempotency keys, feed position
 //	[user], [account]                    in index order
@@ -27,7 +27,7 @@ func (s *State) Capture() (encode func() []byte) {
 	header := appendVarints(nil, int64(s.shard), int64(s.shards),
 		int64(s.position.Slot), s.position.Time, int64(s.keyCount))
 	header = wire.AppendString(header, s.feedPosition)
-	users := s.users[1:] // only appended to
+	users := s.users[1:] // needs no copy, because existing elements never change
 	accounts := make([]account, 0, len(s.accounts))
 	for _, a := range s.accounts[1:] {
 		accounts = append(accounts, *a)
@@ -105,7 +105,8 @@ func Load(shard, shards int, h *history.Store, live []byte) (*State, error) {
 	return s, nil
 }
 
-// These are lower bounds for the sizes of encoded items.
+// These are lower bounds for the sizes of encoded items. wire.Reader.Count takes such a bound, so
+// that it can reject a count that is too large for the remaining input.
 const (
 	minAccountBytes    = 18
 	minPaymentBytes    = 12
@@ -172,11 +173,13 @@ func (s *State) readUnsettled(r *wire.Reader) {
 		rec := uint32(r.Varint())
 		t := &settlement{payment: uint32(r.Varint()), privileged: r.Byte() != 0, final: r.Byte() != 0}
 		copy(t.key[:], r.Next(len(t.key)))
+		// A leg takes at least 2 bytes.
 		for range r.Count(2) {
 			t.legs = append(t.legs, Leg{Account: r.Text(), Amount: r.Varint()})
 		}
 		s.settling[rec] = t
 	}
+	// A pending part takes at least 4 bytes.
 	for range r.Count(4) {
 		id := ID{Time: r.Varint(), Shard: uint16(r.Varint()), Record: uint32(r.Varint())}
 		s.pendingParts[id] = uint32(r.Varint())

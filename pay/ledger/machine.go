@@ -22,9 +22,9 @@ func NewCall(requests ...Request) *Call {
 // Machine adapts a [State] to the sharedlog.StateMachine interface.
 type Machine struct{ State *State }
 
-// Prepare implements sharedlog.StateMachine. It only replays known idempotency keys, enforces the
-// rules of rejectionFor, and keeps the payees of holds open (see closing.go). The order of the log
-// decides everything else.
+// Prepare implements sharedlog.StateMachine. It makes only a few decisions before a call is written
+// to the log: it replays known idempotency keys, enforces the rules of rejectionFor, and refuses to
+// close the payee of a hold (see closing.go). Apply decides everything else, in log order.
 func (m Machine) Prepare(at sharedlog.Position, calls []*Call) []sharedlog.Prepared[[]Result] {
 	prepared := make([]sharedlog.Prepared[[]Result], len(calls))
 	for i, call := range calls {
@@ -35,6 +35,7 @@ func (m Machine) Prepare(at sharedlog.Position, calls []*Call) []sharedlog.Prepa
 			}
 			accountToClose := m.State.AccountToClose(&call.Requests[0])
 			if accountToClose != "" && requestsHoldFor(calls[:i], accountToClose) {
+				// Decide in a later slot, once it is known whether the hold was accepted.
 				prepared[i].Later = true
 				break
 			}
@@ -55,9 +56,10 @@ func (m Machine) Prepare(at sharedlog.Position, calls []*Call) []sharedlog.Prepa
 	return prepared
 }
 
-// buildCommand returns the command to write for call in a slot with log time now. It replaces each
-// request that breaks a rule of rejectionFor. That stores the rejection under the idempotency key,
-// so a retry fails even if it reaches a process with a different clock or an older release.
+// buildCommand returns the command to write for call. now is the log time of the slot. If a request
+// breaks a rule of rejectionFor, the command contains the rejection in its place. Applying the
+// command then stores the rejection under the idempotency key, so a retry fails even if it reaches
+// a process with a different clock or an older release.
 func (s *State) buildCommand(now int64, call *Call) []byte {
 	var requests []Request // a copy of call.Requests, allocated only if one of them is replaced
 	for i := range call.Requests {
@@ -80,7 +82,8 @@ func (s *State) buildCommand(now int64, call *Call) []byte {
 // rejectionFor returns the action to write in place of a hold or claimable that has already expired,
 // or of a payer's partial capture of an escrow. It returns nil for all other requests.
 //
-// These checks cannot be in Apply, because older logs contain such requests that were accepted.
+// These checks cannot be in Apply, because older releases accepted such requests, and replaying
+// their logs must give the same result.
 func (s *State) rejectionFor(now int64, q *Request) Action {
 	if expires := requestedExpiry(q.Action); expires != 0 && s.clock.LogTime(expires) <= now {
 		return &TooLate{q.Fingerprint()}
@@ -138,6 +141,7 @@ func (s *State) Apply(at sharedlog.Position, requests []Request) []Result {
 	s.position = at
 	results := make([]Result, len(requests))
 	for start := 0; start < len(requests); {
+		// Extend requests[start:end] to the end of the chain, if there is one.
 		end := start + 1
 		for requests[end-1].Linked && end < len(requests) {
 			end++

@@ -108,7 +108,8 @@ func (h *Hold) apply(s *State, q *Request) Result {
 	if check.Rejection != 0 {
 		return check
 	}
-	// Check only the payer's leg. The payee's leg is checked when the hold is captured.
+	// Check only the payer's leg, including its spending limits. The payee's leg is checked when
+	// the hold is captured.
 	if check := s.checkLegs(q, h.Legs, local[:1], true); check.Rejection != 0 {
 		return check
 	}
@@ -196,7 +197,7 @@ func (cl *Claimable) apply(s *State, q *Request) Result {
 		return result
 	}
 
-	// The money may be returned, so the payer's account must remain able to accept it.
+	// The money might be returned later, so the payer's account must remain able to accept it.
 	payer := s.touchAccount(s.findAccount(debit.Account))
 	payer.incoming += amount
 	payer.held += heldForClaimable(payer, amount)
@@ -232,8 +233,8 @@ type movement struct {
 }
 
 // moveMoney validates a movement and appends its record. If all accounts are in this shard, it
-// posts the legs. Otherwise it starts a cross-shard transfer and returns a result that is Settling.
-// It changes nothing if it rejects the movement.
+// posts the legs. Otherwise it starts a cross-shard transfer and sets Settling in the result. It
+// changes nothing if it rejects the movement.
 func (s *State) moveMoney(q *Request, m *movement) Result {
 	local, check := s.resolveLegs(m.currency, m.legs)
 	if check.Rejection != 0 {
@@ -307,8 +308,8 @@ func (s *State) resolveLegs(c Currency, legs []Leg) ([]localLeg, Result) {
 	return local, Result{}
 }
 
-// checkLegs returns a rejection if one of the local legs cannot be posted. The rejection's Leg is an
-// index into legs.
+// checkLegs returns a rejection if one of the legs in local cannot be posted. The parameter legs
+// contains all legs of the request, and is used only to compute the rejection's Leg index.
 //
 // It checks debits before credits. Otherwise, a caller who cannot afford a transfer could still use
 // the rejection to learn about the balances of other users' accounts.

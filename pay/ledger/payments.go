@@ -12,7 +12,7 @@ import (
 // identify a transfer in this shard, and CurrencyMismatch if currency is set and differs from
 // the transfer's. Account records and the steps of two-phase commit are not transfers.
 func (s *State) findTransfer(id ID, currency Currency) (record, Code) {
-	r, _ := s.findRecord(id) // the zero record has no kind
+	r, _ := s.findRecord(id) // if not found, r.kind is 0 and matches no case
 	switch r.kind {
 	case recTransfer, recHold, recClaimable, recCapture, recVoid, recRefund, recClaim, recReturn,
 		recHoldExpired, recClaimableExpired:
@@ -44,8 +44,9 @@ func (s *State) isOpen(rec uint32) bool {
 
 func (p *payment) hasOpenStatus() bool { return p.status == statusHeld || p.status == statusClaimable }
 
-// findPayment returns the payment of a record, or nil if it has none. Call savePayment after changing
-// it. Code that accepts only an open payment can use State.payments instead.
+// findPayment returns the payment of a record, or nil if the record has none. A closed payment is a
+// copy that was read from the history, so call savePayment after changing the result. Code that
+// needs only open payments can use State.payments instead.
 func (s *State) findPayment(rec uint32) *payment {
 	if p := s.payments[rec]; p != nil {
 		return p
@@ -57,15 +58,16 @@ func (s *State) findPayment(rec uint32) *payment {
 	return readPayment(wire.NewReader(s.paymentBlobs.Get(u64(ref))))
 }
 
-// maxSavedShares is the largest number of shares with which a payment moves to the history. Every
-// refund saves the payment again, so a hold that was captured to thousands of accounts would
-// otherwise let small requests fill the disk.
+// maxSavedShares is the most shares that a payment in the history can have. A payment with more
+// shares stays in memory. Every refund appends a new copy of the payment to the history, so without
+// this limit, small refunds of a hold that paid thousands of accounts could fill the disk.
 const maxSavedShares = 4 * MaxLegs
 
-// savePayment moves a payment to the history if it has closed, or replaces the version that is there.
+// savePayment moves a closed payment from memory to the history. If the history already has the
+// payment, the new version replaces it. An open payment stays in memory.
 func (s *State) savePayment(rec uint32, p *payment) {
 	if p.hasOpenStatus() || len(p.shares) > maxSavedShares {
-		return // it is in s.payments, because only an open payment can get that many shares
+		return // p is already in s.payments, because a payment gains that many shares only while open
 	}
 	delete(s.payments, rec)
 	ref := s.paymentBlobs.Append(appendPayment(nil, p))
@@ -73,7 +75,7 @@ func (s *State) savePayment(rec uint32, p *payment) {
 }
 
 // updateStatus gives a hold or claimable its final status once nothing remains or is in transit.
-// The status is captured or claimed if any money was paid out, and endStatus otherwise.
+// The status is captured or claimed if any money was paid out, and p.endStatus otherwise.
 func (s *State) updateStatus(p *payment) {
 	if p.remaining > 0 || p.inTransit > 0 {
 		return
@@ -215,8 +217,9 @@ func (ca *Capture) divertsFunds(p *payment, amount int64) bool {
 	return slices.ContainsFunc(ca.Legs, func(leg Leg) bool { return leg.Account != p.payee })
 }
 
-// splitsEscrow reports whether the capture would leave part of an escrow open. An amount in transit
-// counts as open, because an earlier command in the same slot may abort its capture.
+// splitsEscrow reports whether the capture would leave part of an escrow open. The amount of a
+// capture that is still settling counts as open, because an earlier command in the same slot might
+// abort that capture.
 func (ca *Capture) splitsEscrow(s *State) bool {
 	r, code := s.findTransfer(ca.Transfer, ca.Currency)
 	p := s.payments[r.number]
@@ -321,8 +324,9 @@ func (s *State) returnClaimable(q *Request, claimable *record, kind recordKind, 
 	return Result{Record: rec}
 }
 
-// releaseReturnReserve removes the incoming and held amounts that a claimable added to its payer's
-// account in case it would be returned.
+// releaseReturnReserve undoes the reservation that a claimable made in its payer's account. The
+// claimable had increased the incoming and held amounts, so that the money could always be
+// returned.
 func (s *State) releaseReturnReserve(payer uint32, amount int64) {
 	a := s.touchAccount(payer)
 	a.incoming -= amount
@@ -396,6 +400,7 @@ func (s *State) reopenPayment(rec uint32, p *payment, amount int64) {
 		p.remaining += amount
 		s.scheduleExpiry(rec, p.expires)
 	case p.endStatus != statusPosted:
+		// The rest of the hold has been voided or has expired.
 		p.voided += amount
 	default:
 		payer.held += heldForHold(payer, amount)
@@ -499,8 +504,8 @@ func (s *State) newTransferPayment(r *record) *payment {
 	return p
 }
 
-// refundLegs returns the legs that refund amount from the payment of record rec, or a rejection
-// code. requested is [Refund.Legs].
+// refundLegs returns the legs of a refund of the given amount, or a rejection code. p is the
+// payment of record rec, and requested is [Refund.Legs].
 func (s *State) refundLegs(requested []Leg, rec uint32, p *payment, amount int64) ([]Leg, Code) {
 	// Debit the accounts that received the money.
 	var legs []Leg
@@ -528,8 +533,8 @@ func (s *State) refundLegs(requested []Leg, rec uint32, p *payment, amount int64
 		return nil, RefundLegsNeeded
 	}
 
-	// Credit the payer. A transfer with several payers can only be refunded in full. A partial
-	// refund gets no credits here, so legsValid rejects it.
+	// Credit the payer. If the transfer had several payers, p.payer is empty and only a full refund
+	// is allowed. A partial refund then gets no credits here, so legsValid rejects it.
 	if p.payer != "" {
 		legs = append(legs, Leg{p.payer, amount})
 	} else if len(requested) == 0 && amount == p.captured {

@@ -5,8 +5,9 @@ import (
 	"sort"
 )
 
-// defaultMaxRows is the number of records or postings at which a shard stops accepting writes. Their
-// numbers have 32 bits, and the rest of that range is enough for one more slot.
+// defaultMaxRows is the number of records or postings at which a shard stops accepting writes.
+// Record and posting numbers have 32 bits. The margin of 1<<24 leaves enough numbers for the slot
+// that crosses the limit.
 const defaultMaxRows = min(math.MaxUint32, math.MaxInt) - 1<<24
 
 // isFull reports whether another slot could exhaust the numbers for records or postings.
@@ -89,12 +90,15 @@ func (s *State) appendPosting(rec uint32, leg localLeg) {
 	}
 }
 
-// markInterval is the distance between an account's marks. Its postings are linked backward, and
-// tables.marks points to entries 32, 64 and so on, which limits how far a search has to walk.
+// markInterval is the number of entries between two marks of an account. A mark is an entry of the
+// tables.marks index that points directly to the account's 32nd posting, its 64th, and so on.
+// Postings link only to their predecessor, so a search jumps to the next mark and walks back from
+// there.
 const markInterval = 32
 
-// markedPosting returns the posting for an account's entry number, which must be a positive multiple
-// of markInterval. If the account has no later entry, it returns the account's last posting.
+// markedPosting returns the index of the posting with the given entry number, which must be a
+// positive multiple of markInterval. If the number is at or beyond the account's last entry, it
+// returns the index of the last posting.
 func (s *State) markedPosting(account, number uint32) uint32 {
 	a := s.accounts[account]
 	if number >= a.entries {
@@ -102,7 +106,7 @@ func (s *State) markedPosting(account, number uint32) uint32 {
 	}
 	value, found := s.marks.Get(markKey(account, number))
 	if !found {
-		return 0 // Check reports this
+		return 0 // the index is damaged, which Check reports
 	}
 	return u32(value)
 }
@@ -129,7 +133,8 @@ func (s *State) searchPostings(account uint32, tooNew func(posting) bool) postin
 	return p
 }
 
-// legsOf returns a record's legs, from its details d if they have any, or else from its postings.
+// legsOf returns a record's legs. It takes them from the record's details d if they are stored
+// there, and otherwise from the record's postings.
 func (s *State) legsOf(r *record, d *details) []Leg {
 	if len(d.Legs) > 0 {
 		return d.Legs

@@ -205,8 +205,9 @@ func (r *Reject) visitFields(c *coder) {
 func (r *Reject) apply(*State, *Request) Result { return Result{Rejection: r.Code, Leg: r.Leg} }
 
 // RejectedRequest returns the request to write to the log in place of q, which was already rejected
-// with the given result. Applying it permanently fails the requests that are linked to q. It also
-// stores the rejection under q's idempotency key, unless the key belongs to a different request.
+// with the given result. Applying the replacement permanently fails the requests that are linked to
+// q. It also stores the rejection under q's idempotency key, unless the key belongs to a different
+// request.
 func RejectedRequest(q *Request, result Result) Request {
 	action := &Reject{Fingerprint: q.Fingerprint(), Code: result.Rejection, Leg: result.Leg}
 	replacement := Request{Linked: q.Linked, Key: q.Key, Action: action}

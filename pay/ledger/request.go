@@ -8,8 +8,9 @@ type Request struct {
 	Linked     bool   // this request and the next one succeed or fail together
 	Action     Action
 
-	// Original, unless it is zero, is the fingerprint of the request as the client sent it, before a
-	// login in it was replaced with a user ID. It identifies a retry, whoever has the login by then.
+	// Original is set if the request named a user by login, and the server replaced the login with
+	// the user's ID. It is the fingerprint of the request as the client sent it. A retry is thus
+	// recognized even if the login has since passed to another user.
 	Original Fingerprint
 }
 

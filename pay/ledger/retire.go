@@ -68,13 +68,13 @@ func (s *State) HoldsFor(account string) []ID {
 	return ids
 }
 
-// AdvanceFeed stores how far pay has read auth's feed of deleted users. It is rejected with
-// [PreconditionFailed] unless the stored position is From. It appends no record, and must not be
-// part of a chain.
+// AdvanceFeed stores how far pay has read the auth service's feed of deleted users. It is rejected
+// with [PreconditionFailed] unless the stored position equals From. It appends no record, and must
+// not be part of a chain.
 type AdvanceFeed struct{ From, To string }
 
 func (a *AdvanceFeed) visitFields(c *coder) {
-	c.text(hasMemo, &a.From) // these bits are reused, because only a few are left
+	c.text(hasMemo, &a.From) // these fields borrow existing bits, because few bits are left
 	c.text(hasReference, &a.To)
 }
 

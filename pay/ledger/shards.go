@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// HomeShard returns the shard that decides a request. If it differs from [KeyShard], the caller must
-// first reserve the idempotency key in that shard with a [UseKey].
+// HomeShard returns the shard that decides a request. If that is not the request's [KeyShard], the
+// caller must first reserve the idempotency key in the key's shard with a [UseKey].
 func HomeShard(q *Request, shards int) int {
 	subject := q.Subject()
 	switch {
@@ -24,8 +24,9 @@ func HomeShard(q *Request, shards int) int {
 func KeyShard(q *Request, shards int) int { return q.Key.shardOf(shards) }
 
 // startTransit performs the first phase of a cross-shard transfer for this shard's legs. It counts
-// every leg as incoming, so that none of the accounts can be closed before finishTransit. It returns
-// the postings for the record, which move the legs that decrease a balance to the transit account.
+// every leg as incoming, so that none of the accounts can be closed before finishTransit. It
+// returns the postings for the record. Only the legs that decrease a balance are posted now, and
+// their funds go to the transit account.
 func (s *State) startTransit(c Currency, legs []localLeg) []localLeg {
 	for _, leg := range legs {
 		a := s.touchAccount(leg.account)
@@ -34,8 +35,9 @@ func (s *State) startTransit(c Currency, legs []localLeg) []localLeg {
 	return s.transitPostings(c, legs, phaseStart)
 }
 
-// finishTransit performs the second phase, and returns the postings for the record. On commit, these
-// are the legs that increase a balance. On abort, they reverse the postings of startTransit.
+// finishTransit performs the second phase of a cross-shard transfer, and returns the postings for
+// the record. On commit, they post the legs that increase a balance. On abort, they reverse the
+// postings of startTransit.
 func (s *State) finishTransit(c Currency, legs []localLeg, commit bool) []localLeg {
 	for _, leg := range legs {
 		a := s.touchAccount(leg.account)
@@ -107,6 +109,7 @@ type Prepare struct {
 func (pr *Prepare) visitFields(c *coder) {
 	c.currency(&pr.Currency)
 	c.legs(&pr.Legs)
+	// SkipLimits is stored in the bit that a Capture uses for Final.
 	c.flag(isFinal, &pr.SkipLimits)
 	c.transfer(&pr.Transfer)
 	c.memo(&pr.Memo)
@@ -189,8 +192,9 @@ type Decide struct {
 	Transfer ID
 	Commit   bool // false to abort
 
-	// Unspend removes an aborted transfer from the payers' daily totals. It is a separate flag
-	// because older logs contain aborts without it, which must replay unchanged.
+	// Unspend removes an aborted transfer from the payers' daily totals. An abort does not imply
+	// this, because older releases kept the totals, and replaying their logs must give the same
+	// result.
 	Unspend bool
 
 	Code Code  // the reason for an abort
@@ -387,8 +391,9 @@ func (s *State) Unfinished(before int64) []ID {
 	return found
 }
 
-// Pending reports whether this shard may still need a [Finish] for another shard's transfer. It
-// returns true for an unknown transfer, because this replica may be lagging behind its log.
+// Pending reports whether this shard might still need a [Finish] for another shard's transfer. It
+// also returns true for an unknown transfer, because this replica might not have applied the
+// Prepare yet.
 func (s *State) Pending(id ID) bool {
 	state := s.findPart(id).state
 	return state == partUnknown || state == partPending
@@ -419,7 +424,7 @@ func (s *State) Participants(id ID) []int {
 		return nil
 	}
 	var shards []int
-	for _, leg := range s.decodeDetails(r.detailsRef).Legs { // without these, all legs are local
+	for _, leg := range s.decodeDetails(r.detailsRef).Legs { // Legs is empty if all legs are local
 		shard := ShardOf(leg.Account, s.shards)
 		if shard != s.shard && !slices.Contains(shards, shard) {
 			shards = append(shards, shard)

@@ -15,7 +15,7 @@ import (
 // is a record number, which is also the record's index.
 type State struct {
 	shard, shards int
-	position      sharedlog.Position // of the last applied slot
+	position      sharedlog.Position // the position of the last applied slot
 	clock         sharedlog.Clock
 
 	// This is the live state, which stays in memory. Element 0 of the slices is unused.
@@ -31,7 +31,7 @@ type State struct {
 	accountByID     map[string]uint32
 	userByName      map[string]uint32
 	accountsByOwner map[uint32][]uint32 // in ascending order
-	holdsByPayee    map[string]int      // the number of payments with statusHeld, unless it is 0
+	holdsByPayee    map[string]int      // the number of payments with statusHeld; has no zero entries
 	expiries        expiryHeap          // all open payments, and some that have closed since
 
 	tables // the history, which grows without limit
@@ -75,8 +75,8 @@ func (a *account) isRetired() bool       { return a.flags&flagRetired != 0 }
 func (a *account) isSystem() bool        { return a.openRecord == 0 }
 func (a *account) isEmpty() bool         { return a.posted == 0 && a.held == 0 && a.incoming == 0 }
 
-// admits reports whether the account may have a new leg of this amount. A closed account may not,
-// except that a retired one can pay.
+// admits reports whether the account accepts a new leg of this amount. A closed account accepts no
+// legs, except that a retired account accepts debits.
 func (a *account) admits(amount int64) bool { return !a.isClosed() || a.isRetired() && amount < 0 }
 
 // natural converts an amount from "credits minus debits" to the account's natural sign, in which a

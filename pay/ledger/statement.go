@@ -45,9 +45,10 @@ type Range struct {
 	Entries int    `json:"entries"`
 }
 
-// Statement returns up to limit of an account's entries with numbers greater than after, oldest
-// first. It includes only entries in the time range [from, to), in wall-clock Unix nanoseconds. If
-// to is 0, the range has no end. It returns false if this shard has no account with that ID.
+// Statement returns up to limit of an account's entries, oldest first, starting at the entry number
+// after+1. It includes only entries in the time range [from, to), in wall-clock Unix nanoseconds.
+// Pass to = 0 for a range without an end. It returns false if this shard has no account with that
+// ID.
 func (s *State) Statement(id string, after uint32, from, to int64, limit int) (Statement, bool) {
 	n := s.findAccount(id)
 	if n == 0 {
@@ -65,8 +66,8 @@ func (s *State) Statement(id string, after uint32, from, to int64, limit int) (S
 	return page, true
 }
 
-// StatementNewestFirst is like [State.Statement], but returns the entries with numbers less than
-// before, newest first. If before is 0, it starts with the newest entry.
+// StatementNewestFirst is like [State.Statement], but returns the entries newest first, starting at
+// the entry number before-1. Pass before = 0 to start with the newest entry.
 func (s *State) StatementNewestFirst(id string, before uint32, from, to int64, limit int) (Statement, bool) {
 	n := s.findAccount(id)
 	if n == 0 {
@@ -115,7 +116,7 @@ func (s *State) summarizeEntries(account uint32, start, end int) Range {
 }
 
 // balanceAfter formats an account's balance after the entry with the given number. It returns "0"
-// before the first entry, and the current balance after the last one.
+// if the number is less than 1, and the current balance if the number is beyond the last entry.
 func (s *State) balanceAfter(account uint32, number int) string {
 	a := s.accounts[account]
 	if number < 1 || a.entries == 0 {

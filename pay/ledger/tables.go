@@ -178,8 +178,8 @@ func appendPayment(b []byte, p *payment) []byte {
 	return b
 }
 
-// readPayment reads the output of appendPayment. The fields of a composite literal are read in the
-// order in which they are listed.
+// readPayment reads the output of appendPayment. Go evaluates the calls in a composite literal in
+// source order, so the fields must be listed in their encoded order.
 func readPayment(r *wire.Reader) *payment {
 	p := &payment{
 		status:    status(r.Byte()),
@@ -194,6 +194,7 @@ func readPayment(r *wire.Reader) *payment {
 		payer:     r.Text(),
 		payee:     r.Text(),
 	}
+	// A share takes at least 3 bytes.
 	for range r.Count(3) {
 		p.shares = append(p.shares, share{account: r.Text(), received: r.Varint(), refunded: r.Varint()})
 	}

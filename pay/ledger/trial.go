@@ -28,8 +28,9 @@ type TrialLine struct {
 	Balance  string `json:"balance"`
 }
 
-// TrialBalance sums the current balances of all accounts. To get the totals just before the
-// wall-clock time at, in Unix nanoseconds, call [TrialBalance.Rewind] until it returns false.
+// TrialBalance sums the current balances of all accounts. The parameter at is a wall-clock time in
+// Unix nanoseconds. To get the totals as they were just before that time, call
+// [TrialBalance.Rewind] on the result until it returns false.
 func (s *State) TrialBalance(at int64) *TrialBalance {
 	t := &TrialBalance{cutoff: s.clock.LogTime(at), nextPosting: uint32(s.postings.Len() - 1)}
 	for n := 1; n < len(s.accounts); n++ {

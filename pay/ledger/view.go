@@ -307,8 +307,9 @@ func (s *State) UserAccounts(user string) []UserAccountView {
 }
 
 // Accounts returns a page of up to limit accounts, in the order in which they were opened. If owner
-// is "", it lists all accounts, including system accounts. Pass 0 as after for the first page, and
-// the returned next for each later page. next is 0 on the last page.
+// is "", it lists all accounts, including system accounts. It also returns a cursor, which is 0 on
+// the last page. Pass after = 0 for the first page, and the previous page's cursor for each later
+// page.
 func (s *State) Accounts(after uint32, owner string, limit int) (page []Account, next uint32) {
 	if owner != "" {
 		return s.ownedAccounts(s.userByName[owner], after, limit)
