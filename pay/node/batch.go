@@ -34,8 +34,8 @@ func (n *Node) Batch(ctx context.Context, requests []ledger.Request) ([]Response
 		}
 		b.groups[home] = append(b.groups[home], i)
 	}
-	replayed := b.replayAll()
-	if replayed {
+	allReplayed := b.replayAll()
+	if allReplayed {
 		for i, response := range b.responses {
 			b.errs[i] = n.finishParts(ctx, response)
 		}
@@ -169,15 +169,15 @@ func (b *batch) crossShardRejections() map[int]ledger.Result {
 			return err == nil && !ok // after an error, the home shard fails the chain
 		}
 		for chain := range b.chains(group) {
-			culprit, leg := b.findForeignLeg(home, chain)
-			if culprit < 0 || !slices.ContainsFunc(chain, isNew) {
+			foreignRequest, leg := b.findForeignLeg(home, chain)
+			if foreignRequest < 0 || !slices.ContainsFunc(chain, isNew) {
 				continue
 			}
 			for _, i := range chain {
 				switch {
 				case b.rejections[i].Rejection != 0:
 					rejections[i] = b.rejections[i]
-				case i == culprit:
+				case i == foreignRequest:
 					rejections[i] = ledger.Result{Rejection: ledger.LinkedAcross, Leg: leg}
 				default:
 					rejections[i] = ledger.Result{Rejection: ledger.LinkedFailed}

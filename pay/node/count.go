@@ -17,10 +17,10 @@ import (
 type Counter struct {
 	accounts, transfers int // totals of the shards that have been replayed
 
-	shards int
-	log    string         // the name of the log that is being replayed
-	ledger *scratchLedger // its state, or nil
-	replay func(backup.Item) error
+	shards  int
+	logName string         // the name of the log that is being replayed
+	ledger  *scratchLedger // its state, or nil
+	replay  func(backup.Item) error
 }
 
 // Add implements backup.Counter.
@@ -36,7 +36,7 @@ func (c *Counter) Add(item backup.Item) error {
 func (c *Counter) takeLedger() *scratchLedger {
 	l := c.ledger
 	c.ledger = nil
-	c.log = ""
+	c.logName = ""
 	return l
 }
 
@@ -53,7 +53,7 @@ func (c *Counter) add(item backup.Item) error {
 	if item.Kind == backup.File || !isShard {
 		return nil
 	}
-	if item.Name != c.log {
+	if item.Name != c.logName {
 		shard, err := strconv.Atoi(number)
 		if err != nil || shard < 0 || shard >= c.shards {
 			return fmt.Errorf("%s is not one of the ledger's %d shards", item.Name, c.shards)
@@ -65,7 +65,7 @@ func (c *Counter) add(item backup.Item) error {
 		if err != nil {
 			return err
 		}
-		c.log = item.Name
+		c.logName = item.Name
 		c.replay = backup.Replay(c.ledger)
 	}
 	return c.ledger.explain(c.replay(item))

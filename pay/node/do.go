@@ -40,12 +40,12 @@ func (n *Node) Do(ctx context.Context, req ledger.Request, maxWait time.Duration
 		return response, n.finishParts(ctx, response)
 	}
 
-	check, err := n.admit(ctx, home, &req)
+	admission, err := n.admit(ctx, home, &req)
 	if err != nil {
 		return Response{}, err
 	}
-	if check.Rejection != 0 {
-		return home.response(&req, check)
+	if admission.Rejection != 0 {
+		return home.response(&req, admission)
 	}
 
 	unlock, err := n.lockKey(ctx, req.Key, maxWait)
@@ -142,8 +142,8 @@ func (n *Node) lockKey(
 	defer cancel()
 	for {
 		n.mu.Lock()
-		earlier := n.inFlight[key]
-		if earlier == nil {
+		earlierDone := n.inFlight[key]
+		if earlierDone == nil {
 			done := make(chan struct{})
 			n.inFlight[key] = done
 			n.mu.Unlock()
@@ -156,7 +156,7 @@ func (n *Node) lockKey(
 		}
 		n.mu.Unlock()
 		select {
-		case <-earlier:
+		case <-earlierDone:
 		case <-ctx.Done():
 			return nil, ErrInFlight
 		}

@@ -12,6 +12,6 @@ func (n *Node) StopLoops() {
 func (n *Node) RunMaintenance(t *testing.T) {
 	t.Helper()
 	n.StopLoops()
-	n.expire(t.Context())
+	n.expireOverdue(t.Context())
 	n.recoverTransfers(t.Context())
 }

@@ -15,9 +15,9 @@ const (
 	maxExpiriesPerSlot = 500
 )
 
-// expire expires the holds and claimable transfers that are past their deadline. With a shared
+// expireOverdue expires the holds and claimable transfers that are past their deadline. With a shared
 // store, each process adds a random delay, so that usually only one of them does the work.
-func (n *Node) expire(ctx context.Context) {
+func (n *Node) expireOverdue(ctx context.Context) {
 	var delay time.Duration
 	if n.store.Shared() {
 		delay = n.jitter(maxExpiryJitter)
@@ -58,8 +58,8 @@ func (sh *shard) dueExpiries(delay time.Duration) []ledger.Request {
 		if len(upcoming) > 0 {
 			wait.Wake(sh.node.expiryDue)
 		}
-		steady := sh.steady.At(logTime)
-		if steady {
+		clockIsSteady := sh.steady.At(logTime)
+		if clockIsSteady {
 			due, _ = s.Due(logTime-int64(delay), maxExpiriesPerSlot)
 			return
 		}

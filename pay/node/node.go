@@ -211,7 +211,7 @@ func (n *Node) start(ctx context.Context) error {
 	n.stop = stop
 	wait.Wake(n.expiryDue)
 	n.loops.Go(func() {
-		wait.Lazily(background, expiryInterval, idleExpiryInterval, n.expiryDue, n.expire)
+		wait.Lazily(background, expiryInterval, idleExpiryInterval, n.expiryDue, n.expireOverdue)
 	})
 	if len(n.shards) > 1 {
 		n.loops.Go(func() { wait.Every(background, recoveryInterval, n.recoverTransfers) })

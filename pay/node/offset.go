@@ -16,8 +16,8 @@ func (n *Node) defaultUTCOffset(ctx context.Context, req *ledger.Request) error 
 	if !ok || open.Set&ledger.SetOffset != 0 {
 		return nil
 	}
-	_, seconds := n.config.Now().Zone()
-	if seconds == 0 {
+	_, offsetSeconds := n.config.Now().Zone()
+	if offsetSeconds == 0 {
 		return nil
 	}
 	if open.Settings.PerDay == 0 {
@@ -27,7 +27,7 @@ func (n *Node) defaultUTCOffset(ctx context.Context, req *ledger.Request) error 
 		}
 	}
 	withOffset := *open // the caller owns the original
-	withOffset.Settings.Offset = int16(seconds / 60)
+	withOffset.Settings.Offset = int16(offsetSeconds / 60)
 	req.Action = &withOffset
 	return nil
 }
