@@ -72,8 +72,8 @@ func main() {
 	}.Main()
 }
 
-// run opens the ledger and serves the API until ctx is done. It starts over if the history files are
-// damaged.
+// run opens the ledger and serves the API until ctx is done. If the history files turn out to be
+// damaged, it rebuilds them from the log and starts serving again.
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
 	env := serve.NewSettings(getenv)
 	options := apiOptions(env)
@@ -107,7 +107,7 @@ func configure(env *serve.Settings, stdout io.Writer) (node.Config, error) {
 	return config, env.Err()
 }
 
-// apiOptions reads the settings of the API. An invalid one is recorded in env.
+// apiOptions reads the settings of the API. If a setting is invalid, env.Err reports it.
 func apiOptions(env *serve.Settings) api.Options {
 	options := api.Options{PlayMoney: env.Bool("PLAY_MONEY")}
 	if authURL := people.AuthURL(env); authURL != nil {
@@ -144,11 +144,12 @@ func runOfflineCommand(args []string) (exitCode int, handled bool) {
 	env.AnyHost = true // these commands do not listen, so HOST does not matter
 	config, err := configure(env, os.Stderr)
 	if err == nil {
-		// These signals would otherwise end the process before it has deleted its temporary files.
+		// SIGPIPE, SIGINT and SIGTERM would otherwise kill the process before it has deleted its
+		// temporary files.
 		signal.Ignore(syscall.SIGPIPE)
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
-		context.AfterFunc(ctx, stop) // a second signal ends it immediately
+		context.AfterFunc(ctx, stop) // a second signal kills the process immediately
 		err = commands[args[0]](ctx, config, os.Stdout)
 	}
 	if err != nil {

@@ -83,7 +83,7 @@ func (b *batch) replayAll() bool {
 	for home, group := range b.groups {
 		for _, i := range group {
 			response, ok, err := b.shards[home].replay(&b.requests[i])
-			if err != nil || !ok { // after an error, the shard also rejects the write that follows
+			if err != nil || !ok { // after an error, proposeGroup fails too and reports it
 				return false
 			}
 			b.responses[i] = response
@@ -123,8 +123,8 @@ func (b *batch) admitAcrossShards(ctx context.Context) {
 // A resultFunc receives the ledger's result for the request with index i.
 type resultFunc func(i int, result ledger.Result)
 
-// proposeToKeyShards proposes command(i) for each of the given requests to the shard that the
-// request's idempotency key hashes to. It uses one slot per shard.
+// proposeToKeyShards proposes command(i) for each request index i in indexes. Each command goes to
+// the shard that the request's idempotency key hashes to. It uses one slot per shard.
 func (b *batch) proposeToKeyShards(
 	ctx context.Context, indexes []int, command func(i int) ledger.Request, onResult resultFunc,
 ) {
@@ -159,14 +159,14 @@ func (b *batch) propose(
 }
 
 // crossShardRejections returns a rejection for each request in a chain that spans shards, because
-// no shard can apply such a chain. Older versions recorded these rejections in the home shard, so
-// it skips chains that already have results there.
+// no shard can apply such a chain. It skips a chain whose requests all have results in the home
+// shard, because older releases recorded these rejections there.
 func (b *batch) crossShardRejections() map[int]ledger.Result {
 	rejections := make(map[int]ledger.Result)
 	for home, group := range b.groups {
 		isNew := func(i int) bool {
 			_, ok, err := b.shards[home].replay(&b.requests[i])
-			return err == nil && !ok // after an error, the home shard fails the chain
+			return err == nil && !ok // after an error, proposeGroup fails the chain
 		}
 		for chain := range b.chains(group) {
 			foreignRequest, leg := b.findForeignLeg(home, chain)
@@ -206,7 +206,7 @@ func (b *batch) findForeignLeg(home int, chain []int) (request int, leg uint8) {
 }
 
 // recordRejections stores each rejection under its request's idempotency key and sets the response.
-// The request is then also rejected if a client later sends it on its own.
+// The request is then also rejected if a client later resends it outside the chain.
 func (b *batch) recordRejections(ctx context.Context, rejections map[int]ledger.Result) {
 	command := func(i int) ledger.Request {
 		rejection := ledger.RejectedRequest(&b.requests[i], rejections[i])
@@ -216,7 +216,8 @@ func (b *batch) recordRejections(ctx context.Context, rejections map[int]ledger.
 	indexes := slices.Sorted(maps.Keys(rejections))
 	b.proposeToKeyShards(ctx, indexes, command, func(i int, result ledger.Result) {
 		req := &b.requests[i]
-		if result.Rejection == 0 { // the request was sent on its own earlier, with the same key
+		// The key is already reserved for this request, sent earlier outside the chain.
+		if result.Rejection == 0 {
 			response, ok, err := b.homeShard(req).replay(req)
 			if ok || err != nil {
 				b.responses[i], b.errs[i] = response, err

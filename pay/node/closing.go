@@ -9,8 +9,9 @@ import (
 // checkForeignHolds rejects a request to close an account that a hold in another shard may still
 // pay. For all other requests it returns the zero Result.
 //
-// The check is not atomic with the write. If a hold is created at the same moment, it cannot be
-// captured until the account is reopened, but it can be voided and it expires as usual.
+// The check is not atomic with closing the account, so a hold can be created in between. Such a
+// hold cannot be captured until the account is reopened, but it can be voided and it expires as
+// usual.
 func (n *Node) checkForeignHolds(
 	ctx context.Context, home *shard, req *ledger.Request,
 ) (ledger.Result, error) {

@@ -19,7 +19,7 @@ type Counter struct {
 
 	shards  int
 	logName string         // the name of the log that is being replayed
-	ledger  *scratchLedger // its state, or nil
+	ledger  *scratchLedger // the ledger that the log is replayed into, or nil
 	replay  func(backup.Item) error
 }
 
@@ -27,12 +27,12 @@ type Counter struct {
 func (c *Counter) Add(item backup.Item) error {
 	err := c.add(item)
 	if err != nil && c.ledger != nil {
-		err = errors.Join(err, c.takeLedger().remove()) // the disk may be full
+		err = errors.Join(err, c.takeLedger().remove()) // free the space now, in case the disk is full
 	}
 	return err
 }
 
-// takeLedger returns the current shard, and leaves the Counter without one.
+// takeLedger returns the ledger of the shard that is being replayed, or nil, and removes it from c.
 func (c *Counter) takeLedger() *scratchLedger {
 	l := c.ledger
 	c.ledger = nil

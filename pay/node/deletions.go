@@ -11,8 +11,9 @@ import (
 	"dongne/pay/ledger"
 )
 
-// followDeletions closes the wallets of the users that auth deletes, until ctx is done. It first
-// waits for an upgrade to be confirmed, because older versions cannot read what it writes.
+// followDeletions closes the wallets of the users that auth deletes, until ctx is done. Older
+// releases cannot read the log entries that it writes, so it first waits until the operator has
+// confirmed the upgrade to store format 2.
 func (n *Node) followDeletions(ctx context.Context) {
 	for n.store.Format() < 2 && ctx.Err() == nil {
 		wait.Sleep(ctx, time.Second)
@@ -33,7 +34,8 @@ func (n *Node) feedPosition(ctx context.Context) (position string, err error) {
 	return position, err
 }
 
-// advanceFeed stores a new position. It returns feed.ErrMoved if another process was faster.
+// advanceFeed stores a new position in auth's feed. It returns feed.ErrMoved if another process has
+// changed the position first.
 func (n *Node) advanceFeed(ctx context.Context, step feed.Step) error {
 	ctx, cancel := context.WithTimeout(ctx, n.config.Timeout)
 	defer cancel()
@@ -60,7 +62,8 @@ func (n *Node) retireWallets(ctx context.Context, user string) error {
 		return err
 	}
 	for _, wallet := range wallets {
-		// The key closes each wallet only once, so that it stays open if an operator reopens it.
+		// The idempotency key ensures that each wallet is closed only once, so that it stays open
+		// if an operator reopens it.
 		_, err := n.Do(ctx, ledger.Request{
 			Key:        ledger.NewKey("", "retire "+wallet),
 			Privileged: true,
@@ -76,8 +79,8 @@ func (n *Node) retireWallets(ctx context.Context, user string) error {
 	return nil
 }
 
-// voidHoldsIfClosed voids the holds for an account if it is closed. It fails if a hold is left,
-// which happens while a capture is settling between shards.
+// voidHoldsIfClosed voids the holds that would pay an account, if the account is closed. It fails
+// if a hold remains open, which happens while a capture is settling between shards.
 func (n *Node) voidHoldsIfClosed(ctx context.Context, id string) error {
 	account, err := n.Account(ctx, id)
 	if err != nil || !account.Closed {

@@ -78,8 +78,9 @@ func (n *Node) Do(ctx context.Context, req ledger.Request, maxWait time.Duration
 	return n.complete(ctx, home, &req, result)
 }
 
-// EnsureAccount opens an account on behalf of a user, unless its ID exists, and returns the account
-// with that ID. An existing account may have other settings and another owner. The user may be "".
+// EnsureAccount opens an account on behalf of a user, unless an account with that ID already
+// exists. It returns the new or existing account. An existing account may have different settings
+// and a different owner. The user may be "".
 func (n *Node) EnsureAccount(
 	ctx context.Context, user string, open *ledger.OpenAccount,
 ) (ledger.Account, error) {
@@ -87,7 +88,7 @@ func (n *Node) EnsureAccount(
 	if !errors.Is(err, ErrAccountUnknown) {
 		return account, err
 	}
-	// If this is rejected, a concurrent request has opened the account.
+	// Ignore a rejection, which means that a concurrent request has opened the account.
 	_, err = n.Do(ctx, ledger.Request{By: user, Privileged: true, Action: open}, 0)
 	if err != nil {
 		return ledger.Account{}, err
@@ -122,8 +123,9 @@ func (n *Node) KeyUsed(ctx context.Context, req *ledger.Request) (bool, error) {
 	return used, err
 }
 
-// AllowsLogins reports whether a request may have a ledger.Request.Original. Older versions cannot
-// read that field, so it waits for an upgrade to be confirmed.
+// AllowsLogins reports whether a request may name a user by login. Such a request is stored with
+// the field ledger.Request.Original, which older releases cannot read. AllowsLogins therefore
+// returns false until the operator has confirmed the upgrade to store format 2.
 func (n *Node) AllowsLogins(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.config.Timeout)
 	defer cancel()
@@ -163,8 +165,8 @@ func (n *Node) lockKey(
 	}
 }
 
-// response calls newResponse with the shard's current state. It cannot fail for a rejection. If it
-// fails otherwise, the request is already in the log, so the error has the outcome Unknown.
+// response calls newResponse with the shard's current state. For a rejection, it reads no state and
+// cannot fail. An accepted request is already in the log, so an error has the outcome Unknown.
 func (sh *shard) response(req *ledger.Request, result ledger.Result) (Response, error) {
 	if result.Rejection != 0 {
 		return newResponse(nil, req, result), nil
@@ -205,8 +207,8 @@ func newResponse(s *ledger.State, req *ledger.Request, result ledger.Result) Res
 	return response
 }
 
-// admit runs the checks that precede the log, and returns a rejection or the zero Result. These
-// rejections are not recorded, so the idempotency key stays unused.
+// admit runs the checks that come before a request is written to the log, and returns a rejection
+// or the zero Result. These rejections are not recorded, so the idempotency key stays unused.
 //
 // The ledger knows only the owners of its own shard's accounts. If the permission to capture or
 // void a hold depends on an account in another shard, admit checks it and sets req.Privileged.

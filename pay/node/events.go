@@ -166,7 +166,8 @@ func (n *Node) appendChecksum(cursor string) string {
 }
 
 // verifyChecksum returns a client's cursor without its checksum, or ErrInvalidCursor if the
-// checksum does not match. It accepts a cursor that has no checksum, as older versions issued them.
+// checksum does not match. It accepts a cursor that has no checksum, because older releases issued
+// such cursors.
 func (n *Node) verifyChecksum(clientCursor string) (string, error) {
 	cursor, want, hasChecksum := strings.Cut(clientCursor, checksumSeparator)
 	if !hasChecksum {
@@ -185,8 +186,9 @@ func (n *Node) verifyChecksum(clientCursor string) (string, error) {
 }
 
 // checksum combines the checksums of the events at the given positions. It returns false if this
-// process has not yet read one of those events, which happens if another process issued the cursor.
-// It does the same if the history has failed, and the read of the events then reports that.
+// process has not yet read one of those events, which can happen if another process issued the
+// cursor. It also returns false if the history is unusable. The caller notices that error when it
+// reads the events.
 func (n *Node) checksum(positions []uint32) (checksum uint32, ok bool) {
 	ok = true
 	for i, number := range positions {

@@ -30,8 +30,8 @@ func (n *Node) allLogStats() store.Logs {
 
 var errHistoryFailed = errors.New("the history files cannot be used; see the service's log")
 
-// Ready returns an error if the node cannot serve reads. With a shared store, every read needs to
-// reach the log. With a file store, reads fail only if the history does.
+// Ready returns an error if the node cannot serve reads. Reads always fail if the history files are
+// unusable. With a shared store, they also fail if the log is unreachable.
 func (n *Node) Ready(context.Context) error {
 	for _, sh := range n.shards {
 		if sh.dir.Err() != nil {

@@ -12,11 +12,12 @@ import (
 	"dongne/internal/sharedlog/live"
 )
 
-// Earlier versions saved the entire state of a shard in a snapshot file. The log is complete, so the
-// state in that file is not needed. Its head still proves how far the log once went.
+// Earlier releases saved the entire state of a shard in a snapshot file. That state is no longer
+// needed, because it can be rebuilt from the log. However, the snapshot's header records its last
+// slot, which reveals whether the log has lost slots since.
 
-// checkOldSnapshots returns the paths of a shard's snapshot files. It fails if one of them includes a
-// slot that the log lacks. It ignores the content of a damaged one.
+// checkOldSnapshots returns the paths of a shard's snapshot files. It fails if a snapshot includes
+// a slot that is missing from the log. A damaged snapshot is listed but not checked.
 func checkOldSnapshots(
 	ctx context.Context, dataDir string, shard int, engine live.Engine,
 ) ([]string, error) {

@@ -10,7 +10,7 @@ import (
 
 const (
 	expiryInterval     = 250 * time.Millisecond
-	idleExpiryInterval = 5 * time.Second // while there are no new slots and no deadline is close
+	idleExpiryInterval = 5 * time.Second // used while there are no new slots and no deadline is near
 	maxExpiryJitter    = 2 * time.Second
 	maxExpiriesPerSlot = 500
 )
@@ -44,10 +44,10 @@ func (n *Node) expireShard(ctx context.Context, sh *shard, delay time.Duration) 
 	}
 }
 
-// dueExpiries returns requests to expire the transfers that are overdue by at least delay. If the
-// clock was set back, it uses the time of the last slot instead. After the clock jumps forward, it
-// returns no requests for a while, in case the clock is wrong. If a deadline has passed or is
-// close, it makes expire run again at the next tick.
+// dueExpiries returns requests to expire the transfers that are overdue by at least the given
+// delay. If the clock was set back, it uses the time of the last slot as the current time. After
+// the clock jumps forward, it returns no requests for a while, in case the clock is wrong. If a
+// deadline has passed or is near, it also schedules expireOverdue for the next tick.
 func (sh *shard) dueExpiries(delay time.Duration) []ledger.Request {
 	config := &sh.node.config
 	now := config.Now().UnixNano()

@@ -83,8 +83,8 @@ type Config struct {
 	// default is 250 milliseconds. The interval is twice as long while the log has no new slots.
 	PollInterval time.Duration
 
-	// SaveBytes is the amount of unsaved history at which a shard saves a checkpoint. By default, the
-	// shards share checkpoint.SaveBytes, but each gets at least 1 MiB.
+	// SaveBytes is the amount of unsaved history at which a shard saves a checkpoint. The default
+	// is checkpoint.SaveBytes divided by the number of shards, but at least 1 MiB.
 	SaveBytes int
 }
 
@@ -122,7 +122,7 @@ type Node struct {
 	stop   context.CancelFunc // stops the background loops
 	loops  sync.WaitGroup
 
-	expiryDue chan struct{} // makes expire run within expiryInterval
+	expiryDue chan struct{} // a signal here makes expireOverdue run within expiryInterval
 
 	mu        sync.Mutex                   // guards the fields below
 	inFlight  map[ledger.Key]chan struct{} // each channel is closed when its request finishes
@@ -137,10 +137,11 @@ type shard struct {
 	log    *live.Log[*ledger.Call, []ledger.Result]
 	storedLedger
 
-	lastEvent atomic.Uint32 // the number of the newest event, which is known even if the history fails
+	lastEvent atomic.Uint32 // the newest event's number; readable even if the history is not
 
-	// steady detects clock jumps, so that a wrong clock does not expire holds early. It is used
-	// under the ledger's lock, and only one reader changes it.
+	// steady detects clock jumps, so that a wrong clock does not expire holds early. The ledger's
+	// lock guards it. A read lock is enough for dueExpiries to update it, because only one
+	// goroutine calls that method.
 	steady sharedlog.Steady
 }
 
@@ -148,8 +149,8 @@ type shard struct {
 // waits until the store is reachable. It fails if a log cannot be read, or if the ledger was
 // created with a different number of shards.
 //
-// If the history fails later, requests fail, and the node calls serve.Abort with ctx. Close it and
-// open it again to rebuild the history; see checkpoint.RunWithRebuild.
+// If the history files later turn out to be unusable, requests fail, and the node calls serve.Abort
+// with ctx. Close the node and open it again to rebuild the history; see checkpoint.RunWithRebuild.
 func Open(ctx context.Context, config Config) (*Node, error) {
 	s, err := store.Open(config.Store, config.Dir, "pay")
 	if err != nil {
@@ -278,13 +279,14 @@ func (sh *shard) Close() error {
 	return errors.Join(err, sh.dir.Close())
 }
 
-// noteSlot resets the clock jump detector if the slot corrects the log for a jump. It also wakes the
-// goroutines that wait for events, if the shard has new ones.
+// noteSlot is called after each slot is applied. If the slot contains a clock correction, noteSlot
+// resets the clock jump detector. If the slot created events, it wakes the goroutines that wait for
+// them.
 func (sh *shard) noteSlot(s *ledger.State, b *sharedlog.Batch) {
 	if b.Ahead != 0 {
 		sh.steady = sharedlog.Steady{}
 	}
-	wait.Wake(sh.node.expiryDue) // the slot may have a hold with a close deadline
+	wait.Wake(sh.node.expiryDue) // the slot might contain a hold that expires soon
 	previous := sh.lastEvent.Swap(s.LastEvent())
 	if previous == s.LastEvent() {
 		return

@@ -58,8 +58,9 @@ func Verify(ctx context.Context, config Config, w io.Writer) (err error) {
 	return err
 }
 
-// verifyShard replays a shard's log into l, compares it with the stored checkpoint on the way, checks
-// the final state and writes the shard's line.
+// verifyShard replays a shard's log into l. When the replay reaches the slot of the stored
+// checkpoint, it compares the two states. It then checks the final state and writes a summary line
+// to w.
 func verifyShard(
 	ctx context.Context, s *store.Store, dataDir string, l *scratchLedger, w io.Writer,
 ) error {
@@ -113,7 +114,8 @@ func verifyShard(
 	})
 }
 
-// readAll locks each of the ledgers, appends its state to states, and then calls f.
+// readAll calls f with the states of all ledgers, while it holds all of their read locks. It
+// recurses once per ledger and collects the states in the parameter states, so pass nil for that.
 func readAll(ledgers []*scratchLedger, states []*ledger.State, f func([]*ledger.State) error) error {
 	if len(ledgers) == 0 {
 		return f(states)
@@ -187,8 +189,8 @@ func exportShard(ctx context.Context, s *store.Store, l *scratchLedger, w io.Wri
 	})
 }
 
-// openOffline opens the store, and returns the stored number of shards, whatever config.Shards is. It
-// fails if the store has no ledger, or if one of its logs is damaged.
+// openOffline opens the store, and returns it with the stored number of shards, which need not
+// equal config.Shards. It fails if the store has no ledger, or if one of its logs is damaged.
 func openOffline(ctx context.Context, config Config) (*store.Store, int, error) {
 	s, err := store.Open(config.Store, config.Dir, "pay")
 	if err != nil {
@@ -214,8 +216,8 @@ func openOffline(ctx context.Context, config Config) (*store.Store, int, error) 
 	return s, shards, checkLogs(ctx, s, config.Dir, shards)
 }
 
-// checkLogs opens and closes each log in files, which fails if one of them is damaged. In a shared
-// store, Store.Exists has already checked them.
+// checkLogs opens and closes each log of a file store, and fails if one of them is damaged. It does
+// nothing for a shared store, whose logs Store.Exists has already checked.
 func checkLogs(ctx context.Context, s *store.Store, dataDir string, shards int) error {
 	names := []string{"webhooks"}
 	for shard := range shards {
@@ -223,13 +225,13 @@ func checkLogs(ctx context.Context, s *store.Store, dataDir string, shards int) 
 	}
 	for _, name := range names {
 		if _, err := os.Stat(filepath.Join(dataDir, name)); err != nil || s.Shared() {
-			continue // opening a log would create it
+			continue // opening a missing log would create it
 		}
 		engine, _, err := s.Log(ctx, name)
 		if err != nil {
 			return fmt.Errorf("pay: %w", err)
 		}
-		engine.Close() // it was only read
+		engine.Close() // nothing was written, so the error does not matter
 	}
 	return nil
 }

@@ -9,8 +9,9 @@ import (
 // defaultUTCOffset gives a new account the UTC offset of this process, unless the request sets one.
 // It leaves other kinds of requests unchanged.
 //
-// Release aa7bca6 stops at an entry with an offset. While that release may be running, an account
-// without a daily limit therefore gets UTC, like all other accounts of that ledger.
+// Release aa7bca6 cannot read a log entry that contains an offset, and stops there. While that
+// release might still be running, a new account without a daily limit therefore gets UTC, like all
+// accounts that the release opened.
 func (n *Node) defaultUTCOffset(ctx context.Context, req *ledger.Request) error {
 	open, ok := req.Action.(*ledger.OpenAccount)
 	if !ok || open.Set&ledger.SetOffset != 0 {
@@ -45,8 +46,9 @@ func (n *Node) mustKeepUTC(ctx context.Context) (bool, error) {
 	return !confirmed, err
 }
 
-// allAccountsUseUTC reports whether the ledger has accounts, and none of them has an offset. Outside
-// UTC, that is so only if aa7bca6 opened them, because later releases record their time zone.
+// allAccountsUseUTC reports whether the ledger has accounts, and none of them has an offset. On a
+// server outside UTC, this means that release aa7bca6 opened all of them, because later releases
+// store the server's offset in each new account.
 func (n *Node) allAccountsUseUTC() (bool, error) {
 	accounts, hasOffset := 0, false
 	for _, sh := range n.shards {

@@ -85,8 +85,8 @@ func (n *Node) Accounts(
 	return accounts, "", nil
 }
 
-// UserAccounts returns the open accounts that can be paid by specifying only the user's ID. A user
-// has at most one such account per currency.
+// UserAccounts returns a user's open wallets, which are the accounts that a payer can address by
+// the user's ID. A user has at most one wallet per currency.
 func (n *Node) UserAccounts(ctx context.Context, user string) ([]ledger.UserAccountView, error) {
 	return collect(ctx, n, func(s *ledger.State) []ledger.UserAccountView { return s.UserAccounts(user) })
 }

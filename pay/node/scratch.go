@@ -29,7 +29,7 @@ func openScratch(shard, shards, saveBytes int, logger *slog.Logger) (*scratchLed
 		l.state = ledger.NewState(shard, shards)
 		return l, nil
 	}
-	config := checkpointConfig(l.tempDir, shard, nil) // without the log, so that nothing is shared
+	config := checkpointConfig(l.tempDir, shard, nil) // no log, so the checkpoint stays private
 	config.SaveBytes = saveBytes
 	config.Logger = logger
 	config.OnFailure = func(error) {} // the next read or slot returns the error
@@ -43,7 +43,7 @@ func openScratch(shard, shards, saveBytes int, logger *slog.Logger) (*scratchLed
 func (l *scratchLedger) inspect(f func(s *ledger.State) error) error {
 	var err error
 	readErr := l.read(func(s *ledger.State) { err = f(s) })
-	return cmp.Or(errors.Unwrap(readErr), err) // a command has no use for the outcome
+	return cmp.Or(errors.Unwrap(readErr), err) // drop the NotApplied wrapper that read adds
 }
 
 // remove deletes the temporary directory. The shard cannot be used afterwards.

@@ -47,9 +47,10 @@ func (n *Node) accountShard(account string) *shard {
 	return n.shards[ledger.ShardOf(account, len(n.shards))]
 }
 
-// reserveKey binds the idempotency key to this request in the key's shard. It does nothing if that
-// is the home shard, which records the key together with the result. It returns a rejection if the
-// key was used for a different request or already has a rejection, and otherwise the zero Result.
+// reserveKey binds the idempotency key to this request in the key's shard. It does nothing if the
+// key's shard is the home shard, which records the key together with the result. It returns a
+// rejection if the key was used for a different request or already has a rejection, and otherwise
+// the zero Result.
 func (n *Node) reserveKey(
 	ctx context.Context, home *shard, req *ledger.Request,
 ) (ledger.Result, error) {
@@ -313,7 +314,8 @@ func (o *ownerLookup) catchUp(ctx context.Context, sh *shard) error {
 	return nil
 }
 
-// readFresh is like shard.readFresh, but a batch waits for each log once and not for each request.
+// readFresh is like shard.readFresh, but catches up with each shard at most once. A batch of
+// requests thus waits once per log instead of once per request.
 func (o *ownerLookup) readFresh(ctx context.Context, sh *shard, f func(s *ledger.State)) error {
 	if err := o.catchUp(ctx, sh); err != nil {
 		return notApplied(err)
@@ -324,9 +326,10 @@ func (o *ownerLookup) readFresh(ctx context.Context, sh *shard, f func(s *ledger
 // checkPayee rejects a hold whose receiving account belongs to another shard, and is closed or does
 // not exist. For all other requests it returns the zero Result.
 //
-// The home shard cannot check this itself, and such a hold would have no receiver to void it. Only
-// a privileged caller could release the money before the hold expires. Accounts are never deleted,
-// so a request for an unknown account cannot have succeeded earlier.
+// The home shard cannot check an account in another shard. Without this check, the hold could have
+// no payee to void it, and only a privileged caller could release the money before it expires. An
+// unknown account needs no check for a retry: accounts are never deleted, so an earlier attempt
+// cannot have succeeded.
 func (o *ownerLookup) checkPayee(ctx context.Context, req *ledger.Request) (ledger.Result, error) {
 	hold, ok := req.Action.(*ledger.Hold)
 	if !ok || len(hold.Legs) != 2 {

@@ -18,8 +18,9 @@ type StatementQuery struct {
 	Limit       int
 }
 
-// formatCursor returns the statement cursor for an entry number. It marks the order with leading
-// zeros, which older releases ignore. Processes of both kinds thus accept each other's cursors.
+// formatCursor returns the statement cursor for an entry number. It encodes the sort order as one
+// or two leading zeros. Older releases parse the cursor as a plain number and ignore the zeros, so
+// old and new processes accept each other's cursors.
 func formatCursor(entry uint32, newestFirst bool) string {
 	if newestFirst {
 		return fmt.Sprintf("00%d", entry)
@@ -28,7 +29,7 @@ func formatCursor(entry uint32, newestFirst bool) string {
 }
 
 // parseCursor returns the entry number in the query's cursor, or 0 if there is no cursor. A cursor
-// from an older release does not specify an order, and is accepted with both.
+// from an older release does not specify a sort order, so it is valid for either order.
 func (q StatementQuery) parseCursor() (uint32, error) {
 	if q.Cursor == "" {
 		return 0, nil
@@ -115,7 +116,7 @@ const trialPostingsPerRead = 50_000
 // before the given time. If at is zero, it returns the current totals. It starts from the current
 // balances and subtracts the later postings.
 func (n *Node) TrialBalance(ctx context.Context, at time.Time) ([]ledger.TrialLine, error) {
-	before := int64(math.MaxInt64 / 2) // clock corrections are added to this, and must not overflow
+	before := int64(math.MaxInt64 / 2) // far in the future, with room to add a clock correction
 	if !at.IsZero() {
 		before = Nanoseconds(at)
 	}

@@ -15,8 +15,9 @@ import (
 )
 
 // storedLedger is the state machine of one shard. It adds a lock and a checkpoint directory to
-// ledger.Machine. All access to the state goes through its methods, because the history may be in
-// files that are unmapped after the lock is released, or that turn out to be damaged.
+// ledger.Machine. Access the state only through its methods. The history is in memory-mapped files,
+// which can be unmapped once the lock is released, and reading a damaged file causes a panic that
+// these methods turn into an error.
 type storedLedger struct {
 	mu    sync.RWMutex
 	state *ledger.State
@@ -25,8 +26,9 @@ type storedLedger struct {
 	// onApply, unless nil, is called after each slot, while mu is held.
 	onApply func(s *ledger.State, b *sharedlog.Batch)
 
-	// The log reports a clock correction before it applies the slot that contains it. The correction
-	// waits here until Apply, because a checkpoint in between would have half of that slot.
+	// The log calls Correct and SetClock before it applies the slot that contains a clock
+	// correction. Their arguments are kept here until Apply. Otherwise a checkpoint that is saved
+	// in between would contain the correction without the rest of its slot.
 	clock         sharedlog.Clock
 	cutoff, delay int64
 }
@@ -61,7 +63,8 @@ func (l *storedLedger) open(ctx context.Context, shard, shards int, config check
 
 func (l *storedLedger) machine() ledger.Machine { return ledger.Machine{State: l.state} }
 
-// guard calls f, and returns an error if the history is or has become unusable. It requires mu.
+// guard calls f, and returns an error if the history was already unusable or fails during f. The
+// caller must hold mu.
 func (l *storedLedger) guard(f func()) error {
 	if l.dir == nil {
 		f()
@@ -141,8 +144,9 @@ func (l *storedLedger) Snapshot() ([]byte, bool) { return nil, false }
 // Restore implements sharedlog.StateMachine. It has nothing to do, because open has loaded the state.
 func (l *storedLedger) Restore([]byte) error { return nil }
 
-// explain returns the failure of the history if there is one, and otherwise err. The log reports such
-// a failure as an unreadable slot, which would suggest the wrong remedy.
+// explain replaces a non-nil err with the history's error, if the history has failed. The log
+// reports a failed history as an unreadable slot, which would wrongly suggest that the log is at
+// fault.
 func (l *storedLedger) explain(err error) error {
 	if err == nil || l.dir == nil {
 		return err

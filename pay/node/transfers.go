@@ -24,8 +24,9 @@ var ErrTooManyAccounts = fmt.Errorf(
 //
 // Transfers that different shards made in the same millisecond are ordered by shard.
 //
-// The cursor has a record ID, so new transfers do not shift the pages. One call scans a limited
-// number of records, so a page may be short or empty. The list ends when next is "".
+// The cursor contains a record ID, so new transfers do not shift the pages. One call scans a
+// limited number of records, so a page may be short or empty. The list ends when the returned
+// cursor is "".
 func (v View) Transfers(
 	ctx context.Context, cursor string, filter ledger.Filter, limit int,
 ) (transfers []ledger.Transfer, next string, err error) {
@@ -61,8 +62,9 @@ func (v View) Transfers(
 	return transfers, next, nil
 }
 
-// filterChecksum identifies a filter in a cursor. It includes only whether From and To are set,
-// because a client may compute them from the current time for every page.
+// filterChecksum returns the checksum that ties a cursor to its filter. For From and To, it covers
+// only whether they are set and not their values, because a client might compute them from the
+// current time for every page.
 func filterChecksum(f *ledger.Filter) string {
 	text := fmt.Appendf(nil, "%q %q %q %q %t %t",
 		f.Accounts, f.Counterparty, f.Reference, f.Status, f.From != 0, f.To != 0)

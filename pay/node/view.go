@@ -195,8 +195,8 @@ func scanEvents(s *ledger.State, after uint32, user string, limit int) []scanned
 // End is like [Node.End], but the cursor has a checksum.
 func (v View) End() string { return v.node.appendChecksum(v.node.End()) }
 
-// Wait is like [Node.Wait], but accepts a cursor with a checksum. It returns for any new event,
-// including one that is not visible.
+// Wait is like [Node.Wait], but accepts a cursor with a checksum. Any new event ends the wait, even
+// one that is not visible in this view.
 func (v View) Wait(ctx context.Context, after string) error {
 	after, err := v.node.verifyChecksum(after)
 	if err != nil {
