@@ -53,14 +53,17 @@ func (o *ownerLookup) checkPayeeOpen(
 	ctx, cancel := context.WithTimeout(ctx, o.node.config.Timeout)
 	defer cancel()
 	var closed bool
-	err := o.readFresh(ctx, o.node.accountShard(payee), func(s *ledger.State) { closed = s.IsClosed(payee) })
+	payeeShard := o.node.accountShard(payee)
+	err := o.readFresh(ctx, payeeShard, func(s *ledger.State) { closed = s.IsClosed(payee) })
 	if err != nil || !closed {
 		return ledger.Result{}, err
 	}
-	var isRetry bool // the account may have been open for the first attempt
-	err = o.readFresh(ctx, o.node.homeShard(req), func(s *ledger.State) { _, isRetry = s.Replay(req) })
+	// A retry must get its stored result, because the account may have been open the first time.
+	var isRetry bool
+	home := o.node.homeShard(req)
+	err = o.readFresh(ctx, home, func(s *ledger.State) { _, isRetry = s.Replay(req) })
 	if err != nil || isRetry {
 		return ledger.Result{}, err
 	}
-	return ledger.Result{Rejection: ledger.AccountClosed, Leg: 1}, nil
+	return ledger.Result{Rejection: ledger.AccountClosed, Leg: payeeLeg}, nil
 }

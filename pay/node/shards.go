@@ -27,6 +27,8 @@ import (
 const (
 	recoveryInterval = time.Second
 	recoveryDelay    = 2 * time.Second // gives the process that started a transfer time to finish it
+
+	payeeLeg = 1 // the index of the payee's leg in a hold
 )
 
 // homeShard returns the shard whose log decides a request.
@@ -85,7 +87,7 @@ func (n *Node) complete(
 		}
 		return response, err
 	}
-	if err := n.settle(ctx, home, result.Record, false); err != nil {
+	if err := n.settle(ctx, home, result.Record, false /* cancel */); err != nil {
 		return Response{}, outcomeUnknown(err)
 	}
 	if req.Key == (ledger.Key{}) {
@@ -207,7 +209,7 @@ func (n *Node) recoverTransfers(ctx context.Context) {
 		}
 		for _, record := range undecided {
 			n.attempt(ctx, failure, func(ctx context.Context) error {
-				return n.settle(ctx, sh, record, false)
+				return n.settle(ctx, sh, record, false /* cancel */)
 			})
 		}
 		for _, id := range unfinished {
@@ -236,7 +238,7 @@ func (n *Node) cancelSettling(
 		return Response{}, false, nil
 	}
 	if transfer.Status == "settling" {
-		if err := n.settle(ctx, home, id.Record, true); err != nil {
+		if err := n.settle(ctx, home, id.Record, true /* cancel */); err != nil {
 			return Response{}, false, outcomeUnknown(err)
 		}
 		err = home.read(func(s *ledger.State) { transfer, _ = s.Transfer(id) })
@@ -335,7 +337,7 @@ func (o *ownerLookup) checkPayee(ctx context.Context, req *ledger.Request) (ledg
 	if !ok || len(hold.Legs) != 2 {
 		return ledger.Result{}, nil
 	}
-	payee := hold.Legs[1].Account
+	payee := hold.Legs[payeeLeg].Account
 	if o.node.accountShard(payee) == o.node.homeShard(req) {
 		return ledger.Result{}, nil
 	}
@@ -344,7 +346,7 @@ func (o *ownerLookup) checkPayee(ctx context.Context, req *ledger.Request) (ledg
 		return ledger.Result{}, notApplied(err)
 	}
 	if owner == "" {
-		return ledger.Result{Rejection: ledger.AccountUnknown, Leg: 1}, nil
+		return ledger.Result{Rejection: ledger.AccountUnknown, Leg: payeeLeg}, nil
 	}
 	return o.checkPayeeOpen(ctx, req, payee)
 }

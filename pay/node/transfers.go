@@ -53,8 +53,10 @@ func (v View) Transfers(
 	}
 	transfers, last := mergePages(pages, limit)
 	switch {
-	case last == (ledger.ID{}):
-	case v.node.store.Shared(): // the next page may reach release 99e0cae3, which rejects a checksum
+	case last == (ledger.ID{}): // there is no next page
+	case v.node.store.Shared():
+		// Omit the checksum. The request for the next page might reach a process that runs release
+		// 99e0cae3, which rejects a cursor with a checksum.
 		next = last.Transfer()
 	default:
 		next = last.Transfer() + checksumSeparator + checksum
