@@ -111,9 +111,9 @@ func submit[B Body](h handlers) serve.Handler {
 		if err != nil {
 			return err
 		}
-		maxWait, waitErr := parseWait(r)
-		textErr := checkControlCharacters(r.Context(), h.node, &req, "")
-		if err := cmp.Or(waitErr, textErr); err != nil {
+		maxWait, waitParamErr := parseWait(r)
+		controlCharErr := checkControlCharacters(r.Context(), h.node, &req, "")
+		if err := cmp.Or(waitParamErr, controlCharErr); err != nil {
 			return err
 		}
 		if transfer, ok := any(&body).(*TransferBody); ok {
