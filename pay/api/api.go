@@ -170,8 +170,9 @@ func authenticate(r *http.Request, scope string) (serve.Identity, error) {
 // A readFunc handles a read request from an authenticated caller.
 type readFunc func(w http.ResponseWriter, r *http.Request, caller serve.Identity) error
 
-// readHandler returns a handler that requires the scope, calls handle, and converts its error to a
-// problem. If any query parameters are listed, the handler rejects all other parameters.
+// readHandler returns a handler that requires the given scope, calls handle, and converts its error
+// to an error response. If any query parameters are listed, the handler rejects all other
+// parameters.
 func readHandler(scope string, handle readFunc, parameters ...string) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		serve.AllowScopes(r, ScopeRead, ScopeWrite)
@@ -192,8 +193,9 @@ func readHandler(scope string, handle readFunc, parameters ...string) serve.Hand
 // Idempotency-Key header, or "" if there is none.
 type writeFunc func(w http.ResponseWriter, r *http.Request, caller serve.Identity, key string) error
 
-// writeHandler returns a handler that requires the scope and, for POST, an idempotency key. It
-// calls handle, and converts any error to a problem that states whether the request took effect.
+// writeHandler returns a handler that requires the given scope and, for POST, an idempotency key.
+// It calls handle, and converts any error to an error response that states whether the request took
+// effect.
 func writeHandler(scope string, handle writeFunc) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		serve.AllowScopes(r, ScopeWrite)

@@ -10,8 +10,9 @@ import (
 
 // Body is the JSON body of a write request.
 type Body interface {
-	// Action validates the body and converts it to a ledger action. The error is a problem that
-	// names the invalid field. The prefix is added to that name, as in "items[3].amount".
+	// Action validates the body and converts it to a ledger action. An error is a 400 response that
+	// names the invalid field. The field's name starts with the given prefix, such as "items[3]."
+	// in "items[3].amount".
 	Action(target Target, prefix string) (ledger.Action, error)
 }
 
@@ -39,11 +40,11 @@ func (b OpenAccountBody) Action(_ Target, prefix string) (ledger.Action, error) 
 		Currency: b.Currency.Currency,
 		Settings: ledger.Settings{Overdraft: b.Overdraft, Asset: b.Kind == "asset"},
 	}
-	b.Limits.applyTo(&open.Settings) // a new account always gets its limits, so they need no mask
+	b.Limits.applyTo(&open.Settings) // ignore the mask; OpenAccount applies all limits
 	open.Set = b.UTCOffset.applyTo(&open.Settings)
 
 	switch {
-	case b.User != "": // the account that other users can pay by specifying only the user ID
+	case b.User != "": // a wallet, which others can pay by user ID
 		if err := checkUserID(prefix+"user", b.User); err != nil {
 			return nil, err
 		}
@@ -134,7 +135,8 @@ func (b TransferBody) Action(target Target, prefix string) (ledger.Action, error
 
 func (b *TransferBody) isHold() bool { return b.Hold || b.Escrow }
 
-// receivingUser returns the field that names the receiver as a user. It is empty if there is none.
+// receivingUser returns a pointer to the field that names the receiving user, which is Recipient or
+// ToUser. The field is empty if the transfer names only accounts.
 func (b *TransferBody) receivingUser() *string {
 	if b.Recipient != "" {
 		return &b.Recipient

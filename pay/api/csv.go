@@ -24,9 +24,9 @@ var csvHeader = []string{
 	"reference",
 }
 
-// writeCSVStatement responds with all entries in the query's time range as CSV (RFC 4180), between
-// rows for the opening and closing balances. Times use the account's UTC offset. It fails if the
-// range has more than maxCSVEntries entries.
+// writeCSVStatement responds with all entries in the query's time range as CSV (RFC 4180). It adds
+// a row for the opening balance and a row for the closing balance. Times use the account's UTC
+// offset. It fails if the range has more than maxCSVEntries entries.
 func writeCSVStatement(
 	w http.ResponseWriter, r *http.Request, view node.View, id string, query node.StatementQuery,
 	forSpreadsheet bool,
@@ -111,7 +111,8 @@ func (f csvFormat) text(text string) string {
 	return escapeFormula(text)
 }
 
-// balanceRow returns the row for an opening or closing balance. A zero time gives an empty cell.
+// balanceRow returns the cells for an opening or closing balance, in the order of csvHeader. Only
+// the time, kind, balance and currency cells are filled. The time cell is empty for the zero time.
 func (f csvFormat) balanceRow(kind, balance string, at time.Time) []string {
 	timeCell := ""
 	if !at.IsZero() {

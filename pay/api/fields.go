@@ -49,7 +49,8 @@ func checkUserID(path, id string) error {
 	return nil
 }
 
-// loginPattern matches @ followed by a login that auth may consider public.
+// loginPattern matches "@" followed by a login. It accepts every login that auth might let other
+// users look up.
 var loginPattern = regexp.MustCompile(`^@[A-Za-z0-9._+-]{1,64}$`)
 
 // checkUserReference checks that a field is a user ID, or @ followed by a login.
@@ -227,8 +228,8 @@ const (
 )
 
 // parseLegs validates legs, and returns them with their currency. Each leg must have a different
-// account and a nonzero amount. All legs must be in the currency cur or, if that is zero, in the
-// currency of the first leg.
+// account and a nonzero amount. All legs must be in the currency cur. If cur is zero, they must be
+// in the currency of the first leg.
 func parseLegs(
 	prefix string, legs []Leg, cur ledger.Currency, signs legSigns,
 ) ([]ledger.Leg, ledger.Currency, error) {

@@ -12,8 +12,9 @@ import (
 	"dongne/pay/ledger"
 )
 
-// A request names a user by a reference: "@sujin" is a login, and a bare "sujin" is a user ID. A bare
-// reference is a login only if neither pay nor auth knows that ID. The ledger stores only IDs.
+// A request names a user with a reference. A reference with "@", such as "@sujin", is a login. A
+// bare reference, such as "sujin", is a user ID, but it is tried as a login if neither pay nor auth
+// has a user with that ID. The ledger stores only IDs.
 
 // payee is the public information about a user that a caller needs in order to pay them.
 type payee struct {
@@ -40,7 +41,7 @@ func (h handlers) getPayee(w http.ResponseWriter, r *http.Request, _ serve.Ident
 			reference)
 	}
 	if person.Name == "" && h.People != nil && !isLogin(reference) {
-		// Without auth the ID serves as the name, so an error does not matter.
+		// Ignore an error, because the response falls back to the ID as the name.
 		found, _ := h.People.ByIDs(r.Context(), r.Header.Get("Authorization"), []string{person.ID})
 		if len(found) == 1 {
 			person.Name = found[0].Name
@@ -55,11 +56,11 @@ func (h handlers) getPayee(w http.ResponseWriter, r *http.Request, _ serve.Ident
 
 func isLogin(reference string) bool { return strings.HasPrefix(reference, "@") }
 
-// findPerson returns the user that a reference names. Only the ID is certain to be set. It does not
-// call auth for the ID of a user who has an account.
+// findPerson returns the user that a reference names. Only the ID field of the result is always
+// set. If the reference is the ID of a user who has an account, findPerson does not call auth.
 //
-// It fails for a login whose user is unknown or gone, or that cannot be looked up. A bare reference
-// that cannot be looked up is an ID.
+// For a login, it fails if the user is unknown or deleted, or if auth cannot be queried. If the
+// lookup of a bare reference fails, it treats the reference as a user ID.
 func (h handlers) findPerson(r *http.Request, reference string) (people.Person, error) {
 	if h.People == nil { // there are no logins, so users know each other by ID
 		return people.Person{ID: strings.TrimPrefix(reference, "@")}, nil
@@ -74,6 +75,7 @@ func (h handlers) findPerson(r *http.Request, reference string) (people.Person, 
 	switch {
 	case err != nil && !isLogin(reference):
 		return people.Person{ID: reference}, nil
+	// A deleted user can still be named by ID, but not by login.
 	case errors.Is(err, people.ErrUnknown), person.Gone && person.ID != reference:
 		return people.Person{}, serve.Problem(http.StatusNotFound, "user-unknown",
 			"no active user has the login %q", strings.TrimPrefix(reference, "@"))
@@ -88,8 +90,8 @@ func (h handlers) findPerson(r *http.Request, reference string) (people.Person, 
 	return person, nil
 }
 
-// resolveReceiver replaces a login in to_user or recipient with its user's ID. It leaves a retry
-// unchanged, which thus gets its first result even if the login now belongs to another user.
+// resolveReceiver replaces a login in to_user or recipient with the user's ID. It leaves a retry
+// unchanged, so the retry gets the original result even if the login now belongs to another user.
 func (h handlers) resolveReceiver(r *http.Request, req *ledger.Request, body TransferBody) error {
 	receiver := body.receivingUser()
 	reference := *receiver
@@ -122,6 +124,7 @@ func (h handlers) resolveReceiver(r *http.Request, req *ledger.Request, body Tra
 	if err != nil || person.ID == reference {
 		return err
 	}
+	// The pointer receiver refers to a field of body, so the rebuilt action contains the ID.
 	*receiver = person.ID
 	action, err := body.Action(Target{Version: req.Subject().IfVersion}, "")
 	if err != nil {

@@ -64,8 +64,9 @@ func (h handlers) addPlayMoney(
 	return writeResponse(w, &req, response)
 }
 
-// openPlayMoneyAccounts opens the paying account and the user's account, unless they exist. It fails
-// if a user has opened an account with the paying account's ID, because it may hold real money.
+// openPlayMoneyAccounts opens the source account for play money and the user's wallet, unless they
+// exist. It fails if a user owns an account with the source account's ID, because that account
+// might contain real money.
 func (h handlers) openPlayMoneyAccounts(ctx context.Context, user string, cur ledger.Currency) error {
 	source, err := h.node.EnsureAccount(ctx, "", &ledger.OpenAccount{
 		Account:  playMoneyAccount(cur),

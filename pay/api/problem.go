@@ -57,8 +57,8 @@ func (p *Problem) serveError() *serve.Error {
 	return e.Because(p.cause)
 }
 
-// mapReadError converts the error from a read to an error response. It returns nil and unrecognized
-// errors unchanged.
+// mapReadError converts the error from a read to an error response. If err is nil or not
+// recognized, it is returned unchanged.
 func mapReadError(err error) error {
 	if err == nil {
 		return nil
@@ -129,7 +129,8 @@ func (m *errorMapping) detailFor(err error) string {
 	return cmp.Or(m.detail, err.Error())
 }
 
-// errorMappings covers the errors from reads and from the webhook registry.
+// errorMappings covers the errors from reads and from the webhook registry. If the last field is
+// "", the client sees the error's own message.
 var errorMappings = []errorMapping{
 	{node.ErrAccountUnknown, http.StatusNotFound, "account-unknown", ""},
 	{node.ErrTransferUnknown, http.StatusNotFound, "transfer-unknown", ""},

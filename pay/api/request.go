@@ -14,8 +14,9 @@ import (
 	"dongne/pay/node"
 )
 
-// parseRequest builds a ledger request from the path, the If-Match header and the body, which it
-// decodes. The key is the idempotency key, or "" if there is none. The error is a problem for the client.
+// parseRequest builds a ledger request from the path, the If-Match header and the JSON body, which
+// it decodes into body. The key is the idempotency key, or "" if there is none. An error is a
+// response for the client.
 func parseRequest[B Body](
 	r *http.Request, caller serve.Identity, key string, body *B,
 ) (ledger.Request, error) {
@@ -67,9 +68,11 @@ func parseTarget(r *http.Request) (Target, error) {
 }
 
 // checkControlCharacters rejects control characters other than line breaks in the memo and the
-// reference, because some webhook receivers cannot store them. A request that was recorded before
-// this rule existed still gets its original response. Recognizing such a request requires reading
-// the log, so the error is either a problem that names the field or an error from the log.
+// reference, because some webhook receivers cannot store them.
+//
+// It accepts a retry of a request that was recorded before this rule existed, so that the retry
+// gets its original response. To recognize a retry, it reads the log. The error is therefore either
+// a 400 response that names the field, or the error from reading the log.
 func checkControlCharacters(
 	ctx context.Context, n *node.Node, req *ledger.Request, prefix string,
 ) error {
@@ -94,8 +97,8 @@ func checkControlCharacters(
 	return invalidField(prefix+field, "must not contain control characters other than line breaks")
 }
 
-// checkIfMatchApplies rejects a request that requires a version but has no single account to
-// compare it with.
+// checkIfMatchApplies rejects a request whose If-Match header requires an account version, unless
+// the request has exactly one account to compare that version with.
 func checkIfMatchApplies(req *ledger.Request, version uint32) error {
 	if version == 0 {
 		return nil

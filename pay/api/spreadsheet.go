@@ -15,7 +15,8 @@ const (
 	// maxExactDigits is the number of significant digits that a spreadsheet's numbers retain.
 	maxExactDigits = 15
 
-	// maxLiteralRunes keeps a string in a formula within Excel's limit of 255 UTF-16 code units.
+	// maxLiteralRunes limits a string literal in a formula. Excel allows 255 UTF-16 code units, and
+	// a rune takes up to two.
 	maxLiteralRunes = 127
 )
 
@@ -67,9 +68,10 @@ func spreadsheetText(text string) string {
 	return "=" + strings.Join(terms, "&")
 }
 
-// isUnsafeInLiteral reports whether a character could end a string in a formula, so that the text
-// after it would run. Spreadsheets escape quotes differently, and Gnumeric uses a backslash for it.
-// A semicolon, tab or line break starts a new cell if the file is imported with another separator.
+// isUnsafeInLiteral reports whether a character could end a string literal in a formula, so that
+// the text after it would be evaluated. A quote is unsafe because spreadsheets escape it in
+// different ways. A backslash is unsafe because it is Gnumeric's escape character. A semicolon, tab
+// or line break starts a new cell if the file is imported with another separator.
 func isUnsafeInLiteral(r rune) bool {
 	isASCIIControl := r <= unicode.MaxASCII && unicode.IsControl(r)
 	return r == '"' || r == '\\' || r == ';' || isASCIIControl

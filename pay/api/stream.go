@@ -21,9 +21,10 @@ const (
 // wantsStream reports whether the client requested Server-Sent Events rather than a page of JSON.
 func wantsStream(h http.Header) bool { return accepts(h, "text/event-stream") }
 
-// serveStream streams the events of source that follow the cursor after, or only new events if it
-// is "", until the client disconnects or the service shuts down. For an unknown cursor it sends a
-// "reset" event and continues from the end. The stream's retry field is set to reconnectDelay.
+// serveStream streams events from source until the client disconnects or the service shuts down.
+// The parameter after is the cursor to start from. If it is "", only new events are sent. If it is
+// invalid, serveStream sends a "reset" event, followed by new events only. The stream's retry field
+// is set to reconnectDelay.
 func serveStream(
 	w http.ResponseWriter, r *http.Request,
 	source outbox.Source, after string, reconnectDelay time.Duration,
@@ -72,8 +73,9 @@ type eventStream struct {
 
 // run sends events until ctx is done, a write fails or the source fails.
 //
-// After keepAliveInterval without a visible event, it sends a keep-alive. That is the new cursor if
-// events were skipped, so that the client can resume after them, and otherwise an empty comment.
+// After keepAliveInterval without a visible event, it sends a keep-alive message. If invisible
+// events were skipped, that message contains the new cursor, so that the client can resume after
+// them. Otherwise it is an empty SSE comment.
 func (s *eventStream) run(ctx context.Context, source outbox.Source, cursor string) {
 	for {
 		if err := s.flush(); err != nil {
@@ -138,7 +140,7 @@ func (s *eventStream) fill(ctx context.Context, source outbox.Source, cursor str
 // flush sends the buffer to the client and empties it.
 func (s *eventStream) flush() error {
 	if len(s.buf) > 0 {
-		// This fails only in tests, whose connections do not support deadlines.
+		// Ignore the error, which occurs only in tests, whose connections do not support deadlines.
 		s.rc.SetWriteDeadline(time.Now().Add(streamWriteTimeout))
 		if _, err := s.w.Write(s.buf); err != nil {
 			return err

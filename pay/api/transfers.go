@@ -49,8 +49,8 @@ func (h handlers) listTransfers(w http.ResponseWriter, r *http.Request, caller s
 // maxIDs limits the ids parameter of GET /transfers.
 const maxIDs = 100
 
-// listTransfersByID responds with the transfers in the ids parameter, in that order and each once.
-// It leaves out transfers that do not exist or that the caller may not see.
+// listTransfersByID responds with the transfers in the ids parameter, in that order and without
+// duplicates. It leaves out transfers that do not exist or that the caller may not see.
 func (h handlers) listTransfersByID(
 	w http.ResponseWriter, r *http.Request, caller serve.Identity,
 ) error {

@@ -16,6 +16,7 @@ func webhookRoutes(n *node.Node) map[string]serve.Handler {
 		if isReadPattern(pattern) {
 			routes[pattern] = readHandler(ScopeWrite,
 				func(w http.ResponseWriter, r *http.Request, caller serve.Identity) error {
+					// A read has no idempotency key.
 					return route(w, r, caller.User, "")
 				})
 			continue
