@@ -161,7 +161,8 @@ func (h handlers) view(caller serve.Identity) node.View {
 // the required scope. ScopeWrite includes ScopeRead.
 func authenticate(r *http.Request, scope string) (serve.Identity, error) {
 	caller, err := serve.Caller(r)
-	if scope == noScope || (err == nil && scope == ScopeRead && mayReadAll(caller)) {
+	canReadAll := err == nil && mayReadAll(caller)
+	if scope == noScope || (scope == ScopeRead && canReadAll) {
 		return caller, err
 	}
 	return serve.Scope(r, scope)

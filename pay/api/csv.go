@@ -42,7 +42,11 @@ func writeCSVStatement(
 		return serve.Invalid("from", "this range has %d entries, but a CSV statement is limited "+
 			"to %d; choose a shorter range", totals.Entries, maxCSVEntries)
 	}
-	format := csvFormat{account.Currency, accountZone(&account), forSpreadsheet}
+	format := csvFormat{
+		currency:       account.Currency,
+		zone:           accountZone(&account),
+		forSpreadsheet: forSpreadsheet,
+	}
 	firstRow := format.balanceRow("opening", totals.Opening, query.From)
 	lastRow := format.balanceRow("closing", totals.Closing, query.To)
 	if query.NewestFirst {

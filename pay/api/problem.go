@@ -70,7 +70,9 @@ func mapReadError(err error) error {
 	if p == nil {
 		return err
 	}
-	if p.cause != nil && p.Code != "log-stopped" { // the other details are worded for writes
+	// The details from failureProblem describe a failed write, so replace them. Only the detail of
+	// "log-stopped" also fits a read.
+	if p.cause != nil && p.Code != "log-stopped" {
 		e := serve.Problem(http.StatusServiceUnavailable, "store-unreachable",
 			"the ledger cannot be read because its store is unavailable; try again later")
 		return e.RetryAfter(retryAfter).Because(err)

@@ -110,7 +110,9 @@ func checkIfMatchApplies(req *ledger.Request, version uint32) error {
 			payers++
 		}
 	}
-	if subject.IfVersion == version && (subject.Account != "" || payers == 1) {
+	actionHasVersion := subject.IfVersion == version // some actions do not support If-Match
+	hasOneAccount := subject.Account != "" || payers == 1
+	if actionHasVersion && hasOneAccount {
 		return nil
 	}
 	return serve.Problem(http.StatusBadRequest, "if-match-invalid",
