@@ -9,7 +9,7 @@
 //	api/body.go        TransferBody.Action  converts the JSON body to a ledger action
 //	node/do.go         Node.Do              proposes the request to the log and waits
 //	ledger/machine.go  State.Apply          checks the idempotency key, once the request is logged
-//	ledger/move.go     Move.do              validates the legs and posts them
+//	ledger/move.go     Move.apply           validates the legs and posts them
 //	ledger/view.go     TransferAsCreated    builds the transfer that is returned
 package api
 

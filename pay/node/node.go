@@ -27,7 +27,7 @@
 //	health.go       reports readiness and metrics
 //	offline.go      implements the verify and export commands
 //	count.go        counts the accounts and transfers in a backup
-//	scratch.go      gives these commands a temporary history
+//	scratch.go      provides a temporary history for offline.go and count.go
 package node
 
 import (

@@ -29,7 +29,8 @@ func openScratch(shard, shards, saveBytes int, logger *slog.Logger) (*scratchLed
 		l.state = ledger.NewState(shard, shards)
 		return l, nil
 	}
-	config := checkpointConfig(l.tempDir, shard, nil) // no log, so the checkpoint stays private
+	// Pass no log engine, so that checkpoints are not exchanged with a shared store.
+	config := checkpointConfig(l.tempDir, shard, nil)
 	config.SaveBytes = saveBytes
 	config.Logger = logger
 	config.OnFailure = func(error) {} // the next read or slot returns the error

@@ -2,14 +2,15 @@
 'use strict';
 
 const maxAccounts = 500;
-const maxSingleFetches = 20; // more stale accounts than this are fetched as a list
+const maxSingleFetches = 20; // if more accounts are stale, reload the entire list
 
 const accounts = new Map(); // by ID
 let loaded = false;
 let staleAccounts = new Set();
 
 async function loadAccounts() {
-  // The user's own accounts come first, because an operator's list may be cut off.
+  // An empty owner requests every visible account. An operator can see more than maxAccounts, so
+  // load their own accounts first.
   for (const owner of seesAll ? [me, ''] : ['']) {
     let cursor = '';
     do {
@@ -24,7 +25,8 @@ async function loadAccounts() {
   loadStatement();
 }
 
-// storeAccounts remembers accounts, unless a newer version is known.
+// storeAccounts adds accounts to the accounts map, but never replaces a newer version. Once the map
+// is full, it adds only the user's own accounts.
 async function storeAccounts(list) {
   await loadPeople(list.map((account) => account.owner));
   for (const account of list) {
@@ -36,7 +38,8 @@ async function storeAccounts(list) {
   }
 }
 
-// refreshAccounts fetches accounts again soon, together with others that change at the same time.
+// refreshAccounts marks accounts as stale. They are refetched after a short delay, so that changes
+// that arrive together are handled together.
 function refreshAccounts(ids) {
   const wasEmpty = staleAccounts.size === 0;
   for (const id of ids) {
@@ -67,11 +70,11 @@ async function fetchStaleAccounts() {
 const canSpend = (account) =>
   account?.owner === me && account.kind === 'liability' && !account.closed;
 
-// chooseAccount makes an account the one that pays, and whose balance and statement are shown.
+// chooseAccount selects the paying account, and shows its balance and statement.
 function chooseAccount(account) {
   $('from').value = account.id;
   $('currency').value = account.currency;
-  $('transfer').dispatchEvent(new Event('input')); // it is a different transfer now
+  $('transfer').dispatchEvent(new Event('input')); // makes writeAction use a new idempotency key
   renderAccounts();
   $('past-account').value = account.id;
   loadStatement();
@@ -80,6 +83,7 @@ function chooseAccount(account) {
 let choseDefault = false;
 
 function renderAccounts() {
+  // The user's wallets come first, then their other accounts, then other users' accounts.
   const rank = (account) => (account.owner === me) + (walletOwner(account.id) === me);
   const list = [...accounts.values()].sort((a, b) => rank(b) - rank(a) || a.id.localeCompare(b.id));
   const own = list.find(canSpend);

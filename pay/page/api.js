@@ -5,7 +5,10 @@ const requestTimeoutMs = 15_000;
 const maxAttempts = 4;
 
 let me = ''; // the user's ID
-let seesAll = true; // in development mode, every user has all permissions
+
+// Whether the user may see all accounts, and move money in all accounts. In development mode, every
+// user may do both.
+let seesAll = true;
 let movesAll = true;
 
 // newKey returns an idempotency key. It avoids crypto.randomUUID, which needs HTTPS.
@@ -14,7 +17,8 @@ function newKey() {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
-// request returns the body of a successful response, and throws the problem of any other.
+// request sends a request and returns the response body. For an error status, it throws the problem
+// details from the response.
 async function request(method, path, json, key) {
   const headers = { 'X-User': me };
   if (key) headers['Idempotency-Key'] = key;
@@ -43,9 +47,9 @@ async function post(path, body, key) {
   }
 }
 
-// writeAction returns an event handler that calls write(key) while a button is disabled, and shows
-// an error in an element. The key stays the same until the write succeeds or is rejected, or until
-// the user edits the form, if there is one.
+// writeAction returns an event handler that calls write with an idempotency key. The handler disables
+// the button during the call, and shows any error in errorNode. The key stays the same until the
+// write succeeds or is rejected, or until the user edits the optional form.
 function writeAction({ button, errorNode, form }, write) {
   let key = newKey();
   form?.addEventListener('input', () => {

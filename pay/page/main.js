@@ -8,6 +8,7 @@ function logIn() {
   location.assign('../login?next=' + encodeURIComponent(location.pathname) + location.hash);
 }
 
+// navigate shows the app once the user is known. It reloads the page if the user has changed.
 function navigate() {
   const inURL = new URLSearchParams(location.hash.slice(1)).get('user');
   const user = sessionUser || inURL || sessionStorage.getItem('user') || '';
@@ -56,9 +57,11 @@ async function start() {
   siteHeader.setTitle(`${t('wallet')} · 동네`);
   const caller = await whoami();
   if (!caller) {
+    // The gateway serves this page under a prefix. At /, there is no gateway and thus no login page.
     if (location.pathname !== '/') return logIn();
     $('name-hint').textContent = t('needToken');
   } else if (!caller.open) {
+    // The caller is authenticated. The field caller.open is set only in development mode.
     sessionUser = caller.user;
     movesAll = caller.scope.includes('pay:write');
     seesAll = movesAll || caller.scope.includes('pay:read');

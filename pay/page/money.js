@@ -1,12 +1,13 @@
 // Reads the amounts that users type. Load it after shared/money.js.
 'use strict';
 
-// These match 1250.5, 1,250.50 and 1 250.50, or 1250,5, 1.250,50 and 1 250,50.
+// withPoint matches amounts with a decimal point, such as "1250.5", "1,250.50" and "1 250.50".
+// withComma matches amounts with a decimal comma, such as "1250,5", "1.250,50" and "1 250,50".
 const withPoint = /^(\d+|[1-9]\d{0,2}(?:,\d{3})+|[1-9]\d{0,2}(?:\s\d{3})+)(?:\.(\d+))?$/;
 const withComma = /^(\d+|[1-9]\d{0,2}(?:\.\d{3})+|[1-9]\d{0,2}(?:\s\d{3})+),(\d+)$/;
 
 // minorUnits converts typed text to minor units. It returns null if the text is not an amount in
-// the currency, or is ambiguous like 1,250 KWD.
+// the currency, or is ambiguous. For example, KWD has three decimals, so 1,250 could be 1250 or 1.25.
 function minorUnits(text, currency) {
   const decimals = decimalsOf(currency);
   const toHalfWidth = (c) => String.fromCharCode(c.charCodeAt(0) - 0xfee0);
@@ -19,7 +20,8 @@ function minorUnits(text, currency) {
   return (whole.replace(/\D/g, '') + fraction.padEnd(decimals, '0')).replace(/^0+(?=\d)/, '');
 }
 
-// readAmount returns the positive amount in an input. Otherwise it focuses the input and throws.
+// readAmount returns the amount in an input element. If the text is not a positive amount, it focuses
+// the element and throws an error.
 function readAmount(input, currency) {
   const amount = minorUnits(input.value, currency);
   if (amount !== null && amount !== '0') return { amount, currency };

@@ -6,7 +6,7 @@ let confirmed = null;
 
 const typedReceiver = () => $('to').value.trim();
 
-// findPayee returns the user who has a login, with a label such as "수진 (@sujin)".
+// findPayee returns the user with the given login, with a label such as "수진 (@sujin)".
 async function findPayee(login) {
   const payee = await request('GET', 'users/' + encodeURIComponent(login));
   const hasName = payee.name !== payee.user && payee.name !== login.slice(1);
@@ -64,6 +64,7 @@ $('transfer').onsubmit = writeAction(
     const { body, label } = confirmed;
     const transfer = await post('transfers', body, key);
     for (const id of ['amount', 'memo', 'reference']) $(id).value = '';
+    // Choose the key of the success message in texts.js.
     const result = { claimable: 'keptFor', hold: 'heldFor', transfer: 'sent' }[transfer.kind];
     $('transfer-status').textContent = t(result, formatMoney(transfer.amount), label);
   },

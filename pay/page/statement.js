@@ -3,7 +3,8 @@
 
 const maxMonths = 120;
 
-// The entries that are shown, newest first. The source identifies their account and month.
+// The statement that is shown. The field source is its URL path, which identifies the account and
+// month. The entries are sorted newest first, and next is the cursor for older entries.
 const statement = { source: '', entries: [], next: '', wantsMore: false };
 
 // monthOptions returns the account's months, newest first. Each value is the month's start time.
@@ -51,8 +52,8 @@ const loadStatement = serialized($('past-status'), async () => {
   $('past-more').hidden = !statement.next;
 });
 
-// addPage merges a page with the entries that are shown. If there is a gap between them, the page
-// replaces them.
+// addPage merges a page with the entries that are shown. If entries are missing between the two,
+// it discards the shown entries and keeps only the page.
 function addPage({ items, next = '' }, shown, isOlderPage) {
   const isAdjacent = isOlderPage || items.at(-1)?.entry <= shown[0]?.entry + 1;
   const all = isAdjacent ? [...shown, ...items] : items;
@@ -61,7 +62,7 @@ function addPage({ items, next = '' }, shown, isOlderPage) {
   if (isOlderPage || !isAdjacent) statement.next = next;
 }
 
-// The key in words for each kind of entry, other than a plain transfer.
+// entryLabels maps each kind of entry, except a plain transfer, to the key of its label in texts.js.
 const entryLabels = {
   capture: 'transfer.captured',
   void: 'transfer.voided',
@@ -77,6 +78,7 @@ const entryLabels = {
 function entryNode(account, entry) {
   const { currency } = account;
   const { counterparties = [], recipient } = entry;
+  // Receiving money increases a wallet's balance, but decreases an asset account's balance.
   const received = entry.amount.startsWith('-') === (account.kind === 'asset');
   const isTopUp = playMoneyEnabled && received && counterparties.some(isPlayMoney);
   const names = accountNames(counterparties) || (recipient && displayName(recipient));

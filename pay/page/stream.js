@@ -19,7 +19,8 @@ async function followEvents() {
       if (error.status === 401 && sessionUser) return logIn();
     }
     showConnection(false);
-    $('offline').hidden = failures === 0; // a stream also closes when its token expires
+    // Do not warn about the first disconnect, because a stream also closes when its token expires.
+    $('offline').hidden = failures === 0;
     const delay = Math.min(reconnectDelayMs * 2 ** failures, maxReconnectDelayMs);
     failures++;
     await sleep(delay * (0.5 + Math.random()));
@@ -68,7 +69,7 @@ async function handleMessage(message) {
   streamPosition = fields.id ?? streamPosition;
   reconnectDelayMs = Number(fields.retry) || reconnectDelayMs;
   if (fields.event === 'reset') {
-    // The ledger was restored from a backup, so versions and entry numbers may have gone back.
+    // The ledger was restored from a backup, so versions and entry numbers may have decreased.
     accounts.clear();
     statement.source = '';
     await loadAccounts();
@@ -80,14 +81,16 @@ async function handleMessage(message) {
 async function handleEvent({ type: fullType, subject, time, data }) {
   const type = fullType.replace('dongne.pay.', '');
   if (!data.legs) {
+    // An event without legs is about an account.
     refreshAccounts([subject]);
     const name = [make('b', {}, t(type)), ' ', make('b', {}, data.id), ` (${data.currency})`];
     showEvent(make('li', {}, make('p', { className: 'what' }, name), timeNode(time, clockFormat)));
     return;
   }
 
-  // The original transfer has the memo, and the accounts of a void or expiry, which has no legs.
-  // The list is empty if the user received a share of a capture, but may not see its hold.
+  // Fetch the parent transfer for its memo. A void or expiry has no legs, so its accounts are also
+  // taken from the parent. The response has no items if the user received a share of a capture but
+  // is not allowed to see the hold.
   const [parent] = data.parent ? (await request('GET', 'transfers?ids=' + data.parent)).items : [];
   data.memo ??= parent?.memo;
   const changed = accountsOf(data.legs.length === 0 && parent ? parent : data);

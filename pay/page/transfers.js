@@ -33,7 +33,8 @@ function transferNode(transfer, type, time) {
 const currentTransferNode = (transfer) =>
   transferNode(transfer, 'transfer.' + transfer.status, timeNode(transfer.created_at, dateFormat));
 
-// actionsNode returns the buttons that the user may use on a pending transfer, if there are any.
+// actionsNode returns the buttons that the user may use on a pending transfer, or false if there are
+// none.
 function actionsNode(transfer) {
   const errorNode = make('span', { className: 'hint', role: 'status' });
   const action = (label, write) => {

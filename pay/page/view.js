@@ -25,7 +25,8 @@ const accountNames = (ids) =>
     .map(accountName)
     .join(', ');
 
-// phrase returns the nodes of a text with names in bold, or none if there are no names.
+// phrase returns the nodes for the translated text with the given key, with the names in bold in
+// place of {0}. It returns no nodes if there are no names.
 function phrase(key, names) {
   if (!names) return [];
   const [before, after] = t(key).split('{0}');
@@ -34,13 +35,15 @@ function phrase(key, names) {
 
 const timeNode = (time, format) => make('time', { dateTime: time }, format.format(new Date(time)));
 
-// memoNode says what a payment is for. A reference is usually an ID, so it is only the fallback.
+// memoNode shows a payment's memo. It shows the reference only if there is no memo, because a
+// reference is usually just an ID.
 function memoNode({ memo, reference = '' }) {
   const text = memo || reference;
   return text && make('p', { className: 'memo', title: reference }, text);
 }
 
-// showList updates a list. It keeps the nodes whose key stays, with their focus and typed text.
+// showList makes a list element show the given items. It reuses the node of each item whose key is
+// unchanged, so that the node keeps its focus and any typed text.
 function showList(list, items, keyOf, nodeOf) {
   const existing = new Map([...list.children].map((node) => [node.dataset.key, node]));
   const nodes = items.map((item) => {
@@ -65,8 +68,8 @@ function setOptions(select, options) {
   if (options.some(([value]) => value === selected)) select.value = selected;
 }
 
-// serialized returns a function that runs load, and shows its error in an element. Calls during a
-// run cause one more run after it.
+// serialized returns a function that runs load and shows any error in errorNode. Runs never overlap:
+// if the function is called while load is running, load runs once more afterward.
 function serialized(errorNode, load) {
   let running = false;
   let wanted = false;

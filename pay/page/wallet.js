@@ -23,7 +23,8 @@ function renderWallet() {
   $('play-money').hidden = !playMoneyEnabled;
   $('play-money-hint').hidden = !playMoneyEnabled;
   const hasWallet = [...accounts.keys()].some((id) => walletOwner(id) === me);
-  $('open-wallet').hidden = hasWallet || playMoneyEnabled; // play money opens it too
+  // Adding play money also opens the wallet, so only one of the two buttons is needed.
+  $('open-wallet').hidden = hasWallet || playMoneyEnabled;
 }
 
 // showWallet fetches the user's wallet and chooses it.
