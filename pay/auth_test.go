@@ -33,15 +33,15 @@ func startWithAuth(t *testing.T, env ...string) *serviceWithAuth {
 }
 
 // as returns a client that sends a token for the user with the given scopes.
-func (g *serviceWithAuth) as(user string, scopes ...string) userClient {
-	return userClient{g.client.Bearer(g.auth.Token(user, scopes...)), user}
+func (p *serviceWithAuth) as(user string, scopes ...string) userClient {
+	return userClient{p.client.Bearer(p.auth.Token(user, scopes...)), user}
 }
 
 // fund opens an account for owner and pays amount into it.
-func (g *serviceWithAuth) fund(owner userClient, id string, amount int) {
-	g.t.Helper()
+func (p *serviceWithAuth) fund(owner userClient, id string, amount int) {
+	p.t.Helper()
 	owner.Post("/accounts", object{"id": id, "currency": "KRW"}).Want(201)
-	bank := g.as("bank", "pay:write")
+	bank := p.as("bank", "pay:write")
 	if bank.Get("/accounts/vault").Status == 404 {
 		bank.Post("/accounts",
 			object{"id": "vault", "currency": "KRW", "kind": "asset", "overdraft": true}).Want(201)
@@ -96,7 +96,7 @@ func TestAuthorization(t *testing.T) {
 		eve.Post("/transfers", transferBody("ana", "eve", 1), "If-Match", version).WantProblem(403, "forbidden")
 	}
 	const maxAmount = "4611686018427387903"
-	probe := func(amount string) object {
+	evePaysAna := func(amount string) object {
 		return legsBody("ana", amount, "eve", "-"+amount)
 	}
 	for _, test := range []struct {
@@ -116,7 +116,7 @@ func TestAuthorization(t *testing.T) {
 		{eve, "POST", "/transfers", claimableBody("ana", "eve", 1), 403, "forbidden"},
 		{eve, "POST", "/transfers", legsBody("eve", 2, "ana", -2), 403, "forbidden"},
 		// balance-overflow would reveal that ana has money.
-		{eve, "POST", "/transfers", probe(maxAmount), 409, "insufficient-funds"},
+		{eve, "POST", "/transfers", evePaysAna(maxAmount), 409, "insufficient-funds"},
 		{eve, "PATCH", "/accounts/ana", `{"closed":true}`, 404, "account-unknown"},
 		{eve, "PATCH", "/accounts/nobody", `{"closed":true}`, 404, "account-unknown"},
 		{ana, "PATCH", "/accounts/ana", `{"overdraft":true}`, 403, "forbidden"},
@@ -166,7 +166,7 @@ func TestAuthorization(t *testing.T) {
 			t.Errorf("%v as %s: %v; want %d %s", test.body, test.caller.user, a, test.status, test.code)
 		}
 	}
-	bank.wantBalances("ana", "910 100 810", "bo", "140 0 140", "eve", "10 0 10")
+	bank.wantPostedHeldAvailable("ana", "910 100 810", "bo", "140 0 140", "eve", "10 0 10")
 
 	// These requests are allowed.
 	for _, caller := range []userClient{ana, bo, bank, auditor} {
@@ -186,7 +186,7 @@ func TestAuthorization(t *testing.T) {
 	bank.Post("/webhooks", object{
 		"url": "http://" + servetest.Nobody(t), "types": []string{"dongne.pay.portion.dropped"},
 	}).Want(201)
-	bank.wantBalances("ana", "919 0 919", "bo", "180 0 180", "eve", "11 0 11")
+	bank.wantPostedHeldAvailable("ana", "919 0 919", "bo", "180 0 180", "eve", "11 0 11")
 	eve.transfer(transferBody("eve", "ana", 11))
 	eve.Patch("/accounts/eve", `{"closed":true}`).Want(200) // The owner may close an empty account.
 }
@@ -228,7 +228,7 @@ func TestPayeeCapturesHoldAcrossShards(t *testing.T) {
 			bo.Post("/transfers/"+hold+"/capture", object{"amount": won(4)}).Want(201)
 			bo.Post("/transfers/"+hold+"/void", object{}).Want(201)
 		}
-		bo.wantBalances(id, "8 0 8")
+		bo.wantPostedHeldAvailable(id, "8 0 8")
 	}
 }
 
@@ -243,7 +243,7 @@ func TestListAccountsReturnsOwnAccounts(t *testing.T) {
 		p.as(user).Post("/accounts", object{"id": id, "currency": "KRW"}).Want(201)
 		want[user] = append(want[user], id)
 	}
-	accounts := func(caller userClient, query string, limit int) (ids []string) {
+	listIDs := func(caller userClient, query string, limit int) (ids []string) {
 		for _, a := range list[accountJSON](caller, fmt.Sprint("/accounts?limit=", limit, query)) {
 			ids = append(ids, a.ID)
 		}
@@ -261,7 +261,7 @@ func TestListAccountsReturnsOwnAccounts(t *testing.T) {
 			{p.as("ana"), "", want["ana"]}, {p.as("ana"), "&owner=ana", want["ana"]}, {p.as("eve"), "", nil},
 			{p.as("audit", "pay:read"), "", all}, {p.as("bank", "pay:write"), "&owner=ana", want["ana"]},
 		} {
-			if diff := cmp.Diff(test.want, accounts(test.caller, test.query, limit)); diff != "" {
+			if diff := cmp.Diff(test.want, listIDs(test.caller, test.query, limit)); diff != "" {
 				t.Errorf("accounts for %s%s with limit %d mismatch (-want +got):\n%s",
 					test.caller.user, test.query, limit, diff)
 			}
@@ -269,7 +269,7 @@ func TestListAccountsReturnsOwnAccounts(t *testing.T) {
 	}
 	p.restart(time.Now)
 	p.client.AwaitReady()
-	if diff := cmp.Diff(want["ana"], accounts(p.as("ana"), "", 7)); diff != "" {
+	if diff := cmp.Diff(want["ana"], listIDs(p.as("ana"), "", 7)); diff != "" {
 		t.Errorf("accounts of ana after a restart (-want +got):\n%s", diff)
 	}
 }

@@ -28,14 +28,14 @@ func TestBackupUnderLoad(t *testing.T) {
 		group.Go(func() {
 			generator := &requestGenerator{name: fmt.Sprint("t", i), rng: rand.New(rand.NewPCG(1, uint64(i)))}
 			for {
-				a := generator.next()
-				if !proc.send(a) {
-					t.Errorf("%s %s got no definite response", a.path, a.body)
+				request := generator.next()
+				if !proc.send(request) {
+					t.Errorf("%s %s got no definite response", request.path, request.body)
 					return
 				}
-				generator.recordResponse(a)
+				generator.recordResponse(request)
 				acknowledged.Add(1)
-				newest[i].Store(a)
+				newest[i].Store(request)
 				select {
 				case <-stop:
 					return
@@ -50,8 +50,8 @@ func TestBackupUnderLoad(t *testing.T) {
 		testwait.Eventually(t, "more requests are acknowledged", func() bool { return acknowledged.Load() >= goal })
 		b := &backups[n]
 		for i := range newest {
-			if a := newest[i].Load(); a != nil {
-				b.acknowledged = append(b.acknowledged, *a)
+			if request := newest[i].Load(); request != nil {
+				b.acknowledged = append(b.acknowledged, *request)
 			}
 		}
 		b.file = filepath.Join(t.TempDir(), "backup")
@@ -85,7 +85,7 @@ func (proc *payProcess) checkBackup(b ledgerBackup) {
 			proc.t.Errorf("%s got no definite response from the restored ledger", b.acknowledged[i].path)
 		}
 	}
-	if sums := proc.settledBalances(); sums["cash"] != sums["a"]+sums["b"]+sums["c"]+sums["d"] {
-		proc.t.Errorf("the balances are %v, want cash to equal the sum of the others", sums)
+	if balances := proc.settledBalances(); balances["cash"] != balances["a"]+balances["b"]+balances["c"]+balances["d"] {
+		proc.t.Errorf("the balances are %v, want cash to equal the sum of the others", balances)
 	}
 }

@@ -27,7 +27,7 @@ func TestCloseReceiverOfHold(t *testing.T) {
 		}
 		bo.Patch("/accounts/bo", closed).Want(200)
 		ana.Post("/transfers", transferBody("ana", "bo", 100, "escrow", true)).WantProblem(409, "account-closed")
-		ana.wantBalances("ana", "1000 0 1000")
+		ana.wantPostedHeldAvailable("ana", "1000 0 1000")
 	}
 }
 

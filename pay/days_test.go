@@ -38,9 +38,9 @@ func TestDailyLimitUsesAccountsUTCOffset(t *testing.T) {
 	}
 	ana.Post("/transfers", transferBody("utc", "old", 1)).WantProblem(409, "limit-exceeded")
 	ana.transfer(transferBody("seoul", "old", 10))
-	a := servetest.Decode[accountJSON](ana.Patch("/accounts/seoul", `{"utc_offset":"-05:00"}`).Want(200))
-	if a.UTCOffset != "-05:00" {
-		t.Errorf("the UTC offset after PATCH is %q, want -05:00", a.UTCOffset)
+	patched := servetest.Decode[accountJSON](ana.Patch("/accounts/seoul", `{"utc_offset":"-05:00"}`).Want(200))
+	if patched.UTCOffset != "-05:00" {
+		t.Errorf("the UTC offset after PATCH is %q, want -05:00", patched.UTCOffset)
 	}
 	// Changing the offset does not reset the day's spending.
 	ana.Post("/transfers", transferBody("seoul", "old", 1)).WantProblem(409, "limit-exceeded")

@@ -31,7 +31,7 @@ func TestDeletedUser(t *testing.T) {
 		if !isClosed(wallet) {
 			t.Error("the deleted user's wallet is open, want it closed")
 		}
-		operator.wantBalances(wallet, "6900 500 6400", "bea", "3000 0 3000")
+		operator.wantPostedHeldAvailable(wallet, "6900 500 6400", "bea", "3000 0 3000")
 		bea.Post("/transfers", transferBody("bea", wallet, 1)).WantProblem(409, "account-closed")
 		bea.Post("/transfers", transferBody("bea", wallet, 1, "hold", true)).WantProblem(409, "account-closed")
 		bea.Post("/transfers", transferBody(wallet, "bea", 1)).WantProblem(403, "forbidden")
@@ -42,7 +42,7 @@ func TestDeletedUser(t *testing.T) {
 		operator.Post("/transfers/"+unclaimed+"/void", object{}).Want(201)
 		operator.Post("/transfers/"+paid+"/refund", object{"amount": won(1000)}).Want(201)
 		operator.transfer(transferBody(wallet, "vault", 5000))
-		operator.wantBalances(wallet, "500 0 500")
+		operator.wantPostedHeldAvailable(wallet, "500 0 500")
 
 		p.stop()
 		if out := commandOutput(t, node.Verify, p.env); !strings.HasSuffix(out, "valid\n") {

@@ -47,10 +47,10 @@ func TestRejectionDetails(t *testing.T) {
 			"65 characters"},
 		{"/transfers", legsBody("ana", 0, "bo", 1), 400, "legs-invalid", "less than 0"},
 	} {
-		a := ana.Post(test.path, test.body).WantProblem(test.status, test.code)
-		if !strings.Contains(problemOf(a).Detail, test.wantDetail) {
+		reply := ana.Post(test.path, test.body).WantProblem(test.status, test.code)
+		if !strings.Contains(problemOf(reply).Detail, test.wantDetail) {
 			t.Errorf("POST %s %v: the detail is %q, want it to contain %q",
-				test.path, test.body, problemOf(a).Detail, test.wantDetail)
+				test.path, test.body, problemOf(reply).Detail, test.wantDetail)
 		}
 	}
 }
@@ -88,7 +88,7 @@ func TestRejectionDetailsAcrossShards(t *testing.T) {
 	if got, want := batchSummary(results), "404 account-unknown, 201"; got != want {
 		t.Errorf("batch = %s, want %s", got, want)
 	}
-	ana.wantBalances("ana", "1000 105 895")
+	ana.wantPostedHeldAvailable("ana", "1000 105 895")
 }
 
 // TestMemoLimitCountsCharacters sends the longest memo and reference that the OpenAPI spec allows,

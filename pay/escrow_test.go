@@ -23,35 +23,35 @@ func TestEscrowPermissions(t *testing.T) {
 			}
 			return "/transfers/" + escrow.ID
 		}
-		item := buy()
-		bo.Post(item+"/capture", object{}).WantProblem(403, "forbidden")
-		eve.Post(item+"/capture", object{}).WantProblem(404, "transfer-unknown")
-		ana.Post(item+"/void", object{}).WantProblem(403, "forbidden")
-		ana.Post(item+"/capture", legsBody("eve", 100)).WantProblem(403, "forbidden")
-		ana.Post(item+"/capture", object{"amount": won(1), "final": true}).WantProblem(403, "forbidden")
-		ana.Post(item+"/capture", object{"amount": won(99)}).WantProblem(403, "forbidden")
-		ana.Post(item+"/capture", legsBody("bo", 1)).WantProblem(403, "forbidden")
-		ana.Post(item+"/capture", object{"memo": "받았어요"}).Want(201)
-		bank.wantBalances("ana", "900 0 900", "bo", "100 0 100")
+		escrowPath := buy()
+		bo.Post(escrowPath+"/capture", object{}).WantProblem(403, "forbidden")
+		eve.Post(escrowPath+"/capture", object{}).WantProblem(404, "transfer-unknown")
+		ana.Post(escrowPath+"/void", object{}).WantProblem(403, "forbidden")
+		ana.Post(escrowPath+"/capture", legsBody("eve", 100)).WantProblem(403, "forbidden")
+		ana.Post(escrowPath+"/capture", object{"amount": won(1), "final": true}).WantProblem(403, "forbidden")
+		ana.Post(escrowPath+"/capture", object{"amount": won(99)}).WantProblem(403, "forbidden")
+		ana.Post(escrowPath+"/capture", legsBody("bo", 1)).WantProblem(403, "forbidden")
+		ana.Post(escrowPath+"/capture", object{"memo": "받았어요"}).Want(201)
+		bank.wantPostedHeldAvailable("ana", "900 0 900", "bo", "100 0 100")
 
-		ana.Post(item+"/refund", object{}).WantProblem(403, "forbidden")
+		ana.Post(escrowPath+"/refund", object{}).WantProblem(403, "forbidden")
 		refund := servetest.Decode[transferJSON](
-			bo.Post(item+"/refund", object{"amount": won(40), "memo": "흠집", "reference": "r-1"}).Want(201))
+			bo.Post(escrowPath+"/refund", object{"amount": won(40), "memo": "흠집", "reference": "r-1"}).Want(201))
 		if refund.Memo != "흠집" || refund.Reference != "r-1" {
 			t.Errorf("the refund is %+v, want the request's memo and reference", refund)
 		}
-		bank.wantBalances("ana", "940 0 940", "bo", "60 0 60")
+		bank.wantPostedHeldAvailable("ana", "940 0 940", "bo", "60 0 60")
 
 		bo.Post(buy()+"/void", object{}).Want(201)
-		bank.wantBalances("ana", "940 0 940")
-		item = buy() // An operator settles a dispute.
-		bank.Post(item+"/capture", object{"amount": won(30), "final": true}).Want(201)
-		bank.wantBalances("ana", "910 0 910", "bo", "90 0 90")
+		bank.wantPostedHeldAvailable("ana", "940 0 940")
+		escrowPath = buy() // An operator settles a dispute.
+		bank.Post(escrowPath+"/capture", object{"amount": won(30), "final": true}).Want(201)
+		bank.wantPostedHeldAvailable("ana", "910 0 910", "bo", "90 0 90")
 
-		item = buy() // The payer can capture the amount that an operator has left, but only all of it.
-		bank.Post(item+"/capture", object{"amount": won(30)}).Want(201)
-		ana.Post(item+"/capture", object{"amount": won(30)}).WantProblem(403, "forbidden")
-		ana.Post(item+"/capture", object{"amount": won(70)}).Want(201)
-		bank.wantBalances("ana", "810 0 810", "bo", "190 0 190")
+		escrowPath = buy() // The payer can capture the amount that an operator has left, but only all of it.
+		bank.Post(escrowPath+"/capture", object{"amount": won(30)}).Want(201)
+		ana.Post(escrowPath+"/capture", object{"amount": won(30)}).WantProblem(403, "forbidden")
+		ana.Post(escrowPath+"/capture", object{"amount": won(70)}).Want(201)
+		bank.wantPostedHeldAvailable("ana", "810 0 810", "bo", "190 0 190")
 	}
 }

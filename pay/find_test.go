@@ -49,7 +49,7 @@ func TestFindTransfers(t *testing.T) {
 		eve.transfer(transferBody("eve", "ana", 10, "memo", "f", "reference", "bicycle"))
 		bo.Post("/transfers/"+held+"/capture", legsBody("bo-2", 9, "eve", 1)).Want(201)
 		for _, limit := range []int{1, 2, 50} {
-			for _, c := range []struct {
+			for _, test := range []struct {
 				caller      userClient
 				query, want string
 			}{
@@ -69,9 +69,9 @@ func TestFindTransfers(t *testing.T) {
 				{ana, "from=2100-01-01T00:00:00Z", ""},
 				{ana, "to=2100-01-01T00:00:00Z&status=posted", "f b a"},
 			} {
-				if got := c.caller.findMemos(c.query, limit); got != c.want {
+				if got := test.caller.findMemos(test.query, limit); got != test.want {
 					t.Errorf("%s shards: the memos that %s finds for %q with limit %d are %q, want %q",
-						shards, c.caller.user, c.query, limit, got, c.want)
+						shards, test.caller.user, test.query, limit, got, test.want)
 				}
 			}
 		}

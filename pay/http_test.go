@@ -15,11 +15,11 @@ import (
 
 // withoutTraceID returns a response's body without the trace ID, which differs between a request
 // and its retry.
-func withoutTraceID(a *servetest.Reply) string {
-	if a.Status < 400 {
-		return a.Body
+func withoutTraceID(reply *servetest.Reply) string {
+	if reply.Status < 400 {
+		return reply.Body
 	}
-	return strings.Replace(a.Body, problemOf(a).TraceID, "", 1)
+	return strings.Replace(reply.Body, problemOf(reply).TraceID, "", 1)
 }
 
 // TestRetriesAreReplayed retries every kind of write with an equivalent body. The retry must get
@@ -106,7 +106,7 @@ func TestReplayAfterRestart(t *testing.T) {
 	if diff := cmp.Diff(withoutTraceID(rejected), withoutTraceID(again)); diff != "" {
 		t.Errorf("rejection after a restart mismatch (-first +again):\n%s", diff)
 	}
-	ana.wantBalances("ana", "4600 0 4600", "bo", "400 0 400")
+	ana.wantPostedHeldAvailable("ana", "4600 0 4600", "bo", "400 0 400")
 }
 
 // TestConcurrentRequestsWithSameKey checks that while a request is in flight, another one with the
@@ -154,9 +154,9 @@ func TestConcurrentRequestsWithSameKey(t *testing.T) {
 	var bodies []string
 	replays := 0
 	for range 3 {
-		a := (<-replies).Want(201)
-		bodies = append(bodies, a.Body)
-		if isReplay(a) {
+		reply := (<-replies).Want(201)
+		bodies = append(bodies, reply.Body)
+		if isReplay(reply) {
 			replays++
 		}
 	}
@@ -164,7 +164,7 @@ func TestConcurrentRequestsWithSameKey(t *testing.T) {
 		t.Errorf("%d of these responses are replays, want 2, and three equal bodies:\n%s",
 			replays, strings.Join(bodies, ""))
 	}
-	ana.wantBalances("bo", "100 0 100")
+	ana.wantPostedHeldAvailable("bo", "100 0 100")
 }
 
 // TestBalancesAfterEachKindOfTransfer covers transfers, holds, split captures, voids, refunds and
@@ -175,20 +175,20 @@ func TestBalancesAfterEachKindOfTransfer(t *testing.T) {
 	ana.openAccount("ana", 10_000)
 	ana.openAccount("bo", 0)
 	ana.openAccount("fee", 0)
-	ana.wantBalances("bank", "10000 0 10000", "ana", "10000 0 10000")
+	ana.wantPostedHeldAvailable("bank", "10000 0 10000", "ana", "10000 0 10000")
 
 	hold := ana.transfer(transferBody("ana", "bo", "3000", "hold", true, "memo", "<b>&", "reference", "r-1"))
 	if hold.Kind != "hold" || hold.Status != "held" || hold.ExpiresAt == "" || hold.Memo != "<b>&" ||
 		hold.Reference != "r-1" || hold.By != "ana" {
 		t.Errorf("hold = %+v, want a held hold by ana with an expiry and the request's memo and reference", hold)
 	}
-	ana.wantBalances("ana", "10000 3000 7000")
+	ana.wantPostedHeldAvailable("ana", "10000 3000 7000")
 	path := "/transfers/" + hold.ID
 	capture := servetest.Decode[transferJSON](ana.Post(path+"/capture", legsBody("bo", 900, "fee", 100)).Want(201))
 	if capture.Parent != hold.ID || capture.Amount.Amount != "1000" || len(capture.Legs) != 3 {
 		t.Errorf("capture = %+v, want a child of the hold for 1000 with three legs", capture)
 	}
-	ana.wantBalances("ana", "9000 2000 7000", "bo", "900 0 900", "fee", "100 0 100")
+	ana.wantPostedHeldAvailable("ana", "9000 2000 7000", "bo", "900 0 900", "fee", "100 0 100")
 	ana.Post(path+"/capture", object{"amount": won(2001)}).WantProblem(409, "amount-exceeds")
 	ana.Post(path+"/capture", object{"amount": won(500), "final": true}).Want(201)
 	current := get[transferJSON](ana, path)
@@ -200,12 +200,12 @@ func TestBalancesAfterEachKindOfTransfer(t *testing.T) {
 	ana.Post(path+"/refund", object{"amount": won(10)}).WantProblem(409, "refund-legs-needed")
 	ana.Post(path+"/refund", legsBody("fee", 100, "bo", 400)).Want(201)
 	ana.Post(path+"/refund", object{"amount": won(1001)}).WantProblem(409, "amount-exceeds")
-	ana.wantBalances("ana", "9000 0 9000", "bo", "1000 0 1000", "fee", "0 0 0")
+	ana.wantPostedHeldAvailable("ana", "9000 0 9000", "bo", "1000 0 1000", "fee", "0 0 0")
 
 	split := ana.transfer(legsBody("ana", "-300", "bo", 200, "fee", 100))
 	ana.Post("/transfers/"+split.ID+"/refund", object{}).Want(201)
 	ana.Post("/transfers/"+split.ID+"/refund", object{}).WantProblem(409, "not-pending")
-	ana.wantBalances("ana", "9000 0 9000", "bo", "1000 0 1000", "fee", "0 0 0")
+	ana.wantPostedHeldAvailable("ana", "9000 0 9000", "bo", "1000 0 1000", "fee", "0 0 0")
 
 	claimable := ana.transfer(claimableBody("ana", "chae", 50))
 	if claimable.Kind != "claimable" || claimable.Status != "claimable" || claimable.Recipient != "chae" {
@@ -222,7 +222,7 @@ func TestBalancesAfterEachKindOfTransfer(t *testing.T) {
 	}
 	voided := ana.transfer(transferBody("ana", "bo", 70, "hold", true))
 	ana.Post("/transfers/"+voided.ID+"/void", object{}).Want(201)
-	ana.wantBalances("ana", "8950 0 8950", "chae", "50 0 50", "bank", "10000 0 10000")
+	ana.wantPostedHeldAvailable("ana", "8950 0 8950", "chae", "50 0 50", "bank", "10000 0 10000")
 }
 
 // TestRejections triggers each rejection of accounts and transfers, and checks its status and that
@@ -418,15 +418,15 @@ func TestMalformedRequestsAreRejected(t *testing.T) {
 		tests = append(tests, testCase{"/transfers", amount(text), 400, "request-invalid", `"amount.amount"`})
 	}
 	for _, test := range tests {
-		a := ana.Post(test.path, test.body, "Idempotency-Key", "free", "Content-Type", "application/json")
-		got := problemOf(a)
-		if a.Status != test.status || got.Code != test.code ||
+		reply := ana.Post(test.path, test.body, "Idempotency-Key", "free", "Content-Type", "application/json")
+		got := problemOf(reply)
+		if reply.Status != test.status || got.Code != test.code ||
 			!strings.Contains(got.Detail, test.detail) || got.Outcome != "not_applied" {
-			t.Errorf("%.200s: %v; want %d %s with detail %s", test.body, a, test.status, test.code, test.detail)
+			t.Errorf("%.200s: %v; want %d %s with detail %s", test.body, reply, test.status, test.code, test.detail)
 		}
 	}
 	ana.Post("/transfers", amount("1"), "Idempotency-Key", "free").Want(201)
-	ana.wantBalances("ana", "999 0 999", "bo", "1 0 1")
+	ana.wantPostedHeldAvailable("ana", "999 0 999", "bo", "1 0 1")
 }
 
 // TestExpiryInThePastIsRejected checks that a hold or claimable that has already expired is
@@ -442,9 +442,9 @@ func TestExpiryInThePastIsRejected(t *testing.T) {
 			return transferBody("ana", "bo", 100, "hold", true, "expires_at", until)
 		}
 		for range 2 {
-			a := ana.Post("/transfers", hold(past), "Idempotency-Key", "past").WantProblem(409, "hold-expired")
-			if problemOf(a).Detail != "expires_at is in the past" {
-				t.Errorf("a hold that expires in the past = %s, want the detail to name expires_at", a.Body)
+			reply := ana.Post("/transfers", hold(past), "Idempotency-Key", "past").WantProblem(409, "hold-expired")
+			if problemOf(reply).Detail != "expires_at is in the past" {
+				t.Errorf("a hold that expires in the past = %s, want the detail to name expires_at", reply.Body)
 			}
 		}
 		ana.Post("/transfers", claimableBody("ana", "chae", 1, "expires_at", past)).WantProblem(409, "hold-expired")
@@ -457,7 +457,7 @@ func TestExpiryInThePastIsRejected(t *testing.T) {
 		if got != want {
 			t.Errorf("batch = %s, want %s", got, want)
 		}
-		ana.wantBalances("ana", "1000 300 700")
+		ana.wantPostedHeldAvailable("ana", "1000 300 700")
 		ahead.Store(int64(2 * time.Hour))
 		if again := ana.Post("/transfers", hold(soon), "Idempotency-Key", "soon").
 			Want(201); again.Body != created.Body {
@@ -522,11 +522,11 @@ func TestRequestHeaders(t *testing.T) {
 			t.Errorf("%.60v: %v; want %d %s", test.headers, a, test.status, test.code)
 		}
 	}
-	ana.wantBalances("ana", "1000 0 1000")
+	ana.wantPostedHeldAvailable("ana", "1000 0 1000")
 	ana.transfer(body, "If-Match", "*")
-	v := get[accountJSON](ana, "/accounts/ana").Version
-	ana.transfer(body, "If-Match", fmt.Sprintf(`"v%d"`, v))
-	ana.Post("/transfers", body, "If-Match", fmt.Sprintf(`"v%d"`, v)).WantProblem(412, "precondition-failed")
+	version := get[accountJSON](ana, "/accounts/ana").Version
+	ana.transfer(body, "If-Match", fmt.Sprintf(`"v%d"`, version))
+	ana.Post("/transfers", body, "If-Match", fmt.Sprintf(`"v%d"`, version)).WantProblem(412, "precondition-failed")
 }
 
 // TestEntityTags checks that an account's ETag changes with the account, and works with
@@ -535,10 +535,10 @@ func TestEntityTags(t *testing.T) {
 	_, ana := startFunded(t)
 	first := ana.Get("/accounts/ana").Want(200).Header.Get("ETag")
 	for _, header := range []string{first, "W/" + first, `"x", ` + first, "*"} {
-		a := ana.Get("/accounts/ana", "If-None-Match", header).Want(304)
-		if a.Header.Get("ETag") != first || a.Body != "" {
+		reply := ana.Get("/accounts/ana", "If-None-Match", header).Want(304)
+		if reply.Header.Get("ETag") != first || reply.Body != "" {
 			t.Errorf("If-None-Match %s: the response is %v %q, want the same ETag and no body",
-				header, a.Header, a.Body)
+				header, reply.Header, reply.Body)
 		}
 	}
 	ana.transfer(transferBody("ana", "bo", 1, "hold", true))
@@ -548,8 +548,8 @@ func TestEntityTags(t *testing.T) {
 	if third := changed.Header.Get("ETag"); third == second || third == first || first == second {
 		t.Errorf("the ETags are %s, %s and %s, want three different ones", first, second, third)
 	}
-	if v := servetest.Decode[accountJSON](changed); v.Limits["per_day"] != "5" {
-		t.Errorf("the account after PATCH is %+v, want a daily limit of 5", v)
+	if account := servetest.Decode[accountJSON](changed); account.Limits["per_day"] != "5" {
+		t.Errorf("the account after PATCH is %+v, want a daily limit of 5", account)
 	}
 	again := ana.Patch("/accounts/ana", `{"limits":{"per_day":"5"}}`,
 		"If-Match", second, "Idempotency-Key", "p").Want(200)

@@ -66,17 +66,17 @@ func (proc *payProcess) start() {
 
 // send sends a request once and reports whether it got a definite response. That response must
 // equal any earlier one.
-func (proc *payProcess) send(a *exchange) bool {
-	reply, err := proc.bank.Try("POST", a.path, a.body, "Idempotency-Key", a.key)
+func (proc *payProcess) send(request *exchange) bool {
+	reply, err := proc.bank.Try("POST", request.path, request.body, "Idempotency-Key", request.key)
 	if err != nil || reply.Status >= 500 {
 		return false
 	}
 	text := normalizeResponse(reply.Body)
-	if a.status != 0 && (a.status != reply.Status || a.response != text) {
+	if request.status != 0 && (request.status != reply.Status || request.response != text) {
 		proc.t.Errorf("%s %s returned\n%d %s\nbut its retry returned\n%d %s",
-			a.path, a.body, a.status, a.response, reply.Status, text)
+			request.path, request.body, request.status, request.response, reply.Status, text)
 	}
-	a.status, a.response = reply.Status, text
+	request.status, request.response = reply.Status, text
 	return true
 }
 
@@ -108,34 +108,34 @@ var loadAccounts = []string{"cash", "a", "b", "c", "d"}
 
 func (g *requestGenerator) next() *exchange {
 	g.count++
-	a := &exchange{key: g.name + "-" + strconv.Itoa(g.count), path: "/transfers"}
+	request := &exchange{key: g.name + "-" + strconv.Itoa(g.count), path: "/transfers"}
 	from := g.rng.IntN(len(loadAccounts))
 	to := (from + 1 + g.rng.IntN(len(loadAccounts)-1)) % len(loadAccounts)
 	transfer := fmt.Sprintf(`"from":%q,"to":%q,"amount":{"amount":"%d","currency":"KRW"}`,
 		loadAccounts[from], loadAccounts[to], 1+g.rng.IntN(100))
 	switch k := g.rng.IntN(10); {
 	case k == 0:
-		a.path = "/transfers:batch"
-		a.body = fmt.Sprintf(`{"items":[{%s},{%s,"linked":true},{%s}]}`, transfer, transfer, transfer)
+		request.path = "/transfers:batch"
+		request.body = fmt.Sprintf(`{"items":[{%s},{%s,"linked":true},{%s}]}`, transfer, transfer, transfer)
 	case k <= 2:
-		a.body = fmt.Sprintf(`{%s,"hold":true}`, transfer)
+		request.body = fmt.Sprintf(`{%s,"hold":true}`, transfer)
 	case k <= 6 || len(g.transferIDs) == 0:
-		a.body = fmt.Sprintf(`{%s,"memo":"from %s"}`, transfer, g.name)
+		request.body = fmt.Sprintf(`{%s,"memo":"from %s"}`, transfer, g.name)
 	default:
 		action := []string{"capture", "void", "refund"}[g.rng.IntN(3)]
-		a.path = "/transfers/" + g.transferIDs[g.rng.IntN(len(g.transferIDs))] + "/" + action
-		a.body = `{}`
+		request.path = "/transfers/" + g.transferIDs[g.rng.IntN(len(g.transferIDs))] + "/" + action
+		request.body = `{}`
 		if action != "void" && g.rng.IntN(2) == 0 {
-			a.body = `{"amount":{"amount":"7","currency":"KRW"}}`
+			request.body = `{"amount":{"amount":"7","currency":"KRW"}}`
 		}
 	}
-	return a
+	return request
 }
 
 // recordResponse remembers the transfer or hold that a request created.
-func (g *requestGenerator) recordResponse(a *exchange) {
+func (g *requestGenerator) recordResponse(request *exchange) {
 	var t ledger.Transfer
-	if a.status == http.StatusCreated && json.Unmarshal([]byte(a.response), &t) == nil && t.Parent == "" {
+	if request.status == http.StatusCreated && json.Unmarshal([]byte(request.response), &t) == nil && t.Parent == "" {
 		g.transferIDs = append(g.transferIDs, t.ID)
 	}
 }
@@ -168,12 +168,12 @@ func testKilled(t *testing.T, shards int) {
 		sent := proc.loadUntilKilled(generators, time.Duration(rng.Int64N(int64(120*time.Millisecond))))
 		proc.start()
 		for i, list := range sent {
-			for _, a := range list {
-				if !proc.send(a) {
-					t.Fatalf("%s %s got no definite response after the restart", a.path, a.body)
+			for _, request := range list {
+				if !proc.send(request) {
+					t.Fatalf("%s %s got no definite response after the restart", request.path, request.body)
 				}
-				addToBalances(t, balances, a.response)
-				generators[i].recordResponse(a)
+				addToBalances(t, balances, request.response)
+				generators[i].recordResponse(request)
 			}
 		}
 		if diff := cmp.Diff(balances, proc.settledBalances()); diff != "" {
@@ -199,9 +199,9 @@ func (proc *payProcess) loadUntilKilled(generators []*requestGenerator, duration
 	for i, generator := range generators {
 		group.Go(func() {
 			for {
-				a := generator.next()
-				sent[i] = append(sent[i], a)
-				if !proc.send(a) {
+				request := generator.next()
+				sent[i] = append(sent[i], request)
+				if !proc.send(request) {
 					return // killed
 				}
 			}
@@ -246,14 +246,14 @@ func addLegs(t *testing.T, balances map[string]int64, transfer *ledger.Transfer)
 	}
 }
 
-var unsettled = regexp.MustCompile(`(?m)^pay_(settling|unfinished)\{.*\} [1-9]`)
+var unsettledMetric = regexp.MustCompile(`(?m)^pay_(settling|unfinished)\{.*\} [1-9]`)
 
 // settledBalances waits until all cross-shard transfers have settled, and returns the posted
 // balances.
 func (proc *payProcess) settledBalances() map[string]int64 {
 	proc.t.Helper()
 	testwait.Eventually(proc.t, "all cross-shard transfers have settled", func() bool {
-		return !unsettled.MatchString(proc.bank.Get("/metrics").Want(200).Body)
+		return !unsettledMetric.MatchString(proc.bank.Get("/metrics").Want(200).Body)
 	})
 	got := map[string]int64{}
 	for _, id := range loadAccounts {

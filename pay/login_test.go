@@ -47,7 +47,7 @@ func (d *directory) set(status int, users ...people.Person) {
 	}
 }
 
-func (d *directory) count() int {
+func (d *directory) lookupCount() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.lookups
@@ -82,12 +82,12 @@ func toUser(user string, amount int) object {
 func TestPayLogin(t *testing.T) {
 	p, ana, d := startWithLogins(t, "1")
 	ana.transfer(toUser("u_1", 1))
-	if d.count() != 0 {
+	if d.lookupCount() != 0 {
 		t.Error("a payment to a known account called auth")
 	}
 	ana.transfer(toUser("@sujin", 2))
 	ana.transfer(toUser("sujin", 4))
-	p.as("u_1").wantBalances("acct_u_1:KRW", "7 0 7")
+	p.as("u_1").wantPostedHeldAvailable("acct_u_1:KRW", "7 0 7")
 	for _, reference := range []string{"@sujin", "sujin", "u_1"} {
 		if got := ana.transfer(claimableBody("ana", reference, 1)).Recipient; got != "u_1" {
 			t.Errorf("a claimable transfer to %s is for %s, want u_1", reference, got)
@@ -126,7 +126,7 @@ func TestLoginThatEqualsAnID(t *testing.T) {
 		ana.Get("/users/"+name).WantProblem(404, "account-unknown")
 		ana.transfer(toUser("@"+name, 1))
 	}
-	p.as("audit", "pay:read").wantBalances("acct_u_1:KRW", "1 0 1", "acct_u_2:KRW", "1 0 1")
+	p.as("audit", "pay:read").wantPostedHeldAvailable("acct_u_1:KRW", "1 0 1", "acct_u_2:KRW", "1 0 1")
 }
 
 func TestRetryAfterLoginChangesHands(t *testing.T) {
@@ -162,7 +162,7 @@ func TestRetryAfterLoginChangesHands(t *testing.T) {
 		p.restart(p.now)
 		p.client.AwaitReady()
 		retryAll()
-		p.as("audit", "pay:read").wantBalances("acct_u_1:KRW", "3 0 3", "acct_u_2:KRW", "0 0 0")
+		p.as("audit", "pay:read").wantPostedHeldAvailable("acct_u_1:KRW", "3 0 3", "acct_u_2:KRW", "0 0 0")
 	}
 }
 

@@ -158,8 +158,8 @@ func checkProblem(r *servetest.Reply) {
 	if r.Status < 400 {
 		return
 	}
-	writes := r.Request.Method != http.MethodGet
-	if r.Code() == "" || writes != (problemOf(r).Outcome != "") {
+	isWrite := r.Request.Method != http.MethodGet
+	if r.Code() == "" || isWrite != (problemOf(r).Outcome != "") {
 		r.T.Errorf("%v: want a problem, with an outcome only for a write", r)
 	}
 }
@@ -284,12 +284,12 @@ func (a userClient) transfer(body any, headers ...string) transferJSON {
 	return servetest.Decode[transferJSON](a.Post("/transfers", body, headers...).Want(201))
 }
 
-// wantBalances checks pairs of account and its "posted held available" amounts.
-func (a userClient) wantBalances(want ...string) {
+// wantPostedHeldAvailable checks pairs of account and its "posted held available" amounts.
+func (a userClient) wantPostedHeldAvailable(want ...string) {
 	a.T.Helper()
 	for i := 0; i < len(want); i += 2 {
-		v := get[accountJSON](a, "/accounts/"+want[i])
-		if got := v.Posted.Amount + " " + v.Held.Amount + " " + v.Available.Amount; got != want[i+1] {
+		account := get[accountJSON](a, "/accounts/"+want[i])
+		if got := account.Posted.Amount + " " + account.Held.Amount + " " + account.Available.Amount; got != want[i+1] {
 			a.T.Errorf("%s has %s, want %s", want[i], got, want[i+1])
 		}
 	}
@@ -311,23 +311,23 @@ func (a userClient) stream(query string, headers ...string) eventStream {
 }
 
 // nextEvent waits for an event with data and returns it with its position.
-func (f eventStream) nextEvent() (v eventJSON, id string) {
-	f.t.Helper()
-	e := f.Next()
+func (s eventStream) nextEvent() (event eventJSON, position string) {
+	s.t.Helper()
+	e := s.Next()
 	for e.Data == "" {
-		e = f.Next()
+		e = s.Next()
 	}
-	if err := json.Unmarshal([]byte(e.Data), &v); err != nil || e.Name != "" {
-		f.t.Fatalf("decoding event %+v: %v, want an unnamed event with JSON data", e, err)
+	if err := json.Unmarshal([]byte(e.Data), &event); err != nil || e.Name != "" {
+		s.t.Fatalf("decoding event %+v: %v, want an unnamed event with JSON data", e, err)
 	}
-	return v, e.ID
+	return event, e.ID
 }
 
 // wantBye waits for the end of the stream, whose last event must be bye.
-func (f eventStream) wantBye() {
-	f.t.Helper()
-	if rest := f.Rest(); len(rest) == 0 || rest[len(rest)-1].Name != "bye" {
-		f.t.Errorf("the stream ends with %+v, want bye", rest)
+func (s eventStream) wantBye() {
+	s.t.Helper()
+	if rest := s.Rest(); len(rest) == 0 || rest[len(rest)-1].Name != "bye" {
+		s.t.Errorf("the stream ends with %+v, want bye", rest)
 	}
 }
 

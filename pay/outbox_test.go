@@ -73,7 +73,7 @@ func TestBatchItemsAndChains(t *testing.T) {
 		results[1].Problem.Outcome != "not_applied" {
 		t.Errorf("results = %+v, want the keys b/0 (item 0) and mine (5), the outcome not_applied (1) and a hold (7)", results)
 	}
-	ana.wantBalances("ana", "988 40 948", "bo", "7 0 7")
+	ana.wantPostedHeldAvailable("ana", "988 40 948", "bo", "7 0 7")
 
 	retried := ana.batch(items[:10], "Idempotency-Key", "b")
 	for i := range retried {
@@ -85,7 +85,7 @@ func TestBatchItemsAndChains(t *testing.T) {
 	if diff := cmp.Diff(results[:10], retried); diff != "" {
 		t.Errorf("replay mismatch (-first +again):\n%s", diff)
 	}
-	ana.wantBalances("ana", "988 40 948", "bo", "7 0 7")
+	ana.wantPostedHeldAvailable("ana", "988 40 948", "bo", "7 0 7")
 
 	// The key of an item also works for a single request.
 	single := ana.Post("/transfers", items[0], "Idempotency-Key", "b/0").Want(201)
@@ -102,7 +102,7 @@ func TestBatchItemsAndChains(t *testing.T) {
 		strings.Count(batchSummary(got), "201") != len(largest) {
 		t.Errorf("a batch of %d = %s, want 201 for all items", len(largest), batchSummary(got))
 	}
-	ana.wantBalances("bo", "1007 0 1007")
+	ana.wantPostedHeldAvailable("bo", "1007 0 1007")
 }
 
 // TestEarlyRejectionFailsLinkedItems checks that an item that is rejected before it reaches the log
@@ -127,7 +127,7 @@ func TestEarlyRejectionFailsLinkedItems(t *testing.T) {
 	for i := range 8 { // Use enough keys that each shard stores some of them.
 		used := fmt.Sprint("used", i)
 		ana.transfer(transferBody("ana", local, 1), "Idempotency-Key", used)
-		for name, c := range map[string]struct {
+		for name, test := range map[string]struct {
 			last object
 			want string
 		}{
@@ -140,22 +140,22 @@ func TestEarlyRejectionFailsLinkedItems(t *testing.T) {
 		} {
 			key := fmt.Sprint(name, i)
 			for attempt := range 2 {
-				results := ana.batch([]object{linked, linked, c.last}, "Idempotency-Key", key)
+				results := ana.batch([]object{linked, linked, test.last}, "Idempotency-Key", key)
 				got := strings.ReplaceAll(batchSummary(results), " again", "")
 				isRetry := attempt == 1
-				if got != c.want || results[0].Replayed != isRetry || results[1].Replayed != isRetry ||
+				if got != test.want || results[0].Replayed != isRetry || results[1].Replayed != isRetry ||
 					results[0].Problem.Retryable {
-					t.Fatalf("%s, attempt %d: %s, replayed %v and %v; want %s, replayed only on the retry", key, attempt, got, results[0].Replayed, results[1].Replayed, c.want)
+					t.Fatalf("%s, attempt %d: %s, replayed %v and %v; want %s, replayed only on the retry", key, attempt, got, results[0].Replayed, results[1].Replayed, test.want)
 				}
 				// A single request with the item's key gets the same rejection.
 				if last := results[2].Problem; name != "reused" {
-					ana.Post("/transfers", c.last, "Idempotency-Key", key+"/2").
+					ana.Post("/transfers", test.last, "Idempotency-Key", key+"/2").
 						WantProblem(results[2].Status, last.Code)
 				}
 			}
 		}
 	}
-	ana.wantBalances("ana", "992 0 992", local, "8 0 8", remote, "100 0 100")
+	ana.wantPostedHeldAvailable("ana", "992 0 992", local, "8 0 8", remote, "100 0 100")
 	ana.openAccount(unopened, 0) // Opening the account does not change the stored results.
 	if got, want := batchSummary(ana.batch([]object{linked, linked,
 		transferBody("ana", unopened, 5, "hold", true)}, "Idempotency-Key", "nowhere0")),
@@ -200,7 +200,7 @@ func TestShardsActAsOneLedger(t *testing.T) {
 	if got, want := batchSummary(results), "409 linked-failed, 422 linked-across-shards, 201"; got != want {
 		t.Errorf("batch = %s, want %s", got, want)
 	}
-	ana.wantBalances("ana", "698 0 698", remote, "402 0 402", local, "100 0 100")
+	ana.wantPostedHeldAvailable("ana", "698 0 698", remote, "402 0 402", local, "100 0 100")
 
 	if all := list[accountJSON](ana, "/accounts?owner=ana&limit=1"); len(all) != 4 {
 		t.Errorf("accounts of ana: %v, want 4", all)

@@ -33,11 +33,11 @@ func TestPlayMoney(t *testing.T) {
 			t.Errorf("the retry returned %v, want %v", retry, first)
 		}
 		add(5).WantProblem(422, "idempotency-key-reused")
-		ana.wantBalances("acct_ana:KRW", "1000000 0 1000000")
+		ana.wantPostedHeldAvailable("acct_ana:KRW", "1000000 0 1000000")
 
 		bo.Post("/accounts", object{"user": "bo", "currency": "KRW"}).Want(201)
 		bo.Post("/play-money", object{"amount": won(7)}).Want(201)
-		p.as("audit", "pay:read").wantBalances("play-money:KRW", "1000007 0 1000007")
+		p.as("audit", "pay:read").wantPostedHeldAvailable("play-money:KRW", "1000007 0 1000007")
 		ana.Post("/transfers", transferBody("play-money:KRW", "acct_ana:KRW", 1)).WantProblem(403, "forbidden")
 
 		bo.Post("/accounts", object{"id": "play-money:USD", "currency": "USD"}).Want(201)

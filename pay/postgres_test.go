@@ -55,8 +55,8 @@ func TestPostgresDump(t *testing.T) {
 	awaitRequests()
 	var acknowledged []*exchange
 	for i := range newest {
-		if a := newest[i].Load(); a != nil {
-			acknowledged = append(acknowledged, a)
+		if request := newest[i].Load(); request != nil {
+			acknowledged = append(acknowledged, request)
 		}
 	}
 	dump := filepath.Join(t.TempDir(), "dongne.dump")
@@ -87,8 +87,8 @@ func TestPostgresDump(t *testing.T) {
 	proc.Env = env()
 	proc.verify()
 	proc.start()
-	for _, a := range acknowledged { // send compares the response with the earlier one
-		testwait.Eventually(t, "a request is replayed", func() bool { return proc.send(a) })
+	for _, request := range acknowledged { // send compares the response with the earlier one
+		testwait.Eventually(t, "a request is replayed", func() bool { return proc.send(request) })
 	}
 	proc.settledBalances()
 	proc.Kill()

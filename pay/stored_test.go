@@ -62,51 +62,51 @@ func TestLedgerOfEarlierVersion(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(dir, "answers.jsonl"))
 	must(t, err)
 	for line := range strings.Lines(string(text)) {
-		var q struct {
+		var recorded struct {
 			User, Method, Path, Key, Answer string
 			Status                          int
 			Body                            json.RawMessage
 		}
-		must(t, json.Unmarshal([]byte(line), &q))
+		must(t, json.Unmarshal([]byte(line), &recorded))
 		var body any
-		if q.Body != nil {
-			body = string(q.Body)
+		if recorded.Body != nil {
+			body = string(recorded.Body)
 		}
-		got := p.as(q.User).Do(q.Method, q.Path, body, "Idempotency-Key", q.Key)
-		want := &servetest.Reply{T: t, Status: q.Status, Body: q.Answer}
+		got := p.as(recorded.User).Do(recorded.Method, recorded.Path, body, "Idempotency-Key", recorded.Key)
+		want := &servetest.Reply{T: t, Status: recorded.Status, Body: recorded.Answer}
 		switch {
-		case strings.HasPrefix(q.Path, "/events"):
+		case strings.HasPrefix(recorded.Path, "/events"):
 			// Events now replace NUL with U+FFFD.
 			want.Body = strings.ReplaceAll(want.Body, `\u0000`, "\uFFFD")
 			// Cursors now have a suffix.
 			got.Body = regexp.MustCompile(`("next":"[^"~]*)~[0-9a-f]+"`).ReplaceAllString(got.Body, `$1"`)
 			want.Body, got.Body = withoutChildReferences(want.Body), withoutChildReferences(got.Body)
-		case strings.Contains(q.Path, "/entries"):
+		case strings.Contains(recorded.Path, "/entries"):
 			got.Body = regexp.MustCompile(`,"(counterparties|recipient|range)":("[^"]*"|\[[^\]]*\]|{[^}]*})`).
 				ReplaceAllString(got.Body, "") // These fields are new.
 			got.Body = regexp.MustCompile(`("kind":"(?:capture|refund)"[^}]*),"reference":"order-7"`).
 				// Captures and refunds now inherit their parent's reference.
 				ReplaceAllString(got.Body, "$1")
 			got.Body = strings.Replace(got.Body, `"next":"0`, `"next":"`, 1) // a cursor now marks its order
-		case q.Path == "/transfers:batch":
+		case recorded.Path == "/transfers:batch":
 			want.Body = strings.ReplaceAll(want.Body, `"replayed":false`, `"replayed":true`)
 		}
 		want.Body, got.Body = withoutWording(want.Body), withoutWording(got.Body)
 		if diff := cmp.Diff(withoutTraceID(want),
-			strings.TrimSpace(withoutTraceID(got))); diff != "" || got.Status != q.Status {
+			strings.TrimSpace(withoutTraceID(got))); diff != "" || got.Status != recorded.Status {
 			t.Errorf("%s %s under %q: %d, want %d; mismatch (-want +got):\n%s",
-				q.Method, q.Path, q.Key, got.Status, q.Status, diff)
+				recorded.Method, recorded.Path, recorded.Key, got.Status, recorded.Status, diff)
 		}
-		if isReplay(got) != (q.Key != "") {
+		if isReplay(got) != (recorded.Key != "") {
 			t.Errorf("%s %s with the key %q: replayed = %v, want true exactly if there is a key",
-				q.Method, q.Path, q.Key, isReplay(got))
+				recorded.Method, recorded.Path, recorded.Key, isReplay(got))
 		}
 	}
 	ana := p.as("ana")
-	ana.wantBalances("bank", "100001 0 100001", "ana", "92471 3002 89469", "bo", "2610 0 2610", "shop",
+	ana.wantPostedHeldAvailable("bank", "100001 0 100001", "ana", "92471 3002 89469", "bo", "2610 0 2610", "shop",
 		"4020 0 4020")
 	ana.transfer(transferBody("ana", "bo", 1))
-	ana.wantBalances("ana", "92470 3002 89468", "bo", "2611 0 2611")
+	ana.wantPostedHeldAvailable("ana", "92470 3002 89468", "bo", "2611 0 2611")
 }
 
 // TestStoredSnapshot checks that pay replaces an intact or damaged snapshot with a checkpoint.
@@ -119,7 +119,7 @@ func TestStoredSnapshot(t *testing.T) {
 		}
 		t.Run(name, func(t *testing.T) {
 			p := start(t, "DATA_DIR", dir, "SHARDS", "2", "WEBHOOKS_PRIVATE", "false")
-			p.as("ana").wantBalances("bank", "100001 0 100001", "bo", "2610 0 2610", "shop", "4020 0 4020")
+			p.as("ana").wantPostedHeldAvailable("bank", "100001 0 100001", "bo", "2610 0 2610", "shop", "4020 0 4020")
 			if _, err := os.Stat(snapshot); !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("the snapshot was not deleted: %v", err)
 			}

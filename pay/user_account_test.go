@@ -14,10 +14,10 @@ func TestPayUserByName(t *testing.T) {
 		minji, junho, eve, bank := p.as("minji"), p.as("junho"), p.as("eve"), p.as("bank", "pay:write")
 		p.fund(junho, "junho", 1000)
 		payment := object{"from": "junho", "to_user": "minji", "amount": won(100)}
-		for _, a := range []*servetest.Reply{junho.Get("/users/minji"), junho.Post("/transfers", payment)} {
-			a.WantProblem(404, "account-unknown")
-			if !strings.Contains(problemOf(a).Detail, "recipient") {
-				t.Errorf("%v: want a detail that suggests the recipient field", a)
+		for _, reply := range []*servetest.Reply{junho.Get("/users/minji"), junho.Post("/transfers", payment)} {
+			reply.WantProblem(404, "account-unknown")
+			if !strings.Contains(problemOf(reply).Detail, "recipient") {
+				t.Errorf("%v: want a detail that suggests the recipient field", reply)
 			}
 		}
 		minjiAccount := object{"user": "minji", "currency": "KRW"}
@@ -46,7 +46,7 @@ func TestPayUserByName(t *testing.T) {
 		hold := junho.transfer(object{"from": "junho", "to_user": "minji", "amount": won(50), "escrow": true}).ID
 		junho.Post("/transfers/"+hold+"/capture", object{}).Want(201)
 		junho.transfer(object{"from": "junho", "to_user": longest, "amount": won(1)})
-		minji.wantBalances("acct_minji:KRW", "150 0 150")
+		minji.wantPostedHeldAvailable("acct_minji:KRW", "150 0 150")
 		minji.transfer(transferBody("acct_minji:KRW", "junho", 150))
 		minji.Patch("/accounts/acct_minji:KRW", `{"closed":true}`).Want(200)
 		if got := eve.Get("/users/minji").Want(200); strings.Contains(got.Body, "KRW") {

@@ -75,8 +75,8 @@ func TestStreamAdvancesPastInvisibleEvents(t *testing.T) {
 				defer cancel()
 				source := &busySource{start: time.Now(), visibleEvery: test.visibleEvery}
 				w := httptest.NewRecorder()
-				f := &eventStream{w: w, rc: http.NewResponseController(w)}
-				f.run(ctx, source, test.from)
+				stream := &eventStream{w: w, rc: http.NewResponseController(w)}
+				stream.run(ctx, source, test.from)
 				if diff := cmp.Diff(strings.Split(test.want, "\n\n"),
 					strings.Split(w.Body.String(), "\n\n")); diff != "" {
 					t.Errorf("stream mismatch (-want +got):\n%s", diff)
