@@ -37,7 +37,7 @@ func (p *serviceWithAuth) as(user string, scopes ...string) userClient {
 	return userClient{p.client.Bearer(p.auth.Token(user, scopes...)), user}
 }
 
-// fund opens an account for owner and pays amount into it.
+// fund opens an account for owner and pays the given amount into it from the account "vault".
 func (p *serviceWithAuth) fund(owner userClient, id string, amount int) {
 	p.t.Helper()
 	owner.Post("/accounts", object{"id": id, "currency": "KRW"}).Want(201)
@@ -91,7 +91,8 @@ func TestAuthorization(t *testing.T) {
 	hold := ana.transfer(transferBody("ana", "bo", 100, "hold", true)).ID
 	claimable := ana.transfer(claimableBody("ana", "bo", 50)).ID
 	paid := ana.transfer(transferBody("ana", "bo", 40)).ID
-	// A 412 would reveal how often ana's account has changed.
+	// Eve tries to guess the version of ana's account. A 412 for a wrong guess would reveal how
+	// often the account has changed.
 	for _, version := range []string{`"v1"`, `"v2"`, `"v3"`, `"v4"`, `"v5"`} {
 		eve.Post("/transfers", transferBody("ana", "eve", 1), "If-Match", version).WantProblem(403, "forbidden")
 	}
@@ -115,7 +116,7 @@ func TestAuthorization(t *testing.T) {
 		{eve, "POST", "/transfers", transferBody("ana", "eve", 1, "hold", true), 403, "forbidden"},
 		{eve, "POST", "/transfers", claimableBody("ana", "eve", 1), 403, "forbidden"},
 		{eve, "POST", "/transfers", legsBody("eve", 2, "ana", -2), 403, "forbidden"},
-		// balance-overflow would reveal that ana has money.
+		// Eve's funds are checked first, because balance-overflow would reveal that ana has money.
 		{eve, "POST", "/transfers", evePaysAna(maxAmount), 409, "insufficient-funds"},
 		{eve, "PATCH", "/accounts/ana", `{"closed":true}`, 404, "account-unknown"},
 		{eve, "PATCH", "/accounts/nobody", `{"closed":true}`, 404, "account-unknown"},
@@ -142,6 +143,7 @@ func TestAuthorization(t *testing.T) {
 		{ana, "POST", "/webhooks/x/resend", object{"event_id": "0-1"}, 403, "scope-missing"},
 		{ana, "POST", "/webhooks/x/test", nil, 403, "scope-missing"},
 		{ana, "DELETE", "/webhooks/x", nil, 403, "scope-missing"},
+		// The embedded testService's clients send no token.
 		{p.testService.as("ana"), "POST", "/transfers", transferBody("ana", "bo", 1), 401, "unauthenticated"},
 		{userClient{p.client.Bearer(p.auth.Token("ana") + "x"), "ana"}, "POST", "/accounts",
 			object{"currency": "KRW"}, 401, "token-invalid"},

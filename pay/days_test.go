@@ -36,6 +36,7 @@ func TestDailyLimitUsesAccountsUTCOffset(t *testing.T) {
 	if again.Body != first.Body {
 		t.Errorf("the retry returned %s, want %s", again.Body, first.Body)
 	}
+	// An hour later, a new day has started in Seoul but not in UTC.
 	ana.Post("/transfers", transferBody("utc", "old", 1)).WantProblem(409, "limit-exceeded")
 	ana.transfer(transferBody("seoul", "old", 10))
 	patched := servetest.Decode[accountJSON](ana.Patch("/accounts/seoul", `{"utc_offset":"-05:00"}`).Want(200))

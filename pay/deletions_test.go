@@ -52,7 +52,9 @@ func TestDeletedUser(t *testing.T) {
 		p.client.AwaitReady()
 		operator.transfer(transferBody(wallet, "vault", 100))
 
-		// A repeated event leaves a reopened wallet alone, and no event is lost while pay is down.
+		// A repeated deletion event must not close a reopened wallet, and events that occur while
+		// pay is down must not be lost. The user "marker" is deleted last, so once that wallet is
+		// closed, pay has handled both events.
 		operator.Patch("/accounts/"+wallet, `{"closed":false}`).Want(200)
 		later := bea.transfer(transferBody("bea", wallet, 1, "hold", true)).ID
 		p.stop()

@@ -121,13 +121,13 @@ func TestQueryParameters(t *testing.T) {
 	p := start(t)
 	ana := p.as("ana")
 	ana.openAccount("ana", 1000)
-	ana.Get("/events?cursor=3").WantProblem(400, "query-invalid") // The parameter is called after.
+	ana.Get("/events?cursor=3").WantProblem(400, "query-invalid") // the parameter for /events is "after"
 	ana.Get("/accounts?user=ana").WantProblem(400, "query-invalid")
 	ana.Get("/accounts/ana/entries?since=2020-01-01T00:00:00Z").WantProblem(400, "query-invalid")
 	if page := get[statementJSON](ana, "/accounts/ana/entries?to=1970-01-01T00:00:00Z"); len(page.Items) != 0 {
 		t.Errorf("the entries before 1970 are %v, want none", page.Items)
 	}
-	// Contains a +, which clients often fail to escape.
+	// This time contains a "+". The test leaves it unescaped in the URL, as clients often do.
 	tomorrow := time.Now().Add(24 * time.Hour).In(time.FixedZone("", 9*3600)).Format(time.RFC3339)
 	if page := get[statementJSON](ana, "/accounts/ana/entries?to="+tomorrow); len(page.Items) != 1 {
 		t.Errorf("the entries before %s are %v, want one", tomorrow, page.Items)

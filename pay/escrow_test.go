@@ -6,8 +6,8 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// TestEscrowPermissions checks that the payer can only release an escrow to its payee in full. The payee can
-// void it, or refund it after the capture. Neither needs a scope.
+// TestEscrowPermissions checks that the payer can capture an escrow only in full and only for its
+// payee. The payee can void it, or refund it after the capture. Neither user needs a scope.
 func TestEscrowPermissions(t *testing.T) {
 	for _, shards := range []string{"1", "2", "5"} {
 		p := startWithAuth(t, "SHARDS", shards)

@@ -57,6 +57,7 @@ func TestRetriesAreReplayed(t *testing.T) {
 		{"/transfers/" + claimable + "/claim", `{"account":"bo"}`, `{"account":"bo"}`, 201, ""},
 	} {
 		key := "replay " + test.path + test.body
+		// A key cannot contain spaces. The code distinguishes two cases with the same request.
 		key = strings.Map(func(r rune) rune {
 			if r <= ' ' {
 				return '_'

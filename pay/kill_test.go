@@ -64,8 +64,8 @@ func (proc *payProcess) start() {
 	proc.bank = userClient{proc.Client(proc.t).As("bank"), "bank"}
 }
 
-// send sends a request once and reports whether it got a definite response. That response must
-// equal any earlier one.
+// send sends a request once and reports whether it got a definite response, which is any response
+// with a status below 500. If the request already had a response, the new one must be equal.
 func (proc *payProcess) send(request *exchange) bool {
 	reply, err := proc.bank.Try("POST", request.path, request.body, "Idempotency-Key", request.key)
 	if err != nil || reply.Status >= 500 {
@@ -141,8 +141,8 @@ func (g *requestGenerator) recordResponse(request *exchange) {
 }
 
 // TestKilled kills a process under load, and repeats every request after the restart. A request
-// that had a response must get the same one, any other must take effect at most once, and the
-// balances must be exact.
+// that had a response must get the same response again. Any other request must take effect at most
+// once. The balances must match the responses exactly.
 func TestKilled(t *testing.T) {
 	for _, shards := range []int{1, 3} {
 		t.Run(fmt.Sprint("shards=", shards), func(t *testing.T) {
@@ -191,8 +191,8 @@ func (proc *payProcess) verify() {
 	}
 }
 
-// loadUntilKilled sends requests from all generators concurrently, kills the process after
-// duration, and returns each generator's requests.
+// loadUntilKilled sends requests from all generators concurrently, kills the process after the
+// given duration, and returns each generator's requests.
 func (proc *payProcess) loadUntilKilled(generators []*requestGenerator, duration time.Duration) [][]*exchange {
 	sent := make([][]*exchange, len(generators))
 	var group sync.WaitGroup

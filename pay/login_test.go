@@ -13,7 +13,7 @@ import (
 	"dongne/internal/serve/servetest"
 )
 
-// directory is auth's GET /people.
+// directory is a fake of auth's GET /people route.
 type directory struct {
 	mu      sync.Mutex
 	users   map[string]people.Person // by ID
@@ -38,6 +38,8 @@ func (d *directory) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	serve.List(w, found, "")
 }
 
+// set adds or replaces users, and sets the error status of all later lookups. With status 0,
+// lookups succeed.
 func (d *directory) set(status int, users ...people.Person) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -115,7 +117,8 @@ func TestPayLogin(t *testing.T) {
 	ana.Get("/users/u_2").Want(200).WantText(`"name":"u_2"`)
 }
 
-// An ID takes precedence over an equal login, whether auth or only pay knows it.
+// If a name is both one user's ID and another user's login, it refers to the ID. That holds whether
+// auth knows the ID (dan) or only pay does (shop).
 func TestLoginThatEqualsAnID(t *testing.T) {
 	p, ana, d := startWithLogins(t, "1")
 	p.as("shop").Post("/accounts", object{"id": "till", "currency": "USD"}).Want(201)

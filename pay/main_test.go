@@ -45,7 +45,8 @@ type testService struct {
 	handler http.Handler
 }
 
-// start starts a service until the test ends. env has pairs of variable name and value.
+// start starts a service that runs until the test ends. env contains pairs of variable name and
+// value.
 func start(t *testing.T, env ...string) *testService {
 	t.Helper()
 	p := &testService{
@@ -153,7 +154,8 @@ type problem struct {
 
 func problemOf(r *servetest.Reply) problem { return servetest.Decode[problem](r) }
 
-// checkProblem checks that every error is a problem, which has an outcome only for a write.
+// checkProblem checks that every error response is a problem details object, and that it has an
+// outcome exactly if the request was a write.
 func checkProblem(r *servetest.Reply) {
 	if r.Status < 400 {
 		return
@@ -237,7 +239,7 @@ type pageOf[T any] struct {
 
 type object = map[string]any
 
-// won is an amount in a request.
+// won returns an amount in KRW, in the form that a request uses.
 func won(amount any) object { return object{"amount": amount, "currency": "KRW"} }
 
 // transferBody returns the body of a transfer. more has pairs of field name and value.
@@ -284,7 +286,8 @@ func (a userClient) transfer(body any, headers ...string) transferJSON {
 	return servetest.Decode[transferJSON](a.Post("/transfers", body, headers...).Want(201))
 }
 
-// wantPostedHeldAvailable checks pairs of account and its "posted held available" amounts.
+// wantPostedHeldAvailable checks the balances of accounts. Its arguments are pairs of an account ID
+// and a string with the posted, held and available amounts, such as "ana", "1000 300 700".
 func (a userClient) wantPostedHeldAvailable(want ...string) {
 	a.T.Helper()
 	for i := 0; i < len(want); i += 2 {
@@ -331,5 +334,5 @@ func (s eventStream) wantBye() {
 	}
 }
 
-// isReplay reports whether a response repeats that of an earlier request with the same key.
+// isReplay reports whether a response is a replay of an earlier response with the same key.
 func isReplay(r *servetest.Reply) bool { return r.Header.Get("Idempotency-Replayed") == "true" }

@@ -28,7 +28,8 @@ func TestSpreadsheetStatement(t *testing.T) {
 	}
 }
 
-// A date means midnight in the account's UTC offset for a statement, and in UTC elsewhere.
+// In a query for a statement, a date means midnight in the account's UTC offset. In other queries,
+// it means midnight UTC.
 func TestDatesInQueries(t *testing.T) {
 	p := start(t)
 	startTime := time.Now()

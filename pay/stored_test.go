@@ -43,14 +43,14 @@ func withoutWording(body string) string {
 var childReference = regexp.MustCompile(`("parent":"[^\]]*\](?:,"memo":"[^"]*")?),"reference":"[^"]*"`)
 
 // withoutChildReferences removes the reference from each event whose transfer has a parent. Earlier
-// versions did not copy it from the parent.
+// versions did not copy the parent's reference into such events.
 func withoutChildReferences(events string) string {
 	return childReference.ReplaceAllString(events, "$1")
 }
 
-// TestLedgerOfEarlierVersion opens a ledger that an earlier version wrote, and expects that version's responses to
-// reads and to repeated requests, including requests that would be rejected today. Only the wording
-// of errors may differ. The responses are in answers.jsonl in the archive.
+// TestLedgerOfEarlierVersion opens a ledger that an earlier version wrote. It repeats that
+// version's reads and writes, including writes that would be rejected today, and expects the same
+// responses. Only the wording of errors may differ. The archive has the responses in answers.jsonl.
 func TestLedgerOfEarlierVersion(t *testing.T) {
 	dir := servetest.Stored(t, "testdata/aa7bca6.tar.gz")
 	env := map[string]string{"DATA_DIR": dir, "SHARDS": "2"}
@@ -111,6 +111,7 @@ func TestLedgerOfEarlierVersion(t *testing.T) {
 
 // TestStoredSnapshot checks that pay replaces an intact or damaged snapshot with a checkpoint.
 func TestStoredSnapshot(t *testing.T) {
+	// Each case truncates the snapshot to the given size, unless the size is -1.
 	for name, size := range map[string]int64{"intact": -1, "truncated state": 5000, "truncated head": 50} {
 		dir := servetest.Stored(t, "testdata/aa7bca6.tar.gz")
 		snapshot := filepath.Join(dir, "shard-1", "00000000000000000029.snapshot")

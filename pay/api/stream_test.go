@@ -60,6 +60,8 @@ func (b *busySource) Wait(ctx context.Context, after string) error {
 // TestStreamAdvancesPastInvisibleEvents checks that a stream reports its position regularly while
 // other users' events occur, and that it does not busy-loop.
 func TestStreamAdvancesPastInvisibleEvents(t *testing.T) {
+	// The stream runs for 61 seconds, in which 87 events occur. After 15 seconds without a visible
+	// event, it sends its position, or an empty comment (":") if the position is unchanged.
 	for name, test := range map[string]struct {
 		visibleEvery int
 		from         string
