@@ -83,8 +83,8 @@ func TestWriteScopeIncludesReading(t *testing.T) {
 // nothing about them.
 func TestAuthorization(t *testing.T) {
 	p := startWithAuth(t)
-	ana, bo, eve, bank, auditor := p.as("ana"), p.as("bo"), p.as("eve"), p.as("bank",
-		"pay:write"), p.as("audit", "pay:read")
+	ana, bo, eve := p.as("ana"), p.as("bo"), p.as("eve")
+	bank, auditor := p.as("bank", "pay:write"), p.as("audit", "pay:read")
 	p.fund(ana, "ana", 1000)
 	p.fund(bo, "bo", 100)
 	p.fund(eve, "eve", 10)
@@ -162,10 +162,11 @@ func TestAuthorization(t *testing.T) {
 		{p.testService.as("ana"), "GET", "/accounts/ana", nil, 401, "unauthenticated"},
 		{p.testService.as("ana"), "GET", "/events", nil, 401, "unauthenticated"},
 	} {
-		a := test.caller.Do(test.method, test.path, test.body)
-		if a.Status != test.status || a.Code() != test.code ||
-			test.method != "GET" && problemOf(a).Outcome != "not_applied" {
-			t.Errorf("%v as %s: %v; want %d %s", test.body, test.caller.user, a, test.status, test.code)
+		reply := test.caller.Do(test.method, test.path, test.body)
+		wrongOutcome := test.method != "GET" && problemOf(reply).Outcome != "not_applied"
+		if reply.Status != test.status || reply.Code() != test.code || wrongOutcome {
+			t.Errorf("%s %s with %v as %s = %v, want %d %s and no effect",
+				test.method, test.path, test.body, test.caller.user, reply, test.status, test.code)
 		}
 	}
 	bank.wantPostedHeldAvailable("ana", "910 100 810", "bo", "140 0 140", "eve", "10 0 10")
@@ -260,8 +261,11 @@ func TestListAccountsReturnsOwnAccounts(t *testing.T) {
 			query  string
 			want   []string
 		}{
-			{p.as("ana"), "", want["ana"]}, {p.as("ana"), "&owner=ana", want["ana"]}, {p.as("eve"), "", nil},
-			{p.as("audit", "pay:read"), "", all}, {p.as("bank", "pay:write"), "&owner=ana", want["ana"]},
+			{p.as("ana"), "", want["ana"]},
+			{p.as("ana"), "&owner=ana", want["ana"]},
+			{p.as("eve"), "", nil},
+			{p.as("audit", "pay:read"), "", all},
+			{p.as("bank", "pay:write"), "&owner=ana", want["ana"]},
 		} {
 			if diff := cmp.Diff(test.want, listIDs(test.caller, test.query, limit)); diff != "" {
 				t.Errorf("accounts for %s%s with limit %d mismatch (-want +got):\n%s",
@@ -320,14 +324,17 @@ func TestUserSeesOnlyOwnEvents(t *testing.T) {
 						visibleSubjects[fmt.Sprint(e["subject"])] = true
 					}
 				}
-				if wantNone := user == "eve"; wantNone != (len(want) == 0) || len(want) == len(allEvents) {
+				// Only eve takes no part in the traffic, and no user may see all of it.
+				seesNone, seesAll := len(want) == 0, len(want) == len(allEvents)
+				if seesNone != (user == "eve") || seesAll {
 					t.Fatalf("%s may see %d of %d events, so the random traffic tests nothing",
 						user, len(want), len(allEvents))
 				}
 				for _, limit := range []int{1, 7, 500} {
 					got, last := drainEvents(p.as(user), limit)
 					if diff := cmp.Diff(want, eventIDs(got)); diff != "" || last != end {
-						t.Errorf("events for %s with limit %d end at %s, want %s; mismatch (-want +got):\n%s", user, limit, last, end, diff)
+						t.Errorf("events for %s with limit %d end at %s, want %s; (-want +got):\n%s",
+							user, limit, last, end, diff)
 					}
 				}
 				if s, ok := streams[user]; ok {
@@ -375,8 +382,8 @@ func sendRandomTraffic(p *serviceWithAuth, rng *rand.Rand, accounts, users []str
 		case kind == 2:
 			body = legsBody(from, -5, to, 3, "vault", 2)
 		case kind > 4 && len(transferIDs) > 0:
-			path += "/" + transferIDs[rng.IntN(len(transferIDs))] +
-				[]string{"/capture", "/void", "/refund", "/claim"}[rng.IntN(4)]
+			action := []string{"/capture", "/void", "/refund", "/claim"}
+			path += "/" + transferIDs[rng.IntN(len(transferIDs))] + action[rng.IntN(4)]
 			body = object{}
 			if strings.HasSuffix(path, "claim") {
 				body["account"] = to
@@ -386,9 +393,10 @@ func sendRandomTraffic(p *serviceWithAuth, rng *rand.Rand, accounts, users []str
 		if rng.IntN(2) == 0 {
 			caller = p.as(users[rng.IntN(len(users))])
 		}
-		// A rejected request creates no event.
-		if a := caller.Post(path, body); a.Status == 201 && path == "/transfers" {
-			transferIDs = append(transferIDs, servetest.Decode[transferJSON](a).ID)
+		// Many of these requests are rejected, which is fine.
+		reply := caller.Post(path, body)
+		if reply.Status == 201 && path == "/transfers" {
+			transferIDs = append(transferIDs, servetest.Decode[transferJSON](reply).ID)
 		}
 	}
 }

@@ -22,8 +22,8 @@ func TestBackupUnderLoad(t *testing.T) {
 	proc := startProcess(t, 4)
 	var acknowledged atomic.Int64
 	var group sync.WaitGroup
-	// Each client's latest acknowledged request.
-	stop, newest := make(chan struct{}), make([]atomic.Pointer[exchange], 64)
+	stop := make(chan struct{})
+	newest := make([]atomic.Pointer[exchange], 64) // each client's latest acknowledged request
 	for i := range newest {
 		group.Go(func() {
 			generator := &requestGenerator{name: fmt.Sprint("t", i), rng: rand.New(rand.NewPCG(1, uint64(i)))}

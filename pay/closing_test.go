@@ -48,7 +48,7 @@ func TestStatementCursorKeepsItsOrder(t *testing.T) {
 		"&order=newest&cursor=3":         `"items":[{"entry":2,`,
 	} {
 		if got := ana.Get(path + query).Want(200).Body; !strings.Contains(got, want) {
-			t.Errorf("%s: %s, want %s", query, got, want)
+			t.Errorf("GET %s = %s, want it to contain %s", path+query, got, want)
 		}
 	}
 }
@@ -60,8 +60,8 @@ func TestOfflineCommandsUseStoredShards(t *testing.T) {
 	if got := commandOutput(t, node.Verify, withoutShards); !strings.Contains(got, "shard 3: ") {
 		t.Errorf("verify printed %q, want four shards", got)
 	}
-	if got, want := commandOutput(t, node.Export, withoutShards), commandOutput(t, node.Export,
-		p.env); got != want {
+	got, want := commandOutput(t, node.Export, withoutShards), commandOutput(t, node.Export, p.env)
+	if got != want {
 		t.Errorf("export printed %q, want %q", got, want)
 	}
 }

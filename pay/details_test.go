@@ -38,8 +38,10 @@ func TestRejectionDetails(t *testing.T) {
 		{"/transfers/" + capture + "/refund", object{}, 409, "not-pending", "parent"},
 		{"/transfers/" + twoPayers + "/refund", object{"amount": won(5)}, 400, "legs-invalid",
 			"only be refunded in full"},
-		{"/webhooks", object{"url": "http://127.0.0.1:1/", "types": []string{"dongne.pay.transfer.*",
-			"transfer.posted"}}, 400, "request-invalid", `"types[1]": matches no event`},
+		{"/webhooks", object{
+			"url":   "http://127.0.0.1:1/",
+			"types": []string{"dongne.pay.transfer.*", "transfer.posted"},
+		}, 400, "request-invalid", `"types[1]": matches no event`},
 		{"/accounts", object{"id": "민지", "currency": "KRW"}, 400, "request-invalid", `contains '민'`},
 		{"/accounts", object{"id": strings.Repeat("가", 30), "currency": "KRW"}, 400, "request-invalid",
 			`contains '가'`},
@@ -80,9 +82,9 @@ func TestRejectionDetailsAcrossShards(t *testing.T) {
 		t.Errorf("the problem does not name %s: %s", unopened, rejected.Body)
 	}
 	unknownPayee := transferBody("ana", unopened, 5, "hold", true)
-	if a := ana.Post("/transfers", unknownPayee).WantProblem(404,
-		"account-unknown"); !strings.Contains(a.Body, unopened) {
-		t.Errorf("the problem does not name %s: %s", unopened, a.Body)
+	rejected = ana.Post("/transfers", unknownPayee).WantProblem(404, "account-unknown")
+	if !strings.Contains(rejected.Body, unopened) {
+		t.Errorf("the problem does not name %s: %s", unopened, rejected.Body)
 	}
 	results := ana.batch([]object{unknownPayee, transferBody("ana", remote[0], 5, "hold", true)})
 	if got, want := batchSummary(results), "404 account-unknown, 201"; got != want {
@@ -111,7 +113,7 @@ func TestMemoLimitCountsCharacters(t *testing.T) {
 		}
 	}
 	if got := get[pageOf[transferJSON]](ana, "/transfers?reference="+reference).Items; len(got) != 4 {
-		t.Errorf("%d transfers are found, want 4", len(got))
+		t.Errorf("searching by the reference found %d transfers, want 4", len(got))
 	}
 }
 

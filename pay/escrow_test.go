@@ -16,8 +16,8 @@ func TestEscrowPermissions(t *testing.T) {
 		p.fund(bo, "bo", 0)
 		p.fund(eve, "eve", 0)
 		buy := func() string {
-			escrow := ana.transfer(transferBody("ana", "bo", 100, "escrow", true, "memo", "자전거",
-				"reference", "item-7"))
+			body := transferBody("ana", "bo", 100, "escrow", true, "memo", "자전거", "reference", "item-7")
+			escrow := ana.transfer(body)
 			if escrow.Kind != "hold" || escrow.Status != "held" || !escrow.Escrow {
 				t.Errorf("the new escrow is %+v, want a held hold with escrow set", escrow)
 			}

@@ -75,8 +75,8 @@ func TestFindTransfers(t *testing.T) {
 				}
 			}
 		}
-		if page := get[pageOf[transferJSON]](eve,
-			"/transfers?account=eve&limit=1&cursor="+held); len(page.Items) != 1 {
+		page := get[pageOf[transferJSON]](eve, "/transfers?account=eve&limit=1&cursor="+held)
+		if len(page.Items) != 1 {
 			t.Errorf("eve's page after the hold is %+v, want one transfer", page)
 		}
 		got := get[pageOf[transferJSON]](eve, "/transfers?account=eve").Items
@@ -113,7 +113,8 @@ func TestTransferCursorKeepsFilters(t *testing.T) {
 		ana.Get("/transfers?cursor=" + first.Items[0].ID + "&" + filter).Want(200)
 	}
 	first := get[pageOf[transferJSON]](ana, "/transfers?limit=1&from=2020-01-01")
-	ana.Get("/transfers?from=2020-01-02&cursor=" + first.Next).Want(200) // as in "the last 30 days"
+	// The value of from may change between pages, as it does if a client asks for the last 30 days.
+	ana.Get("/transfers?from=2020-01-02&cursor=" + first.Next).Want(200)
 }
 
 func TestEventsInheritReference(t *testing.T) {
@@ -137,10 +138,11 @@ func TestEventsInheritReference(t *testing.T) {
 		var got []string
 		testwait.Eventually(t, "the hold expires", func() bool {
 			got = nil
-			for _, e := range get[pageOf[struct {
+			type event struct {
 				Type string
 				Data transferJSON
-			}]](ana, "/events?limit=100").Items {
+			}
+			for _, e := range get[pageOf[event]](ana, "/events?limit=100").Items {
 				name, ok := strings.CutPrefix(e.Type, "dongne.pay.transfer.")
 				if ok && name != "posted" && name != "settling" {
 					got = append(got, name+" "+e.Data.Reference)
@@ -185,9 +187,13 @@ func TestStatementLines(t *testing.T) {
 			return all
 		}
 		if shards == "1" {
-			if diff := cmp.Diff([]line{{"claimable", "-5", "=1+1", "", "chae"},
-				{"refund", "30", "자전거", "b-1", "bo"}, {"capture", "-100", "자전거", "b-1", "bo"},
-				{"transfer", "1000", "", "", "bank"}}, lines("ana")); diff != "" {
+			want := []line{
+				{"claimable", "-5", "=1+1", "", "chae"},
+				{"refund", "30", "자전거", "b-1", "bo"},
+				{"capture", "-100", "자전거", "b-1", "bo"},
+				{"transfer", "1000", "", "", "bank"},
+			}
+			if diff := cmp.Diff(want, lines("ana")); diff != "" {
 				t.Errorf("entries of ana (-want +got):\n%s", diff)
 			}
 		}
@@ -216,8 +222,8 @@ func TestStatementLines(t *testing.T) {
 		if got, want := strings.Join(rows[6][3:], "|"), "closing||925|KRW|||"; got != want {
 			t.Errorf("the closing row is %s, want %s", got, want)
 		}
-		if table := ana.Get("/accounts/bo/entries?format=csv").Want(200).
-			Body; !strings.Contains(table, ",capture,100,100,KRW,ana,") ||
+		table := ana.Get("/accounts/bo/entries?format=csv").Want(200).Body
+		if !strings.Contains(table, ",capture,100,100,KRW,ana,") ||
 			!strings.Contains(table, ",refund,-30,70,KRW,ana,") {
 			t.Errorf("%s shards: bo's CSV statement lacks the capture or the refund:\n%s", shards, table)
 		}
@@ -252,7 +258,7 @@ func TestTrialBalanceSumsToZeroAtAnyTime(t *testing.T) {
 			}
 		}
 		if strings.Join(got, ", ") != want {
-			t.Errorf("balances%s: %v, want %s", query, got, want)
+			t.Errorf("GET /balances%s = %v, want %s", query, got, want)
 		}
 	}
 }

@@ -79,8 +79,8 @@ func TestRetriesAreReplayed(t *testing.T) {
 		if after := ana.Get("/events?limit=500").Want(200).Body; after != before {
 			t.Errorf("%s %s: the retry created events, want none", test.path, test.body)
 		}
-		ana.Post("/accounts", `{"currency":"EUR"}`, "Idempotency-Key", key).WantProblem(422,
-			"idempotency-key-reused")
+		ana.Post("/accounts", `{"currency":"EUR"}`, "Idempotency-Key", key).
+			WantProblem(422, "idempotency-key-reused")
 		// Each user has their own idempotency keys.
 		bo := p.as("bo").Post("/accounts", `{"currency":"EUR"}`, "Idempotency-Key", key).Want(201)
 		if isReplay(bo) {
@@ -141,9 +141,10 @@ func TestConcurrentRequestsWithSameKey(t *testing.T) {
 	}
 	for range cap(replies) - 1 {
 		conflict := (<-replies).WantProblem(409, "idempotency-key-in-flight")
-		if conflict.Header.Get("Retry-After") == "" || !problemOf(conflict).Retryable ||
-			problemOf(conflict).Outcome != "unknown" {
-			t.Errorf("the response is %v %s, want Retry-After and a retryable problem with an unknown outcome", conflict.Header, conflict.Body)
+		got := problemOf(conflict)
+		if conflict.Header.Get("Retry-After") == "" || !got.Retryable || got.Outcome != "unknown" {
+			t.Errorf("the response is %v %s, want Retry-After and a retryable problem "+
+				"with an unknown outcome", conflict.Header, conflict.Body)
 		}
 	}
 	ana.Post("/transfers?wait=1ms", body, "Idempotency-Key", "k").WantProblem(409, "idempotency-key-in-flight")
@@ -287,11 +288,12 @@ func TestRejections(t *testing.T) {
 		{"GET", "/accounts/nobody", nil, 404, "account-unknown"},
 		{"GET", "/accounts/nobody/entries", nil, 404, "account-unknown"},
 	} {
-		a := ana.Do(test.method, test.path, test.body).WantProblem(test.status, test.code)
-		if test.method != "GET" &&
-			(problemOf(a).Outcome != "not_applied" || problemOf(a).Detail == "" || problemOf(a).Retryable) {
+		reply := ana.Do(test.method, test.path, test.body).WantProblem(test.status, test.code)
+		got := problemOf(reply)
+		isFinal := got.Outcome == "not_applied" && !got.Retryable
+		if test.method != "GET" && (!isFinal || got.Detail == "") {
 			t.Errorf("%s %s %v = %s, want a detail, the outcome not_applied and retryable false",
-				test.method, test.path, test.body, a.Body)
+				test.method, test.path, test.body, reply.Body)
 		}
 	}
 	if after := ana.Get("/events?limit=500").Body; after != before {
@@ -423,7 +425,8 @@ func TestMalformedRequestsAreRejected(t *testing.T) {
 		got := problemOf(reply)
 		if reply.Status != test.status || got.Code != test.code ||
 			!strings.Contains(got.Detail, test.detail) || got.Outcome != "not_applied" {
-			t.Errorf("%.200s: %v; want %d %s with detail %s", test.body, reply, test.status, test.code, test.detail)
+			t.Errorf("POST %s %.200s = %v, want %d %s with a detail that contains %s",
+				test.path, test.body, reply, test.status, test.code, test.detail)
 		}
 	}
 	ana.Post("/transfers", amount("1"), "Idempotency-Key", "free").Want(201)
@@ -453,15 +456,15 @@ func TestExpiryInThePastIsRejected(t *testing.T) {
 		linked := hold(soon)
 		linked["linked"] = true
 		items := []object{hold(soon), hold(past), linked, hold(past), hold(soon)}
-		got, want := batchSummary(ana.batch(items)),
-			"201, 409 hold-expired, 409 linked-failed, 409 hold-expired, 201"
+		got := batchSummary(ana.batch(items))
+		want := "201, 409 hold-expired, 409 linked-failed, 409 hold-expired, 201"
 		if got != want {
 			t.Errorf("batch = %s, want %s", got, want)
 		}
 		ana.wantPostedHeldAvailable("ana", "1000 300 700")
 		ahead.Store(int64(2 * time.Hour))
-		if again := ana.Post("/transfers", hold(soon), "Idempotency-Key", "soon").
-			Want(201); again.Body != created.Body {
+		again := ana.Post("/transfers", hold(soon), "Idempotency-Key", "soon").Want(201)
+		if again.Body != created.Body {
 			t.Errorf("the retry after the expiry returned %s, want %s", again.Body, created.Body)
 		}
 		ana.Post("/transfers", hold(soon)).WantProblem(409, "hold-expired")
@@ -517,10 +520,11 @@ func TestRequestHeaders(t *testing.T) {
 		{ana, "POST", "/webhooks/x/enable", nil, nil, 404, "webhook-unknown"},
 		{ana, "DELETE", "/webhooks/x", nil, nil, 404, "webhook-unknown"},
 	} {
-		a := test.caller.Do(test.method, test.path, test.body, test.headers...)
-		if a.Status != test.status || a.Code() != test.code ||
-			test.method != "GET" && problemOf(a).Outcome != "not_applied" {
-			t.Errorf("%.60v: %v; want %d %s", test.headers, a, test.status, test.code)
+		reply := test.caller.Do(test.method, test.path, test.body, test.headers...)
+		wrongOutcome := test.method != "GET" && problemOf(reply).Outcome != "not_applied"
+		if reply.Status != test.status || reply.Code() != test.code || wrongOutcome {
+			t.Errorf("%s %s with the headers %.60v = %v, want %d %s and no effect",
+				test.method, test.path, test.headers, reply, test.status, test.code)
 		}
 	}
 	ana.wantPostedHeldAvailable("ana", "1000 0 1000")

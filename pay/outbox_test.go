@@ -65,7 +65,10 @@ func TestBatchItemsAndChains(t *testing.T) {
 		transferBody("ana", "bo", 30, "key", "mine"),
 	}
 	results := ana.batch(items, "Idempotency-Key", "b")
-	want := "201, 409 insufficient-funds, 409 linked-failed, 404 account-unknown, 409 linked-failed, 201, 201, 201, 201, 201, 422 idempotency-key-reused"
+	want := "201, 409 insufficient-funds, " +
+		"409 linked-failed, 404 account-unknown, 409 linked-failed, " + // the first chain
+		"201, 201, " + // the second chain
+		"201, 201, 201, 422 idempotency-key-reused"
 	if got := batchSummary(results); got != want {
 		t.Errorf("batch = %s\n  want %s", got, want)
 	}
@@ -98,8 +101,8 @@ func TestBatchItemsAndChains(t *testing.T) {
 	for i := range largest {
 		largest[i] = transferBody("bank", "bo", 1)
 	}
-	if got := ana.batch(largest); len(got) != len(largest) ||
-		strings.Count(batchSummary(got), "201") != len(largest) {
+	got := ana.batch(largest)
+	if len(got) != len(largest) || strings.Count(batchSummary(got), "201") != len(largest) {
 		t.Errorf("a batch of %d = %s, want 201 for all items", len(largest), batchSummary(got))
 	}
 	ana.wantPostedHeldAvailable("bo", "1007 0 1007")
@@ -145,7 +148,8 @@ func TestEarlyRejectionFailsLinkedItems(t *testing.T) {
 				isRetry := attempt == 1
 				if got != test.want || results[0].Replayed != isRetry || results[1].Replayed != isRetry ||
 					results[0].Problem.Retryable {
-					t.Fatalf("%s, attempt %d: %s, replayed %v and %v; want %s, replayed only on the retry", key, attempt, got, results[0].Replayed, results[1].Replayed, test.want)
+					t.Fatalf("%s, attempt %d: %s, replayed %v and %v; want %s, replayed only on the retry",
+						key, attempt, got, results[0].Replayed, results[1].Replayed, test.want)
 				}
 				// A single request with the item's key gets the same rejection.
 				if last := results[2].Problem; name != "reused" {
@@ -157,9 +161,10 @@ func TestEarlyRejectionFailsLinkedItems(t *testing.T) {
 	}
 	ana.wantPostedHeldAvailable("ana", "992 0 992", local, "8 0 8", remote, "100 0 100")
 	ana.openAccount(unopened, 0) // Opening the account does not change the stored results.
-	if got, want := batchSummary(ana.batch([]object{linked, linked,
-		transferBody("ana", unopened, 5, "hold", true)}, "Idempotency-Key", "nowhere0")),
-		"409 linked-failed again, 409 linked-failed again, 404 account-unknown again"; got != want {
+	items := []object{linked, linked, transferBody("ana", unopened, 5, "hold", true)}
+	got := batchSummary(ana.batch(items, "Idempotency-Key", "nowhere0"))
+	want := "409 linked-failed again, 409 linked-failed again, 404 account-unknown again"
+	if got != want {
 		t.Errorf("the retry after opening the account = %s, want %s", got, want)
 	}
 }
@@ -188,8 +193,8 @@ func TestShardsActAsOneLedger(t *testing.T) {
 		t.Errorf("the retry of a cross-shard transfer is not a replay of the first response:\n%s%s",
 			paid.Body, again.Body)
 	}
-	if current := get[transferJSON](ana,
-		"/transfers/"+servetest.Decode[transferJSON](paid).ID); current.Status != "posted" {
+	paidID := servetest.Decode[transferJSON](paid).ID
+	if current := get[transferJSON](ana, "/transfers/"+paidID); current.Status != "posted" {
 		t.Errorf("the transfer is %+v, want it posted", current)
 	}
 	ana.Post("/transfers", transferBody("ana", remote, 701)).WantProblem(409, "insufficient-funds")
@@ -224,7 +229,7 @@ func TestStatementPagesAddUp(t *testing.T) {
 	for next, more := "", true; more; more = next != "" {
 		page := get[statementJSON](ana, "/accounts/ana/entries?limit=4&cursor="+next)
 		if page.Opening != opening {
-			t.Errorf("a page opens with %s, the one before closed with %s", page.Opening, opening)
+			t.Errorf("a page's opening balance is %s, want the previous page's closing balance %s", page.Opening, opening)
 		}
 		sum, _ := strconv.Atoi(page.Opening)
 		for _, e := range page.Items {
@@ -235,7 +240,7 @@ func TestStatementPagesAddUp(t *testing.T) {
 			}
 		}
 		if page.Closing != strconv.Itoa(sum) {
-			t.Errorf("closing %s, want %d", page.Closing, sum)
+			t.Errorf("the page's closing balance is %s, want %d", page.Closing, sum)
 		}
 		opening = page.Closing
 		pages = append(pages, page.Items...)
@@ -249,8 +254,8 @@ func TestStatementPagesAddUp(t *testing.T) {
 	if diff := cmp.Diff(full.Items, pages); diff != "" {
 		t.Errorf("pages mismatch (-whole +pages):\n%s", diff)
 	}
-	third := servetest.Decode[struct{ Items []struct{ Time string } }](
-		ana.Get("/accounts/ana/entries")).Items[2].Time
+	type entryTime struct{ Time string }
+	third := get[pageOf[entryTime]](ana, "/accounts/ana/entries").Items[2].Time
 	before := get[statementJSON](ana, "/accounts/ana/entries?to="+third)
 	since := get[statementJSON](ana, "/accounts/ana/entries?from="+third)
 	if len(before.Items) != 2 || len(since.Items) != 4 || before.Closing != since.Opening ||
@@ -333,9 +338,9 @@ func TestEventPagesAndStream(t *testing.T) {
 			position = id
 		}
 	}
-	if got, want := strings.Join(types,
-		" "), "account.opened account.opened transfer.posted account.opened transfer.posted"; got != want {
-		t.Errorf("types = %s, want %s", got, want)
+	wantTypes := "account.opened account.opened transfer.posted account.opened transfer.posted"
+	if got := strings.Join(types, " "); got != wantTypes {
+		t.Errorf("types = %s, want %s", got, wantTypes)
 	}
 	if got := all[4].Data["memo"]; got != memo {
 		t.Errorf("memo = %q, want %q", got, memo)
@@ -393,8 +398,8 @@ func TestWebhookLifecycle(t *testing.T) {
 		WantProblem(422, "idempotency-key-reused")
 	ana.openAccount("bo", 0)
 	id := ana.transfer(transferBody("ana", "bo", 5)).ID
-	if e := testwait.Receive(t, "a delivery", deliveries); e.Subject != id ||
-		e.Type != "dongne.pay.transfer.posted" {
+	e := testwait.Receive(t, "a delivery", deliveries)
+	if e.Subject != id || e.Type != "dongne.pay.transfer.posted" {
 		t.Errorf("the webhook received %+v, want the transfer %s", e, id)
 	}
 	path := "/webhooks/" + first.ID
@@ -495,9 +500,9 @@ func TestOfflineCommands(t *testing.T) {
 	for _, e := range events {
 		want = append(want, string(e))
 	}
-	if diff := cmp.Diff(want,
-		strings.Split(strings.TrimSpace(commandOutput(t, node.Export, p.env)), "\n")); diff != "" {
-		t.Errorf("journal mismatch (-events +export):\n%s", diff)
+	exported := strings.Split(strings.TrimSpace(commandOutput(t, node.Export, p.env)), "\n")
+	if diff := cmp.Diff(want, exported); diff != "" {
+		t.Errorf("exported events mismatch (-events +export):\n%s", diff)
 	}
 	for _, args := range [][]string{nil, {"serve"}, {"verify", "now"}} {
 		if _, handled := runOfflineCommand(args); handled {
@@ -520,8 +525,8 @@ func TestInvalidSettingsAreRejected(t *testing.T) {
 		{"PORT", "x", "PORT"},
 	} {
 		env := map[string]string{test.name: test.value, "DATA_DIR": t.TempDir()}
-		if err := run(t.Context(), getenv(env), io.Discard); err == nil ||
-			!strings.Contains(err.Error(), test.want) {
+		err := run(t.Context(), getenv(env), io.Discard)
+		if err == nil || !strings.Contains(err.Error(), test.want) {
 			t.Errorf("%s=%q: error %v, want one that names %s", test.name, test.value, err, test.want)
 		}
 	}

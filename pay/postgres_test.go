@@ -41,9 +41,10 @@ func TestPostgresDump(t *testing.T) {
 		group.Go(func() {
 			generator := &requestGenerator{name: fmt.Sprint("t", i), rng: rand.New(rand.NewPCG(1, uint64(i)))}
 			for !stopped.Load() {
-				if a := generator.next(); proc.send(a) {
-					generator.recordResponse(a)
-					newest[i].Store(a)
+				request := generator.next()
+				if proc.send(request) {
+					generator.recordResponse(request)
+					newest[i].Store(request)
 					requestCount.Add(1)
 				}
 			}
@@ -61,8 +62,8 @@ func TestPostgresDump(t *testing.T) {
 		}
 	}
 	dump := filepath.Join(t.TempDir(), "dongne.dump")
-	_, err := server.Run(t.Context(), "pg_dump", "--format=custom", "--table=dongne_*", "--file",
-		dump, server.URL())
+	_, err := server.Run(t.Context(), "pg_dump", "--format=custom", "--table=dongne_*",
+		"--file", dump, server.URL())
 	testcheck.NoError(t, err)
 	awaitRequests()
 	stop()
@@ -97,8 +98,8 @@ func TestPostgresDump(t *testing.T) {
 
 	wrong := servetest.Process{Binary: proc.Binary,
 		Env: []string{"DATA_DIR=" + t.TempDir(), "STORE=" + server.URL() + "?password=wrong"}}
-	if result := wrong.Run(t); !strings.Contains(result.Stderr,
-		`password authentication failed for user "dongne"`) {
+	result := wrong.Run(t)
+	if !strings.Contains(result.Stderr, `password authentication failed for user "dongne"`) {
 		t.Errorf("a start with a wrong password = %+v, want an authentication error", result)
 	}
 }

@@ -82,18 +82,20 @@ func TestLedgerOfEarlierVersion(t *testing.T) {
 			got.Body = regexp.MustCompile(`("next":"[^"~]*)~[0-9a-f]+"`).ReplaceAllString(got.Body, `$1"`)
 			want.Body, got.Body = withoutChildReferences(want.Body), withoutChildReferences(got.Body)
 		case strings.Contains(recorded.Path, "/entries"):
-			got.Body = regexp.MustCompile(`,"(counterparties|recipient|range)":("[^"]*"|\[[^\]]*\]|{[^}]*})`).
-				ReplaceAllString(got.Body, "") // These fields are new.
-			got.Body = regexp.MustCompile(`("kind":"(?:capture|refund)"[^}]*),"reference":"order-7"`).
-				// Captures and refunds now inherit their parent's reference.
-				ReplaceAllString(got.Body, "$1")
-			got.Body = strings.Replace(got.Body, `"next":"0`, `"next":"`, 1) // a cursor now marks its order
+			// These fields are new.
+			newFields := regexp.MustCompile(`,"(counterparties|recipient|range)":("[^"]*"|\[[^\]]*\]|{[^}]*})`)
+			got.Body = newFields.ReplaceAllString(got.Body, "")
+			// Captures and refunds now inherit their parent's reference.
+			inherited := regexp.MustCompile(`("kind":"(?:capture|refund)"[^}]*),"reference":"order-7"`)
+			got.Body = inherited.ReplaceAllString(got.Body, "$1")
+			// A cursor now starts with a zero that marks its sort order.
+			got.Body = strings.Replace(got.Body, `"next":"0`, `"next":"`, 1)
 		case recorded.Path == "/transfers:batch":
 			want.Body = strings.ReplaceAll(want.Body, `"replayed":false`, `"replayed":true`)
 		}
 		want.Body, got.Body = withoutWording(want.Body), withoutWording(got.Body)
-		if diff := cmp.Diff(withoutTraceID(want),
-			strings.TrimSpace(withoutTraceID(got))); diff != "" || got.Status != recorded.Status {
+		diff := cmp.Diff(withoutTraceID(want), strings.TrimSpace(withoutTraceID(got)))
+		if diff != "" || got.Status != recorded.Status {
 			t.Errorf("%s %s under %q: %d, want %d; mismatch (-want +got):\n%s",
 				recorded.Method, recorded.Path, recorded.Key, got.Status, recorded.Status, diff)
 		}
@@ -103,8 +105,8 @@ func TestLedgerOfEarlierVersion(t *testing.T) {
 		}
 	}
 	ana := p.as("ana")
-	ana.wantPostedHeldAvailable("bank", "100001 0 100001", "ana", "92471 3002 89469", "bo", "2610 0 2610", "shop",
-		"4020 0 4020")
+	ana.wantPostedHeldAvailable("bank", "100001 0 100001", "ana", "92471 3002 89469",
+		"bo", "2610 0 2610", "shop", "4020 0 4020")
 	ana.transfer(transferBody("ana", "bo", 1))
 	ana.wantPostedHeldAvailable("ana", "92470 3002 89468", "bo", "2611 0 2611")
 }

@@ -67,7 +67,7 @@ func failureOf(t *testing.T, err error) failure {
 	t.Helper()
 	env := serve.Env(nil, func(string) string { return "" })
 	s, newErr := serve.New(t.Context(), env, io.Discard, serve.Service{Routes: map[string]serve.Handler{
-		"POST /": writeHandler("",
+		"POST /": writeHandler(noScope,
 			func(http.ResponseWriter, *http.Request, serve.Identity, string) error { return err }),
 	}})
 	if newErr != nil {

@@ -20,7 +20,7 @@ func TestSpreadsheetAmount(t *testing.T) {
 		{"-4611686018427387903", "JPY", `="-4611686018427387903"`},
 	} {
 		if got := spreadsheetAmount(test.minorUnits, test.currency); got != test.want {
-			t.Errorf("%s %s: got %s, want %s", test.minorUnits, test.currency, got, test.want)
+			t.Errorf("spreadsheetAmount(%q, %q) = %s, want %s", test.minorUnits, test.currency, got, test.want)
 		}
 	}
 }
@@ -38,7 +38,7 @@ func TestSpreadsheetText(t *testing.T) {
 		long + "자전거": `="` + long + `"&"자전거"`,
 	} {
 		if got := spreadsheetText(text); got != want {
-			t.Errorf("%q: got %s, want %s", text, got, want)
+			t.Errorf("spreadsheetText(%q) = %s, want %s", text, got, want)
 		}
 	}
 }

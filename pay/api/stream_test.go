@@ -79,8 +79,8 @@ func TestStreamAdvancesPastInvisibleEvents(t *testing.T) {
 				w := httptest.NewRecorder()
 				stream := &eventStream{w: w, rc: http.NewResponseController(w)}
 				stream.run(ctx, source, test.from)
-				if diff := cmp.Diff(strings.Split(test.want, "\n\n"),
-					strings.Split(w.Body.String(), "\n\n")); diff != "" {
+				want, got := strings.Split(test.want, "\n\n"), strings.Split(w.Body.String(), "\n\n")
+				if diff := cmp.Diff(want, got); diff != "" {
 					t.Errorf("stream mismatch (-want +got):\n%s", diff)
 				}
 				if source.calls > 3*87 {
