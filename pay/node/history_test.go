@@ -168,8 +168,8 @@ func TestStartWithBadHistory(t *testing.T) {
 	}
 }
 
-// wantRejected expects Open and Verify to fail with an error that names the remedy.
-func wantRejected(t *testing.T, c node.Config, want error, remedy string) {
+// wantOpenAndVerifyFail expects Open and Verify to fail with an error that names the remedy.
+func wantOpenAndVerifyFail(t *testing.T, c node.Config, want error, remedy string) {
 	t.Helper()
 	_, openErr := node.Open(t.Context(), c)
 	for _, err := range []error{openErr, node.Verify(t.Context(), c, io.Discard)} {
@@ -197,10 +197,10 @@ func TestCheckpointOfAnotherLog(t *testing.T) {
 	other.payBatch(1)
 	other.stop()
 	replaceDir(t, log, filepath.Join(other.config.Dir, "shard-0"))
-	wantRejected(t, c.config, sharedlog.ErrDamaged, remedy)
+	wantOpenAndVerifyFail(t, c.config, sharedlog.ErrDamaged, remedy)
 
 	replaceDir(t, log, older)
-	wantRejected(t, c.config, sharedlog.ErrAhead, remedy)
+	wantOpenAndVerifyFail(t, c.config, sharedlog.ErrAhead, remedy)
 	must(t, os.RemoveAll(historyFile(c.config, "")))
 	c.start()
 	c.wantPaid(ids, "100")
@@ -216,7 +216,7 @@ func TestOldSnapshotOfAnotherLog(t *testing.T) {
 	for slot, want := range map[uint64]error{1: sharedlog.ErrDamaged, 9: sharedlog.ErrAhead} {
 		snapshot := sharedlog.Snapshot{Position: sharedlog.Position{Slot: slot}}
 		must(t, os.WriteFile(path, snapshot.Encode(), 0o600))
-		wantRejected(t, c.config, want, "delete "+path)
+		wantOpenAndVerifyFail(t, c.config, want, "delete "+path)
 	}
 }
 

@@ -117,16 +117,16 @@ func abandonTransfer(t *testing.T, conf node.Config) (ledger.Request, ledger.ID)
 // firstSettlingTransfer returns the ID of the first cross-shard transfer in the logs.
 func firstSettlingTransfer(t *testing.T, c node.Config) ledger.ID {
 	t.Helper()
-	var journal bytes.Buffer
-	must(t, node.Export(t.Context(), c, &journal))
-	for line := range strings.Lines(journal.String()) {
+	var events bytes.Buffer
+	must(t, node.Export(t.Context(), c, &events))
+	for line := range strings.Lines(events.String()) {
 		var e struct{ Type, Subject string }
 		must(t, json.Unmarshal([]byte(line), &e))
 		if id, ok := ledger.ParseTransfer(e.Subject); ok && e.Type == "dongne.pay.transfer.settling" {
 			return id
 		}
 	}
-	t.Fatalf("no transfer is settling in\n%s", &journal)
+	t.Fatalf("no transfer is settling in\n%s", &events)
 	return ledger.ID{}
 }
 

@@ -32,7 +32,7 @@ func TestRetryOnAnotherNodeWaitsForPayee(t *testing.T) {
 		t.Cleanup(func() { n.Close() })
 		return n
 	}
-	a := start(1)
+	first := start(1)
 	krw := ledger.Currency{'K', 'R', 'W'}
 	var accounts [2]string
 	for _, id := range []string{"p", "q", "r", "s", "t", "u"} {
@@ -41,36 +41,36 @@ func TestRetryOnAnotherNodeWaitsForPayee(t *testing.T) {
 	for _, id := range accounts {
 		open := ledger.Request{By: "x", Privileged: true, Key: ledger.NewKey("x", id),
 			Action: &ledger.OpenAccount{Account: id, Currency: krw, Settings: ledger.Settings{Overdraft: true}}}
-		if _, err := a.Do(t.Context(), open, 0); err != nil {
+		if _, err := first.Do(t.Context(), open, 0); err != nil {
 			t.Fatal(err)
 		}
 	}
-	b := start(2)
-	a.StopLoops()
-	b.StopLoops()
+	second := start(2)
+	first.StopLoops()
+	second.StopLoops()
 	q := ledger.Request{By: "x", Privileged: true, Key: ledger.NewKey("x", "pay"),
 		Action: &ledger.Move{Currency: krw,
 			Legs: []ledger.Leg{{Account: accounts[0], Amount: -5}, {Account: accounts[1], Amount: 5}}}}
-	a.transferWithoutFinish(t, &q)
-	if _, err := b.Account(t.Context(), accounts[0]); err != nil { // This makes b read the decision.
+	first.transferWithoutFinish(t, &q)
+	if _, err := second.Account(t.Context(), accounts[0]); err != nil { // This makes b read the decision.
 		t.Fatal(err)
 	}
 	if err := cluster.Pause(0); err != nil {
 		t.Fatal(err)
 	}
-	b.config.Timeout = 100 * time.Millisecond
-	if _, err := b.Do(t.Context(), q, 0); err == nil || sharedlog.OutcomeOf(err) != sharedlog.Unknown {
+	second.config.Timeout = 100 * time.Millisecond
+	if _, err := second.Do(t.Context(), q, 0); err == nil || sharedlog.OutcomeOf(err) != sharedlog.Unknown {
 		t.Errorf("while etcd is paused, the retry returned %v, want an unknown outcome", err)
 	}
 	if err := cluster.Resume(0); err != nil {
 		t.Fatal(err)
 	}
-	b.config.Timeout = time.Minute
-	response, err := b.Do(t.Context(), q, 0)
+	second.config.Timeout = time.Minute
+	response, err := second.Do(t.Context(), q, 0)
 	if err != nil || response.Rejection != 0 || !response.Replayed {
 		t.Errorf("the retry returned %+v, %v, want a successful replay", response, err)
 	}
-	if payee, err := b.Account(t.Context(), accounts[1]); err != nil || payee.Posted.Amount != "5" {
+	if payee, err := second.Account(t.Context(), accounts[1]); err != nil || payee.Posted.Amount != "5" {
 		t.Errorf("after the retry, the payee has %s, %v; want 5", payee.Posted.Amount, err)
 	}
 }
