@@ -24,6 +24,8 @@ func TestRebuildWhileRunning(t *testing.T) {
 	must(t, os.Truncate(filepath.Join(dir, "history", "shard-0", "records"), 0))
 	proc.bank.Get(path).Want(503)
 	proc.AwaitLog(t, "restarting to rebuild the history from the log")
+	// AwaitLog returns each matching line once. This call consumes the line of the first start, and
+	// the next call returns the line of the restart.
 	proc.AwaitLog(t, "listening")
 	bank := servetest.NewClient(t, "http://"+proc.AwaitLog(t, "listening").Addr).As("bank")
 	if got := bank.Get(path).Want(200).Body; got != created.Body {

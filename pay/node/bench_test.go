@@ -8,8 +8,8 @@ import (
 	"dongne/pay/ledger"
 )
 
-// BenchmarkTransfer measures durable transfers from concurrent callers, without HTTP. If hot is
-// set, one account pays all of them.
+// BenchmarkTransfer measures durable transfers from concurrent callers, without HTTP. In the "hot"
+// cases, a single account pays all transfers.
 func BenchmarkTransfer(b *testing.B) {
 	for _, hot := range []bool{false, true} {
 		for _, callers := range []int{1, 16, 64} {

@@ -80,7 +80,8 @@ func TestSharedEtcd(t *testing.T) {
 	}
 }
 
-// retryOnEachNode sends a request to each node in turn until one returns a result.
+// retryOnEachNode sends a request to each node in turn, starting at the index first, until one
+// returns a result. It fails if that result is a rejection.
 func retryOnEachNode(ctx context.Context, nodes []*client, first int, q ledger.Request) error {
 	ctx, cancel := context.WithTimeout(ctx, testwait.Timeout)
 	defer cancel()
@@ -108,6 +109,7 @@ func TestNotReadyAfterLogStops(t *testing.T) {
 	testwait.Eventually(t, "the node is ready", func() bool {
 		return c.Ready(t.Context()) == nil && c.WriteFailure() == ""
 	})
+	// In etcd's API, the range from "\x00" to "\x00" (here in base64) means all keys.
 	allKeys := strings.NewReader(`{"key":"AA==","range_end":"AA=="}`)
 	response, err := http.Post("http://"+cluster.Endpoints()[0]+"/v3/kv/deleterange", "application/json", allKeys)
 	if err != nil || response.StatusCode != http.StatusOK {

@@ -54,7 +54,9 @@ func flipBytes(t *testing.T, path string) {
 	must(t, errors.Join(err, f.Close()))
 }
 
-// payBatch moves 1 from cash to a 100 times. The keys depend only on round. It returns the transfer IDs.
+// payBatch sends a batch of 100 transfers of 1 won from the account "cash" to the account "a", and
+// returns their IDs. The idempotency keys depend only on the round number, so repeating a round is
+// a retry.
 func (c *client) payBatch(round int) []string {
 	c.t.Helper()
 	var batch []ledger.Request
@@ -72,7 +74,8 @@ func (c *client) payBatch(round int) []string {
 	return ids
 }
 
-// wantPaid repeats the first round, and expects its IDs and the given balance.
+// wantPaid retries round 0 of payBatch, and checks that it returns the given transfer IDs. It also
+// checks the balance of the account "a".
 func (c *client) wantPaid(ids []string, balance string) {
 	c.t.Helper()
 	if diff := cmp.Diff(ids, c.payBatch(0)); diff != "" {
@@ -106,7 +109,8 @@ func (r logRecorder) Handle(_ context.Context, record slog.Record) error {
 	return nil
 }
 
-// startAndGetCheckpointSlot starts a node with one shard, and returns the slot of the checkpoint that it loaded.
+// startAndGetCheckpointSlot starts a node with one shard, and returns the slot of the checkpoint
+// that it loaded.
 func (c *client) startAndGetCheckpointSlot() (slot uint64) {
 	c.t.Helper()
 	c.config.Logger = slog.New(logRecorder{"log opened", func(attributes map[string]any) {
@@ -117,7 +121,7 @@ func (c *client) startAndGetCheckpointSlot() (slot uint64) {
 }
 
 // TestStartWithBadHistory checks that a node rebuilds a history that it cannot use, and that Verify
-// reports the damage before then.
+// reports the damage until it is rebuilt.
 func TestStartWithBadHistory(t *testing.T) {
 	other := openBank(t, config(t.TempDir(), 1))
 	other.payBatch(0)
@@ -168,7 +172,8 @@ func TestStartWithBadHistory(t *testing.T) {
 	}
 }
 
-// wantOpenAndVerifyFail expects Open and Verify to fail with an error that names the remedy.
+// wantOpenAndVerifyFail expects Open and Verify to fail with the wanted error, and expects its text
+// to contain the remedy.
 func wantOpenAndVerifyFail(t *testing.T, c node.Config, want error, remedy string) {
 	t.Helper()
 	_, openErr := node.Open(t.Context(), c)
@@ -207,8 +212,8 @@ func TestCheckpointOfAnotherLog(t *testing.T) {
 	c.verify()
 }
 
-// TestOldSnapshotOfAnotherLog is like TestCheckpointOfAnotherLog for the snapshot of an earlier
-// version, under the name that it has with a shared store.
+// TestOldSnapshotOfAnotherLog is like TestCheckpointOfAnotherLog, but for a snapshot file of an
+// earlier version. It uses the file name that such a snapshot has with a shared store.
 func TestOldSnapshotOfAnotherLog(t *testing.T) {
 	c := openBank(t, config(t.TempDir(), 1))
 	c.stop()
@@ -220,8 +225,9 @@ func TestOldSnapshotOfAnotherLog(t *testing.T) {
 	}
 }
 
-// TestCrashBetweenCheckpoints starts from the files as a crash during a save leaves them: the tables
-// are longer than the manifest says, and there are runs that it does not list.
+// TestCrashBetweenCheckpoints starts a node on the files that a crash during a save would leave.
+// The tables are longer than the manifest specifies, and there are index files that the manifest
+// does not list.
 func TestCrashBetweenCheckpoints(t *testing.T) {
 	c := openBank(t, config(t.TempDir(), 1))
 	ids := c.payBatch(0)
@@ -243,8 +249,8 @@ func TestCrashBetweenCheckpoints(t *testing.T) {
 	}
 }
 
-// TestDamageWhileRunning damages the history of a running node. Requests fail with the right outcome,
-// and the node is then reopened with everything that reached the log.
+// TestDamageWhileRunning damages the history of a running node. Requests must fail with the right
+// outcome. After the node is reopened, it must have every request that reached the log.
 func TestDamageWhileRunning(t *testing.T) {
 	refund := func(id string) ledger.Request {
 		transfer, _ := ledger.ParseTransfer(id)

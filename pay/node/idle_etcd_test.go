@@ -8,7 +8,8 @@ import (
 	"dongne/internal/testserver/etcd/etcdtest"
 )
 
-// An idle process reads its store rarely, but has another process's event within half a second.
+// TestIdleRate checks that an idle process rarely reads its store, but still sees another process's
+// event within half a second.
 func TestIdleRate(t *testing.T) {
 	etcd := etcdtest.StartVirtual(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -16,6 +17,7 @@ func TestIdleRate(t *testing.T) {
 		conf.Store = etcd.Store
 		writer := openBank(t, conf)
 		defer writer.stop()
+		// The limit is in requests per second.
 		etcd.WantIdleRate(t, 2.7)
 
 		conf = config(t.TempDir(), 1)

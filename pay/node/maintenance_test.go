@@ -186,7 +186,8 @@ func testPaymentsExpireInBackground(t *testing.T) {
 	c.stop()
 }
 
-// An idle node releases a hold within 250 ms of its deadline, whether that is close or far away.
+// TestExpiryDelay checks that an idle node releases a hold within 250 ms of its deadline, for both
+// a short and a long lifetime.
 func TestExpiryDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := openBank(t, config(t.TempDir(), 1))
@@ -323,8 +324,8 @@ func TestVerifyWithoutLedger(t *testing.T) {
 	}
 }
 
-// TestInvalidCursorsAreRejected includes cursors past the end. With a file store, no other process
-// can have seen more events.
+// TestInvalidCursorsAreRejected checks malformed cursors, and cursors past the newest event. The
+// latter are invalid because a file store has only one process, so no other process can be ahead.
 func TestInvalidCursorsAreRejected(t *testing.T) {
 	c := openNode(t, config(t.TempDir(), 2))
 	for _, cursor := range []string{"7.0", "0.1", "1", "x.0", "0.0.0"} {
@@ -357,7 +358,7 @@ func TestVerifyDetectsOutdatedShard(t *testing.T) {
 		mixed := config(t.TempDir(), 3)
 		must(t, os.CopyFS(mixed.Dir, os.DirFS(conf.Dir)))
 		must(t, os.RemoveAll(filepath.Join(mixed.Dir, name)))
-		must(t, os.RemoveAll(historyDir(mixed))) // its checkpoint would reveal the older log first
+		must(t, os.RemoveAll(historyDir(mixed))) // or Verify would fail earlier, on the checkpoint
 		must(t, os.CopyFS(filepath.Join(mixed.Dir, name), os.DirFS(filepath.Join(old, name))))
 		if err := node.Verify(t.Context(), mixed, io.Discard); err == nil ||
 			!strings.Contains(err.Error(), "copied at different times") {
@@ -366,7 +367,8 @@ func TestVerifyDetectsOutdatedShard(t *testing.T) {
 	}
 }
 
-// configAhead returns the configuration of one shard, and how many nanoseconds its clock is ahead.
+// configAhead returns a configuration with one shard, and a variable that sets its clock ahead by a
+// number of nanoseconds.
 func configAhead(t *testing.T) (node.Config, *atomic.Int64) {
 	var ahead atomic.Int64
 	conf := config(t.TempDir(), 1)

@@ -70,7 +70,8 @@ func (c *client) verify() string {
 	return report.String()
 }
 
-// withKey returns q as a request of the bank with the given key.
+// withKey returns q as a privileged request by the user "bank". Its idempotency key is
+// fmt.Sprint(key...).
 func withKey(q ledger.Request, key ...any) ledger.Request {
 	q.Key, q.By, q.Privileged = ledger.NewKey("bank", fmt.Sprint(key...)), "bank", true
 	return q
@@ -200,8 +201,8 @@ func TestRequestsAcrossShards(t *testing.T) {
 	}
 }
 
-// TestConcurrentRequestsWithSameKey checks that only one of them takes effect, and that all get the
-// same transfer.
+// TestConcurrentRequestsWithSameKey checks that only one of several concurrent requests with the
+// same key takes effect, and that all of them return the same transfer.
 func TestConcurrentRequestsWithSameKey(t *testing.T) {
 	for _, shards := range []int{1, 4} {
 		c := openBank(t, config(t.TempDir(), shards))
@@ -241,7 +242,8 @@ func TestConcurrentRequestsWithSameKey(t *testing.T) {
 	}
 }
 
-// TestRejectedTransferDoesNotUseDailyLimit includes transfers that another shard rejects.
+// TestRejectedTransferDoesNotUseDailyLimit checks that a rejected transfer does not count toward
+// the daily limit, even if it is the payee's shard that rejects it.
 func TestRejectedTransferDoesNotUseDailyLimit(t *testing.T) {
 	c := openNode(t, config(t.TempDir(), 8))
 	defer c.stop()

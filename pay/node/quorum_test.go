@@ -24,7 +24,7 @@ func TestEtcdWithoutQuorum(t *testing.T) {
 	c := openBank(t, conf)
 	c.stop()
 	c.config.Timeout = time.Second
-	c.config.PollInterval = time.Hour // A write would queue behind a poll of the log, and never start.
+	c.config.PollInterval = time.Hour // a write queued behind a poll would never start
 	c.start()
 	c.StopLoops()
 	for _, i := range []int{1, 2} {
@@ -34,7 +34,7 @@ func TestEtcdWithoutQuorum(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), testwait.Timeout)
 	defer cancel()
 	_, err := c.Do(ctx, q, 0)
-	// The write timed out before it was sent.
+	// Retry as long as the write times out before it is even sent.
 	for sharedlog.OutcomeOf(err) == sharedlog.NotApplied && ctx.Err() == nil {
 		_, err = c.Do(ctx, q, 0)
 	}

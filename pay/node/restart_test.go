@@ -16,9 +16,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestRestartsChangeNothing sends the same random requests to two nodes. One keeps its entire history
-// in memory. The other saves it all the time, and is restarted from current, outdated and missing
-// checkpoints. Everything that a client can observe must be equal.
+// TestRestartsChangeNothing sends the same random requests to two nodes. One keeps its entire
+// history in memory. The other saves a checkpoint as often as it can, and is restarted with a
+// current, an outdated or no checkpoint. Everything that a client can observe must be equal.
 func TestRestartsChangeNothing(t *testing.T) {
 	for _, shards := range []int{1, 3} {
 		t.Run(fmt.Sprint("shards=", shards), func(t *testing.T) {

@@ -52,7 +52,8 @@ func TestRetryOnAnotherNodeWaitsForPayee(t *testing.T) {
 		Action: &ledger.Move{Currency: krw,
 			Legs: []ledger.Leg{{Account: accounts[0], Amount: -5}, {Account: accounts[1], Amount: 5}}}}
 	first.transferWithoutFinish(t, &q)
-	if _, err := second.Account(t.Context(), accounts[0]); err != nil { // This makes b read the decision.
+	// This makes the second node read the decision.
+	if _, err := second.Account(t.Context(), accounts[0]); err != nil {
 		t.Fatal(err)
 	}
 	if err := cluster.Pause(0); err != nil {

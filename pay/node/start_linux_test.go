@@ -36,7 +36,7 @@ func BenchmarkStart(b *testing.B) {
 		b.StopTimer()
 		c.Node = nil
 		debug.FreeOSMemory()
-		// This resets VmHWM; see proc(5).
+		// This resets the peak memory counter VmHWM, which peakMemoryMiB reads; see proc(5).
 		if err := os.WriteFile("/proc/self/clear_refs", []byte("5"), 0); err != nil {
 			b.Fatal(err)
 		}

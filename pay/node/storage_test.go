@@ -33,8 +33,9 @@ func openWithHold(t *testing.T) *Node {
 	return n
 }
 
-// TestCorrectionWaitsForItsSlot checks that a checkpoint cannot have a clock correction without the
-// slot that contains it. A restart would then apply the correction again.
+// TestCorrectionWaitsForItsSlot checks that a clock correction takes effect only together with the
+// slot that contains it. Otherwise a checkpoint could contain the correction without the slot, and
+// a restart would apply the correction a second time.
 func TestCorrectionWaitsForItsSlot(t *testing.T) {
 	n := openWithHold(t)
 	defer n.Close()

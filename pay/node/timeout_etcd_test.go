@@ -15,7 +15,8 @@ import (
 	"dongne/pay/ledger"
 )
 
-// slowEngine needs more than half of defaultTimeout for a write, and so for a fresh read.
+// slowEngine takes more than half of defaultTimeout for each write. A fresh read involves a write,
+// so it is just as slow.
 type slowEngine struct{ live.Engine }
 
 func (e slowEngine) Create(ctx context.Context, slot uint64, data []byte) (sharedlog.Outcome, error) {
@@ -23,11 +24,11 @@ func (e slowEngine) Create(ctx context.Context, slot uint64, data []byte) (share
 	return e.Engine.Create(ctx, slot, data)
 }
 
-// TestAdmissionTimeout voids a hold as a user, which needs a fresh read of the payer's shard and
-// then one of the payee's. The two reads share one timeout.
+// TestAdmissionTimeout voids a hold as an ordinary user. That requires a fresh read of the payer's
+// shard, followed by a fresh read of the payee's shard. The two reads must share one timeout.
 func TestAdmissionTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		// The node only checks whether the store is shared.
+		// The node never connects to this store. It only checks whether the store is shared.
 		shared, err := store.Open("etcd://unused.invalid:2379", "", "pay")
 		testcheck.NoError(t, err)
 		n := &Node{config: Config{Timeout: defaultTimeout}, store: shared}
