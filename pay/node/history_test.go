@@ -82,7 +82,7 @@ func (c *client) wantPaid(ids []string, balance string) {
 		c.t.Errorf("retries (-first +now):\n%s", diff)
 	}
 	if got := c.balances("a")["a"]; got != balance {
-		c.t.Errorf("a has %s, want %s", got, balance)
+		c.t.Errorf("the balance of account a is %s, want %s", got, balance)
 	}
 }
 
@@ -127,9 +127,9 @@ func TestStartWithBadHistory(t *testing.T) {
 	other.payBatch(0)
 	other.stop()
 	for name, test := range map[string]struct {
-		damage   func(t *testing.T, c node.Config)
-		wantSlot uint64
-		verifies bool
+		damage    func(t *testing.T, c node.Config)
+		wantSlot  uint64 // the slot of the checkpoint that the node starts from, or 0 for a rebuild
+		wantValid bool   // whether Verify succeeds before the restart
 	}{
 		"intact": {func(*testing.T, node.Config) {}, 3, true},
 		"deleted": {func(t *testing.T, c node.Config) {
@@ -158,8 +158,8 @@ func TestStartWithBadHistory(t *testing.T) {
 			ids := c.payBatch(0)
 			want := c.verify()
 			test.damage(t, c.config)
-			if err := node.Verify(t.Context(), c.config, io.Discard); (err == nil) != test.verifies {
-				t.Errorf("Verify = %v, want success: %t", err, test.verifies)
+			if err := node.Verify(t.Context(), c.config, io.Discard); (err == nil) != test.wantValid {
+				t.Errorf("Verify = %v, want success: %t", err, test.wantValid)
 			}
 			if slot := c.startAndGetCheckpointSlot(); slot != test.wantSlot {
 				t.Errorf("started from a checkpoint at slot %d, want %d", slot, test.wantSlot)
@@ -272,10 +272,10 @@ func TestDamageWhileRunning(t *testing.T) {
 		wantOutcome sharedlog.Outcome
 		wantBalance string
 	}{
-		"read":                     {"records", flipBytes, read, sharedlog.NotApplied, "100"},
-		"read of a truncated file": {"details", truncate, read, sharedlog.NotApplied, "100"},
-		"write before the log":     {"keys.1", flipBytes, write, sharedlog.NotApplied, "100"},
-		"write after the log":      {"postings", flipBytes, write, sharedlog.Unknown, "99"},
+		"read":                            {"records", flipBytes, read, sharedlog.NotApplied, "100"},
+		"read of a truncated file":        {"details", truncate, read, sharedlog.NotApplied, "100"},
+		"write that fails before the log": {"keys.1", flipBytes, write, sharedlog.NotApplied, "100"},
+		"write that fails after the log":  {"postings", flipBytes, write, sharedlog.Unknown, "99"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := openBank(t, config(t.TempDir(), 1))
@@ -361,7 +361,7 @@ func TestOfflineCommandsLeaveNoFiles(t *testing.T) {
 	cancel()
 	verifyErr := node.Verify(canceled, c.config, io.Discard)
 	if verifyErr == nil || node.Export(canceled, c.config, io.Discard) == nil {
-		t.Error("a canceled command succeeded")
+		t.Error("Verify or Export succeeded with a canceled context, want errors")
 	}
 	entries, err := os.ReadDir(temp)
 	must(t, err)
@@ -399,9 +399,9 @@ func TestBackupCounter(t *testing.T) {
 		t.Errorf("Summary = %q, %v, want 2 accounts, 100 transfers", got, err)
 	}
 	if _, err := count(1, 3); !errors.Is(err, sharedlog.ErrDamaged) {
-		t.Errorf("without slot 2: %v, want ErrDamaged", err)
+		t.Errorf("counting a log without slot 2 = %v, want ErrDamaged", err)
 	}
 	if left, _ := os.ReadDir(temp); len(left) > 0 {
-		t.Errorf("the counter left %v", left)
+		t.Errorf("the counter left the temporary files %v, want none", left)
 	}
 }

@@ -30,8 +30,8 @@ func appendToLog(t *testing.T, c node.Config, shard int, requests ...ledger.Requ
 	must(t, err)
 	engine, _, err := s.Log(t.Context(), fmt.Sprint("shard-", shard))
 	must(t, err)
-	log, err := live.Start(t.Context(), engine,
-		ledger.Machine{State: ledger.NewState(shard, c.Shards)}, live.Options{})
+	machine := ledger.Machine{State: ledger.NewState(shard, c.Shards)}
+	log, err := live.Start(t.Context(), engine, machine, live.Options{})
 	must(t, err)
 	for _, q := range requests {
 		if results, err := log.Propose(t.Context(), ledger.NewCall(q)); err != nil || results[0].Rejection != 0 {
@@ -72,9 +72,10 @@ func TestRecoveryCompletesAbandonedTransfer(t *testing.T) {
 			q, id := abandonTransfer(t, conf)
 			from, to := q.Subject().Legs[0].Account, q.Subject().Legs[1].Account
 			if step != "started" {
-				appendToLog(t, conf, ledger.ShardOf(to, 2), ledger.Request{Privileged: true, By: "bank",
-					Action: &ledger.Prepare{Transfer: id, Currency: krw,
-						Legs: []ledger.Leg{{Account: to, Amount: 70}}}})
+				legs := []ledger.Leg{{Account: to, Amount: 70}}
+				prepare := &ledger.Prepare{Transfer: id, Currency: krw, Legs: legs}
+				appendToLog(t, conf, ledger.ShardOf(to, 2),
+					ledger.Request{Privileged: true, By: "bank", Action: prepare})
 			}
 			if step == "decided" {
 				appendToLog(t, conf, ledger.ShardOf(from, 2),
@@ -82,12 +83,13 @@ func TestRecoveryCompletesAbandonedTransfer(t *testing.T) {
 			}
 			conf.Now = func() time.Time { return time.Now().Add(time.Minute) }
 			c := openNode(t, conf)
-			c.keys = 100
+			c.keys = 100 // skip the keys that abandonTransfer has used
 			c.awaitEvent("dongne.pay.portion.finished")
 			if got := c.balances(from, to); got[from] != "70" || got[to] != "70" {
-				t.Errorf("balances %v, want 70 both", got)
+				t.Errorf("the balances are %v, want 70 for both accounts", got)
 			}
-			if response := c.do(q); !response.Replayed || response.Transfer.ID != "tr_"+id.String() ||
+			response := c.do(q)
+			if !response.Replayed || response.Transfer.ID != "tr_"+id.String() ||
 				response.Transfer.Status != "posted" {
 				t.Errorf("the retry returned %+v, want a replay of the posted transfer", response)
 			}
@@ -138,11 +140,12 @@ func TestVoidCancelsUnpreparedTransfer(t *testing.T) {
 	from, to := q.Subject().Legs[0].Account, q.Subject().Legs[1].Account
 	conf.Now = func() time.Time { return time.Now().Add(-time.Hour) } // nothing is old enough for recovery
 	c := openNode(t, conf)
-	c.keys = 100
+	c.keys = 100 // skip the keys that abandonTransfer has used
 	for i, key := range []string{"void", "void", "another"} {
 		void := ledger.Request{Key: ledger.NewKey("bank", key), Action: &ledger.Void{Transfer: id}}
-		if response := c.do(void); response.Rejection != 0 || response.Transfer.Status != "failed" ||
-			response.Replayed != (i == 1) {
+		response := c.do(void)
+		isRetry := i == 1
+		if response.Rejection != 0 || response.Transfer.Status != "failed" || response.Replayed != isRetry {
 			t.Errorf("void %d = %+v, want a failed transfer, replayed only for void 1", i, response)
 		}
 	}
@@ -155,7 +158,7 @@ func TestVoidCancelsUnpreparedTransfer(t *testing.T) {
 		t.Errorf("the transfer's retry returned %+v, want a replay of Cancelled", response)
 	}
 	if got := c.balances(from, to); got[from] != "0" || got[to] != "0" {
-		t.Errorf("balances %v, want none", got)
+		t.Errorf("the balances are %v, want 0 for both accounts", got)
 	}
 	c.stop()
 }
@@ -236,8 +239,8 @@ func TestRecoversFromClockFarAhead(t *testing.T) {
 		}
 		for _, held := range []*ledger.Transfer{before, during} {
 			id, _ := ledger.ParseTransfer(held.ID)
-			if response := c.do(ledger.Request{Action: &ledger.Capture{Transfer: id,
-				Amount: 1}}); response.Rejection != 0 {
+			capture := &ledger.Capture{Transfer: id, Amount: 1}
+			if response := c.do(ledger.Request{Action: capture}); response.Rejection != 0 {
 				t.Errorf("capturing the hold from %s was rejected with %v, want success",
 					held.CreatedAt, response.Rejection)
 			}
@@ -284,9 +287,9 @@ func TestRejectionByWrongClockIsFinal(t *testing.T) {
 	c := openBank(t, conf)
 	c.do(moveRequest("cash", "a", 100))
 	hold := func(key byte) ledger.Request {
-		return ledger.Request{Key: ledger.Key{key},
-			Action: &ledger.Hold{Move: newMove("a", "cash", 60),
-				Expires: time.Now().Add(time.Hour).UnixNano()}}
+		expires := time.Now().Add(time.Hour).UnixNano()
+		action := &ledger.Hold{Move: newMove("a", "cash", 60), Expires: expires}
+		return ledger.Request{Key: ledger.Key{key}, Action: action}
 	}
 	first, second := hold(1), hold(2)
 	ahead.Store(int64(9 * time.Hour))
@@ -307,17 +310,17 @@ func TestRejectionByWrongClockIsFinal(t *testing.T) {
 // missing or empty.
 func TestVerifyWithoutLedger(t *testing.T) {
 	conf := config(filepath.Join(t.TempDir(), "elsewhere"), 1)
-	if err := node.Verify(t.Context(), conf, &bytes.Buffer{}); err == nil ||
-		!strings.Contains(err.Error(), "no ledger") {
-		t.Errorf("Verify of a missing directory = %v, want a no ledger error", err)
+	err := node.Verify(t.Context(), conf, &bytes.Buffer{})
+	if err == nil || !strings.Contains(err.Error(), "no ledger") {
+		t.Errorf(`Verify of a missing directory = %v, want a "no ledger" error`, err)
 	}
 	if _, err := os.Stat(conf.Dir); err == nil {
 		t.Error("Verify created the data directory")
 	}
 	conf.Dir = t.TempDir()
-	if err := node.Verify(t.Context(), conf, &bytes.Buffer{}); err == nil ||
-		!strings.Contains(err.Error(), "no ledger") {
-		t.Errorf("Verify of an empty directory = %v, want a no ledger error", err)
+	err = node.Verify(t.Context(), conf, &bytes.Buffer{})
+	if err == nil || !strings.Contains(err.Error(), "no ledger") {
+		t.Errorf(`Verify of an empty directory = %v, want a "no ledger" error`, err)
 	}
 	if entries, _ := os.ReadDir(conf.Dir); len(entries) > 0 {
 		t.Errorf("Verify created %v, want no files", entries)
@@ -360,8 +363,8 @@ func TestVerifyDetectsOutdatedShard(t *testing.T) {
 		must(t, os.RemoveAll(filepath.Join(mixed.Dir, name)))
 		must(t, os.RemoveAll(historyDir(mixed))) // or Verify would fail earlier, on the checkpoint
 		must(t, os.CopyFS(filepath.Join(mixed.Dir, name), os.DirFS(filepath.Join(old, name))))
-		if err := node.Verify(t.Context(), mixed, io.Discard); err == nil ||
-			!strings.Contains(err.Error(), "copied at different times") {
+		err := node.Verify(t.Context(), mixed, io.Discard)
+		if err == nil || !strings.Contains(err.Error(), "copied at different times") {
 			t.Errorf("Verify with an older %s = %v, want an error about copies from different times", name, err)
 		}
 	}

@@ -20,9 +20,16 @@ import (
 var krw = ledger.Currency{'K', 'R', 'W'}
 
 func config(dir string, shards int) node.Config {
-	return node.Config{Name: "test", Store: "file", Dir: dir, Shards: shards, Now: time.Now,
-		Rand:   rand.New(rand.NewPCG(1, 2)),
-		Logger: slog.New(slog.DiscardHandler), Timeout: testwait.Timeout}
+	return node.Config{
+		Name:    "test",
+		Store:   "file",
+		Dir:     dir,
+		Shards:  shards,
+		Now:     time.Now,
+		Rand:    rand.New(rand.NewPCG(1, 2)),
+		Logger:  slog.New(slog.DiscardHandler),
+		Timeout: testwait.Timeout,
+	}
 }
 
 // client sends requests to one node as the bank.
@@ -97,8 +104,8 @@ func (c *client) do(q ledger.Request) node.Response {
 
 func (c *client) openAccount(id string, settings ledger.Settings) {
 	c.t.Helper()
-	if response := c.do(ledger.Request{Action: &ledger.OpenAccount{Account: id, Currency: krw,
-		Settings: settings}}); response.Rejection != 0 {
+	open := &ledger.OpenAccount{Account: id, Currency: krw, Settings: settings}
+	if response := c.do(ledger.Request{Action: open}); response.Rejection != 0 {
 		c.t.Fatalf("open %q: %v", id, response.Rejection)
 	}
 }
@@ -139,14 +146,15 @@ func TestRequestsAcrossShards(t *testing.T) {
 		t.Fatalf("the accounts are in the shards %v, want all three", homes)
 	}
 	for _, id := range accounts[1:] {
-		if response := c.do(moveRequest("cash", id, 1000)); response.Rejection != 0 ||
-			response.Transfer.Status != "posted" {
+		response := c.do(moveRequest("cash", id, 1000))
+		if response.Rejection != 0 || response.Transfer.Status != "posted" {
 			t.Fatalf("funding an account = %+v, want a posted transfer", response)
 		}
 	}
-	split := ledger.Request{Action: &ledger.Move{Currency: krw,
-		Legs: []ledger.Leg{{Account: "a", Amount: -100}, {Account: "b", Amount: -50},
-			{Account: "c", Amount: 90}, {Account: "d", Amount: 60}}}}
+	split := ledger.Request{Action: &ledger.Move{Currency: krw, Legs: []ledger.Leg{
+		{Account: "a", Amount: -100}, {Account: "b", Amount: -50},
+		{Account: "c", Amount: 90}, {Account: "d", Amount: 60},
+	}}}
 	if response := c.do(split); response.Rejection != 0 {
 		t.Fatalf("a transfer with four legs = %+v, want success", response)
 	}
@@ -176,12 +184,12 @@ func TestRequestsAcrossShards(t *testing.T) {
 		if response := c.do(ledger.Request{Action: split}); response.Rejection != ledger.AccountUnknown {
 			t.Errorf("a capture to an unknown account = %+v, want AccountUnknown", response)
 		}
-		if response := c.do(ledger.Request{Action: &ledger.Capture{Transfer: id, Amount: 20,
-			Final: true}}); response.Rejection != 0 {
+		capture := &ledger.Capture{Transfer: id, Amount: 20, Final: true}
+		if response := c.do(ledger.Request{Action: capture}); response.Rejection != 0 {
 			t.Errorf("capture = %+v, want success", response)
 		}
-		if response := c.do(ledger.Request{Action: &ledger.Refund{Transfer: id,
-			Amount: 5}}); response.Rejection != 0 {
+		refund := &ledger.Refund{Transfer: id, Amount: 5}
+		if response := c.do(ledger.Request{Action: refund}); response.Rejection != 0 {
 			t.Errorf("refund = %+v, want success", response)
 		}
 		got, err := c.Transfer(t.Context(), "tr_"+id.String())
@@ -236,7 +244,7 @@ func TestConcurrentRequestsWithSameKey(t *testing.T) {
 			t.Errorf("the reverse transfer with the same key = %+v, want KeyReused", response)
 		}
 		if got := c.balances("a"); got["a"] != "10" {
-			t.Errorf("a has %s, want 10", got["a"])
+			t.Errorf("the balance of account a is %s, want 10", got["a"])
 		}
 		c.stop()
 	}
@@ -249,8 +257,8 @@ func TestRejectedTransferDoesNotUseDailyLimit(t *testing.T) {
 	defer c.stop()
 	c.openAccount("cash", ledger.Settings{Asset: true, PerDay: 100})
 	for i := range 9 { // At least one payee is in another shard.
-		if response := c.do(moveRequest("cash", fmt.Sprint("ghost", i),
-			100)); response.Rejection != ledger.AccountUnknown {
+		response := c.do(moveRequest("cash", fmt.Sprint("ghost", i), 100))
+		if response.Rejection != ledger.AccountUnknown {
 			t.Errorf("paying an unknown account = %+v, want AccountUnknown", response)
 		}
 	}

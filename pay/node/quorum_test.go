@@ -62,7 +62,7 @@ func TestEtcdWithoutQuorum(t *testing.T) {
 	c.config.Timeout = testwait.Timeout
 	c.start()
 	if got := c.balances("a"); got["a"] != "5" {
-		t.Errorf("a has %s, want 5", got["a"])
+		t.Errorf("the balance of account a is %s, want 5", got["a"])
 	}
 	c.stop()
 }

@@ -22,10 +22,17 @@ func TestRetryOnAnotherNodeWaitsForPayee(t *testing.T) {
 	t.Parallel()
 	cluster := etcdtest.Start(t, 1)
 	start := func(seed uint64) *Node {
-		n, err := Open(t.Context(), Config{Name: "test",
-			Store: "etcd://" + strings.Join(cluster.Endpoints(), ","), Dir: t.TempDir(),
-			Shards: 2, Now: time.Now, Rand: rand.New(rand.NewPCG(seed, 0)), Logger: slog.New(slog.DiscardHandler),
-			PollInterval: time.Hour, Timeout: time.Minute})
+		n, err := Open(t.Context(), Config{
+			Name:         "test",
+			Store:        "etcd://" + strings.Join(cluster.Endpoints(), ","),
+			Dir:          t.TempDir(),
+			Shards:       2,
+			Now:          time.Now,
+			Rand:         rand.New(rand.NewPCG(seed, 0)),
+			Logger:       slog.New(slog.DiscardHandler),
+			PollInterval: time.Hour,
+			Timeout:      time.Minute,
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -34,7 +41,7 @@ func TestRetryOnAnotherNodeWaitsForPayee(t *testing.T) {
 	}
 	first := start(1)
 	krw := ledger.Currency{'K', 'R', 'W'}
-	var accounts [2]string
+	var accounts [2]string // one account ID for each shard
 	for _, id := range []string{"p", "q", "r", "s", "t", "u"} {
 		accounts[ledger.ShardOf(id, 2)] = id
 	}
@@ -89,12 +96,13 @@ func (n *Node) transferWithoutFinish(t *testing.T, q *ledger.Request) {
 	}
 	var settlement ledger.Settlement
 	home.read(func(s *ledger.State) { settlement, _ = s.Settlement(result.Record) })
-	if prepared, err := n.shards[settlement.Shards[0]].proposeOne(t.Context(),
-		settlement.PrepareRequest(0, false)); err != nil || prepared.Rejection != 0 {
+	participant := n.shards[settlement.Shards[0]]
+	prepared, err := participant.proposeOne(t.Context(), settlement.PrepareRequest(0, false))
+	if err != nil || prepared.Rejection != 0 {
 		t.Fatalf("proposing the prepare = %+v, %v, want success", prepared, err)
 	}
-	if _, err := home.proposeOne(t.Context(),
-		ledger.Request{Action: &ledger.Decide{Transfer: settlement.Transfer, Commit: true}}); err != nil {
+	commit := &ledger.Decide{Transfer: settlement.Transfer, Commit: true}
+	if _, err := home.proposeOne(t.Context(), ledger.Request{Action: commit}); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -111,7 +119,7 @@ func TestPayeesNeedOneRead(t *testing.T) {
 	defer n.Close()
 	n.StopLoops()
 	krw := ledger.Currency{'K', 'R', 'W'}
-	var accounts [2]string
+	var accounts [2]string // one account ID for each shard
 	for _, id := range []string{"p", "q", "r", "s", "t", "u"} {
 		accounts[ledger.ShardOf(id, 2)] = id
 	}
@@ -127,7 +135,7 @@ func TestPayeesNeedOneRead(t *testing.T) {
 	testcheck.NoError(t, cluster.Pause(0))
 	n.config.Timeout = 100 * time.Millisecond
 	if result, err := owners.checkPayee(t.Context(), &hold); err != nil || result.Rejection != 0 {
-		t.Errorf("the second hold: %+v, %v; want it admitted without the store", result, err)
+		t.Errorf("the second checkPayee = %+v, %v; want success without reading the store", result, err)
 	}
 	testcheck.NoError(t, cluster.Resume(0))
 }

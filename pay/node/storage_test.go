@@ -50,7 +50,7 @@ func TestCorrectionWaitsForItsSlot(t *testing.T) {
 	sh.Correct(last.Time, 100)
 	sh.SetClock(sharedlog.Clock{{From: last.Time + 1, Ahead: 100}})
 	if delay := expiry() - before; delay != 0 {
-		t.Errorf("before the slot, the hold is postponed by %d", delay)
+		t.Errorf("before the slot, the hold is postponed by %d, want 0", delay)
 	}
 	sh.Apply(&sharedlog.Batch{Slot: last.Slot + 1, Time: last.Time + 1, Ahead: 100})
 	if delay := expiry() - before; delay != 100 {

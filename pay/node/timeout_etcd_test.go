@@ -41,7 +41,7 @@ func TestAdmissionTimeout(t *testing.T) {
 			defer sh.log.Close()
 			n.shards = append(n.shards, sh)
 		}
-		var accounts [2]string
+		var accounts [2]string // one account ID for each shard
 		for _, id := range []string{"p", "q", "r", "s", "t", "u"} {
 			accounts[ledger.ShardOf(id, 2)] = id
 		}

@@ -39,8 +39,8 @@ func TestNULInMemoDoesNotBlockWebhook(t *testing.T) {
 	for _, memo := range []string{"for\x00you", `\u0000`, "later"} {
 		m := newMove("cash", "a", 1)
 		m.Memo, m.Reference = memo, "r"+memo
-		if created := c.do(ledger.Request{Action: &m}).Transfer; created.Memo != memo ||
-			created.Reference != "r"+memo {
+		created := c.do(ledger.Request{Action: &m}).Transfer
+		if created.Memo != memo || created.Reference != "r"+memo {
 			t.Errorf("the response for %q has the memo %q and the reference %q, want them unchanged",
 				memo, created.Memo, created.Reference)
 		}
