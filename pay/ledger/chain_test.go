@@ -9,9 +9,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// accountsOf returns all accounts except the system accounts, and the amount that each has spent
+// accountsAndSpending returns all accounts except the system accounts, and the amount that each has spent
 // today.
-func accountsOf(s *State) (views []Account, spent []int64) {
+func accountsAndSpending(s *State) (views []Account, spent []int64) {
 	for n := 1; n < len(s.accounts); n++ {
 		if a := s.accounts[n]; a.openRecord != 0 {
 			view, _ := s.Account(a.id)
@@ -51,8 +51,8 @@ func TestFailedChainIsRolledBack(t *testing.T) {
 			}
 			chain = append(chain, q)
 		}
-		views, spent := accountsOf(s)
-		records, postings, due := s.records.Len(), s.postings.Len(), len(s.expiries)
+		views, spent := accountsAndSpending(s)
+		records, postings, expiryCount := s.records.Len(), s.postings.Len(), len(s.expiries)
 		for i, result := range s.Apply(at, chain) {
 			want := LinkedFailed
 			if i == failing {
@@ -62,12 +62,12 @@ func TestFailedChainIsRolledBack(t *testing.T) {
 				t.Errorf("failing at %d: result %d = %+v, want %v", failing, i, result, want)
 			}
 		}
-		viewsAfter, spentAfter := accountsOf(s)
+		viewsAfter, spentAfter := accountsAndSpending(s)
 		if diff := cmp.Diff(views, viewsAfter) + cmp.Diff(spent, spentAfter); diff != "" {
 			t.Errorf("failing at %d: accounts changed (-before +after):\n%s", failing, diff)
 		}
 		newRecords, newPostings := s.records.Len()-records, s.postings.Len()-postings
-		if newRecords != 0 || newPostings != 0 || len(s.expiries) != due || len(s.payments) != 0 {
+		if newRecords != 0 || newPostings != 0 || len(s.expiries) != expiryCount || len(s.payments) != 0 {
 			t.Errorf("failing at %d: the chain left %d records, %d postings, %d expiries and %d open payments, want none",
 				failing, newRecords, newPostings, len(s.expiries), len(s.payments))
 		}

@@ -11,15 +11,15 @@ import (
 // matchesNaively is the reference implementation of a filter. It reports whether f matches the
 // public view of a transfer.
 func (f *Filter) matchesNaively(t *Transfer, created int64) bool {
-	has := func(account string) bool {
+	hasLeg := func(account string) bool {
 		return slices.ContainsFunc(t.Legs, func(leg LegView) bool { return leg.Account == account })
 	}
 	isListed := t.Kind == "transfer" || t.Kind == "hold" || t.Kind == "claimable"
 	matchesParty := len(f.Accounts) == 0 && f.Recipient == "" ||
-		slices.ContainsFunc(f.Accounts, has) ||
+		slices.ContainsFunc(f.Accounts, hasLeg) ||
 		f.Recipient != "" && t.Recipient == f.Recipient
 	return isListed && matchesParty &&
-		(f.Counterparty == "" || has(f.Counterparty)) &&
+		(f.Counterparty == "" || hasLeg(f.Counterparty)) &&
 		(f.Reference == "" || t.Reference == f.Reference) &&
 		(f.Status == "" || t.Status == f.Status) &&
 		created >= f.From && (f.To == 0 || created < f.To)

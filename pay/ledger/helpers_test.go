@@ -80,16 +80,16 @@ func checkExpiries(s *State) error {
 	for _, q := range expire {
 		due[q.Subject().Transfer.Record] = true
 	}
-	for rec, r := range allPayments(s) {
+	for rec, p := range allPayments(s) {
 		if s.isOpen(rec) != due[rec] {
 			return fmt.Errorf("record %d is %s with %d remaining, but scheduled to expire = %v", rec,
-				statusNames[r.status], r.remaining, due[rec])
+				statusNames[p.status], p.remaining, due[rec])
 		}
 	}
-	for _, d := range s.expiries {
-		if r := s.findPayment(d.record); r == nil || r.expires != d.time {
+	for _, e := range s.expiries {
+		if p := s.findPayment(e.record); p == nil || p.expires != e.time {
 			return fmt.Errorf("record %d is scheduled to expire at %d, which is not its expiry time",
-				d.record, d.time)
+				e.record, e.time)
 		}
 	}
 	return nil

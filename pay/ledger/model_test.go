@@ -66,14 +66,14 @@ func (m *model) clone() *model {
 	c.accounts, c.transfers, c.results = map[string]*modelAccount{}, map[uint32]*modelTransfer{},
 		maps.Clone(m.results)
 	for id, a := range m.accounts {
-		b := *a
-		b.lines, b.spent = slices.Clone(a.lines), maps.Clone(a.spent)
-		c.accounts[id] = &b
+		copied := *a
+		copied.lines, copied.spent = slices.Clone(a.lines), maps.Clone(a.spent)
+		c.accounts[id] = &copied
 	}
 	for rec, t := range m.transfers {
-		u := *t
-		u.receivedBy, u.refundedBy = maps.Clone(t.receivedBy), maps.Clone(t.refundedBy)
-		c.transfers[rec] = &u
+		copied := *t
+		copied.receivedBy, copied.refundedBy = maps.Clone(t.receivedBy), maps.Clone(t.refundedBy)
+		c.transfers[rec] = &copied
 	}
 	return &c
 }
@@ -185,13 +185,13 @@ func (m *model) checkRequest(q *Request, got Result) error {
 
 // checkReplay reports whether q's key has been used before. If so, it also checks the result.
 func (m *model) checkReplay(q *Request, got Result) (known bool, err error) {
-	a, known := m.results[q.Key]
+	stored, known := m.results[q.Key]
 	if !known || q.Key == (Key{}) {
 		return false, nil
 	}
-	want := a.result
+	want := stored.result
 	want.Replayed = true
-	if !sameRequest(a.q, *q) {
+	if !sameRequest(stored.q, *q) {
 		want = Result{Rejection: KeyReused}
 	}
 	if got != want {
@@ -232,8 +232,8 @@ func (m *model) checkChain(requests []Request, got []Result) error {
 	failed := -1
 	var want expectation
 	for i := range requests {
-		a, known := m.results[requests[i].Key]
-		allReplayed = allReplayed && known && sameRequest(a.q, requests[i])
+		stored, known := m.results[requests[i].Key]
+		allReplayed = allReplayed && known && sameRequest(stored.q, requests[i])
 	}
 	// Execute the requests on the copy until one fails. A key that is already in use fails the chain.
 	for i := range requests {
@@ -334,7 +334,7 @@ func (m *model) execute(q *Request) expectation {
 
 // addTransfer creates a record and posts its legs. If limited is set, debits count toward the daily
 // limit.
-func (m *model) addTransfer(kind string, c Currency, legs []Leg, limited bool) *modelTransfer {
+func (m *model) addTransfer(kind string, c Currency, legs []Leg, countsTowardLimit bool) *modelTransfer {
 	m.records++
 	t := &modelTransfer{kind: kind, currency: c, legs: legs,
 		receivedBy: map[string]int64{}, refundedBy: map[string]int64{}}
@@ -347,7 +347,7 @@ func (m *model) addTransfer(kind string, c Currency, legs []Leg, limited bool) *
 			t.payer = leg.Account
 			payers++
 		}
-		m.postLeg(leg, limited)
+		m.postLeg(leg, countsTowardLimit)
 	}
 	if payers > 1 {
 		t.payer = ""
@@ -358,14 +358,14 @@ func (m *model) addTransfer(kind string, c Currency, legs []Leg, limited bool) *
 }
 
 // postLeg posts one leg. It skips legs of the claims account, which the model does not track.
-func (m *model) postLeg(leg Leg, limited bool) {
+func (m *model) postLeg(leg Leg, countsTowardLimit bool) {
 	a := m.accounts[leg.Account]
 	if a == nil {
 		return
 	}
 	a.netCredits += leg.Amount
 	a.lines = append(a.lines, modelLine{m.records, a.balanceChange(leg.Amount)})
-	if limited && leg.Amount < 0 {
+	if countsTowardLimit && leg.Amount < 0 {
 		a.spent[a.dayOf(m.now)] -= leg.Amount
 	}
 }
@@ -650,18 +650,18 @@ func (m *model) refund(q *Request, r *Refund, reasons rejections) func() {
 		reasons.addIf(true, TransferUnknown)
 		return nil
 	}
-	left := t.captured - t.refunded()
-	if t.kind != "transfer" && t.kind != "hold" && t.kind != "claimable" || left == 0 {
+	refundable := t.captured - t.refunded()
+	if t.kind != "transfer" && t.kind != "hold" && t.kind != "claimable" || refundable == 0 {
 		reasons.addIf(true, NotPending)
 		reasons.addIf(r.Amount != 0, AmountExceeds)
 		return nil
 	}
 	amount := r.Amount
 	if amount == 0 {
-		amount = left
+		amount = refundable
 	}
-	reasons.addIf(amount < 0 || amount > left, AmountExceeds)
-	legs := m.refundLegs(r.Legs, t, amount, left, reasons)
+	reasons.addIf(amount < 0 || amount > refundable, AmountExceeds)
+	legs := m.refundLegs(r.Legs, t, amount, refundable, reasons)
 	if len(reasons) > 0 {
 		return nil
 	}
@@ -678,7 +678,7 @@ func (m *model) refund(q *Request, r *Refund, reasons rejections) func() {
 
 // refundLegs returns the legs of a refund: a debit for each payee that refunds money, and the
 // credits for the payers.
-func (m *model) refundLegs(requested []Leg, t *modelTransfer, amount, left int64, reasons rejections) (legs []Leg) {
+func (m *model) refundLegs(requested []Leg, t *modelTransfer, amount, refundable int64, reasons rejections) (legs []Leg) {
 	for _, leg := range requested {
 		reasons.addIf(leg.Amount <= 0 || t.receivedBy[leg.Account] == 0, LegsInvalid)
 		reasons.addIf(leg.Amount > t.receivedBy[leg.Account]-t.refundedBy[leg.Account], AmountExceeds)
@@ -686,7 +686,7 @@ func (m *model) refundLegs(requested []Leg, t *modelTransfer, amount, left int64
 	}
 	receivers := slices.Sorted(maps.Keys(t.receivedBy))
 	if len(requested) == 0 {
-		reasons.addIf(amount < left && len(receivers) > 1, RefundLegsNeeded)
+		reasons.addIf(amount < refundable && len(receivers) > 1, RefundLegsNeeded)
 		for _, account := range receivers {
 			if refund := min(amount, t.receivedBy[account]-t.refundedBy[account]); refund > 0 {
 				legs = append(legs, Leg{account, -refund})

@@ -67,7 +67,7 @@ func afterSuccess[A Action](corrupt func(s *State, do A, rec uint32)) mutant {
 // forgetKey drops the key of a request.
 func forgetKey(s *State, q *Request) {
 	if _, known := s.findKey(q.Key); known {
-		s.keys = without(s.keys, keyEntryBytes, q.Key.indexKey())
+		s.keys = indexWithout(s.keys, keyEntryBytes, q.Key.indexKey())
 		s.keyCount--
 	}
 }
@@ -244,7 +244,7 @@ func TestMutants(t *testing.T) {
 		t.Run("checkpoint "+name, func(t *testing.T) {
 			requireCaught(t, 0, func(seed uint64) error {
 				sc := newScenario(seededChooser(seed), applyCorrectly)
-				sc.restore = func(c saved) *State {
+				sc.restore = func(c savedState) *State {
 					s := c.load()
 					damage(s)
 					return s
@@ -343,8 +343,8 @@ func shardMutants() map[string]mutant {
 				}
 			}),
 		"an aborted final capture closes the hold": after(func(s *State, c *Capture, result Result) {
-			if r := s.payments[c.Transfer.Record]; c.Final && result.Settling && !result.Replayed && r != nil {
-				s.releaseRemaining(r, statusVoided)
+			if hold := s.payments[c.Transfer.Record]; c.Final && result.Settling && !result.Replayed && hold != nil {
+				s.releaseRemaining(hold, statusVoided)
 			}
 		}),
 		"an aborted refund counts as refunded": afterAbort(recRefund,

@@ -72,7 +72,7 @@ func TestDailyLimitAppliesInParticipantShard(t *testing.T) {
 	p := newShardPair(t)
 	for i, want := range []Code{0, LimitExceeded, 0, LimitExceeded} {
 		amount := []int64{60, 41, 40, 1}[i]
-		settlement := p.startTransfer(Leg{p.local, -1}, Leg{p.remote, -amount}, Leg{localPayee(p), amount + 1})
+		settlement := p.startTransfer(Leg{p.local, -1}, Leg{p.remote, -amount}, Leg{openLocalPayee(p), amount + 1})
 		if got := p.apply(1, settlement.PrepareRequest(0, false)); got.Rejection != want {
 			t.Errorf("paying %d: %v, want %v", amount, got.Rejection, want)
 		}
@@ -86,7 +86,7 @@ func TestAbortRestoresDailyLimit(t *testing.T) {
 	p := newShardPair(t)
 	pay := func(amount int64, want Code) Settlement {
 		t.Helper()
-		settlement := p.startTransfer(Leg{p.local, -1}, Leg{p.remote, -amount}, Leg{localPayee(p), amount + 1})
+		settlement := p.startTransfer(Leg{p.local, -1}, Leg{p.remote, -amount}, Leg{openLocalPayee(p), amount + 1})
 		if got := p.apply(1, settlement.PrepareRequest(0, false)); got.Rejection != want {
 			t.Errorf("paying %d: %v, want %v", amount, got.Rejection, want)
 		}
@@ -110,8 +110,8 @@ func TestAbortRestoresDailyLimit(t *testing.T) {
 	pay(1, LimitExceeded)
 }
 
-// localPayee returns a second account in shard 0, and opens it if necessary.
-func localPayee(p *shardPair) string {
+// openLocalPayee returns a second account in shard 0, and opens it if necessary.
+func openLocalPayee(p *shardPair) string {
 	id := "acct_" + ID{Time: 1, Record: 1}.String()
 	if p.shards[0].findAccount(id) == 0 {
 		result := p.apply(0, Request{Privileged: true, Action: &OpenAccount{Currency: testKRW}})
@@ -315,13 +315,13 @@ func variedState(t *testing.T) *State {
 func TestCheckShardsDetectsMismatchedCheckpoints(t *testing.T) {
 	for _, commit := range []bool{true, false} {
 		p := newShardPair(t)
-		var checkpoints [][2]saved
+		var checkpoints [][2]savedState
 		saveBoth := func() {
 			t.Helper()
 			if err := CheckShards(p.shards[:]); err != nil {
 				t.Error(err)
 			}
-			checkpoints = append(checkpoints, [2]saved{save(p.shards[0]), save(p.shards[1])})
+			checkpoints = append(checkpoints, [2]savedState{save(p.shards[0]), save(p.shards[1])})
 		}
 		saveBoth()
 		settlement := p.startTransfer(Leg{p.local, -5}, Leg{p.remote, 5})
@@ -333,19 +333,19 @@ func TestCheckShardsDetectsMismatchedCheckpoints(t *testing.T) {
 		finish, _ := p.shards[0].FinishRequest(settlement.Transfer)
 		p.apply(1, finish)
 		saveBoth()
-		for i := range checkpoints {
-			for k := range checkpoints {
-				home, other := checkpoints[i][0].load(), checkpoints[k][1].load()
+		for homeStep := range checkpoints {
+			for otherStep := range checkpoints {
+				home, other := checkpoints[homeStep][0].load(), checkpoints[otherStep][1].load()
 				// The home shard changes at step 1 (start) and step 3 (decide). The other shard
 				// changes at step 2 (prepare) and step 4 (finish).
-				consistent := k < 2 // The home shard does not have the transfer yet.
-				if i == 1 || i == 2 {
-					consistent = k < 4
-				} else if i >= 3 {
-					consistent = k >= 2 || !commit
+				consistent := otherStep < 2 // The home shard does not have the transfer yet.
+				if homeStep == 1 || homeStep == 2 {
+					consistent = otherStep < 4
+				} else if homeStep >= 3 {
+					consistent = otherStep >= 2 || !commit
 				}
 				if err := CheckShards([]*State{home, other}); (err == nil) != consistent {
-					t.Errorf("commit %t, home after step %d, other after step %d: CheckShards = %v, want consistent = %t", commit, i, k, err, consistent)
+					t.Errorf("commit %t, home after step %d, other after step %d: CheckShards = %v, want consistent = %t", commit, homeStep, otherStep, err, consistent)
 				}
 			}
 		}

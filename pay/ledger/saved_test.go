@@ -8,15 +8,15 @@ import (
 	"dongne/internal/history"
 )
 
-// saved is a checkpoint in memory.
-type saved struct {
+// savedState is a checkpoint in memory.
+type savedState struct {
 	shard, shards int
 	files         []history.File
 	live          []byte
 }
 
 // save moves the history of s to files in memory, as a service does, and returns the checkpoint.
-func save(s *State) saved {
+func save(s *State) savedState {
 	for merge := s.store.PlanMerge(); merge != nil; merge = s.store.PlanMerge() {
 		mustSucceed(merge.Write(memoryDisk{}))
 		merge.Commit()
@@ -29,11 +29,11 @@ func save(s *State) saved {
 	mustSucceed(flush.Write(disk))
 	files := flush.Files()
 	flush.Commit()
-	return saved{s.shard, s.shards, files, s.Capture()()}
+	return savedState{s.shard, s.shards, files, s.Capture()()}
 }
 
 // load returns a new state with the content of the checkpoint.
-func (c saved) load() *State {
+func (c savedState) load() *State {
 	s, err := Load(c.shard, c.shards, history.Load(0, c.files), c.live)
 	mustSucceed(err)
 	return s
@@ -133,8 +133,8 @@ func copyTable(table *history.Table) *history.Table {
 // emptyIndex returns an index that belongs to no state.
 func emptyIndex(valueBytes int) *history.Index { return history.New().Index("empty", valueBytes) }
 
-// without returns a copy of an index that lacks one key.
-func without(index *history.Index, valueBytes int, removed history.Key) *history.Index {
+// indexWithout returns a copy of an index that lacks one key.
+func indexWithout(index *history.Index, valueBytes int, removed history.Key) *history.Index {
 	clone := emptyIndex(valueBytes)
 	for key, value := range index.All() {
 		if key != removed {

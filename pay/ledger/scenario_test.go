@@ -52,7 +52,7 @@ func applyCorrectly(s *State, at sharedlog.Position, requests []Request) []Resul
 type scenario struct {
 	choose    chooser
 	apply     applier
-	restore   func(c saved) *State
+	restore   func(c savedState) *State
 	state     *State
 	restored  *State // continues from a checkpoint
 	model     *model
@@ -69,7 +69,7 @@ type loggedSlot struct {
 }
 
 func newScenario(choose chooser, apply applier) *scenario {
-	return &scenario{choose: choose, apply: apply, restore: saved.load, state: NewState(0, 1), model: newModel(),
+	return &scenario{choose: choose, apply: apply, restore: savedState.load, state: NewState(0, 1), model: newModel(),
 		at: sharedlog.Position{Time: startTime}}
 }
 
@@ -196,7 +196,7 @@ func (sc *scenario) randomCommand() []Request {
 
 // newOrRetriedRequest returns a new request or repeats an earlier one, sometimes with a different
 // memo. first reports whether this is the first request of its command.
-func (sc *scenario) newOrRetriedRequest(first bool) Request {
+func (sc *scenario) newOrRetriedRequest(isFirstInCommand bool) Request {
 	if len(sc.retryable) > 0 && sc.choose("again", 8) == 0 {
 		q := pick(sc.choose, "which request", sc.retryable...)
 		if sc.choose("changed", 3) == 0 {
@@ -204,26 +204,26 @@ func (sc *scenario) newOrRetriedRequest(first bool) Request {
 		}
 		return q
 	}
-	q := sc.newRequest(first)
-	if _, expires := q.Action.(*Expire); sc.choose("key", 3) > 0 && !expires {
+	q := sc.newRequest(isFirstInCommand)
+	if _, isExpire := q.Action.(*Expire); sc.choose("key", 3) > 0 && !isExpire {
 		sc.keyCount++
 		q.Key = NewKey("ana", strconv.Itoa(sc.keyCount))
-		if v := q.Subject().IfVersion; v == 0 || v == noVersion {
+		if v := q.Subject().IfVersion; v == 0 || v == impossibleVersion {
 			sc.retryable = append(sc.retryable, q)
 		}
 	}
 	return q
 }
 
-// noVersion is an IfVersion value that no account ever reaches.
-const noVersion = 1 << 30
+// impossibleVersion is an IfVersion value that no account ever reaches.
+const impossibleVersion = 1 << 30
 
-func (sc *scenario) newRequest(first bool) Request {
+func (sc *scenario) newRequest(isFirstInCommand bool) Request {
 	q := Request{Privileged: sc.choose("any", 3) > 0, By: sc.randomUser()}
 	currency := pick(sc.choose, "currency", testKRW, testKRW, testKRW, testUSD)
 	switch kind := sc.choose("kind", 20); {
 	case kind < 6:
-		sc.setRandomMove(&q, currency, first)
+		sc.setRandomMove(&q, currency, isFirstInCommand)
 	case kind == 6:
 		open := &OpenAccount{Currency: currency, Account: pick(sc.choose, "id", "", "e", "f", "a", "acct_x", "?")}
 		open.Settings = Settings{Asset: sc.choose("asset", 4) == 0, Overdraft: sc.choose("overdraft", 4) == 0,
@@ -240,7 +240,7 @@ func (sc *scenario) newRequest(first bool) Request {
 				PerTransfer: pick(sc.choose, "per transfer", 0, int64(200)),
 				PerDay:      pick(sc.choose, "per day", 0, int64(700)),
 				Offset:      pick(sc.choose, "offset", 0, int16(540), -600)}}
-		change.IfVersion = sc.randomIfVersion(change.Account, first)
+		change.IfVersion = sc.randomIfVersion(change.Account, isFirstInCommand)
 		q.Action = change
 	case kind == 8:
 		if next := sc.state.expiries; len(next) > 0 && sc.choose("due", 2) == 0 {
@@ -256,7 +256,7 @@ func (sc *scenario) newRequest(first bool) Request {
 }
 
 // setRandomMove sets q's action to a random Move, Hold or Claimable.
-func (sc *scenario) setRandomMove(q *Request, currency Currency, first bool) {
+func (sc *scenario) setRandomMove(q *Request, currency Currency, isFirstInCommand bool) {
 	m := Move{
 		Currency: currency, Memo: pick(sc.choose, "memo", "", "rent"),
 		Reference: pick(sc.choose, "reference", "", "r-1"),
@@ -271,7 +271,7 @@ func (sc *scenario) setRandomMove(q *Request, currency Currency, first bool) {
 		q.By = a.owner
 	}
 	m.Legs = []Leg{{from, -amount}, {to, amount}}
-	m.IfVersion = sc.randomIfVersion(from, first)
+	m.IfVersion = sc.randomIfVersion(from, isFirstInCommand)
 	expires := pick(sc.choose, "expires", 0, sc.at.Time+3600*1e9, sc.at.Time+2*dayNanoseconds)
 	switch sc.choose("form", 8) {
 	case 0, 1:
@@ -301,11 +301,11 @@ func (sc *scenario) setRandomMove(q *Request, currency Currency, first bool) {
 	}
 }
 
-func (sc *scenario) randomIfVersion(account string, first bool) uint32 {
+func (sc *scenario) randomIfVersion(account string, isFirstInCommand bool) uint32 {
 	switch v := sc.choose("version", 30); {
 	case v == 0:
-		return noVersion
-	case v < 4 && first:
+		return impossibleVersion
+	case v < 4 && isFirstInCommand:
 		view, _ := sc.state.Account(account)
 		return view.Version
 	}

@@ -105,12 +105,12 @@ func (sim *simulation) setUp() {
 		id := "a" + strconv.Itoa(n)
 		shard := ShardOf(id, len(sim.shards))
 		// Each shard gets an asset account (0), two funded accounts (1, 2) and an empty one (3).
-		kind := len(sim.accountIDs[shard])
-		if kind == 4 {
+		position := len(sim.accountIDs[shard])
+		if position == 4 {
 			continue
 		}
 		c, settings := testKRW, Settings{}
-		switch kind {
+		switch position {
 		case 0:
 			settings = Settings{Asset: true}
 		case 1:
@@ -122,12 +122,12 @@ func (sim *simulation) setUp() {
 		sim.accountIDs[shard] = append(sim.accountIDs[shard], id)
 		sim.applyInSlot(shard, Request{Privileged: true, By: pick(sim.choose, "owner", "ana", "bo"),
 			Action: &OpenAccount{Account: id, Currency: c, Settings: settings}})
-		if kind == 1 || kind == 2 {
+		if position == 1 || position == 2 {
 			q := Request{Privileged: true, By: "bank", Key: NewKey("bank", id),
 				Action: &Move{Currency: testKRW, Legs: []Leg{{sim.accountIDs[shard][0], -500}, {id, 500}}}}
-			a := &clientRequest{q: q, home: shard}
-			sim.requests = append(sim.requests, a)
-			sim.startDriver(a)
+			request := &clientRequest{q: q, home: shard}
+			sim.requests = append(sim.requests, request)
+			sim.startDriver(request)
 			for !sim.drivers[0].next() {
 			}
 			sim.drivers = nil
@@ -201,8 +201,8 @@ func (sim *simulation) randomRequest() Request {
 // settled yet.
 func (sim *simulation) hasCaptureInTransit() bool {
 	return slices.ContainsFunc(sim.shards, func(s *State) bool {
-		for _, r := range s.payments {
-			if r.inTransit > 0 && r.remaining > 0 {
+		for _, p := range s.payments {
+			if p.inTransit > 0 && p.remaining > 0 {
 				return true
 			}
 		}
@@ -216,7 +216,7 @@ func (sim *simulation) randomTarget(kinds ...recordKind) ID {
 		for n := uint32(1); int(n) < s.records.Len(); n++ {
 			if slices.Contains(kinds, s.record(n).kind) {
 				ids = append(ids, s.recordID(n))
-				if r := s.payments[n]; r != nil && r.inTransit > 0 {
+				if p := s.payments[n]; p != nil && p.inTransit > 0 {
 					inTransit = append(inTransit, s.recordID(n))
 				}
 			}
@@ -234,23 +234,23 @@ func (sim *simulation) randomTarget(kinds ...recordKind) ID {
 // submitRequest starts a driver for a new request or for a retry.
 func (sim *simulation) submitRequest() {
 	if len(sim.requests) > 0 && sim.choose("retry", 3) == 0 {
-		a := pick(sim.choose, "which", sim.requests...)
+		request := pick(sim.choose, "which", sim.requests...)
 		// Reuse the key for a different request. Only the first one to arrive has an effect.
 		if sim.choose("reuse", 8) == 0 {
-			a = &clientRequest{q: withChangedMemo(a.q), home: a.home}
-			sim.requests = append(sim.requests, a)
+			request = &clientRequest{q: withChangedMemo(request.q), home: request.home}
+			sim.requests = append(sim.requests, request)
 		}
-		sim.startDriver(a)
+		sim.startDriver(request)
 		return
 	}
 	q := sim.randomRequest()
-	a := &clientRequest{q: q, home: HomeShard(&q, len(sim.shards))}
-	sim.requests = append(sim.requests, a)
-	sim.startDriver(a)
+	request := &clientRequest{q: q, home: HomeShard(&q, len(sim.shards))}
+	sim.requests = append(sim.requests, request)
+	sim.startDriver(request)
 }
 
-func (sim *simulation) startDriver(a *clientRequest) {
-	d := &driver{request: a, home: a.home}
+func (sim *simulation) startDriver(request *clientRequest) {
+	d := &driver{request: request, home: request.home}
 	d.next = func() bool { return sim.useKey(d) }
 	sim.drivers = append(sim.drivers, d)
 }
@@ -328,12 +328,12 @@ func (sim *simulation) finish(d *driver) bool {
 }
 
 // recordResult stores a request's final result, and panics if it differs from an earlier one.
-func (sim *simulation) recordResult(a *clientRequest, result Result) {
+func (sim *simulation) recordResult(request *clientRequest, result Result) {
 	result.Replayed = false
-	if a.final != nil && *a.final != result {
-		panic(violationf("%+v returned %+v and later %+v", a.q, *a.final, result))
+	if request.final != nil && *request.final != result {
+		panic(violationf("%+v returned %+v and later %+v", request.q, *request.final, result))
 	}
-	a.final = &result
+	request.final = &result
 }
 
 // recoverTransfers does a node's maintenance. It starts drivers for unsettled transfers, finishes
@@ -530,10 +530,10 @@ func isFinalCapture(q *Request) bool {
 // checkPayments recomputes the totals of each hold, claimable and refunded transfer from the
 // records, and compares them with the stored totals.
 func (sim *simulation) checkPayments() error {
-	final := map[ID]bool{}
-	for _, a := range sim.requests {
-		if result, _ := sim.shards[a.home].Replay(&a.q); result.Record != 0 && isFinalCapture(&a.q) {
-			final[sim.shards[a.home].recordID(result.Record)] = true
+	isFinalCaptureID := map[ID]bool{}
+	for _, request := range sim.requests {
+		if result, _ := sim.shards[request.home].Replay(&request.q); result.Record != 0 && isFinalCapture(&request.q) {
+			isFinalCaptureID[sim.shards[request.home].recordID(result.Record)] = true
 		}
 	}
 	for _, s := range sim.shards {
@@ -550,34 +550,34 @@ func (sim *simulation) checkPayments() error {
 			if totals[r.parent] == nil {
 				totals[r.parent] = &sums{}
 			}
-			d := totals[r.parent]
+			total := totals[r.parent]
 			switch r.kind {
 			case recCapture, recClaim:
-				d.captured += r.amount
-				d.ended = d.ended || final[s.recordID(n)]
+				total.captured += r.amount
+				total.ended = total.ended || isFinalCaptureID[s.recordID(n)]
 			case recRefund:
-				d.refunded += r.amount
+				total.refunded += r.amount
 			case recVoid, recHoldExpired, recReturn, recClaimableExpired:
-				d.ended = true
+				total.ended = true
 			}
 		}
 		for rec, payment := range allPayments(s) {
-			d := totals[rec]
-			if d == nil {
-				d = &sums{}
+			total := totals[rec]
+			if total == nil {
+				total = &sums{}
 			}
 			if s.record(rec).kind == recTransfer {
-				d.captured = payment.amount
+				total.captured = payment.amount
 			}
-			remaining := payment.amount - d.captured
-			if d.ended {
+			remaining := payment.amount - total.captured
+			if total.ended {
 				remaining = 0
 			}
 			got := [4]int64{payment.captured, payment.refunded, payment.remaining, payment.inTransit}
-			if want := [4]int64{d.captured, d.refunded, remaining, 0}; got != want {
+			if want := [4]int64{total.captured, total.refunded, remaining, 0}; got != want {
 				return fmt.Errorf(
 					"record %v: captured, refunded, remaining and in transit are %d, want %d from the records (ended = %v)",
-					s.recordID(rec), got, want, d.ended)
+					s.recordID(rec), got, want, total.ended)
 			}
 		}
 	}
@@ -594,21 +594,21 @@ func (sim *simulation) checkBalances() error {
 			balances[leg.Account] += n
 		}
 	}
-	for _, a := range sim.requests {
-		s := sim.shards[a.home]
-		result, known := s.Replay(&a.q)
-		if a.final != nil {
+	for _, request := range sim.requests {
+		s := sim.shards[request.home]
+		result, known := s.Replay(&request.q)
+		if request.final != nil {
 			result.Replayed = false
-			if diff := cmp.Diff(*a.final, result); !known || diff != "" {
-				return fmt.Errorf("the result of %+v changed (-first +now):\n%s", a.q, diff)
+			if diff := cmp.Diff(*request.final, result); !known || diff != "" {
+				return fmt.Errorf("the result of %+v changed (-first +now):\n%s", request.q, diff)
 			}
 		}
-		id := ID{Shard: uint16(a.home), Record: result.Record}
+		id := ID{Shard: uint16(request.home), Record: result.Record}
 		if counted[id] { // a duplicate of an earlier request
 			continue
 		}
 		counted[id] = true
-		switch a.q.Action.(type) {
+		switch request.q.Action.(type) {
 		case *Hold, *Void, *ChangeAccount:
 			continue
 		}
@@ -617,7 +617,7 @@ func (sim *simulation) checkBalances() error {
 		}
 		transfer := s.TransferAsCreated(result.Record)
 		add(transfer.Legs)
-		if err := sim.checkAuthorized(a, transfer); err != nil {
+		if err := sim.checkAuthorized(request, transfer); err != nil {
 			return err
 		}
 	}
@@ -669,19 +669,19 @@ func (sim *simulation) checkDailySpending() error {
 	for _, s := range sim.shards {
 		spent := map[string]int64{}
 		for n := uint32(1); int(n) < s.records.Len(); n++ {
-			r, counts := s.record(n), false
+			r, countsTowardLimit := s.record(n), false
 			switch r.kind {
 			case recTransfer, recHold, recClaimable:
-				counts = s.outcome(&r) != outcomeAborted
+				countsTowardLimit = s.outcome(&r) != outcomeAborted
 			case recPrepared:
 				id := s.loadDetails(n).Transfer
 				home := sim.shards[id.Shard]
-				counts = home.record(id.Record).kind == recTransfer &&
+				countsTowardLimit = home.record(id.Record).kind == recTransfer &&
 					outcomeOf(home, id.Record) == outcomeCommitted
 			}
 			for _, leg := range s.recordLegs(n) {
 				account := s.accounts[s.findAccount(leg.Account)]
-				if counts && leg.Amount < 0 && account.spentDay == s.dayAt(account, r.time) {
+				if countsTowardLimit && leg.Amount < 0 && account.spentDay == s.dayAt(account, r.time) {
 					spent[leg.Account] -= leg.Amount
 				}
 			}
@@ -698,25 +698,25 @@ func (sim *simulation) checkDailySpending() error {
 
 // checkAuthorized checks that a transfer has the requested legs, that they sum to zero, and that
 // the caller may debit the accounts.
-func (sim *simulation) checkAuthorized(a *clientRequest, transfer Transfer) error {
+func (sim *simulation) checkAuthorized(request *clientRequest, transfer Transfer) error {
 	sum := int64(0)
-	move, isMove := a.q.Action.(*Move)
-	_, isRefund := a.q.Action.(*Refund)
+	move, isMove := request.q.Action.(*Move)
+	_, isRefund := request.q.Action.(*Refund)
 	for i, leg := range transfer.Legs {
 		n, _ := strconv.ParseInt(leg.Amount.Amount, 10, 64)
 		sum += n
 		if isMove && (move.Legs[i] != Leg{leg.Account, n}) {
-			return fmt.Errorf("%+v posted different legs: %+v", a.q, transfer.Legs)
+			return fmt.Errorf("%+v posted different legs: %+v", request.q, transfer.Legs)
 		}
 		owner, known := sim.shards[ShardOf(leg.Account, len(sim.shards))].Owner(leg.Account)
-		if !known || (isMove || isRefund) && n < 0 && !a.q.Privileged && owner != a.q.By {
+		if !known || (isMove || isRefund) && n < 0 && !request.q.Privileged && owner != request.q.By {
 			return fmt.Errorf(
 				"%+v by %q posted %d to account %q (exists = %v, owner = %q), which is not allowed",
-				a.q, a.q.By, n, leg.Account, known, owner)
+				request.q, request.q.By, n, leg.Account, known, owner)
 		}
 	}
 	if sum != 0 {
-		return fmt.Errorf("%+v moved legs that add up to %d", a.q, sum)
+		return fmt.Errorf("%+v moved legs that add up to %d", request.q, sum)
 	}
 	return nil
 }
