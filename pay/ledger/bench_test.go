@@ -23,7 +23,7 @@ func benchState(accounts int) (*State, []string) {
 }
 
 // benchRequest returns the i-th transfer, with a unique key. If hot is set, the first account pays
-// every transfer.
+// every transfer. Otherwise a prime stride spreads the transfers over all accounts.
 func benchRequest(ids []string, i int, hot bool) Request {
 	from, to := ids[i*7919%len(ids)], ids[(i*7919+1)%len(ids)]
 	if hot {

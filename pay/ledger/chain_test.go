@@ -110,8 +110,8 @@ func TestFailedChainDoesNotTouchExpiries(t *testing.T) {
 	}
 }
 
-// TestChainAcrossShardsIsRejected also checks that the same transfers succeed when they are not
-// linked.
+// TestChainAcrossShardsIsRejected checks that a chain cannot span shards, and that the same
+// transfers succeed when they are not linked.
 func TestChainAcrossShardsIsRejected(t *testing.T) {
 	sim := newSimulation(seededChooser(1), applyCorrectly, 2)
 	sim.setUp()

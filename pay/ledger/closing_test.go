@@ -30,7 +30,8 @@ func TestClosePayeeOfHold(t *testing.T) {
 		t.Errorf("closing after the hold: %+v, want a rejection without a command", got)
 	}
 
-	// The logs of older releases contain this history. Reopening the account lets the money through.
+	// Older releases did close the payee of a hold, so Apply must accept that. The capture then
+	// fails until the account is reopened.
 	for i, step := range []struct {
 		request Request
 		want    Code

@@ -155,8 +155,9 @@ func TestFingerprintCoversEveryField(t *testing.T) {
 	}
 }
 
-// TestLongStringsSetIsLongBit checks that a request is marked if its strings fit the limits in
-// characters but not in bytes. An older release, which counts bytes, must fail to decode it.
+// TestLongStringsSetIsLongBit checks that a request gets the isLong bit if its strings fit the
+// limits when counted in characters, but not in bytes. An older release counts bytes, and the bit
+// makes it fail to decode the request.
 func TestLongStringsSetIsLongBit(t *testing.T) {
 	for text, long := range map[string]bool{strings.Repeat("x", 64): false, strings.Repeat("가", 64): true} {
 		for _, m := range []Move{{Reference: text}, {Memo: strings.Repeat(text, 4)}, {Legs: []Leg{{text, 1}}}} {
@@ -184,6 +185,8 @@ func TestDecodeRejectsMalformedCommands(t *testing.T) {
 	for i := range tooMany {
 		tooMany[i].Action = &UseKey{}
 	}
+	// A literal command consists of the number of requests, the field bits (a uvarint), the
+	// action's kind and the action's fields.
 	for name, junk := range map[string][]byte{
 		"a trailing byte":         append(slices.Clone(command), 0),
 		"no request":              {0},

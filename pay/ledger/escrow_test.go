@@ -34,7 +34,8 @@ func (e escrowTest) capture(key string, amount int64) Request {
 	return Request{By: "ana", Key: NewKey("ana", key), Action: action}
 }
 
-// writeSlot prepares the requests together, applies them, and returns the last one's result.
+// writeSlot passes the requests to one call of Machine.Prepare, applies them, and returns the
+// result of the last request.
 func (e escrowTest) writeSlot(requests ...Request) (last Result) {
 	var calls []*Call
 	for _, q := range requests {
@@ -71,7 +72,7 @@ func TestEscrowPartlyCapturedByOlderRelease(t *testing.T) {
 		amount int64
 		want   Code
 	}{
-		{"early", 70, Forbidden}, // a retry keeps its result, although 70 is now the rest
+		{"early", 70, Forbidden}, // a retry stays rejected, although 70 is now the full remainder
 		{"part", 69, Forbidden},
 		{"more", 100, AmountExceeds},
 		{"rest", 70, 0},

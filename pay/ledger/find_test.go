@@ -91,7 +91,8 @@ func (sim *simulation) checkFind() error {
 	return nil
 }
 
-// TestTermCursor steps and jumps through more records than a cursor reads at a time.
+// TestTermCursor moves a cursor in small and large steps through more records than it reads at a
+// time. The even record numbers have the search term, and the odd ones do not.
 func TestTermCursor(t *testing.T) {
 	s := NewState(0, 1)
 	const count = 10 * termReadAhead

@@ -33,7 +33,8 @@ func TestLoadRejectsInvalidLiveState(t *testing.T) {
 	}
 }
 
-// TestCaptureIsACopy changes the states between Capture and the encoding.
+// TestCaptureIsACopy changes a state after calling State.Capture, and checks that the returned
+// function still encodes the earlier state.
 func TestCaptureIsACopy(t *testing.T) {
 	sim := newSimulation(seededChooser(5), applyCorrectly, 2)
 	sim.setUp()
@@ -50,9 +51,9 @@ func TestCaptureIsACopy(t *testing.T) {
 	}
 }
 
-// TestCheckpointFormatIsUnchanged fails if the stored form of a state changes. Change Format then,
-// so that existing checkpoints are rebuilt. The hash also changes with the requests that
-// variedState generates.
+// TestCheckpointFormatIsUnchanged fails if the stored form of a state changes. In that case, change
+// Format, so that existing checkpoints are rebuilt. The test also fails if variedState generates
+// different requests, which requires only a new hash.
 func TestCheckpointFormatIsUnchanged(t *testing.T) {
 	const want = "pay-2 57981baa4296977bc6ee5b4721d214bf86ce78a79e83241fc4048893621e22f4"
 	if got := fmt.Sprintf("%s %x", Format, variedState(t).Hash()); got != want {

@@ -15,7 +15,7 @@ type model struct {
 	transfers map[uint32]*modelTransfer // by record
 	records   uint32
 	results   map[Key]modelResult
-	versions  map[string]uint32 // of accounts, as seen before the command
+	versions  map[string]uint32 // each account's version before the current command
 }
 
 type modelAccount struct {
@@ -332,8 +332,8 @@ func (m *model) execute(q *Request) expectation {
 	return expectation{record: m.records}
 }
 
-// addTransfer creates a record and posts its legs. If limited is set, debits count toward the daily
-// limit.
+// addTransfer creates a record and posts its legs. If countsTowardLimit is set, debits count toward
+// the daily limit.
 func (m *model) addTransfer(kind string, c Currency, legs []Leg, countsTowardLimit bool) *modelTransfer {
 	m.records++
 	t := &modelTransfer{kind: kind, currency: c, legs: legs,
@@ -442,9 +442,9 @@ func validateLegs(legs []Leg, reasons rejections) bool {
 	return !bad && sum == 0
 }
 
-// validateMove adds the reasons to reject posting the legs. move is the client's action, which is
-// subject to the spending limits and its version precondition. It is nil for captures and refunds,
-// which are not.
+// validateMove adds to reasons every reason why the legs cannot be posted. move is the client's
+// Move, whose spending limits and IfVersion apply. It is nil for captures and refunds, because
+// neither check applies to them.
 func (m *model) validateMove(q *Request, c Currency, legs []Leg, move *Move, reasons rejections) {
 	if !validateLegs(legs, reasons) {
 		return

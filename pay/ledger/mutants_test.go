@@ -217,8 +217,8 @@ func checkpointMutants() map[string]func(s *State) {
 
 const maxMutantSeeds = 200
 
-// firstSeeds returns the seed to start with for each mutant that few seeds catch. All other mutants
-// start at 0.
+// firstSeeds returns the seed to start with for each mutant that only a few seeds catch, which
+// saves time. All other mutants start at seed 0.
 func firstSeeds() map[string]uint64 {
 	return map[string]uint64{
 		"Final is ignored":                            7,
@@ -279,7 +279,7 @@ func requireCaught(t *testing.T, first uint64, run func(seed uint64) error) {
 }
 
 // afterAbort returns a mutant that corrupts the state after a cross-shard transfer of this kind is
-// aborted. The payment is that of the transfer's parent, or nil.
+// aborted. It passes corrupt the payment of the transfer's parent, or nil if there is no parent.
 func afterAbort(kind recordKind, corrupt func(s *State, d *Decide, r *record, payment *payment)) mutant {
 	return mutant{after: func(s *State, q *Request, result Result) {
 		if d, r := decidedNow(s, q, result); r != nil && !d.Commit && r.kind == kind {

@@ -110,7 +110,7 @@ func TestAbortRestoresDailyLimit(t *testing.T) {
 	pay(1, LimitExceeded)
 }
 
-// openLocalPayee returns a second account in shard 0, and opens it if necessary.
+// openLocalPayee opens another account in shard 0, and returns its ID.
 func openLocalPayee(p *shardPair) string {
 	id := "acct_" + ID{Time: 1, Record: 1}.String()
 	if p.shards[0].findAccount(id) == 0 {
@@ -156,8 +156,8 @@ func TestRejectionIsFinal(t *testing.T) {
 	}
 }
 
-// TestFirstDecisionIsFinal also checks that the key of an aborted transfer stores a rejection, even
-// if the abort has no code.
+// TestFirstDecisionIsFinal checks that a commit after an abort has no effect. It also checks that
+// the key of an aborted transfer stores a rejection, even if the abort has no code.
 func TestFirstDecisionIsFinal(t *testing.T) {
 	p := newShardPair(t)
 	settlement := p.startTransfer(Leg{p.local, -5}, Leg{p.remote, 5})
@@ -181,7 +181,7 @@ func TestCheckDetectsCorruption(t *testing.T) {
 	findPayment := func(s *State, matches func(rec uint32, r *payment) bool) *payment {
 		for rec, r := range allPayments(s) {
 			if matches(rec, r) {
-				s.payments[rec] = r // a closed payment is a copy
+				s.payments[rec] = r // a closed payment is a copy, so make the state use it
 				return r
 			}
 		}

@@ -45,7 +45,8 @@ func mustSucceed(err error) {
 	}
 }
 
-// memoryDisk has the previous content of each file. It never changes that content.
+// memoryDisk maps each file name to the file's content before a save. Write returns the new content
+// as a copy, and leaves the map unchanged.
 type memoryDisk map[string][]byte
 
 func (d memoryDisk) Write(name string, fill func(io.WriterAt) (int, error)) ([]byte, error) {
@@ -121,7 +122,8 @@ func editPosting(s *State, n uint32, edit func(p *posting)) {
 	copy(s.postings.Row(int(n)), row[:])
 }
 
-// copyTable returns a table whose rows are not saved, so that they can be changed or truncated.
+// copyTable returns an unsaved copy of a table. Unlike saved rows, its rows can be changed or
+// truncated.
 func copyTable(table *history.Table) *history.Table {
 	clone := history.New().Table("copy", len(table.Row(0)))
 	for n := range table.Len() {

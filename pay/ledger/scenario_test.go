@@ -54,7 +54,7 @@ type scenario struct {
 	apply     applier
 	restore   func(c savedState) *State
 	state     *State
-	restored  *State // continues from a checkpoint
+	restored  *State // a copy from the last checkpoint, which gets the same commands
 	model     *model
 	at        sharedlog.Position
 	log       []loggedSlot
@@ -195,7 +195,7 @@ func (sc *scenario) randomCommand() []Request {
 }
 
 // newOrRetriedRequest returns a new request or repeats an earlier one, sometimes with a different
-// memo. first reports whether this is the first request of its command.
+// memo.
 func (sc *scenario) newOrRetriedRequest(isFirstInCommand bool) Request {
 	if len(sc.retryable) > 0 && sc.choose("again", 8) == 0 {
 		q := pick(sc.choose, "which request", sc.retryable...)
@@ -301,6 +301,9 @@ func (sc *scenario) setRandomMove(q *Request, currency Currency, isFirstInComman
 	}
 }
 
+// randomIfVersion usually returns 0, which means no precondition. It returns the account's current
+// version only for the first request of a command, because the model knows versions only as they
+// were before the command.
 func (sc *scenario) randomIfVersion(account string, isFirstInCommand bool) uint32 {
 	switch v := sc.choose("version", 30); {
 	case v == 0:
@@ -448,7 +451,8 @@ func (sc *scenario) compareViews(before map[string]Account) error {
 		if diff := cmp.Diff(want, got); diff != "" {
 			return fmt.Errorf("Account(%q) mismatch (-want +got):\n%s", id, diff)
 		}
-		// The version never decreases. It must change if the account does, and only with an event.
+		// The version never decreases. It must change whenever the account changes, and it may
+		// change only if the command created an event.
 		old, existed := before[id]
 		versionChanged := got.Version != old.Version
 		unchanged := old
@@ -645,7 +649,7 @@ func (sc *scenario) checkpoint() error {
 	return compareExpiries(sc.state, sc.restored, sc.at.Time+3*dayNanoseconds)
 }
 
-// compareExpiries returns an error if two states would expire different payments by now.
+// compareExpiries returns an error if two states would expire different payments by the given time.
 func compareExpiries(a, b *State, now int64) error {
 	x, nextX := a.Due(now, 1<<20)
 	y, nextY := b.Due(now, 1<<20)

@@ -18,6 +18,7 @@ func TestModelSeeds(t *testing.T) {
 			wanted = append(wanted, c.String())
 		}
 	}
+	// The case of a successful request has an empty rejection code after the colon.
 	for kind := kindOpenAccount; kind <= kindUseKey; kind++ {
 		wanted = append(wanted, fmt.Sprintf("kind %d: ", kind))
 	}
@@ -61,7 +62,8 @@ func TestShardsSeeds(t *testing.T) {
 	})
 }
 
-// decidedNow returns the record of a transfer between shards that a request has just decided, or nil.
+// decidedNow reports whether the request has just decided a cross-shard transfer. If so, it returns
+// the Decide action and the transfer's record. Otherwise both are nil.
 func decidedNow(s *State, q *Request, result Result) (*Decide, *record) {
 	if d, is := q.Action.(*Decide); is && result.Record != 0 {
 		switch r := s.record(result.Record); r.kind {

@@ -255,6 +255,8 @@ func (sim *simulation) startDriver(request *clientRequest) {
 	sim.drivers = append(sim.drivers, d)
 }
 
+// useKey is a driver's first step. Like each of the steps below, it reports whether the driver is
+// done, and otherwise leaves the following step in d.next.
 func (sim *simulation) useKey(d *driver) bool {
 	if keyShard := KeyShard(&d.request.q, len(sim.shards)); keyShard != d.home {
 		if sim.send(keyShard, Request{Key: d.request.q.Key,
@@ -337,8 +339,8 @@ func (sim *simulation) recordResult(request *clientRequest, result Result) {
 }
 
 // recoverTransfers does a node's maintenance. It starts drivers for unsettled transfers, finishes
-// decided ones and expires payments. A node cannot tell whether a transfer still has a driver, so
-// only its age counts.
+// decided ones and expires payments. Like a real node, it cannot tell whether a transfer still has
+// a driver, so it might start a second one.
 func (sim *simulation) recoverTransfers() {
 	for home, s := range sim.shards {
 		for _, rec := range s.Settling(sim.time + 1) {

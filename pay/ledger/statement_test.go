@@ -172,6 +172,7 @@ func TestStatementAfterChainRollback(t *testing.T) {
 				t.Fatalf("result %d = %+v, want %v", i, result, want)
 			}
 		}
+		// Apply one of the valid transfers alone, so that a new posting follows the rollback.
 		s.Apply(at, chain[len(chain)-2:len(chain)-1])
 		testcheck.NoError(t, s.Check())
 		restored := save(s).load()

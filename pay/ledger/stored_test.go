@@ -77,6 +77,7 @@ var storedForms = [...][3]string{
 
 func TestStoredOriginal(t *testing.T) {
 	q := Request{By: "a", Original: Fingerprint{1, 7: 8}, Action: &Move{Memo: "m"}}
+	// The parts are the field bits, By, Original, the action's kind and the memo.
 	const want = "82a08010" + "0161" + "0100000000000008" + "03" + "016d"
 	if got := hex.EncodeToString(q.Append(nil)); got != want {
 		t.Errorf("the request is stored as %s, want %s", got, want)
