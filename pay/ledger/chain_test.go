@@ -120,11 +120,16 @@ func TestChainAcrossShardsIsRejected(t *testing.T) {
 		return Request{Linked: linked, Privileged: true,
 			Action: &Move{Currency: testKRW, Legs: []Leg{{sim.accountIDs[0][0], -1}, {to, 1}}}}
 	}
-	got := sim.shards[0].Apply(sim.shards[0].Position(),
-		[]Request{move(local, true), move(remote, false), move(local,
-			false), move(remote, false)})
-	want := []Result{{Rejection: LinkedFailed}, {Rejection: LinkedAcross, Leg: 1}, {Record: got[2].Record},
-		{Record: got[3].Record, Settling: true}}
+	got := sim.shards[0].Apply(sim.shards[0].Position(), []Request{
+		move(local, true), move(remote, false), // a chain
+		move(local, false),
+		move(remote, false),
+	})
+	want := []Result{
+		{Rejection: LinkedFailed}, {Rejection: LinkedAcross, Leg: 1},
+		{Record: got[2].Record},
+		{Record: got[3].Record, Settling: true},
+	}
 	if diff := cmp.Diff(want, got); diff != "" || got[2].Record == 0 {
 		t.Errorf("results mismatch (-want +got):\n%s", diff)
 	}
@@ -150,8 +155,8 @@ func TestFieldSizeLimits(t *testing.T) {
 		m := Move{Currency: testKRW, Legs: []Leg{{from, -1}, {to, 1}}}
 		q := Request{Privileged: true, Action: &m}
 		change(&q, &m)
-		if got := sim.shards[0].Apply(sim.shards[0].Position(),
-			[]Request{q})[0]; got != (Result{Rejection: LegsInvalid}) {
+		got := sim.shards[0].Apply(sim.shards[0].Position(), []Request{q})[0]
+		if got != (Result{Rejection: LegsInvalid}) {
 			t.Errorf("Apply with an oversized %s = %+v, want LegsInvalid", name, got)
 		}
 	}

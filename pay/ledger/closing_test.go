@@ -21,13 +21,14 @@ func TestClosePayeeOfHold(t *testing.T) {
 		return byBank(&ChangeAccount{Account: "seller", Set: SetClosed, Settings: Settings{Closed: closed}})
 	}
 
-	if got := (Machine{s}).Prepare(at, []*Call{NewCall(hold), NewCall(setClosed(true))})[1]; !got.Later {
-		t.Errorf("closing in the slot of the hold: %+v, want it deferred", got)
+	sameSlot := []*Call{NewCall(hold), NewCall(setClosed(true))}
+	if got := (Machine{s}).Prepare(at, sameSlot)[1]; !got.Later {
+		t.Errorf("Prepare of a close in the same slot as the hold = %+v, want it deferred", got)
 	}
 	id := s.recordID(apply(hold).Record)
 	got := Machine{s}.Prepare(at, []*Call{NewCall(setClosed(true))})[0]
 	if !got.Done || len(got.Commands) > 0 || got.Result[0].Rejection != AccountNotEmpty {
-		t.Errorf("closing after the hold: %+v, want a rejection without a command", got)
+		t.Errorf("Prepare of a close after the hold = %+v, want a rejection without a command", got)
 	}
 
 	// Older releases did close the payee of a hold, so Apply must accept that. The capture then

@@ -72,8 +72,8 @@ func requestVariants() map[string]Request {
 			}
 			action := fullAction(k)
 			reflect.ValueOf(action).Elem().FieldByIndex(field.Index).SetZero()
-			if leg := reflect.ValueOf(action).Elem().FieldByName("Leg"); field.Name == "Code" {
-				leg.SetZero()
+			if field.Name == "Code" {
+				reflect.ValueOf(action).Elem().FieldByName("Leg").SetZero()
 			}
 			add(field.Name, action)
 		}
@@ -83,8 +83,11 @@ func requestVariants() map[string]Request {
 
 func TestEncodeDecodeRoundTrip(t *testing.T) {
 	requests := slices.Collect(maps.Values(requestVariants()))
-	requests = append(requests, Request{Action: &Move{}}, Request{Privileged: true,
-		Action: &Move{}}, Request{By: "b", Action: &Move{}}, Request{Linked: true, Action: &Move{}},
+	requests = append(requests,
+		Request{Action: &Move{}},
+		Request{Privileged: true, Action: &Move{}},
+		Request{By: "b", Action: &Move{}},
+		Request{Linked: true, Action: &Move{}},
 		Request{By: "b", Original: Fingerprint{1, 2}, Action: &Move{Memo: "m"}})
 	got, err := Decode(Encode(requests))
 	if diff := cmp.Diff(requests, got); err != nil || diff != "" {
@@ -131,9 +134,11 @@ func TestFingerprintCoversEveryField(t *testing.T) {
 		}
 	}
 	for i, change := range []func(c *Capture){
-		func(c *Capture) { c.Legs[0].Account = "c" }, func(c *Capture) { c.Legs[1].Amount++ },
+		func(c *Capture) { c.Legs[0].Account = "c" },
+		func(c *Capture) { c.Legs[1].Amount++ },
 		func(c *Capture) { slices.Reverse(c.Legs) },
-		func(c *Capture) { c.Memo, c.Reference = c.Memo+c.Reference, "" }, func(c *Capture) { c.Transfer.Record++ },
+		func(c *Capture) { c.Memo, c.Reference = c.Memo+c.Reference, "" },
+		func(c *Capture) { c.Transfer.Record++ },
 	} {
 		c := fullAction(kindCapture).(*Capture)
 		change(c)
@@ -143,8 +148,10 @@ func TestFingerprintCoversEveryField(t *testing.T) {
 		}
 	}
 	for i, change := range []func(c *ChangeAccount){
-		func(c *ChangeAccount) { c.Settings.PerDay-- }, func(c *ChangeAccount) { c.Set = SetPerDay },
-		func(c *ChangeAccount) { c.Settings.Overdraft = false }, func(c *ChangeAccount) { c.Settings.Offset++ },
+		func(c *ChangeAccount) { c.Settings.PerDay-- },
+		func(c *ChangeAccount) { c.Set = SetPerDay },
+		func(c *ChangeAccount) { c.Settings.Overdraft = false },
+		func(c *ChangeAccount) { c.Settings.Offset++ },
 	} {
 		c := fullAction(kindChangeAccount).(*ChangeAccount)
 		change(c)

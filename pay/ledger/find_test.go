@@ -48,10 +48,13 @@ func (sc *scenario) compareFind() error {
 	for cursor := (ID{}); ; {
 		page := sc.state.Find(&f, cursor, 1+sc.choose("page of transfers", 8))
 		for i, t := range page.Transfers {
-			// Those two are listed only for accounts that have no leg in the parent.
 			if t.Kind != "capture" && t.Kind != "claim" {
 				got = append(got, t.ID)
-			} else if current, _ := sc.state.Transfer(page.IDs[i]); len(f.Accounts) == 0 || !cmp.Equal(current, t) {
+				continue
+			}
+			// Find returns a capture or claim only if the filter has accounts.
+			current, _ := sc.state.Transfer(page.IDs[i])
+			if len(f.Accounts) == 0 || !cmp.Equal(current, t) {
 				return fmt.Errorf("Find(%+v) returned the unexpected capture or claim %+v", f, t)
 			}
 		}

@@ -53,16 +53,16 @@ func (l *testLedger) mustApply(q ledger.Request) ledger.ID {
 
 func (l *testLedger) open(id string, settings ledger.Settings) {
 	l.t.Helper()
-	if result := l.apply(ledger.Request{Privileged: true, By: "bank",
-		Action: &ledger.OpenAccount{Account: id, Currency: krw, Settings: settings}})[0]; result.Rejection != 0 {
+	open := &ledger.OpenAccount{Account: id, Currency: krw, Settings: settings}
+	result := l.apply(ledger.Request{Privileged: true, By: "bank", Action: open})[0]
+	if result.Rejection != 0 {
 		l.t.Fatalf("open %q: %v", id, result.Rejection)
 	}
 }
 
 func move(from, to string, amount int64) ledger.Request {
-	return ledger.Request{Privileged: true, By: "bank",
-		Action: &ledger.Move{Currency: krw,
-			Legs: []ledger.Leg{{Account: from, Amount: -amount}, {Account: to, Amount: amount}}}}
+	legs := []ledger.Leg{{Account: from, Amount: -amount}, {Account: to, Amount: amount}}
+	return ledger.Request{Privileged: true, By: "bank", Action: &ledger.Move{Currency: krw, Legs: legs}}
 }
 
 // TestPackageCommentExample runs the example in the package comment and compares each row of its

@@ -130,6 +130,6 @@ func TestFullShardRejectsOnlyNewRequests(t *testing.T) {
 		t.Errorf("Prepare of a retry = %+v, want a replay", prepared[0])
 	}
 	if !errors.Is(prepared[1].Err, sharedlog.ErrFull) {
-		t.Errorf("a new request: %+v, want ErrFull", prepared[1])
+		t.Errorf("Prepare of a new request = %+v, want ErrFull", prepared[1])
 	}
 }

@@ -63,8 +63,9 @@ func newModel() *model {
 
 func (m *model) clone() *model {
 	c := *m
-	c.accounts, c.transfers, c.results = map[string]*modelAccount{}, map[uint32]*modelTransfer{},
-		maps.Clone(m.results)
+	c.accounts = map[string]*modelAccount{}
+	c.transfers = map[uint32]*modelTransfer{}
+	c.results = maps.Clone(m.results)
 	for id, a := range m.accounts {
 		copied := *a
 		copied.lines, copied.spent = slices.Clone(a.lines), maps.Clone(a.spent)
@@ -149,7 +150,9 @@ func sameRequest(a, b Request) bool {
 			return a.Fingerprint() == b.Fingerprint()
 		}
 	}
-	a.Key, a.By, a.Privileged, b.Key, b.By, b.Privileged = Key{}, "", false, Key{}, "", false
+	// Compare the requests without their keys and callers.
+	a.Key, a.By, a.Privileged = Key{}, "", false
+	b.Key, b.By, b.Privileged = Key{}, "", false
 	return reflect.DeepEqual(a, b)
 }
 
@@ -497,7 +500,9 @@ func (m *model) hold(q *Request, h *Hold, reasons rejections) func() {
 	reasons.addIf(payee != nil && payee.currency != h.Currency, CurrencyMismatch)
 	return func() {
 		t := m.addTransfer("hold", h.Currency, nil, false)
-		t.payer, t.payee, t.expires, t.legs = h.Legs[0].Account, h.Legs[1].Account, m.expiry(h.Expires), h.Legs
+		t.legs = h.Legs
+		t.payer, t.payee = h.Legs[0].Account, h.Legs[1].Account
+		t.expires = m.expiry(h.Expires)
 		t.escrow = h.Escrow
 		t.amount, t.remaining = h.Legs[1].Amount, h.Legs[1].Amount
 		payer := m.accounts[t.payer]
@@ -506,8 +511,8 @@ func (m *model) hold(q *Request, h *Hold, reasons rejections) func() {
 }
 
 func (m *model) claimable(q *Request, c *Claimable, reasons rejections) func() {
-	reasons.addIf(len(c.Legs) != 1 || c.Legs[0].Amount >= 0 || c.Legs[0].Amount < -MaxAmount ||
-		c.Recipient == "", LegsInvalid)
+	hasOneDebit := len(c.Legs) == 1 && -MaxAmount <= c.Legs[0].Amount && c.Legs[0].Amount < 0
+	reasons.addIf(!hasOneDebit || c.Recipient == "", LegsInvalid)
 	if len(reasons) > 0 {
 		return nil
 	}
@@ -522,7 +527,8 @@ func (m *model) claimable(q *Request, c *Claimable, reasons rejections) func() {
 	return func() {
 		t := m.addTransfer("claimable", c.Currency, c.Legs, true)
 		t.recipient = c.Recipient
-		t.amount, t.remaining, t.expires = -c.Legs[0].Amount, -c.Legs[0].Amount, m.expiry(c.Expires)
+		t.amount, t.remaining = -c.Legs[0].Amount, -c.Legs[0].Amount
+		t.expires = m.expiry(c.Expires)
 	}
 }
 

@@ -103,8 +103,10 @@ func mutants() map[string]mutant {
 		"claimed and returned": afterSuccess(func(s *State, do *Claim, rec uint32) {
 			payment := s.findPayment(do.Transfer.Record)
 			s.payments[do.Transfer.Record] = payment
-			payment.remaining, payment.captured, payment.status, payment.shares = payment.amount, 0,
-				statusClaimable, nil
+			payment.remaining = payment.amount
+			payment.captured = 0
+			payment.status = statusClaimable
+			payment.shares = nil
 			a := s.accounts[s.findAccount(payment.payer)]
 			a.incoming += payment.amount
 			a.held += heldForClaimable(a, payment.amount)
@@ -203,8 +205,8 @@ func checkpointMutants() map[string]func(s *State) {
 		"changes the results of keys": func(s *State) {
 			editKeys(s, func(e *keyEntry) { e.record++ })
 		},
-		"forgets expiries": func(s *State) { s.expiries = nil },
-		"forgets marks":    func(s *State) { s.accounts[1].lastPosting = 0 },
+		"forgets expiries":       func(s *State) { s.expiries = nil },
+		"forgets a last posting": func(s *State) { s.accounts[1].lastPosting = 0 },
 		"forgets UTC offsets": func(s *State) {
 			for n := range len(s.accounts) {
 				s.accounts[n].utcOffset = 0
@@ -329,8 +331,9 @@ func shardMutants() map[string]mutant {
 		"an aborted capture reopens a closed hold": afterAbort(recCapture,
 			func(s *State, d *Decide, r *record, payment *payment) {
 				if payment.endStatus != statusPosted && payment.remaining == 0 {
-					payment.voided, payment.remaining, payment.status = payment.voided-r.amount,
-						r.amount, statusHeld
+					payment.voided -= r.amount
+					payment.remaining = r.amount
+					payment.status = statusHeld
 					a := s.accounts[s.findAccount(payment.payer)]
 					a.held += heldForHold(a, r.amount)
 				}

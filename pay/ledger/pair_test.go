@@ -28,14 +28,13 @@ func newShardPair(t *testing.T) *shardPair {
 		switch id := string(n); {
 		case ShardOf(id, 2) == 0 && p.local == "":
 			p.local = id
-			p.apply(0, Request{Privileged: true,
-				Action: &OpenAccount{Account: id, Currency: testKRW,
-					Settings: Settings{Overdraft: true}}})
+			open := &OpenAccount{Account: id, Currency: testKRW, Settings: Settings{Overdraft: true}}
+			p.apply(0, Request{Privileged: true, Action: open})
 		case ShardOf(id, 2) == 1 && p.remote == "":
 			p.remote = id
-			p.apply(1, Request{Privileged: true,
-				Action: &OpenAccount{Account: id, Currency: testKRW,
-					Settings: Settings{Overdraft: true, PerDay: 100}}})
+			settings := Settings{Overdraft: true, PerDay: 100}
+			open := &OpenAccount{Account: id, Currency: testKRW, Settings: settings}
+			p.apply(1, Request{Privileged: true, Action: open})
 		case ShardOf(id, 2) == 1 && p.unopened == "":
 			p.unopened = id
 		}
@@ -74,7 +73,7 @@ func TestDailyLimitAppliesInParticipantShard(t *testing.T) {
 		amount := []int64{60, 41, 40, 1}[i]
 		settlement := p.startTransfer(Leg{p.local, -1}, Leg{p.remote, -amount}, Leg{openLocalPayee(p), amount + 1})
 		if got := p.apply(1, settlement.PrepareRequest(0, false)); got.Rejection != want {
-			t.Errorf("paying %d: %v, want %v", amount, got.Rejection, want)
+			t.Errorf("preparing a payment of %d: the rejection is %q, want %q", amount, got.Rejection, want)
 		}
 	}
 }
@@ -88,7 +87,7 @@ func TestAbortRestoresDailyLimit(t *testing.T) {
 		t.Helper()
 		settlement := p.startTransfer(Leg{p.local, -1}, Leg{p.remote, -amount}, Leg{openLocalPayee(p), amount + 1})
 		if got := p.apply(1, settlement.PrepareRequest(0, false)); got.Rejection != want {
-			t.Errorf("paying %d: %v, want %v", amount, got.Rejection, want)
+			t.Errorf("preparing a payment of %d: the rejection is %q, want %q", amount, got.Rejection, want)
 		}
 		return settlement
 	}
@@ -100,24 +99,20 @@ func TestAbortRestoresDailyLimit(t *testing.T) {
 		}
 		p.apply(1, finish)
 	}
-	abort(pay(100, 0), false)
-	abort(pay(60, 0), true)
+	abort(pay(100, 0), false) // the daily total returns to 0
+	abort(pay(60, 0), true)   // as in an old log, so the total stays at 60
 	yesterday := pay(40, 0)
 	pay(1, LimitExceeded)
 	p.at.Time += dayNanoseconds
 	pay(100, 0)
-	abort(yesterday, false)
+	abort(yesterday, false) // must not reduce today's total
 	pay(1, LimitExceeded)
 }
 
 // openLocalPayee opens another account in shard 0, and returns its ID.
 func openLocalPayee(p *shardPair) string {
-	id := "acct_" + ID{Time: 1, Record: 1}.String()
-	if p.shards[0].findAccount(id) == 0 {
-		result := p.apply(0, Request{Privileged: true, Action: &OpenAccount{Currency: testKRW}})
-		id = p.shards[0].AccountAsOpened(result.Record).ID
-	}
-	return id
+	result := p.apply(0, Request{Privileged: true, Action: &OpenAccount{Currency: testKRW}})
+	return p.shards[0].AccountAsOpened(result.Record).ID
 }
 
 // TestRejectionIsFinal checks that a shard keeps rejecting a prepare after the reason for the
@@ -130,8 +125,11 @@ func TestRejectionIsFinal(t *testing.T) {
 	for _, test := range []struct {
 		q    Request
 		want Code
-	}{{unknown.PrepareRequest(0, false), AccountUnknown}, {cancelled.PrepareRequest(0, true), Cancelled},
-		{Request{Action: &Finish{Transfer: aborted.Transfer}}, 0}} {
+	}{
+		{unknown.PrepareRequest(0, false), AccountUnknown},
+		{cancelled.PrepareRequest(0, true), Cancelled},
+		{Request{Action: &Finish{Transfer: aborted.Transfer}}, 0},
+	} {
 		if got := p.apply(1, test.q); got.Rejection != test.want {
 			t.Fatalf("Apply(%+v) = %+v, want the rejection %v", test.q, got, test.want)
 		}
@@ -150,8 +148,8 @@ func TestRejectionIsFinal(t *testing.T) {
 	if got := p.apply(1, prepared.PrepareRequest(0, true)); got.Rejection != 0 {
 		t.Errorf("canceling a prepared transfer = %+v, want it to stay prepared", got)
 	}
-	if got := p.apply(1,
-		Request{Action: &Finish{Transfer: ID{1, 0, 1}, Commit: true}}); got.Rejection != NotPending {
+	commitUnknown := Request{Action: &Finish{Transfer: ID{Time: 1, Record: 1}, Commit: true}}
+	if got := p.apply(1, commitUnknown); got.Rejection != NotPending {
 		t.Errorf("committing a transfer that was never prepared = %+v, want NotPending", got)
 	}
 }
@@ -345,7 +343,8 @@ func TestCheckShardsDetectsMismatchedCheckpoints(t *testing.T) {
 					consistent = otherStep >= 2 || !commit
 				}
 				if err := CheckShards([]*State{home, other}); (err == nil) != consistent {
-					t.Errorf("commit %t, home after step %d, other after step %d: CheckShards = %v, want consistent = %t", commit, homeStep, otherStep, err, consistent)
+					t.Errorf("commit %t, home after step %d, other after step %d: "+
+						"CheckShards = %v, want consistent = %t", commit, homeStep, otherStep, err, consistent)
 				}
 			}
 		}

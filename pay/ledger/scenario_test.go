@@ -106,13 +106,19 @@ func setupCommands() [][]Request {
 			Action: &Move{Currency: c, Legs: []Leg{{from, -amount}, {to, amount}}}}
 	}
 	return [][]Request{{
-		open("cash", "bank", testKRW, Settings{Asset: true}), open("float", "bank", testKRW, Settings{Asset: true,
-			Overdraft: true}),
+		open("cash", "bank", testKRW, Settings{Asset: true}),
+		open("float", "bank", testKRW, Settings{Asset: true, Overdraft: true}),
 		open("a", "ana", testKRW, Settings{PerDay: 400, Offset: 540}),
 		open("b", "bo", testKRW, Settings{PerTransfer: 500, PerDay: 900}),
-		open("c", "cy", testKRW, Settings{}), open("debt", "cy", testKRW, Settings{Overdraft: true}),
-		open("vault", "bank", testUSD, Settings{Asset: true, PerDay: 1200}), open("d", "ana", testUSD, Settings{}),
-	}, {fund("cash", "a", 1000, testKRW), fund("cash", "b", 2000, testKRW), fund("vault", "d", 1000, testUSD)}}
+		open("c", "cy", testKRW, Settings{}),
+		open("debt", "cy", testKRW, Settings{Overdraft: true}),
+		open("vault", "bank", testUSD, Settings{Asset: true, PerDay: 1200}),
+		open("d", "ana", testUSD, Settings{}),
+	}, {
+		fund("cash", "a", 1000, testKRW),
+		fund("cash", "b", 2000, testKRW),
+		fund("vault", "d", 1000, testUSD),
+	}}
 }
 
 func (sc *scenario) randomAccount() string {
@@ -343,8 +349,8 @@ func (sc *scenario) randomTarget(kinds ...string) ID {
 
 // setRandomFollowUp sets q's action to a random capture, void, claim or refund.
 func (sc *scenario) setRandomFollowUp(q *Request) {
-	amount, memo := pick(sc.choose, "part", 0, sc.randomAmount(), sc.randomAmount()), pick(sc.choose,
-		"memo", "", "", "thanks")
+	amount := pick(sc.choose, "part", 0, sc.randomAmount(), sc.randomAmount())
+	memo := pick(sc.choose, "memo", "", "", "thanks")
 	switch sc.choose("act", 9) {
 	case 0, 1, 2:
 		c := &Capture{
@@ -485,12 +491,21 @@ func (sc *scenario) accountIDs() (ids []string) {
 // view converts a model account to the form that State.Account returns.
 func (m *model) view(a *modelAccount) Account {
 	show := func(amount int64) Money { return money(amount, a.currency) }
-	info := AccountInfo{ID: a.id, Currency: a.currency.String(), Kind: "liability", Owner: a.owner,
+	info := AccountInfo{
+		ID:        a.id,
+		Currency:  a.currency.String(),
+		Kind:      "liability",
+		Owner:     a.owner,
 		Overdraft: a.Overdraft,
-		Closed:    a.Closed}
-	v := Account{AccountInfo: info,
-		Posted: show(a.balanceChange(a.netCredits)), Held: show(m.held(a)), Available: show(m.available(a)),
-		Entries: uint32(len(a.lines))}
+		Closed:    a.Closed,
+	}
+	v := Account{
+		AccountInfo: info,
+		Posted:      show(a.balanceChange(a.netCredits)),
+		Held:        show(m.held(a)),
+		Available:   show(m.available(a)),
+		Entries:     uint32(len(a.lines)),
+	}
 	if a.Asset {
 		v.Kind = "asset"
 	}
@@ -513,10 +528,23 @@ func (sc *scenario) compareTransfer(rec uint32, t *modelTransfer) error {
 		}
 		return m.Amount
 	}
-	gotTotals := totals{got.Status, got.Amount.Amount, text(got.Captured), text(got.Voided), text(got.Remaining),
-		text(got.Refunded)}
+	gotTotals := totals{
+		Status:    got.Status,
+		Amount:    got.Amount.Amount,
+		Captured:  text(got.Captured),
+		Voided:    text(got.Voided),
+		Remaining: text(got.Remaining),
+		Refunded:  text(got.Refunded),
+	}
 	number := func(n int64) string { return strconv.FormatInt(n, 10) }
-	want := totals{t.status(), number(t.amount), "0", "0", "0", number(t.refunded())}
+	want := totals{
+		Status:    t.status(),
+		Amount:    number(t.amount),
+		Captured:  "0",
+		Voided:    "0",
+		Remaining: "0",
+		Refunded:  number(t.refunded()),
+	}
 	switch {
 	case t.kind == "hold" || t.kind == "claimable":
 		want.Captured, want.Voided, want.Remaining = number(t.captured), number(t.voided), number(t.remaining)
@@ -548,11 +576,12 @@ func (sc *scenario) compareStatement(id string) error {
 			line := a.lines[i]
 			i++
 			balance += line.amount
-			want := Entry{Entry: uint32(i), Transfer: "tr_" + sc.state.recordID(line.record).String(),
-				Kind: e.Kind, Time: e.Time,
-				Amount: strconv.FormatInt(line.amount, 10), Balance: strconv.FormatInt(balance, 10), Memo: e.Memo,
-				Reference: e.Reference, Counterparties: e.Counterparties, Recipient: e.Recipient,
-				TransferKind: e.Kind}
+			want := e // the model predicts only the following fields
+			want.Entry = uint32(i)
+			want.Transfer = "tr_" + sc.state.recordID(line.record).String()
+			want.Amount = strconv.FormatInt(line.amount, 10)
+			want.Balance = strconv.FormatInt(balance, 10)
+			want.TransferKind = e.Kind
 			if diff := cmp.Diff(want, e); diff != "" {
 				return fmt.Errorf("line %d of %q mismatch (-want +got):\n%s", i, id, diff)
 			}
@@ -573,7 +602,8 @@ func (sc *scenario) compareStatement(id string) error {
 func (sc *scenario) compareNewestFirst(id string) error {
 	from, to := int64(0), int64(0)
 	if sc.choose("range", 2) == 0 {
-		from, to = sc.at.Time-int64(sc.choose("days", 9))*dayNanoseconds, sc.at.Time+int64(sc.choose("now", 2))
+		from = sc.at.Time - int64(sc.choose("days", 9))*dayNanoseconds
+		to = sc.at.Time + int64(sc.choose("now", 2))
 	}
 	all, _ := sc.state.Statement(id, 0, from, to, 1<<30)
 	var items []Entry
@@ -591,8 +621,8 @@ func (sc *scenario) compareNewestFirst(id string) error {
 		}
 	}
 	slices.Reverse(items)
-	if diff := cmp.Diff(all.Items, items); diff != "" ||
-		all.Range != (Range{all.Opening, all.Closing, len(items)}) {
+	wantRange := Range{Opening: all.Opening, Closing: all.Closing, Entries: len(items)}
+	if diff := cmp.Diff(all.Items, items); diff != "" || all.Range != wantRange {
 		return fmt.Errorf("newest statement of %q, range %+v, mismatch (-oldest first +newest):\n%s",
 			id, all.Range, diff)
 	}

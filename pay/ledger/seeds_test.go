@@ -39,13 +39,18 @@ func TestModelSeeds(t *testing.T) {
 // TestShardsSeeds is a longer version of TestShards with fixed seeds. It fails unless every outcome
 // of a cross-shard transfer occurs.
 func TestShardsSeeds(t *testing.T) {
-	wanted := []string{"decided transfer true", "decided transfer false", "decided capture true",
-		"decided capture false",
-		"decided claim true", "decided claim false", "decided refund true", "decided refund false",
+	wanted := []string{
+		// These cases name the kind of the transfer, and whether it was committed.
+		"decided transfer true", "decided transfer false",
+		"decided capture true", "decided capture false",
+		"decided claim true", "decided claim false",
+		"decided refund true", "decided refund false",
 		"decided capture of a closed hold true", "decided capture of a closed hold false",
+		// These cases name a rejection of kindPrepare (12) or kindUseKey (11).
 		"kind 12: account-unknown", "kind 12: account-closed", "kind 12: currency-mismatch",
-		"kind 12: insufficient-funds",
-		"kind 12: balance-overflow", "kind 12: cancelled", "kind 12: forbidden", "kind 11: idempotency-key-reused"}
+		"kind 12: insufficient-funds", "kind 12: balance-overflow", "kind 12: cancelled",
+		"kind 12: forbidden", "kind 11: idempotency-key-reused",
+	}
 	runSeedsUntilCovered(t, 100, wanted, func(seed uint64, seen map[string]int) error {
 		count := func(s *State, at sharedlog.Position, requests []Request) []Result {
 			results := s.Apply(at, requests)

@@ -149,7 +149,9 @@ func (sim *simulation) randomRequest() Request {
 	amount := int64(1 + sim.choose("amount", 120))
 	from, to := sim.randomAccount(), sim.randomAccount()
 	if sim.choose("huge", 25) == 0 {
-		from, amount, q.Privileged = sim.accountIDs[sim.choose("shard", len(sim.shards))][1], MaxAmount-100, true
+		from = sim.accountIDs[sim.choose("shard", len(sim.shards))][1]
+		amount = MaxAmount - 100
+		q.Privileged = true
 	}
 	m := Move{Currency: testKRW, Legs: []Leg{{from, -amount}, {to, amount}}}
 	kind := sim.choose("kind", 17)
@@ -166,9 +168,9 @@ func (sim *simulation) randomRequest() Request {
 		}
 	case 3, 4, 5:
 		c := &Capture{Final: sim.choose("final", 3) == 0, Transfer: sim.randomTarget(recHold)}
-		if r := sim.shards[int(c.Transfer.Shard)].payments[c.Transfer.Record]; r != nil &&
-			r.remaining > 0 && sim.choose("part", 4) > 0 {
-			c.Amount = 1 + int64(sim.choose("of what remains", int(min(r.remaining, 150))))
+		hold := sim.shards[int(c.Transfer.Shard)].payments[c.Transfer.Record]
+		if hold != nil && hold.remaining > 0 && sim.choose("part", 4) > 0 {
+			c.Amount = 1 + int64(sim.choose("of what remains", int(min(hold.remaining, 150))))
 		}
 		if c.Amount > 1 && sim.choose("split", 2) == 0 {
 			c.Legs = []Leg{
@@ -184,9 +186,9 @@ func (sim *simulation) randomRequest() Request {
 		q.Action = &Refund{Amount: pick(sim.choose, "part", 0, amount),
 			Transfer: sim.randomTarget(recTransfer, recHold, recClaimable)}
 	case 10:
-		q.Privileged, q.Action = true,
-			&ChangeAccount{Account: to, Set: SetClosed,
-				Settings: Settings{Closed: sim.choose("closed", 3) > 0}}
+		q.Privileged = true
+		settings := Settings{Closed: sim.choose("closed", 3) > 0}
+		q.Action = &ChangeAccount{Account: to, Set: SetClosed, Settings: settings}
 	default:
 		if third := sim.randomAccount(); sim.choose("three", 4) > 0 {
 			m.Legs = append(m.Legs, Leg{third, 5})
@@ -259,8 +261,8 @@ func (sim *simulation) startDriver(request *clientRequest) {
 // done, and otherwise leaves the following step in d.next.
 func (sim *simulation) useKey(d *driver) bool {
 	if keyShard := KeyShard(&d.request.q, len(sim.shards)); keyShard != d.home {
-		if sim.send(keyShard, Request{Key: d.request.q.Key,
-			Action: &UseKey{Fingerprint: d.request.q.Fingerprint()}}).Rejection != 0 {
+		useKey := &UseKey{Fingerprint: d.request.q.Fingerprint()}
+		if sim.send(keyShard, Request{Key: d.request.q.Key, Action: useKey}).Rejection != 0 {
 			return true
 		}
 	}
@@ -296,9 +298,12 @@ func (sim *simulation) prepare(d *driver) bool {
 	result := sim.send(d.settlement.Shards[d.participant], d.settlement.PrepareRequest(d.participant, d.cancel))
 	d.participant++
 	if result.Rejection != 0 {
-		d.decision = Request{Action: &Decide{Transfer: d.settlement.Transfer, Code: result.Rejection,
-			Leg:     d.settlement.LegIndexes[d.participant-1][result.Leg],
-			Unspend: !d.settlement.Prepares[0].SkipLimits}}
+		d.decision = Request{Action: &Decide{
+			Transfer: d.settlement.Transfer,
+			Code:     result.Rejection,
+			Leg:      d.settlement.LegIndexes[d.participant-1][result.Leg],
+			Unspend:  !d.settlement.Prepares[0].SkipLimits,
+		}}
 		d.next = func() bool { return sim.decide(d) }
 	}
 	return false
@@ -631,8 +636,10 @@ func (sim *simulation) checkBalances() error {
 		}
 		for n := 1; n < len(s.accounts); n++ {
 			a := s.accounts[n]
-			if role, _, _ := parseSystemAccount(a.id); role != roleTransit &&
-				(a.posted != balances[a.id] || a.incoming != 0 && role == roleClaims) {
+			role, _, _ := parseSystemAccount(a.id)
+			wrongBalance := role != roleTransit && a.posted != balances[a.id]
+			claimsHasIncoming := role == roleClaims && a.incoming != 0
+			if wrongBalance || claimsHasIncoming {
 				return fmt.Errorf(
 					"account %q has the balance %d, want %d from the successful requests",
 					a.id, a.posted, balances[a.id])
@@ -711,7 +718,8 @@ func (sim *simulation) checkAuthorized(request *clientRequest, transfer Transfer
 			return fmt.Errorf("%+v posted different legs: %+v", request.q, transfer.Legs)
 		}
 		owner, known := sim.shards[ShardOf(leg.Account, len(sim.shards))].Owner(leg.Account)
-		if !known || (isMove || isRefund) && n < 0 && !request.q.Privileged && owner != request.q.By {
+		needsOwner := (isMove || isRefund) && n < 0 && !request.q.Privileged
+		if !known || needsOwner && owner != request.q.By {
 			return fmt.Errorf(
 				"%+v by %q posted %d to account %q (exists = %v, owner = %q), which is not allowed",
 				request.q, request.q.By, n, leg.Account, known, owner)
@@ -727,7 +735,7 @@ func (sim *simulation) checkAuthorized(request *clientRequest, transfer Transfer
 func TestShards(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		choose := rapidChooser(t)
-		testcheck.NoError(t, newSimulation(choose, applyCorrectly, 2+choose("shards", 3)).
-			run(choose("steps", testsize.Fewer(150))))
+		sim := newSimulation(choose, applyCorrectly, 2+choose("shards", 3))
+		testcheck.NoError(t, sim.run(choose("steps", testsize.Fewer(150))))
 	})
 }

@@ -27,9 +27,9 @@ func longStatementState(t testing.TB) *State {
 		if n%3 == 0 {
 			amount = -1
 		}
-		q := Request{Privileged: true,
-			Action: &Move{Currency: testKRW, Memo: fmt.Sprint("n", n), Legs: []Leg{{"float", -amount},
-				{"debt", amount}}}}
+		legs := []Leg{{"float", -amount}, {"debt", amount}}
+		move := &Move{Currency: testKRW, Memo: fmt.Sprint("n", n), Legs: legs}
+		q := Request{Privileged: true, Action: move}
 		if result := s.Apply(at, []Request{q})[0]; result.Rejection != 0 {
 			t.Fatalf("transfer %d was rejected: %v", n, result.Rejection)
 		}
@@ -57,12 +57,18 @@ func TestStatementPages(t *testing.T) {
 						amount = -1
 					}
 					balance += amount
-					want := Entry{Entry: uint32(next), Transfer: e.Transfer, Kind: "transfer",
-						Amount:  strconv.FormatInt(amount, 10),
-						Balance: strconv.FormatInt(balance, 10), Time: formatTime(startTime + int64(next)*60*1e9),
+					counterparty := map[string]string{"debt": "float", "float": "debt"}[account]
+					want := Entry{
+						Entry:          uint32(next),
+						Transfer:       e.Transfer,
+						Kind:           "transfer",
+						Amount:         strconv.FormatInt(amount, 10),
+						Balance:        strconv.FormatInt(balance, 10),
+						Time:           formatTime(startTime + int64(next)*60*1e9),
 						Memo:           fmt.Sprint("n", next),
-						Counterparties: []string{map[string]string{"debt": "float", "float": "debt"}[account]},
-						TransferKind:   "transfer"}
+						Counterparties: []string{counterparty},
+						TransferKind:   "transfer",
+					}
 					if diff := cmp.Diff(want, e); diff != "" {
 						t.Fatalf("entry %d of %q mismatch (-want +got):\n%s", next, account, diff)
 					}
@@ -125,7 +131,8 @@ func TestStatementTimeRanges(t *testing.T) {
 			first, last = int(page.Items[0].Entry), int(page.Items[n-1].Entry)
 		}
 		if first != test.first || last != test.last || page.Next != test.next {
-			t.Errorf("Statement returned other entries than %+v: %d to %d, next %d", test, first, last, page.Next)
+			t.Errorf("Statement returned entries %d to %d with Next = %d, want %+v",
+				first, last, page.Next, test)
 		}
 		opening, closing := balanceAfter(first-1), balanceAfter(last)
 		if first == 0 {
@@ -140,8 +147,8 @@ func TestStatementTimeRanges(t *testing.T) {
 	if _, ok := s.Statement("ghost", 0, 0, 0, 5); ok {
 		t.Error("Statement of an unknown account returned true")
 	}
-	if page, ok := s.Statement("a", 0, 0, 0, 5); !ok || page.Opening != "0" || page.Closing != "0" ||
-		len(page.Items) != 0 || page.Next != 0 {
+	page, ok := s.Statement("a", 0, 0, 0, 5)
+	if !ok || page.Opening != "0" || page.Closing != "0" || len(page.Items) != 0 || page.Next != 0 {
 		t.Errorf("Statement of an account without entries = %+v, %v, want an empty page", page, ok)
 	}
 }
@@ -155,10 +162,8 @@ func TestStatementAfterChainRollback(t *testing.T) {
 	for round := range 3 {
 		var chain []Request
 		for range markInterval + 5 {
-			chain = append(chain,
-				Request{Privileged: true, Linked: true,
-					Action: &Move{Currency: testKRW, Legs: []Leg{{"float",
-						-1}, {"debt", 1}}}})
+			move := &Move{Currency: testKRW, Legs: []Leg{{"float", -1}, {"debt", 1}}}
+			chain = append(chain, Request{Privileged: true, Linked: true, Action: move})
 		}
 		chain[len(chain)-1].Action.(*Move).Legs[1].Account = "ghost"
 		chain[len(chain)-1].Linked = false

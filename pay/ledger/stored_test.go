@@ -38,8 +38,8 @@ func TestStoredHashes(t *testing.T) {
 			t.Errorf("%s: %s, want %s", name, c.got, c.want)
 		}
 	}
-	if got, want := [...]int{key.shardOf(4), ShardOf("minji", 4), ShardOf("junho", 4),
-		ShardOf("a1", 64)}, [...]int{3, 0, 1, 33}; got != want {
+	got := [...]int{key.shardOf(4), ShardOf("minji", 4), ShardOf("junho", 4), ShardOf("a1", 64)}
+	if want := [...]int{3, 0, 1, 33}; got != want {
 		t.Errorf("shards %v, want %v", got, want)
 	}
 }
