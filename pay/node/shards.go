@@ -329,9 +329,10 @@ func (o *ownerLookup) readFresh(ctx context.Context, sh *shard, f func(s *ledger
 // not exist. For all other requests it returns the zero Result.
 //
 // The home shard cannot check an account in another shard. Without this check, the hold could have
-// no payee to void it, and only a privileged caller could release the money before it expires. An
-// unknown account needs no check for a retry: accounts are never deleted, so an earlier attempt
-// cannot have succeeded.
+// no payee to void it, and only a privileged caller could release the money before it expires.
+//
+// If the account does not exist, it is safe to reject even a retry. Accounts are never deleted, so
+// an earlier attempt cannot have succeeded.
 func (o *ownerLookup) checkPayee(ctx context.Context, req *ledger.Request) (ledger.Result, error) {
 	hold, ok := req.Action.(*ledger.Hold)
 	if !ok || len(hold.Legs) != 2 {
