@@ -70,7 +70,7 @@ type Conn struct {
 	consumed, validated int
 	buffer              *[readBufferBytes]byte
 	readErr             error // the error of the last read, which is returned after the held bytes
-	opaque              bool
+	scanningStopped     bool
 
 	refused atomic.Bool // for Close
 	inBody  atomic.Bool // for Close; the client has not finished sending a request body
@@ -79,7 +79,7 @@ type Conn struct {
 
 // Read implements io.Reader. It blocks until the scanner has accepted some bytes.
 func (c *Conn) Read(p []byte) (int, error) {
-	if c.opaque || len(p) == 0 {
+	if c.scanningStopped || len(p) == 0 {
 		return c.Conn.Read(p)
 	}
 	for {
@@ -198,8 +198,8 @@ func (c *Conn) CloseWrite() error {
 // response. Close then lingers in the background: it discards incoming data for up to lingerTime.
 func (c *Conn) Close() error {
 	wasClosed := c.closed.Swap(true)
-	maySend := c.refused.Load() || c.inBody.Load()
-	if wasClosed || !maySend {
+	mightStillSend := c.refused.Load() || c.inBody.Load()
+	if wasClosed || !mightStillSend {
 		return c.Conn.Close()
 	}
 	select {
@@ -227,7 +227,7 @@ func (c *Conn) Opaque() error {
 	if len(c.held) > 0 || c.scanner.refused != nil || c.scanner.state != atStart {
 		return errEarlyData
 	}
-	c.opaque = true
+	c.scanningStopped = true
 	return nil
 }
 

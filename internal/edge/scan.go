@@ -33,7 +33,7 @@ const (
 	hasIfModifiedSince
 	hasIfUnmodifiedSince
 	hasIfRange
-	hasSocketKey
+	hasWebSocketKey
 )
 
 // span is a range of the held bytes. The zero value means absent.
@@ -58,7 +58,7 @@ type scanner struct {
 
 	http11     bool
 	websocket  bool
-	has        fieldSet
+	seenFields fieldSet
 	fieldCount int
 	authority  span  // host and port of an absolute-form target
 	https      bool  // the absolute-form target uses https
@@ -117,11 +117,11 @@ func (s *scanner) refuse(r *Refusal) int {
 }
 
 // passData passes on the data of a body or chunk, and switches to the state next at its end.
-func (s *scanner) passData(b []byte, next state) int {
+func (s *scanner) passData(b []byte, nextState state) int {
 	n := int(min(int64(len(b)), s.remaining))
 	s.remaining -= int64(n)
 	if s.remaining == 0 {
-		s.state = next
+		s.state = nextState
 	}
 	return n
 }
@@ -331,10 +331,10 @@ func (s *scanner) checkField(b, line []byte) *Refusal {
 func (s *scanner) checkSingleField(
 	field fieldSet, ifDuplicate *Refusal, valid bool, ifInvalid *Refusal,
 ) *Refusal {
-	if s.has&field != 0 {
+	if s.seenFields&field != 0 {
 		return ifDuplicate
 	}
-	s.has |= field
+	s.seenFields |= field
 	if !valid {
 		return ifInvalid
 	}
@@ -384,7 +384,7 @@ func (s *scanner) checkOtherField(name, value []byte) *Refusal {
 		case equalsLower(name, "if-modified-since"):
 			return s.checkSingleField(hasIfModifiedSince, duplicateField, true, nil)
 		case equalsLower(name, "sec-websocket-key"):
-			return s.checkSingleField(hasSocketKey, duplicateField, len(value) > 0, badUpgrade)
+			return s.checkSingleField(hasWebSocketKey, duplicateField, len(value) > 0, badUpgrade)
 		}
 	case len("if-unmodified-since"):
 		if equalsLower(name, "if-unmodified-since") {
@@ -397,19 +397,19 @@ func (s *scanner) checkOtherField(name, value []byte) *Refusal {
 // finishHead checks the head's fields against each other, and selects the next state from the
 // body's framing.
 func (s *scanner) finishHead(b []byte) *Refusal {
-	chunked, sized := s.has&hasEncoding != 0, s.has&hasLength != 0
+	chunked, sized := s.seenFields&hasEncoding != 0, s.seenFields&hasLength != 0
 	switch {
 	case chunked && sized:
 		return lengthAndEncoding
 	case chunked && !s.http11:
 		return encodingInHTTP10
-	case s.http11 && s.has&hasHost == 0:
+	case s.http11 && s.seenFields&hasHost == 0:
 		return missingHost
-	case s.authority.to > 0 && s.has&hasHost != 0 && !s.sameHost(b):
+	case s.authority.to > 0 && s.seenFields&hasHost != 0 && !s.sameHost(b):
 		return hostMismatch
 	case !s.http11 && s.remaining > 0 && (s.methodIs("GET") || s.methodIs("HEAD") || s.methodIs("DELETE")):
 		return bodyInHTTP10
-	case s.websocket && s.has&hasSocketKey == 0:
+	case s.websocket && s.seenFields&hasWebSocketKey == 0:
 		return badUpgrade
 	case chunked:
 		s.state = atChunkSize

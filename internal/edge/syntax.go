@@ -135,18 +135,18 @@ func isHost(b []byte) bool {
 		addr, err := netip.ParseAddr(string(b[1:end]))
 		return err == nil && addr.Is6() && isOptionalPort(b[end+1:])
 	}
-	label := 0 // bytes of the label so far
+	labelBytes := 0 // bytes of the label so far
 	for i, c := range b {
 		switch {
 		case c == ':':
 			return i > 0 && isOptionalPort(b[i:])
 		case c == '.':
-			if label == 0 {
+			if labelBytes == 0 {
 				return false
 			}
-			label = 0
+			labelBytes = 0
 		case isDigit(c), 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', c == '-', c == '_':
-			label++
+			labelBytes++
 		default:
 			return false
 		}

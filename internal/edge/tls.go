@@ -25,11 +25,11 @@ const (
 // aborts the running handshakes.
 func TLSListener(inner net.Listener, config *tls.Config) net.Listener {
 	l := &tlsListener{
-		Listener: inner,
-		config:   config,
-		watch:    newListenerState(),
-		slots:    make(chan struct{}, maxHandshakes),
-		ready:    make(chan acceptResult),
+		Listener:       inner,
+		config:         config,
+		shared:         newListenerState(),
+		handshakeSlots: make(chan struct{}, maxHandshakes),
+		ready:          make(chan acceptResult),
 	}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	go l.acceptLoop()
@@ -38,12 +38,12 @@ func TLSListener(inner net.Listener, config *tls.Config) net.Listener {
 
 type tlsListener struct {
 	net.Listener
-	config *tls.Config
-	watch  *listenerState
-	slots  chan struct{} // a semaphore for the running handshakes
-	ready  chan acceptResult
-	ctx    context.Context // canceled by Close
-	cancel context.CancelFunc
+	config         *tls.Config
+	shared         *listenerState
+	handshakeSlots chan struct{} // a semaphore for the running handshakes
+	ready          chan acceptResult
+	ctx            context.Context // canceled by Close
+	cancel         context.CancelFunc
 }
 
 type acceptResult struct {
@@ -71,29 +71,29 @@ func (l *tlsListener) Close() error {
 func (l *tlsListener) acceptLoop() {
 	for {
 		select {
-		case l.slots <- struct{}{}:
+		case l.handshakeSlots <- struct{}{}:
 		case <-l.ctx.Done():
 			return
 		}
 		conn, err := l.Listener.Accept()
 		if err != nil {
-			<-l.slots
+			<-l.handshakeSlots
 			if !l.deliver(acceptResult{err: err}) {
 				return
 			}
 			continue
 		}
 		go func() {
-			defer func() { <-l.slots }()
+			defer func() { <-l.handshakeSlots }()
 			l.handshake(conn)
 		}()
 	}
 }
 
 // deliver blocks until Accept receives a. It returns false if the listener is closed first.
-func (l *tlsListener) deliver(a acceptResult) bool {
+func (l *tlsListener) deliver(result acceptResult) bool {
 	select {
-	case l.ready <- a:
+	case l.ready <- result:
 		return true
 	case <-l.ctx.Done():
 		return false
@@ -113,7 +113,7 @@ func (l *tlsListener) handshake(conn net.Conn) {
 	}
 	a := acceptResult{conn: secure}
 	if secure.ConnectionState().NegotiatedProtocol != "h2" {
-		a.conn = &secureConn{&Conn{Conn: secure, shared: l.watch}, secure}
+		a.conn = &secureConn{&Conn{Conn: secure, shared: l.shared}, secure}
 	}
 	if !l.deliver(a) {
 		conn.Close()

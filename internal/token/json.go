@@ -26,12 +26,12 @@ type scanner struct {
 // scanObject parses text, which must be exactly one object. For each member, it calls member with
 // the unescaped name, and member must consume the value. It fails if a name differs only in case
 // from one in known.
-func scanObject(text string, known []string, member func(s *scanner, name string) error) error {
+func scanObject(text string, knownNames []string, readValue func(s *scanner, name string) error) error {
 	if !utf8.ValidString(text) {
 		return errors.New("invalid UTF-8")
 	}
 	s := scanner{text: text}
-	if err := s.readObject(known, func(name string) error { return member(&s, name) }); err != nil {
+	if err := s.readObject(knownNames, func(name string) error { return readValue(&s, name) }); err != nil {
 		return err
 	}
 	s.peek() // skips white space
@@ -69,7 +69,7 @@ func (s *scanner) consume(c byte) error {
 
 // readList reads a comma-separated list between the delimiters open and end. It calls item to read
 // each element.
-func (s *scanner) readList(open, end byte, item func() error) error {
+func (s *scanner) readList(open, end byte, readItem func() error) error {
 	if err := s.consume(open); err != nil {
 		return err
 	}
@@ -81,7 +81,7 @@ func (s *scanner) readList(open, end byte, item func() error) error {
 		if !first && s.consume(',') != nil {
 			break // the final consume reports the missing delimiter
 		}
-		if err := item(); err != nil {
+		if err := readItem(); err != nil {
 			return err
 		}
 	}
@@ -90,7 +90,7 @@ func (s *scanner) readList(open, end byte, item func() error) error {
 }
 
 // readObject reads an object like scanObject, at the current position.
-func (s *scanner) readObject(known []string, member func(name string) error) error {
+func (s *scanner) readObject(knownNames []string, readValue func(name string) error) error {
 	var buf [16]string
 	seen := buf[:0]
 	return s.readList('{', '}', func() error {
@@ -105,7 +105,7 @@ func (s *scanner) readObject(known []string, member func(name string) error) err
 			return s.errorf("more than %d members", maxMembers)
 		}
 		seen = append(seen, name)
-		for _, k := range known {
+		for _, k := range knownNames {
 			if k != name && strings.EqualFold(k, name) {
 				return s.errorf("member %q differs from %q only in case", name, k)
 			}
@@ -113,7 +113,7 @@ func (s *scanner) readObject(known []string, member func(name string) error) err
 		if err := s.consume(':'); err != nil {
 			return err
 		}
-		return member(name)
+		return readValue(name)
 	})
 }
 

@@ -77,12 +77,12 @@ func ParseSet(text []byte) (Set, error) {
 	if len(text) > maxSetBytes {
 		return nil, fmt.Errorf("token: the key set has %d bytes, want at most %d", len(text), maxSetBytes)
 	}
-	set, found, keyCount := Set{}, false, 0
+	set, hasKeysMember, keyCount := Set{}, false, 0
 	err := scanObject(string(text), []string{"keys"}, func(s *scanner, name string) error {
 		if name != "keys" {
 			return s.skipValue()
 		}
-		found = true
+		hasKeysMember = true
 		return s.readList('[', ']', func() error {
 			keyCount++
 			if keyCount > maxSetKeys {
@@ -99,7 +99,7 @@ func ParseSet(text []byte) (Set, error) {
 			return nil
 		})
 	})
-	if err == nil && !found {
+	if err == nil && !hasKeysMember {
 		err = errors.New(`the member "keys" is missing`)
 	}
 	if err != nil {
@@ -114,7 +114,7 @@ var knownJWKMembers = []string{"kty", "use", "key_ops", "alg", "kid", "crv", "x"
 func (s *scanner) readKey() (*Key, error) {
 	const notAString = "\x00" // placeholder that is not a valid value of any member
 	members := map[string]string{}
-	skip := false
+	lacksVerifyOp := false
 	err := s.readObject(knownJWKMembers, func(name string) (err error) {
 		switch {
 		case name == "d" || name == "k":
@@ -122,7 +122,7 @@ func (s *scanner) readKey() (*Key, error) {
 		case name == "key_ops":
 			var ops []string
 			ops, err = s.readStrings(maxMembers)
-			skip = !slices.Contains(ops, "verify")
+			lacksVerifyOp = !slices.Contains(ops, "verify")
 		case s.peek() == '"':
 			members[name], err = s.readString()
 		default:
@@ -136,16 +136,16 @@ func (s *scanner) readKey() (*Key, error) {
 	}
 	use, hasUse := members["use"]
 	alg := algForKeyType(members["kty"], members["crv"])
-	declared := alg
+	declaredAlg := alg
 	if text, ok := members["alg"]; ok {
-		declared = Alg(text)
+		declaredAlg = Alg(text)
 	}
-	if skip || hasUse && use != "sig" || declared != ES256 && declared != EdDSA {
+	if lacksVerifyOp || hasUse && use != "sig" || declaredAlg != ES256 && declaredAlg != EdDSA {
 		return nil, nil
 	}
-	if declared != alg {
+	if declaredAlg != alg {
 		return nil, s.errorf("alg %q does not match kty %q and crv %q",
-			declared, members["kty"], members["crv"])
+			declaredAlg, members["kty"], members["crv"])
 	}
 	k, err := keyFromCoordinates(alg, members["x"], members["y"])
 	if err == nil {

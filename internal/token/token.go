@@ -120,11 +120,11 @@ type Expect struct {
 
 // checkClaims checks the issuer and the audience, and that the token is valid at the time now.
 func (e Expect) checkClaims(c *Claims, now time.Time) error {
-	forUs := slices.Contains(c.Audience, e.Audience) || e.Limited && c.Limited()
+	audienceMatches := slices.Contains(c.Audience, e.Audience) || e.Limited && c.Limited()
 	switch {
 	case e.Issuer == "" || c.Issuer != e.Issuer:
 		return fmt.Errorf("%w: iss is %q, not %q", ErrIssuer, c.Issuer, e.Issuer)
-	case e.Audience == "" || !forUs:
+	case e.Audience == "" || !audienceMatches:
 		return fmt.Errorf("%w: aud is %q, which does not include %q", ErrAudience, c.Audience, e.Audience)
 	}
 	return c.At(now, e.Skew)
@@ -197,8 +197,8 @@ func checkText(name, s string) error {
 
 // checkScope requires a scope-token as defined in RFC 6749, appendix A.4.
 func checkScope(name, s string) error {
-	bad := func(r rune) bool { return r <= ' ' || r > '~' || r == '"' || r == '\\' }
-	if s == "" || len(s) > maxClaimBytes || strings.ContainsFunc(s, bad) {
+	isForbidden := func(r rune) bool { return r <= ' ' || r > '~' || r == '"' || r == '\\' }
+	if s == "" || len(s) > maxClaimBytes || strings.ContainsFunc(s, isForbidden) {
 		return fmt.Errorf("each entry of %s must be 1 to %d visible ASCII characters, "+
 			"without quotes or backslashes",
 			name, maxClaimBytes)

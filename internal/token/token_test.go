@@ -70,7 +70,7 @@ func signRaw(t testing.TB, p *Private, header, payload string) string {
 	return text + "." + base64.RawURLEncoding.EncodeToString(signature)
 }
 
-// decodeParts returns a token's header and payload as JSON.
+// parts returns a token's header and payload as JSON.
 func decodeParts(t testing.TB, raw string) (header, payload string) {
 	t.Helper()
 	p, headerJSON, err := splitToken(raw, maxTokenBytes)

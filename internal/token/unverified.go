@@ -9,11 +9,11 @@ import (
 // Unverified returns the issuer and the audience that a JWT claims to have, or zero Claims for any
 // other text. Anyone can forge them, so they only show whose token it is meant to be.
 func Unverified(raw string) Claims {
-	decodeParts := strings.SplitN(raw, ".", 3)
-	if len(decodeParts) != 3 {
+	parts := strings.SplitN(raw, ".", 3)
+	if len(parts) != 3 {
 		return Claims{}
 	}
-	payload, err := base64.RawURLEncoding.DecodeString(decodeParts[1])
+	payload, err := base64.RawURLEncoding.DecodeString(parts[1])
 	if err != nil {
 		return Claims{}
 	}

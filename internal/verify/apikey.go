@@ -28,7 +28,7 @@ var ErrAPIKey = errors.New("token: the API key is unknown, revoked or expired")
 type APIKeys interface {
 	// Access returns an access token and its lifetime. The error wraps ErrAPIKey if the key is
 	// invalid.
-	Access(ctx context.Context, apiKey string) (access string, expires time.Duration, err error)
+	Access(ctx context.Context, apiKey string) (access string, lifetime time.Duration, err error)
 }
 
 // An exchange is auth's response to an API key: an access token, or ErrAPIKey.
@@ -60,17 +60,17 @@ func (v *Verifier) exchangeAPIKey(source APIKeys, apiKey string) (exchange, time
 	ctx, cancel := context.WithTimeout(context.Background(), exchangeTimeout)
 	defer cancel()
 	select {
-	case v.exchanging <- struct{}{}:
-		defer func() { <-v.exchanging }()
+	case v.exchangeSlots <- struct{}{}:
+		defer func() { <-v.exchangeSlots }()
 	case <-ctx.Done():
 		return exchange{}, 0, fmt.Errorf("%w: too many API keys are being checked", ErrUnavailable)
 	}
-	accessToken, expires, err := source.Access(ctx, apiKey)
+	accessToken, lifetime, err := source.Access(ctx, apiKey)
 	switch {
 	case errors.Is(err, ErrAPIKey):
 		return exchange{rejection: err}, rejectionTTL, nil
 	case err != nil:
 		return exchange{}, 0, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	return exchange{accessToken: accessToken}, expires - renewBefore, nil
+	return exchange{accessToken: accessToken}, lifetime - renewBefore, nil
 }

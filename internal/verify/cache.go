@@ -76,7 +76,7 @@ func (c *cache) put(e *entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	b := &c.buckets[e.hash&c.mask]
-	victim, soonest := 0, time.Time{}
+	victim, earliestExpiry := 0, time.Time{}
 	for i := range b.entries {
 		old := b.entries[i].Load()
 		if old != nil && old.raw == e.raw {
@@ -87,8 +87,8 @@ func (c *cache) put(e *entry) {
 		if old != nil {
 			expires = old.claims.Expires
 		}
-		if i == 0 || expires.Before(soonest) {
-			victim, soonest = i, expires
+		if i == 0 || expires.Before(earliestExpiry) {
+			victim, earliestExpiry = i, expires
 		}
 	}
 	b.entries[victim].Store(e)

@@ -35,7 +35,7 @@ type Source interface {
 	// An Alive event confirms that all revocations up to its sequence number have been delivered.
 	// It is sent after the backlog and then every second. Follow never calls on concurrently. It
 	// returns an error when the feed breaks.
-	Follow(ctx context.Context, after uint64, on func(Event)) error
+	Follow(ctx context.Context, after uint64, handle func(Event)) error
 }
 
 // Kind is the type of an Event.
@@ -60,8 +60,8 @@ type Event struct {
 // followFeed reads the revocation feed until ctx is done, and reconnects after errors.
 func (v *Verifier) followFeed(ctx context.Context) {
 	for tries := 0; ctx.Err() == nil; tries++ {
-		alive, err := v.followOnce(ctx)
-		if alive {
+		sawAlive, err := v.followOnce(ctx)
+		if sawAlive {
 			tries = 0
 		}
 		v.feedError.Store(&err)
@@ -71,7 +71,7 @@ func (v *Verifier) followFeed(ctx context.Context) {
 
 // followOnce reads the feed until the connection breaks, is idle for feedIdleTimeout, or delivers
 // an invalid event. alive reports whether it received an Alive event.
-func (v *Verifier) followOnce(ctx context.Context) (alive bool, err error) {
+func (v *Verifier) followOnce(ctx context.Context) (sawAlive bool, err error) {
 	v.connects.Add(1)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -90,9 +90,9 @@ func (v *Verifier) followOnce(ctx context.Context) (alive bool, err error) {
 		if applyErr != nil {
 			cancel(applyErr)
 		}
-		alive = alive || e.Kind == Alive
+		sawAlive = sawAlive || e.Kind == Alive
 	})
-	return alive, cmp.Or(context.Cause(ctx), err, errFeedEnded)
+	return sawAlive, cmp.Or(context.Cause(ctx), err, errFeedEnded)
 }
 
 // applyEvent applies one event and returns the new value of replacement. That set collects the

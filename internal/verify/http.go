@@ -131,8 +131,8 @@ func (s *httpSource) getKeys(
 
 // metadata is the part of an issuer's metadata that a verifier needs.
 type metadata struct {
-	Issuer string `json:"issuer"`
-	Keys   string `json:"jwks_uri"`
+	Issuer  string `json:"issuer"`
+	KeysURL string `json:"jwks_uri"`
 }
 
 func (s *httpSource) Metadata(ctx context.Context) (issuer string, err error) {
@@ -167,7 +167,7 @@ func maxAge(h http.Header) (ttl time.Duration) {
 // Access implements APIKeys.
 func (s *httpSource) Access(
 	ctx context.Context, apiKey string,
-) (access string, expires time.Duration, err error) {
+) (access string, lifetime time.Duration, err error) {
 	u := s.base.JoinPath("/oauth2/token")
 	form := url.Values{"grant_type": {"refresh_token"}, "refresh_token": {apiKey}}.Encode()
 	header := http.Header{"Content-Type": {"application/x-www-form-urlencoded"}}
@@ -177,22 +177,22 @@ func (s *httpSource) Access(
 	}
 	defer res.Body.Close()
 	var body struct {
-		Error   string `json:"error"`
-		Access  string `json:"access_token"`
-		Expires int    `json:"expires_in"`
+		Error            string `json:"error"`
+		AccessToken      string `json:"access_token"`
+		ExpiresInSeconds int    `json:"expires_in"`
 	}
 	err = json.NewDecoder(io.LimitReader(res.Body, maxResponseBytes)).Decode(&body)
 	switch {
 	case err == nil && body.Error == "invalid_grant":
 		return "", 0, ErrAPIKey
-	case err != nil || res.StatusCode != http.StatusOK || body.Access == "":
+	case err != nil || res.StatusCode != http.StatusOK || body.AccessToken == "":
 		return "", 0, fmt.Errorf("verify: POST %s: no access token in the response (status %d, error %v)",
 			u.Redacted(), res.StatusCode, err)
 	}
-	return body.Access, time.Duration(body.Expires) * time.Second, nil
+	return body.AccessToken, time.Duration(body.ExpiresInSeconds) * time.Second, nil
 }
 
-func (s *httpSource) Follow(ctx context.Context, after uint64, on func(Event)) error {
+func (s *httpSource) Follow(ctx context.Context, after uint64, handle func(Event)) error {
 	u := s.base.JoinPath("/revocations")
 	u.RawQuery = fmt.Sprint("after=", after)
 	res, err := s.get(ctx, u, "text/event-stream")
@@ -219,7 +219,7 @@ func (s *httpSource) Follow(ctx context.Context, after uint64, on func(Event)) e
 			return fmt.Errorf("verify: revocation feed: event %q: %w", next.Name, err)
 		}
 		if e.Kind != 0 {
-			on(e)
+			handle(e)
 		}
 	}
 }

@@ -231,7 +231,7 @@ func (k *keyring) find(kid string) (*trackedKey, error) {
 	defer k.removeWaiter()
 	timeout := time.After(keyWaitTimeout)
 	for {
-		f, joined, err := k.requestFetch(kid)
+		f, startedEarlier, err := k.requestFetch(kid)
 		if err != nil {
 			return nil, err
 		}
@@ -248,7 +248,7 @@ func (k *keyring) find(kid string) (*trackedKey, error) {
 			return nil, fmt.Errorf("%w: key %q: %w", ErrUnavailable, kid, f.err)
 		}
 		// A fetch that started before this call may have missed a new key, so try again after it.
-		if !joined {
+		if !startedEarlier {
 			k.recordUnknownKid(kid)
 			return nil, fmt.Errorf("%w %q", token.ErrUnknownKey, kid)
 		}
@@ -257,7 +257,7 @@ func (k *keyring) find(kid string) (*trackedKey, error) {
 
 // requestFetch returns a fetch to wait for, and schedules one if necessary. If joined is true, the
 // fetch started before this call and may miss a key that was just published.
-func (k *keyring) requestFetch(kid string) (f *pendingFetch, joined bool, err error) {
+func (k *keyring) requestFetch(kid string) (f *pendingFetch, startedEarlier bool, err error) {
 	now := time.Now()
 	k.mu.Lock()
 	defer k.mu.Unlock()

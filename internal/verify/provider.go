@@ -43,7 +43,7 @@ func (p provider) Keys(ctx context.Context) (token.Set, time.Duration, error) {
 	if err != nil {
 		return nil, 0, err
 	}
-	keysURL, err := url.Parse(d.Keys)
+	keysURL, err := url.Parse(d.KeysURL)
 	if err != nil || keysURL.Host == "" || keysURL.Scheme != "https" && keysURL.Scheme != p.http.base.Scheme {
 		return nil, 0, errors.New("verify: the provider's jwks_uri must be an absolute URL, " +
 			"and must use https if the issuer does")
@@ -52,9 +52,9 @@ func (p provider) Keys(ctx context.Context) (token.Set, time.Duration, error) {
 }
 
 // Follow implements Source. It reports every second that there are no revocations.
-func (p provider) Follow(ctx context.Context, after uint64, on func(Event)) error {
+func (p provider) Follow(ctx context.Context, after uint64, handle func(Event)) error {
 	for {
-		on(Event{Kind: Alive, Seq: after})
+		handle(Event{Kind: Alive, Seq: after})
 		if err := wait.Sleep(ctx, time.Second); err != nil {
 			return err
 		}

@@ -93,8 +93,8 @@ type Verifier struct {
 	revoked atomic.Pointer[revocations]
 	watches watches
 
-	apiKeys    tokencache.Cache[exchange]
-	exchanging chan struct{} // a semaphore
+	apiKeys       tokencache.Cache[exchange]
+	exchangeSlots chan struct{} // a semaphore
 
 	// Owned by followFeed: revoked has all revocations up to this sequence number.
 	position uint64
@@ -120,7 +120,7 @@ func Start(ctx context.Context, source Source, options Options) *Verifier {
 	v := &Verifier{
 		options: options, source: source, started: time.Now(), seed: maphash.MakeSeed(),
 		cache: newCache(cmp.Or(options.cacheSize, maxCachedTokens)),
-		keys:  newKeyring(source), exchanging: make(chan struct{}, maxExchanges), stop: stop,
+		keys:  newKeyring(source), exchangeSlots: make(chan struct{}, maxExchanges), stop: stop,
 	}
 	v.revoked.Store(&revocations{})
 	v.feedError.Store(&errNoResponse)
