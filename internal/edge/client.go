@@ -10,8 +10,8 @@ import (
 // maxHops limits the number of X-Forwarded-For entries that Client follows.
 const maxHops = 16
 
-// Client returns the client's address. That is the peer's address, unless the peer is a trusted
-// proxy. forwarded holds the lines of X-Forwarded-For, in order.
+// Client returns the client's address. That is peer, the remote address of the connection, unless
+// peer is a trusted proxy. forwarded holds the lines of X-Forwarded-For, in order.
 //
 // Each proxy appends the address that it received the request from, so Client reads the entries
 // from right to left and returns the first that is not trusted. Entries further left may be forged.

@@ -72,8 +72,8 @@ type Conn struct {
 	readErr             error // the error of the last read, which is returned after the held bytes
 	scanningStopped     bool
 
-	refused atomic.Bool // for Close
-	inBody  atomic.Bool // for Close; the client has not finished sending a request body
+	refused atomic.Bool // the scanner has rejected a request; read by Close
+	inBody  atomic.Bool // the client has not finished sending a request body; read by Close
 	closed  atomic.Bool
 }
 
@@ -138,7 +138,8 @@ func (c *Conn) copyValidated(p []byte) int {
 	return n
 }
 
-// hold stores b, which the scanner has not accepted yet, or its substitute after a rejection.
+// hold stores b, which the scanner has not accepted yet. If the scanner has rejected b, hold stores
+// the scanner's substitute instead.
 func (c *Conn) hold(b []byte) {
 	c.buffer = c.shared.buffers.Get().(*[readBufferBytes]byte)
 	c.held = append(c.buffer[:0], b...)
@@ -173,8 +174,9 @@ func (c *Conn) readIntoHeld() error {
 	return nil
 }
 
-// discard reads and drops data after a rejection. It returns a zero byte in its place, which cannot
-// start a request. net/http closes the connection before it parses that byte.
+// discard reads and drops data after a rejection. In place of the data, it puts one NUL byte into
+// p, because that byte cannot start a request. net/http closes the connection before it parses the
+// byte.
 func (c *Conn) discard(p []byte) (int, error) {
 	var b [512]byte
 	n, err := c.Conn.Read(b[:])

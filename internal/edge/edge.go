@@ -52,14 +52,15 @@
 // # Rejections
 //
 // The scanner replaces an invalid head with a valid one whose Edge-Refused header contains the
-// reason, and ignores the rest of the connection's bytes. The handler gets the reason from [Refused]
-// and responds with an error, after which the connection closes. The error is therefore sent after
-// the responses to earlier pipelined requests, and is logged, traced and counted like any other
-// response. The scanner could not respond by itself, because it cannot see when the earlier
-// responses are complete. Simulating a closed connection would cancel them.
+// reason, and ignores the rest of the connection's bytes. The handler gets the reason from
+// [Refused] and responds with an error, after which the connection closes. The error is therefore
+// sent after the responses to earlier pipelined requests, and is logged, traced and counted like
+// any other response. The scanner cannot write the error response itself, because it cannot see
+// when the earlier responses are complete. Nor can it pretend that the connection was closed,
+// because net/http would then cancel the earlier requests.
 //
-// Edge-Refused needs no secret. The scanner rejects a request that already has the header, and an
-// HTTP/2 client that sends it only causes its own request to be rejected.
+// A client gains nothing by forging Edge-Refused. The scanner rejects a request that already has
+// the header, and an HTTP/2 client that sends it only causes its own request to be rejected.
 //
 // An error in a chunked body is found after the handler has started. The scanner then passes an
 // invalid chunk to net/http, so that reading the body fails and the connection closes. Package serve
@@ -155,8 +156,8 @@ var (
 	reservedField = badRequest("reserved-field", "the Edge-Refused header is reserved for the gateway")
 )
 
-// refusals lists the reasons that can appear in a substitute head. Refused identifies them by their
-// Detail.
+// refusals lists the reasons that can appear in the head that the scanner substitutes for an
+// invalid one. Refused identifies them by their Detail.
 var refusals = [...]*Refusal{
 	badMethod, methodNotAllowed, badRequestLine, badTarget, nonASCIITarget, badVersion, unknownVersion,
 	headTooLarge, tooManyFields,

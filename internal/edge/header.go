@@ -6,8 +6,8 @@ import (
 )
 
 // Strip removes the request headers that only the gateway and trusted proxies may set, and returns
-// their number. Call it after [Client], which reads X-Forwarded-For, and before you trust any
-// header. It removes:
+// how many it removed. Call it after [Client], which reads X-Forwarded-For, and before you trust
+// any header. It removes:
 //
 //   - headers that identify the caller, such as X-User, X-Auth-Request-* and Remote-User
 //   - headers from which a service would take the client's address, the scheme or the path, such as
@@ -62,7 +62,8 @@ func isProxyHeader(name string) bool {
 		hasAnyPrefix(name, "Cf-Connecting-Ip", "Cf-Pseudo-Ipv4", "Cf-Visitor", "Cf-Ipcountry")
 }
 
-// isProxyXHeader is isProxyHeader for the part of a name after "X-". It omits identity headers.
+// isProxyXHeader is like isProxyHeader, for the part of a name after "X-". It does not cover
+// identity headers, which inIdentityFamily recognizes.
 func isProxyXHeader(rest string) bool {
 	switch rest {
 	case "Client-Ip", "Real-Ip", "Cluster-Client-Ip", "Appengine-User-Ip",

@@ -22,8 +22,9 @@ func (s *scanner) scanPreface(b []byte) int {
 }
 
 // checkHTTP2 scans the HTTP/1.1 form of an HTTP/2 request, and returns why it is rejected, or nil.
-// An upstream may receive the request in that form, and net/http accepts values in HTTP/2 that
-// would change its meaning, such as a space in the method or the query. It does reject CR and LF.
+// An upstream might receive the request in that form, and net/http accepts values in HTTP/2 that
+// mean something else in HTTP/1.1, such as a space in the method or the query. net/http does reject
+// CR and LF, so no value can add a line to the head that is built here.
 func checkHTTP2(r *http.Request) *Refusal {
 	var head bytes.Buffer
 	fmt.Fprintf(&head, "%s %s HTTP/1.1\r\n", r.Method, r.RequestURI)

@@ -7,7 +7,7 @@ import (
 
 // IsIdentityHeader reports whether an app might trust a header as the caller's identity, asserted
 // by a proxy. The name may be in any case. Punctuation counts as '-', because CGI and WSGI map
-// X_User and X-User to the same variable, and lighttpd also X.User.
+// X_User and X-User to the same variable, and lighttpd does the same with X.User.
 func IsIdentityHeader(name string) bool {
 	name = textproto.CanonicalMIMEHeaderKey(strings.Map(punctuationToDash, name))
 	switch name {

@@ -71,8 +71,8 @@ func mergeSlashes(path string) string {
 }
 
 // Quote percent-encodes the characters that are not allowed in a URL path (RFC 3986, section 3.3),
-// and leaves the rest unchanged. If a path contains such a character, net/url discards its original
-// encoding.
+// and leaves the rest unchanged. It is needed because net/url ignores a URL's RawPath if it
+// contains such a character, and the path's original encoding would then be lost.
 func Quote(path string) string {
 	const disallowed = "\"<>^`{|}"
 	if !strings.ContainsAny(path, disallowed) {

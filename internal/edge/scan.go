@@ -43,8 +43,8 @@ type span struct{ from, to int }
 // returns how many of them may be passed on to net/http.
 //
 // The method is passed on as it arrives, so that net/http sees the start of a request and starts
-// its header timeout. This is safe because any valid prefix of a method can still be completed to a
-// substitute head.
+// its header timeout. This is safe because, if the request is rejected later, substitute can still
+// complete any valid prefix of a method to a valid head.
 type scanner struct {
 	state   state
 	refused *Refusal // once set, scanning stops
@@ -67,8 +67,9 @@ type scanner struct {
 }
 
 // scan validates b, which starts at the first byte that has not been passed on, and returns how
-// many bytes may be passed on now. If that is less than len(b), either s.refused is set or the rest
-// is incomplete. The next call must then start with the same rest, followed by more data.
+// many bytes may be passed on now. If that is less than len(b), either s.refused is set or the
+// remaining bytes are incomplete. In the second case, the next call must start with those remaining
+// bytes, followed by more data.
 func (s *scanner) scan(b []byte) int {
 	n := 0
 	for n < len(b) && s.refused == nil {
@@ -116,7 +117,8 @@ func (s *scanner) refuse(r *Refusal) int {
 	return 0
 }
 
-// passData passes on the data of a body or chunk, and switches to the state next at its end.
+// passData passes on the data of a body or chunk, and switches to nextState at the end of that
+// data.
 func (s *scanner) passData(b []byte, nextState state) int {
 	n := int(min(int64(len(b)), s.remaining))
 	s.remaining -= int64(n)
@@ -304,6 +306,7 @@ func (s *scanner) checkField(b, line []byte) *Refusal {
 	switch len(name) {
 	case len("host"):
 		if equalsLower(name, "host") {
+			// Record where the value is within b, so that sameHost can compare it later.
 			valueStart := s.lineStart + bytes.IndexByte(line, ':') + 1
 			for len(value) > 0 && b[valueStart] == ' ' {
 				valueStart++
@@ -342,6 +345,8 @@ func (s *scanner) checkSingleField(
 }
 
 // checkOtherField validates the fields that do not affect framing but must still be unambiguous.
+// Most of them may have any value, so it passes valid = true and ifInvalid = nil to
+// checkSingleField.
 func (s *scanner) checkOtherField(name, value []byte) *Refusal {
 	switch len(name) {
 	case len("expect"):
@@ -349,17 +354,17 @@ func (s *scanner) checkOtherField(name, value []byte) *Refusal {
 			return s.checkSingleField(hasExpect, duplicateField,
 				equalsLower(value, "100-continue"), badExpect)
 		}
-	case len("trailer"): // and upgrade
+	case len("trailer"): // "upgrade" has the same length
 		switch {
 		case equalsLower(name, "trailer"):
 			return checkTrailerHeader(value)
 		case equalsLower(name, "upgrade"):
-			// HAProxy requires a key if any list entry is websocket.
+			// HAProxy requires Sec-WebSocket-Key if any of the listed protocols is websocket.
 			for protocol := range bytes.SplitSeq(value, []byte(",")) {
 				s.websocket = s.websocket || equalsLower(trim(protocol), "websocket")
 			}
 		}
-	case len("if-match"): // and if-range
+	case len("if-match"): // "if-range" has the same length
 		switch {
 		case equalsLower(name, "if-match"):
 			return s.checkSingleField(hasIfMatch, duplicateField, true, nil)
@@ -370,7 +375,7 @@ func (s *scanner) checkOtherField(name, value []byte) *Refusal {
 		if equalsLower(name, refusedFieldLower) {
 			return reservedField
 		}
-	case len("authorization"): // and if-none-match, content-range
+	case len("authorization"): // "if-none-match" and "content-range" have the same length
 		switch {
 		case equalsLower(name, "authorization"):
 			return s.checkSingleField(hasAuthorization, duplicateAuth, true, nil)
@@ -379,7 +384,7 @@ func (s *scanner) checkOtherField(name, value []byte) *Refusal {
 		case equalsLower(name, "content-range"):
 			return s.checkSingleField(hasContentRange, duplicateField, true, nil)
 		}
-	case len("if-modified-since"): // and sec-websocket-key
+	case len("if-modified-since"): // "sec-websocket-key" has the same length
 		switch {
 		case equalsLower(name, "if-modified-since"):
 			return s.checkSingleField(hasIfModifiedSince, duplicateField, true, nil)

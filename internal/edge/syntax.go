@@ -68,8 +68,11 @@ func trim(b []byte) []byte {
 // headers that frame a request must not have one.
 func hasTab(line []byte) bool { return bytes.IndexByte(line, '\t') >= 0 }
 
-// firstControlByte returns the first control byte of b other than a tab, or -1. It checks eight bytes at a
-// time. Subtracting 0x20 from a smaller byte sets its high bit, as does subtracting 1 from zero.
+// firstControlByte returns the first control byte of b other than a tab, or -1.
+//
+// It first skips eight bytes at a time while none of them is a control byte. Subtracting 0x20 from
+// each byte sets the high bit of those below 0x20. To find DEL, an XOR turns 0x7f into zero, and
+// subtracting 1 then sets the high bit of that byte.
 func firstControlByte(b []byte) int {
 	const (
 		ones  = 0x0101010101010101
@@ -135,7 +138,7 @@ func isHost(b []byte) bool {
 		addr, err := netip.ParseAddr(string(b[1:end]))
 		return err == nil && addr.Is6() && isOptionalPort(b[end+1:])
 	}
-	labelBytes := 0 // bytes of the label so far
+	labelBytes := 0 // length of the current label so far
 	for i, c := range b {
 		switch {
 		case c == ':':

@@ -90,7 +90,8 @@ func (l *tlsListener) acceptLoop() {
 	}
 }
 
-// deliver blocks until Accept receives a. It returns false if the listener is closed first.
+// deliver blocks until Accept receives the result. It returns false if the listener is closed
+// first.
 func (l *tlsListener) deliver(result acceptResult) bool {
 	select {
 	case l.ready <- result:
@@ -126,6 +127,7 @@ func (l *tlsListener) rejectPlainHTTP(err error) {
 	if !errors.As(err, &record) || record.Conn == nil {
 		return
 	}
+	// record.RecordHeader holds the first five bytes that the client sent.
 	httpPrefixes := []string{"GET /", "HEAD ", "POST ", "PUT /", "DELET", "PATCH", "OPTIO"}
 	if slices.Contains(httpPrefixes, string(record.RecordHeader[:])) {
 		record.Conn.SetWriteDeadline(time.Now().Add(time.Second))

@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// The end of the year 9999, the latest time that RFC 3339 can represent.
+	// maxUnixSeconds is the end of the year 9999, the latest time that RFC 3339 can represent.
 	maxUnixSeconds = 253402300799
 	maxNumberBytes = 64
 	maxExponent    = 99
@@ -23,7 +23,9 @@ func parseDate(number string) (time.Time, error) {
 	if seconds, err := strconv.ParseUint(number, 10, 64); err == nil && seconds <= maxUnixSeconds {
 		return time.Unix(int64(seconds), 0).UTC(), nil // fast path for whole seconds, which Sign writes
 	}
-	// These limits keep the arithmetic small. Atoi saturates, and returns 0 if there is no exponent.
+	// The limits on the length and the exponent keep the big.Rat below small. Atoi's error can be
+	// ignored: Atoi returns the nearest int if the exponent overflows, and 0 if there is no
+	// exponent.
 	_, exponentText, _ := strings.Cut(strings.ToLower(number), "e")
 	exponent, _ := strconv.Atoi(exponentText)
 	if len(number) > maxNumberBytes || number[0] == '-' || exponent > maxExponent || exponent < -maxExponent {

@@ -17,9 +17,9 @@ const (
 	maxPermissions       = 256 // per user
 )
 
-// Foreign verifies access tokens from identity providers other than auth. These are JWTs with the
-// claims that OpenID Connect and OAuth 2 share, plus permissions in a provider-specific claim. The
-// algorithm must be ES256, EdDSA or RS256, and must match the key.
+// Foreign verifies access tokens from identity providers other than the auth service. These are
+// JWTs with the claims that OpenID Connect and OAuth 2 share, plus permissions in a
+// provider-specific claim. The algorithm must be ES256, EdDSA or RS256, and must match the key.
 type Foreign struct {
 	// Groups names the claims that list the user's permissions, such as "groups". A dot selects a
 	// nested member, as in "realm_access.roles". Each claim is an array, a space-separated string,
@@ -76,9 +76,9 @@ func parseForeign(raw string) (*foreignToken, error) {
 			return nil, fmt.Errorf("%w: %s is not allowed", ErrHeader, name)
 		}
 	}
-	// RFC 7519, section 5.1, omits typ or sets it to JWT, and RFC 9068 sets it to at+jwt. Other
-	// types, such as logout+jwt, are not access tokens. Keycloak marks its ID tokens with a typ
-	// claim instead.
+	// An ordinary JWT has no typ or the typ JWT (RFC 7519, section 5.1), and an access token may
+	// have at+jwt (RFC 9068). Other types, such as logout+jwt, are not access tokens. Keycloak's ID
+	// tokens have an ordinary header, and differ only in a claim that is also named typ.
 	typ := strings.TrimPrefix(strings.ToLower(asString(header["typ"])), "application/")
 	if typ != "" && typ != "jwt" && typ != "at+jwt" || t.claims["typ"] == "ID" {
 		return nil, fmt.Errorf("%w: the token is not an access token", ErrHeader)
@@ -108,6 +108,7 @@ func (f *Foreign) validateClaims(t *foreignToken, expect Expect, now time.Time) 
 	for _, name := range f.Groups {
 		c.Scope = append(c.Scope, stringList(findClaim(t.claims, name))...)
 	}
+	// Drop duplicates, permissions that are not valid scopes, and any beyond the limit.
 	slices.Sort(c.Scope)
 	c.Scope = slices.DeleteFunc(slices.Compact(c.Scope), func(permission string) bool {
 		return checkScope("", permission) != nil

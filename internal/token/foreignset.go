@@ -46,7 +46,8 @@ func ParseForeignSet(data []byte) (Set, error) {
 	return set, nil
 }
 
-// parseRSAKey returns the key with this modulus and exponent (RFC 7518, section 6.3.1).
+// parseRSAKey returns the key with the base64url modulus n and exponent e (RFC 7518, section
+// 6.3.1).
 func parseRSAKey(n, e string) (*Key, error) {
 	modulus, err := decode(n)
 	if err != nil {

@@ -23,9 +23,9 @@ type scanner struct {
 	depth int // current nesting depth
 }
 
-// scanObject parses text, which must be exactly one object. For each member, it calls member with
-// the unescaped name, and member must consume the value. It fails if a name differs only in case
-// from one in known.
+// scanObject parses text, which must be exactly one object. For each member, it calls readValue
+// with the unescaped name, and readValue must consume the member's value. It fails if a name
+// differs only in case from one of knownNames.
 func scanObject(text string, knownNames []string, readValue func(s *scanner, name string) error) error {
 	if !utf8.ValidString(text) {
 		return errors.New("invalid UTF-8")
@@ -41,12 +41,14 @@ func scanObject(text string, knownNames []string, readValue func(s *scanner, nam
 	return nil
 }
 
+// errorf returns an error whose message ends with " at byte N". Some formats rely on that suffix to
+// complete their sentence, such as "invalid number that ends".
 func (s *scanner) errorf(format string, args ...any) error {
 	return fmt.Errorf(format+" at byte %d", append(args, s.pos)...)
 }
 
-// peek skips white space and returns the next byte, or 0 at the end. That is unambiguous, because
-// valid JSON never contains a NUL.
+// peek skips white space and returns the next byte, or 0 at the end of the text. The 0 is
+// unambiguous, because valid JSON never contains a NUL byte.
 func (s *scanner) peek() byte {
 	for ; s.pos < len(s.text); s.pos++ {
 		switch c := s.text[s.pos]; c {
@@ -67,7 +69,7 @@ func (s *scanner) consume(c byte) error {
 	return nil
 }
 
-// readList reads a comma-separated list between the delimiters open and end. It calls item to read
+// readList reads a comma-separated list between the delimiters open and end. It calls readItem for
 // each element.
 func (s *scanner) readList(open, end byte, readItem func() error) error {
 	if err := s.consume(open); err != nil {

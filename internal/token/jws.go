@@ -5,7 +5,8 @@ import (
 	"fmt"
 )
 
-// maxJWSBytes is generous, because the tokens of VerifyJWS arrive in a response body, not in a header.
+// maxJWSBytes limits the tokens that VerifyJWS accepts. It is generous, because those tokens arrive
+// in a response body, not in a header.
 const maxJWSBytes = 1 << 20
 
 // VerifySignature checks only the signature of a JWT and the typ in its header. It is for tokens

@@ -18,7 +18,8 @@ import (
 const (
 	coordinateBytes     = 32 // for both P-256 and Ed25519
 	es256SignatureBytes = 2 * coordinateBytes
-	// One scalar in 2^32 is out of range, so this many failures mean a broken random source.
+	// maxKeyAttempts limits how many P-256 scalars Generate tries. Only one random scalar in 2^32
+	// is out of range, so this many failures mean that the random source is broken.
 	maxKeyAttempts = 64
 )
 
@@ -26,7 +27,7 @@ const (
 type Key struct {
 	ID     string           // kid; for our own keys, the RFC 7638 thumbprint
 	Alg    Alg              // determines the type of Public
-	Public crypto.PublicKey // *ecdsa.PublicKey on P-256, or ed25519.PublicKey
+	Public crypto.PublicKey // *ecdsa.PublicKey on P-256, ed25519.PublicKey, or *rsa.PublicKey for RS256
 }
 
 // NewKey returns a Key whose ID is its thumbprint. It fails unless public is an *ecdsa.PublicKey on
@@ -139,6 +140,8 @@ func encodeDER(r, s []byte) []byte {
 // coordinateBytes.
 func decodeDER(der []byte) []byte {
 	out := make([]byte, es256SignatureBytes)
+	// Skip the tag and length of the SEQUENCE, and then read two INTEGERs. Each consists of a tag,
+	// a length byte (rest[1]) and the value. end is the offset in out at which the value must end.
 	for rest, end := der[2:], coordinateBytes; end <= es256SignatureBytes; end += coordinateBytes {
 		n := rest[2 : 2+rest[1]]
 		rest = rest[2+rest[1]:]
@@ -236,7 +239,8 @@ func validEd25519(public []byte) bool {
 	d, _ := new(big.Int).SetString(curveDDecimal, 10)
 	one := big.NewInt(1)
 	mod := func(n *big.Int) *big.Int { return n.Mod(n, p) }
-	divide := func(a, b *big.Int) *big.Int { // b is never 0 below: -1/d is not a square
+	// B is never 0 in the calls below, because -1/d is not a square.
+	divide := func(a, b *big.Int) *big.Int {
 		return mod(a.Mul(a, new(big.Int).ModInverse(mod(b), p)))
 	}
 
@@ -264,5 +268,5 @@ func validEd25519(public []byte) bool {
 		yy = square(y)
 		xx = xSquared(yy)
 	}
-	return y.Cmp(one) != 0 // 8 times the point is not the neutral element
+	return y.Cmp(one) != 0 // the order is small if 8 times the point is the neutral element (y = 1)
 }

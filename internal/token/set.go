@@ -68,7 +68,8 @@ func (s Set) Encode() ([]byte, error) {
 // than "sig", or key_ops without "verify".
 //
 // It rejects the entire set if the set is malformed, has more than 64 keys, or contains private key
-// material (d, or k in a symmetric key). It also does so if a key that is not skipped has:
+// material (the member d, or k in a symmetric key). It also rejects the set if a key that is not
+// skipped has:
 //
 //   - an alg that contradicts its kty and crv
 //   - coordinates that are not on the curve, or a point of small order

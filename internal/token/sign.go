@@ -31,7 +31,7 @@ func (p *Private) Sign(c Claims) (string, error) {
 // SignAs returns a JWT with the given typ and JSON claims. The same claims always produce the same
 // token. Use Sign to create a token that Verify accepts.
 func (p *Private) SignAs(typ string, claims []byte) (string, error) {
-	// The kid is base64url.
+	// The kid needs no JSON escaping, because it is base64url.
 	header := fmt.Sprintf(`{"alg":"%s","kid":"%s","typ":"%s"}`, p.key.Alg, p.key.ID, typ)
 	text := base64url.EncodeToString([]byte(header)) + "." + base64url.EncodeToString(claims)
 	signature, err := p.sign(text)

@@ -8,7 +8,8 @@
 //
 // # Accepted tokens
 //
-// Only auth issues the tokens that Verify checks, so it accepts a single strict format:
+// The tokens that Verify checks all come from the auth service, so Verify accepts a single strict
+// format:
 //
 //   - The token has exactly three parts of unpadded base64url, and at most 8 KiB. Unused bits are
 //     zero. There are no other characters, not even the CR and LF that encoding/base64 skips.
@@ -92,7 +93,7 @@ type Claims struct {
 	Client   string   // client_id; "" if there is none
 	Scope    []string // scope, split at spaces
 	Groups   []string // groups
-	Actor    string   // sub of act (RFC 8693, section 4.1); only a token for an upstream has one
+	Actor    string   // sub of act (RFC 8693, section 4.1); set only in the gateway's tokens for upstreams
 
 	Issued    time.Time // iat; Sign rounds it down to a second
 	Expires   time.Time // exp; Sign rounds it down to a second
@@ -102,8 +103,9 @@ type Claims struct {
 // Has reports whether the token includes scope.
 func (c *Claims) Has(scope string) bool { return slices.Contains(c.Scope, scope) }
 
-// LimitedAudience is the audience of a limited API key's token. A verifier that does not know about
-// limited keys rejects it, and so never mistakes the key for its owner.
+// LimitedAudience is the audience of the token for a limited API key, which is a key that may be
+// used only within its scope. A verifier that does not support limited keys rejects this audience,
+// so it never gives such a key all the permissions of its owner.
 const LimitedAudience = "dongne:limited"
 
 // Limited reports whether the token stands for an API key that is limited to its scope.
@@ -113,9 +115,9 @@ func (c *Claims) Limited() bool { return slices.Contains(c.Audience, LimitedAudi
 type Expect struct {
 	Issuer   string // required iss; if empty, no token matches
 	Audience string // required entry in aud; if empty, no token matches
-	// How far in the future iat and nbf may be, since the issuer's clock may be ahead.
+	// Skew is how far in the future iat and nbf may be, since the issuer's clock may be ahead.
 	Skew    time.Duration
-	Limited bool // LimitedAudience is accepted in place of Audience
+	Limited bool // whether to accept LimitedAudience in place of Audience
 }
 
 // checkClaims checks the issuer and the audience, and that the token is valid at the time now.
@@ -130,8 +132,8 @@ func (e Expect) checkClaims(c *Claims, now time.Time) error {
 	return c.At(now, e.Skew)
 }
 
-// At checks only the token's times. It returns nil if the token is valid at now, and otherwise
-// wraps ErrExpired or ErrNotYet. See Expect.Skew for skew.
+// At checks only the token's times. It returns nil if the token is valid at the given time, and
+// otherwise an error that wraps ErrExpired or ErrNotYet. skew has the same meaning as Expect.Skew.
 func (c *Claims) At(now time.Time, skew time.Duration) error {
 	latestStart := now.Add(skew)
 	switch {

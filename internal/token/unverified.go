@@ -6,8 +6,9 @@ import (
 	"strings"
 )
 
-// Unverified returns the issuer and the audience that a JWT claims to have, or zero Claims for any
-// other text. Anyone can forge them, so they only show whose token it is meant to be.
+// Unverified returns the issuer and the audience of a JWT without checking its signature, or zero
+// Claims if raw is not a JWT. Anyone can forge these values, so use them only to find out which
+// issuer and audience the token claims to belong to.
 func Unverified(raw string) Claims {
 	parts := strings.SplitN(raw, ".", 3)
 	if len(parts) != 3 {

@@ -68,8 +68,8 @@ func parse(raw string) (*parsedToken, error) {
 	return p, p.readHeader(string(header))
 }
 
-// verifySignature checks the signature with the key that the header names, which must be for the
-// header's algorithm.
+// verifySignature checks the signature with the key that the header's kid names. That key must be
+// for the algorithm in the header.
 func (p *parsedToken) verifySignature(keys func(kid string) *Key) error {
 	key := keys(p.kid)
 	switch {
@@ -204,8 +204,9 @@ func (s *scanner) readClaim(c *Claims, name string) (err error) {
 	return nil
 }
 
-// readActor reads the sub of an act claim. An act without one is an error, because its token would
-// otherwise pass for the user's own.
+// readActor reads the sub of an act claim, which names the party that acts on the user's behalf. An
+// act without a sub is an error, because the token would otherwise look like one that the user sent
+// directly.
 func (s *scanner) readActor(into *string) error {
 	err := s.readObject([]string{"sub"}, func(name string) error {
 		if name == "sub" {
@@ -251,8 +252,9 @@ func Peek(raw string, expect Expect, now time.Time) (kid string, err error) {
 	return p.kid, nil
 }
 
-// Verify checks a token's signature and claims at the time now, and returns the claims. keys
-// returns the key with a given kid, or nil. The error wraps the first of these that applies:
+// Verify checks a token's signature and claims at the given time, and returns the claims. The
+// function keys must return the key with a given kid, or nil. The error wraps the first of these
+// that applies:
 //
 //   - ErrMalformed, ErrHeader or ErrAlgorithm, for the encoding and the header
 //   - ErrUnknownKey, ErrAlgorithm (if the key is for another algorithm) or ErrSignature

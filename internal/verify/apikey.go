@@ -10,13 +10,14 @@ import (
 )
 
 // API keys are long-lived secrets for clients that cannot refresh tokens. The verifier exchanges a
-// key at auth for an access token, and caches that token until shortly before it expires. The token
-// is verified like any other, so revoking the key takes effect immediately.
+// key for an access token at the auth service, and caches that token until shortly before it
+// expires. The cached token is checked against the revocations like any other token, so revoking
+// the key takes effect immediately.
 const (
 	apiKeyPrefix    = "dk_"
 	maxExchanges    = 16 // concurrent exchanges
 	exchangeTimeout = 2 * time.Second
-	// How long an invalid key is rejected without another request to auth.
+	// rejectionTTL is how long an invalid key is rejected without another request to auth.
 	rejectionTTL = 30 * time.Second
 	renewBefore  = time.Minute // how long before its expiry an access token is replaced
 )
@@ -42,7 +43,8 @@ func IsAPIKey(text string) bool {
 	return strings.HasPrefix(text, apiKeyPrefix) && len(text) <= maxCachedTokenBytes
 }
 
-// resolveAPIKey returns the access token for an API key, and any other token unchanged.
+// resolveAPIKey returns the access token for raw if raw is an API key. Otherwise it returns raw
+// unchanged.
 func (v *Verifier) resolveAPIKey(raw string) (string, error) {
 	source, ok := v.source.(APIKeys)
 	if !ok || !IsAPIKey(raw) {

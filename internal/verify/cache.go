@@ -19,7 +19,8 @@ type entry struct {
 	claims *token.Claims
 	key    *trackedKey
 
-	// sessionID (or nil) and tokenID, boxed once so that a revocation lookup does not allocate.
+	// session holds a sessionID (or nil), and id holds a tokenID. They are converted to interface
+	// values once, so that a lookup in the sync.Map of revocations does not allocate.
 	session, id any
 }
 
@@ -95,7 +96,7 @@ func (c *cache) put(e *entry) {
 	b.tags[victim].Store(e.hash)
 }
 
-// sweep removes the tokens that have expired by now.
+// sweep removes the tokens that have expired at the given time.
 func (c *cache) sweep(now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -27,14 +27,15 @@ type Source interface {
 	// Keys returns the keys that may have signed a token, and how long they may be cached. The ttl
 	// is 0 if the issuer does not specify it.
 	Keys(ctx context.Context) (keys token.Set, ttl time.Duration, err error)
-	// Follow calls on, in order, for each revocation with a sequence number greater than after, and
-	// then for new ones as they occur. If after may belong to a different history, or if the source
-	// no longer has some revocations that the caller needs, it starts with a Reset followed by all
-	// current revocations.
+	// Follow calls handle, in order, for each revocation whose sequence number is greater than
+	// after, and then for new revocations as they occur. Sometimes the source cannot continue from
+	// that number, because the number might belong to a different history or because some later
+	// revocations are no longer stored. Follow then starts with a Reset, followed by all current
+	// revocations.
 	//
 	// An Alive event confirms that all revocations up to its sequence number have been delivered.
-	// It is sent after the backlog and then every second. Follow never calls on concurrently. It
-	// returns an error when the feed breaks.
+	// It is sent after the backlog and then every second. Follow never calls handle concurrently.
+	// It returns an error when the feed breaks.
 	Follow(ctx context.Context, after uint64, handle func(Event)) error
 }
 
@@ -43,8 +44,8 @@ type Kind uint8
 
 // The kinds of events.
 const (
-	SessionRevoked Kind = iota + 1 // the session ID was revoked, with all its tokens
-	TokenRevoked                   // the token whose jti is ID was revoked
+	SessionRevoked Kind = iota + 1 // the session named by Event.ID was revoked, with all its tokens
+	TokenRevoked                   // the token whose jti is Event.ID was revoked
 	Reset                          // the revocations before the next Alive replace all earlier ones
 	Alive                          // all revocations up to Seq have been delivered
 )
@@ -70,7 +71,7 @@ func (v *Verifier) followFeed(ctx context.Context) {
 }
 
 // followOnce reads the feed until the connection breaks, is idle for feedIdleTimeout, or delivers
-// an invalid event. alive reports whether it received an Alive event.
+// an invalid event. sawAlive reports whether an Alive event arrived.
 func (v *Verifier) followOnce(ctx context.Context) (sawAlive bool, err error) {
 	v.connects.Add(1)
 	ctx, cancel := context.WithCancelCause(ctx)

@@ -23,7 +23,7 @@ const (
 	maxIDBytes       = 512
 )
 
-// HTTP returns a Source that sends these requests to the auth at base:
+// HTTP returns a Source that sends these requests to the auth service at the URL base:
 //
 //	GET /.well-known/oauth-authorization-server     RFC 8414; only issuer is used
 //	GET /.well-known/jwks.json                      RFC 7517; cached according to Cache-Control

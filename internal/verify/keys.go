@@ -87,7 +87,7 @@ func (k *keyring) run(ctx context.Context) {
 		if err == nil {
 			k.successes.Add(1)
 			tries = 0
-			pause -= rand.N(pause / 10) // jitter that never exceeds the TTL
+			pause -= rand.N(pause / 10) // add jitter, but never wait longer than the TTL
 		} else {
 			k.failures.Add(1)
 			pause = retryDelay(tries, maxKeysRetryDelay)
@@ -135,7 +135,7 @@ func (k *keyring) finishFetch(f *pendingFetch, err error) {
 func (k *keyring) fetch(ctx context.Context) (ttl time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	issuer, err := k.source.Metadata(ctx) // each time, because auth may have moved
+	issuer, err := k.source.Metadata(ctx) // fetched every time, because auth's URL might have changed
 	if err != nil {
 		return 0, err
 	}
@@ -247,7 +247,8 @@ func (k *keyring) find(kid string) (*trackedKey, error) {
 		if f.err != nil {
 			return nil, fmt.Errorf("%w: key %q: %w", ErrUnavailable, kid, f.err)
 		}
-		// A fetch that started before this call may have missed a new key, so try again after it.
+		// A fetch that started before this call may have missed a new key, so in that case the loop
+		// requests another fetch.
 		if !startedEarlier {
 			k.recordUnknownKid(kid)
 			return nil, fmt.Errorf("%w %q", token.ErrUnknownKey, kid)
@@ -255,8 +256,8 @@ func (k *keyring) find(kid string) (*trackedKey, error) {
 	}
 }
 
-// requestFetch returns a fetch to wait for, and schedules one if necessary. If joined is true, the
-// fetch started before this call and may miss a key that was just published.
+// requestFetch returns a fetch to wait for, and schedules one if necessary. If startedEarlier is
+// true, the fetch started before this call and might miss a key that was just published.
 func (k *keyring) requestFetch(kid string) (f *pendingFetch, startedEarlier bool, err error) {
 	now := time.Now()
 	k.mu.Lock()

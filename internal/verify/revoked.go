@@ -8,7 +8,8 @@ import (
 
 const (
 	maxRevocations = 1 << 18 // in memory at one time
-	// The longest token lifetime plus maxSkew, so revoked tokens have expired by then.
+	// minRetention is how long a revocation is kept at least. It is the longest token lifetime plus
+	// maxSkew, so the revoked tokens have expired by then.
 	minRetention = 6 * time.Minute
 )
 
@@ -20,18 +21,18 @@ type (
 )
 
 // revocations is a set of revoked sessions and tokens. Readers do not lock, and only one goroutine
-// adds. The zero value is ready to use.
+// adds entries. The zero value is ready to use.
 type revocations struct {
 	entries sync.Map // sessionID or tokenID → *retention
 	count   atomic.Int64
 }
 
-// retention determines when a revocation may be dropped. It must have expired by the wall clock,
-// and must have been held for minRetention. The wall clock alone would drop it too early if the
-// clock jumped forward and back.
+// retention determines when a revocation may be dropped. The revocation must have expired by the
+// wall clock, and must have been held for minRetention. Relying only on the wall clock would drop
+// it too early if the clock jumped forward and back.
 type retention struct {
-	expires time.Time // wall
-	arrived time.Time // monotonic
+	expires time.Time // compared with the wall clock
+	arrived time.Time // compared with the monotonic clock
 }
 
 // revokedBy returns "session" or "id" if the token's session or ID is revoked, and "" otherwise.

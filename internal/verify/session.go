@@ -8,18 +8,18 @@ import (
 	"net/url"
 )
 
-// ErrNoSessionStatus means that the issuer cannot report the status of a session: it is another
-// provider, or an auth from before that route existed.
+// ErrNoSessionStatus means that the issuer cannot report the status of a session. Either it is
+// another provider, or it is an old version of auth without the route /revocations/sessions/.
 var ErrNoSessionStatus = errors.New("verify: the issuer does not report the status of sessions")
 
 // Sessions queries auth for the status of sessions. Use it for work that continues after a token
 // has expired, because the revocation feed forgets a logout after six minutes. It is safe for
-// concurrent use. A nil *Sessions stands for an issuer without that route.
+// concurrent use. A nil *Sessions stands for an issuer that cannot report the status of sessions.
 type Sessions struct {
 	auth *httpSource
 }
 
-// NewSessions returns a client for the auth at base.
+// NewSessions returns a client for the auth service at the URL base.
 func NewSessions(base *url.URL, transport http.RoundTripper) *Sessions {
 	return &Sessions{newHTTPSource(base, transport)}
 }

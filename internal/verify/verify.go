@@ -59,7 +59,7 @@ import (
 const (
 	maxCachedTokens     = 1 << 16
 	maxCachedTokenBytes = 2 << 10     // longer tokens are not cached
-	maxSkew             = time.Minute // how far ahead of ours auth's clock may be
+	maxSkew             = time.Minute // how far auth's clock may be ahead of this process's clock
 	sweepInterval       = 30 * time.Second
 )
 
@@ -94,11 +94,13 @@ type Verifier struct {
 	watches watches
 
 	apiKeys       tokencache.Cache[exchange]
-	exchangeSlots chan struct{} // a semaphore
+	exchangeSlots chan struct{} // a semaphore for the running exchanges of API keys
 
-	// Owned by followFeed: revoked has all revocations up to this sequence number.
+	// position is the sequence number up to which revoked has all revocations. Only the goroutine
+	// that runs followFeed uses it.
 	position uint64
-	// Time of the last Alive event, in nanoseconds since started, plus 1; 0 if none.
+	// lastAlive is the time of the last Alive event, in nanoseconds since started. It is stored
+	// plus 1, so that 0 can mean that no such event has arrived.
 	lastAlive atomic.Int64
 	feedError atomic.Pointer[error] // the most recent error from the feed
 	connects  atomic.Uint64         // connection attempts to the feed
@@ -258,6 +260,7 @@ func (v *Verifier) AfterRevoked(c *token.Claims, f func()) (stop func()) {
 
 // Revoked reports whether a previously verified token, or its session, has been revoked.
 func (v *Verifier) Revoked(c *token.Claims) bool {
+	// revokedBy needs only the entry's session and id, so the other fields stay empty.
 	return v.revoked.Load().revokedBy(newEntry("", 0, c, nil)) != ""
 }
 
