@@ -159,11 +159,10 @@ var (
 // refusals lists the reasons that can appear in the head that the scanner substitutes for an
 // invalid one. Refused identifies them by their Detail.
 var refusals = [...]*Refusal{
-	badMethod, methodNotAllowed, badRequestLine, badTarget, nonASCIITarget, badVersion, unknownVersion,
-	headTooLarge, tooManyFields,
-	bareLF, bareCR, obsFold, badFieldName, spaceBeforeColon, badFieldValue, missingHost,
-	duplicateHost, badHost,
-	hostMismatch, badLength, duplicateLength, badEncoding, encodingInHTTP10, lengthAndEncoding, bodyInHTTP10,
+	badMethod, methodNotAllowed, badRequestLine, badTarget, nonASCIITarget, badVersion,
+	unknownVersion, headTooLarge, tooManyFields, bareLF, bareCR, obsFold, badFieldName,
+	spaceBeforeColon, badFieldValue, missingHost, duplicateHost, badHost, hostMismatch, badLength,
+	duplicateLength, badEncoding, encodingInHTTP10, lengthAndEncoding, bodyInHTTP10,
 	duplicateAuth, duplicateField, badExpect, badTrailer, badUpgrade, reservedField,
 }
 

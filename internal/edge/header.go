@@ -16,7 +16,7 @@ import (
 //     X-Http-Method-Override, X-Rewrite-Url, X-Accel-* and X-Middleware-Subrequest
 //   - Proxy, which CGI turns into the variable HTTP_PROXY
 //   - names with characters other than letters, digits and hyphens, because CGI and WSGI map X_User
-//     and X-User to the same variable, and lighttpd also X.User
+//     and X-User to the same variable, and lighttpd does the same with X.User
 //   - an offer to upgrade to a protocol other than WebSocket, such as h2c
 //
 // The reverse proxy must remove Connection and the headers that it lists.

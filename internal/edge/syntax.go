@@ -227,11 +227,9 @@ func allowedInTrailer(name []byte) bool {
 	key := textproto.CanonicalMIMEHeaderKey(string(name))
 	switch key {
 	case "Authorization", "Cache-Control", "Connection", "Content-Encoding", "Content-Length",
-		"Content-Range",
-		"Content-Type", "Cookie", "Expect", "Host", "Idempotency-Key", "Keep-Alive", "Max-Forwards", "Pragma",
-		"Proxy-Authorization", "Proxy-Connection", "Range", "Set-Cookie", "Te", "Trailer",
-		"Transfer-Encoding",
-		"Upgrade", refusedField:
+		"Content-Range", "Content-Type", "Cookie", "Expect", "Host", "Idempotency-Key",
+		"Keep-Alive", "Max-Forwards", "Pragma", "Proxy-Authorization", "Proxy-Connection", "Range",
+		"Set-Cookie", "Te", "Trailer", "Transfer-Encoding", "Upgrade", refusedField:
 		return false
 	}
 	return !isProxyHeader(key)

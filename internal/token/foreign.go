@@ -80,7 +80,8 @@ func parseForeign(raw string) (*foreignToken, error) {
 	// have at+jwt (RFC 9068). Other types, such as logout+jwt, are not access tokens. Keycloak's ID
 	// tokens have an ordinary header, and differ only in a claim that is also named typ.
 	typ := strings.TrimPrefix(strings.ToLower(asString(header["typ"])), "application/")
-	if typ != "" && typ != "jwt" && typ != "at+jwt" || t.claims["typ"] == "ID" {
+	isAccessTokenType := typ == "" || typ == "jwt" || typ == "at+jwt"
+	if !isAccessTokenType || t.claims["typ"] == "ID" {
 		return nil, fmt.Errorf("%w: the token is not an access token", ErrHeader)
 	}
 	return t, nil
@@ -88,9 +89,12 @@ func parseForeign(raw string) (*foreignToken, error) {
 
 // validateClaims extracts the token's claims and checks them against expect.
 func (f *Foreign) validateClaims(t *foreignToken, expect Expect, now time.Time) (*Claims, error) {
-	c := &Claims{Issuer: asString(t.claims["iss"]), Subject: UserOf(asString(t.claims["sub"])),
+	c := &Claims{
+		Issuer:   asString(t.claims["iss"]),
+		Subject:  UserOf(asString(t.claims["sub"])),
 		Audience: stringList(t.claims["aud"]),
-		Client:   asString(cmp.Or(t.claims["client_id"], t.claims["azp"]))}
+		Client:   asString(cmp.Or(t.claims["client_id"], t.claims["azp"])),
+	}
 	for _, date := range []struct {
 		name string
 		dest *time.Time
@@ -166,8 +170,8 @@ func UserOf(sub string) string {
 	var id strings.Builder
 	for i, c := range []byte(sub) {
 		switch {
-		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c &&
-			c <= '9', c == '_', c == '-', c == '.' && !isEscape(sub[i:]):
+		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9',
+			c == '_', c == '-', c == '.' && !isEscape(sub[i:]):
 			id.WriteByte(c)
 		default:
 			fmt.Fprintf(&id, ".%02X", c)

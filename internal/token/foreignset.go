@@ -27,8 +27,11 @@ func ParseForeignSet(data []byte) (Set, error) {
 	var set Set
 	for _, rawKey := range doc.Keys {
 		var fields struct{ Kty, Use, Alg, Kid, Crv, X, Y, N, E string }
-		if json.Unmarshal(rawKey, &fields) != nil || fields.Use != "" && fields.Use != "sig" ||
-			set.Find(fields.Kid) != nil {
+		if json.Unmarshal(rawKey, &fields) != nil {
+			continue
+		}
+		isForSignatures := fields.Use == "" || fields.Use == "sig"
+		if !isForSignatures || set.Find(fields.Kid) != nil {
 			continue
 		}
 		var k *Key

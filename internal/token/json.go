@@ -201,7 +201,7 @@ func (s *scanner) unescape(quoted string) (string, error) {
 
 // readNumber reads a number and returns its text.
 func (s *scanner) readNumber() (string, error) {
-	s.peek()
+	s.peek() // skips white space
 	start := s.pos
 	for s.pos < len(s.text) && strings.IndexByte("0123456789+-.eE", s.text[s.pos]) >= 0 {
 		s.pos++

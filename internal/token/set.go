@@ -141,7 +141,9 @@ func (s *scanner) readKey() (*Key, error) {
 	if text, ok := members["alg"]; ok {
 		declaredAlg = Alg(text)
 	}
-	if lacksVerifyOp || hasUse && use != "sig" || declaredAlg != ES256 && declaredAlg != EdDSA {
+	hasOtherUse := hasUse && use != "sig"
+	isSupported := declaredAlg == ES256 || declaredAlg == EdDSA
+	if lacksVerifyOp || hasOtherUse || !isSupported {
 		return nil, nil
 	}
 	if declaredAlg != alg {
@@ -181,8 +183,8 @@ func keyFromCoordinates(alg Alg, x, y string) (*Key, error) {
 		if err != nil || len(yBytes) != coordinateBytes {
 			return nil, fmt.Errorf("y is not %d bytes of base64url", coordinateBytes)
 		}
-		public, err = ecdsa.ParseUncompressedPublicKey(elliptic.P256(),
-			slices.Concat([]byte{4}, xBytes, yBytes))
+		point := slices.Concat([]byte{4}, xBytes, yBytes) // 4 marks the uncompressed form
+		public, err = ecdsa.ParseUncompressedPublicKey(elliptic.P256(), point)
 		if err != nil {
 			return nil, errors.New("x and y are not a point on P-256")
 		}

@@ -189,9 +189,8 @@ func checkText(name, s string) error {
 	if s == "" || len(s) > maxClaimBytes {
 		return fmt.Errorf("%s has %d bytes, want 1 to %d", name, len(s), maxClaimBytes)
 	}
-	if !utf8.ValidString(s) || strings.ContainsFunc(s, func(r rune) bool {
-		return r < ' ' || 0x7f <= r && r < 0xa0
-	}) {
+	isControl := func(r rune) bool { return r < ' ' || 0x7f <= r && r < 0xa0 }
+	if !utf8.ValidString(s) || strings.ContainsFunc(s, isControl) {
 		return fmt.Errorf("%s has a control character or invalid UTF-8", name)
 	}
 	return nil
@@ -210,9 +209,8 @@ func checkScope(name, s string) error {
 
 // checkKid requires 1 to maxKidBytes visible ASCII characters.
 func checkKid(kid string) error {
-	if kid == "" || len(kid) > maxKidBytes || strings.ContainsFunc(kid, func(r rune) bool {
-		return r <= ' ' || r > '~'
-	}) {
+	isForbidden := func(r rune) bool { return r <= ' ' || r > '~' }
+	if kid == "" || len(kid) > maxKidBytes || strings.ContainsFunc(kid, isForbidden) {
 		return fmt.Errorf("kid must be 1 to %d visible ASCII characters", maxKidBytes)
 	}
 	return nil

@@ -200,10 +200,11 @@ func (s *httpSource) Follow(ctx context.Context, after uint64, handle func(Event
 		return err
 	}
 	defer res.Body.Close()
-	if mediaType, _, err := mime.ParseMediaType(res.Header.Get("Content-Type")); err != nil ||
-		mediaType != "text/event-stream" {
+	contentType := res.Header.Get("Content-Type")
+	mediaType, _, err := mime.ParseMediaType(contentType)
+	if err != nil || mediaType != "text/event-stream" {
 		return fmt.Errorf("verify: revocation feed: Content-Type is %q, want text/event-stream",
-			res.Header.Get("Content-Type"))
+			contentType)
 	}
 	events := sse.NewReader(res.Body, maxEventBytes)
 	for {

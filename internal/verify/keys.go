@@ -74,8 +74,12 @@ type keyring struct {
 
 func newKeyring(source Source) *keyring {
 	return &keyring{
-		source: source, ready: make(chan struct{}), wake: make(chan struct{}, 1),
-		unknownKids: map[string]time.Time{}, lastErr: errNoResponse, waiters: make(chan struct{}, maxWaiters),
+		source:      source,
+		ready:       make(chan struct{}),
+		wake:        make(chan struct{}, 1),
+		unknownKids: map[string]time.Time{},
+		lastErr:     errNoResponse,
+		waiters:     make(chan struct{}, maxWaiters),
 	}
 }
 

@@ -249,7 +249,7 @@ func (v *Verifier) Ready() error {
 // Call stop when the stream ends. It may be called more than once, including from f, and does not
 // wait for f to return.
 func (v *Verifier) AfterRevoked(c *token.Claims, f func()) (stop func()) {
-	e := newEntry("", 0, c, nil)
+	e := newEntry("", 0, c, nil) // only its session and id are used
 	w := v.watches.add(e, f)
 	// Check after adding the watch, so that no revocation is missed.
 	if v.revoked.Load().revokedBy(e) != "" {
