@@ -111,7 +111,7 @@ func (f Follower) Run(ctx context.Context) {
 
 // follow reads one stream, from the stored position until it closes. It calls progress after each
 // message that it has processed.
-func (f Follower) follow(ctx context.Context, progress func()) error {
+func (f Follower) follow(ctx context.Context, onProgress func()) error {
 	stored, err := f.resume(ctx)
 	if err != nil {
 		return err
@@ -122,21 +122,21 @@ func (f Follower) follow(ctx context.Context, progress func()) error {
 	}
 	defer events.close()
 
-	missed := stored == ""
+	needsResync := stored == ""
 	position, savedAt := stored, time.Now()
 	for {
 		event, err := events.Next()
 		if err != nil {
 			return errors.Join(f.save(ctx, Step{stored, position}), err)
 		}
-		missed = missed || event.Name == "reset"
+		needsResync = needsResync || event.Name == "reset"
 		switch {
 		case event.Name == "bye": // the server is shutting down, or the token has expired
-			progress()
+			onProgress()
 			return f.save(ctx, Step{stored, position})
 		case event.ID == "":
 			continue
-		case missed:
+		case needsResync:
 			// Store the position before Resync runs. The next stream then has every event that
 			// happens too late for Resync to see.
 			return f.Save(ctx, Step{stored, resyncPrefix + event.ID})
@@ -158,7 +158,7 @@ func (f Follower) follow(ctx context.Context, progress func()) error {
 		}
 		// Some servers first echo the requested position, which is not progress.
 		if position != events.start {
-			progress()
+			onProgress()
 		}
 	}
 }

@@ -21,7 +21,7 @@ func (x *Index) All() iter.Seq2[Key, []byte] {
 				return
 			}
 			for _, list := range lists {
-				if list.head != nil && list.head.compare(first.hash(), first.item()) == 0 {
+				if list.current != nil && list.current.compare(first.hash(), first.item()) == 0 {
 					list.advance()
 				}
 			}
@@ -33,13 +33,13 @@ func (x *Index) All() iter.Seq2[Key, []byte] {
 type rowList struct {
 	row         func(number int) row
 	next, count int
-	head        row // nil at the end
+	current     row // nil at the end
 }
 
 func (l *rowList) advance() {
-	l.head = nil
+	l.current = nil
 	if l.next < l.count {
-		l.head = l.row(l.next)
+		l.current = l.row(l.next)
 		l.next++
 	}
 }
@@ -65,8 +65,8 @@ func (x *Index) rowLists() []*rowList {
 func firstRow(lists []*rowList) row {
 	var first row
 	for _, list := range lists {
-		if list.head != nil && (first == nil || list.head.compare(first.hash(), first.item()) < 0) {
-			first = list.head
+		if list.current != nil && (first == nil || list.current.compare(first.hash(), first.item()) < 0) {
+			first = list.current
 		}
 	}
 	return first

@@ -10,7 +10,7 @@ type buffer struct {
 	groups     map[uint64][]entry // by the hash of the group, and sorted by item
 	values     []byte
 	valueBytes int
-	entries    int
+	entryCount int
 }
 
 // An entry is an item, and the offset of its value in buffer.values.
@@ -32,7 +32,7 @@ func newBuffer(valueBytes int) *buffer {
 func (b *buffer) reset() {
 	clear(b.groups)
 	b.values = b.values[:0]
-	b.entries = 0
+	b.entryCount = 0
 }
 
 func (b *buffer) put(hash, item uint64, value []byte) {
@@ -45,7 +45,7 @@ func (b *buffer) put(hash, item uint64, value []byte) {
 		return
 	}
 	b.groups[hash] = slices.Insert(entries, i, e)
-	b.entries++
+	b.entryCount++
 }
 
 // moveTo moves all entries to an older buffer.
@@ -72,7 +72,7 @@ func searchEntries(entries []entry, item uint64) (int, bool) {
 }
 
 func (b *buffer) memoryBytes() int {
-	return len(b.groups)*groupOverheadBytes + b.entries*entryOverheadBytes + len(b.values)
+	return len(b.groups)*groupOverheadBytes + b.entryCount*entryOverheadBytes + len(b.values)
 }
 
 // writeTo adds all entries to a run.
@@ -82,7 +82,7 @@ func (b *buffer) writeTo(w *runWriter) {
 		entry
 	}
 	// Sorting copies is faster than looking up each group, which would miss the CPU's cache.
-	sorted := make([]hashedEntry, 0, b.entries)
+	sorted := make([]hashedEntry, 0, b.entryCount)
 	for hash, entries := range b.groups {
 		for _, e := range entries {
 			sorted = append(sorted, hashedEntry{hash, e})

@@ -54,11 +54,11 @@ func (e *DamageError) Unwrap() error { return ErrDamaged }
 
 // A Store is a set of tables, blob lists and indexes.
 type Store struct {
-	salt    uint32 // makes the checksums of different stores differ
-	streams []*stream
-	indexes []*Index
-	unused  []File // the loaded files of parts that have not been declared yet
-	lastRun uint64 // the highest number of any run
+	salt            uint32 // makes the checksums of different stores differ
+	streams         []*stream
+	indexes         []*Index
+	undeclaredFiles []File // the loaded files of parts that have not been declared yet
+	lastRun         uint64 // the highest number of any run
 }
 
 // New returns an empty store.

@@ -47,7 +47,7 @@ func (f File) Verify(salt uint32) {
 // Load returns a store that consists of the files that [Flush.Files] has listed. The salt must be
 // the same whenever a store is loaded, and should be random for a new one.
 func Load(salt uint32, files []File) *Store {
-	s := &Store{salt: salt, unused: slices.Clone(files)}
+	s := &Store{salt: salt, undeclaredFiles: slices.Clone(files)}
 	for _, f := range files {
 		s.lastRun = max(s.lastRun, f.Run)
 	}
@@ -57,14 +57,14 @@ func Load(salt uint32, files []File) *Store {
 // takeFiles returns the loaded files of a part that is being declared.
 func (s *Store) takeFiles(part string) []File {
 	var taken, others []File
-	for _, f := range s.unused {
+	for _, f := range s.undeclaredFiles {
 		if f.Part == part {
 			taken = append(taken, f)
 		} else {
 			others = append(others, f)
 		}
 	}
-	s.unused = others
+	s.undeclaredFiles = others
 	return taken
 }
 
@@ -72,7 +72,7 @@ func (s *Store) takeFiles(part string) []File {
 func (s *Store) UnsavedBytes() int {
 	total := 0
 	for _, st := range s.streams {
-		total += len(st.recent)
+		total += len(st.unsaved)
 	}
 	for _, x := range s.indexes {
 		for _, b := range x.buffers {
@@ -98,9 +98,9 @@ type Flush struct {
 }
 
 type streamFlush struct {
-	stream *stream
-	saved  []byte // replaced by Write
-	recent []byte
+	stream  *stream
+	saved   []byte // replaced by Write
+	unsaved []byte
 }
 
 type indexFlush struct {
@@ -114,8 +114,8 @@ type indexFlush struct {
 func (s *Store) Freeze() *Flush {
 	f := &Flush{}
 	for _, st := range s.streams {
-		st.frozen = st.size()
-		f.streams = append(f.streams, streamFlush{stream: st, saved: st.saved, recent: st.recent})
+		st.frozenSize = st.size()
+		f.streams = append(f.streams, streamFlush{stream: st, saved: st.saved, unsaved: st.unsaved})
 	}
 	for _, x := range s.indexes {
 		x.freezeBuffer()
@@ -144,11 +144,11 @@ func (s *Store) planRun(x *Index, groups int) *run {
 }
 
 // write fills a planned run with the entries that add passes to its writer.
-func (r *run) write(disk Disk, add func(*runWriter)) error {
+func (r *run) write(disk Disk, addEntries func(*runWriter)) error {
 	var err error
 	r.Content, err = disk.Write(r.Name(), func(file io.WriterAt) (int, error) {
 		w := newRunWriter(r, file)
-		add(w)
+		addEntries(w)
 		return w.finish()
 	})
 	return err
@@ -158,12 +158,12 @@ func (r *run) write(disk Disk, add func(*runWriter)) error {
 func (f *Flush) Write(disk Disk) error {
 	for i := range f.streams {
 		part := &f.streams[i]
-		if len(part.recent) == 0 {
+		if len(part.unsaved) == 0 {
 			continue
 		}
 		content, err := disk.Write(part.stream.file, func(file io.WriterAt) (int, error) {
-			_, err := file.WriteAt(part.recent, int64(len(part.saved)))
-			return len(part.saved) + len(part.recent), err
+			_, err := file.WriteAt(part.unsaved, int64(len(part.saved)))
+			return len(part.saved) + len(part.unsaved), err
 		})
 		if err != nil {
 			return err
@@ -202,7 +202,7 @@ func (f *Flush) Files() []File {
 func (f *Flush) Commit() {
 	for _, part := range f.streams {
 		st := part.stream
-		st.recent = append(st.recent[:0], st.recent[len(part.recent):]...)
+		st.unsaved = append(st.unsaved[:0], st.unsaved[len(part.unsaved):]...)
 		st.saved = part.saved
 	}
 	for _, part := range f.indexes {

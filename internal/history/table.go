@@ -12,35 +12,35 @@ import (
 // then the blob.
 type stream struct {
 	checksummer
-	rowBytes int    // 0 for a blob list
-	saved    []byte // the records that are in the file
-	recent   []byte // the records that follow them
-	frozen   int    // the size up to which records are saved or being saved
+	rowBytes   int    // 0 for a blob list
+	saved      []byte // the records that are in the file
+	unsaved    []byte // the records that follow them
+	frozenSize int    // the size up to which records are saved or being saved
 }
 
 func (s *Store) declareStream(name string, rowBytes int) *stream {
 	st := &stream{checksummer: newChecksummer(name, s.salt), rowBytes: rowBytes}
 	for _, f := range s.takeFiles(name) {
 		st.saved = f.Content
-		st.frozen = len(f.Content)
+		st.frozenSize = len(f.Content)
 	}
 	s.streams = append(s.streams, st)
 	return st
 }
 
-func (st *stream) size() int { return len(st.saved) + len(st.recent) }
+func (st *stream) size() int { return len(st.saved) + len(st.unsaved) }
 
 // endRecord appends the checksum of the record that starts at the given offset.
 func (st *stream) endRecord(offset int) {
-	record := st.recent[offset-len(st.saved):]
-	st.recent = binary.LittleEndian.AppendUint32(st.recent, st.sum(record, offset))
+	record := st.unsaved[offset-len(st.saved):]
+	st.unsaved = binary.LittleEndian.AppendUint32(st.unsaved, st.sum(record, offset))
 }
 
 func (st *stream) truncate(size int) {
-	if size < st.frozen {
+	if size < st.frozenSize {
 		panic(fmt.Sprintf("history: cannot truncate the saved part of %s", st.file))
 	}
-	st.recent = st.recent[:size-len(st.saved)]
+	st.unsaved = st.unsaved[:size-len(st.saved)]
 }
 
 // A Table is an append-only list of rows of the same size. Rows are numbered from 0.
@@ -63,7 +63,7 @@ func (t *Table) Append(row []byte) int {
 		panic(fmt.Sprintf("history: a row of %s has %d bytes, want %d", st.file, len(row), st.rowBytes))
 	}
 	offset := st.size()
-	st.recent = append(st.recent, row...)
+	st.unsaved = append(st.unsaved, row...)
 	st.endRecord(offset)
 	return offset / t.stride()
 }
@@ -75,7 +75,7 @@ func (t *Table) Row(number int) []byte {
 	if offset < len(st.saved) {
 		return st.read(st.saved, offset, st.rowBytes)
 	}
-	return st.recent[offset-len(st.saved):][:st.rowBytes:st.rowBytes]
+	return st.unsaved[offset-len(st.saved):][:st.rowBytes:st.rowBytes]
 }
 
 // Truncate removes all rows except the first n. It can undo only the appends that were made since
@@ -92,7 +92,7 @@ func (s *Store) Blobs(name string) *Blobs { return &Blobs{s.declareStream(name, 
 func (b *Blobs) Append(blob []byte) uint64 {
 	st := b.stream
 	offset := st.size()
-	st.recent = wire.AppendString(st.recent, blob)
+	st.unsaved = wire.AppendString(st.unsaved, blob)
 	st.endRecord(offset)
 	return uint64(offset) + 1
 }
@@ -105,7 +105,7 @@ func (b *Blobs) Get(ref uint64) []byte {
 		blob, _ := st.readBlob(st.saved, offset)
 		return blob
 	}
-	record := st.recent[offset-len(st.saved):]
+	record := st.unsaved[offset-len(st.saved):]
 	length, prefixBytes := binary.Uvarint(record)
 	return record[prefixBytes:][:length:length]
 }

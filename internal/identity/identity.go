@@ -24,9 +24,9 @@ import (
 	"dongne/internal/verify"
 )
 
-// refreshToken matches auth's refresh tokens. They are not valid in Authorization, but an app that
+// refreshTokenPattern matches auth's refresh tokens. They are not valid in Authorization, but an app that
 // received one could take over the session.
-var refreshToken = regexp.MustCompile(`^dr_[\w-]{70}$`)
+var refreshTokenPattern = regexp.MustCompile(`^dr_[\w-]{70}$`)
 
 // Credential returns the dongne token or API key in the Authorization header, regardless of the
 // header's scheme. It returns "" if there is no such header, or if it holds something else, which
@@ -38,7 +38,7 @@ func Credential(h http.Header) string {
 	if _, password, ok := request.BasicAuth(); ok {
 		credential = password
 	}
-	if verify.IsAPIKey(credential) || refreshToken.MatchString(credential) {
+	if verify.IsAPIKey(credential) || refreshTokenPattern.MatchString(credential) {
 		return credential
 	}
 	claims := token.Unverified(credential)

@@ -76,20 +76,20 @@ func Strip(h http.Header) { removeSessionCookies(h) }
 // removeSessionCookies is like Strip, and returns the removed cookies by name, or nil if there were
 // none. If two have the same name, it returns the first. It does not reformat the other cookies.
 func removeSessionCookies(h http.Header) map[string]string {
-	var remaining []string
+	var remainingLines []string
 	var found map[string]string
 	for _, line := range h["Cookie"] {
 		if !strings.Contains(line, "dongne_") {
-			remaining = append(remaining, line)
+			remainingLines = append(remainingLines, line)
 			continue
 		}
-		var kept []string
+		var keptPairs []string
 		for pair := range strings.SplitSeq(line, ";") {
 			pair = strings.Trim(pair, " \t")
 			name, value, _ := strings.Cut(pair, "=")
 			name = strings.Trim(name, " \t")
 			if !Owns(name) {
-				kept = append(kept, pair)
+				keptPairs = append(keptPairs, pair)
 				continue
 			}
 			if found == nil {
@@ -99,16 +99,16 @@ func removeSessionCookies(h http.Header) map[string]string {
 				found[name] = value
 			}
 		}
-		if len(kept) > 0 {
-			remaining = append(remaining, strings.Join(kept, "; "))
+		if len(keptPairs) > 0 {
+			remainingLines = append(remainingLines, strings.Join(keptPairs, "; "))
 		}
 	}
 	switch {
 	case found == nil:
-	case len(remaining) == 0:
+	case len(remainingLines) == 0:
 		h.Del("Cookie")
 	default:
-		h["Cookie"] = remaining
+		h["Cookie"] = remainingLines
 	}
 	return found
 }

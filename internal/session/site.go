@@ -146,8 +146,8 @@ func (m *Manager) warn(ctx context.Context, message string, attributes ...any) {
 	if now.Unix() < due {
 		return
 	}
-	first := m.nextWarning.CompareAndSwap(due, now.Add(warningInterval).Unix())
-	if first {
+	wonRace := m.nextWarning.CompareAndSwap(due, now.Add(warningInterval).Unix())
+	if wonRace {
 		serve.Logger(ctx).Warn(message, attributes...)
 	}
 }

@@ -106,8 +106,8 @@ type Dir struct {
 	failure  atomic.Pointer[error]
 
 	// Config.Lock guards these fields.
-	logs    []logPosition
-	retired []string // the runs that merges have replaced since the last checkpoint began
+	logs         []logPosition
+	replacedRuns []string // the runs that merges have replaced since the last checkpoint began
 
 	unsavedBytes atomic.Int64 // the history that is only in memory
 	unsavedSlots atomic.Int64
@@ -199,11 +199,11 @@ func (d *Dir) load(ctx context.Context) error {
 		return unusable(fmt.Errorf("it has the format %q and %d logs, want %q and %d",
 			m.format, len(m.logs), d.config.Format, len(d.config.Logs)))
 	}
-	for i, last := range m.logs {
-		err := live.CheckSnapshot(ctx, d.config.Logs[i], last, "delete "+d.path)
+	for i, lastApplied := range m.logs {
+		err := live.CheckSnapshot(ctx, d.config.Logs[i], lastApplied, "delete "+d.path)
 		mismatch := errors.Is(err, sharedlog.ErrAhead) || errors.Is(err, sharedlog.ErrDamaged)
 		if mismatch && d.config.RebuildIfAhead {
-			return unusable(fmt.Errorf("the log does not match it at slot %d", last.Slot))
+			return unusable(fmt.Errorf("the log does not match it at slot %d", lastApplied.Slot))
 		}
 		if err != nil {
 			return err
@@ -225,8 +225,8 @@ func (d *Dir) load(ctx context.Context) error {
 		return unusable(err)
 	}
 	d.logs = nil
-	for _, last := range m.logs {
-		d.logs = append(d.logs, logPosition{loaded: last})
+	for _, lastApplied := range m.logs {
+		d.logs = append(d.logs, logPosition{loaded: lastApplied})
 	}
 	d.stateBytes.Store(int64(len(m.state)))
 	return d.files.removeOthers(m.names()...)

@@ -34,8 +34,8 @@ func (d *Dir) Err() error {
 // fail records the first failure and reports it to the owner.
 func (d *Dir) fail(err error) {
 	err = fmt.Errorf("%s: %w", d.path, err)
-	first := d.failure.CompareAndSwap(nil, &err)
-	if !first {
+	isFirstFailure := d.failure.CompareAndSwap(nil, &err)
+	if !isFirstFailure {
 		return
 	}
 	if errors.Is(err, history.ErrDamaged) {

@@ -61,13 +61,13 @@ func (d *Dir) Applied(log int, b *sharedlog.Batch, clock sharedlog.Clock) {
 	d.logs[log] = logPosition{batch: b, clock: clock}
 	d.unsavedSlots.Add(1)
 	d.unsavedBytes.Store(int64(d.history.UnsavedBytes()))
-	if d.exceeds(1) {
+	if d.unsavedReaches(1) {
 		wait.Wake(d.saveDue)
 	}
 }
 
-// exceeds reports whether the unsaved data is at least factor times the amount for a checkpoint.
-func (d *Dir) exceeds(factor int64) bool {
+// unsavedReaches reports whether the unsaved data is at least factor times the amount for a checkpoint.
+func (d *Dir) unsavedReaches(factor int64) bool {
 	unsaved := d.unsavedBytes.Load() + slotBytes*d.unsavedSlots.Load()
 	return unsaved >= factor*d.dueBytes()
 }
@@ -78,12 +78,12 @@ func (d *Dir) dueBytes() int64 { return max(int64(d.config.SaveBytes), 2*d.state
 // Throttle waits for the checkpoint in progress if slots arrive faster than they can be saved, which
 // limits the memory for unsaved history. Call it after Applied, without Config.Lock.
 func (d *Dir) Throttle() {
-	if !d.exceeds(throttleFactor) {
+	if !d.unsavedReaches(throttleFactor) {
 		return
 	}
 	d.saving.Lock()
 	defer d.saving.Unlock()
-	if d.exceeds(failFactor) && d.Err() == nil {
+	if d.unsavedReaches(failFactor) && d.Err() == nil {
 		if err := d.save(); err != nil {
 			d.fail(fmt.Errorf("cannot save the history; free some disk space or repair the disk: %w", err))
 		}
@@ -122,7 +122,7 @@ func (d *Dir) onSignal(ctx context.Context, signal <-chan struct{}, failureMessa
 }
 
 func (d *Dir) saveIfDue(context.Context) error {
-	if !d.exceeds(1) && !d.saveFailed.Load() {
+	if !d.unsavedReaches(1) && !d.saveFailed.Load() {
 		return nil
 	}
 	err := d.Save()
@@ -169,7 +169,7 @@ func (d *Dir) save() error {
 	encodeState := d.config.Capture()
 	logs := slices.Clone(d.logs)
 	slots := d.unsavedSlots.Load()
-	retired := slices.Clone(d.retired)
+	replacedRuns := slices.Clone(d.replacedRuns)
 	d.config.Lock.Unlock()
 
 	m := &manifest{format: d.config.Format, salt: d.salt, state: encodeState()}
@@ -197,13 +197,13 @@ func (d *Dir) save() error {
 		return err
 	}
 	d.config.Lock.Lock()
-	d.retired = d.retired[len(retired):]
+	d.replacedRuns = d.replacedRuns[len(replacedRuns):]
 	d.config.Lock.Unlock()
 	d.unsavedSlots.Add(-slots)
 	d.stateBytes.Store(int64(len(m.state)))
 	d.config.Logger.Debug("checkpoint saved", "dir", d.path, "slot", m.logs[0].Slot,
 		"history_bytes", m.fileBytes(), "state_bytes", len(m.state), "took", time.Since(start).String())
-	return d.files.remove(retired)
+	return d.files.remove(replacedRuns)
 }
 
 // mergeAll merges runs until no merge is due. The replaced files stay on disk until the next
@@ -227,7 +227,7 @@ func (d *Dir) mergeAll(ctx context.Context) error {
 		}
 		d.config.Lock.Lock()
 		merge.Commit()
-		d.retired = append(d.retired, merge.Inputs()...)
+		d.replacedRuns = append(d.replacedRuns, merge.Inputs()...)
 		d.config.Lock.Unlock()
 		if int64(merge.InputBytes()) >= d.dueBytes() {
 			if err := d.Save(); err != nil {
