@@ -33,7 +33,8 @@ import (
 const (
 	// saveInterval is how often the position is stored while all events are ignored.
 	saveInterval = time.Minute
-	// warnAfter is how long a feed may fail without a warning. A restart takes less.
+	// warnAfter is how long a feed may fail before a warning is logged. A normal restart of the
+	// other service takes less time.
 	warnAfter = 20 * time.Second
 	// rejectedDelay is the time between attempts while a setting or a permission is wrong.
 	rejectedDelay = time.Minute
@@ -44,7 +45,8 @@ const (
 var (
 	// ErrIgnored is the result of Follower.Handle for an event that does not concern the service.
 	ErrIgnored = errors.New("feed: the event was ignored")
-	// ErrMoved is the error of a Step that another process has already taken.
+	// ErrMoved means that a Step cannot be applied, because another process has already moved the
+	// stored position.
 	ErrMoved = errors.New("feed: another process has moved the position")
 )
 
@@ -54,8 +56,8 @@ type Step struct {
 	To   string `json:"to"`
 }
 
-// Apply sets *position to s.To. It returns ErrMoved instead if *position is not s.From, and the
-// caller must then discard the change that the step came with.
+// Apply sets *position to s.To. It returns ErrMoved instead if *position is not s.From. The caller
+// must then discard the change that it meant to store together with the step.
 func (s Step) Apply(position *string) error {
 	if *position != s.From {
 		return ErrMoved
@@ -83,8 +85,9 @@ type Follower struct {
 	// Step.Apply. To store nothing, it returns ErrIgnored.
 	Handle func(ctx context.Context, data []byte, step Step) error
 	// Resync compares the service's data with the current state of the other service. It runs at
-	// the first start, and after events were missed. It stores guard with each change that it makes.
-	// That step does not move the position, but fails if another process has finished first.
+	// the first start, and after events were missed. It must store the guard step with each change
+	// that it makes. That step does not move the position, but fails if another process has already
+	// finished resynchronizing, so that an outdated change cannot overwrite a newer event's effect.
 	Resync func(ctx context.Context, guard Step) error
 }
 
@@ -109,8 +112,8 @@ func (f Follower) Run(ctx context.Context) {
 	}
 }
 
-// follow reads one stream, from the stored position until it closes. It calls progress after each
-// message that it has processed.
+// follow reads one stream, from the stored position until the stream closes. It calls onProgress
+// after each message that it has processed.
 func (f Follower) follow(ctx context.Context, onProgress func()) error {
 	stored, err := f.resume(ctx)
 	if err != nil {
@@ -163,7 +166,8 @@ func (f Follower) follow(ctx context.Context, onProgress func()) error {
 	}
 }
 
-// resume returns the position to continue from. If a resynchronization is pending, it runs it first.
+// resume returns the position to continue from. If a resynchronization is pending, it first calls
+// Resync.
 func (f Follower) resume(ctx context.Context) (string, error) {
 	stored, err := f.Position(ctx)
 	position, pending := strings.CutPrefix(stored, resyncPrefix)

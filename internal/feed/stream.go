@@ -28,7 +28,7 @@ type stream struct {
 	start  string // the position that was requested
 	body   io.ReadCloser
 	cancel context.CancelCauseFunc
-	timer  *time.Timer // runs while the stream waits for the server, and then cancels the request
+	timer  *time.Timer // cancels the request if it fires; runs only while waiting for the server
 }
 
 // openStream requests the events after a position. The error wraps errRejected if the same request

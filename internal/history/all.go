@@ -20,6 +20,7 @@ func (x *Index) All() iter.Seq2[Key, []byte] {
 			if !yield(Key{Group: unhashGroup(first.hash()), Item: first.item()}, first.value()) {
 				return
 			}
+			// Skip this key in every list, including its older values.
 			for _, list := range lists {
 				if list.current != nil && list.current.compare(first.hash(), first.item()) == 0 {
 					list.advance()
@@ -33,7 +34,7 @@ func (x *Index) All() iter.Seq2[Key, []byte] {
 type rowList struct {
 	row         func(number int) row
 	next, count int
-	current     row // nil at the end
+	current     row // nil at the end of the list
 }
 
 func (l *rowList) advance() {
@@ -60,8 +61,9 @@ func (x *Index) rowLists() []*rowList {
 	return lists
 }
 
-// firstRow returns the head with the smallest key, from the first list that has it. It returns nil
-// if all lists have ended.
+// firstRow returns the row with the smallest key among the lists' current rows. If several lists
+// have that key, it returns the row of the first one, which is the newest. It returns nil if all
+// lists have ended.
 func firstRow(lists []*rowList) row {
 	var first row
 	for _, list := range lists {

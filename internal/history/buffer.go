@@ -39,7 +39,7 @@ func (b *buffer) put(hash, item uint64, value []byte) {
 	entries := b.groups[hash]
 	i, found := searchEntries(entries, item)
 	e := entry{item: item, offset: len(b.values)}
-	b.values = append(b.values, value...) // a slice of the old value may still be in use
+	b.values = append(b.values, value...) // never overwrite an old value, which a reader might still use
 	if found {
 		entries[i] = e
 		return
@@ -81,7 +81,8 @@ func (b *buffer) writeTo(w *runWriter) {
 		hash uint64
 		entry
 	}
-	// Sorting copies is faster than looking up each group, which would miss the CPU's cache.
+	// Copy all entries into one slice and sort that. Sorting only the hashes and then looking up
+	// each group in the map would be slower, because the lookups miss the CPU's cache.
 	sorted := make([]hashedEntry, 0, b.entryCount)
 	for hash, entries := range b.groups {
 		for _, e := range entries {

@@ -1,7 +1,8 @@
 // Package history stores the part of a state machine's data that grows without limit, such as pay's
-// transfers and chat's messages. It is pure. By itself, a [Store] keeps everything in memory, which
-// is how the simulator and the harness use it. A service adds package checkpoint, which regularly
-// moves the data to files. The state machine's code is the same in both cases.
+// transfers and chat's messages. It is pure: it uses no I/O, clock or goroutines. Used alone, a
+// [Store] keeps everything in memory, which is how the simulator and the harness use it. A service
+// adds package checkpoint, which regularly moves the data to files. The state machine's code is the
+// same in both cases.
 //
 // A Store has named parts of three types:
 //

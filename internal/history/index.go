@@ -12,10 +12,11 @@ type Key struct{ Group, Item uint64 }
 
 // An Index maps keys to values of a fixed size. Keys cannot be deleted.
 //
-// It is a log-structured merge tree (O'Neil and others, 1996). New entries go to a buffer in memory,
-// which is saved as an immutable sorted file, a run. Runs of similar size are merged, so their number
-// grows only logarithmically. A lookup searches the buffers and then the runs, newest first. Each run
-// has a Bloom filter of its groups, so a lookup in an unknown group reads 64 bytes per run.
+// It is a log-structured merge tree (O'Neil and others, 1996). New entries go to a buffer in
+// memory, which is later saved as an immutable sorted file, called a run. Runs of similar size are
+// merged, so their number grows only logarithmically. A lookup searches the buffers and then the
+// runs, newest first. Each run has a Bloom filter of its groups, so a lookup in an unknown group
+// reads only 64 bytes per run.
 type Index struct {
 	name       string
 	valueBytes int
@@ -44,8 +45,9 @@ func (x *Index) Put(key Key, value []byte) {
 	x.buffers[len(x.buffers)-1].put(hashGroup(key.Group), key.Item, value)
 }
 
-// freezeBuffer starts a new buffer, unless the current one is empty. If a failed Flush has left a
-// frozen buffer, it moves the entries there instead, so that an index never has more than two.
+// freezeBuffer sets the current buffer aside to be saved and starts a new one, unless the current
+// one is empty. If a failed Flush has left a frozen buffer, freezeBuffer moves the current entries
+// into that buffer instead, so that an index never has more than two buffers.
 func (x *Index) freezeBuffer() {
 	current := x.buffers[len(x.buffers)-1]
 	if len(current.groups) == 0 {
@@ -137,7 +139,8 @@ func (x *Index) scan(from Key, step int, yield func(uint64, []byte) bool) {
 	}
 }
 
-// seek appends a cursor for each buffer and run that has entries for a scan, newest first.
+// seek appends a cursor for each buffer and run that has entries for a scan, newest first. Each
+// cursor is at the first entry to visit.
 func (x *Index) seek(cursors []cursor, from Key, step int) []cursor {
 	hash := hashGroup(from.Group)
 	add := func(c cursor, position int, found bool) {

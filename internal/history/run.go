@@ -70,7 +70,9 @@ func bucketOf(hash uint64, buckets int) int {
 }
 
 // filterBit returns the position of one of the bits that a hash sets in its bucket's filter. The
-// hashes in a bucket have the same high bits, so it mixes the low bits into them first.
+// hashes in a bucket have the same high bits, so it first multiplies the hash by a constant, which
+// mixes the low bits into the high ones. Each probe then takes a different 10 bits of the product,
+// and scales them to the size of the filter.
 func filterBit(hash uint64, probe int) (byteOffset uint64, mask byte) {
 	tenBits := hash * 0x9e3779b97f4a7c15 >> (4 + 10*probe) & 1023
 	bit := tenBits * filterBytes * 8 >> 10
@@ -153,11 +155,12 @@ type runWriter struct {
 
 	bucket       [bucketBytes - wire.ChecksumBytes]byte // the bucket that is being filled
 	bucketNumber int
-	bucketStart  int // its first row
+	bucketStart  int // the number of the bucket's first row
 	lastHash     uint64
 }
 
-// newRunWriter returns a writer for a run whose Buckets field is set. It counts r.Rows and r.Groups.
+// newRunWriter returns a writer for a run whose Buckets field is set. The writer updates r.Rows and
+// r.Groups as entries are added.
 func newRunWriter(r *run, file io.WriterAt) *runWriter {
 	return &runWriter{
 		run:     r,
@@ -214,7 +217,7 @@ func (w *runWriter) err() error { return cmp.Or(w.buckets.err, w.rows.err) }
 type section struct {
 	checksummer
 	file   io.WriterAt
-	offset int // of chunk in the file
+	offset int // the offset in the file at which chunk will be written
 	chunk  []byte
 	err    error
 }

@@ -11,7 +11,7 @@ import (
 // A File describes a saved table, blob list or run.
 type File struct {
 	Part     string // the name of the table, blob list or index
-	Run      uint64 // the number of a run, or 0
+	Run      uint64 // the number of a run; 0 for a table or blob list
 	RowBytes int    // without the checksum; 0 for a blob list
 
 	Rows, Groups, Buckets int // only for a run
@@ -89,9 +89,10 @@ type Disk interface {
 	Write(name string, fill func(io.WriterAt) (int, error)) ([]byte, error)
 }
 
-// A Flush saves the data that a store had at one moment. Call [Store.Freeze] and [Flush.Commit] with
-// the store locked for writing, and [Flush.Write] between them without the lock. Only one Flush may
-// be in progress. If Write fails, drop the Flush, and the next one includes its data.
+// A Flush saves the data that a store had at one moment. Call [Store.Freeze] and [Flush.Commit]
+// with the store locked for writing, and [Flush.Write] between them without the lock. Only one
+// Flush may be in progress. If Write fails, discard the Flush. The next Flush then includes the
+// unsaved data.
 type Flush struct {
 	streams []streamFlush
 	indexes []indexFlush
@@ -143,7 +144,8 @@ func (s *Store) planRun(x *Index, groups int) *run {
 	}, s.salt)
 }
 
-// write fills a planned run with the entries that add passes to its writer.
+// write creates the file of a run from planRun. It calls addEntries to add the entries to the run's
+// writer.
 func (r *run) write(disk Disk, addEntries func(*runWriter)) error {
 	var err error
 	r.Content, err = disk.Write(r.Name(), func(file io.WriterAt) (int, error) {
@@ -180,8 +182,9 @@ func (f *Flush) Write(disk Disk) error {
 	return nil
 }
 
-// Files lists all files of the store as of Freeze. Call it after Write. A Merge may have replaced
-// some runs since then, so use only the length of their Content.
+// Files lists all files that the store had at the time of Freeze, including the new ones. Call it
+// after Write. A Merge might have replaced some runs since Freeze, so their Content might no longer
+// be readable. Use only its length.
 func (f *Flush) Files() []File {
 	var files []File
 	for _, part := range f.streams {
@@ -198,7 +201,8 @@ func (f *Flush) Files() []File {
 	return files
 }
 
-// Commit makes the store read the written data from the files, and reuses its memory for new data.
+// Commit makes the store read the written data from the files. The memory that held that data is
+// reused for new data.
 func (f *Flush) Commit() {
 	for _, part := range f.streams {
 		st := part.stream
@@ -247,7 +251,7 @@ func (m *Merge) Write(disk Disk) error {
 // Inputs returns the names of the two files that the merge reads and replaces.
 func (m *Merge) Inputs() []string { return []string{m.older.Name(), m.newer.Name()} }
 
-// InputBytes returns the total size of those files.
+// InputBytes returns the total size of the two files that the merge reads.
 func (m *Merge) InputBytes() int { return len(m.older.Content) + len(m.newer.Content) }
 
 // Commit makes the index use the merged run.

@@ -14,7 +14,7 @@ type stream struct {
 	checksummer
 	rowBytes   int    // 0 for a blob list
 	saved      []byte // the records that are in the file
-	unsaved    []byte // the records that follow them
+	unsaved    []byte // the later records, which are only in memory
 	frozenSize int    // the size up to which records are saved or being saved
 }
 
@@ -123,6 +123,6 @@ func (c checksummer) readBlob(content []byte, offset int) (blob []byte, next int
 // Size returns the number of bytes that the blobs occupy.
 func (b *Blobs) Size() uint64 { return uint64(b.stream.size()) }
 
-// Truncate removes the blobs that were appended after Size returned size. It has the same
-// restriction as [Table.Truncate].
+// Truncate removes the blobs that were appended since [Blobs.Size] returned the given size. It has
+// the same restriction as [Table.Truncate].
 func (b *Blobs) Truncate(size uint64) { b.stream.truncate(int(size)) }

@@ -8,7 +8,7 @@ import (
 // An Attribute is a part of the caller's identity that an app can receive in a header.
 type Attribute string
 
-// The attributes, as a route lists them in "identity".
+// The attributes. Their values are the names that a gateway route lists in its "identity" field.
 const (
 	User   Attribute = "user"   // the user ID, which never changes
 	Name   Attribute = "name"   // the login name
@@ -41,7 +41,8 @@ func (c Caller) Value(a Attribute) string {
 	case User:
 		return escape(c.User)
 	case Name:
-		// Anyone can choose a login that looks like someone else's e-mail address.
+		// Anyone can choose a login that looks like someone else's e-mail address, so a login with
+		// an '@' is sent only if it equals the user's own trusted address.
 		if !strings.Contains(c.Login, "@") || strings.EqualFold(c.Login, c.TrustedEmail) {
 			return escape(c.Login)
 		}

@@ -24,7 +24,8 @@ import (
 	"dongne/internal/verify"
 )
 
-// refreshTokenPattern matches auth's refresh tokens. They are not valid in Authorization, but an app that
+// refreshTokenPattern matches auth's refresh tokens. They are not valid in the Authorization
+// header, but Credential must still recognize them so that they are not forwarded. An app that
 // received one could take over the session.
 var refreshTokenPattern = regexp.MustCompile(`^dr_[\w-]{70}$`)
 
@@ -48,11 +49,12 @@ func Credential(h http.Header) string {
 	return ""
 }
 
-// AppAudience is the prefix of the audience that binds an upstream token to one app. The token also
-// has the audience of its subject token, so dongne's services accept it.
+// AppAudience is the prefix of the audience that binds an upstream token to one app. The upstream
+// token also has the audience of the caller's token that it was exchanged for, so dongne's services
+// accept it.
 const AppAudience = "dongne:app:"
 
-// ErrOtherApp is the problem for a request for which IsForOtherApp is true.
+// ErrOtherApp is the error response to a request for which IsForOtherApp is true.
 var ErrOtherApp = serve.Problem(http.StatusForbidden, "scope-missing",
 	"this token was issued for another app; use a login session, an API key or a service token")
 
@@ -75,8 +77,9 @@ func Bearer(h http.Header) string {
 	return strings.TrimLeft(text, " ")
 }
 
-// hasToken reports whether an API client has tried to authenticate. Other Basic credentials do not
-// count, because a browser adds a saved password to all requests for an app.
+// hasToken reports whether an API client has tried to authenticate. Basic credentials count only if
+// they contain a dongne token or API key, because a browser adds a saved password to all requests
+// for an app.
 func hasToken(h http.Header) bool { return Bearer(h) != "" || Credential(h) != "" }
 
 // NeedsLogin reports whether an unauthenticated request is from a person who opens a page,
@@ -100,6 +103,8 @@ func Unauthenticated(w http.ResponseWriter, h http.Header) error {
 // data. That includes a WebSocket, although it starts with a GET.
 func IsCrossOriginWrite(method, host string, h http.Header) bool {
 	// Proxies leave Upgrade out of their requests to auth, because it is a hop-by-hop header.
+	// Sec-WebSocket-Key still identifies a WebSocket then. Check such a request as if it were a
+	// POST.
 	if len(h["Upgrade"]) > 0 || len(h["Sec-Websocket-Key"]) > 0 {
 		method = http.MethodPost
 	}
@@ -125,9 +130,10 @@ func FromClaims(claims *token.Claims) Caller {
 	return caller
 }
 
-// Admit returns a 403 problem unless the caller is in at least one of the groups. An empty list
-// admits every caller, except that a limited API key always needs one of the groups as a scope.
-// The page for a missing group has a button that posts to logoutURL, unless that is empty.
+// Admit returns a serve.Problem with status 403 unless the caller is in at least one of the groups.
+// An empty list admits every caller, except that a limited API key always needs one of the groups
+// as a scope. If a browser's user lacks the group, the error page has a logout button that posts to
+// logoutURL. An empty logoutURL omits the button.
 func (c Caller) Admit(groups []string, logoutURL string) error {
 	if c.LimitedKey != nil && !slices.ContainsFunc(groups, c.LimitedKey.Has) {
 		return serve.KeyLimited(serve.Identity{User: c.User, Claims: c.LimitedKey})

@@ -1,10 +1,10 @@
 // Package login serves the login page, for auth and for the gateway on every host. The page offers
 // every login method that auth has enabled, as well as sign-up, invitations and password resets.
 //
-// The page's script gets tokens from auth's JSON API, exchanges them for session cookies with
-// POST session, and then opens the next URL. It submits no form, because Chromium applies the
-// form-action directive to every redirect that follows a form, including an app's own redirects.
-// Start reading at the end of page.js.
+// The page's script gets tokens from auth's JSON API, exchanges them for session cookies by posting
+// to the endpoint "session", and then opens the next URL. It does not submit an HTML form, because
+// Chromium applies the Content-Security-Policy directive form-action to every redirect that follows
+// a submission, which would block an app's own redirects. Start reading at the end of page.js.
 package login
 
 import (
@@ -26,13 +26,15 @@ var (
 	writePage = serve.PageWriter(page, "form-action 'none'")
 )
 
-// Links tells the login page where to send requests and the browser. The endpoints whoami and logout
-// must always be next to the page.
+// Links holds the URLs that the login page calls, and the one that it opens after a login. The
+// endpoints "whoami" and "logout" are not configurable, and must have the same path prefix as the
+// page.
 type Links struct {
-	// API is the prefix of auth's login endpoints, or "" if they are next to the page.
+	// API is the prefix of auth's login endpoints, or "" if they have the same path prefix as the
+	// page.
 	API string
 	// Account is the prefix of auth's other endpoints, or "" if this host does not serve them. The
-	// page needs them to show the user's name, and to ask for one.
+	// page needs them to show the user's name, and to ask a new user to choose a name.
 	Account string
 	// Next is opened after the login, so the caller must have validated it. If it is "", the page
 	// opens auth's account page, or the root of the host if API is set.

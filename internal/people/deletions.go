@@ -13,7 +13,7 @@ import (
 // Deletions follows auth's feed for a service that removes the data of deleted users. To react to
 // disabled users too, use a feed.Follower directly. All fields are required.
 type Deletions struct {
-	Credentials servicetoken.Credentials // the client must have Scope
+	Credentials servicetoken.Credentials // the client must be granted the scope in the constant Scope
 	Log         *slog.Logger
 
 	// Position and Save read and store the position in the feed, as in feed.Follower.
@@ -45,7 +45,7 @@ func (d Deletions) Run(ctx context.Context) {
 		Position: d.Position,
 		Save:     d.Save,
 		Handle:   d.handle,
-		// A deletion is final, so it needs no guard against newer events.
+		// Resync ignores its guard step. A deletion is final, so no newer event can contradict it.
 		Resync: func(ctx context.Context, _ feed.Step) error { return d.resync(ctx, auth) },
 	}.Run(ctx)
 }

@@ -74,8 +74,8 @@ func AuthURL(env *serve.Settings) *url.URL {
 
 // A Client calls auth's GET /people. It is safe for concurrent use.
 //
-// Its methods take the Authorization header to send. That is the header of the user's own request,
-// or "" if the HTTP client adds a service token.
+// Each method takes the value of the Authorization header to send. Pass the header of the user's
+// own request, or "" if the HTTP client adds a service token.
 type Client struct {
 	authURL *url.URL
 	http    *http.Client
@@ -154,7 +154,7 @@ func (c *Client) get(ctx context.Context, authorization string, query url.Values
 	}
 	response, err := c.http.Do(request)
 	if failure, ok := errors.AsType[*url.Error](err); ok {
-		err = failure.Err // without the URL, which may contain a phone number that a user typed
+		err = failure.Err // drop the URL, because its query might contain a phone number
 	}
 	if err != nil {
 		return nil, fmt.Errorf("look up users: %w", err)

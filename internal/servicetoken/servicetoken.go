@@ -103,7 +103,8 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r.Header.Set("Authorization", "Bearer "+current.value)
 	response, err := t.next.RoundTrip(r)
 	if err == nil && response.StatusCode == http.StatusUnauthorized {
-		t.cached.CompareAndSwap(current, nil) // it may have been revoked
+		// The token might have been revoked, so get a new one next time.
+		t.cached.CompareAndSwap(current, nil)
 	}
 	return response, err
 }

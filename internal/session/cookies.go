@@ -23,8 +23,8 @@ type Tokens struct{ Access, Refresh string }
 //
 // Cookies are not isolated by port (RFC 6265, section 8.5), so two installations on one host would
 // overwrite each other's cookies. The names therefore end in a hash of auth's issuer, and of the
-// cookie domain if there is one. The gateways and auth all have these values, and a restart does
-// not change them.
+// cookie domain if there is one. All gateways and auth know these two values, and a restart does
+// not change them, so they all compute the same names. For example:
 //
 //	http                          dongne_access_6f8e52a5           dongne_refresh_6f8e52a5
 //	https                         __Host-dongne_access_6f8e52a5    …
@@ -59,8 +59,9 @@ func (c *Cookies) Take(h http.Header) Tokens {
 	return tokens
 }
 
-// selectTokens returns this site's tokens from the cookies that removeSessionCookies has found, and
-// reports whether they have the names of an earlier release.
+// selectTokens returns this site's tokens from the cookies that removeSessionCookies has found. If
+// there are none under the current names, it looks under the names that earlier releases used, and
+// sets isLegacy.
 func (c *Cookies) selectTokens(found map[string]string) (tokens Tokens, isLegacy bool) {
 	tokens = Tokens{found[c.name(accessName)], found[c.name(refreshName)]}
 	if tokens != (Tokens{}) {
@@ -73,8 +74,9 @@ func (c *Cookies) selectTokens(found map[string]string) (tokens Tokens, isLegacy
 // Strip removes the session cookies of all installations from a request's header.
 func Strip(h http.Header) { removeSessionCookies(h) }
 
-// removeSessionCookies is like Strip, and returns the removed cookies by name, or nil if there were
-// none. If two have the same name, it returns the first. It does not reformat the other cookies.
+// removeSessionCookies is like Strip, but also returns the values of the removed cookies by name,
+// or nil if there were none. If two cookies have the same name, the first one wins. The other
+// cookies are not reformatted.
 func removeSessionCookies(h http.Header) map[string]string {
 	var remainingLines []string
 	var found map[string]string
@@ -130,7 +132,8 @@ func (c *Cookies) Set(w http.ResponseWriter, t Tokens) { c.write(w, t, cookieLif
 // Clear removes the cookies from the browser.
 func (c *Cookies) Clear(w http.ResponseWriter) { c.write(w, Tokens{}, -time.Second) }
 
-// write sets both cookies, and replaces any that the response already has with their names.
+// write sets both cookies. It replaces any cookies with the same names that the response already
+// sets. A negative lifetime deletes the cookies.
 func (c *Cookies) write(w http.ResponseWriter, t Tokens, lifetime time.Duration) {
 	h := w.Header()
 	h.Set("Cache-Control", "no-store")

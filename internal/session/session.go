@@ -33,12 +33,13 @@ type Manager struct {
 	Issuer func() string
 	// Domain is the domain whose hosts share a session. If it is empty, each host has its own.
 	Domain string
-	// Host returns the host that the browser has requested, with its port if it named one.
+	// Host returns the host that the browser has requested, including the port if the URL had one.
 	Host func(r *http.Request) string
 	// Verify verifies an access token.
 	Verify func(raw string) (*token.Claims, error)
 	// Refresh exchanges a refresh token for new tokens on behalf of the browser that sent r. It
-	// returns ErrInvalid if auth rejects the token. It is nil for another provider's tokens.
+	// returns ErrInvalid if auth rejects the token. The field is nil if another identity provider
+	// issues the tokens.
 	Refresh func(r *http.Request, refreshToken string) (Tokens, error)
 	// Now returns the current time.
 	Now func() time.Time
@@ -57,8 +58,9 @@ func (m *Manager) Start(w http.ResponseWriter, r *http.Request, tokens Tokens) e
 	return nil
 }
 
-// HandleStart is the handler with which the login page starts a session. It uses up the refresh
-// token in the request's body, so that the page's script has no valid copy of it.
+// HandleStart is the handler that the login page calls to start a session. It exchanges the refresh
+// token in the request's body for new tokens, which invalidates that token, so the page's script is
+// left without a valid copy.
 func (m *Manager) HandleStart(w http.ResponseWriter, r *http.Request) error {
 	var body struct {
 		Refresh string `json:"refresh_token"`
@@ -140,7 +142,7 @@ func (m *Manager) validTokens(r *http.Request, current Tokens) (Tokens, error) {
 	case valid && claims.Expires.Sub(m.Now()) > RefreshMargin:
 		return current, nil
 	case current.Access != "" && errors.Is(verifyErr, verify.ErrUnavailable):
-		return current, nil // a handler that needs the caller will report the outage
+		return current, nil // cannot be checked now; a handler that needs authentication reports that
 	}
 	refreshed, err := m.refresh(r, current.Refresh)
 	if err != nil && valid {
@@ -149,8 +151,8 @@ func (m *Manager) validTokens(r *http.Request, current Tokens) (Tokens, error) {
 	return refreshed, err
 }
 
-// refresh calls m.Refresh, unless the token cannot be a login session's. Auth's token endpoint also
-// accepts an API key in the place of a refresh token.
+// refresh calls m.Refresh, unless the token cannot belong to a login session. It rejects API keys
+// itself, because auth's token endpoint would accept one in place of a refresh token.
 func (m *Manager) refresh(r *http.Request, refreshToken string) (Tokens, error) {
 	if m.Refresh == nil || refreshToken == "" || verify.IsAPIKey(refreshToken) {
 		return Tokens{}, ErrInvalid
@@ -158,9 +160,10 @@ func (m *Manager) refresh(r *http.Request, refreshToken string) (Tokens, error) 
 	return m.Refresh(r, refreshToken)
 }
 
-// isLoginToken reports whether a token from auth may belong to a login session. The access token of
-// an unlimited API key also passes, because its claims look the same. That is harmless, because
-// such a token cannot be refreshed, and auth determines the kind of a credential from its session.
+// isLoginToken reports whether a token from auth could belong to a login session. It also returns
+// true for the access token of an unlimited API key, because its claims look the same. That is
+// harmless: such a token cannot be refreshed, and auth does not rely on the claims to tell a login
+// from an API key, but looks up the token's session.
 func isLoginToken(claims *token.Claims) bool {
 	ownClient := claims.Client == "" || claims.Client == serve.Audience
 	return ownClient && claims.Actor == "" && !claims.Limited()

@@ -15,12 +15,13 @@ import (
 	"dongne/internal/serve"
 )
 
-// warningInterval limits the warnings about misconfigured proxies, which any client can cause.
+// warningInterval is the minimum time between warnings about misconfigured proxies. Any client can
+// trigger these warnings, so they must not flood the log.
 const warningInterval = time.Minute
 
 // A Site is the host and scheme to which a browser has sent a request.
 type Site struct {
-	Host   string // with the port, if the browser named one
+	Host   string // including the port, if the URL had one
 	Secure bool   // the browser used HTTPS, so its cookies must be Secure
 }
 
@@ -74,8 +75,8 @@ func (m *Manager) Site(r *http.Request) Site {
 
 // SiteAt returns the site of a request to host. This is the only place that decides whether cookies
 // are Secure. They are Secure if the request is known to have used HTTPS. They are also Secure,
-// regardless of what proxies report, if the issuer is an https URL and host has the same port and
-// cookie host as the issuer.
+// regardless of what proxies report, if the issuer is an https URL, and host uses the same port as
+// the issuer and receives the same cookies (see sameCookieHost).
 func (m *Manager) SiteAt(host string, https bool) Site {
 	issuer := m.installation().site
 	sharesIssuerHTTPS := issuer.Secure && m.sameCookieHost(host, issuer.Host) &&
@@ -95,8 +96,9 @@ func (m *Manager) CookiesAt(site Site) *Cookies {
 	return &Cookies{suffix: inst.hostSuffix, secure: site.Secure}
 }
 
-// LoginURL returns the URL of the login page on the issuer's host. If auth is behind a gateway, it
-// is the gateway's login page, which also works while auth's route is switched off.
+// LoginURL returns the URL of the login page on the issuer's host. If auth is behind a gateway,
+// which makes the issuer end in /auth, this is the gateway's login page. That page also works while
+// a kill switch has disabled auth's route.
 func (m *Manager) LoginURL() string {
 	issuer := m.Issuer()
 	if gateway, found := strings.CutSuffix(issuer, "/auth"); found {
@@ -106,16 +108,18 @@ func (m *Manager) LoginURL() string {
 }
 
 // UsesLoginURL reports whether the users of a site should log in at LoginURL instead of on the site
-// itself. That is true for another host that shares the session, and keeps passwords off its pages.
-// It is false if auth is not behind a gateway, because auth may then have another cookie domain.
+// itself. That is the case if the site is on another host than the issuer but shares its session,
+// so that users never enter passwords on that site's pages. It returns false if auth is not behind
+// a gateway, because auth might then use a different cookie domain.
 func (m *Manager) UsesLoginURL(site Site) bool {
 	inst := m.installation()
 	otherHost := Hostname(site.Host) != Hostname(inst.site.Host)
 	return otherHost && strings.HasSuffix(inst.issuer, "/auth") && m.sharesSession(site, inst.site)
 }
 
-// CheckLoginURL returns a problem if a login at LoginURL would not be valid on a site, so that a
-// browser would be sent back and forth forever. It also logs the problem as a warning.
+// CheckLoginURL returns a serve.Problem if a login at LoginURL would not be valid on a site,
+// because a browser would then be redirected between the two forever. It also logs the problem as a
+// warning.
 func (m *Manager) CheckLoginURL(ctx context.Context, site Site) error {
 	issuer := m.installation().site
 	if m.sharesSession(site, issuer) {
@@ -152,15 +156,15 @@ func (m *Manager) warn(ctx context.Context, message string, attributes ...any) {
 	}
 }
 
-// Next returns the query parameter next, which is the URL to open after a login. It returns "" if
+// Next returns the query parameter "next", which is the URL to open after a login. It returns "" if
 // the parameter is missing or CheckNext rejects it.
 func (m *Manager) Next(r *http.Request) string { return m.CheckNext(r, r.URL.Query().Get("next")) }
 
 // plainHost matches a host without characters that a browser could parse differently.
 var plainHost = regexp.MustCompile(`^[A-Za-z0-9._:\[\]-]+$`)
 
-// CheckNext returns next if a login on the request's site may lead there, and otherwise "". It
-// allows a path, and a URL whose host receives the session's cookies.
+// CheckNext returns the given URL if a login on the request's site is allowed to redirect to it,
+// and otherwise "". It allows a path, and a URL whose host receives the session's cookies.
 func (m *Manager) CheckNext(r *http.Request, next string) string {
 	// Browsers treat a backslash as a slash, and ignore CR, LF and tabs (URL Standard, section
 	// 4.4).

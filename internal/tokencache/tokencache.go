@@ -70,8 +70,8 @@ func (c *Cache[V]) findOrAdd(token string, now time.Time) (e *entry[V], added bo
 	return e, true
 }
 
-// evict removes the expired entries of a random sample, and any entry if the cache is full. The
-// caller holds mu.
+// evict checks a random sample of entries and removes the expired ones. If the cache is full, it
+// also removes an entry that has not expired. The caller must hold c.mu.
 func (c *Cache[V]) evict(now time.Time) {
 	seen := 0
 	for key, e := range c.entries {
@@ -85,8 +85,9 @@ func (c *Cache[V]) evict(now time.Time) {
 	}
 }
 
-// ReuseFor returns how long to reuse a token that expires in the given number of seconds. It leaves
-// the token's receiver 20 seconds to use it, or half of a shorter lifetime.
+// ReuseFor returns how long to reuse a token that expires in the given number of seconds. The reuse
+// ends 20 seconds before the token expires, or halfway through its lifetime if that is later, so
+// that the token is still valid when its receiver checks it.
 func ReuseFor(expiresIn int) time.Duration {
 	ttl := time.Duration(expiresIn) * time.Second
 	return ttl - min(20*time.Second, ttl/2)

@@ -6,7 +6,8 @@
 //   - the last slot of each log that both of them include.
 //
 // All of this is derived from the logs, which must never be trimmed. If the directory is missing or
-// damaged, or has another format, the owner starts empty and replays the logs.
+// damaged, or has another format, the owner (the service whose state is saved) starts empty and
+// replays the logs.
 //
 // An owner uses a [Dir] like this:
 //
@@ -62,10 +63,10 @@ const (
 	verifyOnOpenBytes = 128 << 20
 )
 
-// Config configures a Dir. The fields from RebuildIfAhead on are optional.
+// Config configures a Dir. RebuildIfAhead and the fields after it are optional.
 type Config struct {
 	// DataDir and Name select the directory, which is DataDir/history/Name. If another process is
-	// using that, a number is added to the name.
+	// using that directory, a number is added to the name.
 	DataDir, Name string
 	// Format identifies the encoding of the live state and of the history. Change it whenever one of
 	// them changes. A checkpoint with another format is discarded.
@@ -74,8 +75,9 @@ type Config struct {
 	// checkpoints are shared through it.
 	Logs []live.Engine
 
-	// Load replaces the owner's state with one that uses the given history. If there is no checkpoint,
-	// the history is empty and state is nil. If Load fails for a checkpoint, Open calls it again.
+	// Load replaces the owner's state with one that uses the given history. If there is no
+	// checkpoint, the history is empty and state is nil. If Load fails for a checkpoint, Open
+	// discards that checkpoint and calls Load again with the shared checkpoint or an empty history.
 	Load func(h *history.Store, state []byte) error
 	// Lock excludes all readers and writers of the owner's state.
 	Lock sync.Locker
@@ -89,8 +91,8 @@ type Config struct {
 	// RebuildIfAhead makes Open discard a checkpoint whose slots are not in the logs, instead of failing.
 	// Set it only if the owner has another way to detect or repair a log that has lost slots.
 	RebuildIfAhead bool
-	// SaveBytes is the amount of unsaved history at which a checkpoint is due. The Dir uses twice the
-	// size of the live state instead if that is larger.
+	// SaveBytes is the amount of unsaved history at which a checkpoint is due. If twice the size of
+	// the live state is larger than SaveBytes, the Dir uses that amount instead.
 	SaveBytes int
 	Logger    *slog.Logger
 }
@@ -107,7 +109,7 @@ type Dir struct {
 
 	// Config.Lock guards these fields.
 	logs         []logPosition
-	replacedRuns []string // the runs that merges have replaced since the last checkpoint began
+	replacedRuns []string // files that merges have replaced since the last checkpoint began
 
 	unsavedBytes atomic.Int64 // the history that is only in memory
 	unsavedSlots atomic.Int64
@@ -127,7 +129,8 @@ type Dir struct {
 // save new ones in the background. It fails if the directory has a checkpoint whose slots are not in
 // the logs; see live.CheckSnapshot. On a full disk, the history stays in memory until it can be saved.
 //
-// A save can start before Open returns, so hold Config.Lock to use the history, even during startup.
+// A background save can start before Open returns, so always hold Config.Lock while you use the
+// history, even during startup.
 func Open(ctx context.Context, config Config) (*Dir, error) {
 	config.Logger = cmp.Or(config.Logger, slog.Default())
 	config.SaveBytes = cmp.Or(config.SaveBytes, SaveBytes)
@@ -157,7 +160,8 @@ func Open(ctx context.Context, config Config) (*Dir, error) {
 	return d, nil
 }
 
-// errUnusable marks the problems of a checkpoint that a rebuild solves.
+// errUnusable is wrapped by the errors of a checkpoint that must be discarded and rebuilt from the
+// logs.
 var errUnusable = errors.New("the checkpoint cannot be used")
 
 func unusable(cause error) error { return fmt.Errorf("%w: %w", errUnusable, cause) }
@@ -267,7 +271,7 @@ func (d *Dir) close() error {
 	}
 	var err error
 	if errors.Is(d.Err(), history.ErrDamaged) {
-		err = d.removeManifest() // a save that was in progress may have written it again
+		err = d.removeManifest() // a save that overlapped the failure might have written a new manifest
 	}
 	d.config.Lock.Lock()
 	defer d.config.Lock.Unlock()

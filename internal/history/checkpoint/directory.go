@@ -14,11 +14,14 @@ import (
 const (
 	// maxProcesses limits how many processes can use one data directory at the same time.
 	maxProcesses = 64
-	// abandonedAfter is how long the checkpoint of an additional process is kept for its next start.
+	// abandonedAfter is how long an unused checkpoint in a numbered directory (see numberedPath) is
+	// kept, in case another process starts and can use it.
 	abandonedAfter = 24 * time.Hour
 )
 
-// numberedPath returns the directory of the process with the given number, starting at 1.
+// numberedPath returns the path of the checkpoint directory with the given number. Each process
+// that uses the data directory at the same time needs its own. The first has the number 1 and no
+// suffix.
 func (d *Dir) numberedPath(number int) string {
 	path := filepath.Join(d.config.DataDir, DirName, d.config.Name)
 	if number > 1 {
@@ -44,7 +47,8 @@ func (d *Dir) chooseDirectory() error {
 	return fmt.Errorf("%d other processes are using %s; give each its own directory", maxProcesses, root)
 }
 
-// lockDirectory creates and locks the directory, unless it is already locked or the Dir is closed.
+// lockDirectory creates and locks the directory, unless this Dir already holds the lock. It returns
+// an error if the Dir has failed or is closed.
 func (d *Dir) lockDirectory() error {
 	if d.fileLock != nil || d.Err() != nil {
 		return d.Err()

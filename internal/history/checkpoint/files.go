@@ -88,7 +88,7 @@ func (fs *files) setReadAhead(names []string, on bool) {
 	}
 }
 
-// unmap releases the mappings of a file, which nothing may be using.
+// unmap releases the mappings of a file. The caller must make sure that they are no longer in use.
 func (fs *files) unmap(name string) error {
 	fs.mu.Lock()
 	mappings := fs.mappings[name]
@@ -161,7 +161,7 @@ func (w *writer) Write(name string, fill func(io.WriterAt) (int, error)) ([]byte
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close() // Sync reports the errors
+	defer f.Close() // the error can be ignored, because Sync reports failed writes
 	size, err := fill(&syncingFile{ctx: w.ctx, file: f})
 	if err != nil {
 		return nil, err

@@ -39,7 +39,7 @@ func (d *Dir) fail(err error) {
 		return
 	}
 	if errors.Is(err, history.ErrDamaged) {
-		d.removeManifest() // Close tries again, and reports an error
+		d.removeManifest() // if this fails, Close tries again and reports the error
 	}
 	d.config.OnFailure(err)
 }

@@ -27,7 +27,8 @@ import (
 // crash, the directory therefore has either the old checkpoint or the new one, and Open deletes the
 // files that the manifest does not list.
 //
-// The manifest is encoded with package wire. A number is a uvarint, and [x] is a count and that many x:
+// The manifest is encoded with package wire. A number is a uvarint, and [x] stands for a count
+// followed by that many values of the form x:
 //
 //	"dHM1", format, salt
 //	logs:    [a sharedlog.Snapshot without state]
@@ -101,7 +102,8 @@ func (m *manifest) encode() []byte {
 	return wire.AppendChecksum(b, 0)
 }
 
-// write replaces the manifest at path, after it has made the names of the listed files durable.
+// write replaces the manifest at path. It first syncs the directory, so that the directory entries
+// of the listed files are durable before the manifest refers to them.
 func (m *manifest) write(path string) error {
 	if err := disk.SyncDir(filepath.Dir(path)); err != nil {
 		return err

@@ -7,7 +7,8 @@ import (
 	"os"
 )
 
-// mapFile fails on this system. The package still compiles, because the harness runs here.
+// mapFile always fails on systems other than Unix. It exists so that the package compiles there,
+// because the test harness imports it and does run on those systems.
 func mapFile(*os.File, int) ([]byte, error) { return nil, errors.ErrUnsupported }
 
 func unmapFile([]byte) error { return nil }

@@ -14,9 +14,10 @@ import (
 // every new one too.
 const maxRebuilds = 3
 
-// RunWithRebuild calls run, which opens a service, serves requests and closes the service again. If
-// the service stops because its history is damaged, RunWithRebuild calls run again, which rebuilds the
-// history. Config.OnFailure must pass its error to serve.Abort, with the context that run received.
+// RunWithRebuild calls the function run, which must open a service, serve requests and close the
+// service. If the service stops because its history is damaged, RunWithRebuild calls the function
+// again, and opening the service then rebuilds the history. Config.OnFailure must pass its error to
+// serve.Abort, with the context that the function received.
 func RunWithRebuild(ctx context.Context, logger *slog.Logger, run func(context.Context) error) error {
 	for rebuilds := 0; ; rebuilds++ {
 		err := serve.Abortable(ctx, run)

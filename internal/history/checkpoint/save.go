@@ -16,13 +16,14 @@ import (
 )
 
 const (
-	// slotBytes is the amount of history that takes about as long to replay as one slot. Counting
-	// slots limits the startup time even if they add nothing to the history.
+	// slotBytes is how many bytes each unsaved slot counts toward the next checkpoint. Replaying a
+	// slot takes about as long as replaying this much history. Counting slots limits the startup
+	// time even if they add nothing to the history.
 	slotBytes = 64
 
 	// These are multiples of the amount of unsaved data at which a checkpoint is due.
-	throttleFactor = 2 // the log waits for the checkpoint in progress
-	failFactor     = 8 // saving keeps failing, and the process stops before it runs out of memory
+	throttleFactor = 2 // at this multiple, Throttle waits for the checkpoint in progress
+	failFactor     = 8 // at this multiple, a failed save stops the process, before memory runs out
 
 	retryPause = 5 * time.Second
 )
@@ -48,7 +49,7 @@ func (p logPosition) snapshot() *sharedlog.Snapshot {
 }
 
 // Position returns the last applied slot of the log with the given index, for live.Options.Resume.
-// Its State is empty. Do not call it with Config.Lock held.
+// The result's State is empty. Do not call Position with Config.Lock held.
 func (d *Dir) Position(log int) *sharedlog.Snapshot {
 	d.config.Lock.Lock()
 	defer d.config.Lock.Unlock()
@@ -56,7 +57,8 @@ func (d *Dir) Position(log int) *sharedlog.Snapshot {
 }
 
 // Applied records that the owner has applied a slot of the log with the given index. clock is the
-// log's clock after that slot. The caller must still hold the Config.Lock under which it applied it.
+// log's clock after that slot. The caller must not have released Config.Lock since it applied the
+// slot.
 func (d *Dir) Applied(log int, b *sharedlog.Batch, clock sharedlog.Clock) {
 	d.logs[log] = logPosition{batch: b, clock: clock}
 	d.unsavedSlots.Add(1)
@@ -66,7 +68,8 @@ func (d *Dir) Applied(log int, b *sharedlog.Batch, clock sharedlog.Clock) {
 	}
 }
 
-// unsavedReaches reports whether the unsaved data is at least factor times the amount for a checkpoint.
+// unsavedReaches reports whether the unsaved data is at least factor times the amount at which a
+// checkpoint is due.
 func (d *Dir) unsavedReaches(factor int64) bool {
 	unsaved := d.unsavedBytes.Load() + slotBytes*d.unsavedSlots.Load()
 	return unsaved >= factor*d.dueBytes()
@@ -207,7 +210,8 @@ func (d *Dir) save() error {
 }
 
 // mergeAll merges runs until no merge is due. The replaced files stay on disk until the next
-// checkpoint, because the current one still lists them. If they are large, mergeAll saves one.
+// checkpoint, because the current checkpoint still lists them. If they are large, mergeAll saves a
+// checkpoint immediately to free their space.
 func (d *Dir) mergeAll(ctx context.Context) error {
 	for {
 		d.config.Lock.Lock()

@@ -22,7 +22,8 @@ type Remote interface {
 	// WantsCheckpoint reports whether a checkpoint at this position should replace the shared one.
 	WantsCheckpoint(ctx context.Context, at sharedlog.Position) (bool, error)
 	// ShareCheckpoint uploads a checkpoint that includes the given slot of this log. It must call
-	// content and read from it on the calling goroutine, because damaged files cause a panic.
+	// content, and read from the returned reader, on the goroutine that called ShareCheckpoint.
+	// Reading a damaged file causes a panic, which the Dir can recover only on that goroutine.
 	ShareCheckpoint(ctx context.Context, logger *slog.Logger, slot uint64, size int64,
 		content func() io.Reader) error
 	// FetchCheckpoint writes the shared checkpoint to w. The error wraps sharedlog.ErrAbsent if there
@@ -45,7 +46,8 @@ func (d *Dir) share(ctx context.Context) error {
 		return err
 	}
 
-	// These separate mappings stay valid when a later checkpoint deletes the files.
+	// Map the files separately from d.files, so that the mappings stay valid if a later checkpoint
+	// deletes the files during the upload.
 	mapped := newFiles(d.path)
 	defer mapped.close()
 	m, files, err := d.openSaved(mapped)
@@ -120,7 +122,7 @@ func (d *Dir) download(ctx context.Context, remote Remote) error {
 	}()
 	m, err := d.unpack(ctx, r)
 	r.Close()
-	fetchErr := <-fetched // the hash of the stream is verified at its end
+	fetchErr := <-fetched // wait, because FetchCheckpoint verifies a hash after the last byte
 	if err != nil {
 		return err
 	}
