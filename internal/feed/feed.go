@@ -130,24 +130,24 @@ func (f Follower) follow(ctx context.Context, onProgress func()) error {
 	for {
 		event, err := events.Next()
 		if err != nil {
-			return errors.Join(f.save(ctx, Step{stored, position}), err)
+			return errors.Join(f.save(ctx, Step{From: stored, To: position}), err)
 		}
 		needsResync = needsResync || event.Name == "reset"
 		switch {
 		case event.Name == "bye": // the server is shutting down, or the token has expired
 			onProgress()
-			return f.save(ctx, Step{stored, position})
+			return f.save(ctx, Step{From: stored, To: position})
 		case event.ID == "":
 			continue
 		case needsResync:
 			// Store the position before Resync runs. The next stream then has every event that
 			// happens too late for Resync to see.
-			return f.Save(ctx, Step{stored, resyncPrefix + event.ID})
+			return f.Save(ctx, Step{From: stored, To: resyncPrefix + event.ID})
 		}
 
 		position = event.ID
-		step := Step{stored, position}
-		err = ErrIgnored
+		step := Step{From: stored, To: position}
+		err = ErrIgnored // the result for a message that Handle does not receive
 		if event.Name == "" && event.Data != "" {
 			err = f.Handle(ctx, []byte(event.Data), step)
 		}
@@ -174,10 +174,10 @@ func (f Follower) resume(ctx context.Context) (string, error) {
 	if err != nil || !pending {
 		return stored, err
 	}
-	if err := f.Resync(ctx, Step{stored, stored}); err != nil {
+	if err := f.Resync(ctx, Step{From: stored, To: stored}); err != nil {
 		return "", err
 	}
-	return position, f.Save(ctx, Step{stored, position})
+	return position, f.Save(ctx, Step{From: stored, To: position})
 }
 
 // save stores a step, unless it would change nothing.

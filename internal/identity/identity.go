@@ -2,14 +2,14 @@
 // headers the app receives. The gateway and auth's endpoints for nginx, Caddy, Traefik and Envoy
 // all follow these steps, and differ only in how they verify a token:
 //
-//  1. [Credential] finds a token or API key of dongne in the Authorization header. If there is one,
+//  1. [Credential] finds a dongne token or API key in the Authorization header. If there is one,
 //     it identifies the caller, and the app receives an upstream token in its place. Otherwise the
 //     session cookies identify the caller, and the app receives the header unchanged.
-//     [IsForOtherApp] keeps one app from using its upstream token at another.
+//     [IsForOtherApp] keeps one app from sending its upstream token to another app.
 //  2. An unauthenticated request gets the login page if [NeedsLogin] is true, and otherwise
-//     the problem from [Unauthenticated].
-//  3. Cookies and Basic credentials do not count if [IsCrossOriginWrite] is true.
-//  4. [Caller.Admit] applies the required groups, and the scopes of a limited API key.
+//     the 401 error from [Unauthenticated].
+//  3. Cookies and Basic credentials are ignored if [IsCrossOriginWrite] is true.
+//  4. [Caller.Admit] checks the required groups, and the scopes of a limited API key.
 //  5. [Caller.Value] returns the values of the identity headers.
 package identity
 

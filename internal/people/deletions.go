@@ -71,7 +71,7 @@ func (d Deletions) resync(ctx context.Context, auth *Client) error {
 	if err != nil {
 		return err
 	}
-	found, err := auth.ByIDs(ctx, "", users)
+	found, err := auth.ByIDs(ctx, "", users) // the HTTP client adds the Authorization header
 	if err != nil {
 		return err
 	}

@@ -106,7 +106,7 @@ func removeSessionCookies(h http.Header) map[string]string {
 		}
 	}
 	switch {
-	case found == nil:
+	case found == nil: // leave the header unchanged
 	case len(remainingLines) == 0:
 		h.Del("Cookie")
 	default:

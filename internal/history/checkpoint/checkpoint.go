@@ -204,7 +204,8 @@ func (d *Dir) load(ctx context.Context) error {
 			m.format, len(m.logs), d.config.Format, len(d.config.Logs)))
 	}
 	for i, lastApplied := range m.logs {
-		err := live.CheckSnapshot(ctx, d.config.Logs[i], lastApplied, "delete "+d.path)
+		advice := "delete " + d.path
+		err := live.CheckSnapshot(ctx, d.config.Logs[i], lastApplied, advice)
 		mismatch := errors.Is(err, sharedlog.ErrAhead) || errors.Is(err, sharedlog.ErrDamaged)
 		if mismatch && d.config.RebuildIfAhead {
 			return unusable(fmt.Errorf("the log does not match it at slot %d", lastApplied.Slot))
@@ -283,7 +284,7 @@ func (d *Dir) close() error {
 // Remove closes the directory without saving a checkpoint, and deletes it. It is for commands that
 // replay a log only once.
 func (d *Dir) Remove() error {
-	d.unsavedSlots.Store(0)
+	d.unsavedSlots.Store(0) // so that Close saves nothing
 	return errors.Join(d.Close(), os.RemoveAll(d.path))
 }
 

@@ -23,8 +23,10 @@ const syncEveryBytes = 4 << 20
 type files struct {
 	dir string
 
-	mu       sync.Mutex
-	mappings map[string][][]byte // by name; a file that grows gets a larger one, and keeps the others
+	mu sync.Mutex
+	// mappings holds each file's mappings, by name. A file that grows gets a new, larger
+	// mapping, and keeps the older ones because readers might still use them.
+	mappings map[string][][]byte
 }
 
 func newFiles(dir string) *files { return &files{dir: dir, mappings: map[string][][]byte{}} }

@@ -58,7 +58,9 @@ func (d *Dir) share(ctx context.Context) error {
 	header := binary.LittleEndian.AppendUint64(nil, uint64(len(encoded)))
 	verified := false
 	content := func() io.Reader {
-		if !verified { // not earlier, because the store may have no space for the checkpoint
+		// Verify the files only when the store asks for their content. It might decline
+		// the upload for lack of space, and reading all files would then be wasted.
+		if !verified {
 			for _, f := range files {
 				f.Verify(m.salt)
 			}
