@@ -320,6 +320,6 @@ func (d *directory) List(_ context.Context, prefix string) ([]Object, error) {
 	if err != nil {
 		return nil, fmt.Errorf("bucket: list: %w", err)
 	}
-	slices.SortFunc(objects, func(res, b Object) int { return strings.Compare(res.Name, b.Name) })
+	slices.SortFunc(objects, func(a, b Object) int { return strings.Compare(a.Name, b.Name) })
 	return objects, nil
 }

@@ -45,20 +45,20 @@ type response struct {
 
 // doWithRetries sends a request, and retries temporary errors for up to maxAttempts attempts.
 // uncertain reports whether an earlier, failed attempt may have taken effect, or may still do so.
-func (s *s3) doWithRetries(ctx context.Context, req request) (res response, uncertain bool, err error) {
+func (s *s3) doWithRetries(ctx context.Context, req request) (res response, mayHaveApplied bool, err error) {
 	bodySum := aws.Sum(req.body)
 	for attempt := 1; ; attempt++ {
 		res, err = s.doOnce(ctx, req, bodySum)
 		if err == nil || ctx.Err() != nil || attempt == maxAttempts || !isTemporary(err) {
-			return res, uncertain, err
+			return res, mayHaveApplied, err
 		}
 		var serverErr *serverError
 		if !errors.As(err, &serverErr) || serverErr.status >= 500 {
-			uncertain = true
+			mayHaveApplied = true
 		}
 		averageDelay := baseRetryDelay << (attempt - 1)
 		if s.sleep(ctx, time.Duration(2*s.jitter()*float64(averageDelay))) != nil {
-			return res, uncertain, err
+			return res, mayHaveApplied, err
 		}
 	}
 }

@@ -148,13 +148,13 @@ func (s *s3) Put(ctx context.Context, name string, data []byte, when When) (stri
 	} else if when.Tag != "" {
 		req.header["If-Match"] = when.Tag
 	}
-	res, uncertain, err := s.doWithRetries(ctx, req)
+	res, mayHaveApplied, err := s.doWithRetries(ctx, req)
 	if err == nil {
 		return res.header.Get("ETag"), nil
 	}
 	var serverErr *serverError
 	if errors.As(err, &serverErr) && when != (When{}) && serverErr.isConditionFailure() {
-		if !uncertain {
+		if !mayHaveApplied {
 			return "", fmt.Errorf("bucket: store %s: %w", name, ErrPrecondition)
 		}
 		// An earlier attempt without a response may have succeeded, and so made the condition

@@ -146,13 +146,13 @@ type Certificate struct {
 	current atomic.Pointer[tls.Certificate]
 
 	mu        sync.Mutex // guards the following fields
-	checked   time.Time
+	lastCheck time.Time
 	fileInfos [2]os.FileInfo
 }
 
 // LoadCertificate reads a certificate and its key. It fails if they are unreadable or do not match.
 func LoadCertificate(certFile, keyFile string) (*Certificate, error) {
-	c := &Certificate{certFile: certFile, keyFile: keyFile, checked: time.Now()}
+	c := &Certificate{certFile: certFile, keyFile: keyFile, lastCheck: time.Now()}
 	c.fileInfos = c.stat()
 	if err := c.load(); err != nil {
 		return nil, err
@@ -185,11 +185,11 @@ func (c *Certificate) reload() error {
 		return nil
 	}
 	defer c.mu.Unlock()
-	if time.Since(c.checked) < reloadInterval {
+	if time.Since(c.lastCheck) < reloadInterval {
 		return nil
 	}
 	old := c.fileInfos
-	c.fileInfos, c.checked = c.stat(), time.Now()
+	c.fileInfos, c.lastCheck = c.stat(), time.Now()
 	if sameFile(old[0], c.fileInfos[0]) && sameFile(old[1], c.fileInfos[1]) {
 		return nil
 	}

@@ -10,11 +10,11 @@ import (
 
 const (
 	leaseTTL = 20 * time.Second // how long a crashed holder blocks deliveries
-	// leaseExclusive is the TTL in a log with a single writer, which needs no renewals.
-	leaseExclusive = 10 * 365 * 24 * time.Hour
+	// exclusiveLeaseTTL is the TTL in a log with a single writer, which needs no renewals.
+	exclusiveLeaseTTL = 10 * 365 * 24 * time.Hour
 	// A lease with more time left than this was exclusive. If a shared log has such a lease, the
 	// log was moved from files and the holder no longer exists.
-	leaseOrphaned = 365 * 24 * time.Hour
+	orphanedLeaseThreshold = 365 * 24 * time.Hour
 
 	pollInterval  = 2 * time.Second // for a shared log
 	flushInterval = time.Second     // between saves of the delivery progress
@@ -55,7 +55,7 @@ func (h *Hooks) step() time.Time {
 func (h *Hooks) maintainLease() time.Time {
 	ttl := leaseTTL
 	if !h.log.Shared() {
-		ttl = leaseExclusive
+		ttl = exclusiveLeaseTTL
 	}
 	// nextAttempt returns when to acquire or renew the lease. The zero time means immediately.
 	nextAttempt := func() time.Time {
@@ -70,7 +70,7 @@ func (h *Hooks) maintainLease() time.Time {
 		return time.Time{} // the log is exclusive, so the holder is gone, or the lease needs correcting
 	}
 	now := h.config.Now()
-	hasEnabled := slices.ContainsFunc(h.endpoints(), func(e endpoint) bool { return e.Disabled == "" })
+	hasEnabled := slices.ContainsFunc(h.endpoints(), func(e endpoint) bool { return e.DisabledReason == "" })
 	if !hasEnabled {
 		return now.Add(idleInterval)
 	}
@@ -79,7 +79,7 @@ func (h *Hooks) maintainLease() time.Time {
 	}
 	ctx, cancel := context.WithTimeout(h.ctx, writeTimeout)
 	defer cancel()
-	_, err := h.propose(ctx, command{Kind: "lease", Holder: h.holder, TTL: int64(ttl), Take: !h.log.Shared()})
+	_, err := h.propose(ctx, command{Kind: "lease", Holder: h.holder, TTL: int64(ttl), Force: !h.log.Shared()})
 	if err != nil && !errors.Is(err, errLeaseHeld) && h.ctx.Err() == nil {
 		h.config.Logger.Warn("cannot acquire or renew the webhook lease", "error", err)
 	}
@@ -111,7 +111,7 @@ func (h *Hooks) holdsLease() bool {
 // stops all other workers. It returns when it should be called again, which for the holder is when
 // the lease expires.
 func (h *Hooks) reconcileWorkers() time.Time {
-	l, isLeader := h.lease(), h.holdsLease()
+	l, holdsLease := h.lease(), h.holdsLease()
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	registered := map[string]endpoint{}
@@ -121,8 +121,8 @@ func (h *Hooks) reconcileWorkers() time.Time {
 	for id, w := range h.workers {
 		e := registered[id]
 		// A current worker retains its unsaved progress, even while it is stopped.
-		isCurrent := e.Disabled == "" && e.Generation == w.generation && l.Epoch == h.epoch
-		if !isCurrent || !isLeader {
+		isCurrent := e.DisabledReason == "" && e.Generation == w.generation && l.Epoch == h.epoch
+		if !isCurrent || !holdsLease {
 			w.stop()
 		}
 		if !isCurrent {
@@ -131,11 +131,11 @@ func (h *Hooks) reconcileWorkers() time.Time {
 	}
 	maps.DeleteFunc(h.workerDone, func(id string, _ chan struct{}) bool { return registered[id].ID == "" })
 	h.epoch = l.Epoch
-	if !isLeader {
+	if !holdsLease {
 		return h.config.Now().Add(idleInterval)
 	}
 	for id, e := range registered {
-		if e.Disabled != "" {
+		if e.DisabledReason != "" {
 			continue
 		}
 		if h.workers[id] == nil {
@@ -191,11 +191,11 @@ func (h *Hooks) flush(ctx context.Context) error {
 		if w := h.workers[id]; w.dirty {
 			w.dirty, w.urgent = false, false
 			reports = append(reports, progressReport{
-				ID:         w.id,
-				Generation: w.generation,
-				Progress:   w.progress,
-				Disabled:   w.disabled,
-				Attempts:   w.attempts,
+				ID:             w.id,
+				Generation:     w.generation,
+				Progress:       w.progress,
+				DisabledReason: w.disabledReason,
+				Attempts:       w.attempts,
 			})
 			pending = append(pending, w)
 		}
@@ -205,8 +205,8 @@ func (h *Hooks) flush(ctx context.Context) error {
 		n := min(len(reports), maxReports)
 		_, err := h.propose(ctx, command{Kind: "progress", Epoch: epoch, Reports: reports[:n]})
 		switch {
-		case errors.Is(err, errDeposed):
-			h.voided.Add(uint64(n))
+		case errors.Is(err, errLeaseLost):
+			h.discardedReports.Add(uint64(n))
 		case err != nil:
 			h.mu.Lock()
 			for _, w := range pending {

@@ -168,15 +168,15 @@ func (c Config) withDefaults() Config {
 // Hooks manages the registered endpoints and delivers events to them. It is safe for concurrent
 // use.
 type Hooks struct {
-	config   Config
-	holder   string   // lease holder ID, unique for each start of the process
-	registry registry // read it only inside log.Read
-	log      *live.Log[command, result]
-	client   *webhook.Client
-	ctx      context.Context // canceled by Close
-	cancel   context.CancelFunc
-	wake     chan struct{}  // capacity 1; wakes run
-	active   sync.WaitGroup // run and the workers
+	config     Config
+	holder     string   // lease holder ID, unique for each start of the process
+	registry   registry // read it only inside log.Read
+	log        *live.Log[command, result]
+	client     *webhook.Client
+	ctx        context.Context // canceled by Close
+	cancel     context.CancelFunc
+	wake       chan struct{}  // capacity 1; wakes run
+	goroutines sync.WaitGroup // run and the workers
 
 	lastFlush     time.Time // last attempt to save progress; owned by run
 	lastChallenge time.Time // last time shouldChallengeLease returned true; owned by run
@@ -189,7 +189,7 @@ type Hooks struct {
 	epoch      uint64 // the lease epoch that the workers' progress belongs to; guarded by mu
 
 	delivered, failed atomic.Uint64 // attempts with and without a 2xx response
-	voided            atomic.Uint64 // progress reports discarded because another process took the lease
+	discardedReports  atomic.Uint64 // progress reports discarded because another process took the lease
 }
 
 // Open opens the log and starts delivering events. ctx limits only the time to open the log.
@@ -216,7 +216,7 @@ func Open(ctx context.Context, config Config) (*Hooks, error) {
 	h.log.PollEvery(pollInterval)
 	h.log.KeepSnapshots(live.Snapshots{Slots: snapshotSlots, Trim: true})
 	h.ctx, h.cancel = context.WithCancel(context.Background())
-	h.active.Go(h.run)
+	h.goroutines.Go(h.run)
 	return h, nil
 }
 
@@ -322,7 +322,7 @@ func (h *Hooks) Close() error {
 // stopGoroutines stops the coordinator and the workers, and waits for them. The log stays open.
 func (h *Hooks) stopGoroutines() {
 	h.cancel()
-	h.active.Wait()
+	h.goroutines.Wait()
 	h.client.CloseIdleConnections()
 }
 
@@ -333,7 +333,7 @@ func (h *Hooks) Log() live.Stats { return h.log.Stats() }
 func (h *Hooks) Metrics(w io.Writer) {
 	enabled, disabled := 0, 0
 	for _, e := range h.endpoints() {
-		if e.Disabled == "" {
+		if e.DisabledReason == "" {
 			enabled++
 		} else {
 			disabled++
@@ -349,7 +349,7 @@ func (h *Hooks) Metrics(w io.Writer) {
 		Sample(h.holdsLease())
 	metrics.Counter(w, "webhook_progress_voided_total",
 		"Progress updates that were discarded because another process took over the lease.").
-		Sample(h.voided.Load())
+		Sample(h.discardedReports.Load())
 }
 
 // propose submits a command to the log. The error is the log's, or the reason why the command was

@@ -51,18 +51,18 @@ type command struct {
 	Reports []progressReport `json:"reports,omitempty"`
 	Holder  string           `json:"holder,omitempty"`
 	TTL     int64            `json:"ttl,omitempty"` // nanoseconds
-	// Take the lease even if it is held, because the holder is gone.
-	Take bool `json:"take,omitempty"`
+	// Force the lease even if it is held, because the holder is gone.
+	Force bool `json:"take,omitempty"`
 
 	Attempts []attempt `json:"attempts,omitempty"` // from Resend or Test
 }
 
 // progressReport saves the delivery progress of one endpoint.
 type progressReport struct {
-	ID         string   `json:"id"`
-	Generation uint64   `json:"turn"`
-	Progress   progress `json:"progress"`
-	Disabled   string   `json:"disabled,omitempty"` // if not empty, the reason to disable the endpoint
+	ID             string   `json:"id"`
+	Generation     uint64   `json:"turn"`
+	Progress       progress `json:"progress"`
+	DisabledReason string   `json:"disabled,omitempty"` // if not empty, the reason to disable the endpoint
 
 	Attempts []attempt `json:"attempts,omitempty"` // since the last report
 }
@@ -72,13 +72,13 @@ type progressReport struct {
 type progress struct {
 	Cursor string `json:"cursor"` // all earlier events were delivered or filtered out
 	// IDs of delivered events after the cursor; never modified in place.
-	Done        []string `json:"done,omitempty"`
-	Attempts    int      `json:"attempts,omitempty"`
-	Failing     string   `json:"failing,omitempty"` // the event whose last attempt failed
-	Next        int64    `json:"next,omitempty"`    // earliest time of the next attempt
-	LastEvent   string   `json:"last_event,omitempty"`
-	LastSuccess int64    `json:"last_success,omitempty"`
-	LastFailure *failure `json:"last_failure,omitempty"`
+	DeliveredIDs  []string `json:"done,omitempty"`
+	Failures      int      `json:"attempts,omitempty"`
+	FailingEvent  string   `json:"failing,omitempty"` // the event whose last attempt failed
+	NextAttemptAt int64    `json:"next,omitempty"`    // earliest time of the next attempt
+	LastEvent     string   `json:"last_event,omitempty"`
+	LastSuccess   int64    `json:"last_success,omitempty"`
+	LastFailure   *failure `json:"last_failure,omitempty"`
 }
 
 // failure describes a failed attempt. It is immutable.
@@ -107,10 +107,10 @@ type endpoint struct {
 	Created int64    `json:"created"`
 	// Generation is the slot that created or last enabled the endpoint. Reports from an earlier
 	// generation are ignored.
-	Generation uint64   `json:"turn"`
-	Secrets    []secret `json:"secrets"`
-	Disabled   string   `json:"disabled,omitempty"` // the reason; empty if enabled
-	Progress   progress `json:"progress"`
+	Generation     uint64   `json:"turn"`
+	Secrets        []secret `json:"secrets"`
+	DisabledReason string   `json:"disabled,omitempty"` // the reason; empty if enabled
+	Progress       progress `json:"progress"`
 
 	Attempts []attempt `json:"attempts,omitempty"` // the most recent attempts, oldest first
 }
@@ -150,9 +150,9 @@ type result struct {
 
 // Internal errors in a result, in addition to the exported ones.
 var (
-	errDeposed   = errors.New("outbox: another process has taken over delivery")
-	errLeaseHeld = errors.New("outbox: another process holds the lease")
-	errBadEntry  = errors.New("outbox: this version does not support the log entry")
+	errLeaseLost      = errors.New("outbox: another process has taken over delivery")
+	errLeaseHeld      = errors.New("outbox: another process holds the lease")
+	errUnknownCommand = errors.New("outbox: this version does not support the log entry")
 )
 
 // registry is the log's state machine. It holds the endpoints, their progress and the lease. Its
@@ -171,8 +171,8 @@ func (r *registry) Prepare(at sharedlog.Position, requests []command) []sharedlo
 	at.Time = r.clock.TimeOfDay(at.Time)
 	prepared := make([]sharedlog.Prepared[result], len(requests))
 	for i, c := range requests {
-		if c.Kind == "lease" && r.Lease.Until-at.Time > int64(leaseOrphaned) {
-			c.Take = true
+		if c.Kind == "lease" && r.Lease.Until-at.Time > int64(orphanedLeaseThreshold) {
+			c.Force = true
 		}
 		res, change := r.evaluate(c, at, i)
 		if change == nil {
@@ -199,7 +199,7 @@ func (r *registry) Apply(b *sharedlog.Batch) []result {
 			return nil
 		}
 		res, change := r.evaluate(c, at, i)
-		if res.err == errBadEntry {
+		if res.err == errUnknownCommand {
 			b.Unreadable = fmt.Errorf("unknown command %q", c.Kind)
 			return nil
 		}
@@ -228,7 +228,7 @@ func (r *registry) Correct(now, _ int64) {
 		for k := range e.Secrets {
 			e.Secrets[k].Until = min(e.Secrets[k].Until, now+int64(RotationOverlap))
 		}
-		e.Progress.Next = min(e.Progress.Next, now)
+		e.Progress.NextAttemptAt = min(e.Progress.NextAttemptAt, now)
 	}
 }
 
@@ -270,14 +270,14 @@ func (r *registry) evaluate(c command, at sharedlog.Position, index int) (result
 		}
 		return result{}, func() { r.Endpoints[i].addAttempts(c.Attempts) }
 	}
-	return result{err: errBadEntry}, nil
+	return result{err: errUnknownCommand}, nil
 }
 
 // enable starts a new generation, with an immediate attempt.
 func (e *endpoint) enable(slot uint64) {
 	e.Generation = slot
-	e.Disabled = ""
-	e.Progress.Attempts, e.Progress.Next = 0, 0
+	e.DisabledReason = ""
+	e.Progress.Failures, e.Progress.NextAttemptAt = 0, 0
 }
 
 // addAttempts records attempts and ignores duplicates. They occur because a report is sent again if
@@ -308,11 +308,11 @@ func (r *registry) evaluateIdempotent(c command, at sharedlog.Position, index in
 		if k.User != c.User || k.Key != c.Key {
 			continue
 		}
-		same := k.Kind == c.Kind && k.Endpoint.ID == c.ID && k.Event == c.Event
+		isSameRequest := k.Kind == c.Kind && k.Endpoint.ID == c.ID && k.Event == c.Event
 		if c.Kind == "create" {
-			same = k.Kind == c.Kind && k.Endpoint.URL == c.URL && slices.Equal(k.Endpoint.Types, c.Types)
+			isSameRequest = k.Kind == c.Kind && k.Endpoint.URL == c.URL && slices.Equal(k.Endpoint.Types, c.Types)
 		}
-		if !same {
+		if !isSameRequest {
 			return result{err: ErrKeyReused}, nil
 		}
 		return result{endpoint: k.Endpoint, replayed: true}, nil
@@ -401,12 +401,12 @@ func (r *registry) skipEvent(c command, at sharedlog.Position) (endpoint, error)
 	if err != nil {
 		return e, err
 	}
-	if c.Event == "" || e.Progress.Failing != c.Event {
+	if c.Event == "" || e.Progress.FailingEvent != c.Event {
 		return endpoint{}, ErrNotFailing
 	}
 	e.enable(at.Slot)
-	e.Progress.Done = append(slices.Clone(e.Progress.Done), c.Event)
-	e.Progress.Failing = ""
+	e.Progress.DeliveredIDs = append(slices.Clone(e.Progress.DeliveredIDs), c.Event)
+	e.Progress.FailingEvent = ""
 	return e, nil
 }
 
@@ -414,7 +414,7 @@ func (r *registry) skipEvent(c command, at sharedlog.Position) (endpoint, error)
 // generation of their endpoint.
 func (r *registry) evaluateProgress(c command) (result, func()) {
 	if c.Epoch != r.Lease.Epoch {
-		return result{err: errDeposed}, nil
+		return result{err: errLeaseLost}, nil
 	}
 	anyCurrent := slices.ContainsFunc(c.Reports, func(p progressReport) bool {
 		return r.endpointForReport(p) != nil
@@ -425,7 +425,7 @@ func (r *registry) evaluateProgress(c command) (result, func()) {
 	return result{}, func() {
 		for _, p := range c.Reports {
 			if e := r.endpointForReport(p); e != nil {
-				e.Progress, e.Disabled = p.Progress, cmp.Or(e.Disabled, p.Disabled)
+				e.Progress, e.DisabledReason = p.Progress, cmp.Or(e.DisabledReason, p.DisabledReason)
 				e.addAttempts(p.Attempts)
 			}
 		}
@@ -452,7 +452,7 @@ func (r *registry) evaluateLease(c command, at sharedlog.Position) (result, func
 		return result{}, nil
 	case isHolder:
 		return result{}, func() { r.Lease.Until = at.Time + c.TTL }
-	case r.Lease.Until > at.Time && !c.Take:
+	case r.Lease.Until > at.Time && !c.Force:
 		return result{err: errLeaseHeld}, nil
 	}
 	return result{}, func() { r.Lease = lease{Holder: c.Holder, Epoch: at.Slot, Until: at.Time + c.TTL} }

@@ -193,10 +193,10 @@ func TestOnlyTheFailingEventCanBeSkipped(t *testing.T) {
 	id := l.propose(createCommand("k")).endpoint.ID
 	l.propose(command{Kind: "lease", Holder: "a", TTL: int64(time.Hour)})
 	reportFailure := func(event string) {
-		p := progress{Cursor: "8", Done: []string{"e1"}, Attempts: 3, Next: 5, Failing: event}
+		p := progress{Cursor: "8", DeliveredIDs: []string{"e1"}, Failures: 3, NextAttemptAt: 5, FailingEvent: event}
 		l.propose(command{
 			Kind: "progress", Epoch: l.registry.Lease.Epoch, Reports: []progressReport{
-				{ID: id, Generation: l.registry.Endpoints[0].Generation, Progress: p, Disabled: "failed"},
+				{ID: id, Generation: l.registry.Endpoints[0].Generation, Progress: p, DisabledReason: "failed"},
 			},
 		})
 	}
@@ -208,8 +208,8 @@ func TestOnlyTheFailingEventCanBeSkipped(t *testing.T) {
 	reportFailure("e2")
 	wantErr(t, "another event", l.propose(skip("s1", "e3")).err, ErrNotFailing)
 	wantErr(t, "the event", l.propose(skip("s1", "e2")).err, nil)
-	want := progress{Cursor: "8", Done: []string{"e1", "e2"}}
-	if e := l.registry.Endpoints[0]; !cmp.Equal(want, e.Progress) || e.Disabled != "" {
+	want := progress{Cursor: "8", DeliveredIDs: []string{"e1", "e2"}}
+	if e := l.registry.Endpoints[0]; !cmp.Equal(want, e.Progress) || e.DisabledReason != "" {
 		t.Errorf("endpoint after the skip = %+v, want enabled with e1 and e2 done", e)
 	}
 	reportFailure("e3")
@@ -286,7 +286,7 @@ func TestLeaseHasOneHolderAndFencesOldReports(t *testing.T) {
 	l.now += int64(time.Second)
 	wantErr(t, "a reports after expiry, before a takeover", reportCursor(epoch, generation, "9"), nil)
 	wantErr(t, "b acquires after expiry", acquire("b"), nil)
-	wantErr(t, "a reports after the takeover", reportCursor(epoch, generation, "10"), errDeposed)
+	wantErr(t, "a reports after the takeover", reportCursor(epoch, generation, "10"), errLeaseLost)
 	wantErr(t, "b reports for an earlier generation", reportCursor(l.registry.Lease.Epoch, generation-1, "11"), nil)
 	if got := l.registry.Endpoints[0].Progress.Cursor; got != "9" {
 		t.Errorf("cursor = %q, want 9 because stale reports must be ignored", got)
@@ -295,7 +295,7 @@ func TestLeaseHasOneHolderAndFencesOldReports(t *testing.T) {
 	wantErr(t, "a acquires after releasing b's lease", acquire("a"), errLeaseHeld)
 	l.propose(command{Kind: "release", Holder: "b"})
 	wantErr(t, "a after b's release", acquire("a"), nil)
-	if a := l.propose(command{Kind: "lease", Holder: "c", TTL: 1, Take: true}); a.err != nil ||
+	if a := l.propose(command{Kind: "lease", Holder: "c", TTL: 1, Force: true}); a.err != nil ||
 		l.registry.Lease.Holder != "c" {
 		t.Errorf("lease with Take = %+v, lease %+v; want c to hold it", a, l.registry.Lease)
 	}
@@ -308,7 +308,7 @@ func TestExclusiveLeaseIsTakenOverOnce(t *testing.T) {
 	acquire := func(holder string, ttl time.Duration) error {
 		return l.propose(command{Kind: "lease", Holder: holder, TTL: int64(ttl)}).err
 	}
-	wantErr(t, "the process with files", acquire("files", leaseExclusive), nil)
+	wantErr(t, "the process with files", acquire("files", exclusiveLeaseTTL), nil)
 	wantErr(t, "the first process after the move", acquire("a", leaseTTL), nil)
 	wantErr(t, "the second process", acquire("b", leaseTTL), errLeaseHeld)
 }
@@ -319,10 +319,10 @@ func TestEnableIgnoresReportsOfEarlierGeneration(t *testing.T) {
 	l.propose(command{Kind: "lease", Holder: "a", TTL: int64(time.Hour)})
 	disabling := progressReport{
 		ID: id, Generation: l.registry.Endpoints[0].Generation,
-		Progress: progress{Cursor: "8", Attempts: 3, Next: 5}, Disabled: "gone",
+		Progress: progress{Cursor: "8", Failures: 3, NextAttemptAt: 5}, DisabledReason: "gone",
 	}
 	l.propose(command{Kind: "progress", Epoch: l.registry.Lease.Epoch, Reports: []progressReport{disabling}})
-	if e := l.registry.Endpoints[0]; e.Disabled != "gone" || e.Progress.Cursor != "8" {
+	if e := l.registry.Endpoints[0]; e.DisabledReason != "gone" || e.Progress.Cursor != "8" {
 		t.Errorf("endpoint after the report = %+v, want disabled as gone at cursor 8", e)
 	}
 	l.propose(command{Kind: "enable", User: "ann", ID: id})
@@ -405,15 +405,15 @@ func drawCommand(t *rapid.T, r *registry) command {
 	case "progress":
 		p := progress{
 			Cursor:   rapid.StringMatching("[0-9]{2}").Draw(t, "cursor"),
-			Attempts: rapid.IntRange(0, 3).Draw(t, "attempts"),
+			Failures: rapid.IntRange(0, 3).Draw(t, "attempts"),
 		}
-		if p.Attempts > 0 {
-			p.LastFailure, p.Failing = &failure{At: 1, Error: "answered 500", Status: 500}, "e3"
+		if p.Failures > 0 {
+			p.LastFailure, p.FailingEvent = &failure{At: 1, Error: "answered 500", Status: 500}, "e3"
 		} else {
-			p.Done = []string{"e1", "e2"}
+			p.DeliveredIDs = []string{"e1", "e2"}
 		}
 		disabled := rapid.SampledFrom([]string{"", "", "gone"}).Draw(t, "disabled")
-		c.Reports = []progressReport{{ID: id, Generation: generation, Progress: p, Disabled: disabled}}
+		c.Reports = []progressReport{{ID: id, Generation: generation, Progress: p, DisabledReason: disabled}}
 	}
 	return c
 }
@@ -507,7 +507,7 @@ func TestOlderSnapshotRoundTrips(t *testing.T) {
 		t.Errorf("written again (-earlier +now):\n%s", diff)
 	}
 	if a := l.propose(command{Kind: "enable", User: "bob", ID: "wh_1"}); a.err != nil ||
-		l.registry.Endpoints[0].Disabled != "" {
+		l.registry.Endpoints[0].DisabledReason != "" {
 		t.Errorf("enable = %+v, endpoint %+v; want it enabled", a, l.registry.Endpoints[0])
 	}
 }

@@ -78,19 +78,19 @@ func (e endpoint) view() Endpoint {
 		Types:          append([]string{}, e.Types...),
 		CreatedAt:      fromUnixNano(e.Created),
 		Status:         StatusEnabled,
-		DisabledReason: e.Disabled,
+		DisabledReason: e.DisabledReason,
 		LastEventID:    e.Progress.LastEvent,
 		LastSuccessAt:  fromUnixNano(e.Progress.LastSuccess),
-		Failures:       e.Progress.Attempts,
-		FailingEventID: e.Progress.Failing,
+		Failures:       e.Progress.Failures,
+		FailingEventID: e.Progress.FailingEvent,
 	}
 	if len(e.Secrets) > 1 {
 		v.OldSecretUntil = fromUnixNano(e.Secrets[1].Until)
 	}
-	if e.Disabled != "" {
+	if e.DisabledReason != "" {
 		v.Status = StatusDisabled
 	} else {
-		v.NextAttemptAt = fromUnixNano(e.Progress.Next)
+		v.NextAttemptAt = fromUnixNano(e.Progress.NextAttemptAt)
 	}
 	if f := e.Progress.LastFailure; f != nil {
 		v.LastFailure = &Failure{At: fromUnixNano(f.At), Status: f.Status, Error: f.Error}

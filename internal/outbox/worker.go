@@ -14,33 +14,33 @@ import (
 const (
 	pageSize = 32 // events read from the source at a time
 	// Limit for progress.Done; dropping an ID only risks a duplicate delivery.
-	maxDoneIDs         = pageSize
+	maxDeliveredIDs    = pageSize
 	sourceRetryDelay   = time.Second // after the source failed
 	leaseCheckInterval = time.Second // how often a worker without the lease checks for it
 )
 
 // worker delivers events to one generation of one endpoint.
 type worker struct {
-	id         string
-	generation uint64
-	progress   progress           // guarded by Hooks.mu
-	attempts   []attempt          // not saved yet; guarded by Hooks.mu
-	disabled   string             // the reason to disable the endpoint, if any; guarded by Hooks.mu
-	dirty      bool               // progress or disabled is not saved yet; guarded by Hooks.mu
-	urgent     bool               // the change must be saved immediately; guarded by Hooks.mu
-	cancel     context.CancelFunc // stops the goroutine; nil if none is running; guarded by Hooks.mu
+	id             string
+	generation     uint64
+	progress       progress           // guarded by Hooks.mu
+	attempts       []attempt          // not saved yet; guarded by Hooks.mu
+	disabledReason string             // the reason to disable the endpoint, if any; guarded by Hooks.mu
+	dirty          bool               // progress or disabled is not saved yet; guarded by Hooks.mu
+	urgent         bool               // the change must be saved immediately; guarded by Hooks.mu
+	cancel         context.CancelFunc // stops the goroutine; nil if none is running; guarded by Hooks.mu
 }
 
 // startWorker starts the worker's goroutine, unless it is running or the endpoint is being
 // disabled. The caller must hold h.mu.
 func (h *Hooks) startWorker(w *worker) {
-	if w.cancel != nil || w.disabled != "" {
+	if w.cancel != nil || w.disabledReason != "" {
 		return
 	}
 	ctx, cancel := context.WithCancel(h.ctx)
 	previousDone, done := h.workerDone[w.id], make(chan struct{})
 	w.cancel, h.workerDone[w.id] = cancel, done
-	h.active.Go(func() {
+	h.goroutines.Go(func() {
 		defer close(done)
 		if previousDone != nil {
 			<-previousDone // never deliver to one endpoint concurrently
@@ -64,7 +64,7 @@ func (h *Hooks) deliver(ctx context.Context, w *worker) {
 		if disabled {
 			return
 		}
-		if delay := fromUnixNano(p.Next).Sub(h.config.Now()); p.Next != 0 && delay > 0 {
+		if delay := fromUnixNano(p.NextAttemptAt).Sub(h.config.Now()); p.NextAttemptAt != 0 && delay > 0 {
 			wait.Sleep(ctx, delay)
 			continue
 		}
@@ -93,7 +93,7 @@ func (h *Hooks) deliverPage(ctx context.Context, w *worker, p progress) error {
 		return err
 	}
 	for _, event := range events {
-		if slices.Contains(p.Done, event.ID) {
+		if slices.Contains(p.DeliveredIDs, event.ID) {
 			continue
 		}
 		if !h.deliverEvent(ctx, w, event) {
@@ -102,7 +102,7 @@ func (h *Hooks) deliverPage(ctx context.Context, w *worker, p progress) error {
 	}
 	if next != p.Cursor {
 		h.updateProgress(w, func(p *progress) string {
-			p.Cursor, p.Done = next, nil
+			p.Cursor, p.DeliveredIDs = next, nil
 			return ""
 		})
 	}
@@ -126,9 +126,9 @@ func (h *Hooks) deliverEvent(ctx context.Context, w *worker, event Event) bool {
 	if outcome.Delivered() {
 		h.updateProgress(w, func(p *progress) string {
 			w.attempts = mergeAttempts(w.attempts, []attempt{record})
-			recent := p.Done[max(0, len(p.Done)+1-maxDoneIDs):]
-			p.Done = append(slices.Clone(recent), event.ID)
-			p.Attempts, p.Next, p.Failing = 0, 0, ""
+			recent := p.DeliveredIDs[max(0, len(p.DeliveredIDs)+1-maxDeliveredIDs):]
+			p.DeliveredIDs = append(slices.Clone(recent), event.ID)
+			p.Failures, p.NextAttemptAt, p.FailingEvent = 0, 0, ""
 			p.LastEvent, p.LastSuccess = event.ID, h.config.Now().UnixNano()
 			return ""
 		})
@@ -172,20 +172,20 @@ func (h *Hooks) recordFailure(w *worker, outcome webhook.Outcome, record attempt
 	h.updateProgress(w, func(p *progress) string {
 		w.attempts = mergeAttempts(w.attempts, []attempt{record})
 		now := h.config.Now()
-		p.Attempts++
-		p.Failing = record.Event
+		p.Failures++
+		p.FailingEvent = record.Event
 		p.LastFailure = &failure{At: now.UnixNano(), Status: outcome.Status, Error: record.Error}
 		// h.mu serializes the use of Rand.
-		delay, canRetry := webhook.RetryDelay(p.Attempts, h.config.Rand.Float64(), outcome.RetryAfter)
+		delay, canRetry := webhook.RetryDelay(p.Failures, h.config.Rand.Float64(), outcome.RetryAfter)
 		switch {
 		case outcome.Gone():
 			reason = "responded with status 410 Gone"
 		case !canRetry:
-			reason = fmt.Sprintf("%d attempts in a row failed", p.Attempts)
+			reason = fmt.Sprintf("%d attempts in a row failed", p.Failures)
 		}
-		p.Next = now.Add(delay).UnixNano()
+		p.NextAttemptAt = now.Add(delay).UnixNano()
 		if reason != "" {
-			p.Next = 0
+			p.NextAttemptAt = 0
 		}
 		return reason
 	})
@@ -196,19 +196,19 @@ func (h *Hooks) recordFailure(w *worker, outcome webhook.Outcome, record attempt
 func (h *Hooks) workerProgress(w *worker) (progress, bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return w.progress, w.disabled != ""
+	return w.progress, w.disabledReason != ""
 }
 
 // updateProgress calls change with h.mu held, and schedules the progress to be saved. change
 // returns the reason to disable the endpoint, or "". A failure is saved immediately, so that an
 // operator who sees it can skip the event.
-func (h *Hooks) updateProgress(w *worker, change func(*progress) (disabled string)) {
+func (h *Hooks) updateProgress(w *worker, change func(*progress) (disabledReason string)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	wasClean := !w.dirty
-	w.disabled = change(&w.progress)
+	w.disabledReason = change(&w.progress)
 	w.dirty = true
-	w.urgent = w.disabled != "" || w.progress.Attempts > 0
+	w.urgent = w.disabledReason != "" || w.progress.Failures > 0
 	if wasClean || w.urgent {
 		wait.Wake(h.wake)
 	}
@@ -218,8 +218,8 @@ func (h *Hooks) updateProgress(w *worker, change func(*progress) (disabled strin
 // The caller must have held h.mu since before it read e. Otherwise progress that was saved in
 // between would be missing.
 func (h *Hooks) withUnsavedProgress(e endpoint) endpoint {
-	if w := h.workers[e.ID]; w != nil && w.generation == e.Generation && e.Disabled == "" {
-		e.Progress, e.Disabled = w.progress, w.disabled
+	if w := h.workers[e.ID]; w != nil && w.generation == e.Generation && e.DisabledReason == "" {
+		e.Progress, e.DisabledReason = w.progress, w.disabledReason
 		e.addAttempts(w.attempts)
 	}
 	return e

@@ -179,9 +179,9 @@ func (c *Cluster) verify(h http.Header, purpose string, body []byte) (from strin
 	from = h.Get(headerFrom)
 	signedAt, err := strconv.ParseInt(h.Get(headerTime), 10, 64)
 	signature, hexErr := hex.DecodeString(h.Get(headerSignature))
-	_, known := c.URLs[from]
+	_, isKnownSender := c.URLs[from]
 	wellFormed := err == nil && hexErr == nil && len(body) > 0
-	if !wellFormed || !known || h.Get(headerTo) != c.Self {
+	if !wellFormed || !isKnownSender || h.Get(headerTo) != c.Self {
 		return "", ErrSignature
 	}
 	if !hmac.Equal(signature, c.sign(purpose, from, c.Self, h.Get(headerTime), body)) {

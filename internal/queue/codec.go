@@ -26,8 +26,8 @@ type command struct {
 
 // encodedSend is a Send whose messages are in the command's encoding, at the byte offset at.
 type encodedSend struct {
-	partition           string
-	messages, at, bytes int
+	partition                      string
+	messageCount, byteOffset, size int
 }
 
 // Encode returns the log command for a request. Every Send must have a message, and no number may
@@ -70,9 +70,9 @@ func decode(data []byte) (*command, error) {
 		c.config = new(readConfig(r))
 	}
 	for range r.Count(1) {
-		send := encodedSend{partition: r.Text(), messages: int(r.Uvarint())}
+		send := encodedSend{partition: r.Text(), messageCount: int(r.Uvarint())}
 		run := r.Bytes()
-		send.at, send.bytes = r.Offset()-len(run), len(run)
+		send.byteOffset, send.size = r.Offset()-len(run), len(run)
 		c.sends = append(c.sends, send)
 	}
 	if n := r.Count(1); n > 0 {

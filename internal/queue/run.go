@@ -58,7 +58,7 @@ type Slots interface {
 }
 
 // Read returns up to limit messages from runs, starting at the offset from.
-func Read(slots Slots, runs []Run, from int64, limit int) ([]Stored, error) {
+func Read(slots Slots, runs []Run, startOffset int64, limit int) ([]Stored, error) {
 	var found []Stored
 	for _, run := range runs {
 		data, err := slots.ReadAt(run.Slot, int(run.At), int(run.Bytes))
@@ -69,7 +69,7 @@ func Read(slots Slots, runs []Run, from int64, limit int) ([]Stored, error) {
 		time := int64(r.Uint64())
 		for offset := run.First; r.Len() > 0 && len(found) < limit; offset++ {
 			m := Message{r.Bytes(), r.Bytes()}
-			if offset >= from {
+			if offset >= startOffset {
 				found = append(found, Stored{offset, time, m})
 			}
 		}

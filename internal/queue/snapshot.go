@@ -26,7 +26,7 @@ func appendNumbers[T int64 | uint64 | uint32 | int](b []byte, numbers ...T) []by
 
 // Snapshot encodes the state. Equal states have equal snapshots.
 func (s *State) Snapshot() []byte {
-	b := appendNumbers([]byte(snapshotMagic), s.position.Slot, uint64(s.position.Time), uint64(s.turnover))
+	b := appendNumbers([]byte(snapshotMagic), s.position.Slot, uint64(s.position.Time), uint64(s.addedAndDroppedBytes))
 	b = appendNumbers(appendConfig(b, &s.config), len(s.partitions))
 	for _, name := range sortedKeys(s.partitions) {
 		p := s.partitions[name]
@@ -47,16 +47,16 @@ func (s *State) Snapshot() []byte {
 		b = appendNumbers(b, s.commits[key].offset, s.commits[key].time)
 	}
 	b = appendNumbers(b, len(s.appliedOrder))
-	for _, d := range s.appliedOrder {
-		b = binary.LittleEndian.AppendUint64(wire.AppendString(b, d.id), d.fingerprint)
-		b = appendNumbers(appendNumbers(b, d.time), len(d.placed))
-		for _, p := range d.placed {
+	for _, applied := range s.appliedOrder {
+		b = binary.LittleEndian.AppendUint64(wire.AppendString(b, applied.id), applied.fingerprint)
+		b = appendNumbers(appendNumbers(b, applied.time), len(applied.placed))
+		for _, p := range applied.placed {
 			b = appendNumbers(wire.AppendString(b, p.Partition), p.Offset, int64(p.Messages))
 		}
 	}
 	b = appendNumbers(b, len(s.spans))
 	for _, span := range s.spans {
-		b = appendNumbers(b, span.slot, uint64(span.first), uint64(span.last), uint64(span.bytes))
+		b = appendNumbers(b, span.slot, uint64(span.firstTime), uint64(span.lastTime), uint64(span.bytes))
 	}
 	return b
 }
@@ -70,7 +70,7 @@ func (s *State) Restore(snapshot []byte) error {
 	restored := NewState()
 	restored.position = sharedlog.Position{Slot: r.Uvarint(), Time: int64(r.Uvarint())}
 	restored.steady.At(restored.position.Time)
-	restored.turnover, restored.config = int64(r.Uvarint()), readConfig(r)
+	restored.addedAndDroppedBytes, restored.config = int64(r.Uvarint()), readConfig(r)
 	for range r.Count(1) {
 		name := r.Text()
 		restored.partitions[name] = readPartition(r)

@@ -10,17 +10,17 @@ import (
 
 // State is the result of applying all requests so far.
 type State struct {
-	position     sharedlog.Position
-	clock        sharedlog.Clock
-	steady       sharedlog.Steady
-	config       Config
-	partitions   map[string]*partition
-	commits      map[commitKey]commitRecord
-	appliedByID  map[string]*appliedRequest
-	appliedOrder []*appliedRequest // oldest first
-	spans        []span            // sorted by slot; the last one is still growing
-	bytes        int64             // total size of spans
-	turnover     int64             // total bytes added plus total bytes dropped
+	position             sharedlog.Position
+	clock                sharedlog.Clock
+	steady               sharedlog.Steady
+	config               Config
+	partitions           map[string]*partition
+	commits              map[commitKey]commitRecord
+	appliedByID          map[string]*appliedRequest
+	appliedOrder         []*appliedRequest // oldest first
+	spans                []span            // sorted by slot; the last one is still growing
+	bytes                int64             // total size of spans
+	addedAndDroppedBytes int64             // total bytes added plus total bytes dropped
 }
 
 type partition struct {
@@ -43,9 +43,9 @@ type appliedRequest struct {
 
 // span is a range of slots whose messages are dropped together.
 type span struct {
-	slot        uint64 // the first slot
-	first, last int64  // times of its first and last slots
-	bytes       int64
+	slot                uint64 // the first slot
+	firstTime, lastTime int64  // times of its first and last slots
+	bytes               int64
 }
 
 const (
@@ -90,9 +90,9 @@ func (s *State) apply(at sharedlog.Position, offset int, c *command) (result Res
 			p = &partition{}
 			s.partitions[send.partition] = p
 		}
-		result.Placed = append(result.Placed, Placed{send.partition, p.next, send.messages})
-		p.runs = append(p.runs, Run{p.next, at.Slot, uint32(offset + send.at), uint32(send.bytes)})
-		p.next += int64(send.messages)
+		result.Placed = append(result.Placed, Placed{send.partition, p.next, send.messageCount})
+		p.runs = append(p.runs, Run{p.next, at.Slot, uint32(offset + send.byteOffset), uint32(send.size)})
+		p.next += int64(send.messageCount)
 	}
 	for _, commit := range c.commits {
 		key := commitKey{c.group, commit.Partition}
@@ -105,9 +105,9 @@ func (s *State) apply(at sharedlog.Position, offset int, c *command) (result Res
 		s.config = *c.config
 	}
 	if c.id != "" {
-		d := &appliedRequest{c.id, c.fingerprint, at.Time, result.Placed}
-		s.appliedByID[c.id] = d
-		s.appliedOrder = append(s.appliedOrder, d)
+		applied := &appliedRequest{c.id, c.fingerprint, at.Time, result.Placed}
+		s.appliedByID[c.id] = applied
+		s.appliedOrder = append(s.appliedOrder, applied)
 	}
 	return result
 }
@@ -149,9 +149,9 @@ func (s *State) checkLimits(at sharedlog.Position, c *command) Refused {
 func (s *State) finishSlot(at sharedlog.Position, b *sharedlog.Batch) {
 	s.position = at
 	// Nothing expires by age right after the clock has jumped, since the new time may be wrong.
-	steady := s.steady.At(at.Time)
+	clockIsSteady := s.steady.At(at.Time)
 	for len(s.appliedOrder) > 0 &&
-		(len(s.appliedOrder) > maxIDs || steady && s.appliedOrder[0].time < at.Time-idRetention) {
+		(len(s.appliedOrder) > maxIDs || clockIsSteady && s.appliedOrder[0].time < at.Time-idRetention) {
 		delete(s.appliedByID, s.appliedOrder[0].id)
 		s.appliedOrder[0] = nil
 		s.appliedOrder = s.appliedOrder[1:]
@@ -165,24 +165,24 @@ func (s *State) finishSlot(at sharedlog.Position, b *sharedlog.Batch) {
 	maxBytes, maxAge := s.config.limits()
 	n := len(s.spans)
 	if n == 0 || s.spans[n-1].bytes >= maxBytes/spansPerRetention ||
-		at.Time-s.spans[n-1].first >= maxAge/spansPerRetention {
-		s.spans = append(s.spans, span{slot: b.Slot, first: at.Time})
+		at.Time-s.spans[n-1].firstTime >= maxAge/spansPerRetention {
+		s.spans = append(s.spans, span{slot: b.Slot, firstTime: at.Time})
 	}
 	current := &s.spans[len(s.spans)-1]
-	current.last = at.Time
+	current.lastTime = at.Time
 	current.bytes += size
 	s.bytes += size
-	s.turnover += size
+	s.addedAndDroppedBytes += size
 
 	// Drop the oldest spans that exceed a limit, but never the current one.
 	dropped := 0
 	for _, oldest := range s.spans[:len(s.spans)-1] {
-		expired := steady && oldest.last < at.Time-maxAge
+		expired := clockIsSteady && oldest.lastTime < at.Time-maxAge
 		if s.bytes <= maxBytes && !expired {
 			break
 		}
 		s.bytes -= oldest.bytes
-		s.turnover += oldest.bytes
+		s.addedAndDroppedBytes += oldest.bytes
 		dropped++
 	}
 	s.spans = s.spans[dropped:]
@@ -194,11 +194,11 @@ func (s *State) finishSlot(at sharedlog.Position, b *sharedlog.Batch) {
 // clampTimes moves all stored times that are after now back to now. They came from a clock that was
 // ahead.
 func (s *State) clampTimes(now int64) {
-	for _, d := range s.appliedOrder {
-		d.time = min(d.time, now)
+	for _, applied := range s.appliedOrder {
+		applied.time = min(applied.time, now)
 	}
 	for i := range s.spans {
-		s.spans[i].first, s.spans[i].last = min(s.spans[i].first, now), min(s.spans[i].last, now)
+		s.spans[i].firstTime, s.spans[i].lastTime = min(s.spans[i].firstTime, now), min(s.spans[i].lastTime, now)
 	}
 	for key, c := range s.commits {
 		s.commits[key] = commitRecord{c.offset, min(c.time, now)}
@@ -206,15 +206,15 @@ func (s *State) clampTimes(now int64) {
 }
 
 // limits returns the retention limits, with math.MaxInt64 for a limit that is not set.
-func (c *Config) limits() (bytes, time int64) {
-	bytes, time = c.RetainBytes, c.RetainFor
-	if bytes <= 0 {
-		bytes = math.MaxInt64
+func (c *Config) limits() (maxBytes, maxAge int64) {
+	maxBytes, maxAge = c.RetainBytes, c.RetainFor
+	if maxBytes <= 0 {
+		maxBytes = math.MaxInt64
 	}
-	if time <= 0 {
-		time = math.MaxInt64
+	if maxAge <= 0 {
+		maxAge = math.MaxInt64
 	}
-	return bytes, time
+	return maxBytes, maxAge
 }
 
 // dropRunsBefore drops the messages in all slots before the given one.
@@ -252,16 +252,16 @@ func (s *State) Committed(group, partition string) (offset int64, ok bool) {
 // Find returns the runs that contain a partition's messages, starting at offset or at the oldest
 // retained message. It stops as soon as the runs cover the given number of messages or bytes. The
 // result stays valid when the State changes.
-func (s *State) Find(name string, offset int64, messages, bytes int) []Run {
+func (s *State) Find(name string, offset int64, maxMessages, maxBytes int) []Run {
 	p := s.partitions[name]
-	if p == nil || offset >= p.next || len(p.runs) == 0 || messages <= 0 {
+	if p == nil || offset >= p.next || len(p.runs) == 0 || maxMessages <= 0 {
 		return nil
 	}
 	start := max(0, sort.Search(len(p.runs), func(i int) bool { return p.runs[i].First > offset })-1)
 	offset = max(offset, p.runs[start].First)
 	end := start
-	for ; end < len(p.runs) && bytes > 0 && p.runs[end].First-offset < int64(messages); end++ {
-		bytes -= int(p.runs[end].Bytes)
+	for ; end < len(p.runs) && maxBytes > 0 && p.runs[end].First-offset < int64(maxMessages); end++ {
+		maxBytes -= int(p.runs[end].Bytes)
 	}
 	return slices.Clip(p.runs[start:end])
 }
@@ -282,9 +282,9 @@ func (s *State) Floor() uint64 {
 // one, drops them.
 func (s *State) Due(now int64) bool {
 	_, maxAge := s.config.limits()
-	return len(s.spans) > 0 && s.spans[0].last < now-maxAge && s.Floor() <= s.position.Slot
+	return len(s.spans) > 0 && s.spans[0].lastTime < now-maxAge && s.Floor() <= s.position.Slot
 }
 
 // Size returns the retained size of the log in bytes, and the total of all bytes that were ever
 // added or dropped.
-func (s *State) Size() (bytes, turnover int64) { return s.bytes, s.turnover }
+func (s *State) Size() (bytes, addedAndDroppedBytes int64) { return s.bytes, s.addedAndDroppedBytes }

@@ -22,12 +22,12 @@ const maxRetryAfter = 24 * time.Hour
 // jitter is a random number in [0, 1) that scales the delay by 0.8 to 1.2, so that deliveries that
 // failed together do not retry together. requested is the endpoint's Retry-After, or 0. It can
 // lengthen the delay, but never shortens it.
-func RetryDelay(failures int, jitter float64, requested time.Duration) (time.Duration, bool) {
+func RetryDelay(failures int, jitter float64, retryAfter time.Duration) (time.Duration, bool) {
 	if failures > len(Schedule) {
 		return 0, false
 	}
 	d := time.Duration(float64(Schedule[failures-1]) * (0.8 + 0.4*jitter))
-	return max(d, min(requested, maxRetryAfter)), true
+	return max(d, min(retryAfter, maxRetryAfter)), true
 }
 
 // parseRetryAfter parses a Retry-After header in seconds or as a date. It returns 0 if the header

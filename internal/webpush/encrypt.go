@@ -28,7 +28,7 @@ const (
 
 // encrypt pads and encrypts a body for a subscription, with a new ephemeral key and salt.
 func (c *Client) encrypt(s Subscription, body []byte) ([]byte, error) {
-	browser, auth, err := s.Keys.decode()
+	browserKey, authSecret, err := s.Keys.decode()
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (c *Client) encrypt(s Subscription, body []byte) ([]byte, error) {
 	}
 	toNextMultiple := (paddingMultiple - len(body)%paddingMultiple) % paddingMultiple
 	padding := min(toNextMultiple, MaxBodyBytes-len(body))
-	return encryptWithKey(browser, auth, ephemeral, salt, body, padding)
+	return encryptWithKey(browserKey, authSecret, ephemeral, salt, body, padding)
 }
 
 // generateKey returns a P-256 key made from random. It retries if a candidate is out of range,
@@ -64,15 +64,15 @@ func generateKey(random io.Reader) (*ecdh.PrivateKey, error) {
 
 // encryptWithKey encrypts a body as specified in RFC 8291, section 3.4.
 func encryptWithKey(
-	browser *ecdh.PublicKey, auth []byte, ephemeral *ecdh.PrivateKey, salt, body []byte, padding int,
+	browserKey *ecdh.PublicKey, authSecret []byte, ephemeral *ecdh.PrivateKey, salt, body []byte, padding int,
 ) ([]byte, error) {
-	secret, err := ephemeral.ECDH(browser)
+	secret, err := ephemeral.ECDH(browserKey)
 	if err != nil {
 		return nil, err
 	}
 	public := ephemeral.PublicKey().Bytes()
-	info := "WebPush: info\x00" + string(browser.Bytes()) + string(public)
-	keyMaterial, err := hkdf.Key(sha256.New, secret, auth, info, sha256.Size)
+	info := "WebPush: info\x00" + string(browserKey.Bytes()) + string(public)
+	keyMaterial, err := hkdf.Key(sha256.New, secret, authSecret, info, sha256.Size)
 	if err != nil {
 		return nil, err
 	}

@@ -196,7 +196,7 @@ func (s *Server) corruptReply(fault Fault, r *http.Request, res reply) reply {
 	return res
 }
 
-func (s *Server) writeReply(w http.ResponseWriter, res reply, reset bool) {
+func (s *Server) writeReply(w http.ResponseWriter, res reply, abortMidBody bool) {
 	s.mu.Lock()
 	s.counts.Written += int64(len(res.body))
 	s.mu.Unlock()
@@ -206,7 +206,7 @@ func (s *Server) writeReply(w http.ResponseWriter, res reply, reset bool) {
 		w.Header().Del("Content-Length")
 	}
 	w.WriteHeader(res.status)
-	if reset {
+	if abortMidBody {
 		w.Write(res.body[:len(res.body)/2])
 		http.NewResponseController(w).Flush()
 		panic(http.ErrAbortHandler)

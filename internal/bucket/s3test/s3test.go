@@ -26,9 +26,9 @@ import (
 )
 
 const (
-	bucket       = "logs"
-	id, secret   = "test", "test-secret"
-	startTimeout = 60 * time.Second // generous, for busy machines
+	bucket                       = "logs"
+	accessKeyID, secretAccessKey = "test", "test-secret"
+	startTimeout                 = 60 * time.Second // generous, for busy machines
 )
 
 // Find returns the path of the versitygw executable, or an error that explains how to install it.
@@ -81,12 +81,12 @@ func Run(t testing.TB, seed uint64) *Server {
 
 // Start starts a server that stores its bucket in the directory data, and waits until it accepts
 // connections. ctx limits only the startup.
-func Start(ctx context.Context, data string, seed uint64) (*Server, error) {
+func Start(ctx context.Context, dataDir string, seed uint64) (*Server, error) {
 	program, err := Find()
 	if err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(filepath.Join(data, bucket), 0o700); err != nil { // each subdirectory is a bucket
+	if err := os.MkdirAll(filepath.Join(dataDir, bucket), 0o700); err != nil { // each subdirectory is a bucket
 		return nil, err
 	}
 	dir, err := os.MkdirTemp("", "s3") // a test's directory is too long for a socket path
@@ -106,7 +106,7 @@ func Start(ctx context.Context, data string, seed uint64) (*Server, error) {
 	}
 	s.process.Path = program
 	s.process.Args = []string{
-		"--port", socket, "--access", id, "--secret", secret, "--keep-alive", "--quiet", "posix", data,
+		"--port", socket, "--access", accessKeyID, "--secret", secretAccessKey, "--keep-alive", "--quiet", "posix", dataDir,
 	}
 	if err := s.process.Launch(); err != nil {
 		os.RemoveAll(dir)
@@ -156,10 +156,10 @@ func (s *Server) Spec(options string) string {
 
 // Environ returns the credentials as environment variables for a child process.
 func (s *Server) Environ() []string {
-	return []string{"AWS_ACCESS_KEY_ID=" + id, "AWS_SECRET_ACCESS_KEY=" + secret}
+	return []string{"AWS_ACCESS_KEY_ID=" + accessKeyID, "AWS_SECRET_ACCESS_KEY=" + secretAccessKey}
 }
 
 // Getenv returns the value of a credential variable, or "" for any other name.
 func (s *Server) Getenv(name string) string {
-	return map[string]string{"AWS_ACCESS_KEY_ID": id, "AWS_SECRET_ACCESS_KEY": secret}[name]
+	return map[string]string{"AWS_ACCESS_KEY_ID": accessKeyID, "AWS_SECRET_ACCESS_KEY": secretAccessKey}[name]
 }
