@@ -52,10 +52,13 @@ type When struct {
 
 // Bucket stores objects by name. It is safe for concurrent use.
 type Bucket interface {
-	// Get returns length bytes starting at offset, or ErrShort if there are fewer. If length is
-	// negative, it reads to the end, and returns ErrShort if offset is past the last byte. If
-	// offset is negative, it ignores length and returns the last -offset bytes, or the entire
-	// object if that is shorter.
+	// Get returns length bytes starting at offset, or ErrShort if there are fewer. Negative
+	// arguments select other ranges:
+	//
+	//   - If length is negative, Get reads to the end. It returns ErrShort if offset is past the
+	//     last byte.
+	//   - If offset is negative, Get ignores length and returns the last -offset bytes, or the
+	//     entire object if that is shorter.
 	//
 	// The tag changes whenever the object changes. A read of 0 bytes returns no tag.
 	Get(ctx context.Context, name string, offset, length int64) (data []byte, tag string, err error)
@@ -74,9 +77,9 @@ type Bucket interface {
 //	s3://bucket[/prefix][?endpoint=http://host:port][&region=us-east-1][&path_style=true][&timeout=10s]
 //
 // The default endpoint is Amazon's. path_style puts the bucket's name in the path instead of the
-// host name. It is the default with an endpoint, or if the name contains a dot. timeout limits one
-// attempt at a request, not counting the time to transfer its body. getenv returns the variables in
-// aws.Vars.
+// host name. It defaults to true if an endpoint is given or the bucket's name contains a dot.
+// timeout limits one attempt at a request, not counting the time to transfer its body. Open calls
+// getenv to read the environment variables that aws.Vars lists.
 func Open(spec, dir string, getenv func(string) string) (Bucket, error) {
 	if spec == "" || spec == "dir" {
 		return openDirectory(dir)
@@ -164,8 +167,9 @@ func isOrigin(u *url.URL) bool {
 		strings.TrimSuffix(u.String(), "/") == u.Scheme+"://"+u.Host
 }
 
-// nameCharacters need no escaping in a file path, a URL or XML. A path element must not start with
-// a dot, which prevents traversal and reserves such names for the directory implementation.
+// nameCharacters are the characters that an object's name may contain, besides '/'. They need no
+// escaping in a file path, a URL or XML. A path element must not start with a dot. That rule
+// prevents path traversal, and reserves such names for the directory implementation's own files.
 const nameCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~"
 
 // isValidName reports whether an object may have this name.

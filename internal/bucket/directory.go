@@ -53,7 +53,7 @@ func openDirectory(path string) (*directory, error) {
 }
 
 // removeAbandonedFiles deletes the temporary files of crashed processes. A running writer holds a
-// lock on its file.
+// lock on its file, so a file that can be locked is abandoned.
 func (d *directory) removeAbandonedFiles() error {
 	paths, err := filepath.Glob(filepath.Join(d.path, tempDirName, "*"))
 	for _, path := range paths {
@@ -171,8 +171,9 @@ func openObjectFile(path string) (openFile, error) {
 }
 
 // closeStaleFiles closes the cached files that were deleted or replaced, because they use disk
-// space while they are open. It runs when one replaced file is found, since users replace their
-// manifest whenever they delete other objects. The caller must hold d.mu.
+// space while they are open. It runs whenever a cached file turns out to have been replaced. That
+// is often enough, because the users of this package list their objects in a manifest object, and
+// replace it whenever they delete some of them. The caller must hold d.mu.
 func (d *directory) closeStaleFiles() {
 	for name, f := range d.files {
 		if info, err := os.Stat(filepath.Join(d.path, name)); err != nil || !os.SameFile(f.info, info) {
@@ -271,8 +272,8 @@ func (d *directory) commitTemp(tempPath, path string, when When) (string, error)
 	return tagOf(info), disk.SyncDir(filepath.Dir(path))
 }
 
-// Delete does not sync the directory. If the file reappears after a power failure, the caller
-// deletes it again.
+// Delete removes the object's file, but does not sync the directory. If the file reappears after a
+// power failure, the caller deletes it again.
 func (d *directory) Delete(_ context.Context, name string) error {
 	if err := checkName(name); err != nil {
 		return err

@@ -44,7 +44,8 @@ type response struct {
 }
 
 // doWithRetries sends a request, and retries temporary errors for up to maxAttempts attempts.
-// uncertain reports whether an earlier, failed attempt may have taken effect, or may still do so.
+// mayHaveApplied reports whether an earlier, failed attempt might have taken effect, or might still
+// do so.
 func (s *s3) doWithRetries(ctx context.Context, req request) (res response, mayHaveApplied bool, err error) {
 	bodySum := aws.Sum(req.body)
 	for attempt := 1; ; attempt++ {
@@ -118,8 +119,8 @@ func transferTime(size int64) time.Duration {
 	return time.Duration(max(size, 0)) * time.Second / minBytesPerSecond
 }
 
-// readBody reads the number of bytes given in Content-Length. List responses may not have that
-// header.
+// readBody reads the number of bytes given in Content-Length. Without that header, which a response
+// to a list request might lack, it reads to the end of the body.
 func readBody(r *http.Response) ([]byte, error) {
 	if r.ContentLength > maxObjectBytes {
 		return nil, fmt.Errorf("%w: a body of %d bytes is too large", errBadResponse, r.ContentLength)

@@ -92,7 +92,8 @@ func (s *s3) Get(ctx context.Context, name string, offset, length int64) ([]byte
 	res, _, err := s.doWithRetries(ctx, req)
 	var serverErr *serverError
 	if errors.As(err, &serverErr) && serverErr.status == http.StatusRequestedRangeNotSatisfiable {
-		if offset < 0 || offset == 0 && length < 0 { // the object is empty
+		// These ranges are unsatisfiable only for an empty object.
+		if offset < 0 || offset == 0 && length < 0 {
 			return nil, "", nil
 		}
 		err = ErrShort
@@ -239,8 +240,9 @@ func (r *serverError) Is(target error) bool {
 	return target == ErrAbsent && r.Code == "NoSuchKey"
 }
 
-// isConditionFailure reports whether a conditional write failed because of its condition. That
-// includes If-Match on a missing object, and 409, which is a race that another writer may have won.
+// isConditionFailure reports whether a conditional write failed because of its condition. Besides
+// status 412, that includes NoSuchKey, which is the response to If-Match on a missing object, and
+// status 409, which reports a race that another writer might have won.
 func (r *serverError) isConditionFailure() bool {
 	return r.status == http.StatusPreconditionFailed || r.status == http.StatusConflict || r.Is(ErrAbsent)
 }

@@ -178,8 +178,8 @@ func (c *Certificate) Config(report func(error)) *tls.Config {
 }
 
 // reload loads the files if they have changed. It checks at most once per reloadInterval, and never
-// waits for another handshake's check. It calls stat before reading, so that it cannot miss a
-// write.
+// waits for another handshake's check. It calls stat before it reads the files, so that the next
+// check notices a write that happens during the read.
 func (c *Certificate) reload() error {
 	if !c.mu.TryLock() {
 		return nil

@@ -10,19 +10,21 @@ import (
 
 const (
 	leaseTTL = 20 * time.Second // how long a crashed holder blocks deliveries
-	// exclusiveLeaseTTL is the TTL in a log with a single writer, which needs no renewals.
+	// exclusiveLeaseTTL is the TTL if the log is exclusive, which means that it is in files that
+	// only one process can open. Such a lease needs no renewals.
 	exclusiveLeaseTTL = 10 * 365 * 24 * time.Hour
-	// A lease with more time left than this was exclusive. If a shared log has such a lease, the
-	// log was moved from files and the holder no longer exists.
+	// A lease with more time left than orphanedLeaseThreshold was written to an exclusive log. If a
+	// shared log has such a lease, the log was moved from files to a shared store, and the holder
+	// no longer exists.
 	orphanedLeaseThreshold = 365 * 24 * time.Hour
 
-	pollInterval  = 2 * time.Second // for a shared log
+	pollInterval  = 2 * time.Second // between polls of a shared log for other processes' writes
 	flushInterval = time.Second     // between saves of the delivery progress
 	retryInterval = time.Second     // after a write to the log failed
 	idleInterval  = time.Minute     // between checks when there is nothing to do
 	writeTimeout  = 5 * time.Second // for background writes to the log
 	maxReports    = 16              // endpoints per progress command
-	snapshotSlots = 4096            // between snapshots
+	snapshotSlots = 4096            // log slots between snapshots
 )
 
 // run is the coordinator goroutine. It maintains the lease, starts and stops the workers, and saves
@@ -89,9 +91,10 @@ func (h *Hooks) maintainLease() time.Time {
 	return nextAttempt()
 }
 
-// shouldChallengeLease reports whether a lease expires implausibly late, which means that it was
-// written with a clock that was ahead. Requesting the lease then lets the log correct the time. It
-// returns true at most once per idleInterval.
+// shouldChallengeLease reports whether to request a lease that another process holds, because the
+// lease expires implausibly late. That means that it was written with a clock that was ahead. The
+// request is a write, which gives the log a chance to correct its stored times (see
+// registry.Correct). It returns true at most once per idleInterval.
 func (h *Hooks) shouldChallengeLease(until time.Time) bool {
 	now := h.config.Now()
 	if until.Sub(now) <= 2*leaseTTL || now.Sub(h.lastChallenge) < idleInterval {
@@ -120,7 +123,9 @@ func (h *Hooks) reconcileWorkers() time.Time {
 	}
 	for id, w := range h.workers {
 		e := registered[id]
-		// A current worker retains its unsaved progress, even while it is stopped.
+		// A worker is current if its endpoint is still enabled, in the same generation and lease
+		// epoch. It then stays in h.workers even while it is stopped, so that its unsaved progress
+		// is not lost.
 		isCurrent := e.DisabledReason == "" && e.Generation == w.generation && l.Epoch == h.epoch
 		if !isCurrent || !holdsLease {
 			w.stop()

@@ -32,10 +32,10 @@
 //
 // # Multiple processes
 //
-// Registrations, delivery positions and a lease are stored in a dedicated shared log. Its entries
-// are JSON-encoded values of type command, and its snapshots are JSON-encoded values of type
-// registry. Only the process that holds the lease delivers events. The lease merely avoids
-// redundant work: if clock skew produces two holders, the only effect is duplicate deliveries.
+// Registrations, delivery positions and a lease are stored in a dedicated shared log. Each log
+// entry is a command (see registry.go) in JSON, and each snapshot is the registry in JSON. Only the
+// process that holds the lease delivers events. The lease merely avoids redundant work: if clock
+// skew produces two holders, the only effect is duplicate deliveries.
 //
 // Positions are saved about once a second, so events delivered in the last second before a crash
 // are delivered again.
@@ -98,12 +98,13 @@ type Source interface {
 // Outbox is a Source that can also look up events by ID.
 type Outbox interface {
 	Source
-	// Find returns the event with an ID. It returns ErrNoEvent if there is none or it is no longer kept.
+	// Find returns the event with the given ID. It returns ErrNoEvent if there is no such event, or
+	// if it is no longer stored.
 	Find(id string) (Event, error)
 }
 
-// The methods of Hooks return these errors. A failure of the log instead wraps a *sharedlog.Error,
-// which has the outcome of the write.
+// The methods of Hooks return these errors. If a write to the log fails, the error instead wraps a
+// *sharedlog.Error, which reports whether the write might have taken effect.
 var (
 	// ErrInvalid means that a request field is invalid. An *InvalidError has the details.
 	ErrInvalid = errors.New("outbox: invalid request")
@@ -140,7 +141,8 @@ type Config struct {
 	Source Outbox
 	// AllowPrivate allows endpoints with private addresses and http:// URLs.
 	AllowPrivate bool
-	// All event types, to reject filters that match none; nil allows any filter.
+	// Types lists all event types, so that filters that match none of them can be rejected. If it
+	// is nil, any filter is allowed.
 	Types     []string
 	Name      string            // identifies this process in the lease
 	Now       func() time.Time  // nil: time.Now
@@ -224,9 +226,9 @@ func Open(ctx context.Context, config Config) (*Hooks, error) {
 func randomHex() string { return fmt.Sprintf("%016x", mathrand.Uint64()) }
 
 // Create registers an endpoint for future events, and returns it with its secret. Each entry of
-// types is an event type, or a prefix followed by ".*". An empty list selects all events. A
-// repeated call with the same key within a day returns the same endpoint, with replayed set to
-// true.
+// types is an event type, or a prefix followed by ".*". An empty list selects all events. key is an
+// idempotency key: a repeated call with the same key within a day returns the same endpoint, with
+// replayed set to true.
 func (h *Hooks) Create(
 	ctx context.Context, user, key, url string, types []string,
 ) (e Endpoint, replayed bool, err error) {
@@ -352,8 +354,8 @@ func (h *Hooks) Metrics(w io.Writer) {
 		Sample(h.discardedReports.Load())
 }
 
-// propose submits a command to the log. The error is the log's, or the reason why the command was
-// rejected.
+// propose submits a command to the log. It returns an error if the write fails, or if the registry
+// rejects the command.
 func (h *Hooks) propose(ctx context.Context, c command) (result, error) {
 	res, err := h.log.Propose(ctx, c)
 	if err != nil {

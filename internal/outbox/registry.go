@@ -51,7 +51,7 @@ type command struct {
 	Reports []progressReport `json:"reports,omitempty"`
 	Holder  string           `json:"holder,omitempty"`
 	TTL     int64            `json:"ttl,omitempty"` // nanoseconds
-	// Force the lease even if it is held, because the holder is gone.
+	// Force takes the lease even if it has not expired, because its holder no longer exists.
 	Force bool `json:"take,omitempty"`
 
 	Attempts []attempt `json:"attempts,omitempty"` // from Resend or Test
@@ -62,7 +62,7 @@ type progressReport struct {
 	ID             string   `json:"id"`
 	Generation     uint64   `json:"turn"`
 	Progress       progress `json:"progress"`
-	DisabledReason string   `json:"disabled,omitempty"` // if not empty, the reason to disable the endpoint
+	DisabledReason string   `json:"disabled,omitempty"` // if not empty, disables the endpoint
 
 	Attempts []attempt `json:"attempts,omitempty"` // since the last report
 }
@@ -71,11 +71,12 @@ type progressReport struct {
 // never.
 type progress struct {
 	Cursor string `json:"cursor"` // all earlier events were delivered or filtered out
-	// IDs of delivered events after the cursor; never modified in place.
+	// DeliveredIDs lists the events after the cursor that were already delivered or skipped. The
+	// slice is never modified in place.
 	DeliveredIDs  []string `json:"done,omitempty"`
 	Failures      int      `json:"attempts,omitempty"`
-	FailingEvent  string   `json:"failing,omitempty"` // the event whose last attempt failed
-	NextAttemptAt int64    `json:"next,omitempty"`    // earliest time of the next attempt
+	FailingEvent  string   `json:"failing,omitempty"` // its last attempt failed
+	NextAttemptAt int64    `json:"next,omitempty"`    // earliest time to retry
 	LastEvent     string   `json:"last_event,omitempty"`
 	LastSuccess   int64    `json:"last_success,omitempty"`
 	LastFailure   *failure `json:"last_failure,omitempty"`
@@ -105,18 +106,18 @@ type endpoint struct {
 	URL     string   `json:"url"`
 	Types   []string `json:"types,omitempty"`
 	Created int64    `json:"created"`
-	// Generation is the slot that created or last enabled the endpoint. Reports from an earlier
-	// generation are ignored.
+	// Generation is the number of the log slot that created or last enabled the endpoint. Progress
+	// reports from an earlier generation are ignored.
 	Generation     uint64   `json:"turn"`
 	Secrets        []secret `json:"secrets"`
-	DisabledReason string   `json:"disabled,omitempty"` // the reason; empty if enabled
+	DisabledReason string   `json:"disabled,omitempty"` // empty if enabled
 	Progress       progress `json:"progress"`
 
 	Attempts []attempt `json:"attempts,omitempty"` // the most recent attempts, oldest first
 }
 
-// secret is a signing secret. An endpoint's first secret is the current one, and has no expiry
-// time.
+// secret is a signing secret. The first one in endpoint.Secrets is the current one, and its Until
+// is 0. In the others, Until is the expiry time in Unix nanoseconds.
 type secret struct {
 	Text  string `json:"text"`
 	Until int64  `json:"until,omitempty"`
@@ -125,8 +126,8 @@ type secret struct {
 // lease identifies the process that delivers events.
 type lease struct {
 	Holder string `json:"holder,omitempty"`
-	// Epoch is the slot in which the holder acquired the lease. Reports from an earlier epoch are
-	// rejected.
+	// Epoch is the number of the log slot in which the holder acquired the lease. Progress reports
+	// from an earlier epoch are rejected.
 	Epoch uint64 `json:"epoch,omitempty"`
 	Until int64  `json:"until,omitempty"`
 }
@@ -165,8 +166,9 @@ type registry struct {
 	clock sharedlog.Clock // converts log times to the wall-clock times that the registry stores
 }
 
-// Prepare returns results immediately for the commands that change nothing, and encodes the others
-// for the log. Apply evaluates those again.
+// Prepare returns results immediately for the commands that change nothing, and encodes the other
+// commands for the log. Apply evaluates the encoded commands again, because the state might have
+// changed by then.
 func (r *registry) Prepare(at sharedlog.Position, requests []command) []sharedlog.Prepared[result] {
 	at.Time = r.clock.TimeOfDay(at.Time)
 	prepared := make([]sharedlog.Prepared[result], len(requests))
@@ -280,8 +282,8 @@ func (e *endpoint) enable(slot uint64) {
 	e.Progress.Failures, e.Progress.NextAttemptAt = 0, 0
 }
 
-// addAttempts records attempts and ignores duplicates. They occur because a report is sent again if
-// the outcome of its write is unknown.
+// addAttempts records attempts and ignores duplicates. Duplicates occur because a report is sent
+// again if the outcome of its write is unknown.
 func (e *endpoint) addAttempts(attempts []attempt) {
 	e.Attempts = mergeAttempts(e.Attempts, withoutAttempts(attempts, e.Attempts))
 }
@@ -458,7 +460,7 @@ func (r *registry) evaluateLease(c command, at sharedlog.Position) (result, func
 	return result{}, func() { r.Lease = lease{Holder: c.Holder, Epoch: at.Slot, Until: at.Time + c.TTL} }
 }
 
-// unexpiredKeys returns the idempotency records that have not expired at now.
+// unexpiredKeys returns the idempotency records that have not expired at the given time.
 func (r *registry) unexpiredKeys(now int64) []idempotencyRecord {
 	first := slices.IndexFunc(r.Keys, func(k idempotencyRecord) bool { return k.At+int64(KeyLifetime) > now })
 	if first < 0 {
@@ -486,7 +488,8 @@ func (r *registry) find(id string) (int, bool) {
 const idPrefix = "wh_"
 
 // endpointID returns an ID that sorts by time. It encodes 64 bits of Unix nanoseconds and 16 bits
-// of the index in the slot as base32hex. IDs are unique, because no two slots have the same time.
+// of the command's index in its slot as base32hex. IDs are unique, because no two slots have the
+// same time.
 func endpointID(at int64, index int) string {
 	var b [10]byte
 	binary.BigEndian.PutUint64(b[:], uint64(at))
@@ -508,7 +511,7 @@ func filterMatches(filter, eventType string) bool {
 	return eventType == filter
 }
 
-// activeSecrets returns the secrets to sign with at the time now, newest first.
+// activeSecrets returns the secrets to sign with at the given time, newest first.
 func (e endpoint) activeSecrets(now int64) (secrets []string) {
 	for _, s := range e.Secrets {
 		if s.Until == 0 || s.Until > now {

@@ -11,8 +11,8 @@ import (
 // from Hooks, which the service maps to a response.
 type Route func(w http.ResponseWriter, r *http.Request, user, key string) error
 
-// Routes returns the handlers of the webhook management API, by pattern. hooks is called for each
-// request.
+// Routes returns the handlers of the webhook management API, by route pattern. The handlers call
+// the given function on each request to get the current Hooks.
 func Routes(hooks func() *Hooks) map[string]Route {
 	h := routes{hooks}
 	return map[string]Route{

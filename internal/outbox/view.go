@@ -37,7 +37,7 @@ type Endpoint struct {
 	LastEventID    string    `json:"last_event_id,omitempty"` // the last one delivered
 	LastSuccessAt  time.Time `json:"last_success_at,omitzero"`
 	LastFailure    *Failure  `json:"last_failure,omitempty"` // may be older than the last success
-	// Failed attempts for the current event.
+	// Failures is the number of failed attempts to deliver the current event.
 	Failures       int       `json:"consecutive_failures,omitempty"`
 	FailingEventID string    `json:"failing_event_id,omitempty"` // the event whose last attempt failed
 	NextAttemptAt  time.Time `json:"next_attempt_at,omitzero"`   // the next retry of that event

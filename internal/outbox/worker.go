@@ -13,7 +13,8 @@ import (
 
 const (
 	pageSize = 32 // events read from the source at a time
-	// Limit for progress.Done; dropping an ID only risks a duplicate delivery.
+	// maxDeliveredIDs limits the length of progress.DeliveredIDs. Dropping an ID from that list
+	// only risks a duplicate delivery.
 	maxDeliveredIDs    = pageSize
 	sourceRetryDelay   = time.Second // after the source failed
 	leaseCheckInterval = time.Second // how often a worker without the lease checks for it
@@ -25,8 +26,8 @@ type worker struct {
 	generation     uint64
 	progress       progress           // guarded by Hooks.mu
 	attempts       []attempt          // not saved yet; guarded by Hooks.mu
-	disabledReason string             // the reason to disable the endpoint, if any; guarded by Hooks.mu
-	dirty          bool               // progress or disabled is not saved yet; guarded by Hooks.mu
+	disabledReason string             // if not empty, disables the endpoint; guarded by Hooks.mu
+	dirty          bool               // there are unsaved changes; guarded by Hooks.mu
 	urgent         bool               // the change must be saved immediately; guarded by Hooks.mu
 	cancel         context.CancelFunc // stops the goroutine; nil if none is running; guarded by Hooks.mu
 }
@@ -84,6 +85,7 @@ func (h *Hooks) deliver(ctx context.Context, w *worker) {
 func (h *Hooks) deliverPage(ctx context.Context, w *worker, p progress) error {
 	events, next, err := h.config.Source.Events(p.Cursor, pageSize)
 	if errors.Is(err, ErrGone) {
+		// Returning a reason disables the endpoint.
 		h.updateProgress(w, func(*progress) string {
 			return "the undelivered events are no longer available"
 		})
@@ -199,9 +201,9 @@ func (h *Hooks) workerProgress(w *worker) (progress, bool) {
 	return w.progress, w.disabledReason != ""
 }
 
-// updateProgress calls change with h.mu held, and schedules the progress to be saved. change
-// returns the reason to disable the endpoint, or "". A failure is saved immediately, so that an
-// operator who sees it can skip the event.
+// updateProgress calls change with h.mu held, and schedules the progress to be saved. The change
+// function returns the reason to disable the endpoint, or "" to leave it enabled. A failed attempt
+// is saved immediately, because Skip accepts only the failing event that is recorded in the log.
 func (h *Hooks) updateProgress(w *worker, change func(*progress) (disabledReason string)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

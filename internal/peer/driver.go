@@ -16,7 +16,7 @@ import (
 
 // The queue limits of one link. Messages beyond them are dropped and counted.
 const (
-	maxQueuedGossip     = 64 // anti-entropy repairs the loss
+	maxQueuedGossip     = 64 // anti-entropy sends dropped entries again
 	maxQueuedBroadcasts = 8
 )
 
@@ -25,7 +25,8 @@ var ErrMessage = errors.New("malformed message")
 
 // DriverOptions configures a Driver.
 type DriverOptions struct {
-	// Prefix is sent before each gossip message, for a cluster that has other messages too.
+	// Prefix is sent at the start of each gossip message, so that the receiver can distinguish
+	// gossip from the cluster's other messages.
 	Prefix []byte
 	// Hint returns the message for SendHint. It is called just before the message is sent.
 	Hint func() []byte
@@ -170,8 +171,8 @@ func (d *Driver) Dropped() int64 { return d.dropped.Load() }
 // Failed returns the number of messages whose delivery failed.
 func (d *Driver) Failed() int64 { return d.failed.Load() }
 
-// NewGossip returns a gossip node for the cluster. restored lists the entries that storage holds.
-// The node gets its own random source, seeded from random.
+// NewGossip returns a gossip node for the cluster. The vector restored lists the entries that are
+// already in storage. The node gets its own random source, which is seeded from the given one.
 func (d *Driver) NewGossip(restored gossip.Vector, storage gossip.Storage, random *rand.Rand) *gossip.Node {
 	return gossip.New(gossip.Config{
 		Self:        d.cluster.Self,
@@ -184,7 +185,7 @@ func (d *Driver) NewGossip(restored gossip.Vector, storage gossip.Storage, rando
 	})
 }
 
-// Elapsed returns the time since NewDriver. Pass it as now to the methods of the gossip node.
+// Elapsed returns the time since NewDriver. Use it as the current time in calls to the gossip node.
 func (d *Driver) Elapsed() time.Duration { return d.cluster.Now().Sub(d.start) }
 
 // RunGossip queues the messages of node when they are due, until ctx is canceled.

@@ -63,8 +63,8 @@ type Cluster struct {
 	Client  *http.Client
 }
 
-// Parse is like ParseAll for a list of the other nodes. It fails if the list contains self, which
-// usually means that two nodes have the same NODE_ID.
+// Parse is like ParseAll, for a list that must contain only the other nodes. It fails if the list
+// contains this node's name, self, which usually means that two nodes have the same NODE_ID.
 func Parse(list, self string) (map[string]string, error) {
 	urls, err := ParseAll(list)
 	if _, ok := urls[self]; ok {

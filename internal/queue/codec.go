@@ -6,9 +6,9 @@ import (
 	"dongne/internal/wire"
 )
 
-// command is a Request decoded from the log. It has only the locations of its messages. In the
-// encoding below, a number is a uvarint unless its size is given, and a text is a length followed
-// by that many bytes:
+// command is a Request decoded from the log. It has only the locations of its messages, not their
+// contents. In the encoding below, a number is a uvarint unless its size is given, and "text" means
+// a length followed by that many bytes:
 //
 //	ID (text), fingerprint (8 bytes, little endian)
 //	0 without a Config, or 1 and then partitions, retained bytes, retention in ns
@@ -24,7 +24,8 @@ type command struct {
 	commits     []Commit
 }
 
-// encodedSend is a Send whose messages are in the command's encoding, at the byte offset at.
+// encodedSend is a Send whose messages stay in the encoded command. It records only their number,
+// and the byte offset and size of their encoding.
 type encodedSend struct {
 	partition                      string
 	messageCount, byteOffset, size int

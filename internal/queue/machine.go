@@ -5,8 +5,8 @@ import (
 	"dongne/internal/wire"
 )
 
-// Machine adapts a State to sharedlog.StateMachine. Callers encode their requests with Encode, so
-// that encoding runs concurrently.
+// Machine adapts a State to sharedlog.StateMachine. It takes requests that are already encoded with
+// Encode, so that callers can encode them concurrently instead of in the log's single goroutine.
 type Machine struct {
 	State  *State
 	Memory Memory // nil: messages are read from the log
@@ -46,8 +46,8 @@ func (m Machine) Apply(b *sharedlog.Batch) []Result {
 	return results
 }
 
-// Snapshot implements sharedlog.StateMachine. A snapshot contains no messages, so a Machine with a
-// Memory does not create one.
+// Snapshot implements sharedlog.StateMachine. A Machine with a Memory creates no snapshot, because
+// a snapshot contains no messages and they could not be read back from the log after a restore.
 func (m Machine) Snapshot() ([]byte, bool) {
 	if m.Memory != nil {
 		return nil, false

@@ -51,7 +51,7 @@ type Commit struct {
 // Config holds a queue's settings. The zero value retains all messages forever.
 type Config struct {
 	Partitions int `json:"partitions,omitempty"` // for senders to pass to PartitionOf
-	// Log size above which the oldest messages are dropped.
+	// RetainBytes is the size of the log above which the oldest messages are dropped.
 	RetainBytes int64 `json:"retain_bytes,omitempty"`
 	RetainFor   int64 `json:"retain_for,omitempty"` // age in ns at which messages are dropped
 }
@@ -64,7 +64,8 @@ type Request struct {
 	Sends       []Send   `json:"sends,omitempty"`
 	Group       string   `json:"group,omitempty"` // the consumer group of Commits
 	Commits     []Commit `json:"commits,omitempty"`
-	// Commits may decrease an offset; otherwise a lower one is ignored.
+	// AllowRewind lets Commits decrease a committed offset. If it is false, a commit with a lower
+	// offset is ignored.
 	AllowRewind bool    `json:"back,omitempty"`
 	Config      *Config `json:"config,omitempty"`
 }

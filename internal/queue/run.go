@@ -8,8 +8,9 @@ import (
 	"dongne/internal/wire"
 )
 
-// A Run locates the messages of one Send in the log. They occupy Bytes bytes at the offset At of a
-// slot. The encoding uses the same notation as type command:
+// A Run locates the messages of one Send in the log. Their encoding starts at the byte offset At
+// within the slot, and its size is Bytes. It has this format, in the notation of the comment on the
+// type command:
 //
 //	time (8 bytes, little endian), and for each message: key (text; empty if none), value (text)
 type Run struct {
@@ -57,7 +58,7 @@ type Slots interface {
 	ReadAt(slot uint64, offset, length int) ([]byte, error)
 }
 
-// Read returns up to limit messages from runs, starting at the offset from.
+// Read returns up to limit messages from the given runs. It skips the messages before startOffset.
 func Read(slots Slots, runs []Run, startOffset int64, limit int) ([]Stored, error) {
 	var found []Stored
 	for _, run := range runs {

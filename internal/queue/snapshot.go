@@ -71,6 +71,8 @@ func (s *State) Restore(snapshot []byte) error {
 	restored.position = sharedlog.Position{Slot: r.Uvarint(), Time: int64(r.Uvarint())}
 	restored.steady.At(restored.position.Time)
 	restored.addedAndDroppedBytes, restored.config = int64(r.Uvarint()), readConfig(r)
+	// Each list starts with its length. Count(1) reads that length, and checks that the input has
+	// at least one byte left per element.
 	for range r.Count(1) {
 		name := r.Text()
 		restored.partitions[name] = readPartition(r)

@@ -20,7 +20,7 @@ type State struct {
 	appliedOrder         []*appliedRequest // oldest first
 	spans                []span            // sorted by slot; the last one is still growing
 	bytes                int64             // total size of spans
-	addedAndDroppedBytes int64             // total bytes added plus total bytes dropped
+	addedAndDroppedBytes int64             // sum over all time; it never decreases
 }
 
 type partition struct {
@@ -49,7 +49,8 @@ type span struct {
 }
 
 const (
-	// A span covers 1/64 of the size or age limit, which is the precision of retention.
+	// spansPerRetention sets the precision of retention: a span covers 1/64 of the size limit or
+	// the age limit.
 	spansPerRetention = 64
 	slotOverheadBytes = 96 // size of a slot without its commands
 )
@@ -191,8 +192,8 @@ func (s *State) finishSlot(at sharedlog.Position, b *sharedlog.Batch) {
 	}
 }
 
-// clampTimes moves all stored times that are after now back to now. They came from a clock that was
-// ahead.
+// clampTimes limits all stored times to the given current time. Any later times came from a clock
+// that was ahead.
 func (s *State) clampTimes(now int64) {
 	for _, applied := range s.appliedOrder {
 		applied.time = min(applied.time, now)
@@ -250,13 +251,14 @@ func (s *State) Committed(group, partition string) (offset int64, ok bool) {
 }
 
 // Find returns the runs that contain a partition's messages, starting at offset or at the oldest
-// retained message. It stops as soon as the runs cover the given number of messages or bytes. The
-// result stays valid when the State changes.
+// retained message, whichever is later. It stops as soon as the runs cover maxMessages or maxBytes.
+// The result stays valid when the State changes.
 func (s *State) Find(name string, offset int64, maxMessages, maxBytes int) []Run {
 	p := s.partitions[name]
 	if p == nil || offset >= p.next || len(p.runs) == 0 || maxMessages <= 0 {
 		return nil
 	}
+	// Start with the last run that begins at or before offset, or else with the oldest run.
 	start := max(0, sort.Search(len(p.runs), func(i int) bool { return p.runs[i].First > offset })-1)
 	offset = max(offset, p.runs[start].First)
 	end := start

@@ -191,7 +191,7 @@ func (c *Client) Post(
 ) Outcome {
 	ctx, cancel := context.WithTimeout(ctx, AttemptTimeout)
 	defer cancel()
-	// allowPrivate may have changed since the URL was registered.
+	// Check the URL again, because allowPrivate might have changed since it was registered.
 	if err := CheckURL(url, c.allowPrivate); err != nil {
 		return Outcome{Err: &urlError{err}}
 	}

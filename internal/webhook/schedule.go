@@ -20,8 +20,8 @@ const maxRetryAfter = 24 * time.Hour
 // returns false if the sender should give up.
 //
 // jitter is a random number in [0, 1) that scales the delay by 0.8 to 1.2, so that deliveries that
-// failed together do not retry together. requested is the endpoint's Retry-After, or 0. It can
-// lengthen the delay, but never shortens it.
+// failed together do not retry together. retryAfter is the value of the endpoint's Retry-After
+// header, or 0. It can lengthen the delay, but never shortens it.
 func RetryDelay(failures int, jitter float64, retryAfter time.Duration) (time.Duration, bool) {
 	if failures > len(Schedule) {
 		return 0, false

@@ -25,7 +25,8 @@ const (
 	maxSecretBytes = 64
 )
 
-// NewSecret returns "whsec_" followed by 32 bytes from random in base64.
+// NewSecret reads 32 bytes from the random source, and returns "whsec_" followed by their base64
+// encoding.
 func NewSecret(random io.Reader) (string, error) {
 	var b [secretBytes]byte
 	if _, err := io.ReadFull(random, b[:]); err != nil {

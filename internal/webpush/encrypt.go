@@ -18,7 +18,8 @@ const (
 	pointBytes  = 65
 	headerBytes = saltBytes + 4 + 1 + pointBytes // salt, record size, key length, key
 
-	// MaxBodyBytes is the size limit for a message's body.
+	// MaxBodyBytes is the size limit for a message's body. The record must also hold the header, a
+	// one-byte padding delimiter and the authentication tag.
 	MaxBodyBytes = recordBytes - headerBytes - 1 - tagBytes
 
 	// Bodies are padded to a multiple of this size, because their exact length could reveal their
@@ -48,8 +49,8 @@ func (c *Client) encrypt(s Subscription, body []byte) ([]byte, error) {
 	return encryptWithKey(browserKey, authSecret, ephemeral, salt, body, padding)
 }
 
-// generateKey returns a P-256 key made from random. It retries if a candidate is out of range,
-// which happens once in 2^32.
+// generateKey returns a P-256 key made from the bytes of the random source. It retries if a
+// candidate is out of range, which happens once in 2^32 attempts.
 func generateKey(random io.Reader) (*ecdh.PrivateKey, error) {
 	candidate := make([]byte, 32)
 	for {

@@ -9,7 +9,7 @@ import (
 
 const (
 	maxReasonBytes = 512
-	minSecretBytes = 8 // a shorter path segment is not a secret, and may be an ordinary word
+	minSecretBytes = 8 // minimum length to redact; shorter text might be an ordinary word
 )
 
 // reasonRecorder is the transport of one request. It records the start of an error response's body,
@@ -28,7 +28,8 @@ func (t *reasonRecorder) RoundTrip(r *http.Request) (*http.Response, error) {
 	// The status determines the outcome, so a truncated body is not an error.
 	body, _ := io.ReadAll(io.LimitReader(response.Body, maxReasonBytes))
 	t.reason = strings.TrimSpace(strings.ToValidUTF8(string(body), ""))
-	// The reason is logged, and the endpoint is a secret.
+	// The reason is logged, and a subscription's URL is a secret. Redact the URL's last path
+	// segment and its query, in case the push service repeats them in the body.
 	for _, secret := range []string{path.Base(r.URL.Path), r.URL.RawQuery} {
 		if len(secret) >= minSecretBytes {
 			t.reason = strings.ReplaceAll(t.reason, secret, "[redacted]")

@@ -37,7 +37,8 @@ const tokenLifetime = 12 * time.Hour
 type Message struct {
 	Body []byte        // at most MaxBodyBytes bytes
 	TTL  time.Duration // how long the push service stores it for an offline browser; 0 for not at all
-	// Optional. A later message with this topic replaces this one while it is stored. See [Topic].
+	// Topic is optional. While the push service stores this message, a later message with the same
+	// topic replaces it. The function [Topic] creates a valid value.
 	Topic string
 }
 
@@ -66,8 +67,8 @@ func (o Outcome) Temporary() bool {
 	return networkError || o.Status == http.StatusTooManyRequests || o.Status >= 500
 }
 
-// errInvalid is wrapped by the errors for an invalid message or subscription. Its text is their
-// prefix.
+// errInvalid is wrapped by the errors for an invalid message or subscription. Its text is only the
+// package's name, because it serves as the prefix of those errors' messages.
 var errInvalid = errors.New("webpush")
 
 // Client sends push messages. It is safe for concurrent use if its random source is.
@@ -80,9 +81,10 @@ type Client struct {
 	random       io.Reader
 }
 
-// NewClient returns a client that signs with an ES256 key. Browsers subscribe for this key, so it must
-// not change. contact is the operator's mailto: or https: URL for push services, and random supplies
-// the encryption's secrets. transport and allowPrivate are as in webhook.NewClient.
+// NewClient returns a client that signs with an ES256 key. Each subscription is tied to this key,
+// so the key must not change. contact is a mailto: or https: URL at which push services can reach
+// the operator. The random source supplies the salts and ephemeral keys for encryption. transport
+// and allowPrivate are as in webhook.NewClient.
 func NewClient(
 	transport http.RoundTripper, allowPrivate bool, key *token.Private, contact string, random io.Reader,
 ) (*Client, error) {

@@ -1,6 +1,7 @@
 // Package s3test runs a real S3 server (versitygw) for tests. The server verifies every signature.
-// A proxy in front of it counts requests, and on demand adds latency or injects network and server
-// faults at a given rate, from a seed. Start with [Run], and see [Fault] for the list of faults.
+// A proxy in front of it counts requests. On demand, the proxy also adds latency or injects network
+// and server faults at a given rate, which it chooses with a seeded random source. Start with
+// [Run], and see [Fault] for the list of faults.
 //
 // The server evaluates If-None-Match: * and If-Match under a lock, so exactly one of several
 // concurrent writers wins and the rest get 412. As in Amazon S3, If-Match on a missing object
@@ -79,8 +80,8 @@ func Run(t testing.TB, seed uint64) *Server {
 	return s
 }
 
-// Start starts a server that stores its bucket in the directory data, and waits until it accepts
-// connections. ctx limits only the startup.
+// Start starts a server that stores its bucket in dataDir, and waits until it accepts connections.
+// ctx limits only the startup.
 func Start(ctx context.Context, dataDir string, seed uint64) (*Server, error) {
 	program, err := Find()
 	if err != nil {
@@ -148,8 +149,8 @@ func (s *Server) Close() error {
 	return errors.Join(err, s.process.Kill(), os.RemoveAll(s.dir))
 }
 
-// Spec returns the value for bucket.Open or the environment variable STORAGE. options is appended,
-// as in "&timeout=300ms".
+// Spec returns the value for bucket.Open or the environment variable STORAGE. The given options,
+// such as "&timeout=300ms", are appended to its query.
 func (s *Server) Spec(options string) string {
 	return "s3://" + bucket + "?endpoint=http://" + s.listener.Addr().String() + options
 }

@@ -54,6 +54,8 @@ func (b *Browser) Decrypt(body []byte) ([]byte, error) {
 			return nil, err
 		}
 		info := append([]byte("WebPush: info\x00"), b.Private.PublicKey().Bytes()...)
+		// This is HKDF (RFC 5869), written out: extract with b.Auth as the salt, and then expand
+		// the first block, whose counter is 1.
 		return hmacSHA256(hmacSHA256(b.Auth, secret), append(info, id...), []byte{1}), nil
 	})
 }
@@ -93,7 +95,8 @@ func Decode(body []byte, lookupKey func(id []byte) ([]byte, error)) (text []byte
 		if err != nil {
 			return nil, err
 		}
-		// Remove the zero padding. The delimiter before it is 2 only in the last record.
+		// Remove the zero padding. The delimiter before the padding must be 2 in the last record,
+		// and must not be 2 in any other.
 		for len(plain) > 0 && plain[len(plain)-1] == 0 {
 			plain = plain[:len(plain)-1]
 		}

@@ -27,7 +27,7 @@ type Push struct {
 	Key     string // the sender's public key
 }
 
-// Read validates a request as a push service would at the time now, and decrypts its message.
+// Read validates a request as a push service would at the given time, and decrypts its message.
 func (b *Browser) Read(r *http.Request, now time.Time) (p Push, err error) {
 	p = Push{Path: r.URL.Path, Urgency: r.Header.Get("Urgency"), Topic: r.Header.Get("Topic")}
 	p.TTL, err = strconv.Atoi(r.Header.Get("TTL"))
