@@ -57,9 +57,12 @@ func newS3(config s3Config) *s3 {
 		IdleConnTimeout:     time.Minute,
 		DisableCompression:  true, // return the stored bytes unchanged
 	}
-	client := &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error {
-		return http.ErrUseLastResponse // a signature is valid for only one host
-	}}
+	client := &http.Client{
+		Transport: transport,
+		CheckRedirect: func(*http.Request, []*http.Request) error {
+			return http.ErrUseLastResponse // a signature is valid for only one host
+		},
+	}
 	return &s3{
 		s3Config:   config,
 		client:     client,
@@ -154,7 +157,8 @@ func (s *s3) Put(ctx context.Context, name string, data []byte, when When) (stri
 		return res.header.Get("ETag"), nil
 	}
 	var serverErr *serverError
-	if errors.As(err, &serverErr) && when != (When{}) && serverErr.isConditionFailure() {
+	isConditional := when != When{}
+	if errors.As(err, &serverErr) && isConditional && serverErr.isConditionFailure() {
 		if !mayHaveApplied {
 			return "", fmt.Errorf("bucket: store %s: %w", name, ErrPrecondition)
 		}
@@ -177,8 +181,8 @@ func (s *s3) Delete(ctx context.Context, name string) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	if _, _, err := s.doWithRetries(ctx, request{method: http.MethodDelete, name: name}); err != nil &&
-		!errors.Is(err, ErrAbsent) {
+	_, _, err := s.doWithRetries(ctx, request{method: http.MethodDelete, name: name})
+	if err != nil && !errors.Is(err, ErrAbsent) {
 		return fmt.Errorf("bucket: delete %s: %w", name, err)
 	}
 	return nil
@@ -208,8 +212,8 @@ func (s *s3) List(ctx context.Context, prefix string) ([]Object, error) {
 			return nil, fmt.Errorf("bucket: list %s: %w", prefix, err)
 		}
 		for _, o := range page.Contents {
-			if name, ok := strings.CutPrefix(o.Key, s.prefix); ok && strings.HasPrefix(name, prefix) &&
-				isValidName(name) {
+			name, ok := strings.CutPrefix(o.Key, s.prefix)
+			if ok && strings.HasPrefix(name, prefix) && isValidName(name) {
 				objects = append(objects, Object{Name: name, Bytes: o.Size, Modified: o.LastModified})
 			}
 		}

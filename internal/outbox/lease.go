@@ -69,7 +69,9 @@ func (h *Hooks) maintainLease() time.Time {
 		case h.log.Shared() && !h.shouldChallengeLease(until):
 			return until
 		}
-		return time.Time{} // the log is exclusive, so the holder is gone, or the lease needs correcting
+		// Either the log is exclusive, so the previous holder has exited, or the lease
+		// expires implausibly late and must be corrected.
+		return time.Time{}
 	}
 	now := h.config.Now()
 	hasEnabled := slices.ContainsFunc(h.endpoints(), func(e endpoint) bool { return e.DisabledReason == "" })
@@ -81,7 +83,12 @@ func (h *Hooks) maintainLease() time.Time {
 	}
 	ctx, cancel := context.WithTimeout(h.ctx, writeTimeout)
 	defer cancel()
-	_, err := h.propose(ctx, command{Kind: "lease", Holder: h.holder, TTL: int64(ttl), Force: !h.log.Shared()})
+	_, err := h.propose(ctx, command{
+		Kind:   "lease",
+		Holder: h.holder,
+		TTL:    int64(ttl),
+		Force:  !h.log.Shared(),
+	})
 	if err != nil && !errors.Is(err, errLeaseHeld) && h.ctx.Err() == nil {
 		h.config.Logger.Warn("cannot acquire or renew the webhook lease", "error", err)
 	}
@@ -134,7 +141,10 @@ func (h *Hooks) reconcileWorkers() time.Time {
 			delete(h.workers, id)
 		}
 	}
-	maps.DeleteFunc(h.workerDone, func(id string, _ chan struct{}) bool { return registered[id].ID == "" })
+	maps.DeleteFunc(h.workerDone, func(id string, _ chan struct{}) bool {
+		_, exists := registered[id]
+		return !exists
+	})
 	h.epoch = l.Epoch
 	if !holdsLease {
 		return h.config.Now().Add(idleInterval)

@@ -232,8 +232,11 @@ func randomHex() string { return fmt.Sprintf("%016x", mathrand.Uint64()) }
 func (h *Hooks) Create(
 	ctx context.Context, user, key, url string, types []string,
 ) (e Endpoint, replayed bool, err error) {
-	if err := cmp.Or(checkRequest(user, key), checkURL(url, h.config.AllowPrivate),
-		checkTypes(types, h.config.Types)); err != nil {
+	err = cmp.Or(
+		checkRequest(user, key),
+		checkURL(url, h.config.AllowPrivate),
+		checkTypes(types, h.config.Types))
+	if err != nil {
 		return Endpoint{}, false, err
 	}
 	return h.proposeWithSecret(ctx, command{

@@ -74,9 +74,9 @@ type progress struct {
 	// DeliveredIDs lists the events after the cursor that were already delivered or skipped. The
 	// slice is never modified in place.
 	DeliveredIDs  []string `json:"done,omitempty"`
-	Failures      int      `json:"attempts,omitempty"`
-	FailingEvent  string   `json:"failing,omitempty"` // its last attempt failed
-	NextAttemptAt int64    `json:"next,omitempty"`    // earliest time to retry
+	Failures      int      `json:"attempts,omitempty"` // consecutive failed attempts
+	FailingEvent  string   `json:"failing,omitempty"`  // its last attempt failed
+	NextAttemptAt int64    `json:"next,omitempty"`     // earliest time to retry
 	LastEvent     string   `json:"last_event,omitempty"`
 	LastSuccess   int64    `json:"last_success,omitempty"`
 	LastFailure   *failure `json:"last_failure,omitempty"`
@@ -320,8 +320,9 @@ func (r *registry) evaluateIdempotent(c command, at sharedlog.Position, index in
 		return result{endpoint: k.Endpoint, replayed: true}, nil
 	}
 	if len(records) >= MaxKeys {
-		return result{err: fmt.Errorf("%w: %d idempotency keys were used within %v",
-			ErrLimit, MaxKeys, KeyLifetime)}, nil
+		err := fmt.Errorf("%w: %d idempotency keys were used within %v",
+			ErrLimit, MaxKeys, KeyLifetime)
+		return result{err: err}, nil
 	}
 	var e endpoint
 	var err error

@@ -66,8 +66,8 @@ func (h *Hooks) sendNow(ctx context.Context, e endpoint, event Event) (Attempt, 
 	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	if _, err := h.propose(ctx,
-		command{Kind: "attempted", ID: e.ID, Attempts: []attempt{record}}); err != nil {
+	_, err := h.propose(ctx, command{Kind: "attempted", ID: e.ID, Attempts: []attempt{record}})
+	if err != nil {
 		h.config.Logger.Warn("cannot save the webhook attempt", "endpoint", e.ID, "error", err)
 	}
 	return record.view(), nil

@@ -133,16 +133,16 @@ func checkTypes(types, known []string) error {
 	}
 	for i, t := range types {
 		field := fmt.Sprintf("types[%d]", i)
+		matches := func(eventType string) bool { return filterMatches(t, eventType) }
 		switch {
 		case len(t) > maxTypeBytes || !typeFilter.MatchString(t):
-			return &InvalidError{field, `must be an event type such as "a.b.c", or a prefix such as "a.b.*"`}
+			detail := `must be an event type such as "a.b.c", or a prefix such as "a.b.*"`
+			return &InvalidError{field, detail}
 		case slices.Contains(types[:i], t):
 			return &InvalidError{field, "is listed more than once"}
-		case len(known) > 0 && !slices.ContainsFunc(known, func(k string) bool {
-			return filterMatches(t, k)
-		}):
-			return &InvalidError{field,
-				fmt.Sprintf("matches no event type; use a full type name such as %q", known[0])}
+		case len(known) > 0 && !slices.ContainsFunc(known, matches):
+			detail := fmt.Sprintf("matches no event type; use a full type name such as %q", known[0])
+			return &InvalidError{field, detail}
 		}
 	}
 	return nil

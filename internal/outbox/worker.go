@@ -105,7 +105,7 @@ func (h *Hooks) deliverPage(ctx context.Context, w *worker, p progress) error {
 	if next != p.Cursor {
 		h.updateProgress(w, func(p *progress) string {
 			p.Cursor, p.DeliveredIDs = next, nil
-			return ""
+			return "" // the endpoint stays enabled
 		})
 	}
 	if len(events) == 0 {
@@ -132,7 +132,7 @@ func (h *Hooks) deliverEvent(ctx context.Context, w *worker, event Event) bool {
 			p.DeliveredIDs = append(slices.Clone(recent), event.ID)
 			p.Failures, p.NextAttemptAt, p.FailingEvent = 0, 0, ""
 			p.LastEvent, p.LastSuccess = event.ID, h.config.Now().UnixNano()
-			return ""
+			return "" // the endpoint stays enabled
 		})
 		return true
 	}

@@ -67,7 +67,7 @@ func appendConfig(b []byte, c *Config) []byte {
 func decode(data []byte) (*command, error) {
 	r := wire.NewReader(data)
 	c := &command{id: r.Text(), fingerprint: r.Uint64()}
-	if r.Uvarint() == 1 {
+	if r.Uvarint() == 1 { // the request has a Config
 		c.config = new(readConfig(r))
 	}
 	for range r.Count(1) {

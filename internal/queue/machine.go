@@ -18,7 +18,8 @@ func (m Machine) Prepare(_ sharedlog.Position, requests [][]byte) []sharedlog.Pr
 	prepared := make([]sharedlog.Prepared[Result], len(requests))
 	for i, req := range requests {
 		r := wire.NewReader(req)
-		if result, known := m.State.replay(r.Text(), r.Uint64()); known {
+		id, fingerprint := r.Text(), r.Uint64()
+		if result, known := m.State.replay(id, fingerprint); known {
 			prepared[i] = sharedlog.Prepared[Result]{Done: true, Result: result}
 		} else {
 			prepared[i].Commands = [][]byte{req}

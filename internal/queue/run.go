@@ -69,7 +69,7 @@ func Read(slots Slots, runs []Run, startOffset int64, limit int) ([]Stored, erro
 		r := wire.NewReader(data)
 		time := int64(r.Uint64())
 		for offset := run.First; r.Len() > 0 && len(found) < limit; offset++ {
-			m := Message{r.Bytes(), r.Bytes()}
+			m := Message{Key: r.Bytes(), Value: r.Bytes()}
 			if offset >= startOffset {
 				found = append(found, Stored{offset, time, m})
 			}

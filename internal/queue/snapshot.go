@@ -30,7 +30,8 @@ func (s *State) Snapshot() []byte {
 	b = appendNumbers(appendConfig(b, &s.config), len(s.partitions))
 	for _, name := range sortedKeys(s.partitions) {
 		p := s.partitions[name]
-		b = appendNumbers(appendNumbers(wire.AppendString(b, name), p.next), len(p.runs))
+		b = wire.AppendString(b, name)
+		b = appendNumbers(b, p.next, int64(len(p.runs)))
 		var previous Run
 		for _, r := range p.runs { // delta-encoded, since consecutive runs are close together
 			b = appendNumbers(b, uint64(r.First-previous.First), r.Slot-previous.Slot, uint64(r.At),
@@ -39,9 +40,10 @@ func (s *State) Snapshot() []byte {
 		}
 	}
 	b = appendNumbers(b, len(s.commits))
-	for _, key := range slices.SortedFunc(maps.Keys(s.commits), func(a, b commitKey) int {
+	commitKeys := slices.SortedFunc(maps.Keys(s.commits), func(a, b commitKey) int {
 		return cmp.Or(cmp.Compare(a.group, b.group), cmp.Compare(a.partition, b.partition))
-	}) {
+	})
+	for _, key := range commitKeys {
 		b = wire.AppendString(b, key.group)
 		b = wire.AppendString(b, key.partition)
 		b = appendNumbers(b, s.commits[key].offset, s.commits[key].time)
@@ -78,19 +80,28 @@ func (s *State) Restore(snapshot []byte) error {
 		restored.partitions[name] = readPartition(r)
 	}
 	for range r.Count(1) {
-		key := commitKey{r.Text(), r.Text()}
-		restored.commits[key] = commitRecord{int64(r.Uvarint()), int64(r.Uvarint())}
+		key := commitKey{group: r.Text(), partition: r.Text()}
+		restored.commits[key] = commitRecord{offset: int64(r.Uvarint()), time: int64(r.Uvarint())}
 	}
 	for range r.Count(1) {
 		applied := &appliedRequest{id: r.Text(), fingerprint: r.Uint64(), time: int64(r.Uvarint())}
 		for range r.Count(1) {
-			applied.placed = append(applied.placed, Placed{r.Text(), int64(r.Uvarint()), int(r.Uvarint())})
+			applied.placed = append(applied.placed, Placed{
+				Partition: r.Text(),
+				Offset:    int64(r.Uvarint()),
+				Messages:  int(r.Uvarint()),
+			})
 		}
 		restored.appliedByID[applied.id] = applied
 		restored.appliedOrder = append(restored.appliedOrder, applied)
 	}
 	for range r.Count(1) {
-		span := span{r.Uvarint(), int64(r.Uvarint()), int64(r.Uvarint()), int64(r.Uvarint())}
+		span := span{
+			slot:      r.Uvarint(),
+			firstTime: int64(r.Uvarint()),
+			lastTime:  int64(r.Uvarint()),
+			bytes:     int64(r.Uvarint()),
+		}
 		restored.spans = append(restored.spans, span)
 		restored.bytes += span.bytes
 	}
@@ -109,7 +120,10 @@ func readPartition(r *wire.Reader) *partition {
 	var run Run
 	for range runs {
 		run = Run{
-			run.First + int64(r.Uvarint()), run.Slot + r.Uvarint(), uint32(r.Uvarint()), uint32(r.Uvarint()),
+			First: run.First + int64(r.Uvarint()),
+			Slot:  run.Slot + r.Uvarint(),
+			At:    uint32(r.Uvarint()),
+			Bytes: uint32(r.Uvarint()),
 		}
 		p.runs = append(p.runs, run)
 	}

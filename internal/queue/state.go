@@ -92,7 +92,12 @@ func (s *State) apply(at sharedlog.Position, offset int, c *command) (result Res
 			s.partitions[send.partition] = p
 		}
 		result.Placed = append(result.Placed, Placed{send.partition, p.next, send.messageCount})
-		p.runs = append(p.runs, Run{p.next, at.Slot, uint32(offset + send.byteOffset), uint32(send.size)})
+		p.runs = append(p.runs, Run{
+			First: p.next,
+			Slot:  at.Slot,
+			At:    uint32(offset + send.byteOffset),
+			Bytes: uint32(send.size),
+		})
 		p.next += int64(send.messageCount)
 	}
 	for _, commit := range c.commits {
@@ -130,7 +135,8 @@ func (s *State) checkLimits(at sharedlog.Position, c *command) Refused {
 	if partitions > MaxPartitions {
 		return TooManyPartitions
 	}
-	if commits <= MaxCommits || commits == len(s.commits) {
+	addsCommits := commits > len(s.commits)
+	if commits <= MaxCommits || !addsCommits {
 		return ""
 	}
 	for key, commit := range s.commits {
@@ -151,8 +157,11 @@ func (s *State) finishSlot(at sharedlog.Position, b *sharedlog.Batch) {
 	s.position = at
 	// Nothing expires by age right after the clock has jumped, since the new time may be wrong.
 	clockIsSteady := s.steady.At(at.Time)
-	for len(s.appliedOrder) > 0 &&
-		(len(s.appliedOrder) > maxIDs || clockIsSteady && s.appliedOrder[0].time < at.Time-idRetention) {
+	for len(s.appliedOrder) > 0 {
+		expired := clockIsSteady && s.appliedOrder[0].time < at.Time-idRetention
+		if len(s.appliedOrder) <= maxIDs && !expired {
+			break
+		}
 		delete(s.appliedByID, s.appliedOrder[0].id)
 		s.appliedOrder[0] = nil
 		s.appliedOrder = s.appliedOrder[1:]
@@ -199,7 +208,8 @@ func (s *State) clampTimes(now int64) {
 		applied.time = min(applied.time, now)
 	}
 	for i := range s.spans {
-		s.spans[i].firstTime, s.spans[i].lastTime = min(s.spans[i].firstTime, now), min(s.spans[i].lastTime, now)
+		s.spans[i].firstTime = min(s.spans[i].firstTime, now)
+		s.spans[i].lastTime = min(s.spans[i].lastTime, now)
 	}
 	for key, c := range s.commits {
 		s.commits[key] = commitRecord{c.offset, min(c.time, now)}

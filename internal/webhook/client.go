@@ -41,11 +41,11 @@ var ErrNotPublic = errors.New("is not public")
 
 // reservedIPv4 lists the networks in IANA's registry of special-purpose addresses, plus one cloud
 // metadata address that is outside of them.
-var reservedIPv4 = mustParsePrefixes("0.0.0.0/8", "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8",
-	"168.63.129.16/32", "169.254.0.0/16",
-	"172.16.0.0/12", "192.0.0.0/24", "192.0.2.0/24", "192.31.196.0/24", "192.52.193.0/24",
-	"192.88.99.0/24", "192.168.0.0/16",
-	"192.175.48.0/24", "198.18.0.0/15", "198.51.100.0/24", "203.0.113.0/24", "224.0.0.0/4", "240.0.0.0/4")
+var reservedIPv4 = mustParsePrefixes(
+	"0.0.0.0/8", "10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "168.63.129.16/32",
+	"169.254.0.0/16", "172.16.0.0/12", "192.0.0.0/24", "192.0.2.0/24", "192.31.196.0/24",
+	"192.52.193.0/24", "192.88.99.0/24", "192.168.0.0/16", "192.175.48.0/24", "198.18.0.0/15",
+	"198.51.100.0/24", "203.0.113.0/24", "224.0.0.0/4", "240.0.0.0/4")
 
 // globalIPv6 is the global unicast range. reservedIPv6 lists its non-public parts: IETF protocol
 // assignments (including Teredo), documentation, and 6to4, which maps to IPv4 addresses.
@@ -114,7 +114,7 @@ func CheckURL(text string, allowPrivate bool) error {
 		return errors.New("is not a valid URL")
 	}
 	port, portErr := strconv.ParseUint(u.Port(), 10, 16)
-	ip, err := netip.ParseAddr(u.Hostname())
+	ip, ipErr := netip.ParseAddr(u.Hostname()) // fails for a host name
 	switch {
 	case u.Scheme != "https" && !(u.Scheme == "http" && allowPrivate):
 		return errors.New("must start with https://")
@@ -126,7 +126,7 @@ func CheckURL(text string, allowPrivate bool) error {
 		return errors.New("must not contain a username or password")
 	case u.Fragment != "":
 		return errors.New("must not contain a fragment")
-	case err == nil && !allowPrivate && !isPublic(ip):
+	case ipErr == nil && !allowPrivate && !isPublic(ip):
 		return fmt.Errorf("points to an address that %w", ErrNotPublic)
 	}
 	return nil
@@ -141,10 +141,13 @@ type Client struct {
 // NewClient returns a client. allowPrivate allows non-public addresses and http:// URLs. The
 // transport usually comes from [NewTransport].
 func NewClient(transport http.RoundTripper, allowPrivate bool) *Client {
-	return &Client{http.Client{
-		Transport:     transport,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}, allowPrivate}
+	return &Client{
+		http: http.Client{
+			Transport:     transport,
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		},
+		allowPrivate: allowPrivate,
+	}
 }
 
 // CloseIdleConnections closes the transport's idle connections.

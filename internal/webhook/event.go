@@ -17,7 +17,14 @@ type CloudEvent[Data any] struct {
 
 // NewCloudEvent returns an event that occurred at the given time, with JSON data.
 func NewCloudEvent[Data any](id, source, eventType, subject string, at time.Time, data Data) CloudEvent[Data] {
-	return CloudEvent[Data]{SpecVersion: "1.0", ID: id, Source: source, Type: eventType, Subject: subject,
+	return CloudEvent[Data]{
+		SpecVersion: "1.0",
+		ID:          id,
+		Source:      source,
+		Type:        eventType,
+		Subject:     subject,
 		Time:        at.UTC().Format(time.RFC3339Nano),
-		ContentType: "application/json", Data: data}
+		ContentType: "application/json",
+		Data:        data,
+	}
 }

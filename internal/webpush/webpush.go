@@ -100,8 +100,12 @@ func NewClient(
 		return nil, fmt.Errorf("webpush: %w", err)
 	}
 	return &Client{
-		transport: transport, allowPrivate: allowPrivate,
-		key: key, publicKey: base64.RawURLEncoding.EncodeToString(point), contact: contact, random: random,
+		transport:    transport,
+		allowPrivate: allowPrivate,
+		key:          key,
+		publicKey:    base64.RawURLEncoding.EncodeToString(point),
+		contact:      contact,
+		random:       random,
 	}, nil
 }
 

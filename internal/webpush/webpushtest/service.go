@@ -71,21 +71,22 @@ func verifyVAPID(authorization, origin string, now time.Time) (contact, key stri
 			return "", "", err
 		}
 	}
+	headerJSON, claimsJSON, signature, point := decoded[0], decoded[1], decoded[2], decoded[3]
 	var header struct{ Alg, Typ string }
 	var claims struct {
 		Aud, Sub string
 		Exp      int64
 	}
-	if err := errors.Join(json.Unmarshal(decoded[0], &header),
-		json.Unmarshal(decoded[1], &claims)); err != nil {
+	err = errors.Join(json.Unmarshal(headerJSON, &header), json.Unmarshal(claimsJSON, &claims))
+	if err != nil {
 		return "", "", err
 	}
-	public, err := ecdsa.ParseUncompressedPublicKey(elliptic.P256(), decoded[3])
-	if err != nil || len(decoded[2]) != 64 {
-		return "", "", fmt.Errorf("invalid signature of %d bytes: %w", len(decoded[2]), err)
+	public, err := ecdsa.ParseUncompressedPublicKey(elliptic.P256(), point)
+	if err != nil || len(signature) != 64 {
+		return "", "", fmt.Errorf("invalid signature of %d bytes: %w", len(signature), err)
 	}
 	digest := sha256.Sum256([]byte(parts[0] + "." + parts[1]))
-	r, s := new(big.Int).SetBytes(decoded[2][:32]), new(big.Int).SetBytes(decoded[2][32:])
+	r, s := new(big.Int).SetBytes(signature[:32]), new(big.Int).SetBytes(signature[32:])
 	lifetime := time.Unix(claims.Exp, 0).Sub(now)
 	validSignature := header.Alg == "ES256" && ecdsa.Verify(public, digest[:], r, s)
 	if !validSignature || claims.Aud != origin || lifetime <= 0 || lifetime > 24*time.Hour {
