@@ -133,9 +133,9 @@ const (
 // Each corpus request is pipelined between two valid ones. The first is always served. An invalid
 // request is rejected and closes the connection, so the last request never reaches the handler.
 func TestCorpusThroughServer(t *testing.T) {
-	status := map[string]int{}
+	statusOfCode := map[string]int{}
 	for _, r := range refusals {
-		status[r.Code] = r.Status
+		statusOfCode[r.Code] = r.Status
 	}
 	for _, r := range loadCorpus(t) {
 		f := newTestServer().start(t, Listener)
@@ -145,7 +145,7 @@ func TestCorpusThroughServer(t *testing.T) {
 			t.Errorf("%q: the handler received %v, want the preceding request first and unchanged",
 				r.bytes, received)
 		}
-		want := []int{200, status[r.code]}
+		want := []int{200, statusOfCode[r.code]}
 		switch {
 		case r.code == "ok" && strings.Contains(r.bytes, "HTTP/1.0") && !strings.Contains(r.bytes, "keep-alive"):
 			want = []int{200, 200}
@@ -273,15 +273,15 @@ func TestReadPassesBytesUnchanged(t *testing.T) {
 // Generated valid requests are sent in random pieces, and must reach the handler unchanged.
 func TestGoodRequestsReachTheHandler(t *testing.T) {
 	f := newTestServer().start(t, Listener)
-	outer := t
+	outerT := t
 	rapid.Check(t, func(t *rapid.T) {
 		var stream string
 		var want []message
 		for range rapid.IntRange(1, 4).Draw(t, "requests") {
-			raw, m := goodRequest(t)
+			raw, m := genValidRequest(t)
 			stream, want = stream+raw, append(want, m)
 		}
-		conn := f.dial(outer, "")
+		conn := f.dial(outerT, "")
 		sizes := rapid.SliceOfN(rapid.IntRange(1, 500), 1, -1).Draw(t, "pieces")
 		go func() {
 			for i, rest := 0, stream; rest != ""; i++ {
@@ -310,8 +310,8 @@ func TestGoodRequestsReachTheHandler(t *testing.T) {
 	})
 }
 
-// goodRequest generates a valid request, and the message that the handler must see.
-func goodRequest(t *rapid.T) (string, message) {
+// genValidRequest generates a valid request, and the message that the handler must see.
+func genValidRequest(t *rapid.T) (string, message) {
 	m := message{
 		Method: rapid.SampledFrom([]string{"GET", "POST", "PUT", "DELETE", "PATCH", "A",
 			"LONG_METHOD-X"}).Draw(t, "method"),
@@ -379,26 +379,26 @@ func TestPipelinedHeadArrivesWhileHandlerRuns(t *testing.T) {
 // The server's timeouts work through the scanner: ReadHeaderTimeout for each head on a connection,
 // ReadTimeout for bodies, and IdleTimeout between requests.
 func TestServerTimeoutsStillApply(t *testing.T) {
-	strict := func(s *http.Server) {
+	shortReadTimeouts := func(s *http.Server) {
 		s.ReadHeaderTimeout, s.ReadTimeout, s.IdleTimeout = 50*time.Millisecond, 100*time.Millisecond, time.Hour
 	}
-	idle := func(s *http.Server) { s.IdleTimeout = 50 * time.Millisecond }
+	shortIdleTimeout := func(s *http.Server) { s.IdleTimeout = 50 * time.Millisecond }
 	for _, c := range []struct {
 		name   string
 		config func(*http.Server)
 		stream string
 		want   []int
 	}{
-		{"head", strict, "GET / HTTP/1.1\r\nHost:", []int{400}},
-		{"method", strict, "GE", []int{400}},
-		{"second head", strict, "GET / HTTP/1.1\r\nHost: a\r\n\r\nGET / HTTP/1.1\r\nHost:", []int{200, 400}},
-		{"second target", strict, "GET / HTTP/1.1\r\nHost: a\r\n\r\nGET ", []int{200, 400}},
-		{"body", strict, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\nhell", []int{400}},
-		{"chunk size", strict, "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n5", []int{400}},
-		{"trailer", strict,
+		{"head", shortReadTimeouts, "GET / HTTP/1.1\r\nHost:", []int{400}},
+		{"method", shortReadTimeouts, "GE", []int{400}},
+		{"second head", shortReadTimeouts, "GET / HTTP/1.1\r\nHost: a\r\n\r\nGET / HTTP/1.1\r\nHost:", []int{200, 400}},
+		{"second target", shortReadTimeouts, "GET / HTTP/1.1\r\nHost: a\r\n\r\nGET ", []int{200, 400}},
+		{"body", shortReadTimeouts, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\nhell", []int{400}},
+		{"chunk size", shortReadTimeouts, "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n5", []int{400}},
+		{"trailer", shortReadTimeouts,
 			"POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n0\r\nX: y\r\n", []int{400}},
-		{"idle", idle, "GET / HTTP/1.1\r\nHost: a\r\n\r\n", []int{200}},
-		{"idle in the method", idle, "GET / HTTP/1.1\r\nHost: a\r\n\r\nGET", []int{200}},
+		{"idle", shortIdleTimeout, "GET / HTTP/1.1\r\nHost: a\r\n\r\n", []int{200}},
+		{"idle in the method", shortIdleTimeout, "GET / HTTP/1.1\r\nHost: a\r\n\r\nGET", []int{200}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newTestServer()

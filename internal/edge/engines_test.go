@@ -68,15 +68,15 @@ backend back
 }
 
 // startEngine runs an engine and returns its socket.
-func startEngine(t *testing.T, name, config string, args []string, service string) string {
+func startEngine(t *testing.T, name, config string, args []string, serviceSocket string) string {
 	t.Helper()
 	program, err := exec.LookPath(name)
 	if err != nil {
 		t.Fatalf("%v: apt-get install %s", err, name)
 	}
-	dir := filepath.Dir(service)
-	self := filepath.Join(dir, name)
-	placeholders := strings.NewReplacer("DIR", dir, "SELF", self, "SERVICE", service)
+	dir := filepath.Dir(serviceSocket)
+	engineSocket := filepath.Join(dir, name)
+	placeholders := strings.NewReplacer("DIR", dir, "SELF", engineSocket, "SERVICE", serviceSocket)
 	file := filepath.Join(dir, name+".conf")
 	if err := os.WriteFile(file, []byte(placeholders.Replace(config)), 0o600); err != nil {
 		t.Fatal(err)
@@ -97,13 +97,13 @@ func startEngine(t *testing.T, name, config string, args []string, service strin
 			t.Fatalf("%s exited: %s", name, output.String())
 		default:
 		}
-		conn, err := net.Dial("unix", self)
+		conn, err := net.Dial("unix", engineSocket)
 		if err == nil {
 			conn.Close()
 		}
 		return err == nil
 	})
-	return self
+	return engineSocket
 }
 
 // startEchoService starts a service that echoes each request as JSON, and returns its socket.

@@ -61,8 +61,8 @@ func TestStrip(t *testing.T) {
 
 func TestStripAllowsOnlyWebSocketUpgrade(t *testing.T) {
 	for _, c := range []struct {
-		values []string
-		want   int
+		values      []string
+		wantRemoved int
 	}{
 		{[]string{"websocket"}, 0},
 		{[]string{"WebSocket"}, 0},
@@ -71,8 +71,8 @@ func TestStripAllowsOnlyWebSocketUpgrade(t *testing.T) {
 		{[]string{"websocket", "h2c"}, 1},
 		{[]string{""}, 1},
 	} {
-		if got := Strip(http.Header{"Upgrade": c.values}); got != c.want {
-			t.Errorf("Strip(Upgrade: %q) = %d, want %d", c.values, got, c.want)
+		if got := Strip(http.Header{"Upgrade": c.values}); got != c.wantRemoved {
+			t.Errorf("Strip(Upgrade: %q) = %d, want %d", c.values, got, c.wantRemoved)
 		}
 	}
 }

@@ -141,7 +141,7 @@ func TestEachRefusalHasUniqueDetailAndExample(t *testing.T) {
 
 func TestScannerSizeLimits(t *testing.T) {
 	const start, end = "GET ", "/ HTTP/1.1\r\nHost: a\r\n\r\n"
-	pad := func(n int) string { // a head with n bytes from the start of its target
+	headOfSize := func(n int) string { // a head with n bytes from the start of its target
 		return start + "/" + strings.Repeat("x", n-len(end)) + end[1:]
 	}
 	fields := func(n int) string {
@@ -151,9 +151,9 @@ func TestScannerSizeLimits(t *testing.T) {
 	extension := func(n int) string { return chunked + "1;" + strings.Repeat("x", n-4) + "\r\nx\r\n0\r\n\r\n" }
 	trailer := func(n int) string { return chunked + "0\r\nX: " + strings.Repeat("x", n-10) + "\r\n\r\n" }
 	for _, c := range []struct{ name, stream, want string }{
-		{"head", pad(maxHeadBytes), ""},
-		{"head", pad(maxHeadBytes + 1), "head-too-large"},
-		{"unterminated head", pad(maxHeadBytes + 1)[:len(start)+maxHeadBytes], "head-too-large"},
+		{"head", headOfSize(maxHeadBytes), ""},
+		{"head", headOfSize(maxHeadBytes + 1), "head-too-large"},
+		{"unterminated head", headOfSize(maxHeadBytes + 1)[:len(start)+maxHeadBytes], "head-too-large"},
 		{"fields", fields(maxFields), ""},
 		{"fields", fields(maxFields + 1), "too-many-fields"},
 		{"chunk extension", extension(maxChunkLineBytes), ""},
@@ -229,10 +229,10 @@ func hasNoCompleteRequest(rest string) bool {
 func checkAgreement(t *testing.T, stream string, cut func(int) int) {
 	t.Helper()
 	messages, passed, code := scanAll(stream, cut)
-	all, allPassed, allCode := scanAll(stream, inOnePiece)
-	if diff := cmp.Diff(all, messages); diff != "" || code != allCode || passed != allPassed {
+	wholeMessages, wholePassed, wholeCode := scanAll(stream, inOnePiece)
+	if diff := cmp.Diff(wholeMessages, messages); diff != "" || code != wholeCode || passed != wholePassed {
 		t.Fatalf("%q: in pieces the code is %q, in one piece %q; %d and %d bytes passed; want the same results (-whole +pieces):\n%s",
-			stream, code, allCode, passed, allPassed, diff)
+			stream, code, wholeCode, passed, wholePassed, diff)
 	}
 	if d := findDisagreement(stream[:passed], messages); d != "" {
 		t.Fatalf("stream %q, refusal code %q: %s", stream, code, d)

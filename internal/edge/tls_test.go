@@ -81,20 +81,20 @@ func TestHTTP1OverTLSIsScanned(t *testing.T) {
 // A client that does not finish its handshake is disconnected. Such clients delay others only if
 // they occupy all maxHandshakes slots.
 func TestSlowHandshakesTimeOut(t *testing.T) {
-	for slow, delay := range map[int]time.Duration{1: 0, maxHandshakes: handshakeTimeout} {
+	for slowClients, wantDelay := range map[int]time.Duration{1: 0, maxHandshakes: handshakeTimeout} {
 		synctest.Test(t, func(t *testing.T) {
 			f, config := startTLS(t)
 			startTime := time.Now()
 			var last net.Conn
-			for range slow {
+			for range slowClients {
 				last = f.dial(t, "\x16\x03\x01")
 			}
 			synctest.Wait()
 			conn := tls.Client(f.dial(t, ""), config)
 			io.WriteString(conn, lastRequest)
-			if codes, _, _ := readResponses(t, conn); len(codes) != 1 || time.Since(startTime) != delay {
-				t.Errorf("with %d slow handshakes: statuses %v after %v, want one response after %v", slow,
-					codes, time.Since(startTime), delay)
+			if codes, _, _ := readResponses(t, conn); len(codes) != 1 || time.Since(startTime) != wantDelay {
+				t.Errorf("with %d slow handshakes: statuses %v after %v, want one response after %v", slowClients,
+					codes, time.Since(startTime), wantDelay)
 			}
 			readAll(t, last)
 		})
@@ -157,15 +157,15 @@ func testCertificateReload(t *testing.T) {
 	}
 	var reports []error
 	config := c.Config(func(err error) { reports = append(reports, err) })
-	check := func(when string, serial int64, reported int) {
+	check := func(when string, wantSerial int64, wantReports int) {
 		t.Helper()
 		got, err := config.GetCertificate(nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got.Leaf.SerialNumber.Int64() != serial || len(reports) != reported {
+		if got.Leaf.SerialNumber.Int64() != wantSerial || len(reports) != wantReports {
 			t.Errorf("%s: certificate %v and %d reports (%v), want %d and %d",
-				when, got.Leaf.SerialNumber, len(reports), reports, serial, reported)
+				when, got.Leaf.SerialNumber, len(reports), reports, wantSerial, wantReports)
 		}
 	}
 	check("at first", 1, 0)

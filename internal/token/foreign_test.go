@@ -58,8 +58,8 @@ func TestForeignReadsUserAndPermissions(t *testing.T) {
 		t.Fatalf("ParseForeignSet = %d keys, %v; want 1 key", len(keys), err)
 	}
 	for _, test := range []struct {
-		name, groups, claims, user string
-		permissions                []string
+		name, groupClaims, claims, wantUser string
+		wantPermissions                     []string
 	}{
 		{"Keycloak realm roles", "realm_access.roles",
 			`"aud":["account","dongne"],"sub":"71f150d0-41f6","typ":"Bearer","azp":"shop",
@@ -79,7 +79,7 @@ func TestForeignReadsUserAndPermissions(t *testing.T) {
 			"urn:zitadel:iam:org:project:roles":{"admin":{"2":"x.example"}}`, "1", []string{"admin"}},
 		{"groups claim missing", "groups", `"aud":"dongne","sub":"1","scope":"admin"`, "1", nil},
 	} {
-		f := &Foreign{Groups: strings.Split(test.groups, ",")}
+		f := &Foreign{Groups: strings.Split(test.groupClaims, ",")}
 		raw := foreignSign(t, foreignHeader, `{"iss":"https://x.example/",`+foreignTimes+`,`+test.claims+`}`)
 		expect := Expect{Issuer: "https://x.example/", Audience: "dongne"}
 		if kid, err := f.Peek(raw, expect, foreignNow); kid != "k1" || err != nil {
@@ -90,8 +90,8 @@ func TestForeignReadsUserAndPermissions(t *testing.T) {
 			t.Errorf("%s: Verify: %v", test.name, err)
 			continue
 		}
-		if diff := cmp.Diff(test.permissions, c.Scope); diff != "" || c.Subject != test.user {
-			t.Errorf("%s: user = %q, want %q; permissions (-want +got):\n%s", test.name, c.Subject, test.user, diff)
+		if diff := cmp.Diff(test.wantPermissions, c.Scope); diff != "" || c.Subject != test.wantUser {
+			t.Errorf("%s: user = %q, want %q; permissions (-want +got):\n%s", test.name, c.Subject, test.wantUser, diff)
 		}
 	}
 }

@@ -190,8 +190,8 @@ func TestES256Vector(t *testing.T) {
 	}
 	const text = "eyJhbGciOiJFUzI1NiJ9.eyJpc3MiOiJqb2UiLA0KICJl" +
 		"eHAiOjEzMDA4MTkzODAsDQogImh0dHA6Ly9leGFtcGxlLmNvbS9pc19yb290Ijp0cnVlfQ"
-	const signed = "DtEhU3ljbEg8L38VWAfUAqOyKAM6-Xx-F4GawxaepmXFCgfTjDxw5djxLa8ISlSApmWQxfKTUJqPP3-Kg6NU1Q"
-	signature, err := decode(signed)
+	const encodedSignature = "DtEhU3ljbEg8L38VWAfUAqOyKAM6-Xx-F4GawxaepmXFCgfTjDxw5djxLa8ISlSApmWQxfKTUJqPP3-Kg6NU1Q"
+	signature, err := decode(encodedSignature)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -298,16 +298,16 @@ func TestInvalidEd25519PointsAreRejected(t *testing.T) {
 	if !ed25519.Verify(neutral, []byte("anything"), forged) {
 		t.Error("crypto/ed25519 rejected the forgery for a key of small order; our check may be unnecessary")
 	}
-	good := 0
+	validCount := 0
 	for i := range 400 {
 		random := make([]byte, 32)
 		rand.NewChaCha8([32]byte{byte(i), byte(i >> 8)}).Read(random)
 		if validEd25519(random) {
-			good++
+			validCount++
 		}
 	}
-	if good < 150 || good > 250 {
-		t.Errorf("%d of 400 random keys are valid points, want about half", good)
+	if validCount < 150 || validCount > 250 {
+		t.Errorf("%d of 400 random keys are valid points, want about half", validCount)
 	}
 	for i := range byte(50) {
 		if k := generate(t, EdDSA, i); !validEd25519(k.Key().Public.(ed25519.PublicKey)) {

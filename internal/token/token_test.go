@@ -114,7 +114,7 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 	extraAudiences := strings.Repeat(`,"x"`, maxAudiences)
 	rows := []struct {
 		name     string
-		header   bool // change the header, not the payload
+		inHeader bool // change the header, not the payload
 		from, to string
 		want     error  // nil if the token is valid
 		wantText string // a substring of the error
@@ -272,18 +272,18 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 	forEachAlg(t, func(t *testing.T, p *Private) {
 		keys := Set{p.Key()}
 		other := map[Alg]Alg{ES256: EdDSA, EdDSA: ES256}[p.Key().Alg]
-		names := strings.NewReplacer("%", string(p.Key().Alg), "^", string(other))
+		algNames := strings.NewReplacer("%", string(p.Key().Alg), "^", string(other))
 		for _, row := range rows {
 			header, payload := decodeParts(t, sign(t, p, exampleClaims()))
 			part := &payload
-			if row.header {
+			if row.inHeader {
 				part = &header
 			}
-			from := names.Replace(row.from)
+			from := algNames.Replace(row.from)
 			if !strings.Contains(*part, from) {
 				t.Fatalf("%s: no %q in %s", row.name, from, *part)
 			}
-			*part = strings.Replace(*part, from, names.Replace(row.to), 1)
+			*part = strings.Replace(*part, from, algNames.Replace(row.to), 1)
 			raw := signRaw(t, p, header, payload)
 			c, err := Verify(raw, keys.Find, expect, validTime)
 			wantError(t, row.name, c, err, row.want, row.wantText)
@@ -635,34 +635,34 @@ func FuzzVerify(f *testing.F) {
 // jsonClaims decodes claims with encoding/json.
 func jsonClaims(t *testing.T, payload string) Claims {
 	t.Helper()
-	var w struct {
+	var fields struct {
 		Iss, Sub, Jti, Sid, Scope string
 		Client                    string `json:"client_id"`
 		Aud                       json.RawMessage
 		Groups                    []string
 		Iat, Exp, Nbf             json.Number
 	}
-	if err := json.Unmarshal([]byte(payload), &w); err != nil {
+	if err := json.Unmarshal([]byte(payload), &fields); err != nil {
 		t.Fatalf("Verify accepted %q, but encoding/json rejects it: %v", payload, err)
 	}
 	c := Claims{
-		Issuer: w.Iss, Subject: w.Sub, ID: w.Jti, Session: w.Sid, Client: w.Client,
-		Issued: mustParseDate(t, w.Iat), Expires: mustParseDate(t, w.Exp),
+		Issuer: fields.Iss, Subject: fields.Sub, ID: fields.Jti, Session: fields.Sid, Client: fields.Client,
+		Issued: mustParseDate(t, fields.Iat), Expires: mustParseDate(t, fields.Exp),
 	}
-	if len(w.Groups) > 0 {
-		c.Groups = w.Groups
+	if len(fields.Groups) > 0 {
+		c.Groups = fields.Groups
 	}
-	if w.Scope != "" {
-		c.Scope = strings.Split(w.Scope, " ")
+	if fields.Scope != "" {
+		c.Scope = strings.Split(fields.Scope, " ")
 	}
-	if w.Nbf != "" {
-		c.NotBefore = mustParseDate(t, w.Nbf)
+	if fields.Nbf != "" {
+		c.NotBefore = mustParseDate(t, fields.Nbf)
 	}
 	var audience string
-	if err := json.Unmarshal(w.Aud, &audience); err == nil {
+	if err := json.Unmarshal(fields.Aud, &audience); err == nil {
 		c.Audience = []string{audience}
-	} else if err := json.Unmarshal(w.Aud, &c.Audience); err != nil {
-		t.Fatalf("aud %s: %v", w.Aud, err)
+	} else if err := json.Unmarshal(fields.Aud, &c.Audience); err != nil {
+		t.Fatalf("aud %s: %v", fields.Aud, err)
 	}
 	return c
 }
@@ -757,9 +757,9 @@ func FuzzRaw(f *testing.F) {
 
 // differsOnlyInS reports whether raw equals the ES256 token good except for s, as in the equivalent
 // signature (r, n-s).
-func differsOnlyInS(raw, good string) bool {
-	cut := len(good) - base64.RawURLEncoding.EncodedLen(32)
-	return len(raw) == len(good) && raw[:cut-1] == good[:cut-1]
+func differsOnlyInS(raw, original string) bool {
+	cut := len(original) - base64.RawURLEncoding.EncodedLen(32)
+	return len(raw) == len(original) && raw[:cut-1] == original[:cut-1]
 }
 
 func benchmarkVerify(b *testing.B, alg Alg) {

@@ -43,10 +43,10 @@ func newFakeAuth(keys ...*token.Private) *fakeAuth {
 }
 
 // update runs do with the lock held, and wakes all blocked calls.
-func (a *fakeAuth) update(do func()) {
+func (a *fakeAuth) update(change func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	do()
+	change()
 	close(a.changed)
 	a.changed = make(chan struct{})
 }
@@ -97,7 +97,7 @@ func (a *fakeAuth) Keys(ctx context.Context) (token.Set, time.Duration, error) {
 	return keys, ttl, err
 }
 
-func (a *fakeAuth) Follow(ctx context.Context, after uint64, on func(Event)) error {
+func (a *fakeAuth) Follow(ctx context.Context, after uint64, handle func(Event)) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
 	for first := true; ; first = false {
@@ -108,17 +108,17 @@ func (a *fakeAuth) Follow(ctx context.Context, after uint64, on func(Event)) err
 		revocations, seq, omitAlive, changed := slices.Clone(a.revocations), a.seq, a.omitAlive, a.changed
 		a.mu.Unlock()
 		if first && after > seq {
-			on(Event{Kind: Reset, Seq: seq})
+			handle(Event{Kind: Reset, Seq: seq})
 			after = 0
 		}
 		for _, e := range revocations {
 			if e.Seq > after {
-				on(e)
+				handle(e)
 				after = e.Seq
 			}
 		}
 		if !omitAlive {
-			on(Event{Kind: Alive, Seq: seq})
+			handle(Event{Kind: Alive, Seq: seq})
 		}
 		select {
 		case <-tick.C:

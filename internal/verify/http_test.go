@@ -126,9 +126,9 @@ func TestVerifierRecoversFromInvalidResponses(t *testing.T) {
 	redirect := http.RedirectHandler("/elsewhere", http.StatusFound).ServeHTTP
 	revocation := eventText(Event{SessionRevoked, 1, "x", time.Unix(1, 0)})
 	for _, row := range []struct {
-		path     string
-		response http.HandlerFunc
-		reason   string
+		path       string
+		response   http.HandlerFunc
+		wantReason string
 	}{
 		{metadataPath, http.NotFound, "status 404"},
 		{metadataPath, respond(200, "<html>"), "invalid character"},
@@ -162,12 +162,12 @@ func TestVerifierRecoversFromInvalidResponses(t *testing.T) {
 					working.ServeHTTP(w, r)
 				}
 			}))), Options{})
-			wantNotReady(t, v, row.reason)
+			wantNotReady(t, v, row.wantReason)
 			advance(time.Second)
 			if err := v.Ready(); err != nil {
-				t.Errorf("one second after %q: Ready() = %v, want nil", row.reason, err)
+				t.Errorf("one second after %q: Ready() = %v, want nil", row.wantReason, err)
 			}
-			checkVerify(t, row.reason, v, mint(t, p, 0), nil)
+			checkVerify(t, row.wantReason, v, mint(t, p, 0), nil)
 		})
 	}
 }

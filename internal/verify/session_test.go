@@ -10,10 +10,10 @@ import (
 // errors, and neither counts as a logout.
 func TestSessionActive(t *testing.T) {
 	for _, test := range []struct {
-		status int
-		body   string
-		active bool
-		err    error
+		status     int
+		body       string
+		wantActive bool
+		wantErr    error
 	}{
 		{200, `{"active":true}`, true, nil},
 		{200, `{"active":false}`, false, nil},
@@ -25,9 +25,9 @@ func TestSessionActive(t *testing.T) {
 		mux := http.NewServeMux()
 		mux.Handle("/auth/revocations/sessions/s_a%2Fb", respond(test.status, test.body))
 		active, err := NewSessions(listen(t, mux)).SessionActive(t.Context(), "s_a/b")
-		if active != test.active || !errors.Is(err, test.err) {
+		if active != test.wantActive || !errors.Is(err, test.wantErr) {
 			t.Errorf("response %d %s: SessionActive = %v, %v; want %v, %v",
-				test.status, test.body, active, err, test.active, test.err)
+				test.status, test.body, active, err, test.wantActive, test.wantErr)
 		}
 	}
 	var otherProvider *Sessions

@@ -404,7 +404,7 @@ func TestFloodOfUnknownKidsIsRateLimited(t *testing.T) {
 	withAuth(t, func(t *testing.T, old *token.Private, a *fakeAuth, v *Verifier) {
 		added := newKey(t, token.ES256, 2)
 		startTime := time.Now()
-		var appeared, worked time.Time
+		var publishedAt, acceptedAt time.Time
 		for n := range 120 {
 			_, err := v.Verify(unknownKidToken(t, n))
 			if !errors.Is(err, token.ErrUnknownKey) && !errors.Is(err, ErrUnavailable) {
@@ -412,12 +412,12 @@ func TestFloodOfUnknownKidsIsRateLimited(t *testing.T) {
 			}
 			if n == 75 {
 				a.update(func() { a.keys = append(a.keys, added.Key()) })
-				appeared = time.Now()
+				publishedAt = time.Now()
 			}
-			if !appeared.IsZero() && worked.IsZero() {
+			if !publishedAt.IsZero() && acceptedAt.IsZero() {
 				switch _, err := v.Verify(mint(t, added, n)); {
 				case err == nil:
-					worked = time.Now()
+					acceptedAt = time.Now()
 				case !errors.Is(err, ErrUnavailable):
 					t.Fatalf("Verify with the new key = %v, want nil or ErrUnavailable", err)
 				}
@@ -432,7 +432,7 @@ func TestFloodOfUnknownKidsIsRateLimited(t *testing.T) {
 		if a.fetchCount() > maxFetches {
 			t.Errorf("%d fetches in %v, want at most %d", a.fetchCount(), elapsed, maxFetches)
 		}
-		if d := worked.Sub(appeared); worked.IsZero() || d > onDemandInterval {
+		if d := acceptedAt.Sub(publishedAt); acceptedAt.IsZero() || d > onDemandInterval {
 			t.Errorf("a new key worked after %v, want at most %v", d, onDemandInterval)
 		}
 	})
@@ -665,20 +665,20 @@ func TestWallClockJumpsNeverUndoRevocations(t *testing.T) {
 		a.revoke(SessionRevoked, "s_1", time.Now().Add(6*time.Minute))
 		advance(time.Minute)
 		for _, row := range []struct {
-			step time.Duration
-			want error
+			clockOffset time.Duration
+			want        error
 		}{
 			{0, nil}, {5 * time.Minute, token.ErrExpired}, {-5 * time.Minute, token.ErrNotYet},
 			{3 * time.Minute, nil}, {-2 * time.Minute, nil}, {24 * time.Hour, token.ErrExpired}, {0, nil},
 		} {
-			setClock(row.step)
+			setClock(row.clockOffset)
 			advance(10 * time.Second)
-			checkVerify(t, fmt.Sprintf("known token, clock at %v", row.step), v, valid, row.want)
+			checkVerify(t, fmt.Sprintf("known token, clock at %v", row.clockOffset), v, valid, row.want)
 			if _, err := v.Verify(revoked); err == nil {
-				t.Errorf("clock offset %v: Verify accepted a revoked token", row.step)
+				t.Errorf("clock offset %v: Verify accepted a revoked token", row.clockOffset)
 			}
 			if v.Age() > 2*time.Second {
-				t.Errorf("clock offset %v: Age() = %v, want at most 2s", row.step, v.Age())
+				t.Errorf("clock offset %v: Age() = %v, want at most 2s", row.clockOffset, v.Age())
 			}
 		}
 		// A sweep while the clock is ahead evicts cached tokens, which is harmless, but it must not
@@ -815,8 +815,8 @@ func TestMetrics(t *testing.T) {
 		a := newFakeAuth(p)
 		a.omitAlive = true
 		v := startVerifier(t, a, Options{})
-		show := func() string { var b bytes.Buffer; v.Metrics(&b); return b.String() }
-		if text := show(); !strings.Contains(text, "\ntoken_revocations_age_seconds +Inf\n") {
+		metricsText := func() string { var b bytes.Buffer; v.Metrics(&b); return b.String() }
+		if text := metricsText(); !strings.Contains(text, "\ntoken_revocations_age_seconds +Inf\n") {
 			t.Errorf("the metrics do not report an infinite revocation age:\n%s", text)
 		}
 		a.update(func() { a.omitAlive = false })
@@ -827,7 +827,7 @@ func TestMetrics(t *testing.T) {
 		a.revoke(SessionRevoked, "s_0", time.Now().Add(time.Minute))
 		synctest.Wait()
 		checkVerify(t, "revoked", v, raw, ErrRevoked)
-		text := show()
+		text := metricsText()
 		for _, line := range []string{
 			`token_verifications_total{outcome="cached"} 1`, `token_verifications_total{outcome="verified"} 1`,
 			`token_verifications_total{outcome="refused"} 1`, `token_verifications_total{outcome="revoked"} 1`,
