@@ -21,8 +21,9 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// testServer is a real HTTP server behind a Listener. Its handler responds to a refusal with its
-// code, and echoes any other request as JSON. It records the requests that it receives.
+// testServer is a real HTTP server behind a Listener. Its handler responds to a rejected request
+// with the Refusal's code, and echoes any other request as JSON. It records the requests that it
+// receives.
 type testServer struct {
 	network testnet.Network
 	addr    string
@@ -67,7 +68,8 @@ func newTestServer() *testServer {
 	return f
 }
 
-// start serves on an in-memory listener, wrapped with wrap, until the test ends.
+// start serves until the test ends, on an in-memory listener that it first passes through the wrap
+// function.
 func (f *testServer) start(t *testing.T, wrap func(net.Listener) net.Listener) *testServer {
 	inner := f.network.Listen()
 	f.addr = inner.Addr().String()
@@ -215,7 +217,8 @@ func TestRejectedConnectionLingers(t *testing.T) {
 	})
 }
 
-// pieceConn is a net.Conn whose Read returns rest in pieces. cut chooses the length of each piece.
+// pieceConn is a net.Conn whose Read returns the string rest in pieces. The function cut receives
+// the number of remaining bytes, and returns the length of the next piece.
 type pieceConn struct {
 	net.Conn
 	rest string
@@ -441,8 +444,8 @@ func TestUpgradedConnectionsAreOpaque(t *testing.T) {
 	}
 }
 
-// The gateway would parse data sent before the 101 response as HTTP, and the service as frames. The
-// connection must close before either does.
+// If a client sends data before the 101 response, the gateway would parse that data as HTTP, and
+// the service would parse it as WebSocket frames. The connection must close before either does.
 func TestEarlyDataAbortsUpgrade(t *testing.T) {
 	for _, early := range []string{"GET /smuggled HTTP/1.1\r\nHost: a\r\n\r\n", "\x81\x85", "G", "GET /par"} {
 		if response := readAll(t, startEchoUpgrader(t).dial(t, upgradeHead+early)); response != "" {
@@ -510,7 +513,7 @@ type repeatConn struct {
 
 func (c *repeatConn) Read(p []byte) (int, error) { return copy(p, c.bytes), nil }
 
-// typicalHead is 500 bytes.
+// typicalHead is a browser's request head of 500 bytes.
 var typicalHead = func() []byte {
 	head := "GET /chat/rooms/r_01J9Z0/messages?after=41&limit=50 HTTP/1.1\r\nHost: dongne.example\r\n" +
 		"User-Agent: Mozilla/5.0 (X11; Linux x86_64; rv:140.0) Gecko/20100101 Firefox/140.0\r\n" +

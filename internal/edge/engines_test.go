@@ -23,8 +23,8 @@ import (
 )
 
 // engines are the proxies that must parse requests the same way as the scanner. In their
-// configuration, SELF is replaced with the socket to listen on, and SERVICE with the upstream's
-// socket.
+// configuration, SELF is replaced with the socket to listen on, SERVICE with the upstream's socket,
+// and DIR with a temporary directory.
 var engines = []struct {
 	name, config string
 	args         []string // followed by the configuration file
@@ -136,7 +136,7 @@ func startEchoService(t *testing.T) string {
 }
 
 // checkThroughProxy sends the request in stream, followed by lastRequest, to the proxy at socket.
-// It returns an error unless the echo service receives want and then lastRequest.
+// It returns an error unless the echo service receives the wanted message and then lastRequest.
 func checkThroughProxy(socket, stream string, want message) error {
 	conn, err := net.Dial("unix", socket)
 	if err != nil {
@@ -199,6 +199,7 @@ func acceptedMutants(t *testing.T, n int) map[string]message {
 	accepted := map[string]message{}
 	for i := 0; len(accepted) < n; i++ {
 		stream := all[i%len(all)].bytes
+		// The first pass through the corpus makes no mutations, and later passes make up to three.
 		for range min(i/len(all), 1+rng.IntN(3)) {
 			stream = mutate(rng, stream)
 		}

@@ -29,12 +29,14 @@ const (
 )
 
 func encodeFrame(kind, flags, stream byte, payload []byte) string {
+	// The header has the length (3 bytes), the type, the flags and the stream ID (4 bytes).
 	header := []byte{0, byte(len(payload) >> 8), byte(len(payload)), kind, flags, 0, 0, 0, stream}
 	return string(header) + string(payload)
 }
 
-// encodeHTTP2 returns a connection's bytes for one request, which net/http's client might refuse to
-// send. Each field is a literal without indexing (RFC 7541, section 6.2.2) of less than 127 bytes.
+// encodeHTTP2 returns the bytes that a client sends on a new connection for one request. It exists
+// because net/http's client would refuse to send invalid requests. Each field is a literal without
+// indexing (RFC 7541, section 6.2.2) of less than 127 bytes.
 func encodeHTTP2(method, target, host string, fields ...string) string {
 	pseudo := []string{":method: " + method, ":path: " + target, ":authority: " + host, ":scheme: http"}
 	var block []byte
@@ -107,7 +109,7 @@ func TestHTTP2GetsSameChecks(t *testing.T) {
 	}
 }
 
-// dialAndFinish is dial, and then closes the sending side.
+// dialAndFinish is like dial, but then closes the sending side.
 func (f *testServer) dialAndFinish(t *testing.T, data string) net.Conn {
 	conn := f.dial(t, data)
 	conn.(interface{ CloseWrite() error }).CloseWrite()

@@ -7,6 +7,7 @@ import "testing"
 // findDisagreement must detect scanners with the bugs that request smuggling exploits.
 func TestDisagreementCatchesMutants(t *testing.T) {
 	const smuggled = "GET /admin HTTP/1.1\r\nHost: a\r\n\r\n"
+	// Each case lists the requests that a scanner with the named bug would see in the stream.
 	for _, c := range []struct {
 		name, stream string
 		seen         []message
@@ -35,6 +36,7 @@ func TestDisagreementCatchesMutants(t *testing.T) {
 
 // findAmbiguity must detect a Path that omits one of its rules.
 func TestFindAmbiguityCatchesMutants(t *testing.T) {
+	// Each entry maps a target to the result of such a faulty Path.
 	for target, got := range map[string]string{
 		"/a%2fb": "/a/b", "/%252e": "/%2e", "/a/../b": "/a/../b", "/a/%2e%2e/b": "/a/../b", "/a//b": "/a//b",
 		"/a%5cb": "/a\\b", "/%00": "/\x00", "/%c0": "/\xc0", "/%61": "/%61",

@@ -148,6 +148,7 @@ func TestScannerSizeLimits(t *testing.T) {
 		return start + end[:len(end)-2] + strings.Repeat("X: y\r\n", n-1) + "\r\n"
 	}
 	const chunked = "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
+	// extension and trailer return a request whose chunk size line or trailer section has n bytes.
 	extension := func(n int) string { return chunked + "1;" + strings.Repeat("x", n-4) + "\r\nx\r\n0\r\n\r\n" }
 	trailer := func(n int) string { return chunked + "0\r\nX: " + strings.Repeat("x", n-10) + "\r\n\r\n" }
 	for _, c := range []struct{ name, stream, want string }{
@@ -200,7 +201,8 @@ func findDisagreement(passed string, messages []message) string {
 			return fmt.Sprintf("request %d: net/http: %v", i, err)
 		}
 		body, err := io.ReadAll(req.Body)
-		// net/http gives up on too many tiny chunks.
+		// net/http rejects a body with too many tiny chunks ("too much non-data"). That is a limit,
+		// not a disagreement about framing.
 		if err != nil && !strings.Contains(err.Error(), "non-data") {
 			return fmt.Sprintf("request %d: net/http: body: %v", i, err)
 		} else if err != nil {
@@ -224,8 +226,8 @@ func hasNoCompleteRequest(rest string) bool {
 	return err != nil
 }
 
-// checkAgreement checks that the scanner's result does not depend on cut, and that net/http finds
-// the same requests in the passed bytes.
+// checkAgreement checks that the scanner's result does not depend on how the stream is cut into
+// pieces, and that net/http finds the same requests in the passed bytes.
 func checkAgreement(t *testing.T, stream string, cut func(int) int) {
 	t.Helper()
 	messages, passed, code := scanAll(stream, cut)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// An act claim must never be ignored, or the token would pass for the user's own.
+// An act claim must never be ignored, or the token would look like one that the user sent directly.
 func TestActClaimIsReadOrRejected(t *testing.T) {
 	const prefix = `{"iss":"i","aud":"a","sub":"s","jti":"j","iat":1,"exp":2,`
 	c, err := readClaims(prefix + `"act":{"iss":"other","sub":"shop","act":{"sub":"earlier"}}}`)

@@ -48,6 +48,8 @@ func TestParseSet(t *testing.T) {
 		}
 		return keySetJSON(strings.Replace(good, from, to, 1))
 	}
+	// want lists the ID and algorithm of each returned key, and wantErr is a substring of the
+	// error.
 	for _, row := range []struct{ name, text, want, wantErr string }{
 		{"none", `{"keys":[]}`, "", ""},
 		{"one", keySetJSON(good), "1 ES256", ""},
@@ -293,6 +295,8 @@ func TestInvalidEd25519PointsAreRejected(t *testing.T) {
 	if validSmallYs == 0 {
 		t.Error("no y below 19 is a valid point, so noncanonical encodings were not tested")
 	}
+	// Under the neutral point as the key, the signature (neutral point, 0) is valid for any
+	// message.
 	neutral := ed25519.PublicKey(encodePoint(big.NewInt(1), 0))
 	forged := append(encodePoint(big.NewInt(1), 0), make([]byte, 32)...)
 	if !ed25519.Verify(neutral, []byte("anything"), forged) {

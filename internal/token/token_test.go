@@ -70,7 +70,7 @@ func signRaw(t testing.TB, p *Private, header, payload string) string {
 	return text + "." + base64.RawURLEncoding.EncodeToString(signature)
 }
 
-// parts returns a token's header and payload as JSON.
+// decodeParts returns a token's header and payload as JSON.
 func decodeParts(t testing.TB, raw string) (header, payload string) {
 	t.Helper()
 	p, headerJSON, err := splitToken(raw, maxTokenBytes)
@@ -114,7 +114,7 @@ func TestVerifyChecksHeaderAndClaims(t *testing.T) {
 	extraAudiences := strings.Repeat(`,"x"`, maxAudiences)
 	rows := []struct {
 		name     string
-		inHeader bool // change the header, not the payload
+		inHeader bool // whether the edit applies to the header or to the claims
 		from, to string
 		want     error  // nil if the token is valid
 		wantText string // a substring of the error
@@ -415,7 +415,8 @@ func TestVerifyRequiresMatchingKey(t *testing.T) {
 	}
 }
 
-// The cases put r and s at and beyond the ends of their range. Only (r, s) and (r, n-s) are valid.
+// The cases put r and s at and beyond the ends of their range, which is 1 to n-1 for the curve's
+// order n. Only (r, s) and (r, n-s) are valid.
 func TestES256SignatureBounds(t *testing.T) {
 	p := generate(t, ES256, 1)
 	raw := sign(t, p, exampleClaims())
@@ -755,8 +756,8 @@ func FuzzRaw(f *testing.F) {
 	})
 }
 
-// differsOnlyInS reports whether raw equals the ES256 token good except for s, as in the equivalent
-// signature (r, n-s).
+// differsOnlyInS reports whether raw equals the original ES256 token except for the s half of its
+// signature, as in the equivalent signature (r, n-s).
 func differsOnlyInS(raw, original string) bool {
 	cut := len(original) - base64.RawURLEncoding.EncodedLen(32)
 	return len(raw) == len(original) && raw[:cut-1] == original[:cut-1]

@@ -42,7 +42,7 @@ func newFakeAuth(keys ...*token.Private) *fakeAuth {
 	return a
 }
 
-// update runs do with the lock held, and wakes all blocked calls.
+// update calls change with the lock held, and wakes all blocked calls.
 func (a *fakeAuth) update(change func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -150,7 +150,7 @@ func claimsOf(n int) token.Claims {
 	}
 }
 
-// mint returns the nth token, issued now.
+// mint returns a token with the claims from claimsOf(n), signed with p.
 func mint(t testing.TB, p *token.Private, n int) string { return sign(t, p, claimsOf(n)) }
 
 func sign(t testing.TB, p *token.Private, c token.Claims) string {

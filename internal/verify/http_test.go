@@ -49,7 +49,8 @@ const (
 	feedPath     = "/auth/revocations"
 )
 
-// listen serves handler in memory, and returns the URL of /auth there and a transport to it.
+// listen serves handler in memory. It returns the URL of the path /auth on that server, and a
+// transport that connects to it.
 func listen(t *testing.T, handler http.Handler) (*url.URL, http.RoundTripper) {
 	c := testhttp.Serve(t, handler)
 	base, _ := url.Parse(c.URL + "/auth")

@@ -52,7 +52,7 @@ func TestVerify(t *testing.T) {
 	})
 }
 
-// The next sweep also removes the expired token from the cache.
+// A cached token is rejected from its expiry time on, and the next sweep removes it from the cache.
 func TestCachedTokenExpiresExactlyAtExp(t *testing.T) {
 	withAuth(t, func(t *testing.T, p *token.Private, a *fakeAuth, v *Verifier) {
 		raw := mint(t, p, 0)
@@ -149,6 +149,8 @@ func TestAfterRevoked(t *testing.T) {
 		for _, w := range watches {
 			got = append(got, isClosed(w))
 		}
+		// Watches 0 and 1 belong to s_0, watch 2 is t_2, and watch 4 belongs to s_2. Watch 5 does
+		// too, but it was stopped.
 		if diff := cmp.Diff([]bool{true, true, true, false, true, false, false}, got); diff != "" {
 			t.Errorf("notified watches (-want +got):\n%s", diff)
 		}
@@ -162,6 +164,7 @@ func TestAfterRevoked(t *testing.T) {
 		if !isClosed(sessionlessWatch) {
 			t.Error("AfterRevoked did not call f for a revoked token without a session")
 		}
+		// The last stop function is called twice, which must be harmless.
 		for _, stop := range append(stops, stop, stop) {
 			stop()
 		}
@@ -499,6 +502,8 @@ func rotateKeys(t *testing.T, publishLead, retireEarly time.Duration) (failures 
 		issueAndVerify := func(d time.Duration) {
 			for range d / (10 * time.Second) {
 				tokens = append(tokens, mint(t, signer, 0))
+				// Keep the last 29 tokens, which are less than 5 minutes old and so have not
+				// expired.
 				tokens = tokens[max(len(tokens)-29, 0):]
 				for _, raw := range tokens {
 					if _, err := v.Verify(raw); err != nil {
@@ -632,6 +637,8 @@ func TestApplyEventTracksPositionAndLimit(t *testing.T) {
 		if _, err := v.applyEvent(Event{TokenRevoked, maxRevocations + 1, "t_0", expires}, nil); err != nil {
 			t.Errorf("applyEvent(duplicate) with a full set = %v, want nil", err)
 		}
+		// A duplicate with an earlier expiry must not shorten a revocation. All of them must last
+		// for the full hour.
 		<-time.After(30 * time.Minute)
 		if _, err := v.applyEvent(Event{TokenRevoked, 1, "t_1", expires.Add(-time.Hour)}, nil); err != nil {
 			t.Errorf("applyEvent(duplicate with an earlier expiry) = %v, want nil", err)
