@@ -93,9 +93,10 @@ func TestParsePrefixes(t *testing.T) {
 	if got, err := ParsePrefixes(" "); len(got) != 0 || err != nil {
 		t.Errorf("ParsePrefixes of a blank list = %v, %v; want no prefixes", got, err)
 	}
-	for _, list := range []string{"x", "10.0.0.0/33", "10.0.0.1/8", "10.0.0.0/8,",
-		"::ffff:10.0.0.0/104", "::ffff:10.0.0.1",
-		"fe80::1%eth0", "10.0.0.0/8 fd00::/8"} {
+	for _, list := range []string{
+		"x", "10.0.0.0/33", "10.0.0.1/8", "10.0.0.0/8,", "::ffff:10.0.0.0/104", "::ffff:10.0.0.1",
+		"fe80::1%eth0", "10.0.0.0/8 fd00::/8",
+	} {
 		if got, err := ParsePrefixes(list); err == nil {
 			t.Errorf("ParsePrefixes(%q) = %v, want an error", list, got)
 		}

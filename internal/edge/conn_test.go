@@ -150,7 +150,7 @@ func TestCorpusThroughServer(t *testing.T) {
 		want := []int{200, statusOfCode[r.code]}
 		switch {
 		case r.code == "ok" && strings.Contains(r.bytes, "HTTP/1.0") && !strings.Contains(r.bytes, "keep-alive"):
-			want = []int{200, 200}
+			want = []int{200, 200} // HTTP/1.0 closes the connection before the last request
 		case r.code == "ok":
 			want = []int{200, 200, 200}
 		case r.inBody:
@@ -315,11 +315,11 @@ func TestGoodRequestsReachTheHandler(t *testing.T) {
 
 // genValidRequest generates a valid request, and the message that the handler must see.
 func genValidRequest(t *rapid.T) (string, message) {
+	methods := []string{"GET", "POST", "PUT", "DELETE", "PATCH", "A", "LONG_METHOD-X"}
 	m := message{
-		Method: rapid.SampledFrom([]string{"GET", "POST", "PUT", "DELETE", "PATCH", "A",
-			"LONG_METHOD-X"}).Draw(t, "method"),
-		Host: rapid.StringMatching(`[a-z0-9-]{1,9}(\.[a-z0-9_]{1,9}){0,3}(:[1-9][0-9]{0,3})?`).Draw(t, "host"),
-		Body: rapid.StringN(0, 300, 6000).Draw(t, "body"),
+		Method: rapid.SampledFrom(methods).Draw(t, "method"),
+		Host:   rapid.StringMatching(`[a-z0-9-]{1,9}(\.[a-z0-9_]{1,9}){0,3}(:[1-9][0-9]{0,3})?`).Draw(t, "host"),
+		Body:   rapid.StringN(0, 300, 6000).Draw(t, "body"),
 	}
 	const target = `(/[a-z0-9._~!$&'()*+,;=:@-]{0,9}(%[0-9a-f]{2})?){1,3}(\?[a-z=&%/?]{0,9})?`
 	m.Target = rapid.StringMatching(target).Draw(t, "target")
@@ -383,7 +383,9 @@ func TestPipelinedHeadArrivesWhileHandlerRuns(t *testing.T) {
 // ReadTimeout for bodies, and IdleTimeout between requests.
 func TestServerTimeoutsStillApply(t *testing.T) {
 	shortReadTimeouts := func(s *http.Server) {
-		s.ReadHeaderTimeout, s.ReadTimeout, s.IdleTimeout = 50*time.Millisecond, 100*time.Millisecond, time.Hour
+		s.ReadHeaderTimeout = 50 * time.Millisecond
+		s.ReadTimeout = 100 * time.Millisecond
+		s.IdleTimeout = time.Hour
 	}
 	shortIdleTimeout := func(s *http.Server) { s.IdleTimeout = 50 * time.Millisecond }
 	for _, c := range []struct {

@@ -12,28 +12,28 @@ import (
 )
 
 var (
-	clientHeaders = []string{"Accept", "Accept-Encoding", "Authorization", "Content-Length",
-		"Content-Type", "Cookie", "Date",
-		"Idempotency-Key", "If-Match", "Last-Event-Id", "Origin", "Referer", "Sec-Fetch-Site", "Sec-Websocket-Key",
-		"Traceparent", "Tracestate", "User-Agent", "X-Requested-With", "X-Csrf-Token", "X-Request-Id", "X-Usage",
-		"Remoteness", "Expect"}
-	proxyHeaders = []string{"X-Auth-Request-User", "X-Auth-Request-Email", "X-Auth-Request-Groups", "X-User",
-		"X-User-Id", "X-Email",
-		"X-Groups", "X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host", "X-Forwarded-User",
-		"X-Forwarded-Prefix",
-		"X-Forwarded-Client-Cert", "X-Forwarded", "Forwarded", "X-Real-Ip", "X-Original-Url", "X-Original-Method",
+	clientHeaders = []string{
+		"Accept", "Accept-Encoding", "Authorization", "Content-Length", "Content-Type", "Cookie",
+		"Date", "Idempotency-Key", "If-Match", "Last-Event-Id", "Origin", "Referer",
+		"Sec-Fetch-Site", "Sec-Websocket-Key", "Traceparent", "Tracestate", "User-Agent",
+		"X-Requested-With", "X-Csrf-Token", "X-Request-Id", "X-Usage", "Remoteness", "Expect",
+	}
+	proxyHeaders = []string{
+		"X-Auth-Request-User", "X-Auth-Request-Email", "X-Auth-Request-Groups", "X-User",
+		"X-User-Id", "X-Email", "X-Groups", "X-Forwarded-For", "X-Forwarded-Proto",
+		"X-Forwarded-Host", "X-Forwarded-User", "X-Forwarded-Prefix", "X-Forwarded-Client-Cert",
+		"X-Forwarded", "Forwarded", "X-Real-Ip", "X-Original-Url", "X-Original-Method",
 		"X-Original-Forwarded-For", "X-Envoy-External-Address", "X-Envoy-Original-Path",
-		"True-Client-Ip", "Cf-Connecting-Ip",
-		"Cf-Access-Jwt-Assertion", "Fastly-Client-Ip", "X-Client-Ip", "Client-Ip",
-		"X-Cluster-Client-Ip", "X-Azure-Clientip",
-		"X-Appengine-User-Ip", "Remote-User", "Remote-Groups", "X-Remote-User", "X-Remote-Group", "X-Webauth-User",
-		"X-Goog-Authenticated-User-Email", "X-Amzn-Oidc-Identity", "X-Ms-Client-Principal-Name",
-		"X-Ssl-Client-Verify",
-		"Ssl-Client-Cert", "Tailscale-User-Login", "X-Http-Method-Override", "X-Http-Method", "X-Method-Override",
-		"X-Rewrite-Url", "X-Host", "X-Scheme", "Front-End-Https", "X-Accel-Redirect", "X-Sendfile-Type", "Proxy",
-		"X-Middleware-Subrequest", "X-Auth-Request-Preferred-Username", "X_user", "X_forwarded_for",
-		"Content_length", "_", "Http2-Settings",
-		refusedField}
+		"True-Client-Ip", "Cf-Connecting-Ip", "Cf-Access-Jwt-Assertion", "Fastly-Client-Ip",
+		"X-Client-Ip", "Client-Ip", "X-Cluster-Client-Ip", "X-Azure-Clientip",
+		"X-Appengine-User-Ip", "Remote-User", "Remote-Groups", "X-Remote-User", "X-Remote-Group",
+		"X-Webauth-User", "X-Goog-Authenticated-User-Email", "X-Amzn-Oidc-Identity",
+		"X-Ms-Client-Principal-Name", "X-Ssl-Client-Verify", "Ssl-Client-Cert",
+		"Tailscale-User-Login", "X-Http-Method-Override", "X-Http-Method", "X-Method-Override",
+		"X-Rewrite-Url", "X-Host", "X-Scheme", "Front-End-Https", "X-Accel-Redirect",
+		"X-Sendfile-Type", "Proxy", "X-Middleware-Subrequest", "X-Auth-Request-Preferred-Username",
+		"X_user", "X_forwarded_for", "Content_length", "_", "Http2-Settings", refusedField,
+	}
 )
 
 func TestStrip(t *testing.T) {

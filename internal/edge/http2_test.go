@@ -24,8 +24,11 @@ func startHTTP2Server(t *testing.T) *testServer {
 
 // The frame types and flags of RFC 9113, section 6.
 const (
-	frameData, frameHeaders, frameSettings = 0, 1, 4
-	flagEndStream, flagEndHeaders          = 1, 4
+	frameData      = 0
+	frameHeaders   = 1
+	frameSettings  = 4
+	flagEndStream  = 1
+	flagEndHeaders = 4
 )
 
 func encodeFrame(kind, flags, stream byte, payload []byte) string {

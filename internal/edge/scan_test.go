@@ -96,10 +96,10 @@ func scanAll(stream string, cut func(n int) int) (messages []message, passed int
 func inOnePiece(n int) int { return n }
 
 func TestScannerClassifiesTheCorpus(t *testing.T) {
+	byteByByte := func(int) int { return 1 }
+	inSevens := func(n int) int { return min(n, 7) }
 	for _, r := range loadCorpus(t) {
-		for _, cut := range []func(int) int{inOnePiece, func(int) int { return 1 }, func(n int) int {
-			return min(n, 7)
-		}} {
+		for _, cut := range []func(int) int{inOnePiece, byteByByte, inSevens} {
 			messages, passed, code := scanAll(r.bytes, cut)
 			if r.code == "ok" {
 				if code != "" || passed != len(r.bytes) || len(messages) != 1 {
@@ -111,10 +111,14 @@ func TestScannerClassifiesTheCorpus(t *testing.T) {
 			if code != r.code {
 				t.Errorf("%q: refused with %q, want %q", r.bytes, code, r.code)
 			}
-			if head := strings.Index(r.bytes, "\r\n\r\n") + 4; r.inBody != (passed >= head && head > 4) {
-				t.Errorf("%q: %d bytes passed; want the head of %d bytes to pass only if the defect is in the body", r.bytes, passed, head)
+			headBytes := strings.Index(r.bytes, "\r\n\r\n") + 4
+			headPassed := passed >= headBytes && headBytes > 4
+			if headPassed != r.inBody {
+				t.Errorf("%q: %d bytes passed; want the head of %d bytes to pass "+
+					"only if the defect is in the body", r.bytes, passed, headBytes)
 			}
-			if method := strings.IndexAny(r.bytes, " \r") + 1; !r.inBody && passed > method {
+			methodBytes := strings.IndexAny(r.bytes, " \r") + 1
+			if !r.inBody && passed > methodBytes {
 				t.Errorf("%q: passed %q, want at most the method", r.bytes, r.bytes[:passed])
 			}
 		}
@@ -296,10 +300,11 @@ func TestScannerAgreesWithNetHTTPOnMutants(t *testing.T) {
 
 // mutate changes a few bytes.
 func mutate(rng *rand.Rand, s string) string {
-	words := []string{"\r\n", "\n", "\r", " ", "\t", "\x00", ":", ",", "chunked",
-		"Content-Length: 1\r\n", "0", "5", "a", "%",
-		"/", "Transfer-Encoding: chunked\r\n", "Host: a\r\n", "0\r\n\r\n", ";", "\x80", "HTTP/1.0",
-		"_", "#", "@", "[", "http://a"}
+	words := []string{
+		"\r\n", "\n", "\r", " ", "\t", "\x00", ":", ",", "chunked", "Content-Length: 1\r\n", "0",
+		"5", "a", "%", "/", "Transfer-Encoding: chunked\r\n", "Host: a\r\n", "0\r\n\r\n", ";",
+		"\x80", "HTTP/1.0", "_", "#", "@", "[", "http://a",
+	}
 	b := []byte(s)
 	at := rng.IntN(len(b) + 1)
 	word := words[rng.IntN(len(words))]

@@ -87,7 +87,7 @@ func TestSlowHandshakesTimeOut(t *testing.T) {
 			startTime := time.Now()
 			var last net.Conn
 			for range slowClients {
-				last = f.dial(t, "\x16\x03\x01")
+				last = f.dial(t, "\x16\x03\x01") // only the start of a TLS record
 			}
 			synctest.Wait()
 			conn := tls.Client(f.dial(t, ""), config)

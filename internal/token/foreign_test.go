@@ -137,7 +137,7 @@ func TestForeignRejectsInvalidTokens(t *testing.T) {
 		{"null", sign("null", "null"), ErrUnknownKey},
 	} {
 		_, err := (&Foreign{}).Verify(test.raw, mixed.Find, Expect{Issuer: "i", Audience: "a"}, foreignNow)
-		if !errors.Is(err, test.want) || test.want == nil && err != nil {
+		if !errors.Is(err, test.want) {
 			t.Errorf("%s: Verify = %v, want %v", test.name, err, test.want)
 		}
 	}
@@ -149,13 +149,18 @@ func TestParseForeignSetSkipsUnusableKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	ec := strings.TrimSuffix(strings.TrimPrefix(string(es), `{"keys":[`), `]}`)
-	set, err := ParseForeignSet([]byte(`{"keys":[` + strings.Join([]string{
-		rsaJWK(`,"kid":"enc","use":"enc","alg":"RSA-OAEP"`), rsaJWK(`,"kid":"512","alg":"RS512"`),
-		rsaJWK(`,"kid":"1","alg":"RS256"`),
-		rsaJWK(`,"kid":"1"`), `{"kty":"RSA","kid":"small","n":"AQAB","e":"AQAB"}`,
-		`{"kty":"oct","kid":"o","k":"AA"}`, `7`,
-		`{"kty":"OKP","crv":"X25519","kid":"x","x":"` + strings.Repeat("A", 43) + `"}`,
-		`{"kty":"EC","crv":"P-384","kid":"384"}`, ec}, ",") + `]}`))
+	set, err := ParseForeignSet([]byte(keySetJSON(
+		rsaJWK(`,"kid":"enc","use":"enc","alg":"RSA-OAEP"`),
+		rsaJWK(`,"kid":"512","alg":"RS512"`),
+		rsaJWK(`,"kid":"1","alg":"RS256"`), // usable
+		rsaJWK(`,"kid":"1"`),
+		`{"kty":"RSA","kid":"small","n":"AQAB","e":"AQAB"}`,
+		`{"kty":"oct","kid":"o","k":"AA"}`,
+		`7`,
+		`{"kty":"OKP","crv":"X25519","kid":"x","x":"`+strings.Repeat("A", 43)+`"}`,
+		`{"kty":"EC","crv":"P-384","kid":"384"}`,
+		ec, // usable
+	)))
 	if err != nil || len(set) != 2 || set[0].ID != "1" || set[0].Alg != RS256 || set[1].Alg != ES256 {
 		t.Errorf("ParseForeignSet = %v, %v; want RS256 key 1 and an ES256 key", describeKeys(set), err)
 	}
@@ -178,8 +183,10 @@ func TestUserOfReturnsValidDistinctIDs(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		sub := rapid.OneOf(rapid.String(), rapid.StringMatching(`[A-F0-9.|]{0,9}`))
 		a, b := sub.Draw(t, "a"), sub.Draw(t, "b")
-		if id := UserOf(a); len(id) > maxUserIDBytes || (a != b) != (id != UserOf(b)) {
-			t.Fatalf("UserOf(%q) = %q, UserOf(%q) = %q; want distinct IDs of at most 64 bytes for distinct subjects", a, id, b, UserOf(b))
+		idA, idB := UserOf(a), UserOf(b)
+		if len(idA) > maxUserIDBytes || (a == b) != (idA == idB) {
+			t.Fatalf("UserOf(%q) = %q, UserOf(%q) = %q; "+
+				"want distinct IDs of at most 64 bytes for distinct subjects", a, idA, b, idB)
 		}
 	})
 }
@@ -196,12 +203,13 @@ func FuzzForeign(f *testing.F) {
 		raw := b64(header) + "." + b64(payload) + "." + b64("signature")
 		key := &Key{Alg: RS256, Public: &testRSAKey().PublicKey}
 		foreign := &Foreign{Groups: []string{"groups", "a.b"}}
-		if c, err := foreign.Verify(raw, func(string) *Key { return key },
-			Expect{Issuer: "i", Audience: "a"}, foreignNow); err == nil {
+		expect := Expect{Issuer: "i", Audience: "a"}
+		c, err := foreign.Verify(raw, func(string) *Key { return key }, expect, foreignNow)
+		if err == nil {
 			t.Errorf("Verify accepted %v without a valid signature", c)
 		}
-		if _, err := foreign.Peek(raw, Expect{Issuer: "i", Audience: "a"}, foreignNow); err == nil &&
-			!json.Valid([]byte(payload)) {
+		_, err = foreign.Peek(raw, expect, foreignNow)
+		if err == nil && !json.Valid([]byte(payload)) {
 			t.Errorf("Peek accepted the invalid JSON %q", payload)
 		}
 	})

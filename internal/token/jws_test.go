@@ -14,7 +14,7 @@ func TestVerifyJWS(t *testing.T) {
 		private[id] = ed25519.NewKeyFromSeed([]byte(strings.Repeat(id, ed25519.SeedSize)))
 		set = append(set, &Key{ID: id, Alg: EdDSA, Public: private[id].Public()})
 	}
-	set = set[:2]
+	set = set[:2] // the key c is not in the set
 	const payload = `{"sub":"kim"}`
 	for _, test := range []struct {
 		signer, header string
@@ -36,7 +36,7 @@ func TestVerifyJWS(t *testing.T) {
 		signature := ed25519.Sign(private[test.signer], []byte(signed))
 		got, err := set.VerifyJWS(signed + "." + base64url.EncodeToString(signature))
 		if !errors.Is(err, test.want) || (string(got) == payload) != (test.want == nil) {
-			t.Errorf("%s signed by %s: got %q, %v; want error %v",
+			t.Errorf("VerifyJWS(header %s, signed by %s) = %q, %v; want error %v",
 				test.header, test.signer, got, err, test.want)
 		}
 	}

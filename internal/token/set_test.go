@@ -322,7 +322,7 @@ func TestInvalidEd25519PointsAreRejected(t *testing.T) {
 
 func TestNewKeyRejectsInvalidKeys(t *testing.T) {
 	offCurve := *generate(t, ES256, 1).Key().Public.(*ecdsa.PublicKey)
-	//lint:ignore SA1019 there is no other way to a key that is no point
+	//lint:ignore SA1019 there is no other way to build a key that is not on the curve
 	offCurve.Y = big.NewInt(1)
 	for name, public := range map[string]crypto.PublicKey{
 		"nothing":       nil,
@@ -369,7 +369,7 @@ func FuzzSet(f *testing.F) {
 			t.Fatal(fmt.Errorf("Encode of a parsed set: %w", err))
 		}
 		if reparsed, err := ParseSet(encoded); err != nil || describeKeys(reparsed) != describeKeys(got) {
-			t.Fatalf("ParseSet(Encode(%s)) = %s, %v", describeKeys(got), describeKeys(reparsed), err)
+			t.Fatalf("ParseSet(Encode(%s)) = %s, %v; want the same keys", describeKeys(got), describeKeys(reparsed), err)
 		}
 	})
 }

@@ -100,7 +100,7 @@ func TestSignVerify(t *testing.T) {
 			t.Errorf("Verify(Sign(c)) mismatch (-want +got):\n%s", diff)
 		}
 		if !got.Has("chat") || !got.Has("pay:write") || got.Has("pay") || got.Has("chat pay:write") || got.Has("") {
-			t.Errorf("Has must match exactly the entries of %q", got.Scope)
+			t.Errorf("Has gives a wrong result for the scopes %q; want true only for an exact entry", got.Scope)
 		}
 	})
 }
@@ -427,8 +427,8 @@ func TestES256SignatureBounds(t *testing.T) {
 	}
 	n := elliptic.P256().Params().N
 	r, s := new(big.Int).SetBytes(signature[:32]), new(big.Int).SetBytes(signature[32:])
-	zero, one, top := new(big.Int), big.NewInt(1), new(big.Int).
-		Sub(new(big.Int).Lsh(big.NewInt(1), 256), big.NewInt(1))
+	zero, one := new(big.Int), big.NewInt(1)
+	top := new(big.Int).Sub(new(big.Int).Lsh(one, 256), one) // the largest 256-bit number
 	for _, row := range []struct {
 		name string
 		r, s *big.Int
@@ -480,11 +480,15 @@ func TestValidityPeriodIsExact(t *testing.T) {
 		skew time.Duration
 		want error
 	}{
-		{c.NotBefore.Add(-1), 0, ErrNotYet}, {c.NotBefore, 0, nil}, {c.Expires.Add(-1), 0, nil},
+		{c.NotBefore.Add(-1), 0, ErrNotYet},
+		{c.NotBefore, 0, nil},
+		{c.Expires.Add(-1), 0, nil},
 		{c.Expires, 0, ErrExpired},
 		{c.NotBefore.Add(-time.Minute - 1), time.Minute, ErrNotYet},
 		{c.NotBefore.Add(-time.Minute), time.Minute, nil},
-		{c.Expires.Add(-1), time.Minute, nil}, {c.Expires, time.Minute, ErrExpired}, {time.Time{}, 0, ErrNotYet},
+		{c.Expires.Add(-1), time.Minute, nil},
+		{c.Expires, time.Minute, ErrExpired},
+		{time.Time{}, 0, ErrNotYet},
 		{issued.Add(-5 * time.Minute), time.Minute, ErrNotYet},
 		{issued.Add(5 * time.Minute), time.Minute, ErrExpired},
 	} {
@@ -546,12 +550,16 @@ func genClaims(t *rapid.T) Claims {
 	}
 	iat := rapid.Int64Range(0, maxUnixSeconds-1).Draw(t, "iat")
 	c := Claims{
-		Issuer: text.Draw(t, "iss"), Audience: list("aud", text, 1), Subject: text.Draw(t, "sub"),
-		ID:      text.Draw(t, "jti"),
-		Session: optional("sid"), Client: optional("client_id"), Scope: list("scope", scope, 0),
-		Groups:  list("groups", text, 0),
-		Issued:  time.Unix(iat, 0).UTC(),
-		Expires: time.Unix(rapid.Int64Range(iat+1, maxUnixSeconds).Draw(t, "exp"), 0).UTC(),
+		Issuer:   text.Draw(t, "iss"),
+		Audience: list("aud", text, 1),
+		Subject:  text.Draw(t, "sub"),
+		ID:       text.Draw(t, "jti"),
+		Session:  optional("sid"),
+		Client:   optional("client_id"),
+		Scope:    list("scope", scope, 0),
+		Groups:   list("groups", text, 0),
+		Issued:   time.Unix(iat, 0).UTC(),
+		Expires:  time.Unix(rapid.Int64Range(iat+1, maxUnixSeconds).Draw(t, "exp"), 0).UTC(),
 	}
 	if rapid.Bool().Draw(t, "nbf?") {
 		c.NotBefore = time.Unix(rapid.Int64Range(iat, c.Expires.Unix()-1).Draw(t, "nbf"), 0).UTC()
@@ -589,7 +597,9 @@ func TestRandomClaimsRoundTrip(t *testing.T) {
 // Rounding must never make a token valid earlier or longer than requested.
 func TestSignRoundsToWholeSeconds(t *testing.T) {
 	p, c := generate(t, ES256, 1), exampleClaims()
-	c.Issued, c.NotBefore, c.Expires = c.Issued.Add(500), c.Issued.Add(500), c.Expires.Add(-500)
+	c.NotBefore = c.Issued.Add(500 * time.Nanosecond)
+	c.Issued = c.Issued.Add(500 * time.Nanosecond)
+	c.Expires = c.Expires.Add(-500 * time.Nanosecond)
 	_, payload := decodeParts(t, sign(t, p, c))
 	var got struct{ Iat, Nbf, Exp int64 }
 	if err := json.Unmarshal([]byte(payload), &got); err != nil {
@@ -685,13 +695,14 @@ func TestParseDateRoundsUp(t *testing.T) {
 		whole := fmt.Sprint(seconds)
 		digits := fmt.Sprintf("%s%012d", whole, picos)
 		point := rapid.IntRange(1, len(digits)-1).Draw(t, "point")
+		withExponent := fmt.Sprintf("%s.%sE%+d", digits[:point], digits[point:], len(whole)-point)
 		for number, want := range map[string]time.Time{
-			whole: time.Unix(seconds, 0),
-			fmt.Sprintf("%s.%sE%+d", digits[:point], digits[point:],
-				len(whole)-point): time.Unix(seconds, (picos+999)/1000),
+			whole:        time.Unix(seconds, 0),
+			withExponent: time.Unix(seconds, (picos+999)/1000),
 		} {
 			got, err := parseDate(number)
-			if (err == nil) != (want.Unix() <= maxUnixSeconds) || err == nil && !got.Equal(want) {
+			inRange := want.Unix() <= maxUnixSeconds
+			if (err == nil) != inRange || err == nil && !got.Equal(want) {
 				t.Fatalf("parseDate(%s) = %v, %v; want %v", number, got, err, want)
 			}
 		}
@@ -804,7 +815,7 @@ func TestDERRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		want := rapid.SliceOfN(rapid.OneOf(rapid.Just(byte(0)), rapid.Byte()), 64, 64).Draw(t, "r, s")
 		if got := decodeDER(encodeDER(want[:32], want[32:])); !bytes.Equal(got, want) {
-			t.Fatalf("decodeDER(encodeDER(%x)) = %x", want, got)
+			t.Fatalf("decodeDER(encodeDER(%x)) = %x, want the input", want, got)
 		}
 	})
 }

@@ -155,14 +155,15 @@ func TestVerifierRecoversFromInvalidResponses(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			p, startTime := newKey(t, token.ES256, 1), time.Now()
 			working := authHandler(newFakeAuth(p))
-			v := startVerifier(t, HTTP(listen(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				// Only the requests at startup get the invalid response.
 				if r.URL.Path == row.path && time.Since(startTime) == 0 {
 					row.response(w, r)
 				} else {
 					working.ServeHTTP(w, r)
 				}
-			}))), Options{})
+			})
+			v := startVerifier(t, HTTP(listen(t, handler)), Options{})
 			wantNotReady(t, v, row.wantReason)
 			advance(time.Second)
 			if err := v.Ready(); err != nil {
@@ -201,7 +202,10 @@ func TestAPIKeyExchangesAreCached(t *testing.T) {
 			checkVerify(t, "auth hangs", v, "dk_slow", ErrUnavailable)
 		}
 		synctest.Wait()
-		const want = "dk_good dk_bad dk_slow dk_slow dk_bad dk_slow dk_good dk_bad dk_slow"
+		const want = "dk_good dk_bad dk_slow " + // nothing is cached yet
+			"dk_slow " + // only the timeout was not cached
+			"dk_bad dk_slow " + // the rejection has expired
+			"dk_good dk_bad dk_slow" // the access token is about to expire
 		if got := strings.Join(exchanges, " "); got != want {
 			t.Errorf("exchanged %s, want %s", got, want)
 		}
@@ -248,10 +252,18 @@ func TestParseEvent(t *testing.T) {
 
 func TestMaxAge(t *testing.T) {
 	for value, want := range map[string]time.Duration{
-		"": 0, "public": 0, "max-age=60": time.Minute, "public, Max-Age=600, must-revalidate": 10 * time.Minute,
-		`max-age="60"`: time.Minute, "max-age=0": minKeysTTL, "max-age=-1": 0, "max-age=x": 0,
-		"max-age=99999999999999": 0,
-		"no-store":               minKeysTTL, "no-cache, max-age=600": minKeysTTL, "s-maxage=60": 0,
+		"":                                     0,
+		"public":                               0,
+		"max-age=60":                           time.Minute,
+		"public, Max-Age=600, must-revalidate": 10 * time.Minute,
+		`max-age="60"`:                         time.Minute,
+		"max-age=0":                            minKeysTTL,
+		"max-age=-1":                           0,
+		"max-age=x":                            0,
+		"max-age=99999999999999":               0,
+		"no-store":                             minKeysTTL,
+		"no-cache, max-age=600":                minKeysTTL,
+		"s-maxage=60":                          0,
 	} {
 		if got := maxAge(http.Header{"Cache-Control": {value}}); got != want {
 			t.Errorf("maxAge(%q) = %v, want %v", value, got, want)

@@ -37,9 +37,9 @@ func TestVerify(t *testing.T) {
 				}
 			}
 		}
-		if got := []uint64{v.outcomes[outcomeCached].load(),
-			v.outcomes[outcomeVerified].load()}; !cmp.Equal(got, []uint64{4, 2}) {
-			t.Errorf("cached and verified counts = %d, want [4 2]", got)
+		cached, verified := v.outcomes[outcomeCached].load(), v.outcomes[outcomeVerified].load()
+		if cached != 4 || verified != 2 {
+			t.Errorf("%d cache hits and %d signature checks, want 4 and 2", cached, verified)
 		}
 		raw := mint(t, es, 3)
 		checkVerify(t, "modified signature", v, raw[:len(raw)-10]+"AAAAAAAAAA", token.ErrSignature)
@@ -387,7 +387,7 @@ func TestUnknownKidIsNegativelyCached(t *testing.T) {
 			advance(time.Second)
 		}
 		if n := a.fetchCount(); n != 2 {
-			t.Errorf("%d fetches, want one at the start and one for a kid in 30 s", n)
+			t.Errorf("%d fetches in 30 s, want 2: one at startup and one for the unknown kid", n)
 		}
 		checkVerify(t, "unknown kid", v, unknownKidToken(t, 0), token.ErrUnknownKey)
 		if n := a.fetchCount(); n != 3 {
@@ -623,8 +623,8 @@ func TestApplyEventTracksPositionAndLimit(t *testing.T) {
 		const freeSlots = 10
 		v.revoked.Load().count.Add(maxRevocations - freeSlots)
 		for n := range freeSlots {
-			if _, err := v.applyEvent(Event{TokenRevoked, uint64(n + 1), fmt.Sprintf("t_%d", n),
-				expires}, nil); err != nil {
+			event := Event{TokenRevoked, uint64(n + 1), fmt.Sprintf("t_%d", n), expires}
+			if _, err := v.applyEvent(event, nil); err != nil {
 				t.Fatalf("applyEvent(revocation %d): %v", n, err)
 			}
 		}
@@ -789,9 +789,9 @@ func TestCacheCollisionsEvictionAndSize(t *testing.T) {
 	if c.find(42, "raw 2") != nil || c.find(42, "raw 3") == nil || c.size() != slotsPerBucket-2 {
 		t.Errorf("sweep left %d entries, want %d", c.size(), slotsPerBucket-2)
 	}
-	for _, row := range [][2]int{{0, 8}, {1, 8}, {8, 8}, {9, 16}, {17, 32}, {65536, 65536}, {65537, 131072}} {
-		if got := slotsPerBucket * len(newCache(row[0]).buckets); got != row[1] {
-			t.Errorf("newCache(%d) has capacity %d, want %d", row[0], got, row[1])
+	for tokens, want := range map[int]int{0: 8, 1: 8, 8: 8, 9: 16, 17: 32, 65536: 65536, 65537: 131072} {
+		if got := slotsPerBucket * len(newCache(tokens).buckets); got != want {
+			t.Errorf("newCache(%d) has capacity %d, want %d", tokens, got, want)
 		}
 	}
 }
@@ -857,12 +857,13 @@ func TestCachedVerifyDoesNotAllocate(t *testing.T) {
 	raw := mint(t, p, 0)
 	// Add a revocation, because an empty set skips the lookup.
 	v.revoked.Load().add(sessionID("other"), time.Now().Add(time.Hour))
-	if n := testing.AllocsPerRun(1000, func() {
+	allocations := testing.AllocsPerRun(1000, func() {
 		if _, err := v.Verify(raw); err != nil {
 			t.Fatal(err)
 		}
-	}); n != 0 {
-		t.Errorf("Verify of a cached token makes %v allocations, want 0", n)
+	})
+	if allocations != 0 {
+		t.Errorf("Verify of a cached token makes %v allocations, want 0", allocations)
 	}
 }
 
