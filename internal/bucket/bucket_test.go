@@ -16,7 +16,7 @@ import (
 
 // forEachBackend runs a test on a directory and, with -tags system, on S3.
 func forEachBackend(t *testing.T, test func(t *testing.T, b Bucket)) {
-	for name, open := range kinds {
+	for name, open := range backends {
 		t.Run(name, func(t *testing.T) { test(t, open(t)) })
 	}
 }

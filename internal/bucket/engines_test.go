@@ -12,7 +12,7 @@ import (
 	"dongne/internal/bucket/s3test"
 )
 
-var kinds = map[string]func(*testing.T) Bucket{"dir": inDirectory, "s3": func(t *testing.T) Bucket {
+var backends = map[string]func(*testing.T) Bucket{"dir": inDirectory, "s3": func(t *testing.T) Bucket {
 	server := s3test.Run(t, 1)
 	return mustOpen(t, strings.Replace(server.Spec(""), "?", "/some/prefix?", 1), "", server.Getenv)
 }}
