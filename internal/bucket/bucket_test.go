@@ -48,17 +48,17 @@ func TestGet(t *testing.T) {
 		for _, c := range []struct {
 			offset, length int64
 			want           string
-			err            error
+			wantErr        error
 		}{
 			{0, -1, "0123456789", nil}, {7, -1, "789", nil}, {2, 3, "234", nil},
 			{0, 10, "0123456789", nil}, {-4, 0, "6789", nil},
 			{-11, 5, "0123456789", nil}, {5, 0, "", nil},
 			{0, 11, "", ErrShort}, {10, -1, "", ErrShort}, {11, 1, "", ErrShort}, {9, 2, "", ErrShort},
 		} {
-			data, got, err := b.Get(t.Context(), "a/b", c.offset, c.length)
-			if string(data) != c.want || !errors.Is(err, c.err) || len(data) > 0 && got != tag {
+			data, gotTag, err := b.Get(t.Context(), "a/b", c.offset, c.length)
+			if string(data) != c.want || !errors.Is(err, c.wantErr) || len(data) > 0 && gotTag != tag {
 				t.Errorf("Get(%d, %d) = %q, %s, %v, want %q, %s, %v",
-					c.offset, c.length, data, got, err, c.want, tag, c.err)
+					c.offset, c.length, data, gotTag, err, c.want, tag, c.wantErr)
 			}
 		}
 		put(t, b, "empty", "", When{})
@@ -186,24 +186,24 @@ func TestInvalidNamesAreRejected(t *testing.T) {
 }
 
 func TestOpenRejectsInvalidSpecs(t *testing.T) {
-	keys := func(name string) string { return name }
+	allVariablesSet := func(name string) string { return name }
 	for _, c := range []struct {
-		spec, want string
-		getenv     func(string) string
+		spec, wantInError string
+		getenv            func(string) string
 	}{
 		{"s3://logs", "AWS_SECRET_ACCESS_KEY", func(string) string { return "" }},
-		{"s3://user:hidden@logs", "credentials", keys},
-		{"s3://", "want", keys},
-		{"gs://logs", "want", keys},
-		{"s3://logs?endpoint=localhost:9000", "endpoint=", keys},
-		{"s3://logs?region=a&pathstyle=true", "pathstyle=true: unknown parameter", keys},
-		{"s3://logs?path_style=maybe", "path_style=maybe", keys},
-		{"s3://logs?timeout=0s", "a positive duration", keys},
-		{"s3://logs/a b", "prefix", keys},
+		{"s3://user:hidden@logs", "credentials", allVariablesSet},
+		{"s3://", "want", allVariablesSet},
+		{"gs://logs", "want", allVariablesSet},
+		{"s3://logs?endpoint=localhost:9000", "endpoint=", allVariablesSet},
+		{"s3://logs?region=a&pathstyle=true", "pathstyle=true: unknown parameter", allVariablesSet},
+		{"s3://logs?path_style=maybe", "path_style=maybe", allVariablesSet},
+		{"s3://logs?timeout=0s", "a positive duration", allVariablesSet},
+		{"s3://logs/a b", "prefix", allVariablesSet},
 	} {
 		_, err := Open(c.spec, "", c.getenv)
-		if err == nil || !strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "hidden") {
-			t.Errorf("Open(%q) = %v, want an error with %q and without the password", c.spec, err, c.want)
+		if err == nil || !strings.Contains(err.Error(), c.wantInError) || strings.Contains(err.Error(), "hidden") {
+			t.Errorf("Open(%q) = %v, want an error with %q and without the password", c.spec, err, c.wantInError)
 		}
 	}
 }

@@ -37,7 +37,7 @@ func respond(status int, body string, header ...string) func(*http.Request) (*ht
 	}
 }
 
-func reset(*http.Request) (*http.Response, error) { return nil, io.ErrUnexpectedEOF }
+func resetConnection(*http.Request) (*http.Response, error) { return nil, io.ErrUnexpectedEOF }
 
 func hang(req *http.Request) (*http.Response, error) {
 	<-req.Context().Done()
@@ -69,43 +69,43 @@ func TestRetriedPutRecognizesItsOwnWrite(t *testing.T) {
 	theirs := respond(206, "x", "ETag", `"other"`, writeIDHeader, "8")
 	for name, c := range map[string]struct {
 		responses        []func(*http.Request) (*http.Response, error)
-		requests         string
-		tag              string
+		wantRequests     string
+		wantTag          string
 		wantPrecondition bool // ErrPrecondition guarantees that nothing was written
 	}{
 		"precondition failed": {
-			responses: sequence(preconditionFailed), requests: "PUT", wantPrecondition: true,
+			responses: sequence(preconditionFailed), wantRequests: "PUT", wantPrecondition: true,
 		},
 		"precondition failed after 429": {
-			responses: sequence(respond(429, ""), preconditionFailed), requests: "PUT,PUT", wantPrecondition: true,
+			responses: sequence(respond(429, ""), preconditionFailed), wantRequests: "PUT,PUT", wantPrecondition: true,
 		},
 		"a race": {
-			responses: sequence(respond(409, ""), stored), requests: "PUT,PUT", tag: `"new"`,
+			responses: sequence(respond(409, ""), stored), wantRequests: "PUT,PUT", wantTag: `"new"`,
 		},
 		"a race in every attempt": {
-			responses: sequence(respond(409, "")),
-			requests:  "PUT" + strings.Repeat(",PUT", maxAttempts-1), wantPrecondition: true,
+			responses:    sequence(respond(409, "")),
+			wantRequests: "PUT" + strings.Repeat(",PUT", maxAttempts-1), wantPrecondition: true,
 		},
 		"lost response, our object is stored": {
-			responses: sequence(reset, preconditionFailed, ours), requests: "PUT,PUT," + probe, tag: `"new"`,
+			responses: sequence(resetConnection, preconditionFailed, ours), wantRequests: "PUT,PUT," + probe, wantTag: `"new"`,
 		},
 		"timeout, another object is stored": {
-			responses: sequence(hang, preconditionFailed, theirs), requests: "PUT,PUT," + probe,
+			responses: sequence(hang, preconditionFailed, theirs), wantRequests: "PUT,PUT," + probe,
 		},
 		"server error, no object is stored": {
-			responses: sequence(busy, preconditionFailed, absent), requests: "PUT,PUT," + probe,
+			responses: sequence(busy, preconditionFailed, absent), wantRequests: "PUT,PUT," + probe,
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b, transport := newScriptedBucket(t, c.responses...)
 			tag, err := b.Put(t.Context(), "a", []byte("x"), When{Tag: `"old"`})
-			if tag != c.tag || (err == nil) != (c.tag != "") ||
+			if tag != c.wantTag || (err == nil) != (c.wantTag != "") ||
 				errors.Is(err, ErrPrecondition) != c.wantPrecondition {
 				t.Errorf("%s: Put = %q, %v; want the tag %q, ErrPrecondition: %v",
-					name, tag, err, c.tag, c.wantPrecondition)
+					name, tag, err, c.wantTag, c.wantPrecondition)
 			}
-			if got := strings.Join(transport.requests, ","); got != c.requests {
-				t.Errorf("%s: requests = %s, want %s", name, got, c.requests)
+			if got := strings.Join(transport.requests, ","); got != c.wantRequests {
+				t.Errorf("%s: requests = %s, want %s", name, got, c.wantRequests)
 			}
 		})
 	}

@@ -37,7 +37,7 @@ type fixture struct {
 	position string
 	applied  []string
 	writes   int
-	fail     error // returned by Handle and Resync
+	storeErr error // returned by Handle and Resync
 }
 
 func withFixture(t *testing.T, test func(*fixture)) {
@@ -85,8 +85,8 @@ func (w *fixture) Write(p []byte) (n int, err error) {
 func (w *fixture) store(step Step, effect string) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if effect != "" && w.fail != nil {
-		return w.fail
+	if effect != "" && w.storeErr != nil {
+		return w.storeErr
 	}
 	w.writes++
 	if err := step.Apply(&w.position); err != nil {
@@ -199,11 +199,11 @@ func TestResyncIsRepeatedUntilItFinishes(t *testing.T) {
 		stop := w.start()
 		stop()
 		w.publish("forgotten")
-		w.locked(func() { w.oldest, w.fail = 1, errors.New("disk full") })
+		w.locked(func() { w.oldest, w.storeErr = 1, errors.New("disk full") })
 		stop = w.start()
 		stop()
 		w.publish("during the resync")
-		w.locked(func() { w.fail = nil })
+		w.locked(func() { w.storeErr = nil })
 		w.start()
 		w.wantApplied("resync", "resync", "during the resync")
 	})
@@ -212,12 +212,12 @@ func TestResyncIsRepeatedUntilItFinishes(t *testing.T) {
 func TestFailedEventIsRetriedAndLoggedOnce(t *testing.T) {
 	withFixture(t, func(w *fixture) {
 		w.start()
-		w.locked(func() { w.fail = errors.New("disk full") })
+		w.locked(func() { w.storeErr = errors.New("disk full") })
 		w.publish("a", "b")
 		w.wantWarnings(0)
 		time.Sleep(5 * time.Minute)
 		w.wantWarnings(1)
-		w.locked(func() { w.fail = nil })
+		w.locked(func() { w.storeErr = nil })
 		w.publish()
 		w.wantApplied("resync", "a", "b")
 	})

@@ -42,7 +42,7 @@ func TestCredential(t *testing.T) {
 
 func TestNeedsLoginAndIsCrossOriginWrite(t *testing.T) {
 	for _, c := range []struct {
-		method, header          string
+		method, headerLines     string
 		needsLogin, crossOrigin bool
 	}{
 		{"GET", "Sec-Fetch-Mode: navigate, Sec-Fetch-Site: cross-site", true, false},
@@ -59,36 +59,36 @@ func TestNeedsLoginAndIsCrossOriginWrite(t *testing.T) {
 		{"GET", "Origin: https://shop.example:8443, Sec-WebSocket-Key: x", false, false},
 	} {
 		h := http.Header{}
-		for line := range strings.SplitSeq(c.header, ", ") {
+		for line := range strings.SplitSeq(c.headerLines, ", ") {
 			name, value, _ := strings.Cut(line, ": ")
 			h.Set(name, value)
 		}
 		needsLogin, crossOrigin := NeedsLogin(h), IsCrossOriginWrite(c.method, "shop.example:8443", h)
 		if needsLogin != c.needsLogin || crossOrigin != c.crossOrigin {
 			t.Errorf("%s with %s: NeedsLogin = %v, IsCrossOriginWrite = %v; want %v, %v",
-				c.method, c.header, needsLogin, crossOrigin, c.needsLogin, c.crossOrigin)
+				c.method, c.headerLines, needsLogin, crossOrigin, c.needsLogin, c.crossOrigin)
 		}
 	}
 }
 
 func TestAdmit(t *testing.T) {
 	user := FromClaims(&token.Claims{Groups: []string{"admin", "staff"}})
-	key := FromClaims(&token.Claims{
+	limitedKey := FromClaims(&token.Claims{
 		Audience: []string{token.LimitedAudience}, Scope: []string{"staff"}, Groups: []string{"staff"},
 	})
 	for _, c := range []struct {
-		caller       Caller
-		groups, want string
+		caller           Caller
+		groups, wantCode string
 	}{
 		{user, "", ""}, {user, "books staff", ""}, {user, "staffing", "group-missing"},
-		{key, "books staff", ""}, {key, "", "scope-missing"}, {key, "books", "scope-missing"},
+		{limitedKey, "books staff", ""}, {limitedKey, "", "scope-missing"}, {limitedKey, "books", "scope-missing"},
 	} {
 		got := ""
 		if problem, ok := errors.AsType[*serve.Error](c.caller.Admit(strings.Fields(c.groups), "")); ok {
 			got = problem.Code()
 		}
-		if got != c.want {
-			t.Errorf("caller %+v: Admit(%q) returned the code %q, want %q", c.caller, c.groups, got, c.want)
+		if got != c.wantCode {
+			t.Errorf("caller %+v: Admit(%q) returned the code %q, want %q", c.caller, c.groups, got, c.wantCode)
 		}
 	}
 }

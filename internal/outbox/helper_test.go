@@ -182,20 +182,20 @@ func checkArrivals(want []string, arrivals []arrival) (problems []string) {
 	for i, id := range want {
 		indexByID[id] = i
 	}
-	done := 0 // the first done events have been accepted
+	acceptedCount := 0 // the first done events have been accepted
 	for _, a := range arrivals {
 		i, ok := indexByID[a.ID]
 		switch {
 		case !ok:
 			problems = append(problems, a.ID+" was sent, but is not expected")
-		case i > done:
-			problems = append(problems, fmt.Sprintf("%s was sent before %s was accepted", a.ID, want[done]))
-		case i == done && a.Accepted:
-			done++
+		case i > acceptedCount:
+			problems = append(problems, fmt.Sprintf("%s was sent before %s was accepted", a.ID, want[acceptedCount]))
+		case i == acceptedCount && a.Accepted:
+			acceptedCount++
 		}
 	}
-	if done < len(want) {
-		problems = append(problems, want[done]+" was never accepted")
+	if acceptedCount < len(want) {
+		problems = append(problems, want[acceptedCount]+" was never accepted")
 	}
 	return problems
 }

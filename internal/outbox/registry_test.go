@@ -247,7 +247,7 @@ func TestRotationOverlap(t *testing.T) {
 	l := newTestLog(t)
 	id := l.propose(createCommand("k")).endpoint.ID
 	e := l.propose(command{Kind: "rotate", User: "ann", Key: "r", ID: id, Secret: "whsec_2"}).endpoint
-	at := e.Secrets[1].Until - int64(RotationOverlap)
+	rotatedAt := e.Secrets[1].Until - int64(RotationOverlap)
 	for _, test := range []struct {
 		after time.Duration
 		want  []string
@@ -256,7 +256,7 @@ func TestRotationOverlap(t *testing.T) {
 		{RotationOverlap - 1, []string{"whsec_2", "whsec_1"}},
 		{RotationOverlap, []string{"whsec_2"}},
 	} {
-		if diff := cmp.Diff(test.want, e.activeSecrets(at+int64(test.after))); diff != "" {
+		if diff := cmp.Diff(test.want, e.activeSecrets(rotatedAt+int64(test.after))); diff != "" {
 			t.Errorf("secrets that sign %v after the rotation (-want +got):\n%s", test.after, diff)
 		}
 	}

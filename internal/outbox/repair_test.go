@@ -14,9 +14,9 @@ import (
 )
 
 // rejectOnly returns a handler that accepts every event except the given one.
-func rejectOnly(poison string) func(http.ResponseWriter, *http.Request, string) {
+func rejectOnly(rejectedID string) func(http.ResponseWriter, *http.Request, string) {
 	return func(w http.ResponseWriter, _ *http.Request, id string) {
-		if id == poison {
+		if id == rejectedID {
 			w.WriteHeader(http.StatusUnprocessableEntity)
 		}
 	}
@@ -25,16 +25,16 @@ func rejectOnly(poison string) func(http.ResponseWriter, *http.Request, string) 
 // A rejected event is skipped, both during the retries and after the endpoint was disabled. All
 // other events arrive once and in order, and the skipped event is not sent again.
 func TestSkipUnblocksLaterEvents(t *testing.T) {
-	for _, wait := range []time.Duration{time.Minute, 5 * 24 * time.Hour} {
+	for _, beforeSkip := range []time.Duration{time.Minute, 5 * 24 * time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
 			source, r := newFakeOutbox(), newReceiver(rejectOnly("e00007"))
 			h := open(t, configFor(exclusive{enginetest.NewMemory()}, source, r))
 			e := create(t, h, "k", "http://a.example/")
 			want := source.add(50, "t")
-			advance(wait)
+			advance(beforeSkip)
 			requestsBefore := len(r.requests())
 			if got := h.List()[0]; got.FailingEventID != want[7] || got.LastEventID != want[6] {
-				t.Fatalf("List() after %v = %+v, want event 6 delivered and event 7 failing", wait, got)
+				t.Fatalf("List() after %v = %+v, want event 6 delivered and event 7 failing", beforeSkip, got)
 			}
 			for range 2 {
 				wantErr(t, "Skip", h.Skip(t.Context(), "bob", "s", e.ID, want[7]), nil)

@@ -189,7 +189,7 @@ func TestAnotherProcessTakesOverTheLease(t *testing.T) {
 		create(t, a, "k", "http://a.example/")
 		advance(time.Second)
 		b, c := open(t, configFor(engine, source, r)), open(t, configFor(engine, source, r))
-		leaders := func() (n int) {
+		countHolders := func() (n int) {
 			for _, h := range []*Hooks{a, b, c} {
 				if h.holdsLease() {
 					n++
@@ -199,23 +199,23 @@ func TestAnotherProcessTakesOverTheLease(t *testing.T) {
 		}
 		want := source.add(10, "t")
 		advance(5 * time.Second)
-		if got := c.List()[0]; !a.holdsLease() || leaders() != 1 || got.LastEventID != want[9] {
-			t.Errorf("a holds the lease: %v, holders: %d, c.List() = %+v; want only a, and the last event delivered", a.holdsLease(), leaders(), got)
+		if got := c.List()[0]; !a.holdsLease() || countHolders() != 1 || got.LastEventID != want[9] {
+			t.Errorf("a holds the lease: %v, holders: %d, c.List() = %+v; want only a, and the last event delivered", a.holdsLease(), countHolders(), got)
 		}
 		testcheck.NoError(t, a.Close())
 		want = append(want, source.add(10, "t")...)
 		advance(2 * pollInterval)
-		if n := len(r.requests()); leaders() != 1 || n != 20 {
-			t.Errorf("after Close: %d lease holders and %d requests, want 1 and 20", leaders(), n)
+		if n := len(r.requests()); countHolders() != 1 || n != 20 {
+			t.Errorf("after Close: %d lease holders and %d requests, want 1 and 20", countHolders(), n)
 		}
-		first, second := b, c
+		holder, standby := b, c
 		if c.holdsLease() {
-			first, second = c, b
+			holder, standby = c, b
 		}
-		kill(first)
+		kill(holder)
 		want = append(want, source.add(10, "t")...)
 		advance(leaseTTL + 2*pollInterval)
-		if !second.holdsLease() {
+		if !standby.holdsLease() {
 			t.Error("the remaining process did not take over the lease")
 		}
 		r.wantDelivered(t, want)

@@ -319,11 +319,11 @@ func TestRetentionSurvivesClockThatWasAhead(t *testing.T) {
 	l.submit(&Request{Sends: []Send{send("0", "meanwhile")}})
 	l.machine.Correct(correctTime, l.time-correctTime)
 	l.machine.SetClock(sharedlog.Clock{{From: l.time + 1, Ahead: l.time - correctTime}})
-	first := l.machine.State.Floor()
+	initialFloor := l.machine.State.Floor()
 	for range 30 {
 		l.time += day / 30
 		l.submit(&Request{})
-		if floor := l.machine.State.Floor(); floor != first && l.time-correctTime-3650*day < day*9/10 {
+		if floor := l.machine.State.Floor(); floor != initialFloor && l.time-correctTime-3650*day < day*9/10 {
 			t.Fatalf("messages were dropped after %d s, want them retained for a day", (l.time-correctTime)/second)
 		}
 	}
@@ -331,7 +331,7 @@ func TestRetentionSurvivesClockThatWasAhead(t *testing.T) {
 		l.time += day / 30
 		l.submit(&Request{})
 	}
-	if l.machine.State.Floor() == first {
+	if l.machine.State.Floor() == initialFloor {
 		t.Error("messages are still retained after more than a day, want them dropped")
 	}
 }

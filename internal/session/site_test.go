@@ -20,8 +20,8 @@ func newManager(issuer, domain string) *Manager {
 
 func TestSiteAtDecidesSecure(t *testing.T) {
 	for _, c := range []struct {
-		issuer, host string
-		https, want  bool
+		issuer, host      string
+		https, wantSecure bool
 	}{
 		{"http://127.0.0.1:8080/auth", "127.0.0.1:8080", false, false},
 		{"http://127.0.0.1:8080/auth", "shop.example.org", true, true},
@@ -33,9 +33,9 @@ func TestSiteAtDecidesSecure(t *testing.T) {
 		{"https://id.example.com/auth", "notexample.com", false, false},
 		{"", "id.example.com", false, false},
 	} {
-		if got := newManager(c.issuer, "example.com").SiteAt(c.host, c.https); got.Secure != c.want {
+		if got := newManager(c.issuer, "example.com").SiteAt(c.host, c.https); got.Secure != c.wantSecure {
 			t.Errorf("issuer %q: SiteAt(%q, %v).Secure = %v, want %v",
-				c.issuer, c.host, c.https, got.Secure, c.want)
+				c.issuer, c.host, c.https, got.Secure, c.wantSecure)
 		}
 	}
 }

@@ -14,10 +14,10 @@ func TestGetReusesValuesButNotErrors(t *testing.T) {
 	var cache Cache[int]
 	loads := 0
 	for _, step := range []struct {
-		token string
-		after time.Duration
-		err   error
-		want  int
+		token    string
+		after    time.Duration
+		loadErr  error
+		wantLoad int
 	}{
 		{"a", 0, nil, 1},
 		{"a", time.Minute - 1, nil, 1},
@@ -27,11 +27,11 @@ func TestGetReusesValuesButNotErrors(t *testing.T) {
 	} {
 		got, err := cache.Get(step.token, start.Add(step.after), func() (int, time.Duration, error) {
 			loads++
-			return loads, time.Minute, step.err
+			return loads, time.Minute, step.loadErr
 		})
-		if got != step.want || err != step.err {
+		if got != step.wantLoad || err != step.loadErr {
 			t.Errorf("Get(%q) after %v = %d, %v; want %d, %v",
-				step.token, step.after, got, err, step.want, step.err)
+				step.token, step.after, got, err, step.wantLoad, step.loadErr)
 		}
 	}
 }
@@ -55,14 +55,14 @@ func TestConcurrentGetsShareOneLoad(t *testing.T) {
 }
 
 func TestSizeIsBounded(t *testing.T) {
-	for ttl, want := range map[time.Duration]int{1000 * time.Hour: maxEntries, time.Minute: 1000} {
+	for ttl, wantMax := range map[time.Duration]int{1000 * time.Hour: maxEntries, time.Minute: 1000} {
 		var cache Cache[int]
 		for i := range maxEntries + 100 {
 			now := start.Add(time.Duration(i) * time.Second)
 			cache.Get(strconv.Itoa(i), now, func() (int, time.Duration, error) { return i, ttl, nil })
 		}
-		if len(cache.entries) > want {
-			t.Errorf("with a TTL of %v: %d entries, want at most %d", ttl, len(cache.entries), want)
+		if len(cache.entries) > wantMax {
+			t.Errorf("with a TTL of %v: %d entries, want at most %d", ttl, len(cache.entries), wantMax)
 		}
 	}
 }

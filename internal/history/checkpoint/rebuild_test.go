@@ -13,9 +13,9 @@ import (
 func TestRunWithRebuild(t *testing.T) {
 	other := errors.New("another failure")
 	for name, test := range map[string]struct {
-		failure            error
-		failures, wantRuns int
-		want               error
+		failure               error
+		failingRuns, wantRuns int
+		want                  error
 	}{
 		"damaged once":    {history.ErrDamaged, 1, 2, nil},
 		"always damaged":  {history.ErrDamaged, 100, 1 + maxRebuilds, history.ErrDamaged},
@@ -24,7 +24,7 @@ func TestRunWithRebuild(t *testing.T) {
 		runs := 0
 		err := RunWithRebuild(t.Context(), slog.New(slog.DiscardHandler), func(ctx context.Context) error {
 			runs++
-			if runs <= test.failures {
+			if runs <= test.failingRuns {
 				serve.Abort(ctx, test.failure)
 			}
 			return nil
