@@ -26,6 +26,7 @@ func (s *scriptedTransport) RoundTrip(req *http.Request) (*http.Response, error)
 	return next(req)
 }
 
+// respond returns a scripted response. The header arguments alternate between names and values.
 func respond(status int, body string, header ...string) func(*http.Request) (*http.Response, error) {
 	return func(*http.Request) (*http.Response, error) {
 		r := &http.Response{StatusCode: status, Header: http.Header{}, ContentLength: int64(len(body))}

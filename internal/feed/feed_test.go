@@ -27,9 +27,9 @@ type fixture struct {
 
 	mu     sync.Mutex
 	events []string
-	oldest int // positions before it get a reset
-	status int // if set, the response to every request
-	// If frozen is set, open streams stall for good without closing.
+	oldest int // a request for an earlier position gets a reset event
+	status int // if not 0, the status of every response
+	// While frozen is set, open streams stall permanently but stay open.
 	frozen   bool
 	requests int
 	log      bytes.Buffer
@@ -131,7 +131,8 @@ func (w *fixture) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// start starts a process of the follower, and lets it connect.
+// start runs a follower, which stands for one process of the following service, and waits until it
+// has connected.
 func (w *fixture) start() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
@@ -139,7 +140,7 @@ func (w *fixture) start() (stop func()) {
 	stop = func() {
 		cancel()
 		running.Wait()
-		time.Sleep(time.Second) // for the server's handler
+		time.Sleep(time.Second) // lets the server's handler notice that the stream has closed
 	}
 	w.t.Cleanup(stop)
 	time.Sleep(time.Second)

@@ -21,7 +21,7 @@ import (
 // memoryDisk is a Disk in memory.
 type memoryDisk struct {
 	files map[string]*memoryFile
-	err   error // returned by Write after it has written
+	err   error // if set, Write writes the data and then returns this error
 }
 
 type memoryFile struct{ data []byte }
@@ -50,6 +50,7 @@ type parts struct {
 	index *Index
 }
 
+// declare declares a table with rows of 3 bytes, a blob list, and an index with values of 2 bytes.
 func declare(s *Store) parts {
 	return parts{s, s.Table("rows", 3), s.Blobs("blobs"), s.Index("index", 2)}
 }
@@ -131,7 +132,8 @@ func (m model) check(t *rapid.T, p parts, key Key) {
 	}
 }
 
-// TestModel interleaves writes with the steps of flushes and merges, failed flushes and restarts.
+// TestModel interleaves writes with the steps of flushes and merges, with failed flushes and with
+// restarts, and compares the store with the model after each action.
 func TestModel(t *testing.T) {
 	number := rapid.OneOf(rapid.Uint64Range(0, 6), rapid.Just[uint64](math.MaxUint64))
 	keys := rapid.Custom(func(t *rapid.T) Key {
@@ -202,6 +204,7 @@ func TestModel(t *testing.T) {
 				want = saved.clone()
 				flush, merge = nil, nil
 			},
+			// rapid runs the action with the empty name after every other action.
 			"": func(t *rapid.T) { want.check(t, p, keys.Draw(t, "key")) },
 		})
 	})

@@ -107,8 +107,8 @@ type arrival struct {
 	At       time.Time
 }
 
-// receiver is a webhook endpoint that records its requests. respond writes the response. If it is
-// nil, the status is 204.
+// receiver is a webhook endpoint that records its requests. Its function respond writes each
+// response. If respond is nil, the status is 204.
 type receiver struct {
 	respond func(w http.ResponseWriter, r *http.Request, id string)
 
@@ -182,7 +182,7 @@ func checkArrivals(want []string, arrivals []arrival) (problems []string) {
 	for i, id := range want {
 		indexByID[id] = i
 	}
-	acceptedCount := 0 // the first done events have been accepted
+	acceptedCount := 0 // the number of events at the start of want that have been accepted
 	for _, a := range arrivals {
 		i, ok := indexByID[a.ID]
 		switch {
@@ -225,6 +225,8 @@ type gate struct {
 	closed chan struct{} // nil: open
 }
 
+// pass blocks while the gate is closed. It has the signature of the test engine's hooks, such as
+// OnGet.
 func (g *gate) pass(uint64) error {
 	g.mu.Lock()
 	closed := g.closed

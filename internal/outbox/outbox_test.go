@@ -176,8 +176,8 @@ func TestRestartResumesFromSavedPosition(t *testing.T) {
 	}
 }
 
-// A private address is not contacted without AllowPrivate, even if it was registered while that was
-// set.
+// A private address is not contacted without AllowPrivate, even if the endpoint was registered
+// while AllowPrivate was set.
 func TestPrivateAddressesAreRefused(t *testing.T) {
 	dir, source, r := t.TempDir(), newFakeOutbox(), newReceiver(nil)
 	server := httptest.NewServer(r)

@@ -87,7 +87,8 @@ func TestIdempotencyKeys(t *testing.T) {
 	l := newTestLog(t)
 	first := l.propose(createCommand("k1"))
 	again := createCommand("k1")
-	// The caller generates these again, so they are not compared.
+	// Hooks.Create generates a new secret and cursor for every call, so the registry must not
+	// compare them.
 	again.Secret, again.Cursor = "whsec_2", "9"
 	rotation := command{Kind: "rotate", User: "ann", Key: "k2", ID: first.endpoint.ID, Secret: "whsec_3"}
 	rotated := l.propose(rotation)
@@ -418,7 +419,8 @@ func drawCommand(t *rapid.T, r *registry) command {
 	return c
 }
 
-// The same slots give the same state, from the start or from a snapshot of any slot.
+// Replaying all slots gives the same state as restoring a snapshot of any slot and applying the
+// later ones.
 func TestSnapshotAndTailEqualReplay(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := newTestLog(t)
@@ -451,8 +453,8 @@ func TestSnapshotAndTailEqualReplay(t *testing.T) {
 	})
 }
 
-// After a correction, leases, secrets and keys from a clock that was ahead expire by the correct
-// time.
+// Leases, secrets and idempotency keys were stored while the clock was ahead. After the log
+// corrects its time, they must expire according to the correct time.
 func TestCorrectUndoesClockThatWasAhead(t *testing.T) {
 	l := newTestLog(t)
 	correctTime := l.now

@@ -55,7 +55,8 @@ func TestSkipUnblocksLaterEvents(t *testing.T) {
 	}
 }
 
-// Any process sends manual attempts immediately, with a signature, even to a disabled endpoint.
+// Any process can send a manual attempt, even if it does not hold the lease. The attempt is sent
+// immediately and signed, even to a disabled endpoint.
 func TestResendAndTestLeaveDeliveryStateUnchanged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, engine := newFakeOutbox(), enginetest.NewMemory()

@@ -283,7 +283,7 @@ func (d *lockedRand) intN(n int) int {
 
 // runRandomFaults runs one random scenario in which endpoints fail and hang, processes crash and
 // restart, and responses from their shared log are lost. It returns the events that each endpoint
-// should receive, and the receivers. wrap can add a mutant to the transport.
+// should receive, and the receivers. The function wrap can replace the transport with a mutant.
 func runRandomFaults(t *testing.T, seed uint64, wrap transportWrapper) (want [2][]string, receivers [2]*receiver) {
 	rng := rand.New(rand.NewPCG(seed, 7))
 	source, log, transport := newFakeOutbox(), enginetest.NewMemory(), inProcessTransport{}

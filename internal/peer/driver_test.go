@@ -41,7 +41,7 @@ func TestDriverSendsGossip(t *testing.T) {
 		node := d.NewGossip(nil, &storage, rand.New(rand.NewPCG(1, 2)))
 		go d.Run(t.Context())
 		go d.RunGossip(t.Context(), &mu, node)
-		<-bodies // the first tick needs no kick
+		<-bodies // RunGossip sends its first message without a call to Kick
 
 		before := d.Elapsed()
 		mu.Lock()
@@ -108,7 +108,7 @@ func TestGossipQueueMergesVectorsAndIsBounded(t *testing.T) {
 	for i := range uint64(100) {
 		l.pushGossip(gossip.Message{Ask: i == 0, Vector: gossip.Vector{origin: i + 1}})
 	}
-	// The 100 vectors were merged into one message.
+	// The queue now holds two messages: the entry, and the 100 vectors merged into one.
 	queued := 2
 	for l.pushGossip(entry) {
 		queued++

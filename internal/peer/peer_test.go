@@ -13,8 +13,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// newClusterPair returns two nodes. b verifies the messages that a sends to n2, using *now as its
-// clock, and stores the results in *from and *verifyErr.
+// newClusterPair returns the node n1 as a, and the node n2 as b. A test server passes each message
+// from a to b.Verify, and stores the results in *from and *verifyErr. b reads the time from *now.
 func newClusterPair(t *testing.T, now *time.Time) (a, b *Cluster, from *string, verifyErr *error) {
 	from, verifyErr = new(string), new(error)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -12,8 +12,8 @@ import (
 	"dongne/internal/people"
 )
 
-// clientOf returns a client of a server that calls handle. Auth's own tests use the client with the
-// real service.
+// clientOf returns a client of a fake auth service that calls handle for each request. The tests of
+// the auth service cover the client against the real one.
 func clientOf(t *testing.T, handle http.HandlerFunc) *people.Client {
 	t.Helper()
 	server := httptest.NewServer(handle)

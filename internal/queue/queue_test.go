@@ -245,7 +245,8 @@ func (n *naiveQueue) compare(t *rapid.T, l *testLog) {
 // The retained amount stays within 1/64 of the configured limit.
 func TestRetentionIsAccurateToOneSpan(t *testing.T) {
 	req := &Request{Sends: []Send{send("0", "")}}
-	// Size the value so that each slot takes 1000 bytes. Two length prefixes grow by one byte each.
+	// Size the value so that each slot takes 1000 bytes. Subtract 2, because the length prefixes of
+	// the value and of its run each grow by one byte.
 	req.Sends[0].Messages[0].Value = make([]byte, 1000-slotOverheadBytes-len(Encode(req))-2)
 	for name, c := range map[string]struct {
 		config           Config

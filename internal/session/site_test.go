@@ -28,7 +28,8 @@ func TestSiteAtDecidesSecure(t *testing.T) {
 		{"https://id.example.com/auth", "id.example.com", false, true},
 		{"https://id.example.com/auth", "SHOP.example.com:443", false, true},
 		{"https://id.example.com:8443/auth", "shop.example.com:8443", false, true},
-		{"https://id.example.com/auth", "id.example.com:9090", false, false}, // such as ADMIN_ADDR
+		// Another port, such as the admin listener's.
+		{"https://id.example.com/auth", "id.example.com:9090", false, false},
 		{"https://id.example.com/auth", "localhost", false, false},
 		{"https://id.example.com/auth", "notexample.com", false, false},
 		{"", "id.example.com", false, false},

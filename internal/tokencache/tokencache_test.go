@@ -13,6 +13,7 @@ var start = time.Unix(1_800_000_000, 0)
 func TestGetReusesValuesButNotErrors(t *testing.T) {
 	var cache Cache[int]
 	loads := 0
+	// The value is the number of the load that produced it.
 	for _, step := range []struct {
 		token    string
 		after    time.Duration

@@ -47,8 +47,8 @@ func TestIsPublic(t *testing.T) {
 	}
 }
 
-// The transport must fail before it connects, both for literal addresses and for names that resolve
-// to one.
+// The transport must fail before it connects, both for a literal private address and for a name
+// that resolves to one.
 func TestTransportNeverDialsPrivateAddresses(t *testing.T) {
 	var connections atomic.Int32
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
@@ -170,7 +170,8 @@ func (f followRedirects) RoundTrip(req *http.Request) (*http.Response, error) {
 	return f.RoundTripper.RoundTrip(next)
 }
 
-// The mutant shows that the test would notice a redirect being followed.
+// The test also runs with the mutant followRedirects, to show that it would notice if a redirect
+// were followed.
 func TestRedirectIsAFailureAndIsNotFollowed(t *testing.T) {
 	sendToRedirects := func(transport http.RoundTripper) (o Outcome, reached bool) {
 		var targetReached atomic.Bool

@@ -67,7 +67,7 @@ func TestBrowserDecryptsPaddedMessages(t *testing.T) {
 		}
 		lengths[length] = true
 	}
-	if len(lengths) != 5 { // 0, 128, 256, 3968 and MaxBodyBytes
+	if len(lengths) != 5 { // the bodies are padded to 0, 128, 256, 3968 and MaxBodyBytes bytes
 		t.Errorf("the request lengths are %v, want 5 distinct ones after padding", lengths)
 	}
 }

@@ -138,8 +138,8 @@ func (n *notebook) readAll() error {
 	return errors.Join(err, wrong)
 }
 
-// wantNotes checks the text of every note, their number, and how many slots this process has
-// applied.
+// wantNotes checks the text of every note, the number of notes, and how many slots this process has
+// applied. Its arguments are the expected number of notes and of applied slots.
 func (n *notebook) wantNotes(t *testing.T, count uint64, replayed int) {
 	t.Helper()
 	testcheck.NoError(t, n.readAll())
@@ -162,7 +162,8 @@ func TestRestartReplaysNoSlots(t *testing.T) {
 	open(t, config).wantNotes(t, 5, 0)
 }
 
-// A crash during a save leaves the old manifest, longer tables and runs that are not listed.
+// A crash during a save leaves the old manifest, together with files that are longer than it says
+// and runs that it does not list.
 func TestCrashDuringSave(t *testing.T) {
 	config := newConfig(t)
 	n := open(t, config)
@@ -335,7 +336,8 @@ func TestOnlyAbandonedCheckpointsAreDeleted(t *testing.T) {
 	}
 }
 
-// If the replaced runs fill the disk, no further write can trigger the checkpoint that deletes them.
+// The runs that a merge has replaced might fill the disk. No further write could then trigger the
+// checkpoint that deletes them, so the merge itself must save one.
 func TestLargeMergeFreesSpace(t *testing.T) {
 	config := newConfig(t)
 	n := open(t, config)
@@ -366,6 +368,7 @@ func TestTwoProcessesInOneDirectory(t *testing.T) {
 func TestFailedSaveLosesNoData(t *testing.T) {
 	config := newConfig(t)
 	n := open(t, config)
+	// A directory in the place of the temporary file makes writing the manifest fail.
 	obstacle := filepath.Join(n.dir.Path(), manifestName+".tmp")
 	testcheck.NoError(t, os.Mkdir(obstacle, 0o700))
 	n.write(t, 3)
@@ -390,6 +393,7 @@ func TestMetricShowsFailingSaves(t *testing.T) {
 				t.Errorf("Metrics wrote %q, want the value %s", text.String(), want)
 			}
 		}
+		// A directory in the place of the temporary file makes writing the manifest fail.
 		obstacle := filepath.Join(n.dir.Path(), manifestName+".tmp")
 		testcheck.NoError(t, os.Mkdir(obstacle, 0o700))
 		n.write(t, 3)
@@ -481,8 +485,8 @@ func (*fullRemote) ShareCheckpoint(context.Context, *slog.Logger, uint64, int64,
 	return sharedlog.ErrFull
 }
 
-// A store that is too small rejects every checkpoint, which must not cost a scan of the history.
-// The damage shows whether the files are read.
+// A store that is too small rejects every checkpoint, and such an attempt must not cost a scan of
+// the history. The test damages a file to find out whether share reads it.
 func TestShareReadsFilesOnlyToUpload(t *testing.T) {
 	config := newConfig(t)
 	engine := config.Logs[0]

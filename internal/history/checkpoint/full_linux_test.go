@@ -16,7 +16,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// TestStartOnFullDisk is the first start of a release with history files, on a disk without space.
+// TestStartOnFullDisk simulates the first start after an upgrade to a release with history files:
+// there is a log but no checkpoint yet, and the disk is full.
 func TestStartOnFullDisk(t *testing.T) {
 	config := newConfig(t)
 	n := open(t, config)

@@ -7,8 +7,8 @@ import (
 	"os"
 )
 
-// mapFile always fails on systems other than Unix. It exists so that the package compiles there,
-// because the test harness imports it and does run on those systems.
+// mapFile always fails on systems other than Unix. It exists so that the module still compiles
+// there, because the test harness runs on those systems.
 func mapFile(*os.File, int) ([]byte, error) { return nil, errors.ErrUnsupported }
 
 func unmapFile([]byte) error { return nil }
