@@ -50,10 +50,17 @@ func TestGet(t *testing.T) {
 			want           string
 			wantErr        error
 		}{
-			{0, -1, "0123456789", nil}, {7, -1, "789", nil}, {2, 3, "234", nil},
-			{0, 10, "0123456789", nil}, {-4, 0, "6789", nil},
-			{-11, 5, "0123456789", nil}, {5, 0, "", nil},
-			{0, 11, "", ErrShort}, {10, -1, "", ErrShort}, {11, 1, "", ErrShort}, {9, 2, "", ErrShort},
+			{0, -1, "0123456789", nil},
+			{7, -1, "789", nil},
+			{2, 3, "234", nil},
+			{0, 10, "0123456789", nil},
+			{-4, 0, "6789", nil},
+			{-11, 5, "0123456789", nil},
+			{5, 0, "", nil},
+			{0, 11, "", ErrShort},
+			{10, -1, "", ErrShort},
+			{11, 1, "", ErrShort},
+			{9, 2, "", ErrShort},
 		} {
 			data, gotTag, err := b.Get(t.Context(), "a/b", c.offset, c.length)
 			if string(data) != c.want || !errors.Is(err, c.wantErr) || len(data) > 0 && gotTag != tag {
@@ -169,9 +176,10 @@ func TestConcurrentConditionalPutsLoseNoUpdate(t *testing.T) {
 
 func TestInvalidNamesAreRejected(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, b Bucket) {
-		for _, name := range []string{"", ".", "..", "../a", "a/../../b", "/a", "a/", "a//b", ".lock",
-			".new/a", "a/.b", "a b", "a\x00",
-			`a\b`, "é", strings.Repeat("a", maxNameBytes+1)} {
+		for _, name := range []string{
+			"", ".", "..", "../a", "a/../../b", "/a", "a/", "a//b", ".lock", ".new/a", "a/.b",
+			"a b", "a\x00", `a\b`, "é", strings.Repeat("a", maxNameBytes+1),
+		} {
 			_, _, getErr := b.Get(t.Context(), name, 0, -1)
 			_, putErr := b.Put(t.Context(), name, nil, When{})
 			if deleteErr := b.Delete(t.Context(), name); getErr == nil || putErr == nil || deleteErr == nil {

@@ -12,24 +12,28 @@ import (
 	"dongne/internal/bucket/s3test"
 )
 
-var backends = map[string]func(*testing.T) Bucket{"dir": inDirectory, "s3": func(t *testing.T) Bucket {
-	server := s3test.Run(t, 1)
-	return mustOpen(t, strings.Replace(server.Spec(""), "?", "/some/prefix?", 1), "", server.Getenv)
-}}
+// backends has a function that opens a new bucket for each implementation.
+var backends = map[string]func(*testing.T) Bucket{
+	"dir": inDirectory,
+	"s3": func(t *testing.T) Bucket {
+		server := s3test.Run(t, 1)
+		return mustOpen(t, strings.Replace(server.Spec(""), "?", "/some/prefix?", 1), "", server.Getenv)
+	},
+}
 
 func TestServerRejectsWrongKeyAndSkewedClock(t *testing.T) {
 	server := s3test.Run(t, 1)
 	b := mustOpen(t, server.Spec(""), "", func(name string) string {
 		return strings.Replace(server.Getenv(name), "secret", "guess", 1)
 	})
-	if _, err := b.Put(t.Context(), "a", nil, When{}); err == nil ||
-		!strings.Contains(err.Error(), "SignatureDoesNotMatch") {
+	_, err := b.Put(t.Context(), "a", nil, When{})
+	if err == nil || !strings.Contains(err.Error(), "SignatureDoesNotMatch") {
 		t.Errorf("Put with a wrong key = %v, want SignatureDoesNotMatch", err)
 	}
 	b = mustOpen(t, server.Spec(""), "", server.Getenv)
 	b.(*s3).now = func() time.Time { return time.Now().Add(-time.Hour) }
-	if _, err := b.Put(t.Context(), "a", nil, When{}); err == nil ||
-		!strings.Contains(err.Error(), "RequestTimeTooSkewed") {
+	_, err = b.Put(t.Context(), "a", nil, When{})
+	if err == nil || !strings.Contains(err.Error(), "RequestTimeTooSkewed") {
 		t.Errorf("Put with a clock an hour behind = %v, want RequestTimeTooSkewed", err)
 	}
 }
@@ -41,17 +45,17 @@ func TestRetriesHideInjectedFaults(t *testing.T) {
 	b := mustOpen(t, server.Spec("&timeout=2s"), "", server.Getenv)
 	b.(*s3).sleep = func(ctx context.Context, _ time.Duration) error { return ctx.Err() }
 	tag := put(t, b, "number", "0", When{})
+	// A fault that is listed several times is chosen more often.
 	server.Fail(0.2, s3test.Busy, s3test.Broken, s3test.Lost, s3test.Lost, s3test.Lost, s3test.Lost,
-		s3test.Conflict,
-		s3test.Reset, s3test.Reset, s3test.Late)
+		s3test.Conflict, s3test.Reset, s3test.Reset, s3test.Late)
 	for i := range 30 {
 		text := fmt.Sprint(i + 1)
 		next, err := b.Put(t.Context(), "number", []byte(text), When{Tag: tag})
 		if err != nil {
 			t.Fatalf("Put(%s) = %v, want nil because there is no other writer", text, err)
 		}
-		if data, got, err := b.Get(t.Context(), "number", 0, -1); string(data) != text ||
-			got != next || err != nil {
+		data, got, err := b.Get(t.Context(), "number", 0, -1)
+		if string(data) != text || got != next || err != nil {
 			t.Fatalf("Get = %q, %s, %v, want %s, %s", data, got, err, text, next)
 		}
 		tag = next

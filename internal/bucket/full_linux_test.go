@@ -13,7 +13,7 @@ import (
 func TestFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"); err != nil {
-		t.Skipf("cannot mount a small tmpfs (%v); as root one can: go test -tags system -run TestFullDisk -exec sudo ./internal/bucket", err)
+		t.Skipf("cannot mount a small tmpfs (%v); run the test as root: go test -tags system -run TestFullDisk -exec sudo ./internal/bucket", err)
 	}
 	t.Cleanup(func() { syscall.Unmount(dir, syscall.MNT_DETACH) })
 	b := mustOpen(t, "dir", dir, nil)

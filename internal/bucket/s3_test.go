@@ -137,8 +137,8 @@ func TestGetRetriesMismatchedResponses(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			b, transport := newScriptedBucket(t, wrong, right)
-			if data, _, err := b.Get(t.Context(), "a", 2, 5); string(data) != "23456" || err != nil ||
-				len(transport.requests) != 2 {
+			data, _, err := b.Get(t.Context(), "a", 2, 5)
+			if string(data) != "23456" || err != nil || len(transport.requests) != 2 {
 				t.Errorf("%s, then a correct response: Get = %q, %v after %q; want 23456 after 2 requests", name, data, err, transport.requests)
 			}
 			b, _ = newScriptedBucket(t, wrong)
@@ -155,17 +155,18 @@ func TestRetriesStopAtLimitDeadlineOrPermanentError(t *testing.T) {
 		b, transport := newScriptedBucket(t, hang)
 		b.jitter = func() float64 { return 0.5 }
 		_, _, err := b.Get(t.Context(), "a", 0, -1)
+		// Every attempt times out, and the delay between attempts doubles each time.
 		want := maxAttempts*defaultTimeout + baseRetryDelay*(1<<(maxAttempts-1)-1)
-		if took := time.Since(start); !errors.Is(err, errTimeout) ||
-			len(transport.requests) != maxAttempts || took != want {
+		took := time.Since(start)
+		if !errors.Is(err, errTimeout) || len(transport.requests) != maxAttempts || took != want {
 			t.Errorf("Get without a response = %v after %d attempts and %v, want errTimeout after %d and %v", err, len(transport.requests), took, maxAttempts, want)
 		}
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		start = time.Now()
-		if _, _, err := b.Get(ctx, "a", 0, -1); !errors.Is(err, context.DeadlineExceeded) ||
-			time.Since(start) != time.Second {
+		_, _, err = b.Get(ctx, "a", 0, -1)
+		if !errors.Is(err, context.DeadlineExceeded) || time.Since(start) != time.Second {
 			t.Errorf("Get with a 1s deadline = %v after %v, want DeadlineExceeded after 1s", err, time.Since(start))
 		}
 

@@ -219,7 +219,7 @@ func TestFailedEventIsRetriedAndLoggedOnce(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		w.wantWarnings(1)
 		w.locked(func() { w.storeErr = nil })
-		w.publish()
+		w.publish() // only waits for the retry
 		w.wantApplied("resync", "a", "b")
 	})
 }
@@ -233,7 +233,7 @@ func TestIgnoredEventsAreStoredRarely(t *testing.T) {
 		}
 		w.locked(func() {
 			if w.writes != 2 || w.position == "0" {
-				t.Errorf("%d writes in 150 s up to position %s, want 2", w.writes, w.position)
+				t.Errorf("%d writes in 150 s, and the position is %s; want 2 writes that advance the position", w.writes, w.position)
 			}
 		})
 	})

@@ -233,7 +233,7 @@ func TestIndexScalesToManyGroups(t *testing.T) {
 		if !bytes.Equal(value, []byte{byte(i), byte(i >> 8)}) {
 			t.Fatalf("Get(group %d) = %v, want the group's number", i, value)
 		}
-		start, end := p.index.runs[0].candidates(hashGroup(1<<32 + i))
+		start, end := p.index.runs[0].candidates(hashGroup(1<<32 + i)) // a group that was never added
 		if start < end {
 			falsePositives++
 		}
@@ -269,7 +269,7 @@ func TestEveryDamagedByteIsDetected(t *testing.T) {
 	}
 	read(7)
 	if !detectsDamage(func() { read(8) }) {
-		t.Error("the files of another store are accepted")
+		t.Error("reading the files with another store's salt succeeded, want a DamageError")
 	}
 	for _, f := range files {
 		for offset := range f.Content {
@@ -301,6 +301,6 @@ func TestManyFailedFlushes(t *testing.T) {
 		t.Fatalf("%d files, and %d rows in the first, want 1 and 100", len(files), files[0].Rows)
 	}
 	if value, _ := p.index.Get(Key{Group: 0}); !bytes.Equal(value, []byte{0, 99}) {
-		t.Errorf("the value is %v, want the newest one", value)
+		t.Errorf("Get(group 0) = %v, want the newest value [0 99]", value)
 	}
 }

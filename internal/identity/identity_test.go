@@ -80,8 +80,12 @@ func TestAdmit(t *testing.T) {
 		caller           Caller
 		groups, wantCode string
 	}{
-		{user, "", ""}, {user, "books staff", ""}, {user, "staffing", "group-missing"},
-		{limitedKey, "books staff", ""}, {limitedKey, "", "scope-missing"}, {limitedKey, "books", "scope-missing"},
+		{user, "", ""},
+		{user, "books staff", ""},
+		{user, "staffing", "group-missing"},
+		{limitedKey, "books staff", ""},
+		{limitedKey, "", "scope-missing"},
+		{limitedKey, "books", "scope-missing"},
 	} {
 		got := ""
 		if problem, ok := errors.AsType[*serve.Error](c.caller.Admit(strings.Fields(c.groups), "")); ok {

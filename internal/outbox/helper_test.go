@@ -297,6 +297,11 @@ func create(t *testing.T, h *Hooks, key, url string, types ...string) Endpoint {
 
 // configFor returns a configuration whose deliveries to a.example reach r, without a network.
 func configFor(engine live.Engine, source *fakeOutbox, r *receiver) Config {
-	return Config{Engine: engine, Source: source, AllowPrivate: true, Transport: inProcessTransport{"a.example": r},
-		Rand: rand.New(rand.NewPCG(1, 2))}
+	return Config{
+		Engine:       engine,
+		Source:       source,
+		AllowPrivate: true,
+		Transport:    inProcessTransport{"a.example": r},
+		Rand:         rand.New(rand.NewPCG(1, 2)),
+	}
 }

@@ -110,12 +110,15 @@ func TestRequestValidationAndIdempotency(t *testing.T) {
 	}
 	_, _, err = h.Create(t.Context(), "ann", "k1", "https://b.example/", nil)
 	wantErr(t, "another request with the key", err, ErrKeyReused)
+	// Each request is the user, the key, the URL and then the types, by the field that is invalid.
 	for field, request := range map[string][]string{
-		"user": {"", "k", "https://a.example/"}, "key": {"ann", "", "https://a.example/"},
+		"user":     {"", "k", "https://a.example/"},
+		"key":      {"ann", "", "https://a.example/"},
 		"url":      {"ann", "k", "http://a.example/"},
 		"types[1]": {"ann", "k", "https://a.example/", "ok", "*"},
 	} {
-		_, _, err := h.Create(t.Context(), request[0], request[1], request[2], request[3:])
+		user, key, url, types := request[0], request[1], request[2], request[3:]
+		_, _, err := h.Create(t.Context(), user, key, url, types)
 		var invalid *InvalidError
 		if !errors.As(err, &invalid) || invalid.Field != field {
 			t.Errorf("Create(%q): %v, want %s to be invalid", request, err, field)

@@ -93,12 +93,14 @@ func TestIdempotencyKeys(t *testing.T) {
 	rotation := command{Kind: "rotate", User: "ann", Key: "k2", ID: first.endpoint.ID, Secret: "whsec_3"}
 	rotated := l.propose(rotation)
 	l.propose(command{Kind: "delete", User: "ann", ID: first.endpoint.ID})
-	for name, pair := range map[string][2]result{
-		"create": {first, l.propose(again)}, "rotate": {rotated, l.propose(rotation)},
+	for name, c := range map[string]struct{ first, repeated result }{
+		"create": {first, l.propose(again)},
+		"rotate": {rotated, l.propose(rotation)},
 	} {
-		if !pair[1].replayed || pair[1].endpoint.ID != first.endpoint.ID ||
-			pair[1].endpoint.Secrets[0] != pair[0].endpoint.Secrets[0] {
-			t.Errorf("%s again: %+v, want %+v", name, pair[1], pair[0])
+		sameID := c.repeated.endpoint.ID == first.endpoint.ID
+		if !c.repeated.replayed || !sameID ||
+			c.repeated.endpoint.Secrets[0] != c.first.endpoint.Secrets[0] {
+			t.Errorf("repeated %s = %+v, want a replay of %+v", name, c.repeated, c.first)
 		}
 	}
 	other := createCommand("k1")
@@ -143,8 +145,8 @@ func TestRegistryLimits(t *testing.T) {
 		t.Errorf("repeated create at the limit = %+v, want a replay", a)
 	}
 	for i := range MaxSecrets - 1 {
-		if a := l.propose(command{Kind: "rotate", User: "ann", Key: fmt.Sprint("r", i), ID: ids[0],
-			Secret: "s"}); a.err != nil {
+		rotation := command{Kind: "rotate", User: "ann", Key: fmt.Sprint("r", i), ID: ids[0], Secret: "s"}
+		if a := l.propose(rotation); a.err != nil {
 			t.Fatal(a.err)
 		}
 	}
@@ -179,8 +181,9 @@ func TestAnyAuthorizedUserManagesAnyEndpoint(t *testing.T) {
 		t.Errorf("the registry changed (-before +after):\n%s", diff)
 	}
 	for _, c := range []command{
-		{Kind: "enable", User: "bob", ID: id}, {Kind: "rotate", User: "bob", Key: "k", ID: id,
-			Secret: "s"}, {Kind: "delete", User: "bob", ID: id},
+		{Kind: "enable", User: "bob", ID: id},
+		{Kind: "rotate", User: "bob", Key: "k", ID: id, Secret: "s"},
+		{Kind: "delete", User: "bob", ID: id},
 	} {
 		wantErr(t, c.Kind+" by bob", l.propose(c).err, nil)
 	}
@@ -238,8 +241,8 @@ func TestAttemptsAreBounded(t *testing.T) {
 	if diff := cmp.Diff(all[MaxAttempts+1:], l.registry.Endpoints[0].Attempts); diff != "" {
 		t.Errorf("attempts (-want +got):\n%s", diff)
 	}
-	if a := l.propose(command{Kind: "rotate", User: "ann", Key: "r", ID: id,
-		Secret: "s"}); a.endpoint.Attempts != nil {
+	rotation := command{Kind: "rotate", User: "ann", Key: "r", ID: id, Secret: "s"}
+	if a := l.propose(rotation); a.endpoint.Attempts != nil {
 		t.Errorf("the result of a rotation has %d attempts, want none", len(a.endpoint.Attempts))
 	}
 }
@@ -296,9 +299,9 @@ func TestLeaseHasOneHolderAndFencesOldReports(t *testing.T) {
 	wantErr(t, "a acquires after releasing b's lease", acquire("a"), errLeaseHeld)
 	l.propose(command{Kind: "release", Holder: "b"})
 	wantErr(t, "a after b's release", acquire("a"), nil)
-	if a := l.propose(command{Kind: "lease", Holder: "c", TTL: 1, Force: true}); a.err != nil ||
-		l.registry.Lease.Holder != "c" {
-		t.Errorf("lease with Take = %+v, lease %+v; want c to hold it", a, l.registry.Lease)
+	forced := l.propose(command{Kind: "lease", Holder: "c", TTL: 1, Force: true})
+	if forced.err != nil || l.registry.Lease.Holder != "c" {
+		t.Errorf("lease with Force = %+v, lease %+v; want c to hold it", forced, l.registry.Lease)
 	}
 }
 
@@ -385,12 +388,16 @@ func drawCommand(t *rapid.T, r *registry) command {
 		e := rapid.SampledFrom(r.Endpoints).Draw(t, "endpoint")
 		id, generation = e.ID, e.Generation
 	}
+	kinds := []string{
+		"create", "rotate", "delete", "enable", "skip", "attempted", "progress", "lease", "release",
+	}
 	c := command{
-		Kind: rapid.SampledFrom([]string{"create", "rotate", "delete", "enable", "skip", "attempted",
-			"progress", "lease", "release"}).Draw(t, "kind"),
+		Kind:   rapid.SampledFrom(kinds).Draw(t, "kind"),
 		User:   rapid.SampledFrom([]string{"ann", "bob"}).Draw(t, "user"),
 		Holder: rapid.SampledFrom([]string{"p", "q"}).Draw(t, "holder"),
-		ID:     id, TTL: int64(time.Hour), Epoch: r.Lease.Epoch,
+		ID:     id,
+		TTL:    int64(time.Hour),
+		Epoch:  r.Lease.Epoch,
 	}
 	switch c.Kind {
 	case "create":
@@ -470,8 +477,8 @@ func TestCorrectUndoesClockThatWasAhead(t *testing.T) {
 		t.Errorf("lease after the correction = %v, want nil", a.err)
 	}
 	l.now += int64(RotationOverlap)
-	if got := l.propose(command{Kind: "rotate", User: "minji", Key: "m", ID: e.ID, Secret: "c"}).
-		endpoint.Secrets; len(got) != 2 {
+	rotated := l.propose(command{Kind: "rotate", User: "minji", Key: "m", ID: e.ID, Secret: "c"})
+	if got := rotated.endpoint.Secrets; len(got) != 2 {
 		t.Errorf("a day later, %d secrets are active, want 2", len(got))
 	}
 	if got := len(l.registry.unexpiredKeys(correctTime + int64(KeyLifetime) + 1)); got != 1 {
@@ -508,8 +515,8 @@ func TestOlderSnapshotRoundTrips(t *testing.T) {
 	if diff := cmp.Diff(earlier, snapshotJSON(t, l.registry)); diff != "" {
 		t.Errorf("written again (-earlier +now):\n%s", diff)
 	}
-	if a := l.propose(command{Kind: "enable", User: "bob", ID: "wh_1"}); a.err != nil ||
-		l.registry.Endpoints[0].DisabledReason != "" {
+	a := l.propose(command{Kind: "enable", User: "bob", ID: "wh_1"})
+	if a.err != nil || l.registry.Endpoints[0].DisabledReason != "" {
 		t.Errorf("enable = %+v, endpoint %+v; want it enabled", a, l.registry.Endpoints[0])
 	}
 }

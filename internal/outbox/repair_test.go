@@ -44,7 +44,7 @@ func TestSkipUnblocksLaterEvents(t *testing.T) {
 			if diff := cmp.Diff(append(want[:7:7], want[8:]...), acceptedIDs(arrivals)); diff != "" {
 				t.Errorf("accepted (-want +got):\n%s", diff)
 			}
-			if n := len(arrivals) - requestsBefore; n != 42 {
+			if n := len(arrivals) - requestsBefore; n != 42 { // the events 8 to 49
 				t.Errorf("%d requests after Skip, want 42", n)
 			}
 			if got := h.List()[0]; got.Status != StatusEnabled || got.FailingEventID != "" ||

@@ -252,7 +252,7 @@ func TestPartitionedHolderOnlyCausesDuplicates(t *testing.T) {
 		release()
 		advance(time.Minute)
 		if a.holdsLease() || !b.holdsLease() || a.discardedReports.Load() == 0 {
-			t.Errorf("after the partition: holdsLease() = %v for a and %v for b, %d reports voided; want false, true and some", a.holdsLease(), b.holdsLease(), a.discardedReports.Load())
+			t.Errorf("after the partition: holdsLease() = %v for a and %v for b, %d reports discarded; want false, true and some", a.holdsLease(), b.holdsLease(), a.discardedReports.Load())
 		}
 		want = append(want, source.add(10, "t")...)
 		advance(time.Minute)

@@ -54,8 +54,8 @@ func TestDriverSendsGossip(t *testing.T) {
 			t.Errorf("sent %q after %v, want the prefix g and no delay", body, d.Elapsed()-before)
 		}
 		_, err := ParseGossip(body[1:], func(data []byte) error { return errors.New(string(data)) })
-		if !errors.Is(err, ErrMessage) ||
-			err.Error() != fmt.Sprintf("malformed message: entry 1 of %v: hello", storage.Vector().Origins()[0]) {
+		want := fmt.Sprintf("malformed message: entry 1 of %v: hello", storage.Vector().Origins()[0])
+		if !errors.Is(err, ErrMessage) || err.Error() != want {
 			t.Errorf("ParseGossip with a failing check = %v, want ErrMessage with the entry and the check's error", err)
 		}
 	})
@@ -73,7 +73,7 @@ func TestSlowLinkMergesHintsAndDropsBroadcasts(t *testing.T) {
 		d := NewDriver(c, DriverOptions{
 			Hint: func() []byte { return []byte("hint") },
 			Report: func(to string, err error, wasDown bool) {
-				events = append(events, fmt.Sprintf("%s %t %t", to, err != nil, wasDown))
+				events = append(events, fmt.Sprintf("%s failed=%t wasDown=%t", to, err != nil, wasDown))
 			},
 		})
 		d.SendHint()
@@ -86,7 +86,7 @@ func TestSlowLinkMergesHintsAndDropsBroadcasts(t *testing.T) {
 		}
 		d.Broadcast([]byte("typing"))
 		synctest.Wait()
-		if want := []string{"hint", "n2 true false", "typing"}; !slices.Equal(events, want) {
+		if want := []string{"hint", "n2 failed=true wasDown=false", "typing"}; !slices.Equal(events, want) {
 			t.Errorf("events = %q, want %q", events, want)
 		}
 		for range maxQueuedBroadcasts + 1 {
@@ -94,7 +94,7 @@ func TestSlowLinkMergesHintsAndDropsBroadcasts(t *testing.T) {
 		}
 		close(results)
 		synctest.Wait()
-		if events[3] != "n2 false true" || d.Down("n2") || d.Dropped() != 1 {
+		if events[3] != "n2 failed=false wasDown=true" || d.Down("n2") || d.Dropped() != 1 {
 			t.Errorf("after recovery: events = %q, Down = %t, Dropped = %d; want a report of recovery, false and 1", events, d.Down("n2"), d.Dropped())
 		}
 	})

@@ -104,12 +104,12 @@ func TestQuerySignatureIsBoundToItsName(t *testing.T) {
 		Purpose: "p", Self: "n1", URLs: map[string]string{"n2": server.URL}, Secret: secret,
 		Now: time.Now, Client: server.Client(),
 	}
-	if response, err := a.Ask(t.Context(), "n2", "time", []byte("now")); err != nil ||
-		string(response) != "/peer/time now" {
+	response, err := a.Ask(t.Context(), "n2", "time", []byte("now"))
+	if err != nil || string(response) != "/peer/time now" {
 		t.Errorf("Ask = %q, %v; want the echoed path and body", response, err)
 	}
-	if response, err := a.Ask(t.Context(), "n2", "place", []byte("now")); err == nil ||
-		!strings.Contains(err.Error(), "status 403: refused: because") {
+	response, err = a.Ask(t.Context(), "n2", "place", []byte("now"))
+	if err == nil || !strings.Contains(err.Error(), "status 403: refused: because") {
 		t.Errorf("Ask with another query name = %q, %v; want status 403", response, err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -175,10 +175,11 @@ func TestCheck(t *testing.T) {
 	if err := (&Cluster{Self: "n1"}).Check(); err != nil {
 		t.Errorf("Check of a single node without a secret = %v, want nil", err)
 	}
-	for want, bad := range map[string]Cluster{"PEER_SECRET": {
-		Self: "n1", URLs: good.URLs, Secret: make([]byte, minSecretBytes-1),
-	},
-		"NODE_ID": {Self: "n 1"}, "PEERS": {Self: "n1", URLs: map[string]string{"": ""}, Secret: good.Secret}} {
+	for want, bad := range map[string]Cluster{
+		"PEER_SECRET": {Self: "n1", URLs: good.URLs, Secret: make([]byte, minSecretBytes-1)},
+		"NODE_ID":     {Self: "n 1"},
+		"PEERS":       {Self: "n1", URLs: map[string]string{"": ""}, Secret: good.Secret},
+	} {
 		if err := bad.Check(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Check = %v, want an error that names %s", err, want)
 		}

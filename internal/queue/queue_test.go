@@ -151,8 +151,8 @@ func (n *naiveQueue) apply(req *Request) (result Result) {
 var drawRequest = rapid.Custom(func(t *rapid.T) *Request {
 	req := &Request{}
 	if rapid.Bool().Draw(t, "named") {
-		req.ID, req.Fingerprint = rapid.SampledFrom([]string{"a", "b", "c", "d", "e"}).
-			Draw(t, "id"), uint64(rapid.IntRange(1, 2).Draw(t, "print"))
+		req.ID = rapid.SampledFrom([]string{"a", "b", "c", "d", "e"}).Draw(t, "id")
+		req.Fingerprint = uint64(rapid.IntRange(1, 2).Draw(t, "fingerprint"))
 	}
 	partition := rapid.SampledFrom([]string{"0", "1", "2"})
 	for range rapid.IntRange(0, 3).Draw(t, "sends") {
@@ -160,8 +160,8 @@ var drawRequest = rapid.Custom(func(t *rapid.T) *Request {
 		req.Sends = append(req.Sends, send(partition.Draw(t, "partition"), texts...))
 	}
 	if rapid.Bool().Draw(t, "commits") {
-		req.Group, req.AllowRewind = rapid.SampledFrom([]string{"g", "h"}).
-			Draw(t, "group"), rapid.Bool().Draw(t, "back")
+		req.Group = rapid.SampledFrom([]string{"g", "h"}).Draw(t, "group")
+		req.AllowRewind = rapid.Bool().Draw(t, "allow rewind")
 		req.Commits = []Commit{{partition.Draw(t, "of"), rapid.Int64Range(0, 99).Draw(t, "offset")}}
 	}
 	return req
@@ -172,7 +172,12 @@ var drawRequest = rapid.Custom(func(t *rapid.T) *Request {
 func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		l := newTestLog()
-		n := &naiveQueue{map[string][]string{}, map[commitKey]int64{}, map[string]Request{}, map[string]Result{}}
+		n := &naiveQueue{
+			messages: map[string][]string{},
+			commits:  map[commitKey]int64{},
+			requests: map[string]Request{},
+			results:  map[string]Result{},
+		}
 		if rapid.Bool().Draw(t, "retention") {
 			l.submit(&Request{
 				Config: &Config{
@@ -259,7 +264,7 @@ func TestRetentionIsAccurateToOneSpan(t *testing.T) {
 		l.submit(&Request{Config: &c.config})
 		minRetained, maxRetained := 1<<30, 0
 		for i := range 2000 {
-			l.time += second - 1
+			l.time += second - 1 // submit adds the last nanosecond
 			l.submit(req)
 			if first, next := l.machine.State.Bounds("0"); i > 1000 {
 				minRetained, maxRetained = min(minRetained, int(next-first)), max(maxRetained, int(next-first))
@@ -324,8 +329,9 @@ func TestRetentionSurvivesClockThatWasAhead(t *testing.T) {
 	for range 30 {
 		l.time += day / 30
 		l.submit(&Request{})
-		if floor := l.machine.State.Floor(); floor != initialFloor && l.time-correctTime-3650*day < day*9/10 {
-			t.Fatalf("messages were dropped after %d s, want them retained for a day", (l.time-correctTime)/second)
+		elapsed := l.time - correctTime - 3650*day
+		if l.machine.State.Floor() != initialFloor && elapsed < day*9/10 {
+			t.Fatalf("messages were dropped after %d s, want them retained for a day", elapsed/second)
 		}
 	}
 	for range 3 {
@@ -357,8 +363,8 @@ func TestPartitionAndCommitLimits(t *testing.T) {
 		commits = append(commits, Commit{fmt.Sprint(i), 1})
 	}
 	extraCommit := &Request{Group: "h", Commits: commits[:1]}
-	if got := l.submit(&Request{Group: "g", Commits: commits}, extraCommit); got[0].Refused != "" ||
-		got[1].Refused != TooManyCommits {
+	got = l.submit(&Request{Group: "g", Commits: commits}, extraCommit)
+	if got[0].Refused != "" || got[1].Refused != TooManyCommits {
 		t.Errorf("Refused = %q, %q; want only the second to be TooManyCommits", got[0].Refused, got[1].Refused)
 	}
 	l.time += commitRetention + 2
@@ -372,8 +378,15 @@ func TestPartitionAndCommitLimits(t *testing.T) {
 // checks that truncated ones are rejected, and that bit flips cause no panic.
 func TestStoredBytes(t *testing.T) {
 	l := newTestLog()
-	l.submit(&Request{ID: "a", Fingerprint: 5, Sends: []Send{send("0", "x", "yy")}, Group: "g", AllowRewind: true,
-		Commits: []Commit{{"0", 300}}, Config: &Config{9, 1000, 2000}})
+	l.submit(&Request{
+		ID:          "a",
+		Fingerprint: 5,
+		Sends:       []Send{send("0", "x", "yy")},
+		Group:       "g",
+		AllowRewind: true,
+		Commits:     []Commit{{"0", 300}},
+		Config:      &Config{Partitions: 9, RetainBytes: 1000, RetainFor: 2000},
+	})
 	command := []byte("\x01a\x05\x00\x00\x00\x00\x00\x00\x00\x01\t\xe8\a\xd0\x0f\x01\x010\x02\x0f" +
 		"\a\x00\x00\x00\x00\x00\x00\x00\x00\x01x\x00\x02yy\x01\x01g\x01\x010\xac\x02")
 	snapshot := []byte(
@@ -417,7 +430,8 @@ func TestPartitionOf(t *testing.T) {
 	if low, high := slices.Min(count), slices.Max(count); low < 800 || high > 1200 {
 		t.Errorf("keys per partition = %v, want 800 to 1200 each", count)
 	}
-	if got := PartitionOf([]byte("123456789"), 1<<31-1); got != 0xcbf43926%(1<<31-1) { // the check value of CRC-32
+	const checkValue = 0xcbf43926 // the CRC-32 of "123456789"
+	if got := PartitionOf([]byte("123456789"), 1<<31-1); got != checkValue%(1<<31-1) {
 		t.Errorf("PartitionOf(123456789) = %d, want the CRC-32 check value modulo n", got)
 	}
 }

@@ -57,8 +57,8 @@ func TestInstallationsOnOneHostHaveSeparateCookies(t *testing.T) {
 func TestLegacyCookieNamesAreRead(t *testing.T) {
 	for prefix, secure := range map[string]bool{"": false, "__Host-": true} {
 		h := http.Header{"Cookie": {prefix + "dongne_access=a; " + prefix + "dongne_refresh=r"}}
-		if got := cookiesOf("http://127.0.0.1:8080/auth", "example.com", secure).
-			Take(h); got != (Tokens{"a", "r"}) {
+		cookies := cookiesOf("http://127.0.0.1:8080/auth", "example.com", secure)
+		if got := cookies.Take(h); got != (Tokens{"a", "r"}) {
 			t.Errorf("prefix %q: Take = %+v, want the tokens a and r", prefix, got)
 		}
 	}

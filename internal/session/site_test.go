@@ -87,7 +87,9 @@ func TestReadDomain(t *testing.T) {
 			return map[string]string{"COOKIE_DOMAIN": domain}[name]
 		})
 		ReadDomain(env)
-		if err := env.Err(); strings.Contains(fmt.Sprint(err), "COOKIE_DOMAIN") == valid {
+		err := env.Err()
+		rejected := strings.Contains(fmt.Sprint(err), "COOKIE_DOMAIN")
+		if rejected == valid {
 			t.Errorf("ReadDomain with COOKIE_DOMAIN=%q: error = %v, want valid = %v", domain, err, valid)
 		}
 	}

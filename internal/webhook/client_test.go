@@ -21,14 +21,12 @@ import (
 func TestIsPublic(t *testing.T) {
 	for _, address := range []string{
 		"127.0.0.1", "127.8.8.8", "0.0.0.0", "0.1.2.3", "10.0.0.1", "10.255.255.255", "172.16.0.1",
-		"172.31.255.255", "192.168.1.1",
-		"169.254.169.254", "169.254.0.1", "100.64.0.1", "100.100.100.200", "100.127.255.255",
-		"168.63.129.16", "192.0.0.192",
-		"192.0.2.1", "198.18.0.1", "198.51.100.1", "203.0.113.9", "224.0.0.1", "240.0.0.1", "255.255.255.255",
+		"172.31.255.255", "192.168.1.1", "169.254.169.254", "169.254.0.1", "100.64.0.1",
+		"100.100.100.200", "100.127.255.255", "168.63.129.16", "192.0.0.192", "192.0.2.1",
+		"198.18.0.1", "198.51.100.1", "203.0.113.9", "224.0.0.1", "240.0.0.1", "255.255.255.255",
 		"::", "::1", "::127.0.0.1", "::ffff:127.0.0.1", "::ffff:10.0.0.1", "::ffff:169.254.169.254",
-		"fe80::1", "fe80::1%eth0", "fc00::1",
-		"fd00:ec2::254", "fec0::1", "ff02::1", "64:ff9b::7f00:1", "64:ff9b:1::1", "2001::1",
-		"2001:db8::1", "2002:7f00:1::1", "3fff::1",
+		"fe80::1", "fe80::1%eth0", "fc00::1", "fd00:ec2::254", "fec0::1", "ff02::1",
+		"64:ff9b::7f00:1", "64:ff9b:1::1", "2001::1", "2001:db8::1", "2002:7f00:1::1", "3fff::1",
 		"100::1", "4000::1", "2600::1%eth0",
 	} {
 		if isPublic(netip.MustParseAddr(address)) {
@@ -134,18 +132,17 @@ func TestCheckURL(t *testing.T) {
 
 func TestExplainHidesInternalDetails(t *testing.T) {
 	wrap := func(err error) error { return &url.Error{Op: "Post", URL: "https://a.example", Err: err} }
+	dnsErr := &net.DNSError{Err: "no such host", Name: "a", Server: "10.0.0.53:53"}
+	resetErr := errors.New("read tcp 10.0.0.7:4711: connection reset by peer")
 	for want, o := range map[string]Outcome{
 		"responded with status 500":                             {Status: 500},
 		"responded with status 302: redirects are not followed": {Status: 302},
-		"the address is not public": {Err: wrap(&net.OpError{Op: "dial",
-			Err: ErrNotPublic})},
-		"the host name could not be resolved": {Err: wrap(&net.DNSError{Err: "no such host",
-			Name: "a", Server: "10.0.0.53:53"})},
-		"no response within 15s": {Err: wrap(context.DeadlineExceeded)},
-		"the connection failed": {
-			Err: wrap(errors.New("read tcp 10.0.0.7:4711: connection reset by peer")),
-		},
-		"the URL must start with https://": {Err: &urlError{CheckURL("http://a.example", false)}},
+
+		"the address is not public":           {Err: wrap(&net.OpError{Op: "dial", Err: ErrNotPublic})},
+		"the host name could not be resolved": {Err: wrap(dnsErr)},
+		"no response within 15s":              {Err: wrap(context.DeadlineExceeded)},
+		"the connection failed":               {Err: wrap(resetErr)},
+		"the URL must start with https://":    {Err: &urlError{CheckURL("http://a.example", false)}},
 	} {
 		if got := o.Explain(); got != want {
 			t.Errorf("Explain() of %v = %q, want %q", o.Err, got, want)

@@ -24,7 +24,8 @@ func TestRetryDelay(t *testing.T) {
 		totalMid += mid
 		totalMax += high
 	}
-	if day := 24 * time.Hour; failures != 10 || totalMin < 5*day/2 || totalMid < 3*day || totalMax > 4*day {
+	const day = 24 * time.Hour
+	if failures != 10 || totalMin < 5*day/2 || totalMid < 3*day || totalMax > 4*day {
 		t.Errorf("%d attempts in %v to %v, on average %v; want 10 over about 3 days",
 			failures, totalMin, totalMax, totalMid)
 	}

@@ -60,17 +60,18 @@ func TestSignVerify(t *testing.T) {
 			}
 		}
 		// Each modified request must be rejected.
+		original := header(id, at.Unix(), signed)
+		bodyOnly := header(id, at.Unix(), signBodyOnly(secrets[0], body))
+		version2 := header(id, at.Unix(), strings.ReplaceAll(signed, "v1,", "v2,"))
+		verify := webhooktest.Verify
 		for name, err := range map[string]error{
-			"another secret": webhooktest.Verify(secrets[2], header(id, at.Unix(), signed), body),
-			"another id":     webhooktest.Verify(secrets[0], header(id+"x", at.Unix(), signed), body),
-			"another time":   webhooktest.Verify(secrets[0], header(id, at.Unix()+1, signed), body),
-			"another body": webhooktest.Verify(secrets[0], header(id, at.Unix(), signed),
-				append(bytes.Clone(body), 'x')),
-			"a body-only signature": webhooktest.Verify(secrets[0],
-				header(id, at.Unix(), signBodyOnly(secrets[0], body)), body),
-			"no signature": webhooktest.Verify(secrets[0], header(id, at.Unix(), ""), body),
-			"an unknown version": webhooktest.Verify(secrets[0],
-				header(id, at.Unix(), strings.ReplaceAll(signed, "v1,", "v2,")), body),
+			"another secret":        verify(secrets[2], original, body),
+			"another id":            verify(secrets[0], header(id+"x", at.Unix(), signed), body),
+			"another time":          verify(secrets[0], header(id, at.Unix()+1, signed), body),
+			"another body":          verify(secrets[0], original, append(bytes.Clone(body), 'x')),
+			"a body-only signature": verify(secrets[0], bodyOnly, body),
+			"no signature":          verify(secrets[0], header(id, at.Unix(), ""), body),
+			"an unknown version":    verify(secrets[0], version2, body),
 		} {
 			if err == nil {
 				t.Errorf("Verify with %s = nil, want an error", name)

@@ -74,11 +74,14 @@ func TestBrowserDecryptsPaddedMessages(t *testing.T) {
 
 func TestOutcomeClassifiesStatuses(t *testing.T) {
 	browser, c := webpushtest.NewBrowser(1), newClient(t, true)
-	for status, want := range map[int][3]bool{ // Delivered, Gone, Temporary
-		200: {true, false, false}, 201: {true, false, false}, 202: {true, false, false}, 301: {},
-		400: {}, 401: {}, 403: {}, 413: {},
-		404: {false, true, false}, 410: {false, true, false}, 429: {false, false, true},
-		500: {false, false, true}, 503: {false, false, true},
+	type class struct{ delivered, gone, temporary bool }
+	delivered, gone, temporary := class{delivered: true}, class{gone: true}, class{temporary: true}
+	var permanent class
+	for status, want := range map[int]class{
+		200: delivered, 201: delivered, 202: delivered,
+		301: permanent, 400: permanent, 401: permanent, 403: permanent, 413: permanent,
+		404: gone, 410: gone,
+		429: temporary, 500: temporary, 503: temporary,
 	} {
 		service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Retry-After", "120")
@@ -86,12 +89,15 @@ func TestOutcomeClassifiesStatuses(t *testing.T) {
 		}))
 		o := c.Send(t.Context(), browser.Subscription(service.URL), webpush.Message{}, time.Now())
 		service.Close()
-		if got := [3]bool{o.Delivered(), o.Gone(), o.Temporary()}; got != want || o.RetryAfter != 2*time.Minute {
-			t.Errorf("status %d: Delivered, Gone, Temporary = %v, want %v and RetryAfter 2m; outcome %+v", status, got, want, o)
+		got := class{delivered: o.Delivered(), gone: o.Gone(), temporary: o.Temporary()}
+		if got != want || o.RetryAfter != 2*time.Minute {
+			t.Errorf("status %d: Send = %+v, classified as %+v; want %+v and RetryAfter 2m",
+				status, o, got, want)
 		}
 	}
-	if o := c.Send(t.Context(), browser.Subscription("http://"+servetest.Nobody(t)), webpush.Message{},
-		time.Now()); !o.Temporary() || o.Gone() {
+	closedPort := browser.Subscription("http://" + servetest.Nobody(t))
+	o := c.Send(t.Context(), closedPort, webpush.Message{}, time.Now())
+	if !o.Temporary() || o.Gone() {
 		t.Errorf("Send to a closed port = %+v, want a temporary failure", o)
 	}
 }
@@ -104,7 +110,7 @@ func TestRejectionReasonIsTruncatedAndRedacted(t *testing.T) {
 	}{
 		{403, `{"reason":"BadJwtToken"}` + "\n", `{"reason":"BadJwtToken"}`},
 		{400, "no subscription at /push/secret-token", "no subscription at /push/[redacted]"},
-		{500, strings.Repeat("가", 1000), strings.Repeat("가", 170)},
+		{500, strings.Repeat("가", 1000), strings.Repeat("가", 170)}, // 512 bytes hold 170 complete characters
 		{201, "created", ""},
 	} {
 		service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -144,14 +150,14 @@ func TestInvalidInputIsRejectedWithoutARequest(t *testing.T) {
 		}
 	}
 	guarded := newClient(t, false)
-	if o := guarded.Send(t.Context(), good, webpush.Message{},
-		time.Now()); o.Explain() != "the URL must start with https://" || good.Check(false) == nil {
+	o := guarded.Send(t.Context(), good, webpush.Message{}, time.Now())
+	if o.Explain() != "the URL must start with https://" || good.Check(false) == nil {
 		t.Errorf("http:// endpoint: Send = %+v, Check = %v; want both to require https", o, good.Check(false))
 	}
 	named := good
 	named.Endpoint = "https://localhost" + service.URL[strings.LastIndex(service.URL, ":"):]
-	if o := guarded.Send(t.Context(), named, webpush.Message{}, time.Now()); !errors.Is(o.Err,
-		webhook.ErrNotPublic) {
+	o = guarded.Send(t.Context(), named, webpush.Message{}, time.Now())
+	if !errors.Is(o.Err, webhook.ErrNotPublic) {
 		t.Errorf("Send to a private address = %+v, want ErrNotPublic", o)
 	}
 	if reached {

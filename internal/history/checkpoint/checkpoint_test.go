@@ -154,7 +154,7 @@ func TestRestartReplaysNoSlots(t *testing.T) {
 	n.write(t, 5)
 	n.close(t)
 	if !errors.Is(n.readAll(), sharedlog.ErrClosed) {
-		t.Error("a closed directory can still be read")
+		t.Error("Guard after Close did not return ErrClosed")
 	}
 	if !disk.IsCache(filepath.Join(config.DataDir, DirName)) {
 		t.Error("the directory is not marked as a cache")
@@ -373,7 +373,7 @@ func TestFailedSaveLosesNoData(t *testing.T) {
 	testcheck.NoError(t, os.Mkdir(obstacle, 0o700))
 	n.write(t, 3)
 	if n.dir.Save() == nil {
-		t.Fatal("Save succeeded without a manifest")
+		t.Fatal("Save succeeded although the manifest cannot be written, want an error")
 	}
 	n.wantNotes(t, 3, 3)
 	testcheck.NoError(t, os.Remove(obstacle))
@@ -399,7 +399,7 @@ func TestMetricShowsFailingSaves(t *testing.T) {
 		n.write(t, 3)
 		wantMetric("0")
 		if n.dir.Save() == nil {
-			t.Fatal("Save succeeded without a manifest")
+			t.Fatal("Save succeeded although the manifest cannot be written, want an error")
 		}
 		wantMetric("1")
 
