@@ -5,19 +5,20 @@ translateMarkup(t);
 document.title = t('Log in');
 $('site-name').textContent = siteName;
 
-// A browser that is back at this page so soon after a login is in a redirect loop.
+// A browser that returns to this page within loopWindowMs after a login is in a redirect loop.
 const loopWindowMs = 10_000;
 const retryDelayMs = 3000;
 
 const providerResult = takeProviderResult(); // restores the URL, so it must come first
 const query = new URLSearchParams(location.search);
 
-// The server has validated next. The query parameter of that name may point to any site.
+// next is the URL to open after the login, as validated by the server. Do not use the query
+// parameter "next" instead, because it might point to any site.
 const next = providerResult?.state?.next ?? document.body.dataset.next;
 const accountPrefix = document.body.dataset.accountPrefix;
 let invitation = providerResult?.state?.invitation ?? '';
-// proof has the challenge and the code for POST login/by-code. A result without a state was meant
-// for the account page.
+// proof has the challenge and the code for POST login/by-code. A provider's result without a state
+// is ignored, because that login was started by the account page.
 let proof = providerResult?.state && providerResult.proof;
 let mode;
 let canSendEmail = false;
@@ -27,10 +28,16 @@ const post = (path, json) => request('POST', apiPrefix + path, json);
 
 // ---- Modes ----
 
-// setMode switches to login, signup, reset, verify (a sent code or a provider's result), confirm
-// (a new user's e-mail address), name (the user has no public name yet) or session (the user is
-// logged in). An element lists the modes that show it in data-modes, so any other mode shows only
-// messages.
+// setMode shows the elements whose data-modes attribute lists the new mode, and hides the others.
+// The modes are:
+//
+//   login, signup, reset  the password form
+//   verify                completes a login with a sent code or a provider's result
+//   confirm               verifies a new user's e-mail address
+//   name                  asks a user who has no public name to choose one
+//   session               shows who is logged in
+//
+// Any other mode, such as "waiting", shows only messages.
 function setMode(newMode) {
   mode = newMode;
   for (const element of document.querySelectorAll('[data-modes]')) {
@@ -41,7 +48,7 @@ function setMode(newMode) {
   showField('email', mode === 'signup');
   showField('reset-code', mode === 'reset');
   showField('code', false);
-  // A user may also log in with an e-mail address.
+  // Restrict the characters only for a new username, because a login may be any e-mail address.
   $('login').pattern = mode === 'signup' ? ' *[A-Za-z0-9._+@\\-]+ *' : '.*';
   $('password').autocomplete = mode === 'login' ? 'current-password' : 'new-password';
   $('password-label').textContent = t(mode === 'reset' ? 'New password' : 'Password');
@@ -86,7 +93,8 @@ async function startSession(tokens) {
   const user = await fetchUser();
   if (!user) throw new Error(t('cookiesLost'));
   if (emailToVerify && accountPrefix) await askForEmailCode(emailToVerify);
-  // Any other ID is a username, which serves as the name. A login for an app is not interrupted.
+  // Ask for a name only if the user's ID is generated. Any other ID is a username, which already
+  // serves as the name. Do not interrupt a login for an app with this question.
   const person = isGeneratedID(user) ? await fetchPerson(user) : null;
   const isForApp = query.has('app') || new URL(next || '/', location.href).host !== location.host;
   if (person && !person.name && !isForApp) return askForName(user);
@@ -159,7 +167,7 @@ async function signUp(login, password) {
     await post('invitations/accept', { ...account, code: invitation });
     invitation = '';
   } else {
-    await post('signup', account); // it also succeeds if the login is taken
+    await post('signup', account); // also succeeds if the login is taken; logging in then fails
   }
   try {
     const tokens = await post('login', { login, password });
@@ -268,8 +276,9 @@ async function waitForAuth() {
   }
 }
 
-// takeLink returns the fragment of a link that is meant for this page, and removes it from the
-// URL. Any other fragment belongs to the next page.
+// takeLink returns the parameters in the URL's fragment. If they are meant for this page (a reset
+// code, an invitation or a provider), it removes the fragment from the URL. Any other fragment
+// stays, because it belongs to the next page.
 function takeLink() {
   const link = new URLSearchParams(location.hash.slice(1));
   if (['reset', 'invitation', 'with'].some((name) => link.has(name))) {
