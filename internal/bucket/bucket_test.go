@@ -71,7 +71,8 @@ func TestGet(t *testing.T) {
 		put(t, b, "empty", "", When{})
 		for _, offset := range []int64{0, -5} {
 			if data, _, err := b.Get(t.Context(), "empty", offset, -1); len(data) > 0 || err != nil {
-				t.Errorf("Get(%d, -1) of an empty object = %q, %v; want no data and no error", offset, data, err)
+				t.Errorf("Get(%d, -1) of an empty object = %q, %v; want no data and no error",
+					offset, data, err)
 			}
 		}
 	})
@@ -211,7 +212,8 @@ func TestOpenRejectsInvalidSpecs(t *testing.T) {
 	} {
 		_, err := Open(c.spec, "", c.getenv)
 		if err == nil || !strings.Contains(err.Error(), c.wantInError) || strings.Contains(err.Error(), "hidden") {
-			t.Errorf("Open(%q) = %v, want an error with %q and without the password", c.spec, err, c.wantInError)
+			t.Errorf("Open(%q) = %v, want an error with %q and without the password",
+				c.spec, err, c.wantInError)
 		}
 	}
 }

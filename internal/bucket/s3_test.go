@@ -139,7 +139,8 @@ func TestGetRetriesMismatchedResponses(t *testing.T) {
 			b, transport := newScriptedBucket(t, wrong, right)
 			data, _, err := b.Get(t.Context(), "a", 2, 5)
 			if string(data) != "23456" || err != nil || len(transport.requests) != 2 {
-				t.Errorf("%s, then a correct response: Get = %q, %v after %q; want 23456 after 2 requests", name, data, err, transport.requests)
+				t.Errorf("%s, then a correct response: Get = %q, %v after %q; want 23456 after 2 requests",
+					name, data, err, transport.requests)
 			}
 			b, _ = newScriptedBucket(t, wrong)
 			if data, _, err := b.Get(t.Context(), "a", 2, 5); err == nil {
@@ -159,7 +160,8 @@ func TestRetriesStopAtLimitDeadlineOrPermanentError(t *testing.T) {
 		want := maxAttempts*defaultTimeout + baseRetryDelay*(1<<(maxAttempts-1)-1)
 		took := time.Since(start)
 		if !errors.Is(err, errTimeout) || len(transport.requests) != maxAttempts || took != want {
-			t.Errorf("Get without a response = %v after %d attempts and %v, want errTimeout after %d and %v", err, len(transport.requests), took, maxAttempts, want)
+			t.Errorf("Get without a response = %v after %d attempts and %v, want errTimeout after %d and %v",
+				err, len(transport.requests), took, maxAttempts, want)
 		}
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -167,7 +169,8 @@ func TestRetriesStopAtLimitDeadlineOrPermanentError(t *testing.T) {
 		start = time.Now()
 		_, _, err = b.Get(ctx, "a", 0, -1)
 		if !errors.Is(err, context.DeadlineExceeded) || time.Since(start) != time.Second {
-			t.Errorf("Get with a 1s deadline = %v after %v, want DeadlineExceeded after 1s", err, time.Since(start))
+			t.Errorf("Get with a 1s deadline = %v after %v, want DeadlineExceeded after 1s",
+				err, time.Since(start))
 		}
 
 		denied := "<Error><Code>AccessDenied</Code><Message>not yours</Message></Error>"

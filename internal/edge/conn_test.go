@@ -172,7 +172,8 @@ func TestCorpusThroughServer(t *testing.T) {
 				r.bytes, len(received), body, last.Close)
 		}
 		if r.inBody != (len(bodyErrs) == 1) {
-			t.Errorf("%q: body errors = %v, want one if and only if the defect is in the body", r.bytes, bodyErrs)
+			t.Errorf("%q: body errors = %v, want one if and only if the defect is in the body",
+				r.bytes, bodyErrs)
 		}
 		if last.StatusCode == 405 && last.Header.Get("Allow") != Allow {
 			t.Errorf("%q: Allow = %q, want the constant Allow", r.bytes, last.Header.Get("Allow"))
@@ -481,7 +482,8 @@ func TestShutdownClosesIdleConnectionsImmediately(t *testing.T) {
 		startTime := time.Now()
 		err := f.server.Shutdown(t.Context())
 		if codes, _, _ := readResponses(t, conn); err != nil || len(codes) != 1 || time.Since(startTime) > 0 {
-			t.Errorf("Shutdown = %v after %v, with the statuses %v; want nil after 0s, and one response", err, time.Since(startTime), codes)
+			t.Errorf("Shutdown = %v after %v, with the statuses %v; want nil after 0s, and one response",
+				err, time.Since(startTime), codes)
 		}
 	})
 }

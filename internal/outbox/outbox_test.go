@@ -85,7 +85,8 @@ func TestBothSecretsSignAfterRotation(t *testing.T) {
 		first := create(t, h, "k1", "http://a.example/")
 		second, err := h.Rotate(t.Context(), "ann", "k2", first.ID)
 		if err != nil || second.Secret == first.Secret || second.ID != first.ID || second.OldSecretUntil.IsZero() {
-			t.Fatalf("Rotate = %+v, %v; want the same endpoint with a new secret and OldSecretUntil", second, err)
+			t.Fatalf("Rotate = %+v, %v; want the same endpoint with a new secret and OldSecretUntil",
+				second, err)
 		}
 		again, err := h.Rotate(t.Context(), "ann", "k2", first.ID)
 		if diff := cmp.Diff(second, again); diff != "" || err != nil {
@@ -145,7 +146,8 @@ func TestRequestValidationAndIdempotency(t *testing.T) {
 	cancel()
 	_, _, err = h.Create(ctx, "ann", "k9", "https://a.example/", nil)
 	if sharedlog.OutcomeOf(err) == sharedlog.Applied || !errors.Is(err, context.Canceled) {
-		t.Errorf("Create with a canceled context = %v, outcome %v; want context.Canceled and not applied", err, sharedlog.OutcomeOf(err))
+		t.Errorf("Create with a canceled context = %v, outcome %v; want context.Canceled and not applied",
+			err, sharedlog.OutcomeOf(err))
 	}
 }
 

@@ -357,7 +357,8 @@ func TestSubscribesTo(t *testing.T) {
 		{[]string{"x", "a.*"}, "a.b", true},
 	} {
 		if got := (endpoint{Types: test.types}).subscribesTo(test.event); got != test.want {
-			t.Errorf("with the filters %q, subscribesTo(%q) = %v, want %v", test.types, test.event, got, test.want)
+			t.Errorf("with the filters %q, subscribesTo(%q) = %v, want %v",
+				test.types, test.event, got, test.want)
 		}
 	}
 }

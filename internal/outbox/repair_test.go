@@ -95,7 +95,8 @@ func TestResendAndTestLeaveDeliveryStateUnchanged(t *testing.T) {
 			attempts, err := h.Attempts(e.ID)
 			if err != nil || len(attempts) != 3 || attempts[0] != tested || attempts[1] != resent ||
 				attempts[2].EventID != ids[0] || attempts[2].Status != 410 {
-				t.Errorf("Attempts = %+v, %v; want the test, the resend and the 410, in that order", attempts, err)
+				t.Errorf("Attempts = %+v, %v; want the test, the resend and the 410, in that order",
+					attempts, err)
 			}
 		}
 	})

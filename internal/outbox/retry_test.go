@@ -57,7 +57,8 @@ func TestEndpointIsDisabledAfterAllRetriesAndResumes(t *testing.T) {
 		if got.Status != StatusDisabled || got.DisabledReason != "10 attempts in a row failed" ||
 			!got.NextAttemptAt.IsZero() ||
 			got.LastFailure.Status != 500 || got.LastFailure.Error != "responded with status 500" {
-			t.Errorf("List() = %+v with the last failure %+v; want disabled after 10 responses with status 500", got, got.LastFailure)
+			t.Errorf("List() = %+v with the last failure %+v; want disabled after 10 responses with status 500",
+				got, got.LastFailure)
 		}
 		r.respond = nil
 		testcheck.NoError(t, h.Enable(t.Context(), "ann", e.ID))
@@ -200,7 +201,8 @@ func TestAnotherProcessTakesOverTheLease(t *testing.T) {
 		want := source.add(10, "t")
 		advance(5 * time.Second)
 		if got := c.List()[0]; !a.holdsLease() || countHolders() != 1 || got.LastEventID != want[9] {
-			t.Errorf("a holds the lease: %v, holders: %d, c.List() = %+v; want only a, and the last event delivered", a.holdsLease(), countHolders(), got)
+			t.Errorf("a holds the lease: %v, holders: %d, c.List() = %+v; want only a, and the last event delivered",
+				a.holdsLease(), countHolders(), got)
 		}
 		testcheck.NoError(t, a.Close())
 		want = append(want, source.add(10, "t")...)
@@ -252,7 +254,8 @@ func TestPartitionedHolderOnlyCausesDuplicates(t *testing.T) {
 		release()
 		advance(time.Minute)
 		if a.holdsLease() || !b.holdsLease() || a.discardedReports.Load() == 0 {
-			t.Errorf("after the partition: holdsLease() = %v for a and %v for b, %d reports discarded; want false, true and some", a.holdsLease(), b.holdsLease(), a.discardedReports.Load())
+			t.Errorf("after the partition: holdsLease() = %v for a and %v for b, %d reports discarded; want false, true and some",
+				a.holdsLease(), b.holdsLease(), a.discardedReports.Load())
 		}
 		want = append(want, source.add(10, "t")...)
 		advance(time.Minute)

@@ -56,7 +56,8 @@ func TestDriverSendsGossip(t *testing.T) {
 		_, err := ParseGossip(body[1:], func(data []byte) error { return errors.New(string(data)) })
 		want := fmt.Sprintf("malformed message: entry 1 of %v: hello", storage.Vector().Origins()[0])
 		if !errors.Is(err, ErrMessage) || err.Error() != want {
-			t.Errorf("ParseGossip with a failing check = %v, want ErrMessage with the entry and the check's error", err)
+			t.Errorf("ParseGossip with a failing check = %v, want ErrMessage with the entry and the check's error",
+				err)
 		}
 	})
 }
@@ -95,7 +96,8 @@ func TestSlowLinkMergesHintsAndDropsBroadcasts(t *testing.T) {
 		close(results)
 		synctest.Wait()
 		if events[3] != "n2 failed=false wasDown=true" || d.Down("n2") || d.Dropped() != 1 {
-			t.Errorf("after recovery: events = %q, Down = %t, Dropped = %d; want a report of recovery, false and 1", events, d.Down("n2"), d.Dropped())
+			t.Errorf("after recovery: events = %q, Down = %t, Dropped = %d; want a report of recovery, false and 1",
+				events, d.Down("n2"), d.Dropped())
 		}
 	})
 }

@@ -70,7 +70,8 @@ func TestByIDsSendsBatches(t *testing.T) {
 	client := clientOf(t, func(w http.ResponseWriter, r *http.Request) {
 		ids := strings.Split(r.URL.Query().Get("ids"), ",")
 		if len(ids) > people.MaxIDs || r.Header.Get("Authorization") != "Bearer x" {
-			t.Errorf("request with %d IDs and Authorization %q, want at most MaxIDs and the caller's header", len(ids), r.Header.Get("Authorization"))
+			t.Errorf("request with %d IDs and Authorization %q, want at most MaxIDs and the caller's header",
+				len(ids), r.Header.Get("Authorization"))
 		}
 		fmt.Fprintf(w, `{"items":[{"id":"%s"}]}`, strings.Join(ids, `"},{"id":"`))
 	})

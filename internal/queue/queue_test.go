@@ -276,7 +276,8 @@ func TestRetentionIsAccurateToOneSpan(t *testing.T) {
 		}
 		s := l.machine.State
 		if first, next := s.Bounds("0"); s.Floor() != uint64(len(l.slots))-uint64(next-first)+1 {
-			t.Errorf("%s: after %d slots, Floor() = %d; want the slot of the oldest of the %d retained messages", name, len(l.slots), s.Floor(), next-first)
+			t.Errorf("%s: after %d slots, Floor() = %d; want the slot of the oldest of the %d retained messages",
+				name, len(l.slots), s.Floor(), next-first)
 		}
 		if c.config.RetainFor == 0 {
 			continue
@@ -288,7 +289,8 @@ func TestRetentionIsAccurateToOneSpan(t *testing.T) {
 		l.time += 641 * second
 		l.submit(&Request{})
 		if s.Floor() != uint64(len(l.slots))+1 || s.Due(l.time+1e6*second) {
-			t.Errorf("after all messages expired, Floor() = %d; want %d and nothing due", s.Floor(), len(l.slots)+1)
+			t.Errorf("after all messages expired, Floor() = %d; want %d and nothing due",
+				s.Floor(), len(l.slots)+1)
 		}
 	}
 }

@@ -47,7 +47,8 @@ func TestInstallationsOnOneHostHaveSeparateCookies(t *testing.T) {
 		for c, want := range map[*Cookies]string{restarted: "a", b: "", shared: "c", otherScheme: ""} {
 			h := chrome.header()
 			if got := c.Take(h); got.Refresh != want || len(h) > 0 {
-				t.Errorf("cookies %+v: Take = %+v, want the refresh token %q; remaining header %v, want none", c, got, want, h)
+				t.Errorf("cookies %+v: Take = %+v, want the refresh token %q; remaining header %v, want none",
+					c, got, want, h)
 			}
 		}
 	}
@@ -82,7 +83,8 @@ func TestSetWritesCookieAttributes(t *testing.T) {
 		cookies.Set(w, Tokens{"a", "r"})
 		got := w.Header()["Set-Cookie"]
 		if len(got) != 2 || got[0] != c.want || w.Header().Get("Cache-Control") != "no-store" {
-			t.Errorf("Set-Cookie = %q, want %q and the refresh cookie, with Cache-Control: no-store", got, c.want)
+			t.Errorf("Set-Cookie = %q, want %q and the refresh cookie, with Cache-Control: no-store",
+				got, c.want)
 		}
 	}
 }

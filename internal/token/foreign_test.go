@@ -67,14 +67,16 @@ func TestForeignReadsUserAndPermissions(t *testing.T) {
 			"71f150d0-41f6", []string{"offline_access", "pay:write"}},
 		{"Keycloak roles of a client with dots in its name", "resource_access.dongne.example.roles",
 			`"aud":"dongne","sub":"a",
-			"resource_access":{"dongne.example":{"roles":["admin"]},"account":{"roles":["view-profile"]}}`, "a", []string{"admin"}},
+			"resource_access":{"dongne.example":{"roles":["admin"]},"account":{"roles":["view-profile"]}}`,
+			"a", []string{"admin"}},
 		{"Auth0", "https://dongne.example/roles,permissions",
 			`"aud":["dongne","https://x.auth0.com/userinfo"],"sub":"auth0|5f7c","azp":"c",
-			"https://dongne.example/roles":["logs:read"],"permissions":["pay:read"],"scope":"openid admin"`, "auth0.7C5f7c", []string{"logs:read", "pay:read"}},
+			"https://dongne.example/roles":["logs:read"],"permissions":["pay:read"],"scope":"openid admin"`,
+			"auth0.7C5f7c", []string{"logs:read", "pay:read"}},
 		{"Microsoft Entra", "roles,scp",
 			`"aud":"dongne","sub":"2am_-CVY","appid":"22f","nbf":1799999900,"ver":"1.0",
-			"scp":"pay:read logs:read","roles":["admin","Domain Users"]`, "2am_-CVY",
-			[]string{"admin", "logs:read", "pay:read"}},
+			"scp":"pay:read logs:read","roles":["admin","Domain Users"]`,
+			"2am_-CVY", []string{"admin", "logs:read", "pay:read"}},
 		{"Zitadel", "urn:zitadel:iam:org:project:roles", `"aud":"dongne","sub":"1",
 			"urn:zitadel:iam:org:project:roles":{"admin":{"2":"x.example"}}`, "1", []string{"admin"}},
 		{"groups claim missing", "groups", `"aud":"dongne","sub":"1","scope":"admin"`, "1", nil},
@@ -91,7 +93,8 @@ func TestForeignReadsUserAndPermissions(t *testing.T) {
 			continue
 		}
 		if diff := cmp.Diff(test.wantPermissions, c.Scope); diff != "" || c.Subject != test.wantUser {
-			t.Errorf("%s: user = %q, want %q; permissions (-want +got):\n%s", test.name, c.Subject, test.wantUser, diff)
+			t.Errorf("%s: user = %q, want %q; permissions (-want +got):\n%s",
+				test.name, c.Subject, test.wantUser, diff)
 		}
 	}
 }

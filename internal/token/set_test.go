@@ -112,7 +112,8 @@ func TestParseSet(t *testing.T) {
 		switch {
 		case row.wantErr == "" && err != nil,
 			row.wantErr != "" && (err == nil || s != nil || !strings.Contains(err.Error(), row.wantErr)):
-			t.Errorf("%s: ParseSet = %v, %v; want an error about %q", row.name, describeKeys(s), err, row.wantErr)
+			t.Errorf("%s: ParseSet = %v, %v; want an error about %q",
+				row.name, describeKeys(s), err, row.wantErr)
 		case describeKeys(s) != row.want:
 			t.Errorf("%s: ParseSet = %s; want %s", row.name, describeKeys(s), row.want)
 		}
@@ -369,7 +370,8 @@ func FuzzSet(f *testing.F) {
 			t.Fatal(fmt.Errorf("Encode of a parsed set: %w", err))
 		}
 		if reparsed, err := ParseSet(encoded); err != nil || describeKeys(reparsed) != describeKeys(got) {
-			t.Fatalf("ParseSet(Encode(%s)) = %s, %v; want the same keys", describeKeys(got), describeKeys(reparsed), err)
+			t.Fatalf("ParseSet(Encode(%s)) = %s, %v; want the same keys",
+				describeKeys(got), describeKeys(reparsed), err)
 		}
 	})
 }

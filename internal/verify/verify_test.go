@@ -169,7 +169,8 @@ func TestAfterRevoked(t *testing.T) {
 			stop()
 		}
 		if v.watches.size() != 0 || len(v.watches.byKey) != 0 {
-			t.Errorf("%d watches on %d keys remain after stop, want none", v.watches.size(), len(v.watches.byKey))
+			t.Errorf("%d watches on %d keys remain after stop, want none",
+				v.watches.size(), len(v.watches.byKey))
 		}
 	})
 }
@@ -195,7 +196,8 @@ func TestReadyAndAge(t *testing.T) {
 		advance(5 * time.Second)
 		checkVerify(t, "with keys", v, mint(t, p, 0), nil)
 		if err := v.Ready(); err == nil || v.Age() != math.MaxInt64 {
-			t.Errorf("before the first Alive: Ready() = %v, Age() = %v; want an error and math.MaxInt64", err, v.Age())
+			t.Errorf("before the first Alive: Ready() = %v, Age() = %v; want an error and math.MaxInt64",
+				err, v.Age())
 		}
 		a.update(func() { a.omitAlive = false })
 		advance(time.Second)
@@ -811,7 +813,8 @@ func TestCacheIsBounded(t *testing.T) {
 		checkVerify(t, "long", v, raw, nil)
 		checkVerify(t, "long", v, raw, nil)
 		if got := v.outcomes[outcomeVerified].load() - before; got != 2 {
-			t.Errorf("a token of %d bytes had its signature checked %d times, want 2 because it is too long to cache", len(raw), got)
+			t.Errorf("a token of %d bytes had its signature checked %d times, want 2 because it is too long to cache",
+				len(raw), got)
 		}
 	})
 }

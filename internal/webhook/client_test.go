@@ -238,7 +238,8 @@ func TestOutcomeClassifiesStatusesAndErrors(t *testing.T) {
 		server.Close()
 		if o.Status != status || o.Delivered() != (status < 300) || o.Gone() != (status == 410) ||
 			o.RetryAfter != 77*time.Second {
-			t.Errorf("status %d: Send = %+v, Delivered() = %v, Gone() = %v; want only 2xx delivered, only 410 gone, and RetryAfter 77s", status, o, o.Delivered(), o.Gone())
+			t.Errorf("status %d: Send = %+v, Delivered() = %v, Gone() = %v; want only 2xx delivered, only 410 gone, and RetryAfter 77s",
+				status, o, o.Delivered(), o.Gone())
 		}
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
