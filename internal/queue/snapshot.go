@@ -26,7 +26,8 @@ func appendNumbers[T int64 | uint64 | uint32 | int](b []byte, numbers ...T) []by
 
 // Snapshot encodes the state. Equal states have equal snapshots.
 func (s *State) Snapshot() []byte {
-	b := appendNumbers([]byte(snapshotMagic), s.position.Slot, uint64(s.position.Time), uint64(s.addedAndDroppedBytes))
+	b := appendNumbers([]byte(snapshotMagic), s.position.Slot, uint64(s.position.Time))
+	b = appendNumbers(b, s.addedAndDroppedBytes)
 	b = appendNumbers(appendConfig(b, &s.config), len(s.partitions))
 	for _, name := range sortedKeys(s.partitions) {
 		p := s.partitions[name]

@@ -107,7 +107,8 @@ func Start(ctx context.Context, dataDir string, seed uint64) (*Server, error) {
 	}
 	s.process.Path = program
 	s.process.Args = []string{
-		"--port", socket, "--access", accessKeyID, "--secret", secretAccessKey, "--keep-alive", "--quiet", "posix", dataDir,
+		"--port", socket, "--access", accessKeyID, "--secret", secretAccessKey,
+		"--keep-alive", "--quiet", "posix", dataDir,
 	}
 	if err := s.process.Launch(); err != nil {
 		os.RemoveAll(dir)
