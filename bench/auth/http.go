@@ -13,7 +13,7 @@ import (
 	"dongne/bench/report"
 )
 
-const oursName = "dongne"
+const dongneName = "dongne"
 
 const (
 	refreshGoal     = 2000.0   // minimum requests per CPU second
@@ -35,7 +35,7 @@ type request func(s *session, conn *load.HTTP) error
 func (b *bench) measureSessions(
 	ctx context.Context, part, title string, goal float64, step, check request,
 ) error {
-	results := b.Compare(ctx, b.Rounds, report.Rows(oursName),
+	results := b.Compare(ctx, b.Rounds, report.Rows(dongneName),
 		func(ctx context.Context, _ int, dir string) (report.Figures, error) {
 			auth, sessionTokens, err := b.startWithSessions(ctx, dir, b.clients)
 			if err != nil {
@@ -65,7 +65,7 @@ func (b *bench) measureSessions(
 		report.Number("cores of auth", "%.2f").Of(proc.Cores),
 		report.Number("disk flushes/request", "%.3f").Of(proc.DiskFlushes),
 		report.Millis("p50"), report.Millis("p99"))
-	b.Goal(part+" requests per CPU second", "≥", results.Median(oursName, proc.PerCPU), goal)
+	b.Goal(part+" requests per CPU second", "≥", results.Median(dongneName, proc.PerCPU), goal)
 	return nil
 }
 
@@ -110,11 +110,11 @@ func (s *session) checkRotated(conn *load.HTTP) error {
 
 func (s *session) introspect(conn *load.HTTP) error { return checkActive(conn, s.Access, true) }
 
-const clientLogin = "client_id=bench&client_secret=" + authserver.ClientSecret
+const clientCredentials = "client_id=bench&client_secret=" + authserver.ClientSecret
 
 // checkActive introspects a token, and returns an error unless its "active" field equals want.
 func checkActive(conn *load.HTTP, token string, want bool) error {
-	response, err := conn.Post("/oauth2/introspect", authserver.FormType, []byte(clientLogin+"&token="+token))
+	response, err := conn.Post("/oauth2/introspect", authserver.FormType, []byte(clientCredentials+"&token="+token))
 	if err == nil && strings.Contains(string(response), `"active":true`) != want {
 		err = fmt.Errorf("introspect: got %s, want active to be %v", response, want)
 	}

@@ -19,12 +19,12 @@ const revokeGoal = 100.0 // maximum p99, in ms
 // runRevokePart measures how long a verifier that follows auth's revocation feed still accepts the token
 // of a revoked session.
 func (b *bench) runRevokePart(ctx context.Context) error {
-	results := b.Compare(ctx, b.Rounds, report.Rows(oursName), b.measureRevocations)
+	results := b.Compare(ctx, b.Rounds, report.Rows(dongneName), b.measureRevocations)
 	title := fmt.Sprintf(
 		"delay until another service rejects a revoked token, %d sessions; (min..max) in parentheses",
 		b.revocationCount)
 	results.Table(title, report.Millis("p50"), report.Millis("p99").WithRange())
-	b.Goal("revocation p99, ms", "≤", results.Median(oursName, "p99"), revokeGoal)
+	b.Goal("revocation p99, ms", "≤", results.Median(dongneName, "p99"), revokeGoal)
 	return nil
 }
 

@@ -18,11 +18,11 @@ import (
 )
 
 const (
-	issuer        = "http://127.0.0.1/auth"
-	uncachedGoal  = 80.0 // maximum CPU time, in µs
-	cachedGoal    = 1.0
-	cachedTokens  = 1000 // number of cached tokens, which are verified in turn
-	callsPerCheck = 64   // verifications between two clock readings
+	issuer             = "http://127.0.0.1/auth"
+	uncachedGoalMicros = 80.0 // maximum CPU time, in µs
+	cachedGoalMicros   = 1.0
+	cachedTokens       = 1000 // number of cached tokens, which are verified in turn
+	callsPerBatch      = 64   // verifications between two clock readings
 )
 
 // runVerifyPart measures the verification of tokens in this process.
@@ -38,16 +38,16 @@ func (b *bench) runVerifyPart(ctx context.Context) error {
 		func(_ context.Context, row int, _ string) (report.Figures, error) {
 			runtime.GC()
 			seconds, err := proc.CPUSecondsPerCall(proc.OwnCPU, b.Duration()/2, func(batch int) (err error) {
-				for i := 0; i < callsPerCheck && err == nil; i++ {
-					err = calls[row](batch*callsPerCheck + i)
+				for i := 0; i < callsPerBatch && err == nil; i++ {
+					err = calls[row](batch*callsPerBatch + i)
 				}
 				return err
 			})
-			return report.Figures{"CPU": seconds * 1e6 / callsPerCheck}, err
+			return report.Figures{"CPU": seconds * 1e6 / callsPerBatch}, err
 		})
 	results.Table(b.Title("ES256 verification, one thread"), report.Number("CPU", "%.2f µs").WithRange())
-	b.Goal("verifying a new token, µs of CPU", "≤", results.Median(uncached, "CPU"), uncachedGoal)
-	b.Goal("verifying a cached token, µs of CPU", "≤", results.Median(cached, "CPU"), cachedGoal)
+	b.Goal("verifying a new token, µs of CPU", "≤", results.Median(uncached, "CPU"), uncachedGoalMicros)
+	b.Goal("verifying a cached token, µs of CPU", "≤", results.Median(cached, "CPU"), cachedGoalMicros)
 	return nil
 }
 

@@ -75,9 +75,9 @@ func credentials(login string) []byte {
 	return fmt.Appendf(nil, `{"login":%q,"password":%q}`, login, password)
 }
 
-func (s *Server) logIn(ctx context.Context, login string) (p Tokens, err error) {
-	err = s.callJSON(ctx, "POST", "/login", load.JSON, credentials(login), &p)
-	return p, err
+func (s *Server) logIn(ctx context.Context, login string) (tokens Tokens, err error) {
+	err = s.callJSON(ctx, "POST", "/login", load.JSON, credentials(login), &tokens)
+	return tokens, err
 }
 
 // CreateSessions creates n sessions, spread over the users. To avoid hashing n passwords, it

@@ -18,10 +18,10 @@ import (
 )
 
 const (
-	messageText    = "Is the bicycle still available? I could come by at six or so" // 60 bytes
-	entriesPerSlot = 1000
-	logDuration    = time.Hour // the messages are this recent, so all idempotency keys are valid
-	busyShare      = 20        // one in this many rooms is busy
+	messageText      = "Is the bicycle still available? I could come by at six or so" // 60 bytes
+	entriesPerSlot   = 1000
+	logDuration      = time.Hour // the messages are this recent, so all idempotency keys are valid
+	roomsPerBusyRoom = 20        // one in this many rooms is busy
 )
 
 // A bigLog describes a generated log. Room i is a direct room of the users i and i+1. Half of the
@@ -34,7 +34,7 @@ type bigLog struct {
 
 func userName(number int) string { return "u" + strconv.Itoa(number) }
 
-func (l *bigLog) busyRooms() int { return max(1, len(l.rooms)/busyShare) }
+func (l *bigLog) busyRooms() int { return max(1, len(l.rooms)/roomsPerBusyRoom) }
 
 func (l *bigLog) busyRoom(random *rand.Rand) int { return random.IntN(l.busyRooms()) }
 
@@ -74,11 +74,11 @@ type logWriter struct {
 
 func (w *logWriter) writeAll(ctx context.Context, rooms, messages int) (*bigLog, error) {
 	l := &bigLog{}
-	empty := chatroom.New(history.New())
+	emptyState := chatroom.New(history.New())
 	for i := range rooms {
 		e := chatroom.Event{Kind: chatroom.Created, By: userName(i), RoomKind: chatroom.Direct}
 		e.Members = []string{userName(i), userName(i + 1)}
-		if _, _, err := empty.Accept(&e, "", w.nextID()); err != nil { // derives the room's ID
+		if _, _, err := emptyState.Accept(&e, "", w.nextID()); err != nil { // derives the room's ID
 			return nil, err
 		}
 		if err := w.write(ctx, &e); err != nil {

@@ -75,7 +75,7 @@ func measureFanOut(ctx context.Context, log *report.Report, sys system, dir stri
 	}
 	figures.Add("", report.Latency(latencies))
 	figures["in flight"] = float64(inFlight)
-	_, err = streamGroup.Check(r.next)
+	_, err = streamGroup.Check(r.nextNumber)
 	return figures, err
 }
 
@@ -87,7 +87,7 @@ type fanOutRun struct {
 	streamGroup *load.StreamGroup
 
 	mu            sync.Mutex
-	next          int           // guarded by mu; the next message number
+	nextNumber    int           // guarded by mu; the next message number
 	stopped       bool          // guarded by mu
 	startProgress load.Progress // guarded by mu; when publishing began
 }
@@ -120,8 +120,8 @@ func (r *fanOutRun) reserveNumbers(n int) (first int, ok bool, err error) {
 		r.mu.Unlock()
 		return 0, false, nil
 	}
-	first = r.next
-	r.next += n
+	first = r.nextNumber
+	r.nextNumber += n
 	r.mu.Unlock()
 	return first, true, r.streamGroup.Wait(first + n - max(n, r.allowedLead()))
 }
@@ -136,7 +136,7 @@ func (r *fanOutRun) stop() {
 // returns the time from when it was due until it had arrived on all streams.
 func (r *fanOutRun) measureLatency(ctx context.Context, o options) ([]time.Duration, error) {
 	r.Step("  measuring latency")
-	p, err := r.server.publisher(ctx, 0)
+	p, err := r.server.newPublisher(ctx, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -144,11 +144,11 @@ func (r *fanOutRun) measureLatency(ctx context.Context, o options) ([]time.Durat
 	if err := r.publishOne(p); err != nil { // warm-up
 		return nil, err
 	}
-	if err := r.streamGroup.Wait(r.next); err != nil {
+	if err := r.streamGroup.Wait(r.nextNumber); err != nil {
 		return nil, err
 	}
 	arrived := make([]time.Time, 0, 1024) // when message firstNumber+i had reached all streams
-	firstNumber := r.next
+	firstNumber := r.nextNumber
 	r.streamGroup.Observe(func(progress load.Progress) {
 		for len(arrived) < progress.Slowest-firstNumber {
 			arrived = append(arrived, progress.Time)
@@ -169,7 +169,7 @@ func (r *fanOutRun) measureLatency(ctx context.Context, o options) ([]time.Durat
 			return nil, err
 		}
 	}
-	if err := r.streamGroup.Wait(r.next); err != nil {
+	if err := r.streamGroup.Wait(r.nextNumber); err != nil {
 		return nil, err
 	}
 	r.streamGroup.Observe(nil)
@@ -201,7 +201,7 @@ func (r *fanOutRun) chooseInFlight(ctx context.Context, o options) (best int, er
 		if err != nil {
 			return 0, fmt.Errorf("with %d messages in flight: %w", n, err)
 		}
-		if err := r.streamGroup.Wait(r.next); err != nil {
+		if err := r.streamGroup.Wait(r.nextNumber); err != nil {
 			return 0, err
 		}
 		if figures["deliveries/s"] <= fastest {
@@ -275,10 +275,10 @@ func (r *fanOutRun) measureWindow(ctx context.Context, o options) (report.Figure
 
 // A snapshot holds the values of all counters at one moment.
 type snapshot struct {
-	progress           load.Progress
-	server, reader     time.Duration // CPU time
-	others             time.Duration // CPU time of all processes except the server, the reader and this one
-	writes, deliveries float64
+	progress             load.Progress
+	serverCPU, readerCPU time.Duration // CPU time
+	otherCPU             time.Duration // CPU time of all processes except the server, the reader and this one
+	writes, deliveries   float64
 }
 
 func (r *fanOutRun) takeSnapshot(ctx context.Context) (s snapshot, err error) {
@@ -288,14 +288,14 @@ func (r *fanOutRun) takeSnapshot(ctx context.Context) (s snapshot, err error) {
 			return s, err
 		}
 	}
-	s.server, err = r.server.CPU()
+	s.serverCPU, err = r.server.CPU()
 	if err != nil {
 		return s, err
 	}
 	// If the reader has exited, the next Wait reports it.
-	s.reader, _ = proc.FromPid(r.streamGroup.Pid()).CPU()
+	s.readerCPU, _ = proc.FromPid(r.streamGroup.Pid()).CPU()
 	s.progress = r.streamGroup.Progress()
-	s.others, err = proc.OtherProcessesCPU(s.server + s.reader)
+	s.otherCPU, err = proc.OtherProcessesCPU(s.serverCPU + s.readerCPU)
 	return s, err
 }
 
@@ -306,13 +306,13 @@ func (after snapshot) figuresSince(before snapshot) report.Figures {
 		return report.Figures{} // nothing was delivered; the final Check reports that
 	}
 	deliveries := float64(after.progress.Total - before.progress.Total)
-	cpu := (after.server - before.server).Seconds()
+	cpu := (after.serverCPU - before.serverCPU).Seconds()
 	figures := report.Figures{
 		"publishes/s":              float64(after.progress.Slowest-before.progress.Slowest) / seconds,
 		"deliveries/s":             deliveries / seconds,
 		"server cores":             cpu / seconds,
-		"reader cores":             (after.reader - before.reader).Seconds() / seconds,
-		"cores of other processes": (after.others - before.others).Seconds() / seconds,
+		"reader cores":             (after.readerCPU - before.readerCPU).Seconds() / seconds,
+		"cores of other processes": (after.otherCPU - before.otherCPU).Seconds() / seconds,
 	}
 	if cpu > 0 {
 		figures["per CPU s of the server"] = deliveries / cpu

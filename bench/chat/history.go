@@ -16,9 +16,9 @@ import (
 )
 
 const (
-	smallShare   = 10 // the small log has 1/smallShare of the messages
-	pageMessages = 50
-	pageReaders  = 4
+	smallLogDivisor = 10 // the small log has 1/smallLogDivisor of the messages
+	pageMessages    = 50
+	pageReaders     = 4
 
 	memoryGrowthGoal = 1.5  // at most, from the small log to the large one
 	speedGoal        = 0.85 // at least, relative to the baseline
@@ -36,18 +36,18 @@ type installation struct {
 	messages int
 	limitMiB int // 0 for no memory limit
 
-	dir    string
-	log    *bigLog
-	cgroup *proc.Cgroup  // nil if there is no memory limit
-	replay time.Duration // duration of the first start, which reads the entire log
+	dir            string
+	log            *bigLog
+	cgroup         *proc.Cgroup  // nil if there is no memory limit
+	firstStartTime time.Duration // duration of the first start, which reads the entire log
 }
 
 // runHistoryPart measures how chat's memory, startup time and speed depend on the number of messages.
 func (b *benchmark) runHistoryPart(ctx context.Context) error {
-	if b.messages < smallShare || b.rooms < 1 {
-		return fmt.Errorf("-messages must be at least %d, and -rooms at least 1", smallShare)
+	if b.messages < smallLogDivisor || b.rooms < 1 {
+		return fmt.Errorf("-messages must be at least %d, and -rooms at least 1", smallLogDivisor)
 	}
-	small := b.messages / smallShare
+	small := b.messages / smallLogDivisor
 	current := &installation{program: b.program, messages: small, limitMiB: b.limitMiB}
 	large := &installation{program: b.program, messages: b.messages, limitMiB: b.limitMiB}
 	baseline := &installation{program: b.baseline, messages: small}
@@ -115,7 +115,7 @@ func (b *benchmark) prepare(ctx context.Context, inst *installation) error {
 		return err
 	}
 	defer s.Kill()
-	inst.replay = startupTime
+	inst.firstStartTime = startupTime
 	return s.Terminate(ctx)
 }
 
@@ -151,7 +151,7 @@ func (b *benchmark) measureInstallation(ctx context.Context, inst *installation)
 	}
 	defer s.Kill()
 	figures[readyFigure] = startupTime.Seconds()
-	figures[replayFigure] = inst.replay.Seconds()
+	figures[replayFigure] = inst.firstStartTime.Seconds()
 	after, err := load.Metrics(ctx, s.Addr, "chat_log_entries")
 	if err == nil && after[0] != before[0] {
 		err = fmt.Errorf("the log had %.0f entries before the kill, and %.0f after it", before[0], after[0])

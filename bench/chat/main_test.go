@@ -85,8 +85,8 @@ func withFault(sys system, fault func(p publisher, i int) error) system {
 		if err != nil {
 			return nil, err
 		}
-		inner := s.publisher
-		s.publisher = func(ctx context.Context, i int) (publisher, error) {
+		inner := s.newPublisher
+		s.newPublisher = func(ctx context.Context, i int) (publisher, error) {
 			p, err := inner(ctx, i)
 			return faultyPublisher{p, fault}, err
 		}

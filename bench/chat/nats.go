@@ -42,7 +42,7 @@ func natsServer(program string, jetStream bool) func(context.Context, string, []
 		s := &server{Server: nats, pipelined: true}
 		s.streamConfig = load.StreamConfig{Addr: s.Addr, Rooms: roomNames(rooms), Ready: "PONG\r\n",
 			Request: natsConnect + "SUB {room} 1\r\nPING\r\n"}
-		s.publisher = func(ctx context.Context, i int) (publisher, error) {
+		s.newPublisher = func(ctx context.Context, i int) (publisher, error) {
 			conn, err := dialNATS(ctx, s.Addr)
 			return &natsPublisher{conn: conn, subject: rooms[0].name}, err
 		}
@@ -66,7 +66,7 @@ func (s *server) enableJetStream(ctx context.Context, addr, subject string) erro
 		return fmt.Errorf("create a JetStream stream: %w", err)
 	}
 	s.pipelined = false
-	s.publisher = func(ctx context.Context, i int) (publisher, error) {
+	s.newPublisher = func(ctx context.Context, i int) (publisher, error) {
 		conn, err := dialNATS(ctx, addr)
 		return &jetStreamPublisher{conn: conn, subject: subject}, err
 	}
@@ -94,11 +94,11 @@ func requestNATS(ctx context.Context, addr, subject string, body []byte) ([]byte
 
 // A natsConn is a minimal NATS client.
 type natsConn struct {
-	conn  net.Conn
-	r     *bufio.Reader
-	stop  func() bool
-	inbox string
-	buf   []byte
+	conn        net.Conn
+	r           *bufio.Reader
+	cancelClose func() bool
+	inbox       string
+	buf         []byte
 }
 
 const natsInbox = "_INBOX.b"
@@ -111,9 +111,9 @@ func dialNATS(ctx context.Context, addr string) (*natsConn, error) {
 		return nil, err
 	}
 	c := &natsConn{
-		conn: conn,
-		r:    bufio.NewReader(conn),
-		stop: context.AfterFunc(ctx, func() { conn.Close() }),
+		conn:        conn,
+		r:           bufio.NewReader(conn),
+		cancelClose: context.AfterFunc(ctx, func() { conn.Close() }),
 	}
 	_, port, _ := net.SplitHostPort(conn.LocalAddr().String())
 	c.inbox = natsInbox + port
@@ -144,7 +144,7 @@ func (c *natsConn) ping() error {
 }
 
 func (c *natsConn) close() {
-	c.stop()
+	c.cancelClose()
 	c.conn.Close()
 }
 

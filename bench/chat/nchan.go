@@ -55,7 +55,7 @@ func startNchan(ctx context.Context, dir string, rooms []room) (*server, error) 
 	s := &server{Server: nginx}
 	s.streamConfig = load.StreamConfig{Addr: s.Addr, Rooms: roomNames(rooms), Ready: "\r\n\r\n",
 		Request: "GET /sub/{room} HTTP/1.1\r\nHost: localhost\r\nAccept: text/event-stream\r\n\r\n"}
-	s.publisher = func(ctx context.Context, i int) (publisher, error) {
+	s.newPublisher = func(ctx context.Context, i int) (publisher, error) {
 		conn, err := load.DialHTTP(ctx, s.Addr)
 		return &nchanPublisher{conn: conn, path: "/pub/" + rooms[0].name}, err
 	}

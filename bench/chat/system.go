@@ -31,8 +31,8 @@ type publisher interface {
 type server struct {
 	*proc.Server
 	streamConfig load.StreamConfig // the caller sets Count
-	// publisher connects publisher number i, which publishes to the first room.
-	publisher func(ctx context.Context, i int) (publisher, error)
+	// newPublisher connects publisher number i, which publishes to the first room.
+	newPublisher func(ctx context.Context, i int) (publisher, error)
 	// pipelined is true if a publisher can have many messages in flight on one connection.
 	// Otherwise it needs one connection per message in flight.
 	pipelined bool
@@ -46,7 +46,7 @@ type server struct {
 func (s *server) connect(ctx context.Context, n, publishers int) (all []publisher, err error) {
 	all = make([]publisher, n)
 	for i := 0; i < n && err == nil; i++ {
-		all[i], err = s.publisher(ctx, i%publishers)
+		all[i], err = s.newPublisher(ctx, i%publishers)
 	}
 	return all, err
 }
@@ -128,7 +128,7 @@ func chatServer(program string) func(context.Context, string, []room) (*server, 
 		}
 		s.streamConfig = load.StreamConfig{Addr: s.Addr, Rooms: ids, Ready: "\r\n\r\n",
 			Request: "GET /stream HTTP/1.1\r\nHost: localhost\r\nX-User: u{stream}\r\n\r\n"}
-		s.publisher = func(ctx context.Context, i int) (publisher, error) {
+		s.newPublisher = func(ctx context.Context, i int) (publisher, error) {
 			conn, err := load.DialHTTP(ctx, s.Addr)
 			return &chatPublisher{conn: conn, user: "p" + strconv.Itoa(i), room: ids[0]}, err
 		}

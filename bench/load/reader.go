@@ -18,9 +18,9 @@ import (
 
 const (
 	readerEnv         = "DONGNE_BENCH_READER" // set in the child process of a StreamGroup
-	readBytes         = 256 << 10
+	readBufferBytes   = 256 << 10
 	maxHandshakeBytes = 16 << 10 // limit for the response before a stream's first message
-	openers           = 16       // streams that are opened concurrently
+	concurrentOpens   = 16       // streams that are opened concurrently
 	idleTimeout       = 100 * time.Millisecond
 	sampleInterval    = 50 // one in this many streams has its content verified
 )
@@ -37,9 +37,9 @@ type StreamConfig struct {
 	Ready string
 }
 
-func (s *StreamConfig) request(i int) string {
-	return strings.NewReplacer("{stream}", strconv.Itoa(i), "{room}", s.Rooms[i%len(s.Rooms)]).
-		Replace(s.Request)
+func (config *StreamConfig) request(i int) string {
+	return strings.NewReplacer("{stream}", strconv.Itoa(i), "{room}", config.Rooms[i%len(config.Rooms)]).
+		Replace(config.Request)
 }
 
 // A CheckResult summarizes the messages that a StreamGroup has received.
@@ -106,15 +106,15 @@ func runReader(in io.Reader, out io.Writer) error {
 	return r.loop(checks, out)
 }
 
-func (r *reader) openAll(s *StreamConfig) error {
-	addr, err := netip.ParseAddrPort(s.Addr)
+func (r *reader) openAll(config *StreamConfig) error {
+	addr, err := netip.ParseAddrPort(config.Addr)
 	if err != nil {
 		return err
 	}
-	r.fds = make([]int, s.Count)
-	err = RunConcurrently(openers, func(opener int) (err error) {
-		for i := opener; i < s.Count && err == nil; i += openers {
-			r.fds[i], err = openStream(addr, s.request(i), s.Ready)
+	r.fds = make([]int, config.Count)
+	err = RunConcurrently(concurrentOpens, func(opener int) (err error) {
+		for i := opener; i < config.Count && err == nil; i += concurrentOpens {
+			r.fds[i], err = openStream(addr, config.request(i), config.Ready)
 		}
 		return err
 	})
@@ -173,7 +173,7 @@ func (r *reader) loop(checks <-chan int, out io.Writer) error {
 			return err
 		}
 	}
-	events, buf := make([]syscall.EpollEvent, len(r.fds)), make([]byte, readBytes)
+	events, buf := make([]syscall.EpollEvent, len(r.fds)), make([]byte, readBufferBytes)
 	for {
 		n, err := syscall.EpollWait(epoll, events, int(idleTimeout.Milliseconds()))
 		if err != nil && err != syscall.EINTR {

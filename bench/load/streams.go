@@ -42,36 +42,36 @@ type StreamGroup struct {
 
 // OpenStreams starts the child process and returns when every stream is open. The process is killed
 // when ctx is canceled.
-func OpenStreams(ctx context.Context, s StreamConfig) (*StreamGroup, error) {
-	c := &StreamGroup{cmd: exec.Command(SelfExecutable), checkResults: make(chan CheckResult)}
-	c.changed = sync.NewCond(&c.mu)
-	c.cmd.Env = append(os.Environ(), readerEnv+"=1")
-	c.cmd.Stderr = os.Stderr
-	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+func OpenStreams(ctx context.Context, config StreamConfig) (*StreamGroup, error) {
+	group := &StreamGroup{cmd: exec.Command(SelfExecutable), checkResults: make(chan CheckResult)}
+	group.changed = sync.NewCond(&group.mu)
+	group.cmd.Env = append(os.Environ(), readerEnv+"=1")
+	group.cmd.Stderr = os.Stderr
+	group.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	var err error
-	c.stdin, err = c.cmd.StdinPipe()
+	group.stdin, err = group.cmd.StdinPipe()
 	if err != nil {
 		return nil, err
 	}
-	stdout, err := c.cmd.StdoutPipe()
+	stdout, err := group.cmd.StdoutPipe()
 	if err != nil {
 		return nil, err
 	}
-	if err := c.cmd.Start(); err != nil {
+	if err := group.cmd.Start(); err != nil {
 		return nil, err
 	}
-	c.cancelKill = context.AfterFunc(ctx, func() { c.cmd.Process.Kill() })
-	configJSON, _ := json.Marshal(s)
-	c.stdin.Write(append(configJSON, '\n')) // if this fails, the read below fails too
+	group.cancelKill = context.AfterFunc(ctx, func() { group.cmd.Process.Kill() })
+	configJSON, _ := json.Marshal(config)
+	group.stdin.Write(append(configJSON, '\n')) // if this fails, the read below fails too
 	lines := bufio.NewReader(stdout)
 	firstLine, err := lines.ReadString('\n')
 	if err != nil || firstLine != "ready\n" {
-		c.stdin.Close()
-		c.cmd.Wait()
-		return nil, fmt.Errorf("open %d streams: %s (%v)", s.Count, strings.TrimSpace(firstLine), err)
+		group.stdin.Close()
+		group.cmd.Wait()
+		return nil, fmt.Errorf("open %d streams: %s (%v)", config.Count, strings.TrimSpace(firstLine), err)
 	}
-	go c.readReports(lines)
-	return c, nil
+	go group.readReports(lines)
+	return group, nil
 }
 
 // readReports handles the child process's output lines until the process exits.

@@ -14,8 +14,8 @@ import (
 // nil *Cgroup sets no limit. The kernel's admin guide describes the files, in cgroup-v1/memory.rst
 // and cgroup-v2.rst.
 type Cgroup struct {
-	dir    string
-	events string // the file that counts OOM kills
+	dir        string
+	eventsFile string // the file that counts OOM kills
 }
 
 // NewCgroup creates a control group with a memory limit and without swap. It needs permission to
@@ -26,10 +26,10 @@ func NewCgroup(limitBytes int64) (*Cgroup, error) {
 		return nil, err
 	}
 	parent, isV2 := cgroupParent(string(self))
-	c := &Cgroup{events: "memory.oom_control"}
+	c := &Cgroup{eventsFile: "memory.oom_control"}
 	limitFile, swapFile := "memory.limit_in_bytes", "memory.swappiness"
 	if isV2 {
-		c.events = "memory.events"
+		c.eventsFile = "memory.events"
 		limitFile, swapFile = "memory.max", "memory.swap.max"
 	}
 	c.dir, err = os.MkdirTemp(parent, "dongne-bench-")
@@ -89,14 +89,14 @@ func (c *Cgroup) Kills() (int, error) {
 	if c == nil {
 		return 0, nil
 	}
-	text, err := os.ReadFile(filepath.Join(c.dir, c.events))
+	text, err := os.ReadFile(filepath.Join(c.dir, c.eventsFile))
 	if err != nil {
 		return 0, err
 	}
 	_, after, _ := strings.Cut(string(text), "\noom_kill ")
 	var kills int
 	if _, err := fmt.Sscan(after, &kills); err != nil {
-		return 0, fmt.Errorf("read oom_kill in %s: %w", c.events, err)
+		return 0, fmt.Errorf("read oom_kill in %s: %w", c.eventsFile, err)
 	}
 	return kills, nil
 }

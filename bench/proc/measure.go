@@ -24,19 +24,19 @@ const (
 )
 
 const (
-	minResponses  = 2   // average responses per client that a meaningful rate needs
-	maxExtension  = 10  // a measurement may take this many times longer to reach minResponses
-	stableDivisor = 200 // memory is stable when it changes by less than 1/stableDivisor
+	minResponses      = 2   // average responses per client that a meaningful rate needs
+	maxDurationFactor = 10  // a measurement may take this many times longer to reach minResponses
+	stableDivisor     = 200 // memory is stable when it changes by less than 1/stableDivisor
 )
 
-// usage is a reading of the counters of a server and of the machine.
-type usage struct {
-	time        time.Time
-	cpu, others time.Duration
-	flushes     int
+// usageReading is a reading of the counters of a server and of the machine.
+type usageReading struct {
+	time          time.Time
+	cpu, otherCPU time.Duration
+	flushes       int
 }
 
-func (s *Server) readUsage() (u usage, err error) {
+func (s *Server) readUsage() (u usageReading, err error) {
 	for server := s; server != nil; server = server.Database {
 		cpu, err := server.CPU()
 		if err != nil {
@@ -45,18 +45,18 @@ func (s *Server) readUsage() (u usage, err error) {
 		u.cpu += cpu
 	}
 	u.flushes, _ = DiskFlushCount(os.TempDir())
-	u.others, err = OtherProcessesCPU(u.cpu)
+	u.otherCPU, err = OtherProcessesCPU(u.cpu)
 	u.time = time.Now()
 	return u, err
 }
 
 // figuresSince returns the figures for the operations between an earlier reading and u.
-func (u usage) figuresSince(before usage, operations int64, latencies []time.Duration) report.Figures {
+func (u usageReading) figuresSince(before usageReading, operations int64, latencies []time.Duration) report.Figures {
 	n, seconds := float64(operations), u.time.Sub(before.time).Seconds()
-	cpu := max(u.cpu-before.cpu, time.Second/clockTicks).Seconds()
+	cpu := max(u.cpu-before.cpu, time.Second/ticksPerSecond).Seconds()
 	f := report.Latency(latencies)
 	f[Rate], f[PerCPU], f[Cores] = n/seconds, n/cpu, cpu/seconds
-	f[OtherCores] = (u.others - before.others).Seconds() / seconds
+	f[OtherCores] = (u.otherCPU - before.otherCPU).Seconds() / seconds
 	f[DiskFlushes] = float64(u.flushes-before.flushes) / max(n, 1)
 	return f
 }
@@ -87,9 +87,9 @@ func (s *Server) MeasureClients(ctx context.Context, clients int, window load.Wi
 // MeasureSteadyState measures the server under load.Repeat while all clients are busy: after a
 // warm-up of d/4, for a window of length d, and longer if there were too few responses. A step
 // counts as the given number of operations.
-func (s *Server) MeasureSteadyState(ctx context.Context, clients, operations int, d time.Duration,
+func (s *Server) MeasureSteadyState(ctx context.Context, clients, operationsPerStep int, d time.Duration,
 	window load.Window, step func(client, i int) error) (report.Figures, error) {
-	var before, after usage
+	var before, after usageReading
 	var responses atomic.Int64
 	var counted int64
 	measure := func(ctx context.Context) (err error) {
@@ -102,7 +102,7 @@ func (s *Server) MeasureSteadyState(ctx context.Context, clients, operations int
 		responses.Store(0)
 		err = window(ctx)
 		for err == nil && responses.Load() < int64(minResponses*clients) &&
-			time.Since(before.time) < maxExtension*d {
+			time.Since(before.time) < maxDurationFactor*d {
 			err = wait.Sleep(ctx, d/10)
 		}
 		if err != nil {
@@ -116,7 +116,7 @@ func (s *Server) MeasureSteadyState(ctx context.Context, clients, operations int
 		defer responses.Add(1)
 		return step(client, i)
 	})
-	return after.figuresSince(before, counted*int64(operations), latencies), err
+	return after.figuresSince(before, counted*int64(operationsPerStep), latencies), err
 }
 
 // ProfiledWindow returns a window of length d, during which the server's CPU profile is saved in dir if
@@ -133,10 +133,10 @@ func (s *Server) ProfiledWindow(dir, name string, d time.Duration) load.Window {
 // pages slowly. It measures at least once, and at most steps times. It also stops after using the
 // fraction share of the time until ctx's deadline.
 func (s *Server) StableMemory(
-	ctx context.Context, interval time.Duration, steps int, share float64,
+	ctx context.Context, interval time.Duration, maxReadings int, timeShare float64,
 ) (m Memory, err error) {
-	start, limit := time.Now(), share*report.TimeLeft(ctx).Seconds()
-	for range steps {
+	start, maxSeconds := time.Now(), timeShare*report.TimeLeft(ctx).Seconds()
+	for range maxReadings {
 		if s.Debug != "" {
 			if _, err := load.Get(ctx, s.Debug, "/debug/pprof/heap?gc=1"); err != nil {
 				return m, err
@@ -148,7 +148,7 @@ func (s *Server) StableMemory(
 		previousRSS := m.RSS
 		m, err = s.Memory()
 		if err != nil || math.Abs(m.RSS-previousRSS) < m.RSS/stableDivisor ||
-			time.Since(start).Seconds() > limit {
+			time.Since(start).Seconds() > maxSeconds {
 			break
 		}
 	}

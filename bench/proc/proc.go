@@ -26,7 +26,7 @@ const (
 	maxOutputBytes = 4 << 10 // how much of a process's output is kept for error messages
 	// Per second in /proc/<pid>/stat; USER_HZ is the same on all Linux architectures that Go
 	// supports.
-	clockTicks = 100
+	ticksPerSecond = 100
 )
 
 // A Process is a running child process in its own process group. Measurements include all members
@@ -122,7 +122,7 @@ func (p *Process) CPU() (time.Duration, error) {
 		ticks += user + system
 		return err
 	})
-	return time.Duration(ticks) * time.Second / clockTicks, err
+	return time.Duration(ticks) * time.Second / ticksPerSecond, err
 }
 
 // Memory is the memory use of a process and its descendants, in bytes. RSS counts a shared page

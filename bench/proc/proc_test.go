@@ -52,7 +52,7 @@ func TestDescendantsInOtherGroupsAreMeasured(t *testing.T) {
 	if err := p.WaitUntil(t.Context(), func() error { _, err := os.Stat(file); return err }); err != nil {
 		t.Fatal(err)
 	}
-	if cpu, err := p.CPU(); err != nil || cpu < 2*time.Second/clockTicks {
+	if cpu, err := p.CPU(); err != nil || cpu < 2*time.Second/ticksPerSecond {
 		t.Errorf("CPU() = %v, %v; want the grandchild's time, at least 20 ms", cpu, err)
 	}
 	err = p.WaitUntil(t.Context(), func() error { // sleep starts shortly after the file appears

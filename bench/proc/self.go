@@ -38,13 +38,13 @@ func RunIfChild(variable string, run func(ctx context.Context, value string) err
 
 // RunIfWorker calls do with the task from standard input, prints the result and exits, if
 // RunInWorker started this process. Otherwise it returns.
-func RunIfWorker[Task, Result any](do func(Task) (Result, error)) {
+func RunIfWorker[Task, Result any](runTask func(Task) (Result, error)) {
 	RunIfChild(workerVariable, func(context.Context, string) error {
 		var task Task
 		if err := json.NewDecoder(os.Stdin).Decode(&task); err != nil {
 			return err
 		}
-		result, err := do(task)
+		result, err := runTask(task)
 		if err != nil {
 			return err
 		}

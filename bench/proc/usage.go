@@ -67,18 +67,18 @@ func MachineCPU() (time.Duration, error) {
 		}
 		ticks += n
 	}
-	return time.Duration(ticks) * time.Second / clockTicks, nil
+	return time.Duration(ticks) * time.Second / ticksPerSecond, nil
 }
 
 // OtherProcessesCPU returns MachineCPU minus this process's CPU time and minus known, which is the
 // CPU time of the processes being measured.
-func OtherProcessesCPU(known time.Duration) (time.Duration, error) {
+func OtherProcessesCPU(measuredCPU time.Duration) (time.Duration, error) {
 	busy, err := MachineCPU()
 	if err != nil {
 		return 0, err
 	}
 	own, err := OwnCPU()
-	return busy - own - known, err
+	return busy - own - measuredCPU, err
 }
 
 // OwnCPU returns the CPU time of this process.

@@ -30,11 +30,11 @@ type Options struct {
 
 // Register defines the common flags. seconds is the default of -seconds. The flag -only is defined
 // only if there are parts.
-func (o *Options) Register(seconds float64, parts ...string) {
+func (o *Options) Register(defaultSeconds float64, parts ...string) {
 	o.parts = parts
 	flag.DurationVar(&o.Budget, "budget", defaultBudget,
 		"time limit for the entire run, divided among the measurements")
-	flag.Float64Var(&o.Seconds, "seconds", seconds, "duration of each measurement, in seconds")
+	flag.Float64Var(&o.Seconds, "seconds", defaultSeconds, "duration of each measurement, in seconds")
 	flag.IntVar(&o.Rounds, "rounds", 3, "how many times to measure each system; fewer if the budget runs out")
 	if len(parts) > 0 {
 		flag.StringVar(&o.Only, "only", "",

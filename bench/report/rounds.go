@@ -93,7 +93,7 @@ func (r *Report) Compare(ctx context.Context, n int, rows []Row, measure Measure
 // measureRound measures all rows that are not skipped. It returns their figures by row index, and
 // the time that the successful measurements took. It returns nil if the time ran out in a round
 // other than the first.
-func (r *Report) measureRound(ctx context.Context, round, n int, rows []Row,
+func (r *Report) measureRound(ctx context.Context, round, maxRounds int, rows []Row,
 	measure Measure) (got map[int]Figures, elapsed time.Duration) {
 	var pending []int
 	for i, row := range rows {
@@ -104,7 +104,7 @@ func (r *Report) measureRound(ctx context.Context, round, n int, rows []Row,
 	got = map[int]Figures{}
 	for done, i := range pending {
 		name := rows[i].Name
-		r.Step("round %d of at most %d: %s", round+1, n, name)
+		r.Step("round %d of at most %d: %s", round+1, maxRounds, name)
 		share := 1.0
 		if round == 0 {
 			share = min(1, firstRoundAllowance/float64(len(pending)-done))
