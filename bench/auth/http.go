@@ -18,7 +18,7 @@ const dongneName = "dongne"
 const (
 	refreshGoal     = 2000.0   // minimum requests per CPU second
 	introspectGoal  = 10_000.0 // minimum requests per CPU second
-	sessionsPerUser = 50       // auth allows 100
+	sessionsPerUser = 50       // auth allows at most 100 sessions per user
 )
 
 // A session is the state of one client.
@@ -30,8 +30,9 @@ type session struct {
 // A request function sends a request for a session and checks the response.
 type request func(s *session, conn *load.HTTP) error
 
-// measureSessions measures one part of the benchmark, with a new auth server in each round. Every
-// session calls step in a loop, and then calls check once.
+// measureSessions measures one part of the benchmark, with a new auth server in each round. Each
+// client has its own session. It calls step in a loop during the measurement, and check once
+// afterwards.
 func (b *bench) measureSessions(
 	ctx context.Context, part, title string, goal float64, step, check request,
 ) error {

@@ -23,11 +23,14 @@ const (
 	probeInterval    = 2 * time.Millisecond
 )
 
+// verifiers are the row names for the two services that verify the probes' tokens.
 var verifiers = []string{"chat, with AUTH_URL", "auth itself"}
 
 // runLoginsPart measures how much concurrent logins slow down authenticated requests.
 func (b *bench) runLoginsPart(ctx context.Context) error {
-	// One measurement yields both rows. The name of each of its figures starts with the row's name.
+	// A single measurement covers both verifiers, so Compare runs with one row, which is split into
+	// two rows below. The measured figures have names such as "auth itself alone p99", where
+	// "alone" means without logins and "beside" means during logins.
 	results := b.Compare(ctx, b.Rounds, report.Rows(verifiers[0]), b.measureLoginBurst)
 	measured := results.Rows[0]
 	results.Rows = nil
@@ -72,7 +75,8 @@ func (b *bench) measureLoginBurst(ctx context.Context, _ int, dir string) (repor
 		return nil, err
 	}
 	figures := report.Figures{}
-	// Both are probed at the same time, so that any other load on the machine affects both.
+	// probeBoth probes chat and auth at the same time, so that any other load on the machine
+	// affects them equally.
 	probeBoth := func(phase string) error {
 		addrs, both := []string{chat.Addr, auth.Addr}, make([]report.Figures, 2)
 		err := load.RunConcurrently(2, func(i int) (err error) {
@@ -98,7 +102,7 @@ func (b *bench) measureLoginBurst(ctx context.Context, _ int, dir string) (repor
 			return keepLoggingIn(loginCtx, conn, auth.LogInBody(client), &succeeded, &rejected)
 		})
 	}()
-	// The hashing queue is full by the time the first login succeeds.
+	// Wait for the first successful login. By then, auth's queue of passwords to hash is full.
 	for err == nil && succeeded.Load() == 0 && len(loginsDone) == 0 {
 		err = wait.Sleep(ctx, probeInterval)
 	}

@@ -11,8 +11,9 @@
 //   - revoke: the delay from revoking a session until a verifier in another process rejects its
 //     token.
 //
-// Every part checks the responses. Each refresh must return new tokens, of which only the latest
-// stay valid. Introspection must report valid tokens as active, and no valid token may be rejected.
+// Every part checks the responses. Each refresh must return new tokens, and must invalidate the
+// previous refresh token. Introspection must report valid tokens as active, and no valid token may
+// be rejected.
 //
 // The servers run as child processes on loopback, with empty data directories. A CPU second is a
 // second of auth's user and system time.

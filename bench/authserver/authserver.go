@@ -23,7 +23,7 @@ const (
 	tokenExchangeGrant  = "urn:ietf:params:oauth:grant-type:token-exchange"
 )
 
-// ClientSecret is the secret of the client "bench", which may introspect.
+// ClientSecret is the secret of the OAuth client "bench", which is allowed to introspect tokens.
 const ClientSecret = "a-secret-of-a-client-of-a-benchmark"
 
 // Tokens are the tokens of one session.
@@ -43,8 +43,8 @@ type Server struct {
 	admin Tokens
 }
 
-// Start runs program with its data in dir, with an administrator and the users "user0", "user1" and
-// so on.
+// Start runs the given executable of auth with its data in dir. It creates an administrator and the
+// given number of users, whose logins are "user0", "user1" and so on.
 func Start(ctx context.Context, program, dir string, users int) (*Server, error) {
 	const seed = `{"login":%q,"password":%q,"groups":[%s]}`
 	seeds := fmt.Sprintf(seed, adminLogin, password, `"admin"`)
@@ -123,8 +123,8 @@ func (s *Server) CreateSessions(ctx context.Context, n int) ([]Tokens, error) {
 // FormType is the Content-Type header line for a URL-encoded form.
 const FormType = "Content-Type: application/x-www-form-urlencoded\r\n"
 
-// callJSON sends a request on a new connection, and decodes the response into result unless that is
-// nil. It fails unless the status is 200.
+// callJSON sends a request on a new connection, and fails unless the status is 200. If result is
+// not nil, it decodes the response into result.
 func (s *Server) callJSON(ctx context.Context, method, path, headers string, body []byte, result any) error {
 	response, err := load.Send(ctx, s.Addr, http.StatusOK, method, path, headers, body)
 	if err != nil || result == nil {

@@ -18,17 +18,20 @@ import (
 )
 
 const (
-	messageText      = "Is the bicycle still available? I could come by at six or so" // 60 bytes
-	entriesPerSlot   = 1000
-	logDuration      = time.Hour // the messages are this recent, so all idempotency keys are valid
-	roomsPerBusyRoom = 20        // one in this many rooms is busy
+	messageText    = "Is the bicycle still available? I could come by at six or so" // 60 bytes
+	entriesPerSlot = 1000
+	// logDuration is the age of the oldest message. It is short enough that no idempotency key in
+	// the log has expired.
+	logDuration      = time.Hour
+	roomsPerBusyRoom = 20 // one in this many rooms is busy
 )
 
-// A bigLog describes a generated log. Room i is a direct room of the users i and i+1. Half of the
-// messages go to the busy rooms, and the other half to all rooms.
+// A bigLog describes a generated log. Room i is a direct room between users i and i+1. A few rooms,
+// those with the lowest numbers, are busy. Half of the messages go to the busy rooms, and the other
+// half are spread over all rooms.
 type bigLog struct {
 	rooms []chatroom.ID
-	first chatroom.ID // of all messages
+	first chatroom.ID // lower than all message IDs
 	last  chatroom.ID
 }
 
@@ -67,9 +70,9 @@ type logWriter struct {
 	file  *filelog.Log
 	clock *chatroom.Clock
 	now   time.Time
-	step  time.Duration // between two events
+	step  time.Duration // the time between two events
 	seq   uint64
-	batch sharedlog.Batch // the next slot
+	batch sharedlog.Batch // the entries for the next slot
 }
 
 func (w *logWriter) writeAll(ctx context.Context, rooms, messages int) (*bigLog, error) {

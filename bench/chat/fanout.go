@@ -14,16 +14,16 @@ import (
 )
 
 const (
-	// maxLead and minLead bound how many messages the publishers may be ahead of the slowest
-	// stream. This flow control keeps the server busy without making it drop messages. Within these
-	// bounds, the lead is what the streams receive in one second, so they catch up soon after
-	// publishing stops.
+	// The lead is how many messages the publishers are allowed to be ahead of the slowest stream.
+	// This flow control keeps the server busy without making it drop messages. The lead is the
+	// number of messages that a stream receives in one second, so the streams catch up soon after
+	// publishing stops. It is at least minLead and at most maxLead.
 	maxLead = 2048
 	minLead = 64
 	// latencyRate is the modest rate at which latency is measured.
 	latencyRate   = 50 // messages per second
 	trialDivisor  = 3  // a trial of an in-flight limit lasts 1/trialDivisor of a measurement
-	minTrialsLeft = 8  // trials stop when the remaining time is too short for this many
+	minTrialsLeft = 8  // stop the trials when there is no time for this many more
 )
 
 // inFlightChoices are the candidates for the number of messages that a publisher has in flight.
@@ -82,17 +82,17 @@ func measureFanOut(ctx context.Context, log *report.Report, sys system, dir stri
 // A fanOutRun is one fan-out measurement. It assigns message numbers to the publishers.
 type fanOutRun struct {
 	*report.Report
-	name        string // of the system
+	name        string // the system's name
 	server      *server
 	streamGroup *load.StreamGroup
 
 	mu            sync.Mutex
-	nextNumber    int           // guarded by mu; the next message number
+	nextNumber    int           // guarded by mu
 	stopped       bool          // guarded by mu
 	startProgress load.Progress // guarded by mu; when publishing began
 }
 
-// start enables reserveNumbers, and records the progress at which publishing starts.
+// start lets reserveNumbers succeed again after a stop, and records the streams' current progress.
 func (r *fanOutRun) start() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -219,6 +219,7 @@ func (r *fanOutRun) chooseInFlight(ctx context.Context, o options) (best int, er
 func (r *fanOutRun) measureThroughput(ctx context.Context, o options, inFlight int) (report.Figures, error) {
 	r.Step("  measuring throughput with %d messages in flight", inFlight)
 	r.start()
+	// A publisher that cannot pipeline needs one connection for each message in flight.
 	connections, batch := o.publishers*inFlight, 1
 	if r.server.pipelined {
 		connections, batch = o.publishers, inFlight
@@ -276,8 +277,8 @@ func (r *fanOutRun) measureWindow(ctx context.Context, o options) (report.Figure
 // A snapshot holds the values of all counters at one moment.
 type snapshot struct {
 	progress             load.Progress
-	serverCPU, readerCPU time.Duration // CPU time
-	otherCPU             time.Duration // CPU time of all processes except the server, the reader and this one
+	serverCPU, readerCPU time.Duration // the reader is the process that reads the streams
+	otherCPU             time.Duration // all processes except the server, the reader and this one
 	writes, deliveries   float64
 }
 

@@ -16,12 +16,12 @@ import (
 )
 
 const (
-	smallLogDivisor = 10 // the small log has 1/smallLogDivisor of the messages
+	smallLogDivisor = 10 // the small log has 1/smallLogDivisor as many messages as the large one
 	pageMessages    = 50
 	pageReaders     = 4
 
-	memoryGrowthGoal = 1.5  // at most, from the small log to the large one
-	speedGoal        = 0.85 // at least, relative to the baseline
+	memoryGrowthGoal = 1.5  // maximum ratio of the memory use with the large log and the small log
+	speedGoal        = 0.85 // minimum speed relative to the baseline executable
 
 	readyFigure  = "ready after kill -9"
 	replayFigure = "first start"
@@ -29,7 +29,8 @@ const (
 	mebibyte     = 1 << 20
 )
 
-// An installation is an executable with a data directory, which it keeps between rounds.
+// An installation is an executable of chat and its data directory. The directory is reused in every
+// round.
 type installation struct {
 	name     string
 	program  string
@@ -39,7 +40,7 @@ type installation struct {
 	dir            string
 	log            *bigLog
 	cgroup         *proc.Cgroup  // nil if there is no memory limit
-	firstStartTime time.Duration // duration of the first start, which reads the entire log
+	firstStartTime time.Duration // the first start reads the entire log
 }
 
 // runHistoryPart measures how chat's memory, startup time and speed depend on the number of messages.
@@ -101,7 +102,8 @@ func (b *benchmark) runHistoryPart(ctx context.Context) error {
 	return nil
 }
 
-// prepare generates an installation's log, lets the executable read it, and stops it cleanly.
+// prepare generates an installation's log, starts chat so that it reads the log, and stops chat
+// cleanly.
 func (b *benchmark) prepare(ctx context.Context, inst *installation) error {
 	b.Step("%s: writing the log", inst.name)
 	var err error
@@ -159,7 +161,8 @@ func (b *benchmark) measureInstallation(ctx context.Context, inst *installation)
 	return figures, err
 }
 
-// measureRequests measures each kind of request in turn, and the highest memory use after any of them.
+// measureRequests measures each kind of request in turn. It also reads the server's memory use
+// after each kind, and reports the highest value.
 func (b *benchmark) measureRequests(
 	ctx context.Context, s *proc.Server, inst *installation,
 ) (report.Figures, error) {
@@ -203,8 +206,9 @@ func (b *benchmark) measureRequests(
 	return figures, nil
 }
 
-// warmUp reads the newest page of each busy room once, so that the newest pages are measured from the
-// kernel's cache, as on a server that has been running. The old pages show the speed without it.
+// warmUp reads the newest page of messages in each busy room once. Those messages are then in the
+// kernel's cache, as on a server that has been running for a while. The requests for old pages show
+// the speed of uncached reads.
 func (l *bigLog) warmUp(ctx context.Context, addr string) error {
 	conn, err := load.DialHTTP(ctx, addr)
 	if err != nil {

@@ -9,10 +9,10 @@
 //     compared with the executable in -baseline. It needs about 8 GB of disk, and runs only if -only
 //     names it.
 //
-// The peers are Debian's nats-server, and nginx with libnginx-mod-nchan. A peer that is not
-// installed is skipped, and the report shows how to install it. JetStream needs "sync_interval:
-// always", which was added in nats-server 2.10, so the benchmark also builds the version that
-// go.mod pins.
+// The systems to compare with (the peers) are Debian's nats-server, and nginx with
+// libnginx-mod-nchan. A peer that is not installed is skipped, and the report shows how to install
+// it. To sync every write, JetStream needs the setting "sync_interval: always" of nats-server 2.10
+// or later, so the benchmark also builds the version that go.mod pins.
 //
 // The servers run as child processes on loopback, with empty data directories. The same code reads
 // the streams of every system.
@@ -70,7 +70,7 @@ func main() {
 func (o options) run(ctx context.Context, r *report.Report) error {
 	b := benchmark{Report: r, options: o}
 	var err error
-	if o.Only == "history" { // it has no peers
+	if o.Only == "history" { // the history part needs neither NATS nor nchan
 		r.Step("building chat")
 		b.program, err = proc.Build(ctx, r.Dir, "dongne/chat")
 	} else {

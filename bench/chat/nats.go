@@ -165,6 +165,7 @@ func (c *natsConn) request(subject string, body []byte) ([]byte, error) {
 			if _, err := c.conn.Write([]byte("PONG\r\n")); err != nil {
 				return nil, err
 			}
+		// The line is "MSG <subject> <subscription ID> <payload length>".
 		case len(fields) == 4 && fields[0] == "MSG":
 			return c.readPayload(fields[3])
 		case strings.HasPrefix(line, "MSG"), strings.HasPrefix(line, "-ERR"):
@@ -173,7 +174,8 @@ func (c *natsConn) request(subject string, body []byte) ([]byte, error) {
 	}
 }
 
-// readPayload reads the payload of a MSG, which is length bytes followed by \r\n.
+// readPayload reads the payload of a MSG, which has the given length and is followed by \r\n. It
+// fails unless the payload is JSON without an "error" field.
 func (c *natsConn) readPayload(length string) ([]byte, error) {
 	n, err := strconv.Atoi(length)
 	if err != nil || n < 0 {

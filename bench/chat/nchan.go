@@ -11,8 +11,9 @@ import (
 
 const nchanModule = "/usr/lib/nginx/modules/ngx_nchan_module.so" // the path in Debian
 
-// nchanConfig is a format whose arguments are a directory, the listen address and the module's
-// path. Messages are stored only in memory.
+// nchanConfig is a Printf format for nginx's configuration. Its arguments are a directory, the
+// listen address and the module's path. With this configuration, nchan stores messages only in
+// memory.
 const nchanConfig = `load_module %[3]s;
 daemon off;
 user root;

@@ -19,9 +19,9 @@ type room struct {
 	members []string
 }
 
-// A publisher publishes the messages with the numbers first to first+n-1. publish returns when the
-// server has acknowledged all of them, or when they are written if the server sends no
-// acknowledgments.
+// A publisher sends messages to a room. Its publish method sends n messages, numbered consecutively
+// starting with the number first. It returns when the server has acknowledged all of them. If the
+// server sends no acknowledgments, it returns once they are written to the connection.
 type publisher interface {
 	publish(first, n int) error
 	close()
@@ -37,8 +37,11 @@ type server struct {
 	// Otherwise it needs one connection per message in flight.
 	pipelined bool
 
-	// Returns the number of stored messages; nil if unsupported.
+	// countStored returns the number of stored messages. It is nil if the system does not store
+	// them.
 	countStored func(ctx context.Context) (int, error)
+	// countWrites returns how many write calls the server has made to streams, and how many
+	// messages they delivered. It is nil if the system does not report this.
 	countWrites func(ctx context.Context) (writes, deliveries float64, err error)
 }
 
@@ -71,7 +74,7 @@ const natsCore = "NATS core" // prefix of the row names; the version follows
 type systems struct {
 	program     string // chat's executable
 	chat, nchan system
-	core        []system // the installed nats-server and the one that go.mod pins
+	core        []system // NATS without JetStream: the installed version and the one that go.mod pins
 	jetStream   system
 }
 
@@ -138,6 +141,7 @@ func chatServer(program string) func(context.Context, string, []room) (*server, 
 		}
 		s.countStored = func(ctx context.Context) (int, error) {
 			m, err := load.Metrics(ctx, s.Addr, "chat_log_entries")
+			// The log has one entry for each room's creation, and one for each message.
 			return int(m[0]) - len(rooms), err
 		}
 		return s, nil

@@ -17,8 +17,10 @@ import (
 	"dongne/bench/proc"
 )
 
-// childVariable makes this program serve one of the handlers in this file. Its value is the kind of
-// handler, the address to listen on and the upstream's address, separated by spaces.
+// childVariable is an environment variable that makes this program serve one of the handlers in
+// this file. These handlers are called floors, because they show the lowest cost that is possible
+// with net/http. The variable's value is the kind of handler, the address to listen on and the
+// upstream's address, separated by spaces.
 const childVariable = "DONGNE_BENCH_HANDLER"
 
 // The kinds of handlers.
@@ -28,11 +30,12 @@ const (
 	kindReverse = "reverse"
 )
 
-// floorGCPercent lets a tiny heap grow to 32 MB between collections, about as much as the gateway's
-// heap does. With the default of 4 MB, garbage collection would make the floors look too high.
+// floorGCPercent lets the tiny heap of these handlers grow to 32 MB between collections, about as
+// much as the gateway's heap does. By default, Go would collect at 4 MB, and the frequent
+// collections would inflate the handlers' CPU time.
 const floorGCPercent = 800
 
-// startHandler returns a starter that runs a kind of handler in a child process.
+// startHandler returns a starter that runs the given kind of handler in a child process.
 func startHandler(kind string) starter {
 	return func(ctx context.Context, _ string, to backends) (*proc.Server, error) {
 		addr, err := proc.FreeAddr()
@@ -67,7 +70,7 @@ func serveHandler(ctx context.Context, value string) error {
 	return server.ListenAndServe()
 }
 
-// handleBare sends the upstream's response without calling the upstream.
+// handleBare responds with the same body as the upstream would, but does not call the upstream.
 func handleBare(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Write(responseBody)

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// Send is like HTTP.Expect, but uses a new connection and closes it. An idle connection would add
-// to the server's measured memory.
+// Send is like HTTP.Expect, but opens a new connection and closes it afterwards. A connection that
+// stayed open would add to the server's measured memory.
 func Send(
 	ctx context.Context, addr string, status int, method, path, headers string, body []byte,
 ) ([]byte, error) {
@@ -21,7 +21,8 @@ func Send(
 	return conn.Expect(status, method, path, headers, body)
 }
 
-// Get is Send for a GET request that must have status 200.
+// Get sends a GET request on a new connection and returns the body. It fails unless the status is
+// 200.
 func Get(ctx context.Context, addr, path string) ([]byte, error) {
 	return Send(ctx, addr, http.StatusOK, "GET", path, "", nil)
 }

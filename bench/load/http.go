@@ -15,7 +15,7 @@ import (
 
 const maxResponseBytes = 256 << 20
 
-// JSON is the header line of a JSON body.
+// JSON is the Content-Type header line for a JSON body.
 const JSON = "Content-Type: application/json\r\n"
 
 // HTTP is a minimal HTTP/1.1 client on one keep-alive connection, with one request in flight. It
@@ -54,7 +54,7 @@ func (c *HTTP) Close() {
 }
 
 // Do sends a request and returns the response's status and body. The body is valid until the next
-// call. headers consists of complete header lines, each ending in \r\n.
+// call. The headers argument consists of complete header lines, each ending in \r\n.
 func (c *HTTP) Do(method, path, headers string, body []byte) (int, []byte, error) {
 	c.buf = fmt.Appendf(c.buf[:0], "%s %s HTTP/1.1\r\nHost: %s\r\n%sContent-Length: %d\r\n\r\n%s",
 		method, path, c.host, headers, len(body), body)
@@ -65,6 +65,7 @@ func (c *HTTP) Do(method, path, headers string, body []byte) (int, []byte, error
 	if err != nil {
 		return 0, nil, err
 	}
+	// In a status line such as "HTTP/1.1 200 OK", the code is at bytes 9 to 11.
 	if len(line) < 12 || !bytes.HasPrefix(line, []byte("HTTP/1.1 ")) {
 		return 0, nil, fmt.Errorf("not an HTTP/1.1 response: %q", line)
 	}
@@ -85,7 +86,7 @@ func (c *HTTP) Do(method, path, headers string, body []byte) (int, []byte, error
 	return status, c.buf, err
 }
 
-// Expect is Do for a response that must have a certain status.
+// Expect is like Do, but returns an error unless the response has the given status.
 func (c *HTTP) Expect(status int, method, path, headers string, body []byte) ([]byte, error) {
 	got, response, err := c.Do(method, path, headers, body)
 	if err == nil && got != status {
@@ -94,12 +95,12 @@ func (c *HTTP) Expect(status int, method, path, headers string, body []byte) ([]
 	return response, err
 }
 
-// Get is Expect for a GET request that must have status 200.
+// Get sends a GET request and returns the body. It fails unless the status is 200.
 func (c *HTTP) Get(path string) ([]byte, error) {
 	return c.Expect(http.StatusOK, "GET", path, "", nil)
 }
 
-// Post is Expect for a POST request that must have status 200.
+// Post sends a POST request and returns the response's body. It fails unless the status is 200.
 func (c *HTTP) Post(path, headers string, body []byte) ([]byte, error) {
 	return c.Expect(http.StatusOK, "POST", path, headers, body)
 }

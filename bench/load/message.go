@@ -51,6 +51,7 @@ func (s *streamChecker) consume(p []byte) {
 		s.checkMessage(s.partial[:end])
 		s.partial = s.partial[end+1:]
 	}
+	// Copy the remainder, so that the processed bytes can be garbage collected.
 	s.partial = append([]byte(nil), s.partial...)
 }
 

@@ -20,7 +20,7 @@ const (
 	readerEnv         = "DONGNE_BENCH_READER" // set in the child process of a StreamGroup
 	readBufferBytes   = 256 << 10
 	maxHandshakeBytes = 16 << 10 // limit for the response before a stream's first message
-	concurrentOpens   = 16       // streams that are opened concurrently
+	concurrentOpens   = 16       // how many streams are being opened at the same time
 	idleTimeout       = 100 * time.Millisecond
 	sampleInterval    = 50 // one in this many streams has its content verified
 )
@@ -33,7 +33,8 @@ type StreamConfig struct {
 	// Request is the request that opens a stream. {stream} is replaced by the stream's number, and
 	// {room} by its room's name.
 	Request string
-	// Ready is the end of the server's handshake. The stream is open once it has been received.
+	// Ready is the text that ends the server's handshake. A stream counts as open once this text
+	// has arrived.
 	Ready string
 }
 
@@ -44,7 +45,7 @@ func (config *StreamConfig) request(i int) string {
 
 // A CheckResult summarizes the messages that a StreamGroup has received.
 type CheckResult struct {
-	Total, Slowest, Fastest int // messages on all streams, and the minimum and maximum per stream
+	Total, Slowest, Fastest int // messages on all streams, on the slowest one and on the fastest one
 	Sampled                 int // number of streams whose content was verified
 	Errors                  []string
 }
@@ -72,10 +73,16 @@ type reader struct {
 	slowest int
 }
 
-// runReader is the child process's main loop. The first line of in is a StreamConfig in JSON. It
-// opens those streams and prints "ready". It then prints "at <slowest> <total> <unix ns>" whenever
-// the slowest stream advances. It responds to the command "check <n>" once the streams have been
-// idle for idleTimeout, and returns when in is closed.
+// runReader is the child process's main loop. It reads commands from its input and prints reports
+// to its output, one per line:
+//
+//   - The first input line is a StreamConfig in JSON. runReader opens those streams and prints
+//     "ready".
+//   - Whenever the slowest stream advances, it prints "at <slowest> <total> <unix ns>".
+//   - After the command "check <n>", it waits until the streams have been idle for idleTimeout, and
+//     prints "checked" and a CheckResult in JSON.
+//
+// It returns when the input is closed.
 func runReader(in io.Reader, out io.Writer) error {
 	commands := bufio.NewReader(in)
 	line, err := commands.ReadBytes('\n')
@@ -131,8 +138,8 @@ func (r *reader) openAll(config *StreamConfig) error {
 	return nil
 }
 
-// openStream connects, sends the request, and reads until it has received ready. It returns the
-// socket's file descriptor.
+// openStream connects, sends the request, and reads until the ready text has arrived. It returns
+// the socket's file descriptor.
 func openStream(addr netip.AddrPort, request, ready string) (int, error) {
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -160,7 +167,8 @@ func openStream(addr netip.AddrPort, request, ready string) (int, error) {
 	return fd, nil
 }
 
-// loop reads all streams until checks is closed. It handles a check only when the streams are idle.
+// loop reads all streams until the checks channel is closed. Each value on that channel requests a
+// check for that many messages, which runs only when the streams are idle.
 func (r *reader) loop(checks <-chan int, out io.Writer) error {
 	runtime.LockOSThread()
 	epoll, err := syscall.EpollCreate1(syscall.EPOLL_CLOEXEC)

@@ -103,7 +103,7 @@ func (c *StreamGroup) readReports(lines *bufio.Reader) {
 func (c *StreamGroup) updateProgress(report string) {
 	var numbers [3]int
 	for i, field := range strings.Fields(report) {
-		numbers[i], _ = strconv.Atoi(field) // written by reader.report
+		numbers[i], _ = strconv.Atoi(field) // written by reader.reportProgress
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -151,7 +151,7 @@ func (c *StreamGroup) Observe(f func(Progress)) {
 
 // Check waits until every stream has received n messages and the streams are idle. It returns an
 // error unless every stream received exactly the messages 0 to n-1. If the counts or the messages
-// are wrong, it also returns the result.
+// are wrong, the CheckResult is valid despite the error.
 func (c *StreamGroup) Check(n int) (CheckResult, error) {
 	if err := c.Wait(n); err != nil {
 		return CheckResult{}, err
@@ -160,6 +160,7 @@ func (c *StreamGroup) Check(n int) (CheckResult, error) {
 	result, ok := <-c.checkResults
 	switch {
 	case !ok:
+		// The child process has exited, so Wait returns the error that was recorded for it.
 		return result, c.Wait(n + 1)
 	case result.Slowest != n || result.Fastest != n:
 		return result, fmt.Errorf("%d messages were published, but the streams received %d to %d", n,

@@ -11,8 +11,8 @@ import (
 )
 
 // A Cgroup limits the memory of the processes that are started in it, including their page cache. A
-// nil *Cgroup sets no limit. The kernel's admin guide describes the files, in cgroup-v1/memory.rst
-// and cgroup-v2.rst.
+// nil *Cgroup sets no limit. The Linux kernel's admin guide describes the control files that this
+// type uses, in cgroup-v1/memory.rst and cgroup-v2.rst.
 type Cgroup struct {
 	dir        string
 	eventsFile string // the file that counts OOM kills
@@ -46,9 +46,10 @@ func NewCgroup(limitBytes int64) (*Cgroup, error) {
 	return c, nil
 }
 
-// cgroupParent returns the directory for a new memory cgroup, given the content of /proc/self/cgroup.
-// In version 1, that is this process's own group. In version 2 it is that group's parent, because a
-// group with processes cannot have children with limits.
+// cgroupParent returns the directory in which to create a memory cgroup, given the content of
+// /proc/self/cgroup. With cgroups version 1, it is the directory of this process's own group. With
+// version 2, it is the parent of that directory, because a group that contains processes cannot
+// have child groups with limits.
 func cgroupParent(self string) (dir string, isV2 bool) {
 	unified := "/"
 	for line := range strings.Lines(self) {

@@ -21,14 +21,14 @@ const (
 // second a block of a preallocated file can be overwritten and synced.
 type DiskRates []float64
 
-// String returns the line that reports the rate.
+// String formats the median and the range of the rates as a line for the report.
 func (disk DiskRates) String() string {
 	return fmt.Sprintf("the disk's rate: %s write + fdatasync/s %s",
 		report.FormatCount(report.Median(disk)), report.FormatRange(disk, report.FormatCount))
 }
 
 // Measure measures the sync rate for the duration d with a temporary file in dir, and adds the
-// result.
+// result to the list.
 func (disk *DiskRates) Measure(ctx context.Context, dir string, d time.Duration) error {
 	f, err := os.Create(filepath.Join(dir, "raw"))
 	if err != nil {

@@ -16,11 +16,13 @@ import (
 // The names of the figures that MeasureClients and MeasureSteadyState return, in addition to the
 // percentiles from report.Latency.
 const (
-	Rate        = "operations per second"
-	PerCPU      = "operations per CPU second of the server"
-	Cores       = "cores used by the server"
-	OtherCores  = "cores used by other programs"
-	DiskFlushes = "disk cache flushes per operation" // of all processes; 0 if the kernel does not count them
+	Rate       = "operations per second"
+	PerCPU     = "operations per CPU second of the server"
+	Cores      = "cores used by the server"
+	OtherCores = "cores used by other programs"
+	// DiskFlushes includes the flushes of all processes. It is 0 if the kernel does not count
+	// flushes.
+	DiskFlushes = "disk cache flushes per operation"
 )
 
 const (
@@ -84,9 +86,10 @@ func (s *Server) MeasureClients(ctx context.Context, clients int, window load.Wi
 	return after.figuresSince(before, int64(len(latencies)), latencies), err
 }
 
-// MeasureSteadyState measures the server under load.Repeat while all clients are busy: after a
-// warm-up of d/4, for a window of length d, and longer if there were too few responses. A step
-// counts as the given number of operations.
+// MeasureSteadyState is like MeasureClients, but counts only the time in which all clients are
+// busy. It waits for a warm-up of d/4, and then measures during the window, whose length must be d.
+// If there were too few responses by then, it extends the measurement. Each call of step counts as
+// operationsPerStep operations.
 func (s *Server) MeasureSteadyState(ctx context.Context, clients, operationsPerStep int, d time.Duration,
 	window load.Window, step func(client, i int) error) (report.Figures, error) {
 	var before, after usageReading
@@ -119,8 +122,8 @@ func (s *Server) MeasureSteadyState(ctx context.Context, clients, operationsPerS
 	return after.figuresSince(before, counted*int64(operationsPerStep), latencies), err
 }
 
-// ProfiledWindow returns a window of length d, during which the server's CPU profile is saved in dir if
-// that is not empty.
+// ProfiledWindow returns a window of length d. If dir is not empty, the server's CPU profile is
+// recorded during the window and saved there.
 func (s *Server) ProfiledWindow(dir, name string, d time.Duration) load.Window {
 	return func(ctx context.Context) error {
 		saved := load.StartCPUProfile(ctx, dir, name, s.Debug, d)
@@ -128,10 +131,11 @@ func (s *Server) ProfiledWindow(dir, name string, d time.Duration) load.Window {
 	}
 }
 
-// StableMemory triggers garbage collections, if the server has a pprof address, and returns the
-// server's memory use once it stops changing. That takes a while, because the Go runtime releases
-// pages slowly. It measures at least once, and at most steps times. It also stops after using the
-// fraction share of the time until ctx's deadline.
+// StableMemory returns the server's memory use once it stops changing. If the server has a pprof
+// address, it triggers a garbage collection before each reading. Several readings are needed,
+// because the Go runtime releases pages slowly. It takes at least one reading and at most
+// maxReadings. It also stops when it has used a fraction (timeShare) of the time until ctx's
+// deadline.
 func (s *Server) StableMemory(
 	ctx context.Context, interval time.Duration, maxReadings int, timeShare float64,
 ) (m Memory, err error) {

@@ -24,8 +24,8 @@ const (
 	stopTimeout    = 5 * time.Second // how long a process gets to exit after a signal
 	pollInterval   = 10 * time.Millisecond
 	maxOutputBytes = 4 << 10 // how much of a process's output is kept for error messages
-	// Per second in /proc/<pid>/stat; USER_HZ is the same on all Linux architectures that Go
-	// supports.
+	// ticksPerSecond is the unit of the CPU times in /proc (USER_HZ). It is the same on all Linux
+	// architectures that Go supports.
 	ticksPerSecond = 100
 )
 
@@ -94,8 +94,8 @@ func (p *Process) alive() bool {
 	return p.forEachProcess(func(string, []string) error { return nil }) == nil
 }
 
-// WaitUntil polls ready until it returns nil. It fails if the process exits or ctx is canceled
-// first.
+// WaitUntil calls the ready function repeatedly until it returns nil. It fails if the process exits
+// or ctx is canceled first.
 func (p *Process) WaitUntil(ctx context.Context, ready func() error) error {
 	for {
 		err := ready()
@@ -118,6 +118,7 @@ func (p *Process) CPU() (time.Duration, error) {
 	var ticks int
 	err := p.forEachProcess(func(_ string, fields []string) error {
 		var user, system int
+		// Fields 11 and 12 are utime and stime.
 		_, err := fmt.Sscan(fields[11]+" "+fields[12], &user, &system)
 		ticks += user + system
 		return err
@@ -162,9 +163,12 @@ func (p *Process) PeakMemory() (bytes float64, err error) {
 	return StatusBytes(strconv.Itoa(p.cmd.Process.Pid), "VmHWM")
 }
 
-// forEachProcess calls f for every member of the process group and every descendant. f receives the
-// process's directory in /proc, and the fields of its stat file after the command name: state,
-// parent, group and so on, with utime and stime at 11 and 12. It fails if no process is running.
+// forEachProcess calls f for every member of the process group and every descendant. It fails if no
+// process is running.
+//
+// The arguments of f are the process's directory in /proc, and the fields of its stat file that
+// follow the command name. Field 0 is the state ("Z" for a zombie), 1 is the parent's ID, 2 is the
+// process group, and 11 and 12 are utime and stime.
 func (p *Process) forEachProcess(f func(dir string, fields []string) error) error {
 	root := strconv.Itoa(p.cmd.Process.Pid)
 	dirs, err := filepath.Glob("/proc/[0-9]*")
@@ -182,7 +186,8 @@ func (p *Process) forEachProcess(f func(dir string, fields []string) error) erro
 		}
 	}
 	isDescendant := func(pid string) bool {
-		// Pid reuse during the scan could create a cycle.
+		// The number of steps is limited, because a process ID that is reused during the scan could
+		// make the parents form a cycle.
 		for steps := 0; pid != root && pid != "" && steps < len(parents); steps++ {
 			pid = parents[pid]
 		}
@@ -191,6 +196,7 @@ func (p *Process) forEachProcess(f func(dir string, fields []string) error) erro
 	found := false
 	for _, dir := range dirs {
 		fields := stats[dir]
+		// Skip a process that is neither in root's process group nor a descendant of root.
 		if fields == nil || fields[2] != root && !isDescendant(filepath.Base(dir)) {
 			continue
 		}

@@ -13,13 +13,14 @@ import (
 	"dongne/internal/subprocess"
 )
 
-// programsVariable names a directory with built programs (auth, chat, dongne and so on), which are
-// then measured instead of this tree's programs.
+// programsVariable is an environment variable that names a directory of prebuilt executables (auth,
+// chat, dongne and so on). If it is set, the benchmarks measure those instead of building the
+// current source.
 const programsVariable = "DONGNE_BENCH_PROGRAMS"
 
 // Build compiles a command from this module or its dependencies into dir, and returns the
-// executable's path. If programsVariable is set, it returns dongne's commands from that directory
-// instead.
+// executable's path. If programsVariable is set and the command is one of dongne's, Build returns
+// the path of the prebuilt executable instead.
 func Build(ctx context.Context, dir, path string) (string, error) {
 	prebuiltDir := os.Getenv(programsVariable)
 	if module, _, _ := strings.Cut(path, "/"); prebuiltDir != "" && module == "dongne" {
@@ -70,7 +71,8 @@ func InstalledVersion(name, versionFlag string) (path, version string, err error
 	return path, version, nil
 }
 
-// FreeAddrs returns n loopback addresses, whose ports were free a moment ago, and their ports.
+// FreeAddrs returns n loopback addresses whose ports were free a moment ago. It also returns the
+// port numbers separately.
 func FreeAddrs(n int) (addrs, ports []string, err error) {
 	addrs, err = subprocess.FreeAddrs(n)
 	for _, addr := range addrs {

@@ -19,9 +19,9 @@ import (
 // workerVariable is set in the environment of a process that RunInWorker has started.
 const workerVariable = "DONGNE_BENCH_WORKER"
 
-// RunIfChild calls run and then exits, if the environment variable is set. Otherwise it returns.
-// Call it at the start of main and of TestMain. run receives the variable's value, and its context
-// is canceled on SIGTERM.
+// RunIfChild calls run and then exits if the named environment variable is set. Otherwise it
+// returns. Call it at the start of main and of TestMain. The run function receives the variable's
+// value, and a context that is canceled on SIGTERM.
 func RunIfChild(variable string, run func(ctx context.Context, value string) error) {
 	value := os.Getenv(variable)
 	if value == "" {
@@ -36,8 +36,8 @@ func RunIfChild(variable string, run func(ctx context.Context, value string) err
 	os.Exit(0)
 }
 
-// RunIfWorker calls do with the task from standard input, prints the result and exits, if
-// RunInWorker started this process. Otherwise it returns.
+// RunIfWorker returns immediately unless RunInWorker started this process. In a worker process, it
+// reads the task from standard input, calls runTask, prints the result and exits.
 func RunIfWorker[Task, Result any](runTask func(Task) (Result, error)) {
 	RunIfChild(workerVariable, func(context.Context, string) error {
 		var task Task
@@ -66,8 +66,8 @@ func RunInWorker[Result any](ctx context.Context, task any) (result Result, err 
 	return result, err
 }
 
-// RunAndDecode runs a command and decodes its output, which is JSON. The error of a command that fails
-// includes the start of its standard error.
+// RunAndDecode runs a command and decodes its JSON output into result. If the command fails, the
+// error includes the first 300 characters of its standard error.
 func RunAndDecode(cmd *exec.Cmd, result any) error {
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
@@ -107,6 +107,7 @@ func DiskBytes(dir string) (bytes float64, err error) {
 			return nil
 		}
 		if err == nil {
+			// Stat counts blocks of 512 bytes.
 			bytes += float64(info.Sys().(*syscall.Stat_t).Blocks) * 512
 		}
 		return err

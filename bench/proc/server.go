@@ -57,8 +57,9 @@ func (s *Server) StopOnError(err error) error {
 	return err
 }
 
-// Launch is like Serve for a dongne service, on free ports and with its data in dir. The service
-// runs standalone, and like the peers it does not log requests. env can override these settings.
+// Launch starts a dongne service on free ports, with its data in dir, and waits until it accepts
+// connections. The service runs without the other services. It does not log requests, because the
+// systems that it is compared with do not either. The variables in env override these defaults.
 func Launch(ctx context.Context, dir string, env []string, command ...string) (*Server, error) {
 	addrs, ports, err := FreeAddrs(2)
 	if err != nil {
@@ -87,7 +88,8 @@ func StartService(ctx context.Context, dir string, env []string, command ...stri
 	}))
 }
 
-// StartNginx is Serve for nginx. config is a format whose arguments are dir, a free address and args.
+// StartNginx starts nginx and waits until it accepts connections. Its configuration file is the
+// result of fmt.Sprintf(config, dir, addr, args...), where addr is a free address to listen on.
 func StartNginx(ctx context.Context, dir, config string, args ...any) (*Server, error) {
 	addr, err := FreeAddr()
 	if err != nil {

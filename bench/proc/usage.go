@@ -70,8 +70,9 @@ func MachineCPU() (time.Duration, error) {
 	return time.Duration(ticks) * time.Second / ticksPerSecond, nil
 }
 
-// OtherProcessesCPU returns MachineCPU minus this process's CPU time and minus known, which is the
-// CPU time of the processes being measured.
+// OtherProcessesCPU returns the CPU time of the processes that are unrelated to the benchmark. It
+// subtracts this process's CPU time and measuredCPU, the CPU time of the processes being measured,
+// from MachineCPU.
 func OtherProcessesCPU(measuredCPU time.Duration) (time.Duration, error) {
 	busy, err := MachineCPU()
 	if err != nil {
@@ -106,6 +107,8 @@ func DiskFlushCount(path string) (int, error) {
 	}
 	for line := range strings.Lines(string(text)) {
 		fields := strings.Fields(line)
+		// A line starts with the major and minor device numbers. Field 18 counts the completed
+		// flushes. Older kernels do not have that field.
 		if len(fields) >= 20 && fields[0] == fmt.Sprint(major) && fields[1] == fmt.Sprint(minor) {
 			return strconv.Atoi(fields[18])
 		}

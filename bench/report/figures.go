@@ -10,7 +10,7 @@ import (
 // figure that was not measured is omitted.
 type Figures map[string]float64
 
-// Add copies the figures of other, with a prefix before their names.
+// Add copies the given figures into f, and puts the prefix before their names.
 func (f Figures) Add(prefix string, other Figures) {
 	for name, value := range other {
 		f[prefix+name] = value

@@ -28,8 +28,8 @@ type Options struct {
 	parts []string
 }
 
-// Register defines the common flags. seconds is the default of -seconds. The flag -only is defined
-// only if there are parts.
+// Register defines the common flags, with defaultSeconds as the default of -seconds. It defines the
+// flag -only if the benchmark has parts to choose from.
 func (o *Options) Register(defaultSeconds float64, parts ...string) {
 	o.parts = parts
 	flag.DurationVar(&o.Budget, "budget", defaultBudget,
@@ -99,8 +99,9 @@ func Main(name string, o Options, run func(context.Context, *Report) error) {
 	exit(0, nil)
 }
 
-// createTempDir creates a directory and sets TMPDIR to it, for this process and its children. Its
-// mode lets servers that run as another user reach their subdirectories.
+// createTempDir creates a directory and sets TMPDIR to it, for this process and its children. Other
+// users may traverse the directory, so that a server that runs as another user can reach its own
+// subdirectory.
 func createTempDir() (string, error) {
 	dir, err := os.MkdirTemp("", "dongne-bench-")
 	if err != nil {
@@ -109,8 +110,8 @@ func createTempDir() (string, error) {
 	return dir, errors.Join(os.Chmod(dir, 0o711), os.Setenv("TMPDIR", dir))
 }
 
-// runWithBudget calls run with a context that expires after budget. It calls giveUp if run has not
-// returned cleanupTime after that context has expired or ctx was canceled.
+// runWithBudget calls run with a context that expires after the budget, or when ctx is canceled. If
+// run still has not returned when cleanupTime has passed since then, it calls giveUp.
 func runWithBudget(
 	ctx context.Context, budget time.Duration, run func(context.Context, *Report) error, giveUp func(),
 ) error {

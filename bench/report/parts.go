@@ -13,11 +13,12 @@ import (
 // A part is a section of a benchmark that can run independently.
 type part struct {
 	name   string
-	weight int // its share of the time, relative to the others
+	weight int // the part's share of the time, relative to the other parts
 	run    func(ctx context.Context) error
 }
 
-// Part adds a part for Run.
+// Part registers a part of the benchmark, which Run executes later. The weight determines the
+// part's share of the time.
 func (r *Report) Part(name string, weight int, run func(ctx context.Context) error) {
 	r.parts = append(r.parts, part{name, weight, run})
 }
@@ -70,7 +71,8 @@ func TimeLeft(ctx context.Context) time.Duration {
 	return math.MaxInt64
 }
 
-// WithTimeShare returns a context that expires after the fraction share of ctx's remaining time.
+// WithTimeShare returns a context that expires after the given fraction (0 to 1) of ctx's remaining
+// time.
 func WithTimeShare(ctx context.Context, share float64) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); !ok {
 		return context.WithCancel(ctx)

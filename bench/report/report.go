@@ -27,8 +27,9 @@ type Report struct {
 	skipped     []string // measurements that were skipped for lack of time
 }
 
-// Goal records whether got meets the goal want. sign is "≥" or "≤". If got is not a positive finite
-// number, as in a ratio to a missing peer, the goal is reported as not measured.
+// Goal records whether a measured value (got) meets its goal (want). The sign is "≥" if the goal is
+// a minimum, and "≤" if it is a maximum. If got is not a positive finite number, the goal is
+// reported as not measured. That happens with a ratio to a system that was skipped.
 func (r *Report) Goal(name, sign string, got, want float64) {
 	verdict := "missed"
 	switch {

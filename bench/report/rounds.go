@@ -18,7 +18,7 @@ type Results struct {
 	report *Report
 }
 
-// Row returns the row with a name, or one without figures if there is none.
+// Row returns the row with the given name, or an empty row if there is none.
 func (r Results) Row(name string) Row {
 	for _, row := range r.Rows {
 		if row.Name == name {
@@ -54,12 +54,13 @@ var ErrNoTime = errors.New("out of time")
 
 const (
 	outOfTimeReason = "not measured: out of time"
-	// firstRoundAllowance multiplies a system's equal share of the time in the first round, because
-	// some systems need longer than others.
+	// In the first round, a system may use firstRoundAllowance times an equal share of the
+	// remaining time, because some systems need longer than others.
 	firstRoundAllowance = 1.5
 )
 
-// A Measure measures row i once. dir is an empty directory that is deleted afterwards.
+// A Measure measures the system in row i once. It can store files in dir, an empty directory that
+// is deleted afterwards.
 type Measure func(ctx context.Context, i int, dir string) (Figures, error)
 
 // Compare measures all rows in turn, for at most n rounds. If a row fails, or runs out of time in
@@ -75,6 +76,7 @@ func (r *Report) Compare(ctx context.Context, n int, rows []Row, measure Measure
 			break
 		}
 		got, elapsed := r.measureRound(ctx, round, n, results.Rows, measure)
+		// A nil map means that the time ran out. An empty map means that no row could be measured.
 		if got == nil {
 			r.Step("discarding round %d, which ran out of time", round+1)
 		}

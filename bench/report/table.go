@@ -36,7 +36,8 @@ func (r Row) Values(figure string) (values []float64) {
 // Median returns the median of a figure over the rounds, or 0 if it was not measured.
 func (r Row) Median(figure string) float64 { return Median(r.Values(figure)) }
 
-// Set adds a figure that was derived from the medians, so that a column can print it.
+// Set stores a figure with the same value in every round. Use it for a value that was computed from
+// the medians of other figures, so that a column can print it.
 func (r Row) Set(figure string, value float64) {
 	for _, figures := range r.Rounds {
 		figures[figure] = value
@@ -79,7 +80,8 @@ func (c Column) WithRange() Column {
 	return c
 }
 
-// Table prints a line for each row that was measured, and then why the others were not.
+// Table prints a line for each row that was measured, followed by the SkipReason of each remaining
+// row.
 func (r *Report) Table(title string, rows []Row, columns ...Column) {
 	fmt.Fprintln(r.Out, title)
 	w := tabwriter.NewWriter(r.Out, 0, 0, 2, ' ', 0)

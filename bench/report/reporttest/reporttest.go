@@ -10,8 +10,9 @@ import (
 	"dongne/bench/report"
 )
 
-// Run runs a benchmark, and fails the test unless it measures every system and prints all of wants.
-// A peer may be skipped unless the environment variable CI is set.
+// Run runs a benchmark, and fails the test unless the benchmark measures every system and its
+// output contains all the given strings. The benchmark is allowed to skip a system that is not
+// installed, unless the environment variable CI is set.
 func Run(t *testing.T, run func(context.Context, *report.Report) error, wants ...string) {
 	t.Helper()
 	var out strings.Builder
