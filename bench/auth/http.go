@@ -48,17 +48,17 @@ func (b *bench) measureSessions(
 				sessions[i].Tokens = tokens
 			}
 			window := auth.ProfiledWindow(b.profile, "auth-"+part, b.Duration())
-			figures, err := auth.MeasureClients(ctx, b.clients,
-				window, func(conn *load.HTTP, client, _ int) error {
-					return step(&sessions[client], conn)
-				})
+			runStep := func(conn *load.HTTP, client, _ int) error {
+				return step(&sessions[client], conn)
+			}
+			figures, err := auth.MeasureClients(ctx, b.clients, window, runStep)
 			if err != nil {
 				return nil, err
 			}
-			return figures, load.RunClients(ctx, auth.Addr,
-				b.clients, func(conn *load.HTTP, client int) error {
-					return check(&sessions[client], conn)
-				})
+			runCheck := func(conn *load.HTTP, client int) error {
+				return check(&sessions[client], conn)
+			}
+			return figures, load.RunClients(ctx, auth.Addr, b.clients, runCheck)
 		})
 	results.Table(title,
 		report.Integer("requests/s").Of(proc.Rate).WithRange(),

@@ -142,8 +142,8 @@ func probeLatency(
 	err = load.RunConcurrently(probeConnections, func(i int) error {
 		for dueTime := range due {
 			if time.Since(start) < 2*d {
-				if _, err := conns[i].Expect(http.StatusOK, "GET", "/whoami", tokens.Bearer(),
-					nil); err != nil {
+				_, err := conns[i].Expect(http.StatusOK, "GET", "/whoami", tokens.Bearer(), nil)
+				if err != nil {
 					return err
 				}
 			}

@@ -69,8 +69,8 @@ func timeRevocation(
 	stop := v.AfterRevoked(claims, func() { close(revoked) })
 	defer stop()
 	start := time.Now()
-	if _, err := conn.Post("/oauth2/revoke", authserver.FormType,
-		[]byte("token="+session.Refresh)); err != nil {
+	form := []byte("token=" + session.Refresh)
+	if _, err := conn.Post("/oauth2/revoke", authserver.FormType, form); err != nil {
 		return 0, err
 	}
 	select {

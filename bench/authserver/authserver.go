@@ -105,8 +105,8 @@ func (s *Server) CreateSessions(ctx context.Context, n int) ([]Tokens, error) {
 		fmt.Fprintf(&importBody, "{\"token\":%q,\"user\":%q,\"expires_at\":%q}\n",
 			legacyToken(i), ids[i%len(ids)], expires)
 	}
-	if err := s.callJSON(ctx, "POST", "/migrate",
-		s.admin.Bearer()+"Content-Type: application/x-ndjson\r\n", importBody.Bytes(), nil); err != nil {
+	headers := s.admin.Bearer() + "Content-Type: application/x-ndjson\r\n"
+	if err := s.callJSON(ctx, "POST", "/migrate", headers, importBody.Bytes(), nil); err != nil {
 		return nil, err
 	}
 	sessions := make([]Tokens, n)

@@ -32,7 +32,7 @@ const (
 type bigLog struct {
 	rooms []chatroom.ID
 	first chatroom.ID // lower than all message IDs
-	last  chatroom.ID
+	last  chatroom.ID // higher than all message IDs
 }
 
 func userName(number int) string { return "u" + strconv.Itoa(number) }

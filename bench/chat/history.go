@@ -188,10 +188,8 @@ func (b *benchmark) measureRequests(
 			randoms[i] = rand.New(rand.NewPCG(rand.Uint64(), 0))
 		}
 		window := s.ProfiledWindow(b.profile, filepath.Base(inst.dir)+" "+kind.name, b.Duration())
-		measured, err := s.MeasureSteadyState(ctx, kind.clients, 1, b.Duration(),
-			window, func(client, _ int) error {
-				return kind.send(conns[client], randoms[client])
-			})
+		send := func(client, _ int) error { return kind.send(conns[client], randoms[client]) }
+		measured, err := s.MeasureSteadyState(ctx, kind.clients, 1, b.Duration(), window, send)
 		conns.Close()
 		if err != nil {
 			return nil, err

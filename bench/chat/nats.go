@@ -58,10 +58,17 @@ const natsConnect = "CONNECT {\"verbose\":false,\"pedantic\":false,\"lang\":\"go
 // enableJetStream creates a JetStream stream that stores the subject, and switches s to publishers
 // that wait for acknowledgments.
 func (s *server) enableJetStream(ctx context.Context, addr, subject string) error {
-	streamConfig, _ := json.Marshal(map[string]any{"name": "BENCH", "subjects": []string{subject},
-		"storage":   "file",
-		"retention": "limits", "discard": "old", "num_replicas": 1, "max_consumers": -1,
-		"max_msgs": -1, "max_bytes": -1})
+	streamConfig, _ := json.Marshal(map[string]any{
+		"name":          "BENCH",
+		"subjects":      []string{subject},
+		"storage":       "file",
+		"retention":     "limits",
+		"discard":       "old",
+		"num_replicas":  1,
+		"max_consumers": -1,
+		"max_msgs":      -1,
+		"max_bytes":     -1,
+	})
 	if _, err := requestNATS(ctx, addr, "$JS.API.STREAM.CREATE.BENCH", streamConfig); err != nil {
 		return fmt.Errorf("create a JetStream stream: %w", err)
 	}

@@ -42,7 +42,7 @@ http {
 		location ~ ^/sub/(\w+)$ {
 			nchan_subscriber eventsource;
 			nchan_channel_id $1;
-			nchan_subscriber_first_message oldest; # with several workers a stream is open before it is in its channel
+			nchan_subscriber_first_message oldest; # a worker can open a stream before it subscribes it
 		}
 	}
 }

@@ -187,8 +187,8 @@ func (p *chatPublisher) publish(first, n int) error {
 		p.body = append(p.body, `"}`...)
 		headers := "X-User: " + p.user + "\r\nContent-Type: application/json\r\nIdempotency-Key: k" +
 			strconv.Itoa(i) + "\r\n"
-		if _, err := p.conn.Expect(http.StatusCreated, "POST", "/rooms/"+p.room+"/messages",
-			headers, p.body); err != nil {
+		path := "/rooms/" + p.room + "/messages"
+		if _, err := p.conn.Expect(http.StatusCreated, "POST", path, headers, p.body); err != nil {
 			return err
 		}
 	}

@@ -136,7 +136,7 @@ const chunkedLength = -2 // the body length that readHeaders returns for a chunk
 
 // readHeaders reads the response headers, and returns the body's length or chunkedLength.
 func (c *HTTP) readHeaders(status int) (int, error) {
-	length := -1
+	length := -1 // unknown until a header specifies it
 	if status == http.StatusNoContent {
 		length = 0
 	}

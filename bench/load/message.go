@@ -21,8 +21,9 @@ const (
 )
 
 // filler pads every message to MessageBytes. It needs no escaping in JSON.
-var filler = bytes.Repeat([]byte("the quick brown fox jumps over the lazy dog "),
-	3)[:MessageBytes-numberDigits-1]
+var filler = bytes.Repeat(
+	[]byte("the quick brown fox jumps over the lazy dog "), 3,
+)[:MessageBytes-numberDigits-1]
 
 // AppendMessage appends message number n, which consists of the number, filler and endMarker.
 func AppendMessage(dst []byte, n int) []byte {

@@ -145,8 +145,8 @@ func openStream(addr netip.AddrPort, request, ready string) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("socket: %w", err)
 	}
-	if err := syscall.Connect(fd,
-		&syscall.SockaddrInet4{Port: int(addr.Port()), Addr: addr.Addr().As4()}); err != nil {
+	sockAddr := &syscall.SockaddrInet4{Port: int(addr.Port()), Addr: addr.Addr().As4()}
+	if err := syscall.Connect(fd, sockAddr); err != nil {
 		return 0, fmt.Errorf("connect: %w", err)
 	}
 	if _, err := syscall.Write(fd, []byte(request)); err != nil {

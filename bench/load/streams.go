@@ -107,7 +107,7 @@ func (c *StreamGroup) updateProgress(report string) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.progress = Progress{numbers[0], numbers[1], time.Unix(0, int64(numbers[2]))}
+	c.progress = Progress{Slowest: numbers[0], Total: numbers[1], Time: time.Unix(0, int64(numbers[2]))}
 	if c.observer != nil {
 		c.observer(c.progress)
 	}

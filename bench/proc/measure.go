@@ -151,8 +151,8 @@ func (s *Server) StableMemory(
 		}
 		previousRSS := m.RSS
 		m, err = s.Memory()
-		if err != nil || math.Abs(m.RSS-previousRSS) < m.RSS/stableDivisor ||
-			time.Since(start).Seconds() > maxSeconds {
+		isStable := math.Abs(m.RSS-previousRSS) < m.RSS/stableDivisor
+		if err != nil || isStable || time.Since(start).Seconds() > maxSeconds {
 			break
 		}
 	}
