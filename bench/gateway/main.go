@@ -125,26 +125,26 @@ func (o options) selects(name string) bool {
 
 // print prints the table, and compares the results with the goals.
 func (o options) print(r *report.Report, results report.Results) {
-	const cpu, ratio = "CPU/request", "÷ nginx + auth_request"
-	if reference := results.Median(nginxAuth, cpu); reference > 0 {
+	const cpuFigure, ratioFigure = "CPU/request", "÷ nginx + auth_request"
+	if reference := results.Median(nginxAuth, cpuFigure); reference > 0 {
 		for _, row := range results.Rows {
-			row.Set(ratio, row.Median(cpu)/reference)
+			row.Set(ratioFigure, row.Median(cpuFigure)/reference)
 		}
 	}
 	results.Table(
 		o.Title("GET with a token and a %d-byte response, %d connections", responseBytes, o.connections),
-		report.Number(cpu, "%.1f µs").WithRange(),
+		report.Number(cpuFigure, "%.1f µs").WithRange(),
 		report.Number("share of auth", "%.1f µs"),
-		report.Number(ratio, "%.2f"),
+		report.Number(ratioFigure, "%.2f"),
 		report.Integer("requests/s").WithRange(),
 		report.Millis("p50"),
 		report.Millis("p99"),
 		report.Number("cores of other processes", "%.2f"))
 
 	goal := func(label, peer string, limit float64) {
-		r.Goal("CPU per request ÷ "+label, "≤", results.Ratio(ours, peer, cpu), limit)
+		r.Goal("CPU per request ÷ "+label, "≤", results.Ratio(dongne, peer, cpuFigure), limit)
 	}
-	r.Goal("CPU per request, µs", "≤", results.Median(ours, cpu), cpuGoalMicros)
+	r.Goal("CPU per request, µs", "≤", results.Median(dongne, cpuFigure), cpuGoalMicros)
 	goal("nginx + auth_request", nginxAuth, nginxAuthGoal)
 	goal("Caddy + forward_auth", caddyAuth, caddyGoal)
 	goal("Caddy without authentication", caddyBare, caddyGoal)

@@ -37,7 +37,7 @@ Transfer/sec:      2.00MB
 
 func TestParseWrk(t *testing.T) {
 	got, err := parseWrk(wrkText)
-	want := wrkResult{requests: 30000, took: 1500 * time.Millisecond, p50: 1880 * time.Microsecond,
+	want := wrkResult{requests: 30000, elapsed: 1500 * time.Millisecond, p50: 1880 * time.Microsecond,
 		p99: 5430 * time.Microsecond}
 	if err != nil || got != want {
 		t.Errorf("parseWrk = %+v, %v; want %+v", got, err, want)
@@ -85,7 +85,7 @@ func TestMeasureRejectsBrokenProxies(t *testing.T) {
 		starters[sys.name] = sys.start
 	}
 	wrongUpstream := func(ctx context.Context, dir string, to backends) (*proc.Server, error) {
-		return starters[ours](ctx, dir, backends{upstream: to.auth, auth: to.auth})
+		return starters[dongne](ctx, dir, backends{upstream: to.auth, auth: to.auth})
 	}
 
 	o := options{Options: report.Options{Seconds: 1}, connections: 1}
@@ -94,7 +94,7 @@ func TestMeasureRejectsBrokenProxies(t *testing.T) {
 		start starter
 		want  string
 	}{
-		{"admits anonymous callers", starters[oursAnonymous], "got status 200"},
+		{"admits anonymous callers", starters[dongneAnonymous], "got status 200"},
 		{"has the wrong upstream", wrongUpstream, "a request with a token got status 404"},
 		{"calls no upstream", starters[floorBare], "not forwarded"},
 		{"sends no identity", starters[floorMinimal], "did not receive the caller's identity"},

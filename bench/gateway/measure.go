@@ -38,7 +38,7 @@ func measure(ctx context.Context, sys system, dir string, auth *authserver.Serve
 		return nil, err
 	}
 	header := ""
-	if sys.name != oursAnonymous {
+	if sys.name != dongneAnonymous {
 		header = strings.TrimSpace(tokens.Bearer())
 	}
 	url := "http://" + server.Addr + requestPath
@@ -58,11 +58,11 @@ func measure(ctx context.Context, sys system, dir string, auth *authserver.Serve
 	figures := report.Figures{
 		"CPU/request":   (proxyCPU + authCPU) * 1e6 / result.requests,
 		"share of auth": authCPU * 1e6 / result.requests,
-		"requests/s":    result.requests / result.took.Seconds(),
+		"requests/s":    result.requests / result.elapsed.Seconds(),
 		"p50":           result.p50.Seconds() * 1e3,
 		"p99":           result.p99.Seconds() * 1e3,
 		// The other processes are wrk, the upstream, and anything else that is running.
-		"cores of other processes": (machineCPU - proxyCPU - authCPU) / result.took.Seconds(),
+		"cores of other processes": (machineCPU - proxyCPU - authCPU) / result.elapsed.Seconds(),
 	}
 	return figures, errors.Join(<-profileErr, checkSystem(ctx, sys, server, tokens))
 }

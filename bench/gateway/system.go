@@ -32,15 +32,15 @@ type starter func(ctx context.Context, dir string, to backends) (*proc.Server, e
 
 // The names of the systems.
 const (
-	ours          = "ours (dongne)"
-	oursAnonymous = "ours (dongne), without a token"
-	nginxAuth     = "nginx + auth_request"
-	nginxBare     = "nginx, no authentication"
-	caddyAuth     = "caddy + forward_auth"
-	caddyBare     = "caddy, no authentication"
-	reverseProxy  = "httputil.ReverseProxy, no authentication"
-	floorMinimal  = "floor: minimal net/http proxy"
-	floorBare     = "floor: bare net/http handler"
+	dongne          = "ours (dongne)"
+	dongneAnonymous = "ours (dongne), without a token"
+	nginxAuth       = "nginx + auth_request"
+	nginxBare       = "nginx, no authentication"
+	caddyAuth       = "caddy + forward_auth"
+	caddyBare       = "caddy, no authentication"
+	reverseProxy    = "httputil.ReverseProxy, no authentication"
+	floorMinimal    = "floor: minimal net/http proxy"
+	floorBare       = "floor: bare net/http handler"
 )
 
 // findSystems builds the gateway and auth, and returns the systems and auth's executable. It fails
@@ -61,11 +61,11 @@ func findSystems(ctx context.Context, dir string) (systems []system, auth string
 	// The gateway and its main peer are adjacent, so that a change in the machine's speed is likely
 	// to affect both.
 	return []system{
-		{name: ours, authenticates: true, start: startGateway(gateway, "required")},
+		{name: dongne, authenticates: true, start: startGateway(gateway, "required")},
 		{name: nginxAuth, skipReason: noNginx, authenticates: true, start: startNginx(nginxAuthRequest)},
 		{name: floorMinimal, start: startHandler(kindMinimal)},
 		{name: floorBare, start: startHandler(kindBare)},
-		{name: oursAnonymous, start: startGateway(gateway, "optional")},
+		{name: dongneAnonymous, start: startGateway(gateway, "optional")},
 		{name: reverseProxy, start: startHandler(kindReverse)},
 		{name: nginxBare, skipReason: noNginx, start: startNginx("")},
 		{name: caddyBare, skipReason: noCaddy, start: startCaddy(false)},
@@ -80,9 +80,9 @@ const routesConfig = `{"defaults": {"auth": %q, "rates": [
 	{"by": "subject", "requests": 1000000, "window": "1s"}]}}`
 
 // startGateway returns a starter for the gateway, with routesConfig and otherwise the defaults.
-func startGateway(program, auth string) starter {
+func startGateway(program, authMode string) starter {
 	return func(ctx context.Context, dir string, to backends) (*proc.Server, error) {
-		config := fmt.Appendf(nil, routesConfig, auth)
+		config := fmt.Appendf(nil, routesConfig, authMode)
 		routes := filepath.Join(dir, "routes.json")
 		if err := os.WriteFile(routes, config, 0o600); err != nil {
 			return nil, err

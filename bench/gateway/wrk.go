@@ -13,7 +13,7 @@ import (
 // A wrkResult holds the figures of one run of wrk.
 type wrkResult struct {
 	requests float64
-	took     time.Duration
+	elapsed  time.Duration
 	p50, p99 time.Duration
 }
 
@@ -60,7 +60,7 @@ func parseWrk(text string) (wrkResult, error) {
 	var result wrkResult
 	var errs [4]error
 	result.requests, errs[0] = strconv.ParseFloat(total[1], 64)
-	result.took, errs[1] = time.ParseDuration(total[2])
+	result.elapsed, errs[1] = time.ParseDuration(total[2])
 	result.p50, errs[2] = time.ParseDuration(p50[1])
 	result.p99, errs[3] = time.ParseDuration(p99[1])
 	if err := errors.Join(errs[:]...); err != nil {

@@ -25,9 +25,9 @@ import (
 )
 
 const (
-	finestLayer = 0    // index of the layer with the smallest regions
-	buildGoal   = 10.0 // maximum CPU seconds for the entire country
-	firstDay    = "2026-01-01"
+	finestLayer      = 0    // index of the layer with the smallest regions
+	buildGoalSeconds = 10.0 // maximum CPU seconds for the entire country
+	firstDay         = "2026-01-01"
 )
 
 // A country is the synthetic input. The peers read its GeoJSON file, and dongne reads the dataset
@@ -72,7 +72,7 @@ func (b *benchmark) generateCountry(ctx context.Context) error {
 	}
 	fmt.Fprintf(b.Out, "%s regions, whose shared borders have %s vertices; built in %.1f s\n\n",
 		report.FormatCount(len(c.regions())), report.FormatCount(vertices), time.Since(start).Seconds())
-	b.Goal("building the dataset from GeoJSON, CPU s", "≤", cpu, buildGoal)
+	b.Goal("building the dataset from GeoJSON, CPU s", "≤", cpu, buildGoalSeconds)
 	b.country = c
 	return nil
 }

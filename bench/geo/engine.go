@@ -23,7 +23,7 @@ type engine interface {
 
 // The names of the systems in the report.
 const (
-	oursName    = "dongne"
+	dongneName  = "dongne"
 	tidwallName = "tidwall's geometry, with its R-tree"
 	s2Name      = "S2, with a ShapeIndex"
 	orbName     = "orb, with tidwall's R-tree"
@@ -33,7 +33,7 @@ const (
 
 // engines maps each system's name to a function that loads the country into its engine.
 var engines = map[string]func(c *country) (engine, error){
-	oursName: func(c *country) (engine, error) {
+	dongneName: func(c *country) (engine, error) {
 		err := c.loadDataset()
 		return dongneEngine{c.coverage}, err
 	},
@@ -59,9 +59,9 @@ var engines = map[string]func(c *country) (engine, error){
 
 type dongneEngine struct{ *region.Coverage }
 
-func (o dongneEngine) locate(p orb.Point) int32 { return o.Locate(plane.At(p[0], p[1])) }
+func (e dongneEngine) locate(p orb.Point) int32 { return e.Locate(plane.At(p[0], p[1])) }
 
-func (o dongneEngine) count(p orb.Point) int { return countIfFound(o.locate(p)) }
+func (e dongneEngine) count(p orb.Point) int { return countIfFound(e.locate(p)) }
 
 // countIfFound implements count for an engine that returns at most one region per point.
 func countIfFound(found int32) int {

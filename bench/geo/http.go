@@ -84,7 +84,7 @@ func (b *benchmark) runHTTPPart(ctx context.Context) error {
 func (b *benchmark) compareBatches(ctx context.Context, s *service) {
 	const rate = "points per CPU s"
 	points := b.country.randomPoints(b.seed, batchPoints)
-	results := b.Compare(ctx, b.Rounds, b.withPostGIS(ctx),
+	results := b.Compare(ctx, b.Rounds, b.dongneAndPostGISRows(ctx),
 		func(ctx context.Context, i int, _ string) (report.Figures, error) {
 			if i == 0 {
 				cpu, err := s.measureBatch(ctx, b.country, points, b.Duration())
@@ -98,9 +98,9 @@ func (b *benchmark) compareBatches(ctx context.Context, s *service) {
 		})
 	results.Table(report.FormatCount(batchPoints)+" points per batch lookup (dongne over HTTP)",
 		report.Integer(rate))
-	b.Goal("points per CPU second in HTTP batches", "≥", results.Median(oursName, rate), batchGoal)
+	b.Goal("points per CPU second in HTTP batches", "≥", results.Median(dongneName, rate), batchGoal)
 	b.Goal("points per CPU second in HTTP batches ÷ a join in PostGIS", "≥",
-		results.Ratio(oursName, postgisName, rate), batchPeerGoal)
+		results.Ratio(dongneName, postgisName, rate), batchPeerGoal)
 }
 
 // measureBatch returns the service's CPU seconds for one request with all points. It verifies the

@@ -17,8 +17,8 @@ import (
 
 const (
 	lookupGoal        = 8.0 // minimum ratio to tidwall's and S2's lookups per CPU second
-	p99Goal           = 2.0 // maximum, in µs
-	heapGoal          = 20  // maximum MB for one dataset
+	p99GoalMicros     = 2.0 // maximum, in µs
+	heapGoalMB        = 20  // maximum MB for one dataset
 	swapGoal          = 2.2 // maximum ratio of the heap during a replacement to the normal heap
 	minCorrectPercent = 99.99
 	maxCheckedPoints  = 20_000 // limits the verified results, and the border points for PostGIS
@@ -37,7 +37,7 @@ const percentFormat = "%.2f %%"
 
 // runLookupPart compares the speed, accuracy and memory use of point lookups.
 func (b *benchmark) runLookupPart(ctx context.Context) error {
-	rows := append(report.Rows(oursName, tidwallName, s2Name, orbName, h3Name), b.withPostGIS(ctx)[1])
+	rows := append(report.Rows(dongneName, tidwallName, s2Name, orbName, h3Name), b.dongneAndPostGISRows(ctx)[1])
 	points := b.country.randomPoints(b.seed, b.lookupPoints)
 	expected, err := b.country.expectedRegions(points[:min(len(points), maxCheckedPoints)])
 	if err != nil {
@@ -61,7 +61,7 @@ func (b *benchmark) runLookupPart(ctx context.Context) error {
 			result.Figures["correct"] = percentCorrect(result.Regions, expected)
 			return result.Figures, nil
 		})
-	ours := results.Row(oursName)
+	ours := results.Row(dongneName)
 	if correct := ours.Median("correct"); ours.SkipReason == "" && correct < minCorrectPercent {
 		b.Failed = errors.Join(b.Failed, fmt.Errorf("only %.3f %% of the lookups were correct", correct))
 	}
@@ -70,11 +70,11 @@ func (b *benchmark) runLookupPart(ctx context.Context) error {
 		report.Number("correct", percentFormat), report.Number(oneRegionFigure, percentFormat),
 		report.Number(heapFigure, "%.1f"))
 	for _, peer := range []string{tidwallName, s2Name} {
-		b.Goal("lookups per CPU second ÷ "+peer, "≥", results.Ratio(oursName, peer, rateFigure), lookupGoal)
+		b.Goal("lookups per CPU second ÷ "+peer, "≥", results.Ratio(dongneName, peer, rateFigure), lookupGoal)
 	}
-	b.Goal("p99 of lookups, µs", "≤", ours.Median(p99Figure), p99Goal)
+	b.Goal("p99 of lookups, µs", "≤", ours.Median(p99Figure), p99GoalMicros)
 	b.Goal("border points in exactly one region, percent", "≥", ours.Median(oneRegionFigure), 100)
-	b.Goal("heap with one dataset, MB", "≤", ours.Median(heapFigure), heapGoal)
+	b.Goal("heap with one dataset, MB", "≤", ours.Median(heapFigure), heapGoalMB)
 	b.Goal("heap during a replacement ÷ heap with one dataset", "≤",
 		ours.Median(swapHeapFigure)/ours.Median(heapFigure),
 		swapGoal)

@@ -138,7 +138,7 @@ func (b *benchmark) setUp(ctx context.Context) {
 	}
 }
 
-// withPostGIS returns the rows of a comparison between dongne and PostGIS.
-func (b *benchmark) withPostGIS(ctx context.Context) []report.Row {
-	return []report.Row{{Name: oursName}, {Name: postgisName, SkipReason: b.postgis.reconnectIfClosed(ctx)}}
+// dongneAndPostGISRows returns the rows of a comparison between dongne and PostGIS.
+func (b *benchmark) dongneAndPostGISRows(ctx context.Context) []report.Row {
+	return []report.Row{{Name: dongneName}, {Name: postgisName, SkipReason: b.postgis.reconnectIfClosed(ctx)}}
 }

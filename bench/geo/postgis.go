@@ -31,7 +31,7 @@ const schema = `CREATE EXTENSION postgis;
 CREATE TABLE regions (number int, id text, name text, parent text, geom geometry(MultiPolygon, 4326), mercator geometry(MultiPolygon, 3857));
 ALTER TABLE regions ALTER geom SET STORAGE EXTERNAL, ALTER mercator SET STORAGE EXTERNAL;`
 
-var indexes = []string{
+var afterLoadStatements = []string{
 	"UPDATE regions SET mercator = ST_Transform(geom, 3857)",
 	"CREATE INDEX ON regions USING gist (geom)", "CREATE INDEX ON regions USING gist (mercator)",
 	"VACUUM FULL ANALYZE",
@@ -95,7 +95,7 @@ func (p *postgis) insertRegions(ctx context.Context) error {
 	if err := p.conn.SendBatch(ctx, &rows).Close(); err != nil {
 		return err
 	}
-	for _, statement := range indexes {
+	for _, statement := range afterLoadStatements {
 		if _, err := p.conn.Exec(ctx, statement); err != nil {
 			return fmt.Errorf("%s: %w", statement, err)
 		}

@@ -41,7 +41,7 @@ func (b *benchmark) runSimplifyPart(ctx context.Context) error {
 		source = append(source, s.polygons)
 	}
 	rows := []report.Row{
-		{Name: oursName}, {Name: mapshaperName, SkipReason: b.node.skipReason}, {Name: "orb"},
+		{Name: dongneName}, {Name: mapshaperName, SkipReason: b.node.skipReason}, {Name: "orb"},
 	}
 	results := b.Compare(ctx, b.Rounds,
 		rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
@@ -55,7 +55,7 @@ func (b *benchmark) runSimplifyPart(ctx context.Context) error {
 			}
 			var after []orb.MultiPolygon
 			cpu, err := proc.CPUSecondsDuring(proc.OwnCPU, func() error {
-				after = simplifyEach(source, share)
+				after = simplifyWithOrb(source, share)
 				return nil
 			})
 			return compareShapes(source, after, cpu), err
@@ -64,7 +64,7 @@ func (b *benchmark) runSimplifyPart(ctx context.Context) error {
 		report.Number("points remaining", percentFormat),
 		report.Number("neighbors preserved", percentFormat), report.Integer("regions lost"))
 	b.Goal("neighbors preserved by simplification, percent", "≥",
-		results.Median(oursName, "neighbors preserved"), 100)
+		results.Median(dongneName, "neighbors preserved"), 100)
 	return nil
 }
 
@@ -103,9 +103,9 @@ func (c *country) measureSimplification(d time.Duration) (cpu float64, err error
 	})
 }
 
-// simplifyEach simplifies with orb, which treats each ring separately. It keeps the fraction share
+// simplifyWithOrb simplifies with orb, which treats each ring separately. It keeps the fraction share
 // of the points.
-func simplifyEach(all []orb.MultiPolygon, share float64) []orb.MultiPolygon {
+func simplifyWithOrb(all []orb.MultiPolygon, share float64) []orb.MultiPolygon {
 	after := make([]orb.MultiPolygon, len(all))
 	for i, polygons := range all {
 		for _, polygon := range polygons {

@@ -44,14 +44,14 @@ func (b *benchmark) runSwapsPart(ctx context.Context) error {
 
 // swap alternately rolls back and activates a version, once per swapInterval. It rounds times up to
 // an even number, so that the version is active at the end.
-func (s *service) swap(ctx context.Context, version string, times int) error {
+func (s *service) swap(ctx context.Context, version string, n int) error {
 	conn, err := load.DialHTTP(ctx, s.Addr)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	ticks := time.Tick(swapInterval)
-	for i := range times + times%2 {
+	for i := range n + n%2 {
 		select {
 		case <-ticks:
 		case <-ctx.Done():

@@ -23,7 +23,7 @@ const touchQuery = "SELECT count(*) FROM regions a JOIN regions b ON a.number < 
 // runAdjacencyPart compares finding all pairs of neighbors. PostGIS also counts regions that share only a
 // corner, and misses those where a corner of one is on an edge of the other.
 func (b *benchmark) runAdjacencyPart(ctx context.Context) error {
-	results := b.Compare(ctx, b.Rounds, b.withPostGIS(ctx),
+	results := b.Compare(ctx, b.Rounds, b.dongneAndPostGISRows(ctx),
 		func(ctx context.Context, i int, _ string) (report.Figures, error) {
 			var pairs int
 			clock, count := proc.OwnCPU, func(int) error {
@@ -39,7 +39,7 @@ func (b *benchmark) runAdjacencyPart(ctx context.Context) error {
 		})
 	results.Table("finding all pairs of neighbors", report.Number("CPU ms", "%.1f"), report.Integer("pairs"))
 	b.Goal("finding neighbors, speedup over ST_Touches", "≥",
-		results.Ratio(postgisName, oursName, "CPU ms"), adjacencyGoal)
+		results.Ratio(postgisName, dongneName, "CPU ms"), adjacencyGoal)
 	return nil
 }
 
@@ -68,7 +68,7 @@ func (b *benchmark) runTilesPart(ctx context.Context) error {
 
 func (b *benchmark) compareTiles(ctx context.Context, zoom int) {
 	tiles := b.country.sampleTiles(zoom)
-	results := b.Compare(ctx, b.Rounds, b.withPostGIS(ctx),
+	results := b.Compare(ctx, b.Rounds, b.dongneAndPostGISRows(ctx),
 		func(ctx context.Context, i int, _ string) (report.Figures, error) {
 			if i == 1 {
 				return measureEncoding(b.postgis.server.CPU, tiles, b.Duration(),
@@ -81,7 +81,7 @@ func (b *benchmark) compareTiles(ctx context.Context, zoom int) {
 	results.Table(fmt.Sprintf("%d uncached tiles at zoom %d", len(tiles), zoom),
 		report.Number("CPU ms per tile", "%.2f"), report.Integer("bytes per tile"))
 	b.Goal(fmt.Sprintf("tiles at zoom %d, speedup over ST_AsMVT", zoom), "≥",
-		results.Ratio(postgisName, oursName, "CPU ms per tile"), tileGoal)
+		results.Ratio(postgisName, dongneName, "CPU ms per tile"), tileGoal)
 }
 
 // measureEncoding encodes all tiles repeatedly, and returns the mean CPU time and size per tile.

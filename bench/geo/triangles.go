@@ -29,7 +29,7 @@ type triangulation struct {
 
 func (b *benchmark) runTrianglesPart(ctx context.Context) error {
 	points := b.country.randomPoints(b.seed, b.trianglePoints)
-	rows := []report.Row{{Name: oursName}, {Name: d3Name, SkipReason: b.node.skipReason}}
+	rows := []report.Row{{Name: dongneName}, {Name: d3Name, SkipReason: b.node.skipReason}}
 	results := b.Compare(ctx, b.Rounds,
 		rows, func(ctx context.Context, i int, _ string) (_ report.Figures, err error) {
 			var t triangulation
@@ -42,7 +42,7 @@ func (b *benchmark) runTrianglesPart(ctx context.Context) error {
 		})
 	results.Table("Delaunay triangulation of "+report.FormatCount(len(points))+" points",
 		report.Number("CPU ms", "%.1f"), report.Integer("triangles"))
-	b.Goal("CPU time of the triangulation ÷ "+d3Name, "≤", results.Ratio(oursName, d3Name, "CPU ms"),
+	b.Goal("CPU time of the triangulation ÷ "+d3Name, "≤", results.Ratio(dongneName, d3Name, "CPU ms"),
 		trianglesGoal)
 	return nil
 }

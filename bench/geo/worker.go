@@ -17,7 +17,7 @@ type task struct {
 	GeoJSONFile, DatasetFile string
 	Seed                     uint64
 	Points                   int
-	Length                   time.Duration
+	Duration                 time.Duration
 }
 
 // A lookupResult holds an engine's figures, and the region that it found for each point.
@@ -41,7 +41,7 @@ func (t task) measure() (result lookupResult, err error) {
 	}
 	c.coverage = nil // the engine keeps its own reference if it needs one
 	result.Figures = report.Figures{heapFigure: (liveHeapBytes() - before) / 1e6}
-	if t.System == oursName {
+	if t.System == dongneName {
 		peak, err := peakHeapBytes(c.loadDataset)
 		if err != nil {
 			return result, err
@@ -67,7 +67,7 @@ func (t task) timeLookups(e engine, points []orb.Point, result *lookupResult) er
 		result.Regions = append(result.Regions, e.locate(p))
 	}
 	n, allocs := 0, mallocs()
-	cpu, err := proc.CPUSecondsPerCall(proc.OwnCPU, t.Length, func(int) error {
+	cpu, err := proc.CPUSecondsPerCall(proc.OwnCPU, t.Duration, func(int) error {
 		for _, p := range points {
 			e.locate(p)
 		}

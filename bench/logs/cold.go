@@ -13,12 +13,12 @@ import (
 )
 
 const (
-	bucketDelay   = 50 * time.Millisecond  // added to each request to the bucket
-	countingDelay = 400 * time.Millisecond // used while counting round trips; it dwarfs all other time
-	coldStarts    = 5
+	bucketDelay    = 50 * time.Millisecond  // added to each request to the bucket
+	roundTripDelay = 400 * time.Millisecond // used while counting round trips; it dwarfs all other time
+	coldStarts     = 5
 
-	roundTripsGoal = 3.0 // maximum sequential requests
-	shareGoal      = 1.0 // maximum percentage of the bucket's bytes that is fetched
+	roundTripsGoal     = 3.0 // maximum sequential requests
+	fetchedPercentGoal = 1.0 // maximum percentage of the bucket's bytes that is fetched
 )
 
 // measureCold fills a bucket with one service, and then searches it for a trace ID from several new
@@ -44,11 +44,11 @@ func measureCold(ctx context.Context, program, dir string, d *dataset) (report.F
 	if err != nil {
 		return nil, err
 	}
-	queryOnce := func(i int) (report.Figures, error) {
-		return queryCold(ctx, s3, program, filepath.Join(dir, fmt.Sprint("searcher", i)), env, d.queries[0])
+	queryOnce := func(searcherNumber int) (report.Figures, error) {
+		return queryCold(ctx, s3, program, filepath.Join(dir, fmt.Sprint("searcher", searcherNumber)), env, d.queries[0])
 	}
-	s3.Delay(countingDelay)
-	counted, err := queryOnce(coldStarts)
+	s3.Delay(roundTripDelay)
+	slowRun, err := queryOnce(coldStarts)
 	if err != nil {
 		return nil, err
 	}
@@ -64,9 +64,9 @@ func measureCold(ctx context.Context, program, dir string, d *dataset) (report.F
 	medians := report.Figures{
 		"MB in the bucket": stored / 1e6,
 		// Requests that run in parallel count as one round trip.
-		"round trips": math.Floor(counted["query time"] / float64(countingDelay.Milliseconds())),
+		"round trips": math.Floor(slowRun["query time"] / float64(roundTripDelay.Milliseconds())),
 	}
-	for name := range counted {
+	for name := range slowRun {
 		medians[name] = starts.Median(name)
 	}
 	return medians, nil
@@ -97,7 +97,7 @@ func queryCold(ctx context.Context, s3 *s3test.Server, program, dir string, env 
 
 // runColdPart measures and prints the cost of a search with empty caches.
 func (b *benchmark) runColdPart(ctx context.Context, d *dataset) error {
-	rows := report.Rows(oursName)
+	rows := report.Rows(dongneName)
 	if _, err := s3test.Find(); err != nil {
 		rows[0].SkipReason = "skipped: " + err.Error()
 	}
@@ -114,7 +114,7 @@ func (b *benchmark) runColdPart(ctx context.Context, d *dataset) error {
 		b.Goal("trace ID with empty caches, round trips", "≤", max(ours.Median("round trips"), 1),
 			roundTripsGoal)
 		b.Goal("trace ID with empty caches, % of the bucket fetched", "≤",
-			100*ours.Median("MB in total")/ours.Median("MB in the bucket"), shareGoal)
+			100*ours.Median("MB in total")/ours.Median("MB in the bucket"), fetchedPercentGoal)
 	}
 	return nil
 }

@@ -141,27 +141,27 @@ func (t *matchCount) check(response *queryResponse) error {
 
 // groupCounts expects the number of lines for each time interval and value of a field.
 type groupCounts struct {
-	interval int // in minutes; 0 for the entire day
-	by       string
-	counts   map[group]int
+	intervalMinutes int // in minutes; 0 for the entire day
+	field           string
+	counts          map[group]int
 }
 
 type group struct {
-	minute int // of the day
-	by     string
+	minute     int // of the day
+	fieldValue string
 }
 
 func (g *groupCounts) add(e *entry) {
 	if g.counts == nil {
 		g.counts = map[group]int{}
 	}
-	key := group{by: string(e.get(g.by))}
-	if g.interval > 0 {
+	key := group{fieldValue: string(e.get(g.field))}
+	if g.intervalMinutes > 0 {
 		timestamp := e.get("time")
 		// The timestamp has the form 2006-01-02T15:04:05.
 		hour := int(timestamp[11]-'0')*10 + int(timestamp[12]-'0')
 		minute := int(timestamp[14]-'0')*10 + int(timestamp[15]-'0')
-		key.minute = (hour*60 + minute) / g.interval * g.interval
+		key.minute = (hour*60 + minute) / g.intervalMinutes * g.intervalMinutes
 	}
 	g.counts[key]++
 }
@@ -171,8 +171,8 @@ func (g *groupCounts) rows() int { return len(g.counts) }
 func (g *groupCounts) check(response *queryResponse) error {
 	got, total := map[group]int{}, 0
 	for _, item := range response.Items {
-		key := group{by: item.By[g.by]}
-		if g.interval > 0 {
+		key := group{fieldValue: item.By[g.field]}
+		if g.intervalMinutes > 0 {
 			key.minute = item.Time.UTC().Hour()*60 + item.Time.UTC().Minute()
 		}
 		got[key] += item.Count

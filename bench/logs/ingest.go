@@ -38,7 +38,7 @@ func (s *service) ingest(
 // line exactly once.
 func (s *service) ingestAndCompact(ctx context.Context, d *dataset) (ingestCost, error) {
 	post := batch.post
-	if d.pushed {
+	if d.usesLokiPush {
 		post = pushTo("/loki/api/v1/push")
 	}
 	first, cost, err := s.ingest(ctx, d, post)
@@ -53,7 +53,7 @@ func (s *service) ingestAndCompact(ctx context.Context, d *dataset) (ingestCost,
 		return cost, err
 	}
 	cost.cpuWithMerges = cpu.Seconds()
-	if !d.pushed { // Only /ingest batches are sent with an idempotency key.
+	if !d.usesLokiPush { // Only /ingest batches are sent with an idempotency key.
 		if err := first.post(ctx, s.conn); err != nil {
 			return cost, fmt.Errorf("resend the first batch: %w", err)
 		}
@@ -63,14 +63,14 @@ func (s *service) ingestAndCompact(ctx context.Context, d *dataset) (ingestCost,
 		return cost, err
 	}
 	var stats struct {
-		Lines int
-		Files float64 `json:"stored_bytes"`
+		Lines       int
+		StoredBytes float64 `json:"stored_bytes"`
 	}
 	if err := json.Unmarshal(text, &stats); err != nil || stats.Lines != d.lines {
 		return cost, fmt.Errorf("%d lines were acknowledged, but the service stored %d (%v): %s", d.lines,
 			stats.Lines, err, text)
 	}
-	cost.diskWithoutJournal = stats.Files
+	cost.diskWithoutJournal = stats.StoredBytes
 	return cost, nil
 }
 

@@ -56,7 +56,7 @@ func rangeQuery(query string) string {
 // generatePanelDataset returns generated lines that are pushed with labels, and the panels'
 // expected results.
 func generatePanelDataset(ctx context.Context, seed uint64, lines int) (*dataset, error) {
-	d := &dataset{seed: seed, lines: lines, pushed: true, queries: panelQueries()}
+	d := &dataset{seed: seed, lines: lines, usesLokiPush: true, queries: panelQueries()}
 	d.newSource = func() lineSource { return day.New(seed, lines) }
 	return d, d.computeExpected(ctx)
 }
@@ -73,7 +73,7 @@ func (b *benchmark) runLogQLPart(ctx context.Context) error {
 	results.Table("ms of CPU time per dashboard query; every result is verified",
 		d.columns("cpu", twoDecimals)...)
 	for _, q := range d.queries {
-		ratio := results.Ratio(oursName, peer.name, q.name+" cpu")
+		ratio := results.Ratio(dongneName, peer.name, q.name+" cpu")
 		b.Goal("dongne ÷ "+victoriaName+", CPU for LogQL with "+q.name, "≤", ratio, 1)
 	}
 	return nil

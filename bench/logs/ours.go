@@ -22,7 +22,7 @@ type service struct {
 // dongneSystem returns the logs service as a system. If profileDir is set, a CPU profile of the
 // ingestion is saved there.
 func dongneSystem(program, profileDir string) system {
-	return system{name: oursName,
+	return system{name: dongneName,
 		open: func(ctx context.Context, dir string, d *dataset) (*loadedSystem, ingestCost, error) {
 			s, err := startService(ctx, program, filepath.Join(dir, "data"))
 			if err != nil {

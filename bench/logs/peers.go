@@ -73,18 +73,18 @@ func (a *archive) compress(ctx context.Context, d *dataset) error {
 		const timePrefix = `{"time":"` + day.Date + "T"
 		hour := string(line[len(timePrefix):][:2])
 		if hours[hour] == nil {
-			p, err := startGzip(ctx, filepath.Join(a.dir, hour+".gz"))
+			writer, err := startGzip(ctx, filepath.Join(a.dir, hour+".gz"))
 			if err != nil {
 				return err
 			}
-			hours[hour] = p
+			hours[hour] = writer
 		}
 		_, err := hours[hour].Write(line)
 		return err
 	})
 	a.cost = ingestCost{}
-	for _, p := range hours {
-		used, err := p.close()
+	for _, writer := range hours {
+		used, err := writer.close()
 		writeErr = errors.Join(writeErr, err)
 		a.cost.cpu += used
 	}

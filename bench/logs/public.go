@@ -37,14 +37,14 @@ func (b *benchmark) generatePublicDataset(ctx context.Context) (*dataset, error)
 
 // findRareWord returns the word with the most digits in the 200 lines that start at line number
 // from. Such a word is likely to be rare.
-func findRareWord(s lineSource, from int) (word string) {
+func findRareWord(s lineSource, firstLine int) (word string) {
 	const scannedLines = 200
 	var line []byte
 	var e entry
 	maxDigits := 0
-	for i := range from + scannedLines {
+	for i := range firstLine + scannedLines {
 		line = s.Append(line[:0])
-		if i < from {
+		if i < firstLine {
 			continue
 		}
 		e.parse(line[:len(line)-1])
@@ -101,7 +101,7 @@ func publicQueries(rareWord string) []*querySpec {
 			name:     "count by service and hour",
 			path:     aggregatePath("by=service&interval=1h"),
 			logsql:   "* | stats by (_time:1h, service) count()",
-			expected: &groupCounts{interval: 60, by: "service"},
+			expected: &groupCounts{intervalMinutes: 60, field: "service"},
 		},
 		{
 			name:     "newest 100",
@@ -127,7 +127,7 @@ func (b *benchmark) runVictoriaPart(ctx context.Context) error {
 	results := b.measureAll(ctx, []system{dongneSystem(b.program, ""), peer}, d)
 	results.Table("ms of CPU time per query; every result is verified", d.columns("cpu", twoDecimals)...)
 	goal := func(name, figure string) {
-		b.Goal("dongne ÷ "+victoriaName+", "+name, "≤", results.Ratio(oursName, peer.name, figure), 1)
+		b.Goal("dongne ÷ "+victoriaName+", "+name, "≤", results.Ratio(dongneName, peer.name, figure), 1)
 	}
 	goal("CPU for ingestion", "CPU s with merges")
 	goal("disk without journal", "bytes without journal")

@@ -11,9 +11,9 @@ import (
 
 // A querySpec is one query in the language of every system, with its expected result.
 type querySpec struct {
-	name string
-	goal float64 // the latency goal of the logs service in ms, or 0
-	path string  // the request to the logs service
+	name       string
+	goalMillis float64 // the latency goal of the logs service in ms, or 0
+	path       string  // the request to the logs service
 	// grep is a shell command. It can use $READ, the command that searches compressed files, and
 	// the files $DAY (all), $HOUR (queryHour) and $LAST (the last hour). sql is for SQLite, and
 	// logsql for VictoriaLogs. Each must print expected.rows() lines. A system is skipped if its
@@ -31,12 +31,12 @@ type expectation interface {
 
 // A dataset describes the lines of a run and the queries on them.
 type dataset struct {
-	seed      uint64
-	newSource func() lineSource // returns the same lines each time
-	lines     int
-	bytes     int
-	pushed    bool // the lines are sent with labels, by Loki's push API
-	queries   []*querySpec
+	seed         uint64
+	newSource    func() lineSource // returns the same lines each time
+	lines        int
+	bytes        int
+	usesLokiPush bool // the lines are sent with labels, by Loki's push API
+	queries      []*querySpec
 }
 
 // A lineSource generates log lines. Append appends the next line and a newline. A line is a JSON
@@ -88,19 +88,19 @@ func generatedQueries(trace string) []*querySpec {
 	const missingWord = "xylophone"
 	return []*querySpec{
 		{
-			name:     "trace ID",
-			goal:     2,
-			path:     searchPath(trace, false),
-			grep:     "$READ " + trace + " $DAY",
-			sql:      "select line" + sqlMatchWords + "'" + trace + "'",
-			logsql:   "trace_id:" + trace,
-			expected: &matchingLines{match: func(e *entry) bool { return e.containsPhrase(trace) }},
+			name:       "trace ID",
+			goalMillis: 2,
+			path:       searchPath(trace, false),
+			grep:       "$READ " + trace + " $DAY",
+			sql:        "select line" + sqlMatchWords + "'" + trace + "'",
+			logsql:     "trace_id:" + trace,
+			expected:   &matchingLines{match: func(e *entry) bool { return e.containsPhrase(trace) }},
 		},
 		{
-			name: "2 words and level in 1 h",
-			goal: 6,
-			path: searchPath("level:error AND payment AND timeout", true),
-			grep: `$READ '"level":"error"' $HOUR | grep -iw payment | grep -iw timeout`,
+			name:       "2 words and level in 1 h",
+			goalMillis: 6,
+			path:       searchPath("level:error AND payment AND timeout", true),
+			grep:       `$READ '"level":"error"' $HOUR | grep -iw payment | grep -iw timeout`,
 			sql: "select line" + sqlMatchWords + "'payment timeout' and level = 'error' and time >= '" +
 				day.Date + "T" + queryHour + "' and time < '" + day.Date + "T" + queryHour + "~'",
 			logsql: "level:error i(payment) i(timeout) _time:" + day.Date + "T" + queryHour + "Z",
@@ -111,12 +111,12 @@ func generatedQueries(trace string) []*querySpec {
 			}},
 		},
 		{
-			name:   "phrase",
-			goal:   20,
-			path:   searchPath(`"connection refused"`, false),
-			grep:   "$READ -iw 'connection refused' $DAY",
-			sql:    "select line" + sqlMatchWords + `'"connection refused"'`,
-			logsql: `i("connection refused")`,
+			name:       "phrase",
+			goalMillis: 20,
+			path:       searchPath(`"connection refused"`, false),
+			grep:       "$READ -iw 'connection refused' $DAY",
+			sql:        "select line" + sqlMatchWords + `'"connection refused"'`,
+			logsql:     `i("connection refused")`,
 			expected: &matchingLines{match: func(e *entry) bool {
 				return e.containsPhrase("connection", "refused")
 			}},
@@ -132,29 +132,29 @@ func generatedQueries(trace string) []*querySpec {
 			}},
 		},
 		{
-			name:     "count by level and hour",
-			goal:     20,
-			path:     aggregatePath("by=level&interval=1h"),
-			grep:     `for file in $DAY; do $READ -o '"level":"[a-z]*"' $file | sort | uniq -c; done`,
-			sql:      "select substr(time, 1, 13), level, count(*) from log group by 1, 2",
-			logsql:   "* | stats by (_time:1h, level) count()",
-			expected: &groupCounts{interval: 60, by: "level"},
+			name:       "count by level and hour",
+			goalMillis: 20,
+			path:       aggregatePath("by=level&interval=1h"),
+			grep:       `for file in $DAY; do $READ -o '"level":"[a-z]*"' $file | sort | uniq -c; done`,
+			sql:        "select substr(time, 1, 13), level, count(*) from log group by 1, 2",
+			logsql:     "* | stats by (_time:1h, level) count()",
+			expected:   &groupCounts{intervalMinutes: 60, field: "level"},
 		},
 		{
 			name:     "count by level and 5 min",
 			path:     aggregatePath("by=level&interval=5m"),
 			sql:      "select substr(time, 1, 13), substr(time, 15, 2) / 5, level, count(*) from log group by 1, 2, 3",
 			logsql:   "* | stats by (_time:5m, level) count()",
-			expected: &groupCounts{interval: 5, by: "level"},
+			expected: &groupCounts{intervalMinutes: 5, field: "level"},
 		},
 		{
-			name:     "newest 100",
-			goal:     3,
-			path:     fmt.Sprintf("/search?limit=%d", newestLimit),
-			grep:     fmt.Sprintf("$READ '' $LAST | sort | tail -n %d", newestLimit),
-			sql:      fmt.Sprintf("select line from log order by time desc limit %d", newestLimit),
-			logsql:   fmt.Sprintf("* | sort by (_time desc) limit %d", newestLimit),
-			expected: &newestLines{},
+			name:       "newest 100",
+			goalMillis: 3,
+			path:       fmt.Sprintf("/search?limit=%d", newestLimit),
+			grep:       fmt.Sprintf("$READ '' $LAST | sort | tail -n %d", newestLimit),
+			sql:        fmt.Sprintf("select line from log order by time desc limit %d", newestLimit),
+			logsql:     fmt.Sprintf("* | sort by (_time desc) limit %d", newestLimit),
+			expected:   &newestLines{},
 		},
 		{
 			name:     "count by service",
@@ -162,7 +162,7 @@ func generatedQueries(trace string) []*querySpec {
 			grep:     `$READ -o '"service":"[a-z]*"' $DAY | sort | uniq -c`,
 			sql:      "select service, count(*) from log group by 1",
 			logsql:   "* | stats by (service) count()",
-			expected: &groupCounts{by: "service"},
+			expected: &groupCounts{field: "service"},
 		},
 		{
 			name: "percentiles",

@@ -94,9 +94,9 @@ func measureSystem(
 func (s *loadedSystem) measureQuery(
 	ctx context.Context, q *querySpec, o options,
 ) (_ report.Figures, err error) {
-	var seconds, count float64
+	var secondsBefore, countBefore float64
 	if s.serverTime != nil {
-		if seconds, count, err = s.serverTime(ctx, q); err != nil {
+		if secondsBefore, countBefore, err = s.serverTime(ctx, q); err != nil {
 			return nil, err
 		}
 	}
@@ -128,7 +128,7 @@ func (s *loadedSystem) measureQuery(
 		if err != nil {
 			return nil, err
 		}
-		figures["inside"] = (secondsNow - seconds) * 1e3 / (countNow - count)
+		figures["inside"] = (secondsNow - secondsBefore) * 1e3 / (countNow - countBefore)
 	}
 	return figures, nil
 }

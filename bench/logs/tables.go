@@ -14,7 +14,7 @@ const (
 	memoryGoal = 480.0 // maximum MiB
 )
 
-const oursName = "dongne"
+const dongneName = "dongne"
 
 // A benchmark holds the state of one run.
 type benchmark struct {
@@ -64,7 +64,7 @@ func formatRatio(ratio float64) string {
 
 // compareQueryTimes measures the systems, of which dongne must be the first. It prints the time of each
 // query, and the peers' times relative to dongne's.
-func (b *benchmark) compareQueryTimes(ctx context.Context, all []system, d *dataset, goals bool) error {
+func (b *benchmark) compareQueryTimes(ctx context.Context, all []system, d *dataset, withGoals bool) error {
 	results := b.measureAll(ctx, all, d)
 	results.Table("median query times with warm caches, in ms; every result is verified",
 		d.columns("p50", twoDecimals)...)
@@ -90,7 +90,7 @@ func (b *benchmark) compareQueryTimes(ctx context.Context, all []system, d *data
 	if len(results.Rows) > 0 {
 		results.Table("query times as multiples of dongne's", d.columns("ratio", formatRatio)...)
 	}
-	if goals {
+	if withGoals {
 		b.recordGoals(ours, d)
 	}
 	return nil
@@ -101,8 +101,8 @@ func (b *benchmark) recordGoals(ours report.Row, d *dataset) {
 	b.Goal("disk, bytes per line", "≤", ours.Median("bytes per line"), diskGoal)
 	b.Goal("peak memory, MiB", "≤", ours.Median("peak MiB"), memoryGoal)
 	for _, q := range d.queries {
-		if q.goal > 0 {
-			b.Goal(q.name+", ms", "≤", ours.Median(q.name+" p50"), q.goal)
+		if q.goalMillis > 0 {
+			b.Goal(q.name+", ms", "≤", ours.Median(q.name+" p50"), q.goalMillis)
 		}
 	}
 }

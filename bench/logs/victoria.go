@@ -18,7 +18,7 @@ const (
 	victoriaModule  = "github.com/VictoriaMetrics/VictoriaLogs"
 	victoriaVersion = "v1.52.2"
 
-	mergeTime = 500 * time.Millisecond // the time that a requested merge needs to start
+	mergePollInterval = 500 * time.Millisecond // the time that a requested merge needs to start
 )
 
 // buildVictoria builds VictoriaLogs and returns it as a system. VictoriaLogs acknowledges lines
@@ -62,7 +62,7 @@ func postVictoria(b batch, _ context.Context, conn *load.HTTP) error {
 // loadVictoria sends all lines, and waits until they are merged.
 func (s *service) loadVictoria(ctx context.Context, d *dataset) (ingestCost, error) {
 	post := postVictoria
-	if d.pushed {
+	if d.usesLokiPush {
 		post = pushTo("/insert/loki/api/v1/push?_msg_field=msg")
 	}
 	_, cost, err := s.ingest(ctx, d, post)
@@ -75,7 +75,7 @@ func (s *service) loadVictoria(ctx context.Context, d *dataset) (ingestCost, err
 		}
 	}
 	for merging := true; merging; {
-		if err := wait.Sleep(ctx, mergeTime); err != nil {
+		if err := wait.Sleep(ctx, mergePollInterval); err != nil {
 			return cost, err
 		}
 		metrics, err := s.conn.Get("/metrics")
@@ -102,8 +102,8 @@ func (s *service) queryVictoria(_ context.Context, q *querySpec) (time.Duration,
 	if got := bytes.Count(body, []byte("\n")); got != q.expected.rows() {
 		return 0, fmt.Errorf("got %d rows, want %d: %.200s", got, q.expected.rows(), body)
 	}
-	if t, ok := q.expected.(*matchCount); ok && !bytes.Contains(body, fmt.Appendf(nil, `"%d"`, t.count)) {
-		return 0, fmt.Errorf("got %s, want %d", body, t.count)
+	if want, ok := q.expected.(*matchCount); ok && !bytes.Contains(body, fmt.Appendf(nil, `"%d"`, want.count)) {
+		return 0, fmt.Errorf("got %s, want %d", body, want.count)
 	}
 	if p, ok := q.expected.(*panel); ok {
 		return elapsed, p.checkVictoria(body)

@@ -14,5 +14,5 @@ func TestMain(m *testing.M) {
 }
 
 func TestRunPrintsEveryFigure(t *testing.T) {
-	reporttest.Run(t, quick.run, ours, oursGo, sharp, "CPU time with vips ÷ sharp: ")
+	reporttest.Run(t, quick.run, dongneVips, dongneGo, sharp, "CPU time with vips ÷ sharp: ")
 }

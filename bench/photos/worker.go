@@ -29,16 +29,16 @@ const (
 
 // The steps for one photo, and their sum. peer.mjs uses the same names.
 const (
-	upload    = "upload"
-	largeSize = "1200"
-	smallSize = "320"
-	total     = "total"
+	uploadStep      = "upload"
+	largeResizeStep = "1200"
+	smallResizeStep = "320"
+	total           = "total"
 )
 
 // A task is the measurement of one system, which runs in a separate process.
 type task struct {
 	System, Photo, DataDir string
-	Length                 time.Duration
+	Duration               time.Duration
 }
 
 // A system performs one step, and returns the CPU time that it has used since its start.
@@ -52,7 +52,7 @@ func (t task) measure() (report.Figures, error) {
 	}
 	var best report.Figures
 	for range batches {
-		figures, err := measureBatch(perform, t.Length/batches)
+		figures, err := measureBatch(perform, t.Duration/batches)
 		if err != nil {
 			return nil, err
 		}
@@ -64,14 +64,14 @@ func (t task) measure() (report.Figures, error) {
 }
 
 // measureBatch processes photos for at least length, and returns each step's mean CPU time in ms.
-func measureBatch(perform system, length time.Duration) (report.Figures, error) {
-	before, err := perform(upload) // only warms up the system and reads its clock
+func measureBatch(perform system, minDuration time.Duration) (report.Figures, error) {
+	before, err := perform(uploadStep) // only warms up the system and reads its clock
 	if err != nil {
 		return nil, err
 	}
 	figures, photos := report.Figures{}, 0
-	for start := time.Now(); photos < minBatchPhotos || time.Since(start) < length; photos++ {
-		for _, step := range []string{upload, largeSize, smallSize} {
+	for start := time.Now(); photos < minBatchPhotos || time.Since(start) < minDuration; photos++ {
+		for _, step := range []string{uploadStep, largeResizeStep, smallResizeStep} {
 			after, err := perform(step)
 			if err != nil {
 				return nil, err
@@ -90,9 +90,9 @@ func measureBatch(perform system, length time.Duration) (report.Figures, error) 
 
 func (t task) start() (system, error) {
 	switch t.System {
-	case ours:
+	case dongneVips:
 		return t.openAlbum("vips")
-	case oursGo:
+	case dongneGo:
 		return t.openAlbum("go")
 	}
 	return t.startSharp()
@@ -117,13 +117,13 @@ func (t task) openAlbum(engineName string) (system, error) {
 	var id album.ID
 	return func(step string) (_ time.Duration, err error) {
 		switch step {
-		case upload:
+		case uploadStep:
 			// Decoders ignore bytes after the image, but they give the photo a new ID.
 			file := slices.Concat(photo, []byte(rand.Text()))
 			id, err = a.Add(ctx, "minji", bytes.NewReader(file))
-		case largeSize:
+		case largeResizeStep:
 			_, _, err = a.Size(ctx, id, 1200)
-		case smallSize:
+		case smallResizeStep:
 			_, _, err = a.Size(ctx, id, 320)
 		}
 		return ownCPUTime(), err

@@ -33,13 +33,13 @@ const (
 
 // A Day generates the lines of one day.
 type Day struct {
-	random   rand.PCG
-	seed     uint64
-	lines    int
-	written  int
-	requests uint64
-	open     [openRequests]request
-	words    []string // a uniform pick from this table follows Zipf's law
+	random     rand.PCG
+	seed       uint64
+	totalLines int
+	written    int
+	requests   uint64
+	inProgress [openRequests]request
+	words      []string // a uniform pick from this table follows Zipf's law
 }
 
 // A request holds the fields that the lines of one request share.
@@ -54,7 +54,7 @@ type request struct {
 
 // New returns a source of n lines that are spread over the day.
 func New(seed uint64, n int) *Day {
-	return &Day{random: *rand.NewPCG(seed, 0), seed: seed, lines: n, words: zipfWords()}
+	return &Day{random: *rand.NewPCG(seed, 0), seed: seed, totalLines: n, words: zipfWords()}
 }
 
 // TraceID returns the trace_id of the request with the given number. Requests are numbered from 0
@@ -84,14 +84,14 @@ func (d *Day) intN(n int) int {
 }
 
 // pick returns a random element.
-func pick[T any](d *Day, from []T) T { return from[d.intN(len(from))] }
+func pick[T any](d *Day, choices []T) T { return choices[d.intN(len(choices))] }
 
 // Append appends the next line and a newline. After the last line, it appends nothing.
 func (d *Day) Append(dst []byte) []byte {
-	if d.written == d.lines {
+	if d.written == d.totalLines {
 		return dst
 	}
-	r := &d.open[d.intN(openRequests)]
+	r := &d.inProgress[d.intN(openRequests)]
 	if r.remaining == 0 {
 		d.startRequest(r)
 	}
@@ -105,7 +105,7 @@ func (d *Day) Append(dst []byte) []byte {
 		service = gateway
 	}
 	kind := d.pickKind()
-	text := pick(d, service.texts[kind.texts])
+	text := pick(d, service.texts[kind.textsIndex])
 	if d.intN(RefusedEvery) == 0 {
 		kind, text = &kinds[len(kinds)-1], pick(d, refusedTexts)
 	}
@@ -154,7 +154,7 @@ func (d *Day) pickKind() *kind {
 // than at midnight, and random jitter puts some of them out of order.
 func (d *Day) nextTime() int {
 	jitter := lateLines * (1 - float64(d.intN(1<<20))/(1<<20))
-	progress := (float64(d.written) + jitter) / float64(d.lines+lateLines)
+	progress := (float64(d.written) + jitter) / float64(d.totalLines+lateLines)
 	return int(dayMicros * (progress + dailyVariation*math.Sin(2*math.Pi*progress)/(2*math.Pi)))
 }
 

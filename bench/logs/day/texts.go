@@ -9,10 +9,10 @@ type service struct {
 // A kind is a log level with its frequency, its HTTP statuses and the index of its message
 // templates.
 type kind struct {
-	level    string
-	perMille int
-	status   []int
-	texts    int
+	level      string
+	perMille   int
+	status     []int
+	textsIndex int
 }
 
 // The indexes of service.texts.

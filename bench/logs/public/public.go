@@ -67,11 +67,11 @@ func escapeJSON(text []byte) (out []byte) {
 // of its sample). It picks a random program for each line. When a sample is exhausted, it starts
 // over with different numbers.
 type Source struct {
-	files    Files
-	random   *rand.Rand
-	next     []int // number of lines generated from each file
-	nextTime time.Time
-	spacing  time.Duration
+	files     Files
+	random    *rand.Rand
+	generated []int // number of lines generated from each file
+	nextTime  time.Time
+	spacing   time.Duration
 }
 
 // New returns a source of n lines that are spread over a day. The same seed and files give the same lines.
@@ -84,8 +84,8 @@ func (f Files) New(seed uint64, day time.Time, n int) *Source {
 // Append appends the next line and its newline.
 func (s *Source) Append(dst []byte) []byte {
 	i := s.random.IntN(len(s.files))
-	f, n := &s.files[i], s.next[i]
-	s.next[i]++
+	f, n := &s.files[i], s.generated[i]
+	s.generated[i]++
 	dst = s.nextTime.AppendFormat(append(dst, `{"time":"`...), "2006-01-02T15:04:05.000Z")
 	s.nextTime = s.nextTime.Add(s.spacing)
 	dst = append(append(append(dst, `","service":"`...), f.program...), `","msg":"`...)
@@ -96,18 +96,18 @@ func (s *Source) Append(dst []byte) []byte {
 // renumber appends text with each number replaced by another one of the same length. The
 // replacement depends only on the number and on round, which counts the passes through the file.
 // Round 0 keeps the original numbers.
-func renumber(dst, text []byte, round uint64) []byte {
+func renumber(dst, text []byte, pass uint64) []byte {
 	for start := 0; start < len(text); {
 		end := start
 		for end < len(text) && text[end]-'0' < 10 {
 			end++
 		}
-		if end == start || round == 0 {
+		if end == start || pass == 0 {
 			dst = append(dst, text[start])
 			start++
 			continue
 		}
-		hash := round
+		hash := pass
 		mix := func(c byte) {
 			hash = (hash ^ uint64(c)) * 0x9e3779b97f4a7c15
 			hash ^= hash >> 32
