@@ -6,8 +6,9 @@
 //   - nginx with auth_request to the auth service, and without authentication.
 //   - Caddy with forward_auth, and without authentication.
 //   - httputil.ReverseProxy on http.Transport, without authentication or an access log.
-//   - Two floors, which show the cost of net/http itself (floor.go). The bare handler responds
-//     without an upstream, and the minimal proxy only writes the request and reads the response.
+//   - Two handlers that show the lowest possible cost with net/http, called floors (floor.go). The
+//     bare handler responds without an upstream, and the minimal proxy only writes the request and
+//     reads the response.
 //
 // The load comes from wrk, with one thread. Each connection waits for a response before it sends
 // the next request, so the request rates and percentiles describe a saturated proxy. The upstream
@@ -42,7 +43,7 @@ import (
 )
 
 // The goals are upper limits for the gateway's CPU time per request. All except cpuGoalMicros are
-// ratios to a peer.
+// ratios to the CPU time of nginx or Caddy. "Bare" means without authentication.
 const (
 	cpuGoalMicros        = 55.0
 	nginxAuthGoal        = 0.75

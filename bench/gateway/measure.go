@@ -21,8 +21,8 @@ const (
 	warmupTime  = time.Second
 )
 
-// measure starts a system and measures it under load. It fails if the system does not pass
-// checkSystem before and after that, or if a request fails.
+// measure starts a system and measures it under load. It fails if a request fails, or if the system
+// does not pass checkSystem both before and after the measurement.
 func measure(ctx context.Context, sys system, dir string, auth *authserver.Server, upstream string,
 	o options) (report.Figures, error) {
 	server, err := sys.start(ctx, dir, backends{upstream: upstream, auth: auth.Addr})
@@ -113,6 +113,8 @@ func checkSystem(ctx context.Context, sys system, server *proc.Server, tokens au
 		return fmt.Errorf("the upstream did not receive the caller's identity: %q", head)
 	}
 
+	// Requests without a token, with only an identity header, or with a wrong signature must all be
+	// rejected.
 	forged := authserver.Tokens{Access: tokens.Access[:len(tokens.Access)-4] + "AAAA"}
 	for _, headers := range []string{"", "X-Auth-Request-User: user1\r\n", forged.Bearer()} {
 		status, body, err := conn.Do("GET", routePrefix+echoPath, headers, nil)

@@ -58,8 +58,8 @@ func findSystems(ctx context.Context, dir string) (systems []system, auth string
 		return nil, "", err
 	}
 	noNginx, noCaddy := proc.SkipReason("nginx", "nginx"), proc.SkipReason("caddy", "caddy")
-	// The gateway and its main peer are adjacent, so that a change in the machine's speed is likely
-	// to affect both.
+	// The gateway and nginx with auth_request are the most important pair. They are measured one
+	// right after the other, so that a change in the machine's speed is likely to affect both.
 	return []system{
 		{name: dongne, authenticates: true, start: startGateway(gateway, "required")},
 		{name: nginxAuth, skipReason: noNginx, authenticates: true, start: startNginx(nginxAuthRequest)},
@@ -73,13 +73,15 @@ func findSystems(ctx context.Context, dir string) (systems []system, auth string
 	}, auth, nil
 }
 
-// routesConfig is a format whose argument is the routes' "auth" setting. The rate limits count
-// every request, but are never reached.
+// routesConfig is a Printf format for the gateway's routes file. Its argument is the "auth"
+// setting. The rate limits are enabled so that their cost is measured, but they are too high to be
+// reached.
 const routesConfig = `{"defaults": {"auth": %q, "rates": [
 	{"by": "address", "requests": 1000000, "window": "1s"},
 	{"by": "subject", "requests": 1000000, "window": "1s"}]}}`
 
-// startGateway returns a starter for the gateway, with routesConfig and otherwise the defaults.
+// startGateway returns a starter for the gateway, which uses routesConfig and otherwise its default
+// settings. authMode is "required" or "optional".
 func startGateway(program, authMode string) starter {
 	return func(ctx context.Context, dir string, to backends) (*proc.Server, error) {
 		config := fmt.Appendf(nil, routesConfig, authMode)
@@ -98,10 +100,10 @@ func startGateway(program, authMode string) starter {
 	}
 }
 
-// nginxConfig is a format whose arguments are a directory, the addresses of nginx, the upstream and
-// auth, and the directives that call auth. It follows docs/auth-proxies.md, with two differences
-// that favor nginx. It also reuses its connections to the upstream, and it copies only the user's
-// ID from auth's response.
+// nginxConfig is a Printf format for nginx's configuration. Its arguments are a directory, the
+// addresses of nginx, the upstream and auth, and the directives that call auth. It follows
+// docs/auth-proxies.md, with two differences that favor nginx: nginx reuses its connections to the
+// upstream, and copies only the user's ID from auth's response.
 const nginxConfig = `daemon off;
 user root;
 worker_processes auto;
@@ -155,8 +157,8 @@ func startNginx(directives string) starter {
 	}
 }
 
-// caddyConfig is a format whose arguments are Caddy's address, a directory, the directives that call
-// auth, and the upstream's address.
+// caddyConfig is a Printf format for the Caddyfile. Its arguments are Caddy's address, a directory,
+// the directives that call auth, and the upstream's address.
 const caddyConfig = `{
 	admin off
 	auto_https off
@@ -178,7 +180,8 @@ http://%[1]s {
 }
 `
 
-// caddyForwardAuth is a format whose argument is auth's address.
+// caddyForwardAuth is a Printf format for the directives that call auth. Its argument is auth's
+// address.
 const caddyForwardAuth = `		request_header -X-Auth-Request-*
 		forward_auth %s {
 			uri /authz/caddy

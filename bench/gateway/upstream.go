@@ -74,7 +74,8 @@ func serveConn(conn net.Conn) {
 	}
 }
 
-// contentLength returns the size of a request's body. Only the gateway's log batches have one.
+// contentLength returns the size of a request's body, given its request line and headers. The only
+// requests with a body are those in which the gateway sends its log lines.
 func contentLength(head []byte) int {
 	_, rest, found := bytes.Cut(head, []byte("\r\nContent-Length: "))
 	if !found {

@@ -26,7 +26,9 @@ func runWrk(ctx context.Context, url, header string, connections int,
 		"--threads", "1",
 		"--connections", strconv.Itoa(connections),
 		"--duration", strconv.Itoa(seconds) + "s",
-		"--timeout", "20s", // slow responses count too; wrk allocates 8 bytes per µs of the timeout
+		// wrk leaves responses that exceed the timeout out of its percentiles, so the timeout is
+		// long. It cannot be much longer, because wrk allocates 8 bytes for each µs of it.
+		"--timeout", "20s",
 		"--latency",
 	}
 	if header != "" {

@@ -30,8 +30,8 @@ const (
 	firstDay         = "2026-01-01"
 )
 
-// A country is the synthetic input. The peers read its GeoJSON file, and dongne reads the dataset
-// that is built from that file.
+// A country is the synthetic map that all systems are measured on. The other systems read its
+// GeoJSON file, and dongne reads the dataset that is built from that file.
 type country struct {
 	geoJSONFile, datasetFile string
 	coverage                 *region.Coverage
@@ -98,8 +98,8 @@ type shape struct {
 	polygons         orb.MultiPolygon // shells run counter-clockwise, holes clockwise
 }
 
-// readShapes reads the regions from the GeoJSON file. It sorts them by ID, so that an index is a
-// region number.
+// readShapes reads the regions from the GeoJSON file. It sorts them by ID, so that a shape's index
+// equals the region's number in the dataset.
 func (c *country) readShapes() (shapes []shape, err error) {
 	file, err := os.Open(c.geoJSONFile)
 	if err != nil {
@@ -135,8 +135,8 @@ func (c *country) readShapes() (shapes []shape, err error) {
 	return shapes, nil
 }
 
-// randomPoints returns n points in degrees. For each, it picks a random region and then a point in
-// its bounding box, so towns with many small regions get more points.
+// randomPoints returns n points in degrees. For each point, it picks a random region and then a
+// location in that region's bounding box, so towns with many small regions get more points.
 func (c *country) randomPoints(seed uint64, n int) []orb.Point {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	points := make([]orb.Point, n)

@@ -63,7 +63,8 @@ func (e dongneEngine) locate(p orb.Point) int32 { return e.Locate(plane.At(p[0],
 
 func (e dongneEngine) count(p orb.Point) int { return countIfFound(e.locate(p)) }
 
-// countIfFound implements count for an engine that returns at most one region per point.
+// countIfFound implements the count method for an engine that returns at most one region per point.
+// Its argument is the result of the locate method.
 func countIfFound(found int32) int {
 	if found == region.None {
 		return 0
@@ -124,8 +125,8 @@ func (b *rtreeEngine) count(p orb.Point) (n int) {
 	return n
 }
 
-// An s2Engine queries an S2 ShapeIndex. In the semi-open vertex model, a shared vertex belongs to
-// exactly one polygon.
+// An s2Engine queries an S2 ShapeIndex. It uses S2's semi-open vertex model, in which a vertex that
+// several polygons share belongs to exactly one of them.
 type s2Engine struct{ *s2.ContainsPointQuery }
 
 // An s2Shape is a polygon with its region's number.

@@ -79,8 +79,8 @@ func (b *benchmark) runHTTPPart(ctx context.Context) error {
 	return nil
 }
 
-// compareBatches compares batch lookups with a join in PostGIS. dongne also computes each point's
-// distance to the nearest border.
+// compareBatches compares batch lookups with a join in PostGIS. dongne does more work than PostGIS
+// here, because it also computes each point's distance to the nearest border.
 func (b *benchmark) compareBatches(ctx context.Context, s *service) {
 	const rate = "points per CPU s"
 	points := b.country.randomPoints(b.seed, batchPoints)
@@ -198,6 +198,7 @@ func (s *service) measurePaths(
 		}
 	}
 	figures, err := s.MeasureClients(ctx, clients, window, func(conn *load.HTTP, client, i int) error {
+		// Each client starts at a different offset in the list of paths.
 		_, err := conn.Get(paths[(client*len(paths)/clients+i)%len(paths)])
 		return err
 	})

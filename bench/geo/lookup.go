@@ -21,7 +21,9 @@ const (
 	heapGoalMB        = 20  // maximum MB for one dataset
 	swapGoal          = 2.2 // maximum ratio of the heap during a replacement to the normal heap
 	minCorrectPercent = 99.99
-	maxCheckedPoints  = 20_000 // limits the verified results, and the border points for PostGIS
+	// maxCheckedPoints limits how many lookup results are verified, and how many border points are
+	// looked up in PostGIS.
+	maxCheckedPoints = 20_000
 )
 
 // The figures of a lookup.
@@ -92,6 +94,7 @@ func (p *postgis) measure(
 	}
 	all := p.country.borderPoints()
 	var border []orb.Point
+	// Take an evenly spaced sample of the border points.
 	for i := 0; i < len(all); i += 1 + len(all)/maxCheckedPoints {
 		border = append(border, all[i])
 	}

@@ -56,7 +56,8 @@ var quick = options{
 
 const setupShare = 0.4 // maximum fraction of the time for starting the peers
 
-// serverVariable makes this program run the geo service.
+// serverVariable is an environment variable that makes this program run the geo service instead of
+// the benchmark.
 const serverVariable = "DONGNE_BENCH_GEO"
 
 func main() {
@@ -120,7 +121,8 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	return r.Run(ctx, o.Options)
 }
 
-// setUp starts the slow-starting peers that the selected parts need.
+// setUp installs the Node.js packages and starts PostGIS, if the selected parts need them. Both
+// steps are slow, so they run only once.
 func (b *benchmark) setUp(ctx context.Context) {
 	ctx, cancel := report.WithTimeShare(ctx, setupShare)
 	defer cancel()
@@ -138,7 +140,7 @@ func (b *benchmark) setUp(ctx context.Context) {
 	}
 }
 
-// dongneAndPostGISRows returns the rows of a comparison between dongne and PostGIS.
+// dongneAndPostGISRows returns two rows to compare: dongne at index 0, and PostGIS at index 1.
 func (b *benchmark) dongneAndPostGISRows(ctx context.Context) []report.Row {
 	return []report.Row{{Name: dongneName}, {Name: postgisName, SkipReason: b.postgis.reconnectIfClosed(ctx)}}
 }

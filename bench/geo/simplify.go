@@ -22,7 +22,9 @@ import (
 
 const (
 	mapshaperName = "mapshaper"
-	simplifyZoom  = 9 // dongne's zoom level; the peers keep the same fraction of the points
+	// simplifyZoom is the zoom level that dongne simplifies for. The other systems are configured
+	// to keep the same fraction of the points as dongne does at this level.
+	simplifyZoom = 9
 )
 
 // runSimplifyPart compares the results of simplifying all regions. Two regions count as neighbors if they
@@ -103,8 +105,8 @@ func (c *country) measureSimplification(d time.Duration) (cpu float64, err error
 	})
 }
 
-// simplifyWithOrb simplifies with orb, which treats each ring separately. It keeps the fraction share
-// of the points.
+// simplifyWithOrb simplifies the regions with orb, which treats each ring separately. It keeps the
+// given fraction of each ring's points.
 func simplifyWithOrb(all []orb.MultiPolygon, share float64) []orb.MultiPolygon {
 	after := make([]orb.MultiPolygon, len(all))
 	for i, polygons := range all {

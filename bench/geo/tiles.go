@@ -13,15 +13,16 @@ import (
 )
 
 const (
-	adjacencyGoal = 10.0 // times as fast as ST_Touches
-	tileGoal      = 10.0 // times as fast as ST_AsMVT
+	adjacencyGoal = 10.0 // minimum speedup over ST_Touches
+	tileGoal      = 10.0 // minimum speedup over ST_AsMVT
 	maxTiles      = 60   // for each zoom level
 )
 
 const touchQuery = "SELECT count(*) FROM regions a JOIN regions b ON a.number < b.number AND ST_Touches(a.geom, b.geom)"
 
-// runAdjacencyPart compares finding all pairs of neighbors. PostGIS also counts regions that share only a
-// corner, and misses those where a corner of one is on an edge of the other.
+// runAdjacencyPart compares the time to find all pairs of neighboring regions. The numbers of pairs
+// can differ. PostGIS also counts two regions that share only a corner, and it misses a pair if a
+// corner of one region is on an edge of the other.
 func (b *benchmark) runAdjacencyPart(ctx context.Context) error {
 	results := b.Compare(ctx, b.Rounds, b.dongneAndPostGISRows(ctx),
 		func(ctx context.Context, i int, _ string) (report.Figures, error) {
@@ -115,7 +116,8 @@ func (p *postgis) encodeTile(ctx context.Context, k tileKey) (encoded []byte, er
 	return encoded, err
 }
 
-// sampleTiles returns the tiles of a zoom level that contain the center of a region, or a sample of them.
+// sampleTiles returns the tiles of a zoom level that contain the center of a region. If there are
+// too many, it returns an evenly spaced sample of at most maxTiles.
 func (c *country) sampleTiles(zoom int) (tiles []tileKey) {
 	seen := map[tileKey]bool{}
 	var all []tileKey

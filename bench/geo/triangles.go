@@ -53,6 +53,7 @@ func triangulate(points []orb.Point, d time.Duration) (t triangulation, err erro
 		planePoints[i] = plane.At(point[0], point[1])
 	}
 	t.Seconds, err = proc.CPUSecondsPerCall(proc.OwnCPU, d, func(int) error {
+		// From has one entry for each half-edge, and a triangle has three.
 		t.Triangles = len(delaunay.New(planePoints).From) / 3
 		return nil
 	})

@@ -33,6 +33,7 @@ func (t task) measure() (result lookupResult, err error) {
 		return result, err
 	}
 	points, border := c.randomPoints(t.Seed, t.Points), c.borderPoints()
+	// Drop the dataset, so that only the engine's own data is counted in the heap.
 	c.coverage = nil
 	before := liveHeapBytes()
 	e, err := engines[t.System](c)
@@ -42,6 +43,7 @@ func (t task) measure() (result lookupResult, err error) {
 	c.coverage = nil // the engine keeps its own reference if it needs one
 	result.Figures = report.Figures{heapFigure: (liveHeapBytes() - before) / 1e6}
 	if t.System == dongneName {
+		// Loading a second dataset while the engine holds the first one imitates a replacement.
 		peak, err := peakHeapBytes(c.loadDataset)
 		if err != nil {
 			return result, err

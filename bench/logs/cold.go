@@ -13,8 +13,10 @@ import (
 )
 
 const (
-	bucketDelay    = 50 * time.Millisecond  // added to each request to the bucket
-	roundTripDelay = 400 * time.Millisecond // used while counting round trips; it dwarfs all other time
+	bucketDelay = 50 * time.Millisecond // added to each request to the bucket
+	// roundTripDelay replaces bucketDelay in one extra run that counts the round trips. It is so
+	// long that the query's time divided by this delay is the number of round trips.
+	roundTripDelay = 400 * time.Millisecond
 	coldStarts     = 5
 
 	roundTripsGoal     = 3.0 // maximum sequential requests

@@ -15,8 +15,8 @@ type entry struct {
 
 type value struct{ key, text []byte } // text is the raw JSON value, without quotes
 
-// parse replaces the entry's content with line. The caller must not modify line while the entry is
-// in use. Nested objects are flattened.
+// parse replaces the entry's content with the given line, whose bytes must not be modified while
+// the entry is in use. Nested objects are flattened.
 func (e *entry) parse(line []byte) {
 	e.line, e.values, e.words = line, e.values[:0], e.words[:0]
 	var key []byte
@@ -34,6 +34,7 @@ func (e *entry) parse(line []byte) {
 			}
 			pos++ // skip the opening quote
 			end++ // include the closing quote
+			// A string that is followed by a colon is a key.
 			if line[end] == ':' {
 				key = line[pos : end-1]
 				pos = end

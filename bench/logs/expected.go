@@ -15,9 +15,10 @@ import (
 // queryResponse is a response of the logs service to any query.
 type queryResponse struct {
 	Items []struct {
-		Time          time.Time
-		Line          json.RawMessage   // for a search
-		By            map[string]string // for an aggregation, like the remaining fields
+		Time time.Time
+		Line json.RawMessage // only in the response to a search
+		// The following fields are only in the response to an aggregation.
+		By            map[string]string
 		Count         int
 		Min, Max, Sum float64
 		P             map[string]float64
@@ -46,7 +47,7 @@ func (q *querySpec) check(body []byte) error {
 	return q.expected.check(&response)
 }
 
-// matchingLines expects all lines that match, in any order.
+// matchingLines is an expectation for a search that returns all matching lines, in any order.
 type matchingLines struct {
 	match func(e *entry) bool
 	count int
@@ -80,7 +81,8 @@ func compareLines(count int, sum uint64, wantCount int, wantSum uint64) error {
 	return nil
 }
 
-// newestLines expects the newestLimit most recent lines, newest first.
+// newestLines is an expectation for a search that returns the newestLimit most recent lines, newest
+// first.
 type newestLines []timedChecksum
 
 type timedChecksum struct {
@@ -118,7 +120,7 @@ func (n *newestLines) check(response *queryResponse) error {
 	return compareLines(len(response.Items), sum, len(*n), want)
 }
 
-// matchCount expects the number of lines that match.
+// matchCount is an expectation for a query that counts the matching lines.
 type matchCount struct {
 	match func(e *entry) bool
 	count int
@@ -139,15 +141,16 @@ func (t *matchCount) check(response *queryResponse) error {
 	return nil
 }
 
-// groupCounts expects the number of lines for each time interval and value of a field.
+// groupCounts is an expectation for a query that counts the lines for each time interval and each
+// value of a field.
 type groupCounts struct {
-	intervalMinutes int // in minutes; 0 for the entire day
+	intervalMinutes int // 0 for the entire day
 	field           string
 	counts          map[group]int
 }
 
 type group struct {
-	minute     int // of the day
+	minute     int // the start of the interval, in minutes since midnight
 	fieldValue string
 }
 
@@ -185,7 +188,8 @@ func (g *groupCounts) check(response *queryResponse) error {
 	return nil
 }
 
-// distribution expects the minimum, maximum, sum and percentiles of a numeric field.
+// distribution is an expectation for a query that returns the minimum, maximum, sum and percentiles
+// of a numeric field.
 type distribution struct {
 	key     string
 	numbers []float64

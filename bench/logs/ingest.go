@@ -53,7 +53,9 @@ func (s *service) ingestAndCompact(ctx context.Context, d *dataset) (ingestCost,
 		return cost, err
 	}
 	cost.cpuWithMerges = cpu.Seconds()
-	if !d.usesLokiPush { // Only /ingest batches are sent with an idempotency key.
+	// Resend the first batch, which must not add any lines. Loki's push API has no idempotency
+	// keys, so this check applies only to /ingest.
+	if !d.usesLokiPush {
 		if err := first.post(ctx, s.conn); err != nil {
 			return cost, fmt.Errorf("resend the first batch: %w", err)
 		}

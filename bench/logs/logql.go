@@ -19,8 +19,10 @@ const (
 	accessPattern = `<ip> - <user> [<_>] "<method> <path> <_>" <status> <size> "<_>" "<agent>"`
 )
 
-// panelQueries returns the queries of two dashboard panels. VictoriaLogs splits JSON lines into fields
-// when it receives them, so its first query needs no parser. Its word filters use its index.
+// panelQueries returns the queries of two dashboard panels, in LogQL for dongne and in LogsQL for
+// VictoriaLogs. VictoriaLogs splits JSON lines into fields when it receives them, so its version of
+// the first query needs no JSON parser. In the second query, its filter for "/listings" can use its
+// index.
 func panelQueries() []*querySpec {
 	return []*querySpec{
 		{
@@ -79,9 +81,10 @@ func (b *benchmark) runLogQLPart(ctx context.Context) error {
 	return nil
 }
 
-// A panel is the expected result of a query that counts lines by time and by some fields. A LogQL
-// window includes its end, but a bucket of VictoriaLogs includes its start, so the panel counts
-// both ways.
+// A panel is the expected result of a query that counts lines by time interval and by some fields.
+// The two systems treat a line on an interval's boundary differently. An interval in LogQL (a
+// window) includes its end, but an interval in VictoriaLogs (a bucket) includes its start. The
+// panel therefore counts the lines both ways.
 type panel struct {
 	by               []string
 	match            func(e *entry) bool
@@ -110,8 +113,9 @@ func (p *panel) add(e *entry) {
 	if !p.match(e) {
 		return
 	}
-	timestamp, _ := time.Parse(time.RFC3339Nano, string(e.get("time"))) // pushBody checks it
+	timestamp, _ := time.Parse(time.RFC3339Nano, string(e.get("time"))) // pushBody reports an invalid time
 	series := p.series(func(field string) string { return string(e.get(field)) })
+	// Round the time up for the window, and down for the bucket.
 	p.windows[point{timestamp.Add(panelStep - 1).Truncate(panelStep).Unix(), series}]++
 	p.buckets[point{timestamp.Truncate(panelStep).Unix(), series}]++
 }

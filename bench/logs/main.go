@@ -21,7 +21,7 @@
 // Without it, both systems get the synthetic lines. The benchmark builds VictoriaLogs with go
 // install.
 //
-// A full day is -lines 5000000, for which the peers need a larger -budget.
+// To simulate a full day, use -lines 5000000. The peers then need a larger -budget.
 //
 // To run it, use "go run ./logs" in the bench directory. It stops when -budget runs out, and lists
 // the measurements that it had no time for. The exit code is nonzero if anything fails.
@@ -75,8 +75,8 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	return o.measure(ctx, r, program)
 }
 
-// measure measures the logs executable in program, and the peers. The peers get -peer-lines lines
-// if that is set.
+// measure measures the given executable of the logs service, and the peers. If -peer-lines is set,
+// the peers get that many lines.
 func (o options) measure(ctx context.Context, r *report.Report, program string) error {
 	b := benchmark{r, o, program}
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)
@@ -87,6 +87,8 @@ func (o options) measure(ctx context.Context, r *report.Report, program string) 
 		return err
 	}
 	fewerForPeers := o.peerLines != 0 && o.peerLines != o.lines
+	// The peers part measures dongne too. A separate part for dongne is needed only if the peers
+	// part is not selected or uses fewer lines.
 	if fewerForPeers || !o.Wants("peers") {
 		r.Part("ours", 2, func(ctx context.Context) error {
 			return b.compareQueryTimes(ctx, all[:1], d, true)

@@ -16,7 +16,9 @@ const ingestProfileTime = 20 * time.Second
 // service is a running logs service.
 type service struct {
 	*proc.Server
-	conn *load.HTTP // for queries; opened on first use, because the service closes silent connections
+	// conn is the connection for queries. It is opened on first use, because the service closes a
+	// connection that sends no request for a while.
+	conn *load.HTTP
 }
 
 // dongneSystem returns the logs service as a system. If profileDir is set, a CPU profile of the

@@ -45,10 +45,13 @@ type archive struct {
 	dir string
 
 	dataset       *dataset   // the dataset that the files contain
-	compressedFor string     // the grep command for which they were written; its next round rewrites them
+	compressedFor string     // the grep command of the system that wrote the files
 	cost          ingestCost // the cost of writing them
 }
 
+// open returns the function system.open for a grep command. The two grep systems share the files,
+// so the files are compressed once per round: when the system that wrote them is opened again, or
+// when the dataset changes.
 func (a *archive) open(
 	grep string,
 ) func(context.Context, string, *dataset) (*loadedSystem, ingestCost, error) {
@@ -138,7 +141,7 @@ func (a *archive) queryFunc(grep string) func(context.Context, *querySpec) (time
 		cmd := exec.CommandContext(ctx, "sh", "-c", q.grep)
 		cmd.Env = env
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-		// Kills the entire pipeline.
+		// On cancellation, kill the process group, which contains the entire pipeline.
 		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 		var stderr bytes.Buffer
 		cmd.Stderr = &stderr

@@ -10,9 +10,9 @@ import (
 	"dongne/bench/logs/public"
 )
 
-// generatePublicDataset is like generateDataset, but generates the lines from the samples in the
-// directory -public. It fails if the directory has none. If the flag is not set, it prints a hint
-// and uses synthetic lines.
+// generatePublicDataset is like generateDataset, but generates the lines from the sample logs in
+// the directory that the flag -public names. It fails if the directory has no samples. If the flag
+// is not set, it prints a hint and uses synthetic lines.
 func (b *benchmark) generatePublicDataset(ctx context.Context) (*dataset, error) {
 	o := b.options
 	if o.publicDir == "" {
@@ -35,8 +35,8 @@ func (b *benchmark) generatePublicDataset(ctx context.Context) (*dataset, error)
 	return d, d.computeExpected(ctx)
 }
 
-// findRareWord returns the word with the most digits in the 200 lines that start at line number
-// from. Such a word is likely to be rare.
+// findRareWord scans 200 lines, starting at firstLine, and returns the word with the most digits.
+// Such a word is likely to be rare.
 func findRareWord(s lineSource, firstLine int) (word string) {
 	const scannedLines = 200
 	var line []byte
@@ -114,9 +114,10 @@ func publicQueries(rareWord string) []*querySpec {
 	}
 }
 
-// runVictoriaPart measures dongne and VictoriaLogs on the same lines. The goal is that dongne
-// needs no more CPU time, disk or memory. dongne's journal is not counted, because it does not grow
-// with the number of stored lines.
+// runVictoriaPart measures dongne and VictoriaLogs on the same lines. The goal is that dongne needs
+// no more CPU time, disk or memory than VictoriaLogs. The disk space of dongne's journal is not
+// counted, because the journal holds only recent lines and does not grow with the number of stored
+// lines.
 func (b *benchmark) runVictoriaPart(ctx context.Context) error {
 	d, err := b.generatePublicDataset(ctx)
 	if err != nil {

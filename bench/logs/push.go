@@ -41,8 +41,8 @@ func pushTo(path string) poster {
 	}
 }
 
-// pushBody returns the request that a shipper would send for some generated lines. It has one
-// stream for each service.
+// pushBody returns the body of a request to Loki's push API for some generated lines, as a log
+// shipper would send it. The request has one Loki stream for each service.
 func pushBody(lines []byte) ([]byte, error) {
 	type stream struct {
 		Labels map[string]string `json:"stream"`

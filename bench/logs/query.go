@@ -12,17 +12,20 @@ import (
 // A querySpec is one query in the language of every system, with its expected result.
 type querySpec struct {
 	name       string
-	goalMillis float64 // the latency goal of the logs service in ms, or 0
+	goalMillis float64 // the latency goal of the logs service; 0 if there is none
 	path       string  // the request to the logs service
-	// grep is a shell command. It can use $READ, the command that searches compressed files, and
-	// the files $DAY (all), $HOUR (queryHour) and $LAST (the last hour). sql is for SQLite, and
-	// logsql for VictoriaLogs. Each must print expected.rows() lines. A system is skipped if its
-	// query is empty.
+	// These are the query's versions for the peers: grep is a shell command, sql is for SQLite, and
+	// logsql is for VictoriaLogs. Each must print expected.rows() lines. If one is empty, that
+	// system skips the query.
+	//
+	// In the shell command, $READ is the program that searches compressed files. $DAY expands to
+	// all files, $HOUR to the file of queryHour, and $LAST to the file of the last hour.
 	grep, sql, logsql string
 	expected          expectation
 }
 
-// An expectation computes the correct result of a query. Every line is passed to add.
+// An expectation computes the correct result of a query. Its add method is called with every line
+// of the dataset.
 type expectation interface {
 	add(e *entry)
 	check(response *queryResponse) error // verifies a response of the logs service
@@ -35,7 +38,7 @@ type dataset struct {
 	newSource    func() lineSource // returns the same lines each time
 	lines        int
 	bytes        int
-	usesLokiPush bool // the lines are sent with labels, by Loki's push API
+	usesLokiPush bool // the lines are sent with labels to Loki's push API
 	queries      []*querySpec
 }
 
@@ -101,6 +104,7 @@ func generatedQueries(trace string) []*querySpec {
 			goalMillis: 6,
 			path:       searchPath("level:error AND payment AND timeout", true),
 			grep:       `$READ '"level":"error"' $HOUR | grep -iw payment | grep -iw timeout`,
+			// In the upper bound, "~" sorts after all minutes and seconds of the hour.
 			sql: "select line" + sqlMatchWords + "'payment timeout' and level = 'error' and time >= '" +
 				day.Date + "T" + queryHour + "' and time < '" + day.Date + "T" + queryHour + "~'",
 			logsql: "level:error i(payment) i(timeout) _time:" + day.Date + "T" + queryHour + "Z",

@@ -16,9 +16,9 @@ import (
 	"dongne/bench/proc"
 )
 
-// sqliteImportScript creates two tables. log has the lines and the columns that the aggregations
-// need. words is a contentless full-text index of all values. Journaling and syncing are off, which
-// is faster but not crash-safe.
+// sqliteImportScript creates two tables. The table "log" has the lines, and the columns that the
+// aggregations need. The table "words" is a full-text index of all values, which does not store the
+// text itself. Journaling and syncing are off, which is faster but not crash-safe.
 const (
 	sqliteImportScript = `pragma journal_mode = off;
 pragma synchronous = off;

@@ -28,11 +28,11 @@ type loadedSystem struct {
 	close func()
 	cpu   proc.Clock // the system's CPU time; nil if unknown
 
-	// These are optional. addFinalCosts is called after the last query, and records disk and memory
-	// use. serverTime returns the total duration and number of requests to q's route, as the server
-	// measures them.
+	// addFinalCosts is called after the last query, and records disk and memory use. It may be nil.
 	addFinalCosts func(cost *ingestCost) error
-	serverTime    func(ctx context.Context, q *querySpec) (seconds, count float64, err error)
+	// serverTime returns the total duration and number of requests to q's route, as the server
+	// measures them. It may be nil.
+	serverTime func(ctx context.Context, q *querySpec) (seconds, count float64, err error)
 }
 
 // An ingestCost holds the resources that a system needed to ingest a dataset.

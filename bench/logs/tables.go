@@ -62,8 +62,9 @@ func formatRatio(ratio float64) string {
 	return report.FormatCount(ratio)
 }
 
-// compareQueryTimes measures the systems, of which dongne must be the first. It prints the time of each
-// query, and the peers' times relative to dongne's.
+// compareQueryTimes measures the given systems. The first one must be dongne. It prints the time of
+// each query, and the peers' times relative to dongne's. If withGoals is set, it also compares
+// dongne's results with the goals.
 func (b *benchmark) compareQueryTimes(ctx context.Context, all []system, d *dataset, withGoals bool) error {
 	results := b.measureAll(ctx, all, d)
 	results.Table("median query times with warm caches, in ms; every result is verified",

@@ -18,7 +18,7 @@ const (
 	victoriaModule  = "github.com/VictoriaMetrics/VictoriaLogs"
 	victoriaVersion = "v1.52.2"
 
-	mergePollInterval = 500 * time.Millisecond // the time that a requested merge needs to start
+	mergePollInterval = 500 * time.Millisecond // long enough for a requested merge to start
 )
 
 // buildVictoria builds VictoriaLogs and returns it as a system. VictoriaLogs acknowledges lines

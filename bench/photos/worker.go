@@ -22,9 +22,9 @@ import (
 )
 
 const (
-	batches        = 3       // the one with the least CPU time counts
+	batches        = 3       // only the batch with the least CPU time is reported
 	minBatchPhotos = 5       // enough to include the cost of garbage collection
-	maxAlbumBytes  = 1 << 30 // of memory, and of cached sizes
+	maxAlbumBytes  = 1 << 30 // the limit for the image engine's memory, and for the cache of resized photos
 )
 
 // The steps for one photo, and their sum. peer.mjs uses the same names.
@@ -41,10 +41,11 @@ type task struct {
 	Duration               time.Duration
 }
 
-// A system performs one step, and returns the CPU time that it has used since its start.
+// A system performs one step. It returns the system's total CPU time since it was started.
 type system func(step string) (used time.Duration, err error)
 
-// measure returns the figures of the best batch. Other load on the machine only adds CPU time.
+// measure returns the figures of the batch with the least CPU time. That batch is the most
+// accurate, because other load on the machine can only increase the CPU time.
 func (t task) measure() (report.Figures, error) {
 	perform, err := t.start()
 	if err != nil {
@@ -63,7 +64,8 @@ func (t task) measure() (report.Figures, error) {
 	return best, nil
 }
 
-// measureBatch processes photos for at least length, and returns each step's mean CPU time in ms.
+// measureBatch processes photos for at least minDuration, and returns each step's mean CPU time in
+// ms.
 func measureBatch(perform system, minDuration time.Duration) (report.Figures, error) {
 	before, err := perform(uploadStep) // only warms up the system and reads its clock
 	if err != nil {
@@ -118,7 +120,8 @@ func (t task) openAlbum(engineName string) (system, error) {
 	return func(step string) (_ time.Duration, err error) {
 		switch step {
 		case uploadStep:
-			// Decoders ignore bytes after the image, but they give the photo a new ID.
+			// Append random bytes, so that each upload gets a new ID. Decoders ignore bytes after
+			// the end of the image.
 			file := slices.Concat(photo, []byte(rand.Text()))
 			id, err = a.Add(ctx, "minji", bytes.NewReader(file))
 		case largeResizeStep:
@@ -134,7 +137,7 @@ func (t task) openAlbum(engineName string) (system, error) {
 func ownCPUTime() (sum time.Duration) {
 	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} {
 		var usage syscall.Rusage
-		syscall.Getrusage(who, &usage) // fails only for an invalid who
+		syscall.Getrusage(who, &usage) // fails only if the first argument is invalid
 		sum += time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
 	}
 	return sum

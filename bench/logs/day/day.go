@@ -18,7 +18,8 @@ const (
 	// Date is the day of all lines, in UTC.
 	Date = "2026-03-02"
 
-	// RefusedEvery is the average number of lines per line that contains "connection refused".
+	// RefusedEvery sets how rare the phrase "connection refused" is. On average, one in this many
+	// lines contains it.
 	RefusedEvery = 20_000
 
 	openRequests    = 64 // requests whose lines are interleaved
@@ -44,11 +45,11 @@ type Day struct {
 
 // A request holds the fields that the lines of one request share.
 type request struct {
-	remaining, lines int // lines still to be written, and in total
+	remaining, lines int // how many of its lines are still to be written, and how many it has in total
 	trace            [32]byte
 	route            *route
 	path             []byte
-	common           []byte // fields at the end of its lines
+	common           []byte // the JSON fields that all of its lines end with
 	user             uint64
 }
 
@@ -107,6 +108,7 @@ func (d *Day) Append(dst []byte) []byte {
 	kind := d.pickKind()
 	text := pick(d, service.texts[kind.textsIndex])
 	if d.intN(RefusedEvery) == 0 {
+		// The last kind is the error level.
 		kind, text = &kinds[len(kinds)-1], pick(d, refusedTexts)
 	}
 	dst = appendTime(append(dst, `{"time":"`+Date+`T`...), d.nextTime())
@@ -120,6 +122,7 @@ func (d *Day) Append(dst []byte) []byte {
 	dst = strconv.AppendInt(append(dst, `","status":`...), int64(pick(d, kind.status)), 10)
 	dst = d.appendLatency(append(dst, `,"latency_ms":`...))
 	dst = d.appendText(append(dst, `,"msg":"`...), text)
+	// The common fields end with the key "bytes". The template adds a random value for it.
 	return d.appendText(append(append(dst, '"'), r.common...), "#}}\n")
 }
 
@@ -174,7 +177,8 @@ func appendTime(dst []byte, micros int) []byte {
 }
 
 // appendLatency appends a latency in milliseconds with two decimals. The distribution has a long
-// tail: each doubling is half as likely.
+// tail: a base value of 0.40 to 2.95 ms is doubled up to 12 times, and each further doubling is
+// half as likely.
 func (d *Day) appendLatency(dst []byte) []byte {
 	n := d.random.Uint64()
 	hundredths := (n>>32&0xff + 40) << min(bits.TrailingZeros32(uint32(n)), 12)

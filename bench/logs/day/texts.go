@@ -3,7 +3,7 @@ package day
 // A service has a name and the message templates that it logs.
 type service struct {
 	name  string
-	texts [3][]string // indexed by kind.texts
+	texts [3][]string // indexed by kind.textsIndex
 }
 
 // A kind is a log level with its frequency, its HTTP statuses and the index of its message
@@ -30,6 +30,8 @@ var kinds = []kind{
 	{"error", 15, []int{500, 502, 503, 504}, errorTexts},
 }
 
+// The services and their message templates. In a template, # and @ are replaced by random numbers,
+// and * by a random phrase (see Day.appendText).
 var (
 	gateway = &service{"gateway", [3][]string{
 		{"page served: *", "page from cache: *", "answer of # bytes: *"},
@@ -75,6 +77,7 @@ type route struct {
 	method, path string
 }
 
+// routes are picked with equal probability, so a route that is listed twice is twice as frequent.
 var routes = []route{
 	{listings, "GET", "/listings/#"}, {listings, "GET", "/listings/#"},
 	{listings, "GET", "/listings/#/photos"},

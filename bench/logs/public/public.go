@@ -93,12 +93,13 @@ func (s *Source) Append(dst []byte) []byte {
 	return append(dst, "\"}\n"...)
 }
 
-// renumber appends text with each number replaced by another one of the same length. The
-// replacement depends only on the number and on round, which counts the passes through the file.
-// Round 0 keeps the original numbers.
+// renumber appends text with each number replaced by another number of the same length. The
+// replacement depends only on the original number and on pass, which is how often the sample file
+// has been read to its end. Pass 0 keeps the original numbers.
 func renumber(dst, text []byte, pass uint64) []byte {
 	for start := 0; start < len(text); {
 		end := start
+		// Find the end of a run of digits. The subtraction wraps around for bytes below '0'.
 		for end < len(text) && text[end]-'0' < 10 {
 			end++
 		}
