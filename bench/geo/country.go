@@ -121,7 +121,12 @@ func (c *country) readShapes() (shapes []shape, err error) {
 		if f.ID == "" {
 			continue // not a region, such as a river or a road
 		}
-		s := shape{f.ID, f.Properties.Name, f.Properties.District, make(orb.MultiPolygon, 1)}
+		s := shape{
+			id:       f.ID,
+			name:     f.Properties.Name,
+			parent:   f.Properties.District,
+			polygons: make(orb.MultiPolygon, 1),
+		}
 		target := any(&s.polygons)
 		if f.Geometry.Type == "Polygon" {
 			target = &s.polygons[0]

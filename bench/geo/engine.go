@@ -184,8 +184,8 @@ func openH3(c *country) (engine, error) {
 				}
 				loops = append(loops, loop)
 			}
-			for _, cell := range h3.PolygonToCells(h3.GeoPolygon{GeoLoop: loops[0], Holes: loops[1:]},
-				h3Resolution) {
+			outline := h3.GeoPolygon{GeoLoop: loops[0], Holes: loops[1:]}
+			for _, cell := range h3.PolygonToCells(outline, h3Resolution) {
 				cells[cell] = int32(i)
 			}
 		}

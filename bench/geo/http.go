@@ -164,10 +164,10 @@ func (b *benchmark) compareSingleRequests(ctx context.Context, s *service) {
 	}
 	paths := [][]string{{emptyPath}, b.lookupPaths(), tiles}
 	rows := report.Rows("an empty handler", "a lookup", "a cached tile")
-	results := b.Compare(ctx, b.Rounds,
-		rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
-			return s.measurePaths(ctx, paths[i], load.For(b.Duration()))
-		})
+	measure := func(ctx context.Context, i int, _ string) (report.Figures, error) {
+		return s.measurePaths(ctx, paths[i], load.For(b.Duration()))
+	}
+	results := b.Compare(ctx, b.Rounds, rows, measure)
 	results.Table("single HTTP requests",
 		report.Number("CPU µs", "%.1f"), report.Integer("per CPU s").Of(proc.PerCPU), report.Millis("p99"))
 	b.Goal("HTTP lookups per CPU second ÷ an empty handler", "≥",

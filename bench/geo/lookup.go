@@ -45,24 +45,27 @@ func (b *benchmark) runLookupPart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	results := b.Compare(ctx, b.Rounds,
-		rows, func(ctx context.Context, i int, _ string) (_ report.Figures, err error) {
-			var result lookupResult
-			if rows[i].Name == postgisName {
-				result, err = b.postgis.measure(ctx, points, b.Duration())
-			} else {
-				result, err = proc.RunInWorker[lookupResult](ctx,
-					task{
-						rows[i].Name, b.country.geoJSONFile, b.country.datasetFile, b.seed,
-						b.lookupPoints, b.Duration(),
-					})
-			}
-			if err != nil {
-				return nil, err
-			}
-			result.Figures["correct"] = percentCorrect(result.Regions, expected)
-			return result.Figures, nil
-		})
+	measure := func(ctx context.Context, i int, _ string) (_ report.Figures, err error) {
+		var result lookupResult
+		if rows[i].Name == postgisName {
+			result, err = b.postgis.measure(ctx, points, b.Duration())
+		} else {
+			result, err = proc.RunInWorker[lookupResult](ctx, task{
+				System:      rows[i].Name,
+				GeoJSONFile: b.country.geoJSONFile,
+				DatasetFile: b.country.datasetFile,
+				Seed:        b.seed,
+				Points:      b.lookupPoints,
+				Duration:    b.Duration(),
+			})
+		}
+		if err != nil {
+			return nil, err
+		}
+		result.Figures["correct"] = percentCorrect(result.Regions, expected)
+		return result.Figures, nil
+	}
+	results := b.Compare(ctx, b.Rounds, rows, measure)
 	ours := results.Row(dongneName)
 	if correct := ours.Median("correct"); ours.SkipReason == "" && correct < minCorrectPercent {
 		b.Failed = errors.Join(b.Failed, fmt.Errorf("only %.3f %% of the lookups were correct", correct))
@@ -77,9 +80,8 @@ func (b *benchmark) runLookupPart(ctx context.Context) error {
 	b.Goal("p99 of lookups, µs", "≤", ours.Median(p99Figure), p99GoalMicros)
 	b.Goal("border points in exactly one region, percent", "≥", ours.Median(oneRegionFigure), 100)
 	b.Goal("heap with one dataset, MB", "≤", ours.Median(heapFigure), heapGoalMB)
-	b.Goal("heap during a replacement ÷ heap with one dataset", "≤",
-		ours.Median(swapHeapFigure)/ours.Median(heapFigure),
-		swapGoal)
+	heapRatio := ours.Median(swapHeapFigure) / ours.Median(heapFigure)
+	b.Goal("heap during a replacement ÷ heap with one dataset", "≤", heapRatio, swapGoal)
 	return nil
 }
 

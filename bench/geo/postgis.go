@@ -88,8 +88,8 @@ func (p *postgis) insertRegions(ctx context.Context) error {
 			return err
 		}
 		rows.Queue(
-			"INSERT INTO regions VALUES ($1, $2, $3, $4, ST_SetSRID(ST_GeomFromGeoJSON($5), 4326))", i,
-			s.id, s.name, s.parent,
+			"INSERT INTO regions VALUES ($1, $2, $3, $4, ST_SetSRID(ST_GeomFromGeoJSON($5), 4326))",
+			i, s.id, s.name, s.parent,
 			fmt.Sprintf(`{"type":"MultiPolygon","coordinates":%s}`, coordinates))
 	}
 	if err := p.conn.SendBatch(ctx, &rows).Close(); err != nil {
@@ -126,11 +126,11 @@ func (p *postgis) locateAll(
 	if err != nil {
 		return nil, nil, err
 	}
-	var n int64
-	var number int32
-	_, err = pgx.ForEachRow(rows, []any{&n, &number}, func() error {
-		numbers[n-1] = number
-		counts[n-1]++
+	var pointNumber int64 // starts at 1
+	var regionNumber int32
+	_, err = pgx.ForEachRow(rows, []any{&pointNumber, &regionNumber}, func() error {
+		numbers[pointNumber-1] = regionNumber
+		counts[pointNumber-1]++
 		return nil
 	})
 	return numbers, counts, err

@@ -34,10 +34,9 @@ func (b *benchmark) runSimplifyPart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	drawn := [2][]orb.MultiPolygon{
-		b.country.polygonsAtZoom(region.MaxZoom), b.country.polygonsAtZoom(simplifyZoom),
-	}
-	share := float64(countVertices(drawn[1])) / float64(countVertices(drawn[0]))
+	detailed := b.country.polygonsAtZoom(region.MaxZoom)
+	simplified := b.country.polygonsAtZoom(simplifyZoom)
+	share := float64(countVertices(simplified)) / float64(countVertices(detailed))
 	var source []orb.MultiPolygon
 	for _, s := range shapes {
 		source = append(source, s.polygons)
@@ -45,23 +44,23 @@ func (b *benchmark) runSimplifyPart(ctx context.Context) error {
 	rows := []report.Row{
 		{Name: dongneName}, {Name: mapshaperName, SkipReason: b.node.skipReason}, {Name: "orb"},
 	}
-	results := b.Compare(ctx, b.Rounds,
-		rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
-			switch i {
-			case 0:
-				cpu, err := b.country.measureSimplification(b.Duration())
-				return compareShapes(drawn[0], drawn[1], cpu), err
-			case 1:
-				after, cpu, err := b.node.simplify(ctx, source, share)
-				return compareShapes(source, after, cpu), err
-			}
-			var after []orb.MultiPolygon
-			cpu, err := proc.CPUSecondsDuring(proc.OwnCPU, func() error {
-				after = simplifyWithOrb(source, share)
-				return nil
-			})
+	measure := func(ctx context.Context, i int, _ string) (report.Figures, error) {
+		switch i {
+		case 0: // dongne
+			cpu, err := b.country.measureSimplification(b.Duration())
+			return compareShapes(detailed, simplified, cpu), err
+		case 1: // mapshaper
+			after, cpu, err := b.node.simplify(ctx, source, share)
 			return compareShapes(source, after, cpu), err
+		}
+		var after []orb.MultiPolygon
+		cpu, err := proc.CPUSecondsDuring(proc.OwnCPU, func() error {
+			after = simplifyWithOrb(source, share)
+			return nil
 		})
+		return compareShapes(source, after, cpu), err
+	}
+	results := b.Compare(ctx, b.Rounds, rows, measure)
 	results.Table("simplification", report.Number("CPU s", "%.2f"),
 		report.Number("points remaining", percentFormat),
 		report.Number("neighbors preserved", percentFormat), report.Integer("regions lost"))
@@ -166,7 +165,8 @@ func compareShapes(before, after []orb.MultiPolygon, cpu float64) report.Figures
 		}
 	}
 	for i, polygons := range after {
-		if len(before[i]) > 0 && countVertices(after[i:i+1]) < 3 || len(polygons) == 0 {
+		collapsed := len(before[i]) > 0 && countVertices(after[i:i+1]) < 3
+		if collapsed || len(polygons) == 0 {
 			lost++
 		}
 	}

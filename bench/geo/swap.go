@@ -30,12 +30,14 @@ func (b *benchmark) runSwapsPart(ctx context.Context) error {
 	version := dataset.VersionOf(next)
 	swaps := (b.swaps + b.Rounds - 1) / b.Rounds // per round
 	rows := report.Rows("no replacements", report.FormatCount(swaps)+" replacements")
-	windows := []load.Window{load.For(b.Duration()),
-		func(ctx context.Context) error { return s.swap(ctx, version, swaps) }}
-	results := b.Compare(ctx, b.Rounds,
-		rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
-			return s.measurePaths(ctx, b.lookupPaths(), windows[i])
-		})
+	windows := []load.Window{
+		load.For(b.Duration()),
+		func(ctx context.Context) error { return s.swap(ctx, version, swaps) },
+	}
+	measure := func(ctx context.Context, i int, _ string) (report.Figures, error) {
+		return s.measurePaths(ctx, b.lookupPaths(), windows[i])
+	}
+	results := b.Compare(ctx, b.Rounds, rows, measure)
 	results.Table("lookups while the active dataset is replaced 20 times per second", report.Millis("p99"))
 	b.Goal("p99 of lookups during replacements ÷ without replacements", "≤",
 		results.Ratio(rows[1].Name, rows[0].Name, "p99"), swapP99Goal)
@@ -58,8 +60,8 @@ func (s *service) swap(ctx context.Context, version string, n int) error {
 			return ctx.Err()
 		}
 		action := [...]string{"rollback", "activate"}[i%2]
-		if _, err := conn.Post("/datasets/"+version+"/"+action, load.JSON,
-			[]byte(`{"force":true}`)); err != nil {
+		path := "/datasets/" + version + "/" + action
+		if _, err := conn.Post(path, load.JSON, []byte(`{"force":true}`)); err != nil {
 			return err
 		}
 	}

@@ -31,7 +31,7 @@ func (b *benchmark) runAdjacencyPart(ctx context.Context) error {
 				pairs = b.country.countNeighborPairs()
 				return nil
 			}
-			if i == 1 {
+			if i == 1 { // PostGIS
 				clock = b.postgis.server.CPU
 				count = func(int) error { return b.postgis.conn.QueryRow(ctx, touchQuery).Scan(&pairs) }
 			}
@@ -71,7 +71,7 @@ func (b *benchmark) compareTiles(ctx context.Context, zoom int) {
 	tiles := b.country.sampleTiles(zoom)
 	results := b.Compare(ctx, b.Rounds, b.dongneAndPostGISRows(ctx),
 		func(ctx context.Context, i int, _ string) (report.Figures, error) {
-			if i == 1 {
+			if i == 1 { // PostGIS
 				return measureEncoding(b.postgis.server.CPU, tiles, b.Duration(),
 					func(k tileKey) ([]byte, error) { return b.postgis.encodeTile(ctx, k) })
 			}

@@ -30,16 +30,16 @@ type triangulation struct {
 func (b *benchmark) runTrianglesPart(ctx context.Context) error {
 	points := b.country.randomPoints(b.seed, b.trianglePoints)
 	rows := []report.Row{{Name: dongneName}, {Name: d3Name, SkipReason: b.node.skipReason}}
-	results := b.Compare(ctx, b.Rounds,
-		rows, func(ctx context.Context, i int, _ string) (_ report.Figures, err error) {
-			var t triangulation
-			if i == 0 {
-				t, err = triangulate(points, b.Duration())
-			} else {
-				t, err = b.node.triangles(ctx, points)
-			}
-			return report.Figures{"CPU ms": t.Seconds * 1e3, "triangles": float64(t.Triangles)}, err
-		})
+	measure := func(ctx context.Context, i int, _ string) (_ report.Figures, err error) {
+		var t triangulation
+		if i == 0 {
+			t, err = triangulate(points, b.Duration())
+		} else {
+			t, err = b.node.triangles(ctx, points)
+		}
+		return report.Figures{"CPU ms": t.Seconds * 1e3, "triangles": float64(t.Triangles)}, err
+	}
+	results := b.Compare(ctx, b.Rounds, rows, measure)
 	results.Table("Delaunay triangulation of "+report.FormatCount(len(points))+" points",
 		report.Number("CPU ms", "%.1f"), report.Integer("triangles"))
 	b.Goal("CPU time of the triangulation ÷ "+d3Name, "≤", results.Ratio(dongneName, d3Name, "CPU ms"),

@@ -21,7 +21,7 @@ type queryResponse struct {
 		By            map[string]string
 		Count         int
 		Min, Max, Sum float64
-		P             map[string]float64
+		P             map[string]float64 // percentiles, such as "99"
 	}
 	Total    int
 	Coverage struct{ Complete bool }
@@ -224,8 +224,8 @@ func (s *distribution) check(response *queryResponse) error {
 	}
 	last := len(s.numbers) - 1
 	if got.Min != s.numbers[0] || got.Max != s.numbers[last] || math.Abs(got.Sum-sum) > sumTolerance*sum {
-		return fmt.Errorf("got min %v, max %v, sum %v; want min %v, max %v, sum %v", got.Min, got.Max,
-			got.Sum, s.numbers[0], s.numbers[last], sum)
+		return fmt.Errorf("got min %v, max %v, sum %v; want min %v, max %v, sum %v",
+			got.Min, got.Max, got.Sum, s.numbers[0], s.numbers[last], sum)
 	}
 	for _, p := range []string{"50", "95", "99"} {
 		rank, _ := strconv.ParseFloat(p, 64)

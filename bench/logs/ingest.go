@@ -69,8 +69,8 @@ func (s *service) ingestAndCompact(ctx context.Context, d *dataset) (ingestCost,
 		StoredBytes float64 `json:"stored_bytes"`
 	}
 	if err := json.Unmarshal(text, &stats); err != nil || stats.Lines != d.lines {
-		return cost, fmt.Errorf("%d lines were acknowledged, but the service stored %d (%v): %s", d.lines,
-			stats.Lines, err, text)
+		return cost, fmt.Errorf("%d lines were acknowledged, but the service stored %d (%v): %s",
+			d.lines, stats.Lines, err, text)
 	}
 	cost.diskWithoutJournal = stats.StoredBytes
 	return cost, nil

@@ -78,7 +78,7 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 // measure measures the given executable of the logs service, and the peers. If -peer-lines is set,
 // the peers get that many lines.
 func (o options) measure(ctx context.Context, r *report.Report, program string) error {
-	b := benchmark{r, o, program}
+	b := benchmark{Report: r, options: o, program: program}
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)
 	all := append([]system{dongneSystem(program, o.profile)}, findPeers(r.Dir)...)
 	r.Step("generating %s lines and computing the expected results", report.FormatCount(o.lines))

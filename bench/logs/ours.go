@@ -39,8 +39,13 @@ func dongneSystem(program, profileDir string) system {
 				s.close()
 				return nil, cost, err
 			}
-			return &loadedSystem{query: s.query, close: s.close, cpu: s.CPU,
-				addFinalCosts: s.addFinalCosts, serverTime: s.serverTime}, cost, nil
+			return &loadedSystem{
+				query:         s.query,
+				close:         s.close,
+				cpu:           s.CPU,
+				addFinalCosts: s.addFinalCosts,
+				serverTime:    s.serverTime,
+			}, cost, nil
 		}}
 }
 

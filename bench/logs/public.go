@@ -78,19 +78,19 @@ func publicQueries(rareWord string) []*querySpec {
 	return []*querySpec{
 		{
 			name:     "rare number",
-			path:     searchPath(rareWord, false),
+			path:     searchPath(rareWord, entireDay),
 			logsql:   rareWord,
 			expected: &matchingLines{match: matchPhrase(rareWord)},
 		},
 		{
 			name:     "phrase",
-			path:     searchPath(`"identification string from"`, false),
+			path:     searchPath(`"identification string from"`, entireDay),
 			logsql:   `i("identification string from")`,
 			expected: &matchingLines{match: matchPhrase("identification", "string", "from")},
 		},
 		{
 			name:   "2 words in 1 h",
-			path:   searchPath("authentication AND root", true),
+			path:   searchPath("authentication AND root", onlyQueryHour),
 			logsql: "i(authentication) i(root) _time:" + day.Date + "T" + queryHour + "Z",
 			expected: &matchingLines{match: func(e *entry) bool {
 				return strings.HasPrefix(string(e.get("time")), day.Date+"T"+queryHour) &&

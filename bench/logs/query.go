@@ -93,7 +93,7 @@ func generatedQueries(trace string) []*querySpec {
 		{
 			name:       "trace ID",
 			goalMillis: 2,
-			path:       searchPath(trace, false),
+			path:       searchPath(trace, entireDay),
 			grep:       "$READ " + trace + " $DAY",
 			sql:        "select line" + sqlMatchWords + "'" + trace + "'",
 			logsql:     "trace_id:" + trace,
@@ -102,7 +102,7 @@ func generatedQueries(trace string) []*querySpec {
 		{
 			name:       "2 words and level in 1 h",
 			goalMillis: 6,
-			path:       searchPath("level:error AND payment AND timeout", true),
+			path:       searchPath("level:error AND payment AND timeout", onlyQueryHour),
 			grep:       `$READ '"level":"error"' $HOUR | grep -iw payment | grep -iw timeout`,
 			// In the upper bound, "~" sorts after all minutes and seconds of the hour.
 			sql: "select line" + sqlMatchWords + "'payment timeout' and level = 'error' and time >= '" +
@@ -117,7 +117,7 @@ func generatedQueries(trace string) []*querySpec {
 		{
 			name:       "phrase",
 			goalMillis: 20,
-			path:       searchPath(`"connection refused"`, false),
+			path:       searchPath(`"connection refused"`, entireDay),
 			grep:       "$READ -iw 'connection refused' $DAY",
 			sql:        "select line" + sqlMatchWords + `'"connection refused"'`,
 			logsql:     `i("connection refused")`,
@@ -127,7 +127,7 @@ func generatedQueries(trace string) []*querySpec {
 		},
 		{
 			name:   "common phrase",
-			path:   searchPath(`"bank timeout"`, false),
+			path:   searchPath(`"bank timeout"`, entireDay),
 			grep:   "$READ -iw 'bank timeout' $DAY",
 			sql:    "select line" + sqlMatchWords + `'"bank timeout"'`,
 			logsql: `i("bank timeout")`,
@@ -177,7 +177,7 @@ func generatedQueries(trace string) []*querySpec {
 		},
 		{
 			name:     "word that does not occur",
-			path:     searchPath(missingWord, false),
+			path:     searchPath(missingWord, entireDay),
 			grep:     "$READ -iw " + missingWord + " $DAY",
 			sql:      "select line" + sqlMatchWords + "'" + missingWord + "'",
 			logsql:   "i(" + missingWord + ")",
@@ -185,6 +185,9 @@ func generatedQueries(trace string) []*querySpec {
 		},
 	}
 }
+
+// The values of searchPath's oneHour argument.
+const entireDay, onlyQueryHour = false, true
 
 // searchPath returns the request path for a search over the entire day, or over queryHour if
 // oneHour is set.

@@ -49,9 +49,13 @@ type ingestCost struct {
 func (cost ingestCost) figures(d *dataset) report.Figures {
 	megabytes, lines := float64(d.bytes)/1e6, float64(d.lines)
 	f := report.Figures{
-		"seconds": cost.seconds, "MB/s": megabytes / cost.seconds,
-		"CPU s": cost.cpu, "MB per CPU s": megabytes / cost.cpu, "CPU s with merges": cost.cpuWithMerges,
-		"MB on disk": cost.disk / 1e6, "bytes per line": cost.disk / lines,
+		"seconds":               cost.seconds,
+		"MB/s":                  megabytes / cost.seconds,
+		"CPU s":                 cost.cpu,
+		"MB per CPU s":          megabytes / cost.cpu,
+		"CPU s with merges":     cost.cpuWithMerges,
+		"MB on disk":            cost.disk / 1e6,
+		"bytes per line":        cost.disk / lines,
 		"bytes without journal": cmp.Or(cost.diskWithoutJournal, cost.disk),
 	}
 	if cost.diskWithoutJournal > 0 {
@@ -102,9 +106,9 @@ func (s *loadedSystem) measureQuery(
 	}
 	var latencies []time.Duration
 	runQueries := func() error {
-		// Run at least once, and then until -asks or -seconds is reached.
-		for start := time.Now(); len(latencies) == 0 ||
-			len(latencies) < o.maxRuns && time.Since(start) < o.Duration(); {
+		// Run at least once, and stop after o.maxRuns runs or when the time is up.
+		start := time.Now()
+		for len(latencies) == 0 || (len(latencies) < o.maxRuns && time.Since(start) < o.Duration()) {
 			d, err := s.query(ctx, q)
 			if err != nil {
 				return err

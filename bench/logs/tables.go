@@ -29,10 +29,10 @@ func (b *benchmark) measureAll(ctx context.Context, all []system, d *dataset) re
 	for _, sys := range all {
 		rows = append(rows, report.Row{Name: sys.name, SkipReason: sys.skipReason})
 	}
-	results := b.Compare(ctx, b.Rounds,
-		rows, func(ctx context.Context, i int, dir string) (report.Figures, error) {
-			return measureSystem(ctx, all[i], dir, d, b.options)
-		})
+	measure := func(ctx context.Context, i int, dir string) (report.Figures, error) {
+		return measureSystem(ctx, all[i], dir, d, b.options)
+	}
+	results := b.Compare(ctx, b.Rounds, rows, measure)
 	bytes := float64(d.bytes)
 	title := fmt.Sprintf("ingestion of %s lines with an average of %.0f bytes, %.0f MB in total",
 		report.FormatCount(d.lines), bytes/float64(d.lines), bytes/1e6)

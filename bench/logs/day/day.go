@@ -22,10 +22,10 @@ const (
 	// lines contains it.
 	RefusedEvery = 20_000
 
-	openRequests    = 64 // requests whose lines are interleaved
-	maxRequestLines = 4  // a request has at least one line
-	lateLines       = 50 // a line can be out of order by about this many lines
-	dailyVariation  = 0.5
+	openRequests    = 64  // requests whose lines are interleaved
+	maxRequestLines = 4   // a request has at least one line
+	lateLines       = 50  // a line can be out of order by about this many lines
+	dailyVariation  = 0.5 // how strongly the rate of lines varies over the day
 	dayMicros       = 24 * 60 * 60 * 1_000_000
 	wordTableSize   = 1 << 16
 	minWords        = 6 // words in a random phrase

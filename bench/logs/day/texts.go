@@ -24,10 +24,11 @@ const (
 
 // kinds lists all kinds. The error kind must be last.
 var kinds = []kind{
-	{"info", 915, []int{200, 200, 200, 200, 200, 201, 204, 304}, normalTexts},
-	{"debug", 40, []int{200}, normalTexts},
-	{"warn", 30, []int{400, 404, 404, 409, 429}, warningTexts},
-	{"error", 15, []int{500, 502, 503, 504}, errorTexts},
+	{level: "info", perMille: 915, textsIndex: normalTexts,
+		status: []int{200, 200, 200, 200, 200, 201, 204, 304}},
+	{level: "debug", perMille: 40, textsIndex: normalTexts, status: []int{200}},
+	{level: "warn", perMille: 30, textsIndex: warningTexts, status: []int{400, 404, 404, 409, 429}},
+	{level: "error", perMille: 15, textsIndex: errorTexts, status: []int{500, 502, 503, 504}},
 }
 
 // The services and their message templates. In a template, # and @ are replaced by random numbers,

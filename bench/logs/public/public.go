@@ -77,7 +77,11 @@ type Source struct {
 // New returns a source of n lines that are spread over a day. The same seed and files give the same lines.
 func (f Files) New(seed uint64, day time.Time, n int) *Source {
 	return &Source{
-		f, rand.New(rand.NewPCG(seed, 2)), make([]int, len(f)), day, 24 * time.Hour / time.Duration(n),
+		files:     f,
+		random:    rand.New(rand.NewPCG(seed, 2)),
+		generated: make([]int, len(f)),
+		nextTime:  day,
+		spacing:   24 * time.Hour / time.Duration(n),
 	}
 }
 
