@@ -14,7 +14,7 @@ import (
 
 const boltMaxBatchDelay = time.Millisecond // how long a batch waits for a payment from every client
 
-var errBoltTable = errors.New("bbolt: a bucket in the database file is corrupt")
+var errCorruptBucket = errors.New("bbolt: a bucket in the database file is corrupt")
 
 // A boltEngine stores the ledger in bbolt, an embedded B+ tree. Its buckets hold balances by
 // account name, transfers by number, and results by idempotency key.
@@ -99,7 +99,7 @@ func boltPay(tx *bolt.Tx, p payment) (result, error) {
 	keys, body := tx.Bucket([]byte("keys")), encodePayment(p)
 	if stored := keys.Get([]byte(p.key)); stored != nil {
 		if len(stored) < 9 {
-			return result{}, errBoltTable
+			return result{}, errCorruptBucket
 		}
 		if !bytes.Equal(stored[9:], body) {
 			return result{status: keyReused}, nil
@@ -138,7 +138,7 @@ func boltUpdateBalances(accounts *bolt.Bucket, p payment) (status, error) {
 		return unknownAccount, nil
 	}
 	if len(from) != 8 || len(to) != 8 {
-		return 0, errBoltTable
+		return 0, errCorruptBucket
 	}
 	payerBalance := int64(binary.BigEndian.Uint64(from)) - p.amount
 	payeeBalance := int64(binary.BigEndian.Uint64(to)) + p.amount
@@ -163,7 +163,7 @@ func (e *boltEngine) readLedger(context.Context) (ledgerState, error) {
 		ledger.Transfers = tx.Bucket([]byte("transfers")).Stats().KeyN
 		return tx.Bucket([]byte("accounts")).ForEach(func(name, balance []byte) error {
 			if len(balance) != 8 {
-				return errBoltTable
+				return errCorruptBucket
 			}
 			ledger.Balances[string(name)] = int64(binary.BigEndian.Uint64(balance))
 			return nil

@@ -70,9 +70,9 @@ func (e *combiner) loop(ctx context.Context) {
 
 // collectGroup returns first and as many queued calls as fit into one commit. If it has dequeued a
 // call that does not fit, it returns that call as next.
-func (e *combiner) collectGroup(first *call) (group []*call, next *call) {
-	group = []*call{first}
-	for n := len(first.payments); n < maxGroupPayments; {
+func (e *combiner) collectGroup(firstCall *call) (group []*call, leftover *call) {
+	group = []*call{firstCall}
+	for n := len(firstCall.payments); n < maxGroupPayments; {
 		select {
 		case c := <-e.calls:
 			n += len(c.payments)

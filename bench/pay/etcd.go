@@ -72,9 +72,9 @@ func (e *casEngine) pay(ctx context.Context, p payment) (result, error) {
 		if key.exists {
 			return casStoredResult(p, key.value, body)
 		}
-		outcome, puts, moveErr := casPlanTransfer(p, body, from, to)
-		if moveErr != nil {
-			return result{}, moveErr
+		outcome, puts, planErr := casPlanTransfer(p, body, from, to)
+		if planErr != nil {
+			return result{}, planErr
 		}
 		response, err = e.client.Txn(ctx).If(
 			clientv3.Compare(clientv3.ModRevision("a/"+p.from), "=", from.revision),
@@ -109,8 +109,8 @@ func casValueAt(response *clientv3.TxnResponse, i int) casValue {
 
 // casStoredResult returns the result for an idempotency key that was used before. value is the
 // stored status and payment.
-func casStoredResult(p payment, value, body string) (result, error) {
-	statusText, storedBody, _ := strings.Cut(value, " ")
+func casStoredResult(p payment, stored, body string) (result, error) {
+	statusText, storedBody, _ := strings.Cut(stored, " ")
 	number, err := strconv.Atoi(statusText)
 	if err != nil {
 		return result{}, fmt.Errorf("etcd: key %s: %w", p.key, err)

@@ -50,14 +50,14 @@ type options struct {
 	report.Options
 	warmupSeconds float64
 	accounts      int
-	clients       []int // client counts for transfers; the storm part uses the largest
+	clientCounts  []int // client counts for transfers; the storm part uses the largest
 	batchClients  int   // clients that post batches
-	items         []int // batch sizes
+	batchSizes    []int // batch sizes
 	systems       string
 	seed          uint64
 	memory        bool
 	transfers     int
-	recovered     int
+	etcdTransfers int
 	baseline      string
 	limitMiB      int64
 	profile       string
@@ -78,7 +78,7 @@ const (
 
 func main() {
 	proc.RunIfChild(peerEnv, runPeer)
-	o := options{clients: []int{maxClients, 16, 1}, batchClients: maxClients, quietPeriod: defaultQuietPeriod}
+	o := options{clientCounts: []int{maxClients, 16, 1}, batchClients: maxClients, quietPeriod: defaultQuietPeriod}
 	o.Register(1, "transfers", "batch", "storm")
 	flag.Float64Var(&o.warmupSeconds, "warm", 1,
 		"duration of the warm-up before a system's first measurement, in seconds")
@@ -93,7 +93,7 @@ func main() {
 		"measure dongne's memory use and recovery time instead of throughput")
 	flag.IntVar(&o.transfers, "transfers", 1_000_000,
 		"with -memory, the number of transfers in the larger ledger; the smaller one has a tenth")
-	flag.IntVar(&o.recovered, "recovered", 100_000,
+	flag.IntVar(&o.etcdTransfers, "recovered", 100_000,
 		"with -memory, the number of transfers to recover from etcd; if 0, etcd is not measured")
 	flag.StringVar(&o.baseline, "baseline", "",
 		"with -memory, another pay executable to compare with, at a tenth of -transfers")
@@ -102,7 +102,7 @@ func main() {
 	flag.StringVar(&o.profile, "profile", "",
 		"directory for CPU profiles of the pay service; if unset, none are saved")
 	flag.Parse()
-	o.items = []int{*items}
+	o.batchSizes = []int{*items}
 	if o.accounts == 0 {
 		o.accounts = defaultAccounts
 		if o.memory {
@@ -118,7 +118,7 @@ func main() {
 // run runs the selected parts and prints the results. If a system fails, its row shows the error,
 // and run also returns it.
 func (o options) run(ctx context.Context, r *report.Report) error {
-	if slices.Min(o.items) < 1 || o.accounts < 2 {
+	if slices.Min(o.batchSizes) < 1 || o.accounts < 2 {
 		return errors.New("-items must be at least 1, and -accounts at least 2")
 	}
 	fmt.Fprintf(r.Out, "seed %d\n\n", o.seed)
@@ -155,18 +155,18 @@ func measure(ctx context.Context, o options, all []system, r *report.Report) err
 				return nil, err
 			}
 			o.seed++
-			figures, done, err := measureSystem(ctx, all[i], dir, cells[i], o)
+			figures, measuredCells, err := measureSystem(ctx, all[i], dir, cells[i], o)
 			if err != nil {
 				return nil, err
 			}
-			skipped := cells[i][done:]
-			if done == 0 || hasRun[i] && len(skipped) > 0 {
+			skipped := cells[i][measuredCells:]
+			if measuredCells == 0 || hasRun[i] && len(skipped) > 0 {
 				return nil, report.ErrNoTime
 			}
 			for _, c := range skipped {
 				r.NoteSkipped("%s: %s, %d clients", all[i].name, c.part, c.clients)
 			}
-			cells[i] = cells[i][:done]
+			cells[i] = cells[i][:measuredCells]
 			hasRun[i] = true
 			return figures, nil
 		})
@@ -203,7 +203,7 @@ const (
 // short. It returns the figures and the number of measured cells. It fails unless the system's
 // ledger then holds exactly the acknowledged transfers.
 func measureSystem(ctx context.Context, sys system, dir string, cells []cell,
-	o options) (figures report.Figures, done int, err error) {
+	o options) (figures report.Figures, measuredCells int, err error) {
 	s, err := sys.start(ctx, config{Dir: dir, Accounts: o.accounts, Opening: defaultOpeningBalance})
 	if err != nil {
 		return nil, 0, err
@@ -217,7 +217,7 @@ func measureSystem(ctx context.Context, sys system, dir string, cells []cell,
 	readLedgerTime := time.Since(start)
 	warmup := time.Duration(o.warmupSeconds * float64(time.Second))
 	d := driver{server: s, tally: newTally(o.accounts), clients: maxClients, seed: o.seed,
-		length: warmup, window: load.For(warmup)}
+		duration: warmup, window: load.For(warmup)}
 	if _, err := d.measureTransfers(ctx, false); err != nil {
 		return nil, 0, fmt.Errorf("warm-up: %w", err)
 	}
@@ -230,21 +230,21 @@ func measureSystem(ctx context.Context, sys system, dir string, cells []cell,
 		}
 		d.clients = c.clients
 		d.seed = o.seed ^ (uint64(i+1) << 32) // new idempotency keys for each cell
-		d.length = o.Duration()
-		d.window = s.ProfiledWindow(o.profile, fmt.Sprintf("%s-%s-%d", sys.name, c.part, c.clients), d.length)
+		d.duration = o.Duration()
+		d.window = s.ProfiledWindow(o.profile, fmt.Sprintf("%s-%s-%d", sys.name, c.part, c.clients), d.duration)
 		got, err := d.measure(ctx, c.part, o.quietPeriod)
 		if err != nil {
 			return nil, 0, fmt.Errorf("%s, %d clients: %w", c.part, c.clients, err)
 		}
 		figures.Add(c.figure(""), got)
-		done++
+		measuredCells++
 		longest = max(longest, time.Since(start)-c.extraTime(o))
 	}
 	after, err := s.readLedger(ctx)
 	if err != nil {
 		return nil, 0, err
 	}
-	return figures, done, d.tally.check(before, after)
+	return figures, measuredCells, d.tally.check(before, after)
 }
 
 // extraTime returns how much longer than single transfers a cell may take. A storm first waits for
@@ -263,17 +263,17 @@ func (c cell) extraTime(o options) time.Duration {
 func cellsOf(sys system, o options) []cell {
 	var cells []cell
 	if o.Wants("transfers") {
-		for _, n := range o.clients {
+		for _, n := range o.clientCounts {
 			cells = append(cells, cell{uniformPart, n}, cell{hotPart, n})
 		}
 	}
-	if o.Wants("batch") && sys.batches {
-		for _, items := range o.items {
+	if o.Wants("batch") && sys.supportsBatches {
+		for _, items := range o.batchSizes {
 			cells = append(cells, cell{fmt.Sprint(batchPart, items), o.batchClients})
 		}
 	}
-	if o.Wants("storm") && sys.storms {
-		cells = append(cells, cell{stormPart, slices.Max(o.clients)})
+	if o.Wants("storm") && sys.runsStorm {
+		cells = append(cells, cell{stormPart, slices.Max(o.clientCounts)})
 	}
 	return cells
 }

@@ -24,8 +24,8 @@ func TestMain(m *testing.M) {
 }
 
 var tiny = options{Options: report.Options{Seconds: 0.1, Rounds: 1}, warmupSeconds: 0.1, accounts: 20,
-	clients: []int{1, 16, 64}, batchClients: 2, items: []int{5, 50}, seed: 1,
-	quietPeriod: 200 * time.Millisecond, transfers: 3000, recovered: 3000}
+	clientCounts: []int{1, 16, 64}, batchClients: 2, batchSizes: []int{5, 50}, seed: 1,
+	quietPeriod: 200 * time.Millisecond, transfers: 3000, etcdTransfers: 3000}
 
 func TestMeasurePrintsEveryFigure(t *testing.T) {
 	reporttest.Run(t, tiny.run, "hot account, 64 clients ÷ PostgreSQL's procedure: ",
@@ -41,7 +41,7 @@ func TestMeasurePrintsEveryFigure(t *testing.T) {
 
 // memorySystem returns a system that serves a memoryEngine with the given bug.
 func memorySystem(t *testing.T, bug string) system {
-	return system{name: "memory", batches: true, storms: true,
+	return system{name: "memory", supportsBatches: true, runsStorm: true,
 		start: func(_ context.Context, c config) (*server, error) {
 			m := newMemoryEngine(c.Accounts, c.Opening)
 			m.bug = bug
@@ -60,7 +60,7 @@ func TestMeasurementsDetectBugs(t *testing.T) {
 	} {
 		t.Run(bug, func(t *testing.T) {
 			o := tiny
-			o.Seconds, o.clients, o.quietPeriod = 0.05, []int{1, 8}, 50*time.Millisecond
+			o.Seconds, o.clientCounts, o.quietPeriod = 0.05, []int{1, 8}, 50*time.Millisecond
 			sys := memorySystem(t, bug)
 			cells := cellsOf(sys, o)
 			f, done, err := measureSystem(t.Context(), sys, "", cells, o)
@@ -112,14 +112,14 @@ func TestGoalsAreRatiosToPeers(t *testing.T) {
 	}
 	var out strings.Builder
 	b := benchmark{Report: &report.Report{Out: &out},
-		options: options{batchClients: 64, items: []int{100, 1000}}, disk: proc.DiskRates{1000}}
+		options: options{batchClients: 64, batchSizes: []int{100, 1000}}, disk: proc.DiskRates{1000}}
 	b.results.Rows = []report.Row{
-		row(oursName, 0, 40, 500, 70, 80, 900),
+		row(dongneFilesName, 0, 40, 500, 70, 80, 900),
 		row(procedureName, 0, 2, 0, 7, 10, 0),
 		row(combinerName, 0, 10, 0, 0, 30, 100),
 		row(boltBatchName, 0, 0, 0, 35, 20, 0),
-		row(oursPostgresName, 0, 24, 0, 0, 0, 0),
-		row(oursEtcdName, 0, 330, 0, 0, 0, 0),
+		row(dongnePostgresName, 0, 24, 0, 0, 0, 0),
+		row(dongneEtcdName, 0, 330, 0, 0, 0, 0),
 		row(casName, 0, 3, 0, 0, 0, 0),
 	}
 	b.recordGoals()

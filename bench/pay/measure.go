@@ -16,11 +16,11 @@ import (
 // A driver runs one measurement against a server.
 type driver struct {
 	*server
-	tally   *tally
-	clients int
-	seed    uint64
-	length  time.Duration
-	window  load.Window // lasts for length
+	tally    *tally
+	clients  int
+	seed     uint64
+	duration time.Duration
+	window   load.Window // lasts for length
 }
 
 // measure prepares the server and measures one part.
@@ -55,7 +55,7 @@ func (d driver) measureSteps(ctx context.Context, operations int,
 		return nil, err
 	}
 	defer conns.Close()
-	return d.MeasureSteadyState(ctx, d.clients, operations, d.length, d.window, func(client, i int) error {
+	return d.MeasureSteadyState(ctx, d.clients, operations, d.duration, d.window, func(client, i int) error {
 		return step(conns[client], client, i)
 	})
 }
@@ -97,8 +97,8 @@ func postWithRetry(conn *load.HTTP, path, key string, body []byte) (status int, 
 }
 
 // postTransfer sends one order, and fails unless the transfer is posted. body is a scratch buffer.
-func postTransfer(conn *load.HTTP, o order, body []byte) error {
-	status, response, err := postWithRetry(conn, "/transfers", o.key, o.appendBody(body[:0]))
+func postTransfer(conn *load.HTTP, o order, scratch []byte) error {
+	status, response, err := postWithRetry(conn, "/transfers", o.key, o.appendBody(scratch[:0]))
 	if err == nil && status != http.StatusCreated {
 		err = fmt.Errorf("create a transfer: status %d: %s", status, response)
 	}

@@ -32,7 +32,7 @@ func measureMemory(ctx context.Context, program string, o options, r *report.Rep
 		return errors.New("-transfers must be at least 10")
 	}
 	inst := installation{Report: r, options: o, program: program}
-	if o.recovered > 0 {
+	if o.etcdTransfers > 0 {
 		r.Part("start", 1, inst.measureStarts)
 	}
 	r.Part("memory", 3, inst.measureGrowth)
@@ -47,9 +47,9 @@ type installation struct {
 	program string
 	cgroup  *proc.Cgroup // nil if there is no memory limit
 
-	pay       *server
-	dir, etcd string
-	tally     *tally
+	pay           *server
+	dir, etcdAddr string
+	tally         *tally
 }
 
 // open starts pay in a new directory, and opens accounts that need no opening balance.
@@ -70,7 +70,7 @@ func (inst *installation) stop() { inst.pay.Stop() }
 // start starts pay and returns how long it took until it was ready.
 func (inst *installation) start(ctx context.Context) (time.Duration, error) {
 	start := time.Now()
-	pay, err := startPay(ctx, inst.cgroup.Command(inst.program), inst.dir, inst.etcd)
+	pay, err := startPay(ctx, inst.cgroup.Command(inst.program), inst.dir, inst.etcdAddr)
 	if err == nil {
 		inst.pay = pay
 	}
@@ -112,7 +112,7 @@ func (inst *installation) checkLedger(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return inst.tally.checkMoves(ledgerState{}, ledger)
+	return inst.tally.checkChanges(ledgerState{}, ledger)
 }
 
 // idleAnonMemory waits until the memory of the idle process has stopped changing, and returns its
@@ -139,7 +139,7 @@ const (
 func (inst installation) measureGrowth(ctx context.Context) error {
 	small := inst.transfers / 10
 	var baseline *installation
-	var sizes, speeds []report.Row
+	var sizeRows, speedRows []report.Row
 	if inst.baseline != "" {
 		baseline = &installation{Report: inst.Report, options: inst.options, program: inst.baseline}
 		if err := baseline.open(ctx, "baseline", inst.accounts); err != nil {
@@ -150,7 +150,7 @@ func (inst installation) measureGrowth(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		sizes = append(sizes, row)
+		sizeRows = append(sizeRows, row)
 	}
 
 	if inst.limitMiB > 0 {
@@ -170,17 +170,17 @@ func (inst installation) measureGrowth(ctx context.Context) error {
 		if err != nil {
 			return errors.Join(err, inst.checkLimit())
 		}
-		sizes = append(sizes, row)
+		sizeRows = append(sizeRows, row)
 		rows, err := inst.compareSpeed(ctx, row.Name, baseline)
 		if err != nil {
 			return errors.Join(err, inst.checkLimit())
 		}
-		speeds = append(speeds, rows...)
+		speedRows = append(speedRows, rows...)
 	}
 	if err := errors.Join(inst.checkLimit(), inst.checkLedger(ctx)); err != nil {
 		return err
 	}
-	inst.printGrowth(sizes, speeds)
+	inst.printGrowth(sizeRows, speedRows)
 	return nil
 }
 
@@ -281,12 +281,12 @@ func (inst *installation) compareSpeed(
 	ctx context.Context, name string, baseline *installation,
 ) ([]report.Row, error) {
 	inst.Step("%s: measuring the speed", name)
-	holders, rows := []*installation{inst}, report.Rows(name)
+	subjects, rows := []*installation{inst}, report.Rows(name)
 	if baseline != nil {
-		holders, rows = append(holders, baseline), report.Rows(name, "  baseline, in turns with it")
+		subjects, rows = append(subjects, baseline), report.Rows(name, "  baseline, in turns with it")
 	}
 	for range inst.Rounds {
-		for i, subject := range holders {
+		for i, subject := range subjects {
 			round := report.Figures{}
 			for _, w := range workloads {
 				figures, err := w.measure(subject, ctx)
@@ -304,7 +304,7 @@ func (inst *installation) compareSpeed(
 // newDriver returns a driver whose CPU profile, if one is wanted, has the given name.
 func (inst *installation) newDriver(clients int, name string) driver {
 	window := inst.pay.ProfiledWindow(inst.profile, filepath.Base(inst.dir)+"-"+name, inst.Duration())
-	return driver{server: inst.pay, clients: clients, length: inst.Duration(), window: window}
+	return driver{server: inst.pay, clients: clients, duration: inst.Duration(), window: window}
 }
 
 // measureTransfers measures single transfers between random accounts.
@@ -330,19 +330,19 @@ func (inst *installation) measurePages(ctx context.Context, accounts int) (repor
 	d := inst.newDriver(memoryClients, fmt.Sprint("pages-", accounts))
 	return d.measureSteps(ctx, 1, func(conn *load.HTTP, _, _ int) error {
 		path := "/accounts/" + accountName(1+rand.IntN(accounts)) + query
-		_, err := conn.Expect(http.StatusOK, "GET", path, userHeader, nil)
+		_, err := conn.Expect(http.StatusOK, "GET", path, commonHeaders, nil)
 		return err
 	})
 }
 
 // printGrowth prints the tables and notes the goals. sizes starts with the baseline, if there is one.
-func (inst *installation) printGrowth(sizes, speeds []report.Row) {
+func (inst *installation) printGrowth(sizeRows, speedRows []report.Row) {
 	limit := "no memory limit"
 	if inst.cgroup != nil {
 		limit = fmt.Sprintf("the current version ran under a memory limit of %d MiB", inst.limitMiB)
 	}
 	inst.Table(fmt.Sprintf("%s accounts; every transfer has a memo, a reference and a key; %s",
-		report.FormatCount(inst.accounts), limit), sizes,
+		report.FormatCount(inst.accounts), limit), sizeRows,
 		report.Integer(loadRate), report.Integer(loadPerCPU), report.Integer(peakMemory),
 		report.Integer(idleMemory), report.Integer(diskUse), report.Number(readySeconds, "%.2f").WithRange())
 	for _, w := range workloads {
@@ -350,28 +350,28 @@ func (inst *installation) printGrowth(sizes, speeds []report.Row) {
 		if w.name == workloads[0].name {
 			title = fmt.Sprintf("%s, %d clients", w.name, maxClients)
 		}
-		inst.Table(inst.Title("%s", title), speeds,
+		inst.Table(inst.Title("%s", title), speedRows,
 			report.Integer("per second").Of(w.name+": "+proc.Rate).WithRange(),
 			report.Integer("per CPU second").Of(w.name+": "+proc.PerCPU).WithRange())
 	}
 
-	goal := func(figure string, numerator, denominator report.Row, toName, sign string, want float64) {
-		name := fmt.Sprintf("%s; %s ÷ %s", figure, numerator.Name, toName)
+	goal := func(figure string, numerator, denominator report.Row, denominatorName, sign string, want float64) {
+		name := fmt.Sprintf("%s; %s ÷ %s", figure, numerator.Name, denominatorName)
 		inst.Goal(name, sign, numerator.Median(figure)/denominator.Median(figure), want)
 	}
-	small, large := sizes[len(sizes)-2], sizes[len(sizes)-1]
+	small, large := sizeRows[len(sizeRows)-2], sizeRows[len(sizeRows)-1]
 	goal(peakMemory, large, small, small.Name, "≤", 1.5)
 	goal(idleMemory, large, small, small.Name, "≤", 1.5)
 	if inst.baseline == "" {
 		return
 	}
-	goal(readySeconds, large, sizes[0], sizes[0].Name, "≤", 1)
+	goal(readySeconds, large, sizeRows[0], sizeRows[0].Name, "≤", 1)
 	for _, row := range []report.Row{small, large} {
-		goal(loadRate, row, sizes[0], sizes[0].Name, "≥", 0.85)
+		goal(loadRate, row, sizeRows[0], sizeRows[0].Name, "≥", 0.85)
 	}
 	for _, w := range workloads {
-		for i := 0; i < len(speeds); i += 2 {
-			goal(w.name+": "+proc.Rate, speeds[i], speeds[i+1], "baseline", "≥", 0.85)
+		for i := 0; i < len(speedRows); i += 2 {
+			goal(w.name+": "+proc.Rate, speedRows[i], speedRows[i+1], "baseline", "≥", 0.85)
 		}
 	}
 }

@@ -98,8 +98,8 @@ func (t *tally) add(o order) {
 	t.acked.Add(1)
 }
 
-// checkMoves fails unless before and after differ by exactly the acknowledged transfers.
-func (t *tally) checkMoves(before, after ledgerState) error {
+// checkChanges fails unless before and after differ by exactly the acknowledged transfers.
+func (t *tally) checkChanges(before, after ledgerState) error {
 	if got, want := after.Transfers-before.Transfers, int(t.acked.Load()); got != want {
 		return fmt.Errorf("%d transfers were acknowledged, but the ledger has %d", want, got)
 	}
@@ -116,10 +116,10 @@ func (t *tally) checkMoves(before, after ledgerState) error {
 	return nil
 }
 
-// check is checkMoves, and also fails if an account other than the bank is below zero, or if the
+// check is checkChanges, and also fails if an account other than the bank is below zero, or if the
 // balances do not add up to zero.
 func (t *tally) check(before, after ledgerState) error {
-	if err := t.checkMoves(before, after); err != nil {
+	if err := t.checkChanges(before, after); err != nil {
 		return err
 	}
 	var sum int64

@@ -211,7 +211,7 @@ func TestSystemsMatchModel(t *testing.T) {
 		rng := newRNG(t)
 		sc := scenario{rng: rng, model: newMemoryEngine(fewAccounts, smallOpening), conn: conn}
 		t.Run("one by one", sc.testSingleTransfers)
-		if sys.batches {
+		if sys.supportsBatches {
 			t.Run("batches", sc.testBatches)
 		}
 		after := must(s.readLedger(t.Context()))

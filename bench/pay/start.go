@@ -29,8 +29,8 @@ func (inst installation) measureStarts(ctx context.Context) error {
 		return err
 	}
 	defer etcd.Stop()
-	inst.etcd = etcd.Addr
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{inst.etcd}, DialTimeout: etcdDialTimeout})
+	inst.etcdAddr = etcd.Addr
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{inst.etcdAddr}, DialTimeout: etcdDialTimeout})
 	if err != nil {
 		return err
 	}
@@ -39,8 +39,8 @@ func (inst installation) measureStarts(ctx context.Context) error {
 		return err
 	}
 	defer inst.stop()
-	inst.Step("creating %s transfers in etcd", report.FormatCount(inst.recovered))
-	if err := inst.postTransfers(ctx, inst.recovered); err != nil {
+	inst.Step("creating %s transfers in etcd", report.FormatCount(inst.etcdTransfers))
+	if err := inst.postTransfers(ctx, inst.etcdTransfers); err != nil {
 		return err
 	}
 	if err := inst.refreshSharedCheckpoint(ctx, client); err != nil {

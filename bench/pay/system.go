@@ -29,11 +29,11 @@ type server struct {
 
 // A system is a ledger implementation to measure.
 type system struct {
-	name       string
-	batches    bool   // it has POST /transfers:batch
-	storms     bool   // it is measured with replays
-	skipReason string // how to install it; empty if it is installed
-	start      starter
+	name            string
+	supportsBatches bool   // it has POST /transfers:batch
+	runsStorm       bool   // it is measured with replays
+	skipReason      string // how to install it; empty if it is installed
+	start           starter
 }
 
 // A starter starts a system, with its accounts.
@@ -61,14 +61,14 @@ func (start starter) withDatabase(
 
 // The names of the systems in the report.
 const (
-	procedureName    = "PostgreSQL, stored procedure"
-	combinerName     = "PostgreSQL, sets of 64 per commit"
-	boltBatchName    = "bbolt, Batch"
-	boltUpdateName   = "bbolt, Update"
-	casName          = "etcd, naive CAS"
-	oursName         = "ours (dongne pay), files"
-	oursPostgresName = "ours (dongne pay), PostgreSQL"
-	oursEtcdName     = "ours (dongne pay), etcd"
+	procedureName      = "PostgreSQL, stored procedure"
+	combinerName       = "PostgreSQL, sets of 64 per commit"
+	boltBatchName      = "bbolt, Batch"
+	boltUpdateName     = "bbolt, Update"
+	casName            = "etcd, naive CAS"
+	dongneFilesName    = "ours (dongne pay), files"
+	dongnePostgresName = "ours (dongne pay), PostgreSQL"
+	dongneEtcdName     = "ours (dongne pay), etcd"
 )
 
 // findSystems returns all systems in the order in which they are measured, and marks those that are
@@ -85,27 +85,27 @@ func findSystems(program string) []system {
 			skipReason: noPostgres,
 			start:      peerServer("procedure").withDatabase(startPostgres),
 		},
-		{name: oursName, batches: true, storms: true, start: payServer(program)},
+		{name: dongneFilesName, supportsBatches: true, runsStorm: true, start: payServer(program)},
 		{
-			name:       oursPostgresName,
-			batches:    true,
-			skipReason: noPostgres,
-			start:      payServer(program).withDatabase(startPostgres),
+			name:            dongnePostgresName,
+			supportsBatches: true,
+			skipReason:      noPostgres,
+			start:           payServer(program).withDatabase(startPostgres),
 		},
 		{
-			name:       combinerName,
-			batches:    true,
-			skipReason: noPostgres,
-			start:      peerServer("combiner").withDatabase(startPostgres),
+			name:            combinerName,
+			supportsBatches: true,
+			skipReason:      noPostgres,
+			start:           peerServer("combiner").withDatabase(startPostgres),
 		},
 		{name: boltBatchName, start: peerServer("bolt-batch")},
 		{name: boltUpdateName, start: peerServer("bolt-update")},
 		{name: casName, skipReason: noEtcd, start: peerServer("etcd-cas").withDatabase(startEtcd)},
 		{
-			name:       oursEtcdName,
-			batches:    true,
-			skipReason: noEtcd,
-			start:      payServer(program).withDatabase(startEtcd),
+			name:            dongneEtcdName,
+			supportsBatches: true,
+			skipReason:      noEtcd,
+			start:           payServer(program).withDatabase(startEtcd),
 		},
 	}
 }
@@ -168,13 +168,13 @@ func startPay(ctx context.Context, command []string, dir, database string) (*ser
 }
 
 const (
-	userHeader = "X-User: bench\r\nContent-Type: application/json\r\n"
-	fundItems  = 500 // transfers in a batch that gives the accounts their opening balances
-	pageItems  = 500 // accounts in a page
+	commonHeaders    = "X-User: bench\r\nContent-Type: application/json\r\n"
+	fundingBatchSize = 500 // transfers in a batch that gives the accounts their opening balances
+	accountsPerPage  = 500 // accounts in a page
 )
 
 // keyHeader returns all header lines for a write request with the given idempotency key.
-func keyHeader(key string) string { return userHeader + "Idempotency-Key: " + key + "\r\n" }
+func keyHeader(key string) string { return commonHeaders + "Idempotency-Key: " + key + "\r\n" }
 
 // openAccounts creates the bank as an asset account, and the other accounts. It then transfers each
 // opening balance from the bank.
@@ -192,7 +192,7 @@ func openAccounts(ctx context.Context, addr string, accounts int, opening int64)
 		funds = append(funds, order{key: "fund-" + strconv.Itoa(i), from: bank, to: i, amount: opening})
 	}
 	var b batcher
-	for batch := range slices.Chunk(funds, fundItems) {
+	for batch := range slices.Chunk(funds, fundingBatchSize) {
 		if err := b.post(conn, batch[0].key, batch); err != nil {
 			return err
 		}
@@ -228,9 +228,9 @@ func (s *server) readPayLedger(ctx context.Context) (ledgerState, error) {
 		return ledger, err
 	}
 	defer conn.Close()
-	path := fmt.Sprintf("/accounts?limit=%d", pageItems)
+	path := fmt.Sprintf("/accounts?limit=%d", accountsPerPage)
 	for cursor := ""; ; {
-		response, err := conn.Expect(http.StatusOK, "GET", path+cursor, userHeader, nil)
+		response, err := conn.Expect(http.StatusOK, "GET", path+cursor, commonHeaders, nil)
 		if err != nil {
 			return ledger, err
 		}
@@ -249,7 +249,7 @@ func (s *server) readPayLedger(ctx context.Context) (ledgerState, error) {
 
 // addPage records the balances in a page of accounts. It returns the next page's cursor and the
 // accounts' total number of entries.
-func (b *ledgerState) addPage(page []byte) (next string, entries int, err error) {
+func (ledger *ledgerState) addPage(page []byte) (next string, entries int, err error) {
 	var body struct {
 		Items []struct {
 			ID, Kind string
@@ -272,7 +272,7 @@ func (b *ledgerState) addPage(page []byte) (next string, entries int, err error)
 		if err != nil {
 			return "", 0, fmt.Errorf("count the entries of %s: %w", account.ID, err)
 		}
-		b.Balances[account.ID] = balance
+		ledger.Balances[account.ID] = balance
 		entries += n
 	}
 	return body.Next, entries, nil

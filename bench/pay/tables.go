@@ -38,7 +38,7 @@ func (b *benchmark) print(cells [][]cell) {
 		fmt.Fprintf(b.Out, "%v\n\n", b.disk)
 	}
 	if b.Wants("batch") {
-		for _, items := range b.items {
+		for _, items := range b.batchSizes {
 			part := fmt.Sprint(batchPart, items)
 			b.printTable("transfers per second in "+part, part, cells)
 		}
@@ -56,13 +56,13 @@ func (b *benchmark) printTable(title, part string, cells [][]cell) {
 	results.Rows = nil
 	var clients []int
 	for i, row := range b.results.Rows {
-		before := len(clients)
+		countBefore := len(clients)
 		for _, c := range cells[i] {
 			if c.part == part && row.SkipReason == "" {
 				clients = append(clients, c.clients)
 			}
 		}
-		if row.SkipReason != "" || len(clients) > before {
+		if row.SkipReason != "" || len(clients) > countBefore {
 			results.Rows = append(results.Rows, row)
 		}
 	}
@@ -90,30 +90,30 @@ func (b *benchmark) recordGoals() {
 		return b.results.Median(name, cell{part, clients}.figure(proc.Rate))
 	}
 	if b.Wants("transfers") {
-		ours := rate(oursName, hotPart, 64)
+		ours := rate(dongneFilesName, hotPart, 64)
 		b.Goal("hot account, 64 clients ÷ PostgreSQL's procedure", "≥",
 			ours/rate(procedureName, hotPart, 64), hotProcedureGoal)
 		b.Goal("hot account, 64 clients ÷ PostgreSQL with 64 per commit", "≥",
 			ours/rate(combinerName, hotPart, 64), hotCombinerGoal)
 		for _, n := range []int{16, 64} {
-			ours := rate(oursName, uniformPart, n)
+			ours := rate(dongneFilesName, uniformPart, n)
 			b.Goal(fmt.Sprintf("random accounts, %d clients ÷ PostgreSQL's procedure", n), "≥",
 				ours/rate(procedureName, uniformPart, n), uniformProcedureGoal)
 			b.Goal(fmt.Sprintf("random accounts, %d clients ÷ bbolt's Batch", n), "≥",
 				ours/rate(boltBatchName, uniformPart, n), uniformBoltGoal)
 		}
 		b.Goal("one client ÷ the disk's rate", "≥",
-			rate(oursName, uniformPart, 1)/report.Median(b.disk), oneClientGoal)
-		b.Goal("hot account ÷ random accounts, 64 clients", "≥", ours/rate(oursName, uniformPart, 64),
+			rate(dongneFilesName, uniformPart, 1)/report.Median(b.disk), oneClientGoal)
+		b.Goal("hot account ÷ random accounts, 64 clients", "≥", ours/rate(dongneFilesName, uniformPart, 64),
 			hotUniformGoal)
 		b.Goal("on PostgreSQL: hot account, 64 clients ÷ its procedure", "≥",
-			rate(oursPostgresName, hotPart, 64)/rate(procedureName, hotPart, 64), postgresGoal)
+			rate(dongnePostgresName, hotPart, 64)/rate(procedureName, hotPart, 64), postgresGoal)
 		b.Goal("on etcd: hot account, 64 clients ÷ naive CAS", "≥",
-			rate(oursEtcdName, hotPart, 64)/rate(casName, hotPart, 64), etcdGoal)
+			rate(dongneEtcdName, hotPart, 64)/rate(casName, hotPart, 64), etcdGoal)
 	}
 	if b.Wants("batch") {
-		part := fmt.Sprint(batchPart, slices.Max(b.items))
-		ours := rate(oursName, part, b.batchClients)
+		part := fmt.Sprint(batchPart, slices.Max(b.batchSizes))
+		ours := rate(dongneFilesName, part, b.batchClients)
 		if b.Wants("transfers") {
 			b.Goal(part+" transfers ÷ single transfers in PostgreSQL with 64 per commit", "≥",
 				ours/rate(combinerName, uniformPart, 64), batchGoal)
@@ -122,6 +122,6 @@ func (b *benchmark) recordGoals() {
 			ours/rate(combinerName, part, b.batchClients), batchGoal)
 	}
 	if b.Wants("storm") {
-		b.Goal("repeated requests per second", "≥", rate(oursName, stormPart, 64), stormGoal)
+		b.Goal("repeated requests per second", "≥", rate(dongneFilesName, stormPart, 64), stormGoal)
 	}
 }

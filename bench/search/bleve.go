@@ -105,7 +105,7 @@ func (b *bleveEngine) search(q searchQuery, size int) (*bleve.SearchResult, erro
 		parts[i] = term
 	}
 	var combined query.Query = query.NewConjunctionQuery(parts)
-	if q.Any {
+	if q.MatchAny {
 		combined = query.NewDisjunctionQuery(parts)
 	}
 	r := bleve.NewSearchRequestOptions(combined, size, 0, false)

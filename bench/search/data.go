@@ -22,23 +22,23 @@ const topK = 10
 // A searchQuery requests the best documents that contain all of its words, or any of them if Any is
 // set.
 type searchQuery struct {
-	Any   bool
-	Words []string // distinct and case-folded
-	Mode  text.Mode
+	MatchAny bool
+	Words    []string // distinct and case-folded
+	Mode     text.Mode
 
-	Filter  string   // in package query's syntax; must select the same documents as keep
-	Regions []string // nil for all regions
-	keep    func(d *segment.Document) bool
+	Filter        string   // in package query's syntax; must select the same documents as keep
+	Regions       []string // nil for all regions
+	matchesFilter func(d *segment.Document) bool
 }
 
 // searchBoxQuery converts a sample query, as a user would type it, that is limited to some regions.
 func searchBoxQuery(q demo.Query) searchQuery {
 	return searchQuery{Words: splitWords(q.Text), Mode: text.Parts, Regions: q.Regions,
-		keep: func(d *segment.Document) bool { return slices.Contains(q.Regions, d.Region) }}
+		matchesFilter: func(d *segment.Document) bool { return slices.Contains(q.Regions, d.Region) }}
 }
 
 func (q searchQuery) String() string {
-	if q.Any {
+	if q.MatchAny {
 		return strings.Join(q.Words, " OR ")
 	}
 	return strings.Join(q.Words, " ")
@@ -157,7 +157,7 @@ func randomQueries(seed uint64, titles []string, n int, matchAny bool) []searchQ
 		words = slices.Compact(words)
 		rng.Shuffle(len(words), func(i, j int) { words[i], words[j] = words[j], words[i] })
 		if count := 2 + rng.IntN(2); count <= len(words) {
-			queries = append(queries, searchQuery{Any: matchAny, Words: words[:count]})
+			queries = append(queries, searchQuery{MatchAny: matchAny, Words: words[:count]})
 		}
 	}
 	return queries

@@ -51,7 +51,7 @@ func loadCollection(titlesFile, language string) (*collection, error) {
 // applyJudgments returns the queries of a judgments file, with the grades of the titles. It fails
 // if no title names the topic of a query, because recall is then undefined.
 func applyJudgments(judgments string, titles []string) (queries []judgedQuery, err error) {
-	gradeOf := map[string]grade{"names": named, "synonyms": synonym, "related": related}
+	gradeOf := map[string]grade{"names": directMatch, "synonyms": synonym, "related": related}
 	normalized := normalizeTitles(titles)
 	topics := map[string]map[int]grade{}
 	var grades map[int]grade // of the current topic
@@ -79,7 +79,7 @@ func applyJudgments(judgments string, titles []string) (queries []judgedQuery, e
 		}
 	}
 	for _, q := range queries {
-		if q.countTitles(named) == 0 {
+		if q.countTitles(directMatch) == 0 {
 			return nil, fmt.Errorf("no title is relevant to %q; "+
 				"use the titles that the file in search/judgments lists", q.text)
 		}

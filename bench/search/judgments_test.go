@@ -40,7 +40,7 @@ held-out: red bag
 		}
 	}
 	combined := queries[1]
-	if !combined.heldOut || combined.countTitles(named) != 1 || combined.countTitles(related) != 2 {
+	if !combined.heldOut || combined.countTitles(directMatch) != 1 || combined.countTitles(related) != 2 {
 		t.Errorf("the combined topic is %+v, want it held out with titles 0 and 2", combined)
 	}
 }

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	latencyGoal = 0.5 // maximum in-process p99, in ms
-	diskGoal    = 1.3 // maximum ratio to the size of the listings as JSON lines
+	latencyGoalMillis = 0.5 // maximum in-process p99, in ms
+	diskGoal          = 1.3 // maximum ratio to the size of the listings as JSON lines
 	// One in this many listings is deleted or replaced; the old versions stay in the index.
 	changeInterval = 10
 )
@@ -97,10 +97,10 @@ func (b *benchmark) liveQuerySets(regions []shard.Region) []querySet {
 	for i, q := range randomQueries(b.seed, generateTitles(b.seed, b.documents), b.queryCount, false) {
 		low, high := int64(10_000), int64(100_000)
 		q.Filter = fmt.Sprintf("price:%d..%d", low, high)
-		q.keep = func(d *segment.Document) bool { return d.Price >= low && d.Price <= high }
+		q.matchesFilter = func(d *segment.Document) bool { return d.Price >= low && d.Price <= high }
 		if i%2 == 0 {
 			q.Filter = "-fields.condition:새상품"
-			q.keep = func(d *segment.Document) bool {
+			q.matchesFilter = func(d *segment.Document) bool {
 				return !slices.ContainsFunc(d.Fields,
 					func(f segment.Field) bool { return f.Name == "condition" && f.Value == "새상품" })
 			}
@@ -120,7 +120,7 @@ func (b *benchmark) runLivePart(ctx context.Context) error {
 	regions := demo.Regions(b.seed, demo.RegionsUsual)
 	sets := b.liveQuerySets(regions)
 	var got [][]searchResult
-	results := b.Compare(ctx, b.Rounds, report.Rows(oursName),
+	results := b.Compare(ctx, b.Rounds, report.Rows(dongneName),
 		func(_ context.Context, _ int, dir string) (report.Figures, error) {
 			l, err := openLiveIndex(dir, b.seed, b.documents, regions)
 			if err != nil {
@@ -130,7 +130,7 @@ func (b *benchmark) runLivePart(ctx context.Context) error {
 			m := workerResult{Figures: report.Figures{"disk": l.disk}}
 			t := task{
 				Queries:     queryLists(sets),
-				Length:      b.Duration(),
+				Duration:    b.Duration(),
 				Profile:     b.profile,
 				profileName: "live",
 			}
@@ -149,8 +149,8 @@ func (b *benchmark) runLivePart(ctx context.Context) error {
 		"%s listings with all fields, one in %d deleted or replaced; every result is verified",
 		report.FormatCount(b.documents), changeInterval)
 	results.Table(title, queryColumns(sets)...)
-	for i, k := range sets {
-		b.Goal(k.name+": p99 in ms", "≤", ours.Median(figureName(i, "p99"))/1e3, latencyGoal)
+	for i, set := range sets {
+		b.Goal(set.name+": p99 in ms", "≤", ours.Median(figureName(i, "p99"))/1e3, latencyGoalMillis)
 	}
 	lines, err := b.generate(ctx, "listings", b.documents)
 	if err != nil {
@@ -162,13 +162,13 @@ func (b *benchmark) runLivePart(ctx context.Context) error {
 }
 
 // checkResults compares the result of every query with the reference index.
-func checkResults(ctx context.Context, t *referenceIndex, sets []querySet, got [][]searchResult) error {
+func checkResults(ctx context.Context, ref *referenceIndex, sets []querySet, got [][]searchResult) error {
 	for k := range sets {
 		for i, q := range sets[k].queries {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			if err := t.check(q, t.search(q), got[k][i], true); err != nil {
+			if err := ref.check(q, ref.search(q), got[k][i], true); err != nil {
 				return fmt.Errorf("%s %q: %w", sets[k].name, q, err)
 			}
 		}

@@ -29,13 +29,13 @@ func (b *benchmark) runMeaningPart(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	var worst []string
+	var worstQueries []string
 	evaluate := func(ctx context.Context, row int, dir string) (_ report.Figures, err error) {
 		var result quality
 		switch row {
 		case 0:
 			result, err = b.evaluateService(ctx, dir, c)
-			worst = result.worst
+			worstQueries = result.worst
 		case 1:
 			result, err = evaluateBleve(dir, c)
 		default:
@@ -46,8 +46,8 @@ func (b *benchmark) runMeaningPart(ctx context.Context) (err error) {
 	rows := withPeers(bleveName+", with its "+c.bleveAnalyzer()+" analyzer",
 		fts5Name+", with prefix queries")
 	b.reportQuality(c, b.Compare(ctx, 1, rows, evaluate))
-	if len(worst) > 0 {
-		fmt.Fprintf(b.Out, "queries with a recall of 0.5 or less: %s\n\n", strings.Join(worst, ", "))
+	if len(worstQueries) > 0 {
+		fmt.Fprintf(b.Out, "queries with a recall of 0.5 or less: %s\n\n", strings.Join(worstQueries, ", "))
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ func newWrite(seq uint64, d segment.Document) index.Write {
 	return index.Write{Seq: seq, ID: d.ID, Document: &d}
 }
 
-func (o *dongneEngine) addTitles(first int, titles []string) error {
+func (e *dongneEngine) addTitles(first int, titles []string) error {
 	writes := make([]index.Write, len(titles))
 	for i, title := range titles {
 		writes[i] = newWrite(uint64(first+i+1), segment.Document{
@@ -37,13 +37,13 @@ func (o *dongneEngine) addTitles(first int, titles []string) error {
 			Price: -1,
 		})
 	}
-	o.Apply(uint64(first+len(titles)), writes)
-	_, err := o.Checkpoint()
+	e.Apply(uint64(first+len(titles)), writes)
+	_, err := e.Checkpoint()
 	return err
 }
 
-func (o *dongneEngine) optimize() (err error) {
-	o.lexicon, err = waitForMerges(o.Index)
+func (e *dongneEngine) optimize() (err error) {
+	e.lexicon, err = waitForMerges(e.Index)
 	return err
 }
 
@@ -66,31 +66,31 @@ func waitForMerges(x *index.Index) (*segment.Lexicon, error) {
 	return x.Lexicon()
 }
 
-func (o *dongneEngine) topHits(q searchQuery, hits []hit) ([]hit, error) {
-	collector, err := searchShards([]*index.Index{o.Index}, o.lexicon, q, topK, false)
+func (e *dongneEngine) topHits(q searchQuery, hits []hit) ([]hit, error) {
+	collector, err := searchShards([]*index.Index{e.Index}, e.lexicon, q, topK, false)
 	if err != nil {
 		return nil, err
 	}
 	return appendHits(collector, hits)
 }
 
-func (o *dongneEngine) countMatches(q searchQuery) (int, error) {
-	collector, err := searchShards([]*index.Index{o.Index}, o.lexicon, q, 0, true)
+func (e *dongneEngine) countMatches(q searchQuery) (int, error) {
+	collector, err := searchShards([]*index.Index{e.Index}, e.lexicon, q, 0, true)
 	if err != nil {
 		return 0, err
 	}
 	return int(collector.Total()), nil
 }
 
-func (o *dongneEngine) close() error { return o.Close() }
+func (e *dongneEngine) close() error { return e.Close() }
 
 // searchShards does what a node does for a query. It parses the query, and searches the shards one
 // after another.
 func searchShards(
-	shards []*index.Index, l *segment.Lexicon, q searchQuery, limit int, count bool,
+	shards []*index.Index, l *segment.Lexicon, q searchQuery, limit int, countTotal bool,
 ) (*segment.Collector, error) {
 	separator := " "
-	if q.Any {
+	if q.MatchAny {
 		separator = " OR "
 	}
 	parsed, err := query.Parse(strings.Join(q.Words, separator), q.Mode)
@@ -102,7 +102,7 @@ func searchShards(
 		Regions: q.Regions,
 		Scoring: l.Scoring(parsed),
 		Limit:   limit,
-		Count:   count,
+		Count:   countTotal,
 		At:      math.MaxUint64,
 	}
 	r.Filter, err = query.ParseFilter(q.Filter, time.UTC)

@@ -19,14 +19,14 @@ const ndcgDepth = 10
 type grade int
 
 const (
-	unrelated grade = iota
-	related         // an accessory, or a product that is made from the requested one
-	synonym         // the requested product, under another name or an abbreviation
-	named           // the requested product, under a form of the query's words
+	unrelated   grade = iota
+	related           // an accessory, or a product that is made from the requested one
+	synonym           // the requested product, under another name or an abbreviation
+	directMatch       // the requested product, under a form of the query's words
 )
 
 // gain returns the grade's contribution to NDCG.
-func (g grade) gain() float64 { return [...]float64{related: 1, synonym: 7, named: 7}[g] }
+func (g grade) gain() float64 { return [...]float64{related: 1, synonym: 7, directMatch: 7}[g] }
 
 // collection is a set of titles, and queries with relevance judgments for them.
 type collection struct {
@@ -57,19 +57,19 @@ func (q judgedQuery) countTitles(minGrade grade) (count float64) {
 // NDCG is the normalized discounted cumulative gain (Järvelin and Kekäläinen, 2002).
 func (q judgedQuery) score(hits []int) report.Figures {
 	var grades []grade
-	var atLeast [named + 1]float64 // number of hits, by minimum grade
+	var hitsWithAtLeast [directMatch + 1]float64 // number of hits, by minimum grade
 	for _, number := range hits {
 		grades = append(grades, q.grades[number])
 		for g := range q.grades[number] + 1 {
-			atLeast[g]++
+			hitsWithAtLeast[g]++
 		}
 	}
 	ideal := slices.Sorted(maps.Values(q.grades))
 	slices.Reverse(ideal)
 	return report.Figures{
-		"recall":               atLeast[named] / q.countTitles(named),
-		"recall with synonyms": atLeast[synonym] / q.countTitles(synonym),
-		"precision":            atLeast[related] / max(atLeast[unrelated], 1),
+		"recall":               hitsWithAtLeast[directMatch] / q.countTitles(directMatch),
+		"recall with synonyms": hitsWithAtLeast[synonym] / q.countTitles(synonym),
+		"precision":            hitsWithAtLeast[related] / max(hitsWithAtLeast[unrelated], 1),
 		"NDCG@10":              sumGains(grades) / sumGains(ideal),
 	}
 }

@@ -15,10 +15,10 @@ const scoreTolerance = 1e-6
 
 // A referenceIndex computes the expected results by scanning all documents.
 type referenceIndex struct {
-	wordNumbers map[string]uint32
-	documents   []tokenizedDocument // by number
-	count       float64             // the number of documents that have words
-	words       [fieldCount]float64 // the total number of words in each field
+	wordNumbers   map[string]uint32
+	documents     []tokenizedDocument // by number
+	documentCount float64             // the number of documents that have words
+	totalWords    [fieldCount]float64 // the total number of words in each field
 }
 
 // A tokenizedDocument is a document with the word numbers of each field.
@@ -50,109 +50,109 @@ func newReferenceIndex(documents int) *referenceIndex {
 }
 
 // set replaces the document with the given number. A nil document deletes it.
-func (t *referenceIndex) set(number int, d *segment.Document) {
-	r := &t.documents[number]
-	if r.Document != nil {
-		t.count--
+func (ref *referenceIndex) set(number int, d *segment.Document) {
+	stored := &ref.documents[number]
+	if stored.Document != nil {
+		ref.documentCount--
 	}
-	for f := range r.words {
-		t.words[f] -= float64(len(r.words[f]))
+	for f := range stored.words {
+		ref.totalWords[f] -= float64(len(stored.words[f]))
 	}
-	*r = tokenizedDocument{Document: d}
+	*stored = tokenizedDocument{Document: d}
 	if d == nil {
 		return
 	}
-	t.count++
+	ref.documentCount++
 	for f, s := range [...]string{d.Title, d.Body} {
 		for _, word := range splitWords(s) {
-			n, known := t.wordNumbers[word]
+			n, known := ref.wordNumbers[word]
 			if !known {
-				n = uint32(len(t.wordNumbers))
-				t.wordNumbers[word] = n
+				n = uint32(len(ref.wordNumbers))
+				ref.wordNumbers[word] = n
 			}
-			r.words[f] = append(r.words[f], n)
+			stored.words[f] = append(stored.words[f], n)
 		}
-		t.words[f] += float64(len(r.words[f]))
+		ref.totalWords[f] += float64(len(stored.words[f]))
 	}
 }
 
 // wordWeights returns the weight of each known word as a match for a query word. In modes other than
 // text.Whole, it uses package text to compare every word.
-func (t *referenceIndex) wordWeights(word string, mode text.Mode) []float64 {
-	weights := make([]float64, len(t.wordNumbers))
+func (ref *referenceIndex) wordWeights(word string, mode text.Mode) []float64 {
+	weights := make([]float64, len(ref.wordNumbers))
 	if mode == text.Whole {
-		if n, known := t.wordNumbers[word]; known {
+		if n, known := ref.wordNumbers[word]; known {
 			weights[n] = 1
 		}
 		return weights
 	}
 	p := text.Compile(word, mode)
-	for candidate, n := range t.wordNumbers {
+	for candidate, n := range ref.wordNumbers {
 		weights[n] = float64(p.Match([]byte(candidate)).Eighths()) / 8
 	}
 	return weights
 }
 
-func (t *referenceIndex) queryWeights(q searchQuery) (weightsByWord [][]float64) {
+func (ref *referenceIndex) queryWeights(q searchQuery) (weightsByWord [][]float64) {
 	for _, word := range q.Words {
-		weightsByWord = append(weightsByWord, t.wordWeights(word, q.Mode))
+		weightsByWord = append(weightsByWord, ref.wordWeights(word, q.Mode))
 	}
 	return weightsByWord
 }
 
 // search scans all documents twice: first to count the matches and word frequencies, and then to
 // score the matches.
-func (t *referenceIndex) search(q searchQuery) expectedResult {
-	weightsByWord := t.queryWeights(q)
-	a := expectedResult{frequencies: make([]float64, len(weightsByWord))}
+func (ref *referenceIndex) search(q searchQuery) expectedResult {
+	weightsByWord := ref.queryWeights(q)
+	want := expectedResult{frequencies: make([]float64, len(weightsByWord))}
 	var matches []int
-	for number, d := range t.documents {
-		if t.matches(d, q, weightsByWord, a.frequencies) {
+	for number, d := range ref.documents {
+		if ref.matches(d, q, weightsByWord, want.frequencies) {
 			matches = append(matches, number)
 		}
 	}
-	a.total = len(matches)
+	want.total = len(matches)
 	for _, number := range matches {
-		score := t.score(number, weightsByWord, a.frequencies)
-		if rank, _ := slices.BinarySearchFunc(a.topScores, score,
+		score := ref.score(number, weightsByWord, want.frequencies)
+		if rank, _ := slices.BinarySearchFunc(want.topScores, score,
 			func(a, b float64) int { return cmp.Compare(b, a) }); rank < topK {
-			a.topScores = slices.Insert(a.topScores, rank, score)
-			a.topScores = a.topScores[:min(len(a.topScores), topK)]
+			want.topScores = slices.Insert(want.topScores, rank, score)
+			want.topScores = want.topScores[:min(len(want.topScores), topK)]
 		}
 	}
-	return a
+	return want
 }
 
 // matches adds a document's words to the frequencies, and reports whether it matches the query.
-func (t *referenceIndex) matches(
+func (ref *referenceIndex) matches(
 	d tokenizedDocument, q searchQuery, weightsByWord [][]float64, frequencies []float64,
 ) bool {
 	matchedWords := 0
 	for i, weights := range weightsByWord {
-		if _, distinct := t.occurrences(d, weights); distinct > 0 {
+		if _, distinct := ref.occurrences(d, weights); distinct > 0 {
 			frequencies[i] += float64(distinct)
 			matchedWords++
 		}
 	}
-	return (matchedWords == len(weightsByWord) || matchedWords > 0 && q.Any) &&
-		(q.keep == nil || q.keep(d.Document))
+	return (matchedWords == len(weightsByWord) || matchedWords > 0 && q.MatchAny) &&
+		(q.matchesFilter == nil || q.matchesFilter(d.Document))
 }
 
 // score returns a document's BM25 score, or 0 if it has none of the words. It follows FTS5
 // (https://www.sqlite.org/fts5.html#the_bm25_function): k1 is 1.2, b is 0.75, and the inverse document
 // frequency is at least 1e-6. A word weighs 0.4 in a body, and counts only once in a title.
-func (t *referenceIndex) score(number int, weightsByWord [][]float64, frequencies []float64) (score float64) {
+func (ref *referenceIndex) score(number int, weightsByWord [][]float64, frequencies []float64) (score float64) {
 	for i, weights := range weightsByWord {
-		count, _ := t.occurrences(t.documents[number], weights)
-		frequency := min(frequencies[i], t.count)
-		score += max(math.Log((t.count-frequency+0.5)/(frequency+0.5)), 1e-6) * count * 2.2 / (count + 1.2)
+		count, _ := ref.occurrences(ref.documents[number], weights)
+		frequency := min(frequencies[i], ref.documentCount)
+		score += max(math.Log((ref.documentCount-frequency+0.5)/(frequency+0.5)), 1e-6) * count * 2.2 / (count + 1.2)
 	}
 	return score
 }
 
 // occurrences returns the sum of the weights of a document's matching words, adjusted for the length
 // of their fields, and the number of different matching words.
-func (t *referenceIndex) occurrences(d tokenizedDocument, weights []float64) (count float64, distinct int) {
+func (ref *referenceIndex) occurrences(d tokenizedDocument, weights []float64) (count float64, distinct int) {
 	var seenBuf [8]uint32
 	seen := seenBuf[:0]
 	for f, words := range d.words {
@@ -170,7 +170,7 @@ func (t *referenceIndex) occurrences(d tokenizedDocument, weights []float64) (co
 		if sumWeights == 0 {
 			continue
 		}
-		norm := 0.25 + 0.75*float64(len(words))*t.count/t.words[f]
+		norm := 0.25 + 0.75*float64(len(words))*ref.documentCount/ref.totalWords[f]
 		// The arrays are indexed by field. A title counts only its best match, and a body counts
 		// all matches.
 		if [...]float64{maxWeight, sumWeights}[f] <= 0.5 { // a weak match gains little from a short field
@@ -183,21 +183,21 @@ func (t *referenceIndex) occurrences(d tokenizedDocument, weights []float64) (co
 
 // check compares a result with the expected one. Hits with equal scores may be in any order. Unless
 // checkScores is set, it checks only which documents were found, and how many.
-func (t *referenceIndex) check(q searchQuery, want expectedResult, got searchResult, checkScores bool) error {
+func (ref *referenceIndex) check(q searchQuery, want expectedResult, got searchResult, checkScores bool) error {
 	if got.Total != want.total || len(got.Hits) != len(want.topScores) {
 		return fmt.Errorf("got %d hits of %d, want %d of %d",
 			len(got.Hits), got.Total, len(want.topScores), want.total)
 	}
-	weightsByWord, seen := t.queryWeights(q), map[int]bool{}
+	weightsByWord, seen := ref.queryWeights(q), map[int]bool{}
 	for i, h := range got.Hits {
-		d := t.documents[h.Number]
-		if !t.matches(d, q, weightsByWord, make([]float64, len(weightsByWord))) || seen[h.Number] ||
+		d := ref.documents[h.Number]
+		if !ref.matches(d, q, weightsByWord, make([]float64, len(weightsByWord))) || seen[h.Number] ||
 			h.Title != d.Title {
 			return fmt.Errorf("hit %d is document %d, %q, which does not match or is a duplicate", i,
 				h.Number, h.Title)
 		}
 		seen[h.Number] = true
-		score := t.score(h.Number, weightsByWord, want.frequencies)
+		score := ref.score(h.Number, weightsByWord, want.frequencies)
 		if checkScores &&
 			(math.Abs(h.Score-score) > scoreTolerance ||
 				math.Abs(h.Score-want.topScores[i]) > scoreTolerance) {

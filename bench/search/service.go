@@ -19,12 +19,12 @@ import (
 )
 
 const (
-	writeSlowdownGoal = 1.5 // maximum ratio of the p99 with writes to the p99 without
-	writeInterval     = time.Second / 5
-	visibilityGoal    = 1000.0 // maximum p99, in ms, until an acknowledged write is searchable
-	slowQueryGoal     = 2.0    // maximum ratio of the p99 with slow queries to the p99 without
-	bulkLines         = 5000   // maximum lines per bulk request
-	maxBulkBytes      = 6 << 20
+	writeSlowdownGoal    = 1.5 // maximum ratio of the p99 with writes to the p99 without
+	writeInterval        = time.Second / 5
+	visibilityGoalMillis = 1000.0 // maximum p99, in ms, until an acknowledged write is searchable
+	slowQueryGoal        = 2.0    // maximum ratio of the p99 with slow queries to the p99 without
+	bulkLines            = 5000   // maximum lines per bulk request
+	maxBulkBytes         = 6 << 20
 )
 
 // slowQueryPaths returns deliberately expensive queries. The service may reject them.
@@ -102,8 +102,8 @@ type activity func(conn *load.HTTP, i int) error
 // measureSearches measures clients that search in a closed loop for the duration d. Meanwhile, one
 // more client repeats each activity in others.
 func (s service) measureSearches(ctx context.Context, paths []string, clients int, d time.Duration,
-	others ...activity) (figures report.Figures, err error) {
-	conns, err := load.DialAll(ctx, s.Addr, len(others))
+	activities ...activity) (figures report.Figures, err error) {
+	conns, err := load.DialAll(ctx, s.Addr, len(activities))
 	if err != nil {
 		return nil, err
 	}
@@ -120,8 +120,8 @@ func (s service) measureSearches(ctx context.Context, paths []string, clients in
 			})
 		return err
 	}
-	_, err = load.Repeat(ctx, len(others), measure, func(other, i int) error {
-		return others[other](conns[other], i)
+	_, err = load.Repeat(ctx, len(activities), measure, func(activityIndex, i int) error {
+		return activities[activityIndex](conns[activityIndex], i)
 	})
 	return figures, err
 }
@@ -219,15 +219,15 @@ func (b *benchmark) compareWithSlowQueries(ctx context.Context, s service) {
 	results := b.Compare(ctx, b.Rounds,
 		rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
 			var delays []time.Duration
-			others := []activity{func(conn *load.HTTP, _ int) error {
+			activities := []activity{func(conn *load.HTTP, _ int) error {
 				delay, err := timeUntilSearchable(conn)
 				delays = append(delays, delay)
 				return err
 			}}
 			if i == 2 {
-				others = append(others, sendSlowQuery)
+				activities = append(activities, sendSlowQuery)
 			}
-			figures, err := s.measureSearches(ctx, paths, []int{1, 8, 8}[i], b.Duration(), others...)
+			figures, err := s.measureSearches(ctx, paths, []int{1, 8, 8}[i], b.Duration(), activities...)
 			if err != nil {
 				return nil, err
 			}
@@ -238,7 +238,7 @@ func (b *benchmark) compareWithSlowQueries(ctx context.Context, s service) {
 		report.Integer("searches/s").Of(proc.Rate), report.Integer("per CPU s").Of(proc.PerCPU),
 		report.Millis("p50"), report.Millis("p99"), report.Millis(foundAfter))
 	b.Goal("p99 delay until an acknowledged write is searchable, ms", "≤",
-		results.Median(rows[1].Name, foundAfter), visibilityGoal)
+		results.Median(rows[1].Name, foundAfter), visibilityGoalMillis)
 	b.Goal("p99 with deliberately slow queries ÷ without them", "≤",
 		results.Ratio(rows[2].Name, rows[1].Name, "p99"), slowQueryGoal)
 }

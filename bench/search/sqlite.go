@@ -113,7 +113,7 @@ func (s *sqlite) optimize() error {
 
 func (s *sqlite) runQuery(statement unsafe.Pointer, q searchQuery) (int, error) {
 	separator := `" AND "`
-	if q.Any {
+	if q.MatchAny {
 		separator = `" OR "`
 	}
 	return s.runMatch(statement, `"`+strings.Join(q.Words, separator)+`"`)

@@ -75,10 +75,10 @@ func generateCollection(seed uint64) *collection {
 		for _, q := range p.queries {
 			grades := map[int]grade{}
 			for number, title := range c.titles {
-				owner := number % len(products)
-				if owner == i && strings.Contains(strings.ReplaceAll(title, " ", ""), q.required) {
-					grades[number] = named
-				} else if owner == i || products[owner].accessoryOf == p.spellings[0] {
+				titleProduct := number % len(products)
+				if titleProduct == i && strings.Contains(strings.ReplaceAll(title, " ", ""), q.required) {
+					grades[number] = directMatch
+				} else if titleProduct == i || products[titleProduct].accessoryOf == p.spellings[0] {
 					grades[number] = related
 				}
 			}

@@ -12,20 +12,20 @@ import (
 
 // The goals, as ratios to the peers.
 const (
-	andBleveGoal, andFTS5Goal     = 5.0, 9.0 // minimum, for queries per CPU second
-	orBleveGoal, orFTS5Goal       = 10.0, 60.0
-	indexBleveGoal, indexFTS5Goal = 4.0, 0.5 // minimum, for titles per CPU second
-	memoryGoal                    = 0.5      // maximum, relative to Bleve
-	partsGoal                     = 2.0      // maximum cost of partial matches, relative to whole words
+	minANDSpeedupOverBleve, minANDSpeedupOverFTS5     = 5.0, 9.0 // minimum, for queries per CPU second
+	minORSpeedupOverBleve, minORSpeedupOverFTS5       = 10.0, 60.0
+	minIndexSpeedupOverBleve, minIndexSpeedupOverFTS5 = 4.0, 0.5 // minimum, for titles per CPU second
+	maxMemoryRatioToBleve                             = 0.5      // maximum, relative to Bleve
+	maxPartialMatchCostRatio                          = 2.0      // maximum cost of partial matches, relative to whole words
 )
 
 // The names of the systems in the tables.
-const oursName, bleveName, fts5Name = "dongne", "Bleve " + bleveVersion, "SQLite FTS5"
+const dongneName, bleveName, fts5Name = "dongne", "Bleve " + bleveVersion, "SQLite FTS5"
 
 var engines = map[string]func(dir string) (engine, error){
-	oursName:  openDongne,
-	bleveName: openBleve,
-	fts5Name:  openSQLite,
+	dongneName: openDongne,
+	bleveName:  openBleve,
+	fts5Name:   openSQLite,
 }
 
 // A querySet holds queries of one kind, with their expected results.
@@ -35,12 +35,12 @@ type querySet struct {
 	expected []expectedResult
 }
 
-// The indexes of the query sets. The peers run only the first peerSets sets.
+// The indexes of the query sets. The peers run only the first peerSetCount sets.
 const (
-	andSet     = iota // all words must match
-	orSet             // any word may match
-	partialSet        // like andSet, but also matches parts of words
-	peerSets   = partialSet
+	andSet       = iota // all words must match
+	orSet               // any word may match
+	partialSet          // like andSet, but also matches parts of words
+	peerSetCount = partialSet
 )
 
 func (b *benchmark) titleQuerySets(ctx context.Context) ([]querySet, *referenceIndex, error) {
@@ -85,14 +85,14 @@ func (b *benchmark) runTitlesPart(ctx context.Context) error {
 		rows, func(ctx context.Context, i int, dir string) (report.Figures, error) {
 			name, engineSets := rows[i].Name, sets
 			job := task{
-				System:  name,
-				Dir:     dir,
-				Titles:  b.titleSource(),
-				Length:  b.Duration(),
-				Profile: b.profile,
+				System:   name,
+				Dir:      dir,
+				Titles:   b.titleSource(),
+				Duration: b.Duration(),
+				Profile:  b.profile,
 			}
-			if name != oursName {
-				engineSets = sets[:peerSets]
+			if name != dongneName {
+				engineSets = sets[:peerSetCount]
 				job.Profile = ""
 			}
 			job.Queries = queryLists(engineSets)
@@ -119,7 +119,7 @@ func (b *benchmark) runTitlesPart(ctx context.Context) error {
 		report.Number("disk ÷ text size", "%.2f"), report.Number("peak MiB", "%.0f"),
 		report.Number("MiB afterwards", "%.0f"))
 	results.Table("top ten results; every result is verified", queryColumns(sets)...)
-	if results.Row(oursName).SkipReason != "" {
+	if results.Row(dongneName).SkipReason != "" {
 		return nil
 	}
 	b.recordTitleGoals(results)
@@ -132,7 +132,7 @@ func (b *benchmark) runTitlesPart(ctx context.Context) error {
 
 // withPeers returns the rows for dongne, Bleve and SQLite.
 func withPeers(bleve, sqlite string) []report.Row {
-	rows := report.Rows(oursName, bleve, sqlite)
+	rows := report.Rows(dongneName, bleve, sqlite)
 	if sqliteVersion() == "" {
 		rows[2].SkipReason = "skipped: run apt-get install sqlite3"
 	}
@@ -140,15 +140,15 @@ func withPeers(bleve, sqlite string) []report.Row {
 }
 
 func queryLists(sets []querySet) (lists [][]searchQuery) {
-	for _, k := range sets {
-		lists = append(lists, k.queries)
+	for _, set := range sets {
+		lists = append(lists, set.queries)
 	}
 	return lists
 }
 
 func queryColumns(sets []querySet) (columns []report.Column) {
-	for i, k := range sets {
-		columns = append(columns, report.Integer(k.name+": CPU µs").Of(figureName(i, "CPU")),
+	for i, set := range sets {
+		columns = append(columns, report.Integer(set.name+": CPU µs").Of(figureName(i, "CPU")),
 			report.Integer("p50 µs").Of(figureName(i, "p50")),
 			report.Integer("p99 µs").Of(figureName(i, "p99")))
 	}
@@ -158,23 +158,23 @@ func queryColumns(sets []querySet) (columns []report.Column) {
 func (b *benchmark) recordTitleGoals(results report.Results) {
 	andCPU, orCPU := figureName(andSet, "CPU"), figureName(orSet, "CPU")
 	b.Goal("AND queries per CPU second ÷ Bleve", "≥",
-		results.Ratio(bleveName, oursName, andCPU), andBleveGoal)
-	b.Goal("AND queries per CPU second ÷ FTS5", "≥", results.Ratio(fts5Name, oursName, andCPU), andFTS5Goal)
-	b.Goal("OR queries per CPU second ÷ Bleve", "≥", results.Ratio(bleveName, oursName, orCPU), orBleveGoal)
-	b.Goal("OR queries per CPU second ÷ FTS5", "≥", results.Ratio(fts5Name, oursName, orCPU), orFTS5Goal)
+		results.Ratio(bleveName, dongneName, andCPU), minANDSpeedupOverBleve)
+	b.Goal("AND queries per CPU second ÷ FTS5", "≥", results.Ratio(fts5Name, dongneName, andCPU), minANDSpeedupOverFTS5)
+	b.Goal("OR queries per CPU second ÷ Bleve", "≥", results.Ratio(bleveName, dongneName, orCPU), minORSpeedupOverBleve)
+	b.Goal("OR queries per CPU second ÷ FTS5", "≥", results.Ratio(fts5Name, dongneName, orCPU), minORSpeedupOverFTS5)
 	b.Goal("CPU time of AND with partial matches ÷ whole words", "≤",
-		results.Median(oursName, figureName(partialSet, "CPU"))/results.Median(oursName, andCPU), partsGoal)
+		results.Median(dongneName, figureName(partialSet, "CPU"))/results.Median(dongneName, andCPU), maxPartialMatchCostRatio)
 	b.Goal("titles indexed per CPU second ÷ Bleve", "≥",
-		results.Ratio(bleveName, oursName, "CPU s"), indexBleveGoal)
+		results.Ratio(bleveName, dongneName, "CPU s"), minIndexSpeedupOverBleve)
 	b.Goal("titles indexed per CPU second ÷ FTS5", "≥",
-		results.Ratio(fts5Name, oursName, "CPU s"), indexFTS5Goal)
-	b.Goal("peak memory ÷ Bleve", "≤", results.Ratio(oursName, bleveName, "peak MiB"), memoryGoal)
+		results.Ratio(fts5Name, dongneName, "CPU s"), minIndexSpeedupOverFTS5)
+	b.Goal("peak memory ÷ Bleve", "≤", results.Ratio(dongneName, bleveName, "peak MiB"), maxMemoryRatioToBleve)
 }
 
 // maxScoreDifference returns the largest difference between two engines' scores for the same query
 // and rank.
 func maxScoreDifference(a, b [][]searchResult) (largest float64) {
-	for k := range peerSets {
+	for k := range peerSetCount {
 		for q := range a[k] {
 			for i, h := range a[k][q].Hits {
 				largest = max(largest, math.Abs(h.Score-b[k][q].Hits[i].Score))

@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	wordGoal    = 3.0 // maximum CPU time of the default matching, relative to whole words
-	commonWords = 20
+	wordGoal        = 3.0 // maximum CPU time of the default matching, relative to whole words
+	commonWordCount = 20
 )
 
 // mostCommonWords returns the most frequent words in titles that have more than one character.
@@ -34,7 +34,7 @@ func mostCommonWords(titles []string) []string {
 	words := slices.SortedFunc(maps.Keys(count), func(a, b string) int {
 		return cmp.Or(count[b]-count[a], cmp.Compare(a, b))
 	})
-	return words[:min(len(words), commonWords)]
+	return words[:min(len(words), commonWordCount)]
 }
 
 // runWordPart measures the service's CPU time for one common word, with the default matching and as a
@@ -69,7 +69,7 @@ func (b *benchmark) runWordPart(ctx context.Context) error {
 	}
 	fmt.Fprintf(b.Out, "searching over HTTP for one of the %d most common words in %s titles: "+
 		"%.0f µs of CPU with the default matching, %.0f µs as a whole word\n\n",
-		commonWords, report.FormatCount(len(titles)), cpu[0], cpu[1])
+		commonWordCount, report.FormatCount(len(titles)), cpu[0], cpu[1])
 	b.Goal("CPU time of a common word with the default matching ÷ as a whole word", "≤", cpu[0]/cpu[1],
 		wordGoal)
 	return nil

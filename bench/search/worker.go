@@ -28,12 +28,12 @@ type engine interface {
 // A task is the measurement of one engine. It runs in a worker process, so that the engine's memory
 // can be measured in isolation.
 type task struct {
-	System  string
-	Dir     string
-	Titles  titleSource
-	Queries [][]searchQuery // each list is measured separately
-	Length  time.Duration   // minimum time to measure each list
-	Profile string          // directory for CPU profiles; empty for none
+	System   string
+	Dir      string
+	Titles   titleSource
+	Queries  [][]searchQuery // each list is measured separately
+	Duration time.Duration   // minimum time to measure each list
+	Profile  string          // directory for CPU profiles; empty for none
 
 	profileName string
 }
@@ -143,15 +143,15 @@ func (t task) measureQueries(e engine, m *workerResult) error {
 // runQueries runs every query once and returns the results, for verification.
 func runQueries(e engine, queries []searchQuery) (results []searchResult, err error) {
 	for _, q := range queries {
-		var f searchResult
-		f.Hits, err = e.topHits(q, nil)
+		var result searchResult
+		result.Hits, err = e.topHits(q, nil)
 		if err == nil {
-			f.Total, err = e.countMatches(q)
+			result.Total, err = e.countMatches(q)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%v: %w", q, err)
 		}
-		results = append(results, f)
+		results = append(results, result)
 	}
 	return results, nil
 }
@@ -166,7 +166,7 @@ func (t task) timeQueries(e engine, list int, figures report.Figures) error {
 	defer stopProfile()
 	hits := make([]hit, 0, topK)
 	var latencies []time.Duration
-	cpu, err := proc.CPUSecondsPerCall(proc.OwnCPU, t.Length, func(int) error {
+	cpu, err := proc.CPUSecondsPerCall(proc.OwnCPU, t.Duration, func(int) error {
 		for _, q := range t.Queries[list] {
 			start := time.Now()
 			if _, err := e.topHits(q, hits[:0]); err != nil {
