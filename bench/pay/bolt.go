@@ -12,7 +12,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 )
 
-const boltMaxBatchDelay = time.Millisecond // how long a batch waits for a payment from every client
+const boltMaxBatchDelay = time.Millisecond // how long a batch waits for more payments before it commits
 
 var errCorruptBucket = errors.New("bbolt: a bucket in the database file is corrupt")
 
@@ -86,15 +86,16 @@ func encodePayment(p payment) []byte {
 
 func (e *boltEngine) pay(_ context.Context, p payment) (result, error) {
 	var r result
-	err := e.update(func(tx *bolt.Tx) (err error) { // Batch may call it more than once
+	err := e.update(func(tx *bolt.Tx) (err error) { // Batch can call this function more than once
 		r, err = boltPay(tx, p)
 		return err
 	})
 	return r, err
 }
 
-// boltPay applies p, or returns the stored result if its key is known. A value in the keys bucket
-// consists of the status (1 byte), the transfer's number (8 bytes) and the encoded payment.
+// boltPay applies the payment, or returns the stored result if its idempotency key was used before.
+// A value in the keys bucket consists of the status (1 byte), the transfer's number (8 bytes) and
+// the encoded payment.
 func boltPay(tx *bolt.Tx, p payment) (result, error) {
 	keys, body := tx.Bucket([]byte("keys")), encodePayment(p)
 	if stored := keys.Get([]byte(p.key)); stored != nil {
@@ -149,6 +150,8 @@ func boltUpdateBalances(accounts *bolt.Bucket, p payment) (status, error) {
 		accounts.Put([]byte(p.to), encodeInt64(payeeBalance)))
 }
 
+// decodeBoltResult decodes a value from the keys bucket. replayed is true if the value was stored
+// by an earlier request.
 func decodeBoltResult(value []byte, replayed bool) result {
 	r := result{status: status(value[0]), replayed: replayed}
 	if r.status == posted {

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	maxGroupPayments = 64   // per commit; a larger batch request still gets one commit
+	maxGroupPayments = 64   // per commit; a single request with more payments is not split
 	maxQueuedCalls   = 1024 // calls that wait for the next commit
 )
 
@@ -30,7 +30,7 @@ type call struct {
 
 func openCombiner(ctx context.Context, c config) (engine, error) {
 	// The planner assumes that an unnested array has 100 rows, and would scan all accounts to join
-	// them.
+	// them with the array. These settings force it to use the index instead.
 	pool, err := openPostgresLedger(ctx, c, 2, map[string]string{
 		"enable_hashjoin":  "off",
 		"enable_mergejoin": "off",
@@ -68,8 +68,8 @@ func (e *combiner) loop(ctx context.Context) {
 	}
 }
 
-// collectGroup returns first and as many queued calls as fit into one commit. If it has dequeued a
-// call that does not fit, it returns that call as next.
+// collectGroup returns a group that consists of firstCall and as many queued calls as fit into one
+// commit. If it has dequeued a call that does not fit, it returns that call as the leftover.
 func (e *combiner) collectGroup(firstCall *call) (group []*call, leftover *call) {
 	group = []*call{firstCall}
 	for n := len(firstCall.payments); n < maxGroupPayments; {

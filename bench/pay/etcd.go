@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	maxEtcdOps      = 100 // per transaction; etcd allows 128
+	maxEtcdOps      = 100 // operations per transaction; etcd allows at most 128
 	etcdDialTimeout = 10 * time.Second
 )
 
@@ -34,8 +34,11 @@ func startEtcd(ctx context.Context, dir string) (*proc.Server, error) {
 }
 
 // A casEngine updates two accounts with a compare-and-swap in one etcd transaction, and retries on
-// a conflict. The key a/ACCOUNT holds a balance, t/KEY a transfer, and k/KEY the result for an
-// idempotency key.
+// a conflict. It stores these etcd keys, where KEY is a payment's idempotency key:
+//
+//   - a/ACCOUNT holds the account's balance.
+//   - t/KEY holds the transfer, if it was posted.
+//   - k/KEY holds the payment's status and the payment itself.
 type casEngine struct{ client *clientv3.Client }
 
 func openCAS(ctx context.Context, c config) (engine, error) {
@@ -92,7 +95,7 @@ func (e *casEngine) pay(ctx context.Context, p payment) (result, error) {
 	return result{}, err
 }
 
-// A casValue is the value of an etcd key. revision is 0 if the key does not exist.
+// A casValue is the value of an etcd key. Its revision is 0 if the key does not exist.
 type casValue struct {
 	exists   bool
 	value    string
@@ -107,8 +110,8 @@ func casValueAt(response *clientv3.TxnResponse, i int) casValue {
 	return casValue{true, string(kvs[0].Value), kvs[0].ModRevision}
 }
 
-// casStoredResult returns the result for an idempotency key that was used before. value is the
-// stored status and payment.
+// casStoredResult returns the result for an idempotency key that was used before. The stored
+// argument is the value of k/KEY, and body is the new payment in the same encoding.
 func casStoredResult(p payment, stored, body string) (result, error) {
 	statusText, storedBody, _ := strings.Cut(stored, " ")
 	number, err := strconv.Atoi(statusText)

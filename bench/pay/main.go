@@ -17,14 +17,15 @@
 // The pay service is measured on files, on PostgreSQL and on etcd. Every system that uses PostgreSQL
 // gets a new server with the same version and settings, and connects to it over TCP.
 //
-// Debian's postgresql-15 and etcd-server are skipped if they are not installed. The servers run as
-// child processes on loopback, with empty data directories.
+// The systems that need Debian's postgresql-15 or etcd-server are skipped if that package is not
+// installed. The servers run as child processes on loopback, with empty data directories.
 //
-// With -memory, the benchmark measures only dongne. It reports the memory, the time until it is ready
-// after kill -9, and the speed of transfers and statements, at a tenth of -transfers and at all of
-// them. -baseline adds another pay executable for comparison, and -limit runs pay in a memory cgroup.
-// It also measures startup with etcd from a process's own checkpoint, from another process's
-// checkpoint and from the full log.
+// With -memory, the benchmark measures only dongne. It reports the memory use, the time until pay
+// is ready after kill -9, and the speed of transfers and of account statements. It measures these
+// twice: with a tenth of the number of transfers in -transfers, and with the full number. The flag
+// -baseline adds another pay executable for comparison, and -limit runs pay in a memory cgroup. The
+// benchmark also measures three ways to start with etcd: from the process's own checkpoint, from
+// another process's checkpoint, and from the full log.
 //
 // To run it, use "go run ./pay" in the bench directory. It stops when -budget runs out, and lists
 // the measurements that it had no time for. The exit code is nonzero if anything fails.
@@ -50,9 +51,9 @@ type options struct {
 	report.Options
 	warmupSeconds float64
 	accounts      int
-	clientCounts  []int // client counts for transfers; the storm part uses the largest
+	clientCounts  []int // for the transfers part; the storm part uses the largest count
 	batchClients  int   // clients that post batches
-	batchSizes    []int // batch sizes
+	batchSizes    []int
 	systems       string
 	seed          uint64
 	memory        bool
@@ -61,7 +62,7 @@ type options struct {
 	baseline      string
 	limitMiB      int64
 	profile       string
-	quietPeriod   time.Duration // how long nothing must change before a server counts as idle
+	quietPeriod   time.Duration // a server counts as idle once its state is unchanged for this long
 }
 
 // wantsSystem reports whether name contains one of the words in -systems.
@@ -160,6 +161,7 @@ func measure(ctx context.Context, o options, all []system, r *report.Report) err
 				return nil, err
 			}
 			skipped := cells[i][measuredCells:]
+			// A later round must measure the same cells as the first round, or it is discarded.
 			if measuredCells == 0 || hasRun[i] && len(skipped) > 0 {
 				return nil, report.ErrNoTime
 			}
@@ -174,7 +176,8 @@ func measure(ctx context.Context, o options, all []system, r *report.Report) err
 	return r.Finish()
 }
 
-// A cell is one measurement of a system: a workload with a number of clients.
+// A cell is one measurement of a system, and one cell of the result table. It combines a workload
+// (part) with a number of clients.
 type cell struct {
 	part    string
 	clients int
@@ -194,8 +197,9 @@ const (
 )
 
 const (
-	batchDrainFactor = 5 // the last batches may take this many measurement lengths to finish
-	// Longer than the interval at which pay checks whether a snapshot is due.
+	batchDrainFactor = 5 // the last batches can take this many times -seconds to finish
+	// defaultQuietPeriod is longer than the interval at which pay checks whether to save a
+	// snapshot, so any background write happens within it.
 	defaultQuietPeriod = 7 * time.Second
 )
 
@@ -225,6 +229,7 @@ func measureSystem(ctx context.Context, sys system, dir string, cells []cell,
 	longest := 2 * o.Duration()
 	for i, c := range cells {
 		start := time.Now()
+		// Stop unless there is time for this cell and the final ledger check, with a margin of two.
 		if report.TimeLeft(ctx) < 2*(longest+readLedgerTime+c.extraTime(o)) {
 			break
 		}
@@ -247,8 +252,8 @@ func measureSystem(ctx context.Context, sys system, dir string, cells []cell,
 	return figures, measuredCells, d.tally.check(before, after)
 }
 
-// extraTime returns how much longer than single transfers a cell may take. A storm first waits for
-// the server to become idle, and a batch cell waits for every client's last batch.
+// extraTime returns how much longer this cell can take than a cell of single transfers. A storm
+// first waits for the server to become idle, and a batch cell waits for every client's last batch.
 func (c cell) extraTime(o options) time.Duration {
 	switch c.part {
 	case stormPart:

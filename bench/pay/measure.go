@@ -20,7 +20,7 @@ type driver struct {
 	clients  int
 	seed     uint64
 	duration time.Duration
-	window   load.Window // lasts for length
+	window   load.Window // lasts for the duration above
 }
 
 // measure prepares the server and measures one part.
@@ -73,7 +73,7 @@ func (d driver) measureTransfers(ctx context.Context, hot bool) (report.Figures,
 	sources, bodies := d.newOrderSources(hot), make([][256]byte, d.clients)
 	return d.measureSteps(ctx, 1, func(conn *load.HTTP, client, _ int) error {
 		o := sources[client].next()
-		d.tally.add(o) // a transfer that is not acknowledged fails the measurement
+		d.tally.add(o) // counted in advance; the measurement fails if it is not acknowledged
 		return postTransfer(conn, o, bodies[client][:])
 	})
 }
@@ -96,7 +96,8 @@ func postWithRetry(conn *load.HTTP, path, key string, body []byte) (status int, 
 	return status, response, err
 }
 
-// postTransfer sends one order, and fails unless the transfer is posted. body is a scratch buffer.
+// postTransfer sends one order, and fails unless the transfer is posted. It builds the request body
+// in the scratch buffer.
 func postTransfer(conn *load.HTTP, o order, scratch []byte) error {
 	status, response, err := postWithRetry(conn, "/transfers", o.key, o.appendBody(scratch[:0]))
 	if err == nil && status != http.StatusCreated {
@@ -105,7 +106,8 @@ func postTransfer(conn *load.HTTP, o order, scratch []byte) error {
 	return err
 }
 
-// batcher posts batches. The zero value is ready.
+// A batcher posts batches of orders, and reuses one buffer for their bodies. Its zero value is
+// ready to use.
 type batcher struct{ body []byte }
 
 // postNext posts the next n orders of a source and adds them to a tally.
@@ -113,7 +115,7 @@ func (b *batcher) postNext(conn *load.HTTP, source *orderSource, n int, t *tally
 	batch := make([]order, n)
 	for i := range batch {
 		batch[i] = source.next()
-		t.add(batch[i]) // a batch that is not acknowledged fails the measurement
+		t.add(batch[i]) // counted in advance; the measurement fails if it is not acknowledged
 	}
 	return b.post(conn, batch[0].key+"-batch", batch)
 }

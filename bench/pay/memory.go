@@ -18,10 +18,10 @@ import (
 const (
 	memoryClients   = 16
 	memoryBatchSize = 1000
-	settleSteps     = 30  // maximum steps to wait for stable memory
+	settleSteps     = 30  // maximum number of readings while waiting for stable memory use
 	settleShare     = 0.1 // maximum fraction of the remaining time for that wait
 	sampleInterval  = 50 * time.Millisecond
-	restartCount    = 3   // kills, each followed by a timed restart
+	restartCount    = 3   // how often pay is killed and its restart is timed
 	busyAccounts    = 100 // accounts whose statements are read repeatedly
 	mebibyte        = 1 << 20
 )
@@ -52,7 +52,8 @@ type installation struct {
 	tally         *tally
 }
 
-// open starts pay in a new directory, and opens accounts that need no opening balance.
+// open starts pay in a new directory and creates the accounts. The accounts allow overdrafts, so
+// they need no opening balance.
 func (inst *installation) open(ctx context.Context, name string, accounts int) error {
 	inst.dir = filepath.Join(inst.Dir, name)
 	inst.tally = newTally(accounts)
@@ -134,8 +135,9 @@ const (
 	readySeconds = "ready after kill -9, s"
 )
 
-// measureGrowth measures this version at a tenth of the transfers and at all of them. It measures the
-// baseline at a tenth and without a memory limit, because it may need memory for every transfer.
+// measureGrowth measures the current version of pay twice: with a tenth of the transfers, and with
+// all of them. It measures the baseline only with a tenth and without a memory limit, because an
+// older version might keep every transfer in memory.
 func (inst installation) measureGrowth(ctx context.Context) error {
 	small := inst.transfers / 10
 	var baseline *installation
@@ -209,7 +211,8 @@ func (inst *installation) grow(ctx context.Context, name string, transfers int) 
 		return row, err
 	}
 	rate := float64(missing) / time.Since(start).Seconds()
-	if err := wait.Sleep(ctx, inst.quietPeriod); err != nil { // the baseline may save a snapshot
+	// The baseline might still be saving a snapshot.
+	if err := wait.Sleep(ctx, inst.quietPeriod); err != nil {
 		return row, err
 	}
 	idle, err := inst.idleAnonMemory(ctx)
@@ -275,8 +278,8 @@ var workloads = []workload{
 	}},
 }
 
-// compareSpeed measures the workloads, in turns with the baseline if there is one. It returns the row
-// of this version, followed by the baseline's.
+// compareSpeed measures the workloads. If there is a baseline, the two installations take turns. It
+// returns the row of the current version, followed by the baseline's row.
 func (inst *installation) compareSpeed(
 	ctx context.Context, name string, baseline *installation,
 ) ([]report.Row, error) {
@@ -318,13 +321,15 @@ func (inst *installation) measureTransfers(ctx context.Context) (report.Figures,
 		})
 }
 
-// pageEntries returns the size of a statement page. It equals the average number of entries per
-// account in the smaller ledger, so that the pages of both ledgers are about equally long.
+// pageEntries returns how many entries to request per page of an account statement. The number
+// equals the average number of entries per account in the smaller ledger, so that the pages of both
+// ledgers are about equally long. Each transfer has two entries.
 func (inst *installation) pageEntries() int {
 	return min(max(1, 2*(inst.transfers/10)/inst.accounts), 100)
 }
 
-// measurePages measures the newest statement page of a random account out of the given number.
+// measurePages measures requests for the newest page of an account statement. Each request picks a
+// random account with a number from 1 to the given count.
 func (inst *installation) measurePages(ctx context.Context, accounts int) (report.Figures, error) {
 	query := fmt.Sprintf("/entries?order=newest&limit=%d", inst.pageEntries())
 	d := inst.newDriver(memoryClients, fmt.Sprint("pages-", accounts))
@@ -335,7 +340,8 @@ func (inst *installation) measurePages(ctx context.Context, accounts int) (repor
 	})
 }
 
-// printGrowth prints the tables and notes the goals. sizes starts with the baseline, if there is one.
+// printGrowth prints the tables and records the goals. If there is a baseline, it is the first of
+// sizeRows, and speedRows alternates between the current version and the baseline.
 func (inst *installation) printGrowth(sizeRows, speedRows []report.Row) {
 	limit := "no memory limit"
 	if inst.cgroup != nil {

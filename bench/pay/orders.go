@@ -15,7 +15,7 @@ const (
 	maxAmount             = 100           // amounts range from 1 to maxAmount
 )
 
-// accountName returns the ID of account i. Only the bank may have a negative balance.
+// accountName returns the ID of account i. Only the bank is allowed to have a negative balance.
 func accountName(i int) string {
 	if i == bank {
 		return "bank"
@@ -61,6 +61,8 @@ func newOrderSource(seed uint64, client, accounts int, hot bool) *orderSource {
 // hot account, as payer or payee. The key has 128 random bits, like a UUID.
 func (o *orderSource) next() order {
 	from := 1 + o.rng.IntN(o.accounts)
+	// Pick the other account from one number fewer. The code below shifts it past the first
+	// account, so the two always differ.
 	to := 1 + o.rng.IntN(o.accounts-1)
 	if o.hot {
 		from, to = hotAccount, 1+to
@@ -98,7 +100,7 @@ func (t *tally) add(o order) {
 	t.acked.Add(1)
 }
 
-// checkChanges fails unless before and after differ by exactly the acknowledged transfers.
+// checkChanges fails unless the two ledger states differ by exactly the acknowledged transfers.
 func (t *tally) checkChanges(before, after ledgerState) error {
 	if got, want := after.Transfers-before.Transfers, int(t.acked.Load()); got != want {
 		return fmt.Errorf("%d transfers were acknowledged, but the ledger has %d", want, got)
@@ -116,8 +118,8 @@ func (t *tally) checkChanges(before, after ledgerState) error {
 	return nil
 }
 
-// check is checkChanges, and also fails if an account other than the bank is below zero, or if the
-// balances do not add up to zero.
+// check calls checkChanges. It also fails if an account other than the bank is below zero, or if
+// the balances do not add up to zero.
 func (t *tally) check(before, after ledgerState) error {
 	if err := t.checkChanges(before, after); err != nil {
 		return err

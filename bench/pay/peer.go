@@ -57,14 +57,14 @@ type result struct {
 	replayed bool
 }
 
-// An engine stores accounts, transfers and idempotency keys. When pay returns, the transfer is on
-// disk.
+// An engine stores accounts, transfers and idempotency keys. When its pay method returns, the
+// transfer is on disk.
 type engine interface {
 	pay(ctx context.Context, p payment) (result, error)
 	readLedger(ctx context.Context) (ledgerState, error)
-	// prepare gets the engine ready for a measurement with the given number of clients. It does
-	// what the product's manual recommends after a bulk load, and tunes settings for that many
-	// clients. No payments run concurrently with it.
+	// prepare gets the engine ready for a measurement with the given number of clients. It does the
+	// maintenance that the database's manual recommends after a bulk load, and tunes settings for
+	// that many clients. No payments run concurrently with it.
 	prepare(ctx context.Context, clients int) error
 	close() error
 }
@@ -184,7 +184,8 @@ func servePayment(e engine, w http.ResponseWriter, r *http.Request) {
 	if wire.Replayed {
 		w.Header().Set("Idempotency-Replayed", "true")
 	}
-	// A single transfer reports these two in the status line and a header, not in the body.
+	// For a single transfer, the status and the replay flag are sent in the status line and a
+	// header, so remove them from the body.
 	wire.Status, wire.Replayed = 0, false
 	if wire.Transfer != nil {
 		writeJSON(w, code, wire.Transfer, err)

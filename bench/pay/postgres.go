@@ -76,8 +76,8 @@ func scanResult(row pgx.Row) (result, error) {
 	return r, nil
 }
 
-// readLedger uses a separate connection, because the pool's planner settings may suit only
-// payments.
+// readLedger returns the balances and the number of transfers. It uses a separate connection,
+// because the combiner's pool has planner settings that would make these full scans slow.
 func (e *procedureEngine) readLedger(ctx context.Context) (ledgerState, error) {
 	ledger := ledgerState{Balances: map[string]int64{}}
 	conn, err := pgx.Connect(ctx, e.database)

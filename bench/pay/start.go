@@ -14,7 +14,9 @@ import (
 )
 
 const (
-	sharedCheckpoints      = "dongne/pay/shard-0/checkpoints/" // see package snapshots
+	// sharedCheckpoints is the prefix of the etcd keys under which pay shares checkpoints with its
+	// other processes (see package snapshots).
+	sharedCheckpoints      = "dongne/pay/shard-0/checkpoints/"
 	checkpointPollInterval = 50 * time.Millisecond
 )
 
@@ -49,9 +51,11 @@ func (inst installation) measureStarts(ctx context.Context) error {
 
 	for i, from := range []string{"its own checkpoint", "another process's checkpoint", "the full log"} {
 		inst.pay.Kill() // unlike Stop, this saves no checkpoint
+		// An empty data directory has no checkpoint of its own.
 		if i > 0 {
 			inst.dir = filepath.Join(inst.Dir, fmt.Sprint("empty", i))
 		}
+		// Without the shared checkpoint, pay has to read the full log.
 		if i == 2 {
 			if _, err := client.Delete(ctx, sharedCheckpoints, clientv3.WithPrefix()); err != nil {
 				return err

@@ -25,9 +25,9 @@ type replay struct {
 	firstResponse []byte
 }
 
-// measureStorm replays acknowledged transfers. It fails unless every response equals the original one and
-// is marked as a replay, no balance, entry, record or log slot changes, and nothing is written to
-// disk.
+// measureStorm sends requests again whose transfers have already been acknowledged. Every response
+// must equal the original one and be marked as a replay. It fails if a response differs, if a
+// balance, entry, record or log slot changes, or if anything is written to disk.
 func (d driver) measureStorm(ctx context.Context, quietPeriod time.Duration) (report.Figures, error) {
 	replays, err := d.createReplays(ctx)
 	if err != nil {
@@ -115,7 +115,7 @@ func (s *server) payEffects(ctx context.Context) (effects, error) {
 
 const (
 	pollsPerQuietPeriod = 35
-	maxQuietPeriods     = 20 // waitForStableEffects gives up after this many
+	maxQuietPeriods     = 20 // waitForStableEffects gives up after this many quiet periods
 )
 
 // waitForStableEffects waits until the effects have not changed for quietPeriod, and returns them.

@@ -31,7 +31,7 @@ type server struct {
 type system struct {
 	name            string
 	supportsBatches bool   // it has POST /transfers:batch
-	runsStorm       bool   // it is measured with replays
+	runsStorm       bool   // it is measured in the storm part, which repeats completed requests
 	skipReason      string // how to install it; empty if it is installed
 	start           starter
 }
@@ -151,8 +151,8 @@ func payServer(program string) starter {
 	}
 }
 
-// startPay starts the pay service. database is a PostgreSQL URL, the address of an etcd, or empty
-// for files.
+// startPay starts the pay service. The database argument selects the store: a PostgreSQL URL, the
+// address of an etcd server, or an empty string for files.
 func startPay(ctx context.Context, command []string, dir, database string) (*server, error) {
 	env := []string{"SHARDS=1"}
 	switch {
@@ -170,14 +170,14 @@ func startPay(ctx context.Context, command []string, dir, database string) (*ser
 const (
 	commonHeaders    = "X-User: bench\r\nContent-Type: application/json\r\n"
 	fundingBatchSize = 500 // transfers in a batch that gives the accounts their opening balances
-	accountsPerPage  = 500 // accounts in a page
+	accountsPerPage  = 500
 )
 
 // keyHeader returns all header lines for a write request with the given idempotency key.
 func keyHeader(key string) string { return commonHeaders + "Idempotency-Key: " + key + "\r\n" }
 
-// openAccounts creates the bank as an asset account, and the other accounts. It then transfers each
-// opening balance from the bank.
+// openAccounts creates the bank, which is an asset account, and the other accounts. It then
+// transfers the opening balance from the bank to each other account.
 func openAccounts(ctx context.Context, addr string, accounts int, opening int64) error {
 	if err := createAccounts(ctx, addr, accounts, `,"kind":"asset"`, ""); err != nil {
 		return err
@@ -219,8 +219,8 @@ func createAccounts(ctx context.Context, addr string, accounts int, bankFields, 
 	})
 }
 
-// readPayLedger reads all pages of accounts. It derives the number of transfers from the entries,
-// of which each transfer has two.
+// readPayLedger reads all pages of accounts. It derives the number of transfers from the accounts'
+// entry counts, because each transfer creates two entries.
 func (s *server) readPayLedger(ctx context.Context) (ledgerState, error) {
 	ledger, entries := ledgerState{Balances: map[string]int64{}}, 0
 	conn, err := load.DialHTTP(ctx, s.Addr)
@@ -265,7 +265,9 @@ func (ledger *ledgerState) addPage(page []byte) (next string, entries int, err e
 	}
 	for _, account := range body.Items {
 		balance := account.Posted.Amount
-		if account.Kind == "asset" { // an asset's balance grows when it pays
+		// In pay, the balance of an asset account grows when the account pays. The peers report a
+		// negative balance for the bank instead.
+		if account.Kind == "asset" {
 			balance = -balance
 		}
 		n, err := strconv.Atoi(account.Entries.String())

@@ -8,7 +8,8 @@ import (
 	"dongne/bench/report"
 )
 
-// The goals are minimums. Unless noted, each is the ratio of dongne's rate to a peer's.
+// The goals are minimums. Unless noted, each is the ratio of dongne's transfer rate to a peer's.
+// Most names combine the workload (hot or uniform) and the peer.
 const (
 	hotProcedureGoal     = 20.0
 	hotCombinerGoal      = 0.7
@@ -50,7 +51,7 @@ func (b *benchmark) print(cells [][]cell) {
 }
 
 // printTable prints one part for all systems that support it. It shows the rate for each number of
-// clients, and the other figures for the largest number.
+// clients. The other figures are shown only for the largest number of clients.
 func (b *benchmark) printTable(title, part string, cells [][]cell) {
 	results := b.results
 	results.Rows = nil
@@ -62,6 +63,7 @@ func (b *benchmark) printTable(title, part string, cells [][]cell) {
 				clients = append(clients, c.clients)
 			}
 		}
+		// List a system if it was measured in this part, or to show why it was skipped.
 		if row.SkipReason != "" || len(clients) > countBefore {
 			results.Rows = append(results.Rows, row)
 		}

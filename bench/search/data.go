@@ -19,19 +19,23 @@ import (
 // topK is the number of hits that a query returns.
 const topK = 10
 
-// A searchQuery requests the best documents that contain all of its words, or any of them if Any is
-// set.
+// A searchQuery requests the best documents that contain all of its words. If MatchAny is set, one
+// of the words is enough.
 type searchQuery struct {
 	MatchAny bool
 	Words    []string // distinct and case-folded
 	Mode     text.Mode
 
-	Filter        string   // in package query's syntax; must select the same documents as keep
+	// Filter is a filter in package query's syntax. The function matchesFilter must select the same
+	// documents as Filter and Regions together, because the reference index uses it instead of
+	// them.
+	Filter        string
 	Regions       []string // nil for all regions
 	matchesFilter func(d *segment.Document) bool
 }
 
-// searchBoxQuery converts a sample query, as a user would type it, that is limited to some regions.
+// searchBoxQuery converts a sample query from package demo to a searchQuery. The sample consists of
+// text as a user would type it, and the regions to search in.
 func searchBoxQuery(q demo.Query) searchQuery {
 	return searchQuery{Words: splitWords(q.Text), Mode: text.Parts, Regions: q.Regions,
 		matchesFilter: func(d *segment.Document) bool { return slices.Contains(q.Regions, d.Region) }}
@@ -71,8 +75,8 @@ func isSeparator(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(
 // use.
 func splitWords(s string) []string { return strings.FieldsFunc(strings.ToLower(s), isSeparator) }
 
-// generateTitles returns the titles of n listings, which share one allocation. No title repeats a
-// word, because the engines score repetitions differently.
+// generateTitles returns the titles of n listings. The strings share one allocation. No title
+// repeats a word, because the engines score repetitions differently.
 func generateTitles(seed uint64, n int) []string {
 	next := listingGenerator(seed, demo.Regions(seed, demo.RegionsUsual))
 	var buf []byte
@@ -111,7 +115,8 @@ func (s titleSource) load() (titles []string, err error) {
 	if !utf8.Valid(data) {
 		return nil, fmt.Errorf("%s is not valid UTF-8", s.File)
 	}
-	// Dongne truncates such words, but the peers do not.
+	// dongne truncates very long words, but the peers do not, so titles with such words are
+	// skipped.
 	isTooLong := func(word string) bool { return utf8.RuneCountInString(word) > text.WordRunesMax }
 	for line := range strings.Lines(string(data)) {
 		title := dropRepeatedWords(keepPortableWords(string(text.Fold(nil, line))))
@@ -125,8 +130,8 @@ func (s titleSource) load() (titles []string, err error) {
 	return titles, nil
 }
 
-// keepPortableWords removes everything from a case-folded text except words of Hangul syllables, a
-// to z and digits. All engines tokenize those in the same way.
+// keepPortableWords removes everything from a case-folded text except words that consist of Hangul
+// syllables, the letters a to z and digits. All engines tokenize such words in the same way.
 func keepPortableWords(s string) string {
 	isDropped := func(r rune) bool {
 		isHangul := '가' <= r && r <= '힣'

@@ -9,8 +9,9 @@ import (
 	"unicode/utf8"
 )
 
-// judgmentFiles contains the judgments for public product titles, in one file per language. They
-// judge words, so that the titles need not be copied. A line is "key: value", with these keys:
+// judgmentFiles contains the relevance judgments for public product titles, in one file per
+// language. A judgment grades words and phrases instead of whole titles, so that the titles need
+// not be copied into this repository. A line is "key: value", with these keys:
 //
 //   - topic starts something that shoppers search for. The topic "a + b" combines two earlier
 //     topics, and gives each title the lower of its two grades.
@@ -49,12 +50,12 @@ func loadCollection(titlesFile, language string) (*collection, error) {
 }
 
 // applyJudgments returns the queries of a judgments file, with the grades of the titles. It fails
-// if no title names the topic of a query, because recall is then undefined.
+// if a query has no title with the highest grade, because its recall is then undefined.
 func applyJudgments(judgments string, titles []string) (queries []judgedQuery, err error) {
 	gradeOf := map[string]grade{"names": directMatch, "synonyms": synonym, "related": related}
 	normalized := normalizeTitles(titles)
 	topics := map[string]map[int]grade{}
-	var grades map[int]grade // of the current topic
+	var grades map[int]grade // the grades for the current topic, by title number
 	for line := range strings.Lines(judgments) {
 		key, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
 		switch {
@@ -62,6 +63,8 @@ func applyJudgments(judgments string, titles []string) (queries []judgedQuery, e
 		case key == "topic":
 			grades = map[int]grade{}
 			first, second, _ := strings.Cut(value, " + ")
+			// This loop applies only to a combined topic, "a + b", whose parts were defined
+			// earlier.
 			for number, g := range topics[first] {
 				grades[number] = min(g, topics[second][number])
 			}

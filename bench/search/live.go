@@ -18,7 +18,8 @@ import (
 const (
 	latencyGoalMillis = 0.5 // maximum in-process p99, in ms
 	diskGoal          = 1.3 // maximum ratio to the size of the listings as JSON lines
-	// One in this many listings is deleted or replaced; the old versions stay in the index.
+	// One in every changeInterval listings is deleted or replaced. The old versions stay in the
+	// index.
 	changeInterval = 10
 )
 
@@ -65,7 +66,8 @@ func openLiveIndex(dir string, seed uint64, n int, regions []shard.Region) (*liv
 	return l, errors.Join(err, checkpointErr)
 }
 
-// replacementFor returns the new version of a changed listing, or nil if the change is a deletion.
+// replacementFor returns the new version of a changed listing. For every second changed listing, it
+// returns nil, which means that the listing is deleted.
 func replacementFor(next func() segment.Document, number int) *segment.Document {
 	if number%(2*changeInterval) == 0 {
 		return nil

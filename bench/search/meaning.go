@@ -17,7 +17,7 @@ const (
 	koreanRecallGoal = 0.95
 	publicRecallGoal = 0.9
 	ndcgGoal         = 0.85
-	missesGoal       = 0.5 // as a fraction of the titles that the better peer misses
+	missesGoal       = 0.5 // maximum ratio of dongne's missed titles to the better peer's
 )
 
 // runMeaningPart compares the relevance of the engines' results.
@@ -107,8 +107,8 @@ func (b *benchmark) evaluateService(ctx context.Context, dir string, c *collecti
 	return result, nil
 }
 
-// findTitles returns the numbers of the titles that the service finds for a query, reading pages
-// until it has c.maxHits.
+// findTitles returns the numbers of the titles that the service finds for a query. It reads pages
+// until it has c.maxHits hits or there are no more.
 func (s service) findTitles(ctx context.Context, c *collection, query string) (hits []int, err error) {
 	params := url.Values{"q": {query}, "all": {"true"}, "limit": {"100"}}
 	for len(hits) < c.maxHits {

@@ -51,6 +51,7 @@ func (e *dongneEngine) optimize() (err error) {
 // the lexicon.
 func waitForMerges(x *index.Index) (*segment.Lexicon, error) {
 	const idlePollsNeeded, pollInterval = 10, 10 * time.Millisecond
+	// Allow merges to drop all old versions of documents.
 	x.Forget(x.Position())
 	for merges, idlePolls := x.Stats().Merges, 0; idlePolls < idlePollsNeeded; idlePolls++ {
 		// Consecutive checkpoints without writes trigger more merges.
@@ -85,7 +86,8 @@ func (e *dongneEngine) countMatches(q searchQuery) (int, error) {
 func (e *dongneEngine) close() error { return e.Close() }
 
 // searchShards does what a node does for a query. It parses the query, and searches the shards one
-// after another.
+// after another. The collector keeps at most limit hits. If countTotal is set, it also counts all
+// matches.
 func searchShards(
 	shards []*index.Index, l *segment.Lexicon, q searchQuery, limit int, countTotal bool,
 ) (*segment.Collector, error) {

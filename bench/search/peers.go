@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/blevesearch/bleve/v2"
-	_ "github.com/blevesearch/bleve/v2/analysis/lang/cjk" // Registers the analyzer, as do the next two.
+	_ "github.com/blevesearch/bleve/v2/analysis/lang/cjk" // These three imports register analyzers.
 	_ "github.com/blevesearch/bleve/v2/analysis/lang/de"
 	_ "github.com/blevesearch/bleve/v2/analysis/lang/en"
 	"github.com/blevesearch/bleve/v2/search/query"
@@ -22,7 +22,7 @@ func (c *collection) bleveAnalyzer() string {
 }
 
 // evaluateBleve measures the relevance of Bleve's match query. A hit must have all of the words,
-// except in Korean, where the analyzer produces character pairs and any of them may match.
+// except in Korean. There, the analyzer produces character pairs, and one matching pair is enough.
 func evaluateBleve(dir string, c *collection) (quality, error) {
 	mapping := bleve.NewIndexMapping()
 	mapping.DefaultAnalyzer = c.bleveAnalyzer()

@@ -22,7 +22,7 @@ const (
 	unrelated   grade = iota
 	related           // an accessory, or a product that is made from the requested one
 	synonym           // the requested product, under another name or an abbreviation
-	directMatch       // the requested product, under a form of the query's words
+	directMatch       // the requested product, under the query's own words or their inflections
 )
 
 // gain returns the grade's contribution to NDCG.
@@ -57,7 +57,7 @@ func (q judgedQuery) countTitles(minGrade grade) (count float64) {
 // NDCG is the normalized discounted cumulative gain (Järvelin and Kekäläinen, 2002).
 func (q judgedQuery) score(hits []int) report.Figures {
 	var grades []grade
-	var hitsWithAtLeast [directMatch + 1]float64 // number of hits, by minimum grade
+	var hitsWithAtLeast [directMatch + 1]float64 // for each grade, the hits with that grade or a higher one
 	for _, number := range hits {
 		grades = append(grades, q.grades[number])
 		for g := range q.grades[number] + 1 {
@@ -85,11 +85,12 @@ func sumGains(ranking []grade) (sum float64) {
 // quality is the result of evaluating one engine.
 type quality struct {
 	figures report.Figures // means over the queries
-	worst   []string       // queries that miss half of their titles or more, unless held out
+	worst   []string       // queries with a recall of 0.5 or less; held-out queries are not listed
 }
 
-// evaluate runs every query through search, which returns title numbers in ranked order. Precision
-// is the mean over the queries that have hits.
+// evaluate runs every query with the given search function, which returns title numbers in ranked
+// order. Each figure is the mean over all queries, except that the precision omits queries without
+// hits.
 func (c *collection) evaluate(search func(query string) ([]int, error)) (quality, error) {
 	result := quality{figures: report.Figures{}}
 	counts := map[string]float64{}

@@ -17,7 +17,7 @@ const scoreTolerance = 1e-6
 type referenceIndex struct {
 	wordNumbers   map[string]uint32
 	documents     []tokenizedDocument // by number
-	documentCount float64             // the number of documents that have words
+	documentCount float64             // documents that exist
 	totalWords    [fieldCount]float64 // the total number of words in each field
 }
 
@@ -33,7 +33,7 @@ const fieldCount = 2 // title and body
 type expectedResult struct {
 	total       int       // documents that match
 	topScores   []float64 // the highest scores, in order
-	frequencies []float64 // the number of documents for each word of the query
+	frequencies []float64 // for each word of the query, the number of documents that contain it
 }
 
 // newTitleReference returns a reference index of documents that have only a title.
@@ -76,8 +76,9 @@ func (ref *referenceIndex) set(number int, d *segment.Document) {
 	}
 }
 
-// wordWeights returns the weight of each known word as a match for a query word. In modes other than
-// text.Whole, it uses package text to compare every word.
+// wordWeights returns how well each indexed word matches the given query word, from 0 to 1, indexed
+// by word number. In modes other than text.Whole, it uses package text to compare the query word
+// with every indexed word.
 func (ref *referenceIndex) wordWeights(word string, mode text.Mode) []float64 {
 	weights := make([]float64, len(ref.wordNumbers))
 	if mode == text.Whole {
@@ -123,7 +124,8 @@ func (ref *referenceIndex) search(q searchQuery) expectedResult {
 	return want
 }
 
-// matches adds a document's words to the frequencies, and reports whether it matches the query.
+// matches reports whether a document matches the query. As a side effect, it adds the document's
+// matching words to the frequencies, which have one element per query word.
 func (ref *referenceIndex) matches(
 	d tokenizedDocument, q searchQuery, weightsByWord [][]float64, frequencies []float64,
 ) bool {
@@ -139,8 +141,9 @@ func (ref *referenceIndex) matches(
 }
 
 // score returns a document's BM25 score, or 0 if it has none of the words. It follows FTS5
-// (https://www.sqlite.org/fts5.html#the_bm25_function): k1 is 1.2, b is 0.75, and the inverse document
-// frequency is at least 1e-6. A word weighs 0.4 in a body, and counts only once in a title.
+// (https://www.sqlite.org/fts5.html#the_bm25_function): k1 is 1.2, b is 0.75, and the inverse
+// document frequency is at least 1e-6. An occurrence in the body has the weight 0.4, and a query
+// word counts only once in the title.
 func (ref *referenceIndex) score(number int, weightsByWord [][]float64, frequencies []float64) (score float64) {
 	for i, weights := range weightsByWord {
 		count, _ := ref.occurrences(ref.documents[number], weights)
@@ -170,6 +173,7 @@ func (ref *referenceIndex) occurrences(d tokenizedDocument, weights []float64) (
 		if sumWeights == 0 {
 			continue
 		}
+		// BM25's length normalization, with b = 0.75.
 		norm := 0.25 + 0.75*float64(len(words))*ref.documentCount/ref.totalWords[f]
 		// The arrays are indexed by field. A title counts only its best match, and a body counts
 		// all matches.

@@ -27,8 +27,9 @@ const (
 	maxBulkBytes         = 6 << 20
 )
 
-// slowQueryPaths returns deliberately expensive queries. The service may reject them.
+// slowQueryPaths returns deliberately expensive queries. The service is allowed to reject them.
 func slowQueryPaths() []string {
+	// Prefix queries for 32 different Hangul syllables.
 	words := make([]string, 0, 32)
 	for i := range cap(words) {
 		words = append(words, string(rune('가'+i*571))+"*")
@@ -99,8 +100,8 @@ const ndjson = "Content-Type: application/x-ndjson\r\n"
 // An activity is what another client repeats during a measurement.
 type activity func(conn *load.HTTP, i int) error
 
-// measureSearches measures clients that search in a closed loop for the duration d. Meanwhile, one
-// more client repeats each activity in others.
+// measureSearches measures clients that search in a closed loop for the duration d. Meanwhile, each
+// of the activities is repeated by an additional client.
 func (s service) measureSearches(ctx context.Context, paths []string, clients int, d time.Duration,
 	activities ...activity) (figures report.Figures, err error) {
 	conns, err := load.DialAll(ctx, s.Addr, len(activities))

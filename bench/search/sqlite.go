@@ -145,6 +145,7 @@ func (s *sqlite) topHits(q searchQuery, hits []hit) ([]hit, error) {
 
 func (s *sqlite) countMatches(q searchQuery) (int, error) {
 	_, err := s.runQuery(s.count, q)
+	// The count is in the first column, which is stored as the row's ID.
 	return int(s.rows.ids[0]), err
 }
 

@@ -75,6 +75,7 @@ func generateCollection(seed uint64) *collection {
 		for _, q := range p.queries {
 			grades := map[int]grade{}
 			for number, title := range c.titles {
+				// The titles were generated for each product in turn.
 				titleProduct := number % len(products)
 				if titleProduct == i && strings.Contains(strings.ReplaceAll(title, " ", ""), q.required) {
 					grades[number] = directMatch

@@ -35,10 +35,10 @@ type querySet struct {
 	expected []expectedResult
 }
 
-// The indexes of the query sets. The peers run only the first peerSetCount sets.
+// The indexes of the query sets. Bleve and SQLite run only the sets before partialSet.
 const (
 	andSet       = iota // all words must match
-	orSet               // any word may match
+	orSet               // one matching word is enough
 	partialSet          // like andSet, but also matches parts of words
 	peerSetCount = partialSet
 )

@@ -21,7 +21,8 @@ const (
 	commonWordCount = 20
 )
 
-// mostCommonWords returns the most frequent words in titles that have more than one character.
+// mostCommonWords returns the words that are most frequent in the titles. It ignores words of a
+// single character.
 func mostCommonWords(titles []string) []string {
 	count := map[string]int{}
 	for _, title := range titles {
@@ -37,8 +38,8 @@ func mostCommonWords(titles []string) []string {
 	return words[:min(len(words), commonWordCount)]
 }
 
-// runWordPart measures the service's CPU time for one common word, with the default matching and as a
-// whole word.
+// runWordPart measures the service's CPU time to search for one common word. It compares the
+// default matching, which also finds parts of words, with matching only whole words.
 func (b *benchmark) runWordPart(ctx context.Context) error {
 	titles, err := b.titleSource().load()
 	if err != nil {
@@ -59,7 +60,7 @@ func (b *benchmark) runWordPart(ctx context.Context) error {
 		for _, word := range mostCommonWords(titles) {
 			paths = append(paths, "/search?limit=10&match="+mode+"&q="+url.QueryEscape(word))
 		}
-		for range 2 { // the service is still merging during the first run
+		for range 2 { // report the second run, because the service is still merging during the first
 			figures, err := s.measureSearches(ctx, paths, 1, b.Duration())
 			if err != nil {
 				return err

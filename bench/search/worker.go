@@ -17,7 +17,8 @@ import (
 
 // An engine is an in-process search index to measure.
 type engine interface {
-	// Numbers the titles from first; they are on disk when it returns.
+	// addTitles indexes the titles, with consecutive numbers that start at the given one. The
+	// titles are on disk when it returns.
 	addTitles(first int, titles []string) error
 	optimize() error // brings the index into its fastest form
 	topHits(q searchQuery, hits []hit) ([]hit, error)
@@ -84,14 +85,14 @@ func (t task) measure() (m workerResult, err error) {
 		return m, err
 	}
 	after, err := residentMemory(false)
-	runtime.KeepAlive(titles) // the baseline includes the titles, so the last reading must too
+	runtime.KeepAlive(titles) // the first reading included the titles, so the last one must too
 	m.Figures["peak MiB"] -= before / mebibyte
 	m.Figures["MiB afterwards"] = (after - before) / mebibyte
 	return m, err
 }
 
-// indexTitles indexes the titles, and returns the cost until the last one is on disk and until the
-// index is optimized.
+// indexTitles indexes the titles and optimizes the index. It returns the time and CPU time until
+// the last title was on disk, the CPU time including the optimization, and the disk and memory use.
 func indexTitles(e engine, titles []string, dir string) (report.Figures, error) {
 	start := time.Now()
 	cpu, err := proc.CPUSecondsDuring(proc.OwnCPU, func() (err error) {
@@ -198,11 +199,12 @@ func startProfile(dir, name string) (stop func(), err error) {
 	}, pprof.StartCPUProfile(file)
 }
 
-// residentMemory returns unused memory to the operating system, and then returns this process's RSS
-// in bytes. If resetPeak is set, it also resets the kernel's record of the peak RSS (VmHWM).
+// residentMemory releases unused memory to the operating system, and then returns this process's
+// RSS in bytes. If resetPeak is set, it also resets the kernel's record of the peak RSS (VmHWM).
 func residentMemory(resetPeak bool) (float64, error) {
 	debug.FreeOSMemory()
 	if resetPeak {
+		// Writing "5" resets the peak; see proc(5).
 		if err := os.WriteFile("/proc/self/clear_refs", []byte("5"), 0); err != nil {
 			return 0, err
 		}
