@@ -48,9 +48,11 @@ func openBoltUpdate(_ context.Context, c config) (engine, error) {
 // openBolt creates the buckets and the accounts. Each commit is synced. The free list is not
 // written, which bbolt recommends for speed.
 func openBolt(c config) (*boltEngine, error) {
-	db, err := bolt.Open(filepath.Join(c.Dir, "books"), 0o600,
-		&bolt.Options{NoFreelistSync: true, FreelistType: bolt.FreelistMapType,
-			InitialMmapSize: 1 << 30})
+	db, err := bolt.Open(filepath.Join(c.Dir, "books"), 0o600, &bolt.Options{
+		NoFreelistSync:  true,
+		FreelistType:    bolt.FreelistMapType,
+		InitialMmapSize: 1 << 30,
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -41,7 +41,10 @@ func openCombiner(ctx context.Context, c config) (engine, error) {
 	}
 	loopCtx, stop := context.WithCancel(context.Background())
 	e := &combiner{
-		procedureEngine{pool, c.Database}, make(chan *call, maxQueuedCalls), stop, make(chan struct{}),
+		procedureEngine: procedureEngine{pool: pool, database: c.Database},
+		calls:           make(chan *call, maxQueuedCalls),
+		stop:            stop,
+		loopDone:        make(chan struct{}),
 	}
 	go e.loop(loopCtx)
 	return e, nil

@@ -107,7 +107,7 @@ func casValueAt(response *clientv3.TxnResponse, i int) casValue {
 	if len(kvs) == 0 {
 		return casValue{}
 	}
-	return casValue{true, string(kvs[0].Value), kvs[0].ModRevision}
+	return casValue{exists: true, value: string(kvs[0].Value), revision: kvs[0].ModRevision}
 }
 
 // casStoredResult returns the result for an idempotency key that was used before. The stored

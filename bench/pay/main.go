@@ -150,28 +150,28 @@ func measure(ctx context.Context, o options, all []system, r *report.Report) err
 		rows = append(rows, report.Row{Name: sys.name, SkipReason: sys.skipReason})
 		cells[i] = cellsOf(sys, o)
 	}
-	b.results = r.Compare(ctx, o.Rounds,
-		rows, func(ctx context.Context, i int, dir string) (report.Figures, error) {
-			if err := b.disk.Measure(ctx, dir, o.Duration()/2); err != nil {
-				return nil, err
-			}
-			o.seed++
-			figures, measuredCells, err := measureSystem(ctx, all[i], dir, cells[i], o)
-			if err != nil {
-				return nil, err
-			}
-			skipped := cells[i][measuredCells:]
-			// A later round must measure the same cells as the first round, or it is discarded.
-			if measuredCells == 0 || hasRun[i] && len(skipped) > 0 {
-				return nil, report.ErrNoTime
-			}
-			for _, c := range skipped {
-				r.NoteSkipped("%s: %s, %d clients", all[i].name, c.part, c.clients)
-			}
-			cells[i] = cells[i][:measuredCells]
-			hasRun[i] = true
-			return figures, nil
-		})
+	measureRow := func(ctx context.Context, i int, dir string) (report.Figures, error) {
+		if err := b.disk.Measure(ctx, dir, o.Duration()/2); err != nil {
+			return nil, err
+		}
+		o.seed++
+		figures, measuredCells, err := measureSystem(ctx, all[i], dir, cells[i], o)
+		if err != nil {
+			return nil, err
+		}
+		skipped := cells[i][measuredCells:]
+		// A later round must measure the same cells as the first round, or it is discarded.
+		if measuredCells == 0 || hasRun[i] && len(skipped) > 0 {
+			return nil, report.ErrNoTime
+		}
+		for _, c := range skipped {
+			r.NoteSkipped("%s: %s, %d clients", all[i].name, c.part, c.clients)
+		}
+		cells[i] = cells[i][:measuredCells]
+		hasRun[i] = true
+		return figures, nil
+	}
+	b.results = r.Compare(ctx, o.Rounds, rows, measureRow)
 	b.print(cells)
 	return r.Finish()
 }
@@ -220,9 +220,15 @@ func measureSystem(ctx context.Context, sys system, dir string, cells []cell,
 	}
 	readLedgerTime := time.Since(start)
 	warmup := time.Duration(o.warmupSeconds * float64(time.Second))
-	d := driver{server: s, tally: newTally(o.accounts), clients: maxClients, seed: o.seed,
-		duration: warmup, window: load.For(warmup)}
-	if _, err := d.measureTransfers(ctx, false); err != nil {
+	d := driver{
+		server:   s,
+		tally:    newTally(o.accounts),
+		clients:  maxClients,
+		seed:     o.seed,
+		duration: warmup,
+		window:   load.For(warmup),
+	}
+	if _, err := d.measureTransfers(ctx, randomAccounts); err != nil {
 		return nil, 0, fmt.Errorf("warm-up: %w", err)
 	}
 	figures = report.Figures{}

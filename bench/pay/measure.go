@@ -23,6 +23,9 @@ type driver struct {
 	window   load.Window // lasts for the duration above
 }
 
+// randomAccounts is the value of the hot argument for transfers that do not use the hot account.
+const randomAccounts = false
+
 // measure prepares the server and measures one part.
 func (d driver) measure(ctx context.Context, part string, quietPeriod time.Duration) (report.Figures, error) {
 	if d.prepare != nil {
@@ -40,7 +43,7 @@ func (d driver) measure(ctx context.Context, part string, quietPeriod time.Durat
 	if err != nil {
 		return nil, err
 	}
-	sources, batchers := d.newOrderSources(false), make([]batcher, d.clients)
+	sources, batchers := d.newOrderSources(randomAccounts), make([]batcher, d.clients)
 	return d.measureSteps(ctx, items, func(conn *load.HTTP, client, _ int) error {
 		return batchers[client].postNext(conn, sources[client], items, d.tally)
 	})
@@ -134,10 +137,10 @@ func (b *batcher) post(conn *load.HTTP, key string, batch []order) error {
 	if err != nil {
 		return err
 	}
-	if created := bytes.Count(response, []byte(`"status":201`)); status != http.StatusOK ||
-		created != len(batch) {
-		return fmt.Errorf("create a batch: status %d, %d of %d items posted: %.400s", status, created,
-			len(batch), response)
+	created := bytes.Count(response, []byte(`"status":201`))
+	if status != http.StatusOK || created != len(batch) {
+		return fmt.Errorf("create a batch: status %d, %d of %d items posted: %.400s",
+			status, created, len(batch), response)
 	}
 	return nil
 }

@@ -83,7 +83,7 @@ func (inst *installation) newSources(clients int) []*orderSource {
 	inst.seed++
 	var sources []*orderSource
 	for client := range clients {
-		source := newOrderSource(inst.seed, client, len(inst.tally.netChange)-1, false)
+		source := newOrderSource(inst.seed, client, len(inst.tally.netChange)-1, randomAccounts)
 		source.withDetails = true
 		sources = append(sources, source)
 	}
@@ -313,12 +313,12 @@ func (inst *installation) newDriver(clients int, name string) driver {
 // measureTransfers measures single transfers between random accounts.
 func (inst *installation) measureTransfers(ctx context.Context) (report.Figures, error) {
 	sources, bodies := inst.newSources(maxClients), make([][256]byte, maxClients)
-	return inst.newDriver(maxClients, "transfers").measureSteps(ctx,
-		1, func(conn *load.HTTP, client, _ int) error {
-			o := sources[client].next()
-			inst.tally.add(o) // a transfer that is not acknowledged fails the measurement
-			return postTransfer(conn, o, bodies[client][:])
-		})
+	step := func(conn *load.HTTP, client, _ int) error {
+		o := sources[client].next()
+		inst.tally.add(o) // counted in advance; the measurement fails if it is not acknowledged
+		return postTransfer(conn, o, bodies[client][:])
+	}
+	return inst.newDriver(maxClients, "transfers").measureSteps(ctx, 1, step)
 }
 
 // pageEntries returns how many entries to request per page of an account statement. The number

@@ -138,7 +138,7 @@ func (p *wirePayment) toPayment(key string) (payment, error) {
 	if err != nil || amount <= 0 || p.Amount.Currency != currency || p.From == p.To || key == "" {
 		return payment{}, fmt.Errorf("invalid transfer or missing idempotency key: %+v, key %q", *p, key)
 	}
-	return payment{key, p.From, p.To, amount}, nil
+	return payment{key: key, from: p.From, to: p.To, amount: amount}, nil
 }
 
 // A wireResult is the JSON form of a result.
@@ -157,13 +157,14 @@ type wireTransfer struct {
 func (r result) toWire() wireResult {
 	switch r.status {
 	case posted:
-		return wireResult{http.StatusCreated, r.replayed, &wireTransfer{r.transfer, "posted"}, ""}
+		transfer := &wireTransfer{ID: r.transfer, Status: "posted"}
+		return wireResult{Status: http.StatusCreated, Replayed: r.replayed, Transfer: transfer}
 	case insufficientFunds:
-		return wireResult{http.StatusConflict, r.replayed, nil, "insufficient-funds"}
+		return wireResult{Status: http.StatusConflict, Replayed: r.replayed, Code: "insufficient-funds"}
 	case unknownAccount:
-		return wireResult{http.StatusNotFound, r.replayed, nil, "account-unknown"}
+		return wireResult{Status: http.StatusNotFound, Replayed: r.replayed, Code: "account-unknown"}
 	default:
-		return wireResult{http.StatusUnprocessableEntity, false, nil, "idempotency-key-reused"}
+		return wireResult{Status: http.StatusUnprocessableEntity, Code: "idempotency-key-reused"}
 	}
 }
 

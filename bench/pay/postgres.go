@@ -44,12 +44,16 @@ func openPostgresLedger(
 	if err != nil {
 		return nil, err
 	}
-	for _, statement := range []string{postgresSchema,
+	statements := []string{
+		postgresSchema,
 		fmt.Sprintf(`INSERT INTO accounts VALUES ('%s', %d, true)`,
 			accountName(bank), c.openingBalance(bank)),
 		fmt.Sprintf(`INSERT INTO accounts SELECT 'a' || i, %d, false FROM generate_series(1, %d) AS i`,
 			c.Opening, c.Accounts),
-		"VACUUM ANALYZE", "CHECKPOINT"} {
+		"VACUUM ANALYZE",
+		"CHECKPOINT",
+	}
+	for _, statement := range statements {
 		if _, err := pool.Exec(ctx, statement); err != nil {
 			pool.Close()
 			return nil, fmt.Errorf("%.40s: %w", statement, err)
@@ -59,8 +63,8 @@ func openPostgresLedger(
 }
 
 func (e *procedureEngine) pay(ctx context.Context, p payment) (result, error) {
-	row := e.pool.QueryRow(ctx, "SELECT status, transfer, replayed FROM pay($1, $2, $3, $4)", p.key,
-		p.from, p.to, p.amount)
+	row := e.pool.QueryRow(ctx, "SELECT status, transfer, replayed FROM pay($1, $2, $3, $4)",
+		p.key, p.from, p.to, p.amount)
 	return scanResult(row)
 }
 

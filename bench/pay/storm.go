@@ -41,9 +41,8 @@ func (d driver) measureStorm(ctx context.Context, quietPeriod time.Duration) (re
 		r := replays[(i*d.clients+client)%len(replays)]
 		conn.WatchHeader = "Idempotency-Replayed"
 		status, response, err := conn.Do("POST", "/transfers", r.headers, r.body)
-		if err == nil &&
-			(status != http.StatusCreated || conn.WatchedValue != "true" ||
-				!bytes.Equal(response, r.firstResponse)) {
+		isReplay := status == http.StatusCreated && conn.WatchedValue == "true"
+		if err == nil && (!isReplay || !bytes.Equal(response, r.firstResponse)) {
 			err = fmt.Errorf("unexpected response to a repeated request: "+
 				"status %d, replayed %q: %s; the original response was %s",
 				status, conn.WatchedValue, response, r.firstResponse)
@@ -67,7 +66,7 @@ func (d driver) createReplays(ctx context.Context) ([]replay, error) {
 		return nil, err
 	}
 	defer conn.Close()
-	source := d.newOrderSources(false)[0]
+	source := d.newOrderSources(randomAccounts)[0]
 	replays := make([]replay, stormOrders)
 	for i := range replays {
 		o := source.next()

@@ -210,8 +210,8 @@ func createAccounts(ctx context.Context, addr string, accounts int, bankFields, 
 				fields = bankFields
 			}
 			body := fmt.Appendf(nil, `{"id":%q,"currency":%q%s}`, accountName(i), currency, fields)
-			if _, err := conn.Expect(http.StatusCreated, "POST", "/accounts",
-				keyHeader("open-"+strconv.Itoa(i)), body); err != nil {
+			headers := keyHeader("open-" + strconv.Itoa(i))
+			if _, err := conn.Expect(http.StatusCreated, "POST", "/accounts", headers, body); err != nil {
 				return err
 			}
 		}

@@ -15,11 +15,11 @@ const (
 	hotCombinerGoal      = 0.7
 	uniformProcedureGoal = 2.5
 	uniformBoltGoal      = 1.5
-	oneClientGoal        = 0.7  // relative to the disk's sync rate
-	hotUniformGoal       = 0.9  // dongne's hot rate relative to its uniform rate
-	batchGoal            = 2.0  // batch items relative to the combiner's single transfers
-	postgresGoal         = 10.0 // dongne on PostgreSQL relative to the stored procedure
-	etcdGoal             = 100.0
+	oneClientGoal        = 0.7      // relative to the disk's sync rate
+	hotUniformGoal       = 0.9      // dongne's hot rate relative to its uniform rate
+	batchGoal            = 2.0      // batch items relative to the combiner's single transfers
+	postgresGoal         = 10.0     // dongne on PostgreSQL relative to the stored procedure
+	etcdGoal             = 100.0    // dongne on etcd relative to the naive compare-and-swap
 	stormGoal            = 30_000.0 // requests per second
 )
 

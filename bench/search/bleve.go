@@ -125,7 +125,7 @@ func (b *bleveEngine) topHits(q searchQuery, hits []hit) ([]hit, error) {
 			return hits, err
 		}
 		title, _ := h.Fields[bleveField].(string)
-		hits = append(hits, hit{number, h.Score, title})
+		hits = append(hits, hit{Number: number, Score: h.Score, Title: title})
 	}
 	return hits, nil
 }

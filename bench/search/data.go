@@ -151,6 +151,9 @@ func dropRepeatedWords(s string) string {
 	return strings.Join(words, " ")
 }
 
+// The values of randomQueries's matchAny argument.
+const allWords, anyWord = false, true
+
 // randomQueries returns n queries, each with two or three words from one random title. Common words
 // thus appear more often, and every query has a hit.
 func randomQueries(seed uint64, titles []string, n int, matchAny bool) []searchQuery {

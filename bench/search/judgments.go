@@ -71,7 +71,7 @@ func applyJudgments(judgments string, titles []string) (queries []judgedQuery, e
 			topics[value] = grades
 		case grades != nil && (key == "queries" || key == "held-out"):
 			for _, text := range splitList(value, ",") {
-				queries = append(queries, judgedQuery{text, key == "held-out", grades})
+				queries = append(queries, judgedQuery{text: text, heldOut: key == "held-out", grades: grades})
 			}
 		case grades != nil && gradeOf[key] != unrelated:
 			for _, phrase := range splitList(value, ",") {

@@ -93,10 +93,9 @@ func newLiveReference(seed uint64, n int, regions []shard.Region) *referenceInde
 // liveQuerySets returns two sets of queries: words with a filter, and search box text in a few
 // regions.
 func (b *benchmark) liveQuerySets(regions []shard.Region) []querySet {
-	filtered, searchBox := querySet{name: "2-3 words and a filter"}, querySet{
-		name: "search box text in a few regions",
-	}
-	for i, q := range randomQueries(b.seed, generateTitles(b.seed, b.documents), b.queryCount, false) {
+	filtered := querySet{name: "2-3 words and a filter"}
+	searchBox := querySet{name: "search box text in a few regions"}
+	for i, q := range randomQueries(b.seed, generateTitles(b.seed, b.documents), b.queryCount, allWords) {
 		low, high := int64(10_000), int64(100_000)
 		q.Filter = fmt.Sprintf("price:%d..%d", low, high)
 		q.matchesFilter = func(d *segment.Document) bool { return d.Price >= low && d.Price <= high }

@@ -70,8 +70,8 @@ func main() {
 		"run every part on a small input, as a smoke test; the figures are not meaningful")
 	flag.Parse()
 	if *useQuick {
-		o.Seconds, o.Rounds, o.documents, o.queryCount = quick.Seconds, quick.Rounds, quick.documents,
-			quick.queryCount
+		o.Seconds, o.Rounds = quick.Seconds, quick.Rounds
+		o.documents, o.queryCount = quick.documents, quick.queryCount
 	}
 	report.Main("search", o.Options, o.run)
 }
@@ -83,7 +83,9 @@ type benchmark struct {
 	program string // path of the search binary
 }
 
-func (o options) titleSource() titleSource { return titleSource{o.titlesFile, o.seed, o.documents} }
+func (o options) titleSource() titleSource {
+	return titleSource{File: o.titlesFile, Seed: o.seed, Count: o.documents}
+}
 
 // run measures the selected parts and prints the results. If an engine fails, its row and the
 // returned error report the failure.
@@ -95,7 +97,7 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	if err != nil {
 		return err
 	}
-	b := &benchmark{r, o, program}
+	b := &benchmark{Report: r, options: o, program: program}
 	r.Part("meaning", 1, b.runMeaningPart)
 	r.Part("word", 1, b.runWordPart)
 	r.Part("live", 2, b.runLivePart)

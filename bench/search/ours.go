@@ -34,7 +34,7 @@ func (e *dongneEngine) addTitles(first int, titles []string) error {
 		writes[i] = newWrite(uint64(first+i+1), segment.Document{
 			ID:    strconv.Itoa(first + i),
 			Title: title,
-			Price: -1,
+			Price: -1, // no price
 		})
 	}
 	e.Apply(uint64(first+len(titles)), writes)
@@ -131,7 +131,9 @@ func appendHits(collector *segment.Collector, hits []hit) ([]hit, error) {
 		if err != nil {
 			return nil, err
 		}
-		hits = append(hits, hit{number, -float64(h.Value) / rank.Unit, h.Document.Title})
+		// The collector sorts in ascending order, so it stores the negated score.
+		score := -float64(h.Value) / rank.Unit
+		hits = append(hits, hit{Number: number, Score: score, Title: h.Document.Title})
 	}
 	return hits, err
 }

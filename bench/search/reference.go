@@ -115,8 +115,9 @@ func (ref *referenceIndex) search(q searchQuery) expectedResult {
 	want.total = len(matches)
 	for _, number := range matches {
 		score := ref.score(number, weightsByWord, want.frequencies)
-		if rank, _ := slices.BinarySearchFunc(want.topScores, score,
-			func(a, b float64) int { return cmp.Compare(b, a) }); rank < topK {
+		descending := func(a, b float64) int { return cmp.Compare(b, a) }
+		rank, _ := slices.BinarySearchFunc(want.topScores, score, descending)
+		if rank < topK {
 			want.topScores = slices.Insert(want.topScores, rank, score)
 			want.topScores = want.topScores[:min(len(want.topScores), topK)]
 		}
@@ -136,8 +137,8 @@ func (ref *referenceIndex) matches(
 			matchedWords++
 		}
 	}
-	return (matchedWords == len(weightsByWord) || matchedWords > 0 && q.MatchAny) &&
-		(q.matchesFilter == nil || q.matchesFilter(d.Document))
+	hasWords := matchedWords == len(weightsByWord) || (q.MatchAny && matchedWords > 0)
+	return hasWords && (q.matchesFilter == nil || q.matchesFilter(d.Document))
 }
 
 // score returns a document's BM25 score, or 0 if it has none of the words. It follows FTS5
@@ -148,7 +149,8 @@ func (ref *referenceIndex) score(number int, weightsByWord [][]float64, frequenc
 	for i, weights := range weightsByWord {
 		count, _ := ref.occurrences(ref.documents[number], weights)
 		frequency := min(frequencies[i], ref.documentCount)
-		score += max(math.Log((ref.documentCount-frequency+0.5)/(frequency+0.5)), 1e-6) * count * 2.2 / (count + 1.2)
+		idf := max(math.Log((ref.documentCount-frequency+0.5)/(frequency+0.5)), 1e-6)
+		score += idf * count * 2.2 / (count + 1.2)
 	}
 	return score
 }
@@ -175,12 +177,15 @@ func (ref *referenceIndex) occurrences(d tokenizedDocument, weights []float64) (
 		}
 		// BM25's length normalization, with b = 0.75.
 		norm := 0.25 + 0.75*float64(len(words))*ref.documentCount/ref.totalWords[f]
-		// The arrays are indexed by field. A title counts only its best match, and a body counts
-		// all matches.
-		if [...]float64{maxWeight, sumWeights}[f] <= 0.5 { // a weak match gains little from a short field
+		// A title counts only its best match, and a body counts all matches.
+		weight, fieldWeight := maxWeight, 1.0
+		if f == 1 { // the body
+			weight, fieldWeight = sumWeights, 0.4
+		}
+		if weight <= 0.5 { // a weak match gains little from a short field
 			norm = max(norm, 0.9+norm/10)
 		}
-		count += [...]float64{maxWeight, 0.4 * sumWeights}[f] / norm
+		count += fieldWeight * weight / norm
 	}
 	return count, len(seen)
 }
@@ -195,20 +200,18 @@ func (ref *referenceIndex) check(q searchQuery, want expectedResult, got searchR
 	weightsByWord, seen := ref.queryWeights(q), map[int]bool{}
 	for i, h := range got.Hits {
 		d := ref.documents[h.Number]
-		if !ref.matches(d, q, weightsByWord, make([]float64, len(weightsByWord))) || seen[h.Number] ||
-			h.Title != d.Title {
-			return fmt.Errorf("hit %d is document %d, %q, which does not match or is a duplicate", i,
-				h.Number, h.Title)
+		matches := ref.matches(d, q, weightsByWord, make([]float64, len(weightsByWord)))
+		if !matches || seen[h.Number] || h.Title != d.Title {
+			return fmt.Errorf("hit %d is document %d, %q, which does not match or is a duplicate",
+				i, h.Number, h.Title)
 		}
 		seen[h.Number] = true
 		score := ref.score(h.Number, weightsByWord, want.frequencies)
-		if checkScores &&
-			(math.Abs(h.Score-score) > scoreTolerance ||
-				math.Abs(h.Score-want.topScores[i]) > scoreTolerance) {
+		deviation := max(math.Abs(h.Score-score), math.Abs(h.Score-want.topScores[i]))
+		if checkScores && deviation > scoreTolerance {
 			return fmt.Errorf("hit %d is document %d with score %.9f; "+
 				"the expected score is %.9f for this document and %.9f for this rank",
-				i, h.Number,
-				h.Score, score, want.topScores[i])
+				i, h.Number, h.Score, score, want.topScores[i])
 		}
 	}
 	return nil

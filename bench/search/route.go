@@ -109,23 +109,23 @@ func (b *benchmark) runRoutePart(ctx context.Context) error {
 		func(searchQuery) []*index.Index { return c.shards },
 	}
 	var want [][]hit // the hits of the first measurement, which all others must match
-	results := b.Compare(ctx, b.Rounds,
-		rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
-			got, cpu, err := c.timeQueries(queries, shardSelectors[i], b.Duration())
-			if err != nil {
-				return nil, err
+	measure := func(ctx context.Context, i int, _ string) (report.Figures, error) {
+		got, cpu, err := c.timeQueries(queries, shardSelectors[i], b.Duration())
+		if err != nil {
+			return nil, err
+		}
+		if want == nil {
+			want = got
+		}
+		for q := range got {
+			if !slices.Equal(got[q], want[q]) {
+				return nil, fmt.Errorf("%q: the results depend on which shards are searched: %v and %v",
+					queries[q], want[q], got[q])
 			}
-			if want == nil {
-				want = got
-			}
-			for q := range got {
-				if !slices.Equal(got[q], want[q]) {
-					return nil, fmt.Errorf("%q: the results depend on which shards are searched: %v and %v",
-						queries[q], want[q], got[q])
-				}
-			}
-			return report.Figures{"CPU µs": cpu * 1e6}, nil
-		})
+		}
+		return report.Figures{"CPU µs": cpu * 1e6}, nil
+	}
+	results := b.Compare(ctx, b.Rounds, rows, measure)
 	results.Table(fmt.Sprintf("search box text, in a region and its neighbors, %d shards", routeShards),
 		report.Integer("CPU µs"))
 	b.Goal("CPU time on the relevant shards ÷ one index with a filter", "≤",

@@ -109,16 +109,16 @@ func (s service) measureSearches(ctx context.Context, paths []string, clients in
 		return nil, err
 	}
 	defer conns.Close()
+	search := func(conn *load.HTTP, client, i int) error {
+		path := paths[(client*len(paths)/clients+i)%len(paths)]
+		response, err := conn.Get(path)
+		if err == nil && !bytes.Contains(response, []byte(`"complete":true`)) {
+			err = fmt.Errorf("%s: the response is incomplete: %.300s", path, response)
+		}
+		return err
+	}
 	measure := func(ctx context.Context) (err error) {
-		figures, err = s.MeasureClients(ctx, clients,
-			load.For(d), func(conn *load.HTTP, client, i int) error {
-				path := paths[(client*len(paths)/clients+i)%len(paths)]
-				response, err := conn.Get(path)
-				if err == nil && !bytes.Contains(response, []byte(`"complete":true`)) {
-					err = fmt.Errorf("%s: the response is incomplete: %.300s", path, response)
-				}
-				return err
-			})
+		figures, err = s.MeasureClients(ctx, clients, load.For(d), search)
 		return err
 	}
 	_, err = load.Repeat(ctx, len(activities), measure, func(activityIndex, i int) error {
@@ -192,19 +192,19 @@ func (b *benchmark) runServicePart(ctx context.Context) error {
 func (b *benchmark) compareWithWrites(ctx context.Context, s service) {
 	rows := report.Rows("no writes", "5 writes per second")
 	paths := b.searchBoxPaths()
-	results := b.Compare(ctx, b.Rounds,
-		rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
-			if i == 0 {
-				return s.measureSearches(ctx, paths, 1, b.Duration())
-			}
-			next := time.Now()
-			return s.measureSearches(ctx, paths, 1, b.Duration(), func(conn *load.HTTP, _ int) error {
-				next = next.Add(writeInterval)
-				time.Sleep(time.Until(next))
-				_, err := writeUniqueListing(conn)
-				return err
-			})
+	measure := func(ctx context.Context, i int, _ string) (report.Figures, error) {
+		if i == 0 {
+			return s.measureSearches(ctx, paths, 1, b.Duration())
+		}
+		next := time.Now()
+		return s.measureSearches(ctx, paths, 1, b.Duration(), func(conn *load.HTTP, _ int) error {
+			next = next.Add(writeInterval)
+			time.Sleep(time.Until(next))
+			_, err := writeUniqueListing(conn)
+			return err
 		})
+	}
+	results := b.Compare(ctx, b.Rounds, rows, measure)
 	results.Table("searches over HTTP, one client", report.Integer("searches/s").Of(proc.Rate),
 		report.Millis("p50"), report.Millis("p99"))
 	b.Goal("p99 with 5 writes per second ÷ without writes", "≤",
@@ -217,24 +217,25 @@ func (b *benchmark) compareWithSlowQueries(ctx context.Context, s service) {
 	const foundAfter = "p99 until a write is searchable"
 	rows := report.Rows("1 client", "8 clients", "8 clients, plus one with slow queries")
 	paths := b.searchBoxPaths()
-	results := b.Compare(ctx, b.Rounds,
-		rows, func(ctx context.Context, i int, _ string) (report.Figures, error) {
-			var delays []time.Duration
-			activities := []activity{func(conn *load.HTTP, _ int) error {
-				delay, err := timeUntilSearchable(conn)
-				delays = append(delays, delay)
-				return err
-			}}
-			if i == 2 {
-				activities = append(activities, sendSlowQuery)
-			}
-			figures, err := s.measureSearches(ctx, paths, []int{1, 8, 8}[i], b.Duration(), activities...)
-			if err != nil {
-				return nil, err
-			}
-			figures[foundAfter] = report.Latency(delays)["p99"]
-			return figures, nil
-		})
+	clientsByRow := []int{1, 8, 8}
+	measure := func(ctx context.Context, i int, _ string) (report.Figures, error) {
+		var delays []time.Duration
+		activities := []activity{func(conn *load.HTTP, _ int) error {
+			delay, err := timeUntilSearchable(conn)
+			delays = append(delays, delay)
+			return err
+		}}
+		if i == 2 {
+			activities = append(activities, sendSlowQuery)
+		}
+		figures, err := s.measureSearches(ctx, paths, clientsByRow[i], b.Duration(), activities...)
+		if err != nil {
+			return nil, err
+		}
+		figures[foundAfter] = report.Latency(delays)["p99"]
+		return figures, nil
+	}
+	results := b.Compare(ctx, b.Rounds, rows, measure)
 	results.Table("search box text over HTTP, with concurrent writes",
 		report.Integer("searches/s").Of(proc.Rate), report.Integer("per CPU s").Of(proc.PerCPU),
 		report.Millis("p50"), report.Millis("p99"), report.Millis(foundAfter))

@@ -49,11 +49,10 @@ func openSQLite(dir string) (_ engine, err error) {
 	if err := s.exec(sqliteTable); err != nil {
 		return nil, err
 	}
+	const rankFormat = "select rowid, rank, title from titles where titles match ? order by rank limit %d"
 	for sql, statement := range map[string]*unsafe.Pointer{
-		"insert into titles(rowid, title) values (?, ?)": &s.insert,
-		fmt.Sprintf(
-			"select rowid, rank, title from titles where titles match ? order by rank limit %d",
-			topK): &s.rank,
+		"insert into titles(rowid, title) values (?, ?)":              &s.insert,
+		fmt.Sprintf(rankFormat, topK):                                 &s.rank,
 		"select count(*), 0.0, null from titles where titles match ?": &s.count,
 	} {
 		*statement, err = s.prepare(sql)
@@ -136,7 +135,9 @@ func (s *sqlite) topHits(q searchQuery, hits []hit) ([]hit, error) {
 	for i := range rows {
 		end := s.rows.ends[i]
 		hits = append(hits, hit{
-			int(s.rows.ids[i]), -float64(s.rows.scores[i]), C.GoStringN(&s.rows.texts[start], end-start),
+			Number: int(s.rows.ids[i]),
+			Score:  -float64(s.rows.scores[i]), // FTS5's rank is the negated score
+			Title:  C.GoStringN(&s.rows.texts[start], end-start),
 		})
 		start = end
 	}

@@ -10,13 +10,18 @@ import (
 	"dongne/internal/text"
 )
 
-// The goals, as ratios to the peers.
+// The goals. A speedup is the ratio of a peer's CPU time to dongne's. AND queries must match all
+// of their words, and OR queries any of them.
 const (
-	minANDSpeedupOverBleve, minANDSpeedupOverFTS5     = 5.0, 9.0 // minimum, for queries per CPU second
-	minORSpeedupOverBleve, minORSpeedupOverFTS5       = 10.0, 60.0
-	minIndexSpeedupOverBleve, minIndexSpeedupOverFTS5 = 4.0, 0.5 // minimum, for titles per CPU second
-	maxMemoryRatioToBleve                             = 0.5      // maximum, relative to Bleve
-	maxPartialMatchCostRatio                          = 2.0      // maximum cost of partial matches, relative to whole words
+	minANDSpeedupOverBleve   = 5.0
+	minANDSpeedupOverFTS5    = 9.0
+	minORSpeedupOverBleve    = 10.0
+	minORSpeedupOverFTS5     = 60.0
+	minIndexSpeedupOverBleve = 4.0
+	minIndexSpeedupOverFTS5  = 0.5
+
+	maxMemoryRatioToBleve    = 0.5
+	maxPartialMatchCostRatio = 2.0 // CPU time relative to matching only whole words
 )
 
 // The names of the systems in the tables.
@@ -51,11 +56,11 @@ func (b *benchmark) titleQuerySets(ctx context.Context) ([]querySet, *referenceI
 	b.documents = len(titles) // a file can have any number of titles
 	ref := newTitleReference(titles)
 	sets := []querySet{
-		andSet: {name: "AND", queries: randomQueries(b.seed, titles, b.queryCount, false)},
-		orSet:  {name: "OR", queries: randomQueries(b.seed, titles, b.queryCount, true)},
+		andSet: {name: "AND", queries: randomQueries(b.seed, titles, b.queryCount, allWords)},
+		orSet:  {name: "OR", queries: randomQueries(b.seed, titles, b.queryCount, anyWord)},
 		partialSet: {
 			name:    "AND with partial matches",
-			queries: randomQueries(b.seed, titles, b.queryCount, false),
+			queries: randomQueries(b.seed, titles, b.queryCount, allWords),
 		},
 	}
 	for k := range sets {
@@ -81,37 +86,37 @@ func (b *benchmark) runTitlesPart(ctx context.Context) error {
 	}
 	rows := withPeers(bleveName, fts5Name)
 	got := make([][][]searchResult, len(rows))
-	results := b.Compare(ctx, b.Rounds,
-		rows, func(ctx context.Context, i int, dir string) (report.Figures, error) {
-			name, engineSets := rows[i].Name, sets
-			job := task{
-				System:   name,
-				Dir:      dir,
-				Titles:   b.titleSource(),
-				Duration: b.Duration(),
-				Profile:  b.profile,
-			}
-			if name != dongneName {
-				engineSets = sets[:peerSetCount]
-				job.Profile = ""
-			}
-			job.Queries = queryLists(engineSets)
-			m, err := proc.RunInWorker[workerResult](ctx, job)
-			if err != nil {
-				return nil, err
-			}
-			for k := range engineSets {
-				for q, f := range m.Results[k] {
-					// Bleve uses a different variant of BM25, so its scores are not checked.
-					if err := ref.check(engineSets[k].queries[q], engineSets[k].expected[q],
-						f, name != bleveName); err != nil {
-						return nil, fmt.Errorf("%s %q: %w", engineSets[k].name, engineSets[k].queries[q], err)
-					}
+	measure := func(ctx context.Context, i int, dir string) (report.Figures, error) {
+		name, engineSets := rows[i].Name, sets
+		job := task{
+			System:   name,
+			Dir:      dir,
+			Titles:   b.titleSource(),
+			Duration: b.Duration(),
+			Profile:  b.profile,
+		}
+		if name != dongneName {
+			engineSets = sets[:peerSetCount]
+			job.Profile = ""
+		}
+		job.Queries = queryLists(engineSets)
+		m, err := proc.RunInWorker[workerResult](ctx, job)
+		if err != nil {
+			return nil, err
+		}
+		// Bleve uses a different variant of BM25, so its scores are not checked.
+		checkScores := name != bleveName
+		for k, set := range engineSets {
+			for q, result := range m.Results[k] {
+				if err := ref.check(set.queries[q], set.expected[q], result, checkScores); err != nil {
+					return nil, fmt.Errorf("%s %q: %w", set.name, set.queries[q], err)
 				}
 			}
-			got[i] = m.Results
-			return m.Figures, nil
-		})
+		}
+		got[i] = m.Results
+		return m.Figures, nil
+	}
+	results := b.Compare(ctx, b.Rounds, rows, measure)
 	results.Table(fmt.Sprintf("indexing %s titles in batches of %d",
 		report.FormatCount(b.documents), batchTitles),
 		report.Number("seconds", "%.2f"), report.Number("CPU s", "%.2f"), report.Integer("titles per CPU s"),

@@ -119,10 +119,13 @@ func indexTitles(e engine, titles []string, dir string) (report.Figures, error) 
 	}
 	disk, err := proc.DiskBytes(dir)
 	return report.Figures{
-		"seconds": seconds, "CPU s": cpu, "titles per CPU s": float64(len(titles)) / cpu,
+		"seconds":           seconds,
+		"CPU s":             cpu,
+		"titles per CPU s":  float64(len(titles)) / cpu,
 		"CPU s with merges": cpu + mergeCPU,
-		"MB on disk":        disk / 1e6, "disk ÷ text size": disk / float64(textBytes),
-		"peak MiB": peak / mebibyte,
+		"MB on disk":        disk / 1e6,
+		"disk ÷ text size":  disk / float64(textBytes),
+		"peak MiB":          peak / mebibyte,
 	}, err
 }
 
