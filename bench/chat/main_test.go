@@ -20,11 +20,11 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// programsDir holds the executables that findAll builds.
+// programsDir holds the executables that findSystemsOnce builds.
 var programsDir string
 
-// findAll finds the systems once for all tests, because linking nats-server takes seconds.
-var findAll = sync.OnceValues(func() (systems, error) {
+// findSystemsOnce finds the systems once for all tests, because linking nats-server takes seconds.
+var findSystemsOnce = sync.OnceValues(func() (systems, error) {
 	var err error
 	if programsDir, err = os.MkdirTemp("", "dongne-bench-test-"); err != nil {
 		return systems{}, err
@@ -32,14 +32,14 @@ var findAll = sync.OnceValues(func() (systems, error) {
 	return findSystems(context.Background(), programsDir)
 })
 
-var tiny = options{
+var tinyOptions = options{
 	Options: report.Options{Seconds: 0.3, Rounds: 1}, streams: 50, publishers: 8, idleStreams: 100,
 	durablePublishers: 8,
 }
 
 // availableSystems returns the systems that can be started on this machine, with dongne first.
 func availableSystems(t *testing.T) []system {
-	all, err := findAll()
+	all, err := findSystemsOnce()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func TestEveryDeliveryIsCounted(t *testing.T) {
 	for _, sys := range availableSystems(t) {
 		t.Run(sys.name, func(t *testing.T) {
 			for _, inFlight := range []int{1, 8} { // 8 uses pipelining or several connections
-				f, err := measureFanOut(t.Context(), &report.Report{}, sys, t.TempDir(), tiny, inFlight)
+				f, err := measureFanOut(t.Context(), &report.Report{}, sys, t.TempDir(), tinyOptions, inFlight)
 				if err != nil {
 					t.Fatalf("measureFanOut with %d in flight: error %v, want nil", inFlight, err)
 				}
@@ -72,7 +72,7 @@ func TestEveryDeliveryIsCounted(t *testing.T) {
 }
 
 func TestMeasurePrintsEveryGoal(t *testing.T) {
-	reporttest.Run(t, tiny.run, "\ndeliveries per second ÷ NATS core: ",
+	reporttest.Run(t, tinyOptions.run, "\ndeliveries per second ÷ NATS core: ",
 		"\nmemory per idle stream, KiB: ", "\nmemory per idle stream ÷ nchan: ",
 		"\ndurable messages per second ÷ JetStream: ")
 }
@@ -110,34 +110,34 @@ func (s faultyPublisher) publish(first, n int) error {
 func TestMeasurementsDetectFaults(t *testing.T) {
 	chat := availableSystems(t)[0]
 	replaced := withFault(chat, func(p publisher, i int) error { return p.publish(1_000_000, 1) })
-	if _, err := measureFanOut(t.Context(), &report.Report{}, replaced, t.TempDir(), tiny, 1); err == nil ||
+	if _, err := measureFanOut(t.Context(), &report.Report{}, replaced, t.TempDir(), tinyOptions, 1); err == nil ||
 		!strings.Contains(err.Error(), "sampled streams are incorrect") {
 		t.Errorf("measureFanOut with a replaced message: error %v, want incorrect streams", err)
 	}
 	extra := withFault(chat, func(p publisher, i int) error {
 		return errors.Join(p.publish(1_000_000, 1), p.publish(i, 1))
 	})
-	if _, err := measureFanOut(t.Context(), &report.Report{}, extra, t.TempDir(), tiny, 1); err == nil ||
+	if _, err := measureFanOut(t.Context(), &report.Report{}, extra, t.TempDir(), tinyOptions, 1); err == nil ||
 		!strings.Contains(err.Error(), "the streams received") {
 		t.Errorf("measureFanOut with an extra message: error %v, want a wrong message count", err)
 	}
 	dropped := withFault(chat, func(publisher, int) error { return nil })
-	if _, err := measureDurable(t.Context(), dropped, t.TempDir(), tiny); err == nil ||
+	if _, err := measureDurable(t.Context(), dropped, t.TempDir(), tinyOptions); err == nil ||
 		!strings.Contains(err.Error(), "were acknowledged, but the server stored") {
 		t.Errorf("measureDurable with a dropped message: error %v, want a wrong stored count", err)
 	}
 	rejected := withFault(chat, func(publisher, int) error { return errors.New("refused") })
-	if _, err := measureFanOut(t.Context(), &report.Report{}, rejected, t.TempDir(), tiny, 1); err == nil ||
+	if _, err := measureFanOut(t.Context(), &report.Report{}, rejected, t.TempDir(), tinyOptions, 1); err == nil ||
 		!strings.Contains(err.Error(), "refused") {
 		t.Errorf("measureFanOut with a rejected message: error %v, want the publisher's error", err)
 	}
 }
 
 func TestHistoryPrintsEveryGoal(t *testing.T) {
-	o := tiny
+	o := tinyOptions
 	o.Only, o.messages, o.rooms = "history", 5000, 40
 	o.Seconds = 0.1
-	all, err := findAll()
+	all, err := findSystemsOnce()
 	if err != nil {
 		t.Fatal(err)
 	}

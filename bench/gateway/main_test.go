@@ -55,7 +55,7 @@ func TestParseWrk(t *testing.T) {
 	}
 }
 
-func needWrk(t *testing.T) {
+func skipWithoutWrk(t *testing.T) {
 	t.Helper()
 	if _, err := exec.LookPath("wrk"); err != nil && os.Getenv("CI") == "" {
 		t.Skip("apt-get install wrk")
@@ -63,14 +63,14 @@ func needWrk(t *testing.T) {
 }
 
 func TestComparePrintsEveryGoal(t *testing.T) {
-	needWrk(t)
+	skipWithoutWrk(t)
 	o := options{Options: report.Options{Seconds: 1, Rounds: 1}, connections: 8}
 	reporttest.Run(t, o.run, "CPU per request, µs: ", "CPU per request ÷ nginx + auth_request: ",
 		"CPU per request ÷ Caddy + forward_auth: ", "CPU per request ÷ nginx without authentication: ")
 }
 
 func TestMeasureRejectsBrokenProxies(t *testing.T) {
-	needWrk(t)
+	skipWithoutWrk(t)
 	ctx := t.Context()
 	dir := t.TempDir()
 	systems, authProgram, err := findSystems(ctx, dir)
@@ -90,9 +90,9 @@ func TestMeasureRejectsBrokenProxies(t *testing.T) {
 
 	o := options{Options: report.Options{Seconds: 1}, connections: 1}
 	for _, test := range []struct {
-		name  string
-		start starter
-		want  string
+		name    string
+		start   starter
+		wantErr string
 	}{
 		{"admits anonymous callers", starters[dongneAnonymous], "got status 200"},
 		{"has the wrong upstream", wrongUpstream, "a request with a token got status 404"},
@@ -101,8 +101,8 @@ func TestMeasureRejectsBrokenProxies(t *testing.T) {
 	} {
 		sys := system{name: test.name, authenticates: true, start: test.start}
 		_, err := measure(ctx, sys, t.TempDir(), auth, upstream, o)
-		if err == nil || !strings.Contains(err.Error(), test.want) {
-			t.Errorf("a proxy that %s: error %v, want %q", test.name, err, test.want)
+		if err == nil || !strings.Contains(err.Error(), test.wantErr) {
+			t.Errorf("a proxy that %s: error %v, want %q", test.name, err, test.wantErr)
 		}
 	}
 }

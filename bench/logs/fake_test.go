@@ -21,10 +21,10 @@ import (
 // independent implementation to check the expected results against. If bug is set, it has that
 // deliberate bug.
 type fakeService struct {
-	bug        string
-	keys       map[string]bool
-	lines      []fakeLine
-	queryCount int
+	bug             string
+	idempotencyKeys map[string]bool
+	lines           []fakeLine
+	queryCount      int
 }
 
 type fakeLine struct {
@@ -45,7 +45,7 @@ func serveFakeIfChild() {
 	if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(dir+"/some", []byte("thing"), 0o600)); err != nil {
 		panic(err)
 	}
-	f := &fakeService{bug: bug, keys: map[string]bool{}}
+	f := &fakeService{bug: bug, idempotencyKeys: map[string]bool{}}
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /ingest", f.ingest)
 	mux.HandleFunc("GET /search", f.search)
@@ -86,8 +86,8 @@ func (line *fakeLine) addWords(v any) {
 
 func (f *fakeService) ingest(w http.ResponseWriter, r *http.Request) {
 	key, n := r.Header.Get("Idempotency-Key"), 0
-	replayed := f.keys[key] && f.bug != "duplicates lines"
-	f.keys[key] = true
+	replayed := f.idempotencyKeys[key] && f.bug != "duplicates lines"
+	f.idempotencyKeys[key] = true
 	for lines := bufio.NewScanner(r.Body); lines.Scan(); n++ {
 		if replayed || f.bug == "loses a line" && len(f.lines) == 100 && n == 100 {
 			continue

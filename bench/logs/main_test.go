@@ -20,14 +20,14 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-var tiny = options{Options: report.Options{Seconds: 1, Rounds: 1}, lines: 10_000, maxRuns: 1, seed: 1}
+var tinyOptions = options{Options: report.Options{Seconds: 1, Rounds: 1}, lines: 10_000, maxRuns: 1, seed: 1}
 
 func TestMeasurePrintsEveryFigure(t *testing.T) {
 	program, err := proc.Build(t.Context(), t.TempDir(), "dongne/logs")
 	if err != nil {
 		t.Fatal(err)
 	}
-	o := tiny
+	o := tinyOptions
 	o.Only = "ours,cold"
 	checkOutput(t, o, program, "dongne's query times, in ms", "trace ID with empty caches, round trips: ",
 		"trace ID with empty caches, % of the bucket fetched: ")
@@ -36,7 +36,7 @@ func TestMeasurePrintsEveryFigure(t *testing.T) {
 // The expected results must agree with the fake service and with the peers.
 func TestExpectedResultsMatchFakeAndPeers(t *testing.T) {
 	t.Setenv("FAKE_LOGS", "")
-	o := tiny
+	o := tinyOptions
 	o.Only = "ours,peers"
 	checkOutput(t, o, os.Args[0], "ripgrep on gzip", "zgrep", "SQLite FTS5", "query times as multiples of dongne's")
 }
@@ -66,7 +66,7 @@ func TestMeasurementsDetectBugs(t *testing.T) {
 	} {
 		t.Run(bug, func(t *testing.T) {
 			t.Setenv("FAKE_LOGS", bug)
-			_, err := measureSystem(t.Context(), dongneSystem(os.Args[0], ""), t.TempDir(), d, tiny)
+			_, err := measureSystem(t.Context(), dongneSystem(os.Args[0], ""), t.TempDir(), d, tinyOptions)
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("measureSystem: error %v, want one with %q", err, want)
 			}
@@ -76,7 +76,7 @@ func TestMeasurementsDetectBugs(t *testing.T) {
 
 func TestPublicFlagUnsetOrEmptyDirectory(t *testing.T) {
 	var out strings.Builder
-	b := benchmark{Report: &report.Report{Out: &out}, options: tiny}
+	b := benchmark{Report: &report.Report{Out: &out}, options: tinyOptions}
 	b.lines = 2000
 	if _, err := b.generatePublicDataset(t.Context()); err != nil ||
 		!strings.Contains(out.String(), "set -public") {
@@ -100,7 +100,7 @@ func TestPublicLinesDifferOnlyInNumbers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	o := tiny
+	o := tinyOptions
 	o.lines, o.publicDir = 500, dir
 	b := benchmark{Report: &report.Report{Out: io.Discard}, options: o}
 	d, err := b.generatePublicDataset(t.Context())

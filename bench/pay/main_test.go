@@ -23,12 +23,12 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-var tiny = options{Options: report.Options{Seconds: 0.1, Rounds: 1}, warmupSeconds: 0.1, accounts: 20,
+var tinyOptions = options{Options: report.Options{Seconds: 0.1, Rounds: 1}, warmupSeconds: 0.1, accounts: 20,
 	clientCounts: []int{1, 16, 64}, batchClients: 2, batchSizes: []int{5, 50}, seed: 1,
 	quietPeriod: 200 * time.Millisecond, transfers: 3000, etcdTransfers: 3000}
 
 func TestMeasurePrintsEveryFigure(t *testing.T) {
-	reporttest.Run(t, tiny.run, "hot account, 64 clients ÷ PostgreSQL's procedure: ",
+	reporttest.Run(t, tinyOptions.run, "hot account, 64 clients ÷ PostgreSQL's procedure: ",
 		"hot account, 64 clients ÷ PostgreSQL with 64 per commit: ",
 		"random accounts, 16 clients ÷ PostgreSQL's procedure: ",
 		"random accounts, 16 clients ÷ bbolt's Batch: ", "one client ÷ the disk's rate: ",
@@ -59,7 +59,7 @@ func TestMeasurementsDetectBugs(t *testing.T) {
 		"forgets keys":  `replayed ""`,
 	} {
 		t.Run(bug, func(t *testing.T) {
-			o := tiny
+			o := tinyOptions
 			o.Seconds, o.clientCounts, o.quietPeriod = 0.05, []int{1, 8}, 50*time.Millisecond
 			sys := memorySystem(t, bug)
 			cells := cellsOf(sys, o)
@@ -144,7 +144,7 @@ func TestGoalsAreRatiosToPeers(t *testing.T) {
 }
 
 func TestMemoryModePrintsEveryGoal(t *testing.T) {
-	o := tiny
+	o := tinyOptions
 	o.memory = true
 	o.baseline = must(proc.Build(t.Context(), t.TempDir(), "dongne/pay"))
 	reporttest.Run(t, o.run, "peak RssAnon, MiB; current, 3,000 transfers ÷ current, 300 transfers: ",

@@ -24,18 +24,18 @@ import (
 )
 
 const (
-	fewAccounts  = 6
-	smallOpening = 100
+	fewAccounts         = 6
+	smallOpeningBalance = 100
 )
 
 // A memoryEngine is an in-memory engine. It is the model that all systems are compared with.
 type memoryEngine struct {
-	mu       sync.Mutex
-	balances map[string]int64   // guarded by mu
-	keys     map[string]payment // guarded by mu
-	results  map[string]result  // guarded by mu, by key
-	count    int                // guarded by mu; number of transfers
-	bug      string             // a deliberate bug for the checks to detect; empty for none
+	mu            sync.Mutex
+	balances      map[string]int64   // guarded by mu
+	keys          map[string]payment // guarded by mu
+	results       map[string]result  // guarded by mu, by key
+	transferCount int                // guarded by mu; number of transfers
+	bug           string             // a deliberate bug for the checks to detect; empty for none
 }
 
 func newMemoryEngine(accounts int, opening int64) *memoryEngine {
@@ -71,13 +71,13 @@ func (m *memoryEngine) pay(_ context.Context, p payment) (result, error) {
 	case payerBalance < p.amount && p.from != accountName(bank) && m.bug != "overdraws":
 		r.status = insufficientFunds
 	default:
-		m.count++
-		r.transfer = strconv.Itoa(m.count)
-		if m.bug != "loses" || m.count%100 != 50 {
+		m.transferCount++
+		r.transfer = strconv.Itoa(m.transferCount)
+		if m.bug != "loses" || m.transferCount%100 != 50 {
 			m.balances[p.from] -= p.amount
 			m.balances[p.to] += p.amount
 		}
-		if m.bug == "mints" && m.count == 50 {
+		if m.bug == "mints" && m.transferCount == 50 {
 			m.balances[p.to] += p.amount
 		}
 	}
@@ -96,7 +96,7 @@ func (m *memoryEngine) payMany(ctx context.Context, ps []payment) ([]result, err
 func (m *memoryEngine) readLedger(context.Context) (ledgerState, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return ledgerState{maps.Clone(m.balances), m.count}, nil
+	return ledgerState{maps.Clone(m.balances), m.transferCount}, nil
 }
 
 func (m *memoryEngine) prepare(context.Context, int) error { return nil }
@@ -134,7 +134,7 @@ func forEachSystem(t *testing.T, f func(t *testing.T, sys system, s *server)) {
 			defer cancel()
 			dir := must(os.MkdirTemp("", "dongne-bench-")) // PostgreSQL's user cannot enter t.TempDir()
 			defer os.RemoveAll(dir)
-			s := must(sys.start(ctx, config{Dir: dir, Accounts: fewAccounts, Opening: smallOpening}))
+			s := must(sys.start(ctx, config{Dir: dir, Accounts: fewAccounts, Opening: smallOpeningBalance}))
 			defer s.Stop()
 			f(t, sys, s)
 		})
@@ -182,10 +182,10 @@ func (s *scenario) nextPayment() payment {
 		}
 		return p
 	}
-	s.n++
+	s.paymentCount++
 	from := 1 + s.rng.IntN(fewAccounts)
 	to := 1 + (from+s.rng.IntN(fewAccounts-1))%fewAccounts
-	p := payment{fmt.Sprintf("key-%d", s.n), accountName(from), accountName(to), 1 + s.rng.Int64N(smallOpening)}
+	p := payment{fmt.Sprintf("key-%d", s.paymentCount), accountName(from), accountName(to), 1 + s.rng.Int64N(smallOpeningBalance)}
 	switch s.rng.IntN(20) {
 	case 0:
 		p.from = "nobody"
@@ -209,14 +209,14 @@ func TestSystemsMatchModel(t *testing.T) {
 		conn := must(load.DialHTTP(t.Context(), s.Addr))
 		defer conn.Close()
 		rng := newRNG(t)
-		sc := scenario{rng: rng, model: newMemoryEngine(fewAccounts, smallOpening), conn: conn}
+		sc := scenario{rng: rng, model: newMemoryEngine(fewAccounts, smallOpeningBalance), conn: conn}
 		t.Run("one by one", sc.testSingleTransfers)
 		if sys.supportsBatches {
 			t.Run("batches", sc.testBatches)
 		}
 		after := must(s.readLedger(t.Context()))
 		got, want := fmt.Sprint(after.Transfers-before.Transfers,
-			after.Balances), fmt.Sprint(sc.model.count, sc.model.balances)
+			after.Balances), fmt.Sprint(sc.model.transferCount, sc.model.balances)
 		if got != want {
 			t.Errorf("the transfer count and balances are %s, want the model's %s", got, want)
 		}
@@ -230,11 +230,11 @@ func TestSystemsMatchModel(t *testing.T) {
 
 // A scenario sends the same random payments to a system and to the model, from one client.
 type scenario struct {
-	rng     *rand.Rand
-	model   *memoryEngine
-	conn    *load.HTTP
-	earlier []payment // payments that were the first to use their key
-	n       int       // payments so far
+	rng          *rand.Rand
+	model        *memoryEngine
+	conn         *load.HTTP
+	earlier      []payment // payments that were the first to use their key
+	paymentCount int       // payments so far
 }
 
 func (s *scenario) testSingleTransfers(t *testing.T) {
@@ -248,11 +248,11 @@ func (s *scenario) testSingleTransfers(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got != want {
-			t.Fatalf("payment %d, %+v: got %+v (%s), want %+v", s.n, p, got, body, want)
+			t.Fatalf("payment %d, %+v: got %+v (%s), want %+v", s.paymentCount, p, got, body, want)
 		}
 		if first := bodies[p.key]; got.replayed && !bytes.Equal(first, body) {
 			t.Fatalf("payment %d: the first response was %s and the replay is %s, want them equal",
-				s.n, first, body)
+				s.paymentCount, first, body)
 		}
 		if !got.replayed && got.status != http.StatusUnprocessableEntity {
 			bodies[p.key] = body
@@ -326,7 +326,7 @@ func checkConcurrentPayments(ctx context.Context, s *server, seed uint64) error 
 	}
 	var (
 		mu           sync.Mutex
-		first        = map[string]outcome{} // guarded by mu, by key
+		outcomes     = map[string]outcome{} // guarded by mu, by key
 		originals    = map[string]int{}     // guarded by mu; responses per key that were not replays
 		acknowledged = newTally(fewAccounts)
 	)
@@ -349,8 +349,8 @@ func checkConcurrentPayments(ctx context.Context, s *server, seed uint64) error 
 				acknowledged.add(o)
 			}
 			got.replayed = false
-			other, ok := first[o.key]
-			first[o.key] = got
+			other, ok := outcomes[o.key]
+			outcomes[o.key] = got
 			mu.Unlock()
 			if ok && other != got {
 				return fmt.Errorf("key %s: got both %+v and %+v, want the same outcome", o.key, got, other)
@@ -366,10 +366,10 @@ func checkConcurrentPayments(ctx context.Context, s *server, seed uint64) error 
 			return fmt.Errorf("key %s: %d responses are not replays, want 1", key, n)
 		}
 	}
-	if len(first) != clients/2*paymentsPerClient || int(acknowledged.acked.Load()) == len(first) ||
+	if len(outcomes) != clients/2*paymentsPerClient || int(acknowledged.acked.Load()) == len(outcomes) ||
 		acknowledged.acked.Load() == 0 {
 		return fmt.Errorf("%d payments, %d of them posted; want %d, some rejected",
-			len(first), acknowledged.acked.Load(), clients/2*paymentsPerClient)
+			len(outcomes), acknowledged.acked.Load(), clients/2*paymentsPerClient)
 	}
 	after, err := s.readLedger(ctx)
 	if err != nil {
@@ -387,7 +387,7 @@ func TestConcurrentPaymentsDetectBugs(t *testing.T) {
 		"mints":        "its acknowledged transfers add up to",
 	} {
 		t.Run(bug, func(t *testing.T) {
-			m := newMemoryEngine(fewAccounts, smallOpening)
+			m := newMemoryEngine(fewAccounts, smallOpeningBalance)
 			m.bug = bug
 			err := checkConcurrentPayments(t.Context(), memoryServer(t, m), 1)
 			if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {

@@ -66,13 +66,13 @@ func TestDescendantsInOtherGroupsAreMeasured(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
-	for _, pid := range grandchildren(p) {
+	for _, pid := range descendantsOutsideGroup(p) {
 		syscall.Kill(pid, syscall.SIGKILL) // Stop reaches only the group
 	}
 }
 
-// grandchildren returns the descendants of p that are not in its process group.
-func grandchildren(p *Process) (pids []int) {
+// descendantsOutsideGroup returns the descendants of p that are not in its process group.
+func descendantsOutsideGroup(p *Process) (pids []int) {
 	p.forEachProcess(func(dir string, fields []string) error {
 		pid, err := strconv.Atoi(filepath.Base(dir))
 		if err == nil && fields[2] != strconv.Itoa(p.cmd.Process.Pid) {

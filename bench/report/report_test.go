@@ -72,41 +72,41 @@ func compareWithBudget(t *testing.T, seconds time.Duration, n int,
 }
 
 func TestCompareRunsOnlyRoundsThatFitTheBudget(t *testing.T) {
-	const never = 1000
+	const longerThanBudget = 1000
 	for name, test := range map[string]struct {
 		roundSeconds map[string][]int
-		want         map[string]int
-		missing      string
+		wantRounds   map[string]int
+		wantSkipped  string
 	}{
 		"all rounds fit": {map[string][]int{"a": {1, 1, 1},
 			"b": {2, 2, 2}}, map[string]int{"a": 3, "b": 3}, ""},
 		"no third round": {map[string][]int{"a": {20, 20}, "b": {20, 20}},
 			map[string]int{"a": 2, "b": 2}, ""},
-		"an incomplete round is discarded": {map[string][]int{"a": {1, 1}, "b": {1, never}},
+		"an incomplete round is discarded": {map[string][]int{"a": {1, 1}, "b": {1, longerThanBudget}},
 			map[string]int{"a": 1, "b": 1}, ""},
-		"a hanging system leaves time for the others": {map[string][]int{"a": {never}, "b": {1, 1, 1}},
+		"a hanging system leaves time for the others": {map[string][]int{"a": {longerThanBudget}, "b": {1, 1, 1}},
 			map[string]int{"b": 3}, "a"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				start := time.Now()
 				got, results, printed := compareWithBudget(t, 100, 3, test.roundSeconds)
-				if diff := cmp.Diff(test.want, got); diff != "" {
+				if diff := cmp.Diff(test.wantRounds, got); diff != "" {
 					t.Errorf("results (-want +got):\n%s", diff)
 				}
 				if elapsed := time.Since(start); elapsed > 100*time.Second {
 					t.Errorf("Compare took %v, want at most 100 s", elapsed)
 				}
-				if results.rounds != slices.Max(slices.Collect(maps.Values(test.want))) {
-					t.Errorf("Compare reported %d rounds, want the maximum of %v", results.rounds, test.want)
+				if results.rounds != slices.Max(slices.Collect(maps.Values(test.wantRounds))) {
+					t.Errorf("Compare reported %d rounds, want the maximum of %v", results.rounds, test.wantRounds)
 				}
-				missing := strings.Contains(printed, "not measured within the time limit (increase -budget):")
-				if missing != (test.missing != "") || !strings.Contains(printed, test.missing) {
-					t.Errorf("Finish printed %q, want it to list %q as not measured", printed, test.missing)
+				listsSkipped := strings.Contains(printed, "not measured within the time limit (increase -budget):")
+				if listsSkipped != (test.wantSkipped != "") || !strings.Contains(printed, test.wantSkipped) {
+					t.Errorf("Finish printed %q, want it to list %q as not measured", printed, test.wantSkipped)
 				}
-				if test.missing != "" && results.Row(test.missing).SkipReason != outOfTimeReason {
+				if test.wantSkipped != "" && results.Row(test.wantSkipped).SkipReason != outOfTimeReason {
 					t.Errorf("SkipReason of %s = %q, want %q",
-						test.missing, results.Row(test.missing).SkipReason, outOfTimeReason)
+						test.wantSkipped, results.Row(test.wantSkipped).SkipReason, outOfTimeReason)
 				}
 			})
 		})

@@ -7,11 +7,11 @@ import (
 )
 
 func TestLinesAreDeterministicJSONOfExpectedSize(t *testing.T) {
-	a, b, other := New(1, 1000), New(1, 1000), New(2, 1000)
-	totalBytes, late, previousTime := 0, 0, ""
+	source, sameSeed, otherSeed := New(1, 1000), New(1, 1000), New(2, 1000)
+	totalBytes, outOfOrder, previousTime := 0, 0, ""
 	for range 1000 {
-		line := a.Append(nil)
-		if string(line) != string(b.Append(nil)) || string(line) == string(other.Append(nil)) {
+		line := source.Append(nil)
+		if string(line) != string(sameSeed.Append(nil)) || string(line) == string(otherSeed.Append(nil)) {
 			t.Fatal("Append returned different lines for the same seed, or the same line for different seeds")
 		}
 		var fields struct{ Time string }
@@ -19,12 +19,12 @@ func TestLinesAreDeterministicJSONOfExpectedSize(t *testing.T) {
 			t.Fatalf("Unmarshal: error %v for the line %s, want JSON with a time on Date", err, line)
 		}
 		if fields.Time < previousTime {
-			late++
+			outOfOrder++
 		}
 		previousTime = fields.Time
 		totalBytes += len(line)
 	}
-	if extra := a.Append(nil); len(extra) != 0 || totalBytes/1000 < 370 || totalBytes/1000 > 405 || late == 0 {
-		t.Errorf("got %d bytes after the last line, %d bytes per line and %d late lines; want 0, about 387 and at least 1", len(extra), totalBytes/1000, late)
+	if extra := source.Append(nil); len(extra) != 0 || totalBytes/1000 < 370 || totalBytes/1000 > 405 || outOfOrder == 0 {
+		t.Errorf("got %d bytes after the last line, %d bytes per line and %d late lines; want 0, about 387 and at least 1", len(extra), totalBytes/1000, outOfOrder)
 	}
 }
