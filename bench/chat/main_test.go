@@ -77,7 +77,8 @@ func TestMeasurePrintsEveryGoal(t *testing.T) {
 		"\ndurable messages per second ÷ JetStream: ")
 }
 
-// withFault returns a copy of sys whose publishers call fault instead of publishing message 3.
+// withFault returns a copy of sys whose publishers call the given fault function instead of
+// publishing message number 3.
 func withFault(sys system, fault func(p publisher, i int) error) system {
 	start := sys.start
 	sys.start = func(ctx context.Context, dir string, rooms []room) (*server, error) {

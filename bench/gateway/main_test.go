@@ -55,6 +55,7 @@ func TestParseWrk(t *testing.T) {
 	}
 }
 
+// skipWithoutWrk skips the test if wrk is not installed, except in CI, where wrk is required.
 func skipWithoutWrk(t *testing.T) {
 	t.Helper()
 	if _, err := exec.LookPath("wrk"); err != nil && os.Getenv("CI") == "" {

@@ -18,8 +18,8 @@ import (
 )
 
 // A fakeService implements the logs service's API in memory, by brute force. It is a second,
-// independent implementation to check the expected results against. If bug is set, it has that
-// deliberate bug.
+// independent implementation to check the expected results against. Its bug field can name a
+// deliberate bug, which the benchmark must detect.
 type fakeService struct {
 	bug             string
 	idempotencyKeys map[string]bool
@@ -42,6 +42,7 @@ func serveFakeIfChild() {
 		return
 	}
 	dir := os.Getenv("DATA_DIR")
+	// Write a file, so that the benchmark measures a disk use above 0.
 	if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(dir+"/some", []byte("thing"), 0o600)); err != nil {
 		panic(err)
 	}

@@ -35,14 +35,16 @@ func TestMeasurePrintsEveryFigure(t *testing.T) {
 
 // The expected results must agree with the fake service and with the peers.
 func TestExpectedResultsMatchFakeAndPeers(t *testing.T) {
+	// With this variable set, the test binary (os.Args[0]) runs as the fake service. An empty value
+	// selects no bug.
 	t.Setenv("FAKE_LOGS", "")
 	o := tinyOptions
 	o.Only = "ours,peers"
 	checkOutput(t, o, os.Args[0], "ripgrep on gzip", "zgrep", "SQLite FTS5", "query times as multiples of dongne's")
 }
 
-// checkOutput runs the benchmark, and fails unless it prints wants, every goal, and figures for
-// every system.
+// checkOutput runs the benchmark, and fails the test unless the output contains the given strings,
+// every goal, and figures for every system.
 func checkOutput(t *testing.T, o options, program string, wants ...string) {
 	t.Helper()
 	run := func(ctx context.Context, r *report.Report) error { return o.measure(ctx, r, program) }

@@ -50,6 +50,8 @@ func memorySystem(t *testing.T, bug string) system {
 }
 
 func TestMeasurementsDetectBugs(t *testing.T) {
+	// Each bug of memoryEngine maps to a part of the expected error. Without a bug, there must be
+	// no error.
 	for bug, want := range map[string]string{
 		"":              "",
 		"loses":         "its acknowledged transfers add up to",

@@ -34,7 +34,7 @@ type memoryEngine struct {
 	balances      map[string]int64   // guarded by mu
 	keys          map[string]payment // guarded by mu
 	results       map[string]result  // guarded by mu, by key
-	transferCount int                // guarded by mu; number of transfers
+	transferCount int                // guarded by mu
 	bug           string             // a deliberate bug for the checks to detect; empty for none
 }
 
@@ -73,6 +73,8 @@ func (m *memoryEngine) pay(_ context.Context, p payment) (result, error) {
 	default:
 		m.transferCount++
 		r.transfer = strconv.Itoa(m.transferCount)
+		// The bug "loses" does not move the money of every hundredth transfer. The bug "mints"
+		// credits one transfer twice.
 		if m.bug != "loses" || m.transferCount%100 != 50 {
 			m.balances[p.from] -= p.amount
 			m.balances[p.to] += p.amount
@@ -234,7 +236,7 @@ type scenario struct {
 	model        *memoryEngine
 	conn         *load.HTTP
 	earlier      []payment // payments that were the first to use their key
-	paymentCount int       // payments so far
+	paymentCount int       // new payments so far
 }
 
 func (s *scenario) testSingleTransfers(t *testing.T) {
@@ -302,7 +304,7 @@ func parseBatchOutcomes(t *testing.T, text []byte) []outcome {
 		Items []struct {
 			Status   int
 			Replayed bool
-			Code     string // the peers put the code here, and pay in Problem
+			Code     string // the peers put the code here, and the pay service puts it in Problem
 			Problem  struct{ Code string }
 		}
 	}
@@ -379,6 +381,7 @@ func checkConcurrentPayments(ctx context.Context, s *server, seed uint64) error 
 }
 
 func TestConcurrentPaymentsDetectBugs(t *testing.T) {
+	// Each bug of memoryEngine maps to a part of the expected error.
 	for bug, want := range map[string]string{
 		"":             "",
 		"forgets keys": "and {status:",
@@ -401,6 +404,8 @@ func TestTallyRejectsWrongLedgers(t *testing.T) {
 	before := ledgerState{map[string]int64{"bank": -200, "a1": 100, "a2": 100}, 2}
 	tallied := newTally(2)
 	tallied.add(order{key: "k", from: 1, to: 2, amount: 30})
+	// Each key is a part of the expected error, and each value has the balances and the number of
+	// transfers.
 	for want, after := range map[string]ledgerState{
 		"":                 {map[string]int64{"bank": -200, "a1": 70, "a2": 130}, 3},
 		"the ledger has 2": {map[string]int64{"bank": -200, "a1": 70, "a2": 130}, 4},

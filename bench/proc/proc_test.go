@@ -43,6 +43,8 @@ func TestProcessGroupIsMeasuredAndStopped(t *testing.T) {
 
 func TestDescendantsInOtherGroupsAreMeasured(t *testing.T) {
 	file := t.TempDir() + "/written"
+	// The inner shell starts its own process group, uses some CPU time, creates the file and
+	// sleeps.
 	p, err := Start([]string{"FILE=" + file}, "sh", "-c",
 		`setsid sh -c 'i=0; while [ $i -lt 100000 ]; do i=$((i+1)); done; head -c 1000000 /dev/zero >$FILE.part; mv $FILE.part $FILE; sleep 600' & wait`)
 	if err != nil {
@@ -67,7 +69,7 @@ func TestDescendantsInOtherGroupsAreMeasured(t *testing.T) {
 		t.Error(err)
 	}
 	for _, pid := range descendantsOutsideGroup(p) {
-		syscall.Kill(pid, syscall.SIGKILL) // Stop reaches only the group
+		syscall.Kill(pid, syscall.SIGKILL) // Stop kills only the members of the process group
 	}
 }
 
@@ -85,6 +87,8 @@ func descendantsOutsideGroup(p *Process) (pids []int) {
 
 func TestBytesWrittenGrowsWithFileWrites(t *testing.T) {
 	dir := t.TempDir()
+	// The script writes 64 KiB, creates the file "one", and waits for the file "go". It then writes
+	// another 64 KiB and creates the file "two".
 	p, err := Start([]string{"DIR=" + dir}, "sh", "-c", // printf is a builtin, so the shell itself writes
 		`x=$(printf %065536d 0); printf %s "$x" >$DIR/a; echo >$DIR/one; while [ ! -e $DIR/go ]; do sleep 0.01; done; `+
 			`printf %s "$x" >$DIR/b; echo >$DIR/two; sleep 600`)

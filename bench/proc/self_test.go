@@ -43,7 +43,7 @@ func TestDiskBytesCountsBlocks(t *testing.T) {
 	if _, err := f.Write(make([]byte, 10_000)); err != nil {
 		t.Fatal(err)
 	}
-	if err := f.Sync(); err != nil { // blocks may not be allocated before the sync
+	if err := f.Sync(); err != nil { // the blocks might not be allocated until the sync
 		t.Fatal(err)
 	}
 	if err := f.Truncate(1 << 30); err != nil { // a sparse region uses no space

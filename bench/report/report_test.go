@@ -40,8 +40,8 @@ func TestTableShowsMediansSkipsAndFailures(t *testing.T) {
 }
 
 // compareWithBudget runs Compare for up to n rounds, with a budget in seconds. roundSeconds lists
-// how long each system takes in each round. It returns the number of results per system, the
-// results and the output.
+// how long each system takes in each round. It returns the number of completed rounds for each
+// system, the results and the printed output.
 func compareWithBudget(t *testing.T, seconds time.Duration, n int,
 	roundSeconds map[string][]int) (counts map[string]int, results Results, printed string) {
 	rows := Rows(slices.Sorted(maps.Keys(roundSeconds))...)
@@ -136,6 +136,7 @@ func TestPartsShareTheTime(t *testing.T) {
 			return endless(ctx)
 		})
 		r.Run(ctx, Options{Only: "quick,endless,failing,last"})
+		// The part "other" is not selected. Only "endless" and "last" use up their time.
 		want := map[string]time.Duration{
 			"quick": 25 * time.Second, "endless": 100 * time.Second / 3,
 			"failing": 100 * time.Second / 3, "last": 200 * time.Second / 3,

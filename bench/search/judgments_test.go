@@ -24,6 +24,8 @@ held-out: red bag
 	if err != nil {
 		t.Fatal(err)
 	}
+	// The query "bag" finds an unrelated title, a direct match and a related title, in that order.
+	// The query "red bag" finds nothing, which halves every mean except the precision.
 	hits := map[string][]int{"bag": {4, 0, 3}}
 	c := collection{queries: queries}
 	got, err := c.evaluate(func(query string) ([]int, error) { return hits[query], nil })
