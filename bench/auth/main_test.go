@@ -2,6 +2,7 @@ package main
 
 import (
 	"testing"
+	"time"
 
 	"dongne/bench/authserver"
 	"dongne/bench/load"
@@ -31,12 +32,14 @@ func TestChecksDetectWrongResponses(t *testing.T) {
 	if err := checkActive(conn, sessions[0].Access, true); err != nil {
 		t.Errorf("checkActive(valid token, true) = %v, want nil", err)
 	}
-	if checkActive(conn, sessions[0].Access, false) == nil ||
-		checkActive(conn, sessions[0].Access+"A", true) == nil {
-		t.Error("checkActive(valid token, false) or checkActive(corrupt token, true) = nil, want errors from both")
+	if checkActive(conn, sessions[0].Access, false) == nil {
+		t.Error("checkActive(valid token, false) = nil, want an error")
 	}
-	if _, err := probeLatency(t.Context(), auth.Addr, authserver.Tokens{Access: "no.good.token"},
-		50e6); err == nil {
+	if checkActive(conn, sessions[0].Access+"A", true) == nil {
+		t.Error("checkActive(corrupt token, true) = nil, want an error")
+	}
+	invalid := authserver.Tokens{Access: "no.good.token"}
+	if _, err := probeLatency(t.Context(), auth.Addr, invalid, 50*time.Millisecond); err == nil {
 		t.Error("probeLatency with an invalid token succeeded, want an error")
 	}
 }

@@ -33,7 +33,10 @@ var findSystemsOnce = sync.OnceValues(func() (systems, error) {
 })
 
 var tinyOptions = options{
-	Options: report.Options{Seconds: 0.3, Rounds: 1}, streams: 50, publishers: 8, idleStreams: 100,
+	Options:           report.Options{Seconds: 0.3, Rounds: 1},
+	streams:           50,
+	publishers:        8,
+	idleStreams:       100,
 	durablePublishers: 8,
 }
 
@@ -111,25 +114,25 @@ func (s faultyPublisher) publish(first, n int) error {
 func TestMeasurementsDetectFaults(t *testing.T) {
 	chat := availableSystems(t)[0]
 	replaced := withFault(chat, func(p publisher, i int) error { return p.publish(1_000_000, 1) })
-	if _, err := measureFanOut(t.Context(), &report.Report{}, replaced, t.TempDir(), tinyOptions, 1); err == nil ||
-		!strings.Contains(err.Error(), "sampled streams are incorrect") {
+	_, err := measureFanOut(t.Context(), &report.Report{}, replaced, t.TempDir(), tinyOptions, 1)
+	if err == nil || !strings.Contains(err.Error(), "sampled streams are incorrect") {
 		t.Errorf("measureFanOut with a replaced message: error %v, want incorrect streams", err)
 	}
 	extra := withFault(chat, func(p publisher, i int) error {
 		return errors.Join(p.publish(1_000_000, 1), p.publish(i, 1))
 	})
-	if _, err := measureFanOut(t.Context(), &report.Report{}, extra, t.TempDir(), tinyOptions, 1); err == nil ||
-		!strings.Contains(err.Error(), "the streams received") {
+	_, err = measureFanOut(t.Context(), &report.Report{}, extra, t.TempDir(), tinyOptions, 1)
+	if err == nil || !strings.Contains(err.Error(), "the streams received") {
 		t.Errorf("measureFanOut with an extra message: error %v, want a wrong message count", err)
 	}
 	dropped := withFault(chat, func(publisher, int) error { return nil })
-	if _, err := measureDurable(t.Context(), dropped, t.TempDir(), tinyOptions); err == nil ||
-		!strings.Contains(err.Error(), "were acknowledged, but the server stored") {
+	_, err = measureDurable(t.Context(), dropped, t.TempDir(), tinyOptions)
+	if err == nil || !strings.Contains(err.Error(), "were acknowledged, but the server stored") {
 		t.Errorf("measureDurable with a dropped message: error %v, want a wrong stored count", err)
 	}
 	rejected := withFault(chat, func(publisher, int) error { return errors.New("refused") })
-	if _, err := measureFanOut(t.Context(), &report.Report{}, rejected, t.TempDir(), tinyOptions, 1); err == nil ||
-		!strings.Contains(err.Error(), "refused") {
+	_, err = measureFanOut(t.Context(), &report.Report{}, rejected, t.TempDir(), tinyOptions, 1)
+	if err == nil || !strings.Contains(err.Error(), "refused") {
 		t.Errorf("measureFanOut with a rejected message: error %v, want the publisher's error", err)
 	}
 }

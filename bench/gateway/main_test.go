@@ -103,7 +103,7 @@ func TestMeasureRejectsBrokenProxies(t *testing.T) {
 		sys := system{name: test.name, authenticates: true, start: test.start}
 		_, err := measure(ctx, sys, t.TempDir(), auth, upstream, o)
 		if err == nil || !strings.Contains(err.Error(), test.wantErr) {
-			t.Errorf("a proxy that %s: error %v, want %q", test.name, err, test.wantErr)
+			t.Errorf("measure of a proxy that %s: error %v, want one with %q", test.name, err, test.wantErr)
 		}
 	}
 }

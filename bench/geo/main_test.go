@@ -48,8 +48,8 @@ func TestPercentCorrectCountsMistakes(t *testing.T) {
 	}
 	withMistake := append([]int32{regions[0] + 1}, regions[1:]...)
 	expected, err := b.country.expectedRegions(points)
-	if good, bad := percentCorrect(regions, expected), percentCorrect(withMistake, expected); err != nil ||
-		good != 100 || bad != 99.5 {
+	good, bad := percentCorrect(regions, expected), percentCorrect(withMistake, expected)
+	if err != nil || good != 100 || bad != 99.5 {
 		t.Errorf("percentCorrect = %v, and %v with one mistake (error %v); want 100 and 99.5", good, bad, err)
 	}
 }
@@ -75,17 +75,25 @@ func TestCompareShapesDetectsGapsAndLostRegions(t *testing.T) {
 	}
 	before := []orb.MultiPolygon{square(0, 1), square(1, 1), square(2, 1)}
 	for name, test := range map[string]struct {
-		after       []orb.MultiPolygon
-		pairs, lost float64
+		after                []orb.MultiPolygon
+		wantPreservedPercent float64
+		wantLost             float64
 	}{
-		"no change":     {before, 100, 0},
-		"a gap":         {[]orb.MultiPolygon{square(0, 0.9), square(1, 1), square(2, 1)}, 50, 0},
-		"a lost region": {[]orb.MultiPolygon{square(0, 1), square(1, 1), nil}, 50, 1},
+		"no change": {after: before, wantPreservedPercent: 100},
+		"a gap": {
+			after:                []orb.MultiPolygon{square(0, 0.9), square(1, 1), square(2, 1)},
+			wantPreservedPercent: 50,
+		},
+		"a lost region": {
+			after:                []orb.MultiPolygon{square(0, 1), square(1, 1), nil},
+			wantPreservedPercent: 50,
+			wantLost:             1,
+		},
 	} {
-		s := compareShapes(before, test.after, 0)
-		if s["neighbors preserved"] != test.pairs || s["regions lost"] != test.lost {
+		got := compareShapes(before, test.after, 0)
+		if got["neighbors preserved"] != test.wantPreservedPercent || got["regions lost"] != test.wantLost {
 			t.Errorf("compareShapes with %s = %+v, want %v %% of the neighbors preserved and %v regions lost",
-				name, s, test.pairs, test.lost)
+				name, got, test.wantPreservedPercent, test.wantLost)
 		}
 	}
 }

@@ -30,8 +30,8 @@ func framedMessages(numbers ...int) []byte {
 }
 
 func TestMessageHasFixedLengthAndEndMarker(t *testing.T) {
-	if message := AppendMessage(nil, 123); len(message) != MessageBytes ||
-		bytes.IndexByte(message, endMarker) != MessageBytes-1 {
+	message := AppendMessage(nil, 123)
+	if len(message) != MessageBytes || bytes.IndexByte(message, endMarker) != MessageBytes-1 {
 		t.Errorf("AppendMessage(nil, 123) = %q, want %d bytes ending in the marker", message, MessageBytes)
 	}
 }
@@ -96,9 +96,13 @@ func newStreamServer(t *testing.T) *streamServer {
 // connection.
 func openTestStreams(t *testing.T, count int) (*StreamGroup, []net.Conn) {
 	server := newStreamServer(t)
-	streams := must(OpenStreams(t.Context(),
-		StreamConfig{Addr: server.addr, Count: count, Rooms: []string{"a", "b"},
-			Request: "hello {stream}", Ready: "welcome\n"}))
+	streams := must(OpenStreams(t.Context(), StreamConfig{
+		Addr:    server.addr,
+		Count:   count,
+		Rooms:   []string{"a", "b"},
+		Request: "hello {stream}",
+		Ready:   "welcome\n",
+	}))
 	t.Cleanup(streams.Close)
 	conns := make([]net.Conn, count)
 	for i := range conns {
@@ -125,34 +129,42 @@ func TestStreamGroupCountsEveryStream(t *testing.T) {
 
 func TestStreamGroupDetectsIncorrectDelivery(t *testing.T) {
 	for name, test := range map[string]struct {
-		finalStep func(conns []net.Conn)
-		want      string
+		messages   []int // sent on every stream
+		finalStep  func(conns []net.Conn)
+		checkCount int // the argument of Check
+		want       string
 	}{
-		"an extra message on one stream": {func(conns []net.Conn) { conns[7].Write(framedMessages(1)) },
-			"the streams received 2 to 3"},
-		"the wrong message": {func(conns []net.Conn) {}, "sampled streams are incorrect"},
-		"a stream that ends": {func(conns []net.Conn) { conns[3].Close() },
-			"the server closed a stream"},
+		"an extra message on one stream": {
+			messages:   []int{0, 1},
+			finalStep:  func(conns []net.Conn) { conns[7].Write(framedMessages(1)) },
+			checkCount: 2,
+			want:       "the streams received 2 to 3",
+		},
+		"the wrong message": {
+			messages:   []int{0, 0},
+			finalStep:  func([]net.Conn) {},
+			checkCount: 2,
+			want:       "sampled streams are incorrect",
+		},
+		"a stream that ends": {
+			messages:   []int{0, 1},
+			finalStep:  func(conns []net.Conn) { conns[3].Close() },
+			checkCount: 3, // the third message is never sent
+			want:       "the server closed a stream",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			streams, conns := openTestStreams(t, 10)
-			second := 1
-			if name == "the wrong message" {
-				second = 0
-			}
 			for _, conn := range conns {
-				conn.Write(framedMessages(0, second))
+				conn.Write(framedMessages(test.messages...))
 			}
 			if err := streams.Wait(2); err != nil {
 				t.Fatal(err)
 			}
 			test.finalStep(conns)
-			n := 2
-			if strings.HasSuffix(name, "ends") {
-				n = 3 // the third message is never sent
-			}
-			if _, err := streams.Check(n); err == nil || !strings.Contains(err.Error(), test.want) {
-				t.Errorf("Check(%d): error %v, want one with %q", n, err, test.want)
+			_, err := streams.Check(test.checkCount)
+			if err == nil || !strings.Contains(err.Error(), test.want) {
+				t.Errorf("Check(%d): error %v, want one with %q", test.checkCount, err, test.want)
 			}
 		})
 	}
@@ -161,9 +173,9 @@ func TestStreamGroupDetectsIncorrectDelivery(t *testing.T) {
 func TestStreamGroupFailsWhenContextIsCanceled(t *testing.T) {
 	server := newStreamServer(t)
 	ctx, cancel := context.WithCancel(t.Context())
-	streams := must(OpenStreams(ctx,
-		StreamConfig{Addr: server.addr, Count: 2, Rooms: []string{"a"}, Request: "hello",
-			Ready: "welcome\n"}))
+	streams := must(OpenStreams(ctx, StreamConfig{
+		Addr: server.addr, Count: 2, Rooms: []string{"a"}, Request: "hello", Ready: "welcome\n",
+	}))
 	defer streams.Close()
 	cancel()
 	if streams.Wait(1) == nil {
@@ -174,9 +186,13 @@ func TestStreamGroupFailsWhenContextIsCanceled(t *testing.T) {
 func TestOpenStreamsErrorIncludesResponse(t *testing.T) {
 	srv := httptest.NewServer(http.NotFoundHandler())
 	defer srv.Close()
-	_, err := OpenStreams(t.Context(),
-		StreamConfig{Addr: srv.Listener.Addr().String(), Count: 1, Rooms: []string{"a"},
-			Request: "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", Ready: "\r\n\r\n"})
+	_, err := OpenStreams(t.Context(), StreamConfig{
+		Addr:    srv.Listener.Addr().String(),
+		Count:   1,
+		Rooms:   []string{"a"},
+		Request: "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n",
+		Ready:   "\r\n\r\n",
+	})
 	if err == nil || !strings.Contains(err.Error(), "404 Not Found") {
 		t.Errorf("OpenStreams: error %v, want one that contains the response's status", err)
 	}
@@ -221,14 +237,15 @@ func TestHTTPReadsChunksAndAHeader(t *testing.T) {
 	defer conn.Close()
 	conn.WatchHeader = "x-mark"
 	for range 2 {
-		if status, body, err := conn.Do("GET", "/chunks", "", nil); status != 200 ||
-			string(body) != want || err != nil || conn.WatchedValue != "yes" {
-			t.Fatalf("Do(/chunks) = %d, %d bytes, %v, mark %q; want 200, %d bytes, mark yes",
+		status, body, err := conn.Do("GET", "/chunks", "", nil)
+		if status != 200 || string(body) != want || err != nil || conn.WatchedValue != "yes" {
+			t.Fatalf("Do(/chunks) = %d, %d bytes, %v, X-Mark %q; want 200, %d bytes, X-Mark yes",
 				status, len(body), err, conn.WatchedValue, len(want))
 		}
-		if status, body, err := conn.Do("GET", "/empty", "", nil); status != 200 || len(body) > 0 ||
-			err != nil || conn.WatchedValue != "" {
-			t.Fatalf("Do(/empty) = %d, %q, %v, mark %q; want 200 and nothing", status, body, err, conn.WatchedValue)
+		status, body, err = conn.Do("GET", "/empty", "", nil)
+		if status != 200 || len(body) > 0 || err != nil || conn.WatchedValue != "" {
+			t.Fatalf("Do(/empty) = %d, %q, %v, X-Mark %q; want 200 without a body or X-Mark",
+				status, body, err, conn.WatchedValue)
 		}
 	}
 }
@@ -266,9 +283,9 @@ func TestSaveProfile(t *testing.T) {
 	}))
 	defer srv.Close()
 	dir, addr := t.TempDir(), srv.Listener.Addr().String()
-	for _, dirAndAddr := range [][2]string{{"", addr}, {dir, ""}} {
-		if err := SaveProfile(t.Context(), dirAndAddr[0], "none", dirAndAddr[1], "profile",
-			time.Second); err != nil {
+	for _, args := range []struct{ dir, addr string }{{dir: "", addr: addr}, {dir: dir, addr: ""}} {
+		err := SaveProfile(t.Context(), args.dir, "none", args.addr, "profile", time.Second)
+		if err != nil {
 			t.Errorf("SaveProfile without a directory or an address = %v, want nil", err)
 		}
 	}

@@ -90,7 +90,8 @@ func (f *fakeService) ingest(w http.ResponseWriter, r *http.Request) {
 	replayed := f.idempotencyKeys[key] && f.bug != "duplicates lines"
 	f.idempotencyKeys[key] = true
 	for lines := bufio.NewScanner(r.Body); lines.Scan(); n++ {
-		if replayed || f.bug == "loses a line" && len(f.lines) == 100 && n == 100 {
+		isLost := f.bug == "loses a line" && len(f.lines) == 100 && n == 100
+		if replayed || isLost {
 			continue
 		}
 		line := fakeLine{raw: slices.Clone(lines.Bytes())}
@@ -134,8 +135,8 @@ func (f *fakeService) search(w http.ResponseWriter, r *http.Request) {
 	}
 	items := []item{}
 	for _, line := range f.lines {
-		if !line.time.Before(from) && line.time.Before(to) &&
-			(r.FormValue("q") == "" || line.matches(r.FormValue("q"))) {
+		inRange := !line.time.Before(from) && line.time.Before(to)
+		if inRange && (r.FormValue("q") == "" || line.matches(r.FormValue("q"))) {
 			items = append(items, item{line.time, line.raw})
 		}
 	}
@@ -188,11 +189,12 @@ func (f *fakeService) aggregate(w http.ResponseWriter, r *http.Request) {
 			"time": k.time, "by": map[string]any{by: k.by}, "count": len(group), "min": group[0],
 			"max": slices.Max(group), "sum": sum,
 		}
-		if p := map[string]float64{}; field != "" {
+		if field != "" {
+			percentiles := map[string]float64{}
 			for name, rank := range map[string]float64{"50": 0.5, "95": 0.95, "99": 0.99} {
-				p[name] = group[int(math.Round(rank*last))]
+				percentiles[name] = group[int(math.Round(rank*last))]
 			}
-			item["p"], item["by"] = p, nil
+			item["p"], item["by"] = percentiles, nil
 		}
 		items = append(items, item)
 	}

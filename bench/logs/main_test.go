@@ -80,13 +80,13 @@ func TestPublicFlagUnsetOrEmptyDirectory(t *testing.T) {
 	var out strings.Builder
 	b := benchmark{Report: &report.Report{Out: &out}, options: tinyOptions}
 	b.lines = 2000
-	if _, err := b.generatePublicDataset(t.Context()); err != nil ||
-		!strings.Contains(out.String(), "set -public") {
+	_, err := b.generatePublicDataset(t.Context())
+	if err != nil || !strings.Contains(out.String(), "set -public") {
 		t.Errorf("without -public: error %v, printed %q; want generated lines and a hint", err, &out)
 	}
 	b.publicDir = t.TempDir()
-	if _, err := b.generatePublicDataset(t.Context()); err == nil ||
-		!strings.Contains(err.Error(), "-public: no *.log") {
+	_, err = b.generatePublicDataset(t.Context())
+	if err == nil || !strings.Contains(err.Error(), "-public: no *.log") {
 		t.Errorf("with an empty directory: error %v, want one that names -public", err)
 	}
 }
@@ -119,8 +119,10 @@ func TestPublicLinesDifferOnlyInNumbers(t *testing.T) {
 			t.Errorf("Unmarshal(%s) = %v, want valid JSON", line, err)
 		}
 		masked := digits.ReplaceAllString(strings.TrimSuffix(got.Msg, " again"), "#")
-		if masked != digits.ReplaceAllString(text, "#") || got.Service != "linux" && got.Service != "openssh" {
-			t.Errorf("generated %s, want the service linux or openssh and the message %s with other numbers", line, text)
+		isKnownService := got.Service == "linux" || got.Service == "openssh"
+		if masked != digits.ReplaceAllString(text, "#") || !isKnownService {
+			t.Errorf("generated %s, want the service linux or openssh and the message %s with other numbers",
+				line, text)
 		}
 		seen[got.Msg] = true
 		return nil

@@ -23,9 +23,18 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-var tinyOptions = options{Options: report.Options{Seconds: 0.1, Rounds: 1}, warmupSeconds: 0.1, accounts: 20,
-	clientCounts: []int{1, 16, 64}, batchClients: 2, batchSizes: []int{5, 50}, seed: 1,
-	quietPeriod: 200 * time.Millisecond, transfers: 3000, etcdTransfers: 3000}
+var tinyOptions = options{
+	Options:       report.Options{Seconds: 0.1, Rounds: 1},
+	warmupSeconds: 0.1,
+	accounts:      20,
+	clientCounts:  []int{1, 16, 64},
+	batchClients:  2,
+	batchSizes:    []int{5, 50},
+	seed:          1,
+	quietPeriod:   200 * time.Millisecond,
+	transfers:     3000,
+	etcdTransfers: 3000,
+}
 
 func TestMeasurePrintsEveryFigure(t *testing.T) {
 	reporttest.Run(t, tinyOptions.run, "hot account, 64 clients ÷ PostgreSQL's procedure: ",
@@ -95,19 +104,26 @@ func TestPostRetriesWithSameKeyAfter503(t *testing.T) {
 	defer srv.Close()
 	conn := must(load.DialHTTP(t.Context(), srv.Listener.Addr().String()))
 	defer conn.Close()
-	if err := postTransfer(conn, order{key: "k1", from: 1, to: 2, amount: 3}, nil); err != nil ||
-		!slices.Equal(keys, []string{"k1", "k1"}) {
+	err := postTransfer(conn, order{key: "k1", from: 1, to: 2, amount: 3}, nil)
+	if err != nil || !slices.Equal(keys, []string{"k1", "k1"}) {
 		t.Errorf("postTransfer = %v with the keys %q, want nil and k1 twice", err, keys)
 	}
 }
 
 func TestGoalsAreRatiosToPeers(t *testing.T) {
-	row := func(name string, hot16, hot64, uniform1, uniform16, uniform64, batch float64) report.Row {
+	// Each field is a rate for one workload. A number in its name is the number of clients.
+	type rates struct{ hot64, uniform1, uniform16, uniform64, batch float64 }
+	row := func(name string, r rates) report.Row {
 		m := report.Figures{}
-		for c, rate := range map[cell]float64{{hotPart, 16}: hot16, {hotPart, 64}: hot64,
-			{uniformPart, 1}:  uniform1,
-			{uniformPart, 16}: uniform16, {uniformPart, 64}: uniform64, {"batches of 1000", 64}: batch,
-			{stormPart, 64}: 60_000} {
+		for c, rate := range map[cell]float64{
+			{hotPart, 16}:           0,
+			{hotPart, 64}:           r.hot64,
+			{uniformPart, 1}:        r.uniform1,
+			{uniformPart, 16}:       r.uniform16,
+			{uniformPart, 64}:       r.uniform64,
+			{"batches of 1000", 64}: r.batch,
+			{stormPart, 64}:         60_000,
+		} {
 			m[c.figure(proc.Rate)] = rate
 		}
 		return report.Row{Name: name, Rounds: []report.Figures{m}}
@@ -116,13 +132,13 @@ func TestGoalsAreRatiosToPeers(t *testing.T) {
 	b := benchmark{Report: &report.Report{Out: &out},
 		options: options{batchClients: 64, batchSizes: []int{100, 1000}}, disk: proc.DiskRates{1000}}
 	b.results.Rows = []report.Row{
-		row(dongneFilesName, 0, 40, 500, 70, 80, 900),
-		row(procedureName, 0, 2, 0, 7, 10, 0),
-		row(combinerName, 0, 10, 0, 0, 30, 100),
-		row(boltBatchName, 0, 0, 0, 35, 20, 0),
-		row(dongnePostgresName, 0, 24, 0, 0, 0, 0),
-		row(dongneEtcdName, 0, 330, 0, 0, 0, 0),
-		row(casName, 0, 3, 0, 0, 0, 0),
+		row(dongneFilesName, rates{hot64: 40, uniform1: 500, uniform16: 70, uniform64: 80, batch: 900}),
+		row(procedureName, rates{hot64: 2, uniform16: 7, uniform64: 10}),
+		row(combinerName, rates{hot64: 10, uniform64: 30, batch: 100}),
+		row(boltBatchName, rates{uniform16: 35, uniform64: 20}),
+		row(dongnePostgresName, rates{hot64: 24}),
+		row(dongneEtcdName, rates{hot64: 330}),
+		row(casName, rates{hot64: 3}),
 	}
 	b.recordGoals()
 	b.Finish()
@@ -180,7 +196,8 @@ func TestListFilesReflectsChangesExceptProfiles(t *testing.T) {
 	touched := list()
 	write("profiles/cpu", "x")
 	if written == empty || touched == written || list() != touched {
-		t.Errorf("listFiles = %q when empty, %q after a write, %q after Chtimes and %q after a profile; want a change in each step except the last", empty, written, touched, list())
+		t.Errorf("listFiles = %q when empty, %q after a write, %q after Chtimes and %q after a profile; "+
+			"want a change in each step except the last", empty, written, touched, list())
 	}
 	if !strings.Contains(written, fmt.Sprintf("%s 3 ", filepath.Join(dir, "log"))) {
 		t.Errorf("listFiles = %q, want the file's path and size", written)

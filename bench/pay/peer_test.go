@@ -98,7 +98,7 @@ func (m *memoryEngine) payMany(ctx context.Context, ps []payment) ([]result, err
 func (m *memoryEngine) readLedger(context.Context) (ledgerState, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return ledgerState{maps.Clone(m.balances), m.transferCount}, nil
+	return ledgerState{Balances: maps.Clone(m.balances), Transfers: m.transferCount}, nil
 }
 
 func (m *memoryEngine) prepare(context.Context, int) error { return nil }
@@ -152,7 +152,7 @@ type outcome struct {
 
 func (r result) toOutcome() outcome {
 	w := r.toWire()
-	return outcome{w.Status, w.Code, w.Replayed}
+	return outcome{status: w.Status, code: w.Code, replayed: w.Replayed}
 }
 
 // traceID matches the only part of a response body that differs in a replay.
@@ -171,7 +171,8 @@ func sendPayment(conn *load.HTTP, p payment) (outcome, []byte, error) {
 	if err := json.Unmarshal(text, &problem); err != nil {
 		return outcome{}, nil, fmt.Errorf("status %d: %q: %w", status, text, err)
 	}
-	return outcome{status, problem.Code, conn.WatchedValue == "true"}, traceID.ReplaceAll(text, nil), nil
+	got := outcome{status: status, code: problem.Code, replayed: conn.WatchedValue == "true"}
+	return got, traceID.ReplaceAll(text, nil), nil
 }
 
 // nextPayment returns a random payment between a few accounts. Many are rejected, repeat an earlier
@@ -187,7 +188,12 @@ func (s *scenario) nextPayment() payment {
 	s.paymentCount++
 	from := 1 + s.rng.IntN(fewAccounts)
 	to := 1 + (from+s.rng.IntN(fewAccounts-1))%fewAccounts
-	p := payment{fmt.Sprintf("key-%d", s.paymentCount), accountName(from), accountName(to), 1 + s.rng.Int64N(smallOpeningBalance)}
+	p := payment{
+		key:    fmt.Sprintf("key-%d", s.paymentCount),
+		from:   accountName(from),
+		to:     accountName(to),
+		amount: 1 + s.rng.Int64N(smallOpeningBalance),
+	}
 	switch s.rng.IntN(20) {
 	case 0:
 		p.from = "nobody"
@@ -217,8 +223,8 @@ func TestSystemsMatchModel(t *testing.T) {
 			t.Run("batches", sc.testBatches)
 		}
 		after := must(s.readLedger(t.Context()))
-		got, want := fmt.Sprint(after.Transfers-before.Transfers,
-			after.Balances), fmt.Sprint(sc.model.transferCount, sc.model.balances)
+		got := fmt.Sprint(after.Transfers-before.Transfers, after.Balances)
+		want := fmt.Sprint(sc.model.transferCount, sc.model.balances)
 		if got != want {
 			t.Errorf("the transfer count and balances are %s, want the model's %s", got, want)
 		}
@@ -333,7 +339,8 @@ func checkConcurrentPayments(ctx context.Context, s *server, seed uint64) error 
 		acknowledged = newTally(fewAccounts)
 	)
 	err = load.RunClients(ctx, s.Addr, clients, func(conn *load.HTTP, client int) error {
-		source := newOrderSource(seed, client/2, fewAccounts, false) // two clients have the same orders
+		// Every two clients share a source number, so each order is sent twice.
+		source := newOrderSource(seed, client/2, fewAccounts, randomAccounts)
 		for range paymentsPerClient {
 			o := source.next()
 			got, body, err := sendPayment(conn, payment{o.key, accountName(o.from), accountName(o.to), o.amount})
@@ -368,10 +375,11 @@ func checkConcurrentPayments(ctx context.Context, s *server, seed uint64) error 
 			return fmt.Errorf("key %s: %d responses are not replays, want 1", key, n)
 		}
 	}
-	if len(outcomes) != clients/2*paymentsPerClient || int(acknowledged.acked.Load()) == len(outcomes) ||
-		acknowledged.acked.Load() == 0 {
+	const wantPayments = clients / 2 * paymentsPerClient
+	postedCount := int(acknowledged.acked.Load())
+	if len(outcomes) != wantPayments || postedCount == len(outcomes) || postedCount == 0 {
 		return fmt.Errorf("%d payments, %d of them posted; want %d, some rejected",
-			len(outcomes), acknowledged.acked.Load(), clients/2*paymentsPerClient)
+			len(outcomes), postedCount, wantPayments)
 	}
 	after, err := s.readLedger(ctx)
 	if err != nil {
@@ -393,11 +401,19 @@ func TestConcurrentPaymentsDetectBugs(t *testing.T) {
 			m := newMemoryEngine(fewAccounts, smallOpeningBalance)
 			m.bug = bug
 			err := checkConcurrentPayments(t.Context(), memoryServer(t, m), 1)
-			if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+			if !errorMatches(err, want) {
 				t.Errorf("checkConcurrentPayments: error %v, want %q", err, want)
 			}
 		})
 	}
+}
+
+// errorMatches reports whether err's text contains want. If want is empty, err must be nil.
+func errorMatches(err error, want string) bool {
+	if want == "" {
+		return err == nil
+	}
+	return err != nil && strings.Contains(err.Error(), want)
 }
 
 func TestTallyRejectsWrongLedgers(t *testing.T) {
@@ -414,18 +430,16 @@ func TestTallyRejectsWrongLedgers(t *testing.T) {
 		"the ledger has 4 accounts": {map[string]int64{"bank": -200, "a1": 70, "a2": 130, "a3": 0}, 3},
 	} {
 		err := tallied.check(before, after)
-		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+		if !errorMatches(err, want) {
 			t.Errorf("check(%v): error %v, want %q", after, err, want)
 		}
 	}
 	unbalanced := ledgerState{map[string]int64{"bank": -199, "a1": 100, "a2": 100}, 2}
-	if err := newTally(2).check(unbalanced, unbalanced); err == nil ||
-		!strings.Contains(err.Error(), "the sum of all balances is 1") {
+	if err := newTally(2).check(unbalanced, unbalanced); !errorMatches(err, "the sum of all balances is 1") {
 		t.Errorf("check of an unbalanced ledger: error %v, want one about the sum of all balances", err)
 	}
 	overdrawn := ledgerState{map[string]int64{"bank": -199, "a1": 200, "a2": -1}, 2}
-	if err := newTally(2).check(overdrawn, overdrawn); err == nil ||
-		!strings.Contains(err.Error(), "the balance of a2 is -1") {
+	if err := newTally(2).check(overdrawn, overdrawn); !errorMatches(err, "the balance of a2 is -1") {
 		t.Errorf("check of an overdrawn account: error %v, want one about the balance of a2", err)
 	}
 }
@@ -438,8 +452,9 @@ func TestOrderSourceDistribution(t *testing.T) {
 		hot, uniform := newOrderSource(7, client, 5, true), newOrderSource(8, client, 5, false)
 		for range 1000 {
 			for _, o := range []order{hot.next(), uniform.next()} {
-				if o.from == o.to || min(o.from, o.to) < 1 || max(o.from, o.to) > 5 || o.amount < 1 ||
-					o.amount > maxAmount || keys[o.key] {
+				validAccounts := o.from != o.to && min(o.from, o.to) >= 1 && max(o.from, o.to) <= 5
+				validAmount := o.amount >= 1 && o.amount <= maxAmount
+				if !validAccounts || !validAmount || keys[o.key] {
 					t.Fatalf("next() = %+v, want two different accounts from 1 to 5, a valid amount and a new key", o)
 				}
 				keys[o.key] = true
@@ -457,7 +472,8 @@ func TestOrderSourceDistribution(t *testing.T) {
 		}
 	}
 	if hotFrom < 400 || hotTo < 400 || hotFrom+hotTo != 1000 {
-		t.Errorf("the hot account paid %d times and was paid %d times, want 1000 in total and at least 400 each", hotFrom, hotTo)
+		t.Errorf("the hot account paid %d times and was paid %d times, "+
+			"want 1000 in total and at least 400 each", hotFrom, hotTo)
 	}
 	if len(pairs) != 20 {
 		t.Errorf("%d pairs of accounts were drawn, want all 20", len(pairs))

@@ -97,12 +97,11 @@ func TestBytesWrittenGrowsWithFileWrites(t *testing.T) {
 	}
 	defer p.Stop()
 	bytesWrittenAt := func(markerFile string) float64 {
-		if err := p.WaitUntil(t.Context(),
-			func() error { _, err := os.Stat(dir + "/" + markerFile); return err }); err != nil {
+		markerExists := func() error { _, err := os.Stat(dir + "/" + markerFile); return err }
+		if err := p.WaitUntil(t.Context(), markerExists); err != nil {
 			t.Fatal(err)
 		}
-		n := must(p.BytesWritten())
-		return n
+		return must(p.BytesWritten())
 	}
 	before := bytesWrittenAt("one")
 	if err := os.WriteFile(dir+"/go", nil, 0o600); err != nil {

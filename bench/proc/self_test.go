@@ -16,8 +16,8 @@ func TestRunInWorkerReturnsResultOrError(t *testing.T) {
 	if twice, err := RunInWorker[int](t.Context(), 21); err != nil || twice != 42 {
 		t.Errorf("RunInWorker(21) = %d, %v; want 42", twice, err)
 	}
-	if _, err := RunInWorker[int](t.Context(), "text"); err == nil ||
-		!strings.Contains(err.Error(), "cannot unmarshal string") {
+	_, err := RunInWorker[int](t.Context(), "text")
+	if err == nil || !strings.Contains(err.Error(), "cannot unmarshal string") {
 		t.Errorf("RunInWorker with an invalid task: error %v, want the worker's error message", err)
 	}
 }

@@ -76,16 +76,25 @@ func TestCompareRunsOnlyRoundsThatFitTheBudget(t *testing.T) {
 	for name, test := range map[string]struct {
 		roundSeconds map[string][]int
 		wantRounds   map[string]int
-		wantSkipped  string
+		wantSkipped  string // the system that runs out of time, if any
 	}{
-		"all rounds fit": {map[string][]int{"a": {1, 1, 1},
-			"b": {2, 2, 2}}, map[string]int{"a": 3, "b": 3}, ""},
-		"no third round": {map[string][]int{"a": {20, 20}, "b": {20, 20}},
-			map[string]int{"a": 2, "b": 2}, ""},
-		"an incomplete round is discarded": {map[string][]int{"a": {1, 1}, "b": {1, longerThanBudget}},
-			map[string]int{"a": 1, "b": 1}, ""},
-		"a hanging system leaves time for the others": {map[string][]int{"a": {longerThanBudget}, "b": {1, 1, 1}},
-			map[string]int{"b": 3}, "a"},
+		"all rounds fit": {
+			roundSeconds: map[string][]int{"a": {1, 1, 1}, "b": {2, 2, 2}},
+			wantRounds:   map[string]int{"a": 3, "b": 3},
+		},
+		"no third round": {
+			roundSeconds: map[string][]int{"a": {20, 20}, "b": {20, 20}},
+			wantRounds:   map[string]int{"a": 2, "b": 2},
+		},
+		"an incomplete round is discarded": {
+			roundSeconds: map[string][]int{"a": {1, 1}, "b": {1, longerThanBudget}},
+			wantRounds:   map[string]int{"a": 1, "b": 1},
+		},
+		"a hanging system leaves time for the others": {
+			roundSeconds: map[string][]int{"a": {longerThanBudget}, "b": {1, 1, 1}},
+			wantRounds:   map[string]int{"b": 3},
+			wantSkipped:  "a",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -141,14 +150,16 @@ func TestPartsShareTheTime(t *testing.T) {
 			"quick": 25 * time.Second, "endless": 100 * time.Second / 3,
 			"failing": 100 * time.Second / 3, "last": 200 * time.Second / 3,
 		}
-		if diff := cmp.Diff(want, shares,
-			cmp.Comparer(func(a, b time.Duration) bool { return (a - b).Abs() < time.Microsecond })); diff != "" {
+		nearlyEqual := cmp.Comparer(func(a, b time.Duration) bool { return (a - b).Abs() < time.Microsecond })
+		if diff := cmp.Diff(want, shares, nearlyEqual); diff != "" {
 			t.Errorf("shares (-want +got):\n%s", diff)
 		}
 
-		if got := r.Failed.Error(); got != "failing: broken" ||
-			!strings.Contains(out.String(), "\n  endless\n  last: opening accounts\n") {
-			t.Errorf("Failed = %v, output %q; want failing to fail, and endless and last to be listed as not measured", got, &out)
+		if got := r.Failed.Error(); got != "failing: broken" {
+			t.Errorf("Failed = %q, want %q", got, "failing: broken")
+		}
+		if !strings.Contains(out.String(), "\n  endless\n  last: opening accounts\n") {
+			t.Errorf("Run printed %q, want the parts endless and last listed as not measured", &out)
 		}
 	})
 }

@@ -29,13 +29,18 @@ func TestRunPrintsEveryFigure(t *testing.T) {
 
 func TestLoadTitlesFromFile(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "titles.txt")
-	for content, want := range map[string]string{"\ufeff[급처] iPhone 14 급처!\r\n\r\n의자\r\n": "급처 iphone 14|의자",
-		"의자\n": "three words", "\xc0\xc7\xc0\xda": "not valid UTF-8"} {
+	// Each file content maps to the expected titles, joined with "|", or to a part of the error.
+	for content, want := range map[string]string{
+		"\ufeff[급처] iPhone 14 급처!\r\n\r\n의자\r\n": "급처 iphone 14|의자",
+		"의자\n":             "three words",
+		"\xc0\xc7\xc0\xda": "not valid UTF-8",
+	} {
 		if err := os.WriteFile(file, []byte(content), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		if titles, err := (titleSource{File: file}).load(); strings.Join(titles, "|") != want &&
-			(err == nil || !strings.Contains(err.Error(), want)) {
+		titles, err := titleSource{File: file}.load()
+		isWantedError := err != nil && strings.Contains(err.Error(), want)
+		if strings.Join(titles, "|") != want && !isWantedError {
 			t.Errorf("load() of a file with %q = %q, %v; want %q", content, titles, err, want)
 		}
 	}
@@ -49,9 +54,8 @@ func TestReferenceRejectsWrongResults(t *testing.T) {
 	correctResult := func() searchResult {
 		f := searchResult{Total: 2}
 		for _, number := range []int{0, 3} {
-			f.Hits = append(f.Hits, hit{
-				number, ref.score(number, ref.queryWeights(q), want.frequencies), titles[number],
-			})
+			score := ref.score(number, ref.queryWeights(q), want.frequencies)
+			f.Hits = append(f.Hits, hit{Number: number, Score: score, Title: titles[number]})
 		}
 		return f
 	}

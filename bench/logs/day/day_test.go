@@ -24,7 +24,13 @@ func TestLinesAreDeterministicJSONOfExpectedSize(t *testing.T) {
 		previousTime = fields.Time
 		totalBytes += len(line)
 	}
-	if extra := source.Append(nil); len(extra) != 0 || totalBytes/1000 < 370 || totalBytes/1000 > 405 || outOfOrder == 0 {
-		t.Errorf("got %d bytes after the last line, %d bytes per line and %d late lines; want 0, about 387 and at least 1", len(extra), totalBytes/1000, outOfOrder)
+	if extra := source.Append(nil); len(extra) != 0 {
+		t.Errorf("Append after the last line = %q, want nothing", extra)
+	}
+	if mean := totalBytes / 1000; mean < 370 || mean > 405 {
+		t.Errorf("the lines have %d bytes on average, want 370 to 405", mean)
+	}
+	if outOfOrder == 0 {
+		t.Error("all lines are in time order, want at least one that is out of order")
 	}
 }
