@@ -31,9 +31,12 @@ CREATE TABLE keys (
 
 CREATE SEQUENCE transfer_ids CACHE 100;
 
--- pay makes one transfer, or returns the stored result if the idempotency key k is known. Status 4
--- means that the key was used for a different transfer. To avoid deadlocks, it updates the two
--- accounts in the order of their IDs.
+-- pay makes one transfer, or returns the stored result if the idempotency key was used before.
+-- Status 4 means that the key was used for a different transfer. To avoid deadlocks, the function
+-- updates the two accounts in the order of their IDs.
+--
+-- The parameters are the key (k), the payer (paying), the payee (paid) and the amount (sum). Their
+-- names must differ from the columns' names, or the statements would be ambiguous.
 CREATE FUNCTION pay(k text, paying text, paid text, sum bigint, OUT status smallint, OUT transfer bigint, OUT replayed boolean)
 LANGUAGE plpgsql AS $$
 DECLARE
@@ -116,6 +119,7 @@ BEGIN
             RETURNING 1
         )
         SELECT (SELECT count(*) FROM nets), (SELECT count(*) FROM changed) INTO touched, updated;
+        -- If an account is unknown or cannot cover its transfers, roll back and fall back to pay.
         IF touched <> updated THEN
             RAISE EXCEPTION USING ERRCODE = 'DN001';
         END IF;

@@ -1,5 +1,5 @@
-// Does with sharp what the photos example does. Each line of the input names a step. The
-// response is the CPU time that this process has used so far, in microseconds.
+// Performs the photos example's conversions with the npm package sharp. Each input line names a
+// step. After each step, it prints the CPU time that this process has used so far, in microseconds.
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import sharp from 'sharp';
