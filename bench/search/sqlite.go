@@ -122,7 +122,7 @@ func (s *sqlite) runQuery(statement unsafe.Pointer, q searchQuery) (int, error) 
 // their number.
 func (s *sqlite) runMatch(statement unsafe.Pointer, match string) (int, error) {
 	s.match = append(s.match[:0], match...)
-	rows := C.lite_ask(statement, (*C.char)(unsafe.Pointer(&s.match[0])), C.int(len(s.match)), s.rows)
+	rows := C.lite_query(statement, (*C.char)(unsafe.Pointer(&s.match[0])), C.int(len(s.match)), s.rows)
 	if rows < 0 {
 		return 0, s.lastError(string(s.match), -rows)
 	}

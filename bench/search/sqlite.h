@@ -78,9 +78,9 @@ struct rows {
 	char texts[10 * 1024];
 };
 
-// lite_ask runs a query and stores its first rows. It returns their number, or the negated result
+// lite_query runs a query and stores its first rows. It returns their number, or the negated result
 // code if the query fails.
-static int lite_ask(void *statement, const char *match, int length, struct rows *rows) {
+static int lite_query(void *statement, const char *match, int length, struct rows *rows) {
 	int count = 0, end = 0, code;
 	lite.bind_text(statement, 1, match, length, NULL);
 	while ((code = lite.step(statement)) == lite_row && count < 10) {
