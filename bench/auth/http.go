@@ -115,7 +115,8 @@ const clientCredentials = "client_id=bench&client_secret=" + authserver.ClientSe
 
 // checkActive introspects a token, and returns an error unless its "active" field equals want.
 func checkActive(conn *load.HTTP, token string, want bool) error {
-	response, err := conn.Post("/oauth2/introspect", authserver.FormType, []byte(clientCredentials+"&token="+token))
+	form := []byte(clientCredentials + "&token=" + token)
+	response, err := conn.Post("/oauth2/introspect", authserver.FormType, form)
 	if err == nil && strings.Contains(string(response), `"active":true`) != want {
 		err = fmt.Errorf("introspect: got %s, want active to be %v", response, want)
 	}

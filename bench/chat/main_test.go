@@ -67,7 +67,8 @@ func TestEveryDeliveryIsCounted(t *testing.T) {
 					t.Fatalf("measureFanOut with %d in flight: error %v, want nil", inFlight, err)
 				}
 				if f["deliveries/s"] <= 0 || f["p50"] <= 0 || f["p99"] < f["p50"] {
-					t.Errorf("measureFanOut with %d in flight = %+v, want deliveries/s > 0 and p99 ≥ p50 > 0", inFlight, f)
+					t.Errorf("measureFanOut with %d in flight = %+v, want deliveries/s > 0 and p99 ≥ p50 > 0",
+						inFlight, f)
 				}
 			}
 		})

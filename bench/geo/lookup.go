@@ -39,7 +39,8 @@ const percentFormat = "%.2f %%"
 
 // runLookupPart compares the speed, accuracy and memory use of point lookups.
 func (b *benchmark) runLookupPart(ctx context.Context) error {
-	rows := append(report.Rows(dongneName, tidwallName, s2Name, orbName, h3Name), b.dongneAndPostGISRows(ctx)[1])
+	postgisRow := b.dongneAndPostGISRows(ctx)[1]
+	rows := append(report.Rows(dongneName, tidwallName, s2Name, orbName, h3Name), postgisRow)
 	points := b.country.randomPoints(b.seed, b.lookupPoints)
 	expected, err := b.country.expectedRegions(points[:min(len(points), maxCheckedPoints)])
 	if err != nil {

@@ -47,7 +47,8 @@ func measureCold(ctx context.Context, program, dir string, d *dataset) (report.F
 		return nil, err
 	}
 	queryOnce := func(searcherNumber int) (report.Figures, error) {
-		return queryCold(ctx, s3, program, filepath.Join(dir, fmt.Sprint("searcher", searcherNumber)), env, d.queries[0])
+		searcherDir := filepath.Join(dir, fmt.Sprint("searcher", searcherNumber))
+		return queryCold(ctx, s3, program, searcherDir, env, d.queries[0])
 	}
 	s3.Delay(roundTripDelay)
 	slowRun, err := queryOnce(coldStarts)

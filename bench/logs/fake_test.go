@@ -81,7 +81,8 @@ func (line *fakeLine) addWords(v any) {
 			line.addWords(v[key])
 		}
 	default:
-		line.words = append(append(line.words, fakeWord.FindAllString(strings.ToLower(fmt.Sprint(v)), -1)...), "")
+		words := fakeWord.FindAllString(strings.ToLower(fmt.Sprint(v)), -1)
+		line.words = append(append(line.words, words...), "")
 	}
 }
 

@@ -79,7 +79,11 @@ const (
 
 func main() {
 	proc.RunIfChild(peerEnv, runPeer)
-	o := options{clientCounts: []int{maxClients, 16, 1}, batchClients: maxClients, quietPeriod: defaultQuietPeriod}
+	o := options{
+		clientCounts: []int{maxClients, 16, 1},
+		batchClients: maxClients,
+		quietPeriod:  defaultQuietPeriod,
+	}
 	o.Register(1, "transfers", "batch", "storm")
 	flag.Float64Var(&o.warmupSeconds, "warm", 1,
 		"duration of the warm-up before a system's first measurement, in seconds")
@@ -228,7 +232,7 @@ func measureSystem(ctx context.Context, sys system, dir string, cells []cell,
 		duration: warmup,
 		window:   load.For(warmup),
 	}
-	if _, err := d.measureTransfers(ctx, randomAccounts); err != nil {
+	if _, err := d.measureTransfers(ctx, d.newOrderSources(randomAccounts)); err != nil {
 		return nil, 0, fmt.Errorf("warm-up: %w", err)
 	}
 	figures = report.Figures{}

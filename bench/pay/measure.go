@@ -35,7 +35,7 @@ func (d driver) measure(ctx context.Context, part string, quietPeriod time.Durat
 	}
 	switch part {
 	case hotPart, uniformPart:
-		return d.measureTransfers(ctx, part == hotPart)
+		return d.measureTransfers(ctx, d.newOrderSources(part == hotPart))
 	case stormPart:
 		return d.measureStorm(ctx, quietPeriod)
 	}
@@ -71,9 +71,9 @@ func (d driver) newOrderSources(hot bool) (sources []*orderSource) {
 	return sources
 }
 
-// measureTransfers measures single transfers.
-func (d driver) measureTransfers(ctx context.Context, hot bool) (report.Figures, error) {
-	sources, bodies := d.newOrderSources(hot), make([][256]byte, d.clients)
+// measureTransfers measures single transfers. Each client sends the orders of its own source.
+func (d driver) measureTransfers(ctx context.Context, sources []*orderSource) (report.Figures, error) {
+	bodies := make([][256]byte, d.clients)
 	return d.measureSteps(ctx, 1, func(conn *load.HTTP, client, _ int) error {
 		o := sources[client].next()
 		d.tally.add(o) // counted in advance; the measurement fails if it is not acknowledged

@@ -307,18 +307,14 @@ func (inst *installation) compareSpeed(
 // newDriver returns a driver whose CPU profile, if one is wanted, has the given name.
 func (inst *installation) newDriver(clients int, name string) driver {
 	window := inst.pay.ProfiledWindow(inst.profile, filepath.Base(inst.dir)+"-"+name, inst.Duration())
-	return driver{server: inst.pay, clients: clients, duration: inst.Duration(), window: window}
+	return driver{
+		server: inst.pay, tally: inst.tally, clients: clients, duration: inst.Duration(), window: window,
+	}
 }
 
 // measureTransfers measures single transfers between random accounts.
 func (inst *installation) measureTransfers(ctx context.Context) (report.Figures, error) {
-	sources, bodies := inst.newSources(maxClients), make([][256]byte, maxClients)
-	step := func(conn *load.HTTP, client, _ int) error {
-		o := sources[client].next()
-		inst.tally.add(o) // counted in advance; the measurement fails if it is not acknowledged
-		return postTransfer(conn, o, bodies[client][:])
-	}
-	return inst.newDriver(maxClients, "transfers").measureSteps(ctx, 1, step)
+	return inst.newDriver(maxClients, "transfers").measureTransfers(ctx, inst.newSources(maxClients))
 }
 
 // pageEntries returns how many entries to request per page of an account statement. The number

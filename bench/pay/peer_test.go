@@ -343,7 +343,8 @@ func checkConcurrentPayments(ctx context.Context, s *server, seed uint64) error 
 		source := newOrderSource(seed, client/2, fewAccounts, randomAccounts)
 		for range paymentsPerClient {
 			o := source.next()
-			got, body, err := sendPayment(conn, payment{o.key, accountName(o.from), accountName(o.to), o.amount})
+			p := payment{key: o.key, from: accountName(o.from), to: accountName(o.to), amount: o.amount}
+			got, body, err := sendPayment(conn, p)
 			if err != nil {
 				return err
 			}

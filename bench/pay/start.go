@@ -32,7 +32,10 @@ func (inst installation) measureStarts(ctx context.Context) error {
 	}
 	defer etcd.Stop()
 	inst.etcdAddr = etcd.Addr
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{inst.etcdAddr}, DialTimeout: etcdDialTimeout})
+	client, err := clientv3.New(clientv3.Config{
+		Endpoints:   []string{inst.etcdAddr},
+		DialTimeout: etcdDialTimeout,
+	})
 	if err != nil {
 		return err
 	}

@@ -53,7 +53,9 @@ func (s *Server) readUsage() (u usageReading, err error) {
 }
 
 // figuresSince returns the figures for the operations between an earlier reading and u.
-func (u usageReading) figuresSince(before usageReading, operations int64, latencies []time.Duration) report.Figures {
+func (u usageReading) figuresSince(
+	before usageReading, operations int64, latencies []time.Duration,
+) report.Figures {
 	n, seconds := float64(operations), u.time.Sub(before.time).Seconds()
 	cpu := max(u.cpu-before.cpu, time.Second/ticksPerSecond).Seconds()
 	f := report.Latency(latencies)

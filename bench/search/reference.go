@@ -145,7 +145,9 @@ func (ref *referenceIndex) matches(
 // (https://www.sqlite.org/fts5.html#the_bm25_function): k1 is 1.2, b is 0.75, and the inverse
 // document frequency is at least 1e-6. An occurrence in the body has the weight 0.4, and a query
 // word counts only once in the title.
-func (ref *referenceIndex) score(number int, weightsByWord [][]float64, frequencies []float64) (score float64) {
+func (ref *referenceIndex) score(
+	number int, weightsByWord [][]float64, frequencies []float64,
+) (score float64) {
 	for i, weights := range weightsByWord {
 		count, _ := ref.occurrences(ref.documents[number], weights)
 		frequency := min(frequencies[i], ref.documentCount)
@@ -192,7 +194,9 @@ func (ref *referenceIndex) occurrences(d tokenizedDocument, weights []float64) (
 
 // check compares a result with the expected one. Hits with equal scores may be in any order. Unless
 // checkScores is set, it checks only which documents were found, and how many.
-func (ref *referenceIndex) check(q searchQuery, want expectedResult, got searchResult, checkScores bool) error {
+func (ref *referenceIndex) check(
+	q searchQuery, want expectedResult, got searchResult, checkScores bool,
+) error {
 	if got.Total != want.total || len(got.Hits) != len(want.topScores) {
 		return fmt.Errorf("got %d hits of %d, want %d of %d",
 			len(got.Hits), got.Total, len(want.topScores), want.total)

@@ -48,7 +48,10 @@ func parseProducts(text string) (products []product) {
 			names, accessoryOf, _ := strings.Cut(line, ">")
 			name, alternatives, _ := strings.Cut(names, "=")
 			spellings := append([]string{strings.TrimSpace(name)}, splitList(alternatives, "|")...)
-			products = append(products, product{spellings: spellings, accessoryOf: strings.TrimSpace(accessoryOf)})
+			products = append(products, product{
+				spellings:   spellings,
+				accessoryOf: strings.TrimSpace(accessoryOf),
+			})
 		}
 	}
 	return products

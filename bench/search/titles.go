@@ -162,17 +162,18 @@ func queryColumns(sets []querySet) (columns []report.Column) {
 
 func (b *benchmark) recordTitleGoals(results report.Results) {
 	andCPU, orCPU := figureName(andSet, "CPU"), figureName(orSet, "CPU")
-	b.Goal("AND queries per CPU second ÷ Bleve", "≥",
-		results.Ratio(bleveName, dongneName, andCPU), minANDSpeedupOverBleve)
-	b.Goal("AND queries per CPU second ÷ FTS5", "≥", results.Ratio(fts5Name, dongneName, andCPU), minANDSpeedupOverFTS5)
-	b.Goal("OR queries per CPU second ÷ Bleve", "≥", results.Ratio(bleveName, dongneName, orCPU), minORSpeedupOverBleve)
-	b.Goal("OR queries per CPU second ÷ FTS5", "≥", results.Ratio(fts5Name, dongneName, orCPU), minORSpeedupOverFTS5)
+	speedupGoal := func(label, peer, cpuFigure string, want float64) {
+		b.Goal(label, "≥", results.Ratio(peer, dongneName, cpuFigure), want)
+	}
+	speedupGoal("AND queries per CPU second ÷ Bleve", bleveName, andCPU, minANDSpeedupOverBleve)
+	speedupGoal("AND queries per CPU second ÷ FTS5", fts5Name, andCPU, minANDSpeedupOverFTS5)
+	speedupGoal("OR queries per CPU second ÷ Bleve", bleveName, orCPU, minORSpeedupOverBleve)
+	speedupGoal("OR queries per CPU second ÷ FTS5", fts5Name, orCPU, minORSpeedupOverFTS5)
+	partialCPU := results.Median(dongneName, figureName(partialSet, "CPU"))
 	b.Goal("CPU time of AND with partial matches ÷ whole words", "≤",
-		results.Median(dongneName, figureName(partialSet, "CPU"))/results.Median(dongneName, andCPU), maxPartialMatchCostRatio)
-	b.Goal("titles indexed per CPU second ÷ Bleve", "≥",
-		results.Ratio(bleveName, dongneName, "CPU s"), minIndexSpeedupOverBleve)
-	b.Goal("titles indexed per CPU second ÷ FTS5", "≥",
-		results.Ratio(fts5Name, dongneName, "CPU s"), minIndexSpeedupOverFTS5)
+		partialCPU/results.Median(dongneName, andCPU), maxPartialMatchCostRatio)
+	speedupGoal("titles indexed per CPU second ÷ Bleve", bleveName, "CPU s", minIndexSpeedupOverBleve)
+	speedupGoal("titles indexed per CPU second ÷ FTS5", fts5Name, "CPU s", minIndexSpeedupOverFTS5)
 	b.Goal("peak memory ÷ Bleve", "≤", results.Ratio(dongneName, bleveName, "peak MiB"), maxMemoryRatioToBleve)
 }
 
