@@ -24,7 +24,7 @@ func TestNew(t *testing.T) {
 	} {
 		r, err := csvtable.New(strings.NewReader(text))
 		if err != nil {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: New returned %v, want no error", name, err)
 			continue
 		}
 		got, rows := fmt.Sprint(r.Header, " "), 0

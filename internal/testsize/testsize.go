@@ -112,7 +112,7 @@ func Number(t testing.TB, name string, defaultValue int) int {
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil {
-		t.Fatalf("%s: %v", name, err)
+		t.Fatalf("%s must be an integer: %v", name, err)
 	}
 	return n
 }

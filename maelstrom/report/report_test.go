@@ -41,7 +41,7 @@ func parseElements(t *testing.T, file, text string) []element {
 		if errors.Is(err, io.EOF) {
 			return all
 		} else if err != nil {
-			t.Fatalf("%s: %v", file, err)
+			t.Fatalf("cannot parse %s: %v", file, err)
 		}
 		switch token := token.(type) {
 		case xml.StartElement:

@@ -19,7 +19,7 @@ components:
     Base: { type: object, properties: { a: { type: integer } } }
     S: ` + schema))
 	if err != nil {
-		t.Fatalf("%s: %v", schema, err)
+		t.Fatalf("cannot parse the schema %s: %v", schema, err)
 	}
 	return d.Check(newExchange(201, body))
 }

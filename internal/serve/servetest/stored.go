@@ -19,7 +19,7 @@ func Stored(t testing.TB, archive string) string {
 	t.Helper()
 	dir := t.TempDir()
 	if err := unpack(archive, dir); err != nil {
-		t.Fatalf("%s: %v", archive, err)
+		t.Fatalf("cannot unpack %s: %v", archive, err)
 	}
 	return dir
 }
