@@ -188,18 +188,18 @@ func (s *State) checkClients() error {
 			return fmt.Errorf("session %v is bound to a login, but is not an app's open session", id)
 		}
 	}
-	waiting := 0
+	queuedGrants := 0
 	for i, id := range s.grantsDue {
 		if code := s.grants[id]; code != nil {
-			waiting++
+			queuedGrants++
 			if code.Expires <= s.now || code.Expires > s.now+GrantLife.Milliseconds() {
 				return fmt.Errorf("authorization code %d has the invalid expiry %d", i, code.Expires)
 			}
 		}
 	}
-	if waiting != len(s.grants) {
+	if queuedGrants != len(s.grants) {
 		return fmt.Errorf("there are %d authorization codes, but %d deadlines for them",
-			len(s.grants), waiting)
+			len(s.grants), queuedGrants)
 	}
 	return nil
 }

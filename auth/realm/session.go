@@ -130,14 +130,14 @@ func (s *State) openSession(u *user, params *SessionParams, sealed []byte) Resul
 		s.revokeSession(oldest, endedByLimit, u.ID, params.Address)
 		ended = 1
 	}
-	expires, end := s.now+IdleLife.Milliseconds(), s.now+SessionLife.Milliseconds()
-	result := s.addSession(u, params, sealed, expires, end)
+	expires, maxExpires := s.now+IdleLife.Milliseconds(), s.now+SessionLife.Milliseconds()
+	result := s.addSession(u, params, sealed, expires, maxExpires)
 	result.Ended = ended
 	return result
 }
 
 // addSession adds a session that is valid until expires. Refreshes can extend it up to end.
-func (s *State) addSession(u *user, params *SessionParams, sealed []byte, expires, end int64) Result {
+func (s *State) addSession(u *user, params *SessionParams, sealed []byte, expires, maxExpires int64) Result {
 	sess := &session{Session: Session{
 		ID:         params.Session,
 		User:       u.ID,
@@ -149,7 +149,7 @@ func (s *State) addSession(u *user, params *SessionParams, sealed []byte, expire
 		Used:       s.now,
 		Rotated:    s.now,
 		Expires:    expires,
-		MaxExpires: end,
+		MaxExpires: maxExpires,
 		Generation: 1,
 		Key:        params.Key,
 		Current:    params.Token,
