@@ -18,7 +18,7 @@ const (
 )
 
 // ParseAddress converts an e-mail address or a phone number, as a user typed it, to its normalized
-// Identity. If a phone number has no country code, ParseAddress adds the default one, such as "82",
+// Identity. If a phone number has no country code, ParseAddress adds defaultCountry, such as "82",
 // and drops the leading 0 that domestic numbers have in Korea. The error is meant for the user.
 func ParseAddress(typed, defaultCountry string) (Identity, error) {
 	text := strings.TrimSpace(normalizeWidth(typed))
@@ -97,14 +97,14 @@ func normalizePhone(text, country string) (string, error) {
 	if digits == "" || strings.Trim(digits, "0123456789") != "" {
 		return "", errors.New("is neither an e-mail address nor a phone number")
 	}
-	// Decide whether the number is in the default country, and if so, extract the digits after the
-	// country code or the trunk prefix 0.
+	// Decide whether the number is in the default country. If it is, extract the digits that follow
+	// the country code or the trunk prefix, which is the leading 0 of a domestic number.
 	subscriber, domestic := strings.CutPrefix(digits, country)
 	national, hasTrunkPrefix := strings.CutPrefix(digits, "0")
 	if !international && hasTrunkPrefix {
 		subscriber, domestic = national, true
 	} else if !international && (!domestic || len(subscriber) < minPhoneDigits) {
-		// The number has neither prefix, as in 10 1234 5678.
+		// The number starts with neither the country code nor 0, as in 10 1234 5678.
 		subscriber, domestic = digits, true
 	}
 	if domestic && country != "" {

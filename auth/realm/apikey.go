@@ -16,9 +16,9 @@ type AddAPIKey struct {
 	SessionParams // Agent is the key's name
 }
 
-// AddLimitedKey is AddAPIKey for a key that is limited to its scope. The request's Client field
-// must be LimitedKeyClient. It is a separate command so that a process of an older release fails to
-// decode it, instead of treating the key as unlimited.
+// AddLimitedKey is like AddAPIKey, but the key is limited to the scope in the request. The
+// request's Client field must be LimitedKeyClient. AddLimitedKey is a separate command so that a
+// process of an older release fails to decode it, instead of treating the key as unlimited.
 type AddLimitedKey struct{ AddAPIKey }
 
 // MaxAPIKeys is the number of API keys that a user can have.
@@ -26,11 +26,11 @@ const MaxAPIKeys = MaxSessionsPerUser / 4
 
 const apiKeyPrefix = "dk_"
 
-// APIKeyClient is the Client of an API key's session. It cannot collide with a client ID, because
-// it contains a space.
+// APIKeyClient is the value of Session.Client for an API key. It cannot collide with a client ID,
+// because it contains a space, which IDs cannot contain.
 const APIKeyClient = "API key"
 
-// LimitedKeyClient is the Client of a limited API key's session.
+// LimitedKeyClient is the value of Session.Client for a limited API key.
 const LimitedKeyClient = "limited API key"
 
 // APIKey reports whether the session belongs to an API key, limited or not.
@@ -39,8 +39,8 @@ func (sess *Session) APIKey() bool { return sess.Client == APIKeyClient || sess.
 // LimitedKey reports whether a session is an API key that is limited to its scope.
 func (sess *Session) LimitedKey() bool { return sess.Client == LimitedKeyClient }
 
-// APIKeys returns the API keys of all users that are valid at the time now, ordered by id. It scans
-// all sessions.
+// APIKeys returns every API key that is valid at the given time, ordered by ID. It scans the
+// sessions of all users.
 func (s *State) APIKeys(now int64) []Session {
 	var keys []Session
 	for _, sess := range s.sessions {
@@ -99,6 +99,7 @@ func (s *State) addAPIKey(req *AddAPIKey, client string) Result {
 	if code != Done {
 		return u.result(code)
 	}
+	// An API key is never refreshed, so its expiry is also its latest possible expiry.
 	result := s.addSession(u, &req.SessionParams, nil, req.Expires, req.Expires)
 	s.addEvent(Event{
 		Kind:    EventAPIKey,

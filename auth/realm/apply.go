@@ -10,6 +10,7 @@ import (
 
 func (req *SignUp) apply(s *State) Result {
 	if u := s.users[req.User]; u != nil {
+		// A request that matches the unchanged user is a retry.
 		if u.Login == req.Login && u.Password == req.Password && u.Version == 1 {
 			return u.result(Same)
 		}
@@ -76,7 +77,7 @@ func (req *Seed) apply(s *State) Result {
 // means that the request did not check the credentials, and always matches.
 func (u *user) matchesVersion(version uint32) bool { return version == 0 || version == u.Version }
 
-// result returns a result that names the user.
+// result returns a Result with the given code and the user's ID.
 func (u *user) result(c Code) Result { return Result{Code: c, User: u.ID} }
 
 // bumpVersion invalidates the user's reset code, and all requests that were checked against the old
@@ -147,7 +148,7 @@ func (req *SetGroups) apply(s *State) Result {
 		s.revokeRecoveries(u)
 	}
 	u.Groups = req.Groups
-	u.reset = nil // the code's creator may lack the right to reset a user with the new groups
+	u.reset = nil // the code's creator might lack the right to reset a user with these groups
 	// List as many groups in the audit event as fit.
 	detail := ""
 	for _, g := range req.Groups {
@@ -234,8 +235,8 @@ func (req *AddKey) apply(s *State) Result {
 	}
 	k := Key{ID: req.ID, Alg: req.Alg, Public: req.Public, Sealed: req.Sealed, Published: s.now, Signs: s.now}
 	if n := len(*keys); n > 0 {
-		// The new key starts to sign once verifiers have it, but not before the previous key has
-		// started.
+		// The new key starts to sign once the verifiers have fetched it, but not before the
+		// previous key has started to sign.
 		k.Signs = max(s.now+req.Cache, (*keys)[n-1].Signs)
 		(*keys)[n-1].Retires = k.predecessorRetirement()
 	}
@@ -247,7 +248,7 @@ func (req *AddKey) apply(s *State) Result {
 const maxKeyCacheTime = 24 * time.Hour // the longest time that verifiers may cache the key set
 
 // predecessorRetirement returns the time at which the key before k is no longer needed, because all
-// of its tokens have expired.
+// tokens that the older key signed have expired.
 func (k *Key) predecessorRetirement() int64 { return k.Signs + (AccessLife + Skew).Milliseconds() }
 
 func (req *ImportLegacy) apply(s *State) Result {
@@ -288,15 +289,16 @@ func (s *State) addLegacy(token Legacy, hash Hash, expires int64) *legacy {
 	return l
 }
 
-// extendLegacy moves a token's expiry forward to expires, but no further than MaxLegacyLife from
-// now. It never shortens the expiry.
+// extendLegacy postpones a token's expiry to the given time, but no further than MaxLegacyLife from
+// now. It never shortens the token's lifetime.
 func (s *State) extendLegacy(l *legacy, expires int64) {
 	l.Expires = max(l.Expires, min(expires, s.now+MaxLegacyLife.Milliseconds()))
 }
 
-// expireLegacy deletes a token that has been popped from legacyDue. The exception is a token that
-// was revoked together with all of its user's tokens (see user.legacyCutoff), and so has no Revoked
-// flag yet. Revoked tokens are retained longer, so that token gets the flag and a new deadline.
+// expireLegacy deletes a token that has been popped from legacyDue, with one exception. A token
+// that was revoked together with all of its user's tokens (see user.legacyCutoff) has no Revoked
+// flag yet. Revoked tokens are retained longer than others, so such a token gets the flag and a new
+// deadline instead of being deleted.
 func (s *State) expireLegacy(l *legacy) {
 	if !l.Revoked && s.isLegacyRevoked(l) {
 		l.Revoked = true

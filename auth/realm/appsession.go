@@ -6,12 +6,12 @@ import (
 	"slices"
 )
 
-// UseBoundGrant is UseGrant for an app session that ends together with the login session in which
-// its code was issued.
+// UseBoundGrant is like UseGrant, but binds the app's new session to the login session in which the
+// authorization code was issued. Revoking the login session then revokes the app's session too.
 type UseBoundGrant struct{ UseGrant }
 
-// RevokeClient removes a client together with its sessions, its unused codes, its logout endpoint
-// and the users' consents. Errors: Unknown. Result: Ended.
+// RevokeClient removes a client. It also revokes the client's sessions, and deletes its unused
+// authorization codes, its logout endpoint and the users' consents. Errors: Unknown. Result: Ended.
 type RevokeClient struct{ RemoveClient }
 
 func (req *UseBoundGrant) apply(s *State) Result {

@@ -10,8 +10,8 @@ import (
 // invariants hold after every slot:
 //
 //   - The login index points to the right users. A user with a short password has a second factor.
-//   - An active session has a deadline, and is listed by its user, who is not disabled. An ended
-//     session has a revocation and no deadline.
+//   - An active session has a deadline and is in its user's list, and that user is not disabled. A
+//     revoked session has a revocation and no deadline.
 //   - Revocations and events are numbered without gaps. No revocation expires before an earlier
 //     one.
 //   - Every key except the last retires after its successor starts to sign.
@@ -81,6 +81,7 @@ func (s *State) checkUsers() error {
 }
 
 func (s *State) checkSessions() error {
+	// hasGraceEntry contains the sessions whose latest rotation has an entry in s.grace.
 	alive, hasGraceEntry := 0, map[*session]bool{}
 	for _, g := range s.grace {
 		hasGraceEntry[g.session] = hasGraceEntry[g.session] || g.session.Rotated == g.rotated
@@ -122,6 +123,7 @@ func (s *State) checkRevocations() error {
 	revokedSessions, revokedTokens := 0, 0
 	for i, r := range s.revocations {
 		switch {
+		// Sequence numbers are consecutive, and the last one is s.revocationSeq.
 		case r.Seq != s.revocationSeq-uint64(len(s.revocations)-1-i):
 			return fmt.Errorf("revocation %d of %d has the sequence number %d, but the latest is %d",
 				i, len(s.revocations), r.Seq, s.revocationSeq)
@@ -225,7 +227,7 @@ func (s *State) checkIdentities() error {
 	}
 	for id, pending := range s.codes {
 		isIndexed := pending.id == id && s.codesDue.has(pending)
-		// A code has an identity if and only if it has a hash.
+		// A placeholder has neither an identity nor a hash, and any other code has both.
 		isConsistent := pending.identity.valid() == (pending.hash != Hash{})
 		expiresLate := pending.expires > s.now+ProviderLife.Milliseconds()
 		if !isIndexed || !isConsistent || pending.tries >= MaxCodeTries || expiresLate {

@@ -25,7 +25,7 @@ type Client struct {
 	Secret              Hash     // zero for a public client, such as a mobile app
 	Redirects           []string // allowed redirect URIs
 	PostLogoutRedirects []string // allowed post-logout redirect URIs
-	FirstParty          bool     // if set, its tokens work for all services and need no consent
+	FirstParty          bool     // if set, its tokens work for all services, and users need not consent
 	Alg                 string   // signing algorithm of its ID tokens
 	Created             int64    // Unix milliseconds
 }
@@ -36,8 +36,8 @@ func (sess *Session) IsApp() bool { return sess.Client != "" && !sess.APIKey() }
 // Public reports whether the client has no secret.
 func (c *Client) Public() bool { return c.Secret == Hash{} }
 
-// PutClient adds a client, or replaces the client with the same ID and keeps its Created time.
-// Errors: Full, Invalid.
+// PutClient adds a client. If a client with the same ID exists, PutClient replaces everything
+// except its Created time. Errors: Full, Invalid.
 type PutClient struct {
 	Client  // Created is ignored
 	By      string
@@ -52,8 +52,9 @@ type RemoveClient struct {
 	Address string
 }
 
-// LeaveClient withdraws a user's consent for a client, and revokes their sessions with it. Errors:
-// UserUnknown, or Unknown if there is no consent and no session. Result: User, Ended.
+// LeaveClient withdraws a user's consent for a client, and revokes the user's sessions with that
+// client. Errors: UserUnknown, or Unknown if there is no consent and no session. Result: User,
+// Ended.
 type LeaveClient struct {
 	User    string
 	Client  string
@@ -149,8 +150,9 @@ func (s *State) deleteConsent(user, client string) {
 	}
 }
 
-// addConsent adds scope to a user's consent for a client. If that would exceed MaxConsents or
-// MaxScopeBytes, it stores nothing, and the user is asked again next time.
+// addConsent adds the given scopes to a user's consent for a client. If that would exceed
+// MaxConsents or MaxScopeBytes, it stores nothing, so the next login asks the user for consent
+// again.
 func (s *State) addConsent(user, client, scope string) {
 	scopes := strings.Fields(s.consents[user][client] + " " + scope)
 	slices.Sort(scopes)
@@ -183,7 +185,8 @@ type Consent struct {
 	Scope  string
 }
 
-// ClientUsers returns the sorted IDs of the users who have a consent for a client or a session with it.
+// ClientUsers returns the sorted IDs of the users who have given consent to a client, or who have a
+// session with that client.
 func (s *State) ClientUsers(client string) []string {
 	users := map[string]bool{}
 	for user, consents := range s.consents {
@@ -208,7 +211,8 @@ func (s *State) Consents(user string) []Consent {
 	return all
 }
 
-// HasConsent reports whether a user has granted every part of scope to a client.
+// HasConsent reports whether a user has granted all of the given space-separated scopes to a
+// client.
 func (s *State) HasConsent(user, client, scope string) bool {
 	granted, known := s.consents[user][client]
 	scopes := strings.Fields(granted)

@@ -11,13 +11,13 @@ import (
 // SetClock implements sharedlog.Timed. All times in the state are wall-clock times.
 func (m Machine) SetClock(c sharedlog.Clock) { m.State.clock = c }
 
-// Correct implements sharedlog.Timed.
+// Correct implements sharedlog.Timed. It moves the state's timestamps back to the corrected time.
 func (m Machine) Correct(correctTime, _ int64) {
 	m.State.rewindClock(m.State.clock.TimeOfDay(correctTime) / int64(time.Millisecond))
 }
 
-// rewindClock repairs the state after a clock was ahead. It limits every timestamp to the value
-// that it would have if its object had been created at now.
+// rewindClock repairs the state after a server's clock was ahead. It limits every timestamp to the
+// value that it would have if the user, session or other object had been created at the given time.
 func (s *State) rewindClock(now int64) {
 	s.now = min(s.now, now)
 	// clamp limits each time to now + life.
@@ -81,7 +81,8 @@ func (s *State) rewindClock(now int64) {
 	s.legacyDue.rebuild()
 }
 
-// rebuild recomputes all deadlines, after some of them have moved back.
+// rebuild recomputes all deadlines and reorders the heap. Call it after a deadline has become
+// earlier.
 func (d *deadlines[T]) rebuild() {
 	for i := range d.heap {
 		d.heap[i].time = d.heap[i].value.deadline()

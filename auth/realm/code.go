@@ -14,8 +14,8 @@ const (
 )
 
 // AddCode stores a login code that was sent to an identity. The client that requested the code
-// holds a secret. The code and the secret together verify the identity, once, within CodeLife.
-// Neither is of any use alone.
+// holds a secret. Presenting both the code and the secret verifies the identity. This works once,
+// within CodeLife. Neither value is of any use alone.
 //
 // A social login needs two AddCode requests, because the identity is still unknown when the user is
 // redirected to the provider. The first request has no Identity or Code, and stores a placeholder
@@ -41,12 +41,12 @@ type Proof struct {
 	Code Hash // the result of CodeHash
 }
 
-// LogInByCode opens a session for the user whose identity a code verifies. If no user has that
-// identity and User is set, it creates the user. A retry gets Same until the session is refreshed.
-// A missing or wrong second factor does not use up the code.
+// LogInByCode opens a session for the user who has the identity that the code verifies. If no user
+// has that identity and the User field is set, it creates the user. A retry gets Same until the
+// session is refreshed. A missing or wrong second factor does not use up the code.
 //
-// Errors: CodeUnknown and CodeWrong, both with an audit event; UserUnknown, InviteUnknown, and the
-// errors of LogIn. Result: the same as for LogIn.
+// Errors: CodeUnknown, CodeWrong, UserUnknown, InviteUnknown, and the errors of LogIn. The first
+// two add an audit event. Result: the same as for LogIn.
 type LogInByCode struct {
 	Proof
 	// These fields are used only if a user is created.

@@ -50,8 +50,9 @@ func Decode(command []byte) (Request, error) {
 	return req, nil
 }
 
-// A coder either encodes or decodes, so one function can describe a format for both directions. "To
-// code" a value means to do whichever applies. After the first error, the results must not be used.
+// A coder either encodes or decodes, so one function can describe a format for both directions.
+// Functions whose names start with "code" do whichever applies. After the first error, the results
+// must not be used.
 type coder struct {
 	wire.Reader        // the input when decoding; it also holds the first error when encoding
 	out         []byte // the output
@@ -151,8 +152,8 @@ func (c *coder) bytes(p *[]byte, field string, maxBytes int) {
 }
 
 // codeList encodes or decodes a slice, and calls the row function for each element. minRowBytes is
-// the smallest encoded size of an element. With it, the decoder rejects a corrupt length that would
-// allocate much more memory than the input's size.
+// the smallest encoded size of an element. The decoder uses that size to reject a corrupt length,
+// which could otherwise allocate much more memory than the size of the input.
 func codeList[T any](c *coder, p *[]T, field string, maxRows, minRowBytes int, row func(*coder, *T)) {
 	n := c.length(len(*p), field, maxRows)
 	if c.reading {
@@ -172,8 +173,8 @@ func codeList[T any](c *coder, p *[]T, field string, maxRows, minRowBytes int, r
 	}
 }
 
-// codePointerList is codeList for a slice of pointers. It has no maxRows, so only the size of the
-// input limits the slice's length.
+// codePointerList is like codeList, but for a slice of pointers. It has no maxRows parameter, so
+// only the size of the input limits the slice's length.
 func codePointerList[T any](c *coder, p *[]*T, field string, minRowBytes int, row func(*coder, *T)) {
 	codeList(c, p, field, math.MaxInt32, minRowBytes, func(c *coder, item **T) {
 		if c.reading {

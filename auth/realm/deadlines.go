@@ -2,8 +2,8 @@ package realm
 
 import "container/heap"
 
-// An expiring value has a deadline, which may move forward but never back. It also stores its own
-// index in the heap.
+// An expiring value has a deadline, which can be postponed but must not become earlier. The value
+// also stores its own index in the heap.
 type expiring interface {
 	deadline() int64
 	heapIndex() *int
@@ -39,7 +39,7 @@ func (d *deadlines[T]) pop() T { return heap.Pop(&d.heap).(dueItem[T]).value }
 
 func (d *deadlines[T]) remove(value T) { heap.Remove(&d.heap, *value.heapIndex()) }
 
-// has reports whether value is in the heap, at the index that it has stored.
+// has reports whether value is in the heap, at the index that value.heapIndex points to.
 func (d *deadlines[T]) has(value T) bool {
 	index := *value.heapIndex()
 	return index >= 0 && index < len(d.heap) && any(d.heap[index].value) == any(value)

@@ -17,30 +17,30 @@ const (
 )
 
 // RemoveUser deletes a user and revokes their sessions. Only the ID remains, in the audit log and
-// in [State.Deletions]. The ID is never reused, because other services identify users by it. The
-// login stays reserved for the period in Reserved.
+// in [State.Deletions]. The ID is never reused, because other services identify users by it. No one
+// can take the user's login until the period in the Reserved field has passed.
 //
 // Errors: UserUnknown, Stale, Invalid. Result: User, Ended.
 type RemoveUser struct {
 	User     string
-	Checked  uint32 // as in AddTOTP
+	Checked  uint32 // the user's Version when the password was checked, or 0 if it was not
 	Reserved int64  // how long the login stays reserved, in milliseconds; at most MaxReservation
 	By       string
 	Address  string
 }
 
-// ChangeUser sets a user's login, name and e-mail address. The old login stays reserved for the
-// user for the period in Reserved. If the old login equals the user's ID, it stays reserved until
-// the user is deleted.
+// ChangeUser sets a user's login, name and e-mail address. No other user can take the old login
+// until the period in the Reserved field has passed. If the old login equals the user's ID, it
+// stays reserved until the user is deleted.
 //
 // Errors: UserUnknown, Stale, LoginTaken, Invalid. Result: User.
 type ChangeUser struct {
 	User     string
-	Checked  uint32 // as in AddTOTP
+	Checked  uint32 // the user's Version when the password was checked, or 0 if it was not
 	Login    string // see NormalizeLogin
 	Name     string
 	Email    string
-	Reserved int64 // as in RemoveUser
+	Reserved int64 // how long the old login stays reserved, in milliseconds
 	By       string
 	Address  string
 }
@@ -205,7 +205,7 @@ func (s *State) isLoginAvailable(login, userID string) bool {
 }
 
 // reserveLogin reserves a login for a user until the given time. If userID is "", no one can take
-// the login.
+// the login before then.
 func (s *State) reserveLogin(login, userID string, until int64) {
 	s.unreserveLogin(login)
 	if until > s.now {
@@ -233,8 +233,8 @@ func (s *State) expireNames() {
 	}
 }
 
-// rewindNames is the part of rewindClock for reservations, deletions, invitations and the order of
-// users.
+// rewindNames is the part of rewindClock that corrects the times of reservations, deletions and
+// invitations. It also sorts the users again, because their creation times might have changed.
 func (s *State) rewindNames(clamp func(life time.Duration, times ...*int64)) {
 	n := &s.names
 	for _, r := range n.reserved {
@@ -259,7 +259,8 @@ func (s *State) IsLoginAvailable(login string) bool { return s.isLoginAvailable(
 // Retired reports whether id belonged to a deleted user.
 func (s *State) Retired(id string) bool { return s.names.retired[HashOf(id)] }
 
-// Deletions is like [State.Revocations], but lists deleted users.
+// Deletions returns the deletions after the given sequence number, and the newest sequence number.
+// If the given number is too old or too new, reset is true and items is the complete list.
 func (s *State) Deletions(after uint64) (items []Deletion, seq uint64, reset bool) {
 	return itemsAfter(s.names.deletions, s.names.deletionSeq, after)
 }

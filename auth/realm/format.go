@@ -16,12 +16,13 @@ func FormatOf(req Request) int {
 	return format
 }
 
-// SnapshotIn returns a snapshot that releases with the given storage format can read. If the state
-// already has data that needs a newer format, the result is the same as from Snapshot.
+// SnapshotIn returns a snapshot that is readable by releases that support the given storage format.
+// If the state already has data that needs a newer format, SnapshotIn returns a complete snapshot,
+// as Snapshot does.
 //
-// A snapshot in format 1 does not record which e-mail addresses are trusted because Seed entered
-// them. Restore infers that from the audit trail, and treats an address as untrusted if the trail
-// no longer reaches back to the user's creation.
+// An e-mail address that came from a Seed request is trusted, but a snapshot in format 1 does not
+// record that. Restore infers it from the audit trail, and treats an address as untrusted if the
+// trail no longer reaches back to the user's creation.
 func (s *State) SnapshotIn(format int) []byte {
 	if max(format, s.format) > 1 {
 		return s.Snapshot()

@@ -18,8 +18,8 @@ const (
 )
 
 // A Grant holds the details of an unused authorization code (RFC 6749, sections 1.3.1 and 4.1.2).
-// It is stored under the ID of the session that it will open, which is derived from the code. A
-// reused code therefore always identifies the session that it opened.
+// The grant is stored under the ID of the session that it will open. That ID is derived from the
+// code, so if the code is reused, auth can always find the session that the first use opened.
 type Grant struct {
 	User      string
 	LogIn     SessionID // the login session in which the user authorized the client

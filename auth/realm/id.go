@@ -88,9 +88,9 @@ func MakeToken(key FamilyKey, session SessionID, generation uint32, random [16]b
 	return t
 }
 
-// Successor returns the refresh token that replaces previousToken. It is derived from that token
-// and the key, so a client that lost the response gets the same successor on any retry, although
-// the server does not store the successor.
+// Successor returns the refresh token that replaces previousToken. The result is derived from that
+// token and the key. A client that lost the response therefore gets the same successor on any
+// retry, although the server does not store the successor.
 func Successor(key FamilyKey, session SessionID, generation uint32, previousToken string) Token {
 	mac := hmac.New(sha256.New, key[:])
 	mac.Write([]byte("successor" + previousToken)) // never fails

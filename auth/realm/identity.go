@@ -74,8 +74,8 @@ type RemoveIdentity struct {
 type SetPrimary RemoveIdentity
 
 // SetEmail sets a user's e-mail address on behalf of an operator. The address counts as trusted
-// (see [Method.Trusted]) until the user changes it. If Email is empty, the current address is
-// removed unless it is verified.
+// (see [Method.Trusted]) until the user changes it. If Email is empty, the address that was entered
+// last is removed, unless it is verified.
 //
 // Errors: UserUnknown. Result: User.
 type SetEmail struct {

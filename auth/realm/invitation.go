@@ -34,8 +34,8 @@ type Uninvite struct {
 	Address string
 }
 
-// AcceptInvite is SignUp with an invitation code, which is used up if a user is created. It can
-// also fail with InviteUnknown.
+// AcceptInvite is like SignUp, but requires an invitation code. The code is used up if a user is
+// created. In addition to the errors of SignUp, the request can fail with InviteUnknown.
 type AcceptInvite struct {
 	Code Hash
 	SignUp

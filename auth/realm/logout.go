@@ -25,7 +25,8 @@ type LogoutEndpoint struct {
 	SessionRequired bool
 }
 
-// A Logout is a session that was revoked or has expired, and whose app has not been notified yet.
+// A Logout identifies a session that was revoked or has expired. It exists until the session's app
+// has been notified.
 type Logout struct {
 	Session SessionID
 	User    string
@@ -39,9 +40,9 @@ type logoutQueue struct {
 	logouts  []Logout
 }
 
-// SetLogoutEndpoint sets or removes an app's endpoint. The app need not be registered with
-// PutClient. A new endpoint also receives the logouts that are pending, and removing the endpoint
-// cancels them. Errors: Invalid, Full.
+// SetLogoutEndpoint sets an app's endpoint, or removes it if URI is empty. The app need not be
+// registered with PutClient. Pending logouts go to the new endpoint. If the endpoint is removed,
+// they are canceled. Errors: Invalid, Full.
 type SetLogoutEndpoint struct {
 	Client string
 	LogoutEndpoint

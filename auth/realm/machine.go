@@ -6,12 +6,12 @@ import "dongne/internal/sharedlog"
 type Call struct {
 	Command     []byte // the encoded request
 	Guard       *Guard // optional
-	revokedUser string // the user whose groups or sessions the request can remove
+	revokedUser string // the user who might lose groups or sessions through the request, or ""
 }
 
-// A Guard rejects a call with RightsLost if the call's sender has lost the right to make it. The
-// guard is checked against the state right before the call's slot, so a slow request cannot take
-// effect after its sender's rights were revoked. Guards are not written to the log.
+// A Guard rejects a call with RightsLost if the call's sender has lost the right to make the call.
+// The guard is checked against the state immediately before the call's slot, so a slow request
+// cannot take effect after its sender's rights were revoked. Guards are not written to the log.
 type Guard struct {
 	User   string            // the sender
 	Allows func(*State) bool // reports whether the sender still has the right
@@ -27,7 +27,8 @@ func NewCall(req Request) (*Call, error) {
 	return &Call{Command: command, revokedUser: revokedUser(req)}, nil
 }
 
-// revokedUser returns the user whose groups or sessions a request can remove, or "".
+// revokedUser returns the user who might lose groups or sessions through the request, or "" if
+// there is none.
 func revokedUser(req Request) string {
 	switch req := req.(type) {
 	case *SetGroups:

@@ -36,7 +36,8 @@ func (s *State) identityRows(c *coder) {
 	})
 }
 
-// rowUser returns the user that a decoded row names, or nil if c is encoding or has failed.
+// rowUser looks up the user ID of a decoded row. It returns nil if c is encoding or has failed. An
+// unknown ID makes c fail.
 func (s *State) rowUser(c *coder, id string) *user {
 	if !c.decoded() {
 		return nil
@@ -47,7 +48,8 @@ func (s *State) rowUser(c *coder, id string) *user {
 	return s.users[id]
 }
 
-// usersWithOperatorEmail returns the sorted IDs of the users whose e-mail address an operator entered.
+// usersWithOperatorEmail returns the sorted IDs of the users whose e-mail address was entered by an
+// operator.
 func (s *State) usersWithOperatorEmail() []string {
 	var users []string
 	for _, u := range s.usersByCreation {

@@ -1,7 +1,7 @@
 package realm
 
-// This file has the list of a user's addresses and linked accounts. Profiles, ID tokens, resets,
-// notices and the search for users all read it.
+// This file defines the list of a user's addresses and linked accounts. The list is the source for
+// profiles, ID tokens, password resets, notices and the user search.
 
 import (
 	"slices"
@@ -20,14 +20,14 @@ type Method struct {
 	typed      string // its original spelling
 }
 
-// Methods lists a user's login methods. The first address of each kind is the primary one. Only the
-// e-mail address that was entered last can be unverified, and it is then the last entry. A list is
-// never modified, so readers may retain it.
+// Methods lists a user's login methods. The first address of each kind is the primary one. At most
+// one entry is unverified: the e-mail address that was entered most recently. An unverified entry
+// is always at the end of the list. A list is never modified, so readers can retain it.
 type Methods []Method
 
-// newMethods builds a list from the verified methods and the e-mail address that was entered last,
-// which is the zero Method if there is none. If that address is among the verified methods, it
-// becomes the primary one.
+// newMethods builds a list from the verified methods and the e-mail address that was entered last.
+// Pass the zero Method if the user has entered no address. If the entered address is among the
+// verified methods, it becomes the primary one.
 func newMethods(verified Methods, entered Method) Methods {
 	var list Methods
 	for _, m := range verified {
@@ -94,7 +94,7 @@ func (m Method) Trusted() bool { return m.Verified || m.byOperator }
 type Contact struct {
 	Email         string
 	EmailVerified bool
-	TrustedEmail  string // Email, if it may be passed on as the user's identity
+	TrustedEmail  string // equals Email if that is trusted (see Method.Trusted); otherwise ""
 	PendingEmail  string // an unverified address that will replace the verified Email
 	Phone         string // always verified
 }
@@ -141,8 +141,8 @@ func (s *State) indexMethods(u *user) {
 	}
 }
 
-// enterEmail replaces the e-mail address that was entered last with text. An empty text means that
-// the user has no entered address.
+// enterEmail records an e-mail address as the one that the user entered last, and replaces the
+// previous such address. If text is empty, the user has no entered address afterwards.
 func (s *State) enterEmail(u *user, text string, byOperator bool) {
 	if text != u.Methods.EnteredEmail() {
 		u.reset = nil // the reset code may have been sent to the old address

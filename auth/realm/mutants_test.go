@@ -40,8 +40,8 @@ func mutateBefore[Q Request](mutate func(s *State, req Q)) applier {
 	}
 }
 
-// undoIf returns a mutant that rolls back the selected requests, but returns their original
-// results.
+// undoIf returns a mutant that rolls back each request for which shouldUndo returns true. The
+// mutant still returns the request's original result.
 func undoIf(shouldUndo func(req Request, result Result) bool) applier {
 	return func(s *State, at sharedlog.Position, req Request) Result {
 		snapshot := s.Snapshot()
@@ -271,8 +271,8 @@ func snapshotMutants() map[string]func(s *State) {
 
 const maxMutantSeeds = 300
 
-// firstSeeds returns the starting seeds for the mutants that few seeds catch, which saves time.
-// Other mutants start at seed 0.
+// firstSeeds returns the seed at which to start for each mutant that only a few seeds catch.
+// Skipping the earlier seeds saves time. Other mutants start at seed 0.
 func firstSeeds() map[string]uint64 {
 	return map[string]uint64{
 		"a reset always removes the second factor":     4,
@@ -287,7 +287,8 @@ func firstSeeds() map[string]uint64 {
 	}
 }
 
-// TestMutants runs the model's histories against every mutant, which must be caught by one of the seeds.
+// TestMutants runs the model's random histories against every mutant. At least one seed must catch
+// each mutant.
 func TestMutants(t *testing.T) {
 	for name := range ordered(mutants()) {
 		t.Run(name, func(t *testing.T) {

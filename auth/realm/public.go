@@ -15,8 +15,9 @@ const GeneratedIDPrefix = "u_"
 var (
 	// onlyPhone matches a text without letters that has at least minPhoneDigits digits.
 	onlyPhone = regexp.MustCompile(`^[^\pL\d]*(\d[^\pL\d]*){7,}$`)
-	// innerPhone matches a trunk prefix (0) or a plus sign that is followed by at least nine
-	// digits. Requiring the prefix avoids matching a timestamp, or the date in minji19900101.
+	// innerPhone matches a phone number inside a longer text: a leading 0 or a plus sign, followed
+	// by at least nine digits. Requiring the 0 or the plus sign avoids matching a timestamp, or the
+	// date in minji19900101.
 	innerPhone = regexp.MustCompile(`((^|\D)0|\+)[1-9]([^\pL\d]{0,3}\d){8}`)
 	innerEmail = regexp.MustCompile(`\S@[^\s.]+\.\S`)
 )
@@ -52,9 +53,9 @@ func (u *User) PublicName() string {
 	return strings.TrimSpace(u.Name)
 }
 
-// isVisible reports whether a character is visible when it stands alone. The Hangul fillers and the
-// blank Braille pattern need special cases, because they look empty although Unicode classifies
-// them as letters and as a symbol.
+// isVisible reports whether a character is visible when it stands alone. Two cases look empty and
+// need special handling: the Hangul filler characters, which Unicode classifies as letters, and the
+// blank Braille pattern, which it classifies as a symbol.
 func isVisible(r rune) bool {
 	const blankBraille = '\u2800'
 	isBlank := r == blankBraille || unicode.Is(unicode.Other_Default_Ignorable_Code_Point, r)

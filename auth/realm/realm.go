@@ -8,8 +8,9 @@
 //
 // # Time
 //
-// All times are in Unix milliseconds. Decisions use the time of the slot, Result.At, which never
-// decreases. If a clock was briefly ahead, that time stands still until the clocks catch up.
+// All times are in Unix milliseconds. Decisions use the time that the log records for the slot
+// (Result.At), which never decreases. If a server's clock was briefly ahead, the log's time stands
+// still until the real time has caught up with it.
 //
 // The iat claim of an access token must not be later than the Result.At of its request. This
 // ensures that a revocation, which is retained for AccessLife + Skew, outlives every token that it
@@ -22,28 +23,33 @@
 // A session is a family of refresh tokens, numbered from generation 1. The state stores the SHA-256
 // of the current token and of the previous one. The result of [Refresh] depends on the token:
 //
-//   - The current token is rotated. The request contains the successor's hash, and the successor
-//     encrypted with the current token.
-//   - The previous token with the same successor is a retry by a client that lost the response, and
-//     succeeds at any time. A caller that derives successors with [Successor] therefore returns the
-//     same one until it is used.
-//   - The previous token with a different successor gets the encrypted successor, but only within
-//     Grace of the rotation. This supports processes of an older version, which chose successors at
-//     random. The encrypted successor is dropped after Grace, or at the next rotation.
+//   - The current token is rotated, which means that its successor replaces it. The request
+//     contains the successor's hash, and a copy of the successor that is encrypted with the current
+//     token.
+//   - The previous token succeeds at any time if the request has the same successor as the rotation
+//     had. This is a retry by a client that lost the response. A caller that derives successors
+//     with [Successor] therefore returns the same successor until the client has used it.
+//   - If the previous token arrives with a different successor within Grace of the rotation, the
+//     result contains the stored, encrypted successor. This supports processes of an older version,
+//     which chose successors at random. The encrypted successor is dropped after Grace, or at the
+//     next rotation.
 //   - The previous token with a different successor after Grace, or any older token, counts as
 //     reuse and revokes the session.
 //
 // The caller must check that the token's tag was computed with the family's key (see [Token]),
 // which proves that this realm created the token. Two concurrent refreshes can each create a
 // genuine token of the same generation, but only one of them is stored and sent to a client. If the
-// other one has the current or previous generation, it is rejected as unknown and revokes nothing.
+// discarded token is presented while its generation is the current or the previous one, it is
+// rejected as unknown, and the session is not revoked.
 //
 // A session expires IdleLife after its last rotation, or SessionLife after it was created. It is
 // revoked by EndSession, EndSessions, SetPassword, ResetPassword, SetDisabled, RemoveUser and token
 // reuse. A login that exceeds MaxSessionsPerUser revokes the least recently used session. An app's
-// session is also revoked by LeaveClient and RevokeClient and, if UseBoundGrant created it,
-// together with its login session. The state retains a revoked session as long as its revocation,
-// and an expired session for ExpiredRetention.
+// session is also revoked by LeaveClient and RevokeClient. If UseBoundGrant created the app's
+// session, it is also revoked when the login session that authorized the app is revoked.
+//
+// The state retains a revoked session until its [Revocation] expires. It retains an expired session
+// for ExpiredRetention.
 //
 // When an app's session is revoked, or deleted after its expiry, the state queues a [Logout] if the
 // app has a [LogoutEndpoint].
@@ -52,18 +58,18 @@
 //
 // The caller checks a password outside the state machine, against a copy of the [User], and passes
 // that copy's Version in [LogIn]. Changing the password or the second factor changes the Version,
-// so a concurrent login fails with Stale. Rehashing the same password does not change it. Each
-// recovery code and each TOTP step is accepted once, and using a step invalidates all earlier
-// steps. A short password is one that the policy allows only with a second factor. A user who has
-// one cannot remove the second factor.
+// so a concurrent login fails with Stale. Rehashing the same password does not change the Version.
+// Each recovery code and each TOTP time step is accepted once, and using a step invalidates all
+// earlier steps. A short password is one that the policy allows only with a second factor. A user
+// who has a short password cannot remove the second factor.
 //
 // A user who has forgotten their password gets a code ([AddRecovery]) and sets a new password with it
 // ([ResetPassword]). The state stores the SHA-256 of each user's latest code.
 //
 // A user can also log in by verifying an [Identity]. For an e-mail address or a phone number, they
 // enter a code that was sent there ([AddCode], [LogInByCode]). For an account at another provider,
-// the callback produces such a code. An identity belongs to the first user who verifies it.
-// [Methods] lists a user's identities.
+// auth creates such a code when the provider redirects the user back. An identity belongs to the
+// first user who verifies it. [Methods] lists a user's identities.
 //
 // # Legacy tokens
 //
@@ -97,10 +103,10 @@ const (
 	// UsedRetention is how long a revoked or exchanged legacy token is retained after it expires, in case
 	// it is imported again with a later expiry.
 	UsedRetention = 180 * 24 * time.Hour
-	// MaxLegacyLife is how far in the future a legacy token can expire. ImportLegacy shortens a
-	// later expiry to this limit.
+	// MaxLegacyLife is the longest remaining lifetime of a legacy token. ImportLegacy shortens a
+	// longer lifetime to this limit.
 	MaxLegacyLife = 180 * 24 * time.Hour
-	// MaxRevokedTokenLife is how far in the future the token in RevokeToken can expire.
+	// MaxRevokedTokenLife is the longest remaining lifetime of a token that RevokeToken accepts.
 	MaxRevokedTokenLife = time.Hour
 )
 
@@ -112,7 +118,7 @@ const (
 	MaxKeys            = 16
 	MaxRevocations     = 1_000_000 // limits only RevokeToken; sessions can always be revoked
 	MaxLegacyTokens    = 5_000_000
-	MaxRoutes          = 256     // routes that have a stage
+	MaxRoutes          = 256     // routes that have a migration Stage
 	MaxEvents          = 100_000 // events in memory; older ones are dropped
 )
 
@@ -222,7 +228,7 @@ func (c Code) String() string {
 func (c Code) OK() bool { return c == Done || c == Same }
 
 // A Result describes the outcome of a request. Code, At and Seq are always set. The documentation
-// of each request lists the other fields that it sets.
+// of each request type lists the other fields that are set for it.
 type Result struct {
 	Code       Code
 	At         int64     // the slot's time in Unix milliseconds, and the iat of new tokens
@@ -231,7 +237,7 @@ type Result struct {
 	Generation uint32    // the generation of the session's current refresh token
 	Scope      string    // the session's scope
 	Groups     []string  // the user's groups; do not modify
-	Sealed     []byte    // with Same, the encrypted successor; do not modify
+	Sealed     []byte    // the encrypted successor if Code is Same; do not modify
 	Ended      int       // the number of revoked sessions
 	Added      int       // the number of rows that were new
 	Kept       int       // the number of rows that already existed
@@ -275,12 +281,12 @@ func ParseStage(text string) (Stage, bool) {
 // limits holds the limits of the state, so that tests can lower them.
 type limits struct{ users, sessions, perUser, keys, revocations, legacy, routes, events int }
 
-// A State is the realm after a slot of the log.
+// A State is the data of the realm after the log has been applied up to some slot.
 type State struct {
 	position        sharedlog.Position
 	clock           sharedlog.Clock
 	now             int64  // the position's time in milliseconds
-	requestCount    uint64 // counts requests, to order them within a millisecond
+	requestCount    uint64 // the number of applied requests, which orders those of one millisecond
 	users           map[string]*user
 	byLogin         map[string]*user
 	sessions        map[SessionID]*session // revoked ones are retained as long as their revocations
@@ -309,7 +315,7 @@ type State struct {
 	eventSeq        uint64
 	limits          limits
 
-	format int // the newest format of any data in the state, or 0; see SnapshotIn
+	format int // the newest storage format that any data needs, or 0; see SnapshotIn
 
 	boundTo map[SessionID]SessionID // maps an app session to the login session with which it ends
 
@@ -320,7 +326,7 @@ type State struct {
 // user adds private fields to User.
 type user struct {
 	User
-	legacyCutoff uint64     // legacy tokens imported before this request number are revoked
+	legacyCutoff uint64     // the requestCount at which all legacy tokens so far were revoked
 	reset        *reset     // the latest reset code, or nil
 	alive        []*session // the sessions that are not revoked, in any order
 }
@@ -335,7 +341,7 @@ type session struct {
 type legacy struct {
 	Legacy
 	hash          Hash
-	importRequest uint64 // the number of the request that imported it
+	importRequest uint64 // State.requestCount at the time of the import
 	index         int
 }
 
@@ -388,7 +394,7 @@ func (s *State) Apply(at sharedlog.Position, req Request) Result {
 	return result
 }
 
-// advance moves the state to a slot, and deletes everything that has expired by its time.
+// advance moves the state to a slot, and deletes everything that has expired by the slot's time.
 func (s *State) advance(at sharedlog.Position) {
 	s.position, s.now = at, max(s.now, at.Time/int64(time.Millisecond))
 	s.dropSealedTokens()

@@ -4,17 +4,19 @@ import "reflect"
 
 // A Request is a change to the state. It is a pointer to one of the types in requestTypes.
 //
-// Strings may be empty unless a comment says otherwise. By is the user who sent the request, or ""
-// for auth itself, and Address is their IP address. Both are for the audit log. In the comment on a
-// request, "Errors" lists the codes with which it can fail, and "Result" lists the fields of
-// [Result] that it sets.
+// Strings may be empty unless a comment says otherwise. Most requests have two fields for the audit
+// log. By is the user who sent the request, or "" for auth itself. Address is the sender's IP
+// address.
+//
+// In the comment on a request, "Errors" lists the codes with which the request can fail, and
+// "Result" lists the fields of [Result] that it sets.
 type Request interface {
 	fields(c *coder)
 	apply(s *State) Result
 }
 
-// SignUp creates a user. A retry gets Same unless the user has changed. Errors: UserExists,
-// LoginTaken, PasswordShort, Full. Result: User.
+// SignUp creates a user. A retry gets Same, unless the user's login, password or second factor has
+// changed since. Errors: UserExists, LoginTaken, PasswordShort, Full. Result: User.
 type SignUp struct {
 	User     string // the new user's ID; see ValidUser
 	Login    string // see NormalizeLogin
@@ -55,12 +57,13 @@ type LogIn struct {
 // Refresh replaces a refresh token with its successor. The caller must have verified the token's
 // tag.
 //
-// The result is Done if the token is the current one, or if it is the previous one and Next is
-// already current. The result is Same if the previous token arrives with a different Next within
-// Grace. Result.Sealed is then the original successor.
+// The code is Done if the presented token is the current one. It is also Done for a retry, in which
+// the presented token is the previous one and Next is the hash of the current one. The code is Same
+// if the previous token arrives with a different Next within Grace. Result.Sealed then contains the
+// successor from the first request.
 //
 // Errors: Unknown, UserDisabled, SessionEnded, SessionExpired, Reuse. Result: User, Session,
-// Generation, Scope, Groups, and Ended with Reuse.
+// Generation, Scope, Groups, and Ended if the code is Reuse.
 type Refresh struct {
 	Session    SessionID
 	Generation uint32 // the generation of the presented token
@@ -71,8 +74,8 @@ type Refresh struct {
 	Address    string // unchanged if empty
 }
 
-// EndSession revokes a session, which must belong to By unless Any is set. Errors: Unknown,
-// SessionEnded. Result: User, Session, Ended.
+// EndSession revokes a session. The session must belong to the user in the By field, unless the Any
+// field is set. Errors: Unknown, SessionEnded. Result: User, Session, Ended.
 type EndSession struct {
 	Session SessionID
 	Any     bool // the session may belong to any user
@@ -89,9 +92,9 @@ type EndSessions struct {
 	Address string
 }
 
-// RevokeToken revokes one access token. It accepts an expired token, because the caller's clock may
-// differ. A retry gets Same. Errors: Full, or Invalid if the token expires later than MaxRevokedTokenLife
-// from now.
+// RevokeToken revokes one access token. It accepts an expired token, because the caller's clock
+// might differ from the log's. A retry gets Same. Errors: Full, or Invalid if the token's remaining
+// lifetime exceeds MaxRevokedTokenLife.
 type RevokeToken struct {
 	ID      TokenID
 	Expires int64 // the token's exp claim, in Unix milliseconds
@@ -165,14 +168,15 @@ type ConfirmTOTP struct {
 // Result: User.
 type RemoveTOTP struct {
 	User    string
-	Checked uint32 // as in AddTOTP
+	Checked uint32 // the user's Version when the password was checked, or 0 if it was not
 	By      string
 	Address string
 }
 
 // AddKey publishes a signing key. An RS256 key signs ID tokens, and any other key signs access
 // tokens. The first key starts to sign immediately. A later key starts once the Cache period has
-// passed, so that all verifiers have it, and its predecessor stays published for another AccessLife
+// passed, so that all verifiers have fetched it. The previous key then stays published for another
+// AccessLife + Skew. The code is Same if the key exists. Errors: Full.
 // + Skew. The result is Same if the key exists. Errors: Full.
 type AddKey struct {
 	ID     string // kid
@@ -201,11 +205,13 @@ type ImportLegacy struct {
 	By     string
 }
 
-// RevokeLegacy revokes a legacy token, but not a session for which it was exchanged. An unknown
-// token is stored as revoked until Expires, in case it is imported later. Expires must therefore
-// not be earlier than the token's own expiry. The code is Same if the token is already revoked.
+// RevokeLegacy revokes a legacy token. If the token was already exchanged for a session, that
+// session stays active. An unknown token is stored as revoked until Expires, in case it is imported
+// later. Expires must therefore not be earlier than the token's own expiry. The code is Same if the
+// token is already revoked.
 //
-// Errors: Full, or LegacyUnknown for an unknown token without Expires. Result: User.
+// Errors: Full, or LegacyUnknown if the token is unknown and Expires is 0 or in the past. Result:
+// User.
 type RevokeLegacy struct {
 	Hash    Hash
 	Expires int64 // Unix milliseconds; if 0, the token must exist
@@ -213,9 +219,12 @@ type RevokeLegacy struct {
 	Address string
 }
 
-// ExchangeLegacy opens a session for a legacy token, once. Done and Same have the same meaning as
-// for Refresh. Errors: LegacyUnknown, LegacyRevoked, LegacyExchanged, LegacyExpired, UserDisabled,
-// Full. Result: the same as for LogIn, and Sealed.
+// ExchangeLegacy opens a session for a legacy token, once. A retry with the same refresh token gets
+// Done. A retry with a different refresh token gets Same within Grace, and Result.Sealed then
+// contains the refresh token from the first request.
+//
+// Errors: LegacyUnknown, LegacyRevoked, LegacyExchanged, LegacyExpired, UserDisabled, Full. Result:
+// the same as for LogIn, and Sealed.
 type ExchangeLegacy struct {
 	Hash   Hash
 	Sealed []byte // the session's first refresh token, encrypted with the legacy token
@@ -229,7 +238,8 @@ type SetStage struct {
 	By    string
 }
 
-// Seed creates users, and skips those whose ID or login already exists. Result: Added, Kept.
+// Seed creates users, and skips those whose ID or login already exists. Result: Added, Kept,
+// Refused.
 type Seed struct {
 	Users []SeedUser // at most MaxRows
 	By    string
@@ -245,7 +255,8 @@ type SeedUser struct {
 	Groups   []string
 }
 
-// Note adds an audit event that changes nothing else, such as a login with a wrong password.
+// Note adds an audit event and changes nothing else. An example is the event for a login with a
+// wrong password.
 type Note struct {
 	Kind    string // 1 to MaxEventKindBytes characters from a-z, 0-9 and "-_./"
 	User    string

@@ -16,14 +16,14 @@ const (
 )
 
 // AddReset stores the hash of a code with which a user can set a new password, once, within
-// ResetLife. The code replaces the user's earlier one. It becomes invalid if their password, second
-// factor or groups change, or if they are disabled. A user who is already disabled can get a code,
-// so that an administrator can lock out an intruder until the password has been reset.
+// ResetLife. The code replaces the user's earlier one. It becomes invalid if the user's password,
+// second factor or groups change, or if the user is disabled. A user who is already disabled can
+// get a code, so that an administrator can lock out an intruder until the password has been reset.
 //
-// If By names a user, that user must authenticate again: Checked, Step and Recovery are their
-// credentials, as in LogIn.
+// If the By field is a user's ID, that user is the code's creator and must authenticate again. The
+// fields Checked, Step and Recovery then hold the creator's credentials, as in LogIn.
 //
-// Errors: UserUnknown, or Invalid if Code is zero. Checking By's credentials can fail with
+// Errors: UserUnknown, or Invalid if Code is zero. Checking the creator's credentials can fail with
 // UserDisabled, Stale, FactorNeeded, StepUsed or RecoveryUnknown. Result: User.
 type AddReset struct {
 	User       string
@@ -36,17 +36,17 @@ type AddReset struct {
 	Address    string
 }
 
-// AddRecovery is AddReset for a code that also locks out an intruder. Using the code removes every
-// login method that was added within RecentMethodAge, except To and the methods with which the
-// account was created.
+// AddRecovery is like AddReset, but the code also locks out an intruder. Using the code removes
+// every login method that was added within RecentMethodAge. The exceptions are the address that
+// received the code, and the methods with which the account was created.
 type AddRecovery struct {
 	AddReset
 	To Identity // the address that receives the code, or ""
 }
 
 // ResetPassword sets the password of a user who has a reset code. The password must be long enough
-// to need no second factor. The request also revokes the user's sessions and legacy tokens, and
-// deletes a pending TOTP secret.
+// to be allowed without a second factor. The request also revokes the user's sessions and legacy
+// tokens, and deletes a pending TOTP secret.
 //
 // Errors, each with an audit event: UserUnknown, ResetUnknown. Result: User, Ended.
 type ResetPassword struct {
@@ -67,7 +67,7 @@ type reset struct {
 // A Recovery has the details of a code from AddRecovery.
 type Recovery struct {
 	By      string // the creator, or "" if the user requested the code
-	Checked uint32 // the creator's Version, if that is a user
+	Checked uint32 // the creator's Version, if the creator is a user
 	To      Identity
 }
 
@@ -154,16 +154,16 @@ func (req *ResetPassword) apply(s *State) Result {
 	if recovery := u.reset.recovery; recovery != nil {
 		s.removeRecentMethods(u, recovery.To, req.Address)
 	}
-	u.TOTP.Pending = nil // an intruder may have requested it
+	u.TOTP.Pending = nil // an intruder might have started to set up a second factor
 	u.Password, u.Short, u.Changed = req.Password, false, s.now
 	u.bumpVersion()
 	s.addEvent(Event{Kind: EventReset, User: u.ID, Address: req.Address})
 	return Result{User: u.ID, Ended: s.revokeAllSessions(u, SessionID{}, endedByPassword, "", req.Address)}
 }
 
-// removeRecentMethods removes the addresses and linked accounts that an intruder may have added,
-// except the identity to keep. The e-mail address from the sign-up stays, even if it was verified
-// later.
+// removeRecentMethods removes the addresses and linked accounts that an intruder might have added.
+// It never removes the given identity. It also keeps the e-mail address from the sign-up, even if
+// that address was verified later.
 func (s *State) removeRecentMethods(u *user, keep Identity, address string) {
 	since := max(u.Created, s.now-RecentMethodAge.Milliseconds())
 	for _, m := range u.Methods {
@@ -182,8 +182,8 @@ func (s *State) removeRecentMethods(u *user, keep Identity, address string) {
 	}
 }
 
-// mayHaveChangedEmail reports whether a user has changed their e-mail address since a time. It also
-// returns true if the audit trail does not reach back that far.
+// mayHaveChangedEmail reports whether a user has changed their e-mail address since the given time.
+// It also returns true if the audit trail does not reach back that far.
 func (s *State) mayHaveChangedEmail(u *user, since int64) bool {
 	for _, e := range slices.Backward(s.events) {
 		if e.At < since {

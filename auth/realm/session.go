@@ -19,7 +19,7 @@ const (
 	endedByRemoval  = "removed"
 
 	endedByClientRemoval = "client-removed"
-	endedWithLogIn       = "log-in-ended" // the login session to which it was bound
+	endedWithLogIn       = "log-in-ended" // the session was bound to a login session that ended
 )
 
 func (req *LogIn) apply(s *State) Result {
@@ -109,7 +109,7 @@ func (s *State) duplicateSessionResult(u *user, sess *session, params *SessionPa
 	return s.sessionResult(Same, sess)
 }
 
-// result returns a result that names the session and its user.
+// result returns a Result with the given code, the session's ID and its user's ID.
 func (sess *session) result(c Code) Result { return Result{Code: c, User: sess.User, Session: sess.ID} }
 
 // sessionResult returns a result with the details of an active session.
@@ -136,7 +136,8 @@ func (s *State) openSession(u *user, params *SessionParams, sealed []byte) Resul
 	return result
 }
 
-// addSession adds a session that is valid until expires. Refreshes can extend it up to end.
+// addSession adds a session with the given expiry. Refreshes can postpone the expiry up to
+// maxExpires.
 func (s *State) addSession(u *user, params *SessionParams, sealed []byte, expires, maxExpires int64) Result {
 	sess := &session{Session: Session{
 		ID:         params.Session,
@@ -164,7 +165,8 @@ func (s *State) addSession(u *user, params *SessionParams, sealed []byte, expire
 }
 
 // lastUse returns the time of the session's last use, which decides the order of eviction. The uses
-// of an API key are not recorded, so lastUse returns the maximum, and API keys are evicted last.
+// of an API key are not recorded, so lastUse returns math.MaxInt64 for API keys, and they are
+// evicted last.
 func (sess *session) lastUse() int64 {
 	if sess.APIKey() {
 		return math.MaxInt64
@@ -265,8 +267,8 @@ func (s *State) rotate(sess *session, req *Refresh) Result {
 	return result
 }
 
-// revokeSession revokes a session that is not revoked yet, and the app sessions that are bound to it. Every
-// revocation of a session goes through here.
+// revokeSession revokes a session and the app sessions that are bound to it. The session must not
+// be revoked yet. All code that revokes a session calls this function.
 func (s *State) revokeSession(sess *session, reason, by, address string) {
 	s.users[sess.User].removeSession(sess)
 	s.sessionsDue.remove(sess)
@@ -280,8 +282,8 @@ func (s *State) revokeSession(sess *session, reason, by, address string) {
 	s.revokeBoundSessions(sess, by, address)
 }
 
-// revokeAllSessions revokes the user's legacy tokens, and all their sessions except keep, oldest first. It
-// returns the number of revoked sessions.
+// revokeAllSessions revokes the user's legacy tokens and sessions, oldest session first. It skips
+// the session with the given ID, which can be zero. It returns the number of revoked sessions.
 func (s *State) revokeAllSessions(u *user, keep SessionID, reason, by, address string) int {
 	u.legacyCutoff = s.requestCount
 	ended := 0
@@ -298,7 +300,8 @@ func (s *State) revokeAllSessions(u *user, keep SessionID, reason, by, address s
 }
 
 // dropExpired deletes an expired session that has been removed from sessionsDue. It also queues a
-// logout for the session's app, because a deleted session can no longer be revoked to trigger one.
+// logout for the session's app. Normally a revocation queues the logout, but a deleted session can
+// no longer be revoked.
 func (s *State) dropExpired(sess *session) {
 	s.users[sess.User].removeSession(sess)
 	delete(s.sessions, sess.ID)
@@ -360,7 +363,7 @@ func (s *State) addRevocation(kind RevocationKind, id [16]byte, tokenExpires int
 	s.revocations = append(s.revocations, revocation)
 }
 
-// expireRevocations deletes the expired revocations, and the sessions that they revoked.
+// expireRevocations deletes the expired revocations, and the revoked sessions to which they refer.
 func (s *State) expireRevocations() {
 	for len(s.revocations) > 0 && s.revocations[0].Expires < s.now {
 		if r := s.revocations[0]; r.Kind == RevokedSession {

@@ -16,8 +16,8 @@ import (
 //
 //   - the slot, its time in nanoseconds, the state's time in milliseconds, and the request count
 //   - users, sessions, keys, revocations, legacy tokens, stages and events
-//   - the valid reset codes, if there are any or if a section follows
-//   - the sections that are not empty, each after its number
+//   - the valid reset codes (omitted if there are none and no section follows)
+//   - the optional sections that have rows, each preceded by its number
 //   - the CRC-32C of all preceding bytes, in little-endian order
 //
 // Each list starts with its length, and is sorted by ID or sequence number. Keys are in the order
@@ -25,7 +25,7 @@ import (
 // state.
 const snapshotMagic = "dRM1"
 
-// The minimum and typical sizes of rows.
+// The minimum and typical sizes of rows in a snapshot.
 const (
 	minUserBytes        = 19
 	minSessionBytes     = 128
@@ -75,7 +75,8 @@ func (s *State) Restore(snapshot []byte) error {
 	if slices.ContainsFunc(fresh.sections()[format1Sections:], section.hasRows) {
 		fresh.format = 2
 	}
-	if len(fresh.usersWithOperatorEmail()) == 0 { // an older version may have written the snapshot
+	// An older version, which stored no such list, might have written it.
+	if len(fresh.usersWithOperatorEmail()) == 0 {
 		fresh.recoverOperatorEmails()
 	}
 	if err := fresh.Check(); err != nil {
@@ -169,8 +170,8 @@ type resetRow struct {
 	reset
 }
 
-// resetRows encodes or decodes the valid reset codes. The list is omitted if it is empty and would
-// be the last part of the snapshot.
+// resetRows encodes or decodes the valid reset codes. The list is omitted if it is empty and no
+// section follows it.
 func (s *State) resetRows(c *coder, users []*user, sectionFollows bool) {
 	var rows []resetRow
 	for i, u := range users {

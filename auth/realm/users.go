@@ -15,12 +15,14 @@ type UserCursor struct {
 	ID      string
 }
 
-// Users returns up to limit users after a cursor, newest first. A user matches if their ID, login,
-// name or one of their addresses contains the given text, ignoring case, or if they have the given
-// normalized address.
+// Users returns a page of up to limit matching users, newest first, starting after the given
+// cursor. A user matches in either of two cases:
+//
+//   - Their ID, login, name or one of their addresses contains the given text, ignoring case.
+//   - They have the given normalized address.
 //
 // The returned cursor is zero after the last page. Even a page that is not the last can have fewer
-// than limit users.
+// users than the limit.
 func (s *State) Users(
 	after UserCursor, text string, address Identity, limit int,
 ) (found []User, next UserCursor) {

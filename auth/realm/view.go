@@ -54,7 +54,7 @@ type Session struct {
 	Sealed     []byte // the current token, encrypted with the previous one; retained for Grace
 }
 
-// Alive reports whether the session is neither revoked nor expired at now.
+// Alive reports whether the session is neither revoked nor expired at the given time.
 func (sess *Session) Alive(now int64) bool { return sess.Ended == 0 && now < sess.Expires }
 
 // Key is a signing key.
@@ -106,7 +106,7 @@ func (r Revocation) Text() string {
 type Legacy struct {
 	User      string
 	Expires   int64     // Unix milliseconds, like all times
-	Revoked   bool      // individually, or together with all of the user's tokens
+	Revoked   bool      // revoked individually, or together with all of the user's tokens
 	Exchanged int64     // time of the exchange, or 0
 	Session   SessionID // the session that the exchange opened
 }
@@ -144,7 +144,7 @@ func (s *State) Session(id SessionID) (Session, bool) {
 	return Session{}, false
 }
 
-// Sessions returns the user's sessions that are alive at now, oldest first.
+// Sessions returns the user's sessions that are alive at the given time, oldest first.
 func (s *State) Sessions(user string, now int64) []Session {
 	u := s.users[user]
 	if u == nil {
@@ -162,8 +162,8 @@ func (s *State) Sessions(user string, now int64) []Session {
 // IDAlg is the algorithm of ID tokens, unless a client asks for another.
 const IDAlg = "RS256"
 
-// Keys returns the keys for access tokens that are published at now, in the order in which they
-// sign.
+// Keys returns the keys for access tokens that are published at the given time. They are ordered by
+// when they start to sign.
 func (s *State) Keys(now int64) []Key { return publishedKeys(s.keys, now) }
 
 // IDKeys is like Keys, for the keys that sign only ID tokens.
@@ -179,8 +179,9 @@ func publishedKeys(keys []Key, now int64) []Key {
 	return all
 }
 
-// SigningKey returns the key that signs access tokens at now, or false if there are no keys. If the
-// caller's clock lags the log's and no key has started to sign, it returns the first key.
+// SigningKey returns the key that signs access tokens at the given time, or false if there are no
+// keys. The caller's clock can lag behind the log's, so the time can be before any key starts to
+// sign. SigningKey then returns the first key.
 func (s *State) SigningKey(now int64) (Key, bool) { return signingKey(s.keys, now) }
 
 // SigningIDKey is like SigningKey, for ID tokens that use IDAlg.
@@ -206,8 +207,8 @@ func (s *State) Revocations(after uint64) (items []Revocation, seq uint64, reset
 	return itemsAfter(s.revocations, s.revocationSeq, after)
 }
 
-// itemsAfter implements Revocations for any list whose items are numbered without gaps. The last
-// item has the number newest.
+// itemsAfter implements Revocations for any list whose items are numbered without gaps. newest is
+// the sequence number of the list's last item.
 func itemsAfter[T any](all []T, newest, after uint64) (items []T, seq uint64, reset bool) {
 	dropped := newest - uint64(len(all))
 	if after < dropped || after > newest {
@@ -245,7 +246,7 @@ type RouteStage struct {
 	Stage Stage
 }
 
-// Stages returns the routes whose stage was set, in order.
+// Stages returns the routes whose stage was set, sorted by route.
 func (s *State) Stages() []RouteStage {
 	var all []RouteStage
 	for _, route := range slices.Sorted(maps.Keys(s.stages)) {
