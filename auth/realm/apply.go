@@ -99,8 +99,15 @@ func (req *SetPassword) apply(s *State) Result {
 	}
 	u.Password, u.Short, u.Changed = req.Password, req.Short, s.now
 	u.bumpVersion()
-	s.addEvent(Event{Kind: EventPassword, User: u.ID, By: req.By, Session: req.Keep, Address: req.Address})
-	return Result{User: u.ID, Ended: s.revokeAllSessions(u, req.Keep, endedByPassword, req.By, req.Address)}
+	s.addEvent(Event{
+		Kind:    EventPassword,
+		User:    u.ID,
+		By:      req.By,
+		Session: req.Keep,
+		Address: req.Address,
+	})
+	ended := s.revokeAllSessions(u, req.Keep, endedByPassword, req.By, req.Address)
+	return Result{User: u.ID, Ended: ended}
 }
 
 func (req *Rehash) apply(s *State) Result {

@@ -201,7 +201,8 @@ func (s *State) isLoginAvailable(login, userID string) bool {
 		}
 	}
 	reserved := s.names.reserved[HashOf(login)]
-	return s.byLogin[login] == nil && (reserved == nil || userID != "" && reserved.user == userID)
+	reservedForUser := reserved != nil && userID != "" && reserved.user == userID
+	return s.byLogin[login] == nil && (reserved == nil || reservedForUser)
 }
 
 // reserveLogin reserves a login for a user until the given time. If userID is "", no one can take

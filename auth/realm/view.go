@@ -341,8 +341,10 @@ type Filter struct {
 }
 
 func (f *Filter) matches(e *Event) bool {
-	return (f.Kind == "" || f.Kind == e.Kind) && (f.User == "" || f.User == e.User || f.User == e.By) &&
-		e.At >= f.Since && (f.Until == 0 || e.At < f.Until)
+	matchesKind := f.Kind == "" || f.Kind == e.Kind
+	matchesUser := f.User == "" || f.User == e.User || f.User == e.By
+	matchesTime := e.At >= f.Since && (f.Until == 0 || e.At < f.Until)
+	return matchesKind && matchesUser && matchesTime
 }
 
 // EventsBefore returns up to limit events before the given sequence number, newest first. If that
