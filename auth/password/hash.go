@@ -9,24 +9,26 @@
 //	$dongne1$pbkdf2-sha256$i=600000$<salt>$<key>
 //	$dongne1$pbkdf2-sha256$i=600000,p=<pepper id>$<salt>$<key>
 //
-// The key is 32 bytes of PBKDF2-HMAC-SHA256 (RFC 8018), with i iterations over the password and a
-// random salt of 16 bytes. The salt and the key are in unpadded base64url (RFC 4648, section 5).
-// Each hash has exactly one valid encoding, and all other encodings are rejected.
+// The key is 32 bytes of PBKDF2-HMAC-SHA256 (RFC 8018), computed from the password and a random
+// salt of 16 bytes. The parameter i is the number of iterations, which the code calls rounds. The
+// salt and the key are in unpadded base64url (RFC 4648, section 5). Each hash has exactly one valid
+// encoding, and all other encodings are rejected.
 //
-// A pepper is a secret that is not in the store. With a pepper, the input of PBKDF2 is
-// HMAC-SHA256(pepper, password). The hash records the pepper's ID, so peppers can be rotated. New
-// hashes use the current pepper. A hash with an older pepper still verifies, and
-// [Hasher.NeedsRehash] reports that it should be replaced.
+// A pepper is a secret that is configured separately and is not stored with the hashes. With a
+// pepper, the input of PBKDF2 is HMAC-SHA256(pepper, password). The hash records the pepper's ID,
+// so peppers can be rotated. New hashes use the current pepper. A hash with an older pepper still
+// verifies, and [Hasher.NeedsRehash] reports that it should be replaced.
 //
 // Keyboards can send characters such as 가 and é as one code point or as several, so passwords are
-// normalized to NFC before they are hashed. Older versions did not normalize, so verification also
-// tries the original text if it differs. [Policy.Check] requires valid UTF-8.
+// normalized to NFC before they are hashed. Older versions of auth did not normalize, so
+// verification also tries the password as it was typed if that differs from the normalized form.
+// [Policy.Check] requires valid UTF-8.
 //
 // # Timing
 //
 // Every rejected login takes the same time. [Workers.VerifyUnknown] does the same work for an
-// unknown user as [Hasher.Verify] does for an existing one. If the password is wrong and its hash
-// has fewer iterations than the current setting, the missing iterations are run as well.
+// unknown user as [Hasher.Verify] does for an existing one. If the password is wrong and the stored
+// hash has fewer iterations than the current setting, the missing iterations are run as well.
 package password
 
 import (
@@ -67,7 +69,7 @@ var (
 	ErrPepper = errors.New("password: the hash needs a pepper that is not configured")
 )
 
-// Config sets the parameters of new hashes, and the peppers of stored ones.
+// Config sets the parameters of new hashes. It also lists the peppers that stored hashes need.
 type Config struct {
 	Rounds  int               // PBKDF2 iterations; 0 selects DefaultRounds; use fewer only in tests
 	Peppers map[string][]byte // all peppers by ID; an ID has 1 to 32 characters from a-z, 0-9, '-' and '_'
@@ -132,9 +134,9 @@ func (h *Hasher) Hash(password string) (string, error) {
 	return hashed.String(), nil
 }
 
-// Verify reports whether stored is the hash of password. It compares in constant time, and a wrong
-// password costs at least as many rounds as a new hash. It returns ErrTooLong, ErrHash or ErrPepper
-// without hashing anything.
+// Verify reports whether the stored hash matches the password. It compares in constant time, and a
+// wrong password costs at least as many rounds as a new hash. If it fails with ErrTooLong, ErrHash
+// or ErrPepper, it has not hashed anything.
 func (h *Hasher) Verify(stored, password string) (bool, error) {
 	if len(password) > MaxBytes {
 		return false, ErrTooLong
@@ -160,16 +162,17 @@ func (h *Hasher) verifyExact(stored, password string) (bool, error) {
 	if subtle.ConstantTimeCompare(h.derive(peppered, parsed.salt, parsed.rounds), parsed.key) == 1 {
 		return true, nil
 	}
-	// Run the missing rounds, so that an old hash is not rejected faster than an unknown user.
+	// Run the missing rounds. Otherwise, a login for a user with an old hash would be rejected
+	// faster than a login for an unknown user.
 	if missing := h.rounds - parsed.rounds; missing > 0 {
 		h.derive(peppered, parsed.salt, missing)
 	}
 	return false, nil
 }
 
-// NeedsRehash reports whether stored has fewer rounds than a new hash, or a different pepper. If
-// so, hash the password again after Verify has accepted it. NeedsRehash returns false for an
-// invalid hash, for which Verify returns an error.
+// NeedsRehash reports whether the stored hash has fewer rounds than a new hash, or a different
+// pepper. If so, hash the password again after Verify has accepted it. NeedsRehash returns false if
+// the stored hash is invalid. Verify returns an error for such a hash.
 func (h *Hasher) NeedsRehash(stored string) bool {
 	parsed, ok := parse(stored)
 	return ok && (parsed.rounds < h.rounds || parsed.pepperID != h.pepperID)
@@ -239,8 +242,8 @@ func validPepperID(id string) bool {
 	return id != "" && len(id) <= maxPepperIDBytes && strings.Trim(id, alphabet) == ""
 }
 
-// ParsePeppers reads a list of id:secret, separated by commas. New hashes use the first one. The
-// errors do not contain secrets.
+// ParsePeppers parses a comma-separated list of peppers, each in the form id:secret. New hashes use
+// the first pepper. The errors do not contain secrets.
 func ParsePeppers(text string) (Config, error) {
 	c := Config{Peppers: map[string][]byte{}}
 	if text == "" {

@@ -61,10 +61,10 @@ func (p Policy) Min(hasSecondFactor bool) int {
 // Check also rejects:
 //
 //   - common passwords. These are the entries of blocklist.txt, with or without surrounding digits,
-//     spaces and punctuation, and sequences such as 123456789012345. A password that repeats a
-//     shorter string is checked as that string.
-//   - passwords that contain the login, or its part before '@'. If that has fewer than 4
-//     characters, a password is rejected only if it has no other letters.
+//     spaces and punctuation. Sequences such as 123456789012345 are common too. If a password
+//     repeats a shorter string, that string must pass the checks for length and commonness.
+//   - passwords that contain the login, or the part of the login before '@'. If the login or that
+//     part has fewer than 4 characters, the password is rejected only if it has no other letters.
 //
 // All comparisons ignore case. Check examines at most 1 KiB, so its cost is bounded.
 func (p Policy) Check(field, login, password string, hasSecondFactor bool) error {
@@ -102,8 +102,11 @@ func (p Policy) Check(field, login, password string, hasSecondFactor bool) error
 	return nil
 }
 
-// isCommon reports whether a case-folded password is on the blocklist (possibly repeated or padded
-// with non-letters), is a sequence, or repeats a string of fewer than minRunes characters.
+// isCommon reports whether a case-folded password is too easy to guess. That is the case if it:
+//
+//   - is on the blocklist, possibly repeated or padded with non-letters
+//   - is a sequence of consecutive characters
+//   - repeats a string of fewer than minRunes characters
 func isCommon(folded string, minRunes int) bool {
 	runes := []rune(folded)
 	if n := period(runes); n <= len(runes)/2 {
@@ -150,8 +153,8 @@ func trimToLetters(text string) string {
 	return strings.TrimFunc(text, func(r rune) bool { return !unicode.IsLetter(r) })
 }
 
-// containsLogin reports whether a password breaks the rule about logins in [Policy.Check]. Both
-// arguments must be case-folded.
+// containsLogin reports whether a password contains the login. A login of fewer than minLoginRunes
+// characters counts only if the password has no other letters. Both arguments must be case-folded.
 func containsLogin(password, login string) bool {
 	if login == "" || !strings.Contains(password, login) {
 		return false

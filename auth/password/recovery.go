@@ -42,8 +42,10 @@ func VerifyRecovery[H ~[sha256.Size]byte](hashes []H, code string) bool {
 }
 
 // HashCode returns the SHA-256 of a code's 16 characters, or zeros if the text is not a valid code.
-// It ignores case, spaces and dashes, and reads the letter o as 0, and the letters i and l as 1.
+// It ignores case, spaces and dashes. To tolerate typing errors, it treats the letter o as 0, and
+// the letters i and l as 1.
 func HashCode(code string) (hash [sha256.Size]byte) {
+	// Reject a very long input early, but leave space for dashes and spaces.
 	if len(code) > 4*CodeRunes {
 		return hash
 	}

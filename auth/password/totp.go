@@ -38,7 +38,7 @@ func TOTPURI(issuer, account string, secret []byte) string {
 	return "otpauth://totp/" + url.PathEscape(label) + "?" + query
 }
 
-// TOTPStep returns the number of 30-second steps between the Unix epoch and now.
+// TOTPStep returns the number of 30-second steps between the Unix epoch and the given time.
 func TOTPStep(now time.Time) int64 { return now.Unix() / int64(TOTPPeriod/time.Second) }
 
 // TOTPCode returns the 6-digit code for a time step.
@@ -49,8 +49,8 @@ func TOTPCode(secret []byte, step int64) string {
 // VerifyTOTP reports whether code belongs to the current step or an adjacent one, and returns the
 // latest matching step. It compares in constant time.
 //
-// To prevent replays, the caller must accept the code only if step is greater than the step of the
-// user's last accepted code.
+// To prevent replays, the caller must accept the code only if the returned step is greater than the
+// step of the user's last accepted code.
 func VerifyTOTP(secret []byte, code string, now time.Time) (step int64, valid bool) {
 	current := TOTPStep(now)
 	for candidate := max(0, current-totpWindow); candidate <= current+totpWindow; candidate++ {

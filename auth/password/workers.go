@@ -25,17 +25,19 @@ var (
 // A hash takes at least 100 ms of CPU time, and a burst of logins must not slow down other
 // requests. The pool prevents that in two ways.
 //
-// First, by default there are half as many workers as processors. Go's scheduler has no priorities,
-// and a worker keeps its P (a scheduler slot) while it hashes, so the rest of the process needs the
-// other half. Always use fewer workers than GOMAXPROCS. Otherwise, other goroutines wait for the 10
-// ms time slices of Go's scheduler, and also for the kernel's. On a machine with one processor,
-// call runtime.GOMAXPROCS(2) first.
+// First, by default there are half as many workers as processors. Go's scheduler has GOMAXPROCS
+// slots, called Ps, and no priorities. A worker keeps its P while it hashes, so the rest of the
+// process needs the other half of the Ps. Always use fewer workers than GOMAXPROCS. Otherwise,
+// other goroutines must wait until a worker has used up its time slice, both in Go's scheduler (10
+// ms) and in the kernel's. On a machine with one processor, call runtime.GOMAXPROCS(2) first.
 //
-// Second, on Linux each worker runs on its own low-priority thread (see [Workers.PriorityError]). The
-// kernel then prefers the other threads of this process, and other services on the machine. A
-// worker that the kernel has preempted keeps its P, but that is harmless for two reasons. The
-// running Ps steal the goroutines that are queued on it. And when the garbage collector must wait
-// for the worker, it has already stopped the other threads, which frees a CPU for the worker.
+// Second, on Linux each worker runs on its own low-priority thread (see [Workers.PriorityError]).
+// The kernel then prefers the other threads of this process, and other services on the machine. A
+// worker that the kernel has preempted keeps its P, but that is harmless for two reasons:
+//
+//   - The running Ps steal the goroutines that are queued on the worker's P.
+//   - When the garbage collector must wait for the worker, the collector has already stopped the
+//     other threads, which frees a CPU for the worker.
 //
 // The thread exits with its worker, because an unprivileged process cannot restore the thread's
 // priority. Go never creates a thread from a locked thread, so no other thread inherits the low
@@ -49,9 +51,9 @@ type Workers struct {
 	priorityErr error // the first error from lowering a worker's priority
 }
 
-// NewWorkers starts n workers with a queue for queueSize waiting callers. If n is 0, it starts half
-// of GOMAXPROCS (which respects a container's CPU limit), but at least one. If queueSize is 0, it
-// uses QueuePerWorker for each worker.
+// NewWorkers starts n workers, with a queue that holds up to queueSize waiting callers. If n is 0,
+// the number of workers is half of GOMAXPROCS (which respects a container's CPU limit), but at
+// least one. If queueSize is 0, the queue holds QueuePerWorker callers for each worker.
 func NewWorkers(h *Hasher, n, queueSize int) *Workers {
 	n = cmp.Or(max(n, 0), max(1, runtime.GOMAXPROCS(0)/2))
 	queueSize = cmp.Or(max(queueSize, 0), n*QueuePerWorker)
@@ -67,8 +69,9 @@ func NewWorkers(h *Hasher, n, queueSize int) *Workers {
 	return w
 }
 
-// runOnLowPriorityThread locks the goroutine to its thread, tries to lower the thread's priority,
-// sends the result to started, and calls f. The thread exits with the goroutine.
+// runOnLowPriorityThread locks the goroutine to its thread, and tries to lower the thread's
+// priority. It sends the resulting error, or nil, on the given channel, and then calls f. The
+// thread exits with the goroutine.
 func runOnLowPriorityThread(started chan<- error, f func()) {
 	runtime.LockOSThread() // not unlocked, so that the thread exits with the goroutine
 	if onMainThread() {
@@ -120,8 +123,9 @@ func (w *Workers) isClosed() bool {
 	}
 }
 
-// submit runs work on a worker and returns its result. It can also fail with ErrTooLong, ErrBusy,
-// ErrClosed or the context's error.
+// submit runs the given function on a worker and returns its result. It can also fail with
+// ErrTooLong, ErrBusy, ErrClosed or the context's error. It uses the password only to check its
+// length.
 func submit[T any](ctx context.Context, w *Workers, password string, work func() (T, error)) (T, error) {
 	var zero, result T
 	if len(password) > MaxBytes {
@@ -165,8 +169,8 @@ func (w *Workers) Verify(ctx context.Context, stored, password string) (bool, er
 	return submit(ctx, w, password, func() (bool, error) { return w.hasher.Verify(stored, password) })
 }
 
-// VerifyUnknown is for a login with a user who does not exist. It does the same work as Verify
-// against a dummy hash, and returns the same errors.
+// VerifyUnknown handles a login attempt for a user who does not exist. It verifies the password
+// against a dummy hash, so it does the same work as Verify and can return the same errors.
 func (w *Workers) VerifyUnknown(ctx context.Context, password string) error {
 	_, err := w.Verify(ctx, w.hasher.dummyHash, password)
 	return err

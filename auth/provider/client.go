@@ -98,9 +98,10 @@ type tokens struct {
 // redeemCode exchanges an authorization code for tokens.
 //
 // The metadata lists the authentication methods that the provider supports, but not the one that
-// this client is registered with. If the provider rejects the client, redeemCode therefore tries the
-// other method, and uses the accepted one from then on. A provider normally authenticates the client
-// before it looks up the code. If the first attempt does invalidate the code, only this login fails.
+// this client is registered with. If the provider rejects the client's credentials, redeemCode
+// therefore tries the other method, and uses the accepted one from then on. A provider normally
+// authenticates the client before it looks up the code, so the code is still valid for the second
+// attempt. If a provider does invalidate the code, only this one login fails.
 func (p *Provider) redeemCode(ctx context.Context, meta metadata, flow Flow, code string) (tokens, error) {
 	method := secretBasic // the default of OpenID Connect Discovery, section 3
 	if accepted := p.authMethod.Load(); accepted != nil {
@@ -163,7 +164,8 @@ func (p *Provider) requestTokens(
 	return p.send(r)
 }
 
-// get returns the body at target. It sends accessToken as a bearer token unless that is empty.
+// get requests the given URL and returns the response body. It sends accessToken as a bearer token
+// unless that is empty.
 func (p *Provider) get(ctx context.Context, target, accessToken string) ([]byte, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, target, nil)
 	if err != nil {

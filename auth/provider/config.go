@@ -24,7 +24,8 @@ type Config struct {
 	ResponseMode string `json:"response_mode"` // "query", "form_post", or "" for the default
 	TrustEmail   bool   `json:"email_proven"`  // whether to trust the provider's email_verified claim
 
-	// Claims maps the name of a standard claim to its path in the provider's JSON, such as response.id.
+	// Claims maps the name of a standard claim to its path in the provider's JSON. For example,
+	// Naver needs a mapping from "sub" to "response.id".
 	Claims map[string]string `json:"claims"`
 
 	// Apple needs these instead of Secret. Key is PEM text or the path of a PEM file.
@@ -156,7 +157,7 @@ func (c *Config) validate() error {
 	return checkHTTPS(c.AuthorizationURL, c.TokenURL, c.UserInfoURL)
 }
 
-// checkHTTPS fails unless every URL uses https, or http on loopback.
+// checkHTTPS fails unless every URL uses https. A URL with a loopback host can also use http.
 func checkHTTPS(urls ...string) error {
 	for _, text := range urls {
 		u, err := serve.ParseAnyURL(text)

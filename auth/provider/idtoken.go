@@ -54,9 +54,10 @@ func (p *Provider) verifyJWT(ctx context.Context, meta metadata, raw string) (cl
 	return c, nil
 }
 
-// verifySignature returns the payload of a JWT. If the cached keys do not verify it, the provider
-// may have rotated its keys, so they are fetched again. The fetch needs no rate limit, because the
-// JWT comes directly from the provider, and so an attacker cannot trigger it with a forged one.
+// verifySignature returns the payload of a JWT. If the cached keys do not verify the JWT, the
+// provider might have rotated its keys, so they are fetched again. The fetch needs no rate limit,
+// because the JWT comes directly from the provider. An attacker therefore cannot trigger fetches
+// with forged JWTs.
 func (p *Provider) verifySignature(ctx context.Context, meta metadata, raw string) ([]byte, error) {
 	if cached := p.keys.Load(); cached != nil {
 		if payload, err := cached.VerifyJWS(raw); err == nil {

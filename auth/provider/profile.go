@@ -18,9 +18,9 @@ type Profile struct {
 	EmailVerified bool `json:"Proven"` // false unless Config.TrustEmail is set
 }
 
-// CompleteProfile returns the login's profile, completed from the userinfo endpoint if the ID token
-// lacks a part of it (OpenID Connect Core, section 5.4). If that fails, it returns the ID token's
-// profile together with the error.
+// CompleteProfile returns the user's profile. If the ID token lacked a part of the profile,
+// CompleteProfile fills it in from the userinfo endpoint (OpenID Connect Core, section 5.4). If
+// that fails, it returns the ID token's profile together with the error.
 func (p *Provider) CompleteProfile(ctx context.Context, login Login) (Profile, error) {
 	profile := login.Profile
 	hasEmail := profile.Email != "" && (profile.EmailVerified || !p.TrustEmail)
@@ -44,7 +44,7 @@ func (p *Provider) CompleteProfile(ctx context.Context, login Login) (Profile, e
 	info := p.readProfile(user)
 	profile.Name = cmp.Or(info.Name, profile.Name)
 	profile.Username = cmp.Or(info.Username, profile.Username)
-	// An address and its email_verified must come from the same source.
+	// An e-mail address and its email_verified claim must come from the same source.
 	if profile.Email == "" || info.EmailVerified && !profile.EmailVerified {
 		profile.Email = info.Email
 		profile.EmailVerified = info.EmailVerified

@@ -29,7 +29,7 @@ const maxSubjectBytes = 255 // OpenID Connect Core, section 2
 // A Provider is a client of one upstream identity provider. It is safe for concurrent use.
 type Provider struct {
 	Config
-	signingKey *ecdsa.PrivateKey // signs the client secret for Apple; nil if Secret is used
+	signingKey *ecdsa.PrivateKey // signs the client secret for Apple; nil if Config.Secret is used
 	client     http.Client
 	now        func() time.Time
 
@@ -135,7 +135,8 @@ func (p *Provider) HandleCallback(ctx context.Context, flow Flow, params url.Val
 }
 
 // isCallbackIssuer reports whether the iss parameter of a callback (RFC 9207) names this provider.
-// A plain OAuth 2 provider has no configured issuer, so its authorization endpoint's host is used.
+// A plain OAuth 2 provider has no configured issuer, so the parameter must instead have the same
+// host as the provider's authorization endpoint.
 func (p *Provider) isCallbackIssuer(issuer string) bool {
 	if p.Issuer != "" {
 		return p.isIssuer(issuer)

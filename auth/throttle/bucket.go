@@ -10,17 +10,19 @@ import (
 // A bucket is a leaky bucket that counts the failures of one key. The zero value is empty. All
 // times come from [Throttle.nanos] and are positive.
 //
-// The count is stored as the time at which the bucket will be empty. Each failure adds Limit.Cap to
-// that time, so one failure expires each time that this period elapses (see package limit).
+// The count is stored as the time at which the bucket will be empty. Each failure postpones that
+// time by Limit.Cap. In effect, one failure expires in each period of that length (see package
+// limit).
 type bucket struct {
 	emptyAt      int64 // when the last failure expires
 	blockedUntil int64 // earliest time of the next attempt
 	lastStart    int64 // when the newest pending attempt started
 	pending      int32 // number of attempts in progress
-	pinned       bool  // prevents the bucket from becoming idle
+	pinned       bool  // if set, isIdle is false, so only a full table evicts the bucket
 }
 
-// doublings returns the number of failures beyond Free at which the wait reaches Cap.
+// doublings returns how many failures beyond the l.Free free ones it takes for the wait to reach
+// l.Cap.
 func (l Limit) doublings() int { return 1 + bits.Len64(uint64((l.Cap-1)/l.Base)) }
 
 // delay returns the wait after a failure that brings the count to n.
@@ -86,9 +88,9 @@ func (b *bucket) recordFailure(l Limit, nowNanos int64) {
 	b.blockedUntil = max(b.blockedUntil, nowNanos+int64(l.delay(b.failures(l, nowNanos))))
 }
 
-// subtractFailures removes from b the failures that the other bucket holds. They must have been
-// counted in both buckets. Both drain at the same rate, so this never removes more than b has
-// counted.
+// subtractFailures removes from b the failures that the other bucket holds. Those failures must
+// have been counted in both buckets. Both buckets drain at the same rate, so this never removes
+// more failures than b has counted.
 func (b *bucket) subtractFailures(other *bucket, nowNanos int64) {
 	b.emptyAt -= max(other.emptyAt-nowNanos, 0)
 }

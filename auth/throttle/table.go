@@ -6,7 +6,7 @@ import "time"
 type table struct {
 	capacity int
 	index    map[key]int32
-	entries  []entry // entry 0 is the list head; its next is the newest entry and its prev the oldest
+	entries  []entry // entries[0] is the head: its next is the newest entry, and its prev is the oldest
 	free     []int32 // indexes of unused entries
 }
 
@@ -16,8 +16,8 @@ type entry struct {
 	bucket     bucket
 }
 
-// maxIdleEvictions is the number of idle buckets that touch evicts, at most, for each new bucket.
-// It is more than 1, so that a table shrinks after an attack.
+// maxIdleEvictions is the maximum number of idle buckets that the touch method evicts for each new
+// bucket. It is more than 1, so that a table shrinks after an attack.
 const maxIdleEvictions = 2
 
 func newTable(capacity int) table {

@@ -14,18 +14,21 @@
 //
 // Each counter has a [Limit]. The first Limit.Free failures cause no wait. Each further failure
 // doubles the wait before the next attempt, up to Limit.Cap. The counter drops one failure each
-// time that Cap elapses. An attempt from an unknown address waits for both the address's and the
-// user's counter. An attempt from a known address waits only for the third counter.
+// time that Cap elapses. An attempt from an unknown address is delayed by the first two counters,
+// the address's and the user's. An attempt from a known address is delayed only by the third
+// counter.
 //
 // # Guarantees
 //
-// These guarantees apply to each process separately, while no table is full (see [DefaultMaxKeys]).
+// These guarantees apply to each process separately. They hold as long as no table of counters is
+// full (see [DefaultMaxKeys]).
 //
 //   - An unknown address gets a burst of at most Free + log2(Cap/Base) + 2 failures across all
-//     users, and two more per Cap. Logging in to the attacker's own account in between does not
-//     help, because a success clears only the failures of the same user from the same address.
-//   - Between two of a user's logins from new addresses, the same bound applies to all unknown
-//     addresses together, with the user's limit.
+//     users, and then two more in each period of length Cap. Logging in to the attacker's own
+//     account in between does not help, because a success clears only the failures of the same user
+//     from the same address.
+//   - The same formula, with the values of Config.User, limits the failures for one user from all
+//     unknown addresses together. This count restarts when the user logs in from a new address.
 //   - Failures from other addresses never delay an attempt from a known address. Only failures of
 //     the same user from the same address do, and a success clears them. An attacker can therefore
 //     lock out an owner only at addresses that the owner has never used.
@@ -35,9 +38,9 @@
 //
 // # Limitations
 //
-// Anyone who shares an address with the owner also shares the owner's allowance there. An owner who
-// is under attack and uses a new address competes with the attackers, unless that address was
-// passed to [Throttle.Remember].
+// Anyone who shares an address with the owner also uses up the owner's allowed attempts from that
+// address. An owner who is under attack and uses a new address competes with the attackers for
+// attempts, unless that address was passed to [Throttle.Remember].
 package throttle
 
 import (
@@ -97,7 +100,7 @@ type Throttle struct {
 	// users counts the failures per user, across all unknown addresses.
 	users table
 	// pairs counts the failures per user and address. When the user logs in, Succeeded subtracts
-	// them from the count in addresses.
+	// these failures from the address's count in the addresses table.
 	pairs table
 	// known counts the failures per user and address, for addresses from which the user has logged
 	// in. Its buckets are pinned, so they are evicted only if the table is full.
@@ -219,9 +222,9 @@ func (t *Throttle) finishAttempt(keys keys, nowNanos int64) {
 	}
 }
 
-// nanos converts now to nanoseconds since a century before the first call, so that the result is
-// positive even if the clock is set back. It uses the monotonic clock if now has one, and the wall
-// clock otherwise.
+// nanos converts a time to nanoseconds since an origin that is a century before the first call. The
+// result is therefore positive even if the clock is set back. It uses the time's monotonic clock
+// reading if there is one, and the wall clock otherwise.
 func (t *Throttle) nanos(now time.Time) int64 {
 	const century = 100 * 365 * 24 * time.Hour
 	if t.epoch.IsZero() {
@@ -238,6 +241,7 @@ type keys struct{ user, address, pair key }
 // keysOf returns the keys of the counters for a user, an address, and their pair.
 func keysOf(user string, address netip.Addr) keys {
 	var k keys
+	// The first byte of an address's key is the IP version, or 0 for the zero Addr.
 	address = address.Unmap()
 	if address.Is4() {
 		ipv4 := address.As4()

@@ -39,8 +39,8 @@ type Provider struct {
 	Metadata   map[string]any // added to the discovery document
 	SecretPost bool           // the client must use client_secret_post, not client_secret_basic
 
-	// UserInfo is the userinfo response: a string is sent as a JWT, and any other value as JSON. If it
-	// is nil, the provider has no userinfo endpoint.
+	// UserInfo is the userinfo response. A string must be a JWT, and is sent as it is. Any other
+	// value is sent as JSON. If UserInfo is nil, the provider has no userinfo endpoint.
 	UserInfo any
 
 	// Requests counts the requests to the token and userinfo endpoints.
@@ -76,7 +76,8 @@ func Start(t testing.TB, now func() time.Time) *Provider {
 	return p
 }
 
-// Sign returns a JWT for the client with these claims.
+// Sign returns a JWT that has the given claims. Unless they specify otherwise, its issuer is this
+// provider and its audience is ClientID.
 func (p *Provider) Sign(claims map[string]any) string {
 	header := map[string]any{"alg": "RS256", "kid": p.KeyID, "typ": "JWT"}
 	maps.Copy(header, p.Header)
@@ -92,6 +93,7 @@ func (p *Provider) Sign(claims map[string]any) string {
 }
 
 func (p *Provider) serveMetadata(w http.ResponseWriter, _ *http.Request) {
+	// The parameter tenant=1 tests that the client keeps the query of the endpoint's URL.
 	metadata := map[string]any{
 		"issuer":                 p.URL,
 		"authorization_endpoint": p.URL + "/authorize?tenant=1",
