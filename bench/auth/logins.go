@@ -78,13 +78,13 @@ func (b *bench) measureLoginBurst(ctx context.Context, _ int, dir string) (repor
 	// probeBoth probes chat and auth at the same time, so that any other load on the machine
 	// affects them equally.
 	probeBoth := func(phase string) error {
-		addrs, both := []string{chat.Addr, auth.Addr}, make([]report.Figures, 2)
+		addrs, perVerifier := []string{chat.Addr, auth.Addr}, make([]report.Figures, 2)
 		err := load.RunConcurrently(2, func(i int) (err error) {
-			both[i], err = probeLatency(ctx, addrs[i], tokens, b.Duration())
+			perVerifier[i], err = probeLatency(ctx, addrs[i], tokens, b.Duration())
 			return err
 		})
 		for i, name := range verifiers {
-			figures.Add(name+phase, both[i])
+			figures.Add(name+phase, perVerifier[i])
 		}
 		return err
 	}

@@ -49,14 +49,14 @@ func (b *benchmark) runHistoryPart(ctx context.Context) error {
 		return fmt.Errorf("-messages must be at least %d, and -rooms at least 1", smallLogDivisor)
 	}
 	small := b.messages / smallLogDivisor
-	current := &installation{program: b.program, messages: small, limitMiB: b.limitMiB}
-	large := &installation{program: b.program, messages: b.messages, limitMiB: b.limitMiB}
+	smallLog := &installation{program: b.program, messages: small, limitMiB: b.limitMiB}
+	largeLog := &installation{program: b.program, messages: b.messages, limitMiB: b.limitMiB}
 	baseline := &installation{program: b.baseline, messages: small}
-	current.name = "dongne, " + report.FormatCount(small)
-	large.name = "dongne, " + report.FormatCount(b.messages)
+	smallLog.name = "dongne, " + report.FormatCount(small)
+	largeLog.name = "dongne, " + report.FormatCount(b.messages)
 	baseline.name = "baseline, " + report.FormatCount(small)
-	all := []*installation{baseline, current, large}
-	rows := report.Rows(baseline.name, current.name, large.name)
+	all := []*installation{baseline, smallLog, largeLog}
+	rows := report.Rows(baseline.name, smallLog.name, largeLog.name)
 	for i, inst := range all {
 		if inst.program == "" {
 			rows[i].SkipReason = "skipped: set -baseline to an earlier executable of chat"
@@ -89,13 +89,13 @@ func (b *benchmark) runHistoryPart(ctx context.Context) error {
 		report.Integer("newest pages/s").Of("page "+proc.Rate),
 		report.Integer("per CPU s").Of("page "+proc.PerCPU),
 		report.Integer("old pages/s").Of("old page "+proc.Rate))
-	if b.limitMiB > 0 && len(results.Row(large.name).Rounds) > 0 {
+	if b.limitMiB > 0 && len(results.Row(largeLog.name).Rounds) > 0 {
 		fmt.Fprintf(b.Out,
 			"  dongne ran under a memory limit of %d MiB, and the baseline without one\n\n", b.limitMiB)
 	}
 	b.Goal("RssAnon, large log ÷ small log", "≤",
-		results.Ratio(large.name, current.name, anonFigure), memoryGrowthGoal)
-	relative := func(figure string) float64 { return results.Ratio(large.name, baseline.name, figure) }
+		results.Ratio(largeLog.name, smallLog.name, anonFigure), memoryGrowthGoal)
+	relative := func(figure string) float64 { return results.Ratio(largeLog.name, baseline.name, figure) }
 	b.Goal("time until ready after kill -9 ÷ baseline", "≤", relative(readyFigure), 1)
 	b.Goal("writes per second ÷ baseline", "≥", relative("write "+proc.Rate), speedGoal)
 	b.Goal("newest pages per second ÷ baseline", "≥", relative("page "+proc.Rate), speedGoal)
