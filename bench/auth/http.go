@@ -31,8 +31,9 @@ type session struct {
 type request func(s *session, conn *load.HTTP) error
 
 // measureSessions measures one part of the benchmark, with a new auth server in each round. Each
-// client has its own session. It calls step in a loop during the measurement, and check once
-// afterwards.
+// client has its own session. During the measurement, each client calls the step function in a
+// loop. Afterwards, it calls the check function once. The goal is the minimum number of requests
+// per CPU second.
 func (b *bench) measureSessions(
 	ctx context.Context, part, title string, goal float64, step, check request,
 ) error {

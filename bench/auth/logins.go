@@ -23,7 +23,8 @@ const (
 	probeInterval    = 2 * time.Millisecond
 )
 
-// verifiers are the row names for the two services that verify the probes' tokens.
+// verifiers names the two services that the probes call. A probe is an authenticated request whose
+// latency is measured. Each name is also a row of the report.
 var verifiers = []string{"chat, with AUTH_URL", "auth itself"}
 
 // runLoginsPart measures how much concurrent logins slow down authenticated requests.
@@ -119,9 +120,9 @@ func (b *bench) measureLoginBurst(ctx context.Context, _ int, dir string) (repor
 }
 
 // probeLatency sends GET /whoami at a fixed rate for the duration d, over several connections, and
-// returns the latency percentiles. Latency is measured from the time a request was due, so it
-// includes any wait for a free connection. Requests that are still waiting after 2*d are not sent,
-// and their wait counts as their latency.
+// returns the latency percentiles. Latency is measured from the time when a request was due, so it
+// includes any wait for a free connection. Requests that are still waiting 2*d after the start are
+// not sent, and their wait counts as their latency.
 func probeLatency(
 	ctx context.Context, addr string, tokens authserver.Tokens, d time.Duration,
 ) (report.Figures, error) {

@@ -41,6 +41,7 @@ type options struct {
 
 func main() {
 	var o options
+	// Register takes the default number of rounds, and the names of the parts.
 	o.Register(3, "verify", "refresh", "introspect", "logins", "revoke")
 	flag.IntVar(&o.clients, "clients", 64, "number of clients in the refresh and introspect parts")
 	flag.IntVar(&o.logins, "logins", 100, "number of concurrent logins in the logins part")
@@ -71,6 +72,7 @@ func (o options) run(ctx context.Context, r *report.Report) (err error) {
 	if err != nil {
 		return err
 	}
+	// The numbers are weights, which decide each part's share of the time budget.
 	r.Part("verify", 2, b.runVerifyPart)
 	r.Part("refresh", 3, b.runRefreshPart)
 	r.Part("introspect", 3, b.runIntrospectPart)

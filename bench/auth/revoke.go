@@ -16,8 +16,8 @@ import (
 
 const revokeGoal = 100.0 // maximum p99, in ms
 
-// runRevokePart measures how long a verifier that follows auth's revocation feed still accepts the token
-// of a revoked session.
+// runRevokePart measures how long the token of a revoked session is still accepted. The token is
+// checked by a verifier that follows auth's revocation feed.
 func (b *bench) runRevokePart(ctx context.Context) error {
 	results := b.Compare(ctx, b.Rounds, report.Rows(dongneName), b.measureRevocations)
 	title := fmt.Sprintf(

@@ -51,8 +51,13 @@ func (b *bench) runVerifyPart(ctx context.Context) error {
 	return nil
 }
 
-// newVerifyFuncs returns the three functions to measure. They verify a bare ECDSA signature, a
-// token without the cache, and a cached token.
+// newVerifyFuncs returns the three functions to measure, in this order:
+//
+//   - one that verifies a bare ECDSA signature
+//   - one that verifies a token without using the cache
+//   - one that verifies a cached token
+//
+// The argument of each function is the number of the call, which selects the token.
 func newVerifyFuncs(ctx context.Context) (calls [3]func(i int) error, closeAll func(), err error) {
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -20,8 +20,8 @@ import (
 const (
 	messageText    = "Is the bicycle still available? I could come by at six or so" // 60 bytes
 	entriesPerSlot = 1000
-	// logDuration is the age of the oldest message. It is short enough that no idempotency key in
-	// the log has expired.
+	// logDuration is the age of the oldest message. It is short enough that all idempotency keys in
+	// the log are still valid.
 	logDuration      = time.Hour
 	roomsPerBusyRoom = 20 // one in this many rooms is busy
 )
@@ -91,7 +91,7 @@ func (w *logWriter) writeAll(ctx context.Context, rooms, messages int) (*bigLog,
 	}
 	l.first = w.nextID()
 	random := rand.New(rand.NewPCG(1, 1))
-	accepted := make([]bool, rooms) // whether the second user has accepted the chat request
+	accepted := make([]bool, rooms) // per room: whether user i+1 has accepted user i's request to chat
 	for range messages {
 		i := l.nextRoom(random)
 		isReply := random.IntN(2) == 1

@@ -14,23 +14,25 @@ import (
 )
 
 const (
-	// The lead is how many messages the publishers are allowed to be ahead of the slowest stream.
-	// This flow control keeps the server busy without making it drop messages. The lead is the
-	// number of messages that a stream receives in one second, so the streams catch up soon after
-	// publishing stops. It is at least minLead and at most maxLead.
+	// The lead is the number of messages by which the publishers are allowed to be ahead of the
+	// slowest stream. This flow control keeps the server busy without making it drop messages.
+	// allowedLead sets the lead to the number of messages that the slowest stream receives in one
+	// second, so the streams catch up soon after publishing stops. It keeps the lead between
+	// minLead and maxLead.
 	maxLead = 2048
 	minLead = 64
 	// latencyRate is the modest rate at which latency is measured.
 	latencyRate   = 50 // messages per second
-	trialDivisor  = 3  // a trial of an in-flight limit lasts 1/trialDivisor of a measurement
-	minTrialsLeft = 8  // stop the trials when there is no time for this many more
+	trialDivisor  = 3  // a trial in chooseInFlight lasts 1/trialDivisor of a measurement
+	minTrialsLeft = 8  // chooseInFlight stops when there is no time for this many more trials
 )
 
 // inFlightChoices are the candidates for the number of messages that a publisher has in flight.
-// Each system is measured with the one that gives it the highest throughput.
+// Each system is measured with the candidate that gives it the highest throughput.
 var inFlightChoices = []int{8, 64, 256}
 
-// fanOutRooms returns a single room whose members are all stream users and all publishers.
+// fanOutRooms returns a single room. Its members are the users who open streams (u0, u1 and so on)
+// and the publishers (p0, p1 and so on).
 func fanOutRooms(o options) []room {
 	r := room{name: "room"}
 	for i := range o.streams {
@@ -44,7 +46,7 @@ func fanOutRooms(o options) []room {
 
 // measureFanOut starts the system, opens the streams, and measures latency and throughput. It fails
 // unless every stream received every message once. inFlight is the number of messages in flight per
-// publisher. If it is 0, short trials choose the best value first.
+// publisher. If inFlight is 0, measureFanOut first runs short trials to choose the best value.
 func measureFanOut(ctx context.Context, log *report.Report, sys system, dir string, o options,
 	inFlight int) (report.Figures, error) {
 	s, err := sys.start(ctx, dir, fanOutRooms(o))
@@ -92,7 +94,8 @@ type fanOutRun struct {
 	startProgress load.Progress // guarded by mu; when publishing began
 }
 
-// start lets reserveNumbers succeed again after a stop, and records the streams' current progress.
+// start undoes an earlier call of stop, so that reserveNumbers succeeds again. It also records the
+// streams' current progress.
 func (r *fanOutRun) start() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -133,7 +136,7 @@ func (r *fanOutRun) stop() {
 }
 
 // measureLatency publishes at latencyRate for the duration of a measurement. For each message, it
-// returns the time from when it was due until it had arrived on all streams.
+// returns the delay between the message's scheduled time and its arrival on the last stream.
 func (r *fanOutRun) measureLatency(ctx context.Context, o options) ([]time.Duration, error) {
 	r.Step("  measuring latency")
 	p, err := r.server.newPublisher(ctx, 0)
@@ -147,7 +150,8 @@ func (r *fanOutRun) measureLatency(ctx context.Context, o options) ([]time.Durat
 	if err := r.streamGroup.Wait(r.nextNumber); err != nil {
 		return nil, err
 	}
-	arrived := make([]time.Time, 0, 1024) // when message firstNumber+i had reached all streams
+	// arrived[i] is when message firstNumber+i had reached all streams.
+	arrived := make([]time.Time, 0, 1024)
 	firstNumber := r.nextNumber
 	r.streamGroup.Observe(func(progress load.Progress) {
 		for len(arrived) < progress.Slowest-firstNumber {

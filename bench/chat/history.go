@@ -20,7 +20,7 @@ const (
 	pageMessages    = 50
 	pageReaders     = 4
 
-	memoryGrowthGoal = 1.5  // maximum ratio of the memory use with the large log and the small log
+	memoryGrowthGoal = 1.5  // maximum for memory with the large log ÷ memory with the small log
 	speedGoal        = 0.85 // minimum speed relative to the baseline executable
 
 	readyFigure  = "ready after kill -9"
@@ -102,8 +102,8 @@ func (b *benchmark) runHistoryPart(ctx context.Context) error {
 	return nil
 }
 
-// prepare generates an installation's log, starts chat so that it reads the log, and stops chat
-// cleanly.
+// prepare generates an installation's log. It then starts chat once, so that chat reads the entire
+// log, and stops it cleanly.
 func (b *benchmark) prepare(ctx context.Context, inst *installation) error {
 	b.Step("%s: writing the log", inst.name)
 	var err error
@@ -205,8 +205,8 @@ func (b *benchmark) measureRequests(
 }
 
 // warmUp reads the newest page of messages in each busy room once. Those messages are then in the
-// kernel's cache, as on a server that has been running for a while. The requests for old pages show
-// the speed of uncached reads.
+// kernel's cache, as they would be on a server that has been running for a while. Old pages are not
+// read in advance, so their figures show the speed of uncached reads.
 func (l *bigLog) warmUp(ctx context.Context, addr string) error {
 	conn, err := load.DialHTTP(ctx, addr)
 	if err != nil {
@@ -237,7 +237,8 @@ func (l *bigLog) readNewestPage(conn *load.HTTP, random *rand.Rand) error {
 	return l.readPage(conn, l.busyRoom(random), "")
 }
 
-// readOldPage reads the messages of a busy room before a random time in the second half of the log.
+// readOldPage picks a random time in the second half of the log, and reads the page of a busy
+// room's messages that ends at that time.
 func (l *bigLog) readOldPage(conn *load.HTTP, random *rand.Rand) error {
 	before := l.last - chatroom.ID(random.Uint64N(uint64(l.last-l.first)/2))
 	return l.readPage(conn, l.busyRoom(random), "&before="+before.String())

@@ -12,10 +12,11 @@ import (
 const (
 	idleRoomStreams = 50 // streams per room, each with a different user
 
-	// These limit how long to wait for the server's memory use to stabilize.
+	// These limit the wait for the server's memory use to stabilize. The memory use is read once
+	// per step.
 	settleStep  = time.Second
 	settleSteps = 20  // maximum number of steps
-	settleShare = 0.2 // maximum fraction of the remaining time
+	settleShare = 0.2 // maximum fraction of the remaining time budget
 )
 
 func idleRooms(streams int) []room {

@@ -6,8 +6,8 @@
 //   - durable: 64 publishers that each wait until their message is on disk, compared with the
 //     disk's fdatasync rate.
 //   - history: memory, startup time and speed with 1 and 10 million messages in 100,000 rooms,
-//     compared with the executable in -baseline. It needs about 8 GB of disk, and runs only if -only
-//     names it.
+//     compared with the executable in -baseline. This part needs about 8 GB of disk space, and runs
+//     only if the -only flag selects it.
 //
 // The systems to compare with (the peers) are Debian's nats-server, and nginx with
 // libnginx-mod-nchan. A peer that is not installed is skipped, and the report shows how to install
@@ -47,6 +47,7 @@ type options struct {
 func main() {
 	load.RunReaderIfChild()
 	var o options
+	// Register takes the default number of rounds, and the names of the parts.
 	o.Register(2, "fanout", "idle", "durable", "history")
 	flag.IntVar(&o.streams, "streams", 1000, "number of streams in the fanout part, at most 1,900")
 	flag.IntVar(&o.publishers, "publishers", 8, "number of publishers in the fanout part")
@@ -80,6 +81,7 @@ func (o options) run(ctx context.Context, r *report.Report) error {
 	if err != nil {
 		return err
 	}
+	// The numbers are weights, which decide each part's share of the time budget.
 	r.Part("idle", 3, b.runIdlePart)
 	r.Part("durable", 2, b.runDurablePart)
 	r.Part("fanout", 5, b.runFanOutPart)

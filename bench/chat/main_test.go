@@ -114,6 +114,7 @@ func (s faultyPublisher) publish(first, n int) error {
 
 func TestMeasurementsDetectFaults(t *testing.T) {
 	chat := availableSystems(t)[0]
+	// Message number 1,000,000 is one that the measurement never sends.
 	replaced := withFault(chat, func(p publisher, i int) error { return p.publish(1_000_000, 1) })
 	_, err := measureFanOut(t.Context(), &report.Report{}, replaced, t.TempDir(), tinyOptions, 1)
 	if err == nil || !strings.Contains(err.Error(), "sampled streams are incorrect") {

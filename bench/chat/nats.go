@@ -17,8 +17,9 @@ import (
 	"dongne/bench/proc"
 )
 
-// natsServer returns a function that starts nats-server. With jetStream, the server stores the
-// first room's messages in a file stream with one replica, and syncs before each acknowledgment.
+// natsServer returns a function that starts nats-server. If jetStream is true, the server stores
+// the first room's messages in a file with one replica, and syncs the file before each
+// acknowledgment.
 func natsServer(program string, jetStream bool) func(context.Context, string, []room) (*server, error) {
 	return func(ctx context.Context, dir string, rooms []room) (*server, error) {
 		addrs, ports, err := proc.FreeAddrs(2)
@@ -55,8 +56,8 @@ func natsServer(program string, jetStream bool) func(context.Context, string, []
 
 const natsConnect = "CONNECT {\"verbose\":false,\"pedantic\":false,\"lang\":\"go\",\"version\":\"1\"}\r\n"
 
-// enableJetStream creates a JetStream stream that stores the subject, and switches s to publishers
-// that wait for acknowledgments.
+// enableJetStream creates a JetStream stream that stores the messages of the given subject. From
+// then on, the publishers that s creates wait for acknowledgments.
 func (s *server) enableJetStream(ctx context.Context, addr, subject string) error {
 	streamConfig, _ := json.Marshal(map[string]any{
 		"name":          "BENCH",
@@ -216,8 +217,9 @@ func (p *natsPublisher) publish(first, n int) error {
 	return err
 }
 
-// close pings the server before it closes the connection. Closing a connection with unread pings
-// from the server would reset it, and the server would lose the messages that it has not read yet.
+// close pings the server and reads up to the response before it closes the connection. The server
+// sends pings of its own, and closing a TCP connection that has unread data resets it. The server
+// would then lose the messages that it has not read yet.
 func (p *natsPublisher) close() {
 	p.conn.ping() // if this fails, the check reports missing messages
 	p.conn.close()

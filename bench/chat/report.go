@@ -8,9 +8,10 @@ import (
 	"dongne/bench/report"
 )
 
-// The goals. All except idleBytesGoal are ratios of dongne's figure to a peer's.
+// These are the goals. All except idleBytesGoal are ratios of dongne's figure to the figure of NATS
+// or nchan.
 const (
-	fanOutGoal    = 3.0  // minimum, relative to the fastest NATS core
+	fanOutGoal    = 3.0  // minimum, relative to the fastest version of NATS core
 	idleBytesGoal = 2560 // maximum bytes per idle stream
 	idleGoal      = 0.25 // maximum, relative to nchan
 	durableGoal   = 4.0  // minimum, relative to JetStream

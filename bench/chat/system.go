@@ -19,9 +19,10 @@ type room struct {
 	members []string
 }
 
-// A publisher sends messages to a room. Its publish method sends n messages, numbered consecutively
-// starting with the number first. It returns when the server has acknowledged all of them. If the
-// server sends no acknowledgments, it returns once they are written to the connection.
+// A publisher sends messages to a room. Its publish method sends n consecutively numbered messages,
+// and its first parameter is the lowest of those numbers. The method returns when the server has
+// acknowledged all of the messages. If the server sends no acknowledgments, the method returns once
+// the messages are written to the connection.
 type publisher interface {
 	publish(first, n int) error
 	close()
@@ -41,7 +42,7 @@ type server struct {
 	// them.
 	countStored func(ctx context.Context) (int, error)
 	// countWrites returns how many write calls the server has made to streams, and how many
-	// messages they delivered. It is nil if the system does not report this.
+	// messages those calls delivered. It is nil if the system does not report this.
 	countWrites func(ctx context.Context) (writes, deliveries float64, err error)
 }
 
@@ -78,8 +79,8 @@ type systems struct {
 	jetStream   system
 }
 
-// findSystems builds chat and the nats-server that go.mod pins, and looks for the installed peers.
-// It fails only if chat cannot be built.
+// findSystems builds chat and the version of nats-server that go.mod pins. It also looks for
+// installed versions of nats-server and nchan. It fails only if chat cannot be built.
 func findSystems(ctx context.Context, dir string) (s systems, err error) {
 	s.program, err = proc.Build(ctx, dir, "dongne/chat")
 	if err != nil {
@@ -116,8 +117,8 @@ func findSystems(ctx context.Context, dir string) (s systems, err error) {
 	return s, nil
 }
 
-// chatServer returns a function that starts dongne's chat with durable writes. Like the peers, it
-// does not log requests.
+// chatServer returns a function that starts dongne's chat with durable writes. Like NATS and nchan
+// in this benchmark, chat does not log requests.
 func chatServer(program string) func(context.Context, string, []room) (*server, error) {
 	return func(ctx context.Context, dir string, rooms []room) (*server, error) {
 		chat, err := proc.StartService(ctx, dir, []string{"SENDS_PER_SECOND=1000000"}, program)
@@ -148,7 +149,7 @@ func chatServer(program string) func(context.Context, string, []room) (*server, 
 	}
 }
 
-// createRooms creates each room as its first member, and returns the room IDs.
+// createRooms creates each room on behalf of its first member, and returns the room IDs.
 func createRooms(ctx context.Context, addr string, rooms []room) ([]string, error) {
 	conn, err := load.DialHTTP(ctx, addr)
 	if err != nil {
@@ -172,7 +173,8 @@ func createRooms(ctx context.Context, addr string, rooms []room) ([]string, erro
 	return ids, nil
 }
 
-// A chatPublisher posts messages, each with an idempotency key as every client should.
+// A chatPublisher posts messages. Like a well-behaved client, it sends an idempotency key with each
+// one.
 type chatPublisher struct {
 	conn *load.HTTP
 	user string
