@@ -60,7 +60,8 @@ func (b *bench) runLoginsPart(ctx context.Context) error {
 // measureLoginBurst measures request latency first without logins, and then during concurrent
 // logins.
 func (b *bench) measureLoginBurst(ctx context.Context, _ int, dir string) (report.Figures, error) {
-	auth, err := authserver.Start(ctx, b.authProgram, filepath.Join(dir, "auth"), 4)
+	const users = 4
+	auth, err := authserver.Start(ctx, b.authProgram, filepath.Join(dir, "auth"), users)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +80,8 @@ func (b *bench) measureLoginBurst(ctx context.Context, _ int, dir string) (repor
 	// probeBoth probes chat and auth at the same time, so that any other load on the machine
 	// affects them equally.
 	probeBoth := func(phase string) error {
-		addrs, perVerifier := []string{chat.Addr, auth.Addr}, make([]report.Figures, 2)
+		addrs := []string{chat.Addr, auth.Addr} // in the order of verifiers
+		perVerifier := make([]report.Figures, 2)
 		err := load.RunConcurrently(2, func(i int) (err error) {
 			perVerifier[i], err = probeLatency(ctx, addrs[i], tokens, b.Duration())
 			return err
