@@ -3,8 +3,8 @@
 
 const t = translator(korean);
 
-// api is like the request function, but reloads the page if the session has ended. The reload then
-// opens the login page.
+// api sends a request to auth and returns the response's JSON. If the session has ended, it reloads
+// the page, and the reload opens the login page.
 async function api(method, path, json) {
   try {
     return await request(method, path, json);

@@ -1,11 +1,12 @@
-// Deletes the account. The confirmation explains the effects in the other running services, and
-// warns about money that the user would lose.
+// The section for deleting the account. Its confirmation dialog explains how the deletion affects
+// the other running services, and warns about money that the user would lose.
 'use strict';
 
 const payTimeoutMs = 5000;
 const maxPayPages = 10;
 
-// listFromPay returns all items of one of pay's lists. It fails rather than return only some.
+// listFromPay fetches all pages of a list from the pay service, and returns their items. It throws
+// an error instead of returning an incomplete list.
 async function listFromPay(url, parameters) {
   const items = [];
   let cursor;
@@ -21,7 +22,8 @@ async function listFromPay(url, parameters) {
   throw new Error(`${url} has more than ${maxPayPages} pages`);
 }
 
-// heldFor returns the amounts that open holds would still pay to an account.
+// heldFor returns the amounts that open holds would still pay to an account. A hold is a transfer
+// whose money is reserved but not yet paid. The first argument is the URL of the pay service.
 async function heldFor(pay, account) {
   const holds = await listFromPay(pay + 'transfers', { account: account.id, status: 'held' });
   return holds.flatMap(({ legs, remaining }) => {
@@ -45,7 +47,8 @@ function formatTotal(amounts) {
   return texts.join(' + ');
 }
 
-// moneyWarnings returns a warning for each kind of money that the user has in pay.
+// moneyWarnings returns a warning for each kind of money that the user has in the pay service:
+// available, held and incoming. The argument is that service's URL.
 async function moneyWarnings(pay) {
   const [accounts, claimable] = await Promise.all([
     listFromPay(pay + 'accounts', { owner: profile.sub }),
@@ -66,7 +69,8 @@ async function moneyWarnings(pay) {
     .map(([kind, total]) => t('money.' + kind, total));
 }
 
-// checkMoney returns the warnings about money. If pay fails, it warns that the amounts are unknown.
+// checkMoney returns the warnings about money. If a request to the pay service fails, it returns a
+// warning that the amounts are unknown.
 async function checkMoney(services) {
   if (!services.has('pay')) return [];
   return moneyWarnings(services.get('pay')).catch(() => [t('money.unknown')]);

@@ -1,5 +1,5 @@
-// The account page's texts in Korean. Most are keyed by their English text. The longest have a
-// short key instead, and list their English text too.
+// The account page's texts in Korean. For most texts, the key is the English text. The longest
+// texts have a short key instead, and their entries contain the English text too.
 'use strict';
 
 const korean = {

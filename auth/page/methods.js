@@ -2,8 +2,9 @@
 'use strict';
 
 let loginWays = { providers: [] }; // the response to GET login/ways
-// sentCode holds the address and the challenge of the code that this page requested last. If it is
-// null, a code that the user types verifies the e-mail address from the profile or sign-up form.
+// sentCode describes the login code that this page requested last: the address that received it,
+// and the secret challenge that must be sent with it. If sentCode is null, a typed code is for the
+// e-mail address that the user entered in the profile or sign-up form.
 let sentCode = null;
 
 const isAddress = ({ kind }) => ['mailto', 'tel'].includes(kind);
@@ -42,6 +43,8 @@ function renderIdentity(identity, user) {
   ]);
 }
 
+// renderUnverified renders an address that the user has not verified yet. isSaved is true if the
+// address is stored in the profile, and false if this page has only sent a code to it.
 function renderUnverified(address, isSaved) {
   const buttons = [
     !$('send-code').hidden &&
@@ -78,8 +81,8 @@ async function addIdentity(proof) {
   return t('Login method added.');
 }
 
-// loadMethods fills the section. If the browser has just returned from a social login, it also
-// links that provider's account to the user.
+// loadMethods fills the "Login methods" section. If the browser has just returned from a social
+// login, loadMethods also links that provider's account to the user.
 async function loadMethods() {
   const result = takeProviderResult();
   loginWays = await api('GET', 'login/ways');

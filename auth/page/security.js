@@ -4,7 +4,8 @@
 
 // ---- Sessions and API keys ----
 
-// The order matters, and the first match wins: Edge's user agent also names Chrome and Safari.
+// The first matching pattern wins. The order matters because, for example, Edge's user agent also
+// contains "Chrome" and "Safari".
 // See https://developer.mozilla.org/en-US/docs/Web/HTTP/Reference/Headers/User-Agent.
 const browserPatterns = {
   Edge: /Edg(A|iOS)?\//,
