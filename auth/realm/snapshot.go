@@ -75,7 +75,7 @@ func (s *State) Restore(snapshot []byte) error {
 	if slices.ContainsFunc(fresh.sections()[format1Sections:], section.hasRows) {
 		fresh.format = 2
 	}
-	// An older version, which stored no such list, might have written it.
+	// If no address is marked, the snapshot might be from a version that did not store the marks.
 	if len(fresh.usersWithOperatorEmail()) == 0 {
 		fresh.recoverOperatorEmails()
 	}

@@ -41,7 +41,7 @@ type options struct {
 
 func main() {
 	var o options
-	// Register takes the default number of rounds, and the names of the parts.
+	// The arguments are the default of -seconds and the names of the parts.
 	o.Register(3, "verify", "refresh", "introspect", "logins", "revoke")
 	flag.IntVar(&o.clients, "clients", 64, "number of clients in the refresh and introspect parts")
 	flag.IntVar(&o.logins, "logins", 100, "number of concurrent logins in the logins part")

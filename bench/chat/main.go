@@ -47,7 +47,7 @@ type options struct {
 func main() {
 	load.RunReaderIfChild()
 	var o options
-	// Register takes the default number of rounds, and the names of the parts.
+	// The arguments are the default of -seconds and the names of the parts.
 	o.Register(2, "fanout", "idle", "durable", "history")
 	flag.IntVar(&o.streams, "streams", 1000, "number of streams in the fanout part, at most 1,900")
 	flag.IntVar(&o.publishers, "publishers", 8, "number of publishers in the fanout part")
