@@ -91,10 +91,10 @@ func TestOldLoginStaysReserved(t *testing.T) {
 
 func TestInvitationWorksOnceUntilExpiry(t *testing.T) {
 	sc := newUsersScenario(t)
-	invite := func(code byte, until int64) *Invite {
+	invite := func(code byte, lifetime int64) *Invite {
 		return &Invite{
 			Invitation: Invitation{
-				Code: Hash{code}, Groups: []string{"pay:read"}, By: "bo", Expires: startTime + until,
+				Code: Hash{code}, Groups: []string{"pay:read"}, By: "bo", Expires: startTime + lifetime,
 			},
 		}
 	}

@@ -475,9 +475,9 @@ func (h *history) randomRequest() Request {
 		if len(h.model.revoked) > 0 && h.rarely() {
 			id = h.model.revoked[h.choose("revoked", len(h.model.revoked))].ID
 		}
-		ahead := pick(h.choose, "expires", 5*minute, minute, 0, -minute, 61*minute, 10*minute)
+		lifetime := pick(h.choose, "expires", 5*minute, minute, 0, -minute, 61*minute, 10*minute)
 		return &RevokeToken{
-			ID: id, Expires: h.model.now + ahead, User: h.randomUser(), By: "admin", Address: h.randomAddress(),
+			ID: id, Expires: h.model.now + lifetime, User: h.randomUser(), By: "admin", Address: h.randomAddress(),
 		}
 	case n < 27:
 		return h.randomLegacyRequest()

@@ -109,54 +109,54 @@ func (r *race) start(node int) {
 }
 
 func (r *race) request(n int) Request {
-	mark := strconv.Itoa(n)
+	unique := strconv.Itoa(n)
 	keep := pick(r.choose, "keep", SessionID{}, raceSession)
 	switch r.rng.IntN(12) {
 	case 0:
-		return uniqueCopy(&EndSession{Session: raceSession, By: "ana"}, mark)
+		return uniqueCopy(&EndSession{Session: raceSession, By: "ana"}, unique)
 	case 1:
-		return uniqueCopy(&EndSessions{User: "ana", Keep: keep}, mark)
+		return uniqueCopy(&EndSessions{User: "ana", Keep: keep}, unique)
 	case 2:
-		return uniqueCopy(&SetPassword{User: "ana", Checked: 1, Password: "p2", Keep: keep}, mark)
+		return uniqueCopy(&SetPassword{User: "ana", Checked: 1, Password: "p2", Keep: keep}, unique)
 	case 3:
-		return uniqueCopy(&SetDisabled{User: "ana", Disabled: true}, mark)
+		return uniqueCopy(&SetDisabled{User: "ana", Disabled: true}, unique)
 	case 4:
-		return uniqueCopy(&LogIn{User: "ana", Checked: 1}, mark)
+		return uniqueCopy(&LogIn{User: "ana", Checked: 1}, unique)
 	}
 	tokenIndex := pick(r.choose, "token", 2, 2, 2, 2, 2, 2, 1, 0)
 	return uniqueCopy(&Refresh{
 		Session: raceSession, Generation: uint32(tokenIndex + 1), Token: raceTokens[tokenIndex],
-	}, mark)
+	}, unique)
 }
 
 // uniqueCopy returns a copy of req that differs from all other attempts, by deriving its address,
 // session or successor from mark.
-func uniqueCopy(req Request, mark string) Request {
+func uniqueCopy(req Request, unique string) Request {
 	switch req := req.(type) {
 	case *EndSession:
 		other := *req
-		other.Address = mark
+		other.Address = unique
 		return &other
 	case *EndSessions:
 		other := *req
-		other.Address = mark
+		other.Address = unique
 		return &other
 	case *SetPassword:
 		other := *req
-		other.Address = mark
+		other.Address = unique
 		return &other
 	case *SetDisabled:
 		other := *req
-		other.Address = mark
+		other.Address = unique
 		return &other
 	case *LogIn:
 		other := *req
-		other.Token = HashOf(mark)
+		other.Token = HashOf(unique)
 		other.Session = SessionID(other.Token[:16])
 		return &other
 	case *Refresh:
 		other := *req
-		other.Next = HashOf(mark)
+		other.Next = HashOf(unique)
 		other.Sealed = bytes.Clone(other.Next[:])
 		return &other
 	}
@@ -168,13 +168,13 @@ const maxRaceSteps = 2000
 // run steps the nodes in random order until every client has a response, and then checks the
 // history.
 func (r *race) run() error {
-	pace := pick(r.choose, "pace", time.Millisecond, 100*time.Millisecond, 3*time.Second)
+	maxStepTime := pick(r.choose, "pace", time.Millisecond, 100*time.Millisecond, 3*time.Second)
 	pending := len(r.ops)
 	for r.step = 1; pending > 0; r.step++ {
 		if r.step > maxRaceSteps {
 			return errors.New("the race did not finish within the step limit")
 		}
-		r.now += time.Duration(r.rng.Int64N(int64(pace)))
+		r.now += time.Duration(r.rng.Int64N(int64(maxStepTime)))
 		for _, op := range r.ops {
 			if op.sentAt == 0 && r.step >= op.earliestStep {
 				op.sentAt = r.step
