@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// benchHash returns a distinct Hash for each tag and n.
+// benchHash returns a distinct Hash for each tag and n. The tag separates the uses: 1 is for
+// sessions, 2 for legacy tokens and 3 for successors.
 func benchHash(tag byte, n int) (h Hash) {
 	h[0] = tag
 	binary.BigEndian.PutUint64(h[8:], uint64(n))
@@ -17,7 +18,8 @@ func benchHash(tag byte, n int) (h Hash) {
 
 func benchUser(n int) string { return fmt.Sprintf("u_%020d", n) }
 
-// benchState returns a state with the given number of users, and of sessions per user.
+// benchState returns a state with the given number of users. Each user has the given number of
+// sessions.
 func benchState(b *testing.B, users, sessions int) *State {
 	s := New()
 	for n := range users {
@@ -39,7 +41,8 @@ func benchState(b *testing.B, users, sessions int) *State {
 	return s
 }
 
-// benchApply encodes, decodes and applies a request, so that it shares no memory with the caller.
+// benchApply applies a request. It encodes and decodes the request first, so that the state shares
+// no memory with the caller.
 func benchApply(b *testing.B, s *State, req Request) {
 	req = must(Decode(must(Encode(req))))
 	if result := s.Apply(positionAt(0), req); result.Code != Done {
@@ -120,8 +123,8 @@ func BenchmarkRefresh(b *testing.B) {
 	benchCommands(b, s, commands)
 }
 
-// BenchmarkLogIn measures decoding and applying LogIn commands. Beyond MaxSessionsPerUser, each
-// also evicts a session.
+// BenchmarkLogIn measures decoding and applying LogIn commands. Once a user has MaxSessionsPerUser
+// sessions, each login also evicts a session.
 func BenchmarkLogIn(b *testing.B) {
 	const users = 10_000
 	s := benchState(b, users, 0)

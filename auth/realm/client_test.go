@@ -18,7 +18,8 @@ func newShopScenario(t *testing.T) scenario {
 	return sc
 }
 
-// addGrantRequest returns a request that issues a code for ana to the shop.
+// addGrantRequest returns a request that issues an authorization code to the client "shop", on
+// behalf of ana.
 func addGrantRequest(code, scope string) *AddGrant {
 	grant := Grant{User: "ana", LogIn: sessionNamed("browser").Session, Client: "shop", Scope: scope}
 	return &AddGrant{Session: GrantSession(code), Grant: grant}
@@ -139,6 +140,8 @@ func TestIDKeysRotateIndependently(t *testing.T) {
 			t.Errorf("at %d, the signing keys are %s and %s, want key %s of each kind", at, access.ID, id.ID, want)
 		}
 	}
+	// At the start, both keys for access tokens are published. After 7 minutes, the first key for
+	// ID tokens has retired, so only one of those is left.
 	if n := len(sc.state.Keys(startTime)) + len(sc.state.IDKeys(startTime+7*minute)); n != 3 {
 		t.Errorf("%d keys are published, want 2 now and 1 later", n)
 	}
@@ -169,7 +172,7 @@ func TestBoundSessionEndsWithLogin(t *testing.T) {
 }
 
 // RevokeClient leaves nothing that a new client with the same ID could inherit. RemoveClient, which
-// older logs contain, still leaves the sessions.
+// older logs contain, must still leave the client's sessions active.
 func TestRevokeClientRemovesSessionsAndConsents(t *testing.T) {
 	sc := newShopScenario(t)
 	consented := addGrantRequest("three", "openid")

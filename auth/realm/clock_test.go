@@ -41,6 +41,7 @@ func TestCorrectRepairsStateAfterClockWasAhead(t *testing.T) {
 	apply(ahead, &EndSession{Session: SessionID{2}, Any: true})
 	logIn(ahead, 3)
 
+	// Correct the clock to one minute after the start.
 	last, correctTime := start.Add(ahead), start.Add(time.Minute)
 	skew := int64(last.Sub(correctTime)) + 1
 	m.Correct(correctTime.UnixNano(), skew)
@@ -54,6 +55,8 @@ func TestCorrectRepairsStateAfterClockWasAhead(t *testing.T) {
 	if key, known := m.State.SigningKey(correctTime.Add(day + time.Hour).UnixMilli()); !known || key.ID != "two" {
 		t.Errorf("SigningKey a day later = %q, want \"two\"", key.ID)
 	}
+	// Session 1 was opened one second after the start. Session 3 was opened while the clock was
+	// ahead, so it now counts as opened at the corrected time.
 	for id, expiry := range map[byte]time.Duration{1: IdleLife + time.Second, 3: IdleLife + time.Minute} {
 		sess, known := m.State.Session(SessionID{id})
 		if !known || sess.Expires != start.Add(expiry).UnixMilli() {

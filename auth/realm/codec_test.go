@@ -89,9 +89,9 @@ func TestEncodeDecodeRoundTrip(t *testing.T) {
 	}
 }
 
-// TestEncodingIsStable pins the number and the fields of the first 41 kinds of commands, and the
-// sections of a snapshot. Existing logs contain these encodings, so the expected hash must never
-// change. A new kind needs a test of its own.
+// TestEncodingIsStable pins the encoding of the first 41 kinds of commands, including their kind
+// numbers, and the encoding of a snapshot's sections. Existing logs contain these encodings, so the
+// expected hash must never change. A new kind needs a test of its own.
 func TestEncodingIsStable(t *testing.T) {
 	rng, sum := rand.New(rand.NewPCG(3, 1)), sha256.New()
 	for k := range kind(41) {
@@ -105,8 +105,8 @@ func TestEncodingIsStable(t *testing.T) {
 	}
 }
 
-// Encode accepts a field at its limit, and rejects one beyond it with an error that names the
-// field.
+// Encode accepts a field that is exactly at its limit. It rejects a field that exceeds the limit,
+// with an error that names the field.
 func TestEncodeLimits(t *testing.T) {
 	long := func(n int) string { return strings.Repeat("a", n) }
 	for name, c := range map[string]struct {
@@ -152,6 +152,8 @@ func TestDecodeRejectsMalformedCommands(t *testing.T) {
 	}
 	rehash := must(Encode(&Rehash{User: "u", Checked: 1, Password: "p"}))
 	const setDisabled, importLegacy, note = 9, 15, 20 // the numbers of these kinds
+	// A command is the version (1), the kind, and the fields. In the rehash command, the bytes 'u'
+	// and 1 are the fields User and Checked. Numbers and lengths are uvarints.
 	for name, junk := range map[string][]byte{
 		"another version":    {2, note},
 		"no kind":            {1, 0},
@@ -286,8 +288,8 @@ func populatedState(t testing.TB) *State {
 	return s
 }
 
-// This test needs the race detector. Snapshot must not write to the state, because requests read it
-// concurrently.
+// This test needs the race detector. Snapshot must not write to the state, because other goroutines
+// read the state concurrently.
 func TestSnapshotOnlyReads(t *testing.T) {
 	s := populatedState(t)
 	var snapshots sync.WaitGroup
@@ -389,6 +391,8 @@ func TestIDsAndTokensRoundTrip(t *testing.T) {
 		}
 	})
 	good := SessionID{9}.String()
+	// Each text damages the valid ID in one way: a wrong prefix or length, stray bits in the last
+	// character, or a character that is not in base64url.
 	for _, text := range []string{
 		"", "s_", good[2:], "S_" + good[2:], good + "A", good[:23], good[:23] + "B",
 		good[:22] + "\n" + good[23:], good[:22] + "=" + good[23:],

@@ -66,7 +66,8 @@ func TestRemoveUserErasesDataAndRetiresID(t *testing.T) {
 	}
 }
 
-// An old login is reserved for its previous owner, and without a time limit if it is their ID.
+// An old login is reserved for its previous owner. If the login equals that user's ID, the
+// reservation lasts until the user is deleted.
 func TestOldLoginStaysReserved(t *testing.T) {
 	sc := newUsersScenario(t)
 	change := func(user, login string) *ChangeUser { return &ChangeUser{User: user, Login: login, Reserved: day} }

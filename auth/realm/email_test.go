@@ -6,7 +6,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// newAddressScenario has one user for each way in which an address gets into a profile.
+// newAddressScenario returns a scenario with one user for each way in which an e-mail address can
+// get into a profile.
 func newAddressScenario(t *testing.T) scenario {
 	sc := scenario{t, New()}
 	seed := &Seed{}
@@ -31,6 +32,8 @@ func newAddressScenario(t *testing.T) scenario {
 	return sc
 }
 
+// wantTrusted checks the trusted e-mail addresses of all users. The map's keys are user IDs, and it
+// omits users who have no trusted address.
 func wantTrusted(t *testing.T, s *State, want map[string]string) {
 	t.Helper()
 	got := map[string]string{}
@@ -44,6 +47,7 @@ func wantTrusted(t *testing.T, s *State, want map[string]string) {
 	}
 }
 
+// restoreCopy returns a new state that was restored from a snapshot of s.
 func restoreCopy(t *testing.T, s *State) *State {
 	t.Helper()
 	copied := New()
@@ -70,9 +74,9 @@ func TestTrustedEmail(t *testing.T) {
 	wantTrusted(t, restoreCopy(t, sc.state), want)
 }
 
-// An old snapshot does not list the addresses that an operator entered. Restore infers them while
-// the audit log is complete. With a truncated audit log, it never trusts more addresses than it
-// should.
+// An old snapshot does not list the addresses that an operator entered. Restore infers them if the
+// audit log is complete. If the audit log is truncated, Restore must not trust any additional
+// address.
 func TestTrustedEmailFromOldSnapshot(t *testing.T) {
 	s := newAddressScenario(t).state
 	// Clear the operator's marks, so that the snapshot looks like an old one.

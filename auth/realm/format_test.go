@@ -19,9 +19,10 @@ func TestEveryRequestHasAFormat(t *testing.T) {
 	}
 }
 
-// A snapshot in format 1 omits the trust in seeded addresses, because Restore can infer it. It
-// cannot infer the effect of SetEmail, so that must be stored even in format 1. This happens if a
-// process applies another process's SetEmail before it has noticed that the upgrade was confirmed.
+// A snapshot in format 1 does not record that seeded addresses are trusted, because Restore can
+// infer that. Restore cannot infer the effect of SetEmail, so that effect must be stored even if
+// the caller requests format 1. A process requests format 1 until it notices that the upgrade was
+// confirmed, and before then it can apply a SetEmail from another process.
 func TestOldSnapshotOmitsOnlyWhatCanBeRecovered(t *testing.T) {
 	s := New()
 	at := sharedlog.Position{Slot: 1, Time: 1e9}

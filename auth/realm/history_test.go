@@ -20,8 +20,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A chooser returns a random number less than n. It is backed by rapid, which can shrink failures,
-// or by a seed.
+// A chooser returns a random number less than n. The numbers come either from the rapid package,
+// which can shrink a failing case, or from a seeded generator.
 type chooser func(label string, n int) int
 
 func rapidChooser(t *rapid.T) chooser {
@@ -33,7 +33,8 @@ func seededChooser(seed uint64) chooser {
 	return func(_ string, n int) int { return rng.IntN(n) }
 }
 
-// pick returns a random one of the options. The label appears in rapid's failure reports.
+// pick returns one of the options at random. List an option several times to make it more likely.
+// The label appears in rapid's failure reports.
 func pick[T any](choose chooser, label string, options ...T) T {
 	return options[choose(label, len(options))]
 }
@@ -67,7 +68,8 @@ func ordered[K stdcmp.Ordered, V any](m map[K]V) iter.Seq2[K, V] {
 
 const startTime = int64(1_790_000_000_000) // milliseconds
 
-// Histories use low limits, so that they reach them.
+// These limits on the sessions per user and on the signing keys are low, so that random histories
+// reach them.
 const (
 	testPerUser = 4
 	testKeys    = 4
@@ -145,7 +147,8 @@ var initialRequests = []Request{
 	&AddKey{ID: "k0", Alg: "ES256", Public: []byte{1}, Sealed: []byte{2}},
 }
 
-// advanceTime moves the clock forward by a random amount, often to the edge of a lifetime.
+// advanceTime moves the clock forward by a random amount. Many of the amounts are exactly a
+// lifetime, such as Grace or IdleLife, or differ from one by a millisecond.
 func (h *history) advanceTime() {
 	ms := pick(h.choose, "pause",
 		0, 0, 0, 1, second, second, second, 3*second, 10*second-1, 10*second,
@@ -252,7 +255,8 @@ func (h *history) compareRevocations() error {
 		}
 	}
 	after := uint64(h.choose("after", len(m.revoked)+2))
-	// The list is reset if the position is too new, or if revocations after it have expired.
+	// Revocations must return the complete list if the sequence number is too new, or if
+	// revocations after that number have expired.
 	want := unexpired
 	reset := after > uint64(len(m.revoked)) || after < uint64(len(m.revoked)-len(unexpired))
 	if !reset {
@@ -341,7 +345,8 @@ var (
 
 func legacyHash(n int) Hash { return HashOf("legacy " + strconv.Itoa(n)) }
 
-// userOf returns the user that a request changes, or "" for other kinds of request.
+// userOf returns the user that a request changes. It returns "" for the kinds of request that
+// model.changeUser does not handle.
 func userOf(req Request) string {
 	switch req := req.(type) {
 	case *EndSessions:
@@ -364,7 +369,8 @@ func userOf(req Request) string {
 	return ""
 }
 
-// sessionParamsOf returns the session that a request opens, or nil.
+// sessionParamsOf returns the parameters of the session that a request opens, or nil if it opens
+// none.
 func sessionParamsOf(req Request) *SessionParams {
 	switch req := req.(type) {
 	case *LogIn:
@@ -394,7 +400,7 @@ func (h *history) randomAddress() string {
 }
 
 // randomVersion returns a value for a request's Checked field, which is usually the user's current
-// Version.
+// Version. If allowZero is true, it often returns 0, which means that no password was checked.
 func (h *history) randomVersion(user string, allowZero bool) uint32 {
 	u := h.model.user(user)
 	if u == nil || h.rarely() {
@@ -457,6 +463,7 @@ func (h *history) randomRequest() Request {
 	if req := h.randomResetFollowUp(); req != nil {
 		return req
 	}
+	// The width of each range is the weight of that kind of request, out of 42.
 	switch n := h.choose("kind", 42); {
 	case n < 12:
 		return h.randomRefresh()

@@ -53,8 +53,8 @@ func (fx *identityFixture) sendCode(i Identity) Proof {
 	return p
 }
 
-// logInRequest returns a login with proof p. It creates the user newUserID if no user has the
-// identity.
+// logInRequest returns a login request with the proof p. The request creates the user newUserID if
+// no user has the identity. If newUserID is "", it creates no user.
 func (fx *identityFixture) logInRequest(p Proof, newUserID string) *LogInByCode {
 	fx.idCounter++
 	params := SessionParams{Session: SessionID{fx.idCounter}, Token: Hash{fx.idCounter, 2}}
@@ -84,7 +84,7 @@ func TestLogInByCode(t *testing.T) {
 	}
 	fx.mustApply(fx.logInRequest(p, ""), CodeUnknown) // deleted after too many wrong attempts
 	p = fx.sendCode(minji)
-	// The right code with another client's secret.
+	// This request has the right code, but another client's secret.
 	fx.mustApply(fx.logInRequest(Proof{Hash{8}, p.Code}, ""), CodeUnknown)
 	fx.now += CodeLife.Milliseconds()
 	fx.mustApply(fx.logInRequest(p, ""), CodeUnknown)

@@ -22,7 +22,8 @@ func shopWithEndpoint(t *testing.T) scenario {
 	return sc
 }
 
-// wantLogouts checks the shop's queue in a state that was restored from a snapshot.
+// wantLogouts checks the endpoint and the pending logouts of the shop's queue. It reads them from a
+// copy of the state that was restored from a snapshot.
 func (sc scenario) wantLogouts(wantEndpoint LogoutEndpoint, want ...Logout) {
 	sc.t.Helper()
 	got, endpoint := restoreCopy(sc.t, sc.state).PendingLogouts("shop", MaxRows)
@@ -31,8 +32,8 @@ func (sc scenario) wantLogouts(wantEndpoint LogoutEndpoint, want ...Logout) {
 	}
 }
 
-// The test covers the ways in which a session ends without a logout request. The HTTP tests cover
-// the requests of users and administrators.
+// The test covers the ways in which a session ends although no one has asked to log out. The HTTP
+// tests cover logouts that users and administrators request.
 func TestLogoutIsQueuedWhenSessionDisappears(t *testing.T) {
 	one := GrantSession("one")
 	t.Run("expiry", func(t *testing.T) {
@@ -98,8 +99,8 @@ func TestNoLogoutWithoutEndpoint(t *testing.T) {
 	sc.wantLogouts(LogoutEndpoint{})
 }
 
-// After an administrator has removed a wrong URL, auth must not keep sending user IDs there for the
-// three days of retries.
+// Auth retries a logout for three days. If an administrator removes a wrong URL, auth must stop
+// sending user IDs to that URL immediately.
 func TestRemovingEndpointCancelsLogouts(t *testing.T) {
 	sc := shopWithEndpoint(t)
 	sc.mustApply(0, &EndSessions{User: "ana"}, Done)

@@ -49,6 +49,8 @@ func (fx *identityFixture) wantMethods(user string, want ...Identity) {
 	}
 }
 
+// verifiedContact returns the Contact of a user whose primary e-mail address is verified. pending
+// is a newer address that is not verified yet, or "".
 func verifiedContact(email, pending, phone string) Contact {
 	return Contact{Email: email, EmailVerified: true, TrustedEmail: email, PendingEmail: pending, Phone: phone}
 }
@@ -93,8 +95,10 @@ func TestUnverifiedAddressBlocksNoOne(t *testing.T) {
 func TestRecoveryRemovesRecentMethods(t *testing.T) {
 	fx := newIdentityFixture(t)
 	fx.mustApply(fx.logInRequest(fx.sendCode("work:1"), "cho"), Done)
+	// These two methods of ana will be at least RecentMethodAge old at the time of the resets.
 	fx.verifyIdentities("ana", "tel:+1", "work:2")
 	fx.now += RecentMethodAge.Milliseconds() - 2
+	// Dan's account is recent, but the method with which it was created must survive a reset.
 	fx.mustApply(fx.logInRequest(fx.sendCode("work:3"), "dan"), Done)
 	fx.now += 2
 	fx.verifyIdentities("ana", "mailto:owner@x", "mailto:intruder@x", "tel:+2", "work:4")
@@ -133,9 +137,9 @@ func (u *releasedUser) enter(email string, byOperator bool) {
 	u.email = email
 }
 
-// During an upgrade, processes of the release at commit 99e0cae3 share the log with this one.
-// Methods must therefore lead to the same decisions as that release's fields, and must hold
-// everything that the release reads from a snapshot.
+// During an upgrade, processes of the release at commit 99e0cae3 share the log with processes of
+// the current code. The Methods list must therefore lead to the same decisions as the fields of
+// that release, and must hold everything that the release reads from a snapshot.
 func TestMethodsAgreeWithRelease(t *testing.T) {
 	emails := []string{"", "a@x", "A@x", "b@x", "c@x"}
 	identities := []Identity{"mailto:a@x", "mailto:b@x", "tel:+1", "work:1"}
@@ -181,7 +185,8 @@ func TestMethodsAgreeWithRelease(t *testing.T) {
 	}
 }
 
-// A guard must see a revocation that is waiting in the same batch.
+// A guard must take into account an earlier call in the same batch that revokes the sender's
+// rights.
 func TestGuardWaitsForRevocation(t *testing.T) {
 	fx := newIdentityFixture(t)
 	fx.mustApply(&SetGroups{User: "ana", Groups: []string{"admin"}}, Done)

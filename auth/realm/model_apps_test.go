@@ -8,9 +8,10 @@ import (
 	"dongne/internal/testsize"
 )
 
-// This file extends the model with e-mail addresses that an operator entered, limited API keys and
-// app sessions.
+// This file extends the model with three features: limited API keys, app sessions, and e-mail
+// addresses that an operator entered.
 
+// unverifiedList returns the Methods of a user who has only the given unverified e-mail address.
 func unverifiedList(email string, byOperator bool) Methods {
 	if email == "" {
 		return nil

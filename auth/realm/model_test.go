@@ -6,9 +6,9 @@ import (
 	"strconv"
 )
 
-// A model is a naive implementation of the package documentation. It searches lists instead of
-// indexing them. Most expired items stay in its lists, and are filtered out by time when they are
-// read.
+// A model is a naive implementation of the behavior that the package documentation describes. It
+// searches lists instead of indexing them. Most expired items stay in its lists, and are filtered
+// out by time when they are read.
 type model struct {
 	now      int64
 	requests int
@@ -118,7 +118,7 @@ func (sess *modelSession) inGrace(now int64) bool {
 	return sess.revocation == nil && len(sess.tokens[last].sealed) > 0 && now < sess.rotated[last]+10*second
 }
 
-// view returns the Session that the state should return at now.
+// view returns the Session that the state should return at the given time.
 func (sess *modelSession) view(now int64) Session {
 	view, last := sess.Session, len(sess.tokens)-1
 	view.Generation = uint32(len(sess.tokens))
@@ -377,6 +377,8 @@ func (m *model) revokeSession(sess *modelSession, reason, by, address string) {
 	}
 }
 
+// addRevocation retains a revocation for at least 6 minutes (AccessLife + Skew), and until one
+// minute (Skew) after the token expires.
 func (m *model) addRevocation(kind RevocationKind, id [16]byte, expires int64) Revocation {
 	until := max(m.now+6*minute, expires+minute)
 	for _, r := range m.revoked {
@@ -405,8 +407,8 @@ func (m *model) refresh(req *Refresh) Result {
 	}
 	last := len(sess.tokens) - 1
 	tokenIndex := slices.IndexFunc(sess.tokens, func(token modelToken) bool { return token.hash == req.Token })
-	// The current token rotates, and the previous one may be a retry. Anything that falls out of the
-	// switch is a reuse.
+	// The current token rotates, and the previous one might be a retry. If the switch does not
+	// return, the request reuses an old token.
 	switch {
 	case tokenIndex == last && req.Generation == uint32(last+1):
 		sess.tokens = append(sess.tokens, modelToken{req.Next, req.Sealed})
@@ -595,8 +597,8 @@ func (m *model) revokeAllSessions(u *modelUser, keep SessionID, reason, by, addr
 	return ended
 }
 
-// publishedKeys returns the keys that are published at now. A key retires 6 minutes after its
-// successor starts to sign.
+// publishedKeys returns the keys that are published at the given time. A key retires 6 minutes
+// after its successor starts to sign.
 func (m *model) publishedKeys(now int64) (all []Key) {
 	for i, k := range m.keys {
 		if i+1 < len(m.keys) {

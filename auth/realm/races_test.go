@@ -56,7 +56,8 @@ func (m *raceMachine) Apply(b *sharedlog.Batch) []Result {
 
 var (
 	raceSession = SessionID{1}
-	raceTokens  = []Hash{HashOf("t1"), HashOf("t2"), HashOf("t3")} // of generations 1 to 3; the last is current
+	// Generations 1 to 3; the last is current.
+	raceTokens = []Hash{HashOf("t1"), HashOf("t2"), HashOf("t3")}
 )
 
 // raceStart returns the log before a race. It creates a user with a session at generation 3.
@@ -129,8 +130,8 @@ func (r *race) request(n int) Request {
 	}, unique)
 }
 
-// uniqueCopy returns a copy of req that differs from all other attempts, by deriving its address,
-// session or successor from mark.
+// uniqueCopy returns a copy of req that differs from all other attempts. Depending on the kind of
+// request, it derives the address, the session or the successor from the given unique string.
 func uniqueCopy(req Request, unique string) Request {
 	switch req := req.(type) {
 	case *EndSession:
@@ -209,8 +210,8 @@ func (r *race) send(op *raceOp) {
 	r.nodes[op.node].Enqueue(op, call)
 }
 
-// restart crashes a node and starts it again. Its pending requests are marked as lost, and their
-// clients retry on a random node with the same token.
+// restart crashes a node and starts it again. The node's pending requests are marked as lost. Their
+// clients retry on a random node, and present the same refresh token as before.
 func (r *race) restart(node int) {
 	r.start(node)
 	for i, op := range r.ops {
@@ -262,8 +263,8 @@ type sessionModel struct {
 	passwordChanges int
 }
 
-// apply returns the expected code for a request at a time, and the successor that its client should
-// get.
+// apply applies a request at the given time. It returns the expected code, and the successor that
+// the client should get.
 func (model *sessionModel) apply(req Request, at int64) (Code, Hash) {
 	last := len(model.tokens) - 1
 	switch req := req.(type) {
@@ -312,8 +313,8 @@ func (model *sessionModel) apply(req Request, at int64) (Code, Hash) {
 }
 
 // checkLinearizable searches for a sequential order of the requests that explains all responses.
-// The order must respect the log's times, and a request cannot precede one that finished before it
-// was sent.
+// The order must agree with the times in the log. Also, if one request finished before another was
+// sent, it must come first.
 func (r *race) checkLinearizable() error {
 	var happened []*raceOp
 	times := r.commitTimes()
@@ -384,8 +385,8 @@ func hasLinearization(model sessionModel, remaining []*raceOp) bool {
 	return false
 }
 
-// gotSuccessor reports whether a successful refresh returned this successor. It returns true for
-// all other operations.
+// gotSuccessor reports whether a successful refresh gave its client the given successor. It returns
+// true for all other operations.
 func gotSuccessor(op *raceOp, successor Hash) bool {
 	req, ok := op.req.(*Refresh)
 	switch {

@@ -154,8 +154,8 @@ func TestKeyRotationSchedule(t *testing.T) {
 	sc.mustApply(0, &AddKey{ID: "a", Cache: 10 * minute}, Done)
 	sc.mustApply(day, &AddKey{ID: "b", Cache: 10 * minute}, Done)
 	sc.mustApply(day, &AddKey{ID: "b", Cache: 10 * minute}, Same)
-	// describeKeys returns the IDs of the published keys and of the signing key, as in "ab, a
-	// signs".
+	// describeKeys lists the one-letter IDs of the published keys, and then names the signing key.
+	// For example, "ab, a signs" means that a and b are published, and that a signs.
 	describeKeys := func(ms int64) (all string) {
 		for _, k := range sc.state.Keys(startTime + ms) {
 			all += k.ID
@@ -202,6 +202,7 @@ func TestStateLimitsAreEnforced(t *testing.T) {
 		result := sc.mustApply(int64(n), &LogIn{
 			User: "u1", Checked: 1, SessionParams: sessionNamed(strconv.Itoa(n)),
 		}, Done)
+		// The limit is two sessions per user, so only the third login evicts one.
 		if want := n / 2; result.Ended != want {
 			t.Errorf("login %d evicted %d sessions, want %d", n, result.Ended, want)
 		}
@@ -263,6 +264,7 @@ func TestMalformedRequestsAreInvalid(t *testing.T) {
 
 func TestEventsFilter(t *testing.T) {
 	sc := scenario{t, New()}
+	// Event n+1 has the time n. The kind tells whether its sequence number is odd or even.
 	for n := range 20 {
 		kind := []string{"odd", "even"}[n%2]
 		sc.mustApply(int64(n), &Note{Kind: kind, User: "u" + strconv.Itoa(n%3), By: "u9"}, Done)
@@ -350,6 +352,7 @@ func TestNormalizeLogin(t *testing.T) {
 			t.Errorf("NormalizeLogin(%q) = %q, %v, want %q", login, got, err, want)
 		}
 	}
+	// U+212A is the Kelvin sign, and the entry after it starts with a Cyrillic letter.
 	for _, login := range []string{"", "a b", "\u212Ab", "аna", "a\n", "동네", strings.Repeat("a", MaxLoginBytes+1)} {
 		if got, err := NormalizeLogin(login); err == nil {
 			t.Errorf("NormalizeLogin(%q) = %q, want an error", login, got)

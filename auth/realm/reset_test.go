@@ -92,8 +92,8 @@ func (h *history) randomAddReset() Request {
 	return req
 }
 
-// randomResetFollowUp often returns a request that uses or invalidates a recent reset code.
-// Otherwise, it returns nil.
+// randomResetFollowUp looks for a reset code in the last three requests. If there is one, then half
+// of the time it returns a request that uses or invalidates that code. Otherwise, it returns nil.
 func (h *history) randomResetFollowUp() Request {
 	user := ""
 	for _, req := range h.requests[max(0, len(h.requests)-3):] {
@@ -175,7 +175,8 @@ func TestLogFromBeforeResetCodesIsReadable(t *testing.T) {
 	if err := restored.Restore(snapshot); err != nil {
 		t.Fatalf("Restore of the old snapshot: %v", err)
 	}
-	// The old snapshot's audit trail is too short to show which addresses were seeded, so mark them.
+	// The old snapshot's audit trail is too short to show which addresses were seeded. Mark those
+	// addresses as entered by an operator, as Restore would with a longer trail.
 	for _, id := range s.usersWithOperatorEmail() {
 		restored.enterEmail(restored.users[id], s.users[id].Methods.EnteredEmail(), true)
 	}

@@ -12,8 +12,8 @@ func TestStatusEventsAtTheLimit(t *testing.T) {
 		s.addEvent(Event{Kind: kind, User: "ana"})
 		positions = append(positions, s.AuditPosition())
 	}
-	// Row i is the result for the position after event i. Only the last three of the five events
-	// are still in memory.
+	// Case i is the expected result for the position after event i, and case 0 is for the start.
+	// Only the last three of the five events are still in memory.
 	for i, want := range []struct {
 		events int
 		ok     bool
