@@ -154,9 +154,9 @@ func TestBoundSessionEndsWithLogin(t *testing.T) {
 		endLogin     Request
 		unboundEnded bool
 	}{
-		{&EndSession{Session: sessionNamed("browser").Session, By: "ana"}, false},
-		{&EndSessions{User: "ana"}, true},
-		{&RemoveUser{User: "ana"}, true},
+		{endLogin: &EndSession{Session: sessionNamed("browser").Session, By: "ana"}},
+		{endLogin: &EndSessions{User: "ana"}, unboundEnded: true},
+		{endLogin: &RemoveUser{User: "ana"}, unboundEnded: true},
 	} {
 		sc := newShopScenario(t)
 		sc.mustApply(1, &UseBoundGrant{*useGrantRequest("one", "shop", "a")}, Done)

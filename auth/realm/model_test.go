@@ -384,7 +384,7 @@ func (m *model) addRevocation(kind RevocationKind, id [16]byte, expires int64) R
 	for _, r := range m.revoked {
 		until = max(until, r.Expires)
 	}
-	r := Revocation{uint64(len(m.revoked) + 1), kind, id, until}
+	r := Revocation{Seq: uint64(len(m.revoked) + 1), Kind: kind, ID: id, Expires: until}
 	m.revoked = append(m.revoked, r)
 	return r
 }

@@ -239,12 +239,13 @@ func (r *race) stepNode(node int) error {
 		replica.Absent()
 	case sharedlog.OpCreate:
 		_, taken := r.slots[op.Slot]
+		const responseLost, requestLost = 0, 1 // all other outcomes are normal
 		outcome := r.rng.IntN(8)
-		if !taken && outcome != 1 {
+		if !taken && outcome != requestLost {
 			r.slots[op.Slot] = op.Data
 		}
 		switch {
-		case outcome <= 1: // 0 loses the response, and 1 loses the request
+		case outcome == responseLost || outcome == requestLost:
 			replica.Created(sharedlog.Unknown, nil)
 		case taken:
 			replica.Created(sharedlog.Taken, nil)

@@ -274,13 +274,13 @@ func TestEventsFilter(t *testing.T) {
 		filter Filter
 		want   []uint64
 	}{
-		{0, Filter{}, []uint64{20, 19, 18, 17}},
-		{4, Filter{}, []uint64{3, 2, 1}},
-		{1, Filter{}, nil},
-		{6, Filter{Kind: "odd"}, []uint64{5, 3, 1}},
-		{0, Filter{User: "u2"}, []uint64{18, 15, 12, 9}},
-		{3, Filter{User: "u9"}, []uint64{2, 1}},
-		{0, Filter{Since: startTime + 5, Until: startTime + 8}, []uint64{8, 7, 6}},
+		{want: []uint64{20, 19, 18, 17}},
+		{before: 4, want: []uint64{3, 2, 1}},
+		{before: 1, want: nil},
+		{before: 6, filter: Filter{Kind: "odd"}, want: []uint64{5, 3, 1}},
+		{filter: Filter{User: "u2"}, want: []uint64{18, 15, 12, 9}},
+		{before: 3, filter: Filter{User: "u9"}, want: []uint64{2, 1}},
+		{filter: Filter{Since: startTime + 5, Until: startTime + 8}, want: []uint64{8, 7, 6}},
 	} {
 		var got []uint64
 		for _, e := range sc.state.EventsBefore(c.before, c.filter, 4) {

@@ -40,7 +40,9 @@ func (m *model) addReset(req *AddReset) Result {
 	if code != Done {
 		return Result{Code: code, User: u.ID}
 	}
-	u.resets = append(u.resets, modelReset{req.Code, m.now, u.Version, req.RemoveTOTP})
+	u.resets = append(u.resets, modelReset{
+		code: req.Code, at: m.now, version: u.Version, removeTOTP: req.RemoveTOTP,
+	})
 	detail := ""
 	if req.RemoveTOTP {
 		detail = "removes the second factor"

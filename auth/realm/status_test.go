@@ -17,7 +17,14 @@ func TestStatusEventsAtTheLimit(t *testing.T) {
 	for i, want := range []struct {
 		events int
 		ok     bool
-	}{{0, false}, {0, false}, {0, false}, {1, true}, {1, true}, {0, true}} {
+	}{
+		{ok: false},
+		{ok: false},
+		{ok: false},
+		{events: 1, ok: true},
+		{events: 1, ok: true},
+		{events: 0, ok: true},
+	} {
 		events, ok := s.StatusEvents(positions[i])
 		if len(events) != want.events || ok != want.ok {
 			t.Errorf("StatusEvents(after event %d) = %d events, %v; want %+v", i, len(events), ok, want)
