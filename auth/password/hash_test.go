@@ -192,7 +192,7 @@ func (s *countingHasher) roundsUsedBy(work func()) int {
 
 // casesWithWrongCost returns the names of the cases in which Verify does not use exactly as many
 // rounds as a new hash.
-func casesWithWrongCost(s *countingHasher) (problems []string) {
+func casesWithWrongCost(s *countingHasher) (names []string) {
 	old := newCountingHasher(Config{Rounds: cheapRounds})
 	for name, work := range map[string]func(){
 		"wrong password": func() {
@@ -208,10 +208,10 @@ func casesWithWrongCost(s *countingHasher) (problems []string) {
 		"unknown user, empty password": func() { s.Verify(s.dummyHash, "") },
 	} {
 		if got := s.roundsUsedBy(work); got != s.Hasher.rounds {
-			problems = append(problems, name)
+			names = append(names, name)
 		}
 	}
-	return problems
+	return names
 }
 
 // The composed and decomposed forms of a password verify against each other. A hash from an older
@@ -230,23 +230,23 @@ func TestUnicodeFormsAreEquivalent(t *testing.T) {
 	checkVerify(t, h, old.String(), decomposed, true)
 	s := newCountingHasher(Config{})
 	stored := must(s.Hash(composed + "x"))
-	known := s.roundsUsedBy(func() { s.Verify(stored, decomposed) })
-	if unknown := s.roundsUsedBy(func() { s.Verify(s.dummyHash, decomposed) }); known != unknown {
-		t.Errorf("Verify used %d rounds for a known user and %d for an unknown one, want the same", known, unknown)
+	knownUserRounds := s.roundsUsedBy(func() { s.Verify(stored, decomposed) })
+	if unknownUserRounds := s.roundsUsedBy(func() { s.Verify(s.dummyHash, decomposed) }); knownUserRounds != unknownUserRounds {
+		t.Errorf("Verify used %d rounds for a known user and %d for an unknown one, want the same", knownUserRounds, unknownUserRounds)
 	}
 }
 
 func TestEveryVerificationCostsTheSame(t *testing.T) {
 	peppered := newCountingHasher(Config{Peppers: peppers, Pepper: "2026"})
-	if problems := casesWithWrongCost(peppered); problems != nil {
-		t.Errorf("Verify used the wrong number of rounds in the cases %q", problems)
+	if names := casesWithWrongCost(peppered); names != nil {
+		t.Errorf("Verify used the wrong number of rounds in the cases %q", names)
 	}
 	// Check the test itself, with a dummy hash that has one round too many.
 	mutant := newCountingHasher(Config{})
 	mutant.dummyHash = strings.Replace(mutant.dummyHash, "i=600000", "i=600001", 1)
-	if problems := casesWithWrongCost(mutant); len(problems) != 2 {
+	if names := casesWithWrongCost(mutant); len(names) != 2 {
 		t.Errorf("with a dummy hash of the wrong rounds, the failing cases are %q, "+
-			"want the two for unknown users", problems)
+			"want the two for unknown users", names)
 	}
 }
 

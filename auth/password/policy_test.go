@@ -145,9 +145,9 @@ func TestPeriod(t *testing.T) {
 	})
 }
 
-func repeats(runes []rune, unit int) bool {
-	for i := unit; i < len(runes); i++ {
-		if runes[i] != runes[i-unit] {
+func repeats(runes []rune, length int) bool {
+	for i := length; i < len(runes); i++ {
+		if runes[i] != runes[i-length] {
 			return false
 		}
 	}
