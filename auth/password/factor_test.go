@@ -66,8 +66,8 @@ func TestVerifyTOTP(t *testing.T) {
 	}
 }
 
-// Only the codes of three steps are valid, and VerifyTOTP returns the latest step that has the
-// code.
+// A code is valid only if it belongs to the current step or an adjacent one. If several of those
+// steps have the same code, VerifyTOTP returns the latest.
 func TestVerifyTOTPWindow(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		secret := rapid.SliceOfN(rapid.Byte(), TOTPSecretBytes, TOTPSecretBytes).Draw(t, "secret")
@@ -106,12 +106,13 @@ func TestTOTPURI(t *testing.T) {
 func TestRecoveryCodes(t *testing.T) {
 	var low, high [CodeRunes]byte
 	for i := range byte(CodeRunes) {
-		low[i], high[i] = i, 240+i // only the last 5 bits count
+		low[i], high[i] = i, 240+i // NewCode uses only the lowest 5 bits: 0 to 15, and 16 to 31
 	}
 	code := NewCode(low)
 	if got := code + " " + NewCode(high); got != "0123-4567-89ab-cdef ghjk-mnpq-rstv-wxyz" {
 		t.Errorf("NewCode(low), NewCode(high) = %s, want the alphabet in order", got)
 	}
+	// The first hash is all zeros, which is also what HashCode returns for an invalid code.
 	hashes := [][32]byte{{}, sha256.Sum256([]byte("0123456789abcdef"))}
 	for _, typed := range []string{code, "0123456789abcdef", "Ol23 4567 89AB CDEF"} {
 		if !VerifyRecovery(hashes, typed) || VerifyRecovery(hashes[:1], typed) {

@@ -155,6 +155,7 @@ func TestPepperAndRoundsRotation(t *testing.T) {
 }
 
 func TestNewRejectsInvalidConfig(t *testing.T) {
+	// Each key is a text that the error must contain.
 	for want, c := range map[string]Config{
 		"Rounds":  {Rounds: -1},
 		"Rounds:": {Rounds: MaxRounds + 1},
@@ -214,8 +215,8 @@ func casesWithWrongCost(s *countingHasher) (names []string) {
 	return names
 }
 
-// The composed and decomposed forms of a password verify against each other. A hash from an older
-// version, which did not normalize, still verifies.
+// A password in composed form matches a hash of its decomposed form, and vice versa. A hash from an
+// older version, which did not normalize, still verifies.
 func TestUnicodeFormsAreEquivalent(t *testing.T) {
 	h := must(New(Config{Rounds: cheapRounds}))
 	const composed, decomposed = "café 동네", "cafe\u0301 \u1103\u1169\u11bc\u1102\u1166"
@@ -241,7 +242,7 @@ func TestEveryVerificationCostsTheSame(t *testing.T) {
 	if names := casesWithWrongCost(peppered); names != nil {
 		t.Errorf("Verify used the wrong number of rounds in the cases %q", names)
 	}
-	// Check the test itself, with a dummy hash that has one round too many.
+	// Check that the test can fail, by using a dummy hash that has one round too many.
 	mutant := newCountingHasher(Config{})
 	mutant.dummyHash = strings.Replace(mutant.dummyHash, "i=600000", "i=600001", 1)
 	if names := casesWithWrongCost(mutant); len(names) != 2 {

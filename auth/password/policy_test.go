@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 )
 
+// codeOf returns the code of a *FieldError, the text of any other error, or "" for nil.
 func codeOf(err error) string {
 	var fieldErr *FieldError
 	if errors.As(err, &fieldErr) {
@@ -29,6 +30,8 @@ func TestCheck(t *testing.T) {
 		hasSecondFactor bool
 		want            string
 	}{
+		// Each case has a password, whether the user has a second factor, and the expected code. An
+		// empty code means that the password is accepted.
 		{"", false, CodeShort},
 		{"x9#kQv2!mZ7@wL", false, CodeShort}, // 14 characters
 		{"x9#kQv2!mZ7@wLe", false, ""},       // 15 characters
@@ -56,7 +59,7 @@ func TestCheck(t *testing.T) {
 		{"!!!!password2026!!!!", false, CodeCommon},
 		{"QwertyUiopAsdfghjkl", false, CodeCommon},
 		{"1q2w3e4r5t6y7u8i", false, CodeCommon},
-		{"qlalfqjsgh", true, CodeCommon}, // 비밀번호 on a Latin keyboard
+		{"qlalfqjsgh", true, CodeCommon}, // 비밀번호 ("password"), typed with a Latin layout
 		{"비밀번호12345678901", false, CodeCommon},
 		{"Dongne2026", true, CodeCommon},
 		{"dongne123456789", false, CodeCommon},
@@ -104,7 +107,8 @@ func TestErrorNamesFieldAndMinimum(t *testing.T) {
 	}
 }
 
-// Every blocklist entry is normalized, and is rejected in upper case, repeated, and padded with
+// Every blocklist entry must be case-folded, trimmed and valid UTF-8. Check must reject three
+// variants of each entry: the entry in upper case, the entry repeated, and the entry surrounded by
 // digits.
 func TestBlocklistEntriesAreRejected(t *testing.T) {
 	list := blocklist()
@@ -145,6 +149,7 @@ func TestPeriod(t *testing.T) {
 	})
 }
 
+// repeats reports whether runes consists of repetitions of its prefix of the given length.
 func repeats(runes []rune, length int) bool {
 	for i := length; i < len(runes); i++ {
 		if runes[i] != runes[i-length] {

@@ -11,8 +11,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// loweredThreads counts the threads with a lower priority than the main thread, which never runs a
-// worker. It skips the test under nice -n 19, where no lower priority exists.
+// loweredThreads counts the threads that have a lower priority than the main thread, which never
+// runs a worker. If the process already has the lowest priority (nice -n 19), it skips the test.
 func loweredThreads(t *testing.T) (n int) {
 	t.Helper()
 	mainPriority := must(syscall.Getpriority(syscall.PRIO_PROCESS, os.Getpid()))
@@ -30,8 +30,8 @@ func loweredThreads(t *testing.T) (n int) {
 	return n
 }
 
-// Only the workers' threads have a lower priority, even if the runtime starts new threads while
-// they work. The threads exit with the workers.
+// Only the workers' threads have a lower priority, even if the runtime starts new threads while the
+// workers are busy. The low-priority threads exit with the workers.
 func TestOnlyWorkerThreadsHaveLowPriority(t *testing.T) {
 	before := loweredThreads(t) // threads of an earlier test may still be exiting
 	g := newGatedHasher(t)

@@ -10,8 +10,8 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// A gatedHasher sends to entered when a key derivation starts, and then blocks until it receives
-// from proceed.
+// A gatedHasher lets a test control when each key derivation finishes. A derivation sends on the
+// entered channel when it starts, and then blocks until it receives from the proceed channel.
 type gatedHasher struct {
 	*Hasher
 	entered, proceed chan struct{}
@@ -29,6 +29,7 @@ func newGatedHasher(t *testing.T) *gatedHasher {
 		g.calls.Add(1)
 		active := g.active.Add(1)
 		defer g.active.Add(-1)
+		// Raise g.peak to the current number of active derivations.
 		for peak := g.peak.Load(); active > peak && !g.peak.CompareAndSwap(peak, active); {
 			peak = g.peak.Load()
 		}

@@ -122,9 +122,9 @@ func TestGoogleIssuer(t *testing.T) {
 	}
 }
 
-// Logins work with either way of sending the client secret, whichever methods the provider's
-// metadata lists. If the first guess is wrong, that costs one extra request, in the first login
-// only.
+// Logins work with either way of sending the client secret, no matter which methods the provider's
+// metadata lists. If the client first tries the wrong method, the first login needs one extra
+// request.
 func TestClientAuthentication(t *testing.T) {
 	both := []authMethod{secretBasic, secretPost}
 	for _, test := range []struct {
@@ -231,6 +231,7 @@ func TestSignedUserInfo(t *testing.T) {
 	upstream, p := startProvider(t)
 	valid := upstream.Sign(object{"sub": "kim", "name": "Kim"})
 	other := upstream.Sign(object{"sub": "kim", "name": "Kim", "aud": "another"})
+	// The forged JWT has the header and payload of the valid one, and the signature of the other.
 	forged := valid[:strings.LastIndex(valid, ".")] + other[strings.LastIndex(other, "."):]
 	for jwt, wantErr := range map[string]string{
 		valid: "", other: "audience", forged: token.ErrSignature.Error(),
@@ -243,8 +244,8 @@ func TestSignedUserInfo(t *testing.T) {
 	}
 }
 
-// The subject in userinfo is compared with the ID token's sub claim, even if another claim
-// identifies users.
+// Config.Claims can select a claim other than sub as the user's ID. The sub claim in userinfo must
+// then still be compared with the sub claim of the ID token.
 func TestMappedSubject(t *testing.T) {
 	upstream, p := startProvider(t)
 	p.Claims = map[string]string{"sub": "oid"}
@@ -295,6 +296,7 @@ func TestDiscoveryValidatesAndCaches(t *testing.T) {
 		advance  time.Duration
 		wantErr  string
 	}{
+		// Each step sets the provider's metadata, advances the clock, and names the expected error.
 		{object{"issuer": "https://other.example"}, 0, "different issuer"},
 		{nil, time.Second, "different issuer"}, // the failure is cached
 		{object{"token_endpoint": "http://other.example"}, discoveryRetryDelay, "not an https URL"},
@@ -390,7 +392,8 @@ func TestParse(t *testing.T) {
 	}
 }
 
-// matchesError reports whether err contains want or, if want is empty, whether err is nil.
+// matchesError reports whether the error's text contains the given string. If that string is empty,
+// it reports whether the error is nil.
 func matchesError(err error, want string) bool {
 	if want == "" {
 		return err == nil

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// A mutant is a Throttle with a deliberate bug. Each non-nil function replaces a method or changes
-// its arguments.
+// A mutant is a Throttle with a deliberate bug. Each of the first four functions, if it is set,
+// replaces the method of the same name. mapAddress and mapTime change the arguments of all methods.
 type mutant struct {
 	*Throttle
 	check      func(t *Throttle, user string, address netip.Addr, now time.Time) time.Duration
@@ -67,7 +67,7 @@ func (m *mutant) Dropped(user string, address netip.Addr, now time.Time) {
 	m.Throttle.Dropped(user, address, now)
 }
 
-// Each mutant must fail the property that its case names.
+// Each mutant must fail the property that its caughtBy field names.
 func TestMutants(t *testing.T) {
 	for name, m := range map[string]struct {
 		mutant   mutant

@@ -53,7 +53,7 @@ func ipv6InSubnet(n, host int) netip.Addr {
 }
 
 // checkFailureRate returns an error if any interval has more failures than the package's guarantee
-// allows.
+// allows. That is a burst of Free + log2(Cap/Base) + 2, and two more in each period of length Cap.
 func checkFailureRate(failures []time.Time, l Limit) error {
 	for i := range failures {
 		for j := i; j < len(failures); j++ {
@@ -68,7 +68,8 @@ func checkFailureRate(failures []time.Time, l Limit) error {
 	return nil
 }
 
-// attackerPause returns a random pause for an attacker, who may ignore the required wait.
+// attackerPause returns a random pause for an attacker, who does not always respect the required
+// wait. The pause is 0, a random time of up to twice l.Cap, or exactly the required wait.
 func attackerPause(draw drawFunc, required time.Duration, l Limit) time.Duration {
 	switch draw("pause", 4) {
 	case 0:
@@ -123,9 +124,9 @@ func checkUserLimit(newThrottler func() throttler, draw drawFunc) error {
 	return checkFailureRate(failures, smallConfig.User)
 }
 
-// checkKnownAddressNeverWaits checks that an owner never waits at a known address. Meanwhile,
-// attackers guess the owner's password from other addresses, and other users' passwords from the
-// owner's address.
+// checkKnownAddressNeverWaits checks that an owner never waits at a known address during two
+// attacks. Attackers at other addresses guess the owner's password, and attackers at the owner's
+// address guess other users' passwords.
 func checkKnownAddressNeverWaits(newThrottler func() throttler, draw drawFunc) error {
 	t, now := newThrottler(), start
 	t.Check("owner", ipv6InSubnet(1, 1), now)
@@ -136,6 +137,7 @@ func checkKnownAddressNeverWaits(newThrottler func() throttler, draw drawFunc) e
 			if draw("elsewhere", 2) == 0 {
 				user, address = "owner", nthIPv4(draw("address", 1000))
 			}
+			// One in ten admitted attempts never reports its outcome.
 			if t.Check(user, address, now) == 0 && draw("end", 10) > 0 {
 				t.Failed(user, address, now)
 			}
@@ -240,8 +242,8 @@ func checkSuccessClearsFailures(newThrottler func() throttler, draw drawFunc) er
 	return nil
 }
 
-// checkConcurrentAttempts checks that only as many concurrent attempts are admitted as there are
-// free failures left, but at least one.
+// checkConcurrentAttempts checks how many concurrent attempts are admitted. That must equal the
+// number of remaining free failures, or 1 if none remain.
 func checkConcurrentAttempts(newThrottler func() throttler, draw drawFunc) error {
 	t, admitted := newThrottler(), 0
 	earlierFailures := draw("before", smallConfig.User.Free+1)
@@ -261,7 +263,8 @@ func checkConcurrentAttempts(newThrottler func() throttler, draw drawFunc) error
 	return nil
 }
 
-// checkDroppedHasNoEffect compares two throttlers, of which only the first gets dropped attempts.
+// checkDroppedHasNoEffect sends the same attempts to two throttlers. The first one also gets extra
+// attempts that end with Dropped. Both must return the same waits.
 func checkDroppedHasNoEffect(newThrottler func() throttler, draw drawFunc) error {
 	a, b, now := newThrottler(), newThrottler(), start
 	for range 100 {
@@ -322,9 +325,10 @@ func TestProperties(t *testing.T) {
 }
 
 // The wait doubles with each failure after the free ones. The wait of 64 seconds occurs twice,
-// because the first failure has expired by the time of the tenth.
+// because the first failure has expired when the tenth failure happens.
 func TestWaitDoublesUpToCap(t *testing.T) {
 	l := Limit{Free: 2, Base: time.Second, Cap: 100 * time.Second}
+	// The limit per address is so loose that only the limit per user has an effect.
 	th := NewWith(Config{Address: Limit{Free: 100, Base: 1, Cap: 1}, User: l, Known: l, MaxKeys: 10})
 	now := start
 	for n, want := range []time.Duration{0, 0, 1, 2, 4, 8, 16, 32, 64, 64, 100, 100, 100} {
@@ -456,8 +460,8 @@ func TestNewWithPanicsOnInvalidConfig(t *testing.T) {
 	}
 }
 
-// fillTables makes count attempts, each with a new user and address. A quarter of them succeed. It
-// returns the largest size that any table reached.
+// fillTables makes the given number of attempts, each with a new user and address. A quarter of
+// them succeed. It returns the largest size that any table reached.
 func fillTables(th *Throttle, count int) (maxKeys int) {
 	now := start
 	for n := range count {
