@@ -232,8 +232,10 @@ func TestUnicodeFormsAreEquivalent(t *testing.T) {
 	s := newCountingHasher(Config{})
 	stored := must(s.Hash(composed + "x"))
 	knownUserRounds := s.roundsUsedBy(func() { s.Verify(stored, decomposed) })
-	if unknownUserRounds := s.roundsUsedBy(func() { s.Verify(s.dummyHash, decomposed) }); knownUserRounds != unknownUserRounds {
-		t.Errorf("Verify used %d rounds for a known user and %d for an unknown one, want the same", knownUserRounds, unknownUserRounds)
+	unknownUserRounds := s.roundsUsedBy(func() { s.Verify(s.dummyHash, decomposed) })
+	if knownUserRounds != unknownUserRounds {
+		t.Errorf("Verify used %d rounds for a known user and %d for an unknown one, want the same",
+			knownUserRounds, unknownUserRounds)
 	}
 }
 

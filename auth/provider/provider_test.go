@@ -132,11 +132,11 @@ func TestClientAuthentication(t *testing.T) {
 		registered   authMethod
 		wantRequests int32 // for two logins
 	}{
-		{nil, secretBasic, 2},
-		{nil, secretPost, 3},
-		{[]authMethod{secretPost}, secretPost, 2},
-		{both, secretPost, 2},
-		{both, secretBasic, 3},
+		{listed: nil, registered: secretBasic, wantRequests: 2},
+		{listed: nil, registered: secretPost, wantRequests: 3},
+		{listed: []authMethod{secretPost}, registered: secretPost, wantRequests: 2},
+		{listed: both, registered: secretPost, wantRequests: 2},
+		{listed: both, registered: secretBasic, wantRequests: 3},
 	} {
 		upstream, p := startProvider(t)
 		upstream.Metadata = object{"token_endpoint_auth_methods_supported": test.listed}
@@ -181,28 +181,59 @@ func TestCompleteProfile(t *testing.T) {
 		want              Profile
 		wantErr           string
 	}{
-		"complete ID token": {full, object{"name": "not requested"}, fullProfile, ""},
-		"userinfo only":     {nil, full, fullProfile, ""},
-		"no endpoint":       {object{"name": "Kim"}, nil, Profile{Name: "Kim"}, ""},
-		"given and family": {object{"given_name": "Ana", "family_name": "Lee", "nickname": "x"}, nil,
-			Profile{Name: "Ana Lee"}, ""},
-		"Korean name": {object{"given_name": "민지", "family_name": "김"}, nil, Profile{Name: "김민지"}, ""},
-		"nickname":    {object{"nickname": "ana"}, nil, Profile{Name: "ana"}, ""},
-		"verified as a string": {object{"email": a, "email_verified": "true"}, nil,
-			Profile{Email: a, EmailVerified: true}, ""},
-		"verified only in userinfo": {object{"email": a}, object{"email": b, "email_verified": true},
-			Profile{Email: b, EmailVerified: true}, ""},
-		"flag without address in userinfo": {object{"email": a}, object{"email_verified": true},
-			Profile{Email: a}, ""},
-		"flag without address in ID token": {object{"email_verified": true}, object{"email": b},
-			Profile{Email: b}, ""},
-		"unverified in userinfo": {object{"email": a, "email_verified": true}, object{"email": b},
-			Profile{Email: a, EmailVerified: true}, ""},
-		"another subject": {object{"name": "Kim"}, object{"sub": "lee", "name": "Lee", "email": b},
-			Profile{Name: "Kim"}, `"lee"`},
-		"no subject": {nil, object{"sub": nil, "name": "Lee"}, Profile{}, "userinfo describes"},
-		"error": {object{"name": "Kim"}, object{"error": "server_error"},
-			Profile{Name: "Kim"}, "server_error"},
+		"complete ID token": {
+			idToken:  full,
+			userInfo: object{"name": "not requested"},
+			want:     fullProfile,
+		},
+		"userinfo only": {userInfo: full, want: fullProfile},
+		"no endpoint":   {idToken: object{"name": "Kim"}, want: Profile{Name: "Kim"}},
+		"given and family": {
+			idToken: object{"given_name": "Ana", "family_name": "Lee", "nickname": "x"},
+			want:    Profile{Name: "Ana Lee"},
+		},
+		"Korean name": {
+			idToken: object{"given_name": "민지", "family_name": "김"},
+			want:    Profile{Name: "김민지"},
+		},
+		"nickname": {idToken: object{"nickname": "ana"}, want: Profile{Name: "ana"}},
+		"verified as a string": {
+			idToken: object{"email": a, "email_verified": "true"},
+			want:    Profile{Email: a, EmailVerified: true},
+		},
+		"verified only in userinfo": {
+			idToken:  object{"email": a},
+			userInfo: object{"email": b, "email_verified": true},
+			want:     Profile{Email: b, EmailVerified: true},
+		},
+		"flag without address in userinfo": {
+			idToken:  object{"email": a},
+			userInfo: object{"email_verified": true},
+			want:     Profile{Email: a},
+		},
+		"flag without address in ID token": {
+			idToken:  object{"email_verified": true},
+			userInfo: object{"email": b},
+			want:     Profile{Email: b},
+		},
+		"unverified in userinfo": {
+			idToken:  object{"email": a, "email_verified": true},
+			userInfo: object{"email": b},
+			want:     Profile{Email: a, EmailVerified: true},
+		},
+		"another subject": {
+			idToken:  object{"name": "Kim"},
+			userInfo: object{"sub": "lee", "name": "Lee", "email": b},
+			want:     Profile{Name: "Kim"},
+			wantErr:  `"lee"`,
+		},
+		"no subject": {userInfo: object{"sub": nil, "name": "Lee"}, wantErr: "userinfo describes"},
+		"error": {
+			idToken:  object{"name": "Kim"},
+			userInfo: object{"error": "server_error"},
+			want:     Profile{Name: "Kim"},
+			wantErr:  "server_error",
+		},
 	} {
 		upstream, p := startProvider(t)
 		maps.Copy(upstream.Claims, test.idToken)
