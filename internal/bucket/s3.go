@@ -120,14 +120,14 @@ func checkRange(r *http.Response, offset, length int64) error {
 		return err
 	}
 	var first, last, size int64
-	text := r.Header.Get("Content-Range")
-	if _, err := fmt.Sscanf(text, "bytes %d-%d/%d", &first, &last, &size); err != nil {
-		return fmt.Errorf("%w: invalid Content-Range %q", errBadResponse, text)
+	contentRange := r.Header.Get("Content-Range")
+	if _, err := fmt.Sscanf(contentRange, "bytes %d-%d/%d", &first, &last, &size); err != nil {
+		return fmt.Errorf("%w: invalid Content-Range %q", errBadResponse, contentRange)
 	}
 	from, n, err := resolveRange(size, offset, length)
 	if err == nil && (first != from || last != from+n-1 || r.ContentLength != n) {
 		err = fmt.Errorf("%w: got Content-Range %q and %d bytes, want %d bytes at offset %d",
-			errBadResponse, text, r.ContentLength, n, from)
+			errBadResponse, contentRange, r.ContentLength, n, from)
 	}
 	return err
 }

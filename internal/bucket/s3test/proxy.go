@@ -75,7 +75,7 @@ func (s *Server) Counts() Counts {
 func (s *Server) Fail(rate float64, faults ...Fault) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.rate, s.faults = rate, faults
+	s.faultRate, s.faults = rate, faults
 	if len(faults) == 0 {
 		s.faults = All
 	}
@@ -94,7 +94,7 @@ func (s *Server) chooseFault(r *http.Request, received int) (Fault, time.Duratio
 	defer s.mu.Unlock()
 	s.counts.Requests[r.Method]++
 	s.counts.Received += int64(received)
-	if s.rng.Float64() >= s.rate {
+	if s.rng.Float64() >= s.faultRate {
 		return "", s.delay
 	}
 	applicable := slices.DeleteFunc(slices.Clone(s.faults), func(f Fault) bool { return !f.appliesTo(r) })
@@ -179,8 +179,8 @@ func (s *Server) corruptReply(fault Fault, r *http.Request, res reply) reply {
 	if r.URL.Query().Has("list-type") {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		previous, seen := s.lists[r.URL.RawQuery]
-		s.lists[r.URL.RawQuery] = res
+		previous, seen := s.lastListReplies[r.URL.RawQuery]
+		s.lastListReplies[r.URL.RawQuery] = res
 		if fault == Stale && seen {
 			return previous
 		}

@@ -56,13 +56,13 @@ type Server struct {
 	listener net.Listener
 	closing  chan struct{}
 
-	mu     sync.Mutex // guards the following fields
-	rate   float64
-	faults []Fault
-	rng    *rand.Rand
-	delay  time.Duration
-	counts Counts
-	lists  map[string]reply
+	mu              sync.Mutex // guards the following fields
+	faultRate       float64
+	faults          []Fault
+	rng             *rand.Rand
+	delay           time.Duration
+	counts          Counts
+	lastListReplies map[string]reply
 }
 
 // Run starts a server with its data in a temporary directory, and stops it when the test ends.
@@ -97,7 +97,7 @@ func Start(ctx context.Context, dataDir string, seed uint64) (*Server, error) {
 	socket := filepath.Join(dir, "s3.sock")
 	s := &Server{
 		dir: dir, closing: make(chan struct{}),
-		rng: rand.New(rand.NewPCG(seed, 0)), lists: map[string]reply{},
+		rng: rand.New(rand.NewPCG(seed, 0)), lastListReplies: map[string]reply{},
 		counts: Counts{Requests: map[string]int{}, Faults: map[Fault]int{}},
 	}
 	s.backend.DisableCompression = true
