@@ -34,7 +34,7 @@ var (
 
 const (
 	maxNameBytes   = 512
-	maxObjectBytes = 2 << 30 // per Get or Put
+	maxObjectBytes = 2 << 30 // the most that one Get or Put can transfer
 )
 
 // Object describes an object in the result of List.
@@ -71,15 +71,18 @@ type Bucket interface {
 	List(ctx context.Context, prefix string) ([]Object, error)
 }
 
-// Open opens the bucket that spec describes. If spec is "dir" or "", it uses the directory dir, and
-// creates it if necessary. Otherwise spec has the form
+// Open opens the bucket that spec describes. If spec is empty or the literal word "dir", the
+// objects are files in the directory that the argument dir names, which Open creates if necessary.
+// Otherwise spec has the form
 //
 //	s3://bucket[/prefix][?endpoint=http://host:port][&region=us-east-1][&path_style=true][&timeout=10s]
 //
-// The default endpoint is Amazon's. path_style puts the bucket's name in the path instead of the
-// host name. It defaults to true if an endpoint is given or the bucket's name contains a dot.
-// timeout limits one attempt at a request, not counting the time to transfer its body. Open calls
-// getenv to read the environment variables that aws.Vars lists.
+// The default endpoint is Amazon's. The option path_style puts the bucket's name in the URL's path
+// instead of in the host name. It defaults to true if an endpoint is given or the bucket's name
+// contains a dot. The option timeout limits one attempt at a request, not counting the time to
+// transfer the body.
+//
+// Open calls getenv to read the environment variables that aws.Vars lists.
 func Open(spec, dir string, getenv func(string) string) (Bucket, error) {
 	if spec == "" || spec == "dir" {
 		return openDirectory(dir)
@@ -124,8 +127,9 @@ func parseSpec(spec string, getenv func(string) string) (s3Config, error) {
 // applyOptions applies the query parameters of a spec, and computes the bucket's URL.
 func (c *s3Config) applyOptions(bucket string, options url.Values) (err error) {
 	var endpoint *url.URL
-	// Amazon's wildcard certificate does not match a host name with a dotted bucket name. See
-	// "Virtual hosting of general purpose buckets" in the Amazon S3 User Guide.
+	// Without path style, the bucket's name becomes part of the host name. If that name contains a
+	// dot, Amazon's wildcard certificate does not match the host. See "Virtual hosting of general
+	// purpose buckets" in the Amazon S3 User Guide.
 	pathStyle := options.Has("endpoint") || strings.Contains(bucket, ".")
 	for name, values := range options {
 		value := values[0]
@@ -168,11 +172,12 @@ func isOrigin(u *url.URL) bool {
 }
 
 // nameCharacters are the characters that an object's name may contain, besides '/'. They need no
-// escaping in a file path, a URL or XML. A path element must not start with a dot. That rule
-// prevents path traversal, and reserves such names for the directory implementation's own files.
+// escaping in a file path, a URL or XML.
 const nameCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._~"
 
-// isValidName reports whether an object may have this name.
+// isValidName reports whether an object is allowed to have this name. No path element may be empty
+// or start with a dot. The rule about dots prevents path traversal, and keeps names such as ".lock"
+// free for the files that the directory implementation needs for itself.
 func isValidName(name string) bool {
 	for element := range strings.SplitSeq(name, "/") {
 		if element == "" || element[0] == '.' || strings.Trim(element, nameCharacters) != "" {

@@ -23,18 +23,20 @@ const (
 )
 
 // directory is a Bucket that stores each object in a file with the same name. Put writes and syncs
-// a temporary file, and then renames it while holding a lock that all processes share. That makes
-// checking the condition and writing atomic. The tag consists of the file's size and modification
-// time, which Put always increases.
+// a temporary file. It then checks the precondition and renames the file while it holds a lock that
+// all processes share, so those two steps are atomic.
+//
+// An object's tag consists of the file's size and modification time. Put always increases the
+// modification time, so the tag changes with every write.
 type directory struct {
 	path string
 
 	mu    sync.Mutex
-	files map[string]openFile // guarded by mu; by name
+	files map[string]openFile // the cached files by object name; guarded by mu
 }
 
-// openFile is a cached file and its FileInfo. The file is immutable, but its name may since have
-// been reassigned to a newer file.
+// openFile is a cached file and its FileInfo. The file's content never changes, but a later Put
+// might have given its name to a newer file.
 type openFile struct {
 	file *os.File
 	info fs.FileInfo
@@ -59,7 +61,7 @@ func (d *directory) removeAbandonedFiles() error {
 	for _, path := range paths {
 		f, err := os.Open(path)
 		if err != nil {
-			continue // renamed in the meantime
+			continue // its writer has renamed it since the call to Glob
 		}
 		if disk.TryLockFile(f) == nil {
 			os.Remove(path)
@@ -93,7 +95,8 @@ func (d *directory) Get(_ context.Context, name string, offset, length int64) ([
 		if _, err = f.file.ReadAt(data, from); err == nil {
 			return data, tagOf(f.info), nil
 		}
-		// ErrClosed means that the file was evicted from the cache, so retry.
+		// ErrClosed means that another goroutine has evicted the file from the cache and closed it.
+		// In that case, the loop opens the file again.
 		if !errors.Is(err, os.ErrClosed) {
 			return nil, "", fmt.Errorf("bucket: %w", err)
 		}
@@ -171,9 +174,11 @@ func openObjectFile(path string) (openFile, error) {
 }
 
 // closeStaleFiles closes the cached files that were deleted or replaced, because they use disk
-// space while they are open. It runs whenever a cached file turns out to have been replaced. That
-// is often enough, because the users of this package list their objects in a manifest object, and
-// replace it whenever they delete some of them. The caller must hold d.mu.
+// space while they are open. The caller must hold d.mu.
+//
+// It runs only when Get finds that a cached file was replaced, but that is often enough. The users
+// of this package list their objects in a manifest, which is itself an object. Whenever they delete
+// objects, they also replace the manifest, so the next read of the manifest calls this method.
 func (d *directory) closeStaleFiles() {
 	for name, f := range d.files {
 		if info, err := os.Stat(filepath.Join(d.path, name)); err != nil || !os.SameFile(f.info, info) {
@@ -215,7 +220,8 @@ func (d *directory) writeTemp(data []byte) (*os.File, error) {
 			return nil, err
 		}
 		if err = disk.LockFile(f); err == nil {
-			// Start over if another process removed the file before we locked it.
+			// Until the file was locked, removeAbandonedFiles in another process could delete it.
+			// Start over if that happened.
 			if _, statErr := os.Stat(f.Name()); statErr != nil {
 				f.Close()
 				continue
@@ -234,7 +240,8 @@ func (d *directory) writeTemp(data []byte) (*os.File, error) {
 	}
 }
 
-// commitTemp renames a temporary file to path if the condition is true, and returns the new tag.
+// commitTemp renames a temporary file to path and returns the new tag. It returns ErrPrecondition
+// if the precondition is false.
 func (d *directory) commitTemp(tempPath, path string, when When) (string, error) {
 	lock, err := os.OpenFile(filepath.Join(d.path, lockName), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
@@ -244,7 +251,8 @@ func (d *directory) commitTemp(tempPath, path string, when When) (string, error)
 	if err := disk.LockFile(lock); err != nil {
 		return "", err
 	}
-	modTime := time.Now().Truncate(time.Microsecond) // the precision that all supported file systems store
+	// All supported file systems store modification times to at least a microsecond.
+	modTime := time.Now().Truncate(time.Microsecond)
 	old, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):

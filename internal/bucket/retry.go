@@ -16,7 +16,8 @@ import (
 
 const (
 	maxAttempts = 7
-	// baseRetryDelay is the average delay before the second attempt. It doubles for each later one.
+	// baseRetryDelay is the average delay before the second attempt. The average doubles for each
+	// later attempt.
 	baseRetryDelay    = 50 * time.Millisecond
 	minBytesPerSecond = 1 << 20 // the slowest transfer rate that timeouts allow for
 	maxErrorBytes     = 64 << 10
@@ -53,6 +54,8 @@ func (s *s3) doWithRetries(ctx context.Context, req request) (res response, mayH
 		if err == nil || ctx.Err() != nil || attempt == maxAttempts || !isTemporary(err) {
 			return res, mayHaveApplied, err
 		}
+		// A status below 500 means that the server rejected the request. After any other failure,
+		// the outcome is unknown.
 		var serverErr *serverError
 		if !errors.As(err, &serverErr) || serverErr.status >= 500 {
 			mayHaveApplied = true
@@ -119,8 +122,8 @@ func transferTime(size int64) time.Duration {
 	return time.Duration(max(size, 0)) * time.Second / minBytesPerSecond
 }
 
-// readBody reads the number of bytes given in Content-Length. Without that header, which a response
-// to a list request might lack, it reads to the end of the body.
+// readBody reads the number of bytes given in Content-Length. If that header is missing, as it can
+// be in the response to a list request, readBody reads to the end of the body.
 func readBody(r *http.Response) ([]byte, error) {
 	if r.ContentLength > maxObjectBytes {
 		return nil, fmt.Errorf("%w: a body of %d bytes is too large", errBadResponse, r.ContentLength)
@@ -133,8 +136,8 @@ func readBody(r *http.Response) ([]byte, error) {
 	return body, err
 }
 
-// preferContextCause returns the cause of ctx's cancellation, such as errTimeout, or err if ctx is
-// not done.
+// preferContextCause returns err while ctx is not done. Once ctx is done, it returns the cause of
+// the cancellation instead, such as errTimeout.
 func preferContextCause(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

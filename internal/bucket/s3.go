@@ -23,8 +23,8 @@ const (
 	defaultTimeout = 10 * time.Second // per attempt, plus the time to transfer the body
 	maxIdleConns   = 64
 	maxListPages   = 10_000 // each page has up to 1,000 objects
-	// writeIDHeader stores a random ID of the Put that wrote an object. If a response is lost, Put
-	// uses it to find out whether its own write succeeded.
+	// writeIDHeader is object metadata that holds a random ID, which each call of Put chooses. If a
+	// response is lost, Put reads the ID back to find out whether its own write succeeded.
 	writeIDHeader = "X-Amz-Meta-Write"
 )
 
@@ -81,8 +81,8 @@ func (s *s3) Get(ctx context.Context, name string, offset, length int64) ([]byte
 		return nil, "", nil
 	}
 	req := request{method: http.MethodGet, name: name, header: map[string]string{}}
-	// Always send a Range. The response then includes the object's size, so truncation can be
-	// detected.
+	// Always send a Range header, even for an entire object. The response then includes the
+	// object's size, so checkRange can detect a truncated body.
 	switch {
 	case offset < 0:
 		req.header["Range"] = fmt.Sprintf("bytes=%d", offset)
@@ -95,7 +95,8 @@ func (s *s3) Get(ctx context.Context, name string, offset, length int64) ([]byte
 	res, _, err := s.doWithRetries(ctx, req)
 	var serverErr *serverError
 	if errors.As(err, &serverErr) && serverErr.status == http.StatusRequestedRangeNotSatisfiable {
-		// These ranges are unsatisfiable only for an empty object.
+		// A range that is a suffix or the entire object is unsatisfiable only if the object is
+		// empty, which is not an error.
 		if offset < 0 || offset == 0 && length < 0 {
 			return nil, "", nil
 		}
@@ -112,7 +113,9 @@ func checkRange(r *http.Response, offset, length int64) error {
 	if r.ContentLength < 0 {
 		return fmt.Errorf("%w: no Content-Length", errBadResponse)
 	}
-	if r.StatusCode == http.StatusOK { // the entire object, since a server may ignore Range
+	if r.StatusCode == http.StatusOK {
+		// A server is allowed to ignore Range and send the entire object. That is acceptable only
+		// if the requested range is the entire object.
 		from, n, err := resolveRange(r.ContentLength, offset, length)
 		if err == nil && (from != 0 || n != r.ContentLength) {
 			err = fmt.Errorf("%w: got all %d bytes instead of a range", errBadResponse, r.ContentLength)
@@ -240,13 +243,17 @@ func (r *serverError) Error() string {
 }
 
 func (r *serverError) Is(target error) bool {
-	// Other 404 responses do not count, so that a wrong URL does not look like an empty bucket.
+	// Only the code NoSuchKey means that the object is absent. If any 404 did, a wrong URL would
+	// look like an empty bucket.
 	return target == ErrAbsent && r.Code == "NoSuchKey"
 }
 
-// isConditionFailure reports whether a conditional write failed because of its condition. Besides
-// status 412, that includes NoSuchKey, which is the response to If-Match on a missing object, and
-// status 409, which reports a race that another writer might have won.
+// isConditionFailure reports whether a conditional write failed because of its condition. Three
+// responses mean that:
+//
+//   - Status 412, the usual one.
+//   - Status 409, which reports a race that another writer might have won.
+//   - The code NoSuchKey, which is the response to If-Match on a missing object.
 func (r *serverError) isConditionFailure() bool {
 	return r.status == http.StatusPreconditionFailed || r.status == http.StatusConflict || r.Is(ErrAbsent)
 }

@@ -17,7 +17,8 @@ import (
 // Fault is a kind of failure that the proxy can inject.
 type Fault string
 
-// The faults. For each failing request, one is chosen at random from those that apply to it.
+// These are the faults. For each request that is to fail, the proxy chooses at random among the
+// faults that apply to the request. "Executed" means that the real server receives the request.
 const (
 	Busy     Fault = "busy"      // 503 SlowDown; not executed
 	Broken   Fault = "broken"    // 500 InternalError; not executed
@@ -58,7 +59,7 @@ func (f Fault) appliesTo(r *http.Request) bool {
 type Counts struct {
 	Requests          map[string]int // by method
 	Faults            map[Fault]int
-	Received, Written int64 // bytes in request and response bodies
+	Received, Written int64 // bytes in request bodies and in response bodies, respectively
 }
 
 // Counts returns a copy of the counts since the start.
@@ -70,8 +71,8 @@ func (s *Server) Counts() Counts {
 	return c
 }
 
-// Fail makes the given fraction of future requests fail with one of the faults, or with any fault
-// if none are given.
+// Fail makes the given fraction of future requests fail with one of the given faults. If no faults
+// are given, it uses all of them.
 func (s *Server) Fail(rate float64, faults ...Fault) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -119,7 +120,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler)
 	}
 	fault, delay := s.chooseFault(r, len(body))
-	wait.Sleep(r.Context(), delay) // Close cancels the context
+	wait.Sleep(r.Context(), delay) // Server.Close cancels the context, which ends the sleep
 	switch fault {
 	case Busy:
 		writeError(w, http.StatusServiceUnavailable, "SlowDown")
@@ -143,8 +144,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.writeReply(w, s.corruptReply(fault, r, res), fault == Reset)
 }
 
-// hang blocks until the client gives up, and then aborts the connection. If execute is set, it
-// first forwards the request.
+// hang blocks until the client gives up, and then aborts the connection, so it never returns. If
+// execute is set, it forwards the request just before it aborts.
 func (s *Server) hang(r *http.Request, body []byte, execute bool) {
 	select {
 	case <-r.Context().Done():
@@ -156,7 +157,8 @@ func (s *Server) hang(r *http.Request, body []byte, execute bool) {
 	panic(http.ErrAbortHandler)
 }
 
-// forward sends a request to the real server. It preserves the Host header, because that is signed.
+// forward sends a request to the real server. It preserves the Host header, because the request's
+// signature covers that header.
 func (s *Server) forward(ctx context.Context, r *http.Request, body []byte) (reply, error) {
 	req, err := http.NewRequestWithContext(ctx, r.Method, "http://"+r.Host+r.URL.RequestURI(),
 		bytes.NewReader(body))
@@ -173,8 +175,8 @@ func (s *Server) forward(ctx context.Context, r *http.Request, body []byte) (rep
 	return reply{res.StatusCode, res.Header, data}, err
 }
 
-// corruptReply applies the fault Stale, Short or WrongTag to a response. It also records list
-// responses for Stale.
+// corruptReply applies the fault Stale, Short or WrongTag to a response. It also records every
+// response to a list request, so that a later Stale fault can repeat it.
 func (s *Server) corruptReply(fault Fault, r *http.Request, res reply) reply {
 	if r.URL.Query().Has("list-type") {
 		s.mu.Lock()

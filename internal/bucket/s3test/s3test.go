@@ -1,7 +1,7 @@
 // Package s3test runs a real S3 server (versitygw) for tests. The server verifies every signature.
-// A proxy in front of it counts requests. On demand, the proxy also adds latency or injects network
-// and server faults at a given rate, which it chooses with a seeded random source. Start with
-// [Run], and see [Fault] for the list of faults.
+// A proxy in front of it counts requests. On demand, the proxy also adds latency, or injects
+// network and server faults at a given rate. A seeded random source decides which requests fail.
+// Start with [Run], and see [Fault] for the list of faults.
 //
 // The server evaluates If-None-Match: * and If-Match under a lock, so exactly one of several
 // concurrent writers wins and the rest get 412. As in Amazon S3, If-Match on a missing object
@@ -87,10 +87,13 @@ func Start(ctx context.Context, dataDir string, seed uint64) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(filepath.Join(dataDir, bucket), 0o700); err != nil { // each subdirectory is a bucket
+	// The server treats each subdirectory of dataDir as a bucket.
+	if err := os.MkdirAll(filepath.Join(dataDir, bucket), 0o700); err != nil {
 		return nil, err
 	}
-	dir, err := os.MkdirTemp("", "s3") // a test's directory is too long for a socket path
+	// The socket gets its own directory, because the path of a test's directory can exceed the
+	// length limit for socket paths.
+	dir, err := os.MkdirTemp("", "s3")
 	if err != nil {
 		return nil, err
 	}
@@ -150,8 +153,9 @@ func (s *Server) Close() error {
 	return errors.Join(err, s.process.Kill(), os.RemoveAll(s.dir))
 }
 
-// Spec returns the value for bucket.Open or the environment variable STORAGE. The given options,
-// such as "&timeout=300ms", are appended to its query.
+// Spec returns the URL of the server's bucket, in the form that bucket.Open and the environment
+// variable STORAGE accept. The given options, such as "&timeout=300ms", are appended to the URL's
+// query.
 func (s *Server) Spec(options string) string {
 	return "s3://" + bucket + "?endpoint=http://" + s.listener.Addr().String() + options
 }
