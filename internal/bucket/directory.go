@@ -181,7 +181,8 @@ func openObjectFile(path string) (openFile, error) {
 // objects, they also replace the manifest, so the next read of the manifest calls this method.
 func (d *directory) closeStaleFiles() {
 	for name, f := range d.files {
-		if info, err := os.Stat(filepath.Join(d.path, name)); err != nil || !os.SameFile(f.info, info) {
+		info, err := os.Stat(filepath.Join(d.path, name))
+		if err != nil || !os.SameFile(f.info, info) {
 			f.file.Close()
 			delete(d.files, name)
 		}
@@ -321,7 +322,8 @@ func (d *directory) List(_ context.Context, prefix string) ([]Object, error) {
 			}
 			return nil
 		}
-		if info, err := entry.Info(); err == nil && isValidName(name) && strings.HasPrefix(name, prefix) {
+		info, err := entry.Info()
+		if err == nil && isValidName(name) && strings.HasPrefix(name, prefix) {
 			objects = append(objects, Object{Name: name, Bytes: info.Size(), Modified: info.ModTime()})
 		}
 		return nil

@@ -61,7 +61,8 @@ func (s *s3) doWithRetries(ctx context.Context, req request) (res response, mayH
 			mayHaveApplied = true
 		}
 		averageDelay := baseRetryDelay << (attempt - 1)
-		if s.sleep(ctx, time.Duration(2*s.jitter()*float64(averageDelay))) != nil {
+		delay := time.Duration(2 * s.jitter() * float64(averageDelay))
+		if s.sleep(ctx, delay) != nil {
 			return res, mayHaveApplied, err
 		}
 	}

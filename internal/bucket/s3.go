@@ -223,7 +223,8 @@ func (s *s3) List(ctx context.Context, prefix string) ([]Object, error) {
 		if !page.IsTruncated {
 			return objects, nil
 		}
-		if next := page.NextContinuationToken; next == "" || next == query.Get("continuation-token") {
+		next := page.NextContinuationToken
+		if next == "" || next == query.Get("continuation-token") {
 			return nil, fmt.Errorf("bucket: list %s: the server sent no new continuation token", prefix)
 		}
 		query.Set("continuation-token", page.NextContinuationToken)

@@ -99,9 +99,11 @@ func Start(ctx context.Context, dataDir string, seed uint64) (*Server, error) {
 	}
 	socket := filepath.Join(dir, "s3.sock")
 	s := &Server{
-		dir: dir, closing: make(chan struct{}),
-		rng: rand.New(rand.NewPCG(seed, 0)), lastListReplies: map[string]reply{},
-		counts: Counts{Requests: map[string]int{}, Faults: map[Fault]int{}},
+		dir:             dir,
+		closing:         make(chan struct{}),
+		rng:             rand.New(rand.NewPCG(seed, 0)),
+		lastListReplies: map[string]reply{},
+		counts:          Counts{Requests: map[string]int{}, Faults: map[Fault]int{}},
 	}
 	s.backend.DisableCompression = true
 	s.backend.MaxIdleConnsPerHost = 64
