@@ -83,7 +83,7 @@ func selectInputs(from *store.Source, eventLogs map[string]*store.SourceLog) (in
 		delete(unused, in.name)
 		if in.log != nil {
 			found = append(found, in)
-		} else if in.slots > 0 {
+		} else if in.wantSlots > 0 {
 			return nil, fmt.Errorf("%w: the log %s is missing", sharedlog.ErrDamaged, in.name)
 		}
 	}
@@ -99,7 +99,7 @@ func sharedInputs(settings map[string]string) (inputs, error) {
 	var described inputs
 	setting := settings[ShardsSetting]
 	if imported, ok := ParseImport(setting); ok {
-		described = append(described, input{name: ImportedLog, slots: imported.Slots})
+		described = append(described, input{name: ImportedLog, wantSlots: imported.Slots})
 		setting = settings[ShardsAfterImportSetting]
 	}
 	if setting == "" { // no node has started on the store yet

@@ -21,10 +21,10 @@ const (
 
 // An input is a log whose events are copied.
 type input struct {
-	name  string
-	log   *store.SourceLog
-	slots uint64         // how many slots the log must have, or 0 if that is not known
-	shard *gossip.Origin // nil unless the log is a shard
+	name      string
+	log       *store.SourceLog
+	wantSlots uint64         // how many slots the log must have, or 0 if that is not known
+	shard     *gossip.Origin // nil unless the log is a shard
 }
 
 // inputs lists event logs, with any shards at the end.
@@ -90,9 +90,9 @@ func (m *merger) addLog(ctx context.Context, in input) error {
 		}
 		return nil
 	})
-	if err == nil && in.slots > 0 && last != in.slots {
+	if err == nil && in.wantSlots > 0 && last != in.wantSlots {
 		return fmt.Errorf("%w: the log %s has %d slots, want %d",
-			sharedlog.ErrDamaged, in.name, last, in.slots)
+			sharedlog.ErrDamaged, in.name, last, in.wantSlots)
 	}
 	return err
 }

@@ -26,7 +26,7 @@ const (
 type Reader struct {
 	Header       []string // trimmed; a column without a name is ""
 	rows         *rowReader
-	firstLine    int // the line number in the file at which rows starts
+	skippedLines int // the line number in the file at which rows starts
 	namedColumns int // the number of columns up to the last one with a name
 }
 
@@ -53,18 +53,18 @@ func New(text io.Reader) (*Reader, error) {
 		input = bufio.NewReaderSize(crToLFReader{input}, sampleBytes)
 		sample, _ = input.Peek(sampleBytes)
 	}
-	firstLine := 1
+	skippedLines := 1
 	// Skip Excel's "sep=;" line. The separator is detected from the rows anyway.
 	line, rest, found := bytes.Cut(sample, []byte("\n"))
 	if found && len(line) > 4 && strings.EqualFold(string(line[:4]), "sep=") {
 		input.Discard(len(line) + 1)
-		sample, firstLine = rest, 2
+		sample, skippedLines = rest, 2
 	}
 	separator, titleRows := detectLayout(sample)
 	if separator == 0 {
 		return nil, ErrNotCSV
 	}
-	r := &Reader{rows: newRowReader(input, separator), firstLine: firstLine}
+	r := &Reader{rows: newRowReader(input, separator), skippedLines: skippedLines}
 	for range titleRows + 1 {
 		if r.Header, _, err = r.rows.read(); err != nil {
 			return nil, fmt.Errorf("read the header row: %w", err)
@@ -120,32 +120,32 @@ type rowShape struct {
 // detectLayout returns the separator that gives the most rows the same width, or 0 if there is none. It
 // also returns the number of rows above the header.
 func detectLayout(sample []byte) (separator byte, titleRows int) {
-	best := 0
+	bestRowCount := 0
 	for _, s := range []byte(separators) {
-		rows, widths := newRowReader(bytes.NewReader(sample), s), map[int]int{}
-		var all []rowShape
-		for len(all) < sampleRows {
+		rows, rowsByWidth := newRowReader(bytes.NewReader(sample), s), map[int]int{}
+		var shapes []rowShape
+		for len(shapes) < sampleRows {
 			row, _, err := rows.read()
 			if err != nil {
 				break
 			}
-			widths[len(row)]++
+			rowsByWidth[len(row)]++
 			filled := 0
 			for _, value := range row {
 				if isFilled(value) {
 					filled++
 				}
 			}
-			all = append(all, rowShape{len(row), filled, slices.ContainsFunc(row, isNumber)})
+			shapes = append(shapes, rowShape{len(row), filled, slices.ContainsFunc(row, isNumber)})
 		}
 		width, rowsWithWidth := 0, 0
-		for w, n := range widths {
+		for w, n := range rowsByWidth {
 			if w > 1 && (n > rowsWithWidth || n == rowsWithWidth && w > width) {
 				width, rowsWithWidth = w, n
 			}
 		}
-		if header := findHeader(all, width); rowsWithWidth > best && header >= 0 {
-			separator, titleRows, best = s, header, rowsWithWidth
+		if header := findHeader(shapes, width); rowsWithWidth > bestRowCount && header >= 0 {
+			separator, titleRows, bestRowCount = s, header, rowsWithWidth
 		}
 	}
 	return separator, titleRows
@@ -158,18 +158,18 @@ func detectLayout(sample []byte) (separator byte, titleRows int) {
 // title does not. It must also have the common width, with two exceptions. It can be narrower if
 // the extra cells of the other rows are empty. It can have any width if the next row has the common
 // width and contains a number, and so looks like data.
-func findHeader(all []rowShape, width int) int {
-	fullest := 0
-	for _, row := range all {
-		if row.width == width {
-			fullest = max(fullest, row.filled)
+func findHeader(rows []rowShape, commonWidth int) int {
+	maxFilled := 0
+	for _, row := range rows {
+		if row.width == commonWidth {
+			maxFilled = max(maxFilled, row.filled)
 		}
 	}
-	for i, row := range all[:min(len(all), maxTitleRows+1)] {
-		next := all[min(i+1, len(all)-1)]
-		fits := row.width == width || row.width < width && row.filled >= fullest ||
-			next.width == width && next.hasNumber
-		if fits && row.width > 1 && 2*row.filled > fullest {
+	for i, row := range rows[:min(len(rows), maxTitleRows+1)] {
+		next := rows[min(i+1, len(rows)-1)]
+		fits := row.width == commonWidth || row.width < commonWidth && row.filled >= maxFilled ||
+			next.width == commonWidth && next.hasNumber
+		if fits && row.width > 1 && 2*row.filled > maxFilled {
 			return i
 		}
 	}
@@ -191,7 +191,7 @@ func (r *Reader) Next() (values []string, line int, err error) {
 		}
 	}
 	values = append(values, make([]string, len(r.Header))...)
-	line += r.firstLine - 1
+	line += r.skippedLines - 1
 	if slices.ContainsFunc(values[r.namedColumns:], isFilled) {
 		err = fmt.Errorf("line %d: %w", line, ErrExtraCells)
 	}

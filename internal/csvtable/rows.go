@@ -31,11 +31,11 @@ func newRowReader(text io.Reader, separator byte) *rowReader {
 
 // bufferLine appends the next line to the buffer, and reports whether there was one.
 func (r *rowReader) bufferLine() (bool, error) {
-	for before := len(r.buffer); ; {
+	for oldLen := len(r.buffer); ; {
 		part, err := r.text.ReadSlice('\n')
 		r.buffer = append(r.buffer, part...)
 		if err == nil || err == io.EOF {
-			return len(r.buffer) > before, nil
+			return len(r.buffer) > oldLen, nil
 		} else if err != bufio.ErrBufferFull {
 			return false, err
 		}
