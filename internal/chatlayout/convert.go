@@ -1,10 +1,13 @@
 // Package chatlayout names chat's logs and settings, and converts chat's data when it moves between
 // files and a shared store. It is separate from chat so that the gateway can use it too.
 //
-// In files, chat has one gossip log, whose commands are gossip entries. In a shared store, it has
-// one log per shard, whose commands are events: each shard is an origin, and its nth command has the
-// sequence number n. Stream positions, read positions and the notifier's position are version
-// vectors, so a conversion preserves the origin, sequence number and bytes of every event:
+// In files, chat has one gossip log, and each of its commands is a gossip entry. In a shared store,
+// chat has one log per shard, and each command is a bare event. A shard counts as a gossip origin,
+// and its nth command has the sequence number n.
+//
+// Stream positions, read positions and the notifier's position are version vectors, which refer to
+// events by origin and sequence number. A conversion therefore preserves the origin, sequence
+// number and bytes of every event:
 //
 //   - From files to a shared store, the gossip log becomes [ImportedLog]. The shards start empty.
 //   - From a shared store to files, ImportedLog and then each shard become the gossip log.
@@ -28,9 +31,9 @@ import (
 	"dongne/internal/sharedlog/store"
 )
 
-// Convert is chat's [store.Converter]. The result depends only on the source. Its logs are
-// converted as they are read, so only a few slots are in memory at a time. If the source is
-// damaged, either Convert or a later read of its result fails.
+// Convert is chat's [store.Converter]. The result depends only on the source. The result's logs are
+// converted while they are being read, so only a few slots are in memory at a time. If the source
+// is damaged, either Convert or a later read of its result fails.
 func Convert(ctx context.Context, from *store.Source) (*store.Source, error) {
 	to := &store.Source{Shared: !from.Shared, Settings: map[string]string{}}
 	maps.Copy(to.Settings, from.Settings)
@@ -65,8 +68,8 @@ func Convert(ctx context.Context, from *store.Source) (*store.Source, error) {
 	return to, nil
 }
 
-// selectInputs returns the event logs in the order in which a node applies them. It fails if one of
-// them is missing or does not belong to the source's layout.
+// selectInputs returns the event logs in the order in which a node applies them. It fails if a
+// required log is missing, or if eventLogs has a log that does not belong to the source's layout.
 func selectInputs(from *store.Source, eventLogs map[string]*store.SourceLog) (inputs, error) {
 	wanted := inputs{{name: GossipLog}}
 	if from.Shared {
@@ -119,9 +122,11 @@ var errNotFirstNode = errors.New("this is the data of a node in a cluster, and i
 	"subscriptions or webhooks; move the data of the node whose NODE_ID sorts first. " +
 	"To move this data without them, first start this node once without PEERS")
 
-// planImport reads a gossip log and describes the ImportedLog that it becomes. It fails if the log
-// is from a cluster whose notifications are stored on another node.
+// planImport reads a gossip log and describes the ImportedLog that it will become. In a cluster,
+// only the first node stores push subscriptions and webhooks. planImport fails if the log is from
+// any other node, because they would be lost.
 func planImport(ctx context.Context, from *store.Source, gossipLog inputs) (Import, error) {
+	// This is a dry run, which discards the slots.
 	m := &merger{have: gossip.Vector{}, emit: func(uint64, []byte) error { return nil }}
 	if err := m.merge(ctx, gossipLog); err != nil {
 		return Import{}, err

@@ -11,9 +11,10 @@ import (
 )
 
 const (
-	// slotBytes is the size up to which entries share a slot in the new log. The original slots are
-	// not kept, for two reasons. Some can be too large for a shared store. Most have only one
-	// entry, which would make the log slow to read, because a node needs one request per slot.
+	// slotBytes is the target size of a slot in the new log. The entries are repacked into new
+	// slots for two reasons. Some of the original slots can be too large for a shared store. And
+	// most of them have only one entry, which would make the log slow to read, because a node needs
+	// one request per slot.
 	slotBytes = 256 << 10
 	// maxEntryBytes leaves space for a batch header in the largest slot that every store accepts.
 	maxEntryBytes = live.LargeBatchBytes - 128
@@ -39,9 +40,9 @@ func (all inputs) read(ctx context.Context, emit func(slot uint64, data []byte) 
 // A merger writes entries to the slots of a new gossip log.
 type merger struct {
 	emit func(slot uint64, data []byte) error
-	have gossip.Vector // the entries so far
-	// beforeShards has the entries that precede the shards. The first entry of each shard depends on
-	// them, so that gossip delivers them to a peer first.
+	have gossip.Vector // the version vector of the entries that were added so far
+	// beforeShards is the version vector of the entries that precede the shards. The first entry of
+	// each shard depends on those entries, so that gossip delivers them to a peer first.
 	beforeShards gossip.Vector
 
 	slot         uint64         // the last slot that was emitted
@@ -125,7 +126,8 @@ func (m *merger) nextEntry(in input, command []byte) ([]byte, error) {
 	return data, nil
 }
 
-// add adds an encoded entry to the pending slot, or to a new one if it does not fit.
+// add adds an encoded entry to the pending slot. If the entry does not fit, add first emits that
+// slot and starts a new one.
 func (m *merger) add(entry []byte) error {
 	if len(m.pending) > 0 && m.pendingBytes+len(entry) > slotBytes {
 		if err := m.flush(); err != nil {
@@ -137,9 +139,9 @@ func (m *merger) add(entry []byte) error {
 	return nil
 }
 
-// flush emits the pending slot. Events have their own times, so the slot's time is just its number.
-// The new log is therefore never ahead of the clock, and does not need the clock corrections
-// (Batch.Ahead) that its inputs contain.
+// flush emits the pending slot. Each event contains its own time, so the slot needs no real
+// timestamp, and uses its slot number as its time. That time is never ahead of the clock, so the
+// new log does not need the clock corrections (Batch.Ahead) that its inputs contain.
 func (m *merger) flush() error {
 	m.slot++
 	b := sharedlog.Batch{

@@ -10,14 +10,16 @@ import (
 
 // These are the names of chat's logs and settings. The function ShardLog returns the shards' names.
 const (
-	// GossipLog is the event log in files.
+	// GossipLog is the event log when chat stores its data in files.
 	GossipLog = "log"
 	// NewGossipLog and OldGossipLog exist only while `chat erase` is replacing GossipLog.
 	NewGossipLog = "log.new"
 	OldGossipLog = "log.old"
-	// ImportedLog holds, in a shared store, the entries from before the data was moved there.
+	// ImportedLog is a log in a shared store. It holds the entries that chat had written before its
+	// data was moved to that store.
 	ImportedLog = "imported"
-	// ShardsSetting holds the Shards of a store, or an Import if the store has an ImportedLog.
+	// ShardsSetting holds a store's Shards value. If the store has an ImportedLog, this setting
+	// holds an Import value instead.
 	ShardsSetting = "shards"
 	// ShardsAfterImportSetting holds the Shards of a store that has an ImportedLog.
 	ShardsAfterImportSetting = "shards-after-import"
@@ -32,10 +34,11 @@ func ShardLog(i int) string { return shardLogPrefix + strconv.Itoa(i) }
 // IsShardLog reports whether name is the name of a shard's log.
 func IsShardLog(name string) bool { return strings.HasPrefix(name, shardLogPrefix) }
 
-// MaxShards is the maximum number of shards. Every stream position lists all of them.
+// MaxShards is the maximum number of shards. It is small because every stream position has an entry
+// for each shard.
 const MaxShards = 16
 
-// Shards describes the shards of a store. The first node that uses the store chooses it.
+// Shards describes the shards of a store. The first node that uses the store chooses the values.
 type Shards struct {
 	Count int
 	// Incarnation distinguishes the origins of these shards from the origins of any other store.
@@ -64,14 +67,16 @@ func (s Shards) Origin(i int) gossip.Origin {
 // An Import describes the ImportedLog of a store.
 type Import struct {
 	Slots uint64
-	// Incarnation is the highest incarnation of any origin in the log. The shards get a higher one.
+	// Incarnation is the highest incarnation of any origin in the log. The store's shards get a
+	// higher incarnation, so their origins are new.
 	Incarnation uint64
 }
 
 const importFormat = "imported slots=%d,incarnation=%d"
 
-// String returns the stored form of i. Versions that do not read the ImportedLog cannot parse it,
-// so they exit instead of starting without its messages.
+// String returns the stored form of i, which goes into ShardsSetting. Versions of chat that do not
+// know the ImportedLog cannot parse this form. They therefore exit, instead of starting without the
+// imported messages.
 func (i Import) String() string { return fmt.Sprintf(importFormat, i.Slots, i.Incarnation) }
 
 // ParseImport parses the result of Import.String. ok is false for any other text.

@@ -17,16 +17,16 @@ import (
 
 const (
 	separators   = ",;\t|"
-	sampleBytes  = 1 << 20 // examined to detect the separator and the header
+	sampleBytes  = 1 << 20 // how much of the file is examined to detect the separator and the header
 	sampleRows   = 100
-	maxTitleRows = 20 // rows above the header
+	maxTitleRows = 20 // the most rows that can precede the header
 )
 
 // Reader reads the rows that follow a table's header.
 type Reader struct {
-	Header       []string // trimmed; a column without a name is ""
+	Header       []string // the column names without surrounding spaces; "" for a column without a name
 	rows         *rowReader
-	skippedLines int // the line number in the file at which rows starts
+	skippedLines int // the lines of the file that the rowReader never sees: 1 if there is a "sep=" line
 	namedColumns int // the number of columns up to the last one with a name
 }
 
@@ -34,8 +34,9 @@ type Reader struct {
 var ErrNotCSV = errors.New(
 	"the text is not valid CSV: expected a header and rows, with values separated by commas, semicolons or tabs")
 
-// ErrExtraCells is wrapped by the error for a row that has a value after the last named column. The
-// usual cause is an unquoted separator, so any cell of that row might be in the wrong column.
+// ErrExtraCells means that a row has a value after the last named column. Next wraps it in an error
+// with the line number. The usual cause is an unquoted separator, so any cell of that row might be
+// in the wrong column.
 var ErrExtraCells = errors.New("the row has more cells than the header; " +
 	"put quotes around a value that contains the separator, or give the extra column a name")
 
@@ -65,6 +66,7 @@ func New(text io.Reader) (*Reader, error) {
 		return nil, ErrNotCSV
 	}
 	r := &Reader{rows: newRowReader(input, separator), skippedLines: skippedLines}
+	// Read past the title rows. The last row that this loop reads is the header.
 	for range titleRows + 1 {
 		if r.Header, _, err = r.rows.read(); err != nil {
 			return nil, fmt.Errorf("read the header row: %w", err)
@@ -117,8 +119,9 @@ type rowShape struct {
 	hasNumber bool
 }
 
-// detectLayout returns the separator that gives the most rows the same width, or 0 if there is none. It
-// also returns the number of rows above the header.
+// detectLayout tries each separator on the sample, and returns the one with which the most rows
+// have the same number of cells. It also returns the number of rows above the header. The separator
+// is 0 if none of them gives a table with a header.
 func detectLayout(sample []byte) (separator byte, titleRows int) {
 	bestRowCount := 0
 	for _, s := range []byte(separators) {
@@ -138,6 +141,7 @@ func detectLayout(sample []byte) (separator byte, titleRows int) {
 			}
 			shapes = append(shapes, rowShape{len(row), filled, slices.ContainsFunc(row, isNumber)})
 		}
+		// Find the most common width above 1. In a tie, the larger width wins.
 		width, rowsWithWidth := 0, 0
 		for w, n := range rowsByWidth {
 			if w > 1 && (n > rowsWithWidth || n == rowsWithWidth && w > width) {
@@ -151,13 +155,16 @@ func detectLayout(sample []byte) (separator byte, titleRows int) {
 	return separator, titleRows
 }
 
-// findHeader returns the index of the header row, or -1 if there is none. The argument width is the
-// most common number of cells in a row.
+// findHeader returns the index of the header row, or -1 if there is none. commonWidth is the most
+// common number of cells in a row.
 //
-// The header is the first row that has more than half as many values as the fullest row, which a
-// title does not. It must also have the common width, with two exceptions. It can be narrower if
-// the extra cells of the other rows are empty. It can have any width if the next row has the common
-// width and contains a number, and so looks like data.
+// A title row has few values. The header is therefore the first row that has more than half as many
+// values as the fullest row, and that meets one of these conditions:
+//
+//   - It has the common width.
+//   - It is narrower, but has at least as many values as the fullest row. The extra cells of the
+//     other rows are then empty.
+//   - The next row has the common width and contains a number, so that row looks like data.
 func findHeader(rows []rowShape, commonWidth int) int {
 	maxFilled := 0
 	for _, row := range rows {
@@ -190,6 +197,7 @@ func (r *Reader) Next() (values []string, line int, err error) {
 			return nil, 0, err
 		}
 	}
+	// Pad the row with empty values, in case it is shorter than the header.
 	values = append(values, make([]string, len(r.Header))...)
 	line += r.skippedLines - 1
 	if slices.ContainsFunc(values[r.namedColumns:], isFilled) {

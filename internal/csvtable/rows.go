@@ -12,8 +12,8 @@ const maxCellBytes = 16 << 20
 
 // A rowReader reads rows in the format of RFC 4180, and tolerates common mistakes with quotes. For
 // example, the cell `"new" bike` starts with a quote but is not a quoted cell. Package encoding/csv
-// would search the following rows for the closing quote, and with LazyQuotes it would make those
-// rows part of the cell's value.
+// cannot read that cell: with LazyQuotes, it searches the following rows for the closing quote, and
+// makes those rows part of the cell's value.
 type rowReader struct {
 	text      *bufio.Reader
 	separator byte
@@ -79,9 +79,9 @@ func (r *rowReader) read() (values []string, line int, err error) {
 	return r.values, line, nil
 }
 
-// lineEnd returns the offset at which the line that contains the given offset ends, excluding its
-// line break. A line break can even be CR CR LF, which results when a program on Windows writes
-// CRLF to a file in text mode.
+// lineEnd returns the offset of the first line break at or after the given offset, or the end of
+// the buffer if there is none. A line break can be LF, CRLF or even CR CR LF, which results when a
+// program on Windows writes CRLF to a file in text mode.
 func (r *rowReader) lineEnd(from int) int {
 	line := r.buffer[from:]
 	if end := bytes.IndexByte(line, '\n'); end >= 0 {
@@ -132,8 +132,9 @@ func (r *rowReader) skipDelimiter(end int) (more bool) {
 // cell's end. If the cell starts with a quote but turns out not to be a quoted cell, it appends
 // nothing and returns 0.
 //
-// A quote inside the value is normally doubled. In a cell on one line, a single (stray) quote is
-// accepted too, unless it is directly after a separator, where it probably opens another cell.
+// A quote inside the value is normally doubled. If the cell is on one line, an undoubled (stray)
+// quote is accepted too. The exception is a quote directly after a separator, which probably opens
+// another cell.
 func (r *rowReader) readQuotedCell() (end int, err error) {
 	valueStart, from := len(r.row), r.pos+1
 	hasStrayQuote, multiline := false, false
@@ -156,7 +157,8 @@ func (r *rowReader) readQuotedCell() (end int, err error) {
 		afterSeparator := r.buffer[from-1] == r.separator
 		from++ // skip the quote
 		doubled := from < len(r.buffer) && r.buffer[from] == '"'
-		// Two quotes after a separator are an escaped quote only if the cell is well formed so far.
+		// Two quotes are normally an escaped quote. But if they follow a separator, and the cell
+		// already had a stray quote, they probably belong to the next cell.
 		if doubled && !(hasStrayQuote && afterSeparator) {
 			r.row = append(r.row, '"')
 			from++

@@ -1,5 +1,6 @@
-// Package currency lists the currencies of ISO 4217 and their minor units. Pay and search store an
-// amount as an integer number of minor units, so 1250 is 12.50 EUR, 1,250 KRW or 1.250 KWD.
+// Package currency lists the currencies of ISO 4217 and their minor units, such as cents. The pay
+// and search services store an amount as an integer number of minor units, so 1250 is 12.50 EUR,
+// 1,250 KRW or 1.250 KWD.
 package currency
 
 import (
@@ -22,7 +23,7 @@ const codes = "" +
 	"SHP SLE SOS SRD SSP STN SVC SYP SZL THB TJS TMT TND TOP TRY TTD TWD TZS UAH UGX " +
 	"USD UYU UZS VED VES VND VUV WST XAF XCD XCG XOF XPF YER ZAR ZMW ZWG"
 
-// The currencies whose minor unit is not a hundredth.
+// These are the currencies whose amounts do not have two decimals.
 const (
 	ZeroDecimalCodes  = "BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX VND VUV XAF XOF XPF"
 	ThreeDecimalCodes = "BHD IQD JOD KWD LYD OMR TND"

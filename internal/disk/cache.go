@@ -6,8 +6,9 @@ import (
 	"path/filepath"
 )
 
-// A directory of derived data contains a file with this name, which starts with this signature.
-// Backup programs such as tar and restic can skip such directories. See https://bford.info/cachedir/.
+// A cache directory is marked by a file named cacheTagName, whose content starts with
+// cacheTagSignature. Backup programs such as tar and restic can skip such directories. See
+// https://bford.info/cachedir/.
 const (
 	cacheTagName      = "CACHEDIR.TAG"
 	cacheTagSignature = "Signature: 8a477f597d28d172789f06886806bc55"

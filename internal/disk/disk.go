@@ -2,8 +2,9 @@
 // against other processes. Start with [WriteFile] and [Lock].
 //
 // An atomic write fills a temporary file next to the target, syncs it, renames it and syncs the
-// directory. After a crash the target is either the old file or the complete new one. The
-// temporary file may be left behind: the next write overwrites it, unless its name is unique.
+// directory. After a crash, the target is either the old file or the complete new one. A crash can
+// leave the temporary file behind. The next write overwrites that file, unless Options.Unique gave
+// it a random name.
 package disk
 
 import (
@@ -17,7 +18,8 @@ import (
 	"syscall"
 )
 
-// ErrLocked means that a file is locked by another process, or by another open file of this one.
+// ErrLocked means that a file is locked by another process, or through another open file in this
+// process.
 var ErrLocked = errors.New("another process has it open")
 
 // IsFull reports whether an error means that the disk or the user's quota has no space left.
@@ -28,7 +30,8 @@ func IsFull(err error) bool {
 // Options adjust an atomic write. With the zero value, the temporary file is the target's path
 // plus ".tmp", and only its owner can read it.
 type Options struct {
-	// Suffix ends the name of the temporary file. Clean-up code and backups look for it.
+	// Suffix is the end of the temporary file's name. Cleanup code and backups recognize temporary
+	// files by this suffix.
 	Suffix string
 	// Unique puts a hyphen and a random string before Suffix, so that concurrent writers of the
 	// same target do not share a temporary file.
@@ -49,9 +52,10 @@ func WriteFile(path string, data []byte, o Options) error {
 }
 
 // Write atomically replaces the file at path. It calls the given function to write the new content
-// to a temporary file, which is open for reading and writing. If Write fails, the old file is
-// unchanged, unless only the last step failed, which is to sync the directory. The temporary file
-// is always removed.
+// to a temporary file, which is open for reading and writing. The temporary file is always removed.
+//
+// If Write fails, the old file is normally unchanged. The exception is a failure to sync the
+// directory, because the file has already been replaced by then.
 func Write(path string, o Options, write func(f *os.File) error) error {
 	temporary := path
 	if o.Unique {
@@ -62,7 +66,7 @@ func Write(path string, o Options, write func(f *os.File) error) error {
 	if err != nil {
 		return err
 	}
-	defer os.Remove(temporary) // no longer there after a rename
+	defer os.Remove(temporary) // fails harmlessly if the file was renamed
 	err = write(f)
 	if err == nil {
 		err = f.Sync()

@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// Lock opens or creates the file at path and locks it until it is closed or the process exits.
-// It does not wait: if the file is already locked, it returns ErrLocked.
+// Lock opens or creates the file at path and locks it. The lock lasts until the file is closed or
+// the process exits. Lock does not wait: if the file is already locked, it returns ErrLocked.
 func Lock(path string, perm fs.FileMode) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, perm)
 	if err != nil {
@@ -22,8 +22,8 @@ func Lock(path string, perm fs.FileMode) (*os.File, error) {
 	return f, nil
 }
 
-// TryLockFile locks an open file until it is closed, or returns ErrLocked. This function is not
-// available on Windows.
+// TryLockFile locks an open file exclusively, until the file is closed. It returns ErrLocked if the
+// file is already locked. It is not available on Windows.
 func TryLockFile(f *os.File) error { return flock(f, syscall.LOCK_EX|syscall.LOCK_NB) }
 
 // TryLockShared is like TryLockFile, but any number of shared locks can be held at the same time.
