@@ -54,12 +54,12 @@ func New(text io.Reader) (*Reader, error) {
 		input = bufio.NewReaderSize(crToLFReader{input}, sampleBytes)
 		sample, _ = input.Peek(sampleBytes)
 	}
-	skippedLines := 1
+	skippedLines := 0
 	// Skip Excel's "sep=;" line. The separator is detected from the rows anyway.
 	line, rest, found := bytes.Cut(sample, []byte("\n"))
 	if found && len(line) > 4 && strings.EqualFold(string(line[:4]), "sep=") {
 		input.Discard(len(line) + 1)
-		sample, skippedLines = rest, 2
+		sample, skippedLines = rest, 1
 	}
 	separator, titleRows := detectLayout(sample)
 	if separator == 0 {
@@ -139,7 +139,8 @@ func detectLayout(sample []byte) (separator byte, titleRows int) {
 					filled++
 				}
 			}
-			shapes = append(shapes, rowShape{len(row), filled, slices.ContainsFunc(row, isNumber)})
+			hasNumber := slices.ContainsFunc(row, isNumber)
+			shapes = append(shapes, rowShape{width: len(row), filled: filled, hasNumber: hasNumber})
 		}
 		// Find the most common width above 1. In a tie, the larger width wins.
 		width, rowsWithWidth := 0, 0
@@ -174,8 +175,9 @@ func findHeader(rows []rowShape, commonWidth int) int {
 	}
 	for i, row := range rows[:min(len(rows), maxTitleRows+1)] {
 		next := rows[min(i+1, len(rows)-1)]
-		fits := row.width == commonWidth || row.width < commonWidth && row.filled >= maxFilled ||
-			next.width == commonWidth && next.hasNumber
+		onlyLacksEmptyCells := row.width < commonWidth && row.filled >= maxFilled
+		precedesData := next.width == commonWidth && next.hasNumber
+		fits := row.width == commonWidth || onlyLacksEmptyCells || precedesData
 		if fits && row.width > 1 && 2*row.filled > maxFilled {
 			return i
 		}
@@ -199,7 +201,7 @@ func (r *Reader) Next() (values []string, line int, err error) {
 	}
 	// Pad the row with empty values, in case it is shorter than the header.
 	values = append(values, make([]string, len(r.Header))...)
-	line += r.skippedLines - 1
+	line += r.skippedLines
 	if slices.ContainsFunc(values[r.namedColumns:], isFilled) {
 		err = fmt.Errorf("line %d: %w", line, ErrExtraCells)
 	}
