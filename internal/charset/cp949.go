@@ -6,16 +6,16 @@ import "unicode/utf8"
 // symbols of KS X 1001, and CP949 adds the other 8,822 syllables. The second byte of a character is
 // never a quote, a backslash, a separator or a line break, so text can be split before decoding.
 const (
-	minLead, minTrail = 0x81, 0x41 // the lowest first and second byte of a two-byte code
-	trailCount        = 0xff - minTrail
-	minKSX1001Byte    = 0xa1 // the lowest first and second byte of a code in KS X 1001
-	hangul, hangulEnd = '가', '힣' + 1
+	minLead, minTrail      = 0x81, 0x41 // the lowest first and second byte of a two-byte code
+	trailCount             = 0xff - minTrail
+	minKSX1001Byte         = 0xa1 // the lowest first and second byte of a code in KS X 1001
+	hangulStart, hangulEnd = '가', '힣' + 1
 )
 
 // cp949Table maps each two-byte code to its character, or to 0 if it has none. A code's index is
 // (lead-minLead)*trailCount + trail-minTrail, as in the WHATWG Encoding Standard.
 var cp949Table = func() (table [(0xff - minLead) * trailCount]uint16) {
-	inKSX1001 := [hangulEnd - hangul]bool{}
+	inKSX1001 := [hangulEnd - hangulStart]bool{}
 	lead, trail := minKSX1001Byte, minKSX1001Byte
 	for _, c := range ksx1001 {
 		if c == '\n' {
@@ -25,14 +25,14 @@ var cp949Table = func() (table [(0xff - minLead) * trailCount]uint16) {
 		if c != ' ' {
 			table[(lead-minLead)*trailCount+trail-minTrail] = uint16(c)
 		}
-		if c >= hangul && c < hangulEnd {
-			inKSX1001[c-hangul] = true
+		if c >= hangulStart && c < hangulEnd {
+			inKSX1001[c-hangulStart] = true
 		}
 		trail++
 	}
 	// The other syllables fill the codes outside KS X 1001 in Unicode order. Their second byte is
 	// an ASCII letter or at least 0x81.
-	next := 0
+	nextSyllable := 0
 	for code := range table {
 		lead, trail := code/trailCount+minLead, code%trailCount+minTrail
 		isKSX1001Code := lead >= minKSX1001Byte && trail >= minKSX1001Byte
@@ -40,14 +40,14 @@ var cp949Table = func() (table [(0xff - minLead) * trailCount]uint16) {
 		if isKSX1001Code || isUnusedTrail {
 			continue
 		}
-		for next < len(inKSX1001) && inKSX1001[next] {
-			next++
+		for nextSyllable < len(inKSX1001) && inKSX1001[nextSyllable] {
+			nextSyllable++
 		}
-		if next == len(inKSX1001) {
+		if nextSyllable == len(inKSX1001) {
 			break
 		}
-		table[code] = uint16(hangul + next)
-		next++
+		table[code] = uint16(hangulStart + nextSyllable)
+		nextSyllable++
 	}
 	return table
 }()

@@ -27,7 +27,7 @@ var scores = func() (table [len(cp949Table)]int8) {
 		case lead < minKSX1001Byte || trail < minKSX1001Byte:
 			table[code] = foreignScore
 		case lead <= lastPunctuationRow: // punctuation has the same codes in GBK and EUC-JP, so it scores 0
-		case lead <= lastSymbolRow || c >= hangul && c < hangulEnd:
+		case lead <= lastSymbolRow || c >= hangulStart && c < hangulEnd:
 			table[code] = uncommonScore
 		default:
 			table[code] = foreignScore

@@ -22,20 +22,20 @@ func DecodeLines(text []byte, separator byte, declared Encoding) (out []byte, fi
 	if !declared.IsDeclared() && utf8.Valid(text) {
 		return text, 0
 	}
-	valid, invalid := &Sample{Declared: declared}, &Sample{Declared: declared}
+	utf8Lines, otherLines := &Sample{Declared: declared}, &Sample{Declared: declared}
 	for line := range bytes.SplitAfterSeq(text, []byte{separator}) {
 		if utf8.Valid(line) {
-			valid.Add(line)
+			utf8Lines.Add(line)
 		} else {
-			invalid.Add(line)
+			otherLines.Add(line)
 		}
 	}
 	var decoded []byte
-	number, start, copied := 0, 0, 0 // the result so far is out and text[copied:start]
+	number, lineEnd, copied := 0, 0, 0 // the result so far is out and text[copied:start]
 	for line := range bytes.SplitAfterSeq(text, []byte{separator}) {
 		number++
-		start += len(line)
-		e := lineEncoding(line, valid, invalid)
+		lineEnd += len(line)
+		e := lineEncoding(line, utf8Lines, otherLines)
 		if e == utf8Encoding {
 			continue
 		}
@@ -44,8 +44,8 @@ func DecodeLines(text []byte, separator byte, declared Encoding) (out []byte, fi
 		if len(rest) > 0 {
 			continue
 		}
-		out = append(append(out, text[copied:start-len(line)]...), decoded...)
-		copied = start
+		out = append(append(out, text[copied:lineEnd-len(line)]...), decoded...)
+		copied = lineEnd
 		if firstKorean == 0 && e == cp949 && !declared.IsDeclared() {
 			firstKorean = number
 		}
@@ -58,13 +58,13 @@ func DecodeLines(text []byte, separator byte, declared Encoding) (out []byte, fi
 
 // lineEncoding returns the encoding of a line, given the samples of the lines that are valid and
 // invalid as UTF-8. It returns the zero value if the encoding is uncertain.
-func lineEncoding(line []byte, valid, invalid *Sample) Encoding {
+func lineEncoding(line []byte, utf8Lines, otherLines *Sample) Encoding {
 	if asciiPrefix(line) == len(line) {
 		return utf8Encoding
 	}
-	sample := invalid
+	sample := otherLines
 	if utf8.Valid(line) {
-		sample = valid
+		sample = utf8Lines
 	}
 	if sample.Declared.IsDeclared() {
 		return sample.Encoding()
@@ -72,9 +72,9 @@ func lineEncoding(line []byte, valid, invalid *Sample) Encoding {
 	// A line needs less evidence of its own if the lines that are not UTF-8 look Korean as a whole.
 	// This test uses only their score, so a few invalid bytes among them do not rule out Korean.
 	score := koreanScore(line)
-	isKorean := score >= surelyKoreanScore || invalid.korean.score >= minKoreanScore && score >= 0
+	isKorean := score >= surelyKoreanScore || otherLines.korean.score >= minKoreanScore && score >= 0
 	// A Korean line can be valid UTF-8 by chance. A valid line with a word like Zürich is real UTF-8.
-	if isKorean && (sample == invalid || !accentedWord.Match(line)) {
+	if isKorean && (sample == otherLines || !accentedWord.Match(line)) {
 		return cp949
 	}
 	if e := sample.Encoding(); e != cp949 {

@@ -14,7 +14,7 @@ func Reread(text string) (original string, ok bool) {
 		return "", false
 	}
 	bytes := make([]byte, 0, len(text))
-	run, longest := 0, 0 // lengths of runs of non-ASCII characters
+	run, longestRun := 0, 0 // lengths of runs of non-ASCII characters
 	for _, c := range text {
 		if i := slices.Index(codePages[windows1252.name], c); c > 0xff && i >= 0 {
 			c = 0x80 + rune(i)
@@ -27,7 +27,7 @@ func Reread(text string) (original string, ok bool) {
 		} else {
 			run++
 		}
-		longest = max(longest, run)
+		longestRun = max(longestRun, run)
 		bytes = append(bytes, byte(c))
 	}
 	if utf8.Valid(bytes) {
@@ -37,7 +37,7 @@ func Reread(text string) (original string, ok bool) {
 	// four in a row is therefore certainly misdecoded, and a neutral score is enough evidence of
 	// Korean.
 	korean, rest := cp949.Decode(nil, bytes)
-	if longest >= 4 && len(rest) == 0 && koreanScore(bytes) >= 0 {
+	if longestRun >= 4 && len(rest) == 0 && koreanScore(bytes) >= 0 {
 		return string(korean), true
 	}
 	return "", false

@@ -64,10 +64,10 @@ func detectByZeros(head []byte) Encoding {
 	}
 	// In UTF-16, most zeros are the high bytes of ASCII characters. A low byte is zero only in a
 	// few characters, such as 가 (U+AC00).
-	switch enough := len(head) / 32; {
-	case zeros[1] > enough && zeros[1] > 4*zeros[0]:
+	switch threshold := len(head) / 32; {
+	case zeros[1] > threshold && zeros[1] > 4*zeros[0]:
 		return utf16LE
-	case zeros[0] > enough && zeros[0] > 4*zeros[1]:
+	case zeros[0] > threshold && zeros[0] > 4*zeros[1]:
 		return utf16BE
 	}
 	return Encoding{}
