@@ -1,5 +1,5 @@
 // Package charset converts text to UTF-8. It is the only place that decides which encoding a text
-// has; Sample.Encoding has the rules:
+// has. The rules follow, and most of them are in Sample.Encoding:
 //
 //  1. A byte order mark decides. UTF-16 without one is recognized by its zero bytes.
 //  2. A declared encoding is trusted, unless the text is provably UTF-8.
@@ -22,8 +22,8 @@ import (
 type Encoding struct {
 	name string // as iconv spells it; empty if undeclared
 
-	// isDefault marks a label that software writes by default, without looking at the text. Such a
-	// label is used only if detection finds no encoding.
+	// isDefault is true if the name comes from a label that software writes by default, without
+	// looking at the text (see Label). Such an encoding is used only if detection finds no other.
 	isDefault bool
 }
 
@@ -48,14 +48,15 @@ func Label(name string) Encoding {
 	switch normalize(name) {
 	case "utf8", "ascii", "usascii":
 		return Encoding{}
+	// The name iso-8859-1 is normalized to 88591.
 	case "88591":
 		return Encoding{name: windows1252.name, isDefault: true}
 	}
 	return Encoding{name: lookup(name)}
 }
 
-// Set selects the encoding that a user named, and fails if it is not supported. With String, it
-// implements flag.Value.
+// Set selects the encoding that a user named, and fails if that encoding is not supported. Set and
+// String implement flag.Value.
 func (e *Encoding) Set(name string) error {
 	named := Encoding{name: lookup(name)}
 	switch {
@@ -86,9 +87,9 @@ func (e Encoding) isUTF32() bool { return strings.HasPrefix(e.name, "utf-32") }
 
 func (e Encoding) isSupported() bool { return e.decoder() != nil }
 
-// decoder returns a function that decodes the first character of a text, and returns the character
-// and its length in bytes. The length is 0 if the character is invalid or incomplete. If the
-// encoding is not supported, decoder returns nil.
+// decoder returns a function that decodes the first character of a text. That function returns the
+// character and its length in bytes, or the length 0 if the character is invalid or incomplete. If
+// the encoding is not supported, decoder returns nil.
 func (e Encoding) decoder() func(text []byte) (r rune, n int) {
 	switch e {
 	case utf8Encoding:
@@ -124,8 +125,9 @@ func decodeUTF8(text []byte) (rune, int) {
 	return r, n
 }
 
-// Decode appends text to dst as UTF-8. It stops at the first invalid or incomplete character, and
-// returns the text from there on as rest. With an unsupported encoding, it decodes only ASCII.
+// Decode appends text to dst as UTF-8. It stops at the first invalid or incomplete character. The
+// result rest is the remainder of text, starting at that character. With an unsupported encoding,
+// Decode decodes only ASCII.
 func (e Encoding) Decode(dst, text []byte) (out, rest []byte) {
 	decode := e.decoder()
 	switch {
@@ -146,8 +148,8 @@ func (e Encoding) Decode(dst, text []byte) (out, rest []byte) {
 	return dst, text
 }
 
-// IsIncomplete reports whether rest, as Decode returned it, is the start of a character that was
-// cut off.
+// IsIncomplete reports whether rest is the start of a character that was cut off. Pass the
+// remainder that Decode returned.
 func (e Encoding) IsIncomplete(rest []byte) bool {
 	switch {
 	case len(rest) == 0:
@@ -162,8 +164,9 @@ func (e Encoding) IsIncomplete(rest []byte) bool {
 
 // ValidPrefix returns the number of bytes before the first one that is not valid UTF-8.
 func ValidPrefix(text []byte) int {
-	// Validate all but the last few bytes with one fast call, because a buffer often ends in the
-	// middle of a character. The loop below checks the rest, or everything if that call fails.
+	// utf8.Valid is fast, but it would fail for a buffer that ends in the middle of a character,
+	// which is common. So call it on all but the last few bytes. The loop below then checks those
+	// bytes, or the entire text if utf8.Valid found an invalid byte.
 	n := max(0, len(text)-utf8.UTFMax)
 	for n > 0 && !utf8.RuneStart(text[n]) {
 		n--

@@ -2,8 +2,8 @@ package charset
 
 // codePages holds the characters of the bytes 0x80 to 0xff for each single-byte encoding. The bytes
 // below 0x80 are always ASCII. A question mark stands for a byte that has no character. The C1
-// control codes of ISO 8859 count as such bytes, because a file that contains them almost certainly
-// has another encoding.
+// control codes of ISO 8859 (0x80 to 0x9f) are also question marks, because a file that contains
+// them almost certainly has another encoding.
 //
 // The tables come from Python's codecs, which are built on the vendor mappings at unicode.org.
 // TestCodePagesMatchIconv compares them with iconv. ISO 8859-1 is read as windows-1252, its

@@ -2,9 +2,12 @@ package charset
 
 import "unicode/utf8"
 
-// CP949 (UHC, windows-949) extends EUC-KR. EUC-KR has the 2,350 common syllables, the hanja and the
-// symbols of KS X 1001, and CP949 adds the other 8,822 syllables. The second byte of a character is
-// never a quote, a backslash, a separator or a line break, so text can be split before decoding.
+// CP949 (UHC, windows-949) extends EUC-KR. EUC-KR encodes the Korean character set KS X 1001, which
+// has the 2,350 common Hangul syllables, hanja (Chinese characters) and symbols. CP949 adds the
+// other 8,822 syllables.
+//
+// A non-ASCII character has two bytes, the lead and the trail. The trail is never a quote, a
+// backslash, a separator or a line break, so text can be split at those before it is decoded.
 const (
 	minLead, minTrail      = 0x81, 0x41 // the lowest first and second byte of a two-byte code
 	trailCount             = 0xff - minTrail
@@ -30,8 +33,8 @@ var cp949Table = func() (table [(0xff - minLead) * trailCount]uint16) {
 		}
 		trail++
 	}
-	// The other syllables fill the codes outside KS X 1001 in Unicode order. Their second byte is
-	// an ASCII letter or at least 0x81.
+	// The syllables that KS X 1001 lacks are assigned, in Unicode order, to the codes outside KS X
+	// 1001. A code is used only if its second byte is an ASCII letter or at least 0x81.
 	nextSyllable := 0
 	for code := range table {
 		lead, trail := code/trailCount+minLead, code%trailCount+minTrail
@@ -63,8 +66,8 @@ var cp949Index = func() (table [1 << 16]uint16) {
 	return table
 }()
 
-// encodeCP949 returns the two bytes of a non-ASCII character. ok is false if CP949 does not have
-// it.
+// encodeCP949 returns the two bytes of a non-ASCII character. ok is false if CP949 lacks the
+// character.
 func encodeCP949(r rune) (lead, trail int, ok bool) {
 	if r >= rune(len(cp949Index)) || cp949Index[r] == 0 {
 		return 0, 0, false
@@ -73,7 +76,8 @@ func encodeCP949(r rune) (lead, trail int, ok bool) {
 	return code/trailCount + minLead, code%trailCount + minTrail, true
 }
 
-// decodeCP949 returns the first character of text and its length, which is 0 if it is invalid.
+// decodeCP949 returns the first character of text and its length in bytes. The length is 0 if the
+// character is invalid or incomplete.
 func decodeCP949(text []byte) (r rune, n int) {
 	if text[0] < utf8.RuneSelf {
 		return rune(text[0]), 1

@@ -6,12 +6,13 @@ import (
 	"unicode/utf8"
 )
 
-// FromCP949 appends text to dst as UTF-8, and returns the rest from the first invalid character on.
+// FromCP949 appends text to dst as UTF-8. It also returns the remainder of text, starting at the
+// first invalid character.
 //
 // Deprecated: Use Label("cp949").Decode.
 func FromCP949(dst, text []byte) (out, rest []byte) { return cp949.Decode(dst, text) }
 
-// IsCP949 reports whether text is valid CP949 and reads as Korean.
+// IsCP949 reports whether text is valid CP949 and looks like Korean.
 //
 // Deprecated: Use Sample.
 func IsCP949(text []byte) bool {
@@ -47,7 +48,8 @@ func NewReader(source io.Reader) *bufio.Reader {
 	return bufio.NewReader(&lenientReader{source: text})
 }
 
-// A lenientReader passes ASCII through, and chooses how to read the rest at the first other byte.
+// A lenientReader passes ASCII through unchanged. At the first non-ASCII byte, it decides whether
+// to decode the rest as CP949 or to leave it unchanged too.
 type lenientReader struct {
 	source *bufio.Reader
 	rest   io.Reader

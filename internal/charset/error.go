@@ -26,11 +26,12 @@ func (e *Error) Error() string {
 
 // Problem describes text that cannot be decoded.
 type Problem struct {
-	Encoding Encoding // the zero value if it is uncertain
-	Excerpt  string   // the bytes from the first bad one on
+	Encoding Encoding // the zero value if the encoding is uncertain
+	Excerpt  string   // a few bytes of the text, starting at the first invalid one
 }
 
-// NewProblem describes rest, which starts with a byte that is invalid in the encoding.
+// NewProblem returns the Problem for a text whose first byte is invalid in the encoding e. Pass the
+// remainder that Decode returned.
 func NewProblem(e Encoding, rest []byte) Problem {
 	rest = rest[:min(len(rest), excerptBytes)]
 	if end := bytes.IndexAny(rest, "\r\n"); end > 0 {
@@ -43,8 +44,8 @@ func NewProblem(e Encoding, rest []byte) Problem {
 func (p Problem) IsUnsupported() bool { return p.Encoding.IsDeclared() && !p.Encoding.isSupported() }
 
 // Iconv returns an iconv command that converts the file to UTF-8. The command names the source
-// encoding only if that is known but unsupported. Otherwise it has a placeholder for the user to
-// fill in.
+// encoding only if that encoding is known but unsupported. Otherwise the command has a placeholder
+// for the user to fill in.
 func (p Problem) Iconv() string {
 	if p.IsUnsupported() {
 		return iconvCommand(p.Encoding.name)

@@ -2,31 +2,37 @@ package charset
 
 import "unicode/utf8"
 
-// Most Chinese, Japanese, Thai and Cyrillic text is also valid CP949, so validity proves little.
-// Instead, each distinct character scores points for or against Korean. Repetitions do not count,
-// because a column that repeats one name is no better evidence than that name once.
+// Most text in Chinese, Japanese, Thai and Cyrillic encodings is also valid CP949, so validity
+// proves little. Instead, each distinct character scores points for or against Korean. Repetitions
+// do not count, because a column that repeats one name is no better evidence than a single
+// occurrence of that name.
 const (
-	minKoreanScore = 3 // the text is Korean if it ends with at least this score
+	minKoreanScore = 3 // the text is Korean if its final score is at least this
 
 	// Counting stops when the score reaches one of these values, as in a sequential probability
-	// ratio test. Each character counts only once, so in a long Korean text the many rare syllables
-	// would otherwise outweigh the few hundred common ones.
+	// ratio test. Without that stop, a long Korean text could end with a negative score: each
+	// character counts only once, and there are many more rare syllables than common ones.
 	surelyKoreanScore = 24
 	surelyOtherScore  = -48
 
-	uncommonScore = -1 // a rare syllable of KS X 1001, or a single jamo, a unit or a Greek letter
-	foreignScore  = -3 // hanja, kana, Cyrillic, a syllable outside KS X 1001, or an invalid byte
+	// uncommonScore is the score of a rare syllable of KS X 1001, a single jamo (Korean letter), a
+	// unit symbol or a Greek letter.
+	uncommonScore = -1
+	// foreignScore is the score of a hanja, a kana, a Cyrillic letter, a syllable outside KS X
+	// 1001, or an invalid byte.
+	foreignScore = -3
 )
 
 // scores holds the score of each two-byte code, with the same indexes as cp949Table.
 var scores = func() (table [len(cp949Table)]int8) {
+	// A row of KS X 1001 consists of the codes that have the same first byte.
 	const lastPunctuationRow, lastSymbolRow = 0xa3, 0xa9
 	for code, c := range cp949Table {
 		lead, trail := code/trailCount+minLead, code%trailCount+minTrail
 		switch {
 		case lead < minKSX1001Byte || trail < minKSX1001Byte:
 			table[code] = foreignScore
-		case lead <= lastPunctuationRow: // punctuation has the same codes in GBK and EUC-JP, so it scores 0
+		case lead <= lastPunctuationRow:
 		case lead <= lastSymbolRow || c >= hangulStart && c < hangulEnd:
 			table[code] = uncommonScore
 		default:
@@ -48,7 +54,7 @@ type koreanEvidence struct {
 	seen    [len(cp949Table)/64 + 1]uint64 // a bit for each code that was counted
 }
 
-// add counts the characters of a text, which may end within a character.
+// add counts the characters of a text. The text is allowed to end in the middle of a character.
 func (k *koreanEvidence) add(text []byte) {
 	for len(text) > 0 && !k.isSurelyKorean() && !k.isSurelyOther() {
 		r, n := decodeCP949(text)

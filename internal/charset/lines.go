@@ -9,12 +9,14 @@ import (
 // accentedWord matches a non-ASCII character next to an ASCII letter, as in Zürich.
 var accentedWord = regexp.MustCompile(`[A-Za-z][^[:ascii:]]|[^[:ascii:]][A-Za-z]`)
 
-// DecodeLines converts text to UTF-8 line by line. Each line ends with the given separator. It is
-// for logs, whose lines may come from several programs. A line stays unchanged if it is invalid in
-// the encoding or its encoding is uncertain, so the result may contain invalid UTF-8.
+// DecodeLines converts text to UTF-8 line by line. Each line ends with the given separator. The
+// function is meant for logs, whose lines can come from several programs. A line stays unchanged if
+// its encoding is uncertain, or if the line is invalid in that encoding. The result can therefore
+// contain invalid UTF-8.
 //
 // If no line changes, the result is text itself. firstKorean is the number of the first line that
-// was detected as CP949 without a declaration, or 0. Convert UTF-16 first, with ConvertUTF16.
+// was detected as CP949 without a declaration, or 0 if there is no such line. If the text might be
+// UTF-16, convert it with ConvertUTF16 first.
 func DecodeLines(text []byte, separator byte, declared Encoding) (out []byte, firstKorean int) {
 	if declared.isUTF16() || bytes.HasPrefix(text, []byte(byteOrderMark)) {
 		declared = Encoding{}
@@ -31,7 +33,9 @@ func DecodeLines(text []byte, separator byte, declared Encoding) (out []byte, fi
 		}
 	}
 	var decoded []byte
-	number, lineEnd, copied := 0, 0, 0 // the result so far is out and text[copied:start]
+	// Unchanged lines are copied to out only when a later line changes. text[:copied] is the part
+	// that out already covers.
+	number, lineEnd, copied := 0, 0, 0
 	for line := range bytes.SplitAfterSeq(text, []byte{separator}) {
 		number++
 		lineEnd += len(line)
@@ -56,8 +60,9 @@ func DecodeLines(text []byte, separator byte, declared Encoding) (out []byte, fi
 	return append(out, text[copied:]...), firstKorean
 }
 
-// lineEncoding returns the encoding of a line, given the samples of the lines that are valid and
-// invalid as UTF-8. It returns the zero value if the encoding is uncertain.
+// lineEncoding returns the encoding of a line, or the zero value if the encoding is uncertain.
+// utf8Lines is the sample of all lines that are valid UTF-8, and otherLines is the sample of the
+// remaining lines.
 func lineEncoding(line []byte, utf8Lines, otherLines *Sample) Encoding {
 	if asciiPrefix(line) == len(line) {
 		return utf8Encoding
@@ -69,11 +74,13 @@ func lineEncoding(line []byte, utf8Lines, otherLines *Sample) Encoding {
 	if sample.Declared.IsDeclared() {
 		return sample.Encoding()
 	}
-	// A line needs less evidence of its own if the lines that are not UTF-8 look Korean as a whole.
-	// This test uses only their score, so a few invalid bytes among them do not rule out Korean.
+	// A line needs less evidence of its own if the other non-UTF-8 lines, taken together, look
+	// Korean. Only the score of those lines matters here, so a few invalid bytes in them do not
+	// rule out Korean.
 	score := koreanScore(line)
 	isKorean := score >= surelyKoreanScore || otherLines.korean.score >= minKoreanScore && score >= 0
-	// A Korean line can be valid UTF-8 by chance. A valid line with a word like Zürich is real UTF-8.
+	// A line in CP949 can be valid UTF-8 by chance, so validity alone does not rule out CP949. But
+	// a line that is valid UTF-8 and has a word like Zürich really is UTF-8.
 	if isKorean && (sample == otherLines || !accentedWord.Match(line)) {
 		return cp949
 	}

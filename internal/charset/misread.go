@@ -14,8 +14,10 @@ func Reread(text string) (original string, ok bool) {
 		return "", false
 	}
 	bytes := make([]byte, 0, len(text))
-	run, longestRun := 0, 0 // lengths of runs of non-ASCII characters
+	run, longestRun := 0, 0 // the current and the longest run of non-ASCII characters
 	for _, c := range text {
+		// Recover the original byte. Only the characters of the windows-1252 bytes 0x80 to 0x9f
+		// have a code point that differs from their byte.
 		if i := slices.Index(codePages[windows1252.name], c); c > 0xff && i >= 0 {
 			c = 0x80 + rune(i)
 		}
@@ -46,10 +48,10 @@ func Reread(text string) (original string, ok bool) {
 // IsReadAsCP949 reports whether a text is Korean UTF-8 that was wrongly decoded as CP949. For
 // example, 꽦궡3룞 was 성내3동. Such a text cannot be repaired, because some of its bytes are lost.
 //
-// In UTF-8, a Korean syllable is a byte from E0 to EF and two bytes from 80 to BF. Decoding these
-// bytes in pairs gives some syllables that are very rare in real text. The function therefore
-// requires that every character has a CP949 code made of such bytes, and that at least one is
-// outside KS X 1001.
+// In UTF-8, a Korean syllable is one byte from E0 to EF, followed by two bytes from 80 to BF. CP949
+// decodes these bytes in pairs, which gives some syllables that are very rare in real text. The
+// function therefore requires two things: the CP949 code of every character consists of such bytes,
+// and at least one of the codes is outside KS X 1001, the set of common characters.
 func IsReadAsCP949(text string) bool {
 	rare := false
 	for _, c := range text {

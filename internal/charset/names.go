@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// aliases lists other names of encodings, including the numbers of Windows code pages. The
-// encodings after the blank line are not supported. They are listed so that an error message can
-// show the right iconv command.
+// aliases maps the name of an encoding to its other names, separated by spaces. The numbers are
+// Windows code pages. The encodings after the blank line are not supported. They are listed so that
+// an error message can show the right iconv command.
 var aliases = map[string]string{
 	"utf-8":             "65001 utf-8-sig ascii us-ascii",
 	"utf-16":            "ucs-2",
@@ -69,8 +69,8 @@ var (
 	vendorPrefix = regexp.MustCompile(`^x?(?:windows|win|cp|ms|ibm|dos|ansi|oem|iso)(\d)`)
 )
 
-// normalize removes case, punctuation and vendor prefixes from a name. Windows-1251, cp1251 and
-// "ANSI 1251" all become 1251, and ISO_8859-5 becomes 88595.
+// normalize converts a name to lower case, and removes punctuation and vendor prefixes.
+// Windows-1251, cp1251 and "ANSI 1251" all become 1251, and ISO_8859-5 becomes 88595.
 func normalize(name string) string {
 	name = punctuation.ReplaceAllString(strings.ToLower(name), "")
 	return vendorPrefix.ReplaceAllString(name, "$1")

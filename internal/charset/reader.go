@@ -13,23 +13,23 @@ const windowBytes = 64 << 10
 // Reader converts a text to UTF-8 and removes its byte order mark. It fails with an *Error if the
 // text is invalid or its encoding is uncertain.
 //
-// Text that may be Korean is decoded as CP949 while the evidence is collected, so the error can
-// come as late as the end. Before you store anything, read to the end or call Check.
+// Text that might be Korean is decoded as CP949 while the evidence is collected, so the error can
+// arrive as late as the end of the text. Before you store anything, read to the end or call Check.
 type Reader struct {
 	source   *bufio.Reader
 	declared Encoding
 	encoding Encoding // the zero value as long as all text is ASCII
 	started  bool     // the first bytes were examined
-	lenient  bool     // see ConvertUTF16
+	lenient  bool     // invalid UTF-16 is escaped instead of causing an error; set by ConvertUTF16
 
 	// While the text is being read as CP949 without a declaration, korean holds the evidence so
 	// far. uncertainErr is the error to return if that evidence stays too weak.
 	korean       *koreanEvidence
 	uncertainErr *Error
 
-	buffer, unread []byte // decoded text
+	buffer, unread []byte // the last decoded chunk, and the part of it that Read has yet to return
 	lines          lineCounter
-	err            error // returned after unread, and then forever
+	err            error // once unread is empty, every Read returns this
 }
 
 // NewDecoder returns a Reader that decodes source. Pass the zero Encoding if none was declared.
@@ -83,6 +83,8 @@ func (r *Reader) fill() error {
 		}
 		return nil
 	}
+	// Nothing could be decoded. If the buffer ends in the middle of a character, read more bytes,
+	// so that the next call can decode it.
 	if r.encoding.IsIncomplete(rest) {
 		rest, err = r.peek(len(rest) + 1)
 		if err != io.EOF {
@@ -124,8 +126,9 @@ func (r *Reader) start() error {
 }
 
 // chooseEncoding chooses the encoding from a sample of the source, which must be positioned at its
-// first non-ASCII byte. If the sample is not conclusive, it continues tentatively with CP949, or
-// fails if that is already ruled out.
+// first non-ASCII byte. If the sample is inconclusive or only looks like Korean, the Reader
+// continues tentatively with CP949, and collects more evidence. chooseEncoding fails if the sample
+// already rules out CP949.
 func (r *Reader) chooseEncoding() error {
 	window, err := r.peek(windowBytes)
 	if err != nil && err != io.EOF {
@@ -162,7 +165,8 @@ func (r *Reader) decode(text []byte) (rest []byte) {
 	return rest
 }
 
-// handleInvalid returns the error for the invalid character at the start of text.
+// handleInvalid returns the error for the invalid character at the start of text. A lenient Reader
+// escapes the character and returns nil instead.
 func (r *Reader) handleInvalid(text []byte) error {
 	if r.lenient {
 		var rest []byte
@@ -184,7 +188,7 @@ func (c *lineCounter) add(text []byte) {
 	c.returns += int64(bytes.Count(text, []byte("\r")))
 }
 
-// current returns the number of the line after the text so far.
+// current returns the number of the line that contains the next byte, starting at 1.
 func (c *lineCounter) current() int64 {
 	if c.feeds == 0 {
 		return c.returns + 1

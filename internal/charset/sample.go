@@ -6,9 +6,9 @@ import (
 )
 
 const (
-	// utf8ProofRunes is the number of distinct non-ASCII characters that prove that a text is
-	// UTF-8. A text in another encoding can have one or two by chance: the CP949 bytes of 치킨 are ġŲ
-	// in UTF-8.
+	// utf8ProofRunes is the number of distinct, validly encoded non-ASCII characters that prove
+	// that a text is UTF-8. A text in another encoding can have one or two by chance. For example,
+	// the CP949 bytes of 치킨 are also the UTF-8 bytes of ġŲ.
 	utf8ProofRunes = 8
 
 	// longRunBytes is the minimum length of a long run of non-ASCII bytes. Western European words
@@ -17,12 +17,12 @@ const (
 )
 
 // Sample determines the encoding of the texts that are added to it, in constant memory. The texts
-// must be in an encoding that extends ASCII, so not in UTF-16.
+// must be in an encoding that extends ASCII, which excludes UTF-16.
 type Sample struct {
 	Declared Encoding
 
 	notUTF8           bool
-	utf8Runes         []rune // distinct and not ASCII, from before the first invalid byte
+	utf8Runes         []rune // the distinct non-ASCII characters before the first byte that is not UTF-8
 	invalidAsDeclared bool   // some bytes are invalid in the declared encoding
 	korean            koreanEvidence
 	nonASCII          int // the number of non-ASCII bytes
@@ -30,7 +30,7 @@ type Sample struct {
 	scratch           []byte
 }
 
-// Add adds a text, which may end within a character.
+// Add adds a text to the sample. The text is allowed to end in the middle of a character.
 func (s *Sample) Add(text []byte) {
 	text = text[asciiPrefix(text):]
 	if len(text) == 0 {
@@ -91,6 +91,8 @@ func (s *Sample) Encoding() Encoding {
 	case s.korean.isKorean():
 		return cp949
 	case s.Declared.isDefault && len(s.utf8Runes) == 0 && 2*s.longRunTotal <= s.nonASCII:
+		// The default label (ISO 8859-1) is plausible: nothing suggests UTF-8, and at most half of
+		// the non-ASCII bytes are in long runs.
 		return windows1252
 	}
 	return Encoding{}

@@ -1,15 +1,18 @@
 package charset
 
 // syllablesByScore lists the Hangul syllables that score 0, 1, 2 and 3 points as evidence of
-// Korean. The score reflects how much more often a syllable's two bytes occur in Korean text than
-// in any of the other encodings that were counted: at least 2^3.5 times as often for 3 points,
-// 2^1.5 times for 2, and as often for 1. Syllables with 0 points are common in Korean (1 in
-// 10,000 or more), but their bytes are more common elsewhere.
+// Korean. The score compares how often a syllable's two bytes occur in Korean text with how often
+// they occur in the other encodings that were counted:
 //
-// The counts come from half of the strings of Debian 12's message catalogs (including iso-codes)
-// and of the names in faker-js 9, for Korean and for Chinese (GBK, Big5), Japanese (Shift JIS,
-// EUC-JP), Russian (CP1251, KOI8-R, CP866), Thai, Greek, German, French, Polish and Turkish. For
-// Korean, half of libhangul's place names and of hunspell-ko's words were added.
+//   - 3 points: at least 2^3.5 times as often in Korean as in any other encoding.
+//   - 2 points: at least 2^1.5 times as often.
+//   - 1 point: at least as often.
+//   - 0 points: less often, but the syllable is still common in Korean (1 in 10,000 or more).
+//
+// The counts come from half of the strings in Debian 12's message catalogs (including iso-codes)
+// and half of the names in faker-js 9. They cover Korean, Chinese (GBK, Big5), Japanese (Shift JIS,
+// EUC-JP), Russian (CP1251, KOI8-R, CP866), Thai, Greek, German, French, Polish and Turkish. The
+// Korean counts also include half of libhangul's place names and half of hunspell-ko's words.
 var syllablesByScore = [...]string{
 	0: "" +
 		"각간감객것겨겸곤관규극긋긴깃꺼꼬꾸끈끝끼낙납냉널넘녹농누눈뉘느늘닌님닙답댄덜덩돈돌됩둔둥" +

@@ -11,12 +11,15 @@ import (
 
 const (
 	byteOrderMark = "\ufeff"
-	headBytes     = 1 << 10 // examined for UTF-16 without a byte order mark
+	headBytes     = 1 << 10 // how many bytes are examined to detect UTF-16 without a byte order mark
 )
 
-// detectUnicode returns the encoding that the first bytes of a text reveal, or else the declared
-// one. Without a byte order mark, it recognizes UTF-16 and UTF-32 by their zero bytes: those of the
-// first character if that is ASCII (RFC 4627, section 3), or else those of spaces and line breaks.
+// detectUnicode returns the encoding that the first bytes of a text reveal. If they reveal none, it
+// returns the declared encoding.
+//
+// Without a byte order mark, it recognizes UTF-16 and UTF-32 by their zero bytes, which come from
+// ASCII characters. If the first character is ASCII, its zero bytes decide (RFC 4627, section 3).
+// Otherwise the function counts all zero bytes, such as those in spaces and line breaks.
 func detectUnicode(text *bufio.Reader, declared Encoding) Encoding {
 	text.Peek(4)
 	head, _ := text.Peek(min(headBytes, text.Buffered())) // do not wait for more of a live stream
@@ -31,7 +34,7 @@ func detectUnicode(text *bufio.Reader, declared Encoding) Encoding {
 	case starts("\xfe\xff"):
 		return utf16BE
 	case declared.isUTF16() && !bytes.Contains(head, []byte{0}) && bytes.Contains(head, []byte("\n")):
-		return Encoding{} // not UTF-16, where a line break would have a zero byte
+		return Encoding{} // the declaration is wrong: in UTF-16, a line break has a zero byte
 	case declared == utf16LE, declared == utf16BE, len(head) < 2:
 		return declared
 	}
@@ -52,7 +55,9 @@ func detectByZeros(head []byte) Encoding {
 		return utf16LE
 	case head[0] == 0 && ascii(head[1]):
 		return utf16BE
-	// UTF-16 can be valid UTF-8 too, but then often has a control byte, such as 0x04 in Cyrillic.
+	// Valid UTF-8 is not examined further, unless it starts with a control byte. UTF-16 can be
+	// valid UTF-8 by chance, but it then usually has such bytes: the high byte of a Cyrillic letter
+	// is 0x04.
 	case utf8.Valid(head) && head[0] >= '\t' && head[1] >= '\t':
 		return Encoding{}
 	}
@@ -73,8 +78,8 @@ func detectByZeros(head []byte) Encoding {
 	return Encoding{}
 }
 
-// decodeUTF16 returns the first character of text and its length, which is 0 if it is an unpaired
-// surrogate or incomplete.
+// decodeUTF16 returns the first character of text and its length in bytes. The length is 0 if the
+// character is incomplete or is an unpaired surrogate.
 func decodeUTF16(text []byte, order binary.ByteOrder) (r rune, n int) {
 	if len(text) < 2 {
 		return 0, 0
@@ -104,7 +109,9 @@ func ConvertUTF16(text *bufio.Reader, declared Encoding) *bufio.Reader {
 	return bufio.NewReader(&Reader{source: text, encoding: e, started: true, lenient: true})
 }
 
-// keepInvalidUTF16 appends the invalid unit at the start of text, and returns the text after it.
+// keepInvalidUTF16 appends the invalid code unit at the start of text to dst, and returns the text
+// after that unit. It encodes an unpaired surrogate as three bytes of WTF-8, and a final odd byte
+// as \xNN.
 func keepInvalidUTF16(dst, text []byte, e Encoding) (out, rest []byte) {
 	if len(text) == 1 {
 		return fmt.Appendf(dst, `\x%02x`, text[0]), nil
