@@ -33,6 +33,7 @@ var scores = func() (table [len(cp949Table)]int8) {
 		case lead < minKSX1001Byte || trail < minKSX1001Byte:
 			table[code] = foreignScore
 		case lead <= lastPunctuationRow:
+			// Punctuation scores 0, because GBK and EUC-JP use the same codes for it.
 		case lead <= lastSymbolRow || c >= hangulStart && c < hangulEnd:
 			table[code] = uncommonScore
 		default:

@@ -78,7 +78,8 @@ func lineEncoding(line []byte, utf8Lines, otherLines *Sample) Encoding {
 	// Korean. Only the score of those lines matters here, so a few invalid bytes in them do not
 	// rule out Korean.
 	score := koreanScore(line)
-	isKorean := score >= surelyKoreanScore || otherLines.korean.score >= minKoreanScore && score >= 0
+	othersLookKorean := otherLines.korean.score >= minKoreanScore
+	isKorean := score >= surelyKoreanScore || othersLookKorean && score >= 0
 	// A line in CP949 can be valid UTF-8 by chance, so validity alone does not rule out CP949. But
 	// a line that is valid UTF-8 and has a word like Zürich really is UTF-8.
 	if isKorean && (sample == otherLines || !accentedWord.Match(line)) {

@@ -137,13 +137,14 @@ func (r *Reader) chooseEncoding() error {
 	sample := Sample{Declared: r.declared}
 	sample.Add(window)
 	r.encoding = sample.Encoding()
-	if r.encoding.IsDeclared() && (r.encoding != cp949 || r.declared == cp949) {
+	isDetectedCP949 := r.encoding == cp949 && r.declared != cp949
+	if r.encoding.IsDeclared() && !isDetectedCP949 {
 		return nil
 	}
 	valid := ValidPrefix(window)
 	lines := r.lines
 	lines.add(window[:valid])
-	r.uncertainErr = &Error{lines.current(), NewProblem(Encoding{}, window[valid:])}
+	r.uncertainErr = &Error{Line: lines.current(), Problem: NewProblem(Encoding{}, window[valid:])}
 	if sample.korean.invalid && !sample.korean.isKorean() {
 		return r.uncertainErr
 	}
@@ -177,7 +178,7 @@ func (r *Reader) handleInvalid(text []byte) error {
 	if err := r.Check(); err != nil {
 		return err
 	}
-	return &Error{r.lines.current(), NewProblem(r.encoding, text)}
+	return &Error{Line: r.lines.current(), Problem: NewProblem(r.encoding, text)}
 }
 
 // lineCounter counts lines that end with LF, CRLF or, as on old Macs, CR.
