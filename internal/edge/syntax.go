@@ -66,7 +66,7 @@ func trim(b []byte) []byte {
 
 // hasTab reports whether b contains a tab. nginx treats a tab next to a value as part of it, so
 // headers that frame a request must not have one.
-func hasTab(line []byte) bool { return bytes.IndexByte(line, '\t') >= 0 }
+func hasTab(b []byte) bool { return bytes.IndexByte(b, '\t') >= 0 }
 
 // firstControlByte returns the first control byte of b other than a tab, or -1.
 //

@@ -130,13 +130,13 @@ func (f Follower) follow(ctx context.Context, onProgress func()) error {
 	for {
 		event, err := events.Next()
 		if err != nil {
-			return errors.Join(f.save(ctx, Step{From: stored, To: position}), err)
+			return errors.Join(f.saveIfMoved(ctx, Step{From: stored, To: position}), err)
 		}
 		needsResync = needsResync || event.Name == "reset"
 		switch {
 		case event.Name == "bye": // the server is shutting down, or the token has expired
 			onProgress()
-			return f.save(ctx, Step{From: stored, To: position})
+			return f.saveIfMoved(ctx, Step{From: stored, To: position})
 		case event.ID == "":
 			continue
 		case needsResync:
@@ -152,7 +152,7 @@ func (f Follower) follow(ctx context.Context, onProgress func()) error {
 			err = f.Handle(ctx, []byte(event.Data), step)
 		}
 		if errors.Is(err, ErrIgnored) && time.Since(savedAt) >= saveInterval {
-			err = f.save(ctx, step)
+			err = f.saveIfMoved(ctx, step)
 		}
 		if err == nil {
 			stored, savedAt = position, time.Now()
@@ -180,8 +180,8 @@ func (f Follower) resume(ctx context.Context) (string, error) {
 	return position, f.Save(ctx, Step{From: stored, To: position})
 }
 
-// save stores a step, unless it would change nothing.
-func (f Follower) save(ctx context.Context, step Step) error {
+// saveIfMoved stores a step, unless it would change nothing.
+func (f Follower) saveIfMoved(ctx context.Context, step Step) error {
 	if step.From == step.To || ctx.Err() != nil {
 		return nil
 	}
