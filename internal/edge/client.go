@@ -10,13 +10,14 @@ import (
 // maxHops limits the number of X-Forwarded-For entries that Client follows.
 const maxHops = 16
 
-// Client returns the client's address. That is peer, the remote address of the connection, unless
-// peer is a trusted proxy. forwarded holds the lines of X-Forwarded-For, in order.
+// Client returns the client's address. The argument peer is the remote address of the connection,
+// and forwarded holds the values of the X-Forwarded-For header lines, in order. If peer is not a
+// trusted proxy, peer is the client.
 //
 // Each proxy appends the address that it received the request from, so Client reads the entries
-// from right to left and returns the first that is not trusted. Entries further left may be forged.
-// If an entry is not an address, Client returns the proxy that wrote it. IPv4-mapped addresses are
-// converted to IPv4, and zones are dropped.
+// from right to left, and returns the first address that is not trusted. Entries further left might
+// be forged. If an entry is not an address, Client returns the address of the proxy that wrote the
+// entry. IPv4-mapped addresses are converted to IPv4, and IPv6 zones are dropped.
 func Client(peer netip.AddrPort, forwarded []string, trusted []netip.Prefix) netip.Addr {
 	client := normalizeAddr(peer.Addr())
 	hops := 0
@@ -64,8 +65,9 @@ func parseForwardedEntry(s string) (netip.Addr, bool) {
 }
 
 // ParsePrefixes parses a comma-separated list of prefixes and single addresses, such as
-// "10.0.0.0/8, fd00::/8". The list may be empty. It rejects host bits, zones and IPv4-mapped
-// addresses, because such a prefix would not match what its author intended.
+// "10.0.0.0/8, fd00::/8". The list may be empty. ParsePrefixes rejects a prefix that has host bits
+// set, has an IPv6 zone or is IPv4-mapped, because such a prefix would not match what its author
+// intended.
 func ParsePrefixes(list string) ([]netip.Prefix, error) {
 	var prefixes []netip.Prefix
 	if strings.TrimSpace(list) == "" {

@@ -15,7 +15,7 @@ import (
 
 const (
 	readBufferBytes = 4 << 10 // the size of net/http's reads
-	maxLingering    = 256     // lingering connections per listener; see Conn.Close
+	maxLingering    = 256     // the most connections per listener that can linger; see Conn.Close
 	lingerTime      = 10 * time.Second
 )
 
@@ -64,12 +64,13 @@ type Conn struct {
 	shared  *listenerState
 	scanner scanner
 
+	// held contains bytes that were read from the network, but not yet returned by Read.
 	// held[consumed:validated] is ready for Read, and held[validated:] has not been validated yet.
-	// held uses the pooled buffer until it outgrows it.
+	// held is stored in the pooled buffer until it becomes too large for that buffer.
 	held                []byte
 	consumed, validated int
 	buffer              *[readBufferBytes]byte
-	readErr             error // the error of the last read, which is returned after the held bytes
+	readErr             error // the error of the last network read; Read returns it after the held bytes
 	scanningStopped     bool
 
 	refused atomic.Bool // the scanner has rejected a request; read by Close
@@ -100,7 +101,8 @@ func (c *Conn) Read(p []byte) (int, error) {
 			}
 			continue
 		}
-		// Fast path: nothing is held, so read directly into p and hold only the unvalidated rest.
+		// Fast path: nothing is held, so read directly into p. Hold only those bytes that the
+		// scanner does not accept yet.
 		n, err := c.Conn.Read(p)
 		if n == 0 {
 			return 0, err
@@ -146,7 +148,8 @@ func (c *Conn) hold(b []byte) {
 	c.substituteIfRefused()
 }
 
-// substituteIfRefused replaces the bytes that have not been validated, if the scanner has rejected them.
+// substituteIfRefused does nothing unless the scanner has rejected the request. It then replaces
+// the unvalidated part of held with the scanner's substitute.
 func (c *Conn) substituteIfRefused() {
 	if c.scanner.refused == nil {
 		return
@@ -156,7 +159,8 @@ func (c *Conn) substituteIfRefused() {
 	c.refused.Store(true)
 }
 
-// readIntoHeld appends one read to held and validates it. The scanner's limits bound the size of held.
+// readIntoHeld reads from the network once, appends the bytes to held, and validates them. held
+// cannot grow without bound, because the scanner rejects a head or a line that is too long.
 func (c *Conn) readIntoHeld() error {
 	if c.consumed > 0 {
 		c.held = append(c.held[:0], c.held[c.consumed:]...)
@@ -174,9 +178,9 @@ func (c *Conn) readIntoHeld() error {
 	return nil
 }
 
-// discard reads and drops data after a rejection. In place of the data, it puts one NUL byte into
-// p, because that byte cannot start a request. net/http closes the connection before it parses the
-// byte.
+// discard reads and drops data after a rejection. Read must not return 0 bytes without an error, so
+// discard puts one NUL byte into p in place of the data. That byte cannot start a request, and
+// net/http closes the connection before it parses the byte anyway.
 func (c *Conn) discard(p []byte) (int, error) {
 	var b [512]byte
 	n, err := c.Conn.Read(b[:])
@@ -187,7 +191,7 @@ func (c *Conn) discard(p []byte) (int, error) {
 	return 1, nil
 }
 
-// CloseWrite closes the sending side. net/http calls it if the client may still be sending.
+// CloseWrite closes the sending side. net/http calls it if the client might still be sending.
 func (c *Conn) CloseWrite() error {
 	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
@@ -196,8 +200,9 @@ func (c *Conn) CloseWrite() error {
 }
 
 // Close closes the connection. If the last request was rejected or its body is incomplete, the
-// client may still be sending, and closing would reset the connection before the client has read the
-// response. Close then lingers in the background: it discards incoming data for up to lingerTime.
+// client might still be sending. Closing immediately would then reset the connection before the
+// client has read the response. In that case, Close lingers: in the background, it discards
+// incoming data for up to lingerTime, and only then closes the connection.
 func (c *Conn) Close() error {
 	wasClosed := c.closed.Swap(true)
 	mightStillSend := c.refused.Load() || c.inBody.Load()

@@ -26,9 +26,10 @@
 //
 // Listener therefore scans the bytes of each connection while net/http reads them. The scanner
 // holds back everything after the method until it has validated the head, which is the request line
-// and the headers. It does the same with each chunk size line and with the trailers. Accepted bytes
-// are passed on unchanged. net/http, nginx and HAProxy all accept these bytes and split them into
-// the same requests, except that nginx does not support "OPTIONS *".
+// and the headers. It also holds back each chunk size line, and the trailers, until it has
+// validated them. Accepted bytes are passed on unchanged. If the scanner accepts a stream, then
+// net/http, nginx and HAProxy accept it too, and split it into the same requests. The only
+// exception is "OPTIONS *", which nginx does not support.
 //
 // The scanner is deliberately stricter than RFC 9112. It rejects:
 //
@@ -44,20 +45,23 @@
 //
 // # HTTP/2
 //
-// The bytes of an HTTP/2 connection are not scanned, because its framing is unambiguous. A client
-// selects HTTP/2 in the TLS handshake, or by starting a plain connection with the preface (RFC 9113,
-// section 3.3). [Refused] applies the scanner's rules to each of its requests instead. Strip removes
-// an offer to upgrade to h2c, which RFC 9110 allows a server to ignore.
+// The bytes of an HTTP/2 connection are not scanned, because its framing is unambiguous. Instead,
+// [Refused] applies the scanner's rules to each HTTP/2 request. A client selects HTTP/2 in the TLS
+// handshake, or by starting a plain connection with the HTTP/2 preface (RFC 9113, section 3.3). It
+// cannot upgrade from HTTP/1.1: Strip removes an offer to upgrade to h2c (HTTP/2 without TLS),
+// which RFC 9110 allows a server to ignore.
 //
 // # Rejections
 //
 // The scanner replaces an invalid head with a valid one whose Edge-Refused header contains the
-// reason, and ignores the rest of the connection's bytes. The handler gets the reason from
-// [Refused] and responds with an error, after which the connection closes. The error is therefore
-// sent after the responses to earlier pipelined requests, and is logged, traced and counted like
-// any other response. The scanner cannot write the error response itself, because it cannot see
-// when the earlier responses are complete. Nor can it pretend that the connection was closed,
-// because net/http would then cancel the earlier requests.
+// reason. It ignores the rest of the connection's bytes. The handler gets the reason from [Refused]
+// and responds with an error, after which the connection closes. The error is therefore sent after
+// the responses to earlier pipelined requests, and is logged, traced and counted like any other
+// response.
+//
+// The scanner cannot write the error response itself, because it cannot see when the earlier
+// responses are complete. Nor can it pretend that the connection was closed, because net/http would
+// then cancel the earlier requests.
 //
 // A client gains nothing by forging Edge-Refused. The scanner rejects a request that already has
 // the header, and an HTTP/2 client that sends it only causes its own request to be rejected.
@@ -68,30 +72,33 @@
 //
 // # Upgrades
 //
-// A WebSocket connection is scanned as HTTP until the 101 response. A handler that may switch
-// protocols wraps its ResponseWriter with [Upgradable], and scanning stops when it hijacks the
-// connection. If the client sends data before that, the connection closes, because it is unclear
-// which protocol the data belongs to.
+// A WebSocket connection is scanned as HTTP until the 101 response. A handler that might switch
+// protocols wraps its ResponseWriter with [Upgradable], and scanning stops when the handler hijacks
+// the connection. If the client sends data before then, the connection closes, because it is
+// unclear which protocol the data belongs to.
 package edge
 
 import "net/http"
 
-// Allow is the Allow header for a 405 response. It omits CONNECT and TRACE.
+// Allow is the value of the Allow header in a 405 response. It omits CONNECT and TRACE, which the
+// scanner rejects.
 const Allow = "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS"
 
 const (
-	maxHeadBytes      = 64 << 10 // counted from the start of the target
-	maxFields         = 100      // as in HAProxy
-	maxTrailerBytes   = 2 << 10  // the last chunk and the trailers; net/http needs them within 4 KiB
-	maxChunkLineBytes = 256      // a chunk's size, extension and CRLF
+	maxHeadBytes = 64 << 10 // counted from the start of the target
+	maxFields    = 100      // header fields per request, as in HAProxy
+	// maxTrailerBytes limits the last chunk's size line plus the trailers. net/http needs them to
+	// fit in its 4 KiB buffer.
+	maxTrailerBytes   = 2 << 10
+	maxChunkLineBytes = 256 // a chunk's size, extension and CRLF
 	maxChunkDigits    = 8
 	maxChunkBytes     = 1<<31 - 1
 	maxMethodBytes    = 32
 	maxLengthDigits   = 19
 )
 
-// A Refusal is an error that describes why a request was rejected. Values are shared and must not
-// be modified.
+// A Refusal is an error that describes why a request was rejected. All requests share the same
+// Refusal values, so do not modify them.
 type Refusal struct {
 	Status int    // 400, 405, 417, 431 or 505
 	Code   string // a stable identifier, such as "obs-fold"
@@ -156,8 +163,8 @@ var (
 	reservedField = badRequest("reserved-field", "the Edge-Refused header is reserved for the gateway")
 )
 
-// refusals lists the reasons that can appear in the head that the scanner substitutes for an
-// invalid one. Refused identifies them by their Detail.
+// refusals lists the reasons for which the scanner can reject a head. The substitute head contains
+// only the reason's Detail, which Refused looks up in this list.
 var refusals = [...]*Refusal{
 	badMethod, methodNotAllowed, badRequestLine, badTarget, nonASCIITarget, badVersion,
 	unknownVersion, headTooLarge, tooManyFields, bareLF, bareCR, obsFold, badFieldName,
@@ -172,7 +179,8 @@ const (
 )
 
 // Refused returns the reason why a request must be rejected, or nil. A handler behind [Listener]
-// calls it first, and responds with that reason's status. A 405 also needs the header [Allow].
+// must call it before anything else, and respond with the reason's status. If that status is 405,
+// the response also needs an Allow header with the value [Allow].
 func Refused(r *http.Request) *Refusal {
 	if reasons := r.Header[refusedField]; reasons != nil {
 		for _, refusal := range refusals {

@@ -41,7 +41,9 @@ func isUnsupportedUpgrade(name string, values []string) bool {
 	return false
 }
 
-// isProxyHeader reports whether only a proxy may set the header with this canonical name.
+// isProxyHeader reports whether only a proxy is allowed to set the header with this canonical name.
+// That includes any name with a character other than a letter, a digit or a hyphen, because some
+// servers could confuse such a name with a proxy header (see Strip).
 func isProxyHeader(name string) bool {
 	for i := 0; i < len(name); i++ {
 		lower := name[i] | 0x20
@@ -62,8 +64,8 @@ func isProxyHeader(name string) bool {
 		hasAnyPrefix(name, "Cf-Connecting-Ip", "Cf-Pseudo-Ipv4", "Cf-Visitor", "Cf-Ipcountry")
 }
 
-// isProxyXHeader is like isProxyHeader, for the part of a name after "X-". It does not cover
-// identity headers, which inIdentityFamily recognizes.
+// isProxyXHeader reports whether only a proxy is allowed to set the header named "X-" + rest. It
+// does not cover identity headers, which inIdentityFamily recognizes.
 func isProxyXHeader(rest string) bool {
 	switch rest {
 	case "Client-Ip", "Real-Ip", "Cluster-Client-Ip", "Appengine-User-Ip",

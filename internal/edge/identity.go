@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// IsIdentityHeader reports whether an app might trust a header as the caller's identity, asserted
-// by a proxy. The name may be in any case. Punctuation counts as '-', because CGI and WSGI map
-// X_User and X-User to the same variable, and lighttpd does the same with X.User.
+// IsIdentityHeader reports whether an app might treat a header as a proxy's statement of who the
+// caller is. The name is case-insensitive. Any punctuation in it counts as '-', because CGI and
+// WSGI map X_User and X-User to the same variable, and lighttpd does the same with X.User.
 func IsIdentityHeader(name string) bool {
 	name = textproto.CanonicalMIMEHeaderKey(strings.Map(punctuationToDash, name))
 	switch name {
@@ -18,7 +18,7 @@ func IsIdentityHeader(name string) bool {
 	case "X-Forwarded-For", "X-Forwarded-By", "X-Forwarded-Host", "X-Forwarded-Server", "X-Forwarded-Port",
 		"X-Forwarded-Proto", "X-Forwarded-Protocol", "X-Forwarded-Scheme", "X-Forwarded-Ssl",
 		"X-Forwarded-Method", "X-Forwarded-Uri", "X-Forwarded-Url", "X-Forwarded-Path", "X-Forwarded-Prefix":
-		return false // they describe the request, and load balancers add them
+		return false // these describe the request rather than the caller, and load balancers add them
 	}
 	return inIdentityFamily(name)
 }

@@ -11,8 +11,11 @@ import (
 // converted to slashes and repeated slashes merged. A rule for /admin that is matched against the
 // result therefore also covers "/%61dmin" and "//admin".
 //
-// It rejects paths that contain a dot segment under any interpretation (such as "%252e%252e%5c"),
-// control characters, and unencoded backslashes, which are not valid in a URL.
+// RawPath rejects a path that contains any of these:
+//
+//   - a dot segment under any interpretation, such as "%252e%252e%5c"
+//   - a control character
+//   - an unencoded backslash, which is not valid in a URL
 func RawPath(target string) (normalized string, err error) {
 	raw, refused := extractPath(target)
 	if refused != nil {
@@ -71,8 +74,8 @@ func mergeSlashes(path string) string {
 }
 
 // Quote percent-encodes the characters that are not allowed in a URL path (RFC 3986, section 3.3),
-// and leaves the rest unchanged. It is needed because net/url ignores a URL's RawPath if it
-// contains such a character, and the path's original encoding would then be lost.
+// and leaves the rest unchanged. It is needed because net/url ignores the field URL.RawPath if that
+// field contains such a character. The path's original encoding would then be lost.
 func Quote(path string) string {
 	const disallowed = "\"<>^`{|}"
 	if !strings.ContainsAny(path, disallowed) {

@@ -7,7 +7,7 @@ type state uint8
 
 const (
 	atStart     state = iota // before a request's first byte
-	atPreface                // at the start of a plain connection, which may be HTTP/2
+	atPreface                // at the start of a connection without TLS, which might be HTTP/2
 	inHTTP2                  // after the HTTP/2 preface; all bytes are passed on
 	inMethod                 // in the method; valid bytes are passed on immediately
 	inHead                   // after "METHOD "; bytes are held until the head is complete
@@ -15,7 +15,7 @@ const (
 	atChunkSize              // at a chunk's size line
 	inChunk                  // in a chunk's data
 	atChunkEnd               // at the CRLF after a chunk's data
-	inTrailer                // after the last chunk's size line, which is held together with the trailers
+	inTrailer                // in the trailers; they are held together with the last chunk's size line
 )
 
 // fieldSet has a bit for each header field that may occur only once.
@@ -36,15 +36,15 @@ const (
 	hasWebSocketKey
 )
 
-// span is a range of the held bytes. The zero value means absent.
+// span is a range of offsets in the held bytes. The zero value means that the element is absent.
 type span struct{ from, to int }
 
 // A scanner validates the stream of requests on one connection. It does no I/O. It takes bytes and
 // returns how many of them may be passed on to net/http.
 //
 // The method is passed on as it arrives, so that net/http sees the start of a request and starts
-// its header timeout. This is safe because, if the request is rejected later, substitute can still
-// complete any valid prefix of a method to a valid head.
+// its header timeout. This is safe even if the request is rejected later. Whatever part of the
+// method net/http has seen by then, scanner.substitute can extend it to a valid head.
 type scanner struct {
 	state   state
 	refused *Refusal // once set, scanning stops
@@ -63,7 +63,7 @@ type scanner struct {
 	authority  span  // host and port of an absolute-form target
 	https      bool  // the absolute-form target uses https
 	host       span  // the Host field's value
-	remaining  int64 // bytes left in the body or chunk; in a head, its Content-Length
+	remaining  int64 // bytes left in the body or chunk; while in the head, the Content-Length
 }
 
 // scan validates b, which starts at the first byte that has not been passed on, and returns how
@@ -149,8 +149,8 @@ func (s *scanner) scanMethod(b []byte) int {
 
 func (s *scanner) methodIs(method string) bool { return string(s.method[:s.methodLen]) == method }
 
-// nextLine returns the next line of b without its CRLF, and the offset after it. The offset is 0 if
-// the line is incomplete.
+// nextLine returns the next line of b without its CRLF, and the offset after the CRLF. The offset
+// is 0 if the line is incomplete.
 func (s *scanner) nextLine(b []byte) (line []byte, end int, refused *Refusal) {
 	i := bytes.IndexByte(b[s.searched:], '\n')
 	if i < 0 {
@@ -292,7 +292,7 @@ func splitField(line []byte) (name, value []byte, refused *Refusal) {
 	return line[:i], trim(value), nil
 }
 
-// checkField validates one header line. b is the entire head, which contains line.
+// checkField validates one header line. b is the entire head, of which the line is a part.
 func (s *scanner) checkField(b, line []byte) *Refusal {
 	name, value, refused := splitField(line)
 	if refused != nil {
@@ -345,8 +345,8 @@ func (s *scanner) checkSingleField(
 }
 
 // checkOtherField validates the fields that do not affect framing but must still be unambiguous.
-// Most of them may have any value, so it passes valid = true and ifInvalid = nil to
-// checkSingleField.
+// Most of them are only checked for duplicates, and can have any value. For those, the last two
+// arguments of checkSingleField are valid = true and ifInvalid = nil.
 func (s *scanner) checkOtherField(name, value []byte) *Refusal {
 	switch len(name) {
 	case len("expect"):
@@ -504,9 +504,10 @@ func (s *scanner) scanTrailer(b []byte) int {
 	}
 }
 
-// substitute appends to b the bytes that net/http reads in place of the rejected ones. In a head,
-// they complete a valid head that contains the reason. In a chunked body, they are invalid both as
-// a chunk and as the CRLF after one, so reading the body fails.
+// substitute appends to b the bytes that net/http reads in place of the rejected ones. If the error
+// was in a head, the new bytes complete a valid head that contains the reason. If it was in a
+// chunked body, the new bytes are neither a valid chunk nor the CRLF after a chunk, so reading the
+// body fails.
 func (s *scanner) substitute(b []byte) []byte {
 	switch s.state {
 	case inMethod:
@@ -518,8 +519,8 @@ func (s *scanner) substitute(b []byte) []byte {
 	default:
 		return append(b, "\x00\r\n\r\n"...)
 	}
-	// The DNS rebinding check in package serve accepts the host localhost, so the request reaches
-	// the handler.
+	// The host is localhost because package serve rejects unknown hosts, to prevent DNS rebinding.
+	// It accepts localhost, so this request reaches the handler.
 	b = append(b, "/ HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n"+refusedField+": "...)
 	b = append(b, s.refused.Detail...)
 	return append(b, "\r\n\r\n"...)

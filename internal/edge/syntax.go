@@ -18,7 +18,8 @@ var isToken = func() (allowed [256]bool) {
 	return allowed
 }()
 
-// isMethodByte reports whether nginx allows a byte in a method. That is stricter than a token.
+// isMethodByte reports whether nginx allows a byte in a method. RFC 9110 allows any token byte, so
+// nginx is stricter.
 func isMethodByte(c byte) bool { return 'A' <= c && c <= 'Z' || c == '_' || c == '-' }
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
@@ -36,8 +37,8 @@ func hexValue(c byte) int {
 	return -1
 }
 
-// equalsLower reports whether b equals lower, ignoring case. lower may contain only lowercase letters,
-// digits and hyphens.
+// equalsLower reports whether b equals the string lower, ignoring the case of b. That string must
+// contain only lowercase letters, digits and hyphens.
 func equalsLower(b []byte, lower string) bool {
 	if len(b) != len(lower) {
 		return false
@@ -64,8 +65,9 @@ func trim(b []byte) []byte {
 	return b
 }
 
-// hasTab reports whether b contains a tab. nginx treats a tab next to a value as part of it, so
-// headers that frame a request must not have one.
+// hasTab reports whether b contains a tab. nginx treats a tab next to a header's value as part of
+// the value, while other servers trim the tab. The headers that frame a request therefore must not
+// contain one.
 func hasTab(b []byte) bool { return bytes.IndexByte(b, '\t') >= 0 }
 
 // firstControlByte returns the first control byte of b other than a tab, or -1.
@@ -84,7 +86,7 @@ func firstControlByte(b []byte) int {
 		hasControl := (w - 0x20*ones) &^ w
 		hasDel := (del - ones) &^ del
 		if (hasControl|hasDel)&highs != 0 {
-			break // one of these eight bytes is a control byte, which may be a tab
+			break // one of these eight bytes is a control byte; the loop below checks if it is a tab
 		}
 		b = b[8:]
 	}
@@ -101,7 +103,8 @@ func isVersion(b []byte) bool {
 	return len(b) == 8 && string(b[:5]) == "HTTP/" && isDigit(b[5]) && b[6] == '.' && isDigit(b[7])
 }
 
-// schemeLen returns the length of the prefix "http://" or "https://" of b, ignoring case, or 0.
+// schemeLen returns the length of the prefix "http://" or "https://" of b, ignoring case. It
+// returns 0 if b has neither prefix, or nothing after it.
 func schemeLen(b []byte) int {
 	for _, scheme := range [...]string{"http", "https"} {
 		n := len(scheme) + len("://")
@@ -192,8 +195,9 @@ func parseLength(b []byte) (n int64, ok bool) {
 	return n, true
 }
 
-// parseChunkSize parses a chunk's size line without its CRLF. An extension may contain any byte
-// except control bytes. Like net/http, it rejects whitespace before an extension.
+// parseChunkSize parses a chunk's size line without its CRLF. The size can be followed by an
+// extension, which starts with ';' and must not contain control bytes. Like net/http,
+// parseChunkSize rejects whitespace between the size and the extension.
 func parseChunkSize(line []byte) (n int64, ok bool) {
 	digits := 0
 	for digits < len(line) && hexValue(line[digits]) >= 0 {
@@ -221,8 +225,9 @@ func checkTrailerHeader(value []byte) *Refusal {
 	return nil
 }
 
-// allowedInTrailer reports whether a name is allowed in a trailer. It is not if it frames, routes, modifies
-// or authorizes the request (RFC 9110, section 6.5.1), or if Strip removes it.
+// allowedInTrailer reports whether a field with this name is allowed in a trailer. A field is
+// forbidden there if it frames, routes, modifies or authorizes the request (RFC 9110, section
+// 6.5.1), or if Strip would remove it from the headers.
 func allowedInTrailer(name []byte) bool {
 	key := textproto.CanonicalMIMEHeaderKey(string(name))
 	switch key {

@@ -20,9 +20,9 @@ const (
 )
 
 // TLSListener wraps inner with TLS. Handshakes run concurrently, and finish before Accept returns
-// the connection. HTTP/2 connections are returned as *tls.Conn, which net/http needs to recognize
-// them. All others are scanned. An http.Server without its own TLSConfig serves both kinds. Close
-// aborts the running handshakes.
+// the connection. HTTP/2 connections are returned as *tls.Conn, because net/http recognizes HTTP/2
+// only on that type. All other connections are scanned. An http.Server can serve both kinds if its
+// TLSConfig is nil. Closing the listener aborts the running handshakes.
 func TLSListener(inner net.Listener, config *tls.Config) net.Listener {
 	l := &tlsListener{
 		Listener:       inner,
@@ -65,9 +65,9 @@ func (l *tlsListener) Close() error {
 	return l.Listener.Close()
 }
 
-// acceptLoop starts a handshake for each connection until the listener is closed. It forwards
-// errors to the caller of Accept and blocks until they are received, so that the caller controls
-// the delay before a retry.
+// acceptLoop starts a handshake for each connection until the listener is closed. If the inner
+// listener fails, acceptLoop blocks until a call of Accept has received the error. The caller of
+// Accept thus controls the delay before the next attempt.
 func (l *tlsListener) acceptLoop() {
 	for {
 		select {
@@ -139,7 +139,8 @@ func (l *tlsListener) rejectPlainHTTP(err error) {
 // reloadInterval is the minimum time between checks for changed certificate files.
 const reloadInterval = time.Second
 
-// A Certificate is a TLS certificate and its key in PEM files that may be replaced while it is in use.
+// A Certificate is a TLS certificate and its key, loaded from PEM files. You can replace the files
+// while the Certificate is in use.
 type Certificate struct {
 	certFile, keyFile string
 

@@ -11,9 +11,9 @@
 //     The stream continues from the next ID.
 //   - The server sends something, if only a comment, at least every 15 seconds.
 //
-// The service that follows stores the position with its own data. If it stores an event's effect
-// and the event's [Step] in one entry of its log, each event takes effect exactly once and in order,
-// even if several processes follow the feed or a backup is restored.
+// The service that follows the feed stores the position together with its own data. It should store
+// an event's effect and the event's [Step] in one entry of its log. Each event then takes effect
+// exactly once and in order, even if several processes follow the feed or a backup is restored.
 //
 // Start reading at [Follower]. docs/your-service.md has an example.
 package feed
@@ -31,14 +31,16 @@ import (
 )
 
 const (
-	// saveInterval is how often the position is stored while all events are ignored.
+	// saveInterval is how often the position is stored if Handle ignores every event, and so never
+	// stores a position itself.
 	saveInterval = time.Minute
-	// warnAfter is how long a feed may fail before a warning is logged. A normal restart of the
-	// other service takes less time.
+	// warnAfter is how long a feed can keep failing before a warning is logged. A normal restart of
+	// the other service takes less time.
 	warnAfter = 20 * time.Second
-	// rejectedDelay is the time between attempts while a setting or a permission is wrong.
+	// rejectedDelay is the time between attempts after the other service has rejected the request,
+	// which means that a setting or a permission is wrong.
 	rejectedDelay = time.Minute
-	// resyncPrefix marks a stored position at which Resync has not finished yet.
+	// resyncPrefix is put before the stored position until Follower.Resync has finished.
 	resyncPrefix = "resync:"
 )
 
@@ -66,8 +68,9 @@ func (s Step) Apply(position *string) error {
 	return nil
 }
 
-// A Follower follows one feed. All fields are required. It calls its functions one at a time. If one
-// of them fails, it waits and continues from the stored position, so no event is skipped.
+// A Follower follows one feed. All fields are required. The Follower calls the function fields one
+// at a time. If a call fails, the Follower waits and then continues from the stored position, so no
+// event is skipped.
 type Follower struct {
 	// URL is the address of the feed.
 	URL string
@@ -79,15 +82,18 @@ type Follower struct {
 	// Position returns the stored position, which is "" at first. It must include the steps that
 	// other processes have stored.
 	Position func(ctx context.Context) (string, error)
-	// Save stores a step that has no other effect. It returns the error of Step.Apply.
+	// Save stores a step without any change to the service's data. It returns the error of
+	// Step.Apply.
 	Save func(ctx context.Context, step Step) error
-	// Handle stores the effect of an event together with its step, and returns the error of
-	// Step.Apply. To store nothing, it returns ErrIgnored.
+	// Handle stores the effect of an event together with the given step, and returns the error of
+	// Step.Apply. If the event has no effect, Handle stores nothing and returns ErrIgnored.
 	Handle func(ctx context.Context, data []byte, step Step) error
-	// Resync compares the service's data with the current state of the other service. It runs at
-	// the first start, and after events were missed. It must store the guard step with each change
-	// that it makes. That step does not move the position, but fails if another process has already
-	// finished resynchronizing, so that an outdated change cannot overwrite a newer event's effect.
+	// Resync compares the service's data with the current state of the other service, and corrects
+	// the differences. It runs at the first start, and after events were missed.
+	//
+	// Resync must store the step guard together with each change that it makes. That step does not
+	// move the position, but it fails if another process has already finished resynchronizing. This
+	// prevents an outdated change from overwriting the effect of a newer event.
 	Resync func(ctx context.Context, guard Step) error
 }
 
@@ -140,8 +146,9 @@ func (f Follower) follow(ctx context.Context, onProgress func()) error {
 		case event.ID == "":
 			continue
 		case needsResync:
-			// Store the position before Resync runs. The next stream then has every event that
-			// happens too late for Resync to see.
+			// Store the current position, and leave it to the next call of follow to run Resync.
+			// The stream after that starts from this position, so it has every event that happens
+			// too late for Resync to see.
 			return f.Save(ctx, Step{From: stored, To: resyncPrefix + event.ID})
 		}
 
@@ -180,7 +187,7 @@ func (f Follower) resume(ctx context.Context) (string, error) {
 	return position, f.Save(ctx, Step{From: stored, To: position})
 }
 
-// saveIfMoved stores a step, unless it would change nothing.
+// save stores a step, unless the step would change nothing or ctx is done.
 func (f Follower) saveIfMoved(ctx context.Context, step Step) error {
 	if step.From == step.To || ctx.Err() != nil {
 		return nil

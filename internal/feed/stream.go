@@ -31,8 +31,8 @@ type stream struct {
 	timer  *time.Timer // cancels the request if it fires; runs only while waiting for the server
 }
 
-// openStream requests the events after a position. The error wraps errRejected if the same request
-// would fail again.
+// openStream requests the events after a position. The error wraps errRejected if the server's
+// status means that a retry would fail too.
 func openStream(ctx context.Context, client *http.Client, url, position string) (*stream, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	s := &stream{start: position, body: http.NoBody, cancel: cancel}
