@@ -122,6 +122,7 @@ func (c *Conn) Read(p []byte) (int, error) {
 // validate scans b, and returns the number of bytes that may be passed on.
 func (c *Conn) validate(b []byte) int {
 	n := c.scanner.scan(b)
+	// All states from inBody on are positions within a request's body.
 	c.inBody.Store(c.scanner.state >= inBody)
 	return n
 }

@@ -27,9 +27,9 @@ var (
 //     part of a name. A backslash is rejected whether or not it is encoded.
 //   - path-dot-segment: servers differ in whether they remove '.' and '..', and whether they do so
 //     before or after decoding. Some also end a segment's name at ';', as in "..;".
-//   - path-empty-segment: nginx merges "//", ServeMux redirects, and others see an empty name. A
-//     rule for /chat/admin might miss /chat//admin, and a redirect to "//host" leaves the site. A
-//     trailing slash is allowed.
+//   - path-empty-segment: nginx merges "//", ServeMux redirects, and other servers see an empty
+//     segment. A rule for /chat/admin might miss /chat//admin, and a redirect to "//host" leaves
+//     the site. A trailing slash is allowed.
 //   - path-double-encoding: the decoded path still contains an escape, as with "%252e".
 //   - path-control: NUL or another control character.
 //   - path-not-utf8, path-bad-escape: invalid UTF-8 or an invalid escape.

@@ -312,7 +312,8 @@ func (s *scanner) checkField(b, line []byte) *Refusal {
 				valueStart++
 			}
 			s.host = span{valueStart, valueStart + len(value)}
-			return s.checkSingleField(hasHost, duplicateHost, isHost(value) && !hasTab(line), badHost)
+			valid := isHost(value) && !hasTab(line)
+			return s.checkSingleField(hasHost, duplicateHost, valid, badHost)
 		}
 	case len("content-length"):
 		if equalsLower(name, "content-length") {
@@ -322,8 +323,8 @@ func (s *scanner) checkField(b, line []byte) *Refusal {
 		}
 	case len("transfer-encoding"):
 		if equalsLower(name, "transfer-encoding") {
-			return s.checkSingleField(hasEncoding, badEncoding,
-				equalsLower(value, "chunked") && !hasTab(line), badEncoding)
+			valid := equalsLower(value, "chunked") && !hasTab(line)
+			return s.checkSingleField(hasEncoding, badEncoding, valid, badEncoding)
 		}
 	}
 	return s.checkOtherField(name, value)
@@ -351,8 +352,8 @@ func (s *scanner) checkOtherField(name, value []byte) *Refusal {
 	switch len(name) {
 	case len("expect"):
 		if equalsLower(name, "expect") {
-			return s.checkSingleField(hasExpect, duplicateField,
-				equalsLower(value, "100-continue"), badExpect)
+			valid := equalsLower(value, "100-continue")
+			return s.checkSingleField(hasExpect, duplicateField, valid, badExpect)
 		}
 	case len("trailer"): // "upgrade" has the same length
 		switch {
@@ -402,7 +403,9 @@ func (s *scanner) checkOtherField(name, value []byte) *Refusal {
 // finishHead checks the head's fields against each other, and selects the next state from the
 // body's framing.
 func (s *scanner) finishHead(b []byte) *Refusal {
-	chunked, sized := s.seenFields&hasEncoding != 0, s.seenFields&hasLength != 0
+	chunked := s.seenFields&hasEncoding != 0
+	sized := s.seenFields&hasLength != 0
+	isAbsoluteForm := s.authority.to > 0
 	switch {
 	case chunked && sized:
 		return lengthAndEncoding
@@ -410,7 +413,7 @@ func (s *scanner) finishHead(b []byte) *Refusal {
 		return encodingInHTTP10
 	case s.http11 && s.seenFields&hasHost == 0:
 		return missingHost
-	case s.authority.to > 0 && s.seenFields&hasHost != 0 && !s.sameHost(b):
+	case isAbsoluteForm && s.seenFields&hasHost != 0 && !s.sameHost(b):
 		return hostMismatch
 	case !s.http11 && s.remaining > 0 && (s.methodIs("GET") || s.methodIs("HEAD") || s.methodIs("DELETE")):
 		return bodyInHTTP10
@@ -516,6 +519,7 @@ func (s *scanner) substitute(b []byte) []byte {
 		}
 		b = append(b, ' ')
 	case inHead:
+		// The method and the space after it have already been passed on.
 	default:
 		return append(b, "\x00\r\n\r\n"...)
 	}

@@ -3,13 +3,13 @@
 //
 // A feed is a stream of Server-Sent Events:
 //
-//   - An event without a name has JSON data. Its ID is the position after it.
+//   - An event without a name has JSON data. Its ID is the feed's position after that event.
 //   - A message with only an ID advances the position.
-//   - The header Last-Event-ID resumes the stream after a position. Without it, the stream starts
-//     at the current position, and sends that first.
-//   - The event "reset" means that the position is too old or unknown, so that events were missed.
-//     The stream continues from the next ID.
-//   - The server sends something, if only a comment, at least every 15 seconds.
+//   - The header Last-Event-ID resumes the stream after a position. Without that header, the stream
+//     starts at the current position, and its first message has that position as its ID.
+//   - The event "reset" means that the requested position is too old or unknown, so the follower
+//     has missed events. The next ID in the stream is the position from which the stream continues.
+//   - The server sends something at least every 15 seconds, even if it is only a comment.
 //
 // The service that follows the feed stores the position together with its own data. It should store
 // an event's effect and the event's [Step] in one entry of its log. Each event then takes effect
