@@ -1,9 +1,9 @@
 // Package charset converts text to UTF-8. It is the only place that decides which encoding a text
 // has. The rules follow, and most of them are in Sample.Encoding:
 //
-//  1. A byte order mark decides. UTF-16 without one is recognized by its zero bytes.
+//  1. A byte order mark sets the encoding. UTF-16 without one is recognized by its zero bytes.
 //  2. A declared encoding is trusted, unless the text is provably UTF-8.
-//  3. Otherwise the text is UTF-8 if it is valid as that, or CP949 if it reads as Korean.
+//  3. Otherwise the text is UTF-8 if it is valid UTF-8, or CP949 if it looks like Korean.
 //  4. Anything else is uncertain, and is never guessed.
 //
 // Reader decodes a file and fails on uncertain or invalid text. Sample and Encoding.Decode do the

@@ -74,7 +74,7 @@ func lineEncoding(line []byte, utf8Lines, otherLines *Sample) Encoding {
 	if sample.Declared.IsDeclared() {
 		return sample.Encoding()
 	}
-	// A line needs less evidence of its own if the other non-UTF-8 lines, taken together, look
+	// A line needs less evidence of its own if all the non-UTF-8 lines, taken together, look
 	// Korean. Only the score of those lines matters here, so a few invalid bytes in them do not
 	// rule out Korean.
 	score := koreanScore(line)
