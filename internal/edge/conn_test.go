@@ -34,7 +34,7 @@ type testServer struct {
 	bodyErrs []error   // guarded by mu
 }
 
-func (f *testServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (srv *testServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if refusal := Refused(r); refusal != nil {
 		if refusal.Status == http.StatusMethodNotAllowed {
 			w.Header().Set("Allow", Allow)
@@ -44,43 +44,43 @@ func (f *testServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	body, err := io.ReadAll(r.Body)
 	m := message{r.Method, r.RequestURI, r.Host, string(body)}
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	srv.mu.Lock()
+	defer srv.mu.Unlock()
 	if err != nil {
-		f.bodyErrs = append(f.bodyErrs, err)
+		srv.bodyErrs = append(srv.bodyErrs, err)
 		http.Error(w, "body-unreadable", http.StatusBadRequest)
 		return
 	}
-	f.received = append(f.received, m)
+	srv.received = append(srv.received, m)
 	json.NewEncoder(w).Encode(m)
 }
 
-func (f *testServer) recorded() (received []message, bodyErrs []error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.received, f.bodyErrs
+func (srv *testServer) recorded() (received []message, bodyErrs []error) {
+	srv.mu.Lock()
+	defer srv.mu.Unlock()
+	return srv.received, srv.bodyErrs
 }
 
 // newTestServer returns a server that has not started, so that a test can configure it.
 func newTestServer() *testServer {
-	f := &testServer{}
-	f.server.Handler, f.server.DisableGeneralOptionsHandler = f, true
-	return f
+	srv := &testServer{}
+	srv.server.Handler, srv.server.DisableGeneralOptionsHandler = srv, true
+	return srv
 }
 
 // start serves until the test ends, on an in-memory listener that it first passes through the wrap
 // function.
-func (f *testServer) start(t *testing.T, wrap func(net.Listener) net.Listener) *testServer {
-	inner := f.network.Listen()
-	f.addr = inner.Addr().String()
-	go f.server.Serve(wrap(inner))
-	t.Cleanup(func() { f.server.Close() })
-	return f
+func (srv *testServer) start(t *testing.T, wrap func(net.Listener) net.Listener) *testServer {
+	inner := srv.network.Listen()
+	srv.addr = inner.Addr().String()
+	go srv.server.Serve(wrap(inner))
+	t.Cleanup(func() { srv.server.Close() })
+	return srv
 }
 
 // dial connects to the server and sends data.
-func (f *testServer) dial(t testing.TB, data string) net.Conn {
-	conn, err := f.network.Dial(t.Context(), "tcp", f.addr)
+func (srv *testServer) dial(t testing.TB, data string) net.Conn {
+	conn, err := srv.network.Dial(t.Context(), "tcp", srv.addr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -140,9 +140,9 @@ func TestCorpusThroughServer(t *testing.T) {
 		statusOfCode[r.Code] = r.Status
 	}
 	for _, r := range loadCorpus(t) {
-		f := newTestServer().start(t, Listener)
-		codes, last, body := readResponses(t, f.dial(t, firstRequest+r.bytes+lastRequest))
-		received, bodyErrs := f.recorded()
+		srv := newTestServer().start(t, Listener)
+		codes, last, body := readResponses(t, srv.dial(t, firstRequest+r.bytes+lastRequest))
+		received, bodyErrs := srv.recorded()
 		if len(received) == 0 || received[0] != (message{"POST", "/before", "a", "hi"}) {
 			t.Errorf("%q: the handler received %v, want the preceding request first and unchanged",
 				r.bytes, received)
@@ -184,15 +184,15 @@ func TestCorpusThroughServer(t *testing.T) {
 // A head that is larger than net/http's read buffer is passed on. Above the limit, the scanner
 // rejects it before net/http does.
 func TestLargeHeadsPassUpToTheLimit(t *testing.T) {
-	f := newTestServer().start(t, Listener)
+	srv := newTestServer().start(t, Listener)
 	head := func(n int) string {
 		return "GET /large HTTP/1.1\r\nHost: a\r\nX: " + strings.Repeat("x", n) + "\r\n\r\n"
 	}
-	codes, _, _ := readResponses(t, f.dial(t, firstRequest+head(5000)+head(60_000)+lastRequest))
+	codes, _, _ := readResponses(t, srv.dial(t, firstRequest+head(5000)+head(60_000)+lastRequest))
 	if diff := cmp.Diff([]int{200, 200, 200, 200}, codes); diff != "" {
 		t.Errorf("below the limit: statuses mismatch (-want +got):\n%s", diff)
 	}
-	codes, _, body := readResponses(t, f.dial(t, firstRequest+head(maxHeadBytes)+lastRequest))
+	codes, _, body := readResponses(t, srv.dial(t, firstRequest+head(maxHeadBytes)+lastRequest))
 	if diff := cmp.Diff([]int{200, 431}, codes); diff != "" || body != "head-too-large\n" {
 		t.Errorf("over the limit: last body %q, statuses mismatch (-want +got):\n%s", body, diff)
 	}
@@ -276,7 +276,7 @@ func TestReadPassesBytesUnchanged(t *testing.T) {
 
 // Generated valid requests are sent in random pieces, and must reach the handler unchanged.
 func TestGoodRequestsReachTheHandler(t *testing.T) {
-	f := newTestServer().start(t, Listener)
+	srv := newTestServer().start(t, Listener)
 	outerT := t
 	rapid.Check(t, func(t *rapid.T) {
 		var stream string
@@ -285,7 +285,7 @@ func TestGoodRequestsReachTheHandler(t *testing.T) {
 			raw, m := genValidRequest(t)
 			stream, want = stream+raw, append(want, m)
 		}
-		conn := f.dial(outerT, "")
+		conn := srv.dial(outerT, "")
 		sizes := rapid.SliceOfN(rapid.IntRange(1, 500), 1, -1).Draw(t, "pieces")
 		go func() {
 			for i, rest := 0, stream; rest != ""; i++ {
@@ -351,22 +351,22 @@ func genValidRequest(t *rapid.T) (string, message) {
 func TestPipelinedHeadArrivesWhileHandlerRuns(t *testing.T) {
 	entered, release := make(chan struct{}), make(chan struct{})
 	var ctxErr error
-	f := newTestServer()
-	f.server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	srv := newTestServer()
+	srv.server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/slow" {
 			entered <- struct{}{}
 			<-release
 			ctxErr = r.Context().Err()
 		}
-		f.ServeHTTP(w, r)
+		srv.ServeHTTP(w, r)
 	})
-	f.start(t, Listener)
+	srv.start(t, Listener)
 	for _, c := range []struct{ rest, want string }{
 		{"T /next HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n", "/next"},
 		{"T /next HTTP/1.1\r\nHost: a\r\nHost: a\r\n\r\n", "duplicate-host"},
 		{"\x00", "bad-method"},
 	} {
-		conn := f.dial(t, "GET /slow HTTP/1.1\r\nHost: a\r\n\r\n")
+		conn := srv.dial(t, "GET /slow HTTP/1.1\r\nHost: a\r\n\r\n")
 		<-entered
 		io.WriteString(conn, "GE")
 		io.WriteString(conn, c.rest[:1])
@@ -407,9 +407,9 @@ func TestServerTimeoutsStillApply(t *testing.T) {
 		{"idle in the method", shortIdleTimeout, "GET / HTTP/1.1\r\nHost: a\r\n\r\nGET", []int{200}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			f := newTestServer()
-			c.config(&f.server)
-			codes, _, _ := readResponses(t, f.start(t, Listener).dial(t, c.stream))
+			srv := newTestServer()
+			c.config(&srv.server)
+			codes, _, _ := readResponses(t, srv.start(t, Listener).dial(t, c.stream))
 			if diff := cmp.Diff(c.want, codes); diff != "" {
 				t.Errorf("%s: statuses mismatch (-want +got):\n%s", c.name, diff)
 			}
@@ -422,8 +422,8 @@ const upgradeHead = "GET /ws HTTP/1.1\r\nHost: a\r\n" +
 
 // startEchoUpgrader starts a server whose handler switches to an echo protocol.
 func startEchoUpgrader(t *testing.T) *testServer {
-	f := newTestServer()
-	f.server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	srv := newTestServer()
+	srv.server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn, _, err := http.NewResponseController(Upgradable(w)).Hijack()
 		if err == nil {
 			defer conn.Close()
@@ -431,7 +431,7 @@ func startEchoUpgrader(t *testing.T) *testServer {
 			io.Copy(conn, conn)
 		}
 	})
-	return f.start(t, Listener)
+	return srv.start(t, Listener)
 }
 
 func TestUpgradedConnectionsAreOpaque(t *testing.T) {
@@ -476,11 +476,11 @@ func TestOpaqueNeedsAWholeRequest(t *testing.T) {
 
 func TestShutdownClosesIdleConnectionsImmediately(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := newTestServer().start(t, Listener)
-		conn := f.dial(t, firstRequest)
+		srv := newTestServer().start(t, Listener)
+		conn := srv.dial(t, firstRequest)
 		synctest.Wait()
 		startTime := time.Now()
-		err := f.server.Shutdown(t.Context())
+		err := srv.server.Shutdown(t.Context())
 		if codes, _, _ := readResponses(t, conn); err != nil || len(codes) != 1 || time.Since(startTime) > 0 {
 			t.Errorf("Shutdown = %v after %v, with the statuses %v; want nil after 0s, and one response",
 				err, time.Since(startTime), codes)

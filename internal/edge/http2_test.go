@@ -14,12 +14,12 @@ import (
 
 // startHTTP2Server starts a server that also accepts HTTP/2 without TLS.
 func startHTTP2Server(t *testing.T) *testServer {
-	f := newTestServer()
-	f.server.ReadHeaderTimeout = 5 * time.Second
-	f.server.Protocols = new(http.Protocols)
-	f.server.Protocols.SetHTTP1(true)
-	f.server.Protocols.SetUnencryptedHTTP2(true)
-	return f.start(t, Listener)
+	srv := newTestServer()
+	srv.server.ReadHeaderTimeout = 5 * time.Second
+	srv.server.Protocols = new(http.Protocols)
+	srv.server.Protocols.SetHTTP1(true)
+	srv.server.Protocols.SetUnencryptedHTTP2(true)
+	return srv.start(t, Listener)
 }
 
 // The frame types and flags of RFC 9113, section 6.
@@ -100,11 +100,11 @@ func TestHTTP2GetsSameChecks(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			defer time.Sleep(time.Minute) // rejected connections linger
-			f := startHTTP2Server(t)
+			srv := startHTTP2Server(t)
 			lines := []string{c.method + " " + c.target + " HTTP/1.1", "Host: " + c.host}
 			lines = append(lines, c.fields...)
-			_, _, http1 := readResponses(t, f.dialAndFinish(t, strings.Join(lines, "\r\n")+"\r\n\r\n"))
-			http2 := readHTTP2Body(t, f.dial(t, encodeHTTP2(c.method, c.target, c.host, c.fields...)))
+			_, _, http1 := readResponses(t, srv.dialAndFinish(t, strings.Join(lines, "\r\n")+"\r\n\r\n"))
+			http2 := readHTTP2Body(t, srv.dial(t, encodeHTTP2(c.method, c.target, c.host, c.fields...)))
 			if http1 != c.want+"\n" || http2 != c.want+"\n" {
 				t.Errorf("%q: HTTP/1.1 gets %q and HTTP/2 gets %q, want %q", lines, http1, http2, c.want)
 			}
@@ -113,8 +113,8 @@ func TestHTTP2GetsSameChecks(t *testing.T) {
 }
 
 // dialAndFinish is like dial, but then closes the sending side.
-func (f *testServer) dialAndFinish(t *testing.T, data string) net.Conn {
-	conn := f.dial(t, data)
+func (srv *testServer) dialAndFinish(t *testing.T, data string) net.Conn {
+	conn := srv.dial(t, data)
 	conn.(interface{ CloseWrite() error }).CloseWrite()
 	return conn
 }
@@ -131,9 +131,9 @@ func TestHTTP2MayRepeatAuthorityInHost(t *testing.T) {
 func TestPrefaceIsRecognizedOnlyAtConnectionStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		defer time.Sleep(time.Minute) // rejected connections linger
-		f := startHTTP2Server(t)
+		srv := startHTTP2Server(t)
 		request := encodeHTTP2("GET", "/", "a")
-		conn := f.dial(t, "")
+		conn := srv.dial(t, "")
 		for i := range len(request) {
 			io.WriteString(conn, request[i:i+1])
 			synctest.Wait()
@@ -142,7 +142,7 @@ func TestPrefaceIsRecognizedOnlyAtConnectionStart(t *testing.T) {
 			t.Errorf("a request that arrives byte by byte gets %q, want it served", got)
 		}
 		for _, data := range []string{firstRequest + request, strings.Replace(request, "SM", "XX", 1)} {
-			if _, _, got := readResponses(t, f.dial(t, data)); got != "bad-target\n" {
+			if _, _, got := readResponses(t, srv.dial(t, data)); got != "bad-target\n" {
 				t.Errorf("%q gets %q, want bad-target", data, got)
 			}
 		}
@@ -156,12 +156,12 @@ func TestHeaderTimeoutBeforeProtocolIsKnown(t *testing.T) {
 	for _, sent := range []int{0, len("P"), len("POST / HTTP/1.1\r\n")} {
 		synctest.Test(t, func(t *testing.T) {
 			defer time.Sleep(time.Minute)
-			f := startHTTP2Server(t)
-			conn := f.dial(t, request[:sent])
-			time.Sleep(f.server.ReadHeaderTimeout + time.Second)
+			srv := startHTTP2Server(t)
+			conn := srv.dial(t, request[:sent])
+			time.Sleep(srv.server.ReadHeaderTimeout + time.Second)
 			io.WriteString(conn, request[sent:])
 			synctest.Wait()
-			if received, _ := f.recorded(); len(received) > 0 {
+			if received, _ := srv.recorded(); len(received) > 0 {
 				t.Errorf("after %q and the header timeout, the handler got %v, want no request",
 					request[:sent], received)
 			}

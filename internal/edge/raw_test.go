@@ -83,9 +83,9 @@ func TestRawPathPreventsTraversal(t *testing.T) {
 			t.Fatalf("RawPath(%q) = %q, want an error because the path can escape /a/", target, normalized)
 		}
 	})
-	for _, mutant := range []string{"/a/%2e%2e/b", "/a/..%2fb", "/a/x/%252e%252e/%252e%252e/b", "/a/..%5cb"} {
-		if !escapesDirectory(mutant, "/a/") {
-			t.Errorf("escapesDirectory(%q) = false, want true", mutant)
+	for _, traversal := range []string{"/a/%2e%2e/b", "/a/..%2fb", "/a/x/%252e%252e/%252e%252e/b", "/a/..%5cb"} {
+		if !escapesDirectory(traversal, "/a/") {
+			t.Errorf("escapesDirectory(%q) = false, want true", traversal)
 		}
 	}
 }

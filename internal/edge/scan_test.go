@@ -144,12 +144,12 @@ func TestEachRefusalHasUniqueDetailAndExample(t *testing.T) {
 }
 
 func TestScannerSizeLimits(t *testing.T) {
-	const start, end = "GET ", "/ HTTP/1.1\r\nHost: a\r\n\r\n"
+	const method, afterMethod = "GET ", "/ HTTP/1.1\r\nHost: a\r\n\r\n"
 	headOfSize := func(n int) string { // a head with n bytes from the start of its target
-		return start + "/" + strings.Repeat("x", n-len(end)) + end[1:]
+		return method + "/" + strings.Repeat("x", n-len(afterMethod)) + afterMethod[1:]
 	}
 	fields := func(n int) string {
-		return start + end[:len(end)-2] + strings.Repeat("X: y\r\n", n-1) + "\r\n"
+		return method + afterMethod[:len(afterMethod)-2] + strings.Repeat("X: y\r\n", n-1) + "\r\n"
 	}
 	const chunked = "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n"
 	// extension and trailer return a request whose chunk size line or trailer section has n bytes.
@@ -158,7 +158,7 @@ func TestScannerSizeLimits(t *testing.T) {
 	for _, c := range []struct{ name, stream, want string }{
 		{"head", headOfSize(maxHeadBytes), ""},
 		{"head", headOfSize(maxHeadBytes + 1), "head-too-large"},
-		{"unterminated head", headOfSize(maxHeadBytes + 1)[:len(start)+maxHeadBytes], "head-too-large"},
+		{"unterminated head", headOfSize(maxHeadBytes + 1)[:len(method)+maxHeadBytes], "head-too-large"},
 		{"fields", fields(maxFields), ""},
 		{"fields", fields(maxFields + 1), "too-many-fields"},
 		{"chunk extension", extension(maxChunkLineBytes), ""},

@@ -59,17 +59,17 @@ func startTLS(t *testing.T) (*testServer, *tls.Config) {
 		t.Fatal(err)
 	}
 	config := &tls.Config{Certificates: []tls.Certificate{certificate}, NextProtos: []string{"h2", "http/1.1"}}
-	f := newTestServer().start(t, func(inner net.Listener) net.Listener { return TLSListener(inner, config) })
+	srv := newTestServer().start(t, func(inner net.Listener) net.Listener { return TLSListener(inner, config) })
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(certPEM)
-	return f, &tls.Config{RootCAs: roots, ServerName: "localhost"}
+	return srv, &tls.Config{RootCAs: roots, ServerName: "localhost"}
 }
 
 func TestHTTP1OverTLSIsScanned(t *testing.T) {
-	f, config := startTLS(t)
+	srv, config := startTLS(t)
 	for _, protos := range [][]string{nil, {"http/1.1"}} {
 		config.NextProtos = protos
-		conn := tls.Client(f.dial(t, ""), config)
+		conn := tls.Client(srv.dial(t, ""), config)
 		io.WriteString(conn, firstRequest+"GET / HTTP/1.1\r\nHost: a\r\nHost: a\r\n\r\n"+lastRequest)
 		codes, _, body := readResponses(t, conn)
 		if diff := cmp.Diff([]int{200, 400}, codes); diff != "" || body != "duplicate-host\n" {
@@ -83,27 +83,27 @@ func TestHTTP1OverTLSIsScanned(t *testing.T) {
 func TestSlowHandshakesTimeOut(t *testing.T) {
 	for slowClients, wantDelay := range map[int]time.Duration{1: 0, maxHandshakes: handshakeTimeout} {
 		synctest.Test(t, func(t *testing.T) {
-			f, config := startTLS(t)
+			srv, config := startTLS(t)
 			startTime := time.Now()
-			var last net.Conn
+			var lastSlowConn net.Conn
 			for range slowClients {
-				last = f.dial(t, "\x16\x03\x01") // only the start of a TLS record
+				lastSlowConn = srv.dial(t, "\x16\x03\x01") // only the start of a TLS record
 			}
 			synctest.Wait()
-			conn := tls.Client(f.dial(t, ""), config)
+			conn := tls.Client(srv.dial(t, ""), config)
 			io.WriteString(conn, lastRequest)
 			if codes, _, _ := readResponses(t, conn); len(codes) != 1 || time.Since(startTime) != wantDelay {
 				t.Errorf("with %d slow handshakes: statuses %v after %v, want one response after %v", slowClients,
 					codes, time.Since(startTime), wantDelay)
 			}
-			readAll(t, last)
+			readAll(t, lastSlowConn)
 		})
 	}
 }
 
 func TestPlainHTTPOnTLSPortGets400(t *testing.T) {
-	f, _ := startTLS(t)
-	response := readAll(t, f.dial(t, lastRequest))
+	srv, _ := startTLS(t)
+	response := readAll(t, srv.dial(t, lastRequest))
 	if !strings.HasPrefix(response, "HTTP/1.0 400 ") || !strings.Contains(response, "only HTTPS") {
 		t.Errorf("response = %q, want a 400 that mentions HTTPS", response)
 	}
