@@ -19,10 +19,13 @@ func TestClient(t *testing.T) {
 		forwarded []string
 		want      string
 	}{
+		// If the peer is not trusted, it is the client.
 		{"192.0.2.1:1", nil, "192.0.2.1"},
 		{"192.0.2.1:1", []string{"198.51.100.1"}, "192.0.2.1"},
 		{"[::ffff:192.0.2.1]:1", nil, "192.0.2.1"},
 		{"[fe80::1%eth0]:1", nil, "fe80::1"},
+		// If the peer is trusted, the client is the last entry that is not trusted. If every entry
+		// is trusted, it is the first entry.
 		{"10.0.0.1:1", nil, "10.0.0.1"},
 		{"10.0.0.1:1", []string{""}, "10.0.0.1"},
 		{"10.0.0.1:1", []string{"198.51.100.1"}, "198.51.100.1"},
@@ -32,15 +35,18 @@ func TestClient(t *testing.T) {
 		{"10.0.0.1:1", []string{"198.51.100.1", "10.1.1.1"}, "198.51.100.1"},
 		{"10.0.0.1:1", []string{"203.0.113.9", "198.51.100.1"}, "198.51.100.1"},
 		{"10.0.0.1:1", []string{"10.2.2.2, 10.1.1.1"}, "10.2.2.2"},
+		// An entry that is not an address stops the search at the proxy that wrote it.
 		{"10.0.0.1:1", []string{"198.51.100.1, unknown"}, "10.0.0.1"},
 		{"10.0.0.1:1", []string{"198.51.100.1, unknown, 10.1.1.1"}, "10.1.1.1"},
 		{"10.0.0.1:1", []string{"198.51.100.1,, 10.1.1.1"}, "10.1.1.1"},
+		// An entry can have a port, brackets or a zone.
 		{"10.0.0.1:1", []string{"198.51.100.1:4711"}, "198.51.100.1"},
 		{"10.0.0.1:1", []string{"[2001:db9::1]:4711"}, "2001:db9::1"},
 		{"10.0.0.1:1", []string{"[2001:db9::1]"}, "2001:db9::1"},
 		{"10.0.0.1:1", []string{"2001:db9::1"}, "2001:db9::1"},
 		{"10.0.0.1:1", []string{"::ffff:198.51.100.1"}, "198.51.100.1"},
 		{"10.0.0.1:1", []string{"fe80::1%eth0"}, "fe80::1"},
+		// These entries are malformed.
 		{"10.0.0.1:1", []string{"010.0.0.1"}, "10.0.0.1"},
 		{"10.0.0.1:1", []string{strings.Repeat("1", 1000)}, "10.0.0.1"},
 		{"10.0.0.1:1", []string{"[198.51.100.1]"}, "10.0.0.1"},
@@ -49,6 +55,7 @@ func TestClient(t *testing.T) {
 			t.Errorf("Client(%s, %q) = %v, want %s", c.peer, c.forwarded, got, c.want)
 		}
 	}
+	// Client stops after maxHops entries, and so never reaches the untrusted address.
 	long := strings.Repeat("10.1.1.1, ", 100_000) + "10.2.2.2"
 	got := Client(netip.MustParseAddrPort("10.0.0.1:1"), []string{"198.51.100.1", long}, trusted)
 	if got.String() != "10.1.1.1" {
@@ -56,8 +63,8 @@ func TestClient(t *testing.T) {
 	}
 }
 
-// Entries that a client sends come before those that the proxies append, and must not affect the
-// result.
+// A client can send its own X-Forwarded-For entries. They precede the entries that the proxies
+// append, and must not affect the result.
 func TestClientIgnoresForgedEntries(t *testing.T) {
 	trusted, err := ParsePrefixes("10.0.0.0/8")
 	if err != nil {

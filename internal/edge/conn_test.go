@@ -68,8 +68,8 @@ func newTestServer() *testServer {
 	return srv
 }
 
-// start serves until the test ends, on an in-memory listener that it first passes through the wrap
-// function.
+// start runs the server until the test ends. It creates an in-memory listener, and serves on
+// wrap(listener).
 func (srv *testServer) start(t *testing.T, wrap func(net.Listener) net.Listener) *testServer {
 	inner := srv.network.Listen()
 	srv.addr = inner.Addr().String()
@@ -132,8 +132,9 @@ const (
 	lastRequest  = "GET /after HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"
 )
 
-// Each corpus request is pipelined between two valid ones. The first is always served. An invalid
-// request is rejected and closes the connection, so the last request never reaches the handler.
+// The test sends each request of the corpus on one connection, between two valid requests. The
+// first request is always served. If the corpus request is invalid, the server rejects it and
+// closes the connection, so the last request never reaches the handler.
 func TestCorpusThroughServer(t *testing.T) {
 	statusOfCode := map[string]int{}
 	for _, r := range refusals {
@@ -181,8 +182,8 @@ func TestCorpusThroughServer(t *testing.T) {
 	}
 }
 
-// A head that is larger than net/http's read buffer is passed on. Above the limit, the scanner
-// rejects it before net/http does.
+// A head that is larger than net/http's read buffer is passed on. If a head exceeds maxHeadBytes,
+// the scanner rejects it before net/http does.
 func TestLargeHeadsPassUpToTheLimit(t *testing.T) {
 	srv := newTestServer().start(t, Listener)
 	head := func(n int) string {
@@ -198,8 +199,8 @@ func TestLargeHeadsPassUpToTheLimit(t *testing.T) {
 	}
 }
 
-// After a refusal the connection still accepts data for a moment. Closing it immediately would reset
-// it, and the client could lose the response.
+// After a rejection, the connection still accepts data for lingerTime. If the server closed the
+// connection immediately, the client would get a reset, and could lose the response.
 func TestRejectedConnectionLingers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn := newTestServer().start(t, Listener).
@@ -218,8 +219,8 @@ func TestRejectedConnectionLingers(t *testing.T) {
 	})
 }
 
-// pieceConn is a net.Conn whose Read returns the string rest in pieces. The function cut receives
-// the number of remaining bytes, and returns the length of the next piece.
+// pieceConn is a net.Conn whose Read returns the bytes of the field rest in pieces. The function
+// cut receives the number of remaining bytes, and returns the length of the next piece.
 type pieceConn struct {
 	net.Conn
 	rest string
@@ -237,9 +238,9 @@ func (c *pieceConn) Read(p []byte) (int, error) {
 
 func newScannedConn(conn net.Conn) *Conn { return &Conn{Conn: conn, shared: newListenerState()} }
 
-// Accepted bytes are passed on unchanged, regardless of the sizes in which they arrive and are
-// read. After a rejection, the reader gets the bytes that were already passed on, followed by the
-// substitute.
+// Accepted bytes are passed on unchanged, no matter how they are split when they arrive, and no
+// matter how large the reader's buffer is. After a rejection, the reader gets the bytes that were
+// already passed on, followed by the scanner's substitute.
 func TestReadPassesBytesUnchanged(t *testing.T) {
 	all := loadCorpus(t)
 	rapid.Check(t, func(t *rapid.T) {
@@ -346,8 +347,8 @@ func genValidRequest(t *rapid.T) (string, message) {
 	return b.String(), m
 }
 
-// A pipelined head arrives in pieces while the previous request's handler is running. It must not
-// cancel that request, and must not be lost.
+// The head of a pipelined request arrives in pieces while the handler of the previous request is
+// running. The head must not be lost, and its arrival must not cancel the previous request.
 func TestPipelinedHeadArrivesWhileHandlerRuns(t *testing.T) {
 	entered, release := make(chan struct{}), make(chan struct{})
 	var ctxErr error
@@ -361,6 +362,7 @@ func TestPipelinedHeadArrivesWhileHandlerRuns(t *testing.T) {
 		srv.ServeHTTP(w, r)
 	})
 	srv.start(t, Listener)
+	// The second request consists of "GE" and rest. Its response must contain want.
 	for _, c := range []struct{ rest, want string }{
 		{"T /next HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n", "/next"},
 		{"T /next HTTP/1.1\r\nHost: a\r\nHost: a\r\n\r\n", "duplicate-host"},
@@ -439,6 +441,7 @@ func TestUpgradedConnectionsAreOpaque(t *testing.T) {
 	if response, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil || response.StatusCode != 101 {
 		t.Fatalf("ReadResponse = %v, %v; want status 101", response, err)
 	}
+	// The scanner would reject both parts of this data if it were still scanning.
 	const frames = "\x81\x85\x00\r\nnot HTTP\n\n" + "GET / HTTP/1.1\r\nHost : x\r\n\r\n"
 	io.WriteString(conn, frames)
 	conn.(interface{ CloseWrite() error }).CloseWrite()

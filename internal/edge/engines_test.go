@@ -109,7 +109,7 @@ func startEngine(t *testing.T, name, config string, args []string, serviceSocket
 // startEchoService starts a service that echoes each request as JSON, and returns its socket.
 func startEchoService(t *testing.T) string {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "edge") // t.TempDir is too long for a socket
+	dir, err := os.MkdirTemp("", "edge") // the path of t.TempDir can be too long for a socket
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -135,8 +135,9 @@ func startEchoService(t *testing.T) string {
 	return path
 }
 
-// checkThroughProxy sends the request in stream, followed by lastRequest, to the proxy at socket.
-// It returns an error unless the echo service receives the wanted message and then lastRequest.
+// checkThroughProxy sends the request in stream, followed by lastRequest, to the proxy that listens
+// on the given socket. It returns an error unless the echo service receives the wanted message and
+// then lastRequest.
 func checkThroughProxy(socket, stream string, want message) error {
 	conn, err := net.Dial("unix", socket)
 	if err != nil {
@@ -159,6 +160,8 @@ func checkThroughProxy(socket, stream string, want message) error {
 		if !strings.HasPrefix(head, "HTTP/1.1 200") && !strings.HasPrefix(head, "HTTP/1.0 200") {
 			return fmt.Errorf("request %d: %q", i, head)
 		}
+		// The body is the echoed message as JSON. Skip to its opening brace, because the proxy
+		// might have put a chunk size before it.
 		var got message
 		in := json.NewDecoder(strings.NewReader(tail[strings.Index(tail, "{"):]))
 		if err := in.Decode(&got); err != nil {
@@ -167,6 +170,7 @@ func checkThroughProxy(socket, stream string, want message) error {
 		if diff := cmp.Diff(normalizeMessage(wants[i]), normalizeMessage(got)); diff != "" {
 			return fmt.Errorf("request %d (-want +got):\n%s", i, diff)
 		}
+		// Skip to the next response.
 		_, rest, _ = strings.Cut(tail, "}\n")
 		if next := strings.Index(rest, "HTTP/1.1 "); next >= 0 {
 			rest = rest[next:]
@@ -175,8 +179,9 @@ func checkThroughProxy(socket, stream string, want message) error {
 	return nil
 }
 
-// normalizeMessage removes the parts that a proxy may rewrite: the form of the target, and the
-// Host.
+// normalizeMessage removes the parts that a proxy is allowed to rewrite: the scheme and host of an
+// absolute target, and the Host header. It also replaces invalid UTF-8 in the body, which the
+// echoed JSON cannot preserve.
 func normalizeMessage(m message) message {
 	if n := schemeLen([]byte(m.Target)); n > 0 {
 		i := strings.IndexAny(m.Target[n:]+"/", "/?")
@@ -190,8 +195,9 @@ func normalizeMessage(m message) message {
 	return m
 }
 
-// acceptedMutants returns n requests that the scanner and Path accept. They are valid corpus
-// requests and mutations of corpus requests.
+// acceptedMutants returns n requests that both the scanner and Path accept. Each is a request from
+// the corpus, either unchanged or randomly mutated. The result maps a request's bytes to the
+// message that the scanner found in them.
 func acceptedMutants(t *testing.T, n int) map[string]message {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(1, 3))

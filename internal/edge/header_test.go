@@ -12,12 +12,14 @@ import (
 )
 
 var (
+	// clientHeaders are names that Strip must keep.
 	clientHeaders = []string{
 		"Accept", "Accept-Encoding", "Authorization", "Content-Length", "Content-Type", "Cookie",
 		"Date", "Idempotency-Key", "If-Match", "Last-Event-Id", "Origin", "Referer",
 		"Sec-Fetch-Site", "Sec-Websocket-Key", "Traceparent", "Tracestate", "User-Agent",
 		"X-Requested-With", "X-Csrf-Token", "X-Request-Id", "X-Usage", "Remoteness", "Expect",
 	}
+	// proxyHeaders are names that Strip must remove.
 	proxyHeaders = []string{
 		"X-Auth-Request-User", "X-Auth-Request-Email", "X-Auth-Request-Groups", "X-User",
 		"X-User-Id", "X-Email", "X-Groups", "X-Forwarded-For", "X-Forwarded-Proto",
@@ -77,8 +79,8 @@ func TestStripAllowsOnlyWebSocketUpgrade(t *testing.T) {
 	}
 }
 
-// A proxy header must be removed regardless of its case and of the punctuation in place of its
-// hyphens.
+// A proxy header must be removed in any mix of upper and lower case, and also if other punctuation
+// replaces its hyphens.
 func TestStripRemovesEverySpelling(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		name := []byte(rapid.SampledFrom(proxyHeaders).Draw(t, "name"))

@@ -38,8 +38,9 @@ func encodeFrame(kind, flags, stream byte, payload []byte) string {
 }
 
 // encodeHTTP2 returns the bytes that a client sends on a new connection for one request. It exists
-// because net/http's client would refuse to send invalid requests. Each field is a literal without
-// indexing (RFC 7541, section 6.2.2) of less than 127 bytes.
+// because net/http's client would refuse to send invalid requests. Each header field is encoded as
+// a "literal without indexing" (RFC 7541, section 6.2.2). Its name and value must each be shorter
+// than 127 bytes, so that their lengths fit in one byte.
 func encodeHTTP2(method, target, host string, fields ...string) string {
 	pseudo := []string{":method: " + method, ":path: " + target, ":authority: " + host, ":scheme: http"}
 	var block []byte
@@ -60,6 +61,7 @@ func readHTTP2Body(t *testing.T, conn net.Conn) string {
 		if _, err := io.ReadFull(conn, header[:]); err != nil {
 			t.Fatalf("read a frame header: %v", err)
 		}
+		// The first 3 bytes of the header are the length, and the fourth is the type.
 		payload := make([]byte, binary.BigEndian.Uint32(header[:])>>8)
 		if _, err := io.ReadFull(conn, payload); err != nil {
 			t.Fatalf("read a frame: %v", err)
@@ -74,6 +76,7 @@ func readHTTP2Body(t *testing.T, conn net.Conn) string {
 func TestHTTP2GetsSameChecks(t *testing.T) {
 	const served = `{"Method":"GET","Target":"/a?b","Host":"a","Body":""}`
 	for _, c := range []struct {
+		// want is the response body: the echoed request, or the code of the rejection.
 		want, method, target, host string
 		fields                     []string
 	}{
@@ -99,7 +102,7 @@ func TestHTTP2GetsSameChecks(t *testing.T) {
 		{"reserved-field", "GET", "/", "a", []string{"edge-refused: forged"}},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			defer time.Sleep(time.Minute) // rejected connections linger
+			defer time.Sleep(time.Minute) // wait until the rejected connections stop lingering
 			srv := startHTTP2Server(t)
 			lines := []string{c.method + " " + c.target + " HTTP/1.1", "Host: " + c.host}
 			lines = append(lines, c.fields...)
@@ -130,7 +133,7 @@ func TestHTTP2MayRepeatAuthorityInHost(t *testing.T) {
 
 func TestPrefaceIsRecognizedOnlyAtConnectionStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		defer time.Sleep(time.Minute) // rejected connections linger
+		defer time.Sleep(time.Minute) // wait until the rejected connections stop lingering
 		srv := startHTTP2Server(t)
 		request := encodeHTTP2("GET", "/", "a")
 		conn := srv.dial(t, "")
@@ -141,6 +144,8 @@ func TestPrefaceIsRecognizedOnlyAtConnectionStart(t *testing.T) {
 		if got := readHTTP2Body(t, conn); !strings.Contains(got, `"Method":"GET"`) {
 			t.Errorf("a request that arrives byte by byte gets %q, want it served", got)
 		}
+		// A preface after another request, or a corrupted preface, is parsed as HTTP/1.1, where the
+		// target "*" is invalid.
 		for _, data := range []string{firstRequest + request, strings.Replace(request, "SM", "XX", 1)} {
 			if _, _, got := readResponses(t, srv.dial(t, data)); got != "bad-target\n" {
 				t.Errorf("%q gets %q, want bad-target", data, got)
@@ -149,8 +154,9 @@ func TestPrefaceIsRecognizedOnlyAtConnectionStart(t *testing.T) {
 	})
 }
 
-// A browser opens connections before it needs them. After the header timeout, such a connection
-// must be closed, because net/http has already canceled the context of its requests.
+// A browser opens connections before it needs them. If the header timeout expires before such a
+// connection has sent a complete head, the server must close the connection. It must not serve a
+// later request, because net/http has already canceled that request's context.
 func TestHeaderTimeoutBeforeProtocolIsKnown(t *testing.T) {
 	const request = "POST / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n"
 	for _, sent := range []int{0, len("P"), len("POST / HTTP/1.1\r\n")} {

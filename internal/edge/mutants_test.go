@@ -7,7 +7,8 @@ import "testing"
 // findDisagreement must detect scanners with the bugs that request smuggling exploits.
 func TestDisagreementCatchesMutants(t *testing.T) {
 	const smuggled = "GET /admin HTTP/1.1\r\nHost: a\r\n\r\n"
-	// Each case lists the requests that a scanner with the named bug would see in the stream.
+	// Each case lists the requests that a scanner with the named bug would see in the stream. The
+	// fields of a message are the method, the target, the host and the body.
 	for _, c := range []struct {
 		name, stream string
 		seen         []message

@@ -12,6 +12,8 @@ import (
 )
 
 func TestPath(t *testing.T) {
+	// Each case has a request target, the decoded path, and the code of the rejection ("" if the
+	// target is accepted).
 	for _, c := range []struct{ target, want, code string }{
 		{"/", "/", ""},
 		{"/a/b/", "/a/b/", ""},
@@ -52,7 +54,7 @@ func TestPath(t *testing.T) {
 		{"/%25%32%65", "", "path-double-encoding"},
 		{"/%25%32e", "", "path-double-encoding"},
 		{"/%ff", "", "path-not-utf8"},
-		{"/%c0%af", "", "path-not-utf8"}, // a slash, overlong
+		{"/%c0%af", "", "path-not-utf8"}, // an overlong encoding of a slash
 		{"/%c0%ae%c0%ae/", "", "path-not-utf8"},
 		{"/%ed%a0%80", "", "path-not-utf8"},
 		{"/.", "", "path-dot-segment"},
@@ -87,7 +89,8 @@ func TestPath(t *testing.T) {
 	}
 }
 
-// findAmbiguity describes why got is not the only interpretation of target, or returns "" if it is.
+// findAmbiguity checks got, which is the result of Path for the given target. It returns "" if got
+// is the only way to interpret the target, and otherwise describes the problem.
 func findAmbiguity(target, got string) string {
 	u, err := url.ParseRequestURI(target)
 	if err != nil {

@@ -11,6 +11,8 @@ import (
 )
 
 func TestRawPath(t *testing.T) {
+	// Each case has a request target, the normalized path, and the code of the rejection ("" if the
+	// target is accepted).
 	for _, c := range []struct{ target, want, code string }{
 		{"/", "/", ""},
 		{"/a%2Fb", "/a/b", ""},
@@ -50,9 +52,9 @@ func TestRawPath(t *testing.T) {
 	}
 }
 
-// escapesDirectory simulates servers that decode target up to four times and then clean it. It
-// reports whether one of them leaves the directory /a/, or sees a different first segment than the
-// one in normalized, which is RawPath's result.
+// escapesDirectory simulates servers that decode the target zero to three times and then clean it.
+// The argument normalized is RawPath's result for the target. The function reports whether any of
+// the servers leaves the directory /a/, or finds a first segment that differs from RawPath's.
 func escapesDirectory(target, normalized string) bool {
 	firstSegment := func(p string) string {
 		name, _, _ := strings.Cut(strings.TrimPrefix(path.Clean("/"+strings.ReplaceAll(p, "\\", "/")), "/"), "/")
@@ -83,6 +85,7 @@ func TestRawPathPreventsTraversal(t *testing.T) {
 			t.Fatalf("RawPath(%q) = %q, want an error because the path can escape /a/", target, normalized)
 		}
 	})
+	// Check that escapesDirectory itself detects known traversals.
 	for _, traversal := range []string{"/a/%2e%2e/b", "/a/..%2fb", "/a/x/%252e%252e/%252e%252e/b", "/a/..%5cb"} {
 		if !escapesDirectory(traversal, "/a/") {
 			t.Errorf("escapesDirectory(%q) = false, want true", traversal)
@@ -98,6 +101,7 @@ func TestQuote(t *testing.T) {
 		}
 	}
 	rapid.Check(t, func(t *rapid.T) {
+		// The path consists of escapes and of printable ASCII other than '#', '%' and '?'.
 		raw := "/" + rapid.StringMatching(`([!-"$&->@-~]|%2[0-9A-F])*`).Draw(t, "path")
 		raw = strings.ReplaceAll(raw, "\\", "")
 		quoted := Quote(raw)

@@ -17,7 +17,8 @@ import (
 	"dongne/internal/testsize"
 )
 
-// corpusEntry is one entry of testdata/requests.txt.
+// corpusEntry is one entry of the corpus, which is the list of valid and invalid requests in
+// testdata/requests.txt.
 type corpusEntry struct {
 	code string // "ok" or a refusal code
 	// inBody means that the defect is in the body, not in the head.
@@ -52,9 +53,10 @@ type message struct {
 	Method, Target, Host, Body string
 }
 
-// scanAll feeds stream to a scanner in pieces. It returns the complete requests, the number of
-// bytes passed on, and the refusal code, if any. cut(n) returns the length of the next piece when n
-// bytes remain.
+// scanAll feeds a stream of requests to a scanner in pieces. The argument cut chooses the pieces:
+// cut(n) returns the length of the next piece when n bytes remain. scanAll returns the complete
+// requests, the number of bytes passed on, and the refusal code, which is "" if nothing was
+// rejected.
 func scanAll(stream string, cut func(n int) int) (messages []message, passed int, code string) {
 	s, all := scanner{}, []byte(stream)
 	var m message
@@ -155,6 +157,7 @@ func TestScannerSizeLimits(t *testing.T) {
 	// extension and trailer return a request whose chunk size line or trailer section has n bytes.
 	extension := func(n int) string { return chunked + "1;" + strings.Repeat("x", n-4) + "\r\nx\r\n0\r\n\r\n" }
 	trailer := func(n int) string { return chunked + "0\r\nX: " + strings.Repeat("x", n-10) + "\r\n\r\n" }
+	// want is the refusal code, or "" if the stream must be accepted.
 	for _, c := range []struct{ name, stream, want string }{
 		{"head", headOfSize(maxHeadBytes), ""},
 		{"head", headOfSize(maxHeadBytes + 1), "head-too-large"},
@@ -195,8 +198,9 @@ func TestScanningIsLinear(t *testing.T) {
 	}
 }
 
-// findDisagreement parses the passed bytes with net/http, and describes the first difference from
-// the scanner's messages. It returns "" if there is none.
+// findDisagreement uses net/http to parse the bytes that the scanner has passed on. It describes
+// the first difference between net/http's requests and the scanner's messages, or returns "" if
+// there is none.
 func findDisagreement(passed string, messages []message) string {
 	in := bufio.NewReader(strings.NewReader(passed))
 	for i, want := range messages {
@@ -268,6 +272,7 @@ func FuzzScannerAgreesWithNetHTTP(f *testing.F) {
 	all := loadCorpus(f)
 	for i, r := range all {
 		f.Add([]byte(r.bytes), uint64(i))
+		// Also add the request between two others, as if it were pipelined.
 		f.Add([]byte(all[i%20].bytes+r.bytes+all[3].bytes), uint64(i))
 	}
 	f.Fuzz(func(t *testing.T, stream []byte, seed uint64) {

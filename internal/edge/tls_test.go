@@ -25,7 +25,8 @@ import (
 	"dongne/internal/testutil/testnet"
 )
 
-// newCertificatePEM returns a certificate for localhost with this serial number, and its key, in PEM.
+// newCertificatePEM returns a certificate for localhost and its key, both in PEM format. The
+// certificate has the given serial number.
 func newCertificatePEM(t *testing.T, serial int64) (certPEM, keyPEM []byte) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -78,8 +79,8 @@ func TestHTTP1OverTLSIsScanned(t *testing.T) {
 	}
 }
 
-// A client that does not finish its handshake is disconnected. Such clients delay others only if
-// they occupy all maxHandshakes slots.
+// A client that does not finish its handshake is disconnected. Such slow clients delay other
+// clients only if they occupy all maxHandshakes slots.
 func TestSlowHandshakesTimeOut(t *testing.T) {
 	for slowClients, wantDelay := range map[int]time.Duration{1: 0, maxHandshakes: handshakeTimeout} {
 		synctest.Test(t, func(t *testing.T) {
@@ -157,6 +158,8 @@ func testCertificateReload(t *testing.T) {
 	}
 	var reports []error
 	config := c.Config(func(err error) { reports = append(reports, err) })
+	// check verifies the serial number of the certificate in use, and the total number of errors
+	// that were reported so far.
 	check := func(when string, wantSerial int64, wantReports int) {
 		t.Helper()
 		got, err := config.GetCertificate(nil)

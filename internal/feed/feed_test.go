@@ -19,8 +19,8 @@ import (
 	"dongne/internal/testutil/testnet"
 )
 
-// A fixture simulates a service with a feed, and the stored data of a service that follows it. The
-// follower ignores events that start with "-".
+// A fixture simulates two services: one that serves a feed, and one that follows it. The follower
+// ignores events that start with "-".
 type fixture struct {
 	t        *testing.T
 	follower Follower
@@ -34,6 +34,7 @@ type fixture struct {
 	requests int
 	log      bytes.Buffer
 
+	// The remaining fields are the follower's stored data.
 	position string
 	applied  []string
 	writes   int
@@ -81,7 +82,8 @@ func (fx *fixture) Write(p []byte) (n int, err error) {
 	return n, err
 }
 
-// store applies a step and records its effect, as the following service's log would.
+// store applies a step and records its effect, as the log of a real follower would. An empty effect
+// means that the step only moves the position.
 func (fx *fixture) store(step Step, effect string) error {
 	fx.mu.Lock()
 	defer fx.mu.Unlock()
@@ -107,6 +109,7 @@ func (fx *fixture) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 		out.WriteHeader(fx.forcedStatus)
 		return
 	}
+	// Without a Last-Event-ID, Atoi fails, and the stream starts after the newest event.
 	sent, err := strconv.Atoi(r.Header.Get("Last-Event-ID"))
 	if err == nil && sent < fx.oldestPosition {
 		fmt.Fprint(out, "event: reset\ndata: {}\n\n")
@@ -131,8 +134,8 @@ func (fx *fixture) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// start runs a follower, which stands for one process of the following service, and waits until it
-// has connected.
+// start runs a Follower, which stands for one process of the service that follows the feed. It
+// waits until the Follower has connected.
 func (fx *fixture) start() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
@@ -147,6 +150,7 @@ func (fx *fixture) start() (stop func()) {
 	return stop
 }
 
+// publish adds events to the feed, and waits 3 seconds so that the followers can receive them.
 func (fx *fixture) publish(events ...string) {
 	fx.locked(func() { fx.events = append(fx.events, events...) })
 	time.Sleep(3 * time.Second)
@@ -200,6 +204,8 @@ func TestResyncIsRepeatedUntilItFinishes(t *testing.T) {
 		stop := fx.start()
 		stop()
 		fx.publish("forgotten")
+		// The feed drops the event "forgotten", so the follower must resynchronize. Its first
+		// attempts fail, because it cannot store anything.
 		fx.locked(func() { fx.oldestPosition, fx.storeErr = 1, errors.New("disk full") })
 		stop = fx.start()
 		stop()
@@ -228,6 +234,7 @@ func TestIgnoredEventsAreStoredRarely(t *testing.T) {
 	withFixture(t, func(fx *fixture) {
 		fx.start()
 		fx.locked(func() { fx.writes = 0 })
+		// Publishing 50 events takes 150 seconds, which is two full saveIntervals.
 		for range 50 {
 			fx.publish("-x")
 		}
