@@ -79,7 +79,8 @@ func TestClientIgnoresForgedEntries(t *testing.T) {
 		if rapid.Bool().Draw(t, "one line") {
 			forwarded = []string{strings.Join(forwarded, ",")}
 		}
-		if got := Client(netip.MustParseAddrPort("10.0.0.2:1"), forwarded, trusted); got.String() != "192.0.2.7" {
+		got := Client(netip.MustParseAddrPort("10.0.0.2:1"), forwarded, trusted)
+		if got.String() != "192.0.2.7" {
 			t.Fatalf("Client(%q) = %v, want 192.0.2.7", forwarded, got)
 		}
 	})

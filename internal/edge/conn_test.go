@@ -149,8 +149,9 @@ func TestCorpusThroughServer(t *testing.T) {
 				r.bytes, received)
 		}
 		want := []int{200, statusOfCode[r.code]}
+		closesConnection := strings.Contains(r.bytes, "HTTP/1.0") && !strings.Contains(r.bytes, "keep-alive")
 		switch {
-		case r.code == "ok" && strings.Contains(r.bytes, "HTTP/1.0") && !strings.Contains(r.bytes, "keep-alive"):
+		case r.code == "ok" && closesConnection:
 			want = []int{200, 200} // HTTP/1.0 closes the connection before the last request
 		case r.code == "ok":
 			want = []int{200, 200, 200}
@@ -163,13 +164,15 @@ func TestCorpusThroughServer(t *testing.T) {
 		}
 		if r.code == "ok" {
 			if len(received) != len(want) || len(bodyErrs) > 0 {
-				t.Errorf("%q: %d requests reached the handler, want %d; %v",
+				t.Errorf("%q: %d requests reached the handler, want %d; body errors = %v, want none",
 					r.bytes, len(received), len(want), bodyErrs)
 			}
 			continue
 		}
-		if len(received) != 1 || !r.inBody && body != r.code+"\n" || !last.Close {
-			t.Errorf("%q: %d requests reached the handler, last body %q, Close = %v; want 1, the refusal code and true",
+		hasWrongCode := !r.inBody && body != r.code+"\n"
+		if len(received) != 1 || hasWrongCode || !last.Close {
+			t.Errorf("%q: %d requests reached the handler, last body %q, Close = %v; "+
+				"want 1, the refusal code and true",
 				r.bytes, len(received), body, last.Close)
 		}
 		if r.inBody != (len(bodyErrs) == 1) {
@@ -203,8 +206,8 @@ func TestLargeHeadsPassUpToTheLimit(t *testing.T) {
 // connection immediately, the client would get a reset, and could lose the response.
 func TestRejectedConnectionLingers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		conn := newTestServer().start(t, Listener).
-			dial(t, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: +100000\r\n\r\n")
+		srv := newTestServer().start(t, Listener)
+		conn := srv.dial(t, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: +100000\r\n\r\n")
 		time.Sleep(lingerTime / 2)
 		if _, err := conn.Write(make([]byte, 100_000)); err != nil {
 			t.Errorf("Write while the connection lingers = %v, want nil", err)
@@ -376,7 +379,7 @@ func TestPipelinedHeadArrivesWhileHandlerRuns(t *testing.T) {
 		io.WriteString(conn, c.rest[1:])
 		codes, _, body := readResponses(t, conn)
 		if len(codes) != 2 || !strings.Contains(body, c.want) || ctxErr != nil {
-			t.Errorf("%q: statuses %v, last body %q, want two and %q; first request's context: %v",
+			t.Errorf("%q: statuses %v, last body %q; want two statuses and %q. The first request's ctx.Err() = %v, want nil",
 				c.rest, codes, body, c.want, ctxErr)
 		}
 	}
@@ -392,10 +395,10 @@ func TestServerTimeoutsStillApply(t *testing.T) {
 	}
 	shortIdleTimeout := func(s *http.Server) { s.IdleTimeout = 50 * time.Millisecond }
 	for _, c := range []struct {
-		name   string
+		name   string // where the client stops sending
 		config func(*http.Server)
 		stream string
-		want   []int
+		want   []int // the statuses of the responses before the server closes the connection
 	}{
 		{"head", shortReadTimeouts, "GET / HTTP/1.1\r\nHost:", []int{400}},
 		{"method", shortReadTimeouts, "GE", []int{400}},
@@ -438,7 +441,8 @@ func startEchoUpgrader(t *testing.T) *testServer {
 
 func TestUpgradedConnectionsAreOpaque(t *testing.T) {
 	conn := startEchoUpgrader(t).dial(t, upgradeHead)
-	if response, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil || response.StatusCode != 101 {
+	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil || response.StatusCode != 101 {
 		t.Fatalf("ReadResponse = %v, %v; want status 101", response, err)
 	}
 	// The scanner would reject both parts of this data if it were still scanning.
@@ -446,7 +450,7 @@ func TestUpgradedConnectionsAreOpaque(t *testing.T) {
 	io.WriteString(conn, frames)
 	conn.(interface{ CloseWrite() error }).CloseWrite()
 	if got := readAll(t, conn); got != frames {
-		t.Errorf("echo %q, want %q", got, frames)
+		t.Errorf("the server echoed %q, want %q", got, frames)
 	}
 }
 
@@ -454,7 +458,8 @@ func TestUpgradedConnectionsAreOpaque(t *testing.T) {
 // the service would parse it as WebSocket frames. The connection must close before either does.
 func TestEarlyDataAbortsUpgrade(t *testing.T) {
 	for _, early := range []string{"GET /smuggled HTTP/1.1\r\nHost: a\r\n\r\n", "\x81\x85", "G", "GET /par"} {
-		if response := readAll(t, startEchoUpgrader(t).dial(t, upgradeHead+early)); response != "" {
+		response := readAll(t, startEchoUpgrader(t).dial(t, upgradeHead+early))
+		if response != "" {
 			t.Errorf("with the early data %q, the response is %q; want a closed connection", early, response)
 		}
 	}
@@ -484,7 +489,8 @@ func TestShutdownClosesIdleConnectionsImmediately(t *testing.T) {
 		synctest.Wait()
 		startTime := time.Now()
 		err := srv.server.Shutdown(t.Context())
-		if codes, _, _ := readResponses(t, conn); err != nil || len(codes) != 1 || time.Since(startTime) > 0 {
+		codes, _, _ := readResponses(t, conn)
+		if err != nil || len(codes) != 1 || time.Since(startTime) > 0 {
 			t.Errorf("Shutdown = %v after %v, with the statuses %v; want nil after 0s, and one response",
 				err, time.Since(startTime), codes)
 		}

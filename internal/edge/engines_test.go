@@ -150,7 +150,7 @@ func checkThroughProxy(socket, stream string, want message) error {
 	if err != nil {
 		return fmt.Errorf("%q: %w", responses, err)
 	}
-	wants := []message{want, {"GET", "/after", "a", ""}}
+	wants := []message{want, {Method: "GET", Target: "/after", Host: "a"}}
 	if strings.Contains(stream, "HTTP/1.0") {
 		wants = wants[:1] // most HTTP/1.0 requests close the connection
 	}

@@ -46,11 +46,15 @@ func encodeHTTP2(method, target, host string, fields ...string) string {
 	var block []byte
 	for _, field := range append(pseudo, fields...) {
 		name, value, _ := strings.Cut(field, ": ")
-		block = append(append(block, 0, byte(len(name))), name...)
-		block = append(append(block, byte(len(value))), value...)
+		block = append(block, 0) // a literal without indexing, with a new name
+		block = append(block, byte(len(name)))
+		block = append(block, name...)
+		block = append(block, byte(len(value)))
+		block = append(block, value...)
 	}
-	return preface + encodeFrame(frameSettings, 0, 0, nil) +
-		encodeFrame(frameHeaders, flagEndStream|flagEndHeaders, 1, block)
+	const connectionID, streamID = 0, 1 // stream 0 is the connection itself
+	return preface + encodeFrame(frameSettings, 0, connectionID, nil) +
+		encodeFrame(frameHeaders, flagEndStream|flagEndHeaders, streamID, block)
 }
 
 // readHTTP2Body returns the payload of the first DATA frame.

@@ -39,8 +39,15 @@ func TestDisagreementCatchesMutants(t *testing.T) {
 func TestFindAmbiguityCatchesMutants(t *testing.T) {
 	// Each entry maps a target to the result of such a faulty Path.
 	for target, got := range map[string]string{
-		"/a%2fb": "/a/b", "/%252e": "/%2e", "/a/../b": "/a/../b", "/a/%2e%2e/b": "/a/../b", "/a//b": "/a//b",
-		"/a%5cb": "/a\\b", "/%00": "/\x00", "/%c0": "/\xc0", "/%61": "/%61",
+		"/a%2fb":      "/a/b",
+		"/%252e":      "/%2e",
+		"/a/../b":     "/a/../b",
+		"/a/%2e%2e/b": "/a/../b",
+		"/a//b":       "/a//b",
+		"/a%5cb":      "/a\\b",
+		"/%00":        "/\x00",
+		"/%c0":        "/\xc0",
+		"/%61":        "/%61",
 	} {
 		if findAmbiguity(target, got) == "" {
 			t.Errorf("findAmbiguity did not detect Path(%q) = %q", target, got)

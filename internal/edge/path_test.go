@@ -112,8 +112,11 @@ func findAmbiguity(target, got string) string {
 	return ""
 }
 
-var pathPieces = []string{"/", "a", ".", "..", "%2e", "%2f", "%5c", "\\", "%25", "2e", "32", "%00", "%", ";", "%3b",
-	"%eb%8f%99", "동", "%c0", "\xff", " "}
+// pathPieces are the fragments from which the tests build random paths.
+var pathPieces = []string{
+	"/", "a", ".", "..", "%2e", "%2f", "%5c", "\\", "%25", "2e", "32", "%00", "%", ";", "%3b",
+	"%eb%8f%99", "동", "%c0", "\xff", " ",
+}
 
 func TestAcceptedPathsAreUnambiguous(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
@@ -147,7 +150,8 @@ func FuzzPath(f *testing.F) {
 }
 
 func TestPlainPathsDoNotAllocate(t *testing.T) {
-	if n := testing.AllocsPerRun(1000, func() { Path("GET", "/chat/rooms/r_01J9Z0/messages?after=41") }); n > 0 {
+	n := testing.AllocsPerRun(1000, func() { Path("GET", "/chat/rooms/r_01J9Z0/messages?after=41") })
+	if n > 0 {
 		t.Errorf("Path allocates %v times, want 0", n)
 	}
 }

@@ -57,7 +57,8 @@ func TestRawPath(t *testing.T) {
 // the servers leaves the directory /a/, or finds a first segment that differs from RawPath's.
 func escapesDirectory(target, normalized string) bool {
 	firstSegment := func(p string) string {
-		name, _, _ := strings.Cut(strings.TrimPrefix(path.Clean("/"+strings.ReplaceAll(p, "\\", "/")), "/"), "/")
+		cleaned := path.Clean("/" + strings.ReplaceAll(p, "\\", "/"))
+		name, _, _ := strings.Cut(strings.TrimPrefix(cleaned, "/"), "/")
 		return name
 	}
 	for range 4 {
@@ -95,7 +96,11 @@ func TestRawPathPreventsTraversal(t *testing.T) {
 
 // net/url must preserve the encoding of Quote's result.
 func TestQuote(t *testing.T) {
-	for from, want := range map[string]string{"/a%2Fb": "/a%2Fb", `/a%2Fb|"{c}`: "/a%2Fb%7C%22%7Bc%7D", "/": "/"} {
+	for from, want := range map[string]string{
+		"/a%2Fb":      "/a%2Fb",
+		`/a%2Fb|"{c}`: "/a%2Fb%7C%22%7Bc%7D",
+		"/":           "/",
+	} {
 		if got := Quote(from); got != want {
 			t.Errorf("Quote(%q) = %q, want %q", from, got, want)
 		}

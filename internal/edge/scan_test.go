@@ -150,6 +150,7 @@ func TestScannerSizeLimits(t *testing.T) {
 	headOfSize := func(n int) string { // a head with n bytes from the start of its target
 		return method + "/" + strings.Repeat("x", n-len(afterMethod)) + afterMethod[1:]
 	}
+	// fields returns a head with n header fields, including Host.
 	fields := func(n int) string {
 		return method + afterMethod[:len(afterMethod)-2] + strings.Repeat("X: y\r\n", n-1) + "\r\n"
 	}
@@ -173,9 +174,9 @@ func TestScannerSizeLimits(t *testing.T) {
 		{"largest length", "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 9223372036854775807\r\n\r\n", ""},
 		{"largest chunk", chunked + "7fffFFFF\r\n", ""},
 	} {
-		for _, cut := range []func(int) int{
-			inOnePiece, func(n int) int { return min(n, 1000) }, func(int) int { return 1 },
-		} {
+		inThousands := func(n int) int { return min(n, 1000) }
+		byteByByte := func(int) int { return 1 }
+		for _, cut := range []func(int) int{inOnePiece, inThousands, byteByByte} {
 			if _, _, code := scanAll(c.stream, cut); code != c.want {
 				t.Errorf("%s of %d bytes: refused with %q, want %q", c.name, len(c.stream), code, c.want)
 			}
@@ -241,7 +242,8 @@ func checkAgreement(t *testing.T, stream string, cut func(int) int) {
 	messages, passed, code := scanAll(stream, cut)
 	wholeMessages, wholePassed, wholeCode := scanAll(stream, inOnePiece)
 	if diff := cmp.Diff(wholeMessages, messages); diff != "" || code != wholeCode || passed != wholePassed {
-		t.Fatalf("%q: in pieces the code is %q, in one piece %q; %d and %d bytes passed; want the same results (-whole +pieces):\n%s",
+		t.Fatalf("%q: in pieces the code is %q, in one piece %q; %d and %d bytes passed; "+
+			"want the same results (-whole +pieces):\n%s",
 			stream, code, wholeCode, passed, wholePassed, diff)
 	}
 	if d := findDisagreement(stream[:passed], messages); d != "" {

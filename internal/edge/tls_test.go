@@ -93,11 +93,12 @@ func TestSlowHandshakesTimeOut(t *testing.T) {
 			synctest.Wait()
 			conn := tls.Client(srv.dial(t, ""), config)
 			io.WriteString(conn, lastRequest)
-			if codes, _, _ := readResponses(t, conn); len(codes) != 1 || time.Since(startTime) != wantDelay {
-				t.Errorf("with %d slow handshakes: statuses %v after %v, want one response after %v", slowClients,
-					codes, time.Since(startTime), wantDelay)
+			codes, _, _ := readResponses(t, conn)
+			if len(codes) != 1 || time.Since(startTime) != wantDelay {
+				t.Errorf("with %d slow handshakes: statuses %v after %v, want one response after %v",
+					slowClients, codes, time.Since(startTime), wantDelay)
 			}
-			readAll(t, lastSlowConn)
+			readAll(t, lastSlowConn) // fails unless the server closes the connection
 		})
 	}
 }
@@ -167,7 +168,7 @@ func testCertificateReload(t *testing.T) {
 			t.Fatal(err)
 		}
 		if got.Leaf.SerialNumber.Int64() != wantSerial || len(reports) != wantReports {
-			t.Errorf("%s: certificate %v and %d reports (%v), want %d and %d",
+			t.Errorf("%s: the serial number is %v, and %d errors were reported (%v); want %d and %d",
 				when, got.Leaf.SerialNumber, len(reports), reports, wantSerial, wantReports)
 		}
 	}

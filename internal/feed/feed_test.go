@@ -36,9 +36,9 @@ type fixture struct {
 
 	// The remaining fields are the follower's stored data.
 	position string
-	applied  []string
-	writes   int
-	storeErr error // returned by Handle and Resync
+	applied  []string // the data of each handled event, and "resync" for each call of Resync
+	writes   int      // the number of attempts to store a step
+	storeErr error    // returned by Handle and Resync
 }
 
 func withFixture(t *testing.T, test func(*fixture)) {
@@ -169,7 +169,7 @@ func (fx *fixture) wantWarnings(n int) {
 	fx.t.Helper()
 	fx.locked(func() {
 		if got := strings.Count(fx.log.String(), "WARN"); got != n {
-			fx.t.Errorf("%d warnings, want %d:\n%s", got, n, &fx.log)
+			fx.t.Errorf("the log has %d warnings, want %d:\n%s", got, n, &fx.log)
 		}
 	})
 }
@@ -240,7 +240,8 @@ func TestIgnoredEventsAreStoredRarely(t *testing.T) {
 		}
 		fx.locked(func() {
 			if fx.writes != 2 || fx.position == "0" {
-				t.Errorf("%d writes in 150 s, and the position is %s; want 2 writes that advance the position", fx.writes, fx.position)
+				t.Errorf("the follower made %d writes in 150 s, and its position is %s; "+
+					"want 2 writes that advance the position", fx.writes, fx.position)
 			}
 		})
 	})
@@ -266,7 +267,7 @@ func TestRejectedRequestIsLoggedAndRetriedSlowly(t *testing.T) {
 		time.Sleep(2 * rejectedDelay)
 		fx.locked(func() {
 			if fx.requests != 3 {
-				t.Errorf("%d requests, want 3", fx.requests)
+				t.Errorf("the feed got %d requests, want 3: the first one, and one after each rejectedDelay", fx.requests)
 			}
 			fx.forcedStatus = 0
 		})
