@@ -21,7 +21,7 @@ func forEachBackend(t *testing.T, test func(t *testing.T, b Bucket)) {
 	}
 }
 
-func inDirectory(t *testing.T) Bucket { return mustOpen(t, "dir", t.TempDir(), nil) }
+func newDirectoryBucket(t *testing.T) Bucket { return mustOpen(t, "dir", t.TempDir(), nil) }
 
 func mustOpen(t *testing.T, spec, dir string, getenv func(string) string) Bucket {
 	t.Helper()

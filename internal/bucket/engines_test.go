@@ -14,7 +14,7 @@ import (
 
 // backends has a function that opens a new bucket for each implementation.
 var backends = map[string]func(*testing.T) Bucket{
-	"dir": inDirectory,
+	"dir": newDirectoryBucket,
 	"s3": func(t *testing.T) Bucket {
 		server := s3test.Run(t, 1)
 		return mustOpen(t, strings.Replace(server.Spec(""), "?", "/some/prefix?", 1), "", server.Getenv)

@@ -4,4 +4,4 @@ package bucket
 
 import "testing"
 
-var backends = map[string]func(*testing.T) Bucket{"dir": inDirectory}
+var backends = map[string]func(*testing.T) Bucket{"dir": newDirectoryBucket}

@@ -65,9 +65,9 @@ var (
 
 // A retried Put may fail its condition because its first attempt succeeded.
 func TestRetriedPutRecognizesItsOwnWrite(t *testing.T) {
-	probe := "GET bytes=0-0"
-	ours := respond(206, "x", "ETag", `"new"`, writeIDHeader, "7")
-	theirs := respond(206, "x", "ETag", `"other"`, writeIDHeader, "8")
+	readWriteID := "GET bytes=0-0"
+	writtenByUs := respond(206, "x", "ETag", `"new"`, writeIDHeader, "7")
+	writtenByOther := respond(206, "x", "ETag", `"other"`, writeIDHeader, "8")
 	for name, c := range map[string]struct {
 		responses        []func(*http.Request) (*http.Response, error)
 		wantRequests     string
@@ -88,13 +88,13 @@ func TestRetriedPutRecognizesItsOwnWrite(t *testing.T) {
 			wantRequests: "PUT" + strings.Repeat(",PUT", maxAttempts-1), wantPrecondition: true,
 		},
 		"lost response, our object is stored": {
-			responses: sequence(resetConnection, preconditionFailed, ours), wantRequests: "PUT,PUT," + probe, wantTag: `"new"`,
+			responses: sequence(resetConnection, preconditionFailed, writtenByUs), wantRequests: "PUT,PUT," + readWriteID, wantTag: `"new"`,
 		},
 		"timeout, another object is stored": {
-			responses: sequence(hang, preconditionFailed, theirs), wantRequests: "PUT,PUT," + probe,
+			responses: sequence(hang, preconditionFailed, writtenByOther), wantRequests: "PUT,PUT," + readWriteID,
 		},
 		"server error, no object is stored": {
-			responses: sequence(busy, preconditionFailed, absent), wantRequests: "PUT,PUT," + probe,
+			responses: sequence(busy, preconditionFailed, absent), wantRequests: "PUT,PUT," + readWriteID,
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {

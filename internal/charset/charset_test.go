@@ -63,9 +63,9 @@ func readAll(t *testing.T, text string, declared Encoding) (string, error) {
 	got, err := io.ReadAll(NewDecoder(strings.NewReader(text), declared))
 	// Skip texts with zero bytes, because detecting UTF-16 needs more than one byte at a time.
 	if err == nil && strings.IndexByte(text[min(len(text), 2):], 0) < 0 {
-		slow, err := io.ReadAll(NewDecoder(iotest.OneByteReader(strings.NewReader(text)), declared))
-		if string(slow) != string(got) || err != nil {
-			t.Errorf("%.80q byte by byte = %.80q, %v; want %.80q", text, slow, err, got)
+		byteByByte, err := io.ReadAll(NewDecoder(iotest.OneByteReader(strings.NewReader(text)), declared))
+		if string(byteByByte) != string(got) || err != nil {
+			t.Errorf("%.80q byte by byte = %.80q, %v; want %.80q", text, byteByByte, err, got)
 		}
 	}
 	return string(got), err

@@ -167,11 +167,11 @@ func TestRejectedSources(t *testing.T) {
 	entry := func(origin gossip.Origin, seq uint64) [][]byte {
 		return encodeEntries(gossip.Entry{Origin: origin, Seq: seq})
 	}
-	files := func(name string, slots [][]byte) *store.Source {
+	fileSource := func(name string, slots [][]byte) *store.Source {
 		return &store.Source{Logs: []*store.SourceLog{newLog(name, slots)}}
 	}
-	shared := func(setting, name string) *store.Source {
-		source := files(name, encodeSlots(entry(n1, 1)))
+	sharedSource := func(setting, name string) *store.Source {
+		source := fileSource(name, encodeSlots(entry(n1, 1)))
 		source.Shared = true
 		source.Settings = map[string]string{ShardsSetting: setting}
 		return source
@@ -181,21 +181,21 @@ func TestRejectedSources(t *testing.T) {
 	huge := encodeEntries(gossip.Entry{Origin: n1, Seq: 1, Data: make([]byte, live.LargeBatchBytes)})
 	// Each key is a part of the expected error message.
 	for want, from := range map[string]*store.Source{
-		"`chat erase` was interrupted": files(OldGossipLog, valid),
-		"no batch header":              files(GossipLog, [][]byte{[]byte("junk")}),
-		"does not follow slot 0":       files(GossipLog, valid[1:]),
-		"does not follow slot 1":       files(GossipLog, [][]byte{other[0], valid[1]}),
-		"invalid entry":                files(GossipLog, encodeSlots([][]byte{[]byte("junk")})),
-		"follows entry 1":              files(GossipLog, encodeSlots(entry(n1, 1), entry(n1, 3))),
-		"but the limit is":             files(GossipLog, encodeSlots(huge)),
-		"NODE_ID sorts first":          files(GossipLog, encodeSlots(entry(n1, 1), entry(n2, 1))),
-		"[shard-0] do not belong":      files("shard-0", valid),
-		"[shard-4] do not belong":      shared("4 1", "shard-4"),
-		"[imported] do not belong":     shared("4 1", ImportedLog),
-		"imported is missing":          shared("imported slots=1,incarnation=7", notifyLog),
-		"has 1 slots, want 2":          shared("imported slots=2,incarnation=7", ImportedLog),
-		`"4" was not written`:          shared("4", "shard-0"),
-		`"99999999999 1" was not`:      shared("99999999999 1", "shard-0"),
+		"`chat erase` was interrupted": fileSource(OldGossipLog, valid),
+		"no batch header":              fileSource(GossipLog, [][]byte{[]byte("junk")}),
+		"does not follow slot 0":       fileSource(GossipLog, valid[1:]),
+		"does not follow slot 1":       fileSource(GossipLog, [][]byte{other[0], valid[1]}),
+		"invalid entry":                fileSource(GossipLog, encodeSlots([][]byte{[]byte("junk")})),
+		"follows entry 1":              fileSource(GossipLog, encodeSlots(entry(n1, 1), entry(n1, 3))),
+		"but the limit is":             fileSource(GossipLog, encodeSlots(huge)),
+		"NODE_ID sorts first":          fileSource(GossipLog, encodeSlots(entry(n1, 1), entry(n2, 1))),
+		"[shard-0] do not belong":      fileSource("shard-0", valid),
+		"[shard-4] do not belong":      sharedSource("4 1", "shard-4"),
+		"[imported] do not belong":     sharedSource("4 1", ImportedLog),
+		"imported is missing":          sharedSource("imported slots=1,incarnation=7", notifyLog),
+		"has 1 slots, want 2":          sharedSource("imported slots=2,incarnation=7", ImportedLog),
+		`"4" was not written`:          sharedSource("4", "shard-0"),
+		`"99999999999 1" was not`:      sharedSource("99999999999 1", "shard-0"),
 	} {
 		_, _, err := convertAll(t, from)
 		if err == nil || !strings.Contains(err.Error(), want) {
