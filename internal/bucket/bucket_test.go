@@ -105,6 +105,7 @@ func TestListAndDelete(t *testing.T) {
 			want = append(want, fmt.Sprintf("splits/%02d", i))
 			put(t, b, want[i], "x", When{})
 		}
+		// This name starts with "splits", but not with the prefix "splits/".
 		put(t, b, "splits-not", "xy", When{})
 		names := func(prefix string) (all []string) {
 			list, err := b.List(t.Context(), prefix)
@@ -120,6 +121,7 @@ func TestListAndDelete(t *testing.T) {
 		if diff := cmp.Diff(want, names("splits/")); diff != "" {
 			t.Errorf("List mismatch (-want +got):\n%s", diff)
 		}
+		// The second Delete is of a missing object, and must succeed too.
 		for range 2 {
 			if err := b.Delete(t.Context(), want[3]); err != nil {
 				t.Errorf("Delete: %v", err)
@@ -135,8 +137,8 @@ func TestListAndDelete(t *testing.T) {
 	})
 }
 
-// increment adds 1 to the number in an object n times, using conditional writes. It retries when it
-// loses a race.
+// increment adds 1 to the number that an object contains, and does so n times. It uses conditional
+// writes, and retries when it loses a race.
 func increment(ctx context.Context, b Bucket, name string, n int) error {
 	for done := 0; done < n; {
 		data, tag, err := b.Get(ctx, name, 0, -1)
@@ -201,6 +203,7 @@ func TestOpenRejectsInvalidSpecs(t *testing.T) {
 		getenv            func(string) string
 	}{
 		{"s3://logs", "AWS_SECRET_ACCESS_KEY", func(string) string { return "" }},
+		// The password "hidden" must not appear in the error.
 		{"s3://user:hidden@logs", "credentials", allVariablesSet},
 		{"s3://", "want", allVariablesSet},
 		{"gs://logs", "want", allVariablesSet},

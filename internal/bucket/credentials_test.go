@@ -11,7 +11,8 @@ import (
 	"dongne/internal/aws"
 )
 
-// The bucket must sign its requests with the keys from the container credentials endpoint.
+// The bucket must sign its requests with the keys from the container credentials endpoint. One test
+// server acts both as that endpoint (at /v1) and as S3.
 func TestContainerCredentials(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {

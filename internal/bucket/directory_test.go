@@ -30,7 +30,9 @@ func TestOpenRemovesOnlyAbandonedTempFiles(t *testing.T) {
 	}
 }
 
-// Another process may replace or delete a cached file, even while a backup has a hard link to it.
+// Another process can replace or delete a cached file. The cache must notice that, even if the old
+// file still exists because a backup has a hard link to it. Two Buckets on the same directory stand
+// for the two processes.
 func TestFileCacheIsBoundedAndNeverStale(t *testing.T) {
 	dir := t.TempDir()
 	reader, writer := mustOpen(t, "dir", dir, nil), mustOpen(t, "dir", dir, nil)

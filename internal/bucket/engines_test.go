@@ -12,7 +12,7 @@ import (
 	"dongne/internal/bucket/s3test"
 )
 
-// backends has a function that opens a new bucket for each implementation.
+// backends maps the name of each implementation to a function that opens a new, empty bucket.
 var backends = map[string]func(*testing.T) Bucket{
 	"dir": newDirectoryBucket,
 	"s3": func(t *testing.T) Bucket {
@@ -43,6 +43,7 @@ func TestServerRejectsWrongKeyAndSkewedClock(t *testing.T) {
 func TestRetriesHideInjectedFaults(t *testing.T) {
 	server := s3test.Run(t, 1)
 	b := mustOpen(t, server.Spec("&timeout=2s"), "", server.Getenv)
+	// Retry without a delay.
 	b.(*s3).sleep = func(ctx context.Context, _ time.Duration) error { return ctx.Err() }
 	tag := put(t, b, "number", "0", When{})
 	// A fault that is listed several times is chosen more often.

@@ -27,5 +27,6 @@ func TestFullDisk(t *testing.T) {
 	if data, _, err := b.Get(t.Context(), "a", 0, -1); string(data) != "old" || err != nil {
 		t.Errorf("Get = %q, %v; want the old content", data, err)
 	}
+	// The failed Put has freed its space, so half a MiB still fits.
 	put(t, b, "a", string(make([]byte, 1<<19)), When{})
 }

@@ -13,11 +13,12 @@ import (
 	"time"
 )
 
-// scriptedTransport records each request and returns the next scripted response, repeating the last
-// one. It uses no network, so it works with a fake clock.
+// scriptedTransport records each request, and returns the next scripted response. When the script
+// runs out, it repeats the last response. It uses no network, so it works with a fake clock.
 type scriptedTransport struct {
 	responses []func(req *http.Request) (*http.Response, error)
-	requests  []string
+	// requests has the method of each request, followed by its Range header if it has one.
+	requests []string
 }
 
 func (s *scriptedTransport) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -45,7 +46,8 @@ func hang(req *http.Request) (*http.Response, error) {
 	return nil, req.Context().Err()
 }
 
-// newScriptedBucket returns an S3 bucket that gets the given responses. Its write ID is always 7.
+// newScriptedBucket returns an S3 bucket whose requests get the given responses. Every Put of that
+// bucket uses the write ID 7.
 func newScriptedBucket(
 	t *testing.T, responses ...func(*http.Request) (*http.Response, error),
 ) (*s3, *scriptedTransport) {
@@ -63,7 +65,8 @@ var (
 	stored             = respond(200, "", "ETag", `"new"`)
 )
 
-// A retried Put may fail its condition because its first attempt succeeded.
+// If a Put is retried, its condition can be false because its own first attempt succeeded. Put then
+// reads the object's write ID to find out who wrote the object.
 func TestRetriedPutRecognizesItsOwnWrite(t *testing.T) {
 	readWriteID := "GET bytes=0-0"
 	writtenByUs := respond(206, "x", "ETag", `"new"`, writeIDHeader, "7")
@@ -112,12 +115,15 @@ func TestRetriedPutRecognizesItsOwnWrite(t *testing.T) {
 	}
 }
 
+// sequence returns its arguments as a slice, so that a test case need not spell out the type.
 func sequence(
 	responses ...func(*http.Request) (*http.Response, error),
 ) []func(*http.Request) (*http.Response, error) {
 	return responses
 }
 
+// Get requests bytes 2 to 6 of the object "0123456789". It must retry after a response with any
+// other content.
 func TestGetRetriesMismatchedResponses(t *testing.T) {
 	right := respond(206, "23456", "Content-Range", "bytes 2-6/10")
 	for name, wrong := range map[string]func(*http.Request) (*http.Response, error){

@@ -30,7 +30,8 @@ func TestCP949TableMatchesEncodingStandard(t *testing.T) {
 	}
 }
 
-// Texts in other encodings, as iconv writes them.
+// These are sample texts. Except for korean, they are in the encoding that ends their name, as
+// iconv writes it.
 const (
 	korean       = "주문 17: 결제 실패\r\n"
 	koreanCP949  = "\xc1\xd6\xb9\xae 17: \xb0\xe1\xc1\xa6 \xbd\xc7\xc6\xd0\r\n"
@@ -57,11 +58,13 @@ func toUTF16(text string, order binary.AppendByteOrder) string {
 	return string(out)
 }
 
-// readAll decodes a text in one piece and byte by byte, and checks that the results agree.
+// readAll decodes a text twice, in one piece and byte by byte, and checks that the results agree.
+// It returns the result of the first decoding.
 func readAll(t *testing.T, text string, declared Encoding) (string, error) {
 	t.Helper()
 	got, err := io.ReadAll(NewDecoder(strings.NewReader(text), declared))
-	// Skip texts with zero bytes, because detecting UTF-16 needs more than one byte at a time.
+	// Skip the second decoding if the text has a zero byte after its first two bytes. Such a text
+	// might be UTF-16, whose detection needs more than one byte at a time.
 	if err == nil && strings.IndexByte(text[min(len(text), 2):], 0) < 0 {
 		byteByByte, err := io.ReadAll(NewDecoder(iotest.OneByteReader(strings.NewReader(text)), declared))
 		if string(byteByByte) != string(got) || err != nil {
@@ -79,6 +82,8 @@ func TestRoundTrip(t *testing.T) {
 		text, cp949Bytes := []rune(korean), []byte(koreanCP949)
 		for range random.IntN(400) {
 			code := random.IntN(len(cp949Table))
+			// Use an ASCII character for a third of the codes, and for the codes without a
+			// character.
 			if code%3 == 0 || cp949Table[code] == 0 {
 				c := 1 + random.IntN(127)
 				text, cp949Bytes = append(text, rune(c)), append(cp949Bytes, byte(c))
@@ -100,6 +105,8 @@ func TestRoundTrip(t *testing.T) {
 }
 
 func TestReaderDecodes(t *testing.T) {
+	// In the names of the cases, a "mark" is a byte order mark, and the "default label" is
+	// ISO-8859-1, which software declares without looking at the text.
 	ascii := strings.Repeat("a line\n", windowBytes/5)
 	le, be := binary.LittleEndian, binary.BigEndian
 	for _, test := range []struct {
@@ -179,7 +186,8 @@ func TestReaderRejects(t *testing.T) {
 	}
 }
 
-// The texts are all valid CP949 and consist of common syllables in it, but only some are Korean.
+// Every text is valid CP949, and decodes to common Korean syllables. Only the first two really are
+// Korean, and the Reader must reject the others.
 func TestKoreanDetection(t *testing.T) {
 	for text, want := range map[string]bool{
 		"\xbc\xad\xbf\xef":         true,  // 서울
@@ -196,7 +204,8 @@ func TestKoreanDetection(t *testing.T) {
 	}
 }
 
-// TestLongKorean checks that the many rare characters of a long text do not outweigh its start.
+// TestLongKorean checks that a text with a clearly Korean start is accepted, even if many rare
+// characters follow. Here, the entire table of KS X 1001 follows.
 func TestLongKorean(t *testing.T) {
 	var text []byte
 	for _, c := range "역삼동에서 자전거와 의자를 팝니다. 직거래만 가능합니다" + ksx1001 {

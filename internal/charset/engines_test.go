@@ -11,8 +11,8 @@ import (
 
 // TestCodePagesMatchIconv compares each byte of each table with glibc's iconv.
 func TestCodePagesMatchIconv(t *testing.T) {
-	// For these bytes, glibc is expected to differ. It has older versions of Apple's tables, and
-	// another character for Apple's logo.
+	// glibc is expected to differ for these bytes. It has older versions of Apple's tables, and it
+	// maps the Apple logo to a different character.
 	differences := map[string]string{"macintosh": "\xc6\xf0", "mac-cyrillic": "\xff"}
 	var input []byte
 	for c := 0x80; c <= 0xff; c++ {
@@ -23,12 +23,14 @@ func TestCodePagesMatchIconv(t *testing.T) {
 		iconv.Stdin = bytes.NewReader(input)
 		output, err := iconv.Output()
 		lines := strings.Split(string(output), "\n")
+		// The output has one line for each of the 128 bytes, and Split adds an empty string after
+		// the last line.
 		if len(lines) != 129 || len(page) != 128 {
 			t.Fatalf("%s has %d characters; iconv: %q, %v", name, len(page), output, err)
 		}
 		for i, want := range lines[:128] {
 			if want < "\u00a0" {
-				want = "" // a C1 control
+				want = "" // iconv decodes C1 control codes, but our tables treat them as undefined
 			}
 			c := byte(0x80 + i)
 			got, _ := Encoding{name: name}.Decode(nil, []byte{c})
@@ -40,7 +42,8 @@ func TestCodePagesMatchIconv(t *testing.T) {
 	}
 }
 
-// TestIconvKnowsUnsupportedNames checks the names that errors put into the iconv command.
+// Error messages suggest an iconv command for each unsupported encoding.
+// TestIconvKnowsUnsupportedNames checks that iconv accepts the encoding names in those commands.
 func TestIconvKnowsUnsupportedNames(t *testing.T) {
 	for name := range aliases {
 		if (Encoding{name: name}).isSupported() {

@@ -4,7 +4,9 @@ import "testing"
 
 func TestReread(t *testing.T) {
 	for text, want := range map[string]string{
+		// These texts are misdecoded, and map to their originals.
 		"ZÃ¼rich": "Zürich", "GenÃ¨ve": "Genève", "â€œ": "“", "ë\u008f™": "동", "»õºûµ¿": "새빛동",
+		// These texts are not misdecoded, so Reread returns "" and false.
 		"Zürich": "", "Ærø": "", "Öö": "", "Ürümqi": "", "성내3동": "", "Seoul": "", "": "",
 	} {
 		if got, ok := Reread(text); got != want || ok != (want != "") {

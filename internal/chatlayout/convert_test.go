@@ -20,8 +20,9 @@ var (
 	n2 = gossip.Origin{Node: "n2", Incarnation: 9}
 )
 
-// encodeSlots returns a log with one slot for each list of commands. Its clock is far ahead, and
-// its second slot corrects that.
+// encodeSlots returns a log with one slot for each list of commands. The slots' times are far in
+// the future, and the second slot has a clock correction (Batch.Ahead). A conversion must keep
+// neither.
 func encodeSlots(slots ...[][]byte) (encoded [][]byte) {
 	var b sharedlog.Batch
 	for i, commands := range slots {
@@ -57,7 +58,8 @@ func encodeEntries(entries ...gossip.Entry) (commands [][]byte) {
 	return commands
 }
 
-// convertAll converts a source and returns the slots of its logs by name.
+// convertAll converts a source and reads the result. It also returns the slots of each converted
+// log, keyed by the log's name.
 func convertAll(t *testing.T, from *store.Source) (*store.Source, map[string][][]byte, error) {
 	to, err := Convert(t.Context(), from)
 	if err != nil {
@@ -76,7 +78,8 @@ func convertAll(t *testing.T, from *store.Source) (*store.Source, map[string][][
 	return to, logs, nil
 }
 
-// wantEntries checks the entries of a converted log, and that every store accepts its slots.
+// wantEntries checks that a converted log has the wanted entries. It also checks that each slot is
+// small enough for every store, has its number as its time, and has no clock correction.
 func wantEntries(t *testing.T, slots [][]byte, want []gossip.Entry) {
 	t.Helper()
 	var got []gossip.Entry
@@ -100,8 +103,9 @@ func wantEntries(t *testing.T, slots [][]byte, want []gossip.Entry) {
 	}
 }
 
-// TestRoundTrip converts a gossip log with an oversized slot, adds shards, and converts the result
-// back and forth. The entries do not contain valid events, which must not matter to Convert.
+// TestRoundTrip converts a gossip log with an oversized slot to a shared store. It then adds
+// shards, converts the result to files, and converts those to a shared store again. The entries do
+// not contain valid events, which must not matter to Convert.
 func TestRoundTrip(t *testing.T) {
 	entries := []gossip.Entry{{Origin: n2, Seq: 1, Data: []byte("first")}}
 	for seq := range uint64(20) {
@@ -111,6 +115,8 @@ func TestRoundTrip(t *testing.T) {
 	entries = append(entries, gossip.Entry{Origin: n2, Seq: 2, Data: make([]byte, live.BatchBytesMax)})
 	notify := newLog(notifyLog, [][]byte{[]byte("any format")})
 	files := &store.Source{Settings: map[string]string{"other": "x"}, Logs: []*store.SourceLog{
+		// The log has three slots: one with the first entry, an empty one, and an oversized one
+		// with all other entries.
 		newLog(GossipLog, encodeSlots(encodeEntries(entries[0]), nil, encodeEntries(entries[1:]...))),
 		notify,
 	}}
@@ -130,6 +136,8 @@ func TestRoundTrip(t *testing.T) {
 	testcheck.NoError(t, err)
 	wantEntries(t, logs[GossipLog], entries)
 
+	// Add events to two shards. Shard 2 must be converted before shard 11, although its name sorts
+	// later.
 	shards := Shards{Count: 12, Incarnation: 10}
 	shared.Settings[ShardsAfterImportSetting] = shards.String()
 	shared.Logs = append(shared.Logs,
@@ -170,6 +178,8 @@ func TestRejectedSources(t *testing.T) {
 	fileSource := func(name string, slots [][]byte) *store.Source {
 		return &store.Source{Logs: []*store.SourceLog{newLog(name, slots)}}
 	}
+	// sharedSource returns a shared store with one log and the given ShardsSetting. For example, "4
+	// 1" means 4 shards with the incarnation 1.
 	sharedSource := func(setting, name string) *store.Source {
 		source := fileSource(name, encodeSlots(entry(n1, 1)))
 		source.Shared = true

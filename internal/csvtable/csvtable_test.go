@@ -12,7 +12,8 @@ import (
 )
 
 func TestNew(t *testing.T) {
-	// Every text has the same table: the header, and then each row with its number.
+	// Every text contains the same table. The constant want lists the header in brackets, and then
+	// each row's number and its values in brackets. The second row ends with two empty values.
 	const want = "[이름 가격 메모] 1 [의자 1,000 한 개] 2 [책상  ] "
 	for name, text := range map[string]string{
 		"plain":      "이름,가격,메모\n의자,\"1,000\",한 개\n책상,,\n",
@@ -43,10 +44,11 @@ func TestNew(t *testing.T) {
 			t.Errorf("%s: read %s, want %s", name, got, want)
 		}
 	}
+	// Each of these texts maps to the header that New must find in it.
 	for text, want := range map[string][]string{
-		",이름,가격\n0,의자,1000\n1,책상,2000\n":      {"", "이름", "가격"}, // pandas
+		",이름,가격\n0,의자,1000\n1,책상,2000\n":      {"", "이름", "가격"}, // pandas writes an unnamed index column
 		"이름,가격,\n의자,1000,\n책상,2000,\n":        {"이름", "가격", ""},
-		"이름,\"메\n모\"\r의자,\r":                  {"이름", "메\n모"}, // a Mac, with a cell of two lines
+		"이름,\"메\n모\"\r의자,\r":                  {"이름", "메\n모"}, // CR line endings, and a cell with two lines
 		"재고 목록,,\n이름,가격,메모\n의자,,\n책상,2000,\n": {"이름", "가격", "메모"},
 	} {
 		if r, err := csvtable.New(strings.NewReader(text)); err != nil || !slices.Equal(r.Header, want) {
@@ -61,7 +63,8 @@ func TestNew(t *testing.T) {
 }
 
 func TestRowsWithMissingOrExtraCells(t *testing.T) {
-	// want has the header and the rows. A row with extra cells is marked with ! and its line number.
+	// Each text maps to its expected header and rows. Spaces separate the rows, and | separates the
+	// cells. "!2" means that Next returns ErrExtraCells for line 2.
 	for text, want := range map[string]string{
 		"a,b\nx,1,200\ny,2\nz,3\n":                 "a|b !2 y|2 z|3",
 		"a,b\nx,1,200\n":                           "a|b !2",

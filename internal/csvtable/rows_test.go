@@ -86,8 +86,8 @@ func TestUnbalancedQuotesAffectOnlyTheirRow(t *testing.T) {
 	}
 }
 
-// A long line is not scanned again for each cell or quote, which would take a hundred times as
-// long.
+// The reader must not scan a long line again for each cell or quote. The test does not measure
+// time, but it would take a hundred times as long if the reader did.
 func TestLongLineTakesLinearTime(t *testing.T) {
 	times := testsize.Fewer(200_000)
 	for part, cells := range map[string]int{`x,`: times + 1, `"x"y,`: times + 1, `""y,`: times + 1, `"x`: 1} {

@@ -63,7 +63,7 @@ func TestMkdirAll(t *testing.T) {
 
 func TestLock(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "LOCK")
-	for range 2 { // Close releases the lock
+	for range 2 { // the second iteration shows that Close has released the lock
 		f, err := Lock(path, 0o600)
 		if err != nil {
 			t.Fatal(err)

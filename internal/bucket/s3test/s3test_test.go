@@ -22,6 +22,7 @@ func TestFaultsHaveTheirDocumentedEffect(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// The Stale fault below repeats the response to this List.
 	if all, err := b.List(t.Context(), ""); len(all) != 1 || err != nil {
 		t.Fatalf("List = %v, %v; want one object", all, err)
 	}
