@@ -111,7 +111,8 @@ func TestListAndDelete(t *testing.T) {
 			list, err := b.List(t.Context(), prefix)
 			must(t, err)
 			for _, o := range list {
-				if o.Bytes != int64(len("x")) && o.Name != "splits-not" || o.Modified.IsZero() {
+				wantOneByte := o.Name != "splits-not"
+				if wantOneByte && o.Bytes != 1 || o.Modified.IsZero() {
 					t.Errorf("List returned %+v, want 1 byte and a modification time", o)
 				}
 				all = append(all, o.Name)
@@ -171,7 +172,8 @@ func TestConcurrentConditionalPutsLoseNoUpdate(t *testing.T) {
 			})
 		}
 		group.Wait()
-		if data, _, _ := b.Get(t.Context(), "number", 0, -1); string(data) != fmt.Sprint(racers*incrementsEach) {
+		data, _, _ := b.Get(t.Context(), "number", 0, -1)
+		if string(data) != fmt.Sprint(racers*incrementsEach) {
 			t.Errorf("counter after all increments = %s, want %d", data, racers*incrementsEach)
 		}
 	})
@@ -185,7 +187,8 @@ func TestInvalidNamesAreRejected(t *testing.T) {
 		} {
 			_, _, getErr := b.Get(t.Context(), name, 0, -1)
 			_, putErr := b.Put(t.Context(), name, nil, When{})
-			if deleteErr := b.Delete(t.Context(), name); getErr == nil || putErr == nil || deleteErr == nil {
+			deleteErr := b.Delete(t.Context(), name)
+			if getErr == nil || putErr == nil || deleteErr == nil {
 				t.Errorf("name %q: Get, Put, Delete = %v, %v, %v; want three errors",
 					name, getErr, putErr, deleteErr)
 			}

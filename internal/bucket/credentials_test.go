@@ -29,7 +29,8 @@ func TestContainerCredentials(t *testing.T) {
 	defer server.Close()
 	b := mustOpen(t, "s3://logs?endpoint="+server.URL, "", func(name string) string {
 		return map[string]string{
-			"AWS_CONTAINER_CREDENTIALS_FULL_URI": server.URL + "/v1", "AWS_CONTAINER_AUTHORIZATION_TOKEN": "hush",
+			"AWS_CONTAINER_CREDENTIALS_FULL_URI": server.URL + "/v1",
+			"AWS_CONTAINER_AUTHORIZATION_TOKEN":  "hush",
 		}[name]
 	})
 	if tag, err := b.Put(t.Context(), "a", []byte("x"), When{}); tag != `"new"` || err != nil {

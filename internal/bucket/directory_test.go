@@ -54,7 +54,7 @@ func TestFileCacheIsBoundedAndNeverStale(t *testing.T) {
 		t.Errorf("%d files are open, want %d at most", n, maxOpenFiles)
 	}
 	put(t, writer, "a", "old", When{})
-	get("a")
+	get("a") // caches the file
 	must(t, os.Link(filepath.Join(dir, "a"), filepath.Join(dir, "backup")))
 	put(t, writer, "a", "new", When{})
 	if got := get("a"); got != "new" {

@@ -17,7 +17,8 @@ var backends = map[string]func(*testing.T) Bucket{
 	"dir": newDirectoryBucket,
 	"s3": func(t *testing.T) Bucket {
 		server := s3test.Run(t, 1)
-		return mustOpen(t, strings.Replace(server.Spec(""), "?", "/some/prefix?", 1), "", server.Getenv)
+		specWithPrefix := strings.Replace(server.Spec(""), "?", "/some/prefix?", 1)
+		return mustOpen(t, specWithPrefix, "", server.Getenv)
 	},
 }
 

@@ -74,30 +74,41 @@ func TestRetriedPutRecognizesItsOwnWrite(t *testing.T) {
 	for name, c := range map[string]struct {
 		responses        []func(*http.Request) (*http.Response, error)
 		wantRequests     string
-		wantTag          string
-		wantPrecondition bool // ErrPrecondition guarantees that nothing was written
+		wantTag          string // "" if Put must fail
+		wantPrecondition bool   // ErrPrecondition guarantees that nothing was written
 	}{
 		"precondition failed": {
-			responses: sequence(preconditionFailed), wantRequests: "PUT", wantPrecondition: true,
+			responses:        sequence(preconditionFailed),
+			wantRequests:     "PUT",
+			wantPrecondition: true,
 		},
 		"precondition failed after 429": {
-			responses: sequence(respond(429, ""), preconditionFailed), wantRequests: "PUT,PUT", wantPrecondition: true,
+			responses:        sequence(respond(429, ""), preconditionFailed),
+			wantRequests:     "PUT,PUT",
+			wantPrecondition: true,
 		},
 		"a race": {
-			responses: sequence(respond(409, ""), stored), wantRequests: "PUT,PUT", wantTag: `"new"`,
+			responses:    sequence(respond(409, ""), stored),
+			wantRequests: "PUT,PUT",
+			wantTag:      `"new"`,
 		},
 		"a race in every attempt": {
-			responses:    sequence(respond(409, "")),
-			wantRequests: "PUT" + strings.Repeat(",PUT", maxAttempts-1), wantPrecondition: true,
+			responses:        sequence(respond(409, "")),
+			wantRequests:     "PUT" + strings.Repeat(",PUT", maxAttempts-1),
+			wantPrecondition: true,
 		},
 		"lost response, our object is stored": {
-			responses: sequence(resetConnection, preconditionFailed, writtenByUs), wantRequests: "PUT,PUT," + readWriteID, wantTag: `"new"`,
+			responses:    sequence(resetConnection, preconditionFailed, writtenByUs),
+			wantRequests: "PUT,PUT," + readWriteID,
+			wantTag:      `"new"`,
 		},
 		"timeout, another object is stored": {
-			responses: sequence(hang, preconditionFailed, writtenByOther), wantRequests: "PUT,PUT," + readWriteID,
+			responses:    sequence(hang, preconditionFailed, writtenByOther),
+			wantRequests: "PUT,PUT," + readWriteID,
 		},
 		"server error, no object is stored": {
-			responses: sequence(busy, preconditionFailed, absent), wantRequests: "PUT,PUT," + readWriteID,
+			responses:    sequence(busy, preconditionFailed, absent),
+			wantRequests: "PUT,PUT," + readWriteID,
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -160,7 +171,7 @@ func TestRetriesStopAtLimitDeadlineOrPermanentError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		start := time.Now()
 		b, transport := newScriptedBucket(t, hang)
-		b.jitter = func() float64 { return 0.5 }
+		b.jitter = func() float64 { return 0.5 } // makes each delay equal to its average
 		_, _, err := b.Get(t.Context(), "a", 0, -1)
 		// Every attempt times out, and the delay between attempts doubles each time.
 		want := maxAttempts*defaultTimeout + baseRetryDelay*(1<<(maxAttempts-1)-1)

@@ -35,11 +35,11 @@ func TestCP949TableMatchesEncodingStandard(t *testing.T) {
 const (
 	korean       = "주문 17: 결제 실패\r\n"
 	koreanCP949  = "\xc1\xd6\xb9\xae 17: \xb0\xe1\xc1\xa6 \xbd\xc7\xc6\xd0\r\n"
-	chickenCP949 = "\xc4\xa1\xc5\xb2" // 치킨, and also ġŲ in UTF-8
-	fridge1252   = "K\xfchlschrank"
-	arbat1251    = "\xc0\xf0\xe1\xe0\xf2 "
-	errorGBK     = "\xb4\xed\xce\xf3"
-	bikeSJIS     = "\x8e\xa9\x93\x5d\x8e\xd4"
+	chickenCP949 = "\xc4\xa1\xc5\xb2"         // 치킨, and also ġŲ in UTF-8
+	fridge1252   = "K\xfchlschrank"           // Kühlschrank
+	arbat1251    = "\xc0\xf0\xe1\xe0\xf2 "    // Арбат and a space
+	errorGBK     = "\xb4\xed\xce\xf3"         // 错误
+	bikeSJIS     = "\x8e\xa9\x93\x5d\x8e\xd4" // 自転車
 )
 
 func encodingNamed(t *testing.T, name string) (e Encoding) {
@@ -68,7 +68,7 @@ func readAll(t *testing.T, text string, declared Encoding) (string, error) {
 	if err == nil && strings.IndexByte(text[min(len(text), 2):], 0) < 0 {
 		byteByByte, err := io.ReadAll(NewDecoder(iotest.OneByteReader(strings.NewReader(text)), declared))
 		if string(byteByByte) != string(got) || err != nil {
-			t.Errorf("%.80q byte by byte = %.80q, %v; want %.80q", text, byteByByte, err, got)
+			t.Errorf("decoding %.80q byte by byte = %.80q, %v; want %.80q", text, byteByByte, err, got)
 		}
 	}
 	return string(got), err
@@ -98,7 +98,7 @@ func TestRoundTrip(t *testing.T) {
 		} {
 			got, err := io.ReadAll(NewDecoder(iotest.OneByteReader(strings.NewReader(encoded)), e))
 			if string(got) != want || err != nil {
-				t.Fatalf("%q in %v = %q, %v; want %q", encoded, e, got, err, want)
+				t.Fatalf("decoding %q as %v = %q, %v; want %q", encoded, e, got, err, want)
 			}
 		}
 	}
@@ -140,7 +140,7 @@ func TestReaderDecodes(t *testing.T) {
 		{"unknown label", korean, Label("binary"), korean},
 	} {
 		if got, err := readAll(t, test.text, test.declared); got != test.want || err != nil {
-			t.Errorf("%s: %.80q, %v; want %.80q", test.name, got, err, test.want)
+			t.Errorf("%s: decoded text = %.80q, %v; want %.80q", test.name, got, err, test.want)
 		}
 	}
 }
@@ -150,7 +150,7 @@ func TestReaderRejects(t *testing.T) {
 	for _, test := range []struct {
 		name, text string
 		declared   Encoding
-		want       string
+		want       string // a part of the error message
 	}{
 		{"windows-1252", "a\n" + fridge1252, Encoding{}, `line 2: unknown encoding: the text at "\xfchlschrank"`},
 		{"a last letter", "a\nCaf\xe9", Encoding{}, "line 2: unknown encoding"},
@@ -177,7 +177,7 @@ func TestReaderRejects(t *testing.T) {
 	} {
 		got, err := readAll(t, test.text, test.declared)
 		if _, ok := errors.AsType[*Error](err); !ok || !strings.Contains(err.Error(), test.want) {
-			t.Errorf("%s: %.80q, %v; want %s", test.name, got, err, test.want)
+			t.Errorf("%s: decoded text = %.80q, %v; want an *Error that contains %s", test.name, got, err, test.want)
 		}
 	}
 	source := io.MultiReader(strings.NewReader(koreanCP949), iotest.ErrReader(iotest.ErrTimeout))
@@ -199,7 +199,7 @@ func TestKoreanDetection(t *testing.T) {
 		"\xc1\xc0\xc7\xc0":         false, // БАЗА in CP1251
 	} {
 		if got, err := readAll(t, text, Encoding{}); (err == nil) != want {
-			t.Errorf("%q = %q, %v; want Korean: %v", text, got, err, want)
+			t.Errorf("decoding %q = %q, %v; want it accepted as Korean: %v", text, got, err, want)
 		}
 	}
 }
@@ -236,23 +236,29 @@ func TestEncodingAliases(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]string{
-		"Shift_JIS": "iconv -f CP932 -t UTF-8", "big5": "iconv -f BIG5", "klingon": "unknown encoding",
-		"": "unknown encoding",
+		"Shift_JIS": "iconv -f CP932 -t UTF-8",
+		"big5":      "iconv -f BIG5",
+		"klingon":   "unknown encoding",
+		"":          "unknown encoding",
 	} {
 		if err := new(Encoding).Set(name); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("Set(%q) = %v, want %s", name, err, want)
+			t.Errorf("Set(%q) = %v, want an error that contains %s", name, err, want)
 		}
 	}
 }
 
 func TestConvertUTF16(t *testing.T) {
 	for input, want := range map[string]string{
+		// Text that is not UTF-16 stays unchanged.
 		"": "", "{": "{", "{}": "{}", "한": "한", "ab\x00": "ab\x00",
-		"\xff\xfe": "\ufeff", "\xfe\xff\x00a": "\ufeffa", "a\x00": "a", "\x00a": "a",
-		"a\x00\x3e\xd8\x55\xdd!\x00": "a🥕!",
-		"a\x00\x3e\xd8!\x00\x55\xdd": "a\xed\xa0\xbe!\xed\xb5\x95",
-		"a\x00\x3e\xd8":              "a\xed\xa0\xbe",
-		"a\x00b":                     `a\x62`,
+		// A byte order mark is converted, not removed.
+		"\xff\xfe": "\ufeff", "\xfe\xff\x00a": "\ufeffa",
+		// Without a mark, the zero byte shows the byte order.
+		"a\x00": "a", "\x00a": "a",
+		"a\x00\x3e\xd8\x55\xdd!\x00": "a🥕!",                        // a surrogate pair
+		"a\x00\x3e\xd8!\x00\x55\xdd": "a\xed\xa0\xbe!\xed\xb5\x95", // two unpaired surrogates
+		"a\x00\x3e\xd8":              "a\xed\xa0\xbe",              // half of a pair at the end
+		"a\x00b":                     `a\x62`,                      // an odd byte at the end
 	} {
 		got, err := io.ReadAll(ConvertUTF16(bufio.NewReader(strings.NewReader(input)), Encoding{}))
 		if string(got) != want || err != nil {
@@ -266,7 +272,7 @@ func TestDecodeLines(t *testing.T) {
 		name, text  string
 		declared    Encoding
 		want        string
-		firstKorean int
+		firstKorean int // the number of the first line that is detected as CP949, or 0
 	}{
 		{"CP949", "a\n" + koreanCP949 + chickenCP949, Encoding{}, "a\n" + korean + "치킨", 2},
 		{"mixed", "Köln Zürich\n" + korean + koreanCP949 + "21\xb0C\n", Encoding{},
@@ -283,7 +289,8 @@ func TestDecodeLines(t *testing.T) {
 	} {
 		got, first := DecodeLines([]byte(test.text), '\n', test.declared)
 		if string(got) != test.want || first != test.firstKorean {
-			t.Errorf("%s: %q, %d; want %q, %d", test.name, got, first, test.want, test.firstKorean)
+			t.Errorf("%s: DecodeLines = %q, %d; want %q, %d",
+				test.name, got, first, test.want, test.firstKorean)
 		}
 	}
 }

@@ -26,7 +26,7 @@ func TestCodePagesMatchIconv(t *testing.T) {
 		// The output has one line for each of the 128 bytes, and Split adds an empty string after
 		// the last line.
 		if len(lines) != 129 || len(page) != 128 {
-			t.Fatalf("%s has %d characters; iconv: %q, %v", name, len(page), output, err)
+			t.Fatalf("%s has %d characters, and iconv returned %q, %v; want 128 characters and 128 lines", name, len(page), output, err)
 		}
 		for i, want := range lines[:128] {
 			if want < "\u00a0" {
@@ -35,8 +35,10 @@ func TestCodePagesMatchIconv(t *testing.T) {
 			c := byte(0x80 + i)
 			got, _ := Encoding{name: name}.Decode(nil, []byte{c})
 			wantDifferent := strings.IndexByte(differences[name], c) >= 0
-			if isDifferent := string(got) != want; isDifferent != wantDifferent {
-				t.Errorf("%s: byte %#x is %q; iconv has %q", name, c, got, want)
+			isDifferent := string(got) != want
+			if isDifferent != wantDifferent {
+				t.Errorf("%s: byte %#x decodes to %q, and iconv gives %q; want a difference: %v",
+					name, c, got, want, wantDifferent)
 			}
 		}
 	}

@@ -132,7 +132,8 @@ func TestRoundTrip(t *testing.T) {
 	if err != nil || !cmp.Equal(logs, again, cmp.Comparer(bytes.Equal)) {
 		t.Errorf("a second conversion failed (error %v) or gave different slots, want the same slots", err)
 	}
-	_, logs, err = convertAll(t, shared) // no node has started on the store
+	// Convert back while the store has no shards, as if no node had started on it.
+	_, logs, err = convertAll(t, shared)
 	testcheck.NoError(t, err)
 	wantEntries(t, logs[GossipLog], entries)
 

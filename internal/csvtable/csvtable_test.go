@@ -91,7 +91,7 @@ func TestRowsWithMissingOrExtraCells(t *testing.T) {
 			}
 		}
 		if got != want {
-			t.Errorf("%q: got %q, want %q", text, got, want)
+			t.Errorf("reading %q gives %q, want %q", text, got, want)
 		}
 	}
 }

@@ -35,12 +35,14 @@ func TestValidCSVMatchesEncodingCSV(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var text bytes.Buffer
 		w := csv.NewWriter(&text)
-		w.Comma, w.UseCRLF = rapid.SampledFrom([]rune(",;")).Draw(t, "separator"), rapid.Bool().Draw(t, "CRLF")
+		w.Comma = rapid.SampledFrom([]rune(",;")).Draw(t, "separator")
+		w.UseCRLF = rapid.Bool().Draw(t, "CRLF")
 		if err := w.WriteAll(rapid.SliceOf(rapid.SliceOfN(cell, 1, 4)).Draw(t, "rows")); err != nil {
 			t.Fatal(err)
 		}
 		r := csv.NewReader(bytes.NewReader(text.Bytes()))
-		r.Comma, r.FieldsPerRecord = w.Comma, -1
+		r.Comma = w.Comma
+		r.FieldsPerRecord = -1 // rows can have different lengths
 		var want [][]string
 		var wantLines []int
 		for {
@@ -90,10 +92,12 @@ func TestUnbalancedQuotesAffectOnlyTheirRow(t *testing.T) {
 // time, but it would take a hundred times as long if the reader did.
 func TestLongLineTakesLinearTime(t *testing.T) {
 	times := testsize.Fewer(200_000)
-	for part, cells := range map[string]int{`x,`: times + 1, `"x"y,`: times + 1, `""y,`: times + 1, `"x`: 1} {
+	// Each key is repeated to form one line, and its value is the number of cells in that line.
+	cellsByPart := map[string]int{`x,`: times + 1, `"x"y,`: times + 1, `""y,`: times + 1, `"x`: 1}
+	for part, cells := range cellsByPart {
 		rows, _ := readAllRows(t, strings.NewReader(strings.Repeat(part, times)+"\n"), ',')
 		if len(rows) != 1 || len(rows[0]) != cells {
-			t.Errorf("%s, %d times: %d rows, want one of %d cells", part, times, len(rows), cells)
+			t.Errorf("reading %s repeated %d times gives %d rows, want one row of %d cells", part, times, len(rows), cells)
 		}
 	}
 }

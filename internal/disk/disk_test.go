@@ -20,10 +20,22 @@ func TestWrite(t *testing.T) {
 		wantContent string
 	}{
 		// The cases run in order on the same file.
-		{Options{Rename: os.Link}, "state.tmp", "first", nil, nil, "first"},
-		{Options{Rename: os.Link}, "state.tmp", "second", nil, fs.ErrExist, "first"},
-		{Options{Suffix: ".new"}, "state.new", "third", errFailed, errFailed, "first"},
-		{Options{Unique: true}, "state-?*.tmp", "4", nil, nil, "4"},
+		{
+			options: Options{Rename: os.Link}, tempPattern: "state.tmp",
+			data: "first", wantContent: "first",
+		},
+		{ // os.Link fails, because the file now exists
+			options: Options{Rename: os.Link}, tempPattern: "state.tmp",
+			data: "second", wantErr: fs.ErrExist, wantContent: "first",
+		},
+		{
+			options: Options{Suffix: ".new"}, tempPattern: "state.new",
+			data: "third", writeErr: errFailed, wantErr: errFailed, wantContent: "first",
+		},
+		{
+			options: Options{Unique: true}, tempPattern: "state-?*.tmp",
+			data: "4", wantContent: "4",
+		},
 	} {
 		err := Write(path, c.options, func(f *os.File) error {
 			if ok, _ := filepath.Match(c.tempPattern, filepath.Base(f.Name())); !ok {
@@ -35,7 +47,7 @@ func TestWrite(t *testing.T) {
 		got, _ := os.ReadFile(path)
 		files, _ := filepath.Glob(path + "*")
 		if !errors.Is(err, c.wantErr) || string(got) != c.wantContent || len(files) != 1 {
-			t.Errorf("writing %q: %v, content %q, files %v; want %v, %q",
+			t.Errorf("Write of %q = %v, with the content %q and the files %v; want %v, %q and one file",
 				c.data, err, got, files, c.wantErr, c.wantContent)
 		}
 	}
@@ -57,7 +69,7 @@ func TestMkdirAll(t *testing.T) {
 		t.Fatal(err)
 	}
 	if MkdirAll(dir+"file", 0o700) == nil {
-		t.Error("MkdirAll accepts a file as a directory")
+		t.Error("MkdirAll of an existing file = nil, want an error")
 	}
 }
 

@@ -37,7 +37,8 @@ func TestFaultsHaveTheirDocumentedEffect(t *testing.T) {
 		t.Errorf("Get with Short = %q, want an error", data)
 	}
 	server.Fail(1, s3test.Race)
-	if _, err := b.Put(t.Context(), "a", nil, bucket.When{Tag: tag}); !errors.Is(err, bucket.ErrPrecondition) {
+	_, err = b.Put(t.Context(), "a", nil, bucket.When{Tag: tag})
+	if !errors.Is(err, bucket.ErrPrecondition) {
 		t.Errorf("Put with Race = %v, want ErrPrecondition", err)
 	}
 	if err := b.Delete(t.Context(), "a"); err != nil {
