@@ -91,7 +91,7 @@ type Follower struct {
 	// Resync compares the service's data with the current state of the other service, and corrects
 	// the differences. It runs at the first start, and after events were missed.
 	//
-	// Resync must store the step guard together with each change that it makes. That step does not
+	// Resync must store the given guard together with each change that it makes. That step does not
 	// move the position, but it fails if another process has already finished resynchronizing. This
 	// prevents an outdated change from overwriting the effect of a newer event.
 	Resync func(ctx context.Context, guard Step) error
@@ -187,7 +187,7 @@ func (f Follower) resume(ctx context.Context) (string, error) {
 	return position, f.Save(ctx, Step{From: stored, To: position})
 }
 
-// save stores a step, unless the step would change nothing or ctx is done.
+// saveIfMoved stores a step, unless the step would change nothing or ctx is done.
 func (f Follower) saveIfMoved(ctx context.Context, step Step) error {
 	if step.From == step.To || ctx.Err() != nil {
 		return nil
