@@ -177,7 +177,8 @@ func TestReaderRejects(t *testing.T) {
 	} {
 		got, err := readAll(t, test.text, test.declared)
 		if _, ok := errors.AsType[*Error](err); !ok || !strings.Contains(err.Error(), test.want) {
-			t.Errorf("%s: decoded text = %.80q, %v; want an *Error that contains %s", test.name, got, err, test.want)
+			t.Errorf("%s: decoded text = %.80q, %v; want an *Error that contains %s",
+				test.name, got, err, test.want)
 		}
 	}
 	source := io.MultiReader(strings.NewReader(koreanCP949), iotest.ErrReader(iotest.ErrTimeout))

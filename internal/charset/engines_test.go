@@ -26,7 +26,8 @@ func TestCodePagesMatchIconv(t *testing.T) {
 		// The output has one line for each of the 128 bytes, and Split adds an empty string after
 		// the last line.
 		if len(lines) != 129 || len(page) != 128 {
-			t.Fatalf("%s has %d characters, and iconv returned %q, %v; want 128 characters and 128 lines", name, len(page), output, err)
+			t.Fatalf("%s has %d characters, and iconv returned %q, %v; want 128 characters and 128 lines",
+				name, len(page), output, err)
 		}
 		for i, want := range lines[:128] {
 			if want < "\u00a0" {

@@ -140,7 +140,7 @@ func detectLayout(sample []byte) (separator byte, titleRows int) {
 				}
 			}
 			hasNumber := slices.ContainsFunc(row, isNumber)
-			shapes = append(shapes, rowShape{width: len(row), filled: filled, hasNumber: hasNumber})
+			shapes = append(shapes, rowShape{len(row), filled, hasNumber})
 		}
 		// Find the most common width above 1. In a tie, the larger width wins.
 		width, rowsWithWidth := 0, 0

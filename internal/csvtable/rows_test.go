@@ -97,7 +97,8 @@ func TestLongLineTakesLinearTime(t *testing.T) {
 	for part, cells := range cellsByPart {
 		rows, _ := readAllRows(t, strings.NewReader(strings.Repeat(part, times)+"\n"), ',')
 		if len(rows) != 1 || len(rows[0]) != cells {
-			t.Errorf("reading %s repeated %d times gives %d rows, want one row of %d cells", part, times, len(rows), cells)
+			t.Errorf("reading %s repeated %d times gives %d rows, want one row of %d cells",
+				part, times, len(rows), cells)
 		}
 	}
 }

@@ -379,7 +379,8 @@ func TestPipelinedHeadArrivesWhileHandlerRuns(t *testing.T) {
 		io.WriteString(conn, c.rest[1:])
 		codes, _, body := readResponses(t, conn)
 		if len(codes) != 2 || !strings.Contains(body, c.want) || ctxErr != nil {
-			t.Errorf("%q: statuses %v, last body %q; want two statuses and %q. The first request's ctx.Err() = %v, want nil",
+			t.Errorf("%q: statuses %v, last body %q; want two statuses and %q. "+
+				"The first request's ctx.Err() = %v, want nil",
 				c.rest, codes, body, c.want, ctxErr)
 		}
 	}

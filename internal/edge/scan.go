@@ -405,7 +405,6 @@ func (s *scanner) checkOtherField(name, value []byte) *Refusal {
 func (s *scanner) finishHead(b []byte) *Refusal {
 	chunked := s.seenFields&hasEncoding != 0
 	sized := s.seenFields&hasLength != 0
-	isAbsoluteForm := s.authority.to > 0
 	switch {
 	case chunked && sized:
 		return lengthAndEncoding
@@ -413,8 +412,8 @@ func (s *scanner) finishHead(b []byte) *Refusal {
 		return encodingInHTTP10
 	case s.http11 && s.seenFields&hasHost == 0:
 		return missingHost
-	case isAbsoluteForm && s.seenFields&hasHost != 0 && !s.sameHost(b):
-		return hostMismatch
+	case s.authority.to > 0 && s.seenFields&hasHost != 0 && !s.sameHost(b):
+		return hostMismatch // the target is an absolute URL with another host
 	case !s.http11 && s.remaining > 0 && (s.methodIs("GET") || s.methodIs("HEAD") || s.methodIs("DELETE")):
 		return bodyInHTTP10
 	case s.websocket && s.seenFields&hasWebSocketKey == 0:

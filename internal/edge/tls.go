@@ -114,7 +114,7 @@ func (l *tlsListener) handshake(conn net.Conn) {
 	}
 	a := acceptResult{conn: secure}
 	if secure.ConnectionState().NegotiatedProtocol != "h2" {
-		a.conn = &secureConn{Conn: &Conn{Conn: secure, shared: l.shared}, tls: secure}
+		a.conn = &secureConn{&Conn{Conn: secure, shared: l.shared}, secure}
 	}
 	if !l.deliver(a) {
 		conn.Close()
