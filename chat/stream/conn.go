@@ -19,15 +19,15 @@ type Conn struct {
 	onClose func(*Conn)
 
 	// hub.mu guards these fields.
-	links        []link // sorted by topic name
+	links        []link // the stream's subscriptions, sorted by topic name
 	endPublished bool   // the end of the stream is queued
 
 	// These fields never change.
 	slot   uint32 // index in hub.slots
 	serial uint32 // distinguishes successive streams in the same slot
 
-	// deliveryNumber is 1 plus the index of this stream's delivery in the current window, or 0 if
-	// it has none. Only the flusher uses it.
+	// deliveryNumber locates this stream's entry in window.deliveries during a flush. It is the
+	// entry's index plus 1, or 0 if the stream has no entry. Only the flusher uses it.
 	deliveryNumber uint32
 
 	mu          sync.Mutex // guards the fields below
@@ -37,15 +37,17 @@ type Conn struct {
 	received    int32    // bytes from the client after its request
 	queue       [][]byte // data that the socket has not accepted yet
 	queuedBytes int      // total size of queue
-	// exemptBytes is the size of the response head and the initial frames that are still at the
-	// front of the queue. They do not count toward Config.QueueBytes.
+	// exemptBytes is the number of bytes at the front of the queue that do not count toward
+	// Config.QueueBytes. They are the unwritten part of the response head and of the frames that
+	// were passed to Uncork.
 	exemptBytes int
 }
 
 // A sock is a connection whose writes never block.
 type sock interface {
 	// write writes as much of p as the socket accepts. It returns errWouldBlock if the socket is
-	// full. The implementation then resumes writing the Conn's queue when it can.
+	// full. In that case, the caller queues the rest in its Conn, and the sock writes that queue as
+	// soon as the socket has space.
 	write(p []byte) (int, error)
 	// close closes the connection. If reset is set, it also discards unsent data.
 	close(reset bool)
@@ -71,7 +73,8 @@ func responseHead(headers http.Header) []byte {
 	return bytes.Clone(b.Bytes())
 }
 
-// open attaches the hijacked connection nc to c. From then on, c may be closed at any time.
+// open attaches the hijacked connection nc to c. From then on, another goroutine can close c at any
+// time.
 func (c *Conn) open(nc net.Conn) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -86,8 +89,8 @@ func (c *Conn) open(nc net.Conn) error {
 
 // Uncork starts the stream. It writes the response head, then the initial frames (such as a retry
 // field and missed events), and then everything that was published since Accept. The initial frames
-// do not count toward Config.QueueBytes, so the caller must limit their size. Streams may share
-// them, and they must not be modified afterwards. A second call does nothing.
+// do not count toward Config.QueueBytes, so the caller must limit their size. The same frames may
+// be passed to several streams, and must not be modified afterwards. A second call does nothing.
 func (c *Conn) Uncork(initial ...[]byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -193,8 +196,9 @@ func (c *Conn) writeQueued() {
 	}
 }
 
-// peek returns the next bytes to write. It returns a large frame as it is, and copies small frames
-// together into buf.
+// peek returns the next bytes to write, without removing them from the queue. If the first queued
+// item is large or is the only one, peek returns that item. Otherwise it copies as many queued
+// bytes as fit into buf.
 func (c *Conn) peek(buf *[writeBufferBytes]byte) []byte {
 	if len(c.queue) == 1 || len(c.queue[0]) >= len(buf)/2 {
 		return c.queue[0]
@@ -252,7 +256,7 @@ func (c *Conn) closeLocked(reset bool) {
 	c.closed = true
 	c.queue = nil
 	if c.sock == nil {
-		return // Accept has not called open yet, which will see that c is closed
+		return // Accept has not called open yet; open will see that c is closed
 	}
 	c.sock.close(reset)
 	c.hub.closed.add(c)

@@ -38,8 +38,8 @@ func (h *Hub) run() {
 	}
 }
 
-// waitForWindowEnd waits until Config.Window has passed since start, the window is full, or the hub
-// shuts down.
+// waitForWindowEnd waits until Config.Window has passed since the given start time. It returns
+// early if the window fills up or the hub shuts down.
 func (h *Hub) waitForWindowEnd(start time.Time) {
 	end := start.Add(h.cfg.Window)
 	if !h.clock.Now().Before(end) {
@@ -124,8 +124,8 @@ func (h *Hub) drain() {
 	close(h.done)
 }
 
-// flushWorkers is a fixed pool of goroutines that divide the deliveries of a flush among them. The
-// flusher does a share of the work too.
+// flushWorkers is a fixed pool of goroutines that share the deliveries of a flush. The flusher does
+// a share of the work too.
 type flushWorkers struct {
 	hub           *Hub
 	flusherMerger merger
@@ -155,8 +155,8 @@ func (w *flushWorkers) start(h *Hub, size int) {
 
 func (w *flushWorkers) stop() { close(w.jobs) }
 
-// deliver returns when every delivery has been written or queued, so that the next flush cannot
-// overtake this one on any stream.
+// deliver performs the deliveries in parallel. It returns only when every delivery has been written
+// or queued, so that the next flush cannot overtake this one on any stream.
 func (w *flushWorkers) deliver(deliveries []delivery) {
 	w.deliveries = deliveries
 	w.next.Store(0)
@@ -212,8 +212,8 @@ type closedStreams struct {
 
 func (r *closedStreams) add(c *Conn) {
 	r.mu.Lock()
-	// The lock is held while ready is signaled. Until the unlock, reapClosed cannot free c's slot,
-	// so drain cannot have closed the channel yet.
+	// Signal r.ready before unlocking, because drain closes that channel once all slots are free.
+	// While the lock is held, reapClosed cannot free c's slot, so the channel is still open.
 	defer r.mu.Unlock()
 	r.conns = append(r.conns, c)
 	wait.Wake(r.ready)

@@ -26,8 +26,8 @@ const maxUnsentBytes = 256 << 10
 const peerTimeout = 45 * time.Second
 
 // A poller waits for all sockets of a hub in one goroutine. It uses edge-triggered epoll, so each
-// socket is registered only once, for all event types. EPOLLOUT is reported only after a write has
-// found the socket buffer full.
+// socket is registered only once, for all event types. The event that a socket has become writable
+// again (EPOLLOUT) is reported only after a write has found the socket buffer full.
 type poller struct {
 	hub                    *Hub
 	epoll                  int
@@ -35,7 +35,8 @@ type poller struct {
 	stopped                chan struct{}
 }
 
-// stopSlot identifies the stop pipe in epoll events. No Conn has this slot.
+// stopSlot identifies the stop pipe in epoll events. All other events carry the slot of a Conn,
+// which is never negative.
 const stopSlot = -1
 
 // newPoller starts a poller. It returns nil if epoll is unavailable, in which case every stream
@@ -86,7 +87,7 @@ func (p *poller) run() {
 			if e.Fd == stopSlot {
 				return
 			}
-			// attach stored the stream's slot and serial in the event's user data.
+			// Hub.attach stored the stream's slot in the Fd field, and its serial in Pad.
 			if c := p.hub.lookup(uint32(e.Fd), uint32(e.Pad)); c != nil {
 				c.handleEvents(e.Events, buf)
 			}
@@ -141,6 +142,7 @@ func (h *Hub) attach(c *Conn, nc net.Conn) error {
 	// Errors are ignored, because the stream also works if the kernel lacks these options.
 	syscall.SetsockoptInt(s.fd, syscall.IPPROTO_TCP, tcpUserTimeout, int(peerTimeout.Milliseconds()))
 	syscall.SetsockoptInt(s.fd, syscall.IPPROTO_TCP, tcpNotSentLowat, maxUnsentBytes)
+	// The kernel returns Fd and Pad unchanged with each event, so they can identify the stream.
 	event := syscall.EpollEvent{
 		Events: syscall.EPOLLIN | syscall.EPOLLOUT | syscall.EPOLLRDHUP | epollET,
 		Fd:     int32(c.slot),

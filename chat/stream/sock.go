@@ -23,7 +23,8 @@ func attachNet(c *Conn, nc net.Conn) {
 	go s.writeLoop(c)
 }
 
-// write accepts nothing, so that the caller queues the data for writeLoop.
+// write writes nothing and reports a full socket, so that the caller queues the data. It wakes
+// writeLoop, which does the actual writing.
 func (s *netSock) write([]byte) (int, error) {
 	wait.Wake(s.pending)
 	return 0, errWouldBlock
@@ -48,7 +49,8 @@ func (s *netSock) readLoop(c *Conn) {
 	}
 }
 
-// writeLoop writes the queue. The bytes stay queued, and so count as lag, until the kernel has them.
+// writeLoop writes c's queue to the connection. Bytes stay in the queue until the kernel has
+// accepted them, so they count toward Config.QueueBytes until then.
 func (s *netSock) writeLoop(c *Conn) {
 	for range s.pending {
 		buf := writeBuffers.Get().(*[writeBufferBytes]byte)

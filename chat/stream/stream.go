@@ -18,17 +18,20 @@
 //
 // # Coalescing
 //
-// Publish only queues the frames. A flush then sends each stream its new frames in a single write
-// call. The first event after a pause is flushed immediately. While events keep arriving, flushes
-// start at least Config.Window apart, unless Config.WindowBytes have accumulated. Streams that
+// A frame is the encoded form of one event. Publish only queues the frames. One goroutine, the
+// flusher, then sends each stream its new frames in a single write call. The frames that are
+// published between two such flushes are called a window.
+//
+// The first event after a pause is flushed immediately. While events keep arriving, flushes start
+// at least Config.Window apart, unless the window has grown to Config.WindowBytes. Streams that
 // receive the same events share one buffer, so only the kernel copies data for each stream.
 //
 // # Slow readers
 //
-// Writes never block. Data that the socket does not accept is queued by reference. If a stream has
-// more than Config.QueueBytes queued, the hub closes it, and the client reconnects with
-// Last-Event-ID. The connection may close in the middle of an event. The client discards that
-// partial event, because only a blank line dispatches an event.
+// Writes never block. Data that the socket does not accept is queued without being copied. If a
+// stream has more than Config.QueueBytes queued, the hub closes it, and the client reconnects with
+// Last-Event-ID. The connection might close in the middle of an event. The client discards that
+// partial event, because an SSE event is complete only after a blank line.
 package stream
 
 import (
@@ -49,16 +52,16 @@ type Config struct {
 	// MaxStreams limits the number of open streams. Beyond it, Accept returns ErrFull. Default
 	// 100,000.
 	MaxStreams int
-	// QueueBytes is how many bytes a stream may lag behind, excluding data in the kernel's buffers
-	// and the frames passed to Uncork. The default of 1 MiB holds about 3,000 messages, or several
-	// minutes of a busy room on a bad mobile link. Frames are shared, so a thousand streams with
-	// the same backlog do not use 1,000 MiB.
+	// QueueBytes is how many bytes a stream may lag behind before the hub closes it. Data in the
+	// kernel's buffers and the frames passed to Uncork do not count. The default of 1 MiB holds
+	// about 3,000 messages, or several minutes of a busy room on a bad mobile link. Frames are
+	// shared, so a thousand streams with the same backlog do not use 1,000 MiB.
 	QueueBytes int
 	// Window is the minimum time between the starts of two flushes. Default 5 ms.
 	Window time.Duration
-	// WindowBytes limits the size of the frames that wait for a flush. When it is reached, the
-	// flush starts early, and publishers block until it has started. A flush never waits for a
-	// reader. Default 128 KiB.
+	// WindowBytes limits the total size of the frames that wait for a flush. When the limit is
+	// reached, the flush starts early, and publishers block until the flush has started. A flush
+	// never waits for a reader. Default 128 KiB.
 	WindowBytes int
 	// Heartbeat is the interval between the SSE comments that keep proxies from closing an idle
 	// stream. Default 15 s.
@@ -74,8 +77,8 @@ type Config struct {
 }
 
 const (
-	// heartbeatGroups is the number of groups that receive their heartbeats at different times, to
-	// spread the load.
+	// heartbeatGroups is the number of groups into which the streams are divided. Each group
+	// receives its heartbeats at a different time, to spread the load.
 	heartbeatGroups = 16
 	// maxClientBytes is how much a client may send after its request. An SSE client sends nothing.
 	maxClientBytes = 64 << 10
@@ -83,10 +86,11 @@ const (
 	writeBufferBytes = 64 << 10
 	// maxMergedBytes limits the size of a flush worker's cache of merged frames.
 	maxMergedBytes = 4 << 20
-	// maxReusedMembers limits how large a window's list of members (16 bytes each) can be and still
-	// be reused by the next flush.
+	// maxReusedMembers is the largest capacity of window.members (16 bytes per element) that is
+	// kept for the next flush. A larger slice is released.
 	maxReusedMembers = 1 << 20
-	// deliveriesPerChunk is the number of deliveries that a flush worker claims at a time.
+	// deliveriesPerChunk is the number of deliveries that a flush worker claims at a time. A
+	// delivery is the data for one stream in one flush.
 	deliveriesPerChunk = 32
 )
 
@@ -113,7 +117,7 @@ type Hub struct {
 	mu            sync.Mutex // guards the fields in this group
 	subs          subscriptions
 	hasSpace      *sync.Cond // signals that the window has space or the hub is closing
-	slots         []*Conn    // a Conn keeps its index while it is open
+	slots         []*Conn    // the open streams, or nil; a Conn keeps its index while it is open
 	freeSlots     []uint32
 	lastSerial    uint32
 	closing       bool // new streams and events are rejected
@@ -260,7 +264,8 @@ func (h *Hub) releaseSlot(c *Conn) {
 	h.signalIfEmpty()
 }
 
-// signalIfEmpty notifies drain when the last stream has been removed. The caller holds mu.
+// signalIfEmpty closes h.empty, which drain waits for, if the hub is closing and its last stream
+// has been removed. The caller holds mu.
 func (h *Hub) signalIfEmpty() {
 	if h.closing && !h.emptySignaled && len(h.freeSlots) == len(h.slots) {
 		h.emptySignaled = true
@@ -318,6 +323,7 @@ func (h *Hub) Publish(events []Event) {
 // Send sends a frame to one stream, in publish order with the events of its topics.
 func (h *Hub) Send(c *Conn, frame []byte) { h.send(c, frame, false) }
 
+// send queues a frame for c. If end is set, the stream is closed after that frame.
 func (h *Hub) send(c *Conn, frame []byte, end bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -341,8 +347,8 @@ func (h *Hub) waitForSpace() bool {
 	return !h.closing
 }
 
-// wakeFlusher notifies the flusher if the window is not empty, and again if it is full. The caller
-// holds mu.
+// wakeFlusher signals h.wake if any frames are waiting for a flush. If they have reached
+// Config.WindowBytes, it also signals h.windowFull. The caller holds mu.
 func (h *Hub) wakeFlusher() {
 	if h.subs.empty() {
 		return

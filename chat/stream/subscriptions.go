@@ -11,7 +11,7 @@ import (
 type Topic string
 
 // Event is one frame for all subscribers of Topic. Frame is a complete SSE event (see sse.Append).
-// All their streams share it, so it must not change after Publish.
+// The subscribers share the slice, so it must not change after Publish.
 type Event struct {
 	Topic Topic
 	Frame []byte
@@ -24,7 +24,7 @@ type Event struct {
 //
 // A stream receives exactly the events that were published between its Subscribe and Unsubscribe
 // calls, in the order of publication across all topics. To guarantee that, a subscription that
-// starts or ends in the middle of a window records its position in the batch.
+// starts or ends in the middle of a window records how many frames the batch had at that moment.
 type subscriptions struct {
 	topics  map[Topic]*topic
 	dirty   []*topic      // topics with a batch
@@ -35,7 +35,7 @@ type subscriptions struct {
 
 type topic struct {
 	name          Topic
-	subs          []member // current subscribers, whose until field is 0
+	subs          []member // current subscribers; their until field is always 0
 	leavers       []member // unsubscribed in this window, but still get its earlier events
 	hasLateJoiner bool     // a member of subs subscribed during this window
 	batch         *batch   // nil if nothing was published in this window
@@ -48,13 +48,15 @@ type member struct {
 	since, until uint32
 }
 
-// A link points from a Conn to its member in a topic, so that unsubscribing needs no search.
+// A link is a Conn's record of one subscription. It holds the position of the matching member in
+// the topic's list, so that unsubscribing does not have to search that list.
 type link struct {
 	topic *topic
 	index uint32 // index in topic.subs
 }
 
-// A directFrame is a frame for a single stream, the end of that stream, or both.
+// A directFrame is addressed to a single stream instead of a topic. It carries a frame, an
+// instruction to close the stream, or both.
 type directFrame struct {
 	conn  *Conn
 	batch *batch // has at most one entry
@@ -126,6 +128,7 @@ func (s *subscriptions) unsubscribeAll(c *Conn) {
 func (s *subscriptions) removeMember(l link) {
 	t := l.topic
 	m := t.subs[l.index]
+	// If frames are pending for this subscriber, keep it as a leaver until the next flush.
 	if t.batch != nil && int(m.since) < len(t.batch.entries) {
 		m.until = uint32(len(t.batch.entries))
 		t.leavers = append(t.leavers, m)
@@ -201,7 +204,7 @@ type delivery struct {
 	conn *Conn
 	part part
 	more []part
-	end  bool // close the stream when all is written
+	end  bool // close the stream when everything is written
 }
 
 // A part is the range entries[from:to] of a batch.
@@ -210,9 +213,9 @@ type part struct {
 	from, to uint32
 }
 
-// takeWindow moves the pending frames to w. The caller holds the lock that publishers wait for, so
-// takeWindow only copies the subscriber lists (16 bytes per subscription) and leaves the remaining
-// work to planDeliveries.
+// takeWindow moves the pending frames to w. The caller holds the hub's lock, which blocks
+// publishers. To be quick, takeWindow only copies the subscriber lists (16 bytes per subscription)
+// and leaves the remaining work to planDeliveries.
 func (s *subscriptions) takeWindow(w *window) {
 	for _, t := range s.dirty {
 		w.batches = append(w.batches, t.batch)
@@ -261,7 +264,8 @@ func (w *window) planDeliveries() {
 	}
 }
 
-// addPart adds p to the delivery for c, and creates that delivery if necessary.
+// addPart adds p to the delivery for c, and creates that delivery if necessary. If end is set, the
+// stream is closed after the delivery.
 func (w *window) addPart(c *Conn, p part, end bool) {
 	if c.deliveryNumber == 0 {
 		w.deliveries = append(w.deliveries, delivery{conn: c, part: p, end: end})
@@ -292,13 +296,14 @@ func (w *window) reset() {
 	}
 }
 
-// freeze prepares the batch for concurrent readers. It must not be modified afterwards.
+// freeze prepares the batch for concurrent readers. The batch must not be modified afterwards.
 func (b *batch) freeze(id uint32) {
 	b.id = id
 	b.joined = joinFrames(b.entries)
 }
 
-// joinFrames concatenates the frames, or returns the one frame itself.
+// joinFrames concatenates the frames of the entries. A single frame is returned without being
+// copied.
 func joinFrames(entries []entry) []byte {
 	if len(entries) == 1 {
 		return entries[0].frame
