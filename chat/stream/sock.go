@@ -17,7 +17,7 @@ type netSock struct {
 // attachNet makes nc the socket of c.
 func attachNet(c *Conn, nc net.Conn) {
 	nc.SetDeadline(time.Time{}) // clear the deadlines that net/http set
-	s := &netSock{nc, make(chan struct{}, 1)}
+	s := &netSock{Conn: nc, pending: make(chan struct{}, 1)}
 	c.sock = s
 	go s.readLoop(c)
 	go s.writeLoop(c)

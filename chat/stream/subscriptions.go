@@ -100,7 +100,7 @@ func (s *subscriptions) subscribe(c *Conn, name Topic) {
 		m.since = uint32(len(t.batch.entries))
 		t.hasLateJoiner = true
 	}
-	c.links = slices.Insert(c.links, i, link{t, uint32(len(t.subs))})
+	c.links = slices.Insert(c.links, i, link{topic: t, index: uint32(len(t.subs))})
 	t.subs = append(t.subs, m)
 }
 
@@ -179,7 +179,7 @@ func (s *subscriptions) send(c *Conn, frame []byte, end bool) {
 	if len(frame) > 0 {
 		single.entries = []entry{s.newEntry(frame)}
 	}
-	s.directs = append(s.directs, directFrame{c, single, end})
+	s.directs = append(s.directs, directFrame{conn: c, batch: single, end: end})
 }
 
 func (s *subscriptions) newEntry(frame []byte) entry {
@@ -250,14 +250,14 @@ func (w *window) planDeliveries() {
 				m.until = n
 			}
 			if m.since < m.until {
-				w.addPart(m.conn, part{batch, m.since, m.until}, false)
+				w.addPart(m.conn, part{batch: batch, from: m.since, to: m.until}, false)
 			}
 		}
 		from = w.memberEnds[i]
 	}
 	for i, d := range w.directs {
 		d.batch.freeze(uint32(len(w.batches) + i))
-		w.addPart(d.conn, part{d.batch, 0, uint32(len(d.batch.entries))}, d.end)
+		w.addPart(d.conn, part{batch: d.batch, to: uint32(len(d.batch.entries))}, d.end)
 	}
 	for i := range w.deliveries {
 		w.deliveries[i].conn.deliveryNumber = 0
