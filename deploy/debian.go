@@ -85,7 +85,7 @@ func controlFiles(version, arch string, files []file) ([]file, error) {
 	}
 	placeholders := strings.NewReplacer("VERSION", version, "ARCH", arch, "SIZE", fmt.Sprint(sizeKiB))
 	fields := placeholders.Replace(string(control))
-	all := []file{
+	metadata := []file{
 		{name: "control", mode: 0o644, body: []byte(fields)},
 		{name: "conffiles", mode: 0o644, body: []byte(conffiles.String())},
 		{name: "md5sums", mode: 0o644, body: []byte(sums.String())},
@@ -95,7 +95,7 @@ func controlFiles(version, arch string, files []file) ([]file, error) {
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, file{name: script, mode: 0o755, body: body})
+		metadata = append(metadata, file{name: script, mode: 0o755, body: body})
 	}
-	return all, nil
+	return metadata, nil
 }

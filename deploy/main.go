@@ -178,14 +178,14 @@ func mainPackages() ([]string, error) {
 	if err != nil || len(specs) == 0 {
 		return nil, cmp.Or(err, errors.New("found no services; run this command in the repository root"))
 	}
-	var all []string
+	var packages []string
 	for _, spec := range specs {
-		all = append(all, "./"+filepath.Dir(spec))
+		packages = append(packages, "./"+filepath.Dir(spec))
 	}
 	if _, err := os.Stat("maelstrom"); err == nil {
-		all = append(all, "./maelstrom")
+		packages = append(packages, "./maelstrom")
 	}
-	return all, nil
+	return packages, nil
 }
 
 // buildPrograms compiles all binaries, and returns them with their version. It overrides the
@@ -207,9 +207,9 @@ func buildPrograms(ctx context.Context, goos, arch string) (version string, prog
 	args := []string{"build", "-trimpath", "-buildvcs=true", "-ldflags=-s -w", "-o"}
 	// The gateway is built separately, because Go would otherwise name its binary after the module.
 	// Each list has the value of -o, followed by the packages.
-	buildServices := append([]string{dir + string(filepath.Separator)}, mains...)
-	buildGateway := []string{filepath.Join(dir, gatewayName), "."}
-	for _, targets := range [][]string{buildServices, buildGateway} {
+	serviceArgs := append([]string{dir + string(filepath.Separator)}, mains...)
+	gatewayArgs := []string{filepath.Join(dir, gatewayName), "."}
+	for _, targets := range [][]string{serviceArgs, gatewayArgs} {
 		if _, err := commandOutput(ctx, env, "go", slices.Concat(args, targets)...); err != nil {
 			return "", nil, err
 		}
