@@ -28,8 +28,9 @@ var installedFiles = []struct {
 	{"sandbox.conf", unitsDir + "/dongne@.service.d/sandbox.conf", 0o644},
 }
 
-// buildDebianPackage returns a binary package in the format of deb(5). That is an ar archive of the
-// format version, the control files and the files to install.
+// buildDebianPackage returns a binary package in the format of deb(5). Such a package is an ar
+// archive with three members: the format version, a tarball of control files, and a tarball of the
+// files to install.
 func buildDebianPackage(version, arch string, programs, docs []file, modTime time.Time) ([]byte, error) {
 	files := append(withPrefix(programsDir, programs), withPrefix("usr/share/doc/dongne", docs)...)
 	files = append(files, file{name: "usr/bin/" + gatewayName, link: "../lib/dongne/" + gatewayName})
@@ -42,7 +43,7 @@ func buildDebianPackage(version, arch string, programs, docs []file, modTime tim
 	}
 	for i, f := range files {
 		if strings.HasSuffix(f.name, "/LICENSE") {
-			// Debian's name for the license file.
+			// Debian calls the license file "copyright".
 			files[i].name = strings.TrimSuffix(f.name, "LICENSE") + "copyright"
 		}
 	}

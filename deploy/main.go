@@ -143,8 +143,9 @@ func buildRelease(ctx context.Context, platform, outDir string, modTime time.Tim
 		return err
 	}
 	name := strings.Join([]string{gatewayName, version, goos, arch}, "_")
-	// The license, docs[0], is also at the top level. The docs need their own directory, because
-	// "maelstrom" is the name of both a binary and a directory of docs.
+	// The first of the docs is the license, which also goes into the top level of the archive. The
+	// docs need their own directory, because "maelstrom" is the name of both a binary and a
+	// directory of docs.
 	contents := slices.Concat(programs, docs[:1], withPrefix("doc", docs))
 	archive, err := buildTarball(withPrefix(name, contents), modTime)
 	if err != nil {
@@ -172,7 +173,8 @@ func buildRelease(ctx context.Context, platform, outDir string, modTime time.Tim
 }
 
 // mainPackages returns the main packages other than the gateway: the services, and the test harness
-// if it exists. A copy made by the take command has no harness.
+// if it exists. The harness is missing in a copy of the project that the "take" command has
+// created.
 func mainPackages() ([]string, error) {
 	specs, err := filepath.Glob("*/openapi.yaml")
 	if err != nil || len(specs) == 0 {
@@ -206,7 +208,8 @@ func buildPrograms(ctx context.Context, goos, arch string) (version string, prog
 	}
 	args := []string{"build", "-trimpath", "-buildvcs=true", "-ldflags=-s -w", "-o"}
 	// The gateway is built separately, because Go would otherwise name its binary after the module.
-	// Each list has the value of -o, followed by the packages.
+	// Each of these two lists continues args with the value of -o, followed by the packages to
+	// build.
 	serviceArgs := append([]string{dir + string(filepath.Separator)}, mains...)
 	gatewayArgs := []string{filepath.Join(dir, gatewayName), "."}
 	for _, targets := range [][]string{serviceArgs, gatewayArgs} {
