@@ -92,7 +92,8 @@ func run(ctx context.Context) error {
 	return manager.Start(ctx)
 }
 
-// newGatewayClient returns a client that gets its tokens from auth and renews them.
+// newGatewayClient returns a client for the gateway's admin API. The client gets its access tokens
+// from the auth service, and renews them when they expire.
 func newGatewayClient(ctx context.Context) *gateway.Client {
 	credentials := clientcredentials.Config{
 		ClientID:     os.Getenv("CLIENT_ID"),

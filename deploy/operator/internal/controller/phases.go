@@ -16,17 +16,18 @@ import (
 
 var errNoVerdict = errors.New("waiting for enough requests for the gateway's verdict")
 
-// advance does the next piece of work of the release's phase, and may change the phase. It returns
-// nil if it made progress. Otherwise it returns a *failure, which ends the release, or another
-// error, which describes what the release is waiting for.
+// advance does the next piece of work in the release's current phase, and sometimes changes the
+// phase. It returns nil if it made progress. Otherwise it returns either a *failure, which ends the
+// release, or an ordinary error, which describes what the release is waiting for.
 func (r *ReleaseReconciler) advance(ctx context.Context, release *v1alpha1.Release) error {
 	if !release.DeletionTimestamp.IsZero() && !isCleaningUp(release) {
 		return fail("Deleted", "the Release was deleted")
 	}
 	route, err := r.Gateway.Route(ctx, release.Spec.Service)
 	if err != nil {
-		// The operator gets its tokens from auth. If a promotion of auth is stuck, the gateway can
-		// therefore be inaccessible until the old image is restored, so do not wait to restore it.
+		// The operator needs a token from the auth service to call the gateway. If the release has
+		// broken auth itself, the gateway stays inaccessible until auth's old image is restored. A
+		// rollback must therefore restore the image even when this call fails.
 		return errors.Join(err, r.restoreImage(ctx, release))
 	}
 	var weight int32
@@ -35,7 +36,7 @@ func (r *ReleaseReconciler) advance(ctx context.Context, release *v1alpha1.Relea
 	}
 	if weight != release.Status.Weight {
 		release.Status.Weight = weight
-		return nil // this counts as progress, which starts the step's pause
+		return nil // this counts as progress, and a step's pause is measured from the last progress
 	}
 
 	switch release.Status.Phase {
@@ -62,18 +63,20 @@ func (r *ReleaseReconciler) advance(ctx context.Context, release *v1alpha1.Relea
 }
 
 // ownsRoute reports whether the route is locked for this Release. All Releases use the operator's
-// account, so the lock's holder is the same, and only the candidate's URL distinguishes them.
+// account, so the gateway reports the same lock holder for all of them. Only the candidate's URL
+// distinguishes them.
 func (r *ReleaseReconciler) ownsRoute(release *v1alpha1.Release, route gateway.Route) bool {
 	return route.Canary.Holder == r.Gateway.User && route.Canary.Candidate == candidateURL(release)
 }
 
-// hasUnusedLock reports whether the operator has locked the route and staged no candidate yet.
-// Any Release may use or release such a lock.
+// hasUnusedLock reports whether the operator has locked the route but has not staged a candidate
+// yet. Such a lock does not belong to a particular Release, so any Release may use it or unlock it.
 func (r *ReleaseReconciler) hasUnusedLock(route gateway.Route) bool {
 	return route.Canary.Holder == r.Gateway.User && route.Canary.Phase == "locked"
 }
 
-// checkService fails unless two versions of the service can run side by side.
+// checkService returns a failure unless two versions of the service can run side by side. If they
+// can, it moves the release to the Locking phase.
 func (r *ReleaseReconciler) checkService(ctx context.Context, release *v1alpha1.Release,
 	route gateway.Route) error {
 	name := release.Spec.Service
@@ -87,8 +90,9 @@ func (r *ReleaseReconciler) checkService(ctx context.Context, release *v1alpha1.
 	if err != nil {
 		return err
 	}
-	// Ask the running process whether it uses STORE. The pod template does not show that: geo
-	// ignores STORE even if it is set, and the value may come from a Secret.
+	// Two versions can share their data only if the service uses the STORE setting. Ask the running
+	// process, because the pod template is not enough: geo ignores STORE even if it is set, and the
+	// value might come from a Secret. The empty address selects the service's configured address.
 	process, err := r.Gateway.Inspect(ctx, name, "")
 	if err != nil {
 		return err
@@ -105,8 +109,9 @@ func (r *ReleaseReconciler) checkService(ctx context.Context, release *v1alpha1.
 	return nil
 }
 
-// lockRoute locks the route. The next call stages the candidate, which registers its URL with the
-// gateway but sends it no traffic yet.
+// lockRoute does one step of the Locking phase per call. The first call locks the route. The second
+// stages the candidate, which registers the candidate's URL with the gateway but sends it no
+// traffic yet. The third moves the release to the Starting phase.
 func (r *ReleaseReconciler) lockRoute(ctx context.Context, release *v1alpha1.Release,
 	route gateway.Route) error {
 	switch {
@@ -149,7 +154,9 @@ func (r *ReleaseReconciler) startCandidate(ctx context.Context, release *v1alpha
 	return nil
 }
 
-// runStep sets the weight of the current step, and then waits for its pause and for the verdict.
+// runStep sets the candidate's share of the traffic to the weight of the current step. It then
+// waits until the step's pause is over and the gateway's verdict on the candidate is "pass". After
+// the last step, it moves the release to the Promoting phase.
 func (r *ReleaseReconciler) runStep(ctx context.Context, release *v1alpha1.Release,
 	route gateway.Route) error {
 	if err := r.checkCandidate(ctx, release); err != nil {
@@ -213,6 +220,7 @@ func (r *ReleaseReconciler) promote(ctx context.Context, release *v1alpha1.Relea
 	if !isRolledOut(set) {
 		return fmt.Errorf("waiting for the rollout of the StatefulSet %s", set.Name)
 	}
+	// Wait until the gateway can reach the updated StatefulSet at the service's configured address.
 	if _, err := r.Gateway.Inspect(ctx, release.Spec.Service, ""); err != nil {
 		return err
 	}
@@ -224,7 +232,7 @@ func (r *ReleaseReconciler) promote(ctx context.Context, release *v1alpha1.Relea
 // deletes the candidate only when the gateway can no longer send requests to it.
 func (r *ReleaseReconciler) cleanUp(ctx context.Context, release *v1alpha1.Release,
 	route gateway.Route) error {
-	restoreErr := r.restoreImage(ctx, release) // a failure must not keep the route locked
+	restoreErr := r.restoreImage(ctx, release) // an error here must not keep the route locked
 	url, canary := candidateURL(release), route.Canary
 	ownsRoute := r.ownsRoute(release, route)
 	succeeded := release.Status.Phase == v1alpha1.Finishing
@@ -235,9 +243,9 @@ func (r *ReleaseReconciler) cleanUp(ctx context.Context, release *v1alpha1.Relea
 		return fmt.Errorf("waiting for a ready pod of the StatefulSet %s; delete its pod that is "+
 			"stuck with the new image", route.Name)
 	case ownsRoute || r.hasUnusedLock(route):
-		// Unlike the other cases, this one continues to the end of the cleanup. If it returned, the
-		// next call could find an unused lock that another Release has just taken, and release that
-		// one too.
+		// This case must not return after a successful rollback. It continues below and finishes
+		// the release. Otherwise cleanUp would run again, and could find and remove an unused lock
+		// that another Release has just taken.
 		reason := "the Release " + release.Name + " did not succeed"
 		if err := r.Gateway.Apply(ctx, route, gateway.Change{Do: "rollback", Reason: reason}); err != nil {
 			return err

@@ -1,8 +1,10 @@
 // Package controller reconciles Releases. Start reading at [ReleaseReconciler.Reconcile], and
 // continue with phases.go.
 //
-// The gateway owns the release: its lock excludes other releases, it splits the traffic, and it
-// judges the candidate. The controller only runs the candidate and requests the next step.
+// The gateway is in charge of a release. Its lock excludes other releases, it splits the traffic,
+// and it judges the candidate (the new version of the service). The controller only runs the
+// candidate and requests the next step. For each phase, this table shows the changes that the
+// controller requests from the gateway, and what it does in Kubernetes:
 //
 //	phase        gateway        Kubernetes
 //	Pending
@@ -42,7 +44,7 @@ import (
 const finalizer = "dongne.example/release"
 
 const (
-	pollInterval = time.Second           // the gateway cannot be watched like a Kubernetes object
+	pollInterval = time.Second           // while waiting; the gateway must be polled
 	nextInterval = 50 * time.Millisecond // after a call that made progress
 )
 
@@ -96,7 +98,7 @@ func (r *ReleaseReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ct
 		problem = r.advance(ctx, release)
 		recordResult(release, problem)
 	}
-	updateConditions(release, problem) // also for a release that an older operator has finished
+	updateConditions(release, problem) // also upgrades the conditions from an older operator
 	if !equality.Semantic.DeepEqual(before, &release.Status) {
 		ctrl.LoggerFrom(ctx).Info("status changed", "phase", release.Status.Phase, "err", problem)
 		if err := r.Status().Update(ctx, release); err != nil {
@@ -112,7 +114,8 @@ func (r *ReleaseReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ct
 	return ctrl.Result{RequeueAfter: nextInterval}, nil
 }
 
-// syncFinalizer sets the finalizer for as long as the release may have something to undo.
+// syncFinalizer adds the finalizer once the release has started to make changes, and removes it
+// when the release is finished.
 func (r *ReleaseReconciler) syncFinalizer(ctx context.Context, release *v1alpha1.Release) error {
 	patch := client.MergeFromWithOptions(release.DeepCopy(), client.MergeFromWithOptimisticLock{})
 	hasStarted := release.Status.Phase != "" && release.Status.Phase != v1alpha1.Pending
@@ -156,7 +159,7 @@ func updateConditions(release *v1alpha1.Release, problem error) {
 		message = problem.Error()
 	}
 	switch status.Phase {
-	case v1alpha1.RollingBack, v1alpha1.Failed: // recordResult has put the cause in Ready
+	case v1alpha1.RollingBack, v1alpha1.Failed: // recordResult has already stored the cause in Ready
 	case v1alpha1.Succeeded:
 		message = release.Spec.Service + " was updated to " + release.Spec.Image
 		setCondition(release, v1alpha1.Ready, metav1.ConditionTrue, "Promoted", message)

@@ -13,7 +13,8 @@ import (
 	"dongne/deploy/operator/api/v1alpha1"
 )
 
-// candidateName names the candidate's Deployment and Service. It is different for every Release.
+// candidateName returns the name of the candidate's Deployment and Service. The name is different
+// for every Release.
 func candidateName(release *v1alpha1.Release) string {
 	return release.Spec.Service + "-" + string(release.UID)[:8]
 }
@@ -93,9 +94,9 @@ func (r *ReleaseReconciler) checkCandidate(ctx context.Context, release *v1alpha
 }
 
 // isOnlyCandidateUp reports whether the candidate has a ready pod and the StatefulSet has none, so
-// that a rollback would take the service down. This can last, because a StatefulSet does not
-// replace a pod that never became ready, even if its template is restored. See "Forced rollback" in
-// https://kubernetes.io/docs/concepts/workloads/controllers/statefulset/.
+// that a rollback would take the service down. This state can persist, because a StatefulSet does
+// not replace a pod that never became ready, even after the pod template has been restored. See
+// "Forced rollback" in https://kubernetes.io/docs/concepts/workloads/controllers/statefulset/.
 func (r *ReleaseReconciler) isOnlyCandidateUp(ctx context.Context, release *v1alpha1.Release) bool {
 	set, err := r.getStatefulSet(ctx, release)
 	return err == nil && set.Status.AvailableReplicas == 0 && r.checkCandidate(ctx, release) == nil
@@ -120,8 +121,8 @@ func (r *ReleaseReconciler) getStatefulSet(ctx context.Context,
 // that set the image.
 const changedBy = "dongne.example/changed-by"
 
-// setImage changes the image of a StatefulSet. It also stores the server's response in the given
-// object.
+// setImage changes the image of a StatefulSet, and records the release in the changedBy annotation.
+// It overwrites *set with the API server's response.
 func (r *ReleaseReconciler) setImage(ctx context.Context, release *v1alpha1.Release,
 	set *appsv1.StatefulSet, image string) error {
 	patch := client.StrategicMergeFrom(set.DeepCopy())

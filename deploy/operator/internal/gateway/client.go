@@ -38,7 +38,8 @@ type Route struct {
 		RolledBack string `json:"rolled_back"` // the reason for the last rollback
 	}
 	Verdict string // pending, pass or fail; set only in the phase "canary"
-	Stamps  struct{ Canary string }
+	// Stamps.Canary is the version of the release's state. Apply sends it as If-Match.
+	Stamps struct{ Canary string }
 }
 
 // A Change is a request to move a route's release to another phase or weight.
@@ -55,7 +56,7 @@ type Change struct {
 type Process struct {
 	Service  string
 	Address  string
-	Why      string    // the reason if the process did not respond with its details
+	Why      string    // why the process could not be inspected, or ""
 	Settings []Setting // only those that differ from their defaults
 }
 
@@ -76,7 +77,8 @@ func (c *Client) Route(ctx context.Context, name string) (Route, error) {
 	return Route{}, nil
 }
 
-// Apply requests a change. It fails if the release has changed since route was read.
+// Apply requests a change to a route's release. It fails if the release has changed since the given
+// Route was read.
 func (c *Client) Apply(ctx context.Context, route Route, change Change) error {
 	body, err := json.Marshal(change)
 	if err != nil {
@@ -86,8 +88,9 @@ func (c *Client) Apply(ctx context.Context, route Route, change Change) error {
 	return c.call(ctx, http.MethodPost, path, body, `"`+route.Stamps.Canary+`"`, new(any))
 }
 
-// Inspect returns a service's process at the given address. An empty address selects the service's
-// configured one. Inspect fails if the gateway cannot reach the process.
+// Inspect returns a service's process at the given address. An empty address selects the address
+// that the gateway is configured with for the service. Inspect fails if the gateway cannot reach
+// the process.
 func (c *Client) Inspect(ctx context.Context, service, address string) (Process, error) {
 	var list struct{ Items []Process }
 	if err := c.call(ctx, http.MethodGet, "/admin/inventory", nil, "", &list); err != nil {
@@ -106,6 +109,8 @@ func (c *Client) Inspect(ctx context.Context, service, address string) (Process,
 	return process, nil
 }
 
+// call sends a request, and decodes a successful response into result. It sends ifMatch as the
+// If-Match header if the request has a body.
 func (c *Client) call(ctx context.Context, method, path string, body []byte, ifMatch string,
 	result any) error {
 	request, err := http.NewRequestWithContext(ctx, method, c.URL+path, bytes.NewReader(body))
