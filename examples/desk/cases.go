@@ -178,7 +178,7 @@ func (s *state) openCase(at time.Time, ch change) result {
 // checkReport returns the existing case if a report is a duplicate, and an error if it is over the
 // daily limit. It returns nil, nil if the report opens a new case.
 func (s *state) checkReport(at time.Time, ch change) (*Case, error) {
-	reports := 0
+	recentReports := 0
 	for _, c := range slices.Backward(s.cases) {
 		age := at.Sub(c.At)
 		if age >= reportWindow {
@@ -191,10 +191,10 @@ func (s *state) checkReport(at time.Time, ch change) (*Case, error) {
 		if sameReport && c.State != stateDecided {
 			return c, nil
 		}
-		reports++
-		if reports == ch.PerDay {
+		recentReports++
+		if recentReports == ch.PerDay {
 			problem := serve.Problem(http.StatusTooManyRequests, "too-many-reports",
-				"you have reached the limit of %d reports in 24 hours; try again later", reports)
+				"you have reached the limit of %d reports in 24 hours; try again later", recentReports)
 			return nil, problem.RetryAfter(reportWindow - age)
 		}
 	}

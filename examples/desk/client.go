@@ -27,26 +27,26 @@ var resourcePaths = map[string][]string{
 
 // fetchResource returns a resource as r's caller sees it now. It fails with status 400 if the
 // resource does not exist or the caller cannot see it.
-func (d *desk) fetchResource(r *http.Request, resource, id string) (json.RawMessage, error) {
+func (d *desk) fetchResource(r *http.Request, resourceType, id string) (json.RawMessage, error) {
 	escaped := escapeURL(id)
-	if resource == "message" {
+	if resourceType == "message" {
 		room, message, _ := strings.Cut(id, "/")
 		escaped = escapeURL(room) + "/messages/" + escapeURL(message)
 	}
-	for _, path := range resourcePaths[resource] {
+	for _, path := range resourcePaths[resourceType] {
 		data, err := d.callService(r, http.MethodGet, fmt.Sprintf(path, escaped), "", "")
 		if problemStatus(err) != http.StatusNotFound {
 			return data, err
 		}
 	}
-	return nil, invalid(resource, "%s %q does not exist or is not visible to you", resource, id)
+	return nil, invalid(resourceType, "%s %q does not exist or is not visible to you", resourceType, id)
 }
 
 // callService sends a request to another service with the token of r's caller, and returns the
 // response body. The body and the idempotency key can be empty. If the service rejects the request,
 // the error is a serve.Problem with the service's status and code. After an error with status 503,
 // the request may or may not have taken effect.
-func (d *desk) callService(r *http.Request, method, path, body, key string) (json.RawMessage, error) {
+func (d *desk) callService(r *http.Request, method, path, body, idempotencyKey string) (json.RawMessage, error) {
 	target := d.gateway.String() + path
 	request, err := http.NewRequestWithContext(r.Context(), method, target, strings.NewReader(body))
 	if err != nil {
@@ -57,8 +57,8 @@ func (d *desk) callService(r *http.Request, method, path, body, key string) (jso
 		"X-User":        r.Header["X-User"],
 		"Content-Type":  {"application/json"},
 	}
-	if key != "" {
-		request.Header.Set("Idempotency-Key", key)
+	if idempotencyKey != "" {
+		request.Header.Set("Idempotency-Key", idempotencyKey)
 	}
 	service, _, _ := strings.Cut(path[1:], "/")
 	unavailable := serve.Problem(http.StatusServiceUnavailable, "service-away",
