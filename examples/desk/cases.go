@@ -33,10 +33,11 @@ const (
 )
 
 const (
-	// reportWindow is the period to which the report limit and the check for duplicates apply.
+	// reportWindow is how far back the desk looks when it counts a user's reports for the daily
+	// limit, and when it checks for a duplicate report.
 	reportWindow = 24 * time.Hour
-	// takeoverDelay is how long other operators must wait before they can retry an action that one
-	// operator has started.
+	// takeoverDelay is how long an action is reserved for the operator who started it. After that
+	// time, another operator may retry the action, unless it is exclusive (see change.Exclusive).
 	takeoverDelay = time.Minute
 )
 
@@ -54,11 +55,12 @@ type Report struct {
 	Columns  []string          `json:"columns,omitempty"` // the case's row in the queue table
 }
 
-// A Case is a report with its evidence and its audit trail. Cases are immutable: a change replaces
-// the case with a modified copy, so handlers can use one without holding a lock.
+// A Case is a report with its evidence and its audit trail. Cases are immutable. A change replaces
+// the case with a modified copy, so handlers can use a Case without holding a lock.
 type Case struct {
 	Report
-	// Copies holds each reported resource as it was at the time of the report, by field name.
+	// Copies is the evidence. It holds each reported resource, such as a listing, as it was at the
+	// time of the report. The key is the name of the form field.
 	Copies map[string]json.RawMessage `json:"copies"`
 	Trail  []Step                     `json:"trail"`
 }
@@ -71,13 +73,17 @@ type Step struct {
 	Case   int       `json:"case"`
 	Kind   string    `json:"kind"`
 	Do     string    `json:"do"`               // one of the step constants
-	Action string    `json:"action,omitempty"` // the action's name, in the steps of an action
-	// Note is the previous operator (stepTake), the room's ID (stepAnswer), the decision
-	// (stepDecide) or the reason for a rejection (stepRejected).
+	Action string    `json:"action,omitempty"` // set in stepBegin, stepDone and stepRejected
+	// Note depends on the type of the step:
+	//   - stepTake: the operator who had the case before
+	//   - stepAnswer: the ID of the chat room
+	//   - stepDecide: the decision
+	//   - stepRejected: the reason for the rejection
 	Note string `json:"note,omitempty"`
 }
 
-// idempotencyKey returns the key for the request to another service that the step causes.
+// idempotencyKey returns the Idempotency-Key that the desk sends when it calls another service for
+// this step.
 func (s Step) idempotencyKey() string {
 	return fmt.Sprintf("desk-%d-%x", s.Number, s.At.UnixNano())
 }
@@ -92,7 +98,8 @@ type change struct {
 	PerDay int `json:"per_day,omitempty"`
 	// BeginNumber is the number of the stepBegin whose outcome a stepDone or stepRejected records.
 	BeginNumber int `json:"begun,omitempty"`
-	// Exclusive is set in a stepBegin if a retry by another operator could run the action twice.
+	// Exclusive is set in a stepBegin if only the operator who started the action may retry it,
+	// because a retry by another operator could run the action twice.
 	Exclusive bool `json:"alone,omitempty"`
 }
 
@@ -108,8 +115,8 @@ type state struct {
 	trail []Step
 }
 
-// invalid returns a serve.Problem with status 400. Its detail starts with the name of the invalid
-// value.
+// invalid returns a serve.Problem with status 400. Its detail starts with the given name, which
+// identifies the invalid field.
 func invalid(name, format string, args ...any) error {
 	message := fmt.Sprintf(format, args...)
 	return serve.Problem(http.StatusBadRequest, "value-invalid", "%s: %s", name, message)
@@ -130,8 +137,8 @@ func (s *state) apply(at time.Time, ch change) result {
 	lastActionStep := c.lastStep(ch.Action)
 	switch ch.Do {
 	case stepTake:
-		// ch.Note is the operator that the caller saw on the case. If that has changed, another
-		// operator has taken the case in the meantime.
+		// ch.Note is the operator who had the case when the caller last loaded it. If the case now
+		// belongs to a third operator, or to no one, the caller's view is out of date.
 		if c.Operator != ch.Note && c.Operator != ch.By {
 			return conflict("taken", "the case is assigned to %s", cmp.Or(c.Operator, "no one"))
 		}

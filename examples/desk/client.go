@@ -15,9 +15,9 @@ import (
 // maxResponseBytes limits how much of another service's response is read.
 const maxResponseBytes = 256 << 10
 
-// resourcePaths maps each type of resource that can be reported to the paths at which other
-// services return it. The first path that does not return 404 is used. The ID of a message has the
-// form ROOM/ID, which fetchResource expands to ROOM/messages/ID.
+// resourcePaths lists, for each type of resource that can be reported, the paths from which such a
+// resource can be fetched. They are tried in order until one does not return 404. The ID of a
+// message has the form ROOM/ID, which fetchResource expands to ROOM/messages/ID.
 var resourcePaths = map[string][]string{
 	"listing": {"/market/listings/%s", "/search/documents/%s"},
 	"message": {"/chat/rooms/%s"},
@@ -25,8 +25,8 @@ var resourcePaths = map[string][]string{
 	"person":  {"/pay/users/%s", "/market/listings?seller=%s"},
 }
 
-// fetchResource returns a resource as r's caller sees it now. It fails with status 400 if the
-// resource does not exist or the caller cannot see it.
+// fetchResource fetches a resource of the given type with the credentials of r's caller. It fails
+// with status 400 if the resource does not exist or the caller cannot see it.
 func (d *desk) fetchResource(r *http.Request, resourceType, id string) (json.RawMessage, error) {
 	escaped := escapeURL(id)
 	if resourceType == "message" {
@@ -43,9 +43,9 @@ func (d *desk) fetchResource(r *http.Request, resourceType, id string) (json.Raw
 }
 
 // callService sends a request to another service with the token of r's caller, and returns the
-// response body. The body and the idempotency key can be empty. If the service rejects the request,
-// the error is a serve.Problem with the service's status and code. After an error with status 503,
-// the request may or may not have taken effect.
+// response body. The request body and idempotencyKey are optional. If the service rejects the
+// request, the error is a serve.Problem with the service's status and code. After an error with
+// status 503, the request may or may not have taken effect.
 func (d *desk) callService(r *http.Request, method, path, body, idempotencyKey string) (json.RawMessage, error) {
 	target := d.gateway.String() + path
 	request, err := http.NewRequestWithContext(r.Context(), method, target, strings.NewReader(body))

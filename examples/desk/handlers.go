@@ -22,7 +22,8 @@ const (
 	actionTimeout = 30 * time.Second
 )
 
-// route returns a handler that catches up with the journal, and sends the result of handle as JSON.
+// route turns handle into an HTTP handler. The handler first applies any new journal entries, then
+// calls handle, and sends the result as JSON.
 func (d *desk) route(handle func(r *http.Request) (any, error)) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if err := d.journal.Fresh(r.Context()); err != nil { // another process may have written
@@ -39,8 +40,8 @@ func (d *desk) route(handle func(r *http.Request) (any, error)) serve.Handler {
 // A caseHandler returns the response to an operator's request about the case c, whose kind is k.
 type caseHandler func(r *http.Request, user string, c *Case, k kind) (any, error)
 
-// caseRoute is like route, for a request about the case in the path. It responds with 404 unless
-// the case exists and the caller is an operator of its kind.
+// caseRoute is like route, but it also looks up the case whose ID is in the URL path. It responds
+// with 404 unless the case exists and the caller is an operator for that kind of case.
 func (d *desk) caseRoute(handle caseHandler) serve.Handler {
 	return d.route(func(r *http.Request) (any, error) {
 		user, kinds, err := d.callerAndKinds(r)
@@ -88,8 +89,8 @@ func (d *desk) propose(ctx context.Context, ch change) (*Case, error) {
 	return applied.updated, cmp.Or(err, applied.err)
 }
 
-// listKinds returns the kinds of cases with the fields of their forms. It needs no login.
-// Operators also get the errors in the kinds' files.
+// listKinds returns the kinds of cases with the fields of their forms. It needs no login. If the
+// caller is an operator, the response also lists any errors in the files that define the kinds.
 func (d *desk) listKinds(r *http.Request) (any, error) {
 	_, kinds, _ := d.callerAndKinds(r)
 	_, problems := d.kinds.load()
@@ -178,9 +179,11 @@ func (d *desk) copyResources(
 	return copies, nil
 }
 
-// listCases returns the undecided cases for which the caller is an operator, oldest first. The
-// query parameters select other cases, newest first: "decided" selects the decided cases, "about"
-// the cases that contain a given value, and "mine" the caller's own reports.
+// listCases returns the undecided cases for which the caller is an operator, oldest first. With a
+// query parameter, it returns other cases instead, newest first:
+//   - "decided" selects the decided cases.
+//   - "about" selects the cases that contain the parameter's value, such as a listing ID.
+//   - "mine" selects the caller's own reports.
 func (d *desk) listCases(r *http.Request) (any, error) {
 	query, err := serve.Parameters(r, []string{"decided", "about", "mine"})
 	if err != nil {
@@ -239,14 +242,16 @@ func (d *desk) listSteps(r *http.Request) (any, error) {
 	return map[string]any{"items": items}, nil
 }
 
-// getCase returns a case with the lookups and actions of its kind. The desk does not run the
-// lookups (the GET requests), because the operator's page sends them.
+// getCase returns a case together with the requests that its kind defines. GET requests are
+// lookups, which the operator's page sends itself. The other requests are actions, which runAction
+// runs.
 func (d *desk) getCase(_ *http.Request, _ string, c *Case, k kind) (any, error) {
 	return map[string]any{"case": c, "requests": k.requestsFor(c)}, nil
 }
 
-// runAction runs an action once, however many operators trigger it. It first records that the
-// action has started. Until it has recorded the outcome, every attempt uses the same idempotency key.
+// runAction runs an action once, even if several operators trigger it. It first records in the
+// journal that the action has started. Until the outcome is recorded too, every attempt uses the
+// same idempotency key.
 func (d *desk) runAction(r *http.Request, user string, c *Case, k kind) (any, error) {
 	action, ok := k.findAction(c, r.PathValue("action"))
 	if !ok {
@@ -258,8 +263,9 @@ func (d *desk) runAction(r *http.Request, user string, c *Case, k kind) (any, er
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), actionTimeout)
 	defer cancel()
 
-	// Services scope idempotency keys to a user, so a POST would run twice if another operator
-	// retried it. A POST action is therefore exclusive to the operator who started it.
+	// A service recognizes a repeated idempotency key only if the same user sends it. A POST would
+	// run twice if another operator retried it, so only the operator who started a POST action may
+	// retry it.
 	step := Step{By: user, Case: c.ID, Do: stepBegin, Action: action.Name}
 	c, err := d.propose(ctx, change{Step: step, Exclusive: method == http.MethodPost})
 	if err != nil {
@@ -287,7 +293,7 @@ func (d *desk) runAction(r *http.Request, user string, c *Case, k kind) (any, er
 	if callErr != nil {
 		return nil, callErr
 	}
-	// The response may be a secret, such as a reset code, so it is returned but not stored.
+	// The response might contain a secret, such as a reset code, so it is returned but not stored.
 	return map[string]any{"last": c.lastStep(action.Name), "answer": response}, nil
 }
 
@@ -336,7 +342,7 @@ func (d *desk) addStep(r *http.Request, user string, c *Case, k kind) (any, erro
 
 // sendDecision sends a case's decision to the reporter, as a chat message from r's caller.
 func (d *desk) sendDecision(r *http.Request, c *Case, k kind) error {
-	r = r.WithContext(context.WithoutCancel(r.Context())) // the operator may close the page
+	r = r.WithContext(context.WithoutCancel(r.Context())) // continue if the page is closed
 	roomID, err := d.openRoom(r, c, k)
 	if err != nil {
 		return err

@@ -83,7 +83,7 @@ func readKind(file string) (*kind, error) {
 	return &k, nil
 }
 
-// lineAt returns the number of the line that contains a byte offset.
+// lineAt returns the number of the line in data that contains the byte at the given offset.
 func lineAt(data []byte, offset int64) int {
 	return 1 + bytes.Count(data[:offset], []byte("\n"))
 }
@@ -130,7 +130,7 @@ type kindValidator struct {
 	message string // empty if there is no error
 }
 
-// require records an error at path unless ok is true or there already is an error.
+// require records an error at the given path if ok is false. Only the first error is kept.
 func (v *kindValidator) require(ok bool, path, format string, args ...any) {
 	if !ok && v.message == "" {
 		v.path = path
@@ -193,7 +193,8 @@ func (v *kindValidator) checkFieldType(path string, f field, anonymous bool) {
 	}
 }
 
-// checkConditions checks that a field's conditions refer to earlier fields and to their choices.
+// checkConditions checks the "when" conditions of a field. Each condition must name an earlier
+// field, and each value in it must be empty or one of that earlier field's choices.
 func (v *kindValidator) checkConditions(path string, when map[string][]string, earlier []field) {
 	for _, name := range slices.Sorted(maps.Keys(when)) {
 		i := slices.IndexFunc(earlier, func(f field) bool { return f.Name == name })

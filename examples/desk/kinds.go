@@ -16,7 +16,8 @@ const maxValueRunes = 2000
 // placeholderPattern matches a placeholder such as {payment} or {listing.seller}.
 var placeholderPattern = regexp.MustCompile(`\{([a-z0-9_]+(?:\.[a-zA-Z0-9_]+)*)\}`)
 
-// A kind is a type of case. It is defined by the file KINDS/NAME.json; docs/desk.md has an example.
+// A kind is a type of case. It is defined by the file NAME.json in the directory that the KINDS
+// setting names. docs/desk.md has an example.
 type kind struct {
 	// Name and Operator are set by the desk, not by the file.
 	Name     string `json:"name"`     // the file name without .json
@@ -43,8 +44,9 @@ type field struct {
 	Type     string   `json:"type"` // line, text, choice, or a key of resourcePaths
 	Choices  []choice `json:"choices,omitempty"`
 	Required bool     `json:"required"`
-	// When makes the field conditional. With {"reason": ["not_sent"], "listing": [""]}, the form
-	// has the field only if the reason is not_sent and the listing is empty.
+	// When makes the field conditional. For example, with {"reason": ["not_sent"], "listing":
+	// [""]}, the form shows this field only if the field "reason" is not_sent and the field
+	// "listing" is empty.
 	When map[string][]string `json:"when,omitempty"`
 }
 
@@ -57,8 +59,10 @@ type choice struct {
 // A request is a template for a call to another service. A GET request is a lookup, whose response
 // the page shows next to the case. Any other request is an action that an operator can run.
 //
-// Request and Body can contain placeholders. {payment} is the value of a field, {listing.seller} is
-// a value in the stored copy of a resource, and {reporter} and {case} exist in every case.
+// Request and Body can contain placeholders:
+//   - {payment} is the value of the form field "payment".
+//   - {listing.seller} is the "seller" in the stored copy of the resource in the field "listing".
+//   - {reporter} and {case} are the IDs of the reporter and the case.
 type request struct {
 	Name    string          `json:"name"`
 	Title   title           `json:"title"`
@@ -143,7 +147,7 @@ func (k *kind) findAction(c *Case, name string) (request, bool) {
 }
 
 // expand replaces the placeholders in a template with the case's escaped values. It returns false
-// if a value is missing. It also returns false for the values "." and "..", which would change the
+// if a value is missing. It also returns false if a value is "." or "..", because these change the
 // meaning of a URL path even when escaped.
 func expand(template string, c *Case, escape func(string) string) (string, bool) {
 	complete := true
