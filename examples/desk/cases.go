@@ -163,7 +163,8 @@ func (s *state) apply(at time.Time, ch change) result {
 			return result{updated: &c} // the pending attempt continues, or the action is already done
 		}
 	case stepDone, stepRejected:
-		if ch.BeginNumber > 0 && (lastActionStep.Do != stepBegin || lastActionStep.Number != ch.BeginNumber) {
+		isPending := lastActionStep.Do == stepBegin && lastActionStep.Number == ch.BeginNumber
+		if ch.BeginNumber > 0 && !isPending {
 			return result{updated: &c} // a concurrent request has already recorded the outcome
 		}
 	}
