@@ -83,8 +83,9 @@ func (a *api) execute(r *http.Request, user string, in request) *graphql.Respons
 		return &graphql.Response{Errors: []*gqlerrors.QueryError{rejection}}
 	}
 	for _, e := range response.Errors {
-		// An error without a path concerns the entire query, so the response must have no data. If
-		// such an error is about an argument, the library has still executed some of the fields.
+		// An error without a path concerns the entire query, so the response must have no data. The
+		// library does not always ensure that: after an error about an argument, it still returns
+		// the fields that it has executed.
 		if e.Path == nil {
 			response.Data = nil
 		}
@@ -95,8 +96,9 @@ func (a *api) execute(r *http.Request, user string, in request) *graphql.Respons
 	return response
 }
 
-// writeResponse sends the response as graphqlMediaType if the client accepts that type. Otherwise
-// it sends application/json, for which the status is 200 even if the query was rejected.
+// writeResponse sends the response as graphqlMediaType if the client accepts that type. In that
+// case, a rejected query gets status 400. Otherwise it sends application/json, always with status
+// 200.
 func writeResponse(w http.ResponseWriter, r *http.Request, response *graphql.Response) error {
 	mediaType, status := "application/json", http.StatusOK
 	if strings.Contains(r.Header.Get("Accept"), graphqlMediaType) {
@@ -122,7 +124,8 @@ type queryError struct {
 
 func (e *queryError) Error() string { return e.Detail }
 
-// Extensions returns the fields that the library adds to the entry.
+// Extensions returns the "extensions" object of the error in the response. The GraphQL library
+// calls it.
 func (e *queryError) Extensions() map[string]any {
 	extensions := map[string]any{"code": e.Code, "retryable": e.Retryable}
 	if e.service != "" {

@@ -15,30 +15,34 @@ import (
 // These limits are checked before a query runs.
 const (
 	maxBodyBytes  = 32 << 10
-	maxDepth      = 15   // the depth of the introspection query of graphql-js
+	maxDepth      = 15   // enough for the introspection query of graphql-js
 	maxSelections = 1000 // after fragments are expanded
 	maxNameRunes  = 100
 )
 
-// These limits are enforced while a query runs, so they count its actual work, whichever aliases,
-// fragments and lists cause that work. They must allow a list of the default page size nested in
-// every item of another such list. The largest such query requests the listings of every room's
-// other members.
+// These limits are enforced while a query runs, so they count the work that it really does,
+// including work that aliases, fragments and lists multiply.
+//
+// They must be high enough for two nested lists of the default page size. The largest such query
+// requests a page of rooms, the other members of each room, and the listings of each member.
 const (
 	maxCost  = 25_000 // each field of each object in the result costs 1 point
 	textCost = 10     // the cost of a "text" field, which can be long
 
-	// A nested list needs one request for each parent, and a page of rooms has up to maxOthers
-	// parents per room. The added 1 leaves requests for the outer list and the loaders' batches.
+	// maxUpstreamRequests limits the requests to the services. The listings of each member need a
+	// separate request, and each room in a page has up to maxOthers members. One more request per
+	// room leaves enough for the page of rooms itself and for the loaders' batches.
 	maxUpstreamRequests = maxPageItems * (maxOthers + 1)
 )
 
-// longName matches a name that has more than maxNameRunes characters. It does not match a long
-// cursor in a string argument, because a quote or a hyphen follows each part of a cursor. It
-// matches all Unicode letters and digits, because the library's lexer accepts them in names.
+// longName matches a name that has more than maxNameRunes characters. A pagination cursor in a
+// string argument can be just as long. To exclude cursors, the match must not be followed by a
+// quote or a hyphen, one of which ends every run of letters and digits in a cursor. The pattern
+// covers all Unicode letters and digits, because the library's lexer accepts them in names.
 var longName = regexp.MustCompile(fmt.Sprintf(`[\pL\pN_]{%d,}[^\pL\pN_"-]`, maxNameRunes+1))
 
-// checkNames rejects very long aliases, which the response would repeat for every item of a list.
+// checkNames rejects a query that contains a very long name. The name could be an alias, which the
+// response would repeat for every item of a list.
 func checkNames(query string) error {
 	if name := longName.FindString(query); name != "" {
 		return serve.Invalid("query", "the name %.20s… has more than %d characters; shorten it",
@@ -62,7 +66,8 @@ func (b *budget) spend(amount int64) {
 	}
 }
 
-// A costTracer charges for each field before the library resolves it, including introspection.
+// A costTracer charges each field to the query's cost budget before the library resolves the field.
+// Introspection fields are charged too.
 type costTracer struct{ noop.Tracer }
 
 func (costTracer) TraceField(

@@ -25,8 +25,10 @@ type loadable interface {
 
 // A loader fetches items by ID in batches. The code that receives a list calls expect with the IDs
 // in that list. The first call to load then fetches all of them, and later calls find their item in
-// the cache. The usual alternative is to collect IDs for a few milliseconds, but that would send
-// more requests on a busy machine.
+// the cache.
+//
+// Other GraphQL servers usually form a batch by collecting IDs for a few milliseconds. On a busy
+// machine, fewer IDs would arrive in that time, so that method would send more requests.
 type loader[T loadable] struct {
 	path string // a route that accepts ?ids=a,b
 
@@ -37,8 +39,9 @@ type loader[T loadable] struct {
 	err error
 }
 
-// validID matches the IDs of users and listings. The loader ignores other IDs. Any user can choose
-// the item ID of a chat room, and an ID with a comma would break the batch for all other rooms.
+// validID matches the IDs of users and listings. The loader ignores any other ID. This matters
+// because the listing ID of a chat room is a string that its creator chose. A comma in it would
+// break the comma-separated batch, and with it the listings of all other rooms.
 var validID = regexp.MustCompile(`^[\w.-]{1,64}$`)
 
 // expect adds an ID to the next batch. It sends no request.
@@ -50,7 +53,7 @@ func (l *loader[T]) expect(id string) {
 	}
 }
 
-// load returns the item with an ID, or nil if there is none.
+// load returns the item with the given ID, or nil if there is none.
 func (l *loader[T]) load(ctx context.Context, id string) (*T, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

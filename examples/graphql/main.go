@@ -1,8 +1,8 @@
 // Graphql is an example of a read-only GraphQL endpoint over the public APIs of auth, chat, pay and
 // the market. It stores nothing, and calls the services with the caller's credentials.
 //
-// It is a module of its own, so that its dependencies stay out of dongne's. The gateway does not
-// start it, but forwards to it as routes.json specifies.
+// It is a separate Go module, so that dongne itself does not depend on the GraphQL library. The
+// gateway does not start this program. It only forwards requests to it, as routes.json specifies.
 //
 // Start reading at schema.graphql, whose fields resolvers.go and pagination.go implement.
 // upstream.go calls the services, and loader.go batches those calls. http.go is the handler, and

@@ -59,9 +59,9 @@ func setOptional(query url.Values, name string, value *string) {
 	}
 }
 
-// valueOr returns an argument's value, or the fallback if the argument was omitted. The schema
-// declares no defaults, because the library would then reject an optional variable that the client
-// omits.
+// valueOr returns an argument's value, or the fallback if the argument was omitted. Defaults are
+// applied here instead of in the schema. With a default in the schema, the library would reject a
+// query that passes an optional variable as the argument and leaves that variable unset.
 func valueOr(value *int32, fallback int32) int32 {
 	if value == nil {
 		return fallback

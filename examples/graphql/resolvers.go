@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// maxOthers limits how many members room.Others returns, so that the people of 20 rooms fit in
-	// one batch.
+	// maxOthers limits how many members room.Others returns, so that a loader can fetch the
+	// profiles for a page of 20 rooms in one request.
 	maxOthers         = 3
 	defaultPhotoWidth = 320
 )
@@ -106,8 +106,8 @@ func (me) Bought(ctx context.Context, args pageArgs) (*page[listing], error) {
 	return getListings(ctx, url.Values{"bought": {"true"}}, args)
 }
 
-// A person holds only an ID, and loads the profile when a query requests another field. A query for
-// the ID therefore works while auth is down.
+// A person holds only a user ID. It loads the user's profile from auth only when a query requests a
+// field other than the ID. A query for just the ID therefore works while auth is down.
 type person struct{ id string }
 
 // A profile is the public information that auth has about a person.
@@ -187,7 +187,8 @@ func loadListing(ctx context.Context, id string) (*listing, error) {
 	return l, nil
 }
 
-// originalPhoto matches the path of a photo without a width.
+// originalPhoto matches the path of a photo in its original size. Appending "/WIDTH" to such a path
+// selects a resized copy.
 var originalPhoto = regexp.MustCompile(`^/photos/photos/[^/]+$`)
 
 func (l listing) Photos(args struct{ Width *int32 }) (*[]string, error) {

@@ -81,7 +81,8 @@ func get[T any](ctx context.Context, path string, query url.Values) (*T, error) 
 	return result, nil
 }
 
-// unavailable logs the cause, which may contain internal addresses, and returns an error without it.
+// unavailable returns the error for a service that is unavailable. The cause might contain internal
+// addresses, so it is logged but not included in the error.
 func unavailable(ctx context.Context, service string, cause any) error {
 	if ctx.Err() == nil {
 		serve.Logger(ctx).Warn("upstream request failed", "upstream", service, "error", cause)
