@@ -125,8 +125,8 @@ func noticesFor(r room, before, after *Listing) []notice {
 		return notices // the seller is only tidying up
 	}
 	oldNotice, newNotice := statusNotice(r, before), statusNotice(r, after)
-	newTerms := newNotice.Data.Buyer != "" && newNotice.Data.Price != oldNotice.Data.Price
-	if newNotice.Type != "" && (newNotice.Type != oldNotice.Type || newTerms) {
+	buyerPriceChanged := newNotice.Data.Buyer != "" && newNotice.Data.Price != oldNotice.Data.Price
+	if newNotice.Type != "" && (newNotice.Type != oldNotice.Type || buyerPriceChanged) {
 		notices = append(notices, newNotice)
 	}
 	return notices
