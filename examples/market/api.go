@@ -51,16 +51,16 @@ func (m *market) propose(ctx context.Context, c change) (*Listing, error) {
 	return applied.listing, cmp.Or(err, applied.err)
 }
 
-// listing returns a listing, including the fields that viewFor would hide. It returns nil if the ID
-// is unknown.
+// listing returns the stored listing, without hiding any fields from the user as viewFor does. It
+// returns nil if the ID is unknown.
 func (m *market) listing(id string) *Listing {
 	var l *Listing
 	m.journal.Read(func() { l = m.state.listings[id] })
 	return l
 }
 
-// selectListings returns the listings that match, in any order. They include the fields that
-// viewFor would hide.
+// selectListings returns the stored listings for which matches returns true, in any order. It does
+// not hide any fields, so call viewFor before sending one to a user.
 func (m *market) selectListings(matches func(*Listing) bool) []*Listing {
 	var found []*Listing
 	m.journal.Read(func() {

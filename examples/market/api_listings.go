@@ -10,8 +10,8 @@ import (
 	"dongne/internal/serve"
 )
 
-// createListing creates a listing. A request with the same user and idempotency key gets the same
-// ID, so a retry returns the existing listing.
+// createListing creates a listing. The listing's ID is derived from the user and the idempotency
+// key, so a retry gets the same ID and returns the existing listing.
 func (m *market) createListing(r *http.Request, user string) (any, error) {
 	offer, region, err := m.readOffer(r)
 	if err != nil {
@@ -66,7 +66,7 @@ func (m *market) deleteListing(r *http.Request, user string) (any, error) {
 		return nil, err
 	}
 	caller, _ := serve.Caller(r) // route has already authenticated the caller
-	// In development mode there are no claims, and no caller is an operator.
+	// In development mode, callers have no token and thus no claims. None of them is an operator.
 	c.Operator = caller.Claims != nil && caller.May(serve.AdminScope)
 	return m.propose(r.Context(), c)
 }

@@ -19,8 +19,9 @@ const utcOffset = "+09:00"
 // tokenLifetime is how long a user's access token is valid.
 const tokenLifetime = 5 * time.Minute
 
-// finalRejections are the problem codes which mean that pay holds no money for a request, and never
-// will under the same idempotency key.
+// finalRejections are the problem codes with which pay rejects a transfer for good. After one of
+// them, pay holds no money for the request, and a retry with the same idempotency key cannot change
+// that.
 var finalRejections = []string{
 	"insufficient-funds", "account-unknown", "account-closed", "limit-exceeded", "balance-overflow",
 	"hold-expired",
@@ -41,8 +42,8 @@ func (c client) openAccount(ctx context.Context, user string) error {
 }
 
 // openAccountLater retries opening a seller's account until pay is available again or the seller's
-// token expires. It cannot use the outbox, because the call needs that token, which must not be
-// stored.
+// token expires. It cannot use the outbox, because the call needs the seller's token, and outbox
+// messages come from the journal, where no token may be stored.
 func (m *market) openAccountLater(seller client, user string) {
 	ctx, cancel := context.WithTimeout(m.backgroundCtx, tokenLifetime)
 	defer cancel()
@@ -79,13 +80,13 @@ func (m *market) buyListing(r *http.Request, user string) (any, error) {
 		return nil, err
 	}
 	if l.Purchase.Status != pending {
-		return l, nil // another request or pay's feed has recorded the payment
+		return l, nil // a concurrent request or an event from pay has recorded the payment
 	}
 	return m.holdMoney(r, l)
 }
 
-// preparePurchase takes the steps that must succeed before each attempt to pay, so that nothing
-// is reserved while pay or chat is down.
+// preparePurchase makes the checks and the calls to pay and chat that precede each attempt to pay.
+// It runs before the listing is reserved, so that nothing is reserved while either service is down.
 func (m *market) preparePurchase(r *http.Request, l *Listing, c *change) error {
 	if err := m.checkBlocks(r.Context(), l.Seller, c.By); err != nil {
 		return err
@@ -115,8 +116,8 @@ func (m *market) holdMoney(r *http.Request, l *Listing) (*Listing, error) {
 	var hold transfer
 	if err := m.asCaller(r).post(r.Context(), "/pay/transfers", key, request, &hold); err != nil {
 		if slices.Contains(finalRejections, rejectionCode(err)) {
-			// Put the listing on sale again. The error can be ignored: if the buyer retries, pay
-			// rejects the request again and this write is repeated.
+			// Put the listing on sale again. If this write fails, the error can be ignored: when
+			// the buyer retries, pay rejects the transfer again and the write is repeated.
 			_, _ = m.propose(r.Context(), change{Do: opRelease, ID: l.ID, Began: p.At})
 		}
 		if code := rejectionCode(err); code == "account-unknown" {
@@ -170,9 +171,10 @@ func (m *market) refundPurchase(r *http.Request, user string) (any, error) {
 	return m.finishPurchase(r, l, user, "void", "voided")
 }
 
-// finishPurchase asks pay to "capture" or "void" the purchase's transfer, which should then have
-// the status wantStatus. It records the transfer's actual state instead of assuming that status,
-// because an operator may already have voided the transfer or captured a part of it.
+// finishPurchase ends the hold on the buyer's money. The action is "capture" or "void", and
+// wantStatus is the status that the action should give the transfer. The market records the
+// transfer's actual state instead of assuming wantStatus, because an operator might already have
+// voided the transfer or captured a part of it.
 func (m *market) finishPurchase(r *http.Request, l *Listing, user, action, wantStatus string) (any, error) {
 	p, pay := l.Purchase, m.asCaller(r)
 	// Each attempt has a new idempotency key. With the same key, pay would repeat an earlier
@@ -193,7 +195,7 @@ func (m *market) finishPurchase(r *http.Request, l *Listing, user, action, wantS
 	}
 	c.Began = p.At
 	_, err = m.propose(r.Context(), c)
-	// errPurchaseOver means that pay's feed has already reported the same outcome.
+	// errPurchaseOver means that an event from pay has already recorded the same outcome.
 	if err != nil && !errors.Is(err, errPurchaseOver) {
 		return nil, err
 	}

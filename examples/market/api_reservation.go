@@ -80,7 +80,8 @@ func (m *market) cancelReservation(r *http.Request, user string) (any, error) {
 	return m.propose(r.Context(), c)
 }
 
-// resolveBuyer returns the ID of the buyer that a request specifies, either by ID or as "@login".
+// resolveBuyer returns the user ID of the buyer that a request refers to. The reference is either a
+// user ID or "@" followed by a login name.
 func (m *market) resolveBuyer(r *http.Request, l *Listing, reference string) (string, error) {
 	if reference == "" {
 		return "", invalidOffer("buyer: must be a user ID or @login")

@@ -14,7 +14,7 @@ import (
 // originalPhoto matches the path of an uploaded photo, to which a width can be appended.
 var originalPhoto = regexp.MustCompile(`^/photos/photos/[^/]+$`)
 
-// contactSeller opens the chat room of the user and the seller.
+// contactSeller opens the chat room in which the user and the seller discuss a listing.
 func (m *market) contactSeller(r *http.Request, user string) (any, error) {
 	l, err := m.findListing(r.PathValue("id"), user)
 	if err != nil {
@@ -24,7 +24,8 @@ func (m *market) contactSeller(r *http.Request, user string) (any, error) {
 	return map[string]string{"id": id}, err
 }
 
-// listRooms shows a seller who has asked about a listing.
+// listRooms returns the chat rooms about one of the user's own listings, so that the seller can see
+// which buyers are interested.
 func (m *market) listRooms(r *http.Request, user string) (any, error) {
 	l, err := m.findListing(r.PathValue("id"), user)
 	if err != nil {
@@ -33,8 +34,8 @@ func (m *market) listRooms(r *http.Request, user string) (any, error) {
 	if l.Seller != user {
 		return nil, errNotYours
 	}
-	// Open the seller's account in pay, in case pay was down for so long that openAccountLater gave
-	// up. This request brings a valid token of the seller.
+	// Try again to open the seller's account in pay, in case pay was down for so long that
+	// openAccountLater gave up. That needs a valid token of the seller, which this request has.
 	go m.asCaller(r).openAccount(m.backgroundCtx, user)
 
 	var rooms []room
@@ -69,9 +70,12 @@ func (m *market) getChatItem(r *http.Request, user string) (any, error) {
 	return map[string]any{"title": l.Title, "price": label, "status": statusLabels[l.Status]}, nil
 }
 
-// openRoom opens the chat room of a buyer and the seller, and returns its ID. It records the room
-// in the listing, so that the room gets notices. The request's caller is either the buyer or the
-// seller, and invitee is the other party. Chat returns the existing room if there is one.
+// openRoom opens the chat room of a buyer and the seller, and returns its ID. Chat returns the
+// existing room if there is one. openRoom records the room in the listing, so that the room gets
+// notices.
+//
+// The room is opened on behalf of r's caller, who is either the buyer or the seller. invitee is the
+// other one of the two.
 func (m *market) openRoom(r *http.Request, l *Listing, buyer, invitee string) (string, error) {
 	item := map[string]string{"id": l.ID, "title": l.Title}
 	if len(l.Photos) > 0 && originalPhoto.MatchString(l.Photos[0]) {
@@ -107,8 +111,9 @@ func (l *Listing) hasRoomFor(buyer string) bool {
 	return slices.ContainsFunc(l.rooms, func(r room) bool { return r.Buyer == buyer })
 }
 
-// checkBlocks fails if either user blocks the other, or if chat is down. A block is a permission, so
-// the market asks chat every time instead of keeping a copy that could be out of date.
+// checkBlocks fails if either of the users a and b has blocked the other, or if chat is down. Chat
+// stores the blocks. The market asks chat every time, because an outdated copy could let a blocked
+// user through.
 func (m *market) checkBlocks(ctx context.Context, a, b string) error {
 	a, b = url.PathEscape(a), url.PathEscape(b)
 	for _, path := range []string{a + "/blocks/" + b, b + "/blocks/" + a} {
@@ -116,7 +121,7 @@ func (m *market) checkBlocks(ctx context.Context, a, b string) error {
 		err := m.chat.get(ctx, "/chat/users/"+path, &block)
 		switch {
 		case lacksAccess(err):
-			return nil // chat is not upgraded yet, or the market has no client in auth
+			return nil // blocks cannot be read: chat is too old, or the market has no client in auth
 		case err != nil:
 			return err
 		case block.Blocked:

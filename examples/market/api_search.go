@@ -24,15 +24,15 @@ type listResponse struct {
 	Guesses []string `json:"guesses,omitempty"`
 }
 
-// A stub replaces a listing that was requested by ID, but does not exist or is hidden from the
-// user.
+// A stub takes the place of a listing in a response. It is used if the listing was requested by ID,
+// but does not exist or is hidden from the user.
 type stub struct {
 	ID     string `json:"id"`
 	Status string `json:"status"`
 }
 
-// listListings returns listings by ID, seller or buyer from the market's state. It passes any other
-// query to the search service.
+// listListings handles GET /listings. It uses the market's own state for a query by ID, seller or
+// buyer, and passes any other query to the search service.
 func (m *market) listListings(r *http.Request, user string) (any, error) {
 	query, err := serve.Parameters(r, []string{
 		"ids", "mine", "bought", "seller", "q", "category", "lon", "lat", "km", "sort", "limit", "cursor",
@@ -100,7 +100,8 @@ func (m *market) listByUser(r *http.Request, user string, query url.Values) (any
 	return response, nil
 }
 
-// A cursor is a listing's position in a list, which has the most recently bumped listing first.
+// A cursor is a listing's position in a list. Lists are sorted with the most recently bumped
+// listing first, and then by ID.
 type cursor struct {
 	bumpedNanos int64
 	id          string
@@ -129,7 +130,7 @@ func parseCursor(text string) (*cursor, error) {
 }
 
 // searchListings queries the search service and returns the current state of each result. The
-// index may lag behind, so it drops listings that are no longer searchable.
+// search index can be out of date, so results that are no longer searchable are dropped.
 func (m *market) searchListings(r *http.Request, user string, query url.Values) (any, error) {
 	filter := "fields.from:market"
 	if category := query.Get("category"); category != "" {

@@ -31,7 +31,7 @@ var errNoAccess = errors.New("a scope or route is missing")
 type client struct {
 	gateway *url.URL
 	http    *http.Client
-	header  http.Header // is added to every request
+	header  http.Header // added to every request
 }
 
 // A call is a request to another service.
@@ -48,9 +48,9 @@ func (m *market) asCaller(r *http.Request) client {
 	return c
 }
 
-// rejectionCode returns the problem code if err is a rejection, which is a 4xx error that a retry
-// would get too. Otherwise it returns "". After any other error, the request may or may not have
-// taken effect.
+// rejectionCode returns the problem code if err is a rejection, and "" otherwise. A rejection is a
+// 4xx error that a retry would get too. After an error that is not a rejection, the request may or
+// may not have taken effect.
 func rejectionCode(err error) string {
 	problem, ok := errors.AsType[*serve.Error](err)
 	if !ok || problem.Status() >= http.StatusInternalServerError {
@@ -59,8 +59,9 @@ func rejectionCode(err error) string {
 	return problem.Code()
 }
 
-// lacksAccess reports whether a call failed because the market's token, a scope or the route is
-// missing, and not because a service is down.
+// lacksAccess reports whether a call failed because of the installation rather than an outage. That
+// is the case if auth refuses to give the market a token, if the token lacks a scope, or if the
+// other service lacks the route.
 func lacksAccess(err error) bool {
 	return errors.Is(err, errNoAccess) || errors.Is(err, servicetoken.ErrRejected)
 }

@@ -28,8 +28,9 @@ func (m *market) followAuth(ctx context.Context, authURL *url.URL, httpClient *h
 	follower.Run(ctx)
 }
 
-// resyncUsers records the current status of all users that the market has data about. The guard
-// step makes each change take effect only if the position in auth's feed has not moved.
+// resyncUsers fetches and records the current status of every user that the market has data about.
+// Each change carries guard, which makes it take effect only if no other process has advanced the
+// position in auth's feed in the meantime.
 func (m *market) resyncUsers(ctx context.Context, auth *people.Client, guard feed.Step) error {
 	var ids []string
 	m.journal.Read(func() { ids = m.state.users() })

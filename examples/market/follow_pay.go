@@ -21,8 +21,9 @@ const (
 	sweepInterval = 30 * time.Second
 )
 
-// followPay keeps the purchases up to date with their transfers, until ctx is done. A transfer can
-// change without the market: a hold expires, or an operator voids, captures or refunds it.
+// followPay keeps the purchases up to date with their transfers, until ctx is done. This is needed
+// because a transfer can change without a request from the market: a hold expires, or an operator
+// voids, captures or refunds it.
 func (m *market) followPay(ctx context.Context) {
 	follower := m.newFollower("pay", m.pay.gateway.String()+"/pay/events", m.pay.http)
 	follower.Handle = m.handlePayEvent
@@ -45,8 +46,9 @@ func (m *market) handlePayEvent(ctx context.Context, data []byte, step feed.Step
 	if err != nil {
 		return fmt.Errorf("decode an event of pay: %w", err)
 	}
-	// A refund between two of pay's shards is "settling" while it can still fail, but the
-	// transfer's totals already include it. Wait for the later event that reports the outcome.
+	// A refund between two of pay's shards has the status "settling" for as long as it can still
+	// fail. The original transfer's totals already include such a refund, so do not read them now.
+	// Wait for the later event that reports the outcome.
 	if event.Data.Status == "settling" {
 		return feed.ErrIgnored
 	}
@@ -74,7 +76,8 @@ func (m *market) handlePayEvent(ctx context.Context, data []byte, step feed.Step
 	return m.recordPayment(ctx, c)
 }
 
-// listingPaidBy returns the listing that t or its original transfer pays for, or nil.
+// listingPaidBy returns the listing that t pays for, or nil. If t is a capture, void or refund, it
+// returns the listing that the original transfer pays for.
 func (m *market) listingPaidBy(t transfer) *Listing {
 	if t.Parent != "" {
 		var id string
@@ -91,8 +94,9 @@ func (m *market) listingPaidBy(t transfer) *Listing {
 	return l
 }
 
-// resyncPurchases updates every purchase that can still change to match its transfer in pay. The
-// guard step makes each change take effect only if the position in pay's feed has not moved.
+// resyncPurchases compares each unfinished or refundable purchase with its transfer in pay, and
+// records any difference. Each change carries guard, which makes it take effect only if no other
+// process has advanced the position in pay's feed in the meantime.
 func (m *market) resyncPurchases(ctx context.Context, guard feed.Step) error {
 	canChange := func(l *Listing) bool {
 		return l.Purchase.inProgress() || l.Purchase.Status == captured || len(l.timedOut) > 0
@@ -112,8 +116,8 @@ func (m *market) resyncPurchases(ctx context.Context, guard feed.Step) error {
 	return nil
 }
 
-// watchPurchases periodically sends reminders and releases unpaid purchases, until ctx is done. No
-// event from pay triggers this work.
+// watchPurchases periodically sends reminders and releases unpaid purchases, until ctx is done. It
+// needs a timer, because pay sends no event when either of these is due.
 func (m *market) watchPurchases(ctx context.Context) {
 	for ctx.Err() == nil {
 		m.sendReminders(ctx, time.Now())
@@ -134,9 +138,9 @@ func (m *market) sendReminders(ctx context.Context, now time.Time) {
 	}
 }
 
-// releaseUnpaid releases the purchases that have timed out, unless pay holds their money after all.
-// This is needed because a request for a hold may never reach pay, and then no event ends the
-// purchase.
+// releaseUnpaid ends each purchase that has been pending for too long, unless pay turns out to hold
+// the buyer's money. This is needed because the request for a hold can get lost on its way to pay.
+// Pay then never sends an event that would end the purchase.
 func (m *market) releaseUnpaid(ctx context.Context, now time.Time) error {
 	if err := m.journal.Fresh(ctx); err != nil {
 		return err

@@ -54,8 +54,9 @@ type region struct{ ID, Name string }
 
 // A room is a chat room in which the seller and one prospective buyer talk about a listing.
 type room struct {
-	ID    string `json:"id"`
-	Buyer string `json:"buyer"` // empty if the previous release recorded the room
+	ID string `json:"id"`
+	// Empty if an earlier release, which did not store buyers, recorded the room.
+	Buyer string `json:"buyer"`
 }
 
 // A Reservation is the seller's promise to sell to one buyer, at a price that they agreed on.
@@ -85,7 +86,8 @@ type Purchase struct {
 // inProgress reports whether the buyer is paying, or pay holds their money.
 func (p Purchase) inProgress() bool { return p.Status == pending || p.Status == held }
 
-// hasBuyer reports whether user is buying the listing, has bought it, or was refunded.
+// hasBuyer reports whether the given user is buying the listing, has bought it, or has had a
+// purchase of it refunded.
 func (l *Listing) hasBuyer(user string) bool {
 	return l.Purchase.Buyer == user || l.refunds[user].Buyer == user
 }
@@ -95,7 +97,7 @@ func (l *Listing) searchable() bool {
 	return l != nil && !l.SellerGone && (l.Status == onSale || l.Status == reserved)
 }
 
-// visibleTo reports whether user may see the listing.
+// visibleTo reports whether the given user is allowed to see the listing.
 func (l *Listing) visibleTo(user string) bool {
 	switch {
 	case user == l.Purchase.Buyer, l.hasBuyer(user) && l.Status != hidden:
@@ -103,12 +105,13 @@ func (l *Listing) visibleTo(user string) bool {
 	case user != l.Seller:
 		return l.Status != deleted && l.Status != hidden && !l.SellerGone
 	}
-	// The seller sees their listing unless they have deleted it and no purchase is in progress.
+	// The user is the seller. A listing that they deleted themselves stays visible to them only
+	// while a purchase is in progress.
 	return l.DeletedBy != bySeller || l.Purchase.inProgress()
 }
 
-// viewFor returns a copy of the listing with only the fields that user may see. It returns nil if l
-// is nil or user may not see the listing at all.
+// viewFor returns a copy of the listing with only the fields that the given user is allowed to see.
+// It returns nil if l is nil or the listing is not visible to that user.
 func (l *Listing) viewFor(user string) *Listing {
 	if l == nil || !l.visibleTo(user) {
 		return nil

@@ -10,12 +10,12 @@ import (
 // A notice is a system message that reports a change of a listing in one of its rooms.
 type notice struct {
 	Type string     `json:"type"`
-	Text string     `json:"text"` // in both languages, for clients that ignore Data.Text
+	Text string     `json:"text"` // in both languages at once, for clients that ignore Data.Text
 	Data noticeData `json:"data"`
 }
 
 type noticeData struct {
-	Buyer   string      `json:"buyer,omitempty"` // only in the room of the buyer that it is about
+	Buyer   string      `json:"buyer,omitempty"` // set only in a notice about the room's own buyer
 	Listing string      `json:"listing"`
 	Price   int64       `json:"price"`
 	Text    translation `json:"text"`
@@ -43,9 +43,9 @@ var (
 		"The seller's account is no longer active", "판매자가 탈퇴했거나 이용이 정지됐어요"}
 )
 
-// These notices are about one buyer, and appear only in that buyer's room. A seller hands over the
-// item to the buyer whose room reports a payment, so no other room is allowed to report that
-// payment.
+// These notices are about one buyer, and appear only in that buyer's room. This matters for safety:
+// a seller hands the item to the buyer in whose room a payment is reported, so the payment must not
+// be reported in any other room.
 var (
 	reservedForYou = template{"reserved-for-you",
 		"Reserved for this buyer at ₩{price}", "이 구매자에게 {price}원에 예약됨"}
@@ -74,7 +74,8 @@ var (
 			"그대로 두면 일주일 안에 환불돼요."}
 )
 
-// fill returns the notice for a listing. buyer is empty unless the notice is about that buyer.
+// fill turns the template into a notice for a listing. If the notice is about one buyer, buyer is
+// their ID. Otherwise it is empty.
 func (t template) fill(l *Listing, buyer string, price int64) notice {
 	amount := units.Grouped(price)
 	text := translation{
@@ -85,10 +86,11 @@ func (t template) fill(l *Listing, buyer string, price int64) notice {
 	return notice{Type: t.typ, Text: text.Korean + " · " + text.English, Data: data}
 }
 
-// notify queues a notice for a room. Some notices are marked as essential, so that chat delivers
-// them even if one member has blocked the other. These are the notices for a buyer whose money is
-// held, and the notices about the room's own buyer. The exception is reservedForYou, which a seller
-// could trigger repeatedly to get around a block.
+// notify queues a notice for a room. Chat delivers an essential notice even if one member of the
+// room has blocked the other. A notice is essential in two cases:
+//   - Pay holds the money of the room's buyer.
+//   - The notice is about the room's buyer. The exception is reservedForYou, which a seller could
+//     trigger repeatedly to get around a block.
 func (s *state) notify(l *Listing, r room, n notice) {
 	path := "/rooms/" + r.ID + "/messages"
 	hasPaid := l.Purchase.Status == held && r.belongsTo(l.Purchase.Buyer, l)
@@ -122,7 +124,7 @@ func noticesFor(r room, before, after *Listing) []notice {
 		return append(notices, payment...)
 	}
 	if before.Status == sold && after.DeletedBy == bySeller {
-		return notices // the seller is only tidying up
+		return notices // deleting a sold listing is not news for the buyers
 	}
 	oldNotice, newNotice := statusNotice(r, before), statusNotice(r, after)
 	buyerPriceChanged := newNotice.Data.Buyer != "" && newNotice.Data.Price != oldNotice.Data.Price
@@ -171,8 +173,8 @@ func releaseNotice(l *Listing, p Purchase) notice {
 	return n
 }
 
-// statusNotice returns the notice that describes a listing's current status to a room. Its type is
-// empty if the listing is hidden.
+// statusNotice returns the notice that describes a listing's current status to a room. It returns
+// the zero notice if the listing is hidden.
 func statusNotice(r room, l *Listing) notice {
 	purchase, reservation := l.Purchase, l.Reservation
 	// general returns a notice that is not about one buyer.

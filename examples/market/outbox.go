@@ -10,13 +10,14 @@ import (
 	"dongne/internal/wait"
 )
 
-// A message is a call that another service must receive. It is retried with the same idempotency
-// key until there is a response, so it takes effect once even if a process is killed. Later
-// messages to that service wait for it, so they arrive in order.
+// A message is a call that another service must receive. It is retried until there is a response.
+// Every attempt has the same idempotency key, so the call takes effect once even if a process is
+// killed. Later messages to the same service wait for it, so that messages arrive in order.
 type message struct {
 	call
 	seq uint64
-	// obsolete, if set, is called before each attempt. It reports whether to skip the message.
+	// obsolete is optional. It is called before each attempt, and the message is skipped if it
+	// returns true.
 	obsolete func() bool
 }
 
@@ -28,7 +29,8 @@ func (s *state) enqueue(service, method, path string, body any) {
 	s.outbox[service] = append(s.outbox[service], message{call: c, seq: s.lastSeq})
 }
 
-// acknowledge removes a service's messages from the outbox, up to and including seq.
+// acknowledge removes a service's messages from the outbox, up to and including the one with the
+// sequence number seq.
 func (s *state) acknowledge(service string, seq uint64) {
 	delivered := func(m message) bool { return m.seq <= seq }
 	s.outbox[service] = slices.DeleteFunc(s.outbox[service], delivered)
@@ -84,7 +86,8 @@ func (m *market) awaitMessage(ctx context.Context, service string) (message, err
 	}
 }
 
-// retry calls try until it succeeds or is rejected, or until ctx is done. It returns the last error.
+// retry calls try until it succeeds, until it returns a rejection (see rejectionCode), or until ctx
+// is done. It returns the error of the last call.
 func retry(ctx context.Context, log *slog.Logger, try func() error) error {
 	backoff := wait.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
 	for attempt := 0; ; attempt++ {

@@ -8,12 +8,13 @@ import (
 	"strings"
 )
 
-// uploadedPhoto matches the start of a photo's path, up to and including its ID. A width may
-// follow.
+// uploadedPhoto matches the start of a photo's path, up to and including the photo's ID. The rest
+// of the path, if any, selects a width.
 var uploadedPhoto = regexp.MustCompile(`^/photos/photos/[0-9a-f]{32}\b`)
 
-// updatePhotos queues the messages that hide the photos of a deleted listing, and that show a photo
-// again if its seller lists it again. Photos are not deleted, because operators may need evidence.
+// updatePhotos queues messages for the photos service. If the listing is deleted, they hide its
+// photos. Otherwise they make visible again any photo that was hidden with an earlier listing of
+// the same seller. Photos are never deleted, because operators might need them as evidence.
 func (s *state) updatePhotos(l *Listing) {
 	for _, path := range l.Photos {
 		photo := uploadedPhoto.FindString(path)
@@ -30,16 +31,16 @@ func (s *state) updatePhotos(l *Listing) {
 		default:
 			continue
 		}
-		// These messages have their own counter. Incrementing lastSeq would change the numbers of
-		// later messages to search and chat, which earlier releases have already acknowledged by
-		// number.
+		// These messages are numbered by photoSeq instead of lastSeq. Incrementing lastSeq during a
+		// replay would renumber the later messages to search and chat. The acknowledgments that
+		// earlier releases wrote to the journal would then refer to the wrong messages.
 		s.photoSeq++
 		m.seq = s.photoSeq
 		s.outbox["photos"] = append(s.outbox["photos"], m)
 	}
 }
 
-// usesPhoto reports whether a seller has a photo in a listing that is not deleted.
+// usesPhoto reports whether any of the seller's listings, other than deleted ones, shows the photo.
 func (s *state) usesPhoto(seller, photo string) bool {
 	isPhoto := func(path string) bool { return strings.HasPrefix(path, photo) }
 	for _, l := range s.listings {

@@ -22,9 +22,9 @@ const (
 
 	opBuy           = "reserve"        // a buyer is about to pay
 	opHold          = "paid"           // pay holds the buyer's money
-	opCapture       = "received"       // pay has paid the seller, and may have refunded it since
+	opCapture       = "received"       // pay has paid the seller; also records a later refund
 	opRelease       = "free"           // the payment failed, was voided or expired
-	opRequestCancel = "cancel-request" // the buyer asks the seller for their money
+	opRequestCancel = "cancel-request" // the buyer asks the seller for a refund
 	opRemind        = "remind"         // the held money will expire soon
 
 	opSetUser = "user"     // a user was disabled, enabled or deleted
@@ -70,8 +70,8 @@ type result struct {
 	err     error
 }
 
-// state is everything that the market knows. It is derived only from the journal, so no event or
-// message is lost when the process is killed.
+// state is all of the market's data. It is derived only from the journal, so no event or message is
+// lost when the process is killed.
 type state struct {
 	listings   map[string]*Listing
 	byTransfer map[string]string    // the ID of the listing that each transfer in pay is for
@@ -105,8 +105,9 @@ func conflict(code, format string, args ...any) error {
 // apply applies one change to the state. The journal calls it for every entry in order, and again
 // at every start, so it must be deterministic.
 func (s *state) apply(at time.Time, c change) result {
-	// Sequence numbers become idempotency keys. They are never less than the entry's time in
-	// nanoseconds, so that no key is reused after an older backup has been restored.
+	// The sequence numbers of outbox messages become idempotency keys. Raise the counter to at
+	// least the entry's time in nanoseconds, so that no key is reused after an older backup has
+	// been restored.
 	s.lastSeq = max(s.lastSeq, uint64(at.UnixNano()))
 
 	if c.Feed != "" {
@@ -205,7 +206,8 @@ func (s *state) put(before, after *Listing, c *change) {
 	}
 }
 
-// sameVersion reports whether two listings are equal in all fields whose change increments Version.
+// sameVersion reports whether two listings are equal in all the fields that count toward
+// Listing.Version.
 func sameVersion(a, b *Listing) bool {
 	return reflect.DeepEqual(a.Offer, b.Offer) && a.Region == b.Region &&
 		a.BumpedAt.Equal(b.BumpedAt) && a.Reservation == b.Reservation && a.Purchase == b.Purchase

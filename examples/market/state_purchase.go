@@ -8,9 +8,9 @@ import (
 )
 
 const (
-	// holdDuration is how long pay holds a buyer's money before it refunds it automatically.
+	// holdDuration is how long pay holds a buyer's money before returning it automatically.
 	holdDuration = 7 * 24 * time.Hour
-	// reminderLead is how long before that the buyer and the seller are reminded.
+	// reminderLead is how long before a hold expires the buyer and the seller are reminded.
 	reminderLead = 3 * 24 * time.Hour
 )
 
@@ -33,7 +33,8 @@ func (l *Listing) startPurchase(at time.Time, c *change) error {
 	return nil
 }
 
-// isBuying reports whether user has a purchase of the listing that was not refunded.
+// isBuying reports whether the listing's current purchase belongs to the given user and has not
+// been refunded.
 func (l *Listing) isBuying(user string) bool {
 	return l.Purchase.Buyer == user && l.Purchase.Status != refunded
 }
@@ -98,8 +99,8 @@ func (l *Listing) needsReminder(now time.Time) bool {
 	return p.Status == held && l.reminded != p.Transfer && 0 < remaining && remaining < reminderLead
 }
 
-// remind tells the buyer and the seller that a transfer expires soon. Several processes may propose
-// this, but only the first change has an effect.
+// remind tells the buyer and the seller that the hold with the given transfer ID expires soon.
+// Several processes can propose the same reminder, but only the first one has an effect.
 func (s *state) remind(l *Listing, transfer string) {
 	if p := l.Purchase; p.Status == held && p.Transfer == transfer && l.reminded != transfer {
 		l.reminded = transfer
@@ -107,9 +108,10 @@ func (s *state) remind(l *Listing, transfer string) {
 	}
 }
 
-// applyPayment updates a purchase to match its transfer in pay. A handler and pay's feed may both
-// report a step, in either order, so a purchase only moves forward. It returns errPurchaseOver if
-// the change refers to a purchase that has ended.
+// applyPayment updates a purchase to match its transfer in pay. Both an HTTP handler and an event
+// from pay can report the same step, in either order. A report of a step that the purchase has
+// already passed therefore never moves it back. applyPayment returns errPurchaseOver if the change
+// refers to a purchase that has ended.
 func (s *state) applyPayment(l *Listing, c *change) error {
 	timedOutIndex := slices.IndexFunc(l.timedOut, func(p Purchase) bool { return p.At.Equal(c.Began) })
 	if timedOutIndex >= 0 && c.Transfer != "" {
@@ -137,10 +139,10 @@ func (s *state) applyPayment(l *Listing, c *change) error {
 	return nil
 }
 
-// resumePurchase handles a transfer that arrives late for l.timedOut[index], and reports whether
-// that purchase has become the listing's current purchase again. If the buyer can no longer have
-// the item, their room gets a notice instead. The market has no permission to move money, so the
-// seller must return the payment.
+// resumePurchase handles a payment that arrives after its purchase, l.timedOut[index], has timed
+// out. It reports whether that purchase has become the listing's current purchase again. If the
+// buyer can no longer have the item, their room gets a notice instead. The notice asks the seller
+// to return the payment, because the market has no permission to move money.
 func (s *state) resumePurchase(l *Listing, index int, c *change) bool {
 	p := l.timedOut[index]
 	l.timedOut = slices.Delete(slices.Clone(l.timedOut), index, index+1)
@@ -170,8 +172,9 @@ func (l *Listing) capture(c *change) {
 	}
 }
 
-// release ends a purchase that has not paid the seller. A refund also cancels the reservation, but
-// a buyer whose payment failed or expired can pay again.
+// release ends a purchase before the seller was paid. If the held money was refunded, the buyer
+// also loses their reservation. If the payment failed or the hold expired, they keep it and can pay
+// again.
 func (l *Listing) release(c *change) {
 	p := l.Purchase
 	l.Purchase = Purchase{}

@@ -19,7 +19,8 @@ var (
 	errUserGone = conflict("user-gone", "the user's account is disabled or deleted")
 )
 
-// create adds a listing. If the ID exists, the request is a retry and must have the same offer.
+// create adds a listing. If a listing with that ID exists, the request is a retry and must have the
+// same offer as the first attempt.
 func (s *state) create(at time.Time, c *change) (*Listing, error) {
 	existing := s.listings[c.ID]
 	switch {
@@ -82,7 +83,7 @@ func (l *Listing) checkSellerChange(c *change) error {
 	return l.checkVersion(c)
 }
 
-// checkVersion fails if the change is for another version of the listing.
+// checkVersion fails if the change requires a version other than the listing's current one.
 func (l *Listing) checkVersion(c *change) error {
 	if c.Version != 0 && c.Version != l.Version {
 		return serve.Problem(http.StatusPreconditionFailed, "listing-changed",
@@ -91,7 +92,9 @@ func (l *Listing) checkVersion(c *change) error {
 	return nil
 }
 
-// onlyBuyer returns the buyer who has asked about a listing, or "" unless there is exactly one.
+// onlyBuyer returns the one buyer who has a chat room about the listing. It returns "" if there is
+// not exactly one active buyer, if any room's buyer is unknown, or if an earlier release wrote the
+// change.
 func (s *state) onlyBuyer(l *Listing, c *change) string {
 	rooms := s.activeRooms(l)
 	unknownBuyer := slices.ContainsFunc(l.rooms, func(r room) bool { return r.Buyer == "" })
@@ -102,7 +105,8 @@ func (s *state) onlyBuyer(l *Listing, c *change) string {
 }
 
 // edit replaces the offer. If the status changes to reserved and onlyBuyer is not empty, the
-// listing is reserved for that buyer. Any other status removes the reservation.
+// listing is reserved for that buyer. If the new status is not reserved, any reservation is
+// removed.
 func (l *Listing) edit(c *change, onlyBuyer string) {
 	switch {
 	case c.Offer.Status != reserved:
@@ -138,7 +142,8 @@ func (l *Listing) delete(by string) {
 	}
 }
 
-// cancelReservation removes the reservation, and puts the listing on sale unless it is being bought.
+// cancelReservation removes the reservation. It puts a reserved listing on sale again, unless a
+// purchase is in progress.
 func (l *Listing) cancelReservation() {
 	l.Reservation = Reservation{}
 	if l.Status == reserved && !l.Purchase.inProgress() {

@@ -46,8 +46,9 @@ func (l *Listing) setSellerStatus(status string) {
 	}
 }
 
-// listingsInvolving returns the listings that user sells, has a reservation for, or is paying for.
-// They are sorted, because the order of their messages must be the same at every replay.
+// listingsInvolving returns the listings that the given user sells, has a reservation for, or is
+// paying for. They are sorted by ID, because the messages about them must be queued in the same
+// order at every replay.
 func (s *state) listingsInvolving(user string) []*Listing {
 	var found []*Listing
 	for _, l := range s.listings {
@@ -72,8 +73,7 @@ func (s *state) users() []string {
 	return slices.DeleteFunc(users, func(user string) bool { return user == "" })
 }
 
-// activeRooms returns the rooms of a listing whose buyers are known, and are not disabled or
-// deleted.
+// activeRooms returns a listing's rooms, except those whose buyer is unknown, disabled or deleted.
 func (s *state) activeRooms(l *Listing) []room {
 	rooms := []room{}
 	for _, r := range l.rooms {

@@ -7,8 +7,9 @@ import (
 	"time"
 )
 
-// maxTransferPages limits how many pages of 100 transfers the market reads for one listing. Any
-// user can create transfers with a listing's reference.
+// maxTransferPages limits how many pages of 100 transfers the market reads for one listing. The
+// market finds transfers by their reference field, which holds the listing's ID. The limit is
+// needed because any user can create transfers with that reference.
 const maxTransferPages = 20
 
 // A transfer has the fields of a transfer in pay that the market reads.
@@ -40,7 +41,8 @@ func (t transfer) paysFor(l *Listing, p Purchase) bool {
 		t.Amount.Amount == p.Price
 }
 
-// purchaseOf returns the listing's purchase that t pays for, which may have timed out.
+// purchaseOf returns the purchase that t pays for, and whether there is one. It checks the
+// listing's current purchase and those that have timed out.
 func (l *Listing) purchaseOf(t transfer) (Purchase, bool) {
 	for _, p := range slices.Concat([]Purchase{l.Purchase}, l.timedOut) {
 		if t.paysFor(l, p) {
@@ -80,7 +82,8 @@ func fetchTransfer(ctx context.Context, pay client, id string) (transfer, error)
 	return t, err
 }
 
-// fetchTransfers returns the current state of the transfers that may pay for a listing.
+// fetchTransfers returns the current state of the transfers that might pay for a listing. The
+// caller must still check each of them.
 func fetchTransfers(ctx context.Context, pay client, l *Listing) ([]transfer, error) {
 	var found []transfer
 	if l.Purchase.Transfer != "" {

@@ -3,8 +3,9 @@ package main
 // This file keeps the data and the installations of earlier releases working.
 //
 // The journal is replayed at every start, and messages are acknowledged by their sequence numbers.
-// An entry that release 69627d4 wrote must therefore keep its original effect, and produce the same
-// number of messages. Newer entries have a Format, and the newer rules apply only to them.
+// An entry in the first journal format, which release 69627d4 wrote, must therefore keep its
+// original effect and produce the same number of messages. Newer entries have a Format field, and
+// the newer rules apply only to them.
 
 import (
 	"context"
@@ -32,10 +33,12 @@ var oldOps = []string{
 	opCreate, opEdit, opBump, opDelete, opAddRoom, opBuy, opHold, opCapture, opRelease, opAck,
 }
 
-// isOld reports whether the rules of release 69627d4 apply to a change.
+// isOld reports whether the change is in the first journal format, so that the rules of release
+// 69627d4 apply to it.
 func (c *change) isOld() bool { return c.Format < feedsFormat }
 
-// appliesToDeleted reports whether the change continues a purchase, which outlives its listing.
+// appliesToDeleted reports whether the change is allowed for a deleted listing. Such changes
+// continue a purchase, which can outlive its listing.
 func (c *change) appliesToDeleted() bool {
 	ops := []string{opHold, opCapture, opRelease, opRequestCancel, opRemind, opAddRoom}
 	return !c.isOld() && slices.Contains(ops, c.Do)
@@ -45,8 +48,9 @@ func (c *change) appliesToDeleted() bool {
 // Release 69627d4 rejected such deletions.
 func (c *change) mayDeleteSold() bool { return !c.isOld() && c.Do == opDelete }
 
-// filterNotices removes, for an old change, the notices that release 69627d4 did not send. That
-// release sent no notice for a deletion, and none for a new price if the status changed too.
+// filterNotices removes the notices that release 69627d4 did not send, if the change is in that
+// release's format. That release sent no notice for a deletion. It also sent none for a new price
+// if the status changed at the same time.
 func (c *change) filterNotices(notices []notice, before, after *Listing) []notice {
 	if !c.isOld() || before.Status == after.Status {
 		return notices
@@ -66,7 +70,7 @@ func (m *market) inStoredFormat(ctx context.Context, c change) (change, error) {
 	}
 	c.Expired = false
 	if c.Do == opBuy {
-		c.Version = 0 // buyListing has checked it
+		c.Version = 0 // buyListing has already checked the version
 	}
 
 	confirmed, err = m.journal.AllowsFormat(ctx, feedsFormat)
@@ -102,9 +106,10 @@ func (m *market) afterUpgrade(ctx context.Context, start func()) {
 	}
 }
 
-// checkPayAccess reports whether the market can currently read pay's feed. A client that was
-// registered in auth for the previous release lacks the pay:read scope. In that case,
-// checkPayAccess turns on repairOnView.
+// checkPayAccess reports whether the market can currently read pay's feed. If the market's client
+// in auth was registered for the previous release, it lacks the pay:read scope. In that case,
+// checkPayAccess turns on repairOnView, so that a purchase is updated whenever its buyer or seller
+// views the listing.
 func (m *market) checkPayAccess(ctx context.Context) bool {
 	err := m.pay.get(ctx, "/pay/events?limit=1", nil)
 	m.repairOnView.Store(lacksAccess(err))
@@ -130,9 +135,9 @@ func (r room) belongsTo(buyer string, l *Listing) bool {
 	return r.ID == itemRoomID(buyer, l.Seller, l.ID)
 }
 
-// itemRoomID returns the ID that chat assigns to the room of two users about an item (see package
-// chat/room). It is needed only for rooms whose buyer is not in the journal. Those rooms already
-// exist, so their IDs cannot change.
+// itemRoomID computes the ID that chat assigns to the room of the users a and b about an item. It
+// repeats the algorithm of package chat/room. That is safe even if chat changes its algorithm,
+// because the function is used only for existing rooms whose buyer is not in the journal.
 func itemRoomID(a, b, item string) string {
 	const alphabet = "0123456789abcdefghjkmnpqrstvwxyz"
 	sum := sha256.Sum256([]byte(min(a, b) + "\x00" + max(a, b) + "\x00" + item))
