@@ -152,7 +152,8 @@ func paymentNotices(r room, before, after *Listing) []notice {
 		notices = append(notices, soldToYou.fill(after, current.Buyer, current.Price))
 	}
 	if current.Refunded > previous.Refunded {
-		notices = append(notices, moneyReturned.fill(after, current.Buyer, current.Refunded-previous.Refunded))
+		amount := current.Refunded - previous.Refunded
+		notices = append(notices, moneyReturned.fill(after, current.Buyer, amount))
 	}
 	if !current.CancelRequestedAt.Equal(previous.CancelRequestedAt) {
 		notices = append(notices, cancelRequested.fill(after, current.Buyer, current.Price))

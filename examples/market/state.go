@@ -136,7 +136,7 @@ func (s *state) apply(at time.Time, c change) result {
 // update applies a change to a copy of an existing listing, and stores the copy if that succeeds.
 func (s *state) update(at time.Time, c *change) (*Listing, error) {
 	before := s.listings[c.ID]
-	if before == nil || before.Status == deleted && !c.appliesToDeleted() {
+	if before == nil || (before.Status == deleted && !c.appliesToDeleted()) {
 		return nil, errListingUnknown
 	}
 	after := *before

@@ -96,7 +96,8 @@ func (m *market) inStoredFormat(ctx context.Context, c change) (change, error) {
 // afterUpgrade calls start once the store allows feedsFormat, unless ctx is done first.
 func (m *market) afterUpgrade(ctx context.Context, start func()) {
 	for ctx.Err() == nil {
-		confirmed, _ := m.journal.AllowsFormat(ctx, feedsFormat) // the journal reports a store that is down
+		// The error can be ignored, because the journal itself reports a store that is down.
+		confirmed, _ := m.journal.AllowsFormat(ctx, feedsFormat)
 		m.repairOnView.Store(!confirmed)
 		if confirmed {
 			start()
