@@ -71,15 +71,15 @@ func runClient(addr string, n int) error {
 	events, buf := make([]syscall.EpollEvent, 256), make([]byte, 256<<10)
 	total, reported, reportedAt := 0, 0, time.Now()
 	for {
-		k, _ := syscall.EpollWait(epoll, events, 1)
-		for _, e := range events[:max(k, 0)] {
+		ready, _ := syscall.EpollWait(epoll, events, 1)
+		for _, e := range events[:max(ready, 0)] {
 			got, _ := syscall.Read(int(e.Fd), buf)
 			if got <= 0 {
 				return fmt.Errorf("stream %d ended", e.Fd)
 			}
 			total += bytes.Count(buf[:got], []byte{'\n'})
 		}
-		if now := time.Now(); total > reported && (k <= 0 || now.Sub(reportedAt) >= time.Millisecond) {
+		if now := time.Now(); total > reported && (ready <= 0 || now.Sub(reportedAt) >= time.Millisecond) {
 			report(total)
 			reported, reportedAt = total, now
 		}
@@ -95,12 +95,12 @@ func openStream(addr string) (int, error) {
 	defer nc.Close()
 	io.WriteString(nc, "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n")
 	// Read one byte at a time, up to the "\r\n\r\n" that ends the head.
-	one := make([]byte, 1)
+	nextByte := make([]byte, 1)
 	for matched := 0; matched < 4; {
-		if _, err := io.ReadFull(nc, one); err != nil {
+		if _, err := io.ReadFull(nc, nextByte); err != nil {
 			return 0, err
 		}
-		if one[0] == "\r\n"[matched%2] {
+		if nextByte[0] == "\r\n"[matched%2] {
 			matched++
 		} else {
 			matched = 0
@@ -193,9 +193,9 @@ func fanOut(b *testing.B, clients *clientProcess, d time.Duration, maxLead int, 
 			for time.Since(start) < d {
 				mu.Lock()
 				published++
-				read := published - maxLead
+				mustBeRead := published - maxLead
 				mu.Unlock()
-				if err := clients.wait(read * benchStreams * linesPerEvent); err != nil {
+				if err := clients.wait(mustBeRead * benchStreams * linesPerEvent); err != nil {
 					b.Error(err)
 					return
 				}

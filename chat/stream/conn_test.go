@@ -15,10 +15,10 @@ import (
 // partialSock is a fake socket whose i-th write accepts at most limits[i] bytes. Later writes
 // accept everything.
 type partialSock struct {
-	limits []int
-	stream []byte
-	skip   int // bytes to lose from each write, to simulate a bug
-	closed int
+	limits     []int
+	written    []byte
+	skip       int // bytes to lose from each write, to simulate a bug
+	closeCalls int
 }
 
 func (s *partialSock) write(p []byte) (int, error) {
@@ -27,14 +27,14 @@ func (s *partialSock) write(p []byte) (int, error) {
 		n = min(n, s.limits[0])
 		s.limits = s.limits[1:]
 	}
-	s.stream = append(s.stream, p[min(s.skip, n):n]...)
+	s.written = append(s.written, p[min(s.skip, n):n]...)
 	if n < len(p) {
 		return n, errWouldBlock
 	}
 	return n, nil
 }
 
-func (s *partialSock) close(bool) { s.closed++ }
+func (s *partialSock) close(bool) { s.closeCalls++ }
 
 // These are the steps of a connScript that deliver nothing.
 const (
@@ -109,12 +109,12 @@ func checkConnScript(s connScript, skip int) error {
 	c.deliver([]byte("end"), true, &stats)
 	sock.limits = nil
 	writable()
-	if !bytes.Equal(want, sock.stream) {
-		return fmt.Errorf("the socket's %d bytes differ from the expected %d bytes", len(sock.stream), len(want))
+	if !bytes.Equal(want, sock.written) {
+		return fmt.Errorf("the socket's %d bytes differ from the expected %d bytes", len(sock.written), len(want))
 	}
-	if sock.closed != 1 || len(h.closed.conns) != 1 || c.queuedBytes != 0 {
+	if sock.closeCalls != 1 || len(h.closed.conns) != 1 || c.queuedBytes != 0 {
 		return fmt.Errorf("closed %d times, reported closed %d times, %d bytes queued; want 1, 1, 0",
-			sock.closed, len(h.closed.conns), c.queuedBytes)
+			sock.closeCalls, len(h.closed.conns), c.queuedBytes)
 	}
 	return nil
 }

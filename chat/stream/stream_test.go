@@ -400,7 +400,7 @@ func TestSlowReaderIsDisconnected(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		cfg.QueueBytes = 256 << 10
 		fx := newFixture(t, cfg)
-		slow, stalled := fx.start("a")
+		slow, stalledClient := fx.start("a")
 		_, healthy := fx.start("a")
 		var want strings.Builder
 		frame := strings.Repeat("y", 100_000)
@@ -414,7 +414,7 @@ func TestSlowReaderIsDisconnected(t *testing.T) {
 			want.Write(data(text))
 		}
 		fx.wantClosed(slow)
-		got, err := io.ReadAll(stalled.buf)
+		got, err := io.ReadAll(stalledClient.buf)
 		if err == nil {
 			t.Error("reading the slow stream ended with a clean EOF, want an error")
 		}

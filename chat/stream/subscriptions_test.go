@@ -177,11 +177,11 @@ func TestSubscribersShareBuffers(t *testing.T) {
 		if len(w.deliveries) != 2 {
 			t.Fatalf("%d deliveries, want 2", len(w.deliveries))
 		}
-		first, n := m.render(&w.deliveries[0])
-		second, k := m.render(&w.deliveries[1])
-		if n != k || string(first) != string(second) {
+		first, firstEvents := m.render(&w.deliveries[0])
+		second, secondEvents := m.render(&w.deliveries[1])
+		if firstEvents != secondEvents || string(first) != string(second) {
 			t.Errorf("two streams with the same topics got %q (%d events) and %q (%d events), want the same",
-				first, n, second, k)
+				first, firstEvents, second, secondEvents)
 		}
 		return [2][]byte{first, second}
 	}
