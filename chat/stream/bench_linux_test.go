@@ -27,8 +27,9 @@ import (
 	"dongne/internal/testsize"
 )
 
-// clientEnv makes the test binary act as the benchmarks' clients. They run in a separate process,
-// so that only the server is measured.
+// clientEnv is the environment variable that makes the test binary act as the benchmarks' clients.
+// Its value is the server's address, a space, and the number of streams. The clients run in a
+// separate process, so that only the server is measured.
 const clientEnv = "STREAM_TEST_CLIENT"
 
 func TestMain(m *testing.M) {
@@ -45,8 +46,9 @@ func TestMain(m *testing.M) {
 }
 
 // runClient opens n streams, reads their response heads, and then counts the newlines that it
-// receives. It writes the running total to stdout as an 8-byte number, starting with 0 when all
-// streams are open, and then about once per millisecond. It exits when stdin is closed.
+// receives. It writes the running total to stdout as an 8-byte number. The first total is 0, which
+// signals that all streams are open. Later totals follow about once per millisecond. The process
+// exits when stdin is closed.
 func runClient(addr string, n int) error {
 	epoll, err := syscall.EpollCreate1(0)
 	if err != nil {
@@ -177,11 +179,12 @@ const (
 	linesPerEvent   = 4
 )
 
-// benchFrame is an event of 200 bytes and linesPerEvent lines.
+// benchFrame is an event of 200 bytes and linesPerEvent lines. The "id" line and the "event" line
+// have 15 bytes each, and "data: " with the two final newlines has 8.
 var benchFrame = sse.Append(nil, "0123456789", "message", bytes.Repeat([]byte{'x'}, 200-15-15-8))
 
-// fanOut publishes from eight goroutines for about d, and returns the deliveries per second. The
-// publishers wait if they are more than maxLead events ahead of the clients.
+// fanOut calls publish from eight goroutines for about the duration d, and returns the deliveries
+// per second. The publishers wait if they are more than maxLead events ahead of the clients.
 func fanOut(b *testing.B, clients *clientProcess, d time.Duration, maxLead int, publish func(publisher int)) float64 {
 	b.Helper()
 	var mu sync.Mutex
@@ -297,9 +300,9 @@ func benchNaive(b *testing.B, d time.Duration, maxLead int) float64 {
 	return rate
 }
 
-// BenchmarkIdle measures the server's memory per idle stream, as heap plus stacks and as resident
-// set size. It opens 5,000 streams, first with 1 subscription each and then with 50, out of 5,000
-// topics.
+// BenchmarkIdle measures the server's memory per idle stream in two ways: as heap plus stacks, and
+// as resident set size. It opens 5,000 streams over 5,000 topics. Each stream has 1 subscription in
+// the first run, and 50 in the second.
 func BenchmarkIdle(b *testing.B) {
 	for b.Loop() {
 		inUse, rss := benchIdle(b, 1)
@@ -342,7 +345,8 @@ func benchIdle(b *testing.B, topics int) (inUse, rss float64) {
 	return float64(inUseAfter-inUseBefore) / streams, float64(rssAfter-rssBefore) / streams
 }
 
-// memory returns the bytes of heap and stack spans in use, and the resident set.
+// memory returns the bytes that the Go runtime uses for the heap, stacks and their metadata, and
+// the process's resident set size in bytes.
 func memory() (inUse, rss int) {
 	runtime.GC()
 	runtime.GC()

@@ -36,14 +36,15 @@ func (s *partialSock) write(p []byte) (int, error) {
 
 func (s *partialSock) close(bool) { s.closeCalls++ }
 
-// These are the steps of a connScript that deliver nothing.
+// These are the steps of a connScript that are not deliveries.
 const (
 	stepWritable  = 0 // the socket becomes writable
 	stepHeartbeat = -1
 	stepUncork    = -2
 )
 
-// A connScript lists the events of one connection. A positive step delivers that many bytes.
+// A connScript describes what happens to one connection. Each step is one of the constants above,
+// or a positive number of bytes to deliver. writeLimits becomes partialSock.limits.
 type connScript struct {
 	steps       []int
 	writeLimits []int
@@ -57,8 +58,9 @@ var connScripts = rapid.Custom(func(t *rapid.T) connScript {
 	}
 })
 
-// checkConnScript runs a script. It returns an error unless the socket receives exactly the head,
-// the argument of Uncork and all deliveries in order, and is then closed once.
+// checkConnScript runs a script on a socket that loses skip bytes of each write. The socket must
+// receive exactly the response head, the argument of Uncork and all deliveries, in that order, and
+// must then be closed once. Otherwise checkConnScript returns an error.
 func checkConnScript(s connScript, skip int) error {
 	h := &Hub{cfg: Config{QueueBytes: 1 << 30}}
 	sock := &partialSock{limits: s.writeLimits, skip: skip}
@@ -133,7 +135,8 @@ func TestByteLossIsCaught(t *testing.T) {
 	}
 }
 
-// Once the replay has been written, a stream may lag by at most QueueBytes.
+// The replay (the frames that are passed to Uncork) does not count toward QueueBytes. Once it has
+// been written, the stream must not get that many extra bytes of allowance.
 func TestWrittenReplayDoesNotRaiseLagLimit(t *testing.T) {
 	h := newHub(context.Background(), Config{QueueBytes: 100})
 	sock := &partialSock{limits: []int{4 + 1000, 0}} // accepts the head and the replay, and is then full

@@ -17,9 +17,10 @@ import (
 	"dongne/internal/testutil/testwait"
 )
 
-// TestOrderUnderLoad publishes, subscribes and reads concurrently on real sockets, half of which
-// fill up. Each stream must contain exactly the events that were published while it was subscribed,
-// in order, with only complete heartbeats between them.
+// TestOrderUnderLoad publishes, subscribes and reads concurrently on real sockets. Half of the
+// clients read nothing until the end, so their sockets fill up. Each stream must contain exactly
+// the events that were published while it was subscribed, in order, with only complete heartbeats
+// between them.
 func TestOrderUnderLoad(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		cfg.QueueBytes = 1 << 30

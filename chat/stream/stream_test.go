@@ -57,7 +57,8 @@ func (m *manualClock) At(t time.Time) <-chan time.Time {
 	return c
 }
 
-// advance waits until a timer is due within d, and then moves the clock forward by d.
+// advance moves the clock forward by d, and fires the timers that are then due. If no timer would
+// fire, it first waits until the hub has set one that will.
 func (m *manualClock) advance(d time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -188,7 +189,7 @@ func (fx *fixture) publish(pairs ...string) {
 
 func data(text string) []byte { return sse.Append(nil, "", "", []byte(text)) }
 
-// wantClosed waits for onClose of c.
+// wantClosed waits for the next call of onClose, and checks that it is for c.
 func (fx *fixture) wantClosed(c *Conn) {
 	fx.Helper()
 	if testwait.Receive(fx, "onClose", fx.closed) != c {
@@ -254,8 +255,8 @@ func TestResponseHead(t *testing.T) {
 	})
 }
 
-// The client receives the head, the replay, the events since Accept, and then live events. A second
-// Uncork does nothing.
+// The client receives the response head, the replay (the frames passed to Uncork), the events since
+// Accept, and then live events. A second Uncork does nothing.
 func TestUncorkWritesReplayBeforeQueuedEvents(t *testing.T) {
 	forEachSocketType(t, func(t *testing.T, cfg Config) {
 		fx := newFixture(t, cfg)
@@ -300,6 +301,8 @@ func TestReplayIsNotLag(t *testing.T) {
 		replay := strings.Repeat("x", 16<<20) // more than the kernel buffers
 		c.Uncork(data(replay))
 		fx.publish("a", "live")
+		// Flushes happen in order, so "live" has been flushed once another stream gets a later
+		// event.
 		_, other := fx.start("b")
 		fx.publish("b", "flushed")
 		other.wantEvents("flushed")
@@ -333,7 +336,8 @@ func TestEventsInOneWindowShareAWrite(t *testing.T) {
 	clock.advance(time.Second)
 	one.wantEvents("last")
 	two.wantEvents("last")
-	// The first stream has received "last", so at least the flush before that has been counted.
+	// A flush is counted only after it has ended. The streams have received "last", so at least the
+	// flush before that one has been counted.
 	after := fx.hub.Stats()
 	if n := after.Flushes - before.Flushes; n < 1 || n > 3 {
 		t.Errorf("%d flushes, want 1 to 3", n)
@@ -343,6 +347,7 @@ func TestEventsInOneWindowShareAWrite(t *testing.T) {
 	if n := after.Writes - before.Writes; n != 4 {
 		t.Errorf("%d write calls for two windows and two streams, want 4", n)
 	}
+	// In the loop, one stream got 50 events and the other got 100. Both then got "last".
 	if n := after.Deliveries - before.Deliveries; n != 152 {
 		t.Errorf("%d deliveries, want 152", n)
 	}
@@ -535,8 +540,8 @@ func TestShutdownIsBounded(t *testing.T) {
 	}
 }
 
-// If the hub shuts down after Accept has reserved a slot but before it has attached the connection,
-// the hub waits for at most Drain.
+// The hub can shut down after Accept has reserved a slot, but before Accept has attached the
+// connection. The hub then waits no longer than Config.Drain before it closes the stream.
 func TestShutdownDuringAccept(t *testing.T) {
 	clock := newManualClock()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -566,8 +571,8 @@ func TestShutdownDuringAccept(t *testing.T) {
 	}
 }
 
-// Chat publishes presence updates from onClose. During shutdown, Publish must not block there
-// waiting for a flush that never comes.
+// Chat publishes presence updates from onClose. If onClose runs during shutdown, Publish must not
+// block, because no further flush will make space in the window.
 func TestOnCloseMayPublish(t *testing.T) {
 	hub := New(context.Background(), Config{WindowBytes: 1})
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
@@ -644,7 +649,8 @@ func TestAcceptRejectsInvalidRequests(t *testing.T) {
 	}
 }
 
-// Accept works through a middleware's ResponseWriter that has Unwrap, and over TLS.
+// Accept works over TLS, and with a ResponseWriter that a middleware has wrapped, provided that the
+// wrapper has an Unwrap method.
 func TestAcceptWithWrappedWriterAndTLS(t *testing.T) {
 	hub := New(context.Background(), Config{})
 	defer hub.Close()

@@ -22,6 +22,7 @@ const (
 )
 
 var scripts = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) op {
+	// A kind that is repeated is drawn more often.
 	kinds := []string{
 		"publish", "publish", "publish", "publish", "subscribe", "subscribe", "unsubscribe", "send", "end", "flush",
 	}
@@ -166,7 +167,7 @@ func TestSubscriptionMutantsAreCaught(t *testing.T) {
 }
 
 // Streams with the same events share one buffer, and a single frame is not copied at all. The
-// merger clears its cache when that would exceed maxMergedBytes.
+// merger clears its cache when a new entry would make the cache larger than maxMergedBytes.
 func TestSubscribersShareBuffers(t *testing.T) {
 	subs := newSubscriptions()
 	one, two := &Conn{}, &Conn{}
