@@ -329,7 +329,9 @@ func benchIdle(b *testing.B, topics int) (inUse, rss float64) {
 		}
 		var subscribed []Topic
 		for i := range topics {
-			subscribed = append(subscribed, Topic(fmt.Sprintf("room-%015d", (int(opened.Add(1))*7+i)%streams)))
+			// Spread the subscriptions over as many topics as there are streams.
+			number := (int(opened.Add(1))*7 + i) % streams
+			subscribed = append(subscribed, Topic(fmt.Sprintf("room-%015d", number)))
 		}
 		h.Subscribe(c, subscribed...)
 		c.Uncork(nil)

@@ -52,9 +52,11 @@ type connScript struct {
 
 var connScripts = rapid.Custom(func(t *rapid.T) connScript {
 	size := rapid.OneOf(rapid.IntRange(1, 50), rapid.IntRange(writeBufferBytes/3, writeBufferBytes*2))
+	step := rapid.OneOf(size, rapid.IntRange(stepUncork, stepWritable))
+	writeLimit := rapid.OneOf(rapid.IntRange(0, 20), size)
 	return connScript{
-		steps:       rapid.SliceOfN(rapid.OneOf(size, rapid.IntRange(stepUncork, stepWritable)), 1, 30).Draw(t, "steps"),
-		writeLimits: rapid.SliceOfN(rapid.OneOf(rapid.IntRange(0, 20), size), 0, 40).Draw(t, "limits"),
+		steps:       rapid.SliceOfN(step, 1, 30).Draw(t, "steps"),
+		writeLimits: rapid.SliceOfN(writeLimit, 0, 40).Draw(t, "limits"),
 	}
 })
 

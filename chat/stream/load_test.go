@@ -89,7 +89,8 @@ func TestOrderUnderLoad(t *testing.T) {
 				return c.queuedBytes > 0
 			})
 		}
-		if !cfg.portable && runtime.GOOS == "linux" { // otherwise the kernel buffers more
+		// Only the poller limits the kernel's buffer. Without that limit, no socket might fill up.
+		if !cfg.portable && runtime.GOOS == "linux" {
 			testwait.Eventually(t, "a socket is full", anySocketFull)
 		}
 		close(published)

@@ -27,9 +27,9 @@ var scripts = rapid.SliceOfN(rapid.Custom(func(t *rapid.T) op {
 		"publish", "publish", "publish", "publish", "subscribe", "subscribe", "unsubscribe", "send", "end", "flush",
 	}
 	return op{
-		rapid.SampledFrom(kinds).Draw(t, "kind"),
-		rapid.IntRange(0, scriptConns-1).Draw(t, "conn"),
-		rapid.IntRange(0, scriptTopics-1).Draw(t, "topic"),
+		kind:  rapid.SampledFrom(kinds).Draw(t, "kind"),
+		conn:  rapid.IntRange(0, scriptConns-1).Draw(t, "conn"),
+		topic: rapid.IntRange(0, scriptTopics-1).Draw(t, "topic"),
 	}
 }), 1, 80)
 
