@@ -106,12 +106,12 @@ func checkUnits(t *testing.T, root string) {
 // helpDefaults returns the default of each environment variable that a program's -h lists.
 func helpDefaults(t *testing.T, program string) map[string]string {
 	t.Helper()
-	all := map[string]string{}
+	defaults := map[string]string{}
 	variableLine := regexp.MustCompile(`(?m)^  ([A-Z_0-9]+) +(\S*)`)
 	for _, m := range variableLine.FindAllStringSubmatch(runCommand(t, program, "-h"), -1) {
-		all[m[1]] = m[2]
+		defaults[m[1]] = m[2]
 	}
-	return all
+	return defaults
 }
 
 // checkSettingsFile checks that /etc/default/dongne lists every setting of the gateway, and that
