@@ -36,8 +36,8 @@ func runCommand(t *testing.T, name string, args ...string) string {
 	return result.Stdout + result.Stderr
 }
 
-// buildFromClone clones the last commit into clone, and builds the release files for this machine's
-// architecture. It returns the directory that contains them.
+// buildFromClone clones the last commit into the directory clone, and builds the release files for
+// this machine's architecture. It returns the directory that contains them.
 func buildFromClone(t *testing.T, clone string) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
@@ -90,7 +90,8 @@ func checkPackage(t *testing.T, pkg, root string) {
 	}
 }
 
-// checkUnits checks that systemd accepts the units, and gives them a low exposure score.
+// checkUnits checks that systemd accepts the units, and that its security analysis rates them as
+// well sandboxed.
 func checkUnits(t *testing.T, root string) {
 	for _, unit := range []string{"dongne.service", "dongne@chat.service"} {
 		output := runCommand(t, "systemd-analyze", "verify",
@@ -151,9 +152,9 @@ func checkSettingsFile(t *testing.T, programs string) {
 	}
 }
 
-// checkRunsInChroot starts the gateway at path as the user nobody, in a chroot that contains only
-// the unpacked files. It uses the services, and checks that no process is left after the gateway
-// has stopped.
+// checkRunsInChroot starts the gateway as the user nobody, in a chroot that contains only the
+// unpacked files. path is the gateway's binary inside the chroot. The check then uses the services,
+// stops the gateway, and verifies that no process is left.
 func checkRunsInChroot(t *testing.T, root, path string) {
 	data := filepath.Join(root, "data")
 	for _, dir := range []string{data, filepath.Join(root, "proc"), filepath.Join(root, "dev")} {
@@ -161,7 +162,8 @@ func checkRunsInChroot(t *testing.T, root, path string) {
 	}
 	testcheck.NoError(t, os.Chown(data, nobodyID, nobodyID))
 	testcheck.NoError(t, os.Chmod(root, 0o755))
-	// Use an abstract socket, which has no path and is therefore reachable from inside the chroot.
+	// This socket takes the place of systemd, and receives the gateway's notifications. It is an
+	// abstract socket, which has no path and is therefore reachable from inside the chroot.
 	manager, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: "@" + root, Net: "unixgram"})
 	testcheck.NoError(t, err)
 	defer manager.Close()

@@ -17,8 +17,9 @@ import (
 
 var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 
-// versions pairs Go versions (see semver.org and go.dev/ref/mod#pseudo-versions) with their Debian
-// forms, in ascending order. TestInstalled checks that order with dpkg.
+// versions pairs the versions that Go stamps into a binary (see semver.org and
+// go.dev/ref/mod#pseudo-versions) with their Debian forms, in ascending order. TestInstalled checks
+// that order with dpkg.
 var versions = [][2]string{
 	{"v0.0.0-20261222015128-1015558a9032", "0.0.0~20261222015128.1015558a9032"},
 	{"v0.0.0-20261223000000-0015558a9032+dirty", "0.0.0~20261223000000.0015558a9032+dirty"},
@@ -44,8 +45,8 @@ func TestDebianVersion(t *testing.T) {
 }
 
 // readTarball returns a listing of a compressed tar archive, and the contents of its files. Each
-// line of the listing has an entry's mode, a space, and its name, directly followed by any link
-// target. readTarball fails the test if an entry has an owner, or a time other than noon.
+// line of the listing has the form "MODE NAME", or "MODE NAME -> TARGET" for a link. readTarball
+// fails the test if an entry has an owner, or a time other than noon.
 func readTarball(t *testing.T, archive []byte) (list []string, bodies map[string]string) {
 	t.Helper()
 	unzipped, err := gzip.NewReader(bytes.NewReader(archive))
