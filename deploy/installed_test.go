@@ -86,7 +86,7 @@ func checkPackage(t *testing.T, pkg, root string) {
 	runCommand(t, "sh", "-c",
 		`cd "$1" && md5sum --quiet -c "$2/md5sums" && sh -n "$2/postinst" && sh -n "$2/prerm"`, "sh", root, control)
 	for i := range versions[1:] {
-		runCommand(t, "dpkg", "--compare-versions", versions[i][1], "lt", versions[i+1][1])
+		runCommand(t, "dpkg", "--compare-versions", versions[i].debian, "lt", versions[i+1].debian)
 	}
 }
 
@@ -146,7 +146,10 @@ func checkSettingsFile(t *testing.T, programs string) {
 		}
 	}
 	for name, value := range documented {
-		if values := programDefaults[name]; value != "" && !slices.Contains(values, value) || values == nil {
+		values := programDefaults[name]
+		isUnknown := values == nil
+		differs := value != "" && !slices.Contains(values, value)
+		if isUnknown || differs {
 			t.Errorf("debian/default has %s=%s, want one of the programs' defaults %q", name, value, values)
 		}
 	}

@@ -20,7 +20,7 @@ var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 // versions pairs the versions that Go stamps into a binary (see semver.org and
 // go.dev/ref/mod#pseudo-versions) with their Debian forms, in ascending order. TestInstalled checks
 // that order with dpkg.
-var versions = [][2]string{
+var versions = []struct{ stamped, debian string }{
 	{"v0.0.0-20261222015128-1015558a9032", "0.0.0~20261222015128.1015558a9032"},
 	{"v0.0.0-20261223000000-0015558a9032+dirty", "0.0.0~20261223000000.0015558a9032+dirty"},
 	{"v1.2.3", "1.2.3"},
@@ -33,8 +33,8 @@ var versions = [][2]string{
 
 func TestDebianVersion(t *testing.T) {
 	for _, v := range versions {
-		if got, err := debianVersion(v[0]); got != v[1] || err != nil {
-			t.Errorf("debianVersion(%q) = %q, %v; want %q", v[0], got, err, v[1])
+		if got, err := debianVersion(v.stamped); got != v.debian || err != nil {
+			t.Errorf("debianVersion(%q) = %q, %v; want %q", v.stamped, got, err, v.debian)
 		}
 	}
 	for _, invalid := range []string{"", "(devel)"} {
@@ -63,7 +63,11 @@ func readTarball(t *testing.T, archive []byte) (list []string, bodies map[string
 		}
 		body, err := io.ReadAll(r)
 		testcheck.NoError(t, err)
-		list = append(list, h.FileInfo().Mode().String()+" "+h.Name+h.Linkname)
+		line := h.FileInfo().Mode().String() + " " + h.Name
+		if h.Linkname != "" {
+			line += " -> " + h.Linkname
+		}
+		list = append(list, line)
 		bodies[h.Name] = string(body)
 	}
 }
@@ -78,7 +82,11 @@ func TestTarballIsSortedAndReproducible(t *testing.T) {
 	testcheck.NoError(t, err)
 	list, bodies := readTarball(t, archive)
 	want := []string{
-		"Lrwxrwxrwx ab/run", "drwxr-xr-x b/", "drwxr-xr-x b/a/", "-rw-r----- b/a/text", "-rwxr-xr-x b/run",
+		"Lrwxrwxrwx a -> b/run",
+		"drwxr-xr-x b/",
+		"drwxr-xr-x b/a/",
+		"-rw-r----- b/a/text",
+		"-rwxr-xr-x b/run",
 	}
 	if diff := cmp.Diff(want, list); diff != "" {
 		t.Errorf("entries mismatch (-want +got):\n%s", diff)
@@ -150,7 +158,7 @@ func TestDebianPackageContents(t *testing.T) {
 	list, data := readTarball(t, members[2])
 	for _, want := range []string{
 		"-rwxr-xr-x usr/lib/dongne/dongne",
-		"Lrwxrwxrwx usr/bin/dongne../lib/dongne/dongne",
+		"Lrwxrwxrwx usr/bin/dongne -> ../lib/dongne/dongne",
 		"-rw-r----- etc/default/dongne",
 		"-rw-r--r-- usr/share/doc/dongne/copyright",
 	} {
