@@ -88,7 +88,7 @@ func (fake *fakeServices) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	io.WriteString(w, `{"id":"r9"}`)
 }
 
-// count returns how often a write was applied.
+// count returns how often a write was applied. The request has the form "METHOD PATH BODY".
 func (fake *fakeServices) count(request string) int {
 	fake.mu.Lock()
 	defer fake.mu.Unlock()
@@ -140,8 +140,8 @@ func TestDecisionWithoutChat(t *testing.T) {
 	s.As("minji").Get("/cases?mine").WantText(`"decision":"Refunded."`)
 }
 
-// TestCaseLifecycle checks that a case stores a copy of the reported listing. Operators assign,
-// answer and decide it, and the audit trail records each step.
+// TestCaseLifecycle checks that a case stores a copy of the reported listing. Operators then take,
+// answer and decide the case, and the audit trail must record each step.
 func TestCaseLifecycle(t *testing.T) {
 	s, fake, settings := startWithCase(t)
 	s.Get("/").Want(200)
@@ -203,8 +203,8 @@ func TestCaseLifecycle(t *testing.T) {
 	}
 }
 
-// TestStored opens a journal of release 69627d4 with two questions, of which hana has decided the
-// first.
+// TestStored opens a journal that release 69627d4 wrote. It contains two cases of the kind
+// "question", and the operator hana has decided the first one.
 func TestStored(t *testing.T) {
 	admin := start(t, map[string]string{"DATA_DIR": servetest.Stored(t, "testdata/69627d4.tar.gz")}).As("admin")
 	admin.Get("/cases").WantText(`{"id":2,"kind":"question","by":"junho"`,
@@ -278,7 +278,7 @@ func (fake *fakeServices) wantOneRefund(t *testing.T) {
 // TestActionRunsOnce has operators trigger the same action concurrently and repeatedly.
 func TestActionRunsOnce(t *testing.T) {
 	s, fake, _ := startWithCase(t)
-	fake.afterWrite = func() { // This runs while the first request is in flight.
+	fake.afterWrite = func() { // runs while the first request is in flight
 		fake.afterWrite = func() {}
 		s.As("hana").Post(refundPath, nil).Want(409)
 	}
@@ -291,7 +291,8 @@ func TestActionRunsOnce(t *testing.T) {
 	s.As("admin").Post("/cases/1/actions/disable_person", nil).Want(404)
 }
 
-// TestRejectedActionCanBeRetried checks that the retry uses a new idempotency key.
+// TestRejectedActionCanBeRetried checks that an action can be run again, even by another operator,
+// after the other service has rejected it.
 func TestRejectedActionCanBeRetried(t *testing.T) {
 	s, fake, _ := startWithCase(t)
 	fake.writeStatus = 409
@@ -305,7 +306,7 @@ func TestRejectedActionCanBeRetried(t *testing.T) {
 // The same operator retries, and the action must take effect once.
 func TestKilled(t *testing.T) {
 	s, fake, settings := startWithCase(t)
-	fake.afterWrite = func() { s.desk.journal.Close() } // All later writes fail.
+	fake.afterWrite = func() { s.desk.journal.Close() } // all later journal writes fail
 	s.As("admin").Post(refundPath, nil).WantProblem(503, "closing")
 	fake.afterWrite = func() {}
 	s = start(t, settings)
@@ -314,8 +315,8 @@ func TestKilled(t *testing.T) {
 	fake.wantOneRefund(t)
 }
 
-// TestKindFiles checks that errors in a kind's file name the line, and that changes take effect
-// immediately. If a file becomes invalid, its previous version stays in use.
+// TestKindFiles checks that an error in a kind's file includes the line number, and that edits take
+// effect immediately. If a file becomes invalid, its previous version stays in use.
 func TestKindFiles(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "club.json")
@@ -338,8 +339,8 @@ func TestKindFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// Each case replaces old with new in the valid file. The error must be the file's name followed
-	// by want.
+	// Each case replaces the text c.old in the valid file with c.new. The error must be the file's
+	// name followed by c.want.
 	for _, c := range []struct{ old, new, want string }{
 		{`"scope": "admin",`, `"scope": "admin"`, `:4: invalid character '"' after object key:value pair`},
 		{`"scope"`, `"scoop"`, `:3: "scoop" is not a known field`},
