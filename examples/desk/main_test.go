@@ -412,8 +412,12 @@ func TestDailyReportLimit(t *testing.T) {
 		after    time.Duration
 		accepted bool
 	}{
-		{0, true}, {time.Hour, true}, {2 * time.Hour, false}, {24*time.Hour - 1, false},
-		{24 * time.Hour, true}, {24*time.Hour + 1, false},
+		{after: 0, accepted: true},
+		{after: time.Hour, accepted: true},
+		{after: 2 * time.Hour, accepted: false}, // the limit is 2
+		{after: 24*time.Hour - time.Nanosecond, accepted: false},
+		{after: 24 * time.Hour, accepted: true}, // the first report no longer counts
+		{after: 24*time.Hour + time.Nanosecond, accepted: false},
 	} {
 		if got := report(c.after, fmt.Sprint(i)); (got.err == nil) != c.accepted {
 			t.Errorf("a report after %v returned %v, want accepted = %t", c.after, got.err, c.accepted)
