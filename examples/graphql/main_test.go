@@ -128,22 +128,22 @@ func TestFullPages(t *testing.T) {
 		rooms    = "{next items {id name unread others {name} listing {title} %s}}"
 		messages = "{next items {id text type at from {name} %s}}"
 	)
-	inListings, inRooms := fmt.Sprintf(listings, ""), fmt.Sprintf(rooms, "")
-	ofListing := []string{"rooms " + inRooms, "seller {listings " + inListings + "}"}
-	ofRoom := []string{
+	innerListings, innerRooms := fmt.Sprintf(listings, ""), fmt.Sprintf(rooms, "")
+	listsOfListing := []string{"rooms " + innerRooms, "seller {listings " + innerListings + "}"}
+	listsOfRoom := []string{
 		"messages " + fmt.Sprintf(messages, ""),
-		"others {listings " + inListings + "}",
-		"listing {rooms " + inRooms + "}",
+		"others {listings " + innerListings + "}",
+		"listing {rooms " + innerRooms + "}",
 	}
-	ofMessage := []string{"from {listings " + inListings + "}"}
+	listsOfMessage := []string{"from {listings " + innerListings + "}"}
 	for outer, nested := range map[string][]string{
-		"{listings " + listings + "}":                   ofListing,
-		"{me {selling " + listings + "}}":               ofListing,
-		"{me {bought " + listings + "}}":                ofListing,
-		`{person(id: "x") {listings ` + listings + "}}": ofListing,
-		"{me {rooms " + rooms + "}}":                    ofRoom,
-		`{listing(id: "x") {rooms ` + rooms + "}}":      ofRoom,
-		`{room(id: "x") {messages ` + messages + "}}":   ofMessage,
+		"{listings " + listings + "}":                   listsOfListing,
+		"{me {selling " + listings + "}}":               listsOfListing,
+		"{me {bought " + listings + "}}":                listsOfListing,
+		`{person(id: "x") {listings ` + listings + "}}": listsOfListing,
+		"{me {rooms " + rooms + "}}":                    listsOfRoom,
+		`{listing(id: "x") {rooms ` + rooms + "}}":      listsOfRoom,
+		`{room(id: "x") {messages ` + messages + "}}":   listsOfMessage,
 	} {
 		for _, inner := range nested {
 			text := fmt.Sprintf(outer, inner)
