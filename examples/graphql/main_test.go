@@ -119,10 +119,12 @@ func TestUpstreamRequestsAreBatched(t *testing.T) {
 	}
 }
 
-// TestFullPages loads every list in every item of every list, with all of its scalar fields.
+// TestFullPages checks that the limits allow every combination of two nested lists, each with a
+// full page of items and all of their scalar fields.
 func TestFullPages(t *testing.T) {
 	c, _ := start(t, fullPagesGateway)
-	// Each %s is replaced by a nested list, or by nothing.
+	// These are the selections for each type of list. Each %s is replaced by a nested list, or by
+	// nothing.
 	const (
 		listings = "{next items {id title text price status region photos seller {name} %s}}"
 		rooms    = "{next items {id name unread others {name} listing {title} %s}}"
@@ -136,6 +138,7 @@ func TestFullPages(t *testing.T) {
 		"listing {rooms " + innerRooms + "}",
 	}
 	listsOfMessage := []string{"from {listings " + innerListings + "}"}
+	// Each outer query maps to the lists that can be nested in its items.
 	for outer, nested := range map[string][]string{
 		"{listings " + listings + "}":                   listsOfListing,
 		"{me {selling " + listings + "}}":               listsOfListing,
@@ -148,7 +151,8 @@ func TestFullPages(t *testing.T) {
 		for _, inner := range nested {
 			text := fmt.Sprintf(outer, inner)
 			reply := query(c, text)
-			// The fake gateway numbers the items from 0, so the ID 19 ends a full page.
+			// The fake gateway numbers the items from 0, so each full page of 20 contains the ID 19
+			// once.
 			fullPages := strings.Count(reply.Body, `{"id":"19",`)
 			if strings.Contains(reply.Body, `"errors"`) || fullPages <= defaultPageItems {
 				t.Errorf("%s has %d full pages, want one for each item and no errors: %.200s",
@@ -207,7 +211,9 @@ func TestInvalidArguments(t *testing.T) {
 	} {
 		query(c, text).Want(200).WantText(want, `"code":"argument-invalid"`)
 	}
+	// A long cursor must not be mistaken for a long name.
 	query(c, `{listings(after: "`+strings.Repeat("a", 2*maxNameRunes)+`") {next}}`).Want(200)
+	// An unset variable selects the default page size of 20.
 	query(c, `query($n: Int) {listings(first: $n) {items {id}}}`).WantText(`{"id":"19"}]`)
 }
 
@@ -236,7 +242,8 @@ func TestGraphQLOverHTTP(t *testing.T) {
 	}
 }
 
-// TestFailureWithoutProblem covers upstream failures that have no problem document in the response.
+// TestFailureWithoutProblem covers failures of a service that come without an error in the JSON
+// format of serve.Problem. They must be reported as an outage of that service.
 func TestFailureWithoutProblem(t *testing.T) {
 	for name, fail := range map[string]http.HandlerFunc{
 		"connection": func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },

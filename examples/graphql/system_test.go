@@ -113,6 +113,7 @@ func (sys *testSystem) await(user, path, text string) {
 	})
 }
 
+// A bearer is an access token. It is also an HTTP client that adds the token to each request.
 type bearer string
 
 func (token bearer) Do(r *http.Request) (*http.Response, error) {
@@ -120,7 +121,8 @@ func (token bearer) Do(r *http.Request) (*http.Response, error) {
 	return http.DefaultClient.Do(r)
 }
 
-// query sends a query with genqlient's client. The variables are pairs of name and value.
+// query sends a query as the given user, with the client of the genqlient library, and decodes the
+// result into data. The variables are pairs of name and value.
 func (sys *testSystem) query(user, text string, data any, variables ...string) error {
 	sys.as(user) // logs in, which sets sys.tokens[user]
 	values := map[string]string{}
@@ -214,7 +216,8 @@ func (sys *testSystem) checkPagination() {
 	}
 }
 
-// checkFullPages loads a list for each item of a full page. TestFullPages has all combinations.
+// checkFullPages loads a nested list for each item of a full page, with the real services.
+// TestFullPages covers all combinations of lists with a fake gateway.
 func (sys *testSystem) checkFullPages() {
 	for i := range defaultPageItems {
 		offer := map[string]any{"title": fmt.Sprint("Lamp ", i), "category": "home",
