@@ -29,10 +29,10 @@ func startWithAuth(t *testing.T, dir string, statuses map[string]string) authMar
 	return authMarket{p, auth, services}
 }
 
-func (g authMarket) logIn(user string, scopes ...string) servetest.Client {
-	token := g.auth.Token(user, scopes...)
-	g.services.locked(func() { g.services.users["Bearer "+token] = user })
-	return g.Bearer(token)
+func (m authMarket) logIn(user string, scopes ...string) servetest.Client {
+	token := m.auth.Token(user, scopes...)
+	m.services.locked(func() { m.services.users["Bearer "+token] = user })
+	return m.Bearer(token)
 }
 
 // awaitText waits until the response to a GET of the path contains the given text.
@@ -44,8 +44,8 @@ func awaitText(t *testing.T, c servetest.Client, path, text string) {
 }
 
 func TestSellerGone(t *testing.T) {
-	g := startWithAuth(t, t.TempDir(), nil)
-	minji, junho, sora := g.logIn("minji"), g.logIn("junho"), g.logIn("sora")
+	m := startWithAuth(t, t.TempDir(), nil)
+	minji, junho, sora := m.logIn("minji"), m.logIn("junho"), m.logIn("sora")
 	_, bought := create(minji, bicycle)
 	junho.Post(bought+"/purchase", `{"price":90000}`).Want(200)
 	id, path := create(minji, bicycle)
@@ -55,7 +55,7 @@ func TestSellerGone(t *testing.T) {
 	wantGone := func() {
 		t.Helper()
 		awaitText(t, sora, path, "listing-unknown")
-		g.services.awaitIndexed(t, id, false)
+		m.services.awaitIndexed(t, id, false)
 		sora.Get("/listings?q=a").WantBody(`{"items":[]}`)
 		sora.Get("/listings?seller=minji").WantBody(`{"items":[]}`)
 		sora.Post(path+"/purchase", `{"price":90000}`).WantProblem(404, "listing-unknown")
@@ -63,30 +63,30 @@ func TestSellerGone(t *testing.T) {
 		junho.Get("/listings?bought").WantText(`"seller_gone":true`, `"status":"held"`)
 		junho.Post(bought+"/purchase/cancel-request", nil).WantProblem(409, "user-gone").WantText("help desk")
 	}
-	g.auth.SetStatus("minji", people.Disabled)
+	m.auth.SetStatus("minji", people.Disabled)
 	wantGone()
 	minji.Put(path+"/reservation", `{"buyer":"sora"}`).WantProblem(409, "not-on-sale")
 
-	g.auth.SetStatus("minji", people.Active)
+	m.auth.SetStatus("minji", people.Active)
 	awaitText(t, sora, "/listings?seller=minji", before)
-	g.services.awaitIndexed(t, id, true)
+	m.services.awaitIndexed(t, id, true)
 
-	g.auth.SetStatus("minji", people.Deleted)
+	m.auth.SetStatus("minji", people.Deleted)
 	wantGone()
 	junho.Get(bought).WantText(`"status":"deleted"`)
 	minji.Post("/listings", bicycle).WantProblem(409, "user-gone")
-	g.services.awaitNotices(t, "sora", id, "seller-gone on_sale seller-gone")
+	m.services.awaitNotices(t, "sora", id, "seller-gone on_sale seller-gone")
 }
 
 func TestBuyerGone(t *testing.T) {
-	g := startWithAuth(t, t.TempDir(), map[string]string{"junho": people.Active})
-	minji, sora := g.logIn("minji"), g.logIn("sora")
+	m := startWithAuth(t, t.TempDir(), map[string]string{"junho": people.Active})
+	minji, sora := m.logIn("minji"), m.logIn("sora")
 	id, path := create(minji, bicycle)
 	minji.Put(path+"/reservation", `{"buyer":"junho"}`).Want(200)
 
-	g.auth.SetStatus("junho", people.Disabled)
+	m.auth.SetStatus("junho", people.Disabled)
 	awaitText(t, sora, path, `"status":"on_sale"`)
-	g.services.awaitNotices(t, "junho", id, "reserved-for-you(junho) buyer-gone(junho) on_sale")
+	m.services.awaitNotices(t, "junho", id, "reserved-for-you(junho) buyer-gone(junho) on_sale")
 	minji.Get(path + "/rooms").WantBody(`{"items":[]}`)
 	minji.Put(path+"/reservation", `{"buyer":"junho"}`).WantProblem(409, "user-gone")
 	sora.Post(path+"/purchase", `{"price":90000}`).Want(200)
@@ -95,21 +95,21 @@ func TestBuyerGone(t *testing.T) {
 // The seller of a listing in the previous release's journal was disabled before the upgrade.
 func TestGoneBeforeUpgrade(t *testing.T) {
 	dir := servetest.Stored(t, "testdata/69627d4.tar.gz")
-	g := startWithAuth(t, dir, map[string]string{"minji": people.Disabled})
-	g.services.awaitIndexed(t, storedChair, false)
-	g.logIn("sora").Get("/listings/"+storedChair).WantProblem(404, "listing-unknown")
+	m := startWithAuth(t, dir, map[string]string{"minji": people.Disabled})
+	m.services.awaitIndexed(t, storedChair, false)
+	m.logIn("sora").Get("/listings/"+storedChair).WantProblem(404, "listing-unknown")
 }
 
 // An operator removes a listing while its money is held. The parties can still finish the purchase.
 func TestOperatorRemoves(t *testing.T) {
-	g := startWithAuth(t, t.TempDir(), nil)
-	minji, junho, sora := g.logIn("minji"), g.logIn("junho"), g.logIn("sora")
+	m := startWithAuth(t, t.TempDir(), nil)
+	minji, junho, sora := m.logIn("minji"), m.logIn("junho"), m.logIn("sora")
 	buyAndRemove := func() (id, path string) {
 		id, path = create(minji, bicycle)
 		sora.Post(path+"/room", nil).Want(200)
 		junho.Post(path+"/purchase", `{"price":90000}`).Want(200)
-		g.logIn("admin", "admin").Delete(path).WantText(`"deleted_by":"operator"`)
-		g.services.awaitIndexed(t, id, false)
+		m.logIn("admin", "admin").Delete(path).WantText(`"deleted_by":"operator"`)
+		m.services.awaitIndexed(t, id, false)
 		sora.Get(path).WantProblem(404, "listing-unknown")
 		minji.Put(path, bicycle).WantProblem(404, "listing-unknown")
 		minji.Get("/listings?mine").WantText(id)
@@ -118,15 +118,15 @@ func TestOperatorRemoves(t *testing.T) {
 	}
 
 	_, unsold := create(minji, bicycle)
-	g.logIn("admin", "admin").Delete(unsold).Want(200)
+	m.logIn("admin", "admin").Delete(unsold).Want(200)
 	minji.Get(unsold).WantText(`"deleted_by":"operator"`)
 
 	id, path := buyAndRemove()
 	junho.Post(path+"/received", nil).WantText(`"status":"deleted"`, `"status":"captured"`)
-	g.services.awaitNotices(t, "junho", id, "paid(junho) removed sold(junho)")
+	m.services.awaitNotices(t, "junho", id, "paid(junho) removed sold(junho)")
 
 	id, path = buyAndRemove()
 	minji.Delete(path+"/purchase").WantText(`"status":"deleted"`, `"status":"refunded"`)
-	g.services.awaitNotices(t, "junho", id, "paid(junho) removed refunded(junho)")
-	g.services.awaitNotices(t, "sora", id, "reserved-for-other removed")
+	m.services.awaitNotices(t, "junho", id, "paid(junho) removed refunded(junho)")
+	m.services.awaitNotices(t, "sora", id, "reserved-for-other removed")
 }

@@ -130,13 +130,13 @@ func whereIsMoney(l *Listing, buyer string, room []notice, ledger []*transfer) [
 	} else if l.Purchase.Buyer == buyer && l.Purchase.Status == captured {
 		inListing = "seller"
 	}
-	meanings := map[string]string{
+	holderByNotice := map[string]string{
 		"paid": "escrow", "cancel-requested": "escrow", "expires-soon": "escrow", "sold": "seller",
 		"on_sale": "buyer", "refunded": "buyer", "expired": "buyer",
 	}
 	for _, n := range room {
-		if n.Data.Buyer == buyer && meanings[n.Type] != "" {
-			inRoom = meanings[n.Type]
+		if n.Data.Buyer == buyer && holderByNotice[n.Type] != "" {
+			inRoom = holderByNotice[n.Type]
 		}
 	}
 	for _, t := range ledger {

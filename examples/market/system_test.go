@@ -128,14 +128,14 @@ func (sys *testSystem) restartIfKilled() {
 // killAt kills the market at its next request whose "METHOD PATH" matches the regular expression.
 // If applied is true, the service handles the request first, but the market gets no response. The
 // result becomes true when the market has been killed.
-func (sys *testSystem) killAt(pattern string, applied bool) (killed *atomic.Bool) {
+func (sys *testSystem) killAt(pattern string, afterHandling bool) (killed *atomic.Bool) {
 	killed, request, stop := new(atomic.Bool), regexp.MustCompile(pattern), sys.stop
 	sys.intercept.Store(new(func(w http.ResponseWriter, r *http.Request, service http.Handler) {
 		if !request.MatchString(r.Method+" "+r.URL.Path) || killed.Swap(true) {
 			service.ServeHTTP(w, r)
 			return
 		}
-		if applied {
+		if afterHandling {
 			service.ServeHTTP(httptest.NewRecorder(), r)
 		}
 		sys.needsRestart.Store(true)
@@ -194,8 +194,8 @@ func TestKilled(t *testing.T) {
 		"GET /chat/users/", "POST /pay/transfers$", "POST /chat/rooms/.*/messages$", "/capture$",
 		"DELETE /search/",
 	} {
-		for _, applied := range []bool{false, true} {
-			killed := sys.killAt(request, applied)
+		for _, afterHandling := range []bool{false, true} {
+			killed := sys.killAt(request, afterHandling)
 			sys.sell()
 			if !killed.Load() {
 				t.Errorf("the market sent no request that matches %q during a sale, want one", request)
