@@ -22,7 +22,8 @@ func startWithStubs(t *testing.T) (services *stubs, minji, junho, sora servetest
 	return services, p.As("minji"), p.As("junho"), p.As("sora")
 }
 
-// A bicycle is offered, found, discussed, paid, refunded, paid again, handed over and deleted.
+// A bicycle is listed, found, discussed, paid for, refunded, paid for again, handed over and
+// deleted.
 func TestListingLifecycle(t *testing.T) {
 	services, minji, junho, sora := startWithStubs(t)
 	minji.Get("/").WantText("<title>")
@@ -62,7 +63,7 @@ func TestListingLifecycle(t *testing.T) {
 	for range 2 {
 		junho.Post(path+"/received", nil).WantText(`"status":"sold"`, `"status":"captured"`)
 	}
-	junho.Get("/listings?q=a").WantBody(`{"items":[]}`) // although search still returns it
+	junho.Get("/listings?q=a").WantBody(`{"items":[]}`) // omitted although the search stub still returns it
 	services.awaitNotices(t, "junho", id,
 		"paid(junho) cancel-requested(junho) on_sale(junho) paid(junho) sold(junho)")
 	services.awaitNotices(t, "sora", id,
@@ -161,7 +162,7 @@ func TestExpiryReminderIsSentOnce(t *testing.T) {
 	id, path := create(p.As("minji"), bicycle)
 	p.As("junho").Post(path+"/purchase", `{"price":90000}`).Want(200)
 	expiry := p.market.listing(id).Purchase.ExpiresAt
-	// It is too early for a reminder, and then too late.
+	// Neither call sends a reminder. The first is too early, and the second is too late.
 	p.market.sendReminders(t.Context(), expiry.Add(-reminderLead-time.Hour))
 	p.market.sendReminders(t.Context(), expiry.Add(time.Hour))
 	p.As("junho").Post(path+"/purchase/cancel-request", nil).Want(200)
@@ -222,7 +223,8 @@ func TestReservation(t *testing.T) {
 	junho.Put(reservation, `{"buyer":"junho"}`).WantProblem(403, "not-yours")
 	junho.Get(path+"/rooms").WantProblem(403, "not-yours")
 	minji.Put(reservation, `{"buyer":"minji"}`).WantProblem(409, "your-own")
-	minji.Put(reservation, `{"buyer":"@junho"}`).WantProblem(404, "user-unknown") // there is no auth
+	// Only auth can resolve a login.
+	minji.Put(reservation, `{"buyer":"@junho"}`).WantProblem(404, "user-unknown")
 	minji.Put(reservation, `{"buyer":"junho","price":-1}`).WantProblem(400, "offer-invalid")
 	minji.Put(reservation, `{}`).WantProblem(400, "offer-invalid")
 
@@ -279,7 +281,7 @@ func TestBlockedUsersCannotTrade(t *testing.T) {
 
 func TestListQueries(t *testing.T) {
 	_, minji, junho, _ := startWithStubs(t)
-	// The IDs are newest first, as in a list. The hidden listing is ids[3].
+	// ids has the newest listing first, like the responses. The hidden listing is therefore ids[3].
 	var ids []string
 	for _, status := range []string{onSale, hidden, sold, onSale, reserved} {
 		id, _ := create(minji, bicycleAt(1, status))
@@ -321,6 +323,7 @@ func TestListQueries(t *testing.T) {
 // Sellers can list items while the other services are down, or misconfigured. Messages to those
 // services are retried, and not dropped.
 func TestListingWorksWhileOtherServicesFail(t *testing.T) {
+	// Every request to another service fails with this problem code and status.
 	for code, status := range map[string]int{"": 502, "scope-missing": 403, "not-found": 404} {
 		documents := make(chan string, 100)
 		services := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

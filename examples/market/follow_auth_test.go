@@ -16,8 +16,8 @@ type authMarket struct {
 	services *stubs
 }
 
-// startWithAuth starts a market on the data directory dir. It first sets the given users' statuses
-// in the fake auth service.
+// startWithAuth starts a market on the data directory dir. Before that, it sets account statuses in
+// the fake auth service, from a map of users to statuses.
 func startWithAuth(t *testing.T, dir string, statuses map[string]string) authMarket {
 	auth, services := servetest.NewAuth(t), newStubs(t)
 	for user, status := range statuses {

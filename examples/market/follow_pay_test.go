@@ -24,8 +24,9 @@ func (sys *testSystem) buy() (id, transfer string) {
 	return id, "/pay/transfers/" + servetest.Decode[Listing](reply).Purchase.Transfer
 }
 
-// losePayment starts junho's purchase of a new listing, whose request never reaches pay. It returns
-// the listing's ID and the body of that request.
+// losePayment makes junho buy a new listing, but drops the market's payment request on its way to
+// pay. It returns the listing's ID, and a request body with which a test can make that payment
+// later.
 func (sys *testSystem) losePayment() (id, request string) {
 	id = sys.listBicycle("90000", "9000")
 	sys.intercept.Store(new(func(w http.ResponseWriter, r *http.Request, service http.Handler) {
@@ -42,14 +43,14 @@ func (sys *testSystem) losePayment() (id, request string) {
 		id, sys.market.listing(id).Purchase.ExpiresAt.Format(time.RFC3339Nano))
 }
 
-// sweep releases the unpaid purchases that would be overdue after the given time.
+// sweep releases the unpaid purchases as if the given duration had passed.
 func (sys *testSystem) sweep(elapsed time.Duration) {
 	testcheck.NoError(sys.t, sys.market.releaseUnpaid(sys.t.Context(), time.Now().Add(elapsed)))
 }
 
-// awaitNotices waits for the notices in junho's room, and compares them with want, which is in the
-// format of summarize. It does not request the listing, because that could make the market repair
-// the purchase.
+// awaitNotices waits for the notices in junho's room, and compares them with want, a list such as
+// "paid(junho) on_sale". It does not fetch the listing, because that could trigger repairPurchase
+// and hide a failure of the code under test.
 func (sys *testSystem) awaitNotices(id, want string) {
 	sys.t.Helper()
 	var got []notice
@@ -82,7 +83,7 @@ func TestPurchaseEndsInPay(t *testing.T) {
 	sys.awaitNotices(id, "paid(junho) sold(junho) refunded(junho) refunded(junho)")
 	minji.Put("/listings/"+id, bicycle).WantText(`"status":"on_sale"`)
 
-	// The operator splits the money.
+	// The operator splits the money: 6,000 won go to the seller, and 3,000 back to the buyer.
 	id, transfer = sys.buy()
 	sys.mustPost("admin", transfer+"/capture", `{"amount":{"amount":6000,"currency":"KRW"},"final":true}`)
 	sys.awaitNotices(id, "paid(junho) sold(junho) refunded(junho)")
@@ -119,7 +120,8 @@ func (sys *testSystem) movePosition(to string) {
 	})
 }
 
-// The buyer has paid, the market was killed before it learned that, and the buyer never retries.
+// The buyer has paid, but the market is killed before it gets pay's response, and the buyer never
+// retries. The market must learn of the payment from pay's feed.
 func TestPurchaseCompletesAfterCrash(t *testing.T) {
 	sys := startParallelSystem(t)
 	id := sys.listBicycle("", "")
@@ -140,6 +142,7 @@ func TestLatePayment(t *testing.T) {
 		`{"from":"cash","to_user":"sora","amount":{"amount":9000,"currency":"KRW"}}`)
 	sora := sys.As("sora")
 
+	// The payment arrives after the timeout, while the item is still on sale, so junho gets it.
 	id, request := sys.losePayment()
 	sys.sweep(paymentTimeout / 2)
 	sora.Get("/listings/" + id).WantText(`"status":"reserved"`)
@@ -148,6 +151,7 @@ func TestLatePayment(t *testing.T) {
 	sys.mustPost("junho", "/pay/transfers", request)
 	sys.awaitNotices(id, "paid(junho)")
 
+	// The payment arrives after sora has bought the item, so junho only gets a notice.
 	id, request = sys.losePayment()
 	sys.sweep(2 * paymentTimeout)
 	sora.Post("/listings/"+id+"/purchase", `{"price":9000}`).Want(200)
@@ -156,8 +160,8 @@ func TestLatePayment(t *testing.T) {
 	sora.Post("/listings/"+id+"/received", nil).WantText(`"status":"sold"`, `"buyer":"sora"`)
 }
 
-// While it is unknown whether a buyer has paid, the buyer makes their own payment with the
-// listing's reference. The market must accept that payment only if it is exactly what the market
+// While a purchase is pending, the buyer sends pay a transfer of their own, with the listing's ID
+// as its reference. The market must accept that transfer only if it is exactly what the market
 // would have requested.
 func TestMismatchedPaymentIsIgnored(t *testing.T) {
 	sys := startParallelSystem(t)
@@ -183,7 +187,9 @@ func TestMismatchedPaymentIsIgnored(t *testing.T) {
 	sys.As("minji").Get("/listings/" + id).WantText(`"status":"on_sale"`)
 }
 
-// A client that was registered for the previous release cannot read pay's feed.
+// If the market's client in auth was registered for the previous release, it lacks the scope to
+// read pay's feed. A purchase is then updated when its seller views the listing, but not when
+// another user does.
 func TestWithoutPayScope(t *testing.T) {
 	sys := startParallelSystem(t)
 	sys.intercept.Store(new(func(w http.ResponseWriter, r *http.Request, service http.Handler) {
@@ -214,8 +220,8 @@ func TestBlockedInChat(t *testing.T) {
 	sys.As("junho").Post(path+"/purchase", `{"price":90000}`).Want(200)
 }
 
-// awaitAgreement waits until the listing, junho's room and the ledger agree on who has junho's
-// money. For the values of want, see whereIsMoney.
+// awaitAgreement waits until the listing, junho's room and pay's ledger agree on who has junho's
+// money. want is "escrow", "seller" or "buyer".
 func (sys *testSystem) awaitAgreement(id, want string) {
 	sys.t.Helper()
 	junho := sys.gatewayClient("junho")
@@ -242,7 +248,7 @@ func (sys *testSystem) failRequests(prefix string) {
 // The steps share one testSystem, because starting it takes longer than they do.
 func TestMoneyIsAccountedForAfterFailures(t *testing.T) {
 	sys := startParallelSystem(t)
-	sys.checkListingWhilePayIsDown() // first, while minji has no wallet
+	sys.checkListingWhilePayIsDown() // must run first, while minji has no wallet
 	sys.checkRefundDuringBlock()
 	sys.checkRetryDuringBlock()
 	sys.checkConfirmAfterRejection()
@@ -285,8 +291,8 @@ func (sys *testSystem) checkRetryDuringBlock() {
 }
 
 // checkConfirmAfterRejection checks that the buyer can confirm receipt after pay has rejected a
-// capture, although pay stores a rejection under its idempotency key. The test causes the rejection
-// by raising the amount of the first capture.
+// capture. This works only with a new idempotency key, because pay repeats its rejection for the
+// old one. The test causes the rejection by raising the amount of the first capture.
 func (sys *testSystem) checkConfirmAfterRejection() {
 	id, _ := sys.buy()
 	sys.intercept.Store(new(func(w http.ResponseWriter, r *http.Request, service http.Handler) {

@@ -22,7 +22,8 @@ import (
 const bicycle = `{"title":"접이식 자전거","text":"출퇴근에 썼어요","price":90000,"category":"sports",` +
 	`"photos":["drawn:bike/205"],"lon":127.05312,"lat":37.04987}`
 
-// bicycleWith returns the offer of the bicycle with parts replaced, as by strings.NewReplacer.
+// bicycleWith returns the JSON of the bicycle offer with parts of it replaced. The arguments are
+// pairs of an old and a new string.
 func bicycleWith(oldnew ...string) string { return strings.NewReplacer(oldnew...).Replace(bicycle) }
 
 // bicycleAt returns the offer of the bicycle with a price and a status.
@@ -143,7 +144,7 @@ func (s *stubs) openRoom(r *http.Request) string {
 	body, _ := io.ReadAll(r.Body)
 	json.Unmarshal(body, &room)
 	s.lastRoom = string(body)
-	// Only one of the two terms is set: X-User in development mode, and otherwise the token's user.
+	// The caller is in X-User in development mode, and otherwise in the token. The other is empty.
 	caller := r.Header.Get("X-User") + s.users[r.Header.Get("Authorization")]
 	return fmt.Sprintf(`{"id":%q}`, itemRoomID(caller, room.Members[0], room.Item.ID))
 }
@@ -156,7 +157,7 @@ func (s *stubs) locked(f func()) {
 }
 
 // awaitNotices waits for the notices in the room of a buyer and minji, and compares them with want,
-// which is in the format of summarize.
+// a list such as "price-changed paid(junho)" (see summarize).
 func (s *stubs) awaitNotices(t *testing.T, buyer, listing, want string) {
 	t.Helper()
 	var got []notice
@@ -169,7 +170,8 @@ func (s *stubs) awaitNotices(t *testing.T, buyer, listing, want string) {
 	}
 }
 
-// awaitRequests waits for the requests that accept rooms and hide photos, and compares them.
+// awaitRequests waits for the requests that accept rooms and hide photos, and compares them with
+// want. Each request has the form "METHOD PATH USER".
 func (s *stubs) awaitRequests(t *testing.T, want ...string) {
 	t.Helper()
 	var got []string

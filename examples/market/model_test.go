@@ -22,7 +22,7 @@ type model struct {
 	ledger    []*transfer
 	blocked   map[string]bool     // by buyer
 	rooms     map[string][]notice // the delivered notices, by buyer
-	discarded map[string]bool     // by buyer: whether a block has discarded the last notice
+	discarded map[string]bool     // whether the room's last notice was dropped because of a block, by buyer
 }
 
 func (m *model) chair() *Listing { return m.state.listings["chair"] }
@@ -76,7 +76,9 @@ func (m *model) catchUp(t *rapid.T) {
 // act takes one random step.
 func (m *model) act(t *rapid.T) {
 	buyer := rapid.SampledFrom(buyers).Draw(t, "buyer")
-	// "pay" appears three times and "report" twice, to make them more likely.
+	// "pay" appears three times and "report" twice, to make them more likely. "report" tells the
+	// market about the transfers. "captured", "voided", "expired" and "refund" change only the
+	// ledger.
 	step := rapid.SampledFrom(strings.Fields("pay pay pay lose-payment report report captured voided "+
 		"expired refund remind cancel block edit reserve disable enable remove")).Draw(t, "step")
 	last := &transfer{}

@@ -15,7 +15,8 @@ import (
 
 var startTime = time.Unix(1_800_000_000, 0)
 
-// These changes apply to minji's chair, which costs 9,000 won.
+// These changes apply to minji's chair, which costs 9,000 won. The tests apply every change at
+// startTime, so Began: startTime refers to the purchase that buy starts.
 var (
 	buy             = change{Do: opBuy, By: "junho", Price: 9000}
 	hold            = change{Do: opHold, Began: startTime, Transfer: "tr_1"}
@@ -45,7 +46,7 @@ func setUser(user, status string) change { return change{Do: opSetUser, By: user
 type history struct {
 	name                string
 	changes             []change
-	wantJunho, wantSora string // the notices in each buyer's room (see summarize)
+	wantJunho, wantSora string // the notices in each buyer's room, as in "paid(junho) on_sale"
 	wantStatus          string // the listing's status, then its purchase's status, if any
 }
 
@@ -77,7 +78,6 @@ func (h history) check(t *testing.T, format int) {
 }
 
 // commonHistories have the same outcome in the current format and in the format of release 69627d4.
-// Each has a name, the changes, junho's notices, sora's notices and the final status.
 var commonHistories = []history{
 	{"handed over", []change{buy, hold, capture},
 		"paid(junho) sold(junho)", "reserved-for-other sold-to-other", "sold captured"},
@@ -94,7 +94,6 @@ var commonHistories = []history{
 }
 
 func TestNoticesAndStatusAfterChanges(t *testing.T) {
-	// Each history has a name, the changes, junho's notices, sora's notices and the final status.
 	for _, h := range slices.Concat(commonHistories, []history{
 		{"a new price and status", []change{edit(sold, 1)},
 			"price-changed sold", "price-changed sold", "sold"},

@@ -31,7 +31,8 @@ type testSystem struct {
 	dir          string // the market's data directory
 	needsRestart atomic.Bool
 
-	// intercept, if set, gets every request to another service, and can forward it to that service.
+	// intercept, if set, handles every request to another service. It can forward the request by
+	// calling the handler in its last argument.
 	intercept atomic.Pointer[func(w http.ResponseWriter, r *http.Request, service http.Handler)]
 }
 
@@ -126,8 +127,8 @@ func (sys *testSystem) restartIfKilled() {
 }
 
 // killAt kills the market at its next request whose "METHOD PATH" matches the regular expression.
-// If applied is true, the service handles the request first, but the market gets no response. The
-// result becomes true when the market has been killed.
+// If afterHandling is true, the service handles the request first, but the market gets no response.
+// The returned flag becomes true when the market has been killed.
 func (sys *testSystem) killAt(pattern string, afterHandling bool) (killed *atomic.Bool) {
 	killed, request, stop := new(atomic.Bool), regexp.MustCompile(pattern), sys.stop
 	sys.intercept.Store(new(func(w http.ResponseWriter, r *http.Request, service http.Handler) {
@@ -167,6 +168,7 @@ func (sys *testSystem) trade() {
 	path := "/listings/" + id
 	minji.Get(path).WantText(`"region":"역삼동"`)
 	minji.Put(path, strings.Replace(bicycle, "127.05312", "12", 1)).WantProblem(400, "place-unknown")
+	// The query misspells 자전거 (bicycle), so search must correct it.
 	sys.await(junho, "/listings?q="+url.QueryEscape("자젼거"), id)
 	sys.await(junho, "/listings?lon=127.05&lat=37.05&km=3&category=sports&sort=newest", id)
 	junho.Post(path+"/room", nil).WantText(itemRoomID("junho", "minji", id))
@@ -177,16 +179,17 @@ func (sys *testSystem) trade() {
 		minji.Delete(path + "/purchase").WantText(`"status":"on_sale"`)
 	}
 
-	// After an older backup is restored, search must not mistake new messages for duplicates. An
-	// empty directory stands in for that backup.
+	// After the market's data has been restored from an older backup, search must not mistake the
+	// market's new messages for duplicates. An empty directory stands in for that backup.
 	sys.dir = sys.t.TempDir()
 	sys.needsRestart.Store(true)
 	sys.restartIfKilled()
 	sys.await(sys.As("junho"), "/listings?q="+url.QueryEscape("책상"), sys.listBicycle("접이식 자전거", "책상"))
 }
 
-// The market is killed at each of its requests to other services, and restarted. An interrupted
-// user tries again. In the end every step has been applied exactly once.
+// The market is killed at each of its requests to other services, and then restarted. The user
+// whose request was interrupted tries again. In the end, every step must have taken effect exactly
+// once.
 func TestKilled(t *testing.T) {
 	sys := startParallelSystem(t)
 	for _, request := range []string{

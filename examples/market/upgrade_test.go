@@ -12,8 +12,8 @@ import (
 // storedChair is the ID of minji's listing in the journals in testdata.
 const storedChair = "ffc397c6fc84f0f6"
 
-// Entries of release 69627d4 (format 0) get none of the newer rules and notices. Each history has a
-// name, the changes, junho's notices, sora's notices and the final status.
+// Entries that release 69627d4 wrote have the format 0. None of the newer rules and notices apply
+// to them.
 func TestOldHistories(t *testing.T) {
 	for _, h := range slices.Concat(commonHistories, []history{
 		{"a new price and status", []change{edit(sold, 1)}, "sold", "sold", "sold"},
