@@ -183,18 +183,23 @@ func TestExpiryReminderIsSentOnce(t *testing.T) {
 
 func TestHidePhotos(t *testing.T) {
 	services, minji, junho, _ := startWithStubs(t)
-	shared, own := "/photos/photos/"+strings.Repeat("a", 32), "/photos/photos/"+strings.Repeat("b", 32)
-	_, first := create(minji, bicycleWith("drawn:bike/205", shared+`","drawn:bike/205","`+own+"/320"))
-	_, second := create(minji, bicycleWith("drawn:bike/205", shared+"/1200"))
-	create(junho, bicycleWith("drawn:bike/205", own)) // must not keep minji's photo public
+	// Both of minji's listings show sharedPhoto. Only the first one shows singlePhoto.
+	sharedPhoto := "/photos/photos/" + strings.Repeat("a", 32)
+	singlePhoto := "/photos/photos/" + strings.Repeat("b", 32)
+	threePhotos := sharedPhoto + `","drawn:bike/205","` + singlePhoto + "/320"
+	_, first := create(minji, bicycleWith("drawn:bike/205", threePhotos))
+	_, second := create(minji, bicycleWith("drawn:bike/205", sharedPhoto+"/1200"))
+	// Another seller's listing must not keep minji's photo public.
+	create(junho, bicycleWith("drawn:bike/205", singlePhoto))
 	hide := func(photo string) string { return "PUT " + photo + "/uploaders/minji/hidden market" }
 
 	minji.Delete(first).Want(200)
-	services.awaitRequests(t, hide(own))
+	services.awaitRequests(t, hide(singlePhoto))
 	minji.Delete(second).Want(200)
-	services.awaitRequests(t, hide(own), hide(shared))
-	create(minji, bicycleWith("drawn:bike/205", own))
-	services.awaitRequests(t, hide(own), hide(shared), strings.Replace(hide(own), "PUT", "DELETE", 1))
+	services.awaitRequests(t, hide(singlePhoto), hide(sharedPhoto))
+	create(minji, bicycleWith("drawn:bike/205", singlePhoto))
+	showAgain := strings.Replace(hide(singlePhoto), "PUT", "DELETE", 1)
+	services.awaitRequests(t, hide(singlePhoto), hide(sharedPhoto), showAgain)
 }
 
 func TestChatItem(t *testing.T) {

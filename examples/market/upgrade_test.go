@@ -16,13 +16,41 @@ const storedChair = "ffc397c6fc84f0f6"
 // to them.
 func TestOldHistories(t *testing.T) {
 	for _, h := range slices.Concat(commonHistories, []history{
-		{"a new price and status", []change{edit(sold, 1)}, "sold", "sold", "sold"},
-		{"deleted", []change{sellerDeletes}, "", "", "deleted"},
-		{"deleted after the sale", []change{buy, capture, sellerDeletes},
-			"sold(junho)", "sold-to-other", "sold captured"},
-		{"removed while paying", []change{buy, operatorDeletes, hold}, "", "", "deleted pending"},
-		{"reserved with one buyer", []change{setUser("sora", people.Deleted), edit(reserved, 9000), buy},
-			"reserved", "reserved", "reserved"},
+		{
+			name:       "a new price and status",
+			changes:    []change{edit(sold, 1)},
+			wantJunho:  "sold",
+			wantSora:   "sold",
+			wantStatus: "sold",
+		},
+		{
+			name:       "deleted",
+			changes:    []change{sellerDeletes},
+			wantJunho:  "",
+			wantSora:   "",
+			wantStatus: "deleted",
+		},
+		{
+			name:       "deleted after the sale",
+			changes:    []change{buy, capture, sellerDeletes},
+			wantJunho:  "sold(junho)",
+			wantSora:   "sold-to-other",
+			wantStatus: "sold captured",
+		},
+		{
+			name:       "removed while paying",
+			changes:    []change{buy, operatorDeletes, hold},
+			wantJunho:  "",
+			wantSora:   "",
+			wantStatus: "deleted pending",
+		},
+		{
+			name:       "reserved with one buyer",
+			changes:    []change{setUser("sora", people.Deleted), edit(reserved, 9000), buy},
+			wantJunho:  "reserved",
+			wantSora:   "reserved",
+			wantStatus: "reserved",
+		},
 	}) {
 		h.check(t, 0)
 	}
