@@ -2,7 +2,8 @@
 // scope. Read router.js and api.js first, and then a screen, such as home.js or listing.js.
 'use strict';
 
-// redirectScreen returns a screen that leaves for another page.
+// redirectScreen returns a screen that redirects to another page. addressOf computes that page's
+// URL from the route's ID.
 const redirectScreen = (addressOf) => async (route) => {
   location.replace(addressOf(route.id));
   return [];

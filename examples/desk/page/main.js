@@ -10,6 +10,8 @@ const screens = new Map([
   ['day', dayScreen],
 ]);
 
+// showViews shows the navigation links, and marks the link whose screen name is current. The empty
+// name is the report form.
 function showViews(current) {
   const names = [''];
   if (currentUser()) names.push('mine');
@@ -33,14 +35,14 @@ async function showScreen() {
   } catch (error) {
     content = [make('p', { className: 'error' }, errorText(error, problems))];
   }
-  if (hash !== location.hash) return; // the user has moved on
+  if (hash !== location.hash) return; // the user has opened another screen in the meantime
   showViews(name);
   $('main').replaceChildren(...content.flat().filter(Boolean));
   siteHeader.setTitle(`${$('main').querySelector('h1')?.firstChild.data ?? t('desk')} · 동네`);
 }
 
-// switchUser shows the page for the name that was entered. Only development mode has that field,
-// because it has no login.
+// switchUser shows the page as the user whose ID was typed into the name field. That field exists
+// only in development mode, where it takes the place of a login.
 function switchUser() {
   siteHeader.setUser(currentUser());
   showScreen();

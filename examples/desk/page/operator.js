@@ -24,9 +24,11 @@ const timeCell = (at) => make('time', { dateTime: at }, formatTime(at));
 // ---- Other services' JSON ----
 
 const photoFields = ['photos', 'image', 'url'];
+// photoPath matches a photo's path. The match excludes the optional width at the end.
 const photoPath = /^\/photos\/photos\/[\w-]+(?=(\/\d+)?$)/;
 
-// renderPhoto shows a photo from the photos service. The desk stores only its path.
+// renderPhoto shows a photo from the photos service. The desk stores only the photo's path, so the
+// photo might be gone by now.
 function renderPhoto(path) {
   const image = make('img', { src: path + '/320', alt: t('photo') });
   const link = make('a', { href: path, className: 'photo' }, image);
@@ -34,7 +36,8 @@ function renderPhoto(path) {
   return link;
 }
 
-// renderJSON shows any JSON value. field is the name under which the value appears.
+// renderJSON shows any JSON value. The parameter "field" is the value's key in its parent object,
+// which determines whether a string is shown as a photo, a user or a time.
 function renderJSON(value, field = '') {
   if (value === null || value === '' || (Array.isArray(value) && value.length === 0)) return '–';
   if (Array.isArray(value)) {
@@ -196,8 +199,9 @@ async function caseScreen(id) {
 
 // ---- The audit trail ----
 
-// renderTrail lists steps. It looks up an action's title in the given requests, and shows the
-// action's name if it is not there.
+// renderTrail shows the steps of an audit trail as a table. For a step of an action, it looks up
+// the action's title in the given requests. If the action is not among them, it shows the action's
+// name.
 function renderTrail(steps, requests = []) {
   function describe(step) {
     if (!step.action) return t('step.' + step.do);

@@ -1,7 +1,7 @@
 // Requests, formats and elements that the screens for reporters and operators share.
 'use strict';
 
-// caller is the response of whoami. Its field "open" is true in development mode, which has no
+// caller is the response of GET /whoami. Its field "open" is true in development mode, which has no
 // login.
 let caller = { user: '', open: false };
 let kinds = [];
@@ -29,8 +29,8 @@ function notify(className, ...content) {
   $('notice').scrollIntoView({ block: 'nearest' });
 }
 
-// handler returns an event handler for a button or form. It disables the button while the action
-// runs, and shows the action's error.
+// handler returns an event handler for a button or form. The handler disables the button while the
+// action runs, and shows an error message if the action fails.
 const handler = (action) => async (event) => {
   event.preventDefault();
   const pressed = event.submitter ?? event.currentTarget;
@@ -66,7 +66,8 @@ function formatDeadline(at) {
   return `${formatTime(at)} (${remaining})`;
 }
 
-// formatMoney formats an amount in minor units with the decimals that ISO 4217 gives its currency.
+// formatMoney formats an amount that is given in minor units, such as cents. It uses the number of
+// decimals that ISO 4217 specifies for the currency.
 function formatMoney({ amount, currency }) {
   let digits = 2;
   if ('BIF CLP DJF GNF ISK JPY KMF KRW PYG RWF UGX VND VUV XAF XOF XPF'.includes(currency))
@@ -83,7 +84,7 @@ const userFields = ['seller', 'buyer', 'owner', 'from', 'by'];
 const namesToLoad = [];
 
 // userName returns an element that shows a user's name once it is loaded. Names are not unique, so
-// the ID is in the tooltip.
+// the ID is in the tooltip. The ID of an anonymous reporter is "@" followed by an IP address.
 function userName(id) {
   if (id.startsWith('@')) return t('anonymous', id.slice(1));
   const node = make('span', { title: id }, displayName(id));

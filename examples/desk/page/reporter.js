@@ -72,8 +72,8 @@ function radio(name, value, text, onchange) {
   return make('label', { className: 'choice' }, input, text);
 }
 
-// renderField returns a fieldset that calls setValue with each new value. fixedID is the resource
-// that the page's URL names, or ''.
+// renderField returns a fieldset that calls setValue with each new value. If the page's URL names
+// the resource to report, fixedID is its ID, and the field is read-only. Otherwise fixedID is ''.
 function renderField(field, fixedID, setValue) {
   const oninput = (event) => setValue(event.target.value.trim());
   const optional = !field.required && make('small', { className: 'hint' }, ' ', t('optional'));
@@ -87,8 +87,10 @@ function renderField(field, fixedID, setValue) {
   const tag = field.type === 'text' ? 'textarea' : 'input';
   const input = make(tag, { ...common, maxLength: 2000, value: fixedID, readOnly: fixedID !== '' });
 
-  // describeResources replaces the raw ID with a description, or the input with a list of recent
-  // resources. If the resource's service is down, the input stays and the user can type an ID.
+  // describeResources spares the user from dealing with IDs. It replaces a fixed ID with the
+  // resource's description. Without a fixed ID, it replaces the input with a list of the user's
+  // recent resources. If the resource's service is down, the input stays and the user can type an
+  // ID.
   async function describeResources() {
     if (fixedID) {
       input.value = await resources[field.type].describe(fixedID);
@@ -143,8 +145,8 @@ async function submitReport(kind, values) {
   notify('card narrow', t(currentUser() ? 'thanks' : 'thanksAnonymous', id));
 }
 
-// reportScreen shows the form. With ?about=TYPE:ID, it offers only the kinds for that resource.
-// With ?kind=NAME, that kind is chosen.
+// reportScreen shows the report form. If the URL has ?about=TYPE:ID, the form offers only the kinds
+// that have a field for that type of resource. If it has ?kind=NAME, that kind is preselected.
 function reportScreen() {
   const query = new URLSearchParams(location.search);
   const [, type, id] = /^(\w+):(.+)$/.exec(query.get('about') ?? '') ?? [];

@@ -22,7 +22,8 @@ const newIdempotencyKey = () => crypto.getRandomValues(new Uint32Array(4)).join(
 const listingPath = (id) => `listings/${encodeURIComponent(id)}`;
 const getListing = (id) => api('GET', listingPath(id));
 
-// changeListing sends a request that fails with listing-changed if the listing has a newer version.
+// changeListing sends a request that changes a listing. The request fails with the problem code
+// listing-changed if the market has a newer version than the given listing.
 function changeListing(listing, method, subpath, json) {
   const headers = { 'If-Match': `"${listing.version}"` };
   return api(method, listingPath(listing.id) + subpath, json, headers);
@@ -36,7 +37,8 @@ function editListing(listing, changes) {
   return changeListing(listing, 'PUT', '', offer);
 }
 
-// getBalance returns the won that the user can spend. A new user has no account yet.
+// getBalance returns the amount that the user can spend, in won. It returns 0 for a new user, who
+// has no account yet.
 async function getBalance() {
   const { items } = await api('GET', '/pay/accounts');
   const account = items.find(({ id }) => id === `acct_${viewer.user}:KRW`);

@@ -16,11 +16,11 @@ async function buyerPanel(listing) {
   return panel;
 }
 
-// deskAddress returns the help desk's form for one kind of case about a purchase.
+// deskAddress returns the URL of the help desk's form for the given kind of case about a purchase.
 const deskAddress = (kind, { transfer }) => `/desk/?about=payment:${transfer}&kind=${kind}`;
 
-// offerPanel returns the notes and actions for a listing that the user has not paid for, or was
-// refunded for.
+// offerPanel returns the notes and actions for a listing that the user has not bought. That
+// includes a listing whose purchase was refunded.
 async function offerPanel(listing) {
   const { status, reservation, refund } = listing;
   const price = agreedPrice(listing);
@@ -52,7 +52,7 @@ function purchasePanel(listing, hasDesk) {
   if (purchase.status === 'refunded') return { notes: [], actions: [] };
 
   const asked = Boolean(purchase.cancel_requested_at);
-  const sellerGone = Boolean(listing.seller_gone); // only an operator can refund the money then
+  const sellerGone = Boolean(listing.seller_gone); // if so, only an operator can refund the money
   return {
     notes: [
       t('youPaid', price, formatTime(purchase.expires_at)),
@@ -83,8 +83,9 @@ async function buy(listing) {
   }
 }
 
-// ensureBalance resolves to whether the user can pay a price. If the balance is too low, it offers
-// to add play money. If pay has play money turned off, it offers to open the wallet instead.
+// ensureBalance resolves to whether the user has enough money for the price. If the balance is too
+// low, it offers to add play money (free money for demos). If the pay service has play money turned
+// off, it offers to open the wallet instead.
 async function ensureBalance(price) {
   const balance = await getBalance();
   if (balance >= price) return true;

@@ -4,7 +4,8 @@
 const PAGE_SIZE = 20;
 const MAX_RESTORED_PAGES = 25;
 
-// statusBadge returns the badge of a listing that is not simply for sale.
+// statusBadge returns the badge that shows a listing's status, or null if the listing is simply for
+// sale.
 function statusBadge({ status, purchase, reservation, refund }) {
   if (status === 'on_sale' && !refund) return null;
   let key = status;
@@ -20,8 +21,9 @@ function statusBadge({ status, purchase, reservation, refund }) {
   return make('span', { className: 'status' }, t(key));
 }
 
-// agreedPrice returns the price that applies to the user. Only the buyer and the seller receive a
-// listing's purchase and reservation.
+// agreedPrice returns the price of the purchase or reservation, or else the listed price. Other
+// users always get the listed price, because the market sends a listing's purchase and reservation
+// only to the buyer and the seller.
 const agreedPrice = (listing) => (listing.purchase ?? listing.reservation ?? listing).price;
 
 function listingCard(listing, isGuess) {
@@ -42,8 +44,9 @@ function listingCard(listing, isGuess) {
   return make('li', {}, link);
 }
 
-// listingCards returns the elements that show GET /listings with the given parameters. The number
-// of loaded pages is in the URL, so the same cards return after a reload or the back button.
+// listingCards calls GET /listings with the given parameters, and returns the elements that show
+// the results. It stores the number of loaded pages in the URL, so that the same cards appear after
+// a reload or after the user goes back.
 async function listingCards(parameters, emptyText) {
   const { path, query } = currentRoute();
   const list = make('ul', { className: 'cards' });

@@ -40,8 +40,9 @@ function offerOf({ title, text, price, category, photos, point }) {
   };
 }
 
-// rebaseDraft moves an edit onto the latest version of its listing. Fields that the user has not
-// changed get their latest values. It returns the names of the fields that both sides changed.
+// rebaseDraft updates a draft to the latest version of its listing. Fields that the user has not
+// changed get their latest values. It returns the names of the conflicting fields, which were
+// changed both in the draft and in the listing.
 function rebaseDraft(draft, latest) {
   const before = valuesOf(draft.base);
   const conflicts = [];
@@ -70,9 +71,9 @@ async function saveEdit(draft) {
 }
 
 // saveNew creates the listing of a draft, and returns it. If a response was lost, an earlier
-// attempt may have created the listing with other values. All attempts use the same idempotency
-// key, so there is never a second listing. Instead, saveNew edits the existing one to match the
-// draft.
+// attempt might already have created the listing, possibly with other values. All attempts use the
+// same idempotency key, so there is never a second listing. Instead, saveNew edits the existing
+// listing to match the draft.
 async function saveNew(draft) {
   const offer = offerOf(draft.values);
   const earlier = draft.attempts;
@@ -89,7 +90,8 @@ async function saveNew(draft) {
     throw error;
   }
   if (!listing) {
-    // The key belongs to a listing that was deleted since, or that a copy of this tab created.
+    // The key cannot be used again. Its listing has been deleted, or was created by a duplicate of
+    // this browser tab. Start over with a new key.
     Object.assign(draft, { key: undefined, attempts: [] });
     return saveNew(draft);
   }

@@ -11,7 +11,8 @@ async function formScreen({ id, signal }) {
   const stored = loadDraft(id);
   const draft = stored ?? newDraft(listing);
   const conflicts = listing ? rebaseDraft(draft, listing) : [];
-  if (conflicts.length > 0) storeDraft(draft); // the user now sees them, and may save again
+  // The form shows the conflicts, so the next save may overwrite them.
+  if (conflicts.length > 0) storeDraft(draft);
   draft.values.point ??= place;
   const update = (values) => {
     Object.assign(draft.values, values);
@@ -161,8 +162,8 @@ function locationFields(values, update, signal) {
     describe();
   };
   details.ontoggle = async () => {
-    // Each toggle gets a new box, so that a map that finishes loading after the next toggle goes
-    // into a detached element and is not shown.
+    // Each toggle gets a new element for the map. If a map finishes loading only after the next
+    // toggle, it then goes into a detached element and is not shown.
     const box = make('div');
     details.lastChild.replaceWith(box);
     if (!details.open) return;

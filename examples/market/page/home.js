@@ -51,7 +51,7 @@ function categoryButtons(chosen) {
     row.scrollLeft = offsetLeft - (row.clientWidth - offsetWidth) / 2;
     center.disconnect();
   });
-  center.observe(row); // it has no size until the router shows it
+  center.observe(row); // wait for a size, which the row gets when the router shows it
   return row;
 }
 

@@ -31,8 +31,9 @@ async function listingScreen({ id, signal }) {
   return [make('article', { className: 'listing' }, gallery(listing), about)];
 }
 
-// actionRows returns one row with the next steps of a purchase, which stays above the tab bar on a
-// phone, and one with the other actions. It omits an empty row.
+// actionRows arranges the action buttons in two rows. The first has the next steps of a purchase,
+// and stays visible above the tab bar on a phone. The second has the other actions. An empty row is
+// omitted.
 function actionRows(actions) {
   const isNextStep = (action) => action.matches('.main-button, [data-key=chat], [data-key=pay]');
   const nextSteps = actions.filter(isNextStep);
@@ -93,8 +94,8 @@ function watchListing(shown, signal) {
   document.addEventListener('visibilitychange', check, { signal });
 }
 
-// thenRedraw runs an action on a listing and then shows the listing's current state. It does so
-// after a failure too, because the usual cause is that the listing has changed.
+// thenRedraw runs an action on a listing and then shows the listing's current state. It redraws
+// after a failure too, because an action usually fails when the listing has changed.
 async function thenRedraw(action) {
   const { hash } = location;
   try {

@@ -19,8 +19,8 @@ const roundDegrees = (degrees) => Math.round(degrees * 1000) / 1000;
 const ringsOf = ({ geometry }) =>
   geometry.type === 'Polygon' ? geometry.coordinates : geometry.coordinates.flat();
 
-// fitProjection returns the conversions between degrees and a map that is centered on a point and
-// shows all of a feature.
+// fitProjection returns two functions that convert between degrees and map coordinates. The map is
+// centered on the given point, and is scaled so that the entire GeoJSON feature is visible.
 function fitProjection({ lon, lat }, feature) {
   const lonScale = Math.cos((lat * Math.PI) / 180); // degrees of longitude shrink toward the poles
   let degreesPerUnit = 0;

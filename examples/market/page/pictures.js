@@ -14,10 +14,11 @@ function lineIcon(d) {
   return makeSVG('svg', attributes, makeSVG('path', { d }));
 }
 
+// ring returns the SVG path of a circle with the center x, y and the radius r.
 const ring = (x, y, r) => `M${x - r} ${y}a${r} ${r} 0 1 0 ${2 * r} 0a${r} ${r} 0 1 0 ${-2 * r} 0z`;
 
-// The paths of the drawings, in a square of 100 units. Closed parts are filled, and cover the
-// parts before them.
+// The SVG paths of the drawings, in a square of 100 units. A closed subpath is filled, and covers
+// the subpaths before it.
 const shapes = {
   bike:
     ring(27, 62, 15) +

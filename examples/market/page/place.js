@@ -11,7 +11,8 @@ let place = null;
 
 const placeOf = ({ region, lon, lat }) => ({ name: region, lon, lat });
 
-// placeName returns a neighborhood's name in the letters of the page's language.
+// placeName returns a neighborhood's name in Hangul on the Korean page, and in Latin letters
+// otherwise.
 const placeName = (name = '') => (ko ? name : romanize(name));
 
 // loadPlace sets the user's neighborhood to the one that was chosen in this browser, or else to the
@@ -55,8 +56,9 @@ async function loadAllPlaces() {
   return places;
 }
 
-// findPlaces returns the neighborhoods that match a query. Geo does not know their romanized
-// names, so the page searches those itself if geo finds nothing.
+// findPlaces returns the neighborhoods that match a query. The geo service has only their Korean
+// names. If it finds nothing for a query in Latin letters, the page romanizes all names and
+// searches them itself.
 async function findPlaces(q) {
   const { items } = await listPlaces({ limit: MAX_SUGGESTIONS, q });
   if (items.length > 0 || !/^[a-z][a-z\d\s-]*$/i.test(q)) return items;

@@ -3,8 +3,9 @@
 // changes that depend on a word's origin: 학여울 becomes Hagyeoul instead of Hangnyeoul.
 'use strict';
 
-// The spellings of a syllable's letters, in the order of Unicode's conjoining jamo. A final
-// consonant is spelled as in "linked" if a vowel follows it, and otherwise as in "finals".
+// The Latin spellings of the letters (jamo) of a Hangul syllable, in the order in which Unicode
+// lists them. A final consonant takes its spelling from "linked" if a vowel follows it, and
+// otherwise from "finals".
 const jamo = {
   initials: 'g,kk,n,d,tt,r,m,b,pp,s,ss,,j,jj,ch,k,t,p,h'.split(','),
   vowels: 'a,ae,ya,yae,eo,e,yeo,ye,o,wa,wae,oe,yo,u,wo,we,wi,yu,eu,ui,i'.split(','),
@@ -12,7 +13,9 @@ const jamo = {
   linked: 'g,kk,ks,n,nj,n,d,r,lg,lm,lb,ls,lt,lp,r,m,b,ps,s,ss,ng,j,ch,k,t,p,'.split(','),
 };
 
-// How a final consonant and the next initial change each other, as in Jongno and Sillim.
+// A final consonant and the initial consonant of the next syllable can change each other's sound.
+// Each key is such a pair, and its value is the spelling to use. For example, Jong-ro becomes
+// Jongno, and Sin-rim becomes Sillim.
 const assimilations = {
   kn: 'ngn',
   km: 'ngm',
@@ -33,8 +36,10 @@ const assimilations = {
 // romanizeWord converts a run of Hangul syllables.
 function romanizeWord(word) {
   let text = '';
-  let final = -1; // the previous syllable's final consonant, if it has one
+  let final = -1; // index of the previous syllable's final consonant, or -1
   for (const syllable of word) {
+    // NFD splits a syllable into its letters. The initials start at U+1100, the vowels at U+1161,
+    // and the finals at U+11A8.
     const codes = [...syllable.normalize('NFD')].map((letter) => letter.charCodeAt(0));
     const initial = jamo.initials[codes[0] - 0x1100];
     const endings = initial === '' ? jamo.linked : jamo.finals;
@@ -46,8 +51,9 @@ function romanizeWord(word) {
   return text + (jamo.finals[final] ?? '');
 }
 
-// romanize converts the Hangul in a name, and keeps everything else. An administrative unit gets a
-// hyphen: 새빛동 becomes Saebit-dong, and 역삼1동 becomes Yeoksam 1-dong.
+// romanize converts the Hangul in a name, and keeps everything else. A suffix that names an
+// administrative unit, such as 동 (dong), gets a hyphen: 새빛동 becomes Saebit-dong, and 역삼1동 becomes
+// Yeoksam 1-dong.
 function romanize(name) {
   return name
     .replace(/(?<=[가-힣\d])(?=[도시군구읍면리동가](?![가-힣\d]))|(?<=\d)(?=[가-힣])/g, '-')

@@ -1,5 +1,6 @@
-// Shows the screen that the URL names, such as #l/ID or #?q=bike&pages=2. The URL holds what a link
-// should share, and the history entry holds the scroll position and the focus.
+// Shows the screen that the URL names, such as #l/ID or #?q=bike&pages=2. The URL holds the state
+// that a shared link should restore. The browser's history entry holds the scroll position and the
+// focus.
 //
 // A screen is an async function that takes { id, query, signal } and returns its elements. The
 // signal aborts when the screen is replaced. An element with data-key keeps the focus when its
@@ -12,7 +13,7 @@ const SAVE_SCROLL_MS = 200; // browsers limit how often a page may call replaceS
 
 const router = {
   screens: {},
-  prepare: null, // runs before each screen until it succeeds
+  prepare: null, // a function that runs before each screen, until it has succeeded once
   controller: new AbortController(),
   loading: false,
   shownHash: undefined, // the fragment of the visible screen
@@ -52,9 +53,10 @@ const redraw = () => showScreen({});
 
 const focusedKey = () => document.activeElement?.dataset.key;
 
-// showsCurrentEntry reports whether the current history entry belongs to the visible screen. A link
-// or the back button changes the entry first, and hashchange fires in a later task (HTML Standard,
-// "update document for history step application"). Timers and responses can run in between.
+// showsCurrentEntry reports whether the current history entry belongs to the visible screen. That
+// is not always so: a link or the back button changes the entry first, and hashchange fires only in
+// a later task. Timers and responses can run in between. See "update document for history step
+// application" in the HTML Standard.
 const showsCurrentEntry = () => !router.loading && location.hash === router.shownHash;
 
 function savePosition() {
@@ -67,8 +69,8 @@ function replaceHash(hash) {
   router.shownHash = location.hash;
 }
 
-// showScreen loads the current route's screen, and restores the given position, which is { scroll,
-// focus }. If a service is down, it shows the error and keeps trying.
+// showScreen loads the current route's screen, and restores the scroll position and the focus that
+// the position argument specifies. If a service is down, it shows the error and keeps trying.
 async function showScreen(position, retryMs = FIRST_RETRY_MS) {
   router.controller.abort();
   router.controller = new AbortController();

@@ -82,8 +82,8 @@ function statusDropdown(listing, buyers) {
 }
 
 // changeLatest calls change(listing). If that fails because another tab has changed the listing, it
-// repeats the call with the latest version. If the status or the reservation has changed, it first
-// asks the user, who has not seen that change, and returns null if they decline.
+// repeats the call with the latest version. If the other tab has changed the status or the
+// reservation, it first asks the user to confirm, and returns null if they decline.
 async function changeLatest(listing, change) {
   try {
     return await change(listing);
@@ -100,7 +100,7 @@ async function changeLatest(listing, change) {
   return change(latest);
 }
 
-// reserve lets the seller choose one of the buyers who asked, and the price for that buyer.
+// reserve lets the seller choose one of the interested buyers, and the price for that buyer.
 async function reserve(listing, buyers) {
   const options = buyers.map((buyer) => [buyer, displayName(buyer)]);
   const buyer = dropdown({ name: 'buyer' }, options, listing.reservation?.buyer);

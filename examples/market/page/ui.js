@@ -58,8 +58,9 @@ function toast(text) {
   toastTimer = setTimeout(() => $('notice').replaceChildren(), TOAST_MS);
 }
 
-// whileBusy runs a control's action and shows its error, unless the control is busy already. It
-// sets aria-disabled because a disabled control would lose the focus.
+// whileBusy runs a control's action, and shows an error message if the action fails. It does
+// nothing if the control's previous action is still running. It marks the control with
+// aria-disabled instead of disabled, because a disabled control would lose the focus.
 async function whileBusy(control, action) {
   if (control.ariaDisabled) return;
   control.ariaDisabled = 'true';
@@ -80,8 +81,8 @@ function actionButton(key, action, className) {
   return control;
 }
 
-// askUser shows a dialog and resolves to whether the user agreed. content is a list of texts and
-// form fields, which must be valid before the user can agree.
+// askUser shows a dialog and resolves to whether the user agreed. The parameter "content" is a list
+// of texts and form fields. The user can agree only when all of the fields are valid.
 function askUser(title, content, agreeText) {
   const dialog = $('confirm-dialog');
   const paragraph = (part) => (typeof part === 'string' ? make('p', {}, part) : part);
