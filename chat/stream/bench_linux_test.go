@@ -81,7 +81,9 @@ func runClient(addr string, n int) error {
 			}
 			total += bytes.Count(buf[:got], []byte{'\n'})
 		}
-		if now := time.Now(); total > reported && (ready <= 0 || now.Sub(reportedAt) >= time.Millisecond) {
+		now := time.Now()
+		reportIsDue := ready <= 0 || now.Sub(reportedAt) >= time.Millisecond
+		if total > reported && reportIsDue {
 			report(total)
 			reported, reportedAt = total, now
 		}

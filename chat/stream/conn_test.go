@@ -114,7 +114,8 @@ func checkConnScript(s connScript, skip int) error {
 	sock.limits = nil
 	writable()
 	if !bytes.Equal(want, sock.written) {
-		return fmt.Errorf("the socket's %d bytes differ from the expected %d bytes", len(sock.written), len(want))
+		return fmt.Errorf("the socket's %d bytes differ from the expected %d bytes",
+			len(sock.written), len(want))
 	}
 	if sock.closeCalls != 1 || len(h.closed.conns) != 1 || c.queuedBytes != 0 {
 		return fmt.Errorf("closed %d times, reported closed %d times, %d bytes queued; want 1, 1, 0",

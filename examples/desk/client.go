@@ -46,7 +46,9 @@ func (d *desk) fetchResource(r *http.Request, resourceType, id string) (json.Raw
 // response body. The request body and idempotencyKey are optional. If the service rejects the
 // request, the error is a serve.Problem with the service's status and code. After an error with
 // status 503, the request may or may not have taken effect.
-func (d *desk) callService(r *http.Request, method, path, body, idempotencyKey string) (json.RawMessage, error) {
+func (d *desk) callService(
+	r *http.Request, method, path, body, idempotencyKey string,
+) (json.RawMessage, error) {
 	target := d.gateway.String() + path
 	request, err := http.NewRequestWithContext(r.Context(), method, target, strings.NewReader(body))
 	if err != nil {
