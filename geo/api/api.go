@@ -76,9 +76,9 @@ func Routes(a *archive.Archive, page serve.Handler) map[string]serve.Handler {
 		"GET /datasets/{version}/pictures/{name}": h.picture,
 		"GET /datasets/{version}/diff":            h.diff,
 		"POST /datasets/{version}/activate":       writeWithoutQuery(h.activate),
-		"POST /datasets/{version}/rollback":       writeWithoutQuery(h.change((*archive.Archive).Rollback)),
-		"POST /datasets/{version}/withdraw":       writeWithoutQuery(h.change((*archive.Archive).Withdraw)),
-		"DELETE /datasets/{version}":              writeWithoutQuery(h.change((*archive.Archive).Delete)),
+		"POST /datasets/{version}/rollback":       writeWithoutQuery(h.timelineHandler((*archive.Archive).Rollback)),
+		"POST /datasets/{version}/withdraw":       writeWithoutQuery(h.timelineHandler((*archive.Archive).Withdraw)),
+		"DELETE /datasets/{version}":              writeWithoutQuery(h.timelineHandler((*archive.Archive).Delete)),
 		"GET /runs/{id}":                          h.run,
 		"POST /demo":                              writeWithoutQuery(h.demo),
 	}

@@ -271,9 +271,9 @@ func (h *handlers) activate(w http.ResponseWriter, r *http.Request) error {
 	return serve.List(w, h.timeline(), "")
 }
 
-// change returns a handler that calls apply with the version in the request's path, and responds
+// timelineHandler returns a handler that calls apply with the version in the request's path, and responds
 // with the new timeline.
-func (h *handlers) change(apply func(a *archive.Archive, version string) error) serve.Handler {
+func (h *handlers) timelineHandler(apply func(a *archive.Archive, version string) error) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if err := apply(h.archive, r.PathValue("version")); err != nil {
 			return err

@@ -85,14 +85,14 @@ func (h *handlers) regions(w http.ResponseWriter, r *http.Request) error {
 	}
 	layer := q.layer()
 	limit := q.limit(r)
-	first := q.cursorOffset()
+	offset := q.cursorOffset()
 	if q.err != nil {
 		return q.err
 	}
 	if n := utf8.RuneCountInString(q.Get("q")); n > maxQueryChars {
 		return serve.Invalid("q", "the query has %d characters; the limit is %d", n, maxQueryChars)
 	}
-	numbers, next := paginate(q, q.matchingRegions(layer), first, limit)
+	numbers, next := paginate(q, q.matchingRegions(layer), offset, limit)
 	response := struct {
 		Items   []regionItem `json:"items"`
 		Next    string       `json:"next,omitempty"`
@@ -221,16 +221,16 @@ func (q query) neighborsWithin(layer int, number int32, depth int) []neighbor {
 	all, seen := []neighbor{}, map[int32]bool{number: true}
 	frontier := []neighbor{{number: number}}
 	for step := 1; step <= depth && len(frontier) > 0; step++ {
-		meters := map[int32]float64{}
+		borderMeters := map[int32]float64{}
 		for _, from := range frontier {
 			for _, n := range q.Coverage.Neighbors(layer, from.number) {
 				if !seen[n.Region] {
-					meters[n.Region] += n.Meters
+					borderMeters[n.Region] += n.Meters
 				}
 			}
 		}
 		frontier = nil
-		for n, m := range meters {
+		for n, m := range borderMeters {
 			seen[n] = true
 			frontier = append(frontier, neighbor{
 				ID: regions[n].ID, Name: regions[n].Name, Depth: step, Border: round(m, 1), number: n,
