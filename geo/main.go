@@ -6,8 +6,13 @@
 // scope geo:write.
 //
 // Run geo -h for the settings and commands. To read the code, start with the function run in this
-// file. Package api has the routes, archive stores the datasets and their timeline, build creates a
-// dataset from files, worker runs each build in a child process, and region looks up points.
+// file. The main packages are:
+//
+//   - api, which has the routes;
+//   - archive, which stores the datasets and their timeline;
+//   - build, which creates a dataset from files;
+//   - worker, which runs each build in a child process;
+//   - region, which looks up points.
 package main
 
 import (

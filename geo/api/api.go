@@ -36,7 +36,7 @@ var ErrorMappings = []serve.ErrorMapping{
 	serve.MapError(dataset.ErrDamaged, http.StatusInternalServerError, "damaged"),
 }
 
-// Streams are the routes whose request bodies may take a long time to arrive.
+// Streams are the routes whose request bodies are allowed to take a long time to arrive.
 var Streams = []string{"POST /datasets"}
 
 type handlers struct {
@@ -90,7 +90,7 @@ func Routes(a *archive.Archive, page serve.Handler) map[string]serve.Handler {
 	return routes
 }
 
-// rejectQuery wraps a handler of a route that has no query parameters.
+// rejectQuery wraps a handler, and responds with 400 to any request that has query parameters.
 func rejectQuery(handle serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if r.URL.RawQuery != "" {
@@ -112,11 +112,12 @@ func allowAnyOrigin(handle serve.Handler) serve.Handler {
 	}
 }
 
-// demoBuildings is the number of buildings in the demo country, which search's demo also uses.
+// demoBuildings is the number of buildings in the demo country. The search service's demo uses the
+// same country.
 const demoBuildings = 60_000
 
-// Demo queues a run that builds and activates the demo dataset. It fails if a dataset exists or is
-// being built.
+// Demo queues a run, which is a background build, that creates and activates the demo dataset. It
+// fails if a dataset exists or is being built.
 func Demo(a *archive.Archive) (archive.Run, error) {
 	isRunning := func(r archive.Run) bool { return r.State == archive.Running }
 	if len(a.Versions()) > 0 || slices.ContainsFunc(a.Runs(), isRunning) {

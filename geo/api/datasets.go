@@ -47,7 +47,7 @@ func replaceNilCollections(r *archive.Run) {
 	}
 }
 
-// sendRun responds with a run, or returns err if it is not nil.
+// sendRun responds with a run. If err is not nil, it writes nothing and returns err.
 func sendRun(w http.ResponseWriter, status int, r archive.Run, err error) error {
 	if err != nil {
 		return err
@@ -172,7 +172,8 @@ func (h *handlers) report(w http.ResponseWriter, r *http.Request) error {
 	return serve.JSON(w, http.StatusOK, response)
 }
 
-// picture responds with a picture of one stage of splitting neighborhoods into blocks.
+// picture responds with an SVG image from a dataset. Each image shows one stage of the splitting of
+// neighborhoods into blocks.
 func (h *handlers) picture(w http.ResponseWriter, r *http.Request) error {
 	d, err := h.archive.Dataset(r.PathValue("version"))
 	if err != nil {
@@ -207,8 +208,8 @@ func (h *handlers) diff(w http.ResponseWriter, r *http.Request) error {
 		return serve.Invalid("from",
 			"no other dataset is active on %s; specify the version to compare with", day)
 	}
-	// Check that the older version still exists, before a cached response hides that it was
-	// deleted.
+	// Check that the version to compare with still exists. Otherwise, a 304 or the cached diff
+	// would hide that it was deleted.
 	if _, err := h.archive.StartDate(from); err != nil {
 		return err
 	}
@@ -233,8 +234,9 @@ func findPrevious(entries []archive.Entry, version, day string) (previous string
 	return previous
 }
 
-// A diffCache holds the most recent diff. Comparing two countries takes about a second, so only one
-// diff is computed at a time, which leaves the other CPUs for lookups.
+// A diffCache holds the most recent diff. Comparing two datasets of an entire country takes about a
+// second. The mutex lets only one diff be computed at a time, which leaves the other CPUs for
+// lookups.
 type diffCache struct {
 	mu       sync.Mutex
 	from, to string

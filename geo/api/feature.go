@@ -10,8 +10,9 @@ import (
 	"dongne/geo/tile"
 )
 
-// standardProperties are the GeoJSON properties that geo sets on every feature. In a response, the
-// region's properties from the uploaded file follow them.
+// standardProperties are the GeoJSON properties that geo sets on every feature. In a response, they
+// are followed by the source properties, which are the properties that the region had in the
+// uploaded file.
 type standardProperties struct {
 	Layer    string     `json:"layer"`
 	ID       string     `json:"id"`
@@ -25,8 +26,8 @@ type standardProperties struct {
 	Version  string     `json:"version"`
 }
 
-// reservedProperties are the names of standardProperties. A source property with one of these names
-// is omitted.
+// reservedProperties are the JSON names of the fields of standardProperties. A source property with
+// one of these names is omitted from the response.
 var reservedProperties = []string{
 	"layer", "id", "name", "parent", "area_km2", "centroid", "label", "valid_from", "valid_to", "version",
 }

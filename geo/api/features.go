@@ -32,8 +32,8 @@ type link struct {
 	Title string `json:"title,omitempty"`
 }
 
-// linkTo returns an absolute link to a path of this service, because many clients do not accept
-// relative links.
+// linkTo returns a link to a path of this service. The link is absolute, because many clients do
+// not accept relative links.
 func linkTo(r *http.Request, path, rel, mediaType, title string) link {
 	return link{baseURL(r) + path, rel, mediaType, title}
 }
@@ -95,8 +95,8 @@ type collection struct {
 	Links    []link   `json:"links"`
 }
 
-// describeCollection describes a layer as an OGC collection. Its time interval starts with the
-// first of the timeline entries, and has no end.
+// describeCollection describes a layer as an OGC collection. The collection's time interval starts
+// on the date of the first timeline entry, and has no end.
 func (q query) describeCollection(r *http.Request, entries []archive.Entry, layer int) collection {
 	name := q.Coverage.Layers()[layer].Name
 	path := "/collections/" + url.PathEscape(name)
@@ -239,9 +239,11 @@ func (q query) sendItems(
 	return sendWithETag(w, r, typeGeoJSON, append(body, "]}\n"...))
 }
 
-// parseDatetime returns the date that a datetime parameter selects. An interval such as
-// 2026-01-01/2026-02-01 selects its end. An interval without an end, such as 2026-01-01/.., selects
-// today or its start, whichever is later. A value that is not an interval is returned unchanged.
+// parseDatetime returns the date that a datetime parameter selects:
+//
+//   - An interval such as 2026-01-01/2026-02-01 selects its end.
+//   - An open interval such as 2026-01-01/.. selects its start or today, whichever is later.
+//   - A value that is not an interval is returned unchanged.
 func parseDatetime(interval, today string) (string, error) {
 	from, to, ok := strings.Cut(interval, "/")
 	if !ok {
@@ -261,8 +263,9 @@ func parseDatetime(interval, today string) (string, error) {
 	return today, nil
 }
 
-// parseBBox parses west,south,east,north. It ignores the heights in the six-number form. It returns
-// two boxes if the area crosses the antimeridian, and the entire plane if text is empty.
+// parseBBox parses a bounding box of the form west,south,east,north. It also accepts the form
+// west,south,bottom,east,north,top, and ignores the two heights. It returns two boxes if the area
+// crosses the antimeridian. If text is empty, it returns one box that covers the entire plane.
 func parseBBox(text string) ([]plane.Box, error) {
 	box := func(west, south, east, north int32) plane.Box {
 		return plane.Box{Min: plane.Point{X: west, Y: south}, Max: plane.Point{X: east, Y: north}}

@@ -36,7 +36,8 @@ func parsePlainQuery(query string) (p plane.Point, ok bool) {
 	return p, ok && okX && okY && endX == len(x) && endY == len(y)
 }
 
-// lookupWithOptions is the general path of lookup, which also reports invalid parameters.
+// lookupWithOptions serves the lookups that the fast path cannot parse: those with more parameters,
+// and those with invalid ones.
 func (h *handlers) lookupWithOptions(w http.ResponseWriter, r *http.Request) error {
 	q, err := h.parseQuery(r, "lon", "lat", "layers", "near_m")
 	if err != nil {

@@ -32,7 +32,8 @@ func parseBatch(text []byte, points []plane.Point) ([]plane.Point, batchOptions,
 }
 
 // parseBatchFast scans the array of points without encoding/json, because the array is nearly the
-// entire body. It then replaces the array with null, and decodes the rest with serve.Unmarshal.
+// entire body. It then replaces the array with null, and decodes the rest with serve.Unmarshal. The
+// last result is false if either step fails.
 func parseBatchFast(text []byte, points []plane.Point) ([]plane.Point, batchOptions, bool) {
 	var opts struct {
 		Points *struct{} `json:"points"`
@@ -87,7 +88,7 @@ func findPointsValue(text []byte) int {
 				}
 			}
 			if depth == 1 && string(text[from:min(pos, len(text))]) == "points" {
-				// Without a colon, the string is a value.
+				// The string is a key only if a colon follows it.
 				if value := scanByte(text, pos+1, ':'); value != noMatch {
 					return value
 				}
@@ -97,7 +98,8 @@ func findPointsValue(text []byte) int {
 	return noMatch
 }
 
-// scanPoints reads an array of points, and appends them to points.
+// scanPoints reads a JSON array of points that starts at pos, and appends them to points. It also
+// returns the position after the array, or noMatch.
 func scanPoints(text []byte, pos int, points []plane.Point) ([]plane.Point, int) {
 	pos = scanByte(text, pos, '[')
 	if end := scanByte(text, pos, ']'); end != noMatch {

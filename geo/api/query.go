@@ -91,7 +91,7 @@ func (q *query) limit(r *http.Request) int {
 	return limit
 }
 
-// defaultLayer is the layer that a request without a layer refers to, if the dataset has it.
+// defaultLayer is the layer that is used when a request does not name one.
 const defaultLayer = "neighbourhood"
 
 // layer reads the parameter "layer". The default is defaultLayer if the dataset has that layer, and
@@ -100,6 +100,7 @@ func (q *query) layer() int {
 	if name := q.Get("layer"); name != "" {
 		return q.findLayer("layer", name)
 	}
+	// Layer 0 is the finest, and LayerNumber returns -1 for an unknown name.
 	return max(q.Coverage.LayerNumber(defaultLayer), 0)
 }
 
@@ -127,6 +128,8 @@ func (q *query) layers() []int {
 	return q.layersOf(strings.FieldsFunc(q.Get("layers"), func(r rune) bool { return r == ',' }))
 }
 
+// findLayer returns the number of the layer with the given name. If there is no such layer, it sets
+// q.err to an error that names the query parameter.
 func (q *query) findLayer(parameter, name string) int {
 	layer := q.Coverage.LayerNumber(name)
 	if layer < 0 && q.err == nil {
@@ -143,8 +146,9 @@ func layerNames(c *region.Coverage) (names []string) {
 	return names
 }
 
-// regionFromPath finds the region whose ID is in the request's path. It searches the requested
-// layer, or else all layers from the finest.
+// regionFromPath finds the region whose ID is in the request's path. If the request names a layer,
+// only that layer is searched. Otherwise, all layers are searched, starting with the finest. If
+// there is no such region, regionFromPath sets q.err.
 func (q *query) regionFromPath(r *http.Request) (layer int, number int32) {
 	id, name := r.PathValue("id"), cmp.Or(r.PathValue("layer"), q.Get("layer"))
 	for i, l := range q.Coverage.Layers() {

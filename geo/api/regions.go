@@ -153,7 +153,8 @@ func parseWords(typed string) (words []queryWord) {
 	return words
 }
 
-// score returns how well a region matches the words, or 0 if any word does not match. A word can
+// score returns how well a region matches the words, or 0 if any word does not match. Each word
+// scores twice the class of its best match, where a higher text.Class is a better match. A word can
 // match the region's own name or an ancestor's name. A match with an ancestor's name scores one
 // point less.
 func (q query) score(layer int, number int32, words []queryWord) (score int) {

@@ -9,8 +9,8 @@ import (
 )
 
 // The scanning functions in this file start at a position in a text, and return the position after
-// the token that they read. They return noMatch if the token is not there, or if they are given
-// noMatch, so a sequence of calls needs only one check at the end.
+// the token that they read. They return noMatch if the token is not there. They also return noMatch
+// if their starting position is noMatch, so a sequence of calls needs only one check at the end.
 const noMatch = -1
 
 // skipSpace returns the position after any white space.
@@ -31,7 +31,8 @@ func scanByte(text []byte, pos int, c byte) int {
 	return pos + 1
 }
 
-// gridDecimals is the number of decimal places that the grid stores; plane.Unit is 10^gridDecimals.
+// gridDecimals is the number of decimal places of a degree that coordinates keep. Coordinates are
+// integers in grid units, and one degree has 10^gridDecimals of them (plane.Unit).
 const gridDecimals = 7
 
 // scanDegrees reads optional white space and a JSON number, and rounds it to grid units. The number
@@ -65,7 +66,7 @@ func scanDegrees[T string | []byte](text T, pos int) (units, end int) {
 			return 0, noMatch
 		}
 	}
-	// Setting bit 0x20 converts E to e.
+	// Reject an exponent. Setting bit 0x20 converts E to e.
 	if pos < len(text) && text[pos]|0x20 == 'e' {
 		return 0, noMatch
 	}
@@ -104,8 +105,8 @@ func parseDecimal(text string) (float64, error) {
 	return strconv.ParseFloat(text, 64)
 }
 
-// parseCoordinate converts degrees in any decimal notation to grid units. ok is false if text is
-// not a number, or its absolute value exceeds limit.
+// parseCoordinate converts degrees in any decimal notation to grid units. The result ok is false if
+// text is not a number, or if the number's absolute value exceeds limit.
 func parseCoordinate(text string, limit float64) (units int, ok bool) {
 	units, end := scanDegrees(text, 0)
 	if end != len(text) {

@@ -22,8 +22,8 @@ type tileKey struct {
 	z, x, y        int
 }
 
-// tile serves a vector tile. Clients may cache the tile forever if its URL has a dataset version,
-// and otherwise for a minute.
+// tile serves a vector tile. If the URL contains a dataset version, clients can cache the tile
+// forever. Otherwise, they can cache it for a minute.
 func (h *handlers) tile(w http.ResponseWriter, r *http.Request) error {
 	k, err := parseTileKey(r)
 	if err != nil {
@@ -85,6 +85,7 @@ func parseTileKey(r *http.Request) (tileKey, error) {
 		return n
 	}
 	k.z, k.x, k.y = number(r.PathValue("z")), number(r.PathValue("x")), number(y)
+	// At zoom level z, x and y must be less than 2^z, so shifting them by z bits must leave 0.
 	if !ok || k.z > maxZoom || k.x>>k.z != 0 || k.y>>k.z != 0 {
 		return k, serve.Problem(http.StatusNotFound, "unknown",
 			"invalid tile: want z/x/y.mvt, where z is at most %d and x and y are less than 2^z",

@@ -44,7 +44,8 @@ func send(w http.ResponseWriter, contentType []string, body []byte) error {
 	return err
 }
 
-// sendWithETag writes a response that clients may cache, but must revalidate before each use.
+// sendWithETag writes a response that clients are allowed to cache, but must revalidate before each
+// use.
 func sendWithETag(w http.ResponseWriter, r *http.Request, contentType []string, body []byte) error {
 	sum := sha256.Sum256(body)
 	if notModified(w, r, `"`+hex.EncodeToString(sum[:8])+`"`, "no-cache") {
@@ -70,8 +71,8 @@ func marshal(v any) ([]byte, error) {
 	return bytes.TrimSuffix(body.Bytes(), []byte("\n")), err
 }
 
-// notModified sets the entity tag and Cache-Control. If the client already has that tag, it responds
-// with 304 and returns true (RFC 9110, section 13.1.2).
+// notModified sets the ETag and Cache-Control headers. If the request's If-None-Match header
+// matches the tag, notModified responds with 304 and returns true (RFC 9110, section 13.1.2).
 func notModified(w http.ResponseWriter, r *http.Request, tag, cacheControl string) bool {
 	header := w.Header()
 	header["Etag"], header["Cache-Control"] = []string{tag}, []string{cacheControl}
