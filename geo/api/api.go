@@ -50,7 +50,9 @@ type handlers struct {
 func Routes(a *archive.Archive, page serve.Handler) map[string]serve.Handler {
 	h := &handlers{archive: a, page: page, tiles: newTileCache()}
 	requireWrite := func(handle serve.Handler) serve.Handler { return serve.Scoped(Write, handle) }
-	writeWithoutQuery := func(handle serve.Handler) serve.Handler { return requireWrite(rejectQuery(handle)) }
+	writeWithoutQuery := func(handle serve.Handler) serve.Handler {
+		return requireWrite(rejectQuery(handle))
+	}
 	routes := map[string]serve.Handler{
 		"GET /{$}":                    h.home,
 		"GET /lookup":                 h.lookup,

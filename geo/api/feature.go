@@ -58,7 +58,8 @@ func (q query) appendFeature(buf []byte, layer int, number int32, tolerance floa
 		return buf, err
 	}
 	buf = appendJSONString(append(buf, `{"type":"Feature","id":`...), r.ID)
-	buf = tile.GeoJSON(append(buf, `,"geometry":`...), q.Coverage, layer, number, outline.ZoomOf(tolerance))
+	zoom := outline.ZoomOf(tolerance)
+	buf = tile.GeoJSON(append(buf, `,"geometry":`...), q.Coverage, layer, number, zoom)
 	// Omit the closing brace, so that the source properties can follow.
 	buf = append(append(buf, `,"properties":`...), encoded[:len(encoded)-1]...)
 	if r.Properties != "" {

@@ -36,7 +36,10 @@ func (q query) ancestorsOf(layer int, number int32) *ancestor {
 	}
 	parent := q.Coverage.Region(layer+1, parentNumber)
 	return &ancestor{
-		q.Coverage.Layers()[layer+1].Name, parent.ID, parent.Name, q.ancestorsOf(layer+1, parentNumber),
+		Layer:  q.Coverage.Layers()[layer+1].Name,
+		ID:     parent.ID,
+		Name:   parent.Name,
+		Parent: q.ancestorsOf(layer+1, parentNumber),
 	}
 }
 

@@ -59,7 +59,7 @@ func scanDegrees[T string | []byte](text T, pos int) (units, end int) {
 				units = units*10 + int(text[pos]-'0')
 				decimals++
 			} else if pos == start+gridDecimals && text[pos] >= '5' {
-				units++
+				units++ // round up, according to the first digit that is dropped
 			}
 		}
 		if pos == start {

@@ -37,8 +37,9 @@ func newTileCache() *tileCache {
 
 // load returns a compressed tile, and calls encode if the tile is not cached. If all encoding slots
 // are in use, load waits for one, and fails if ctx is done first.
-func (c *tileCache) load(ctx context.Context, k tileKey,
-	encode func(tileKey) ([]byte, error)) ([]byte, error) {
+func (c *tileCache) load(
+	ctx context.Context, k tileKey, encode func(tileKey) ([]byte, error),
+) ([]byte, error) {
 	if compressed, ok := c.get(k); ok {
 		return compressed, nil
 	}
