@@ -56,7 +56,7 @@ func (h handlers) download(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	jpeg, exact, err := h.album.Size(r.Context(), id, width)
+	jpeg, isRequestedWidth, err := h.album.Size(r.Context(), id, width)
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (h handlers) download(w http.ResponseWriter, r *http.Request) error {
 		return album.ErrUnknown
 	case hidden:
 		w.Header().Set("Cache-Control", "no-store")
-	case exact:
+	case isRequestedWidth:
 		w.Header().Set("Cache-Control", cacheForever)
 	default:
 		w.Header().Set("Cache-Control", cacheBriefly)
