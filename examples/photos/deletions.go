@@ -9,7 +9,8 @@ import (
 	"dongne/internal/people"
 )
 
-// followDeletions deletes the photos of each user who is deleted in auth, until ctx is done.
+// followDeletions reads the auth service's feed of deleted users, and deletes the photos of each
+// such user. It runs until ctx is done.
 func followDeletions(ctx context.Context, a *album.Album, c config, log *slog.Logger) {
 	people.Deletions{
 		Credentials: c.credentials,
@@ -23,8 +24,8 @@ func followDeletions(ctx context.Context, a *album.Album, c config, log *slog.Lo
 	}.Run(ctx)
 }
 
-// deletePhotosOf withdraws all uploads of a user. It keeps a photo that another user has also
-// uploaded.
+// deletePhotosOf withdraws all uploads of a user. A photo that another user has also uploaded stays
+// in the album.
 func deletePhotosOf(ctx context.Context, a *album.Album, p purger, user string) error {
 	ids, err := a.PhotosOf(ctx, user)
 	if err != nil {
@@ -33,7 +34,8 @@ func deletePhotosOf(ctx context.Context, a *album.Album, p purger, user string) 
 	var gone []album.ID
 	for _, id := range ids {
 		isGone, err := a.Delete(ctx, id, user, false)
-		// ErrSender means that another process has already withdrawn the upload.
+		// ErrSender means that the user is no longer one of the photo's uploaders, because another
+		// process has already withdrawn the upload.
 		if err != nil && !errors.Is(err, album.ErrSender) {
 			return err
 		}
@@ -41,7 +43,7 @@ func deletePhotosOf(ctx context.Context, a *album.Album, p purger, user string) 
 			gone = append(gone, id)
 		}
 	}
-	// Purge only after all deletions, so that a CDN outage cannot prevent any of them.
+	// Purge the CDN only after all deletions, so that a CDN outage cannot prevent a deletion.
 	for _, id := range gone {
 		if err := p.purge(ctx, id.String()); err != nil {
 			return err

@@ -18,8 +18,9 @@ const (
 	maxUploadBytes = 32 << 20
 	operatorScope  = "photos:delete"
 
-	// A resized photo never changes, so clients can cache it forever. When a smaller size is served
-	// because the requested one is not ready, they must cache it only briefly.
+	// These are values of the Cache-Control header. A resized photo never changes, so clients can
+	// cache it forever. If the requested width is not ready, a narrower image is served in its
+	// place, and clients must cache that substitute only briefly.
 	cacheForever = "public, max-age=31536000, immutable"
 	cacheBriefly = "public, max-age=5"
 )
@@ -47,7 +48,7 @@ func (h handlers) upload(w http.ResponseWriter, r *http.Request) error {
 // download responds with a photo in the width that the path specifies. If the path has no width, it
 // responds with the photo as it is stored. Only operators can get a hidden photo.
 func (h handlers) download(w http.ResponseWriter, r *http.Request) error {
-	width, _ := strconv.Atoi(r.PathValue("width")) // 0 if there is none
+	width, _ := strconv.Atoi(r.PathValue("width")) // 0 if the path has no width
 	if r.PathValue("width") != "" && !slices.Contains(album.Widths, width) {
 		return serve.Problem(http.StatusNotFound, "width-unknown",
 			"width %.20q is not available; use one of %v", r.PathValue("width"), album.Widths)
@@ -60,8 +61,8 @@ func (h handlers) download(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	// Check this after resizing. If the photo was hidden during a slow resize, a cacheable response
-	// would put it back into the CDN that was just purged.
+	// Check whether the photo is hidden only after resizing it. If the photo was hidden during a
+	// slow resize, a cacheable response would put it back into the CDN that was just purged.
 	hidden, err := h.album.IsHidden(r.Context(), id)
 	switch {
 	case err != nil:
@@ -82,7 +83,7 @@ func (h handlers) download(w http.ResponseWriter, r *http.Request) error {
 }
 
 // isOperator reports whether the caller is allowed to view and delete any photo. In development
-// mode there are no claims, so it always returns false.
+// mode, callers have no token and therefore no scopes, so isOperator always returns false.
 func isOperator(r *http.Request) bool {
 	serve.AllowScopes(r, operatorScope, serve.AdminScope)
 	caller, err := serve.Caller(r)
@@ -92,8 +93,8 @@ func isOperator(r *http.Request) bool {
 	return caller.May(operatorScope) || caller.May(serve.AdminScope)
 }
 
-// setHidden hides (PUT) or shows (DELETE) one user's upload of a photo. If the photo is then hidden,
-// it notifies the CDN.
+// setHidden hides (PUT) or shows (DELETE) one user's upload of a photo. If all uploads of the photo
+// are then hidden, setHidden asks the CDN to purge the photo.
 func (h handlers) setHidden(w http.ResponseWriter, r *http.Request) error {
 	id, err := album.ParseID(r.PathValue("id"))
 	if err != nil {
@@ -110,10 +111,11 @@ func (h handlers) setHidden(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// delete withdraws the caller's upload of a photo. If that deletes the photo, it notifies the CDN.
+// delete withdraws the caller's upload of a photo. If the photo is then deleted or hidden, delete
+// asks the CDN to purge it.
 func (h handlers) delete(w http.ResponseWriter, r *http.Request) error {
-	// Call isOperator before serve.User, because it makes the request accept an operator's API key
-	// that is limited to operatorScope.
+	// An operator's API key can be limited to operatorScope. serve.User accepts such a key only
+	// after isOperator has allowed that scope for the request, so isOperator must be called first.
 	operator := isOperator(r)
 	user, err := serve.User(r)
 	if err != nil {

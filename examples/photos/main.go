@@ -3,11 +3,11 @@
 // Go. If the vips command of libvips is installed (Debian: libvips-tools), it also accepts WebP,
 // HEIC and larger photos.
 //
-// Start reading at handlers.go. Package album stores the photos and caches their sizes, and package
-// engine converts them to JPEG. deletions.go deletes the photos of deleted users, and purge.go
-// notifies a CDN of deleted and hidden photos.
+// Start reading at handlers.go. Package album stores the photos and caches their resized versions,
+// and package engine converts photos to JPEG. deletions.go deletes the photos of deleted users, and
+// purge.go notifies a CDN of deleted and hidden photos.
 //
-// Run go run ./examples/photos -h to list the settings.
+// To list the settings, run "go run ./examples/photos -h".
 package main
 
 import (
@@ -89,7 +89,7 @@ type config struct {
 	credentials             servicetoken.Credentials
 }
 
-// readConfig validates the settings. The error names every invalid one.
+// readConfig reads and validates the settings. The error names every invalid setting.
 func readConfig(getenv func(string) string) (config, error) {
 	env := serve.NewSettings(getenv)
 	c := config{
@@ -111,7 +111,7 @@ func readConfig(getenv func(string) string) (config, error) {
 	return c, env.Err()
 }
 
-// openAlbum opens the bucket, the cache and the journal.
+// openAlbum opens the bucket that stores the photos, the cache of resized photos, and the journal.
 func openAlbum(ctx context.Context, getenv func(string) string, c config) (*album.Album, error) {
 	dir := getenv("DATA_DIR")
 	originals, err := bucket.Open(getenv("STORAGE"), filepath.Join(dir, "originals"), getenv)

@@ -43,8 +43,8 @@ func (p purger) purge(ctx context.Context, id string) error {
 	}
 	now := time.Now()
 	data := map[string]any{"id": id, "prefix": "/photos/" + id}
-	// The event ID is random. A photo can be hidden, uploaded again and hidden again, and the
-	// receiver must not drop the second event as a duplicate.
+	// The event ID is random, and not derived from the photo's ID. A photo can be hidden, uploaded
+	// again and hidden again, and the receiver must not drop the second event as a duplicate.
 	event := webhook.NewCloudEvent("purge-"+rand.Text(), "/photos", "photo.deleted", id, now, data)
 	body, err := json.Marshal(event)
 	if err != nil {

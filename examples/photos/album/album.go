@@ -74,16 +74,22 @@ func ParseID(text string) (ID, error) {
 	return id, nil
 }
 
-// A change is an entry of the journal. It uploads a photo, deletes one, hides or shows an upload,
-// or moves the position in auth's feed. The last two types of change leave Photo empty, so an older
-// release that does not support them rejects them as an unknown photo and changes nothing.
+// A change is an entry of the journal. It does one of these things:
+//
+//   - It records an upload (Photo and By).
+//   - It withdraws an upload, or deletes a photo (Photo, By and Delete).
+//   - It hides or shows an upload (Hide, By and Show).
+//   - It advances the position in the auth service's feed of deleted users (Step).
+//
+// The last two types leave Photo empty. An older release that does not support them therefore
+// rejects them with ErrUnknown, and changes nothing.
 type change struct {
 	Photo    string `json:"photo"`
 	By       string `json:"by"`
 	Delete   bool   `json:"delete,omitempty"`
 	Operator bool   `json:"operator,omitempty"` // whether By is allowed to delete other users' photos
 
-	Hide string     `json:"hide,omitempty"` // the ID of a photo; hides By's upload of it
+	Hide string     `json:"hide,omitempty"` // the ID of the photo whose upload by the user By is hidden
 	Show bool       `json:"show,omitempty"` // with Hide: makes the upload public again instead
 	Step *feed.Step `json:"step,omitempty"`
 }
@@ -106,15 +112,15 @@ type Album struct {
 
 	// Read these fields only inside journal.Read.
 	photos   map[ID]photo
-	position string // the position in auth's feed
+	position string // how far the auth service's feed of deleted users has been processed
 
 	mu   sync.Mutex
 	jobs map[string]*resizeJob // the jobs in progress, by cache name; guarded by mu
 }
 
-// Open opens the cache directory and replays the journal, whose settings it reads from getenv. The
-// album stores photos in the bucket b, and caches up to maxCacheBytes of resized photos in
-// cacheDir.
+// Open opens the cache directory and replays the journal. It reads the journal's settings from
+// getenv. The album stores photos in the bucket b, and caches up to maxCacheBytes of resized photos
+// in cacheDir.
 func Open(
 	ctx context.Context, getenv func(string) string, b bucket.Bucket, e *engine.Engine,
 	cacheDir string, maxCacheBytes int64,
@@ -160,8 +166,8 @@ func (a *Album) apply(_ time.Time, c change) error {
 	}
 	p, exists := a.photos[id]
 	isUploader := slices.Contains(p.users, c.By)
-	// An upload makes the user's hidden upload public again, and a deletion removes it. In both
-	// cases, the user no longer has a hidden upload.
+	// If the user has a hidden upload, a new upload makes it public again, and a deletion removes
+	// it. In both cases, the user no longer has a hidden upload.
 	p.hidden = without(p.hidden, c.By)
 	switch {
 	case !c.Delete && p.deleted:
@@ -175,7 +181,7 @@ func (a *Album) apply(_ time.Time, c change) error {
 		return ErrSender
 	case p.deleted || c.Operator || len(p.users) == 1:
 		p = photo{users: []string{c.By}, deleted: true}
-	default: // other users have uploaded it too, so it stays
+	default: // other users have uploaded the photo too, so withdraw only this user's upload
 		p.users = without(p.users, c.By)
 	}
 	a.photos[id] = p
@@ -187,8 +193,9 @@ func without(users []string, user string) []string {
 	return slices.DeleteFunc(slices.Clone(users), func(u string) bool { return u == user })
 }
 
-// find returns the state of a photo, or ErrUnknown or ErrDeleted. If the photo is unknown or hidden,
-// it first catches up with the journal, because another process may have just stored an upload.
+// find returns the state of a photo, or ErrUnknown or ErrDeleted. If the photo appears to be
+// unknown or hidden, find reads the newest journal entries and checks again, because another
+// process might have just stored an upload.
 func (a *Album) find(ctx context.Context, id ID) (photo, error) {
 	p, err := a.findLocal(id)
 	if err != ErrUnknown && !p.isHidden() {
@@ -265,9 +272,9 @@ func (a *Album) convertAndStore(ctx context.Context, id ID, file *os.File) error
 	return err
 }
 
-// Delete withdraws the given user's upload of a photo. The photo itself is deleted once an
-// operator, or every user who uploaded it, has called Delete. The result gone reports whether the
-// photo is now deleted or hidden. It is also true for a repeated deletion, so that the caller can
+// Delete withdraws the given user's upload of a photo. The photo itself is deleted when an operator
+// calls Delete, or when the last of its uploaders does. The result gone reports whether the photo
+// is now deleted or hidden. The result is also true for a repeated deletion, so that the caller can
 // retry its own cleanup, such as a CDN purge.
 //
 // Delete returns ErrUnknown if there is no such photo, and ErrSender if the user is not allowed to
@@ -281,7 +288,8 @@ func (a *Album) Delete(ctx context.Context, id ID, user string, operator bool) (
 	if hidden, err := a.IsHidden(ctx, id); !errors.Is(err, ErrDeleted) {
 		return hidden, err
 	}
-	// Width 0 is the cached copy of the stored photo.
+	// The photo is now deleted, so remove its files. Width 0 is the cached copy of the stored
+	// photo.
 	for _, width := range append([]int{0}, Widths...) {
 		a.cache.delete(cacheName(id, width))
 	}

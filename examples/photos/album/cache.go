@@ -13,15 +13,16 @@ import (
 const (
 	// uploadPattern matches the temporary files of uploads, which are also in the cache directory.
 	uploadPattern = "sent-*"
-	// cacheTag is the content of CACHEDIR.TAG, the file that makes backups skip the directory.
+	// cacheTag is the content of CACHEDIR.TAG. Backup tools skip a directory that contains that
+	// file.
 	cacheTag = "Signature: 8a477f597d28d172789f06886806bc55\n" +
 		"# Resized photos. They are generated again if they are deleted.\n"
 	// jpegEnd is the marker at the end of every JPEG file.
 	jpegEnd = "\xff\xd9"
 )
 
-// A cache is a directory of JPEGs that can be generated again. When it exceeds maxBytes, it evicts
-// the least recently used files until it is 90% full.
+// A cache is a directory of JPEGs that can be generated again. When their total size exceeds
+// maxBytes, the cache evicts the least recently used files until the total is 90% of maxBytes.
 type cache struct {
 	dir      string
 	maxBytes int64

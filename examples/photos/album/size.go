@@ -15,10 +15,10 @@ import (
 var Widths = []int{160, 320, 480, 640, 800, 1200, 1600}
 
 const (
-	// intermediateWidth is the width of the size that is the source for all sizes up to half as
-	// wide. Resizing it is several times faster than resizing the stored photo. The market's page
-	// also shows this width, so the stored photo is decoded only once for all widths that the page
-	// uses.
+	// intermediateWidth is the width of the intermediate size. All sizes that are at most half as
+	// wide are generated from the intermediate size, which is several times faster than resizing
+	// the stored photo. The page of examples/market also shows photos in this width, so the stored
+	// photo is decoded only once for all widths that the page uses.
 	intermediateWidth = 1200
 
 	maxJobs       = 256              // resize jobs that are running or waiting
@@ -54,9 +54,9 @@ func cacheName(id ID, width int) string { return fmt.Sprintf("%s-%d.jpg", id, wi
 // Size returns a photo as a JPEG that is at most width pixels wide. A width of 0 returns the photo
 // as it is stored. Concurrent calls for a size that is not cached share one resize job.
 //
-// If the job is slow or fails, or there are too many jobs, Size falls back to a smaller cached size
-// and exact is false. It returns ErrUnknown or ErrDeleted if the photo does not exist, and ErrBusy
-// if it is overloaded and has no smaller size.
+// If the job is slow or fails, or if there are too many jobs, Size falls back to a smaller cached
+// size, and the result exact is false. Size returns ErrUnknown or ErrDeleted if the photo does not
+// exist. It returns ErrBusy if the album is overloaded and no smaller size is cached.
 func (a *Album) Size(ctx context.Context, id ID, width int) (jpeg []byte, exact bool, err error) {
 	if _, err := a.find(ctx, id); err != nil {
 		return nil, false, err
@@ -152,8 +152,9 @@ func (a *Album) resize(ctx context.Context, id ID, width int) ([]byte, error) {
 	return jpeg, nil
 }
 
-// loadSource returns the JPEG from which to generate a size. That is the intermediate size if width
-// is small and the intermediate size is available, and otherwise the stored photo.
+// loadSource returns the JPEG from which to generate a size. For a width of at most half of
+// intermediateWidth, it generates and returns the intermediate size. For other widths, or if
+// generating that size fails, it returns the stored photo.
 func (a *Album) loadSource(ctx context.Context, id ID, width int) ([]byte, error) {
 	if width > 0 && width <= intermediateWidth/2 {
 		job, err := a.startJob(id, intermediateWidth)

@@ -23,8 +23,8 @@ func (a *Album) Users(ctx context.Context) ([]string, error) {
 	return slices.Collect(maps.Keys(users)), err
 }
 
-// PhotosOf returns the photos that a user is allowed to pass to Delete. They include the photos
-// that the user has already deleted, so that an interrupted cleanup can be repeated.
+// PhotosOf returns the photos that a user has uploaded. The result includes the photos that the
+// user has already deleted, so that an interrupted cleanup can be repeated.
 func (a *Album) PhotosOf(ctx context.Context, user string) ([]ID, error) {
 	err := a.journal.Fresh(ctx)
 	var ids []ID
@@ -38,16 +38,16 @@ func (a *Album) PhotosOf(ctx context.Context, user string) ([]ID, error) {
 	return ids, err
 }
 
-// Position returns the stored position in auth's feed. The photos of all users who were deleted
-// before that position have been removed.
+// Position returns the stored position in the auth service's feed of deleted users. For every user
+// who appears in the feed before that position, the photos have already been removed.
 func (a *Album) Position(ctx context.Context) (position string, err error) {
 	err = a.journal.Fresh(ctx)
 	a.journal.Read(func() { position = a.position })
 	return position, err
 }
 
-// SavePosition moves the position in auth's feed. It returns feed.ErrMoved if another process has
-// moved it first.
+// SavePosition stores a new position in the auth service's feed of deleted users. It returns
+// feed.ErrMoved if another process has changed the position first.
 func (a *Album) SavePosition(ctx context.Context, step feed.Step) error {
 	rejection, err := a.journal.Propose(ctx, change{Step: &step})
 	return errors.Join(rejection, err)

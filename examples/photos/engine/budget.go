@@ -6,12 +6,12 @@ import (
 	"sync"
 )
 
-// A budget limits the memory and the CPU cores that concurrent decoders use. It grants claims in
-// the order of their arrival. A claim that exceeds the entire budget is granted when no other claim
-// is running.
+// A budget limits the memory and the CPU cores that concurrent decoders use. Each decoder submits a
+// claim, and the budget grants claims in the order of their arrival. A claim for more memory than
+// the entire budget is granted when all other granted claims have been released.
 type budget struct {
 	mu        sync.Mutex // guards all fields
-	freeBytes int64      // negative while an oversized claim runs
+	freeBytes int64      // negative while a claim that exceeds the entire budget is granted
 	freeCores int
 	running   int // the number of granted claims
 	waiting   []*claim

@@ -19,13 +19,13 @@ import (
 	"dongne/examples/photos/picture"
 )
 
-// The largest photo that each implementation accepts.
+// The maximum number of pixels in a photo, for each implementation.
 const (
 	maxGoPixels   = 40_000_000
 	maxVipsPixels = 100_000_000
 )
 
-// The errors of Engine.JPEG. It wraps them with details that can be shown to the uploader.
+// The errors of Engine.JPEG, which wraps them with details that can be shown to the uploader.
 var (
 	ErrFormat = errors.New("cannot read the photo")
 	ErrPixels = errors.New("the photo is too large")
@@ -82,13 +82,14 @@ func (e *Engine) JPEG(ctx context.Context, photo io.ReadSeeker, options Options)
 	if useGo {
 		return convertInGo(photo, info, options)
 	}
-	// Like Go's encoder, subsample the chroma. By default, vips does that only below quality 90.
+	// Go's encoder always stores color at a lower resolution than brightness (chroma subsampling).
+	// By default, vips does that only below quality 90, so turn it on explicitly.
 	output := fmt.Sprintf(".jpg[Q=%d,strip,background=255,subsample-mode=on]", options.Quality)
 	return e.runVips(ctx, photo, info, options, output)
 }
 
-// checkHeader reads a photo's header and rewinds the photo. It rejects an unsupported format or too
-// many pixels before anything is decoded.
+// checkHeader reads a photo's header and rewinds the photo. It fails if the format is unsupported
+// or the photo has too many pixels, so such a photo is never decoded.
 func (e *Engine) checkHeader(photo io.ReadSeeker) (picture.Info, error) {
 	info, err := picture.Read(photo)
 	if err != nil {

@@ -17,9 +17,9 @@ import (
 	"dongne/examples/photos/scale"
 )
 
-// Up to these sizes, Go converts a JPEG with about as little CPU time as vips, which must start a
-// process. The output limit is lower because, in Go, an output pixel takes more than twice as much
-// time as an input pixel.
+// If a JPEG and its scaled result are within these limits, Go needs about as little CPU time as
+// vips, which must start a process. The output limit is lower because, in Go, an output pixel takes
+// more than twice as much time as an input pixel.
 const (
 	maxSmallInputPixels  = 4_500_000
 	maxSmallOutputPixels = 1_200_000
@@ -65,7 +65,7 @@ func decodeAndScale(photo io.Reader, info picture.Info, options Options) (*image
 
 // scaledSize returns the size to which a photo is scaled before it is rotated.
 func scaledSize(info picture.Info, options Options) (width, height int) {
-	if info.Orientation >= 5 { // these orientations swap the axes
+	if info.Orientation >= 5 { // the EXIF orientations 5 to 8 swap width and height
 		options.Width, options.Height = options.Height, options.Width
 	}
 	w, h := float64(info.Width), float64(info.Height)

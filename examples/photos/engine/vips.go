@@ -15,10 +15,10 @@ import (
 
 const (
 	vipsTimeout       = 30 * time.Second // for one photo
-	maxVipsErrorRunes = 200              // of an error message from vips
+	maxVipsErrorRunes = 200              // a longer error message from vips is truncated
 )
 
-// runVips converts a photo with the vips command, which reads it from standard input. output is the
+// runVips converts a photo by piping it through the vips command. The output argument gives the
 // file extension and the options of the result, such as ".jpg[Q=80]".
 func (e *Engine) runVips(
 	ctx context.Context, photo io.Reader, info picture.Info, options Options, output string,
@@ -31,17 +31,20 @@ func (e *Engine) runVips(
 		"--size", "down",
 		"--option-string", "[fail-on=error]", // the --fail-on flag does not reach all decoders
 	}
-	if info.Tagged { // on a photo without a profile, this flag would shift the colors
+	// Convert the colors to sRGB only if the photo has a color profile. On a photo without a
+	// profile, this flag would shift the colors.
+	if info.Tagged {
 		args = append(args, "--export-profile", "srgb")
 	}
 	cmd := exec.CommandContext(ctx, e.vipsPath, args...)
-	// A crafted file can be valid in two formats, so vips might choose a decoder for another format
-	// than the one that checkHeader saw. VIPS_BLOCK_UNTRUSTED disables the decoders that are not
-	// safe for untrusted input. The supported formats need none of them.
+	// A crafted file can be valid in two formats, so vips might detect a different format than
+	// checkHeader did. VIPS_BLOCK_UNTRUSTED disables the decoders that are not safe for untrusted
+	// input. The supported formats need none of those decoders.
 	cmd.Env = []string{"VIPS_BLOCK_UNTRUSTED=1", "VIPS_CONCURRENCY=1", "VIPS_WARNING=off"}
 	if info.Format != picture.HEIC {
-		// Only HEIC needs one of the plug-in modules of vips, and loading them takes a quarter of
-		// the total time. A VIPSHOME that does not exist prevents that.
+		// At startup, vips loads its plug-in modules, which takes a quarter of the total time. Only
+		// HEIC needs a module. For the other formats, set VIPSHOME to a directory that does not
+		// exist, so that vips finds no modules.
 		cmd.Env = append(cmd.Env, "VIPSHOME=/nowhere")
 	}
 	cmd.Stdin = photo

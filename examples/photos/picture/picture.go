@@ -51,7 +51,7 @@ func (i Info) Pixels() int { return i.Width * i.Height }
 const (
 	magicBytes         = 12       // enough to identify every format
 	maxHEICHeaderBytes = 1 << 20  // how far into a HEIC file to search for its size
-	maxProfileBytes    = 4 << 10  // the profiles of phones have about 550 bytes
+	maxProfileBytes    = 4 << 10  // a longer ICC profile is ignored; those from phones have about 550 bytes
 	maxPNGExifBytes    = 64 << 10 // a larger eXIf chunk is ignored
 )
 
@@ -175,11 +175,13 @@ func (i *Info) parseAppSegment(segment []byte) {
 	if !ok {
 		return
 	}
-	// The profile's name may be in UTF-16, so ignore zero bytes.
+	// An sRGB profile can be dropped, because sRGB is the default. Recognize it by its name. The
+	// name can be in UTF-16, so ignore zero bytes.
 	if bytes.Contains(bytes.ReplaceAll(profile, []byte{0}, nil), []byte("sRGB")) {
 		return
 	}
 	i.Tagged = true
+	// A long profile is split across segments. Each starts with its own number and the total count.
 	isOnlySegment := bytes.HasPrefix(profile, []byte{1, 1}) // segment 1 of 1
 	if isOnlySegment && len(segment) <= maxProfileBytes {
 		i.Profile = segment
@@ -287,17 +289,20 @@ func (i *Info) readWebP(r *bufio.Reader) error {
 	return nil
 }
 
-// readHEIC finds the size of a HEIC image. The file has one "ispe" (size) box each for the image,
-// its tiles and its preview. The largest of these sizes is the image's.
+// readHEIC finds the size of a HEIC image. The file consists of named records, called boxes. The
+// image, its tiles and its preview each have their size in a box named "ispe". The largest of these
+// sizes is the image's.
 func (i *Info) readHEIC(r *bufio.Reader) error {
 	data, err := io.ReadAll(io.LimitReader(r, maxHEICHeaderBytes))
 	if err != nil {
 		return err
 	}
 	i.Whole = true
+	// A "colr" box of type "prof" holds an ICC profile.
 	i.Tagged = bytes.Contains(data, []byte("colrprof"))
 	for {
-		// After its name, a box has 4 bytes of version and flags, the width and the height.
+		// The name of the box is followed by the version and flags (4 bytes), the width (4) and the
+		// height (4).
 		_, box, found := bytes.Cut(data, []byte("ispe"))
 		if !found || len(box) < 12 {
 			return nil

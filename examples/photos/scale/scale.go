@@ -62,8 +62,9 @@ func Down(src image.Image, width, height int) *image.YCbCr {
 }
 
 // splitPlanes returns the Y, Cb and Cr planes of src. For a grayscale or YCbCr image, the planes
-// share the image's memory. Any other image is converted, and its blocks of pixels are averaged in
-// the same pass, as far as the target width and height allow (see blockSize).
+// share the image's memory. Any other image is converted to YCbCr. To save memory, that conversion
+// also averages blocks of pixels, and uses the block size that blockSize chooses for the target
+// width and height.
 func splitPlanes(src image.Image, width, height int) [3]plane {
 	b := src.Bounds()
 	w, h := float64(b.Dx()), float64(b.Dy())
@@ -74,7 +75,8 @@ func splitPlanes(src image.Image, width, height int) [3]plane {
 		// The offset of the last chroma sample gives the dimensions of the chroma planes.
 		last := src.COffset(b.Max.X-1, b.Max.Y-1)
 		columns, rows := last%src.CStride+1, last/src.CStride+1
-		// The subsampling ratios are, in order: 444, 422, 420, 440, 411 and 410.
+		// Each table gives the divisor for the subsampling ratios 444, 422, 420, 440, 411 and 410,
+		// in that order.
 		chromaWidth := w / []float64{1, 2, 2, 1, 4, 4}[src.SubsampleRatio]
 		chromaHeight := h / []float64{1, 1, 2, 2, 1, 2}[src.SubsampleRatio]
 		return [3]plane{
@@ -86,8 +88,9 @@ func splitPlanes(src image.Image, width, height int) [3]plane {
 	return convert(src, plane{width: w, height: h}.blockSize(width, height))
 }
 
-// blockSize returns the side of the largest block that can be averaged into one sample while the
-// plane stays at least twice the target size. The minimum is 1.
+// blockSize returns the side length k of the largest square blocks that can each be averaged into
+// one sample. Averaging must leave the plane at least twice as large as the target width and
+// height. The minimum result is 1, which means no averaging.
 func (p plane) blockSize(width, height int) int {
 	return max(1, int(min(p.width/float64(width), p.height/float64(height))/2))
 }
@@ -207,8 +210,9 @@ func (p plane) resample(dst []byte, width, height int) {
 	})
 }
 
-// sumWeightedRows sets sums to the weighted sum of the kernel's rows, with intermediateBits
-// fractional bits. Like sumRows, it adds four rows at a time.
+// sumWeightedRows sets sums to the weighted sum of the rows that the kernel covers. The sums are
+// fixed-point numbers with intermediateBits fractional bits. For speed, the function adds four rows
+// at a time.
 func (p plane) sumWeightedRows(sums []int32, k kernel) {
 	clear(sums)
 	y, weights := k.first, k.weights

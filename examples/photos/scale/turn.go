@@ -9,8 +9,8 @@ func Turn(src *image.YCbCr, orientation int) *image.YCbCr {
 		return src
 	}
 	w, h := src.Rect.Dx(), src.Rect.Dy()
-	// origin is the index in src of the output's top left pixel. xStep and yStep are the distances
-	// in src to the output's next column and next row.
+	// origin is the index in src of the pixel that becomes the output's top left pixel. The index
+	// in src changes by xStep for each column of the output, and by yStep for each row.
 	origin, xStep, yStep := 0, 1, w
 	switch orientation {
 	case 2, 3, 7, 8: // read the source from right to left
