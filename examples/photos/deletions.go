@@ -33,7 +33,8 @@ func deletePhotosOf(ctx context.Context, a *album.Album, p purger, user string) 
 	}
 	var gone []album.ID
 	for _, id := range ids {
-		isGone, err := a.Delete(ctx, id, user, false)
+		const asOperator = false
+		isGone, err := a.Delete(ctx, id, user, asOperator)
 		// ErrSender means that the user is no longer one of the photo's uploaders, because another
 		// process has already withdrawn the upload.
 		if err != nil && !errors.Is(err, album.ErrSender) {

@@ -165,6 +165,7 @@ func (a *Album) loadSource(ctx context.Context, id ID, width int) ([]byte, error
 			return job.jpeg, nil
 		}
 	}
-	jpeg, _, err := a.bucket.Get(ctx, id.String(), 0, -1)
+	const wholeObject = -1 // as the length to read
+	jpeg, _, err := a.bucket.Get(ctx, id.String(), 0, wholeObject)
 	return jpeg, err
 }

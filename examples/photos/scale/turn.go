@@ -31,7 +31,9 @@ func Turn(src *image.YCbCr, orientation int) *image.YCbCr {
 		for y := start; y < end; y++ {
 			srcIndex := origin + y*yStep
 			for dstIndex := y * w; dstIndex < y*w+w; dstIndex++ {
-				out.Y[dstIndex], out.Cb[dstIndex], out.Cr[dstIndex] = src.Y[srcIndex], src.Cb[srcIndex], src.Cr[srcIndex]
+				out.Y[dstIndex] = src.Y[srcIndex]
+				out.Cb[dstIndex] = src.Cb[srcIndex]
+				out.Cr[dstIndex] = src.Cr[srcIndex]
 				srcIndex += xStep
 			}
 		}
