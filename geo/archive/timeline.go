@@ -50,18 +50,18 @@ func entryOn(entries []Entry, day string) int {
 // unchangedRange returns the longest range of consecutive editions, including edition i, in which
 // the region with mark m is unchanged. Each edition is given as the marks of its regions, sorted by
 // key. A [dataset.Mark] summarizes a region's identity and shape.
-func unchangedRange(editions [][]dataset.Mark, i int, m dataset.Mark) (first, last int) {
-	hasRegion := func(edition []dataset.Mark) bool {
-		j, found := slices.BinarySearchFunc(edition, m.Key, func(n dataset.Mark, key uint64) int {
+func unchangedRange(datasets [][]dataset.Mark, i int, m dataset.Mark) (first, last int) {
+	hasRegion := func(marks []dataset.Mark) bool {
+		j, found := slices.BinarySearchFunc(marks, m.Key, func(n dataset.Mark, key uint64) int {
 			return cmp.Compare(n.Key, key)
 		})
-		return found && edition[j].Alike(&m.Facts)
+		return found && marks[j].Alike(&m.Facts)
 	}
 	first, last = i, i
-	for first > 0 && hasRegion(editions[first-1]) {
+	for first > 0 && hasRegion(datasets[first-1]) {
 		first--
 	}
-	for last+1 < len(editions) && hasRegion(editions[last+1]) {
+	for last+1 < len(datasets) && hasRegion(datasets[last+1]) {
 		last++
 	}
 	return first, last
