@@ -10,9 +10,11 @@ import (
 )
 
 // Activate adds a version to the timeline at its start date, and replaces any version with the same
-// start date. Unless force is set, it returns ErrTooManyChanges if the version exceeds
-// Config.MaxChanged or Config.MaxRepaired, and ErrMemory if there is not enough memory for that
-// check.
+// start date.
+//
+// Unless force is set, Activate first checks how much land the version changes. It returns
+// ErrTooManyChanges if the amount exceeds Config.MaxChanged or Config.MaxRepaired, and ErrMemory if
+// there is not enough memory for the check.
 //
 // After an error the timeline is unchanged. The one exception is a disk failure while the timeline
 // is being saved, after which the version might be active at the next start.
@@ -30,8 +32,8 @@ func (a *Archive) Activate(version string, force bool) error {
 	before := currentTimeline(a.timelines).Entries
 	entries := withEntry(before, Entry{version, d.ValidFrom})
 	if slices.Equal(entries, before) {
-		// The timeline is unchanged, but the current view omits this version if its file was
-		// damaged and has just been repaired.
+		// The timeline already has this version. Refresh the view anyway, because the version's
+		// file might have just been repaired, and a view omits versions whose files were damaged.
 		a.view.Store(a.newView(a.timelines))
 		return nil
 	}
@@ -46,8 +48,8 @@ func (a *Archive) Activate(version string, force bool) error {
 	return a.replaceTimelines(append(a.timelines, timeline{version, entries}))
 }
 
-// checkChanges returns ErrTooManyChanges if a dataset's repairs affect too much land, or if it differs too
-// much from the dataset that is active on its start date. The caller holds a.changeMu.
+// checkChanges returns ErrTooManyChanges if the repairs of d affect too much land, or if d differs
+// too much from the dataset that is active on d's start date. The caller holds a.changeMu.
 func (a *Archive) checkChanges(d *dataset.Dataset) error {
 	if r := d.Report.Repaired; r.Share > a.MaxRepaired {
 		return fmt.Errorf("%w: %v; REPAIR_MAX allows %.0f %%; "+
@@ -109,7 +111,9 @@ func (a *Archive) replaceIfReadable(timelines []timeline) error {
 	return a.replaceTimelines(timelines)
 }
 
-// replaceTimelines makes the last of timelines the current one, first on disk and then for all readers.
+// replaceTimelines replaces the history of timelines, whose last element becomes the current
+// timeline. It saves the history before readers can see the change, and keeps only the last
+// maxTimelines elements.
 func (a *Archive) replaceTimelines(timelines []timeline) error {
 	timelines = slices.Clone(timelines[max(0, len(timelines)-maxTimelines):])
 	v := a.newView(timelines)

@@ -68,15 +68,15 @@ var (
 // Config configures an archive.
 type Config struct {
 	Dir string
-	// Build builds a dataset from an uploaded file. It is called again for the same file if the
-	// process exits before the run finishes.
+	// Build builds a dataset from an uploaded file. If the process exits before the run finishes,
+	// Build is called again for the same file after the restart.
 	Build func(ctx context.Context, file io.Reader, o Options,
 		progress func(stage string, share float64)) (*dataset.Dataset, error)
 	// Compare compares the dataset files at two paths.
 	Compare func(ctx context.Context, previous, next string) (Comparison, error)
 
-	MaxChanged  float64 // the share of the land that an unforced activation may reassign
-	MaxRepaired float64 // the share of the land that repairs may affect, unless activation is forced
+	MaxChanged  float64 // the share of the land that can be reassigned, unless activation is forced
+	MaxRepaired float64 // the share of the land that repairs can affect, unless activation is forced
 	Schedule    Schedule
 	Source      string           // the directory whose newest file is built on schedule
 	Now         func() time.Time // time.Now by default; its location determines when a day starts
@@ -108,7 +108,8 @@ type Archive struct {
 	activeUploads int                     // the number of uploads in progress
 }
 
-// versionInfo holds the metadata of a version, which stays in memory.
+// versionInfo holds the metadata of a version. Unlike the dataset itself, the metadata is always in
+// memory.
 type versionInfo struct {
 	*dataset.Summary
 	fileBytes int
@@ -120,8 +121,10 @@ const (
 	datasetSuffix = ".geo"
 	timelineName  = "timeline.json"
 	runsName      = "runs.json"
-	maxTimelines  = 20
-	maxEntries    = 1000
+	// maxTimelines limits the timelines that are kept: the current one, and earlier ones for
+	// rollbacks. maxEntries limits the datasets in one timeline.
+	maxTimelines = 20
+	maxEntries   = 1000
 )
 
 // MaxLoaded is the number of datasets that an archive holds in memory: the active one, and the

@@ -40,9 +40,9 @@ func (a *Archive) StartDate(version string) (string, error) {
 	return d.ValidFrom, nil
 }
 
-// previousFile returns the path of the dataset that is active on a day. For a day before the
-// timeline starts, it returns the path of the first dataset. It returns "" if the timeline is
-// empty.
+// previousFile returns the path of the dataset that is active on a day. A new dataset that starts
+// on that day takes its region IDs from this file. For a day before the timeline starts, the result
+// is the path of the first dataset. It is "" if the timeline is empty.
 func (a *Archive) previousFile(day string) (string, error) {
 	a.changeMu.Lock()
 	defer a.changeMu.Unlock()
@@ -53,8 +53,8 @@ func (a *Archive) previousFile(day string) (string, error) {
 	return a.verifyFile(entries[max(0, entryOn(entries, day))].Version)
 }
 
-// verifyFile checks the file of a version and returns its path. If the active dataset's file is
-// damaged, it is first rewritten from memory. The caller holds a.changeMu.
+// verifyFile checks the file of a version and returns its path. If the file is damaged and belongs
+// to the active dataset, verifyFile rewrites it from memory. The caller holds a.changeMu.
 func (a *Archive) verifyFile(version string) (string, error) {
 	err := a.inspectVersion(version)
 	active := a.View().active

@@ -83,13 +83,14 @@ func (a *Archive) saveJSON(name string, content any) error {
 }
 
 // loadJSON reads a JSON file into content. If the file is missing or damaged, it reads the previous
-// copy. It sets damaged files aside, and leaves content unchanged if there is no valid copy.
+// copy. It renames a damaged file by appending damagedSuffix, and leaves content unchanged if there
+// is no valid copy.
 func (a *Archive) loadJSON(name string, content any) error {
 	path := filepath.Join(a.Dir, name)
 	for _, file := range []string{path, path + backupSuffix} {
 		data, err := os.ReadFile(file)
-		// The file was never written, or the process crashed between the two renames in
-		// renameWithBackup.
+		// The file is missing if it was never written, or if the process crashed between the two
+		// renames in renameWithBackup.
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		} else if err != nil {

@@ -50,8 +50,8 @@ func (a *Archive) Delete(version string) error {
 			version, ErrTimeline)
 	}
 	// Save the timelines even if none of them contains the version, because the backup copy,
-	// timeline.json.before, might still contain it. In that case an error is ignored, so that
-	// Delete can free space on a full disk.
+	// timeline.json.before, might still contain it. If no timeline contains the version, a failure
+	// to save is ignored, so that Delete can free space on a full disk.
 	if err := a.replaceTimelines(a.timelines[obsolete:]); err != nil && obsolete > 0 {
 		return err
 	}
@@ -68,8 +68,9 @@ func (a *Archive) Delete(version string) error {
 }
 
 // removeVersion deletes a version's file and metadata. The caller holds a.changeMu and a.mu. A
-// concurrent reader that finds the file missing must wait for a.mu, so it reports the version as
-// deleted rather than damaged.
+// concurrent reader that finds the file missing must wait for a.mu before it can check the
+// metadata. By then the metadata is gone too, so the reader reports the version as deleted rather
+// than damaged.
 func (a *Archive) removeVersion(version string) error {
 	if err := os.Remove(a.path(version)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -15,7 +15,7 @@ const (
 	Running State = "running" // the run is queued or in progress
 	Done    State = "done"
 	Failed  State = "failed"
-	Refused State = "refused" // the dataset was built, but not activated
+	Refused State = "refused" // the dataset was built, but has too many changes to be activated
 )
 
 // Options are the options of a run.
@@ -24,7 +24,8 @@ type Options struct {
 	Bytes  int64  `json:"bytes"`            // the file's size; 0 if the client did not send it
 	SHA256 string `json:"sha256"`           // in hexadecimal; empty if the client did not send it
 
-	// ValidFrom is the start date. The default is today, or the date in an uploaded dataset.
+	// ValidFrom is the start date. The default is today. If the upload is an already built dataset,
+	// the default is that dataset's start date.
 	ValidFrom string `json:"valid_from,omitempty"`
 
 	// These fields are passed on to source.Options.
@@ -38,8 +39,9 @@ type Options struct {
 	Force     bool `json:"force,omitempty"`     // activate regardless of the amount of change
 	Scheduled bool `json:"scheduled,omitempty"` // skip the file if the last scheduled run built it
 
-	// Previous is the path of the dataset whose region IDs the build keeps, or empty. The archive
-	// sets it when it calls Config.Build.
+	// Previous is the path of an existing dataset, from which the build takes over the region IDs.
+	// It is empty if there is no such dataset. The archive sets this field when it calls
+	// Config.Build.
 	Previous string `json:"-"`
 }
 
@@ -54,7 +56,7 @@ type Run struct {
 	Error     string    `json:"error,omitempty"`
 	StartedAt time.Time `json:"started_at"`
 	EndedAt   time.Time `json:"ended_at,omitzero"`
-	// Skipped, because the last scheduled run built the same file.
+	// Unchanged is true if the run was skipped, because the last scheduled run built the same file.
 	Unchanged bool           `json:"unchanged,omitempty"`
 	Findings  map[string]int `json:"findings"` // the number of findings of each kind
 	Options   Options        `json:"options"`

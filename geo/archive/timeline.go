@@ -47,9 +47,10 @@ func entryOn(entries []Entry, day string) int {
 	return sort.Search(len(entries), func(i int) bool { return entries[i].ValidFrom > day }) - 1
 }
 
-// unchangedRange returns the longest range of consecutive editions, including edition i, in which
-// the region with mark m is unchanged. Each edition is given as the marks of its regions, sorted by
-// key. A [dataset.Mark] summarizes a region's identity and shape.
+// unchangedRange returns the indexes of the first and the last dataset in which a region is
+// unchanged, searching in both directions from dataset i. The region is given by its mark m, which
+// summarizes its identity and shape. Each element of datasets holds the marks of one dataset in the
+// timeline, sorted by key.
 func unchangedRange(datasets [][]dataset.Mark, i int, m dataset.Mark) (first, last int) {
 	hasRegion := func(marks []dataset.Mark) bool {
 		j, found := slices.BinarySearchFunc(marks, m.Key, func(n dataset.Mark, key uint64) int {

@@ -23,8 +23,9 @@ const MaxUploadBytes = 1 << 30
 // Add saves a file, and queues a run that builds a dataset from it. Once Add returns, the file is
 // on disk, and the run will finish even if the process restarts.
 //
-// Add returns ErrUpload if the file is truncated or does not match o, ErrTooLarge if it exceeds
-// MaxUploadBytes, ErrBusy if too many runs are queued, and ErrDiskFull if the disk is full.
+// Add returns ErrUpload if the file is truncated, or does not match the size or the digest in o. It
+// returns ErrTooLarge if the file exceeds MaxUploadBytes, ErrBusy if too many runs are queued, and
+// ErrDiskFull if the disk is full.
 func (a *Archive) Add(file io.Reader, o Options) (Run, error) {
 	r, err := a.add(file, o)
 	if err != nil {
@@ -68,7 +69,8 @@ func (a *Archive) add(file io.Reader, o Options) (Run, error) {
 
 func (a *Archive) uploadPath(id string) string { return filepath.Join(a.Dir, uploadsDir, id) }
 
-// reserveRunID returns the ID for a new run and counts it in a.activeUploads, or returns ErrBusy.
+// reserveRunID returns the ID for a new run, and increments a.activeUploads. It returns ErrBusy if
+// too many runs and uploads are pending.
 func (a *Archive) reserveRunID() (id string, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -86,7 +88,7 @@ func (a *Archive) reserveRunID() (id string, err error) {
 	return strconv.Itoa(a.lastRunID), nil
 }
 
-// recordRun adds a run to the list, saves the list, and wakes the worker. If saving fails, the run
+// recordRun adds a run to the list, saves the list, and wakes processRuns. If saving fails, the run
 // is removed again.
 func (a *Archive) recordRun(r Run) error {
 	a.mu.Lock()
@@ -102,8 +104,8 @@ func (a *Archive) recordRun(r Run) error {
 	return nil
 }
 
-// An uploadReader hashes an upload while it is read. Instead of io.EOF, it returns ErrUpload if the
-// size or digest differs from what the client declared.
+// An uploadReader hashes an upload while it is read. If the upload's size or digest differs from
+// what the client declared, the reader returns ErrUpload instead of io.EOF.
 type uploadReader struct {
 	from     io.Reader
 	declared Options

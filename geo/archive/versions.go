@@ -86,9 +86,9 @@ func (a *Archive) Dataset(version string) (*dataset.Dataset, error) {
 	})
 }
 
-// loadVerified is like Dataset, but first rechecks a file that was marked as damaged, because it
-// may have been repaired. Other files were verified when they were found, and are verified whenever
-// they are read.
+// loadVerified is like Dataset, but if the version's file is marked as damaged, it first checks the
+// file again, because the file might have been repaired. Other files need no extra check. They were
+// verified when the archive found them, and are verified whenever they are read.
 func (a *Archive) loadVerified(version string) (*dataset.Dataset, error) {
 	a.mu.Lock()
 	isReadable := a.versions[version] != nil
@@ -108,6 +108,7 @@ func (a *Archive) hasVersion(version string) bool {
 	return ok
 }
 
+// isVersion reports whether name has the form of a version, which is 12 hexadecimal digits.
 func isVersion(name string) bool {
 	return len(name) == 12 && strings.Trim(name, "0123456789abcdef") == ""
 }
@@ -149,8 +150,8 @@ func (a *Archive) readVersionInfo(version string) (*versionInfo, error) {
 }
 
 // markUnreadable records that reading a version failed with err, and returns the error to report.
-// If the archive has no record of the version, a missing file is not damage, and the result is
-// ErrNotFound. The active version stays usable, because it is in memory.
+// If the file is missing and the archive has no record of the version, nothing is recorded, and the
+// result is ErrNotFound. The active version stays usable, because it is in memory.
 func (a *Archive) markUnreadable(version string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		if !a.hasVersion(version) {

@@ -22,13 +22,14 @@ type View struct {
 	spans           lruCache[[][]span] // keyed by version; each value is indexed by layer and region
 }
 
-// maxCachedSpans is the number of versions whose spans a View caches. They need 4 bytes per region.
+// maxCachedSpans is the number of versions whose spans a View caches. The spans of a version need 4
+// bytes per region.
 const maxCachedSpans = 16
 
 // An Edition is a dataset together with its period in the timeline.
 type Edition struct {
 	*dataset.Dataset
-	From, To string // the first day and the day after the last; To is "" if there is no end
+	From, To string // From is the first day, and To is the day after the last, or "" if there is no end
 	entries  []Entry
 	spans    [][]span // indexed by layer and region
 }
@@ -113,8 +114,8 @@ func (v *View) spansOf(i int, d *dataset.Dataset) (all [][]span) {
 	return all
 }
 
-// newView returns a view of the last timeline for the current date. It omits unreadable entries, so
-// that the preceding version stays active.
+// newView returns a view of the last timeline for the current date. The view omits any version
+// whose file is unreadable, so the version before it stays active.
 func (a *Archive) newView(timelines []timeline) *View {
 	now, last := a.Now(), currentTimeline(timelines)
 	for {

@@ -40,9 +40,10 @@ func (a *Archive) nextRun() *Run {
 
 // executeRun finishes a run, unless the archive is closed first.
 //
-// It saves the number of attempts before it starts the build, as a last defense against a crash
-// loop. Although a build runs in a child process, it can still get the service killed if there is a
-// memory limit that the service cannot read.
+// executeRun saves the number of attempts before it starts the build, so that a build that crashes
+// the service is not retried forever. Such a crash is possible although the build runs in a child
+// process. If there is a memory limit that the service cannot read, the build can exceed it and get
+// the service killed.
 func (a *Archive) executeRun(ctx context.Context, r *Run) {
 	a.updateRun(r, func(r *Run) { r.Attempts, r.Stage, r.Stages = r.Attempts+1, "", nil })
 	err := fmt.Errorf("the process crashed or was killed %d times during this run", maxAttempts)
@@ -76,10 +77,11 @@ func (a *Archive) executeRun(ctx context.Context, r *Run) {
 	a.pruneRuns()
 }
 
-// updateRun changes a run, and reports whether the change was saved. Readers see the change only
-// after it has been written to disk. Otherwise a client could see that the run has finished and
-// activate another version. After a crash, the run would then restart, and activate its own version
-// again.
+// updateRun changes a run, and reports whether the change was saved.
+//
+// It writes the change to disk before readers can see it. Otherwise, a client could see that the
+// run has finished, and activate another version. If the service then crashed before the write, the
+// run would restart and activate its own version, which would undo the client's activation.
 func (a *Archive) updateRun(r *Run, change func(*Run)) bool {
 	a.saveMu.Lock()
 	defer a.saveMu.Unlock()
