@@ -98,7 +98,13 @@ func (v *View) loadEdition(i int) (*Edition, error) {
 		return nil, err
 	}
 	spans, err := v.spans.get(d.Version, func() ([][]span, error) { return v.spansOf(i, d), nil })
-	return &Edition{d, v.Entries[i].ValidFrom, endDate(v.Entries, i), v.Entries, spans}, err
+	return &Edition{
+		Dataset: d,
+		From:    v.Entries[i].ValidFrom,
+		To:      endDate(v.Entries, i),
+		entries: v.Entries,
+		spans:   spans,
+	}, err
 }
 
 // spansOf returns the span of every region in d, which is the dataset of entry i.
