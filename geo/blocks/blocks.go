@@ -52,25 +52,25 @@ func Divide(
 	if err != nil {
 		return nil, nil, err
 	}
-	l, err := p.cutBetweenClusters(minPeople)
+	pieces, err := p.cutBetweenClusters(minPeople)
 	if err != nil {
 		return nil, nil, err
 	}
-	s := stagePictures{window: chooseWindow(c, buildings), barriers: barriers, buildings: buildings}
-	s.addInput(c)
-	if err := s.addClusters(p, minPeople); err != nil {
+	stages := stagePictures{window: chooseWindow(c, buildings), barriers: barriers, buildings: buildings}
+	stages.addInput(c)
+	if err := stages.addClusters(p, minPeople); err != nil {
 		return nil, nil, err
 	}
-	if err := s.addPieces(l); err != nil {
+	if err := stages.addPieces(pieces); err != nil {
 		return nil, nil, err
 	}
-	l.mergeSmallPieces(minPeople)
-	divided, err := l.coverage(c)
+	pieces.mergeSmallPieces(minPeople)
+	divided, err := pieces.coverage(c)
 	if err != nil {
 		return nil, nil, err
 	}
-	s.addBlocks(c, divided)
-	return divided, s.pictures, nil
+	stages.addBlocks(c, divided)
+	return divided, stages.pictures, nil
 }
 
 // minPopulations returns the minimum population of a block for each region.

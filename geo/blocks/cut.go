@@ -111,8 +111,8 @@ func smooth(line []plane.Point) {
 
 // traceLine appends the rest of a dividing line that enters a triangle through the half-edge first.
 // The line passes through the midpoints of the edges between clusters.
-func (t *buildingClusters) traceLine(first int32, line []plane.Point) []plane.Point {
-	for e := first; ; {
+func (t *buildingClusters) traceLine(entry int32, line []plane.Point) []plane.Point {
+	for e := entry; ; {
 		t.markCrossed(e)
 		line = append(line, t.midpoint(e))
 		if t.isJunction(e) {
@@ -127,7 +127,7 @@ func (t *buildingClusters) traceLine(first int32, line []plane.Point) []plane.Po
 		if e == delaunay.None {
 			return append(line, t.midpoint(out), t.exitPoint(out))
 		}
-		if e == first {
+		if e == entry {
 			return append(line, t.midpoint(e))
 		}
 	}

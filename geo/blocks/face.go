@@ -38,9 +38,9 @@ func labelFaces(a *plane.Arrangement, borders []borderSegment) []int32 {
 			if !isBorder || hasSecondBorder != overlapping {
 				continue
 			}
-			f := &borders[e.Lines[0]]
-			left, right := f.left, f.right
-			if from, to := a.Points[e.From], a.Points[e.To]; dotProduct(f.ends[0], f.ends[1], from, to) < 0 {
+			border := &borders[e.Lines[0]]
+			left, right := border.left, border.right
+			if from, to := a.Points[e.From], a.Points[e.To]; dotProduct(border.ends[0], border.ends[1], from, to) < 0 {
 				left, right = right, left
 			}
 			labels[groups.root(e.Left)], labels[groups.root(e.Right)] = left, right
