@@ -19,8 +19,9 @@ import (
 // Layer is the name of the layer that Divide adds.
 const Layer = "block"
 
-// By default, a block should have at least an eighth of its region's population, and at least a
-// quarter of the mean population of the populated regions.
+// By default, the minimum population of a block is the larger of two values: its region's
+// population divided by regionDivisor, and the mean population of all populated regions divided by
+// meanDivisor.
 const (
 	regionDivisor = 8
 	meanDivisor   = 4
@@ -37,8 +38,8 @@ type Options struct {
 }
 
 // Divide returns c with a new first layer of blocks, and a picture of each stage. Within a block, a
-// person can walk between any two buildings with a positive weight, crossing barriers only by
-// bridge. Divide fails if a weight is invalid, or the lines intersect too often.
+// person can walk between any two inhabited buildings, crossing barriers only by bridge. Divide
+// fails if a building's weight is invalid, or if the borders and barriers intersect too often.
 func Divide(
 	c *region.Coverage, barriers []source.Barrier, buildings []source.Building, o Options,
 ) (*region.Coverage, []dataset.Picture, error) {

@@ -10,7 +10,7 @@ type cluster struct {
 	x, y, weight float64 // its weighted centroid and total weight
 	adjacent     map[int32]bool
 	merges       int   // the number of merges that formed it
-	mergedInto   int32 // none while the cluster still exists
+	mergedInto   int32 // the cluster that absorbed this one, or none
 }
 
 // A mergeCandidate is a pair of adjacent clusters.
@@ -22,8 +22,8 @@ type mergeCandidate struct {
 }
 
 // clusterPoints returns the cluster of each point. It merges adjacent clusters until each weighs at
-// least minWeight. It always picks the pair whose merge adds the least to the sum of squared
-// distances between buildings and their cluster's centroid (Ward 1963).
+// least minWeight. Each step merges the pair with the lowest cost. The cost is the increase in the
+// sum of squared distances from the buildings to their cluster's centroid (Ward 1963).
 func clusterPoints(t *delaunay.Triangulation, weights []float64, minWeight float64) []int32 {
 	nodes := make([]cluster, len(weights))
 	var queue plane.Queue[mergeCandidate]

@@ -12,7 +12,8 @@ import (
 // smoothingPasses is the number of times that a line between clusters is smoothed.
 const smoothingPasses = 8
 
-// buildingClusters holds the triangulated buildings of one plot, and their clusters.
+// buildingClusters holds the triangulated buildings of one plot, and their clusters. The methods
+// refer to a side of a triangle, called a half-edge, by its number e.
 type buildingClusters struct {
 	*delaunay.Triangulation         // in projected coordinates
 	clusters                []int32 // the cluster of each point
@@ -65,8 +66,9 @@ func (f localProjection) unproject(p plane.Point) plane.Point {
 	return plane.Point{X: int32(math.Round(float64(p.X) / f.lonScale)), Y: p.Y}
 }
 
-// dividingLines returns the lines halfway between the clusters. Each line is closed, or ends at the
-// box or where three clusters meet.
+// dividingLines returns the lines halfway between the clusters. A line is either a closed loop, or
+// has each of its ends on the plot's bounding box or at a junction. A junction is a triangle in
+// which three clusters meet.
 func (t *buildingClusters) dividingLines() (lines [][]plane.Point) {
 	// Trace the lines that enter through the convex hull.
 	for e := range int32(len(t.From)) {
@@ -109,8 +111,9 @@ func smooth(line []plane.Point) {
 	}
 }
 
-// traceLine appends the rest of a dividing line that enters a triangle through the half-edge first.
-// The line passes through the midpoints of the edges between clusters.
+// traceLine follows a dividing line from the given half-edge, through which the line enters a
+// triangle. It appends the points to line, and returns the result. The line passes through the
+// midpoint of each edge that connects two clusters.
 func (t *buildingClusters) traceLine(entry int32, line []plane.Point) []plane.Point {
 	for e := entry; ; {
 		t.markCrossed(e)
@@ -158,6 +161,7 @@ func (t *buildingClusters) midpoint(e int32) plane.Point {
 	return plane.Midpoint(t.corner(e), t.corner(delaunay.Next(e)))
 }
 
+// centroid returns the centroid of the triangle that contains the half-edge e.
 func (t *buildingClusters) centroid(e int32) plane.Point {
 	first := e - e%3
 	return plane.Centroid(t.corner(first), t.corner(first+1), t.corner(first+2))

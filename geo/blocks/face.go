@@ -19,8 +19,9 @@ type borderSegment struct {
 	left, right int32
 }
 
-// labelFaces returns, for each face, the label of the area that contains it. The arrangement's
-// first lines must be the given borders, and those must enclose all land.
+// labelFaces returns, for each face of the arrangement, the label of the area that contains the
+// face. The arrangement's list of lines must start with the given borders, and those borders must
+// enclose all land.
 func labelFaces(a *plane.Arrangement, borders []borderSegment) []int32 {
 	groups, labels := newDisjointSets(len(a.Faces)), slices.Repeat([]int32{none}, len(a.Faces))
 	// Two faces are in the same area if the line between them is not a border.
@@ -29,8 +30,9 @@ func labelFaces(a *plane.Arrangement, borders []borderSegment) []int32 {
 			groups.union(e.Left, e.Right)
 		}
 	}
-	// If snapping moved several borders onto the same edge, the labels of that edge are unreliable.
-	// Apply the labels of such edges first, so that the labels of the other edges overwrite them.
+	// Snapping to the grid can move several borders onto the same edge, and the labels of such an
+	// edge are unreliable. Apply those labels first, so that the labels of the other edges
+	// overwrite them.
 	for _, overlapping := range []bool{true, false} {
 		for _, e := range a.Edges {
 			isBorder := int(e.Lines[0]) < len(borders)
@@ -82,8 +84,9 @@ func (s disjointSets) root(i int32) int32 {
 // union merges the sets of a and b. The root of a remains the root.
 func (s disjointSets) union(a, b int32) { s[s.root(b)] = s.root(a) }
 
-// facesAt returns the face that contains each building. A building on an edge is in the face east
-// of it, or north of it if the edge is horizontal. It sweeps a vertical line from west to east.
+// facesAt returns the face that contains each building. A building on an edge belongs to the face
+// east of the edge, or north of it if the edge is horizontal. The function sweeps a vertical line
+// from west to east.
 func facesAt(a *plane.Arrangement, buildings []source.Building) []int32 {
 	s := sweep{Arrangement: a}
 	for i := range a.Edges {
@@ -134,7 +137,8 @@ func (s *sweep) advanceTo(p plane.Point) int32 {
 	above := sort.Search(len(s.crossed), func(i int) bool {
 		from, to := s.Points[s.crossed[i].From], s.Points[s.crossed[i].To]
 		side := plane.Orient(from, to, p)
-		// A point on a rising edge is in the face below, which is east of it.
+		// If an edge rises to the east, the face below the edge is also the face east of it. A
+		// point exactly on such an edge therefore counts as below.
 		return side < 0 || side == 0 && to.Y > from.Y
 	})
 	if above == 0 {

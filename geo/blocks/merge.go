@@ -16,9 +16,9 @@ const (
 )
 
 // mergeSmallPieces merges each piece that is too thin or has too few people into the neighbor with
-// which it shares the longest open border. It then merges the remaining unpopulated pieces across
-// their longest border of any kind. minPeople holds the minimum population of a block for each
-// region.
+// which it shares the longest open border. It then merges each remaining unpopulated piece across
+// its longest border, even if that border is a barrier. minPeople holds the minimum population of a
+// block for each region.
 func (l *pieceMap) mergeSmallPieces(minPeople []float64) {
 	isSmall := func(p *piece) bool {
 		// Twice the area divided by the perimeter is the average width.
@@ -35,8 +35,9 @@ func (l *pieceMap) mergeSmallPieces(minPeople []float64) {
 	})
 }
 
-// mergeRepeatedly merges small pieces, the least populous first, into the neighbor whose link has
-// the highest score. It stops when no small piece has a link with a positive score.
+// mergeRepeatedly merges each small piece into the neighbor whose link has the highest score. It
+// starts with the least populous piece, and stops when no small piece has a link with a positive
+// score.
 func (l *pieceMap) mergeRepeatedly(isSmall func(p *piece) bool, score func(b link) float64) {
 	for changed := true; changed; {
 		changed = false
@@ -59,7 +60,8 @@ func (l *pieceMap) mergeRepeatedly(isSmall func(p *piece) bool, score func(b lin
 	}
 }
 
-// byPopulation returns the pieces that are in a region, sorted by ascending population.
+// byPopulation returns all pieces, except those outside every region, sorted by ascending
+// population.
 func (l *pieceMap) byPopulation() (pieces []int32) {
 	for i := range l.pieces {
 		if l.root(int32(i)) == int32(i) && l.pieces[i].region != none {
@@ -96,7 +98,8 @@ func (l *pieceMap) coverage(c *region.Coverage) (*region.Coverage, error) {
 	piecesOf := map[int32][]int32{} // by region
 	for _, i := range slices.Backward(l.byPopulation()) {
 		r := l.pieces[i].region
-		// An unpopulated island joins the region's first block.
+		// A piece that is still unpopulated has no neighbor to merge with, so it is an island. It
+		// joins the region's most populous block.
 		if l.pieces[i].people == 0 && len(piecesOf[r]) > 0 {
 			l.union(piecesOf[r][0], i)
 			continue

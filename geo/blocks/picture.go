@@ -42,15 +42,16 @@ func (p *picture) toPixels(q plane.Point) (x, y float64) {
 		(float64(p.window.Max.Y) - float64(q.Y)) / p.pixelSize
 }
 
-// drawPath draws the lines that are visible in the window, with a CSS class.
+// drawPath draws lines as one SVG path with the given CSS class. It skips the lines that are
+// outside the window.
 func (p *picture) drawPath(class string, lines ...[]plane.Point) {
 	if d := p.pathData(lines...); d != "" {
 		fmt.Fprintf(p, `<path class="%s" d="%s"/>`, class, d)
 	}
 }
 
-// pathData returns the d attribute of an SVG path. It computes in tenths of a pixel, so that
-// relative steps do not accumulate rounding errors.
+// pathData returns the d attribute of an SVG path. The path consists of relative steps. Each point
+// is first rounded to a tenth of a pixel, so that the steps do not accumulate rounding errors.
 func (p *picture) pathData(lines ...[]plane.Point) string {
 	var d strings.Builder
 	for _, line := range lines {
@@ -80,8 +81,8 @@ func (p *picture) pathData(lines ...[]plane.Point) string {
 
 func formatTenths(n int) string { return strings.TrimSuffix(fmt.Sprintf("%.1f", float64(n)/10), ".0") }
 
-// drawRegions fills each region of the finest layer with the color that is rarest among its
-// neighbors.
+// drawRegions fills the regions of the finest layer. Each region gets the color that its neighbors
+// use least.
 func (p *picture) drawRegions(c *region.Coverage) {
 	colorOf := map[int32]int{}
 	for r := range c.Within(0, p.window) {

@@ -8,7 +8,8 @@ import (
 	"dongne/geo/source"
 )
 
-// plots are the parts into which barriers divide the regions. Each plot is one face.
+// plots are the parts into which barriers divide the regions. Each plot is one face of the
+// arrangement.
 type plots struct {
 	*plane.Arrangement
 	regions   []int32             // the region of each plot, or none
@@ -98,8 +99,9 @@ func (p *plots) cutBetweenClusters(minPeople []float64) (*pieceMap, error) {
 	return l, nil
 }
 
-// newPieceMap returns the pieces of an arrangement whose lines are the edges of the plots, followed
-// by the dividing lines.
+// newPieceMap returns the pieces of an arrangement. The arrangement's lines must be the plots'
+// edges, which are given as borders, followed by the dividing lines between clusters. cutPlots[i]
+// is the plot that dividing line i cuts.
 func (p *plots) newPieceMap(a *plane.Arrangement, borders []borderSegment, cutPlots []int32) *pieceMap {
 	plotOf := labelFaces(a, borders)
 	edgeKinds, open := make([]edgeKind, len(a.Edges)), make([]bool, len(a.Edges))

@@ -96,8 +96,9 @@ func (s *stagePictures) addPieces(l *pieceMap) error {
 	return nil
 }
 
-// visibleCoverage returns a coverage of the faces in the window, with one region per group of
-// faces. It also returns each region's group. It omits a face if groupOf returns none for it.
+// visibleCoverage returns a coverage of the faces in the window. Faces for which groupOf returns
+// the same group become one region, and a face is omitted if its group is none. The second result
+// holds the group of each region.
 func (s *stagePictures) visibleCoverage(
 	a *plane.Arrangement, groupOf func(face int32) int32,
 ) (*region.Coverage, []int32, error) {
@@ -166,9 +167,9 @@ func (s *stagePictures) drawBuildings(p *picture) {
 	}
 }
 
-// chooseWindow returns the area that the pictures show. It is centered on the population of the
-// most populous region, and contains about buildingsShown buildings. If no region is populated, it
-// is the entire coverage.
+// chooseWindow returns the area that the pictures show. Its center is the average location of the
+// people in the most populous region, and it contains about buildingsShown buildings. If no region
+// is populated, the window is the entire coverage.
 func chooseWindow(c *region.Coverage, buildings []source.Building) plane.Box {
 	type weightedSum struct{ people, x, y float64 }
 	sums, largest := make([]weightedSum, len(c.Layers()[0].Regions)), weightedSum{}

@@ -63,8 +63,8 @@ func Build(ctx context.Context, data *source.Data, report *source.Report, validF
 			return nil, fmt.Errorf("narrow: %w", err)
 		}
 		d.Pictures = pictures
-		// If the file has only a few stray points, no region is split. A layer of blocks would then
-		// repeat the layer above it.
+		// If the only buildings in the file are a few stray points, no region is split. Each block
+		// would then equal its region, so the layer of blocks is omitted.
 		if len(blocks.Layers()[0].Regions) > len(c.Layers()[0].Regions) {
 			d.Coverage = blocks
 		}
@@ -89,8 +89,9 @@ func splitIntoBlocks(c *region.Coverage,
 }
 
 // shareOf returns an area as a fraction of all land. The result is capped at 1, because several
-// repairs can affect the same land. It is rounded, because it is stored in the dataset's file,
-// where a tiny floating-point difference would change the version.
+// repairs can affect the same land. The result is also rounded. It is stored in the dataset's file,
+// and the version is a hash of that file, so a tiny floating-point difference would change the
+// version.
 func shareOf(c *region.Coverage, squareMeters int64) float64 {
 	totalArea := 0.0
 	for i := range c.Layers()[0].Regions {
@@ -99,8 +100,8 @@ func shareOf(c *region.Coverage, squareMeters int64) float64 {
 	return min(math.Round(1e6*float64(squareMeters)/max(totalArea, 1))/1e6, 1)
 }
 
-// tinySquareMeters is the area up to which a region might not contain any grid point, and so might
-// not contain its own label.
+// tinySquareMeters is the area up to which a region counts as tiny. A region's label is a grid
+// point that should be inside the region, but a tiny region might not contain any grid point.
 const tinySquareMeters = 1
 
 // checkLabels verifies that a lookup of each region's label, which is a point inside it, returns

@@ -13,7 +13,8 @@ import (
 // border is digitized separately for each of its two regions.
 const maxGapMeters = 20
 
-// A landMap is an arrangement of the regions' borders. The Areas of its faces are region indexes.
+// A landMap holds the faces into which the regions' borders divide the plane. The Areas field of
+// each face lists the indexes of the regions that cover the face.
 type landMap struct {
 	*plane.Arrangement
 	faceEdges []int32 // one edge of each face
@@ -102,7 +103,7 @@ func (l *landMap) assignFaces(regions []source.Region, report *source.Report) (o
 	return owners
 }
 
-// regionSizes returns each region's area in square units.
+// regionSizes returns each region's area in square grid units.
 func (l *landMap) regionSizes(regions int) []float64 {
 	sizes := make([]float64, regions)
 	for _, f := range l.Faces {
@@ -133,7 +134,8 @@ type gap struct {
 // closeGaps assigns each narrow gap to the region with which it shares the longest border.
 func (l *landMap) closeGaps(regions []source.Region, owners []int32, report *source.Report) {
 	gaps := l.findGaps(owners)
-	// Repeat, because a gap that borders only other gaps can be closed only after one of them.
+	// Repeat until nothing changes. If a gap borders only other gaps, it can be closed only after
+	// one of those has been closed.
 	for changed := true; changed; {
 		changed = false
 		for i, g := range gaps {
@@ -175,8 +177,9 @@ func (l *landMap) closeGaps(regions []source.Region, owners []int32, report *sou
 	}
 }
 
+// findGaps returns the faces without an owner, except for face 0, which is the unbounded face.
 func (l *landMap) findGaps(owners []int32) (gaps []gap) {
-	number := make([]int32, len(l.Faces)) // each face's index in gaps + 1, or 0
+	number := make([]int32, len(l.Faces)) // for each face, 1 + its index in gaps, or 0 if it is not a gap
 	for i := range l.Faces[1:] {
 		if face := int32(i + 1); owners[face] == region.None {
 			gaps = append(gaps, gap{face, map[int32]float64{}})

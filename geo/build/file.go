@@ -19,7 +19,8 @@ import (
 // readingShare is the fraction of the progress bar that reading the files takes.
 const readingShare = 0.25
 
-// ErrAlreadyBuilt means that options were given for a file that is a built dataset.
+// ErrAlreadyBuilt means that the input is already a built dataset, but the caller passed options
+// that apply only to border files.
 var ErrAlreadyBuilt = errors.New("build: the file is already a built dataset; " +
 	"omit the options id, name, layers and crs")
 
@@ -33,7 +34,7 @@ func File(
 }
 
 // Files is like File, but accepts several files that are levels of the same territory, such as
-// neighborhoods and districts. size is their total size.
+// neighborhoods and districts. The size argument is the total size of the files.
 func Files(
 	ctx context.Context, files []convert.File, size int64, o source.Options, validFrom string,
 	progress Progress,

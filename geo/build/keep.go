@@ -19,16 +19,19 @@ import (
 // has a different ID in the dataset.
 const sourceIDProperty = "source_id"
 
-// KeepIDs returns d with the region IDs of the previous dataset, which clients may have stored. It
-// does not modify its arguments, and returns d itself if previous is nil or no ID needs to change.
+// KeepIDs returns d with the region IDs of the previous dataset, because clients might have stored
+// those IDs. It does not modify its arguments, and returns d itself if previous is nil or no ID
+// needs to change.
 //
-// A region that also exists in the previous dataset gets the ID that it has there. Any other region
-// whose ID is used there gets a derived ID, so that a stored ID does not refer to a different
-// place. The report lists both cases.
+// A region that also exists in the previous dataset keeps its previous ID. If a new region has an
+// ID that the previous dataset uses, the region gets another ID from source.DeriveID, so that a
+// stored ID never refers to a different place. The report lists both cases.
 //
-// There are two exceptions, in which a region keeps the ID from the new file: if o specifies the
-// layer's ID property, and if the new file has its IDs in the same key property as the previous
-// file.
+// There are two exceptions, in which a region keeps the ID from the new file:
+//
+//   - The options specify the property that holds the layer's IDs.
+//   - The new file has its IDs in the same key property as the previous file. A key property holds
+//     codes, rather than names or row numbers.
 func KeepIDs(d, previous *dataset.Dataset, o source.Options) (*dataset.Dataset, error) {
 	if previous == nil {
 		return d, nil
@@ -87,9 +90,10 @@ func previousLayer(before, after *region.Coverage, layer int) int {
 	return -1
 }
 
-// hasExplicitIDs reports whether the options specify the property that holds a layer's IDs. With
-// several files, the id option applies to each file that has the property. The report's "guessed"
-// finding records which layers used it.
+// hasExplicitIDs reports whether the options specify the property that holds a layer's IDs. Either
+// the layers option (levels) or the id option can do so. With several files, the id option applies
+// only to the files that have that property. To find out whether it applied to this layer, the
+// function searches the report's "guessed" finding, which lists LAYER=PROPERTY for each layer.
 func hasExplicitIDs(layer, id string, levels []source.Level, report *source.Report) bool {
 	inLayers := slices.ContainsFunc(levels, func(l source.Level) bool {
 		return l.Name == layer && l.Layers != ""
@@ -109,9 +113,9 @@ func (m *matcher) hasSameKey(before, after *source.Report) bool {
 	if oldKey, ok := before.GuessedKey(m.before.name()); ok {
 		return strings.EqualFold(oldKey, key)
 	}
-	// The previous key was not guessed but specified, so the report does not name it. However, a
-	// region stores only the properties that no layer uses. If no previous region has this
-	// property, assume that it was the key.
+	// The previous report names no key, because the uploader specified the key explicitly. A region
+	// stores only the properties that no layer uses, so the key is missing from its properties. If
+	// no previous region has the new key as a property, assume that it was the previous key too.
 	return !slices.ContainsFunc(m.before.regions(), func(r region.Region) bool {
 		return decodeProperties(r)[key] != nil
 	})
@@ -132,7 +136,8 @@ func renameBlocks(blocks, oldParents, newParents []region.Region) {
 	}
 }
 
-// assignIDs sets the final ID of each region, and reports each one that differs from the file's.
+// assignIDs sets the final ID of each region, and reports each ID that differs from the ID in the
+// file.
 func (m *matcher) assignIDs(report *source.Report) {
 	matches := m.match()
 	oldIDs := map[string]bool{}
@@ -152,8 +157,9 @@ func (m *matcher) assignIDs(report *source.Report) {
 	for i := range m.regions {
 		r, label := &m.regions[i], m.after.facts(int32(i)).Label
 		idInFile, finding := r.ID, source.Finding{}
-		// These are two codes for the finding's message. keyCode is used if the ID that is replaced
-		// was a value in the file, and code otherwise.
+		// The finding's message has two variants, each identified by a message code. keyCode
+		// selects the variant for a replaced ID that was a value in the file, and code selects the
+		// variant for an ID that geo had generated.
 		var code, keyCode string
 		value, derived := source.CutDerivedID(idInFile)
 		mayReuseID := (m.explicitIDs || m.sameKey) && !derived && !keptIDs[r.ID]
@@ -186,7 +192,8 @@ func (m *matcher) assignIDs(report *source.Report) {
 	}
 }
 
-// withSourceID adds sourceIDProperty to a JSON object, unless the file already has that property.
+// withSourceID adds sourceIDProperty to a region's properties, which are a JSON object. It changes
+// nothing if the object already has that property.
 func withSourceID(properties, id string) string {
 	fields := map[string]json.RawMessage{}
 	err := json.Unmarshal([]byte(cmp.Or(properties, "{}")), &fields)
@@ -198,7 +205,8 @@ func withSourceID(properties, id string) string {
 	return string(encoded)
 }
 
-// indexByFileID maps each region's ID, and the ID that it had in its file, to its number.
+// indexByFileID returns a map from IDs to region numbers. Each region is listed under its current
+// ID, and under the ID that it had in its file.
 func indexByFileID(regions []region.Region) map[string]int32 {
 	numbers := map[string]int32{}
 	for n, r := range regions {
@@ -223,9 +231,9 @@ func decodeProperties(r region.Region) (fields map[string]any) {
 	return fields
 }
 
-// withLayers returns a copy of c that has the given layers. They must list the same regions in the
-// same order as c's layers, but may give them other IDs. A coverage numbers its regions in the
-// order of their IDs, so withLayers sorts them and updates all references.
+// withLayers returns a copy of c that has the given layers. These layers must list the same regions
+// in the same order as c's layers, but the IDs can differ. A coverage numbers its regions in the
+// order of their IDs, so withLayers sorts the regions and updates all references to their numbers.
 func withLayers(c *region.Coverage, layers []region.Layer) (*region.Coverage, error) {
 	var numbers []int32 // the new number of each region in the layer that was sorted last
 	renumber := func(n int32) int32 {

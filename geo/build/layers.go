@@ -81,8 +81,8 @@ func buildLayers(names []string, regions []source.Region, report *source.Report)
 	return layers
 }
 
-// setParent makes r.Places[i+1] the parent of r.Places[i]. If that region already has a different
-// parent, it keeps that parent, and the conflict is reported.
+// setParent makes r.Places[i+1] the parent of r.Places[i]. If r.Places[i] already has a different
+// parent, the existing parent stays, and the conflict is reported.
 func setParent(layer, next *region.Layer, r *source.Region, i int, report *source.Report) {
 	number, parent := layer.Find(r.Places[i].ID), next.Find(r.Places[i+1].ID)
 	current := &layer.Regions[number].Parent

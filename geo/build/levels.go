@@ -44,8 +44,9 @@ func readLevel(s *source.Set, i int, o source.Options, layers []source.Level) (*
 	return l, err
 }
 
-// overlayWith computes the overlay with a coarser level. If the two are not levels of the same
-// territory, it returns the reason, and otherwise "". For requireMutual, see overlay.checkLevels.
+// overlayWith computes the overlay of l with a coarser level, and stores it in l. If the two are
+// not levels of the same territory, it returns the reason, and otherwise "". One level must cover
+// most of the other. If requireMutual is set, each must cover most of the other.
 func (l *level) overlayWith(coarse *level, requireMutual bool) (problem string) {
 	over, err := newOverlay(l.Regions, coarse.Regions)
 	if err != nil {
@@ -68,8 +69,8 @@ func (l *level) isNameless() bool {
 func joinFiles(files []*source.Set, o source.Options, layers []source.Level,
 	report *source.Report) (*source.Data, error) {
 	// Sort the files from finest to coarsest by the size of their regions, and put files without
-	// regions last. The number of regions would be misleading, because the finest level might cover
-	// only one town.
+	// regions last. Sorting by the number of regions would not work, because the finest level might
+	// cover only one town.
 	slices.SortStableFunc(files, func(a, b *source.Set) int {
 		return cmp.Or(-cmp.Compare(min(a.Regions(), 1), min(b.Regions(), 1)), cmp.Compare(a.Size(), b.Size()))
 	})
@@ -112,9 +113,9 @@ func joinFiles(files []*source.Set, o source.Options, layers []source.Level,
 	return data, nil
 }
 
-// joinObjects is like joinFiles for the objects of a TopoJSON file, but skips objects that are not
-// levels. If the given layers specify their ID properties, they all come from one object, so it
-// reads only the largest.
+// joinObjects combines the objects of a TopoJSON file that are levels of the same territory, and
+// skips the other objects. If every given layer specifies its ID property, all layers come from the
+// properties of one object. In that case, joinObjects reads only the largest object.
 func joinObjects(objects []*source.Set, o source.Options, layers []source.Level,
 	report *source.Report) (*source.Data, error) {
 	if len(layers) > 0 && allSpecifyProperties(layers) {
@@ -134,6 +135,8 @@ func joinObjects(objects []*source.Set, o source.Options, layers []source.Level,
 		switch {
 		case i == 0 && err != nil:
 			return nil, err
+		// Skip an object that is unreadable, has no names, or does not cover the same land as the
+		// previous level.
 		case i > 0 && (err != nil || l.isNameless() || levels[len(levels)-1].overlayWith(l, true) != ""):
 			report.Add(s.SkippedFinding(objects[0]))
 		default:
@@ -184,7 +187,8 @@ func joinLevels(levels []*level, layers []source.Level, report *source.Report) (
 		if len(layers) > 0 {
 			l.Layers = l.Layers[:1]
 		}
-		// The overlay is stale if the coarser level gained regions.
+		// If addRestRegions added regions to the coarser level, the overlay with that level is out
+		// of date.
 		if addedRest {
 			if l.overlap, err = newOverlay(l.Regions, coarse.Regions); err != nil {
 				return nil, err
@@ -197,9 +201,9 @@ func joinLevels(levels []*level, layers []source.Level, report *source.Report) (
 	return coarse, nil
 }
 
-// layerNames returns the names of the given layers. If there are none, it guesses a name for each
-// level from the names of files, objects and properties. If the guesses are not in order from
-// finest to coarsest, it uses defaultLayers.
+// layerNames returns a name for each level. If the caller specified layers, it returns their names.
+// Otherwise, it guesses the names from the names of files, objects and properties. If the guesses
+// are not in order from finest to coarsest, it uses defaultLayers.
 func layerNames(levels []*level, layers []source.Level) (names []string, err error) {
 	if len(layers) > 0 && len(layers) != len(levels) {
 		return nil, levelCountError(len(levels), layers)

@@ -24,7 +24,8 @@ func (v layerView) locate(p plane.Point) int32 {
 	return v.coverage.Above(v.layer, v.coverage.Locate(p))
 }
 
-// A matcher finds the regions of a new layer in the same layer of the previous dataset.
+// A matcher finds out which regions of a new layer also exist in the corresponding layer of the
+// previous dataset.
 type matcher struct {
 	before, after layerView
 	regions       []region.Region // a copy of the new layer's regions; receives the final IDs
@@ -79,8 +80,9 @@ func findRegion[K comparable](numbers map[K]int32, key K) int32 {
 	return region.None
 }
 
-// match returns the number of each region in the previous layer, or region.None. No previous region
-// is matched twice. It applies each rule to all regions before it tries the next rule.
+// match returns, for each new region, the number of the matching previous region, or region.None.
+// No previous region is matched twice. Each rule is applied to all regions before the next rule is
+// tried.
 func (m *matcher) match() []int32 {
 	matches := slices.Repeat([]int32{region.None}, len(m.regions))
 	claimed := map[int32]bool{}
@@ -100,10 +102,10 @@ func (m *matcher) match() []int32 {
 
 // mayKeepID reports whether region n is allowed to take over a previous region's ID.
 //
-// Usually it is. But if the ID property was specified, or is the same key as in the previous file,
-// a changed ID in the file is deliberate, and must not be replaced. The exception is an ID that geo
-// derived from a missing or duplicate value. It can still be replaced by another ID that was
-// derived from that value.
+// It usually is. But if the options specify the ID property, or if both files use the same key
+// property, a changed ID in the file is deliberate, and must not be replaced. The exception is an
+// ID that geo derived itself, because the value in the file was missing or a duplicate. Such an ID
+// can be replaced by a previous ID that was derived from the same value.
 func (m *matcher) mayKeepID(old, n int32) bool {
 	oldID, id := m.before.regions()[old].ID, m.regions[n].ID
 	if m.isBlockLayer { // a block's ID starts with its parent's ID
@@ -124,10 +126,10 @@ func (m *matcher) mayKeepID(old, n int32) bool {
 	return derived && strings.HasPrefix(oldID, value) && !usedInFile
 }
 
-// hasSameShape reports whether region n has roughly the same shape as a previous region. Two
-// unrelated maps have some regions with similar areas and centroids by chance. So the bounding
-// boxes must also be similar, or the areas nearly equal. If the region's name has changed, both
-// must be true.
+// hasSameShape reports whether region n has roughly the same shape as a previous region. Similar
+// areas and centroids are not enough, because some regions of two unrelated maps have those by
+// chance. In addition, the bounding boxes must be similar, or the areas must be nearly equal. If
+// the region's name has changed, both of these conditions must hold.
 func (m *matcher) hasSameShape(old, n int32) bool {
 	const areaTolerance = 0.001
 	a, b := m.before.facts(old), m.after.facts(n)
@@ -140,7 +142,8 @@ func (m *matcher) hasSameShape(old, n int32) bool {
 	return similar && a.Alike(b) && m.containsLabel(old, n)
 }
 
-// similarBoxes reports whether no side of a box has moved by more than a twentieth of its extent.
+// similarBoxes reports whether each side of b is near the same side of a. The tolerance is a
+// twentieth of a's width or height.
 func similarBoxes(a, b plane.Box) bool {
 	distance := func(p, q int32) float64 { return math.Abs(float64(p) - float64(q)) }
 	dx := max(distance(a.Min.X, b.Min.X), distance(a.Max.X, b.Max.X))

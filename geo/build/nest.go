@@ -16,9 +16,9 @@ func layerRank(layer string) int {
 	return len(defaultLayers)
 }
 
-// attachParents appends each region's ancestors in the coarser level to its Places. The level might
-// also have ancestor layers that were read from its own properties. They are kept only if they are
-// coarser than all layers of the coarser level.
+// attachParents appends each region's ancestors in the coarser level to the region's Places. The
+// properties of l's regions might also name ancestors, which form additional layers. Such a layer
+// is kept only if it is coarser than all layers of the coarser level.
 func (l *level) attachParents(coarse *source.Data, report *source.Report) {
 	layers := append(l.Layers[:1:1], coarse.Layers...)
 	var retained []int
@@ -83,8 +83,9 @@ func (l *level) findParents(coarse *source.Data, report *source.Report) []int32 
 }
 
 // parentsByIDPrefix returns, for each region, the coarser region whose ID is the longest prefix of
-// its ID. It returns nil if any region has no such parent. It also returns nil if the overlay gives
-// most regions another parent, because the prefixes are then a coincidence.
+// the region's ID. It returns nil if any region has no such parent. It also returns nil if most
+// regions do not lie in the parent that their prefix suggests, because the prefixes are then a
+// coincidence.
 func (l *level) parentsByIDPrefix(coarse []source.Region) []int32 {
 	number := map[string]int32{}
 	for i, r := range coarse {
@@ -109,9 +110,10 @@ func (l *level) parentsByIDPrefix(coarse []source.Region) []int32 {
 	return parents
 }
 
-// addRestRegions looks for coarser regions that this level leaves largely uncovered. For each, it
-// adds a region with Rest set, which will own the uncovered land. It reports whether it added any.
-// Smaller uncovered areas only get a finding.
+// addRestRegions looks for coarser regions of which this level leaves at least minRestShare
+// uncovered. For each one, it adds a region with Rest set to this level, and that region will own
+// the uncovered land. Smaller uncovered areas get a finding, but no region. The result reports
+// whether any region was added.
 func (l *level) addRestRegions(coarse *source.Data, report *source.Report) (added bool) {
 	taken, hasChildren := map[string]bool{}, map[string]bool{}
 	for _, r := range l.Regions {

@@ -55,7 +55,9 @@ func newOverlay(fine, coarse []source.Region) (*overlay, error) {
 	return o, nil
 }
 
-// faceOwner returns the candidate that assignFaces would choose, or region.None.
+// faceOwner chooses the owner of a face from the regions that cover it, or returns region.None.
+// Like assignFaces, it chooses the smallest region, and considers regions with Rest set only if
+// there is no other.
 func faceOwner(candidates []int32, regions []source.Region, sizes []float64) int32 {
 	if r := smallestRegion(candidates, regions, sizes, false); r != region.None {
 		return r
@@ -63,9 +65,9 @@ func faceOwner(candidates []int32, regions []source.Region, sizes []float64) int
 	return smallestRegion(candidates, regions, sizes, true)
 }
 
-// mainParent returns the coarser region that covers most of a finer region, or region.None. It also
-// returns the parent's share of the finer region, not counting land that is outside all coarser
-// regions.
+// mainParent returns the coarser region that covers the largest part of a finer region, or
+// region.None. It also returns the share of the finer region's land that is in this parent. Land
+// outside all coarser regions is not counted.
 func (o *overlay) mainParent(fine int) (parent int32, share float64) {
 	parent, total := region.None, 0.0
 	for _, r := range slices.Sorted(maps.Keys(o.commonAreas[fine])) {

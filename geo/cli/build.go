@@ -53,7 +53,8 @@ func buildFile(ctx context.Context, c *terminal.Command, args []string) (int, er
 			return terminal.ExitFailed, fmt.Errorf("-previous %s: %w", *previous, err)
 		}
 	}
-	// A file that is already a dataset has its own start date.
+	// If the input was already a built dataset, it has its own start date, which -valid-from
+	// overrides.
 	d.ValidFrom = cmp.Or(in.validFrom, d.ValidFrom)
 	var layers []string
 	for _, l := range d.Coverage.Layers() {
@@ -91,8 +92,9 @@ func keepIDs(d *dataset.Dataset, path string, o source.Options) (*dataset.Datase
 	return build.KeepIDs(d, previous, o)
 }
 
-// printReport prints the count and the first findings of each kind, and the repaired area. It
-// returns terminal.ExitIncomplete if a feature was dropped.
+// printReport prints a build report. For each kind of finding, it prints the count and a few
+// examples. It then prints the repaired area. It returns terminal.ExitIncomplete if a feature was
+// dropped.
 func printReport(c *terminal.Command, r *source.Report) (code int) {
 	for _, kind := range r.Kinds() {
 		fmt.Fprintf(c.Stderr, "%8s  %s\n", units.Grouped(r.Counts[kind]), kind)

@@ -58,7 +58,7 @@ type input struct {
 	source.Options
 }
 
-// addFlags defines -in, and the flags of addFormatFlags.
+// addFlags defines the flag -in, and the flags that control how files are read.
 func (in *input) addFlags(set *flag.FlagSet) {
 	const help = "read borders from this `file`; repeat the flag for several levels"
 	set.Func("in", help, func(name string) error {
@@ -80,9 +80,10 @@ func (in *input) addFormatFlags(set *flag.FlagSet) {
 			"or with their ID and name properties, such as neighbourhood=adm_cd:adm_nm,district=sgg")
 }
 
-// setEncoding handles the flag -encoding. It also accepts an encoding that is known but not
-// supported, so that the error comes later, when the file is read. That error can suggest the right
-// conversion command, which is ogr2ogr for a shapefile and iconv for other files.
+// setEncoding handles the flag -encoding. It also accepts the name of an encoding that geo
+// recognizes but cannot decode. The error is then delayed until the file is read and its format is
+// known, so that the message can suggest the right conversion command: ogr2ogr for a shapefile, and
+// iconv for other files.
 func (in *input) setEncoding(name string) error {
 	in.Encoding = charset.Label(name)
 	if in.Encoding.IsDeclared() {
@@ -126,7 +127,7 @@ func buildInput(ctx context.Context, c *terminal.Command, in input) (*dataset.Da
 	return build.Files(ctx, files, totalBytes, in.Options, validFrom, showProgress)
 }
 
-// openFile opens an input file, or standard input for "-". size is 0 if it is unknown.
+// openFile opens an input file, or standard input for "-". The returned size is 0 if it is unknown.
 func openFile(
 	c *terminal.Command, name string, encoding charset.Encoding,
 ) (f convert.File, size int64, err error) {

@@ -102,7 +102,7 @@ func groupChanges(l *diff.Layer) (groups []changeGroup) {
 	return groups
 }
 
-// printLayerDiff prints the count and the first examples of each kind of change.
+// printLayerDiff prints the number of changes of each kind, with a few examples.
 func printLayerDiff(c *terminal.Command, l *diff.Layer) {
 	fmt.Fprintf(c.Stdout, "%s: %.2f %% of the land was reassigned\n", l.Name, 100*l.Changed)
 	for _, change := range groupChanges(l) {

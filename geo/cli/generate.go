@@ -13,7 +13,8 @@ import (
 	"dongne/internal/terminal"
 )
 
-// generate writes a synthetic country. A closed pipe, as with head(1), is not an error.
+// generate writes a synthetic country to standard output. It does not fail if the reader closes the
+// pipe early, as head(1) does.
 func generate(_ context.Context, c *terminal.Command, args []string) (int, error) {
 	flags := flag.NewFlagSet("generate", flag.ContinueOnError)
 	var o demo.Options
@@ -28,7 +29,7 @@ func generate(_ context.Context, c *terminal.Command, args []string) (int, error
 	if len(rest) > 0 {
 		return terminal.ExitFailed, fmt.Errorf("unexpected argument %q: generate accepts only flags", rest[0])
 	}
-	signal.Ignore(syscall.SIGPIPE) // so that Write returns EPIPE instead
+	signal.Ignore(syscall.SIGPIPE) // so that a closed pipe returns EPIPE instead of killing the process
 	if err := demo.Write(c.Stdout, o); !errors.Is(err, syscall.EPIPE) {
 		return terminal.ExitOK, err
 	}
