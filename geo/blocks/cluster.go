@@ -33,7 +33,8 @@ func clusterPoints(t *delaunay.Triangulation, weights []float64, minWeight float
 			x, y := p.x-q.x, p.y-q.y
 			cost := p.weight * q.weight / (p.weight + q.weight) * (x*x + y*y)
 			a, b = min(a, b), max(a, b)
-			queue.Push(mergeCandidate{a, b, p.merges + q.merges}, cost, int64(a)<<32|int64(b))
+			tieBreaker := int64(a)<<32 | int64(b)
+			queue.Push(mergeCandidate{a: a, b: b, merges: p.merges + q.merges}, cost, tieBreaker)
 		}
 	}
 	for i, w := range weights {

@@ -42,7 +42,9 @@ func labelFaces(a *plane.Arrangement, borders []borderSegment) []int32 {
 			}
 			border := &borders[e.Lines[0]]
 			left, right := border.left, border.right
-			if from, to := a.Points[e.From], a.Points[e.To]; dotProduct(border.ends[0], border.ends[1], from, to) < 0 {
+			from, to := a.Points[e.From], a.Points[e.To]
+			isReversed := dotProduct(border.ends[0], border.ends[1], from, to) < 0
+			if isReversed {
 				left, right = right, left
 			}
 			labels[groups.root(e.Left)], labels[groups.root(e.Right)] = left, right

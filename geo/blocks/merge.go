@@ -48,8 +48,10 @@ func (l *pieceMap) mergeRepeatedly(isSmall func(p *piece) bool, score func(b lin
 			}
 			for j, between := range l.pieces[i].links {
 				// In a tie the lower number wins, so that the map's order does not matter.
-				if w := score(between); w > bestScore || w == bestScore && w > 0 && j < best {
-					best, bestScore = j, w
+				weight := score(between)
+				winsTie := weight == bestScore && weight > 0 && j < best
+				if weight > bestScore || winsTie {
+					best, bestScore = j, weight
 				}
 			}
 			if best != none {

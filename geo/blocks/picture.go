@@ -125,7 +125,8 @@ func (p *picture) drawNames(c *region.Coverage) {
 		f, name := c.Facts(0, r), c.Region(0, r).Name
 		left, _ := p.toPixels(f.Box.Min)
 		right, _ := p.toPixels(f.Box.Max)
-		if x, y := p.toPixels(f.Label); right-left > minLabeledWidth && p.window.Contains(f.Label) {
+		x, y := p.toPixels(f.Label)
+		if right-left > minLabeledWidth && p.window.Contains(f.Label) {
 			fmt.Fprintf(p, `<text x="%.0f" y="%.0f">%s</text>`, x, y, escapeXML(name))
 		}
 	}

@@ -28,8 +28,10 @@ type Progress func(stage string, share float64)
 
 // Build builds a dataset that starts on validFrom. It adds its repairs to the given report, which
 // becomes the dataset's report. If data has buildings, the regions are also split into blocks.
-func Build(ctx context.Context, data *source.Data, report *source.Report, validFrom string,
-	progress Progress) (*dataset.Dataset, error) {
+func Build(
+	ctx context.Context, data *source.Data, report *source.Report, validFrom string,
+	progress Progress,
+) (*dataset.Dataset, error) {
 	if len(data.Regions) == 0 {
 		reason := "" // the reason why the first feature was dropped
 		i := slices.IndexFunc(report.Findings, func(f source.Finding) bool { return f.Refused })
@@ -77,8 +79,9 @@ func Build(ctx context.Context, data *source.Data, report *source.Report, validF
 
 // splitIntoBlocks adds a layer of blocks to c. It sorts the barriers and buildings first, because
 // their order breaks ties, and the blocks must not depend on the order of the file.
-func splitIntoBlocks(c *region.Coverage,
-	data *source.Data) (*region.Coverage, []dataset.Picture, error) {
+func splitIntoBlocks(
+	c *region.Coverage, data *source.Data,
+) (*region.Coverage, []dataset.Picture, error) {
 	slices.SortFunc(data.Barriers, func(a, b source.Barrier) int {
 		return slices.CompareFunc(a.Points, b.Points, plane.Point.Compare)
 	})

@@ -69,9 +69,11 @@ func (l *landMap) assignFaces(regions []source.Region, report *source.Report) (o
 	var pairs [][2]int32               // the keys of overlaps, in a deterministic order
 	firstFace := map[[2]int32]int32{}
 	for i, f := range l.Faces {
-		owners[i] = smallestRegion(f.Areas, regions, sizes, false) // without Rest regions
+		const wantRest = false // regions with Rest set get their faces at the end
+		owners[i] = smallestRegion(f.Areas, regions, sizes, wantRest)
 		for _, r := range f.Areas {
-			if pair := [2]int32{owners[i], r}; r != owners[i] && !regions[r].Rest {
+			pair := [2]int32{owners[i], r}
+			if r != owners[i] && !regions[r].Rest {
 				if _, known := firstFace[pair]; !known {
 					firstFace[pair] = int32(i)
 					pairs = append(pairs, pair)

@@ -66,13 +66,15 @@ func (l *level) isNameless() bool {
 
 // joinFiles combines files that are levels of the same territory. Files without regions contribute
 // only barriers and buildings.
-func joinFiles(files []*source.Set, o source.Options, layers []source.Level,
-	report *source.Report) (*source.Data, error) {
+func joinFiles(
+	files []*source.Set, o source.Options, layers []source.Level, report *source.Report,
+) (*source.Data, error) {
 	// Sort the files from finest to coarsest by the size of their regions, and put files without
 	// regions last. Sorting by the number of regions would not work, because the finest level might
 	// cover only one town.
 	slices.SortStableFunc(files, func(a, b *source.Set) int {
-		return cmp.Or(-cmp.Compare(min(a.Regions(), 1), min(b.Regions(), 1)), cmp.Compare(a.Size(), b.Size()))
+		regionsFirst := -cmp.Compare(min(a.Regions(), 1), min(b.Regions(), 1))
+		return cmp.Or(regionsFirst, cmp.Compare(a.Size(), b.Size()))
 	})
 	levelCount := 0
 	for levelCount < len(files) && files[levelCount].Regions() > 0 {
@@ -92,7 +94,8 @@ func joinFiles(files []*source.Set, o source.Options, layers []source.Level,
 			withoutRegions = append(withoutRegions, l)
 			continue
 		case i > 0:
-			if problem := levels[i-1].overlayWith(l, false); problem != "" {
+			const requireMutual = false
+			if problem := levels[i-1].overlayWith(l, requireMutual); problem != "" {
 				return nil, fmt.Errorf("build: %s and %s are not levels of the same territory: %s",
 					files[i-1].Name, s.Name, problem)
 			}
@@ -116,8 +119,9 @@ func joinFiles(files []*source.Set, o source.Options, layers []source.Level,
 // joinObjects combines the objects of a TopoJSON file that are levels of the same territory, and
 // skips the other objects. If every given layer specifies its ID property, all layers come from the
 // properties of one object. In that case, joinObjects reads only the largest object.
-func joinObjects(objects []*source.Set, o source.Options, layers []source.Level,
-	report *source.Report) (*source.Data, error) {
+func joinObjects(
+	objects []*source.Set, o source.Options, layers []source.Level, report *source.Report,
+) (*source.Data, error) {
 	if len(layers) > 0 && allSpecifyProperties(layers) {
 		for _, s := range objects[1:] {
 			report.Add(s.SkippedFinding(objects[0]))
