@@ -31,9 +31,10 @@ type File struct {
 	IsUTF8 bool // the text is already decoded
 }
 
-// Shapefile opens the shapefile with the given name, such as borders.shp, and the files next to it:
-// the .dbf has the properties, the .prj the coordinate system, and the .cpg the encoding. If the
-// caller declares an encoding, it overrides the .cpg.
+// Shapefile opens the shapefile with the given name, such as borders.shp. It also reads the sibling
+// files, which have the same base name. The .dbf file has the properties, the .prj file has the
+// coordinate system, and the .cpg file has the encoding. An encoding that the caller declares
+// overrides the .cpg file.
 func Shapefile(files fs.FS, name string, declared charset.Encoding) (File, error) {
 	shapes, err := files.Open(name)
 	if err != nil {
@@ -146,8 +147,9 @@ func noBordersError(files *zip.Reader) error {
 	return errors.New("the ZIP archive has no shapefile, GeoJSON or CSV")
 }
 
-// borderFiles returns the names of the archive's shapefiles. If there are none, it returns the JSON
-// files, or else the CSV files.
+// borderFiles returns the names of the archive's shapefiles. If there are none, it returns the
+// names of the JSON files. If there are no JSON files either, it returns the names of the CSV
+// files.
 func borderFiles(files *zip.Reader) (names []string) {
 	for _, extensions := range [][]string{{".shp"}, {".geojson", ".json", ".topojson"}, {".csv"}} {
 		for _, f := range files.File {
@@ -173,7 +175,7 @@ func openBorderFile(files fs.FS, name string, declared charset.Encoding) (File, 
 }
 
 // A pipeReader reads a goroutine's output. Close waits until the goroutine has finished, so that
-// its files are closed too.
+// the files that the goroutine reads are closed too.
 type pipeReader struct {
 	*io.PipeReader
 	done chan struct{}

@@ -14,13 +14,14 @@ import (
 	"dongne/internal/csvtable"
 )
 
-// wktPattern matches a WKT geometry (OGC 06-103r4, section 7), with an optional SRID prefix from
-// PostGIS and an optional Z or M suffix. Its groups are the SRID, the type and the coordinates.
+// wktPattern matches a geometry in the well-known text (WKT) format (OGC 06-103r4, section 7). It
+// allows the prefix with which PostGIS gives a spatial reference ID (SRID), and a Z or M after the
+// type. The pattern's groups are the SRID, the type and the coordinates.
 var wktPattern = regexp.MustCompile(
 	`(?is)^(?:SRID=(\d+);\s*)?(POINT|LINESTRING|POLYGON|MULTIPOINT|MULTILINESTRING|MULTIPOLYGON)[\s\pZ]*(?:Z|M|ZM)?[\s\pZ]*(\(.*\)|EMPTY)$`)
 
-// HasWKT reports whether the start of a file looks like CSV with WKT geometries. It is always false
-// for JSON.
+// HasWKT reports whether the start of a file looks like CSV with WKT geometries. The result is
+// always false for JSON.
 func HasWKT(sample []byte) bool {
 	// GeoJSON text sequences start each feature with the byte 0x1e.
 	sample = bytes.TrimLeft(sample, "\x1e \t\r\n")
@@ -29,11 +30,12 @@ func HasWKT(sample []byte) bool {
 
 var wktStartPattern = regexp.MustCompile(`(?i)(POINT|LINESTRING|POLYGON)[\s\pZ]*(?:Z|M|ZM)?[\s\pZ]*\(`)
 
-// maxLookaheadRows is the number of rows that Table searches for the first geometry.
+// maxLookaheadRows is the number of rows in which the function Table looks for the first geometry.
 const maxLookaheadRows = 1000
 
-// Table converts a CSV file with a WKT column. The first geometry determines the column and, if it
-// has an SRID, the coordinate system.
+// Table converts a CSV file with a WKT column to GeoJSON. The first cell that contains a geometry
+// determines which column that is. If that geometry has an SRID, it also determines the coordinate
+// system.
 func Table(text io.Reader) (File, error) {
 	rows, err := csvtable.New(text)
 	if err != nil {
@@ -94,7 +96,7 @@ func findGeometry(row []string) (column int, crs string) {
 	return -1, ""
 }
 
-// writeRow writes a row as a GeoJSON feature. column is the index of the geometry.
+// writeRow writes a row as a GeoJSON feature. The geometry is in values[column].
 func writeRow(to io.Writer, header, values []string, column int) error {
 	properties := make(map[string]string, len(values))
 	for i, value := range values {
@@ -150,8 +152,8 @@ func wktToGeoJSON(text string) (string, error) {
 	return fmt.Sprintf(`{"type":%q,"coordinates":%s}`, kind, coordinates), nil
 }
 
-// isPosition reports whether the fields are two or more numbers. This rejects decimal commas, as in
-// 127,5.
+// isPosition reports whether point consists of two or more numbers. This check rejects a decimal
+// comma, as in "127,5 37", because the text before the comma is a single number.
 func isPosition(point []string) bool {
 	return len(point) > 1 && !slices.ContainsFunc(point, func(number string) bool {
 		_, err := strconv.ParseFloat(number, 64)

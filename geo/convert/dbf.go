@@ -19,13 +19,13 @@ type dbfTable struct {
 	columns []column
 	row     []byte
 
-	languageDriver byte             // the header's hint at the encoding
-	encoding       charset.Encoding // see setEncoding
+	languageDriver byte             // an ID in the header that suggests an encoding
+	encoding       charset.Encoding // the encoding of the rows; set by setEncoding
 }
 
 type column struct {
 	name      []byte // in the file's encoding
-	key       []byte // the name as JSON; see setEncoding
+	key       []byte // the name as a JSON string; set by setEncoding
 	isNumeric bool
 	length    int
 }
@@ -124,9 +124,10 @@ func (t *dbfTable) appendRow(line []byte) ([]byte, error) {
 // appendText appends text as a JSON string, and fails if it is invalid in the table's encoding.
 //
 // Programs truncate a value to the width of its column, even in the middle of a multibyte
-// character. Such an incomplete last character is dropped if the value fills its column, or if
-// other multibyte characters in the value show that the encoding is right. Otherwise it is an
-// error, because it is more likely a letter in another encoding, such as the é of a Latin-1 "Café".
+// character. appendText drops such an incomplete last character if the value fills its column, or
+// if other multibyte characters in the value show that the encoding is right. Otherwise appendText
+// fails, because the bytes are more likely a letter in another encoding, such as the é of a Latin-1
+// "Café".
 func (t *dbfTable) appendText(line, text []byte, fillsColumn bool) ([]byte, error) {
 	decoded, rest := t.encoding.Decode(nil, text)
 	hasMultibyte := utf8.RuneCount(decoded) < len(decoded)

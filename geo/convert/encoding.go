@@ -14,12 +14,13 @@ import (
 )
 
 // languageDrivers lists the language driver IDs of each code page. A language driver ID is a byte
-// in the header of a .dbf that names its encoding. The list has the IDs that GDAL trusts
-// (ConvertCodePage in ogrshapelayer.cpp), without the code pages that package charset lacks.
+// in the header of a .dbf that identifies the file's encoding. The list has the IDs that GDAL
+// trusts (ConvertCodePage in ogrshapelayer.cpp), except for code pages that package charset does
+// not support.
 //
-// GDAL and ArcGIS write 87 ("ANSI") whatever the text's encoding is. That ID and the other IDs of
-// Windows-1252 are therefore listed as ISO-8859-1, which charset.Label treats as a program's
-// default rather than as a reliable declaration.
+// GDAL and ArcGIS write the ID 87 ("ANSI", which means Windows-1252) regardless of the text's real
+// encoding, so the IDs of Windows-1252 are unreliable. They are listed as ISO-8859-1, because
+// charset.Label treats that name as a program's default rather than as a reliable declaration.
 var languageDrivers = map[string][]byte{
 	"iso-8859-1": {3, 87, 88, 89},
 
@@ -108,9 +109,9 @@ func rowName(row int) string {
 	return fmt.Sprintf("row %d", row)
 }
 
-// encodingError returns the error for an encoding problem in a .dbf, with advice. It suggests
-// ogr2ogr rather than iconv, which would corrupt the file because its columns have fixed widths in
-// bytes.
+// encodingError returns the error for an encoding problem in a .dbf, with advice on how to convert
+// the file. The advice is to use ogr2ogr. The more common iconv would corrupt a .dbf, whose columns
+// have fixed widths in bytes.
 func encodingError(p charset.Problem) error {
 	const convert = "ogr2ogr -oo ENCODING=%s -lco ENCODING=UTF-8 NEW_FILE.shp FILE.shp"
 	if p.IsUnsupported() {
@@ -120,8 +121,8 @@ func encodingError(p charset.Problem) error {
 		"file, or convert the shapefile, for example from Shift JIS: "+convert, p, "CP932")
 }
 
-// decodeNames converts the names of an archive's files to UTF-8, which package fs requires. Windows
-// writes the names in the system's code page, and does not record which one that is. If the
+// decodeNames converts the file names in an archive to UTF-8, which package fs requires. Windows
+// writes the names in the system's code page, and does not record which code page that is. If the
 // encoding is uncertain, non-ASCII bytes are written as %NN, so that the names stay distinct.
 func decodeNames(archive *zip.Reader, declared charset.Encoding) {
 	sample := charset.Sample{Declared: declared}
@@ -138,7 +139,8 @@ func decodeNames(archive *zip.Reader, declared charset.Encoding) {
 		name, rest := encoding.Decode(nil, []byte(f.Name))
 		afterEscape := false
 		for _, c := range rest {
-			// The second byte of a character may be a backslash in Shift JIS, GBK and Big5.
+			// In Shift JIS, GBK and Big5, the second byte of a character can equal a backslash.
+			// Escape that byte too.
 			afterEscape = c >= utf8.RuneSelf || afterEscape && c == '\\'
 			if afterEscape {
 				name = fmt.Appendf(name, "%%%02X", c)

@@ -62,8 +62,9 @@ func ringOf(points []point) ring {
 	return r
 }
 
-// surrounds reports whether the shell r contains a hole. It tests five points of the hole and lets
-// the majority decide, because a single point could be exactly on the shell.
+// surrounds reports whether the shell r contains a hole. It tests five points of the hole, and
+// returns true if at least three are inside. Testing one point would not be enough, because that
+// point could be exactly on the shell.
 func (r ring) surrounds(hole ring) bool {
 	votes := 0
 	for i := range 5 {
@@ -74,8 +75,8 @@ func (r ring) surrounds(hole ring) bool {
 	return votes > 2
 }
 
-// contains reports whether p is inside the ring. It counts the edges that a ray from p to the east
-// crosses.
+// contains reports whether p is inside the ring. That is the case if a ray from p to the east
+// crosses an odd number of edges.
 func (r ring) contains(p point) (inside bool) {
 	a := r.points[len(r.points)-1]
 	for _, b := range r.points {

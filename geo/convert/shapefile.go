@@ -15,19 +15,20 @@ import (
 	"dongne/internal/wire"
 )
 
-// Shape types and sizes from the ESRI Shapefile Technical Description (1998). Types with heights or
-// measures store them after the fields of the plain type.
+// These are the shape types and the sizes from the ESRI Shapefile Technical Description (1998).
+// Each plain type has a variant with heights and a variant with measures. A variant's record starts
+// with the fields of the plain type, so it can be read as the plain type.
 const (
 	shapeNone       = 0
 	shapePoint      = 1
 	shapeLines      = 3
 	shapePolygons   = 5
 	shapePoints     = 8
-	withHeights     = 10 // added to a plain type
+	withHeights     = 10 // added to a plain type's number to get the variant's number
 	withMeasures    = 20
 	headerBytes     = 100
 	magicNumber     = 9994
-	boxBytes        = 32 // the bounding box, which follows the type in all shapes but points
+	boxBytes        = 32 // the bounding box, which follows the type in every shape except a single point
 	maxShapeBytes   = 512 << 20
 	pointBytes      = 16
 	recordHeadBytes = 8

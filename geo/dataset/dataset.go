@@ -12,7 +12,7 @@
 //	…         the content
 //
 // The SHA-256 verifies the entire file, and its first 12 hexadecimal digits are the dataset's
-// version. The CRCs locate any damage.
+// version. The CRCs show which section is damaged.
 //
 // Numbers in the content are varints, as in encoding/binary. A string is its length in bytes
 // followed by the bytes, and a list is its length followed by the items. The sections are in this
@@ -25,10 +25,11 @@
 //	report    the build report as JSON
 //	pictures  a list with each picture's name and SVG
 //
-// An arc consists of its left region's index + 1, its right region's index + 1, and a list of
-// points. Here and for a parent, 0 means no region. A point consists of its signed x and y offsets
-// from the previous point, and one byte for its zoom level. An arc's first point is relative to the
-// last point of the previous arc.
+// An arc is the border between two regions. It consists of its left region's index + 1, its right
+// region's index + 1, and a list of points. For an arc's regions and for a region's parent, the
+// stored value 0 means no region. A point consists of its signed x and y offsets from the previous
+// point, and one byte for its zoom level. An arc's first point is relative to the last point of the
+// previous arc.
 //
 // Encoding is deterministic: the same dataset always produces the same bytes.
 package dataset

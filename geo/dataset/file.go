@@ -46,8 +46,8 @@ func assembleFile(contents [len(sectionNames)][]byte) []byte {
 	return file
 }
 
-// readSections verifies all checksums of a file of the given size. It returns the contents of only
-// the first keepCount sections, so the others need no memory.
+// readSections verifies all checksums of a file of the given size. To save memory, it returns the
+// contents of only the first keepCount sections.
 func readSections(
 	file io.Reader, size, keepCount int,
 ) (version string, sections [len(sectionNames)]sectionReader, err error) {
@@ -99,7 +99,9 @@ type sectionReader struct {
 	start int // the section's offset in the file
 }
 
-// finish returns the first error as ErrDamaged, with its position in the file. Unread bytes are an error.
+// finish returns the first error that occurred while reading the section. The error wraps
+// ErrDamaged, and includes the position in the file. finish also fails if the section has unread
+// bytes.
 func (r sectionReader) finish() error {
 	failure, failed := errors.AsType[*wire.Error](r.Close())
 	if !failed {

@@ -20,14 +20,14 @@ import (
 // None is the index that means "no half-edge".
 const None = -1
 
-// A Triangulation is a half-edge mesh. Half-edge e belongs to triangle e/3, whose corners are in
-// counterclockwise order.
+// A Triangulation is a half-edge mesh. A half-edge is one directed side of a triangle. Half-edge e
+// belongs to triangle e/3, whose corners are in counterclockwise order.
 type Triangulation struct {
 	Points []plane.Point
 	From   []int32 // the starting point of each half-edge
 	Twin   []int32 // the opposite half-edge in the adjacent triangle, or None on the hull
-	// Out holds one half-edge that starts at each point, or None if the point is unused. For a
-	// point on the convex hull, it is the hull edge.
+	// Out holds, for each point, one half-edge that starts there, or None if the point is unused.
+	// For a point on the convex hull, that half-edge is the one that runs along the hull.
 	Out []int32
 }
 
@@ -89,7 +89,7 @@ func (t *Triangulation) Neighbors(p int32) iter.Seq[int32] {
 		for e := t.Out[p]; e != None && yield(t.From[Next(e)]); {
 			last := previous(e)
 			e = t.Twin[last]
-			if e == None { // the hull ends the fan of triangles
+			if e == None { // p is on the hull, and the other end of this hull edge is its last neighbor
 				yield(t.From[last])
 			}
 			if e == t.Out[p] {
@@ -121,10 +121,12 @@ func (t *Triangulation) setTwin(e, twin int32) {
 	}
 }
 
-// legalize flips edges until all circumcircles are empty again. It is called after a new point p
-// was connected to u and v, the endpoints of half-edge e. The triangles (u, v, p) and (v, u, q)
-// then share the edge uv. If q is inside the first triangle's circumcircle, that edge is replaced
-// by pq. The stack is a buffer, which is returned for reuse.
+// legalize flips edges until no triangle's circumcircle contains a point.
+//
+// It is called after a new point p was connected to u and v, the endpoints of half-edge e. The new
+// triangle (u, v, p) shares the edge uv with an older triangle (v, u, q). If q is inside the new
+// triangle's circumcircle, the edge uv is replaced by pq. The stack argument is a buffer, which is
+// returned for reuse.
 func (t *Triangulation) legalize(e int32, stack []int32) []int32 {
 	for stack = append(stack[:0], e); len(stack) > 0; {
 		e := stack[len(stack)-1]
@@ -138,10 +140,10 @@ func (t *Triangulation) legalize(e int32, stack []int32) []int32 {
 		if !inCircle(t.Points[t.From[e]], t.Points[t.From[f]], t.Points[p], t.Points[q]) {
 			continue
 		}
-		t.From[e], t.From[f] = q, p // now e leads from q to v, f from p to u
+		t.From[e], t.From[f] = q, p // now e leads from q to v, and f leads from p to u
 		t.setTwin(e, t.Twin[toV])
 		t.setTwin(f, t.Twin[toU])
-		t.setTwin(toU, toV) // from p to q, and back
+		t.setTwin(toU, toV) // these two now connect p and q
 		stack = append(stack, e, Next(f))
 	}
 	return stack

@@ -10,8 +10,8 @@ import (
 // The plane is 3.6e9 units wide and 1.8e9 units high, so twice a triangle's area fits in an int64,
 // and a squared distance fits in a uint64.
 
-// cross returns twice the signed area of a triangle, which is negative if its corners are
-// clockwise.
+// cross returns twice the signed area of a triangle. The result is negative if the corners are in
+// clockwise order.
 func cross(a, b, c plane.Point) int64 {
 	abx, aby := int64(b.X)-int64(a.X), int64(b.Y)-int64(a.Y)
 	acx, acy := int64(c.X)-int64(a.X), int64(c.Y)-int64(a.Y)
@@ -27,8 +27,9 @@ func squaredDistance(a, b plane.Point) uint64 {
 // a, b, c.
 //
 // That is the case if a sum of three products is positive. Each product multiplies a corner's
-// squared distance from p by the signed area of the triangle between p and the other two corners.
-// The sum is computed with floats first, and exactly only if it is too close to zero.
+// squared distance from p by the signed area of the triangle that p forms with the other two
+// corners. The sum is first estimated with floats. It is computed exactly only if the estimate is
+// too close to zero for its sign to be reliable.
 func inCircle(a, b, c, p plane.Point) bool {
 	sa, sb, sc := squaredDistance(a, p), squaredDistance(b, p), squaredDistance(c, p)
 	ta, tb, tc := cross(p, b, c), cross(p, c, a), cross(p, a, b)

@@ -7,11 +7,11 @@ import (
 	"dongne/geo/plane"
 )
 
-// A hull is the convex hull of a triangulation under construction. For each point on it, Out holds
-// the hull edge that starts there.
+// A hull is the convex hull of a triangulation under construction. For each point on the hull, Out
+// holds the hull edge that starts at that point.
 type hull struct {
 	*Triangulation
-	next, prev []int32 // the counterclockwise order of the hull; next is None for other points
+	next, prev []int32 // each hull point's neighbors, counterclockwise; next is None off the hull
 	center     plane.Point
 	buckets    []int32 // current or former hull points, by their angle from the center
 	stack      []int32 // a buffer for legalize
@@ -71,8 +71,8 @@ func (h *hull) addPoint(p int32) {
 // isVisible reports whether p is on the outer side of the hull edge from a to b.
 func (h *hull) isVisible(p, a, b int32) bool { return cross(h.Points[a], h.Points[b], h.Points[p]) < 0 }
 
-// findVisibleEdge returns the starting point of a hull edge that is visible from p. It searches in
-// both directions from a hull point at a similar angle.
+// findVisibleEdge returns the starting point of a hull edge that is visible from p. It starts at a
+// hull point in or after the given angle bucket, and searches along the hull in both directions.
 func (h *hull) findVisibleEdge(p int32, bucket int) int32 {
 	for h.buckets[bucket] == None || h.next[h.buckets[bucket]] == None {
 		bucket = (bucket + 1) % len(h.buckets)

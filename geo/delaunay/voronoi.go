@@ -7,7 +7,8 @@ import (
 )
 
 // Cell returns the Voronoi cell of point p, clipped to box. The corners are counterclockwise and
-// rounded to the grid. It returns nil if the clipped cell is empty, or p is in no triangle.
+// rounded to the grid. The result is nil if the clipped cell is empty, or if p is not a corner of
+// any triangle.
 func (t *Triangulation) Cell(p int32, box plane.Box) []plane.Point {
 	if t.Out[p] == None {
 		return nil

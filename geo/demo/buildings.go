@@ -14,7 +14,7 @@ const (
 	minHillDistanceKm = 1.5 // from a hill's center to the nearest neighborhood
 	maxClusters       = 4   // clusters of buildings per neighborhood
 	clusterSpread     = 0.6 // a cluster's standard deviation, as a fraction of freeRadius
-	maxTries          = 10  // after this many tries, a building is placed near the site
+	maxTries          = 10  // after this many tries, a building is placed near its cell's site
 )
 
 // parks returns the parks, and the forested hills that span borders.
@@ -85,8 +85,8 @@ func (l *land) pointNear(rng *rand.Rand, i int, center samplecountry.Point) samp
 	}
 }
 
-// isInland reports whether p is in a cell, and at least twice as far from the site of each adjacent
-// sea cell as from the cell's own site.
+// isInland reports whether p is in the given cell and away from the coast. That means that p is at
+// least twice as far from the site of each adjacent sea cell as from the site of its own cell.
 func (l *land) isInland(cell int, p samplecountry.Point) bool {
 	for _, c := range l.cells[cell] {
 		factor := 1.0

@@ -21,14 +21,14 @@ import (
 
 // Limits for Options.
 const (
-	MaxRegions   = 16_000 // with more, districts of different provinces share names
+	MaxRegions   = 16_000 // with more regions, districts of different provinces would share names
 	MaxBuildings = 10_000_000
 )
 
 // Options specify the country to generate.
 type Options struct {
 	Seed      uint64
-	Regions   int // 1 to MaxRegions neighborhoods, with about 200 points each
+	Regions   int // the number of neighborhoods, from 1 to MaxRegions; each has about 200 border points
 	Buildings int // 0 to MaxBuildings
 	// Faults adds defects that real data has. An affected feature names its defect in the property
 	// "fault".
@@ -36,8 +36,8 @@ type Options struct {
 }
 
 // Each part of the country has its own stream of random numbers, so that changing one part does not
-// affect the others. Each border also has its own stream, whose number is derived from
-// borderStreams.
+// affect the others. These constants number the streams. Each border also has its own stream, whose
+// number is borderStreams plus a value that identifies the border's two cells.
 const (
 	seaStream = iota + 100
 	enclaveStream

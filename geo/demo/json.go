@@ -6,7 +6,8 @@ import (
 	"dongne/geo/plane"
 )
 
-// A feature is one line of the output. It is a region if it has an id, and otherwise has a kind.
+// A feature is one line of the output. A region has an id. Any other feature has a kind instead,
+// such as "river".
 type feature struct {
 	id, name, district, province string
 	fault                        string // the name of the injected fault, if any

@@ -15,7 +15,7 @@ const (
 	baySpacingKm     = 21.0 // between adjacent bays
 	minStepKm        = 0.06 // the approximate minimum length of a border's edges
 	maxSubdivisions  = 6    // a border has at most 1<<maxSubdivisions edges
-	maxWander        = 0.5  // how far a border may deviate, as a fraction of its distance to a site
+	maxWander        = 0.5  // a border's largest deviation, as a fraction of its distance to a site
 )
 
 // sea is the owner of the cells that belong to no neighborhood.
@@ -25,9 +25,9 @@ const sea = -1
 // which is called its site. There is one cell for each place (a neighborhood), followed by the
 // cells of the surrounding sea.
 //
-// The border between two cells is a rough line. It stays within the two triangles that its
-// endpoints form with the cells' sites. No other border enters those triangles, so borders never
-// cross.
+// The border between two cells is a rough line. The border's two endpoints form a triangle with the
+// site of each cell, and the border stays within these two triangles. No other border enters them,
+// so borders never cross.
 type land struct {
 	seed   uint64
 	places []samplecountry.Place
@@ -65,8 +65,9 @@ func (l *land) neighborAt(cell, side int) int {
 	return l.cells[cell][(side+n)%n].Neighbor
 }
 
-// corner returns the point where a side starts, which is the circumcenter of three sites. It sorts
-// the sites first, so that all three cells get exactly the same result.
+// corner returns the point where a side of a cell starts. Three cells meet at that point, which is
+// the circumcenter of their sites. The sites are sorted first, so that rounding gives exactly the
+// same result for all three cells.
 func (l *land) corner(cell, side int) samplecountry.Point {
 	i, j, k := cell, l.neighborAt(cell, side-1), l.neighborAt(cell, side)
 	i, j = min(i, j), max(i, j)
@@ -108,9 +109,10 @@ func (l *land) roughBorder(cells [2]int, from, to samplecountry.Point) []plane.P
 	length, rng := from.Km(to), l.newRNG(borderStreams+uint64(cells[0])<<32+uint64(cells[1]))
 	dx, dy := (to.X-from.X)/length, (to.Y-from.Y)/length
 	site, subdivisions := l.sites[cells[0]], 0
-	// The perpendicular from the site meets the straight line between the corners. foot is that
-	// position, as a fraction of the line, and siteDistance is the perpendicular's length. The
-	// other cell's site is the mirror image, so the same values apply to it.
+	// Drop a perpendicular from the site to the straight line between the corners. The variable
+	// foot is the position where they meet, as a fraction of the line, and siteDistance is the
+	// perpendicular's length. The other cell's site is the mirror image of this one, so it has the
+	// same values.
 	foot := ((site.X-from.X)*dx + (site.Y-from.Y)*dy) / length
 	siteDistance := math.Abs((site.X-from.X)*dy - (site.Y-from.Y)*dx)
 	for subdivisions < maxSubdivisions && length > minStepKm*float64(int(2)<<subdivisions) {

@@ -3,12 +3,12 @@ package demo
 import "dongne/geo/plane"
 
 const (
-	riverRainDivisor = 150.0 // a river carries at least the total rain divided by this
+	riverRainDivisor = 150.0 // a river carries at least 1/riverRainDivisor of all rain
 	mouthOneIn       = 12    // one in this many corners of the coast is a river mouth
 	streamOneIn      = 3     // one in this many neighborhoods on a river has a stream
 )
 
-// A channel is a border along which a river may flow.
+// A channel is a border along which a river can flow.
 type channel struct{ cell, side int }
 
 // rivers returns rivers that follow borders to the sea. Rain falls on each corner of a cell and

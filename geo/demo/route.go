@@ -23,8 +23,8 @@ type gate struct {
 }
 
 // gateAt returns the gate on one side of a cell. With an offset of 0, the gate is roughly where the
-// straight line between the two sites crosses the border. Otherwise it is moved toward the border's
-// start, by that fraction of the border's length.
+// straight line between the two sites crosses the border. A positive offset moves the gate toward
+// the border's start, by that fraction of the border's length.
 func (l *land) gateAt(cell, side int, offset float64) gate {
 	arc, from, to, site := l.arc(cell, side), l.corner(cell, side), l.corner(cell, side+1), l.sites[cell]
 	dotProduct := (site.X-from.X)*(to.X-from.X) + (site.Y-from.Y)*(to.Y-from.Y)
@@ -101,8 +101,8 @@ func (l *land) buildNetwork(rng *rand.Rand, net network, riverBorders map[[2]int
 	return all
 }
 
-// routeFeatures returns a curve through stops, which alternate between hubs and gates, and some
-// bridges over it.
+// routeFeatures returns a route as a curve through the given stops, followed by some bridges over
+// the route. The stops alternate between hubs and gates.
 func routeFeatures(rng *rand.Rand, kind string, stops []plane.Point) []feature {
 	if len(stops) < 2 {
 		return nil

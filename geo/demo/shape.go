@@ -11,10 +11,10 @@ import (
 
 const (
 	enclaveOneIn    = 120 // one in this many neighborhoods is inside another
-	exclaveOneIn    = 150 // one in this many contains an exclave of a neighbor
-	lakeOneIn       = 60  // one in this many has a lake
+	exclaveOneIn    = 150 // one in this many neighborhoods contains an exclave of a neighbor
+	lakeOneIn       = 60  // one in this many neighborhoods has a lake
 	minHoleRadiusKm = 0.1 // for lakes and exclaves
-	junctionOneIn   = 4   // one in this many has a border vertex that its neighbor lacks
+	junctionOneIn   = 4   // one in this many neighborhoods has an extra vertex (see addJunction)
 	islandOneIn     = 3   // one in this many coastal sea cells has an island
 )
 
@@ -58,8 +58,9 @@ func (l *land) placePolygons() [][]polygon {
 	return shapes
 }
 
-// chooseEnclaves turns some places into enclaves by giving their cells to a neighbor. It returns
-// the extra cells of each such neighbor.
+// chooseEnclaves turns some places into enclaves. It gives an enclave's cell to a neighbor, called
+// the host, in which placePolygons later cuts a hole for the enclave. The result maps each host to
+// the cells that it has received.
 func (l *land) chooseEnclaves() map[int][]int {
 	rng, absorbed := l.newRNG(enclaveStream), map[int][]int{}
 	taken := map[int]bool{}
@@ -125,7 +126,7 @@ func (l *land) maybeAddHole(rng *rand.Rand, i int, shapes [][]polygon) {
 	}
 }
 
-// freeRadius returns the radius of a circle around a cell's site that no border enters.
+// freeRadius returns a radius around a cell's site within which there is no border.
 func (l *land) freeRadius(cell int) float64 {
 	nearest := math.Inf(1)
 	for _, c := range l.cells[cell] {
@@ -136,8 +137,9 @@ func (l *land) freeRadius(cell int) float64 {
 	return nearest * (1 - maxWander) * 0.9
 }
 
-// freeCircle returns a circle between a cell's site and one side that no border enters. It is the
-// incircle of a triangle.
+// freeCircle returns a circle that lies between a cell's site and one of its sides, and that
+// contains no border. It is the incircle of a triangle whose corners are the site and one point
+// toward each end of that side.
 func (l *land) freeCircle(cell, side int) (center samplecountry.Point, radius float64) {
 	a, fraction := l.sites[cell].Point, (1-maxWander)*0.95
 	b, c := interpolate(a, l.corner(cell, side), fraction), interpolate(a, l.corner(cell, side+1), fraction)
@@ -173,8 +175,9 @@ func reversedRing(ring []plane.Point) []plane.Point {
 	return ring
 }
 
-// addJunction adds a vertex to a ring without changing its shape. It inserts the midpoint of a
-// random edge whose midpoint is exactly on the grid.
+// addJunction adds a vertex to a ring without changing the ring's shape. The neighboring region
+// lacks that vertex, as is common in real data. The vertex is the midpoint of a random edge, chosen
+// among the edges whose midpoint is exactly on the grid.
 func addJunction(rng *rand.Rand, ring []plane.Point) []plane.Point {
 	for i := 1 + rng.IntN(len(ring)-1); i < len(ring); i++ {
 		a, b := ring[i-1], ring[i]

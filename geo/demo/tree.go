@@ -46,9 +46,9 @@ func shortestPaths(graph [][]link, roots []int) pathTree {
 	return t
 }
 
-// chains lets each node's supply flow toward its root, and returns the paths that carry at least
-// minFlow. Each path starts at the first node with that much flow, and ends at a root or where it
-// joins an earlier path.
+// chains lets the supply of each node, such as its rain, flow along the tree toward the root. It
+// returns the paths that carry at least minFlow. Each path starts at the first node with that much
+// flow, and ends at a root or where it joins an earlier path.
 func (t pathTree) chains(supply []float64, minFlow float64) [][]int {
 	flow, hasInflow := slices.Clone(supply), make([]bool, len(supply))
 	for _, n := range slices.Backward(t.order) {
