@@ -77,7 +77,8 @@ func (t *dbfTable) setEncoding(encoding charset.Encoding) error {
 	for i := range t.columns {
 		c := &t.columns[i]
 		var err error
-		if c.key, err = t.appendText(nil, c.name, len(c.name) >= maxColumnNameBytes); err != nil {
+		fillsField := len(c.name) >= maxColumnNameBytes
+		if c.key, err = t.appendText(nil, c.name, fillsField); err != nil {
 			return fmt.Errorf("the name of column %d of the .dbf: %w", i+1, err)
 		}
 	}

@@ -72,7 +72,8 @@ func appendArcs(b []byte, c *region.Coverage) []byte {
 // Inspect verifies all checksums of a file of the given size, and returns its summary. It returns
 // ErrDamaged if the file is invalid.
 func Inspect(file io.Reader, size int) (*Summary, error) {
-	version, sections, err := readSections(file, size, 2) // only "about" and "marks"
+	const keepCount = 2 // only the sections "about" and "marks"
+	version, sections, err := readSections(file, size, keepCount)
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +161,8 @@ func readArcs(r sectionReader, regions int) []region.Arc {
 	arcs := make([]region.Arc, r.Count(minArcBytes))
 	var x, y int64
 	for i := range arcs {
-		left, right, n := r.Below(regions+1), r.Below(regions+1), r.Below(len(points)+1)
+		left, right := r.Below(regions+1), r.Below(regions+1) // index + 1, or 0 for no region
+		n := r.Below(len(points) + 1)                         // the number of points in this arc
 		for j := range n {
 			x, y, zooms[j] = x+r.Varint(), y+r.Varint(), r.Byte()
 			if x != int64(int32(x)) || y != int64(int32(y)) {
