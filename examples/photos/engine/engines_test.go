@@ -27,14 +27,14 @@ func TestVipsEngine(t *testing.T) {
 func TestUploadUsesVips(t *testing.T) {
 	file := withOrientation(jpegOf(t, quadrants(2048, 1536)), 6)
 	upload := Options{Width: 2048, Height: 2048, Quality: 90}
-	size := Options{Width: 320, Height: 2048, Quality: 80}
+	small := Options{Width: 320, Height: 2048, Quality: 80}
 
 	broken := open(t, "vips")
 	broken.vipsPath = filepath.Join(t.TempDir(), "missing")
 	if _, err := broken.JPEG(t.Context(), bytes.NewReader(file), upload); err == nil {
 		t.Error("JPEG of an upload succeeded although vips is missing, want an error")
 	}
-	if _, err := broken.JPEG(t.Context(), bytes.NewReader(file), size); err != nil {
+	if _, err := broken.JPEG(t.Context(), bytes.NewReader(file), small); err != nil {
 		t.Errorf("JPEG of a small size while vips is missing = %v, want it converted in Go", err)
 	}
 
