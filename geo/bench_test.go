@@ -24,8 +24,8 @@ func (w nullWriter) Header() http.Header         { return w.header }
 func (w nullWriter) Write(p []byte) (int, error) { return len(p), nil }
 func (w nullWriter) WriteHeader(int)             {}
 
-// BenchmarkHTTP compares lookups with an empty handler, both in process and over a loopback
-// connection. It also measures tiles and batches.
+// BenchmarkHTTP measures lookups, and a handler that does nothing as a baseline. It measures both
+// in process and over a loopback connection. It also measures tiles and batches.
 func BenchmarkHTTP(b *testing.B) {
 	handler := benchService(b)
 	places := make([]string, 1024)
@@ -91,7 +91,8 @@ func benchLoopback(b *testing.B, address string, urls []string) {
 	}
 }
 
-// benchService returns geo's handler with the demo country and an empty route.
+// benchService returns geo's handler with the demo country, and with an extra route that does
+// nothing.
 func benchService(b *testing.B) http.Handler {
 	empty := func(http.ResponseWriter, *http.Request) error { return nil }
 	handler := newHandler(b, b.TempDir(), map[string]serve.Handler{"GET /empty": empty})

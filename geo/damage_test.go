@@ -33,8 +33,8 @@ func TestBrokenUpload(t *testing.T) {
 	}
 }
 
-// If the active dataset is damaged, the previous one is served until the damaged one is uploaded
-// again.
+// If the active dataset is damaged, the previous dataset is served until the damaged dataset is
+// uploaded again.
 func TestPreviousDatasetReplacesDamagedOne(t *testing.T) {
 	const lookup, activate = "/lookup?lon=127.05&lat=37.05", "valid_from=2026-02-01&activate=true"
 	dir := t.TempDir()

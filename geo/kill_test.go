@@ -19,14 +19,14 @@ import (
 )
 
 // A publisher repeatedly uploads and activates the demo country. Region r0001 has a different name
-// in each upload, which identifies the dataset.
+// in each upload, so the name of that region serves as the name of the dataset.
 type publisher struct {
 	*servetest.Process
 	file         string
 	sent         int
 	allowedNames []string    // the active dataset must have one of these names
 	known        [][2]string // the name and version of each recent dataset
-	pending      archive.Run // an acknowledged run that may not have finished
+	pending      archive.Run // an acknowledged run that might not have finished
 	pendingName  string      // the name in the pending run's dataset
 }
 
@@ -89,8 +89,8 @@ func (p *publisher) awaitPendingRun(t *testing.T) bool {
 	return true
 }
 
-// checkActive fails the test unless the active dataset has an allowed name, and the matching
-// version.
+// checkActive fails the test unless the active dataset has an allowed name. If a version is known
+// for that name, the active dataset must have that version.
 func (p *publisher) checkActive(t *testing.T) {
 	t.Helper()
 	var region struct {
@@ -106,7 +106,8 @@ func (p *publisher) checkActive(t *testing.T) {
 	}
 }
 
-// awaitAllRuns waits until no run is in progress, including those that were not acknowledged.
+// awaitAllRuns waits until all runs have finished, including the runs of uploads that geo did not
+// acknowledge before it was killed.
 func (p *publisher) awaitAllRuns(t *testing.T) {
 	t.Helper()
 	testwait.Eventually(t, "all runs end", func() bool {
@@ -123,7 +124,7 @@ const maxKills = 200
 
 // TestKilled kills geo at random moments during uploads, builds and activations. After each
 // restart, the old or the new dataset must be active, and every acknowledged upload must eventually
-// become active. DONGNE_KILLS sets the number of kills (default 3), and DONGNE_SEED the seed.
+// become active. DONGNE_KILLS sets the number of kills (default 3), and DONGNE_SEED sets the seed.
 func TestKilled(t *testing.T) {
 	kills, seed := min(testsize.Number(t, "DONGNE_KILLS", 3), maxKills), testsize.Seed(t)
 	rng, timing := rand.New(rand.NewPCG(seed, 0)), rand.New(rand.NewPCG(seed, 1))

@@ -92,8 +92,8 @@ func demoFile(t testing.TB, o demo.Options) string {
 	return file.String()
 }
 
-// firstEdition has the squares a, b and c from west to east, and d north of a. In secondEdition, b
-// is renamed and absorbs c.
+// firstEdition has the square regions a, b and c from west to east, and the square d north of a. In
+// secondEdition, b is renamed and absorbs c.
 const (
 	firstEdition = `{"type":"Feature","properties":{"id":"a","name":"역삼동","district":"강남구","province":"서울특별시","people":7},"geometry":{"type":"Polygon","coordinates":[[[127,37],[127.1,37],[127.1,37.1],[127,37.1],[127,37]]]}}
 {"type":"Feature","properties":{"id":"b","name":"삼성동","district":"강남구","province":"서울특별시"},"geometry":{"type":"Polygon","coordinates":[[[127.1,37],[127.2,37],[127.2,37.1],[127.1,37.1],[127.1,37]]]}}
@@ -108,6 +108,7 @@ const (
 
 func TestUploadValidation(t *testing.T) {
 	g := start(t, t.TempDir())
+	// The name is "Арбат" in Windows-1251, so the upload fails unless it declares that charset.
 	file := "code,name,WKT\n1,\xc0\xf0\xe1\xe0\xf2,\"POLYGON((1 1,2 1,2 2,1 2,1 1))\"\n"
 	g.publish("activate=true", file, archive.Failed)
 	g.publish("activate=true", file, archive.Done, "Content-Type", "text/csv; charset=windows-1251")
@@ -129,8 +130,9 @@ func TestUploadValidation(t *testing.T) {
 	}
 }
 
-// An upload keeps the IDs of unchanged regions, unless the same key property has a new code, or the
-// URL names the ID property.
+// An upload keeps the previous IDs of unchanged regions, with two exceptions. The file's ID wins if
+// the file has its IDs in the same property as the previous file, or if the URL names the ID
+// property.
 func TestUploadKeepsIDs(t *testing.T) {
 	g := start(t, t.TempDir())
 	g.publish("valid_from=2026-01-01&activate=true", firstEdition, archive.Done)
@@ -157,8 +159,8 @@ func TestInvalidSettings(t *testing.T) {
 	}
 }
 
-// TestDatasetLifecycle starts with an empty service, activates two datasets, rolls back, and then
-// forces, withdraws and deletes a third.
+// TestDatasetLifecycle starts with an empty service, activates two datasets, and rolls back the
+// second. It then activates a third dataset by force, withdraws it, and deletes it.
 func TestDatasetLifecycle(t *testing.T) {
 	g := start(t, t.TempDir())
 	g.check("", []step{
@@ -195,6 +197,7 @@ func TestDatasetLifecycle(t *testing.T) {
 	g.Post(path+"/rollback", nil).WantBody(onlyOld)
 	g.Get("/lookup?lon=127.25&lat=37.05&layers=neighbourhood").WantText(`"id":"c"`)
 
+	// This dataset moves all regions to another longitude, which exceeds CHANGE_MAX.
 	moved := g.publish("valid_from=2026-03-01&activate=true",
 		strings.ReplaceAll(firstEdition, "127", "12"), archive.Refused)
 	path = "/datasets/" + moved
@@ -231,7 +234,8 @@ func TestQueries(t *testing.T) {
 		Want(200).WantText(`{"ids":["b"],"border_m":0.0,"on_border":true}` + "\n")
 	lines.Post(batch, "127.05,37.05").Want(400).WantText("line 1: want [127.1,37.5] or")
 
-	// A page of another origin may read everything, including errors, but change nothing.
+	// A page from another origin is allowed to read everything, including errors, but cannot change
+	// anything.
 	other := g.With("Origin", "https://map.example", "Sec-Fetch-Site", "cross-site")
 	for _, path := range []string{
 		"/tiles.json", tile, "/lookup?lon=127&lat=37", "/collections", "/regions/nowhere",
@@ -283,6 +287,7 @@ var querySteps = []step{
 	{"/regions?q=ㅇㅅㄷ", 200, `"id":"a"`},
 	{"/regions?q=강남&limit=2", 200, `"next":"VERSION.2"`},
 	{"/regions?q=강남&limit=2&cursor=VERSION.2", 200, `"id":"d"`},
+	// The limit counts characters, not bytes. %EA%B0%80 is one character, 가.
 	{"/regions?q=" + strings.Repeat("%EA%B0%80", 200), 200, `"items":[]`},
 	{"/regions?q=" + strings.Repeat("%EA%B0%80", 201), 400, `q: `},
 	{"/regions?layer=district&parent=서울특별시", 200, `"name":"송파구"`},
@@ -319,8 +324,8 @@ var querySteps = []step{
 }
 
 // TestStoredDataOfEarlierRelease checks that an earlier release's data directory produces the same
-// responses as it did then. The directory has two editions of a small country with defects, of
-// which the first has blocks. It also has one dataset that is not in the timeline.
+// responses as it did in that release. The timeline has two datasets of a small country, built from
+// files with defects. The first dataset has blocks. A third dataset is not in the timeline.
 func TestStoredDataOfEarlierRelease(t *testing.T) {
 	g := start(t, servetest.Stored(t, "testdata/aa7bca6.tar.gz"))
 	g.check("", []step{

@@ -38,8 +38,8 @@ func startLimited(t *testing.T) (p *servetest.Process, version string) {
 	return p, geo{p.Client(t)}.publish("valid_from=2026-01-01&activate=true", firstEdition, archive.Done)
 }
 
-// compressRepeated returns a small gzip file that expands to the prefix, followed by sizeMiB of
-// copies of the unit.
+// compressRepeated returns a small gzip file. Its content is the prefix, followed by the unit,
+// which is repeated until it fills sizeMiB mebibytes.
 func compressRepeated(prefix, unit string, sizeMiB int) string {
 	compress := func(text string) string {
 		var member bytes.Buffer
@@ -74,7 +74,8 @@ func TestOutOfMemory(t *testing.T) {
 	g.Get(lookupPath).Want(200).WantText(next)
 }
 
-// TestWorkerExits checks that a child does not outlive the service, and that its run restarts.
+// TestWorkerExits checks that the child process of a build does not outlive the service, and that
+// the interrupted run restarts.
 func TestWorkerExits(t *testing.T) {
 	p, _ := startLimited(t)
 	endless := compressRepeated("", " ", 4<<10) // takes long to read, but needs no memory

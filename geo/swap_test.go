@@ -13,8 +13,9 @@ import (
 // A query is a request whose response shows which dataset version it was computed from.
 type query struct{ method, path, contentType, body string }
 
-// TestSwaps switches between two versions while clients send queries. No request may fail, and each
-// response must be exactly what one of the two versions returns while no switch is in progress.
+// TestSwaps switches between two versions while clients send queries. Every request must succeed.
+// Each response must equal the response that one of the two versions gave before the switching
+// started.
 func TestSwaps(t *testing.T) {
 	g := start(t, t.TempDir())
 	publish := func(day string, seed uint64) string {

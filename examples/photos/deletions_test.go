@@ -14,8 +14,13 @@ import (
 func TestPhotosOfDeletedUsers(t *testing.T) {
 	dir, auth := t.TempDir(), servetest.NewAuth(t)
 	c, stop := start(t, dir)
-	// The users' names say when they are deleted: before the follower first starts, while it runs
-	// ("live"), or while it is stopped ("offline"). Auth has no status for "unknown".
+	// Three users are named for the time at which their account is deleted:
+	//
+	//   - "before": before followDeletions first starts;
+	//   - "live": while followDeletions runs;
+	//   - "offline": while followDeletions is stopped.
+	//
+	// The account "disabled" is only disabled, and the auth service has no status for "unknown".
 	before := upload(c.As("before"), photo(t, 10, 10, 1))
 	live := upload(c.As("live"), photo(t, 10, 10, 2))
 	offline := upload(c.As("offline"), photo(t, 10, 10, 3))
@@ -24,9 +29,9 @@ func TestPhotosOfDeletedUsers(t *testing.T) {
 	upload(c.As("unknown"), photo(t, 10, 10, 5))
 	testcheck.NoError(t, stop())
 
-	// follow starts the follower, and calls publish once the follower has stored its first
-	// position. It stops the follower when that position has reached wantPosition, which is the
-	// number of auth's events so far.
+	// follow runs followDeletions, and calls publish once a first position in the feed has been
+	// stored. It stops followDeletions when the stored position has reached wantPosition, which is
+	// the number of events that the auth service has published so far.
 	follow := func(wantPosition string, publish func()) {
 		getenv := environment(dir, "AUTH_URL="+auth.URL, "CLIENT_ID=photos", "CLIENT_SECRET=secret")
 		config, err := readConfig(getenv)

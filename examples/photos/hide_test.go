@@ -10,6 +10,7 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
+// hide requests that the given user's upload of the photo at path be hidden.
 func hide(c servetest.Client, path, user string) *servetest.Reply {
 	c.T.Helper()
 	return c.Put(path+"/uploaders/"+user+"/hidden", nil)

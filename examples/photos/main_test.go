@@ -32,7 +32,8 @@ func environment(dir string, settings ...string) func(string) string {
 	return serve.Env(vars, func(name string) string { return env[name] })
 }
 
-// start runs the service on a data directory. Its responses must match openapi.yaml.
+// start runs the service on a data directory. The test fails if a response does not match
+// openapi.yaml.
 func start(t *testing.T, dir string, settings ...string) (client servetest.Client, stop func() error) {
 	getenv := environment(dir, settings...)
 	c, err := readConfig(getenv)
@@ -66,7 +67,7 @@ func photo(t *testing.T, width, height int, gray uint8) string {
 	return b.String()
 }
 
-// upload sends a photo, which must be accepted, and returns its path.
+// upload uploads a photo and returns its path. The test fails unless the photo is accepted.
 func upload(c servetest.Client, photo string) string {
 	c.T.Helper()
 	return "/photos/" + servetest.Decode[struct{ ID string }](c.Post("/photos", photo).Want(201)).ID
@@ -129,6 +130,7 @@ func TestUploadResizeAndDelete(t *testing.T) {
 	c.Get(path + "/640").Want(200) // junho has uploaded it too
 	junho.Delete(path).Want(204)
 	other := upload(minji, photo(t, 20, 10, 50))
+	// Check the state twice: before and after a restart.
 	for range 2 {
 		c.Get(path+"/320").WantProblem(410, "photo-deleted")
 		c.As("minji").Post("/photos", sent).WantProblem(410, "photo-deleted")
@@ -138,8 +140,8 @@ func TestUploadResizeAndDelete(t *testing.T) {
 	}
 }
 
-// TestStored opens a data directory of release 69627d4, with a photo of minji's and one that junho
-// has deleted.
+// TestStored opens a data directory that commit 69627d4 wrote. It contains a photo that minji
+// uploaded, and another that junho deleted.
 func TestStored(t *testing.T) {
 	c, _ := start(t, servetest.Stored(t, "testdata/69627d4.tar.gz"))
 	const stored = "/photos/06a0747ba5041bfa98a3e5add47ce706"
@@ -164,8 +166,8 @@ func TestOperatorCanDeleteAnyPhoto(t *testing.T) {
 	c.Get(path).Want(410)
 }
 
-// TestDeletionPurgesCDN checks that a deletion notifies the CDN. If that fails, the request fails
-// too, and can be retried.
+// TestDeletionPurgesCDN checks that a deletion notifies the CDN. If the notification fails, the
+// DELETE request fails too, and can be retried.
 func TestDeletionPurgesCDN(t *testing.T) {
 	secret := "whsec_" + strings.Repeat("MfKQ", 8)
 	status, lastEvent := http.StatusInternalServerError, ""
@@ -202,7 +204,8 @@ func TestInvalidSettingsAreReported(t *testing.T) {
 			t.Errorf("%s is not reported in %v", setting, err)
 		}
 	}
-	// Under the gateway, ENGINE may hold the URL of search's cluster.
+	// Under the gateway, ENGINE might hold the URL of the search service's cluster, which is not an
+	// error.
 	if _, err := readConfig(environment("", "ENGINE=elasticsearch://127.0.0.1:9200/listings")); err != nil {
 		t.Error(err)
 	}

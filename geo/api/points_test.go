@@ -109,7 +109,7 @@ func TestInvalidPointsAreExplained(t *testing.T) {
 	}
 }
 
-// tooMany repeats a text once more than maxBatchPoints allows.
+// tooMany returns maxBatchPoints + 1 copies of text, joined by the separator.
 func tooMany(text, separator string) string {
 	return strings.Repeat(text+separator, maxBatchPoints) + text
 }

@@ -6,7 +6,8 @@ import (
 	"testing/synctest"
 )
 
-// Many requests for one uncached tile use only a few encoders, and the others reuse the result.
+// If many requests ask for the same uncached tile, at most maxEncoders of them encode it. The other
+// requests reuse the result.
 func TestEncodersAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cache, release := newTileCache(), make(chan struct{})

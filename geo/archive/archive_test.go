@@ -57,8 +57,8 @@ func buildStrips(
 	return &dataset.Dataset{ValidFrom: o.ValidFrom, Coverage: c}, err
 }
 
-// compareAreas is a fake Config.Compare. It compares the areas of the regions that have the same ID
-// in two dataset files.
+// compareAreas is a fake Config.Compare. It adds up how much each region has grown from one dataset
+// file to the next, and returns that as a share of all land.
 func compareAreas(_ context.Context, previous, next string) (Comparison, error) {
 	var coverages []*region.Coverage
 	for _, path := range []string{previous, next} {
@@ -133,7 +133,7 @@ func buildAndActivate(t *testing.T, a *Archive, text string, o Options) Run {
 }
 
 // wantActive fails the test unless the given version is active at the given time. An empty time
-// means now, and an empty version means that no dataset may be active.
+// means now. If version is empty, the test fails if any dataset is active.
 func wantActive(t *testing.T, a *Archive, at, version string) *Edition {
 	t.Helper()
 	e, err := a.View().On(at)

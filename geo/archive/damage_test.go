@@ -28,8 +28,8 @@ func flipBit(t *testing.T, path string) []byte {
 	return data
 }
 
-// TestDamagedDatasetIsNeverServed flips one bit in the files of an inactive, a past and the active
-// dataset.
+// TestDamagedDatasetIsNeverServed flips one bit in the files of three datasets: one that is not in
+// the timeline, one that was active in the past, and the active one.
 func TestDamagedDatasetIsNeverServed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
@@ -66,7 +66,8 @@ func TestDamagedDatasetIsNeverServed(t *testing.T) {
 		}
 		testcheck.NoError(t, a.Close())
 
-		// Damage while the archive is closed. The second flip repairs the past version.
+		// Damage while the archive is closed. Flipping the same bit again repairs the past
+		// version's file.
 		flipBit(t, a.path(past))
 		flipBit(t, a.path(present))
 		a = openArchive(t, dir)
@@ -104,6 +105,8 @@ func TestDamagedTimelineFallsBackToBackup(t *testing.T) {
 		testcheck.NoError(t, err)
 		intact, err := os.ReadFile(path)
 		testcheck.NoError(t, err)
+		// openWith opens the archive with the given content of timeline.json, and checks that the
+		// version want is active.
 		openWith := func(data []byte, want string) {
 			t.Helper()
 			os.WriteFile(path, data, 0o600)

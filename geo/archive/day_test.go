@@ -9,8 +9,8 @@ import (
 	"dongne/geo/dataset"
 )
 
-// TestStartDatePrecedence checks that the requested start date wins over the dataset's own, and
-// that the default is today.
+// TestStartDatePrecedence checks that the start date in the options takes precedence over the start
+// date in the dataset, and that the default is today.
 func TestStartDatePrecedence(t *testing.T) {
 	for _, test := range []struct{ requested, own, want string }{
 		{requested: "1998-01-01", own: "1999-01-01", want: "1998-01-01"},

@@ -67,8 +67,8 @@ func openWithPhoto(t *testing.T) (*Album, *gatedBucket, ID) {
 	return a, gated, id
 }
 
-// TestConcurrentRequestsResizeOnce simulates a CDN that has lost its cache, and requests one size
-// many times.
+// TestConcurrentRequestsResizeOnce simulates a CDN that has lost its cache, and that therefore
+// requests the same size many times.
 func TestConcurrentRequestsResizeOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, gated, id := openWithPhoto(t)
@@ -90,6 +90,8 @@ func TestConcurrentRequestsResizeOnce(t *testing.T) {
 	})
 }
 
+// TestMarketSizesReadStoredPhotoOnce requests the two widths that the page of examples/market
+// shows.
 func TestMarketSizesReadStoredPhotoOnce(t *testing.T) {
 	a, gated, id := openWithPhoto(t)
 	defer a.Close()
@@ -105,7 +107,7 @@ func TestMarketSizesReadStoredPhotoOnce(t *testing.T) {
 }
 
 // TestSizeFallsBackToSmallerOne checks that Size returns a cached smaller size if resizing is slow
-// or too many jobs are queued. Without one, it returns ErrBusy.
+// or too many jobs are queued. If no smaller size is cached, Size must return ErrBusy.
 func TestSizeFallsBackToSmallerOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, gated, id := openWithPhoto(t)

@@ -37,8 +37,9 @@ func quadrants(width, height int) image.Image {
 	return m
 }
 
-// describeJPEG returns a JPEG's size and the colors of its four quarters, such as "96×64 RGBW". A
-// dot is a dark quarter.
+// describeJPEG returns a JPEG's size and the colors of its four quarters, such as "96×64 RGBW". The
+// quarters are in the order top left, top right, bottom left and bottom right. R, G, B and W stand
+// for red, green, blue and white, a dot for a dark quarter, and ? for any other color.
 func describeJPEG(t *testing.T, photo []byte) string {
 	t.Helper()
 	m, err := jpeg.Decode(bytes.NewReader(photo))
@@ -51,7 +52,8 @@ func describeJPEG(t *testing.T, photo []byte) string {
 		{w / 4, h / 4}, {w * 3 / 4, h / 4}, {w / 4, h * 3 / 4}, {w * 3 / 4, h * 3 / 4},
 	} {
 		r, g, b, _ := m.At(at.X, at.Y).RGBA()
-		// bright has one bit each for red, green and blue, and indexes the color's letter.
+		// Bits 0, 1 and 2 of bright are set if red, green and blue are bright. The resulting number
+		// is the index of the color's letter in the string below.
 		bright := 0
 		for i, v := range []uint32{r, g, b} {
 			if v > 0x9000 {
@@ -66,6 +68,7 @@ func describeJPEG(t *testing.T, photo []byte) string {
 // withOrientation adds an EXIF orientation to a JPEG, as phones do. It uses big-endian EXIF for odd
 // orientations, and little-endian for even ones.
 func withOrientation(photo []byte, orientation uint16) []byte {
+	// Each literal is a TIFF header, and a directory with one entry: the orientation tag, 0x0112.
 	exif := binary.BigEndian.AppendUint16(
 		[]byte("MM\x00\x2a\x00\x00\x00\x08\x00\x01\x01\x12\x00\x03\x00\x00\x00\x01"), orientation)
 	if orientation%2 == 0 {
@@ -74,6 +77,7 @@ func withOrientation(photo []byte, orientation uint16) []byte {
 	}
 	exif = append(exif, make([]byte, 6)...) // padding for the value, and a zero offset to the next IFD
 	segment := append([]byte("Exif\x00\x00"), exif...)
+	// Insert the EXIF data as an APP1 segment, after the start-of-image marker.
 	out := append([]byte("\xff\xd8\xff\xe1"), byte((len(segment)+2)>>8), byte(len(segment)+2))
 	return append(append(out, segment...), photo[2:]...)
 }
@@ -139,8 +143,10 @@ func checkFormats(t *testing.T, e *Engine, extraFormats map[string]string) {
 // one.
 func TestWideGamutProfileIsKept(t *testing.T) {
 	plain := jpegOf(t, quadrants(96, 64))
+	// The keys are the names of the profiles. The second is "sRGB" in UTF-16.
 	for name, want := range map[string]bool{"Display P3": true, "s\x00R\x00G\x00B": false} {
 		segment := "ICC_PROFILE\x00\x01\x01" + name
+		// Insert the profile as an APP2 segment, after the start-of-image marker.
 		photo := append([]byte("\xff\xd8\xff\xe2\x00"+string(rune(len(segment)+2))+segment), plain[2:]...)
 		output, err := open(t, "go").JPEG(t.Context(), bytes.NewReader(photo), thumbnail)
 		if err != nil || bytes.Contains(output, []byte(segment)) != want ||
@@ -240,8 +246,8 @@ func TestScaledSize(t *testing.T) {
 	}
 }
 
-// TestMemoryBudget checks that decoders wait in order for memory. One that needs more than the entire
-// budget runs alone, and a canceled one does not block the others.
+// TestMemoryBudget checks that claims wait in order for memory. A claim that exceeds the entire
+// budget is granted only when no other is running, and a canceled claim does not block the others.
 func TestMemoryBudget(t *testing.T) {
 	b := &budget{freeBytes: 100, freeCores: 3}
 	acquire := func(ctx context.Context, bytes int64) (release func()) {

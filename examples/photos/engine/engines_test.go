@@ -22,8 +22,8 @@ func TestVipsEngine(t *testing.T) {
 	checkRejections(t, e)
 }
 
-// TestUploadUsesVips checks that vips converts a photo of the size that the page uploads, and that
-// Go generates the smaller sizes that the market shows.
+// TestUploadUsesVips checks which implementation is chosen. A photo as large as the page's uploads
+// must be converted by vips, and a thumbnail of it must be generated in Go.
 func TestUploadUsesVips(t *testing.T) {
 	file := withOrientation(jpegOf(t, quadrants(2048, 1536)), 6)
 	upload := Options{Width: 2048, Height: 2048, Quality: 90}
@@ -75,7 +75,7 @@ func syntheticPhoto(width, height int) image.Image {
 }
 
 // TestEnginesAgree checks that the Go and vips engines produce visually identical images, with a
-// PSNR of at least 40 dB.
+// peak signal-to-noise ratio (PSNR) of at least 40 dB.
 func TestEnginesAgree(t *testing.T) {
 	e, large := open(t, "vips"), syntheticPhoto(2600, 1900)
 	var lossless bytes.Buffer

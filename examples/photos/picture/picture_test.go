@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestRead reads the size of every test image. It then truncates each file at every byte and flips
-// bits in it. Read must fail or return a plausible size.
+// TestRead reads the size of every test image. It then truncates each file at every byte, and flips
+// bits in every byte. For such a damaged file, Read must either fail or return a plausible size.
 func TestRead(t *testing.T) {
 	files, err := filepath.Glob("../engine/testdata/*")
 	if err != nil || len(files) < 8 {

@@ -45,8 +45,8 @@ func TestSolidColorIsPreserved(t *testing.T) {
 	}
 }
 
-// TestGradientIsNotShifted checks that scaling causes no subpixel shift. That includes chroma,
-// whose samples are between the luma samples.
+// TestGradientIsNotShifted checks that scaling does not shift the image by a fraction of a pixel.
+// It also checks the chroma planes, whose samples lie between the luma samples.
 func TestGradientIsNotShifted(t *testing.T) {
 	const width, height = 1200, 800
 	m := image.NewYCbCr(image.Rect(0, 0, width, height), image.YCbCrSubsampleRatio420)
