@@ -24,11 +24,14 @@ type publisher struct {
 	*servetest.Process
 	file         string
 	sent         int
-	allowedNames []string    // the active dataset must have one of these names
-	known        [][2]string // the name and version of each recent dataset
-	pending      archive.Run // an acknowledged run that might not have finished
-	pendingName  string      // the name in the pending run's dataset
+	allowedNames []string       // the active dataset must have one of these names
+	known        []namedVersion // the most recent datasets
+	pending      archive.Run    // an acknowledged run that might not have finished
+	pendingName  string         // the name in the pending run's dataset
 }
+
+// A namedVersion is a dataset's version, and the name that region r0001 has in that dataset.
+type namedVersion struct{ name, version string }
 
 const (
 	maxKnown  = 10    // use only recent datasets, because geo deletes old ones
@@ -52,11 +55,11 @@ func (p *publisher) send(t *testing.T, method, path, body string, into any) bool
 func (p *publisher) publishOne(t *testing.T, rng *rand.Rand) bool {
 	if n := len(p.known); n > 0 && rng.IntN(2) == 0 {
 		earlier := p.known[rng.IntN(n)]
-		p.allowedNames = append(p.allowedNames, earlier[0])
-		if !p.send(t, "POST", "/datasets/"+earlier[1]+"/activate", "", new(struct{})) {
+		p.allowedNames = append(p.allowedNames, earlier.name)
+		if !p.send(t, "POST", "/datasets/"+earlier.version+"/activate", "", new(struct{})) {
 			return false
 		}
-		p.allowedNames = []string{earlier[0]}
+		p.allowedNames = []string{earlier.name}
 		return true
 	}
 	p.sent++
@@ -80,7 +83,7 @@ func (p *publisher) awaitPendingRun(t *testing.T) bool {
 	}
 	if p.pending.State == archive.Done {
 		p.allowedNames = []string{p.pendingName}
-		p.known = append(p.known, [2]string{p.pendingName, p.pending.Version})
+		p.known = append(p.known, namedVersion{name: p.pendingName, version: p.pending.Version})
 		p.known = p.known[max(0, len(p.known)-maxKnown):]
 	} else if p.pending.ID != "" {
 		t.Errorf("run = %+v, want it done", p.pending)
@@ -100,8 +103,9 @@ func (p *publisher) checkActive(t *testing.T) {
 		t.Fatal("GET /regions/r0001 got no response")
 	}
 	active := region.Properties
-	i := slices.IndexFunc(p.known, func(k [2]string) bool { return k[0] == active.Name })
-	if !slices.Contains(p.allowedNames, active.Name) || i >= 0 && p.known[i][1] != active.Version {
+	i := slices.IndexFunc(p.known, func(k namedVersion) bool { return k.name == active.Name })
+	wrongVersion := i >= 0 && p.known[i].version != active.Version
+	if !slices.Contains(p.allowedNames, active.Name) || wrongVersion {
 		t.Fatalf("the active dataset is %+v, want one of %v; versions: %v", active, p.allowedNames, p.known)
 	}
 }
