@@ -133,7 +133,7 @@ func TestKeepIDs(t *testing.T) {
 		return strip(west, east, fmt.Sprintf(`"Ward_No":%d,"Zone_Name":"North"`, number))
 	}
 	wards := ward(0, 4, 1) + ward(4, 8, 2)
-	others := strip(8, 12, `"id":36,"name":"Island"`) + strip(12, 16, `"id":40,"name":"Other"`)
+	eastRegions := strip(8, 12, `"id":36,"name":"Island"`) + strip(12, 16, `"id":40,"name":"Other"`)
 	named := func(west, east int, name string) string { return strip(west, east, `"name":"`+name+`"`) }
 	for _, test := range []struct {
 		name    string
@@ -163,10 +163,10 @@ func TestKeepIDs(t *testing.T) {
 		{name: "a new code is a kept ID", want: "7 8 7~s000478", kept: 2, taken: 1, files: []string{
 			strip(0, 4, `"code":7`) + strip(4, 8, `"code":8`), wards, wards + ward(8, 12, 7)}},
 		{name: "a far larger region owns a shared ID", want: "36 36~s000478 40", files: []string{
-			others + strip(-60, 4, `"id":36,"name":"Mainland"`)}},
+			eastRegions + strip(-60, 4, `"id":36,"name":"Mainland"`)}},
 		{name: "numbered duplicates", want: "36-2 36 40", kept: 2, files: []string{
-			others + strip(-60, 4, `"id":"36-2","name":"Mainland"`),
-			others + strip(-60, 4, `"id":36,"name":"Mainland"`)}},
+			eastRegions + strip(-60, 4, `"id":"36-2","name":"Mainland"`),
+			eastRegions + strip(-60, 4, `"id":36,"name":"Mainland"`)}},
 		{name: "row numbers", want: "1 2", kept: 2, files: []string{
 			strip(0, 4, `"id":1`) + strip(4, 8, `"id":2`), strip(0, 4, `"id":2`) + strip(4, 8, `"id":1`)}},
 		{name: "renamed without a key", files: []string{named(0, 4, "A"), named(0, 4, "B")}, want: "A", kept: 1},
