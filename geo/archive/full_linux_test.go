@@ -29,8 +29,8 @@ func fillDisk(t *testing.T, dir string) (free func()) {
 	}
 }
 
-// TestFullDisk checks that uploads, builds and activations fail on a full disk, that the active
-// dataset is unaffected, and that everything works again once there is space.
+// TestFullDisk checks that uploads, builds and activations fail on a full disk. The active dataset
+// must be unaffected, and everything must work again once there is space.
 func TestFullDisk(t *testing.T) {
 	dir := t.TempDir()
 	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"); err != nil {
@@ -41,7 +41,7 @@ func TestFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a := openArchive(t, dir)
 		old := buildAndActivate(t, a, "a 가동 100\n", Options{}).Version
-		// This version is built, but its activation is rejected because it changes too much.
+		// This version is built, but its activation is rejected because it reassigns too much land.
 		next := buildAndActivate(t, a, "a 가동 200\n", Options{})
 		free := fillDisk(t, dir)
 		if r, err := a.Add(strings.NewReader("a 가동 101\n"), Options{}); !errors.Is(err, ErrDiskFull) {

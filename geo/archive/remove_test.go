@@ -11,7 +11,7 @@ import (
 )
 
 // TestWithdrawAndDelete checks that a version must be withdrawn before it is deleted, and that both
-// changes survive a restart.
+// the withdrawal and the deletion survive a restart.
 func TestWithdrawAndDelete(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
@@ -19,6 +19,7 @@ func TestWithdrawAndDelete(t *testing.T) {
 		first := buildAndActivate(t, a, "a 가동 100\n", Options{ValidFrom: "1998-01-01"}).Version
 		second := buildAndActivate(t, a, "a 나동 100\n", Options{ValidFrom: "1999-01-01"}).Version
 		future := buildAndActivate(t, a, "a 다동 100\n", Options{ValidFrom: "2000-06-01"}).Version
+		// wantNowAndLater checks which version is active today, and which is active on 2000-06-01.
 		wantNowAndLater := func(now, later string) {
 			t.Helper()
 			wantActive(t, a, "", now)

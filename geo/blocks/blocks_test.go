@@ -28,6 +28,7 @@ type town struct {
 	buildings []source.Building
 }
 
+// side is the width and height of a town, in grid units.
 const side = 100_000
 
 // arrange returns the arrangement of lines, and a coverage in which face i+1 is region i.
@@ -74,9 +75,10 @@ func randomTown(t *testing.T, r *rand.Rand) town {
 	return sample
 }
 
-// findUnreachable describes a building that cannot be reached from the first building of its block,
-// or returns "". A path must stay in the block, and may cross barriers only by bridge. The search
-// uses its own arrangement, so it is independent of Divide.
+// findUnreachable looks for a building that a person cannot reach from the first building of the
+// same block. It returns a description of that building, or "" if there is none. The person must
+// stay in the block, and can cross barriers only by bridge. The search builds its own arrangement,
+// so it is independent of Divide.
 func (o town) findUnreachable(t *testing.T, divided *region.Coverage) string {
 	t.Helper()
 	var lines []plane.Line
@@ -156,7 +158,8 @@ func TestBlocksAreWalkable(t *testing.T) {
 		if problem := sample.findUnreachable(t, divided); problem != "" {
 			t.Errorf("seed %d: %s", seed, problem)
 		}
-		// As a control, blocks that were built without the barriers must often fail the check.
+		// As a control, build blocks that ignore the barriers. Such blocks must often fail the
+		// check.
 		unrestricted, _, err := Divide(sample.Coverage, nil, sample.buildings, Options{People: 100})
 		if err != nil || sample.findUnreachable(t, unrestricted) != "" {
 			controlFailures++

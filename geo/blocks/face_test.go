@@ -34,8 +34,9 @@ func TestFacesAt(t *testing.T) {
 	}
 }
 
-// naiveFaceAt moves p slightly east and even more slightly north, and returns the face above the
-// nearest edge below it.
+// naiveFaceAt returns the face that contains p. To resolve points on an edge, it moves p slightly
+// east, and a much smaller distance north. It then finds the nearest edge below p, and returns the
+// face above that edge.
 func naiveFaceAt(a *plane.Arrangement, p plane.Point) (face int32) {
 	const right, above = 1e-4, 1e-6
 	x, y, highest := float64(p.X)+right, float64(p.Y)+above, -1e9

@@ -48,15 +48,16 @@ func polygonFeature(id string, corners ...int) string {
 		`{"type":"Feature","properties":{"id":%q},"geometry":{"type":"Polygon","coordinates":[[%s,%s]]}}`+"\n", id, strings.Join(points, ","), points[0])
 }
 
-// TestOverlapsAndGapsAreResolved samples a 4×4 grid of points. In each case, "want" lists the
-// region ID at each point, row by row from the southwest, with a dot for no region. "kinds" lists
+// TestOverlapsAndGapsAreResolved samples a 4×4 grid of points. In each case, "want" has one letter
+// per point, which is the ID of the region there, or a dot for no region. Each group of four
+// letters is a row from west to east, and the southernmost row comes first. The field "kinds" lists
 // the kinds of findings in the report.
 func TestOverlapsAndGapsAreResolved(t *testing.T) {
 	left, right := polygonFeature("a", 0, 0, 2, 0, 2, 4, 0, 4), polygonFeature("b", 2, 0, 4, 0, 4, 4, 2, 4)
 	large := polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4)
 	holed := strings.Replace(large, "]]}}", "],[[0.01,0.01],[0.01,0.03],[0.03,0.03],[0.03,0.01],[0.01,0.01]]]}}", 1)
-	// named gives the features a name, so that those with the same ID are merged. It also adds a
-	// second region, so that the ID and name properties can be told apart.
+	// named adds a name to the features, so that features with the same ID are merged. It also adds
+	// a second region, so that the build can tell the ID property from the name property.
 	named := func(features string) string {
 		addNames := strings.NewReplacer(`"id":"a"`, `"id":"a","name":"A"`, `"id":"b"`, `"id":"b","name":"B"`)
 		return addNames.Replace(features + polygonFeature("b", 8, 8, 9, 8, 9, 9))
@@ -113,14 +114,15 @@ func TestOverlapsAndGapsAreResolved(t *testing.T) {
 	}
 }
 
-// TestRepairedShareIsReported checks the share of the land that repairs affected, and the kind and
-// region of the largest repair.
+// TestRepairedShareIsReported checks the report's summary of repairs. In each case, "want" is the
+// share of the land that repairs affected. If there was a repair, the share is followed by the kind
+// of the largest repair and the ID of its region.
 func TestRepairedShareIsReported(t *testing.T) {
 	large, adjacent := polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4), polygonFeature("b", 4, 0, 8, 0, 8, 4, 4, 4)
 	withHole := func(text string) string { return strings.Replace(large, "]]}}", "],"+text+"]}}", 1) }
 	manyOverlaps := polygonFeature("a", 0, 0, 200, 0, 200, 2, 0, 2) + polygonFeature("z", 0, 1, 50, 1, 50, 2, 0, 2)
-	// The report lists only 100 findings of a kind, so it omits the largest overlap, which is found
-	// last.
+	// The report lists only 100 findings of each kind. The largest overlap is found last, so it is
+	// not listed, but the summary must still include it.
 	for i := range 150 {
 		manyOverlaps += polygonFeature(fmt.Sprint("b", i), i, 0, i+1, 0, i+1, 1, i, 1)
 	}
@@ -187,7 +189,8 @@ func TestLookupsInDemoCountryAreExact(t *testing.T) {
 	t.Logf("%d regions, %d border vertices and midpoints", len(c.Layers()[0].Regions), borderPoints)
 }
 
-// locateExactly finds the region of a point by counting ring crossings, and fails if there are two.
+// locateExactly finds the region of a point by counting how many ring edges pass west of the point.
+// It fails the test if two regions contain the point.
 func locateExactly(t *testing.T, c *region.Coverage, p plane.Point) int32 {
 	owner := int32(region.None)
 	for r := range c.Within(0, plane.Box{Min: p, Max: p}) {

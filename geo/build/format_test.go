@@ -19,6 +19,8 @@ func TestUnsupportedInput(t *testing.T) {
 		testcheck.NoError(t, w.Close())
 		return file.String()
 	}
+	// dutch returns a polygon in the coordinates of the Dutch national grid, with the given JSON
+	// fields as its CRS.
 	dutch := func(crs string) string {
 		return `{"crs":{"properties":{` + crs + `}},"type":"Polygon",` +
 			`"coordinates":[[[155000,463000],[156000,463000],[156000,464000],[155000,463000]]]}`

@@ -107,8 +107,8 @@ func TestBlockIDsAreStable(t *testing.T) {
 	}
 }
 
-// idsAlongStrips returns the IDs of the regions from west to east. A region with parents is written
-// as id/parent.
+// idsAlongStrips returns the IDs of the regions from west to east, separated by spaces. A region
+// with a parent is written as id/parentID.
 func idsAlongStrips(d *dataset.Dataset) string {
 	var all []string
 	for x := range 40 {
@@ -137,9 +137,9 @@ func TestKeepIDs(t *testing.T) {
 	named := func(west, east int, name string) string { return strip(west, east, `"name":"`+name+`"`) }
 	for _, test := range []struct {
 		name    string
-		files   []string // built one after the other
+		files   []string // uploaded in this order; each upload keeps the IDs of the one before
 		options source.Options
-		want    string // the result of idsAlongStrips; 1~s000478 is a derived ID
+		want    string // the result of idsAlongStrips; an ID such as 1~s000478 comes from source.DeriveID
 		kept    int    // the number of id-kept findings
 		taken   int    // the number of id-taken findings
 	}{

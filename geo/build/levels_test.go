@@ -39,9 +39,13 @@ func buildFiles(t *testing.T, layers string, namesAndTexts ...string) (*dataset.
 	return build.Files(t.Context(), all, 0, source.Options{Layers: layers}, "2026-01-01", func(string, float64) {})
 }
 
-// describePlaces returns the layer names, the regions at six points along the bottom row, and the
-// kinds of findings. In "neighbourhood,district: 1101<11 1102<11; straddles", for example, the
-// first point is in neighborhood 1101 of district 11, and there is one kind of finding.
+// describePlaces summarizes a dataset in the form "LAYERS: PLACES; KINDS":
+//
+//   - LAYERS lists the layer names.
+//   - PLACES has one entry for each of six points from west to east. An entry such as 1101<11 means
+//     that the point is in region 1101, whose parent is 11. The entry is empty if the point is in
+//     no region.
+//   - KINDS lists the kinds of findings in the report.
 func describePlaces(d *dataset.Dataset) string {
 	var names, row []string
 	for _, l := range d.Coverage.Layers() {
@@ -62,7 +66,7 @@ func describePlaces(d *dataset.Dataset) string {
 		strings.TrimSpace(strings.Join(row, " ")) + "; " + strings.Join(d.Report.Kinds(), " "))
 }
 
-// wantPlaces builds a dataset from files, and compares its places with want.
+// wantPlaces builds a dataset from files, and compares the result of describePlaces with want.
 func wantPlaces(t *testing.T, name, want, layers string, namesAndTexts ...string) {
 	t.Helper()
 	d, err := buildFiles(t, layers, namesAndTexts...)
@@ -149,6 +153,7 @@ func TestFilesAreCombinedAsLevels(t *testing.T) {
 }
 
 func TestIncompatibleFilesAreRejected(t *testing.T) {
+	// east is a copy of the neighborhoods, moved one degree east. threeInEast omits its last line.
 	east := strings.NewReplacer("[0.", "[1.", "[0,", "[1,").Replace(neighborhoods)
 	threeInEast := east[:strings.LastIndex(east[:len(east)-1], "\n")]
 	for _, test := range []struct {

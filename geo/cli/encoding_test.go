@@ -11,6 +11,8 @@ func TestTextEncodings(t *testing.T) {
 		`{"type":"Feature",` + "\n" + `"properties":{"code":1,"name":"NAME"},` +
 			`"geometry":{"type":"Polygon","coordinates":[[[1,1],[2,1],[2,2],[1,2],[1,1]]]}}`,
 	} {
+		// The prefix is written before the file's text, and the name replaces NAME. The output must
+		// contain want.
 		for _, test := range []struct{ prefix, name, flags, want string }{
 			{"", "\xbb\xf5\xba\xfb\xb5\xbf", "", "\t새빛동\t"},
 			{"\ufeff", "Köln", "", "\tKöln\t"},

@@ -18,8 +18,9 @@ import (
 	"dongne/internal/testsize"
 )
 
-// shpFile returns a .shp file. Each shape is a list of parts, and each part alternates x and y.
-// kind is the shape type, such as 5 for polygons or 15 for polygons with heights.
+// shpFile returns a .shp file. Each shape is a list of parts, and each part is a list of
+// coordinates in the order x, y, x, y and so on. The kind argument is the shape type: 3 for lines,
+// 5 for polygons, or 15 for polygons with heights.
 func shpFile(kind uint32, shapes ...[][]float64) []byte {
 	b := make([]byte, 100)
 	binary.BigEndian.PutUint32(b, 9994)
@@ -80,7 +81,8 @@ var (
 const villageGeoJSON = `{"type":"Feature","properties":{"NAME":"새빛동","NO":1},"geometry":{"type":"MultiPolygon","coordinates":` +
 	`[[[[0,0],[4,0],[4,4],[0,4],[0,0]],[[1,1],[1,2],[2,2],[2,1],[1,1]]],[[[9,9],[10,10],[9,10],[9,9]]]]}}` + "\n"
 
-// read returns the text of a converted file. It passes on the error of the conversion.
+// read returns the text of a converted file. Its arguments are the results of Shapefile or Table,
+// and it returns err if that is not nil.
 func read(f convert.File, err error) (string, error) {
 	if err != nil {
 		return "", err
@@ -116,6 +118,8 @@ func TestShapefile(t *testing.T) {
 }
 
 func TestPointsAndLines(t *testing.T) {
+	// shpFile cannot write a MultiPoint, so write lines and then patch the record. The record's
+	// content starts at byte 108, after the headers of the file and of the record.
 	points := shpFile(3, [][]float64{{1, 2, 3, 4}, {5, 6}})
 	lines := bytes.Clone(points)
 	points[108] = 8                                // change the shape type to MultiPoint
@@ -223,8 +227,8 @@ func TestTable(t *testing.T) {
 	}
 }
 
-// TestTableAcceptsHandEditedGeometries uses an empty first geometry, a line break and non-breaking
-// spaces.
+// TestTableAcceptsHandEditedGeometries uses a table whose first geometry is empty, and whose second
+// geometry contains a line break and non-breaking spaces.
 func TestTableAcceptsHandEditedGeometries(t *testing.T) {
 	const text = "name,geom\n가동,\n나동,\"POLYGON\u00a0((0 0,\n 1\u00a00, 1 1))\"\n"
 	const want = `{"type":"Feature","properties":{"name":"가동"},"geometry":null}` + "\n" +

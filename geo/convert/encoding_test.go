@@ -70,7 +70,8 @@ func TestShapefileEncodings(t *testing.T) {
 	}
 }
 
-// TestArchiveNames checks that the files of a ZIP archive from Windows can be opened.
+// TestArchiveNames checks that the files of a ZIP archive can be opened if their names are in a
+// Windows code page instead of UTF-8.
 func TestArchiveNames(t *testing.T) {
 	for stored, want := range map[string]string{
 		"\xc0\xbe\xb8\xe9\xb5\xbf": "읍면동.shp",

@@ -18,8 +18,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// smallDataset returns two adjacent squares, a triangle inside the first, and a district that
-// contains both squares.
+// smallDataset returns a dataset with three neighborhoods: two adjacent squares, and a triangle
+// inside the first square. One district contains both squares.
 func smallDataset(t *testing.T) *Dataset {
 	t.Helper()
 	const unit = plane.Unit / 100
@@ -28,6 +28,7 @@ func smallDataset(t *testing.T) *Dataset {
 			points[i] = plane.Point{X: 127*plane.Unit + unit*points[i].X, Y: 37*plane.Unit + unit*points[i].Y}
 		}
 		zooms := make([]uint8, len(points))
+		// Show an arc's first interior point, if there is one, only at the highest zoom level.
 		zooms[1] = region.MaxZoom * uint8(min(1, len(points)-2))
 		return region.Arc{Points: points, Zooms: zooms, Left: left, Right: right}
 	}

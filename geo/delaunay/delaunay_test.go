@@ -12,7 +12,8 @@ import (
 	"dongne/internal/testsize"
 )
 
-// randomPoints returns points in a box. In a small box, many are equal, collinear or cocircular.
+// randomPoints returns random points in a box. In a small box, many points are equal, on one line,
+// or on one circle.
 func randomPoints(r *rand.Rand, n int, width, height uint32) []plane.Point {
 	points := make([]plane.Point, n)
 	for i := range points {
@@ -45,8 +46,8 @@ func inCircleSign(a, b, c, p plane.Point) int {
 	return sum.Sign()
 }
 
-// findViolation describes why t is not a Delaunay triangulation according to the predicate
-// inCircle, or returns "".
+// findViolation checks that t is a Delaunay triangulation, using the given inCircle function. It
+// returns a description of the first violation, or "" if there is none.
 func findViolation(t *Triangulation, inCircle func(a, b, c, p plane.Point) bool) string {
 	triangles, area, hull := len(t.From)/3, new(big.Int), 0
 	for e := range int32(len(t.From)) {
@@ -132,8 +133,8 @@ func TestInCircleIsExact(t *testing.T) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		width := uint32(1) << (1 + r.IntN(31))
 		p := randomPoints(r, 4, min(width, 3_600_000_000), min(width, 1_800_000_000))
-		// Use the corners of a rotated square, which are on one circle. Move the last one by -1, 0
-		// or 1.
+		// For even seeds, use the corners of a rotated square, which are on one circle. Move the
+		// last corner by -1, 0 or 1 unit along the x axis.
 		if seed%2 == 0 {
 			x, y := p[0].X/4, p[0].Y/4
 			p = []plane.Point{{X: x, Y: y}, {X: -y, Y: x}, {X: -x, Y: -y}, {X: y + int32(seed/2%3) - 1, Y: -x}}
@@ -148,7 +149,7 @@ func TestInCircleIsExact(t *testing.T) {
 }
 
 // TestCellsFillTheBox checks that the Voronoi cells cover a box, and that no corner of a cell is
-// closer to another point.
+// closer to another point than to the cell's own point.
 func TestCellsFillTheBox(t *testing.T) {
 	for seed := range uint64(100) {
 		r := rand.New(rand.NewPCG(seed, 3))

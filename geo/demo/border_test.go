@@ -113,8 +113,8 @@ func indexRings(regions []parsedFeature) (l ringIndex) {
 	return l
 }
 
-// regionRightOf returns the region just to the right of an edge's midpoint, or "". It probes far
-// enough to skip a small gap.
+// regionRightOf returns the region just to the right of an edge's midpoint, or "". It tests a point
+// at a fiftieth of the edge's length from the midpoint, which is far enough to skip a small gap.
 func (l ringIndex) regionRightOf(e edge) string {
 	dx, dy := float64(e.to.X-e.from.X), float64(e.to.Y-e.from.Y)
 	x, y := float64(e.from.X)+dx/2+dy/50, float64(e.from.Y)+dy/2-dx/50
@@ -185,6 +185,8 @@ func TestRegionsFitTogether(t *testing.T) {
 }
 
 func TestCheckBordersFindsDefects(t *testing.T) {
+	// square returns a region of 100 × 100 units. Any further points are inserted into its west
+	// side.
 	square := func(id string, x, y int32, more ...plane.Point) parsedFeature {
 		ring := append([]plane.Point{
 			{X: x, Y: y}, {X: x + 100, Y: y}, {X: x + 100, Y: y + 100}, {X: x, Y: y + 100},

@@ -129,7 +129,7 @@ func TestInvalidOptionsAreRejected(t *testing.T) {
 	}
 }
 
-// TestEachFaultIsInjectedOnce also checks that all other lines are unchanged.
+// TestEachFaultIsInjectedOnce also checks that the features without a fault are unchanged.
 func TestEachFaultIsInjectedOnce(t *testing.T) {
 	o := Options{Seed: 3, Regions: 40}
 	want := bytes.SplitAfter(generate(t, o), []byte("\n"))
