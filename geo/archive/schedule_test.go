@@ -38,9 +38,13 @@ func TestIsDue(t *testing.T) {
 		last, now string // a day of the month and a time
 		want      bool
 	}{
-		{"1 04:00", "1 04:00", false}, {"1 04:00", "2 03:59", false}, {"1 04:00", "2 04:00", true},
-		{"1 12:00", "2 04:00", true},
-		{"1 03:59", "1 04:00", true}, {"1 04:00", "9 01:00", true}, {"2 04:00", "1 12:00", false},
+		{last: "1 04:00", now: "1 04:00", want: false},
+		{last: "1 04:00", now: "2 03:59", want: false},
+		{last: "1 04:00", now: "2 04:00", want: true},
+		{last: "1 12:00", now: "2 04:00", want: true},
+		{last: "1 03:59", now: "1 04:00", want: true},
+		{last: "1 04:00", now: "9 01:00", want: true},
+		{last: "2 04:00", now: "1 12:00", want: false}, // the clock was set back
 	} {
 		if got := (Schedule{hour: 4, daily: true}).isDue(at(test.last), at(test.now)); got != test.want {
 			t.Errorf("isDue(%s, %s) = %v, want %v", test.last, test.now, got, test.want)

@@ -14,7 +14,7 @@ func TestTextEncodings(t *testing.T) {
 		// The prefix is written before the file's text, and the name replaces NAME. The output must
 		// contain want.
 		for _, test := range []struct{ prefix, name, flags, want string }{
-			{"", "\xbb\xf5\xba\xfb\xb5\xbf", "", "\t새빛동\t"},
+			{"", "\xbb\xf5\xba\xfb\xb5\xbf", "", "\t새빛동\t"}, // CP949, which is detected
 			{"\ufeff", "Köln", "", "\tKöln\t"},
 			{"", "K\xf6ln", "", "line 2: unknown encoding"},
 			{"", "\xb1\xb1\xbe\xa9", "", "line 2: unknown encoding"}, // 北京 in GBK

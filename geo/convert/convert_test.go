@@ -23,7 +23,7 @@ import (
 // 5 for polygons, or 15 for polygons with heights.
 func shpFile(kind uint32, shapes ...[][]float64) []byte {
 	b := make([]byte, 100)
-	binary.BigEndian.PutUint32(b, 9994)
+	binary.BigEndian.PutUint32(b, 9994) // the magic number
 	for i, rings := range shapes {
 		shape := binary.LittleEndian.AppendUint32(nil, kind)
 		shape = append(shape, make([]byte, 32)...) // the bounding box, which is ignored
@@ -42,7 +42,7 @@ func shpFile(kind uint32, shapes ...[][]float64) []byte {
 			shape, _ = binary.Append(shape, binary.LittleEndian, r)
 		}
 		if kind > 10 {
-			shape = append(shape, make([]byte, 16+8*points)...)
+			shape = append(shape, make([]byte, 16+8*points)...) // the range of heights, and the heights
 		}
 		b = binary.BigEndian.AppendUint32(b, uint32(i+1))
 		b = binary.BigEndian.AppendUint32(b, uint32(len(shape)/2))
@@ -55,8 +55,8 @@ func shpFile(kind uint32, shapes ...[][]float64) []byte {
 func dbfFile(names ...string) []byte {
 	b := make([]byte, 32)
 	binary.LittleEndian.PutUint32(b[4:], uint32(len(names)))
-	binary.LittleEndian.PutUint16(b[8:], 97)
-	binary.LittleEndian.PutUint16(b[10:], 1+10+4)
+	binary.LittleEndian.PutUint16(b[8:], 97)      // the header's size: 32, 32 per column, and 1
+	binary.LittleEndian.PutUint16(b[10:], 1+10+4) // a row's size: the deletion flag and the columns
 	column := func(name string, kind, length byte) {
 		d := make([]byte, 32)
 		copy(d, name)

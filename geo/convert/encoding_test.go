@@ -14,9 +14,11 @@ func TestShapefileEncodings(t *testing.T) {
 	// These are Арбат in Windows-1251, 새빛동 in CP949, and 朝阳区 in GBK.
 	const arbat, saebit, chaoyang = "\xc0\xf0\xe1\xe0\xf2", "\xbb\xf5\xba\xfb\xb5\xbf", "\xb3\xaf\xd1\xf4\xc7\xf8"
 	for _, test := range []struct {
-		name, option, cpg string
-		driver            byte   // the language driver ID in the .dbf; 87 is "ANSI"
-		want              string // the name, or a part of the error
+		name   string // the bytes of the name in the .dbf
+		option string // the encoding that the user declares
+		cpg    string // the content of the .cpg file
+		driver byte   // the language driver ID in the .dbf; 87 is "ANSI"
+		want   string // the name, or a part of the error
 	}{
 		{name: arbat, cpg: "1251", want: `"Арбат"`},
 		{name: arbat, cpg: "ANSI 1251\r\n", driver: 87, want: `"Арбат"`},
@@ -54,7 +56,7 @@ func TestShapefileEncodings(t *testing.T) {
 			testcheck.NoError(t, option.Set(test.option))
 		}
 		dbf := dbfFile("Plain", test.name)
-		dbf[29] = test.driver
+		dbf[29] = test.driver // the offset of the language driver ID
 		files := fstest.MapFS{
 			"a.shp": {Data: shpFile(5, [][]float64{square}, [][]float64{island})},
 			"a.dbf": {Data: dbf},

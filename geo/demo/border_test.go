@@ -18,8 +18,10 @@ func (e edge) box() plane.Box { return plane.EmptyBox.Add(e.from, e.to) }
 
 // A borderReport lists the defects in the borders of some regions, and counts the kinds of edges.
 type borderReport struct {
-	problems             []string
-	inner, outer, halves int // halves counts edges that are half of a neighbor's edge
+	problems []string
+	inner    int // edges that two regions share
+	outer    int // edges with no region on the other side
+	halves   int // edges that are one half of a neighbor's edge
 }
 
 func (b *borderReport) addProblem(format string, args ...any) {
