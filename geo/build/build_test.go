@@ -48,13 +48,18 @@ func polygonFeature(id string, corners ...int) string {
 		`{"type":"Feature","properties":{"id":%q},"geometry":{"type":"Polygon","coordinates":[[%s,%s]]}}`+"\n", id, strings.Join(points, ","), points[0])
 }
 
+// rectangle returns a GeoJSON line for a rectangle. Its sides are given in hundredths of a degree.
+func rectangle(id string, west, south, east, north int) string {
+	return polygonFeature(id, west, south, east, south, east, north, west, north)
+}
+
 // TestOverlapsAndGapsAreResolved samples a 4×4 grid of points. In each case, "want" has one letter
 // per point, which is the ID of the region there, or a dot for no region. Each group of four
 // letters is a row from west to east, and the southernmost row comes first. The field "kinds" lists
 // the kinds of findings in the report.
 func TestOverlapsAndGapsAreResolved(t *testing.T) {
-	left, right := polygonFeature("a", 0, 0, 2, 0, 2, 4, 0, 4), polygonFeature("b", 2, 0, 4, 0, 4, 4, 2, 4)
-	large := polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4)
+	left, right := rectangle("a", 0, 0, 2, 4), rectangle("b", 2, 0, 4, 4)
+	large := rectangle("a", 0, 0, 4, 4)
 	holed := strings.Replace(large, "]]}}", "],[[0.01,0.01],[0.01,0.03],[0.03,0.03],[0.03,0.01],[0.01,0.01]]]}}", 1)
 	// named adds a name to the features, so that features with the same ID are merged. It also adds
 	// a second region, so that the build can tell the ID property from the name property.
@@ -64,27 +69,27 @@ func TestOverlapsAndGapsAreResolved(t *testing.T) {
 	}
 	for _, test := range []struct{ name, file, want, kinds string }{
 		{"side by side", left + right, "aabb aabb aabb aabb", ""},
-		{"a corner on one side only", left + polygonFeature("b", 2, 0, 4, 0, 4, 2, 2, 2) +
-			polygonFeature("c", 2, 2, 4, 2, 4, 4, 2, 4), "aabb aabb aacc aacc", ""},
-		{"a town on top of a county", polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4) +
-			polygonFeature("b", 1, 1, 3, 1, 3, 3, 1, 3), "aaaa abba abba aaaa", "overlap"},
+		{"a corner on one side only", left + rectangle("b", 2, 0, 4, 2) +
+			rectangle("c", 2, 2, 4, 4), "aabb aabb aacc aacc", ""},
+		{"a town on top of a county", rectangle("a", 0, 0, 4, 4) +
+			rectangle("b", 1, 1, 3, 3), "aaaa abba abba aaaa", "overlap"},
 		{"a ring around the world",
-			polygonFeature("z", -9000, -4000, 9000, -4000, 9000, 4000, -9000, 4000) + left + right,
+			rectangle("z", -9000, -4000, 9000, 4000) + left + right,
 			"aabb aabb aabb aabb", "overlap"},
 		{"with two markers",
 			left + right + `{"type":"MultiPoint","coordinates":[[0.01,0.01],[0.01,0.02]]}`,
 			"aabb aabb aabb aabb", ""},
-		{"two regions with the same shape", left + polygonFeature("c", 0, 0, 2, 0, 2, 4, 0, 4),
+		{"two regions with the same shape", left + rectangle("c", 0, 0, 2, 4),
 			"aa.. aa.. aa.. aa..", "no-land overlap"},
 		{"a lake",
-			polygonFeature("a", 0, 0, 4, 0, 4, 1, 0, 1) + polygonFeature("b", 0, 1, 1, 1, 1, 3, 0, 3) +
-				polygonFeature("c", 3, 1, 4, 1, 4, 3, 3, 3) + polygonFeature("d", 0, 3, 4, 3, 4, 4, 0, 4),
+			rectangle("a", 0, 0, 4, 1) + rectangle("b", 0, 1, 1, 3) +
+				rectangle("c", 3, 1, 4, 3) + rectangle("d", 0, 3, 4, 4),
 			"aaaa b..c b..c dddd", ""},
 		{"nearly side by side",
 			left + `{"type":"Feature","properties":{"id":"b"},"geometry":{"type":"Polygon","coordinates":[[[0.02,0],[0.04,0],[0.04,0.04],[0.02,0.04],[0.02001,0.02],[0.02,0]]]}}`,
 			"aabb aabb aabb aabb", "gap"},
 		{"a region in two parts that overlap",
-			named(polygonFeature("a", 0, 0, 3, 0, 3, 3, 0, 3) + polygonFeature("a", 1, 1, 4, 1, 4, 4, 1, 4)),
+			named(rectangle("a", 0, 0, 3, 3) + rectangle("a", 1, 1, 4, 4)),
 			"aaa. aaaa aaaa .aaa", "duplicate-id overlapping-parts"},
 		{"a region in two parts, one nearly within the other",
 			named(polygonFeature("a", 0, 0, 4, 0, 4, 4, 3, 4, 3, 3, 0, 3) +
@@ -118,9 +123,9 @@ func TestOverlapsAndGapsAreResolved(t *testing.T) {
 // share of the land that repairs affected. If there was a repair, the share is followed by the kind
 // of the largest repair and the ID of its region.
 func TestRepairedShareIsReported(t *testing.T) {
-	large, adjacent := polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4), polygonFeature("b", 4, 0, 8, 0, 8, 4, 4, 4)
+	large, adjacent := rectangle("a", 0, 0, 4, 4), rectangle("b", 4, 0, 8, 4)
 	withHole := func(text string) string { return strings.Replace(large, "]]}}", "],"+text+"]}}", 1) }
-	manyOverlaps := polygonFeature("a", 0, 0, 200, 0, 200, 2, 0, 2) + polygonFeature("z", 0, 1, 50, 1, 50, 2, 0, 2)
+	manyOverlaps := rectangle("a", 0, 0, 200, 2) + rectangle("z", 0, 1, 50, 2)
 	// The report lists only 100 findings of each kind. The largest overlap is found last, so it is
 	// not listed, but the summary must still include it.
 	for i := range 150 {
@@ -128,14 +133,14 @@ func TestRepairedShareIsReported(t *testing.T) {
 	}
 	for _, test := range []struct{ name, file, want string }{
 		{"side by side", large + adjacent, "0.00"},
-		{"a town on top of a county", large + polygonFeature("b", 1, 1, 3, 1, 3, 3, 1, 3), "0.25 overlap a"},
+		{"a town on top of a county", large + rectangle("b", 1, 1, 3, 3), "0.25 overlap a"},
 		{"a gap", large + strings.Replace(adjacent, "[0.04,0.04],", "[0.04,0.04],[0.0402,0.02],", 1), "0.00 gap b"},
 		{"a hole that equals its shell",
 			adjacent + withHole("[[0,0],[0,0.04],[0.04,0.04],[0.04,0],[0,0]]"), "0.50 hole-equals-shell a"},
 		{"a hole around its shell", withHole("[[-1,-1],[-1,1],[1,1],[1,-1],[-1,-1]]"), "1.00 hole-outside a"},
 		{"many overlaps", manyOverlaps, "0.50 overlap a"},
 		{"overlapping parts of one region",
-			strings.ReplaceAll(large+polygonFeature("a", 1, 1, 3, 1, 3, 5, 1, 5)+adjacent, `"id"`,
+			strings.ReplaceAll(large+rectangle("a", 1, 1, 3, 5)+adjacent, `"id"`,
 				`"name":"A","id"`), "0.00"},
 		{"a ring that encloses some land twice",
 			polygonFeature("a", 0, 0, 4, 0, 4, 4, 0, 4, 0, 1, 3, 1, 3, 3, 1, 3, 1, 0), "0.00"},

@@ -22,7 +22,7 @@ import (
 
 // strip returns a rectangular feature between two longitudes, in hundredths of a degree.
 func strip(west, east int, properties string) string {
-	feature := polygonFeature("", west, 0, east, 0, east, 4, west, 4)
+	feature := rectangle("", west, 0, east, 4)
 	return strings.Replace(feature, `"id":""`, properties, 1)
 }
 

@@ -21,11 +21,11 @@ import (
 
 // Four neighborhoods form a row. The first two are in district 11, and the others in district 12.
 var (
-	neighborhoods = polygonFeature("1101", 0, 0, 1, 0, 1, 2, 0, 2) +
-		polygonFeature("1102", 1, 0, 2, 0, 2, 2, 1, 2) +
-		polygonFeature("1201", 2, 0, 3, 0, 3, 2, 2, 2) + polygonFeature("1202", 3, 0, 4, 0, 4, 2, 3, 2)
-	districts = polygonFeature("11", 0, 0, 2, 0, 2, 2, 0, 2) + polygonFeature("12", 2, 0, 4, 0, 4, 2, 2, 2)
-	province  = polygonFeature("1", 0, 0, 4, 0, 4, 2, 0, 2)
+	neighborhoods = rectangle("1101", 0, 0, 1, 2) +
+		rectangle("1102", 1, 0, 2, 2) +
+		rectangle("1201", 2, 0, 3, 2) + rectangle("1202", 3, 0, 4, 2)
+	districts = rectangle("11", 0, 0, 2, 2) + rectangle("12", 2, 0, 4, 2)
+	province  = rectangle("1", 0, 0, 4, 2)
 )
 
 // buildFiles builds a dataset from alternating file names and contents.
@@ -114,32 +114,32 @@ func TestFilesAreCombinedAsLevels(t *testing.T) {
 		},
 			"neighbourhood,district: 1101<11 1102<11 1103<12 1202<12; parent-code"},
 		{"an island that only the finer level has", "", []string{
-			"a", neighborhoods + polygonFeature("1203", 5, 0, 6, 0, 6, 2, 5, 2), "b", districts,
+			"a", neighborhoods + rectangle("1203", 5, 0, 6, 2), "b", districts,
 		},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12  1203<12; parent-code"},
 		{"such an island without an ID prefix", "", []string{
-			"a", neighborhoods + polygonFeature("x", 5, 0, 6, 0, 6, 2, 5, 2), "b", districts,
+			"a", neighborhoods + rectangle("x", 5, 0, 6, 2), "b", districts,
 		},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12  x; no-parent"},
 		{"a district without neighbourhoods", "", []string{
 			"a", neighborhoods,
-			"b", districts + polygonFeature("13", 4, 0, 5, 0, 5, 2, 4, 2),
-			"c", polygonFeature("1", 0, 0, 6, 0, 6, 2, 0, 2),
+			"b", districts + rectangle("13", 4, 0, 5, 2),
+			"c", rectangle("1", 0, 0, 6, 2),
 		},
 			"neighbourhood,district,province: 1101<11<1 1102<11<1 1201<12<1 1202<12<1 13<13<1 1<1<1; uncovered"},
 		{"neighborhoods for only one district", "", []string{
-			"a", districts + polygonFeature("13", 4, 0, 5, 0, 5, 2, 4, 2),
-			"b", polygonFeature("1101", 0, 0, 1, 0, 1, 2, 0, 2) + polygonFeature("1102", 1, 0, 2, 0, 2, 2, 1, 2),
+			"a", districts + rectangle("13", 4, 0, 5, 2),
+			"b", rectangle("1101", 0, 0, 1, 2) + rectangle("1102", 1, 0, 2, 2),
 		},
 			"neighbourhood,district: 1101<11 1102<11 12<12 12<12 13<13; uncovered"},
 		{"districts for only one town", "", []string{
-			"a", polygonFeature("11", 0, 0, 2, 0, 2, 2, 0, 2),
-			"b", neighborhoods + polygonFeature("13", 4, 0, 5, 0, 5, 9, 4, 9),
-			"c", polygonFeature("1", 0, 0, 5, 0, 5, 9, 0, 9),
+			"a", rectangle("11", 0, 0, 2, 2),
+			"b", neighborhoods + rectangle("13", 4, 0, 5, 9),
+			"c", rectangle("1", 0, 0, 5, 9),
 		},
 			"neighbourhood,district,province: 1101<11<1 1102<11<1 1201<1<1 1202<1<1 13<1<1; uncovered"},
 		{"a small area without neighborhoods", "", []string{
-			"a", neighborhoods, "b", polygonFeature("11", 0, 0, 2, 0, 2, 2, 0, 2) +
+			"a", neighborhoods, "b", rectangle("11", 0, 0, 2, 2) +
 				polygonFeature("12", 2, 0, 4, 0, 4, 2, 3, 2, 3, 3, 2, 2),
 		},
 			"neighbourhood,district: 1101<11 1102<11 1201<12 1202<12; uncovered"},
