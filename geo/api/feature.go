@@ -58,8 +58,8 @@ func (q query) appendFeature(buf []byte, layer int, number int32, tolerance floa
 		return buf, err
 	}
 	buf = appendJSONString(append(buf, `{"type":"Feature","id":`...), r.ID)
-	zoom := outline.ZoomOf(tolerance)
-	buf = tile.GeoJSON(append(buf, `,"geometry":`...), q.Coverage, layer, number, zoom)
+	buf = tile.GeoJSON(append(buf, `,"geometry":`...),
+		q.Coverage, layer, number, outline.ZoomOf(tolerance))
 	// Omit the closing brace, so that the source properties can follow.
 	buf = append(append(buf, `,"properties":`...), encoded[:len(encoded)-1]...)
 	if r.Properties != "" {

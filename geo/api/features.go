@@ -35,7 +35,7 @@ type link struct {
 // linkTo returns a link to a path of this service. The link is absolute, because many clients do
 // not accept relative links.
 func linkTo(r *http.Request, path, rel, mediaType, title string) link {
-	return link{Href: baseURL(r) + path, Rel: rel, Type: mediaType, Title: title}
+	return link{baseURL(r) + path, rel, mediaType, title}
 }
 
 // baseURL returns the URL at which the client reached this service. Behind a proxy, that is the

@@ -45,7 +45,7 @@ func (a *Archive) Activate(version string, force bool) error {
 			return fmt.Errorf("archive: activate version %s: %w", version, err)
 		}
 	}
-	return a.replaceTimelines(append(a.timelines, timeline{Activated: version, Entries: entries}))
+	return a.replaceTimelines(append(a.timelines, timeline{version, entries}))
 }
 
 // checkChanges returns ErrTooManyChanges if the repairs of d affect too much land, or if d differs

@@ -27,7 +27,7 @@ func (a *Archive) Withdraw(version string) error {
 		return fmt.Errorf("archive: withdraw version %s: %w: no dataset would be active today",
 			version, ErrTimeline)
 	}
-	return a.replaceIfReadable(append(a.timelines, timeline{Activated: version, Entries: entries}))
+	return a.replaceIfReadable(append(a.timelines, timeline{version, entries}))
 }
 
 // Delete deletes a version's file. It returns ErrTimeline if the version is in the current

@@ -34,7 +34,7 @@ func clusterPoints(t *delaunay.Triangulation, weights []float64, minWeight float
 			cost := p.weight * q.weight / (p.weight + q.weight) * (x*x + y*y)
 			a, b = min(a, b), max(a, b)
 			tieBreaker := int64(a)<<32 | int64(b)
-			queue.Push(mergeCandidate{a: a, b: b, merges: p.merges + q.merges}, cost, tieBreaker)
+			queue.Push(mergeCandidate{a, b, p.merges + q.merges}, cost, tieBreaker)
 		}
 	}
 	for i, w := range weights {

@@ -43,8 +43,7 @@ func labelFaces(a *plane.Arrangement, borders []borderSegment) []int32 {
 			border := &borders[e.Lines[0]]
 			left, right := border.left, border.right
 			from, to := a.Points[e.From], a.Points[e.To]
-			isReversed := dotProduct(border.ends[0], border.ends[1], from, to) < 0
-			if isReversed {
+			if dotProduct(border.ends[0], border.ends[1], from, to) < 0 { // opposite directions
 				left, right = right, left
 			}
 			labels[groups.root(e.Left)], labels[groups.root(e.Right)] = left, right

@@ -69,8 +69,8 @@ func (l *landMap) assignFaces(regions []source.Region, report *source.Report) (o
 	var pairs [][2]int32               // the keys of overlaps, in a deterministic order
 	firstFace := map[[2]int32]int32{}
 	for i, f := range l.Faces {
-		const wantRest = false // regions with Rest set get their faces at the end
-		owners[i] = smallestRegion(f.Areas, regions, sizes, wantRest)
+		// Skip the regions with Rest set, which get their faces at the end.
+		owners[i] = smallestRegion(f.Areas, regions, sizes, false)
 		for _, r := range f.Areas {
 			pair := [2]int32{owners[i], r}
 			if r != owners[i] && !regions[r].Rest {
@@ -181,7 +181,8 @@ func (l *landMap) closeGaps(regions []source.Region, owners []int32, report *sou
 
 // findGaps returns the faces without an owner, except for face 0, which is the unbounded face.
 func (l *landMap) findGaps(owners []int32) (gaps []gap) {
-	number := make([]int32, len(l.Faces)) // for each face, 1 + its index in gaps, or 0 if it is not a gap
+	// number holds, for each face, 1 + its index in gaps, or 0 if the face is not a gap.
+	number := make([]int32, len(l.Faces))
 	for i := range l.Faces[1:] {
 		if face := int32(i + 1); owners[face] == region.None {
 			gaps = append(gaps, gap{face, map[int32]float64{}})

@@ -72,8 +72,7 @@ func appendArcs(b []byte, c *region.Coverage) []byte {
 // Inspect verifies all checksums of a file of the given size, and returns its summary. It returns
 // ErrDamaged if the file is invalid.
 func Inspect(file io.Reader, size int) (*Summary, error) {
-	const keepCount = 2 // only the sections "about" and "marks"
-	version, sections, err := readSections(file, size, keepCount)
+	version, sections, err := readSections(file, size, 2) // keep only "about" and "marks"
 	if err != nil {
 		return nil, err
 	}

@@ -165,7 +165,6 @@ func (a *Album) loadSource(ctx context.Context, id ID, width int) ([]byte, error
 			return job.jpeg, nil
 		}
 	}
-	const wholeObject = -1 // as the length to read
-	jpeg, _, err := a.bucket.Get(ctx, id.String(), 0, wholeObject)
+	jpeg, _, err := a.bucket.Get(ctx, id.String(), 0, -1) // the length -1 reads the whole object
 	return jpeg, err
 }
