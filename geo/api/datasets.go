@@ -273,8 +273,8 @@ func (h *handlers) activate(w http.ResponseWriter, r *http.Request) error {
 	return serve.List(w, h.timeline(), "")
 }
 
-// timelineHandler returns a handler that calls apply with the version in the request's path, and responds
-// with the new timeline.
+// timelineHandler returns a handler that calls apply with the version in the request's path, and
+// responds with the new timeline.
 func (h *handlers) timelineHandler(apply func(a *archive.Archive, version string) error) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if err := apply(h.archive, r.PathValue("version")); err != nil {

@@ -139,7 +139,7 @@ func TestKeepIDs(t *testing.T) {
 		name    string
 		files   []string // uploaded in this order; each upload keeps the IDs of the one before
 		options source.Options
-		want    string // the result of idsAlongStrips; an ID such as 1~s000478 comes from source.DeriveID
+		want    string // the result of idsAlongStrips; 1~s000478 comes from source.DeriveID
 		kept    int    // the number of id-kept findings
 		taken   int    // the number of id-taken findings
 	}{

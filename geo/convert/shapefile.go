@@ -28,7 +28,7 @@ const (
 	withMeasures    = 20
 	headerBytes     = 100
 	magicNumber     = 9994
-	boxBytes        = 32 // the bounding box, which follows the type in every shape except a single point
+	boxBytes        = 32 // the bounding box, which follows the type unless the shape is a point
 	maxShapeBytes   = 512 << 20
 	pointBytes      = 16
 	recordHeadBytes = 8

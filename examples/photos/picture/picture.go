@@ -51,7 +51,7 @@ func (i Info) Pixels() int { return i.Width * i.Height }
 const (
 	magicBytes         = 12       // enough to identify every format
 	maxHEICHeaderBytes = 1 << 20  // how far into a HEIC file to search for its size
-	maxProfileBytes    = 4 << 10  // a longer ICC profile is ignored; those from phones have about 550 bytes
+	maxProfileBytes    = 4 << 10  // for an ICC profile; those from phones have about 550 bytes
 	maxPNGExifBytes    = 64 << 10 // a larger eXIf chunk is ignored
 )
 
