@@ -131,7 +131,7 @@ func (s *State) canSee(u *user, r *room, m messageInfo) bool {
 	}
 	block := u.blocks[s.userNames[m.author]]
 	// A block hides only the messages that were sent or edited after it.
-	return !block.on || max(m.id, s.latestEdit(r, m).at) < block.at
+	return !block.on || max(m.id, s.latestEdit(r, m).eventID) < block.eventID
 }
 
 // CanReceive reports whether the named member of the update's room may receive the update.

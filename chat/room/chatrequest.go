@@ -150,11 +150,11 @@ func (s *State) replayAcceptance(name, author string, roomID ID, accepts bool) [
 
 // markAccepted records that a user accepted a room, where at is the ID of the event. It returns an
 // update if that resolves a pending chat request.
-func (s *State) markAccepted(r *room, name string, at ID) []Update {
+func (s *State) markAccepted(r *room, name string, eventID ID) []Update {
 	u := s.ensureUser(name)
 	wasPending := r.isRequestFor(u)
 	request := r.requests.get(u.number)
-	request.acceptedAt = max(request.acceptedAt, at)
+	request.acceptedAt = max(request.acceptedAt, eventID)
 	r.requests.set(u.number, request)
 	if !wasPending || r.isRequestFor(u) {
 		return nil
@@ -176,8 +176,8 @@ func (s *State) applyAccepted(_ uint32, e *Event) []Update {
 
 // sentRequests is the number of chat requests that one event sent.
 type sentRequests struct {
-	at    ID
-	count int
+	eventID ID
+	count   int
 }
 
 const day = 24 * time.Hour
@@ -190,7 +190,7 @@ func (s *State) recordSentRequests(u *user, sent sentRequests) {
 	u.sentRequests = append(u.sentRequests, sent)
 	cutoff := s.newestMillis - day.Milliseconds()
 	u.sentRequests = slices.DeleteFunc(u.sentRequests, func(old sentRequests) bool {
-		return old.at.UnixMilli() < cutoff
+		return old.eventID.UnixMilli() < cutoff
 	})
 }
 
@@ -202,7 +202,7 @@ func (s *State) CountChatRequests(name string, now time.Time) int {
 	}
 	n := 0
 	for _, sent := range u.sentRequests {
-		if now.Sub(sent.at.Time()) < day {
+		if now.Sub(sent.eventID.Time()) < day {
 			n += sent.count
 		}
 	}

@@ -29,11 +29,11 @@ func normalizeData(data json.RawMessage) (json.RawMessage, error) {
 // setData replaces the room's data with the event's, and reports whether it changed. It does
 // nothing if the event has no data or is older than the current data.
 func (r *room) setData(e *Event) bool {
-	if len(e.Data) == 0 || e.ID < r.dataAt {
+	if len(e.Data) == 0 || e.ID < r.dataEventID {
 		return false
 	}
 	old := r.data
-	r.data, r.dataAt = string(e.Data), e.ID
+	r.data, r.dataEventID = string(e.Data), e.ID
 	if r.data == emptyData {
 		r.data = ""
 	}

@@ -12,18 +12,18 @@ import (
 
 // A deleteAll is the part of a DeletedAll event that stays in memory.
 type deleteAll struct {
-	at     ID     // the ID of the event
-	shards int    // the number of shards, or 0 if the event covers all rooms
-	record uint32 // the record number of the event
+	eventID ID     // the ID of the event
+	shards  int    // the number of shards, or 0 if the event covers all rooms
+	record  uint32 // the record number of the event
 }
 
 func newDeleteAll(e *Event, record uint32) deleteAll {
-	return deleteAll{at: e.ID, shards: max(0, e.Shards), record: record}
+	return deleteAll{eventID: e.ID, shards: max(0, e.Shards), record: record}
 }
 
 // coversShardOf reports whether d applies to the shard that id belongs to.
 func (d deleteAll) coversShardOf(id ID) bool {
-	return d.shards == 0 || id.Shard(d.shards) == d.at.Shard(d.shards)
+	return d.shards == 0 || id.Shard(d.shards) == d.eventID.Shard(d.shards)
 }
 
 // deletedBefore returns the ID below which DeletedAll events have deleted the user's messages in a
@@ -32,7 +32,7 @@ func (u *user) deletedBefore(roomID ID) ID {
 	var end ID
 	for _, d := range u.deleteAlls {
 		if d.coversShardOf(roomID) {
-			end = max(end, d.at)
+			end = max(end, d.eventID)
 		}
 	}
 	return end
@@ -81,10 +81,10 @@ func (s *State) applyDeletedAll(record uint32, e *Event) []Update {
 // at least as recent.
 func (s *State) storeDeleteAll(u *user, d deleteAll) {
 	i := slices.IndexFunc(u.deleteAlls, func(other deleteAll) bool {
-		return other.shards == d.shards && d.coversShardOf(other.at)
+		return other.shards == d.shards && d.coversShardOf(other.eventID)
 	})
 	if i >= 0 {
-		if d.at > u.deleteAlls[i].at {
+		if d.eventID > u.deleteAlls[i].eventID {
 			u.deleteAlls[i] = d
 		}
 		return
@@ -105,7 +105,7 @@ type roomRange struct {
 // a room. The range starts no earlier than minID. If the range is empty, nothing is appended.
 func (d deleteAll) appendRange(ranges []roomRange, r *room, author *user, minID ID) []roomRange {
 	posts := r.posts.get(author.number)
-	ids := idRange{first: max(posts.first, minID), last: min(posts.last, idBefore(d.at))}
+	ids := idRange{first: max(posts.first, minID), last: min(posts.last, idBefore(d.eventID))}
 	if posts.last == 0 || ids.first > ids.last || !d.coversShardOf(r.id) {
 		return ranges
 	}

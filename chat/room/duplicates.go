@@ -99,7 +99,7 @@ type appearance struct {
 }
 
 func (s *State) appearance(r *room, m messageInfo) appearance {
-	return appearance{hidden: m.isDuplicate() || s.isDeleted(r, m), edit: s.latestEdit(r, m).at}
+	return appearance{hidden: m.isDuplicate() || s.isDeleted(r, m), edit: s.latestEdit(r, m).eventID}
 }
 
 // regroupDuplicates recomputes which messages of one request are duplicates after the message e has

@@ -181,8 +181,8 @@ func (s *State) isDeleted(r *room, m messageInfo) bool {
 
 // An edit identifies an Edited event by its ID and its record number.
 type edit struct {
-	at     ID
-	record uint32
+	eventID ID
+	record  uint32
 }
 
 // loadEdit returns the latest Edited event that names a message, or the zero value.
@@ -191,11 +191,11 @@ func (s *State) loadEdit(r *room, m messageInfo) edit {
 		return edit{}
 	}
 	value, _ := s.index.edits.Get(indexKey(r.id, m.id))
-	return edit{at: decodeID(value), record: binary.LittleEndian.Uint32(value[idBytes:])}
+	return edit{eventID: decodeID(value), record: binary.LittleEndian.Uint32(value[idBytes:])}
 }
 
 func (s *State) storeEdit(r *room, m messageInfo, e edit) {
-	value := appendID(make([]byte, 0, editBytes), e.at)
+	value := appendID(make([]byte, 0, editBytes), e.eventID)
 	s.index.edits.Put(indexKey(r.id, m.id), binary.LittleEndian.AppendUint32(value, e.record))
 	m.flags |= flagEdited
 	s.storeMessage(r, m)
@@ -206,7 +206,7 @@ func (s *State) storeEdit(r *room, m messageInfo, e edit) {
 func (s *State) latestEdit(r *room, m messageInfo) edit {
 	latest := s.loadEdit(r, m)
 	for _, duplicate := range s.duplicatesOf(r, m) {
-		if other := s.loadEdit(r, duplicate); other.at > latest.at {
+		if other := s.loadEdit(r, duplicate); other.eventID > latest.eventID {
 			latest = other
 		}
 	}

@@ -107,7 +107,7 @@ func (s *State) owner(r *room) string {
 	if creator == nil || r.kind == Direct {
 		return r.creator
 	}
-	if r.membership.get(creator.number) == (toggle{on: true, at: r.created}) {
+	if r.membership.get(creator.number) == (toggle{on: true, eventID: r.creationID}) {
 		return r.creator // the creator has never left
 	}
 	owner, ownerJoinedAt := r.creator, ID(0)
@@ -116,10 +116,10 @@ func (s *State) owner(r *room) string {
 			continue
 		}
 		name := s.userNames[number]
-		joinedEarlier := ownerJoinedAt == 0 || member.at < ownerJoinedAt
-		winsTie := member.at == ownerJoinedAt && name < owner
+		joinedEarlier := ownerJoinedAt == 0 || member.eventID < ownerJoinedAt
+		winsTie := member.eventID == ownerJoinedAt && name < owner
 		if joinedEarlier || winsTie {
-			owner, ownerJoinedAt = name, member.at
+			owner, ownerJoinedAt = name, member.eventID
 		}
 	}
 	return owner
@@ -130,7 +130,7 @@ func (s *State) owner(r *room) string {
 func (s *State) applyLeftDirect(_ uint32, e *Event) []Update {
 	r := s.mutableRoom(e.Room)
 	u := s.ensureUser(e.Target)
-	if e.ID < r.membership.get(u.number).at {
+	if e.ID < r.membership.get(u.number).eventID {
 		return nil
 	}
 	staysMember := s.missedMessage(r, e)
@@ -177,7 +177,7 @@ func (s *State) rejoinDirect(r *room) []Update {
 	}
 	var updates []Update
 	for _, name := range s.directPair(r) {
-		at := r.membership.get(s.users[name].number).at
+		at := r.membership.get(s.users[name].number).eventID
 		updates = append(updates, s.setMember(r, name, true, at)...)
 	}
 	return makePrivate(updates)
@@ -187,8 +187,8 @@ func (s *State) rejoinDirect(r *room) []Update {
 // direct room. The first message after they left does that. So can a message from before they left,
 // if it arrived late.
 func (s *State) replayRejoin(name string, r *room, e *Event) []Update {
-	leftAt := r.membership.get(s.users[name].number).at
-	if r.kind != Direct || leftAt == r.created {
+	leftAt := r.membership.get(s.users[name].number).eventID
+	if r.kind != Direct || leftAt == r.creationID {
 		return nil
 	}
 	for first := range s.messagesAfter(r, leftAt) {
@@ -211,9 +211,9 @@ func makePrivate(updates []Update) []Update {
 
 // setMember adds or removes a member, where at is the ID of the event. It returns an update if the
 // membership changed.
-func (s *State) setMember(r *room, name string, joined bool, at ID) []Update {
+func (s *State) setMember(r *room, name string, joined bool, eventID ID) []Update {
 	u := s.ensureUser(name)
-	member, changed := r.membership.get(u.number).set(joined, at)
+	member, changed := r.membership.get(u.number).set(joined, eventID)
 	r.membership.set(u.number, member)
 	if !changed {
 		return nil

@@ -299,12 +299,12 @@ func (s *State) applyEdited(record uint32, e *Event) []Update {
 	// The edit is stored with the message that it names, which can be a duplicate. The update below
 	// is for the original.
 	target := s.loadMessage(r, e.Message)
-	if e.ID <= s.loadEdit(r, target).at {
+	if e.ID <= s.loadEdit(r, target).eventID {
 		return nil
 	}
 	s.storeEdit(r, target, edit{e.ID, record})
 	m, found := s.lookup(r, e.Message)
-	if !found || s.isDeleted(r, m) || s.latestEdit(r, m).at != e.ID {
+	if !found || s.isDeleted(r, m) || s.latestEdit(r, m).eventID != e.ID {
 		return nil
 	}
 	return []Update{{Name: "edited", Room: r.id, Data: e.ToMessage(m.id)}}
@@ -329,7 +329,7 @@ func (s *State) applyDeleted(_ uint32, e *Event) []Update {
 // the event that created the message, and there are no edits, the update contains a Message.
 // Otherwise, or if posted is nil, it contains a StoredMessage that the caller has to load.
 func (s *State) messageUpdate(updateName string, r *room, m messageInfo, posted *Event) Update {
-	if latest := s.latestEdit(r, m); latest.at != 0 {
+	if latest := s.latestEdit(r, m); latest.eventID != 0 {
 		return Update{Name: updateName, Room: r.id, Data: StoredMessage{latest.record, m.id}}
 	}
 	if posted == nil || posted.ID != m.id {
@@ -379,7 +379,7 @@ func (s *State) changeUpdates(r *room, m messageInfo) []Update {
 	switch {
 	case s.isDeleted(r, m):
 		return []Update{s.deletedUpdate(r, m)}
-	case s.latestEdit(r, m).at != 0:
+	case s.latestEdit(r, m).eventID != 0:
 		return []Update{s.messageUpdate("edited", r, m, nil)}
 	}
 	return nil

@@ -24,8 +24,8 @@ type ReadPosition struct {
 
 // readState is how far a user has read a room.
 type readState struct {
-	position   ID // the furthest read position
-	allThrough ID // messages up to this ID count as read even if they arrive later
+	position    ID // the furthest read position
+	allReadUpTo ID // messages up to this ID count as read even if they arrive later
 }
 
 // hadMessage reports whether the node that wrote the event had the message at that time.
@@ -146,12 +146,12 @@ func (s *State) applyReads(_ uint32, e *Event) []Update {
 // that wrote e become late messages and remain unread. At most MaxUnread of them are stored.
 func (s *State) markRead(r *room, u *user, upTo ID, e *Event) {
 	old := r.reads.get(u.number)
-	next := readState{position: max(old.position, upTo), allThrough: old.allThrough}
+	next := readState{position: max(old.position, upTo), allReadUpTo: old.allReadUpTo}
 	late := slices.DeleteFunc(r.late.get(u.number), func(id ID) bool {
 		return id <= upTo && e.hadMessage(s.loadMessage(r, id))
 	})
 	if e.HadRecord == nil {
-		next.allThrough = max(old.allThrough, upTo)
+		next.allReadUpTo = max(old.allReadUpTo, upTo)
 	}
 	for m := range s.missedMessages(r, e, old.position, upTo) {
 		if len(late) == MaxUnread {
@@ -173,7 +173,7 @@ func (r *room) markIfLate(m messageInfo) {
 	r.lateArrivals++
 	for number, read := range r.reads.all() {
 		late := r.late.get(number)
-		isLate := read.allThrough < m.id && m.id <= read.position
+		isLate := read.allReadUpTo < m.id && m.id <= read.position
 		if !isLate || m.author == number || len(late) == MaxUnread {
 			continue
 		}

@@ -48,7 +48,7 @@ func (d *decoder) readUser() *user {
 	return &user{}
 }
 
-func (d *decoder) readToggle() toggle { return toggle{on: d.Byte() == 1, at: d.readID()} }
+func (d *decoder) readToggle() toggle { return toggle{on: d.Byte() == 1, eventID: d.readID()} }
 
 // readKind reads a room's kind without allocating a string for each room.
 func (d *decoder) readKind() RoomKind {
@@ -98,9 +98,9 @@ func (d *decoder) readRooms() {
 
 func (d *decoder) readRoom() {
 	r := d.state.mutableRoom(d.readID())
-	r.created = d.readID()
+	r.creationID = d.readID()
 	r.createdAt = Time(d.Varint())
-	r.nameAt = d.readID()
+	r.nameEventID = d.readID()
 	r.kind = d.readKind()
 	r.creator = d.Text()
 	r.name = d.Text()
@@ -108,7 +108,7 @@ func (d *decoder) readRoom() {
 		r.item = &Item{ID: d.Text(), Title: d.Text(), Image: d.Text()}
 	}
 	if d.Byte() == 1 {
-		r.dataAt = d.readID()
+		r.dataEventID = d.readID()
 		r.data = d.Text()
 	}
 	r.newest = messageInfo{id: d.readID(), author: d.Uint32(), record: d.Uint32(), flags: d.Byte()}
@@ -136,7 +136,7 @@ func (d *decoder) readUserMaps(r *room) {
 		return idRange{first: first, last: first + ID(d.Uvarint())}
 	})
 	r.reads = readUserMap(d, func() readState {
-		return readState{position: d.readID(), allThrough: d.readID()}
+		return readState{position: d.readID(), allReadUpTo: d.readID()}
 	})
 	r.late = readUserMap(d, func() []ID {
 		late := make([]ID, d.Count(idBytes))
@@ -149,7 +149,7 @@ func (d *decoder) readUserMaps(r *room) {
 		return chatRequest{requestedAt: d.readID(), acceptedAt: d.readID()}
 	})
 	r.settings = readUserMap(d, func() memberSettings {
-		return memberSettings{Settings: settingsFromBits(d.Uvarint()), at: d.readID()}
+		return memberSettings{Settings: settingsFromBits(d.Uvarint()), eventID: d.readID()}
 	})
 }
 
@@ -167,7 +167,7 @@ func (d *decoder) readSentRequests() {
 		u := d.readUser()
 		u.sentRequests = make([]sentRequests, d.Count(idBytes+minNumberBytes))
 		for i := range u.sentRequests {
-			u.sentRequests[i] = sentRequests{at: d.readID(), count: int(d.Uvarint())}
+			u.sentRequests[i] = sentRequests{eventID: d.readID(), count: int(d.Uvarint())}
 		}
 		d.state.usersWithRequests = append(d.state.usersWithRequests, u)
 	}
@@ -179,9 +179,9 @@ func (d *decoder) readDeleteAlls() {
 		u.deleteAlls = make([]deleteAll, d.Count(idBytes+2*minNumberBytes))
 		for i := range u.deleteAlls {
 			u.deleteAlls[i] = deleteAll{
-				at:     d.readID(),
-				shards: int(d.Uvarint()),
-				record: uint32(d.Uvarint()),
+				eventID: d.readID(),
+				shards:  int(d.Uvarint()),
+				record:  uint32(d.Uvarint()),
 			}
 		}
 		d.state.usersWithDeleteAll = append(d.state.usersWithDeleteAll, u)
@@ -191,6 +191,6 @@ func (d *decoder) readDeleteAlls() {
 func (d *decoder) readSilences() {
 	for range d.Count(idBytes + 2*minNumberBytes) {
 		u := d.readUser()
-		d.state.silences[u.number] = silence{at: d.readID(), until: Time(d.Varint())}
+		d.state.silences[u.number] = silence{eventID: d.readID(), until: Time(d.Varint())}
 	}
 }

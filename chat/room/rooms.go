@@ -165,10 +165,10 @@ func (s *State) applyCreated(_ uint32, e *Event) []Update {
 	r := s.mutableRoom(e.Room)
 	isNew := r.kind == ""
 	// Both sides of a network partition can create the same direct room. The earlier event wins.
-	if isNew || e.ID < r.created {
+	if isNew || e.ID < r.creationID {
 		r.kind = e.RoomKind
 		r.creator = e.By
-		r.created = e.ID
+		r.creationID = e.ID
 		r.createdAt = e.createdAt()
 		r.item = e.Item
 	}
@@ -176,8 +176,8 @@ func (s *State) applyCreated(_ uint32, e *Event) []Update {
 		s.channels.add(r.id)
 	}
 	r.setData(e)
-	if e.ID > r.nameAt {
-		r.name, r.nameAt = e.Name, e.ID
+	if e.ID > r.nameEventID {
+		r.name, r.nameEventID = e.Name, e.ID
 	}
 	var updates []Update
 	for _, name := range e.Members {
@@ -198,11 +198,11 @@ func (s *State) applyCreated(_ uint32, e *Event) []Update {
 func (s *State) applyRenamed(_ uint32, e *Event) []Update {
 	r := s.mutableRoom(e.Room)
 	dataChanged := r.setData(e)
-	if e.ID < r.nameAt && !dataChanged {
+	if e.ID < r.nameEventID && !dataChanged {
 		return nil
 	}
-	if e.ID >= r.nameAt {
-		r.name, r.nameAt = e.Name, e.ID
+	if e.ID >= r.nameEventID {
+		r.name, r.nameEventID = e.Name, e.ID
 	}
 	return []Update{s.roomUpdate(r)}
 }

@@ -9,7 +9,7 @@ type Settings struct {
 
 type memberSettings struct {
 	Settings
-	at ID // the event that set them
+	eventID ID // the event that set them
 }
 
 // SettingsBody is the body of a request to replace a member's settings. Omitted settings are false.
@@ -53,7 +53,7 @@ func (s *State) checkSettings(e *Event) (unchanged bool, err error) {
 func (s *State) applySettings(_ uint32, e *Event) []Update {
 	r := s.mutableRoom(e.Room)
 	u := s.ensureUser(e.By)
-	if e.Settings == nil || e.ID < r.settings.get(u.number).at {
+	if e.Settings == nil || e.ID < r.settings.get(u.number).eventID {
 		return nil
 	}
 	r.settings.set(u.number, memberSettings{*e.Settings, e.ID})
@@ -64,7 +64,7 @@ func (s *State) applySettings(_ uint32, e *Event) []Update {
 // activity argument must be the result of s.activity(r, u).
 func (s *State) isHidden(r *room, u *user, activity ID) bool {
 	settings := r.settings.get(u.number)
-	return settings.Hidden && activity <= settings.at && len(r.late.get(u.number)) == 0
+	return settings.Hidden && activity <= settings.eventID && len(r.late.get(u.number)) == 0
 }
 
 func (s *State) replaySettings(name string, e *Event) []Update {

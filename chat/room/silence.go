@@ -10,8 +10,8 @@ import (
 // node accepted before it received the event remain visible.
 
 type silence struct {
-	at    ID   // the latest Silenced event
-	until Time // 0 if the silence was lifted
+	eventID ID   // the latest Silenced event
+	until   Time // 0 if the silence was lifted
 }
 
 // SilenceBody is the body of a request to silence a user.
@@ -29,12 +29,12 @@ func (b SilenceBody) Fill(e *Event) error {
 }
 
 func (s *State) applySilenced(_ uint32, e *Event) []Update {
-	next := silence{at: e.ID}
+	next := silence{eventID: e.ID}
 	if e.Days > 0 {
 		next.until = e.createdAt() + Time(e.Days)*Time(day/time.Millisecond)
 	}
 	u := s.ensureUser(e.Target)
-	if next.at > s.silences[u.number].at {
+	if next.eventID > s.silences[u.number].eventID {
 		s.silences[u.number] = next
 	}
 	return nil

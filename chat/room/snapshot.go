@@ -34,7 +34,7 @@ import (
 //	highest ID minus that ID
 //	members:         [user, on, at]
 //	posts:           [user, first ID, last ID minus the first]
-//	read positions:  [user, position, allThrough]
+//	read positions:  [user, position, allReadUpTo]
 //	late messages:   [user, [message ID]]
 //	chat requests:   [user, requested at, accepted at]
 //	settings:        [user, settings as bits, at]
@@ -126,7 +126,7 @@ func (s *State) appendBlocks(b []byte, u *user) []byte {
 func appendSentRequests(b []byte, u *user) []byte {
 	b = appendNumber(b, u.number)
 	return appendList(b, u.sentRequests, func(b []byte, sent sentRequests) []byte {
-		b = appendID(b, sent.at)
+		b = appendID(b, sent.eventID)
 		return appendNumber(b, sent.count)
 	})
 }
@@ -134,7 +134,7 @@ func appendSentRequests(b []byte, u *user) []byte {
 func appendDeleteAlls(b []byte, u *user) []byte {
 	b = appendNumber(b, u.number)
 	return appendList(b, u.deleteAlls, func(b []byte, d deleteAll) []byte {
-		b = appendID(b, d.at)
+		b = appendID(b, d.eventID)
 		b = appendNumber(b, d.shards)
 		return appendNumber(b, d.record)
 	})
@@ -142,15 +142,15 @@ func appendDeleteAlls(b []byte, u *user) []byte {
 
 func appendSilence(b []byte, userNumber uint32, s silence) []byte {
 	b = appendNumber(b, userNumber)
-	b = appendID(b, s.at)
+	b = appendID(b, s.eventID)
 	return binary.AppendVarint(b, int64(s.until))
 }
 
 func (r *room) appendBinary(b []byte) []byte {
 	b = appendID(b, r.id)
-	b = appendID(b, r.created)
+	b = appendID(b, r.creationID)
 	b = binary.AppendVarint(b, int64(r.createdAt))
-	b = appendID(b, r.nameAt)
+	b = appendID(b, r.nameEventID)
 	b = wire.AppendString(b, string(r.kind))
 	b = wire.AppendString(b, r.creator)
 	b = wire.AppendString(b, r.name)
@@ -160,9 +160,9 @@ func (r *room) appendBinary(b []byte) []byte {
 		b = wire.AppendString(b, r.item.Title)
 		b = wire.AppendString(b, r.item.Image)
 	}
-	b = wire.AppendBool(b, r.dataAt != 0)
-	if r.dataAt != 0 {
-		b = appendID(b, r.dataAt)
+	b = wire.AppendBool(b, r.dataEventID != 0)
+	if r.dataEventID != 0 {
+		b = appendID(b, r.dataEventID)
 		b = wire.AppendString(b, r.data)
 	}
 	b = appendID(b, r.newest.id)
@@ -179,7 +179,7 @@ func (r *room) appendUserMaps(b []byte) []byte {
 	})
 	b = appendUserMap(b, r.reads, func(b []byte, read readState) []byte {
 		b = appendID(b, read.position)
-		return appendID(b, read.allThrough)
+		return appendID(b, read.allReadUpTo)
 	})
 	b = appendUserMap(b, r.late, func(b []byte, late []ID) []byte {
 		return appendList(b, late, appendID)
@@ -190,7 +190,7 @@ func (r *room) appendUserMaps(b []byte) []byte {
 	})
 	return appendUserMap(b, r.settings, func(b []byte, s memberSettings) []byte {
 		b = binary.AppendUvarint(b, s.bits())
-		return appendID(b, s.at)
+		return appendID(b, s.eventID)
 	})
 }
 
@@ -207,7 +207,7 @@ func appendID(b []byte, id ID) []byte { return binary.LittleEndian.AppendUint64(
 
 func appendToggle(b []byte, t toggle) []byte {
 	b = wire.AppendBool(b, t.on)
-	return appendID(b, t.at)
+	return appendID(b, t.eventID)
 }
 
 func appendNumber[T int | uint32](b []byte, n T) []byte {

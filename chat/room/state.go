@@ -65,12 +65,12 @@ type room struct {
 	kind        RoomKind // empty until the Created event has been applied
 	creator     string
 	name        string
-	nameAt      ID // the event that set name
-	created     ID // the Created event
+	nameEventID ID // the event that set name
+	creationID  ID // the Created event
 	createdAt   Time
 	item        *Item  // nil unless this is a direct room about an item
 	data        string // a JSON object, or empty
-	dataAt      ID     // the event that set data
+	dataEventID ID     // the event that set data
 	memberCount int
 
 	// These fields summarize the room's part of the message index, so that most operations need not
@@ -89,17 +89,17 @@ type room struct {
 
 // A toggle is a last-writer-wins boolean.
 type toggle struct {
-	on bool
-	at ID // the event that set it
+	on      bool
+	eventID ID // the event that set it
 }
 
 // set returns the updated toggle and reports whether its value changed. at is the ID of the event
 // that sets it. An event that is older than the current value is ignored.
-func (t toggle) set(on bool, at ID) (toggle, bool) {
-	if at < t.at {
+func (t toggle) set(on bool, eventID ID) (toggle, bool) {
+	if eventID < t.eventID {
 		return t, false
 	}
-	return toggle{on, at}, t.on != on
+	return toggle{on, eventID}, t.on != on
 }
 
 // New returns an empty state that keeps its messages in h, which must be empty too.

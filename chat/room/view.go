@@ -153,7 +153,7 @@ func (s *State) activity(r *room, u *user) ID {
 	if m, ok := s.latestMessage(r, u); ok {
 		return m.id
 	}
-	return r.created
+	return r.creationID
 }
 
 // latestMessage returns the latest message that the user can see, if there is one among the last
@@ -259,7 +259,7 @@ func (s *State) countUnread(r *room, u *user) int {
 // messageRef returns a reference to the latest version of a message.
 func (s *State) messageRef(r *room, m messageInfo) MessageRef {
 	record := m.record
-	if latest := s.latestEdit(r, m); latest.at != 0 {
+	if latest := s.latestEdit(r, m); latest.eventID != 0 {
 		record = latest.record
 	}
 	author := s.userNames[m.author]
