@@ -14,7 +14,7 @@ const (
 	MaxMembers               = 2_000
 	MaxRoomsPerUser          = 10_000 // does not include pending chat requests
 	MaxChatRequests          = 5_000  // pending chat requests that one user can have
-	MaxChatRequestsPerSender = 100    // the same, but from a single non-contact
+	MaxChatRequestsPerSender = 100    // pending chat requests that one user can have from one sender
 	MaxBlocksPerUser         = 10_000
 	MaxSilenceDays           = 3_650
 	MaxAttachments           = 10
@@ -55,10 +55,12 @@ type Result struct {
 }
 
 // Accept validates a request against the current state, without changing the state. The event e
-// describes the request, key is its idempotency key or empty, and id is the ID for the new event.
+// describes the request, key is the request's idempotency key or empty, and id is the ID for the
+// new event.
 //
-// If done is false, Accept has completed e, and the caller must append it to the log. If done is
-// true, there is nothing to write: the request is a retry, has no effect, or is rejected with err.
+// If done is false, Accept has filled in the remaining fields of e, and the caller must append e to
+// the log. If done is true, there is nothing to write, because the request is a retry, has no
+// effect, or was rejected. In the last case, err is the reason.
 func (s *State) Accept(e *Event, key string, id ID) (result Result, done bool, err error) {
 	e.SetKey(key)
 	result, done, err = s.EarlierResult(e, id.UnixMilli())
@@ -101,7 +103,8 @@ func checkText(field, value string, maxBytes int) error {
 	return nil
 }
 
-// roomForMember returns a room that the user is a member of, or ErrRoomUnknown or ErrNotMember.
+// roomForMember returns the room with the given ID if the named user is a member of it. Otherwise
+// it fails with ErrRoomUnknown or ErrNotMember.
 func (s *State) roomForMember(id ID, name string) (*room, error) {
 	r := s.rooms[id]
 	if r == nil || r.kind == "" {

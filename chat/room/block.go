@@ -6,12 +6,12 @@ import (
 )
 
 // A block makes Accept reject some requests, such as direct messages, but the two users can still
-// share a group or channel. There the blocker does not see the messages that the blocked user sends
-// or edits after the block, even if they were accepted by a node that did not have the block yet.
-// The other members see them as usual. Neither of the two users sees the other's presence, typing
-// or read position.
+// share a group or channel. In such a room, the blocker does not see the messages that the blocked
+// user sends or edits after the block. This also holds for messages that a node accepted before it
+// had received the block. The other members see all of these messages as usual. Neither of the two
+// users sees the other's presence, typing or read position.
 
-// IsBlocking reports whether the named user blocks other. Blocking oneself has no effect.
+// IsBlocking reports whether the first user blocks the second. Blocking oneself has no effect.
 func (s *State) IsBlocking(name, other string) bool {
 	u := s.users[name]
 	return u != nil && name != other && u.blocks[other].on
@@ -20,8 +20,8 @@ func (s *State) IsBlocking(name, other string) bool {
 // BlockBetween reports whether either of two users blocks the other.
 func (s *State) BlockBetween(a, b string) bool { return s.IsBlocking(a, b) || s.IsBlocking(b, a) }
 
-// Blocks returns up to limit users that the named user blocks, sorted by name and starting after
-// the given name. It reports whether there are more.
+// Blocks returns one page of the users whom the named user blocks, and reports whether there are
+// more. The page is sorted, and holds up to limit names that are greater than the after argument.
 func (s *State) Blocks(name, after string, limit int) (names []string, more bool) {
 	u := s.users[name]
 	if u == nil {
@@ -51,7 +51,8 @@ func (s *State) checkBlock(e *Event) (unchanged bool, err error) {
 		return false, fmt.Errorf("%w: you already block %d users; unblock one first",
 			ErrFull, MaxBlocksPerUser)
 	}
-	// An unblocked user stays in the map, because an older block may still arrive from another node.
+	// An unblocked user stays in the map, because an older block may still arrive from another node
+	// and must not win. The map therefore needs a size limit of its own.
 	if !found && len(blocks) >= maxEverBlocked {
 		return false, fmt.Errorf("%w: you have already blocked %d users, including any you unblocked",
 			ErrFull, maxEverBlocked)
@@ -97,8 +98,8 @@ func (s *State) setBlock(blocker, target *user, block toggle) {
 	blocker.blocks[name] = block
 }
 
-// isBlockedIn reports whether another member of the room blocks sender. In a direct room, a user
-// who has left still counts.
+// isBlockedIn reports whether another member of the room blocks the sender. In a direct room, the
+// other user's block applies even if that user has left the room.
 func (s *State) isBlockedIn(r *room, sender string) bool {
 	senderNumber := s.users[sender].number
 	for number, member := range r.membership.all() {
@@ -120,8 +121,8 @@ func (s *State) pairHasBlock(r *room) bool {
 	return len(pair) == 2 && s.BlockBetween(pair[0], pair[1])
 }
 
-// canSee reports whether a member can see a message. They cannot if it is a duplicate, has expired,
-// or is hidden by a block. A deleted message is visible, but has no content.
+// canSee reports whether a member can see a message. A message is invisible if it is a duplicate,
+// has expired, or is hidden by a block. A deleted message is visible, but has no content.
 func (s *State) canSee(u *user, r *room, m messageInfo) bool {
 	if m.isDuplicate() || s.isExpired(r, m.id) {
 		return false
@@ -161,9 +162,9 @@ func (s *State) filterUpdates(name string, updates []Update) []Update {
 	return slices.DeleteFunc(updates, func(update Update) bool { return !s.CanReceive(name, &update) })
 }
 
-// Audience returns the sorted names of the members who are allowed to receive an update. If all
-// members are, then all is true and names can be nil. That is the common case, and it is cheap to
-// detect.
+// Audience returns the sorted names of the members who are allowed to receive an update. If every
+// member is allowed to, the result all is true and names can be nil. Audience usually detects this
+// common case without going through the members.
 func (s *State) Audience(update *Update) (names []string, all bool) {
 	id := update.messageID()
 	if id != 0 && len(s.oldestVisible) > 0 && s.isExpired(s.rooms[update.Room], id) {
@@ -185,9 +186,9 @@ func (s *State) Audience(update *Update) (names []string, all bool) {
 	return names, len(names) == r.memberCount
 }
 
-// sender returns the user who caused a message, read position or typing update, and "" for other
-// updates. The update is hidden from users who block that sender. If mutual is true, it is also
-// hidden from users whom the sender blocks.
+// sender returns the user who caused an update that carries a message, a read position or a typing
+// indicator. For any other update, it returns "". The update is hidden from users who block that
+// sender. If mutual is true, the update is also hidden from users whom the sender blocks.
 func (s *State) sender(update *Update) (name string, mutual bool) {
 	switch data := update.Data.(type) {
 	case Message:

@@ -15,8 +15,9 @@ func (e *Event) MessageID() ID {
 }
 
 // Messages returns the current version of the given messages, in order and without repeats. It
-// skips messages that the user cannot see. Each message is followed by its duplicates, marked as
-// deleted so that a client removes them. It fails with ErrRoomUnknown or ErrNotMember.
+// skips messages that the user cannot see. Each message is followed by its duplicates, which are
+// marked as deleted so that a client removes them. Messages fails with ErrRoomUnknown or
+// ErrNotMember.
 func (s *State) Messages(roomID ID, name string, ids []ID) ([]MessageRef, error) {
 	r, err := s.roomForMember(roomID, name)
 	if err != nil {

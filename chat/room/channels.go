@@ -23,8 +23,8 @@ type ChannelSummary struct {
 // IDs, starting after the given ID. It returns only channels whose name contains the filter text,
 // ignoring case. The filter must be valid UTF-8.
 //
-// To get the next page, call Channels again with after set to the returned next. On the last page,
-// next is 0. Earlier pages can be short or even empty.
+// To get the next page, call Channels again and pass the result next as the after argument. On the
+// last page, next is 0. Earlier pages can be short or even empty.
 func (s *State) Channels(
 	user, filter string, after ID, limit int,
 ) (page []ChannelSummary, next ID) {

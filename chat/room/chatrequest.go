@@ -8,11 +8,12 @@ import (
 
 // Two users are contacts if they share a direct room or a group that both have accepted. When a
 // non-contact adds a user to a room, the room is a chat request for that user until they accept it.
-// They can accept it explicitly, by replying, or by marking a message as read. For the sake of
-// clients that do not support chat requests, such a room is listed and counted like any other.
+// They can accept it explicitly, by replying, or by marking a message as read. Such a room is
+// listed and counted like any other, because some clients do not support chat requests.
 //
-// The node that accepts the non-contact's event lists the recipients in Event.Requests, so all
-// nodes agree on them. Events from before this feature lack the field and are never chat requests.
+// The node that handles the non-contact's request lists the recipients in Event.Requests, so all
+// nodes agree on who they are. Events that were written before chat requests existed lack that
+// field, and never create a chat request.
 
 // A chatRequest records when a user last received a chat request for a room, and when they last
 // accepted the room. Each field is an event ID, or 0 for never.
@@ -44,8 +45,8 @@ func (s *State) DirectRequestRecipients(roomID ID) []string {
 	})
 }
 
-// isBlockedRequest reports whether the room is a pending chat request whose creator the user
-// blocks. Such a room is not listed.
+// isBlockedRequest reports whether the room is a pending chat request for the user, and the user
+// blocks the room's creator. Such a room is left out of the user's room list.
 func (r *room) isBlockedRequest(u *user) bool {
 	return r.isRequestFor(u) && u.blocks[r.creator].on
 }
@@ -75,10 +76,12 @@ func areContacts(a, b *user) bool {
 	return false
 }
 
-// checkRoomLimits returns ErrFull if the sender cannot add the named user to another room. Chat
-// requests have two limits of their own. The total limit keeps a flood of requests from using up
-// the rooms that the user's contacts need. The limit per sender keeps one non-contact from using up
-// the total.
+// checkRoomLimits returns ErrFull if the sender cannot add the named user to another room.
+// isRequest specifies whether that room would be a chat request for the user.
+//
+// Pending chat requests do not count toward MaxRoomsPerUser, so that a flood of requests cannot
+// prevent the user's contacts from adding the user to rooms. They have a separate limit,
+// MaxChatRequests. MaxChatRequestsPerSender prevents one non-contact from using up that limit.
 func (s *State) checkRoomLimits(name, sender string, isRequest bool) error {
 	u := s.users[name]
 	if u == nil || len(u.rooms) < MaxChatRequestsPerSender {
@@ -138,9 +141,9 @@ func (s *State) replayChatRequest(name string, e *Event) []Update {
 	return nil
 }
 
-// replayAcceptance returns an update if the named user accepted a chat request on another device.
-// The author and accepts arguments are the By and Accepts fields of the event that their stream
-// missed.
+// replayAcceptance returns an update if the named user accepted a chat request on another device,
+// in an event that the user's stream missed. The author argument is the user who caused that event,
+// and the accepts argument is the event's Accepts flag.
 func (s *State) replayAcceptance(name, author string, roomID ID, accepts bool) []Update {
 	if !accepts || name != author {
 		return nil
@@ -148,8 +151,8 @@ func (s *State) replayAcceptance(name, author string, roomID ID, accepts bool) [
 	return []Update{s.rooms[roomID].settingsUpdate(name, s.users[name])}
 }
 
-// markAccepted records that a user accepted a room, where at is the ID of the event. It returns an
-// update if that resolves a pending chat request.
+// markAccepted records that a user accepted a room in the given event. It returns an update if the
+// acceptance resolves a pending chat request.
 func (s *State) markAccepted(r *room, name string, eventID ID) []Update {
 	u := s.ensureUser(name)
 	wasPending := r.isRequestFor(u)
@@ -174,7 +177,7 @@ func (s *State) applyAccepted(_ uint32, e *Event) []Update {
 	return s.markAccepted(s.mutableRoom(e.Room), e.By, e.ID)
 }
 
-// sentRequests is the number of chat requests that one event sent.
+// sentRequests records how many chat requests one event sent.
 type sentRequests struct {
 	eventID ID
 	count   int
@@ -194,7 +197,8 @@ func (s *State) recordSentRequests(u *user, sent sentRequests) {
 	})
 }
 
-// CountChatRequests returns how many chat requests a user has sent in the 24 hours before now.
+// CountChatRequests returns how many chat requests a user sent in the 24 hours before the given
+// time.
 func (s *State) CountChatRequests(name string, now time.Time) int {
 	u := s.users[name]
 	if u == nil {

@@ -3,7 +3,8 @@ package room
 import "encoding/json"
 
 // A client can attach a small JSON object, called data, to a room or a message. All members receive
-// it, and chat does not interpret it. A room's data can be replaced, but a message's data cannot.
+// the object, and the chat service does not interpret it. A room's data can be replaced, but a
+// message's data cannot.
 
 // emptyData is the value that removes a room's data.
 const emptyData = "{}"
@@ -26,8 +27,8 @@ func normalizeData(data json.RawMessage) (json.RawMessage, error) {
 	return compact, nil
 }
 
-// setData replaces the room's data with the event's, and reports whether it changed. It does
-// nothing if the event has no data or is older than the current data.
+// setData replaces the room's data with the event's data, and reports whether the value changed. It
+// does nothing if the event has no data or is older than the event that set the current data.
 func (r *room) setData(e *Event) bool {
 	if len(e.Data) == 0 || e.ID < r.dataEventID {
 		return false

@@ -5,14 +5,15 @@ import (
 	"slices"
 )
 
-// A DeletedAll event deletes every message by one user that has a smaller ID than the event,
+// A DeletedAll event deletes all of one user's messages whose IDs are smaller than the event's ID,
 // including messages that arrive later. IDs from different shards are not reliably ordered, so with
-// a shared store each shard gets its own event, which covers only that shard's rooms. The event does not
-// change the message index. Instead, State.isDeleted compares a message with its author's events.
+// a shared store each shard gets its own event, which covers only that shard's rooms. The event
+// does not change the message index. Instead, State.isDeleted compares a message's ID with the
+// DeletedAll events for its author.
 
 // A deleteAll is the part of a DeletedAll event that stays in memory.
 type deleteAll struct {
-	eventID ID     // the ID of the event
+	eventID ID
 	shards  int    // the number of shards, or 0 if the event covers all rooms
 	record  uint32 // the record number of the event
 }
@@ -77,8 +78,8 @@ func (s *State) applyDeletedAll(record uint32, e *Event) []Update {
 	return resets
 }
 
-// storeDeleteAll stores d as the user's latest deletion in its shard, unless the stored one is
-// at least as recent.
+// storeDeleteAll stores d as the user's latest deletion in d's shard. If that shard already has a
+// deletion that is at least as recent, it does nothing.
 func (s *State) storeDeleteAll(u *user, d deleteAll) {
 	i := slices.IndexFunc(u.deleteAlls, func(other deleteAll) bool {
 		return other.shards == d.shards && d.coversShardOf(other.eventID)
@@ -112,8 +113,9 @@ func (d deleteAll) appendRange(ranges []roomRange, r *room, author *user, minID 
 	return append(ranges, roomRange{r, ids})
 }
 
-// deletedUpdates returns an update for each of the author's messages in the ranges, except for
-// duplicates and those for which skip returns true. ok is false if the streams need a reset instead.
+// deletedUpdates returns a "deleted" update for each of the author's messages in the ranges. It
+// leaves out duplicates, and messages for which the skip function returns true. ok is false if
+// there are too many messages to scan or to list, in which case the streams need a reset instead.
 func (s *State) deletedUpdates(
 	ranges []roomRange, author *user, skip func(*room, messageInfo) bool,
 ) (updates []Update, ok bool) {
@@ -157,8 +159,9 @@ func (s *State) replayDeletedAll(name string, e *Event) []Update {
 
 // A ResetUpdate instructs a client to refetch its rooms and messages.
 type ResetUpdate struct {
-	Code   string `json:"code"`   // for programs; openapi.yaml lists the values, which must not change
-	Reason string `json:"reason"` // for people
+	// Identifies the cause; openapi.yaml lists the values, which must not change.
+	Code   string `json:"code"`
+	Reason string `json:"reason"` // describes the cause to a person
 }
 
 func resetUpdate(name string) Update {
@@ -166,8 +169,8 @@ func resetUpdate(name string) Update {
 	return Update{Name: "reset", OnlyUser: name, Data: data}
 }
 
-// DeletedAllIn reports whether any of the records is a DeletedAll event for a user who has posted
-// in the room. The records must be sorted, and the room must exist.
+// DeletedAllIn reports whether any of the given record numbers belongs to a DeletedAll event for a
+// user who has posted in the room. The record numbers must be sorted, and the room must exist.
 func (s *State) DeletedAllIn(roomID ID, records []uint32) bool {
 	inRecords := func(d deleteAll) bool {
 		_, found := slices.BinarySearch(records, d.record)

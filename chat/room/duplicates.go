@@ -35,8 +35,8 @@ func (s *State) duplicatesOf(r *room, m messageInfo) []messageInfo {
 	return duplicates
 }
 
-// setOriginal records that a message is a duplicate of another one or, if both IDs are equal, that
-// it is an original.
+// setOriginal records that the message with the first ID is a duplicate of the message with the
+// second ID. If the two IDs are equal, it records that the message is an original.
 func (s *State) setOriginal(r *room, id, originalID ID) {
 	m := s.loadMessage(r, id)
 	if id == originalID {
@@ -102,11 +102,13 @@ func (s *State) appearance(r *room, m messageInfo) appearance {
 	return appearance{hidden: m.isDuplicate() || s.isDeleted(r, m), edit: s.latestEdit(r, m).eventID}
 }
 
-// regroupDuplicates recomputes which messages of one request are duplicates after the message e has
-// arrived, and returns updates for those whose appearance changed. ids must be sorted.
+// regroupDuplicates decides again which messages of one request are duplicates, after the Posted
+// event e has added one more. ids lists these messages, and must be sorted. It returns updates for
+// the messages whose appearance changed.
 //
 // The first message is an original, and the messages within KeyRetention of it are its duplicates.
-// The next message is an original again, and so on. The result does not depend on arrival order.
+// The first message after that period is another original, and so on. The result does not depend on
+// the order in which the messages arrived.
 func (s *State) regroupDuplicates(r *room, ids []ID, e *Event) []Update {
 	before := make([]appearance, len(ids))
 	for i, id := range ids {

@@ -36,9 +36,10 @@ type Event struct {
 	KeyHash     uint64 `json:"ky,omitempty"`
 	RequestHash uint64 `json:"kb,omitempty"`
 
-	// At is the time of the event, and SentAt is the time of the message that it edits, in Unix
-	// milliseconds. These times are normally taken from the IDs, so each field is set only if the
-	// time in the corresponding ID was ahead of the clock (see Stamp).
+	// At is the time of the event. In an Edited event, SentAt is the time at which the edited
+	// message was sent. Both are Unix milliseconds. These times are normally taken from the IDs, so
+	// each field is set only if the time in the corresponding ID was ahead of the clock (see
+	// Stamp).
 	At     int64 `json:"at,omitempty"`
 	SentAt int64 `json:"sa,omitempty"`
 
@@ -50,18 +51,19 @@ type Event struct {
 	Accepts  bool      `json:"ac,omitempty"` // the message accepts a chat request
 	Settings *Settings `json:"st,omitempty"`
 
-	// Shards is the number of shards if a DeletedAll event covers only the rooms of its own shard.
-	// It is 0 if the event covers all rooms.
+	// Shards is used by a DeletedAll event. If it is 0, the event covers all rooms. Otherwise it is
+	// the number of shards in the store, and the event covers only the rooms of its own shard.
 	Shards int `json:"sh,omitempty"`
 
-	// Days is the length of a silence, counted from the time of the event.
+	// Days is how long a Silenced event silences the user, counted from the time of the event.
 	Days int `json:"dy,omitempty"`
 
 	// Erased is true if the message's content has been removed from the log (see Erase).
 	Erased bool `json:"er,omitempty"`
 
-	// Seen is the version vector of the node on which a user read a room or left a direct room. It
-	// is empty with a shared store, where the order of the log shows which events came before.
+	// Seen is set when a user reads a room or leaves a direct room. It is the version vector of the
+	// node that handled the request, so it shows which messages the user could have seen. It is
+	// empty with a shared store, where the order of the log shows which events came before.
 	Seen string `json:"se,omitempty"`
 
 	// Gone lists the users in this event whose accounts are deleted or disabled. The caller sets it
@@ -72,11 +74,11 @@ type Event struct {
 	// caller sets it before Accept.
 	Essential bool `json:"-"`
 
-	// HadRecord reports whether Seen covers a record of the local log. The caller sets it before
-	// Apply. If it is nil, all records count as covered.
+	// HadRecord reports whether the version vector in Seen includes the given record of the local
+	// log. The caller sets it before Apply. If it is nil, all records count as included.
 	HadRecord func(record uint32) bool `json:"-"`
-	// HadBelow is an ID such that Seen covers every local message with a smaller ID. It is
-	// optional, and saves Apply from scanning those older messages.
+	// HadBelow is optional. If it is set, Seen includes every local message with a smaller ID, so
+	// Apply does not have to scan those messages.
 	HadBelow ID `json:"-"`
 }
 
@@ -84,8 +86,9 @@ type Event struct {
 // time.
 const maxIDLead = time.Minute
 
-// Stamp sets e.At to now if the time in e.ID is too far ahead. IDs never decrease, so after a clock
-// has jumped forward and back, they stay ahead until the real time catches up.
+// Stamp stores the current time in e.At if the time in e.ID is too far ahead of it. IDs never
+// decrease, so after a clock has jumped forward and back, new IDs stay ahead until the real time
+// catches up.
 func (e *Event) Stamp(now time.Time) {
 	if e.ID.Time().Sub(now) > maxIDLead {
 		e.At = now.UnixMilli()
@@ -177,8 +180,9 @@ func hashRequest(e *Event) uint64 {
 	return hash64(b)
 }
 
-// optionalFields returns the fields that hashRequest includes only if they are set, in the order in
-// which they were added to the format. An unset field is the empty string.
+// optionalFields returns the fields that hashRequest includes only if they are set. An unset field
+// is the empty string. A field's position in the list is part of the hash, so new fields go at the
+// end.
 func (e *Event) optionalFields() []string {
 	var item Item
 	if e.Item != nil {

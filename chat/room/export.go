@@ -11,8 +11,8 @@ const (
 	maxExportMessagesScanned = 100_000
 )
 
-// An ExportedRoom is a room in a user's data export. If the user has left the room, only ID, Kind,
-// Left, Settings and Read are set.
+// An ExportedRoom is a room in a user's data export. Left is true if the user has left the room. In
+// that case, the only other fields that are set are ID, Kind, Settings and Read.
 type ExportedRoom struct {
 	ID        ID              `json:"id"`
 	Kind      RoomKind        `json:"kind"`
@@ -28,8 +28,8 @@ type ExportedRoom struct {
 	Read      ID              `json:"read,omitzero"`
 }
 
-// An ExportCursor is a position in an export, which visits rooms in the order in which this node
-// first saw them. The zero value is the start.
+// An ExportCursor is a position in an export. An export visits the rooms in the order in which this
+// node first saw them. The zero ExportCursor is the start of an export.
 type ExportCursor struct {
 	roomNumber int
 	after      ID // the last message that was scanned in that room

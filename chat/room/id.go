@@ -73,7 +73,8 @@ func (id *ID) UnmarshalText(b []byte) error {
 
 var errInvalidID = errors.New("not a valid ID (13 characters from 0-9 and a-z, except i, l, o, u)")
 
-// ParseID parses the text form of an ID. It returns an error for malformed text and the zero ID.
+// ParseID parses the text form of an ID. It returns an error if the text is malformed or represents
+// the zero ID.
 func ParseID(s string) (ID, error) {
 	// 13 characters hold 65 bits, so the first character may use only 4 of its 5 bits.
 	if len(s) != idTextLen || idDigits[s[0]] > 15 {
@@ -105,8 +106,8 @@ func directID(a, b string) ID { return deriveID(min(a, b), max(a, b)) }
 // itemRoomID returns the ID of the direct room in which two users discuss an item.
 func itemRoomID(a, b, item string) ID { return deriveID(min(a, b), max(a, b), item) }
 
-// deriveID hashes parts into the ID of a direct room. The parts are separated by zero bytes, so
-// only the last part may contain one.
+// deriveID hashes the given strings into the ID of a direct room. It joins them with zero bytes, so
+// only the last string is allowed to contain a zero byte.
 func deriveID(parts ...string) ID {
 	sum := sha256.Sum256([]byte(strings.Join(parts, "\x00")))
 	return ID(binary.BigEndian.Uint64(sum[:]) | idDirectBit)
@@ -128,8 +129,9 @@ type Clock struct {
 // NewClock returns a clock for the node with the given name.
 func NewClock(node string) *Clock { return &Clock{tag: NodeTag(node)} }
 
-// NewShardClock returns a clock whose tag is the number of a shard. If it observes every ID in the
-// shard's log before it generates the next one, the IDs are in the same order as the log.
+// NewShardClock returns a clock whose tag is the number of a shard. If the clock observes every ID
+// in the shard's log before it generates the next ID, then the IDs are in the same order as the
+// log.
 func NewShardClock(shard int) *Clock { return &Clock{tag: uint16(shard)} }
 
 // Next returns a new ID for the given wall clock time. IDs never repeat. They run ahead of the wall

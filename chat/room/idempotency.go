@@ -32,8 +32,8 @@ func (e *Event) SetKey(key string) {
 	}
 }
 
-// EarlierResult reports whether the event's idempotency key has been used. If so, it returns the
-// first result, or ErrKeyReused if that request was different.
+// EarlierResult reports whether an earlier request used the event's idempotency key. If so, it
+// returns that request's result, or ErrKeyReused if the two requests differ.
 func (s *State) EarlierResult(e *Event, nowMillis int64) (result Result, used bool, err error) {
 	if e.KeyHash == 0 {
 		return Result{}, false, nil
@@ -48,9 +48,10 @@ func (s *State) EarlierResult(e *Event, nowMillis int64) (result Result, used bo
 	return Result{ID: earlier.resultID, Replayed: true}, true, nil
 }
 
-// lookupKey returns an entry for the key from within KeyRetention of now. It prefers the earliest
-// entry with the same request hash, because the two sides of a network partition may have accepted
-// the same request twice, or different requests with one key.
+// lookupKey returns an entry for the key whose time is within KeyRetention of nowMillis. There can
+// be several, because the two sides of a network partition may have accepted the same request
+// twice, or different requests with one key. lookupKey prefers the earliest entry that has the
+// given request hash.
 func (s *State) lookupKey(keyHash, requestHash uint64, nowMillis int64) (found keyEntry, ok bool) {
 	oldest := firstID(time.UnixMilli(nowMillis).Add(-KeyRetention))
 	for id, value := range s.index.keys.Ascend(history.Key{Group: keyHash, Item: uint64(oldest)}) {

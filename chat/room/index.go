@@ -20,8 +20,8 @@ import (
 //	keys         key hash    event ID      request hash, result ID
 //
 // An entry in the duplicates index is never removed, so check it against the originals index. A
-// message's flags show which of the other indexes have entries for it, so a scan of ordinary
-// messages reads only the messages index.
+// message's flags show which of the other indexes have entries for the message. A scan of messages
+// without edits or duplicates therefore reads only the messages index.
 type indexes struct {
 	messages, edits, originals, duplicates, keys *history.Index
 }
@@ -81,8 +81,9 @@ func decodeMessage(id ID, value []byte) messageInfo {
 	}
 }
 
-// loadMessage returns the entry for a message ID, which has no flags if the ID is unknown. It does
-// not read the index for the room's newest message or for a later ID.
+// loadMessage returns the index entry for a message ID. If the ID is unknown, the entry has no
+// flags. For the room's newest message and for later IDs, loadMessage usually needs only the room's
+// fields in memory.
 func (s *State) loadMessage(r *room, id ID) messageInfo {
 	if id > r.highestID {
 		return messageInfo{id: id}
@@ -116,7 +117,8 @@ func (s *State) loadOriginal(r *room, id ID) messageInfo {
 	return m
 }
 
-// lookup is like loadOriginal, and reports whether the room has the message, even a deleted one.
+// lookup returns the message with the given ID, or its original if it is a duplicate. It reports
+// whether the room has that message. A deleted message counts as found.
 func (s *State) lookup(r *room, id ID) (messageInfo, bool) {
 	m := s.loadOriginal(r, id)
 	return m, m.isPosted()
@@ -185,7 +187,8 @@ type edit struct {
 	record  uint32
 }
 
-// loadEdit returns the latest Edited event that names a message, or the zero value.
+// loadEdit returns the latest edit of exactly this message, ignoring its duplicates. It returns the
+// zero value if there is none.
 func (s *State) loadEdit(r *room, m messageInfo) edit {
 	if m.flags&flagEdited == 0 {
 		return edit{}

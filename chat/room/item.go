@@ -3,8 +3,9 @@ package room
 import "cmp"
 
 // An Item is the subject of a direct room, such as a bicycle for sale. Two users have a separate
-// room for each item. Title and Image come from the user who created the room and are not verified
-// or updated, so the marketplace is the authority on them.
+// room for each item. Title and Image come from the user who created the room. They are never
+// verified or updated, so a client that needs the current values must get them from the
+// marketplace.
 type Item struct {
 	ID    string `json:"id"`
 	Title string `json:"title,omitempty"`

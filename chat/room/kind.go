@@ -6,7 +6,8 @@ package room
 // that covers its topic. Add a field to Event if no existing one fits, and a route to chat/api.
 type Kind uint8
 
-// The kinds of events. The comments refer to the fields of Event.
+// These are the kinds of events. Capitalized words in the comments below, such as Room, By and
+// Target, are fields of Event. By is the user who sent the request.
 const (
 	Created         Kind = 1  // Room was created with Members
 	Renamed         Kind = 2  // Room has a new Name, and possibly new Data
@@ -21,7 +22,7 @@ const (
 	DataChanged     Kind = 11 // Room has new Data
 	Accepted        Kind = 12 // By accepted the chat request for Room
 	SettingsChanged Kind = 13 // By has new Settings for Room
-	LeftDirect      Kind = 14 // By left a direct room, until its next message
+	LeftDirect      Kind = 14 // By left a direct Room; the next message adds them back
 	DeletedAll      Kind = 15 // all earlier messages by Target were permanently deleted
 	Silenced        Kind = 16 // Target is silenced for Days; 0 days lifts the silence
 )
@@ -41,6 +42,7 @@ type rules struct {
 	replay func(s *State, name string, e *Event) []Update
 }
 
+// kindRules holds the check, apply and replay functions of each kind, in that order.
 var kindRules = [...]rules{
 	Created:         {(*State).checkCreated, (*State).applyCreated, (*State).replayRoom},
 	Renamed:         {(*State).checkRoomChange, (*State).applyRenamed, (*State).replayRoom},
@@ -72,6 +74,7 @@ func (k Kind) rules() rules {
 	return rules{}
 }
 
-// checkNothing accepts every request, even one that changes nothing on this node. Another node
-// might have messages to delete, or a silence to lift, that this node has not received yet.
+// checkNothing accepts every DeletedAll or Silenced request, even one that changes nothing on this
+// node. Another node might have messages to delete, or a silence to lift, that this node has not
+// received yet.
 func (s *State) checkNothing(*Event) (unchanged bool, err error) { return false, nil }

@@ -25,7 +25,8 @@ const (
 	userAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-"
 )
 
-// CheckUser returns ErrInvalid if name is not a valid user name. The error mentions field.
+// CheckUser returns ErrInvalid if name is not a valid user name. The field argument is the name of
+// the request field that the error message refers to.
 func CheckUser(field, name string) error {
 	if name == "" || len(name) > maxUserBytes || strings.Trim(name, userAlphabet) != "" {
 		return invalidf("%s must be 1 to %d characters from A-Z, a-z, 0-9, '.', '_' and '-', not %q",
@@ -99,9 +100,9 @@ func (s *State) applyMember(_ uint32, e *Event) []Update {
 	return append(updates, s.applyChatRequests(r, e)...)
 }
 
-// owner returns the room's creator or, once the creator has left, the longest-standing member. Ties
-// go to the first name in sort order. The owner is computed from the membership, so all nodes agree
-// on it without an event.
+// owner returns the room's creator or, once the creator has left, the longest-standing member. Of
+// members who joined in the same event, the one whose name sorts first wins. The owner is computed
+// from the membership, so all nodes agree on the owner without an event.
 func (s *State) owner(r *room) string {
 	creator := s.users[r.creator]
 	if creator == nil || r.kind == Direct {
@@ -125,8 +126,9 @@ func (s *State) owner(r *room) string {
 	return owner
 }
 
-// applyLeftDirect removes a user from a direct room. Any message that they had not seen when they
-// left brings them back, so they stay a member if this node already has such a message.
+// applyLeftDirect removes a user from a direct room. A message that the user had not seen when they
+// left adds them back to the room. If this node already has such a message, the user therefore
+// stays a member.
 func (s *State) applyLeftDirect(_ uint32, e *Event) []Update {
 	r := s.mutableRoom(e.Room)
 	u := s.ensureUser(e.Target)
@@ -183,9 +185,9 @@ func (s *State) rejoinDirect(r *room) []Update {
 	return makePrivate(updates)
 }
 
-// replayRejoin returns an update if the missed message e might have brought the user back into a
-// direct room. The first message after they left does that. So can a message from before they left,
-// if it arrived late.
+// replayRejoin returns an update if the Posted event e, which the user's stream missed, might have
+// added the user back to a direct room. The first message after the user left has that effect. A
+// message that was sent before the user left can have it too, if the message arrived late.
 func (s *State) replayRejoin(name string, r *room, e *Event) []Update {
 	leftAt := r.membership.get(s.users[name].number).eventID
 	if r.kind != Direct || leftAt == r.creationID {
@@ -209,7 +211,7 @@ func makePrivate(updates []Update) []Update {
 	return updates
 }
 
-// setMember adds or removes a member, where at is the ID of the event. It returns an update if the
+// setMember adds or removes a member as a result of the given event. It returns an update if the
 // membership changed.
 func (s *State) setMember(r *room, name string, joined bool, eventID ID) []Update {
 	u := s.ensureUser(name)

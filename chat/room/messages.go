@@ -87,7 +87,8 @@ type MessageBody struct {
 	Data        json.RawMessage `json:"data"`
 }
 
-// Fill implements Body. It does not check that the sender may send a system message.
+// Fill implements Body. It does not check whether the sender has permission to send a system
+// message.
 func (b MessageBody) Fill(e *Event) error {
 	data, err := normalizeData(b.Data)
 	if err != nil {
@@ -232,7 +233,8 @@ func isInvisible(r rune) bool {
 // linkRule describes the values that isLink accepts.
 const linkRule = "an absolute http or https URL, or a path that starts with one slash"
 
-// isLink reports whether text is an absolute http or https URL, or a path on the client's origin.
+// isLink reports whether text is an absolute http or https URL, or a path that a browser resolves
+// on the same host as the page.
 func isLink(text string) bool {
 	u, err := url.Parse(text)
 	if err != nil {
@@ -296,8 +298,8 @@ func (r *room) extendPostRange(m messageInfo) {
 
 func (s *State) applyEdited(record uint32, e *Event) []Update {
 	r := s.mutableRoom(e.Room)
-	// The edit is stored with the message that it names, which can be a duplicate. The update below
-	// is for the original.
+	// The event can refer to a duplicate. The edit is then stored with the duplicate, but the
+	// update that clients receive is for the original.
 	target := s.loadMessage(r, e.Message)
 	if e.ID <= s.loadEdit(r, target).eventID {
 		return nil
@@ -312,8 +314,8 @@ func (s *State) applyEdited(record uint32, e *Event) []Update {
 
 func (s *State) applyDeleted(_ uint32, e *Event) []Update {
 	r := s.mutableRoom(e.Room)
-	// As with an edit, the flag is stored with the message that the event names, and the update is
-	// for the original.
+	// The event can refer to a duplicate. The flag is then stored with the duplicate, but the
+	// update that clients receive is for the original.
 	m, found := s.lookup(r, e.Message)
 	wasDeleted := s.isDeleted(r, m)
 	target := s.loadMessage(r, e.Message)
@@ -325,9 +327,9 @@ func (s *State) applyDeleted(_ uint32, e *Event) []Update {
 	return []Update{s.deletedUpdate(r, m)}
 }
 
-// messageUpdate returns an update with the current content of a message. If the posted argument is
-// the event that created the message, and there are no edits, the update contains a Message.
-// Otherwise, or if posted is nil, it contains a StoredMessage that the caller has to load.
+// messageUpdate returns an update with the current content of a message. The posted argument can be
+// nil. If it is the event that created the message, and the message has no edits, the update
+// contains a complete Message. Otherwise it contains a StoredMessage, which the caller has to load.
 func (s *State) messageUpdate(updateName string, r *room, m messageInfo, posted *Event) Update {
 	if latest := s.latestEdit(r, m); latest.eventID != 0 {
 		return Update{Name: updateName, Room: r.id, Data: StoredMessage{latest.record, m.id}}
@@ -386,8 +388,8 @@ func (s *State) changeUpdates(r *room, m messageInfo) []Update {
 }
 
 // A StoredMessage takes the place of a Message in Update.Data if the content has to be loaded
-// first. To load it, read the event with the record number Record, and pass ID to its ToMessage
-// method.
+// first. To load the content, read the event that has the given record number, and pass ID to the
+// event's ToMessage method.
 type StoredMessage struct {
 	Record uint32
 	ID     ID

@@ -3,8 +3,11 @@ package room
 import "slices"
 
 // MembersToNotify returns the sorted names of the members who should be notified of a message. It
-// leaves out the author and the members who have read the message, muted the room, or cannot see
-// the message. It also leaves out members for whom a group or channel is a pending chat request.
+// leaves out:
+//   - the author
+//   - members who have read the message or cannot see it
+//   - members who have muted the room
+//   - in a group or channel, members who have not accepted their chat request yet
 func (s *State) MembersToNotify(roomID, messageID ID) []string {
 	r := s.rooms[roomID]
 	if r == nil {
@@ -44,9 +47,10 @@ func (r *room) isQuietFor(u *user) bool {
 	return r.settings.get(u.number).Muted || (r.kind != Direct && r.isRequestFor(u))
 }
 
-// Recipients returns the current version of a message, and the subset of names who may still be
-// notified of it: members who can see it and do not block its author. A deleted message has no
-// recipients. found is false if the state does not have the message.
+// Recipients returns the current version of a message, and those of the given users who are still
+// allowed to be notified of it. These are the members who can see the message and do not block its
+// author. A deleted message has no recipients. found is false if the state does not have the
+// message.
 func (s *State) Recipients(
 	roomID, messageID ID, names []string,
 ) (ref MessageRef, recipients []string, found bool) {

@@ -5,15 +5,16 @@ import (
 	"slices"
 )
 
-// MaxSmallRoomMembers is the size up to which the members of a room see each other's read positions
-// and, except in channels, presence and typing. This traffic grows with the square of the size.
+// MaxSmallRoomMembers is the size of the largest room whose members see each other's read
+// positions. Unless the room is a channel, they also see each other's presence and typing. The
+// limit exists because these updates grow with the square of the number of members.
 const MaxSmallRoomMembers = 50
 
 // maxPresenceRooms is the maximum number of one user's rooms that PresencePeers considers.
 const maxPresenceRooms = 500
 
-// CheckTyping returns an error if the user may not send a typing indicator to a room, because they
-// are not a member or are blocked in a direct room.
+// CheckTyping returns an error if the user is not allowed to send a typing indicator to a room,
+// because they are not a member or are blocked in a direct room.
 func (s *State) CheckTyping(roomID ID, name string) error {
 	r, err := s.roomForMember(roomID, name)
 	if err != nil {

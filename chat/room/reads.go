@@ -6,13 +6,13 @@ import (
 	"slices"
 )
 
-// A message counts as read once the user has read the room up to it or beyond, on a node that had
-// the message at that time. After a network partition, a message can arrive with an ID below the
-// read position. Such a message is late, and it counts as unread.
+// A message counts as read once the user has read the room up to that message or beyond, on a node
+// that had the message at that time. After a network partition, a message can arrive with an ID
+// below the read position. Such a message is called late, and it counts as unread.
 //
-// To detect this, a Read event lists the events that its node had (Event.Seen). Events from a
-// shared store or from earlier versions have no such list. They mark all messages up to the
-// position as read.
+// To detect late messages, a Read event records which events its node had (Event.Seen). Read events
+// from a shared store or from earlier versions have no such record, so they mark all messages up to
+// the position as read.
 
 // A ReadPosition is the message up to which a user has read a room.
 type ReadPosition struct {
@@ -54,7 +54,8 @@ func (s *State) missedMessages(r *room, e *Event, after, upTo ID) iter.Seq[messa
 	}
 }
 
-// checkReads removes the positions that are no longer valid or have no effect. It never fails.
+// checkReads removes from e.Reads the positions that are no longer valid or have no effect. It
+// never fails.
 func (s *State) checkReads(e *Event) (unchanged bool, err error) {
 	var kept []ReadPosition
 	for _, p := range e.Reads {
@@ -88,8 +89,9 @@ func (s *State) CheckRead(p ReadPosition) (advances bool, err error) {
 	return p.Message > r.reads.get(number).position || coversLate, nil
 }
 
-// MayHaveUnread reports whether a room has a late message for the user, or another user's message
-// after their read position. It does not read the history, so it counts deleted messages too.
+// MayHaveUnread reports whether the user might have unread messages in a room. That is the case if
+// the room has a late message for the user, or if another user has posted after the user's read
+// position. It does not read the history files, so it counts deleted messages too.
 func (s *State) MayHaveUnread(roomID ID, name string) bool {
 	r, err := s.roomForMember(roomID, name)
 	if err != nil {
@@ -132,8 +134,9 @@ func (s *State) applyReads(_ uint32, e *Event) []Update {
 			continue
 		}
 		update := readUpdate(r.id, p.User, position)
-		// Large rooms do not share read positions.
-		// If only late messages were read, that matters only to the user's other devices.
+		// The update goes only to the reader's own devices in two cases. One is a large room, whose
+		// members do not share read positions. The other is that only late messages were read, so
+		// the position that other members see has not moved.
 		if r.memberCount > MaxSmallRoomMembers || !moved {
 			update.OnlyUser = p.User
 		}
@@ -143,7 +146,8 @@ func (s *State) applyReads(_ uint32, e *Event) []Update {
 }
 
 // markRead records that a user has read up to a message. The messages that were missing on the node
-// that wrote e become late messages and remain unread. At most MaxUnread of them are stored.
+// that wrote e become late messages and remain unread. At most MaxUnread late messages are stored
+// for the user.
 func (s *State) markRead(r *room, u *user, upTo ID, e *Event) {
 	old := r.reads.get(u.number)
 	next := readState{position: max(old.position, upTo), allReadUpTo: old.allReadUpTo}
@@ -158,7 +162,7 @@ func (s *State) markRead(r *room, u *user, upTo ID, e *Event) {
 			break
 		}
 		if m.author != u.number {
-			late = append(late, m.id) // stays sorted, as no earlier ID exceeds old.position
+			late = append(late, m.id) // stays sorted, since the existing IDs are at most old.position
 		}
 	}
 	r.reads.set(u.number, next)
@@ -202,9 +206,9 @@ func (s *State) isUnread(r *room, u *user, m messageInfo) bool {
 	return m.author != u.number && !wasRead(m) && !slices.ContainsFunc(s.duplicatesOf(r, m), wasRead)
 }
 
-// Reads returns the read positions of the other members of a room, except where one of the two
-// users blocks the other. It returns nil for a room with more than MaxSmallRoomMembers, and fails
-// with ErrRoomUnknown or ErrNotMember.
+// Reads returns the read positions of a room's members, other than the named user. It leaves out
+// members who block that user or whom that user blocks. It returns nil for a room with more than
+// MaxSmallRoomMembers members, and fails with ErrRoomUnknown or ErrNotMember.
 func (s *State) Reads(roomID ID, name string) (map[string]ID, error) {
 	r, err := s.roomForMember(roomID, name)
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 
 // RecentMessages scans up to limit messages across all of a user's rooms, newest first, and returns
 // the ones that the user can see and that are not deleted. It scans only IDs less than beforeID, or
-// all messages if beforeID is 0. To continue, pass the returned next as beforeID. After the last
-// message, next is 0.
+// all messages if beforeID is 0. To continue, call it again and pass the result next as beforeID.
+// When no messages remain, next is 0.
 func (s *State) RecentMessages(name string, beforeID ID, limit int) (refs []MessageRef, next ID) {
 	u := s.users[name]
 	if u == nil {
@@ -67,8 +67,9 @@ func (c roomCursor) message() messageInfo { return c.loaded[0] }
 // maxCursorBatch limits the messages that a roomCursor loads at a time.
 const maxCursorBatch = 64
 
-// fillCursor loads the next messages below an ID. It starts with one message, because most rooms
-// contribute few messages to a page, and loads more with each call.
+// fillCursor loads the room's next messages whose IDs are less than the given ID. The first call
+// loads one message, because most rooms contribute few messages to a page. Each later call loads
+// four times as many, up to maxCursorBatch.
 func (s *State) fillCursor(c *roomCursor, before ID) {
 	c.batchSize = min(max(1, 4*c.batchSize), maxCursorBatch)
 	c.loaded = make([]messageInfo, 0, c.batchSize)

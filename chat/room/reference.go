@@ -7,10 +7,12 @@ import (
 	"strings"
 )
 
-// A request that creates a room, adds a member or changes a block names users by reference: an ID,
-// or a login with "@" in front. The caller must replace the logins before it calls State.Accept.
+// A request that creates a room, adds a member or changes a block identifies each user with a
+// reference. A reference is either a user ID, or "@" followed by a login name. The caller must
+// replace the login names with IDs before it calls State.Accept.
 
-// CheckReference returns ErrInvalid if text is not a valid reference. The error mentions field.
+// CheckReference returns ErrInvalid if text is not a valid reference. The field argument is the
+// name of the request field that the error message refers to.
 func CheckReference(field, text string) error {
 	login, isLogin := strings.CutPrefix(text, "@")
 	if !isLogin {
@@ -27,7 +29,8 @@ func (k Kind) HasReferences() bool {
 	return k == Created || k == Joined || k == Blocked || k == Unblocked
 }
 
-// References returns a copy of the references in an event whose kind has them.
+// References returns a copy of the event's user references. Call it only if e.Kind.HasReferences
+// returns true.
 func (e *Event) References() []string {
 	if e.Kind == Created {
 		return slices.Clone(e.Members)
@@ -35,8 +38,9 @@ func (e *Event) References() []string {
 	return []string{e.Target}
 }
 
-// ReplaceReferences replaces each reference that is a key of ids with its value, and drops repeated
-// members. It returns ErrInvalid unless the event then names only valid IDs.
+// ReplaceReferences replaces the event's references with user IDs, and drops repeated members. The
+// ids argument maps a reference to its ID. A reference that is not in the map stays as it is.
+// ReplaceReferences returns ErrInvalid if any of the results is not a valid user ID.
 func (e *Event) ReplaceReferences(ids map[string]string) error {
 	if e.Kind != Created {
 		e.Target = cmp.Or(ids[e.Target], e.Target)

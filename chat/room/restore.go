@@ -9,13 +9,13 @@ import (
 // it can reject a corrupt count before anything is allocated for it.
 const (
 	idBytes        = 8
-	minNumberBytes = 1 // a user number, a time, a string and a list have this minimum too
+	minNumberBytes = 1 // also the minimum for a time, a string or a list
 	minToggleBytes = 2*minNumberBytes + idBytes
 	minRoomBytes   = 34
 )
 
-// Restore returns the state that consists of an encoded Snapshot and the history that belongs to it.
-// It returns an error if the snapshot is malformed.
+// Restore rebuilds a state from an encoded Snapshot and from h, the history that was saved together
+// with that snapshot. It returns an error if the snapshot is malformed.
 func Restore(h *history.Store, snapshot []byte) (*State, error) {
 	d := decoder{Reader: wire.NewReader(snapshot), state: New(h)}
 	d.state.newestMillis = d.Varint()
@@ -28,8 +28,9 @@ func Restore(h *history.Store, snapshot []byte) (*State, error) {
 	return d.state, d.Close()
 }
 
-// A decoder reads the format that is described at Snapshot into a state. Its methods do not return
-// errors, because the Reader records the first one and returns it from Close.
+// A decoder reads an encoded snapshot into a state. The documentation of Snapshot describes the
+// format. The decoder's methods do not return errors, because the Reader records the first error
+// and returns it from Close.
 type decoder struct {
 	*wire.Reader
 	state *State
@@ -75,6 +76,7 @@ func (d *decoder) readUserNames() {
 }
 
 func (d *decoder) readBlocks() {
+	// The argument of Count is the smallest encoded size of one list item.
 	for range d.Count(2 * minNumberBytes) {
 		blocker := d.readUser()
 		for range d.Count(minToggleBytes) {
@@ -104,6 +106,7 @@ func (d *decoder) readRoom() {
 	r.kind = d.readKind()
 	r.creator = d.Text()
 	r.name = d.Text()
+	// A byte of 1 means that an optional part follows: first the item, and then the data.
 	if d.Byte() == 1 {
 		r.item = &Item{ID: d.Text(), Title: d.Text(), Image: d.Text()}
 	}

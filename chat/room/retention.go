@@ -12,8 +12,8 @@ import (
 
 // Retention is how long messages stay visible in each kind of room. If a kind of room has no entry,
 // its messages never expire. A message's age is computed from its ID, so nodes with the same
-// retention hide the same messages. Expiry is not stored, so a longer retention shows expired
-// messages again unless they were erased.
+// retention hide the same messages. The state does not record which messages have expired. If the
+// retention is increased, they therefore become visible again, unless they were erased.
 type Retention map[RoomKind]time.Duration
 
 const (

@@ -152,8 +152,8 @@ func (s *State) checkRoomChange(e *Event) (unchanged bool, err error) {
 	case r.kind == Channel && s.owner(r) != e.By:
 		return false, fmt.Errorf("%w: only the owner can change a channel's name or data", ErrForbidden)
 	case r.kind != Channel && s.isBlockedIn(r, e.By):
-		// A message can be hidden from a member who blocks its author, but a room's name or data
-		// cannot. The change is therefore rejected.
+		// A message can be hidden from a member who blocks its author, but a room's name and data
+		// are the same for all members. A change by a blocked user is therefore rejected.
 		return false, ErrBlocked
 	}
 	sameName := e.Kind == DataChanged || r.name == e.Name
@@ -183,7 +183,8 @@ func (s *State) applyCreated(_ uint32, e *Event) []Update {
 	for _, name := range e.Members {
 		for _, update := range s.setMember(r, name, true, e.ID) {
 			if isNew {
-				// Only subscribe the member. One update for the entire room follows.
+				// Clear the payload, so that this update only subscribes the member's streams to
+				// the room. A single update that announces the new room follows below.
 				update.Name, update.Data = "", nil
 			}
 			updates = append(updates, update)

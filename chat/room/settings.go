@@ -9,7 +9,7 @@ type Settings struct {
 
 type memberSettings struct {
 	Settings
-	eventID ID // the event that set them
+	eventID ID // the event that changed the settings
 }
 
 // SettingsBody is the body of a request to replace a member's settings. Omitted settings are false.

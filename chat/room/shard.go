@@ -6,11 +6,12 @@ package room
 //
 //   - A new direct room goes to the shard of its derived ID.
 //   - Any other new room goes to the shard that the user and the idempotency key hash to, so that a
-//     retry reaches the shard of the first attempt. Without a key, spread selects the shard, and it
-//     can be any number.
-//   - A block or unblock goes to the shard of the two users' direct room without an item. It takes
-//     effect in the other shards as soon as a node has applied it.
-//   - A silence has no room, so it goes to shard 0. It takes effect elsewhere like a block.
+//     retry reaches the shard of the first attempt. Without a key, the spread argument selects the
+//     shard. It can be any number.
+//   - A block or unblock goes to the same shard as the two users' plain direct room (the one that
+//     is not about an item). It takes effect in the other shards as soon as a node has applied it.
+//   - A silence has no room, so it goes to shard 0. It also takes effect in the other shards as
+//     soon as a node has applied it.
 //   - Read positions go to the shard of the first position's room. The caller must group them by
 //     shard.
 //   - A DeletedAll event goes to every shard. The caller sends one request for each, with an e.ID

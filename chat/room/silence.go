@@ -40,9 +40,9 @@ func (s *State) applySilenced(_ uint32, e *Event) []Update {
 	return nil
 }
 
-// CheckSilence returns ErrSilenced, with the end of the silence, if the user is silenced at the
-// given time. Accept cannot do this check, because it knows only the time in the event's ID, which
-// can be ahead of the real time.
+// CheckSilence returns ErrSilenced if the user is silenced at the given time. The error message
+// includes the time at which the silence ends. Accept cannot do this check, because it knows only
+// the time in the event's ID, which can be ahead of the real time.
 func (s *State) CheckSilence(name string, now time.Time) error {
 	u := s.users[name]
 	if u == nil || s.silences[u.number].until <= Time(now.UnixMilli()) {
@@ -52,8 +52,8 @@ func (s *State) CheckSilence(name string, now time.Time) error {
 	return fmt.Errorf("%w until %s", ErrSilenced, until)
 }
 
-// ForbiddenWhenSilenced reports whether the event shows text to other users or adds them to a room,
-// which a silenced user may not do.
+// ForbiddenWhenSilenced reports whether the event shows text to other users or adds them to a room.
+// A silenced user is not allowed to do either.
 func (e *Event) ForbiddenWhenSilenced() bool {
 	switch e.Kind {
 	case Posted, Edited, Created, Renamed, DataChanged:

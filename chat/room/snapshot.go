@@ -9,13 +9,15 @@ import (
 	"dongne/internal/wire"
 )
 
-// A Snapshot is a copy of the part of a State that is in memory, at one moment. It is valid only
-// together with the state's history at that moment. It is copied a few rooms at a time, so events
-// can be applied in between: a room that is about to change is copied first.
+// A Snapshot is a copy of the in-memory part of a State at one moment. It is valid only together
+// with the state's history at that moment. The state is copied a few rooms at a time, and events
+// can be applied between these steps. To keep the snapshot consistent, a room that is about to
+// change is copied before the change.
 //
 // The format uses the encoding of package wire. An ID takes 8 bytes, little endian. A number is an
-// unsigned varint, and a time is a signed varint. A user is a user number, "at" is the ID of the
-// event that set a value, and [x] is a list: a count and that many x.
+// unsigned varint, and a time is a signed varint. In the layout below, "user" is a user number, and
+// "at" is the ID of the event that set a value. [x] is a list, which is a count followed by that
+// many x.
 //
 //	newest time, in Unix milliseconds
 //	user names:     [name]
@@ -51,12 +53,12 @@ type Snapshot struct {
 	buffer       []byte   // reused to encode each room
 }
 
-// Format identifies the encoding of a snapshot and of the indexes. Increase it when either of them
-// changes, and when a kind of event is added, so that nodes rebuild their state from the log.
+// Format identifies the encoding of a snapshot and of the indexes. Increase it when either encoding
+// changes or a kind of event is added, so that nodes rebuild their state from the log.
 const Format = 2
 
-// Snapshot starts a snapshot of the current state. Call its Copy method until that returns false,
-// and only then start another snapshot.
+// Snapshot starts a snapshot of the current state. Call the result's Copy method until Copy returns
+// false. Do not start another snapshot before then.
 func (s *State) Snapshot() *Snapshot {
 	snap := &Snapshot{
 		state:        s,
@@ -72,8 +74,8 @@ func (s *State) Snapshot() *Snapshot {
 	return snap
 }
 
-// Copy copies the next rooms, about maxBytes of them, and reports whether any remain. The caller
-// must have exclusive access to the state during the call.
+// Copy copies rooms until it has produced about maxBytes bytes, and reports whether any rooms
+// remain. The caller must have exclusive access to the state during the call.
 func (snap *Snapshot) Copy(maxBytes int) (more bool) {
 	for size := 0; snap.nextRoom < len(snap.rooms) && size < maxBytes; {
 		snap.copyRoom(snap.state.roomsByNumber[snap.nextRoom])

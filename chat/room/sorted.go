@@ -15,8 +15,8 @@ type sortedIDs struct {
 	blocks [][]ID // no block is empty
 }
 
-// find returns the block and the index in it at which id would be inserted, after any equal ID. s
-// must not be empty.
+// find returns the position at which id would be inserted, as a block number and an index within
+// that block. The position is after any equal ID. s must not be empty.
 func (s *sortedIDs) find(id ID) (block, i int) {
 	block = sort.Search(len(s.blocks)-1, func(b int) bool { return s.blocks[b+1][0] > id })
 	ids := s.blocks[block]

@@ -76,8 +76,8 @@ type room struct {
 	// These fields summarize the room's part of the message index, so that most operations need not
 	// read it.
 	newest       messageInfo // the message with the highest ID, or the zero value
-	highestID    ID          // the highest ID in the index, even if only an edit or deletion arrived
-	lateArrivals int         // see State.LateArrivals
+	highestID    ID          // can exceed newest.id if an edit or deletion precedes its message
+	lateArrivals int         // counts the messages that arrived after a newer one
 
 	membership userMap[toggle] // includes former members
 	posts      userMap[idRange]
@@ -90,11 +90,11 @@ type room struct {
 // A toggle is a last-writer-wins boolean.
 type toggle struct {
 	on      bool
-	eventID ID // the event that set it
+	eventID ID // the event that set the value
 }
 
-// set returns the updated toggle and reports whether its value changed. at is the ID of the event
-// that sets it. An event that is older than the current value is ignored.
+// set returns the toggle as the given event leaves it, and reports whether its value changed. An
+// event that is older than the one that set the current value is ignored.
 func (t toggle) set(on bool, eventID ID) (toggle, bool) {
 	if eventID < t.eventID {
 		return t, false
@@ -102,7 +102,7 @@ func (t toggle) set(on bool, eventID ID) (toggle, bool) {
 	return toggle{on, eventID}, t.on != on
 }
 
-// New returns an empty state that keeps its messages in h, which must be empty too.
+// New returns an empty state that stores its message indexes in h. h must be empty too.
 func New(h *history.Store) *State {
 	return &State{
 		rooms:    make(map[ID]*room),
@@ -113,7 +113,8 @@ func New(h *history.Store) *State {
 }
 
 // Apply applies an event, which has the given record number in the log, and returns the updates for
-// open streams. An event that changes nothing, such as an edit of a deleted message, has none.
+// open streams. It returns no updates for an event that changes nothing, such as an edit of a
+// deleted message.
 func (s *State) Apply(record uint32, e *Event) []Update {
 	s.newestMillis = max(s.newestMillis, e.ID.UnixMilli())
 	var updates []Update

@@ -1,6 +1,6 @@
 package room
 
-// An Update describes a change to the users whom it affects. Their streams send it as a server-sent
+// An Update notifies users of a change that affects them. Their streams send it as a server-sent
 // event. Use [State.Audience] to leave out the members who must not receive it.
 type Update struct {
 	// Name is the type of the server-sent event: message, edited, deleted, read, member, room,

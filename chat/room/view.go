@@ -11,8 +11,9 @@ import (
 // MaxUnread is the number at which counting unread messages stops.
 const MaxUnread = 1_000
 
-// maxMessagesScanned limits the work to count a room's unread messages or to find its latest
-// visible message. The user's own messages, and deleted and hidden ones, count toward it.
+// maxMessagesScanned is how many messages are examined to count a room's unread messages or to find
+// its latest visible message. Every examined message counts toward the limit, including deleted
+// messages, hidden messages and the user's own.
 const maxMessagesScanned = 10 * MaxUnread
 
 // Room is a room as the API returns it to one member.
@@ -38,8 +39,8 @@ type Room struct {
 }
 
 // A MessageRef locates the current content of a message in the log. To load the content, read the
-// event with the record number Record, and pass ID to its ToMessage method. If Deleted is true,
-// there is no content to load.
+// event that has the given record number, and pass ID to the event's ToMessage method. If Deleted
+// is true, there is no content to load.
 type MessageRef struct {
 	ID      ID
 	Record  uint32
@@ -47,8 +48,8 @@ type MessageRef struct {
 	Deleted bool
 }
 
-// A Filter selects rooms. A nil Request or Archived matches every room. A nil Hidden matches only
-// the rooms that are not hidden.
+// A Filter selects rooms. If Request or Archived is nil, rooms match regardless of that property.
+// If Hidden is nil, only the rooms that are not hidden match.
 type Filter struct {
 	Request, Archived, Hidden *bool
 
@@ -74,8 +75,8 @@ func (s *State) isListed(filter Filter, r *room, u *user, activity ID) bool {
 }
 
 // Rooms returns up to limit of a user's rooms, most recently active first, and reports whether
-// there are more. For the first page, afterActivity and afterID are 0. For the next page, they are
-// the Activity and the ID of the last room returned.
+// there are more. For the first page, pass 0 as afterActivity and afterID. For the next page, take
+// the last room of the previous page, and pass its activity (see State.Activity) and its ID.
 func (s *State) Rooms(
 	name string, filter Filter, afterActivity, afterID ID, limit int,
 ) (rooms []Room, more bool) {
@@ -113,8 +114,8 @@ type Unread struct {
 }
 
 // Unread counts a user's unread messages in the rooms that appear in their default room list. It
-// skips muted rooms and pending group or channel requests (see isQuietFor), and stops at MaxUnread
-// messages.
+// skips muted rooms, and groups and channels that are pending chat requests. It stops counting at
+// MaxUnread messages.
 func (s *State) Unread(name string) Unread {
 	var total Unread
 	u := s.users[name]
@@ -156,8 +157,8 @@ func (s *State) activity(r *room, u *user) ID {
 	return r.creationID
 }
 
-// latestMessage returns the latest message that the user can see, if there is one among the last
-// maxMessagesScanned.
+// latestMessage returns the latest message that the user can see. It returns false if there is none
+// among the room's last maxMessagesScanned messages.
 func (s *State) latestMessage(r *room, u *user) (messageInfo, bool) {
 	scanned := 0
 	for m := range s.messagesBefore(r, math.MaxUint64) {
@@ -202,8 +203,8 @@ func (s *State) describeRoom(r *room, u *user) Room {
 	return view
 }
 
-// listedMembers returns the members that the API shows. In a direct room that includes a user who
-// left.
+// listedMembers returns the members that the API shows. For a direct room, it returns both users,
+// even if one of them has left.
 func (s *State) listedMembers(r *room) []string {
 	if r.kind == Direct {
 		return s.directPair(r)
@@ -267,9 +268,9 @@ func (s *State) messageRef(r *room, m messageInfo) MessageRef {
 }
 
 // History returns up to limit messages of a room, oldest first. Their IDs are greater than afterID
-// and less than beforeID, where 0 means no bound. If afterID is set, History returns the first
-// messages in that range, and otherwise the last ones. It reports whether the range has more
-// messages, and fails with ErrRoomUnknown or ErrNotMember.
+// and less than beforeID. Either bound can be 0, which means no bound. If afterID is set, History
+// returns the first messages in that range, and otherwise the last ones. It reports whether the
+// range has more messages, and fails with ErrRoomUnknown or ErrNotMember.
 func (s *State) History(
 	roomID ID, name string, beforeID, afterID ID, limit int,
 ) (refs []MessageRef, more bool, err error) {
