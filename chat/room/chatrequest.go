@@ -127,7 +127,7 @@ func (s *State) applyChatRequests(r *room, e *Event) []Update {
 			updates = append(updates, r.settingsUpdate(name, u))
 		}
 	}
-	s.recordSentRequests(s.ensureUser(e.By), sentRequests{e.ID, len(e.Requests)})
+	s.recordSentRequests(s.ensureUser(e.By), sentRequests{eventID: e.ID, count: len(e.Requests)})
 	return updates
 }
 

@@ -332,16 +332,17 @@ func (s *State) applyDeleted(_ uint32, e *Event) []Update {
 // contains a complete Message. Otherwise it contains a StoredMessage, which the caller has to load.
 func (s *State) messageUpdate(updateName string, r *room, m messageInfo, posted *Event) Update {
 	if latest := s.latestEdit(r, m); latest.eventID != 0 {
-		return Update{Name: updateName, Room: r.id, Data: StoredMessage{latest.record, m.id}}
+		return Update{Name: updateName, Room: r.id, Data: StoredMessage{Record: latest.record, ID: m.id}}
 	}
 	if posted == nil || posted.ID != m.id {
-		return Update{Name: updateName, Room: r.id, Data: StoredMessage{m.record, m.id}}
+		return Update{Name: updateName, Room: r.id, Data: StoredMessage{Record: m.record, ID: m.id}}
 	}
 	return Update{Name: updateName, Room: r.id, Data: posted.ToMessage(m.id)}
 }
 
 func (s *State) deletedUpdate(r *room, m messageInfo) Update {
-	return Update{Name: "deleted", Room: r.id, Data: DeletedUpdate{r.id, m.id, s.originalID(r, m)}}
+	data := DeletedUpdate{Room: r.id, ID: m.id, Stays: s.originalID(r, m)}
+	return Update{Name: "deleted", Room: r.id, Data: data}
 }
 
 func (s *State) replayPosted(name string, e *Event) []Update {
