@@ -20,44 +20,44 @@ import (
 type cursor struct {
 	seen gossip.Vector
 	sum  uint64 // see journal.checksum; 0 if it is unknown
-	// doubtful is set if "!" follows the vector. Earlier versions added that mark if a client had
+	// needsReset is set if "!" follows the vector. Earlier versions added that mark if a client had
 	// seen entries that its node lacked, because the client might then receive contradictory
 	// updates. Such a cursor causes a reset.
-	doubtful bool
+	needsReset bool
 }
 
 const (
 	// emptyCursor is the position before the first entry, and the prefix of a cursor with a checksum.
 	// It is not "", because an empty event ID would reset the client's position.
-	emptyCursor = "-"
-	doubtMark   = "!"
-	sumNode     = "-" // the node name of the origin that carries the checksum
+	emptyCursor  = "-"
+	resetMark    = "!"
+	checksumNode = "-" // the node name of the origin that carries the checksum
 )
 
 // String returns the text of the cursor.
-func (c cursor) String() string { return string(appendSum(nil, c.sum)) + c.seen.String() }
+func (c cursor) String() string { return string(appendChecksumPrefix(nil, c.sum)) + c.seen.String() }
 
-// appendSum appends the start of a cursor's text, up to the first real origin. It appends nothing
+// appendChecksumPrefix appends the start of a cursor's text, up to the first real origin. It appends nothing
 // if the checksum is unknown.
-func appendSum(text []byte, sum uint64) []byte {
+func appendChecksumPrefix(text []byte, sum uint64) []byte {
 	if sum == 0 {
 		return text
 	}
-	text = append(text, emptyCursor+sumNode+"."...)
+	text = append(text, emptyCursor+checksumNode+"."...)
 	text = strconv.AppendUint(text, sum, 36)
 	return append(text, ":1,"...)
 }
 
 // parseCursor parses the text of a cursor. It returns ErrInvalidPosition if the text is malformed.
 func parseCursor(text string) (cursor, error) {
-	vector, _, doubtful := strings.Cut(strings.TrimPrefix(text, emptyCursor), doubtMark)
+	vector, _, needsReset := strings.Cut(strings.TrimPrefix(text, emptyCursor), resetMark)
 	seen, err := gossip.ParseVector(vector)
 	if err != nil {
 		return cursor{}, fmt.Errorf("%w: %v", ErrInvalidPosition, err)
 	}
-	c := cursor{seen: seen, doubtful: doubtful}
+	c := cursor{seen: seen, needsReset: needsReset}
 	for o := range c.seen {
-		if o.Node == sumNode {
+		if o.Node == checksumNode {
 			c.sum = o.Incarnation
 			delete(c.seen, o)
 		}

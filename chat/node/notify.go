@@ -45,9 +45,9 @@ func (n *Node) Messages(after string, limit int) (messages []notify.Message, nex
 	}
 	var numbers []uint32
 	err = n.view(func() error {
-		var recent bool
-		numbers, recent = n.journal.recordsAfter(at.seen, maxReplayRecords)
-		if !recent || !n.canCatchUp(at.seen) || n.journal.contradicts(at) {
+		var withinLimit bool
+		numbers, withinLimit = n.journal.recordsAfter(at.seen, maxReplayRecords)
+		if !withinLimit || !n.canCatchUp(at.seen) || n.journal.contradicts(at) {
 			return fmt.Errorf("%w: %s", notify.ErrUnknownPosition, after)
 		}
 		return nil

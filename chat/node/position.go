@@ -54,7 +54,7 @@ func (p *position) appendText(text []byte) []byte {
 	for _, part := range p.parts {
 		sum += part.sum
 	}
-	text = appendSum(text, sum)
+	text = appendChecksumPrefix(text, sum)
 	for i, part := range p.parts {
 		if i > 0 {
 			text = append(text, ',')

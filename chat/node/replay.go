@@ -35,7 +35,7 @@ func (n *Node) missedSince(user string, at cursor) (missed []uint32, reset *room
 			Code:   "history-unknown",
 			Reason: "the position belongs to a history that this node does not have",
 		}
-	case at.doubtful || !n.journal.have.Covers(at.seen):
+	case at.needsReset || !n.journal.have.Covers(at.seen):
 		return nil, &room.ResetUpdate{
 			Code:   "node-behind",
 			Reason: "this node has not yet received all events that the client saw on another node",
