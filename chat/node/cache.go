@@ -3,8 +3,9 @@ package node
 import "sync"
 
 // A cache stores values that are expensive to compute and likely to be needed again soon. It has
-// two generations. New values go into the current one. When that is full, it replaces the previous
-// one, whose values are dropped. A cache is safe for concurrent use.
+// two generations, the current and the previous one. New values go into the current generation.
+// When that is full, the previous generation is dropped and the current one takes its place. A
+// cache is safe for concurrent use.
 type cache[K comparable, V any] struct {
 	maxBytes int // per generation
 

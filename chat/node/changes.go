@@ -21,8 +21,8 @@ type Changes struct {
 
 // ChangesSince returns the current versions of a room's messages that were sent, edited or deleted
 // after a stream position. They are in the order in which this node applied the changes, which can
-// differ from their order in the history. A page can have more than limit messages, because it also
-// reports a message's discarded duplicates as deleted.
+// differ from their order in the history. A page can exceed the limit, because each message is
+// followed by its duplicates, which are reported as deleted.
 //
 // ChangesSince returns [ErrPositionGone] if the client has to fetch the history again.
 func (n *Node) ChangesSince(
@@ -79,8 +79,8 @@ func (n *Node) ChangesSince(
 	return changes, err
 }
 
-// missedInRoom returns a room's records that a cursor does not cover. It fails if the user is not a
-// member, or with ErrPositionGone. Call it inside n.view.
+// missedInRoom returns the records of a room that come after the cursor. It fails if the user is
+// not a member, and returns ErrPositionGone if the records cannot be listed. Call it inside n.view.
 func (n *Node) missedInRoom(id room.ID, user string, start cursor) ([]record, error) {
 	if _, err := n.state.Messages(id, user, nil); err != nil { // checks the membership
 		return nil, err
@@ -101,8 +101,8 @@ func (n *Node) missedInRoom(id room.ID, user string, start cursor) ([]record, er
 	return records, nil
 }
 
-// positionAfter returns the text of a cursor after advancing it past the given records. Call it
-// inside n.view.
+// positionAfter advances a copy of the start cursor past the given records, and returns its text.
+// Call it inside n.view.
 func (n *Node) positionAfter(start cursor, records []record) string {
 	seen := start.seen.Clone()
 	for _, r := range records {

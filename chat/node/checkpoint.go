@@ -28,7 +28,8 @@ import (
 //	the rooms and users (see room.Snapshot)
 const (
 	checkpointName = "chat"
-	// checkpointFormat identifies this encoding and the journal's. Increase it when they change.
+	// checkpointFormat identifies the encoding above and the journal's encoding. Increase it when
+	// either changes.
 	checkpointFormat = 1
 	gossipLayout     = "gossip" // the layout of a node without a shared store
 
@@ -38,8 +39,9 @@ const (
 	oldSnapshotName = "snapshot"
 )
 
-// openCheckpoint loads the node's state from its checkpoint, or starts with an empty state. layout
-// describes the logs, and n.progress must have one element for each of them.
+// openCheckpoint loads the node's state from its checkpoint, or starts with an empty state. The
+// layout argument identifies the set of logs, and becomes part of the checkpoint's format string.
+// n.progress must have one element for each log.
 func (n *Node) openCheckpoint(ctx context.Context, layout string, logs []live.Engine) error {
 	if err := removeOldSnapshot(n.config.Dir); err != nil {
 		n.config.Logger.Warn("cannot delete the snapshot of an earlier version", "err", err)
@@ -57,7 +59,8 @@ func (n *Node) openCheckpoint(ctx context.Context, layout string, logs []live.En
 			n.closeStreams()
 		},
 		// A checkpoint is ahead of its log if the log has lost entries. A gossip node can rebuild
-		// its history and fetch those entries from its peers. With a shared store, they are gone.
+		// its history and fetch those entries from its peers. A shared store has no such second
+		// copy, so the node must not start.
 		RebuildIfAhead: layout == gossipLayout,
 		SaveBytes:      n.config.saveBytes,
 		Logger:         n.config.Logger,
@@ -137,18 +140,19 @@ func (n *Node) captureState() (encode func() []byte) {
 	}
 }
 
-// view calls f through guard, while holding n.mu for reading.
+// view takes n.mu for reading, and calls n.guard(f).
 func (n *Node) view(f func() error) error {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
 	return n.guard(f)
 }
 
-// guard calls f and returns its error. All code that looks at messages, idempotency keys or records
-// must run inside it, and must copy the bytes that it keeps. The caller must hold n.mu.
+// guard calls f and returns its error. All code that reads messages, idempotency keys or records
+// must run inside guard, and must copy any bytes that it uses afterwards. The caller must hold
+// n.mu.
 //
-// If the history is damaged, guard interrupts f, and this and all later calls fail with an error
-// that wraps history.ErrDamaged and sharedlog.ErrClosed. The node must then be opened again.
+// If the history is damaged, guard interrupts f. That call and all later calls then fail with an
+// error that wraps history.ErrDamaged and sharedlog.ErrClosed, and the node must be opened again.
 func (n *Node) guard(f func() error) error {
 	var err error
 	failure := n.checkpoint.Guard(func() { err = f() })

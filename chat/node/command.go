@@ -84,6 +84,7 @@ func runErase(ctx context.Context, c *terminal.Command, args []string, env *serv
 }
 
 // warnOfOldCopies prints a warning for each subdirectory of dir that "chat move" has left behind.
+// Such a directory can contain a copy of the erased messages.
 func warnOfOldCopies(w io.Writer, dir string) error {
 	entries, err := os.ReadDir(dir)
 	for _, entry := range entries {

@@ -39,7 +39,7 @@ func (c *Counter) Add(item backup.Item) error {
 		}
 		e, err := room.DecodeEvent(data)
 		if err != nil {
-			continue // a node skips such an entry too
+			continue // a running node also ignores an event that it cannot decode
 		}
 		switch e.Kind {
 		case room.Created:

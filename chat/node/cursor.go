@@ -12,23 +12,26 @@ import (
 //
 //	--.SUM:1,n1.k3f9a2:1f4,n2.k3f9b0:3
 //
-// The leading "-" is followed by a version vector. The vector's first origin, which is also named
-// "-", is not a log. Its incarnation field (SUM above) holds a checksum of the last entry in each
-// of the other origins. A node that was restored from a backup may have different entries under the
-// same sequence numbers. The checksum then differs, and the client must fetch everything again. A
-// cursor without a checksum is trusted.
+// The leading "-" is followed by a version vector, in which each origin has the form
+// node.incarnation:sequence. The first origin is not a log. Its node name is a second "-", and its
+// incarnation (SUM above) is a checksum over the last entry of each of the other origins.
+//
+// A node that was restored from a backup may have different entries under the same sequence
+// numbers. The checksum then differs, and the client must fetch everything again. A cursor without
+// a checksum is trusted.
 type cursor struct {
 	seen gossip.Vector
 	sum  uint64 // see journal.checksum; 0 if it is unknown
-	// needsReset is set if "!" follows the vector. Earlier versions added that mark if a client had
-	// seen entries that its node lacked, because the client might then receive contradictory
-	// updates. Such a cursor causes a reset.
+	// needsReset is true if "!" follows the vector. Earlier versions added that mark if a client
+	// had seen entries that its node lacked, because the client might then receive contradictory
+	// updates. A client that resumes with such a cursor receives a reset event.
 	needsReset bool
 }
 
 const (
-	// emptyCursor is the position before the first entry, and the prefix of a cursor with a checksum.
-	// It is not "", because an empty event ID would reset the client's position.
+	// emptyCursor is the text of the position before the first entry. Every cursor with a checksum
+	// also starts with it. It is not "", because an empty SSE event ID would clear the client's
+	// position.
 	emptyCursor  = "-"
 	resetMark    = "!"
 	checksumNode = "-" // the node name of the origin that carries the checksum
@@ -37,8 +40,8 @@ const (
 // String returns the text of the cursor.
 func (c cursor) String() string { return string(appendChecksumPrefix(nil, c.sum)) + c.seen.String() }
 
-// appendChecksumPrefix appends the start of a cursor's text, up to the first real origin. It appends nothing
-// if the checksum is unknown.
+// appendChecksumPrefix appends the start of a cursor's text, "--.SUM:1,", where SUM is the checksum
+// in base 36. It appends nothing if the checksum is 0, which means unknown.
 func appendChecksumPrefix(text []byte, sum uint64) []byte {
 	if sum == 0 {
 		return text

@@ -10,9 +10,10 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// DeleteAll deletes all messages that a user has sent so far. The requester is the user who asked
-// for the deletion. It returns once the deletion is durable. With shared logs, it writes one event
-// to each shard. If some of those writes fail, repeating the call completes the deletion.
+// DeleteAll deletes all messages that a user has sent so far, and returns once the deletion is
+// durable. The requester is the user who asked for the deletion, and key is the idempotency key or
+// "". With shared logs, DeleteAll writes one event to each shard. If some of those writes fail,
+// repeating the call completes the deletion.
 func (n *Node) DeleteAll(ctx context.Context, requester, user, key string) error {
 	allowed := n.deleteAllLimit.allow(requester, n.config.Now())
 	if !allowed {
@@ -29,6 +30,8 @@ func (n *Node) DeleteAll(ctx context.Context, requester, user, key string) error
 		req := &request{event: e}
 		req.event.ID = room.ID(i) // selects the shard
 		if key != "" {
+			// Each shard's request needs its own key, or it would count as a retry of another
+			// shard's.
 			req.key = fmt.Sprintf("%s\x00%d", key, i)
 		}
 		writes.Go(func() { _, errs[i] = n.log.write(ctx, req) })

@@ -46,9 +46,10 @@ type EraseResult struct {
 }
 
 // Erase permanently removes the content of deleted and expired messages from the gossip log in dir.
-// Entries keep their origins and sequence numbers, by which the other nodes identify them. Erase
-// also deletes the history files, which have a copy of every entry. It fails if dir contains no log,
-// or if a process has the log open. No node can start until it returns.
+// Entries keep their origins and sequence numbers, because the other nodes use these to identify
+// them. Erase also deletes the history files, which have a copy of every entry. It fails if dir
+// contains no log, or if a process has the log open. No node can start in dir while Erase is
+// running.
 func Erase(ctx context.Context, dir string, retention room.Retention, now time.Time) (EraseResult, error) {
 	e := eraser{dir: dir, slotBytes: eraseSlotBytes, afterStep: func() error { return nil }}
 	return e.erase(ctx, retention, now)
@@ -97,11 +98,12 @@ func (e *eraser) erase(ctx context.Context, retention room.Retention, now time.T
 	return e.result, err
 }
 
-// rewriteIfNeeded writes the new log, deletes the history files and returns true, unless there is
-// nothing to erase. In that case the old log and its history remain valid.
+// rewriteIfNeeded writes the new log, deletes the history files and returns true. If there is
+// nothing to erase, it returns false instead, and the old log and its history remain valid.
 //
-// The history is deleted while the old log is locked, so no node is using it. If the deletion is
-// interrupted, the old log still has the content to erase, so the next Erase repeats the work.
+// The history is deleted while the old log is locked, so no node is using the history. If the
+// deletion is interrupted, the old log still has the content to erase, so the next Erase repeats
+// the work.
 func (e *eraser) rewriteIfNeeded(
 	ctx context.Context, oldLog *filelog.Log, retention room.Retention, now time.Time,
 ) (bool, error) {
@@ -141,7 +143,7 @@ func (e *eraser) openState(ctx context.Context, log *filelog.Log) error {
 			return nil
 		},
 		Lock: &e.mu,
-		// The checkpoint is never loaded, so it needs no live state.
+		// This temporary checkpoint is never loaded again, so Capture saves no state.
 		Capture: func() func() []byte { return func() []byte { return nil } },
 		// There is no need to handle a failure here, because the next call to Guard returns it.
 		OnFailure: func(error) {},
@@ -178,9 +180,9 @@ func (e *eraser) applyBatch(b *sharedlog.Batch) error {
 	})(b)
 }
 
-// removeHistories deletes all history directories. It keeps the file that marks their parent
-// directory as a cache. If the deletion is interrupted, backups therefore still skip the remaining
-// files.
+// removeHistories deletes all history directories. Their parent directory has a marker file that
+// makes backups skip it, and removeHistories keeps that file. If the deletion is interrupted, the
+// remaining history files therefore stay out of backups.
 func (e *eraser) removeHistories() error {
 	root := e.path(checkpoint.DirName)
 	entries, err := os.ReadDir(root)
@@ -249,8 +251,8 @@ func forEachBatch(ctx context.Context, log *filelog.Log, f func(*sharedlog.Batch
 	return nil
 }
 
-// decodeCommand returns the entry and the event in a command of a gossip log. A corrupt event is not
-// an error, so that its entry is copied unchanged.
+// decodeCommand returns the entry and the event in a command of a gossip log. For a corrupt event,
+// it returns the zero event and no error, so that the caller copies the entry unchanged.
 func decodeCommand(command []byte) (gossip.Entry, room.Event, error) {
 	entry, err := gossip.ParseEntry(command)
 	if err != nil {
@@ -266,7 +268,8 @@ func decodeCommand(command []byte) (gossip.Entry, room.Event, error) {
 // copyBatch adds the entries of an old slot to the pending slot, without the content to erase. It
 // merges small slots, because every slot costs an fsync.
 func (e *eraser) copyBatch(ctx context.Context, b *sharedlog.Batch) error {
-	// Ahead describes a clock correction at one particular slot, so such a slot starts a new one.
+	// A nonzero b.Ahead records a clock correction that took place at the start of this slot. Such
+	// a slot must not be merged into the one before it.
 	if e.pendingBytes > e.slotBytes || b.Ahead != 0 {
 		if err := e.flush(ctx); err != nil {
 			return err
@@ -337,8 +340,9 @@ func (e *eraser) swapLogs() error {
 	return nil
 }
 
-// lockDataDir locks a data directory with the given function, if the directory exists. Erase holds
-// this lock throughout, because the log's own lock does not cover the new log or the swap.
+// lockDataDir locks a data directory by calling tryLock on it. It does nothing if the directory
+// does not exist. Erase holds this lock from start to finish, because the old log's own lock does
+// not protect the new log or the swap.
 func lockDataDir(dir string, tryLock func(*os.File) error) (unlock func(), err error) {
 	f, err := os.Open(dir)
 	if errors.Is(err, fs.ErrNotExist) {

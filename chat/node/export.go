@@ -46,7 +46,8 @@ func (n *Node) Export(ctx context.Context, user string, write func(ExportLine) e
 	if err != nil {
 		return err
 	}
-	blocked, _ := n.Blocks(user, "", math.MaxInt) // at most about room.MaxBlocksPerUser
+	// One page suffices, as room.MaxBlocksPerUser limits the list.
+	blocked, _ := n.Blocks(user, "", math.MaxInt)
 	for _, name := range blocked {
 		if err := write(ExportLine{Block: &ExportBlock{User: name}}); err != nil {
 			return err

@@ -25,9 +25,10 @@ const (
 	// entries of one message always fit into one slot.
 	maxSlotBytes = 4 << 20
 
-	// confirmTimeout is how long writes wait after startup for the peers to confirm that this node
-	// may continue its previous origin. Without that confirmation the node starts a new origin,
-	// which makes every stream position permanently longer.
+	// confirmTimeout is how long writes wait after startup for the peers to confirm that they have
+	// no newer entries of this node's previous origin. The node may then continue that origin.
+	// Without the confirmation, it starts a new origin. Every stream position lists all origins, so
+	// that makes all positions permanently longer.
 	confirmTimeout = time.Second
 )
 
@@ -49,12 +50,13 @@ type gossipLog struct {
 }
 
 // An initialSync tracks how a node that started empty fetches the other nodes' entries. The node is
-// not ready until it has them, because until then it would report that existing users have no
-// rooms.
+// not ready until it has those entries, because it would otherwise report that existing users have
+// no rooms.
 type initialSync struct {
 	done bool
-	// targets holds the vector that each peer first reported. The node does not wait for later
-	// entries, because in a busy cluster some are always in transit.
+	// targets holds the first version vector that each peer reported. The node is ready once it has
+	// the entries in these vectors. It does not wait for later entries, because in a busy cluster
+	// some are always in transit.
 	targets map[string]gossip.Vector
 }
 
@@ -94,7 +96,8 @@ func openGossipLog(ctx context.Context, n *Node) (eventLog, error) {
 	return g, nil
 }
 
-// checkTags returns an error if two nodes have the same tag, because their IDs could then collide.
+// checkTags returns an error if two node names have the same room.NodeTag. The tag is the part of
+// an event ID that identifies the node, so the two nodes could generate the same ID.
 func checkTags(c *peer.Cluster) error {
 	names := map[uint16]string{}
 	for _, name := range append(c.Names(), c.Self) {
@@ -263,7 +266,8 @@ func (g *gossipLog) Apply(b *sharedlog.Batch) []result {
 	return results
 }
 
-// applyGossipBatch is applyBatch for a slot whose commands are gossip entries.
+// applyGossipBatch decodes the commands of a slot as gossip entries, and applies them with
+// applyBatch. If an entry cannot be decoded, it sets b.Unreadable.
 func (n *Node) applyGossipBatch(p *progress, b *sharedlog.Batch) []result {
 	entries := make([]gossip.Entry, len(b.Commands))
 	for i, c := range b.Commands {
@@ -272,6 +276,7 @@ func (n *Node) applyGossipBatch(p *progress, b *sharedlog.Batch) []result {
 			return nil
 		}
 	}
+	// applyBatch calls this function once for each command, in order.
 	return n.applyBatch(p, b, func([]byte) (entryID, []byte) {
 		entry := entries[0]
 		entries = entries[1:]
@@ -296,8 +301,8 @@ func (g *gossipLog) receive(ctx context.Context, from string, kind byte, body []
 	return err
 }
 
-// addEvent decodes an event from another node, and fails if it is malformed. If the event changes a
-// membership, addEvent adds that to req.memberships.
+// addEvent decodes an event from another node, and fails if the event is malformed. If the event
+// changes a membership, addEvent appends that membership to req.memberships.
 //
 // An event ID contains a time, and addEvent deliberately accepts a time in the future. A node
 // writes such IDs while its clock is ahead. Package peer rejects that node's messages until its
@@ -319,7 +324,7 @@ func (g *gossipLog) Entries(o gossip.Origin, after uint64, maxBytes int) []gossi
 		return nil
 	})
 	if err != nil {
-		return nil // the checkpoint has reported the failure
+		return nil // the checkpoint has already passed the failure to its OnFailure callback
 	}
 	var entries []gossip.Entry
 	for _, command := range commands {

@@ -64,8 +64,9 @@ func (n *Node) Unread(user string) (total room.Unread, err error) {
 	return total, err
 }
 
-// Channels returns a page of the channels that a user can join or has joined and whose name
-// contains filter, oldest first. next is the cursor of the next page, or "" after the last one.
+// Channels returns a page of the channels that a user can join or has joined, oldest first. It
+// returns only channels whose name contains the filter text. next is the cursor of the next page,
+// or "" after the last one.
 func (n *Node) Channels(
 	user, filter, cursor string, limit int,
 ) (page []room.ChannelSummary, next string, err error) {
@@ -111,8 +112,8 @@ func (n *Node) ReadPositions(id room.ID, user string) (map[string]room.ID, error
 	return n.state.Reads(id, user)
 }
 
-// Blocks returns up to limit names that a user has blocked, in sorted order, starting after the
-// given name. more reports whether there are further names.
+// Blocks returns one page of the users whom a user blocks, and reports whether there are more. The
+// page is sorted, and holds up to limit names that are greater than the after argument.
 func (n *Node) Blocks(user, after string, limit int) (names []string, more bool) {
 	n.mu.RLock()
 	defer n.mu.RUnlock()
@@ -126,9 +127,9 @@ func (n *Node) HasUser(name string) bool {
 	return n.state.HasUser(name)
 }
 
-// IsBlocking reports whether user blocks other. With a shared store, the result reflects every
-// write that any node acknowledged before the call, and IsBlocking fails with ErrStoreUnavailable
-// if it cannot be sure of that.
+// IsBlocking reports whether the first user blocks the second. With a shared store, the result
+// reflects every write that any node acknowledged before the call. If the store does not confirm
+// that in time, IsBlocking fails with ErrStoreUnavailable.
 func (n *Node) IsBlocking(ctx context.Context, user, other string) (bool, error) {
 	err := n.log.refresh(ctx, &room.Event{Kind: room.Blocked, By: user, Target: other})
 	if err != nil {
@@ -153,8 +154,9 @@ func setLastMessage(r *room.Room, event []byte) error {
 // message IDs that bound the page and are not part of it. If both are "", the page contains the
 // newest messages. History fails if the user is not a member.
 //
-// The result next is the bound for the following page, or "" if there are no more messages. If this
-// call set "after", pass it as "after" again. Otherwise, pass it as "before".
+// The result next is the bound for the following page, or "" if there are no more messages. If the
+// after argument was set, pass next as the after argument of the following call. Otherwise, pass it
+// as the before argument.
 func (n *Node) History(
 	id room.ID, user, before, after string, limit int,
 ) (messages []room.Message, next string, err error) {
@@ -272,5 +274,6 @@ func decodeMessage(id room.ID, ref room.MessageRef, event []byte) (room.Message,
 
 // readStoredMessage returns the message that an update refers to.
 func (j *journal) readStoredMessage(stored room.StoredMessage) (room.Message, error) {
+	// decodeMessage uses the room ID only for a deleted message, so 0 will do.
 	return decodeMessage(0, room.MessageRef{ID: stored.ID}, j.copyEvent(stored.Record))
 }

@@ -15,7 +15,8 @@ import (
 
 // A journal lists the entries of the logs in the order in which this node applied them. That order
 // is causal, and preserves the order within each origin. The journal also has a copy of each entry,
-// so the logs are only ever read in order. It keeps these parts in a history:
+// so the node never needs random access to the logs. The journal keeps the following parts in a
+// history.Store:
 //
 //	commands   a blob for each entry, as it is in the log
 //	records    a row for each entry; see record
@@ -68,7 +69,7 @@ func (l originLog) recordNumber(seq uint64) uint32 {
 	return binary.LittleEndian.Uint32(l.records.Row(int(seq - 1)))
 }
 
-// newJournal returns the journal in a history. If that is not empty, call readOrigins next.
+// newJournal returns the journal that is stored in h. If h is not empty, call readOrigins next.
 func newJournal(h *history.Store) *journal {
 	return &journal{
 		store:    h,
@@ -80,7 +81,8 @@ func newJournal(h *history.Store) *journal {
 	}
 }
 
-// appendOrigins appends the part of the journal that is not in the history.
+// appendOrigins appends the encoded list of origins to b. This list is the only part of the journal
+// that the history files do not contain.
 func (j *journal) appendOrigins(b []byte) []byte {
 	b = binary.AppendUvarint(b, uint64(len(j.origins)))
 	for _, log := range j.origins {
@@ -165,15 +167,15 @@ func (j *journal) record(number uint32) record {
 }
 
 // copyEvent returns a copy of the encoded event with the given record number. Decoding is slower
-// than copying, so most callers do that after they have released Node.mu.
+// than copying, so most callers decode the copy after they have released Node.mu.
 func (j *journal) copyEvent(number uint32) []byte {
 	r := j.record(number)
 	return bytes.Clone(j.commands.Get(r.command)[r.commandBytes-r.eventBytes:])
 }
 
-// checksum returns a checksum of the last entry that a vector covers in each origin. It
-// distinguishes these entries from different ones with the same sequence numbers. It returns 0 if
-// the journal lacks one of them.
+// checksum takes the last entry that a vector covers in each origin, and returns one checksum over
+// these entries. Different entries under the same sequence numbers give a different checksum. It
+// returns 0 if the journal lacks one of the entries.
 func (j *journal) checksum(seen gossip.Vector) uint64 {
 	var sum uint64
 	for o, seq := range seen {
@@ -191,7 +193,8 @@ func (j *journal) entryChecksum(o gossip.Origin, seq uint64) uint16 {
 	return j.record(log.recordNumber(seq)).checksum
 }
 
-// contradicts reports whether a client saw different entries under its cursor's sequence numbers.
+// contradicts reports whether the client that sent a cursor saw other entries than this journal has
+// under the same sequence numbers. It returns false if either checksum is unknown.
 func (j *journal) contradicts(at cursor) bool {
 	sum := j.checksum(at.seen)
 	return at.sum != 0 && sum != 0 && sum != at.sum
@@ -218,9 +221,10 @@ func (j *journal) originCommands(o gossip.Origin, after uint64, maxBytes int) []
 }
 
 // coveredBy returns the values of room.Event.HadRecord and HadBelow for an encoded version vector.
-// The function reports whether the vector covers the record with a given number. The vector covers
-// every event whose ID is less than the returned ID. If the vector is empty or invalid, the
-// function is nil, which means that all records count as covered.
+// The result covers is a function that reports whether the vector includes the record with a given
+// number. The result below is an ID such that the vector includes every event with a smaller ID.
+//
+// If the vector is empty or invalid, covers is nil, which means that all records count as included.
 func (j *journal) coveredBy(vector string) (covers func(number uint32) bool, below room.ID) {
 	if vector == "" {
 		return nil, 0
@@ -247,7 +251,7 @@ func (j *journal) coveredBy(vector string) (covers func(number uint32) bool, bel
 }
 
 // recordsAfter returns the numbers of all records that a vector does not cover, oldest first. ok is
-// false if there are more than limit.
+// false if the number of such records exceeds the limit.
 func (j *journal) recordsAfter(seen gossip.Vector, limit int) (numbers []uint32, ok bool) {
 	var count uint64
 	for _, log := range j.origins {
@@ -266,7 +270,8 @@ func (j *journal) recordsAfter(seen gossip.Vector, limit int) (numbers []uint32,
 }
 
 // positionAt returns the position of a client that has seen the entries that a vector covers. The
-// journal must contain all of them. The position's text field is not updated, so use appendText.
+// journal must contain all of these entries. The result's text field is not filled in, so call its
+// appendText method to get the text.
 func (j *journal) positionAt(seen gossip.Vector) position {
 	p := newPosition()
 	for o, seq := range seen {

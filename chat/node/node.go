@@ -15,9 +15,9 @@
 // gossip, an origin is one incarnation of a node. With shared logs, it is a shard. A stream
 // position is a version vector over the origins, so it has the same meaning on every node.
 //
-// Only rooms, users and streams are in memory. The journal (journal.go), which has a copy of every
-// entry, and the message index are in history files that can be rebuilt from the logs. Code that uses
-// them runs inside Node.view or Node.guard (checkpoint.go).
+// Only rooms, users and streams are in memory. The journal (journal.go) has a copy of every entry.
+// The journal and the message index are in history files, which can be rebuilt from the logs. Code
+// that uses these files runs inside Node.view or Node.guard (checkpoint.go).
 //
 // Start reading at [Open]. Then follow [Node.Write] in write.go and [Node.Stream] in streams.go.
 package node
@@ -115,17 +115,18 @@ type eventLog interface {
 	// write returns once the request's event is durable and applied, or the request is rejected.
 	write(ctx context.Context, req *request) (room.Result, error)
 	// refresh waits until the node has applied every acknowledged event in the shard that would
-	// store e. A gossip log cannot know what other nodes have acknowledged, so it returns
-	// immediately.
+	// store e. A gossip log cannot know which events other nodes have acknowledged, so its refresh
+	// returns immediately.
 	refresh(ctx context.Context, e *room.Event) error
 	// shardCount returns the number of shared logs, or 0 for a gossip log.
 	shardCount() int
-	// seenVector returns the version vector of this node's entries. It is stored in events whose
-	// effect depends on which entries their author could have seen. It is "" for shared logs, whose
-	// order already determines that. The caller must hold Node.mu.
+	// seenVector returns the version vector of this node's entries. The vector is stored in events
+	// whose effect depends on which entries their author could have seen. Shared logs return "",
+	// because the order of the log already shows which entries came before an event. The caller
+	// must hold Node.mu.
 	seenVector() string
-	// mayLag reports whether other nodes may have entries of an origin that this node has yet to
-	// receive.
+	// mayLag reports whether more entries of an origin can still reach this node from other nodes
+	// or from the store.
 	mayLag(o gossip.Origin) bool
 	// receive handles a replication message from another node.
 	receive(ctx context.Context, from string, kind byte, body []byte) error
@@ -234,7 +235,7 @@ func openLog(ctx context.Context, n *Node) (eventLog, error) {
 // state can be stale. Call CatchUp before you read the node's state for a client. See
 // live.Log.CatchUp.
 func (n *Node) CatchUp(ctx context.Context) {
-	n.markActive() // start all reads now, so that they run concurrently
+	n.markActive() // makes all shards start polling now, instead of one after another
 	for _, sh := range n.shards {
 		sh.live.CatchUp(ctx)
 	}

@@ -13,8 +13,9 @@ import (
 )
 
 // NotifierURL returns the URL of the node that sends notifications for unseen messages, or "" if
-// this node does. With shared logs, every node sends them. With gossip, only the first node by name
-// does, because the nodes cannot coordinate which notifications have been sent.
+// this node sends them. With shared logs, every node sends them. With gossip, the nodes cannot
+// coordinate which notifications have been sent, so only the node whose name sorts first sends
+// them.
 func (n *Node) NotifierURL() string {
 	first := slices.Min(append(n.cluster.Names(), n.config.Name))
 	if n.log.shardCount() > 0 || first == n.config.Name {
@@ -37,7 +38,8 @@ func (n *Node) OpenNotifier(ctx context.Context, config notify.Config) (*notify.
 	return notify.OpenIn(ctx, n.store, config)
 }
 
-// Messages implements [notify.Chat]. The positions of that interface are stream positions.
+// Messages implements [notify.Chat]. The after argument and the result next are stream positions in
+// the text format of a cursor.
 func (n *Node) Messages(after string, limit int) (messages []notify.Message, next string, err error) {
 	at, err := parseCursor(after)
 	if err != nil {

@@ -14,15 +14,15 @@ import (
 const (
 	// peerWarningInterval is the minimum time between two warnings about the same unreachable node.
 	peerWarningInterval = 30 * time.Second
-	// signaturePurpose is signed with every message between nodes. It keeps the messages of another
-	// service that uses the same secret from being accepted.
+	// signaturePurpose is included in the signature of every message between nodes. If another
+	// service uses the same secret, its messages therefore fail verification here.
 	signaturePurpose = "dongne-chat-1"
 )
 
 // The first byte of a message between nodes is its kind, which determines the format of the rest.
 const (
 	kindGossip    = 'g' // a gossip.Message
-	kindEphemeral = 'p' // an ephemeral, as JSON
+	kindEphemeral = 'p' // a value of type ephemeral, as JSON
 	kindHint      = 'h' // the sender's last slot in each shared log, as uvarints
 )
 

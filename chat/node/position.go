@@ -8,8 +8,9 @@ import (
 	"dongne/internal/gossip"
 )
 
-// A position builds the text of a cursor incrementally, because every entry needs a new SSE event
-// ID. The text is the same as cursor.String returns for that vector.
+// A position is a stream position that is updated one entry at a time. Every entry needs a new SSE
+// event ID, and a position builds that text faster than cursor.String does. Both produce the same
+// text for the same vector.
 type position struct {
 	parts []positionPart // sorted by origin
 	text  string
@@ -21,7 +22,7 @@ type positionPart struct {
 	prefix string // the text before the sequence number
 	seq    uint64
 	hash   uint64 // the result of hashOrigin
-	sum    uint64 // the checksumTerm of entry seq
+	sum    uint64 // this origin's term in the cursor's checksum
 }
 
 // newPosition returns the position before the first entry.

@@ -105,8 +105,9 @@ func (n *Node) markOnline(user string) {
 	n.broadcast(ephemeral{Online: []string{user}})
 }
 
-// changePresence calls change, which modifies n.presence. If the user goes online or offline as a
-// result, it notifies the users who can see their presence. The caller must hold n.mu.
+// changePresence calls the change function, which modifies n.presence. If the user goes online or
+// offline as a result, changePresence notifies everyone who can see that user's presence. The
+// caller must hold n.mu.
 func (n *Node) changePresence(user string, change func()) {
 	wasOnline := n.presence.isOnline(user)
 	change()
@@ -119,8 +120,8 @@ func (n *Node) changePresence(user string, change func()) {
 	}
 }
 
-// sendPresence notifies the recipient's streams that user is online or offline. The caller must
-// hold n.mu.
+// sendPresence notifies the recipient's streams that another user is online or offline. The caller
+// must hold n.mu.
 func (n *Node) sendPresence(recipient, user string, online bool) {
 	if len(n.streams[recipient]) == 0 {
 		return
@@ -146,8 +147,8 @@ func (n *Node) introduceMember(id room.ID, user string) {
 
 // counterpart returns the second user who is affected by a Blocked, Unblocked or LeftDirect event.
 // These events can change whether the event's author and that user see each other's presence. ok is
-// false for all other events. Joining or leaving a group needs no such handling, because it sends a
-// member update.
+// false for all other events. Joining or leaving a group also changes who sees whose presence, but
+// the members learn of that from the "member" update.
 func (n *Node) counterpart(e *room.Event) (other string, ok bool) {
 	switch e.Kind {
 	case room.Blocked, room.Unblocked:
@@ -158,8 +159,9 @@ func (n *Node) counterpart(e *room.Event) (other string, ok bool) {
 	return "", false
 }
 
-// pairSharesPresence reports whether an event has a counterpart, and its author currently sees that
-// user's presence. It returns false while the log is read at startup.
+// pairSharesPresence reports whether the author of an event currently sees the presence of the user
+// that counterpart returns. It returns false if there is no such user, and while the log is read at
+// startup.
 func (n *Node) pairSharesPresence(e *room.Event) bool {
 	other, ok := n.counterpart(e)
 	if !ok || !n.serving {
@@ -217,7 +219,7 @@ func (n *Node) receiveEphemeral(from string, m ephemeral) {
 	})
 
 	offline := m.Offline
-	if m.Complete { // the users who were not just renewed are offline
+	if m.Complete { // the list is complete, so users who are missing from it are offline
 		n.mu.RLock()
 		for user, userExpiry := range n.presence.remote[from] {
 			if userExpiry.Before(expiry) {

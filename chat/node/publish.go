@@ -22,8 +22,9 @@ func (n *Node) publish(updates []room.Update) {
 	}
 }
 
-// publishUpdate sends an update to the streams that may receive it. A user who joins a room is
-// subscribed before the update, and a user who leaves is unsubscribed after it.
+// publishUpdate sends an update to the streams that are allowed to receive it. id is the SSE event
+// ID, or "" for none. A user who joins a room is subscribed before the update is sent, and a user
+// who leaves is unsubscribed afterwards.
 func (n *Node) publishUpdate(u *room.Update, id string) {
 	topic := roomTopic(u.Room)
 	if u.Subscribe != "" {
@@ -130,7 +131,8 @@ func encodeJSON(v any) []byte {
 	return data
 }
 
-// sseEventName returns the SSE event name of an update. It omits "message", which is the default.
+// sseEventName returns the SSE event name of an update. It returns "" for "message", because that
+// is the default name in SSE.
 func sseEventName(u *room.Update) string {
 	if u.Name == "message" {
 		return ""
@@ -138,8 +140,9 @@ func sseEventName(u *room.Update) string {
 	return u.Name
 }
 
-// idIfLast returns id if update i is the last one of its entry, and "" otherwise. A client that
-// disconnects between two updates of one entry then receives both again.
+// idIfLast returns id if update i is the last one of its log entry, and "" otherwise. Only the last
+// update therefore advances the client's position. A client that disconnects between two updates of
+// one entry receives all of the entry's updates again.
 func idIfLast(updates []room.Update, i int, id string) string {
 	if i < len(updates)-1 {
 		return ""

@@ -22,12 +22,13 @@ var (
 // use.
 type searchQuery struct {
 	words       queryWords
-	ungrouped   queryWords // the words after ungroupNumbers; nil if the query has no digits
+	ungrouped   queryWords // the words, with 45,000 written as 45000; nil if the query has no digits
 	symbolNames [][]byte   // the matches of symbolName, which a message must contain literally
 	folded      []byte     // the normalized text of the message that is being matched
 }
 
-// queryWords has the alternative patterns for each word of a query.
+// queryWords has one list of patterns for each word of a query. A word matches if any of its
+// patterns does.
 type queryWords [][]*text.Pattern
 
 // parseQuery parses a search query. As described in package text, each word also matches inside a

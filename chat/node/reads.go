@@ -27,7 +27,8 @@ type readQueue struct {
 	furthest map[room.ReadPosition]queuedRead // the key has only User and Room set
 }
 
-// A queuedRead is a user's furthest read position in a room, and the node's state at that time.
+// A queuedRead is a user's furthest read position in a room, together with the node's state at the
+// time when the position was queued.
 type queuedRead struct {
 	message      room.ID
 	lateArrivals int    // see room.State.LateArrivals
@@ -47,8 +48,8 @@ func (n *Node) MarkRead(p room.ReadPosition) error {
 	})
 }
 
-// MarkReadBySender is MarkRead for a message that the user has just sent. It writes nothing if they
-// have no unread messages, or if the queue is full.
+// MarkReadBySender marks a room as read up to a message that the user has just sent. It writes
+// nothing if the user has no unread messages, or if the queue of read positions is full.
 func (n *Node) MarkReadBySender(p room.ReadPosition) {
 	n.mu.RLock()
 	defer n.mu.RUnlock()

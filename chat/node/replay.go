@@ -21,8 +21,8 @@ type resumePoint struct {
 // missedSince returns the numbers of the records that a client has not seen, or the reason why they
 // cannot be replayed. Call it inside n.guard.
 //
-// It omits the records of rooms in which the user has never been a member. All clients reconnect
-// after a restart, and each of them would otherwise read every recent entry.
+// It omits the records of rooms in which the user has never been a member. That matters after a
+// restart, when all clients reconnect and would otherwise each read every recent entry.
 func (n *Node) missedSince(user string, at cursor) (missed []uint32, reset *room.ResetUpdate) {
 	switch {
 	case n.journal.contradicts(at):
@@ -78,8 +78,9 @@ func (n *Node) buildPreamble(user string, from resumePoint) ([][]byte, error) {
 	resuming := !from.fresh && from.reset == nil
 	head := sse.AppendRetry(nil, minRetryDelay+rand.N(retryJitter))
 	if resuming {
-		// Repeat the client's position. According to the HTML standard, an EventSource loses it if
-		// the first event on a new connection has no ID, and presence events have none. See
+		// Repeat the client's position. According to the HTML standard, an EventSource forgets its
+		// last event ID if the first event on a new connection has no ID, and presence events have
+		// none. See
 		// https://html.spec.whatwg.org/multipage/server-sent-events.html#event-stream-interpretation.
 		head = sse.AppendID(head, cmp.Or(from.String(), emptyCursor))
 	}
@@ -126,7 +127,7 @@ func (n *Node) replay(user string, from resumePoint) ([]byte, error) {
 	for _, number := range from.missed {
 		e, err := n.cachedEvent(number)
 		if errors.Is(err, room.ErrCorrupt) {
-			continue // the entry has no effect, and was counted when it was applied
+			continue // a corrupt entry has no effect, and n.corruptEntries already counts it
 		}
 		if err != nil {
 			return nil, err

@@ -27,9 +27,11 @@ const (
 	// MaxShards is the maximum number of shared logs. Every stream position lists all of them.
 	MaxShards = chatlayout.MaxShards
 	// writeTimeout is the default for Config.StoreTimeout, and also limits the last writes in
-	// Close. CatchUp can wait for another half second, so a write fails within 3 seconds in total.
+	// Close. Before a write, Node.CatchUp can wait for up to half a second, so a request fails
+	// within 3 seconds in total.
 	writeTimeout = 2500 * time.Millisecond
-	// pollInterval is how often a node checks for other nodes' writes, in case no hint arrives.
+	// pollInterval is how often a node checks for other nodes' writes. Nodes also notify each other
+	// of new slots with a hint message, but a hint can get lost.
 	pollInterval = 200 * time.Millisecond
 	// quietPollInterval replaces pollInterval while the node has no requests, no streams and no new
 	// slots.
@@ -43,8 +45,9 @@ var ErrStoreUnavailable = errors.New("the shared store is unavailable")
 // A shardedLog is an eventLog that consists of shared logs. Each command is an event. Each shard is
 // an origin, and its nth command has sequence number n on every node.
 //
-// An event's ID is derived from the time of its slot, by a clock that has observed all earlier IDs
-// in the shard. IDs, and therefore each room's history, follow the order of the log.
+// Each shard has a clock that has observed all earlier IDs in the shard. The clock generates an
+// event's ID from the time of the event's slot. IDs are therefore in the same order as the log, and
+// so is each room's history.
 type shardedLog struct {
 	node         *Node
 	shared       *SharedLogs
@@ -156,7 +159,8 @@ func (s *shardedLog) write(ctx context.Context, req *request) (room.Result, erro
 }
 
 func (s *shardedLog) refresh(ctx context.Context, e *room.Event) error {
-	// The key and the spread only select the shard for a new room, so they are left empty.
+	// Shard uses its first two arguments only for an event that creates a room. Such events are
+	// never passed to refresh, so the arguments can be empty.
 	sh := s.shards[e.Shard("", 0, len(s.shards))]
 	readCtx, cancel := context.WithTimeout(ctx, cmp.Or(s.node.config.StoreTimeout, writeTimeout))
 	defer cancel()
@@ -297,8 +301,9 @@ func (sh *shard) Apply(b *sharedlog.Batch) []result {
 // decodeEvents puts the events of another node's slot into sh.prepared, where applyBatch finds
 // them. It fails if an event is invalid or of an unknown kind. A gossip node would store and ignore
 // such an event, because gossip nodes are allowed to disagree for a while. Nodes that share a store
-// must always agree, so this node stops instead.
+// must always agree, so this node stops reading the log instead.
 func (sh *shard) decodeEvents(b *sharedlog.Batch) error {
+	// If this node wrote the slot, its events are already in sh.prepared and are skipped.
 	for _, c := range b.Commands[min(len(sh.prepared), len(b.Commands)):] {
 		e, err := room.DecodeEvent(c.Data)
 		if err != nil {

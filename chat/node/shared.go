@@ -66,8 +66,8 @@ func openSharedLogs(ctx context.Context, s *store.Store, config Config) (*Shared
 }
 
 // readLayout returns the store's shards, and the description of its imported log if it has one. The
-// first node that uses a store determines the shards. It stores config.Shards as their number, and
-// its current time in milliseconds as their incarnation.
+// first node that uses a store determines the shards. That node stores config.Shards as the number
+// of shards, and the current time in milliseconds as their incarnation.
 func readLayout(
 	ctx context.Context, s *store.Store, config Config,
 ) (chatlayout.Shards, chatlayout.Import, error) {
@@ -75,6 +75,8 @@ func readLayout(
 	stored, err := s.Setting(ctx, chatlayout.ShardsSetting, proposed.String())
 	imported, hasImport := chatlayout.ParseImport(stored)
 	if hasImport {
+		// In a store with imported data, the first setting describes the import, and a second
+		// setting describes the shards. Their incarnation must exceed every imported one.
 		proposed.Incarnation = max(proposed.Incarnation, imported.Incarnation+1)
 		stored, err = s.Setting(ctx, chatlayout.ShardsAfterImportSetting, proposed.String())
 	}

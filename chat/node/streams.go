@@ -29,8 +29,8 @@ const (
 	// catchUpTimeout is how long a request waits for entries that its client saw on another node.
 	catchUpTimeout = 5 * time.Second
 
-	// Clients are instructed to reconnect after minRetryDelay plus a random part of retryJitter, so
-	// that they do not all reconnect at the same time.
+	// Clients are instructed to reconnect after minRetryDelay plus a random delay of up to
+	// retryJitter, so that they do not all reconnect at the same time.
 	minRetryDelay = 500 * time.Millisecond
 	retryJitter   = 1500 * time.Millisecond
 )
@@ -166,9 +166,10 @@ func (n *Node) removeSubscriber(s *subscriber) {
 	}
 }
 
-// subscribe subscribes a stream to the user's rooms, and returns a description of what the stream
-// has missed. Both happen under one lock, so every entry is either replayed or delivered live. It
-// fails if the history is damaged.
+// subscribe subscribes a stream to the user's rooms, and returns a description of the entries that
+// the stream has missed. It does both under one lock, so every entry is either replayed or
+// delivered live. fresh is true if the client sent no position. subscribe fails if the history is
+// damaged.
 func (n *Node) subscribe(s *subscriber, conn *stream.Conn, at cursor, fresh bool) (resumePoint, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -224,8 +225,8 @@ func (n *Node) awaitSlot(ctx context.Context) {
 	n.mu.Lock()
 }
 
-// canCatchUp reports whether this node has, or may still receive, every entry that a vector covers.
-// The caller must hold n.mu.
+// canCatchUp reports whether every entry that a vector covers is on this node or can still reach
+// it. The caller must hold n.mu.
 func (n *Node) canCatchUp(seen gossip.Vector) bool {
 	for o, seq := range seen {
 		if seq > n.journal.have[o] && !n.log.mayLag(o) {

@@ -6,8 +6,9 @@ import (
 	"dongne/internal/wait"
 )
 
-// upkeep expires presence and messages. It runs once per second while there are streams, online
-// users or a retention period, and otherwise once per presenceInterval.
+// upkeep marks disconnected users as offline and hides expired messages. It runs once per second
+// while there are streams, online users or a retention period, and otherwise once per
+// presenceInterval.
 func (n *Node) upkeep(context.Context) {
 	n.expirePresence()
 	n.applyRetention()

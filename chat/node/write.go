@@ -56,8 +56,9 @@ func (n *Node) Write(ctx context.Context, e room.Event, key string) (room.Result
 	return n.log.write(ctx, &request{event: e, key: key})
 }
 
-// AcceptDirectRoom accepts a direct room for each member for whom it is a chat request. It fails as
-// Write does, but does not count against the members' rate limits.
+// AcceptDirectRoom accepts a direct room on behalf of each member for whom the room is a pending
+// chat request. It returns the same errors as Write, but does not count against the members' rate
+// limits.
 func (n *Node) AcceptDirectRoom(ctx context.Context, id room.ID) error {
 	n.mu.RLock()
 	recipients := n.state.DirectRequestRecipients(id)
@@ -72,8 +73,8 @@ func (n *Node) AcceptDirectRoom(ctx context.Context, id room.ID) error {
 	return nil
 }
 
-// EarlierResult looks up an event's idempotency key without writing. It may miss a request that
-// another node has just accepted, which Write then finds.
+// EarlierResult looks up an event's idempotency key without writing. It can miss a request that
+// another node has just accepted. Write checks the key again.
 func (n *Node) EarlierResult(e *room.Event) (result room.Result, used bool, err error) {
 	err = n.view(func() error {
 		result, used, err = n.state.EarlierResult(e, n.config.Now().UnixMilli())
@@ -199,7 +200,8 @@ func (n *Node) accept(req *request, batch *batchState) (*room.Event, sharedlog.P
 		return nil, sharedlog.Prepared[result]{Done: true, Result: result{res, err}}
 	}
 	if _, ok := batch.keys[e.KeyHash]; ok {
-		// This is a retry of a request in the same batch. It gets that request's result later.
+		// This is a retry of a request in the same batch. Postpone it to the next slot, where it
+		// receives the first request's result.
 		return nil, sharedlog.Prepared[result]{Later: true}
 	}
 
@@ -243,7 +245,7 @@ type entryID struct {
 type unwrapFunc func(command []byte) (entryID, []byte)
 
 // applyBatch applies a durable slot of the log that p belongs to, and publishes the resulting
-// updates to the streams. It returns one result per command. If the history has failed, it sets
+// updates to the streams. It returns one result per command. If the history is damaged, it sets
 // b.Unreadable instead, which stops the log.
 func (n *Node) applyBatch(p *progress, b *sharedlog.Batch, unwrap unwrapFunc) []result {
 	defer n.checkpoint.Throttle() // deferred first, so that it runs after the unlock
@@ -284,8 +286,9 @@ func (n *Node) applyEvent(id entryID, r record, e *room.Event) {
 	}
 }
 
-// commandEvent returns the event of command i. It reuses the event that this node prepared, if
-// there is one, and decodes data otherwise. The caller must hold n.mu.
+// commandEvent returns the event of the slot's command with index i. It reuses the event that this
+// node prepared, if there is one, and otherwise decodes the data argument. The caller must hold
+// n.mu.
 func (n *Node) commandEvent(prepared []*room.Event, i int, data []byte) *room.Event {
 	if i < len(prepared) && prepared[i] != nil {
 		return prepared[i]
