@@ -50,7 +50,9 @@ type EraseResult struct {
 // them. Erase also deletes the history files, which have a copy of every entry. It fails if dir
 // contains no log, or if a process has the log open. No node can start in dir while Erase is
 // running.
-func Erase(ctx context.Context, dir string, retention room.Retention, now time.Time) (EraseResult, error) {
+func Erase(
+	ctx context.Context, dir string, retention room.Retention, now time.Time,
+) (EraseResult, error) {
 	e := eraser{dir: dir, slotBytes: eraseSlotBytes, afterStep: func() error { return nil }}
 	return e.erase(ctx, retention, now)
 }
@@ -74,7 +76,9 @@ type eraser struct {
 func (e *eraser) path(name string) string { return filepath.Join(e.dir, name) }
 
 // erase implements Erase.
-func (e *eraser) erase(ctx context.Context, retention room.Retention, now time.Time) (EraseResult, error) {
+func (e *eraser) erase(
+	ctx context.Context, retention room.Retention, now time.Time,
+) (EraseResult, error) {
 	unlock, err := lockDataDir(e.dir, disk.TryLockFile)
 	if err != nil {
 		return EraseResult{}, err

@@ -83,7 +83,9 @@ func (n *Node) exportRooms(user string, write func(ExportLine) error) (int, erro
 }
 
 // exportMessages writes one line for each of a user's messages, and returns the number of lines.
-func (n *Node) exportMessages(ctx context.Context, user string, write func(ExportLine) error) (int, error) {
+func (n *Node) exportMessages(
+	ctx context.Context, user string, write func(ExportLine) error,
+) (int, error) {
 	var from room.ExportCursor
 	count := 0
 	for {

@@ -74,7 +74,8 @@ func openGossipLog(ctx context.Context, n *Node) (eventLog, error) {
 	if err := finishErase(n.config.Dir); err != nil {
 		return nil, err
 	}
-	file, report, err := filelog.Open(filepath.Join(n.config.Dir, logName), filelog.Options{Lazy: true})
+	logDir := filepath.Join(n.config.Dir, logName)
+	file, report, err := filelog.Open(logDir, filelog.Options{Lazy: true})
 	if err != nil {
 		return nil, fmt.Errorf("chat: open log: %w", err)
 	}

@@ -40,7 +40,9 @@ func (n *Node) OpenNotifier(ctx context.Context, config notify.Config) (*notify.
 
 // Messages implements [notify.Chat]. The after argument and the result next are stream positions in
 // the text format of a cursor.
-func (n *Node) Messages(after string, limit int) (messages []notify.Message, next string, err error) {
+func (n *Node) Messages(
+	after string, limit int,
+) (messages []notify.Message, next string, err error) {
 	at, err := parseCursor(after)
 	if err != nil {
 		return nil, "", fmt.Errorf("%w: %w", notify.ErrUnknownPosition, err)
@@ -147,7 +149,9 @@ func (n *Node) IsOnline(user string) bool {
 }
 
 // Current implements [notify.Chat]. It returns a message's current text and remaining recipients.
-func (n *Node) Current(m notify.Message, users []string) (text string, recipients []string, err error) {
+func (n *Node) Current(
+	m notify.Message, users []string,
+) (text string, recipients []string, err error) {
 	roomID, messageID, idErr := parseIDs(m.Room, m.ID)
 	at, cursorErr := parseCursor(m.Position)
 	if err := errors.Join(idErr, cursorErr); err != nil {

@@ -170,7 +170,9 @@ func (n *Node) removeSubscriber(s *subscriber) {
 // the stream has missed. It does both under one lock, so every entry is either replayed or
 // delivered live. fresh is true if the client sent no position. subscribe fails if the history is
 // damaged.
-func (n *Node) subscribe(s *subscriber, conn *stream.Conn, at cursor, fresh bool) (resumePoint, error) {
+func (n *Node) subscribe(
+	s *subscriber, conn *stream.Conn, at cursor, fresh bool,
+) (resumePoint, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	from := resumePoint{cursor: at, nodePosition: n.position.text, fresh: fresh}
