@@ -157,7 +157,7 @@ func (h handlers) deleteAllMessages(w http.ResponseWriter, r *http.Request) erro
 	if err != nil {
 		return err
 	}
-	by, err := serve.User(r)
+	requester, err := serve.User(r)
 	if err != nil {
 		return err
 	}
@@ -165,7 +165,7 @@ func (h handlers) deleteAllMessages(w http.ResponseWriter, r *http.Request) erro
 	if err != nil {
 		return err
 	}
-	err = h.node.DeleteAll(r.Context(), by, author, key)
+	err = h.node.DeleteAll(r.Context(), requester, author, key)
 	return respondNoContent(w, err)
 }
 
