@@ -37,8 +37,8 @@ type handlers struct {
 	notifier  *notify.Notifier
 }
 
-// Routes returns the handlers of the API by pattern. notifier is nil if another node sends the
-// notifications.
+// Routes returns the handlers of the API, keyed by their route patterns. The notifier argument is
+// nil if another node sends the notifications.
 func Routes(
 	n *node.Node, tickets *Tickets, directory Directory, notifier *notify.Notifier,
 ) map[string]serve.Handler {
@@ -87,8 +87,9 @@ func Routes(
 		routes[pattern] = h.forwardToNotifier(handle)
 	}
 	for pattern, handle := range routes {
-		// Peers post to /gossip periodically, even when they are idle. If that counted as activity,
-		// the node would never slow down its polling.
+		// withCatchUp counts a request as activity, which makes the node poll its store frequently.
+		// Peers post to /gossip periodically even when they are idle, so that route must not count,
+		// or the node would never slow down its polling.
 		if pattern != "POST /gossip" {
 			handle = h.withCatchUp(handle)
 		}
@@ -117,9 +118,10 @@ func (h handlers) receiveGossip(w http.ResponseWriter, r *http.Request) error {
 	return respondNoContent(w, err)
 }
 
-// write builds an event from the request's caller, path and body, and writes it to the log. body is
-// the value to decode into, or nil if the route has no request body. write returns the event as it
-// was requested, without the fields that the node fills in, and the result.
+// write builds an event from the request's caller, path and body, and writes the event to the log.
+// The body argument is the value to decode the request body into, or nil if the route has none.
+// write returns the result, and also the event as it was requested, without the fields that the
+// node fills in.
 func (h handlers) write(
 	w http.ResponseWriter, r *http.Request, kind room.Kind, body room.Body,
 ) (room.Event, room.Result, error) {
@@ -147,8 +149,8 @@ func (h handlers) write(
 	return event, result, err
 }
 
-// fillEvent validates the {message} and {user} path parameters and the request body, where the
-// route has them, and copies them into the event.
+// fillEvent validates the request body and the {message} and {user} path parameters, and copies
+// them into the event. It skips any of the three that the route does not have.
 func fillEvent(event *room.Event, r *http.Request, body room.Body) error {
 	messageID, err := parsePathID(r, "message")
 	if err != nil {
@@ -227,8 +229,9 @@ func userAndRoom(r *http.Request) (user string, roomID room.ID, err error) {
 	return user, roomID, err
 }
 
-// parsePathID parses the path parameter with the given name, and returns 0 if the route has none. A
-// malformed ID cannot identify anything, so the error is a 404.
+// parsePathID parses the ID in the path parameter with the given name. It returns 0 if the route
+// has no such parameter. A malformed ID cannot identify anything, so the error for it has the
+// status 404.
 func parsePathID(r *http.Request, name string) (room.ID, error) {
 	text := r.PathValue(name)
 	if text == "" {

@@ -21,7 +21,7 @@ func (h handlers) listBlocks(w http.ResponseWriter, r *http.Request) error {
 	return serve.List(w, names, next)
 }
 
-// getBlock reports to another service whether one user blocks another.
+// getBlock lets another service check whether the {user} in the path blocks the {other} user.
 func (h handlers) getBlock(w http.ResponseWriter, r *http.Request) error {
 	user, other := r.PathValue("user"), r.PathValue("other")
 	if err := cmp.Or(room.CheckUser("user", user), room.CheckUser("other", other)); err != nil {

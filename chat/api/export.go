@@ -35,8 +35,8 @@ func (h handlers) exportUser(w http.ResponseWriter, r *http.Request) error {
 }
 
 // targetUser returns the user whose data a request applies to. That is requestedUser, or the caller
-// if requestedUser is empty. It returns an error if a caller without the admin scope requests
-// another user.
+// if requestedUser is empty. It returns an error if requestedUser is not the caller and the caller
+// lacks the admin scope.
 func targetUser(r *http.Request, requestedUser string) (string, error) {
 	serve.AllowScopes(r, serve.AdminScope)
 	user, err := serve.User(r)

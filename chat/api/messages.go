@@ -9,8 +9,8 @@ import (
 	"dongne/internal/sharedlog"
 )
 
-// systemScope allows a service to send system messages, which have a type, to any room, and to
-// check whether one user blocks another.
+// systemScope allows a service to do two things: send system messages to any room, and check
+// whether one user blocks another. A system message is a message that has a type.
 const systemScope = "chat:system"
 
 // messageRequest is the body of a new message. It also holds the HTTP request, so that Fill can
@@ -20,7 +20,8 @@ type messageRequest struct {
 	request *http.Request
 }
 
-// Fill implements room.Body. It first checks that the caller may send this kind of message.
+// Fill implements room.Body. It first checks that the caller is allowed to send this kind of
+// message.
 func (m messageRequest) Fill(event *room.Event) error {
 	if err := m.authorize(); err != nil {
 		return err
@@ -60,11 +61,12 @@ func (h handlers) postMessage(w http.ResponseWriter, r *http.Request) error {
 		h.node.MarkReadBySender(room.ReadPosition{User: event.By, Room: event.Room, Message: result.ID})
 	}
 	if event.Essential {
-		// If the room is still a chat request and its recipient blocks the other user, the room is
-		// not listed, and they would never see this message. Accept the room on their behalf.
+		// An essential system message must reach both users, even if one blocks the other. A
+		// pending chat request from a blocked user is not listed, so its recipient would never see
+		// the message. Accept the room on the recipient's behalf.
 		if err := h.node.AcceptDirectRoom(r.Context(), event.Room); err != nil {
-			// The message is already stored, so the outcome must not be "not applied". If the
-			// client retries, the retry accepts the room.
+			// The message is already stored, so the error must not report the outcome "not
+			// applied". If the client retries the request, the retry accepts the room.
 			return &sharedlog.Error{Outcome: sharedlog.Unknown, Err: err}
 		}
 	}

@@ -36,10 +36,12 @@ func (h handlers) notifyRoutes() map[string]serve.Handler {
 }
 
 // forwardToNotifier returns a handler that proxies the request to the node that sends
-// notifications. If this is that node, it calls handle instead.
+// notifications. If this node sends them itself, the returned handler calls the given handler
+// instead.
 func (h handlers) forwardToNotifier(handle serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		target, err := url.Parse(h.node.NotifierURL())
+		// The URL is empty if this node sends the notifications.
 		if err != nil || target.Host == "" {
 			return handle(w, r)
 		}

@@ -25,10 +25,11 @@ type Directory struct {
 	Development bool
 }
 
-// writeResolved replaces the logins in an event with user IDs, and writes it.
+// writeResolved replaces the logins in an event with user IDs, and writes the event.
 //
-// A retry is recognized before any lookup, by the hash of the request with its original logins. It
-// therefore gets the first result even if the login has changed, the user is gone or auth is down.
+// It first checks whether the request is a retry. That check uses the hash of the request with its
+// original logins, so it needs no lookup. A retry therefore gets the first attempt's result even if
+// a login has changed, a user is gone or the auth service is down.
 func (h handlers) writeResolved(r *http.Request, e room.Event, key string) (room.Result, error) {
 	e.SetKey(key)
 	result, replayed, err := h.node.EarlierResult(&e)
@@ -54,9 +55,9 @@ func (h handlers) writeResolved(r *http.Request, e room.Event, key string) (room
 }
 
 // resolve looks up users with the caller's token, and returns a map from reference to user. It
-// fails if it cannot resolve a reference that starts with "@". Other references that it cannot
-// resolve are left out of the map, and the caller uses them as IDs. Requests with IDs therefore
-// work even while auth is down.
+// fails if it cannot resolve a reference that starts with "@". Any other reference that it cannot
+// resolve is left out of the map, and is later used as a user ID. Requests with IDs therefore work
+// even while the auth service is down.
 func (h handlers) resolve(r *http.Request, references []string) (map[string]people.Person, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), lookupTimeout)
 	defer cancel()
@@ -107,7 +108,7 @@ func (h handlers) resolve(r *http.Request, references []string) (map[string]peop
 	return users, nil
 }
 
-// findLogin returns the user with a login, which starts with "@".
+// findLogin returns the user who has the given login. The login must start with "@".
 func (d Directory) findLogin(ctx context.Context, authorization, login string) (people.Person, error) {
 	if d.Development {
 		return people.Person{ID: strings.TrimPrefix(login, "@")}, nil
@@ -115,7 +116,7 @@ func (d Directory) findLogin(ctx context.Context, authorization, login string) (
 	return d.People.Resolve(ctx, authorization, login)
 }
 
-// lookupProblem returns the response for a login that could not be resolved.
+// lookupProblem returns the error response for a login that could not be resolved.
 func lookupProblem(login string, err error) error {
 	switch {
 	case errors.Is(err, people.ErrUnknown):

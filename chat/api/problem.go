@@ -52,9 +52,9 @@ var storeUnreachable = live.Failure{
 	Detail: "the shared store did not respond in time",
 }
 
-// withProblems converts the errors that need more than an entry in ErrorMappings to a
-// serve.Problem. It adds a Retry-After header for the daily limit on chat requests, and reports
-// whether a failed write took effect.
+// withProblems wraps a handler, and converts two kinds of errors that ErrorMappings cannot express
+// to a serve.Problem. The error for the daily limit on chat requests gets a Retry-After header. The
+// error for a failed write reports whether the write took effect.
 func withProblems(handle serve.Handler) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		err := handle(w, r)

@@ -36,9 +36,9 @@ func (h handlers) openStream(w http.ResponseWriter, r *http.Request) error {
 	return h.node.Stream(w, r, user, lastEventID)
 }
 
-// requestNewTicket responds with a "ticket" event, which prompts the page to get a new ticket. The
-// status is 200 because an EventSource reconnects automatically with the same URL, and gives up
-// permanently on any other status. See
+// requestNewTicket responds with a "ticket" event, which prompts the page to get a new ticket. It
+// uses the status 200 although the ticket was rejected. On any other status, the browser's
+// EventSource would close permanently instead of reconnecting. See
 // https://html.spec.whatwg.org/multipage/server-sent-events.html#sse-processing-model.
 func requestNewTicket(w http.ResponseWriter, lastEventID string) error {
 	if strings.ContainsAny(lastEventID, "\r\n\x00") {

@@ -21,7 +21,8 @@ const (
 	// ticketLifetime is how long a ticket is valid.
 	ticketLifetime = 30 * time.Second
 
-	// maxClockSkew is how far the clock of the node that issued a ticket may be ahead.
+	// maxClockSkew is how far the clock of the node that issued a ticket is allowed to be ahead of
+	// this node's clock.
 	maxClockSkew = 30 * time.Second
 
 	// replayWindow is the minimum time for which a used ticket is remembered, to reject its reuse.
@@ -30,8 +31,8 @@ const (
 	// maxUsedTickets is the most tickets that a node accepts in one replayWindow.
 	maxUsedTickets = 100_000
 
-	// minSecretBytes is the length of the shortest usable secret. Anyone with a ticket could guess a
-	// shorter one by brute force.
+	// minSecretBytes is the length of the shortest usable secret. Anyone who has a ticket could use
+	// it to find a shorter secret by brute force.
 	minSecretBytes = 16
 
 	// keyInfo is the HKDF context that separates the ticket key from other uses of the secret.
@@ -43,9 +44,9 @@ var errInvalidTicket = errors.New("the ticket is invalid, expired or already use
 // Tickets issues and redeems the one-time tickets that a browser uses to open a stream. An
 // EventSource cannot send a token in a header, and a token in a URL would end up in logs.
 //
-// A ticket is a random 12-byte nonce followed by the JSON of type ticket, encrypted with
-// AES-256-GCM, all in unpadded base64url. Nodes that share a secret accept each other's tickets.
-// The methods are safe for concurrent use.
+// A ticket's plaintext is the ticket struct below, as JSON. It is encrypted with AES-256-GCM. The
+// text of a ticket is the random 12-byte nonce followed by the ciphertext, in unpadded base64url.
+// Nodes that share a secret accept each other's tickets. The methods are safe for concurrent use.
 type Tickets struct {
 	aead cipher.AEAD
 	now  func() time.Time
@@ -105,8 +106,9 @@ func (t *Tickets) issue(caller serve.Identity) (text string, until time.Time) {
 	return base64.RawURLEncoding.EncodeToString(ciphertext), until
 }
 
-// redeem accepts a ticket once and returns its owner, with only the claims that are needed to close
-// the stream when the token expires or is revoked. It returns errInvalidTicket on any failure.
+// redeem accepts a ticket once and returns the identity of its owner. The identity has only the
+// claims that are needed to close the stream when the owner's token expires or is revoked. redeem
+// returns errInvalidTicket on any failure.
 func (t *Tickets) redeem(text string) (serve.Identity, error) {
 	ciphertext, err := base64.RawURLEncoding.Strict().DecodeString(text)
 	if err != nil {
@@ -120,6 +122,7 @@ func (t *Tickets) redeem(text string) (serve.Identity, error) {
 	if err := json.Unmarshal(plaintext, &content); err != nil {
 		return serve.Identity{}, errInvalidTicket
 	}
+	// The conversion to nonce takes the first 12 bytes, which identify the ticket.
 	if err := t.markUsed(nonce(ciphertext), content.Until); err != nil {
 		return serve.Identity{}, err
 	}
@@ -136,8 +139,9 @@ func (t *Tickets) redeem(text string) (serve.Identity, error) {
 }
 
 // markUsed records the use of a ticket. It returns errInvalidTicket if the ticket was already used
-// or has expired, or if maxUsedTickets have been used in this window. It also rejects a ticket that
-// is valid for longer than replayWindow, because its use would be forgotten before it expires.
+// or has expired, or if maxUsedTickets tickets have been used in the current window. It also
+// rejects a ticket that is valid for longer than replayWindow. The record of such a ticket would be
+// dropped before the ticket expires, so it could be used twice.
 func (t *Tickets) markUsed(n nonce, until time.Time) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()

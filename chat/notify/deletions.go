@@ -12,8 +12,9 @@ import (
 )
 
 // followDeletions removes the subscriptions of deleted users, until the Notifier is closed. It
-// saves its position in auth's feed as a log entry, which an older process cannot read and would
-// stop at. It therefore waits until the store's format has been upgraded (see Config.OldFormat).
+// learns of these users from the auth service's feed, and saves its position in that feed as a log
+// entry. A process of an older version cannot read such an entry and would stop. followDeletions
+// therefore first waits until the store's format has been upgraded (see Config.OldFormat).
 func (n *Notifier) followDeletions() {
 	for n.config.OldFormat() && n.ctx.Err() == nil {
 		wait.Sleep(n.ctx, pollInterval)

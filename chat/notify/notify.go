@@ -9,24 +9,31 @@
 // # Guarantees
 //
 // When a message reaches the age Config.After, the notifier queries Chat for the users who have not
-// seen it. It then writes a decision to its own log. The decision lists the offline users among
-// them, for the webhooks. There is one decision per message, even if several processes share the
-// log. Each decision names the position in chat's log that it continues from, and only the first
-// decision from that position takes effect. The process that wrote that decision sends the pushes.
+// seen the message. It then writes a decision to its own log. The decision lists those of the users
+// who are offline, because the webhook event names them.
+//
+// There is one decision per message, even if several processes share the log. Each decision names
+// the position in chat's log that it continues from, and only the first decision from that position
+// takes effect. The process that wrote that decision sends the pushes.
 //
 // A push is lost if its process is killed while sending it. A webhook event is delivered at least
 // once, and has the same ID as its message. No decision is recorded for a message that is already
 // an hour old.
 //
-// A decision contains no text, except during a rolling upgrade (see Config.OldFormat). Every attempt
-// to send a push or a webhook reads the message's current state, and every push attempt first checks
-// that the session that subscribed is still active.
+// A decision contains no message text, except during a rolling upgrade (see Config.OldFormat).
+// Instead, every attempt to send a push or a webhook reads the message's current state. Before a
+// push, the notifier also checks that the login session that created the subscription is still
+// active.
 //
 // # The log
 //
-// Each entry is a command as JSON. A snapshot is the registry as JSON, which contains the browsers
-// and their sessions, the key that they subscribed with, the latest decisions, the position up to
-// which chat has been read, and the position in auth's feed of deleted users (see deletions.go).
+// Each entry is a command as JSON. A snapshot is the registry as JSON, which contains:
+//   - the subscribed browsers and their sessions
+//   - the VAPID key, with which the browsers subscribed
+//   - the latest decisions
+//   - the position up to which chat's log has been read
+//   - the position in auth's feed of deleted users (see deletions.go)
+//
 // The browsers' addresses and the key are secrets, so protect the log accordingly. The webhooks
 // have their own log (see package outbox).
 package notify
@@ -58,25 +65,26 @@ import (
 // a point in chat's log. It has the same meaning in every process that shares the Notifier's log.
 // The methods must be safe for concurrent use.
 type Chat interface {
-	// Messages returns up to limit messages after a position, and the position after the last entry
-	// that it examined. If there are no new entries, next equals after. The error wraps
-	// ErrUnknownPosition if reading cannot resume from that position.
+	// Messages returns up to limit messages that follow a position. The result next is the position
+	// after the last entry that it examined, or the given position if there are no new entries. The
+	// error wraps ErrUnknownPosition if reading cannot resume from the given position.
 	Messages(after string, limit int) (messages []Message, next string, err error)
 	// End returns the position after the newest entry.
 	End() string
-	// Wait blocks until there may be messages after a position, or ctx is done.
+	// Wait blocks until there might be messages after a position, or ctx is done.
 	Wait(ctx context.Context, after string) error
-	// Unseen returns the sorted members of a message's room who should be notified of it now. It
-	// leaves out the author, and users who have read it, muted the room or cannot see it. A deleted
-	// message has none.
+	// Unseen returns the sorted members of a message's room who should be notified of the message
+	// now. It leaves out the author, and users who have read the message, cannot see it or have
+	// muted the room. For a deleted message, it returns no users.
 	Unseen(m Message) ([]string, error)
 	// IsUnseen reports whether a user should still be notified of a message, by the rules of Unseen.
 	IsUnseen(m Message, user string) (bool, error)
 	// IsOnline reports whether a user has an open stream on any node.
 	IsOnline(user string) bool
-	// Current returns the text to show for a message now, and the subset of users who may still be
-	// notified of it. There are none if it was deleted or has expired. It fails if the message is
-	// unknown and this process has not reached m.Position yet.
+	// Current returns the text to show for a message now, and those of the given users who are
+	// still allowed to be notified of it. There are no such users if the message was deleted or has
+	// expired. Current fails if the message is unknown and this process has not reached m.Position
+	// yet.
 	Current(m Message, users []string) (text string, recipients []string, err error)
 }
 
@@ -108,14 +116,14 @@ type Config struct {
 	Webhooks live.Engine // stores the webhook registrations
 	Chat     Chat
 	// Sessions checks whether the session that created a subscription is still active. It is nil if
-	// callers have no sessions, which is the case in open development mode and with another
-	// provider's tokens.
+	// callers have no sessions. That is the case in open development mode, and when the tokens come
+	// from an identity provider other than the auth service.
 	Sessions *verify.Sessions
 	Name     string // this node's name
 	Contact  string // a mailto: or https: URL at which push services can report problems
-	// After is how long a message may stay unread before its recipients are notified. Zero means
-	// DefaultAfter. With several processes it should be at least 5 s, so that each has time to
-	// learn of subscriptions that were registered on the others.
+	// After is how long a message can stay unread before its recipients are notified. Zero means
+	// DefaultAfter. With several processes it should be at least 5 s, so that each process has time
+	// to learn of subscriptions that were registered with another one.
 	After        time.Duration
 	AllowPrivate bool // allow private addresses and plain HTTP for webhooks and push services
 	Now          func() time.Time
@@ -125,7 +133,8 @@ type Config struct {
 	Credentials servicetoken.Credentials
 	// OldFormat reports whether an older process, which reads only format 1, might share the log.
 	// Decisions then include the beginning of the message's text, because the older process takes
-	// the text for its webhooks from the decision. nil means false.
+	// the text for its webhooks from the decision. A nil function is the same as one that returns
+	// false.
 	OldFormat func() bool
 }
 
@@ -234,9 +243,11 @@ func (n *Notifier) Webhooks() *outbox.Hooks { return n.hooks }
 func (n *Notifier) Key() string { return n.push.PublicKey() }
 
 // Subscribe registers a user's browser and returns the subscription's ID. A browser belongs to the
-// user who registered it most recently. If the user already has MaxBrowsers, the oldest is removed.
-// The session argument is the sid claim of the caller's token, and the subscription ends when that
-// session does. Subscribing again binds the subscription to the new session.
+// user who registered it most recently. If the user already has MaxBrowsers browsers, the oldest is
+// removed.
+//
+// The session argument is the session ID (the sid claim) in the caller's token. The subscription
+// ends when that session does. Subscribing again binds the subscription to the new session.
 func (n *Notifier) Subscribe(
 	ctx context.Context, user, session string, s webpush.Subscription,
 ) (id string, err error) {

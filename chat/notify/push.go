@@ -100,8 +100,9 @@ func (n *Notifier) deliver(p push) {
 	}
 }
 
-// attempt checks the subscription and its session, reads the message, and sends it once. If it
-// returns an error, nothing was sent. Every error except errCanceled is worth a retry.
+// attempt checks the subscription and its session, reads the message, and sends the push once. If
+// attempt returns an error, nothing was sent. The caller should retry after any error except
+// errCanceled.
 func (n *Notifier) attempt(p push) (webpush.Outcome, error) {
 	b, ok := findBrowser(n.browsers(p.user), p.subscription)
 	if !ok {
@@ -124,8 +125,9 @@ func (n *Notifier) attempt(p push) (webpush.Outcome, error) {
 	if len(recipients) == 0 || !unseen {
 		return webpush.Outcome{}, errCanceled
 	}
-	// If the session cannot be trusted, the push reveals only that there is a new message. Even the
-	// room's ID is private, because the ID of a direct room is a hash of its members.
+	// An untrusted session is one whose user might have logged out. The push then reveals only that
+	// there is a new message. Even the room's ID is private, because the ID of a direct room is a
+	// hash of its members.
 	content := payload{Text: "New message", At: m.At.UTC()}
 	if trusted {
 		content.Room = m.Room
@@ -138,15 +140,16 @@ func (n *Notifier) attempt(p push) (webpush.Outcome, error) {
 		panic("notify: cannot encode a push: " + err.Error())
 	}
 	n.contactWarning.Do(n.checkContact)
-	// A later push with the same topic replaces one that waits for an offline browser.
+	// The push service holds pushes for an offline browser, and keeps only the latest one for each
+	// topic. The browser therefore gets one push per room.
 	topic := webpush.Topic(content.Room)
 	message := webpush.Message{Body: body, TTL: pushTTL, Topic: topic}
 	return n.push.Send(n.ctx, b.Subscription, message, n.config.Now()), nil
 }
 
-// checkSession reports whether a push is allowed to contain private data. That is not allowed if
-// there is no way to find out whether the user has logged out. If the session has ended,
-// checkSession removes the subscription and returns errCanceled.
+// checkSession reports whether a push is allowed to contain private data. It returns false if there
+// is no way to find out whether the user has logged out. If the session has ended, checkSession
+// removes the subscription and returns errCanceled.
 func (n *Notifier) checkSession(p push, session string) (trusted bool, err error) {
 	if n.config.Sessions == nil {
 		return true, nil
@@ -173,7 +176,8 @@ func (n *Notifier) checkSession(p push, session string) (trusted bool, err error
 	return true, nil
 }
 
-// removeSubscription proposes a removal. If that fails, the next push to the browser tries again.
+// removeSubscription appends a "gone" or "logout" command to the log. It only logs a failure,
+// because the next push to that browser tries the removal again.
 func (n *Notifier) removeSubscription(user string, c command) {
 	err := n.propose(n.ctx, c)
 	if err != nil && !errors.Is(err, ErrUnknown) && n.ctx.Err() == nil {
@@ -181,8 +185,8 @@ func (n *Notifier) removeSubscription(user string, c command) {
 	}
 }
 
-// checkContact logs a warning if the contact address is at localhost, as the default is. Apple's
-// push service rejects such an address with 403 BadJwtToken
+// checkContact logs a warning if the contact address is at localhost, which is true of the default
+// address. Apple's push service rejects such an address with 403 BadJwtToken
 // (github.com/web-push-libs/web-push/issues/947).
 func (n *Notifier) checkContact() {
 	contact := n.config.Contact

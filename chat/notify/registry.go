@@ -31,8 +31,9 @@ const (
 //	tell         by, from, to, events          a decision on the messages between two positions
 //	follow       from, to                      advance in auth's feed (since format 2)
 //
-// The kind "logout" (id, session) removes a subscription whose session has ended. It is only
-// proposed. Prepare writes it as "gone", which older versions can read too.
+// One more kind, "logout" (id, session), removes a subscription whose session has ended. It is
+// never stored. Prepare writes a "gone" command in its place, because older versions can read that
+// too.
 type command struct {
 	Kind         string                `json:"kind"`
 	User         string                `json:"user,omitempty"`
@@ -71,8 +72,8 @@ var (
 	errBadEntry       = errors.New("notify: this version does not support a log entry; upgrade chat")
 )
 
-// registry is the state machine of the notifier's log. Its JSON encoding is the snapshot. The
-// result of a command is the error that rejects it, or nil.
+// registry is the state machine of the notifier's log. Its JSON encoding is the snapshot. Applying
+// a command results in nil, or in the error with which the command was rejected.
 type registry struct {
 	progress
 	// Browsers lists each user's browsers, oldest first. A list is replaced, never changed in place.
@@ -102,8 +103,8 @@ func subscriptionID(s webpush.Subscription) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:15])
 }
 
-// Prepare completes the requests that are invalid or change nothing, and encodes the others for the
-// log. Apply validates those again.
+// Prepare encodes requests as commands for the log. A request that is invalid or changes nothing
+// gets its result immediately and is not written. Apply validates the written commands again.
 func (r *registry) Prepare(_ sharedlog.Position, requests []command) []sharedlog.Prepared[error] {
 	prepared := make([]sharedlog.Prepared[error], len(requests))
 	for i, c := range requests {
@@ -167,7 +168,7 @@ func (r *registry) Snapshot() ([]byte, bool) {
 
 func (r *registry) storesText() bool { return r.oldFormat != nil && r.oldFormat() }
 
-// Restore reads what Snapshot returned.
+// Restore replaces the registry with the one in a snapshot.
 func (r *registry) Restore(state []byte) error {
 	restored := registry{oldFormat: r.oldFormat}
 	if err := json.Unmarshal(state, &restored); err != nil {
@@ -233,7 +234,8 @@ func (r *registry) validateSubscribe(c command) (change func(), err error) {
 		// The browser is already registered with this session.
 		return nil, nil
 	case !known && len(r.users) >= MaxSubscriptions && len(r.Browsers[c.User]) < MaxBrowsers:
-		// A user who has MaxBrowsers would only replace one, so the limit does not apply to them.
+		// The total limit is reached. A user who already has MaxBrowsers browsers is exempt,
+		// because the new browser would replace an old one.
 		return nil, ErrLimit
 	}
 	return func() {
@@ -284,6 +286,7 @@ func (r *registry) recordDecision(c command) {
 	for _, e := range c.Events {
 		r.Recipients += len(e.Users)
 	}
+	// The newest event is retained even if its own users exceed maxRecipients.
 	for len(events) > maxEvents || (len(events) > 1 && r.Recipients > maxRecipients) {
 		r.Recipients -= len(events[0].Users)
 		events = events[1:]

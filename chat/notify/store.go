@@ -9,13 +9,14 @@ import (
 )
 
 // OpenIn is like Open, but uses the logs "notify" and "notify-webhooks" of a store. If the store is
-// shared, the caller must run its Watch method, which trims them.
+// shared, the caller must run the store's Watch method, which trims these logs.
 func OpenIn(ctx context.Context, s *store.Store, config Config) (*Notifier, error) {
 	log, _, err := s.Log(ctx, "notify", store.Trim)
 	if err != nil {
 		return nil, fmt.Errorf("notify: open log: %w", err)
 	}
-	// The name has a prefix because the pay service already has a log named "webhooks".
+	// The log's name starts with "notify-" because the pay service can use the same store, and
+	// already has a log named "webhooks".
 	webhooks, _, err := s.Log(ctx, "notify-webhooks", store.Trim)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("notify: open webhook log: %w", err), log.Close())

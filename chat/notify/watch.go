@@ -12,14 +12,14 @@ const (
 	maxMessageAge     = time.Hour       // older messages cause no notification
 	maxQueuedMessages = 10_000          // messages that wait in the watcher's queue
 	pageMessages      = 200             // messages per call of Chat.Messages
-	saveInterval      = time.Minute     // how often the position is saved while there are no notifications
-	standbyDelay      = 2 * time.Second // extra wait for all processes except the one that decided last
+	saveInterval      = time.Minute     // between saves of the position, without notifications
+	standbyDelay      = 2 * time.Second // extra wait for a process that did not decide last
 	retryInterval     = time.Second     // delay after an error
 	pollInterval      = 2 * time.Second // for polling a shared log, and for skipping ahead while idle
 	snapshotSlots     = 4096            // log slots between two snapshots
 	maxTextRunes      = 200             // length of the text in a notification
 	eventBytes        = 100             // estimated size of an event in the log, without its users
-	maxDecisionBytes  = 256 << 10       // a decision may exceed this by one message
+	maxDecisionBytes  = 256 << 10       // a decision can exceed this by one message
 )
 
 // A queuedMessage is a message that is waiting for its due time. Recipients who have not read it by
@@ -63,8 +63,8 @@ func (w *watcher) step() error {
 		w.queue = nil
 		w.savedAt = w.config.Now()
 	}
-	// The process that decided last goes first. The others wait longer, so that they rarely compete
-	// with it.
+	// The process that wrote the latest decision goes first. The other processes wait longer, so
+	// that they rarely compete with it.
 	now := w.config.Now()
 	delay, interval := time.Duration(0), saveInterval
 	if decidedBy != w.config.Name && decidedBy != "" {
@@ -100,10 +100,11 @@ func (w *watcher) step() error {
 	return w.commitDecision(d)
 }
 
-// skipAhead skips messages without reading them while there are no browsers or webhooks. Reading
-// them would add about 10% to the cost of sending them. It advances only to the position that
-// Chat.End returned in the previous call, so that a user who subscribes in between misses nothing.
-// If save is set, it saves the position in the log.
+// skipAhead advances past messages without reading them. It is used while there are no browsers or
+// webhooks to notify, because reading the messages would add about 10% to the cost of sending them.
+// It advances only to the position that Chat.End returned in the previous call, so that a user who
+// subscribes between two calls misses nothing. If save is true, skipAhead also saves the position
+// in the log.
 func (w *watcher) skipAhead(save bool) error {
 	w.queue = nil
 	w.readPos = cmp.Or(w.lastEnd, w.readPos)
@@ -219,8 +220,8 @@ func (w *watcher) addMessage(d *decision, m Message, hasWebhooks bool) error {
 	return nil
 }
 
-// commitDecision writes a decision to the log, from which webhooks read it. Unless another process
-// has decided first, it then starts the pushes.
+// commitDecision writes a decision to the log, from which the webhooks read it, and then starts the
+// pushes. It does neither if another process has already decided on these messages.
 func (w *watcher) commitDecision(d decision) error {
 	c := command{Kind: "tell", By: w.config.Name, From: w.savedPos, To: d.position, Events: d.events}
 	err := w.propose(w.ctx, c)

@@ -25,11 +25,12 @@ type unseenData struct {
 }
 
 // webhookSource provides the recorded events to package outbox, which delivers them to the
-// webhooks. A cursor is the number of events that precede it.
+// webhooks. Its cursors are decimal numbers: the cursor n is the position after the first n events.
 type webhookSource struct{ *Notifier }
 
 // Events implements outbox.Source. It skips events that have no recipients left. It returns at most
-// one event, because the text of a second one could change while the first is being sent.
+// one event, because the message of a second event could be edited or deleted while the first event
+// is being sent.
 func (s webhookSource) Events(after string, _ int) ([]outbox.Event, string, error) {
 	cursor, err := parseCursor(after)
 	if err != nil {
@@ -40,7 +41,8 @@ func (s webhookSource) Events(after string, _ int) ([]outbox.Event, string, erro
 	if cursor < dropped {
 		return nil, "", fmt.Errorf("notify: %w: %s", outbox.ErrGone, after)
 	}
-	// The cursor is past the end if another process has read more of the log.
+	// The cursor can exceed p.TotalEvents if it comes from another process that has read more of
+	// the log. The loop then does nothing.
 	for ; cursor < p.TotalEvents; cursor++ {
 		e, ok, err := s.render(&p.Events[cursor-dropped], p.Position)
 		if err != nil {
@@ -102,8 +104,8 @@ func parseCursor(text string) (uint64, error) {
 	return cursor, nil
 }
 
-// render builds the webhook event for a recorded event from the message's current state. It returns
-// false if no recipients are left.
+// render builds the webhook event for a recorded event, using the message's current text and
+// recipients. It returns false if no recipients are left.
 func (s webhookSource) render(e *event, position string) (outbox.Event, bool, error) {
 	m := e.message(position)
 	text, users, err := s.config.Chat.Current(m, e.Users)
