@@ -109,7 +109,9 @@ func (h handlers) resolve(r *http.Request, references []string) (map[string]peop
 }
 
 // findLogin returns the user who has the given login. The login must start with "@".
-func (d Directory) findLogin(ctx context.Context, authorization, login string) (people.Person, error) {
+func (d Directory) findLogin(
+	ctx context.Context, authorization, login string,
+) (people.Person, error) {
 	if d.Development {
 		return people.Person{ID: strings.TrimPrefix(login, "@")}, nil
 	}

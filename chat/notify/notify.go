@@ -104,7 +104,8 @@ var (
 	ErrUnknown = errors.New("notify: the user has no such subscription")
 	ErrSession = errors.New(
 		"a push subscription needs a login session or an API key; use a webhook for a service")
-	ErrLimit = fmt.Errorf("notify: the limit of %d push subscriptions has been reached", MaxSubscriptions)
+	ErrLimit = fmt.Errorf(
+		"notify: the limit of %d push subscriptions has been reached", MaxSubscriptions)
 )
 
 // DefaultAfter is the default for Config.After.
