@@ -34,6 +34,7 @@ async function setBlocked(user, isBlocked) {
   blockChanges++;
   if (isBlocked) blocked.add(user);
   else blocked.delete(user);
+  // Close the open room if it is a chat request from the user who was just blocked.
   if (isBlocked && currentRoom()?.request && requesterOf(currentRoom()) === user) goToRoom('');
   for (const room of rooms.values()) {
     if (room.members.includes(user)) room.forget();

@@ -1,7 +1,8 @@
 // The dialog for finding and joining channels.
 'use strict';
 
-let channelLoads = 0; // counts the loads, so that a response for an older filter is dropped
+// channelLoads counts the calls of loadChannels, so that a response for an older filter is dropped.
+let channelLoads = 0;
 let channelTimer = 0;
 
 // loadChannels appends the page at a cursor to the list. Without a cursor, it replaces the list.
@@ -17,6 +18,7 @@ async function loadChannels(cursor = '') {
   try {
     const page = await request('GET', 'channels?' + new URLSearchParams({ name, cursor }));
     if (load !== channelLoads) return;
+    // The server scans a limited number of channels per page, so an empty page may not be the last.
     if (page.items.length === 0 && page.next) return loadChannels(page.next);
     $('channel-list').append(...page.items.map(makeChannelRow));
     $('channels-status').textContent = $('channel-list').firstChild ? '' : t('No channels found.');

@@ -36,6 +36,7 @@ function renderComposer(room) {
   setText($('context').firstElementChild, context);
 }
 
+// setComposerText sets the text of the box, and resizes the box to fit it.
 function setComposerText(text) {
   const box = $('text');
   if (box.value !== text) box.value = text;
@@ -106,9 +107,10 @@ $('text').oninput = () => {
 };
 
 $('text').onkeydown = (event) => {
-  // While an input method is composing a syllable, it handles the keys. Some browsers report that
-  // only through the key code 229.
+  // While an input method is composing a syllable, the keys belong to the input method. Some
+  // browsers do not set isComposing then, and only report the key code 229.
   if (event.isComposing || event.keyCode === 229) return;
+  // Enter sends the message, except on a touch screen (a "coarse" pointer), where it adds a line.
   if (event.key === 'Enter' && !event.shiftKey && !matchMedia('(pointer: coarse)').matches) {
     event.preventDefault();
     submitComposer();

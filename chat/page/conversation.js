@@ -1,8 +1,8 @@
 // The parts of the open room around its messages: the header, the item and the chat request.
 'use strict';
 
-// renderConversation renders the open room. scroll is the result of measureScroll from before the
-// page changed.
+// renderConversation renders the open room. The scroll argument is the scroll position that
+// measureScroll returned before the page changed.
 function renderConversation(scroll) {
   const room = currentRoom();
   document.body.classList.toggle('immersive', currentRoomId !== '');

@@ -19,8 +19,10 @@ function setLink(link, url) {
   if (url) link.href = url;
 }
 
-// updateChildren makes the children of parent match items, which are { key, view, build }. A child
-// is rebuilt with build(view) only if its view has changed. The focus stays where it was.
+// updateChildren makes the children of the parent element match a list of items. Each item is an
+// object { key, view, build }, where key identifies the child, view is the data that the child
+// shows, and build(view) creates the child. A child is rebuilt only if its view has changed. The
+// focus stays where it was.
 function updateChildren(parent, items) {
   const unused = new Map(Array.from(parent.children, (node) => [node.dataset.key, node]));
   const focused = document.activeElement;
@@ -52,11 +54,12 @@ function replaceKeepingFocus(node, fresh) {
   if (hadFocus) fresh.querySelector('[tabindex], a, button')?.focus({ preventScroll: true });
 }
 
-// makeAvatar shows the first letter of a name, on a color that depends on the name. An image covers
-// the letter if it loads.
+// makeAvatar shows the first letter of a name, on a color that depends on the name. If an image is
+// given and loads successfully, it covers the letter.
 function makeAvatar(name, { square, small, online, image } = {}) {
   const className = classes({ avatar: true, square, small, online });
   const avatar = make('span', { className, ariaHidden: 'true' }, [...name][0] ?? '·');
+  // Hash the name to a hue between 0 and 359 degrees.
   let hue = 7;
   for (const character of name) hue = (hue * 31 + character.codePointAt(0)) % 360;
   avatar.style.setProperty('--hue', hue);

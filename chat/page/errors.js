@@ -33,8 +33,8 @@ const problemTexts = {
 
 function describeError(error) {
   if (error.status === 0) return t('The server did not respond.');
-  // The server's message for this code is more precise, but it is in English, so Korean users get a
-  // general one.
+  // The server's message for this code is precise, but it is in English. Korean users therefore get
+  // a general message in Korean instead.
   if (ko && error.code === 'request-invalid') return t('Check what you entered.');
   return errorText(error, problemTexts);
 }

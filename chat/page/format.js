@@ -8,7 +8,7 @@ const timeFormat = new Intl.DateTimeFormat(dateLocale, { hour: 'numeric', minute
 const formatTime = (at) => timeFormat.format(new Date(at));
 const isSameDay = (a, b) => new Date(a).toDateString() === new Date(b).toDateString();
 
-// dateFormatter returns a function that formats a date, with the year unless it is this year.
+// dateFormatter returns a function that formats a date. The year is omitted for the current year.
 function dateFormatter(options) {
   const thisYear = new Intl.DateTimeFormat(dateLocale, options);
   const otherYear = new Intl.DateTimeFormat(dateLocale, { ...options, year: 'numeric' });
@@ -26,7 +26,8 @@ const formatRecent = (at) => (isSameDay(at, Date.now()) ? formatTime(at) : forma
 const formatMemberCount = (count) => t(count === 1 ? '{0} member' : '{0} members', count);
 const joinParts = (...parts) => parts.filter(Boolean).join(' · ');
 
-// translationOf returns the text in the page's language from an object with en and ko, or ''.
+// translationOf takes an object such as { en: 'Sold', ko: '판매 완료' }, and returns the text in the
+// page's language, or '' if there is none.
 function translationOf(translations) {
   const text = translations?.[ko ? 'ko' : 'en'];
   return typeof text === 'string' ? text : '';

@@ -5,7 +5,9 @@ const historyPageSize = 100;
 const maxPagesToTarget = 25; // each page has 200 messages
 const readDelayMs = 300;
 
-let unreadAfter; // the read position when the room was opened, if there were unread messages
+// unreadAfter is the read position at the time when the room was opened. It is undefined if the
+// room had no unread messages.
+let unreadAfter;
 let targetMessageId = ''; // a search result to scroll to
 let readTimer = 0;
 
@@ -29,6 +31,7 @@ async function openRoom() {
   refreshPartner(room);
   refreshItem(room);
   if (room.unread) unreadAfter = room.read ?? '';
+  // room.floor is undefined until the first page of history has been loaded.
   if (room.floor === undefined) {
     await loadOlder(room);
     // The list of rooms does not include the members' read positions, so fetch the room itself.
@@ -47,6 +50,7 @@ async function openRoom() {
 // scrollToTarget loads history back to the target message, and focuses it.
 async function scrollToTarget(room) {
   const id = targetMessageId;
+  // room.floor is the ID of the oldest loaded message, and IDs sort by time.
   for (let page = 0; page < maxPagesToTarget && room.floor > id && !room.loadError; page++) {
     await loadOlder(room, 200);
     if (id !== targetMessageId) return; // the user went elsewhere
@@ -54,13 +58,15 @@ async function scrollToTarget(room) {
   renderNow();
   const node = messageNodes().find((message) => message.dataset.id >= id);
   targetMessageId = '';
-  // Remove the message from the URL, so that the same link works again. The user may already have
-  // followed another link, because the URL changes before hashchange fires.
+  // Remove the message ID from the URL, so that the same link works again. Check the URL first,
+  // because it changes before hashchange fires, and the user may already have followed another
+  // link.
   if (hashParameter('message') === id) history.replaceState(null, '', hashOf(currentRoomId));
   node?.scrollIntoView({ block: 'center' });
   node?.focus();
 }
 
+// loadOlder loads the next page of older messages. room.floor is '' once there are no more.
 async function loadOlder(room, limit = historyPageSize) {
   if (room.loading || room.floor === '') return;
   try {
@@ -80,7 +86,7 @@ function markRead() {
     // it.
     const isWatching = !document.hidden && document.hasFocus() && isAtEnd();
     const room = currentRoom();
-    // Reading a chat request would accept it.
+    // Marking a chat request as read would accept the request, so skip such a room.
     if (isWatching && room && !room.request) sendReadPosition(room);
   }, readDelayMs);
 }
@@ -90,7 +96,8 @@ async function sendReadPosition(room) {
   const previous = room.read;
   if (!last || last.id <= (previous ?? '')) return;
   room.read = last.id;
-  // A reply that is still being sent is already room.last, but is not in room.messages yet.
+  // The room is fully read if no later message exists, or if the later one is the user's own. That
+  // happens while a reply is being sent: it is already room.last, but not in room.messages.
   if (last.id >= (room.last?.id ?? '') || room.last.from === me) room.unread = 0;
   render();
   try {

@@ -1,5 +1,6 @@
-// The item that a room is about. A member supplies its picture and its link, so neither is trusted.
-// Its price and status come only from the service that the link points to.
+// The item that a room is about. A member of the room supplies the item's picture and link, so
+// neither is trusted. The item's price and status come only from the service that the link points
+// to.
 'use strict';
 
 // parseWebURL resolves a URL or a path. It returns undefined unless the result is HTTP or HTTPS.
@@ -12,7 +13,8 @@ function parseWebURL(text) {
 const isSameOrigin = (url) => url?.origin === location.origin;
 
 // itemImageOf returns the URL of the item's picture, or ''. A chat request shows no picture from
-// another site, because fetching it would tell that site that the request was seen.
+// another site, because fetching the picture would reveal to that site that the user has seen the
+// request.
 function itemImageOf(room) {
   const url = parseWebURL(room.item?.image);
   const allowed = isSameOrigin(url) || (url?.protocol === 'https:' && !room.request);
@@ -24,7 +26,8 @@ function itemLinkOf(room) {
   if (!room.item) return '';
   const url = parseWebURL(room.data.url);
   if (url) return isSameOrigin(url) ? url.href : '';
-  // The market's older rooms have only the ID of the listing, which is 16 hex digits.
+  // Older rooms of the market have no data.url. Build the link from the item's ID instead, if that
+  // has the form of a listing ID (16 hex digits).
   const isListing = services.has('market') && /^[0-9a-f]{16}$/.test(room.item.id);
   return isListing ? `${services.get('market')}#l/${room.item.id}` : '';
 }
@@ -35,6 +38,7 @@ const itemTitleOf = (room) => room.currentItem?.title ?? room.item?.title;
 // clears them, because an outdated status would mislead the user.
 async function refreshItem(room) {
   const link = room && parseWebURL(itemLinkOf(room));
+  // The first segment of the link's path is the name of the service.
   const service = link && services.get(link.pathname.split('/')[1]);
   if (!service) return;
   const headers = hasSession ? {} : { 'X-User': me };

@@ -1,8 +1,8 @@
 // The scrolling list of messages. It follows new messages only while the user is at its end.
 'use strict';
 
-// The limit applies while the user is at the end. Older messages are dropped, and are fetched again
-// when the user scrolls up.
+// maxShownMessages limits the list while the user is at its end. Older messages are then dropped,
+// and are fetched again when the user scrolls up.
 const maxShownMessages = 400;
 const endTolerancePx = 40;
 const loadOlderAtPx = 150;
@@ -20,8 +20,9 @@ function scrollToEnd() {
   $('log').scrollTop = $('log').scrollHeight;
 }
 
-// measureScroll returns the scroll position. Unless the user is at the end, the position consists
-// of the first visible message and its offset.
+// measureScroll returns the scroll position. If the user is at the end, the result is { atEnd,
+// range }. Otherwise it is { anchorId, offset }, which are the ID of the first visible message and
+// its distance from the top of the list.
 function measureScroll() {
   if (isAtEnd() && !targetMessageId) return { atEnd: true, range: scrollRange() };
   const anchor = messageNodes().find((node) => offsetInLog(node) + node.offsetHeight > 0);
@@ -69,6 +70,7 @@ function renderOlderButton(room) {
   if (room.loading) text = t('Loading…');
   else if (room.loadError) text = t('Could not load messages. Try again');
   setText($('older'), text);
+  // room.floor is '' once the whole history is loaded.
   $('older').hidden = room.floor === '';
 }
 

@@ -1,11 +1,12 @@
-// Identifies the user, starts the page, and follows the URL: #room=ID&message=ID. In development
-// mode, the URL also has user=NAME.
+// Identifies the user, starts the page, and opens the room and message that the URL names in the
+// form #room=ID&message=ID. In development mode, the URL also has user=NAME.
 'use strict';
 
 const whoamiRetryMs = 2_000;
 
 const hashParameter = (name) => new URLSearchParams(location.hash.slice(1)).get(name) ?? '';
 
+// hashOf returns the URL fragment for a room and, optionally, a message. Empty values are left out.
 function hashOf(room, message) {
   const parameters = { user: !hasSession && me, room, message };
   return '#' + new URLSearchParams(Object.entries(parameters).filter(([, value]) => value));
@@ -83,11 +84,13 @@ async function start() {
   const caller = await fetchCaller();
   services = await siteHeader.services;
   if (!caller) {
+    // The page is at / only if chat was opened without the gateway, which has the login page.
     if (location.pathname !== '/') return logIn();
     $('sign-in').hidden = false;
     $('name-form').replaceWith(t('Open chat through the gateway, and log in there.'));
     return;
   }
+  // caller.open is true in development mode, where callers are not authenticated.
   hasSession = !caller.open;
   me = hasSession ? caller.user : await chooseDevelopmentUser();
   newKey = client.newKey;

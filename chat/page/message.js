@@ -1,7 +1,8 @@
 // Builds the elements of messages.
 'use strict';
 
-const maxGroupGapMs = 5 * 60_000; // a sender's messages this close together share one heading
+// Consecutive messages from one sender share a heading if they are less than this far apart.
+const maxGroupGapMs = 5 * 60_000;
 
 // messageItems returns the items to pass to updateChildren: a room's messages, followed by the ones
 // that are not sent yet.
@@ -66,7 +67,7 @@ const makeTime = (message) => make('time', { dateTime: message.at }, formatTime(
 const makeText = (message) =>
   make('div', { className: 'text' }, message.deleted ? t('Deleted message') : textOf(message));
 
-// makeNotice builds a system message. The page does not need to know its type.
+// makeNotice builds a system message. All types of system message look the same.
 function makeNotice(message) {
   const time = make('div', { className: 'meta' }, makeTime(message));
   return make('div', { className: 'message note' }, make('div', {}, makeText(message), time));

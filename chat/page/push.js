@@ -1,7 +1,7 @@
 // Turns Web Push on and off. worker.js shows the notifications.
 'use strict';
 
-// Browsers offer these only on HTTPS and on localhost.
+// Browsers offer these three APIs only on HTTPS and on localhost.
 const canPush = 'serviceWorker' in navigator && 'PushManager' in window && 'Notification' in window;
 
 const pushDeclinedKey = () => 'push declined ' + me; // in localStorage
@@ -19,7 +19,8 @@ function declinePush() {
 }
 
 async function enablePush() {
-  // This must be first: some browsers show the prompt only directly after a click.
+  // Request the permission before anything else, because some browsers show the prompt only
+  // directly after a click.
   const permission = await Notification.requestPermission();
   if (permission !== 'granted') {
     throw new Error(

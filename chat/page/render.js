@@ -5,7 +5,8 @@ let renderQueued = false;
 let countedAtEvent = -1; // the eventCount when the server was last asked for the unread count
 let countingUnread = false;
 
-// render schedules one update of the document for after the running code has finished its changes.
+// render schedules an update of the document. The update runs once the current code has finished,
+// so several calls cause only one update.
 function render() {
   if (renderQueued) return;
   renderQueued = true;
@@ -48,6 +49,7 @@ function countUnread(list) {
 function renderUnread() {
   if (!loaded) return;
   const listed = [...rooms.values()];
+  // If some rooms are not loaded yet, only the server knows the total.
   if (roomsCursor === undefined) siteHeader.setUnread(countUnread(listed));
   else fetchUnread();
   const elsewhere = countUnread(listed.filter((room) => room.id !== currentRoomId));

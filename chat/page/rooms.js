@@ -3,7 +3,8 @@
 
 let roomsCursor; // for the next page of rooms; undefined if all are loaded
 
-// A response can be older than an event that arrived first. To detect that, events are numbered.
+// A response can be outdated by a stream event that arrived while the request was running. To
+// detect that, the page numbers the events and remembers the number of each room's latest event.
 let eventCount = 0;
 const lastEventOf = new Map(); // by room ID
 
@@ -17,7 +18,8 @@ function recordEvent(id) {
   return rooms.get(id);
 }
 
-// mergeRoom stores a room from the API. Read positions never move back.
+// mergeRoom stores a room from the API. It keeps any known read position that is further ahead than
+// the fetched one.
 function mergeRoom(fetched) {
   const room = chat.room(fetched.id);
   const reads = room.reads ?? new Map();
@@ -28,7 +30,8 @@ function mergeRoom(fetched) {
   const defaults = { name: undefined, last: undefined, data: {}, request: false, settings: {} };
   Object.assign(room, defaults, fetched, { read, reads });
   room.typing ??= new Map();
-  if (room.last && read >= room.last.id) room.unread = 0; // the server may not know this yet
+  // The server may not have received the user's latest read position yet.
+  if (room.last && read >= room.last.id) room.unread = 0;
   rooms.set(room.id, room);
 }
 
@@ -53,7 +56,8 @@ async function loadRooms(cursor) {
 
 // refreshRoom fetches one room, and handles any failure.
 async function refreshRoom(id) {
-  // If a fetch is already running, it notices the new event and fetches again.
+  // If this room is already being fetched, fetchUntilCurrent notices the new event and repeats the
+  // request.
   if (refreshing.has(id)) return;
   refreshing.add(id);
   try {
@@ -64,6 +68,7 @@ async function refreshRoom(id) {
     else showError(error);
   }
   refreshing.delete(id);
+  // The open room's floor is undefined if its history has not been loaded yet.
   if (id === currentRoomId && rooms.has(id) && currentRoom().floor === undefined) openRoom();
   render();
   markRead();
@@ -88,7 +93,7 @@ async function fetchUntilCurrent(id) {
   } while (lastEventOf.get(id) > eventsBefore);
 }
 
-// retryFailedLoads fetches what could not be fetched while the server was unreachable.
+// retryFailedLoads repeats the requests that failed while the server was unreachable.
 function retryFailedLoads() {
   for (const id of staleRooms) refreshRoom(id);
   staleRooms.clear();

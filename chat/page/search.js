@@ -15,8 +15,9 @@ function startSearch() {
   render();
 }
 
-// loadResults continues a search until it has enough to show, because one request scans only a part
-// of the history. It stops when another search starts.
+// loadResults adds at least resultsPerLoad results to a search, if there are that many. This can
+// take several requests, because each request scans only a part of the history. It stops when
+// another search starts.
 async function loadResults(running) {
   const wanted = running.messages.length + resultsPerLoad;
   running.loading = true;

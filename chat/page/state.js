@@ -9,7 +9,8 @@ let chat; // the Chat of client.js, which has the stream, the messages and the s
 let newKey; // from client.js
 let services = new Map(); // the paths of the gateway's services, by name
 
-// rooms holds the listed rooms by ID. Each is a Room of client.js with the API's fields, and:
+// rooms holds the listed rooms by ID. Each is a Room object of client.js. It has the fields of a
+// room in the API, and also these:
 //   reads      Map from a member to the ID of the last message that they have read
 //   typing     Map from a member who is typing to the timer that removes them
 //   loadError  why the last page of history could not be loaded

@@ -1,5 +1,5 @@
-// Applies the events of the stream to the rooms. client.js stores the messages themselves, which it
-// does right after the handler here has returned.
+// Applies the events of the stream to the rooms. The handlers here do not have to store messages,
+// because client.js does that right after a handler has returned.
 'use strict';
 
 const typingShownMs = 4_000;
@@ -44,6 +44,7 @@ const eventHandlers = {
     recordEvent(message.room);
   },
 
+  // If the message was a duplicate, stays is the ID of the original.
   deleted({ room: id, id: messageId, stays }) {
     const room = recordEvent(id);
     if (!room) return;

@@ -1,4 +1,4 @@
-// The Korean for each English text of the page. {0} stands for a value.
+// The Korean translation of each English text on the page. {0} is replaced with a value.
 'use strict';
 
 const korean = {

@@ -17,8 +17,9 @@ function nameOf(user) {
 const namesOf = (users) => [...users].map(nameOf).join(', ');
 const isGone = (user) => Boolean(personOf(user).gone);
 
-// queueLookup collects the users that one render needs into a single call of loadPeople. That
-// function caches its results, so only failed lookups cause another request.
+// queueLookup collects the users that one render needs, and passes them to a single call of
+// loadPeople. It queues a user again after nameRetryMs. loadPeople caches its results, so that
+// causes another request only if the earlier lookup failed.
 function queueLookup(user) {
   if (Date.now() - (lookupTimes.get(user) ?? 0) < nameRetryMs) return;
   lookupTimes.set(user, Date.now());
