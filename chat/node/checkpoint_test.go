@@ -391,7 +391,7 @@ func TestDamageWhileRunning(t *testing.T) {
 	// Each case has the name pattern of the file to damage, and an operation that reads that file.
 	readers := map[string]struct {
 		file string
-		find func(n *Node, id room.ID) error
+		read func(n *Node, id room.ID) error
 	}{
 		"history": {"commands", func(n *Node, id room.ID) error {
 			_, _, err := n.History(id, "ana", "", "", 10)
@@ -408,12 +408,12 @@ func TestDamageWhileRunning(t *testing.T) {
 	}
 	for name, reader := range readers {
 		t.Run(name, func(t *testing.T) {
-			forEachLayout(t, func(t *testing.T, r *restartFixture) { testDamage(t, r, reader.file, reader.find) })
+			forEachLayout(t, func(t *testing.T, r *restartFixture) { testDamage(t, r, reader.file, reader.read) })
 		})
 	}
 }
 
-func testDamage(t *testing.T, r *restartFixture, pattern string, find func(*Node, room.ID) error) {
+func testDamage(t *testing.T, r *restartFixture, pattern string, read func(*Node, room.ID) error) {
 	var want string
 	aborted := serve.Abortable(t.Context(), func(ctx context.Context) error {
 		n, err := Open(ctx, r.config())
@@ -425,7 +425,7 @@ func testDamage(t *testing.T, r *restartFixture, pattern string, find func(*Node
 		paths, _ := filepath.Glob(filepath.Join(historyDir(r.dir), pattern))
 		corruptFile(t, paths[0])
 
-		errs := []error{find(n, id)}
+		errs := []error{read(n, id)}
 		_, err = n.Write(t.Context(), post("ana", id, "too late"), "")
 		errs = append(errs, err)
 		_, err = n.Unseen(notify.Message{ID: posted.ID.String(), Room: id.String(), From: "ana"})

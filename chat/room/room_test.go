@@ -776,8 +776,8 @@ func TestDuplicatesCollapseIntoOriginal(t *testing.T) {
 		Text: "x", KeyHash: 1, RequestHash: 1}
 	edited := Event{Kind: Edited, ID: b.Next(now.Add(3 * time.Second)), By: "ana", Room: created.ID,
 		Message: second.ID, Text: "y"}
-	late := now.Add(100 * KeyRetention)
-	other := Event{Kind: Posted, ID: a.Next(late), By: "bo", Room: created.ID, Text: "much later"}
+	monthsLater := now.Add(100 * KeyRetention)
+	other := Event{Kind: Posted, ID: a.Next(monthsLater), By: "bo", Room: created.ID, Text: "much later"}
 	for name, order := range map[string][]int{
 		"in order":                      {0, 1, 2, 3, 4},
 		"backwards":                     {0, 3, 2, 1, 4},
