@@ -69,6 +69,7 @@ func TestTicketIsAcceptedOnlyOnce(t *testing.T) {
 		issuerClock := &fakeClock{start.Add(skew)}
 		redeemer := NewTickets([]byte(sharedSecret), clock.now)
 		issuer := NewTickets([]byte(sharedSecret), issuerClock.now)
+		// Vary the time of issue, so that the tickets fall at different points of a replay window.
 		for wait := time.Duration(0); wait < 3*replayWindow; wait += 7 * time.Second {
 			clock.Time, issuerClock.Time = clock.Add(wait), issuerClock.Add(wait)
 			text, _ := issuer.issue(serve.Identity{User: "minji"})
@@ -87,8 +88,8 @@ func TestTicketIsAcceptedOnlyOnce(t *testing.T) {
 	}
 }
 
-// A ticket is rejected once it has expired, and also if it expires later than any valid ticket
-// could.
+// A ticket is rejected once it has expired. It is also rejected if its expiry time is so far in the
+// future that the issuer's clock must be ahead by more than maxClockSkew.
 func TestExpiredAndFutureTicketsAreRejected(t *testing.T) {
 	clock, futureClock := &fakeClock{start}, &fakeClock{start.Add(maxClockSkew + time.Second)}
 	tickets := NewTickets([]byte(sharedSecret), clock.now)
@@ -104,13 +105,16 @@ func TestExpiredAndFutureTicketsAreRejected(t *testing.T) {
 	}
 }
 
-// After maxUsedTickets, further tickets are rejected until the next replayWindow starts.
+// Once maxUsedTickets tickets have been used, further tickets are rejected until the next
+// replayWindow starts.
 func TestUsedTicketsAreBounded(t *testing.T) {
 	clock := &fakeClock{start}
 	tickets := NewTickets(nil, clock.now)
+	// Fill the set of used tickets with distinct nonces.
 	for n := range maxUsedTickets {
 		tickets.used[nonce{byte(n), byte(n >> 8), byte(n >> 16)}] = struct{}{}
 	}
+	// The first ticket is redeemed in the full window, and the second in the next window.
 	for _, want := range []error{errInvalidTicket, nil} {
 		text, _ := tickets.issue(serve.Identity{User: "minji"})
 		if _, err := tickets.redeem(text); err != want {

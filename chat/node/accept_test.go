@@ -50,6 +50,7 @@ func TestMembershipChangesInOneSlot(t *testing.T) {
 	n.state.Apply(0, created)
 	batch := newBatchState(now, clock)
 	join := func(user string) room.Event { return room.Event{Kind: room.Joined, By: user, Target: user} }
+	// The channel has space for two more members. All of these requests are in one batch.
 	for _, test := range []struct {
 		event    room.Event
 		deferred bool
@@ -97,7 +98,7 @@ func TestMessagesAndOtherWritesHaveSeparateLimits(t *testing.T) {
 	}
 }
 
-// linearizableLog is an in-memory log that reports linearizable reads, like etcd.
+// linearizableLog is an in-memory log that claims to have linearizable reads, as etcd does.
 type linearizableLog struct{ *enginetest.Memory }
 
 func (linearizableLog) Linearizable() bool { return true }
@@ -136,6 +137,7 @@ func TestStrangersPerDay(t *testing.T) {
 	}
 	slot := newBatchState(now, clock)
 	testcheck.NoError(t, createGroup(slot, "ana", "bo", "chae"))
+	// ana has now contacted two of the three strangers that the limit allows per day.
 	for _, test := range []struct {
 		after  time.Duration
 		others []string

@@ -15,7 +15,8 @@ import (
 	"dongne/internal/testutil/testcheck"
 )
 
-// BenchmarkPost sends 100-byte messages, each acknowledged after its fsync, by 1, 16 and 64 callers.
+// BenchmarkPost sends 100-byte messages from 1, 16 and 64 concurrent callers. Each message is
+// acknowledged after its fsync.
 func BenchmarkPost(b *testing.B) {
 	for _, callers := range []int{1, 16, 64} {
 		b.Run(fmt.Sprint(callers, "callers"), func(b *testing.B) {
@@ -121,8 +122,8 @@ func BenchmarkResumeStreams(b *testing.B) {
 	b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(b.N)/clients, "µs/client")
 }
 
-// BenchmarkSearch pages through 100,000 messages of about 60 bytes in 100 rooms, searching for a
-// word that none contains.
+// BenchmarkSearch pages through 100,000 messages of about 60 bytes in 100 rooms. It searches for a
+// word that none of the messages contains.
 func BenchmarkSearch(b *testing.B) {
 	const messages, rooms = 100_000, 100
 	n := open(b, b.TempDir())
@@ -173,7 +174,7 @@ func BenchmarkExport(b *testing.B) {
 	b.ReportMetric(float64(int64(peak)-int64(before))/1e6, "MB-more")
 }
 
-// BenchmarkErase rewrites a log to erase one message.
+// BenchmarkErase measures how long Erase takes to rewrite a large log that has one deleted message.
 func BenchmarkErase(b *testing.B) {
 	dir := b.TempDir()
 	writeMessages(b, dir, *startMessages)

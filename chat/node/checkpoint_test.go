@@ -98,7 +98,8 @@ func (r *restartFixture) config() Config {
 
 func (r *restartFixture) open() *Node { return openWith(r.t, r.config()) }
 
-// loadedEntries returns the number of entries in the checkpoint that the last node started from.
+// loadedEntries returns the number of entries in the checkpoint that the most recently opened node
+// started from. It takes the number from that node's log output.
 func (r *restartFixture) loadedEntries() (entries int) {
 	_, line, _ := strings.Cut(r.logged.String(), "history opened")
 	_, number, _ := strings.Cut(line, "entries=")
@@ -162,8 +163,8 @@ func replaceDir(t *testing.T, dir, source string) {
 	testcheck.NoError(t, os.CopyFS(dir, os.DirFS(source)))
 }
 
-// corruptFile inverts the second half of a file in place, so that a memory mapping of it changes
-// too.
+// corruptFile inverts the bits in the second half of a file. It writes in place, so that a node
+// that has mapped the file into memory sees the change too.
 func corruptFile(t *testing.T, path string) {
 	data, err := os.ReadFile(path)
 	testcheck.NoError(t, err)
@@ -198,6 +199,9 @@ func writeRandomEvents(t *testing.T, n *Node, rng *rand.Rand, requests int) {
 		if len(rooms) > 0 && rng.IntN(10) > 0 {
 			r := rooms[rng.IntN(len(rooms))]
 			event = room.Event{By: by, Room: r.ID, Kind: room.Posted, Text: fmt.Sprint("text ", i)}
+			// Draw one of the first 12 kinds. If no case below applies, the event stays a new
+			// message. DataChanged is not tested here, so its number is used to select an
+			// occasional DeletedAll.
 			switch kind := room.Kind(rng.IntN(12)); {
 			case kind == room.Joined || kind == room.Left || kind == room.Blocked || kind == room.Unblocked:
 				event = room.Event{By: by, Room: r.ID, Kind: kind, Target: other}
@@ -222,8 +226,8 @@ func writeRandomEvents(t *testing.T, n *Node, rng *rand.Rand, requests int) {
 	}
 }
 
-// visibleState returns a dump of everything that users can observe on a node, which is its stream
-// position, presence peers, search results, rooms and histories.
+// visibleState returns a dump of everything that users can observe on a node: the stream position,
+// and each user's presence peers, search results, rooms and message histories.
 func visibleState(t *testing.T, n *Node) string {
 	t.Helper()
 	var b strings.Builder
@@ -249,8 +253,8 @@ func visibleState(t *testing.T, n *Node) string {
 	return b.String()
 }
 
-// A node that saves a checkpoint after every write, and is restarted or killed, has the same
-// visible state as one that rebuilds it from the logs.
+// A node that saves a checkpoint after every write has the same visible state after a restart or a
+// kill. So does a node that has no checkpoint and rebuilds its state from the logs.
 func TestCheckpointsEqualMemory(t *testing.T) {
 	forEachLayout(t, func(t *testing.T, r *restartFixture) {
 		rng := rand.New(rand.NewPCG(uint64(len(r.logs)), 1))
@@ -266,7 +270,7 @@ func TestCheckpointsEqualMemory(t *testing.T) {
 			testcheck.NoError(t, n.Close())
 
 			killed := round%2 == 1
-			if killed { // the history files have data that the manifest does not list yet
+			if killed { // restore the old history, and add the leftovers of an unfinished save
 				manifest, err := os.ReadFile(filepath.Join(beforeCrash, "MANIFEST"))
 				testcheck.NoError(t, err)
 				commands, err := os.ReadFile(filepath.Join(historyDir(r.dir), "commands"))
@@ -413,6 +417,8 @@ func TestDamageWhileRunning(t *testing.T) {
 	}
 }
 
+// testDamage damages the history file that matches a pattern while a node is running. It checks
+// that the read function and later requests fail, and that the node recovers after a restart.
 func testDamage(t *testing.T, r *restartFixture, pattern string, read func(*Node, room.ID) error) {
 	var want string
 	aborted := serve.Abortable(t.Context(), func(ctx context.Context) error {
@@ -444,7 +450,8 @@ func testDamage(t *testing.T, r *restartFixture, pattern string, read func(*Node
 	r.wantState(want)
 }
 
-// If a slot is durable but cannot be applied, its request must not be reported as having no effect.
+// If a slot is durable but cannot be applied, the request in it takes effect after the rebuild. Its
+// error must therefore not report the outcome "not applied".
 func TestDamageWhileApplying(t *testing.T) {
 	forEachLayout(t, func(t *testing.T, r *restartFixture) {
 		n := r.open()
@@ -463,6 +470,7 @@ func TestDamageWhileApplying(t *testing.T) {
 		n.Close()
 		n = r.open()
 		defer n.Close()
+		// The log has 7 entries: the group, five messages and the deletion.
 		if _, _, err := n.History(id, "ana", "", "", 10); err != nil || n.entryCount() != 7 {
 			t.Errorf("after the rebuild: %d entries, %v; want 7", n.entryCount(), err)
 		}

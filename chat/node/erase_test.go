@@ -70,7 +70,7 @@ func TestEraseSurvivesKillAtEveryStep(t *testing.T) {
 		!dirContains(t, historyDir(original), "secret") {
 		t.Fatal("the deleted text is not in both the log and the history")
 	}
-	// Erase must also delete any further history directory.
+	// Add a second history directory, which Erase must delete too.
 	testcheck.NoError(t, os.CopyFS(historyDir(original)+".2", os.DirFS(historyDir(original))))
 	want := historyOf(t, original, id)
 	for killStep, completed := 1, false; !completed; killStep++ {
@@ -93,6 +93,8 @@ func TestEraseSurvivesKillAtEveryStep(t *testing.T) {
 			if completed && dirContains(t, dir, "secret") {
 				t.Error("a file still has the deleted text")
 			}
+			// The first Erase finishes any remaining work. The second finds nothing to erase, so it
+			// must keep the checkpoint that historyOf has saved.
 			for range 2 {
 				if diff := cmp.Diff(want, historyOf(t, dir, id)); diff != "" {
 					t.Fatalf("the history has changed (-want +got):\n%s", diff)
@@ -116,6 +118,7 @@ func TestEraseExpiredMessages(t *testing.T) {
 	dir := t.TempDir()
 	id := writeErasableData(t, dir)
 	result, err := Erase(t.Context(), dir, room.Retention{room.Group: time.Hour}, time.Now().Add(2*time.Hour))
+	// The 5 erased texts are four messages and one edit.
 	if err != nil || result.Messages != 5 || dirContains(t, dir, "kept") {
 		t.Errorf("Erase = %+v, %v, with expired texts on disk: %v; want 5 messages erased and false",
 			result, err, dirContains(t, dir, "kept"))
@@ -146,8 +149,9 @@ func TestEraseNeedsAStoppedNode(t *testing.T) {
 	}
 }
 
-// A node or a second Erase must not mistake a running Erase for an interrupted one and delete its new
-// log, which is about to replace the old one.
+// While Erase is running, a starting node or a second Erase must fail. Otherwise they would mistake
+// the running Erase for an interrupted one, and delete the new log that is about to replace the old
+// one.
 func TestStartDuringErase(t *testing.T) {
 	dir := t.TempDir()
 	id := writeErasableData(t, dir)

@@ -97,6 +97,8 @@ func TestCoveredBy(t *testing.T) {
 	add(a, 40)
 	add(b, 20) // arrives after an event with a higher ID
 	add(b, 30)
+	// In each case, covered is the expected result for each of the four records above, and below is
+	// the lowest ID that the vector does not cover.
 	for _, test := range []struct {
 		seen    gossip.Vector
 		covered []bool

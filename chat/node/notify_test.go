@@ -12,6 +12,7 @@ import (
 func TestCurrentOfUnknownMessage(t *testing.T) {
 	n := open(t, t.TempDir())
 	defer n.Close()
+	// The position refers to entry 5 of node n2, which this node does not have.
 	m := notify.Message{ID: "0sn59w8fg01vb", Room: "fvadadh0cafps", Position: "n2.1:5"}
 	_, _, err := n.Current(m, []string{"junho"})
 	if err == nil || !strings.Contains(err.Error(), "not reached") {

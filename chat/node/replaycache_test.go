@@ -73,7 +73,7 @@ func TestCacheKeepsTwoGenerations(t *testing.T) {
 			}
 		}
 	}
-	get(1, 2, 3, 1, 4, 1, 5, 6) // 4 starts a new generation
+	get(1, 2, 3, 1, 4, 1, 5, 6) // a generation holds three keys, so 4 starts a new one
 	get(1, 2, 3)                // still cached in the previous generation
 	get(7)                      // starts another generation, which evicts 1 to 3
 	get(1)
@@ -95,6 +95,7 @@ func TestPositionAt(t *testing.T) {
 	a, b := gossip.Origin{Node: "n1", Incarnation: 7}, gossip.Origin{Node: "n2", Incarnation: 1 << 40}
 	j := newJournal(history.New())
 	for i := range 5 {
+		// The first four bytes of an event are its checksum, which is all that the journal reads.
 		event := []byte{0, 0, 0, byte(i * 7)}
 		j.add(entryID{a, uint64(i + 1)}, 0, event, event)
 		j.add(entryID{b, uint64(i + 1)}, 0, event, event)

@@ -71,8 +71,8 @@ func TestStoreOutageIsLogged(t *testing.T) {
 	})
 }
 
-// Unlike a gossip log, a shared store that has lost messages cannot be repaired, so the node must
-// not start.
+// If a shared store has lost messages, there are no peers to fetch them from, as there are with a
+// gossip log. The node must therefore not start.
 func TestSharedStoreOlderThanCheckpoint(t *testing.T) {
 	endpoint := etcdtest.Start(t, 1).Endpoints()[0]
 	config := testConfig(t.TempDir())
@@ -84,7 +84,8 @@ func TestSharedStoreOlderThanCheckpoint(t *testing.T) {
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
-	// Delete all slots of the shard, which are the keys with this prefix.
+	// Delete all slots of the shard, which are the keys with the prefix "chat/shard-0/". The range
+	// ends at "chat/shard-00" because "0" is the character that follows "/".
 	keyRange, err := json.Marshal(map[string][]byte{
 		"key": []byte("chat/shard-0/"), "range_end": []byte("chat/shard-00"),
 	})

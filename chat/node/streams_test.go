@@ -10,7 +10,7 @@ import (
 	"dongne/internal/history"
 )
 
-// laggingLog is a fake log that may lag behind other nodes for one origin only.
+// laggingLog is a fake log that can receive more entries of one origin, and of no other.
 type laggingLog struct {
 	eventLog
 	origin gossip.Origin
@@ -22,6 +22,8 @@ func (l laggingLog) mayLag(o gossip.Origin) bool { return o == l.origin }
 // for entries that can never arrive.
 func TestCatchUpWaitsOnlyForPossibleEntries(t *testing.T) {
 	active, unknown := gossip.Origin{Node: "n2", Incarnation: 1}, gossip.Origin{Node: "n2", Incarnation: 2}
+	// The node starts with entry 1 of the active origin. It applies entry 2 after one second, and
+	// entry 3 after two seconds.
 	for name, test := range map[string]struct {
 		seen     gossip.Vector
 		wantWait time.Duration

@@ -18,8 +18,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// wantTexts checks the texts of the notifications since the last call. It lists the pushes first,
-// and then the webhook events.
+// wantTexts checks the texts of the notifications that were sent since the last call. The expected
+// texts of the pushes come first, and those of the webhook events follow. The when argument
+// describes the moment for the failure message.
 func (c *cluster) wantTexts(when string, want ...string) {
 	c.t.Helper()
 	pushes, hooks := c.network.takeRequests()
@@ -168,9 +169,9 @@ func TestPushWhenSessionCheckFails(t *testing.T) {
 	})
 }
 
-// In this data directory, written by commit 69627d4, junho subscribed browser 1 and got one push.
-// The subscription has no session, so its pushes contain nothing private until it is registered
-// again.
+// The test data was written by commit 69627d4. In it, junho has subscribed browser 1 and received
+// one push. That version stored no session with a subscription, so pushes to the browser contain
+// nothing private until it is registered again.
 func TestOldSubscriptionGetsNoPrivateData(t *testing.T) {
 	const key = "BIjNhcmfvsEL8epXGe4p1GQ8qrEEYFctzDHMu4XicCCzeMiZiX85j8HB98VAYaodwjok9gPSQLpsEC8NJ30iEz4"
 	dir := servetest.Stored(t, "testdata/69627d4.tar.gz")
@@ -229,6 +230,8 @@ func (l *lineCounter) Write(line []byte) (int, error) {
 
 func TestRejectionIsExplained(t *testing.T) {
 	const defaultContact = "mailto:webmaster@localhost"
+	// Each case counts the log lines that contain a text, after the push service has rejected two
+	// pushes. The warning about the contact is logged once, and the reason once per push.
 	for _, test := range []struct {
 		contact, text string
 		lines         int32

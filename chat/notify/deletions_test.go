@@ -32,6 +32,8 @@ func TestDeletedUsersLoseSubscriptions(t *testing.T) {
 		testwait.Eventually(t, "the removal of "+user, func() bool { return len(n.browsers(user)) == 0 })
 	}
 	n := c.open("n1") // without credentials
+	// The names say what happens to each user: "early" is deleted before the notifier follows the
+	// feed, "live" while it does, and "meanwhile" while it is stopped. "disabled" is only disabled.
 	for i, user := range []string{"early", "live", "live", "meanwhile", "disabled"} {
 		c.subscribeInSession(n, user, "s", i)
 	}

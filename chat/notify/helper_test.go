@@ -25,8 +25,8 @@ import (
 	"dongne/internal/webpush/webpushtest"
 )
 
-// fakeChat is an in-memory Chat with one room. A position is the 1-based number of the next
-// message.
+// fakeChat is an in-memory Chat with one room. Its messages are numbered from 1, and a position is
+// the number of the next message to read.
 type fakeChat struct {
 	mu           sync.Mutex
 	messages     []Message
@@ -251,7 +251,8 @@ func (c *cluster) open(name string) *Notifier {
 	return n
 }
 
-// subscribe registers a browser of a user, in the session "s_" + user.
+// subscribe registers the browser with the given number for a user, and returns the subscription's
+// ID. The session is named "s_" followed by the user's name.
 func (c *cluster) subscribe(n *Notifier, user string, browser int) string {
 	c.t.Helper()
 	return c.subscribeInSession(n, user, "s_"+user, browser)

@@ -85,6 +85,8 @@ func TestMessagesAreSkippedWithoutSubscribers(t *testing.T) {
 		c.chat.post("junho")
 		advance(time.Minute)
 		pushes, _ := c.network.takeRequests()
+		// The last few messages before the subscription may not have been skipped yet, so they can
+		// cause pushes too.
 		if len(pushes) == 0 || len(pushes) > 5 || !strings.Contains(pushes[len(pushes)-1].Text, "text 101") {
 			t.Errorf("after subscribing: got pushes %+v, want 1 to 5 that end with text 101", pushes)
 		}
@@ -106,6 +108,7 @@ func TestExactlyOnePushAcrossRestarts(t *testing.T) {
 				users := [][]string{nil, {"junho"}, {"junho", "sora"}, {"nobody"}}[rng.IntN(4)]
 				id := c.chat.post(users...)
 				if !slices.Contains(users, "nobody") { // that user has no browser
+					// junho has browser 1, and sora has browser 2.
 					for i := range users {
 						want = append(want, fmt.Sprintf("/browser/%d %s", i+1, id))
 					}

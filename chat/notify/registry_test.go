@@ -98,6 +98,8 @@ func TestFirstDecisionWinsAndOldEventsExpire(t *testing.T) {
 	if err := decide("1", "3", event{ID: "m1"}); !errors.Is(err, errAlreadyHandled) {
 		t.Errorf("a second decision from the same position = %v, want %v", err, errAlreadyHandled)
 	}
+	// Add the events m2 to m7. Only four events of this size fit into maxRecipients, so m1 to m3
+	// are dropped.
 	manyUsers := make([]string, maxRecipients/4)
 	chat.edit("m1", "text")
 	for i := range 6 {
@@ -127,7 +129,8 @@ func TestFirstDecisionWinsAndOldEventsExpire(t *testing.T) {
 	}
 }
 
-// trimmable is an exclusive engine that can be trimmed like a log in files, but needs no fsync.
+// trimmable is an in-memory engine that behaves like a log in files: it has a single writer and can
+// be trimmed. Unlike files, it needs no fsync.
 type trimmable struct{ *enginetest.Memory }
 
 func (trimmable) Exclusive() bool          { return true }

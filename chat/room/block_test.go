@@ -127,6 +127,7 @@ func TestBlockLimits(t *testing.T) {
 	fx.wantRejected("blocking an unblocked user over the limit", block("u0"), ErrFull)
 
 	fx.mustWrite(unblock("ana"))
+	// Fill bo's map of blocks with entries for users who were blocked and then unblocked.
 	blocks := fx.state.users["bo"].blocks
 	for i := 0; len(blocks) < maxEverBlocked; i++ {
 		blocks[fmt.Sprint("unblocked", i)] = toggle{}

@@ -52,8 +52,8 @@ func TestChatRequestUntilAccepted(t *testing.T) {
 	}
 }
 
-// Marking a message as read accepts the request, for the sake of clients that do not support chat
-// requests.
+// Marking a message as read accepts the chat request, because some clients have no other way to
+// accept one.
 func TestReadingAcceptsChatRequest(t *testing.T) {
 	fx := newFixture(t)
 	id := fx.mustWrite(create(Group, "ana", "bo")).ID
@@ -95,8 +95,8 @@ func TestRequestsAreBounded(t *testing.T) {
 	fx := newFixture(t)
 	friends := fx.mustWrite(create(Group, "bo", "chae")).ID
 	fx.mustWrite(Event{Kind: Accepted, By: "chae", Room: friends})
-	// Apply the events without validation, as if other nodes had accepted them. Each sender sends
-	// its maximum number of requests.
+	// Create one request less than the total limit. Each sender sends its maximum number of
+	// requests. The events are applied without validation, as if other nodes had accepted them.
 	for i := range MaxChatRequests - 1 {
 		by := fmt.Sprint("bad", i/MaxChatRequestsPerSender)
 		event := Event{Kind: Created, ID: fx.clock.Next(now), By: by, RoomKind: Group,

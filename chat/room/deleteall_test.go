@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// Streams get a reset if a user has many messages, or a few that are far apart in a long room.
+// After a DeletedAll event, streams get one "deleted" update for each message. Each member gets a
+// "reset" instead if the user had many messages, or a few that are far apart in a long history.
 func TestDeletedAllUpdates(t *testing.T) {
 	for name, test := range map[string]struct {
 		deletedMessages int // by ana

@@ -52,7 +52,7 @@ func (fx *fixture) withKey(key string) *fixture {
 	return fx
 }
 
-// try accepts a request and applies its event, if it has one.
+// try passes a request to Accept, and applies the resulting event if there is one.
 func (fx *fixture) try(event Event) (Result, []Update, error) {
 	result, done, err := fx.state.Accept(&event, fx.key, fx.clock.Next(fx.now))
 	fx.key = ""

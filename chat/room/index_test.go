@@ -10,7 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// A memoryDisk is a history.Disk in memory. It supports only indexes, whose files are written once.
+// A memoryDisk is a history.Disk in memory. It supports only index files, because those are written
+// once and never appended to.
 type memoryDisk struct{ content []byte }
 
 func (d *memoryDisk) WriteAt(b []byte, offset int64) (int, error) {

@@ -52,6 +52,7 @@ func TestSystemMessages(t *testing.T) {
 	}
 	paid.Type = ""
 	fx.wantRejected("without a type", paid, ErrNotMember)
+	// No room has the ID 5.
 	paid.Type, paid.Room = "paid", 5
 	fx.wantRejected("to an unknown room", paid, ErrRoomUnknown)
 	paid.Room = fx.mustWrite(create(Direct, "chae", "ana")).ID
@@ -99,8 +100,8 @@ func TestBodyValidation(t *testing.T) {
 	}
 }
 
-// Any user who may rename a room can replace its data. In a direct room, both users can, unless the
-// other one blocks them.
+// Any user who is allowed to rename a room can replace its data. In a direct room, either user can
+// replace the data, unless the other user blocks them.
 func TestRoomData(t *testing.T) {
 	fx := newFixtureWithBlock(t)
 	direct := fx.mustWrite(Event{Kind: Created, By: "bo", RoomKind: Direct,

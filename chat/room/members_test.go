@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// Leaving a direct room removes it only for the user who left. It returns when the other user sends
-// a message, or when the user who left opens it again.
+// Leaving a direct room removes the room only for the user who left. The room reappears when the
+// other user sends a message, or when the user who left opens it again.
 func TestLeaveDirectRoom(t *testing.T) {
 	fx := newFixture(t)
 	id := fx.mustWrite(create(Direct, "ana", "bo")).ID

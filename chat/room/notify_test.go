@@ -10,7 +10,8 @@ import (
 // not yet accepted the group.
 func TestMembersToNotify(t *testing.T) {
 	fx := newFixture(t)
-	// ana is the author. The other members are named after what they do, and "waits" does nothing.
+	// ana is the author. The other members are named after what they do. "stranger" does not accept
+	// the group, and "waits" accepts it and does nothing else.
 	members := []string{"ana", "blocks", "muted", "read", "stranger", "waits"}
 	id := fx.mustWrite(create(Group, members...)).ID
 	for _, name := range members[1:] {

@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// A message that sorts before the read position, but that the reader's node did not have, is unread
-// until it is read on a node that has it. The result does not depend on the order in which events
-// arrive.
+// A message is late if it sorts before the read position but the reader's node did not have it. It
+// stays unread until it is read on a node that has it. The result does not depend on the order in
+// which events arrive.
 func TestLateMessageIsUnread(t *testing.T) {
 	clock := NewClock("n1")
 	created := createdGroup(clock, users)
@@ -64,8 +64,11 @@ func TestLateOriginalOfReadDuplicateIsRead(t *testing.T) {
 	first, second := posted(), posted()
 	read := Event{Kind: Read, ID: clock.Next(now),
 		Reads: []ReadPosition{{User: "bo", Room: created.ID, Message: second.ID}}}
+	// The reader's node lacked record 1, which is the original message.
 	read.HadRecord = func(record uint32) bool { return record != 1 }
 	w := &world{events: []Event{created, first, second, read}}
+	// The numbers are indexes into w.events. The original arrives last, and then in its proper
+	// place.
 	for _, order := range [][]int{{0, 2, 3, 1}, {0, 1, 2, 3}} {
 		if r, err := w.apply(order).Room(created.ID, "bo"); r.Unread != 0 || err != nil {
 			t.Errorf("in the order %v, bo has %d unread messages (error %v), want 0", order, r.Unread, err)
@@ -92,7 +95,8 @@ func TestReadPositionsRespectBlocks(t *testing.T) {
 	}
 }
 
-// A first read position in a long room looks only at the messages that its node may have missed.
+// When a user reads a room with a long history for the first time, Apply checks only the messages
+// from Event.HadBelow onward.
 func TestReadSkipsCoveredMessages(t *testing.T) {
 	fx := newFixture(t)
 	id := fx.mustWrite(create(Group, users...)).ID

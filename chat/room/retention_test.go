@@ -87,6 +87,7 @@ func TestMessageAfterManyExpiredOnes(t *testing.T) {
 	if unread := fx.roomFor("bo", id).Unread; unread != 1 {
 		t.Errorf("got %d unread messages, want 1", unread)
 	}
+	// The room's ID is older than all of its messages, so this reads forward from the start.
 	page, _, err := fx.state.History(id, "bo", 0, id, 10)
 	if err != nil || len(page) != 1 || page[0].ID != recent {
 		t.Errorf("got the page %v, %v; want only %v", page, err, recent)

@@ -35,8 +35,8 @@ func newWorld(t *rapid.T) *world {
 	return w
 }
 
-// pauses are the possible intervals between two events. Most are short, and the long ones are close
-// to KeyRetention.
+// pauses are the possible intervals between two events. Most are short. The long ones add up to
+// times just below and above KeyRetention.
 var pauses = []time.Duration{
 	0, 0, time.Millisecond, time.Millisecond, time.Second, 7 * time.Hour, 13 * time.Hour, 25 * time.Hour,
 }
@@ -166,6 +166,7 @@ func (w *world) drawEvent() {
 		event := Event{Kind: Posted, Room: room(), By: w.drawUser(), Text: fmt.Sprint(len(w.events)),
 			Accepts: rapid.Bool().Draw(w.t, "accepts")}
 		if n := rapid.IntRange(0, 3).Draw(w.t, "key"); n > 0 { // equal keys always have equal requests
+			// The hash depends on both the key and the sender, as a real key hash does.
 			event.KeyHash = uint64(10*n + slices.Index(users, event.By))
 			event.RequestHash, event.Text = uint64(event.Room)+event.KeyHash, "keyed"
 		}
@@ -222,13 +223,14 @@ func (w *world) sortCausally(order []int) []int {
 	return sorted
 }
 
-// appliedEvents returns the indexes of the events that are not pending.
+// appliedEvents returns the indexes of all events except the pending ones.
 func (w *world) appliedEvents(pending []int) []int {
 	return slices.DeleteFunc(w.inOrder(), func(i int) bool { return slices.Contains(pending, i) })
 }
 
-// mustWait reports whether event i depends on a pending event. An event in a direct room depends on
-// the room's creation, and an event with HadRecord depends on the messages that its node had.
+// mustWait reports whether event i depends on one of the pending events, which have not been
+// applied yet. An event in a direct room depends on the room's creation. An event with HadRecord
+// depends on the messages that its node had.
 func (w *world) mustWait(i int, pending []int) bool {
 	event := &w.events[i]
 	createsRoom := func(k int) bool { return w.events[k].Kind == Created && w.events[k].Room == event.Room }
@@ -332,7 +334,8 @@ func TestEventsCommute(t *testing.T) {
 	})
 }
 
-// diffViews, on which TestEventsCommute relies, detects a single missing event of several kinds.
+// TestEventsCommute relies on diffViews. This test checks that diffViews notices when one state has
+// missed a single event, for several kinds of event.
 func TestDiffViewsDetectsMissedEvent(t *testing.T) {
 	clock := NewClock("n1")
 	created := createdGroup(clock, users)
@@ -451,8 +454,9 @@ func (c *client) diffHistory(s *State) string {
 	return ""
 }
 
-// A client that applies the updates ends up with the history, regardless of the order of events. So
-// does a second client that disconnects in the middle and catches up through Replay.
+// A client that applies the updates ends up showing the same messages as History, regardless of the
+// order of events. So does a second client that disconnects in the middle and catches up with
+// Replay.
 func TestUpdatesReproduceHistory(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := drawWorld(t)
@@ -638,6 +642,8 @@ func TestAccept(t *testing.T) {
 	fx.mustWrite(Event{Kind: Blocked, By: "bo", Target: "ana"})
 	fx.mustWrite(Event{Kind: Joined, By: "chae", Room: channel, Target: "chae"})
 
+	// The small numbers below (5, 7 and 9) are IDs that no room or message has. The key "k" was
+	// already used for ana's "hello" in the group.
 	for _, test := range []struct {
 		name  string
 		event Event
@@ -766,7 +772,7 @@ func TestDirectRoomAtRoomLimit(t *testing.T) {
 }
 
 // When both sides of a partition accept the same request, the earlier message becomes the original.
-// An edit of the duplicate applies to it.
+// An edit of the duplicate applies to the original.
 func TestDuplicatesCollapseIntoOriginal(t *testing.T) {
 	a, b := NewClock("n1"), NewClock("n2")
 	created := createdGroup(a, users)
@@ -778,6 +784,8 @@ func TestDuplicatesCollapseIntoOriginal(t *testing.T) {
 		Message: second.ID, Text: "y"}
 	monthsLater := now.Add(100 * KeyRetention)
 	other := Event{Kind: Posted, ID: a.Next(monthsLater), By: "bo", Room: created.ID, Text: "much later"}
+	// The numbers are indexes of events: 0 creates the group, 1 is the original, 2 is the
+	// duplicate, 3 edits the duplicate, and 4 is an unrelated message.
 	for name, order := range map[string][]int{
 		"in order":                      {0, 1, 2, 3, 4},
 		"backwards":                     {0, 3, 2, 1, 4},
@@ -799,8 +807,8 @@ func TestDuplicatesCollapseIntoOriginal(t *testing.T) {
 	}
 }
 
-// The choice of originals does not depend on the order of arrival, although "within KeyRetention"
-// is not transitive.
+// Which messages are originals does not depend on their order of arrival. That is not obvious,
+// because A can be within KeyRetention of B, and B of C, while A and C are further apart.
 func TestDuplicateGroupsDoNotDependOnOrder(t *testing.T) {
 	clock := NewClock("n1")
 	created := createdGroup(clock, users)
@@ -812,7 +820,7 @@ func TestDuplicateGroupsDoNotDependOnOrder(t *testing.T) {
 		})
 	}
 	w := &world{events: events}
-	// The groups are 0 and 23 h, 30 and 53 h, and 80 h.
+	// The messages at 0, 30 and 80 hours are originals. Those at 23 and 53 hours are duplicates.
 	want := []ID{events[1].ID, events[3].ID, events[5].ID}
 	for _, order := range permutations([]int{1, 2, 3, 4, 5}) {
 		s := w.apply(append([]int{0}, order...))
@@ -864,6 +872,7 @@ func TestUnreadAndOrder(t *testing.T) {
 	if n := unread(one); n != 0 {
 		t.Errorf("unread after the other was deleted = %d, want 0", n)
 	}
+	// Apply a read position with the ID 1, which is before every message.
 	s.Apply(0, &Event{Kind: Read, Reads: []ReadPosition{{User: "bo", Room: one, Message: 1}}})
 	if r, _ := s.Room(one, "bo"); r.Read != first {
 		t.Errorf("read position = %v, want %v, because it never moves back", r.Read, first)

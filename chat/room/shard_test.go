@@ -31,8 +31,9 @@ func newSharedLogs(t *rapid.T) *sharedLogs {
 	return l
 }
 
-// drawRequest returns a random request and its idempotency key. It draws an event from the world,
-// removes it again, and clears the fields that Accept sets.
+// drawRequest returns a random request and its idempotency key. To get one, it lets the world add a
+// random event, removes that event from the world again, and clears the fields that Accept would
+// set.
 func (l *sharedLogs) drawRequest() (event Event, key string) {
 	events, messages := len(l.events), len(l.messages)
 	rooms := slices.Clone(l.rooms)

@@ -11,8 +11,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// takeSnapshot returns an encoded snapshot of s. It copies one room at a time. In between, it
-// applies the events whose indexes are listed in the second argument.
+// takeSnapshot returns an encoded snapshot of s. It copies one room at a time, and applies one
+// event between two rooms. The concurrent argument lists the indexes of these events.
 func (w *world) takeSnapshot(s *State, concurrent []int) []byte {
 	snap := s.Snapshot()
 	for more := true; more; {
