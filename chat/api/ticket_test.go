@@ -31,8 +31,8 @@ func TestTicketRedeem(t *testing.T) {
 	claims := &token.Claims{Subject: "minji", ID: "t1", Session: "s1", Expires: start.Add(time.Minute)}
 	for _, caller := range []serve.Identity{{User: "minji"}, {User: "minji", Claims: claims}} {
 		text, until := a.issue(caller)
-		if !until.Equal(start.Add(ticketLifetime)) ||
-			strings.Trim(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_") != "" {
+		const base64URL = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
+		if !until.Equal(start.Add(ticketLifetime)) || strings.Trim(text, base64URL) != "" {
 			t.Errorf("issue = %q, %v; want base64url text that expires after ticketLifetime", text, until)
 		}
 		for name, other := range others {

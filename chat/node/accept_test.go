@@ -55,14 +55,17 @@ func TestMembershipChangesInOneSlot(t *testing.T) {
 		event    room.Event
 		deferred bool
 	}{
-		{join("bo"), false},
-		{room.Event{Kind: room.Posted, By: "ana", Text: "welcome"}, false},
-		{room.Event{Kind: room.Left, By: "bo", Target: "bo"}, true},
-		{room.Event{Kind: room.Left, By: "ana", Target: "bo"}, true},
-		{join("chae"), false},
-		{join("dan"), true},
-		{room.Event{Kind: room.Left, By: "ana", Target: "u1"}, false},
-		{room.Event{Kind: room.Left, By: "u1", Target: "u1"}, true},
+		{event: join("bo")},
+		{event: room.Event{Kind: room.Posted, By: "ana", Text: "welcome"}},
+		// These two depend on whether bo has joined.
+		{event: room.Event{Kind: room.Left, By: "bo", Target: "bo"}, deferred: true},
+		{event: room.Event{Kind: room.Left, By: "ana", Target: "bo"}, deferred: true},
+		// chae takes the last free place, so dan has to wait.
+		{event: join("chae")},
+		{event: join("dan"), deferred: true},
+		// ana removes u1, so u1's own request has to wait.
+		{event: room.Event{Kind: room.Left, By: "ana", Target: "u1"}},
+		{event: room.Event{Kind: room.Left, By: "u1", Target: "u1"}, deferred: true},
 	} {
 		test.event.Room = created.Room
 		event, prepared := n.accept(&request{event: test.event}, batch)
@@ -143,11 +146,11 @@ func TestStrangersPerDay(t *testing.T) {
 		others []string
 		want   error
 	}{
-		{0, []string{"dan", "eve"}, ErrTooManyStrangers},
-		{time.Hour, []string{"dan"}, nil},
-		{2 * time.Hour, []string{"eve"}, ErrTooManyStrangers},
-		{2 * time.Hour, nil, nil},
-		{25 * time.Hour, []string{"eve"}, nil},
+		{0, []string{"dan", "eve"}, ErrTooManyStrangers},      // would be the third and the fourth
+		{time.Hour, []string{"dan"}, nil},                     // the third
+		{2 * time.Hour, []string{"eve"}, ErrTooManyStrangers}, // would be the fourth
+		{2 * time.Hour, nil, nil},                             // contacts no stranger
+		{25 * time.Hour, []string{"eve"}, nil},                // the earlier requests no longer count
 	} {
 		err := createGroup(newBatchState(now.Add(test.after), clock), "ana", test.others...)
 		if !errors.Is(err, test.want) {

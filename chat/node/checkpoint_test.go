@@ -281,7 +281,9 @@ func TestCheckpointsEqualMemory(t *testing.T) {
 				testcheck.NoError(t, os.WriteFile(unfinished, manifest[:9], 0o600))
 			}
 			r.wantState(want)
-			if loaded := r.loadedEntries(); loaded == 0 || (loaded < entries) != killed {
+			loaded := r.loadedEntries()
+			missedSome := loaded < entries
+			if loaded == 0 || missedSome != killed {
 				t.Fatalf("round %d: the checkpoint had %d of %d entries, "+
 					"want all after a clean stop and only some after a kill", round, loaded, entries)
 			}
@@ -438,7 +440,8 @@ func testDamage(t *testing.T, r *restartFixture, pattern string, read func(*Node
 		errs = append(errs, err)
 		for _, err := range errs {
 			problem, _ := live.Problem(err)
-			if !errors.Is(err, history.ErrDamaged) || problem == nil || !strings.HasPrefix(problem.Error(), "503") {
+			is503 := problem != nil && strings.HasPrefix(problem.Error(), "503")
+			if !errors.Is(err, history.ErrDamaged) || !is503 {
 				t.Errorf("got the error %v, want ErrDamaged with the status 503", err)
 			}
 		}
@@ -484,11 +487,11 @@ func TestNoGossipFromDamagedHistory(t *testing.T) {
 	defer n.Close()
 	g, origin := n.log.(*gossipLog), n.journal.origins[0].origin
 	if got := g.Entries(origin, 0, 1<<20); len(got) != n.entryCount() {
-		t.Fatalf("got %d entries, want %d", len(got), n.entryCount())
+		t.Fatalf("Entries returned %d entries, want %d", len(got), n.entryCount())
 	}
 	corruptFile(t, filepath.Join(historyDir(r.dir), "commands"))
 	if got := g.Entries(origin, 0, 1<<20); len(got) != 0 {
-		t.Errorf("got %d entries from a damaged history, want 0", len(got))
+		t.Errorf("Entries returned %d entries from a damaged history, want 0", len(got))
 	}
 }
 

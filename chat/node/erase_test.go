@@ -39,7 +39,8 @@ func writeErasableData(t *testing.T, dir string) room.ID {
 	n := open(t, dir)
 	id := write(t, n, group("minji", "junho"))
 	write(t, n, room.Event{
-		Kind: room.Posted, By: "junho", Room: id, Text: "secret of junho", Data: []byte(`{"also":"secret data"}`),
+		Kind: room.Posted, By: "junho", Room: id,
+		Text: "secret of junho", Data: []byte(`{"also":"secret data"}`),
 	})
 	write(t, n, post("minji", id, "kept "+strings.Repeat("x", 5_000)))
 	deleted := write(t, n, post("minji", id, "secret one"))

@@ -87,7 +87,7 @@ func TestCacheKeepsTwoGenerations(t *testing.T) {
 	if _, err := c.get(9, func() (int, int, error) { return 0, 1, failure }); err != failure {
 		t.Errorf("get with a failing load = %v, want that error", err)
 	}
-	get(9)
+	get(9) // the error was not cached
 }
 
 // positionAt produces the same text as a cursor for the same vector.

@@ -92,7 +92,8 @@ func TestSharedStoreOlderThanCheckpoint(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	response, err := http.Post("http://"+endpoint+"/v3/kv/deleterange", "application/json", bytes.NewReader(keyRange))
+	deleteURL := "http://" + endpoint + "/v3/kv/deleterange"
+	response, err := http.Post(deleteURL, "application/json", bytes.NewReader(keyRange))
 	if err != nil {
 		t.Fatal(err)
 	}

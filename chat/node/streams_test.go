@@ -29,11 +29,11 @@ func TestCatchUpWaitsOnlyForPossibleEntries(t *testing.T) {
 		wantWait time.Duration
 		covered  bool
 	}{
-		"already applied": {gossip.Vector{active: 1}, 0, true},
-		"arrives in time": {gossip.Vector{active: 3}, 2 * time.Second, true},
-		"never arrives":   {gossip.Vector{active: 4}, catchUpTimeout, false},
-		"unknown origin":  {gossip.Vector{active: 3, unknown: 1}, 0, false},
-		"empty position":  {gossip.Vector{}, 0, true},
+		"already applied": {seen: gossip.Vector{active: 1}, covered: true},
+		"arrives in time": {seen: gossip.Vector{active: 3}, wantWait: 2 * time.Second, covered: true},
+		"never arrives":   {seen: gossip.Vector{active: 4}, wantWait: catchUpTimeout},
+		"unknown origin":  {seen: gossip.Vector{active: 3, unknown: 1}},
+		"empty position":  {seen: gossip.Vector{}, covered: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

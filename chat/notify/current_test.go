@@ -55,7 +55,7 @@ func TestEveryPushAttemptReadsTheMessage(t *testing.T) {
 		c.chat.edit(id, "second edit")
 		advance(pushRetryDelays[0])
 		c.wantTexts("at the second attempt", "second edit")
-		c.chat.edit(id, "")
+		c.chat.edit(id, "") // deletes the message
 		advance(time.Hour)
 		c.wantTexts("after the deletion")
 	})
@@ -71,7 +71,7 @@ func TestEveryWebhookAttemptReadsTheMessage(t *testing.T) {
 			requests++
 			switch requests {
 			case 1: // the attempt for the first message
-				c.chat.edit("m0001", "")
+				c.chat.edit("m0001", "") // deletes the message
 				w.WriteHeader(http.StatusServiceUnavailable)
 			case 2: // the attempt for the second message, while the third is already due
 				c.chat.edit("m0003", "edited")

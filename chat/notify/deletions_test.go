@@ -46,7 +46,9 @@ func TestDeletedUsersLoseSubscriptions(t *testing.T) {
 	c.subscribeInSession(n, "live", "", 5)
 	auth.SetStatus("live", people.Deleted)
 	wantRemoved(n, "live")
-	testwait.Eventually(t, "the position", func() bool { return n.progress().FeedPosition == "3" })
+	testwait.Eventually(t, "the feed position to pass all three status changes", func() bool {
+		return n.progress().FeedPosition == "3"
+	})
 	_, err = n.log.Snapshot(t.Context())
 	testcheck.NoError(t, err)
 	testcheck.NoError(t, n.Close())

@@ -26,9 +26,8 @@ func TestUnreadMessageIsNotifiedOnce(t *testing.T) {
 		n := c.open("n1")
 		c.subscribe(n, "junho", 1)
 		c.subscribe(n, "junho", 2)
-		if _, _, err := n.Webhooks().Create(t.Context(), "admin", "k", "http://ops.example/", nil); err != nil {
-			t.Fatal(err)
-		}
+		_, _, err := n.Webhooks().Create(t.Context(), "admin", "k", "http://ops.example/", nil)
+		testcheck.NoError(t, err)
 		at := time.Now()
 		id := c.chat.post("junho", "sora")
 		seen := c.chat.post("junho")
@@ -54,7 +53,9 @@ func TestUnreadMessageIsNotifiedOnce(t *testing.T) {
 			Data                      unseenData
 		}
 		testcheck.NoError(t, json.Unmarshal([]byte(hooks[0]), &got))
-		data := unseenData{Room: "r1", Message: id, From: "minji", Text: "text 2", Users: []string{"junho", "sora"}}
+		data := unseenData{
+			Room: "r1", Message: id, From: "minji", Text: "text 2", Users: []string{"junho", "sora"},
+		}
 		if got.ID != id || got.Type != UnseenType || got.Source != "/chat/rooms/r1" ||
 			got.Subject != id || !cmp.Equal(data, got.Data) {
 			t.Errorf("the webhook got %s, want event %s with the data %+v", hooks[0], id, data)
@@ -190,7 +191,12 @@ func TestPushServiceErrors(t *testing.T) {
 		n := c.open("n1")
 		c.network.respondToPush = func(path string, w http.ResponseWriter) {
 			w.Header().Set("Retry-After", "90")
-			w.WriteHeader(map[string]int{"/browser/1": 429, "/browser/2": 410, "/browser/3": 413}[path])
+			statuses := map[string]int{
+				"/browser/1": http.StatusTooManyRequests,
+				"/browser/2": http.StatusGone,
+				"/browser/3": http.StatusRequestEntityTooLarge,
+			}
+			w.WriteHeader(statuses[path])
 		}
 		for i, user := range []string{"busy", "gone", "refusing"} {
 			c.subscribe(n, user, i+1)
@@ -279,14 +285,20 @@ func TestFileStoreSurvivesRestart(t *testing.T) {
 	c.subscribe(n, "sora", 2)
 	testcheck.NoError(t, n.Close())
 	n = c.openFiles(dir)
-	if n.Key() != key || len(n.browsers("sora")) != 1 || n.Unsubscribe(t.Context(), "junho", id) != nil {
+	kept := n.Key() == key && len(n.browsers("sora")) == 1
+	if !kept || n.Unsubscribe(t.Context(), "junho", id) != nil {
 		t.Errorf("after a restart: %+v, want the key %s and both subscriptions", n.progress(), key)
 	}
 }
 
 func TestTruncateText(t *testing.T) {
 	long := strings.Repeat("가", maxTextRunes)
-	for text, want := range map[string]string{"": "", "가나": "가나", long: long, long + "나다": long + "…"} {
+	for text, want := range map[string]string{
+		"":          "",
+		"가나":        "가나",
+		long:        long,
+		long + "나다": long + "…",
+	} {
 		if got := truncateText(text); got != want {
 			t.Errorf("truncateText(%q) = %q, want %q", text, got, want)
 		}

@@ -151,7 +151,8 @@ func TestLogIsTrimmed(t *testing.T) {
 		if _, err := c.log.Get(t.Context(), 1); !errors.Is(err, sharedlog.ErrTrimmed) {
 			t.Errorf("Get of the first slot: %v, want ErrTrimmed", err)
 		}
-		if diff := cmp.Diff(snapshotJSON(t, &n.registry), snapshotJSON(t, &c.open("n1").registry)); diff != "" {
+		before, after := snapshotJSON(t, &n.registry), snapshotJSON(t, &c.open("n1").registry)
+		if diff := cmp.Diff(before, after); diff != "" {
 			t.Errorf("the registry after a restart (-want +got):\n%s", diff)
 		}
 	})

@@ -104,7 +104,9 @@ func TestBlockHidesMessages(t *testing.T) {
 func TestBlockingOneselfHasNoEffect(t *testing.T) {
 	fx := newFixtureWithBlock(t)
 	fx.mustWrite(Event{Kind: Blocked, By: "chae", Target: "chae"})
-	direct := fx.mustWrite(Event{Kind: Created, By: "chae", RoomKind: Direct, Members: []string{"ana", "chae"}}).ID
+	direct := fx.mustWrite(Event{
+		Kind: Created, By: "chae", RoomKind: Direct, Members: []string{"ana", "chae"},
+	}).ID
 	fx.mustWrite(post("chae", direct, "to ana"))
 	fx.mustWrite(post("chae", fx.group, "to all"))
 	if got := fx.texts("chae"); got != "hello hi to all" {
@@ -133,5 +135,5 @@ func TestBlockLimits(t *testing.T) {
 		blocks[fmt.Sprint("unblocked", i)] = toggle{}
 	}
 	fx.wantRejected("a new user after too many unblocked ones", block("chae"), ErrFull)
-	fx.mustWrite(block("ana"))
+	fx.mustWrite(block("ana")) // already has an entry in the map
 }

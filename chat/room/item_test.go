@@ -59,7 +59,10 @@ func TestSystemMessages(t *testing.T) {
 	for _, c := range []struct {
 		kind Kind
 		want error
-	}{{Blocked, ErrBlocked}, {Unblocked, nil}} {
+	}{
+		{kind: Blocked, want: ErrBlocked},
+		{kind: Unblocked, want: nil},
+	} {
 		fx.mustWrite(Event{Kind: c.kind, By: "chae", Target: "ana"})
 		if _, _, err := fx.try(paid); !errors.Is(err, c.want) {
 			t.Errorf("system message to a direct room after an event of kind %v: %v, want %v", c.kind, err, c.want)

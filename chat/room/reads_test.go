@@ -25,18 +25,44 @@ func TestLateMessageIsUnread(t *testing.T) {
 		event.HadRecord = func(record uint32) bool { return slices.Contains(had, record) }
 		return event
 	}
-	// The orders below are indexes into this list. Event 4 is a read on a node without the late
-	// message, and event 5 is a read on a node that has it.
-	w := &world{events: []Event{created, late, own, seen, read(0, 3), read(0, 1, 2, 3)}}
+	// These are the indexes of the events in the world, which are also their record numbers.
+	const (
+		createGroup = iota
+		postLate
+		postOwn
+		postSeen
+		readWithoutLate
+		readWithLate
+	)
+	w := &world{events: []Event{
+		createGroup:     created,
+		postLate:        late,
+		postOwn:         own,
+		postSeen:        seen,
+		readWithoutLate: read(createGroup, postSeen),
+		readWithLate:    read(createGroup, postLate, postOwn, postSeen),
+	}}
 	for name, test := range map[string]struct {
 		order  []int
 		unread int
 	}{
-		"late message after the first read":  {[]int{0, 3, 4, 1, 2}, 1},
-		"late message before the first read": {[]int{0, 1, 2, 3, 4}, 1},
-		"both reads in order":                {[]int{0, 3, 4, 2, 1, 5}, 0},
-		"both reads in reverse order":        {[]int{0, 1, 2, 3, 5, 4}, 0},
-		"only the second read":               {[]int{0, 1, 2, 3, 5}, 0},
+		"late message after the first read": {
+			order:  []int{createGroup, postSeen, readWithoutLate, postLate, postOwn},
+			unread: 1,
+		},
+		"late message before the first read": {
+			order:  []int{createGroup, postLate, postOwn, postSeen, readWithoutLate},
+			unread: 1,
+		},
+		"both reads in order": {
+			order: []int{createGroup, postSeen, readWithoutLate, postOwn, postLate, readWithLate},
+		},
+		"both reads in reverse order": {
+			order: []int{createGroup, postLate, postOwn, postSeen, readWithLate, readWithoutLate},
+		},
+		"only the second read": {
+			order: []int{createGroup, postLate, postOwn, postSeen, readWithLate},
+		},
 	} {
 		s := w.apply(test.order)
 		r, err := s.Room(created.ID, "bo")

@@ -233,9 +233,11 @@ func (w *world) appliedEvents(pending []int) []int {
 // depends on the messages that its node had.
 func (w *world) mustWait(i int, pending []int) bool {
 	event := &w.events[i]
-	createsRoom := func(k int) bool { return w.events[k].Kind == Created && w.events[k].Room == event.Room }
-	if event.Room&idDirectBit != 0 && event.Kind != Created &&
-		!slices.ContainsFunc(w.appliedEvents(pending), createsRoom) {
+	createsRoom := func(k int) bool {
+		return w.events[k].Kind == Created && w.events[k].Room == event.Room
+	}
+	needsDirectRoom := event.Room&idDirectBit != 0 && event.Kind != Created
+	if needsDirectRoom && !slices.ContainsFunc(w.appliedEvents(pending), createsRoom) {
 		return true
 	}
 	had := event.HadRecord
@@ -604,7 +606,13 @@ func TestIDs(t *testing.T) {
 		}
 	})
 	for _, bad := range []string{
-		"", "0000000000000", "g000000000000", "00000000000i1", "0000000000001x", "000000000000A", "00000000000é",
+		"",
+		"0000000000000",  // the zero ID
+		"g000000000000",  // more than 64 bits
+		"00000000000i1",  // i is not in the alphabet
+		"0000000000001x", // too long
+		"000000000000A",  // upper case
+		"00000000000é",   // 13 bytes, but not ASCII
 	} {
 		if id, err := ParseID(bad); err == nil {
 			t.Errorf("ParseID(%q) = %v, want an error", bad, id)
@@ -729,7 +737,10 @@ func TestLargeRoomDoesNotShareReadsOrPresence(t *testing.T) {
 		members        int
 		onlyUser       string
 		sharesPresence bool
-	}{{MaxSmallRoomMembers, "", true}, {MaxSmallRoomMembers + 1, "bo", false}} {
+	}{
+		{members: MaxSmallRoomMembers, sharesPresence: true},
+		{members: MaxSmallRoomMembers + 1, onlyUser: "bo"},
+	} {
 		for len(members) < want.members {
 			members = append(members, fmt.Sprint("u", len(members)))
 		}

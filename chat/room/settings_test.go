@@ -16,7 +16,8 @@ func TestSettings(t *testing.T) {
 	}
 	yes, no := true, false
 
-	_, updates := fx.write(Event{Kind: SettingsChanged, By: "ana", Room: id, Settings: &Settings{Archived: true}})
+	archive := Event{Kind: SettingsChanged, By: "ana", Room: id, Settings: &Settings{Archived: true}}
+	_, updates := fx.write(archive)
 	if len(updates) != 1 || updates[0].OnlyUser != "ana" ||
 		updates[0].Data != (SettingsUpdate{Room: id, Settings: Settings{Archived: true}}) {
 		t.Errorf("the updates for archiving are %+v, want one settings update for ana only", updates)
@@ -24,7 +25,9 @@ func TestSettings(t *testing.T) {
 	if !fx.roomFor("ana", id).Settings.Archived || fx.roomFor("bo", id).Settings.Archived {
 		t.Error("the room must be archived for ana, and not for bo")
 	}
-	if countListed(Filter{}) != 1 || countListed(Filter{Archived: &yes}) != 1 || countListed(Filter{Archived: &no}) != 0 {
+	if countListed(Filter{}) != 1 ||
+		countListed(Filter{Archived: &yes}) != 1 ||
+		countListed(Filter{Archived: &no}) != 0 {
 		t.Error("an archived room must match the default filter and Archived=true, but not Archived=false")
 	}
 	if !set(Settings{Archived: true}).NoChange || set(Settings{Muted: true, Hidden: true}).NoChange {
