@@ -70,7 +70,8 @@ func TestMembershipChangesInOneSlot(t *testing.T) {
 		test.event.Room = created.Room
 		event, prepared := n.accept(&request{event: test.event}, batch)
 		if prepared.Later != test.deferred || (event == nil) != test.deferred {
-			t.Errorf("accept(%+v) = %+v with Later = %v, want %v", test.event, prepared, prepared.Later, test.deferred)
+			t.Errorf("accept(%+v) = %+v with Later = %v, want %v",
+				test.event, prepared, prepared.Later, test.deferred)
 		}
 	}
 }
@@ -118,7 +119,8 @@ func TestRetriesWriteNothing(t *testing.T) {
 	for i := range 5 {
 		result, err := n.Write(t.Context(), group("ana"), "k")
 		if err != nil || result.Replayed != (i > 0) {
-			t.Fatalf("Write number %d = %+v, %v; want success, replayed unless it is the first", i, result, err)
+			t.Fatalf("Write number %d = %+v, %v; want success, replayed unless it is the first",
+				i, result, err)
 		}
 	}
 	if got := creates.Load(); got != 1 {
@@ -154,7 +156,8 @@ func TestStrangersPerDay(t *testing.T) {
 	} {
 		err := createGroup(newBatchState(now.Add(test.after), clock), "ana", test.others...)
 		if !errors.Is(err, test.want) {
-			t.Errorf("creating a group with %v after %v = %v, want %v", test.others, test.after, err, test.want)
+			t.Errorf("creating a group with %v after %v = %v, want %v",
+				test.others, test.after, err, test.want)
 		}
 	}
 	if err := createGroup(newBatchState(now, clock), "bo", "ana"); err != nil {

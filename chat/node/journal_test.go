@@ -63,7 +63,8 @@ func TestJournalMatchesEntryList(t *testing.T) {
 		fitting := max(1, maxBytes/entryBytes)
 		available := max(0, int(j.have[o])-int(after))
 		if want := min(fitting, available); len(records) != want {
-			t.Fatalf("originCommands(%v, %d, %d) has %d records, want %d", o, after, maxBytes, len(records), want)
+			t.Fatalf("originCommands(%v, %d, %d) has %d records, want %d",
+				o, after, maxBytes, len(records), want)
 		}
 		for i, r := range records {
 			// Every byte of a command is the index of its entry.

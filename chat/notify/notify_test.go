@@ -215,7 +215,8 @@ func TestPushServiceErrors(t *testing.T) {
 		c.chat.post("gone", "refusing")
 		advance(time.Minute)
 		if pushes, _ := c.network.takeRequests(); len(pushes) != 3 || pushes[2].Path != "/browser/3" {
-			t.Errorf("at the end: got pushes %+v, want two more retries to browser 1 and a new push to browser 3", pushes)
+			t.Errorf("at the end: got pushes %+v, want two more retries to browser 1 and a new push to browser 3",
+				pushes)
 		}
 		var metrics strings.Builder
 		n.Metrics(&metrics)

@@ -65,7 +65,8 @@ func TestSystemMessages(t *testing.T) {
 	} {
 		fx.mustWrite(Event{Kind: c.kind, By: "chae", Target: "ana"})
 		if _, _, err := fx.try(paid); !errors.Is(err, c.want) {
-			t.Errorf("system message to a direct room after an event of kind %v: %v, want %v", c.kind, err, c.want)
+			t.Errorf("system message to a direct room after an event of kind %v: %v, want %v",
+				c.kind, err, c.want)
 		}
 	}
 }
@@ -125,6 +126,7 @@ func TestRoomData(t *testing.T) {
 	}
 	_, updates := fx.write(setData("bo", `{}`))
 	if got := data(); got != "" || len(updates) != 1 || updates[0].Name != "room" {
-		t.Errorf("after removing the data, it is %q with the updates %+v; want none and one room update", got, updates)
+		t.Errorf("after removing the data, it is %q with the updates %+v; want none and one room update",
+			got, updates)
 	}
 }

@@ -27,7 +27,8 @@ func TestLeaveDirectRoom(t *testing.T) {
 	}
 	_, updates = fx.write(post("ana", id, "hello?"))
 	if len(updates) != 2 || updates[0].Subscribe != "bo" || updates[0].OnlyUser != "bo" {
-		t.Errorf("the updates for the next message are %+v, want bo's rejoining and then the message", updates)
+		t.Errorf("the updates for the next message are %+v, want bo's rejoining and then the message",
+			updates)
 	}
 	if r := fx.roomFor("bo", id); r.Latest.Author != "ana" {
 		t.Errorf("after rejoining, bo's room is %+v, want ana's message as the latest", r)

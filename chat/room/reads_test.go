@@ -142,6 +142,7 @@ func TestReadSkipsCoveredMessages(t *testing.T) {
 		},
 	})
 	if unread := fx.roomFor("bo", id).Unread; unread != 1 || checked != 2 {
-		t.Errorf("bo has %d unread messages, and HadRecord was called %d times; want 1 and 2", unread, checked)
+		t.Errorf("bo has %d unread messages, and HadRecord was called %d times; want 1 and 2",
+			unread, checked)
 	}
 }

@@ -906,6 +906,7 @@ func TestUnreadAndOrder(t *testing.T) {
 	older, _, _ := s.History(two, "bo", refs[0].ID, 0, 10)
 	newer, _, _ := s.History(two, "bo", 0, older[len(older)-1].ID, 10)
 	if !more || older[9].ID >= refs[0].ID || cmp.Diff(newer, refs) != "" {
-		t.Errorf("got the pages %v and %v, want adjacent pages that are the same in both directions", older, refs)
+		t.Errorf("got the pages %v and %v, want adjacent pages that are the same in both directions",
+			older, refs)
 	}
 }

@@ -105,7 +105,8 @@ func (l *sharedLogs) write() {
 	}
 	result, done, err := l.node.Accept(&retry, key, l.clocks[shard].Next(l.now))
 	if !done || err != nil || !result.Replayed || result.ID != first.ID {
-		l.t.Fatalf("the retry of %+v returned %+v, %v, %v; want a replay of %v", event, result, done, err, first.ID)
+		l.t.Fatalf("the retry of %+v returned %+v, %v, %v; want a replay of %v",
+			event, result, done, err, first.ID)
 	}
 }
 

@@ -19,7 +19,8 @@ func TestSortedIDs(t *testing.T) {
 	}
 	for id := range ID(2*count + 2) {
 		if got, want := slices.Collect(s.after(id)), all[id/2:]; !slices.Equal(got, want) {
-			t.Fatalf("after returned %d IDs for the argument %d, which are not the %d expected IDs", len(got), id, len(want))
+			t.Fatalf("after returned %d IDs for the argument %d, which are not the %d expected IDs",
+				len(got), id, len(want))
 		}
 	}
 	for _, ids := range s.blocks {
