@@ -87,11 +87,12 @@ type registry struct {
 type progress struct {
 	Key []byte `json:"key,omitempty"` // PKCS #8
 	// Position is the position in chat's log up to which users have been notified.
-	Position    string  `json:"place,omitempty"`
-	DecidedBy   string  `json:"by,omitempty"`         // the node that wrote the latest decision
-	TotalEvents uint64  `json:"told,omitempty"`       // number of events ever recorded
-	Events      []event `json:"events,omitempty"`     // the latest events; replaced, never changed in place
-	Recipients  int     `json:"recipients,omitempty"` // total users in Events
+	Position    string `json:"place,omitempty"`
+	DecidedBy   string `json:"by,omitempty"`   // the node that wrote the latest decision
+	TotalEvents uint64 `json:"told,omitempty"` // number of events ever recorded
+	// Events holds the latest events. The slice is replaced, never changed in place.
+	Events     []event `json:"events,omitempty"`
+	Recipients int     `json:"recipients,omitempty"` // total users in Events
 
 	FeedPosition string `json:"feed_position,omitempty"` // the position in auth's GET /people/events
 }
