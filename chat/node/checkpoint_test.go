@@ -414,7 +414,9 @@ func TestDamageWhileRunning(t *testing.T) {
 	}
 	for name, reader := range readers {
 		t.Run(name, func(t *testing.T) {
-			forEachLayout(t, func(t *testing.T, r *restartFixture) { testDamage(t, r, reader.file, reader.read) })
+			forEachLayout(t, func(t *testing.T, r *restartFixture) {
+				testDamage(t, r, reader.file, reader.read)
+			})
 		})
 	}
 }

@@ -44,7 +44,9 @@ func writeErasableData(t *testing.T, dir string) room.ID {
 	})
 	write(t, n, post("minji", id, "kept "+strings.Repeat("x", 5_000)))
 	deleted := write(t, n, post("minji", id, "secret one"))
-	write(t, n, room.Event{Kind: room.Edited, By: "minji", Room: id, Message: deleted, Text: "secret edit"})
+	write(t, n, room.Event{
+		Kind: room.Edited, By: "minji", Room: id, Message: deleted, Text: "secret edit",
+	})
 	write(t, n, room.Event{Kind: room.Deleted, By: "minji", Room: id, Message: deleted})
 	testcheck.NoError(t, n.DeleteAll(t.Context(), "junho", "junho", ""))
 	write(t, n, post("junho", id, "kept, too"))
@@ -118,7 +120,8 @@ func TestEraseSurvivesKillAtEveryStep(t *testing.T) {
 func TestEraseExpiredMessages(t *testing.T) {
 	dir := t.TempDir()
 	id := writeErasableData(t, dir)
-	result, err := Erase(t.Context(), dir, room.Retention{room.Group: time.Hour}, time.Now().Add(2*time.Hour))
+	retention := room.Retention{room.Group: time.Hour}
+	result, err := Erase(t.Context(), dir, retention, time.Now().Add(2*time.Hour))
 	// The 5 erased texts are four messages and one edit.
 	if err != nil || result.Messages != 5 || dirContains(t, dir, "kept") {
 		t.Errorf("Erase = %+v, %v, with expired texts on disk: %v; want 5 messages erased and false",

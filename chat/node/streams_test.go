@@ -21,7 +21,8 @@ func (l laggingLog) mayLag(o gossip.Origin) bool { return o == l.origin }
 // A stream starts as soon as the node has the entries that its client has seen. It does not wait
 // for entries that can never arrive.
 func TestCatchUpWaitsOnlyForPossibleEntries(t *testing.T) {
-	active, unknown := gossip.Origin{Node: "n2", Incarnation: 1}, gossip.Origin{Node: "n2", Incarnation: 2}
+	active := gossip.Origin{Node: "n2", Incarnation: 1}
+	unknown := gossip.Origin{Node: "n2", Incarnation: 2}
 	// The node starts with entry 1 of the active origin. It applies entry 2 after one second, and
 	// entry 3 after two seconds.
 	for name, test := range map[string]struct {

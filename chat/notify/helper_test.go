@@ -39,7 +39,11 @@ type fakeChat struct {
 }
 
 func newFakeChat() *fakeChat {
-	return &fakeChat{unseen: map[string][]string{}, texts: map[string]string{}, changed: make(chan struct{})}
+	return &fakeChat{
+		unseen:  map[string][]string{},
+		texts:   map[string]string{},
+		changed: make(chan struct{}),
+	}
 }
 
 // post adds a message that the given users have not read, and returns its ID. The n-th message has

@@ -177,7 +177,8 @@ func TestBrowserOwnershipAndLimit(t *testing.T) {
 		if paths := pushedBrowsers("sora"); paths != nil {
 			t.Errorf("after Unsubscribe: pushes went to the browsers %q, want none", paths)
 		}
-		_, err := n.Subscribe(t.Context(), "sora", "s_sora", webpush.Subscription{Endpoint: "ftp://push.example"})
+		invalid := webpush.Subscription{Endpoint: "ftp://push.example"}
+		_, err := n.Subscribe(t.Context(), "sora", "s_sora", invalid)
 		if !errors.Is(err, ErrInvalid) {
 			t.Errorf("Subscribe with an ftp: endpoint = %v, want ErrInvalid", err)
 		}

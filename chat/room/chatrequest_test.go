@@ -22,7 +22,8 @@ func TestChatRequestUntilAccepted(t *testing.T) {
 		t.Error("a group with the same users is not a request, although bo has not accepted the first room")
 	}
 	_, updates := fx.write(post("bo", first, "hi"))
-	if len(updates) != 2 || updates[0].OnlyUser != "bo" || updates[0].Data != (SettingsUpdate{Room: first}) {
+	accepted := SettingsUpdate{Room: first} // Request is no longer set
+	if len(updates) != 2 || updates[0].OnlyUser != "bo" || updates[0].Data != accepted {
 		t.Errorf("the updates for bo's reply are %+v, want bo's settings and then the message", updates)
 	}
 	missed := fx.state.Replay("bo", &fx.events[len(fx.events)-1])

@@ -106,7 +106,8 @@ func TestLateOriginalOfReadDuplicateIsRead(t *testing.T) {
 func TestReadPositionsRespectBlocks(t *testing.T) {
 	fx := newFixtureWithBlock(t)
 	for _, name := range users {
-		fx.mustWrite(Event{Kind: Read, Reads: []ReadPosition{{User: name, Room: fx.group, Message: fx.hello}}})
+		position := ReadPosition{User: name, Room: fx.group, Message: fx.hello}
+		fx.mustWrite(Event{Kind: Read, Reads: []ReadPosition{position}})
 	}
 	for name, want := range map[string][]string{"ana": {"chae"}, "bo": {"chae"}, "chae": {"ana", "bo"}} {
 		reads, err := fx.state.Reads(fx.group, name)

@@ -91,7 +91,9 @@ func TestRestoredSnapshotBehavesLikeOriginal(t *testing.T) {
 func TestMalformedSnapshot(t *testing.T) {
 	clock := NewClock("n1")
 	s := newState()
-	created := Event{Kind: Created, ID: clock.Next(now), By: "ana", RoomKind: Group, Name: "동네", Members: users}
+	created := Event{
+		Kind: Created, ID: clock.Next(now), By: "ana", RoomKind: Group, Name: "동네", Members: users,
+	}
 	created.Room = created.ID
 	posted := Event{Kind: Posted, ID: clock.Next(now), By: "bo", Room: created.ID, Text: "hi",
 		KeyHash: 1, RequestHash: 2}
