@@ -63,6 +63,15 @@ func (fx *identityFixture) logInRequest(p Proof, newUserID string) *LogInByCode 
 
 const minji = Identity("mailto:minji@example.com")
 
+// A revoked session outlives its deleted user, so a repeated request can still find the session.
+func TestRepeatedLogInByCodeAfterUserIsDeleted(t *testing.T) {
+	fx := newIdentityFixture(t)
+	login := fx.logInRequest(fx.sendCode(minji), "minji")
+	fx.mustApply(login, Done)
+	fx.mustApply(&RemoveUser{User: "minji"}, Done)
+	fx.mustApply(login, Invalid)
+}
+
 func TestLogInByCode(t *testing.T) {
 	fx := newIdentityFixture(t)
 	p := fx.sendCode(minji)

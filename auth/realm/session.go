@@ -103,7 +103,8 @@ func (s *State) checkNewSession(params *SessionParams) Code {
 // duplicateSessionResult returns the result of opening a session that already exists. That is Same
 // for a retry, and otherwise Invalid.
 func (s *State) duplicateSessionResult(u *user, sess *session, params *SessionParams) Result {
-	if sess.User != u.ID || sess.Ended != 0 || sess.Generation != 1 || sess.Current != params.Token {
+	// Check Ended first, because u is nil if the user of a revoked session was deleted.
+	if sess.Ended != 0 || sess.User != u.ID || sess.Generation != 1 || sess.Current != params.Token {
 		return resultOf(Invalid)
 	}
 	return s.sessionResult(Same, sess)
