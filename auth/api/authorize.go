@@ -169,19 +169,19 @@ var scopeDescriptions = map[string]string{
 // showConsentPage asks the user whether to grant the given scope to the app. The page's form posts
 // the original query to /consent.
 func showConsentPage(
-	w http.ResponseWriter, r *http.Request, req *authRequest, login string, scope []string, query string,
+	w http.ResponseWriter, r *http.Request, req *authRequest, userName string, scope []string, query string,
 ) error {
 	translate := languageOf(r).Say
 	page := dialog{
 		Title:   translate("%s wants to access your account", req.appName()),
-		Text:    translate("You are logged in as %s. This app will be able to:", login),
+		Text:    translate("You are logged in as %s. This app will be able to:", userName),
 		Yes:     translate("Allow"),
 		No:      translate("Deny"),
 		Action:  "consent",
 		Request: query,
 	}
 	if u, err := url.Parse(req.redirectURI); err == nil && u.Host != "" {
-		page.Text = translate("You are logged in as %s. This app (%s) will be able to:", login, u.Host)
+		page.Text = translate("You are logged in as %s. This app (%s) will be able to:", userName, u.Host)
 	}
 	for _, s := range scope {
 		if description := scopeDescriptions[s]; description != "" {

@@ -49,18 +49,18 @@ func (d dialog) write(w http.ResponseWriter, r *http.Request) error {
 	if err := dialogTemplate.Execute(&page, d); err != nil {
 		return err
 	}
-	policy := "form-action 'self'"
+	contentSecurityPolicy := "form-action 'self'"
 	if d.PostTo != "" {
 		// Leave out form-action. Browsers would apply it to the app's redirects after the POST too,
 		// and those can go anywhere.
-		policy = "img-src data:"
+		contentSecurityPolicy = "img-src data:"
 	}
 	setPrivateHeaders(w)
 	// Override the no-referrer policy from setPrivateHeaders, with which the page's own form would
 	// send "Origin: null". Over plain HTTP, browsers send no Sec-Fetch-Site either, so auth would
 	// reject the form as cross-origin.
 	w.Header().Set("Referrer-Policy", "same-origin")
-	return serve.PageWith(page.Bytes(), policy)(w, r)
+	return serve.PageWith(page.Bytes(), contentSecurityPolicy)(w, r)
 }
 
 // setPrivateHeaders keeps a response out of caches, and hides its URL from the site that the

@@ -46,23 +46,23 @@ func (h Handlers) importLines(w http.ResponseWriter, r *http.Request) error {
 		Kept    int `json:"kept"`
 		Refused int `json:"refused"`
 	}
-	rows := &realm.ImportLegacy{By: c.user}
-	flushRows := func() error {
-		if len(rows.Tokens) == 0 {
+	batch := &realm.ImportLegacy{By: c.user}
+	flushBatch := func() error {
+		if len(batch.Tokens) == 0 {
 			return nil
 		}
-		result, err := h.Node.Do(r.Context(), rows)
+		result, err := h.Node.Do(r.Context(), batch)
 		counts.Added += result.Added
 		counts.Kept += result.Kept
 		counts.Refused += result.Refused
-		rows = &realm.ImportLegacy{By: c.user}
+		batch = &realm.ImportLegacy{By: c.user}
 		return err
 	}
 	line := 1
 	lineProblem := func(err error) error {
 		return badRequest("line-invalid",
 			"line %d: %s; the earlier lines were imported, except for the last %d",
-			line, serve.Detail(err), len(rows.Tokens)).Outcome("unknown")
+			line, serve.Detail(err), len(batch.Tokens)).Outcome("unknown")
 	}
 	lines := bufio.NewScanner(r.Body)
 	lines.Buffer(nil, maxLineBytes)
@@ -82,9 +82,9 @@ func (h Handlers) importLines(w http.ResponseWriter, r *http.Request) error {
 			counts.Refused++
 			continue
 		}
-		rows.Tokens = append(rows.Tokens, row)
-		if len(rows.Tokens) == realm.MaxRows {
-			if err := flushRows(); err != nil {
+		batch.Tokens = append(batch.Tokens, row)
+		if len(batch.Tokens) == realm.MaxRows {
+			if err := flushBatch(); err != nil {
 				return err
 			}
 		}
@@ -94,7 +94,7 @@ func (h Handlers) importLines(w http.ResponseWriter, r *http.Request) error {
 	} else if err != nil {
 		return err
 	}
-	if err := flushRows(); err != nil {
+	if err := flushBatch(); err != nil {
 		return err
 	}
 	return serve.JSON(w, http.StatusOK, counts)

@@ -181,10 +181,10 @@ func (e Endpoint) checkHeaders(h http.Header) error {
 		return badRequest("the request has more than one Authorization header")
 	}
 	for name := range h {
-		isName := func(a identity.Attribute) bool { return a.Header() == name }
+		hasThisHeader := func(a identity.Attribute) bool { return a.Header() == name }
 		switch {
 		case !edge.IsIdentityHeader(name):
-		case slices.ContainsFunc(identity.Attributes[:], isName): // the proxy overwrites it
+		case slices.ContainsFunc(identity.Attributes[:], hasThisHeader): // the proxy overwrites it
 		case e.Dialect == ExtAuthz && name == "X-Forwarded-Client-Cert": // Envoy sets its own
 		default:
 			return badRequest("a client may not send the identity header %.64s; remove it", name)
@@ -198,9 +198,9 @@ func (e Endpoint) parseGroups(r *http.Request, target string) ([]string, error) 
 	// Reject groups in a query that the operator has configured, because they would be silently
 	// ignored. A query from the client is harmless. Envoy always passes on the client's query, and
 	// Caddy does so unless the operator has set one.
-	operatorQuery := e.Dialect == Traefik || e.Dialect == AuthRequest ||
+	isOperatorQuery := e.Dialect == Traefik || e.Dialect == AuthRequest ||
 		e.Dialect == Caddy && !strings.HasSuffix(target, "?"+r.URL.RawQuery)
-	if query := r.URL.Query(); operatorQuery && (query.Has("groups") || query.Has("allowed_groups")) {
+	if query := r.URL.Query(); isOperatorQuery && (query.Has("groups") || query.Has("allowed_groups")) {
 		return nil, badRequest("groups must be in the path, as in /authz/groups/staff/%s", e.Dialect)
 	}
 	if !strings.HasPrefix(e.Path, "/authz/groups/") {
