@@ -1,9 +1,10 @@
 // The gateway serves all services at one URL, each under /<name>/.
 //
-// If a service's variable is set, such as CHAT_URL, the gateway proxies to that URL. It starts the
-// other services as child processes, each with its own directory under DATA_DIR, restarts them when
-// they exit, and stops them when it stops. In a checkout it builds them first. Otherwise it uses the
-// executables next to its own, where "go install ./..." puts them.
+// If a service's URL variable is set, such as CHAT_URL, the gateway proxies to that URL. The
+// gateway starts the other services as child processes, each with its own directory under DATA_DIR.
+// It restarts a child that exits, and stops all children when it shuts down. In a source checkout,
+// it builds the services first. Otherwise it runs the executables in the same directory as its own,
+// which is where "go install ./..." puts them.
 //
 //	go run .             run all services
 //	go run . chat pay    run these services and the ones that they need

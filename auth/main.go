@@ -81,7 +81,8 @@ func main() {
 // run opens the node and serves requests until ctx is canceled.
 func run(ctx context.Context, getenv func(string) string, stdout io.Writer) error {
 	if runtime.GOMAXPROCS(0) == 1 {
-		// With one thread, hashing a password would block all other requests. See password.Workers.
+		// With GOMAXPROCS=1, hashing a password would block all other requests. See
+		// password.Workers.
 		runtime.GOMAXPROCS(2)
 	}
 	env := serve.NewSettings(getenv)
@@ -105,7 +106,8 @@ func run(ctx context.Context, getenv func(string) string, stdout io.Writer) erro
 // readConfig returns the node's configuration. It records invalid settings in env, so the caller
 // must check env.Err.
 func readConfig(env *serve.Settings, stdout io.Writer) node.Config {
-	// Allow listening on any address. Auth always verifies tokens, so it has no development mode.
+	// Other services must listen on a loopback address unless they authenticate their callers. Auth
+	// always verifies tokens, so it can listen on any address.
 	env.AnyHost = true
 	c := node.Config{
 		Store:            store.Read(env),

@@ -1,7 +1,8 @@
 package api
 
-// This file decides which credential may call which route. Handlers do not check the kind of
-// credential themselves. docs/auth-credentials.md shows the same table.
+// This file defines which kinds of credentials are allowed to call each route. Handlers do not
+// check the kind of credential themselves. docs/auth-credentials.md shows the same rules as a
+// table.
 
 import (
 	"context"
@@ -28,8 +29,9 @@ const (
 	apiKey
 	limitedKey
 	serviceToken
-	// upstreamToken is always combined with the kind of the token from which it was derived. A rule
-	// must allow both kinds.
+	// upstreamToken marks a token that a proxy obtained in exchange for the caller's credential, to
+	// pass on to the service behind the proxy. This bit is always combined with the bit of the
+	// original credential, and a rule must allow both.
 	upstreamToken
 
 	// adminCredentials are the kinds that can call a route that requires a scope.
@@ -42,14 +44,14 @@ type rule struct {
 	allow  credentialSet // the kinds of credentials that the route accepts
 	scopes []string      // if set, the token needs one of these, and its owner must still have it
 
-	// changesUser marks a route that changes the account of {user}. If that is the caller's own
-	// account, the route needs a login session, whatever the scope.
+	// changesUser marks a route that changes the account named by {user} in its path. If that is
+	// the caller's own account, the route needs a login session, regardless of the caller's scope.
 	changesUser bool
 	// isPage marks a route for browsers. Instead of rejecting an unsuitable credential, such a
 	// route treats the caller as not logged in.
 	isPage bool
-	// isPageIfForm marks a route that uses the browser rule instead if the request's body is a
-	// form.
+	// isPageIfForm marks a route that is treated as a page if the request's body is a form. The
+	// rule in the variable browser then replaces the route's own rule.
 	isPageIfForm bool
 	// oauth marks a route that also accepts a client secret, which the route's handler checks. If
 	// the route rejects a token, it responds with the error invalid_client of RFC 6749.
@@ -174,7 +176,7 @@ type caller struct {
 	scope   []string        // the token's scopes that its user or service still has
 }
 
-// scopesIn returns the given scopes that the caller has.
+// scopesIn returns the subset of the given scopes that the caller has.
 func (c caller) scopesIn(scopes []string) []string {
 	return slices.DeleteFunc(slices.Clone(scopes), func(s string) bool {
 		return !slices.Contains(c.scope, s)
@@ -187,7 +189,7 @@ func (c caller) mayChange(user string) bool { return c.kind == loginSession || c
 
 type callerKey struct{}
 
-// callerOf returns the caller that Protect found.
+// callerOf returns the caller that Protect stored in the request's context.
 func callerOf(r *http.Request) caller {
 	c, _ := r.Context().Value(callerKey{}).(caller)
 	return c
@@ -232,7 +234,8 @@ func (h Handlers) Protect(pattern string, handle serve.Handler) serve.Handler {
 		ctx := context.WithValue(r.Context(), callerKey{}, c)
 		if rule.allow == loginSession || len(rule.scopes) > 0 {
 			// A client could delay its request body until after it has lost its session or scope.
-			// The guard therefore repeats the check when the handler writes to the log.
+			// With the context from Node.Guard, the node checks both again when the handler writes
+			// to the log.
 			ctx = h.Node.Guard(ctx, c.user, c.session, c.scopesIn(rule.scopes))
 		}
 		return handle(w, r.WithContext(ctx))
@@ -253,13 +256,14 @@ func (h Handlers) checkAccess(r *http.Request, rule rule) (caller, error) {
 	}
 	if forbiddenKinds := c.kind &^ rule.allow; forbiddenKinds != 0 {
 		if len(rule.scopes) > 0 {
-			return caller{}, errUpstream // a rule with scopes accepts every other kind
+			return caller{}, errUpstream // a rule with scopes forbids no other kind that can get here
 		}
 		return caller{}, errNoSession
 	}
 	// Catch up with the log, because another process may have changed the caller's groups. The
-	// handlers of routes with scopes also rely on this to read current data. Health checks and
-	// introspection skip it, because they must work while the store is down.
+	// handlers of routes with scopes also rely on this to read current data. Health checks
+	// (serve.ProcessPath) and introspection (rule.oauth) do not catch up, because they must work
+	// while the store is down.
 	if len(rule.scopes) > 0 && !rule.oauth && r.URL.Path != serve.ProcessPath {
 		if err := h.Node.CatchUp(r.Context()); err != nil {
 			return caller{}, err
@@ -283,6 +287,8 @@ func (h Handlers) identify(r *http.Request, rule rule) (caller, error) {
 	if err == nil {
 		err = h.Node.CheckRevocation(r.Context(), claims)
 	} else if rule.allow&thirdPartyToken != 0 {
+		// The default verifier rejects a third-party app's token, because that token's audience is
+		// /userinfo. Verify the token again with that audience.
 		userInfoClaims, userInfoErr := h.Node.VerifyUserInfoToken(r.Context(), identity.Bearer(r.Header))
 		if userInfoErr == nil || errors.Is(userInfoErr, verify.ErrRevoked) {
 			claims, err = userInfoClaims, userInfoErr

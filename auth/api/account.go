@@ -66,6 +66,8 @@ func (h Handlers) Users(w http.ResponseWriter, r *http.Request) error {
 	}
 	var after realm.UserCursor
 	if cursor := query.Get("cursor"); cursor != "" {
+		// A cursor is the creation time and the ID of the last user on the previous page, separated
+		// by a dot.
 		created, id, _ := strings.Cut(cursor, ".")
 		after.Created, err = strconv.ParseInt(created, 10, 64)
 		if err != nil || id == "" {
@@ -124,13 +126,15 @@ func (h Handlers) streamDeletions(w http.ResponseWriter, r *http.Request, after 
 		for _, item := range page.Items {
 			writeEvent(w, fmt.Sprint(item.Seq), "departure", item)
 		}
-		// Send an empty SSE comment, because only a failed write shows that the client has gone.
+		// Send an empty SSE comment, so that there is always something to write. A failed write is
+		// the only sign that the client has disconnected.
 		fmt.Fprint(w, ": \n\n")
 		if err := flush(w); err != nil {
 			return err
 		}
 		after = page.Seq
-		// The Alive channel serves as a timer here, because the node closes it once a second.
+		// Wait for about a second. The revocation feed's Alive channel serves as the timer, because
+		// the node closes that channel once a second.
 		if !awaitUpdate(r, h.Node.RevocationsAfter(0).Alive, nil) {
 			return nil
 		}

@@ -27,7 +27,8 @@ func (h Handlers) User(w http.ResponseWriter, r *http.Request) error {
 	return h.writeUser(w, id)
 }
 
-// Disable returns the handler of PUT /users/{user}/disabled, or of DELETE if disabled is false.
+// Disable returns the handler of PUT /users/{user}/disabled if disabled is true, and the handler of
+// DELETE /users/{user}/disabled otherwise.
 func (h Handlers) Disable(disabled bool) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		id, err := h.userInPath(r)

@@ -63,8 +63,9 @@ func Handle(handle serve.Handler) serve.Handler {
 		problem, ok := errors.AsType[*serve.Error](err)
 		unauthorized := ok && problem.Status() == http.StatusUnauthorized
 		if unauthorized && w.Header().Get("WWW-Authenticate") == "" {
-			// RFC 9110, section 15.5.2, requires a challenge with every 401 response. If the
-			// problem has its own challenge, that replaces this default.
+			// RFC 9110, section 15.5.2, requires a WWW-Authenticate header in every 401 response.
+			// If the error specifies its own value for the header, that value replaces this
+			// default.
 			w.Header().Set("WWW-Authenticate", "Bearer")
 		}
 		return err
@@ -128,7 +129,8 @@ func storeUnavailable(err error, detail string) live.Failure {
 		Detail: detail}
 }
 
-// Problem returns the response for an error of the node. It returns any other error unchanged.
+// Problem converts an error from package node, or from a package that it calls, to a serve.Problem.
+// It returns an error that it does not recognize unchanged.
 func Problem(err error) error {
 	if err == nil {
 		return nil
@@ -190,7 +192,8 @@ func noContent(w http.ResponseWriter, err error) error {
 	return err
 }
 
-// rejectionDetails are the problem details for the realm's rejections that can reach a client.
+// rejectionDetails holds the "detail" text of the error response for each of the realm's rejections
+// that can reach a client.
 var rejectionDetails = map[realm.Code]string{
 	realm.UserUnknown:   "the user does not exist",
 	realm.Unknown:       "the session does not exist",

@@ -28,7 +28,8 @@ type (
 		Days    int      `json:"days"`
 		Limited bool     `json:"limited"`
 	}
-	// APIKey is the response of POST /api-keys. The key cannot be retrieved again.
+	// APIKey is the response of POST /api-keys. This is the only response that contains the secret
+	// key.
 	APIKey struct {
 		Key     string  `json:"key"`
 		Session Session `json:"session"`

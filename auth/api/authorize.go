@@ -17,7 +17,7 @@ import (
 const loginPromptParam = "after_log_in"
 
 // maxNewLoginAge is how long a new login counts as fresh for the authorization request that
-// demanded it. It leaves the user time to give consent.
+// demanded the login. The period is long enough for the user to give consent.
 const maxNewLoginAge = 10 * time.Minute
 
 // Authorize handles GET /authorize, the authorization endpoint. If necessary, it asks the user to log in
@@ -45,8 +45,9 @@ func (h Handlers) Consent(w http.ResponseWriter, r *http.Request) error {
 	return h.authorize(w, r, form.Get("request"), form.Get("answer"))
 }
 
-// authorize handles the authorization request in the given query string. answer is the button that
-// the user chose on the consent page, or "" if they have not seen that page.
+// authorize handles the authorization request in the given query string. The parameter answer is
+// the value of the button that the user chose on the consent page, or "" if they have not seen that
+// page.
 func (h Handlers) authorize(w http.ResponseWriter, r *http.Request, query, answer string) error {
 	req, err := h.parseAuthRequest(r, query)
 	if err != nil {
@@ -59,7 +60,8 @@ func (h Handlers) authorize(w http.ResponseWriter, r *http.Request, query, answe
 
 	user, session := h.loggedInUser(r)
 	isOtherUser := user.ID != "" && req.expectedUser != "" && user.ID != req.expectedUser
-	// The user has just logged in, but as someone else (OpenID Connect Core, section 3.1.2.2).
+	// If loginPrompt is set, the user has just returned from the login page, where they logged in
+	// as someone other than the expected user (OpenID Connect Core, section 3.1.2.2).
 	if isOtherUser && req.loginPrompt != "" {
 		return reject(newOAuthError("login_required", "the user is not the one in id_token_hint"))
 	}
@@ -101,13 +103,15 @@ func (h Handlers) authorize(w http.ResponseWriter, r *http.Request, query, answe
 	return h.respond(w, r, req, url.Values{"code": {code}})
 }
 
-// loggedInUser returns the browser's user and login session. Both are zero if it is not logged in.
+// loggedInUser returns the browser's user and login session. Both are zero values if the browser is
+// not logged in.
 func (h Handlers) loggedInUser(r *http.Request) (realm.User, realm.Session) {
 	session, _ := h.Node.Session(callerOf(r).session)
 	return h.Node.User(session.User), session
 }
 
-// needsLogin reports whether the browser has no session, or the request demands a newer one.
+// needsLogin reports whether the browser has no session, or the request demands a more recent
+// login.
 func (h Handlers) needsLogin(req *authRequest, session realm.Session) bool {
 	if session.User == "" {
 		return true
@@ -120,7 +124,8 @@ func (h Handlers) needsLogin(req *authRequest, session realm.Session) bool {
 	return tooOld || req.hasPrompt("login") || req.hasPrompt("select_account")
 }
 
-// redirectToLogin sends the browser to the login page, which repeats the request after the login.
+// redirectToLogin sends the browser to the login page. After the login, that page repeats the
+// authorization request.
 func (h Handlers) redirectToLogin(
 	w http.ResponseWriter, r *http.Request, req *authRequest, current realm.SessionID,
 ) error {

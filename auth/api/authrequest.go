@@ -38,7 +38,7 @@ type authRequest struct {
 
 // parseAuthRequest parses a request, and checks its client and redirect URI. If either is invalid,
 // auth must not redirect to the app (RFC 6749, section 4.1.2.1). The errors are therefore
-// serve.Problem values, whose text addresses the user.
+// serve.Problem values, which the browser shows, and their text is written for the user.
 func (h Handlers) parseAuthRequest(r *http.Request, query string) (*authRequest, error) {
 	params, err := url.ParseQuery(query)
 	if err != nil {
@@ -80,8 +80,8 @@ func isWebURI(uri string) bool {
 	return scheme == "http" || scheme == "https"
 }
 
-// validate checks and parses the parameters that parseAuthRequest has not checked, and ignores
-// unknown ones. Its error is an *oauthError, which the caller sends to the app.
+// validate checks and parses the parameters that parseAuthRequest has not checked. It ignores
+// unknown parameters. Its error is an *oauthError, which the caller sends to the app.
 func (req *authRequest) validate(n *node.Node) error {
 	if err := checkRepeated(req.params); err != nil {
 		return err
@@ -109,6 +109,7 @@ func (req *authRequest) validate(n *node.Node) error {
 
 	req.maxAge = -1
 	if get("max_age") != "" {
+		// A limit of 31 bits keeps the conversion to a time.Duration from overflowing.
 		seconds, err := strconv.ParseUint(get("max_age"), 10, 31)
 		if err != nil {
 			return invalidRequest("max_age: must be a number of seconds")
@@ -147,7 +148,8 @@ func (req *authRequest) hasPrompt(value string) bool { return slices.Contains(re
 
 func (req *authRequest) appName() string { return cmp.Or(req.app.Name, req.app.ID) }
 
-// respond sends the browser to the app with a code or an error, and adds state and iss (RFC 9207).
+// respond sends the browser to the app's redirect URI with the given response, which holds a code
+// or an error. It adds the parameters "state" and "iss" (RFC 9207).
 func (h Handlers) respond(
 	w http.ResponseWriter, r *http.Request, req *authRequest, response url.Values,
 ) error {
@@ -162,7 +164,8 @@ func (h Handlers) respond(
 	return redirectFromDialog(w, r, withQuery(req.redirectURI, response))
 }
 
-// respondWithError is like respond for an *oauthError. It returns any other error unchanged.
+// respondWithError sends the browser to the app's redirect URI with err as the response, if err is
+// an *oauthError. It returns any other error unchanged.
 func (h Handlers) respondWithError(
 	w http.ResponseWriter, r *http.Request, req *authRequest, err error,
 ) error {

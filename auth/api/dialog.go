@@ -25,8 +25,9 @@ type dialog struct {
 	Title, Text string
 	Items       []string
 
-	// If Yes is set, the page has a form with two buttons, whose labels are Yes and No. The form
-	// posts Request and the user's answer to the URL in Action.
+	// If Yes is set, the page has a form with two buttons. The fields Yes and No hold their labels.
+	// The form posts the user's answer to the URL in Action, together with Request, which is the
+	// query string of the original request.
 	Yes, No string
 	Action  string
 	Request string
@@ -42,7 +43,7 @@ type dialog struct {
 	Fields url.Values
 }
 
-// write sends the page. It cannot be framed or cached.
+// write sends the page, with headers that forbid framing and caching it.
 func (d dialog) write(w http.ResponseWriter, r *http.Request) error {
 	d.Language = languageOf(r)
 	var page bytes.Buffer
@@ -51,14 +52,14 @@ func (d dialog) write(w http.ResponseWriter, r *http.Request) error {
 	}
 	contentSecurityPolicy := "form-action 'self'"
 	if d.PostTo != "" {
-		// Leave out form-action. Browsers would apply it to the app's redirects after the POST too,
-		// and those can go anywhere.
+		// Replace the form-action directive with a harmless one. Browsers would apply form-action
+		// also to the redirects with which the app responds to the POST, and those can go anywhere.
 		contentSecurityPolicy = "img-src data:"
 	}
 	setPrivateHeaders(w)
-	// Override the no-referrer policy from setPrivateHeaders, with which the page's own form would
-	// send "Origin: null". Over plain HTTP, browsers send no Sec-Fetch-Site either, so auth would
-	// reject the form as cross-origin.
+	// Override the no-referrer policy from setPrivateHeaders. Under that policy, the browser would
+	// submit the page's form with "Origin: null". Over plain HTTP, browsers send no Sec-Fetch-Site
+	// header either, so auth would reject the form as cross-origin.
 	w.Header().Set("Referrer-Policy", "same-origin")
 	return serve.PageWith(page.Bytes(), contentSecurityPolicy)(w, r)
 }
@@ -78,9 +79,10 @@ func redirect(w http.ResponseWriter, _ *http.Request, target string) error {
 	return nil
 }
 
-// redirectFromDialog is like redirect, for a request that may come from a dialog's form. It
-// responds to a POST with a page that navigates to the target. An HTTP redirect to another site
-// would be blocked, because browsers apply the dialog's form-action policy to it.
+// redirectFromDialog sends the browser to a validated URL, in response to a request that may come
+// from a dialog's form. It responds to a POST with a page that navigates to the target, and to any
+// other request with a 303 redirect. After a POST, an HTTP redirect to another site would be
+// blocked, because browsers apply the dialog's form-action policy to the redirect.
 func redirectFromDialog(w http.ResponseWriter, r *http.Request, target string) error {
 	if r.Method != http.MethodPost {
 		return redirect(w, r, target)
@@ -97,7 +99,7 @@ func withQuery(target string, params url.Values) string {
 	return target + "?" + params.Encode()
 }
 
-// errMalformedLink is the problem for a query that an app did not encode correctly.
+// errMalformedLink is the error response for a query string that an app did not encode correctly.
 var errMalformedLink = badRequest("query-invalid",
 	"the link that brought you here is malformed; go back to the app and try again")
 

@@ -36,10 +36,11 @@ func (h Handlers) Events(w http.ResponseWriter, r *http.Request) error {
 				return badRequest("query-invalid",
 					"%s: %q is not an RFC 3339 time, such as 2026-01-02T15:04:05Z", name, text)
 			}
-			*bound = cmp.Or(t.UnixMilli(), -1) // 0 would disable the filter
+			*bound = cmp.Or(t.UnixMilli(), -1) // the epoch becomes -1, because 0 means no bound
 		}
 	}
-	// Accept a login as well as an ID. Keep an unknown name, because it may be a client ID.
+	// The user parameter can be a login or an ID. If it matches no user, filter by the value as it
+	// is, because it may be a client ID.
 	filter.User = cmp.Or(h.Node.UserID(filter.User), filter.User)
 	var events []realm.Event
 	h.Node.Read(func(s *realm.State) { events = s.EventsBefore(before, filter, limit) })

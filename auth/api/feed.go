@@ -123,8 +123,8 @@ func startStream(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// awaitUpdate waits until alive or more is closed. It returns false if the client disconnects or
-// the service shuts down first.
+// awaitUpdate waits until one of the two channels is closed, and returns true. It returns false if
+// the client disconnects or the service shuts down first.
 func awaitUpdate(r *http.Request, alive, more <-chan struct{}) bool {
 	select {
 	case <-alive:
@@ -139,8 +139,8 @@ func awaitUpdate(r *http.Request, alive, more <-chan struct{}) bool {
 
 func writeRevocations(w http.ResponseWriter, delta node.RevocationDelta) error {
 	if delta.Reset {
-		// The event has no ID, so a client that is disconnected before the last item gets a reset
-		// again.
+		// The reset event has no ID, so it does not advance the client's Last-Event-ID. A client
+		// that is disconnected before the last item therefore gets a reset again.
 		writeEvent(w, "", "reset", feedPosition{delta.Seq})
 	}
 	err := writeInParts(w, delta.Items, func(revocation realm.Revocation) {
@@ -168,7 +168,7 @@ func writeInParts[T any](w http.ResponseWriter, items []T, write func(T)) error 
 	return flush(w)
 }
 
-// writeEvent writes one event with JSON data. The next flush reports a write error.
+// writeEvent writes one event with JSON data. If the write fails, the next flush returns the error.
 func writeEvent(w io.Writer, id, name string, value any) {
 	data, _ := json.Marshal(value) // cannot fail, because the values hold only strings and numbers
 	w.Write(sse.Append(nil, id, name, data))

@@ -53,9 +53,9 @@ type forwardAuth struct {
 }
 
 // Forward returns the handler for the endpoints that package forward describes. The handler admits
-// a request by responding with 200. The proxy must then replace the client's identity headers,
-// Cookie and Authorization with the ones in that response. The proxy sends any other response to
-// the client.
+// a request by responding with 200. The proxy must then copy the identity headers, Cookie and
+// Authorization from that response to the client's request, replacing the client's own. The proxy
+// sends any other response to the client.
 func (h Handlers) Forward(p Proxies) serve.Handler {
 	f := &forwardAuth{Handlers: h, Proxies: p}
 	return func(w http.ResponseWriter, r *http.Request) error {
@@ -87,10 +87,10 @@ func problemForNginx(w http.ResponseWriter, err error) error {
 	return serve.Problem(http.StatusForbidden, problem.Code(), "%s", problem.Detail()).Because(err)
 }
 
-// hideForwardedPath reports whether a request is for forward auth. Envoy appends the client's path
-// to the endpoint's path, and http.ServeMux would respond with a redirect if that contained "//" or
-// "..". hideForwardedPath therefore removes the client's path from r.URL. It remains in
-// r.RequestURI.
+// hideForwardedPath reports whether a request is for forward auth. If the request is from Envoy, it
+// also removes the client's path from r.URL. Envoy appends the client's path to the endpoint's
+// path, and http.ServeMux would respond with a redirect if the result contained "//" or "..". The
+// full path remains in r.RequestURI.
 func hideForwardedPath(r *http.Request) bool {
 	endpoint, ok := forward.FindEndpoint(r)
 	if ok && endpoint.Dialect == forward.ExtAuthz {
@@ -112,7 +112,7 @@ func (f *forwardAuth) authorize(w http.ResponseWriter, r *http.Request, e forwar
 		return identity.ErrOtherApp
 	}
 	site := f.Browser.SiteAt(original.Host, original.Scheme == "https")
-	if original.Scheme == "" { // Envoy does not report the scheme, so assume the login page's
+	if original.Scheme == "" { // Envoy does not report the scheme, so assume that of the login page
 		site.Secure = f.loginURL().Scheme == "https"
 	}
 	credentials := node.Credentials{Bearer: identity.Credential(r.Header)}
@@ -133,7 +133,8 @@ func (f *forwardAuth) authorize(w http.ResponseWriter, r *http.Request, e forwar
 		return err
 	}
 	byCookie := credentials.Bearer == "" && !caller.Legacy
-	// Like a cookie, an API key that is saved as a Basic password is sent with any page's requests.
+	// A browser can save an API key as a Basic password. It then sends the key automatically, like
+	// a cookie, even with a request that another site's page has triggered.
 	_, _, byPassword := r.BasicAuth()
 	if (byCookie || byPassword) && identity.IsCrossOriginWrite(original.Method, original.Host, r.Header) {
 		return serve.Problem(http.StatusForbidden, "cross-origin",
@@ -145,8 +146,9 @@ func (f *forwardAuth) authorize(w http.ResponseWriter, r *http.Request, e forwar
 	return f.allow(w, r, caller, credentials.Bearer, audience)
 }
 
-// allow writes the headers for the app. It includes empty identity headers, so that the proxy
-// overwrites the client's.
+// allow admits a request, and writes the headers that the proxy passes to the app. It includes
+// identity headers whose value is empty, so that the proxy overwrites any value that the client has
+// sent.
 func (f *forwardAuth) allow(w http.ResponseWriter, r *http.Request, caller node.Caller,
 	credential, audience string) error {
 	for _, attribute := range identity.Attributes {
@@ -166,8 +168,9 @@ func (f *forwardAuth) allow(w http.ResponseWriter, r *http.Request, caller node.
 		case !caller.Legacy:
 			return identity.Unauthenticated(w, r.Header)
 		default:
-			// The legacy system's token identified the caller. The Authorization header is passed on
-			// unchanged, because auth rejects that credential, so the app cannot misuse it.
+			// Auth rejected the credential, but the legacy system's token identified the caller.
+			// The Authorization header is passed on unchanged. That is safe, because the app cannot
+			// misuse a credential that auth rejects.
 		}
 	}
 	h := w.Header()
@@ -182,8 +185,9 @@ func (f *forwardAuth) allow(w http.ResponseWriter, r *http.Request, caller node.
 	return nil
 }
 
-// upstreamToken is node.Node.UpstreamToken with a cache. The cache avoids signing a token for each
-// request, and lets the service behind the proxy cache the result of verifying the token.
+// upstreamToken exchanges the caller's credential for a token that the proxy passes to the app, and
+// caches the token. The cache avoids signing a token for each request. It also lets the app cache
+// the result of verifying the token.
 func (f *forwardAuth) upstreamToken(ctx context.Context, credential, audience string) (string, error) {
 	key := audience + " " + credential
 	return f.upstreamTokens.Get(key, f.Node.Now(), func() (string, time.Duration, error) {
@@ -203,9 +207,9 @@ func (f *forwardAuth) loginURL() url.URL {
 	return *u
 }
 
-// redirectToLogin sends a browser to the login page, which later returns it to the given target on
-// the given site. nginx cannot pass on a redirect from auth, so it gets a 401 with a Location
-// header instead.
+// redirectToLogin sends a browser to the login page. After the login, that page sends the browser
+// back to the given site, with target as the path and query. nginx cannot pass on a redirect from
+// auth, so nginx gets a 401 with a Location header instead.
 func (f *forwardAuth) redirectToLogin(w http.ResponseWriter, r *http.Request, d forward.Dialect,
 	site session.Site, target string) error {
 	if f.LoginURL == nil { // skip the check for a custom page, which may set the session differently

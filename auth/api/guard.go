@@ -25,8 +25,8 @@ func (h Handlers) Guard(w http.ResponseWriter, r *http.Request) error {
 	if err := h.applySession(w, r); err != nil {
 		return err
 	}
-	// Package serve handles this route itself, so it is not wrapped in Protect. Check its rule
-	// here.
+	// Package serve handles this route itself, so the route's handler is not wrapped in Protect.
+	// Apply the route's access rule here instead.
 	if r.URL.Path == serve.ProcessPath {
 		proceed := func(http.ResponseWriter, *http.Request) error { return nil }
 		return Handle(h.Protect("GET "+serve.ProcessPath, proceed))(w, r)
@@ -34,8 +34,8 @@ func (h Handlers) Guard(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// isCrossSiteForm reports whether r is a form that an app or a provider may post from its own site.
-// The handlers of these routes do not act on the cookies of such a request.
+// isCrossSiteForm reports whether r is a form that an app or a provider is allowed to post from its
+// own site. The handlers of these routes do not act on the cookies of such a request.
 func isCrossSiteForm(r *http.Request) bool {
 	switch r.URL.Path {
 	case "/authorize", "/logout", "/login/callback":

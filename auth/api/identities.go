@@ -18,7 +18,8 @@ type Identity struct {
 	Since string `json:"since"`
 }
 
-// accountOf returns the user in the request's path, or the caller if the route has none.
+// accountOf returns the ID of the user in the request's path. If the path names no user, it returns
+// the caller's ID.
 func (h Handlers) accountOf(r *http.Request) (string, error) {
 	if r.PathValue("user") != "" {
 		return h.userInPath(r)

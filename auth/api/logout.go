@@ -1,6 +1,8 @@
 package api
 
-// This file implements OpenID Connect RP-Initiated Logout 1.0.
+// This file implements OpenID Connect RP-Initiated Logout 1.0. The section numbers in the comments
+// refer to that specification. A "hint" is the ID token that an app sends in the parameter
+// id_token_hint.
 
 import (
 	"cmp"
@@ -36,10 +38,10 @@ func (h Handlers) logOutByForm(w http.ResponseWriter, r *http.Request) error {
 	return h.logOutBrowser(w, r, form.Get("request"), form.Get("answer"))
 }
 
-// logOutBrowser handles the logout request in the given query string. answer is the button that the
-// user chose on the confirmation page, or "" if they have not seen that page. The user must confirm
-// unless the request has a verified ID token for that user, because otherwise any site could log
-// them out (section 6).
+// logOutBrowser handles the logout request in the given query string. The parameter answer is the
+// value of the button that the user chose on the confirmation page, or "" if they have not seen
+// that page. The user must confirm unless the request has a verified ID token for that user.
+// Without that rule, any site could log them out (section 6).
 func (h Handlers) logOutBrowser(w http.ResponseWriter, r *http.Request, query, answer string) error {
 	params, err := url.ParseQuery(query)
 	if err != nil {
@@ -79,8 +81,8 @@ func (h Handlers) logOutBrowser(w http.ResponseWriter, r *http.Request, query, a
 }
 
 // revokeSessions revokes the browser's login session, and the app session that the hint names.
-// Anyone can forge an unverified hint, so its session is revoked only if it belongs to the user who
-// has just confirmed the logout.
+// Anyone can forge an unverified hint. The session in such a hint is therefore revoked only if it
+// belongs to the user who has just confirmed the logout.
 func (h Handlers) revokeSessions(r *http.Request, login realm.Session, hint node.Hint) error {
 	sessions := []realm.Session{login}
 	if id, ok := realm.ParseSession(hint.Session); ok {
@@ -103,8 +105,8 @@ func (h Handlers) revokeSessions(r *http.Request, login realm.Session, hint node
 
 // postLogoutURL returns the URL to redirect to after the logout, or "" if the request has none. It
 // fails if client_id contradicts the hint (section 2), or if the app has not registered the URL
-// (section 3). Even an unverified hint can select the app, because the client_id parameter is not
-// authenticated either.
+// (section 3). Without client_id, the app is taken from the hint, even from an unverified one. That
+// adds no risk, because client_id is not authenticated either.
 func (h Handlers) postLogoutURL(r *http.Request, params url.Values, hint node.Hint) (string, error) {
 	clientID := cmp.Or(params.Get("client_id"), hint.Client)
 	if hint.Client != "" && hint.Client != clientID {
@@ -133,7 +135,8 @@ func (h Handlers) postLogoutURL(r *http.Request, params url.Values, hint node.Hi
 	return target, nil
 }
 
-// logoutProblem returns a problem that tells the user what to do, followed by the technical reason.
+// logoutProblem returns a 400 error whose text tells the user what to do, and then gives the
+// technical reason.
 func logoutProblem(code, reason string, args ...any) error {
 	return badRequest(code, "you were not logged out because the app's request is invalid; "+
 		"log out on your account page, and tell the app's administrator that "+reason, args...)

@@ -62,8 +62,8 @@ func Metadata(issuer string, alg token.Alg) serve.Handler {
 	}
 }
 
-// MetadataWithPath serves the same document for an issuer that has a path. Clients append that path
-// to the well-known URL (RFC 8414, section 3.1).
+// MetadataWithPath returns a handler that serves the discovery document if the issuer's URL has a
+// path, such as /auth. Clients append that path to the well-known URL (RFC 8414, section 3.1).
 func MetadataWithPath(issuer string, alg token.Alg) serve.Handler {
 	serveDocument := Metadata(issuer, alg)
 	issuerPath := ""

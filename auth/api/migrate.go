@@ -19,8 +19,8 @@ import (
 //
 //	{"token_sha256":"<64 hexadecimal digits>","user":"minji","expires_at":"2026-12-01T00:00:00Z","revoked":false}
 //
-// A line may have the token itself in "token" instead of its hash. Only the hash is stored. The
-// user is an ID or a login.
+// Instead of the hash in "token_sha256", a line can have the token itself in "token". Only the hash
+// is stored. The field "user" holds an ID or a login.
 func (h Handlers) Migrate(w http.ResponseWriter, r *http.Request) error {
 	serve.LimitBody(r, maxMigrateBytes)
 	if err := serve.Stream(r); err != nil { // the upload may take minutes
@@ -74,7 +74,8 @@ func (h Handlers) importLines(w http.ResponseWriter, r *http.Request) error {
 		if err != nil {
 			return lineProblem(err)
 		}
-		// For an unknown user, this is "", and the realm then imports the token only if it is revoked.
+		// UserID returns "" for an unknown user. The realm imports a token without a user only if
+		// the token is revoked.
 		row.User = h.Node.UserID(row.User)
 		// An imported token can be exchanged for a login session, so importing it creates a
 		// credential for the user.
@@ -159,7 +160,8 @@ func (h Handlers) SetStage(w http.ResponseWriter, r *http.Request) error {
 			"stage: %q is not a valid stage; use legacy, shadow, dual or new", body.Stage)
 	}
 	route := strings.ToLower(r.PathValue("route"))
-	// Accept only names that node.RouteOf can return, because any other stage would have no effect.
+	// Accept only names that node.RouteOf can return, because a stage for any other name would have
+	// no effect.
 	hasInvalidChars := strings.Trim(route, "abcdefghijklmnopqrstuvwxyz0123456789-_.") != ""
 	if hasInvalidChars || len(route) > realm.MaxRouteBytes {
 		return badRequest("invalid",

@@ -67,8 +67,9 @@ func writeOAuthError(w http.ResponseWriter, e *oauthError) error {
 	return serve.JSON(w, e.status, e)
 }
 
-// OAuth returns a handler that reads a form, calls handle, and sends its result or error as JSON in
-// the format of RFC 6749. For a nil result, the response has no body.
+// OAuth returns a handler that reads a form and passes it to the given function. The handler sends
+// that function's result or error as JSON, in the format of RFC 6749. For a nil result, the
+// response has no body.
 func OAuth(handle func(r *http.Request, form url.Values) (any, error)) serve.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Pragma", "no-cache") // RFC 6749, section 5.1
@@ -92,8 +93,8 @@ func OAuth(handle func(r *http.Request, form url.Values) (any, error)) serve.Han
 	}
 }
 
-// toOAuthError converts an error of the node that has an OAuth error code. It returns any other error
-// unchanged.
+// toOAuthError converts an error from package node to an *oauthError, if OAuth defines a code for
+// that error. It returns any other error unchanged.
 func toOAuthError(err error) error {
 	switch {
 	case errors.Is(err, node.ErrClient):
@@ -187,8 +188,8 @@ func (h Handlers) redeemCode(r *http.Request, form url.Values) (any, error) {
 // audience could make the upstream token valid at a service that rejects the original token.
 var appAudience = regexp.MustCompile(`^` + identity.AppAudience + `[!-~]{1,256}$`)
 
-// exchangeToken returns a session for a legacy token, or an upstream token for an access token or
-// API key (RFC 8693, section 2).
+// exchangeToken implements token exchange (RFC 8693, section 2). It exchanges a legacy token for
+// the tokens of a new session, and an access token or API key for an upstream token.
 func (h Handlers) exchangeToken(r *http.Request, form url.Values) (any, error) {
 	subject, subjectType := form.Get("subject_token"), form.Get("subject_token_type")
 	if subject == "" || subjectType != accessTokenType && subjectType != LegacyTokenType {

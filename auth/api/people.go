@@ -15,10 +15,10 @@ import (
 	"dongne/internal/sse"
 )
 
-// confirmationsPerHeartbeat sets how often an idle stream sends a heartbeat, which repeats its
-// position. The node confirms once a second that it is up to date, and every fifth confirmation
-// triggers a heartbeat. A node that has lost its store sends no heartbeats, so its clients
-// reconnect.
+// confirmationsPerHeartbeat sets how often an idle stream sends a heartbeat, which is an event ID
+// with the stream's current position. The node confirms once a second that it is up to date, and
+// every fifth confirmation triggers a heartbeat. A node that cannot reach its store sends no
+// heartbeats, so its clients reconnect.
 const confirmationsPerHeartbeat = 5
 
 // People handles GET /people. It returns public profiles by ID or by login.
@@ -145,9 +145,9 @@ func parsePosition(text string) (p realm.AuditPosition, ok bool) {
 	return p, err == nil && formatPosition(p) == text
 }
 
-// displayName returns the name with which a page addresses the logged-in user. Only that user sees
-// it, so it can be a private address. It is their login, unless auth generated the login and the
-// user has a name or an address.
+// displayName returns the name that a page shows for the logged-in user. This is normally their
+// login. If auth generated the login, their name, e-mail address or phone number is preferred, in
+// that order. Showing a private address is safe, because only that user sees the page.
 func (h Handlers) displayName(user realm.User) string {
 	if !strings.HasPrefix(user.Login, realm.GeneratedIDPrefix) {
 		return user.Login

@@ -38,8 +38,8 @@ func (h Handlers) AddResetCode(w http.ResponseWriter, r *http.Request) error {
 		Code: body.Code}
 	code, until, err := h.Node.AddReset(r.Context(), request, requesterOf(r))
 	if err == nil {
-		// The user's groups may have changed since the first check. A change after this point
-		// invalidates the code.
+		// Check again, because the user's groups may have changed since the first check. If they
+		// change after this check, the code becomes invalid.
 		err = checkMayReset()
 	}
 	if err != nil {

@@ -108,8 +108,8 @@ func (h Handlers) UserInfo(w http.ResponseWriter, r *http.Request) error {
 	u := h.Node.User(c.user)
 	trustedEmail := u.Methods.Contact().TrustedEmail
 	info := h.Node.UserClaims(&u, claims.Scope)
-	// The trusted_email claim is for the gateway, which does not accept the tokens of third-party
-	// apps.
+	// Only the gateway needs the trusted_email claim. It does not accept the tokens of third-party
+	// apps, so those apps do not get the claim.
 	if c.kind != thirdPartyToken && claims.Has(node.ScopeEmail) && trustedEmail != "" {
 		info["trusted_email"] = trustedEmail
 	}

@@ -14,7 +14,7 @@ import (
 
 // The bodies of responses.
 type (
-	// User is the view of a user that they themselves or an administrator get. The standard JSON
+	// User is an account as it is shown to its owner or to an administrator. The standard JSON
 	// names are from OpenID Connect Core, section 5.1.
 	User struct {
 		ID           string   `json:"sub"`
@@ -102,7 +102,8 @@ func userOf(u realm.User) User {
 	return view
 }
 
-// sessionOf returns the view of a session. current is the session of the request.
+// sessionOf returns the view of a session. It marks the session as current if its ID equals the
+// second argument, which is the ID of the caller's session.
 func sessionOf(sess realm.Session, current realm.SessionID) Session {
 	s := Session{
 		ID:      sess.ID.String(),
@@ -113,7 +114,7 @@ func sessionOf(sess realm.Session, current realm.SessionID) Session {
 		Used:    formatTime(sess.Used),
 		Expires: formatTime(sess.Expires),
 	}
-	if sess.IsApp() { // cut off the login time that node.appAgent appends
+	if sess.IsApp() { // an app session's Agent also holds the login time, after a newline
 		s.Agent, _, _ = strings.Cut(sess.Agent, "\n")
 	}
 	if sess.APIKey() {

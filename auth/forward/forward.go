@@ -1,10 +1,10 @@
 // Package forward parses the requests with which Envoy, nginx, Traefik and Caddy ask auth whether to
 // admit a client. It calls their protocols dialects, and makes no access decisions.
 //
-// Each dialect has an endpoint, /authz/DIALECT. To require one of several groups, the proxy calls
-// /authz/groups/GROUP,GROUP/DIALECT instead. The groups are in the path and not in the query for
-// two reasons: Caddy passes the client's query on to auth, and an older auth would ignore a query
-// and admit everyone.
+// Each dialect has an endpoint, /authz/DIALECT. To require membership in one of several groups, the
+// proxy calls /authz/groups/GROUP,GROUP/DIALECT instead. The groups are in the path, not in the
+// query, for two reasons. First, Caddy passes the client's query on to auth. Second, an older
+// release of auth would ignore groups in a query and admit everyone.
 //
 // The table shows where each dialect puts the parts of the client's request:
 //
@@ -71,8 +71,8 @@ func FindEndpoint(r *http.Request) (Endpoint, bool) {
 	}
 	e := Endpoint{Path: match[0], groups: match[1], Dialect: Dialect(match[2])}
 	e.rest = r.RequestURI[len(e.Path):]
-	// The endpoint's path must end here. Only Envoy appends more segments, which are the client's
-	// path.
+	// The endpoint's path must be followed by a query or by nothing. The exception is Envoy, which
+	// appends the client's path.
 	atBoundary := e.rest == "" || e.rest[0] == '?' || e.rest[0] == '/' && e.Dialect == ExtAuthz
 	return e, atBoundary
 }
@@ -87,8 +87,8 @@ type Request struct {
 	Path   string // the decoded path; see edge.RawPath
 }
 
-// Parse returns the client's request that r describes. It returns a 400 problem if r is incomplete
-// or ambiguous, or has an identity header that would reach the app.
+// Parse returns the client's request that r describes. It returns a serve.Problem with the status
+// 400 if r is incomplete or ambiguous, or has an identity header that would reach the app.
 func (e Endpoint) Parse(r *http.Request) (Request, error) {
 	req, err := e.read(r)
 	if err != nil {
@@ -173,9 +173,9 @@ func (req Request) validate() error {
 }
 
 // checkHeaders rejects a request with an identity header that the proxy would pass to the app. Auth
-// cannot have such a header removed instead, because nginx cannot remove headers by pattern. The
-// headers in identity.Attributes are accepted if their spelling matches exactly, because the proxy
-// overwrites them.
+// cannot tell the proxy to remove such a header instead, because nginx cannot remove headers by
+// pattern. The headers in identity.Attributes are accepted if their spelling matches exactly,
+// because the proxy overwrites them.
 func (e Endpoint) checkHeaders(h http.Header) error {
 	if len(h["Authorization"]) > 1 {
 		return badRequest("the request has more than one Authorization header")
@@ -195,9 +195,10 @@ func (e Endpoint) checkHeaders(h http.Header) error {
 
 // parseGroups returns the groups that the endpoint requires. target is the client's path and query.
 func (e Endpoint) parseGroups(r *http.Request, target string) ([]string, error) {
-	// Reject groups in a query that the operator has configured, because they would be silently
-	// ignored. A query from the client is harmless. Envoy always passes on the client's query, and
-	// Caddy does so unless the operator has set one.
+	// If the operator has put groups in the endpoint's query, reject the request, because those
+	// groups would be silently ignored. A query that comes from the client is harmless. With
+	// Traefik and nginx, the query is always the operator's. With Envoy, it is always the client's.
+	// Caddy passes on the client's query unless the operator has set one.
 	isOperatorQuery := e.Dialect == Traefik || e.Dialect == AuthRequest ||
 		e.Dialect == Caddy && !strings.HasSuffix(target, "?"+r.URL.RawQuery)
 	if query := r.URL.Query(); isOperatorQuery && (query.Has("groups") || query.Has("allowed_groups")) {

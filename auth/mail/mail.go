@@ -139,7 +139,7 @@ func (s *Sender) deliver(m Message) {
 	}
 }
 
-// drop counts and logs an undelivered message. It omits the code and the recipient.
+// drop counts and logs an undelivered message. The log line omits the code and the recipient.
 func (s *Sender) drop(m Message, err error) {
 	s.dropped.Add(1)
 	s.config.Logger.Warn("message not sent", "channel", m.Channel, "purpose", m.Purpose, "error", err.Error())
@@ -187,7 +187,8 @@ func (s *Sender) postToWebhook(ctx context.Context, id string, m Message) error 
 	return errors.New(outcome.Explain())
 }
 
-// Close waits up to closeTimeout for pending messages, and then cancels them.
+// Close waits up to closeTimeout for pending messages to be delivered, and then cancels the
+// remaining deliveries.
 func (s *Sender) Close() {
 	timer := time.AfterFunc(closeTimeout, s.stop)
 	s.deliveries.Wait()
