@@ -26,9 +26,9 @@ const (
 	loginSession                  // the user's own login, with all its scopes
 	appToken                      // a first-party app's token, or a login's token with a narrowed scope
 	thirdPartyToken               // any other app's token, whose audience is /userinfo
-	apiKey
-	limitedKey
-	serviceToken
+	apiKey                        // an API key that is not limited
+	limitedKey                    // an API key that was created with "limited": true
+	serviceToken                  // a token that a service obtained with its client secret
 	// upstreamToken marks a token that a proxy obtained in exchange for the caller's credential, to
 	// pass on to the service behind the proxy. This bit is always combined with the bit of the
 	// original credential, and a rule must allow both.
@@ -223,8 +223,11 @@ func (h Handlers) Protect(pattern string, handle serve.Handler) serve.Handler {
 		case rejected && rule.isPage:
 			c = caller{kind: noCredential}
 		case rejected && rule.oauth:
-			return writeOAuthError(w, &oauthError{http.StatusUnauthorized, "invalid_client",
-				"the token is invalid or lacks the scope " + rule.scopes[0]})
+			return writeOAuthError(w, &oauthError{
+				status:      http.StatusUnauthorized,
+				Code:        "invalid_client",
+				Description: "the token is invalid or lacks the scope " + rule.scopes[0],
+			})
 		case errors.Is(err, errRevoked):
 			w.Header().Set("WWW-Authenticate", `Bearer error="invalid_token"`) // RFC 6750, section 3.1
 			return err

@@ -62,8 +62,12 @@ func (h Handlers) SetGroups(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	set := &realm.SetGroups{User: id, Groups: slices.Compact(body.Groups), By: callerOf(r).user,
-		Address: requesterOf(r).IP()}
+	set := &realm.SetGroups{
+		User:    id,
+		Groups:  slices.Compact(body.Groups),
+		By:      callerOf(r).user,
+		Address: requesterOf(r).IP(),
+	}
 	return noContent(w, h.Node.ChangeRights(r.Context(), id, set))
 }
 

@@ -66,7 +66,7 @@ func (h Handlers) AddAPIKey(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	response := APIKey{Key: key, Session: sessionOf(session, realm.SessionID{})}
+	response := APIKey{Key: key, Session: sessionOf(session, realm.SessionID{})} // never the current session
 	return serve.JSON(w, http.StatusCreated, response)
 }
 
@@ -100,7 +100,7 @@ func (h Handlers) APIKeys(w http.ResponseWriter, r *http.Request) error {
 		return ListedKey{
 			ID:      key.ID.String(),
 			User:    key.User,
-			Name:    key.Agent,
+			Name:    key.Agent, // a key is stored as a session, with its name as the user agent
 			Scope:   key.Scope,
 			Limited: key.LimitedKey(),
 			Created: formatTime(key.Created),

@@ -21,10 +21,11 @@ const PreflightPattern = "preflight"
 func (h Handlers) applyCORS(w http.ResponseWriter, r *http.Request) (allowed bool, err error) {
 	origin := r.Header.Get("Origin")
 	isPreflight := r.Method == http.MethodOptions && r.Header.Get("Access-Control-Request-Method") != ""
+	isCrossOrigin := origin != "" && !strings.HasSuffix(origin, "://"+r.Host)
 	switch {
 	case strings.HasPrefix(r.URL.Path, "/.well-known/"):
 		origin = "*"
-	case !isAppEndpoint(r.URL.Path) || origin == "" || strings.HasSuffix(origin, "://"+r.Host):
+	case !isAppEndpoint(r.URL.Path) || !isCrossOrigin:
 		return false, nil
 	default:
 		registered, err := h.Node.IsAppOrigin(r.Context(), origin)

@@ -192,7 +192,8 @@ var appAudience = regexp.MustCompile(`^` + identity.AppAudience + `[!-~]{1,256}$
 // the tokens of a new session, and an access token or API key for an upstream token.
 func (h Handlers) exchangeToken(r *http.Request, form url.Values) (any, error) {
 	subject, subjectType := form.Get("subject_token"), form.Get("subject_token_type")
-	if subject == "" || subjectType != accessTokenType && subjectType != LegacyTokenType {
+	isKnownType := subjectType == accessTokenType || subjectType == LegacyTokenType
+	if subject == "" || !isKnownType {
 		return nil, invalidRequest("send a subject_token with the subject_token_type " +
 			accessTokenType + " or " + LegacyTokenType)
 	}
@@ -228,8 +229,12 @@ func (h Handlers) Token(r *http.Request, form url.Values) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		request := node.RefreshRequest{Token: form.Get("refresh_token"), Client: id, Secret: secret,
-			Scope: strings.Fields(form.Get("scope"))}
+		request := node.RefreshRequest{
+			Token:  form.Get("refresh_token"),
+			Client: id,
+			Secret: secret,
+			Scope:  strings.Fields(form.Get("scope")),
+		}
 		return h.Node.RefreshFor(r.Context(), request, requesterOf(r))
 	case "authorization_code":
 		return h.redeemCode(r, form)
@@ -278,7 +283,7 @@ func (h Handlers) Introspect(r *http.Request, form url.Values) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		if c.App.Redirects != nil {
+		if c.App.Redirects != nil { // the client is an app, not a service
 			app = c.App
 		}
 	}

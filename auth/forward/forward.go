@@ -73,8 +73,9 @@ func FindEndpoint(r *http.Request) (Endpoint, bool) {
 	e.rest = r.RequestURI[len(e.Path):]
 	// The endpoint's path must be followed by a query or by nothing. The exception is Envoy, which
 	// appends the client's path.
-	atBoundary := e.rest == "" || e.rest[0] == '?' || e.rest[0] == '/' && e.Dialect == ExtAuthz
-	return e, atBoundary
+	endsHere := e.rest == "" || e.rest[0] == '?'
+	hasClientPath := e.Dialect == ExtAuthz && strings.HasPrefix(e.rest, "/")
+	return e, endsHere || hasClientPath
 }
 
 // A Request describes the client's request that a proxy wants to have authorized.
@@ -201,7 +202,8 @@ func (e Endpoint) parseGroups(r *http.Request, target string) ([]string, error) 
 	// Caddy passes on the client's query unless the operator has set one.
 	isOperatorQuery := e.Dialect == Traefik || e.Dialect == AuthRequest ||
 		e.Dialect == Caddy && !strings.HasSuffix(target, "?"+r.URL.RawQuery)
-	if query := r.URL.Query(); isOperatorQuery && (query.Has("groups") || query.Has("allowed_groups")) {
+	query := r.URL.Query()
+	if isOperatorQuery && (query.Has("groups") || query.Has("allowed_groups")) {
 		return nil, badRequest("groups must be in the path, as in /authz/groups/staff/%s", e.Dialect)
 	}
 	if !strings.HasPrefix(e.Path, "/authz/groups/") {

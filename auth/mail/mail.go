@@ -171,8 +171,8 @@ func (s *Sender) sendOnce(id string, m Message) error {
 // postToWebhook sends m to the webhook as a CloudEvent. The error is permanent if the webhook
 // responds with 410 Gone.
 func (s *Sender) postToWebhook(ctx context.Context, id string, m Message) error {
-	body, err := json.Marshal(webhook.NewCloudEvent(id, "/auth", "dongne.auth.message",
-		string(m.Channel), s.config.Now(), m))
+	event := webhook.NewCloudEvent(id, "/auth", "dongne.auth.message", string(m.Channel), s.config.Now(), m)
+	body, err := json.Marshal(event)
 	if err != nil {
 		return permanentError{err}
 	}
