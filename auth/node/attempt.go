@@ -16,8 +16,8 @@ type ThrottledError struct{ Wait time.Duration }
 
 // Error returns a message with the time to wait, rounded up to seconds.
 func (t *ThrottledError) Error() string {
-	throttledErr := (t.Wait + time.Second - 1).Truncate(time.Second)
-	return fmt.Sprintf("too many attempts; try again in %v", throttledErr)
+	roundedWait := (t.Wait + time.Second - 1).Truncate(time.Second)
+	return fmt.Sprintf("too many attempts; try again in %v", roundedWait)
 }
 
 // A loginAttempt is a check of credentials that the throttle has admitted. Only its first result
@@ -47,8 +47,8 @@ func (n *Node) startAttempt(throttleKey string, from Requester) (*loginAttempt, 
 	if knownAddress {
 		n.throttle.Remember(throttleKey, from.Address, now)
 	}
-	if throttledErr := n.throttle.Check(throttleKey, from.Address, now); throttledErr > 0 {
-		return nil, &ThrottledError{throttledErr}
+	if retryAfter := n.throttle.Check(throttleKey, from.Address, now); retryAfter > 0 {
+		return nil, &ThrottledError{retryAfter}
 	}
 	return &loginAttempt{node: n, throttleKey: throttleKey, from: from}, nil
 }

@@ -105,8 +105,8 @@ func (n *Node) admitCode(key string, from Requester) error {
 	n.throttleMu.Lock()
 	defer n.throttleMu.Unlock()
 	now := n.config.Now()
-	if throttledErr := n.codeThrottle.Check(key, from.Address, now); throttledErr > 0 {
-		return &ThrottledError{throttledErr}
+	if retryAfter := n.codeThrottle.Check(key, from.Address, now); retryAfter > 0 {
+		return &ThrottledError{retryAfter}
 	}
 	n.codeThrottle.Failed(key, from.Address, now) // a request counts as a failure until it leads to a login
 	return nil

@@ -43,8 +43,8 @@ func (n *Node) checkFormat(ctx context.Context, req realm.Request) error {
 // addRecovery stores a reset code. The argument to is the address that receives the code, or "". If
 // the store does not allow format 3 yet, addRecovery falls back to realm.AddReset. Such a code
 // removes no login methods, and stays valid if its creator loses their rights.
-func (n *Node) addRecovery(ctx context.Context, req realm.AddReset, to realm.Identity) (realm.Result, error) {
-	result, err := n.propose(ctx, &realm.AddRecovery{AddReset: req, To: to})
+func (n *Node) addRecovery(ctx context.Context, req realm.AddReset, recipient realm.Identity) (realm.Result, error) {
+	result, err := n.propose(ctx, &realm.AddRecovery{AddReset: req, To: recipient})
 	if errors.Is(err, ErrUnconfirmed) {
 		return n.propose(ctx, &req)
 	}
@@ -82,21 +82,21 @@ func (n *Node) leaveClientForAllUsers(ctx context.Context, remove realm.RemoveCl
 	var users []string
 	n.Read(func(s *realm.State) { users = s.ClientUsers(remove.ID) })
 	for chunk := range slices.Chunk(users, maxQueuedLeaves) {
-		var waits []func(context.Context) (realm.Result, error)
+		var awaitFuncs []func(context.Context) (realm.Result, error)
 		for _, user := range chunk {
 			leave := &realm.LeaveClient{User: user, Client: remove.ID, Address: remove.Address}
 			call, err := realm.NewCall(leave)
 			if err != nil {
 				return fmt.Errorf("auth: revoke the sessions of user %q: %w", user, err)
 			}
-			throttledErr, err := n.log.Enqueue(call)
+			awaitResult, err := n.log.Enqueue(call)
 			if err != nil {
 				return err
 			}
-			waits = append(waits, throttledErr)
+			awaitFuncs = append(awaitFuncs, awaitResult)
 		}
-		for _, throttledErr := range waits {
-			if _, err := throttledErr(ctx); err != nil {
+		for _, awaitResult := range awaitFuncs {
+			if _, err := awaitResult(ctx); err != nil {
 				return err
 			}
 		}

@@ -201,10 +201,10 @@ func RouteOf(path string) string {
 
 // UserID returns the ID of the user with the given ID or, failing that, with the given login. It
 // returns "" if there is no such user.
-func (n *Node) UserID(name string) (id string) {
+func (n *Node) UserID(idOrLogin string) (id string) {
 	n.Read(func(s *realm.State) {
-		user, known := s.User(name)
-		if login, err := normalizeLogin(name); !known && err == nil {
+		user, known := s.User(idOrLogin)
+		if login, err := normalizeLogin(idOrLogin); !known && err == nil {
 			user, _ = s.UserByLogin(login)
 		}
 		id = user.ID

@@ -85,13 +85,13 @@ func (n *Node) hasIDKey() (known bool) {
 }
 
 // rotateIDKey generates and publishes an RS256 key. The argument by is for the audit log.
-func (n *Node) rotateIDKey(ctx context.Context, by string) error {
+func (n *Node) rotateIDKey(ctx context.Context, actor string) error {
 	key, err := generateRSAKey(n.config.RSAKeyBits)
 	if err != nil {
 		return err
 	}
 	private := must(x509.MarshalPKCS8PrivateKey(key.private))
-	add := &realm.AddKey{ID: key.id, Alg: realm.IDAlg, Public: key.publicSet(), By: by}
+	add := &realm.AddKey{ID: key.id, Alg: realm.IDAlg, Public: key.publicSet(), By: actor}
 	return n.addKey(ctx, add, private)
 }
 

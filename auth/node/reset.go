@@ -44,12 +44,12 @@ func (n *Node) SendResetCode(ctx context.Context, typed string, from Requester) 
 // receives their reset code. The address is "" if there is none. If the text is one user's verified
 // address and another user's login, the address wins.
 func (n *Node) resetAddress(typed string) (realm.User, realm.Identity) {
-	u, owner, address := n.findUser(typed)
-	if owner.ID != "" && n.canSendTo(address) {
-		return owner, address
+	u, addressOwner, address := n.findUser(typed)
+	if addressOwner.ID != "" && n.canSendTo(address) {
+		return addressOwner, address
 	}
 	if u.ID == "" {
-		u = owner
+		u = addressOwner
 	}
 	for _, kind := range []string{realm.Mail, realm.Phone} {
 		if m := u.Methods.Primary(kind); m.Verified && n.canSendTo(m.Identity) {
@@ -186,10 +186,10 @@ func (n *Node) ResetPassword(ctx context.Context, req ResetPassword, from Reques
 // findReset returns the user who has the typed login or address, and reports whether the code is
 // that user's valid reset code. If the text matches two users, it prefers the one whose code it is.
 func (n *Node) findReset(typed string, code realm.Hash) (u realm.User, valid bool) {
-	u, owner, _ := n.findUser(typed)
+	u, addressOwner, _ := n.findUser(typed)
 	n.Read(func(s *realm.State) {
-		if u.ID == "" || n.isValidReset(s, owner, code) {
-			u = owner
+		if u.ID == "" || n.isValidReset(s, addressOwner, code) {
+			u = addressOwner
 		}
 		valid = n.isValidReset(s, u, code)
 	})

@@ -30,11 +30,11 @@ func (n *Node) snapshotPolicy() live.Snapshots {
 	if deleted > 0 {
 		pendingSnapshots = 1 // the previous process may have stopped before the second snapshot
 	}
-	due := func(slots uint64, closing bool) bool {
+	due := func(newSlots uint64, closing bool) bool {
 		if count := countDeleted(); count != deleted {
 			deleted, pendingSnapshots = count, erasingSnapshots
 		}
-		return slots >= slotsPerSnapshot || slots > 0 && (closing || pendingSnapshots > 0)
+		return newSlots >= slotsPerSnapshot || newSlots > 0 && (closing || pendingSnapshots > 0)
 	}
 	saved := func(uint64) error {
 		if files, ok := n.engine.(*filelog.Log); ok && pendingSnapshots == erasingSnapshots {

@@ -159,16 +159,16 @@ func (n *Node) proposeGrant(ctx context.Context, req realm.Request) (realm.Resul
 
 // successorTokens returns the tokens that replace previousToken. The new refresh token is the one
 // in next, unless an earlier request has already stored a different successor.
-func (n *Node) successorTokens(result realm.Result, previousToken string, next realm.Token,
+func (n *Node) successorTokens(result realm.Result, previousToken string, successor realm.Token,
 	scope []string) (Pair, error) {
 	if result.Code == realm.Same {
 		stored, err := successorCipher(previousToken).Open(nil, nil, result.Sealed, nil)
-		if err != nil || len(stored) != len(next) {
+		if err != nil || len(stored) != len(successor) {
 			return Pair{}, errors.New("auth: cannot decrypt the stored successor of a refresh token")
 		}
-		next = realm.Token(stored)
+		successor = realm.Token(stored)
 	}
-	return n.sessionTokens(result, next, scope)
+	return n.sessionTokens(result, successor, scope)
 }
 
 // sessionOfToken returns the session that a refresh token names. It reports false if there is no
