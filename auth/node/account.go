@@ -10,7 +10,8 @@ import (
 )
 
 // reauthenticate checks that a request comes from the user, and not from someone who found an open
-// session. It checks typedPassword or, if that is empty, requires a recent login.
+// session. It verifies the password that the user typed. If they typed none, it requires a recent
+// login instead.
 func (n *Node) reauthenticate(
 	ctx context.Context, user, typedPassword string, from Requester,
 ) (realm.User, error) {
@@ -32,7 +33,7 @@ func (n *Node) DeleteAccount(ctx context.Context, user, typedPassword string, fr
 	return n.RemoveUser(ctx, &realm.RemoveUser{User: user, Checked: u.Version, By: user, Address: from.IP()})
 }
 
-// RemoveUser deletes a user, and reserves their login for Config.LoginReservation.
+// RemoveUser deletes a user. Their login stays reserved for the period in Config.LoginReservation.
 func (n *Node) RemoveUser(ctx context.Context, req *realm.RemoveUser) error {
 	req.Reserved = n.config.LoginReservation.Milliseconds()
 	_, err := n.Do(ctx, req)
@@ -109,8 +110,8 @@ func (n *Node) Invite(
 	return code, until, err
 }
 
-// AcceptInvitation creates an invited user, and returns their ID. Unlike SignUp, it fails if the
-// login is taken.
+// AcceptInvitation creates an invited user, and returns their ID. It fails if the login is taken,
+// whereas SignUp hides that fact from the caller.
 func (n *Node) AcceptInvitation(
 	ctx context.Context, code string, req SignUp, from Requester,
 ) (user string, err error) {

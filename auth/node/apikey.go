@@ -48,8 +48,8 @@ func (n *Node) AddAPIKey(
 	return firstToken.APIKey(), session, nil
 }
 
-// tokenForAPIKey returns an access token for an API key. Unlike a refresh token, the key is not
-// rotated.
+// tokenForAPIKey returns an access token for an API key. The key is not rotated, so the response
+// has the same key as its refresh token.
 func (n *Node) tokenForAPIKey(ctx context.Context, key realm.Token, scope []string) (Pair, error) {
 	sess, known, err := n.sessionOfToken(ctx, key)
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 	"dongne/auth/throttle"
 )
 
-// ThrottledError is the error after too many recent failures.
+// ThrottledError is returned for an attempt that is rejected because of too many recent failures.
+// Wait is the time until the next attempt is allowed.
 type ThrottledError struct{ Wait time.Duration }
 
 // Error returns a message with the time to wait, rounded up to seconds.
@@ -20,8 +21,8 @@ func (t *ThrottledError) Error() string {
 	return fmt.Sprintf("too many attempts; try again in %v", roundedWait)
 }
 
-// A loginAttempt is a check of credentials that the throttle has admitted. Only its first result
-// counts.
+// A loginAttempt is a check of credentials that the throttle has admitted. Only the first outcome
+// that is reported for it counts.
 type loginAttempt struct {
 	node        *Node
 	throttleKey string
@@ -34,8 +35,9 @@ type loginAttempt struct {
 // for an attempt that has no login. The caller must call the attempt's release method.
 func (n *Node) startAttempt(throttleKey string, from Requester) (*loginAttempt, error) {
 	now := n.config.Now()
-	// The throttle is more lenient with an address from which the user has logged in before. It sees
-	// only this process's logins, so look for the address in the user's sessions too.
+	// The throttle is more lenient with an address from which the user has logged in before. The
+	// throttle sees only the logins at this process, so also look for the address in the user's
+	// sessions.
 	knownAddress := false
 	n.Read(func(s *realm.State) {
 		u, _ := s.UserByLogin(throttleKey)
@@ -75,13 +77,13 @@ func (a *loginAttempt) failed() {
 // succeeded records that the credentials were correct.
 func (a *loginAttempt) succeeded() { a.finish((*throttle.Throttle).Succeeded) }
 
-// failIfCanceled records a failure if the client has disconnected during the check. Otherwise, a client could
-// avoid the throttle by disconnecting.
+// failIfCanceled records a failure if the client has disconnected during the check. Without this, a
+// client could avoid the throttle by disconnecting.
 func (a *loginAttempt) failIfCanceled(ctx context.Context) {
 	if ctx.Err() != nil {
 		a.failed()
 	}
 }
 
-// release ends an attempt. An attempt without a result is not counted.
+// release ends an attempt. If no outcome was reported, the throttle does not count the attempt.
 func (a *loginAttempt) release() { a.finish((*throttle.Throttle).Dropped) }

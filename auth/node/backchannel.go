@@ -31,7 +31,7 @@ import (
 const (
 	logoutPollInterval = 250 * time.Millisecond
 	maxLogoutBatch     = 100             // the most logouts in one FinishLogouts request
-	logoutRetryPeriod  = 72 * time.Hour  // an older logout is abandoned if it fails again
+	logoutRetryPeriod  = 72 * time.Hour  // after this age, the next failure abandons a logout
 	logoutTokenLife    = 2 * time.Minute // the maximum that section 4 recommends
 	logoutEventClaim   = "http://schemas.openid.net/event/backchannel-logout"
 )
@@ -63,7 +63,7 @@ func newLogoutSender(n *Node) *logoutSender {
 }
 
 // run delivers logouts until ctx is canceled. Each app with pending logouts has one goroutine and
-// one request in flight, so an app that is down delays no other.
+// one request in flight, so an app that is down does not delay the other apps.
 func (ls *logoutSender) run(ctx context.Context) {
 	var workers sync.WaitGroup
 	wait.Wake(ls.wake) // for the logouts that were pending before the start
@@ -141,7 +141,8 @@ func (ls *logoutSender) deliverBatch(ctx context.Context, client string,
 	return sendErr
 }
 
-// abandonOverdue logs and returns the sessions whose logouts are older than logoutRetryPeriod.
+// abandonOverdue returns the sessions whose logouts are older than logoutRetryPeriod, and logs an
+// error for each. The caller removes them from the queue.
 func (ls *logoutSender) abandonOverdue(client string, logouts []realm.Logout) []realm.SessionID {
 	var overdue []realm.SessionID
 	for _, logout := range logouts {
@@ -170,9 +171,9 @@ func (ls *logoutSender) send(ctx context.Context, client string,
 	case outcome.Delivered():
 		ls.delivered.Add(1)
 	case outcome.Status == http.StatusBadRequest:
-		// The app itself has rejected the token (section 2.8), and section 2.5 allows retries only
-		// for recoverable errors. Any other status is retried, because it may come from a proxy
-		// while the app is down.
+		// The status 400 means that the app itself has rejected the token (section 2.8). That is
+		// not retried, because section 2.5 allows retries only for recoverable errors. Any other
+		// error status is retried, because it may come from a proxy while the app is down.
 		ls.rejected.Add(1)
 		ls.node.config.Logger.Error("back-channel logout rejected with status 400; see the app's log",
 			"client", client, "user", logout.User, "session", logout.Session.String())
@@ -182,9 +183,9 @@ func (ls *logoutSender) send(ctx context.Context, client string,
 	return nil
 }
 
-// signLogoutToken returns a logout token (section 2.4). Its typ header prevents its use as an
-// access token or an ID token. Each call creates a new jti, because apps reject a repeated jti as a
-// replay.
+// signLogoutToken returns a logout token (section 2.4). The "typ" in its header prevents its use as
+// an access token or an ID token. Each call creates a new token ID ("jti"), because apps reject a
+// repeated ID as a replay.
 func (n *Node) signLogoutToken(client, alg string, logout realm.Logout) (string, error) {
 	now := n.Now()
 	key, err := n.signerFor(cmp.Or(alg, realm.IDAlg), now.UnixMilli())

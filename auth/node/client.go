@@ -22,15 +22,15 @@ type Client struct {
 	Scope  []string     // the scope of a service's own tokens
 	App    realm.Client // has no Redirects if the client is only a service
 
-	Logout realm.LogoutEndpoint // set only for a client that is defined in CLIENTS
+	Logout realm.LogoutEndpoint // set only for a client in the setting CLIENTS
 }
 
 // minSecretBytes is the minimum length of a client secret. Secrets must be too long to guess,
 // because failed client authentications are not throttled.
 const minSecretBytes = 32
 
-// A Registration describes a client in the API and in CLIENTS. The JSON names are from RFC 7591,
-// section 2, and from the OpenID Connect specifications.
+// A Registration describes a client, both in the API and in the setting CLIENTS. The JSON names are
+// from RFC 7591, section 2, and from the OpenID Connect specifications.
 type Registration struct {
 	ID                  string   `json:"client_id"`
 	Name                string   `json:"client_name"`
@@ -193,8 +193,9 @@ func AllowsRedirect(c *realm.Client, uri string) bool {
 	})
 }
 
-// loopbackWithoutPort returns a string with which two http loopback URIs can be compared regardless
-// of their ports. It returns "" for any other URI.
+// loopbackWithoutPort returns the host name of an http loopback URI, a space, and everything after
+// the port. Two such URIs that differ only in their ports therefore give the same result. It
+// returns "" for any other URI.
 func loopbackWithoutPort(text string) string {
 	u, err := url.Parse(text)
 	if err != nil || u.Scheme != "http" || u.User != nil || !isLoopback(u) {
@@ -204,8 +205,9 @@ func loopbackWithoutPort(text string) string {
 	return u.Hostname() + " " + rest
 }
 
-// findClient returns a client from CLIENTS, or one that an administrator has registered. For an unknown
-// client, only ID is set.
+// findClient returns the client with the given ID. It looks in CLIENTS first, and then among the
+// apps that administrators have registered. If the client is unknown, only the ID field of the
+// result is set.
 func (n *Node) findClient(s *realm.State, id string) Client {
 	if c, known := n.clients[id]; known {
 		return c
@@ -265,7 +267,8 @@ func (n *Node) Register(ctx context.Context, r Registration, replaceSecret bool,
 	if err != nil {
 		return "", RegistrationError{err}
 	}
-	// Check first that the store can hold a logout endpoint, so that a rejected request changes nothing.
+	// Before the first write, check that the storage format allows a logout endpoint, so that a
+	// rejected request changes nothing.
 	if endpoint.URI != "" {
 		if err := n.checkFormat(ctx, &realm.SetLogoutEndpoint{}); err != nil {
 			return "", err
@@ -294,7 +297,8 @@ func (n *Node) Register(ctx context.Context, r Registration, replaceSecret bool,
 	return secret, n.setLogoutEndpoint(ctx, r.ID, endpoint)
 }
 
-// checkRegistration validates an administrator's registration, and returns the app and its endpoint.
+// checkRegistration validates a registration that an administrator has sent. It returns the app and
+// the app's back-channel logout endpoint.
 func (n *Node) checkRegistration(r *Registration) (realm.Client, realm.LogoutEndpoint, error) {
 	app, appErr := r.toClient()
 	endpoint, endpointErr := r.logoutEndpoint()

@@ -20,17 +20,20 @@ var (
 	// ErrCode means that a code is not valid. Clients are not told why.
 	ErrCode = errors.New(
 		"the code is wrong, was already used or has expired; after five wrong attempts, request a new code")
-	// ErrAddressInUse means that a new user has verified an address that an existing account
-	// already uses. The account may use it as its login, as another login method or as an
-	// unverified address.
+	// ErrAddressInUse means that a person without an account has verified an address that an
+	// existing account already uses. In that account, the address can be the login, another login
+	// method or an unverified address.
 	ErrAddressInUse = errors.New(
 		"another account uses this address; " +
 			"log in to that account and add this login method there, or create a new account")
 )
 
-// codeLimits throttle requests for codes, because messages cost money and can annoy their recipient.
-// A successful login resets the count. The limit per IP address is high, because many users may
-// share one.
+// codeLimits throttle requests for codes, because messages cost money and can annoy their
+// recipient. A successful login resets the count.
+//
+// Address is the limit per IP address. It is high, because many users may share one IP address.
+// User is the limit per recipient. Known replaces User for an IP address from which the recipient
+// has logged in before.
 var codeLimits = throttle.Config{
 	Address: throttle.Limit{Free: 100, Base: time.Second, Cap: 15 * time.Minute},
 	User:    throttle.Limit{Free: 5, Base: 30 * time.Second, Cap: 15 * time.Minute},
@@ -44,15 +47,16 @@ const (
 )
 
 // A Challenge is a secret that is returned to the client that requests a code. The code is valid
-// only together with it.
+// only together with its challenge.
 type Challenge struct {
 	Secret  string `json:"challenge"`
 	Expires int    `json:"expires_in"` // seconds
 }
 
 // SendCode sends a code to an e-mail address or a phone number. userID is the user who wants to add
-// the address to their account, or "" if the code is for a login. If no user has the address and
-// sign-up is closed to the caller, nothing is sent, but the result and its timing are the same.
+// the address to their account, or "" if the code is for a login. No login code is sent if the
+// address belongs to no user and the caller is not allowed to sign up. The result and its timing do
+// not reveal that.
 //
 // SendCode fails with a *password.FieldError for an invalid address, a *ThrottledError or a storage
 // error.
@@ -112,7 +116,8 @@ func (n *Node) admitCode(key string, from Requester) error {
 	return nil
 }
 
-// resetCodeThrottle forgets the requests for codes that led to a successful login.
+// resetCodeThrottle resets the count of requests for codes, after one of those codes has led to a
+// successful login.
 func (n *Node) resetCodeThrottle(key string, from Requester) {
 	n.throttleMu.Lock()
 	defer n.throttleMu.Unlock()
@@ -211,9 +216,9 @@ type codeOwner struct {
 	addressTaken bool // the person is new, but an account uses their verified address
 }
 
-// findCodeOwner returns the owner of a code. It does all lookups in one Read call. Otherwise, a
-// concurrent login with the same code could create the account between two lookups, and the account
-// would seem to belong to another user.
+// findCodeOwner returns the owner of a code. It does all lookups in one Read call, because a
+// concurrent login with the same code could create the account between two calls. The new account
+// would then seem to belong to another user.
 func (n *Node) findCodeOwner(proof realm.Proof) codeOwner {
 	var owner codeOwner
 	n.Read(func(s *realm.State) {

@@ -12,7 +12,8 @@ import (
 )
 
 // A feed wakes the subscribers that wait for revocations and audit events. Once per second, it also
-// tells them that the node has caught up with the log, and so has not missed a revocation.
+// sends them a confirmation, which means that the node has caught up with the log and has missed no
+// revocation.
 type feed struct {
 	mu               sync.Mutex
 	confirmedAt      time.Time     // when the latest confirmation started; guarded by mu
@@ -32,9 +33,10 @@ func newFeed() feed {
 	}
 }
 
-// wakeSubscribers wakes the subscribers if a slot added revocations or audit events, or if a
-// snapshot was restored, in which case batch is nil. It also makes the logout sender check its
-// queues. It runs on the log's goroutine, so it can read the state without calling Read.
+// wakeSubscribers is called whenever the state has changed. The batch holds the commands that were
+// applied, or is nil if a snapshot was restored. wakeSubscribers wakes the subscribers if there may
+// be new revocations or audit events, and makes the logout sender check its queues. It runs on the
+// log's goroutine, so it can read the state without calling Read.
 func (n *Node) wakeSubscribers(batch *sharedlog.Batch) {
 	wait.Wake(n.logouts.wake)
 	_, seq, _ := n.state.Revocations(math.MaxUint64)
@@ -68,7 +70,7 @@ func (n *Node) confirmComplete(ctx context.Context) {
 type RevocationDelta struct {
 	Items []realm.Revocation // in order; do not modify
 	Seq   uint64             // the newest sequence number, to pass to the next call
-	Reset bool               // Items is the complete list, and replaces the caller's
+	Reset bool               // if true, Items is the full list, and replaces the caller's copy
 	// Complete is true if the list has every revocation that any process acknowledged more than 1.5
 	// seconds ago.
 	Complete bool
@@ -94,7 +96,7 @@ type StatusDelta struct {
 	Position realm.AuditPosition // the end of the audit trail
 	Reset    bool                // the position was unknown, so changes may have been missed
 	More     <-chan struct{}     // closed when there may be more changes
-	Alive    <-chan struct{}     // as in RevocationDelta
+	Alive    <-chan struct{}     // closed at the next confirmation that the node has caught up
 }
 
 // StatusChangesAfter returns the changes of account status after a position.

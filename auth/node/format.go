@@ -15,14 +15,16 @@ import (
 // that need a newer format.
 
 // ErrUnconfirmed is the error for a request that needs a storage format that the operator has not
-// confirmed yet. Processes of an older release would exit if they read its log entry.
+// confirmed yet. Processes of an older release would exit if they read the log entry of such a
+// request.
 var ErrUnconfirmed = errors.New("this feature is off until the operator has upgraded all auth " +
 	"processes and has run the command " + store.ConfirmCommand)
 
 // maxQueuedLeaves limits how many requests leaveClientForAllUsers adds to the log's queue at a time.
 const maxQueuedLeaves = 500
 
-// machine is a realm.Machine whose snapshots have the store's format.
+// machine is a realm.Machine that writes its snapshots in the storage format that the store
+// currently allows.
 type machine struct {
 	realm.Machine
 	store *store.Store
@@ -40,9 +42,10 @@ func (n *Node) checkFormat(ctx context.Context, req realm.Request) error {
 	return err
 }
 
-// addRecovery stores a reset code. The argument to is the address that receives the code, or "". If
-// the store does not allow format 3 yet, addRecovery falls back to realm.AddReset. Such a code
-// removes no login methods, and stays valid if its creator loses their rights.
+// addRecovery stores a reset code. The recipient is the address to which the code is sent, or "" if
+// there is none. The request realm.AddRecovery needs storage format 3. If the store does not allow
+// that format yet, addRecovery falls back to the older realm.AddReset. A code that is stored in the
+// older way removes no login methods, and stays valid if its creator loses their rights.
 func (n *Node) addRecovery(ctx context.Context, req realm.AddReset, recipient realm.Identity) (realm.Result, error) {
 	result, err := n.propose(ctx, &realm.AddRecovery{AddReset: req, To: recipient})
 	if errors.Is(err, ErrUnconfirmed) {
@@ -77,7 +80,8 @@ func (n *Node) RemoveClient(ctx context.Context, remove realm.RemoveClient) erro
 	return n.leaveClientForAllUsers(ctx, remove) // for users who logged in meanwhile
 }
 
-// leaveClientForAllUsers revokes every user's consent to a client, and their sessions with it.
+// leaveClientForAllUsers revokes every user's consent to a client, and every session that the
+// client has.
 func (n *Node) leaveClientForAllUsers(ctx context.Context, remove realm.RemoveClient) error {
 	var users []string
 	n.Read(func(s *realm.State) { users = s.ClientUsers(remove.ID) })

@@ -22,7 +22,7 @@ const (
 	ScopeOffline = "offline_access" // the app's session outlives the user's logout
 )
 
-// IdentityScopes lists the scopes that any app may request.
+// IdentityScopes lists the scopes that any app is allowed to request.
 var IdentityScopes = []string{ScopeOpenID, ScopeProfile, ScopeEmail, ScopePhone, ScopeGroups, ScopeOffline}
 
 // UserInfoPath is the path of the userinfo endpoint. Its URL is also the audience of tokens that
@@ -42,8 +42,8 @@ func GrantableScope(app *realm.Client, u *realm.User, requested []string) []stri
 	return granted
 }
 
-// Grant issues an authorization code for a user who is logged in. It fails with a *RejectedError or
-// a storage error.
+// Grant issues an authorization code for a user who is logged in. If consented is true, it also
+// stores the user's consent to the app. It fails with a *RejectedError or a storage error.
 func (n *Node) Grant(
 	ctx context.Context, g realm.Grant, consented bool, from Requester,
 ) (code string, err error) {
@@ -56,8 +56,8 @@ func (n *Node) Grant(
 // A Redemption holds the parameters with which a client redeems an authorization code.
 type Redemption struct{ Code, Redirect, Verifier string }
 
-// Redeem exchanges an authorization code for tokens, once. It fails with ErrGrant or a storage
-// error.
+// Redeem exchanges an authorization code for tokens. Each code works only once. Redeem fails with
+// ErrGrant or a storage error.
 func (n *Node) Redeem(ctx context.Context, app realm.Client, req Redemption, from Requester) (Pair, error) {
 	id := realm.GrantSession(req.Code)
 	var g realm.Grant
@@ -73,8 +73,8 @@ func (n *Node) Redeem(ctx context.Context, app realm.Client, req Redemption, fro
 		return Pair{}, err
 	}
 	matches := g.Client == app.ID && g.Redirect == req.Redirect && verifyPKCE(req.Verifier, g.Challenge)
-	// A code that was already redeemed has a session but no grant. It goes on to the realm, which
-	// revokes that session.
+	// A code that was already redeemed has a session but no grant. Do not reject it here, because
+	// the realm must see the reuse and revoke that session.
 	unknown := !hasGrant && !hasSession
 	if unknown || hasGrant && !matches {
 		return Pair{}, ErrGrant // a guessed code must not cause a log entry
@@ -84,10 +84,12 @@ func (n *Node) Redeem(ctx context.Context, app realm.Client, req Redemption, fro
 	}
 	params, _ := n.newSessionParams(app.ID, nil, from)
 	params.Session, params.Agent = id, appAgent(&app, &login)
+	// Derive the session's first refresh token (generation 1) from the code.
 	refresh := realm.Successor(params.Key, id, 1, req.Code)
 	params.Token = refresh.Hash()
 	var use realm.Request = &realm.UseGrant{SessionParams: params}
-	// Without offline access, the app's session ends with the login (OpenID Connect Core, section 11).
+	// Without offline access, the app's session ends when the user's login session ends (OpenID
+	// Connect Core, section 11).
 	if !slices.Contains(strings.Fields(g.Scope), ScopeOffline) {
 		use = &realm.UseBoundGrant{UseGrant: realm.UseGrant{SessionParams: params}}
 	}
@@ -104,7 +106,8 @@ func (n *Node) Redeem(ctx context.Context, app realm.Client, req Redemption, fro
 // consentWithdrawn reports whether the user has withdrawn their consent since a code was issued.
 func (n *Node) consentWithdrawn(g *realm.Grant) (withdrawn bool) {
 	n.Read(func(s *realm.State) {
-		// If the user is at the limit, a missing consent may never have been stored.
+		// The realm stores at most MaxConsents consents per user. If the user has that many, a
+		// missing consent does not prove a withdrawal, because it may never have been stored.
 		belowLimit := len(s.Consents(g.User)) < realm.MaxConsents
 		withdrawn = belowLimit && !s.HasConsent(g.User, g.Client, g.Scope)
 	})
@@ -129,9 +132,10 @@ type RefreshRequest struct {
 	Scope          []string // if empty, the session's full scope
 }
 
-// RefreshFor is like Refresh, but also authenticates the app if the token belongs to an app's
-// session. Only the app that opened a session can refresh it, and only while that app is
-// registered. It fails with ErrGrant, ErrClient, ErrScope or a storage error.
+// RefreshFor exchanges a refresh token or API key for new tokens. If the token belongs to an app's
+// session, it first authenticates the app. Only the app that opened a session can refresh it, and
+// only while that app is registered. RefreshFor fails with ErrGrant, ErrClient, ErrScope or a
+// storage error.
 func (n *Node) RefreshFor(ctx context.Context, req RefreshRequest, from Requester) (Pair, error) {
 	old, ok := realm.ParseToken(req.Token)
 	if !ok {
@@ -154,9 +158,8 @@ func (n *Node) RefreshFor(ctx context.Context, req RefreshRequest, from Requeste
 	return n.refresh(ctx, req.Token, req.Scope, from)
 }
 
-// RefreshLogin is like Refresh, but accepts only a login session's refresh token, because a
-// browser's cookies must not hold any other kind. It returns ErrGrant for an API key or an app's
-// refresh token.
+// RefreshLogin exchanges a login session's refresh token for new tokens. It returns ErrGrant for an
+// API key or an app's refresh token, because a browser's cookies must not hold those.
 func (n *Node) RefreshLogin(ctx context.Context, text string, from Requester) (Pair, error) {
 	old, ok := realm.ParseToken(text)
 	if !ok {
@@ -172,9 +175,9 @@ func (n *Node) RefreshLogin(ctx context.Context, text string, from Requester) (P
 	return n.refresh(ctx, text, nil, from)
 }
 
-// appTokens returns the tokens of an app's session. grant is the authorization code that was just
-// redeemed, or nil for a refresh. If the requested scope is not empty, the tokens are narrowed to
-// it.
+// appTokens returns the tokens of an app's session. The grant describes the authorization code that
+// was just redeemed, and is nil for a refresh. If the client has requested a scope, the tokens are
+// narrowed to that scope.
 func (n *Node) appTokens(
 	result realm.Result, refresh realm.Token, grant *realm.Grant, requested []string,
 ) (Pair, error) {
@@ -207,7 +210,8 @@ func (n *Node) appTokens(
 	return p, err
 }
 
-// UserClaims returns the claims about a user that scope reveals (OpenID Connect Core, section 5.1).
+// UserClaims returns the claims about a user that the given scope allows an app to see (OpenID
+// Connect Core, section 5.1).
 func (n *Node) UserClaims(u *realm.User, scope []string) map[string]any {
 	c := u.Methods.Contact()
 	claims := map[string]any{"sub": u.ID}
@@ -218,8 +222,8 @@ func (n *Node) UserClaims(u *realm.User, scope []string) map[string]any {
 		}
 	}
 	if slices.Contains(scope, ScopeEmail) && c.Email != "" {
-		// Send email_verified even if it is false, because some clients assume true if it is
-		// missing.
+		// Send email_verified even if it is false, because some clients treat a missing claim as
+		// true.
 		claims["email"], claims["email_verified"] = c.Email, c.EmailVerified
 	}
 	if slices.Contains(scope, ScopePhone) && c.Phone != "" {

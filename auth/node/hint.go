@@ -17,13 +17,14 @@ type Hint struct {
 	Session string `json:"sid"`
 
 	// Verified is false if the token's signing key is unknown. Apps keep ID tokens for much longer
-	// than auth keeps a rotated key, so such a token is usually genuine. But anyone can forge one,
-	// so its claims must be used only to restrict a request, and never to authorize it.
+	// than auth keeps a rotated key, so an unverified token is usually genuine. But anyone can
+	// forge one, so its claims must be used only to restrict a request, and never to authorize a
+	// request.
 	Verified bool `json:"-"`
 }
 
-// ParseHint returns the claims of an ID token, which may have expired. It reports false if the token
-// is malformed, has a wrong signature, or is from another issuer.
+// ParseHint returns the claims of an ID token. It accepts an expired token. It reports false if the
+// token is malformed, has a wrong signature, or is from another issuer.
 func (n *Node) ParseHint(raw string) (Hint, bool) {
 	claims, err := token.VerifySignature(raw, idTokenType, n.findPublicKey)
 	if err != nil && !errors.Is(err, token.ErrUnknownKey) {
@@ -39,7 +40,8 @@ func (n *Node) ParseHint(raw string) (Hint, bool) {
 	return hint, true
 }
 
-// findPublicKey returns the stored key with an ID, even if it is no longer published, or nil.
+// findPublicKey returns the stored key with the given ID, even if that key is no longer published.
+// It returns nil if there is no such key.
 func (n *Node) findPublicKey(id string) *token.Key {
 	var keys []realm.Key
 	n.Read(func(s *realm.State) { keys = slices.Concat(s.Keys(0), s.IDKeys(0)) })

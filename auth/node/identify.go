@@ -32,9 +32,13 @@ type Caller struct {
 var ErrUnidentified = errors.New("the request has no valid token")
 
 // Identify returns the caller of a request to a route. The route's migration stage determines which
-// credential counts. At the "legacy" and "shadow" stages, only the legacy system's token counts. At
-// "dual", either credential counts, and otherwise only auth's does. At "shadow", Identify also
-// checks auth's credential, and counts whether the two results agree.
+// credential is accepted:
+//
+//   - "legacy": only the legacy system's token.
+//   - "shadow": only the legacy system's token. Identify also checks auth's credential, and records
+//     in [ShadowCounts] whether the two results agree.
+//   - "dual": either credential.
+//   - "new": only auth's credential.
 //
 // Any error other than ErrUnidentified means that the credentials cannot be checked at the moment.
 func (n *Node) Identify(ctx context.Context, route string, c Credentials) (Caller, error) {
@@ -60,8 +64,8 @@ func (n *Node) Identify(ctx context.Context, route string, c Credentials) (Calle
 }
 
 // identifyOwn identifies a caller by the credentials that auth issued. A proxy cannot give a
-// browser new tokens, so the access token in a cookie has often expired. The refresh token is then
-// checked without being rotated.
+// browser new tokens, so the access token in a cookie has often expired. In that case, identifyOwn
+// checks the refresh token in the cookie, without rotating it.
 func (n *Node) identifyOwn(ctx context.Context, c Credentials) (Caller, error) {
 	if c.Bearer != "" {
 		return n.identifyToken(ctx, c.Bearer)
@@ -164,7 +168,8 @@ type ShadowCounts struct {
 
 type shadowCounts struct{ same, onlyLegacy, onlyNew, otherUser atomic.Uint64 }
 
-// compare counts one comparison. A user is empty if that system's token was invalid.
+// compare counts one comparison of the users that the two systems identified. An argument is "" if
+// that system's token was invalid.
 func (s *shadowCounts) compare(legacyUser, newUser string) {
 	switch {
 	case legacyUser == newUser:
@@ -189,8 +194,8 @@ func (n *Node) Shadow() ShadowCounts {
 	}
 }
 
-// RouteOf returns the name under which the migration stage of a path is set. That is the path's
-// first segment in lowercase, or "root" for "/".
+// RouteOf returns the route name that selects the migration stage for a path. The name is the
+// path's first segment in lowercase, or "root" for "/".
 func RouteOf(path string) string {
 	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	if first == "" {

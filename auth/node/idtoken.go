@@ -24,15 +24,17 @@ type signer interface {
 }
 
 // appAgent returns the Agent field for a new app session: the app's name, a line break, and the
-// time of the user's login in Unix seconds. The time is stored there because refreshed ID tokens
-// must repeat it as auth_time, even if the login session is gone by then. This is safe because an
-// app's name has no line break, and a refresh does not change an app session's Agent.
+// time of the user's login in Unix seconds. The time is stored in this field because refreshed ID
+// tokens must repeat it in the claim auth_time, even if the login session is gone by then. The time
+// can be read back reliably, because an app's name has no line break, and a refresh does not change
+// an app session's Agent.
 func appAgent(app *realm.Client, login *realm.Session) string {
 	return fmt.Sprintf("%s\n%d", cmp.Or(app.Name, app.ID), login.Created/1000)
 }
 
-// idToken returns the ID token for an app's session (OpenID Connect Core, section 2). The argument
-// agent is the session's Agent. For a refresh, grant is nil, and the token has no nonce (section 12.2).
+// idToken returns the ID token for an app's session (OpenID Connect Core, section 2). The last
+// argument is the session's Agent field, which holds the login time. For a refresh, grant is nil,
+// and the token has no nonce (section 12.2).
 func (n *Node) idToken(
 	app *realm.Client, user *realm.User, scope []string,
 	result realm.Result, grant *realm.Grant, agent string,
@@ -44,7 +46,7 @@ func (n *Node) idToken(
 	claims["sid"] = result.Session.String()
 	claims["iat"] = issued.Unix()
 	claims["exp"] = issued.Add(realm.AccessLife).Unix()
-	// A session that an older version has opened has no login time.
+	// The login time is missing if an older release opened the session.
 	if _, loggedIn, found := strings.Cut(agent, "\n"); found {
 		claims["auth_time"] = json.Number(loggedIn)
 	}
@@ -84,7 +86,8 @@ func (n *Node) hasIDKey() (known bool) {
 	return known
 }
 
-// rotateIDKey generates and publishes an RS256 key. The argument by is for the audit log.
+// rotateIDKey generates and publishes an RS256 key. The audit log records the given actor as the
+// one who rotated it. The actor is "" if auth creates the key on its own.
 func (n *Node) rotateIDKey(ctx context.Context, actor string) error {
 	key, err := generateRSAKey(n.config.RSAKeyBits)
 	if err != nil {

@@ -25,8 +25,9 @@ func (n *Node) ensureSigningKey(ctx context.Context) error {
 	return err
 }
 
-// RotateKey publishes a new key for access tokens and returns its ID. The key starts to sign once
-// all verifiers have it. If there is an RS256 key for ID tokens, that is rotated too.
+// RotateKey publishes a new key for access tokens and returns its ID. The key is used for signing
+// only after all verifiers have had time to fetch it. If there is an RS256 key for ID tokens,
+// RotateKey rotates that key too.
 func (n *Node) RotateKey(ctx context.Context, by string) (string, error) {
 	if n.hasIDKey() {
 		if err := n.rotateIDKey(ctx, by); err != nil {
@@ -47,7 +48,8 @@ func (n *Node) RotateKey(ctx context.Context, by string) (string, error) {
 	return public.ID, n.addKey(ctx, add, must(key.Marshal()))
 }
 
-// addKey adds the encrypted private key and the cache time to req, and writes req to the log.
+// addKey completes req with the encrypted private key and with the time for which verifiers cache
+// keys. It then writes req to the log.
 func (n *Node) addKey(ctx context.Context, req *realm.AddKey, private []byte) error {
 	req.Sealed = n.sealer.seal("key "+req.ID, private)
 	req.Cache = n.config.KeyCache.Milliseconds()
@@ -82,7 +84,8 @@ func (n *Node) loadSigner(k realm.Key) (signer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("auth: key %s: %w", k.ID, err)
 	}
-	// At most 2*MaxKeys keys are in use, so a full cache holds mostly retired keys. Start over.
+	// The realm holds at most MaxKeys keys for access tokens, and as many for ID tokens. Clear the
+	// cache when it reaches that total, so that retired keys do not accumulate.
 	if len(n.signers) >= 2*realm.MaxKeys {
 		clear(n.signers)
 	}

@@ -21,8 +21,8 @@ var (
 	ErrFactor = errors.New("the two-factor code is wrong or was already used")
 )
 
-// normalizeLogin is like realm.NormalizeLogin, but first trims spaces, because phone keyboards add
-// one after a word. The error is a *password.FieldError.
+// normalizeLogin trims spaces from a typed login, because phone keyboards add a space after a word,
+// and then calls realm.NormalizeLogin. The error is a *password.FieldError.
 func normalizeLogin(typed string) (string, error) {
 	login, err := realm.NormalizeLogin(strings.TrimSpace(typed))
 	if err != nil {
@@ -51,9 +51,9 @@ type SignUp struct {
 }
 
 // SignUp creates a user and sends a verification code to their e-mail address. If the login is
-// taken, it creates no user, but still returns nil. For a login that is not public, such as an
-// e-mail address, both cases also take the same time and send the same message, so the caller
-// cannot find out who has an account.
+// taken, it creates no user, but still returns nil. Some logins are private, such as e-mail
+// addresses. For those, SignUp also takes the same time and sends the same message whether or not
+// the login is taken, so the caller cannot find out who has an account.
 //
 // SignUp fails with a *password.FieldError for an invalid field, a *ThrottledError or a storage
 // error.
@@ -194,8 +194,8 @@ func isWrongFactor(c realm.Code) bool {
 }
 
 // rejectLogIn counts a failed attempt, records it in the audit trail, and returns the given reason.
-// If the login is unknown, the event does not include it, because users sometimes type their
-// password into the login field.
+// The user is "" if the login is unknown. The audit event never includes an unknown login, because
+// users sometimes type their password into the login field.
 func (n *Node) rejectLogIn(
 	ctx context.Context, attempt *loginAttempt, user, detail string, reason error,
 ) error {
@@ -208,7 +208,7 @@ func (n *Node) rejectLogIn(
 	return errors.Join(reason, noteErr)
 }
 
-// printable replaces the control characters in a text for the audit trail.
+// printable replaces each control character with "?", so that the text is safe for the audit trail.
 func printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		if r < ' ' || r == 0x7f {
@@ -238,8 +238,9 @@ func (n *Node) verifyPassword(
 	return u, valid, err
 }
 
-// verifySecondFactor checks a user's second factor, if they have one. It returns the TOTP step or
-// the hash of the recovery code that matched.
+// verifySecondFactor checks a user's second factor, if they have one. If the code is a valid TOTP
+// code, it returns the number of that code's time step. If the code is a valid recovery code, it
+// returns the code's hash. The realm uses these results to accept each code only once.
 func (n *Node) verifySecondFactor(u *realm.User, code string) (step uint64, recovery realm.Hash, err error) {
 	if u.TOTP.Secret == nil {
 		return 0, recovery, nil
@@ -263,7 +264,8 @@ func (n *Node) verifySecondFactor(u *realm.User, code string) (step uint64, reco
 // removeSpaces removes the space that authenticator apps show in the middle of a code.
 func removeSpaces(code string) string { return strings.ReplaceAll(code, " ", "") }
 
-// newSessionParams generates the ID, the key and the first refresh token of a new session.
+// newSessionParams generates the ID, the key and the first refresh token of a new session. The
+// client is "" for a login session.
 func (n *Node) newSessionParams(
 	client string, scope []string, from Requester,
 ) (realm.SessionParams, realm.Token) {

@@ -11,9 +11,9 @@ import (
 )
 
 // A loginGroup merges concurrent logins with the same credentials and IP address into one attempt,
-// as singleflight does. A client that starts many workers at once is therefore not throttled, and
-// its password is hashed once. This does not help an attacker, because only identical guesses are
-// merged.
+// as the package golang.org/x/sync/singleflight does for function calls. A client that starts many
+// workers at once is therefore not throttled, and its password is hashed once. This does not help
+// an attacker, because only identical guesses are merged.
 type loginGroup struct {
 	mu       sync.Mutex
 	attempts map[[sha256.Size]byte]*sharedLogin // by a hash of the credentials and address; guarded by mu
@@ -26,8 +26,8 @@ type sharedLogin struct {
 	err     error
 }
 
-// join returns the attempt for key. If first is true, the attempt is new, and the caller must run
-// it and then call finish.
+// join returns the shared attempt for the given key, and reports whether the caller is the first to
+// join it. The first caller must run the attempt and then call finish.
 func (t *loginGroup) join(key [sha256.Size]byte) (shared *sharedLogin, first bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -74,6 +74,7 @@ func (n *Node) LogIn(ctx context.Context, req LogIn, from Requester) (Pair, erro
 		case !errors.Is(shared.err, context.Canceled) && !errors.Is(shared.err, context.DeadlineExceeded):
 			return Pair{}, shared.err
 		}
-		// The first login's client has disconnected, but this one has not, so try again.
+		// The shared attempt was canceled or timed out, but this caller is still waiting, so try
+		// again.
 	}
 }

@@ -46,9 +46,10 @@ func (n *Node) LogoutEndpoint(client string) (endpoint realm.LogoutEndpoint) {
 	return endpoint
 }
 
-// setLogoutEndpoint writes an app's endpoint to the log, unless it is unchanged. The log entry
-// needs storage format 2. Skipping it lets apps without an endpoint be registered before the
-// operator has confirmed that format.
+// setLogoutEndpoint writes an app's endpoint to the log, unless the endpoint is unchanged. This
+// kind of log entry needs storage format 2. For a new app without an endpoint, nothing changes and
+// nothing is written. Such an app can therefore be registered before the operator has confirmed
+// format 2.
 func (n *Node) setLogoutEndpoint(ctx context.Context, client string, endpoint realm.LogoutEndpoint) error {
 	if n.LogoutEndpoint(client) == endpoint {
 		return nil
@@ -61,8 +62,8 @@ func (n *Node) setLogoutEndpoint(ctx context.Context, client string, endpoint re
 	return nil
 }
 
-// storeLogoutEndpoints writes the endpoints in CLIENTS to the log, because the realm must know for
-// which apps to queue logouts. It removes the endpoints of apps that no longer exist.
+// storeLogoutEndpoints writes the endpoints in CLIENTS to the log, because the realm queues logouts
+// only for apps whose endpoint it has. It also removes the endpoints of apps that no longer exist.
 func (n *Node) storeLogoutEndpoints(ctx context.Context) error {
 	var clients []string
 	n.Read(func(s *realm.State) {
@@ -75,6 +76,8 @@ func (n *Node) storeLogoutEndpoints(ctx context.Context) error {
 	for _, c := range n.config.Clients {
 		clients = append(clients, c.ID)
 	}
+	// For an app that no longer exists, n.clients yields the zero endpoint, which removes the
+	// stored one.
 	for _, id := range clients {
 		if err := n.setLogoutEndpoint(ctx, id, n.clients[id].Logout); err != nil {
 			return fmt.Errorf("CLIENTS: backchannel_logout_uri of %q: %w", id, err)

@@ -20,8 +20,8 @@ type template struct{ purpose, subject, email, sms string }
 
 var (
 	logInMessage = codeMessage("로그인", "login")
-	// verifyMessage has the purpose "log-in", like logInMessage, because existing MESSAGES_URL
-	// webhooks expect that value for every code.
+	// verifyMessage has the purpose "log-in", like logInMessage, because the webhooks that
+	// operators have already configured in MESSAGES_URL expect that value for every code.
 	verifyMessage = codeMessage("연락처 인증", "address verification")
 
 	resetMessage = template{
@@ -103,7 +103,8 @@ func (n *Node) canSendTo(identity realm.Identity) bool {
 	return identity.IsAddress() && n.config.Sender.Supports(channelOf(identity))
 }
 
-// noticeRate limits the notices to one address, because a user can cause any number of them.
+// noticeRate limits how many notices each address receives, because a user can trigger any number
+// of them.
 var noticeRate = limit.Rate{Interval: 10 * time.Minute, Burst: 10}
 
 const noticeLife = 24 * time.Hour
@@ -113,7 +114,7 @@ type noticeLimit struct {
 	addresses limit.Keyed // guarded by mu
 }
 
-// notify sends a notice to the trusted addresses in a list.
+// notify sends a notice to each trusted address among a user's login methods.
 func (n *Node) notify(methods realm.Methods, t template) {
 	n.notices.mu.Lock()
 	defer n.notices.mu.Unlock()
@@ -125,9 +126,9 @@ func (n *Node) notify(methods realm.Methods, t template) {
 	}
 }
 
-// doAndNotify is Do for a request that changes how a user logs in. It sends the notice to the
-// addresses that the user had before the request, so an address that the request removes is
-// notified too.
+// doAndNotify calls Do with a request that changes how a user logs in, and sends a notice if the
+// request takes effect. The notice goes to the addresses that the user had before the request, so
+// an address that the request removes is notified too.
 func (n *Node) doAndNotify(ctx context.Context, user string, req realm.Request, t template) error {
 	before := n.User(user).Methods
 	result, err := n.Do(ctx, req)

@@ -9,7 +9,7 @@ import (
 	"dongne/auth/realm"
 )
 
-// enteredChallenge returns the challenge for the code that verifies the e-mail address that a user
+// enteredChallenge returns the challenge for the verification code of an e-mail address that a user
 // has entered. The challenge is deliberately not valid UTF-8, so no client can send it in JSON. The
 // code therefore works only in AddIdentity, which recomputes the challenge for that user.
 func enteredChallenge(user string, address realm.Identity) string {
@@ -27,14 +27,15 @@ func (n *Node) sendVerification(ctx context.Context, user, email string, from Re
 	if err == nil {
 		n.send(verifyMessage, to, code, "", expires)
 	}
-	// CodeUnknown means that the same address was entered a moment ago, and that code is still valid.
+	// The realm reports CodeUnknown if it already has a code with this challenge. The user then
+	// entered the same address a moment ago, and the earlier code is still valid.
 	if err := IgnoreRejection(err, realm.CodeUnknown); err != nil {
 		n.config.Logger.Warn("verification code not sent", "user", user, "error", err.Error())
 	}
 }
 
-// AddIdentity gives a user the identity that a code verifies. The user must have logged in
-// recently.
+// AddIdentity adds an address or a provider's account to a user's login methods. The code in the
+// request proves that the user controls it. The user must have logged in recently.
 //
 // If the request has no challenge, the code is for the e-mail address that the user entered last.
 // The login then need not be recent, because entering that address already required the password or
@@ -80,8 +81,8 @@ func (n *Node) RemoveIdentity(ctx context.Context, user, key, actor string, from
 	if err := n.doAndNotify(ctx, user, remove, removedNotice); err != nil {
 		return err
 	}
-	// If the identity is the e-mail address that was entered last, the realm keeps it as unverified.
-	// A ChangeUser request with an empty Email removes it.
+	// If the identity is the e-mail address that was entered last, the realm keeps it as an
+	// unverified address. Remove that too, by sending a ChangeUser request with an empty Email.
 	if u := n.User(user); u.Methods.Has(identity) {
 		_, err = n.Do(ctx, &realm.ChangeUser{
 			User: user, Login: u.Login, Name: u.Name, By: actor, Address: from.IP(),
@@ -90,8 +91,8 @@ func (n *Node) RemoveIdentity(ctx context.Context, user, key, actor string, from
 	return err
 }
 
-// SetPrimary makes a user's verified address with this key the primary one of its kind. The user must
-// have logged in recently.
+// SetPrimary makes the verified address that has the given key the user's primary e-mail address or
+// primary phone number. The user must have logged in recently.
 func (n *Node) SetPrimary(ctx context.Context, user, key string, from Requester) error {
 	identity, err := n.findIdentity(ctx, user, key, user, from)
 	if err != nil {
@@ -143,9 +144,9 @@ func (n *Node) Users(
 	return found, next
 }
 
-// loginOf returns the login that a user means by the typed text. That is the normalized text
-// itself, unless no user has it as their login and one has verified it as an address. In that case,
-// it is that user's login.
+// loginOf returns the login that a user means by the typed text. Normally, that is the normalized
+// text itself. If the text is not a user's login, but is a user's verified address, loginOf returns
+// that user's login.
 func (n *Node) loginOf(typed string) string {
 	byLogin, byAddress, _ := n.findUser(typed)
 	if byLogin.ID == "" && byAddress.ID != "" {
@@ -154,9 +155,9 @@ func (n *Node) loginOf(typed string) string {
 	return normalizeLoginOrPlaceholder(typed)
 }
 
-// findUser looks up the typed text both as a login and as a verified address. It returns the two
-// users, and the normalized address. Either user can be zero. They can be different users, because
-// a login can look like an address.
+// findUser looks up the typed text both as a login and as a verified address. It returns the user
+// that each lookup finds, or the zero User, and also the normalized address. The two users can
+// differ, because a login can look like an address.
 func (n *Node) findUser(typed string) (byLogin, byAddress realm.User, address realm.Identity) {
 	address, _ = realm.ParseAddress(typed, n.config.Country)
 	n.Read(func(s *realm.State) {

@@ -9,9 +9,10 @@
 //
 // # Secrets at rest
 //
-// The log contains only hashes of passwords and refresh tokens. A refresh token's successor is
-// encrypted with the token that it replaces, and the state drops it after ten seconds. Private keys
-// and TOTP secrets are encrypted with AUTH_KEY. If AUTH_KEY is unset, they are stored unencrypted.
+// The log contains the hashes of passwords and refresh tokens, never their plaintext. So that a
+// client can retry a refresh, the new refresh token is also stored encrypted with the token that it
+// replaces. The state drops that ciphertext after ten seconds. Private keys and TOTP secrets are
+// encrypted with AUTH_KEY. If AUTH_KEY is unset, they are stored unencrypted.
 package node
 
 import (
@@ -65,7 +66,7 @@ type Config struct {
 	Logger           *slog.Logger
 
 	Providers  []*provider.Provider // for social login
-	LoginHosts []string             // host names, besides ISSUER's, to which a social login may return
+	LoginHosts []string             // hosts besides ISSUER's to which a social login can return
 
 	RSAKeyBits   int           // the size of keys for ID tokens; if 0, 2048; only tests use smaller keys
 	WriteTimeout time.Duration // the timeout of a write, whose outcome is then unknown; if 0, 5 s
@@ -94,7 +95,8 @@ const (
 	confirmInterval    = time.Second     // how often a node confirms that its revocations are complete
 	maxConfirmationAge = 3 * confirmInterval / 2
 
-	// These limit how long a revocation takes to reach another process with the same store.
+	// A node polls a shared store at these intervals, and uses the longer one while there are no
+	// writes. They limit how long a revocation takes to reach another process.
 	pollInterval      = 25 * time.Millisecond
 	quietPollInterval = 250 * time.Millisecond
 )
@@ -272,8 +274,9 @@ func (n *Node) ReadFresh(ctx context.Context, f func(s *realm.State)) error {
 	return err
 }
 
-// readOrCatchUp calls lookUp as Read does. If lookUp returns false, another process may have just
-// written the data, so it catches up with a shared log and calls lookUp once more.
+// readOrCatchUp calls lookUp with the state. If lookUp returns false and the store is shared,
+// another process may have just written the missing data. readOrCatchUp then catches up with the
+// log and calls lookUp once more.
 func (n *Node) readOrCatchUp(ctx context.Context, lookUp func(s *realm.State) bool) error {
 	found := false
 	n.Read(func(s *realm.State) { found = lookUp(s) })
@@ -283,7 +286,7 @@ func (n *Node) readOrCatchUp(ctx context.Context, lookUp func(s *realm.State) bo
 	return n.ReadFresh(ctx, func(s *realm.State) { lookUp(s) })
 }
 
-// User returns the user with an ID, or the zero User.
+// User returns the user with the given ID, or the zero User if there is none.
 func (n *Node) User(id string) (u realm.User) {
 	n.Read(func(s *realm.State) { u, _ = s.User(id) })
 	return u
@@ -306,7 +309,8 @@ func (n *Node) propose(ctx context.Context, req realm.Request) (realm.Result, er
 	if err != nil {
 		return realm.Result{}, serve.Problem(400, "request-invalid", "%v", err)
 	}
-	// n.stop is nil during startup, which has no timeout, so that a slow log cannot make it fail.
+	// n.stop is nil during startup. Writes have no timeout then, so that a slow log cannot make the
+	// startup fail.
 	if n.stop != nil {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, n.config.WriteTimeout)
@@ -323,7 +327,8 @@ func (n *Node) propose(ctx context.Context, req realm.Request) (realm.Result, er
 	return result, err
 }
 
-// Do is like propose, but returns a *RejectedError if the realm rejects the request.
+// Do appends a request to the log, and returns its result once it is durable. If the realm rejects
+// the request, Do also returns a *RejectedError, whereas propose reports that only in the result.
 func (n *Node) Do(ctx context.Context, req realm.Request) (realm.Result, error) {
 	result, err := n.propose(ctx, req)
 	if err == nil && !result.Code.OK() {

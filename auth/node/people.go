@@ -11,10 +11,10 @@ import (
 	"dongne/internal/people"
 )
 
-// Each user has a budget for lookups, which refills by 1 every lookupInterval. A request costs 1,
-// and so does each user that it finds. An unknown ID or login costs much more, because guessing is
-// the only way to enumerate users. The budget allows 600 wrong guesses in a burst, and then one per
-// second.
+// Each user has a budget for looking up profiles, which refills by 1 every lookupInterval. A
+// request costs 1, plus 1 for each user that it finds. An unknown ID or login costs much more, to
+// slow down anyone who tries to enumerate users by guessing. The budget allows 600 wrong guesses in
+// a burst, and then one per second.
 const (
 	lookupInterval    = 10 * time.Millisecond
 	unknownLookupCost = 100
@@ -33,7 +33,7 @@ type Lookup struct {
 
 	Caller     string
 	Unlimited  bool // the caller has no rate limit
-	WithStatus bool // the caller may see the status of every account
+	WithStatus bool // the caller is allowed to see the status of every account
 }
 
 // People returns the public profiles that a lookup finds. It fails with *ThrottledError if the caller has
@@ -85,7 +85,8 @@ func (n *Node) findPeople(req Lookup) []people.Person {
 
 // isPrivateID reports whether an ID contains a phone number. Earlier releases used a login such as
 // 01012345678 as the ID. A lookup by such an ID would reveal who has that number, and a lookup by
-// the user's login would reveal the number. The digits in a generated ID are not a phone number.
+// the user's login would return the ID and so reveal the number. A generated ID is never private,
+// even if its digits look like a phone number.
 func isPrivateID(id string) bool {
 	return !strings.HasPrefix(id, realm.GeneratedIDPrefix) && realm.HasPhoneNumber(id)
 }

@@ -42,8 +42,9 @@ type pendingLogin struct {
 	Flow provider.Flow
 }
 
-// StartSocialLogin starts a login at the provider with this ID. The page must be a result of
-// ParseReturnPage. It fails with ErrNoProvider, ErrProvider, a *ThrottledError or a storage error.
+// StartSocialLogin starts a login at the provider with the given ID. The page must be a result of
+// ParseReturnPage. StartSocialLogin fails with ErrNoProvider, ErrProvider, a *ThrottledError or a
+// storage error.
 func (n *Node) StartSocialLogin(
 	ctx context.Context, id string, page ReturnPage, from Requester,
 ) (SocialLogin, error) {
@@ -53,6 +54,7 @@ func (n *Node) StartSocialLogin(
 	}
 	secret := n.newSecret()
 	hash := realm.HashOf(secret)
+	// A social login has no recipient address, so it is throttled under the ID of its code.
 	if err := n.admitCode(codeThrottleKey("", hash), from); err != nil {
 		return SocialLogin{}, err
 	}
@@ -105,9 +107,10 @@ type SocialLoginResult struct {
 	// AddIdentity, or the reason why the login failed.
 	URL string
 
-	// ConfirmHost is set if URL has a code and is on another host than ISSUER. The user must then
-	// confirm that they want to continue to this host: its scripts can read the code, and anyone can
-	// start a login and send the provider's link to a victim.
+	// ConfirmHost is the host of URL. It is set only if URL has a code and its host differs from
+	// ISSUER's. The user must then confirm that they want to continue to this host. Without that
+	// step, an attacker could start a login, send the provider's link to a victim, and read the
+	// victim's code with a script on that host.
 	ConfirmHost string
 }
 
@@ -149,8 +152,8 @@ func (n *Node) FinishSocialLogin(ctx context.Context, params url.Values) (Social
 	return result, nil
 }
 
-// findPendingLogin returns the login that a state parameter identifies, and the ID of its code.
-// It returns a zero login if the state is unknown, has expired or was already used.
+// findPendingLogin returns the login that an OAuth "state" parameter identifies, and the ID of that
+// login's code. It returns a zero login if the state is unknown, has expired or was already used.
 func (n *Node) findPendingLogin(state string) (realm.Hash, pendingLogin) {
 	decoded, err := base64.RawURLEncoding.DecodeString(state)
 	if err != nil || len(decoded) != len(realm.Hash{}) {
@@ -190,8 +193,9 @@ func (n *Node) fetchProfile(
 	return profile
 }
 
-// usernameAsLogin returns a provider's username as a login, or "" if it is not a valid one. It also
-// rejects e-mail addresses and phone numbers, because their real owners could then not log in with them.
+// usernameAsLogin returns a provider's username as a login, or "" if it is not a valid login. It
+// also returns "" for an e-mail address or a phone number, because taking such a login would keep
+// the real owner of the address from logging in with it.
 func (n *Node) usernameAsLogin(username string) string {
 	login, err := realm.NormalizeLogin(username)
 	if err != nil {
@@ -212,9 +216,10 @@ func verifiedEmail(profile provider.Profile) realm.Identity {
 	return address
 }
 
-// providerProof returns the proof for a code from FinishSocialLogin. Other codes are hashed with
-// their challenge to prevent brute-forcing, but the callback does not know the challenge. This code
-// has at least 128 random bits, so it is safe to hash it with the challenge's hash instead.
+// providerProof returns the proof for a code from FinishSocialLogin. Other codes are short, so they
+// are hashed together with their secret challenge to prevent brute-forcing. The provider's callback
+// has only the challenge's hash, which is the given ID, so this code is hashed together with that
+// ID instead. That is safe, because this code has at least 128 random bits.
 func providerProof(id realm.Hash, code string) realm.Proof {
 	return realm.Proof{ID: id, Code: realm.CodeHash(encodeBase64(id[:]), code)}
 }

@@ -15,9 +15,10 @@ import (
 var ErrReset = errors.New(
 	"the login or the reset code is wrong, or the code was used, was replaced or has expired")
 
-// SendResetCode sends a reset code to the verified address that was typed, or to the primary
-// address of the user whose login was typed. Neither the result nor the timing shows whether a code
-// was sent. It fails with a *ThrottledError or a storage error.
+// SendResetCode sends a reset code. If the typed text is a verified address, the code goes to that
+// address. If the text is a login, the code goes to that user's primary address. Neither the result
+// nor the timing shows whether a code was sent. SendResetCode fails with a *ThrottledError or a
+// storage error.
 func (n *Node) SendResetCode(ctx context.Context, typed string, from Requester) error {
 	if err := n.admitCode("forgotten "+n.loginOf(typed), from); err != nil {
 		return err
@@ -42,7 +43,7 @@ func (n *Node) SendResetCode(ctx context.Context, typed string, from Requester) 
 
 // resetAddress returns the user who has the typed address or login, and the verified address that
 // receives their reset code. The address is "" if there is none. If the text is one user's verified
-// address and another user's login, the address wins.
+// address and another user's login, resetAddress returns the owner of the address.
 func (n *Node) resetAddress(typed string) (realm.User, realm.Identity) {
 	u, addressOwner, address := n.findUser(typed)
 	if addressOwner.ID != "" && n.canSendTo(address) {
@@ -59,7 +60,8 @@ func (n *Node) resetAddress(typed string) (realm.User, realm.Identity) {
 	return u, ""
 }
 
-// AddReset is the request of an administrator or a service for a user's reset code.
+// AddReset is a request to create a reset code for a user. It comes from an administrator or a
+// service.
 type AddReset struct {
 	User         string
 	RemoveFactor bool     // the reset also removes the user's second factor
@@ -85,8 +87,9 @@ func (n *Node) AddReset(
 		return "", until, err
 	}
 	var to realm.Identity
-	// A service sends the code to the user's primary e-mail address, so the reset must keep that
-	// address. An administrator passes the code on in some other way.
+	// A reset removes recently added login methods, except for the address that received the code.
+	// A service sends the code to the user's primary e-mail address, so record that address. An
+	// administrator passes the code on in some other way, so there is no address to record.
 	if !slices.Contains(req.Scope, AdminScope) {
 		to = n.User(req.User).Methods.Primary(realm.Mail).Identity
 	}
@@ -184,7 +187,8 @@ func (n *Node) ResetPassword(ctx context.Context, req ResetPassword, from Reques
 }
 
 // findReset returns the user who has the typed login or address, and reports whether the code is
-// that user's valid reset code. If the text matches two users, it prefers the one whose code it is.
+// that user's valid reset code. If the text is one user's login and another user's address,
+// findReset prefers the user to whom the code belongs.
 func (n *Node) findReset(typed string, code realm.Hash) (u realm.User, valid bool) {
 	u, addressOwner, _ := n.findUser(typed)
 	n.Read(func(s *realm.State) {

@@ -22,14 +22,14 @@ var (
 	hostNamePattern = regexp.MustCompile(`^` + hostNameSyntax + `$`)
 
 	// returnPattern matches an optional origin and an optional path. It is stricter than url.Parse,
-	// so that a browser cannot read a different host from the same text.
+	// so that a browser and auth cannot disagree about which host the text names.
 	returnPattern = regexp.MustCompile(
 		`^(https?://(?:` + hostNameSyntax + `|\[[0-9a-fA-F:]+\])(?::\d{1,5})?)?(/[\w/.~-]*)?$`)
 )
 
-// A ReturnPage is the page to which the browser returns after a social login. The zero value is
-// auth's own page. It is stored as JSON. Older releases ignore Origin, and send the browser to
-// ISSUER's host.
+// A ReturnPage is the page to which the browser returns after a social login. The zero value means
+// auth's own page. A ReturnPage is stored as JSON. Older releases ignore its Origin field, and send
+// the browser to ISSUER's host.
 type ReturnPage struct {
 	Origin string `json:",omitempty"` // "" for ISSUER's origin
 	Path   string `json:"Return"`
@@ -84,7 +84,8 @@ func (n *Node) isIssuerHost(name string) bool {
 	return strings.EqualFold(name, n.issuerURL().Hostname())
 }
 
-// isLoginHost reports whether a social login may return to the host with this lowercase name.
+// isLoginHost reports whether a social login is allowed to return to the given host. The host name
+// must be in lowercase.
 func (n *Node) isLoginHost(name string) bool {
 	if n.isIssuerHost(name) || slices.Contains(n.config.LoginHosts, name) {
 		return true

@@ -10,10 +10,10 @@ import (
 // ErrOtherClient means that a client tried to revoke another client's token.
 var ErrOtherClient = errors.New("the token was issued to another client")
 
-// maxTokenRevocations limits the revocation of single access tokens: Revoke fails with realm.Full
-// while the state has this many revocations. Any user can revoke thousands of tokens per second,
-// and verifiers store only 262,144 revocations. The limit ensures that they always have space for
-// revoked sessions.
+// maxTokenRevocations limits how many single access tokens can be revoked. While the state has this
+// many revocations, Revoke rejects another access token with realm.Full. Without the limit, any
+// user could fill the verifiers' lists, which hold only 262,144 revocations, by revoking thousands
+// of tokens per second. The limit ensures that those lists always have space for revoked sessions.
 const maxTokenRevocations = 1 << 16
 
 // Revoke revokes an access token, or the session of a refresh token or API key. It does nothing for
@@ -57,12 +57,13 @@ func (n *Node) Revoke(ctx context.Context, text string, from Requester) error {
 	return err
 }
 
-// RevokeFor is like Revoke, but first checks a client that sends a secret (RFC 7009, section 2.1).
-// It returns ErrClient if the secret is wrong, and ErrOtherClient if the token was issued to
-// another client.
+// RevokeFor revokes a token on behalf of a client. If the client sends a secret, RevokeFor first
+// authenticates the client (RFC 7009, section 2.1). It returns ErrClient if the secret is wrong,
+// and ErrOtherClient if the token was issued to another client.
 //
-// A request without a secret is anonymous, whatever its client ID. Login sessions and API keys have
-// no client, and anyone who finds a leaked token must be able to revoke it.
+// A request without a secret is treated as anonymous, and its client ID is ignored. Anonymous
+// requests are allowed because login sessions and API keys have no client, and because anyone who
+// finds a leaked token must be able to revoke it.
 func (n *Node) RevokeFor(ctx context.Context, text, clientID, secret string, from Requester) error {
 	if secret == "" {
 		return n.Revoke(ctx, text, from)

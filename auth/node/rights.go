@@ -1,7 +1,7 @@
 package node
 
-// A token, an invitation or a reset code can outlive the right with which it was created. The
-// functions here check that right against the current state.
+// A token, an invitation or a reset code can still exist after its creator has lost the right to
+// create it. The functions in this file check that right against the current state.
 
 import (
 	"context"
@@ -22,7 +22,8 @@ const (
 // arrived.
 var ErrRightsLost = errors.New("your session or permission was revoked during this request")
 
-// rights returns the current groups of a user who is not disabled, or the scope of a service.
+// rights returns the current groups of the user with the given ID, or nil if that user is disabled.
+// If the ID belongs to a service, it returns the service's scope.
 func (n *Node) rights(s *realm.State, id string) []string {
 	user, isUser := s.User(id)
 	switch {
@@ -42,9 +43,10 @@ func (n *Node) CurrentScope(id string, scope []string) (current []string) {
 
 type guardKey struct{}
 
-// Guard returns a context in which writes fail with ErrRightsLost once the given session is
-// revoked, or once the user or service with the given ID has none of the given scopes. A zero
-// session or an empty list of scopes skips that check.
+// Guard returns a context that makes writes conditional. A write with that context fails with
+// ErrRightsLost if the given session has been revoked, or if the user or service with the given ID
+// no longer has any of the given scopes. A zero session skips the first check, and an empty list of
+// scopes skips the second.
 func (n *Node) Guard(
 	ctx context.Context, id string, session realm.SessionID, scopes []string,
 ) context.Context {
@@ -56,8 +58,9 @@ func (n *Node) Guard(
 	return context.WithValue(ctx, guardKey{}, &realm.Guard{User: id, Allows: allows})
 }
 
-// MayReset reports whether a caller with this scope may create a reset code for a user. Only an
-// administrator may reset a user who has more permissions than the caller.
+// MayReset reports whether a caller with the given scope is allowed to create a reset code for a
+// user. An administrator always is. A caller with ResetScope is allowed only if its scope includes
+// all of the user's groups, the user is not disabled, and the reset keeps the second factor.
 func MayReset(scope []string, user realm.User, removeFactor bool) bool {
 	hasAllGroups := len(intersect(user.Groups, scope)) == len(user.Groups)
 	isOrdinary := hasAllGroups && !user.Disabled && !removeFactor
@@ -75,7 +78,8 @@ func (n *Node) isValidReset(s *realm.State, user realm.User, code realm.Hash) bo
 	return s.IsValidReset(user.ID, code) && (recovery.By == "" || creatorStillAllowed)
 }
 
-// isValidInvitation reports whether an invitation is open, and its creator is still an administrator.
+// isValidInvitation reports whether an invitation can still be used, and its creator is still an
+// administrator.
 func (n *Node) isValidInvitation(s *realm.State, code realm.Hash) bool {
 	return slices.Contains(n.rights(s, s.Inviter(code)), AdminScope)
 }
@@ -91,8 +95,8 @@ func (n *Node) Invitations() (valid []realm.Invitation) {
 }
 
 // ChangeRights applies a request that sets a user's groups, or disables or enables the user. It
-// first deletes the invitations that the user created and that are invalid now, because restoring
-// the user's rights would make them valid again.
+// first deletes the user's invitations that are invalid because the user is currently not an
+// administrator. Otherwise, restoring the user's rights would make those invitations valid again.
 func (n *Node) ChangeRights(ctx context.Context, user string, req realm.Request) error {
 	var invalid []realm.Invitation
 	n.Read(func(s *realm.State) {

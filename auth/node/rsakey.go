@@ -18,8 +18,8 @@ import (
 
 const rsaKeyBits = 2048 // RFC 7518, section 3.3, requires at least this size
 
-// rsaKey signs ID tokens with RS256, which every OpenID Connect client can verify (Discovery 1.0,
-// section 3). Access tokens use the smaller keys of package token.
+// rsaKey signs ID tokens with RS256, which every OpenID Connect client can verify (OpenID Connect
+// Discovery 1.0, section 3). Access tokens use the smaller keys of package token.
 type rsaKey struct {
 	id      string
 	private *rsa.PrivateKey

@@ -25,10 +25,10 @@ func (n *Node) grantedScope(sess *realm.Session) []string {
 	return granted
 }
 
-// checkRefreshScope returns an error that wraps ErrScope if a refresh requests none of the scopes
-// that the session has. If it requests at least one, any requested scopes that were not granted are
-// just left out of the token, as at /authorize (RFC 6749, section 3.3). Many libraries rely on
-// that, because they repeat the scope that they sent to /authorize.
+// checkRefreshScope returns an error that wraps ErrScope if a refresh requests only scopes that the
+// session does not have. A refresh that requests at least one granted scope succeeds, and the other
+// requested scopes are left out of the token, as at /authorize (RFC 6749, section 3.3). Many
+// libraries rely on that, because in a refresh they repeat the scope that they sent to /authorize.
 func (n *Node) checkRefreshScope(sess *realm.Session, requested []string) error {
 	granted := n.grantedScope(sess)
 	if len(granted) == 0 || len(intersect(requested, granted)) > 0 {
@@ -37,7 +37,8 @@ func (n *Node) checkRefreshScope(sess *realm.Session, requested []string) error 
 	return checkScope(requested, granted)
 }
 
-// checkScope returns an error that wraps ErrScope if requested has an entry that granted lacks.
+// checkScope returns an error that wraps ErrScope if any of the requested scopes is not among the
+// granted ones.
 func checkScope(requested, granted []string) error {
 	for _, scope := range requested {
 		if !slices.Contains(granted, scope) {
@@ -52,8 +53,8 @@ func intersect(a, b []string) []string {
 	return slices.DeleteFunc(slices.Clone(a), func(s string) bool { return !slices.Contains(b, s) })
 }
 
-// narrow removes from claims every scope and group that is not requested. An empty request keeps
-// them all (RFC 6749, section 6).
+// narrow returns the claims without the scopes and groups that were not requested. If no scope was
+// requested, it keeps all of them (RFC 6749, section 6).
 func narrow(claims token.Claims, requested []string) token.Claims {
 	if len(requested) > 0 {
 		claims.Scope = intersect(claims.Scope, requested)

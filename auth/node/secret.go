@@ -17,7 +17,8 @@ const (
 	sealedMark    = 1 // a nonce and the AES-256-GCM ciphertext follow, with the label as additional data
 )
 
-// sealer encrypts the node's own secrets.
+// sealer encrypts and decrypts the secrets that the node stores. Each secret has a label, such as
+// "key ID", and can be decrypted only with the same label.
 type sealer struct {
 	aead cipher.AEAD // nil if secrets are stored unencrypted
 }
@@ -36,7 +37,8 @@ func newCipher(secret []byte, label string) cipher.AEAD {
 	return must(cipher.NewGCMWithRandomNonce(must(aes.NewCipher(key))))
 }
 
-// must is for calls that fail only because of a bug.
+// must returns the value, and panics if err is not nil. Use it for calls that fail only because of
+// a bug.
 func must[T any](value T, err error) T {
 	if err != nil {
 		panic("auth: " + err.Error())
@@ -69,7 +71,8 @@ func (s sealer) open(label string, sealed []byte) ([]byte, error) {
 	return secret, nil
 }
 
-// successorCipher encrypts a refresh token under the token that it replaces.
+// successorCipher returns the cipher that encrypts a new refresh token. Its key is derived from the
+// previous refresh token.
 func successorCipher(previous string) cipher.AEAD {
 	return newCipher([]byte(previous), "dongne auth successor 1")
 }

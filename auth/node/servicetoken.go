@@ -38,8 +38,9 @@ func (n *Node) IssueServiceToken(
 	return n.issueAccessToken(token.Claims{Subject: c.ID, Client: c.ID, Scope: wanted}, result.At)
 }
 
-// clientFailures counts failed client authentications. Anyone can cause them at any rate, so only the
-// first few of each minute are written to the audit trail. The metric counts all of them.
+// clientFailures counts failed client authentications. Anyone can cause failures at any rate, so
+// only the first maxAuditedClientFailures of each minute are written to the audit trail. The metric
+// counts all of them.
 type clientFailures struct {
 	mu              sync.Mutex
 	minuteStart     time.Time // guarded by mu

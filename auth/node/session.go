@@ -6,7 +6,8 @@ import (
 	"dongne/auth/realm"
 )
 
-// Session returns a session, alive or not, and whether it is known.
+// Session returns the session with the given ID, even if it has ended or expired, and reports
+// whether the state has that session.
 func (n *Node) Session(id realm.SessionID) (sess realm.Session, known bool) {
 	n.Read(func(s *realm.State) { sess, known = s.Session(id) })
 	return sess, known
@@ -52,5 +53,6 @@ func (n *Node) appRemoved(s *realm.State, sess *realm.Session) bool {
 		return false
 	}
 	c := n.findClient(s, sess.Client)
+	// A session that is older than the app belongs to an earlier app with the same ID.
 	return c.App.Redirects == nil || sess.Created < c.App.Created
 }

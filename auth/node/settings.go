@@ -73,8 +73,8 @@ func (c *Config) ReadLoginMethods(env *serve.Settings) {
 	c.Sender = mail.New(mailConfig)
 }
 
-// ReadSeeds reads SEED, and returns its users with normalized logins. It fails if one of them
-// could not sign up under the policy, or has invalid groups.
+// ReadSeeds parses the value of SEED, and returns its users with normalized logins. It fails if a
+// user has invalid groups, or has a field that a sign-up would reject.
 func (c *Config) ReadSeeds(text string) (seeds []Seed, err error) {
 	if err := serve.Unmarshal([]byte(cmp.Or(text, "[]")), &seeds); err != nil {
 		return nil, errors.New(serve.Detail(err))

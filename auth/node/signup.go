@@ -25,8 +25,8 @@ const (
 // ErrSignUp means that the caller has no account and is not allowed to create one.
 var ErrSignUp = errors.New("public sign-up is closed; ask an administrator for an invitation")
 
-// maySignUp returns ErrSignUp unless a caller with this invitation code, which may be empty, can
-// create an account.
+// maySignUp returns ErrSignUp if the caller is not allowed to create an account. The argument is
+// the caller's invitation code, or "" if they have none.
 func (n *Node) maySignUp(invitation string) error {
 	if n.config.SignUps == SignUpsOff || n.config.SignUps == SignUpsInvited && !n.isInvited(invitation) {
 		return ErrSignUp

@@ -14,12 +14,13 @@ const (
 	slotsPerSnapshot = 10_000 // a snapshot is due after this many new slots
 
 	// erasingSnapshots is the number of snapshots that it takes to erase a deleted user from a
-	// file-based log. The log never trims its last slot, so the first snapshot can only start a new
-	// log file. The second snapshot removes the old file.
+	// file-based log. The log never trims its last slot, so the file with that slot survives the
+	// first snapshot, and the log only starts a new file. The second snapshot removes the old file.
 	erasingSnapshots = 2
 )
 
-// snapshotPolicy asks for a snapshot after many slots, on Close, and soon after a user was deleted.
+// snapshotPolicy returns the policy that decides when the log saves a snapshot: after
+// slotsPerSnapshot new slots, on Close, and soon after a user was deleted.
 func (n *Node) snapshotPolicy() live.Snapshots {
 	countDeleted := func() (count uint64) {
 		n.Read(func(s *realm.State) { _, count, _ = s.Deletions(math.MaxUint64) })

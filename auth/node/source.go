@@ -12,8 +12,8 @@ import (
 	"dongne/internal/verify"
 )
 
-// source implements verify.Source for auth's own verifier. It reads directly from the node the keys
-// and revocations that other services fetch over HTTP.
+// source implements verify.Source for auth's own verifier. Other services fetch the keys and
+// revocations over HTTP, but this source reads them directly from the node.
 type source struct{ *Node }
 
 // Metadata implements verify.Source.

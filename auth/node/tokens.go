@@ -21,8 +21,9 @@ var (
 	ErrClient = errors.New("the client ID or secret is wrong")
 	// ErrScope means that the requested scope exceeds the session's or the client's.
 	ErrScope = errors.New("the requested scope is not allowed")
-	// ErrUpstreamToken is returned by Revoke for an upstream token. Such a token shares its jti
-	// with the token from which it was derived, so revoking it would revoke that token too.
+	// ErrUpstreamToken is returned by Revoke for an upstream token. Such a token has the same ID
+	// ("jti") as the original token from which it was derived, so revoking it would revoke the
+	// original too.
 	ErrUpstreamToken = errors.New(
 		"an upstream token cannot be revoked; revoke the token that it was exchanged for")
 	// ErrNotService means that the client is an app for users, and has no scope of its own.
@@ -44,8 +45,8 @@ type Pair struct {
 // ownClient is the client_id in a login session's tokens. RFC 9068, section 2.2, requires the claim.
 const ownClient = serve.Audience
 
-// sessionTokens returns the tokens of a session that was opened or rotated. If scope is not empty, the access
-// token is narrowed to it.
+// sessionTokens returns the tokens of a session that was just opened or refreshed. If the given
+// scope is not empty, the access token is narrowed to that scope.
 func (n *Node) sessionTokens(result realm.Result, refresh realm.Token, scope []string) (Pair, error) {
 	if sess, _ := n.Session(result.Session); sess.IsApp() {
 		return n.appTokens(result, refresh, nil, scope)
@@ -69,9 +70,9 @@ func (n *Node) sessionTokens(result realm.Result, refresh realm.Token, scope []s
 	return p, err
 }
 
-// issueAccessToken signs an access token whose iat claim is logTime, in Unix milliseconds. If a
-// wrong clock has moved the log's time ahead, it uses the local time instead, so that verifiers
-// accept the token.
+// issueAccessToken signs an access token. The token's issue time is logTime, which is the log's
+// time in Unix milliseconds. If a wrong clock has moved the log's time ahead of the local time, the
+// token gets the local time instead, so that verifiers accept it.
 func (n *Node) issueAccessToken(claims token.Claims, logTime int64) (Pair, error) {
 	issued := time.UnixMilli(min(logTime, n.config.Now().UnixMilli()))
 	var id realm.TokenID
@@ -98,16 +99,18 @@ func (n *Node) sign(claims token.Claims, logTime int64, life time.Duration) (Pai
 
 // Refresh exchanges a refresh token for new tokens, or returns ErrGrant.
 //
-// A client that has lost the response gets the same successor again, however late it retries, until
-// that successor is used. Supabase does the same (supabase.com/docs/guides/auth/sessions, on reuse
-// detection). A stolen token is therefore detected (RFC 9700, section 4.14.2) once the thief or the
-// client is two refreshes ahead. A retry after realm.Grace is recorded in the audit trail.
+// The new refresh token is called the successor of the old one. A client that has lost the response
+// can retry, however late, and gets the same successor until that successor is used. Supabase does
+// the same (supabase.com/docs/guides/auth/sessions, on reuse detection). A stolen token is
+// therefore detected (RFC 9700, section 4.14.2) once either the thief or the client is two
+// refreshes ahead of the other. A retry that comes more than realm.Grace after the first refresh is
+// recorded in the audit trail.
 func (n *Node) Refresh(ctx context.Context, text string, from Requester) (Pair, error) {
 	return n.refresh(ctx, text, nil, from)
 }
 
-// refresh is Refresh with the scope that the client requested. A narrower scope applies only to this
-// access token (RFC 6749, section 6).
+// refresh implements Refresh, and also takes the scope that the client requested. A narrower scope
+// applies only to the new access token, not to the session (RFC 6749, section 6).
 func (n *Node) refresh(ctx context.Context, text string, scope []string, from Requester) (Pair, error) {
 	if key, ok := realm.ParseAPIKey(text); ok {
 		return n.tokenForAPIKey(ctx, key, scope)
@@ -120,7 +123,7 @@ func (n *Node) refresh(ctx context.Context, text string, scope []string, from Re
 	if err != nil {
 		return Pair{}, err
 	}
-	if !known || session.Ended != 0 { // no log entry is needed, because this cannot change
+	if !known || session.Ended != 0 { // the rejection is final, so it needs no log entry
 		return Pair{}, ErrGrant
 	}
 	if err := n.checkRefreshScope(&session, scope); err != nil {
@@ -148,7 +151,8 @@ func (n *Node) refresh(ctx context.Context, text string, scope []string, from Re
 	return n.successorTokens(result, text, next, scope)
 }
 
-// proposeGrant is Do for a request that issues tokens. A rejection also wraps ErrGrant.
+// proposeGrant calls Do with a request that issues tokens. If the realm rejects the request, the
+// error wraps both ErrGrant and the *RejectedError.
 func (n *Node) proposeGrant(ctx context.Context, req realm.Request) (realm.Result, error) {
 	result, err := n.Do(ctx, req)
 	if !result.Code.OK() {
@@ -157,8 +161,9 @@ func (n *Node) proposeGrant(ctx context.Context, req realm.Request) (realm.Resul
 	return result, err
 }
 
-// successorTokens returns the tokens that replace previousToken. The new refresh token is the one
-// in next, unless an earlier request has already stored a different successor.
+// successorTokens returns the tokens that replace previousToken. The new refresh token is normally
+// the given successor. If an earlier request has already stored a successor, the result has the
+// code realm.Same, and the stored successor is returned instead.
 func (n *Node) successorTokens(result realm.Result, previousToken string, successor realm.Token,
 	scope []string) (Pair, error) {
 	if result.Code == realm.Same {
@@ -172,7 +177,7 @@ func (n *Node) successorTokens(result realm.Result, previousToken string, succes
 }
 
 // sessionOfToken returns the session that a refresh token names. It reports false if there is no
-// such session, or if the token's tag does not match the session's key.
+// such session, or if the token was not created with that session's key.
 func (n *Node) sessionOfToken(
 	ctx context.Context, t realm.Token,
 ) (sess realm.Session, known bool, err error) {

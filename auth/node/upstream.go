@@ -9,15 +9,17 @@ import (
 	"dongne/auth/realm"
 )
 
-// upstreamActor is the act claim of an upstream token. No user or client can have this id.
+// upstreamActor is the value of the "act" (actor) claim in an upstream token. No user or client can
+// have this ID.
 const upstreamActor = "dongne/upstream"
 
-// UpstreamToken exchanges an access token or an API key for a token that is safe to pass to a
-// third-party upstream (RFC 8693). The new token identifies the same user, but auth accepts it only
-// at /userinfo and /people. It has the subject token's sid, jti and exp, so it expires and is
-// revoked together with the subject token. An empty scope keeps the subject token's scope. The
-// given audience, which the caller must have validated, is added to the subject token's audience.
-// Nothing is written to the log.
+// UpstreamToken exchanges an access token or an API key, called the subject token, for a token that
+// is safe to pass to a third-party service behind a proxy (RFC 8693). The new token identifies the
+// same user, but auth accepts it only at /userinfo and /people. It has the subject token's session
+// ID, token ID and expiry, so it expires and is revoked together with the subject token. If the
+// given scope is empty, the new token has the subject token's scope. The given audience, which the
+// caller must have validated, is added to the subject token's audience. Nothing is written to the
+// log.
 //
 // The error wraps ErrGrant if the subject token is invalid or is itself an upstream token. It wraps
 // ErrScope if the requested scope is wider than the subject token's. Any other error means that the
@@ -42,8 +44,8 @@ func (n *Node) UpstreamToken(ctx context.Context, subjectToken string,
 	claims.Audience = slices.Concat(claims.Audience, audience)
 	id, _ := realm.ParseSession(claims.Session)
 	session, hasSession := n.Session(id)
-	// Verify exchanges an API key for an access token, which can outlive the key. The upstream
-	// token must not.
+	// If the subject token is an API key, Verify has exchanged it for an access token, which can
+	// expire later than the key. Make sure that the upstream token expires no later than the key.
 	if hasSession && session.Expires < claims.Expires.UnixMilli() {
 		claims.Expires = time.UnixMilli(session.Expires).Truncate(time.Second)
 	}

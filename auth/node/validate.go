@@ -10,8 +10,8 @@ import (
 	"dongne/auth/realm"
 )
 
-// checkClients fails if a client in CLIENTS has the ID of a user, because its tokens would then act
-// as that user.
+// checkClients fails if a client in CLIENTS has the ID of a user, because services would mistake
+// that client's tokens for the user's.
 func (n *Node) checkClients() (err error) {
 	n.Read(func(s *realm.State) {
 		for _, c := range n.config.Clients {
@@ -35,8 +35,9 @@ func checkName(name string) error {
 	return nil
 }
 
-// checkEmail rejects an e-mail address unless it is empty, or is local@domain in visible ASCII that
-// needs no quotes. An address that receives a code must also pass realm.ParseAddress.
+// checkEmail returns an error if an e-mail address is invalid. The address may be empty. Otherwise
+// it must have the form local@domain, and consist of visible ASCII characters that need no quoting.
+// An address that receives a code must also pass realm.ParseAddress.
 func checkEmail(email string) error {
 	local, domain, hasAt := strings.Cut(email, "@")
 	isForbidden := func(c rune) bool {

@@ -24,7 +24,8 @@ func (n *Node) Verify(ctx context.Context, text string) (*token.Claims, error) {
 	return claims, nil
 }
 
-// verifyAny is Verify, but also accepts a token whose audience is /userinfo.
+// verifyAny calls Verify. It also accepts a third-party app's token, which Verify rejects because
+// its audience is /userinfo.
 func (n *Node) verifyAny(ctx context.Context, text string) (*token.Claims, error) {
 	claims, err := n.Verify(ctx, text)
 	if errors.Is(err, token.ErrAudience) {
@@ -80,8 +81,8 @@ type Introspection struct {
 }
 
 // Introspect describes an access token or a refresh token, and reports any other token as inactive.
-// It may miss what another process wrote in the last few hundredths of a second. An error means that
-// the token could not be checked.
+// The result might not reflect what another process wrote in the last few hundredths of a second.
+// An error means that the token could not be checked.
 func (n *Node) Introspect(ctx context.Context, text string) (Introspection, error) {
 	if refresh, ok := realm.ParseToken(text); ok {
 		return n.introspectRefresh(ctx, refresh)
