@@ -58,8 +58,15 @@ func (n *Node) ChangeProfile(
 	}
 	u := n.User(user)
 	email := u.Methods.EnteredEmail()
-	req := &realm.ChangeUser{User: user, Login: u.Login, Name: u.Name, Email: email,
-		Reserved: n.config.LoginReservation.Milliseconds(), By: user, Address: from.IP()}
+	req := &realm.ChangeUser{
+		User:     user,
+		Login:    u.Login,
+		Name:     u.Name,
+		Email:    email,
+		Reserved: n.config.LoginReservation.Milliseconds(),
+		By:       user,
+		Address:  from.IP(),
+	}
 	if p.Login != nil {
 		login, err := normalizeLogin(*p.Login)
 		if err != nil {

@@ -28,7 +28,7 @@ func (n *Node) AddAPIKey(
 		return "", session, err
 	}
 	params, firstToken := n.newSessionParams(realm.APIKeyClient, req.Scope, from)
-	params.Agent = req.Name
+	params.Agent = req.Name // a key is stored as a session, with its name as the user agent
 	add := realm.AddAPIKey{
 		User:          user,
 		Expires:       n.config.Now().Add(req.Life).UnixMilli(),

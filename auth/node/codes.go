@@ -166,7 +166,8 @@ func (n *Node) LogInByCode(ctx context.Context, req CodeLogin, from Requester) (
 	login := &realm.LogInByCode{Proof: req.proof()}
 	owner := n.findCodeOwner(login.Proof)
 	switch {
-	case !owner.verified: // propose the login anyway, so that the realm counts the wrong code
+	case !owner.verified:
+		// The code is wrong. Propose the login anyway, so that the realm counts the wrong guess.
 	case owner.exists:
 		login.Checked = owner.user.Version
 		login.Step, login.Recovery, err = n.confirmFactor(ctx, &owner.user, req.Factor, from)

@@ -63,8 +63,13 @@ func (n *Node) ConfirmTOTP(
 		return nil, ErrFactor
 	}
 
-	req := &realm.ConfirmTOTP{User: user, Secret: u.TOTP.Pending, Step: uint64(step), By: user,
-		Address: from.IP()}
+	req := &realm.ConfirmTOTP{
+		User:    user,
+		Secret:  u.TOTP.Pending,
+		Step:    uint64(step),
+		By:      user,
+		Address: from.IP(),
+	}
 	for range password.RecoveryCodes {
 		code, hash := n.newOneTimeCode()
 		codes = append(codes, code)

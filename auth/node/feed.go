@@ -39,7 +39,7 @@ func newFeed() feed {
 // log's goroutine, so it can read the state without calling Read.
 func (n *Node) wakeSubscribers(batch *sharedlog.Batch) {
 	wait.Wake(n.logouts.wake)
-	_, seq, _ := n.state.Revocations(math.MaxUint64)
+	_, seq, _ := n.state.Revocations(math.MaxUint64) // only the newest sequence number is needed
 	n.feed.mu.Lock()
 	defer n.feed.mu.Unlock()
 	if batch == nil || seq != n.feed.seq {
@@ -82,7 +82,8 @@ type RevocationDelta struct {
 func (n *Node) RevocationsAfter(after uint64) (delta RevocationDelta) {
 	n.feed.mu.Lock()
 	age := n.config.Now().Sub(n.feed.confirmedAt)
-	delta.Complete = !n.store.Shared() || 0 <= age && age <= maxConfirmationAge
+	isRecent := 0 <= age && age <= maxConfirmationAge
+	delta.Complete = !n.store.Shared() || isRecent
 	// Get the channels before reading the state, so that no change in between is missed.
 	delta.Alive, delta.More = n.feed.nextConfirmation, n.feed.nextRevocation
 	n.feed.mu.Unlock()

@@ -48,8 +48,12 @@ func (n *Node) Grant(
 	ctx context.Context, g realm.Grant, consented bool, from Requester,
 ) (code string, err error) {
 	code = n.newSecret()
-	_, err = n.Do(ctx, &realm.AddGrant{Session: realm.GrantSession(code), Grant: g,
-		Consented: consented, Address: from.IP()})
+	_, err = n.Do(ctx, &realm.AddGrant{
+		Session:   realm.GrantSession(code),
+		Grant:     g,
+		Consented: consented,
+		Address:   from.IP(),
+	})
 	return code, err
 }
 

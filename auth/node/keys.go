@@ -132,8 +132,14 @@ func (n *Node) createSeedUsers(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		req.Users = append(req.Users, realm.SeedUser{User: n.userID(s.Login), Login: s.Login,
-			Name: s.Name, Email: s.Email, Password: hash, Groups: s.Groups})
+		req.Users = append(req.Users, realm.SeedUser{
+			User:     n.userID(s.Login),
+			Login:    s.Login,
+			Name:     s.Name,
+			Email:    s.Email,
+			Password: hash,
+			Groups:   s.Groups,
+		})
 	}
 	if len(req.Users) == 0 {
 		return nil

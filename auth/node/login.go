@@ -81,8 +81,14 @@ func (n *Node) SignUp(ctx context.Context, req SignUp, from Requester) error {
 	if err != nil {
 		return err
 	}
-	signUp := &realm.SignUp{User: n.userID(login), Login: login, Name: req.Name, Email: req.Email,
-		Password: hash, Address: from.IP()}
+	signUp := &realm.SignUp{
+		User:     n.userID(login),
+		Login:    login,
+		Name:     req.Name,
+		Email:    req.Email,
+		Password: hash,
+		Address:  from.IP(),
+	}
 	created, err := n.createUser(ctx, signUp)
 	if err == nil && (created || !realm.IsPublicLogin(login)) {
 		n.sendVerification(ctx, signUp.User, req.Email, from)
@@ -105,8 +111,11 @@ func (n *Node) createUser(ctx context.Context, req *realm.SignUp) (bool, error) 
 			return false, err
 		}
 	}
-	_, err := n.propose(ctx, &realm.Note{Kind: "sign-up-refused", Address: req.Address,
-		Detail: req.Login + ": " + realm.LoginTaken.String()})
+	_, err := n.propose(ctx, &realm.Note{
+		Kind:    "sign-up-refused",
+		Address: req.Address,
+		Detail:  req.Login + ": " + realm.LoginTaken.String(),
+	})
 	return false, err
 }
 
@@ -203,8 +212,12 @@ func (n *Node) rejectLogIn(
 	if user == "" {
 		detail = "unknown login"
 	}
-	_, noteErr := n.propose(ctx, &realm.Note{Kind: "log-in-refused", User: user,
-		Address: attempt.from.IP(), Detail: detail})
+	_, noteErr := n.propose(ctx, &realm.Note{
+		Kind:    "log-in-refused",
+		User:    user,
+		Address: attempt.from.IP(),
+		Detail:  detail,
+	})
 	return errors.Join(reason, noteErr)
 }
 
@@ -269,8 +282,12 @@ func removeSpaces(code string) string { return strings.ReplaceAll(code, " ", "")
 func (n *Node) newSessionParams(
 	client string, scope []string, from Requester,
 ) (realm.SessionParams, realm.Token) {
-	params := realm.SessionParams{Client: client, Scope: strings.Join(scope, " "), Agent: from.agent(),
-		Address: from.IP()}
+	params := realm.SessionParams{
+		Client:  client,
+		Scope:   strings.Join(scope, " "),
+		Agent:   from.agent(),
+		Address: from.IP(),
+	}
 	var nonce [16]byte
 	n.random(params.Session[:])
 	n.random(params.Key[:])
@@ -299,8 +316,15 @@ func (n *Node) SetPassword(
 	}
 	// A password is short if the policy would reject it for a user without a second factor.
 	isShort := n.config.Policy.Check("", u.Login, newPassword, false) != nil
-	set := &realm.SetPassword{User: user, Checked: u.Version, Password: hash, Short: isShort,
-		Keep: keepSession, By: user, Address: from.IP()}
+	set := &realm.SetPassword{
+		User:     user,
+		Checked:  u.Version,
+		Password: hash,
+		Short:    isShort,
+		Keep:     keepSession,
+		By:       user,
+		Address:  from.IP(),
+	}
 	return n.doAndNotify(ctx, user, set, passwordNotice)
 }
 

@@ -78,8 +78,14 @@ func (t template) withParagraph(text string) template {
 
 // send queues a message. The code and the link may be empty.
 func (n *Node) send(t template, to realm.Identity, code, link string, expires time.Time) {
-	m := mail.Message{Channel: channelOf(to), To: to.Value(), Purpose: t.purpose, Code: code,
-		Link: link, Expires: expires}
+	m := mail.Message{
+		Channel: channelOf(to),
+		To:      to.Value(),
+		Purpose: t.purpose,
+		Code:    code,
+		Link:    link,
+		Expires: expires,
+	}
 	text := t.email
 	if m.Channel == mail.SMS {
 		text = t.sms

@@ -68,8 +68,11 @@ type Config struct {
 	Providers  []*provider.Provider // for social login
 	LoginHosts []string             // hosts besides ISSUER's to which a social login can return
 
-	RSAKeyBits   int           // the size of keys for ID tokens; if 0, 2048; only tests use smaller keys
-	WriteTimeout time.Duration // the timeout of a write, whose outcome is then unknown; if 0, 5 s
+	// RSAKeyBits is the size of the keys for ID tokens. The default is 2048. Only tests use less.
+	RSAKeyBits int
+	// WriteTimeout limits each write to the log. The outcome of a write that times out is unknown.
+	// The default is 5 seconds.
+	WriteTimeout time.Duration
 
 	LogoutTransport http.RoundTripper // sends logout tokens; if nil, the network is used
 }

@@ -37,7 +37,8 @@ func hasOrigin(app *realm.Client, origin string) bool {
 		if registered == "" {
 			return false
 		}
-		return registered == origin || loopback != "" && loopbackWithoutPort(registered) == loopback
+		matchesOnOtherPort := loopback != "" && loopbackWithoutPort(registered) == loopback
+		return registered == origin || matchesOnOtherPort
 	})
 }
 

@@ -53,7 +53,7 @@ func (n *Node) People(ctx context.Context, req Lookup) ([]people.Person, error) 
 		return nil, &ThrottledError{Wait: n.lookups.users.Wait(req.Caller, now)}
 	}
 	found := n.findPeople(req)
-	unknown := max(len(req.IDs), 1) - len(found)
+	unknown := max(len(req.IDs), 1) - len(found) // a lookup by login asks for one user
 	n.lookups.users.Charge(req.Caller, len(found)+unknown*unknownLookupCost)
 	return found, nil
 }

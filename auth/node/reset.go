@@ -28,7 +28,8 @@ func (n *Node) SendResetCode(ctx context.Context, typed string, from Requester) 
 	}
 	u, to := n.resetAddress(typed)
 	code, hash := n.newOneTimeCode()
-	if to == "" || u.Disabled { // this writes one log entry too, so that both cases take the same time
+	if to == "" || u.Disabled {
+		// No code is sent. Write a log entry anyway, so that this case takes as long as the other.
 		_, err := n.propose(ctx, &realm.Note{Kind: "reset-code-refused", User: u.ID, Address: from.IP()})
 		return err
 	}
@@ -80,8 +81,13 @@ func (n *Node) AddReset(
 		return "", until, err
 	}
 	creator := n.User(req.By) // zero for a service
-	add := realm.AddReset{User: req.User, RemoveTOTP: req.RemoveFactor, Checked: creator.Version, By: req.By,
-		Address: from.IP()}
+	add := realm.AddReset{
+		User:       req.User,
+		RemoveTOTP: req.RemoveFactor,
+		Checked:    creator.Version,
+		By:         req.By,
+		Address:    from.IP(),
+	}
 	add.Step, add.Recovery, err = n.confirmFactor(ctx, &creator, req.Code, from)
 	if err != nil {
 		return "", until, err
@@ -154,7 +160,9 @@ func (n *Node) ResetPassword(ctx context.Context, req ResetPassword, from Reques
 		return err
 	}
 	if valid && u.TOTP.Secret == nil {
-		n.trustAddress(login, from) // otherwise an attacker's wrong guesses would lock the user out
+		// The code shows that the sender is the user. Trust their IP address, so that an attacker's
+		// wrong guesses from other addresses cannot block the reset.
+		n.trustAddress(login, from)
 	}
 	attempt, err := n.startAttempt(login, from)
 	if err != nil {

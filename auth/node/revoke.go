@@ -52,8 +52,13 @@ func (n *Node) Revoke(ctx context.Context, text string, from Requester) error {
 	if full {
 		return &RejectedError{realm.Full}
 	}
-	_, err = n.Do(ctx, &realm.RevokeToken{ID: id, Expires: claims.Expires.UnixMilli(),
-		User: claims.Subject, By: claims.Subject, Address: from.IP()})
+	_, err = n.Do(ctx, &realm.RevokeToken{
+		ID:      id,
+		Expires: claims.Expires.UnixMilli(),
+		User:    claims.Subject,
+		By:      claims.Subject,
+		Address: from.IP(),
+	})
 	return err
 }
 

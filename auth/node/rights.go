@@ -52,8 +52,9 @@ func (n *Node) Guard(
 ) context.Context {
 	allows := func(s *realm.State) bool {
 		sess, known := s.Session(session)
-		isActive := session == realm.SessionID{} || known && sess.Ended == 0
-		return isActive && (len(scopes) == 0 || len(intersect(scopes, n.rights(s, id))) > 0)
+		sessionOK := session == (realm.SessionID{}) || (known && sess.Ended == 0)
+		scopeOK := len(scopes) == 0 || len(intersect(scopes, n.rights(s, id))) > 0
+		return sessionOK && scopeOK
 	}
 	return context.WithValue(ctx, guardKey{}, &realm.Guard{User: id, Allows: allows})
 }

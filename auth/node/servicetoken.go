@@ -30,8 +30,12 @@ func (n *Node) IssueServiceToken(
 		return Pair{}, err
 	}
 	wanted := narrow(token.Claims{Scope: c.Scope}, requested).Scope // without duplicates
-	result, err := n.propose(ctx, &realm.Note{Kind: "client-token", By: id, Address: from.IP(),
-		Detail: truncate(strings.Join(wanted, " "), realm.MaxDetailBytes)})
+	result, err := n.propose(ctx, &realm.Note{
+		Kind:    "client-token",
+		By:      id,
+		Address: from.IP(),
+		Detail:  truncate(strings.Join(wanted, " "), realm.MaxDetailBytes),
+	})
 	if err != nil {
 		return Pair{}, err
 	}
@@ -76,7 +80,10 @@ func (n *Node) AuthenticateClient(ctx context.Context, id, secret string, from R
 	if !n.clientFailures.count(n.config.Now()) {
 		return Client{}, ErrClient
 	}
-	_, err := n.propose(ctx, &realm.Note{Kind: "client-refused", Address: from.IP(),
-		Detail: printable(truncate(id, realm.MaxClientBytes))})
+	_, err := n.propose(ctx, &realm.Note{
+		Kind:    "client-refused",
+		Address: from.IP(),
+		Detail:  printable(truncate(id, realm.MaxClientBytes)),
+	})
 	return Client{}, errors.Join(ErrClient, err)
 }

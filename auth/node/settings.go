@@ -52,10 +52,14 @@ func (c *Config) ReadLoginMethods(env *serve.Settings) {
 	env.Check("PROVIDERS", err)
 	c.LoginHosts = serve.Parse(env, "LOGIN_HOSTS", parseLoginHosts)
 
-	mailConfig := mail.Config{Webhook: env.String("MESSAGES_URL"), Secret: env.String("MESSAGES_SECRET"),
-		Logger: c.Logger, Now: c.Now}
+	mailConfig := mail.Config{
+		Webhook: env.String("MESSAGES_URL"),
+		Secret:  env.String("MESSAGES_SECRET"),
+		Logger:  c.Logger,
+		Now:     c.Now,
+	}
 	if mailConfig.Webhook != "" {
-		serve.Parse(env, "MESSAGES_URL", serve.ParseAnyURL)
+		serve.Parse(env, "MESSAGES_URL", serve.ParseAnyURL) // called only to validate the value
 		const allowPrivate = true
 		if err := webhook.CheckURL(mailConfig.Webhook, allowPrivate); err != nil {
 			env.Check("MESSAGES_URL", fmt.Errorf("the URL %w", err))

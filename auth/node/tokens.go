@@ -93,8 +93,12 @@ func (n *Node) sign(claims token.Claims, logTime int64, life time.Duration) (Pai
 		return Pair{}, err
 	}
 	text, err := key.Sign(claims)
-	return Pair{Access: text, Type: "Bearer", Expires: int(life / time.Second),
-		Scope: strings.Join(claims.Scope, " ")}, err
+	return Pair{
+		Access:  text,
+		Type:    "Bearer",
+		Expires: int(life / time.Second),
+		Scope:   strings.Join(claims.Scope, " "),
+	}, err
 }
 
 // Refresh exchanges a refresh token for new tokens, or returns ErrGrant.

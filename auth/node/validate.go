@@ -44,12 +44,13 @@ func checkEmail(email string) error {
 		return c <= ' ' || c >= 0x7f || strings.ContainsRune(`"(),:;<>@[\]`, c)
 	}
 	const maxLocalBytes = 64 // RFC 5321, section 4.5.3.1.1
+	localOK := local != "" && len(local) <= maxLocalBytes && !strings.ContainsFunc(local, isForbidden)
+	domainOK := domain != "" && strings.Trim(domain, ".-") == domain &&
+		!strings.ContainsFunc(domain, isForbidden)
 	switch {
 	case email == "":
 		return nil
-	case !hasAt, local == "", len(local) > maxLocalBytes, domain == "", strings.Trim(domain, ".-") != domain,
-		len(email) > realm.MaxEmailBytes, strings.ContainsFunc(local, isForbidden),
-		strings.ContainsFunc(domain, isForbidden):
+	case !hasAt || !localOK || !domainOK || len(email) > realm.MaxEmailBytes:
 		return &password.FieldError{Field: "email", Code: "email-invalid",
 			Detail: "must be an ASCII e-mail address, such as minji@example.com"}
 	}
