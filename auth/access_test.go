@@ -132,12 +132,12 @@ func testCredentials() []testCredential {
 	}
 	// formerAdmin returns a function that makes ana an administrator and creates a credential for
 	// her. Root then takes away her rights by sending the body to PUT /users/ana/PATH.
-	formerAdmin := func(create func(a *testServer, ana tokenResponse) string, path string, body any) create {
+	formerAdmin := func(createCredential func(a *testServer, ana tokenResponse) string, path string, body any) create {
 		return func(a *testServer) string {
 			root := a.clientOf("root")
 			root.Delete("/users/ana/disabled").Want(204)
 			setGroups(root, "ana", strings.Fields(allScopes)...)
-			token := create(a, a.logIn("ana"))
+			token := createCredential(a, a.logIn("ana"))
 			root.Put("/users/ana/"+path, body).Want(204)
 			return token
 		}
@@ -148,8 +148,8 @@ func testCredentials() []testCredential {
 		return decodeTokens(a.refresh(key.Key)).Access
 	}
 	noGroups := object{"groups": []string{}}
-	adminPrivilegesAnd := func(overrides ...privilege) []privilege {
-		return append(overrides, administer, resetPasswords, readDepartures, lookUpPeople, introspect)
+	adminPrivilegesAnd := func(others ...privilege) []privilege {
+		return append(others, administer, resetPasswords, readDepartures, lookUpPeople, introspect)
 	}
 	return []testCredential{
 		{"none", func(*testServer) string { return "" }, []privilege{loginOrNobody}},

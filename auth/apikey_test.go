@@ -78,12 +78,12 @@ func TestLimitedKeyIsRejectedByDefault(t *testing.T) {
 	limited := createKey(root, object{"scope": []string{"pay:write"}, "limited": true}).Key
 	unlimited := createKey(root, object{"scope": []string{"pay:write"}}).Key
 	a.restart()
-	older := a.startVerifier()
-	older.wantValid("an unlimited key", unlimited, true)
+	plainVerifier := a.startVerifier()
+	plainVerifier.wantValid("an unlimited key", unlimited, true)
 	a.Bearer(unlimited).Get("/authz/ext-authz/wiki").Want(200)
 	access := decodeTokens(a.refresh(limited)).Access
 	for _, credential := range []string{limited, access, a.upstreamToken(limited)} {
-		if _, err := older.Verify(credential); !errors.Is(err, token.ErrAudience) {
+		if _, err := plainVerifier.Verify(credential); !errors.Is(err, token.ErrAudience) {
 			t.Errorf("an older verifier returns %v, want ErrAudience", err)
 		}
 		a.Bearer(credential).Get("/authz/ext-authz/wiki").WantProblem(403, "scope-missing")
@@ -101,7 +101,7 @@ func TestAdminListsAndRevokesKeys(t *testing.T) {
 	}
 	list := func() map[string]listed {
 		keys := map[string]listed{}
-		for cursor, overrides := "", true; overrides; overrides = cursor != "" {
+		for cursor, hasMore := "", true; hasMore; hasMore = cursor != "" {
 			page := decode[pageOf[struct {
 				ID string
 				listed

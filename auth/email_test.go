@@ -6,12 +6,12 @@ import "testing"
 func TestTrustedEmail(t *testing.T) {
 	a := startAuth(t)
 	root, access := a.clientOf("root"), a.logIn("bo").Access
-	wantTrustedEmail := func(trusted any) {
+	wantTrustedEmail := func(want any) {
 		t.Helper()
 		for _, token := range []string{access, a.upstreamToken(access)} {
 			info := decode[object](a.Bearer(token).Get("/userinfo"))
-			if info["trusted_email"] != trusted || info["email_verified"] != false {
-				t.Errorf("userinfo is %v, want trusted_email %v", info, trusted)
+			if info["trusted_email"] != want || info["email_verified"] != false {
+				t.Errorf("userinfo is %v, want trusted_email %v", info, want)
 			}
 		}
 	}

@@ -85,9 +85,9 @@ func TestRevocationIsPushed(t *testing.T) {
 		claims := v.wantValid("a new token", access, true)
 		stop := v.AfterRevoked(claims, sync.OnceFunc(func() { close(revoked) }))
 		defer stop()
-		overrides := a.node.RevocationsAfter(0).More
+		nextRevocation := a.node.RevocationsAfter(0).More
 		revoke(access)
-		testwait.Receive(t, name+" wakes the feed", overrides)
+		testwait.Receive(t, name+" wakes the feed", nextRevocation)
 		testwait.Receive(t, name+" reaches the verifier", revoked)
 		v.wantValid(name, access, false)
 		a.clientOf("root").Delete("/users/ana/disabled").Want(204)

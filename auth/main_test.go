@@ -304,8 +304,8 @@ func nextNamedEvent(stream *servetest.Stream, name string) sse.Event {
 
 // An invalid value prevents the start. The error names the setting, but does not contain a secret.
 func TestInvalidSettingIsReportedWithoutSecrets(t *testing.T) {
-	seed := func(overrides string) string {
-		return `[{"login":"k","password":"` + testPassword + `",` + overrides + `}]`
+	seed := func(extraField string) string {
+		return `[{"login":"k","password":"` + testPassword + `",` + extraField + `}]`
 	}
 	// Every secret in this table is clientSecret or starts with "secret,".
 	for name, values := range map[string][]string{

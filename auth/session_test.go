@@ -56,12 +56,12 @@ func TestSessionInGroup(t *testing.T) {
 		appSession("shop", "openid groups pay:write"):                      false,
 		"nonsense": false,
 	}
-	check := func(isMember bool) {
+	check := func(rootIsInGroup bool) {
 		t.Helper()
 		for sid, hasGroup := range sessions {
 			path := "/revocations/sessions/" + sid + "?group=staff&group=pay:write"
 			got := decode[object](a.Get(path))
-			if want := isMember && hasGroup; got["in_group"] != want {
+			if want := rootIsInGroup && hasGroup; got["in_group"] != want {
 				t.Errorf("GET %s: %v, want in_group %v", path, got, want)
 			}
 		}
